@@ -31,6 +31,7 @@ require (
 	github.com/mattn/go-colorable v0.1.14 // indirect
 	github.com/mattn/go-isatty v0.0.20 // indirect
 	github.com/mattn/go-runewidth v0.0.23 // indirect
+	github.com/okapi-kv/okapi/recipes v0.0.0
 	github.com/okapi-kv/okapi/test/scenarios v0.0.0
 	github.com/olekukonko/cat v0.0.0-20250911104152-50322a0618f6 // indirect
 	github.com/olekukonko/errors v1.2.0 // indirect
@@ -54,3 +55,5 @@ require (
 )
 
 replace github.com/okapi-kv/okapi/test/scenarios => ./scenarios
+
+replace github.com/okapi-kv/okapi/recipes => ../recipes

@@ -1,0 +1,129 @@
+package recipes
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/okapi-kv/okapi/recipes/internal/store"
+)
+
+// Barrier makes clients wait until somebody removes it. It stays when the client that has set it ends.
+//
+// Its counterparts are Curator's DistributedBarrier, kazoo's Barrier, and etcd's recipes.Barrier.
+type Barrier struct{ recipe recipe }
+
+// Barrier returns the barrier with a name. It does no I/O.
+func (c *Client) Barrier(name string) *Barrier { return &Barrier{c.recipe(name)} }
+
+// Set sets the barrier, unless it is set.
+func (b *Barrier) Set(ctx context.Context) error {
+	return b.recipe.do(ctx, "set", func(ctx context.Context) error { return b.recipe.client.ensure(ctx, b.recipe.path, nil) })
+}
+
+// Remove removes the barrier if it is set.
+func (b *Barrier) Remove(ctx context.Context) error {
+	return b.recipe.do(ctx, "remove", func(ctx context.Context) error { return b.recipe.client.remove(ctx, b.recipe.path) })
+}
+
+// Wait returns when the barrier is not set, or when it was removed and set again.
+func (b *Barrier) Wait(ctx context.Context) error {
+	return b.recipe.do(ctx, "wait at", func(ctx context.Context) error {
+		var first int64
+		return b.recipe.client.awaitEntry(ctx, b.recipe.path, func(now store.Entry) bool {
+			if first == 0 {
+				first = now.Created
+			}
+			return !now.Exists() || now.Created != first
+		})
+	})
+}
+
+// DoubleBarrier lets a number of participants begin together, and end together. Use a new name for each round.
+//
+// Its counterparts are Curator's DistributedDoubleBarrier, kazoo's DoubleBarrier, and etcd's recipes.DoubleBarrier.
+type DoubleBarrier struct {
+	recipe recipe
+	count  int
+}
+
+// readyName is the entry below a double barrier that says that all have entered.
+const readyName = "ready"
+
+// DoubleBarrier returns the double barrier with a name for count participants. It does no I/O.
+func (c *Client) DoubleBarrier(name string, count int) *DoubleBarrier {
+	b := &DoubleBarrier{c.recipe(name), count}
+	if count < 1 {
+		b.recipe.invalid = fmt.Errorf("the double barrier %s has %d participants: it needs at least 1", name, count)
+	}
+	return b
+}
+
+// Enter waits until all participants have entered. ctx limits only the wait. The caller must call Leave.
+func (b *DoubleBarrier) Enter(ctx context.Context) (*Participant, error) {
+	h, err := b.recipe.acquire(ctx, "enter", b.enter)
+	if err != nil {
+		return nil, err
+	}
+	return &Participant{b, h}, nil
+}
+
+func (b *DoubleBarrier) enter(ctx context.Context, lease store.Lease) (leasedEntry, error) {
+	c, ready := b.recipe.client, b.recipe.path+"/"+readyName
+	own, err := c.create(ctx, lease, store.Op{
+		Path: b.folder() + "/" + lease.ID(), Value: []byte(c.settings.identity), Container: c.layout.containers,
+	})
+	if err != nil {
+		return own, err
+	}
+	entered, err := b.participants(ctx)
+	if err != nil {
+		return own, err
+	}
+	if len(entered) >= b.count {
+		return own, c.ensure(ctx, ready, nil)
+	}
+	return own, c.awaitEntry(ctx, ready, store.Entry.Exists)
+}
+
+func (b *DoubleBarrier) folder() string {
+	return b.recipe.path + b.recipe.client.layout.participantFolder
+}
+
+func (b *DoubleBarrier) participants(ctx context.Context) ([]store.Entry, error) {
+	entries, _, err := b.recipe.client.store.List(ctx, b.folder())
+	return slices.DeleteFunc(entries, func(entry store.Entry) bool { return entry.Name == readyName }), err
+}
+
+// Participant is a client between Enter and Leave of a [DoubleBarrier].
+type Participant struct {
+	barrier *DoubleBarrier
+	hold    *Hold
+}
+
+// Context returns a context that ends before the other participants can leave without this one. It is like
+// [Hold.Context].
+func (p *Participant) Context() context.Context { return p.hold.Context() }
+
+// Leave waits until all participants have left or failed. It returns [ErrLost] at once if the others may have left
+// without this one. After an error of ctx it may be called again.
+func (p *Participant) Leave(ctx context.Context) error {
+	if err := p.hold.Release(ctx); err != nil {
+		return err
+	}
+	b := p.barrier
+	return b.recipe.do(ctx, "leave", func(ctx context.Context) error {
+		for {
+			others, err := b.participants(ctx)
+			if err != nil {
+				return err
+			}
+			if len(others) == 0 {
+				return b.recipe.client.remove(ctx, b.recipe.path+"/"+readyName)
+			}
+			if err := b.recipe.client.awaitEntry(ctx, b.folder()+"/"+others[0].Name, isMissing); err != nil {
+				return err
+			}
+		}
+	})
+}

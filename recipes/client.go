@@ -1,0 +1,119 @@
+package recipes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/okapi-kv/okapi/recipes/internal/etcd"
+	"github.com/okapi-kv/okapi/recipes/internal/store"
+	"github.com/okapi-kv/okapi/recipes/internal/zk"
+)
+
+// closeTimeout is how long Close waits for the servers.
+const closeTimeout = 2 * time.Second
+
+// Client is a connection to a cluster. A program needs only one.
+type Client struct {
+	settings settings
+	store    store.Store
+	layout   *layout
+	prefix   string
+	// ctx ends with the cause ErrClosed when Close begins.
+	ctx  context.Context
+	stop context.CancelCauseFunc
+	// active counts the calls and goroutines that use the store.
+	active sync.WaitGroup
+	close  func() error
+	// memberships has the *Membership of each path that this client has joined.
+	memberships sync.Map
+
+	// mu orders the start of a call against Close.
+	mu sync.Mutex
+}
+
+// Open returns a client for the cluster at a URL:
+//
+//	zk://a:2181,b:2181,c:2181       ZooKeeper 3.6 or later, or okapi's ZooKeeper port
+//	etcd://a:2379,b:2379,c:2379     etcd, or okapi's etcd port
+//	zk://a,b,c/myapp                the default port, and a prefix for all names
+//
+// Open only checks its arguments. The client connects in the background, so it can be opened while no server is up.
+func Open(url string, options ...Option) (*Client, error) {
+	s, err := newSettings(options)
+	if err != nil {
+		return nil, fmt.Errorf("recipes: %w", err)
+	}
+	scheme, servers, prefix, err := parseURL(url)
+	if err != nil {
+		return nil, fmt.Errorf("recipes: %w", err)
+	}
+	s.Servers = servers
+	c := &Client{settings: s, prefix: prefix}
+	c.ctx, c.stop = context.WithCancelCause(context.Background())
+	c.close = sync.OnceValue(c.shutDown)
+	switch {
+	case scheme == "etcd":
+		c.store, c.layout = etcd.New(s.Config), etcdLayout()
+	case s.layout == Kazoo:
+		c.store, c.layout = zk.New(s.Config), kazooLayout()
+	default:
+		c.store, c.layout = zk.New(s.Config), curatorLayout()
+	}
+	return c, nil
+}
+
+// Close ends all calls, holds and memberships of the client. It waits at most 2 seconds for the servers. If they do not
+// answer, locks and memberships stay until their TTL is over.
+func (c *Client) Close() error { return c.close() }
+
+func (c *Client) shutDown() error {
+	c.mu.Lock()
+	c.stop(ErrClosed)
+	c.mu.Unlock()
+	c.active.Wait()
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	if err := c.store.Close(ctx); err != nil {
+		return fmt.Errorf("recipes: close: %w", err)
+	}
+	return nil
+}
+
+// begin counts a user of the store, which must call c.active.Done. It returns false if the client is closed.
+func (c *Client) begin() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ctx.Err() != nil {
+		return false
+	}
+	c.active.Add(1)
+	return true
+}
+
+// run calls f in a goroutine that Close waits for. f must return when c.ctx ends. The caller must be counted itself.
+func (c *Client) run(f func()) { c.active.Go(f) }
+
+// backoff returns the waits between the attempts of a recipe.
+func (c *Client) backoff() store.Backoff { return store.Backoff{Max: c.settings.TTL / 10} }
+
+// discard closes a lease in the background.
+func (c *Client) discard(lease store.Lease) {
+	c.run(func() {
+		if err := lease.Close(c.ctx); err != nil && c.ctx.Err() == nil {
+			c.settings.Logger.Warn("cannot delete the entries of a lease", "lease", lease.ID(), "error", err)
+		}
+	})
+}
+
+// isAny reports whether err is one of the targets.
+func isAny(err error, targets ...error) bool {
+	for _, target := range targets {
+		if errors.Is(err, target) {
+			return true
+		}
+	}
+	return false
+}

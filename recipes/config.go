@@ -1,0 +1,156 @@
+package recipes
+
+import (
+	"cmp"
+	"context"
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"strings"
+	"time"
+
+	"github.com/okapi-kv/okapi/recipes/internal/store"
+)
+
+// Config is a value of type T in one znode or key. It is stored so that people can read and write it with other tools:
+//
+//   - a string or a []byte as it is;
+//   - a [time.Duration] as text such as 1m30s;
+//   - an [encoding.TextMarshaler] as its text;
+//   - any other type as JSON.
+type Config[T any] struct{ recipe recipe }
+
+// NewConfig returns the configuration value with a name. It does no I/O.
+func NewConfig[T any](c *Client, name string) *Config[T] { return &Config[T]{c.recipe(name)} }
+
+// Get returns the current value, or [ErrNotFound].
+func (c *Config[T]) Get(ctx context.Context) (T, error) {
+	value, seen := c.read(ctx)
+	return value, seen.err
+}
+
+// Set stores a value, whatever the old one is. After [ErrUnknownOutcome], the value may have been stored.
+func (c *Config[T]) Set(ctx context.Context, value T) error {
+	return c.recipe.do(ctx, "set", func(ctx context.Context) error {
+		return c.recipe.update(ctx, func(store.Entry) ([]byte, error) { return encodeValue(value) })
+	})
+}
+
+// Update stores the result of change, which gets the current value, or the zero value if there is none. If another
+// client writes in the meantime, Update calls change again. If change returns an error, nothing is stored. change must
+// not close the client.
+func (c *Config[T]) Update(ctx context.Context, change func(T) (T, error)) error {
+	return c.recipe.do(ctx, "update", func(ctx context.Context) error {
+		return c.recipe.update(ctx, func(entry store.Entry) (_ []byte, err error) {
+			var value T
+			if len(entry.Value) > 0 {
+				if value, err = decodeValue[T](entry.Value); err != nil {
+					return nil, err
+				}
+			}
+			if value, err = change(value); err != nil {
+				return nil, err
+			}
+			return encodeValue(value)
+		})
+	})
+}
+
+// Watch yields the current value, and then each new one. It may skip a value that does not last. If the value is
+// missing or does not decode, it yields the error and goes on. It ends with ctx or the client, or after any other
+// error.
+func (c *Config[T]) Watch(ctx context.Context) iter.Seq2[T, error] {
+	return watchValue(ctx, c.recipe.client, c.read)
+}
+
+// OnChange calls f with the current value before it returns. Then it calls f with each new value in another goroutine,
+// one call at a time, until ctx ends or the client is closed. So ctx must last as long as the calls are wanted.
+//
+// OnChange returns the error of the first read, such as [ErrNotFound], and then does not call f. Later errors go to the
+// logger, and the program keeps its last value. To handle them, use Watch.
+func (c *Config[T]) OnChange(ctx context.Context, f func(T)) error {
+	first := make(chan error, 1)
+	c.runCallbacks(ctx, f, first)
+	return <-first
+}
+
+// runCallbacks starts the goroutine of OnChange. Close does not wait for it, so f may close the client.
+func (c *Config[T]) runCallbacks(ctx context.Context, f func(T), first chan<- error) {
+	go func() {
+		started := false
+		for value, err := range c.Watch(ctx) {
+			if err == nil {
+				f(value)
+			} else if started {
+				c.recipe.client.settings.Logger.Warn("the configuration keeps its last value", "error", err)
+			}
+			if !started {
+				if first <- err; err != nil {
+					return
+				}
+				started = true
+			}
+		}
+		if !started {
+			first <- c.recipe.wrap("get", cmp.Or(ctx.Err(), ErrClosed))
+		}
+	}()
+}
+
+func (c *Config[T]) read(ctx context.Context) (value T, seen observation) {
+	seen.err = c.recipe.do(ctx, "get", func(ctx context.Context) error {
+		entry, wait, err := c.recipe.client.store.Get(ctx, c.recipe.path)
+		if err != nil {
+			return err
+		}
+		if seen.revision, seen.wait = entry.Revision, wait; !entry.Exists() {
+			return ErrNotFound
+		}
+		value, err = decodeValue[T](entry.Value)
+		return err
+	})
+	return value, seen
+}
+
+func encodeValue[T any](value T) ([]byte, error) {
+	switch v := any(&value).(type) {
+	case *string:
+		return []byte(*v), nil
+	case *[]byte:
+		return *v, nil
+	case *time.Duration:
+		return []byte(v.String()), nil
+	case textValue:
+		return v.MarshalText()
+	}
+	return json.Marshal(value)
+}
+
+// textValue is a type with a text form.
+type textValue interface {
+	encoding.TextMarshaler
+	encoding.TextUnmarshaler
+}
+
+// decodeValue ignores space around the value, such as the newline of a file, except for strings and bytes.
+func decodeValue[T any](data []byte) (value T, err error) {
+	trimmed := strings.TrimSpace(string(data))
+	switch v := any(&value).(type) {
+	case *string:
+		*v = string(data)
+	case *[]byte:
+		*v = data
+	case *time.Duration:
+		*v, err = time.ParseDuration(trimmed)
+	case textValue:
+		err = v.UnmarshalText([]byte(trimmed))
+	default:
+		err = json.Unmarshal(data, v)
+	}
+	if err != nil {
+		var zero T
+		return zero, fmt.Errorf("decode the value as %T: %w", zero, err)
+	}
+	return value, nil
+}

@@ -1,0 +1,22 @@
+// Package recipes has locks, elections, queues, barriers, counters, groups and configuration for ZooKeeper, etcd and
+// okapi. The same code works with each of them: only the URL given to [Open] differs.
+//
+// Each recipe stores what its counterpart in Curator, kazoo or etcd's client stores. So programs that use those
+// libraries can share a lock or a queue with programs that use this package. See [Layout].
+//
+// # Names
+//
+// A name is a path, such as /locks/billing. Missing parents are made. Use a name for one recipe only, and put no recipe
+// below the name of another. On etcd without a prefix, a name may also be any other key.
+//
+// # Faults
+//
+// A call waits for the servers, and repeats what is safe to repeat, until its context ends. Give it a deadline if it
+// must not wait for ever. A write that is not safe to repeat returns [ErrUnknownOutcome] when its answer is lost.
+//
+// A lock can be lost at any time, for example when the network fails. So locking returns a [Hold], whose context ends
+// before another client can get the lock. Do the work under that context.
+//
+// All methods are safe for concurrent use. Each call of Lock, Acquire or Campaign is a contender of its own, also
+// within one client. So no lock is reentrant.
+package recipes

@@ -1,0 +1,119 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/status"
+
+	"github.com/okapi-kv/okapi/recipes/internal/store"
+)
+
+// pingInterval is the shortest time between pings that gRPC allows. They find a server that hangs.
+const pingInterval = 10 * time.Second
+
+// connect sets the client. Only a login needs a server for that.
+func (s *Store) connect() {
+	reconnect := grpc.ConnectParams{
+		// Servers that start again give each lease its whole TTL. Several attempts fit into that.
+		Backoff:           backoff.Config{BaseDelay: s.config.TTL / 100, Multiplier: 2, Jitter: 0.8, MaxDelay: s.config.TTL / 6},
+		MinConnectTimeout: s.config.TTL,
+	}
+	config := clientv3.Config{
+		Context: s.ctx, Endpoints: s.config.Servers, TLS: s.config.TLS, Username: s.config.User, Password: s.config.Password,
+		DialKeepAliveTime: pingInterval, DialKeepAliveTimeout: s.config.TTL / 2,
+		DialOptions: []grpc.DialOption{grpc.WithConnectParams(reconnect)},
+		// The retries of repeat take the place of the client's, which do not slow down.
+		MaxUnaryRetries: 2, Logger: zap.NewNop(),
+	}
+	for pause := (store.Backoff{Max: s.config.TTL}); ; {
+		client, err := clientv3.New(config)
+		if err == nil {
+			s.client = client
+			close(s.connected)
+			return
+		}
+		s.mu.Lock()
+		s.loginErr = fmt.Errorf("log in as %s: %w", s.config.User, err)
+		s.mu.Unlock()
+		if pause.Wait(s.ctx) != nil {
+			return
+		}
+	}
+}
+
+// awaitConnection waits until there is a connection to a server. It fails at once if the login is refused.
+func (s *Store) awaitConnection(ctx context.Context) error {
+	for waiting := true; waiting; {
+		select {
+		case <-s.connected:
+			waiting = false
+		case <-ctx.Done():
+			return s.noContact(ctx)
+		case <-time.After(s.config.TTL / 100):
+			s.mu.Lock()
+			err := s.loginErr
+			s.mu.Unlock()
+			if isRefusal(err) {
+				return err
+			}
+		}
+	}
+	conn := s.client.ActiveConnection()
+	for state := conn.GetState(); state != connectivity.Ready; state = conn.GetState() {
+		if conn.Connect(); !conn.WaitForStateChange(ctx, state) {
+			return s.noContact(ctx)
+		}
+	}
+	return ctx.Err()
+}
+
+func (s *Store) noContact(ctx context.Context) error {
+	return fmt.Errorf("%w: no connection to etcd at %s", ctx.Err(), strings.Join(s.config.Servers, ", "))
+}
+
+// repeat makes a call that is safe to repeat, until a server has answered it. The first attempts have little time,
+// because the next one goes to another server.
+func (s *Store) repeat(ctx context.Context, call func(context.Context) error) error {
+	pause := store.Backoff{Max: s.config.TTL / 4}
+	for limit := s.config.TTL / 5; ; limit = min(limit+limit/4, time.Minute) {
+		if err := s.awaitConnection(ctx); err != nil {
+			return err
+		}
+		attempt, cancel := context.WithTimeout(clientv3.WithRequireLeader(ctx), limit)
+		err := call(attempt)
+		cancel()
+		if err == nil || isRefusal(err) {
+			return err
+		}
+		if pause.Wait(ctx) != nil {
+			if errors.Is(err, ctx.Err()) {
+				return err
+			}
+			return fmt.Errorf("%w: %v", ctx.Err(), err)
+		}
+	}
+}
+
+// isRefusal reports whether a server has answered that it does not do a request.
+func isRefusal(err error) bool {
+	code := status.Code(err)
+	if known, is := errors.AsType[rpctypes.EtcdError](err); is {
+		code = known.Code()
+	}
+	switch code {
+	case codes.OK, codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.Unknown, codes.Internal:
+		return false
+	}
+	return !errors.Is(err, rpctypes.ErrTooManyRequests)
+}

@@ -1,0 +1,122 @@
+package recipes
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"sync"
+
+	"github.com/okapi-kv/okapi/recipes/internal/store"
+)
+
+// Item is an item of a queue that this client has claimed.
+type Item struct {
+	// Value is what the producer has put.
+	Value []byte
+
+	claim *Hold
+	// done takes the item out of the queue.
+	done store.Op
+
+	mu sync.Mutex
+	// isDone is true after done has committed. maybeDone is true after a commit whose outcome is unknown.
+	isDone, maybeDone bool
+}
+
+// Context returns a context that ends before another consumer can get the item. It is like [Hold.Context].
+func (it *Item) Context() context.Context { return it.claim.Context() }
+
+// Done deletes the item from the queue. It may be called more than once.
+//
+// It returns [ErrLost] if the claim was lost, so that another consumer gets the item. It returns [ErrUnknownOutcome] if
+// an answer was lost, and then ctx or the claim has ended. If ctx has ended, call Done again, or Release.
+func (it *Item) Done(ctx context.Context) error {
+	it.mu.Lock()
+	defer it.mu.Unlock()
+	if it.isDone {
+		return nil
+	}
+	err := it.claim.recipe.do(ctx, "finish an item of", it.commit)
+	if it.isDone = err == nil; it.isDone {
+		_ = it.claim.Release(ctx) // The claim is of no use any more, so losing it does no harm.
+	}
+	return err
+}
+
+// commit deletes the item while the claim exists. The claim stays until its release. So if a second attempt finds the
+// claim and no item, the first one has deleted the item.
+func (it *Item) commit(ctx context.Context) error {
+	h := it.claim
+	claimed := store.Op{Kind: store.Check, Path: h.entry.path, Was: h.entry.Entry}
+	for {
+		err := context.Cause(h.Context())
+		if err == nil {
+			_, err = h.lease.Commit(ctx, claimed, it.done)
+		}
+		if it.maybeDone && errors.Is(err, store.ErrConflict) {
+			_, err = h.lease.Commit(ctx, claimed)
+		}
+		switch {
+		case err == nil:
+			return nil
+		case errors.Is(err, ErrUnknownOutcome):
+			if it.maybeDone = true; ctx.Err() != nil {
+				return err
+			}
+		case it.maybeDone:
+			return errors.Join(ErrUnknownOutcome, ctx.Err())
+		case isAny(err, store.ErrConflict, store.ErrExpired, ErrLost):
+			h.lose(err)
+			return ErrLost
+		default:
+			return err
+		}
+	}
+}
+
+// Release gives up the claim, so that another consumer gets the item. After Done it does nothing, so it can be
+// deferred.
+func (it *Item) Release(ctx context.Context) error {
+	it.mu.Lock()
+	isDone := it.isDone
+	it.mu.Unlock()
+	if isDone {
+		return nil
+	}
+	return it.claim.Release(ctx)
+}
+
+// The frame of Curator's ItemSerializer is a version, each value after a mark and its length, and a last mark.
+const (
+	frameVersion = 0x00010001
+	frameValue   = 1
+	frameEnd     = 2
+)
+
+func frameItems(values [][]byte) []byte {
+	frame := binary.BigEndian.AppendUint32(nil, frameVersion)
+	for _, value := range values {
+		frame = append(binary.BigEndian.AppendUint32(append(frame, frameValue), uint32(len(value))), value...)
+	}
+	return append(frame, frameEnd)
+}
+
+// unframeItems returns the values of a frame. Curator's putMulti writes several. It returns nil if the bytes are no
+// frame.
+func unframeItems(frame []byte) (values [][]byte) {
+	if len(frame) < 4 || binary.BigEndian.Uint32(frame) != frameVersion {
+		return nil
+	}
+	rest := frame[4:]
+	for len(rest) >= 5 && rest[0] == frameValue {
+		size := uint64(binary.BigEndian.Uint32(rest[1:]))
+		if rest = rest[5:]; size > uint64(len(rest)) {
+			return nil
+		}
+		values, rest = append(values, rest[:size:size]), rest[size:]
+	}
+	if len(rest) != 1 || rest[0] != frameEnd {
+		return nil
+	}
+	return values
+}

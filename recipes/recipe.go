@@ -1,0 +1,157 @@
+package recipes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/okapi-kv/okapi/recipes/internal/store"
+)
+
+// recipe is what all recipes have: a client and a name.
+type recipe struct {
+	client *Client
+	name   string // as the user gave it
+	path   string // with the client's prefix
+	// invalid is the error of each call if an argument of the constructor is wrong.
+	invalid error
+}
+
+func (c *Client) recipe(name string) recipe {
+	r := recipe{client: c, name: name, path: c.prefix + name}
+	if anyKey := !c.layout.tree && c.prefix == ""; !anyKey || name == "" {
+		r.invalid = checkPath(name)
+	}
+	return r
+}
+
+// checkPath returns an error if ZooKeeper would not accept a path.
+func checkPath(path string) error {
+	rest, absolute := strings.CutPrefix(path, "/")
+	if !absolute {
+		return fmt.Errorf("the name %q does not begin with a slash", path)
+	}
+	for part := range strings.SplitSeq(rest, "/") {
+		if !isPathPart(part) {
+			return fmt.Errorf("the name %q has the invalid part %q", path, part)
+		}
+	}
+	return nil
+}
+
+// isPathPart reports whether a text may stand between two slashes of a path. The rule is that of ZooKeeper's PathUtils.
+func isPathPart(text string) bool {
+	return text != "" && text != "." && text != ".." && utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool {
+		return r == '/' || unicode.IsControl(r) || r >= 0xd800 && r <= 0xf8ff || r >= 0xfff0
+	})
+}
+
+// do is the frame of each call. It ends the context of f at Close, and adds the verb and the name to an error.
+func (r recipe) do(ctx context.Context, verb string, f func(context.Context) error) error {
+	if r.invalid != nil {
+		return fmt.Errorf("recipes: %s: %w", verb, r.invalid)
+	}
+	if !r.client.begin() {
+		return r.wrap(verb, ErrClosed)
+	}
+	defer r.client.active.Done()
+	both, cancel := store.Both(ctx, r.client.ctx)
+	defer cancel()
+	err := f(both)
+	if errors.Is(err, context.Canceled) && ctx.Err() == nil && r.client.ctx.Err() != nil {
+		if errors.Is(err, ErrUnknownOutcome) {
+			return r.wrap(verb, fmt.Errorf("%w: %w", ErrUnknownOutcome, ErrClosed))
+		}
+		err = ErrClosed
+	}
+	return r.wrap(verb, err)
+}
+
+func (r recipe) wrap(verb string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("recipes: %s %s: %w", verb, r.name, err)
+}
+
+// update replaces the value of the recipe's entry with the result of change. It calls change again if another client
+// writes in the meantime. The entry may be missing.
+func (r recipe) update(ctx context.Context, change func(store.Entry) ([]byte, error)) error {
+	for backoff := r.client.backoff(); ; {
+		was, _, err := r.client.store.Get(ctx, r.path)
+		if err != nil {
+			return err
+		}
+		op := store.Op{Kind: store.Create, Path: r.path, Was: was}
+		if was.Exists() {
+			op.Kind = store.Update
+		}
+		if op.Value, err = change(was); err != nil {
+			return err
+		}
+		if err := r.client.commitOnce(ctx, op); !errors.Is(err, store.ErrConflict) {
+			return err
+		}
+		if err := backoff.Wait(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// commitOnce commits an operation that makes its own condition false. So it is safe to send it again when an answer is
+// lost. If the condition is false then, the cause may be the first attempt, and the outcome stays unknown.
+func (c *Client) commitOnce(ctx context.Context, op store.Op) error {
+	first := c.store.Commit(ctx, op)
+	if !errors.Is(first, ErrUnknownOutcome) {
+		return first
+	}
+	if c.store.Commit(ctx, op) == nil {
+		return nil
+	}
+	return first
+}
+
+// ensure creates an entry unless it exists.
+func (c *Client) ensure(ctx context.Context, path string, value []byte) error {
+	for {
+		err := c.store.Commit(ctx, store.Op{Kind: store.Create, Path: path, Value: value})
+		if errors.Is(err, store.ErrConflict) {
+			return nil
+		}
+		if !errors.Is(err, ErrUnknownOutcome) || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// remove deletes an entry if it exists.
+func (c *Client) remove(ctx context.Context, path string) error {
+	for {
+		was, _, err := c.store.Get(ctx, path)
+		if err != nil || !was.Exists() {
+			return err
+		}
+		err = c.store.Commit(ctx, store.Op{Kind: store.Delete, Path: path, Was: was})
+		if !isAny(err, store.ErrConflict, ErrUnknownOutcome) || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// awaitEntry waits until an entry meets a condition. The entry may be missing.
+func (c *Client) awaitEntry(ctx context.Context, path string, condition func(store.Entry) bool) error {
+	for {
+		entry, wait, err := c.store.Get(ctx, path)
+		if err != nil || condition(entry) {
+			return err
+		}
+		if err := wait(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+func isMissing(entry store.Entry) bool { return !entry.Exists() }

@@ -1,0 +1,127 @@
+package recipes_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+
+	"github.com/okapi-kv/okapi/recipes"
+)
+
+type taker interface {
+	Take(ctx context.Context) (*recipes.Item, error)
+}
+
+// finish takes an item, and wants it to have a value.
+func finish(s site, q taker, want string) {
+	s.t.Helper()
+	item := must(q.Take(s.ctx))
+	equal(s.t, string(item.Value), want)
+	ok(s.t, item.Done(s.ctx))
+	ok(s.t, item.Done(s.ctx))
+	ok(s.t, item.Release(s.ctx))
+}
+
+func TestQueue(t *testing.T) {
+	everywhere(t, func(t *testing.T, s site) {
+		q := s.client().Queue("/jobs")
+		waiting := later(func() (*recipes.Item, error) { return q.Take(s.ctx) })
+		for _, value := range []string{"a", "", "c"} {
+			ok(t, q.Put(s.ctx, []byte(value)))
+		}
+		a := await(s, waiting).get(t)
+		equal(t, string(a.Value), "a")
+		finish(s, q, "")
+		finish(s, q, "c")
+		blocks(s, q.Take)
+		waiting = later(func() (*recipes.Item, error) { return q.Take(s.ctx) })
+		ok(t, a.Release(s.ctx))
+		again := await(s, waiting).get(t)
+		equal(t, string(again.Value), "a")
+		wantError(t, a.Done(s.ctx), recipes.ErrClosed)
+		ok(t, again.Done(s.ctx))
+		blocks(s, q.Take)
+	})
+}
+
+func TestPriorityQueue(t *testing.T) {
+	everywhere(t, func(t *testing.T, s site) {
+		q := s.client().PriorityQueue("/jobs")
+		for i, priority := range []int{999, 20, 3, 20, 0} {
+			ok(t, q.Put(s.ctx, fmt.Append(nil, i), priority))
+		}
+		for _, want := range []string{"4", "2", "1", "3", "0"} {
+			finish(s, q, want)
+		}
+		wantText(t, q.Put(s.ctx, nil, 1000), "from 0 to 999")
+	})
+}
+
+func TestConsumersShareAQueue(t *testing.T) {
+	everywhere(t, func(t *testing.T, s site) {
+		const consumers, each = 4, 6
+		queues := []*recipes.Queue{s.client().Queue("/jobs"), s.client().Queue("/jobs")}
+		var seen sync.Map
+		var all sync.WaitGroup
+		for i := range consumers {
+			all.Go(func() {
+				for range each {
+					item := must(queues[i%2].Take(s.ctx))
+					if _, twice := seen.LoadOrStore(string(item.Value), true); twice {
+						t.Errorf("the item %s came twice", item.Value)
+					}
+					if err := item.Done(s.ctx); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+		}
+		for i := range consumers * each {
+			ok(t, queues[0].Put(s.ctx, fmt.Append(nil, i)))
+		}
+		all.Wait()
+		blocks(s, queues[0].Take)
+	})
+}
+
+func TestItemOfACutOffConsumerComesBack(t *testing.T) {
+	everywhere(t, func(t *testing.T, s site) {
+		c, p := s.proxied(recipes.WithTTL(shortTTL))
+		q := s.client().Queue("/jobs")
+		ok(t, q.Put(s.ctx, []byte("a")))
+		first := must(c.Queue("/jobs").Take(s.ctx))
+		p.cut()
+		second := must(q.Take(s.ctx))
+		wantError(t, context.Cause(first.Context()), recipes.ErrLost)
+		p.heal()
+		wantError(t, first.Done(s.ctx), recipes.ErrLost)
+		wantError(t, first.Release(s.ctx), recipes.ErrLost)
+		ok(t, second.Done(s.ctx))
+	})
+}
+
+func TestQueueWithLostAnswers(t *testing.T) {
+	everywhere(t, func(t *testing.T, s site) {
+		c, p := s.proxied()
+		q := c.Queue("/jobs")
+		ok(t, q.Put(s.ctx, []byte("first")))
+		item := must(q.Take(s.ctx))
+		// Of the requests that may come now, only Done has the name of the item.
+		lost := p.loseAnswer(map[bool]string{true: "/jobs/entries/", false: "/jobs/"}[s.layout == recipes.Kazoo])
+		ok(t, item.Done(s.ctx))
+		await(s, lost)
+
+		p.loseAnswer("second")
+		if err := q.Put(s.ctx, []byte("second")); !errors.Is(err, recipes.ErrUnknownOutcome) {
+			t.Fatalf("got the error %v, want an unknown outcome", err)
+		}
+		ok(t, q.Put(s.ctx, []byte("last")))
+		item = must(q.Take(s.ctx))
+		if string(item.Value) == "second" {
+			item = must(q.Take(s.ctx))
+		}
+		equal(t, string(item.Value), "last")
+	})
+}
