@@ -17,7 +17,7 @@
 // # Invariants
 //
 //   - An id is never due before its whole TTL has passed since the last touch, because deadlines are rounded up and a
-//     tick never counts for more than one.
+//     tick never counts for more than one. Only Shorten is an exception.
 //   - A touch counts from the tick in which it happened. That may be an earlier tick, because reports of touches take
 //     time. A touch never shortens the time that is left.
 //   - A process that was paused advances by one tick when it wakes, however long the pause was. So it does not expire
@@ -148,6 +148,28 @@ func (l *Lessor) Tick() []Due {
 		e.frozen = true
 		due = append(due, Due{ID: id, Generation: e.generation})
 	}
+	return due
+}
+
+// Shorten takes ticks from the time that ids have left, as if these ticks had passed without a touch. It returns the
+// ids for which Remaining is 0 then, in the order given. They are frozen. It does nothing on a member that does not
+// lead.
+//
+// Shorten is for tests that move the clock of a member. It ends ids before their TTL has passed on a real clock.
+func (l *Lessor) Shorten(ids []int64, ticks int64) (due []Due) {
+	for _, id := range ids {
+		e := l.ids[id]
+		if !l.leading || e == nil || e.frozen {
+			continue
+		}
+		l.arm(id, e, min(e.deadline, l.now+e.ttl)-ticks) // without the extra time of Promote
+		if left, _ := l.Remaining(id); left == 0 {
+			l.disarm(e)
+			e.frozen = true
+			due = append(due, Due{ID: id, Generation: e.generation})
+		}
+	}
+	l.sweep()
 	return due
 }
 

@@ -362,3 +362,24 @@ func BenchmarkExpire100000AtOnce(b *testing.B) {
 		}
 	}
 }
+
+func TestShorten(t *testing.T) {
+	l := lessor.New(tickMS)
+	l.Set(1, 1000, 7)
+	l.Set(2, 3000, 8)
+	l.Set(3, 1000, 9)
+	if due := l.Shorten([]int64{1}, 100); due != nil {
+		t.Errorf("a member that does not lead got %v, want nothing", due)
+	}
+	l.Promote(5000) // This extra time must not delay the end.
+	if diff := cmp.Diff([]lessor.Due{{ID: 1, Generation: 7}}, l.Shorten([]int64{1, 2, 99}, 10)); diff != "" {
+		t.Errorf("due at once (-want +got):\n%s", diff)
+	}
+	if due := l.Shorten([]int64{1}, 10); due != nil || !l.Frozen(1) {
+		t.Errorf("an id that was due already: got %v and frozen %t, want nothing and true", due, l.Frozen(1))
+	}
+	want := map[int][]lessor.Due{21: {{ID: 2, Generation: 8}}, 61: {{ID: 3, Generation: 9}}}
+	if diff := cmp.Diff(want, run(l, 100)); diff != "" {
+		t.Errorf("due later, by tick (-want +got):\n%s", diff)
+	}
+}

@@ -39,6 +39,8 @@ type Options struct {
 	Disk            *Disk
 	Clock           clock.Clock
 	Logger          *slog.Logger
+	// Skipped is added to Clock where it stamps entries, and decides the end of TTL nodes. It is nil except in tests.
+	Skipped *clock.Offset
 	// TickMS is the heartbeat interval. A follower starts an election when it has heard of no leader for ElectionTicks
 	// and a random part.
 	TickMS        int64
@@ -285,6 +287,9 @@ func (r *Replica) SnapshotSent(to uint64, ok bool) {
 	r.opts.Metrics.SnapshotSent(to, ok)
 	r.inbox.put(consensus.SnapshotSent{To: to, OK: ok})
 }
+
+// wallMS is the time for entries, in milliseconds since the Unix epoch.
+func (r *Replica) wallMS() int64 { return r.opts.Clock.Now().Add(r.opts.Skipped.Get()).UnixMilli() }
 
 // monotonicMS is the time since the start; it never jumps.
 func (r *Replica) monotonicMS() int64 { return r.opts.Clock.Now().Sub(r.started).Milliseconds() }

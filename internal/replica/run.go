@@ -20,12 +20,13 @@ func (r *Replica) runLoop(ctx context.Context) error {
 	// members that have joined since, and look for members that have left.
 	history := r.node.Status().Commit
 	r.inbox.put(consensus.Begin{})
+	r.inbox.put(r.touched.take(r.monotonicMS)) // So a report can be confirmed before the first tick: see confirmAlone.
 	for {
 		inputs, ok := r.await(ctx, p, spare)
 		if !ok {
 			return nil
 		}
-		now := consensus.Time{WallMS: r.opts.Clock.Now().UnixMilli(), MonotonicMS: r.monotonicMS()}
+		now := consensus.Time{WallMS: r.wallMS(), MonotonicMS: r.monotonicMS()}
 		for _, in := range inputs {
 			r.node.Step(now, in, &fx)
 		}

@@ -29,10 +29,19 @@ func (r *Replica) runServing(ctx context.Context) error {
 			ready = true
 		}
 	}
+	r.confirmAlone(ctx)
 	if r.ReadIndex(ctx) == nil && r.stateGuard.await(ctx) {
 		close(r.serving)
 	}
 	return nil
+}
+
+// confirmAlone has the first report of touches confirmed, if this member is the only one. Clients must wait for that,
+// and the first tick would come long after such a member is ready. A question about a lease sends a report at once.
+func (r *Replica) confirmAlone(ctx context.Context) {
+	if s := r.Status(); s.Leads && len(s.Members.Members) == 1 {
+		_, _, _ = r.Leases.Remaining(ctx, 0) // It fails only if the member stops.
+	}
 }
 
 // NotServingReason says what a member that does not serve yet waits for, and what the user can do.

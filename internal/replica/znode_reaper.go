@@ -33,23 +33,26 @@ func (p *reaper) run(ctx context.Context) error {
 	}
 }
 
-// round proposes the deletions that are due, and waits for their outcome, so that rounds do not pile up.
-func (p *reaper) round(ctx context.Context) {
+// round proposes the deletions that are due, and waits for their outcome, so that rounds do not pile up. It reports
+// whether it has deleted a node.
+func (p *reaper) round(ctx context.Context) (deleted bool) {
 	var found []command.Reap
-	now := p.r.opts.Clock.Now().UnixMilli()
+	now := p.r.wallMS()
 	p.r.store.Read(func(v state.View) { found = state.Reapable(v, now, reapMax) })
-	settled := make(chan struct{}, len(found))
+	settled := make(chan bool, len(found))
 	for i := range found {
-		err := p.r.Submit(command.Caller{}, &found[i], func(state.Result, error) { settled <- struct{}{} })
+		err := p.r.Submit(command.Caller{}, &found[i], func(res state.Result, err error) { settled <- err == nil && res.Code == state.OK })
 		if err != nil {
-			return // it is stopping
+			return false // it is stopping
 		}
 	}
 	for range found {
 		select {
-		case <-settled:
+		case done := <-settled:
+			deleted = deleted || done
 		case <-ctx.Done():
-			return
+			return false
 		}
 	}
+	return deleted
 }

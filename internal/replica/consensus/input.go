@@ -135,6 +135,13 @@ type LeaseQuery struct {
 // CancelLeaseQuery says that no caller waits for the answers to a LeaseQuery any more.
 type CancelLeaseQuery struct{ Number uint64 }
 
+// ShortenLeases tells a leader to take Ticks from the time that sessions and leases have left. Only tests send it, when
+// they move the clock of a member.
+type ShortenLeases struct {
+	IDs   []int64
+	Ticks int64
+}
+
 // Transfer asks the leader to transfer leadership to another member. To 0 lets the leader choose.
 type Transfer struct{ To uint64 }
 
@@ -159,5 +166,6 @@ func (PeerExited) input()         {}
 func (Touched) input()            {}
 func (LeaseQuery) input()         {}
 func (CancelLeaseQuery) input()   {}
+func (ShortenLeases) input()      {}
 func (Transfer) input()           {}
 func (DiskSpace) input()          {}

@@ -13,7 +13,11 @@ const expiriesMax = 128
 // they may expire; 0 if there are none.
 func (k *leaseLeader) tick() (proof uint64) {
 	k.ticked = true
-	due := k.lessor.Tick()
+	return k.beginExpiry(k.lessor.Tick())
+}
+
+// beginExpiry returns the read that must confirm leadership before due may expire; 0 if due is empty.
+func (k *leaseLeader) beginExpiry(due []lessor.Due) (proof uint64) {
 	if len(due) == 0 {
 		return 0
 	}
@@ -37,4 +41,15 @@ func (m *Node) expireSome() {
 	for _, d := range m.leases.nextExpiries(m.opts.Limits.Expiries) {
 		m.enqueueInternal(&command.Expire{ID: d.ID, Generation: d.Generation, Term: m.term()})
 	}
+}
+
+// shortenLeases takes time from sessions and leases, if this member leads. Touches that it has not reported yet are
+// older than that, so they count first, and not again.
+func (m *Node) shortenLeases(in ShortenLeases) {
+	if !m.leads() {
+		return
+	}
+	m.sendReport()
+	clear(m.reporter.touched)
+	m.checkLeadership(m.leases.beginExpiry(m.leases.lessor.Shorten(in.IDs, in.Ticks)))
 }

@@ -222,6 +222,8 @@ func (m *Node) Step(now Time, in Input, fx *Effects) {
 		m.reporter.queries.add(in, now)
 	case CancelLeaseQuery:
 		m.reporter.queries.cancel(in.Number)
+	case ShortenLeases:
+		m.shortenLeases(in)
 	case Transfer:
 		m.transfer(in.To)
 	case DiskSpace:
