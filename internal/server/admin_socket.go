@@ -15,6 +15,9 @@ import (
 // server can open the socket. That user can read the data anyway, and so may do everything. For a member without a port
 // for etcd clients, the socket is the only way for these commands.
 func (m *member) runSocket(ctx context.Context, opened <-chan struct{}) error {
+	if m.embedded.inMemory() {
+		return nil
+	}
 	l, err := openOwnSocket(config.Socket(&m.cfg))
 	if err != nil && len(m.ports.clients)+len(m.ports.secureClients) > 0 {
 		m.log.Info("okapi's commands reach this member only at its ports, and not at the socket in its data directory", "reason", err)

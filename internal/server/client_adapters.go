@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"os"
 	"sync"
 	"time"
 
@@ -30,9 +31,13 @@ type etcdReplica struct {
 
 // newEtcdReplica returns the adapter. Backups leave so much disk space free that they never make the disk count as low.
 func newEtcdReplica(m *member) etcdReplica {
+	backups := etcdfile.Place{Folder: m.directory.Path, Reserve: m.cfg.DiskReserveBytes + m.cfg.DiskReserveBytes/2}
+	if m.embedded.inMemory() {
+		backups = etcdfile.Place{Folder: os.TempDir()} // The library for etcd's format needs a real file.
+	}
 	return etcdReplica{
 		Replica: m.replica, cluster: m.agreed.Derived, member: m.identity.MemberID, freeing: &m.freeing,
-		backups: etcdfile.Place{Folder: m.directory.Path, Reserve: m.cfg.DiskReserveBytes + m.cfg.DiskReserveBytes/2},
+		backups: backups,
 		files:   m.budget.Files,
 		saved:   func() { m.backedUp.Store(m.clock.Now().Unix()) },
 	}

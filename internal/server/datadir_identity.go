@@ -78,6 +78,7 @@ func (m *member) findIdentity(ctx context.Context) (err error) {
 	if m.tls, err = peerTLS(m.cfg, m.log); err != nil {
 		return err
 	}
+	m.embedded.noteJoining()
 	if m.refused != nil {
 		return m.rejoin(ctx)
 	}

@@ -27,19 +27,24 @@ func (m *member) runLevel(ctx context.Context) error {
 			return nil
 		case <-ticker.C:
 		}
-		status := m.replica.Status()
-		if !status.Leads {
-			continue
+		m.maybeRaiseLevel(ctx)
+	}
+}
+
+// maybeRaiseLevel raises the feature level if this member leads, and all members understand more.
+func (m *member) maybeRaiseLevel(ctx context.Context) {
+	status := m.replica.Status()
+	if !status.Leads {
+		return
+	}
+	limited, stop := context.WithTimeout(ctx, m.requestTimeout())
+	defer stop()
+	common := m.levelOfAll(limited, status.Members)
+	if common > m.level() {
+		_, err := m.replica.Propose(limited, command.Caller{}, &command.SetLevel{Level: common})
+		if err == nil {
+			m.log.Info("feature level raised: all members understand it", "feature_level", common)
 		}
-		limited, stop := context.WithTimeout(ctx, m.requestTimeout())
-		common := m.levelOfAll(limited, status.Members)
-		if common > m.level() {
-			_, err := m.replica.Propose(limited, command.Caller{}, &command.SetLevel{Level: common})
-			if err == nil {
-				m.log.Info("feature level raised: all members understand it", "feature_level", common)
-			}
-		}
-		stop()
 	}
 }
 

@@ -163,7 +163,7 @@ func (j *joiner) askUntilDecided(ctx context.Context) (clusterID, memberID uint6
 		switch {
 		case ctx.Err() != nil:
 			return 0, 0, ctx.Err()
-		case j.former.ClusterID == 0 && !j.restored && dataAppeared(j.founder.directory.Path):
+		case j.former.ClusterID == 0 && !j.restored && dataAppeared(j.founder.directory):
 			return 0, 0, errDataAppeared
 		case begins && !j.isOutdated(all):
 			return j.beginFounding()

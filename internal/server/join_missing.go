@@ -49,9 +49,9 @@ const (
 var errDataAppeared = errors.New("data have appeared in the data directory")
 
 // dataAppeared reports whether the data directory, which was empty at the start, has files now.
-func dataAppeared(folder string) bool {
-	_, err := cluster.Directory{FS: vfs.OS(), Path: config.CurrentFolder(folder)}.Load()
-	return !errors.Is(err, cluster.ErrNoIdentity) || etcdfile.IsDirectory(config.DataDirOf(folder))
+func dataAppeared(d cluster.Directory) bool {
+	_, err := cluster.Directory{FS: d.FS, Path: config.CurrentFolder(d.Path)}.Load()
+	return !errors.Is(err, cluster.ErrNoIdentity) || etcdfile.IsDirectory(config.DataDirOf(d.Path))
 }
 
 // Bootstrap ends the wait of a member for missing founders. It implements cli.Program.Bootstrap.

@@ -222,14 +222,14 @@ func TestListedName(t *testing.T) {
 // A member whose volume is mounted while it waits starts again with the data there.
 func TestDataAppear(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
-	if dataAppeared(dir) {
+	if dataAppeared(cluster.Directory{FS: vfs.OS(), Path: dir}) {
 		t.Error("there is no folder, and it has data")
 	}
 	a := missingFounders{names: "n1", stopChecks: func() {}}
-	if err := a.update(&config.Config{}, dir, []string{"n2"}); err != nil || dataAppeared(dir) {
+	if err := a.update(&config.Config{}, dir, []string{"n2"}); err != nil || dataAppeared(cluster.Directory{FS: vfs.OS(), Path: dir}) {
 		t.Errorf("its own note counts as data, %v", err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, cluster.IdentityFile), nil, 0o600); err != nil || !dataAppeared(dir) {
+	if err := os.WriteFile(filepath.Join(dir, cluster.IdentityFile), nil, 0o600); err != nil || !dataAppeared(cluster.Directory{FS: vfs.OS(), Path: dir}) {
 		t.Errorf("an identity is no data, %v", err)
 	}
 }

@@ -19,15 +19,22 @@ func (m *member) publish(ctx, core context.Context) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(core, cancel)()
+	if m.embedded != nil { // A test uses all features at once, and cannot wait for runLevel.
+		m.maybeRaiseLevel(ctx)
+	}
 	m.files.open(m)
 	poll := time.NewTicker(pollInterval)
 	defer poll.Stop()
+	var last command.Kind
 	for {
 		cmd := m.undeclared()
 		if cmd == nil {
 			return true
 		}
-		m.propose(ctx, cmd)
+		if m.propose(ctx, cmd) && cmd.Kind() != last { // Only a command that is repeated has to wait.
+			last = cmd.Kind()
+			continue
+		}
 		select {
 		case <-poll.C:
 		case <-ctx.Done():

@@ -12,6 +12,7 @@ import (
 // printReady logs that clients are served. For a person at a terminal, it also prints how to connect. A log in JSON is
 // read by programs, so nothing else is printed there.
 func (m *member) printReady() {
+	defer m.embedded.noteReady(m)
 	// The text is the same as in etcd. Tests that run servers in containers wait for it.
 	build := Build()
 	m.log.Info("ready to serve client requests", "version", build.Version, "revision", build.Revision)

@@ -31,6 +31,11 @@ func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writ
 // Run also starts the member again when that is needed: for example, after the member has replaced a wrong state by
 // that of another member.
 func Run(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer) error {
+	return run(ctx, cfg, log, out, nil)
+}
+
+// run is Run. embedded is nil for a member that has its own process.
+func run(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer, embedded *Embedded) error {
 	if reserve, fits := fitReserve(&cfg); !fits {
 		log.Warn("the disk is too small for --disk-reserve: okapi keeps less space free", "disk_reserve", cfg.DiskReserveBytes, "kept_free", reserve, "data_dir", cfg.DataDir)
 		cfg.DiskReserveBytes = reserve
@@ -41,7 +46,12 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer
 	}
 	var earlier earlierRuns
 	for {
-		err := runOnce(ctx, cfg, log, out, earlier)
+		m := &member{
+			cfg: cfg, log: log, out: out, clock: clock.Real{}, embedded: embedded, started: time.Now(),
+			directory: cluster.Directory{FS: disks{embedded.fileSystem()}, Path: config.DataFolder(&cfg)},
+			reloads:   earlier.reloads, refused: earlier.refused, seemsUnused: earlier.seemsUnused,
+		}
+		err := m.runOnce(ctx)
 		next, again := nextStart(err)
 		if !again || ctx.Err() != nil {
 			return explainOwner(err, &cfg, os.Geteuid())
@@ -98,15 +108,15 @@ func (p *earlierRuns) add(err error) {
 }
 
 // runOnce runs a member from one start to its end.
-func runOnce(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer, earlier earlierRuns) error {
-	m := &member{cfg: cfg, log: log, out: out, clock: clock.Real{}, directory: cluster.Directory{FS: disks{vfs.OS()}, Path: config.DataFolder(&cfg)}, reloads: earlier.reloads, refused: earlier.refused, seemsUnused: earlier.seemsUnused, started: time.Now()}
+func (m *member) runOnce(ctx context.Context) error {
 	defer m.close()
-	started := logSlowStart(log, m.directory.Path)
+	started := logSlowStart(m.log, m.directory.Path)
 	err := start(ctx, m.directory.Path, m.prepareDirectory, m.completeList, m.tryPorts, func() error { return m.findIdentity(ctx) }, m.makeBudget, m.listen, m.openDisk, m.count, m.build)
 	started()
 	if err != nil {
 		return err
 	}
+	m.embedded.noteListening(m)
 	m.log.Info("this member starts", "name", m.cfg.Name, "version", Build().Version, slog.GroupAttrs("settings", m.cfg.Given()...))
 	return m.run(ctx)
 }
@@ -165,9 +175,11 @@ func (m *member) run(stopRequest context.Context) error {
 	parts.run(func() error { return m.runPlan(core) })
 	parts.run(func() error { return m.runAddresses(core) })
 	parts.run(func() error { return m.runCompactor(core) })
-	parts.run(func() error {
-		return host.RunTrimmer(core, func() uint64 { return m.replica.Status().Applied })
-	})
+	if m.embedded == nil { // Otherwise the memory of the process belongs to another program.
+		parts.run(func() error {
+			return host.RunTrimmer(core, func() uint64 { return m.replica.Status().Applied })
+		})
+	}
 	stopBackups := m.runBackups(core)
 	clients, stopClients := context.WithCancel(ctx)
 	defer stopClients()

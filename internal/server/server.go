@@ -36,6 +36,8 @@ type member struct {
 	log   *slog.Logger
 	out   io.Writer
 	clock clock.Clock
+	// embedded is nil if the member has its own process.
+	embedded *Embedded
 
 	identity        cluster.Identity   // of this member, from its data directory
 	founding        cluster.Founding   // of a new cluster; empty if this member joins one
@@ -124,7 +126,7 @@ func (m *member) transportOptions() transport.Options {
 // replicaOptions returns the options of the replica.
 func (m *member) replicaOptions() replica.Options {
 	return replica.Options{
-		ID: m.identity.MemberID, Incarnation: m.starts, Disk: m.disk, Clock: m.clock, Logger: m.log,
+		ID: m.identity.MemberID, Incarnation: m.starts, Disk: m.disk, Clock: m.clock, Skipped: m.embedded.skipped(), Logger: m.log,
 		TickMS:          m.cfg.HeartbeatIntervalMS,
 		ElectionTicks:   int(m.cfg.ElectionTimeoutMS / m.cfg.HeartbeatIntervalMS),
 		SnapshotBytes:   uint64(m.cfg.SnapshotBytes),
