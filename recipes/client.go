@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,6 +22,7 @@ type Client struct {
 	settings settings
 	store    store.Store
 	layout   *layout
+	url      string
 	prefix   string
 	// ctx ends with the cause ErrClosed when Close begins.
 	ctx  context.Context
@@ -51,7 +54,8 @@ func Open(url string, options ...Option) (*Client, error) {
 		return nil, fmt.Errorf("recipes: %w", err)
 	}
 	s.Servers = servers
-	c := &Client{settings: s, prefix: prefix}
+	slices.Sort(servers)
+	c := &Client{settings: s, url: scheme + "://" + strings.Join(servers, ",") + prefix, prefix: prefix}
 	c.ctx, c.stop = context.WithCancelCause(context.Background())
 	c.close = sync.OnceValue(c.shutDown)
 	switch {
@@ -64,6 +68,9 @@ func Open(url string, options ...Option) (*Client, error) {
 	}
 	return c, nil
 }
+
+// String returns the client's URL, with all ports, and with the servers in order.
+func (c *Client) String() string { return c.url }
 
 // Close ends all calls, holds and memberships of the client. It waits at most 2 seconds for the servers. If they do not
 // answer, locks and memberships stay until their TTL is over.

@@ -1,0 +1,62 @@
+package recipes_test
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/okapi-kv/okapi/test/harness"
+)
+
+var goGet = flag.Bool("recipes.get", false, `get the module with "go get" from the last commit of this clone, into an empty module cache`)
+
+const module = "github.com/okapi-kv/okapi/recipes"
+
+// The README's program runs as it stands, in a new module.
+func TestReadme(t *testing.T) {
+	t.Parallel()
+	root, dir := must(harness.ProjectRoot()), t.TempDir()
+	readme := string(must(os.ReadFile(filepath.Join(root, "recipes", "README.md"))))
+	env := append(os.Environ(), "GOFLAGS=-mod=mod -modcacherw -buildvcs=false")
+	run := func(command ...string) string {
+		t.Helper()
+		cmd := exec.Command(command[0], command[1:]...)
+		cmd.Dir, cmd.Env = dir, env
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", command, err, out)
+		}
+		return strings.TrimSpace(string(out))
+	}
+	run("go", "mod", "init", "example.com/invoices")
+	if *goGet {
+		env = append(env, "GOPRIVATE=github.com/okapi-kv", "GOMODCACHE="+t.TempDir(), "GIT_ALLOW_PROTOCOL=file",
+			"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+root+".insteadOf", "GIT_CONFIG_VALUE_0=https://github.com/okapi-kv/okapi")
+		t.Log(run(strings.Fields(codeBlock(readme, "sh"))...))
+	} else {
+		run("go", "mod", "edit", "-require", module+"@v0.0.0", "-replace", module+"="+filepath.Join(root, "recipes"))
+		run("cp", filepath.Join(root, "recipes", "go.sum"), ".")
+	}
+	ok(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(codeBlock(readme, "go")), 0o644))
+	run("go", "build")
+	for _, name := range []string{"okapi,Curator", "okapi,etcd"} {
+		s := newSite(t, name)
+		for number := 1; number <= 2; number++ {
+			out := run("./invoices", s.scheme+"://"+s.address+s.prefix)
+			if t.Log(s.scheme, out); !strings.HasPrefix(out, fmt.Sprintf("invoice %d with the fencing number ", number)) {
+				t.Errorf("run %d has printed %q", number, out)
+			}
+		}
+	}
+}
+
+// codeBlock returns the first block of a language in a page.
+func codeBlock(page, language string) string {
+	_, rest, _ := strings.Cut(page, "```"+language+"\n")
+	block, _, _ := strings.Cut(rest, "```")
+	return block
+}
