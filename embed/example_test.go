@@ -3,7 +3,6 @@ package embed_test
 import (
 	"encoding/json"
 	"fmt"
-	"log"
 	"net/http"
 	"strings"
 	"time"
@@ -15,14 +14,14 @@ import (
 func ExampleNew() {
 	m, err := embed.New()
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	defer m.Close()
 
 	// Give m.ZooKeeperAddr() to a ZooKeeper client, m.EtcdAddr() to an etcd client, or use HTTP.
 	resp, err := http.Get(m.URL() + "/readyz")
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	defer resp.Body.Close()
 	fmt.Println(resp.Status)
@@ -32,14 +31,14 @@ func ExampleNew() {
 func ExampleMember_Advance() {
 	m, err := embed.New()
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	defer m.Close()
 	post(m.URL()+"/v3/lease/grant", `{"ID": 1, "TTL": 3600}`)
 
 	for range 2 {
 		if err := m.Advance(40 * time.Minute); err != nil {
-			log.Fatal(err)
+			panic(err)
 		}
 		fmt.Println(post(m.URL()+"/v3/lease/leases", `{}`)["leases"])
 	}
@@ -51,13 +50,13 @@ func ExampleMember_Advance() {
 func ExampleMember_Restart() {
 	m, err := embed.New()
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	defer m.Close()
 	post(m.URL()+"/v3/kv/put", `{"key": "YQ=="}`)
 
 	if err := m.Restart(); err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	fmt.Println(post(m.URL()+"/v3/kv/range", `{"key": "YQ=="}`)["count"])
 	// Output: 1
@@ -66,12 +65,12 @@ func ExampleMember_Restart() {
 func ExampleMember_NewLink() {
 	m, err := embed.New()
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	defer m.Close()
 	link, err := m.NewLink()
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 
 	link.Partition()
@@ -89,11 +88,11 @@ func post(url, body string) (answer map[string]any) {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	resp, err := client.Post(url, "application/json", strings.NewReader(body))
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	defer resp.Body.Close()
 	if err := json.NewDecoder(resp.Body).Decode(&answer); err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	return answer
 }

@@ -2,7 +2,6 @@ package embed_test
 
 import (
 	"fmt"
-	"log"
 	"net/http"
 	"net/url"
 	"os"
@@ -13,7 +12,7 @@ import (
 func ExampleStartEtcd() {
 	dir, err := os.MkdirTemp("", "etcd")
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	defer os.RemoveAll(dir)
 
@@ -25,18 +24,18 @@ func ExampleStartEtcd() {
 	cfg.InitialCluster = cfg.InitialClusterFromName(cfg.Name)
 	e, err := embed.StartEtcd(cfg)
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	defer e.Close()
 	select {
 	case <-e.Server.ReadyNotify():
 	case err := <-e.Err():
-		log.Fatal(err)
+		panic(err)
 	}
 
 	resp, err := http.Get("http://" + e.Clients[0].Addr().String() + "/readyz")
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	defer resp.Body.Close()
 	fmt.Println(resp.Status)
