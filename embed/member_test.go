@@ -56,13 +56,18 @@ func TestLeavesNothingBehind(t *testing.T) {
 
 // A four-letter word comes with the end of its sender's direction, as from netcat.
 func TestAnswerAfterHalfClose(t *testing.T) {
-	conn, err := net.Dial("tcp", embed.Start(t).ZooKeeperAddr())
-	must(t, err)
-	defer conn.Close()
-	_, err = io.WriteString(conn, "srvr")
-	must(t, errors.Join(err, conn.(*net.TCPConn).CloseWrite()))
-	if got, err := io.ReadAll(conn); err != nil || !strings.Contains(string(got), "Mode: standalone") {
-		t.Errorf("got %q, %v, want the mode standalone", got, err)
+	m := embed.Start(t)
+	for range 20 {
+		m.Partition() // So the end arrives right behind the word, and mostly before the answer.
+		conn, err := net.Dial("tcp", m.ZooKeeperAddr())
+		must(t, err)
+		defer conn.Close()
+		_, err = io.WriteString(conn, "srvr")
+		must(t, errors.Join(err, conn.(*net.TCPConn).CloseWrite()))
+		m.Heal()
+		if got, err := io.ReadAll(conn); err != nil || !strings.Contains(string(got), "Mode: standalone") {
+			t.Fatalf("got %q, %v, want the mode standalone", got, err)
+		}
 	}
 }
 

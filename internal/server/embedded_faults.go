@@ -18,6 +18,7 @@ import (
 // address of its connection.
 func (e *Embedded) Advance(ctx context.Context, d time.Duration, alive func(client netip.AddrPort) bool) error {
 	m := e.serving.Load()
+	leases := m.listLeases() // first, so that a session that opens meanwhile is not taken for one without a client
 	spared := map[int64]bool{}
 	if m.usage.connections != nil {
 		for _, c := range m.usage.connections() {
@@ -25,7 +26,7 @@ func (e *Embedded) Advance(ctx context.Context, d time.Duration, alive func(clie
 		}
 	}
 	var ids []int64
-	for _, l := range m.listLeases() {
+	for _, l := range leases {
 		if !spared[l.ID] {
 			ids = append(ids, l.ID)
 		}

@@ -96,7 +96,8 @@ func TestProgramRestarts(t *testing.T) {
 	t.Setenv("ETCD_MAX_TXN_OPS", "not a number")
 	t.Setenv("OKAPI_LISTEN_ZOOKEEPER", "not an address")
 	cfg := newConfig(t)
-	e := start(t, cfg)
+	e, err := embed.StartEtcd(cfg) // etcd's Close must not be called twice.
+	must(t, err)
 	c := connect(t, e, nil)
 	put, err := c.Put(t.Context(), "/zk/a", "1") // a plain key, although okapi keeps znodes there by default
 	must(t, err)
