@@ -29,13 +29,7 @@ func (b *Barrier) Remove(ctx context.Context) error {
 // Wait returns when the barrier is not set, or when it was removed and set again.
 func (b *Barrier) Wait(ctx context.Context) error {
 	return b.recipe.do(ctx, "wait at", func(ctx context.Context) error {
-		var first int64
-		return b.recipe.client.awaitEntry(ctx, b.recipe.path, func(now store.Entry) bool {
-			if first == 0 {
-				first = now.Created
-			}
-			return !now.Exists() || now.Created != first
-		})
+		return b.recipe.client.awaitDeletion(ctx, b.recipe.path, 0)
 	})
 }
 
@@ -121,7 +115,7 @@ func (p *Participant) Leave(ctx context.Context) error {
 			if len(others) == 0 {
 				return b.recipe.client.remove(ctx, b.recipe.path+"/"+readyName)
 			}
-			if err := b.recipe.client.awaitEntry(ctx, b.folder()+"/"+others[0].Name, isMissing); err != nil {
+			if err := b.recipe.client.awaitDeletion(ctx, b.folder()+"/"+others[0].Name, others[0].Created); err != nil {
 				return err
 			}
 		}

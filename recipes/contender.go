@@ -131,7 +131,8 @@ func (c contention) win(ctx context.Context, lease store.Lease) (leasedEntry, er
 			return own, ErrLocked
 		}
 		// Each waiter watches another entry, so a release wakes only one of them.
-		if err := c.client.awaitEntry(ctx, c.folder+"/"+older[len(older)-1].Name, isMissing); err != nil {
+		previous := older[len(older)-1]
+		if err := c.client.awaitDeletion(ctx, c.folder+"/"+previous.Name, previous.Created); err != nil {
 			return own, err
 		}
 	}

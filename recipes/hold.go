@@ -120,8 +120,7 @@ func (h *Hold) confirmLease() {
 
 // watchEntry ends the hold when another client deletes its entry.
 func (h *Hold) watchEntry() {
-	err := h.recipe.client.awaitEntry(h.ctx, h.entry.path, func(now store.Entry) bool { return now.Created != h.entry.Created })
-	if err == nil {
+	if h.recipe.client.awaitDeletion(h.ctx, h.entry.path, h.entry.Created) == nil {
 		h.lose(errors.New("its entry is gone"))
 	}
 }

@@ -1,6 +1,7 @@
 package recipes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -154,4 +155,11 @@ func (c *Client) awaitEntry(ctx context.Context, path string, condition func(sto
 	}
 }
 
-func isMissing(entry store.Entry) bool { return !entry.Exists() }
+// awaitDeletion waits until an entry is deleted, even if another one of the same name follows at once. created is the
+// entry's Created. With 0, the entry is the one that exists now.
+func (c *Client) awaitDeletion(ctx context.Context, path string, created int64) error {
+	return c.awaitEntry(ctx, path, func(now store.Entry) bool {
+		created = cmp.Or(created, now.Created)
+		return !now.Exists() || now.Created != created
+	})
+}

@@ -3,6 +3,7 @@ package recipes_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"github.com/okapi-kv/okapi/recipes"
 	"github.com/okapi-kv/okapi/test/harness"
@@ -267,6 +269,45 @@ func TestErrorSaysThatNoServerAnswers(t *testing.T) {
 		})
 		ok(t, c.Close())
 	}
+}
+
+func TestClientFindsTheServerThatWorks(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"okapi,Curator", "okapi,etcd"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t, name)
+			a, b := newProxy(t, s.address), newProxy(t, s.address)
+			s.address = fmt.Sprint(a.listener.Addr(), ",", b.listener.Addr(), ",", harness.FreeAddress(t))
+			counter := s.client(recipes.WithTTL(shortTTL)).Counter("/n")
+			for _, hanging := range []*proxy{a, b, a} {
+				hanging.cut()
+				must(counter.Get(s.ctx))
+				hanging.heal()
+				must(counter.Get(s.ctx))
+			}
+		})
+	}
+}
+
+// etcd's Mutex has the same key each time. A waiter must not take the new key for the old one, which came before it.
+func TestHolderOfEtcdLocksAgainAtOnce(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "okapi,etcd")
+	c := s.etcd()
+	defer c.Close()
+	other := concurrency.NewMutex(must(concurrency.NewSession(c)), s.prefix+"/lock")
+	client, p := s.proxied()
+	ok(t, other.Lock(s.ctx))
+	waiter := later(func() (*recipes.Hold, error) { return client.Mutex("/lock").Lock(s.ctx) })
+	harness.Eventually(t, "two contenders", func() string { return s.wantEntries("/lock/", 2) })
+	p.cut()
+	ok(t, other.Unlock(s.ctx))
+	again := later(func() (bool, error) { return true, other.Lock(s.ctx) })
+	harness.Eventually(t, "two contenders again", func() string { return s.wantEntries("/lock/", 2) })
+	p.heal()
+	ok(t, await(s, waiter).get(t).Release(s.ctx))
+	await(s, again).get(t)
 }
 
 func TestLogin(t *testing.T) {

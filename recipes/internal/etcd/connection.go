@@ -22,7 +22,7 @@ import (
 // pingInterval is the shortest time between pings that gRPC allows. They find a server that hangs.
 const pingInterval = 10 * time.Second
 
-// connect sets the client. Only a login needs a server for that.
+// connect sets the client, and keeps it connected. Only a login needs a server before the client is set.
 func (s *Store) connect() {
 	reconnect := grpc.ConnectParams{
 		// Servers that start again give each lease its whole TTL. Several attempts fit into that.
@@ -40,7 +40,9 @@ func (s *Store) connect() {
 		client, err := clientv3.New(config)
 		if err == nil {
 			s.client = client
+			s.leaveServer(time.Time{})
 			close(s.connected)
+			s.keepConnected()
 			return
 		}
 		s.mu.Lock()
@@ -49,6 +51,50 @@ func (s *Store) connect() {
 		if pause.Wait(s.ctx) != nil {
 			return
 		}
+	}
+}
+
+// keepConnected goes on to the next server whenever the current one cannot be reached.
+//
+// The client knows one server at a time. With all of them it would keep a connection to each, and send each third call
+// to a server that hangs.
+func (s *Store) keepConnected() {
+	conn := s.client.ActiveConnection()
+	for pause := (store.Backoff{Max: s.config.TTL / 4}); s.ctx.Err() == nil; {
+		began := time.Now()
+		connecting, cancel := context.WithTimeout(s.ctx, s.config.TTL/3)
+		state := conn.GetState()
+		for ; state != connectivity.Ready && state != connectivity.TransientFailure; state = conn.GetState() {
+			if conn.Connect(); !conn.WaitForStateChange(connecting, state) {
+				break
+			}
+		}
+		cancel()
+		if state == connectivity.Ready {
+			pause.Reset()
+			conn.WaitForStateChange(s.ctx, state)
+		} else if pause.Wait(s.ctx) == nil && conn.GetState() != connectivity.Ready {
+			s.leaveServer(began)
+		}
+	}
+}
+
+// leaveServer goes on to the next server, unless that has happened since a time.
+func (s *Store) leaveServer(since time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.switched.After(since) {
+		s.server = (s.server + 1) % len(s.config.Servers)
+		s.client.SetEndpoints(s.config.Servers[s.server])
+		s.switched = time.Now()
+	}
+}
+
+// noteFailure leaves a server at which a call has failed for a fifth of the TTL. It may hang, or be cut off from the
+// others. An election takes less time, so that it does not make all clients connect again.
+func (s *Store) noteFailure(began time.Time) {
+	if before := time.Now().Add(-s.config.TTL / 5); !began.After(before) {
+		s.leaveServer(before)
 	}
 }
 
@@ -71,7 +117,7 @@ func (s *Store) awaitConnection(ctx context.Context) error {
 	}
 	conn := s.client.ActiveConnection()
 	for state := conn.GetState(); state != connectivity.Ready; state = conn.GetState() {
-		if conn.Connect(); !conn.WaitForStateChange(ctx, state) {
+		if !conn.WaitForStateChange(ctx, state) {
 			return s.noContact(ctx)
 		}
 	}
@@ -85,7 +131,7 @@ func (s *Store) noContact(ctx context.Context) error {
 // repeat makes a call that is safe to repeat, until a server has answered it. The first attempts have little time,
 // because the next one goes to another server.
 func (s *Store) repeat(ctx context.Context, call func(context.Context) error) error {
-	pause := store.Backoff{Max: s.config.TTL / 4}
+	began, pause := time.Now(), store.Backoff{Max: s.config.TTL / 4}
 	for limit := s.config.TTL / 5; ; limit = min(limit+limit/4, time.Minute) {
 		if err := s.awaitConnection(ctx); err != nil {
 			return err
@@ -96,7 +142,7 @@ func (s *Store) repeat(ctx context.Context, call func(context.Context) error) er
 		if err == nil || isRefusal(err) {
 			return err
 		}
-		if pause.Wait(ctx) != nil {
+		if s.noteFailure(began); pause.Wait(ctx) != nil {
 			if errors.Is(err, ctx.Err()) {
 				return err
 			}

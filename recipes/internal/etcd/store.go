@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"path"
 	"sync"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -29,11 +31,14 @@ type Store struct {
 	mu       sync.Mutex
 	loginErr error // why client is not set yet
 	leases   map[*lease]bool
+	// server is the index of the current server, and switched says since when.
+	server   int
+	switched time.Time
 }
 
 // New returns a store, which connects in the background.
 func New(config store.Config) *Store {
-	s := &Store{config: config, connected: make(chan struct{}), leases: map[*lease]bool{}}
+	s := &Store{config: config, connected: make(chan struct{}), leases: map[*lease]bool{}, server: rand.N(len(config.Servers))}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.run(s.connect)
 	return s
@@ -91,15 +96,18 @@ func (s *Store) Commit(ctx context.Context, ops ...store.Op) error {
 // commit does the operations as one transaction, and returns its revision. New keys get the lease.
 func (s *Store) commit(ctx context.Context, ops []store.Op, lease clientv3.LeaseID) (int64, error) {
 	conditions, writes := translate(ops, lease)
-	backoff := store.Backoff{Max: s.config.TTL / 4}
+	began, backoff := time.Now(), store.Backoff{Max: s.config.TTL / 4}
 	for {
 		// Without a connection, the call would wait and then fail as if it had been sent.
 		if err := s.awaitConnection(ctx); err != nil {
 			return 0, err
 		}
-		attempt, cancel := context.WithTimeout(clientv3.WithRequireLeader(ctx), s.config.TTL)
+		attempt, cancel := context.WithTimeout(clientv3.WithRequireLeader(ctx), s.config.TTL/2)
 		done, err := s.client.Txn(attempt).If(conditions...).Then(writes...).Commit()
 		cancel()
+		if err != nil && !isRefusal(err) {
+			s.noteFailure(began)
+		}
 		switch {
 		case err == nil && done.Succeeded:
 			return done.Header.Revision, nil
