@@ -31,6 +31,7 @@ const (
 	LayoutKitex            = "kitex"
 	LayoutKratos           = "kratos"
 	LayoutNerve            = "nerve"
+	LayoutOkapi            = "okapi"
 	LayoutPatroni          = "patroni"
 	LayoutServerSet        = "serverset"
 	LayoutSkyDNS           = "skydns"
@@ -42,6 +43,8 @@ const (
 type Instance struct {
 	// Name is the znode or key of its entry.
 	Name Name `json:"name"`
+	// Layout is the layout of its entry. It is empty within a Service, which has it for all instances.
+	Layout string `json:"layout,omitempty"`
 	// Endpoints are its addresses, each a URL, a host and port, or a host. It is empty if the entry has none.
 	Endpoints []string `json:"endpoints"`
 	// Status is InstanceUp, unless the entry says something else.
@@ -61,6 +64,37 @@ type Instance struct {
 const (
 	InstanceUp         = "up"
 	InstanceStarting   = "starting"
+	InstanceDraining   = "draining"
 	InstanceDown       = "down"
 	InstanceUnreadable = "unreadable"
 )
+
+// InstanceList has the instances of all services with one name, whatever their layouts.
+type InstanceList struct {
+	Name string `json:"name"`
+	// DNSLabel stands for the name in DNS: LABEL.svc.DOMAIN.
+	DNSLabel  string     `json:"dns_label"`
+	Instances []Instance `json:"instances"`
+	// Partial says that entries that do not expire may be missing: see Service.
+	Partial bool `json:"partial,omitempty"`
+	// Stale says that the member has no contact with a quorum, so the list may be out of date. AgeMS is then the time
+	// since its last contact.
+	Stale bool  `json:"stale"`
+	AgeMS int64 `json:"age_ms,omitempty"`
+}
+
+// Registration registers an instance of a service, or changes it. Fields that are missing keep their values.
+type Registration struct {
+	// TTL is a duration such as 10s. The instance ends if it is not registered again within that time. Without a TTL,
+	// the instance must exist, and is not renewed.
+	TTL string `json:"ttl,omitempty"`
+	// Address is a host, with or without a port. A new instance without one gets the IP address of the caller.
+	Address string `json:"address,omitempty"`
+	// Port without an Address stands for this port at the IP address of the caller.
+	Port   *int    `json:"port,omitempty"`
+	Status string  `json:"status,omitempty"`
+	Weight *int    `json:"weight,omitempty"`
+	Zone   *string `json:"zone,omitempty"`
+	// Metadata are added to those of the instance. An empty value removes its key.
+	Metadata map[string]string `json:"metadata,omitempty"`
+}

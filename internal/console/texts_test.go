@@ -16,7 +16,7 @@ var apiWords = []string{
 	"implicit",            // kinds of items
 	"learner", "observer", // roles of members
 	"election", "leader key", "read-write lock", "semaphore", // kinds of locks
-	"down", "starting", "unreadable", // states of instances
+	"down", "draining", "starting", "unreadable", // states of instances
 }
 
 func translations(t *testing.T) (chinese map[string]string) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/api"
@@ -105,6 +106,7 @@ func onePerAddress(all []api.Instance) (merged []api.Instance) {
 		if in.Since.After(merged[at].Since) {
 			in, merged[at] = merged[at], in
 		}
+		merged[at].Endpoints = slices.Clip(merged[at].Endpoints) // They belong to a Decoded.
 		for _, one := range in.Endpoints {
 			merged[at].Endpoints = addEndpoint(merged[at].Endpoints, one)
 		}

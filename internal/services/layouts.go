@@ -26,8 +26,10 @@ type place struct {
 	certain bool
 }
 
-// layouts are tried in this order. Those with a place of their own come before those that may be anywhere.
+// layouts are tried in this order. Those with a place of their own come before those that may be anywhere. But okapi's
+// own is the first: its services may have any name, and its values are also those of Curator and gRPC.
 var layouts = []layout{
+	{api.LayoutOkapi, anyFolder, okapiInstance},
 	{api.LayoutDubbo, dubboPlace, dubboProvider},
 	{api.LayoutKafka, kafkaPlace, kafkaBroker},
 	{api.LayoutSolr, solrPlace, solrNode},
@@ -63,7 +65,7 @@ func PersistentFolders() []Folder {
 		{Name: api.Name{Key: skyDNSRoot + "/"}},
 		{Name: api.Name{Key: goMicroRoot + "/"}},
 		{Name: api.Name{Path: skyDNSRoot}},
-		{Name: api.Name{Path: "/services"}, Depth: 2},
+		{Name: api.Name{Path: Root}, Depth: 2},
 	}
 }
 

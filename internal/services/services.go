@@ -22,6 +22,8 @@ type Entry struct {
 	Owner int64
 	// Since is when the entry was created; zero if it is not known.
 	Since time.Time
+	// Seq is the sequence number of its last change; 0 if it is not known. Decoding does not use it.
+	Seq uint64
 	// Companion is the value of the item that CompanionOf names; nil if there is none.
 	Companion []byte
 }
@@ -36,16 +38,62 @@ const valueBytesMax = 256 << 10
 // An entry that does not decode is an unreadable instance if its place belongs to a service: either the place alone
 // proves the layout, or another entry there has it.
 func Find(entries []Entry) []api.Service {
-	sorted := make([]*entry, len(entries))
+	all := make([]*Decoded, len(entries))
 	for i := range entries {
-		sorted[i] = newEntry(&entries[i])
+		all[i] = Decode(entries[i])
 	}
-	slices.SortFunc(sorted, func(a, b *entry) int { return compareNames(a.Name, b.Name) })
-	c := catalog{byKey: map[serviceKey]*api.Service{}, first: map[serviceKey]*api.Service{}}
-	for _, e := range slices.DeleteFunc(sorted, c.addDecoded) {
-		c.addUnreadable(e)
+	return Group(all)
+}
+
+// Decoded is an entry with the result of decoding it. It never changes, so it can be kept as long as the entry stays
+// the same.
+type Decoded struct {
+	*entry
+	// service is that of the first layout that decodes the entry. instance is nil if there is none.
+	service  serviceKey
+	instance *api.Instance
+}
+
+// Decode is the first step of Find, for one entry. The result refers to the entry's value.
+func Decode(from Entry) *Decoded {
+	e := newEntry(&from)
+	if len(e.Value) > valueBytesMax || len(e.Companion) > valueBytesMax {
+		return &Decoded{entry: e}
 	}
+	for _, l := range layouts {
+		p, is := l.place(e)
+		if !is {
+			continue
+		}
+		if in, ok := l.decode(e); ok {
+			return &Decoded{e, serviceKey{l.name, e.nameAt(p.folder), cmp.Or(in.service, p.service)}, new(in.bounded(e))}
+		}
+	}
+	return &Decoded{entry: e}
+}
+
+// IsOff reports whether the entry is an instance that says that it is not up.
+func (d *Decoded) IsOff() bool { return d.instance != nil && d.instance.Status != api.InstanceUp }
+
+// Group is the second step of Find. The services share the endpoints and tags of the entries: do not change them.
+func Group(all []*Decoded) []api.Service {
+	c := newCatalog()
+	c.assign(all, func(s *api.Service, d *Decoded) {
+		if d.instance == nil {
+			s.Instances = append(s.Instances, instance{status: api.InstanceUnreadable}.bounded(d.entry))
+		} else {
+			s.Instances = append(s.Instances, *d.instance)
+		}
+	})
 	return c.sorted()
+}
+
+// ByService returns the entries that Group would put into services, by the name of the service. Their order depends
+// only on the entries.
+func ByService(all []*Decoded) map[string][]*Decoded {
+	byName := map[string][]*Decoded{}
+	newCatalog().assign(all, func(s *api.Service, d *Decoded) { byName[s.Name] = append(byName[s.Name], d) })
+	return byName
 }
 
 // catalog collects services.
@@ -61,45 +109,46 @@ type serviceKey struct {
 	name   string
 }
 
-// addDecoded adds an entry with the first layout that decodes it. It returns false if there is none.
-func (c *catalog) addDecoded(e *entry) bool {
-	if len(e.Value) > valueBytesMax || len(e.Companion) > valueBytesMax {
-		return false
-	}
-	for _, l := range layouts {
-		p, is := l.place(e)
-		if !is {
-			continue
-		}
-		if in, ok := l.decode(e); ok {
-			p.service = cmp.Or(in.service, p.service)
-			s := c.service(l.name, e.nameAt(p.folder), p.service)
-			s.Instances = append(s.Instances, in.bounded(e))
-			return true
-		}
-	}
-	return false
+func newCatalog() *catalog {
+	return &catalog{byKey: map[serviceKey]*api.Service{}, first: map[serviceKey]*api.Service{}}
 }
 
-// addUnreadable adds an entry that no layout decodes, if its place belongs to a service.
-func (c *catalog) addUnreadable(e *entry) {
+// assign calls add for each entry that belongs to a service: first for those that decode, then for the others.
+func (c *catalog) assign(all []*Decoded, add func(*api.Service, *Decoded)) {
+	all = slices.SortedFunc(slices.Values(all), func(a, b *Decoded) int { return compareNames(a.Name, b.Name) })
+	for _, d := range all {
+		if d.instance != nil {
+			add(c.service(d.service.layout, d.service.at, d.service.name), d)
+		}
+	}
+	for _, d := range all {
+		if d.instance != nil {
+			continue
+		}
+		if s := c.serviceOfUnreadable(d.entry); s != nil {
+			add(s, d)
+		}
+	}
+}
+
+// serviceOfUnreadable returns the service at the place of an entry that no layout decodes; nil if there is none.
+func (c *catalog) serviceOfUnreadable(e *entry) *api.Service {
 	if e.Owner == 0 && len(e.Value) == 0 {
-		return // It is a folder.
+		return nil // It is a folder.
 	}
 	for _, l := range layouts {
 		p, is := l.place(e)
 		if !is {
 			continue
 		}
-		s := c.first[serviceKey{layout: l.name, at: e.nameAt(p.folder)}]
-		if s == nil && p.certain {
-			s = c.service(l.name, e.nameAt(p.folder), p.service)
+		if s := c.first[serviceKey{layout: l.name, at: e.nameAt(p.folder)}]; s != nil {
+			return s
 		}
-		if s != nil {
-			s.Instances = append(s.Instances, instance{status: api.InstanceUnreadable}.bounded(e))
-			return
+		if p.certain {
+			return c.service(l.name, e.nameAt(p.folder), p.service)
 		}
 	}
+	return nil
 }
 
 // service returns a service, and adds it if it is new.

@@ -93,6 +93,9 @@ var examples = []struct{ name, value, want string }{
 	{"/skydns/local/pay/x1", `{"host":"::1"}`, "skydns pay.local at /skydns/local/pay: up [::1] [name:x1.pay.local]"},
 	{"key:/skydns/local/pay/x2", `{"text":"heritage=external-dns"}`, ""},
 	{"key:/skydns/arpa/in-addr/10/0/0/5", `{"host":"pay.local"}`, ""},
+	{"/services/pay/a", `{"address":"h","port":80,"registrationTimeUTC":1,"Op":0,"Addr":"h:80","Metadata":{"k":"v"},"status":"draining","weight":5,"zone":"z"}`,
+		"okapi pay at /services/pay: draining [h:80] 5/z/ [k:v]"},
+	{"key:/services/pay/a", `{"address":"h","Addr":"h","status":"new"}`, "okapi pay at key:/services/pay/: down [h]"},
 	{"key:/skydns/config", `{"ttl":60}`, ""},
 }
 

@@ -400,6 +400,7 @@ export interface Service {
 
 export interface Instance {
   name: Name;
+  layout?: string;
   endpoints: string[] | null;
   status: string;
   weight?: number;
@@ -408,6 +409,25 @@ export interface Instance {
   tags?: Record<string, string>;
   since?: Time;
   owner?: string;
+}
+
+export interface InstanceList {
+  name: string;
+  dns_label: string;
+  instances: Instance[] | null;
+  partial?: boolean;
+  stale: boolean;
+  age_ms?: number;
+}
+
+export interface Registration {
+  ttl?: string;
+  address?: string;
+  port?: number;
+  status?: string;
+  weight?: number;
+  zone?: string;
+  metadata?: Record<string, string>;
 }
 
 export interface Session {
