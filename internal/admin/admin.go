@@ -80,6 +80,11 @@ type handlers struct {
 	audit         func(caller command.Caller, err error, fields ...string)
 	backupTurn    chan struct{} // holds one token while a backup is being written
 
+	catalog        *catalog
+	sinceConfirmed func() time.Duration
+	staleAfter     time.Duration
+	minLeaseTTL    int64
+
 	editBytesMax int64
 	// draining is closed when answers without an end, such as watches, must end.
 	draining <-chan struct{}
@@ -121,6 +126,13 @@ type Options struct {
 	WayBack WayBack
 	// Leases has data about sessions and leases that are not in the state.
 	Leases Leases
+	// MinLeaseTTL is the shortest TTL of a lease, in seconds.
+	MinLeaseTTL int64
+	// SinceConfirmed returns the time since a leader with a quorum last answered this member. If it is nil, lists of
+	// instances need a leader, as other lists do.
+	SinceConfirmed func() time.Duration
+	// ElectionTimeout says how long a change of leader may take.
+	ElectionTimeout time.Duration
 	// Audit records a request that did not become a command: it was refused before, or it changes the leader. fields
 	// are names and values in turn, the operation first. It may be nil.
 	Audit func(caller command.Caller, err error, fields ...string)
@@ -132,6 +144,8 @@ func New(o Options) http.Handler {
 	if d.audit = o.Audit; d.audit == nil {
 		d.audit = func(command.Caller, error, ...string) {}
 	}
+	d.catalog, d.sinceConfirmed, d.minLeaseTTL = newCatalog(o.Data), o.SinceConfirmed, o.MinLeaseTTL
+	d.staleAfter = staleElections * max(o.ElectionTimeout, time.Second)
 	d.editBytesMax = 2*cmp.Or(o.RequestBytesMax, 3<<19) + bodyBytesMax // An edit is larger as Base64 and JSON.
 	mux, items := http.NewServeMux(), itemHandlers{d}
 	d.handle(mux, "GET caller", d.caller)

@@ -78,14 +78,20 @@ func uncheckedUser(err error) Problem {
 	return Problem{Error: "the user could not be checked in time (" + err.Error() + "): try again", Code: "timeout"}
 }
 
-// noteRefusal records a refused change in the audit log. Its operation is the name of the request, or moveLeader.
+// noteRefusal records a refused change in the audit log. Its operation is the name of the request, or one of
+// moveLeader, register and deregister.
 func (d handlers) noteRefusal(r *http.Request, caller command.Caller, why error) {
 	operation := path.Base(r.URL.Path)
 	if operation == "leader" {
 		operation = "moveLeader"
 	}
-	if r.Method == http.MethodPost {
+	switch r.Method {
+	case http.MethodPost:
 		d.audit(caller, why, "operation", operation)
+	case http.MethodPut:
+		d.audit(caller, why, "operation", "register")
+	case http.MethodDelete:
+		d.audit(caller, why, "operation", "deregister")
 	}
 }
 

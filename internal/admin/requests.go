@@ -18,10 +18,13 @@ func Requests() map[string]auth.Request {
 		"POST edit": {Who: auth.PerItem, Cost: auth.Write, Budget: auth.Commands}, "POST restore": job, "POST remove": job, "POST copy": job, "POST move": job,
 		"GET sessions": {Who: auth.Managers, Cost: auth.Found, Budget: auth.Buffer}, "GET leases": walk, "GET locks": walk, "POST lock": {Who: auth.PerItem, Cost: auth.Write, Budget: auth.Leases},
 		"GET members": look, "POST members": manage, "POST leader": look, "GET status": look, "POST findings": look, "GET traffic": look, "GET rates": look, "GET follow": look, "POST follow": manage,
+		"GET services": walk, "GET services/{name}": wait,
+		"PUT services/{name}/instances/{id}":    {Who: auth.PerItem, Cost: auth.Writes, Budget: auth.Leases},
+		"DELETE services/{name}/instances/{id}": job,
+
 		"GET caller":   {Who: auth.AnyUser, Cost: auth.Little, Budget: auth.Unbounded},
 		"GET rights":   {Who: auth.Own, Cost: auth.Found, Budget: auth.Buffer},
 		"POST login":   {Who: auth.Everybody, Cost: auth.Hash, Budget: auth.Processors},
-		"GET services": walk,
 		"POST forget":  {Who: auth.Managers, Cost: auth.Found, Budget: auth.Commands},
 		"GET snapshot": {Who: auth.Copiers, Cost: auth.Whole, Budget: auth.Copies},
 	}

@@ -100,6 +100,17 @@ var routeRights = []routeRight{
 	{route: "GET leases", own: []string{"leases", "leases?id=e1", "leases?names=10"}},
 	{route: "GET locks", own: []string{"locks", "locks?name=/shut"}},
 	{route: "GET services", own: []string{"services", "services?name=key:shut/"}},
+	{route: "GET services/{name}", own: []string{"services/seen", "services/shut", "services/shut?watch=true"}},
+	{
+		route:  "PUT services/{name}/instances/{id}",
+		own:    []string{"services/open/instances/a?ttl=5s", "services/open/instances/a?zone=z"},
+		others: []string{"services/shut/instances/a?ttl=5s", "services/shut/instances/b?status=down", "services/seen/instances/a?ttl=5s", "services/seen/instances/b?status=down"},
+	},
+	{
+		route:  "DELETE services/{name}/instances/{id}",
+		own:    []string{"services/open/instances/a"},
+		others: []string{"services/shut/instances/b", "services/seen/instances/b"},
+	},
 	{
 		route:  "POST lock",
 		own:    []string{`lock {"name":"/open/lock",TURN}`, `lock {"name":"/open/lock",TURN,"leave":true}`, `lock {"name":"key:open/lock",TURN}`, `lock {"name":"key:open/lock",TURN,"leave":true}`},
@@ -156,7 +167,7 @@ func (noFollower) UndoEtcd(context.Context) (time.Duration, error) {
 }
 
 // guardedDoor is the API with authentication on. Ann may use the items below open, as far as access lists allow it, and
-// the key of the znode /one/single.
+// the key of the znode /one/single. She may use the service open, and read the service seen.
 type guardedDoor struct {
 	t       *testing.T
 	store   *store
@@ -189,6 +200,9 @@ func newGuardedDoor(t *testing.T) *guardedDoor {
 		&command.LeaseGrant{ID: 0xe1, TTL: 9}, &command.Put{Key: "open/job/e1", Lease: 0xe1}, &command.LeaseGrant{ID: 0xe2, TTL: 9}, &command.Put{Key: "shut/" + hidden + "/e2", Value: []byte(hidden), Lease: 0xe2},
 		&command.Put{Key: "shut/" + hidden + "/226", Value: []byte("h:1"), Lease: 0xe2}, &command.Put{Key: "/skydns/local/" + hidden + "/a", Value: []byte(`{"host":"h"}`)},
 		&command.Put{Key: kubernetesLeases + "a/b", Value: leaseJSON("", hidden)},
+		&command.ChangeRole{Action: command.GrantPermission, Name: "part", Key: "/zk/services/open/", End: "/zk/services/open0", Use: command.UseReadWrite},
+		&command.ChangeRole{Action: command.GrantPermission, Name: "part", Key: "/zk/services/seen/", End: "/zk/services/seen0", Use: command.UseRead},
+		&command.Put{Key: "/zk/services/shut/b", Value: instanceValue(hidden, "up")}, &command.Put{Key: "/zk/services/seen/b", Value: instanceValue("h", "up")},
 		&command.SetAuth{Enabled: true, TokenKey: [command.TokenKeySize]byte{7}},
 	} {
 		s.must(t, itself, c)

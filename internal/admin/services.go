@@ -2,6 +2,7 @@ package admin
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/api"
@@ -76,27 +77,38 @@ func (s *serviceSearch) readOwned(name api.Name) error {
 }
 
 func (s *serviceSearch) add(it *state.Item) {
-	s.entries = append(s.entries, services.Entry{Name: nameOf(it), Value: it.Data, Owner: it.Owner, Since: stamp(it.CreatedMS)})
+	s.entries = append(s.entries, entryOf(it))
+}
+
+func entryOf(it *state.Item) services.Entry {
+	return services.Entry{Name: nameOf(it), Value: it.Data, Owner: it.Owner, Since: stamp(it.CreatedMS), Seq: it.Seq}
 }
 
 // answer reads what is missing after the items with a session or lease, and sends the services.
 func (s *serviceSearch) answer(out *lines) {
-	for _, folder := range services.PersistentFolders() {
-		if out.failForeign(s.readPersistent(folder)) {
-			return
-		}
-	}
-	if out.failForeign(s.readCompanions()) {
+	if out.failForeign(s.readRest()) {
 		return
 	}
 	for _, one := range services.Find(s.entries) {
-		for _, folder := range s.partial {
-			one.Partial = one.Partial || isWithin(one.At, folder)
-		}
+		one.Partial = isWithinAny(one.At, s.partial)
 		if !out.send(&one) {
 			return
 		}
 	}
+}
+
+func isWithinAny(name api.Name, folders []api.Name) bool {
+	return slices.ContainsFunc(folders, func(folder api.Name) bool { return isWithin(name, folder) })
+}
+
+// readRest reads what is missing after the items with a session or lease.
+func (s *serviceSearch) readRest() error {
+	for _, folder := range services.PersistentFolders() {
+		if err := s.readPersistent(folder); err != nil {
+			return err
+		}
+	}
+	return s.readCompanions()
 }
 
 // readPersistent adds the items of a folder that have no session or lease.

@@ -45,6 +45,9 @@ func (h leaseHandlers) serve(mux *http.ServeMux) {
 	h.handle(mux, "GET leases", h.leases)
 	h.handle(mux, "GET locks", h.locks)
 	h.handle(mux, "GET services", h.services)
+	h.handle(mux, "GET services/{name}", h.instances)
+	h.handle(mux, "PUT services/{name}/instances/{id}", h.register)
+	h.handle(mux, "DELETE services/{name}/instances/{id}", h.deregister)
 	h.handle(mux, "POST lock", h.queue)
 }
 

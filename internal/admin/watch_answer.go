@@ -29,13 +29,17 @@ type watchAnswer struct {
 
 // newWatchAnswer makes the answer to a request. Call close before the handler returns.
 func newWatchAnswer(w http.ResponseWriter, r *http.Request) *watchAnswer {
-	a := &watchAnswer{out: newLines(w), events: strings.Contains(strings.Join(r.Header.Values("Accept"), ","), EventsType)}
+	a := &watchAnswer{out: newLines(w), events: acceptsEvents(r)}
 	if a.events {
 		a.out.contentType = EventsType
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Accel-Buffering", "no") // Otherwise nginx collects events.
 	}
 	return a
+}
+
+func acceptsEvents(r *http.Request) bool {
+	return strings.Contains(strings.Join(r.Header.Values("Accept"), ","), EventsType)
 }
 
 // newerOf returns the number of the change after which a watch begins, as text. The header comes first: a browser that
@@ -46,15 +50,20 @@ func newerOf(r *http.Request) string {
 
 // send sends a change. It returns false if the client does not read it.
 func (a *watchAnswer) send(c *api.Change) bool {
+	return a.sendValue(c.Number, c) // A ZooKeeper has no numbers.
+}
+
+// sendValue sends a value. Its event has an id, unless that is 0. It returns false if the client does not read it.
+func (a *watchAnswer) sendValue(id uint64, value any) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
 	case !a.events:
-		return a.out.send(c)
-	case c.Number == 0: // A ZooKeeper has no numbers.
-		return a.sendEventLocked("", c)
+		return a.out.send(value)
+	case id == 0:
+		return a.sendEventLocked("", value)
 	}
-	return a.sendEventLocked(fmt.Sprintf("id: %d\n", c.Number), c)
+	return a.sendEventLocked(fmt.Sprintf("id: %d\n", id), value)
 }
 
 // flush sends the header and what is buffered.

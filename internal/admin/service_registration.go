@@ -1,0 +1,375 @@
+package admin
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/auth"
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/services"
+	"github.com/okapi-kv/okapi/internal/telemetry"
+)
+
+// registration is a request that registers, changes or removes an instance of okapi's own registry.
+//
+// # Idea
+//
+// The instance is an ephemeral znode with a lease of its own. It is written through its key, as an etcd client would.
+// No member remembers anything, so each request may go to another member, and may be repeated.
+//
+// Each write compares the revision that was read, and the request begins again if that has changed. So a heartbeat
+// never undoes what a neighbour has reported at the same time.
+//
+// The id of the lease begins with a checksum of the path. A client library may have written the entry, with a lease
+// that also holds its locks. A request never renews or revokes such a lease.
+type registration struct {
+	leaseHandlers
+	caller      command.Caller
+	service, id string
+	callerIP    string
+
+	change api.Registration
+	ttl    int64 // in seconds; 0 if the request does not renew
+
+	// name is the entry, and key is how commands name it. If the tree has no keys, the entry is a plain key.
+	name api.Name
+	key  string
+	// spare is a lease that this request has granted, and that has no entry; 0 for none.
+	spare int64
+	// removed is the record of an entry that this request has deleted to give it another lease.
+	removed *services.Record
+}
+
+const (
+	// The limits of the TTL of an instance.
+	instanceTTLMin = 2 * time.Second
+	instanceTTLMax = 24 * time.Hour
+	// registrationBytesMax limits the body of a registration.
+	registrationBytesMax = 64 << 10
+	// leaseRandomBits is how many of the last bits of a lease's id are random.
+	leaseRandomBits = 31
+)
+
+// errEntryChanged says that the entry is not as it was read.
+var errEntryChanged = errors.New("the entry has changed")
+
+// register registers an instance, renews it or changes it. It answers with the instance.
+func (h leaseHandlers) register(w http.ResponseWriter, r *http.Request, caller command.Caller) {
+	g := h.newRegistration(r, caller)
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, registrationBytesMax))
+	if err != nil {
+		answerBadRequest(w, fmt.Errorf("the request cannot be read: %w", err))
+		return
+	}
+	if r.Body = io.NopCloser(bytes.NewReader(body)); len(body) > 0 && !decode(w, r, &g.change) {
+		return
+	}
+	if err := g.readParameters(r.URL.RawQuery); err != nil {
+		answerBadRequest(w, err)
+		return
+	}
+	var written services.Entry
+	if !g.run(w, r, func(ctx context.Context) (err error) { written, err = g.put(ctx); return err }) {
+		return
+	}
+	for _, service := range services.Find([]services.Entry{written}) {
+		service.Instances[0].Layout = service.Layout
+		answer(w, http.StatusOK, service.Instances[0])
+	}
+}
+
+// deregister removes an instance and its lease. It is no error if there is no such instance.
+func (h leaseHandlers) deregister(w http.ResponseWriter, r *http.Request, caller command.Caller) {
+	if g := h.newRegistration(r, caller); g.run(w, r, g.remove) {
+		answer(w, http.StatusOK, struct{}{})
+	}
+}
+
+func (h leaseHandlers) newRegistration(r *http.Request, caller command.Caller) *registration {
+	g := &registration{leaseHandlers: h, caller: caller, service: r.PathValue("name"), id: r.PathValue("id")}
+	if origin := auth.Origin(r.RemoteAddr); origin != nil {
+		g.callerIP = origin[0].ID
+	}
+	return g
+}
+
+// readParameters adds the parameters to the fields of the body, and reads the TTL.
+func (g *registration) readParameters(query string) error {
+	values, err := url.ParseQuery(query)
+	if err != nil {
+		return fmt.Errorf("the parameters cannot be read: %w", err)
+	}
+	for name := range values {
+		if err := setField(&g.change, name, values.Get(name)); err != nil {
+			return err
+		}
+	}
+	if g.change.TTL == "" {
+		return nil
+	}
+	ttl, err := time.ParseDuration(g.change.TTL)
+	if err != nil || ttl < instanceTTLMin || ttl > instanceTTLMax {
+		return fmt.Errorf("ttl %q: want a duration from %v to %v, such as 10s", telemetry.Short(g.change.TTL), instanceTTLMin, instanceTTLMax)
+	}
+	g.ttl = max(int64((ttl+time.Second-1)/time.Second), g.minLeaseTTL)
+	return nil
+}
+
+func setField(c *api.Registration, name, text string) (err error) {
+	switch key, isMetadata := strings.CutPrefix(name, "metadata."); {
+	case isMetadata:
+		if c.Metadata == nil {
+			c.Metadata = map[string]string{}
+		}
+		c.Metadata[key] = text
+	case name == "zone":
+		c.Zone = &text
+	case text == "": // In a script, this is mostly a variable that is not set.
+		return fmt.Errorf("the parameter %q has no value", telemetry.Short(name))
+	case name == "ttl":
+		c.TTL = text
+	case name == "address":
+		c.Address = text
+	case name == "status":
+		c.Status = text
+	case name == "port":
+		c.Port, err = parseNumber(name, text)
+	case name == "weight":
+		c.Weight, err = parseNumber(name, text)
+	default:
+		return fmt.Errorf("parameter %q: want ttl, address, port, status, weight, zone or metadata.KEY", telemetry.Short(name))
+	}
+	return err
+}
+
+func parseNumber(name, text string) (*int, error) {
+	n, err := strconv.Atoi(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s %q: want a number", name, telemetry.Short(text))
+	}
+	return &n, nil
+}
+
+// run repeats an attempt until the entry has not changed in between. It returns false if it has answered the request
+// with an error.
+func (g *registration) run(w http.ResponseWriter, r *http.Request, attempt func(context.Context) error) bool {
+	for _, name := range []string{g.service, g.id} {
+		if err := services.CheckName(name); err != nil {
+			answerBadRequest(w, err)
+			return false
+		}
+	}
+	// A client that goes away must not stop the request between two commands: a lease would be left.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), requestTimeout)
+	defer cancel()
+	err := g.data.ReadIndex(ctx)
+	if err != nil {
+		answer(w, http.StatusServiceUnavailable, Problem{Error: "there is no leader: start the other members", Code: "timeout"})
+		return false
+	}
+	g.locate()
+	for err = attempt(ctx); errors.Is(err, errEntryChanged) && ctx.Err() == nil; {
+		err = attempt(ctx)
+	}
+	g.revoke(ctx, g.spare)
+	if err == nil {
+		return true
+	}
+	p := g.problem(err)
+	if errors.Is(err, command.Denied) && p.status == http.StatusForbidden { // The log has the refusals of commands.
+		g.noteRefusal(r, g.caller, errors.New(state.PermissionDenied.String()))
+	}
+	answer(w, p.status, p.problem)
+	return false
+}
+
+func (g *registration) locate() {
+	path := services.Root + "/" + g.service + "/" + g.id
+	g.data.Read(func(v state.View) {
+		settings, _ := v.Settings()
+		if g.name, g.key = (api.Name{Path: path}), settings.TreePrefix+path; settings.TreePrefix == "" {
+			g.name = api.Name{Key: path}
+		}
+	})
+}
+
+// put is one attempt to register. It returns the entry after it.
+func (g *registration) put(ctx context.Context) (e services.Entry, err error) {
+	it, old, err := g.read()
+	switch {
+	case err != nil:
+		return e, err
+	case old == nil && g.ttl == 0:
+		return e, problemError{http.StatusNotFound, Problem{Code: "instance-not-found", Name: &g.name, Error: fmt.Sprintf("%v is not registered: give a ttl to register it", g.name)}}
+	case old == nil && g.removed != nil:
+		old = g.removed
+	case old == nil:
+		old = new(services.NewRecord(g.service, g.id, time.Now()))
+	}
+	record, err := old.Apply(&g.change, g.callerIP)
+	if err != nil {
+		return e, problemError{http.StatusBadRequest, Problem{Error: err.Error(), Code: "bad-request"}}
+	}
+	e = services.Entry{Name: g.name, Value: record.Encode(), Owner: it.Owner, Since: stamp(it.CreatedMS)}
+	keepsOwner := g.ttl == 0
+	if !keepsOwner {
+		if keepsOwner, err = g.renew(ctx, it.Owner); err != nil {
+			return e, err
+		}
+	}
+	switch {
+	case !keepsOwner:
+		e.Owner, e.Since, err = g.create(ctx, &it, &record)
+	case !bytes.Equal(e.Value, old.Encode()):
+		err = g.commit(ctx, &it, &command.Put{Key: g.key, Value: e.Value, IgnoreLease: true})
+	}
+	return e, err
+}
+
+// read returns the entry and its record. The record is nil if there is no entry.
+func (g *registration) read() (it state.Item, _ *services.Record, _ error) {
+	var code state.Code
+	g.data.Read(func(v state.View) { it, code = state.Browse(v, &g.caller).Item(g.name.Path+g.name.Key, g.name.Node()) })
+	switch code {
+	case state.NoNode, state.KeyNotFound:
+		return state.Item{}, nil, nil
+	case state.OK:
+	default:
+		return it, nil, command.Denied
+	}
+	record, ok := services.ParseRecord(it.Data)
+	if !ok || len(services.Find([]services.Entry{{Name: g.name, Value: it.Data}})) == 0 {
+		return it, nil, refuse("other-layout", "%v exists, and is no instance of okapi's registry: take another id", g.name)
+	}
+	return it, &record, nil
+}
+
+// renew renews a lease if it is the entry's own one and has the TTL of the request. It reports whether it has done so.
+func (g *registration) renew(ctx context.Context, id int64) (bool, error) {
+	if lease, own := g.ownLease(id); !own || lease.TTL != g.ttl {
+		return false, nil
+	}
+	kept, err := g.Leases.KeepAlive(ctx, g.caller, []int64{id})
+	return err == nil && kept[0], err
+}
+
+// ownLease returns a lease, and whether a registration has granted it for this entry.
+func (g *registration) ownLease(id int64) (lease state.Lease, own bool) {
+	g.data.Read(func(v state.View) { lease, own = v.Lease(id) })
+	return lease, own && !lease.Session && id>>leaseRandomBits == g.leasePrefix()
+}
+
+func (g *registration) leasePrefix() int64 { return int64(crc32.ChecksumIEEE([]byte(g.key))) }
+
+// create writes the entry with a new lease. A znode cannot change its owner, so an old entry is deleted first.
+func (g *registration) create(ctx context.Context, old *state.Item, record *services.Record) (lease int64, since time.Time, err error) {
+	if g.spare == 0 {
+		id := g.leasePrefix()<<leaseRandomBits | rand.Int64N(1<<leaseRandomBits) | 1
+		if _, err := g.propose(ctx, &command.LeaseGrant{ID: id, TTL: g.ttl}); err != nil {
+			return 0, since, err
+		}
+		g.spare = id
+	}
+	if old.Name != "" {
+		if err := g.commit(ctx, old, &command.DeleteRange{Key: g.key}); err != nil {
+			return 0, since, err
+		}
+		g.removed = record
+		defer g.revoke(ctx, old.Owner)
+	}
+	lease = g.spare
+	err = g.commit(ctx, &state.Item{}, &command.Put{Key: g.key, Value: record.Encode(), Lease: lease})
+	if _, refused := errors.AsType[problemError](err); !refused && !errors.Is(err, errEntryChanged) {
+		if err == nil || command.OutcomeOf(err).MayHaveTakenEffect() {
+			g.spare = 0
+		}
+	}
+	it, _, _ := g.read() // It is empty if the entry has gone already.
+	return lease, stamp(it.CreatedMS), err
+}
+
+// remove is one attempt to deregister. The instance first says that it is down. Otherwise DNS would take the end of the
+// last instance for a fault, and keep its address.
+func (g *registration) remove(ctx context.Context) error {
+	it, record, err := g.read()
+	if record == nil {
+		return err
+	}
+	if record.Status == api.InstanceUp {
+		record.Status, record.Enabled = api.InstanceDown, false
+		if err := g.commit(ctx, &it, &command.Put{Key: g.key, Value: record.Encode(), IgnoreLease: true}); err != nil {
+			return err
+		}
+		return errEntryChanged
+	}
+	if err := g.commit(ctx, &it, &command.DeleteRange{Key: g.key}); err != nil {
+		return err
+	}
+	g.revoke(ctx, it.Owner)
+	return nil
+}
+
+// revoke ends a lease of the entry if nothing is attached to it.
+func (g *registration) revoke(ctx context.Context, id int64) {
+	if lease, own := g.ownLease(id); own && lease.Keys+lease.Ephemerals == 0 {
+		_, _ = g.propose(ctx, &command.LeaseRevoke{ID: id}) // After an error, the lease ends with its TTL.
+	}
+}
+
+// commit carries out an operation if the entry is still as it was read. The empty item stands for no entry.
+func (g *registration) commit(ctx context.Context, read *state.Item, op command.Command) error {
+	unchanged := command.Compare{Key: g.key, Target: command.CompareMod, Number: read.Revision}
+	if read.Name == "" {
+		unchanged.Target = command.CompareVersion
+	}
+	result, err := g.propose(ctx, &command.Txn{Compares: []command.Compare{unchanged}, Success: []command.Command{op}})
+	if done, is := result.Body.(*state.TxnResult); err == nil && is && !done.Succeeded {
+		return errEntryChanged
+	}
+	return err
+}
+
+// propose proposes a command. A refusal is a problemError.
+func (g *registration) propose(ctx context.Context, c command.Command) (state.Result, error) {
+	result, err := g.data.Propose(ctx, g.caller, c)
+	if err != nil || result.Code == state.OK {
+		return result, err
+	}
+	p := Problem{Code: strings.ReplaceAll(result.Code.String(), " ", "-"), Name: &g.name}
+	p.Error = strings.TrimSpace(fmt.Sprintf("%v cannot be changed: %v %s", g.name, result.Code, result.Detail))
+	switch result.Code {
+	case state.PermissionDenied, state.NoAuth:
+		return result, g.problem(command.Denied)
+	case state.NoSpace, state.QuotaExceeded:
+		return result, problemError{http.StatusInsufficientStorage, p}
+	}
+	return result, problemError{http.StatusConflict, p}
+}
+
+// problem returns the answer for an error of an attempt.
+func (g *registration) problem(err error) problemError {
+	if p, is := errors.AsType[problemError](err); is {
+		return p
+	}
+	switch o := command.OutcomeOf(err); {
+	case err == error(command.Denied):
+		return problemError{http.StatusForbidden, Problem{Code: "permission-denied", Name: &g.name, Error: fmt.Sprintf("you may not read and change %v", g.name)}}
+	case o == command.TooMany:
+		return problemError{http.StatusConflict, Problem{Code: "too-many", Error: fmt.Sprintf("%v cannot be registered: %v", g.name, err)}}
+	case o.MayHaveTakenEffect() || errors.Is(err, errEntryChanged):
+		return problemError{http.StatusServiceUnavailable, Problem{Code: "unknown-outcome", Error: fmt.Sprintf("%v may or may not have been changed (%v): send the request again", g.name, err)}}
+	}
+	return *editWithoutResult(err)
+}
