@@ -64,6 +64,12 @@ type Config struct {
 	AdvertiseClientURLs []string
 	// ListenMetricsURLs are the URLs to listen on for metrics and health checks only.
 	ListenMetricsURLs []string
+	// ListenDNS are the addresses (host:port) to listen on for DNS queries about services, with UDP and TCP.
+	ListenDNS []string
+	// DNSDomain is the domain of the names in DNS.
+	DNSDomain string
+	// DNSUser is the etcd user whose rights DNS has. Empty for those of a caller without credentials.
+	DNSUser string
 	// ListenZooKeeper are the addresses (host:port) to listen on for ZooKeeper clients. Without any, there is no port
 	// for them.
 	ListenZooKeeper []string
@@ -496,7 +502,7 @@ const (
 // clients of this machine.
 func Default() Config {
 	c := Config{
-		Name: "default", DataDir: "./okapi.data",
+		Name: "default", DataDir: "./okapi.data", DNSDomain: "okapi.internal",
 		History:       24 * time.Hour,
 		SnapshotBytes: 128 << 20, SnapshotRate: 64 << 20,
 		BackupEvery: time.Hour, BackupKeep: "hourly=24,daily=7,weekly=4", BackupRate: 32 << 20,

@@ -70,6 +70,9 @@ func (m *member) serveClients(ctx, core context.Context) error {
 		servers.run(func() error { return server.Run(ctx) })
 		servers.run(func() error { return m.runCommands(ctx, server) })
 	}
+	if len(m.ports.dnsTCP) > 0 {
+		servers.run(func() error { return m.runDNS(ctx, opened) })
+	}
 	// The etcd server starts last, because from then on there may be requests for metrics.
 	if len(m.ports.clients)+len(m.ports.secureClients)+len(m.ports.probes) > 0 {
 		server := etcd.New(m.etcd(opened))
@@ -113,6 +116,8 @@ func (m *member) etcd(opened <-chan struct{}) etcd.Options {
 	authenticator := auth.NewAuthenticator(m.authenticatorOptions(r))
 	o := m.adminOptions()
 	o.Authenticator, o.Digests, o.Status = authenticator, m.cfg.ZooKeeperDigests(), m.describeToClient
+	o.MinLeaseTTL, o.SinceConfirmed = minLeaseTTL(m.cfg), m.replica.SinceConfirmed
+	o.ElectionTimeout = time.Duration(m.cfg.ElectionTimeoutMS) * time.Millisecond
 	options := etcd.Options{
 		Listeners: m.ports.clients, Secure: m.ports.secureClients, Probes: m.ports.probes, Web: m.ports.web, TLS: m.clientTLS, Serving: opened, NotServingReason: func() string { return replica.NotServingReason(m.replica.Status()) },
 		Replica: r, Leases: leases{m.replica.Leases, m.replica.Store(), m.etcdForwarder}, Maintenance: r, Members: r, Authenticator: authenticator, Admin: admin.New(o), Gateway: m.cfg.EnableGRPCGateway, V2: m.cfg.EnableV2, Profiles: m.cfg.EnablePprof, Origins: m.cfg.CORS, Hosts: m.cfg.HostWhitelist, Proxies: m.cfg.Proxies(), Metrics: m.metrics,

@@ -57,6 +57,9 @@ type ports struct {
 	clients, secureClients, probes, zooKeeper, secureZooKeeper []net.Listener
 	web                                                        []net.Listener // those for etcd clients that alone serve HTTP
 
+	dnsTCP []net.Listener
+	dnsUDP []*net.UDPConn
+
 	peer net.Listener
 	// observers and elections are for the servers of a ZooKeeper that follow this cluster; nil if none can.
 	observers, elections net.Listener
@@ -100,6 +103,9 @@ func openPorts(cfg config.Config, secure *tls.Config) (p ports, err error) {
 		}
 	}
 	if err := p.openObservers(&cfg); err != nil {
+		return p, err
+	}
+	if err := p.openDNS(cfg.ListenDNS); err != nil {
 		return p, err
 	}
 	p.peer, err = openPeerPort(cfg.ListenPeerURLs)
@@ -216,10 +222,13 @@ func openPort(flag, address string) (net.Listener, error) {
 
 // close closes all ports. The running parts may have closed theirs already.
 func (p *ports) close() {
-	for _, l := range slices.Concat([]net.Listener{p.peer, p.observers, p.elections}, p.clients, p.secureClients, p.probes, p.zooKeeper, p.secureZooKeeper) {
+	for _, l := range slices.Concat([]net.Listener{p.peer, p.observers, p.elections}, p.clients, p.secureClients, p.probes, p.zooKeeper, p.secureZooKeeper, p.dnsTCP) {
 		if l != nil {
 			_ = l.Close()
 		}
+	}
+	for _, conn := range p.dnsUDP {
+		_ = conn.Close()
 	}
 }
 

@@ -65,6 +65,7 @@ type Metrics struct {
 	storeReads, storeWrites *prometheus.CounterVec // see V2Request
 
 	refusals    refusalVec
+	dnsQueries  *prometheus.CounterVec
 	comparisons *prometheus.CounterVec
 	mismatches  atomic.Int64                  // the comparisons that found a difference
 	monitor     atomic.Pointer[func() string] // see ShowMntr
@@ -113,7 +114,8 @@ func NewMetrics(a Labels) *Metrics {
 			"How often this process has started again with the state of another member, because its own was wrong."),
 		CommandsUndone: f.counter("okapi_commands_undone_total",
 			"Commands that all members have undone and refused, because they met a defect of okapi. The log has each: please report it."),
-		refusals: newRefusalVec(f),
+		refusals:   newRefusalVec(f),
+		dnsQueries: f.counterVec("okapi_dns_queries_total", "DNS queries, by transport (udp or tcp), type of record and result.", "transport", "type", "result"),
 		comparisons: f.counterVec("okapi_state_comparisons_total",
 			"Comparisons of this member's state with that of the voters, by result: alike, outvoted (this member is wrong), divided (no majority) or undecided.", "result"),
 		snapshots: newSnapshotVecs(f),
@@ -156,6 +158,11 @@ func (m *Metrics) V2Request(action string) {
 	} else {
 		m.storeWrites.WithLabelValues(action).Inc()
 	}
+}
+
+// DNSQuery counts a DNS query. Each label must have few values.
+func (m *Metrics) DNSQuery(transport, recordType, result string) {
+	m.dnsQueries.WithLabelValues(transport, recordType, result).Inc()
 }
 
 // RoundTrip returns the observer for the seconds between a ping to another member and its answer.

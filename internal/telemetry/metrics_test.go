@@ -220,6 +220,7 @@ func everyName(t *testing.T) map[string]bool {
 	m.EtcdRefused(TooManyClients)
 	m.V2Request("get")
 	m.V2Request("set")
+	m.DNSQuery("udp", "A", "ok")
 	for _, ok := range []bool{true, false} {
 		m.SnapshotSent(1, ok)
 		m.SnapshotReceived(1, ok)

@@ -1,0 +1,33 @@
+package config
+
+import (
+	"net"
+	"regexp"
+	"strings"
+)
+
+const groupDNS = "DNS for services"
+
+func (c *Config) dnsRows() []row {
+	return []row{
+		{"listen-dns", groupDNS, "Addresses to listen on for DNS queries about registered services, with UDP and TCP. DNS has no login.", "no DNS", list{&c.ListenDNS, "addresses"}},
+		{"dns-domain", groupDNS, "Domain of the names in DNS. The service web is web.svc.DOMAIN.", "", text{&c.DNSDomain}},
+		{"dns-user", groupDNS, "etcd user whose rights DNS has. Everybody who reaches --listen-dns sees the instances that this user may read.", "the rights of a caller without credentials", text{&c.DNSUser}},
+	}
+}
+
+// dnsDomainBytesMax leaves room for the longest names and records, also in an answer of 512 bytes.
+const dnsDomainBytesMax = 64
+
+var dnsDomain = regexp.MustCompile(`^([A-Za-z0-9-]{1,63}\.)*[A-Za-z0-9-]{1,63}\.?$`)
+
+// dns checks the settings of DNS.
+func (v *validator) dns() {
+	c := v.config
+	for _, address := range c.ListenDNS {
+		host, port, err := net.SplitHostPort(address)
+		v.problem(err == nil && validPort(port) && !strings.ContainsAny(host, " /"), "listen-dns", "%q: want an address of this machine and a port, such as 127.0.0.1:8600", address)
+		v.listener("listen-dns", address)
+	}
+	v.problem(dnsDomain.MatchString(c.DNSDomain) && len(c.DNSDomain) <= dnsDomainBytesMax, "dns-domain", "%q: want a domain of at most %d bytes, such as okapi.internal", c.DNSDomain, dnsDomainBytesMax)
+}
