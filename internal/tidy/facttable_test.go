@@ -13,6 +13,23 @@ var facts = []fact{
 	{"console.md", "Only a page at the client URL of a member may use `/okapi/` and `/console/`, whatever `--cors` says.", "internal/etcd.TestConsoleOrigins"},
 	{"console.md", "passes on only requests with the random key", "internal/console.TestRelayNeedsKey"},
 
+	// Services over HTTP and DNS.
+	{"services.md", "2s to 24h", "internal/admin.instanceTTLMin == 2 * time.Second; internal/admin.instanceTTLMax == 24 * time.Hour"},
+	{"services.md", "| `weight` | 1 to 10000 | 100 |", "internal/services.weightMax == 10_000; internal/services.WeightNormal == 100"},
+	{"services.md", "a text of up to 256 bytes", "internal/services.textBytesMax == 256"},
+	{"services.md", "for up to 32 keys", "internal/services.tagsMax == 32"},
+	{"services.md", "Names and ids have 1 to 200", "internal/services.nameBytesMax == 200"},
+	{"services.md", "It writes nothing if nothing has changed.", "internal/admin.TestHeartbeat"},
+	{"services.md", "A stream sends at most one list a second", "internal/admin.streamPauseMin == time.Second"},
+	{"services.md", "After three election timeouts", "internal/admin.staleElections == 3"},
+	{"services.md", "A stream repeats a stale list every 30 s.", "internal/admin.staleRepeat == 30 * time.Second"},
+	{"services.md", "Records have a TTL of 5 s, and missing ones of 1 s.", "internal/dns.ttlSeconds == 5; internal/dns.negativeTTLSeconds == 1"},
+	{"services.md", "A change shows within 250 ms", "internal/dns.pauseMin == 250 * time.Millisecond"},
+	{"services.md", "at most 512 bytes, or 1232 with EDNS", "internal/dns.plainBytesMax == 512; internal/dns.ednsBytesMax == 1232"},
+	{"services.md", "keeps its last list for up to 5 minutes", "internal/dns.holdTime == 5 * time.Minute"},
+	{"services.md", "It shows what a caller without credentials may read", "internal/admin.TestServiceReaderRights"},
+	{"services.md", "at most 256 TCP connections", "internal/dns.connectionsMax == 256"},
+
 	// Users and TLS.
 	{"operating/requests.md", "256 MiB of unread answers", "internal/budget/budget.go has o.MemoryBytes = 256 << 20"},
 	{"operating/requests.md", "4 backups at a time", "internal/budget.filesMax == 4; internal/budget.filesWait == time.Minute"},
