@@ -43,6 +43,9 @@ const (
 	whyTests     = "tests may look at everything but the command"
 )
 
+// belowCLI is what the command line may import, and so may the packages that run a member inside another program.
+const belowCLI = "support core disk consensus edge internal/config internal/server internal/api internal/client internal/terminal internal/tool internal/discovery internal/gateway internal/foreign"
+
 // layers is the import table. A package without a row fails the test: a new package is a decision that needs an ADR.
 var layers = []layer{
 	{"internal/invariant", "", whySupport},
@@ -115,7 +118,9 @@ var layers = []layer{
 	{"internal/kubernetes", "", "a codec knows bytes, not where they are stored"},
 	{"internal/browse", "internal/api internal/client internal/terminal", "a browser knows what a cluster answers, not how its commands do their work"},
 	{"internal/tool", "support internal/api internal/health internal/console internal/kubernetes internal/terminal internal/browse internal/client internal/config internal/load", whyTool},
-	{"internal/cli", "support core disk consensus edge internal/config internal/server internal/api internal/client internal/terminal internal/tool internal/discovery internal/gateway internal/foreign", whyTop},
+	{"internal/cli", belowCLI, whyTop},
+	{"embed", belowCLI, whyTop},
+	{"embed/etcd/embed", belowCLI, whyTop},
 	{"cmd/okapi", "internal/config internal/server internal/cli", whyTop},
 
 	{"internal/model", "support core disk consensus edge internal/config internal/server internal/cli test", whyTests},
