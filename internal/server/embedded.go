@@ -25,6 +25,9 @@ type Embedded struct {
 	// other members. Listening is closed when its ports are open, Ready when it serves clients, and Done when it has
 	// stopped. A member that cannot start may close only Done.
 	Joining, Listening, Ready, Done <-chan struct{}
+	// Failed gets the error with which the member ends, if there is one. Its buffer holds that error. The caller
+	// may close it after Stop.
+	Failed chan error
 
 	opts                      EmbedOptions
 	joining, listening, ready func() // each closes its channel
@@ -55,7 +58,8 @@ type Addresses struct {
 // Embed starts a member, and returns at once. The caller must call Stop.
 func Embed(cfg config.Config, log *slog.Logger, o EmbedOptions) *Embedded {
 	ctx, stop := context.WithCancel(context.Background())
-	e := &Embedded{opts: o, stop: stop, running: newGroup(func(error) {})}
+	e := &Embedded{Failed: make(chan error, 1), opts: o, stop: stop}
+	e.running = newGroup(func(err error) { e.Failed <- err })
 	var done func()
 	e.Joining, e.joining = newEvent()
 	e.Listening, e.listening = newEvent()

@@ -31,10 +31,8 @@ type Etcd struct {
 	// Server tells when the member is ready, and stops it.
 	Server *Server
 
-	cfg     Config
-	errs    chan error
-	running sync.WaitGroup
-	close   func()
+	cfg   Config
+	close func()
 }
 
 // StartEtcd starts a member. It need not serve clients yet: wait for [Server.ReadyNotify]. The caller must call
@@ -67,13 +65,11 @@ func StartEtcd(cfg *Config) (*Etcd, error) {
 		defer closeLog()
 		return nil, member.Stop()
 	}
-	e := &Etcd{Server: &Server{member}, cfg: *cfg, errs: make(chan error, 1)}
+	e := &Etcd{Server: &Server{member}, cfg: *cfg}
 	e.addListeners(member)
-	e.runErrors(member)
 	e.close = sync.OnceFunc(func() {
 		e.Server.Stop()
-		e.running.Wait()
-		close(e.errs)
+		close(member.Failed)
 		closeLog()
 	})
 	return e, nil
@@ -83,20 +79,10 @@ func StartEtcd(cfg *Config) (*Etcd, error) {
 func (e *Etcd) Config() Config { return e.cfg }
 
 // Err returns a channel that gets the error if the member fails. [Etcd.Close] closes it.
-func (e *Etcd) Err() <-chan error { return e.errs }
+func (e *Etcd) Err() <-chan error { return e.Server.member.Failed }
 
 // Close stops the member after it has answered the current requests, and waits for that. Further calls do nothing.
 func (e *Etcd) Close() { e.close() }
-
-// runErrors passes the error of a member that fails to e.errs.
-func (e *Etcd) runErrors(member *server.Embedded) {
-	e.running.Go(func() {
-		<-member.Done
-		if err := member.Stop(); err != nil {
-			e.errs <- err
-		}
-	})
-}
 
 func (e *Etcd) addListeners(member *server.Embedded) {
 	for i, u := range slices.Concat(e.cfg.ListenClientUrls, e.cfg.ListenClientHttpUrls) {
