@@ -126,6 +126,9 @@ func configOf(args, environ []string) (config.Config, error) {
 		return config.Config{}, err
 	}
 	flags := given(serve.Flags())
+	if flags[testFlag] == "true" { // Commands that look for the server of this machine must not find this one.
+		return config.Config{}, errors.New("a member with --test uses free ports and no disk, so there is nothing to check")
+	}
 	if source != "" {
 		flags["follow-"+source] = strings.Join(serve.Flags().Args(), ",")
 	}

@@ -28,9 +28,12 @@ func serveCommand(p Program, errs io.Writer) *cobra.Command {
 			"Each flag can also be set in the environment (--data-dir as OKAPI_DATA_DIR) or in a file (--config-file).",
 		Args: tool.NoArguments,
 	}
-	check := addCheck(cmd)
+	check, test := addCheck(cmd), addTest(cmd)
 	addSettings(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if *test {
+			return runInMemory(cmd, errs)
+		}
 		cfg, err := load(cmd)
 		if *check {
 			return p.check(cfg, err, cmd.OutOrStdout())
