@@ -3,6 +3,8 @@ package embed_test
 import (
 	"errors"
 	"net"
+	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -124,4 +126,20 @@ func TestClockSurvivesRestart(t *testing.T) {
 	}
 	must(t, m.Advance(2*time.Hour))
 	wantKeys(t, etcdClient(t, m.EtcdAddr()), map[string]bool{"key": false})
+}
+
+// An instance that is registered over HTTP has a lease.
+func TestAdvanceEndsInstances(t *testing.T) {
+	t.Parallel()
+	m := embed.Start(t)
+	c := etcdClient(t, m.EtcdAddr())
+	body := strings.NewReader(`{"address": "10.0.0.5", "port": 8080}`)
+	request, err := http.NewRequest(http.MethodPut, m.URL()+"/okapi/v1/services/web/instances/a?ttl=10m", body)
+	must(t, err)
+	resp, err := http.DefaultClient.Do(request)
+	must(t, err)
+	resp.Body.Close()
+	wantKeys(t, c, map[string]bool{"/zk/services/web/a": true})
+	must(t, m.Advance(10*time.Minute))
+	wantKeys(t, c, map[string]bool{"/zk/services/web/a": false})
 }
