@@ -75,7 +75,7 @@ func resolverOf(t *testing.T, m *harness.Member) *net.Resolver {
 	t.Helper()
 	var found []string
 	harness.Eventually(t, "the address of DNS is logged", func() string {
-		if found = regexp.MustCompile(`listening for DNS queries.* address=(\S+)`).FindStringSubmatch(harness.Log(m)); found == nil {
+		if found = regexp.MustCompile(`address=(\S+)`).FindStringSubmatch(m.Logged("listening for DNS queries")); found == nil {
 			return "no line has it"
 		}
 		return ""

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -208,4 +209,25 @@ func TestManyInstances(t *testing.T) {
 		}
 		return ""
 	})
+}
+
+// TestDNSUser: with authentication on, DNS has instances only if it has a user.
+func TestDNSUser(t *testing.T) {
+	t.Parallel()
+	m := harness.NewCluster(t, tools, 1, "--listen-dns", "127.0.0.1:0", "--root-password", "pw", "--dns-user", "root").Members[0]
+	m.Start()
+	m.WaitReady()
+	root := *m
+	root.Client = "root:pw@" + m.Client
+	send(t, &root, "PUT", "web/instances/a?ttl=1h&address=192.0.2.1")
+	awaitDNS(t, resolverOf(t, m), "web", "192.0.2.1")
+	m.Terminate()
+	harness.Set(m, "--dns-user", "")
+	m.Start()
+	m.WaitReady()
+	send(t, &root, "PUT", "web/instances/a?status=up")
+	_, err := resolverOf(t, m).LookupHost(t.Context(), "web"+domain)
+	if failure, is := errors.AsType[*net.DNSError](err); !is || !failure.IsNotFound {
+		t.Errorf("without a user: %v, want no such host", err)
+	}
 }
