@@ -2,8 +2,10 @@ package recipes
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/okapi-kv/okapi/recipes/internal/store"
 )
@@ -84,8 +86,10 @@ func (b *DoubleBarrier) folder() string {
 	return b.recipe.path + b.recipe.client.layout.participantFolder
 }
 
+// participants returns the entries of those who have entered, sorted by name.
 func (b *DoubleBarrier) participants(ctx context.Context) ([]store.Entry, error) {
 	entries, _, err := b.recipe.client.store.List(ctx, b.folder())
+	slices.SortFunc(entries, func(a, b store.Entry) int { return strings.Compare(a.Name, b.Name) })
 	return slices.DeleteFunc(entries, func(entry store.Entry) bool { return entry.Name == readyName }), err
 }
 
@@ -100,22 +104,30 @@ type Participant struct {
 func (p *Participant) Context() context.Context { return p.hold.Context() }
 
 // Leave waits until all participants have left or failed. It returns [ErrLost] at once if the others may have left
-// without this one. After an error of ctx it may be called again.
+// without this one. If ctx ends, the participant has left, but Leave does not wait for the others.
 func (p *Participant) Leave(ctx context.Context) error {
-	if err := p.hold.Release(ctx); err != nil {
+	if err := context.Cause(p.Context()); errors.Is(err, ErrLost) {
 		return err
 	}
 	b := p.barrier
+	defer p.hold.end(ErrClosed)
 	return b.recipe.do(ctx, "leave", func(ctx context.Context) error {
 		for {
-			others, err := b.participants(ctx)
+			all, err := b.participants(ctx)
 			if err != nil {
 				return err
 			}
-			if len(others) == 0 {
+			if len(all) == 0 {
 				return b.recipe.client.remove(ctx, b.recipe.path+"/"+readyName)
 			}
-			if err := b.recipe.client.awaitDeletion(ctx, b.folder()+"/"+others[0].Name, others[0].Created); err != nil {
+			// The participant with the lowest name goes last. Curator and kazoo wait for it, and for no other.
+			awaited := all[0]
+			if awaited.Name == p.hold.entry.Name && len(all) > 1 {
+				awaited = all[len(all)-1]
+			} else {
+				p.hold.end(ErrClosed) // It deletes the entry.
+			}
+			if err := b.recipe.client.awaitDeletion(ctx, b.folder()+"/"+awaited.Name, awaited.Created); err != nil {
 				return err
 			}
 		}
