@@ -105,9 +105,9 @@ func (c *child) prints(ctx context.Context, want string) bool {
 }
 
 // crash registers the instances 0 to n-1 in a process, and kills it.
-func crash(t *testing.T, url, service string, n int) {
+func crash(t *testing.T, url, service string, n int, ttl time.Duration) {
 	t.Helper()
-	c := startChild(t, goChild("registry")(job{"instances", url, service, n, n, shortTTL}))
+	c := startChild(t, goChild("registry")(job{"instances", url, service, n, n, ttl}))
 	c.send(1)
 	if !c.prints(limited(t), "registered") {
 		t.Fatal("the instances are not registered")

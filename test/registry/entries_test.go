@@ -30,6 +30,7 @@ func TestEntries(t *testing.T) {
 	for _, b := range backends {
 		for name, test := range map[string]func(*testing.T, backend){
 			"deleted by hand": deletedByHand, "quick restart": quickRestart, "check and leave": checkAndLeave, "other writers": otherWriters,
+			"replaced at once": replacedAtOnce,
 		} {
 			wg.Go(func() { t.Run(b.name+"/"+name, func(t *testing.T) { test(t, b) }) })
 		}
@@ -69,7 +70,7 @@ func deletedByHand(t *testing.T, b backend) {
 func quickRestart(t *testing.T, b backend) {
 	client := openClient(t, b.url, longTTL)
 	r := open(t, b.url, longTTL, nil)
-	crash(t, b.url, "restarted", 2)
+	crash(t, b.url, "restarted", 2, shortTTL)
 	register(t, r, "restarted", registry.Instance{ID: "0", Address: "127.0.0.1:2", Weight: 7}, nil)
 	var first *recipes.Member
 	for members, err := range client.Group("/services/restarted").Watch(limited(t)) {
@@ -85,6 +86,14 @@ func quickRestart(t *testing.T, b backend) {
 		}
 	}
 	t.Fatal("the entry of the crashed instance stays")
+}
+
+// Register does not wait for the end of the old session, which still has the instance 1.
+func replacedAtOnce(t *testing.T, b backend) {
+	crash(t, b.url, "replaced", 2, longTTL)
+	r := open(t, b.url, longTTL, nil)
+	register(t, r, "replaced", registry.Instance{ID: "0", Address: "127.0.0.1:2", Weight: 7}, nil)
+	waitFor(t, r, "replaced", registry.FromServers, "0*7 1")
 }
 
 // A neighbour registers and checks two servers. One stops, and one leaves in order.

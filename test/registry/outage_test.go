@@ -102,7 +102,7 @@ func TestOutage(t *testing.T) {
 
 	// The entries must also outlive the sessions from before the outage.
 	for _, s := range sites {
-		crash(t, s.url, "marker", 1)
+		crash(t, s.url, "marker", 1, shortTTL)
 	}
 	for _, s := range sites {
 		waitUntilEmpty(t, s.url, "marker")
