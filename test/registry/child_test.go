@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"strconv"
@@ -146,9 +147,7 @@ func runChild(args []string) {
 func registerAll(j job, lib library, port string) {
 	var wg sync.WaitGroup
 	for i := range j.instances {
-		own := j
-		own.url = oneMember(j.url, i)
-		wg.Go(func() { lib.register(own, strconv.Itoa(i), fmt.Sprintf("127.1.%d.%d:%s", i/256, i%256, port)) })
+		wg.Go(func() { lib.register(j, strconv.Itoa(i), fmt.Sprintf("127.1.%d.%d:%s", i/256, i%256, port)) })
 	}
 	wg.Wait()
 	fmt.Println("registered")
@@ -173,17 +172,6 @@ func report(lists []*atomic.Pointer[[]string], n int, port string) {
 	}
 }
 
-// oneMember returns the URL of one member for an instance. etcd's client connects to all members that it knows, and
-// 30,000 connections are more than a process may have. A ZooKeeper client has one connection anyway.
-func oneMember(url string, number int) string {
-	hosts, ok := strings.CutPrefix(url, "etcd://")
-	if !ok {
-		return url
-	}
-	members := strings.Split(hosts, ",")
-	return "etcd://" + members[number%len(members)]
-}
-
 func registerByRegistry(j job, id, address string) {
 	r := registry.New(must(recipes.Open(j.url, recipes.WithTTL(j.ttl))), nil)
 	must(r.Register(context.Background(), j.service, registry.Instance{ID: id, Address: address}, nil))
@@ -204,9 +192,11 @@ func watchByRegistry(j job, update func([]string)) {
 	}()
 }
 
+// namingClient knows one random member, so that it has one connection as the other clients have. It would connect to
+// all members that it knows, and 30,000 connections are more than a process may have.
 func namingClient(j job) *clientv3.Client {
 	hosts := strings.Split(strings.TrimPrefix(j.url, "etcd://"), ",")
-	return must(clientv3.New(clientv3.Config{Endpoints: hosts, Logger: zap.NewNop()}))
+	return must(clientv3.New(clientv3.Config{Endpoints: []string{hosts[rand.N(len(hosts))]}, Logger: zap.NewNop()}))
 }
 
 // registerByNaming adds the loop that naming/endpoints leaves to its user: after an error or the loss of the lease, it
