@@ -163,7 +163,7 @@ func (c *Cluster) Leader() *Member {
 	deadline := time.Now().Add(startTimeout)
 	for time.Now().Before(deadline) {
 		for _, m := range c.Members {
-			if mode := m.Mode(); mode == "leader" || mode == "standalone" {
+			if leads(m) {
 				return m
 			}
 		}
@@ -171,6 +171,16 @@ func (c *Cluster) Leader() *Member {
 	}
 	c.Members[0].t.Fatalf("no member says that it leads within %v", startTimeout)
 	return nil
+}
+
+// leads returns whether a member says that it leads. The real etcd says so in its metrics.
+func leads(m *Member) bool {
+	if m.ZooKeeper == "" {
+		metrics, err := Metrics(m)
+		return err == nil && strings.Contains(metrics, "\netcd_server_is_leader 1\n")
+	}
+	mode := m.Mode()
+	return mode == "leader" || mode == "standalone"
 }
 
 // Others returns the members other than m.

@@ -29,3 +29,13 @@ func NewEtcd(t testing.TB, tools Tools, flags ...string) *Member {
 	t.Cleanup(alone.close)
 	return m
 }
+
+// ReplaceByEtcd makes the real etcd start instead of each member of c. Call it before the first start. The flags of the
+// cluster must be flags that etcd has too. Like the server of NewEtcd, it does not sync its files.
+func ReplaceByEtcd(c *Cluster, tools Tools) {
+	for _, m := range c.Members {
+		m.Program, m.ZooKeeper, m.args[0] = tools.Etcd, "", "--unsafe-no-fsync"
+		Set(m, "--listen-zookeeper", "")
+		Set(m, "--tree-prefix", "")
+	}
+}

@@ -69,6 +69,18 @@ func NewNetwork(t testing.TB, tools Tools, n int, flags ...string) (*Network, *C
 	return network, c
 }
 
+// AddMachine makes one more network at the switch, for clients. It returns a Member that has no server. Start programs
+// there with StartBeside, and pass it to Cut and Heal.
+func (n *Network) AddMachine() *Member {
+	n.t.Helper()
+	m := &Member{t: n.t}
+	n.must(n.join(m, len(n.sites)+1))
+	return m
+}
+
+// StartBeside starts a command in the network of a member. The caller waits for its end.
+func StartBeside(m *Member, cmd *exec.Cmd) error { return m.at().start(cmd) }
+
 // join makes the namespace and the cable of the member with this number, and sets its addresses. The first call also
 // makes the switch.
 func (n *Network) join(m *Member, number int) error {

@@ -78,10 +78,31 @@ func NewZooKeeper(t testing.TB, jars string, properties ...string) *Member {
 // The ensemble can be reconfigured.
 func NewEnsemble(t testing.TB, jars string, n int, properties ...string) *Cluster {
 	t.Helper()
-	ports := freePorts(t, 3*n)
+	return newEnsemble(t, jars, freePorts(t, 3*n), properties)
+}
+
+// NewEnsembleBeside makes an ensemble as NewEnsemble does, with one ZooKeeper in the network of each member of c, which
+// is from NewNetwork. These members must not serve ZooKeeper's protocol themselves; see ReplaceByEtcd.
+func NewEnsembleBeside(c *Cluster, jars string, properties ...string) *Cluster {
+	c.t.Helper()
+	var addresses []string
+	for _, m := range c.Members {
+		host, _, _ := strings.Cut(m.Peer, ":")
+		addresses = append(addresses, host+":2181", host+":2888", host+":3888")
+	}
+	ensemble := newEnsemble(c.t, jars, addresses, properties)
+	for i, m := range ensemble.Members {
+		m.place = c.Members[i].place
+	}
+	return ensemble
+}
+
+// newEnsemble takes three addresses for each server: for clients, for peers and for elections.
+func newEnsemble(t testing.TB, jars string, ports, properties []string) *Cluster {
+	t.Helper()
 	c := &Cluster{t: t}
 	var servers strings.Builder
-	for i := range n {
+	for i := range len(ports) / 3 {
 		m := newZooKeeper(t, fmt.Sprintf("zookeeper%d", i+1), ports[3*i])
 		m.Peer = ports[3*i+1]
 		_, election, _ := strings.Cut(ports[3*i+2], ":")
