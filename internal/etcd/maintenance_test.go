@@ -249,6 +249,15 @@ func TestReflection(t *testing.T) {
 		names = append(names, service.GetName())
 	}
 	check("v1", names)
+	for _, name := range names {
+		request := &reflectionpb.ServerReflectionRequest_FileContainingSymbol{FileContainingSymbol: name}
+		if err := v1.Send(&reflectionpb.ServerReflectionRequest{MessageRequest: request}); err != nil {
+			t.Fatal(err)
+		}
+		if answer, err := v1.Recv(); err != nil || answer.GetErrorResponse() != nil {
+			t.Errorf("%s is not described: %v, %v", name, answer, err)
+		}
+	}
 	alpha, err := reflectionalpha.NewServerReflectionClient(s.conn).ServerReflectionInfo(t.Context())
 	if err == nil {
 		err = alpha.Send(&reflectionalpha.ServerReflectionRequest{MessageRequest: &reflectionalpha.ServerReflectionRequest_ListServices{}})

@@ -17,8 +17,10 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/etcd/recipepb"
 )
 
 // The groups of callers that may make a call.
@@ -114,15 +116,15 @@ func guardAt(t *testing.T, address string) *guarded {
 func (g *guarded) callOn(ctx context.Context, t *testing.T, method, key string) (proto.Message, error) {
 	t.Helper()
 	service, name, _ := strings.Cut(method, "/")
-	found, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(service))
+	found, err := recipepb.Files{}.FindDescriptorByName(protoreflect.FullName(service))
 	if err != nil {
 		t.Fatal(err)
 	}
 	described := found.(protoreflect.ServiceDescriptor).Methods().ByName(protoreflect.Name(name))
 	make := func(d protoreflect.MessageDescriptor) proto.Message {
 		typ, err := protoregistry.GlobalTypes.FindMessageByName(d.FullName())
-		if err != nil {
-			t.Fatal(err)
+		if err != nil { // It is of package recipepb.
+			return dynamicpb.NewMessage(d)
 		}
 		return typ.New().Interface()
 	}

@@ -21,7 +21,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	grpchealth "google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
-	"google.golang.org/grpc/reflection"
 
 	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/budget"
@@ -289,7 +288,7 @@ func (s *Server) register(kv *kvServer) {
 	recipepb.RegisterLockServer(s.grpc, &lockServer{lockQueues: queues})
 	recipepb.RegisterElectionServer(s.grpc, &electionServer{lockQueues: queues})
 	healthpb.RegisterHealthServer(s.grpc, healthService{s.health, s.serving, s.draining})
-	reflection.Register(untilDrain{s.grpc, s.draining})
+	registerReflection(untilDrain{s.grpc, s.draining})
 }
 
 // The limits of etcd's gRPC server (server/embed/config.go, server/config/config.go).

@@ -1,5 +1,4 @@
 // Package recipepb has the messages of etcd's services Lock and Election. etcd's own generated code for them belongs to
 // its server, which okapi does not contain. So generate.sh generates them again, with the names and numbers that
-// clients know. A program cannot contain both packages: the registry of protocol buffers refuses two messages with one
-// name.
+// clients know.
 package recipepb

@@ -585,7 +585,9 @@ func file_election_proto_init() {
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: unregisteredTypes{},
 		File: protoimpl.DescBuilder{
+			FileRegistry:  Files{},
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_election_proto_rawDesc), len(file_election_proto_rawDesc)),
 			NumEnums:      0,

@@ -19,3 +19,7 @@ protoc -I. -I"etcd/api=$(folder go.etcd.io/etcd/api/v3)" \
 	-I"$(folder github.com/grpc-ecosystem/grpc-gateway/v2)" -I"$(folder github.com/gogo/googleapis@v1.4.1)" \
 	--go_out="$options:." --go-grpc_out="$options:." \
 	--grpc-gateway_out="$options,grpc_api_configuration=gateway.yaml:." lock.proto election.proto
+
+# The messages stay out of the global registry: see registry.go.
+sed -i 's/protoimpl.TypeBuilder{$/&\nTypeRegistry: unregisteredTypes{},/; s/protoimpl.DescBuilder{$/&\nFileRegistry: Files{},/' lock.pb.go election.pb.go
+gofmt -w lock.pb.go election.pb.go

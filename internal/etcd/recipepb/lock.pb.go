@@ -280,7 +280,9 @@ func file_lock_proto_init() {
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
+		TypeRegistry: unregisteredTypes{},
 		File: protoimpl.DescBuilder{
+			FileRegistry:  Files{},
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lock_proto_rawDesc), len(file_lock_proto_rawDesc)),
 			NumEnums:      0,
