@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/config"
@@ -35,7 +36,13 @@ func (m *member) runSocket(ctx context.Context, opened <-chan struct{}) error {
 // adminOptions returns the options that all servers of the HTTP API share. They do not say who may use it.
 func (m *member) adminOptions() admin.Options {
 	r := m.clusterAdmin()
-	return admin.Options{Cluster: r, Data: timedData{r, m.clock, &m.rates.apiWrites}, Rates: m.rates.describe, Implied: m.impliedIdentities, Past: m.past, Leases: clientLeases{leases{m.replica.Leases, m.replica.Store(), m.etcdForwarder}, m}, Draining: m.draining, RequestBytesMax: m.cfg.MaxRequestBytes, Status: m.describeMember, Traffic: &m.metrics.Traffic, Audit: m.noteAudit, Follower: followerAdmin{m}, WayBack: followerAdmin{m}}
+	return admin.Options{
+		Cluster: r, Data: timedData{r, m.clock, &m.rates.apiWrites}, Past: m.past, Implied: m.impliedIdentities,
+		Leases: clientLeases{leases{m.replica.Leases, m.replica.Store(), m.etcdForwarder}, m}, MinLeaseTTL: minLeaseTTL(m.cfg),
+		Status: m.describeMember, Traffic: &m.metrics.Traffic, Rates: m.rates.describe, Audit: m.noteAudit,
+		SinceConfirmed: m.replica.SinceConfirmed, ElectionTimeout: time.Duration(m.cfg.ElectionTimeoutMS) * time.Millisecond,
+		Follower: followerAdmin{m}, WayBack: followerAdmin{m}, Draining: m.draining, RequestBytesMax: m.cfg.MaxRequestBytes,
+	}
 }
 
 // openOwnSocket listens at a unix socket that only the user of this process may open.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -87,7 +86,7 @@ func (m *member) serveClients(ctx, core context.Context) error {
 	if m.awaitServing(ctx, core) {
 		close(opened) // before anything says that this member is ready
 		m.printReady()
-		if err := notifyReady(os.Getenv("NOTIFY_SOCKET")); err != nil {
+		if err := notifyReady(m.systemdSocket()); err != nil {
 			m.log.Warn("cannot tell systemd that this member is ready", "error", err)
 		}
 		servers.run(func() error { return m.runFiles(ctx) })
@@ -116,8 +115,6 @@ func (m *member) etcd(opened <-chan struct{}) etcd.Options {
 	authenticator := auth.NewAuthenticator(m.authenticatorOptions(r))
 	o := m.adminOptions()
 	o.Authenticator, o.Digests, o.Status = authenticator, m.cfg.ZooKeeperDigests(), m.describeToClient
-	o.MinLeaseTTL, o.SinceConfirmed = minLeaseTTL(m.cfg), m.replica.SinceConfirmed
-	o.ElectionTimeout = time.Duration(m.cfg.ElectionTimeoutMS) * time.Millisecond
 	options := etcd.Options{
 		Listeners: m.ports.clients, Secure: m.ports.secureClients, Probes: m.ports.probes, Web: m.ports.web, TLS: m.clientTLS, Serving: opened, NotServingReason: func() string { return replica.NotServingReason(m.replica.Status()) },
 		Replica: r, Leases: leases{m.replica.Leases, m.replica.Store(), m.etcdForwarder}, Maintenance: r, Members: r, Authenticator: authenticator, Admin: admin.New(o), Gateway: m.cfg.EnableGRPCGateway, V2: m.cfg.EnableV2, Profiles: m.cfg.EnablePprof, Origins: m.cfg.CORS, Hosts: m.cfg.HostWhitelist, Proxies: m.cfg.Proxies(), Metrics: m.metrics,

@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"net"
+	"os"
 )
 
 // notifyReady tells systemd that a service of Type=notify is ready (sd_notify(3)). socket is the value of
@@ -20,4 +21,13 @@ func notifyReady(socket string) error {
 		return fmt.Errorf("write to NOTIFY_SOCKET: %w", err)
 	}
 	return nil
+}
+
+// systemdSocket returns where systemd waits for the message that this member is ready, or "". For an embedded member,
+// the service is the program around it.
+func (m *member) systemdSocket() string {
+	if m.embedded != nil {
+		return ""
+	}
+	return os.Getenv("NOTIFY_SOCKET")
 }
