@@ -104,13 +104,14 @@ type Participant struct {
 func (p *Participant) Context() context.Context { return p.hold.Context() }
 
 // Leave waits until all participants have left or failed. It returns [ErrLost] at once if the others may have left
-// without this one. If ctx ends, the participant has left, but Leave does not wait for the others.
+// without this one. If ctx ends, the participant has left, but Leave does not wait for the others. So do not
+// pass the participant's own context.
 func (p *Participant) Leave(ctx context.Context) error {
 	if err := context.Cause(p.Context()); errors.Is(err, ErrLost) {
 		return err
 	}
 	b := p.barrier
-	defer p.hold.end(ErrClosed)
+	defer p.hold.end(ErrReleased)
 	return b.recipe.do(ctx, "leave", func(ctx context.Context) error {
 		for {
 			all, err := b.participants(ctx)
@@ -125,7 +126,7 @@ func (p *Participant) Leave(ctx context.Context) error {
 			if awaited.Name == p.hold.entry.Name && len(all) > 1 {
 				awaited = all[len(all)-1]
 			} else {
-				p.hold.end(ErrClosed) // It deletes the entry.
+				p.hold.end(ErrReleased) // It deletes the entry.
 			}
 			if err := b.recipe.client.awaitDeletion(ctx, b.folder()+"/"+awaited.Name, awaited.Created); err != nil {
 				return err

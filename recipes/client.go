@@ -69,7 +69,7 @@ func Open(url string, options ...Option) (*Client, error) {
 	return c, nil
 }
 
-// String returns the client's URL, with all ports, and with the servers in order.
+// String returns the client's URL, with default ports filled in and the servers sorted.
 func (c *Client) String() string { return c.url }
 
 // Close ends all calls, holds and memberships of the client. It waits at most 2 seconds for the servers. If they do not

@@ -17,7 +17,7 @@ import (
 //
 //   - a string or a []byte as it is;
 //   - a [time.Duration] as text such as 1m30s;
-//   - an [encoding.TextMarshaler] as its text;
+//   - as text, if *T is both an [encoding.TextMarshaler] and an [encoding.TextUnmarshaler];
 //   - any other type as JSON.
 type Config[T any] struct{ recipe recipe }
 
@@ -57,11 +57,10 @@ func (c *Config[T]) Update(ctx context.Context, change func(T) (T, error)) error
 	})
 }
 
-// Watch yields the current value, and then each new one. It may skip a value that does not last. If the value is
-// missing or does not decode, it yields the error and goes on. It ends with ctx or the client, or after any other
-// error.
+// Watch yields the current value, and then each new one. It may skip a value that does not last. It yields an error if
+// the value is missing or does not decode. An error does not end it: see the package's section on watches.
 func (c *Config[T]) Watch(ctx context.Context) iter.Seq2[T, error] {
-	return watchValue(ctx, c.recipe.client, c.read)
+	return watchValue(ctx, c.recipe, c.read)
 }
 
 // OnChange calls f with the current value before it returns. Then it calls f with each new value in another goroutine,

@@ -54,9 +54,9 @@ func (l *layout) parseContender(entry store.Entry) (_ contender, ok bool) {
 	// In okapi, clients of etcd can use a lock among the znodes. Then read and write are folders there.
 	isFolder := entry.Name == "read" || entry.Name == "write"
 	switch {
-	case !l.tree && strings.HasPrefix(entry.Name, "read/"):
+	case !l.isZooKeeper && strings.HasPrefix(entry.Name, "read/"):
 		return contender{Entry: entry, kind: etcdReader}, true
-	case !l.tree:
+	case !l.isZooKeeper:
 		return contender{Entry: entry, kind: etcdLock}, !isFolder
 	case isFolder || isHex(entry.Name, numberDigits+1, 16): // the id of a lease
 		return contender{Entry: entry, kind: etcdLock}, true
@@ -92,8 +92,8 @@ func (c *Client) contenders(ctx context.Context, folder string, kind contenderKi
 	return all, wait, nil
 }
 
-// contention is one attempt to get the lock at a folder.
-type contention struct {
+// lockAttempt is one attempt to get the lock at a folder.
+type lockAttempt struct {
 	client *Client
 	folder string
 	kind   contenderKind
@@ -102,16 +102,16 @@ type contention struct {
 	noWait bool
 }
 
-// win creates a contender, and waits until it holds the lock.
-func (c contention) win(ctx context.Context, lease store.Lease) (leasedEntry, error) {
+// acquire creates a contender, and waits until it holds the lock.
+func (c lockAttempt) acquire(ctx context.Context, lease store.Lease) (leasedEntry, error) {
 	name := c.client.layout.entryName(c.kind.name, lease)
 	own, err := c.client.create(ctx, lease, store.Op{
-		Path: c.folder + "/" + name, Value: []byte(c.value), Sequential: c.client.layout.tree, Container: c.client.layout.containers,
+		Path: c.folder + "/" + name, Value: []byte(c.value), Sequential: c.client.layout.isZooKeeper, Container: c.client.layout.containers,
 	})
 	if err != nil {
 		return own, err
 	}
-	if number := strings.TrimPrefix(own.Name, name); c.client.layout.tree && (!isDigits(number) || number == lastNumber) {
+	if number := strings.TrimPrefix(own.Name, name); c.client.layout.isZooKeeper && (!isDigits(number) || number == lastNumber) {
 		return own, errors.New("ZooKeeper has no numbers left for this lock: delete its znode when nobody holds it")
 	}
 	for {

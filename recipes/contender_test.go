@@ -45,8 +45,8 @@ func (l numberingLease) Commit(_ context.Context, ops ...store.Op) (store.Entry,
 // After the highest number, ZooKeeper's numbers sort before those of the holder.
 func TestLockRefusesANumberThatHasOverflowed(t *testing.T) {
 	for _, number := range []string{"2147483647", "-2147483648"} {
-		c := contention{client: &Client{layout: curatorLayout()}, folder: "/lock", kind: curatorMutex}
-		if _, err := c.win(t.Context(), numberingLease{number: number}); err == nil || !strings.Contains(err.Error(), "no numbers left") {
+		c := lockAttempt{client: &Client{layout: curatorLayout()}, folder: "/lock", kind: curatorMutex}
+		if _, err := c.acquire(t.Context(), numberingLease{number: number}); err == nil || !strings.Contains(err.Error(), "no numbers left") {
 			t.Errorf("%s: got the error %v", number, err)
 		}
 	}

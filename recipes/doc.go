@@ -17,6 +17,13 @@
 // A lock can be lost at any time, for example when the network fails. So locking returns a [Hold], whose context ends
 // before another client can get the lock. Do the work under that context.
 //
+// # Watches
+//
+// A Watch yields whole states. An error is a state too, so log it and go on with the loop. The loop ends when its
+// context ends or the client is closed, or after the error about an invalid name.
+//
+// # Concurrency
+//
 // All methods are safe for concurrent use. Each call of Lock, Acquire or Campaign is a contender of its own, also
 // within one client. So no lock is reentrant.
 package recipes

@@ -17,7 +17,7 @@ type Election struct{ recipe recipe }
 type Leader struct {
 	// Value is what the leader has passed to Campaign, such as its address.
 	Value string
-	// Token is the fencing number of the leader's [Hold].
+	// Token is the fencing token of the leader's [Hold].
 	Token int64
 }
 
@@ -27,7 +27,7 @@ func (c *Client) Election(name string) *Election { return &Election{c.recipe(nam
 // Campaign waits until the caller leads. Other clients see value. ctx limits only the wait. The caller leads until the
 // context of the hold ends, and resigns with Release.
 func (e *Election) Campaign(ctx context.Context, value string) (*Hold, error) {
-	attempt := e.recipe.contention(e.recipe.client.layout.candidate)
+	attempt := e.recipe.lockAttempt(e.recipe.client.layout.candidate)
 	attempt.value = value
 	return e.recipe.lock(ctx, "campaign in", attempt)
 }
@@ -39,9 +39,9 @@ func (e *Election) Leader(ctx context.Context) (Leader, error) {
 }
 
 // Watch yields the current leader, and then each new one. It may skip a leader that does not last. It yields
-// [ErrNotFound] when there is no leader, and goes on. It ends with ctx or the client, or after any other error.
+// [ErrNotFound] when there is no leader. An error does not end it: see the package's section on watches.
 func (e *Election) Watch(ctx context.Context) iter.Seq2[Leader, error] {
-	return watchValue(ctx, e.recipe.client, func(ctx context.Context) (Leader, observation) {
+	return watchValue(ctx, e.recipe, func(ctx context.Context) (Leader, observation) {
 		leader, wait, err := e.read(ctx)
 		return leader, observation{revision: leader.Token, value: leader.Value, wait: wait, err: err}
 	})
@@ -64,7 +64,7 @@ func (e *Election) read(ctx context.Context) (leader Leader, wait store.Waiter, 
 				return err
 			}
 			// On etcd, a candidate that has resigned may be back under the same name, at the end of the line.
-			if first.Exists() && (c.layout.tree || first.Created == all[0].Created) {
+			if first.Exists() && (c.layout.isZooKeeper || first.Created == all[0].Created) {
 				leader = Leader{Value: string(first.Value), Token: first.Created}
 				return nil
 			}

@@ -19,6 +19,10 @@ var (
 	ErrUnknownOutcome = store.ErrUnknownOutcome
 	// ErrNotFound means that a configuration has no value, or that an election has no leader.
 	ErrNotFound = errors.New("not found")
-	// ErrClosed means that the client is closed, or that a hold or a membership was given up.
-	ErrClosed = errors.New("closed")
+	// ErrPermission means that the servers refuse the login, or that the user lacks a right.
+	ErrPermission = store.ErrPermission
+	// ErrReleased means that the caller has given up a hold, an item or a membership.
+	ErrReleased = errors.New("released")
+	// ErrClosed means that the client is closed.
+	ErrClosed = errors.New("the client is closed")
 )

@@ -69,7 +69,11 @@ func ExampleQueue() {
 		if err != nil {
 			return // ctx has ended.
 		}
-		if err = work(item.Context(), item.Value); err == nil {
+		if err = work(item.Context(), item.Value); err != nil {
+			// A released item is the first one again. One that always fails would block the queue, so it is set aside.
+			err = client.Queue("/mails-failed").Put(item.Context(), item.Value)
+		}
+		if err == nil {
 			err = item.Done(ctx)
 		}
 		if err != nil {

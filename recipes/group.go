@@ -61,11 +61,11 @@ func (g *Group) Members(ctx context.Context) (members []Member, _ error) {
 // Watch yields the current members, sorted by ID, and then the whole list again after each change. Changes that come
 // fast are collected into one list.
 //
-// When Watch has no contact with the servers, it yields an error and goes on. It yields a list again when contact is
-// back. It ends with ctx or the client.
+// If the servers cannot be reached or refuse the watch, it yields one error, and a list again when they answer. An
+// error does not end it: see the package's section on watches.
 func (g *Group) Watch(ctx context.Context) iter.Seq2[[]Member, error] {
 	return func(yield func([]Member, error) bool) {
-		watching, cancel := store.Both(ctx, g.recipe.client.ctx)
+		watching, cancel := store.MergeCancel(ctx, g.recipe.client.ctx)
 		defer cancel()
 		view := newGroupView(g)
 		err := g.recipe.do(ctx, "watch", func(context.Context) error {

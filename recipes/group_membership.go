@@ -17,7 +17,7 @@ type Membership struct {
 	value  memberValue
 	// ctx ends at Leave.
 	ctx context.Context
-	end context.CancelFunc
+	end context.CancelCauseFunc
 	// left is closed when the entry is deleted, or leaveErr says why it is not.
 	left     chan struct{}
 	leaveErr error
@@ -28,8 +28,8 @@ type Membership struct {
 // Join adds a member to the group, and returns when the others can see it. ctx limits only the wait. The member stays
 // until Leave or [Client.Close]. If its entry expires or is deleted, the client creates it again.
 //
-// Join replaces the entry that a crashed process has left under the same id. If that process still lives, it does not
-// fight for the id, but waits until the id is free.
+// Join replaces an entry with the same id, such as that of a crashed process. If the other process still runs, it logs
+// a warning, and joins again when the id is free. Its calls of Set wait until then.
 func (g *Group) Join(ctx context.Context, id string, value []byte) (*Membership, error) {
 	c := g.recipe.client
 	m := &Membership{recipe: g.recipe, path: g.recipe.path + "/" + id + c.layout.memberSuffix, left: make(chan struct{})}
@@ -41,9 +41,9 @@ func (g *Group) Join(ctx context.Context, id string, value []byte) (*Membership,
 		if _, taken := c.memberships.LoadOrStore(m.path, m); taken {
 			return fmt.Errorf("this client has a member with the id %q already", id)
 		}
-		m.ctx, m.end = context.WithCancel(c.ctx)
+		m.ctx, m.end = context.WithCancelCause(c.ctx)
 		version := m.value.set(value)
-		c.run(m.stay)
+		c.run(m.maintain)
 		err := m.await(ctx, version)
 		if err != nil {
 			m.stop()
@@ -78,7 +78,7 @@ func (m *Membership) Leave(ctx context.Context) error {
 }
 
 func (m *Membership) stop() {
-	m.end()
+	m.end(ErrReleased)
 	m.recipe.client.memberships.CompareAndDelete(m.path, m)
 }
 
@@ -92,21 +92,21 @@ func (m *Membership) await(ctx context.Context, version int) error {
 		select {
 		case <-progress:
 		case <-m.ctx.Done():
-			return ErrClosed
+			return context.Cause(m.ctx)
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
 }
 
-// stay keeps the entry with one lease after the other, until Leave.
-func (m *Membership) stay() {
+// maintain keeps the entry with one lease after the other, until Leave.
+func (m *Membership) maintain() {
 	defer close(m.left)
 	c := m.recipe.client
 	for backoff := (store.Backoff{Max: c.settings.TTL / 2}); m.ctx.Err() == nil; {
 		lease, err := c.store.NewLease(m.ctx)
 		if err == nil {
-			err = m.keep(lease)
+			err = m.maintainWith(lease)
 			m.leaveErr = lease.Close(c.ctx)
 		}
 		switch {
@@ -128,9 +128,9 @@ func (m *Membership) stay() {
 	}
 }
 
-// keep keeps the entry for as long as one lease lasts.
-func (m *Membership) keep(lease store.Lease) error {
-	ctx, cancel := store.Both(m.ctx, lease.Context())
+// maintainWith keeps the entry for as long as one lease lasts.
+func (m *Membership) maintainWith(lease store.Lease) error {
+	ctx, cancel := store.MergeCancel(m.ctx, lease.Context())
 	defer cancel()
 	var own store.Entry
 	for backoff := m.recipe.client.backoff(); ; {
@@ -168,6 +168,10 @@ func (m *Membership) step(ctx context.Context, lease store.Lease, own *store.Ent
 		_, err := lease.Commit(ctx, store.Op{Kind: store.Update, Path: m.path, Value: value, Was: entry})
 		return m.noteUpdate(ctx, err, value, version)
 	case isOwn || m.hasJoined:
+		if !isOwn && own.Exists() {
+			c.settings.Logger.Warn("another process has taken the id of a member: give each process its own", "path", m.path)
+			*own = store.Entry{}
+		}
 		return runUntilFirst(ctx, []store.Waiter{wait, m.value.awaitChange})
 	case !entry.Ephemeral:
 		return fmt.Errorf("%s is persistent, so it belongs to no process: choose another id", m.path)

@@ -11,8 +11,8 @@ import (
 	"github.com/okapi-kv/okapi/recipes/internal/store"
 )
 
-// Hold is the possession of a lock, of a permit of a semaphore, or of the leadership. It ends once, and never comes
-// back. It lasts until Release, whatever becomes of the context of the call that has returned it.
+// Hold is the possession of a lock, of a permit of a semaphore, or of the leadership. It lasts until it is released
+// or lost, or the client is closed. The context passed to Lock does not end it. A hold that has ended never comes back.
 type Hold struct {
 	recipe recipe
 	lease  store.Lease
@@ -79,7 +79,7 @@ func (r recipe) acquire(ctx context.Context, verb string, attempt func(context.C
 
 // obtain makes one attempt, and confirms that the lease is still alive after it.
 func (h *Hold) obtain(ctx context.Context, attempt func(context.Context, store.Lease) (leasedEntry, error)) (err error) {
-	alive, cancel := store.Both(ctx, h.lease.Context())
+	alive, cancel := store.MergeCancel(ctx, h.lease.Context())
 	defer cancel()
 	if h.entry, err = attempt(alive, h.lease); err == nil {
 		h.until, err = h.lease.Confirm(alive)
@@ -155,15 +155,15 @@ func (h *Hold) lose(reason error) {
 	}
 }
 
-// Context returns a context that ends when the hold does. [context.Cause] is [ErrClosed] after Release or
-// [Client.Close], and else wraps [ErrLost]. It has the values of the context with which the hold was acquired.
+// Context returns a context that ends when the hold does. Its [context.Cause] wraps [ErrLost], or is [ErrReleased] or
+// [ErrClosed]. It has the values of the context with which the hold was acquired.
 //
 // If the client is cut off, the context ends before the servers can give the lock to another client. Its Err and Done
 // look at the clock, so they are right even just after the process was paused. If another client deletes the entry by
 // force, the context ends only when this client hears of it.
 func (h *Hold) Context() context.Context { return holdContext{h.ctx, h} }
 
-// Token returns the fencing number. It is higher for each new holder. Send it with each write to another system, which
+// Token returns the fencing token. It is higher for each new holder. Send it with each write to another system, which
 // can then refuse writes with a lower number. Only this stops a holder that pauses between its check and its write.
 //
 // The token is the zxid or the revision at which the holder's entry was created. So it starts again in a new cluster.
@@ -176,7 +176,12 @@ func (h *Hold) Token() int64 { return h.token }
 // Release returns an error that wraps [ErrLost] if the hold was lost before.
 func (h *Hold) Release(ctx context.Context) error {
 	h.checkTime()
-	h.end(ErrClosed)
+	h.end(ErrReleased)
+	if errors.Is(context.Cause(ctx), ErrReleased) { // ctx is the hold's own context.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+		defer cancel()
+	}
 	select {
 	case <-h.released:
 	case <-ctx.Done():

@@ -33,8 +33,8 @@ func (l Layout) String() string {
 // layout has all that differs between the libraries. Folders are given by what follows the name of the recipe. In the
 // names of entries, %s stands for an id that no other entry has.
 type layout struct {
-	// tree is true on ZooKeeper, which appends a number to the names of contenders and items.
-	tree bool
+	// isZooKeeper is true on ZooKeeper, which appends a number to the names of contenders and items.
+	isZooKeeper bool
 	// containers is true if the library copes with folders that vanish when they are empty.
 	containers bool
 
@@ -73,7 +73,7 @@ const numberDigits = 10
 
 func curatorLayout() *layout {
 	return &layout{
-		tree: true, containers: true,
+		isZooKeeper: true, containers: true,
 		mutex: curatorMutex, candidate: curatorLatch, reader: curatorReader, writer: curatorWriter,
 		permitFolder: "/leases", permitQueue: "/locks", permitName: "_c_%s-lease-", permitNumbered: true,
 		claimFolder: "-locks", itemPriority: numberedItem("queue-"), framesItems: true,
@@ -96,8 +96,8 @@ func curatorLayout() *layout {
 func kazooLayout() *layout {
 	const defaultPriority = 100
 	return &layout{
-		tree:  true,
-		mutex: kazooLock, candidate: kazooLock, reader: kazooReader, writer: kazooLock,
+		isZooKeeper: true,
+		mutex:       kazooLock, candidate: kazooLock, reader: kazooReader, writer: kazooLock,
 		permitQueue: "-__lock__", permitName: "%s", storesLimit: true,
 		itemFolder: "/entries", claimFolder: "/taken", itemPriority: numberedItem("entry-"),
 		itemName: func(priority int) string {

@@ -12,14 +12,12 @@ func (c *Client) Mutex(name string) *Mutex { return &Mutex{c.recipe(name)} }
 
 // Lock waits until it holds the lock. ctx limits only the wait. The caller must release the hold.
 func (m *Mutex) Lock(ctx context.Context) (*Hold, error) {
-	return m.recipe.lock(ctx, "lock", m.recipe.contention(m.recipe.client.layout.mutex))
+	return m.recipe.lock(ctx, "lock", m.recipe.lockAttempt(m.recipe.client.layout.mutex))
 }
 
 // TryLock is like Lock, but returns [ErrLocked] instead of waiting for another holder. It still waits for the servers.
 func (m *Mutex) TryLock(ctx context.Context) (*Hold, error) {
-	attempt := m.recipe.contention(m.recipe.client.layout.mutex)
-	attempt.noWait = true
-	return m.recipe.lock(ctx, "lock", attempt)
+	return m.recipe.tryLock(ctx, "lock", m.recipe.client.layout.mutex)
 }
 
 // RWMutex is a lock with one writer or any number of readers. A reader waits for the writers that came before it, so
@@ -33,20 +31,36 @@ func (c *Client) RWMutex(name string) *RWMutex { return &RWMutex{c.recipe(name)}
 
 // Lock waits until it is the only holder. ctx limits only the wait. The caller must release the hold.
 func (m *RWMutex) Lock(ctx context.Context) (*Hold, error) {
-	return m.recipe.lock(ctx, "lock", m.recipe.contention(m.recipe.client.layout.writer))
+	return m.recipe.lock(ctx, "lock", m.recipe.lockAttempt(m.recipe.client.layout.writer))
 }
 
 // RLock waits until it holds the lock for reading. ctx limits only the wait. The caller must release the hold.
 func (m *RWMutex) RLock(ctx context.Context) (*Hold, error) {
-	return m.recipe.lock(ctx, "read-lock", m.recipe.contention(m.recipe.client.layout.reader))
+	return m.recipe.lock(ctx, "read-lock", m.recipe.lockAttempt(m.recipe.client.layout.reader))
 }
 
-func (r recipe) contention(kind contenderKind) contention {
-	return contention{client: r.client, folder: r.path, kind: kind, value: r.client.settings.identity}
+// TryLock is like Lock, but returns [ErrLocked] instead of waiting for another holder.
+func (m *RWMutex) TryLock(ctx context.Context) (*Hold, error) {
+	return m.recipe.tryLock(ctx, "lock", m.recipe.client.layout.writer)
 }
 
-func (r recipe) lock(ctx context.Context, verb string, attempt contention) (*Hold, error) {
-	h, err := r.acquire(ctx, verb, attempt.win)
+// TryRLock is like RLock, but returns [ErrLocked] instead of waiting for a writer.
+func (m *RWMutex) TryRLock(ctx context.Context) (*Hold, error) {
+	return m.recipe.tryLock(ctx, "read-lock", m.recipe.client.layout.reader)
+}
+
+func (r recipe) tryLock(ctx context.Context, verb string, kind contenderKind) (*Hold, error) {
+	attempt := r.lockAttempt(kind)
+	attempt.noWait = true
+	return r.lock(ctx, verb, attempt)
+}
+
+func (r recipe) lockAttempt(kind contenderKind) lockAttempt {
+	return lockAttempt{client: r.client, folder: r.path, kind: kind, value: r.client.settings.identity}
+}
+
+func (r recipe) lock(ctx context.Context, verb string, attempt lockAttempt) (*Hold, error) {
+	h, err := r.acquire(ctx, verb, attempt.acquire)
 	if err == nil && !attempt.kind.shared {
 		h.token = h.entry.Created
 	}

@@ -30,7 +30,8 @@ type settings struct {
 }
 
 // WithTTL sets how long locks, claims and memberships outlive a client that has crashed or is cut off. The default is
-// 10 seconds, and the minimum is 1 second. A hold survives a fault that lasts up to about a third of the TTL.
+// 10 seconds. It must be between 1 second and 24 hours. A hold survives a fault that lasts up to about a third of the
+// TTL.
 //
 // The servers may choose another time. By default, ZooKeeper grants between 4 and 40 seconds.
 func WithTTL(ttl time.Duration) Option { return func(s *settings) { s.TTL = ttl } }

@@ -12,8 +12,8 @@ import (
 )
 
 // Queue hands out items in the order in which they were put. A consumer claims an item, works on it, and then deletes
-// it. If the consumer fails before that, another one gets the item. So each item is worked on at least once, and is
-// done exactly once.
+// it. If the consumer fails before that, another one gets the item. So delivery is at least once: two
+// consumers may work on one item, but only one can delete it.
 //
 // Each Take reads the names of all items, so keep a queue below some thousand items.
 //
@@ -74,9 +74,9 @@ func (q *Queue) put(ctx context.Context, value []byte, priority int) error {
 	return q.recipe.do(ctx, "put into", func(ctx context.Context) error {
 		for {
 			path := q.recipe.path + c.layout.itemFolder + "/" + c.layout.itemName(priority)
-			err := c.store.Commit(ctx, store.Op{Kind: store.Create, Path: path, Value: value, Sequential: c.layout.tree})
+			err := c.store.Commit(ctx, store.Op{Kind: store.Create, Path: path, Value: value, Sequential: c.layout.isZooKeeper})
 			// On etcd, another producer may have chosen the same name.
-			if c.layout.tree || !errors.Is(err, store.ErrConflict) {
+			if c.layout.isZooKeeper || !errors.Is(err, store.ErrConflict) {
 				return err
 			}
 		}

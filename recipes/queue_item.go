@@ -28,8 +28,8 @@ func (it *Item) Context() context.Context { return it.claim.Context() }
 
 // Done deletes the item from the queue. It may be called more than once.
 //
-// It returns [ErrLost] if the claim was lost, so that another consumer gets the item. It returns [ErrUnknownOutcome] if
-// an answer was lost, and then ctx or the claim has ended. If ctx has ended, call Done again, or Release.
+// It returns [ErrLost] if the claim was lost, so that another consumer gets the item. If an answer is lost, Done tries
+// again. It returns [ErrUnknownOutcome] if ctx or the claim ends first. After an error, call Done again, or Release.
 func (it *Item) Done(ctx context.Context) error {
 	it.mu.Lock()
 	defer it.mu.Unlock()

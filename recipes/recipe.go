@@ -23,7 +23,7 @@ type recipe struct {
 
 func (c *Client) recipe(name string) recipe {
 	r := recipe{client: c, name: name, path: c.prefix + name}
-	if anyKey := !c.layout.tree && c.prefix == ""; !anyKey || name == "" {
+	if anyKey := !c.layout.isZooKeeper && c.prefix == ""; !anyKey || name == "" {
 		r.invalid = checkPath(name)
 	}
 	return r
@@ -50,7 +50,7 @@ func isPathPart(text string) bool {
 	})
 }
 
-// do is the frame of each call. It ends the context of f at Close, and adds the verb and the name to an error.
+// do wraps each public call. It ends the context of f at Close, and adds the verb and the name to an error.
 func (r recipe) do(ctx context.Context, verb string, f func(context.Context) error) error {
 	if r.invalid != nil {
 		return fmt.Errorf("recipes: %s: %w", verb, r.invalid)
@@ -59,14 +59,12 @@ func (r recipe) do(ctx context.Context, verb string, f func(context.Context) err
 		return r.wrap(verb, ErrClosed)
 	}
 	defer r.client.active.Done()
-	both, cancel := store.Both(ctx, r.client.ctx)
+	merged, cancel := store.MergeCancel(ctx, r.client.ctx)
 	defer cancel()
-	err := f(both)
-	if errors.Is(err, context.Canceled) && ctx.Err() == nil && r.client.ctx.Err() != nil {
-		if errors.Is(err, ErrUnknownOutcome) {
-			return r.wrap(verb, fmt.Errorf("%w: %w", ErrUnknownOutcome, ErrClosed))
-		}
-		err = ErrClosed
+	err := f(merged)
+	// The cause may be ErrClosed, or ErrLost if the call was made under a hold.
+	if cause := context.Cause(merged); errors.Is(err, context.Canceled) && cause != nil && !errors.Is(err, cause) {
+		err = fmt.Errorf("%w: %w", err, cause)
 	}
 	return r.wrap(verb, err)
 }

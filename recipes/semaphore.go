@@ -37,9 +37,9 @@ func (s *Semaphore) takePermit(ctx context.Context, lease store.Lease) (leasedEn
 	if err := s.checkLimit(ctx); err != nil {
 		return leasedEntry{}, err
 	}
-	queue := s.recipe.contention(c.layout.mutex)
+	queue := s.recipe.lockAttempt(c.layout.mutex)
 	queue.folder += c.layout.permitQueue
-	lock, err := queue.win(ctx, lease)
+	lock, err := queue.acquire(ctx, lease)
 	if err != nil {
 		return leasedEntry{}, err
 	}

@@ -17,25 +17,23 @@ type observation struct {
 	err  error
 }
 
-// watchValue yields the result of read, and again whenever it has changed.
-func watchValue[T any](ctx context.Context, c *Client, read func(context.Context) (T, observation)) iter.Seq2[T, error] {
+// watchValue yields the result of read, and again whenever it has changed. It repeats a read that has failed.
+func watchValue[T any](ctx context.Context, r recipe, read func(context.Context) (T, observation)) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
-		watching, cancel := store.Both(ctx, c.ctx)
+		c := r.client
+		watching, cancel := store.MergeCancel(ctx, c.ctx)
 		defer cancel()
+		backoff := store.Backoff{Max: c.settings.TTL}
 		for last := (observation{revision: -1}); ; {
 			value, now := read(ctx)
 			if watching.Err() != nil {
 				return
 			}
 			if now.wait == nil {
-				yield(value, now.err)
-				return
+				now.revision, now.value, now.wait = 0, now.err.Error(), backoff.Wait
 			}
-			if (now.revision != last.revision || now.value != last.value) && !yield(value, now.err) {
-				return
-			}
-			last = now
-			if !c.begin() {
+			isNew := now.revision != last.revision || now.value != last.value
+			if last = now; isNew && !yield(value, now.err) || r.invalid != nil || !c.begin() {
 				return
 			}
 			_ = now.wait(watching) // The next round sees if the context has ended.

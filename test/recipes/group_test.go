@@ -60,7 +60,7 @@ func TestGroup(t *testing.T) {
 		})
 		ok(t, b.Leave(s.ctx))
 		equal(t, describe(g.Members(s.ctx)), "a=")
-		wantError(t, b.Set(s.ctx, nil), recipes.ErrClosed)
+		wantError(t, b.Set(s.ctx, nil), recipes.ErrReleased)
 		must(g.Join(s.ctx, "b", []byte("3")))
 		ok(t, b.Leave(s.ctx))
 		sees("a= b=3")

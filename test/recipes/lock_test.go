@@ -58,8 +58,8 @@ func TestContenderThatGivesUpLeavesNothing(t *testing.T) {
 			wantError(t, err, context.DeadlineExceeded)
 		}
 		ok(t, h.Release(s.ctx))
-		ok(t, h.Release(s.ctx))
-		wantError(t, context.Cause(h.Context()), recipes.ErrClosed)
+		ok(t, h.Release(h.Context()))
+		wantError(t, context.Cause(h.Context()), recipes.ErrReleased)
 		ctx, cancel := context.WithTimeout(s.ctx, 20*time.Second) // less than the TTL
 		defer cancel()
 		_, err = first.Lock(ctx)
@@ -101,6 +101,8 @@ func TestCutOffHolderIsToldFirst(t *testing.T) {
 		wantError(t, context.Cause(h.Context()), recipes.ErrLost)
 		p.heal()
 		wantError(t, h.Release(s.ctx), recipes.ErrLost)
+		_, err := c.Counter("/n").Add(h.Context(), 1)
+		wantError(t, err, recipes.ErrLost)
 		ok(t, next.Context().Err())
 		ok(t, next.Release(s.ctx))
 		if again := must(c.Mutex("/lock").Lock(s.ctx)); again.Token() <= next.Token() {
@@ -174,9 +176,12 @@ func TestRWMutex(t *testing.T) {
 		equal(t, len(writer), 0)
 		ok(t, readers[0].Release(s.ctx))
 		h := await(s, writer).get(t)
-		blocks(s, m.RLock)
+		_, err := m.TryRLock(s.ctx)
+		wantError(t, err, recipes.ErrLocked)
 		ok(t, h.Release(s.ctx))
-		must(m.RLock(s.ctx))
+		must(m.TryRLock(s.ctx))
+		_, err = m.TryLock(s.ctx)
+		wantError(t, err, recipes.ErrLocked)
 	})
 }
 
@@ -324,9 +329,9 @@ func TestLogin(t *testing.T) {
 	_, err := s.client(recipes.WithLogin("root", "secret")).Mutex("/lock").Lock(s.ctx)
 	ok(t, err)
 	_, err = s.client(recipes.WithLogin("root", "wrong")).Mutex("/lock").Lock(s.ctx)
-	wantText(t, err, "log in as root")
+	wantError(t, err, recipes.ErrPermission)
 	_, err = s.client().Group("/group").Join(s.ctx, "a", nil)
-	wantText(t, err, "user name is empty")
+	wantError(t, err, recipes.ErrPermission)
 	_, err = s.client().Group("/group").Members(s.ctx)
-	wantText(t, err, "user name is empty")
+	wantError(t, err, recipes.ErrPermission)
 }

@@ -40,7 +40,7 @@ func TestQueue(t *testing.T) {
 		ok(t, a.Release(s.ctx))
 		again := await(s, waiting).get(t)
 		equal(t, string(again.Value), "a")
-		wantError(t, a.Done(s.ctx), recipes.ErrClosed)
+		wantError(t, a.Done(s.ctx), recipes.ErrReleased)
 		ok(t, again.Done(s.ctx))
 		blocks(s, q.Take)
 	})

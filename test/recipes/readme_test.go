@@ -45,11 +45,14 @@ func TestReadme(t *testing.T) {
 	run("go", "build")
 	for _, name := range []string{"okapi,Curator", "okapi,etcd"} {
 		s := newSite(t, name)
-		for number := 1; number <= 2; number++ {
+		var last, token int64
+		for range 2 {
 			out := run("./invoices", s.scheme+"://"+s.address+s.prefix)
-			if t.Log(s.scheme, out); !strings.HasPrefix(out, fmt.Sprintf("invoice %d with the fencing number ", number)) {
-				t.Errorf("run %d has printed %q", number, out)
+			t.Log(s.scheme, out)
+			if _, err := fmt.Sscanf(out, "sending invoices with the fencing token %d", &token); err != nil || token <= last {
+				t.Errorf("after the token %d, the program has printed %q", last, out)
 			}
+			last = token
 		}
 	}
 }

@@ -60,6 +60,7 @@ func (s *Store) connect() {
 // to a server that hangs.
 func (s *Store) keepConnected() {
 	conn := s.client.ActiveConnection()
+	hasWarned := false
 	for pause := (store.Backoff{Max: s.config.TTL / 4}); s.ctx.Err() == nil; {
 		began := time.Now()
 		connecting, cancel := context.WithTimeout(s.ctx, s.config.TTL/3)
@@ -71,9 +72,17 @@ func (s *Store) keepConnected() {
 		}
 		cancel()
 		if state == connectivity.Ready {
+			if hasWarned {
+				s.config.Logger.Info("contact with the servers is back")
+			}
+			hasWarned = false
 			pause.Reset()
 			conn.WaitForStateChange(s.ctx, state)
 		} else if pause.Wait(s.ctx) == nil && conn.GetState() != connectivity.Ready {
+			if !hasWarned {
+				s.config.Logger.Warn("no contact with the servers", "error", "no connection to etcd at "+s.client.Endpoints()[0])
+			}
+			hasWarned = true
 			s.leaveServer(began)
 		}
 	}
@@ -111,7 +120,7 @@ func (s *Store) awaitConnection(ctx context.Context) error {
 			err := s.loginErr
 			s.mu.Unlock()
 			if isRefusal(err) {
-				return err
+				return markPermission(err)
 			}
 		}
 	}
@@ -140,7 +149,7 @@ func (s *Store) repeat(ctx context.Context, call func(context.Context) error) er
 		err := call(attempt)
 		cancel()
 		if err == nil || isRefusal(err) {
-			return err
+			return markPermission(err)
 		}
 		if s.noteFailure(began); pause.Wait(ctx) != nil {
 			if errors.Is(err, ctx.Err()) {
@@ -162,4 +171,14 @@ func isRefusal(err error) bool {
 		return false
 	}
 	return !errors.Is(err, rpctypes.ErrTooManyRequests)
+}
+
+// markPermission makes a refusal wrap store.ErrPermission if it is about a login or a right.
+func markPermission(err error) error {
+	for _, cause := range []error{rpctypes.ErrPermissionDenied, rpctypes.ErrAuthFailed, rpctypes.ErrUserEmpty, rpctypes.ErrInvalidAuthToken} {
+		if errors.Is(err, cause) {
+			return fmt.Errorf("%w: %w", store.ErrPermission, err)
+		}
+	}
+	return err
 }

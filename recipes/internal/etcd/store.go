@@ -120,7 +120,7 @@ func (s *Store) commit(ctx context.Context, ops []store.Op, lease clientv3.Lease
 				return 0, fmt.Errorf("%w: %v", ctx.Err(), err)
 			}
 		case isRefusal(err):
-			return 0, err
+			return 0, markPermission(err)
 		case ctx.Err() != nil:
 			return 0, fmt.Errorf("%w: %w", store.ErrUnknownOutcome, ctx.Err())
 		default:

@@ -42,14 +42,14 @@ func Sleep(ctx context.Context, d time.Duration) error {
 // back.
 func Remaining(t time.Time) time.Duration { return min(time.Until(t), time.Until(t.Round(0))) }
 
-// Both returns a context that has the values of ctx, and also ends with other, with the cause of other.
-func Both(ctx, other context.Context) (context.Context, context.CancelFunc) {
-	both, cancel := context.WithCancelCause(ctx)
+// MergeCancel returns a context that has the values of ctx, and also ends with other, with the cause of other.
+func MergeCancel(ctx, other context.Context) (context.Context, context.CancelFunc) {
+	merged, cancel := context.WithCancelCause(ctx)
 	if other.Err() != nil {
 		cancel(context.Cause(other))
 	}
 	stop := context.AfterFunc(other, func() { cancel(context.Cause(other)) })
-	return both, func() {
+	return merged, func() {
 		stop()
 		cancel(nil)
 	}

@@ -19,6 +19,8 @@ var (
 	ErrExpired = errors.New("the session or lease has expired")
 	// ErrNoContact means that a watch has ended because of a fault that may pass.
 	ErrNoContact = errors.New("no contact with the servers")
+	// ErrPermission is among the refusals. It means a wrong login or a missing right.
+	ErrPermission = errors.New("permission denied")
 	// ErrUnknownOutcome means that a commit was sent, and no answer came.
 	ErrUnknownOutcome = errors.New("no answer came, so the write may or may not have happened")
 )

@@ -171,8 +171,8 @@ func (l *lease) Confirm(ctx context.Context) (time.Time, error) {
 		if pause > 0 && store.Remaining(until) > timeout/5 {
 			return until, nil
 		}
-		// If there is a pause, the last write came after a long silence. The leader does not know yet that it has
-		// ended.
+		// With a pause, the last write has followed a long idle time. The leader needs time to hear of the session
+		// again.
 		if err := store.Sleep(ctx, pause); err != nil {
 			return time.Time{}, err
 		}

@@ -94,6 +94,11 @@ func (c code) Error() string {
 	return fmt.Sprintf("ZooKeeper error %d", int32(c))
 }
 
+// Is makes errors.Is find store.ErrPermission.
+func (c code) Is(target error) bool {
+	return target == store.ErrPermission && (c == codeNoAuth || c == codeAuthFailed || c == codeLoginRequired)
+}
+
 // endsConnection reports whether the code is about the connection or the session, and not about the request.
 func (c code) endsConnection() bool {
 	switch c {
