@@ -1,6 +1,7 @@
 package contention
 
 import (
+	"context"
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
@@ -109,24 +110,27 @@ type trap struct {
 	poll string
 	// caught has the places of the trap, and whether an actor is caught there.
 	caught map[*place]*atomic.Bool
-	over   chan struct{}
+	// over is closed by end, or when the run is aborted.
+	over <-chan struct{}
+	end  context.CancelFunc
 }
 
 // setTrap draws the places of a trap, and waits until the victims hold there. The other places are hit at any moment.
 func (r *referee) setTrap(victims []*agent, poll string) *trap {
-	tr := &trap{victims: victims, poll: poll, caught: map[*place]*atomic.Bool{}, over: make(chan struct{})}
-	var locks []*place
+	ctx, end := context.WithCancel(r.ctx)
+	tr := &trap{victims: victims, poll: poll, caught: map[*place]*atomic.Bool{}, over: ctx.Done(), end: end}
+	var holding []*place
 	for _, p := range r.places {
-		if r.random.IntN(4) == 0 && p.recipe != "mutex" {
+		if r.random.IntN(4) == 0 && p.recipe != "mutex" && p.recipe != "queue" {
 			continue
 		}
 		tr.caught[p] = new(atomic.Bool)
-		if p.exclusive() {
-			locks = append(locks, p)
+		if p.hasHolders(victims[0].side) {
+			holding = append(holding, p)
 		}
 	}
 	r.trap.Store(tr)
-	r.await("the victims hold their locks", locks, func(p *place) int64 {
+	r.await("the victims hold their locks and items", holding, func(p *place) int64 {
 		if tr.caught[p].Load() {
 			return 0
 		}
@@ -134,8 +138,6 @@ func (r *referee) setTrap(victims []*agent, poll string) *trap {
 	})
 	return tr
 }
-
-func (tr *trap) end() { close(tr.over) }
 
 func (tr *trap) isOver() bool { return !isOpen(tr.over) }
 

@@ -41,6 +41,10 @@ func holdOnce(a *actor) (hold check.Hold, ok bool) {
 	}()
 	hold = check.Hold{Who: a.name, From: call.End, Shared: operation == "rlock" || a.place.recipe == "semaphore"}
 	a.linger()
+	// A semaphore fills up only if several holds in a row are longer than a hand-over.
+	if a.place.recipe == "semaphore" && a.place.total()%500 < 8 {
+		time.Sleep(min(ttl/20+2*(call.End-call.Begin), short))
+	}
 	if !confirm(a, "confirm", &hold) {
 		return hold, false
 	}

@@ -49,6 +49,17 @@ func (r *referee) addPlace(family, recipe, counterpart string, work func(*place)
 // exclusive returns whether each hold of the place excludes all others.
 func (p *place) exclusive() bool { return p.recipe == "mutex" || p.recipe == "election" }
 
+// hasHolders returns whether the actors of a side hold locks or items at the place.
+func (p *place) hasHolders(s side) bool {
+	switch p.recipe {
+	case "mutex", "election", "rwmutex":
+		return true
+	case "semaphore", "queue", "priority-queue":
+		return s == ours || p.family != etcd
+	}
+	return false
+}
+
 // other returns the agent of the counterpart. Without a counterpart it is our second agent.
 func (p *place) other() *agent {
 	if p.counterpart == "" {

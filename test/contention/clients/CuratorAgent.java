@@ -5,10 +5,12 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
@@ -38,6 +40,7 @@ import org.apache.zookeeper.ZooKeeper;
 public class CuratorAgent {
     static final int SEMAPHORE_LIMIT = 2;
     static final int PARTICIPANTS = 3;
+    static final int CLOSE_TIMEOUT_MS = 10_000;
 
     public static void main(String[] args) throws Exception {
         Map<String, Actor> actors = new HashMap<>();
@@ -156,7 +159,12 @@ public class CuratorAgent {
         void close(String id) {
             lose();
             thread.shutdownNow();
-            client.close();
+            // Closing can hang after a session has expired, so the reply does not wait for all of it.
+            CompletableFuture.runAsync(client::close, work -> new Thread(work).start())
+                .orTimeout(CLOSE_TIMEOUT_MS, TimeUnit.MILLISECONDS)
+                .exceptionally(error -> null)
+                .join();
+            System.out.println(id + " closed");
             // The session has ended first, so that the consumer cannot finish its item.
             for (AutoCloseable part : new AutoCloseable[] {consumer, member, observer}) {
                 try (part) {
@@ -165,7 +173,6 @@ public class CuratorAgent {
                     System.err.println(id + ": " + e);
                 }
             }
-            System.out.println(id + " closed");
         }
 
         Object call(String operation, String[] words) throws Exception {
