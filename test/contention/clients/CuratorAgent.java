@@ -159,20 +159,22 @@ public class CuratorAgent {
         void close(String id) {
             lose();
             thread.shutdownNow();
-            // Closing can hang after a session has expired, so the reply does not wait for all of it.
-            CompletableFuture.runAsync(client::close, work -> new Thread(work).start())
+            // A group's members go first: with a closed client they retry until the stack overflows. The consumer goes
+            // last, so that it cannot finish its item.
+            Runnable closeAll = () -> {
+                for (AutoCloseable part : new AutoCloseable[] {member, observer, client, consumer}) {
+                    try (part) {
+                        continue;
+                    } catch (Exception | StackOverflowError e) {
+                        System.err.println(id + ": " + e);
+                    }
+                }
+            };
+            CompletableFuture.runAsync(closeAll, work -> new Thread(work).start())
                 .orTimeout(CLOSE_TIMEOUT_MS, TimeUnit.MILLISECONDS)
                 .exceptionally(error -> null)
                 .join();
             System.out.println(id + " closed");
-            // The session has ended first, so that the consumer cannot finish its item.
-            for (AutoCloseable part : new AutoCloseable[] {consumer, member, observer}) {
-                try (part) {
-                    continue;
-                } catch (Exception e) {
-                    System.err.println(id + ": " + e);
-                }
-            }
         }
 
         Object call(String operation, String[] words) throws Exception {
