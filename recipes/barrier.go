@@ -18,9 +18,9 @@ type Barrier struct{ recipe recipe }
 // Barrier returns the barrier with a name. It does no I/O.
 func (c *Client) Barrier(name string) *Barrier { return &Barrier{c.recipe(name)} }
 
-// Set sets the barrier, unless it is set.
+// Set sets the barrier, unless it is set. After [ErrUnknownOutcome], it may have been set and removed again.
 func (b *Barrier) Set(ctx context.Context) error {
-	return b.recipe.do(ctx, "set", func(ctx context.Context) error { return b.recipe.client.ensure(ctx, b.recipe.path, nil) })
+	return b.recipe.do(ctx, "set", func(ctx context.Context) error { return b.recipe.client.ensure(ctx, b.recipe.path) })
 }
 
 // Remove removes the barrier if it is set.
@@ -64,11 +64,22 @@ func (b *DoubleBarrier) Enter(ctx context.Context) (*Participant, error) {
 	return &Participant{b, h}, nil
 }
 
-func (b *DoubleBarrier) enter(ctx context.Context, lease store.Lease) (leasedEntry, error) {
+// enter keeps its lease when an answer is lost. The others may have counted its entry, and would leave without it.
+func (b *DoubleBarrier) enter(ctx context.Context, lease store.Lease) (own leasedEntry, err error) {
+	for backoff := b.recipe.client.backoff(); ; {
+		own, err = b.enterOnce(ctx, lease)
+		if !errors.Is(err, ErrUnknownOutcome) || backoff.Wait(ctx) != nil {
+			return own, err
+		}
+	}
+}
+
+func (b *DoubleBarrier) enterOnce(ctx context.Context, lease store.Lease) (own leasedEntry, err error) {
 	c, ready := b.recipe.client, b.recipe.path+"/"+readyName
-	own, err := c.create(ctx, lease, store.Op{
-		Path: b.folder() + "/" + lease.ID(), Value: []byte(c.settings.identity), Container: c.layout.containers,
-	})
+	own.path = b.folder() + "/" + lease.ID()
+	if own.Entry, _, err = c.store.Get(ctx, own.path); err == nil && !own.Exists() {
+		own, err = c.create(ctx, lease, store.Op{Path: own.path, Value: []byte(c.settings.identity), Container: c.layout.containers})
+	}
 	if err != nil {
 		return own, err
 	}
@@ -77,7 +88,7 @@ func (b *DoubleBarrier) enter(ctx context.Context, lease store.Lease) (leasedEnt
 		return own, err
 	}
 	if len(entered) >= b.count {
-		return own, c.ensure(ctx, ready, nil)
+		return own, c.ensure(ctx, ready)
 	}
 	return own, c.awaitEntry(ctx, ready, store.Entry.Exists)
 }

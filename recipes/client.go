@@ -106,10 +106,14 @@ func (c *Client) run(f func()) { c.active.Go(f) }
 // backoff returns the waits between the attempts of a recipe.
 func (c *Client) backoff() store.Backoff { return store.Backoff{Max: c.settings.TTL / 10} }
 
-// discard closes a lease in the background.
+// discard closes a lease in the background. It keeps trying if the servers refuse, because the entries block others.
 func (c *Client) discard(lease store.Lease) {
 	c.run(func() {
-		if err := lease.Close(c.ctx); err != nil && c.ctx.Err() == nil {
+		for backoff := (store.Backoff{Max: c.settings.TTL}); ; {
+			err := lease.Close(c.ctx)
+			if err == nil || backoff.Wait(c.ctx) != nil {
+				return
+			}
 			c.settings.Logger.Warn("cannot delete the entries of a lease", "lease", lease.ID(), "error", err)
 		}
 	})

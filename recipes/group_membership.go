@@ -107,7 +107,9 @@ func (m *Membership) maintain() {
 		lease, err := c.store.NewLease(m.ctx)
 		if err == nil {
 			err = m.maintainWith(lease)
-			m.leaveErr = lease.Close(c.ctx)
+			if m.leaveErr = lease.Close(c.ctx); m.leaveErr != nil {
+				c.discard(lease)
+			}
 		}
 		switch {
 		case m.ctx.Err() != nil:
@@ -189,6 +191,7 @@ func (m *Membership) noteUpdate(ctx context.Context, err error, value []byte, ve
 	case isAny(err, store.ErrConflict, store.ErrExpired) || ctx.Err() != nil:
 		return err
 	default:
+		m.recipe.client.settings.Logger.Warn("cannot change the value of a member", "path", m.path, "error", err)
 		m.value.refuse(err)
 	}
 	return nil

@@ -120,9 +120,13 @@ func (h *Hold) confirmLease() {
 
 // watchEntry ends the hold when another client deletes its entry.
 func (h *Hold) watchEntry() {
-	if h.recipe.client.awaitDeletion(h.ctx, h.entry.path, h.entry.Created) == nil {
-		h.lose(errors.New("its entry is gone"))
+	c := h.recipe.client
+	for c.awaitDeletion(h.ctx, h.entry.path, h.entry.Created) != nil {
+		if store.SleepUpTo(h.ctx, c.settings.TTL) != nil { // The servers may refuse reads for a while.
+			return
+		}
 	}
+	h.lose(errors.New("its entry is gone"))
 }
 
 // releaseAtEnd deletes the entry when the hold has ended. The lease may well be alive after a loss.
@@ -136,7 +140,9 @@ func (h *Hold) releaseAtEnd() {
 		h.end(ErrClosed)
 	}
 	h.timer.Stop()
-	h.releaseErr = h.lease.Close(c.ctx)
+	if h.releaseErr = h.lease.Close(c.ctx); h.releaseErr != nil {
+		c.discard(h.lease)
+	}
 	close(h.released)
 }
 
@@ -173,10 +179,13 @@ func (h *Hold) Token() int64 { return h.token }
 // Release ends the context of the hold, and then lets the next contender in. It may be called more than once. If ctx
 // ends before the servers answer, the release goes on in the background.
 //
-// Release returns an error that wraps [ErrLost] if the hold was lost before.
+// Release returns an error that wraps [ErrLost] at once if the hold was lost before.
 func (h *Hold) Release(ctx context.Context) error {
 	h.checkTime()
 	h.end(ErrReleased)
+	if cause := context.Cause(h.ctx); errors.Is(cause, ErrLost) {
+		return cause
+	}
 	if errors.Is(context.Cause(ctx), ErrReleased) { // ctx is the hold's own context.
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
@@ -185,9 +194,6 @@ func (h *Hold) Release(ctx context.Context) error {
 	select {
 	case <-h.released:
 	case <-ctx.Done():
-	}
-	if cause := context.Cause(h.ctx); errors.Is(cause, ErrLost) {
-		return cause
 	}
 	select {
 	case <-h.released:

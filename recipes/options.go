@@ -58,7 +58,7 @@ func WithLogger(logger *slog.Logger) Option { return func(s *settings) { s.Logge
 
 func newSettings(options []Option) (settings, error) {
 	host, _ := os.Hostname() // Without it, the identity is the process id.
-	s := settings{identity: host + ":" + strconv.Itoa(os.Getpid())}
+	s := settings{identity: fmt.Sprintf("process %d on %s", os.Getpid(), host)}
 	s.TTL = ttlDefault
 	for _, option := range options {
 		option(&s)

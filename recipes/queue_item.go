@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"sync"
+	"sync/atomic"
 
 	"github.com/okapi-kv/okapi/recipes/internal/store"
 )
@@ -18,9 +19,13 @@ type Item struct {
 	// done takes the item out of the queue.
 	done store.Op
 
+	// isDone is true after done has committed.
+	isDone atomic.Bool
+
+	// mu is held during a call of Done.
 	mu sync.Mutex
-	// isDone is true after done has committed. maybeDone is true after a commit whose outcome is unknown.
-	isDone, maybeDone bool
+	// maybeDone is true after a commit whose outcome is unknown.
+	maybeDone bool
 }
 
 // Context returns a context that ends before another consumer can get the item. It is like [Hold.Context].
@@ -33,11 +38,12 @@ func (it *Item) Context() context.Context { return it.claim.Context() }
 func (it *Item) Done(ctx context.Context) error {
 	it.mu.Lock()
 	defer it.mu.Unlock()
-	if it.isDone {
+	if it.isDone.Load() {
 		return nil
 	}
 	err := it.claim.recipe.do(ctx, "finish an item of", it.commit)
-	if it.isDone = err == nil; it.isDone {
+	if err == nil {
+		it.isDone.Store(true)
 		_ = it.claim.Release(ctx) // The claim is of no use any more, so losing it does no harm.
 	}
 	return err
@@ -48,19 +54,24 @@ func (it *Item) Done(ctx context.Context) error {
 func (it *Item) commit(ctx context.Context) error {
 	h := it.claim
 	claimed := store.Op{Kind: store.Check, Path: h.entry.path, Was: h.entry.Entry}
-	for {
-		err := context.Cause(h.Context())
+	held, cancel := store.MergeCancel(ctx, h.Context())
+	defer cancel()
+	for backoff := h.recipe.client.backoff(); ; {
+		err := held.Err()
 		if err == nil {
-			_, err = h.lease.Commit(ctx, claimed, it.done)
+			_, err = h.lease.Commit(held, claimed, it.done)
 		}
 		if it.maybeDone && errors.Is(err, store.ErrConflict) {
-			_, err = h.lease.Commit(ctx, claimed)
+			_, err = h.lease.Commit(held, claimed)
+		}
+		if !errors.Is(err, ErrUnknownOutcome) && errors.Is(err, context.Canceled) && h.ctx.Err() != nil {
+			err = context.Cause(h.ctx)
 		}
 		switch {
 		case err == nil:
 			return nil
 		case errors.Is(err, ErrUnknownOutcome):
-			if it.maybeDone = true; ctx.Err() != nil {
+			if it.maybeDone = true; backoff.Wait(held) != nil {
 				return err
 			}
 		case it.maybeDone:
@@ -77,10 +88,7 @@ func (it *Item) commit(ctx context.Context) error {
 // Release gives up the claim, so that another consumer gets the item. After Done it does nothing, so it can be
 // deferred.
 func (it *Item) Release(ctx context.Context) error {
-	it.mu.Lock()
-	isDone := it.isDone
-	it.mu.Unlock()
-	if isDone {
+	if it.isDone.Load() {
 		return nil
 	}
 	return it.claim.Release(ctx)

@@ -66,6 +66,9 @@ func (r recipe) do(ctx context.Context, verb string, f func(context.Context) err
 	if cause := context.Cause(merged); errors.Is(err, context.Canceled) && cause != nil && !errors.Is(err, cause) {
 		err = fmt.Errorf("%w: %w", err, cause)
 	}
+	if reason := r.client.store.ContactError(); reason != nil && errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("%w: %v", err, reason)
+	}
 	return r.wrap(verb, err)
 }
 
@@ -113,28 +116,31 @@ func (c *Client) commitOnce(ctx context.Context, op store.Op) error {
 	return first
 }
 
-// ensure creates an entry unless it exists.
-func (c *Client) ensure(ctx context.Context, path string, value []byte) error {
-	for {
-		err := c.store.Commit(ctx, store.Op{Kind: store.Create, Path: path, Value: value})
-		if errors.Is(err, store.ErrConflict) {
+// ensure creates an entry unless it exists. It does not try again after a lost answer, because another client may have
+// deleted the entry since.
+func (c *Client) ensure(ctx context.Context, path string) error {
+	err := c.store.Commit(ctx, store.Op{Kind: store.Create, Path: path})
+	if errors.Is(err, ErrUnknownOutcome) {
+		if entry, _, _ := c.store.Get(ctx, path); entry.Exists() { // After an error it does not.
 			return nil
 		}
-		if !errors.Is(err, ErrUnknownOutcome) || ctx.Err() != nil {
-			return err
-		}
 	}
+	if errors.Is(err, store.ErrConflict) {
+		return nil
+	}
+	return err
 }
 
-// remove deletes an entry if it exists.
+// remove deletes the entry that exists now, if any. It leaves a later one of the same name alone.
 func (c *Client) remove(ctx context.Context, path string) error {
-	for {
+	var created int64
+	for backoff := c.backoff(); ; {
 		was, _, err := c.store.Get(ctx, path)
-		if err != nil || !was.Exists() {
+		if created = cmp.Or(created, was.Created); err != nil || !was.Exists() || was.Created != created {
 			return err
 		}
 		err = c.store.Commit(ctx, store.Op{Kind: store.Delete, Path: path, Was: was})
-		if !isAny(err, store.ErrConflict, ErrUnknownOutcome) || ctx.Err() != nil {
+		if !isAny(err, store.ErrConflict, ErrUnknownOutcome) || backoff.Wait(ctx) != nil {
 			return err
 		}
 	}

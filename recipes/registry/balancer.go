@@ -19,7 +19,7 @@ var ErrNoInstance = errors.New("no instance")
 //
 // It picks from the first of these groups that has an instance:
 //
-//  1. instances that are Up in the own zone
+//  1. instances that are Up in the caller's zone
 //  2. instances that are Up in other zones
 //  3. Doubtful instances
 //  4. instances that are ejected, Down or Draining: a call that may fail is better than one that must

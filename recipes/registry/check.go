@@ -7,8 +7,8 @@ import (
 	"net/http"
 )
 
-// HTTPCheck returns a check for [RegisterOptions] that sends GET to url. The check passes if the status is 2xx. It opens
-// a new connection each time, uses no proxy, and follows no redirect.
+// HTTPCheck returns a check for [RegisterOptions] that sends GET to url. The check passes if the status is 2xx. It
+// opens a new connection each time, uses no proxy, and follows no redirect.
 func HTTPCheck(url string) func(context.Context) error {
 	client := &http.Client{
 		Transport:     &http.Transport{DisableKeepAlives: true},

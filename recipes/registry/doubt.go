@@ -17,8 +17,8 @@ const (
 // doubt decides which instances stay in the list although the registry no longer has them.
 //
 // If most instances vanish at once, the likelier cause is in the registry or its network, and the instances still
-// work. So they stay as Doubtful. An instance that was not up when it vanished has left in order or is known to be
-// ill, and does not stay. Doubt does not end while no instance is up: an empty list could only make calls fail.
+// work. So they stay as Doubtful. An instance that was not up when it vanished has left gracefully or is known to be
+// unhealthy, and does not stay. Doubt does not end while no instance is up: an empty list could only make calls fail.
 type doubt struct {
 	// listed is the last answer of the registry.
 	listed []Instance

@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-const entryBytesMax = 64 << 10
+// entryBytesMax is the size of the largest entry that okapi's lists and DNS read.
+const entryBytesMax = 256 << 10
 
 // entry is the value of an instance in the registry. Curator's ServiceInstance reads the fields up to the time, and
 // etcd's naming/endpoints the next three.
@@ -60,8 +61,8 @@ type anyEntry struct {
 	Zone     string `json:"zone"`
 }
 
-// decodeEntry reads an entry of okapi, of Curator and Spring Cloud, or of etcd's naming/endpoints. The ID is the name of
-// the znode or key, because only that is unique.
+// decodeEntry reads an entry of okapi, of Curator and Spring Cloud, or of etcd's naming/endpoints. The ID is the name
+// of the znode or key, because only that is unique.
 func decodeEntry(id string, value []byte) (Instance, error) {
 	if len(value) > entryBytesMax {
 		return Instance{}, fmt.Errorf("entry has %d bytes, at most %d are allowed", len(value), entryBytesMax)

@@ -56,7 +56,7 @@ func TestDecodeRefusesBadEntries(t *testing.T) {
 		`{"address":"h"}`, `{"address":"h","port":70000}`, `{"address":"h","port":-1}`, `{"address":"h","port":"80"}`,
 		`{"Addr":":80"}`, `{"Addr":"0.0.0.0:80"}`, `{"Addr":"[::]:80"}`, `{"Addr":"h\r\nx:80"}`, `{"Addr":"u@h/x:80"}`, `{"Addr":"unix:/x"}`,
 		own + `"status":"doubtful"}`, own + `"status":"up","weight":0}`, own + `"status":"up","weight":10001}`,
-		own + `"status":"up","weight":1e99}`, own + `"status":"up","zone":"a\nb"}`,
+		own + `"status":"up","weight":1e99}`, own + `"status":"up","zone":"` + strings.Repeat("z", zoneBytesMax+1) + `"}`,
 		`{"Addr":"h:1","Metadata":"` + strings.Repeat("x", entryBytesMax) + `"}`,
 	} {
 		if got, err := decodeEntry("a", []byte(value)); err == nil {

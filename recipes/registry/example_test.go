@@ -34,9 +34,7 @@ func ExampleRegistry_Register() {
 	}
 	<-ctx.Done()
 
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	defer cancel()
-	if err := registration.Leave(ctx); err != nil {
+	if err := registration.Leave(); err != nil {
 		log.Print(err)
 	}
 }

@@ -15,6 +15,7 @@ const (
 	weightDefault = 100
 	weightMax     = 10000
 	nameBytesMax  = 200
+	zoneBytesMax  = 256
 	hostBytesMax  = 253
 )
 
@@ -75,8 +76,8 @@ func (in Instance) validate() error {
 	switch {
 	case in.ID == "" || !isShortText(in.ID):
 		return fmt.Errorf("ID %.80q is not a short line of text", in.ID)
-	case !isShortText(in.Zone):
-		return fmt.Errorf("zone %.80q is not a short line of text", in.Zone)
+	case len(in.Zone) > zoneBytesMax || !utf8.ValidString(in.Zone):
+		return fmt.Errorf("zone %.80q is not a text of at most %d bytes", in.Zone, zoneBytesMax)
 	case in.Weight < 1 || in.Weight > weightMax:
 		return fmt.Errorf("weight %d is not between 1 and %d", in.Weight, weightMax)
 	case in.Status != Up && in.Status != Starting && in.Status != Draining && in.Status != Down:

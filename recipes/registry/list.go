@@ -4,17 +4,30 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 	"time"
 )
 
 // List is what a client knows about a service.
 type List struct {
-	// Instances has the instances of every status, sorted by ID.
+	// Instances has the instances of every status, sorted by ID. To choose one for a call, see Usable.
 	Instances []Instance
 	// Source says where the list comes from.
 	Source Source
 	// Age is the time since the client last knew the list to be current. It is zero if Source is FromServers.
 	Age time.Duration
+	// Err says why Source is FromMemory, for example [recipes.ErrPermission]. It is nil for the other sources.
+	Err error
+}
+
+// Usable returns the instances that are Up. If there are none, it returns those that are Doubtful.
+func (l List) Usable() []Instance {
+	for _, status := range []Status{Up, Doubtful} {
+		if usable := slices.DeleteFunc(slices.Clone(l.Instances), func(in Instance) bool { return in.Status != status }); len(usable) > 0 {
+			return usable
+		}
+	}
+	return nil
 }
 
 // Source says where a list comes from.

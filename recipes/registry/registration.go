@@ -21,7 +21,9 @@ const (
 	startingIntervalMax = time.Second
 	// checkFailuresMax is the number of failed checks in a row that make an instance Down.
 	checkFailuresMax = 3
-	graceDefault     = 3 * time.Second
+	// healthWriteWait is how long a check waits for the servers to store a new status.
+	healthWriteWait = 500 * time.Millisecond
+	graceDefault    = 3 * time.Second
 )
 
 // RegisterOptions are the options of a registration. The zero value has the defaults.
@@ -186,12 +188,12 @@ func (reg *Registration) apply(change func(*Instance)) error {
 	return nil
 }
 
-// Leave takes the instance out of the registry in order. It sets the status Draining, waits for the grace period, and
-// removes the entry. Keep serving until it returns.
+// Leave removes the instance gracefully. It sets the status Draining, waits for the grace period, and removes the
+// entry. Keep serving until it returns. A second call does nothing.
 //
-// While the servers are gone it waits until ctx ends. If ctx ends first, Leave returns its error, and the entry is
-// removed later. A second call does nothing.
-func (reg *Registration) Leave(ctx context.Context) error {
+// Leave takes no context, because that of a program that stops has mostly ended. If the servers do not answer within
+// two seconds, it returns an error, and the entry is removed later.
+func (reg *Registration) Leave() error {
 	reg.mu.Lock()
 	again := reg.leaving
 	reg.leaving = true
@@ -201,13 +203,23 @@ func (reg *Registration) Leave(ctx context.Context) error {
 	}
 	reg.stopCheck()
 	defer reg.registry.release(reg.name)
-	if reg.write(ctx) == nil {
+	return reg.remove(reg.grace, reg.registry.ctx.Done())
+}
+
+// remove writes the status Draining, waits for grace or until interrupt is closed, and deletes the entry. Clients would
+// take an instance that vanishes while it is up for a fault.
+func (reg *Registration) remove(grace time.Duration, interrupt <-chan struct{}) error {
+	reg.mu.Lock()
+	reg.leaving = true
+	reg.mu.Unlock()
+	if reg.writeWithin(context.Background(), closeWait) == nil {
 		select {
-		case <-time.After(reg.grace):
-		case <-ctx.Done():
-		case <-reg.registry.ctx.Done():
+		case <-time.After(grace):
+		case <-interrupt:
 		}
 	}
+	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
+	defer cancel()
 	if err := reg.membership.Leave(ctx); err != nil {
 		return fmt.Errorf("registry: remove %s: %w", reg.name, err)
 	}
@@ -216,7 +228,7 @@ func (reg *Registration) Leave(ctx context.Context) error {
 
 // keepHealth runs the check until ctx ends.
 func (reg *Registration) keepHealth(ctx context.Context, check func(context.Context) error, interval time.Duration) {
-	health, failures := Starting, 0
+	health, failures, isStored := Starting, 0, true
 	for {
 		limited, cancel := context.WithTimeout(ctx, interval)
 		err := check(limited)
@@ -234,31 +246,38 @@ func (reg *Registration) keepHealth(ctx context.Context, check func(context.Cont
 		pause := interval
 		switch {
 		case err == nil && health != Up:
-			health = Up
+			health, isStored = Up, false
 			reg.log.Info("the instance passes its check")
-			reg.setHealth(ctx, health)
 		case failures == checkFailuresMax && health == Up:
-			health = Down
-			reg.setHealth(ctx, health)
+			health, isStored = Down, false
 		case health == Starting:
 			pause = min(interval, startingIntervalMax)
 		}
+		next := time.After(pause)
+		if !isStored { // The servers may also have refused it, for example for lack of space.
+			isStored = reg.setHealth(ctx, health)
+		}
 		select {
-		case <-time.After(pause):
+		case <-next:
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// setHealth does not wait for the servers, so that checks go on without them. The membership writes the value later.
-func (reg *Registration) setHealth(ctx context.Context, health Status) {
+// setHealth reports whether the servers have stored the status. It does not wait long, so that checks go on without
+// them.
+func (reg *Registration) setHealth(ctx context.Context, health Status) bool {
 	reg.mu.Lock()
 	reg.health = health
 	reg.mu.Unlock()
-	ctx, cancel := context.WithCancel(ctx)
-	cancel()
-	reg.write(ctx)
+	return reg.writeWithin(ctx, healthWriteWait) == nil
+}
+
+func (reg *Registration) writeWithin(ctx context.Context, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return reg.write(ctx)
 }
 
 // write hands the newest value to the membership. It holds no lock while it waits, so two calls may overtake each

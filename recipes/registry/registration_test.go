@@ -120,17 +120,30 @@ func TestLeaveInOrder(t *testing.T) {
 		_, r := watched(t, nil)
 		reg := mustRegister(t, r, nil)
 		left := make(chan error)
-		go func() { left <- reg.Leave(t.Context()) }()
+		go func() { left <- reg.Leave() }()
 		time.Sleep(graceDefault - time.Millisecond)
 		wantList(t, r, "a=draining", FromServers)
 		if err := reg.Update(t.Context(), func(*Instance) {}); !errors.Is(err, recipes.ErrClosed) {
 			t.Errorf("Update while leaving: %v, want ErrClosed", err)
 		}
-		if err := errors.Join(<-left, reg.Leave(t.Context())); err != nil {
+		if err := errors.Join(<-left, reg.Leave()); err != nil {
 			t.Error(err)
 		}
 		wantList(t, r, "", FromServers)
 		mustRegister(t, r, nil)
+	})
+}
+
+func TestCloseDrainsFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, r := watched(t, nil)
+		mustRegister(t, r, nil)
+		go r.Close()
+		time.Sleep(closeGrace - time.Millisecond)
+		if members, _, _ := g.state(); len(members) != 1 || !strings.Contains(string(members[0].Value), `"draining"`) {
+			t.Errorf("the entries are %v, want one that is draining", members)
+		}
+		time.Sleep(time.Second)
 	})
 }
 
@@ -142,9 +155,7 @@ func TestLeaveAndCloseWithoutServers(t *testing.T) {
 			t.Fatal(err)
 		}
 		g.setGone(true)
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		if err := reg.Leave(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		if err := reg.Leave(); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("Leave: %v, want the deadline", err)
 		}
 		time.AfterFunc(time.Minute, func() { r.Close() })

@@ -1,7 +1,7 @@
 // Package registry registers the instances of services, finds them, and balances calls over them. It works with
 // ZooKeeper, etcd and okapi, and its clients go on working while no server can be reached.
 //
-// A server calls [Registry.Register], and [Registration.Leave] before it stops. A client makes a [Balancer], and
+// An instance calls [Registry.Register], and [Registration.Leave] before it stops. A client makes a [Balancer], and
 // either gives [Balancer.Transport] to an [net/http.Client] or calls [Balancer.Pick]. Package grpcresolver does the
 // same for gRPC. [Registry.Lookup] and [Registry.Watch] return the lists themselves.
 //
@@ -11,7 +11,8 @@
 // list for as long as the servers are gone. An instance writes its entry again by itself whenever the entry is lost.
 //
 // If most instances vanish within 30 seconds, a client keeps them with the status [Doubtful] for five minutes, and
-// longer while no instance is up. It does not keep those that left in order.
+// longer while no instance is up. It drops instances that were not Up when they vanished, such as those that were
+// Draining.
 //
 // # Entries
 //
@@ -24,18 +25,23 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"log/slog"
+	"maps"
 	"path"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/okapi-kv/okapi/recipes"
 )
 
-// closeWait is how long Close waits for the servers to remove entries.
-const closeWait = time.Second
+const (
+	// closeWait is how long Leave and Close wait for the servers, for each of their two writes.
+	closeWait = time.Second
+	// closeGrace is the grace period of the instances that Close removes.
+	closeGrace = 250 * time.Millisecond
+)
 
 // Registry registers instances and watches services. It is safe for concurrent use. One for each process is enough.
 type Registry struct {
@@ -58,13 +64,13 @@ type Registry struct {
 
 // Options are the options of a Registry. The zero value has the defaults.
 type Options struct {
-	// Folder has a folder for each service. If it is empty, it is "/services".
-	Folder string
+	// BasePath is the parent path of all services in the cluster. If it is empty, it is "/services".
+	BasePath string
 	// CacheDir is a directory for the last list of each service. It is created if needed, and the processes of one
 	// user may share it. If it is empty, a process that starts while the servers are gone has no lists.
 	CacheDir string
-	// Logger gets lost contact, doubt, failed checks, and entries and files that cannot be read. If it is nil, nothing
-	// is logged.
+	// Logger gets warnings about lost contact, vanished instances, failed checks, and unreadable entries and files. If
+	// it is nil, nothing is logged.
 	Logger *slog.Logger
 }
 
@@ -96,14 +102,14 @@ func newRegistry(servers string, groups func(name string) group, opts *Options) 
 	opts = cmp.Or(opts, &Options{})
 	ctx, cancel := context.WithCancel(context.Background())
 	return &Registry{
-		group: groups, servers: servers, folder: path.Join("/", cmp.Or(opts.Folder, "/services")), cacheDir: opts.CacheDir,
+		group: groups, servers: servers, folder: path.Join("/", cmp.Or(opts.BasePath, "/services")), cacheDir: opts.CacheDir,
 		log: cmp.Or(opts.Logger, slog.New(slog.DiscardHandler)), ctx: ctx, cancel: cancel,
 		views: map[string]*view{}, registrations: map[string]*Registration{},
 	}
 }
 
-// Close ends all watches and checks, and writes the cache files. It removes the instances that have not left, without
-// a grace period, and waits at most a second for that. It does not close the client.
+// Close ends all watches and checks, and writes the cache files. It removes the instances that have not left, as
+// [Registration.Leave] does, but with a grace period of 250 ms. It does not close the client.
 //
 // After Close, the Registry and its balancers return [recipes.ErrClosed].
 func (r *Registry) Close() error {
@@ -113,18 +119,21 @@ func (r *Registry) Close() error {
 	r.registrations = nil
 	r.mu.Unlock()
 
-	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
-	defer cancel()
-	var errs []error
-	for name, reg := range registrations {
-		if reg == nil {
-			continue
-		}
-		if err := reg.membership.Leave(ctx); err != nil && !errors.Is(err, recipes.ErrClosed) {
-			errs = append(errs, fmt.Errorf("registry: remove %s: %w", name, err))
+	err := runRemovals(slices.Collect(maps.Values(registrations)))
+	r.wg.Wait()
+	return err
+}
+
+// runRemovals removes instances at the same time. A nil stands for one that Register has not finished.
+func runRemovals(registrations []*Registration) error {
+	errs := make([]error, len(registrations))
+	var removals sync.WaitGroup
+	for i, reg := range registrations {
+		if reg != nil {
+			removals.Go(func() { errs[i] = reg.remove(min(reg.grace, closeGrace), nil) })
 		}
 	}
-	r.wg.Wait()
+	removals.Wait()
 	return errors.Join(errs...)
 }
 

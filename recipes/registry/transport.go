@@ -28,8 +28,8 @@ const (
 // must be the name of the service, as in "http://web/orders", and stays in the Host header. Other hosts are refused.
 //
 // If the dial fails, the request goes to another instance, at most five in all. That needs [http.Request.GetBody] if
-// there is a body. A request that may have reached an instance does not go to another one. Errors and 5xx statuses count
-// as failures. A call is in flight until the body of the response is read to its end or closed.
+// there is a body. A request that may have reached an instance does not go to another one. Errors and 5xx statuses
+// count as failures. A call is in flight until the body of the response is read to its end or closed.
 //
 // base sends the requests, and sees the address of the instance in their URLs. If it is nil, a transport is used that
 // has no proxy, dials for 3 seconds, and expects the name of the service in certificates. In a base of your own, set

@@ -54,10 +54,12 @@ type snapshot struct {
 	source    Source
 	// staleSince is zero if source is FromServers.
 	staleSince time.Time
+	// err is why the source is FromMemory.
+	err error
 }
 
 func (s *snapshot) list() List {
-	list := List{Instances: slices.Clone(s.instances), Source: s.source}
+	list := List{Instances: slices.Clone(s.instances), Source: s.source, Err: s.err}
 	if s.source != FromServers {
 		list.Age = max(time.Since(s.staleSince), 0)
 	}
@@ -185,8 +187,8 @@ func (v *view) loseContact(err error) {
 	last := v.current
 	v.mu.Unlock()
 	if last != nil && last.source == FromServers {
-		v.log.Warn("the servers do not answer; using the last list", "error", err)
-		v.publish(&snapshot{instances: last.instances, source: FromMemory, staleSince: time.Now()})
+		v.log.Warn("the servers send no list; using the last one", "error", err)
+		v.publish(&snapshot{instances: last.instances, source: FromMemory, staleSince: time.Now(), err: err})
 	}
 }
 
@@ -244,7 +246,7 @@ func (v *view) next(ctx context.Context, last *snapshot) (*snapshot, error) {
 		case ended != nil:
 			return nil, ended
 		case ctx.Err() != nil && s == nil && lastErr != nil:
-			return nil, fmt.Errorf("%w (the servers do not answer: %v)", ctx.Err(), lastErr)
+			return nil, fmt.Errorf("%w: %w", ctx.Err(), lastErr)
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
 		case s != last:

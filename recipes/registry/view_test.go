@@ -106,7 +106,7 @@ func TestStaleProcessKeepsANewerFile(t *testing.T) {
 func TestNoServersAndNoFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		g, first := watched(t, &Options{CacheDir: dir, Folder: "/other"}, "a")
+		g, first := watched(t, &Options{CacheDir: dir, BasePath: "/other"}, "a")
 		first.Close()
 		g.setGone(true)
 		r := g.registry(t, &Options{CacheDir: dir})

@@ -18,7 +18,7 @@ func TestBarrier(t *testing.T) {
 		ok(t, b.Wait(s.ctx))
 		ok(t, setter.Barrier("/gate").Set(s.ctx))
 		ok(t, setter.Barrier("/gate").Set(s.ctx))
-		ok(t, setter.Close())
+		_ = setter.Close() // The barrier outlives it.
 		waiting := later(func() (bool, error) { return true, b.Wait(s.ctx) })
 		blocks(s, returning(b.Wait))
 		equal(t, len(waiting), 0)

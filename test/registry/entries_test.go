@@ -1,7 +1,6 @@
 package registry_test
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"log"
@@ -96,25 +95,23 @@ func replacedAtOnce(t *testing.T, b backend) {
 	waitFor(t, r, "replaced", registry.FromServers, "0*7 1")
 }
 
-// A neighbour registers and checks two servers. One stops, and one leaves in order.
+// A sidecar registers and checks two servers. One stops, and one leaves in order.
 func checkAndLeave(t *testing.T, b backend) {
-	neighbour, r := open(t, b.url, longTTL, nil), open(t, b.url, longTTL, nil)
+	sidecar, r := open(t, b.url, longTTL, nil), open(t, b.url, longTTL, nil)
 	ill, stop := serve(t, "ill")
 	good, _ := serve(t, "good")
 	const interval = 500 * time.Millisecond
-	register(t, neighbour, "checked", ill, &registry.RegisterOptions{Check: registry.TCPCheck(ill.Address), CheckInterval: interval})
-	reg := register(t, neighbour, "checked", good, &registry.RegisterOptions{Check: registry.HTTPCheck("http://" + good.Address), Grace: time.Hour})
+	register(t, sidecar, "checked", ill, &registry.RegisterOptions{Check: registry.TCPCheck(ill.Address), CheckInterval: interval})
+	reg := register(t, sidecar, "checked", good, &registry.RegisterOptions{Check: registry.HTTPCheck("http://" + good.Address), Grace: time.Hour})
 	waitFor(t, r, "checked", registry.FromServers, "good ill")
 	stop()
 	waitFor(t, r, "checked", registry.FromServers, "good ill=down")
 
-	// The end of the context cuts the grace period short, and the entry is still removed.
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	go reg.Leave(ctx)
+	// Close cuts the grace period short, and the entries are still removed.
+	go reg.Leave()
 	waitFor(t, r, "checked", registry.FromServers, "good=draining ill=down")
-	cancel()
-	waitFor(t, r, "checked", registry.FromServers, "ill=down")
+	_ = sidecar.Close() // If the server is slow, the removal goes on in the background.
+	waitFor(t, r, "checked", registry.FromServers, "")
 }
 
 func otherWriters(t *testing.T, b backend) {

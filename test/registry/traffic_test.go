@@ -69,7 +69,11 @@ func httpCaller(t *testing.T, r *registry.Registry, service string) caller {
 
 func grpcCaller(t *testing.T, r *registry.Registry, service string, opts *registry.BalancerOptions) caller {
 	t.Helper()
-	conn, err := grpc.NewClient("registry:///"+service, grpc.WithResolvers(grpcresolver.NewBuilder(r, opts)), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	builder := grpcresolver.NewBuilder(r)
+	if opts != nil {
+		builder = grpcresolver.NewBalancingBuilder(r, opts)
+	}
+	conn, err := grpc.NewClient("registry:///"+service, grpc.WithResolvers(builder), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,6 +22,13 @@ import (
 // pingInterval is the shortest time between pings that gRPC allows. They find a server that hangs.
 const pingInterval = 10 * time.Second
 
+const (
+	// bufferBytes fits most messages, which are small.
+	bufferBytes = 4 << 10
+	// windowBytes is fixed. Otherwise gRPC measures the link with a ping after each answer.
+	windowBytes = 4 << 20
+)
+
 // connect sets the client, and keeps it connected. Only a login needs a server before the client is set.
 func (s *Store) connect() {
 	reconnect := grpc.ConnectParams{
@@ -32,7 +39,10 @@ func (s *Store) connect() {
 	config := clientv3.Config{
 		Context: s.ctx, Endpoints: s.config.Servers, TLS: s.config.TLS, Username: s.config.User, Password: s.config.Password,
 		DialKeepAliveTime: pingInterval, DialKeepAliveTimeout: s.config.TTL / 2,
-		DialOptions: []grpc.DialOption{grpc.WithConnectParams(reconnect)},
+		DialOptions: []grpc.DialOption{
+			grpc.WithConnectParams(reconnect), grpc.WithReadBufferSize(bufferBytes), grpc.WithWriteBufferSize(bufferBytes),
+			grpc.WithStaticStreamWindowSize(windowBytes), grpc.WithStaticConnWindowSize(windowBytes),
+		},
 		// The retries of repeat take the place of the client's, which do not slow down.
 		MaxUnaryRetries: 2, Logger: zap.NewNop(),
 	}
@@ -80,7 +90,7 @@ func (s *Store) keepConnected() {
 			conn.WaitForStateChange(s.ctx, state)
 		} else if pause.Wait(s.ctx) == nil && conn.GetState() != connectivity.Ready {
 			if !hasWarned {
-				s.config.Logger.Warn("no contact with the servers", "error", "no connection to etcd at "+s.client.Endpoints()[0])
+				s.config.Logger.Warn("no contact with the servers", "error", "no etcd answers at "+s.client.Endpoints()[0])
 			}
 			hasWarned = true
 			s.leaveServer(began)
@@ -114,7 +124,7 @@ func (s *Store) awaitConnection(ctx context.Context) error {
 		case <-s.connected:
 			waiting = false
 		case <-ctx.Done():
-			return s.noContact(ctx)
+			return ctx.Err()
 		case <-time.After(s.config.TTL / 100):
 			s.mu.Lock()
 			err := s.loginErr
@@ -127,21 +137,29 @@ func (s *Store) awaitConnection(ctx context.Context) error {
 	conn := s.client.ActiveConnection()
 	for state := conn.GetState(); state != connectivity.Ready; state = conn.GetState() {
 		if !conn.WaitForStateChange(ctx, state) {
-			return s.noContact(ctx)
+			return ctx.Err()
 		}
 	}
 	return ctx.Err()
 }
 
-func (s *Store) noContact(ctx context.Context) error {
-	return fmt.Errorf("%w: no connection to etcd at %s", ctx.Err(), strings.Join(s.config.Servers, ", "))
+// ContactError implements store.Store.
+func (s *Store) ContactError() error {
+	select {
+	case <-s.connected:
+		if s.client.ActiveConnection().GetState() == connectivity.Ready {
+			return nil
+		}
+	default:
+	}
+	return fmt.Errorf("no etcd answers at %s", strings.Join(s.config.Servers, ", "))
 }
 
 // repeat makes a call that is safe to repeat, until a server has answered it. The first attempts have little time,
 // because the next one goes to another server.
 func (s *Store) repeat(ctx context.Context, call func(context.Context) error) error {
 	began, pause := time.Now(), store.Backoff{Max: s.config.TTL / 4}
-	for limit := s.config.TTL / 5; ; limit = min(limit+limit/4, time.Minute) {
+	for limit := s.config.TTL / 5; ; limit = min(limit+limit/2, time.Minute) {
 		if err := s.awaitConnection(ctx); err != nil {
 			return err
 		}

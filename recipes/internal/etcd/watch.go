@@ -41,6 +41,11 @@ func (s *Store) Watch(ctx context.Context, folder string, apply func(store.Chang
 }
 
 func (s *Store) watch(ctx context.Context, prefix string, apply func(store.Change)) error {
+	connecting, stop := context.WithTimeout(ctx, store.ConnectWait)
+	defer stop()
+	if err := s.awaitConnection(connecting); err != nil && !isRefusal(err) {
+		return cmp.Or(s.ContactError(), err)
+	}
 	first, err := s.probe(ctx, prefix)
 	if err != nil {
 		return err

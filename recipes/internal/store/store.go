@@ -25,6 +25,9 @@ var (
 	ErrUnknownOutcome = errors.New("no answer came, so the write may or may not have happened")
 )
 
+// ConnectWait is how long Store.Watch waits for a connection.
+const ConnectWait = time.Second
+
 // Config says how to reach the servers.
 type Config struct {
 	// Servers are hosts with ports.
@@ -51,6 +54,8 @@ type Store interface {
 	Watch(ctx context.Context, folder string, apply func(Change)) error
 	// NewLease returns a lease without entries.
 	NewLease(ctx context.Context) (Lease, error)
+	// ContactError says why there is no connection to a server. It is nil if there is one.
+	ContactError() error
 	// Close ends all leases. It stops waiting for the servers when ctx ends. No other call may be running.
 	Close(ctx context.Context) error
 }

@@ -7,11 +7,15 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/okapi-kv/okapi/recipes/internal/store"
 )
+
+// dialTimeMax limits a connection attempt of a client with a long TTL.
+const dialTimeMax = 10 * time.Second
 
 // session is one session at the servers. It has one connection after the other.
 type session struct {
@@ -38,11 +42,16 @@ func newSession() *session {
 // runSessions keeps the store connected until ctx ends. It begins a new session when one has expired.
 func (s *Store) runSessions(ctx context.Context) {
 	current := newSession()
-	// Servers that start again give each session its whole timeout. Several attempts fit into that.
-	backoff := store.Backoff{Max: s.config.TTL / 4}
+	timeout := s.config.TTL
+	var backoff store.Backoff
 	for next := rand.N(len(s.config.Servers)); ; next++ {
 		server := s.config.Servers[next%len(s.config.Servers)]
-		c, err := s.dial(ctx, server, current)
+		c, err := s.dial(ctx, server, current, timeout/3)
+		if err == nil {
+			timeout = min(c.timeout, s.config.TTL)
+		}
+		// Servers that start again give each session its whole timeout. Several attempts fit into that.
+		backoff.Max = timeout / 4
 		if err == nil {
 			began := time.Now()
 			if err = s.serveConn(ctx, c); time.Since(began) > backoff.Max {
@@ -82,8 +91,8 @@ func (s *Store) serveConn(ctx context.Context, c *conn) error {
 }
 
 // dial connects to a server, and begins or continues the session there.
-func (s *Store) dial(ctx context.Context, server string, current *session) (*conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.config.TTL/3)
+func (s *Store) dial(ctx context.Context, server string, current *session, limit time.Duration) (*conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, min(limit, dialTimeMax))
 	defer cancel()
 	dial := new(net.Dialer).DialContext
 	if s.config.TLS != nil {
@@ -96,7 +105,7 @@ func (s *Store) dial(ctx context.Context, server string, current *session) (*con
 	stop := context.AfterFunc(ctx, func() { _ = socket.Close() })
 	timeout, err := current.handshake(socket, s.config.TTL)
 	if !stop() {
-		err = errors.New("the server does not answer")
+		err = errors.New("the server does not answer the handshake")
 	}
 	if err != nil {
 		_ = socket.Close() // Nothing is left to send.
@@ -142,23 +151,28 @@ func (s *Store) setConn(c *conn, reason error) {
 	case c != nil && s.reason != nil:
 		s.config.Logger.Info("contact with the servers is back")
 	}
-	s.conn, s.reason = c, reason
+	s.conn, s.reason, s.hadSession = c, reason, s.hadSession || c != nil
 	close(s.changed)
 	s.changed = make(chan struct{})
 }
 
+// ContactError implements store.Store.
+func (s *Store) ContactError() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.conn == nil && s.reason == nil {
+		return fmt.Errorf("no ZooKeeper has answered at %s", strings.Join(s.config.Servers, ", "))
+	}
+	return s.reason
+}
+
 // connection waits for a connection.
 func (s *Store) connection(ctx context.Context) (*conn, error) {
-	for {
+	for ctx.Err() == nil {
 		s.mu.Lock()
-		c, reason, changed := s.conn, s.reason, s.changed
+		c, changed := s.conn, s.changed
 		s.mu.Unlock()
-		switch {
-		case ctx.Err() != nil && reason != nil:
-			return nil, fmt.Errorf("%w: %v", ctx.Err(), reason)
-		case ctx.Err() != nil:
-			return nil, ctx.Err()
-		case c != nil && c.ctx.Err() == nil:
+		if c != nil && c.ctx.Err() == nil {
 			return c, nil
 		}
 		select {
@@ -166,6 +180,7 @@ func (s *Store) connection(ctx context.Context) (*conn, error) {
 		case <-ctx.Done():
 		}
 	}
+	return nil, ctx.Err()
 }
 
 // repeat calls attempt with one connection after the other, until its error is not errDisconnected.

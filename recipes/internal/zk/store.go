@@ -16,9 +16,10 @@ type Store struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
-	mu     sync.Mutex
-	conn   *conn // nil if there is none
-	reason error // why there is none; nil before the first attempt
+	mu         sync.Mutex
+	conn       *conn // nil if there is none
+	reason     error // why there is none; nil before the first attempt
+	hadSession bool
 	// changed is closed when conn or reason is set.
 	changed chan struct{}
 }
@@ -102,13 +103,15 @@ func (s *Store) Close(ctx context.Context) error {
 	defer s.running.Wait()
 	defer s.stop()
 	s.mu.Lock()
-	c := s.conn
+	hadSession := s.hadSession
 	s.mu.Unlock()
-	if c == nil {
-		return nil // The session expires by itself, if there is one.
+	if !hadSession {
+		return nil
 	}
-	_, err := c.call(ctx, opCloseSession, nil)
-	return unless(err, errDisconnected)
+	return s.repeat(ctx, func(c *conn) error {
+		_, err := c.call(ctx, opCloseSession, nil)
+		return err
+	})
 }
 
 // unless returns err, or nil if it is the expected error.

@@ -1,6 +1,7 @@
 package zk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,11 +71,11 @@ type subscription struct {
 
 // Watch implements store.Store.
 func (s *Store) Watch(ctx context.Context, folder string, apply func(store.Change)) error {
-	connecting, cancel := context.WithTimeout(ctx, s.config.TTL/2)
+	connecting, cancel := context.WithTimeout(ctx, store.ConnectWait)
 	defer cancel()
 	c, err := s.connection(connecting)
 	if err != nil {
-		return fmt.Errorf("%w: %v", store.ErrNoContact, err)
+		return fmt.Errorf("%w: %v", store.ErrNoContact, cmp.Or(s.ContactError(), err))
 	}
 	err = c.watchFolder(ctx, folder, apply)
 	if errors.Is(err, errDisconnected) {

@@ -29,7 +29,7 @@ var withoutBalancer error
 func TestMain(m *testing.M) {
 	var target resolver.Target
 	target.URL.Path = "/web"
-	_, withoutBalancer = NewBuilder(nil, &registry.BalancerOptions{}).Build(target, nil, resolver.BuildOptions{})
+	_, withoutBalancer = NewBalancingBuilder(nil, &registry.BalancerOptions{}).Build(target, nil, resolver.BuildOptions{})
 	RegisterBalancer()
 	os.Exit(m.Run())
 }

@@ -22,7 +22,7 @@ func Example() {
 	services := registry.New(client, nil)
 	defer services.Close()
 
-	builder := grpcresolver.NewBuilder(services, &registry.BalancerOptions{Policy: registry.LeastLoaded, Zone: "eu-1"})
+	builder := grpcresolver.NewBalancingBuilder(services, &registry.BalancerOptions{Policy: registry.LeastLoaded, Zone: "eu-1"})
 	conn, err := grpc.NewClient("registry:///payments", grpc.WithResolvers(builder), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		log.Fatal(err)

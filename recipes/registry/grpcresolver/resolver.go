@@ -6,10 +6,11 @@
 //
 // By default gRPC's round_robin spreads the calls evenly over the instances that are connected. Weights, zones, the
 // other policies and ejection need the balancer of this package. gRPC finds balancers only in a global table, so the
-// program must call [RegisterBalancer] for them.
+// program must call [RegisterBalancer], and use [NewBalancingBuilder].
 package grpcresolver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,18 +26,19 @@ import (
 // Scheme is the scheme of the targets that the resolver serves.
 const Scheme = "registry"
 
-// NewBuilder returns a resolver builder for grpc.WithResolvers.
-//
-// If opts is nil, the client uses gRPC's round_robin. Otherwise it picks and ejects among the connected instances as a
-// [registry.Balancer] does. That needs [RegisterBalancer]; without it, each call fails with an error that says so.
+// NewBuilder returns a resolver builder for grpc.WithResolvers. The client uses gRPC's round_robin.
 //
 // The resolver chooses the balancer with a service config, which overrules grpc.WithDefaultServiceConfig. To use your
 // own config, add grpc.WithDisableServiceConfig, and name "round_robin" or [BalancerName] in it.
-func NewBuilder(r *registry.Registry, opts *registry.BalancerOptions) resolver.Builder {
-	if opts == nil {
-		return &builder{registry: r, balancer: "round_robin"}
-	}
-	return &builder{registry: r, balancer: BalancerName, opts: *opts}
+func NewBuilder(r *registry.Registry) resolver.Builder {
+	return &builder{registry: r, balancer: "round_robin"}
+}
+
+// NewBalancingBuilder is like [NewBuilder], but the client picks and ejects instances as a [registry.Balancer] does. If
+// opts is nil, the defaults are used. It needs [RegisterBalancer]; without it, each call fails with an error that says
+// so.
+func NewBalancingBuilder(r *registry.Registry, opts *registry.BalancerOptions) resolver.Builder {
+	return &builder{registry: r, balancer: BalancerName, opts: *cmp.Or(opts, &registry.BalancerOptions{})}
 }
 
 type builder struct {
@@ -54,7 +56,7 @@ func (b *builder) Build(target resolver.Target, cc resolver.ClientConn, _ resolv
 		return nil, fmt.Errorf("grpcresolver: target %q is not %s:///SERVICE", target.URL.String(), Scheme)
 	}
 	if balancer.Get(b.balancer) == nil {
-		return nil, errors.New("grpcresolver: balancer options need a call of grpcresolver.RegisterBalancer at the start of the program")
+		return nil, errors.New("grpcresolver: NewBalancingBuilder needs a call of grpcresolver.RegisterBalancer at the start of the program")
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &watcher{builder: b, cc: cc, cancel: cancel}

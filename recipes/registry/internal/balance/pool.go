@@ -69,7 +69,7 @@ const (
 // Pool is a set of instances with the state of their calls. It is safe for concurrent use.
 //
 // Picks use a table of the instances of the best rank. A change of the list or an ejection only drops the table, and
-// the next pick builds it again. So many changes between two picks cost as much as one.
+// the next pick builds it again. So any number of changes between two picks costs as much as one.
 type Pool[T any] struct {
 	policy Policy
 	zone   string
