@@ -50,8 +50,8 @@ func (r *ServiceReader) Changes() map[string][]api.Instance {
 	return changes
 }
 
-// Vanished reports whether an entry was deleted without notice: the user may still read it, and it did not say last
-// that it is down or draining. If the history does not have its last value, that counts as no notice.
+// Vanished reports whether an entry was deleted without notice: the user may still read it, and its last status was
+// neither down nor draining. If the history does not have its last value, that counts as no notice.
 func (r *ServiceReader) Vanished(name api.Name) (vanished bool) {
 	var last *services.Entry
 	r.data.Read(func(v state.View) {

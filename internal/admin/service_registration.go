@@ -32,7 +32,7 @@ import (
 // Each write compares the revision that was read, and the request begins again if that has changed. So a heartbeat
 // never undoes what a neighbour has reported at the same time.
 //
-// The id of the lease begins with a checksum of the path. A client library may have written the entry, with a lease
+// The id of the lease begins with a checksum of the key. A client library may have written the entry, with a lease
 // that also holds its locks. A request never renews or revokes such a lease.
 type registration struct {
 	leaseHandlers
@@ -73,10 +73,13 @@ func (h leaseHandlers) register(w http.ResponseWriter, r *http.Request, caller c
 		answerBadRequest(w, fmt.Errorf("the request cannot be read: %w", err))
 		return
 	}
-	if r.Body = io.NopCloser(bytes.NewReader(body)); len(body) > 0 && !decode(w, r, &g.change) {
+	query, text := r.URL.RawQuery, strings.TrimSpace(string(body))
+	if name, _, isForm := strings.Cut(text, "="); isForm && !strings.ContainsAny(name, `{["`) { // as "curl -d" sends it
+		query += "&" + text
+	} else if r.Body = io.NopCloser(bytes.NewReader(body)); len(body) > 0 && !decode(w, r, &g.change) {
 		return
 	}
-	if err := g.readParameters(r.URL.RawQuery); err != nil {
+	if err := g.readParameters(query); err != nil {
 		answerBadRequest(w, err)
 		return
 	}

@@ -44,11 +44,11 @@ const (
 // reply is an answer that is being made.
 type reply struct {
 	dnsmessage.Message
-	question dnsmessage.Question
-	domain   string // in lower case, with a dot at its end
-	edns     bool
-	room     int  // the bytes that are left for records
-	held     bool // the records are from a last list
+	question  dnsmessage.Question
+	domain    string // in lower case, with a dot at its end
+	edns      bool
+	bytesLeft int  // the bytes that are left for records
+	stale     bool // the records are from a last list
 }
 
 // answer returns the answer to a query; nil for a message that gets none.
@@ -82,7 +82,7 @@ func (r *reply) read(p *dnsmessage.Parser, over transport) dnsmessage.RCode {
 	if _, more := p.Question(); err != nil || more != dnsmessage.ErrSectionDone || p.SkipAllAnswers() != nil || p.SkipAllAuthorities() != nil {
 		return dnsmessage.RCodeFormatError
 	}
-	r.question, r.Questions, r.room = question, []dnsmessage.Question{question}, plainBytesMax
+	r.question, r.Questions, r.bytesLeft = question, []dnsmessage.Question{question}, plainBytesMax
 	for {
 		h, err := p.AdditionalHeader()
 		if err == dnsmessage.ErrSectionDone {
@@ -94,15 +94,15 @@ func (r *reply) read(p *dnsmessage.Parser, over transport) dnsmessage.RCode {
 		if h.Type != dnsmessage.TypeOPT {
 			continue
 		}
-		r.edns, r.room = true, min(max(int(h.Class), plainBytesMax), ednsBytesMax)
+		r.edns, r.bytesLeft = true, min(max(int(h.Class), plainBytesMax), ednsBytesMax)
 		if version := byte(h.TTL >> 16); version != 0 {
 			return badVersion
 		}
 	}
 	if over == tcp {
-		r.room = math.MaxUint16
+		r.bytesLeft = math.MaxUint16
 	}
-	r.room -= headerBytes + int(question.Name.Length) + 1 + questionBytes + optBytes
+	r.bytesLeft -= headerBytes + int(question.Name.Length) + 1 + questionBytes + optBytes
 	return dnsmessage.RCodeSuccess
 }
 
@@ -145,7 +145,7 @@ func (r *reply) addRecords(t *table, labels []string) (exists bool) {
 	if s == nil {
 		return false
 	}
-	r.held = s.isHeld()
+	r.stale = s.isStale()
 	switch first := labels[0]; {
 	case n == 2 && r.question.Type == dnsmessage.TypeSRV:
 		r.addTargets(s.targets, label)
@@ -216,7 +216,7 @@ func (r *reply) addTargets(all []target, label string) {
 	}
 	for _, ip := range ips {
 		name := nameFor(ip)
-		if r.room -= len(name) + 1 + recordBytes + ip.BitLen()/8; r.room < 0 {
+		if r.bytesLeft -= len(name) + 1 + recordBytes + ip.BitLen()/8; r.bytesLeft < 0 {
 			return
 		}
 		r.Additionals = append(r.Additionals, record(nameOf(name), ttlSeconds, addressBody(ip)))
@@ -225,7 +225,7 @@ func (r *reply) addTargets(all []target, label string) {
 
 // add adds a record with the name of the question. If there is no room for it, the answer is truncated.
 func (r *reply) add(bodyBytes int, body dnsmessage.ResourceBody) bool {
-	if r.room -= pointerBytes + recordBytes + bodyBytes; r.room < 0 {
+	if r.bytesLeft -= pointerBytes + recordBytes + bodyBytes; r.bytesLeft < 0 {
 		r.Truncated = true
 		return false
 	}
@@ -264,11 +264,11 @@ func (r *reply) result() string {
 		return "servfail"
 	case r.RCode != dnsmessage.RCodeSuccess:
 		return "invalid"
-	case r.Truncated && !r.held:
+	case r.Truncated && !r.stale:
 		return "truncated"
 	case len(r.Answers) == 0:
 		return "empty"
-	case r.held:
+	case r.stale:
 		return "last_list"
 	}
 	return "ok"

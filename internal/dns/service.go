@@ -18,8 +18,8 @@ import (
 // service has the addresses of the healthy instances with one label. It does not change once it is in a table.
 type service struct {
 	instances []api.Instance
-	// heldUntil is the end of a last list; zero for a list of instances that are registered.
-	heldUntil time.Time
+	// staleUntil is the end of a last list; zero for a list of instances that are registered.
+	staleUntil time.Time
 
 	v4, v6 []netip.Addr
 	hosts  []string
@@ -86,7 +86,7 @@ func (s *service) add(targets []target) {
 	}
 }
 
-func (s *service) isHeld() bool { return !s.heldUntil.IsZero() && len(s.instances) > 0 }
+func (s *service) isStale() bool { return !s.staleUntil.IsZero() && len(s.instances) > 0 }
 
 // only returns the service with the instances for which keep returns true.
 func (s *service) only(keep func(api.Instance) bool) *service {
@@ -95,7 +95,7 @@ func (s *service) only(keep func(api.Instance) bool) *service {
 		return s
 	}
 	fewer := newService(kept)
-	fewer.heldUntil = s.heldUntil
+	fewer.staleUntil = s.staleUntil
 	return fewer
 }
 

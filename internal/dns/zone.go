@@ -19,7 +19,7 @@ import (
 // next table. Nothing runs while nobody asks.
 //
 // When the sessions of all instances end at once, the instances mostly work and have only lost contact. So a service
-// that loses its last instance keeps its last list for holdTime. That time begins when the list was last seen here.
+// that loses its last instance keeps its last list for staleTime. That time begins when the list was last seen here.
 type zone struct {
 	table atomic.Pointer[table]
 
@@ -32,7 +32,7 @@ type zone struct {
 // table is the state of a zone at one time.
 type table struct {
 	byLabel map[string]*service
-	held    int       // how many services have their last list
+	stale   int       // how many services have their last list
 	seen    time.Time // when the source had this state
 	// From due on, a query makes the next table. From overdue on, the other queries wait for it.
 	due, overdue time.Time
@@ -44,11 +44,11 @@ const (
 	// So this takes at most a tenth of a processor.
 	pauseMin    = 250 * time.Millisecond
 	pauseFactor = 9
-	// holdTime is how long a service keeps its last list.
-	holdTime = 5 * time.Minute
-	// heldMax limits the instances in all last lists together. Services with names that are used once must not fill the
-	// memory.
-	heldMax = 100_000
+	// staleTime is how long a service keeps its last list.
+	staleTime = 5 * time.Minute
+	// staleMax limits the instances in all last lists together. Services with names that are used once must not fill
+	// the memory.
+	staleMax = 100_000
 )
 
 func newZone(source Source) *zone {
@@ -77,14 +77,14 @@ func (z *zone) current() *table {
 func (z *zone) nextLocked(old *table) *table {
 	t := &table{byLabel: old.byLabel, seen: time.Now(), serial: old.serial}
 	changes := z.source.Changes()
-	if len(changes) > 0 || old.held > 0 {
+	if len(changes) > 0 || old.stale > 0 {
 		t.byLabel = maps.Clone(old.byLabel)
 		for label := range z.applyLocked(changes) {
 			t.byLabel[label] = z.serviceLocked(label, old)
 		}
 		z.pruneLocked(t, changes != nil)
 	}
-	if len(changes) > 0 || t.held != old.held || t.serial == 0 {
+	if len(changes) > 0 || t.stale != old.stale || t.serial == 0 {
 		t.serial = max(old.serial+1, uint32(t.seen.Unix()))
 	}
 	took := time.Since(t.seen)
@@ -128,8 +128,8 @@ func (z *zone) serviceLocked(label string, old *table) *service {
 	s = newService(slices.DeleteFunc(slices.Clone(last.instances), func(in api.Instance) bool {
 		return slices.ContainsFunc(in.Endpoints, func(endpoint string) bool { return off[endpoint] })
 	}))
-	if s.heldUntil = last.heldUntil; s.heldUntil.IsZero() {
-		s.heldUntil = old.seen.Add(holdTime)
+	if s.staleUntil = last.staleUntil; s.staleUntil.IsZero() {
+		s.staleUntil = old.seen.Add(staleTime)
 	}
 	return s
 }
@@ -137,17 +137,17 @@ func (z *zone) serviceLocked(label string, old *table) *service {
 // pruneLocked removes from the last lists what must not be shown any more, and removes the services that have nothing.
 // With sourceChanged, it asks the source about each instance of a last list.
 func (z *zone) pruneLocked(t *table, sourceChanged bool) {
-	room := heldMax
+	instancesLeft := staleMax
 	for label, s := range t.byLabel {
 		switch {
-		case s.heldUntil.IsZero():
-		case !t.seen.Before(s.heldUntil) || len(s.instances) > room:
+		case s.staleUntil.IsZero():
+		case !t.seen.Before(s.staleUntil) || len(s.instances) > instancesLeft:
 			s = newService(nil)
 		case sourceChanged:
 			s = s.only(func(in api.Instance) bool { return z.source.Vanished(in.Name) })
 		}
-		if s.isHeld() {
-			t.held, room = t.held+1, room-len(s.instances)
+		if s.isStale() {
+			t.stale, instancesLeft = t.stale+1, instancesLeft-len(s.instances)
 		}
 		if t.byLabel[label] = s; len(s.instances) == 0 && z.instances[label] == nil {
 			delete(t.byLabel, label)

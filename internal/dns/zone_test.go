@@ -25,7 +25,7 @@ func TestLastList(t *testing.T) {
 		source.left = map[string]bool{"10.0.0.0:80": true}
 		source.set()
 		want(t, s, web, typeA, "10.0.0.1 10.0.0.2")
-		time.Sleep(holdTime - time.Second)
+		time.Sleep(staleTime - time.Second)
 		source.set(withStatus(up("10.0.0.1:80"), api.InstanceStarting))
 		want(t, s, web, typeA, "10.0.0.2")
 		time.Sleep(time.Second)
@@ -48,7 +48,7 @@ func TestLastListEnds(t *testing.T) {
 			f.left, f.changes = map[string]bool{"10.0.0.0:80": true}, map[string][]api.Instance{}
 			time.Sleep(pauseMin)
 		}, noName},
-		"the time is over": {func(*fakeSource) { time.Sleep(holdTime) }, noName},
+		"the time is over": {func(*fakeSource) { time.Sleep(staleTime) }, noName},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -68,7 +68,7 @@ func TestOldListIsNotHeld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, source := newServer(map[string][]api.Instance{"web": many(1)})
 		want(t, s, web, typeA, "10.0.0.0")
-		time.Sleep(holdTime)
+		time.Sleep(staleTime)
 		source.set()
 		want(t, s, web, typeA, noName)
 	})
