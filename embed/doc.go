@@ -20,11 +20,11 @@
 // # Faults
 //
 //   - [Member.Disconnect] closes the connections of clients.
-//   - [Member.Partition] lets them hang, until [Member.Heal].
+//   - [Member.Partition] makes them hang, until [Member.Heal].
 //   - [Member.NewLink] returns other addresses of the member, to do this to some clients only.
 //   - [Member.Expire] ends one session or lease.
 //   - [Member.Crash] stops the member. [Member.Restart] starts it again, with the same data and addresses.
-//   - [Member.FillDisk] lets writes fail, until [Member.FreeDisk].
+//   - [Member.FillDisk] makes writes fail, until [Member.FreeDisk].
 //
 // Programs that use etcd's package embed find its API in [github.com/okapi-kv/okapi/embed/etcd/embed].
 package embed

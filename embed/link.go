@@ -98,8 +98,9 @@ func (l *Link) forwardTo(member *server.Addresses) {
 	l.disconnectLocked()
 }
 
-// carries reports whether a client can reach the member through the connection that the member sees from this address.
-func (l *Link) carries(from netip.AddrPort) bool {
+// isConnected reports whether a client can reach the member through the connection that the member sees from this
+// address.
+func (l *Link) isConnected(from netip.AddrPort) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.partitioned {
@@ -175,7 +176,7 @@ func (l *Link) add(r *relay) *server.Addresses {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.relays[r], r.broken = struct{}{}, l.closed
-	if !l.awaitPassageLocked(r) {
+	if !l.awaitHealLocked(r) {
 		return nil
 	}
 	return l.member
@@ -187,7 +188,7 @@ func (l *Link) copy(r *relay, to, from *net.TCPConn) {
 	for {
 		n, err := from.Read(buffer)
 		l.mu.Lock()
-		passes := l.awaitPassageLocked(r)
+		passes := l.awaitHealLocked(r)
 		l.mu.Unlock()
 		if passes && err == nil {
 			_, err = to.Write(buffer[:n])
@@ -199,8 +200,8 @@ func (l *Link) copy(r *relay, to, from *net.TCPConn) {
 	}
 }
 
-// awaitPassageLocked waits for the end of a partition. It returns false if the relay is broken.
-func (l *Link) awaitPassageLocked(r *relay) bool {
+// awaitHealLocked waits for the end of a partition. It returns false if the relay is broken.
+func (l *Link) awaitHealLocked(r *relay) bool {
 	for l.partitioned && !r.broken {
 		l.changed.Wait()
 	}

@@ -32,10 +32,10 @@ const skippedMax = 100 * 365 * 24 * time.Hour
 
 // Member is a cluster of one member, with its data in memory. Its methods are safe for concurrent use.
 type Member struct {
-	cfg     config.Config
-	log     *slog.Logger
-	skipped clock.Offset
-	link    *Link // has the addresses of the member itself
+	cfg    config.Config
+	log    *slog.Logger
+	offset clock.Offset
+	link   *Link // has the addresses of the member itself
 
 	mu       sync.Mutex
 	links    []*Link
@@ -95,14 +95,14 @@ func (m *Member) EtcdAddr() string { return m.link.EtcdAddr() }
 func (m *Member) URL() string { return m.link.URL() }
 
 // Now returns the time on the member's clock: the real time, and all that [Member.Advance] has added.
-func (m *Member) Now() time.Time { return time.Now().Add(m.skipped.Get()) }
+func (m *Member) Now() time.Time { return time.Now().Add(m.offset.Get()) }
 
 // Advance moves the member's clock forward by d. When it returns, everything that is due has ended:
 //
 //   - A ZooKeeper session loses d of its timeout, unless its client is connected and not partitioned. Such a client
 //     would have sent pings meanwhile, so its session lives on.
 //   - An etcd lease always loses d of its TTL, because the member cannot know whether a client would renew it. A client
-//     that keeps a lease alive renews it after a third of its TTL, so a step of up to half the TTL leaves it alive.
+//     that keeps a lease alive renews it after a third of its TTL, so one step of up to half the TTL leaves it alive. Two such steps without a renewal end it.
 //   - TTL nodes whose time is over are deleted, and so are empty containers.
 //
 // A session or lease with less than two heartbeat intervals left, 0.2 s by default, is due too. Znodes get their ctime
@@ -110,11 +110,11 @@ func (m *Member) Now() time.Time { return time.Now().Add(m.skipped.Get()) }
 // login tokens and automatic compaction.
 func (m *Member) Advance(d time.Duration) error {
 	return m.call(func(ctx context.Context) error {
-		if d < 0 || d > skippedMax-m.skipped.Get() {
+		if d < 0 || d > skippedMax-m.offset.Get() {
 			return fmt.Errorf("embed: cannot advance by %v: the clock moves only forward, by 100 years in all", d)
 		}
 		return wrap("advance", m.running.Advance(ctx, d, func(client netip.AddrPort) bool {
-			return slices.ContainsFunc(m.links, func(l *Link) bool { return l.carries(client) })
+			return slices.ContainsFunc(m.links, func(l *Link) bool { return l.isConnected(client) })
 		}))
 	})
 }
@@ -198,7 +198,7 @@ func (m *Member) Restart() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
-	next := server.Embed(m.cfg, m.log, server.EmbedOptions{Memory: m.disk, Skipped: &m.skipped})
+	next := server.Embed(m.cfg, m.log, server.EmbedOptions{Memory: m.disk, ClockOffset: &m.offset})
 	var err error
 	select {
 	case <-next.Ready:

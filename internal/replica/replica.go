@@ -39,8 +39,9 @@ type Options struct {
 	Disk            *Disk
 	Clock           clock.Clock
 	Logger          *slog.Logger
-	// Skipped is added to Clock where it stamps entries, and decides the end of TTL nodes. It is nil except in tests.
-	Skipped *clock.Offset
+	// ClockOffset is added to Clock where it stamps entries, and decides the end of TTL nodes. It is nil except in
+	// tests.
+	ClockOffset *clock.Offset
 	// TickMS is the heartbeat interval. A follower starts an election when it has heard of no leader for ElectionTicks
 	// and a random part.
 	TickMS        int64
@@ -289,7 +290,7 @@ func (r *Replica) SnapshotSent(to uint64, ok bool) {
 }
 
 // wallMS is the time for entries, in milliseconds since the Unix epoch.
-func (r *Replica) wallMS() int64 { return r.opts.Clock.Now().Add(r.opts.Skipped.Get()).UnixMilli() }
+func (r *Replica) wallMS() int64 { return r.opts.Clock.Now().Add(r.opts.ClockOffset.Get()).UnixMilli() }
 
 // monotonicMS is the time since the start; it never jumps.
 func (r *Replica) monotonicMS() int64 { return r.opts.Clock.Now().Sub(r.started).Milliseconds() }

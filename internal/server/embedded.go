@@ -41,8 +41,9 @@ type Embedded struct {
 type EmbedOptions struct {
 	// Memory has the data in place of the disk. The configuration must come from ConfigInMemory then.
 	Memory *vfs.Mem
-	// Skipped is the time that Embedded.Advance has skipped. It belongs to the data: pass the same one after a restart.
-	Skipped *clock.Offset
+	// ClockOffset is the time that Embedded.Advance has skipped. It belongs to the data: pass the same one after a
+	// restart.
+	ClockOffset *clock.Offset
 }
 
 // Addresses are the addresses at which a member listens.
@@ -110,11 +111,11 @@ func (e *Embedded) fileSystem() vfs.FS {
 	return vfs.OS()
 }
 
-func (e *Embedded) skipped() *clock.Offset {
+func (e *Embedded) clockOffset() *clock.Offset {
 	if e == nil {
 		return nil
 	}
-	return e.opts.Skipped
+	return e.opts.ClockOffset
 }
 
 func (e *Embedded) noteJoining() {

@@ -14,7 +14,7 @@ import (
 
 // The methods in this file are for a single member in memory, after Ready is closed.
 
-// Advance skips d: see replica.SkipTime. It takes no time from a ZooKeeper session if alive returns true for the
+// Advance skips d: see replica.AdvanceClock. It takes no time from a ZooKeeper session if alive returns true for the
 // address of its connection.
 func (e *Embedded) Advance(ctx context.Context, d time.Duration, alive func(client netip.AddrPort) bool) error {
 	m := e.serving.Load()
@@ -32,7 +32,7 @@ func (e *Embedded) Advance(ctx context.Context, d time.Duration, alive func(clie
 		}
 	}
 	slices.Sort(ids)
-	return replica.SkipTime(ctx, m.replica, d, slices.Compact(ids))
+	return replica.AdvanceClock(ctx, m.replica, d, slices.Compact(ids))
 }
 
 // Expire ends a session or lease as if its time were up. found is false if there is none with this id.

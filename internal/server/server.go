@@ -126,7 +126,7 @@ func (m *member) transportOptions() transport.Options {
 // replicaOptions returns the options of the replica.
 func (m *member) replicaOptions() replica.Options {
 	return replica.Options{
-		ID: m.identity.MemberID, Incarnation: m.starts, Disk: m.disk, Clock: m.clock, Skipped: m.embedded.skipped(), Logger: m.log,
+		ID: m.identity.MemberID, Incarnation: m.starts, Disk: m.disk, Clock: m.clock, ClockOffset: m.embedded.clockOffset(), Logger: m.log,
 		TickMS:          m.cfg.HeartbeatIntervalMS,
 		ElectionTicks:   int(m.cfg.ElectionTimeoutMS / m.cfg.HeartbeatIntervalMS),
 		SnapshotBytes:   uint64(m.cfg.SnapshotBytes),

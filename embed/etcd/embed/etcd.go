@@ -124,7 +124,7 @@ func (s *Server) Lead() uint64 {
 // Stop stops the member and closes its ports, and waits for that. A leader first transfers its leadership.
 func (s *Server) Stop() { _ = s.member.Stop() } // Etcd.Err has the error.
 
-// HardStop is [Server.Stop].
+// HardStop calls [Server.Stop]. Unlike etcd's HardStop, it transfers leadership first.
 func (s *Server) HardStop() { s.Stop() }
 
 // ID is the id of a member. It takes the place of etcd's types.ID.

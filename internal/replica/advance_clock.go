@@ -8,12 +8,12 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 )
 
-// SkipTime adds d to Options.Skipped, and takes it from the time that the sessions and leases in ids have left. When it
-// returns, those that have no time left have ended, and so have the TTL nodes and containers that are due. It is for
-// tests with a single member. The errors are those of Leases.KeepAlive.
-func SkipTime(ctx context.Context, r *Replica, d time.Duration, ids []int64) error {
+// AdvanceClock adds d to Options.ClockOffset, and takes it from the time that the sessions and leases in ids have left.
+// When it returns, those that have no time left have ended, and so have the TTL nodes and containers that are due. It
+// is for tests with a single member. The errors are those of Leases.KeepAlive.
+func AdvanceClock(ctx context.Context, r *Replica, d time.Duration, ids []int64) error {
 	tick := time.Duration(r.opts.TickMS) * time.Millisecond
-	total := r.opts.Skipped.Add(d)
+	total := r.opts.ClockOffset.Add(d)
 	ticks := int64(total/tick - (total-d)/tick) // Steps that are shorter than a tick add up.
 	if err := r.shortenLeases(ctx, ids, ticks); err != nil {
 		return err
