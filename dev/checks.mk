@@ -24,7 +24,7 @@ RATE ?= 50
 	member-changes catching-up cut-off-member failing-disks damaged-files crash-points model refounding \
 	bench-compare speed core-speed nobody-waits unread-answers many-watches many-sessions bench-leases \
 	tool tool-on-zookeeper peer-settings packages image chart alerts pgo dashboard-picture finished-level list simulation mutants \
-	hour-of-faults small-defects history-undo history-day history-cost
+	hour-of-faults small-defects history-undo history-day history-cost recipes contention registry-outage registry-storm services embed
 
 list:
 	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*## / { printf "  %-20s %s\n", $$1, $$2 }' dev/checks.mk
@@ -112,6 +112,32 @@ session-order: ## a hundred sessions see replies and events in order while membe
 
 bad-input-zookeeper: ## bad and too much input on the ZooKeeper port: memory, and a client beside it
 	OKAPI_BENCH=1 dev/run-tests TestBadInputZooKeeper ./bench
+
+## For people who write services
+
+recipes: ## the recipes at okapi, ZooKeeper and etcd, with the race detector; "go get" and the README's program in an empty module
+	cd test && OKAPI_REQUIRE_CLIENTS=1 $(GO) test -race -count=1 ./recipes
+	cd test && ../dev/run-tests TestReadme ./recipes -- -recipes.get
+
+contention: HANDOVERS = 10000
+contention: ## each recipe beside Curator, kazoo or etcd's client, HANDOVERS (10,000) times, while processes and networks fail
+	cd test && OKAPI_REQUIRE_CLIENTS=1 ../dev/run-tests TestContention ./contention -- -contention.handovers=$(HANDOVERS) $(if $(SEED),-contention.seed=$(SEED))
+
+registry-outage: ## all servers are gone for MINUTES while HTTP and gRPC calls go on
+	cd test && OKAPI_REQUIRE_CLIENTS=1 ../dev/run-tests TestOutage ./registry -- -outage.time=$(MINUTES)m
+
+registry-storm: INSTANCES = 10000
+registry-storm: ## INSTANCES (10,000) restart at once, beside Curator's discovery and etcd's naming
+	cd test && ../dev/run-tests TestStorm ./registry -- -storm.instances=$(INSTANCES) -storm.curator=1000 -storm.ttl=20s -storm.window=25s
+
+services: ## Dubbo, Spring Cloud and Curator are found by DNS; 10,000 instances register over HTTP
+	cd test && OKAPI_REQUIRE_CLIENTS=1 ../dev/run-tests TestProviders ./services -- -jvm
+	cd test && ../dev/run-tests TestManyInstances ./services -- -instances 10000
+
+embed: ## 100 tests with a member each take under 10 s, a start under 50 ms; etcd's embed API and the examples of docs/testing.md work
+	cd test/embed && ../../dev/run-tests TestHundredMembers . -- -embed.judge
+	cd test/embed && ../../dev/run-tests TestServe . -- -embed.languages
+	cd test/embed && ../../dev/run-tests TestWithEtcd ./etcdapi -- -embed.etcd
 
 ## Faults
 

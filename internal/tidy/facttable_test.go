@@ -26,7 +26,7 @@ var facts = []fact{
 	{"services.md", "Records have a TTL of 5 s, and missing ones of 1 s.", "internal/dns.ttlSeconds == 5; internal/dns.negativeTTLSeconds == 1"},
 	{"services.md", "A change shows within 250 ms", "internal/dns.pauseMin == 250 * time.Millisecond"},
 	{"services.md", "at most 512 bytes, or 1232 with EDNS", "internal/dns.plainBytesMax == 512; internal/dns.ednsBytesMax == 1232"},
-	{"services.md", "keeps its last list for up to 5 minutes", "internal/dns.holdTime == 5 * time.Minute"},
+	{"services.md", "keeps its last list for up to 5 minutes", "internal/dns.staleTime == 5 * time.Minute"},
 	{"services.md", "It shows what a caller without credentials may read", "internal/admin.TestServiceReaderRights"},
 	{"services.md", "at most 256 TCP connections", "internal/dns.connectionsMax == 256"},
 

@@ -132,9 +132,9 @@ func (t *tree) code() []*file {
 	return out
 }
 
-// product returns the files of code that belong to the product's own module.
+// product returns the files of code that users get: those of the root module and of the module recipes.
 func (t *tree) product() []*file {
-	return slices.DeleteFunc(t.code(), func(f *file) bool { return f.nested })
+	return slices.DeleteFunc(t.code(), func(f *file) bool { return f.nested && !strings.HasPrefix(f.path, "recipes/") })
 }
 
 // byDir groups files by their folder; order holds the folders in order.
