@@ -102,7 +102,8 @@ func (m *Member) Now() time.Time { return time.Now().Add(m.offset.Get()) }
 //   - A ZooKeeper session loses d of its timeout, unless its client is connected and not partitioned. Such a client
 //     would have sent pings meanwhile, so its session lives on.
 //   - An etcd lease always loses d of its TTL, because the member cannot know whether a client would renew it. A client
-//     that keeps a lease alive renews it after a third of its TTL, so one step of up to half the TTL leaves it alive. Two such steps without a renewal end it.
+//     that keeps a lease alive renews it after a third of its TTL, so one step of up to half the TTL leaves it alive.
+//     Two such steps without a renewal end it.
 //   - TTL nodes whose time is over are deleted, and so are empty containers.
 //
 // A session or lease with less than two heartbeat intervals left, 0.2 s by default, is due too. Znodes get their ctime

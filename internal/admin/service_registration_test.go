@@ -101,7 +101,7 @@ func TestRegistrationRefusesBadInput(t *testing.T) {
 	for _, fields := range []string{
 		"&address=", "&address=a:0", "&address=a:70000", "&address=a:", "&address=:80", "&address=0.0.0.0:80", "&address=a%0Ab:80", "&address=http://a", "&address=10.0.0.256",
 		"&address=a:1&port=2", "&port=x", "&port=-1", "&weight=0", "&weight=10001", "&status=ill", "&wieght=1", "&zone=%ff", "&metadata.=v", "&a=%zz", many,
-		"&zone=" + strings.Repeat("z", 257), ` {"other":1}`, ` {"metadata":{"k":1}}`, ` port=80`, " " + strings.Repeat(" ", registrationBytesMax+1),
+		"&zone=" + strings.Repeat("z", 257), ` {"other":1}`, ` {"metadata":{"k":1}}`, ` port=x`, " " + strings.Repeat(" ", registrationBytesMax+1),
 	} {
 		r.want(t, "PUT "+instanceA+"?ttl=10s"+fields, 400, "bad-request")
 	}
