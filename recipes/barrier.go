@@ -1,11 +1,11 @@
 package recipes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/okapi-kv/okapi/recipes/internal/store"
 )
@@ -97,10 +97,13 @@ func (b *DoubleBarrier) folder() string {
 	return b.recipe.path + b.recipe.client.layout.participantFolder
 }
 
-// participants returns the entries of those who have entered, sorted by name.
+// participants returns the entries of those who have entered, in the order of the counterparts: by age on etcd,
+// and by name on ZooKeeper. With another order, two participants could each wait for the other to leave.
 func (b *DoubleBarrier) participants(ctx context.Context) ([]store.Entry, error) {
 	entries, _, err := b.recipe.client.store.List(ctx, b.folder())
-	slices.SortFunc(entries, func(a, b store.Entry) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(entries, func(a, b store.Entry) int {
+		return cmp.Or(cmp.Compare(a.Created, b.Created), cmp.Compare(a.Name, b.Name))
+	})
 	return slices.DeleteFunc(entries, func(entry store.Entry) bool { return entry.Name == readyName }), err
 }
 
@@ -132,7 +135,7 @@ func (p *Participant) Leave(ctx context.Context) error {
 			if len(all) == 0 {
 				return b.recipe.client.remove(ctx, b.recipe.path+"/"+readyName)
 			}
-			// The participant with the lowest name goes last. Curator and kazoo wait for it, and for no other.
+			// The first participant goes last. Curator and kazoo wait for it, and for no other.
 			awaited := all[0]
 			if awaited.Name == p.hold.entry.Name && len(all) > 1 {
 				awaited = all[len(all)-1]
