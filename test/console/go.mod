@@ -17,3 +17,5 @@ replace (
 	github.com/okapi-kv/okapi/test => ../
 	github.com/okapi-kv/okapi/test/scenarios => ../scenarios
 )
+
+replace github.com/okapi-kv/okapi/recipes => ../../recipes
