@@ -293,8 +293,9 @@ func serveZone(t *testing.T) *zone {
 		}
 	})
 	usual := net.DefaultResolver
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "udp", socket.LocalAddr().String())
+	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+		// A net.Dialer would read net.DefaultResolver, and a look-up may outlive the test that restores it.
+		return net.DialUDP("udp", nil, socket.LocalAddr().(*net.UDPAddr))
 	}}
 	t.Cleanup(func() {
 		net.DefaultResolver = usual
