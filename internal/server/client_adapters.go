@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"sync"
-	"time"
 
 	"github.com/okapi-kv/okapi/internal/budget"
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -67,16 +66,7 @@ func (r etcdReplica) Status() etcd.Status {
 // when ctx ends.
 func (r etcdReplica) MoveLeader(ctx context.Context, to uint64) error {
 	r.TransferLeadership(to)
-	poll := time.NewTicker(pollInterval)
-	defer poll.Stop()
-	for r.Replica.Status().Leader != to {
-		select {
-		case <-poll.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return nil
+	return pollUntil(ctx, func() bool { return r.Replica.Status().Leader == to })
 }
 
 // ReadHistory implements etcd.Maintenance.

@@ -29,7 +29,7 @@ func (m *member) awaitServing(ctx, core context.Context) bool {
 	}
 	select {
 	case <-serving:
-		return m.awaitConfirmed(ctx, core) && m.publish(ctx, core) && m.enableAuth(ctx, core)
+		return m.awaitConfirmed(ctx) && m.publish(ctx, core) && m.enableAuth(ctx, core)
 	case <-ctx.Done():
 	case <-core.Done():
 	}
@@ -38,19 +38,8 @@ func (m *member) awaitServing(ctx, core context.Context) bool {
 
 // awaitConfirmed waits until the leader has first confirmed this member's reports about its sessions. Before that, the
 // first request of a ZooKeeper client would end its connection. It returns false if the member must stop.
-func (m *member) awaitConfirmed(ctx, core context.Context) bool {
-	poll := time.NewTicker(pollInterval)
-	defer poll.Stop()
-	for m.replica.Status().ConfirmedMS < 0 {
-		select {
-		case <-poll.C:
-		case <-ctx.Done():
-			return false
-		case <-core.Done():
-			return false
-		}
-	}
-	return true
+func (m *member) awaitConfirmed(ctx context.Context) bool {
+	return pollUntil(ctx, func() bool { return m.replica.Status().ConfirmedMS >= 0 }) == nil
 }
 
 // serveClients serves the ports of clients until ctx or core ends, or a port fails. A client that connects before the

@@ -67,17 +67,3 @@ func (e *Embedded) FreeDisk(ctx context.Context) error {
 	e.opts.Memory.SetFaults(vfs.Faults{})
 	return pollUntil(ctx, func() bool { return !m.replica.Status().DiskFull })
 }
-
-// pollUntil waits until reached returns true, or ctx ends.
-func pollUntil(ctx context.Context, reached func() bool) error {
-	poll := time.NewTicker(pollInterval)
-	defer poll.Stop()
-	for !reached() {
-		select {
-		case <-poll.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return nil
-}

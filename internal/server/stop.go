@@ -8,9 +8,6 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica"
 )
 
-// pollInterval is the time between two checks of the replica's status.
-const pollInterval = 10 * time.Millisecond
-
 // stop ends what run has started, in reverse order. The protocol servers have ended already, so no client gets in that
 // cannot be served. They have answered the requests that had begun, for at most their DrainTimeout. Then the member
 // transfers its leadership. The replica and the links end last.
@@ -39,19 +36,9 @@ func (m *member) transferLeadership(core context.Context) {
 		return
 	}
 	m.replica.TransferLeadership(0)
-	deadline := time.NewTimer(time.Duration(m.cfg.ElectionTimeoutMS) * time.Millisecond)
-	defer deadline.Stop()
-	poll := time.NewTicker(pollInterval)
-	defer poll.Stop()
-	for m.replica.Status().Leads {
-		select {
-		case <-poll.C:
-		case <-deadline.C:
-			return
-		case <-core.Done():
-			return
-		}
-	}
+	ctx, cancel := context.WithTimeout(core, time.Duration(m.cfg.ElectionTimeoutMS)*time.Millisecond)
+	defer cancel()
+	_ = pollUntil(ctx, func() bool { return !m.replica.Status().Leads }) // The member stops either way.
 }
 
 // close closes what run has not taken over.
