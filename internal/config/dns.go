@@ -1,10 +1,6 @@
 package config
 
-import (
-	"net"
-	"regexp"
-	"strings"
-)
+import "regexp"
 
 const groupDNS = "DNS for services"
 
@@ -24,10 +20,6 @@ var dnsDomain = regexp.MustCompile(`^([A-Za-z0-9-]{1,63}\.)*[A-Za-z0-9-]{1,63}\.
 // dns checks the settings of DNS.
 func (v *validator) dns() {
 	c := v.config
-	for _, address := range c.ListenDNS {
-		host, port, err := net.SplitHostPort(address)
-		v.problem(err == nil && validPort(port) && !strings.ContainsAny(host, " /"), "listen-dns", "%q: want an address of this machine and a port, such as 127.0.0.1:8600", address)
-		v.listener("listen-dns", address)
-	}
+	v.addresses("listen-dns", "8600", c.ListenDNS)
 	v.problem(dnsDomain.MatchString(c.DNSDomain) && len(c.DNSDomain) <= dnsDomainBytesMax, "dns-domain", "%q: want a domain of at most %d bytes, such as okapi.internal", c.DNSDomain, dnsDomainBytesMax)
 }

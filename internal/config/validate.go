@@ -200,8 +200,8 @@ func (v *validator) clients() {
 	for _, raw := range c.CORS {
 		v.problem(raw == "*" || isOrigin(raw), "cors", "%q: want * or the scheme, host and port of a page, such as http://console.example:8080", raw)
 	}
-	v.addresses("listen-zookeeper", c.ListenZooKeeper)
-	v.addresses("listen-zookeeper-secure", slices.DeleteFunc(slices.Clone(c.ListenSecureZooKeeper), func(address string) bool { return slices.Contains(c.ListenZooKeeper, address) }))
+	v.addresses("listen-zookeeper", "2181", c.ListenZooKeeper)
+	v.addresses("listen-zookeeper-secure", "2181", slices.DeleteFunc(slices.Clone(c.ListenSecureZooKeeper), func(address string) bool { return slices.Contains(c.ListenZooKeeper, address) }))
 	v.adminServer()
 	v.observers()
 	v.dns()
@@ -238,11 +238,11 @@ func isOrigin(raw string) bool {
 	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && raw == u.Scheme+"://"+u.Host
 }
 
-// addresses checks the addresses to listen on for ZooKeeper clients.
-func (v *validator) addresses(flag string, all []string) {
+// addresses checks the addresses to listen on. examplePort is for the message.
+func (v *validator) addresses(flag, examplePort string, all []string) {
 	for _, address := range all {
 		host, port, err := net.SplitHostPort(address)
-		v.problem(err == nil && validPort(port) && !strings.ContainsAny(host, " /"), flag, "%q: want an address of this machine and a port, such as 127.0.0.1:2181", address)
+		v.problem(err == nil && validPort(port) && !strings.ContainsAny(host, " /"), flag, "%q: want an address of this machine and a port, such as 127.0.0.1:%s", address, examplePort)
 		v.listener(flag, address)
 	}
 }
