@@ -106,17 +106,24 @@ func (c *Client) run(f func()) { c.active.Go(f) }
 // backoff returns the waits between the attempts of a recipe.
 func (c *Client) backoff() store.Backoff { return store.Backoff{Max: c.settings.TTL / 10} }
 
-// discard closes a lease in the background. It keeps trying if the servers refuse, because the entries block others.
-func (c *Client) discard(lease store.Lease) {
-	c.run(func() {
-		for backoff := (store.Backoff{Max: c.settings.TTL}); ; {
-			err := lease.Close(c.ctx)
-			if err == nil || backoff.Wait(c.ctx) != nil {
-				return
-			}
-			c.settings.Logger.Warn("cannot delete the entries of a lease", "lease", lease.ID(), "error", err)
+// closeLease closes a lease. If that fails, it returns the error and keeps trying in the background, because the
+// entries block others.
+func (c *Client) closeLease(ctx context.Context, lease store.Lease) error {
+	err := lease.Close(ctx)
+	if err != nil {
+		c.run(func() { c.retryClose(lease) })
+	}
+	return err
+}
+
+func (c *Client) retryClose(lease store.Lease) {
+	for backoff := (store.Backoff{Max: c.settings.TTL}); ; {
+		err := lease.Close(c.ctx)
+		if err == nil || backoff.Wait(c.ctx) != nil {
+			return
 		}
-	})
+		c.settings.Logger.Warn("cannot delete the entries of a lease", "lease", lease.ID(), "error", err)
+	}
 }
 
 // isAny reports whether err is one of the targets.

@@ -143,7 +143,7 @@ func (v *groupView) apply(change store.Change) {
 		id := strings.TrimSuffix(entry.Name, v.group.recipe.client.layout.memberSuffix)
 		v.members[entry.Name] = Member{ID: id, Value: entry.Value, Revision: entry.Revision}
 	}
-	signal(v.changed)
+	store.Signal(v.changed)
 }
 
 // fail reports the first error after a list.
@@ -152,7 +152,7 @@ func (v *groupView) fail(err error) {
 	defer v.mu.Unlock()
 	if v.err == nil {
 		v.err = err
-		signal(v.changed)
+		store.Signal(v.changed)
 	}
 }
 
@@ -171,12 +171,4 @@ func (v *groupView) current() ([]Member, error) {
 	v.mu.Unlock()
 	slices.SortFunc(members, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
 	return members, nil
-}
-
-// signal puts a signal into a channel with room for one, unless it has one.
-func signal(to chan<- struct{}) {
-	select {
-	case to <- struct{}{}:
-	default:
-	}
 }

@@ -107,9 +107,7 @@ func (m *Membership) maintain() {
 		lease, err := c.store.NewLease(m.ctx)
 		if err == nil {
 			err = m.maintainWith(lease)
-			if m.leaveErr = lease.Close(c.ctx); m.leaveErr != nil {
-				c.discard(lease)
-			}
+			m.leaveErr = c.closeLease(c.ctx, lease)
 		}
 		switch {
 		case m.ctx.Err() != nil:
@@ -219,7 +217,7 @@ func (v *memberValue) set(value []byte) (version int) {
 	defer v.mu.Unlock()
 	v.wanted = bytes.Clone(value)
 	v.version++
-	signal(v.changed)
+	store.Signal(v.changed)
 	return v.version
 }
 

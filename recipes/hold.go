@@ -60,9 +60,7 @@ func (r recipe) acquire(ctx context.Context, verb string, attempt func(context.C
 				return nil
 			}
 			// The caller's next attempt must not find this entry. If ctx ends first, the entry goes in the background.
-			if lease.Close(ctx) != nil {
-				c.discard(lease)
-			}
+			_ = c.closeLease(ctx, lease)
 			if !isAny(err, store.ErrExpired, store.ErrConflict, ErrUnknownOutcome) {
 				return err
 			}
@@ -140,9 +138,7 @@ func (h *Hold) releaseAtEnd() {
 		h.end(ErrClosed)
 	}
 	h.timer.Stop()
-	if h.releaseErr = h.lease.Close(c.ctx); h.releaseErr != nil {
-		c.discard(h.lease)
-	}
+	h.releaseErr = c.closeLease(c.ctx, h.lease)
 	close(h.released)
 }
 

@@ -66,8 +66,10 @@ func (r recipe) do(ctx context.Context, verb string, f func(context.Context) err
 	if cause := context.Cause(merged); errors.Is(err, context.Canceled) && cause != nil && !errors.Is(err, cause) {
 		err = fmt.Errorf("%w: %w", err, cause)
 	}
-	if reason := r.client.store.ContactError(); reason != nil && errors.Is(err, context.DeadlineExceeded) {
-		err = fmt.Errorf("%w: %v", err, reason)
+	if errors.Is(err, context.DeadlineExceeded) {
+		if reason := r.client.store.ContactError(); reason != nil {
+			err = fmt.Errorf("%w: %v", err, reason)
+		}
 	}
 	return r.wrap(verb, err)
 }

@@ -119,10 +119,23 @@ func (s *Store) noteFailure(began time.Time) {
 
 // awaitConnection waits until there is a connection to a server. It fails at once if the login is refused.
 func (s *Store) awaitConnection(ctx context.Context) error {
-	for waiting := true; waiting; {
+	if err := s.awaitClient(ctx); err != nil {
+		return err
+	}
+	conn := s.client.ActiveConnection()
+	for state := conn.GetState(); state != connectivity.Ready; state = conn.GetState() {
+		if !conn.WaitForStateChange(ctx, state) {
+			return ctx.Err()
+		}
+	}
+	return ctx.Err()
+}
+
+// awaitClient waits until the client is set, or its login is refused.
+func (s *Store) awaitClient(ctx context.Context) error {
+	for !s.hasClient() {
 		select {
 		case <-s.connected:
-			waiting = false
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(s.config.TTL / 100):
@@ -134,23 +147,22 @@ func (s *Store) awaitConnection(ctx context.Context) error {
 			}
 		}
 	}
-	conn := s.client.ActiveConnection()
-	for state := conn.GetState(); state != connectivity.Ready; state = conn.GetState() {
-		if !conn.WaitForStateChange(ctx, state) {
-			return ctx.Err()
-		}
+	return nil
+}
+
+func (s *Store) hasClient() bool {
+	select {
+	case <-s.connected:
+		return true
+	default:
+		return false
 	}
-	return ctx.Err()
 }
 
 // ContactError implements store.Store.
 func (s *Store) ContactError() error {
-	select {
-	case <-s.connected:
-		if s.client.ActiveConnection().GetState() == connectivity.Ready {
-			return nil
-		}
-	default:
+	if s.hasClient() && s.client.ActiveConnection().GetState() == connectivity.Ready {
+		return nil
 	}
 	return fmt.Errorf("no etcd answers at %s", strings.Join(s.config.Servers, ", "))
 }

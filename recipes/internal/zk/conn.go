@@ -9,6 +9,8 @@ import (
 	"path"
 	"sync"
 	"time"
+
+	"github.com/okapi-kv/okapi/recipes/internal/store"
 )
 
 // errDisconnected is the result of a request whose connection has ended before the reply.
@@ -96,7 +98,7 @@ func (c *conn) sendLocked(op int32, body record) *call {
 	}
 	c.out = append(c.out.int32(int32(8+len(body))).int32(next.xid).int32(op), body...)
 	c.pending = append(c.pending, next)
-	notify(c.wake)
+	store.Signal(c.wake)
 	return next
 }
 
@@ -209,7 +211,7 @@ func (c *conn) fire(at string) {
 	c.fireLocked(at)
 	for _, s := range c.subscriptions[path.Dir(at)] {
 		s.changed[path.Base(at)] = true
-		notify(s.wake)
+		store.Signal(s.wake)
 	}
 }
 
@@ -217,13 +219,5 @@ func (c *conn) fireLocked(at string) {
 	if watch := c.watches[at]; watch != nil {
 		close(watch)
 		delete(c.watches, at)
-	}
-}
-
-// notify puts a signal into a channel with room for one, unless it has one.
-func notify(wake chan<- struct{}) {
-	select {
-	case wake <- struct{}{}:
-	default:
 	}
 }

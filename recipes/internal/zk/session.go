@@ -43,16 +43,14 @@ func newSession() *session {
 func (s *Store) runSessions(ctx context.Context) {
 	current := newSession()
 	timeout := s.config.TTL
-	var backoff store.Backoff
+	// Servers that start again give each session its whole timeout. Several attempts fit into that.
+	backoff := store.Backoff{Max: timeout / 4}
 	for next := rand.N(len(s.config.Servers)); ; next++ {
 		server := s.config.Servers[next%len(s.config.Servers)]
 		c, err := s.dial(ctx, server, current, timeout/3)
 		if err == nil {
 			timeout = min(c.timeout, s.config.TTL)
-		}
-		// Servers that start again give each session its whole timeout. Several attempts fit into that.
-		backoff.Max = timeout / 4
-		if err == nil {
+			backoff.Max = timeout / 4
 			began := time.Now()
 			if err = s.serveConn(ctx, c); time.Since(began) > backoff.Max {
 				backoff.Reset()

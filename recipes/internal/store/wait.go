@@ -54,3 +54,11 @@ func MergeCancel(ctx, other context.Context) (context.Context, context.CancelFun
 		cancel(nil)
 	}
 }
+
+// Signal puts a signal into a channel with room for one, unless it has one.
+func Signal(to chan<- struct{}) {
+	select {
+	case to <- struct{}{}:
+	default:
+	}
+}
