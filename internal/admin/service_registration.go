@@ -30,7 +30,7 @@ import (
 // No member remembers anything, so each request may go to another member, and may be repeated.
 //
 // Each write compares the revision that was read, and the request begins again if that has changed. So a heartbeat
-// never undoes what a neighbour has reported at the same time.
+// never undoes what a sidecar has reported at the same time.
 //
 // The id of the lease begins with a checksum of the key. A client library may have written the entry, with a lease
 // that also holds its locks. A request never renews or revokes such a lease.

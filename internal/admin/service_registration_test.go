@@ -114,7 +114,7 @@ func TestRegistrationRefusesBadInput(t *testing.T) {
 	}
 }
 
-// TestHeartbeat: the same request renews without a command, and keeps what a neighbour has reported.
+// TestHeartbeat: the same request renews without a command, and keeps what a sidecar has reported.
 func TestHeartbeat(t *testing.T) {
 	const heartbeat = "PUT " + instanceA + "?ttl=10s&address=10.0.0.5:8080&metadata.k=v"
 	r := newRegistry(t)

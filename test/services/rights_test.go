@@ -11,7 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
-// startWithUser starts a member with authentication, and with the user ann, who has one right for one prefix.
+// startWithUser starts a member with authentication. The user ann has one right for one prefix.
 func startWithUser(t *testing.T, prefix string, right clientv3.PermissionType) (m, root, ann *harness.Member) {
 	m = harness.NewCluster(t, tools, 1, "--listen-dns", "127.0.0.1:0", "--root-password", "pw", "--dns-user", "ann").Members[0]
 	m.Start()
