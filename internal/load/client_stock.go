@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
@@ -19,7 +20,8 @@ type stock struct {
 	token string
 }
 
-// UseGRPCGo makes the requests with grpc-go. Call close afterwards to close its connections.
+// UseGRPCGo makes the requests with grpc-go. It opens the connections, so that the load does not include their
+// handshakes. Call close afterwards to close them.
 func (l *Load) UseGRPCGo(ctx context.Context) (close func(), err error) {
 	s := new(stock)
 	close = func() {
@@ -43,6 +45,7 @@ func (l *Load) UseGRPCGo(ctx context.Context) (close func(), err error) {
 		}
 		s.conns = append(s.conns, c)
 	}
+	s.connect(ctx)
 	if name, password, given := bytes.Cut([]byte(l.Targets[0].User), []byte(":")); given {
 		r, err := etcdserverpb.NewAuthClient(s.conns[0]).Authenticate(ctx, &etcdserverpb.AuthenticateRequest{Name: string(name), Password: string(password)})
 		if err != nil {
@@ -53,6 +56,22 @@ func (l *Load) UseGRPCGo(ctx context.Context) (close func(), err error) {
 	}
 	l.call = s.call
 	return close, nil
+}
+
+// connect opens the connections, which grpc-go would do for their first calls. If one cannot be opened, its calls say
+// why.
+func (s *stock) connect(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, dialTime)
+	defer cancel()
+	const atOnce = 100
+	runEach(min(atOnce, len(s.conns)), func(from int) {
+		for i := from; i < len(s.conns); i += atOnce {
+			c := s.conns[i]
+			c.Connect()
+			c.WaitForStateChange(ctx, connectivity.Idle)
+			c.WaitForStateChange(ctx, connectivity.Connecting)
+		}
+	})
 }
 
 // call makes a request.

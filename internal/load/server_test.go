@@ -314,3 +314,19 @@ func TestStatusError(t *testing.T) {
 		}
 	}
 }
+
+// TestGRPCGoConnectsFirst checks that the connections of grpc-go are open before the first request.
+func TestGRPCGoConnectsFirst(t *testing.T) {
+	var s store
+	p := s.serve(t, "put")
+	done, err := p.UseGRPCGo(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer done()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.conns) != p.Connections {
+		t.Errorf("%d connections are open, want %d", len(s.conns), p.Connections)
+	}
+}
