@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -15,6 +16,7 @@ import (
 
 var (
 	compareRounds   = flag.Int("compare.rounds", 5, "rounds of the comparison with etcd and ZooKeeper")
+	compareLarge    = flag.Int("compare.large", 0, "rounds of the rows about a million keys or more, if they are to be fewer")
 	compareRows     = flag.String("compare.rows", "", "pattern of the rows to run, such as '^etcd: put'; all if empty")
 	compareJSON     = flag.String("compare.json", "", "file for the figures of the comparison, as JSON lines")
 	compareMarkdown = flag.String("compare.markdown", "", "file for the table of the comparison")
@@ -27,6 +29,18 @@ func TestCompare(t *testing.T) {
 	wanted(t)
 	compare(t, pairs(t), chosenRows(t))
 }
+
+// TestGoals is TestCompare for the rows that have a goal.
+func TestGoals(t *testing.T) {
+	wanted(t)
+	chosen := chosenRows(t)
+	compare(t, pairs(t), func(row string) bool {
+		return chosen(row) && slices.ContainsFunc(goals(), func(g goal) bool { return g.row == row })
+	})
+}
+
+// largeRounds returns the number of rounds for a large pair.
+func largeRounds() int { return min(*compareRounds, cmp.Or(*compareLarge, *compareRounds)) }
 
 // chosenRows returns the function that says whether a row was chosen.
 func chosenRows(t *testing.T) func(row string) bool {
@@ -69,6 +83,7 @@ type pair struct {
 	// awake means that both clusters run while one is measured. Otherwise all clusters except the measured one are
 	// paused: they keep their memory and use no processor time.
 	awake bool
+	large bool // Its clusters have a million keys or more, and a round takes long.
 	rows  []row
 }
 
@@ -82,8 +97,8 @@ type row struct {
 // compare measures every row for every contestant in each round. Both clusters of a pair take turns, row by row, so
 // that other load on the machine affects both.
 func compare(t *testing.T, all []pair, chosen func(row string) bool) *comparison {
-	if *compareRounds < 1 {
-		t.Fatalf("%d rounds: want at least one", *compareRounds)
+	if largeRounds() < 1 {
+		t.Fatalf("%d rounds: want at least one", largeRounds())
 	}
 	c := &comparison{t: t, machine: showMachine(t)}
 	for _, p := range all {
@@ -107,7 +122,11 @@ func (c *comparison) play(t *testing.T, p *pair) {
 			pause(who.members)
 		}
 	}
-	for round := range *compareRounds + 1 {
+	last := *compareRounds
+	if p.large {
+		last = largeRounds()
+	}
+	for round := range last + 1 {
 		for _, r := range p.rows {
 			var samples [2]sample
 			for i, who := range both {

@@ -25,15 +25,20 @@ type kind struct {
 
 // The kinds of figures.
 var (
-	perSecond = kind{"a second", true}
-	median    = kind{"p50, ms", false}
-	tail      = kind{"p99.9, ms", false}
-	serverCPU = kind{"server us each", false} // processor time of all members together
-	memory    = kind{"memory under load, MB", false}
-	memoryNew = kind{"memory after a restart, MB", false}
-	seconds   = kind{"seconds", false}
-	firstDone = kind{"seconds until a client writes", false}
-	lastDone  = kind{"seconds until all do", false}
+	perSecond   = kind{"a second", true}
+	median      = kind{"p50, ms", false}
+	tail        = kind{"p99.9, ms", false}
+	serverCPU   = kind{"server us each", false}        // processor time of all members together
+	systemCalls = kind{"reads and writes each", false} // system calls of all members together
+	switches    = kind{"context switches each", false}
+	idleCPU     = kind{"idle, server ms a second", false}
+	memory      = kind{"memory under load, MB", false}
+	memoryIdle  = kind{"memory at rest, MB", false}
+	memoryOld   = kind{"memory before a restart, MB", false}
+	memoryNew   = kind{"memory after a restart, MB", false}
+	seconds     = kind{"seconds", false}
+	firstDone   = kind{"seconds until a client writes", false}
+	lastDone    = kind{"seconds until all do", false}
 )
 
 // sample has the figures of one measurement of a row.
@@ -148,9 +153,13 @@ func (c *comparison) show() {
 	}
 	fmt.Fprintf(&table, "\nMedians of %d rounds, %d members each, on %s. Other programs used %.0f %% of the %d processors in the median, and at most %.0f %%.\n",
 		*compareRounds, compareMembers, c.machine, 100*middle(c.others), runtime.NumCPU(), 100*slices.Max(c.others))
+	if largeRounds() < *compareRounds {
+		fmt.Fprintf(&table, "Rounds of the rows about a million keys or more: %d.\n", largeRounds())
+	}
 	for _, s := range c.peers {
 		fmt.Fprintln(&table, "\n"+s)
 	}
+	table.WriteString(goalTable(goals(), c.rows))
 	c.t.Logf("compare: the least is %s, %s: %.2f times as good\n%s", worst.Row, worst.Figure, worst.Better, &table)
 	for name, text := range map[string][]byte{*compareJSON: lines.Bytes(), *compareMarkdown: table.Bytes(), *comparePlot: plot(c.rows)} {
 		if name == "" {

@@ -89,13 +89,18 @@ func allocations(w work) (count, bytes float64) {
 // threadTime returns the processor time of this thread. It reads the thread's clock, because getrusage lags behind by
 // up to a tick.
 func threadTime() time.Duration {
-	const clockThreadCPU = 3 // CLOCK_THREAD_CPUTIME_ID
+	const clockThreadCPU = 3             // CLOCK_THREAD_CPUTIME_ID
+	used, _ := readClock(clockThreadCPU) // Every thread has this clock.
+	return used
+}
+
+// readClock returns the time of the kernel's clock with this id.
+func readClock(id int) (time.Duration, error) {
 	var ts syscall.Timespec
-	_, _, errno := syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, clockThreadCPU, uintptr(unsafe.Pointer(&ts)), 0)
-	if errno != 0 {
-		return 0
+	if _, _, errno := syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, uintptr(id), uintptr(unsafe.Pointer(&ts)), 0); errno != 0 {
+		return 0, errno
 	}
-	return time.Duration(ts.Nano())
+	return time.Duration(ts.Nano()), nil
 }
 
 // processTime returns the processor time of this process and of the programs that it has run and that have ended.

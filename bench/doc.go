@@ -17,10 +17,11 @@
 //
 // # Beside etcd and ZooKeeper
 //
-// TestCompare has a list of rows. Each is for a pair of clusters with three members each: okapi and a peer, or okapi
-// twice. Both take turns, row by row and round by round, while all other clusters are paused (SIGSTOP). A paused server
-// keeps its memory, and the code that its JVM has compiled, and uses no processor time. The figures are medians. The
-// ratios are medians of the ratios of each round, because other load on the machine affects both clusters in a round.
+// TestCompare has a list of rows. Each is for a pair of clusters with three members each: okapi and a peer, okapi and
+// an echo server, or okapi twice. Both take turns, row by row and round by round, while all other clusters are paused
+// (SIGSTOP). A paused server keeps its memory, and the code that its JVM has compiled, and uses no processor time. The
+// figures are medians. The ratios are medians of the ratios of each round, because other load on the machine affects
+// both clusters in a round.
 //
 // internal/load makes the requests, as for okapi bench, so a row can be repeated at any cluster. Only the rows about
 // faults, and those that say so, use the clients of most programs.

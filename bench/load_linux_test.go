@@ -32,6 +32,8 @@ type outcome struct {
 	clients        time.Duration // of this process and of the programs that it has run
 	others         float64       // share of the processors that other programs used
 	p50, p99, most time.Duration // latencies
+	// What all members together have asked of the kernel. Only count sets these.
+	calls, switches int64
 }
 
 // under runs a load and returns its cost.
@@ -62,6 +64,37 @@ func spend(members []*member, fn func()) outcome {
 	others := machineTime() - busy - o.servers - o.clients
 	o.others = max(0, float64(others)/float64(o.elapsed)/float64(runtime.NumCPU()))
 	return o
+}
+
+// count is spend, and also counts the members' context switches and their system calls that read or write.
+func count(members []*member, fn func()) outcome {
+	sofar := func() (calls, switches int64) {
+		for _, m := range members {
+			calls += m.sumOf("io", "syscr", "syscw")
+			switches += m.sumOf("task/*/status", "voluntary_ctxt_switches", "nonvoluntary_ctxt_switches")
+		}
+		return calls, switches
+	}
+	calls, switches := sofar()
+	o := spend(members, fn)
+	o.calls, o.switches = sofar()
+	o.calls, o.switches = o.calls-calls, o.switches-switches
+	return o
+}
+
+// each returns the figures for one request.
+func (o outcome) each() map[kind]float64 {
+	n := float64(max(1, o.requests))
+	return map[kind]float64{serverCPU: float64(o.servers) / 1e3 / n, systemCalls: float64(o.calls) / n, switches: float64(o.switches) / n}
+}
+
+// sample returns a sample with some of the figures.
+func (o outcome) sample(of map[kind]float64, show []kind) sample {
+	s := sample{client: o.clientLimit(), others: o.others}
+	for _, k := range show {
+		s.figures = append(s.figures, figure{k, of[k]})
+	}
+	return s
 }
 
 // rate returns the answered requests a second.

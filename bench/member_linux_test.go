@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -181,44 +181,43 @@ func (m *member) ready() error {
 	return nil
 }
 
-// cpu returns the processor time of the process, in steps of 10 ms.
+// cpu returns the processor time of the process. It reads the clock of the process, because /proc has steps of 10 ms.
 func (m *member) cpu() time.Duration {
 	m.t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", m.cmd.Process.Pid))
+	const exact = 2 // CPUCLOCK_SCHED; the rest is as in clock_getcpuclockid
+	used, err := readClock(^m.cmd.Process.Pid<<3 | exact)
 	if err != nil {
 		m.t.Fatalf("read processor time: %v", err)
 	}
-	// The name of the program ends with the last parenthesis; utime and stime are fields 14 and 15.
-	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
-	var ticks int64
-	for _, f := range fields[11:13] {
-		n, err := strconv.ParseInt(f, 10, 64)
-		if err != nil {
-			m.t.Fatalf("read processor time: %v", err)
-		}
-		ticks += n
+	return used
+}
+
+// sumOf adds up the numbers with these names in the files of the process that match the pattern.
+func (m *member) sumOf(pattern string, names ...string) (sum int64) {
+	m.t.Helper()
+	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/%s", m.cmd.Process.Pid, pattern))
+	if err != nil || len(files) == 0 {
+		m.t.Fatalf("find %s of %v: %v", pattern, m.cmd, err)
 	}
-	return time.Duration(ticks) * userHZ
+	for _, file := range files {
+		text, _ := os.ReadFile(file) // A thread may have ended.
+		for line := range strings.Lines(string(text)) {
+			if name, rest, _ := strings.Cut(line, ":"); slices.Contains(names, name) {
+				n, err := strconv.ParseInt(strings.Fields(rest)[0], 10, 64)
+				if err != nil {
+					m.t.Fatalf("read %s: %v", file, err)
+				}
+				sum += n
+			}
+		}
+	}
+	return sum
 }
 
 // memory returns the peak and the current resident memory of the process, in bytes.
 func (m *member) memory() (peak, resident int64) {
 	m.t.Helper()
-	f, err := os.Open(fmt.Sprintf("/proc/%d/status", m.cmd.Process.Pid))
-	if err != nil {
-		m.t.Fatalf("read memory: %v", err)
-	}
-	defer f.Close()
-	for lines := bufio.NewScanner(f); lines.Scan(); {
-		var kib int64
-		if _, err := fmt.Sscanf(lines.Text(), "VmHWM: %d kB", &kib); err == nil {
-			peak = kib << 10
-		}
-		if _, err := fmt.Sscanf(lines.Text(), "VmRSS: %d kB", &kib); err == nil {
-			resident = kib << 10
-		}
-	}
-	return peak, resident
+	return m.sumOf("status", "VmHWM") << 10, m.sumOf("status", "VmRSS") << 10
 }
 
 // settle waits until the process has been idle for a while and its memory no longer shrinks.

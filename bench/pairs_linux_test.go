@@ -24,16 +24,17 @@ func pairs(t *testing.T) []pair {
 	return []pair{
 		{name: "etcd", start: besideEtcd(patientEtcd()...), rows: etcdRows()},
 		{name: "ZooKeeper", start: besideZooKeeper(patientZooKeeper, "-Xms1g", "-Xmx1g"), rows: zooKeeperRows()},
-		{name: "etcd with a million keys", start: besideEtcd(), awake: true, rows: []row{restarts()}},
+		besideEcho(),
+		{name: "etcd with few keys", start: besideEtcd(), awake: true, rows: []row{lightUse()}},
+		{name: "etcd with a million keys", start: besideEtcd(), awake: true, large: true, rows: []row{restarts()}},
 		// The row creates its own million keys.
-		{name: "etcd with a million keys", start: besideEtcd(), awake: true, rows: []row{pages()}},
-		{name: "ZooKeeper with a million znodes", start: besideZooKeeper("syncLimit=5", "-Xms2g", "-Xmx2g"), awake: true, rows: []row{restarts()}},
+		{name: "etcd with a million keys", start: besideEtcd(), awake: true, large: true, rows: []row{pages()}},
+		{name: "ZooKeeper with a million znodes", start: besideZooKeeper("syncLimit=5", "-Xms2g", "-Xmx2g"), awake: true, large: true, rows: []row{restarts()}},
 		{name: "etcd in trouble", start: besideEtcd(), awake: true, rows: failovers(t)},
 		{name: "ZooKeeper in trouble", start: besideZooKeeper("syncLimit=5", "-Xms1g", "-Xmx1g"), awake: true, rows: failovers(t)},
 		besideItself(million, "1 M"),
 		besideItself(3*million, "3 M"),
 		connected(1, "1 connection"),
-		connected(1000, "1,000 connections"),
 		connected(5000, "5,000 connections"),
 	}
 }

@@ -17,8 +17,11 @@ import (
 // The peers run as released, with the settings of a careful operator: no TLS, little logging, every write synced, and a
 // heap of fixed size.
 
-// buildEtcd builds the etcd that test/etcdserver pins.
+// buildEtcd builds the etcd that test/etcdserver pins. If OKAPI_ETCD names another binary, it returns that.
 func buildEtcd(t testing.TB) string {
+	if named := os.Getenv("OKAPI_ETCD"); named != "" {
+		return named
+	}
 	return buildIn(t, "../test/etcdserver", "github.com/okapi-kv/okapi/test/etcdserver")
 }
 

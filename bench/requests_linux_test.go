@@ -3,6 +3,8 @@ package bench
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -26,6 +28,9 @@ type requests struct {
 
 // saturated are the figures to print if callers make as many requests as they can.
 var saturated = []kind{perSecond, serverCPU}
+
+// counted returns the figures, and after them what the members ask of the kernel.
+func counted(show ...kind) []kind { return slices.Concat(show, []kind{systemCalls, switches}) }
 
 func (q *requests) row() row { return row{q.name, q.measure} }
 
@@ -60,7 +65,7 @@ func (q *requests) plan(t *testing.T, who *contestant, round int) *load.Plan {
 	if !p.Mix[0].New {
 		round = 0
 	}
-	p.Prefix = fmt.Sprintf("bench/%s/%d/", strings.NewReplacer(" ", "", ",", "", ":", "").Replace(q.name), round)
+	p.Prefix = fmt.Sprintf("bench/%08x/%d/", crc32.ChecksumIEEE([]byte(q.name)), round) // A long name would make longer keys.
 	p.Parents, p.Draw = (p.Keys+p.Page-1)/p.Page, load.Uniform(p.Keys)
 	p.Targets = targets(who)
 	return p
@@ -88,22 +93,16 @@ func (q *requests) measure(t *testing.T, who *contestant, round int) sample {
 		}
 	}
 	r, o := q.play(t, who, p)
-	of := map[string]float64{
-		perSecond.name: r.Rate(r.All().Count()), median.name: 1000 * r.All().Quantile(0.5).Seconds(), tail.name: 1000 * r.All().Quantile(0.999).Seconds(),
-		serverCPU.name: float64(o.servers) / 1e3 / float64(max(1, o.requests)),
-	}
-	s := sample{client: o.clientLimit(), others: o.others}
-	for _, k := range q.show {
-		s.figures = append(s.figures, figure{k, of[k.name]})
-	}
-	return s
+	of := o.each()
+	of[perSecond], of[median], of[tail] = r.Rate(r.All().Count()), 1000*r.All().Quantile(0.5).Seconds(), 1000*r.All().Quantile(0.999).Seconds()
+	return o.sample(of, q.show)
 }
 
 // play makes the requests of a plan and returns their cost. Nearly all must succeed.
 func (q *requests) play(t *testing.T, who *contestant, p *load.Plan) (*load.Result, outcome) {
 	t.Helper()
 	var o outcome
-	p.Wrap = func(measured func()) { o = spend(who.members, measured) }
+	p.Wrap = func(measured func()) { o = count(who.members, measured) }
 	run := p.Run
 	if q.watches > 0 {
 		run = func(ctx context.Context) (*load.Result, error) { return p.RunWatches(ctx, q.watches) }
@@ -162,6 +161,26 @@ func atHalf(q requests) row {
 // alone uses a single caller.
 func alone(p *load.Plan) { p.Connections, p.Callers = 1, 1 }
 
+// Many clients have a connection each, and make one request at a time. They go on for a fixed time.
+const (
+	manyClients = 1000
+	manyTime    = 2 * time.Second
+	manySuffix  = ", 1,000 connections x 1"
+)
+
+// ofMany returns the requests of many clients.
+func ofMany(name, mix string) requests {
+	return requests{name: name + manySuffix, mix: mix, show: counted(saturated...), change: func(p *load.Plan) {
+		p.Connections, p.Callers, p.Time = manyClients, manyClients, manyTime
+	}}
+}
+
+// byGRPCGo returns the same requests, made by grpc-go.
+func byGRPCGo(q requests) requests {
+	q.name, q.stock = q.name+", by grpc-go", true
+	return q
+}
+
 // wide reads 10,000 keys or children at once.
 func wide(p *load.Plan) { p.Connections, p.Callers, p.Page = 4, 4, p.Keys }
 
@@ -176,7 +195,8 @@ func etcdRows() []row {
 		{name: "txn of two puts", mix: "txn", total: 20_000, show: saturated},
 		{name: "put, by grpc-go", mix: "put", total: 30_000, stock: true, show: saturated},
 		{name: "get, by grpc-go", mix: "get", total: 40_000, stock: true, show: saturated},
-		{name: "put, one caller", mix: "put", total: 1000, show: []kind{median}, change: alone},
+		ofMany("put", "put"), ofMany("get", "get"), byGRPCGo(ofMany("put", "put")), byGRPCGo(ofMany("get", "get")),
+		{name: "put, one caller", mix: "put", total: 1000, show: counted(median), change: alone},
 		{name: "range of 10,000 keys", mix: "range", total: 400, show: saturated, change: wide},
 		{name: "events of 10,000 watches", mix: "watch", total: 20, watches: wideWatches, show: saturated},
 	} {
@@ -192,7 +212,8 @@ func zooKeeperRows() []row {
 		{name: "set", mix: "set", total: 60_000, show: saturated},
 		{name: "get", mix: "get", total: 240_000, show: saturated},
 		{name: "90 % get, 10 % set", mix: "get=90,set=10", total: 120_000, show: saturated},
-		{name: "create, one caller", mix: "create", total: 1000, show: []kind{median}, change: alone},
+		ofMany("get", "get"), ofMany("set", "set"),
+		{name: "create, one caller", mix: "create", total: 1000, show: counted(median), change: alone},
 		{name: "getChildren of 10,000", mix: "children", total: 4000, show: saturated, change: wide},
 		{name: "events of 10,000 watches", mix: "watch", total: 20, watches: wideWatches, show: saturated},
 	} {

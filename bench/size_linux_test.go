@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"os"
 	"testing"
 	"time"
 
@@ -9,29 +10,64 @@ import (
 )
 
 // restarts is a row about members with a million keys: their memory under load, how long they need to answer after all
-// were killed, and their memory then.
+// were killed, and their memory under load then. Only round 0 comes before any restart, so all rounds repeat its
+// figure.
 func restarts() row {
-	q := requests{name: "restart", mix: "get=90,put=10", total: 100_000, change: aMillion}
+	q := requests{name: "restart", total: 100_000, change: aMillion}
+	before := map[*contestant]float64{}
 	return row{q.name, func(t *testing.T, who *contestant, round int) sample {
-		if who.zooKeeper {
-			q.mix = "get=90,set=10"
-		} else {
-			q.mix = "get=90,put=10"
-		}
+		q.mix = map[bool]string{false: "get=90,put=10", true: "get=90,set=10"}[who.zooKeeper]
 		p := q.plan(t, who, round)
 		if round == 0 {
 			if err := p.Fill(t.Context()); err != nil {
 				t.Fatalf("%s: write a million keys: %v", who.name, err)
 			}
+			q.play(t, who, p)
+			before[who] = megabytes(who.members)
+			return sample{}
 		}
-		_, o := q.play(t, who, p)
-		s := sample{others: o.others, figures: []figure{{memory, megabytes(who.members)}}}
 		took := restart(t, who, p)
 		waitReady(who.members)
-		_, _ = q.play(t, who, p)
-		s.figures = append(s.figures, figure{seconds, took.Seconds()}, figure{memoryNew, megabytes(who.members)})
-		return s
+		_, o := q.play(t, who, p)
+		return sample{others: o.others, figures: []figure{{memoryOld, before[who]}, {seconds, took.Seconds()}, {memoryNew, megabytes(who.members)}}}
 	}}
+}
+
+// lightUse is a row about a small cluster: its memory after a few requests, and its memory and processor time when it
+// has nothing to do. Each round has new members, and the other cluster does not run meanwhile.
+func lightUse() row {
+	// A member of okapi returns memory within 10 s after its last request.
+	const rest, idle = 11 * time.Second, 10 * time.Second
+	q := requests{name: "light use", mix: "put=1,get=1", total: 10_000, change: func(p *load.Plan) {
+		p.Connections, p.Callers, p.Keys = 6, 6, 1000
+	}}
+	return row{q.name, func(t *testing.T, who *contestant, round int) sample {
+		defer erase(t, who.members)
+		if round == 0 {
+			return sample{}
+		}
+		for _, m := range who.members {
+			m.again()
+		}
+		waitReady(who.members)
+		q.measure(t, who, 0)
+		used := megabytes(who.members)
+		time.Sleep(rest)
+		o := spend(who.members, func() { time.Sleep(idle) })
+		return sample{others: o.others, figures: []figure{
+			{memoryIdle, megabytes(who.members)}, {memory, used}, {idleCPU, 1000 * o.servers.Seconds() / o.elapsed.Seconds()},
+		}}
+	}}
+}
+
+// erase kills the members and removes their data.
+func erase(t *testing.T, members []*member) {
+	for _, m := range members {
+		m.stop()
+		if err := os.RemoveAll(m.dir); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 func aMillion(p *load.Plan) { p.Keys, p.Page = million, 1000 }
@@ -100,7 +136,7 @@ func (e errorText) Error() string { return string(e) }
 // besideItself compares clusters of okapi with different numbers of keys.
 func besideItself(keys int, name string) pair {
 	const few = 1000
-	return pair{name: "okapi with " + name + " keys", rows: ownRows(), start: func(t *testing.T) [2]*contestant {
+	return pair{name: "okapi with " + name + " keys", large: true, rows: ownRows(), start: func(t *testing.T) [2]*contestant {
 		binary := build(t)
 		var both [2]*contestant
 		for i, n := range []int{keys, few} {

@@ -13,6 +13,8 @@ KEYS ?= 200000
 # How often okapi and its peers take turns in a comparison, and a file for the figures.
 ROUNDS ?= 5
 JSON   ?=
+# Fewer rounds for the rows about a million keys or more; 0 for as many as the others have.
+LARGE_ROUNDS ?= 0
 # How long robustness goes on, and how long history-undo writes.
 MINUTES ?= 10
 # How many writes a second the day of history-day has.
@@ -22,7 +24,7 @@ RATE ?= 50
 	same-as-etcd watches bad-input-etcd kazoo-suite go-zookeeper-suite zookeeper-clients \
 	same-as-zookeeper follow-zookeeper follow-size admin-server session-order bad-input-zookeeper robustness faults operators-hour \
 	member-changes catching-up cut-off-member failing-disks damaged-files crash-points model refounding \
-	bench-compare speed core-speed nobody-waits unread-answers many-watches many-sessions bench-leases \
+	bench-compare targets speed core-speed nobody-waits unread-answers many-watches many-sessions bench-leases \
 	tool tool-on-zookeeper peer-settings packages image chart alerts pgo dashboard-picture finished-level list simulation mutants \
 	hour-of-faults small-defects history-undo history-day history-cost recipes contention registry-outage registry-storm services embed
 
@@ -191,9 +193,14 @@ refounding: ## SEEDS clusters (10,000) founded and restored repeatedly while dis
 
 ## Speed and memory
 
+COMPARE = -compare.rounds=$(ROUNDS) -compare.large=$(LARGE_ROUNDS) -compare.rows='$(ROWS)' \
+	$(if $(JSON),-compare.json=$(abspath $(JSON))) $(if $(MARKDOWN),-compare.markdown=$(abspath $(MARKDOWN))) $(if $(PLOT),-compare.plot=$(abspath $(PLOT)))
+
 bench-compare: ## the same requests to okapi, etcd and ZooKeeper, ROUNDS times in turn; ROWS='^etcd: put' for some
-	OKAPI_BENCH=1 dev/run-tests TestCompare ./bench -- -compare.rounds=$(ROUNDS) -compare.rows='$(ROWS)' \
-		$(if $(JSON),-compare.json=$(abspath $(JSON))) $(if $(MARKDOWN),-compare.markdown=$(abspath $(MARKDOWN))) $(if $(PLOT),-compare.plot=$(abspath $(PLOT)))
+	OKAPI_BENCH=1 dev/run-tests TestCompare ./bench -- $(COMPARE)
+
+targets: ## the rows of bench-compare that have a target, and whether it holds; it does not fail for that
+	OKAPI_BENCH=1 dev/run-tests TestGoals ./bench -- $(COMPARE)
 
 speed: ## rates and server CPU a request beside etcd and ZooKeeper, against their limits
 	OKAPI_BENCH=1 dev/run-tests TestSpeedLimits ./bench -- -compare.rounds=$(ROUNDS) $(if $(JSON),-compare.json=$(abspath $(JSON)))

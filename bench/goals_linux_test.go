@@ -1,0 +1,93 @@
+package bench
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// goal is a target for one figure of a row. Unlike a limit, it fails no test.
+type goal struct {
+	row  string
+	kind kind
+	// ratio is okapi's figure divided by that of its peer. It is a minimum if more is better, and otherwise a maximum.
+	ratio float64
+}
+
+// goals returns all goals.
+func goals() (all []goal) {
+	const stock, echo = ", by grpc-go", "okapi beside an echo server: "
+	for _, row := range []string{"put" + manySuffix, "get" + manySuffix, "put" + manySuffix + stock, "get" + manySuffix + stock} {
+		all = append(all, goal{"etcd: " + row, perSecond, 3}, goal{"etcd: " + row, serverCPU, 0.25})
+	}
+	const znodes = "ZooKeeper with a million znodes: restart"
+	return append(all, []goal{
+		{echo + "etcd get" + manySuffix, serverCPU, 3}, {echo + "etcd get" + manySuffix + stock, serverCPU, 3},
+		{"ZooKeeper: get" + manySuffix, perSecond, 2.5}, {"ZooKeeper: set" + manySuffix, perSecond, 3},
+		{echo + "ZooKeeper get" + manySuffix, serverCPU, 1.5},
+		{"ZooKeeper: create", perSecond, 5}, {"ZooKeeper: create", serverCPU, 0.17},
+		{"ZooKeeper: set", perSecond, 5}, {"ZooKeeper: set", serverCPU, 0.17},
+		{"ZooKeeper: create, one caller", median, 0.8},
+		{znodes, memoryOld, 0.35}, {znodes, memoryNew, 0.35}, {znodes, seconds, 0.3},
+		{"etcd with a million keys: restart", seconds, 0.3},
+		{"etcd with few keys: light use", memoryIdle, 1}, {"etcd with few keys: light use", idleCPU, 1},
+	}...)
+}
+
+// goalTable returns a table of the goals whose rows were measured. It is empty if there are none.
+func goalTable(all []goal, rows []*result) string {
+	var lines strings.Builder
+	for _, g := range all {
+		i := slices.IndexFunc(rows, func(r *result) bool { return r.Row == g.row && r.kind == g.kind })
+		if i < 0 {
+			continue
+		}
+		side, got := "≥", rows[i].Better
+		holds := got >= g.ratio
+		if !g.kind.more {
+			side, got = "≤", 1/got
+			holds = got <= g.ratio
+		}
+		fmt.Fprintf(&lines, "| %s | %s | %s %g × %s | %.2f | %s |\n", g.row, g.kind.name, side, g.ratio, rows[i].Names[1], got,
+			map[bool]string{true: "holds", false: "falls short"}[holds])
+	}
+	if lines.Len() == 0 {
+		return ""
+	}
+	return "\n| row | figure | target | measured | |\n|---|---|---|---|---|\n" + lines.String()
+}
+
+// TestGoalTable checks both sides of a minimum and of a maximum.
+func TestGoalTable(t *testing.T) {
+	names := [2]string{"okapi", "etcd"}
+	got := goalTable(
+		[]goal{{"put", perSecond, 4}, {"put", perSecond, 5}, {"put", serverCPU, 0.25}, {"put", serverCPU, 0.2}, {"get", perSecond, 1}},
+		[]*result{{Row: "put", kind: perSecond, Names: names, Better: 4}, {Row: "put", kind: serverCPU, Names: names, Better: 4}})
+	const want = `
+| row | figure | target | measured | |
+|---|---|---|---|---|
+| put | a second | ≥ 4 × etcd | 4.00 | holds |
+| put | a second | ≥ 5 × etcd | 4.00 | falls short |
+| put | server us each | ≤ 0.25 × etcd | 0.25 | holds |
+| put | server us each | ≤ 0.2 × etcd | 0.25 | falls short |
+`
+	if got != want {
+		t.Errorf("got %s\nwant %s", got, want)
+	}
+}
+
+// TestGoalsHaveRows checks that no goal is left out of the table because its row has another name.
+func TestGoalsHaveRows(t *testing.T) {
+	var names []string
+	for _, p := range pairs(t) {
+		for _, r := range p.rows {
+			names = append(names, p.name+": "+r.name)
+		}
+	}
+	for _, g := range goals() {
+		if !slices.Contains(names, g.row) {
+			t.Errorf("there is no row %q", g.row)
+		}
+	}
+}
