@@ -55,7 +55,7 @@ func (f *front) runAccept(ctx context.Context, l ports.Port) error {
 		raw, err := l.Accept()
 		if err == nil {
 			pause = acceptPauseMin
-			conn := f.clients.Accept(raw)
+			conn := f.clients.Accept(ports.NewSocket(raw))
 			opening.Go(func() { f.serveHandshake(ctx, l, conn) })
 			continue
 		}

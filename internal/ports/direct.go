@@ -1,7 +1,7 @@
 package ports
 
 import (
-	"net"
+	"io"
 	"syscall"
 )
 
@@ -16,7 +16,7 @@ type Direct struct {
 }
 
 // DirectTo returns a Direct for a connection; nil if it cannot be written directly, as with TLS.
-func DirectTo(conn net.Conn) *Direct {
+func DirectTo(conn io.Writer) *Direct {
 	c, ok := conn.(syscall.Conn)
 	if !ok {
 		return nil
@@ -42,5 +42,5 @@ func (d *Direct) Write(b []byte) int {
 	d.b, d.n = b, 0
 	_ = d.raw.Write(d.write) // writing the rest returns the same error
 	d.b = nil
-	return max(d.n, 0)
+	return d.n
 }

@@ -1,5 +1,5 @@
 // Package ports is for listeners that take clear text, TLS or both, and for finding out which of them a connection
-// uses.
+// uses. It also reads and writes the sockets of clients and members.
 package ports
 
 import (

@@ -55,6 +55,7 @@ func (a *acceptor) serveListener(ctx context.Context) error {
 		if tcp, ok := raw.(*net.TCPConn); ok {
 			_ = tcp.SetKeepAliveConfig(keepAlive())
 		}
+		raw = ports.NewSocket(raw)
 		a.handshakes.begin(raw)
 		a.t.runGo(ctx, "transport.link", func(ctx context.Context) { a.serveConn(ctx, raw) })
 	}

@@ -9,6 +9,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/ports"
 )
 
 // dialTimeout is the time for a TCP connection.
@@ -58,6 +60,7 @@ func (t *Transport) dial(ctx context.Context, p *peer, kind linkKind) (*outbound
 	case err != nil:
 		return nil, wrap("dial", err)
 	}
+	raw = ports.NewSocket(raw)
 	release := guard(ctx, raw)
 	if p.leadsBack(address, raw.RemoteAddr()) {
 		release()

@@ -7,8 +7,9 @@ import (
 	"net"
 	"slices"
 	"sync/atomic"
-	"syscall"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/ports"
 )
 
 const (
@@ -104,7 +105,7 @@ func (l *link) run(ctx context.Context, conn *outbound, q *queue) {
 	l.t.runGo(ctx, "transport.pongs", func(context.Context) {
 		l.end(pongs.run())
 	})
-	l.end((&linkWriter{conn: timed, raw: rawOf(conn.Conn), peer: l.peer, queue: q, pongs: pongs, pingInterval: l.t.options.PingInterval}).run(ctx))
+	l.end((&linkWriter{conn: timed, direct: ports.DirectTo(conn.Conn), peer: l.peer, queue: q, pongs: pongs, pingInterval: l.t.options.PingInterval}).run(ctx))
 	conn.release()
 	<-pongs.ended
 }
@@ -138,7 +139,7 @@ func (r *pongReader) run() error {
 // linkWriter writes a queue of a peer to one connection. Frames that have gathered go out in one write.
 type linkWriter struct {
 	conn         net.Conn
-	raw          syscall.RawConn // of conn; nil if it has none
+	direct       *ports.Direct // to conn; nil if it cannot be written directly
 	peer         *peer
 	queue        *queue
 	pongs        *pongReader
@@ -174,7 +175,7 @@ func (w *linkWriter) run(ctx context.Context) error {
 		if err := out.Flush(); err != nil {
 			return err
 		}
-		if !w.peer.setIdle(w.queue, w.raw) {
+		if !w.peer.setIdle(w.queue, w.direct) {
 			continue
 		}
 		select {

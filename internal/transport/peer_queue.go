@@ -3,8 +3,9 @@ package transport
 import (
 	"errors"
 	"sync/atomic"
-	"syscall"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/ports"
 )
 
 // queueBytes is the size at which the queue of a connection takes no more frames.
@@ -27,7 +28,7 @@ type queue struct {
 	frames [][]byte
 	// idle is the connection while its writer has nothing to write; see writeDirectly. That function writes at wroteAt,
 	// from buffer, and leaves in rest the part of the frame that the system did not take.
-	idle         syscall.RawConn
+	idle         *ports.Direct
 	rest, buffer []byte
 	wroteAt      time.Time
 }
@@ -83,7 +84,7 @@ func (p *peer) take(q *queue, spare [][]byte) [][]byte {
 }
 
 // setIdle says that the writer of a connection has written everything. It returns false if there are new frames.
-func (p *peer) setIdle(q *queue, conn syscall.RawConn) bool {
+func (p *peer) setIdle(q *queue, conn *ports.Direct) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(q.frames) > 0 {

@@ -1,10 +1,6 @@
 package transport
 
-import (
-	"net"
-	"syscall"
-	"time"
-)
+import "time"
 
 // A goroutine that sends a small frame writes it to the socket itself if the writer of the connection is idle. Waking
 // the writer takes as long as the write, and on a machine with few processors the writer may have to wait for one. Then
@@ -18,16 +14,6 @@ const (
 	directPause = 50 * time.Microsecond
 )
 
-// rawOf returns direct access to the socket of a connection. It returns nil if there is none, for example with TLS.
-func rawOf(conn net.Conn) syscall.RawConn {
-	if c, ok := conn.(syscall.Conn); ok {
-		if raw, err := c.SyscallConn(); err == nil {
-			return raw
-		}
-	}
-	return nil
-}
-
 // writeDirectly writes a frame if the connection takes it at once, and otherwise leaves it to the writer. peer.mu must
 // be held.
 func (q *queue) writeDirectly(frame []byte) bool {
@@ -38,13 +24,9 @@ func (q *queue) writeDirectly(frame []byte) bool {
 		return false
 	}
 	q.buffer = append(appendFrameHeader(q.buffer[:0], frame), frame...)
-	n := 0
-	err := q.idle.Write(func(fd uintptr) bool {
-		n, _ = writeSocket(fd, q.buffer) // The writer gets the same error.
-		return true
-	})
+	n := q.idle.Write(q.buffer)
 	q.wroteAt = time.Now()
-	if err != nil || n <= 0 {
+	if n == 0 {
 		return false
 	}
 	if n < len(q.buffer) {

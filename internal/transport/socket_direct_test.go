@@ -6,10 +6,11 @@ import (
 	"bufio"
 	"bytes"
 	"io"
-	"net"
 	"os"
 	"testing"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/ports"
 )
 
 // Frames arrive complete and in order, whether they are written directly, gather in the queue, or are taken only in
@@ -19,10 +20,7 @@ func TestFramesWrittenDirectlyKeepTheirOrder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	raw, err := socket.SyscallConn()
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := ports.DirectTo(socket)
 	p := newPeer(1, nil)
 	q := p.bulk
 	p.up(&link{frameBytesMax: FrameBytesMax})
@@ -79,31 +77,13 @@ func TestFramesWrittenDirectlyKeepTheirOrder(t *testing.T) {
 	}
 }
 
-// TestRawOf: a socket can be written directly, and a connection in memory cannot.
-func TestRawOf(t *testing.T) {
-	l := listen(t, "127.0.0.1:0")
-	defer l.Close()
-	socket, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer socket.Close()
-	memory, _ := net.Pipe()
-	if rawOf(socket) == nil || rawOf(memory) != nil {
-		t.Errorf("direct access to a socket: %v, to a connection in memory: %v", rawOf(socket), rawOf(memory))
-	}
-}
-
 // A frame that comes right after another one is left to the writer, and so is a large one.
 func TestFramesThatComeAtOnceGather(t *testing.T) {
 	_, socket, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	raw, err := socket.SyscallConn()
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := ports.DirectTo(socket)
 	for _, step := range []struct {
 		size   int
 		after  time.Duration

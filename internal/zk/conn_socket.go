@@ -437,7 +437,7 @@ func (l *socketConn) flushLocked(most int) {
 	l.changed.Broadcast()
 	if c.phase == phaseFinished && !l.readEnded {
 		l.readEnded = true
-		if tcp, ok := unwrapClear(l.socket).(*net.TCPConn); ok {
+		if tcp, ok := unwrapClear(l.socket).(*ports.Socket); ok {
 			_ = tcp.CloseWrite() // so that the client sees the end before it sends more
 		}
 		_ = l.socket.SetReadDeadline(time.Unix(1, 0)) // The reader wakes up and goes on to the end.

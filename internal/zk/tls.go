@@ -69,6 +69,7 @@ func receive(p ports.Port, socket net.Conn) net.Conn {
 		// An error means that the socket is closed. The next call reports that.
 		_ = tcp.SetWriteBuffer(socketBufferBytes)
 	}
+	socket = ports.NewSocket(socket)
 	if !p.Secure {
 		return socket
 	}
