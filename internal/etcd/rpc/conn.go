@@ -81,6 +81,7 @@ type conn struct {
 	window, streamWindow int64
 	received             uint32 // bytes that the next window update gives back to the client
 	sentSincePing        bool   // headers or data were sent since the client's last ping
+	bandwidth            bandwidthProbe
 	state                connState
 	pinged               time.Time // when the unanswered keep-alive ping was sent; zero if there is none
 }
@@ -270,9 +271,11 @@ func (c *conn) takeWindow(f *http2.WindowUpdateFrame) error {
 		if c.window += int64(f.Increment); c.window > windowMax {
 			return http2.ConnectionError(http2.ErrCodeFlowControl)
 		}
-		c.ready = append(c.ready, c.stalled...)
-		c.stalled = nil
-		signal(c.wake)
+		if len(c.stalled) > 0 {
+			c.ready = append(c.ready, c.stalled...)
+			c.stalled = nil
+			signal(c.wake)
+		}
 		return nil
 	}
 	st := c.streams[f.StreamID]

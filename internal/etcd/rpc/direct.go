@@ -92,7 +92,7 @@ func (c Call) Answer(a Answer) {
 	appendFrame(conn.out[:at], http2.FrameData, 0, st.id, n)
 	binary.BigEndian.PutUint32(conn.out[at+frameHeadBytes+1:], uint32(n-prefixBytes))
 	st.window -= int64(n)
-	conn.window -= int64(n)
+	conn.noteSentLocked(n)
 	st.ending = true
 	st.endAnswerLocked()
 	signal(conn.wake)

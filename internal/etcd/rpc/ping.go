@@ -14,7 +14,15 @@ var (
 	alivePing = [8]byte{'o', 'k', 'a', 'l', 'i', 'v', 'e', 0}
 )
 
+// bandwidthPing is the data of the ping with which grpc-go measures its bandwidth. It sends one with the first bytes of
+// an answer, unless the last one is unanswered. So if each were answered at once, a call on a quiet connection would
+// take twice the reads and writes, on both sides.
+var bandwidthPing = [8]byte{2, 4, 16, 16, 9, 14, 7, 7}
+
 const (
+	// bandwidthBytesMin is how much is sent between two answers to a bandwidthPing. The client has no time limit for
+	// the answer, and uses it only to enlarge its windows. A client that receives less than this needs no larger ones.
+	bandwidthBytesMin = windowBytes / 4
 	// strikesMax is how many early pings are tolerated before the connection is ended.
 	strikesMax = 2
 	// quietPingMin is the shortest time between pings of a client that has no call under way.
@@ -51,14 +59,46 @@ func (c *conn) takePing(f *http2.PingFrame) error {
 		}
 		return nil
 	}
-	c.out = appendPing(c.out, http2.FlagPingAck, f.Data)
-	signal(c.wake)
+	c.answerPingLocked(f.Data)
 	spoken := c.sentSincePing
 	c.sentSincePing = false
 	if c.pings.tooEarly(c.server.opts.Clock.Now(), spoken, len(c.streams) > 0, c.server.opts.PingMin) {
 		return &goAwayError{"too_many_pings"}
 	}
 	return nil
+}
+
+// answerPingLocked answers a ping, or leaves a bandwidthPing for later. Pings are answered in their order.
+func (c *conn) answerPingLocked(data [8]byte) {
+	if data == bandwidthPing && !c.bandwidth.pinged && c.bandwidth.sent < bandwidthBytesMin {
+		c.bandwidth.pinged = true
+		return
+	}
+	if c.bandwidth.pinged {
+		c.answerBandwidthPingLocked()
+	}
+	if data == bandwidthPing {
+		c.bandwidth.sent = 0
+	}
+	c.out = appendPing(c.out, http2.FlagPingAck, data)
+	signal(c.wake)
+}
+
+// bandwidthProbe says when a bandwidthPing is answered.
+type bandwidthProbe struct {
+	pinged bool // a ping waits for its answer
+	sent   int  // bytes of messages since the last answer, up to bandwidthBytesMin
+}
+
+// noteSentLocked counts bytes of messages that are sent.
+func (c *conn) noteSentLocked(n int) {
+	c.window -= int64(n)
+	c.bandwidth.sent = min(c.bandwidth.sent+n, bandwidthBytesMin)
+}
+
+// answerBandwidthPingLocked answers the ping that was left for later.
+func (c *conn) answerBandwidthPingLocked() {
+	c.out, c.bandwidth = appendPing(c.out, http2.FlagPingAck, bandwidthPing), bandwidthProbe{}
 }
 
 // tooEarly counts a ping, and reports whether too many came too early.

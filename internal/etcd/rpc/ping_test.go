@@ -1,12 +1,19 @@
 package rpc
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"io"
+	"net"
+	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"golang.org/x/net/http2"
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/okapi-kv/okapi/internal/clock"
 )
@@ -80,5 +87,84 @@ func TestClientsAreCheckedAgainAndAgain(t *testing.T) {
 	advance(30 * time.Second)
 	if f, err := r.ReadFrame(); !errors.Is(err, io.EOF) {
 		t.Errorf("a client that does not answer gets %v, %v", f, err)
+	}
+}
+
+// pingAnswers makes a call whose answer has this many bytes. It returns the answers to pings that come up to the end of
+// a second, empty call.
+func (r *frames) pingAnswers(id uint32, bytes int) (got [][8]byte) {
+	r.t.Helper()
+	for i, body := range [][]byte{make([]byte, bytes), nil} {
+		r.open(id+2*uint32(i), "/Echo/Same", false)
+		r.must(r.WriteData(id+2*uint32(i), true, packed(body)))
+		r.until(func(f http2.Frame, fields map[string]string) bool {
+			if p, is := f.(*http2.PingFrame); is && p.IsAck() {
+				got = append(got, p.Data)
+			}
+			return fields["grpc-status"] != ""
+		})
+	}
+	return got
+}
+
+// TestBandwidthPingWaitsForBytes: grpc-go's ping is answered once, when enough has been sent, or before another ping.
+func TestBandwidthPingWaitsForBytes(t *testing.T) {
+	f, _ := startDirect(t, func(o *Options) { o.ReadMeta = nil })
+	r, other := f.raw(t), [8]byte{1}
+	for i, step := range []struct {
+		pings [][8]byte
+		bytes int
+		want  [][8]byte
+	}{
+		{[][8]byte{bandwidthPing}, bandwidthBytesMin / 2, nil},
+		{nil, bandwidthBytesMin / 2, [][8]byte{bandwidthPing}},
+		{nil, bandwidthBytesMin - 100, nil},
+		{nil, 200, nil},
+		{[][8]byte{bandwidthPing}, 0, [][8]byte{bandwidthPing}},
+		{[][8]byte{bandwidthPing, other}, 0, [][8]byte{bandwidthPing, other}},
+		{[][8]byte{bandwidthPing, bandwidthPing}, 0, [][8]byte{bandwidthPing, bandwidthPing}},
+		{[][8]byte{other}, 0, [][8]byte{other}},
+	} {
+		for _, data := range step.pings {
+			r.must(r.WritePing(false, data))
+		}
+		if got := r.pingAnswers(uint32(4*i+1), step.bytes); !slices.Equal(got, step.want) {
+			t.Fatalf("step %d: the answers to pings are %v, want %v", i, got, step.want)
+		}
+	}
+}
+
+// pingCounter counts grpc-go's pings in what it writes.
+type pingCounter struct {
+	net.Conn
+	pings *atomic.Int64
+}
+
+func (c pingCounter) Write(b []byte) (int, error) {
+	c.pings.Add(int64(bytes.Count(b, bandwidthPing[:])))
+	return c.Conn.Write(b)
+}
+
+// TestGRPCGoSeldomPings has the real client: it pings once for many small answers, and goes on pinging for large ones.
+func TestGRPCGoSeldomPings(t *testing.T) {
+	f, _ := startDirect(t, func(o *Options) { o.ReadMeta = nil })
+	var pings atomic.Int64
+	c := f.dial(t, grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		return pingCounter{conn, &pings}, err
+	}))
+	call := func(times, size int) int64 {
+		for range times {
+			if err := c.Invoke(soon(t), "/Echo/Same", bytesOf(make([]byte, size)), new(wrapperspb.BytesValue)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return pings.Swap(0)
+	}
+	if n := call(100, 100); n != 1 {
+		t.Errorf("100 small calls have %d pings, want 1", n)
+	}
+	if n := call(20, windowBytes); n < 5 {
+		t.Errorf("20 large calls have %d pings, so the client cannot find its bandwidth", n)
 	}
 }

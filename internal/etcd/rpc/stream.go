@@ -319,7 +319,7 @@ func (st *stream) sentLocked(m *message, n int) {
 	c.sentSincePing = true
 	m.left -= n
 	st.window -= int64(n)
-	c.window -= int64(n)
+	c.noteSentLocked(n)
 	st.queued -= n
 	st.countUnreadLocked(-n)
 	c.progressed = true

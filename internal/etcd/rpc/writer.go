@@ -11,8 +11,9 @@ const bufferBytesMax = 2 * outBytes
 // runWriter writes the output until the connection ends.
 func (c *conn) runWriter() {
 	for range c.wake {
-		// Other goroutines run first: answers that they are just making leave with the same write.
-		runtime.Gosched()
+		if c.hasOpenCalls() {
+			runtime.Gosched() // Answers that other goroutines are just making leave with the same write.
+		}
 		for {
 			b, next, more := c.takeOut()
 			if !more {
@@ -36,6 +37,13 @@ func (c *conn) runWriter() {
 			signal(c.resume)
 		}
 	}
+}
+
+// hasOpenCalls reports whether more answers may follow.
+func (c *conn) hasOpenCalls() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.streams) > 0
 }
 
 // takeOut takes all output that may be sent, and a message chunk to encode after it. b is nil if there is nothing to
@@ -63,6 +71,9 @@ func (c *conn) takeOut() (b *[]byte, next messageChunk, more bool) {
 	}
 	if len(c.ready) == 0 {
 		c.ready = nil
+	}
+	if c.bandwidth.pinged && c.bandwidth.sent == bandwidthBytesMin {
+		c.answerBandwidthPingLocked()
 	}
 	if len(c.out) > 0 || gradual != nil {
 		b, _ = c.server.buffers.Get().(*[]byte)
