@@ -17,6 +17,23 @@ func (a *prefetchList) run(plain *mvcc.Space[value], tree *mvcc.Space[znode], ne
 	for i := range next {
 		a.add(next[i].Command)
 	}
+	a.load(plain, tree)
+}
+
+// runOps is run for the operations of a txn or multi. Call it before operation i. At the beginning of each step, it
+// loads what the operations of that step will look up.
+func (a *prefetchList) runOps(m *Machine, ops []command.Command, i int) {
+	if i%stepProposals != 0 || len(ops)-i < 2 {
+		return
+	}
+	for _, op := range ops[i:min(i+stepProposals, len(ops))] {
+		a.add(op)
+	}
+	a.load(m.plain, m.tree)
+}
+
+// load loads what is listed, and empties the list.
+func (a *prefetchList) load(plain *mvcc.Space[value], tree *mvcc.Space[znode]) {
 	plain.Prefetch(a.keys)
 	tree.Prefetch(a.paths)
 	clear(a.keys)

@@ -132,6 +132,9 @@ func (r *txnRun) execute(t *command.Txn) (*TxnResult, Code) {
 	ops, success := r.nextBranch(t)
 	res := &TxnResult{Succeeded: success, Responses: make([]any, len(ops)), Revisions: make([]int64, len(ops))}
 	for i, op := range ops {
+		if r.machine != nil {
+			r.machine.prefetchList.runOps(r.machine, ops, i)
+		}
 		body, code := r.operation(op)
 		if code != OK {
 			return nil, code

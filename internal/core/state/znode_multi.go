@@ -10,6 +10,7 @@ import "github.com/okapi-kv/okapi/internal/core/command"
 func (m *Machine) multi(c *command.Multi) (Code, any) {
 	res := &MultiResult{Codes: make([]Code, len(c.Ops)), Bodies: make([]any, len(c.Ops))}
 	for i, op := range c.Ops {
+		m.prefetchList.runOps(m, c.Ops, i)
 		code, body := m.multiOp(op)
 		if code != OK {
 			res.fail(i, code)
