@@ -348,11 +348,14 @@ func (m *Node) stepRaft(msg *raftpb.Message) {
 		m.fx.Stop = err
 		return
 	}
-	if msg.GetType() == raftpb.MsgTimeoutNow {
+	switch {
+	case msg.GetType() == raftpb.MsgTimeoutNow:
 		m.withOutlines(func() { _ = m.raft.Step(msg) })
-		return
+	case m.confirmsRead(msg):
+		m.answerRead(msg)
+	default:
+		_ = m.raft.Step(msg)
 	}
-	_ = m.raft.Step(msg)
 }
 
 // leads tells whether this member is the leader, as far as it knows.

@@ -115,6 +115,26 @@ func (m *Node) asksEarly(msg *raftpb.Message) bool {
 	return msg.GetType() == raftpb.MsgReadIndex && m.leads() && !m.mayRead()
 }
 
+// confirmsRead tells whether a message asks this leader for a read index, and its sender and the leader are a quorum.
+// Then nobody else has to be asked. The sender accepts the answer only if it knows no later term. So neither of the two
+// had voted in a later term when the read began, and without them no other leader can have been elected.
+func (m *Node) confirmsRead(msg *raftpb.Message) bool {
+	const votersMax = 3 // of whom two are a quorum
+	if msg.GetType() != raftpb.MsgReadIndex || !m.leads() || isJoint(m.changes.conf) || len(m.changes.open) > 0 {
+		return false
+	}
+	voters := m.changes.conf.GetVoters()
+	return len(voters) <= votersMax && msg.GetFrom() != m.id && slices.Contains(voters, m.id) && slices.Contains(voters, msg.GetFrom())
+}
+
+// answerRead answers a request for which confirmsRead holds.
+func (m *Node) answerRead(msg *raftpb.Message) {
+	now := m.raft.BasicStatus()
+	m.dispatch(&raftpb.Message{
+		Type: new(raftpb.MsgReadIndexResp), From: new(m.id), To: msg.From, Term: new(now.GetTerm()), Index: new(now.GetCommit()), Entries: msg.GetEntries(),
+	})
+}
+
 // readAnswered lets the reads of a round go on once its index is applied.
 func (m *Node) readAnswered(rs raft.ReadState) {
 	var ids []uint64

@@ -101,3 +101,71 @@ func TestNextLeaderIsAskedAtOnce(t *testing.T) {
 		t.Errorf("after a change of leader, the leaders %d are asked, want 3", got)
 	}
 }
+
+// TestFollowerConfirmsItsOwnRead: a leader answers at once only if it makes a quorum with the member that asks.
+func TestFollowerConfirmsItsOwnRead(t *testing.T) {
+	for name, c := range map[string]struct {
+		conf   *raftpb.ConfState
+		open   []ConfEntry
+		atOnce bool
+	}{
+		"three voters":        {conf: &raftpb.ConfState{Voters: []uint64{1, 2, 3}}, atOnce: true},
+		"two voters":          {conf: &raftpb.ConfState{Voters: []uint64{1, 2}}, atOnce: true},
+		"four voters":         {conf: &raftpb.ConfState{Voters: []uint64{1, 2, 3, 4}}},
+		"a learner asks":      {conf: &raftpb.ConfState{Voters: []uint64{1, 3, 4}, Learners: []uint64{2}}},
+		"the leader is none":  {conf: &raftpb.ConfState{Voters: []uint64{2, 3, 4}}},
+		"a joint change":      {conf: &raftpb.ConfState{Voters: []uint64{1, 2, 3}, VotersOutgoing: []uint64{1, 3, 4}}},
+		"a change in the log": {conf: &raftpb.ConfState{Voters: []uint64{1, 2, 3}}, open: make([]ConfEntry, 1)},
+	} {
+		o := newLeader(t)
+		o.changes.conf, o.changes.open = c.conf, c.open
+		var fx Effects
+		o.Step(Time{}, Frame{From: 2, Data: appendRaft(nil, &raftpb.Message{
+			Type: new(raftpb.MsgReadIndex), From: new(uint64(2)), To: new(uint64(1)), Entries: []*raftpb.Entry{{Data: []byte("identity")}},
+		})}, &fx)
+		var sent []raftpb.MessageType
+		for _, out := range fx.Send {
+			sent = append(sent, sentMessage(t, out).GetType())
+		}
+		want := []raftpb.MessageType{raftpb.MsgHeartbeat, raftpb.MsgHeartbeat}
+		if c.atOnce {
+			want = []raftpb.MessageType{raftpb.MsgReadIndexResp}
+		}
+		if !slices.Equal(sent, want) {
+			t.Errorf("%s: the leader sends %v, want %v", name, sent, want)
+		}
+	}
+}
+
+// TestReadAnswerOfAnOlderTermIsDropped: the member that asks is a part of the quorum, so it must not accept the answer
+// after it has heard of a later term.
+func TestReadAnswerOfAnOlderTermIsDropped(t *testing.T) {
+	for _, later := range []bool{false, true} {
+		leader := newLeader(t)
+		m, _ := anyOfThree(t, 2, nil)
+		tell := func(from, term uint64, kind raftpb.MessageType) {
+			msg := &raftpb.Message{Type: &kind, From: &from, To: new(uint64(2)), Term: &term}
+			m.Step(Time{}, Frame{From: from, Data: appendRaft(nil, msg)}, new(Effects))
+		}
+		tell(1, leader.term(), raftpb.MsgHeartbeat)
+		m.appliedTerm = m.term() // it may ask its leader for read indexes
+		var asked, answered, ready Effects
+		m.Step(Time{}, Read{ID: 1}, &asked)
+		for _, out := range asked.Send {
+			leader.Step(Time{}, Frame{From: 2, Data: out.Data}, &answered)
+		}
+		if later {
+			tell(3, leader.term()+1, raftpb.MsgHeartbeat)
+		}
+		for _, out := range answered.Send {
+			m.Step(Time{}, Frame{From: 1, Data: out.Data}, &ready)
+		}
+		want := []ReadReady{{IDs: []uint64{1}, Index: leader.applied}}
+		if later {
+			want = nil
+		}
+		if diff := cmp.Diff(want, ready.ReadReady); diff != "" {
+			t.Errorf("with a later term: %v: %s", later, diff)
+		}
+	}
+}
