@@ -43,8 +43,8 @@ func (l *changeLog[R]) last() *Version[R] { return l.at(l.end - 1) }
 // push adds the newest entry. before is the sum of the amounts of all entries before it. toggles says whether the entry
 // created or deleted its key.
 func (l *changeLog[R]) push(v *Version[R], before int64, toggles bool) {
-	if l.end == len(l.chunks)*chunkEntries {
-		l.chunks = append(l.chunks, &chunk[R]{before: before, toggled: l.toggled})
+	if l.full() {
+		l.extend(new(chunk[R]), before)
 	}
 	*l.slot(l.end) = v
 	if toggles {
@@ -52,6 +52,15 @@ func (l *changeLog[R]) push(v *Version[R], before int64, toggles bool) {
 		l.toggled++
 	}
 	l.end++
+}
+
+// full returns whether the next entry needs another chunk.
+func (l *changeLog[R]) full() bool { return l.end == len(l.chunks)*chunkEntries }
+
+// extend adds an empty chunk to a full log. before is as for push.
+func (l *changeLog[R]) extend(c *chunk[R], before int64) {
+	c.before, c.toggled = before, l.toggled
+	l.chunks = append(l.chunks, c)
 }
 
 // pop removes the newest entry.

@@ -21,6 +21,8 @@
 //     back. It knows which Versions created or deleted a key, so that the keys at an earlier time can be counted (see
 //     Count).
 //
+// A command that deletes many keys can get its tombstones from a reader, which makes them beforehand: see Tombstones.
+//
 // A Version, its key and its data are one allocation (package arena). If two versions of a key differ only outside
 // their data, they share the data, and the older version stays in memory.
 //

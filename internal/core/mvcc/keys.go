@@ -7,11 +7,29 @@ type keyset[R any] struct {
 	heads     *heads[R]
 	index     index
 	skipLists skips[R]
+	// late has tombstones that table and heads still lack; nil if there are none.
+	late *Tombstones[R]
 }
 
 func newKeyset[R any](seed uint64) keyset[R] {
 	h := &heads[R]{}
 	return keyset[R]{table: newTable[R](seed), heads: h, index: index{keys: h.key}, skipLists: skips[R]{}}
+}
+
+// get returns the newest version of a key, or nil if there is none.
+func (k *keyset[R]) get(key string) *Version[R] {
+	v := k.table.get(key)
+	if k.late != nil {
+		return k.late.newest(v)
+	}
+	return v
+}
+
+// settle makes sure that table and heads have the newest version of v's key.
+func (k *keyset[R]) settle(v *Version[R]) {
+	if k.late != nil {
+		k.late.settle(k.late.lateOf(v.number))
+	}
 }
 
 // add adds a key that is not there yet, with its first version.
@@ -23,6 +41,7 @@ func (k *keyset[R]) add(v *Version[R]) {
 
 // replace replaces old by v as the newest version of a key. One of the two must be the predecessor of the other.
 func (k *keyset[R]) replace(old, v *Version[R]) {
+	k.settle(old)
 	k.table.replace(old, v)
 	k.heads.set(v)
 	if v.Deleted() != old.Deleted() {
@@ -35,7 +54,7 @@ func (k *keyset[R]) replace(old, v *Version[R]) {
 	}
 }
 
-// remove removes a key whose newest version is v.
+// remove removes a key whose newest version is v. v must not be late.
 func (k *keyset[R]) remove(v *Version[R]) {
 	k.table.remove(v)
 	k.index.remove(v.key, v.number, !v.Deleted())
@@ -43,7 +62,7 @@ func (k *keyset[R]) remove(v *Version[R]) {
 	delete(k.skipLists, v.number)
 }
 
-// newest returns whether v is the newest version of its key. The key must exist.
+// newest returns whether v is the newest version of its key. The key must exist, and be settled.
 func (k *keyset[R]) newest(v *Version[R]) bool { return k.heads.at(v.number) == v }
 
 // scanBatch is how many keys a scan reads at once. Each read waits for memory, but many reads can wait at the same
@@ -73,7 +92,9 @@ func (k *keyset[R]) ascend(from string, fn func(*Version[R]) bool) {
 		return more
 	}
 	k.index.ascend(from, func(number keyNumber) bool {
-		batch[n] = k.heads.at(number)
+		if batch[n] = k.heads.at(number); k.late != nil {
+			batch[n] = k.late.newest(batch[n])
+		}
 		n++
 		return n < scanBatch || pass()
 	})

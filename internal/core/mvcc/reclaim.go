@@ -90,6 +90,7 @@ func (s *Space[R]) Reclaim(steps int, oldestPinned uint64) (more bool) {
 		v := s.log.first()
 		s.log.shift(s.sums.amount(v))
 		s.floorSeq = v.Seq()
+		s.keys.settle(v)
 		s.keys.skipLists.cut(v.prev)
 		v.prev = nil
 		if v.Deleted() && s.keys.newest(v) {

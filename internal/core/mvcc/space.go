@@ -3,8 +3,8 @@ package mvcc
 import "github.com/okapi-kv/okapi/internal/invariant"
 
 // Space is one key space, with one writer. Readers can run at the same time, but not during a method that changes the
-// Space: Write, Update, Insert, Delete, InsertTombstone, Rollback, SetFloor, Reclaim, Load and LoadDone. The package
-// comment has the invariants.
+// Space: Write, Update, Insert, Delete, InsertTombstone, Rollback, SetFloor, Reclaim, Load, LoadDone, Settle and
+// Tombstones.Link. The package comment has the invariants.
 type Space[R any] struct {
 	maker maker[R]
 	keys  keyset[R]
@@ -31,7 +31,7 @@ func NewSpace[R any](shape Shape[R], seed uint64) *Space[R] {
 
 // Get returns the newest version of a key, which can be a tombstone. It returns nil if the space has no version of the
 // key.
-func (s *Space[R]) Get(key string) *Version[R] { return s.keys.table.get(key) }
+func (s *Space[R]) Get(key string) *Version[R] { return s.keys.get(key) }
 
 // Prefetch loads what Get will read for these keys into the processor's cache. Use it before many calls of Get: the
 // reads from memory then run in parallel. It returns how many keys it found, which is most of the existing ones.
@@ -41,7 +41,7 @@ func (s *Space[R]) Prefetch(keys []string) (seen int) { return s.keys.table.pref
 // belongs to the space and must not be changed. seq must be above that of all earlier versions. rev must not be below
 // that of any earlier version, nor below the floor.
 func (s *Space[R]) Write(key string, seq uint64, rev int64, r R) *Version[R] {
-	if old := s.keys.table.get(key); old != nil {
+	if old := s.Get(key); old != nil {
 		return s.Update(old, seq, rev, r)
 	}
 	return s.Insert(key, seq, rev, r)

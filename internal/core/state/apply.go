@@ -24,7 +24,7 @@ func (m *Machine) Apply(e *Entry, out *Output, yield func()) {
 		yield = func() {}
 	}
 	out.Results, out.Events, out.Leases = emptied(out.Results), emptied(out.Events), emptied(out.Leases)
-	out.TablesChanged = false
+	out.TablesChanged, out.LargeLeases = false, nil
 	m.out, m.steps.yield, m.cmd.index, m.resultBytes = out, yield, e.Index, 0
 	m.beginEntry(e)
 	for step := range slices.Chunk(e.Batch.Proposals, stepProposals) {
@@ -274,7 +274,10 @@ func (m *Machine) settle() Code {
 	if d.endedLease != nil || d.newLease != nil {
 		m.settleLease()
 	}
-	if len(d.links) > 0 {
+	for _, p := range d.prepared {
+		p.settleLinks()
+	}
+	if d.prepared = nil; len(d.links) > 0 {
 		m.settleLinks()
 	}
 	if len(d.removed)+len(d.reapable) > 0 {
@@ -300,7 +303,7 @@ func (m *Machine) rollback() {
 	clear(m.out.Events[d.events:])
 	m.out.Events, m.out.Leases = m.out.Events[:d.events], m.out.Leases[:d.leases]
 	d.reapable, d.links, d.removed, d.wroteKey = emptied(d.reapable), emptied(d.links), emptied(d.removed), false
-	d.wroteConfig, d.pendingDeletes, d.deferredSums = false, nil, nil
+	d.wroteConfig, d.pendingDeletes, d.deferredSums, d.prepared = false, nil, nil, nil
 }
 
 // finish moves the counters and shows readers what was done.

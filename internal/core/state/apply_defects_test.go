@@ -108,11 +108,11 @@ func TestDefectThatEndsTheMember(t *testing.T) {
 func TestInheritOptions(t *testing.T) {
 	old, told := newStore(t), 0
 	UndoDefects(old.m, func(Defect) { told++ })
-	SetBounds(old.m, Bounds{StepKeys: 7, StepBytes: 8, RecordBytes: 9, TxnResultBytes: 10})
+	SetBounds(old.m, Bounds{StepKeys: 7, StepBytes: 8, RecordBytes: 9, TxnResultBytes: 10, LargeKeys: 11})
 	m := New(2)
 	InheritOptions(m, old.m.View())
 	w := worldOf(t, m, zkSettings())
-	same(t, "bounds", BoundsOf(m.View()), Bounds{StepKeys: 7, StepBytes: 8, RecordBytes: 9, TxnResultBytes: 10})
+	same(t, "bounds", BoundsOf(m.View()), Bounds{StepKeys: 7, StepBytes: 8, RecordBytes: 9, TxnResultBytes: 10, LargeKeys: 11})
 	w.unwritable()
 	w.must(Defective, etcdCaller(), &command.Put{Key: "/zk/x"})
 	same(t, "defects that were reported", told, 1)

@@ -31,5 +31,5 @@ func (m *Machine) Reclaim(steps int, oldestPinned uint64) (more bool) {
 	}
 	plain := m.plain.Reclaim(steps, oldestPlain)
 	tree := m.tree.Reclaim(steps, oldestPinned)
-	return plain || tree
+	return SettleDeleted(m, steps) || plain || tree
 }

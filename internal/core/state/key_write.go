@@ -64,6 +64,9 @@ func (m *Machine) deleteRange(c *command.DeleteRange) (Code, any) {
 	if m.spanInTree(s) {
 		return m.deleteNodeKeys(c, s)
 	}
+	if res := deletePrepared(m, Deletion{Key: c.Key, End: c.End, PrevKV: c.PrevKV}); res != nil {
+		return OK, res
+	}
 	res := &DeleteRangeResult{}
 	keys := make([]string, 0, 1)
 	for from, more := s, true; more; {

@@ -197,7 +197,10 @@ func (m *Machine) settleLinks() {
 		case k.node:
 			l.nodes = detach(l.nodes, k.name)
 		case k.attached:
-			l.keys = attach(l.keys, k.name)
+			had := len(l.keys)
+			if l.keys = attach(l.keys, k.name); had < m.bounds.LargeKeys && len(l.keys) == m.bounds.LargeKeys {
+				m.out.LargeLeases = append(m.out.LargeLeases, l.id)
+			}
 		default:
 			l.keys = detach(l.keys, k.name)
 		}

@@ -8,7 +8,9 @@ import (
 // lease itself ends with the command, so that readers in between find it as it was.
 func (m *Machine) endLease(l *lease) {
 	m.cmd.endedLease = l
-	m.deleteKeys(sorted(l.keys, &m.steps))
+	if deletePrepared(m, Deletion{Lease: l.id}) == nil {
+		m.deleteKeys(sorted(l.keys, &m.steps))
+	}
 	for _, path := range sorted(l.nodes, &m.steps) {
 		m.removeZnode(path)
 		m.steps.yieldIfDue()

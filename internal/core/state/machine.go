@@ -96,6 +96,7 @@ type Machine struct {
 
 	plainPut     *PutResult   // the result of every put that asks for no previous value
 	prefetchList prefetchList // what the commands of the present step will look up first
+	prepared     *Prepared    // for a deletion that is expected; nil if there is none
 
 	authors  authors  // of the versions
 	timeline timeline // when the versions were made
@@ -164,6 +165,7 @@ type openCommand struct {
 	endedLease     *lease              // session or lease that ends, or that newLease replaces
 	newLease       *lease              // session or lease that is new, or has changed
 	links          []leaseLink         // what to attach to leases and detach from them at the end
+	prepared       []*Prepared         // ranges that it has deleted, whose keys are detached at the end
 	removed        []string            // znodes removed, whose implicit parents may have to go too
 	reapable       []string            // containers and TTL nodes that it has created
 	pendingDeletes map[string]struct{} // znodes deleted as keys that still have children; see znode_keys.go

@@ -151,6 +151,8 @@ type Output struct {
 	// TablesChanged says that the settings, the members, the users or the feature level may have changed. Commands that
 	// write keys or znodes do not change them.
 	TablesChanged bool
+	// LargeLeases are the leases whose plain keys have become many; see Bounds.LargeKeys.
+	LargeLeases []int64
 }
 
 // LeaseChange tells the leader's countdown (package lessor) what happened to a session or lease: it was granted,

@@ -18,6 +18,8 @@ type Bounds struct {
 	// TxnResultBytes is how much the txns of an entry may return of what they have read, in bytes. After that, each
 	// returns only little; see Result.Dropped.
 	TxnResultBytes int
+	// LargeKeys is the number of keys from which a deletion is worth a preparation; see Prepared.
+	LargeKeys int
 }
 
 // The defaults. That of TxnResultBytes is keptBytes.
@@ -31,7 +33,7 @@ const (
 func SetBounds(m *Machine, b Bounds) {
 	m.bounds = Bounds{
 		StepKeys: cmp.Or(b.StepKeys, stepKeys), StepBytes: cmp.Or(b.StepBytes, stepBytes), RecordBytes: cmp.Or(b.RecordBytes, recordLimit),
-		TxnResultBytes: cmp.Or(b.TxnResultBytes, keptBytes),
+		TxnResultBytes: cmp.Or(b.TxnResultBytes, keptBytes), LargeKeys: cmp.Or(b.LargeKeys, largeKeys),
 	}
 }
 
@@ -78,16 +80,39 @@ func (p *stepper) yieldNow() {
 	p.yield()
 }
 
+// copiedAtOnce is how many elements grown copies in one piece.
+const copiedAtOnce = 1024
+
+// grown returns a copy of a long list, with room for n more elements. slices.Grow copies in one piece, which the
+// runtime cannot interrupt. While the garbage collector runs, that takes 0.2 s for a million pointers. If the collector
+// has to stop all goroutines meanwhile, they all wait for it.
+func grown[T any](list []T, n int) []T {
+	longer := make([]T, 0, len(list)+n)
+	for piece := range slices.Chunk(list, copiedAtOnce) {
+		longer = append(longer, piece...)
+	}
+	return longer
+}
+
 // sorted returns the names in a set, in order. It lets others run between the steps of p, but nobody may change the set
 // meanwhile.
 func sorted(set map[string]struct{}, p *stepper) []string {
-	names, shared := make([]sortName, 0, len(set)), ""
+	names := make([]sortName, 0, len(set))
 	for name := range set { // in any order: sorted below
-		if len(names) == 0 {
-			shared = name
-		}
-		shared = shared[:commonPrefix(shared, name)]
 		names = append(names, sortName{name: name})
+		p.step(0)
+	}
+	return sortNames(names, p)
+}
+
+// sortNames returns names in order. It sets their heads, and lets others run between the steps of p.
+func sortNames(names []sortName, p *stepper) []string {
+	shared := ""
+	for i := range names {
+		if i == 0 {
+			shared = names[i].name
+		}
+		shared = shared[:commonPrefix(shared, names[i].name)]
 		p.step(0)
 	}
 	for i := range names {

@@ -1,0 +1,171 @@
+package mvcc
+
+import (
+	"sort"
+
+	"github.com/okapi-kv/okapi/internal/invariant"
+)
+
+// Tombstones are tombstones for many keys, made before the keys are deleted. Link then has the effect of Delete for
+// each key, in a small part of the time.
+//
+// # Idea
+//
+// Delete waits for memory at each turn: for the key, its slot in the table, its place in heads, its leaf, and the
+// allocator. Here that work has three parts, and other writes wait only for the second one:
+//
+//   - A reader allocates the tombstones, and computes their sizes.
+//   - Link stamps them, and changes the log and the index. It goes through all three in order, which is fast.
+//   - The table and heads are in no such order, so they are changed later, by Settle. Until then a tombstone is late:
+//     they still have its predecessor, and each look-up asks here whether there is a newer version.
+//
+// # Invariants
+//
+//   - The tombstones are in the order of their keys, and are linked in that order. Some may be left out.
+//   - A tombstone is linked at most once, and only while its predecessor is the newest version of its key.
+//   - A key does not change in any other way while its tombstone is late. The tombstone is settled first.
+//   - Only one Tombstones of a space has late ones.
+//
+// # Why not simpler
+//
+// A Link that also changed the table and heads took 170 ms for a million keys, although their reads ran in parallel.
+type Tombstones[R any] struct {
+	space    *Space[R]
+	maker    maker[R]
+	list     []tombstone[R]
+	byNumber map[keyNumber]uint32 // positions in list
+	chunks   []*chunk[R]          // for the log
+	// All late tombstones are at the positions from settled up to, not including, linked.
+	settled, linked int
+}
+
+// tombstone is a version that lacks only its sequence number, revision and author.
+type tombstone[R any] struct {
+	version *Version[R]
+	size    int64 // of its predecessor
+	amount  int64 // see sums.amount
+	number  keyNumber
+	late    bool
+}
+
+// NewTombstones returns an empty list with memory for n tombstones. Like Add, it reads nothing that the writer changes.
+// So both may run during any method of the space.
+func NewTombstones[R any](s *Space[R], n int) *Tombstones[R] {
+	t := &Tombstones[R]{
+		space: s, maker: maker[R]{shape: s.maker.shape}, list: make([]tombstone[R], 0, n), byNumber: make(map[keyNumber]uint32, n),
+	}
+	for range n / chunkEntries {
+		c := new(chunk[R])
+		clear(c.entries[:]) // The system provides memory only when it is written.
+		t.chunks = append(t.chunks, c)
+	}
+	return t
+}
+
+// Add makes a tombstone with the zero record for each of some live versions. Their keys must be in order, and above
+// those of earlier calls. A few dozen at a time are the fastest.
+func (t *Tombstones[R]) Add(live []*Version[R]) {
+	from, size := len(t.list), t.space.sums.size
+	for _, old := range live { // These reads do not wait for each other.
+		t.list = append(t.list, tombstone[R]{number: old.number})
+	}
+	for i, old := range live {
+		d := &t.list[from+i]
+		d.version = t.maker.version(old.key, old, *new(R))
+		d.version.setStamp(0, 0, true)
+		d.size = size(old.key, &old.Record)
+		d.amount = d.size + size(old.key, &d.version.Record)
+	}
+	for i := from; i < len(t.list); i++ {
+		t.byNumber[t.list[i].number] = uint32(i)
+	}
+}
+
+// Len returns the number of tombstones.
+func (t *Tombstones[R]) Len() int { return len(t.list) }
+
+// At returns tombstone i. Until it is linked, only its key and its predecessor are valid.
+func (t *Tombstones[R]) At(i int) *Version[R] { return t.list[i].version }
+
+// Search returns the position of the first tombstone whose key is not below key, and whether it has that key.
+func (t *Tombstones[R]) Search(key string) (i int, found bool) {
+	i = sort.Search(len(t.list), func(i int) bool { return t.list[i].version.key >= key })
+	return i, i < len(t.list) && t.list[i].version.key == key
+}
+
+// Link changes the space as Delete and SetAuthor would, for the tombstones from position from up to, not including, to.
+// The first one gets seq, and each further one the next number. None counts as the first change of its command.
+func (t *Tombstones[R]) Link(from, to int, seq uint64, rev int64, author uint32) {
+	s, run := t.space, t.list[from:to]
+	invariant.Assert(t.linked <= from && from < to, "tombstones are linked in order")
+	invariant.Assert(seq > s.seq && rev >= s.rev && rev >= s.floor, "versions are written in order and above the floor")
+	s.changing = true
+	if other := s.keys.late; other != nil && other != t {
+		Settle(s, other.Len())
+	}
+	s.keys.late, t.linked = t, to
+	for i := range run {
+		v := run[i].version
+		v.stamp, v.Rev, v.by = v.stamp|(seq+uint64(i))<<seqShift, rev, author<<1
+	}
+	for i := range run {
+		d := &run[i]
+		if last := len(t.chunks) - 1; s.log.full() && last >= 0 {
+			s.log.extend(t.chunks[last], s.sums.freeable)
+			t.chunks[last], t.chunks = nil, t.chunks[:last]
+		}
+		s.log.push(d.version, s.sums.freeable, true)
+		s.keys.skipLists.add(d.version)
+		s.sums.freeable += d.amount
+		s.sums.live -= d.size
+		d.late = true
+	}
+	s.sums.liveKeys -= len(run)
+	clearLive(&s.keys.index, run)
+	s.seq, s.rev, s.changing = seq+uint64(len(run))-1, rev, false
+}
+
+// lateOf returns the late tombstone of a key, or nil.
+func (t *Tombstones[R]) lateOf(n keyNumber) *tombstone[R] {
+	if i, ok := t.byNumber[n]; ok && t.list[i].late {
+		return &t.list[i]
+	}
+	return nil
+}
+
+// newest returns the newest version of a key for which the table or heads has v. v can be nil.
+func (t *Tombstones[R]) newest(v *Version[R]) *Version[R] {
+	if v == nil {
+		return nil
+	}
+	if d := t.lateOf(v.number); d != nil {
+		return d.version
+	}
+	return v
+}
+
+// settle puts a tombstone into the table and heads, if it is late. d can be nil.
+func (t *Tombstones[R]) settle(d *tombstone[R]) {
+	if d != nil && d.late {
+		t.space.keys.table.replace(d.version.prev, d.version)
+		t.space.keys.heads.set(d.version)
+		d.late = false
+	}
+}
+
+// Settle puts up to n late tombstones into the table and heads, and returns whether there are more. It counts as a
+// change of the space, but no result depends on it.
+func Settle[R any](s *Space[R], n int) (more bool) {
+	t := s.keys.late
+	if t == nil {
+		return false
+	}
+	for ; n > 0 && t.settled < t.linked; n-- {
+		t.settle(&t.list[t.settled])
+		t.settled++
+	}
+	if t.settled == t.linked {
+		s.keys.late = nil
+	}
+	return s.keys.late != nil
+}

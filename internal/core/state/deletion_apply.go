@@ -1,0 +1,171 @@
+package state
+
+import (
+	"github.com/okapi-kv/okapi/internal/invariant"
+)
+
+// linkedPerKey is how many prepared tombstones count as one key of a step. Linking that many takes about as long as
+// deleting one key in the usual way.
+const linkedPerKey = 16
+
+// deletePrepared makes a deletion with the machine's preparation. It returns nil, and changes nothing, if there is no
+// preparation for it, or if that is too old.
+func deletePrepared(m *Machine, d Deletion) *DeleteRangeResult {
+	p := m.prepared
+	if p == nil || p.of != d {
+		return nil
+	}
+	m.prepared = nil
+	changed, ok := p.changedKeys()
+	if !ok {
+		return nil
+	}
+	res, next, want := &DeleteRangeResult{}, 0, keysOf(m, d)
+	for _, key := range sorted(changed, &m.steps) {
+		at, found := p.tombstones.Search(key)
+		p.link(next, at, res)
+		if next = at; found {
+			p.skip(at)
+			next++
+		}
+		p.deleteChanged(key, res)
+		m.steps.step(0)
+	}
+	p.link(next, p.tombstones.Len(), res)
+	invariant.Assert(res.Deleted == int64(want), "a prepared deletion has all keys", res.Deleted, want)
+	if d.Lease == 0 {
+		p.countScanned(res)
+		m.cmd.prepared = append(m.cmd.prepared, p)
+	}
+	return res
+}
+
+// changedKeys returns the keys that have changed since the preparation and that belong to the deletion, or did so in
+// between. It returns false if the change log no longer has all changes, or if more than about a quarter of the keys
+// have changed. The usual way is faster then.
+func (p *Prepared) changedKeys() (changed map[string]struct{}, ok bool) {
+	m, seq := p.machine, p.seq
+	changed = make(map[string]struct{})
+	for more := true; more; m.steps.yieldIfDue() {
+		if !m.plain.CanRead(seq) || len(changed) > p.tombstones.Len()/4+m.bounds.StepKeys {
+			return nil, false
+		}
+		more = false
+		m.plain.ChangesAfter(seq, func(v *plainVersion) bool {
+			if more = m.steps.due(); more {
+				return false
+			}
+			m.steps.count(0)
+			if seq = v.Seq(); p.concerns(v) {
+				changed[v.Key()] = struct{}{}
+			}
+			return true
+		})
+	}
+	return changed, true
+}
+
+// concerns says whether a change may add a key to the deletion, change one of its keys, or take one out.
+func (p *Prepared) concerns(v *plainVersion) bool {
+	if id := p.of.Lease; id != 0 {
+		return v.Record.lease == id || v.Prev() != nil && v.Prev().Record.lease == id
+	}
+	s := spanOf(p.of.Key, p.of.End)
+	return v.Key() >= s.from && !s.beyond(v.Key())
+}
+
+// link deletes the keys of the tombstones from position from up to, not including, to. They have not changed.
+func (p *Prepared) link(from, to int, res *DeleteRangeResult) {
+	m := p.machine
+	res.Deleted += int64(to - from)
+	switch {
+	case !p.of.PrevKV || from == to:
+	case to-from == len(p.prev) && res.Prev == nil:
+		res.Prev = p.prev
+	default:
+		res.Prev = append(res.Prev, p.prev[from:to]...)
+	}
+	for from < to {
+		n := min(to-from, linkedPerKey*m.bounds.StepKeys)
+		first := m.seq == m.cmd.startSeq
+		if first {
+			n = 1 // setAuthor finds the author for the others
+		}
+		seq := m.seq + 1
+		m.seq += uint64(n)
+		m.cmd.wroteKey, m.cmd.wrotePlain = true, true
+		m.digest -= p.digests[from+n] - p.digests[from]
+		if p.tombstones.Link(from, from+n, seq, m.cmd.rev, m.cmd.author); first {
+			setAuthor(m, p.tombstones.At(from))
+		}
+		from += n
+		m.steps.keys += n / linkedPerKey
+		m.steps.yieldIfDue()
+	}
+}
+
+// skip notes that tombstone i is not used.
+func (p *Prepared) skip(i int) {
+	p.skipped[i] = true
+	if k := p.leased[p.tombstones.At(i).Prev().Record.lease]; k != nil {
+		k.skipped++
+	}
+}
+
+// deleteChanged deletes a key that has changed since the preparation, if it belongs to the deletion now.
+func (p *Prepared) deleteChanged(key string, res *DeleteRangeResult) {
+	m := p.machine
+	newest := m.plain.Get(key)
+	if p.of.Lease == 0 {
+		// countScanned counts the key as deleted if it was so in the view. What counts is how it is now.
+		was, _ := m.plain.AtOrTombstone(newest, p.seq)
+		m.steps.scanned += scannedIfDeleted(m, newest) - scannedIfDeleted(m, was)
+	} else if _, attached := m.cmd.endedLease.keys[key]; !attached {
+		return
+	}
+	if newest.Live() == nil {
+		return
+	}
+	if p.of.PrevKV {
+		res.Prev = append(res.Prev, plainRow(newest).keyValue("", false))
+	}
+	m.deleteKey(key)
+	res.Deleted++
+}
+
+// scannedIfDeleted returns what countKey counts for a tombstone, and 0 for other versions. v may be nil.
+func scannedIfDeleted(m *Machine, v *plainVersion) int {
+	if v == nil || !v.Deleted() || v.Rev < m.plain.Floor() {
+		return 0
+	}
+	return keyValueBytes
+}
+
+// countScanned counts what a walk over the range would have counted: see countKey. It decides whether txns are refused.
+func (p *Prepared) countScanned(res *DeleteRangeResult) {
+	visited, floor := int(res.Deleted), p.machine.plain.Floor()
+	for _, rev := range p.deletedAt {
+		visited += int(flag(rev >= floor))
+	}
+	p.machine.steps.scanned += visited * keyValueBytes
+}
+
+// settleLinks detaches the keys whose tombstones were linked from their leases. It runs before the other links of the
+// command are applied: those that were made earlier are for other keys.
+func (p *Prepared) settleLinks() {
+	for id, k := range p.leased { // in any order: leases do not depend on each other
+		l := p.machine.leases.get(id)
+		if l == nil {
+			continue
+		}
+		if len(k.at)-k.skipped == len(l.keys) {
+			l.keys = nil
+			continue
+		}
+		for _, i := range k.at {
+			if !p.skipped[i] {
+				l.keys = detach(l.keys, p.tombstones.At(i).Key())
+			}
+		}
+	}
+}
