@@ -98,7 +98,7 @@ func (rc *rangeCollector) betweenSteps() {
 	case rc.keepMax > 0 && !rc.stopAtMax && len(kvs) >= 2*rc.keepMax+8*step:
 		rc.view.Aside(func() { rc.sort(&stepper{}) })
 	case cap(kvs)-len(kvs) <= step:
-		rc.view.Aside(func() { rc.res.KVs = slices.Grow(kvs, max(step+1, len(kvs)/2)) })
+		rc.view.Aside(func() { rc.res.KVs = grown(kvs, max(step+1, len(kvs)/2)) })
 	default:
 		rc.view.Yield()
 	}
@@ -130,9 +130,10 @@ func (rc *rangeCollector) finish(p *stepper) {
 		res.KVs = res.KVs[:r.Limit:r.Limit]
 		res.More = true
 	}
-	if r.KeysOnly {
+	if r.KeysOnly && r.SortTarget == command.SortByValue { // others were collected without values
 		for i := range res.KVs {
 			res.KVs[i].Value = nil
+			p.step(0)
 		}
 	}
 }
