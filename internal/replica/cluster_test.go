@@ -43,6 +43,8 @@ type cluster struct {
 	compare     time.Duration // between two comparisons of states
 	archiveAge  time.Duration // of the members that start from now on
 	givenUp     atomic.Bool   // a member whose state is wrong does not get another one
+	bounds      state.Bounds
+	arrives     func(from, to uint64, frame []byte) bool // nil: all frames do
 }
 
 type running struct {
@@ -85,6 +87,9 @@ func (w wire) SetPeers(peers map[uint64][]string) {
 
 // Send implements Transport.
 func (w wire) Send(to uint64, frame []byte) {
+	if w.c.arrives != nil && !w.c.arrives(w.from, to, frame) {
+		return
+	}
 	if frame[0] == touchFrame {
 		w.c.touches.Add(1)
 	}
@@ -143,6 +148,7 @@ func (c *cluster) open(id uint64) *Replica {
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	state.SetBounds(disk.Machine, c.bounds)
 	r, err := New(Options{
 		ID: id, Incarnation: c.starts.Add(1), Disk: disk, Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler),
 		TickMS: 10, ElectionTicks: 10, ReapInterval: 20 * time.Millisecond, SnapshotBytes: 16 << 10, DiskReserve: c.reserve, BudgetBytes: 1 << 20, MaxCommandBytes: 1 << 20,

@@ -115,6 +115,7 @@ type Replica struct {
 	applies    *mailbox[applierJob]
 	snapshots  *snapshotter
 	eraser     *eraser
+	deletions  *deletions
 	archive    *archive.Archive
 	diskSpace  *diskMonitor
 	stateGuard *stateGuard
@@ -157,7 +158,7 @@ func New(o Options) (*Replica, error) {
 		started: o.Clock.Now(), touched: touches{ids: make(map[int64]struct{})}, ready: make(chan struct{}), serving: make(chan struct{}), leaderChanged: make(chan struct{}, 1), stopped: make(chan struct{}), expelled: make(chan error, 1),
 	}
 	r.snapshots, r.Leases, r.diskSpace = newSnapshotter(r), newLeases(r), newDiskMonitor(r)
-	r.stateGuard, r.eraser = newStateGuard(r), newEraser(r)
+	r.stateGuard, r.eraser, r.deletions = newStateGuard(r), newEraser(r), newDeletions(r)
 	if err := r.openArchive(); err != nil {
 		return nil, err
 	}
@@ -168,7 +169,7 @@ func New(o Options) (*Replica, error) {
 	member, err := consensus.NewNode(consensus.Options{
 		ID: o.ID, Incarnation: o.Incarnation, Boot: o.Disk.Boot, Log: o.Disk.Log,
 		TickMS: o.TickMS, ElectionTicks: o.ElectionTicks, Limits: o.Sizes, CompareTicks: int(o.CompareInterval.Milliseconds() / max(1, o.TickMS)),
-		Bootstrap: o.Bootstrap, Waiters: r.waiters, Logger: raftLogger{o.Logger},
+		Bootstrap: o.Bootstrap, Waiters: r.waiters, HoldExpiry: r.deletions.holdExpiry, Logger: raftLogger{o.Logger},
 	})
 	if err != nil {
 		return nil, adviseStop(o.Disk.Dir, err)
@@ -187,6 +188,7 @@ func (r *Replica) Run(ctx context.Context, transport Transport) error {
 	writer := func(ctx context.Context) error { return withAdvice(r.opts.Disk.Dir, r.runWriter(ctx)) }
 	for _, run := range []func(context.Context) error{
 		r.runLoop, writer, r.runApplier, r.snapshots.run, r.diskSpace.run, r.runServing, r.runClusterEvents, r.stateGuard.run, (&reaper{r}).run,
+		r.deletions.runHeld, r.deletions.runPreparer,
 	} {
 		wg.Go(func() {
 			if err := run(ctx); err != nil {
@@ -258,6 +260,10 @@ func (r *Replica) TransferLeadership(to uint64) { r.inbox.put(consensus.Transfer
 
 // Receive takes a frame from another member. It implements the transport's handler.
 func (r *Replica) Receive(from uint64, frame []byte) {
+	if p, ok := consensus.DecodePrepare(frame); ok {
+		r.deletions.receive(prepareFrame{from, p})
+		return
+	}
 	r.inbox.put(consensus.Frame{From: from, Data: frame})
 }
 

@@ -18,6 +18,8 @@ const DefaultBudgetBytes = 256 << 20
 // Results come in the order of the log, one after the other. Only the result of a membership change comes later: when
 // the members that leave are not needed any more.
 //
+// A command of etcd's API that deletes many keys may go to the log after commands that are submitted later.
+//
 // The caller limits how many commands it has pending.
 func (r *Replica) Submit(caller command.Caller, cmd command.Command, done func(state.Result, error)) error {
 	p := command.Proposal{ID: command.ID{Member: r.opts.ID}, Caller: caller, Command: cmd}
@@ -37,6 +39,10 @@ func (r *Replica) Submit(caller command.Caller, cmd command.Command, done func(s
 	if r.opts.OnSubmit != nil {
 		done = r.opts.OnSubmit(caller, cmd, done)
 	}
+	var ended <-chan struct{}
+	if r.deletions.mayBeLarge(caller.Protocol, cmd) {
+		done, ended = signalEnd(done)
+	}
 	p.ID.Number = r.waiters.Add(done)
 	select {
 	case <-r.stopped:
@@ -47,11 +53,23 @@ func (r *Replica) Submit(caller command.Caller, cmd command.Command, done func(s
 		return nil
 	default:
 	}
-	r.proposals.put(consensus.EncodedCommand{
+	c := consensus.EncodedCommand{
 		Number: p.ID.Number, Encoded: command.AppendProposal(make([]byte, 0, size), &p),
 		Grows: grows, Change: cmd.Kind() == command.KindChangeMembers,
-	})
+	}
+	if ended == nil || !r.deletions.hold(c, ended) {
+		r.proposals.put(c)
+	}
 	return nil
+}
+
+// signalEnd returns a function to call in place of done, and a channel that it closes.
+func signalEnd(done func(state.Result, error)) (func(state.Result, error), <-chan struct{}) {
+	ended := make(chan struct{})
+	return func(res state.Result, err error) {
+		close(ended)
+		done(res, err)
+	}, ended
 }
 
 // refuse tells Options.OnSubmit of a refused command, and returns the error.

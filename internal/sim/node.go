@@ -444,6 +444,7 @@ func (n *node) apply(jobs int) {
 		all := consensus.Applied{Apply: job}
 		for _, e := range job.Entries {
 			commands := n.world.check.log.apply(n, e)
+			n.maybePrepare(e.GetIndex())
 			done, err := n.applier.Apply(&consensus.Apply{Entries: []*raftpb.Entry{e}})
 			if err != nil {
 				n.world.check.log.refused(e.GetIndex(), commands)

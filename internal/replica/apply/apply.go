@@ -34,8 +34,8 @@ type Applier struct {
 	out        state.Output
 	timer      *applyTimer // nil measures nothing
 	openChange openMemberChange
-	// reclaimed is the sequence number at the last call of Reclaim.
-	reclaimed uint64
+	// reclaimed is the sequence number at the last call of Reclaim, and reclaimedLog the bytes of log until then.
+	reclaimed, reclaimedLog uint64
 }
 
 // NewApplier returns an Applier for the results of a member. store is at a snapshot. feature is the highest feature

@@ -62,6 +62,8 @@ type Store struct {
 	isArchived func(index uint64) bool
 	// lastEdit is the answer of LastEdit.
 	lastEdit atomic.Uint64
+	// largeLeases are the leases for which MayBeLargeLease returns true.
+	largeLeases atomic.Pointer[[]int64]
 }
 
 // NewStore takes over a machine that is at a snapshot with the configuration conf. The seed is for machines that
@@ -72,6 +74,7 @@ func NewStore(m *state.Machine, conf *raftpb.ConfState, seed uint64) *Store {
 	}
 	s.noteHead()
 	s.saved.Store(new(PointOf(m)))
+	s.largeLeases.Store(new(state.LargeLeases(s.head)))
 	return s
 }
 
@@ -299,6 +302,9 @@ func (s *Store) apply(e *state.Entry, conf *raftpb.ConfState, out *state.Output)
 	if out.TablesChanged {
 		s.noteHead()
 	}
+	if len(out.LargeLeases) > 0 {
+		s.addLargeLeasesLocked(out.LargeLeases)
+	}
 	digest = s.machine.Digest()
 	s.digests.note(before, ZxidDigest{s.head.Zxid(), digest})
 	return digest
@@ -330,6 +336,7 @@ func (s *Store) install(m *state.Machine, conf *raftpb.ConfState) {
 	s.machine, s.head, s.conf = m, m.View(), conf
 	s.noteHead()
 	s.saved.Store(new(PointOf(m)))
+	s.largeLeases.Store(new(state.LargeLeases(s.head)))
 }
 
 // bootstrapped tells whether the cluster has its settings.

@@ -11,7 +11,10 @@ const (
 func (a *Applier) Reclaim(entries int) {
 	seq := a.store.published().Seq()
 	written := seq - min(seq, a.reclaimed) // an installed snapshot may be of any age
-	a.reclaimed = seq
+	// Only a deletion of many keys writes more versions than it has bytes. The next entry must not wait for them.
+	logged := a.store.logged.Load()
+	written = min(written, logged-a.reclaimedLog)
+	a.reclaimed, a.reclaimedLog = seq, logged
 	a.store.reclaim(reclaimSteps*entries + reclaimTimes*int(written))
 }
 

@@ -26,6 +26,9 @@ const (
 
 	// A majority has stored all membership changes up to an entry; older members ignore it.
 	frameRemovalNotice frameKind = 13
+
+	// Prepare a large deletion, or its answer; older members ignore it.
+	framePrepare frameKind = 14
 )
 
 // OverheadBytes is how much larger than a command a frame with that command alone can be: a message of raft with the

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
 // A frame with one command is little larger than that, whatever its other fields say.
@@ -59,6 +60,13 @@ func TestFrames(t *testing.T) {
 			ta.left = append(ta.left, timeLeft{id: id, ms: rapid.Int64().Draw(t, "ms")})
 		}
 		same(t, ta.encode(), frameTouchAck, ta, decodeTouchAck)
+		p := &Prepare{Number: u("number"), Done: rapid.Bool().Draw(t, "done"), Deletion: rapid.Make[state.Deletion]().Draw(t, "deletion")}
+		same(t, p.Encode(), framePrepare, p, func(body []byte) (*Prepare, error) {
+			if got, ok := DecodePrepare(append([]byte{byte(framePrepare)}, body...)); ok {
+				return &got, nil
+			}
+			return nil, errFrame
+		})
 	})
 }
 
@@ -107,6 +115,7 @@ func FuzzFrame(f *testing.F) {
 			t.Errorf("%d proposals of %d bytes", len(fw.proposals), len(b))
 		}
 		_, _ = decodeForwardAck(b[1:])
+		_, _ = DecodePrepare(b)
 		if tc, err := decodeTouch(b[1:]); err == nil && 8*(len(tc.ids)+len(tc.renew)+len(tc.look)) > len(b) {
 			t.Errorf("%d ids of %d bytes", len(tc.ids)+len(tc.renew)+len(tc.look), len(b))
 		}

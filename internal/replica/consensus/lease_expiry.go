@@ -39,7 +39,11 @@ func (k *leaseLeader) nextExpiries(most int) []lessor.Due {
 // expireSome queues expiries behind the commands that wait for the next batch.
 func (m *Node) expireSome() {
 	for _, d := range m.leases.nextExpiries(m.opts.Limits.Expiries) {
-		m.enqueueInternal(&command.Expire{ID: d.ID, Generation: d.Generation, Term: m.term()})
+		// A delay is safe: the id stays frozen, and the state machine refuses the command in another term.
+		c := internalCommand(&command.Expire{ID: d.ID, Generation: d.Generation, Term: m.term()})
+		if m.opts.HoldExpiry == nil || !m.opts.HoldExpiry(d.ID, c) {
+			m.enqueue([]EncodedCommand{c})
+		}
 	}
 }
 

@@ -176,9 +176,9 @@ func (m *Node) dequeue(batch []EncodedCommand) {
 }
 
 // enqueueInternal queues a command of okapi's own. No caller waits for it.
-func (m *Node) enqueueInternal(c command.Command) {
-	m.enqueue([]EncodedCommand{{
-		Encoded:    command.AppendProposal(nil, &command.Proposal{Command: c}),
-		LeaderOnly: true,
-	}})
+func (m *Node) enqueueInternal(c command.Command) { m.enqueue([]EncodedCommand{internalCommand(c)}) }
+
+// internalCommand encodes a command that only the leader proposes.
+func internalCommand(c command.Command) EncodedCommand {
+	return EncodedCommand{Encoded: command.AppendProposal(nil, &command.Proposal{Command: c}), LeaderOnly: true}
 }

@@ -1,0 +1,208 @@
+package replica
+
+import (
+	"context"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/replica/consensus"
+)
+
+// deletions holds back commands that delete many plain keys, until all members have prepared them: see state.Prepared
+// and docs/adr/0032.
+//
+// Only speed depends on it. A member without a preparation applies the command more slowly, to the same state. So
+// whatever goes wrong here, the command is proposed: when a queue is full, a frame is lost, or a member is too old.
+//
+// A held command has its number, its waiter and its part of the budget. So it ends like one in the Node's queue.
+type deletions struct {
+	r *Replica
+	// held has the commands that wait for runHeld. When it is full, a command is proposed at once.
+	held chan heldCommand
+	// asks has the deletions that wait for runPreparer. When it is full, those of other members are dropped.
+	asks chan prepareFrame
+	// answers has the answers that wait for runHeld. When it is full, they are dropped.
+	answers chan prepareFrame
+	// number is that of the last ask. It belongs to runHeld.
+	number uint64
+}
+
+// heldCommand is a command that may delete many keys.
+type heldCommand struct {
+	consensus.EncodedCommand
+	since time.Time
+	// ended is closed when the command has an outcome. It is nil if no caller waits.
+	ended <-chan struct{}
+}
+
+// prepareFrame is an ask or an answer of a member, which may be this one.
+type prepareFrame struct {
+	from uint64
+	consensus.Prepare
+}
+
+const (
+	// deletionsQueued is the capacity of each queue.
+	deletionsQueued = 32
+	// heldMax is how long a command may wait behind other large deletions. After that it is proposed unprepared.
+	heldMax = 2 * time.Second
+	// preparedKept is how long a member keeps a preparation that no command uses.
+	preparedKept = 10 * time.Second
+	// askKeysMax limits the two keys of a range that other members are asked to prepare, in bytes.
+	askKeysMax = 16 << 10
+)
+
+func newDeletions(r *Replica) *deletions {
+	return &deletions{
+		r: r, held: make(chan heldCommand, deletionsQueued), asks: make(chan prepareFrame, deletionsQueued),
+		answers: make(chan prepareFrame, deletionsQueued), number: consensus.FirstCommand(r.opts.Incarnation),
+	}
+}
+
+// mayBeLarge reports whether a submitted command should be held. Only those of etcd's API are: the others must stay in
+// the order in which they were submitted.
+func (d *deletions) mayBeLarge(from command.Protocol, c command.Command) (large bool) {
+	if from != command.Etcd {
+		return false
+	}
+	if revoke, ok := c.(*command.LeaseRevoke); ok {
+		return d.r.store.MayBeLargeLease(revoke.ID)
+	}
+	return state.HasRangeDelete(c) && d.hasLargeRange(c)
+}
+
+func (d *deletions) hasLargeRange(c command.Command) (large bool) {
+	d.r.store.Read(func(v state.View) { large = state.HasLargeRangeDelete(v, c) })
+	return large
+}
+
+// hold takes a command, and proposes it later. It returns false if too many are held. It does not block.
+func (d *deletions) hold(c consensus.EncodedCommand, ended <-chan struct{}) bool {
+	select {
+	case d.held <- heldCommand{c, d.r.opts.Clock.Now(), ended}:
+		return true
+	default:
+		return false
+	}
+}
+
+// holdExpiry is consensus.Options.HoldExpiry.
+func (d *deletions) holdExpiry(lease int64, c consensus.EncodedCommand) bool {
+	return d.r.store.MayBeLargeLease(lease) && d.hold(c, nil)
+}
+
+// receive takes an ask or an answer. It does not block.
+func (d *deletions) receive(f prepareFrame) {
+	queue := d.asks
+	if f.Done {
+		queue = d.answers
+	}
+	select {
+	case queue <- f:
+	default: // the member that asks does not wait for ever
+	}
+}
+
+// runHeld proposes the held commands, one after the other.
+func (d *deletions) runHeld(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case c := <-d.held:
+			deletion, isLarge := d.deletionOf(&c)
+			if isLarge {
+				d.askAll(ctx, deletion)
+			}
+			d.r.proposals.put(c.EncodedCommand)
+			if isLarge && c.ended != nil {
+				d.awaitEnd(ctx, c.ended)
+			}
+		}
+	}
+}
+
+// deletionOf returns what to prepare for a command. It returns false if that is nothing: for example, the caller may
+// not delete these keys, or an earlier command has deleted them.
+func (d *deletions) deletionOf(c *heldCommand) (deletion state.Deletion, isLarge bool) {
+	var p command.Proposal
+	if d.r.opts.Clock.Now().Sub(c.since) > heldMax || command.DecodeProposal(c.Encoded, &p) != nil {
+		return deletion, false
+	}
+	d.r.store.Read(func(v state.View) { deletion, isLarge = state.LargeDeletion(v, &p.Caller, p.Command) })
+	return deletion, isLarge && len(deletion.Key)+len(deletion.End) <= askKeysMax
+}
+
+// askAll has all members prepare a deletion. It waits for this member, and then for the others: at most as long again,
+// and one tick.
+func (d *deletions) askAll(ctx context.Context, deletion state.Deletion) {
+	r, began := d.r, d.r.opts.Clock.Now()
+	for len(d.answers) > 0 {
+		<-d.answers // too late for an earlier ask
+	}
+	d.number++
+	ask := consensus.Prepare{Number: d.number, Deletion: deletion}
+	missing := map[uint64]bool{r.opts.ID: true}
+	for _, m := range r.store.Members().Members {
+		if m.ID != r.opts.ID {
+			missing[m.ID] = true
+			r.transport.SendBulk(m.ID, ask.Encode()) // behind the entries, which may have the keys
+		}
+	}
+	own := d.asks
+	timer := r.opts.Clock.NewTimer(preparedKept) // by then, the first members drop their preparations
+	defer timer.Stop()
+	for len(missing) > 0 {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C():
+			return
+		case own <- prepareFrame{r.opts.ID, ask}:
+			own = nil
+		case a := <-d.answers:
+			if a.Number != ask.Number {
+				continue
+			}
+			if delete(missing, a.from); a.from == r.opts.ID {
+				timer.Reset(r.opts.Clock.Now().Sub(began) + time.Duration(r.opts.TickMS)*time.Millisecond)
+			}
+		}
+	}
+}
+
+// awaitEnd waits for the outcome of a prepared command, because the next preparation would replace its own.
+func (d *deletions) awaitEnd(ctx context.Context, ended <-chan struct{}) {
+	timer := d.r.opts.Clock.NewTimer(heldMax)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+	case <-timer.C():
+	case <-ended:
+	}
+}
+
+// runPreparer prepares the deletions that members ask for, one after the other, and answers.
+func (d *deletions) runPreparer(ctx context.Context) error {
+	r := d.r
+	unused := r.opts.Clock.NewTimer(preparedKept)
+	unused.Stop()
+	defer unused.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-unused.C():
+			r.store.DropPrepared()
+		case ask := <-d.asks:
+			r.store.Prepare(ask.Deletion)
+			unused.Reset(preparedKept)
+			if answer := (consensus.Prepare{Number: ask.Number, Done: true}); ask.from == r.opts.ID {
+				d.receive(prepareFrame{ask.from, answer})
+			} else {
+				r.transport.Send(ask.from, answer.Encode())
+			}
+		}
+	}
+}
