@@ -9,6 +9,7 @@ import (
 	"math"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -59,13 +60,23 @@ func waitRows() []waitRow {
 		{"range of N keys, plain", (*crowd).fill, (*crowd).rangePlain},
 		{"one page of 500 of N keys", (*crowd).fill, (*crowd).page},
 		{"delete range of N keys", (*crowd).fill, (*crowd).deleteAll},
+		{"delete range of N keys that have a lease", (*crowd).fillLease, (*crowd).deleteLeased},
 		{"revoked lease with N keys", (*crowd).fillLease, (*crowd).revoke},
 		{"oldest revision of a key with N versions", (*crowd).rewrite, (*crowd).oldest},
 	}
 }
 
+// clusterRows are the requests that all members apply. They are measured with three members too.
+func clusterRows() []waitRow {
+	return []waitRow{
+		{"three members: delete range of N keys", (*crowd).fill, (*crowd).deleteAll},
+		{"three members: revoked lease with N keys", (*crowd).fillLease, (*crowd).revoke},
+		{"three members: expired lease with N keys", (*crowd).fillLease, (*crowd).expire},
+	}
+}
+
 // TestNobodyWaits makes large requests to one member while another client puts one key after the other, and prints the
-// longest of these puts for each.
+// longest of these puts for each. In a cluster, the puts go to another member.
 //
 // On a shared machine, a put may wait for the processor or the disk, whatever the member does. So the limit applies to
 // the processor time that the member used while the put waited, or to the real time if that is less. On a machine of
@@ -76,19 +87,28 @@ func TestNobodyWaits(t *testing.T) {
 		putUntilTold(t, to)
 		return
 	}
-	x := &crowd{t: t, n: *waitsSize, member: startCluster(t, build(t), 1, append([]string{
+	binary := build(t)
+	fmt.Printf("The longest put beside large requests, N = %d\n"+waitLine, *waitsSize, "", "wait", "by clock", "request", "its CPU", "others")
+	// Requests are given up after the election timeout, and large ones take long on a busy machine.
+	measureWaits(t, waitRows(), binary, 1, "--election-timeout", "50000")
+	measureWaits(t, clusterRows(), binary, 3, "--election-timeout", "5000")
+}
+
+const waitLine = "%-50s %10s %10s %10s %10s %8s\n"
+
+// measureWaits measures the wanted rows with a cluster of their own.
+func measureWaits(t *testing.T, rows []waitRow, binary string, size int, flags ...string) {
+	rows = slices.DeleteFunc(rows, func(row waitRow) bool { return !strings.Contains(row.name, *waitsOnly) })
+	if len(rows) == 0 {
+		return
+	}
+	members := startCluster(t, binary, size, slices.Concat(flags, manyConnections, []string{
 		"--max-txn-ops", fmt.Sprint(waitTxnPuts), "--max-watches-per-stream", fmt.Sprint(waitStreamMax), "--quota-backend-bytes", "0",
-		// Requests are given up after that time, and large ones take long on a busy machine.
-		"--election-timeout", "50000",
-	}, manyConnections...)...)[0]}
+	})...)
+	x := &crowd{t: t, n: *waitsSize, member: members[0], members: members}
 	conn := x.dial()
 	x.kv, x.lease = etcdserverpb.NewKVClient(conn), etcdserverpb.NewLeaseClient(conn)
-	const line = "%-45s %10s %10s %10s %10s %8s\n"
-	fmt.Printf("The longest put beside large requests, N = %d\n"+line, x.n, "", "wait", "by clock", "request", "its CPU", "others")
-	for i, row := range waitRows() {
-		if i > 0 && !strings.Contains(row.name, *waitsOnly) {
-			continue
-		}
+	for _, row := range rows {
 		least := x.beside(row)
 		// Other programs can make a put slower, and nothing can make it faster.
 		for try := 1; try < waitTries && least.longest > waitLimit; try++ {
@@ -96,10 +116,13 @@ func TestNobodyWaits(t *testing.T) {
 				least = again
 			}
 		}
-		fmt.Printf(line, row.name, ms(least.longest), ms(least.byClock), ms(least.elapsed), ms(least.servers), fmt.Sprintf("%.0f %%", 100*least.others))
+		fmt.Printf(waitLine, row.name, ms(least.longest), ms(least.byClock), ms(least.elapsed), ms(least.servers), fmt.Sprintf("%.0f %%", 100*least.others))
 		if least.longest > waitLimit {
 			t.Errorf("a put waits %v beside: %s; the limit is %v", least.longest, row.name, waitLimit)
 		}
+	}
+	for _, m := range members {
+		m.stop()
 	}
 }
 
@@ -107,11 +130,12 @@ func ms(d time.Duration) string { return fmt.Sprintf("%.1f ms", float64(d)/1e6) 
 
 // crowd is a member with the clients that make the large requests.
 type crowd struct {
-	t      *testing.T
-	n      int
-	member *member
-	kv     etcdserverpb.KVClient
-	lease  etcdserverpb.LeaseClient
+	t       *testing.T
+	n       int
+	member  *member   // gets the large requests
+	members []*member // the last one gets the puts
+	kv      etcdserverpb.KVClient
+	lease   etcdserverpb.LeaseClient
 
 	watcher  *session           // has N watches
 	sessions []*session         // watch one node
@@ -135,7 +159,7 @@ func (x *crowd) beside(row waitRow) (w wait) {
 	}
 	other := x.startPutter()
 	var took time.Duration
-	w.outcome = spend([]*member{x.member}, func() {
+	w.outcome = spend(x.members, func() {
 		start := time.Now()
 		row.run(x)
 		took = time.Since(start)
@@ -163,7 +187,8 @@ func (x *crowd) startPutter() *putter {
 	x.t.Helper()
 	p := &putter{t: x.t, cmd: exec.Command(os.Args[0], "-test.run", "^TestNobodyWaits$")}
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // it must not outlive the test
-	p.cmd.Env, p.cmd.Stderr = append(os.Environ(), fmt.Sprintf("%s=%s %d", putsTo, x.member.client, x.member.cmd.Process.Pid)), os.Stderr
+	to := x.members[len(x.members)-1]
+	p.cmd.Env, p.cmd.Stderr = append(os.Environ(), fmt.Sprintf("%s=%s %d", putsTo, to.client, to.cmd.Process.Pid)), os.Stderr
 	input, err := p.cmd.StdinPipe()
 	x.must(err)
 	output, err := p.cmd.StdoutPipe()
@@ -493,18 +518,47 @@ func (x *crowd) deleteAll() {
 	x.filled = false
 }
 
-const waitLease = 1
+const (
+	waitLease    = 1
+	waitLeaseTTL = 8 // seconds; a member may grant more
+)
 
 // fillLease puts the N keys with a lease.
 func (x *crowd) fillLease() {
-	_, err := x.lease.LeaseGrant(context.Background(), &etcdserverpb.LeaseGrantRequest{ID: waitLease, TTL: 3600})
+	_, err := x.lease.LeaseGrant(context.Background(), &etcdserverpb.LeaseGrantRequest{ID: waitLease, TTL: waitLeaseTTL})
 	x.must(err)
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	renewals, err := x.lease.LeaseKeepAlive(ctx)
+	x.must(err)
+	go func() {
+		for renewals.Send(&etcdserverpb.LeaseKeepAliveRequest{ID: waitLease}) == nil {
+			time.Sleep(time.Second)
+		}
+	}()
 	x.putAll(waitLease)
+	x.filled = false // the keys end with the lease
+}
+
+// expire waits until the lease has ended.
+func (x *crowd) expire() {
+	for r := allKeys(); ; time.Sleep(pollInterval) {
+		r.CountOnly = true
+		answer, err := x.kv.Range(context.Background(), r)
+		if x.must(err); answer.Count == 0 {
+			return
+		}
+	}
 }
 
 func (x *crowd) revoke() {
 	_, err := x.lease.LeaseRevoke(context.Background(), &etcdserverpb.LeaseRevokeRequest{ID: waitLease})
 	x.must(err)
+}
+
+func (x *crowd) deleteLeased() {
+	x.deleteAll()
+	x.revoke()
 }
 
 const versionedKey = "versions"
