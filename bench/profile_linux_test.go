@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -30,33 +31,42 @@ func TestProfile(t *testing.T) {
 	if *profileFile == "" {
 		t.Skip("no -profile.file to write to")
 	}
-	binary := filepath.Join(t.TempDir(), "okapi")
-	if out, err := exec.Command("go", "build", "-C", "..", "-pgo=off", "-tags", "profile", "-o", binary, "./cmd/okapi").CombinedOutput(); err != nil {
-		t.Fatalf("build: %v\n%s", err, out)
-	}
-	profiles := filepath.Join(t.TempDir(), "cpu")
-	members, initial := newMembers(t, compareMembers)
-	for i, m := range members {
-		t.Setenv("OKAPI_CPU_PROFILE", fmt.Sprint(profiles, i))
-		m.start(binary, append([]string{"serve", "--listen-zookeeper", m.zooKeeper}, m.etcdFlags(fmt.Sprintf("n%d", i), initial)...)...)
-	}
-	waitReady(members)
+	members, stop := startProfiled(t, buildProfiled(t))
 	zkLoad{t: t, members: members[:1], conns: 1, depth: 100, total: parents + 1}.run(parent)
 	for round := range profileRounds {
 		t.Logf("profile: round %d of %d", round+1, profileRounds)
 		profileRound(t, members, round)
 	}
-	for _, m := range members {
-		if err := m.cmd.Process.Signal(syscall.SIGUSR1); err != nil {
-			t.Fatal(err)
-		}
-	}
-	merge := []string{"tool", "pprof", "-proto", "-output", *profileFile}
-	for i := range members {
-		merge = append(merge, awaitFile(t, fmt.Sprint(profiles, i, ".done")))
-	}
+	merge := append([]string{"tool", "pprof", "-proto", "-output", *profileFile}, stop()...)
 	if out, err := exec.Command("go", merge...).CombinedOutput(); err != nil {
 		t.Fatalf("merge profiles: %v\n%s", err, out)
+	}
+}
+
+// buildProfiled builds an okapi that records its processor profile.
+func buildProfiled(t *testing.T) string {
+	binary := filepath.Join(t.TempDir(), "okapi")
+	if out, err := exec.Command("go", "build", "-C", "..", "-pgo=off", "-tags", "profile", "-o", binary, "./cmd/okapi").CombinedOutput(); err != nil {
+		t.Fatalf("build: %v\n%s", err, out)
+	}
+	return binary
+}
+
+// startProfiled starts three members of such a program. stop ends their profiles, and returns the files.
+func startProfiled(t *testing.T, binary string) (members []*member, stop func() []string) {
+	profiles := filepath.Join(t.TempDir(), "cpu")
+	members, initial := newMembers(t, compareMembers)
+	for i, m := range members {
+		t.Setenv("OKAPI_CPU_PROFILE", fmt.Sprint(profiles, i))
+		m.start(binary, slices.Concat([]string{"serve", "--listen-zookeeper", m.zooKeeper}, m.etcdFlags(fmt.Sprintf("n%d", i), initial), manyConnections)...)
+	}
+	waitReady(members)
+	return members, func() (files []string) {
+		signal(members, syscall.SIGUSR1)
+		for i := range members {
+			files = append(files, awaitFile(t, fmt.Sprint(profiles, i, ".done")))
+		}
+		return files
 	}
 }
 

@@ -205,6 +205,9 @@ targets: ## the rows of bench-compare that have a target, and whether it holds; 
 speed: ## rates and server CPU a request beside etcd and ZooKeeper, against their limits
 	OKAPI_BENCH=1 dev/run-tests TestSpeedLimits ./bench -- -compare.rounds=$(ROUNDS) $(if $(JSON),-compare.json=$(abspath $(JSON)))
 
+cores: ## what stays on one processor: the time of each single goroutine for a request, with GOMAXPROCS 1, 2 and 16
+	OKAPI_BENCH=1 dev/run-tests TestSerialStages ./bench
+
 core-speed: ## benchmarks against their limits, and the memory of a million keys
 	$(GO) test -run '^$$' -bench . -benchmem ./internal/core/... ./internal/wal ./internal/zk/jute
 	OKAPI_BENCH=1 dev/run-tests TestCoreSpeed ./bench
