@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"math"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -182,15 +181,15 @@ func (st *stream) setDueLocked(due int64) {
 	}
 	if c.due == 0 || st.due < c.due {
 		c.due = st.due
-		lower(&c.server.due, c.due)
+		c.server.lowerDue(c.due)
 	}
 }
 
-// lower sets t to an earlier time; it does nothing if t is not later.
-func lower(t *atomic.Int64, to int64) {
-	for {
-		was := t.Load()
-		if was <= to || t.CompareAndSwap(was, to) {
+// lowerDue sets s.due to an earlier time; it does nothing if that is not later.
+func (s *Server) lowerDue(to int64) {
+	for was := s.due.Load(); to < was; was = s.due.Load() {
+		if s.due.CompareAndSwap(was, to) {
+			signal(s.dueWake)
 			return
 		}
 	}
@@ -200,11 +199,20 @@ func lower(t *atomic.Int64, to int64) {
 const dueInterval = 50 * time.Millisecond
 
 // runDue ends overdue calls, and gives freed memory to waiting answers. All calls share its one timer, so a call only
-// has to store when it is due.
+// has to store when it is due. The timer stands still while no call is due and no answer waits.
 func (s *Server) runDue() {
 	timer := s.opts.Clock.NewTimer(dueInterval)
 	defer timer.Stop()
 	for {
+		if s.due.Load() == math.MaxInt64 && !s.hasWaiters.Load() {
+			timer.Stop()
+			select {
+			case <-s.served:
+				return
+			case <-s.dueWake:
+			}
+		}
+		timer.Reset(dueInterval)
 		select {
 		case <-s.served:
 			return
@@ -219,7 +227,6 @@ func (s *Server) runDue() {
 			}
 			s.mu.Unlock()
 		}
-		timer.Reset(dueInterval)
 	}
 }
 
@@ -241,7 +248,7 @@ func (c *conn) endDue(now int64) {
 		}
 	}
 	if c.due = next; next != 0 {
-		lower(&c.server.due, next)
+		c.server.lowerDue(next)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -23,6 +24,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/okapi-kv/okapi/internal/budget"
+	"github.com/okapi-kv/okapi/internal/clock"
 )
 
 // bytesAnswer is an answer that is already encoded.
@@ -372,4 +374,34 @@ func TestWaitingAnswersAreDropped(t *testing.T) {
 	if diff := cmp.Diff(map[uint32][]string{3: {headOK, "DATA 12", ended}, 5: {refusal("200", codes.OutOfRange, "compacted")}}, got); diff != "" {
 		t.Errorf("the answers that have waited (-want +got):\n%s", diff)
 	}
+}
+
+// TestDueTimerStandsStill: the timer of runDue runs only while a call may be due, or an answer waits for memory.
+func TestDueTimerStandsStill(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, open := roomy()
+		s, now := c.server, clock.NewManual(time.Now())
+		s.opts.Clock, s.started, s.served, s.dueWake = now, now.Now(), make(chan struct{}), make(chan struct{}, 1)
+		s.due.Store(math.MaxInt64)
+		go s.runDue()
+		defer close(s.served)
+		handler := func() context.Context { return grpc.NewContextWithServerTransportStream(t.Context(), (*call)(open())) }
+		first, second := handler(), handler()
+		for i, step := range []struct {
+			do     func()
+			timers int
+		}{
+			{func() {}, 0},
+			{func() { open().setDueLocked(2 * int64(dueInterval)) }, 1},
+			{func() { now.Advance(dueInterval) }, 1},
+			{func() { now.Advance(dueInterval) }, 0},
+			{func() { TryReserve(first, sendBudgetBytes) }, 0},
+			{func() { go func() { _ = Reserve(second, sendBudgetBytes) }() }, 1},
+		} {
+			step.do()
+			if synctest.Wait(); now.Waiting() != step.timers {
+				t.Errorf("step %d: %d timers run, want %d", i, now.Waiting(), step.timers)
+			}
+		}
+	})
 }

@@ -73,7 +73,7 @@ func TestClientsAreCheckedAgainAndAgain(t *testing.T) {
 	r.must(r.WriteData(1, true, packed(nil)))
 	r.status(1)
 	advance := func(by time.Duration) {
-		for now.Waiting() < 2 && t.Context().Err() == nil { // the timers for calls and for clients
+		for now.Waiting() == 0 && t.Context().Err() == nil { // the timer for clients
 			time.Sleep(time.Millisecond)
 		}
 		now.Advance(by)

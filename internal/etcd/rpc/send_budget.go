@@ -75,6 +75,7 @@ func (st *stream) acquireLocked(bytes int, e *budgetWaiter) bool {
 		e.stream, e.bytes = st, bytes
 		r.waiting = append(r.waiting, e)
 		st.conn.server.hasWaiters.Store(true)
+		signal(st.conn.server.dueWake)
 	}
 	return false
 }

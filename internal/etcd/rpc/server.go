@@ -92,6 +92,8 @@ type Server struct {
 	nextStall  int64
 	// due is the earliest time at which a direct call may be overdue, as now counts it.
 	due atomic.Int64
+	// dueWake has a token after due was lowered or hasWaiters was set. It wakes runDue.
+	dueWake chan struct{}
 	// closed is closed when no more connections are accepted, and served when the last one has ended.
 	closed, served chan struct{}
 	serving        sync.WaitGroup // connections, and the goroutines that check them
@@ -123,6 +125,7 @@ func NewServer(o Options) *Server {
 	s := &Server{
 		opts: o, started: o.Clock.Now(), methods: make(map[string]*method), services: make(map[string]grpc.ServiceInfo),
 		work: make(chan *stream), closed: make(chan struct{}), served: make(chan struct{}), conns: make(map[*conn]struct{}),
+		dueWake: make(chan struct{}, 1),
 	}
 	s.due.Store(math.MaxInt64)
 	if o.Memory == nil {
