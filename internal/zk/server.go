@@ -253,7 +253,8 @@ func (s *services) nowNS() int64 { return int64(s.clock.Now().Sub(s.epoch)) }
 func newServices(o Options) *services {
 	now := o.Clock.Now()
 	s := &services{
-		replica: o.Replica, serving: servingState{replica: o.Replica, opened: o.Serving, readOnlyMode: o.ReadOnlyMode},
+		memories: memoryQueue{added: make(chan struct{}, 1)},
+		replica:  o.Replica, serving: servingState{replica: o.Replica, opened: o.Serving, readOnlyMode: o.ReadOnlyMode},
 		ids:    sync.OnceValue(func() *sessionIDs { return newSessionIDs(o.MemberNumber(), now) }),
 		random: o.Random, awaitsCopy: o.AwaitsCopy, password: o.Password, clock: o.Clock, epoch: now,
 		limits: limits{

@@ -88,6 +88,8 @@ func (u *unread) close() {
 
 // memoryQueue has the connections that wait until others give memory back, in the order in which they came.
 type memoryQueue struct {
+	added chan struct{} // has a token after a connection was added
+
 	mu      sync.Mutex
 	waiting []memoryWaiter
 	queued  map[connIO]struct{}
@@ -110,6 +112,17 @@ func (q *memoryQueue) add(o connIO, returns uint64) {
 	}
 	q.queued[o] = struct{}{}
 	q.waiting = append(q.waiting, memoryWaiter{o, returns})
+	select {
+	case q.added <- struct{}{}:
+	default:
+	}
+}
+
+// isEmpty reports whether no connection waits.
+func (q *memoryQueue) isEmpty() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.waiting) == 0
 }
 
 const (
@@ -135,11 +148,20 @@ func (q *memoryQueue) next(returns uint64) (some []connIO) {
 	return some
 }
 
-// runMemory wakes connections that wait for memory, until ctx ends.
+// runMemory wakes connections that wait for memory, until ctx ends. Its timer stands still while none waits.
 func (s *services) runMemory(ctx context.Context) {
 	timer := s.clock.NewTimer(memoryInterval)
 	defer timer.Stop()
-	for ; ; timer.Reset(memoryInterval) {
+	for {
+		if s.memories.isEmpty() {
+			timer.Stop()
+			select {
+			case <-ctx.Done():
+				return
+			case <-s.memories.added:
+			}
+		}
+		timer.Reset(memoryInterval)
 		select {
 		case <-ctx.Done():
 			return

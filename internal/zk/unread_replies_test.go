@@ -3,11 +3,13 @@ package zk
 import (
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/budget"
+	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -84,4 +86,37 @@ func TestFewConnectionsWakeAtATime(t *testing.T) {
 	if len(q.waiting)+len(q.queued) > 0 {
 		t.Errorf("%d connections wait when all were woken", len(q.waiting))
 	}
+}
+
+// wakeCounter is a connection that counts how often it is woken.
+type wakeCounter struct {
+	connIO
+	wakes atomic.Int32
+}
+
+func (w *wakeCounter) wake() { w.wakes.Add(1) }
+
+// TestMemoryTimerStandsStill: the timer of runMemory runs only while a connection waits for memory.
+func TestMemoryTimerStandsStill(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		now := clock.NewManual(time.Now())
+		s := &services{clock: now, memory: budget.New(budget.Options{}).Memory, memories: memoryQueue{added: make(chan struct{}, 1)}}
+		go s.runMemory(t.Context())
+		var conn wakeCounter
+		for i, step := range []struct {
+			do            func()
+			timers, wakes int
+		}{
+			{func() {}, 0, 0},
+			{func() { s.memories.add(&conn, s.memory.Releases()+1) }, 1, 0},
+			{func() { now.Advance(memoryInterval) }, 0, 1},
+			{func() { s.memories.add(&conn, s.memory.Releases()) }, 1, 1},
+			{func() { now.Advance(memoryInterval) }, 1, 1}, // no memory was given back
+		} {
+			step.do()
+			if synctest.Wait(); now.Waiting() != step.timers || int(conn.wakes.Load()) != step.wakes {
+				t.Errorf("step %d: %d timers run after %d wake-ups, want %d and %d", i, now.Waiting(), conn.wakes.Load(), step.timers, step.wakes)
+			}
+		}
+	})
 }
