@@ -98,3 +98,16 @@ func TestManualFiresAtOnce(t *testing.T) {
 		}
 	}
 }
+
+// TestAligned: waits that begin at different times end together, and none is much shorter or longer than asked.
+func TestAligned(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct{ now, d, want time.Duration }{
+		{0, 100 * ms, 100 * ms}, {1 * ms, 100 * ms, 99 * ms}, {49 * ms, 100 * ms, 51 * ms}, {50 * ms, 100 * ms, 150 * ms},
+		{99 * ms, 100 * ms, 101 * ms}, {30 * ms, 200 * ms, 170 * ms},
+	} {
+		if got := Aligned(start.Add(c.now), c.d); got != c.want {
+			t.Errorf("%v after a full second, a wait of about %v is %v, want %v", c.now, c.d, got, c.want)
+		}
+	}
+}

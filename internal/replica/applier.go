@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 )
 
@@ -16,8 +17,8 @@ type applierJob struct {
 const (
 	// The applier is idle when it has had nothing to do for idleTicks. One tick is not enough: after a pause of the
 	// whole process, the first one comes at once.
-	idleTick  = 250 * time.Millisecond
-	idleTicks = 4
+	idleTick  = 200 * time.Millisecond
+	idleTicks = 5
 	// idleEntries is how much history is freed in an idle tick: as much as after a job with that many entries.
 	idleEntries = 64
 )
@@ -25,13 +26,14 @@ const (
 // runApplier applies committed entries and installs snapshots.
 func (r *Replica) runApplier(ctx context.Context) error {
 	var spare []applierJob
-	tick, idle := time.NewTicker(idleTick), 0
+	tick, idle := time.NewTimer(idleTick), 0
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
+			tick.Reset(clock.Aligned(time.Now(), idleTick))
 			r.applier.Reclaim(idleEntries)
 			r.eraser.maybeBegin()
 			if idle++; idle >= idleTicks {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
@@ -40,7 +41,7 @@ func (r *Replica) runClusterEvents(ctx context.Context) error {
 		return nil
 	case <-r.serving:
 	}
-	looks := time.NewTicker(election / 2)
+	looks := time.NewTimer(election / 2)
 	defer looks.Stop()
 	for {
 		now := r.Status()
@@ -57,6 +58,7 @@ func (r *Replica) runClusterEvents(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-looks.C:
+			looks.Reset(clock.Aligned(time.Now(), election/2))
 		case <-r.leaderChanged:
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/vfs"
 )
@@ -30,7 +31,7 @@ const checkInterval = 100 * time.Millisecond
 
 // run checks until ctx is cancelled, or until the system says that it does not report free space.
 func (m *diskMonitor) run(ctx context.Context) error {
-	ticks := time.NewTicker(checkInterval)
+	ticks := time.NewTimer(checkInterval)
 	defer ticks.Stop()
 	for {
 		if err := m.check(); errors.Is(err, errors.ErrUnsupported) {
@@ -42,6 +43,7 @@ func (m *diskMonitor) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-ticks.C:
+			ticks.Reset(clock.Aligned(time.Now(), checkInterval))
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 )
 
@@ -42,7 +43,7 @@ const logIdleTime = 100 * time.Millisecond
 // runWriter makes appends durable. All that are waiting share one sync.
 func (r *Replica) runWriter(ctx context.Context) error {
 	var spare []writerJob
-	idle := time.NewTicker(logIdleTime)
+	idle := time.NewTimer(logIdleTime)
 	defer idle.Stop()
 	for {
 		isIdle := false
@@ -53,6 +54,7 @@ func (r *Replica) runWriter(ctx context.Context) error {
 			idle.Reset(logIdleTime)
 		case <-idle.C:
 			isIdle = true
+			idle.Reset(clock.Aligned(time.Now(), logIdleTime))
 		}
 		jobs := r.appends.take(spare)
 		spare = jobs
