@@ -99,6 +99,7 @@ type LeaseAnswer struct {
 
 // Reset empties the effects for the next Step, and keeps their memory.
 func (fx *Effects) Reset() {
+	clear(fx.Apply) // An Apply would keep the whole tail of the log in memory.
 	*fx = Effects{
 		Send: fx.Send[:0], SendSnapshot: fx.SendSnapshot[:0], Append: fx.Append[:0], Apply: fx.Apply[:0],
 		ReadReady: fx.ReadReady[:0], NotDone: fx.NotDone[:0], Refused: fx.Refused[:0], Unknown: fx.Unknown[:0], Answers: fx.Answers[:0],

@@ -69,6 +69,7 @@ type storage struct {
 	tailFirst uint64
 	tailBytes uint64
 	tailLimit uint64 // bytes
+	idleMS    int64  // since the last append
 	disk      LogReader
 	appended  uint64 // about how many bytes have been appended on disk
 	// confIndex is the index of the last applied configuration change. An older snapshot is offered to no member,
@@ -107,6 +108,7 @@ func (s *storage) append(entries []*raftpb.Entry) {
 		return
 	}
 	s.appended += writeBytesMin
+	s.idleMS = 0
 	from := entries[0].GetIndex()
 	switch {
 	case from <= s.tailFirst:
@@ -141,6 +143,19 @@ func (s *storage) trim() {
 		s.tail = s.tail[n:]
 		s.tailFirst += uint64(n)
 	}
+}
+
+// tailIdleMS is how long the tail stays in memory when nothing is appended. In a small cluster it is a third of the
+// heap. A member that has not got these entries by then gets them from the disk.
+const tailIdleMS = 3000
+
+// tick lets time pass. If the log is idle and applied to its end, it drops the tail except for the newest entry.
+func (s *storage) tick(passedMS int64, applied uint64) {
+	if s.idleMS += passedMS; s.idleMS < tailIdleMS || len(s.tail) < 2 || applied < s.last() {
+		return
+	}
+	newest := s.tail[len(s.tail)-1]
+	s.tail, s.tailFirst, s.tailBytes = []*raftpb.Entry{newest}, newest.GetIndex(), EntryBytes(newest)
 }
 
 // EntryBytes is about what an entry takes in the log.

@@ -309,3 +309,33 @@ func TestUnreadableSnapshotIsNotOffered(t *testing.T) {
 		t.Error("the new snapshot is not offered")
 	}
 }
+
+// TestIdleTailLeavesMemory: the tail is dropped when nothing was appended for a while and all is applied.
+func TestIdleTailLeavesMemory(t *testing.T) {
+	s := newStorage(Position{1, 1}, &raftpb.ConfState{}, &fakeDisk{first: 2}, tailBytes)
+	for i, step := range []struct {
+		appends  int
+		passedMS int64
+		applied  uint64
+		kept     int
+	}{
+		{3, tailIdleMS - 1, 4, 3}, {1, tailIdleMS - 1, 5, 4}, {0, 1, 4, 4}, {0, 1, 5, 1}, {0, tailIdleMS, 5, 1}, {1, 1, 6, 2},
+	} {
+		for range step.appends {
+			s.append([]*raftpb.Entry{{Index: new(s.last() + 1), Term: new(uint64(1))}})
+		}
+		last := s.last()
+		s.tick(step.passedMS, step.applied)
+		if len(s.tail) != step.kept || s.last() != last || s.tailBytes != uint64(step.kept)*EntryBytes(s.tail[0]) {
+			t.Errorf("step %d: %d entries of %d bytes up to %d are in memory, want %d up to %d", i, len(s.tail), s.tailBytes, s.last(), step.kept, last)
+		}
+	}
+}
+
+// TestEffectsLetEntriesGo: after Reset, the memory that Effects reuse has no Apply, whose entries are a part of the tail.
+func TestEffectsLetEntriesGo(t *testing.T) {
+	fx := Effects{Apply: []*Apply{{}}}
+	if fx.Reset(); fx.Apply[:1][0] != nil {
+		t.Error("an Apply is still referred to")
+	}
+}

@@ -290,6 +290,7 @@ func (m *Node) tick() {
 	m.tickChanges()
 	m.endHolds(m.isOver)
 	m.tickComparison()
+	m.store.tick(m.opts.TickMS, m.applied)
 	was := m.followers
 	m.followers = m.countFollowers()
 	m.catchUps.tick(was.Members, m.followers.Members)
