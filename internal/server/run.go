@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"path/filepath"
 	"runtime/debug"
 	"time"
 
@@ -21,7 +22,8 @@ import (
 
 // Serve is Run for a process that runs nothing else, so that it may tune the memory of the process.
 func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer) error {
-	host.TuneMemory(log)
+	folder := config.DataFolder(&cfg)
+	host.TuneMemory(log, filepath.Join(folder, snapshotFolder), filepath.Join(folder, logFolder))
 	return Run(ctx, cfg, log, out)
 }
 

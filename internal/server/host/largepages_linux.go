@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"strings"
 	"syscall"
+	"time"
 	"unsafe"
 )
 
@@ -13,48 +14,56 @@ import (
 // cent of every command. Large pages avoid both.
 //
 // Where the system leaves the choice to programs ("madvise", as in Debian and Ubuntu), Go does not ask for large pages,
-// and has no setting for it. So useLargePages marks a part of the address space before anything is in it. The part
-// comes from a buffer that is dropped unused: Go puts its next allocations there, from the lowest address on. The
-// buffer takes no memory, because nothing is written to it. It is a strings.Builder: Go fills a whole slice with zeros
-// if any of its memory was used before. For gigabytes, that took a minute on a busy machine.
+// and has no setting for it. So a part of the address space is marked before anything is in it. The part comes from a
+// buffer that is dropped unused: Go puts its next allocations there, from the lowest address on. The buffer takes no
+// memory, because nothing is written to it. It is a strings.Builder: Go fills a whole slice with zeros if any of its
+// memory was used before. For gigabytes, that took a minute on a busy machine.
 const largePageBytes = 2 << 20
 
-// largePages is the part of the heap that has large pages. A nil pointer is valid and does nothing.
+// largePages is the part of the heap that has large pages. The zero value has none.
 type largePages struct {
-	start, bytes uintptr
-	enabled      bool   // The system is to use large pages there.
-	peak         uint64 // the largest live heap so far, in bytes
+	parts   []heapPart
+	enabled bool   // The system is to use large pages there.
+	peak    uint64 // the largest live heap so far, in bytes
 }
 
-// useLargePages marks a part of the heap of this size. It returns nil if that is not possible. Call it once in a
-// process.
-func useLargePages(size int64) *largePages {
+// heapPart is a range of addresses.
+type heapPart struct{ start, bytes uintptr }
+
+// mark marks a part of the heap of this size, and reports whether that was possible. The part may overlap earlier ones.
+func (l *largePages) mark(size int64) bool {
 	if size < 2*largePageBytes || addressSpaceLimited() {
-		return nil
+		return false
 	}
 	var unused strings.Builder
 	unused.Grow(int(size))
 	unused.WriteByte(0) // An empty string need not have an address.
 	at := uintptr(unsafe.Pointer(unsafe.StringData(unused.String())))
 	start := (at + largePageBytes - 1) / largePageBytes * largePageBytes
-	l := &largePages{start: start, bytes: (at + uintptr(size) - start) / largePageBytes * largePageBytes}
+	l.parts = append(l.parts, heapPart{start, (at + uintptr(size) - start) / largePageBytes * largePageBytes})
 	l.advise(true)
 	runtime.KeepAlive(&unused)
-	return l
+	return true
 }
 
-// follow takes the current size of the live heap. After the heap has shrunk, it asks for small pages: with large ones
-// the system would fill up pages again of which Go has returned a part.
-func (l *largePages) follow(live uint64) {
-	if l == nil {
-		return
-	}
+// joinFirst makes large pages again in the first part, where returning garbage to the system has split them. Linux
+// before 6.1 ignores it, and joins them within a minute or two by itself. A part must have been marked.
+func (l *largePages) joinFirst() {
+	const collapse = 25 // MADV_COLLAPSE
+	_, _, _ = syscall.Syscall(syscall.SYS_MADVISE, l.parts[0].start, l.parts[0].bytes, collapse)
+}
+
+// follow takes the size of the live heap after a collection, and the time since the collection before. With large
+// pages, the system fills up pages again of which Go has returned a part. So follow asks for small ones after the heap
+// has shrunk, and while a small heap is hardly used.
+func (l *largePages) follow(live uint64, since time.Duration) {
 	l.peak = max(l.peak, live)
-	switch {
-	case l.enabled && live < l.peak/10*9:
-		l.advise(false)
-	case !l.enabled && live >= l.peak:
-		l.advise(true)
+	large := live >= l.peak || l.enabled && live >= l.peak/10*9
+	if l.peak < smallHeapBytes {
+		large = since < idleInterval
+	}
+	if large != l.enabled {
+		l.advise(large)
 	}
 }
 
@@ -64,7 +73,9 @@ func (l *largePages) advise(large bool) {
 	if large {
 		advice = syscall.MADV_HUGEPAGE
 	}
-	_, _, _ = syscall.Syscall(syscall.SYS_MADVISE, l.start, l.bytes, uintptr(advice))
+	for _, p := range l.parts {
+		_, _, _ = syscall.Syscall(syscall.SYS_MADVISE, p.start, p.bytes, uintptr(advice))
+	}
 	l.enabled = large
 }
 

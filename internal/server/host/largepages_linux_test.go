@@ -2,32 +2,81 @@ package host
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 )
 
-// TestLargePages: the part of the heap for the next allocations has large pages, and small ones while the live heap is
-// smaller than it was.
+// TestLargePages: the parts of the heap for the next allocations have large pages. They have small ones while the live
+// heap is smaller than it was, and while a small heap is seldom collected.
 func TestLargePages(t *testing.T) {
 	if _, err := os.Stat("/sys/kernel/mm/transparent_hugepage"); err != nil {
 		t.Skip("this system has no large pages")
 	}
-	l := useLargePages(8 * largePageBytes)
-	if l == nil {
+	var l largePages
+	if !l.mark(8 * largePageBytes) {
 		t.Skip("address space is limited here")
 	}
-	if useLargePages(2*largePageBytes) == nil || useLargePages(2*largePageBytes-1) != nil {
+	if !l.mark(2*largePageBytes) || l.mark(2*largePageBytes-1) {
 		t.Error("the smallest part with large pages is not two of them")
 	}
+	const busy, idle = time.Second, idleInterval
 	for _, c := range []struct {
-		live  uint64
-		large bool
-	}{{100, true}, {95, true}, {80, false}, {95, false}, {100, true}, {200, true}, {150, false}, {200, true}} {
-		l.follow(c.live)
-		if flags := flagsAt(t, l.start); strings.Contains(flags, " hg") != c.large {
-			t.Errorf("when %d bytes live, the memory has these flags: %s", c.live, flags)
+		liveMiB uint64
+		since   time.Duration
+		large   bool
+	}{
+		{10, busy, true}, {5, busy, true}, {12, idle, false}, {6, busy, true}, {6, idle, false},
+		{100, idle, true}, {95, busy, true}, {80, busy, false}, {95, busy, false}, {100, busy, true}, {200, busy, true},
+		{150, busy, false}, {5, busy, false}, {200, busy, true},
+	} {
+		l.follow(c.liveMiB<<20, c.since)
+		for _, p := range l.parts {
+			if flags := flagsAt(t, p.start); strings.Contains(flags, " hg") != c.large {
+				t.Errorf("when %d MiB live after %v, the memory has these flags: %s", c.liveMiB, c.since, flags)
+			}
+		}
+	}
+}
+
+// TestLargePagesGrow: a process with little data marks a small part of the heap, and the rest when its heap grows. One
+// with much data marks all at once. It tunes a process of its own, because that cannot be undone.
+func TestLargePagesGrow(t *testing.T) {
+	const variable = "OKAPI_TEST_FOLDER"
+	all := min(UsableMemory()/4, largePagesMax)
+	if folder := os.Getenv(variable); folder != "" {
+		hasAll := func() bool {
+			var m runtime.MemStats
+			runtime.ReadMemStats(&m)
+			return int64(m.HeapSys) >= all
+		}
+		TuneMemory(slog.New(slog.DiscardHandler), folder)
+		atStart, ballast := hasAll(), make([]byte, smallHeapBytes)
+		for cycles := 0; !hasAll() && cycles < 1000; cycles++ {
+			runtime.GC()
+		}
+		fmt.Println(atStart, hasAll())
+		runtime.KeepAlive(ballast)
+		return
+	}
+	if all < 2*largePagesFirst || addressSpaceLimited() {
+		t.Skip("address space is limited here")
+	}
+	for stored, want := range map[int]string{smallHeapBytes - 1: "false true", smallHeapBytes: "true true"} {
+		folder := t.TempDir()
+		if err := os.WriteFile(filepath.Join(folder, "log"), make([]byte, stored), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestLargePagesGrow$")
+		child.Env = append(os.Environ(), variable+"="+folder)
+		out, err := child.CombinedOutput()
+		if got, _, _ := strings.Cut(string(out), "\n"); err != nil || got != want {
+			t.Errorf("with %d bytes on disk, all is marked at the start and later: %s, %v; want %s", stored, out, err, want)
 		}
 	}
 }
@@ -43,7 +92,7 @@ func TestLargePagesTakeNoMemory(t *testing.T) {
 	runtime.KeepAlive(used)
 	runtime.GC() // The next large slice can begin where this one was.
 	before := residentPages(t)
-	if useLargePages(size) == nil {
+	if !new(largePages).mark(size) {
 		t.Skip("address space is limited here")
 	}
 	if grown := (residentPages(t) - before) * os.Getpagesize(); grown > size/4 {

@@ -2,9 +2,13 @@
 
 package host
 
+import "time"
+
 // largePages does nothing: only Linux has large pages for a part of the heap.
 type largePages struct{}
 
-func useLargePages(int64) *largePages { return nil }
+func (*largePages) mark(int64) bool { return false }
 
-func (*largePages) follow(uint64) {}
+func (*largePages) joinFirst() {}
+
+func (*largePages) follow(uint64, time.Duration) {}

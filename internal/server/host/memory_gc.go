@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"time"
 )
 
 // These constants set how much garbage may gather before Go collects it, as a percentage of the live heap (GOGC). The
@@ -46,21 +47,53 @@ func followHeap(collected func(live uint64)) {
 	again(new(sentinel))
 }
 
-// largePagesMax limits the part of the heap that has large pages. A quarter of the usable memory is another limit.
-const largePagesMax = 8 << 30
+const (
+	// largePagesMax limits the part of the heap that has large pages. A quarter of the usable memory is another limit.
+	largePagesMax = 8 << 30
+	// Go needs 1.2 MiB of tables for each GiB that is marked, and never frees them. So a member with little data begins
+	// with largePagesFirst, and marks the rest when its live heap has reached smallHeapBytes.
+	largePagesFirst = 256 << 20
+	smallHeapBytes  = 32 << 20
+)
 
 // TuneMemory sets the garbage collector and the page size for a process that runs one member. Call it once, at the
-// start. The environment variables GOGC and GOMEMLIMIT take precedence.
-func TuneMemory(log *slog.Logger) {
-	large := useLargePages(min(UsableMemory()/4, largePagesMax))
+// start, with the folders of the member's snapshots and log. The environment variables GOGC and GOMEMLIMIT take
+// precedence.
+func TuneMemory(log *slog.Logger, folders ...string) {
+	var stored int64
+	for _, f := range folders {
+		stored += folderBytes(f)
+	}
+	var large largePages
+	all := min(UsableMemory()/4, largePagesMax)
+	marked := min(all, largePagesFirst)
+	if stored >= smallHeapBytes { // Marking takes a collection, which would delay the start later on.
+		marked = all
+	}
+	large.mark(marked)
 	debug.FreeOSMemory() // Marking large pages has used some heap.
-	percent, given := 0, os.Getenv("GOGC") != ""
+	percent, given, last := 0, os.Getenv("GOGC") != "", time.Now()
 	followHeap(func(live uint64) {
+		if live >= smallHeapBytes && marked < all {
+			marked = all
+			markMore(&large, marked)
+		}
 		if p := gcPercent(live); p != percent && !given {
 			percent = p
 			debug.SetGCPercent(p)
 		}
-		large.follow(live)
+		large.follow(live, time.Since(last))
+		last = time.Now()
 	})
 	limitMemory(log)
+}
+
+// markMore marks a part of the heap while the member works, and frees the buffer that this takes. The collector is off
+// meanwhile: it would take the buffer for growth of the heap, and make all goroutines that allocate help it.
+func markMore(large *largePages, size int64) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	if large.mark(size) {
+		debug.FreeOSMemory()
+		large.joinFirst()
+	}
 }
