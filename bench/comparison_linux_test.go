@@ -34,6 +34,7 @@ var (
 	idleCPU     = kind{"idle, server ms a second", false}
 	memory      = kind{"memory under load, MB", false}
 	memoryIdle  = kind{"memory at rest, MB", false}
+	memoryOwn   = kind{"of that not from files, MB", false} // The system can take back the pages of files, such as the program.
 	memoryOld   = kind{"memory before a restart, MB", false}
 	memoryNew   = kind{"memory after a restart, MB", false}
 	seconds     = kind{"seconds", false}

@@ -55,7 +55,8 @@ func lightUse() row {
 		time.Sleep(rest)
 		o := spend(who.members, func() { time.Sleep(idle) })
 		return sample{others: o.others, figures: []figure{
-			{memoryIdle, megabytes(who.members)}, {memory, used}, {idleCPU, 1000 * o.servers.Seconds() / o.elapsed.Seconds()},
+			{memoryIdle, megabytes(who.members)}, {memoryOwn, meanOf(who.members, "RssAnon")}, {memory, used},
+			{idleCPU, 1000 * o.servers.Seconds() / o.elapsed.Seconds()},
 		}}
 	}}
 }
@@ -83,10 +84,12 @@ func pages() row {
 }
 
 // megabytes returns the mean resident memory of the members.
-func megabytes(members []*member) (sum float64) {
+func megabytes(members []*member) float64 { return meanOf(members, "VmRSS") }
+
+// meanOf returns the mean of a size in the members' /proc/PID/status, in MB.
+func meanOf(members []*member, name string) (sum float64) {
 	for _, m := range members {
-		_, bytes := m.memory()
-		sum += float64(bytes) / 1e6 / float64(len(members))
+		sum += float64(m.sumOf("status", name)<<10) / 1e6 / float64(len(members))
 	}
 	return sum
 }
