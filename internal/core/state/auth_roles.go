@@ -35,7 +35,7 @@ func (m *Machine) authorize(c *command.Caller, req command.Command) Code {
 	if code != OK || r.root {
 		return code
 	}
-	r.steps = &m.steps
+	r.steps, r.ofCommand = &m.steps, true
 	return r.request(req)
 }
 
@@ -57,6 +57,9 @@ type rights struct {
 	user    *User
 	root    bool
 	steps   *stepper // divides the walk through the keys of a lease into steps
+	// ofCommand says that the applier asks. A reader must leave no clearance: it may not write, and the keys and roles
+	// can change between its steps.
+	ofCommand bool
 }
 
 // rightsOf returns what a caller may do. The code is AuthOld if its user has got another password since it logged in,
@@ -122,7 +125,7 @@ func (r *rights) put(p *command.Put) Code {
 		return code
 	}
 	code := r.lease(accessWrite, p.Lease)
-	if l := r.machine.leases.get(p.Lease); l != nil && code == OK {
+	if l := r.machine.leases.get(p.Lease); l != nil && code == OK && r.ofCommand {
 		l.cleared = withClearance(l.cleared, r.clearance())
 	}
 	return code

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"strings"
+	"sync"
 	"testing"
 
 	gocmp "github.com/google/go-cmp/cmp"
@@ -294,6 +295,36 @@ func TestForeignNodeEndsClearance(t *testing.T) {
 	s.must(OK, s.as("root"), with("/zk/secret"))
 	s.must(PermissionDenied, tom, with("b"))
 	s.must(PermissionDenied, tom, &command.LeaseRevoke{ID: 7})
+}
+
+// Only commands leave a clearance. A reader runs on one member, and commands are applied between its steps. What it has
+// found may be wrong at its end, and that member would then allow what the others refuse.
+func TestReaderLeavesNoClearance(t *testing.T) {
+	txn := &command.Txn{Success: ops{&command.Put{Key: "b", Lease: 7}, &command.DeleteRange{Key: "b", End: "c"}}}
+	for name, read := range map[string]func(View, *command.Caller){
+		"LargeDeletion": func(v View, c *command.Caller) { LargeDeletion(v, c, txn) },
+		"Authorize":     func(v View, c *command.Caller) { Authorize(v, c, txn) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newGuarded(t)
+			SetBounds(s.m, Bounds{StepKeys: 1})
+			s.must(OK, s.as(rootName), &command.LeaseGrant{ID: 7, TTL: 5})
+			s.must(OK, s.as(rootName), &command.Put{Key: "c1", Lease: 7})
+			v := s.m.View()
+			v.Yield = sync.OnceFunc(func() {
+				s.must(OK, s.as(rootName), &command.ChangeRole{Action: command.RevokePermission, Name: "tom", Key: "c\x00", End: "d"})
+			})
+			read(v, new(s.as("tom")))
+			other, revoke := reload(t, s.m), command.Proposal{Caller: s.as("tom"), Command: &command.LeaseRevoke{ID: 7}}
+			for _, m := range []*Machine{other, s.m} {
+				m.Apply(next(m, revoke), &s.out, nil)
+				if got := s.out.Results[0].Code; got != PermissionDenied {
+					t.Errorf("the revoke comes to %v, want %v; the member had the reader: %v", got, PermissionDenied, m == s.m)
+				}
+			}
+			same(t, "digest", s.m.Digest(), other.Digest())
+		})
+	}
 }
 
 // A lease remembers a few users, so that it does not grow with them.
