@@ -1,6 +1,7 @@
 package zk
 
 import (
+	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/core/watch"
@@ -251,6 +252,7 @@ func (w *watches) restore(m *jute.SetWatches) {
 func (w *watches) restoreList(paths []string, kind watch.Kinds, zxid int64, missed missed) {
 	c := w.conn
 	events := make([]watch.EventType, restoreStep)
+	var breaks clock.Breaks
 	for len(paths) > 0 && c.phase != phaseFinished {
 		step := paths[:min(len(paths), restoreStep)]
 		paths = paths[len(step):]
@@ -269,6 +271,7 @@ func (w *watches) restoreList(paths []string, kind watch.Kinds, zxid int64, miss
 			return
 		}
 		c.srv.notifier.pause() // Goroutines that wait for its lock would find it taken again.
+		breaks.MaybeTake()
 		for i, path := range step {
 			if events[i] != none {
 				c.out.notice(events[i], path, -1)

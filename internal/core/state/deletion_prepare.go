@@ -60,7 +60,7 @@ func Prepare(v View, d Deletion) *Prepared {
 	default:
 		live = lookUpLease(v, d)
 	}
-	runAside(v, func() { p.compute(live) })
+	runAside(v, func() { p.compute(live, stepperOf(v)) })
 	return p
 }
 
@@ -76,7 +76,7 @@ func runAside(v View, work func()) {
 // appendAside appends to a long list. It grows the list while the machine may run, to a capacity of at least n.
 func appendAside[T any](v View, list []T, n int, more ...T) []T {
 	if cap(list)-len(list) < len(more) {
-		runAside(v, func() { list = grown(list, max(len(more), len(list)/2, n-len(list))) })
+		runAside(v, func() { list = grown(v, list, max(len(more), len(list)/2, n-len(list))) })
 	}
 	return append(list, more...)
 }
@@ -120,7 +120,7 @@ func lookUpLease(v View, d Deletion) (live []*plainVersion) {
 	}
 	var keys []string
 	runAside(v, func() {
-		keys = slices.Compact(sortNames(found, &stepper{})) // a key that was attached again may have come twice
+		keys = slices.Compact(sortNames(found, &steps)) // a key that was attached again may have come twice
 		live = make([]*plainVersion, 0, len(keys))
 	})
 	for chunk := range slices.Chunk(keys, stepProposals) {
@@ -139,7 +139,7 @@ func lookUpLease(v View, d Deletion) (live []*plainVersion) {
 const tombstonesAtOnce = 32
 
 // compute does the work that needs nothing but the versions of the keys, which never change.
-func (p *Prepared) compute(live []*plainVersion) {
+func (p *Prepared) compute(live []*plainVersion, steps stepper) {
 	p.tombstones = mvcc.NewTombstones(p.machine.plain, len(live))
 	p.digests, p.skipped, p.leased = make([]uint64, len(live)+1), make([]bool, len(live)), make(map[int64]*leasedKeys)
 	if p.of.PrevKV {
@@ -149,6 +149,7 @@ func (p *Prepared) compute(live []*plainVersion) {
 		if i%tombstonesAtOnce == 0 {
 			p.tombstones.Add(live[i:min(i+tombstonesAtOnce, len(live))])
 		}
+		steps.step(len(v.Record.data))
 		p.digests[i+1] = p.digests[i] + digestValue(v.Key(), v.Rev, &v.Record)
 		if p.of.PrevKV {
 			p.prev[i] = plainRow(v).keyValue("", false)

@@ -96,12 +96,18 @@ func (rc *rangeCollector) betweenSteps() {
 	case rc.view.Aside == nil:
 		rc.view.Yield()
 	case rc.keepMax > 0 && !rc.stopAtMax && len(kvs) >= 2*rc.keepMax+8*step:
-		rc.view.Aside(func() { rc.sort(&stepper{}) })
+		rc.sortAside()
 	case cap(kvs)-len(kvs) <= step:
-		rc.view.Aside(func() { rc.res.KVs = grown(kvs, max(step+1, len(kvs)/2)) })
+		rc.view.Aside(func() { rc.res.KVs = grown(rc.view, kvs, max(step+1, len(kvs)/2)) })
 	default:
 		rc.view.Yield()
 	}
+}
+
+// sortAside is sort while the machine may run.
+func (rc *rangeCollector) sortAside() {
+	p := stepperOf(rc.view)
+	rc.view.Aside(func() { rc.sort(&p) })
 }
 
 // sort puts the keys in order, in steps of p, and drops those that are not worth keeping.
@@ -121,7 +127,7 @@ func (rc *rangeCollector) sort(p *stepper) {
 // finish turns the collected keys into the result.
 func (rc *rangeCollector) finish(p *stepper) {
 	if rc.order != nil && rc.view.Aside != nil && len(rc.res.KVs) > p.bounds.StepKeys {
-		rc.view.Aside(func() { rc.sort(&stepper{}) })
+		rc.sortAside()
 	} else {
 		rc.sort(p)
 	}

@@ -86,10 +86,12 @@ const copiedAtOnce = 1024
 // grown returns a copy of a long list, with room for n more elements. slices.Grow copies in one piece, which the
 // runtime cannot interrupt. While the garbage collector runs, that takes 0.2 s for a million pointers. If the collector
 // has to stop all goroutines meanwhile, they all wait for it.
-func grown[T any](list []T, n int) []T {
-	longer := make([]T, 0, len(list)+n)
+func grown[T any](v View, list []T, n int) []T {
+	longer, p := make([]T, 0, len(list)+n), stepperOf(v)
 	for piece := range slices.Chunk(list, copiedAtOnce) {
 		longer = append(longer, piece...)
+		p.keys += len(piece)
+		p.yieldIfDue()
 	}
 	return longer
 }

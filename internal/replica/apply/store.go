@@ -6,6 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/snapshot"
 	"github.com/okapi-kv/okapi/internal/vfs"
@@ -112,9 +113,11 @@ func (s *Store) ReadTree(seq uint64, zxid int64, fn func(v state.View)) bool {
 
 // reader is an open read. It holds the lock.
 type reader struct {
-	store  *Store
-	seq    uint64
-	pinned bool
+	store   *Store
+	seq     uint64
+	pinned  bool
+	isAside bool // it has released the lock for some work
+	breaks  clock.Breaks
 	// letApplierIn and runAside are the methods yield and aside, for the view.
 	letApplierIn func()
 	runAside     func(work func())
@@ -145,12 +148,20 @@ func (r *reader) aside(work func()) {
 		r.store.pin(r.seq)
 	}
 	r.store.mu.RUnlock()
+	r.isAside = true
 	work()
+	r.isAside = false
 	r.store.mu.RLock()
 }
 
-// yield lets the applier run.
-func (r *reader) yield() { r.aside(func() {}) }
+// yield lets the applier run, and now and then all other goroutines.
+func (r *reader) yield() {
+	if r.isAside {
+		r.breaks.MaybeTake()
+		return
+	}
+	r.aside(r.breaks.MaybeTake)
+}
 
 // ReadHistory is Read for old versions. None is freed until fn returns, even if keys are compacted meanwhile.
 func (s *Store) ReadHistory(fn func(v state.View)) {
