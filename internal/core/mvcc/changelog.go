@@ -54,6 +54,18 @@ func (l *changeLog[R]) push(v *Version[R], before int64, toggles bool) {
 	l.end++
 }
 
+// pushToggles adds up to n entries that create or delete their keys: as many as fit into the newest chunk. It returns
+// their slots, which the caller must fill.
+func (l *changeLog[R]) pushToggles(n int) []*Version[R] {
+	c, from := l.chunks[l.end/chunkEntries], l.end%chunkEntries
+	to := min(from+n, chunkEntries)
+	for at := from; at < to; at = (at/64 + 1) * 64 {
+		c.toggles[at/64] |= (1<<min(to-at, 64) - 1) << (at % 64)
+	}
+	l.end, l.toggled = l.end+to-from, l.toggled+to-from
+	return c.entries[from:to]
+}
+
 // full returns whether the next entry needs another chunk.
 func (l *changeLog[R]) full() bool { return l.end == len(l.chunks)*chunkEntries }
 

@@ -45,6 +45,7 @@ type tombstone[R any] struct {
 	size    int64 // of its predecessor
 	amount  int64 // see sums.amount
 	number  keyNumber
+	listed  bool // it goes into a list of skips
 	late    bool
 }
 
@@ -73,7 +74,7 @@ func (t *Tombstones[R]) Add(live []*Version[R]) {
 		d := &t.list[from+i]
 		d.version = t.maker.version(old.key, old, *new(R))
 		d.version.setStamp(0, 0, true)
-		d.size = size(old.key, &old.Record)
+		d.size, d.listed = size(old.key, &old.Record), d.version.ordinal() == 0
 		d.amount = d.size + size(old.key, &d.version.Record)
 	}
 	for i := from; i < len(t.list); i++ {
@@ -104,25 +105,45 @@ func (t *Tombstones[R]) Link(from, to int, seq uint64, rev int64, author uint32)
 		Settle(s, other.Len())
 	}
 	s.keys.late, t.linked = t, to
-	for i := range run {
-		v := run[i].version
-		v.stamp, v.Rev, v.by = v.stamp|(seq+uint64(i))<<seqShift, rev, author<<1
-	}
-	for i := range run {
-		d := &run[i]
-		if last := len(t.chunks) - 1; s.log.full() && last >= 0 {
-			s.log.extend(t.chunks[last], s.sums.freeable)
-			t.chunks[last], t.chunks = nil, t.chunks[:last]
+	for done := 0; done < len(run); {
+		if s.log.full() {
+			s.log.extend(t.takeChunk(), s.sums.freeable)
 		}
-		s.log.push(d.version, s.sums.freeable, true)
-		s.keys.skipLists.add(d.version)
-		s.sums.freeable += d.amount
-		s.sums.live -= d.size
-		d.late = true
+		slots := s.log.pushToggles(len(run) - done)
+		t.stamp(run[done:done+len(slots)], slots, seq+uint64(done), rev, author)
+		done += len(slots)
 	}
 	s.sums.liveKeys -= len(run)
 	clearLive(&s.keys.index, run)
 	s.seq, s.rev, s.changing = seq+uint64(len(run))-1, rev, false
+}
+
+// takeChunk returns an empty chunk for the log.
+func (t *Tombstones[R]) takeChunk() (c *chunk[R]) {
+	last := len(t.chunks) - 1
+	if last < 0 {
+		return new(chunk[R])
+	}
+	c, t.chunks[last], t.chunks = t.chunks[last], nil, t.chunks[:last]
+	return c
+}
+
+// stamp completes tombstones, stores them in slots of the log, and adds them to the sums of bytes. Most of the time of
+// Link is spent in its loop.
+func (t *Tombstones[R]) stamp(run []tombstone[R], slots []*Version[R], seq uint64, rev int64, author uint32) {
+	var size, amount int64
+	for i := range run {
+		d := &run[i]
+		v := d.version
+		v.stamp, v.Rev, v.by = v.stamp|(seq+uint64(i))<<seqShift, rev, author<<1
+		slots[i], d.late = v, true
+		size, amount = size+d.size, amount+d.amount
+		if d.listed {
+			t.space.keys.skipLists.add(v)
+		}
+	}
+	t.space.sums.live -= size
+	t.space.sums.freeable += amount
 }
 
 // lateOf returns the late tombstone of a key, or nil.
