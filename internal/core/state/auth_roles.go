@@ -57,8 +57,8 @@ type rights struct {
 	user    *User
 	root    bool
 	steps   *stepper // divides the walk through the keys of a lease into steps
-	// ofCommand says that the applier asks. A reader must leave no clearance: it may not write, and the keys and roles
-	// can change between its steps.
+	// ofCommand says that the applier asks. A reader must write nothing to the machine, not even a clearance: keys and
+	// roles can change between its steps.
 	ofCommand bool
 }
 
@@ -190,8 +190,11 @@ func (r *rights) txn(t *command.Txn) Code {
 // edit checks each key that an Edit names.
 func (r *rights) edit(e *command.Edit) Code {
 	for i := range e.Items {
-		if code := r.item(&e.Items[i]); code != OK {
+		switch code := r.item(&e.Items[i]); {
+		case code != OK && r.ofCommand:
 			return refuseItem(r.machine, i, code)
+		case code != OK:
+			return code
 		}
 		r.steps.step(0)
 	}

@@ -327,6 +327,15 @@ func TestReaderLeavesNoClearance(t *testing.T) {
 	}
 }
 
+// A reader that checks an edit must not write the reason into the command that is being applied.
+func TestReaderLeavesNoReason(t *testing.T) {
+	s := newGuarded(t)
+	code := Authorize(s.m.View(), new(s.as("tom")), &command.Edit{Items: []command.EditItem{{Name: "zzz"}}})
+	if code != PermissionDenied || s.m.cmd.detail != "" {
+		t.Errorf("the check comes to %v, and leaves the reason %q", code, s.m.cmd.detail)
+	}
+}
+
 // A lease remembers a few users, so that it does not grow with them.
 func TestClearancesHaveABound(t *testing.T) {
 	var list []clearance
