@@ -33,13 +33,13 @@ func DirectTo(conn io.Writer) *Direct {
 	return d
 }
 
-// Write writes as much as the connection takes at once, and returns the number of bytes. That is 0 if the connection
-// has ended, or if its write deadline has passed.
+// Write writes as much as the connection takes at once, up to 64 KiB, and returns the number of bytes. That is 0 if the
+// connection has ended, or if its write deadline has passed.
 func (d *Direct) Write(b []byte) int {
 	if d == nil {
 		return 0
 	}
-	d.b, d.n = b, 0
+	d.b, d.n = b[:min(len(b), rawBytesMax)], 0
 	_ = d.raw.Write(d.write) // writing the rest returns the same error
 	d.b = nil
 	return d.n

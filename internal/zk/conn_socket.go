@@ -206,7 +206,7 @@ func (l *socketConn) serveReader() {
 	if !l.awaitFinish() {
 		return
 	}
-	if half, ok := l.socket.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+	if half, ok := l.socket.(halfCloser); ok && half.CloseWrite() == nil {
 		_ = l.socket.SetReadDeadline(l.srv.clock.Now().Add(lingerTime))
 		_, _ = io.CopyN(io.Discard, l.socket, lingerBytes)
 	}
@@ -437,8 +437,9 @@ func (l *socketConn) flushLocked(most int) {
 	l.changed.Broadcast()
 	if c.phase == phaseFinished && !l.readEnded {
 		l.readEnded = true
-		if tcp, ok := unwrapClear(l.socket).(*ports.Socket); ok {
-			_ = tcp.CloseWrite() // so that the client sees the end before it sends more
+		switch tcp := unwrapClear(l.socket); tcp.(type) {
+		case *ports.Socket, *net.TCPConn:
+			_ = tcp.(halfCloser).CloseWrite() // so that the client sees the end before it sends more
 		}
 		_ = l.socket.SetReadDeadline(time.Unix(1, 0)) // The reader wakes up and goes on to the end.
 	}

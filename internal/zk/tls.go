@@ -51,12 +51,15 @@ func unwrapClear(socket net.Conn) net.Conn {
 	return socket
 }
 
+// halfCloser is a connection that can end its output and go on reading.
+type halfCloser interface{ CloseWrite() error }
+
 // CloseWrite tells the client that nothing more comes.
 func (s *portConn) CloseWrite() error {
 	if s.tls != nil {
 		return s.tls.CloseWrite()
 	}
-	if half, ok := s.Conn.(interface{ CloseWrite() error }); ok {
+	if half, ok := s.Conn.(halfCloser); ok {
 		return half.CloseWrite()
 	}
 	return errors.ErrUnsupported
