@@ -42,6 +42,21 @@ func TestKeyOf(t *testing.T) {
 	}
 }
 
+// A slow write that fails in a handler has no answer. It is logged too.
+func TestSlowFailureIsLogged(t *testing.T) {
+	var log lockedLog
+	metrics := telemetry.NewMetrics(telemetry.Labels{})
+	metrics.Traffic.LogSlow(-1, slog.New(slog.NewTextHandler(&log, nil)), time.Now)
+	s := serve(t, func(o *Options) { o.Metrics = metrics })
+	future := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: []byte("k"), Revision: 1000}}}
+	if _, err := s.kv.Txn(t.Context(), &pb.TxnRequest{Success: []*pb.RequestOp{future}}); err == nil {
+		t.Fatal("a revision of the future is read")
+	}
+	if got := log.text(); !regexp.MustCompile("method=Txn key=k .*answer_bytes=0 ").MatchString(got) {
+		t.Errorf("the log has %q", got)
+	}
+}
+
 // Slow calls are logged, however they were served: with their key, and without values.
 func TestSlowCallsAreLogged(t *testing.T) {
 	var log lockedLog

@@ -80,7 +80,11 @@ func (k *kvServer) service(etcds grpc.ServiceDesc) *grpc.ServiceDesc {
 func (k *kvServer) serve(ctx context.Context, r proto.Message) (any, error) {
 	ranged, ok := r.(*pb.RangeRequest)
 	if !ok {
-		return k.write(ctx, r)
+		a, err := k.write(ctx, r)
+		if err != nil {
+			return nil, err // not a nil *answer, which would pass for an answer
+		}
+		return a, nil
 	}
 	one, err := k.rangeOf(ctx, ranged)
 	if err != nil {

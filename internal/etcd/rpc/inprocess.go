@@ -39,11 +39,11 @@ func (l *Local) Invoke(ctx context.Context, path string, args, reply any, _ ...g
 	var answer []byte
 	done := make(chan struct{})
 	if why := s.runLocal(func() {
-		defer close(done)
 		var out any
 		if out, err = m.unary.Handler(m.service, incomingContext(ctx), func(into any) error { return s.decode(request, into) }, s.opts.Unary); err == nil {
 			answer, err = s.answerLocal(ctx, out)
 		}
+		close(done) // not deferred: after a panic, the caller would see a success before the process ends
 	}); why != nil {
 		return why
 	}
@@ -65,11 +65,11 @@ func (l *Local) NewStream(ctx context.Context, d *grpc.StreamDesc, path string, 
 		requests: make(chan []byte), sendClosed: make(chan struct{}), answers: make(chan []byte), ended: make(chan struct{}),
 	}
 	if why := l.server.runLocal(func() {
-		defer close(st.ended)
 		st.err = io.EOF
 		if why := statusOf(l.server.runStream(m, localHandler{st})); why != nil {
 			st.err = why.Err()
 		}
+		close(st.ended) // not deferred, as in Invoke
 	}); why != nil {
 		return nil, why
 	}
