@@ -14,8 +14,6 @@ import (
 //
 // Only speed depends on it. A member without a preparation applies the command more slowly, to the same state. So
 // whatever goes wrong here, the command is proposed: when a queue is full, a frame is lost, or a member is too old.
-//
-// A held command has its number, its waiter and its part of the budget. So it ends like one in the Node's queue.
 type deletions struct {
 	r *Replica
 	// held has the commands that wait for runHeld. When it is full, a command is proposed at once.
@@ -30,9 +28,12 @@ type deletions struct {
 
 // heldCommand is a command that may delete many keys.
 type heldCommand struct {
-	consensus.EncodedCommand
+	caller  command.Caller
+	command command.Command
+	// release lets the command go on. It does not block.
+	release func()
 	since time.Time
-	// ended is closed when the command has an outcome. It is nil if no caller waits.
+	// ended is closed when the caller has an outcome or has given up. It is nil if no caller waits.
 	ended <-chan struct{}
 }
 
@@ -45,7 +46,7 @@ type prepareFrame struct {
 const (
 	// deletionsQueued is the capacity of each queue.
 	deletionsQueued = 32
-	// heldMax is how long a command may wait behind other large deletions. After that it is proposed unprepared.
+	// heldMax is how long a command may have waited behind other large deletions, and still be prepared.
 	heldMax = 2 * time.Second
 	// preparedKept is how long a member keeps a preparation that no command uses.
 	preparedKept = 10 * time.Second
@@ -60,7 +61,7 @@ func newDeletions(r *Replica) *deletions {
 	}
 }
 
-// mayBeLarge reports whether a submitted command should be held. Only those of etcd's API are: the others must stay in
+// mayBeLarge reports whether a command should be held. Only those of etcd's API are: the others must stay in
 // the order in which they were submitted.
 func (d *deletions) mayBeLarge(from command.Protocol, c command.Command) (large bool) {
 	if from != command.Etcd {
@@ -77,19 +78,34 @@ func (d *deletions) hasLargeRange(c command.Command) (large bool) {
 	return large
 }
 
-// hold takes a command, and proposes it later. It returns false if too many are held. It does not block.
-func (d *deletions) hold(c consensus.EncodedCommand, ended <-chan struct{}) bool {
+// awaitPrepared waits until a command is prepared. If the caller gives up, the command goes on at once: it must not
+// come behind what the caller does next. ended is as in heldCommand.
+func (d *deletions) awaitPrepared(ctx context.Context, caller command.Caller, c command.Command, ended <-chan struct{}) {
+	released := make(chan struct{})
+	if !d.hold(heldCommand{caller: caller, command: c, release: func() { close(released) }, ended: ended}) {
+		return
+	}
 	select {
-	case d.held <- heldCommand{c, d.r.opts.Clock.Now(), ended}:
-		return true
-	default:
-		return false
+	case <-released:
+	case <-ctx.Done():
+	case <-d.r.stopped:
 	}
 }
 
 // holdExpiry is consensus.Options.HoldExpiry.
 func (d *deletions) holdExpiry(lease int64, c consensus.EncodedCommand) bool {
-	return d.r.store.MayBeLargeLease(lease) && d.hold(c, nil)
+	return d.r.store.MayBeLargeLease(lease) && d.hold(heldCommand{command: &command.Expire{ID: lease}, release: func() { d.r.proposals.put(c) }})
+}
+
+// hold takes a command, and releases it later. It returns false if too many are held. It does not block.
+func (d *deletions) hold(c heldCommand) bool {
+	c.since = d.r.opts.Clock.Now()
+	select {
+	case d.held <- c:
+		return true
+	default:
+		return false
+	}
 }
 
 // receive takes an ask or an answer. It does not block.
@@ -104,7 +120,7 @@ func (d *deletions) receive(f prepareFrame) {
 	}
 }
 
-// runHeld proposes the held commands, one after the other.
+// runHeld releases the held commands, one after the other.
 func (d *deletions) runHeld(ctx context.Context) error {
 	for {
 		select {
@@ -115,7 +131,7 @@ func (d *deletions) runHeld(ctx context.Context) error {
 			if isLarge {
 				d.askAll(ctx, deletion)
 			}
-			d.r.proposals.put(c.EncodedCommand)
+			c.release()
 			if isLarge && c.ended != nil {
 				d.awaitEnd(ctx, c.ended)
 			}
@@ -126,11 +142,15 @@ func (d *deletions) runHeld(ctx context.Context) error {
 // deletionOf returns what to prepare for a command. It returns false if that is nothing: for example, the caller may
 // not delete these keys, or an earlier command has deleted them.
 func (d *deletions) deletionOf(c *heldCommand) (deletion state.Deletion, isLarge bool) {
-	var p command.Proposal
-	if d.r.opts.Clock.Now().Sub(c.since) > heldMax || command.DecodeProposal(c.Encoded, &p) != nil {
+	select {
+	case <-c.ended:
+		return deletion, false
+	default:
+	}
+	if d.r.opts.Clock.Now().Sub(c.since) > heldMax {
 		return deletion, false
 	}
-	d.r.store.Read(func(v state.View) { deletion, isLarge = state.LargeDeletion(v, &p.Caller, p.Command) })
+	d.r.store.Read(func(v state.View) { deletion, isLarge = state.LargeDeletion(v, &c.caller, c.command) })
 	return deletion, isLarge && len(deletion.Key)+len(deletion.End) <= askKeysMax
 }
 

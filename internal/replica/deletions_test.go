@@ -212,10 +212,36 @@ func TestStopWhileDeletionIsHeld(t *testing.T) {
 		m.stop()
 		<-m.stopped
 	}
-	if _, err := m.Propose(context.Background(), etcdClient, &command.LeaseRevoke{ID: 7}); err != command.Unknown && err != nil {
-		t.Errorf("outcome: %v, want that it is unknown, or done", err)
+	if _, err := m.Propose(context.Background(), etcdClient, &command.LeaseRevoke{ID: 7}); err != command.Stopped {
+		t.Errorf("outcome: %v, want %v", err, command.Stopped)
 	}
 	if !m.budget.TryAcquire(m.opts.BudgetBytes) {
 		t.Error("the command has kept its part of the budget")
+	}
+}
+
+// A deletion whose caller gives up goes to the log at once, so that it does not remove what the caller writes next.
+func TestAbandonedDeletionKeepsItsPlace(t *testing.T) {
+	defer goleak.VerifyNone(t)
+	d, stop := newDeleting(t)
+	defer stop()
+	d.fill(largeKeys, 1000)
+	m, all := d.member(2), &command.DeleteRange{Key: "k", End: "l"}
+	if err := m.TrySubmit(etcdClient, all, func(state.Result, error) {}); err != command.Overloaded {
+		t.Fatalf("a large deletion that cannot wait comes to %v, want %v", err, command.Overloaded)
+	}
+	ctx, giveUp := context.WithCancel(t.Context())
+	written := make(chan struct{})
+	defer close(written)
+	d.onAsk = func() {
+		giveUp()
+		<-written
+	}
+	_, _ = m.Propose(ctx, etcdClient, all) // It times out, or is just done.
+	d.do(2, etcdClient, &command.Put{Key: "k-new"})
+	var left state.RangeResult
+	m.Store().Read(func(v state.View) { v.Range(&command.Caller{}, &command.Range{Key: "k", End: "l"}, &left) })
+	if left.Count != 1 {
+		t.Errorf("%d keys are there after the put, want only its own", left.Count)
 	}
 }

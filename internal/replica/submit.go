@@ -18,8 +18,6 @@ const DefaultBudgetBytes = 256 << 20
 // Results come in the order of the log, one after the other. Only the result of a membership change comes later: when
 // the members that leave are not needed any more.
 //
-// A command of etcd's API that deletes many keys may go to the log after commands that are submitted later.
-//
 // The caller limits how many commands it has pending.
 func (r *Replica) Submit(caller command.Caller, cmd command.Command, done func(state.Result, error)) error {
 	p := command.Proposal{ID: command.ID{Member: r.opts.ID}, Caller: caller, Command: cmd}
@@ -39,10 +37,6 @@ func (r *Replica) Submit(caller command.Caller, cmd command.Command, done func(s
 	if r.opts.OnSubmit != nil {
 		done = r.opts.OnSubmit(caller, cmd, done)
 	}
-	var ended <-chan struct{}
-	if r.deletions.mayBeLarge(caller.Protocol, cmd) {
-		done, ended = signalEnd(done)
-	}
 	p.ID.Number = r.waiters.Add(done)
 	select {
 	case <-r.stopped:
@@ -53,23 +47,11 @@ func (r *Replica) Submit(caller command.Caller, cmd command.Command, done func(s
 		return nil
 	default:
 	}
-	c := consensus.EncodedCommand{
+	r.proposals.put(consensus.EncodedCommand{
 		Number: p.ID.Number, Encoded: command.AppendProposal(make([]byte, 0, size), &p),
 		Grows: grows, Change: cmd.Kind() == command.KindChangeMembers,
-	}
-	if ended == nil || !r.deletions.hold(c, ended) {
-		r.proposals.put(c)
-	}
+	})
 	return nil
-}
-
-// signalEnd returns a function to call in place of done, and a channel that it closes.
-func signalEnd(done func(state.Result, error)) (func(state.Result, error), <-chan struct{}) {
-	ended := make(chan struct{})
-	return func(res state.Result, err error) {
-		close(ended)
-		done(res, err)
-	}, ended
 }
 
 // refuse tells Options.OnSubmit of a refused command, and returns the error.
@@ -80,10 +62,11 @@ func (r *Replica) refuse(caller command.Caller, cmd command.Command, why error) 
 	return why
 }
 
-// TrySubmit is Submit within the budget of pending commands. It returns command.Overloaded while that is used up.
+// TrySubmit is Submit within the budget of pending commands. It returns command.Overloaded for a command that has to
+// wait, and so needs Propose: while the budget is used up, or if the command deletes many keys.
 func (r *Replica) TrySubmit(caller command.Caller, cmd command.Command, done func(state.Result, error)) error {
 	size := r.cost(caller, cmd)
-	if !r.budget.TryAcquire(size) {
+	if r.deletions.mayBeLarge(caller.Protocol, cmd) || !r.budget.TryAcquire(size) {
 		return command.Overloaded
 	}
 	return r.submitPaid(caller, cmd, size, done)
@@ -111,7 +94,7 @@ func (r *Replica) submitPaid(caller command.Caller, cmd command.Command, size in
 }
 
 // Propose submits a command and waits for its result. If the budget of pending commands is used up, it first waits for
-// that. The error is a command.Outcome.
+// that. A command that deletes many keys also waits until the members have prepared it. The error is a command.Outcome.
 func (r *Replica) Propose(ctx context.Context, caller command.Caller, cmd command.Command) (state.Result, error) {
 	type outcome struct {
 		result state.Result
@@ -121,6 +104,11 @@ func (r *Replica) Propose(ctx context.Context, caller command.Caller, cmd comman
 	if err := r.budget.Acquire(ctx, size); err != nil {
 		r.opts.Metrics.ProposalsFailed.Inc()
 		return state.Result{}, command.Overloaded
+	}
+	if r.deletions.mayBeLarge(caller.Protocol, cmd) {
+		ended := make(chan struct{})
+		defer close(ended)
+		r.deletions.awaitPrepared(ctx, caller, cmd, ended)
 	}
 	done := make(chan outcome, 1)
 	if err := r.submitPaid(caller, cmd, size, func(res state.Result, err error) { done <- outcome{res, err} }); err != nil {
