@@ -61,6 +61,7 @@ func waitRows() []waitRow {
 		{"one page of 500 of N keys", (*crowd).fill, (*crowd).page},
 		{"delete range of N keys", (*crowd).fill, (*crowd).deleteAll},
 		{"delete range of N keys that have a lease", (*crowd).fillLease, (*crowd).deleteLeased},
+		{"delete range of N keys that are watched", (*crowd).fill, (*crowd).deleteWatched},
 		{"revoked lease with N keys", (*crowd).fillLease, (*crowd).revoke},
 		{"oldest revision of a key with N versions", (*crowd).rewrite, (*crowd).oldest},
 	}
@@ -516,6 +517,25 @@ func (x *crowd) deleteAll() {
 		x.t.Fatalf("%d keys were deleted, want %d", answer.Deleted, x.n)
 	}
 	x.filled = false
+}
+
+// deleteWatched deletes the N keys, and waits until a watch has their events.
+func (x *crowd) deleteWatched() {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var received answerBytes
+	stream, err := etcdserverpb.NewWatchClient(x.dial()).Watch(ctx, grpc.ForceCodec(&received), grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	x.must(err)
+	r := &etcdserverpb.WatchCreateRequest{Key: allKeys().Key, RangeEnd: allKeys().RangeEnd}
+	x.must(stream.Send(&etcdserverpb.WatchRequest{RequestUnion: &etcdserverpb.WatchRequest_CreateRequest{CreateRequest: r}}))
+	_, err = stream.Recv()
+	x.must(err)
+	x.deleteAll()
+	_, err = stream.Recv()
+	x.must(err)
+	if received.bytes < x.n*len(key(0)) {
+		x.t.Fatalf("the events of %d keys have only %d bytes", x.n, received.bytes)
+	}
 }
 
 const (

@@ -194,7 +194,7 @@ func (e *directCall) refused(err error) bool {
 	return err != nil
 }
 
-// propose gives a command to the replica. It returns false if too many commands are pending.
+// propose gives a command to the replica. It returns false if the command has to wait.
 func (e *directCall) propose(cmd command.Command) bool {
 	if err := e.server.kv.checkSize(e.request, cmd); err != nil {
 		e.server.kv.audit.note(e.who, e.request, err)

@@ -237,7 +237,8 @@ func (s *watchSender) read() error {
 	}
 	var err error
 	var revision, floor int64
-	before := first.cursor
+	var breaks clock.Breaks
+	before, bounds := first.cursor, watch.Bounds{Changes: batchChanges, Entries: batchEntries}
 	for again := true; again && err == nil; again = s.reader.InRevision() {
 		s.server.replica.Read(func(v state.View) {
 			s.log.open(v)
@@ -245,8 +246,12 @@ func (s *watchSender) read() error {
 			if behind {
 				s.log.to = max(to, revision)
 			}
-			s.changes, err = s.reader.Read(&first.cursor, &s.log, watch.Bounds{Changes: batchChanges, Entries: batchEntries}, s.changes)
+			s.changes, err = s.reader.Read(&first.cursor, &s.log, bounds, s.changes)
 		})
+		if s.reader.InRevision() {
+			s.changes = s.reader.BetweenReads(&first.cursor, bounds, s.changes)
+			breaks.MaybeTake()
+		}
 	}
 	to = max(to, s.log.to)
 	if !behind {
@@ -286,15 +291,15 @@ func (s *watchSender) reset() {
 	s.log = watchLog{}
 	clear(s.batch.watches)
 	s.batch.watches = s.batch.watches[:0]
-	clear(s.changes)
-	clear(s.pieces)
-	s.changes, s.pieces = s.changes[:0], s.pieces[:0]
 	if cap(s.changes) > keptChanges {
 		s.changes = nil
 	}
 	if cap(s.pieces) > keptChanges {
 		s.pieces = nil
 	}
+	clear(s.changes)
+	clear(s.pieces)
+	s.changes, s.pieces = s.changes[:0], s.pieces[:0]
 }
 
 // expireAll ends the watches of the batch, because their next revision is below the floor now.
@@ -431,11 +436,7 @@ func (s *watchSender) send(w *watcher, revision int64) error {
 		if !rpc.TryReserveNext(s.client.Context(), size) {
 			n, size = nextResponse(rest, rpc.SmallBytes-watchHeadBytesMax)
 		}
-		s.pieces = s.pieces[:0]
-		for i := range rest[:n] {
-			b, _ := s.server.events.encode(&rest[i])
-			s.pieces = append(s.pieces, b)
-		}
+		s.encodeLarge(rest[:n])
 		at := revision
 		if at == 0 {
 			at = rest[n-1].Revision
@@ -447,6 +448,18 @@ func (s *watchSender) send(w *watcher, revision int64) error {
 		rest = rest[n:]
 	}
 	return nil
+}
+
+// encodeLarge encodes any number of changes into s.pieces.
+func (s *watchSender) encodeLarge(changes []change) {
+	var breaks clock.Breaks
+	s.pieces = slices.Grow(s.pieces[:0], len(changes))
+	for i := range changes {
+		b, _ := s.server.events.encode(&changes[i])
+		if s.pieces = append(s.pieces, b); len(s.pieces)%batchChanges == 0 {
+			breaks.MaybeTake()
+		}
+	}
 }
 
 // watchHeadBytesMax is above the size of what appendWatchHead appends.

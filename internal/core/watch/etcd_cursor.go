@@ -2,6 +2,7 @@ package watch
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/okapi-kv/okapi/internal/invariant"
 )
@@ -120,12 +121,15 @@ type Bounds struct {
 // # Invariant
 //
 // All changes of one revision are returned by one Read, in the order in which the command first changed their keys. A
-// revision can be larger than one Read may process. Then InRevision is true, and the next Read continues there.
+// revision can be larger than one Read may process. Then InRevision is true, and the next Read continues there. An
+// owner that holds a lock for the log calls BetweenReads without it, and may get the changes from that.
 type Reader[V any] struct {
 	revision int64 // the revision that is being read; 0 if there is none
 	after    uint64
-	touched  map[string]int // key to its index in net, for the revision that is being read; the map is reused
-	net      []netChange[V]
+	// next is the revision after a large one that has been read completely, and is not returned yet; otherwise 0.
+	next    int64
+	touched map[string]int // key to its index in net, for the revision that is being read; the map is reused
+	net     []netChange[V]
 }
 
 // keptScratch is the size of a revision, in changes, up to which a reader keeps its buffers.
@@ -147,7 +151,7 @@ func (r *Reader[V]) InRevision() bool { return r.revision != 0 }
 
 // Reset drops a revision that has been read in part.
 func (r *Reader[V]) Reset() {
-	r.revision, r.after = 0, 0
+	r.revision, r.after, r.next = 0, 0, 0
 	if len(r.net) > keptScratch {
 		r.net, r.touched = nil, nil
 		return
@@ -166,6 +170,9 @@ func (r *Reader[V]) Read(c *Cursor, log Log[V], b Bounds, out []Change[V]) ([]Ch
 		r.Reset()
 		return out, ErrCompacted
 	}
+	if r.next != 0 {
+		return r.BetweenReads(c, b, out), nil
+	}
 	head := log.Head()
 	if c.next > head {
 		return out, nil
@@ -173,6 +180,9 @@ func (r *Reader[V]) Read(c *Cursor, log Log[V], b Bounds, out []Change[V]) ([]Ch
 	full, seen, stopped := len(out)+b.Changes, 0, false
 	log.Changes(c.next, r.after, func(e *Entry[V]) bool {
 		if e.Revision != r.revision {
+			if stopped = r.leaveLarge(b, e.Revision); stopped {
+				return false
+			}
 			out = r.flush(c, out)
 			c.next = e.Revision
 			if seen >= b.Entries || len(out) >= full {
@@ -192,11 +202,38 @@ func (r *Reader[V]) Read(c *Cursor, log Log[V], b Bounds, out []Change[V]) ([]Ch
 		}
 		return true
 	})
-	if !stopped {
+	if !stopped && !r.leaveLarge(b, head+1) {
 		out = r.flush(c, out)
 		c.next = head + 1
 	}
 	return out, nil
+}
+
+// leaveLarge leaves a revision that has been read completely to BetweenReads, if it is large. next is the revision
+// after it.
+func (r *Reader[V]) leaveLarge(b Bounds, next int64) bool {
+	if len(r.net) > max(keptScratch, b.Entries) {
+		r.next = next
+	}
+	return r.next != 0
+}
+
+// BetweenReads does the long work for a large revision, which needs no log. If the revision has been read completely,
+// it appends its changes to out and moves c forward. Otherwise it makes room for the next Read. If it is not called,
+// Read does the same.
+func (r *Reader[V]) BetweenReads(c *Cursor, b Bounds, out []Change[V]) []Change[V] {
+	if r.next != 0 {
+		c.next = r.next
+		return r.flush(c, slices.Grow(out, len(r.net)))
+	}
+	if len(r.net) >= keptScratch && cap(r.net)-len(r.net) < b.Entries {
+		longer := make([]netChange[V], 0, 2*len(r.net)+b.Entries)
+		for piece := range slices.Chunk(r.net, keptScratch) { // The runtime cannot interrupt a single long copy.
+			longer = append(longer, piece...)
+		}
+		r.net = longer
+	}
+	return out
 }
 
 // note adds an entry to the net changes of the revision that is being read.

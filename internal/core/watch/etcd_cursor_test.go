@@ -289,6 +289,37 @@ func TestBigRevision(t *testing.T) {
 	}
 }
 
+// TestLargeRevisionsInSteps reads large revisions before and after a small one. With BetweenReads, no Read has to
+// return a large one.
+func TestLargeRevisionsInSteps(t *testing.T) {
+	l := &fakeLog{head: 1}
+	for _, size := range []int{3 * keptScratch, 1, keptScratch + 1} {
+		var ops []op
+		for i := range size {
+			ops = append(ops, op{fmt.Sprintf("%04d", i), "1"})
+		}
+		l.commit(ops...)
+	}
+	want, end, _ := readAll(NewCursor(everything, 2, 0), l)
+	for _, between := range []bool{false, true} {
+		var r Reader[version]
+		var got []Change[version]
+		c, b := NewCursor(everything, 2, 0), Bounds{100, 100}
+		for c.Next() <= l.head {
+			had := len(got)
+			if got, _ = r.Read(&c, l, b, got); between && len(got)-had > b.Changes {
+				t.Errorf("one Read returns %d changes", len(got)-had)
+			}
+			if between {
+				got = r.BetweenReads(&c, b, got)
+			}
+		}
+		if !slices.Equal(got, want) || c != end || r.InRevision() {
+			t.Errorf("with BetweenReads: %v: %d changes up to %d, want %d up to %d", between, len(got), c.Next(), len(want), end.Next())
+		}
+	}
+}
+
 // spaceLog is a Log on a space of package mvcc.
 type spaceLog struct {
 	space *mvcc.Space[version]
