@@ -13,6 +13,9 @@ var facts = []fact{
 	{"console.md", "Only a page at the client URL of a member may use `/okapi/` and `/console/`, whatever `--cors` says.", "internal/etcd.TestConsoleOrigins"},
 	{"console.md", "passes on only requests with the random key", "internal/console.TestRelayNeedsKey"},
 
+	// Large deletions.
+	{"performance.md", "a deletion of 10,000 plain keys or more", "internal/core/state.largeKeys == 10_000"},
+
 	// Services over HTTP and DNS.
 	{"services.md", "2s to 24h", "internal/admin.instanceTTLMin == 2 * time.Second; internal/admin.instanceTTLMax == 24 * time.Hour"},
 	{"services.md", "| `weight` | 1 to 10000 | 100 |", "internal/services.weightMax == 10_000; internal/services.WeightNormal == 100"},
