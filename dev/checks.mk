@@ -13,7 +13,7 @@ KEYS ?= 200000
 # How often okapi and its peers take turns in a comparison, and a file for the figures.
 ROUNDS ?= 5
 JSON   ?=
-# Fewer rounds for the rows about a million keys or more; 0 for as many as the others have.
+# The most rounds for the rows about a million keys or more; 0 means ROUNDS.
 LARGE_ROUNDS ?= 0
 # How long robustness goes on, and how long history-undo writes.
 MINUTES ?= 10
@@ -199,13 +199,13 @@ COMPARE = -compare.rounds=$(ROUNDS) -compare.large=$(LARGE_ROUNDS) -compare.rows
 bench-compare: ## the same requests to okapi, etcd and ZooKeeper, ROUNDS times in turn; ROWS='^etcd: put' for some
 	OKAPI_BENCH=1 dev/run-tests TestCompare ./bench -- $(COMPARE)
 
-targets: ## the rows of bench-compare that have a target, and whether it holds; it does not fail for that
+targets: ## the rows of bench-compare that have a target, and whether each is met; a missed target is no failure
 	OKAPI_BENCH=1 dev/run-tests TestGoals ./bench -- $(COMPARE)
 
 speed: ## rates and server CPU a request beside etcd and ZooKeeper, against their limits
 	OKAPI_BENCH=1 dev/run-tests TestSpeedLimits ./bench -- -compare.rounds=$(ROUNDS) $(if $(JSON),-compare.json=$(abspath $(JSON)))
 
-cores: ## what stays on one processor: the time of each single goroutine for a request, with GOMAXPROCS 1, 2 and 16
+cores: ## processor time a request in each stage that has only one goroutine, with GOMAXPROCS 1, 2 and 16
 	OKAPI_BENCH=1 dev/run-tests TestSerialStages ./bench
 
 core-speed: ## benchmarks against their limits, and the memory of a million keys
