@@ -10,8 +10,8 @@ import (
 )
 
 // restarts is a row about members with a million keys: their memory under load, how long they need to answer after all
-// were killed, and their memory under load then. Only round 0 comes before any restart, so all rounds repeat its
-// figure.
+// were killed, and their memory under load then. Only round 0 comes before any restart. So all rounds report the memory
+// of round 0 as the first figure.
 func restarts() row {
 	q := requests{name: "restart", total: 100_000, change: aMillion}
 	before := map[*contestant]float64{}

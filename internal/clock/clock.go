@@ -28,9 +28,9 @@ type Timer interface {
 	Reset(d time.Duration) bool
 }
 
-// Aligned returns a time to wait of about d, between a half and one and a half of it. The wait ends at a multiple of d
-// on the clock. So timers for regular work fire together if their intervals are multiples of each other. That matters
-// in an idle process, where a wake-up costs far more than such work.
+// Aligned returns a duration between 0.5 and 1.5 times d that ends at a multiple of d on the clock. So timers for
+// regular work fire together if one interval is a multiple of the other. That matters in an idle process, where a
+// wake-up costs far more than such work.
 func Aligned(now time.Time, d time.Duration) time.Duration { return now.Add(d).Round(d).Sub(now) }
 
 // Real is the clock of the operating system. The zero value is ready.

@@ -82,7 +82,7 @@ func (k *kvServer) serve(ctx context.Context, r proto.Message) (any, error) {
 	if !ok {
 		a, err := k.write(ctx, r)
 		if err != nil {
-			return nil, err // not a nil *answer, which would pass for an answer
+			return nil, err // a nil *answer in an interface would not be nil
 		}
 		return a, nil
 	}

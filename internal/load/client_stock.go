@@ -58,8 +58,8 @@ func (l *Load) UseGRPCGo(ctx context.Context) (close func(), err error) {
 	return close, nil
 }
 
-// connect opens the connections, which grpc-go would do for their first calls. If one cannot be opened, its calls say
-// why.
+// connect opens the connections now; grpc-go would wait for their first calls. If a connection cannot be opened, its
+// calls return the error.
 func (s *stock) connect(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, dialTime)
 	defer cancel()

@@ -11,9 +11,9 @@ import (
 
 // Socket is a TCP connection that makes small reads and writes without telling Go's scheduler.
 //
-// Package net announces each call as one that may block. That wakes the runtime's monitor thread, which then looks
-// every 20 µs whether the call has returned, and gives the processor to another thread if it has not. But a socket
-// never blocks: if it is not ready, the goroutine waits in the poller, here as well. See docs/adr/0033.
+// Package net tells the scheduler that each call may block. That wakes the runtime's monitor thread, which checks every
+// 20 µs whether the call has returned. If not, it gives the processor to another thread. But a call on a socket never
+// blocks. If the socket is not ready, the goroutine waits in Go's poller, as with package net. See docs/adr/0033.
 type Socket struct {
 	*net.TCPConn
 	raw           syscall.RawConn
@@ -22,8 +22,8 @@ type Socket struct {
 
 // socketCall is a read or a write under way.
 type socketCall struct {
-	// try makes the system call. It returns false if the socket is not ready. It is made once, so that a call allocates
-	// nothing.
+	// try makes the system call. It returns false if the socket is not ready. The func value is created once, so that a
+	// call allocates nothing.
 	try func(fd uintptr) bool
 
 	mu  sync.Mutex
@@ -32,11 +32,11 @@ type socketCall struct {
 	err error // of the system call
 }
 
-// rawBytesMax is the most that is copied in a call of which the scheduler does not know. The garbage collector cannot
-// stop the thread meanwhile.
+// rawBytesMax limits the bytes of a raw system call. The garbage collector cannot stop a thread during such a call.
 const rawBytesMax = 64 << 10
 
-// NewSocket returns a TCP connection as a Socket. It returns other connections unchanged, and so it does on Windows.
+// NewSocket returns a TCP connection as a Socket. It returns other connections unchanged. On Windows, it returns all
+// connections unchanged.
 func NewSocket(conn net.Conn) net.Conn {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok || !hasSocketCalls {
@@ -88,7 +88,7 @@ func (s *Socket) opError(op string, err error) error {
 	return &net.OpError{Op: op, Net: "tcp", Source: s.LocalAddr(), Addr: s.RemoteAddr(), Err: err}
 }
 
-// run makes the call for b. poll tries it until it is over, and waits for the socket in between.
+// run makes the call for b. poll calls try until it returns true, and waits for the socket in between.
 func (c *socketCall) run(b []byte, poll func(try func(fd uintptr) bool) error) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -107,7 +107,7 @@ func (c *socketCall) read(fd uintptr) bool {
 	return !errors.Is(c.err, syscall.EAGAIN)
 }
 
-// write is try for a write. It is over when all bytes are written.
+// write is try for a write. It returns true when all bytes are written, or after an error other than EAGAIN.
 func (c *socketCall) write(fd uintptr) bool {
 	for c.err = nil; c.n < len(c.b) && c.err == nil; {
 		var n int

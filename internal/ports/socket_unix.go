@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// These are ordinary system calls. Other systems do not promise that raw ones work. The race detector needs ordinary
-// ones to know that a read comes after the write of its bytes.
+// These are ordinary system calls. Systems other than Linux do not promise that raw ones work. The race detector needs
+// ordinary ones to know that a read comes after the write of its bytes.
 
 // hasSocketCalls says that readSocket and writeSocket work.
 const hasSocketCalls = true

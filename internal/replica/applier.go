@@ -58,7 +58,7 @@ func (r *Replica) runApplier(ctx context.Context) error {
 				return err
 			}
 		}
-		clear(jobs) // They would keep the whole tail of the log in memory.
+		clear(jobs) // Finished jobs would keep the whole tail of the log in memory.
 	}
 }
 

@@ -13,16 +13,16 @@ import (
 // and docs/adr/0032.
 //
 // Only speed depends on it. A member without a preparation applies the command more slowly, to the same state. So
-// whatever goes wrong here, the command is proposed: when a queue is full, a frame is lost, or a member is too old.
+// the command is always proposed, even if a queue is full, a frame is lost, or a member runs an older release.
 type deletions struct {
 	r *Replica
 	// held has the commands that wait for runHeld. When it is full, a command is proposed at once.
 	held chan heldCommand
-	// asks has the deletions that wait for runPreparer. When it is full, those of other members are dropped.
-	asks chan prepareFrame
+	// requests has the requests that wait for runPreparer. When it is full, those of other members are dropped.
+	requests chan prepareFrame
 	// answers has the answers that wait for runHeld. When it is full, they are dropped.
 	answers chan prepareFrame
-	// number is that of the last ask. It belongs to runHeld.
+	// number is the Number of the last request. It belongs to runHeld.
 	number uint64
 }
 
@@ -32,36 +32,37 @@ type heldCommand struct {
 	command command.Command
 	// release lets the command go on. It does not block.
 	release func()
-	since time.Time
+	since   time.Time
 	// ended is closed when the caller has an outcome or has given up. It is nil if no caller waits.
 	ended <-chan struct{}
 }
 
-// prepareFrame is an ask or an answer of a member, which may be this one.
+// prepareFrame is a request to prepare, or its answer. The sender may be this member.
 type prepareFrame struct {
 	from uint64
 	consensus.Prepare
 }
 
 const (
-	// deletionsQueued is the capacity of each queue.
-	deletionsQueued = 32
-	// heldMax is how long a command may have waited behind other large deletions, and still be prepared.
-	heldMax = 2 * time.Second
-	// preparedKept is how long a member keeps a preparation that no command uses.
-	preparedKept = 10 * time.Second
-	// askKeysMax limits the two keys of a range that other members are asked to prepare, in bytes.
-	askKeysMax = 16 << 10
+	// deletionQueueMax is the capacity of each queue.
+	deletionQueueMax = 32
+	// heldTimeMax is how long a command may wait behind other large deletions, and still be prepared. It also limits
+	// awaitEnd.
+	heldTimeMax = 2 * time.Second
+	// preparedTimeMax is how long a member keeps a preparation that no command uses.
+	preparedTimeMax = 10 * time.Second
+	// prepareKeyBytesMax limits Key and End of a range together. A range with longer ones is not prepared.
+	prepareKeyBytesMax = 16 << 10
 )
 
 func newDeletions(r *Replica) *deletions {
 	return &deletions{
-		r: r, held: make(chan heldCommand, deletionsQueued), asks: make(chan prepareFrame, deletionsQueued),
-		answers: make(chan prepareFrame, deletionsQueued), number: consensus.FirstCommand(r.opts.Incarnation),
+		r: r, held: make(chan heldCommand, deletionQueueMax), requests: make(chan prepareFrame, deletionQueueMax),
+		answers: make(chan prepareFrame, deletionQueueMax), number: consensus.FirstCommand(r.opts.Incarnation),
 	}
 }
 
-// mayBeLarge reports whether a command should be held. Only those of etcd's API are: the others must stay in
+// mayBeLarge reports whether a command should be held. Only commands of etcd's API are held. All others must stay in
 // the order in which they were submitted.
 func (d *deletions) mayBeLarge(from command.Protocol, c command.Command) (large bool) {
 	if from != command.Etcd {
@@ -79,7 +80,7 @@ func (d *deletions) hasLargeRange(c command.Command) (large bool) {
 }
 
 // awaitPrepared waits until a command is prepared. If the caller gives up, the command goes on at once: it must not
-// come behind what the caller does next. ended is as in heldCommand.
+// enter the log after the caller's next command. ended is as in heldCommand.
 func (d *deletions) awaitPrepared(ctx context.Context, caller command.Caller, c command.Command, ended <-chan struct{}) {
 	released := make(chan struct{})
 	if !d.hold(heldCommand{caller: caller, command: c, release: func() { close(released) }, ended: ended}) {
@@ -108,15 +109,15 @@ func (d *deletions) hold(c heldCommand) bool {
 	}
 }
 
-// receive takes an ask or an answer. It does not block.
+// receive takes a request or an answer. It does not block.
 func (d *deletions) receive(f prepareFrame) {
-	queue := d.asks
+	queue := d.requests
 	if f.Done {
 		queue = d.answers
 	}
 	select {
 	case queue <- f:
-	default: // the member that asks does not wait for ever
+	default: // dropped; the wait for the answer has a time limit
 	}
 }
 
@@ -139,39 +140,39 @@ func (d *deletions) runHeld(ctx context.Context) error {
 	}
 }
 
-// deletionOf returns what to prepare for a command. It returns false if that is nothing: for example, the caller may
-// not delete these keys, or an earlier command has deleted them.
+// deletionOf returns what to prepare for a command. It returns false if there is nothing to prepare. For example, the
+// caller may not delete these keys, or an earlier command has deleted them.
 func (d *deletions) deletionOf(c *heldCommand) (deletion state.Deletion, isLarge bool) {
 	select {
 	case <-c.ended:
 		return deletion, false
 	default:
 	}
-	if d.r.opts.Clock.Now().Sub(c.since) > heldMax {
+	if d.r.opts.Clock.Now().Sub(c.since) > heldTimeMax {
 		return deletion, false
 	}
 	d.r.store.Read(func(v state.View) { deletion, isLarge = state.LargeDeletion(v, &c.caller, c.command) })
-	return deletion, isLarge && len(deletion.Key)+len(deletion.End) <= askKeysMax
+	return deletion, isLarge && len(deletion.Key)+len(deletion.End) <= prepareKeyBytesMax
 }
 
-// askAll has all members prepare a deletion. It waits for this member, and then for the others: at most as long again,
-// and one tick.
+// askAll has all members prepare a deletion. It waits for this member first. Then it waits for the others, at most as
+// long as this member took, plus one tick.
 func (d *deletions) askAll(ctx context.Context, deletion state.Deletion) {
 	r, began := d.r, d.r.opts.Clock.Now()
 	for len(d.answers) > 0 {
-		<-d.answers // too late for an earlier ask
+		<-d.answers // a late answer to an earlier request
 	}
 	d.number++
-	ask := consensus.Prepare{Number: d.number, Deletion: deletion}
+	request := consensus.Prepare{Number: d.number, Deletion: deletion}
 	missing := map[uint64]bool{r.opts.ID: true}
 	for _, m := range r.store.Members().Members {
 		if m.ID != r.opts.ID {
 			missing[m.ID] = true
-			r.transport.SendBulk(m.ID, ask.Encode()) // behind the entries, which may have the keys
+			r.transport.SendBulk(m.ID, request.Encode()) // behind the entries, which may write the keys
 		}
 	}
-	own := d.asks
-	timer := r.opts.Clock.NewTimer(preparedKept) // by then, the first members drop their preparations
+	own := d.requests
+	timer := r.opts.Clock.NewTimer(preparedTimeMax) // by then, the first members drop their preparations
 	defer timer.Stop()
 	for len(missing) > 0 {
 		select {
@@ -179,10 +180,10 @@ func (d *deletions) askAll(ctx context.Context, deletion state.Deletion) {
 			return
 		case <-timer.C():
 			return
-		case own <- prepareFrame{r.opts.ID, ask}:
+		case own <- prepareFrame{r.opts.ID, request}:
 			own = nil
 		case a := <-d.answers:
-			if a.Number != ask.Number {
+			if a.Number != request.Number {
 				continue
 			}
 			if delete(missing, a.from); a.from == r.opts.ID {
@@ -192,9 +193,9 @@ func (d *deletions) askAll(ctx context.Context, deletion state.Deletion) {
 	}
 }
 
-// awaitEnd waits for the outcome of a prepared command, because the next preparation would replace its own.
+// awaitEnd waits for the outcome of a prepared command, because the next preparation would replace that command's.
 func (d *deletions) awaitEnd(ctx context.Context, ended <-chan struct{}) {
-	timer := d.r.opts.Clock.NewTimer(heldMax)
+	timer := d.r.opts.Clock.NewTimer(heldTimeMax)
 	defer timer.Stop()
 	select {
 	case <-ctx.Done():
@@ -206,7 +207,7 @@ func (d *deletions) awaitEnd(ctx context.Context, ended <-chan struct{}) {
 // runPreparer prepares the deletions that members ask for, one after the other, and answers.
 func (d *deletions) runPreparer(ctx context.Context) error {
 	r := d.r
-	unused := r.opts.Clock.NewTimer(preparedKept)
+	unused := r.opts.Clock.NewTimer(preparedTimeMax)
 	unused.Stop()
 	defer unused.Stop()
 	for {
@@ -215,13 +216,13 @@ func (d *deletions) runPreparer(ctx context.Context) error {
 			return nil
 		case <-unused.C():
 			r.store.DropPrepared()
-		case ask := <-d.asks:
-			r.store.Prepare(ask.Deletion)
-			unused.Reset(preparedKept)
-			if answer := (consensus.Prepare{Number: ask.Number, Done: true}); ask.from == r.opts.ID {
-				d.receive(prepareFrame{ask.from, answer})
+		case request := <-d.requests:
+			r.store.Prepare(request.Deletion)
+			unused.Reset(preparedTimeMax)
+			if answer := (consensus.Prepare{Number: request.Number, Done: true}); request.from == r.opts.ID {
+				d.receive(prepareFrame{request.from, answer})
 			} else {
-				r.transport.Send(ask.from, answer.Encode())
+				r.transport.Send(request.from, answer.Encode())
 			}
 		}
 	}

@@ -22,12 +22,12 @@ const largeKeys = 20
 type deleting struct {
 	*cluster
 	mu sync.Mutex
-	// asked counts the asks that members have sent. prepared has the members that had a preparation when they answered.
+	// asked counts the requests to prepare. prepared has the members that had a preparation when they answered.
 	asked    int
 	prepared []uint64
-	// deaf is a member that gets no asks, like one with an older program.
+	// deaf is a member that gets no requests, like one of an older release.
 	deaf uint64
-	// onAsk is called with each ask.
+	// onAsk is called with each request.
 	onAsk func()
 }
 
@@ -42,7 +42,7 @@ func newDeleting(t *testing.T) (d *deleting, stop func()) {
 	return d, stop
 }
 
-// watch notes asks and answers, and returns whether a frame arrives.
+// watch notes requests and answers, and returns whether a frame arrives.
 func (d *deleting) watch(from, to uint64, frame []byte) bool {
 	p, ok := consensus.DecodePrepare(frame)
 	if !ok {

@@ -9,8 +9,8 @@ import (
 // prepareEvery is how many entries apart a member prepares a deletion.
 const prepareEvery = 4
 
-// maybePrepare prepares the end of a lease before some entries, whether it will end or not. Each member does so at
-// other entries and for other leases. So the same command meets fresh preparations, old ones, and none.
+// maybePrepare prepares the end of a lease before some entries, whether it will end or not. Members choose
+// different entries and leases. So the same command is applied with a fresh preparation, an old one, or none.
 func (n *node) maybePrepare(index uint64) {
 	turn := index + n.id
 	if turn%prepareEvery != 0 {

@@ -148,7 +148,7 @@ func (q *memoryQueue) next(returns uint64) (some []connIO) {
 	return some
 }
 
-// runMemory wakes connections that wait for memory, until ctx ends. Its timer stands still while none waits.
+// runMemory wakes connections that wait for memory, until ctx ends. Its timer is stopped while none waits.
 func (s *services) runMemory(ctx context.Context) {
 	timer := s.clock.NewTimer(memoryInterval)
 	defer timer.Stop()

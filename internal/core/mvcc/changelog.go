@@ -55,7 +55,7 @@ func (l *changeLog[R]) push(v *Version[R], before int64, toggles bool) {
 }
 
 // pushToggles adds up to n entries that create or delete their keys: as many as fit into the newest chunk. It returns
-// their slots, which the caller must fill.
+// their slots, which the caller must fill. The log must not be full.
 func (l *changeLog[R]) pushToggles(n int) []*Version[R] {
 	c, from := l.chunks[l.end/chunkEntries], l.end%chunkEntries
 	to := min(from+n, chunkEntries)

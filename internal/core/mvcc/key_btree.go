@@ -272,8 +272,8 @@ func (x *index) ascend(from string, fn func(keyNumber) bool) {
 // find returns the position of the first key that is not below the given one.
 func (l *leaf) find(keys keyLookup, key string) int {
 	pos, end := equal(l.fragments[:l.n], fragment(key, int(l.skip)))
-	// Each comparison waits for memory. Numbered children of a path often have equal fragments, and each belongs behind
-	// the one before. So the search begins at the key that was added last.
+	// Each comparison waits for memory. Numbered children of a path often have equal fragments, and are added in
+	// ascending order. So the search begins at the key that was added last.
 	mid := int(l.last)
 	if mid < pos || mid >= end {
 		mid = (pos + end) / 2

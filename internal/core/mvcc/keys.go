@@ -7,8 +7,8 @@ type keyset[R any] struct {
 	heads     *heads[R]
 	index     index
 	skipLists skips[R]
-	// late has tombstones that table and heads still lack; nil if there are none.
-	late *Tombstones[R]
+	// unsettled has tombstones that table and heads still lack; nil if there are none.
+	unsettled *Tombstones[R]
 }
 
 func newKeyset[R any](seed uint64) keyset[R] {
@@ -19,16 +19,16 @@ func newKeyset[R any](seed uint64) keyset[R] {
 // get returns the newest version of a key, or nil if there is none.
 func (k *keyset[R]) get(key string) *Version[R] {
 	v := k.table.get(key)
-	if k.late != nil {
-		return k.late.newest(v)
+	if k.unsettled != nil {
+		return k.unsettled.newest(v)
 	}
 	return v
 }
 
 // settle makes sure that table and heads have the newest version of v's key.
 func (k *keyset[R]) settle(v *Version[R]) {
-	if k.late != nil {
-		k.late.settle(k.late.lateOf(v.number))
+	if k.unsettled != nil {
+		k.unsettled.settle(k.unsettled.unsettledOf(v.number))
 	}
 }
 
@@ -54,7 +54,7 @@ func (k *keyset[R]) replace(old, v *Version[R]) {
 	}
 }
 
-// remove removes a key whose newest version is v. v must not be late.
+// remove removes a key whose newest version is v. v must be settled.
 func (k *keyset[R]) remove(v *Version[R]) {
 	k.table.remove(v)
 	k.index.remove(v.key, v.number, !v.Deleted())
@@ -92,8 +92,8 @@ func (k *keyset[R]) ascend(from string, fn func(*Version[R]) bool) {
 		return more
 	}
 	k.index.ascend(from, func(number keyNumber) bool {
-		if batch[n] = k.heads.at(number); k.late != nil {
-			batch[n] = k.late.newest(batch[n])
+		if batch[n] = k.heads.at(number); k.unsettled != nil {
+			batch[n] = k.unsettled.newest(batch[n])
 		}
 		n++
 		return n < scanBatch || pass()

@@ -7,46 +7,48 @@ import (
 )
 
 // Tombstones are tombstones for many keys, made before the keys are deleted. Link then has the effect of Delete for
-// each key, in a small part of the time.
+// each key, but is much faster.
 //
 // # Idea
 //
-// Delete waits for memory at each turn: for the key, its slot in the table, its place in heads, its leaf, and the
+// Delete waits for memory several times: for the key, its slot in the table, its place in heads, its leaf, and the
 // allocator. Here that work has three parts, and other writes wait only for the second one:
 //
 //   - A reader allocates the tombstones, and computes their sizes.
-//   - Link stamps them, and changes the log and the index. It goes through all three in order, which is fast.
-//   - The table and heads are in no such order, so they are changed later, by Settle. Until then a tombstone is late:
-//     they still have its predecessor, and each look-up asks here whether there is a newer version.
+//   - Link gives them their revision and sequence numbers, and changes the log and the index. It goes through
+//     tombstones, log and index sequentially, which is fast.
+//   - Settle changes the table and heads later, because they are not in the order of keys. Until then a linked
+//     tombstone is unsettled: the table and heads still have its predecessor. So each look-up also checks the
+//     Tombstones for a newer version.
 //
 // # Invariants
 //
 //   - The tombstones are in the order of their keys, and are linked in that order. Some may be left out.
 //   - A tombstone is linked at most once, and only while its predecessor is the newest version of its key.
-//   - A key does not change in any other way while its tombstone is late. The tombstone is settled first.
-//   - Only one Tombstones of a space has late ones.
+//   - A key does not change in any other way while its tombstone is unsettled. The tombstone is settled first.
+//   - All unsettled tombstones of a space belong to the same Tombstones.
 //
 // # Why not simpler
 //
-// A Link that also changed the table and heads took 170 ms for a million keys, although their reads ran in parallel.
+// If Link also changes the table and heads, it takes 170 ms for a million keys, even with parallel reads from memory.
 type Tombstones[R any] struct {
 	space    *Space[R]
 	maker    maker[R]
 	list     []tombstone[R]
 	byNumber map[keyNumber]uint32 // positions in list
 	chunks   []*chunk[R]          // for the log
-	// All late tombstones are at the positions from settled up to, not including, linked.
+	// All unsettled tombstones are at the positions from settled up to, not including, linked.
 	settled, linked int
 }
 
 // tombstone is a version that lacks only its sequence number, revision and author.
 type tombstone[R any] struct {
-	version *Version[R]
-	size    int64 // of its predecessor
-	amount  int64 // see sums.amount
-	number  keyNumber
-	listed  bool // it goes into a list of skips
-	late    bool
+	version   *Version[R]
+	size      int64 // of its predecessor
+	amount    int64 // see sums.amount
+	number    keyNumber
+	listed    bool // Link adds it to the skip list of its key
+	unsettled bool
 }
 
 // NewTombstones returns an empty list with memory for n tombstones. Like Add, it reads nothing that the writer changes.
@@ -64,7 +66,7 @@ func NewTombstones[R any](s *Space[R], n int) *Tombstones[R] {
 }
 
 // Add makes a tombstone with the zero record for each of some live versions. Their keys must be in order, and above
-// those of earlier calls. A few dozen at a time are the fastest.
+// those of earlier calls. It is fastest with a few dozen versions at a time.
 func (t *Tombstones[R]) Add(live []*Version[R]) {
 	from, size := len(t.list), t.space.sums.size
 	for _, old := range live { // These reads do not wait for each other.
@@ -95,16 +97,16 @@ func (t *Tombstones[R]) Search(key string) (i int, found bool) {
 }
 
 // Link changes the space as Delete and SetAuthor would, for the tombstones from position from up to, not including, to.
-// The first one gets seq, and each further one the next number. None counts as the first change of its command.
+// The first one gets seq, and each further one the next number. None is marked as its command's first change.
 func (t *Tombstones[R]) Link(from, to int, seq uint64, rev int64, author uint32) {
 	s, run := t.space, t.list[from:to]
 	invariant.Assert(t.linked <= from && from < to, "tombstones are linked in order")
 	invariant.Assert(seq > s.seq && rev >= s.rev && rev >= s.floor, "versions are written in order and above the floor")
 	s.changing = true
-	if other := s.keys.late; other != nil && other != t {
+	if other := s.keys.unsettled; other != nil && other != t {
 		Settle(s, other.Len())
 	}
-	s.keys.late, t.linked = t, to
+	s.keys.unsettled, t.linked = t, to
 	for done := 0; done < len(run); {
 		if s.log.full() {
 			s.log.extend(t.takeChunk(), s.sums.freeable)
@@ -136,7 +138,7 @@ func (t *Tombstones[R]) stamp(run []tombstone[R], slots []*Version[R], seq uint6
 		d := &run[i]
 		v := d.version
 		v.stamp, v.Rev, v.by = v.stamp|(seq+uint64(i))<<seqShift, rev, author<<1
-		slots[i], d.late = v, true
+		slots[i], d.unsettled = v, true
 		size, amount = size+d.size, amount+d.amount
 		if d.listed {
 			t.space.keys.skipLists.add(v)
@@ -146,38 +148,38 @@ func (t *Tombstones[R]) stamp(run []tombstone[R], slots []*Version[R], seq uint6
 	t.space.sums.freeable += amount
 }
 
-// lateOf returns the late tombstone of a key, or nil.
-func (t *Tombstones[R]) lateOf(n keyNumber) *tombstone[R] {
-	if i, ok := t.byNumber[n]; ok && t.list[i].late {
+// unsettledOf returns the unsettled tombstone of a key, or nil.
+func (t *Tombstones[R]) unsettledOf(n keyNumber) *tombstone[R] {
+	if i, ok := t.byNumber[n]; ok && t.list[i].unsettled {
 		return &t.list[i]
 	}
 	return nil
 }
 
-// newest returns the newest version of a key for which the table or heads has v. v can be nil.
+// newest takes a version from the table or heads, and returns the newest version of its key. v can be nil.
 func (t *Tombstones[R]) newest(v *Version[R]) *Version[R] {
 	if v == nil {
 		return nil
 	}
-	if d := t.lateOf(v.number); d != nil {
+	if d := t.unsettledOf(v.number); d != nil {
 		return d.version
 	}
 	return v
 }
 
-// settle puts a tombstone into the table and heads, if it is late. d can be nil.
+// settle puts a tombstone into the table and heads, if it is unsettled. d can be nil.
 func (t *Tombstones[R]) settle(d *tombstone[R]) {
-	if d != nil && d.late {
+	if d != nil && d.unsettled {
 		t.space.keys.table.replace(d.version.prev, d.version)
 		t.space.keys.heads.set(d.version)
-		d.late = false
+		d.unsettled = false
 	}
 }
 
-// Settle puts up to n late tombstones into the table and heads, and returns whether there are more. It counts as a
+// Settle puts up to n unsettled tombstones into the table and heads, and returns whether there are more. It counts as a
 // change of the space, but no result depends on it.
 func Settle[R any](s *Space[R], n int) (more bool) {
-	t := s.keys.late
+	t := s.keys.unsettled
 	if t == nil {
 		return false
 	}
@@ -186,7 +188,7 @@ func Settle[R any](s *Space[R], n int) (more bool) {
 		t.settled++
 	}
 	if t.settled == t.linked {
-		s.keys.late = nil
+		s.keys.unsettled = nil
 	}
-	return s.keys.late != nil
+	return s.keys.unsettled != nil
 }

@@ -18,7 +18,7 @@ func clearLive[R any](x *index, run []tombstone[R]) {
 	invariant.Assert(done == len(run), "deleted keys are in the index, in order")
 }
 
-// clearBelow handles the keys at the front of run that are below a node, and returns how many these are.
+// clearBelow is clearLive for the keys at the front of run that are below a node. It returns their number.
 func clearBelow[R any](n *inner, run []tombstone[R]) (done int) {
 	fetched := 0 // leaves before this position are in the processor's cache
 	for more := 1; more > 0 && done < len(run); done += more {
@@ -47,9 +47,9 @@ func prefetchLeaves(leaves []*leaf) (sum keyNumber) {
 	return sum
 }
 
-// clearInLeaf handles the keys at the front of run that are in a leaf, and returns how many these are.
+// clearInLeaf is clearLive for the keys at the front of run that are in a leaf. It returns their number.
 func clearInLeaf[R any](l *leaf, run []tombstone[R]) (done int) {
-	// If as many keys as are live reach from the first live one to the last one, they are all of them.
+	// The leaf has n live keys. If the first n keys of run begin and end with the same keys, run deletes all n.
 	if n := l.sum(); n > 0 && n <= len(run) &&
 		run[0].number == l.numbers[bits.TrailingZeros64(l.live)] && run[n-1].number == l.numbers[bits.Len64(l.live)-1] {
 		l.live = 0

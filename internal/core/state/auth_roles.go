@@ -35,7 +35,7 @@ func (m *Machine) authorize(c *command.Caller, req command.Command) Code {
 	if code != OK || r.root {
 		return code
 	}
-	r.steps, r.ofCommand = &m.steps, true
+	r.steps, r.inApply = &m.steps, true
 	return r.request(req)
 }
 
@@ -57,9 +57,9 @@ type rights struct {
 	user    *User
 	root    bool
 	steps   *stepper // divides the walk through the keys of a lease into steps
-	// ofCommand says that the applier asks. A reader must write nothing to the machine, not even a clearance: keys and
-	// roles can change between its steps.
-	ofCommand bool
+	// inApply is set if the check is a part of Apply. Otherwise a reader checks, and must write nothing to the machine,
+	// not even a clearance: keys and roles can change between its steps.
+	inApply bool
 }
 
 // rightsOf returns what a caller may do. The code is AuthOld if its user has got another password since it logged in,
@@ -125,7 +125,7 @@ func (r *rights) put(p *command.Put) Code {
 		return code
 	}
 	code := r.lease(accessWrite, p.Lease)
-	if l := r.machine.leases.get(p.Lease); l != nil && code == OK && r.ofCommand {
+	if l := r.machine.leases.get(p.Lease); l != nil && code == OK && r.inApply {
 		l.cleared = withClearance(l.cleared, r.clearance())
 	}
 	return code
@@ -191,7 +191,7 @@ func (r *rights) txn(t *command.Txn) Code {
 func (r *rights) edit(e *command.Edit) Code {
 	for i := range e.Items {
 		switch code := r.item(&e.Items[i]); {
-		case code != OK && r.ofCommand:
+		case code != OK && r.inApply:
 			return refuseItem(r.machine, i, code)
 		case code != OK:
 			return code

@@ -40,7 +40,8 @@ func anyDelete(c command.Command, is func(*command.DeleteRange) bool) bool {
 	}
 }
 
-// LargeLeases returns the leases that have many plain keys now, in no order. Output.LargeLeases has later ones.
+// LargeLeases returns the leases that have many plain keys now, in any order. Output.LargeLeases reports those
+// that become large later.
 func LargeLeases(v View) (ids []int64) {
 	for id, l := range v.m.leases.byID { // in any order
 		if len(l.keys) >= v.m.bounds.LargeKeys {
@@ -68,7 +69,7 @@ func keysOf(m *Machine, d Deletion) int {
 }
 
 // LargeDeletion returns the first large deletion that a command would make in a view. It returns false if there is
-// none, or if the caller may not make the command.
+// none, or if the caller lacks the rights for the command.
 func LargeDeletion(v View, caller *command.Caller, c command.Command) (Deletion, bool) {
 	if authorizeRead(v, caller, c) != OK {
 		return Deletion{}, false
@@ -81,7 +82,7 @@ func LargeDeletion(v View, caller *command.Caller, c command.Command) (Deletion,
 	return run.largeDeletion(c)
 }
 
-// largeDeletion returns the first large deletion of a command. Of a txn, it looks at the branches that were chosen.
+// largeDeletion returns the first large deletion of a command. In a txn, it looks only at the chosen branches.
 func (r *txnRun) largeDeletion(c command.Command) (d Deletion, found bool) {
 	switch c := c.(type) {
 	case *command.DeleteRange:

@@ -9,7 +9,7 @@ import (
 const linkedPerKey = 16
 
 // deletePrepared makes a deletion with the machine's preparation. It returns nil, and changes nothing, if there is no
-// preparation for it, or if that is too old.
+// preparation for it, or if the preparation is too old.
 func deletePrepared(m *Machine, d Deletion) *DeleteRangeResult {
 	p := m.prepared
 	if p == nil || p.of != d {
@@ -40,9 +40,9 @@ func deletePrepared(m *Machine, d Deletion) *DeleteRangeResult {
 	return res
 }
 
-// changedKeys returns the keys that have changed since the preparation and that belong to the deletion, or did so in
-// between. It returns false if the change log no longer has all changes, or if more than about a quarter of the keys
-// have changed. The usual way is faster then.
+// changedKeys returns the keys of the deletion that have changed since the preparation. That includes keys that have
+// left the deletion since. It returns false if the change log no longer has all changes. It also does so if more than
+// about a quarter of the keys have changed, because the usual way is faster then.
 func (p *Prepared) changedKeys() (changed map[string]struct{}, ok bool) {
 	m, seq := p.machine, p.seq
 	changed = make(map[string]struct{})
@@ -74,7 +74,8 @@ func (p *Prepared) concerns(v *plainVersion) bool {
 	return v.Key() >= s.from && !s.beyond(v.Key())
 }
 
-// link deletes the keys of the tombstones from position from up to, not including, to. They have not changed.
+// link deletes the keys of the tombstones from position from up to, not including, to. These keys must not have
+// changed since the preparation.
 func (p *Prepared) link(from, to int, res *DeleteRangeResult) {
 	m := p.machine
 	res.Deleted += int64(to - from)
@@ -89,7 +90,7 @@ func (p *Prepared) link(from, to int, res *DeleteRangeResult) {
 		n := min(to-from, linkedPerKey*m.bounds.StepKeys)
 		first := m.seq == m.cmd.startSeq
 		if first {
-			n = 1 // setAuthor finds the author for the others
+			n = 1 // the first change goes alone: setAuthor sets m.cmd.author for the rest
 		}
 		seq := m.seq + 1
 		m.seq += uint64(n)
@@ -117,7 +118,7 @@ func (p *Prepared) deleteChanged(key string, res *DeleteRangeResult) {
 	m := p.machine
 	newest := m.plain.Get(key)
 	if p.of.Lease == 0 {
-		// countScanned counts the key as deleted if it was so in the view. What counts is how it is now.
+		// countScanned counts the key's tombstone in the view, if it had one. Correct that to the key's present state.
 		was, _ := m.plain.AtOrTombstone(newest, p.seq)
 		m.steps.scanned += scannedIfDeleted(m, newest) - scannedIfDeleted(m, was)
 	} else if _, attached := m.cmd.endedLease.keys[key]; !attached {
@@ -141,7 +142,8 @@ func scannedIfDeleted(m *Machine, v *plainVersion) int {
 	return keyValueBytes
 }
 
-// countScanned counts what a walk over the range would have counted: see countKey. It decides whether txns are refused.
+// countScanned counts what a walk over the range would have counted: see countKey. The count decides whether a
+// txn is refused.
 func (p *Prepared) countScanned(res *DeleteRangeResult) {
 	visited, floor := int(res.Deleted), p.machine.plain.Floor()
 	for _, rev := range p.deletedAt {
@@ -150,8 +152,8 @@ func (p *Prepared) countScanned(res *DeleteRangeResult) {
 	p.machine.steps.scanned += visited * keyValueBytes
 }
 
-// settleLinks detaches the keys whose tombstones were linked from their leases. It runs before the other links of the
-// command are applied: those that were made earlier are for other keys.
+// settleLinks detaches the keys whose tombstones were linked from their leases. It runs before Machine.settleLinks.
+// That order is safe: the leaseLinks that the command made before the deletion are for other keys.
 func (p *Prepared) settleLinks() {
 	for id, k := range p.leased { // in any order: leases do not depend on each other
 		l := p.machine.leases.get(id)

@@ -11,15 +11,16 @@ import (
 // # Idea
 //
 // All commands wait while one is applied, and a deletion writes a tombstone for each key. Most of that work changes
-// nothing: finding the keys, sorting them, hashing their values, allocating. Prepare does it at some view, beside the
-// applier. The command then asks the change log which keys have changed since that view. It deletes these in the usual
-// way, and only links the tombstones of all others. See docs/adr/0032.
+// nothing: finding the keys, sorting them, hashing their values, allocating. Prepare does it at a view, while the
+// applier goes on. The command then finds in the change log which keys have changed since that view. It deletes these
+// in the usual way. For all other keys it only links the tombstones. See docs/adr/0032.
 //
 // # Invariants
 //
-//   - A command gives the same result and the same state with any preparation, or with none. So members may differ.
+//   - A command gives the same result and the same state with any preparation, or with none. So members need not
+//     have the same preparation.
 //   - Each key of the deletion that has not changed since seq has a tombstone here.
-//   - One command uses it, even one that is then refused.
+//   - At most one command uses a preparation. A command that is refused afterwards has used it too.
 type Prepared struct {
 	of      Deletion
 	machine *Machine
@@ -81,8 +82,8 @@ func appendAside[T any](v View, list []T, n int, more ...T) []T {
 	return append(list, more...)
 }
 
-// walk returns the versions that the keys of the deletion have in a view, in the order of keys. They are all in s. Of a
-// range, it also notes the deleted keys.
+// walk returns the versions that the keys of the deletion have in a view, in the order of keys. s must contain all
+// these keys. For a range, walk also notes the keys that are deleted already.
 func (p *Prepared) walk(v View, s span) (live []*plainVersion) {
 	steps, n, isRange := stepperOf(v), keysOf(v.m, p.of), p.of.Lease == 0
 	var found []*plainVersion // in one step
@@ -135,7 +136,8 @@ func lookUpLease(v View, d Deletion) (live []*plainVersion) {
 	return live
 }
 
-// tombstonesAtOnce is how many tombstones are made together. Their keys are then in the processor's cache for the rest.
+// tombstonesAtOnce is how many tombstones are made together. Their keys are still in the processor's cache when compute
+// hashes them.
 const tombstonesAtOnce = 32
 
 // compute does the work that needs nothing but the versions of the keys, which never change.
@@ -154,7 +156,7 @@ func (p *Prepared) compute(live []*plainVersion, steps stepper) {
 		if p.of.PrevKV {
 			p.prev[i] = plainRow(v).keyValue("", false)
 		}
-		if id := v.Record.lease; id != p.of.Lease { // a lease that ends takes all its links with it
+		if id := v.Record.lease; id != p.of.Lease { // the keys of a lease that ends need not be detached
 			if p.leased[id] == nil {
 				p.leased[id] = &leasedKeys{}
 			}
@@ -163,16 +165,16 @@ func (p *Prepared) compute(live []*plainVersion, steps stepper) {
 	}
 }
 
-// SetPrepared gives a machine a preparation in place of the one that it has; nil only drops that. It ignores one that
-// was made from another machine. Call it as you call Reclaim: between two steps, while no reader runs.
+// SetPrepared replaces the preparation of a machine; nil drops it. A preparation that was made from another machine is
+// ignored. Call it as you call Reclaim: between two steps, while no reader runs.
 func SetPrepared(m *Machine, p *Prepared) {
 	if p == nil || p.machine == m {
 		m.prepared = p
 	}
 }
 
-// SettleDeleted does up to that many steps of the work that prepared deletions have left, and returns whether there is
-// more. Reclaim does it too. What is left when the next prepared deletion is applied, that command must do.
+// SettleDeleted settles one tombstone of the last prepared deletion in each step (see mvcc.Settle), and returns whether
+// there are more. Reclaim does it too. The next prepared deletion must settle all that are left when it is applied.
 func SettleDeleted(m *Machine, steps int) (more bool) { return mvcc.Settle(m.plain, steps) }
 
 // HasPrepared says whether the machine of a view has a preparation that no command has used yet.

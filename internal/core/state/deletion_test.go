@@ -149,7 +149,7 @@ func (w *twins) reclaim() {
 	}
 	w.prepared.hashes = compactedHashes{} // they would keep all history
 	if w.rng.IntN(2) == 0 {
-		w.prepared.plain.Reclaim(w.rng.IntN(2*w.keys), oldest) // and tombstones stay late
+		w.prepared.plain.Reclaim(w.rng.IntN(2*w.keys), oldest) // and tombstones stay unsettled
 	} else {
 		w.prepared.Reclaim(w.rng.IntN(1+w.keys/8), oldest)
 	}
@@ -211,7 +211,7 @@ func TestPreparedChangesNothing(t *testing.T) {
 	}
 }
 
-// The same with an index of three levels.
+// TestPreparedChangesNothingOfManyKeys is TestPreparedChangesNothing with an index of three levels.
 func TestPreparedChangesNothingOfManyKeys(t *testing.T) {
 	w := newTwins(t, 1, 8000, Bounds{LargeKeys: 1})
 	for w.used < 3*w.keys/2 {

@@ -136,7 +136,7 @@ func (rc *rangeCollector) finish(p *stepper) {
 		res.KVs = res.KVs[:r.Limit:r.Limit]
 		res.More = true
 	}
-	if r.KeysOnly && r.SortTarget == command.SortByValue { // others were collected without values
+	if r.KeysOnly && r.SortTarget == command.SortByValue { // with other sort targets, no values were collected
 		for i := range res.KVs {
 			res.KVs[i].Value = nil
 			p.step(0)

@@ -165,7 +165,7 @@ type openCommand struct {
 	endedLease     *lease              // session or lease that ends, or that newLease replaces
 	newLease       *lease              // session or lease that is new, or has changed
 	links          []leaseLink         // what to attach to leases and detach from them at the end
-	prepared       []*Prepared         // ranges that it has deleted, whose keys are detached at the end
+	prepared       []*Prepared         // prepared ranges deleted, whose keys leave their leases at the end
 	removed        []string            // znodes removed, whose implicit parents may have to go too
 	reapable       []string            // containers and TTL nodes that it has created
 	pendingDeletes map[string]struct{} // znodes deleted as keys that still have children; see znode_keys.go

@@ -151,7 +151,7 @@ type Output struct {
 	// TablesChanged says that the settings, the members, the users or the feature level may have changed. Commands that
 	// write keys or znodes do not change them.
 	TablesChanged bool
-	// LargeLeases are the leases whose plain keys have become many; see Bounds.LargeKeys.
+	// LargeLeases are the leases whose number of plain keys has reached Bounds.LargeKeys in this entry.
 	LargeLeases []int64
 }
 

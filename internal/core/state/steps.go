@@ -18,7 +18,7 @@ type Bounds struct {
 	// TxnResultBytes is how much the txns of an entry may return of what they have read, in bytes. After that, each
 	// returns only little; see Result.Dropped.
 	TxnResultBytes int
-	// LargeKeys is the number of keys from which a deletion is worth a preparation; see Prepared.
+	// LargeKeys is the smallest number of keys for which a deletion is prepared; see Prepared.
 	LargeKeys int
 }
 
@@ -85,7 +85,7 @@ const copiedAtOnce = 1024
 
 // grown returns a copy of a long list, with room for n more elements. slices.Grow copies in one piece, which the
 // runtime cannot interrupt. While the garbage collector runs, that takes 0.2 s for a million pointers. If the collector
-// has to stop all goroutines meanwhile, they all wait for it.
+// has to stop all goroutines meanwhile, they all wait for the copy.
 func grown[T any](v View, list []T, n int) []T {
 	longer, p := make([]T, 0, len(list)+n), stepperOf(v)
 	for piece := range slices.Chunk(list, copiedAtOnce) {

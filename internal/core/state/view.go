@@ -12,7 +12,7 @@ type View struct {
 	// Yield, if set, is called between the steps of a long read: see Bounds. The machine may run then.
 	Yield func()
 	// Aside, if set, runs work while the machine may run. It is for work that is too long for a step, on data that
-	// nobody else uses. The work may call Yield, which then only leaves the processor to others.
+	// nobody else uses. The work may call Yield, which then only lets other goroutines run.
 	Aside func(work func())
 
 	m                    *Machine

@@ -121,12 +121,13 @@ type Bounds struct {
 // # Invariant
 //
 // All changes of one revision are returned by one Read, in the order in which the command first changed their keys. A
-// revision can be larger than one Read may process. Then InRevision is true, and the next Read continues there. An
-// owner that holds a lock for the log calls BetweenReads without it, and may get the changes from that.
+// revision can be larger than one Read may process. Then InRevision is true, and the next Read continues there. A
+// caller that locks the log for Read can call BetweenReads without the lock. BetweenReads may then return the changes
+// instead of Read.
 type Reader[V any] struct {
 	revision int64 // the revision that is being read; 0 if there is none
 	after    uint64
-	// next is the revision after a large one that has been read completely, and is not returned yet; otherwise 0.
+	// next is not 0 while a large revision has been read completely, but not returned. It is the revision after that.
 	next    int64
 	touched map[string]int // key to its index in net, for the revision that is being read; the map is reused
 	net     []netChange[V]
@@ -180,7 +181,7 @@ func (r *Reader[V]) Read(c *Cursor, log Log[V], b Bounds, out []Change[V]) ([]Ch
 	full, seen, stopped := len(out)+b.Changes, 0, false
 	log.Changes(c.next, r.after, func(e *Entry[V]) bool {
 		if e.Revision != r.revision {
-			if stopped = r.leaveLarge(b, e.Revision); stopped {
+			if stopped = r.deferLarge(b, e.Revision); stopped {
 				return false
 			}
 			out = r.flush(c, out)
@@ -202,25 +203,25 @@ func (r *Reader[V]) Read(c *Cursor, log Log[V], b Bounds, out []Change[V]) ([]Ch
 		}
 		return true
 	})
-	if !stopped && !r.leaveLarge(b, head+1) {
+	if !stopped && !r.deferLarge(b, head+1) {
 		out = r.flush(c, out)
 		c.next = head + 1
 	}
 	return out, nil
 }
 
-// leaveLarge leaves a revision that has been read completely to BetweenReads, if it is large. next is the revision
-// after it.
-func (r *Reader[V]) leaveLarge(b Bounds, next int64) bool {
+// deferLarge is called when a revision has been read completely. If the revision is large, deferLarge leaves it to
+// BetweenReads and returns true. next is the revision after it.
+func (r *Reader[V]) deferLarge(b Bounds, next int64) bool {
 	if len(r.net) > max(keptScratch, b.Entries) {
 		r.next = next
 	}
 	return r.next != 0
 }
 
-// BetweenReads does the long work for a large revision, which needs no log. If the revision has been read completely,
-// it appends its changes to out and moves c forward. Otherwise it makes room for the next Read. If it is not called,
-// Read does the same.
+// BetweenReads does the slow work for a large revision, and does not use the log. If the revision has been read
+// completely, it appends the changes to out and moves c forward. Otherwise it grows the buffer for the next Read. The
+// call is optional: without it, Read does this work.
 func (r *Reader[V]) BetweenReads(c *Cursor, b Bounds, out []Change[V]) []Change[V] {
 	if r.next != 0 {
 		c.next = r.next

@@ -185,7 +185,7 @@ func (st *stream) setDueLocked(due int64) {
 	}
 }
 
-// lowerDue sets s.due to an earlier time; it does nothing if that is not later.
+// lowerDue sets s.due to an earlier time, and wakes runDue. It does nothing if to is not before s.due.
 func (s *Server) lowerDue(to int64) {
 	for was := s.due.Load(); to < was; was = s.due.Load() {
 		if s.due.CompareAndSwap(was, to) {
@@ -199,7 +199,7 @@ func (s *Server) lowerDue(to int64) {
 const dueInterval = 50 * time.Millisecond
 
 // runDue ends overdue calls, and gives freed memory to waiting answers. All calls share its one timer, so a call only
-// has to store when it is due. The timer stands still while no call is due and no answer waits.
+// has to store when it is due. The timer is stopped while no call is due and no answer waits.
 func (s *Server) runDue() {
 	timer := s.opts.Clock.NewTimer(dueInterval)
 	defer timer.Stop()

@@ -14,9 +14,9 @@ var (
 	alivePing = [8]byte{'o', 'k', 'a', 'l', 'i', 'v', 'e', 0}
 )
 
-// bandwidthPing is the data of the ping with which grpc-go measures its bandwidth. It sends one with the first bytes of
-// an answer, unless the last one is unanswered. So if each were answered at once, a call on a quiet connection would
-// take twice the reads and writes, on both sides.
+// bandwidthPing is the data of the ping with which grpc-go measures its bandwidth. grpc-go sends it on the first bytes
+// of each answer, unless its last such ping is still open. If each ping were answered at once, a call on a quiet
+// connection would take twice the reads and writes, on both sides.
 var bandwidthPing = [8]byte{2, 4, 16, 16, 9, 14, 7, 7}
 
 const (
@@ -90,7 +90,7 @@ type bandwidthProbe struct {
 	sent   int  // bytes of messages since the last answer, up to bandwidthBytesMin
 }
 
-// noteSentLocked counts bytes of messages that are sent.
+// noteSentLocked takes n sent bytes of messages from the window of the connection, and counts them for bandwidthProbe.
 func (c *conn) noteSentLocked(n int) {
 	c.window -= int64(n)
 	c.bandwidth.sent = min(c.bandwidth.sent+n, bandwidthBytesMin)

@@ -12,7 +12,7 @@ const bufferBytesMax = 2 * outBytes
 func (c *conn) runWriter() {
 	for range c.wake {
 		if c.hasOpenCalls() {
-			runtime.Gosched() // Answers that other goroutines are just making leave with the same write.
+			runtime.Gosched() // Other goroutines can finish their answers, which then share this write.
 		}
 		for {
 			b, next, more := c.takeOut()

@@ -34,7 +34,7 @@ type Applier struct {
 	out        state.Output
 	timer      *applyTimer // nil measures nothing
 	openChange openMemberChange
-	// reclaimed is the sequence number at the last call of Reclaim, and reclaimedLog the bytes of log until then.
+	// reclaimed and reclaimedLog are the sequence number and Store.logged at the last call of Reclaim.
 	reclaimed, reclaimedLog uint64
 }
 

@@ -6,8 +6,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
-// Prepare prepares a deletion while the applier goes on, unless it is small. The next command that makes this deletion
-// uses the preparation. It replaces an earlier one.
+// Prepare prepares a large deletion while the applier goes on. It does nothing for a small one. The preparation
+// replaces any earlier one. The next command that makes this deletion uses it.
 func (s *Store) Prepare(d state.Deletion) {
 	var p *state.Prepared
 	if s.Read(func(v state.View) { p = state.Prepare(v, d) }); p == nil {

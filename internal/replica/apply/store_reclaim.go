@@ -11,7 +11,8 @@ const (
 func (a *Applier) Reclaim(entries int) {
 	seq := a.store.published().Seq()
 	written := seq - min(seq, a.reclaimed) // an installed snapshot may be of any age
-	// Only a deletion of many keys writes more versions than it has bytes. The next entry must not wait for them.
+	// Only a deletion of many keys writes more versions than its entry has bytes. The next entry must not wait while
+	// that many are freed.
 	logged := a.store.logged.Load()
 	written = min(written, logged-a.reclaimedLog)
 	a.reclaimed, a.reclaimedLog = seq, logged

@@ -27,7 +27,7 @@ const (
 	// A majority has stored all membership changes up to an entry; older members ignore it.
 	frameRemovalNotice frameKind = 13
 
-	// Prepare a large deletion, or its answer; older members ignore it.
+	// A request to prepare a large deletion, or the answer to it; older members ignore it.
 	framePrepare frameKind = 14
 )
 

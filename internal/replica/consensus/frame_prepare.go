@@ -24,7 +24,7 @@ func (p *Prepare) Encode() []byte {
 	return append(binary.AppendUvarint(b, uint64(len(d.End))), d.End...)
 }
 
-// DecodePrepare decodes a frame. It returns false if that is of another kind, or malformed.
+// DecodePrepare decodes a frame. It returns false if the frame is of another kind, or malformed.
 func DecodePrepare(frame []byte) (p Prepare, ok bool) {
 	if len(frame) == 0 || frameKind(frame[0]) != framePrepare {
 		return p, false

@@ -145,8 +145,8 @@ func (s *storage) trim() {
 	}
 }
 
-// tailIdleMS is how long the tail stays in memory when nothing is appended. In a small cluster it is a third of the
-// heap. A member that has not got these entries by then gets them from the disk.
+// tailIdleMS is how long the tail stays in memory when nothing is appended. With little data, the tail is a third of
+// the heap. If another member needs these entries later, they are read from the disk.
 const tailIdleMS = 3000
 
 // tick lets time pass. If the log is idle and applied to its end, it drops the tail except for the newest entry.

@@ -42,8 +42,8 @@ type Options struct {
 	Bootstrap command.Bootstrap
 	// Waiters are the commands whose callers wait here. The Applier has them too.
 	Waiters PendingCommands
-	// HoldExpiry may take the command that ends a session or lease, and then returns true. It brings the command back
-	// later, by Propose. It must not block. If it is nil, all expiries are queued at once.
+	// HoldExpiry may delay the command that ends a session or lease. If it returns true, it must pass the command to
+	// the Node later, in a Propose. It must not block. If it is nil, all expiries are queued at once.
 	HoldExpiry func(id int64, c EncodedCommand) bool
 	// Logger receives raft's own log messages.
 	Logger raft.Logger

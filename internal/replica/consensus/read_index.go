@@ -115,9 +115,9 @@ func (m *Node) asksEarly(msg *raftpb.Message) bool {
 	return msg.GetType() == raftpb.MsgReadIndex && m.leads() && !m.mayRead()
 }
 
-// confirmsRead tells whether a message asks this leader for a read index, and its sender and the leader are a quorum.
-// Then nobody else has to be asked. The sender accepts the answer only if it knows no later term. So neither of the two
-// had voted in a later term when the read began, and without them no other leader can have been elected.
+// confirmsRead tells whether a message is a read index request whose sender forms a quorum with this leader. Then no
+// other member has to be asked. The sender accepts the answer only if it knows no later term. So neither of the two had
+// voted in a later term when the read began. Without their votes, no other leader can have been elected.
 func (m *Node) confirmsRead(msg *raftpb.Message) bool {
 	const votersMax = 3 // of whom two are a quorum
 	if msg.GetType() != raftpb.MsgReadIndex || !m.leads() || isJoint(m.changes.conf) || len(m.changes.open) > 0 {

@@ -46,16 +46,16 @@ func (l *largePages) mark(size int64) bool {
 	return true
 }
 
-// joinFirst makes large pages again in the first part, where returning garbage to the system has split them. Linux
-// before 6.1 ignores it, and joins them within a minute or two by itself. A part must have been marked.
-func (l *largePages) joinFirst() {
+// collapseFirst restores the large pages of the first part. Returning memory to the system has split them. Linux before
+// 6.1 ignores the call, and restores them by itself within a minute or two. A part must have been marked.
+func (l *largePages) collapseFirst() {
 	const collapse = 25 // MADV_COLLAPSE
 	_, _, _ = syscall.Syscall(syscall.SYS_MADVISE, l.parts[0].start, l.parts[0].bytes, collapse)
 }
 
-// follow takes the size of the live heap after a collection, and the time since the collection before. With large
-// pages, the system fills up pages again of which Go has returned a part. So follow asks for small ones after the heap
-// has shrunk, and while a small heap is hardly used.
+// follow takes the size of the live heap after a collection, and the time since the collection before. If Go returns a
+// part of a large page, the system makes the page whole again. So follow asks for small pages after the heap has
+// shrunk, and while a small heap is seldom collected.
 func (l *largePages) follow(live uint64, since time.Duration) {
 	l.peak = max(l.peak, live)
 	large := live >= l.peak || l.enabled && live >= l.peak/10*9

@@ -64,7 +64,7 @@ func TestLargePagesGrow(t *testing.T) {
 		runtime.KeepAlive(ballast)
 		return
 	}
-	if all < 2*largePagesFirst || addressSpaceLimited() {
+	if all < 2*largePagesFirstBytes || addressSpaceLimited() {
 		t.Skip("address space is limited here")
 	}
 	for stored, want := range map[int]string{smallHeapBytes - 1: "false true", smallHeapBytes: "true true"} {

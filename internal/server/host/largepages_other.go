@@ -9,6 +9,6 @@ type largePages struct{}
 
 func (*largePages) mark(int64) bool { return false }
 
-func (*largePages) joinFirst() {}
+func (*largePages) collapseFirst() {}
 
 func (*largePages) follow(uint64, time.Duration) {}

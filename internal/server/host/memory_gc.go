@@ -50,10 +50,10 @@ func followHeap(collected func(live uint64)) {
 const (
 	// largePagesMax limits the part of the heap that has large pages. A quarter of the usable memory is another limit.
 	largePagesMax = 8 << 30
-	// Go needs 1.2 MiB of tables for each GiB that is marked, and never frees them. So a member with little data begins
-	// with largePagesFirst, and marks the rest when its live heap has reached smallHeapBytes.
-	largePagesFirst = 256 << 20
-	smallHeapBytes  = 32 << 20
+	// Go needs 1.2 MiB of tables for each GiB that is marked, and never frees them. So a member with little data marks
+	// only largePagesFirstBytes at its start. It marks the rest when its live heap has reached smallHeapBytes.
+	largePagesFirstBytes = 256 << 20
+	smallHeapBytes       = 32 << 20
 )
 
 // TuneMemory sets the garbage collector and the page size for a process that runs one member. Call it once, at the
@@ -66,8 +66,8 @@ func TuneMemory(log *slog.Logger, folders ...string) {
 	}
 	var large largePages
 	all := min(UsableMemory()/4, largePagesMax)
-	marked := min(all, largePagesFirst)
-	if stored >= smallHeapBytes { // Marking takes a collection, which would delay the start later on.
+	marked := min(all, largePagesFirstBytes)
+	if stored >= smallHeapBytes { // Marking later would need a collection while the data is loaded.
 		marked = all
 	}
 	large.mark(marked)
@@ -88,12 +88,12 @@ func TuneMemory(log *slog.Logger, folders ...string) {
 	limitMemory(log)
 }
 
-// markMore marks a part of the heap while the member works, and frees the buffer that this takes. The collector is off
-// meanwhile: it would take the buffer for growth of the heap, and make all goroutines that allocate help it.
+// markMore marks a part of the heap while the member works, and frees the buffer of mark. The collector is off
+// meanwhile: it would count the buffer as growth of the heap, and make all goroutines that allocate help it.
 func markMore(large *largePages, size int64) {
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	if large.mark(size) {
 		debug.FreeOSMemory()
-		large.joinFirst()
+		large.collapseFirst()
 	}
 }
