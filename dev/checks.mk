@@ -24,7 +24,7 @@ RATE ?= 50
 	same-as-etcd watches bad-input-etcd kazoo-suite go-zookeeper-suite zookeeper-clients \
 	same-as-zookeeper follow-zookeeper follow-size admin-server session-order bad-input-zookeeper robustness faults operators-hour \
 	member-changes catching-up cut-off-member failing-disks damaged-files crash-points model refounding \
-	bench-compare targets speed core-speed nobody-waits unread-answers many-watches many-sessions bench-leases \
+	bench-compare targets speed cores core-speed nobody-waits unread-answers many-watches many-sessions bench-leases \
 	tool tool-on-zookeeper peer-settings packages image chart alerts pgo dashboard-picture finished-level list simulation mutants \
 	hour-of-faults small-defects history-undo history-day history-cost recipes contention registry-outage registry-storm services embed
 

@@ -16,10 +16,13 @@ import (
 // # Invariants
 //
 //   - The first SmallBytes of an account do not count. So requests with small answers never touch the shared counter.
-//   - One answer may be larger than the memory. It is accepted while half of the memory is free.
+//   - One answer may be larger than the memory. It is accepted while half of the memory is free, or while little but
+//     open calls takes memory. Those can stay for days, so it would wait for them in vain.
 type Memory struct {
 	max  int64
 	used atomic.Int64
+	// calls is the part of used that the accounts of open calls have.
+	calls atomic.Int64
 	// releases counts how often memory was given back.
 	releases atomic.Uint64
 	// turns holds one for each large answer that is being made.
@@ -39,6 +42,8 @@ const (
 	// shareMax limits the bytes of a client that has several answers. Such a client may use one sharePart-th of the
 	// free memory.
 	shareMax, sharePart = 4 << 20, 8
+	// While answers take at most one littlePart-th of the memory, another one of any size is accepted.
+	littlePart = 16
 	// stepBytes is the step in which an account takes memory from the shared counter.
 	stepBytes = 64 << 10
 )
@@ -65,10 +70,15 @@ type Account struct {
 	used, reserved int64
 	// hasRead says that the client has read something large.
 	hasRead bool
+	// ofCalls says that it counts open calls.
+	ofCalls bool
 }
 
 // Account returns the account of a new connection.
 func (m *Memory) Account() Account { return Account{memory: m} }
+
+// CallAccount returns an account for the open calls of a new connection.
+func (m *Memory) CallAccount() Account { return Account{memory: m, ofCalls: true} }
 
 // Used returns how many bytes the account has.
 func (a *Account) Used() int64 { return a.used }
@@ -82,9 +92,10 @@ func (a *Account) Fits(n int64) bool {
 	if !a.hasRead {
 		most /= 2
 	}
-	free := most - a.memory.used.Load()
+	used := a.memory.used.Load()
+	free := most - used
 	if a.used <= SmallBytes {
-		return n <= free/2 || free >= most/2
+		return n <= free/2 || free >= most/2 || !a.ofCalls && used-a.memory.calls.Load() <= most/littlePart
 	}
 	return a.used+n <= min(shareMax, free/sharePart)
 }
@@ -104,6 +115,9 @@ func (a *Account) Add(n int64) {
 	}
 	due := a.used / stepBytes * stepBytes
 	a.memory.used.Add(due - a.reserved)
+	if a.ofCalls {
+		a.memory.calls.Add(due - a.reserved)
+	}
 	if due < a.reserved {
 		a.memory.releases.Add(1)
 	}

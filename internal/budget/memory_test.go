@@ -129,3 +129,23 @@ func TestFits(t *testing.T) {
 		t.Error("an account without a memory has a limit")
 	}
 }
+
+// Open calls, such as thousands of watch streams, must not keep a large answer waiting for as long as they are open.
+func TestLargeAnswerBesideOpenCalls(t *testing.T) {
+	const most = 256 << 20
+	m := newMemory(most)
+	calls, first, second := m.CallAccount(), m.Account(), m.Account()
+	calls.Add(most / 2)
+	if !first.Fits(most) {
+		t.Fatal("a large answer waits for open calls")
+	}
+	if first.Add(most); second.Fits(most / 8) {
+		t.Error("two large answers are accepted at once")
+	}
+	if first.Add(-most); !second.Fits(most) {
+		t.Error("the next large answer waits when the first one has been read")
+	}
+	if calls.Add(-most / 2); m.calls.Load() != 0 {
+		t.Errorf("%d bytes are counted for calls that have ended", m.calls.Load())
+	}
+}

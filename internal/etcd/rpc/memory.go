@@ -40,7 +40,7 @@ func (c *conn) openMemory(m *budget.Memory) {
 	if m == nil {
 		return
 	}
-	c.memory = connMemory{m.Account(), m.Account(), m.Account()}
+	c.memory = connMemory{m.Account(), m.CallAccount(), m.CallAccount()}
 	for i := range c.budgets {
 		c.budgets[i].account = m.Account()
 	}
