@@ -144,6 +144,7 @@ func (s *Store) setConn(c *conn, reason error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
+	case s.closing:
 	case c == nil && (s.conn != nil || s.reason == nil):
 		s.config.Logger.Warn("no contact with the servers", "error", reason)
 	case c != nil && s.reason != nil:

@@ -20,6 +20,8 @@ type Store struct {
 	conn       *conn // nil if there is none
 	reason     error // why there is none; nil before the first attempt
 	hadSession bool
+	// closing says that Close was called. The server then ends the connection, which is no loss of contact.
+	closing bool
 	// changed is closed when conn or reason is set.
 	changed chan struct{}
 }
@@ -104,6 +106,7 @@ func (s *Store) Close(ctx context.Context) error {
 	defer s.stop()
 	s.mu.Lock()
 	hadSession := s.hadSession
+	s.closing = true
 	s.mu.Unlock()
 	if !hadSession {
 		return nil
