@@ -16,8 +16,8 @@ import (
 // # Invariants
 //
 //   - The first SmallBytes of an account do not count. So requests with small answers never touch the shared counter.
-//   - One answer may be larger than the memory. It is accepted while half of the memory is free, or while little but
-//     open calls takes memory. Those can stay for days, so it would wait for them in vain.
+//   - One answer may be larger than the memory. It is accepted while half of the memory is free, or while other
+//     answers take little. Open calls do not count there, because they can stay for days.
 type Memory struct {
 	max  int64
 	used atomic.Int64

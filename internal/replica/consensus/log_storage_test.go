@@ -332,7 +332,8 @@ func TestIdleTailLeavesMemory(t *testing.T) {
 	}
 }
 
-// TestEffectsLetEntriesGo: after Reset, the memory that Effects reuse has no Apply, whose entries are a part of the tail.
+// TestEffectsLetEntriesGo: after Reset, the memory that Effects reuse has no Apply. An Apply would keep the tail of the
+// log in memory.
 func TestEffectsLetEntriesGo(t *testing.T) {
 	fx := Effects{Apply: []*Apply{{}}}
 	if fx.Reset(); fx.Apply[:1][0] != nil {

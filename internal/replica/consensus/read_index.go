@@ -119,7 +119,7 @@ func (m *Node) asksEarly(msg *raftpb.Message) bool {
 // other member has to be asked. The sender accepts the answer only if it knows no later term. So neither of the two had
 // voted in a later term when the read began. Without their votes, no other leader can have been elected.
 func (m *Node) confirmsRead(msg *raftpb.Message) bool {
-	const votersMax = 3 // of whom two are a quorum
+	const votersMax = 3 // two of three voters are a quorum
 	if msg.GetType() != raftpb.MsgReadIndex || !m.leads() || isJoint(m.changes.conf) || len(m.changes.open) > 0 {
 		return false
 	}
