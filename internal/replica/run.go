@@ -122,8 +122,7 @@ func (r *Replica) carryOut(fx *consensus.Effects) {
 	for _, s := range fx.SendSnapshot {
 		r.snapshots.send(s)
 	}
-	// Otherwise there is a newer one already, and the Node is about to hear of it.
-	if fx.TakeSnapshot && r.snapshots.taken.Load() <= r.node.SnapshotIndex() {
-		r.snapshots.beginNow()
+	if fx.TakeSnapshot {
+		r.snapshots.beginAfter(r.node.SnapshotIndex())
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -18,8 +19,10 @@ import (
 // snapshotter takes, sends, receives and installs snapshots. It also computes the hashes of compacted revisions, and
 // does the steps of the eraser.
 type snapshotter struct {
-	r       *Replica
-	begin   chan struct{} // unbuffered: at most one snapshot is being written
+	r *Replica
+	// begin passes the index of the newest snapshot that the sender knows. It is unbuffered: at most one snapshot is
+	// being written.
+	begin   chan uint64
 	compact chan struct{} // buffered: a compaction has made a hash due
 	storing sync.Mutex    // held while a received snapshot is stored
 	writing sync.Mutex    // held while a snapshot of this member's own state is written
@@ -36,7 +39,7 @@ type snapshotter struct {
 
 func newSnapshotter(r *Replica) *snapshotter {
 	return &snapshotter{
-		r: r, begin: make(chan struct{}), compact: make(chan struct{}, 1), fs: vfs.WithReserve(r.opts.Disk.FS, r.opts.DiskReserve/4),
+		r: r, begin: make(chan uint64), compact: make(chan struct{}, 1), fs: vfs.WithReserve(r.opts.Disk.FS, r.opts.DiskReserve/4),
 	}
 }
 
@@ -53,7 +56,7 @@ func (a *snapshotter) maybeBegin(times uint64) {
 		return
 	}
 	select {
-	case a.begin <- struct{}{}:
+	case a.begin <- math.MaxUint64: // it is due whichever snapshots there are
 		a.written = a.r.opts.Disk.Log.Written.Load()
 		a.r.applier.SnapshotBegun()
 	default:
@@ -68,14 +71,14 @@ func (a *snapshotter) hashDue() {
 	}
 }
 
-// beginNow begins a snapshot, unless one is being written or has just failed. If it is still needed, the Node asks
-// again several times a second.
-func (a *snapshotter) beginNow() {
+// beginAfter begins a snapshot, unless there is a newer one than known, or one is being written or has just failed. If
+// it is still needed, the Node asks again several times a second.
+func (a *snapshotter) beginAfter(known uint64) {
 	if a.r.monotonicMS() < a.retryAt.Load() {
 		return
 	}
 	select {
-	case a.begin <- struct{}{}:
+	case a.begin <- known:
 	default:
 	}
 }
@@ -133,8 +136,10 @@ func (a *snapshotter) run(ctx context.Context) error {
 			if _, due := a.r.store.HashCompacted(); due {
 				a.hashDue() // there may be more
 			}
-		case <-a.begin:
-			a.write(ctx)
+		case known := <-a.begin:
+			if a.taken.Load() <= known {
+				a.write(ctx)
+			}
 		case <-a.r.eraser.due:
 			a.r.eraser.step(ctx)
 		}

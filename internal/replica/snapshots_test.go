@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -38,7 +39,7 @@ func TestUnreadableSnapshotIsReplaced(t *testing.T) {
 				c.put(1, fmt.Sprint("k", i), 4000)
 			}
 			c.poll("a snapshot after the change", func() bool {
-				c.member(1).snapshots.beginNow()
+				c.member(1).snapshots.beginAfter(math.MaxUint64)
 				return newestSnapshot(t, c.disks[1]) > snapshot.Name("data/snap", 10, 0)
 			})
 			c.stop(1)
@@ -71,7 +72,7 @@ func TestSnapshotWithoutRoomWaits(t *testing.T) {
 			return nil
 		}})
 		for range 50 {
-			a.beginNow()
+			a.beginAfter(math.MaxUint64)
 			synctest.Wait()
 			time.Sleep(100 * time.Millisecond)
 		}
@@ -166,7 +167,7 @@ func TestStopDoesNotWaitForASnapshot(t *testing.T) {
 		return nil
 	}})
 	c.poll("a snapshot", func() bool {
-		m.snapshots.beginNow()
+		m.snapshots.beginAfter(math.MaxUint64)
 		return writes.Load() > 0
 	})
 	c.stop(1)

@@ -246,3 +246,22 @@ func TestVoteDuringInstallation(t *testing.T) {
 		t.Errorf("digest %x at entry %d, want %x at %d", got, index, want, wantIndex)
 	}
 }
+
+// TestSnapshotAnswersAllRequestsBeforeIt: raft asks for a snapshot once for each new member. One snapshot is enough for
+// all of them.
+func TestSnapshotAnswersAllRequestsBeforeIt(t *testing.T) {
+	m := follower(t)
+	m.store.confIndex = m.store.snap.Index + 1
+	var fx Effects
+	for range 2 {
+		if _, err := m.store.Snapshot(); err == nil {
+			t.Fatal("a snapshot from before the change of members is offered")
+		}
+		if m.Step(Time{}, Tick{}, &fx); !fx.TakeSnapshot {
+			t.Fatal("no snapshot is wanted")
+		}
+	}
+	if m.Step(Time{}, SnapshotTaken{Index: m.store.confIndex, Term: m.store.snap.Term, Conf: m.store.conf}, &fx); fx.TakeSnapshot {
+		t.Error("a second snapshot is wanted")
+	}
+}

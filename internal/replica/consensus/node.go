@@ -268,7 +268,7 @@ func (m *Node) flush() {
 	if len(m.proposals.open) > 0 {
 		m.proposals.commit(m.raft.BasicStatus().GetCommit(), m.leads(), m.now.MonotonicMS)
 	}
-	if m.store.wanted && !m.fx.TakeSnapshot {
+	if m.store.wanted {
 		m.fx.TakeSnapshot, m.store.wanted = true, false
 	}
 }
