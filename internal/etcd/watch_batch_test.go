@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -116,6 +117,43 @@ func TestBatchTellsAll(t *testing.T) {
 				t.Fatalf("watch %d (-want +got):\n%s", id, cmp.Diff(want, got, protocmp.Transform()))
 			}
 		}
+	}
+}
+
+// A large revision comes in one response, between the revisions around it. Each watch of a batch gets it once. A watch
+// whose filter drops all its changes gets no response for it.
+func TestLargeRevisionKeepsItsPlace(t *testing.T) {
+	const keys = 3000 // large for a watch.Reader
+	f := newHubFixture(t)
+	client := &scriptedWatch{ctx: t.Context(), codec: newCodec()}
+	f.stream.client = client
+	f.stream.server = &watchServer{replica: f.replica, hub: f.hub, events: newEventCache(1 << 20), responseBytes: 1 << 20}
+	for i := range keys {
+		f.apply(put1(fmt.Sprint("k", i), "v"))
+	}
+	const start = keys + 2
+	caller := new(command.Caller)
+	for id, filter := range []watch.Filter{0, 0, watch.NoDelete} {
+		w := &watcher{stream: f.stream, id: int64(id), caller: caller, start: start, cursor: watch.NewCursor(watch.Span{Key: "k", End: "l"}, start, filter)}
+		f.hub.join(w, func(int64) { f.stream.watches.add(w) })
+	}
+	f.apply(put1("k0", "before"), &command.DeleteRange{Key: "k", End: "l"}, put1("k0", "after"))
+	f.steps()
+	s := &watchSender{watchStream: f.stream}
+	for busy := true; busy; {
+		var err error
+		if busy, err = s.sendNext(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	type response struct{ Header, First, Events int64 }
+	got := map[int64][]response{}
+	for _, r := range client.sent {
+		got[r.WatchId] = append(got[r.WatchId], response{r.Header.Revision, r.Events[0].Kv.ModRevision, int64(len(r.Events))})
+	}
+	before, large, after := response{start, start, 1}, response{start + 1, start + 1, keys}, response{start + 2, start + 2, 1}
+	if diff := cmp.Diff(map[int64][]response{0: {before, large, after}, 1: {before, large, after}, 2: {before, after}}, got); diff != "" {
+		t.Errorf("responses by watch (-want +got):\n%s", diff)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/core/watch"
 )
@@ -129,7 +130,9 @@ func (h *hub) runHub(ctx context.Context) error {
 			return nil
 		case <-h.signal:
 		}
+		var breaks clock.Breaks
 		for h.step() && ctx.Err() == nil {
+			breaks.MaybeTake()
 		}
 	}
 }

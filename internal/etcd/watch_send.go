@@ -1,7 +1,9 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
+	"iter"
 	"slices"
 	"time"
 
@@ -239,7 +241,7 @@ func (s *watchSender) read() error {
 	var revision, floor int64
 	var breaks clock.Breaks
 	before, bounds := first.cursor, watch.Bounds{Changes: batchChanges, Entries: batchEntries}
-	for again := true; again && err == nil; again = s.reader.InRevision() {
+	for again := true; again && err == nil; again = s.reader.InRevision() && !s.reader.HasLarge() {
 		s.server.replica.Read(func(v state.View) {
 			s.log.open(v)
 			revision, floor = v.Revision(), s.log.log.Floor()
@@ -249,7 +251,6 @@ func (s *watchSender) read() error {
 			s.changes, err = s.reader.Read(&first.cursor, &s.log, bounds, s.changes)
 		})
 		if s.reader.InRevision() {
-			s.changes = s.reader.BetweenReads(&first.cursor, bounds, s.changes)
 			breaks.MaybeTake()
 		}
 	}
@@ -334,6 +335,9 @@ const fragmentOverheadBytes = 512 << 10
 // sendChanges sends s.changes to the watches of the batch. from is the cursor before they were read. revision is for
 // the headers. If it is 0, each header has the revision of its last change.
 func (s *watchSender) sendChanges(from watch.Cursor, revision int64) error {
+	if s.reader.HasLarge() {
+		return s.sendLarge(revision)
+	}
 	if len(s.changes) == 0 {
 		return nil
 	}
@@ -351,6 +355,28 @@ func (s *watchSender) sendChanges(from watch.Cursor, revision int64) error {
 	}
 	s.keepFirst()
 	return s.send(s.batch.watches[0], revision)
+}
+
+// sendLarge is sendChanges if a large revision follows s.changes. That revision gets a response of its own.
+func (s *watchSender) sendLarge(revision int64) error {
+	s.batch.single = true
+	s.keepFirst()
+	w := s.batch.watches[0]
+	large := s.reader.TakeLarge(&w.cursor)
+	if err := s.send(w, revision); err != nil {
+		return err
+	}
+	n, size := 0, 0
+	for c := range withBreaks(large.Changes) {
+		n, size = n+1, size+eventSize(&c)
+	}
+	if n == 0 {
+		return nil // the filter has dropped all
+	}
+	s.sending(n)
+	rpc.TryReserveNext(s.client.Context(), size) // A revision cannot be divided. Without the bytes, sending waits.
+	s.encodeLarge(large.Changes, n)
+	return s.sendEvents(w, cmp.Or(revision, large.Number()), size)
 }
 
 // keepFirst puts all watches except the first back into the queue. If all got a large response, a client that reads
@@ -428,7 +454,6 @@ func (s *watchSender) sendBatches(size int, revision int64) error {
 // send sends s.changes to one watch. Each response has about the size of a request, but the changes of one revision
 // stay together. revision is for the headers. If it is 0, each header has the revision of its last change.
 func (s *watchSender) send(w *watcher, revision int64) error {
-	w.hadEvents = w.hadEvents || len(s.changes) > 0
 	s.sending(len(s.changes))
 	for rest := s.changes; len(rest) > 0; {
 		n, size := nextResponse(rest, s.server.responseBytes)
@@ -436,13 +461,8 @@ func (s *watchSender) send(w *watcher, revision int64) error {
 		if !rpc.TryReserveNext(s.client.Context(), size) {
 			n, size = nextResponse(rest, rpc.SmallBytes-watchHeadBytesMax)
 		}
-		s.encodeLarge(rest[:n])
-		at := revision
-		if at == 0 {
-			at = rest[n-1].Revision
-		}
-		w.sentRevision, s.sentRevision = max(w.sentRevision, at), max(s.sentRevision, at)
-		if err := s.sendEvents(w, s.header(at), size); err != nil {
+		s.encodeLarge(slices.Values(rest[:n]), n)
+		if err := s.sendEvents(w, cmp.Or(revision, rest[n-1].Revision), size); err != nil {
 			return err
 		}
 		rest = rest[n:]
@@ -450,14 +470,27 @@ func (s *watchSender) send(w *watcher, revision int64) error {
 	return nil
 }
 
-// encodeLarge encodes any number of changes into s.pieces.
-func (s *watchSender) encodeLarge(changes []change) {
-	var breaks clock.Breaks
-	s.pieces = slices.Grow(s.pieces[:0], len(changes))
-	for i := range changes {
-		b, _ := s.server.events.encode(&changes[i])
-		if s.pieces = append(s.pieces, b); len(s.pieces)%batchChanges == 0 {
-			breaks.MaybeTake()
+// encodeLarge encodes n changes of any size into s.pieces.
+func (s *watchSender) encodeLarge(changes iter.Seq[change], n int) {
+	s.pieces = slices.Grow(s.pieces[:0], n)
+	for c := range withBreaks(changes) {
+		b, _ := s.server.events.encode(&c)
+		s.pieces = append(s.pieces, b)
+	}
+}
+
+// withBreaks returns the same changes, and lets other goroutines run now and then.
+func withBreaks(changes iter.Seq[change]) iter.Seq[change] {
+	return func(yield func(change) bool) {
+		var breaks clock.Breaks
+		n := 0
+		for c := range changes {
+			if !yield(c) {
+				return
+			}
+			if n++; n%batchChanges == 0 {
+				breaks.MaybeTake()
+			}
 		}
 	}
 }
@@ -482,9 +515,11 @@ func nextResponse(changes []change, bytesMax int) (n, size int) {
 }
 
 // sendEvents sends s.pieces in one response. If that is too large and the client accepts fragments, it sends several
-// (v3rpc/watch.go, sendFragments). Nothing comes between fragments. size is the length of all pieces.
-func (s *watchSender) sendEvents(w *watcher, h *pb.ResponseHeader, size int) error {
-	limit := s.server.responseBytes + fragmentOverheadBytes
+// (v3rpc/watch.go, sendFragments). Nothing comes between fragments. revision is for the header. size is the length of
+// all pieces.
+func (s *watchSender) sendEvents(w *watcher, revision int64, size int) error {
+	w.hadEvents, w.sentRevision, s.sentRevision = true, max(w.sentRevision, revision), max(s.sentRevision, revision)
+	h, limit := s.header(revision), s.server.responseBytes+fragmentOverheadBytes
 	whole := appendWatchHead(nil, h, w.id, false)
 	if !w.fragment || len(s.pieces) < 2 || len(whole)+size < limit {
 		return s.sendPieces(whole, s.pieces)

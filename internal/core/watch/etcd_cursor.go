@@ -2,7 +2,6 @@ package watch
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/okapi-kv/okapi/internal/invariant"
 )
@@ -110,56 +109,28 @@ type Bounds struct {
 // Reader reads changes for cursors, one cursor after the other. It is separate from Cursor because it has buffers:
 // there are many cursors, and few readers.
 //
-// A command can change a key several times at one revision, for example in a ZooKeeper multi. But etcd's clients can
-// rely on at most one version of a key in each revision. So a Reader returns the net effect:
-//
-//   - Of several puts it returns the last one.
-//   - It does not return a key that was created and deleted again.
-//   - If a key was deleted and created again, it returns a DELETE and a PUT, because the key's version starts at 1
-//     again.
+// It returns the net effect of each revision: see Revision.
 //
 // # Invariant
 //
-// All changes of one revision are returned by one Read, in the order in which the command first changed their keys. A
-// revision can be larger than one Read may process. Then InRevision is true, and the next Read continues there. A
-// caller that locks the log for Read can call BetweenReads without the lock. BetweenReads may then return the changes
-// instead of Read.
+// All changes of one revision are returned together. A revision can be larger than one Read may process. Then
+// InRevision is true, and the next Read continues there. At the end of a large revision, Read stops without returning
+// it. TakeLarge then returns it without a copy. Otherwise the next Read does.
 type Reader[V any] struct {
-	revision int64 // the revision that is being read; 0 if there is none
-	after    uint64
+	open  Revision[V] // the revision that is being read; its number is 0 if there is none
+	after uint64
 	// next is not 0 while a large revision has been read completely, but not returned. It is the revision after that.
-	next    int64
-	touched map[string]int // key to its index in net, for the revision that is being read; the map is reused
-	net     []netChange[V]
-}
-
-// keptScratch is the size of a revision, in changes, up to which a reader keeps its buffers.
-const keptScratch = 1024
-
-// netChange is the net effect of one revision on one key.
-type netChange[V any] struct {
-	key             string
-	first, last     uint64 // sequence numbers of the first and last change
-	live, hasBefore bool   // before the revision
-	deleted         bool   // deleted at some point in the revision, after it had existed before the revision
-	gone            bool   // at the end of the revision
-	before, version V
+	next int64
 }
 
 // InRevision returns whether the last Read ended within a revision. Then the next Read must be for the same cursor and
 // log, or Reset must be called first.
-func (r *Reader[V]) InRevision() bool { return r.revision != 0 }
+func (r *Reader[V]) InRevision() bool { return r.open.number != 0 }
 
 // Reset drops a revision that has been read in part.
 func (r *Reader[V]) Reset() {
-	r.revision, r.after, r.next = 0, 0, 0
-	if len(r.net) > keptScratch {
-		r.net, r.touched = nil, nil
-		return
-	}
-	clear(r.net) // an idle reader must not keep versions in memory
-	r.net = r.net[:0]
-	clear(r.touched)
+	r.after, r.next = 0, 0
+	r.open.reset()
 }
 
 // Read appends the next changes for c to out, in whole revisions until a bound is reached, and moves c forward. When
@@ -172,7 +143,8 @@ func (r *Reader[V]) Read(c *Cursor, log Log[V], b Bounds, out []Change[V]) ([]Ch
 		return out, ErrCompacted
 	}
 	if r.next != 0 {
-		return r.BetweenReads(c, b, out), nil
+		c.next = r.next
+		return r.flush(out), nil
 	}
 	head := log.Head()
 	if c.next > head {
@@ -180,17 +152,17 @@ func (r *Reader[V]) Read(c *Cursor, log Log[V], b Bounds, out []Change[V]) ([]Ch
 	}
 	full, seen, stopped := len(out)+b.Changes, 0, false
 	log.Changes(c.next, r.after, func(e *Entry[V]) bool {
-		if e.Revision != r.revision {
+		if e.Revision != r.open.number {
 			if stopped = r.deferLarge(b, e.Revision); stopped {
 				return false
 			}
-			out = r.flush(c, out)
+			out = r.flush(out)
 			c.next = e.Revision
 			if seen >= b.Entries || len(out) >= full {
 				stopped = true
 				return false
 			}
-			r.revision = e.Revision
+			r.open.number, r.open.filter = e.Revision, c.filter
 		}
 		if seen == b.Entries {
 			stopped = true
@@ -199,92 +171,40 @@ func (r *Reader[V]) Read(c *Cursor, log Log[V], b Bounds, out []Change[V]) ([]Ch
 		seen++
 		r.after = e.Seq
 		if !e.Hidden && c.span.Contains(e.Key) {
-			r.note(e)
+			r.open.add(e)
 		}
 		return true
 	})
 	if !stopped && !r.deferLarge(b, head+1) {
-		out = r.flush(c, out)
+		out = r.flush(out)
 		c.next = head + 1
 	}
 	return out, nil
 }
 
 // deferLarge is called when a revision has been read completely. If the revision is large, deferLarge leaves it to
-// BetweenReads and returns true. next is the revision after it.
+// TakeLarge and returns true. next is the revision after it.
 func (r *Reader[V]) deferLarge(b Bounds, next int64) bool {
-	if len(r.net) > max(keptScratch, b.Entries) {
+	if r.open.net.len > max(blockLen, b.Entries) {
 		r.next = next
 	}
 	return r.next != 0
 }
 
-// BetweenReads does the slow work for a large revision, and does not use the log. If the revision has been read
-// completely, it appends the changes to out and moves c forward. Otherwise it grows the buffer for the next Read. The
-// call is optional: without it, Read does this work.
-func (r *Reader[V]) BetweenReads(c *Cursor, b Bounds, out []Change[V]) []Change[V] {
-	if r.next != 0 {
-		c.next = r.next
-		return r.flush(c, slices.Grow(out, len(r.net)))
-	}
-	if len(r.net) >= keptScratch && cap(r.net)-len(r.net) < b.Entries {
-		longer := make([]netChange[V], 0, 2*len(r.net)+b.Entries)
-		for piece := range slices.Chunk(r.net, keptScratch) { // The runtime cannot interrupt a single long copy.
-			longer = append(longer, piece...)
-		}
-		r.net = longer
-	}
-	return out
+// HasLarge returns whether the last Read has stopped at the end of a large revision.
+func (r *Reader[V]) HasLarge() bool { return r.next != 0 }
+
+// TakeLarge returns that revision, and moves c behind it. HasLarge must be true. TakeLarge does not use the log.
+func (r *Reader[V]) TakeLarge(c *Cursor) *Revision[V] {
+	invariant.Assert(r.HasLarge(), "a revision is taken when it has been read completely")
+	large := r.open
+	c.next, *r = r.next, Reader[V]{}
+	return &large
 }
 
-// note adds an entry to the net changes of the revision that is being read.
-func (r *Reader[V]) note(e *Entry[V]) {
-	i, ok := r.seenBefore(e.Key)
-	if !ok {
-		i = len(r.net)
-		n := netChange[V]{key: e.Key, first: e.Seq, live: e.Live, hasBefore: e.HasBefore}
-		if e.HasBefore {
-			n.before = e.Before
-		}
-		r.net = append(r.net, n)
-	}
-	n := &r.net[i]
-	n.last, n.gone, n.version = e.Seq, e.Deleted, e.Version
-	n.deleted = n.deleted || e.Deleted && n.live
-}
-
-// seenBefore returns the index of a key in the net changes. Most revisions have a single change, so the map is filled
-// only from the second one on.
-func (r *Reader[V]) seenBefore(key string) (int, bool) {
-	if len(r.net) == 0 {
-		return 0, false
-	}
-	if r.touched == nil {
-		r.touched = map[string]int{}
-	}
-	for i := len(r.touched); i < len(r.net); i++ {
-		r.touched[r.net[i].key] = i
-	}
-	i, ok := r.touched[key]
-	return i, ok
-}
-
-// flush appends the net changes of the revision, which has been read completely.
-func (r *Reader[V]) flush(c *Cursor, out []Change[V]) []Change[V] {
-	for i := range r.net {
-		n := &r.net[i]
-		if n.deleted && c.filter&NoDelete == 0 {
-			change := Change[V]{Key: n.key, Revision: r.revision, Seq: n.first, Deleted: true, HasBefore: n.hasBefore}
-			change.Before = n.before
-			out = append(out, change)
-		}
-		if n.gone || c.filter&NoPut != 0 {
-			continue
-		}
-		change := Change[V]{Key: n.key, Revision: r.revision, Seq: n.last, Version: n.version}
-		if n.hasBefore && !n.deleted {
-			change.HasBefore, change.Before = true, n.before
-		}
+// flush appends the changes of the open revision, which has been read completely.
+func (r *Reader[V]) flush(out []Change[V]) []Change[V] {
+	for change := range r.open.Changes {
 		out = append(out, change)
 	}
 	r.Reset()

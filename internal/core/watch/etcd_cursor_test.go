@@ -277,23 +277,23 @@ func TestHidden(t *testing.T) {
 func TestBigRevision(t *testing.T) {
 	l := &fakeLog{head: 1}
 	var ops []op
-	for i := range 2 * keptScratch {
+	for i := range 2 * blockLen {
 		ops = append(ops, op{fmt.Sprintf("%04d", i), "1"}, op{fmt.Sprintf("%04d", i), "2"})
 	}
 	l.commit(ops...)
 	var r Reader[version]
 	c := NewCursor(everything, 2, 0)
 	got, err := r.Read(&c, l, unbounded, nil)
-	if err != nil || len(got) != 2*keptScratch || r.net != nil || r.touched != nil {
-		t.Errorf("%d changes, error %v, scratch of %d", len(got), err, cap(r.net))
+	if err != nil || len(got) != 2*blockLen || r.open.net.blocks != nil || r.open.versions.blocks != nil || r.open.positions != nil {
+		t.Errorf("%d changes, error %v, %d blocks kept", len(got), err, len(r.open.net.blocks))
 	}
 }
 
-// TestLargeRevisionsInSteps reads large revisions before and after a small one. With BetweenReads, no Read has to
-// return a large one.
+// TestLargeRevisionsInSteps reads large revisions before and after a small one. With TakeLarge, no Read has to return
+// a large one.
 func TestLargeRevisionsInSteps(t *testing.T) {
 	l := &fakeLog{head: 1}
-	for _, size := range []int{3 * keptScratch, 1, keptScratch + 1} {
+	for _, size := range []int{3 * blockLen, 1, blockLen + 1} {
 		var ops []op
 		for i := range size {
 			ops = append(ops, op{fmt.Sprintf("%04d", i), "1"})
@@ -301,22 +301,33 @@ func TestLargeRevisionsInSteps(t *testing.T) {
 		l.commit(ops...)
 	}
 	want, end, _ := readAll(NewCursor(everything, 2, 0), l)
-	for _, between := range []bool{false, true} {
+	for _, takes := range []bool{false, true} {
 		var r Reader[version]
 		var got []Change[version]
 		c, b := NewCursor(everything, 2, 0), Bounds{100, 100}
 		for c.Next() <= l.head {
 			had := len(got)
-			if got, _ = r.Read(&c, l, b, got); between && len(got)-had > b.Changes {
+			if got, _ = r.Read(&c, l, b, got); takes && len(got)-had > b.Changes {
 				t.Errorf("one Read returns %d changes", len(got)-had)
 			}
-			if between {
-				got = r.BetweenReads(&c, b, got)
+			if takes && r.HasLarge() {
+				got = slices.AppendSeq(got, r.TakeLarge(&c).Changes)
 			}
 		}
 		if !slices.Equal(got, want) || c != end || r.InRevision() {
-			t.Errorf("with BetweenReads: %v: %d changes up to %d, want %d up to %d", between, len(got), c.Next(), len(want), end.Next())
+			t.Errorf("with TakeLarge: %v: %d changes up to %d, want %d up to %d", takes, len(got), c.Next(), len(want), end.Next())
 		}
+	}
+}
+
+// TestLargeDeletionIsSmall: the changes of a deleted range take neither a map nor versions, and no large allocation.
+func TestLargeDeletionIsSmall(t *testing.T) {
+	var r Revision[version]
+	for i := range 3 * blockLen {
+		r.add(&Entry[version]{Key: fmt.Sprintf("%04d", i), Seq: uint64(i + 1), Deleted: true, Live: true})
+	}
+	if len(r.positions) > 0 || r.versions.len > 0 || len(r.net.blocks) != 3 {
+		t.Errorf("%d positions, %d versions, %d blocks; want 0, 0, 3", len(r.positions), r.versions.len, len(r.net.blocks))
 	}
 }
 

@@ -200,10 +200,12 @@ func (s *Store) Export(begin func(v state.View, conf *raftpb.ConfState) (sink st
 			s.whole.Unlock()
 		}
 	}
+	var breaks clock.Breaks
 	v.Aside = func(work func()) {
 		start()
 		s.mu.RUnlock()
 		work()
+		breaks.MaybeTake()
 		s.mu.RLock()
 	}
 	sink, finish := begin(v, conf)
