@@ -115,14 +115,13 @@ func (m *Machine) putVersion(path string, newest *treeVersion, z znode, asKey bo
 
 // removeNode writes a tombstone for a live znode. The tombstone keeps the access list of the znode, which decides who
 // may learn that it is gone.
-func (m *Machine) removeNode(path string) {
+func (m *Machine) removeNode(newest *treeVersion) {
+	path, old := newest.Key(), &newest.Record
 	m.seq++
 	m.cmd.wroteTree = true
 	if m.hasKey(path) {
 		m.cmd.wroteKey = true
 	}
-	newest := m.tree.Get(path)
-	old := &newest.Record
 	m.steps.count(0)
 	sumChange(m, path, old, nil)
 	m.treeHistory.total += sizeNode(path, old) + sizeNode(path, &znode{})

@@ -67,14 +67,25 @@ func fold[T string | []byte](s sum, b T) sum {
 	for ; i+16 <= len(b); i += 16 {
 		s = s.pair(word(b, i), word(b, i+8))
 	}
-	if i == len(b) {
+	switch rest := len(b) - i; {
+	case rest == 0:
 		return s
+	case rest <= 8:
+		return s.pair(lastBytes(b, rest), 0)
+	default:
+		return s.pair(word(b, i), lastBytes(b, rest-8))
 	}
-	var tail [2]uint64
-	for j := 0; i < len(b); i, j = i+1, j+1 {
-		tail[j/8] |= uint64(b[i]) << (j % 8 * 8)
+}
+
+// lastBytes reads the last n bytes, lowest first. n is from 1 to 8.
+func lastBytes[T string | []byte](b T, n int) (w uint64) {
+	if len(b) >= 8 {
+		return word(b, len(b)-8) >> (64 - 8*n)
 	}
-	return s.pair(tail[0], tail[1])
+	for i := range n {
+		w |= uint64(b[len(b)-n+i]) << (8 * i)
+	}
+	return w
 }
 
 // word reads eight bytes from position i, lowest first.

@@ -55,3 +55,19 @@ func TestDigestOfParents(t *testing.T) {
 	s.ok(delTo("/zk/a", "/zk/b"))
 	s.audit()
 }
+
+// TestFoldFillsWithZeros: the last bytes of a text are hashed as two words that are filled with zeros. Members of other
+// releases do the same.
+func TestFoldFillsWithZeros(t *testing.T) {
+	const text = "\xffall lengths, up to more than two pairs of words\x80"
+	for n := range len(text) + 1 {
+		want := newSum(sumValue).pair(uint64(n), foldC)
+		filled := text[:n] + string(make([]byte, 15))
+		for i := 0; i < n; i += 16 {
+			want = want.pair(word(filled, i), word(filled, i+8))
+		}
+		if got := fold(newSum(sumValue), text[:n]); got != want {
+			t.Errorf("%d bytes have the hash %x, want %x", n, got, want)
+		}
+	}
+}

@@ -85,7 +85,7 @@ func replayChange(m *Machine, c *command.Replay, one *command.Change) Code {
 			return NoNode
 		}
 		if one.Kind == command.ChangeData {
-			m.setZnode(one.Path, one.Data)
+			m.setZnode(m.tree.Get(one.Path), one.Data)
 			return OK
 		}
 		z := *old

@@ -9,16 +9,16 @@ import (
 // a session owns, the statistics of quotas, and the events for watches. They check nothing. Their callers have checked
 // that the change is allowed.
 
-// setZnode replaces the data of an existing znode. The data is copied. An implicit znode becomes persistent.
-func (m *Machine) setZnode(path string, data []byte) {
-	old := m.tree.Get(path)
+// setZnode replaces the data of an existing znode, whose newest version is old. The data is copied. An implicit znode
+// becomes persistent. It returns the new version.
+func (m *Machine) setZnode(old *treeVersion, data []byte) *treeVersion {
 	z := old.Record
 	z.data, z.kind = data, explicitKind(z.kind)
-	rewriteZnode(m, old, z)
+	return rewriteZnode(m, old, z)
 }
 
-// rewriteZnode is setZnode for a caller that has looked up the znode. It may also change the kind and the access list.
-func rewriteZnode(m *Machine, old *treeVersion, z znode) {
+// rewriteZnode is like setZnode, but may also change the kind and the access list.
+func rewriteZnode(m *Machine, old *treeVersion, z znode) *treeVersion {
 	grown := int64(len(z.data)) - int64(len(old.Record.data))
 	z.version = nextVersion(z.version)
 	z.mzxid, z.mtime = m.cmd.zxid, m.cmd.clock.now
@@ -26,13 +26,14 @@ func rewriteZnode(m *Machine, old *treeVersion, z znode) {
 	made := m.putVersion(old.Key(), old, z, true)
 	m.emit(NodeDataChanged, made.Key(), z.acl, nil)
 	m.chargeQuota(made.Key(), grown, 0)
+	return made
 }
 
 // removeZnode deletes an existing znode that has no children.
 func (m *Machine) removeZnode(path string) {
-	z := m.node(path)
-	path = m.tree.Get(path).Key()
-	m.removeNode(path)
+	newest := m.tree.Get(path)
+	path, z := newest.Key(), &newest.Record
+	m.removeNode(newest)
 	parentACL := m.countChild(m.tree.Get(ParentOf(path)), -1)
 	if z.kind == ephemeral {
 		m.detachNode(z.owner, path)
@@ -126,7 +127,8 @@ func (m *Machine) setData(c *command.SetData) (Code, any) {
 	if validPath(c.Path) != "" {
 		return BadArguments, nil
 	}
-	z := m.node(c.Path)
+	newest := m.tree.Get(c.Path)
+	z := nodeOf(newest)
 	switch {
 	case z == nil:
 		return NoNode, nil
@@ -137,8 +139,7 @@ func (m *Machine) setData(c *command.SetData) (Code, any) {
 	case !versionFits(z.version, c.Version):
 		return BadVersion, nil
 	}
-	m.setZnode(c.Path, c.Data)
-	s := m.node(c.Path).stat()
+	s := m.setZnode(newest, c.Data).Record.stat()
 	return OK, &s
 }
 

@@ -189,7 +189,7 @@ func (m *Machine) putNodeKey(c *command.Put) (Code, any) {
 	if code := m.mayGrow(path, data, z); code != OK {
 		return m.refuse(code, c.Key, "quota exceeded"), nil
 	}
-	m.setZnode(path, data)
+	m.setZnode(m.tree.Get(path), data)
 	if !c.PrevKV {
 		return OK, m.plainPut
 	}

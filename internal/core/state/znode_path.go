@@ -133,6 +133,10 @@ func validPath(path string) (reason string) {
 	start := 1 // of the part being read
 	for i := 1; i < len(path); {
 		c := path[i]
+		if c > '/' && c < 0x7f { // nearly always
+			i++
+			continue
+		}
 		if c >= utf8.RuneSelf {
 			r, size := utf8.DecodeRuneInString(path[i:])
 			if r == utf8.RuneError && size == 1 {
