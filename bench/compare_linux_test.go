@@ -30,12 +30,12 @@ func TestCompare(t *testing.T) {
 	compare(t, pairs(t), chosenRows(t))
 }
 
-// TestGoals is TestCompare for the rows that have a goal.
-func TestGoals(t *testing.T) {
+// TestTargets is TestCompare for the rows that have a target.
+func TestTargets(t *testing.T) {
 	wanted(t)
 	chosen := chosenRows(t)
 	compare(t, pairs(t), func(row string) bool {
-		return chosen(row) && slices.ContainsFunc(goals(), func(g goal) bool { return g.row == row })
+		return chosen(row) && slices.ContainsFunc(targets(), func(g target) bool { return g.row == row })
 	})
 }
 

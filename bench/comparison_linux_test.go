@@ -160,7 +160,7 @@ func (c *comparison) show() {
 	for _, s := range c.peers {
 		fmt.Fprintln(&table, "\n"+s)
 	}
-	table.WriteString(goalTable(goals(), c.rows))
+	table.WriteString(targetTable(targets(), c.rows))
 	c.t.Logf("compare: the least is %s, %s: %.2f times as good\n%s", worst.Row, worst.Figure, worst.Better, &table)
 	for name, text := range map[string][]byte{*compareJSON: lines.Bytes(), *compareMarkdown: table.Bytes(), *comparePlot: plot(c.rows)} {
 		if name == "" {

@@ -112,7 +112,7 @@ func heapBytes() uint64 {
 	return m.HeapAlloc
 }
 
-// coreTest checks the targets of the core, with a million keys in it.
+// coreTest checks the limits for the costs of the core, with a million keys in it.
 func coreTest(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(gcPercent))
 	t.Logf("core-speed: %-34s %v", "a random read of memory, here and now", memoryLatency())
@@ -133,7 +133,7 @@ func testKeys(t *testing.T) {
 	if beside > limit {
 		t.Errorf("a key takes %d B beyond its bytes, more than %d", beside, limit)
 	}
-	target{name: "apply of a put", cpu: 1500 * time.Nanosecond}.hold(t, measure(work{
+	costLimit{name: "apply of a put", cpu: 1500 * time.Nanosecond}.hold(t, measure(work{
 		prepare: func() {
 			if rev := x.m.View().Revision() - historyRevs; rev > million {
 				x.do(&command.Compact{Revision: rev})
@@ -145,7 +145,7 @@ func testKeys(t *testing.T) {
 		run: x.apply,
 	}))
 	keys, caller := make([]string, blockOps), x.caller
-	target{name: "get", cpu: 500 * time.Nanosecond}.hold(t, measure(work{
+	costLimit{name: "get", cpu: 500 * time.Nanosecond}.hold(t, measure(work{
 		prepare: func() {
 			for i := range keys {
 				keys[i] = key(x.random.IntN(million))
@@ -184,7 +184,7 @@ func testNodes(t *testing.T) {
 		next()
 		x.apply()
 	}
-	target{name: "apply of a create, with its parent", cpu: 2500 * time.Nanosecond}.hold(t, measure(work{prepare: next, run: x.apply}))
+	costLimit{name: "apply of a create, with its parent", cpu: 2500 * time.Nanosecond}.hold(t, measure(work{prepare: next, run: x.apply}))
 }
 
 // testCodec measures the codec for a getData: it decodes request and header, and encodes the reply.
@@ -193,7 +193,7 @@ func testCodec(t *testing.T) {
 	data, reply := make([]byte, valueBytes), make([]byte, 0, 4096)
 	var r jute.Reader
 	n := 0
-	target{name: "jute: getData, decode and encode", cpu: 500 * time.Nanosecond, allocFree: true}.hold(t, measure(work{
+	costLimit{name: "jute: getData, decode and encode", cpu: 500 * time.Nanosecond, allocFree: true}.hold(t, measure(work{
 		prepare: func() {
 			for i := range frames {
 				n++
@@ -238,7 +238,7 @@ func testLog(t *testing.T) {
 	data := command.AppendBatch(nil, &batch)
 	entries := make([]*raftpb.Entry, blockOps/entryOps)
 	index, term := uint64(0), uint64(1)
-	target{name: "log: a command in a batch", cpu: 500 * time.Nanosecond}.hold(t, measure(work{
+	costLimit{name: "log: a command in a batch", cpu: 500 * time.Nanosecond}.hold(t, measure(work{
 		prepare: func() {
 			for i := range entries {
 				index++

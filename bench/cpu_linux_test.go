@@ -173,15 +173,15 @@ func memoryLatency() time.Duration {
 	return all[len(all)/2] / steps
 }
 
-// target is a limit for a cost.
-type target struct {
+// costLimit is a limit for a cost.
+type costLimit struct {
 	name      string
 	cpu       time.Duration
 	allocFree bool
 }
 
 // hold prints the cost, and fails the test if it is above the limit.
-func (g target) hold(t *testing.T, c cost) {
+func (g costLimit) hold(t *testing.T, c cost) {
 	t.Helper()
 	us := func(d time.Duration) string { return fmt.Sprintf("%.2f us", float64(d)/1e3) }
 	t.Logf("core-speed: %-34s %s (limit %s), %.1f allocations, collector %s",

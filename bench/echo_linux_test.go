@@ -30,7 +30,7 @@ func besideEcho() pair {
 
 // echoRow makes the requests to okapi, with ZooKeeper's protocol or etcd's, and as many clients ask the echo server.
 func echoRow(q requests, zooKeeper bool) row {
-	q.show = counted(serverCPU)
+	q.show = counted(perSecond, serverCPU)
 	return row{q.name, func(t *testing.T, who *contestant, round int) sample {
 		if who.name == "okapi" {
 			return q.measure(t, &contestant{name: who.name, members: who.members, zooKeeper: zooKeeper}, round)

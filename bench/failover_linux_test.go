@@ -110,7 +110,7 @@ type ack struct {
 func startWriters(t *testing.T, program string, who *contestant) *writers {
 	t.Helper()
 	args := []string{map[bool]string{false: "etcd", true: "zookeeper"}[who.zooKeeper], fmt.Sprint(stockClients)}
-	for _, target := range targets(who) {
+	for _, target := range loadTargets(who) {
 		args = append(args, target.Address)
 	}
 	w := &writers{cmd: exec.Command(program, args...), acks: make(chan ack, 100)}

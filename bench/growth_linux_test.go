@@ -89,13 +89,13 @@ func TestNobodyWaits(t *testing.T) {
 		return
 	}
 	binary := build(t)
-	fmt.Printf("The longest put beside large requests, N = %d\n"+waitLine, *waitsSize, "", "wait", "by clock", "request", "its CPU", "others")
+	fmt.Printf("The longest put beside large requests, N = %d\n"+waitLine, *waitsSize, "", "wait", "by clock", "worst try", "request", "its CPU", "others")
 	// Requests are given up after the election timeout, and large ones take long on a busy machine.
 	measureWaits(t, waitRows(), binary, 1, "--election-timeout", "50000")
 	measureWaits(t, clusterRows(), binary, 3, "--election-timeout", "5000")
 }
 
-const waitLine = "%-50s %10s %10s %10s %10s %8s\n"
+const waitLine = "%-50s %10s %10s %10s %10s %10s %8s\n"
 
 // measureWaits measures the wanted rows with a cluster of their own.
 func measureWaits(t *testing.T, rows []waitRow, binary string, size int, flags ...string) {
@@ -111,13 +111,15 @@ func measureWaits(t *testing.T, rows []waitRow, binary string, size int, flags .
 	x.kv, x.lease = etcdserverpb.NewKVClient(conn), etcdserverpb.NewLeaseClient(conn)
 	for _, row := range rows {
 		least := x.beside(row)
+		worst := least.longest
 		// Other programs can make a put slower, and nothing can make it faster.
 		for try := 1; try < waitTries && least.longest > waitLimit; try++ {
-			if again := x.beside(row); again.longest < least.longest {
+			again := x.beside(row)
+			if worst = max(worst, again.longest); again.longest < least.longest {
 				least = again
 			}
 		}
-		fmt.Printf(waitLine, row.name, ms(least.longest), ms(least.byClock), ms(least.elapsed), ms(least.servers), fmt.Sprintf("%.0f %%", 100*least.others))
+		fmt.Printf(waitLine, row.name, ms(least.longest), ms(least.byClock), ms(worst), ms(least.elapsed), ms(least.servers), fmt.Sprintf("%.0f %%", 100*least.others))
 		if least.longest > waitLimit {
 			t.Errorf("a put waits %v beside: %s; the limit is %v", least.longest, row.name, waitLimit)
 		}

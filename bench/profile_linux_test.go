@@ -46,7 +46,7 @@ func TestProfile(t *testing.T) {
 // buildProfiled builds an okapi that records its processor profile.
 func buildProfiled(t *testing.T) string {
 	binary := filepath.Join(t.TempDir(), "okapi")
-	if out, err := exec.Command("go", "build", "-C", "..", "-pgo=off", "-tags", "profile", "-o", binary, "./cmd/okapi").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-C", "..", "-pgo=off", "-trimpath", "-tags", "profile", "-o", binary, "./cmd/okapi").CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)
 	}
 	return binary

@@ -67,12 +67,12 @@ func (q *requests) plan(t *testing.T, who *contestant, round int) *load.Plan {
 	}
 	p.Prefix = fmt.Sprintf("bench/%08x/%d/", crc32.ChecksumIEEE([]byte(q.name)), round) // A long name would make longer keys.
 	p.Parents, p.Draw = (p.Keys+p.Page-1)/p.Page, load.Uniform(p.Keys)
-	p.Targets = targets(who)
+	p.Targets = loadTargets(who)
 	return p
 }
 
-// targets returns the addresses of the members for the measured protocol.
-func targets(who *contestant) (all []load.Target) {
+// loadTargets returns the addresses of the members for the measured protocol.
+func loadTargets(who *contestant) (all []load.Target) {
 	for _, m := range who.members {
 		address := m.client
 		if who.zooKeeper {

@@ -200,7 +200,7 @@ bench-compare: ## the same requests to okapi, etcd and ZooKeeper, ROUNDS times i
 	OKAPI_BENCH=1 dev/run-tests TestCompare ./bench -- $(COMPARE)
 
 targets: ## the rows of bench-compare that have a target, and whether each is met; a missed target is no failure
-	OKAPI_BENCH=1 dev/run-tests TestGoals ./bench -- $(COMPARE)
+	OKAPI_BENCH=1 dev/run-tests TestTargets ./bench -- $(COMPARE)
 
 speed: ## rates and server CPU a request beside etcd and ZooKeeper, against their limits
 	OKAPI_BENCH=1 dev/run-tests TestSpeedLimits ./bench -- -compare.rounds=$(ROUNDS) $(if $(JSON),-compare.json=$(abspath $(JSON)))

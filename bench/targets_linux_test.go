@@ -7,22 +7,22 @@ import (
 	"testing"
 )
 
-// goal is a target for one figure of a row. Unlike a limit, it fails no test.
-type goal struct {
+// target is what okapi should reach in one figure of a row. Unlike a limit, it fails no test.
+type target struct {
 	row  string
 	kind kind
 	// ratio is okapi's figure divided by that of its peer. It is a minimum if more is better, and otherwise a maximum.
 	ratio float64
 }
 
-// goals returns all goals.
-func goals() (all []goal) {
+// targets returns all targets.
+func targets() (all []target) {
 	const stock, echo = ", by grpc-go", "okapi beside an echo server: "
 	for _, row := range []string{"put" + manySuffix, "get" + manySuffix, "put" + manySuffix + stock, "get" + manySuffix + stock} {
-		all = append(all, goal{"etcd: " + row, perSecond, 3}, goal{"etcd: " + row, serverCPU, 0.25})
+		all = append(all, target{"etcd: " + row, perSecond, 3}, target{"etcd: " + row, serverCPU, 0.25})
 	}
 	const znodes = "ZooKeeper with a million znodes: restart"
-	return append(all, []goal{
+	return append(all, []target{
 		{echo + "etcd get" + manySuffix, serverCPU, 3}, {echo + "etcd get" + manySuffix + stock, serverCPU, 3},
 		{"ZooKeeper: get" + manySuffix, perSecond, 2.5}, {"ZooKeeper: set" + manySuffix, perSecond, 3},
 		{echo + "ZooKeeper get" + manySuffix, serverCPU, 1.5},
@@ -35,8 +35,8 @@ func goals() (all []goal) {
 	}...)
 }
 
-// goalTable returns a table of the goals whose rows were measured. It is empty if there are none.
-func goalTable(all []goal, rows []*result) string {
+// targetTable returns a table of the targets whose rows were measured. It is empty if there are none.
+func targetTable(all []target, rows []*result) string {
 	var lines strings.Builder
 	for _, g := range all {
 		i := slices.IndexFunc(rows, func(r *result) bool { return r.Row == g.row && r.kind == g.kind })
@@ -58,11 +58,11 @@ func goalTable(all []goal, rows []*result) string {
 	return "\n| row | figure | target | measured | |\n|---|---|---|---|---|\n" + lines.String()
 }
 
-// TestGoalTable checks both sides of a minimum and of a maximum.
-func TestGoalTable(t *testing.T) {
+// TestTargetTable checks both sides of a minimum and of a maximum.
+func TestTargetTable(t *testing.T) {
 	names := [2]string{"okapi", "etcd"}
-	got := goalTable(
-		[]goal{{"put", perSecond, 4}, {"put", perSecond, 5}, {"put", serverCPU, 0.25}, {"put", serverCPU, 0.2}, {"get", perSecond, 1}},
+	got := targetTable(
+		[]target{{"put", perSecond, 4}, {"put", perSecond, 5}, {"put", serverCPU, 0.25}, {"put", serverCPU, 0.2}, {"get", perSecond, 1}},
 		[]*result{{Row: "put", kind: perSecond, Names: names, Better: 4}, {Row: "put", kind: serverCPU, Names: names, Better: 4}})
 	const want = `
 | row | figure | target | measured | |
@@ -77,15 +77,15 @@ func TestGoalTable(t *testing.T) {
 	}
 }
 
-// TestGoalsHaveRows checks that no goal is left out of the table because its row has another name.
-func TestGoalsHaveRows(t *testing.T) {
+// TestTargetsHaveRows checks that no target is left out of the table because its row has another name.
+func TestTargetsHaveRows(t *testing.T) {
 	var names []string
 	for _, p := range pairs(t) {
 		for _, r := range p.rows {
 			names = append(names, p.name+": "+r.name)
 		}
 	}
-	for _, g := range goals() {
+	for _, g := range targets() {
 		if !slices.Contains(names, g.row) {
 			t.Errorf("there is no row %q", g.row)
 		}
