@@ -16,7 +16,7 @@ import (
 
 var (
 	compareRounds   = flag.Int("compare.rounds", 5, "rounds of the comparison with etcd and ZooKeeper")
-	compareLarge    = flag.Int("compare.large", 0, "rounds of the rows about a million keys or more, if they are to be fewer")
+	compareLarge    = flag.Int("compare.large", 0, "rounds of the rows about a million keys or more; 0 means -compare.rounds")
 	compareRows     = flag.String("compare.rows", "", "pattern of the rows to run, such as '^etcd: put'; all if empty")
 	compareJSON     = flag.String("compare.json", "", "file for the figures of the comparison, as JSON lines")
 	compareMarkdown = flag.String("compare.markdown", "", "file for the table of the comparison")

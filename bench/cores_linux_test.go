@@ -19,8 +19,8 @@ var serialStages = []serialStage{
 }
 
 // TestSerialStages profiles three members under the load of 1,000 connections, with several values of GOMAXPROCS. For
-// each stage that has a single goroutine, it prints the processor time for a request at the member where that is
-// longest. The longest stage limits the rate of a cluster, however many processors its members have.
+// each stage that has a single goroutine, it prints the processor time for a request: the highest of the three
+// members. The longest stage limits the rate of a cluster, however many processors its members have.
 func TestSerialStages(t *testing.T) {
 	wanted(t)
 	binary := buildProfiled(t)
@@ -71,7 +71,7 @@ func serialCosts(t *testing.T, binary string, q *requests) string {
 func timeBelow(top, function string) float64 {
 	found := regexp.MustCompile(`(?m)([\d.]+)us +\S+% +\S+/` + regexp.QuoteMeta(function) + `( \(inline\))?$`).FindStringSubmatch(top)
 	if found == nil {
-		return 0 // It has no sample.
+		return 0 // The profile has no sample of the function.
 	}
 	us, _ := strconv.ParseFloat(found[1], 64) // The pattern has only digits.
 	return us

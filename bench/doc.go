@@ -3,8 +3,9 @@
 //
 // # Idea
 //
-// The benchmarks in other packages help to find the reason for a cost. The tests here check promises, so each has a
-// limit and fails if it is missed. They take minutes, so they run only if OKAPI_BENCH is 1, which dev/show sets.
+// The benchmarks in other packages help to find the reason for a cost. The tests here check promises: a test fails if
+// its limit is missed. A missed target is only printed. The tests take minutes, so they run only if OKAPI_BENCH is 1,
+// which dev/show sets.
 //
 // Time is processor time, because the machine has other things to do. Code of the core is measured on its own thread.
 // The garbage collector works on other threads, so its cost is measured separately and printed beside it. A figure is

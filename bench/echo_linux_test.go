@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// The echo server is an ordinary Go server that does nothing but answer. What a request costs there is what the kernel
-// and Go's runtime take for one read and one write.
+// The echo server is an ordinary Go server that does nothing but answer. A request to it costs only what the kernel and
+// Go's runtime take for one read and one write.
 
 // A request and its answer are about as large as those of a get.
 const echoRequestBytes, echoAnswerBytes = 64, 350
@@ -28,7 +28,7 @@ func besideEcho() pair {
 	}
 }
 
-// echoRow makes the requests to okapi, with ZooKeeper's protocol or etcd's, and as many clients ask the echo server.
+// echoRow sends the requests to okapi, in ZooKeeper's protocol or etcd's. The echo server gets as many clients.
 func echoRow(q requests, zooKeeper bool) row {
 	q.show = counted(perSecond, serverCPU)
 	return row{q.name, func(t *testing.T, who *contestant, round int) sample {
@@ -54,7 +54,7 @@ func startEcho(t *testing.T) *contestant {
 	return &contestant{name: "echo", members: members}
 }
 
-// TestEchoServer is no test. It is the process that startEcho starts.
+// TestEchoServer is not a test. It is the process that startEcho starts.
 func TestEchoServer(t *testing.T) {
 	address := os.Getenv(echoVariable)
 	if address == "" {

@@ -67,7 +67,7 @@ func waitRows() []waitRow {
 	}
 }
 
-// clusterRows are the requests that all members apply. They are measured with three members too.
+// clusterRows are the requests that all members apply. They are measured with three members.
 func clusterRows() []waitRow {
 	return []waitRow{
 		{"three members: delete range of N keys", (*crowd).fill, (*crowd).deleteAll},

@@ -32,7 +32,7 @@ type outcome struct {
 	clients        time.Duration // of this process and of the programs that it has run
 	others         float64       // share of the processors that other programs used
 	p50, p99, most time.Duration // latencies
-	// What all members together have asked of the kernel. Only count sets these.
+	// The reading and writing system calls, and the context switches, of all members together. Only count sets them.
 	calls, switches int64
 }
 
@@ -68,16 +68,16 @@ func spend(members []*member, fn func()) outcome {
 
 // count is spend, and also counts the members' context switches and their system calls that read or write.
 func count(members []*member, fn func()) outcome {
-	sofar := func() (calls, switches int64) {
+	totals := func() (calls, switches int64) {
 		for _, m := range members {
 			calls += m.sumOf("io", "syscr", "syscw")
 			switches += m.sumOf("task/*/status", "voluntary_ctxt_switches", "nonvoluntary_ctxt_switches")
 		}
 		return calls, switches
 	}
-	calls, switches := sofar()
+	calls, switches := totals()
 	o := spend(members, fn)
-	o.calls, o.switches = sofar()
+	o.calls, o.switches = totals()
 	o.calls, o.switches = o.calls-calls, o.switches-switches
 	return o
 }

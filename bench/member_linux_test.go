@@ -192,7 +192,7 @@ func (m *member) cpu() time.Duration {
 	return used
 }
 
-// sumOf adds up the numbers with these names in the files of the process that match the pattern.
+// sumOf adds up the numbers with these names in the files below /proc/PID that match the pattern.
 func (m *member) sumOf(pattern string, names ...string) (sum int64) {
 	m.t.Helper()
 	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/%s", m.cmd.Process.Pid, pattern))

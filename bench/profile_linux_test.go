@@ -52,7 +52,7 @@ func buildProfiled(t *testing.T) string {
 	return binary
 }
 
-// startProfiled starts three members of such a program. stop ends their profiles, and returns the files.
+// startProfiled starts three members of a binary from buildProfiled. stop ends their profiles, and returns the files.
 func startProfiled(t *testing.T, binary string) (members []*member, stop func() []string) {
 	profiles := filepath.Join(t.TempDir(), "cpu")
 	members, initial := newMembers(t, compareMembers)

@@ -29,7 +29,7 @@ type requests struct {
 // saturated are the figures to print if callers make as many requests as they can.
 var saturated = []kind{perSecond, serverCPU}
 
-// counted returns the figures, and after them what the members ask of the kernel.
+// counted returns the given kinds of figures, followed by system calls and context switches.
 func counted(show ...kind) []kind { return slices.Concat(show, []kind{systemCalls, switches}) }
 
 func (q *requests) row() row { return row{q.name, q.measure} }

@@ -9,9 +9,11 @@ import (
 	"github.com/okapi-kv/okapi/internal/load"
 )
 
-// restarts is a row about members with a million keys: their memory under load, how long they need to answer after all
-// were killed, and their memory under load then. Only round 0 comes before any restart. So all rounds report the memory
-// of round 0 as the first figure.
+// restarts is a row about members with a million keys. It has three figures:
+//
+//   - Their memory under load before any restart. Only round 0 can measure it, so all rounds report that value.
+//   - How long they need to answer after all were killed.
+//   - Their memory under load after that restart.
 func restarts() row {
 	q := requests{name: "restart", total: 100_000, change: aMillion}
 	before := map[*contestant]float64{}

@@ -17,11 +17,11 @@ import (
 //
 //   - The first SmallBytes of an account do not count. So requests with small answers never touch the shared counter.
 //   - One answer may be larger than the memory. It is accepted while half of the memory is free, or while other
-//     answers take little. Open calls do not count there, because they can stay for days.
+//     answers take little (littlePart). Open calls do not count as answers, because they can stay open for days.
 type Memory struct {
 	max  int64
 	used atomic.Int64
-	// calls is the part of used that the accounts of open calls have.
+	// calls is the part of used that belongs to accounts from CallAccount.
 	calls atomic.Int64
 	// releases counts how often memory was given back.
 	releases atomic.Uint64
@@ -70,7 +70,7 @@ type Account struct {
 	used, reserved int64
 	// hasRead says that the client has read something large.
 	hasRead bool
-	// ofCalls says that it counts open calls.
+	// ofCalls says that the account is from CallAccount.
 	ofCalls bool
 }
 

@@ -143,7 +143,7 @@ func TestLargeAnswerBesideOpenCalls(t *testing.T) {
 		t.Error("two large answers are accepted at once")
 	}
 	if first.Add(-most); !second.Fits(most) {
-		t.Error("the next large answer waits when the first one has been read")
+		t.Error("the next large answer waits although the first one has been read")
 	}
 	if calls.Add(-most / 2); m.calls.Load() != 0 {
 		t.Errorf("%d bytes are counted for calls that have ended", m.calls.Load())

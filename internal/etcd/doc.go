@@ -14,8 +14,9 @@
 // functions of translate.go and reply.go are pure.
 //
 // Watches have files of their own. watch.go handles the requests of a stream. watch_hub.go finds the watches that a
-// change concerns. watch_send.go reads the changes and sends them. watch_event.go and codec.go encode an event once for
-// all its receivers. call_needs_leader.go ends streams on a member without a leader.
+// change concerns. watch_send.go reads the changes through watch_log.go, and watch_response.go sends them.
+// watch_event.go and codec.go encode an event once for all its receivers. call_needs_leader.go ends streams on a member
+// without a leader.
 //
 // The package reaches the replica only through the interfaces Replica, Leases, Maintenance and Members. It decides
 // nothing that depends on the state: whether a lease exists or a revision is compacted is decided when the command is

@@ -55,10 +55,10 @@ func (s *watchSender) sendLarge(revision int64) error {
 		n, size = n+1, size+eventSize(&c)
 	}
 	if n == 0 {
-		return nil // the filter has dropped all
+		return nil // the filter has dropped all changes
 	}
 	s.sending(n)
-	rpc.TryReserveNext(s.client.Context(), size) // A revision cannot be divided. Without the bytes, sending waits.
+	rpc.TryReserveNext(s.client.Context(), size) // If this fails, sending waits: a revision stays whole.
 	s.encodeLarge(large.Changes, n)
 	return s.sendEvents(w, cmp.Or(revision, large.Number()), size)
 }
@@ -81,8 +81,8 @@ func (s *watchSender) keepFirst() {
 }
 
 // encodeSmall encodes s.changes into s.pieces if they are small. Then each watch gets a copy, in one response, and many
-// responses share a frame. Larger events are not copied, even if clients leave them unread. again reports whether the
-// last event was cached already, so that others want it too.
+// responses share a frame. An event of shareBytes or more is never copied, because clients may leave it unread. again
+// reports whether the last event was cached already, which means that other watches want it too.
 func (s *watchSender) encodeSmall() (size int, small, again bool) {
 	sizeMax := min(smallBytesMax, s.server.responseBytes)
 	for i := range s.changes {
@@ -141,7 +141,7 @@ func (s *watchSender) send(w *watcher, revision int64) error {
 	s.sending(len(s.changes))
 	for rest := s.changes; len(rest) > 0; {
 		n, size := nextResponse(rest, s.server.responseBytes)
-		// the client has much unread, but small responses are always allowed
+		// If the client has too much unread, send a small response: that is always allowed.
 		if !rpc.TryReserveNext(s.client.Context(), size) {
 			n, size = nextResponse(rest, rpc.SmallBytes-watchHeadBytesMax)
 		}
@@ -179,7 +179,7 @@ func withBreaks(changes iter.Seq[change]) iter.Seq[change] {
 	}
 }
 
-// watchHeadBytesMax is above the size of what appendWatchHead appends.
+// watchHeadBytesMax is an upper bound for the bytes that appendWatchHead appends.
 const watchHeadBytesMax = 256
 
 // nextResponse returns how many changes go into the next response, and their size. The size is at most bytesMax, unless

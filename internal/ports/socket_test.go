@@ -65,7 +65,7 @@ func TestSocketCarriesAllBytes(t *testing.T) {
 	}
 }
 
-// TestSocketFailsAsPackageNet compares the errors with those of the connection below.
+// TestSocketFailsAsPackageNet compares the errors with those of the underlying connection.
 func TestSocketFailsAsPackageNet(t *testing.T) {
 	read := func(c net.Conn) (int, error) { return c.Read(make([]byte, 1)) }
 	write := func(c net.Conn) (int, error) { return c.Write(make([]byte, 1)) }

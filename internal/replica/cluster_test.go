@@ -44,7 +44,7 @@ type cluster struct {
 	archiveAge  time.Duration // of the members that start from now on
 	givenUp     atomic.Bool   // a member whose state is wrong does not get another one
 	bounds      state.Bounds
-	arrives     func(from, to uint64, frame []byte) bool // nil: all frames do
+	arrives     func(from, to uint64, frame []byte) bool // whether a frame is delivered; if nil, all are
 }
 
 type running struct {

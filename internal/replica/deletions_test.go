@@ -25,8 +25,8 @@ type deleting struct {
 	// asked counts the requests to prepare. prepared has the members that had a preparation when they answered.
 	asked    int
 	prepared []uint64
-	// deaf is a member that gets no requests, like one of an older release.
-	deaf uint64
+	// unasked is a member whose requests are dropped. A member of an older release ignores them too.
+	unasked uint64
 	// onAsk is called with each request.
 	onAsk func()
 }
@@ -35,15 +35,15 @@ func newDeleting(t *testing.T) (d *deleting, stop func()) {
 	d = &deleting{onAsk: func() {}}
 	d.cluster = &cluster{
 		t: t, founders: 3, disks: map[uint64]*vfs.Mem{}, members: map[uint64]*running{},
-		bounds: state.Bounds{LargeKeys: largeKeys}, arrives: d.watch,
+		bounds: state.Bounds{LargeKeys: largeKeys}, arrives: d.onFrame,
 	}
 	stop = d.found()
 	<-d.member(1).Serving()
 	return d, stop
 }
 
-// watch notes requests and answers, and returns whether a frame arrives.
-func (d *deleting) watch(from, to uint64, frame []byte) bool {
+// onFrame records requests and answers, and returns whether a frame arrives.
+func (d *deleting) onFrame(from, to uint64, frame []byte) bool {
 	p, ok := consensus.DecodePrepare(frame)
 	if !ok {
 		return true
@@ -56,7 +56,7 @@ func (d *deleting) watch(from, to uint64, frame []byte) bool {
 	} else if d.hasPrepared(from) {
 		d.prepared = append(d.prepared, from)
 	}
-	return to != d.deaf
+	return to != d.unasked
 }
 
 func (d *deleting) hasPrepared(id uint64) (has bool) {
@@ -106,7 +106,7 @@ func (d *deleting) expire() {
 	})
 }
 
-// wantDeleted waits until the keys are gone, and insists that all members have the same state.
+// wantDeleted waits until the keys are gone, and all members have the same state.
 func (d *deleting) wantDeleted() {
 	d.t.Helper()
 	d.poll("equal states without keys", func() bool {
@@ -132,7 +132,7 @@ func (d *deleting) counts() (asked, prepared int) {
 	return d.asked, len(d.prepared)
 }
 
-// All members prepare a large deletion, and the command uses that.
+// All members prepare a large deletion, and the command uses their preparations.
 func TestLargeDeletionIsPrepared(t *testing.T) {
 	all := &command.DeleteRange{Key: "k", End: "l"}
 	for name, c := range map[string]command.Command{
@@ -162,13 +162,13 @@ func TestLargeDeletionIsPrepared(t *testing.T) {
 	}
 }
 
-// A member that does not answer does not stop the command, and comes to the same state.
+// A member that does not answer does not stop the command, and reaches the same state.
 func TestLargeDeletionWithoutAnswer(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	d, stop := newDeleting(t)
 	defer stop()
 	d.fill(largeKeys, 1000)
-	d.deaf = 3
+	d.unasked = 3
 	res := d.do(2, etcdClient, &command.DeleteRange{Key: "k", End: "l"})
 	if got := res.Body.(*state.DeleteRangeResult).Deleted; got != largeKeys {
 		t.Errorf("%d keys are deleted, want %d", got, largeKeys)
@@ -176,7 +176,7 @@ func TestLargeDeletionWithoutAnswer(t *testing.T) {
 	d.wantDeleted()
 }
 
-// Nobody prepares what is small, or what the caller may not delete.
+// No member prepares a small deletion, or one that the caller may not make.
 func TestDeletionThatIsNotPrepared(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	d, stop := newDeleting(t)
@@ -201,7 +201,7 @@ func TestDeletionThatIsNotPrepared(t *testing.T) {
 	}
 }
 
-// A member that stops while it holds commands answers their callers, and they give their budget back.
+// A member that stops while it holds commands answers their callers. The commands give their budget back.
 func TestStopWhileDeletionIsHeld(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	d, stop := newDeleting(t)
@@ -228,7 +228,7 @@ func TestAbandonedDeletionKeepsItsPlace(t *testing.T) {
 	d.fill(largeKeys, 1000)
 	m, all := d.member(2), &command.DeleteRange{Key: "k", End: "l"}
 	if err := m.TrySubmit(etcdClient, all, func(state.Result, error) {}); err != command.Overloaded {
-		t.Fatalf("a large deletion that cannot wait comes to %v, want %v", err, command.Overloaded)
+		t.Fatalf("a large deletion that cannot wait returns %v, want %v", err, command.Overloaded)
 	}
 	ctx, giveUp := context.WithCancel(t.Context())
 	written := make(chan struct{})
@@ -237,7 +237,7 @@ func TestAbandonedDeletionKeepsItsPlace(t *testing.T) {
 		giveUp()
 		<-written
 	}
-	_, _ = m.Propose(ctx, etcdClient, all) // It times out, or is just done.
+	_, _ = m.Propose(ctx, etcdClient, all) // It is cancelled, or has just succeeded.
 	d.do(2, etcdClient, &command.Put{Key: "k-new"})
 	var left state.RangeResult
 	m.Store().Read(func(v state.View) { v.Range(&command.Caller{}, &command.Range{Key: "k", End: "l"}, &left) })

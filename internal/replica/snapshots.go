@@ -20,8 +20,8 @@ import (
 // does the steps of the eraser.
 type snapshotter struct {
 	r *Replica
-	// begin passes the index of the newest snapshot that the sender knows. It is unbuffered: at most one snapshot is
-	// being written.
+	// begin asks run for a snapshot. The value is the index of the newest snapshot that the sender knows; run skips the
+	// request if it has written a newer one. The channel is unbuffered: at most one snapshot is being written.
 	begin   chan uint64
 	compact chan struct{} // buffered: a compaction has made a hash due
 	storing sync.Mutex    // held while a received snapshot is stored
@@ -29,9 +29,9 @@ type snapshotter struct {
 	stopped bool          // no more are to be written; guarded by writing
 	// fs leaves a quarter of the disk's reserve to the log, because a snapshot can wait.
 	fs vfs.FS
-	// retryAt is the MonotonicMS from which on a failed snapshot is due again; 0 if none is.
+	// retryAt is the MonotonicMS at which a failed snapshot is due again; 0 if the last one did not fail.
 	retryAt atomic.Int64
-	// taken is the index of the newest snapshot that was written here. The Node hears of it a moment later.
+	// taken is the index of the newest snapshot that was written here. The Node gets it a moment later.
 	taken atomic.Uint64
 	// written is how many bytes had been written to the log when the last snapshot began. It belongs to the applier.
 	written uint64
@@ -50,13 +50,13 @@ const (
 	whenBusy = 2
 )
 
-// maybeBegin begins a snapshot if one is due and none is being written. times multiplies the log that is necessary.
+// maybeBegin begins a snapshot if one is due and none is being written. times is whenIdle or whenBusy.
 func (a *snapshotter) maybeBegin(times uint64) {
 	if !a.due(times) {
 		return
 	}
 	select {
-	case a.begin <- math.MaxUint64: // it is due whichever snapshots there are
+	case a.begin <- math.MaxUint64: // no existing snapshot makes this one unnecessary
 		a.written = a.r.opts.Disk.Log.Written.Load()
 		a.r.applier.SnapshotBegun()
 	default:
@@ -71,8 +71,8 @@ func (a *snapshotter) hashDue() {
 	}
 }
 
-// beginAfter begins a snapshot, unless there is a newer one than known, or one is being written or has just failed. If
-// it is still needed, the Node asks again several times a second.
+// beginAfter begins a snapshot. It does nothing if one with an index above known was written, or if one is being
+// written or has just failed. While the Node still needs a snapshot, it asks again several times a second.
 func (a *snapshotter) beginAfter(known uint64) {
 	if a.r.monotonicMS() < a.retryAt.Load() {
 		return
@@ -89,7 +89,7 @@ const retryMS = 10_000
 // due tells whether there is enough log for a snapshot, or the last one failed a while ago. While the disk is low, a
 // quarter of the reserve in new log is enough: the snapshot frees that log, and what was deleted.
 func (a *snapshotter) due(times uint64) bool {
-	if owed := a.retryAt.Load(); owed != 0 && a.r.monotonicMS() >= owed {
+	if retryAt := a.retryAt.Load(); retryAt != 0 && a.r.monotonicMS() >= retryAt {
 		return true
 	}
 	if a.r.Status().DiskLow && a.r.opts.Disk.Log.Written.Load()-a.written >= uint64(a.r.opts.DiskReserve/4) {
@@ -103,8 +103,8 @@ func (a *snapshotter) due(times uint64) bool {
 // of snapshots for each write does not depend on the size of the state, and a restart reads at most about as much log
 // as state.
 //
-// Members take their snapshots at different times, up to half as much log later, and the leader last, because a busy
-// member answers a little slower.
+// A member answers a little slower while it writes a snapshot, so members take theirs at different times. Each waits
+// for up to 50 % more log, by its place in the list of members. The leader is last.
 func (a *snapshotter) enough() uint64 {
 	var live int64
 	a.r.store.Read(func(v state.View) {
@@ -124,8 +124,8 @@ func (a *snapshotter) enough() uint64 {
 	return least + least*place/(2*members)
 }
 
-// run writes snapshots and computes hashes while the member serves. If a snapshot cannot be written, it says so and
-// tries again later; the log is kept until then. A snapshot that is being written at the end is given up.
+// run writes snapshots and computes hashes while the member serves. If a snapshot cannot be written, run logs the error
+// and tries again later; the log is kept until then. A snapshot that is being written when ctx ends is given up.
 func (a *snapshotter) run(ctx context.Context) error {
 	a.hashDue() // the last entries of the log may have been a compaction
 	for {
@@ -198,7 +198,7 @@ func (a *snapshotter) send(s consensus.SnapshotSend) {
 	a.r.transport.SendSnapshot(s.To, s.Message, &sentBody{ReadCloser: file, a: a, index: s.Index})
 }
 
-// reportUnreadable has a snapshot replaced that cannot be read any more. The state is in memory.
+// reportUnreadable reports an unreadable snapshot to the Node, which asks for a new one. The state is still in memory.
 func (a *snapshotter) reportUnreadable(index uint64, err error) {
 	a.r.opts.Logger.Error("a snapshot cannot be read: check the disk; okapi writes a new one", "index", index, "error", err)
 	a.r.inbox.put(consensus.SnapshotUnreadable{Index: index})
@@ -261,7 +261,7 @@ func (a *snapshotter) install(ctx context.Context, job *consensus.Append) (conse
 		return consensus.Appended{}, fmt.Errorf("install snapshot: %w", err)
 	}
 	a.r.archive.SkipTo(a.r.store.Saved())
-	a.taken.Store(0) // the state may be older than a snapshot of a wrong one
+	a.taken.Store(0) // the last snapshot written here may have a higher index, but a wrong state
 	a.r.applyWait.advance(job.Snapshot.GetMetadata().GetIndex())
 	return in, nil
 }

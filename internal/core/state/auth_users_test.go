@@ -297,8 +297,8 @@ func TestForeignNodeEndsClearance(t *testing.T) {
 	s.must(PermissionDenied, tom, &command.LeaseRevoke{ID: 7})
 }
 
-// Only commands leave a clearance. A reader runs on one member, and commands are applied between its steps. What it has
-// found may be wrong at its end, and that member would then allow what the others refuse.
+// Only commands store a clearance. A reader runs on one member, and commands are applied between its steps. So its
+// result may be out of date when it ends. If it stored a clearance, that member would allow what the others refuse.
 func TestReaderLeavesNoClearance(t *testing.T) {
 	txn := &command.Txn{Success: ops{&command.Put{Key: "b", Lease: 7}, &command.DeleteRange{Key: "b", End: "c"}}}
 	for name, read := range map[string]func(View, *command.Caller){
@@ -319,7 +319,7 @@ func TestReaderLeavesNoClearance(t *testing.T) {
 			for _, m := range []*Machine{other, s.m} {
 				m.Apply(next(m, revoke), &s.out, nil)
 				if got := s.out.Results[0].Code; got != PermissionDenied {
-					t.Errorf("the revoke comes to %v, want %v; the member had the reader: %v", got, PermissionDenied, m == s.m)
+					t.Errorf("the revoke returns %v, want %v; the member had the reader: %v", got, PermissionDenied, m == s.m)
 				}
 			}
 			same(t, "digest", s.m.Digest(), other.Digest())
@@ -332,7 +332,7 @@ func TestReaderLeavesNoReason(t *testing.T) {
 	s := newGuarded(t)
 	code := Authorize(s.m.View(), new(s.as("tom")), &command.Edit{Items: []command.EditItem{{Name: "zzz"}}})
 	if code != PermissionDenied || s.m.cmd.detail != "" {
-		t.Errorf("the check comes to %v, and leaves the reason %q", code, s.m.cmd.detail)
+		t.Errorf("the check returns %v, and leaves the reason %q", code, s.m.cmd.detail)
 	}
 }
 

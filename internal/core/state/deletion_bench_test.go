@@ -9,7 +9,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 )
 
-// BenchmarkPreparedDeletion deletes a million keys that were put in no order. ns/op is what other commands wait for.
+// BenchmarkPreparedDeletion deletes a million keys that were put out of order. ns/op is how long other commands wait.
 func BenchmarkPreparedDeletion(b *testing.B) {
 	const keys, perTxn = 1_000_000, 1000
 	for name, d := range map[string]Deletion{"range": {Key: "key-", End: "key."}, "lease": {Lease: 7}} {

@@ -18,8 +18,8 @@ type twins struct {
 	rng             *rand.Rand
 	plain, prepared *Machine
 	keys            int        // how many different keys there are
-	deletions       []Deletion // that commands make
-	reading         *View      // of the preparation that is being made
+	deletions       []Deletion // the deletions that a round chooses from
+	reading         *View      // the view of the running preparation; nil if there is none
 	used            int        // how many prepared tombstones were linked
 }
 
@@ -65,7 +65,7 @@ func (w *twins) disturb() {
 		c = &command.DeleteRange{Key: w.key()}
 	case 4:
 		c = refusedAtTheEnd(w.put(), &command.DeleteRange{Key: w.key()}, w.put())
-	case 5: // its tombstone may be one that is listed for skips
+	case 5: // many versions of one key, so that its tombstone may be listed in mvcc's skips
 		c = &command.Txn{Success: slices.Repeat([]command.Command{w.put()}, 61+w.rng.IntN(3))}
 	case 6:
 		c = &command.LeaseRevoke{ID: 8}
@@ -149,13 +149,13 @@ func (w *twins) reclaim() {
 	}
 	w.prepared.hashes = compactedHashes{} // they would keep all history
 	if w.rng.IntN(2) == 0 {
-		w.prepared.plain.Reclaim(w.rng.IntN(2*w.keys), oldest) // and tombstones stay unsettled
+		w.prepared.plain.Reclaim(w.rng.IntN(2*w.keys), oldest) // this leaves tombstones unsettled
 	} else {
 		w.prepared.Reclaim(w.rng.IntN(1+w.keys/8), oldest)
 	}
 }
 
-// compare compares all that the machines have.
+// compare compares the whole state of both machines.
 func (w *twins) compare() {
 	w.t.Helper()
 	auditMachine(w.t, w.prepared)
@@ -173,7 +173,7 @@ func (w *twins) compare() {
 	}
 }
 
-// round prepares a deletion, and makes it some commands later.
+// round prepares a deletion, and applies its command after some other commands.
 func (w *twins) round() {
 	if w.rng.IntN(4) > 0 {
 		w.fill()
@@ -258,7 +258,7 @@ func TestLargeDeletion(t *testing.T) {
 	}
 }
 
-// A preparation belongs to its machine: a snapshot may replace that while the preparation is made.
+// A preparation belongs to its machine: a snapshot may replace the machine while the preparation is made.
 func TestPreparedOfAnotherMachine(t *testing.T) {
 	s := newStore(t)
 	SetBounds(s.m, Bounds{LargeKeys: 1})

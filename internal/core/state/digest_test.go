@@ -56,8 +56,8 @@ func TestDigestOfParents(t *testing.T) {
 	s.audit()
 }
 
-// TestFoldFillsWithZeros: the last bytes of a text are hashed as two words that are filled with zeros. Members of other
-// releases do the same.
+// TestFoldFillsWithZeros: the last bytes of a text are padded with zeros to two words, and then hashed. This must not
+// change, because members of other releases do the same.
 func TestFoldFillsWithZeros(t *testing.T) {
 	const text = "\xffall lengths, up to more than two pairs of words\x80"
 	for n := range len(text) + 1 {

@@ -7,8 +7,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 )
 
-// numberedNodes returns multis that create a thousand parents, and then a million numbered children, in turn below each
-// parent.
+// numberedNodes returns multis that create a thousand parents, and then a million numbered children. The children go
+// to the parents in turn.
 func numberedNodes() (multis []*command.Multi) {
 	const parents = 1000
 	open, data := openList(), make([]byte, 256)

@@ -9,8 +9,8 @@ import (
 // a session owns, the statistics of quotas, and the events for watches. They check nothing. Their callers have checked
 // that the change is allowed.
 
-// setZnode replaces the data of an existing znode, whose newest version is old. The data is copied. An implicit znode
-// becomes persistent. It returns the new version.
+// setZnode replaces the data of an existing znode, whose newest version is old. It returns the new version. The data is
+// copied. An implicit znode becomes persistent.
 func (m *Machine) setZnode(old *treeVersion, data []byte) *treeVersion {
 	z := old.Record
 	z.data, z.kind = data, explicitKind(z.kind)

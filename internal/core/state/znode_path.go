@@ -133,7 +133,7 @@ func validPath(path string) (reason string) {
 	start := 1 // of the part being read
 	for i := 1; i < len(path); {
 		c := path[i]
-		if c > '/' && c < 0x7f { // nearly always
+		if c > '/' && c < 0x7f { // fast path: most bytes need no other check
 			i++
 			continue
 		}

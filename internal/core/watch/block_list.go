@@ -3,9 +3,9 @@ package watch
 // blockLen is the number of items in a full block.
 const blockLen = 1024
 
-// blockList is a list that grows by small allocations, and never copies more than one block. A slice of a million
-// items grows by hundreds of megabytes at once. The garbage collector then makes all goroutines help it, for as long as
-// a whole collection takes.
+// blockList is a list that grows by small allocations, and never copies more than one block. A plain slice of a million
+// items can grow by hundreds of megabytes at once. All goroutines that allocate must then assist the garbage collector
+// until the collection ends.
 type blockList[T any] struct {
 	blocks [][]T
 	len    int
@@ -24,7 +24,7 @@ func (l *blockList[T]) add(item T) int {
 
 func (l *blockList[T]) at(i int) *T { return &l.blocks[i/blockLen][i%blockLen] }
 
-// reset empties the list. It keeps the memory of a single block, but nothing that the items refer to.
+// reset empties the list. A list with only one block keeps that block, but nothing that the items refer to.
 func (l *blockList[T]) reset() {
 	l.len = 0
 	if len(l.blocks) != 1 {

@@ -76,7 +76,7 @@ const (
 //
 // # Invariant
 //
-// Every change of the watched keys below next was returned by Reader.Read or dropped by the filter.
+// Every change of the watched keys below next was returned by a Reader or dropped by the filter.
 type Cursor struct {
 	span   Span
 	filter Filter
@@ -114,8 +114,10 @@ type Bounds struct {
 // # Invariant
 //
 // All changes of one revision are returned together. A revision can be larger than one Read may process. Then
-// InRevision is true, and the next Read continues there. At the end of a large revision, Read stops without returning
-// it. TakeLarge then returns it without a copy. Otherwise the next Read does.
+// InRevision is true, and the next Read continues there.
+//
+// A revision is large if it changes more watched keys than both blockLen and Bounds.Entries. Read stops at its end
+// without returning it. TakeLarge then returns it without a copy. If TakeLarge is not called, the next Read copies it.
 type Reader[V any] struct {
 	open  Revision[V] // the revision that is being read; its number is 0 if there is none
 	after uint64
@@ -123,11 +125,11 @@ type Reader[V any] struct {
 	next int64
 }
 
-// InRevision returns whether the last Read ended within a revision. Then the next Read must be for the same cursor and
-// log, or Reset must be called first.
+// InRevision returns whether a revision has been read, in part or completely, but not returned. Then the next Read must
+// be for the same cursor and log, or Reset must be called first.
 func (r *Reader[V]) InRevision() bool { return r.open.number != 0 }
 
-// Reset drops a revision that has been read in part.
+// Reset drops a revision that has been read but not returned.
 func (r *Reader[V]) Reset() {
 	r.after, r.next = 0, 0
 	r.open.reset()
@@ -194,7 +196,7 @@ func (r *Reader[V]) deferLarge(b Bounds, next int64) bool {
 // HasLarge returns whether the last Read has stopped at the end of a large revision.
 func (r *Reader[V]) HasLarge() bool { return r.next != 0 }
 
-// TakeLarge returns that revision, and moves c behind it. HasLarge must be true. TakeLarge does not use the log.
+// TakeLarge returns the large revision, and moves c past it. HasLarge must be true. TakeLarge does not use the log.
 func (r *Reader[V]) TakeLarge(c *Cursor) *Revision[V] {
 	invariant.Assert(r.HasLarge(), "a revision is taken when it has been read completely")
 	large := r.open

@@ -320,7 +320,7 @@ func TestLargeRevisionsInSteps(t *testing.T) {
 	}
 }
 
-// TestLargeDeletionIsSmall: the changes of a deleted range take neither a map nor versions, and no large allocation.
+// TestLargeDeletionIsSmall: the changes of a deleted range need no map, no versions and no large allocation.
 func TestLargeDeletionIsSmall(t *testing.T) {
 	var r Revision[version]
 	for i := range 3 * blockLen {

@@ -9,14 +9,14 @@ package watch
 //   - It does not have a key that was created and deleted again.
 //   - If a key was deleted and created again, it has a DELETE and a PUT, because the key's version starts at 1 again.
 //
-// One deletion can have a million keys. It then takes 48 bytes for each, unless the watch wants their values.
+// One deletion can have a million keys. Each takes 48 bytes here, and more if the watch wants previous values.
 type Revision[V any] struct {
 	number   int64
 	filter   Filter
 	net      blockList[netChange]
 	versions blockList[V]
-	// positions leads from a key to its position in net. It is empty as long as the keys have come in ascending order,
-	// as those of a deleted range do: none of them has come twice.
+	// positions maps a key to its position in net. It stays empty while the keys come in ascending order, because then
+	// no key can have come twice. The keys of a deleted range come in that order.
 	positions map[string]int
 }
 
@@ -25,9 +25,9 @@ type netChange struct {
 	key             string
 	first, last     uint64 // sequence numbers of the first and last change
 	before, version int32  // positions in Revision.versions, or noVersion
-	live            bool   // before the revision
-	deleted         bool   // deleted at some point in the revision, after it had existed before the revision
-	gone            bool   // at the end of the revision
+	live            bool   // the key existed before the revision
+	deleted         bool   // the key existed before the revision, and was deleted at some point in it
+	gone            bool   // the key does not exist at the end of the revision
 }
 
 const noVersion = -1
@@ -35,8 +35,8 @@ const noVersion = -1
 // Number returns the revision.
 func (r *Revision[V]) Number() int64 { return r.number }
 
-// Changes calls yield for each change, until it returns false. The order is that in which the command first changed
-// their keys.
+// Changes calls yield for each change that passes the filter, until yield returns false. The keys come in the order in
+// which the command first changed them.
 func (r *Revision[V]) Changes(yield func(Change[V]) bool) {
 	for i := range r.net.len {
 		n := r.net.at(i)

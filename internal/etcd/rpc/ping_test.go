@@ -107,7 +107,7 @@ func (r *frames) pingAnswers(id uint32, bytes int) (got [][8]byte) {
 	return got
 }
 
-// TestBandwidthPingWaitsForBytes: grpc-go's ping is answered once, when enough has been sent, or before another ping.
+// TestBandwidthPingWaitsForBytes: grpc-go's ping gets one answer, after enough bytes or when another ping arrives.
 func TestBandwidthPingWaitsForBytes(t *testing.T) {
 	f, _ := startDirect(t, func(o *Options) { o.ReadMeta = nil })
 	r, other := f.raw(t), [8]byte{1}
@@ -145,7 +145,7 @@ func (c pingCounter) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// TestGRPCGoSeldomPings has the real client: it pings once for many small answers, and goes on pinging for large ones.
+// TestGRPCGoSeldomPings uses the real client: it pings once for many small answers, and goes on pinging for large ones.
 func TestGRPCGoSeldomPings(t *testing.T) {
 	f, _ := startDirect(t, func(o *Options) { o.ReadMeta = nil })
 	var pings atomic.Int64

@@ -310,7 +310,7 @@ func TestUnreadableSnapshotIsNotOffered(t *testing.T) {
 	}
 }
 
-// TestIdleTailLeavesMemory: the tail is dropped when nothing was appended for a while and all is applied.
+// TestIdleTailLeavesMemory: the tail is dropped when nothing was appended for a while and all entries are applied.
 func TestIdleTailLeavesMemory(t *testing.T) {
 	s := newStorage(Position{1, 1}, &raftpb.ConfState{}, &fakeDisk{first: 2}, tailBytes)
 	for i, step := range []struct {

@@ -102,7 +102,7 @@ func TestNextLeaderIsAskedAtOnce(t *testing.T) {
 	}
 }
 
-// TestFollowerConfirmsItsOwnRead: a leader answers at once only if it makes a quorum with the member that asks.
+// TestFollowerConfirmsItsOwnRead: a leader answers at once only if it and the member that asks are a quorum.
 func TestFollowerConfirmsItsOwnRead(t *testing.T) {
 	for name, c := range map[string]struct {
 		conf   *raftpb.ConfState
@@ -113,7 +113,7 @@ func TestFollowerConfirmsItsOwnRead(t *testing.T) {
 		"two voters":          {conf: &raftpb.ConfState{Voters: []uint64{1, 2}}, atOnce: true},
 		"four voters":         {conf: &raftpb.ConfState{Voters: []uint64{1, 2, 3, 4}}},
 		"a learner asks":      {conf: &raftpb.ConfState{Voters: []uint64{1, 3, 4}, Learners: []uint64{2}}},
-		"the leader is none":  {conf: &raftpb.ConfState{Voters: []uint64{2, 3, 4}}},
+		"leader is no voter":  {conf: &raftpb.ConfState{Voters: []uint64{2, 3, 4}}},
 		"a joint change":      {conf: &raftpb.ConfState{Voters: []uint64{1, 2, 3}, VotersOutgoing: []uint64{1, 3, 4}}},
 		"a change in the log": {conf: &raftpb.ConfState{Voters: []uint64{1, 2, 3}}, open: make([]ConfEntry, 1)},
 	} {
@@ -138,7 +138,7 @@ func TestFollowerConfirmsItsOwnRead(t *testing.T) {
 }
 
 // TestReadAnswerOfAnOlderTermIsDropped: the member that asks is a part of the quorum, so it must not accept the answer
-// after it has heard of a later term.
+// after it has seen a later term.
 func TestReadAnswerOfAnOlderTermIsDropped(t *testing.T) {
 	for _, later := range []bool{false, true} {
 		leader := newLeader(t)

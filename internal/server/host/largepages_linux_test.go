@@ -45,7 +45,7 @@ func TestLargePages(t *testing.T) {
 }
 
 // TestLargePagesGrow: a process with little data marks a small part of the heap, and the rest when its heap grows. One
-// with much data marks all at once. It tunes a process of its own, because that cannot be undone.
+// with much data marks all at once. The test uses a child process, because TuneMemory cannot be undone.
 func TestLargePagesGrow(t *testing.T) {
 	const variable = "OKAPI_TEST_FOLDER"
 	all := min(UsableMemory()/4, largePagesMax)

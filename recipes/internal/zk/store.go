@@ -20,7 +20,7 @@ type Store struct {
 	conn       *conn // nil if there is none
 	reason     error // why there is none; nil before the first attempt
 	hadSession bool
-	// closing says that Close was called. The server then ends the connection, which is no loss of contact.
+	// closing says that Close was called. The server then ends the connection, which is not logged as lost contact.
 	closing bool
 	// changed is closed when conn or reason is set.
 	changed chan struct{}
