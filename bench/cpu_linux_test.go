@@ -181,16 +181,16 @@ type costLimit struct {
 }
 
 // hold prints the cost, and fails the test if it is above the limit.
-func (g costLimit) hold(t *testing.T, c cost) {
+func (l costLimit) hold(t *testing.T, c cost) {
 	t.Helper()
 	us := func(d time.Duration) string { return fmt.Sprintf("%.2f us", float64(d)/1e3) }
 	t.Logf("core-speed: %-34s %s (limit %s), %.1f allocations, collector %s",
-		g.name, us(c.cpu), us(g.cpu), c.allocs, us(c.gc))
-	if c.cpu > g.cpu {
-		t.Errorf("%s takes %s, more than %s", g.name, us(c.cpu), us(g.cpu))
+		l.name, us(c.cpu), us(l.cpu), c.allocs, us(c.gc))
+	if c.cpu > l.cpu {
+		t.Errorf("%s takes %s, more than %s", l.name, us(c.cpu), us(l.cpu))
 	}
 	const shared = 0.1 // short strings of a reader share a block, so one of many requests allocates it
-	if g.allocFree && c.allocs > shared {
-		t.Errorf("%s allocates %.2f times, want not at all", g.name, c.allocs)
+	if l.allocFree && c.allocs > shared {
+		t.Errorf("%s allocates %.2f times, want not at all", l.name, c.allocs)
 	}
 }

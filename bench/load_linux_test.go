@@ -82,10 +82,10 @@ func count(members []*member, fn func()) outcome {
 	return o
 }
 
-// each returns the figures for one request.
+// each returns the rate, and the figures for one request.
 func (o outcome) each() map[kind]float64 {
 	n := float64(max(1, o.requests))
-	return map[kind]float64{serverCPU: float64(o.servers) / 1e3 / n, systemCalls: float64(o.calls) / n, switches: float64(o.switches) / n}
+	return map[kind]float64{perSecond: o.rate(), serverCPU: float64(o.servers) / 1e3 / n, systemCalls: float64(o.calls) / n, switches: float64(o.switches) / n}
 }
 
 // sample returns a sample with some of the figures.

@@ -38,18 +38,18 @@ func targets() (all []target) {
 // targetTable returns a table of the targets whose rows were measured. It is empty if there are none.
 func targetTable(all []target, rows []*result) string {
 	var lines strings.Builder
-	for _, g := range all {
-		i := slices.IndexFunc(rows, func(r *result) bool { return r.Row == g.row && r.kind == g.kind })
+	for _, want := range all {
+		i := slices.IndexFunc(rows, func(r *result) bool { return r.Row == want.row && r.kind == want.kind })
 		if i < 0 {
 			continue
 		}
 		side, got := "≥", rows[i].Better
-		holds := got >= g.ratio
-		if !g.kind.more {
+		holds := got >= want.ratio
+		if !want.kind.more {
 			side, got = "≤", 1/got
-			holds = got <= g.ratio
+			holds = got <= want.ratio
 		}
-		fmt.Fprintf(&lines, "| %s | %s | %s %g × %s | %.2f | %s |\n", g.row, g.kind.name, side, g.ratio, rows[i].Names[1], got,
+		fmt.Fprintf(&lines, "| %s | %s | %s %g × %s | %.2f | %s |\n", want.row, want.kind.name, side, want.ratio, rows[i].Names[1], got,
 			map[bool]string{true: "holds", false: "falls short"}[holds])
 	}
 	if lines.Len() == 0 {
@@ -85,9 +85,9 @@ func TestTargetsHaveRows(t *testing.T) {
 			names = append(names, p.name+": "+r.name)
 		}
 	}
-	for _, g := range targets() {
-		if !slices.Contains(names, g.row) {
-			t.Errorf("there is no row %q", g.row)
+	for _, want := range targets() {
+		if !slices.Contains(names, want.row) {
+			t.Errorf("there is no row %q", want.row)
 		}
 	}
 }
