@@ -77,7 +77,8 @@ type Account struct {
 // Account returns the account of a new connection.
 func (m *Memory) Account() Account { return Account{memory: m} }
 
-// CallAccount returns an account for the open calls of a new connection.
+// CallAccount returns an account for the open calls of a new connection, or for the unsent messages of its streams.
+// A client may keep both for days.
 func (m *Memory) CallAccount() Account { return Account{memory: m, ofCalls: true} }
 
 // Used returns how many bytes the account has.
