@@ -9,16 +9,16 @@ import (
 // a session owns, the statistics of quotas, and the events for watches. They check nothing. Their callers have checked
 // that the change is allowed.
 
-// setZnode replaces the data of an existing znode, whose newest version is old. It returns the new version. The data is
-// copied. An implicit znode becomes persistent.
-func (m *Machine) setZnode(old *treeVersion, data []byte) *treeVersion {
+// setZnode replaces the data of an existing znode, whose newest version is old. The data is copied. An implicit znode
+// becomes persistent.
+func (m *Machine) setZnode(old *treeVersion, data []byte) {
 	z := old.Record
 	z.data, z.kind = data, explicitKind(z.kind)
-	return rewriteZnode(m, old, z)
+	rewriteZnode(m, old, z)
 }
 
 // rewriteZnode is like setZnode, but may also change the kind and the access list.
-func rewriteZnode(m *Machine, old *treeVersion, z znode) *treeVersion {
+func rewriteZnode(m *Machine, old *treeVersion, z znode) {
 	grown := int64(len(z.data)) - int64(len(old.Record.data))
 	z.version = nextVersion(z.version)
 	z.mzxid, z.mtime = m.cmd.zxid, m.cmd.clock.now
@@ -26,7 +26,6 @@ func rewriteZnode(m *Machine, old *treeVersion, z znode) *treeVersion {
 	made := m.putVersion(old.Key(), old, z, true)
 	m.emit(NodeDataChanged, made.Key(), z.acl, nil)
 	m.chargeQuota(made.Key(), grown, 0)
-	return made
 }
 
 // removeZnode deletes an existing znode that has no children.
@@ -139,7 +138,8 @@ func (m *Machine) setData(c *command.SetData) (Code, any) {
 	case !versionFits(z.version, c.Version):
 		return BadVersion, nil
 	}
-	s := m.setZnode(newest, c.Data).Record.stat()
+	m.setZnode(newest, c.Data)
+	s := m.node(c.Path).stat() // A quota may have rewritten this znode: it can have the quota's statistics.
 	return OK, &s
 }
 

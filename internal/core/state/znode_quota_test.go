@@ -201,3 +201,14 @@ func TestInheritedListsCount(t *testing.T) {
 	}
 	s.audit()
 }
+
+// TestSetOwnStatistics: a quota on /zookeeper counts its own statistics. The answer has the znode as it is stored.
+func TestSetOwnStatistics(t *testing.T) {
+	s := newStore(t)
+	const home = quotaPath + systemPath
+	for _, p := range []string{home, home + "/" + limitsName, home + "/" + statsName} {
+		s.want(OK, &command.Create{Path: p, Data: []byte("count=100,bytes=-1"), ACL: openList(), TTL: command.NoTTL})
+	}
+	r := s.want(OK, &command.SetData{Path: home + "/" + statsName, Data: []byte("x"), Version: -1})
+	same(t, "stat", *r.Body.(*Stat), s.m.node(home+"/"+statsName).stat())
+}
