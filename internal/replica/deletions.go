@@ -13,7 +13,7 @@ import (
 // and docs/adr/0032.
 //
 // Only speed depends on it. A member without a preparation applies the command more slowly, to the same state. So
-// the command is always proposed, even if a queue is full, a frame is lost, or a member runs an older release.
+// the command is proposed even if a queue is full, a frame is lost, or a member runs an older release.
 type deletions struct {
 	r *Replica
 	// held has the commands that wait for runHeld. When it is full, a command is proposed at once.
@@ -49,6 +49,9 @@ const (
 	// heldTimeMax is how long a command may wait behind other large deletions, and still be prepared. It also limits
 	// awaitEnd.
 	heldTimeMax = 2 * time.Second
+	// deadlineMargin is how long before its caller's deadline a command stops waiting. So it is done even if its
+	// preparation takes too long, and before the command that the caller sends after the deadline.
+	deadlineMargin = 250 * time.Millisecond
 	// preparedTimeMax is how long a member keeps a preparation that no command uses.
 	preparedTimeMax = 10 * time.Second
 	// prepareKeyBytesMax limits Key and End of a range together. A range with longer ones is not prepared.
@@ -79,11 +82,16 @@ func (d *deletions) hasLargeRange(c command.Command) (large bool) {
 	return large
 }
 
-// awaitPrepared waits until a command is prepared. If the caller gives up, the command goes on at once: it must not
-// enter the log after the caller's next command. ended is as in heldCommand.
+// awaitPrepared waits until a command is prepared, or ctx ends, or its deadline is deadlineMargin away. ended is as in
+// heldCommand.
 func (d *deletions) awaitPrepared(ctx context.Context, caller command.Caller, c command.Command, ended <-chan struct{}) {
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-deadlineMargin))
+		defer cancel()
+	}
 	released := make(chan struct{})
-	if !d.hold(heldCommand{caller: caller, command: c, release: func() { close(released) }, ended: ended}) {
+	if ctx.Err() != nil || !d.hold(heldCommand{caller: caller, command: c, release: func() { close(released) }, ended: ended}) {
 		return
 	}
 	select {

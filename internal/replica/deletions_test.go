@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 
@@ -220,8 +221,8 @@ func TestStopWhileDeletionIsHeld(t *testing.T) {
 	}
 }
 
-// A deletion whose caller gives up goes to the log at once, so that it does not remove what the caller writes next.
-func TestAbandonedDeletionKeepsItsPlace(t *testing.T) {
+// A held deletion whose caller cancels is not proposed. It would remove what the caller has written since.
+func TestCancelledDeletionIsNotProposed(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	d, stop := newDeleting(t)
 	defer stop()
@@ -230,18 +231,51 @@ func TestAbandonedDeletionKeepsItsPlace(t *testing.T) {
 	if err := m.TrySubmit(etcdClient, all, func(state.Result, error) {}); err != command.Overloaded {
 		t.Fatalf("a large deletion that cannot wait returns %v, want %v", err, command.Overloaded)
 	}
-	ctx, giveUp := context.WithCancel(t.Context())
-	written := make(chan struct{})
-	defer close(written)
-	d.onAsk = func() {
-		giveUp()
-		<-written
+	ctx, cancel := context.WithCancel(t.Context())
+	d.onAsk = cancel
+	if _, err := m.Propose(ctx, etcdClient, all); err != command.TimedOut {
+		t.Errorf("the deletion returns %v, want %v", err, command.TimedOut)
 	}
-	_, _ = m.Propose(ctx, etcdClient, all) // It is cancelled, or has just succeeded.
 	d.do(2, etcdClient, &command.Put{Key: "k-new"})
-	var left state.RangeResult
-	m.Store().Read(func(v state.View) { v.Range(&command.Caller{}, &command.Range{Key: "k", End: "l"}, &left) })
-	if left.Count != 1 {
-		t.Errorf("%d keys are there after the put, want only its own", left.Count)
+	if left := countKeys(m, all); left != largeKeys+1 {
+		t.Errorf("%d keys are there after the put, want %d", left, largeKeys+1)
 	}
+	if !m.budget.TryAcquire(m.opts.BudgetBytes) {
+		t.Error("the command has kept its part of the budget")
+	}
+}
+
+// A deletion whose preparation takes too long is proposed before its caller's deadline.
+func TestDeletionIsProposedBeforeItsDeadline(t *testing.T) {
+	defer goleak.VerifyNone(t)
+	d, stop := newDeleting(t)
+	defer stop()
+	d.fill(largeKeys, 1000)
+	m, all := d.member(2), &command.DeleteRange{Key: "k", End: "l"}
+	answered := make(chan struct{})
+	defer close(answered)
+	d.onAsk = func() { <-answered }
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if _, err := m.Propose(nearDeadline{ctx, time.Now().Add(deadlineMargin + 10*time.Millisecond)}, etcdClient, all); err != nil {
+		t.Fatal(err)
+	}
+	if left := countKeys(m, all); left != 0 {
+		t.Errorf("%d keys are left, want none", left)
+	}
+}
+
+// nearDeadline is a context that reports a deadline, but does not end then. So a busy machine cannot fail a test.
+type nearDeadline struct {
+	context.Context
+	at time.Time
+}
+
+func (c nearDeadline) Deadline() (time.Time, bool) { return c.at, true }
+
+// countKeys returns how many keys of a range a member has.
+func countKeys(m *running, of *command.DeleteRange) int64 {
+	var found state.RangeResult
+	m.Store().Read(func(v state.View) { v.Range(&command.Caller{}, &command.Range{Key: of.Key, End: of.End}, &found) })
+	return found.Count
 }

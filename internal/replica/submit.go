@@ -109,6 +109,11 @@ func (r *Replica) Propose(ctx context.Context, caller command.Caller, cmd comman
 		ended := make(chan struct{})
 		defer close(ended)
 		r.deletions.awaitPrepared(ctx, caller, cmd, ended)
+		if ctx.Err() != nil { // The caller may have written keys of the range since it gave up.
+			r.budget.Release(size)
+			r.opts.Metrics.ProposalsFailed.Inc()
+			return state.Result{}, command.TimedOut
+		}
 	}
 	done := make(chan outcome, 1)
 	if err := r.submitPaid(caller, cmd, size, func(res state.Result, err error) { done <- outcome{res, err} }); err != nil {
