@@ -269,6 +269,16 @@ func (x *index) ascend(from string, fn func(keyNumber) bool) {
 	}
 }
 
+// ascendLive is ascend for the live keys. It does not visit nodes that have none.
+func (x *index) ascendLive(from string, fn func(keyNumber) bool) {
+	switch {
+	case x.root != nil:
+		x.root.ascendLive(x.keys, from, fn)
+	case x.leaf != nil:
+		x.leaf.ascendLive(x.keys, from, fn)
+	}
+}
+
 // find returns the position of the first key that is not below the given one.
 func (l *leaf) find(keys keyLookup, key string) int {
 	pos, end := equal(l.fragments[:l.n], fragment(key, int(l.skip)))
@@ -294,6 +304,15 @@ func (l *leaf) sum() int { return bits.OnesCount64(l.live) }
 func (l *leaf) ascend(pos int, fn func(keyNumber) bool) bool {
 	for _, n := range l.numbers[pos:l.n] {
 		if !fn(n) {
+			return false
+		}
+	}
+	return true
+}
+
+func (l *leaf) ascendLive(keys keyLookup, from string, fn func(keyNumber) bool) bool {
+	for rest := l.live &^ (1<<l.find(keys, from) - 1); rest != 0; rest &= rest - 1 {
+		if !fn(l.numbers[bits.TrailingZeros64(rest)]) {
 			return false
 		}
 	}
@@ -403,6 +422,21 @@ func (n *inner) ascend(keys keyLookup, from string, fn func(keyNumber) bool) boo
 		return false
 	}
 	return n.all(pos+1, fn)
+}
+
+func (n *inner) ascendLive(keys keyLookup, from string, fn func(keyNumber) bool) bool {
+	more := true
+	for pos := n.find(from); more && pos < len(n.sums); pos++ {
+		switch {
+		case n.sums[pos] == 0:
+		case n.leaves != nil:
+			more = n.leaves[pos].ascendLive(keys, from, fn)
+		default:
+			more = n.inners[pos].ascendLive(keys, from, fn)
+		}
+		from = "" // later children begin at their first key
+	}
+	return more
 }
 
 // all calls fn for every key in the children from pos on, until fn returns false.

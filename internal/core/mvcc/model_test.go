@@ -307,6 +307,7 @@ func (m *machine) checkIndex(t *rapid.T) {
 		t.Fatalf("index holds %d keys, table %d", n, keys)
 	}
 	m.checkHeads(t, n)
+	checkAscendLive(t, m.space, "b")
 }
 
 // checkHeads checks that there are as many numbers in use as keys, that no other number has a version, and that no

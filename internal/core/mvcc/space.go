@@ -144,6 +144,11 @@ func (s *Space[R]) Ascend(from string, fn func(newest *Version[R]) bool) {
 	s.keys.ascend(from, fn)
 }
 
+// AscendLive is like Ascend, but leaves out the keys whose newest version is a tombstone. They cost nearly no time.
+func (s *Space[R]) AscendLive(from string, fn func(newest *Version[R]) bool) {
+	s.keys.index.ascendLive(from, func(n keyNumber) bool { return fn(s.keys.heads.at(n)) })
+}
+
 // Sizes are the sizes of a space. They do not depend on how far Reclaim has come.
 type Sizes struct {
 	// Keys is the number of live keys.

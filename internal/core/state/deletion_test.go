@@ -127,7 +127,9 @@ func (w *twins) apply(caller command.Caller, c command.Command) {
 	got.LargeLeases = want.LargeLeases // it may name leases that were large only within the command
 	sameOutput(w.t, &got, &want)
 	same(w.t, "digest", m.Digest(), w.plain.Digest())
-	same(w.t, "difference in what counts for txnScanMax", w.plain.steps.scanned-m.steps.scanned, scanned)
+	if c.Kind() == command.KindTxn {
+		same(w.t, "difference in what counts for txnScanMax", w.plain.steps.scanned-m.steps.scanned, scanned)
+	}
 	if p != nil && m.prepared == nil {
 		for i := range p.tombstones.Len() {
 			w.used += int(flag(p.tombstones.At(i).Seq() != 0))
@@ -266,5 +268,21 @@ func TestPreparedOfAnotherMachine(t *testing.T) {
 	other := reload(t, s.m)
 	if SetPrepared(other, Prepare(s.m.View(), Deletion{Key: "k", End: "l"})); HasPrepared(other.View()) {
 		t.Error("a machine has taken the tombstones of another one")
+	}
+}
+
+// TestDeletionSkipsDeletedKeys: a range with few live keys is deleted in one step, however many tombstones it has.
+func TestDeletionSkipsDeletedKeys(t *testing.T) {
+	s, all := newStore(t), &command.DeleteRange{Key: "k", End: "l"}
+	s.ok(&command.Txn{Success: each(10*stepKeys, func(i int) command.Command { return &command.Put{Key: fmt.Sprint("k", i)} })})
+	s.ok(all)
+	s.ok(&command.Put{Key: "k5"})
+	s.ok(&command.Put{Key: "l"})
+	var out Output
+	SetBounds(s.m, Bounds{})
+	s.m.steps.keys = 0
+	s.m.Apply(next(s.m, command.Proposal{Caller: etcdCaller(), Command: all}), &out, func() { t.Error("the deletion takes more than one step") })
+	if deleted := out.Results[0].Body.(*DeleteRangeResult).Deleted; deleted != 1 {
+		t.Errorf("%d keys are deleted, want 1", deleted)
 	}
 }

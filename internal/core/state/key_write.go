@@ -93,7 +93,7 @@ func (m *Machine) collect(s *span, fn func(*plainVersion)) (more bool) {
 		}
 		return false
 	}
-	m.plain.Ascend(s.from, func(newest *plainVersion) bool {
+	visit := func(newest *plainVersion) bool {
 		if s.beyond(newest.Key()) {
 			return false
 		}
@@ -106,6 +106,11 @@ func (m *Machine) collect(s *span, fn func(*plainVersion)) (more bool) {
 			fn(v)
 		}
 		return true
-	})
+	}
+	if m.cmd.kind == command.KindDeleteRange {
+		m.plain.AscendLive(s.from, visit)
+	} else {
+		m.plain.Ascend(s.from, visit) // In a txn, keys that are deleted already count for txnScanMax.
+	}
 	return more
 }
