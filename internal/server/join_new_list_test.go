@@ -175,7 +175,7 @@ func TestOtherDataWhileMostWereDown(t *testing.T) {
 		r.serve(3)
 	}
 	startMost()
-	all[0].log.wait(`"a member votes now" member=server.3`)
+	all[0].log.wait("a member votes now") // server.3, which may not have published its name yet
 	for _, number := range []int{1, 3} {
 		if err := all[number-1].stop(); err != nil {
 			t.Fatal(err)
