@@ -14,6 +14,10 @@ var (
 	reign = regexp.MustCompile(`"this member leads the cluster now" (term=\d+)`)
 )
 
+// connectedToUnnamed begins a line that may come twice. A member without a name is called by its URL, and the member
+// that replaces it may have the same URL. The lines about their change come up to half a second later.
+const connectedToUnnamed = `msg="connected to a member" member=http`
+
 // readStory checks the log at level info as an operator reads it: it must have names instead of ids, and report each
 // change once. Members that still run the released program are skipped. Before all members are in one cluster, each may
 // lead its own.
@@ -28,13 +32,16 @@ func (h *hour) readStory() {
 		for line := range strings.Lines(harness.Log(m)[at:]) {
 			at += len(line)
 			_, told, is := strings.Cut(strings.TrimSpace(line), " level=info ")
+			if strings.Contains(line, " level=warn ") {
+				last = "" // The same line may report the end of each trouble.
+			}
 			if !is {
 				continue
 			}
 			if id := hexID.FindString(told); id != "" {
 				h.t.Errorf("%s calls something %s: %s", m.Name, id, told)
 			}
-			if told == last {
+			if told == last && !strings.HasPrefix(told, connectedToUnnamed) {
 				h.t.Errorf("%s says twice: %s", m.Name, told)
 			}
 			last = told
