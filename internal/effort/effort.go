@@ -1,7 +1,9 @@
-// Package effort sets how much long tests do. Such a test has two sizes: "go test ./..." runs a slice of its cases, and
-// OKAPI_LONG=1 runs all of them, as dev/run-tests and "make long" do.
+// Package effort sets how much tests do, which cases they choose, and whether their speed counts. Without variables in
+// the environment, each run of a test has the same cases and no limit on real time.
 //
-// OKAPI_DRAW=n selects another slice of the same size. CI derives n from the commit, so that many runs cover all cases.
+//   - OKAPI_LONG=1 runs all cases of a long test, and not a slice. The full run, dev/run-tests and "make long" set it.
+//   - OKAPI_DRAW=n selects other seeds and another slice of the same size. The full run picks a new n each time.
+//   - OKAPI_TIMED=1 makes limits on real time count. dev/show sets it, and needs an idle machine.
 //
 // Call these functions inside a test. The cache of "go test" does not see which variables a package reads while it is
 // initialised.
@@ -12,6 +14,8 @@ import (
 	"iter"
 	"os"
 	"strconv"
+	"testing"
+	"time"
 )
 
 // Long reports whether tests run all their cases.
@@ -38,6 +42,9 @@ func Seeds(slice, whole uint64) iter.Seq[uint64] {
 	}
 }
 
+// Seed returns the seed of a test that needs only one: 1, or what OKAPI_DRAW selects.
+func Seed() uint64 { return Draw() + 1 }
+
 // Offset returns the first case of a test that takes every stride-th case: 0, or what OKAPI_DRAW selects.
 func Offset(stride int) int { return int(Draw() % uint64(stride)) }
 
@@ -48,6 +55,20 @@ func Draw() uint64 {
 		return 0
 	}
 	return n
+}
+
+// Timed reports whether limits on real time count.
+func Timed() bool { return os.Getenv("OKAPI_TIMED") == "1" }
+
+// AtMost logs how much real time something took. More than limit fails the test only if Timed, because a busy machine
+// can delay anything.
+func AtMost(t testing.TB, what string, took, limit time.Duration) {
+	t.Helper()
+	if Timed() && took > limit {
+		t.Errorf("%s took %v, want at most %v", what, took, limit)
+		return
+	}
+	t.Logf("%s took %v (limit on an idle machine: %v)", what, took, limit)
 }
 
 // Parallel lets n parallel tests of a package run at once, whatever the number of cores. It is for tests that mostly

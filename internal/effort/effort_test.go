@@ -3,6 +3,7 @@ package effort
 import (
 	"slices"
 	"testing"
+	"time"
 )
 
 // TestSeeds checks that each slice has the seeds after those of the slice before, and that the whole has all of them.
@@ -20,6 +21,29 @@ func TestSeeds(t *testing.T) {
 		t.Setenv("OKAPI_DRAW", c.draw)
 		if got := slices.Collect(Seeds(3, 7)); !slices.Equal(got, c.want) {
 			t.Errorf("OKAPI_LONG=%s OKAPI_DRAW=%s: seeds %d, want %d", c.long, c.draw, got, c.want)
+		}
+	}
+}
+
+// recorder is a test that notes a failure, and does not fail.
+type recorder struct {
+	testing.TB
+	failed bool
+}
+
+func (r *recorder) Errorf(string, ...any) { r.failed = true }
+
+// TestAtMost checks that a limit on real time fails a test only with OKAPI_TIMED=1.
+func TestAtMost(t *testing.T) {
+	for _, c := range []struct {
+		timed string
+		took  time.Duration
+		fails bool
+	}{{"", time.Hour, false}, {"1", time.Second, false}, {"1", time.Second + 1, true}} {
+		t.Setenv("OKAPI_TIMED", c.timed)
+		r := &recorder{TB: t}
+		if AtMost(r, "a write", c.took, time.Second); r.failed != c.fails {
+			t.Errorf("OKAPI_TIMED=%s, %v: failed is %v, want %v", c.timed, c.took, r.failed, c.fails)
 		}
 	}
 }

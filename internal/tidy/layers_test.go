@@ -60,6 +60,7 @@ var layers = []layer{
 	{"internal/certtest", "", whySupport},
 	{"internal/effort", "", whySupport},
 	{"internal/terminaltest", "", whySupport},
+	{"internal/waittest", "", whySupport},
 	{"internal/goldenfile", "", "a comparison knows texts, not what they are about"},
 
 	{"internal/discovery", "", "who looks for members knows other clusters, not this one"},

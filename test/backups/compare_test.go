@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -160,7 +161,7 @@ func (o oracle) restorePart(t *testing.T, at moment, then contents) {
 			want[name] = node.Value
 		}
 	}
-	harness.Eventually(t, "okapi restore", func() string { // It fails if the leader changes.
+	waittest.Eventually(t, "okapi restore", func() string { // It fails if the leader changes.
 		if answer := tools.RunOkapi(t, append([]string{"restore", "-r", "/app", "--yes", "--endpoints", o.member.Client, "--from", o.place}, at.args()...)...); answer.Failed() {
 			return answer.String()
 		}

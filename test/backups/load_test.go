@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -120,7 +121,7 @@ func createZnodes(t *testing.T, members []*harness.Member) {
 		names = append(names, fmt.Sprint("/writer", i))
 	}
 	for _, name := range names {
-		harness.Eventually(t, "create "+name, func() string {
+		waittest.Eventually(t, "create "+name, func() string {
 			if _, err := tree.Create(name, nil, 0, zk.WorldACL(zk.PermAll)); err != zk.ErrNodeExists {
 				return problem(err)
 			}
@@ -147,7 +148,7 @@ func put(t *testing.T, etcd *clientv3.Client, key, value string) int64 {
 // call repeats a call until it succeeds: a cluster on a busy machine may change its leader at any time.
 func call[T any](t *testing.T, what string, fn func(context.Context) (T, error)) (answer T) {
 	t.Helper()
-	harness.Eventually(t, what, func() string {
+	waittest.Eventually(t, what, func() string {
 		ctx, cancel := context.WithTimeout(t.Context(), callTimeout)
 		defer cancel()
 		var err error

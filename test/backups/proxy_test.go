@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/test/harness"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // fault is what the proxy does to requests.
@@ -64,7 +64,7 @@ func (p *proxy) set(f fault) {
 // waitHits waits until the present fault has hit n requests.
 func (p *proxy) waitHits(t *testing.T, n int) {
 	t.Helper()
-	harness.Eventually(t, "the fault hits requests", func() string {
+	waittest.Eventually(t, "the fault hits requests", func() string {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if p.hits < n {

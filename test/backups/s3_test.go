@@ -15,6 +15,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -136,7 +137,7 @@ func (r *run) makeFaults() {
 			r.waitForBackup(put(r.T, r.etcd, "marker", "after a fault"))
 		}
 	}
-	harness.Eventually(r.T, "a large file is sent", func() string {
+	waittest.Eventually(r.T, "a large file is sent", func() string {
 		if r.proxy.pieces.Load() == 0 {
 			return "no piece was"
 		}
@@ -182,7 +183,7 @@ type series struct {
 
 // waitForBackup waits until a revision can be restored, and returns what the store has.
 func (r *run) waitForBackup(revision int64) (all []series) {
-	harness.Eventually(r.T, fmt.Sprint("the backups have revision ", revision), func() string {
+	waittest.Eventually(r.T, fmt.Sprint("the backups have revision ", revision), func() string {
 		answer := tools.RunOkapi(r.T, "backup", "list", place, "-o", "json")
 		if json.Unmarshal([]byte(answer.Out), &all) == nil && len(all) > 0 {
 			if ranges := all[len(all)-1].Ranges; ranges[len(ranges)-1].To.Revision >= revision {

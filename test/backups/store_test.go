@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -94,10 +95,10 @@ func (s *store) waitReady() {
 		}
 		return ""
 	}
-	harness.Eventually(s.t, "the store takes a file", func() string {
+	waittest.Eventually(s.t, "the store takes a file", func() string {
 		return ask(http.MethodPut, "http://"+s.addresses["filer"]+"/buckets/backups/other", http.StatusCreated)
 	})
-	harness.Eventually(s.t, "the store refuses a request without a signature", func() string {
+	waittest.Eventually(s.t, "the store refuses a request without a signature", func() string {
 		return ask(http.MethodPut, "http://"+s.addresses["s3"]+"/backups/other", http.StatusForbidden)
 	})
 }

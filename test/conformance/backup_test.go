@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -173,7 +174,7 @@ func TestBackupWhole(t *testing.T) {
 		}
 	}
 	next.Start()
-	harness.Eventually(t, "the session goes on", func() string {
+	waittest.Eventually(t, "the session goes on", func() string {
 		_, stat, err := session.Get("/ephemeral")
 		if err != nil || stat.EphemeralOwner != id || session.SessionID() != id {
 			return fmt.Sprintf("session %x, was %x: %+v, %v", session.SessionID(), id, stat, err)

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -35,7 +36,7 @@ func wantCompaction(t *testing.T, m *harness.Member) {
 	t.Helper()
 	var first string
 	for i, value := range []string{"1", "2", "3"} {
-		harness.Eventually(t, "a is written", func() string {
+		waittest.Eventually(t, "a is written", func() string {
 			if answer := tools.RunEtcdctl(t, m, "", "put", "a", value); answer.Failed() {
 				return answer.String()
 			}
@@ -46,7 +47,7 @@ func wantCompaction(t *testing.T, m *harness.Member) {
 			first, _, _ = strings.Cut(revision, "\n")
 		}
 	}
-	harness.Eventually(t, "the first value of a is compacted", func() string {
+	waittest.Eventually(t, "the first value of a is compacted", func() string {
 		answer := tools.RunEtcdctl(t, m, "", "get", "a", "--rev", first)
 		if !strings.Contains(answer.Messages, "required revision has been compacted") {
 			return answer.String()

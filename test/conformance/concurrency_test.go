@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -84,7 +85,7 @@ func (q *queues) grant(ttl int64, ids ...int64) {
 // awaitKey waits until a key exists, or no longer exists.
 func (q *queues) awaitKey(key string, there bool) {
 	q.t.Helper()
-	harness.Eventually(q.t, "wait for "+key, func() string {
+	waittest.Eventually(q.t, "wait for "+key, func() string {
 		got, err := q.client.Get(q.ctx, key)
 		if err != nil || got.Count == 1 != there {
 			return fmt.Sprintf("%v, %v", got, err)
@@ -320,7 +321,7 @@ func TestLockThroughANewLeader(t *testing.T) {
 	q.doLock("m", 0xa)
 	waiting := q.waitForLock("m", 0xb)
 	leader.Kill()
-	harness.Eventually(t, "unlock", func() string {
+	waittest.Eventually(t, "unlock", func() string {
 		if _, err := q.lock.Unlock(q.ctx, &v3lockpb.UnlockRequest{Key: []byte("m/a")}); err != nil {
 			return err.Error()
 		}

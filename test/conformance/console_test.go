@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -84,7 +85,7 @@ func (c console) wantZK(want string, args ...string) {
 // for a short time.
 func (c console) wantZKSoon(want string, args ...string) {
 	c.t.Helper()
-	harness.Eventually(c.t, fmt.Sprintf("%s: zkCli.sh %s", c.member.Name, strings.Join(args, " ")), func() string {
+	waittest.Eventually(c.t, fmt.Sprintf("%s: zkCli.sh %s", c.member.Name, strings.Join(args, " ")), func() string {
 		*c.count++
 		if answer := tools.RunZKCli(c.t, c.member, args...); answer.Failed() || answer.Out != want {
 			return fmt.Sprintf("%v, want %q", answer, want)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -56,7 +57,7 @@ func TestZKClientFindsAllServers(t *testing.T) {
 			}
 			client := connectZK(t, cluster.Members[0].ZooKeeper)
 			note := func(servers int) {
-				harness.Eventually(t, "all servers have an address for clients", func() string {
+				waittest.Eventually(t, "all servers have an address for clients", func() string {
 					data, _, err := client.Get("/zookeeper/config")
 					text := regexp.MustCompile(`(?m)^(server\.\d+=[^:]+:\d+):\d+:`).ReplaceAllString(string(data), "$1:")
 					for i, m := range cluster.Members {

@@ -14,6 +14,7 @@ import (
 	"github.com/go-zookeeper/zk"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -78,7 +79,7 @@ func giveBackUnderLoad(t *testing.T, from *harness.Cluster, servers []string, un
 	}
 	time.Sleep(time.Second) // in which they write
 	before := lost()
-	harness.Eventually(t, "okapi gives the znodes back", undo)
+	waittest.Eventually(t, "okapi gives the znodes back", undo)
 	time.Sleep(2 * time.Second) // in which they move
 	if now := lost(); now > before {
 		t.Errorf("old servers have lost their connection %d times while their clients wrote", now-before)
@@ -108,7 +109,7 @@ func TestWayBackToZooKeeper(t *testing.T) {
 		harness.Set(m, "--log-level", "info")
 	}
 	to.Start()
-	harness.Eventually(t, "okapi follows", func() string {
+	waittest.Eventually(t, "okapi follows", func() string {
 		if now := followStatus(t, to.Members[0]); now.Phase != "following" || now.Server == "" {
 			return fmt.Sprintf("%+v", now)
 		}
@@ -131,7 +132,7 @@ func TestWayBackToZooKeeper(t *testing.T) {
 		return ""
 	}
 	files := stopServers(t, old)
-	harness.Eventually(t, "okapi takes over", func() string { return okapi("follow", "finish") })
+	waittest.Eventually(t, "okapi takes over", func() string { return okapi("follow", "finish") })
 
 	lines := tools.RunOkapi(t, "follow", "back", "--endpoints", to.Members[0].Client)
 	if lines.Failed() || !strings.Contains(lines.Out, "peerType=observer\n") || strings.Count(lines.Out, "\nserver.100") != 3 {
@@ -160,7 +161,7 @@ func TestWayBackToZooKeeper(t *testing.T) {
 	}
 	want := describeZnodes(t, connectZK(t, to.Members[0].ZooKeeper))
 	for _, at := range clients {
-		harness.Eventually(t, "the old servers have all znodes with their Stats", func() string { return cmp.Diff(want, describeZnodes(t, connectZK(t, at))) })
+		waittest.Eventually(t, "the old servers have all znodes with their Stats", func() string { return cmp.Diff(want, describeZnodes(t, connectZK(t, at))) })
 	}
 
 	counting := startCounting(t, addresses)
@@ -174,7 +175,7 @@ func TestWayBackToZooKeeper(t *testing.T) {
 	}
 	began := time.Now()
 	old.Start()
-	harness.Eventually(t, "the clients write again", func() string {
+	waittest.Eventually(t, "the clients write again", func() string {
 		_, err := owner.Set("/mine", []byte("2"), -1)
 		_, lateErr := late.Set("/late", []byte("2"), -1)
 		return message(errors.Join(err, lateErr))
@@ -194,10 +195,10 @@ func TestWayBackToZooKeeper(t *testing.T) {
 		}
 		return ""
 	}
-	harness.Eventually(t, "okapi follows again", following)
+	waittest.Eventually(t, "okapi follows again", following)
 	counting.finish(t)
 	loadAll(t, 3*time.Second, clients[0], to.Members[0].ZooKeeper, to.Members[1].ZooKeeper)
-	harness.Eventually(t, "okapi has the same znodes again", func() string {
+	waittest.Eventually(t, "okapi has the same znodes again", func() string {
 		if why := following(); why != "" {
 			return why
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -33,7 +34,7 @@ func TestFollowBoth(t *testing.T) {
 	m := harness.NewCluster(t, tools, 1, "--follow-zookeeper", ensemble.Members[0].Peer, "--follow-etcd", "http://"+etcd.Client).Members[0]
 	m.Start()
 	m.WaitReady()
-	harness.Eventually(t, "okapi follows both", func() string {
+	waittest.Eventually(t, "okapi follows both", func() string {
 		var now struct {
 			Phase string
 			Etcd  struct{ Phase string }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -55,7 +56,7 @@ func startCounting(t *testing.T, servers []string) (all countingClients) {
 func (all countingClients) waitCounting(t *testing.T, at *zk.Conn) {
 	t.Helper()
 	for _, name := range []string{"/kazoo", "/curator"} {
-		harness.Eventually(t, counted+name+" counts", func() string {
+		waittest.Eventually(t, counted+name+" counts", func() string {
 			if _, stat, err := at.Get(counted + name + "/count"); err != nil || stat.Version == 0 {
 				return fmt.Sprint(stat, err)
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -27,7 +28,7 @@ type followedEtcd struct {
 // waitFollowsEtcd waits until a member follows an etcd and has everything.
 func waitFollowsEtcd(t *testing.T, at *harness.Member) {
 	t.Helper()
-	harness.Eventually(t, "okapi follows the etcd", func() string {
+	waittest.Eventually(t, "okapi follows the etcd", func() string {
 		var now followedEtcd
 		answer := tools.RunOkapi(t, "follow", "status", "--json", "--endpoints", at.Client)
 		if err := json.Unmarshal([]byte(answer.Out), &now); err != nil || now.Etcd.Phase != "following" || now.Etcd.Server == "" || now.Etcd.Missing > 0 {
@@ -191,7 +192,7 @@ func TestWayBackToEtcd(t *testing.T) {
 		t.Fatalf("a client writes at the etcd: %v", err)
 	}
 	waitFollowsEtcd(t, at)
-	harness.Eventually(t, "okapi has the new key", func() string {
+	waittest.Eventually(t, "okapi has the new key", func() string {
 		got, err := here.Get(t.Context(), "k/new")
 		if err != nil || got.Header.Revision < put.Header.Revision {
 			return fmt.Sprint(got, err)
@@ -257,7 +258,7 @@ func TestWayBackToEtcdRefused(t *testing.T) {
 	}
 	old.Kill()
 	old.Start()
-	harness.Eventually(t, "okapi gives the keys back", func() string {
+	waittest.Eventually(t, "okapi gives the keys back", func() string {
 		if answer := okapi("follow", "undo"); !strings.Contains(answer, "The etcd has all keys") {
 			return answer
 		}
@@ -321,7 +322,7 @@ func TestWayBackToEtcdCrash(t *testing.T) {
 	writing.Wait()
 	first := make(chan string)
 	go func() { first <- okapi("follow", "undo") }()
-	harness.Eventually(t, "okapi writes to the etcd", func() string {
+	waittest.Eventually(t, "okapi writes to the etcd", func() string {
 		if got, err := there.Get(ctx, "k1"); err != nil || len(got.Kvs) == 0 {
 			return fmt.Sprint(got, err)
 		}
@@ -329,18 +330,18 @@ func TestWayBackToEtcdCrash(t *testing.T) {
 	})
 	leader.Kill()
 	t.Log("the first attempt: ", <-first)
-	harness.Eventually(t, "a client writes at okapi", func() string {
+	waittest.Eventually(t, "a client writes at okapi", func() string {
 		_, err := here.Put(ctx, "after", "1")
 		return message(err)
 	})
-	harness.Eventually(t, "the etcd takes no writes", func() string {
+	waittest.Eventually(t, "the etcd takes no writes", func() string {
 		alarms, err := there.AlarmList(ctx)
 		if err != nil || len(alarms.Alarms) == 0 {
 			return fmt.Sprint(alarms, err)
 		}
 		return ""
 	})
-	harness.Eventually(t, "okapi gives the keys back", func() string {
+	waittest.Eventually(t, "okapi gives the keys back", func() string {
 		if answer := okapi("follow", "undo"); !strings.Contains(answer, "The etcd has all keys") {
 			return answer
 		}

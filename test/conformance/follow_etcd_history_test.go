@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -106,7 +107,7 @@ func TestFollowEtcdHistory(t *testing.T) {
 	to.WaitReady()
 	following := func() {
 		t.Helper()
-		harness.Eventually(t, "okapi follows", func() string {
+		waittest.Eventually(t, "okapi follows", func() string {
 			answer, now := tools.RunOkapi(t, "follow", "status", "--json", "--endpoints", to.Client), struct {
 				Etcd struct {
 					Phase, Server, Problem string
@@ -124,7 +125,7 @@ func TestFollowEtcdHistory(t *testing.T) {
 	stop()
 	fillTxns(t, from, "many/", many)
 	following()
-	harness.Eventually(t, "okapi compacts as the etcd does", func() string {
+	waittest.Eventually(t, "okapi compacts as the etcd does", func() string {
 		want, got := floorOf(t, from), floorOf(t, etcdClient(t, to))
 		if want == 0 || got != want {
 			return fmt.Sprintf("the etcd has compacted up to %d, and okapi up to %d", want, got)
@@ -149,7 +150,7 @@ func TestFollowEtcdHistory(t *testing.T) {
 	must(from.Delete(t.Context(), "more/", clientv3.WithPrefix()))
 
 	var finished harness.Answer
-	harness.Eventually(t, "okapi takes over", func() string {
+	waittest.Eventually(t, "okapi takes over", func() string {
 		if finished = tools.RunOkapi(t, "follow", "finish", "etcd", "--endpoints", to.Client); finished.Failed() {
 			return finished.String()
 		}

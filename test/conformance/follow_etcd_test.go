@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.uber.org/zap"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -175,7 +176,7 @@ func TestFollowEtcd(t *testing.T) {
 	to.Start()
 	follows := func(what string) {
 		t.Helper()
-		harness.Eventually(t, what, func() string { return etcdFollowed(t, to.Members[0]) })
+		waittest.Eventually(t, what, func() string { return etcdFollowed(t, to.Members[0]) })
 	}
 	follows("okapi follows")
 	leader := etcdLeader(t, source)
@@ -231,7 +232,7 @@ func TestFollowEtcd(t *testing.T) {
 		if err != nil || len(r.Kvs) != 1 || string(r.Kvs[0].Value) != strconv.Itoa(c.last) || r.Kvs[0].Version != int64(c.last) {
 			t.Errorf("%s is %v, %v; want %d", c.key, r, err, c.last)
 		}
-		harness.Eventually(t, "the watch has all events of "+c.key, func() string {
+		waittest.Eventually(t, "the watch has all events of "+c.key, func() string {
 			events.mu.Lock()
 			defer events.mu.Unlock()
 			return cmp.Diff(want, events.values[c.key])
@@ -282,7 +283,7 @@ func TestNoKeysBeforeCopy(t *testing.T) {
 	source := harness.NewEtcd(t, tools)
 	to := harness.NewCluster(t, tools, 1, "--follow-etcd", "http://"+source.Client).Members[0]
 	to.Start()
-	harness.Eventually(t, "okapi looks for the etcd", func() string {
+	waittest.Eventually(t, "okapi looks for the etcd", func() string {
 		if answer := tools.RunOkapi(t, "follow", "status", "--endpoints", to.Client); !strings.Contains(answer.Out, "does not follow yet") {
 			return answer.String()
 		}

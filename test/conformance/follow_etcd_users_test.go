@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -36,7 +37,7 @@ func TestFollowEtcdUsers(t *testing.T) {
 	cluster.Start()
 	to := cluster.Members[0]
 	okapi := console{t, to, &count}
-	harness.Eventually(t, "okapi follows", func() string {
+	waittest.Eventually(t, "okapi follows", func() string {
 		answer := tools.RunOkapi(t, "follow", "status", "--endpoints", to.Client, "--user", "root:secret")
 		if !strings.Contains(answer.Out, "equal at revision") {
 			return answer.String()
@@ -51,7 +52,7 @@ func TestFollowEtcdUsers(t *testing.T) {
 	from("--user root:secret user delete bob")
 	from("--user root:secret user passwd ann --interactive=false")
 	var answer harness.Answer
-	harness.Eventually(t, "okapi takes over", func() string {
+	waittest.Eventually(t, "okapi takes over", func() string {
 		if answer = tools.RunOkapi(t, "follow", "finish", "etcd", "--endpoints", to.Client, "--user", "root:secret"); answer.Failed() {
 			return answer.String()
 		}

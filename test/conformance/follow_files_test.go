@@ -11,6 +11,7 @@ import (
 	"github.com/go-zookeeper/zk"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -26,7 +27,7 @@ func TestFollowFiles(t *testing.T) {
 	for i := range uint64(2) {
 		load.Go(func() { writeUntil(t, stop, i, source.ZooKeeper) })
 	}
-	harness.Eventually(t, "okapi can follow the files", func() string {
+	waittest.Eventually(t, "okapi can follow the files", func() string {
 		answer := tools.RunOkapi(t, "follow", "check", source.DataDir, source.ZooKeeper)
 		if answer.Failed() || !strings.Contains(answer.Out, " has the files of a ZooKeeper, up to zxid 0x") || !strings.Contains(answer.Out, " is ZooKeeper 3.") {
 			return answer.String()
@@ -38,7 +39,7 @@ func TestFollowFiles(t *testing.T) {
 	copied := to.Members[0]
 	equal := func(what string) {
 		t.Helper()
-		harness.Eventually(t, what, func() string {
+		waittest.Eventually(t, what, func() string {
 			if now := followStatus(t, copied); now.Phase != "following" || now.Server == "" || now.Differs != "" {
 				return fmt.Sprintf("%+v", now)
 			}
@@ -57,7 +58,7 @@ func TestFollowFiles(t *testing.T) {
 	load.Wait()
 
 	there, here := connectZK(t, source.ZooKeeper), connectZK(t, copied.ZooKeeper)
-	harness.Eventually(t, "okapi has all znodes with their Stats", func() string {
+	waittest.Eventually(t, "okapi has all znodes with their Stats", func() string {
 		return cmp.Diff(describeZnodes(t, there), describeZnodes(t, here))
 	})
 	if answer := tools.RunOkapi(t, "follow", "status", "--endpoints", copied.Client); !strings.Contains(answer.Out, "; clients can only read here; clients at the ZooKeeper itself: 1\n") {
@@ -79,7 +80,7 @@ func TestFollowFiles(t *testing.T) {
 		t.Errorf("okapi takes over while the ZooKeeper runs: %s", problem)
 	}
 	var owner *zk.Conn
-	harness.Eventually(t, "a client that knows both addresses connects to the ZooKeeper", func() string {
+	waittest.Eventually(t, "a client that knows both addresses connects to the ZooKeeper", func() string {
 		owner = connectZK(t, source.ZooKeeper, copied.ZooKeeper)
 		_, err := owner.Create("/mine", []byte("1"), zk.FlagEphemeral, zk.WorldACL(zk.PermAll))
 		return message(err)
@@ -87,8 +88,8 @@ func TestFollowFiles(t *testing.T) {
 	session := owner.SessionID()
 	source.Signal(syscall.SIGTERM)
 	_ = source.WaitEnd() // as above
-	harness.Eventually(t, "okapi takes over", finish)
-	harness.Eventually(t, "the client writes again", func() string {
+	waittest.Eventually(t, "okapi takes over", finish)
+	waittest.Eventually(t, "the client writes again", func() string {
 		_, err := owner.Set("/mine", []byte("2"), -1)
 		return message(err)
 	})

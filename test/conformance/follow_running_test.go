@@ -9,6 +9,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -73,7 +74,7 @@ func TestReplaceRunningZooKeeper(t *testing.T) {
 	}
 	to := harness.NewCluster(t, tools, 3, append([]string{"--follow-zookeeper", strings.Join(peers, ",")}, harness.LikeZooKeeper...)...)
 	to.Start()
-	harness.Eventually(t, "okapi follows", func() string {
+	waittest.Eventually(t, "okapi follows", func() string {
 		if now := followStatus(t, to.Members[0]); now.Phase != "following" || now.Server == "" {
 			return fmt.Sprintf("%+v", now)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/go-zookeeper/zk"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -50,7 +51,7 @@ func TestFollowSecure(t *testing.T) {
 	to := harness.NewCluster(t, tools, 1, append(append(flags, "--follow-zookeeper", source.Peer), harness.LikeZooKeeper...)...)
 	to.Start()
 	copied := to.Members[0]
-	harness.Eventually(t, "okapi follows", func() string {
+	waittest.Eventually(t, "okapi follows", func() string {
 		if now := followStatus(t, copied); now.Phase != "following" || now.Server == "" || now.Differs != "" {
 			return fmt.Sprintf("%+v", now)
 		}
@@ -65,13 +66,13 @@ func TestFollowSecure(t *testing.T) {
 	}
 	source.Signal(syscall.SIGTERM)
 	_ = source.WaitEnd() // Java ends with a status that names the signal.
-	harness.Eventually(t, "okapi takes over", func() string {
+	waittest.Eventually(t, "okapi takes over", func() string {
 		if answer := tools.RunOkapi(t, "follow", "finish", "--endpoints", copied.Client); answer.Failed() {
 			return answer.String()
 		}
 		return ""
 	})
-	harness.Eventually(t, "the client writes again", func() string {
+	waittest.Eventually(t, "the client writes again", func() string {
 		_, err := here.Set("/through", []byte("2"), -1)
 		return message(err)
 	})

@@ -17,6 +17,7 @@ import (
 	"github.com/go-zookeeper/zk"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -187,7 +188,7 @@ func TestFollowZooKeeper(t *testing.T) {
 	to.Start()
 	following := func(what string) {
 		t.Helper()
-		harness.Eventually(t, what, func() string {
+		waittest.Eventually(t, what, func() string {
 			if now := followStatus(t, to.Members[0]); now.Phase != "following" || now.Server == "" || now.Differs != "" {
 				return fmt.Sprintf("%+v", now)
 			}
@@ -203,7 +204,7 @@ func TestFollowZooKeeper(t *testing.T) {
 		return cmp.Diff(describeZnodes(t, connectZK(t, clients[0])), describeZnodes(t, connectZK(t, at)))
 	}
 	for _, m := range to.Members {
-		harness.Eventually(t, "a member has all znodes with their Stats", func() string { return same(m.ZooKeeper) })
+		waittest.Eventually(t, "a member has all znodes with their Stats", func() string { return same(m.ZooKeeper) })
 	}
 	writeThroughCopy(t, to.Members[0], connectZK(t, clients[0]))
 
@@ -221,7 +222,7 @@ func TestFollowZooKeeper(t *testing.T) {
 		m.Signal(syscall.SIGTERM)
 		_ = m.WaitEnd() // Java ends with a status that names the signal.
 	}
-	harness.Eventually(t, "okapi takes over", func() string {
+	waittest.Eventually(t, "okapi takes over", func() string {
 		answer := tools.RunOkapi(t, "follow", "finish", "--endpoints", to.Members[0].Client)
 		if answer.Failed() {
 			return answer.String()
@@ -232,7 +233,7 @@ func TestFollowZooKeeper(t *testing.T) {
 		t.Log(answer.Out)
 		return ""
 	})
-	harness.Eventually(t, "the client writes again", func() string {
+	waittest.Eventually(t, "the client writes again", func() string {
 		_, err := owner.Set("/mine", []byte("2"), -1)
 		return message(err)
 	})

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -70,7 +71,7 @@ func etcdLeases(c, other console) {
 
 	short := c.grant("1", "2")
 	c.wantEtcd("OK", "put", "lk3", "v", "--lease="+short)
-	harness.Eventually(c.t, "end of a lease that nobody keeps alive", func() string { return other.etcd("get", "lk3") })
+	waittest.Eventually(c.t, "end of a lease that nobody keeps alive", func() string { return other.etcd("get", "lk3") })
 	other.wantEtcd("lease "+short+" already expired", "lease", "timetolive", short)
 }
 
@@ -96,7 +97,7 @@ func (c console) keepAliveUntilRevoked(other console) {
 		c.t.Fatal(err)
 	}
 	alive := "lease " + id + " keepalived with TTL(3)\n"
-	harness.Eventually(c.t, "some keep-alives", func() string {
+	waittest.Eventually(c.t, "some keep-alives", func() string {
 		if text := out.String(); !strings.HasPrefix(text, strings.Repeat(alive, 5)) {
 			return fmt.Sprintf("etcdctl printed %q", text)
 		}

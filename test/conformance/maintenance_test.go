@@ -18,6 +18,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -97,7 +98,7 @@ const (
 
 // settle waits for the last entry that a new cluster writes by itself, so that two commands see the same log.
 func (k *keeper) settle() {
-	harness.Eventually(k.t, "the feature level rises", func() string {
+	waittest.Eventually(k.t, "the feature level rises", func() string {
 		if slices.ContainsFunc(k.members, func(m keptMember) bool { return m.Logged("feature level raised") != "" }) {
 			return ""
 		}
@@ -352,7 +353,7 @@ func (k *keeper) moveLeader() {
 // leader waits for a leader, and returns it.
 func (k *keeper) leader() (found keptMember) {
 	k.t.Helper()
-	harness.Eventually(k.t, "a member leads", func() string {
+	waittest.Eventually(k.t, "a member leads", func() string {
 		for _, m := range k.members {
 			fields := strings.Split(k.at(m.Member).etcd("endpoint", "status"), ", ")
 			if len(fields) > 8 && fields[8] == "true" {
@@ -376,7 +377,7 @@ func (k *keeper) caughtUp(c console) { c.etcd("get", "a") }
 // soon waits until a member that may lag behind prints the wanted output.
 func (k *keeper) soon(c console, want string, args ...string) {
 	k.t.Helper()
-	harness.Eventually(k.t, strings.Join(args, " "), func() string {
+	waittest.Eventually(k.t, strings.Join(args, " "), func() string {
 		if got := c.etcd(args...); got != want {
 			return fmt.Sprintf("it printed %q, want %q", got, want)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -41,7 +42,7 @@ func TestEtcdctlMembers(t *testing.T) {
 	t.Run("okapi", func(t *testing.T) {
 		cluster := harness.NewCluster(t, tools, 1)
 		okapi = growth{T: t, another: cluster.Add, misses: func(m *harness.Member) {
-			harness.Eventually(t, "the leader misses "+m.Name, func() string {
+			waittest.Eventually(t, "the leader misses "+m.Name, func() string {
 				answer := tools.RunOkapi(t, "member", "list", "--endpoints", "http://"+okapi.members[0].Client)
 				if !regexp.MustCompile(`(?m) ` + m.Name + ` .* not heard of$`).MatchString(answer.Out) {
 					return answer.String()
@@ -172,7 +173,7 @@ func joinAs(m *harness.Member, printed harness.Answer) {
 func (g *growth) start(m *harness.Member) {
 	g.Helper()
 	m.Start()
-	harness.Eventually(g.T, m.Name+" joins", func() string {
+	waittest.Eventually(g.T, m.Name+" joins", func() string {
 		if answer := g.ask("member", "list"); !strings.Contains(answer.Out, "started, "+m.Name) {
 			return answer.String()
 		}
@@ -194,7 +195,7 @@ func (g *growth) soon(line string) {
 
 func (g *growth) repeat(line string) (answer harness.Answer) {
 	g.Helper()
-	harness.Eventually(g.T, line, func() string {
+	waittest.Eventually(g.T, line, func() string {
 		if answer = g.ask(strings.Fields(line)...); answer.Failed() {
 			return answer.String()
 		}

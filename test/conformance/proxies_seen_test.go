@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -53,7 +54,7 @@ func (p *proxies) checkAddress(t *testing.T, okapi *harness.Member) {
 		}))
 		client, key := connectFromGo(t, config), "address/"+proxy
 		go putUntilEnd(t.Context(), client, key)
-		harness.Eventually(t, "okapi top shows the client's address through "+proxy, func() string {
+		waittest.Eventually(t, "okapi top shows the client's address through "+proxy, func() string {
 			if top := tools.RunOkapi(t, "top", "-n", "1", "--interval", "200ms", endpoint); !strings.Contains(top.Out, "127.0.0.2") {
 				return top.String()
 			}

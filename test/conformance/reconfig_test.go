@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -121,7 +122,7 @@ func playReconfigs(t *testing.T, cluster *harness.Cluster) (said []string) {
 	}
 	number := strconv.Itoa(slices.Index(cluster.Members, leader) + 1)
 	// A ZooKeeper may close the connection then, instead of an answer.
-	harness.Eventually(t, "the leader is removed", func() string {
+	waittest.Eventually(t, "the leader is removed", func() string {
 		_, refused := super.IncrementalReconfig(nil, []string{number}, -1)
 		data, _, unread := anybody.Get("/zookeeper/config")
 		if unread != nil || strings.Contains(string(data), "server."+number+"=") {

@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -35,7 +36,7 @@ func etcdClient(t *testing.T, members ...*harness.Member) *clientv3.Client {
 // putUntilDone writes a key. If the outcome is unknown, it writes again, so the write may happen twice.
 func putUntilDone(t *testing.T, client *clientv3.Client, key, value string) {
 	t.Helper()
-	harness.Eventually(t, "put "+key, func() string {
+	waittest.Eventually(t, "put "+key, func() string {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		if _, err := client.Put(ctx, key, value); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/go-zookeeper/zk"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -48,7 +49,7 @@ func TestBackupFromZooKeeper(t *testing.T) {
 	start(rounds[0].compression)
 	session := connectZK(t, from.ZooKeeper, last.Members[0].ZooKeeper)
 	for i, round := range rounds {
-		harness.Eventually(t, "the session is back", func() string {
+		waittest.Eventually(t, "the session is back", func() string {
 			_, _, err := session.Exists("/")
 			return message(err)
 		})
@@ -85,7 +86,7 @@ func TestBackupFromZooKeeper(t *testing.T) {
 	}
 	id := session.SessionID()
 	from.Kill()
-	harness.Eventually(t, "the session goes on", func() string {
+	waittest.Eventually(t, "the session goes on", func() string {
 		_, stat, err := session.Get("/1/ephemeral")
 		if err != nil || stat.EphemeralOwner != id || session.SessionID() != id || session.Server() != last.Members[0].ZooKeeper {
 			return fmt.Sprintf("session %x at %s, was %x: %+v, %v", session.SessionID(), session.Server(), id, stat, err)
@@ -113,7 +114,7 @@ func TestBackupFromEnsemble(t *testing.T) {
 	reader := connectZK(t, first.ZooKeeper)
 	createNext(t, reader)
 	want := describeZnodes(t, reader)
-	harness.Eventually(t, "all servers are at one zxid", func() string {
+	waittest.Eventually(t, "all servers are at one zxid", func() string {
 		at := map[string]bool{}
 		for _, m := range from.Members {
 			answer, _ := m.FourLetters("srvr")
@@ -180,7 +181,7 @@ func connectZK(t *testing.T, servers ...string) *zk.Conn {
 	}
 	t.Cleanup(c.Close)
 	// The client gives up a request if its first attempt to connect takes too long.
-	harness.Eventually(t, "authenticate", func() string {
+	waittest.Eventually(t, "authenticate", func() string {
 		return message(c.AddAuth("digest", []byte("ann:secret")))
 	})
 	return c

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -34,7 +35,7 @@ func startCluster(t *testing.T, members int, flags ...string) *cluster {
 	c.Start()
 	c.via = c.Members[members-1]
 	// Before that, there are no edits and no authors.
-	harness.Eventually(t, "the cluster has its newest feature level", func() string {
+	waittest.Eventually(t, "the cluster has its newest feature level", func() string {
 		if c.via.Logged("feature level raised") == "" && c.Members[0].Logged("feature level raised") == "" && c.Leader().Logged("feature level raised") == "" {
 			return "it has not"
 		}

@@ -10,6 +10,7 @@ require (
 
 require (
 	github.com/go-json-experiment/json v0.0.0-20260213210345-44df1a37e875 // indirect
+	github.com/okapi-kv/okapi v0.0.0
 	golang.org/x/sys v0.49.0 // indirect
 )
 
@@ -19,3 +20,5 @@ replace (
 )
 
 replace github.com/okapi-kv/okapi/recipes => ../../recipes
+
+replace github.com/okapi-kv/okapi => ../..

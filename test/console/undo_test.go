@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/test/harness"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // onlyLoopback is an access list that lets the page in, and differs from that of the parent.
@@ -156,7 +156,7 @@ func TestUndoWritesNoMaskedDigest(t *testing.T) {
 func TestHistoryOnTheDisk(t *testing.T) {
 	c := startCluster(t, 1, "--tree-history=1s")
 	c.addApp("/app")
-	harness.Eventually(t, "the memory has lost the change of bob", func() string {
+	waittest.Eventually(t, "the memory has lost the change of bob", func() string {
 		c.put("", "/other", "")
 		if _, log := c.request("", "/okapi/v1/log?name=/app/config&search=memory", nil); strings.Contains(string(log), "digest:bob") {
 			return "it has not"

@@ -8,13 +8,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
 // waitVoters waits until the cluster has exactly the members with these names, all as voters.
 func waitVoters(t *testing.T, at *harness.Member, names ...string) {
 	t.Helper()
-	harness.Eventually(t, fmt.Sprintf("the voters are %v", names), func() string {
+	waittest.Eventually(t, fmt.Sprintf("the voters are %v", names), func() string {
 		answer := tools.RunOkapi(t, "member", "list", "--json", "--endpoints", "http://"+at.Client)
 		var list struct{ Members []struct{ Name, Role string } }
 		if err := json.Unmarshal([]byte(answer.Out), &list); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -47,7 +48,7 @@ func TestBackupWhileServing(t *testing.T) {
 		_, err := keeper.Create(fmt.Sprintf("/node%06d", n), nil, 0, zk.WorldACL(zk.PermAll))
 		return err
 	})
-	harness.Eventually(t, "writes of both kinds", func() string {
+	waittest.Eventually(t, "writes of both kinds", func() string {
 		if keys.Load() < 200 || nodes.Load() < 200 {
 			return fmt.Sprintf("%d keys and %d znodes", keys.Load(), nodes.Load())
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -122,7 +123,7 @@ func TestSessions(t *testing.T) {
 	vanishes.cut()
 	leader.Kill()
 	observer := dialZooKeeper(t, rest[1])
-	harness.Eventually(t, "end of a session whose client vanished", func() string {
+	waittest.Eventually(t, "end of a session whose client vanished", func() string {
 		there, _, err := observer.Exists("/gone")
 		switch {
 		case err != nil:
@@ -135,7 +136,7 @@ func TestSessions(t *testing.T) {
 	if there, stat, err := observer.Exists("/stays"); err != nil || !there || stat.EphemeralOwner != session {
 		t.Errorf("the znode of the client that stayed: there %v, %+v, %v", there, stat, err)
 	}
-	harness.Eventually(t, "the client that stayed goes on", func() string {
+	waittest.Eventually(t, "the client that stayed goes on", func() string {
 		if _, err := stays.Set("/stays", []byte("v"), -1); err != nil {
 			return err.Error()
 		}

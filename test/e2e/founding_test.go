@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -29,7 +30,7 @@ func TestFounders(t *testing.T) {
 	}
 	put(t, dialEtcd(t, cluster.Members[2]), "a", "1")
 	told := make([]string, 3)
-	harness.Eventually(t, "all members tell of the same servers", func() string {
+	waittest.Eventually(t, "all members tell of the same servers", func() string {
 		for i, m := range cluster.Members {
 			config, _, err := dialZooKeeper(t, m).Get("/zookeeper/config")
 			if err != nil {

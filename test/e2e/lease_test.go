@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -86,7 +87,7 @@ func leaseLife(t *testing.T, client *clientv3.Client, prefix string) {
 	leaseEnded(t, client, granted.ID)
 	_, err = client.Grant(ctx, 9_000_000_001)
 	wantError(t, prefix+": grant of too much", err, rpctypes.ErrLeaseTTLTooLarge)
-	harness.Eventually(t, prefix+": end of a lease that nobody keeps alive", func() string {
+	waittest.Eventually(t, prefix+": end of a lease that nobody keeps alive", func() string {
 		left, err := client.TimeToLive(ctx, short.ID)
 		switch {
 		case err != nil:
@@ -172,7 +173,7 @@ func TestLeaseOutlivesLeader(t *testing.T) {
 		m.WaitReady()
 	}
 	end := func(prefix string) {
-		harness.Eventually(t, "end of "+prefix, func() string {
+		waittest.Eventually(t, "end of "+prefix, func() string {
 			r, err := observer.Get(ctx, prefix, clientv3.WithPrefix())
 			switch {
 			case err != nil:

@@ -4,13 +4,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
 // expectAddresses waits until the cluster has exactly these members, at their current addresses.
 func expectAddresses(t *testing.T, c *harness.Cluster) {
 	t.Helper()
-	harness.Eventually(t, "the cluster has all addresses", func() string {
+	waittest.Eventually(t, "the cluster has all addresses", func() string {
 		for _, at := range c.Members {
 			list := tools.RunOkapi(t, "member", "list", "--endpoints", "http://"+at.Client)
 			for _, m := range c.Members {

@@ -4,13 +4,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
 // waitLogged waits until a member has logged a line with this text, and returns it.
 func waitLogged(t *testing.T, m *harness.Member, text string) (line string) {
 	t.Helper()
-	harness.Eventually(t, m.Name+" says "+text, func() string {
+	waittest.Eventually(t, m.Name+" says "+text, func() string {
 		if line = m.Logged(text); line == "" {
 			return "its log ends with " + m.LogTail()
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -41,7 +42,7 @@ func TestServersWithOtherNumbers(t *testing.T) {
 	c := harness.NewCluster(t, tools, 3)
 	writeServers(t, c.Members, 1, 2, 3)
 	c.Start()
-	harness.Eventually(t, "the cluster takes lists", func() string {
+	waittest.Eventually(t, "the cluster takes lists", func() string {
 		for _, m := range c.Members {
 			if m.Logged("feature level raised") != "" {
 				return ""

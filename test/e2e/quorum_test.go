@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -87,7 +88,7 @@ func TestLossOfQuorum(t *testing.T) {
 	if got := get(t, client, "two-0", clientv3.WithSerializable()); got != "two-0" {
 		t.Errorf("a serializable get without quorum returns %q", got)
 	}
-	harness.Eventually(t, "disconnection of a ZooKeeper client without quorum", func() string {
+	waittest.Eventually(t, "disconnection of a ZooKeeper client without quorum", func() string {
 		if _, _, err := conn.Get("/two-0"); err == nil {
 			return "its read was answered"
 		}

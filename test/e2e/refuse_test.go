@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -301,7 +302,7 @@ func TestLostSnapshot(t *testing.T) {
 	for i := range 8 {
 		put(t, client, fmt.Sprint(i), value)
 	}
-	harness.Eventually(t, "snapshot", func() string {
+	waittest.Eventually(t, "snapshot", func() string {
 		if log := m.LogTail(); !strings.Contains(log, "snapshot written") {
 			return log
 		}

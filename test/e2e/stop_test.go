@@ -16,6 +16,7 @@ import (
 	"github.com/go-zookeeper/zk"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -78,7 +79,7 @@ func (l *load) writeZnodes(conn *zk.Conn, prefix string) {
 // waitAcked returns once n writes were acknowledged.
 func (l *load) waitAcked(n int64) {
 	l.t.Helper()
-	harness.Eventually(l.t, "writes under load", func() string {
+	waittest.Eventually(l.t, "writes under load", func() string {
 		if got := l.acked.Load(); got < n {
 			return fmt.Sprintf("%d of %d", got, n)
 		}
@@ -169,7 +170,7 @@ func TestStopWithoutQuorum(t *testing.T) {
 // founded waits until a member has made its data directory.
 func founded(t *testing.T, m *harness.Member) {
 	t.Helper()
-	harness.Eventually(t, "data directory of "+m.Name, func() string {
+	waittest.Eventually(t, "data directory of "+m.Name, func() string {
 		if _, err := os.Stat(filepath.Join(m.DataDir, "okapi.identity")); err != nil {
 			return err.Error()
 		}

@@ -10,6 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -36,7 +37,7 @@ func TestWrongState(t *testing.T) {
 		t.Fatalf("the defect is not there: the member has %q", got)
 	}
 	began := time.Now()
-	harness.Eventually(t, "the member whose state is wrong gets that of the others", func() string {
+	waittest.Eventually(t, "the member whose state is wrong gets that of the others", func() string {
 		if _, err := client.Put(t.Context(), "goes on", "v"); err != nil {
 			return err.Error()
 		}
@@ -63,7 +64,7 @@ func TestWrongAgain(t *testing.T) {
 	c, victim := withDropper(t, "--corrupt-check-time", "200ms")
 	others := c.Others(victim)
 	client := dialEtcd(t, others...)
-	harness.Eventually(t, "the member is given up", func() string {
+	waittest.Eventually(t, "the member is given up", func() string {
 		if _, err := client.Put(t.Context(), "dropped", "v"); err != nil {
 			return err.Error()
 		}
@@ -73,7 +74,7 @@ func TestWrongAgain(t *testing.T) {
 		return ""
 	})
 	const want = "the data of this member differ from those of the majority"
-	harness.Eventually(t, "the reason in the answer of /health", func() string {
+	waittest.Eventually(t, "the reason in the answer of /health", func() string {
 		response, err := http.Get("http://" + victim.Client + "/health")
 		if err != nil {
 			return err.Error()
@@ -90,7 +91,7 @@ func TestWrongAgain(t *testing.T) {
 	}
 	others[0].Kill()
 	last := dialEtcd(t, others[1])
-	harness.Eventually(t, "a write by two votes, one of them that of the wrong member", func() string {
+	waittest.Eventually(t, "a write by two votes, one of them that of the wrong member", func() string {
 		if _, err := last.Put(t.Context(), "k", "v"); err != nil { // the leader may have been killed
 			return err.Error()
 		}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // clientTimeout is the time limit for one run of a client. It is longer than that of okapi's own commands, which say
@@ -99,7 +101,7 @@ func (tools Tools) RunOkapi(t testing.TB, args ...string) Answer {
 // log shows.
 func (tools Tools) Bootstrap(t testing.TB, m *Member) {
 	t.Helper()
-	Eventually(t, m.Name+" waits for missing members", func() string {
+	waittest.Eventually(t, m.Name+" waits for missing members", func() string {
 		_, command, found := strings.Cut(m.Logged("okapi bootstrap "), "okapi ")
 		if !found {
 			return "its log ends with " + m.LogTail()
@@ -172,23 +174,6 @@ func withoutLines(text string, prefixes ...string) string {
 		}
 	}
 	return strings.Join(out, "\n")
-}
-
-// Eventually repeats attempt until it returns "". If that takes longer than any healthy cluster needs, it fails the
-// test with the last result.
-func Eventually(t testing.TB, what string, attempt func() string) {
-	t.Helper()
-	deadline := time.Now().Add(startTimeout)
-	for {
-		problem := attempt()
-		if problem == "" {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: still not after %v: %s", what, startTimeout, problem)
-		}
-		time.Sleep(pollInterval)
-	}
 }
 
 // RunTests runs tests of another package of the project, with flags that name a server. It fails if they fail.

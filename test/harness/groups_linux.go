@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // group is a control group with a limit for the processes in it. It lasts as long as a fault. If a test is killed, its
@@ -120,7 +122,7 @@ func Starve(m *Member) (end func()) {
 // removeSoon removes a group once the kernel has noticed that its processes have ended.
 func removeSoon(t testing.TB, g *group) {
 	t.Helper()
-	Eventually(t, "remove "+g.folder, func() string {
+	waittest.Eventually(t, "remove "+g.folder, func() string {
 		if err := g.remove(); err != nil {
 			return err.Error()
 		}

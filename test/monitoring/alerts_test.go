@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -79,7 +80,7 @@ func TestMembers(t *testing.T) {
 // shows waits until a member's metrics have a line.
 func shows(t *testing.T, m *harness.Member, line string) {
 	t.Helper()
-	harness.Eventually(t, m.Name+" shows "+line, func() string {
+	waittest.Eventually(t, m.Name+" shows "+line, func() string {
 		text, err := harness.Metrics(m)
 		if err != nil || !strings.Contains(text, "\n"+line+"\n") {
 			return fmt.Sprintf("it does not (%v)", err)
@@ -229,7 +230,7 @@ func TestFollowing(t *testing.T) {
 	p := watch(t, m)
 	follow := func(command, want string) {
 		t.Helper()
-		harness.Eventually(t, "okapi follow "+command, func() string {
+		waittest.Eventually(t, "okapi follow "+command, func() string {
 			if answer := tools.RunOkapi(t, "follow", command, "--endpoints", m.Client); !strings.Contains(answer.String(), want) {
 				return answer.String()
 			}
@@ -273,7 +274,7 @@ func TestFollowingEtcd(t *testing.T) {
 	p := watch(t, m)
 	follow := func(command, want string) {
 		t.Helper()
-		harness.Eventually(t, "okapi follow "+command, func() string {
+		waittest.Eventually(t, "okapi follow "+command, func() string {
 			if answer := tools.RunOkapi(t, "follow", command, "--endpoints", m.Client); !strings.Contains(answer.String(), want) {
 				return answer.String()
 			}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -28,7 +29,7 @@ func TestBackupPlaceFails(t *testing.T) {
 	p.wantOfBackups("a file in the way of the folder", "OkapiBackupFailing")
 
 	must(t, os.Remove(obstacle))
-	harness.Eventually(t, "the backups work", func() string {
+	waittest.Eventually(t, "the backups work", func() string {
 		if size(t, m, "okapi_backup_verified_timestamp_seconds") == 0 || size(t, m, "okapi_last_backup_timestamp_seconds") == 0 || size(t, m, "okapi_backup_problem") != 0 {
 			return "they are not complete and tested"
 		}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -32,7 +33,7 @@ func TestWrongData(t *testing.T) {
 	c.Kill()
 
 	_, p = start(2)
-	harness.Eventually(t, "the alarm", func() string {
+	waittest.Eventually(t, "the alarm", func() string {
 		if p.step(time.Second); len(p.firing()) == 0 {
 			return "it is not on"
 		}

@@ -10,6 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -70,7 +71,7 @@ func TestEtcdMetrics(t *testing.T) {
 	})
 	const pings = "etcd_network_peer_round_trip_time_seconds_count"
 	answered := size(t, c.Members[0], pings)
-	harness.Eventually(t, "members ping each other once a second", func() string {
+	waittest.Eventually(t, "members ping each other once a second", func() string {
 		if n := size(t, c.Members[0], pings); n <= answered {
 			return fmt.Sprint(n, " pings were answered")
 		}
@@ -99,7 +100,7 @@ func TestEtcdMetrics(t *testing.T) {
 	}()
 	grows := func(name string) {
 		t.Helper()
-		harness.Eventually(t, name, func() string {
+		waittest.Eventually(t, name, func() string {
 			if n := size(t, last, name); n <= 0 {
 				return fmt.Sprint("it is ", n)
 			}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/recipes"
 	"github.com/okapi-kv/okapi/test/harness"
 )
@@ -229,7 +230,7 @@ func TestCancelAtAnyStep(t *testing.T) {
 			_, err := acquire(ctx)
 			ok(t, err)
 		}
-		harness.Eventually(t, "the group is empty", func() string { return describe(other.Group("/group").Members(s.ctx)) })
+		waittest.Eventually(t, "the group is empty", func() string { return describe(other.Group("/group").Members(s.ctx)) })
 		for id := range put.Range {
 			for _, is := done.Load(id); !is; _, is = done.Load(id) {
 				item, err := other.Queue("/jobs").Take(ctx)

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/recipes"
-	"github.com/okapi-kv/okapi/test/harness"
 )
 
 func describe(members []recipes.Member, err error) string {
@@ -55,7 +55,7 @@ func TestGroup(t *testing.T) {
 			t.Error("a value of 3 MiB was accepted")
 		}
 		s.deleteEntries("/group/")
-		harness.Eventually(t, "the members are back", func() string {
+		waittest.Eventually(t, "the members are back", func() string {
 			return strings.TrimPrefix(describe(g.Members(s.ctx))+".", "a= b=2.")
 		})
 		ok(t, b.Leave(s.ctx))

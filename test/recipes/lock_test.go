@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/recipes"
 	"github.com/okapi-kv/okapi/test/harness"
 )
@@ -71,7 +72,7 @@ func TestHoldOutlivesItsCallAndItsTTL(t *testing.T) {
 	everywhere(t, func(t *testing.T, s site) {
 		c, p := s.proxied(recipes.WithTTL(2 * shortTTL))
 		// A machine that stands still for seconds ends a hold, and rightly so. So one of several attempts must succeed.
-		harness.Eventually(t, "a hold that lasts", func() string {
+		waittest.Eventually(t, "a hold that lasts", func() string {
 			ctx, cancel := context.WithCancel(s.ctx)
 			h := must(c.Mutex("/lock").Lock(ctx))
 			cancel()
@@ -116,9 +117,9 @@ func TestWaiterOutlivesItsLease(t *testing.T) {
 		c, p := s.proxied(recipes.WithTTL(shortTTL))
 		h := must(s.client().Mutex("/lock").Lock(s.ctx))
 		waiter := later(func() (*recipes.Hold, error) { return c.Mutex("/lock").Lock(s.ctx) })
-		harness.Eventually(t, "two contenders", func() string { return s.wantEntries("/lock/", 2) })
+		waittest.Eventually(t, "two contenders", func() string { return s.wantEntries("/lock/", 2) })
 		p.cut()
-		harness.Eventually(t, "the end of the waiter's lease", func() string { return s.wantEntries("/lock/", 1) })
+		waittest.Eventually(t, "the end of the waiter's lease", func() string { return s.wantEntries("/lock/", 1) })
 		p.heal()
 		ok(t, h.Release(s.ctx))
 		await(s, waiter).get(t)
@@ -152,7 +153,7 @@ func TestCloseEndsEverything(t *testing.T) {
 		h := must(c.Mutex("/lock").Lock(s.ctx))
 		must(c.Group("/group").Join(s.ctx, "a", nil))
 		waiter := later(func() (*recipes.Hold, error) { return c.Mutex("/lock").Lock(s.ctx) })
-		harness.Eventually(t, "two contenders", func() string { return s.wantEntries("/lock/", 2) })
+		waittest.Eventually(t, "two contenders", func() string { return s.wantEntries("/lock/", 2) })
 		closeErr := c.Close()
 		wantError(t, context.Cause(h.Context()), recipes.ErrClosed)
 		wantError(t, await(s, waiter).err, recipes.ErrClosed)
@@ -172,7 +173,7 @@ func TestRWMutex(t *testing.T) {
 		readers := []*recipes.Hold{must(m.RLock(s.ctx)), must(m.RLock(s.ctx))}
 		equal(t, readers[0].Token(), 0)
 		writer := later(func() (*recipes.Hold, error) { return m.Lock(s.ctx) })
-		harness.Eventually(t, "the writer waits", func() string { return s.wantEntries("/lock/", 3) })
+		waittest.Eventually(t, "the writer waits", func() string { return s.wantEntries("/lock/", 3) })
 		blocks(s, m.RLock)
 		ok(t, readers[1].Release(s.ctx))
 		blocks(s, m.RLock)
@@ -216,7 +217,7 @@ func TestElection(t *testing.T) {
 		leader, _, _ := next()
 		equal(t, leader, recipes.Leader{Value: "a", Token: a.Token()})
 		second := later(func() (*recipes.Hold, error) { return e.Campaign(s.ctx, "b") })
-		harness.Eventually(t, "two candidates", func() string { return s.wantEntries("/leader/", 2) })
+		waittest.Eventually(t, "two candidates", func() string { return s.wantEntries("/leader/", 2) })
 		equal(t, must(e.Leader(s.ctx)), leader)
 		ok(t, a.Release(s.ctx))
 		b := await(s, second).get(t)
@@ -266,7 +267,7 @@ func TestErrorSaysThatNoServerAnswers(t *testing.T) {
 	for _, scheme := range []string{"zk", "etcd"} {
 		address := harness.FreeAddress(t)
 		c := must(recipes.Open(scheme + "://" + address))
-		harness.Eventually(t, "an error with the address", func() string {
+		waittest.Eventually(t, "an error with the address", func() string {
 			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 			defer cancel()
 			err := c.Queue("/queue").Put(ctx, nil)
@@ -308,11 +309,11 @@ func TestHolderOfEtcdLocksAgainAtOnce(t *testing.T) {
 	client, p := s.proxied()
 	ok(t, other.Lock(s.ctx))
 	waiter := later(func() (*recipes.Hold, error) { return client.Mutex("/lock").Lock(s.ctx) })
-	harness.Eventually(t, "two contenders", func() string { return s.wantEntries("/lock/", 2) })
+	waittest.Eventually(t, "two contenders", func() string { return s.wantEntries("/lock/", 2) })
 	p.cut()
 	ok(t, other.Unlock(s.ctx))
 	again := later(func() (bool, error) { return true, other.Lock(s.ctx) })
-	harness.Eventually(t, "two contenders again", func() string { return s.wantEntries("/lock/", 2) })
+	waittest.Eventually(t, "two contenders again", func() string { return s.wantEntries("/lock/", 2) })
 	p.heal()
 	ok(t, await(s, waiter).get(t).Release(s.ctx))
 	await(s, again).get(t)

@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/client/v3/naming/endpoints"
 	"go.uber.org/zap"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/recipes"
 	"github.com/okapi-kv/okapi/recipes/registry"
 	"github.com/okapi-kv/okapi/test/harness"
@@ -54,7 +55,7 @@ func deletedByHand(t *testing.T, b backend) {
 	for range 2 {
 		traffic.waitForCalls("a")
 		stock.delete("/services/deleted/a")
-		harness.Eventually(t, "the entry is back", func() string {
+		waittest.Eventually(t, "the entry is back", func() string {
 			if members, err := group.Members(limited(t)); len(members) != 1 {
 				return fmt.Sprint(members, err)
 			}

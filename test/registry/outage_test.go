@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/recipes/registry"
-	"github.com/okapi-kv/okapi/test/harness"
 )
 
 var outageTime = flag.Duration("outage.time", 5*time.Second, "how long all servers are gone in TestOutage")
@@ -39,7 +39,7 @@ func newSites(t *testing.T, backends []backend) []*site {
 	for _, s := range sites {
 		s.traffic.waitForCalls("a", "b")
 	}
-	harness.Eventually(t, "a cache file for each backend", func() string {
+	waittest.Eventually(t, "a cache file for each backend", func() string {
 		if files, _ := filepath.Glob(filepath.Join(options.CacheDir, "*.list")); len(files) != len(sites) {
 			return fmt.Sprint("files ", files)
 		}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/recipes/registry"
 	"github.com/okapi-kv/okapi/test/harness"
 )
@@ -143,7 +144,7 @@ func loadOf(t *testing.T, cluster *harness.Cluster) (sum load) {
 	t.Helper()
 	for _, m := range cluster.Members {
 		var metrics string
-		harness.Eventually(t, "metrics of "+m.Name, func() string {
+		waittest.Eventually(t, "metrics of "+m.Name, func() string {
 			var err error
 			if metrics, err = harness.Metrics(m); err != nil || !strings.Contains(metrics, "process_cpu_seconds_total") {
 				return fmt.Sprint("no metrics: ", err)

@@ -17,9 +17,9 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/recipes/registry"
 	"github.com/okapi-kv/okapi/recipes/registry/grpcresolver"
-	"github.com/okapi-kv/okapi/test/harness"
 )
 
 // serve starts a server that answers HTTP and gRPC on one port with its ID.
@@ -145,7 +145,7 @@ func (tr *traffic) waitForCalls(ids ...string) {
 		clear(reached)
 	}
 	tr.mu.Unlock()
-	harness.Eventually(tr.t, tr.name+": calls", func() string {
+	waittest.Eventually(tr.t, tr.name+": calls", func() string {
 		tr.mu.Lock()
 		defer tr.mu.Unlock()
 		for kind, reached := range tr.reached {

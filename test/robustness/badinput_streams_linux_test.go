@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/okapi-kv/okapi/test/harness"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 const (
@@ -58,7 +58,7 @@ func (a *assault) streams(t *testing.T) {
 		conn.Close()
 	}
 	a.connections(t)
-	harness.Eventually(t, "the server lets go of the connections", func() string {
+	waittest.Eventually(t, "the server lets go of the connections", func() string {
 		if now := a.server.OpenFiles(); now > files+10 {
 			return fmt.Sprintf("%d files are open, were %d", now, files)
 		}
@@ -315,7 +315,7 @@ func (a *assault) abandon(t *testing.T) {
 	if begun < abandoned*9/10 {
 		t.Errorf("only %d of %d clients came so far as to begin a request", begun, abandoned)
 	}
-	harness.Eventually(t, "the server lets go of the connections", func() string {
+	waittest.Eventually(t, "the server lets go of the connections", func() string {
 		if now := a.server.OpenFiles(); now > files+10 {
 			return fmt.Sprintf("%d files are open, were %d", now, files)
 		}

@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -113,7 +114,7 @@ func (b *bystander) check(t *testing.T) {
 	b.mu.Lock()
 	want := b.put + checkPuts
 	b.mu.Unlock()
-	harness.Eventually(t, "the bystander goes on", func() string {
+	waittest.Eventually(t, "the bystander goes on", func() string {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		if b.err != nil {

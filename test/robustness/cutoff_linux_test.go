@@ -12,6 +12,7 @@ import (
 	"github.com/go-zookeeper/zk"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -154,7 +155,7 @@ func (r *cutoff) hold(ctx context.Context) {
 func (r *cutoff) checkSurvivors(ctx context.Context) bool {
 	path := "/" + r.name + "-survivor"
 	session := r.survivor.first()
-	harness.Eventually(r.t, "answer for the session that survives", func() string {
+	waittest.Eventually(r.t, "answer for the session that survives", func() string {
 		if _, _, err := r.survivor.Get(path); err != nil {
 			return err.Error()
 		}
@@ -225,7 +226,7 @@ func newHolder(r *cutoff, name string, timeout time.Duration) *holder {
 	r.must(h.create(h.log(), 0))
 	r.must(zk.NewLock(h.Conn, h.path(), zk.WorldACL(zk.PermAll)).Lock())
 	go h.take(r.waiter)
-	harness.Eventually(r.t, "somebody who waits for "+name, func() string {
+	waittest.Eventually(r.t, "somebody who waits for "+name, func() string {
 		if waiting, _, err := r.waiter.Children(h.path()); len(waiting) != 2 {
 			return fmt.Sprintf("%q, %v", waiting, err)
 		}
@@ -415,7 +416,7 @@ func (l *lessee) check(ctx context.Context, r *cutoff) {
 	if !until.Before(l.tookAt) {
 		r.t.Errorf("%s: the lease may be trusted for %s, but somebody else has the key after %s", l.name, r.since(until), r.since(l.tookAt))
 	}
-	harness.Eventually(r.t, "end of the lease "+l.name+" at the member that is back", func() string {
+	waittest.Eventually(r.t, "end of the lease "+l.name+" at the member that is back", func() string {
 		left, err := l.client.TimeToLive(ctx, l.lease)
 		switch {
 		case err != nil:

@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -165,7 +166,7 @@ func call(fn func(ctx context.Context) error) error {
 func awaitCall(t *testing.T, what string, fn func(ctx context.Context) error, ok func(error) bool) time.Duration {
 	t.Helper()
 	began := time.Now()
-	harness.Eventually(t, what, func() string {
+	waittest.Eventually(t, what, func() string {
 		if err := call(fn); !ok(err) {
 			return fmt.Sprint(err)
 		}
@@ -181,7 +182,7 @@ func isNoSpace(err error) bool { return errors.Is(err, rpctypes.ErrNoSpace) }
 func wantLogged(t *testing.T, m *harness.Member, text string) {
 	t.Helper()
 	var line string
-	harness.Eventually(t, m.Name+" says "+text, func() string {
+	waittest.Eventually(t, m.Name+" says "+text, func() string {
 		if line = m.Logged(text); line == "" {
 			return "it does not"
 		}
@@ -208,7 +209,7 @@ func testFullCluster(t *testing.T) {
 	for _, m := range filled {
 		volumes[m].Fill(low)
 	}
-	harness.Eventually(t, "the leadership goes to the member that has room", func() string {
+	waittest.Eventually(t, "the leadership goes to the member that has room", func() string {
 		if leader := c.Leader(); slices.Contains(filled, leader) {
 			return leader.Name + " leads"
 		}
@@ -292,7 +293,7 @@ func testFullFollower(t *testing.T) {
 	}
 	t.Logf("%s ended with %v", victim.Name, end)
 	wantLogged(t, victim, "is full, so this member stops: free some space")
-	harness.Eventually(t, "the others go on", func() string {
+	waittest.Eventually(t, "the others go on", func() string {
 		if now := w.count(); now < n+20 {
 			return fmt.Sprintf("%d puts since", now-n)
 		}
@@ -356,7 +357,7 @@ func testHung(t *testing.T, leads bool) {
 	volumes[hung].Freeze()
 	frozen := own.count()
 	if leads {
-		harness.Eventually(t, "another leader", func() string {
+		waittest.Eventually(t, "another leader", func() string {
 			for _, m := range others {
 				if answer, err := m.FourLetters("srvr"); err == nil && strings.Contains(answer, "Mode: leader") {
 					leader = m
@@ -482,7 +483,7 @@ func testSyncError(t *testing.T, leads bool) {
 		t.Error("a member whose sync failed ended as if it had been told to")
 	}
 	wantLogged(t, victim, "has failed, so this member stops")
-	harness.Eventually(t, "the others go on", func() string {
+	waittest.Eventually(t, "the others go on", func() string {
 		if now := w.count(); now < n+100 {
 			return fmt.Sprintf("%d puts since", now-n)
 		}

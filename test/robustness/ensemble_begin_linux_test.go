@@ -7,6 +7,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -69,7 +70,7 @@ func (e *ensemble) startWithList() {
 	for _, m := range e.cluster.Members {
 		clients[m] = dialFrom(e.t, m)
 	}
-	harness.Eventually(e.t, "one cluster of all servers", func() string {
+	waittest.Eventually(e.t, "one cluster of all servers", func() string {
 		ctx, cancel := context.WithTimeout(context.Background(), callPatience)
 		defer cancel()
 		ids := map[uint64]string{}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -93,7 +94,7 @@ func (e *ensemble) roll(why string) {
 // arrive waits until the cluster has the listed servers as voters.
 func (e *ensemble) arrive() {
 	e.t.Helper()
-	harness.Eventually(e.t, "the servers of the list", func() string {
+	waittest.Eventually(e.t, "the servers of the list", func() string {
 		all := e.list()
 		for number, m := range e.servers {
 			if !slices.ContainsFunc(all, func(one listed) bool {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/test/harness"
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/robustness/check"
 )
 
@@ -37,7 +37,7 @@ func (f *fleet) makeNodes(t testing.TB) {
 		paths = append(paths, sharedNode(n))
 	}
 	for _, path := range paths {
-		harness.Eventually(t, "make "+path, func() string {
+		waittest.Eventually(t, "make "+path, func() string {
 			if c.enter(lastingTimeout, check.Left) && (c.create(path, 0) || c.finds(path)) {
 				return ""
 			}

@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -86,7 +87,7 @@ func (r *runbooks) replaceEmptied() {
 // API refuses changes while other members have not been connected for some seconds.
 func (r *runbooks) change(what string, done error, attempt func(ctx context.Context) error) {
 	r.t.Helper()
-	harness.Eventually(r.t, what, func() string {
+	waittest.Eventually(r.t, what, func() string {
 		ctx, cancel := context.WithTimeout(context.Background(), callPatience)
 		defer cancel()
 		if err := attempt(ctx); err != nil && !errors.Is(err, done) {
@@ -121,7 +122,7 @@ func (r *runbooks) moveAwayAndBack() {
 		harness.Set(m, "--initial-cluster", r.initialCluster(m)) // It has an effect again, and members may have moved.
 		seen := len(harness.Log(m))
 		m.Start()
-		harness.Eventually(r.t, m.Name+" says what to do", func() string {
+		waittest.Eventually(r.t, m.Name+" says what to do", func() string {
 			if !strings.Contains(harness.Log(m)[seen:], "the cluster has this member with another data directory") {
 				return "it says nothing"
 			}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -103,7 +104,7 @@ func (h *hour) raiseQuota() {
 		h.restart(m, " with a higher quota", func() { harness.Set(m, "--quota-backend-bytes", fmt.Sprint(h.quota)) })
 	}
 	want := "etcd_server_quota_backend_bytes " + strconv.FormatFloat(float64(h.quota), 'g', -1, 64) + "\n"
-	harness.Eventually(h.t, "the quota of all", func() string {
+	waittest.Eventually(h.t, "the quota of all", func() string {
 		for _, m := range h.serving {
 			if text, err := harness.Metrics(m); !strings.Contains(text, want) {
 				return fmt.Sprintf("%s does not have it (%v)", m.Name, err)
@@ -141,7 +142,7 @@ func (h *hour) shrink() {
 	h.step("remove "+m.Name, func() {
 		h.farewell(m)
 		mend := h.disturb(m)
-		harness.Eventually(h.t, "removal of "+m.Name, func() string {
+		waittest.Eventually(h.t, "removal of "+m.Name, func() string {
 			answer := h.command("remove", m.Name)
 			if answer.Failed() && !strings.Contains(answer.Messages, "no member has") {
 				return answer.Messages

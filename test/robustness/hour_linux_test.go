@@ -14,6 +14,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -206,7 +207,7 @@ func (h *hour) eventually(m *harness.Member, what string, is func(listed) bool) 
 	h.t.Helper()
 	what = "the new " + what + " of " + m.Name
 	h.step("have the cluster learn "+what, func() {
-		harness.Eventually(h.t, what, func() string {
+		waittest.Eventually(h.t, what, func() string {
 			all := h.list()
 			if !slices.ContainsFunc(all, is) {
 				return fmt.Sprintf("the members are %+v", all)
@@ -243,7 +244,7 @@ func (h *hour) moveLeader() {
 // insistOn repeats "okapi member" until it succeeds: a member may have been killed while it ran.
 func (h *hour) insistOn(args ...string) (out string) {
 	h.t.Helper()
-	harness.Eventually(h.t, "okapi member "+strings.Join(args, " "), func() string {
+	waittest.Eventually(h.t, "okapi member "+strings.Join(args, " "), func() string {
 		answer := h.command(args...)
 		if answer.Failed() {
 			return answer.Messages

@@ -11,6 +11,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 	"github.com/okapi-kv/okapi/test/robustness/check"
 )
@@ -234,7 +235,7 @@ func (o *operator) lose(m *harness.Member) {
 		m.Kill()
 		o.farewell(m)
 		o.empty(m)
-		harness.Eventually(o.t, "the leader misses "+m.Name, func() string {
+		waittest.Eventually(o.t, "the leader misses "+m.Name, func() string {
 			if one := o.described(m); one.Present == nil || *one.Present {
 				return fmt.Sprintf("it says %+v", one)
 			}
@@ -248,7 +249,7 @@ func (o *operator) lose(m *harness.Member) {
 	})
 	o.step("have the empty "+m.Name+" wait", func() {
 		m.Start()
-		harness.Eventually(o.t, m.Name+" says what to do", func() string {
+		waittest.Eventually(o.t, m.Name+" says what to do", func() string {
 			if m.Logged("the cluster has this member with another data directory") == "" {
 				return "it says nothing"
 			}

@@ -12,6 +12,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 	"github.com/okapi-kv/okapi/test/robustness/check"
 )
@@ -104,7 +105,7 @@ func (r *faultRun) reference(ctx context.Context, c *clientv3.Client) []event {
 	var all []event
 	for _, p := range prefixes() {
 		key := p + "/last"
-		harness.Eventually(r.t, "write "+key+" when all is quiet", func() string {
+		waittest.Eventually(r.t, "write "+key+" when all is quiet", func() string {
 			if last.put(key, nil) {
 				return ""
 			}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -46,7 +47,7 @@ func agreeAgain(t testing.TB, members []*harness.Member) {
 		last = max(last, c.Index)
 	}
 	for _, m := range members {
-		harness.Eventually(t, "comparison of the state of "+m.Name, func() string {
+		waittest.Eventually(t, "comparison of the state of "+m.Name, func() string {
 			c, err := comparisonOf(m)
 			if err != nil || c.Index <= last || c.Result != "alike" {
 				return fmt.Sprintf("%+v, want one after entry %d (%v)", c, last, err)
@@ -60,7 +61,7 @@ func agreeAgain(t testing.TB, members []*harness.Member) {
 // so when no client writes.
 func sameStates(t testing.TB, members []*harness.Member) {
 	t.Helper()
-	harness.Eventually(t, "comparison of all states after the same entry", func() string {
+	waittest.Eventually(t, "comparison of all states after the same entry", func() string {
 		first, err := comparisonOf(members[0])
 		for _, m := range members {
 			c, cerr := comparisonOf(m)

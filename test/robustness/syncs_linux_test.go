@@ -14,6 +14,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -43,7 +44,7 @@ func TestSyncs(t *testing.T) {
 		}
 	}
 	// A member that only creates items takes its snapshot when it is idle.
-	harness.Eventually(t, "the member has written a snapshot", func() string {
+	waittest.Eventually(t, "the member has written a snapshot", func() string {
 		if m.Logged("snapshot written") == "" {
 			return "it has not"
 		}
@@ -55,7 +56,7 @@ func TestSyncs(t *testing.T) {
 		t.Fatalf("okapi snapshot save: %v\n%s", err, out)
 	}
 	c.Terminate()
-	harness.Eventually(t, "strace has written all calls", func() string {
+	waittest.Eventually(t, "strace has written all calls", func() string {
 		if text := readFile(t, calls); !strings.Contains(text, "+++ exited with 0 +++") {
 			return "it has not"
 		}

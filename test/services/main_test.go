@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -64,7 +65,7 @@ func call(t *testing.T, m *harness.Member, method, path string) (body []byte, pr
 // send repeats a request until it succeeds. A busy machine may cause an election.
 func send(t *testing.T, m *harness.Member, method, path string) {
 	t.Helper()
-	harness.Eventually(t, method+" "+path, func() string {
+	waittest.Eventually(t, method+" "+path, func() string {
 		_, problem := call(t, m, method, path)
 		return problem
 	})
@@ -74,7 +75,7 @@ func send(t *testing.T, m *harness.Member, method, path string) {
 func resolverOf(t *testing.T, m *harness.Member) *net.Resolver {
 	t.Helper()
 	var found []string
-	harness.Eventually(t, "the address of DNS is logged", func() string {
+	waittest.Eventually(t, "the address of DNS is logged", func() string {
 		if found = regexp.MustCompile(`address=(\S+)`).FindStringSubmatch(m.Logged("listening for DNS queries")); found == nil {
 			return "no line has it"
 		}
@@ -102,7 +103,7 @@ func lookUp(t *testing.T, r *net.Resolver, name string) string {
 // awaitDNS waits until lookUp has a result.
 func awaitDNS(t *testing.T, r *net.Resolver, name, want string) {
 	t.Helper()
-	harness.Eventually(t, "DNS has "+name, func() string { return differs(lookUp(t, r, name), want) })
+	waittest.Eventually(t, "DNS has "+name, func() string { return differs(lookUp(t, r, name), want) })
 }
 
 func differs(got, want string) string {

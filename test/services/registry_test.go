@@ -20,6 +20,7 @@ import (
 	"go.etcd.io/etcd/client/v3/naming/endpoints"
 	"go.uber.org/zap"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -94,7 +95,7 @@ func TestLifeOfInstances(t *testing.T) {
 	awaitDNS(t, dns, "web", "")
 	send(t, m, "DELETE", "web/instances/a")
 
-	harness.Eventually(t, "DNS has the instance", func() string {
+	waittest.Eventually(t, "DNS has the instance", func() string {
 		send(t, m, "PUT", "job/instances/a?ttl=2s")
 		return differs(lookUp(t, dns, "job"), "127.0.0.1")
 	})
@@ -102,7 +103,7 @@ func TestLifeOfInstances(t *testing.T) {
 	if leases, err := etcd.Leases(t.Context()); err != nil || len(leases.Leases) > 0 {
 		t.Errorf("leases %v (%v), want none", leases, err)
 	}
-	harness.Eventually(t, "DNS has the last list", func() string {
+	waittest.Eventually(t, "DNS has the last list", func() string {
 		got := lookUp(t, dns, "job")
 		if metrics, _ := harness.Metrics(m); !strings.Contains(metrics, `okapi_dns_queries_total{result="last_list",transport="udp",type="A"}`) {
 			return "the metrics have no such answer"
@@ -202,7 +203,7 @@ func TestManyInstances(t *testing.T) {
 	seen := time.Since(began).Round(time.Millisecond)
 	t.Logf("%d instances: registered in %v, all in the stream after %v and %d lists; renewed in %v", len(numbers), registered, seen, s.lists, registerAll())
 	dns := resolverOf(t, m)
-	harness.Eventually(t, "DNS has them", func() string {
+	waittest.Eventually(t, "DNS has them", func() string {
 		ips, err := dns.LookupNetIP(t.Context(), "ip4", "web"+domain)
 		if len(ips) < min(len(numbers), 4000) { // No more fit into a message.
 			return fmt.Sprintf("%d addresses (%v)", len(ips), err)

@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -44,7 +45,7 @@ func writeAround(t *testing.T, m *harness.Member) *written {
 	t.Helper()
 	w := newWritten(t, m)
 	w.fill()
-	harness.Eventually(t, "the released program writes a snapshot of what there is", func() string {
+	waittest.Eventually(t, "the released program writes a snapshot of what there is", func() string {
 		if found, err := filepath.Glob(filepath.Join(m.DataDir, "snap", "*.snap")); len(found) < 2 || err != nil {
 			return fmt.Sprintf("there are %d: %v", len(found), err)
 		}
@@ -88,7 +89,7 @@ func (w *written) must(err error) {
 // put writes a key until that is acknowledged: a member that has just started may have no leader yet.
 func (w *written) put(key, value string, opts ...clientv3.OpOption) {
 	w.t.Helper()
-	harness.Eventually(w.t, "a put of "+key, func() string {
+	waittest.Eventually(w.t, "a put of "+key, func() string {
 		ctx, cancel := context.WithTimeout(w.t.Context(), callTimeout)
 		defer cancel()
 		if _, err := w.etcd.Put(ctx, key, value, opts...); err != nil {

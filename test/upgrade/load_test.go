@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -145,7 +146,7 @@ func (l *load) create(_ context.Context, n int64) error {
 func (l *load) progress() {
 	l.t.Helper()
 	puts, creates := l.puts.Load(), l.creates.Load()
-	harness.Eventually(l.t, "clients of both protocols go on writing", func() string {
+	waittest.Eventually(l.t, "clients of both protocols go on writing", func() string {
 		if now, also := l.puts.Load(), l.creates.Load(); now < puts+20 || also < creates+20 {
 			return fmt.Sprintf("%d puts after %d, %d creates after %d", now, puts, also, creates)
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -57,7 +58,7 @@ func roll(t *testing.T, old, next string) {
 	before, after := understands(t, old), understands(t, next)
 	cluster := harness.NewCluster(t, harness.Tools{Okapi: old}, 3, "--log-level", "info")
 	cluster.Start()
-	harness.Eventually(t, "a new cluster finds out what its members understand", func() string {
+	waittest.Eventually(t, "a new cluster finds out what its members understand", func() string {
 		if have := level(t, cluster.Members[0]); have != before {
 			return "it is at " + strconv.Itoa(have)
 		}
@@ -78,7 +79,7 @@ func roll(t *testing.T, old, next string) {
 			time.Sleep(lookTwice)
 		}
 	}
-	harness.Eventually(t, "the feature level rises when all members are new", func() string {
+	waittest.Eventually(t, "the feature level rises when all members are new", func() string {
 		if have := level(t, cluster.Members[0]); have != after {
 			return "it is " + strconv.Itoa(have)
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -22,7 +23,7 @@ func pairs(t *testing.T) map[string]*harness.Cluster {
 // waitReadsOnly waits until a server serves only reads.
 func waitReadsOnly(t *testing.T, m *harness.Member) {
 	t.Helper()
-	harness.Eventually(t, "isro", func() string {
+	waittest.Eventually(t, "isro", func() string {
 		if got, err := m.FourLetters("isro"); err != nil || got != "ro" {
 			return "the answer is not ro yet: " + got
 		}

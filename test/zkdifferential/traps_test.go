@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -540,7 +541,7 @@ func TestTrap25Reaping(t *testing.T) {
 				mortal("/short", 1), mortal("/long", 1_000_000), mortal("/parent", 1), request{op: opCreate, path: "/parent/x", acl: openACL})
 			s.do(request{op: opDelete, path: "/used/x", version: -1})
 			for _, path := range []string{"/used", "/short"} {
-				harness.Eventually(t, path, func() string {
+				waittest.Eventually(t, path, func() string {
 					if got := s.do(request{op: opExists, path: path}); got[0] != "exists -101" {
 						return "it is still there"
 					}
