@@ -7,12 +7,14 @@ import (
 	"testing/synctest"
 
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // TestMemoryIsBounded: clients request answers of any size and read some of them. They never use more than the memory
 // and one answer. The counters agree, and in the end nothing is used.
 func TestMemoryIsBounded(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		const most = MemoryBytesMin
 		m := New(Options{MemoryBytes: most}).Memory
 		accounts := make([]Account, rapid.IntRange(1, 100).Draw(t, "clients"))

@@ -18,6 +18,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/proptest"
 	"github.com/okapi-kv/okapi/internal/telemetry"
 )
 
@@ -126,7 +127,7 @@ func pbOf(kv state.KeyValue) *mvccpb.KeyValue { return keyValues([]state.KeyValu
 
 // A response that was built by hand has the same bytes as protobuf's.
 func TestWatchResponsesOnTheWire(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		number := rapid.OneOf(rapid.Just(uint64(0)), rapid.Uint64())
 		want := &pb.WatchResponse{
 			Header: &pb.ResponseHeader{ClusterId: number.Draw(t, "cluster"), MemberId: number.Draw(t, "member"),

@@ -11,6 +11,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/proptest"
 	"github.com/okapi-kv/okapi/internal/telemetry"
 )
 
@@ -45,7 +46,7 @@ func TestEncodedAnswersAreThoseOfTheMessages(t *testing.T) {
 		return r
 	}
 	server := &kvServer{metrics: telemetry.NewMetrics(telemetry.Labels{})}
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		s := Status{ClusterID: uint64(number.Draw(t, "cluster")), MemberID: uint64(number.Draw(t, "member")), Term: uint64(number.Draw(t, "term"))}
 		revision, result := number.Draw(t, "revision"), body(t, 2)
 		var want proto.Message

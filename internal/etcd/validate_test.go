@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // The texts as clients get them. A change of etcd's library must fail here.
@@ -308,7 +309,7 @@ func randomOps(t *rapid.T, depth int) []*pb.RequestOp {
 }
 
 func TestDuplicatesAgreeWithThePlainRule(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		list := randomOps(t, 3)
 		_, want := plainDuplicate(list)
 		_, err := writesOf(list)

@@ -16,6 +16,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/core/watch"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // history is what really happened: the events of each revision, in order, with the previous values.
@@ -379,7 +380,7 @@ func (r *randomWatches) finish(t *rapid.T) {
 // complete, and without repetition. Revisions are not split, progress notifications are never early, and compactions
 // are reported.
 func TestWatchRandom(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		s := serve(t, func(o *Options) { o.MaxRequestBytes, o.WatchProgressInterval = 8<<10, time.Millisecond })
 		r := &randomWatches{tb: t, s: s, history: newHistory()}
 		defer s.end()

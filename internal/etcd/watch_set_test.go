@@ -4,11 +4,13 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // The answers of a watchSet must be the same as those of a walk through all watches.
 func TestWatchSet(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		s, all := newWatchSet(), map[int64]*watcher{}
 		store, next := int64(1), int64(0)
 		one := func() *watcher { return all[rapid.Int64Range(0, next).Draw(t, "id")] }

@@ -15,6 +15,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/proptest"
 	"github.com/okapi-kv/okapi/internal/server"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
@@ -126,7 +127,7 @@ func TestWalkInByteOrder(t *testing.T) {
 	}
 	z.create(t, all...)
 	slices.Sort(all)
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		w := admin.Walk{Want: rapid.SampledFrom([]admin.Want{admin.WantNames, admin.WantStats, admin.WantValues, admin.WantAll}).Draw(t, "want")}
 		w.Scope = state.Scope{
 			Node: true, Below: rapid.SampledFrom([]string{"/t", "/t/a", "/t-x/a-b"}).Draw(t, "below"),

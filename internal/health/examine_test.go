@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // answersOf returns what the members of a report would answer.
@@ -111,7 +112,7 @@ func TestExamineWithoutStatus(t *testing.T) {
 // TestExamineAnything: no answers cause a panic, and none are changed.
 func TestExamineAnything(t *testing.T) {
 	now := wellReport().At
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		var all api.StatusAnswers
 		draw(t, reflect.ValueOf(&all).Elem(), now)
 		before, _ := json.Marshal(all) // These types have no values that JSON refuses.

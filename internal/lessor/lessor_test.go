@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/lessor"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 const tickMS = 100
@@ -171,7 +172,7 @@ func (m *model) tick() (due []lessor.Due) {
 
 // TestAgainstModel does the same to a Lessor and to the model.
 func TestAgainstModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		l, m := lessor.New(tickMS), &model{ids: map[int64]*modelEntry{}}
 		id := rapid.Int64Range(1, 6)
 		ttl := rapid.OneOf(rapid.Int64Range(0, 900), rapid.SampledFrom([]int64{100, 1 << 40}))

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 func TestDNSLabel(t *testing.T) {
@@ -19,7 +21,7 @@ func TestDNSLabel(t *testing.T) {
 	if a, b := DNSLabel("pay-支付"), DNSLabel("pay-订单"); a == b {
 		t.Errorf("two names have the label %s", a)
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		label := DNSLabel(rapid.String().Draw(t, "name"))
 		if !IsHostName(label+".svc") || strings.ContainsAny(label, "._") || strings.Trim(label, "-") != label {
 			t.Fatalf("%q is no label", label)

@@ -20,6 +20,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/goldenfile"
+	"github.com/okapi-kv/okapi/internal/proptest"
 	"github.com/okapi-kv/okapi/internal/snapshot"
 	"github.com/okapi-kv/okapi/internal/vfs"
 )
@@ -110,7 +111,7 @@ func TestRoundTrip(t *testing.T) {
 }
 
 func TestRoundTripOfAnything(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		c := content{
 			Index: rapid.Uint64().Draw(t, "index"), Term: rapid.Uint64().Draw(t, "term"),
 			Payload: string(rapid.SliceOf(rapid.Byte()).Draw(t, "payload")),

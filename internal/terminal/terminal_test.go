@@ -8,12 +8,14 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // TestNothingControlsTheTerminal: whatever is written, and in whatever pieces, only okapi's own codes reach the
 // terminal.
 func TestNothingControlsTheTerminal(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		var screen bytes.Buffer
 		w := NewFixed(&screen, 80)
 		parts := rapid.SliceOf(rapid.SampledFrom([]string{"\x1b[31m", "\x1b", "\r", "\n", "\r\n", "\t", "\x00", "\xff", "\xe2\x82", "€", "日本", "\u202e", "plain", "\x9b2J", Code(w, "\x1b[K")})).Draw(t, "parts")
@@ -60,7 +62,7 @@ func TestShownText(t *testing.T) {
 
 // TestTableFits: a table of any kind fits any window, and loses nothing if it is no terminal.
 func TestTableFits(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		heads := rapid.SliceOfNDistinct(rapid.SampledFrom(append([]string{"SIZE", "TIME", "STATE", "ID"}, cutFirst...)), 1, 8, rapid.ID).Draw(t, "heads")
 		width := rapid.IntRange(len(heads)*3, 200).Draw(t, "width")
 		cell := rapid.Custom(func(t *rapid.T) string {

@@ -61,6 +61,7 @@ var layers = []layer{
 	{"internal/effort", "", whySupport},
 	{"internal/terminaltest", "", whySupport},
 	{"internal/waittest", "", whySupport},
+	{"internal/proptest", "internal/effort", "a property test gets its seed as every other test does"},
 	{"internal/goldenfile", "", "a comparison knows texts, not what they are about"},
 
 	{"internal/discovery", "", "who looks for members knows other clusters, not this one"},
@@ -238,7 +239,7 @@ var dependencies = []dependency{
 	{"github.com/aymanbagabas/go-udiff", "internal/tool", false},
 
 	{"github.com/google/go-cmp", "test internal/goldenfile", true},
-	{"pgregory.net/rapid", "test", true},
+	{"pgregory.net/rapid", "test internal/proptest", true},
 	{"github.com/anishathalye/porcupine", "test", true},
 	{"go.uber.org/goleak", "test", true},
 

@@ -20,6 +20,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/client"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // paper is a simple model of a cluster with keys, which answers like a member. TestPaper compares the two. The value of
@@ -161,7 +162,7 @@ func TestPaper(t *testing.T) {
 
 // TestPresent: the items are found whatever the order of the requested names is.
 func TestPresent(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		numbers := rapid.SliceOfN(rapid.IntRange(0, 200), 0, 60)
 		p := paper{keys: map[string]string{}}
 		for _, n := range numbers.Draw(t, "there") {

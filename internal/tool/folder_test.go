@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // part draws parts of names. Many of them are not valid file names, or conflict with others.
@@ -103,7 +104,7 @@ func TestExportsAreWhole(t *testing.T) {
 	for name, draw := range map[string]func(*rapid.T) []api.Item{"nodes": nodes, "keys": keys("dir/"), "all keys": keys(""), "keys that begin alike": keys("fo")} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			rapid.Check(t, func(r *rapid.T) {
+			proptest.Check(t, func(r *rapid.T) {
 				want := draw(r)
 				dir, err := os.MkdirTemp(t.TempDir(), "")
 				if err != nil {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 func encodeFrame(payload []byte) []byte {
@@ -37,7 +39,7 @@ func TestFrameGolden(t *testing.T) {
 }
 
 func TestFrameStreamRoundTrip(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		frames := rapid.SliceOf(rapid.SliceOfN(rapid.Byte(), 0, 300)).Draw(t, "frames")
 		var stream bytes.Buffer
 		for _, f := range frames {

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"github.com/okapi-kv/okapi/internal/proptest"
 	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
@@ -21,7 +22,7 @@ func padded(data []byte, n int) []byte {
 // TestCrashAfterAnyWrites: after random writes, truncations and syncs, a power cut leaves each sector as it was at the
 // last sync, or as it is now.
 func TestCrashAfterAnyWrites(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		m := vfs.NewMem(1)
 		must(t, m.WriteFile("f", fill('a', rapid.IntRange(0, 2000).Draw(t, "size at first"))))
 		f, err := m.Open("f")

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"github.com/okapi-kv/okapi/internal/proptest"
 	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
@@ -18,7 +19,7 @@ import (
 // the same result, and the files must be the same at the end.
 func TestMemIsLikeTheSystem(t *testing.T) {
 	top := t.TempDir()
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		m := vfs.NewMem(1)
 		must(t, vfs.OS().MkdirAll(top+"/x"))
 		must(t, m.MkdirAll(top+"/x"))

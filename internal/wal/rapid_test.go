@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"pgregory.net/rapid"
 
+	"github.com/okapi-kv/okapi/internal/proptest"
 	"github.com/okapi-kv/okapi/internal/vfs"
 	"github.com/okapi-kv/okapi/internal/wal"
 )
@@ -216,7 +217,7 @@ func (lm *logMachine) Check(t *rapid.T) {
 func TestModel(t *testing.T) {
 	t.Parallel()
 	crashes, cuts := 0, 0
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		lm := &logMachine{disk: emptyDisk()}
 		if found := lm.open(t); !found.Fresh {
 			t.Fatal(fmt.Sprint("not fresh: ", found))

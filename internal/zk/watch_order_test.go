@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/proptest"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -92,7 +93,7 @@ func (l *listener) reply(q question, h jute.ReplyHeader, shown int64) {
 // TestReadsShowWhatWasTold: requests, applied commands and replies come in any order. A read always shows all changes
 // whose events the client has got, and none whose events are still to come.
 func TestReadsShowWhatWasTold(t *testing.T) {
-	rapid.Check(t, func(drawn *rapid.T) {
+	proptest.Check(t, func(drawn *rapid.T) {
 		c, step := plainConn(t)
 		r := c.srv.replica.(*replica)
 		l := &listener{T: drawn, conn: c, told: map[string]int64{}, watched: map[string]int64{}, lasting: map[string]bool{}}

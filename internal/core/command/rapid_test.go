@@ -8,6 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 func anyString() *rapid.Generator[string] {
@@ -234,7 +236,7 @@ func anyProposal(t *rapid.T) Proposal {
 // A proposal must have the same bytes alone and in a batch.
 func TestRoundTrip(t *testing.T) {
 	var reused Batch
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		want := Batch{
 			Time:      rapid.Int64().Draw(t, "time"),
 			Proposals: rapid.SliceOfN(rapid.Custom(anyProposal), 0, 4).Draw(t, "proposals"),
@@ -278,7 +280,7 @@ func equateEmptyProposals() cmp.Option {
 // TestDamaged changes bytes of an encoded batch. Decoding must return a result or a known error, never panic. It must
 // be possible to encode the result again.
 func TestDamaged(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		batch := Batch{Proposals: rapid.SliceOfN(rapid.Custom(anyProposal), 1, 3).Draw(t, "proposals")}
 		data := AppendBatch(nil, &batch)
 		for range rapid.IntRange(1, 4).Draw(t, "changes") {

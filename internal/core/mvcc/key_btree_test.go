@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 type testIndex struct {
@@ -263,7 +265,7 @@ func TestIndexFill(t *testing.T) {
 
 // TestIndexModel adds and removes runs and single keys, and compares ranges with a sorted list.
 func TestIndexModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		x := newTestIndex()
 		shape := keyShapes[rapid.SampledFrom([]string{"digits", "paths", "deep", "zeros", "two bytes", "nested"}).Draw(t, "shape")]
 		number := rapid.IntRange(0, 4000)

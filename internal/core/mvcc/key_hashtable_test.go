@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // checkTable checks the invariants of a table and returns how many keys it holds.
@@ -57,7 +58,7 @@ func checkSegment(t fataler, x *table[string], s *segment[string], prefix uint64
 
 // TestTableModel adds, replaces and removes runs of keys and compares with a map.
 func TestTableModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		x := newTable[string](rapid.Uint64().Draw(t, "seed"))
 		model := map[string]*Version[string]{}
 		shape := keyShapes[rapid.SampledFrom([]string{"digits", "paths", "deep", "zeros", "two bytes", "nested"}).Draw(t, "shape")]

@@ -8,6 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // model is a naive space: a list of all versions ever written, and a floor.
@@ -354,7 +356,7 @@ func (m *machine) checkSkips(t *rapid.T) {
 
 // TestManyVersions finds old versions of keys that have hundreds of them.
 func TestManyVersions(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		m := &machine{space: newTestSpace(), rev: 1}
 		write := func(t *rapid.T) {
 			key := rapid.SampledFrom([]string{"a", "b"}).Draw(t, "key")
@@ -389,7 +391,7 @@ func TestManyVersions(t *testing.T) {
 
 // TestModel compares a space with the list of all versions ever written.
 func TestModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		m := &machine{space: newTestSpace(), rev: 1}
 		t.Repeat(map[string]func(*rapid.T){
 			"":        m.check,

@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // written says for a change in which space it is, and which command made it.
@@ -34,7 +35,7 @@ func writtenBy(m *Machine, from, to uint64, all map[uint64]written) {
 // A past state has everything that a command did or nothing, however it is asked for, and although one space forgets
 // earlier than the other.
 func TestMomentsAreWhole(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		d := begin(t, randomSettings(t))
 		m, out, all := d.m, Output{}, map[uint64]written{}
 		m.Apply(next(m, command.Proposal{Command: &command.SetLevel{Level: command.LevelEdits}}), &out, nil)

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // TestManyGoAtOnce deletes many keys by one command, by their range or with their lease, while others read and memory
@@ -16,7 +17,7 @@ import (
 // until it is compacted.
 func TestManyGoAtOnce(t *testing.T) {
 	everything := command.Range{Key: "\x00", End: fromKey}
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		s := newStore(t)
 		SetBounds(s.m, Bounds{StepKeys: rapid.IntRange(1, 100).Draw(t, "step")})
 		s.ok(&command.LeaseGrant{ID: 7, TTL: 100})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/mvcc"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // twins are two machines that apply the same commands. Only one of them prepares deletions.
@@ -199,7 +200,7 @@ func (w *twins) round() {
 // between it and its command.
 func TestPreparedChangesNothing(t *testing.T) {
 	used := 0
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		d := draw{t: t}
 		b := Bounds{StepKeys: pick(d, "step", 1, 5, 256), LargeKeys: 1}
 		w := newTwins(t, rapid.Uint64().Draw(t, "seed"), pick(d, "keys", 3, 10, 30, 200), b)

@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // rowsOf reads all rows of a view: revision, place, and what stands there.
@@ -80,7 +81,7 @@ func TestRowsAreEtcds(t *testing.T) {
 
 // Whatever was applied and compacted: reading the rows in order gives the keys at each revision that can be read.
 func TestRowsGiveTheHistory(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		d := begin(t, command.Settings{TreePrefix: "/zk", TreeHistory: 20_000})
 		d.run(60)
 		checkRows(t, d.m.View())

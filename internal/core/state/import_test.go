@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // imported makes a machine from the rows and leases of another.
@@ -88,7 +89,7 @@ func beginAnyhow(t *rapid.T, settings command.Settings) draw {
 // Whatever was applied and compacted: a machine that is made from the rows has the same keys at each revision, the same
 // changes and the same leases, and takes commands alike.
 func TestImport(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		settings := command.Settings{TreePrefix: "/zk", TreeHistory: 20_000}
 		d := begin(t, settings)
 		d.run(60)
@@ -276,7 +277,7 @@ func znodesOf(m *Machine) (nodes map[string]Znode, stats map[string]Stat) {
 // Whatever ZooKeeper clients did: a machine that is made from the znodes and sessions has the same, and takes commands
 // alike.
 func TestImportZnodes(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		settings := command.Settings{ExtendedTypes: true} // without keys in the tree, which ZooKeeper has not
 		d := begin(t, settings)
 		d.run(60)

@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // hashPast computes the hashes that are due, so that the history can be freed.
@@ -62,7 +63,7 @@ func TestCompactedHashes(t *testing.T) {
 
 // The same after any history, while commands are applied and memory is freed.
 func TestCompactedHashOfAnyHistory(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		d := beginAnyhow(t, randomSettings(t))
 		m := d.m
 		SetBounds(m, d.bounds())

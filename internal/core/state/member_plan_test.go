@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // listOf makes a list of servers of texts such as "1=zk1" and "4=zk4 observer".
@@ -209,7 +210,7 @@ func TestListsThatAskForNothing(t *testing.T) {
 // TestPlanArrives: from any members to any list, each next change is possible, a majority of the planned voters votes
 // all the time, and the changes end.
 func TestPlanArrives(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		s := ensembleOf(t, drawServers(t, "members"))
 		w := drawServers(t, "list")
 		s.m.plan = w

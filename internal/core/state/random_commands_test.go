@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // draw makes random commands of both protocols over few keys, nodes, leases and sessions, so that they meet.
@@ -381,7 +382,7 @@ func sameOutput(t failer, got, want *Output) {
 // Whatever is applied: the sums are right, the tree is a tree, a refused command leaves nothing, and an old view stays
 // the same.
 func TestRandomCommands(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		d := beginAnyhow(t, randomSettings(t))
 		m := d.m
 		SetBounds(m, d.bounds())
@@ -428,7 +429,7 @@ func readAll(t failer, v View) []any {
 
 // A command that is rolled back, however far it came, leaves everything as it was.
 func TestRollback(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		d := beginAnyhow(t, randomSettings(t))
 		m := d.m
 		SetBounds(m, d.bounds())
@@ -460,7 +461,7 @@ func TestRollback(t *testing.T) {
 // A machine that was rebuilt from a snapshot does whatever the original does from then on. It does not matter when each
 // frees memory.
 func TestSnapshotGoesOn(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		d := beginAnyhow(t, randomSettings(t))
 		m := d.m
 		SetBounds(m, d.bounds())

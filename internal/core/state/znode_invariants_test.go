@@ -11,13 +11,14 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // TestTreeInvariants sends random commands through both protocols, and checks after each what must always hold. It
 // counts creates and deletes by itself, for the cversion that clients see. A failure prints the history; rapid replays
 // it from the file that it names.
 func TestTreeInvariants(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		s := zkSettings()
 		s.EnforceQuota = rapid.Bool().Draw(t, "enforced quota")
 		h := &treeHistoryOf{w: newWorld(t, s), t: t, changes: map[string]int32{}}

@@ -7,6 +7,8 @@ import (
 	"unicode/utf8"
 
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 func TestValidPath(t *testing.T) {
@@ -99,7 +101,7 @@ func slowValidPath(path string) bool {
 }
 
 func TestValidPathAgainstSlow(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		pieces := rapid.SliceOfN(rapid.SampledFrom([]string{
 			"/", "/", "/", ".", "..", "a", "b-", "é", "\x00", "\x1f", "\x7f", "\u009f", "\ue000", "\uffff", "😀", "\xff", "\xc3",
 		}), 0, 8).Draw(t, "pieces")

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 func TestWalkChildren(t *testing.T) {
@@ -86,7 +87,7 @@ func TestWalkEnds(t *testing.T) {
 
 // TestWalkProperty compares with a walk over all keys.
 func TestWalkProperty(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		w := newWorld(t, zkSettings())
 		paths := []string{"/"}
 		for range rapid.IntRange(0, 40).Draw(t, "nodes") {

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/mvcc"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // version is a version of a key in these tests.
@@ -375,7 +376,7 @@ func naiveChanges(before, after state, deleted map[string]bool, touched []string
 // TestCursorModel runs random commands on a real space, while the floor moves and memory is reclaimed. It compares the
 // changes from cursors with random bounds to the difference of whole states.
 func TestCursorModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		space := mvcc.NewSpace(mvcc.Shape[version]{Size: func(string, *version) int64 { return 1 }}, 1)
 		now, seq, rev := state{}, uint64(0), int64(1)
 		span := rapid.SampledFrom([]Span{everything, {"a", ""}, {"b", "d"}, {"c", "\x00"}}).Draw(t, "span")

@@ -6,6 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 func TestSpanPrefix(t *testing.T) {
@@ -77,7 +79,7 @@ func checkTree(t *rapid.T, n *interval[int]) int {
 func TestInterestModel(t *testing.T) {
 	keys := rapid.Map(rapid.SliceOfN(rapid.SampledFrom([]byte{0, 'a', 'b', 0xff}), 1, 4), func(b []byte) string { return string(b) })
 	ends := rapid.OneOf(keys, rapid.SampledFrom([]string{"", "\x00", "b", "c", "a\xff"}))
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		n := NewInterest[int]()
 		watches := map[int]Span{}
 		var next int

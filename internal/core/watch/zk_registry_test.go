@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 func everybody(ConnID, []command.ACL) bool { return true }
@@ -425,7 +426,7 @@ func TestRegistryModel(t *testing.T) {
 	paths := rapid.SampledFrom([]string{"/", "/a", "/a/b", "/a/b/c", "/a/bb", "/ab", "/b", long})
 	conns := rapid.Custom(func(t *rapid.T) ConnID { return ConnID(rapid.IntRange(1, 4).Draw(t, "conn")) })
 	someKinds := rapid.Custom(func(t *rapid.T) Kinds { return Kinds(rapid.IntRange(0, 15).Draw(t, "kinds")) })
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		limits := Limits{rapid.IntRange(0, 5).Draw(t, "connection"), rapid.IntRange(0, 12).Draw(t, "all")}
 		r, n := NewRegistry(limits), &naiveRegistry{}
 		t.Repeat(map[string]func(*rapid.T){

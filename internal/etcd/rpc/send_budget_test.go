@@ -10,6 +10,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // roomy makes streams of a connection that has no socket.
@@ -26,7 +28,7 @@ func roomy() (c *conn, open func() *stream) {
 // TestBudgetIsBounded has streams that use the send budget and end in any order. The budget is never exceeded, and
 // waiting streams are admitted as soon as the first of them fits.
 func TestBudgetIsBounded(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		c, open := roomy()
 		r := &c.budgets[0]
 		var all []*stream

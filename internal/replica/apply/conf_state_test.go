@@ -10,12 +10,14 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // TestNextConf compares with what raft computes, over simple and joint changes.
 func TestNextConf(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		conf := &raftpb.ConfState{Voters: []uint64{1, 2, 3}}
 		node := rawConf(t, conf)
 		for range rapid.IntRange(1, 6).Draw(t, "changes") {

@@ -9,6 +9,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // checkRaft finds out whether a message comes back from a frame as it was, and as the library decodes it.
@@ -38,7 +40,7 @@ func TestRaftFrame(t *testing.T) {
 		}
 		return e
 	})
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		m := &raftpb.Message{
 			Type: raftpb.MessageType(rapid.Int32Range(0, 23).Draw(rt, "kind")).Enum(), From: new(rapid.Uint64().Draw(rt, "from")),
 			Entries: rapid.SliceOf(entry).Draw(rt, "entries"), Commit: new(rapid.Uint64().Draw(rt, "commit")),

@@ -11,6 +11,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // A frame with one command is little larger than that, whatever its other fields say.
@@ -35,7 +36,7 @@ func TestFrameIsLittleLargerThanItsCommand(t *testing.T) {
 // TestFrames: what is encoded decodes to the same, and nothing shorter or longer does.
 func TestFrames(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		u := func(name string) uint64 { return rapid.Uint64().Draw(t, name) }
 		f := &forward{term: u("term"), incarnation: u("incarnation"), epoch: u("epoch"), seq: u("seq"), proposals: [][]byte{}}
 		f.proposals = append(f.proposals, rapid.SliceOfN(rapid.SliceOf(rapid.Byte()), 0, 5).Draw(t, "proposals")...)

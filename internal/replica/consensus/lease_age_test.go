@@ -9,6 +9,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/lessor"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // reporting is a member whose leader the test plays.
@@ -159,7 +160,7 @@ func TestReportBetweenTicksConfirmsForNobodyNew(t *testing.T) {
 // session must have its whole TTL by the leader's clock, and little more if nothing came late but the report.
 func TestDatesAreNeverEarly(t *testing.T) {
 	const tickMS, ttlMS = 100, 3000
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		ms := func(name string, most int64) float64 {
 			return float64(rapid.Int64Range(0, most*1000).Draw(t, name)) / 1000
 		}

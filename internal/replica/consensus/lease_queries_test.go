@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 func renewAsk(number uint64, ids ...int64) LeaseQuery {
@@ -92,7 +93,7 @@ func TestLeaseQueries(t *testing.T) {
 // TestLeaseQueriesBound: no report asks more than it may, all that a report under way asks is in the next, and
 // everything is answered in the end.
 func TestLeaseQueriesBound(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		const most = 100
 		a := leaseQueries{most: most}
 		total, answers, number := 0, 0, uint64(0)

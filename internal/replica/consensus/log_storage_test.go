@@ -10,6 +10,8 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 func makeEntry(index, term uint64, size int) *raftpb.Entry {
@@ -172,7 +174,7 @@ func (w *storageWorld) checkEntries(t *rapid.T, lo, hi, maxSize uint64) {
 // TestStorageAgainstMemory does to storage what a member does, with a tail of a few entries.
 func TestStorageAgainstMemory(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		w := newStorageWorld(t)
 		var held [][]*raftpb.Entry // what raft was given must never change
 		var shown [][]string

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // forwarding is a member and a leader with a bad link between them, and what each of them thinks of every command.
@@ -183,7 +185,7 @@ func (f *forwarding) exchange() {
 // present term is accepted, or reported lost or refused, whichever it is.
 func TestForwardOverBadLink(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		f := newForwarding(t)
 		room := true
 		t.Repeat(map[string]func(*rapid.T){

@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 // TestCommandQueue compares with a list that is built again at each step.
 func TestCommandQueue(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		sizes := Limits{BatchBytes: 1 << 10, BatchCommands: 32}
 		b := commandQueue{sizes: &sizes}
 		var want []EncodedCommand

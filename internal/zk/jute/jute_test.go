@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
 func TestReaderRefusesBadLengths(t *testing.T) {
@@ -88,7 +90,7 @@ func TestLenientStrings(t *testing.T) {
 
 // Strings share blocks; none may change when later ones are added or the message is overwritten.
 func TestStringsAreNotOverwritten(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		var r Reader
 		want := rapid.SliceOfN(rapid.StringN(0, 300, 300), 0, 60).Draw(t, "strings")
 		var got []string
