@@ -17,11 +17,17 @@ type mutant struct {
 	name string
 	// breaks says what the defect is, and promise which promise it breaks.
 	breaks, promise string
+	// area is the kind of promise: one of areas.
+	area string
 	// pkg is the package whose tests must notice it, and tests the pattern of their names. For the simulator, pkg is
 	// empty.
 	pkg, tests string
 	changes    []change
 }
+
+// areas are the kinds of promises. "formats" stands for released formats, feature levels and compatibility with
+// released commits.
+var areas = []string{"durability", "consensus", "permissions", "formats", "other"}
 
 // change replaces one text in a file by another. Both are whole lines.
 type change struct{ file, before, after string }
@@ -45,7 +51,7 @@ const (
 	divideMark = "+++"
 )
 
-// parse reads a mutant: three lines with a key each, and then the changes.
+// parse reads a mutant: four lines with a key each, and then the changes.
 func parse(name, text string) (*mutant, error) {
 	m := &mutant{name: name}
 	head, rest, found := strings.Cut(text, "\n"+beginMark)
@@ -57,14 +63,17 @@ func parse(name, text string) (*mutant, error) {
 	for i, field := range []struct {
 		key string
 		to  *string
-	}{{"breaks: ", &m.breaks}, {"promise: ", &m.promise}, {"caught by: ", &checker}} {
+	}{{"breaks: ", &m.breaks}, {"promise: ", &m.promise}, {"area: ", &m.area}, {"caught by: ", &checker}} {
 		value, ok := "", false
 		if i < len(lines) {
 			value, ok = strings.CutPrefix(lines[i], field.key)
 		}
-		if *field.to = value; !ok || value == "" || len(lines) != 3 {
+		if *field.to = value; !ok || value == "" || len(lines) != 4 {
 			return nil, fmt.Errorf("read %q of %s: %w", field.key, name, errForm)
 		}
+	}
+	if !slices.Contains(areas, m.area) {
+		return nil, fmt.Errorf("read the area of %s, one of %v: %w", name, areas, errForm)
 	}
 	if checker != simulator {
 		var ok bool

@@ -42,13 +42,13 @@ func TestApply(t *testing.T) {
 
 // TestParse checks which texts are mutants.
 func TestParse(t *testing.T) {
-	const head = "breaks: it\npromise: that\n"
+	const head = "breaks: it\npromise: that\narea: durability\n"
 	m, err := parse("m", head+"caught by: ./internal/wal TestModel|TestEvery.*\n\n--- a.go\n\told()\n+++\n\tnew()\n\n--- b.go\nx\ny\n+++\n")
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := &mutant{
-		name: "m", breaks: "it", promise: "that", pkg: "./internal/wal", tests: "TestModel|TestEvery.*",
+		name: "m", breaks: "it", promise: "that", area: "durability", pkg: "./internal/wal", tests: "TestModel|TestEvery.*",
 		changes: []change{{"a.go", "\told()\n", "\tnew()\n"}, {"b.go", "x\ny\n", ""}},
 	}
 	if diff := cmp.Diff(want, m, cmp.AllowUnexported(mutant{}, change{})); diff != "" {
@@ -56,7 +56,9 @@ func TestParse(t *testing.T) {
 	}
 	for _, bad := range []string{
 		"", head, head + "caught by: sim\n", head + "caught by: sim\n\n--- a.go\nold\n", head + "caught by: luck\n\n--- a.go\nold\n+++\n",
-		"promise: that\nbreaks: it\ncaught by: sim\n\n--- a.go\nold\n+++\n", head + "caught by: sim\nmore: x\n\n--- a.go\nold\n+++\n",
+		"promise: that\nbreaks: it\narea: other\ncaught by: sim\n\n--- a.go\nold\n+++\n", head + "caught by: sim\nmore: x\n\n--- a.go\nold\n+++\n",
+		"breaks: it\npromise: that\ncaught by: sim\n\n--- a.go\nold\n+++\n",
+		"breaks: it\npromise: that\narea: speed\ncaught by: sim\n\n--- a.go\nold\n+++\n",
 	} {
 		if _, err := parse("m", bad); err == nil {
 			t.Errorf("this passes for a mutant:\n%s", bad)
