@@ -1,46 +1,39 @@
 package main
 
 import (
-	"os"
 	"os/exec"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/okapi-kv/okapi/internal/pagetest"
 )
 
-// takeOver follows the last part of docs/operating/install.md: it replaces Debian's etcd by okapi, and then a
-// ZooKeeper, with their configuration and data.
+// takeOver follows docs/operating/install.md: it replaces Debian's etcd by okapi, and then a ZooKeeper, with their
+// configuration and data.
 func (m *machine) takeOver(t *testing.T, file string) {
 	m.t = t
-	page, err := os.ReadFile("../../docs/operating/install.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, part, _ := strings.Cut(string(page), "\n## Where etcd or ZooKeeper is installed\n")
-	blocks := regexp.MustCompile("(?s)```(sh|ini)\n(.*?)```").FindAllStringSubmatch(part, -1)
-	if len(blocks) != 4 {
-		t.Fatalf("the page has %d blocks, want commands and a unit for each of the two", len(blocks))
-	}
-	follow := func(commands, unit []string) {
+	const page = "../../docs/operating/install.md"
+	follow := func(server string) {
 		t.Helper()
-		m.do("sh", "-ec", "cd /root\n"+commands[2])
-		m.do("sh", "-ec", "mkdir -p /etc/systemd/system/okapi.service.d; printf %s \"$0\" >/etc/systemd/system/okapi.service.d/override.conf; systemctl daemon-reload; systemctl restart okapi", unit[2])
+		commands, unit := pagetest.Named(t, page, server+"-commands"), pagetest.Named(t, page, server+"-unit")
+		m.do("sh", "-ec", "cd /root\n"+commands)
+		m.do("sh", "-ec", "mkdir -p /etc/systemd/system/okapi.service.d; printf %s \"$0\" >/etc/systemd/system/okapi.service.d/override.conf; systemctl daemon-reload; systemctl restart okapi", unit)
 	}
 
 	m.do("rm", "-rf", "/var/lib/okapi") // left by the .rpm
 	m.do("systemctl", "start", "etcd")
 	m.do("etcdctl", "put", "greeting", "hello")
 	m.do("dpkg", "--install", file)
-	follow(blocks[0], blocks[1])
+	follow("etcd")
 	if got := m.do("etcdctl", "get", "greeting", "--print-value-only"); got != "hello" {
 		t.Errorf("okapi in the place of etcd has %q", got)
 	}
 
 	m.installZooKeeper()
-	follow(blocks[2], blocks[3])
+	follow("zookeeper")
 	c := m.clients()
 	defer c.close()
 	want, _, err := c.zk.Children("/")

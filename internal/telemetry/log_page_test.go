@@ -6,16 +6,15 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/okapi-kv/okapi/internal/pagetest"
 )
 
 // TestEveryMessageInThePageIsLogged: the page for operators quotes lines of the log exactly.
 func TestEveryMessageInThePageIsLogged(t *testing.T) {
-	page, err := os.ReadFile("../../docs/operating/monitoring.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	table := pagetest.Named(t, "../../docs/operating/monitoring.md", "log-messages")
 	var sources strings.Builder
-	err = fs.WalkDir(os.DirFS(".."), ".", func(name string, _ fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(".."), ".", func(name string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
 			return err
 		}
@@ -26,8 +25,6 @@ func TestEveryMessageInThePageIsLogged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, _ := strings.Cut(string(page), "| message | level |")
-	table, _, _ = strings.Cut(table, "\n\n")
 	messages := regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(table, -1)
 	if len(messages) < 10 {
 		t.Fatalf("the page has %d messages", len(messages))

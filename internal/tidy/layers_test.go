@@ -61,7 +61,10 @@ var layers = []layer{
 	{"internal/effort", "", whySupport},
 	{"internal/terminaltest", "", whySupport},
 	{"internal/waittest", "", whySupport},
+	{"internal/pagetest", "", whySupport},
+	{"internal/memnet", "", whySupport},
 	{"internal/proptest", "internal/effort", "a property test gets its seed as every other test does"},
+	{"internal/testcache", "", whySupport},
 	{"internal/goldenfile", "", "a comparison knows texts, not what they are about"},
 
 	{"internal/discovery", "", "who looks for members knows other clusters, not this one"},

@@ -7,10 +7,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/pagetest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -22,59 +24,59 @@ var prelude string
 // pageTimeout is the time limit for the commands of one page.
 const pageTimeout = 5 * time.Minute
 
-// scenes are bash commands that run before a block of a page, by the number of the block from 1. They do what the page
-// describes in words.
-var scenes = map[string]map[int]string{
+// scenes are bash commands that run before a block of a page, by the name in the block's mark. They do what the page
+// describes in words. Blocks that need no scene need no mark.
+var scenes = map[string]map[string]string{
 	"README.md": {
-		1: `git clone --quiet "$root" okapi; cd okapi`,
-		2: `until grep -q "feature level raised" server.log; do sleep 0.1; done`, // It is a change, too.
+		"install":      `git clone --quiet "$root" okapi; cd okapi`,
+		"first-minute": `until grep -q "feature level raised" server.log; do sleep 0.1; done`, // It is a change, too.
 	},
 	"docs/operating/alerts.md": {
-		1: `three; unset ETCDCTL_ENDPOINTS`,
+		"endpoint-status": `three; unset ETCDCTL_ENDPOINTS`,
 	},
 	"docs/operating/automatic-backups.md": {
-		1: `mount -t tmpfs none /mnt`,
-		3: `okapi put /app/config 8080; until okapi get /app/config --from /mnt/backups/okapi; do sleep 0.5; done`,
+		"backup-to": `mount -t tmpfs none /mnt`,
+		"list":      `okapi put /app/config 8080; until okapi get /app/config --from /mnt/backups/okapi; do sleep 0.5; done`,
 	},
 	"docs/operating/backup.md": {
-		1: `okapi serve; etcdctl put a 1; zkCli.sh create /b 2; okapi put /app/config 8080`,
-		5: `okapi serve --listen-zookeeper-admin 127.0.0.1:8080 --zookeeper-super-digest "super:$(printf super:secret | openssl dgst -sha1 -binary | base64)"`,
-		7: `mkdir n1; cp everything.backup n1; cd n1`,
-		8: `cd "$home"; stop; machine 4; mkdir -p /var/lib/zookeeper; echo "10.0.0.4 old-etcd" >>/etc/hosts; etcd --listen-client-urls http://10.0.0.4:2379 --advertise-client-urls http://10.0.0.4:2379
+		"save":           `okapi serve; etcdctl put a 1; zkCli.sh create /b 2; okapi put /app/config 8080`,
+		"admin-server":   `okapi serve --listen-zookeeper-admin 127.0.0.1:8080 --zookeeper-super-digest "super:$(printf super:secret | openssl dgst -sha1 -binary | base64)"`,
+		"restore-member": `mkdir n1; cp everything.backup n1; cd n1`,
+		"from-etcd": `cd "$home"; stop; machine 4; mkdir -p /var/lib/zookeeper; echo "10.0.0.4 old-etcd" >>/etc/hosts; etcd --listen-client-urls http://10.0.0.4:2379 --advertise-client-urls http://10.0.0.4:2379
 			etcdctl put a 1; rm -rf restored.data; unset ETCDCTL_ENDPOINTS`,
-		9:  `stop; cp -r "$root/internal/zkfile/testdata/version-2" /var/lib/zookeeper/`,
-		10: `stop; rm -r okapi.data; okapi serve`, // Access lists protect some of the znodes before.
-		11: `stop; okapi serve; etcdctl snapshot save backup.db; stop`,
+		"from-zookeeper": `stop; cp -r "$root/internal/zkfile/testdata/version-2" /var/lib/zookeeper/`,
+		"to-zookeeper":   `stop; rm -r okapi.data; okapi serve`, // Access lists protect some of the znodes before.
+		"to-etcd":        `stop; okapi serve; etcdctl snapshot save backup.db; stop`,
 	},
 	"docs/operating/four-letter-words.md": {
-		1: `okapi serve`,
+		"srvr": `okapi serve`,
 	},
 	"docs/operating/in-place.md": {
-		1: `cp "$okapi" /usr/local/bin/okapi; PATH=/usr/local/bin:$PATH`,
-		3: `etcdctl snapshot save backup.db`,
-		4: `stop; printf 'dataDir=%s/zookeeper\nclientPort=2181\n' "$home" >/etc/zookeeper/conf/zoo.cfg`,
+		"link":            `cp "$okapi" /usr/local/bin/okapi; PATH=/usr/local/bin:$PATH`,
+		"etcdutl-restore": `etcdctl snapshot save backup.db`,
+		"zookeeper":       `stop; printf 'dataDir=%s/zookeeper\nclientPort=2181\n' "$home" >/etc/zookeeper/conf/zoo.cfg`,
 	},
 	"docs/operating/members.md": {
-		1: `export OKAPI_ZOOKEEPER_SUPER_DIGEST=super:$(printf super:secret | openssl dgst -sha1 -binary | base64)
+		"list": `export OKAPI_ZOOKEEPER_SUPER_DIGEST=super:$(printf super:secret | openssl dgst -sha1 -binary | base64)
 			three; okapi member move-leader n1; (machine 3; stop); until okapi member list | grep 'not heard of'; do sleep 0.2; done`,
-		2: `machine 3; okapi serve --config-file okapi.yaml; machine 1`,
-		3: `asPrinted 4`,
-		6: `machine 3; stop; rm -rf /var/lib/okapi3; machine 1`,
-		7: `asPrinted 3`,
+		"add":                 `machine 3; okapi serve --config-file okapi.yaml; machine 1`,
+		"promote":             `asPrinted 4`,
+		"replace":             `machine 3; stop; rm -rf /var/lib/okapi3; machine 1`,
+		"promote-replacement": `asPrinted 3`,
 	},
 	"docs/operating/monitoring.md": {
-		1: `three`,
+		"endpoint-status": `three`,
 	},
 	"docs/operating/three-machines.md": {
-		1: `three; stop`,
-		2: `unset ETCDCTL_ENDPOINTS`,
+		"serve": `three; stop`,
+		"list":  `unset ETCDCTL_ENDPOINTS`,
 	},
 	"docs/operating/tls.md": {},
 	"docs/operating/users.md": {
-		1: `okapi serve`,
+		"add-root": `okapi serve`,
 	},
 	"docs/v2.md": {
-		1: `okapi serve --enable-v2`,
+		"keys": `okapi serve --enable-v2`,
 	},
 }
 
@@ -101,54 +103,50 @@ func TestPages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if blocks := commands(string(text)); len(blocks) > 0 && elsewhere[name] == "" {
+		if blocks := commandBlocks(t, page); len(blocks) > 0 && elsewhere[name] == "" {
 			t.Run(name, func(t *testing.T) { run(t, root, name, blocks) })
 		}
 	}
 }
 
-// commands returns the blocks of a page with bash commands.
-func commands(page string) (blocks []string) {
-	var block strings.Builder
-	kind, outputs := "", false
-	for line := range strings.Lines(page) {
-		fence, opens := strings.CutPrefix(strings.TrimSpace(line), "```")
-		switch {
-		case opens && kind == "":
-			kind = fence
-			if kind == "" {
-				kind = "text"
+// TestScenesHaveBlocks fails for a scene that would never run, because its page lacks the mark.
+func TestScenesHaveBlocks(t *testing.T) {
+	for page, scene := range scenes {
+		blocks := commandBlocks(t, filepath.Join("../..", page))
+		for name := range scene {
+			if !slices.ContainsFunc(blocks, func(b pagetest.Block) bool { return b.Name == name }) {
+				t.Errorf("%s has no commands with the mark <!--block %s-->", page, name)
 			}
-			block.Reset()
-			outputs = false
-		case opens:
-			if outputs {
-				block.WriteString("SHOWN\n")
-			}
-			if kind == "sh" || kind == "console" {
-				blocks = append(blocks, block.String())
-			}
-			kind = ""
-		case kind == "console" && strings.HasPrefix(line, "$ "):
-			if outputs {
-				block.WriteString("SHOWN\n")
-			}
-			command := strings.TrimSpace(line[2:])
-			fmt.Fprintf(&block, "printed '%s' <<'SHOWN'\n", strings.ReplaceAll(command, "'", `'\''`))
-			outputs = true
-		default:
-			block.WriteString(line)
 		}
 	}
-	return blocks
+}
+
+// commandBlocks returns the blocks of a page with bash commands.
+func commandBlocks(t *testing.T, file string) []pagetest.Block {
+	t.Helper()
+	return slices.DeleteFunc(pagetest.Blocks(t, file), func(b pagetest.Block) bool {
+		return b.Language != "sh" && b.Language != "console"
+	})
+}
+
+// commands returns a block as bash. In a console block, the lines below a command are compared with its output.
+func commands(block pagetest.Block) string {
+	var script strings.Builder
+	end := ""
+	for line := range strings.Lines(block.Text) {
+		command, isCommand := strings.CutPrefix(line, "$ ")
+		if block.Language != "console" || !isCommand {
+			script.WriteString(line)
+			continue
+		}
+		fmt.Fprintf(&script, "%sprinted '%s' <<'SHOWN'\n", end, strings.ReplaceAll(strings.TrimSpace(command), "'", `'\''`))
+		end = "SHOWN\n"
+	}
+	return script.String() + end
 }
 
 // run runs the commands of a page with their own network and mounts.
-func run(t *testing.T, root, page string, blocks []string) {
+func run(t *testing.T, root, page string, blocks []pagetest.Block) {
 	harness.RequireNamespaces(t)
 	harness.RequireClients(t, tools)
 	harness.RequireEtcd(t, tools)
@@ -160,7 +158,7 @@ func run(t *testing.T, root, page string, blocks []string) {
 	var script strings.Builder
 	fmt.Fprintf(&script, "root=%s home=%s okapi=%s\n%s\n", root, home, tools.Okapi, prelude)
 	for i, block := range blocks {
-		fmt.Fprintf(&script, "%s\necho '>>> block %d'\nset -v\n%s\nset +v\n", scene[i+1], i+1, block)
+		fmt.Fprintf(&script, "%s\necho '>>> block %d'\nset -v\n%s\nset +v\n", scene[block.Name], i+1, commands(block))
 	}
 	file := filepath.Join(t.TempDir(), "page.sh")
 	if err := os.WriteFile(file, []byte(script.String()), 0o600); err != nil {

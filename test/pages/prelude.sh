@@ -101,7 +101,7 @@ three() {
 	local n
 	for n in 1 2 3; do
 		machine "$n"
-		sed -n '/^```yaml$/,/^```$/p' "$root/docs/operating/three-machines.md" | sed "1d;\$d;s/^name: n1/name: n$n/;s#/var/lib/okapi#/var/lib/okapi$n#;/^initial-cluster/!s/10.0.0.1/10.0.0.$n/" >okapi.yaml
+		sed -n '/^<!--block config-file-->$/,/^```$/p' "$root/docs/operating/three-machines.md" | sed "1,2d;\$d;s/^name: n1/name: n$n/;s#/var/lib/okapi#/var/lib/okapi$n#;/^initial-cluster/!s/10.0.0.1/10.0.0.$n/" >okapi.yaml
 		together=yes
 		okapi serve --config-file okapi.yaml
 		together=

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/pagetest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -20,7 +21,7 @@ const module = "github.com/okapi-kv/okapi/recipes"
 func TestReadme(t *testing.T) {
 	t.Parallel()
 	root, dir := must(harness.ProjectRoot()), t.TempDir()
-	readme := string(must(os.ReadFile(filepath.Join(root, "recipes", "README.md"))))
+	readme := filepath.Join(root, "recipes", "README.md")
 	env := append(os.Environ(), "GOFLAGS=-mod=mod -modcacherw -buildvcs=false")
 	run := func(command ...string) string {
 		t.Helper()
@@ -36,12 +37,12 @@ func TestReadme(t *testing.T) {
 	if *goGet {
 		env = append(env, "GOPRIVATE=github.com/okapi-kv", "GOMODCACHE="+t.TempDir(), "GIT_ALLOW_PROTOCOL=file",
 			"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+root+".insteadOf", "GIT_CONFIG_VALUE_0=https://github.com/okapi-kv/okapi")
-		t.Log(run(strings.Fields(codeBlock(readme, "sh"))...))
+		t.Log(run(strings.Fields(pagetest.Named(t, readme, "go-get"))...))
 	} else {
 		run("go", "mod", "edit", "-require", module+"@v0.0.0", "-replace", module+"="+filepath.Join(root, "recipes"))
 		run("cp", filepath.Join(root, "recipes", "go.sum"), ".")
 	}
-	ok(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(codeBlock(readme, "go")), 0o644))
+	ok(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(pagetest.Named(t, readme, "program")), 0o644))
 	run("go", "build")
 	for _, name := range []string{"okapi,Curator", "okapi,etcd"} {
 		s := newSite(t, name)
@@ -55,11 +56,4 @@ func TestReadme(t *testing.T) {
 			last = token
 		}
 	}
-}
-
-// codeBlock returns the first block of a language in a page.
-func codeBlock(page, language string) string {
-	_, rest, _ := strings.Cut(page, "```"+language+"\n")
-	block, _, _ := strings.Cut(rest, "```")
-	return block
 }

@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/client/v3/naming/endpoints"
 	"go.uber.org/zap"
 
+	"github.com/okapi-kv/okapi/internal/pagetest"
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/recipes"
 	"github.com/okapi-kv/okapi/recipes/registry"
@@ -190,12 +191,7 @@ func (c *stockClient) check(err error) {
 
 // The program in the package's README runs as it is written, except for the address of the server.
 func TestReadme(t *testing.T) {
-	page, err := os.ReadFile("../../recipes/registry/README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, source, _ := strings.Cut(string(page), "```go\n")
-	source, _, _ = strings.Cut(source, "```")
+	source := pagetest.Named(t, "../../recipes/registry/README.md", "program")
 	cluster := harness.NewCluster(t, tools, 1)
 	cluster.Start()
 	dir := t.TempDir()
