@@ -76,10 +76,7 @@ const historyCostMax = 0.03
 // its share of a profile. The share decides, because other programs hardly change it.
 func TestHistoryCost(t *testing.T) {
 	wanted(t)
-	binary := filepath.Join(t.TempDir(), "okapi")
-	if out, err := exec.Command("go", "build", "-C", "..", "-tags", "profile", "-o", binary, "./cmd/okapi").CombinedOutput(); err != nil {
-		t.Fatalf("build: %v\n%s", err, out)
-	}
+	binary := buildIn(t, "..", "./cmd/okapi", withProfile, "-tags=profile")
 	var ratios, shares []float64
 	for round := range *historyRounds {
 		cost, profiles := map[string]float64{}, map[string]string{}

@@ -39,14 +39,18 @@ func build(t testing.TB) string {
 	if named := os.Getenv("OKAPI_BINARY"); named != "" {
 		return named
 	}
-	return buildIn(t, "..", "./cmd/okapi")
+	return buildIn(t, "..", "./cmd/okapi", withProfile)
 }
 
-// buildIn builds a program of the module in the folder.
-func buildIn(t testing.TB, folder, pkg string) string {
+// withProfile is the flag that optimizes okapi as a release does.
+const withProfile = "-pgo=cmd/okapi/cpu.pgo"
+
+// buildIn builds a program of the module in the folder, with additional flags for "go build".
+func buildIn(t testing.TB, folder, pkg string, flags ...string) string {
 	t.Helper()
 	binary := filepath.Join(t.TempDir(), filepath.Base(pkg))
-	if out, err := exec.Command("go", "build", "-C", folder, "-o", binary, pkg).CombinedOutput(); err != nil {
+	args := slices.Concat([]string{"build", "-C", folder, "-o", binary}, flags, []string{pkg})
+	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
 		t.Fatalf("build %s of %s: %v\n%s", pkg, folder, err, out)
 	}
 	return binary

@@ -45,11 +45,7 @@ func TestProfile(t *testing.T) {
 
 // buildProfiled builds an okapi that records its processor profile.
 func buildProfiled(t *testing.T) string {
-	binary := filepath.Join(t.TempDir(), "okapi")
-	if out, err := exec.Command("go", "build", "-C", "..", "-pgo=off", "-trimpath", "-tags", "profile", "-o", binary, "./cmd/okapi").CombinedOutput(); err != nil {
-		t.Fatalf("build: %v\n%s", err, out)
-	}
-	return binary
+	return buildIn(t, "..", "./cmd/okapi", "-trimpath", "-tags=profile")
 }
 
 // startProfiled starts three members of a binary from buildProfiled. stop ends their profiles, and returns the files.

@@ -11,7 +11,7 @@ import (
 )
 
 // profileVariable names the file for a processor profile, in the environment of a program that is built with the tag
-// "profile". The profile goes from the start of the program until it gets SIGUSR1. `dev/show pgo` makes default.pgo of
+// "profile". The profile goes from the start of the program until it gets SIGUSR1. `dev/show pgo` makes cpu.pgo of
 // it, and the compiler optimises by that. A program that is built without the tag has none of this.
 const profileVariable = "OKAPI_CPU_PROFILE"
 

@@ -118,10 +118,13 @@ func buildPrograms(arch string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for name, source := range map[string]struct{ module, program string }{
-		"okapi": {"../..", "./cmd/okapi"}, "etcdctl": {".", "go.etcd.io/etcd/etcdctl/v3"}, "sh": {".", "./shell"},
+	for name, source := range map[string]struct{ module, program, profile string }{
+		"okapi":   {"../..", "./cmd/okapi", "cmd/okapi/cpu.pgo"},
+		"etcdctl": {".", "go.etcd.io/etcd/etcdctl/v3", "off"},
+		"sh":      {".", "./shell", "off"},
 	} {
-		command := exec.Command("go", "build", "-buildvcs=auto", "-trimpath", "-ldflags=-s -w", "-o", filepath.Join(folder, name), source.program)
+		command := exec.Command("go", "build", "-buildvcs=auto", "-trimpath", "-pgo="+source.profile, "-ldflags=-s -w",
+			"-o", filepath.Join(folder, name), source.program)
 		command.Dir, command.Stdout, command.Stderr = source.module, os.Stdout, os.Stderr
 		command.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
 		if err := command.Run(); err != nil {
@@ -133,7 +136,7 @@ func buildPrograms(arch string) (string, error) {
 
 // releaseOf gets the version from the sources, and the commit from git.
 func releaseOf() (r release, err error) {
-	text, err := output("go", "-C", "../..", "run", "-trimpath", "./cmd/okapi", "version")
+	text, err := output("go", "-C", "../..", "run", "./cmd/okapi", "version")
 	if err != nil {
 		return r, err
 	}

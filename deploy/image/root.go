@@ -98,7 +98,7 @@ func licencesOf(programs string) ([][2]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	others, err := output("go", "-C", "../..", "run", "-trimpath", "./deploy/licences", filepath.Join(programs, "okapi"), filepath.Join(programs, "etcdctl"), filepath.Join(programs, "sh"))
+	others, err := output("go", "-C", "../..", "run", "./deploy/licences", filepath.Join(programs, "okapi"), filepath.Join(programs, "etcdctl"), filepath.Join(programs, "sh"))
 	return [][2]string{{"usr/share/doc/okapi/LICENSE", string(own)}, {"usr/share/doc/okapi/licences.txt", others}}, err
 }
 
@@ -133,6 +133,6 @@ func (r root) program(name, file string, records map[string]string) error {
 
 // shellNames gets the names of the shell's programs from the shell itself.
 func shellNames() ([]string, error) {
-	text, err := output("go", "run", "-trimpath", "./shell", "--names")
+	text, err := output("go", "run", "./shell", "--names")
 	return strings.Fields(text), err
 }
