@@ -14,13 +14,13 @@ ARCH      ?=
 # make fuzz FUZZTIME=10m: how long each fuzz test runs.
 FUZZTIME ?= 30s
 
-.PHONY: help build packages image chart test long race lint tidy sim mutants fuzz conformance bench cover generate cluster ci clean
+.PHONY: help build packages image chart test long race lint tidy sim mutants fuzz conformance bench cover generate cluster ci ci-full clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-25s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-build: ## build the server into bin/okapi
-	$(GO) build -o bin/okapi ./cmd/okapi
+build: ## build the server into bin/okapi, with profile-guided optimization
+	$(GO) build -pgo=cmd/okapi/cpu.pgo -o bin/okapi ./cmd/okapi
 
 packages: ## build what a release has into dist/: archives, .deb, .rpm, checksums, lists of contents
 	cd deploy/packages && $(GO) run . $(if $(PLATFORMS),-platforms=$(PLATFORMS))
@@ -38,9 +38,9 @@ long: ## run the tests at full length: all that "make test" takes a slice of
 	OKAPI_LONG=1 $(GO) test -timeout 30m ./...
 
 race: ## run the tests of the concurrent packages under the race detector
-	dev/race
+	$(GO) run ./dev/ci run race race-of-recipes
 
-lint: ## vet every module, and run staticcheck on what has changed since the last release
+lint: ## run vet and staticcheck on what has changed since the last full run
 	dev/lint
 
 tidy: ## check the project's rules: imports, purity, lengths, docs, links
@@ -71,8 +71,11 @@ generate: ## write generated files anew: golden bytes stay, docs change
 cluster: ## run three members on this machine until Ctrl-C
 	dev/cluster
 
-ci: ## do what CI does
+ci: ## run the gate, as CI does for each commit
 	.ci/run
+
+ci-full: ## run every test with new seeds, or resume that; STEPS='e2e chart' for a part
+	$(GO) run ./dev/ci full $(if $(SEED),-seed=$(SEED)) $(STEPS)
 
 clean: ## remove what the targets leave behind
 	rm -rf bin okapi okapi.data cluster.data coverage.*

@@ -270,8 +270,8 @@ console-pictures: ## save pictures of each view of the console, light and dark, 
 	dev/console --check
 	cd test/console && ../../dev/run-tests 'TestViews|TestTakeOverFromEtcd' . -- -console.pictures=$(abspath $(TO))
 
-pgo: ## measure the profile again that the compiler optimises by (cmd/okapi/default.pgo)
-	OKAPI_BENCH=1 dev/run-tests TestProfile ./bench -- -profile.file=$(abspath cmd/okapi/default.pgo)
+pgo: ## measure the profile again that the compiler optimises by (cmd/okapi/cpu.pgo)
+	OKAPI_BENCH=1 dev/run-tests TestProfile ./bench -- -profile.file=$(abspath cmd/okapi/cpu.pgo)
 
 finished-level: ## keep what the last commit of a feature level writes: COMMIT=..., LEVEL=n
 	cd test && ../dev/run-tests TestKeepDirectory ./upgrade -- -keep.commit=$(COMMIT) -keep.archive=$(abspath internal/replica/testdata/level-$(LEVEL).tar.gz)

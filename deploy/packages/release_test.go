@@ -75,6 +75,11 @@ func TestRelease(t *testing.T) {
 	refused("9.8.7", "no entries")
 	write(changelog)
 	do("commit", "--quiet", "--all", "--message", "an entry")
+	refused("9.8.7", "make ci-full")
+	if err := os.WriteFile(filepath.Join(dir, ".ci/base"), []byte(do("rev-parse", "HEAD")+"\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	do("commit", "--quiet", "--all", "--message", "a full run")
 
 	do("config", "gpg.program", "false")
 	do("config", "tag.gpgSign", "true")

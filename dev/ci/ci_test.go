@@ -1,0 +1,222 @@
+package main
+
+import (
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// sample is a repository with one commit, which has passed a full run.
+type sample struct {
+	project
+	t *testing.T
+}
+
+func newSample(t *testing.T, steps ...step) *sample {
+	s := &sample{project{root: t.TempDir(), steps: steps}, t}
+	s.mustGit("init", "--quiet")
+	s.write(".gitignore", "/ran\n/broken\n")
+	s.write(skipsFile, "")
+	s.commit(seedsFile)
+	s.write(baseFile, s.mustGit("rev-parse", "HEAD")[0])
+	s.commit()
+	return s
+}
+
+func (s *sample) mustGit(args ...string) []string {
+	s.t.Helper()
+	lines, err := s.git(append([]string{"-c", "user.name=test", "-c", "user.email=test", "-c", "commit.gpgSign=false"}, args...)...)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return lines
+}
+
+func (s *sample) write(name, text string) {
+	s.t.Helper()
+	name = filepath.Join(s.root, name)
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		s.t.Fatal(err)
+	}
+	if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *sample) read(name string) string {
+	text, _ := os.ReadFile(filepath.Join(s.root, name))
+	return strings.TrimSpace(string(text))
+}
+
+// commit commits all changes, with new empty files.
+func (s *sample) commit(files ...string) {
+	for _, name := range files {
+		s.write(name, "")
+	}
+	s.mustGit("add", "--all")
+	s.mustGit("commit", "--quiet", "--message", "a change")
+}
+
+// ci runs a command line. It returns the steps that ran, each with its seed, and the output with the error.
+func (s *sample) ci(line string) (ran, out string, err error) {
+	var printed strings.Builder
+	s.out = &printed
+	s.write("ran", "")
+	if err = s.command(s.t.Context(), strings.Fields(line)); err != nil {
+		printed.WriteString(err.Error())
+	}
+	return strings.Join(strings.Fields(s.read("ran")), " "), printed.String(), err
+}
+
+// noting completes a step that notes its name and seed in the file ran, and fails if the file broken has its name.
+func noting(s step) step {
+	s.script = []string{"bash", "-c", `echo "$0=$OKAPI_DRAW" >>ran; ! grep -qsx "$0" broken`, s.name}
+	return s
+}
+
+// TestGate checks that the gate ignores the caller's seed, goes on after a failed step, and spends its budget on the
+// most recent changes.
+func TestGate(t *testing.T) {
+	t.Setenv("OKAPI_DRAW", "7")
+	s := newSample(t,
+		noting(step{name: "first", always: true}),
+		noting(step{name: "a", seconds: budgetSeconds, paths: []string{"a/"}}),
+		noting(step{name: "b", seconds: 1, paths: []string{"b/"}}),
+		noting(step{name: "last", always: true}),
+	)
+	s.write("broken", "first")
+	if ran, out, err := s.ci("gate"); ran != "first=0 last=0" || err == nil || !strings.HasSuffix(out, "FAILED: first") {
+		t.Errorf("with a failing step, the gate ran %q:\n%s", ran, out)
+	}
+	s.write("broken", "")
+	s.commit("a/file")
+	if ran, out, err := s.ci("gate"); ran != "first=0 a=0 last=0" || err != nil {
+		t.Errorf("after a change in a, the gate ran %q:\n%s", ran, out)
+	}
+	s.commit("b/file")
+	if ran, out, err := s.ci("gate"); ran != "first=0 b=0 last=0" || err != nil || !strings.Contains(out, "./dev/ci run a\n") {
+		t.Errorf("after a later change in b, the gate ran %q:\n%s", ran, out)
+	}
+	s.write("a/uncommitted", "")
+	if ran, out, _ := s.ci("gate"); ran != "first=0 a=0 last=0" {
+		t.Errorf("with a new file in a, the gate ran %q:\n%s", ran, out)
+	}
+}
+
+// TestFull checks that a full run resumes with its seed, and records a commit only when all steps have passed on it.
+func TestFull(t *testing.T) {
+	s := newSample(t, noting(step{name: "a"}), noting(step{name: "b"}), noting(step{name: "c"}), noting(step{name: "part", gateOnly: true}))
+	base := s.read(baseFile)
+	want := func(line, steps string, ok bool, wantBase string) {
+		t.Helper()
+		if ran, out, err := s.ci(line); ran != steps || (err == nil) != ok || s.read(baseFile) != wantBase {
+			t.Fatalf("%q ran %q, want %q; the base is %s, want %s:\n%s", line, ran, steps, s.read(baseFile), wantBase, out)
+		}
+	}
+	want("full -seed 5 a", "a=5", true, base)
+	s.write("broken", "b")
+	want("full", "b=5 c=5", false, base)
+	s.write("fix", "")
+	want("full", "", false, base)
+	s.commit()
+	want("full -seed 5", "a=5 b=5 c=5", false, base)
+	s.write("broken", "")
+	head := s.mustGit("rev-parse", "HEAD")[0]
+	want("full", "b=5", true, head)
+	if ran, _, _ := s.ci("full -restart a"); ran == "a=0" || !strings.HasPrefix(ran, "a=") {
+		t.Errorf("a new full run ran %q, want a with a new seed", ran)
+	}
+}
+
+// TestUnavailable checks that a step which the machine cannot run is named by the gate, and fails a full run.
+func TestUnavailable(t *testing.T) {
+	s := newSample(t, noting(step{name: "a", always: true, needs: []*need{{name: "luck", possible: "false"}}}))
+	if ran, out, err := s.ci("gate"); ran != "" || err != nil || !strings.Contains(out, "SKIPPED") {
+		t.Errorf("the gate ran %q:\n%s", ran, out)
+	}
+	base := s.read(baseFile)
+	if _, out, err := s.ci("full"); err == nil || s.read(baseFile) != base {
+		t.Errorf("the full run has passed:\n%s", out)
+	}
+	s.steps[0].needs = []*need{{name: "a program", build: "false"}}
+	if ran, out, err := s.ci("gate"); ran != "" || err == nil {
+		t.Errorf("without its program, the gate ran %q:\n%s", ran, out)
+	}
+}
+
+// TestFailedSeedJoinsGate checks that the gate repeats a test with the seed that has failed in a full run.
+func TestFailedSeedJoinsGate(t *testing.T) {
+	// The script stands for "go test", with a test that fails for seed 13.
+	const test = `[ "$OKAPI_DRAW" = 13 ] || exit 0
+		echo '{"Action":"output","Package":"example.com/m/p","Test":"TestLuck/case","Output":"bad luck\n"}'
+		echo '{"Action":"fail","Package":"example.com/m/p","Test":"TestLuck/case"}'; exit 1`
+	s := newSample(t, step{name: "seeded", always: true, seedsJoinGate: true, script: []string{"bash", "-c", test}})
+	s.write("go.mod", "module example.com/m\n")
+	s.commit()
+	if _, out, err := s.ci("gate"); err != nil {
+		t.Fatalf("the first gate has failed:\n%s", out)
+	}
+	for range 2 {
+		if _, out, err := s.ci("full -seed 13"); err == nil || s.read(seedsFile) != "seeded 13 ./p TestLuck" {
+			t.Fatalf("the seeds are %q:\n%s", s.read(seedsFile), out)
+		}
+	}
+	if _, out, err := s.ci("gate"); err == nil || !strings.Contains(out, "TestLuck/case has failed, and began with:\nbad luck") {
+		t.Errorf("the gate has not repeated the seed:\n%s", out)
+	}
+}
+
+// TestFullRunHasEveryTest checks that the full run has each package with tests, and leaves none of its tests out.
+func TestFullRunHasEveryTest(t *testing.T) {
+	p := project{root: "../.."}
+	files, err := p.git("ls-files", "*_test.go", "*go.mod", ":!*/testdata/*")
+	if err != nil {
+		t.Skipf("this is no clone: %v", err)
+	}
+	for _, file := range files {
+		dir := path.Dir(file)
+		if path.Base(file) == "go.mod" || dir == "test/scenarios" { // test/conformance runs the scenarios.
+			continue
+		}
+		module := dir
+		for !slices.Contains(files, path.Join(module, "go.mod")) {
+			module = path.Dir(module)
+		}
+		having := slices.DeleteFunc(slices.Clone(steps), func(s step) bool {
+			return s.gateOnly || path.Clean(s.module) != module || !slices.ContainsFunc(s.packages, func(pkg string) bool {
+				parent, below := strings.CutSuffix(pkg, "/...")
+				parent = path.Join(module, parent)
+				return dir == parent || below && (parent == "." || strings.HasPrefix(dir, parent+"/"))
+			})
+		})
+		var named []string
+		for _, s := range having {
+			named = append(named, s.tests...)
+		}
+		if !slices.ContainsFunc(having, func(s step) bool {
+			return s.tests == nil && !slices.ContainsFunc(s.except, func(left string) bool { return !slices.Contains(named, left) })
+		}) {
+			t.Errorf("no step of the full run has all tests of %s: add one to steps.go", file)
+		}
+	}
+}
+
+// TestSteps checks that names are unique, that each path exists, and that the gate can reach each of its own steps.
+func TestSteps(t *testing.T) {
+	for i, s := range steps {
+		if hasStep(steps[:i], s.name) {
+			t.Errorf("two steps are called %s", s.name)
+		}
+		if s.gateOnly && !s.always && (s.paths == nil || s.seconds > budgetSeconds) {
+			t.Errorf("neither the gate nor the full run can run %s", s.name)
+		}
+		for _, name := range s.paths {
+			if _, err := os.Stat(filepath.Join("../..", name)); err != nil {
+				t.Errorf("step %s: %v", s.name, err)
+			}
+		}
+	}
+}

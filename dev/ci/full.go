@@ -1,0 +1,147 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// seedMax is the largest seed that a full run picks.
+const seedMax = 1_000_000
+
+// fullOptions are the arguments of a full run.
+type fullOptions struct {
+	// seed is 0 for the seed of the run that is resumed, or else for a new one.
+	seed    uint64
+	restart bool
+	// only is the part to run in this call; none means all that have not passed.
+	only []step
+}
+
+// progress is what the full run of one commit has done so far. It is kept in git's directory.
+type progress struct {
+	file   string
+	Commit string
+	Seed   uint64
+	Passed []string
+}
+
+// full runs the steps that have not passed on this commit. When all have passed, it writes the commit to baseFile.
+func (p project) full(ctx context.Context, options fullOptions) error {
+	done, err := p.resume(options)
+	if err != nil {
+		return err
+	}
+	fixed, err := p.fixedSeeds()
+	if err != nil {
+		return err
+	}
+	whole := slices.DeleteFunc(withSeed(p.steps, done.Seed), func(s step) bool { return s.gateOnly })
+	whole = append(whole, fixed...)
+	todo := done.missing(whole)
+	if options.only != nil {
+		todo = withSeed(options.only, done.Seed)
+	}
+	fmt.Fprintf(p.out, "full run of %.8s with seed %d: %d of %d steps are left\n", done.Commit, done.Seed, len(done.missing(whole)), len(whole))
+	all, err := p.runSteps(ctx, todo, func(r result) error { return errors.Join(done.record(r), p.recordSeeds(r)) })
+	if err != nil {
+		return err
+	}
+	all.print(p.out)
+	if err := errors.Join(all.errorOf(failed), all.errorOf(skipped)); err != nil {
+		return fmt.Errorf("%w\nTo repeat a step: go run ./dev/ci run -seed %d STEP\n"+
+			"Failed tests were added to %s: commit that with the fix", err, done.Seed, seedsFile)
+	}
+	if left := done.missing(whole); len(left) > 0 {
+		fmt.Fprintf(p.out, "\nThese steps are left: %s\n", strings.Join(namesOf(left), ", "))
+		return nil
+	}
+	return p.recordBase(done.Commit)
+}
+
+// resume returns the progress of the full run of this commit, or starts one.
+func (p project) resume(options fullOptions) (*progress, error) {
+	commit, err := p.cleanCommit()
+	if err != nil {
+		return nil, err
+	}
+	dir, err := p.git("rev-parse", "--absolute-git-dir")
+	if err != nil {
+		return nil, err
+	}
+	done := &progress{file: filepath.Join(dir[0], "okapi-full-run.json")}
+	text, err := os.ReadFile(done.file)
+	if err == nil {
+		err = json.Unmarshal(text, done)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !options.restart {
+		return nil, fmt.Errorf("read %s: %w. To begin again, use -restart", done.file, err)
+	}
+	if done.Commit == commit && !options.restart && (options.seed == 0 || options.seed == done.Seed) {
+		return done, nil
+	}
+	done.Commit, done.Seed, done.Passed = commit, options.seed, nil
+	if done.Seed == 0 {
+		done.Seed = 1 + rand.Uint64N(seedMax)
+	}
+	return done, done.save()
+}
+
+// cleanCommit returns the last commit. It fails if the files differ from it, except for those that a full run writes.
+func (p project) cleanCommit() (string, error) {
+	changed, err := p.uncommittedPaths()
+	if err != nil {
+		return "", err
+	}
+	changed = slices.DeleteFunc(changed, func(name string) bool { return name == baseFile || name == seedsFile })
+	if len(changed) > 0 {
+		return "", fmt.Errorf("a full run tests a commit, and %s has changed: commit first, or use \"ci run STEP\"", changed[0])
+	}
+	head, err := p.git("rev-parse", "HEAD")
+	if err != nil {
+		return "", err
+	}
+	return head[0], nil
+}
+
+// recordBase writes the commit to baseFile, unless the files have changed during the run.
+func (p project) recordBase(commit string) error {
+	now, err := p.cleanCommit()
+	if err != nil {
+		return err
+	}
+	if now != commit {
+		return fmt.Errorf("the full run began at %.8s, and the repository has moved to %.8s: run it again", commit, now)
+	}
+	fmt.Fprintf(p.out, "\nThe full run of %.8s has passed. Commit %s.\n", commit, baseFile)
+	return os.WriteFile(filepath.Join(p.root, baseFile), []byte(commit+"\n"), 0o644)
+}
+
+// missing returns the steps that have not passed.
+func (d *progress) missing(all []step) []step {
+	return slices.DeleteFunc(slices.Clone(all), func(s step) bool { return slices.Contains(d.Passed, s.name) })
+}
+
+// record saves the result of a step. A step that fails no longer counts as passed.
+func (d *progress) record(r result) error {
+	d.Passed = slices.DeleteFunc(d.Passed, func(name string) bool { return name == r.step.name })
+	if r.outcome == passed {
+		d.Passed = append(d.Passed, r.step.name)
+	}
+	return d.save()
+}
+
+func (d *progress) save() error {
+	text, err := json.Marshal(d)
+	if err != nil {
+		return fmt.Errorf("encode the progress: %w", err)
+	}
+	return os.WriteFile(d.file, text, 0o644)
+}

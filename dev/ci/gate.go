@@ -1,0 +1,84 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// budgetSeconds is how much the gate spends on steps that changed paths call for, by their recorded times.
+const budgetSeconds = 180
+
+// gate runs the steps that each commit must pass.
+func (p project) gate(ctx context.Context) error {
+	planned, due, err := p.plan()
+	if err != nil {
+		return err
+	}
+	all, err := p.runSteps(ctx, planned, func(result) error { return nil })
+	if err != nil {
+		return err
+	}
+	if len(due) > 0 {
+		fmt.Fprintf(p.out, "\nThe changes since the last full run call for more steps than the gate has time for. To run them:\n"+
+			"    go run ./dev/ci run %s\n", strings.Join(namesOf(due), " "))
+	}
+	all.print(p.out)
+	return all.errorOf(failed)
+}
+
+// list prints each step with its recorded time, and whether the gate would run it.
+func (p project) list() error {
+	planned, due, err := p.plan()
+	if err != nil {
+		return err
+	}
+	for _, s := range p.steps {
+		where := ""
+		switch {
+		case s.always:
+			where = "gate"
+		case hasStep(planned, s.name):
+			where = "gate, for changed paths"
+		case hasStep(due, s.name):
+			where = "due for changed paths, but over the gate's budget"
+		}
+		fmt.Fprintln(p.out, strings.TrimSpace(fmt.Sprintf("%-22s %4d s  %s", s.name, s.seconds, where)))
+	}
+	return nil
+}
+
+// plan returns the steps of the gate, and those that changed paths call for but that exceed the budget. It depends only
+// on the repository, not on the machine or the time.
+func (p project) plan() (planned, due []step, err error) {
+	changed, err := p.changedPaths()
+	if err != nil {
+		return nil, nil, err
+	}
+	fixed, err := p.fixedSeeds()
+	if err != nil {
+		return nil, nil, err
+	}
+	chosen, due := choose(p.steps, changed)
+	planned = slices.DeleteFunc(slices.Clone(p.steps), func(s step) bool { return !s.always && !hasStep(chosen, s.name) })
+	return append(planned, slices.DeleteFunc(fixed, func(s step) bool { return !s.seedsJoinGate })...), due, nil
+}
+
+// choose spends the budget on the steps that the paths call for. Earlier paths come first.
+func choose(all []step, paths []string) (chosen, due []step) {
+	left := budgetSeconds
+	for _, path := range paths {
+		for _, s := range all {
+			called := slices.ContainsFunc(s.paths, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
+			switch {
+			case !called || hasStep(chosen, s.name) || hasStep(due, s.name):
+			case s.seconds <= left:
+				chosen, left = append(chosen, s), left-s.seconds
+			default:
+				due = append(due, s)
+			}
+		}
+	}
+	return chosen, due
+}

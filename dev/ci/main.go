@@ -1,0 +1,94 @@
+// Command ci runs the gate and the full run. steps.go has the steps of both, and ADR 0034 the reasons.
+//
+//	ci gate                             what each commit must pass; .ci/run calls it
+//	ci full [-seed N] [-restart] [STEP...]  every test with new seeds; it resumes where the last call ended
+//	ci run [-seed N] STEP...            some steps, also with uncommitted changes; it records nothing
+//	ci list                             the steps, and which of them the gate would run
+//
+// Run it in the root of the repository.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+)
+
+const usage = "usage: ci gate | full [-seed N] [-restart] [STEP...] | run [-seed N] STEP... | list"
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	err := project{root: ".", steps: steps, out: os.Stdout}.command(ctx, os.Args[1:])
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "ci:", err)
+		os.Exit(1)
+	}
+}
+
+// project is a repository with its steps.
+type project struct {
+	root  string
+	steps []step
+	out   io.Writer
+}
+
+// command runs the command line.
+func (p project) command(ctx context.Context, args []string) error {
+	if len(args) == 0 {
+		return errors.New(usage)
+	}
+	flags := flag.NewFlagSet(args[0], flag.ContinueOnError)
+	seed := flags.Uint64("seed", 0, "the value of OKAPI_DRAW; for a full run, 0 picks a new one")
+	restart := flags.Bool("restart", false, "forget the steps that have passed on this commit")
+	if err := flags.Parse(args[1:]); err != nil {
+		return err
+	}
+	named, err := p.find(flags.Args())
+	if err != nil {
+		return err
+	}
+	switch {
+	case args[0] == "gate" && len(args) == 1:
+		return p.gate(ctx)
+	case args[0] == "list" && len(args) == 1:
+		return p.list()
+	case args[0] == "full":
+		return p.full(ctx, fullOptions{seed: *seed, restart: *restart, only: named})
+	case args[0] == "run" && len(named) > 0:
+		return p.runNamed(ctx, withSeed(named, *seed))
+	}
+	return errors.New(usage)
+}
+
+// find returns the steps with these names.
+func (p project) find(names []string) (found []step, err error) {
+	byName := make(map[string]step)
+	for _, s := range p.steps {
+		byName[s.name] = s
+	}
+	for _, name := range names {
+		s, ok := byName[name]
+		if !ok {
+			return nil, fmt.Errorf("there is no step %q. The steps are: %s", name, strings.Join(namesOf(p.steps), " "))
+		}
+		found = append(found, s)
+	}
+	return found, nil
+}
+
+// runNamed runs steps that were named on the command line. A step that this machine cannot run is an error.
+func (p project) runNamed(ctx context.Context, named []step) error {
+	all, err := p.runSteps(ctx, named, func(result) error { return nil })
+	if err != nil {
+		return err
+	}
+	all.print(p.out)
+	return errors.Join(all.errorOf(failed), all.errorOf(skipped))
+}

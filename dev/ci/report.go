@@ -1,0 +1,163 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// report is what the output of a step says.
+type report struct {
+	// text is the output as "go test" prints it without -v: failed tests in full, and a line for each package.
+	text string
+	// causes has the first lines of each failed test. The logs of servers follow them in text.
+	causes string
+	// passed has the names of top-level tests, and failed their packages and names: "./internal/wal TestOpen".
+	passed, failed []string
+	// skipped has tests and subtests, each after its import path.
+	skipped []string
+	// seconds has the time of each package, by import path.
+	seconds map[string]float64
+}
+
+// event is a line of "go test -json".
+type event struct {
+	Action, Package, Test, Output string
+	Elapsed                       float64
+}
+
+// causeLines is how many lines of a failed test are repeated in the summary.
+const causeLines = 25
+
+// readReport reads the output of a step in the Go module with this path. Lines that are not events stay as they are.
+func readReport(out []byte, module string) report {
+	r := reader{report: report{seconds: make(map[string]float64)}, module: module, running: make(map[[2]string][]string)}
+	for line := range bytes.Lines(out) {
+		var e event
+		if json.Unmarshal(line, &e) != nil || e.Action == "" {
+			r.printed.Write(line)
+			continue
+		}
+		r.add(e)
+	}
+	r.failRunning(func(string) bool { return true })
+	r.text = r.printed.String()
+	return r.report
+}
+
+// reader makes a report from events.
+type reader struct {
+	report
+	module  string
+	printed strings.Builder
+	// running has the output so far, by package and test.
+	running map[[2]string][]string
+}
+
+func (r *reader) add(e event) {
+	name := [2]string{e.Package, e.Test}
+	lines := r.running[name]
+	switch {
+	case e.Action == "build-output":
+		r.printed.WriteString(e.Output)
+	case e.Action == "run":
+		r.running[name] = nil
+	case e.Action == "output" && !strings.HasPrefix(e.Output, "=== "):
+		r.running[name] = append(lines, e.Output)
+	case e.Action == "fail" && e.Test == "":
+		r.seconds[e.Package] = e.Elapsed
+		r.failRunning(func(pkg string) bool { return pkg == e.Package })
+	case e.Action == "fail":
+		r.fail(name)
+	case e.Action == "pass" && e.Test == "":
+		r.seconds[e.Package] = e.Elapsed
+		r.printed.WriteString(strings.Join(lines[max(0, len(lines)-1):], "")) // The last line has the time.
+	case e.Action == "pass" && !strings.Contains(e.Test, "/"):
+		r.passed = append(r.passed, e.Test)
+	case e.Action == "skip" && e.Test != "":
+		r.skipped = append(r.skipped, e.Package+" "+e.Test)
+	}
+	if e.Action == "pass" || e.Action == "skip" {
+		delete(r.running, name)
+	}
+}
+
+// failRunning fails the tests of some packages that have no result, as after a timeout or a crash.
+func (r *reader) failRunning(of func(pkg string) bool) {
+	// In reverse order, a package's own last lines come after those of its tests.
+	for _, name := range slices.SortedFunc(maps.Keys(r.running), func(a, b [2]string) int { return slices.Compare(b[:], a[:]) }) {
+		if of(name[0]) {
+			r.fail(name)
+		}
+	}
+}
+
+// fail prints the output of a test or a package. A test without output was only waiting for its turn.
+func (r *reader) fail(name [2]string) {
+	pkg, test, lines := name[0], name[1], r.running[name]
+	delete(r.running, name)
+	r.printed.WriteString(strings.Join(lines, ""))
+	if test == "" || len(lines) == 0 {
+		return
+	}
+	r.causes += fmt.Sprintf("\n%s has failed, and began with:\n%s", test, strings.Join(lines[:min(len(lines), causeLines)], ""))
+	top, _, _ := strings.Cut(test, "/")
+	if failed := "." + strings.TrimPrefix(pkg, r.module) + " " + top; !slices.Contains(r.failed, failed) {
+		r.failed = append(r.failed, failed)
+	}
+}
+
+// check finds what "go test" accepts and CI does not: a pattern for which no test has passed, and an unexpected skip.
+func (r report) check(patterns []string, expected expectedSkips) error {
+	var problems []error
+	if len(patterns) == 0 {
+		patterns = []string{".*"}
+	}
+	for _, pattern := range patterns {
+		if !slices.ContainsFunc(r.passed, regexp.MustCompile(anyOf([]string{pattern})).MatchString) {
+			problems = append(problems, fmt.Errorf("no test %s has passed", pattern))
+		}
+	}
+	if skips := slices.DeleteFunc(slices.Clone(r.skipped), expected.has); len(skips) > 0 {
+		problems = append(problems, fmt.Errorf("these tests were skipped. Let them run, or add them to %s with the reason:\n%s",
+			skipsFile, strings.Join(skips, "\n")))
+	}
+	return errors.Join(problems...)
+}
+
+// skipsFile lists the tests that may be skipped: on each line a pattern for package and test, and after " # " the reason.
+const skipsFile = ".ci/skips"
+
+// expectedSkips are the patterns of skipsFile.
+type expectedSkips []*regexp.Regexp
+
+func readSkips(file string) (all expectedSkips, err error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("read the expected skips: %w", err)
+	}
+	for line := range strings.Lines(string(text)) {
+		line = strings.TrimSpace(line)
+		if line == "" || strings.HasPrefix(line, "#") {
+			continue
+		}
+		pattern, reason, _ := strings.Cut(line, " # ")
+		e, err := regexp.Compile("(^|/)" + strings.TrimSpace(pattern) + "$")
+		if err != nil || reason == "" {
+			return nil, fmt.Errorf("%s: %q: %w", file, line, cmp.Or(err, errors.New("it has no reason")))
+		}
+		all = append(all, e)
+	}
+	return all, nil
+}
+
+func (all expectedSkips) has(test string) bool {
+	return slices.ContainsFunc(all, func(e *regexp.Regexp) bool { return e.MatchString(test) })
+}

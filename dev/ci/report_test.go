@@ -1,0 +1,81 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// TestReport checks that a failed test is printed with all its output and a package that passes with one line. A test
+// that hangs has no result of its own, and counts as failed.
+func TestReport(t *testing.T) {
+	const events = `go: downloading y
+{"Action":"start","Package":"x/a"}
+{"Action":"output","Package":"x/a","Test":"TestGood","Output":"=== RUN   TestGood\n"}
+{"Action":"output","Package":"x/a","Test":"TestGood","Output":"    a_test.go:1: fine\n"}
+{"Action":"pass","Package":"x/a","Test":"TestGood","Elapsed":0}
+{"Action":"output","Package":"x/a","Test":"TestAbsent/one","Output":"    a_test.go:2: no client\n"}
+{"Action":"skip","Package":"x/a","Test":"TestAbsent/one","Elapsed":0}
+{"Action":"output","Package":"x/a","Output":"PASS\n"}
+{"Action":"output","Package":"x/a","Output":"ok  \tx/a\t0.1s\n"}
+{"Action":"pass","Package":"x/a","Elapsed":0.1}
+{"Action":"output","Package":"x/b","Test":"TestBad","Output":"=== RUN   TestBad\n"}
+{"Action":"output","Package":"x/b","Test":"TestBad","Output":"wrong\n"}
+{"Action":"fail","Package":"x/b","Test":"TestBad","Elapsed":0}
+{"Action":"run","Package":"x/b","Test":"TestPaused"}
+{"Action":"run","Package":"x/b","Test":"TestHangs"}
+{"Action":"output","Package":"x/b","Test":"TestHangs","Output":"panic: test timed out\n"}
+{"Action":"output","Package":"x/b","Output":"FAIL\tx/b\t9s\n"}
+{"Action":"fail","Package":"x/b","Elapsed":9}
+{"Action":"skip","Package":"x/c","Elapsed":0}
+`
+	want := report{
+		text:    "go: downloading y\nok  \tx/a\t0.1s\nwrong\npanic: test timed out\nFAIL\tx/b\t9s\n",
+		causes:  "\nTestBad has failed, and began with:\nwrong\n\nTestHangs has failed, and began with:\npanic: test timed out\n",
+		passed:  []string{"TestGood"},
+		failed:  []string{"./b TestBad", "./b TestHangs"},
+		skipped: []string{"x/a TestAbsent/one"},
+		seconds: map[string]float64{"x/a": 0.1, "x/b": 9},
+	}
+	if diff := cmp.Diff(want, readReport([]byte(events), "x"), cmp.AllowUnexported(report{})); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// TestCheck checks that each pattern needs a test that passed, and that a skip is expected only where the list names the
+// whole test, with a reason.
+func TestCheck(t *testing.T) {
+	read := func(text string) (expectedSkips, error) {
+		file := filepath.Join(t.TempDir(), "skips")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return readSkips(file)
+	}
+	if _, err := read("internal/sim TestSeeds\n"); err == nil {
+		t.Error("a skip without a reason passes")
+	}
+	expected, err := read("# comment\n\ninternal/sim TestPlantedBugs/.+ # too few seeds\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		patterns, passed, skipped string
+		ok                        bool
+	}{
+		{"", "TestA", "x/internal/sim TestPlantedBugs/lost", true},
+		{"", "TestA", "x/internal/sim TestPlantedBugs", false},
+		{"", "TestA", "x/my-internal/sim TestPlantedBugs/lost", false},
+		{"", "", "", false},
+		{"TestA TestB.*", "TestA TestB1", "", true},
+		{"TestA TestB.*", "TestA1 TestB1", "", false},
+	} {
+		r := report{passed: strings.Fields(c.passed), skipped: strings.FieldsFunc(c.skipped, func(rune) bool { return false })}
+		if err := r.check(strings.Fields(c.patterns), expected); (err == nil) != c.ok {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}

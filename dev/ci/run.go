@@ -1,0 +1,148 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// slots is how many steps that mostly wait run at once. Any other step takes all slots.
+const slots = 3
+
+// runner runs steps, and collects their results.
+type runner struct {
+	project
+	machine *machine
+	skips   expectedSkips
+	// record is called with the result of each step, one call at a time.
+	record func(result) error
+
+	mu      sync.Mutex
+	summary summary
+	err     error // of record
+}
+
+// runSteps runs the steps in their order. A step that fails does not stop the others. An error means that the run was
+// interrupted, or that the runner itself has failed.
+func (p project) runSteps(ctx context.Context, all []step, record func(result) error) (summary, error) {
+	skips, err := readSkips(filepath.Join(p.root, skipsFile))
+	if err != nil {
+		return summary{}, err
+	}
+	m, err := newMachine(p.root)
+	if err != nil {
+		return summary{}, err
+	}
+	defer m.close()
+	fmt.Fprintf(p.out, "%s, %d cores. Steps: %s\n", runtime.Version(), runtime.NumCPU(), strings.Join(namesOf(all), ", "))
+	r := &runner{project: p, machine: m, skips: skips, record: record}
+	start := time.Now()
+	r.runAll(ctx, all)
+	r.summary.took, r.summary.preparations = time.Since(start), m.times
+	if ctx.Err() != nil {
+		return summary{}, errors.New("interrupted")
+	}
+	return r.summary, r.err
+}
+
+// runAll starts each step when it has its slots and its needs. Packages are installed while the first steps run.
+func (r *runner) runAll(ctx context.Context, all []step) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { r.machine.install(ctx, all) })
+	taken := make(chan struct{}, slots)
+	for _, s := range all {
+		n := slots
+		if s.waits {
+			n = 1
+		}
+		for range n {
+			taken <- struct{}{}
+		}
+		variables, err := r.machine.provide(ctx, s.needs)
+		if ctx.Err() != nil {
+			return
+		}
+		running.Go(func() {
+			r.finish(ctx, r.execute(ctx, s, variables, err))
+			for range n {
+				<-taken
+			}
+		})
+	}
+}
+
+// execute runs a step, unless its needs are not met.
+func (r *runner) execute(ctx context.Context, s step, variables []string, unmet error) result {
+	switch {
+	case errors.Is(unmet, errUnavailable):
+		return result{step: s, outcome: skipped, err: unmet}
+	case unmet != nil:
+		return result{step: s, outcome: failed, err: unmet}
+	}
+	r.mu.Lock()
+	fmt.Fprintf(r.out, "==> %s: %s\n", s.name, strings.Join(s.commandLine(), " "))
+	r.mu.Unlock()
+
+	ctx, cancel := context.WithTimeout(ctx, s.timeout())
+	defer cancel()
+	start, dir := time.Now(), filepath.Join(r.root, s.module)
+	out, err := output(ctx, dir, slices.Concat(variables, s.variables()), s.commandLine()...)
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		err = fmt.Errorf("stopped after its timeout of %v", s.timeout())
+	}
+	res := result{step: s, outcome: passed, took: time.Since(start), report: readReport(out, modulePath(dir)), err: err}
+	if res.err == nil && s.script == nil {
+		res.err = res.report.check(s.tests, r.skips)
+	}
+	if res.err != nil {
+		res.outcome = failed
+	}
+	return res
+}
+
+// finish prints and records a result. A step that was interrupted has none.
+func (r *runner) finish(ctx context.Context, res result) {
+	if ctx.Err() != nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	fmt.Fprintf(r.out, "%s<== %s\n", res.report.text, res)
+	r.summary.results = append(r.summary.results, res)
+	r.err = errors.Join(r.err, r.record(res))
+}
+
+// output runs a command with additional variables, and returns all that it prints. When ctx ends, it kills the command
+// with the processes that it has started.
+func output(ctx context.Context, dir string, variables []string, line ...string) ([]byte, error) {
+	var out bytes.Buffer
+	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, append(os.Environ(), variables...), &out, &out
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.WaitDelay = 10 * time.Second // A server that was left behind may keep the pipe open.
+	err := cmd.Run()
+	return out.Bytes(), err
+}
+
+// modulePath returns the path of the Go module in a directory, or "" if there is none.
+func modulePath(dir string) string {
+	text, _ := os.ReadFile(filepath.Join(dir, "go.mod")) // Without it, "go test" has failed and said so.
+	for line := range strings.Lines(string(text)) {
+		if path, found := strings.CutPrefix(line, "module "); found {
+			return strings.TrimSpace(path)
+		}
+	}
+	return ""
+}

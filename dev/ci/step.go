@@ -1,0 +1,103 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// step is one command of CI. Most steps run "go test".
+type step struct {
+	name string
+	// seconds is how long the step takes on two cores, with the packages that only it has to compile. The gate plans by
+	// it, and the step's timeout follows from it. Each run prints the actual time beside it.
+	seconds int
+
+	// always puts the step into each gate. Otherwise the gate runs it if a changed path begins with one of paths.
+	always bool
+	paths  []string
+	// gateOnly leaves the step out of the full run, because a larger step has the same tests.
+	gateOnly bool
+	// seedsJoinGate makes the gate repeat the seeds with which this step has failed. Other steps compile too much or take
+	// too long for that: only the full run repeats their seeds.
+	seedsJoinGate bool
+
+	// needs is what must be installed or built first.
+	needs []*need
+	// waits means that the step mostly waits for servers, so that others can run beside it.
+	waits bool
+
+	// module is the directory of the Go module; "" is the root.
+	module string
+	// packages are the arguments of "go test".
+	packages []string
+	// tests are patterns of the tests to run; none means all. For each pattern a test must pass.
+	tests []string
+	// except are patterns of tests that another step runs.
+	except []string
+	// flags are for "go test" and the tests.
+	flags []string
+	// long sets OKAPI_LONG, and seed sets OKAPI_DRAW: see internal/effort.
+	long bool
+	seed uint64
+
+	// script is a command line that runs instead of "go test".
+	script []string
+}
+
+// timeout is when a step counts as hanging. It leaves room for a slow machine that is busy with other work.
+func (s step) timeout() time.Duration {
+	return 10*time.Minute + 6*time.Duration(s.seconds)*time.Second
+}
+
+// commandLine returns the program and its arguments.
+func (s step) commandLine() []string {
+	if s.script != nil {
+		return s.script
+	}
+	// A test that hangs prints its goroutines at this timeout, which comes before that of the step.
+	line := slices.Concat([]string{"go", "test"}, s.packages, []string{"-json", "-count=1", fmt.Sprint("-timeout=", s.timeout()*3/4)})
+	if s.tests != nil {
+		line = append(line, "-run="+anyOf(s.tests))
+	}
+	if s.except != nil {
+		line = append(line, "-skip="+anyOf(s.except))
+	}
+	return append(line, s.flags...)
+}
+
+// variables returns the settings of internal/effort. They replace those of the caller, so that a step has the same
+// cases for everyone.
+func (s step) variables() []string {
+	long := "OKAPI_LONG="
+	if s.long {
+		long += "1"
+	}
+	return []string{"CI=true", long, fmt.Sprint("OKAPI_DRAW=", s.seed), "OKAPI_TIMED="}
+}
+
+// anyOf returns a pattern for the names that match one of the patterns in full.
+func anyOf(patterns []string) string { return "^(" + strings.Join(patterns, "|") + ")$" }
+
+// withSeed returns copies of the steps with a seed.
+func withSeed(all []step, seed uint64) []step {
+	all = slices.Clone(all)
+	for i := range all {
+		all[i].seed = seed
+	}
+	return all
+}
+
+// namesOf returns the names of the steps.
+func namesOf(all []step) (names []string) {
+	for _, s := range all {
+		names = append(names, s.name)
+	}
+	return names
+}
+
+// hasStep reports whether one of the steps has this name.
+func hasStep(all []step, name string) bool {
+	return slices.ContainsFunc(all, func(s step) bool { return s.name == name })
+}

@@ -1,0 +1,177 @@
+package main
+
+import "slices"
+
+// steps are all steps, in the order in which they start. Of those that run side by side, the longest come first.
+var steps = slices.Concat(sourceSteps, gateProcessSteps, processSteps, raceSteps, deploySteps)
+
+// everyPackage is each package of a module.
+var everyPackage = []string{"./..."}
+
+// sourceSteps need no server processes.
+var sourceSteps = []step{
+	{name: "tests", seconds: 200, always: true, packages: everyPackage},
+	{name: "recipes-module", seconds: 30, always: true, module: "recipes", packages: everyPackage},
+	{name: "lint-changes", seconds: 120, always: true, gateOnly: true, script: []string{"dev/lint"}},
+	{name: "lint", seconds: 400, script: []string{"dev/lint", "--all"}},
+	{name: "console-types", seconds: 20, always: true, needs: []*need{npm}, script: []string{"dev/console", "--check"}},
+	{
+		name: "fixed-seeds", seconds: 60, always: true, gateOnly: true, long: true,
+		packages: []string{"./internal/sim"}, tests: []string{"TestSeeds", "TestCorpus"}, flags: []string{"-sim.processes=0"},
+	},
+	{
+		name: "simulation", seconds: 180, seedsJoinGate: true,
+		packages: []string{"./internal/sim"}, tests: []string{"TestSeeds"}, flags: []string{"-sim.processes=0", "-sim.seeds=400"},
+	},
+	{
+		name: "released-states", seconds: 30, always: true, seedsJoinGate: true, long: true,
+		packages: []string{"./internal/model"}, tests: []string{"TestReleased"}, flags: []string{"-released.commands=500"},
+	},
+	{name: "long-tests", seconds: 700, seedsJoinGate: true, long: true, packages: everyPackage},
+	{
+		name: "mutants", seconds: 120, long: true,
+		packages: []string{"./internal/mutants"}, tests: []string{"TestMutants"}, flags: []string{"-mutants.run", "-mutants.draw=3"},
+	},
+}
+
+// What process tests need.
+var (
+	withPeers   = []*need{programs, etcd, zooKeeper}
+	withFaults  = []*need{programs, etcd, zooKeeper, namespaces}
+	withClients = []*need{programs, etcd, zooKeeper, namespaces, clients, compiler, npm}
+)
+
+// process completes a step that tests a package of the module test.
+func process(pkg string, s step) step {
+	s.module, s.packages, s.waits = "test", []string{pkg}, true
+	return s
+}
+
+// gateProcessSteps are the process tests that protect data, permissions and compatibility.
+var gateProcessSteps = []step{
+	process("./upgrade", step{
+		name: "last-upgrade", seconds: 90, always: true, gateOnly: true, needs: withPeers, tests: []string{"TestReleases"},
+	}),
+	process("./zkdifferential", step{
+		name: "same-as-zookeeper", seconds: 90, always: true, gateOnly: true, needs: withPeers,
+		tests: []string{"TestTrap.*", "TestRightsOfRequests"},
+	}),
+	process("./robustness", step{
+		name: "faults", seconds: 60, always: true, gateOnly: true, needs: withFaults, tests: []string{"TestSyncs", "TestFaults"},
+	}),
+	process("./differential", step{
+		name: "same-as-etcd", seconds: 60, always: true, gateOnly: true, needs: withPeers,
+		tests: []string{"TestDifferential", "TestRights", "TestRightsOfCalls"},
+	}),
+	process("./conformance", step{
+		name: "both-protocols", seconds: 40, always: true, gateOnly: true, needs: withPeers,
+		tests: []string{"TestThreeMembersBothDoors", "TestOneServerBothClients"},
+	}),
+	process("./e2e", step{
+		name: "killed-under-load", seconds: 20, always: true, gateOnly: true, needs: withPeers, tests: []string{"TestKilledUnderLoad"},
+	}),
+}
+
+// The parts of test/conformance. It would take too long as one step.
+var (
+	followingTests = []string{"TestFollow.*", "TestWayBack.*", "TestNoKeysBeforeCopy", "TestReplaceRunningZooKeeper"}
+	zkClientTests  = []string{"TestZKClient.*", "TestHadoopKerberos", "TestAdminServer.*"}
+)
+
+// processSteps run okapi as processes, with real clients and beside the real etcd and ZooKeeper.
+var processSteps = []step{
+	process("./conformance", step{
+		name: "conformance", seconds: 500, needs: withClients, except: slices.Concat(followingTests, zkClientTests),
+		paths: []string{"test/conformance/", "test/scenarios/", "test/java/"},
+	}),
+	process("./robustness", step{
+		name: "robustness", seconds: 400, seedsJoinGate: true, needs: withFaults, paths: []string{"test/robustness/"},
+	}),
+	process("./e2e", step{name: "e2e", seconds: 400, needs: withFaults, paths: []string{"test/e2e/", "internal/cluster/"}}),
+	process("./zkdifferential", step{
+		name: "zkdifferential", seconds: 400, seedsJoinGate: true, needs: withPeers, paths: []string{"test/zkdifferential/"},
+	}),
+	process("./upgrade", step{name: "upgrade", seconds: 400, long: true, needs: withPeers, paths: []string{"test/upgrade/"}}),
+	process("./conformance", step{
+		name: "following", seconds: 170, needs: withClients, tests: followingTests,
+		paths: []string{"internal/follow/", "internal/learners/"},
+	}),
+	process("./conformance", step{
+		name: "zookeeper-clients", seconds: 170, needs: withClients, tests: zkClientTests,
+		paths: []string{"internal/zkadmin/", "internal/kerberos/"},
+	}),
+	process("./robustness", step{
+		name: "operators", seconds: 200, needs: withFaults, tests: []string{"TestOperatorsHour"}, flags: []string{"-hour.minutes=3"},
+	}),
+	process("./differential", step{
+		name: "differential", seconds: 200, seedsJoinGate: true, needs: withPeers, paths: []string{"test/differential/"},
+	}),
+	process("./pages", step{
+		name: "pages", seconds: 170, needs: withClients, paths: []string{"README.md", "docs/operating/", "docs/v2.md", "test/pages/"},
+	}),
+	process("./zksuites", step{name: "zksuites", seconds: 150, needs: withClients, paths: []string{"test/zksuites/"}}),
+	process("./backups", step{
+		name: "backups", seconds: 90, seedsJoinGate: true, needs: []*need{programs, etcd, zooKeeper, s3},
+		paths: []string{"internal/bucket/", "internal/replica/backup/", "test/backups/"},
+	}),
+	process("./contention/...", step{
+		name: "contention", seconds: 60, seedsJoinGate: true, needs: withClients, paths: []string{"test/contention/"},
+	}),
+	process("./recipes", step{name: "recipes", seconds: 50, needs: withPeers, paths: []string{"recipes/", "test/recipes/"}}),
+	process("./registry", step{name: "registry", seconds: 50, needs: withPeers, paths: []string{"recipes/registry/", "test/registry/"}}),
+	process("./services", step{
+		name: "services", seconds: 40, needs: withPeers, paths: []string{"internal/dns/", "internal/services/", "test/services/"},
+	}),
+	{name: "harness", seconds: 5, waits: true, module: "test", packages: []string{"./harness", "./robustness/check"}, paths: []string{"test/harness/", "test/robustness/check/"}},
+	{name: "embed", seconds: 40, waits: true, needs: []*need{programs, etcd}, module: "test/embed", packages: everyPackage, paths: []string{"embed/", "test/embed/"}},
+	{name: "etcd-suites", seconds: 200, needs: []*need{programs, etcd}, module: "test/etcdsuites", packages: everyPackage, paths: []string{"test/etcdsuites/"}},
+	{
+		name: "console", seconds: 170, needs: []*need{programs, etcd, zooKeeper, clients, npm, chromium}, module: "test/console", packages: everyPackage,
+		paths: []string{"internal/console/", "test/console/"},
+	},
+}
+
+// raceSteps run the packages that use several goroutines under the race detector.
+var raceSteps = []step{
+	{
+		name: "race-of-requests", seconds: 150, gateOnly: true, needs: []*need{compiler}, except: matrices, flags: []string{"-race"},
+		packages: []string{"./internal/replica", "./internal/transport", "./internal/etcd", "./internal/zk"},
+		paths:    []string{"internal/replica/", "internal/transport/", "internal/etcd/", "internal/zk/"},
+	},
+	{
+		name: "race", seconds: 300, needs: []*need{compiler}, except: matrices, flags: []string{"-race"},
+		packages: []string{
+			"./embed/...", "./internal/admin/...", "./internal/cli/...", "./internal/clock/...", "./internal/cluster/...",
+			"./internal/dns/...", "./internal/etcd/...", "./internal/lessor/...", "./internal/replica/...", "./internal/server/...",
+			"./internal/snapshot/...", "./internal/transport/...", "./internal/vfs/...", "./internal/wal/...", "./internal/zk/...",
+		},
+	},
+	{name: "race-of-recipes", seconds: 60, needs: []*need{compiler}, module: "recipes", packages: everyPackage, flags: []string{"-race"}},
+}
+
+// matrices are the tests that try every bit and every operation, in one goroutine.
+var matrices = []string{"TestEvery.*"}
+
+// deploySteps test what installs okapi. Their modules compile large libraries of their own.
+var deploySteps = []step{
+	{
+		name: "packages", seconds: 400, needs: []*need{namespaces, debian}, module: "deploy/packages", packages: everyPackage,
+		paths: []string{"deploy/packages/", "deploy/licences/", "dev/release"},
+	},
+	{
+		name: "image", seconds: 170, needs: []*need{namespaces, zooKeeper}, module: "deploy/image", packages: everyPackage,
+		paths: []string{"deploy/image/"},
+	},
+	{
+		name: "kubernetes-objects", seconds: 90, module: "test/kubernetes", packages: everyPackage,
+		paths: []string{"internal/kubernetes/", "test/kubernetes/"},
+	},
+	{
+		name: "monitoring", seconds: 250, needs: withFaults, module: "test/monitoring", packages: everyPackage,
+		paths: []string{"deploy/monitoring/", "internal/telemetry/", "test/monitoring/"},
+	},
+	{
+		name: "chart", seconds: 400, long: true, needs: []*need{programs, etcd, namespaces, kubernetes}, module: "test/chart", packages: everyPackage,
+		paths: []string{"deploy/chart/", "test/chart/"},
+	},
+}
