@@ -26,7 +26,7 @@ RATE ?= 50
 	member-changes catching-up cut-off-member failing-disks damaged-files crash-points model refounding \
 	bench-compare targets speed cores core-speed nobody-waits unread-answers many-watches many-sessions bench-leases \
 	tool tool-on-zookeeper peer-settings packages image chart alerts pgo dashboard-picture finished-level list simulation mutants \
-	hour-of-faults small-defects history-undo history-day history-cost recipes contention registry-outage registry-storm services embed
+	hour-of-faults small-defects gate-protects history-undo history-day history-cost recipes contention registry-outage registry-storm services embed
 
 list:
 	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*## / { printf "  %-20s %s\n", $$1, $$2 }' dev/checks.mk
@@ -178,6 +178,9 @@ crash-points: ## log and snapshots: each failing operation, crash point and flip
 small-defects: COUNT = 40
 small-defects: ## COUNT small defects (40) at places drawn by chance: how many the tests notice; ONLY=internal/zk/ for a package
 	$(GO) run ./dev/mutate -count=$(COUNT) $(if $(SEED),-seed=$(SEED)) $(if $(ONLY),-only=$(ONLY))
+
+gate-protects: ## 20 mutants on durability, consensus, permissions and formats: the gate catches 18, the full run all; SEED=n draws others
+	OKAPI_DRAW=$(SEED) dev/run-tests TestGateProtects ./internal/mutants -- -mutants.run
 
 model: ## the model and the state machine agree on 100,000 commands a mix; coverage of the core
 	dev/run-tests TestMachineAndModelAgree ./internal/model

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/effort"
 )
 
 // step is one command of CI. Most steps run "go test".
@@ -67,15 +69,9 @@ func (s step) commandLine() []string {
 	return append(line, s.flags...)
 }
 
-// variables returns the settings of internal/effort. They replace those of the caller, so that a step has the same
-// cases for everyone.
-func (s step) variables() []string {
-	long := "OKAPI_LONG="
-	if s.long {
-		long += "1"
-	}
-	return []string{"CI=true", long, fmt.Sprint("OKAPI_DRAW=", s.seed), "OKAPI_TIMED="}
-}
+// variables returns the step's own variables. They replace those of the caller, so that a step has the same cases for
+// everyone.
+func (s step) variables() []string { return append(effort.Environment(s.long, s.seed), "CI=true") }
 
 // anyOf returns a pattern for the names that match one of the patterns in full.
 func anyOf(patterns []string) string { return "^(" + strings.Join(patterns, "|") + ")$" }

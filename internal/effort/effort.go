@@ -18,6 +18,15 @@ import (
 	"time"
 )
 
+// Environment returns the variables that give the tests in another process a size and a draw, and no limits on real time.
+func Environment(long bool, draw uint64) []string {
+	size := "OKAPI_LONG="
+	if long {
+		size += "1"
+	}
+	return []string{size, "OKAPI_DRAW=" + strconv.FormatUint(draw, 10), "OKAPI_TIMED="}
+}
+
 // Long reports whether tests run all their cases.
 func Long() bool { return os.Getenv("OKAPI_LONG") == "1" }
 

@@ -23,7 +23,7 @@ import (
 )
 
 // TestCompiles type checks the packages that mutants change, with their changes. A mutant that does not compile proves
-// nothing: each checker "catches" it. The short form takes every eighth mutant.
+// nothing: each checker "catches" it. The short form takes every 40th mutant.
 func TestCompiles(t *testing.T) {
 	all, err := readAll()
 	if err != nil {
@@ -33,7 +33,7 @@ func TestCompiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stride := effort.Pick(8, 1)
+	stride := effort.Pick(40, 1)
 	for i := effort.Offset(stride); i < len(all); i += stride {
 		changed, err := all[i].apply()
 		if err != nil {

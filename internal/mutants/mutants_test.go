@@ -3,6 +3,7 @@ package mutants
 import (
 	"flag"
 	"maps"
+	"math/rand/v2"
 	"regexp"
 	"slices"
 	"strings"
@@ -94,7 +95,11 @@ func TestMutants(t *testing.T) {
 	}
 	pattern := *onlyFlag
 	if *drawFlag > 0 {
-		pattern = draw(all, *drawFlag)
+		names := slices.Sorted(maps.Keys(sim.Bugs))
+		for _, m := range all {
+			names = append(names, m.name)
+		}
+		pattern = strings.Join(draw(names, *drawFlag), "|")
 		t.Logf("to run these again: make mutants ONLY='%s'", pattern)
 	}
 	only, err := regexp.Compile("^(" + pattern + ")$")
@@ -113,18 +118,11 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-// draw returns a pattern for n mutants, with those that are planted in the simulator. The next number in OKAPI_DRAW
-// gets the next n.
-func draw(all []*mutant, n int) string {
-	names := slices.Sorted(maps.Keys(sim.Bugs))
-	for _, m := range all {
-		names = append(names, m.name)
-	}
-	var drawn []string
-	for i := range n {
-		drawn = append(drawn, names[(int(effort.Draw())*n+i)%len(names)])
-	}
-	return strings.Join(drawn, "|")
+// draw returns n of the names, at random by OKAPI_DRAW.
+func draw(names []string, n int) []string {
+	names = slices.Clone(names)
+	rand.New(rand.NewPCG(effort.Seed(), 0)).Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	return names[:min(n, len(names))]
 }
 
 // findAll runs the wanted mutants, as many at a time as there are processors.

@@ -18,11 +18,15 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/effort"
 )
 
 // bench builds tests with mutants in them and runs them, several at a time.
 type bench struct {
 	dir string
+	// gate limits the checkers to what the gate runs: the short form of tests, and the default seeds of the simulator.
+	gate bool
 	// sim returns the simulator without a mutant. It is built once.
 	sim func() (binary string, err error)
 
@@ -130,7 +134,10 @@ func (b *bench) run(m *mutant) verdict {
 			return verdict{err: err}
 		}
 		defer discard(binary)
-		return b.search(func(first uint64) (search, error) { return b.seeds(binary, first, *seedsFlag) })
+		if b.gate {
+			return b.search(func(uint64) (search, error) { return b.seeds(binary) })
+		}
+		return b.search(func(first uint64) (search, error) { return b.seeds(binary, seedRange(first, *seedsFlag)...) })
 	}
 	usual, err := b.passesClean(m)
 	if err != nil {
@@ -197,10 +204,13 @@ func (b *bench) test(binary string, m *mutant, timeout time.Duration) (out strin
 		args = append(args, "-rapid.nofailfile", "-rapid.shrinktime=1s") // the found example is neither kept nor read
 	}
 	cmd := exec.Command(binary, args...)
-	cmd.Dir = filepath.Join(root, m.pkg)
+	cmd.Dir, cmd.Env = filepath.Join(root, m.pkg), environment(!b.gate)
 	all, err := cmd.CombinedOutput()
 	return string(all), err
 }
+
+// environment returns the variables for a checker. Its cases do not depend on the draw that selected the mutant.
+func environment(long bool) []string { return append(os.Environ(), effort.Environment(long, 0)...) }
 
 // usesRapid returns whether tests of a package use rapid, and so know its flags.
 func usesRapid(pkg string) bool {
@@ -243,7 +253,7 @@ func (b *bench) search(look func(first uint64) (search, error)) (v verdict) {
 	}
 	v.took = since(start)
 	if v.caught = v.median() <= *seedsFlag; !v.caught {
-		v.how = fmt.Sprintf("not in %d seeds (searches took %v)", *seedsFlag, v.seeds)
+		v.how = fmt.Sprintf("too few searches found it (seeds of each: %v; %d means none)", v.seeds, *seedsFlag+1)
 	}
 	return v
 }
@@ -254,7 +264,7 @@ func (b *bench) passes(seed uint64) error {
 	if err != nil {
 		return err
 	}
-	s, err := b.seeds(binary, seed, 1)
+	s, err := b.seeds(binary, seedRange(seed, 1)...)
 	if err == nil && s.seed != 0 {
 		err = fmt.Errorf("seed %d: %w: %s", seed, errFailsAnyway, s.how)
 	}
@@ -269,16 +279,19 @@ var (
 	bugCaught  = regexp.MustCompile(`caught by seed (\d+): (.*)$`)
 )
 
-// seeds runs seeds until one breaks a promise or ends the process.
-func (b *bench) seeds(binary string, first uint64, most int) (s search, err error) {
+// seedRange returns the simulator's flags for n seeds.
+func seedRange(first uint64, n int) []string {
+	return []string{fmt.Sprintf("-sim.first=%d", first), fmt.Sprintf("-sim.seeds=%d", n)}
+}
+
+// seeds runs the seeds that the flags select, until one breaks a promise or ends the process.
+func (b *bench) seeds(binary string, flags ...string) (s search, err error) {
 	under := uint64(0)
 	seed := func(text string) uint64 {
 		n, _ := strconv.ParseUint(text, 10, 64) // digits
 		return n
 	}
-	err = b.watch(binary, []string{
-		"-test.run=^TestSeeds$", fmt.Sprintf("-sim.first=%d", first), fmt.Sprintf("-sim.seeds=%d", most),
-	}, func(line string) (done bool) {
+	err = b.watch(binary, append(flags, "-test.run=^TestSeeds$"), func(line string) (done bool) {
 		if begins := seedBegins.FindStringSubmatch(line); begins != nil {
 			under = seed(begins[1])
 		}
@@ -316,7 +329,7 @@ func (b *bench) planted(name string) verdict {
 // simulator.
 func (b *bench) watch(binary string, args []string, look func(line string) (done bool)) error {
 	cmd := exec.Command(binary, append([]string{"-test.v", "-test.timeout=1h"}, args...)...)
-	cmd.Dir = filepath.Join(root, simPackage)
+	cmd.Dir, cmd.Env = filepath.Join(root, simPackage), environment(true)
 	r, w := io.Pipe()
 	cmd.Stdout, cmd.Stderr = w, w
 	if err := cmd.Start(); err != nil {

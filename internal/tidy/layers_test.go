@@ -133,7 +133,7 @@ var layers = []layer{
 	{"internal/mutants", "support core disk consensus edge internal/config internal/server internal/cli test", whyTests},
 	{"internal/tidy", "support core disk consensus edge internal/config internal/server internal/cli test", whyTests},
 	{"dev/mutate", "", "a tool changes source, and knows nothing of what it does"},
-	{"dev/ci", "", "a tool for CI knows the output of go test, not what is tested"},
+	{"dev/ci", "internal/effort", "a tool for CI knows the output of go test, not what is tested"},
 	{"deploy/licences", "", "a tool knows programs, not what they do"},
 	{"bench", "support core disk consensus edge internal/config internal/server internal/cli test", whyTests},
 }
