@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/okapi-kv/okapi/internal/pagetest"
 )
 
 // No text may tell an operator to delete or replace data that may be the last copy. "A new --data-dir" keeps the old
@@ -76,6 +78,8 @@ func TestAdviceKeepsData(t *testing.T) {
 			text := string(content)
 			if strings.HasSuffix(name, ".go") {
 				text = commentLine.ReplaceAllString(text, "")
+			} else {
+				text = pagetest.WithoutMarks(text)
 			}
 			text = inOneLine(text)
 			for part := range allowed { // The order does not matter.

@@ -14,11 +14,7 @@ import (
 // doc, and each setting a flag, a name in the environment, a default, a text, and a row in
 // docs/operating/config.md.
 func TestEverySettingIsComplete(t *testing.T) {
-	tree, err := load(os.DirFS("../.."))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range fieldsWithoutDoc(tree, "internal/config", "Config") {
+	for _, name := range fieldsWithoutDoc(project(t), "internal/config", "Config") {
 		t.Errorf("config.Config.%s has no doc that begins with its name and ends with a full stop", name)
 	}
 	page, err := os.ReadFile("../../docs/operating/config.md")

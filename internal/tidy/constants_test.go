@@ -53,8 +53,8 @@ var units = map[string]int64{
 	"time.Second": int64(time.Second), "time.Minute": int64(time.Minute), "time.Hour": int64(time.Hour),
 }
 
-// evaluate computes a constant expression of a file. The empty file is for expressions that name the package of each
-// constant.
+// evaluate computes a constant expression of a file. A file without a folder is for the marks in pages, which need no
+// imports.
 func (c constants) evaluate(e ast.Expr, in *file) (constant.Value, error) {
 	switch e := e.(type) {
 	case *ast.BasicLit:
@@ -88,6 +88,9 @@ func (c constants) evaluate(e ast.Expr, in *file) (constant.Value, error) {
 		if unit, is := units[name]; is {
 			return constant.MakeInt64(unit), nil
 		}
+		if in.dir == "" {
+			return c.lookUpShort(name)
+		}
 		for _, i := range in.syntax.Imports {
 			imported, err := strconv.Unquote(i.Path.Value)
 			if dir, ours := strings.CutPrefix(imported, modulePath+"/"); err == nil && ours && path.Base(dir) == fmt.Sprint(e.X) {
@@ -109,6 +112,21 @@ func applyOperator(x constant.Value, op token.Token, y constant.Value) constant.
 		}
 	}
 	return constant.BinaryOp(x, op, y)
+}
+
+// lookUpShort returns the value of a constant below internal that is named as in Go source, such as state.levelsMax.
+func (c constants) lookUpShort(short string) (constant.Value, error) {
+	var names []string
+	suffix := "/" + short
+	for name := range c {
+		if strings.HasPrefix(name, "internal/") && strings.HasSuffix(name, suffix) {
+			names = append(names, name)
+		}
+	}
+	if len(names) != 1 {
+		return nil, fmt.Errorf("%d constants below internal are named %s, want one", len(names), short)
+	}
+	return c.lookUp(names[0])
 }
 
 // lookUp returns the value of a constant.

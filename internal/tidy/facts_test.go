@@ -1,137 +1,250 @@
 package tidy
 
 import (
+	"errors"
 	"fmt"
-	"go/ast"
 	"go/constant"
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"os"
 	"path"
+	"regexp"
 	"strings"
 	"testing"
-	"testing/fstest"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/pagetest"
 )
 
-// fact is a sentence of the documentation that states a number or a rule, and what proves it:
+// A page ties a number to the code with a mark, an HTML comment directly after the number and its unit:
 //
-//	internal/wal.BatchBytesMax == 1 << 30   a constant and its value
-//	--reap-interval == 10s                  a setting and its default
-//	internal/zk/ping.go has min(x, 3)       a text of the source, where the number has no name
-//	internal/auth.TestSkew                  a test of the rule
+//	after 15 s<!--const admin.heartbeatInterval-->     a constant of a package below internal
+//	from the 65th<!--const telemetry.versionsMax+1-->  an expression of constants
+//	after 10 s<!--const replica.retryMS ms-->          a plain integer in the code, and its unit
+//	60<!--flag zookeeper-max-client-cnxns-->           the default of a setting
+//	`malformed`<!--const telemetry.Malformed-->        a string
 //
-// Semicolons separate several proofs. If you change the sentence or the code, the test names the other one.
-type fact struct{ page, sentence, proof string }
+// A flag has no leading dashes, because GitHub shows a comment that contains two in a row.
+var (
+	// pageMark matches a mark. A comment for readers of the source begins with a blank.
+	pageMark = regexp.MustCompile(`<!--(\S.*?)-->`)
+	// lastNumber matches the number at the end of a text. The groups are the number and its unit.
+	lastNumber = regexp.MustCompile(`(?i)(?:^|[^\w.,-])(-?\d+(?:,\d{3})*(?:\.\d+)?|half a|an?|each|one|two|three|four|five|six|seven|eight|nine|ten)\s*([a-z]*)` + "`?$")
+	lastCode   = regexp.MustCompile("`([^`]+)`$")
+)
 
-// TestFacts checks that each page has its sentences, and that the code does what they say.
-func TestFacts(t *testing.T) {
-	tree, err := load(os.DirFS("../.."))
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := prover{tree: tree, constants: findConstants(tree), defaults: map[string]string{}, tests: findTests(tree)}
+// numberWords are the numbers that pages write as words.
+var numberWords = map[string]string{
+	"half a": "0.5", "a": "1", "an": "1", "each": "1", "one": "1", "two": "2", "three": "3", "four": "4", "five": "5",
+	"six": "6", "seven": "7", "eight": "8", "nine": "9", "ten": "10",
+}
+
+// pageUnits are the words that may follow a number, also with an s at their end. Times count in nanoseconds.
+var pageUnits = map[string]float64{
+	"": 1, "th": 1, "byte": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "quarter": 0.25,
+	"ms": float64(time.Millisecond), "s": float64(time.Second), "m": float64(time.Minute), "h": float64(time.Hour),
+	"second": float64(time.Second), "minute": float64(time.Minute), "hour": float64(time.Hour),
+	"day": float64(24 * time.Hour), "week": float64(7 * 24 * time.Hour),
+}
+
+// checkFacts checks the marks of all pages: each number is what the code says, and each named block exists.
+func checkFacts(t *tree) []finding {
+	code := codeValues{constants: findConstants(t), defaults: map[string]string{}}
 	standard := config.Default()
 	for _, s := range standard.Settings() {
-		p.defaults["--"+s.Flag] = s.Default
+		code.defaults[s.Flag] = s.Default
 	}
-	for _, f := range facts {
-		text, err := fs.ReadFile(tree.fsys, path.Join("docs", f.page))
+	var out []finding
+	for _, name := range t.texts {
+		if path.Ext(name) != ".md" {
+			continue
+		}
+		page, err := fs.ReadFile(t.fsys, name)
 		if err != nil {
-			t.Fatal(err)
+			continue
 		}
-		if !strings.Contains(joinLines(string(text)), joinLines(f.sentence)) {
-			t.Errorf("docs/%s does not say any more: %s\nIf it says the same in other words, write these into facts; if it says something else, see that %s agrees.", f.page, f.sentence, f.proof)
+		if _, err := pagetest.Parse(string(page)); err != nil {
+			out = append(out, finding{subject: name, text: err.Error()})
 		}
-		for proof := range strings.SplitSeq(f.proof, ";") {
-			if err := p.prove(strings.TrimSpace(proof)); err != nil {
-				t.Errorf("docs/%s says: %s\nBut %v. Correct the page, and the sentence in facts, or the code.", f.page, f.sentence, err)
+		for _, f := range factsOf(string(page)) {
+			if err := code.compare(f); err != nil {
+				out = append(out, finding{
+					subject: name, where: fmt.Sprintf("%s:%d", name, f.line), text: fmt.Sprintf("<!--%s-->: %v", f.mark, err),
+				})
 			}
 		}
 	}
+	return out
 }
 
-// joinLines replaces line breaks by blanks, so that sentences are found however they are wrapped.
-func joinLines(text string) string { return strings.Join(strings.Fields(text), " ") }
+// fact is the mark of a number, and the text of its line up to the mark.
+type fact struct {
+	line       int
+	text, mark string
+}
 
-// findTests returns the names of all test functions, with their packages.
-func findTests(t *tree) map[string]bool {
-	all := map[string]bool{}
-	for _, f := range t.files {
-		for _, decl := range f.syntax.Decls {
-			if fn, ok := decl.(*ast.FuncDecl); ok && f.test && fn.Recv == nil {
-				all[f.dir+"."+fn.Name.Name] = true
+// factsOf returns the facts of a page. Marks in code are examples, and do not count.
+func factsOf(page string) (facts []fact) {
+	fenced := false
+	for i, line := range strings.Split(page, "\n") {
+		if strings.HasPrefix(strings.TrimSpace(line), "```") {
+			fenced = !fenced
+		}
+		for _, at := range pageMark.FindAllStringSubmatchIndex(line, -1) {
+			f := fact{line: i + 1, text: line[:at[0]], mark: line[at[2]:at[3]]}
+			inCode := fenced || strings.Count(f.text, "`")%2 == 1
+			namesBlock := strings.HasPrefix(f.mark, "block ") && strings.TrimSpace(f.text) == ""
+			if !inCode && !namesBlock {
+				facts = append(facts, f)
 			}
 		}
 	}
-	return all
+	return facts
 }
 
-// prover has the constants, defaults and tests that prove facts.
-type prover struct {
-	tree      *tree
+// codeValues has the constants, and the defaults of the settings by flag.
+type codeValues struct {
 	constants constants
 	defaults  map[string]string
-	tests     map[string]bool
 }
 
-// prove returns an error if the code does not agree with a proof.
-func (p *prover) prove(proof string) error {
-	if name, text, quotes := strings.Cut(proof, " has "); quotes {
-		source, err := fs.ReadFile(p.tree.fsys, name)
-		if err == nil && !strings.Contains(string(source), text) {
-			err = fmt.Errorf("%s does not have %s any more", name, text)
+// compare returns an error unless the page and the code have the same value.
+func (c codeValues) compare(f fact) error {
+	words := strings.Fields(f.mark)
+	if len(words) < 2 || len(words) > 3 {
+		return errors.New("want const or flag, a name without blanks, and perhaps a unit")
+	}
+	value, err := c.lookUp(words[0], words[1])
+	if err != nil {
+		return err
+	}
+	if value.Kind() == constant.String {
+		if quoted := lastCode.FindStringSubmatch(f.text); quoted == nil || quoted[1] != constant.StringVal(value) {
+			return fmt.Errorf("the code has %v, and the page does not have that in backquotes before the mark", value)
 		}
-		return err
-	}
-	name, want, compares := strings.Cut(proof, " == ")
-	is, isSetting := p.defaults[name]
-	switch {
-	case !compares && p.tests[proof]:
 		return nil
-	case !compares:
-		return fmt.Errorf("there is no test %s", proof)
-	case isSetting && is == want:
-		return nil
-	case isSetting:
-		return fmt.Errorf("the default of %s is %s", name, is)
 	}
-	have, err := p.constants.lookUp(name)
-	if err != nil {
-		return err
+	unit, known := pageUnits[strings.Join(words[2:], "")]
+	if !known {
+		return fmt.Errorf("there is no unit %s", words[2])
 	}
-	expr, err := parser.ParseExpr(want)
-	if err != nil {
-		return fmt.Errorf("read %s: %w", want, err)
+	stated, text, found := numberAtEnd(f.text)
+	if !found {
+		return errors.New("no number stands directly before the mark, on the same line")
 	}
-	value, err := p.constants.evaluate(expr, new(file))
-	if err != nil {
-		return err
-	}
-	if have.Kind() == constant.String != (value.Kind() == constant.String) || !constant.Compare(have, token.EQL, value) {
-		return fmt.Errorf("%s is %v, and not %s", name, have, want)
+	if !constant.Compare(stated, token.EQL, constant.BinaryOp(value, token.MUL, constant.MakeFloat64(unit))) {
+		return fmt.Errorf("the page says %s, and the code has %v: correct one of them", text, value)
 	}
 	return nil
 }
 
-// TestProve checks that a proof fails if its constant, setting or test is missing or different.
-func TestProve(t *testing.T) {
-	tree, err := load(fstest.MapFS{"internal/a/a.go": {Data: []byte(
-		"package a\nimport \"time\"\nconst (\n\tlimit = 4 << 10\n\tpause = limit / 2048 * time.Second\n\tword = \"x\"\n)\nvar n = min(4, 5)\n")}})
+// lookUp returns the value that a mark names. A string that spells a number or a duration becomes that number.
+func (c codeValues) lookUp(kind, name string) (constant.Value, error) {
+	value, err := constant.MakeString(c.defaults[name]), error(nil)
+	switch _, isFlag := c.defaults[name]; {
+	case kind == "const":
+		value, err = c.evaluate(name)
+	case kind != "flag":
+		err = fmt.Errorf("there is no kind of mark %q for a number, only const and flag", kind)
+	case !isFlag:
+		err = fmt.Errorf("there is no flag --%s", name)
+	}
+	if err != nil || value.Kind() != constant.String {
+		return value, err
+	}
+	if duration, err := time.ParseDuration(constant.StringVal(value)); err == nil {
+		return constant.MakeInt64(int64(duration)), nil
+	}
+	if number, text, _ := numberAtEnd(constant.StringVal(value)); text != "" && text == constant.StringVal(value) {
+		return number, nil
+	}
+	return value, nil
+}
+
+// evaluate computes an expression in which each constant has the name of its package.
+func (c codeValues) evaluate(text string) (constant.Value, error) {
+	expr, err := parser.ParseExpr(text)
 	if err != nil {
-		t.Fatal(err)
+		return nil, fmt.Errorf("parse %s: %w", text, err)
 	}
-	p := prover{tree: tree, constants: findConstants(tree), defaults: map[string]string{"--n": "3"}, tests: map[string]bool{"internal/a.TestIt": true}}
-	for _, good := range []string{"internal/a.limit == 4096", "internal/a.pause == 2 * time.Second", `internal/a.word == "x"`, "--n == 3", "internal/a.TestIt", "internal/a/a.go has min(4, 5)"} {
-		if err := p.prove(good); err != nil {
-			t.Errorf("%s: %v", good, err)
+	return c.constants.evaluate(expr, new(file))
+}
+
+// numberAtEnd returns the number with which a text ends, multiplied by its unit, and how the text spells both.
+func numberAtEnd(text string) (value constant.Value, spelled string, found bool) {
+	at := lastNumber.FindStringSubmatchIndex(text)
+	if at == nil {
+		return nil, "", false
+	}
+	number, word := strings.ToLower(text[at[2]:at[3]]), text[at[4]:at[5]]
+	unit, known := pageUnits[word]
+	if !known {
+		unit, known = pageUnits[strings.TrimSuffix(word, "s")]
+	}
+	digits, isWord := numberWords[number]
+	if !isWord {
+		digits = strings.ReplaceAll(number, ",", "")
+	}
+	if !known || isWord && word != "" && at[3] == at[4] { // "as" and "am" are not a second and a minute.
+		return nil, "", false
+	}
+	value = constant.BinaryOp(constant.MakeFromLiteral(digits, token.FLOAT, 0), token.MUL, constant.MakeFloat64(unit))
+	return value, text[at[2]:at[5]], true
+}
+
+// factExample is a page beside two packages with constants.
+func factExample(good bool, page string) example {
+	return example{good, map[string]string{
+		"docs/a.md": page,
+		"internal/core/a/a.go": `package a
+import "time"
+const (
+	limit, code, twice = 4 << 10, -8, 1
+	pause = limit / 8192.0 * time.Second
+	retryMS, one, word = 10_000, 1, "x"
+)`,
+		"internal/a/a.go": "package a\nconst twice = 1\n",
+	}}
+}
+
+var factExamples = []example{
+	factExample(true, "| 4 KiB<!--const a.limit--> | 4,096 bytes<!--const a.limit--> | the 4097th<!--const a.limit+1--> |"),
+	factExample(true, "Half a second<!--const a.pause-->, `500ms`<!--const a.pause--> or 0.5 s<!--const a.pause-->"),
+	factExample(true, "ten seconds<!--const a.retryMS ms-->, (-8<!--const a.code-->), `x`<!--const a.word-->"),
+	factExample(true, "60<!--flag zookeeper-max-client-cnxns--> and 256 MiB<!--flag disk-reserve-->"),
+	factExample(true, "<!-- for writers -->\n`1<!--const a.none-->`\n<!--block b-->\n```\n1<!--const a.none-->\n```\n"),
+	// A wrong number, unit or string.
+	factExample(false, "5 KiB<!--const a.limit-->"),
+	factExample(false, "4 MiB<!--const a.limit-->"),
+	factExample(false, "14,096<!--const a.limit-->"),
+	factExample(false, "8<!--const a.code-->"),
+	factExample(false, "10 s<!--const a.retryMS-->"),
+	factExample(false, "twenty-one<!--const a.one-->"),
+	factExample(false, "`y`<!--const a.word-->"),
+	factExample(false, "61<!--flag zookeeper-max-client-cnxns-->"),
+	// An unknown or ambiguous name.
+	factExample(false, "1<!--const a.none-->"),
+	factExample(false, "1<!--const a.twice-->"),
+	factExample(false, "1<!--flag none-->"),
+	factExample(false, "1<!--constant a.one-->"),
+	factExample(false, "1<!--const a.one miles-->"),
+	// A mark without a number or a block.
+	factExample(false, "some<!--const a.one-->"),
+	factExample(false, "1 member<!--const a.one-->"),
+	factExample(false, "1\n<!--const a.one-->"),
+	factExample(false, "<!--block b-->\ntext\n"),
+}
+
+// TestPagesHaveFacts guards against a change of factsOf, or of the pages, after which nothing is checked.
+func TestPagesHaveFacts(t *testing.T) {
+	tree, count := project(t), 0
+	for _, name := range tree.texts {
+		if page, err := fs.ReadFile(tree.fsys, name); err == nil && path.Ext(name) == ".md" {
+			count += len(factsOf(string(page)))
 		}
 	}
-	for _, bad := range []string{"internal/a.limit == 4095", "internal/a.pause == 2", `internal/a.word == "y"`, "internal/a.word == 1", "--n == 4", "--m == 3", "internal/a.TestThat", "internal/a.none == 1", "internal/a/a.go has min(3, 5)"} {
-		if err := p.prove(bad); err == nil {
-			t.Errorf("%s is proven", bad)
-		}
+	if count < 100 {
+		t.Errorf("the pages have %d marked numbers, want at least 100", count)
 	}
 }

@@ -67,6 +67,21 @@ func body(statement string) string { return "package p\nfunc f() {\n" + statemen
 const kvFile = "internal/core/state/key_write.go"
 
 var bites = map[string][]example{
+	"facts": factExamples,
+	"property-seeds": {
+		bad("internal/zk/x_test.go", imports("pgregory.net/rapid")+"func f() { rapid.Check(t, g) }\n"),
+		bad("test/x/x_test.go", imports("pgregory.net/rapid")+"func f() { t.Run(name, rapid.MakeCheck(g)) }\n"),
+		bad("internal/zk/x_test.go", "package p\nimport r \"pgregory.net/rapid\"\nfunc f() { r.Check(t, g) }\n"),
+		good("internal/zk/x_test.go", imports("pgregory.net/rapid")+"func f() { proptest.Check(t, g); rapid.Int() }\n"),
+		good("internal/proptest/x.go", imports("pgregory.net/rapid")+"func f() { rapid.Check(t, g) }\n"),
+	},
+	"draw": {
+		bad("test/x/x_test.go", body(`os.Getenv("OKAPI_DRAW")`)),
+		bad("internal/zk/x_test.go", body(`const name = "OKAPI_DRAW"`)),
+		good("internal/zk/x_test.go", body(`t.Setenv("OKAPI_DRAW", "1"); t.Log("OKAPI_DRAW=1 runs it again")`)),
+		good("internal/effort/x.go", body(`os.Getenv("OKAPI_DRAW")`)),
+		good("dev/ci/x.go", body(`os.Getenv("OKAPI_DRAW")`)),
+	},
 	"comments": {
 		bad("internal/zk/x.go", "package p\n\n// Who waits is told.\nvar x = 1\n"),
 		bad("internal/zk/x.go", "package p\n\n// x is made "+"an"+"ew.\nvar x = 1\n"),

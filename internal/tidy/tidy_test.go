@@ -48,15 +48,15 @@ var rules = []rule{
 	{"names", "a map with a place that is gone leads nowhere.", checkNames},
 	{"links", "a dead link costs the reader more than no link.", checkLinks},
 	{"stands-alone", "the project is read without the machine that it was written on.", checkStandsAlone},
+	{"facts", "users rely on the numbers in the pages; a mark ties each to its constant or flag.", checkFacts},
+	{"property-seeds", "a test with a random seed can pass for its author and fail for the next person.", checkPropertySeeds},
+	{"draw", "one package turns OKAPI_DRAW into seeds, so the same number selects the same cases everywhere.", checkDrawReaders},
 	{"commands", "a command is complete when its bytes are fixed, apply does it and the model agrees.", checkCommands},
 }
 
 // TestRules checks the rules on the project itself.
 func TestRules(t *testing.T) {
-	tree, err := load(os.DirFS("../.."))
-	if err != nil {
-		t.Fatal(err)
-	}
+	tree := project(t)
 	allowed, err := readRatchet("ratchet.txt")
 	if err != nil {
 		t.Fatal(err)

@@ -1,15 +1,19 @@
 package tidy
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"os"
 	"path"
 	"slices"
 	"strings"
+	"sync"
+	"testing"
 )
 
 // modulePath is the path of the product's module. Rules name packages by their folder.
@@ -39,6 +43,9 @@ type file struct {
 	syntax    *ast.File
 }
 
+// contains reports whether the source has a text. It is much faster than a walk of the syntax.
+func (f *file) contains(text string) bool { return bytes.Contains(f.source, []byte(text)) }
+
 // finding is one breach of a rule.
 type finding struct {
 	// subject names what breaks the rule: a package, a function or a file. It does not change when code elsewhere is
@@ -49,6 +56,19 @@ type finding struct {
 	// value is the number that was counted, or 0.
 	value int
 	text  string
+}
+
+// loadProject reads the project once. All tests share the tree, and none changes it.
+var loadProject = sync.OnceValues(func() (*tree, error) { return load(os.DirFS("../..")) })
+
+// project returns the tree of the project itself.
+func project(t *testing.T) *tree {
+	t.Helper()
+	tree, err := loadProject()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return tree
 }
 
 // load reads the tree below the root of fsys.
