@@ -15,9 +15,10 @@ import (
 // one.
 var (
 	dangerous = regexp.MustCompile("(?i)(?:empty `?--data-dir|empty data director|rm -rf|\\b(?:delete|remove|empty) (?:(?:it|them|the|this|its|their|all) )(?:former |old )?(?:data|volumes?|folder|directory|copy|file)\\b|delete (?:it|them)\\b|restart this member to found)")
-	// lineJoin is the place where a string constant continues on the next line.
-	lineJoin    = regexp.MustCompile("\"\\s*\\+\\s*\"|`\\s*\\+\\s*\"|\"\\s*\\+\\s*`")
-	commentLine = regexp.MustCompile(`(?m)^\s*//.*$`)
+	// dangerousWords has a word of each alternative of dangerous.
+	dangerousWords = []string{"empty ", "rm -rf", "delete ", "remove ", "restart "}
+	// lineJoin removes the places where a string constant continues, as gofmt writes them.
+	lineJoin = strings.NewReplacer(`" + "`, "", `"+ "`, "", `"+"`, "", "` + \"", "", "`+ \"", "", "`+\"", "", "\" + `", "", "\"+ `", "", "\"+`", "")
 )
 
 // allowed has the texts that may say so: a part of each text, and the reason.
@@ -39,16 +40,27 @@ var allowed = map[string]string{
 	"only an empty directory can get a TTL":                   "a directory of etcd's version 2 API",
 }
 
+// withoutCommentLines returns Go source without the lines that are only a comment.
+func withoutCommentLines(source string) string {
+	var kept strings.Builder
+	for line := range strings.Lines(source) {
+		if !strings.HasPrefix(strings.TrimSpace(line), "//") {
+			kept.WriteString(line)
+		}
+	}
+	return kept.String()
+}
+
 // inOneLine joins string constants and sentences that continue on the next line.
 func inOneLine(text string) string {
-	return strings.Join(strings.Fields(lineJoin.ReplaceAllString(text, "")), " ")
+	return lineJoin.Replace(strings.Join(strings.Fields(text), " "))
 }
 
 // dangerousAdvice returns the sentences of a text that advise to delete data, except for those in allowed.
 func dangerousAdvice(text string) (found []string) {
 	sentences := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(".;:|", r) })
 	for _, one := range sentences {
-		if !dangerous.MatchString(one) {
+		if !containsAny(strings.ToLower(one), dangerousWords...) || !dangerous.MatchString(one) {
 			continue
 		}
 		known := false
@@ -77,7 +89,7 @@ func TestAdviceKeepsData(t *testing.T) {
 			content, err := fs.ReadFile(root, name)
 			text := string(content)
 			if strings.HasSuffix(name, ".go") {
-				text = commentLine.ReplaceAllString(text, "")
+				text = withoutCommentLines(text)
 			} else {
 				text = pagetest.WithoutMarks(text)
 			}

@@ -7,6 +7,7 @@ import (
 	"path"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 )
 
 // commentColumnsMax is where a line of a comment ends. A tab takes four columns.
@@ -14,19 +15,22 @@ const commentColumnsMax = 120
 
 // phrases are the commonest ones that make a reader read twice, with what to write in their place.
 var phrases = []struct {
+	// part is in each comment that text matches, in lower case. It spares most comments the slow regular expression.
+	part    string
 	text    *regexp.Regexp
 	instead string
 }{
-	{regexp.MustCompile(`(^|[.;:] )Who(ever)? [a-z' ]+[^?]*$`), "begin with the noun: a client that …"},
-	{regexp.MustCompile(`(?i)\bwhoever\b`), "the noun: the caller, the member"},
-	{regexp.MustCompile(`(?i)\b(he|him|his)\b`), "it, the client, the user"},
-	{regexp.MustCompile(`(?i)\banew\b`), "again"},
-	{regexp.MustCompile(`(?i)\bso many\b`), "a number: n bytes"},
-	{regexp.MustCompile(`(?i)\bbut for\b`), "except"},
-	{regexp.MustCompile(`(?i)\bas of which\b`), "since"},
-	{regexp.MustCompile(`(?i)\b(nobody|somebody) whom?\b`), "no client that, a client that"},
-	{regexp.MustCompile(`(?i)\boffice\b`), "leadership"},
-	{regexp.MustCompile(`(?i)\bdoors?\b`), "protocol server"},
+	{"who", regexp.MustCompile(`(^|[.;:] )Who(ever)? [a-z' ]+[^?]*$`), "begin with the noun: a client that …"},
+	{"whoever", regexp.MustCompile(`(?i)\bwhoever\b`), "the noun: the caller, the member"},
+	{" he", regexp.MustCompile(`(?i)\bhe\b`), "it, the client, the user"},
+	{" hi", regexp.MustCompile(`(?i)\b(him|his)\b`), "it, the client, the user"},
+	{"anew", regexp.MustCompile(`(?i)\banew\b`), "again"},
+	{"so many", regexp.MustCompile(`(?i)\bso many\b`), "a number: n bytes"},
+	{"but for", regexp.MustCompile(`(?i)\bbut for\b`), "except"},
+	{"as of which", regexp.MustCompile(`(?i)\bas of which\b`), "since"},
+	{"body who", regexp.MustCompile(`(?i)\b(nobody|somebody) whom?\b`), "no client that, a client that"},
+	{"office", regexp.MustCompile(`(?i)\boffice\b`), "leadership"},
+	{"door", regexp.MustCompile(`(?i)\bdoors?\b`), "protocol server"},
 }
 
 // checkComments finds lines of comments that are too long, and the phrases, in the code of the product.
@@ -34,7 +38,7 @@ func checkComments(t *tree) []finding {
 	var out []finding
 	for _, f := range t.product() {
 		for number, line := range strings.Split(string(f.source), "\n") {
-			columns := len([]rune(strings.ReplaceAll(line, "\t", "    ")))
+			columns := utf8.RuneCountInString(line) + 3*strings.Count(line, "\t")
 			if text := strings.TrimSpace(line); strings.HasPrefix(text, "// ") && columns > commentColumnsMax {
 				out = append(out, finding{
 					subject: f.path, where: fmt.Sprintf("%s:%d", f.path, number+1), value: columns,
@@ -44,8 +48,11 @@ func checkComments(t *tree) []finding {
 		}
 		for _, group := range f.syntax.Comments {
 			for _, c := range group.List {
-				text := strings.TrimPrefix(c.Text, "// ")
+				text, lower := strings.TrimPrefix(c.Text, "// "), strings.ToLower(c.Text)
 				for _, p := range phrases {
+					if !strings.Contains(lower, p.part) {
+						continue
+					}
 					if found := p.text.FindString(text); found != "" {
 						out = append(out, finding{subject: f.path, where: t.at(c.Pos()), text: fmt.Sprintf("%q in a comment; write %s", found, p.instead)})
 					}
@@ -87,6 +94,9 @@ func checkNames(t *tree) []finding {
 	}
 	var out []finding
 	look := func(subject, where, text string) {
+		if !containsAny(text, ".go", "`") {
+			return
+		}
 		for _, m := range namedFile.FindAllStringSubmatch(text, -1) {
 			folder, _, below := strings.Cut(m[1], "/")
 			if !files[m[1]] && (!below || folders[folder]) {

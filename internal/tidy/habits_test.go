@@ -99,8 +99,18 @@ func checkPanic(t *tree) []finding {
 	return out
 }
 
-// mark matches the words for unfinished work. It is written in parts, so that it does not match itself.
-var mark = regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|X` + `XX|HA` + `CK)\b`)
+// markWords are the words for unfinished work. They are written in parts, so that a search does not find them here.
+var markWords = []string{"TO" + "DO", "FIX" + "ME", "X" + "XX", "HA" + "CK"}
+
+var mark = regexp.MustCompile(`\b(` + strings.Join(markWords, "|") + `)\b`)
+
+// findMark returns the first of markWords in a text, or "".
+func findMark(text string) string {
+	if !containsAny(text, markWords...) {
+		return ""
+	}
+	return mark.FindString(text)
+}
 
 // checkMarks searches the comments of Go files, with tests, and scripts.
 func checkMarks(t *tree) []finding {
@@ -108,7 +118,7 @@ func checkMarks(t *tree) []finding {
 	for _, f := range t.files {
 		for _, group := range f.syntax.Comments {
 			for _, c := range group.List {
-				if word := mark.FindString(c.Text); word != "" {
+				if word := findMark(c.Text); word != "" {
 					out = append(out, finding{subject: f.path, where: t.at(c.Pos()), text: word + " in a comment"})
 				}
 			}
@@ -122,8 +132,8 @@ func checkMarks(t *tree) []finding {
 		if err != nil {
 			continue
 		}
-		if word := mark.Find(text); word != nil {
-			out = append(out, finding{subject: name, text: string(word) + " in the file"})
+		if word := findMark(string(text)); word != "" {
+			out = append(out, finding{subject: name, text: word + " in the file"})
 		}
 	}
 	return out

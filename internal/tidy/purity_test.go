@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // coreImports are the packages that the core may import, with its own packages and internal/invariant. All are pure
@@ -184,7 +185,6 @@ type coreChecker struct {
 	tree *tree
 	dirs map[string][]*file
 	done map[string]*gotypes.Package
-	std  gotypes.Importer
 	info *gotypes.Info
 }
 
@@ -214,9 +214,11 @@ func (c *coreChecker) Import(name string) (*gotypes.Package, error) {
 	if first, _, _ := strings.Cut(name, "/"); strings.Contains(first, ".") {
 		return nil, fmt.Errorf("library %s is left out", name)
 	}
-	if c.std == nil {
-		build.Default.CgoEnabled = false
-		c.std = importer.ForCompiler(token.NewFileSet(), "source", nil)
-	}
-	return c.std.Import(name)
+	return standardLibrary().Import(name)
 }
+
+// standardLibrary imports from source, which is slow, and keeps what it has imported.
+var standardLibrary = sync.OnceValue(func() gotypes.Importer {
+	build.Default.CgoEnabled = false
+	return importer.ForCompiler(token.NewFileSet(), "source", nil)
+})

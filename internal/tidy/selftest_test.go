@@ -243,6 +243,9 @@ var bites = map[string][]example{
 		good("internal/zk/x.go", "package zk\n"),
 	},
 	"format": {
+		bad("internal/zk/x.go", "package p\n\nimport (\n\t\"os\"\n\t\"io\"\n)\n"),
+		good("internal/zk/x.go", "package p\n\nimport (\n\t\"io\"\n\t\"os\"\n)\n"),
+		bad("internal/zk/x.go", "package p\n\nconst n = 0X1\n"),
 		bad("internal/zk/x.go", "package  zk\n"),
 		good("internal/zk/x.go", "package zk\n"),
 	},

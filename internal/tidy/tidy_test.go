@@ -3,6 +3,7 @@ package tidy
 import (
 	"fmt"
 	"os"
+	"runtime/debug"
 	"sort"
 	"strconv"
 	"strings"
@@ -52,6 +53,12 @@ var rules = []rule{
 	{"property-seeds", "a test with a random seed can pass for its author and fail for the next person.", checkPropertySeeds},
 	{"draw", "one package turns OKAPI_DRAW into seeds, so the same number selects the same cases everywhere.", checkDrawReaders},
 	{"commands", "a command is complete when its bytes are fixed, apply does it and the model agrees.", checkCommands},
+}
+
+func TestMain(m *testing.M) {
+	// Most of the heap is the parsed tree, which lives until the end. A collection costs much and frees little.
+	debug.SetGCPercent(800)
+	os.Exit(m.Run())
 }
 
 // TestRules checks the rules on the project itself.

@@ -46,6 +46,11 @@ type file struct {
 // contains reports whether the source has a text. It is much faster than a walk of the syntax.
 func (f *file) contains(text string) bool { return bytes.Contains(f.source, []byte(text)) }
 
+// containsAny reports whether a text has one of the parts. Rules ask it before a regular expression, which is slower.
+func containsAny(text string, parts ...string) bool {
+	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
+}
+
 // finding is one breach of a rule.
 type finding struct {
 	// subject names what breaks the rule: a package, a function or a file. It does not change when code elsewhere is
