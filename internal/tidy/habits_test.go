@@ -242,6 +242,9 @@ func checkGlobals(t *tree) []finding {
 				continue
 			}
 			for _, g := range globalsOf(f) {
+				if supportsTests(dir) && isOnce(g.value) {
+					continue
+				}
 				if text := judgeGlobal(g, mutated[g.name.Name]); text != "" {
 					out = append(out, finding{subject: dir + "." + g.name.Name, where: t.at(g.name.Pos()), text: text})
 				}
@@ -249,6 +252,16 @@ func checkGlobals(t *tree) []finding {
 		}
 	}
 	return out
+}
+
+// supportsTests reports whether a package is one like waittest, which only tests import.
+func supportsTests(dir string) bool { return strings.HasSuffix(dir, "test") }
+
+// isOnce reports whether a value is made by sync.OnceFunc or its relatives. Parallel tests have no common owner that
+// could do a thing once for the process.
+func isOnce(value ast.Expr) bool {
+	call, ok := value.(*ast.CallExpr)
+	return ok && calls(call, "sync", "OnceFunc", "OnceValue", "OnceValues")
 }
 
 // global is one package-level variable.

@@ -185,6 +185,8 @@ var bites = map[string][]example{
 		good("internal/zk/x.go", "package p\ntype t int\nfunc (t) init() {}\n"),
 	},
 	"globals": {
+		bad("internal/zk/x.go", "package p\nvar once = sync.OnceFunc(f)\n"),
+		good("internal/proptest/x.go", "package p\nvar once = sync.OnceFunc(f)\n"),
 		bad("internal/zk/x.go", "package p\nvar n int\n"),
 		bad("internal/zk/x.go", "package p\nvar n = 1\nfunc f() { n++ }\n"),
 		bad("internal/zk/x.go", "package p\nvar m = map[int]int{1: 2}\nfunc f() { m[3] = 4 }\n"),
