@@ -11,16 +11,19 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 
+	"github.com/okapi-kv/okapi/internal/pagetest"
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
-// passOn tests the last settings for HAProxy on the page. With them it forwards whole connections: those of ZooKeeper's
-// clients, and those of etcd's clients with certificates.
+// proxiesPage has the settings of the proxies.
+const proxiesPage = "../../docs/operating/proxies.md"
+
+// passOn tests the page's settings for HAProxy in TCP mode. With them it forwards whole connections: those of
+// ZooKeeper's clients, and those of etcd's clients with certificates.
 func (p *proxies) passOn(t *testing.T, okapi *harness.Member) {
-	blocks := pageBlocks(t, "haproxy")
-	defaults, _, _ := strings.Cut(blocks[0], "\n\n")
-	settings := defaults + "\n\n" + blocks[len(blocks)-1]
+	defaults, _, _ := strings.Cut(pagetest.Named(t, proxiesPage, "haproxy"), "\n\n")
+	settings := defaults + "\n\n" + pagetest.Named(t, proxiesPage, "haproxy-tcp")
 	t.Run("ZooKeeper", func(t *testing.T) {
 		client := goClient{t, p.start(t, "haproxy", settings, okapi)}
 		client.everyday()
