@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/authpb"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // guarded is a server with authentication on. It has the users root:r and tom:t. Tom's role may read and write the keys
@@ -336,7 +338,7 @@ func TestWatchNeedsRights(t *testing.T) {
 		case "-":
 			ctx = t.Context()
 		}
-		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+		ctx, cancel := context.WithTimeout(ctx, waittest.Deadline)
 		stream, err := pb.NewWatchClient(g.conn).Watch(ctx)
 		if err != nil {
 			t.Fatal(err)
@@ -356,15 +358,17 @@ func TestWatchNeedsRights(t *testing.T) {
 
 // TestUsersWaitForTheLevel checks that no user is created while some member would not understand it.
 func TestUsersWaitForTheLevel(t *testing.T) {
-	s := serve(t, func(o *Options) { o.RequestTimeout = 100 * time.Millisecond })
-	s.replica.set(func() { s.replica.machine = state.New(1) })
-	s.apply(t, &command.Bootstrap{})
-	_, err := pb.NewAuthClient(s.conn).RoleAdd(t.Context(), &pb.AuthRoleAddRequest{Name: "a"})
-	sameStatus(t, "at level 1", err, codes.FailedPrecondition, "etcdserver: not capable")
-	s.apply(t, &command.SetLevel{Level: command.LevelUsers})
-	if _, err := pb.NewAuthClient(s.conn).RoleAdd(t.Context(), &pb.AuthRoleAddRequest{Name: "a"}); err != nil {
-		t.Errorf("at level 2: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := serve(t, func(o *Options) { o.RequestTimeout = 100 * time.Millisecond })
+		s.replica.set(func() { s.replica.machine = state.New(1) })
+		s.apply(t, &command.Bootstrap{})
+		_, err := pb.NewAuthClient(s.conn).RoleAdd(t.Context(), &pb.AuthRoleAddRequest{Name: "a"})
+		sameStatus(t, "at level 1", err, codes.FailedPrecondition, "etcdserver: not capable")
+		s.apply(t, &command.SetLevel{Level: command.LevelUsers})
+		if _, err := pb.NewAuthClient(s.conn).RoleAdd(t.Context(), &pb.AuthRoleAddRequest{Name: "a"}); err != nil {
+			t.Errorf("at level 2: %v", err)
+		}
+	})
 }
 
 // TestOpenTreeIsTold checks the warning after authentication was turned on: ZooKeeper clients can still read the tree.

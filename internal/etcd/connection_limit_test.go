@@ -86,23 +86,25 @@ func TestConnectionsAreBounded(t *testing.T) {
 
 // A gRPC client that is refused takes the member for unreachable, and gets through when there is space.
 func TestClientAboveTheBound(t *testing.T) {
-	s := serve(t, func(o *Options) { o.MaxConnections = 1 })
-	get := &pb.RangeRequest{Key: []byte("k")}
-	if _, err := s.kv.Range(context.Background(), get); err != nil {
-		t.Fatal(err)
-	}
-	second := s.dial(t)
-	if _, err := pb.NewKVClient(second).Range(context.Background(), get); status.Code(err) != codes.Unavailable {
-		t.Errorf("a client too many gets %v, want %v", err, codes.Unavailable)
-	}
-	for path, want := range map[string]int{"/version": 503, "/v3/kv/range": 503, "/livez": 200, "/readyz": 200, "/health": 200, "/metrics": 200} {
-		got, _, body := s.fetch(t, "GET", path)
-		if reason := body == tooManyClients+"\n"; got != want || reason != (want == 503) {
-			t.Errorf("%s above the bound: status %d, want %d; %q", path, got, want, body)
+	synctest.Test(t, func(t *testing.T) {
+		s := serve(t, func(o *Options) { o.MaxConnections = 1 })
+		get := &pb.RangeRequest{Key: []byte("k")}
+		if _, err := s.kv.Range(context.Background(), get); err != nil {
+			t.Fatal(err)
 		}
-	}
-	s.conn.Close()
-	if _, err := pb.NewKVClient(second).Range(context.Background(), get, grpc.WaitForReady(true)); err != nil {
-		t.Errorf("after the first has gone: %v", err)
-	}
+		second := s.dial(t)
+		if _, err := pb.NewKVClient(second).Range(context.Background(), get); status.Code(err) != codes.Unavailable {
+			t.Errorf("a client too many gets %v, want %v", err, codes.Unavailable)
+		}
+		for path, want := range map[string]int{"/version": 503, "/v3/kv/range": 503, "/livez": 200, "/readyz": 200, "/health": 200, "/metrics": 200} {
+			got, _, body := s.fetch(t, "GET", path)
+			if reason := body == tooManyClients+"\n"; got != want || reason != (want == 503) {
+				t.Errorf("%s above the bound: status %d, want %d; %q", path, got, want, body)
+			}
+		}
+		s.conn.Close()
+		if _, err := pb.NewKVClient(second).Range(context.Background(), get, grpc.WaitForReady(true)); err != nil {
+			t.Errorf("after the first has gone: %v", err)
+		}
+	})
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // fakeReplica is a cluster of one without a log: a real state machine behind a mutex. A test can script results that
@@ -459,7 +460,7 @@ func serve(t testing.TB, change func(*Options)) *running {
 			if err != nil {
 				t.Errorf("Run: %v", err)
 			}
-		case <-time.After(30 * time.Second):
+		case <-time.After(waittest.Deadline):
 			t.Error("Run did not end")
 		}
 		r.replica.die()

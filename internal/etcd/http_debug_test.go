@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -45,22 +46,24 @@ func TestDebugHidesFlags(t *testing.T) {
 
 // A profile may take longer than other answers, also over HTTP/2.
 func TestProfiles(t *testing.T) {
-	s := serve(t, func(o *Options) {
-		o.Profiles, o.RequestTimeout, o.HandshakeTimeout = true, 100*time.Millisecond, 400*time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		s := serve(t, func(o *Options) {
+			o.Profiles, o.RequestTimeout, o.HandshakeTimeout = true, 100*time.Millisecond, 400*time.Millisecond
+		})
+		client := s.web()
+		transport := client.Transport.(*http.Transport)
+		transport.Protocols = new(http.Protocols)
+		transport.Protocols.SetUnencryptedHTTP2(true)
+		for path, want := range map[string]string{"": "goroutine", "goroutine?debug=1": "TestProfiles", "heap?seconds=1": "\x1f\x8b"} {
+			answer, err := client.Get("http://okapi/debug/pprof/" + path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			body, err := io.ReadAll(answer.Body)
+			answer.Body.Close()
+			if err != nil || answer.ProtoMajor != 2 || answer.StatusCode != 200 || !bytes.Contains(body, []byte(want)) {
+				t.Errorf("%s: %s %v %.200q", path, answer.Status, err, body)
+			}
+		}
 	})
-	client := s.web()
-	transport := client.Transport.(*http.Transport)
-	transport.Protocols = new(http.Protocols)
-	transport.Protocols.SetUnencryptedHTTP2(true)
-	for path, want := range map[string]string{"": "goroutine", "goroutine?debug=1": "TestProfiles", "heap?seconds=1": "\x1f\x8b"} {
-		answer, err := client.Get("http://okapi/debug/pprof/" + path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		body, err := io.ReadAll(answer.Body)
-		answer.Body.Close()
-		if err != nil || answer.ProtoMajor != 2 || answer.StatusCode != 200 || !bytes.Contains(body, []byte(want)) {
-			t.Errorf("%s: %s %v %.200q", path, answer.Status, err, body)
-		}
-	}
 }

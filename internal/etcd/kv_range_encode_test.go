@@ -15,6 +15,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // A list that waits for the next range must not keep data that the store has dropped, however the range before has used
@@ -117,7 +118,7 @@ func TestReadsOfARound(t *testing.T) {
 	for i := range reads {
 		get(i)
 	}
-	eventually(t, "all reads have come", func() bool {
+	waittest.Until(t, "all reads have come", func() bool {
 		_, _, metrics := s.fetch(t, "GET", "/metrics")
 		return strings.Contains(metrics, fmt.Sprintf(`grpc_server_started_total{grpc_method="Range",grpc_service="etcdserverpb.KV",grpc_type="unary"} %d`, reads+1))
 	})

@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -22,6 +23,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 func same(t *testing.T, name string, got, want proto.Message, err error) {
@@ -74,7 +76,7 @@ func TestADayAtTheServer(t *testing.T) {
 
 // Each row is one error as clients see it: how to cause it, its code, and its text.
 func TestErrorsOnTheWire(t *testing.T) {
-	s := serve(t, func(o *Options) { o.RequestTimeout = 20 * time.Second })
+	s := serve(t, func(o *Options) { o.RequestTimeout = waittest.Deadline })
 	key := []byte("k")
 	result := func(code state.Code) func(*fakeReplica) {
 		return func(f *fakeReplica) { f.result = &state.Result{Code: code} }
@@ -271,14 +273,16 @@ func TestRequestSize(t *testing.T) {
 
 // A request fails after the request timeout, even if the client would wait longer.
 func TestRequestTimeout(t *testing.T) {
-	s, ctx := serve(t, func(o *Options) { o.RequestTimeout = time.Millisecond }), context.Background()
-	s.replica.set(func() { s.replica.hold = make(chan struct{}) })
-	_, err := s.kv.Put(ctx, &pb.PutRequest{Key: []byte("k")})
-	sameStatus(t, "put", err, codes.Unavailable, "etcdserver: request timed out")
-	_, err = s.kv.Range(ctx, &pb.RangeRequest{Key: []byte("k")})
-	sameStatus(t, "get", err, codes.Unavailable, "etcdserver: request timed out")
-	_, err = s.kv.Range(ctx, &pb.RangeRequest{Key: []byte("k"), Serializable: true})
-	sameStatus(t, "serializable get", err, codes.OK, "")
+	synctest.Test(t, func(t *testing.T) {
+		s, ctx := serve(t, func(o *Options) { o.RequestTimeout = time.Millisecond }), context.Background()
+		s.replica.set(func() { s.replica.hold = make(chan struct{}) })
+		_, err := s.kv.Put(ctx, &pb.PutRequest{Key: []byte("k")})
+		sameStatus(t, "put", err, codes.Unavailable, "etcdserver: request timed out")
+		_, err = s.kv.Range(ctx, &pb.RangeRequest{Key: []byte("k")})
+		sameStatus(t, "get", err, codes.Unavailable, "etcdserver: request timed out")
+		_, err = s.kv.Range(ctx, &pb.RangeRequest{Key: []byte("k"), Serializable: true})
+		sameStatus(t, "serializable get", err, codes.OK, "")
+	})
 }
 
 // The limit of operations can be set.

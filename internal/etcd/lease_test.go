@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // grant creates a lease for the test.
@@ -182,7 +183,7 @@ type keeping struct {
 
 func (r *running) keepAlives(t *testing.T) keeping {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), waittest.Deadline)
 	t.Cleanup(cancel)
 	stream, err := r.lease.LeaseKeepAlive(ctx)
 	if err != nil {

@@ -19,6 +19,8 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // TestCallsEndInTime checks that without a majority each call that needs one ends after the request timeout, although
@@ -214,7 +216,7 @@ func TestUsage(t *testing.T) {
 	}
 	// Both events were in one frame, and still count as two messages.
 	const sent = "\ngrpc_server_msg_sent_total{grpc_method=\"Watch\",grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"} 4\n"
-	eventually(t, "the messages are counted", func() bool {
+	waittest.Until(t, "the messages are counted", func() bool {
 		_, _, metrics := s.fetch(t, "GET", "/metrics")
 		return strings.Contains(metrics, sent)
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/etcd/recipepb"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // contest is a server with two clients, and the leases 10 to 12.
@@ -141,7 +142,7 @@ func TestWaitOutlastsToken(t *testing.T) {
 	if _, err := lock.Lock(token, &recipepb.LockRequest{Name: []byte("a"), Lease: 10}); err != nil {
 		t.Fatal(err)
 	}
-	limited, cancel := context.WithTimeout(token, time.Minute)
+	limited, cancel := context.WithTimeout(token, waittest.Deadline)
 	defer cancel()
 	waiting := make(chan error, 2)
 	for queued, wait := range []func() error{
@@ -232,7 +233,7 @@ func TestManyObserveMuch(t *testing.T) {
 	if _, err := q.election.Campaign(t.Context(), &recipepb.CampaignRequest{Name: []byte("m"), Lease: 10, Value: make([]byte, 5<<18)}); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), waittest.Deadline)
 	defer cancel()
 	for i := range 5 {
 		observed, err := q.election.Observe(ctx, &recipepb.LeaderRequest{Name: []byte("m")})

@@ -8,7 +8,6 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -21,6 +20,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/etcd/recipepb"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // The groups of callers that may make a call.
@@ -199,7 +199,7 @@ func TestEveryCallHasItsRights(t *testing.T) {
 				if caller != "nobody" {
 					ctx = g.as(t, caller, caller[:1])
 				}
-				ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+				ctx, cancel := context.WithTimeout(ctx, waittest.Deadline)
 				_, err := g.callOn(ctx, t, method, "a")
 				cancel()
 				refused := strings.Contains(text(err), "permission denied") || strings.Contains(text(err), "user name is empty") ||

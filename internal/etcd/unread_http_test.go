@@ -6,11 +6,11 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/okapi-kv/okapi/internal/budget"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // TestHTTPAnswersPay checks that unread HTTP answers count in the memory for all clients, over HTTP/1.1 and HTTP/2, and
@@ -47,9 +47,10 @@ func TestHTTPAnswersPay(t *testing.T) {
 // awaitMemory waits until clients use the expected amount of memory.
 func awaitMemory(t *testing.T, m *budget.Memory, request string, right func(used int64) bool) {
 	t.Helper()
-	for end := time.Now().Add(watchTimeout); !right(m.Used()); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%q: %d bytes are paid for", request, m.Used())
+	waittest.Eventually(t, fmt.Sprintf("the memory of %q", request), func() string {
+		if used := m.Used(); !right(used) {
+			return fmt.Sprint(used, " bytes are paid for")
 		}
-	}
+		return ""
+	})
 }

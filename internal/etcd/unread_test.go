@@ -6,6 +6,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // slowly requests a range and does not read the answer.
@@ -37,7 +39,7 @@ func TestUnreadAnswersAreBounded(t *testing.T) {
 		value = nil
 	}
 	conn := s.dial(t, grpc.WithInitialWindowSize(64<<10)) // fixed, however fast the connection is
-	ctx, cancel := context.WithTimeout(t.Context(), watchTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), waittest.Deadline)
 	defer cancel()
 	var streams []grpc.ClientStream
 	for range asked {
@@ -73,7 +75,7 @@ func TestUnreadAnswersAreForgotten(t *testing.T) {
 	}
 	put("k", make([]byte, valueBytes))
 	conn := s.dial(t, grpc.WithInitialWindowSize(64<<10))
-	ctx, cancel := context.WithTimeout(t.Context(), watchTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), waittest.Deadline)
 	defer cancel()
 	var streams []grpc.ClientStream
 	for range asked {

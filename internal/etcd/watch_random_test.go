@@ -17,6 +17,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/core/watch"
 	"github.com/okapi-kv/okapi/internal/proptest"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // history is what really happened: the events of each revision, in order, with the previous values.
@@ -357,7 +358,7 @@ func (r *randomWatches) finish(t *rapid.T) {
 		s.goal.Store(r.history.head())
 		close(s.tokens)
 		r.begin(s, &pb.WatchCreateRequest{Key: []byte("fence")}) // so that there is a watch for progress notifications
-		eventually(r.tb, "a bookmark at the end", func() bool {
+		waittest.Until(r.tb, "a bookmark at the end", func() bool {
 			select {
 			case <-s.ended:
 				return true
@@ -380,6 +381,7 @@ func (r *randomWatches) finish(t *rapid.T) {
 // complete, and without repetition. Revisions are not split, progress notifications are never early, and compactions
 // are reported.
 func TestWatchRandom(t *testing.T) {
+	proptest.Slice(t, 25)
 	proptest.Check(t, func(rt *rapid.T) {
 		s := serve(t, func(o *Options) { o.MaxRequestBytes, o.WatchProgressInterval = 8<<10, time.Millisecond })
 		r := &randomWatches{tb: t, s: s, history: newHistory()}

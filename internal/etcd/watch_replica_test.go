@@ -19,6 +19,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/internal/wal"
 )
 
@@ -88,7 +89,7 @@ func runAlone(t *testing.T) alone {
 	})
 	select {
 	case <-r.Serving():
-	case <-time.After(watchTimeout):
+	case <-time.After(waittest.Deadline):
 		t.Fatal("the replica does not serve")
 	}
 	return alone{r}
@@ -112,7 +113,7 @@ func TestWatchARealReplica(t *testing.T) {
 	for i := range writers {
 		under.Go(func() {
 			for n := range writes {
-				ctx, cancel := context.WithTimeout(context.Background(), watchTimeout)
+				ctx, cancel := context.WithTimeout(context.Background(), waittest.Deadline)
 				res, err := a.Propose(ctx, command.Caller{Protocol: command.Etcd}, put1(fmt.Sprint("k", i), fmt.Sprint(n)))
 				if err == nil && n%25 == 24 {
 					// Watches that were there before still get what is compacted.

@@ -19,6 +19,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // watching is the client's side of a watch stream.
@@ -28,12 +29,9 @@ type watching struct {
 	cancel context.CancelFunc
 }
 
-// watchTimeout limits a whole stream, so that a missing response fails the test.
-const watchTimeout = time.Minute
-
 func (r *running) watch(t testing.TB, metadataPairs ...string) *watching {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(context.Background(), metadataPairs...), watchTimeout)
+	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(context.Background(), metadataPairs...), waittest.Deadline)
 	t.Cleanup(cancel)
 	stream, err := pb.NewWatchClient(r.conn).Watch(ctx)
 	if err != nil {
@@ -359,24 +357,8 @@ func TestWatchProgressBesideACompactedWatch(t *testing.T) {
 // advance moves a manual clock as soon as the expected number of timers waits.
 func advance(t *testing.T, c *clock.Manual, timers int, d time.Duration) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("%d timers", timers), func() bool { return c.Waiting() == timers })
+	waittest.Until(t, fmt.Sprintf("%d timers", timers), func() bool { return c.Waiting() == timers })
 	c.Advance(d)
-}
-
-// eventually waits for something in the background.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), watchTimeout)
-	defer cancel()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-ctx.Done():
-			t.Fatalf("%s: not within %v", what, watchTimeout)
-		case <-tick.C:
-		}
-	}
 }
 
 // Watches that want progress notifications get one after each interval without events.
@@ -390,7 +372,7 @@ func TestWatchProgressByInterval(t *testing.T) {
 	const timers = 2 // the stream's, and that of leaderWatch
 	whole := time.Minute + time.Minute/10
 	s.apply(t, put1("other", ""))
-	eventually(t, "the hub", func() bool { return s.server.watch.hub.done.Load() == 2 })
+	waittest.Until(t, "the hub", func() bool { return s.server.watch.hub.done.Load() == 2 })
 	advance(t, manual, timers, whole)
 	w.want("nothing had been told", &pb.WatchResponse{Header: at(2)})
 	s.apply(t, put1("k", "1"))
@@ -551,7 +533,7 @@ func TestWatchSurvivesACompactionRightBehind(t *testing.T) {
 		revision = head
 	}
 	hub := s.server.watch.hub
-	eventually(t, "the pin", func() bool {
+	waittest.Until(t, "the pin", func() bool {
 		s.replica.mu.Lock()
 		defer s.replica.mu.Unlock()
 		return s.replica.feeds[0].kept+3*pinnedVersions > s.replica.machine.View().Seq() && s.replica.feeds[0].kept > pinnedVersions
@@ -581,11 +563,11 @@ func TestWatchAndInstalledSnapshots(t *testing.T) {
 		t.Errorf("afterwards (-want +got):\n%s", diff)
 	}
 
-	eventually(t, "the hub", func() bool { return s.server.watch.hub.done.Load() == 4 })
+	waittest.Until(t, "the hub", func() bool { return s.server.watch.hub.done.Load() == 4 })
 	s.lag(t, put1("k", "4"), &command.Compact{Revision: 5})
 	w.want("at the floor", &pb.WatchResponse{Header: at(5), Events: []*mvccpb.Event{putEvent("k", "4", 2, 5, 4)}})
 	s.apply(t, put1("other", ""))
-	eventually(t, "the hub", func() bool { return s.server.watch.hub.done.Load() == 6 })
+	waittest.Until(t, "the hub", func() bool { return s.server.watch.hub.done.Load() == 6 })
 	s.lag(t, put1("k", "5"), put1("k", "6"), &command.Compact{Revision: 8})
 	w.want("below the floor", &pb.WatchResponse{Header: at(0), Canceled: true, CompactRevision: 8})
 	w.created(watchKey("k"))
@@ -712,19 +694,19 @@ func TestWatchWantsALeader(t *testing.T) {
 	leader(0)
 	advance(t, manual, timers, time.Second)
 	advance(t, manual, timers, time.Second)
-	eventually(t, "the look", func() bool { return manual.Waiting() == timers })
+	waittest.Until(t, "the look", func() bool { return manual.Waiting() == timers })
 	leader(3)
 	advance(t, manual, timers, time.Second)
-	eventually(t, "the look", func() bool { return manual.Waiting() == timers })
+	waittest.Until(t, "the look", func() bool { return manual.Waiting() == timers })
 	leader(0)
 	advance(t, manual, timers, time.Second)
 	advance(t, manual, timers, time.Second)
-	eventually(t, "the look", func() bool { return manual.Waiting() == timers })
+	waittest.Until(t, "the look", func() bool { return manual.Waiting() == timers })
 	s.apply(t, put1("k", "1"))
 	wants.want("still there", &pb.WatchResponse{Header: at(2), Events: []*mvccpb.Event{putEvent("k", "1", 2, 2, 1)}})
 	advance(t, manual, timers, time.Second)
 	wants.wantEnd("three in a row", codes.Unavailable, "etcdserver: no leader")
-	eventually(t, "nothing is left of the stream", func() bool {
+	waittest.Until(t, "nothing is left of the stream", func() bool {
 		s.server.leader.mu.Lock()
 		defer s.server.leader.mu.Unlock()
 		return len(s.server.leader.streams) == 0
@@ -744,7 +726,7 @@ func TestWatchEnds(t *testing.T) {
 	w.want("nothing more to ask", &pb.WatchResponse{Header: at(2), Events: []*mvccpb.Event{putEvent("k", "1", 2, 2, 1)}})
 	w.cancel()
 	hub := s.server.watch.hub
-	eventually(t, "the feed's end", func() bool {
+	waittest.Until(t, "the feed's end", func() bool {
 		hub.mu.Lock()
 		defer hub.mu.Unlock()
 		return hub.feed == nil && hub.interest[logPlain].Len() == 0

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc"
@@ -176,8 +177,7 @@ func TestContextsEnd(t *testing.T) {
 			ctx, cancel := context.WithCancel(soon(t))
 			want := context.Canceled
 			if end == nil {
-				ctx, cancel = context.WithTimeout(soon(t), 200_000_000)
-				want = context.DeadlineExceeded
+				ctx, want = relativeDeadline{ctx, 200 * time.Millisecond}, context.DeadlineExceeded
 			}
 			defer cancel()
 			ended := make(chan error, 1)
@@ -186,8 +186,7 @@ func TestContextsEnd(t *testing.T) {
 			if end != nil {
 				end(c, cancel)
 			}
-			// A client also cancels at its deadline, and may be faster than the server's clock.
-			if err := <-f.echo.over; !errors.Is(err, want) && (end != nil || !errors.Is(err, context.Canceled)) {
+			if err := <-f.echo.over; !errors.Is(err, want) {
 				t.Errorf("the handler's context ended with %v, want %v", err, want)
 			}
 			if err := <-ended; err == nil {
@@ -204,6 +203,15 @@ func TestContextsEnd(t *testing.T) {
 		t.Error("the context of a call that was answered goes on")
 	}
 }
+
+// relativeDeadline is a context whose deadline is always the same time away. A client tells the server this timeout,
+// however late it sends the call.
+type relativeDeadline struct {
+	context.Context
+	timeout time.Duration
+}
+
+func (c relativeDeadline) Deadline() (time.Time, bool) { return time.Now().Add(c.timeout), true }
 
 // TestGracefulStop stops a server during calls. These are answered, and new ones are refused.
 func TestGracefulStop(t *testing.T) {
@@ -266,5 +274,6 @@ func TestGracefulStopOfTheIdle(t *testing.T) {
 	if frame, err := r.ReadFrame(); !errors.Is(err, io.EOF) {
 		t.Errorf("after the end comes %v (%v)", frame, err)
 	}
+	r.Close() // The server lingers until then.
 	<-stopped
 }

@@ -25,6 +25,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/budget"
 	"github.com/okapi-kv/okapi/internal/clock"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // bytesAnswer is an answer that is already encoded.
@@ -131,16 +132,16 @@ func TestEndAlone(t *testing.T) {
 // TestDrainDirect stops the server during two direct calls. One is answered, and the other one times out.
 func TestDrainDirect(t *testing.T) {
 	t.Parallel()
+	now := clock.NewManual(time.Unix(1e9, 0))
 	f, kept := startDirect(t, func(o *Options) {
-		o.CallTimeout, o.TimeoutError = time.Second, status.Error(codes.Unavailable, "too late")
+		o.Clock, o.CallTimeout, o.TimeoutError = now, time.Second, status.Error(codes.Unavailable, "too late")
 	})
 	r := f.raw(t)
 	for _, id := range []uint32{1, 3} {
 		r.open(id, "/Echo/Same", false, "who", "ann")
 		r.must(r.WriteData(id, true, packed([]byte("kept"))))
 	}
-	first := <-kept
-	<-kept
+	first, second := <-kept, <-kept
 	stopped := make(chan struct{})
 	go func() {
 		f.GracefulStop()
@@ -153,6 +154,7 @@ func TestDrainDirect(t *testing.T) {
 			case *http2.GoAwayFrame:
 				if away++; away == 2 {
 					first.Answer(bytesAnswer("x"))
+					waittest.Until(t, "the second call times out", func() bool { now.Advance(time.Second); return second.Done() })
 				}
 			case *http2.PingFrame:
 				r.must(r.WritePing(true, f.Data))
@@ -171,6 +173,7 @@ func TestDrainDirect(t *testing.T) {
 	if _, err := r.ReadFrame(); !errors.Is(err, io.EOF) {
 		t.Errorf("after the last answer: %v", err)
 	}
+	r.Close() // The server lingers until then.
 	<-stopped
 }
 
@@ -178,7 +181,7 @@ func TestDrainDirect(t *testing.T) {
 // limit, and when the client cancels.
 func TestDirectCallsEnd(t *testing.T) {
 	f, kept := startDirect(t, func(o *Options) {
-		o.CallTimeout, o.TimeoutError = 300*time.Millisecond, status.Error(codes.Unavailable, "too late")
+		o.CallTimeout, o.TimeoutError = 100*time.Millisecond, status.Error(codes.Unavailable, "too late")
 	})
 	c := f.dial(t)
 	call := func(ctx context.Context) error {
@@ -198,19 +201,17 @@ func TestDirectCallsEnd(t *testing.T) {
 	if err := call(hasty); status.Code(err) != codes.DeadlineExceeded {
 		t.Errorf("at the end of the client's timeout: %v", err)
 	}
+	f, kept = startDirect(t) // Its limit is too long to end the call first.
+	c = f.dial(t)
 	taken, takeBack := context.WithCancel(t.Context())
 	ended := make(chan error)
 	go func() { ended <- call(taken) }()
-	var last Call
-	for last = <-kept; last.Done(); last = <-kept { // the call with the short deadline
-	}
+	last := <-kept
 	takeBack()
 	if err := <-ended; status.Code(err) != codes.Canceled {
 		t.Errorf("taken back: %v", err)
 	}
-	for !last.Done() {
-		time.Sleep(time.Millisecond)
-	}
+	waittest.Until(t, "the cancelled call is done", last.Done)
 }
 
 // TestNoAnswerForNobody ends a call while its large answer waits for memory. The answer must not be encoded.
@@ -229,11 +230,11 @@ func TestNoAnswerForNobody(t *testing.T) {
 	call.Answer(&notedAnswer{size: 1 << 20, made: made})
 	leave()
 	<-ended
-	for closed := false; !closed; time.Sleep(time.Millisecond) {
+	waittest.Until(t, "the stream is closed", func() bool {
 		call.st.conn.mu.Lock()
-		closed = call.st.closed
-		call.st.conn.mu.Unlock()
-	}
+		defer call.st.conn.mu.Unlock()
+		return call.st.closed
+	})
 	for range turns {
 		memory.EndLarge()
 	}

@@ -26,12 +26,10 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/okapi-kv/okapi/internal/clock"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// waitTimeout is how long a test waits for an expected event.
-const waitTimeout = 2 * time.Minute
 
 // echo is a service with all kinds of calls. Its messages are bytes.
 type echo struct {
@@ -210,8 +208,8 @@ func start(t testing.TB, change ...func(*Options)) *fixture {
 // startWith is start, with a function that changes the server before it serves.
 func startWith(t testing.TB, more func(*Server), change ...func(*Options)) *fixture {
 	o := Options{
-		Credentials: insecure.NewCredentials(), Codec: protoCodec{}, CallTimeout: waitTimeout, TimeoutError: errors.New("too late"),
-		MessageBytesMax: 2 << 20, HeaderBytesMax: 1 << 20, StreamsMax: 100, HandshakeTimeout: waitTimeout,
+		Credentials: insecure.NewCredentials(), Codec: protoCodec{}, CallTimeout: waittest.Deadline, TimeoutError: errors.New("too late"),
+		MessageBytesMax: 2 << 20, HeaderBytesMax: 1 << 20, StreamsMax: 100, HandshakeTimeout: waittest.Deadline,
 		PingMin: 5 * time.Second, KeepaliveInterval: time.Hour, KeepaliveTimeout: time.Minute, Workers: 8,
 		Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler),
 	}
@@ -255,7 +253,7 @@ func (f *fixture) dial(t testing.TB, options ...grpc.DialOption) *grpc.ClientCon
 
 // soon returns a context for something that must be quick.
 func soon(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), waittest.Deadline)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -280,7 +278,7 @@ func (f *fixture) raw(t testing.TB, settings ...http2.Setting) *frames {
 	r := &frames{t: t, Conn: conn, Framer: http2.NewFramer(conn, conn)}
 	r.AllowIllegalWrites = true
 	r.encoder, r.decoder = hpack.NewEncoder(&r.block), hpack.NewDecoder(4096, nil)
-	r.must(conn.SetDeadline(time.Now().Add(waitTimeout)))
+	r.must(conn.SetDeadline(time.Now().Add(waittest.Deadline)))
 	_, err = conn.Write([]byte(http2.ClientPreface))
 	r.must(err)
 	r.must(r.WriteSettings(settings...))

@@ -18,6 +18,8 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/okapi-kv/okapi/internal/clock"
+	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // TestBrokenRules breaks a rule of the protocol on each connection.
@@ -371,7 +373,7 @@ func TestUnreadAnswers(t *testing.T) {
 	for range 1000 {
 		r.must(http2.NewFramer(&b, nil).WritePing(false, [8]byte{}))
 	}
-	r.must(r.SetWriteDeadline(time.Now().Add(2 * time.Second)))
+	r.must(r.SetWriteDeadline(time.Now().Add(effort.Pick(500*time.Millisecond, 2*time.Second))))
 	const most = 64 << 20 // more than the buffers of both sockets
 	for sent := 0; ; sent += b.Len() {
 		if _, err := r.Conn.Write(b.Bytes()); err != nil {
@@ -482,7 +484,7 @@ func TestHandshake(t *testing.T) {
 		if _, err := conn.Write([]byte(begin)); err != nil {
 			t.Error(err)
 		}
-		if err := conn.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
+		if err := conn.SetReadDeadline(time.Now().Add(waittest.Deadline)); err != nil {
 			t.Fatal(err)
 		}
 		var b bytes.Buffer

@@ -17,6 +17,9 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/okapi-kv/okapi/internal/clock"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // pages are the HTTP handlers of the tests, besides gRPC's calls.
@@ -78,7 +81,7 @@ func startWeb(t *testing.T, change ...func(*http.Server)) (*fixture, *http.Clien
 	only.SetUnencryptedHTTP2(true)
 	transport := &http.Transport{Protocols: only}
 	t.Cleanup(transport.CloseIdleConnections)
-	return f, &http.Client{Transport: transport, Timeout: waitTimeout}, over
+	return f, &http.Client{Transport: transport, Timeout: waittest.Deadline}, over
 }
 
 // fetch sends a request and returns the answer with its body.
@@ -290,23 +293,44 @@ func (r *frames) until100() {
 // A client that does not read its answer, or does not finish its request, can hold a handler only until the server's
 // timeout.
 func TestWebTimeLimits(t *testing.T) {
-	f, _, over := startWeb(t, func(like *http.Server) {
-		like.ReadTimeout, like.WriteTimeout = 50*time.Millisecond, 100*time.Millisecond
-	})
+	over, now := make(chan error, 1), clock.NewManual(time.Unix(1e9, 0))
+	like := &http.Server{Handler: pages(over), ReadTimeout: time.Second, WriteTimeout: 2 * time.Second}
+	f := startWith(t, func(s *Server) { s.ServeWeb(like) }, func(o *Options) { o.Clock = now })
 	r := f.raw(t)
 	get := []string{":method", "GET", ":scheme", "http", ":authority", "x", ":path", "/large"}
 	r.ask(1, true, get...)
+	waittest.Until(t, "the window is used up", func() bool { return f.windowOf(1) == 0 })
+	waittest.Until(t, "the handler gives up", func() bool { now.Advance(time.Second); return len(over) > 0 })
 	if got, body := r.end(1); got != "200 CANCEL" || len(body) != windowBytes {
 		t.Errorf("an answer that is not taken ends with %s after %d bytes", got, len(body))
 	}
 	if err := <-over; !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("the handler got %v", err)
 	}
+	const timers = 1 // the server's own, for its pings
 	r.ask(3, false, append([]string{":method", "POST"}, append(get[2:6:6], ":path", "/same")...)...)
 	r.must(r.WriteWindowUpdate(0, 1<<20))
+	waittest.Until(t, "the request has arrived", func() bool { return f.windowOf(3) >= 0 })
+	waittest.Until(t, "the handler waits for the body", func() bool { return now.Waiting() > timers })
+	now.Advance(like.ReadTimeout)
 	if got, body := r.end(3); !strings.HasPrefix(got, "418 ") || !strings.Contains(body, os.ErrDeadlineExceeded.Error()) {
 		t.Errorf("a body that does not come ends with %s %q", got, body)
 	}
+}
+
+// windowOf returns how many bytes the server may still send on a stream, or -1 if there is no such stream.
+func (f *fixture) windowOf(id uint32) int64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	window := int64(-1)
+	for c := range f.conns {
+		c.mu.Lock()
+		if st := c.streams[id]; st != nil {
+			window = st.window
+		}
+		c.mu.Unlock()
+	}
+	return window
 }
 
 // TestWebCutAnswers: an answer that the server cuts off does not end like a whole one, else a client would take a part
@@ -369,7 +393,7 @@ func TestServerThatIsNotReady(t *testing.T) {
 		t.Errorf("who asks for nothing gets %v, %v", f, err)
 	}
 	close(ready)
-	quiet.must(quiet.SetReadDeadline(time.Now().Add(waitTimeout)))
+	quiet.must(quiet.SetReadDeadline(time.Now().Add(waittest.Deadline)))
 	if f, err := quiet.ReadFrame(); err != nil || f.Header().Type != http2.FrameSettings {
 		t.Errorf("when the server is ready, the client gets %v, %v", f, err)
 	}

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"golang.org/x/net/http2"
 
 	"github.com/okapi-kv/okapi/internal/budget"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // madeAnswer counts how many answers are encoded.
@@ -93,9 +93,7 @@ func TestHeadersAreBounded(t *testing.T) {
 		t.Error("a call is refused after another one has ended")
 	}
 	r.Close()
-	for memory.Used() != 0 && t.Context().Err() == nil {
-		time.Sleep(time.Millisecond)
-	}
+	waittest.Until(t, "all memory is free", func() bool { return memory.Used() == 0 })
 }
 
 // TestStalledClientsMakeRoom has clients that read nothing. They can delay a large answer to another client only for a
@@ -196,9 +194,7 @@ func TestUnfinishedRequestsAreBounded(t *testing.T) {
 		t.Errorf("%d of %d calls are refused, and %d bytes are taken", refused, calls, used)
 	}
 	r.Close()
-	for memory.Used() != 0 && t.Context().Err() == nil {
-		time.Sleep(time.Millisecond)
-	}
+	waittest.Until(t, "all memory is free", func() bool { return memory.Used() == 0 })
 }
 
 // TestTimeForRequestsAlone checks that a large request has limited time to arrive, while its handler may take any time.

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/okapi-kv/okapi/internal/clock"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // TestEarlyPingsAreForgiven checks that sending something to a client resets its count of early pings, however long its
@@ -73,9 +74,7 @@ func TestClientsAreCheckedAgainAndAgain(t *testing.T) {
 	r.must(r.WriteData(1, true, packed(nil)))
 	r.status(1)
 	advance := func(by time.Duration) {
-		for now.Waiting() == 0 && t.Context().Err() == nil { // the timer for clients
-			time.Sleep(time.Millisecond)
-		}
+		waittest.Until(t, "the timer for clients is set", func() bool { return now.Waiting() > 0 })
 		now.Advance(by)
 	}
 	advance(time.Hour)

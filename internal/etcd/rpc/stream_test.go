@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/net/http2"
@@ -22,6 +21,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // newTestConn returns a connection that nobody reads or writes.
@@ -46,16 +46,14 @@ func TestLateFromTheBeginning(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	open := func() int {
+	waittest.Eventually(t, "the overdue calls are gone", func() string {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		return len(c.streams)
-	}
-	for ctx := soon(t); open() > 0; time.Sleep(time.Millisecond) {
-		if ctx.Err() != nil {
-			t.Fatalf("%d calls that are over are still there", open())
+		if len(c.streams) > 0 {
+			return fmt.Sprint(len(c.streams), " are left")
 		}
-	}
+		return ""
+	})
 }
 
 // TestClosedStreamsAreForgotten resets calls whose answers wait for the window of the connection. They must leave
@@ -141,15 +139,16 @@ func TestHandlersThatOutliveTheirStreams(t *testing.T) {
 	r.must(r.WriteRSTStream(1, http2.ErrCodeCancel))
 	r.open(3, "/Echo/Same", false)
 	r.must(r.WriteData(3, true, packed(nil)))
-	for arrived := false; !arrived; time.Sleep(time.Millisecond) {
+	waittest.Until(t, "the second call has arrived", func() (arrived bool) {
 		f.mu.Lock()
+		defer f.mu.Unlock()
 		for c := range f.conns {
 			c.mu.Lock()
 			arrived = c.lastID == 3
 			c.mu.Unlock()
 		}
-		f.mu.Unlock()
-	}
+		return arrived
+	})
 	<-f.echo.over
 	if got := r.status(3); got != "0" {
 		t.Errorf("the second call ends with %s", got)

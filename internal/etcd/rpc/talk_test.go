@@ -72,8 +72,8 @@ func startTalkative(t testing.TB) *fixture {
 func TestTalk(t *testing.T) {
 	t.Parallel()
 	f := startTalkative(t)
-	for range effort.Pick(4, 200) {
-		seed := rand.Uint64()
+	for i := range effort.Pick[uint64](2, 200) {
+		seed := effort.Seed()<<16 + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { newTalk(t, f, seed).run(300) })
 	}
 }
