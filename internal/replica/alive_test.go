@@ -6,12 +6,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // TestSessionsLiveWhileHeardOf: a session lives as long as its client pings, at whichever member, and ends soon after
@@ -24,7 +23,7 @@ func TestSessionsLiveWhileHeardOf(t *testing.T) {
 		leader := c.leader()
 		for i, id := range []uint64{leader, c.others(leader)[0]} {
 			<-c.member(id).Serving()
-			c.poll("a leader that confirms", func() bool { return c.member(id).Status().ConfirmedMS >= 0 })
+			waittest.Until(c.t, "a leader that confirms", func() bool { return c.member(id).Status().ConfirmedMS >= 0 })
 			session, heard := int64(i+1), new(consensus.RecentTouches)
 			if err := c.try(id, &command.OpenSession{ID: session, Timeout: int32(timeout.Milliseconds())}); err != nil {
 				t.Fatal(err)
@@ -49,23 +48,24 @@ func TestSessionsLiveWhileHeardOf(t *testing.T) {
 // TestLowDiskHasASnapshotTaken: a member whose disk is low takes a snapshot long before it would otherwise, because
 // that lets it drop the log.
 func TestLowDiskHasASnapshotTaken(t *testing.T) {
-	defer goleak.VerifyNone(t)
-	const reserve = 4 << 20
-	c := &cluster{t: t, founders: 1, disks: map[uint64]*vfs.Mem{1: vfs.NewMem(1)}, members: map[uint64]*running{}, reserve: reserve}
-	r := c.open(1)
-	r.opts.SnapshotBytes = 1 << 40
-	c.run(1, r)
-	defer c.stop(1)
-	<-r.Serving()
-	c.limit(1, reserve-1)
-	c.poll("a low disk", func() bool { return r.Status().DiskLow })
-	before := newestSnapshot(t, c.disks[1])
-	for range 4 { // a quarter of the reserve, and a little
-		if err := c.try(1, &command.DeleteRange{Key: strings.Repeat("x", reserve/4/4)}); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		const reserve = 4 << 20
+		c := &cluster{t: t, founders: 1, disks: map[uint64]*vfs.Mem{1: vfs.NewMem(1)}, members: map[uint64]*running{}, reserve: reserve}
+		r := c.open(1)
+		r.opts.SnapshotBytes = 1 << 40
+		c.run(1, r)
+		defer c.stop(1)
+		<-r.Serving()
+		c.limit(1, reserve-1)
+		waittest.Until(c.t, "a low disk", func() bool { return r.Status().DiskLow })
+		before := newestSnapshot(t, c.disks[1])
+		for range 4 { // a quarter of the reserve, and a little
+			if err := c.try(1, &command.DeleteRange{Key: strings.Repeat("x", reserve/4/4)}); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	c.poll("a snapshot", func() bool { return newestSnapshot(t, c.disks[1]) > before })
-	c.limit(1, -1)
-	c.poll("enough space", func() bool { return !r.Status().DiskFull })
+		waittest.Until(c.t, "a snapshot", func() bool { return newestSnapshot(t, c.disks[1]) > before })
+		c.limit(1, -1)
+		waittest.Until(c.t, "enough space", func() bool { return !r.Status().DiskFull })
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -20,6 +21,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/transport"
 	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/internal/wal"
 )
 
@@ -196,7 +198,7 @@ func (c *cluster) stop(id uint64) {
 // put writes through one member until it is done; a change of leaders may make that take several tries.
 func (c *cluster) put(id uint64, key string, size int) {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), waittest.Deadline)
 	defer cancel()
 	for {
 		_, err := c.member(id).Propose(ctx, command.Caller{}, &command.Put{Key: key, Value: make([]byte, size)})
@@ -212,7 +214,7 @@ func (c *cluster) put(id uint64, key string, size int) {
 // catchUp waits until a member has all that was acknowledged before.
 func (c *cluster) catchUp(id uint64) {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), waittest.Deadline)
 	defer cancel()
 	if err := c.member(id).ReadIndex(ctx); err != nil {
 		c.t.Fatalf("read index at %d: %v", id, err)
@@ -232,25 +234,10 @@ func (c *cluster) wantKeys(id uint64, want int) {
 	})
 }
 
-func (c *cluster) poll(what string, ok func() bool) {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-ctx.Done():
-			c.t.Fatalf("%s: not within a minute", what)
-		case <-tick.C:
-		}
-	}
-}
-
 // leader waits for one of the running members to lead.
 func (c *cluster) leader() (id uint64) {
 	c.t.Helper()
-	c.poll("a leader", func() bool {
+	waittest.Until(c.t, "a leader", func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		for _, m := range c.members {
@@ -266,69 +253,70 @@ func (c *cluster) leader() (id uint64) {
 
 // TestCluster proposes at each member, kills the leader, brings it back by a snapshot, and restarts everybody.
 func TestCluster(t *testing.T) {
-	defer goleak.VerifyNone(t)
-	ids := []uint64{1, 2, 3}
-	c, stop := newCluster(t, 3)
-	defer stop()
-	keys := 0
-	put := func(id uint64, size int) {
-		t.Helper()
-		keys++
-		c.put(id, fmt.Sprintf("k%04d", keys), size)
-	}
-	for _, id := range ids {
-		<-c.member(id).Serving()
-		put(id, 10)
-	}
-	for _, id := range ids {
-		c.wantKeys(id, keys)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		ids := []uint64{1, 2, 3}
+		c, stop := newCluster(t, 3)
+		defer stop()
+		keys := 0
+		put := func(id uint64, size int) {
+			t.Helper()
+			keys++
+			c.put(id, fmt.Sprintf("k%04d", keys), size)
+		}
+		for _, id := range ids {
+			<-c.member(id).Serving()
+			put(id, 10)
+		}
+		for _, id := range ids {
+			c.wantKeys(id, keys)
+		}
 
-	old := c.leader()
-	c.stop(old)
-	rest := slices.DeleteFunc(slices.Clone(ids), func(id uint64) bool { return id == old })
-	last := c.member(rest[0]).Status().Last
-	submitMany(t, c.member(rest[0]), 3000)
-	for i := range 40 {
-		put(rest[i%2], 2000)
-	}
-	// After a restart they read nothing from before their snapshots, so that only one brings the old leader back.
-	for _, id := range rest {
-		c.poll("a snapshot", func() bool {
-			all, err := c.disks[id].ReadDir("data/snap")
-			return err == nil && slices.ContainsFunc(all, func(n string) bool { return strings.HasSuffix(n, ".snap") && n > fmt.Sprintf("%016x", last+1) })
-		})
-		c.stop(id)
-	}
-	c.streams.Wait()
-	for _, id := range rest {
-		c.start(id)
-	}
-	c.start(old)
-	for _, id := range ids {
-		c.wantKeys(id, keys)
-	}
-	put(old, 10)
-	sameDigest(c, ids)
+		old := c.leader()
+		c.stop(old)
+		rest := slices.DeleteFunc(slices.Clone(ids), func(id uint64) bool { return id == old })
+		last := c.member(rest[0]).Status().Last
+		submitMany(t, c.member(rest[0]), 3000)
+		for i := range 40 {
+			put(rest[i%2], 2000)
+		}
+		// After a restart they read nothing from before their snapshots, so that only one brings the old leader back.
+		for _, id := range rest {
+			waittest.Until(c.t, "a snapshot", func() bool {
+				all, err := c.disks[id].ReadDir("data/snap")
+				return err == nil && slices.ContainsFunc(all, func(n string) bool { return strings.HasSuffix(n, ".snap") && n > fmt.Sprintf("%016x", last+1) })
+			})
+			c.stop(id)
+		}
+		c.streams.Wait()
+		for _, id := range rest {
+			c.start(id)
+		}
+		c.start(old)
+		for _, id := range ids {
+			c.wantKeys(id, keys)
+		}
+		put(old, 10)
+		sameDigest(c, ids)
 
-	for _, id := range ids {
-		c.stop(id)
-	}
-	c.streams.Wait()
-	for _, id := range ids {
-		c.disks[id] = c.disks[id].Clone(vfs.Survival{Percent: 0})
-		c.start(id)
-	}
-	for _, id := range ids {
-		c.wantKeys(id, keys)
-	}
-	sameDigest(c, ids)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	t.Logf("replica: %d keys, %d snapshots streamed", keys, c.snaps)
-	if c.snaps == 0 {
-		t.Error("nobody needed a snapshot: the test does not test")
-	}
+		for _, id := range ids {
+			c.stop(id)
+		}
+		c.streams.Wait()
+		for _, id := range ids {
+			c.disks[id] = c.disks[id].Clone(vfs.Survival{Percent: 0})
+			c.start(id)
+		}
+		for _, id := range ids {
+			c.wantKeys(id, keys)
+		}
+		sameDigest(c, ids)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		t.Logf("replica: %d keys, %d snapshots streamed", keys, c.snaps)
+		if c.snaps == 0 {
+			t.Error("nobody needed a snapshot: the test does not test")
+		}
+	})
 }
 
 // submitMany carries out small commands, many at once.
@@ -348,7 +336,7 @@ func submitMany(t *testing.T, m *running, n int) {
 // sameDigest waits until all members have applied the same and compares what they made of it.
 func sameDigest(c *cluster, ids []uint64) {
 	c.t.Helper()
-	c.poll("equal digests at equal indexes", func() bool {
+	waittest.Until(c.t, "equal digests at equal indexes", func() bool {
 		index, digest := c.member(ids[0]).Store().Digest()
 		for _, id := range ids[1:] {
 			i, d := c.member(id).Store().Digest()
@@ -372,7 +360,7 @@ func TestReaper(t *testing.T) {
 	acl := []command.ACL{{Perms: command.PermAll, Scheme: "world", ID: "anyone"}}
 	do := func(cmd command.Command) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		ctx, cancel := context.WithTimeout(context.Background(), waittest.Deadline)
 		defer cancel()
 		if r, err := m.Propose(ctx, command.Caller{Protocol: command.ZooKeeper}, cmd); err != nil || r.Code != state.OK {
 			t.Fatalf("%T: %v, %v", cmd, r.Code, err)
@@ -390,7 +378,7 @@ func TestReaper(t *testing.T) {
 	create("/long", command.FlagTTL, 3_600_000)
 	create("/used/x", command.FlagPersistent, command.NoTTL)
 	do(&command.Delete{Path: "/used/x", Version: -1})
-	c.poll("two nodes to vanish", func() bool {
+	waittest.Until(c.t, "two nodes to vanish", func() bool {
 		var names []string
 		m.Store().Read(func(v state.View) {
 			names, _, _ = v.Children(&command.Caller{Protocol: command.Internal}, "/")

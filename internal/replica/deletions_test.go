@@ -14,6 +14,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // largeKeys is how many keys make a deletion large in these tests.
@@ -99,7 +100,7 @@ func (d *deleting) fill(n int, ttl int64) {
 
 // expire lets the time of lease 7 run out.
 func (d *deleting) expire() {
-	d.poll("the end of the lease", func() (ended bool) {
+	waittest.Until(d.t, "the end of the lease", func() (ended bool) {
 		m := d.member(d.leader())
 		m.inbox.put(consensus.ShortenLeases{IDs: []int64{7}, Ticks: 1 << 30})
 		m.Store().Read(func(v state.View) { ended = len(v.Leases()) == 0 })
@@ -110,7 +111,7 @@ func (d *deleting) expire() {
 // wantDeleted waits until the keys are gone, and all members have the same state.
 func (d *deleting) wantDeleted() {
 	d.t.Helper()
-	d.poll("equal states without keys", func() bool {
+	waittest.Until(d.t, "equal states without keys", func() bool {
 		var states [][2]uint64
 		left := false
 		for id := range uint64(3) {
@@ -144,7 +145,7 @@ func TestLargeDeletionIsPrepared(t *testing.T) {
 			d, stop := newDeleting(t)
 			defer stop()
 			// On a busy machine, a member may be too late.
-			d.poll("two members that have prepared in time", func() bool {
+			waittest.Until(d.t, "two members that have prepared in time", func() bool {
 				askedBefore, before := d.counts()
 				d.fill(largeKeys, 1000)
 				if c == nil {
@@ -255,7 +256,7 @@ func TestDeletionIsProposedBeforeItsDeadline(t *testing.T) {
 	answered := make(chan struct{})
 	defer close(answered)
 	d.onAsk = func() { <-answered }
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), waittest.Deadline)
 	defer cancel()
 	if _, err := m.Propose(nearDeadline{ctx, time.Now().Add(deadlineMargin + 10*time.Millisecond)}, etcdClient, all); err != nil {
 		t.Fatal(err)

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -18,12 +18,13 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // try proposes through a member until the answer is about the command and not about a change of leaders.
 func (c *cluster) try(member uint64, cmd command.Command) error {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(c.t.Context(), waittest.Deadline)
 	defer cancel()
 	for {
 		_, err := c.member(member).Propose(ctx, command.Caller{Protocol: command.Etcd}, cmd)
@@ -46,43 +47,50 @@ func (c *cluster) limit(id uint64, free int64) {
 // A cluster two of whose three disks are low refuses what grows at every door, does all else, and takes it again when
 // there is room.
 func TestFullDisks(t *testing.T) {
-	defer goleak.VerifyNone(t)
-	c := &cluster{t: t, disks: map[uint64]*vfs.Mem{}, members: map[uint64]*running{}, founders: 3, reserve: 8 << 20}
-	defer c.found()()
-	c.put(1, "k", 10)
-	c.put(1, "l", 10)
-	leader := c.leader()
-	low := c.others(leader)[0]
-	c.limit(low, 6<<20)
-	c.poll("a low disk", func() bool { return c.member(low).Status().DiskLow })
-	c.put(low, "one low disk does not matter", 10)
-	c.limit(leader, 6<<20)
-	c.poll("the leadership goes to the one that has room", func() bool {
-		l := c.leader()
-		return l != leader && l != low
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{t: t, disks: map[uint64]*vfs.Mem{}, members: map[uint64]*running{}, founders: 3, reserve: 8 << 20}
+		defer c.found()()
+		c.put(1, "k", 10)
+		c.put(1, "l", 10)
+		leader := c.leader()
+		low := c.others(leader)[0]
+		c.limit(low, 6<<20)
+		waittest.Until(c.t, "a low disk", func() bool { return c.member(low).Status().DiskLow })
+		c.put(low, "one low disk does not matter", 10)
+		c.limit(leader, 6<<20)
+		waittest.Until(c.t, "the leadership goes to the one that has room", func() bool {
+			l := c.leader()
+			return l != leader && l != low
+		})
+		waittest.Until(c.t, "all know that the disks are full", func() bool {
+			return c.all(func(s consensus.Status) bool { return s.DiskFull })
+		})
+		both := slices.Sorted(slices.Values([]uint64{low, leader}))
+		waittest.Until(c.t, "a leader that names the two low disks", func() bool {
+			return slices.Equal(c.member(c.leader()).Status().LowDisks, both)
+		})
+		for id := uint64(1); id <= 3; id++ {
+			for _, grows := range []command.Command{&command.Put{Key: "x"}, &command.LeaseGrant{ID: 7, TTL: 10}, &command.SetData{Path: "/"}} {
+				if err := c.try(id, grows); !errors.Is(err, command.DiskFull) {
+					t.Errorf("member %d, %T: %v, want %v", id, grows, err, command.DiskFull)
+				}
+			}
+			for _, rest := range []command.Command{&command.DeleteRange{Key: "k"}, &command.Compact{Revision: 2}, &command.OpenSession{ID: int64(id), Timeout: 9000}} {
+				if err := c.try(id, rest); err != nil {
+					t.Errorf("member %d, %T: %v", id, rest, err)
+				}
+			}
+		}
+		c.limit(low, -1)
+		waittest.Until(c.t, "all know that there is room", func() bool {
+			return c.all(func(s consensus.Status) bool { return !s.DiskFull })
+		})
+		for id := uint64(1); id <= 3; id++ {
+			if err := c.try(id, &command.Put{Key: "x"}); err != nil {
+				t.Errorf("member %d: %v after there is room", id, err)
+			}
+		}
 	})
-	c.poll("all know that the disks are full", func() bool { return c.all(func(s consensus.Status) bool { return s.DiskFull }) })
-	both := slices.Sorted(slices.Values([]uint64{low, leader}))
-	c.poll("a leader that names the two low disks", func() bool { return slices.Equal(c.member(c.leader()).Status().LowDisks, both) })
-	for id := uint64(1); id <= 3; id++ {
-		for _, grows := range []command.Command{&command.Put{Key: "x"}, &command.LeaseGrant{ID: 7, TTL: 10}, &command.SetData{Path: "/"}} {
-			if err := c.try(id, grows); !errors.Is(err, command.DiskFull) {
-				t.Errorf("member %d, %T: %v, want %v", id, grows, err, command.DiskFull)
-			}
-		}
-		for _, rest := range []command.Command{&command.DeleteRange{Key: "k"}, &command.Compact{Revision: 2}, &command.OpenSession{ID: int64(id), Timeout: 9000}} {
-			if err := c.try(id, rest); err != nil {
-				t.Errorf("member %d, %T: %v", id, rest, err)
-			}
-		}
-	}
-	c.limit(low, -1)
-	c.poll("all know that there is room", func() bool { return c.all(func(s consensus.Status) bool { return !s.DiskFull }) })
-	for id := uint64(1); id <= 3; id++ {
-		if err := c.try(id, &command.Put{Key: "x"}); err != nil {
-			t.Errorf("member %d: %v after there is room", id, err)
-		}
-	}
 }
 
 // all tells whether something holds at every member.

@@ -8,9 +8,8 @@ import (
 	"path"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"go.uber.org/goleak"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -18,6 +17,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/archive"
 	"github.com/okapi-kv/okapi/internal/snapshot"
 	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 const secret = "hunter2-by-mistake"
@@ -92,7 +92,7 @@ func (c *cluster) afterPowerCut(id uint64) *vfs.Mem {
 func (c *cluster) waitUntilErased(id uint64) {
 	c.t.Helper()
 	c.catchUp(id)
-	c.poll("old files to go", func() bool { return !c.member(id).IsErasing() })
+	waittest.Until(c.t, "old files to go", func() bool { return !c.member(id).IsErasing() })
 }
 
 // wantNoSecret checks the disks of all members, which must be stopped.
@@ -109,94 +109,96 @@ func (c *cluster) wantNoSecret(when string) {
 // TestForget: no file of any member has a forgotten value, and all other data stay. One member is down meanwhile, and
 // starts without --history. One stops right after the command. Clients go on writing.
 func TestForget(t *testing.T) {
-	defer goleak.VerifyNone(t)
-	c := &cluster{t: t, founders: 3, disks: map[uint64]*vfs.Mem{}, members: map[uint64]*running{}, archiveAge: time.Hour}
-	defer c.found()()
-	ids, keys := []uint64{1, 2, 3}, 0
-	<-c.member(1).Serving()
-	c.do(1, &command.SetLevel{Level: command.LevelFollowing})
-	c.do(1, &command.Put{Key: "password", Value: []byte(secret)})
-	for _, id := range ids {
-		c.catchUp(id)
-		c.member(id).snapshots.write(t.Context())
-	}
-	c.do(1, &command.Put{Key: "password", Value: []byte(secret)}) // The open segment has it too.
-	replaced := c.do(1, &command.Put{Key: "password", Value: []byte("new")}).Revision
-	c.catchUp(3)
-	c.stop(3)
-	if got := filesWithSecret(t, c.disks[3]); got != "archive snap wal" {
-		t.Fatalf("the value is only in %q: the test does not test", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{t: t, founders: 3, disks: map[uint64]*vfs.Mem{}, members: map[uint64]*running{}, archiveAge: time.Hour}
+		defer c.found()()
+		ids, keys := []uint64{1, 2, 3}, 0
+		<-c.member(1).Serving()
+		c.do(1, &command.SetLevel{Level: command.LevelFollowing})
+		c.do(1, &command.Put{Key: "password", Value: []byte(secret)})
+		for _, id := range ids {
+			c.catchUp(id)
+			c.member(id).snapshots.write(t.Context())
+		}
+		c.do(1, &command.Put{Key: "password", Value: []byte(secret)}) // The open segment has it too.
+		replaced := c.do(1, &command.Put{Key: "password", Value: []byte("new")}).Revision
+		c.catchUp(3)
+		c.stop(3)
+		if got := filesWithSecret(t, c.disks[3]); got != "archive snap wal" {
+			t.Fatalf("the value is only in %q: the test does not test", got)
+		}
 
-	c.do(2, &command.Forget{Floor: replaced + 1})
-	if v, found, err := c.member(2).Past(t.Context(), state.Moment{Revision: replaced - 1}); err != nil || found && v.CompactRevision() <= replaced {
-		t.Errorf("the archive still opens the past: %v", err)
-	}
-	c.stop(2)
-	c.disks[2] = c.afterPowerCut(2)
-	c.start(2)
-	c.catchUp(1)
-	c.poll("old files to go while clients write", func() bool {
-		keys++
-		c.put(1, fmt.Sprintf("k%04d", keys), 10)
-		return !c.member(1).IsErasing()
+		c.do(2, &command.Forget{Floor: replaced + 1})
+		if v, found, err := c.member(2).Past(t.Context(), state.Moment{Revision: replaced - 1}); err != nil || found && v.CompactRevision() <= replaced {
+			t.Errorf("the archive still opens the past: %v", err)
+		}
+		c.stop(2)
+		c.disks[2] = c.afterPowerCut(2)
+		c.start(2)
+		c.catchUp(1)
+		waittest.Until(c.t, "old files to go while clients write", func() bool {
+			keys++
+			c.put(1, fmt.Sprintf("k%04d", keys), 10)
+			return !c.member(1).IsErasing()
+		})
+		c.archiveAge = 0
+		c.start(3)
+		for _, id := range ids {
+			c.waitUntilErased(id)
+		}
+		for _, id := range ids {
+			c.stop(id)
+		}
+		c.wantNoSecret("after the command")
+
+		c.archiveAge = time.Hour
+		for _, id := range ids {
+			c.disks[id] = c.afterPowerCut(id)
+			c.start(id)
+		}
+		for _, id := range ids {
+			c.waitUntilErased(id)
+			c.wantKeys(id, keys)
+		}
+		sameDigest(c, ids)
+		for _, id := range ids {
+			c.stop(id)
+		}
+		c.wantNoSecret("after a power cut")
 	})
-	c.archiveAge = 0
-	c.start(3)
-	for _, id := range ids {
-		c.waitUntilErased(id)
-	}
-	for _, id := range ids {
-		c.stop(id)
-	}
-	c.wantNoSecret("after the command")
-
-	c.archiveAge = time.Hour
-	for _, id := range ids {
-		c.disks[id] = c.afterPowerCut(id)
-		c.start(id)
-	}
-	for _, id := range ids {
-		c.waitUntilErased(id)
-		c.wantKeys(id, keys)
-	}
-	sameDigest(c, ids)
-	for _, id := range ids {
-		c.stop(id)
-	}
-	c.wantNoSecret("after a power cut")
 }
 
 // TestForgetAfterCrash: a member ends right after the snapshot that has the end of the history, before it has removed
 // anything. The next start finds the old files, although it applies no Forget.
 func TestForgetAfterCrash(t *testing.T) {
-	defer goleak.VerifyNone(t)
-	c := &cluster{t: t, founders: 1, disks: map[uint64]*vfs.Mem{}, members: map[uint64]*running{}, archiveAge: time.Hour}
-	defer c.found()()
-	m := c.member(1)
-	<-m.Serving()
-	c.do(1, &command.SetLevel{Level: command.LevelFollowing})
-	c.do(1, &command.Put{Key: "k", Value: []byte(secret)})
-	m.snapshots.write(t.Context())
-	m.snapshots.stop()
-	c.do(1, &command.Forget{Floor: c.do(1, &command.Put{Key: "k"}).Revision + 1})
-	if _, err := apply.WriteSnapshot(c.disks[1], "data/snap", m.Store()); err != nil {
-		t.Fatal(err)
-	}
-	c.stop(1)
-	if got := filesWithSecret(t, c.disks[1]); got != "archive snap wal" {
-		t.Fatalf("the value is only in %q: the test does not test", got)
-	}
-	r := c.open(1)
-	if _, found, err := r.Past(t.Context(), state.Moment{Revision: 2}); found || err != nil {
-		t.Errorf("the archive still opens the past: %v", err)
-	}
-	if _, _, err := r.EntriesAfter(1, r.Point()); !errors.Is(err, archive.ErrGone) {
-		t.Errorf("backups can still get the old log: %v", err)
-	}
-	c.run(1, r)
-	c.waitUntilErased(1)
-	c.wantKeys(1, 1)
-	c.stop(1)
-	c.wantNoSecret("after the start")
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{t: t, founders: 1, disks: map[uint64]*vfs.Mem{}, members: map[uint64]*running{}, archiveAge: time.Hour}
+		defer c.found()()
+		m := c.member(1)
+		<-m.Serving()
+		c.do(1, &command.SetLevel{Level: command.LevelFollowing})
+		c.do(1, &command.Put{Key: "k", Value: []byte(secret)})
+		m.snapshots.write(t.Context())
+		m.snapshots.stop()
+		c.do(1, &command.Forget{Floor: c.do(1, &command.Put{Key: "k"}).Revision + 1})
+		if _, err := apply.WriteSnapshot(c.disks[1], "data/snap", m.Store()); err != nil {
+			t.Fatal(err)
+		}
+		c.stop(1)
+		if got := filesWithSecret(t, c.disks[1]); got != "archive snap wal" {
+			t.Fatalf("the value is only in %q: the test does not test", got)
+		}
+		r := c.open(1)
+		if _, found, err := r.Past(t.Context(), state.Moment{Revision: 2}); found || err != nil {
+			t.Errorf("the archive still opens the past: %v", err)
+		}
+		if _, _, err := r.EntriesAfter(1, r.Point()); !errors.Is(err, archive.ErrGone) {
+			t.Errorf("backups can still get the old log: %v", err)
+		}
+		c.run(1, r)
+		c.waitUntilErased(1)
+		c.wantKeys(1, 1)
+		c.stop(1)
+		c.wantNoSecret("after the start")
+	})
 }

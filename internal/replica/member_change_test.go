@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -16,15 +17,16 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/transport"
 	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // change makes a change through a member, again and again until it ends as wanted: leaders change, and on a busy
 // machine one may not have heard of somebody for a moment.
 func (c *cluster) change(through uint64, want state.Code, changes ...command.MemberChange) {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), waittest.Deadline)
 	defer cancel()
-	c.poll(fmt.Sprintf("change %v ends with %v", changes, want), func() bool {
+	waittest.Until(c.t, fmt.Sprintf("change %v ends with %v", changes, want), func() bool {
 		r, err := c.member(through).Propose(ctx, command.Caller{}, &command.ChangeMembers{Changes: changes})
 		if err == nil && r.Code == state.OK && want != state.OK {
 			c.t.Fatalf("change %v is made, want %v", changes, want)
@@ -36,8 +38,8 @@ func (c *cluster) change(through uint64, want state.Code, changes ...command.Mem
 // promote gives a member a vote once it has caught up.
 func (c *cluster) promote(through, id uint64) {
 	c.t.Helper()
-	c.poll(fmt.Sprintf("member %d has a vote", id), func() bool {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	waittest.Until(c.t, fmt.Sprintf("member %d has a vote", id), func() bool {
+		ctx, cancel := context.WithTimeout(context.Background(), waittest.Deadline)
 		defer cancel()
 		r, err := c.member(through).Propose(ctx, command.Caller{}, &command.ChangeMembers{Changes: []command.MemberChange{role(id, command.Voter)}})
 		if err == nil && r.Code != state.OK && r.Code != state.NotCaughtUp {
@@ -56,7 +58,7 @@ func (c *cluster) left(id uint64) {
 		if !errors.Is(err, ErrRemoved) {
 			c.t.Fatalf("member %d ends with %v, want %v", id, err, ErrRemoved)
 		}
-	case <-time.After(time.Minute):
+	case <-time.After(waittest.Deadline):
 		c.t.Fatalf("member %d was removed and does not stop", id)
 	}
 	c.mu.Lock()
@@ -86,56 +88,57 @@ func (c *cluster) found() (stop func()) {
 
 // TestGrowAndShrink takes a cluster from one member to three, replaces one, removes the leader and ends with one.
 func TestGrowAndShrink(t *testing.T) {
-	defer goleak.VerifyNone(t)
-	c, stop := newCluster(t, 1)
-	defer stop()
-	<-c.member(1).Serving()
-	c.put(1, "k1", 10)
-	for _, id := range []uint64{2, 3} {
-		c.change(1, state.OK, add(id, command.Learner))
-		c.change(1, state.NotCaughtUp, role(id, command.Voter)) // it does not run
-		c.disks[id] = vfs.NewMem(id)
-		c.start(id)
-		c.promote(1, id)
-	}
-	c.wantKeys(3, 1)
-	c.change(2, state.OK, add(4, command.Observer))
-	c.disks[4] = vfs.NewMem(4)
-	c.start(4)
-	<-c.member(4).Serving()
-	c.put(4, "k2", 10)
+	synctest.Test(t, func(t *testing.T) {
+		c, stop := newCluster(t, 1)
+		defer stop()
+		<-c.member(1).Serving()
+		c.put(1, "k1", 10)
+		for _, id := range []uint64{2, 3} {
+			c.change(1, state.OK, add(id, command.Learner))
+			c.change(1, state.NotCaughtUp, role(id, command.Voter)) // it does not run
+			c.disks[id] = vfs.NewMem(id)
+			c.start(id)
+			c.promote(1, id)
+		}
+		c.wantKeys(3, 1)
+		c.change(2, state.OK, add(4, command.Observer))
+		c.disks[4] = vfs.NewMem(4)
+		c.start(4)
+		<-c.member(4).Serving()
+		c.put(4, "k2", 10)
 
-	// Member 3 is lost, and replaced.
-	c.stop(3)
-	c.change(4, state.OK, removal(3), add(5, command.Learner))
-	c.disks[5] = vfs.NewMem(5)
-	c.start(5)
-	c.promote(4, 5)
+		// Member 3 is lost, and replaced.
+		c.stop(3)
+		c.change(4, state.OK, removal(3), add(5, command.Learner))
+		c.disks[5] = vfs.NewMem(5)
+		c.start(5)
+		c.promote(4, 5)
 
-	// The leader goes: it transfers the leadership before.
-	old := c.leader()
-	c.change(4, state.OK, removal(old))
-	c.left(old)
-	c.put(5, "k3", 10)
-	rest := uint64(1)
-	if old == 1 {
-		rest = 2
-	}
-	c.change(4, state.OK, removal(rest))
-	c.left(rest)
-	c.wantKeys(5, 3)
-	c.change(5, state.OK, removal(4))
-	c.left(4)
-	c.change(5, state.BadMemberChange, removal(5))
-	c.put(5, "k4", 10)
+		// The leader goes: it transfers the leadership before.
+		old := c.leader()
+		c.change(4, state.OK, removal(old))
+		c.left(old)
+		c.put(5, "k3", 10)
+		rest := uint64(1)
+		if old == 1 {
+			rest = 2
+		}
+		c.change(4, state.OK, removal(rest))
+		c.left(rest)
+		c.wantKeys(5, 3)
+		c.change(5, state.OK, removal(4))
+		c.left(4)
+		c.change(5, state.BadMemberChange, removal(5))
+		c.put(5, "k4", 10)
 
-	// After a restart all is as it was.
-	c.stop(5)
-	c.start(5)
-	c.wantKeys(5, 4)
-	if ms := c.member(5).Status().Members; len(ms.Members) != 1 || ms.Members[0].ID != 5 || len(ms.Removed) != 4 {
-		t.Errorf("members after a restart: %+v", ms)
-	}
+		// After a restart all is as it was.
+		c.stop(5)
+		c.start(5)
+		c.wantKeys(5, 4)
+		if ms := c.member(5).Status().Members; len(ms.Members) != 1 || ms.Members[0].ID != 5 || len(ms.Removed) != 4 {
+			t.Errorf("members after a restart: %+v", ms)
+		}
+	})
 }
 
 // TestSnapshotNewerThanTheChange brings a member in whose cluster has dropped the log before it, and only has a

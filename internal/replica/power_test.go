@@ -16,6 +16,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // acknowledged are the keys of puts that were reported as done.
@@ -83,7 +84,7 @@ func (c *cluster) cutPower(id uint64, rng *rand.Rand) {
 // production, which the simulator does without. All that was acknowledged is everywhere in the end.
 func TestPowerCuts(t *testing.T) {
 	defer goleak.VerifyNone(t)
-	seed := uint64(time.Now().UnixNano())
+	seed := effort.Seed()
 	t.Log("seed", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	c, stop := newCluster(t, 3)
@@ -98,7 +99,7 @@ func TestPowerCuts(t *testing.T) {
 	all := []uint64{1, 2, 3}
 	for range effort.Pick(5, 100) {
 		enough := acked.count() + 20
-		c.poll("more writes", func() bool { return acked.count() >= enough })
+		waittest.Until(c.t, "more writes", func() bool { return acked.count() >= enough })
 		victims := []uint64{1 + rng.Uint64N(3)}
 		if rng.IntN(4) == 0 {
 			victims = all

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/goleak"
@@ -18,6 +17,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/telemetry"
 	"github.com/okapi-kv/okapi/internal/transport"
 	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // A client that gives up a read takes it back: without a leader, reads that nobody waits for would gather for ever.
@@ -62,7 +62,7 @@ func TestTransferLeadershipToAMember(t *testing.T) {
 		from := c.leader()
 		to := from%3 + 1
 		c.member(from).TransferLeadership(to)
-		c.poll("the transfer", func() bool {
+		waittest.Until(c.t, "the transfer", func() bool {
 			for id := uint64(1); id <= 3; id++ {
 				if c.member(id).Status().Leader != to {
 					return false
@@ -139,7 +139,7 @@ func TestBudgetIsGivenBack(t *testing.T) {
 	m := c.member(1)
 	<-m.Serving()
 	put := &command.Put{Key: "k", Value: make([]byte, 300<<10)} // three of them fill it
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), waittest.Deadline)
 	defer cancel()
 	for i := range 10 {
 		if _, err := m.Propose(ctx, command.Caller{Protocol: command.Etcd}, put); err != nil {

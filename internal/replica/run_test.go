@@ -16,6 +16,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // However late a tick is taken, the next one is a whole tick away: time to live is counted in ticks, and must not pass
@@ -57,7 +58,7 @@ func TestSnapshotIsInstalledBehindOlderEntries(t *testing.T) {
 	})
 	select {
 	case <-r.applies.signal:
-	case <-time.After(10 * time.Second):
+	case <-time.After(waittest.Deadline):
 		t.Error("the writer gets the snapshot before the applier has the entries")
 	}
 	r.appends.mu.Unlock()

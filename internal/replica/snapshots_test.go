@@ -19,6 +19,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/snapshot"
 	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // The newest snapshot of a leader is damaged on its disk, or gone. A member that needs one is sent another one: the
@@ -38,7 +39,7 @@ func TestUnreadableSnapshotIsReplaced(t *testing.T) {
 			for i := range 20 {
 				c.put(1, fmt.Sprint("k", i), 4000)
 			}
-			c.poll("a snapshot after the change", func() bool {
+			waittest.Until(c.t, "a snapshot after the change", func() bool {
 				c.member(1).snapshots.beginAfter(math.MaxUint64)
 				return newestSnapshot(t, c.disks[1]) > snapshot.Name("data/snap", 10, 0)
 			})
@@ -151,50 +152,52 @@ func newestSnapshot(t *testing.T, fs *vfs.Mem) string {
 
 // A member that is told to stop does not first write a snapshot to its end, which takes minutes if there is much state.
 func TestStopDoesNotWaitForASnapshot(t *testing.T) {
-	defer goleak.VerifyNone(t)
-	c, stop := newCluster(t, 1)
-	defer stop()
-	<-c.member(1).Serving()
-	for i := range 20 {
-		c.put(1, fmt.Sprint("k", i), 900<<10)
-	}
-	m, writes := c.member(1), atomic.Int64{}
-	c.disks[1].SetFaults(vfs.Faults{Check: func(op vfs.Op) error {
-		if op.Kind == vfs.OpWrite && strings.HasPrefix(op.Name, "data/snap") {
-			writes.Add(1)
-			m.stop()
+	synctest.Test(t, func(t *testing.T) {
+		c, stop := newCluster(t, 1)
+		defer stop()
+		<-c.member(1).Serving()
+		for i := range 20 {
+			c.put(1, fmt.Sprint("k", i), 900<<10)
 		}
-		return nil
-	}})
-	c.poll("a snapshot", func() bool {
-		m.snapshots.beginAfter(math.MaxUint64)
-		return writes.Load() > 0
+		m, writes := c.member(1), atomic.Int64{}
+		c.disks[1].SetFaults(vfs.Faults{Check: func(op vfs.Op) error {
+			if op.Kind == vfs.OpWrite && strings.HasPrefix(op.Name, "data/snap") {
+				writes.Add(1)
+				m.stop()
+			}
+			return nil
+		}})
+		waittest.Until(c.t, "a snapshot", func() bool {
+			m.snapshots.beginAfter(math.MaxUint64)
+			return writes.Load() > 0
+		})
+		c.stop(1)
+		if n := writes.Load(); n > 2 {
+			t.Errorf("%d writes to a snapshot while the member stops", n)
+		}
 	})
-	c.stop(1)
-	if n := writes.Load(); n > 2 {
-		t.Errorf("%d writes to a snapshot while the member stops", n)
-	}
 }
 
 // A member takes a snapshot when it rests, of less log than while there is work to do.
 func TestSnapshotAtRest(t *testing.T) {
-	defer goleak.VerifyNone(t)
-	c, stop := newCluster(t, 1)
-	defer stop()
-	m := c.member(c.leader())
-	newest := func() string { // snapshot.List would remove one that is being written
-		names, err := c.disks[1].ReadDir(m.opts.Disk.SnapshotDir())
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		c, stop := newCluster(t, 1)
+		defer stop()
+		m := c.member(c.leader())
+		newest := func() string { // snapshot.List would remove one that is being written
+			names, err := c.disks[1].ReadDir(m.opts.Disk.SnapshotDir())
+			if err != nil {
+				t.Fatal(err)
+			}
+			names = slices.DeleteFunc(names, func(n string) bool { return !strings.HasSuffix(n, ".snap") })
+			return slices.Max(names)
 		}
-		names = slices.DeleteFunc(names, func(n string) bool { return !strings.HasSuffix(n, ".snap") })
-		return slices.Max(names)
-	}
-	before, enough := newest(), int(m.snapshots.enough())
-	for i := range 5 {
-		c.put(1, fmt.Sprint("k", i), enough/4)
-	}
-	c.poll("a snapshot", func() bool { return newest() > before })
+		before, enough := newest(), int(m.snapshots.enough())
+		for i := range 5 {
+			c.put(1, fmt.Sprint("k", i), enough/4)
+		}
+		waittest.Until(c.t, "a snapshot", func() bool { return newest() > before })
+	})
 }
 
 // TestMembersTakeTurnsWithSnapshots: each member takes its snapshot after a different amount of log, and the leader
