@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -30,7 +31,7 @@ func workOf(t *testing.T, r *request, n int) work {
 	SetBounds(w.m, Bounds{StepKeys: math.MaxInt, StepBytes: math.MaxInt}) // one step, so that the stepper counts everything
 	w.raise(command.LevelCommandBounds)
 	c, cmd := r.of(w, n)
-	runtime.GC()
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // A collection would empty the pools.
 	var before, after runtime.MemStats
 	keys, hashed := w.m.steps.keys, w.m.steps.bytes
 	runtime.ReadMemStats(&before)
@@ -43,6 +44,9 @@ func workOf(t *testing.T, r *request, n int) work {
 // All members apply one command after the other, so while one takes long, the whole cluster waits.
 func TestWorkIsOfTheOrderOfTheRequest(t *testing.T) {
 	const small, times, most = 200, 10, 15
+	// The runtime's own allocations count too: about 5 KB for each thread that it starts meanwhile.
+	const noiseBytes = 16 << 10
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	all := allRequests()
 	covered := map[command.Kind]bool{}
 	for i := range all {
@@ -51,10 +55,14 @@ func TestWorkIsOfTheOrderOfTheRequest(t *testing.T) {
 		t.Run(fmt.Sprintf("%v of %s", r.kind, r.what), func(t *testing.T) {
 			one, ten := workOf(t, r, small), workOf(t, r, small*times)
 			for _, c := range []struct {
-				of       string
-				one, ten int
-			}{{"keys looked at", one.keys, ten.keys}, {"bytes hashed", one.hashed, ten.hashed}, {"bytes allocated", one.allocated, ten.allocated}} {
-				if c.ten > most*max(c.one, 1) {
+				of              string
+				one, ten, noise int
+			}{
+				{"keys looked at", one.keys, ten.keys, 0},
+				{"bytes hashed", one.hashed, ten.hashed, 0},
+				{"bytes allocated", one.allocated, ten.allocated, noiseBytes},
+			} {
+				if c.ten > max(most*max(c.one, 1), c.noise) {
 					t.Errorf("%s: %d for %d, %d for %d", c.of, c.one, small, c.ten, small*times)
 				}
 			}

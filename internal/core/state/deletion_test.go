@@ -10,6 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/mvcc"
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
@@ -199,6 +200,7 @@ func (w *twins) round() {
 // A machine with preparations does exactly what one without them does, whatever happens during a preparation and
 // between it and its command.
 func TestPreparedChangesNothing(t *testing.T) {
+	proptest.Slice(t, 40)
 	used := 0
 	proptest.Check(t, func(t *rapid.T) {
 		d := draw{t: t}
@@ -217,7 +219,7 @@ func TestPreparedChangesNothing(t *testing.T) {
 // TestPreparedChangesNothingOfManyKeys is TestPreparedChangesNothing with an index of three levels.
 func TestPreparedChangesNothingOfManyKeys(t *testing.T) {
 	w := newTwins(t, 1, 8000, Bounds{LargeKeys: 1})
-	for w.used < 3*w.keys/2 {
+	for w.used < effort.Pick(w.keys/4, 3*w.keys/2) {
 		w.round()
 	}
 }

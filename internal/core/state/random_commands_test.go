@@ -461,6 +461,7 @@ func TestRollback(t *testing.T) {
 // A machine that was rebuilt from a snapshot does whatever the original does from then on. It does not matter when each
 // frees memory.
 func TestSnapshotGoesOn(t *testing.T) {
+	proptest.Slice(t, 25)
 	proptest.Check(t, func(t *rapid.T) {
 		d := beginAnyhow(t, randomSettings(t))
 		m := d.m

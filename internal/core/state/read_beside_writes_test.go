@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/effort"
 )
 
 // writing is a client whose commands are applied step by step, while others read.
@@ -77,10 +78,10 @@ func (w *writing) ask(revision int64) *command.Range {
 // delete, undo and compact meanwhile, even if they are in the middle of it. Only a compaction may end it, if it reads
 // the past.
 func TestReadsBesideWrites(t *testing.T) {
-	const reads = 2000
+	reads := effort.Pick(500, 2000)
 	settings := zkSettings()
 	settings.TreeHistory = 1000
-	w := &writing{newStoreWith(t, settings), rand.New(rand.NewPCG(1, 1)), 120}
+	w := &writing{newStoreWith(t, settings), rand.New(rand.NewPCG(effort.Seed(), 1)), 120}
 	c, found := etcdCaller(), 0
 	SetBounds(w.m, Bounds{StepKeys: 5})
 	step, stop := w.begin()

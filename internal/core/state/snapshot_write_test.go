@@ -101,7 +101,7 @@ func TestLongHistoryIsRefused(t *testing.T) {
 		sp.Write("k", i+1, int64(i)+1, value{})
 	}
 	x := &export{steps: stepper{bounds: &Bounds{}}}
-	pages := make([]byte, 256<<20) // never touched
+	pages := make([]byte, 256<<20, 257<<20) // never touched
 	kept := versionsToExport(sp.Get("k"), 5, 0, nil, &x.steps)
 	calls := 0
 	f := spaceFormat[value]{data: func(*value) []byte { calls++; return pages[calls:] }}
@@ -111,6 +111,7 @@ func TestLongHistoryIsRefused(t *testing.T) {
 	if exportKey(x, f, kept, new(value)); !errors.Is(x.err, ErrLongHistory) {
 		t.Errorf("the snapshot ends with %v", x.err)
 	}
+	x.enc.b = pages[:0] // With this much room, reserve need not allocate and clear any.
 	if !reserve(x, f, kept[:1]) {
 		t.Error("a version of 256 MiB does not")
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/effort"
 )
 
 // The floor of the tree follows the logged time, whatever etcd compacts.
@@ -236,7 +237,8 @@ func TestDeletingMakesRoom(t *testing.T) {
 
 // A tree that was removed by mistake can be read as it was before, however large it was. Later writes take its room.
 func TestRemovedTreeIsRemembered(t *testing.T) {
-	const size, times = 1 << 20, 100
+	const size = 1 << 20
+	times := effort.Pick(historyBytes/size+8, 100)
 	s := newStore(t)
 	s.raise(command.LevelEdits)
 	s.now += 1000
@@ -244,7 +246,7 @@ func TestRemovedTreeIsRemembered(t *testing.T) {
 	grow := func() {
 		for i := range times {
 			s.now += 10
-			s.put(fmt.Sprintf("/zk/a/%d=%s", i, long(size)))
+			s.ok(&command.Put{Key: fmt.Sprint("/zk/a/", i), Value: make([]byte, size)})
 		}
 	}
 	grow()
