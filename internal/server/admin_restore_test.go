@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -22,7 +21,6 @@ import (
 // None of that is lost, and all of it is reported.
 func TestRestoreAmongWriters(t *testing.T) {
 	t.Parallel()
-	defer http.DefaultClient.CloseIdleConnections()
 	address := freeAddress(t)
 	flags := []string{"data-dir=" + t.TempDir(), "listen-client-urls=http://" + address, "listen-zookeeper=", "listen-peer-urls=http://" + freeAddress(t)}
 	runMember(t, address, flags, func(conn *grpc.ClientConn) {
@@ -35,8 +33,8 @@ func TestRestoreAmongWriters(t *testing.T) {
 		s.fill(2*n, "") // new keys, and keys that stay
 		ctx, stop := context.WithCancel(t.Context())
 		var writers sync.WaitGroup
-		for range 4 {
-			writers.Go(func() { s.write(ctx, 2*n) })
+		for writer := range uint64(4) {
+			writers.Go(func() { s.write(ctx, rand.New(rand.NewPCG(effort.Seed(), writer)), 2*n) })
 		}
 		time.Sleep(effort.Pick(0, 5*time.Second)) // to see how long writes take without a restore
 		calm := s.slowest()
@@ -103,9 +101,9 @@ func (s *subtree) remove(n int) {
 }
 
 // write puts keys, each once, until ctx ends.
-func (s *subtree) write(ctx context.Context, n int) {
+func (s *subtree) write(ctx context.Context, random *rand.Rand, n int) {
 	for i := 0; ctx.Err() == nil; i++ {
-		key := keyAt(rand.IntN(n))
+		key := keyAt(random.IntN(n))
 		s.mu.Lock()
 		_, taken := s.wrote[key]
 		if !taken {
@@ -141,7 +139,7 @@ func (s *subtree) slowest() time.Duration {
 func restoreSubtree(t *testing.T, address string, then int64) (progress []api.Progress, left map[string]string) {
 	t.Helper()
 	left = map[string]string{}
-	r, err := http.Post("http://"+address+"/okapi/v1/restore", "application/json", strings.NewReader(fmt.Sprintf(`{"name":"/app","recursive":true,"rev":%d}`, then)))
+	r, err := httpClient(t).Post("http://"+address+"/okapi/v1/restore", "application/json", strings.NewReader(fmt.Sprintf(`{"name":"/app","recursive":true,"rev":%d}`, then)))
 	if err != nil {
 		t.Fatal(err)
 	}

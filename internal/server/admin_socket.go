@@ -16,7 +16,7 @@ import (
 // server can open the socket. That user can read the data anyway, and so may do everything. For a member without a port
 // for etcd clients, the socket is the only way for these commands.
 func (m *member) runSocket(ctx context.Context, opened <-chan struct{}) error {
-	if m.embedded.inMemory() {
+	if m.embedded.inMemory() || !m.network.isReal() {
 		return nil
 	}
 	l, err := openOwnSocket(config.Socket(&m.cfg))

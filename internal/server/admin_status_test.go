@@ -138,7 +138,7 @@ func TestWholeStatus(t *testing.T) {
 
 // statusAt returns the status that a member reports at its port for etcd clients.
 func statusAt(t *testing.T, address string) api.Status {
-	return statusBy(t, http.DefaultClient, address)
+	return statusBy(t, httpClient(t), address)
 }
 
 // statusBy returns the status that a member reports to an HTTP client.

@@ -15,7 +15,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -29,6 +28,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/snapshot"
 	"github.com/okapi-kv/okapi/internal/transport"
 	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // snapshotOf writes a snapshot of etcd with some keys.
@@ -129,9 +129,9 @@ func TestRestore(t *testing.T) {
 	// On each of three machines, this would be a separate cluster.
 	own := "http://" + freeAddress(t)
 	several := load(t, "data-dir="+dir, "listen-client-urls=http://"+freeAddress(t), "listen-zookeeper=", "listen-peer-urls="+own, "initial-cluster=default="+own+",other=http://127.0.0.2:2380")
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute) // A member that is not refused serves until then.
+	ctx, stop := context.WithTimeout(t.Context(), waittest.Deadline) // A member that is not refused serves until then.
 	defer stop()
-	if err := Run(ctx, several, slog.New(slog.DiscardHandler), io.Discard); err == nil || !strings.Contains(err.Error(), `--initial-cluster names 2: restore the backup on each server to a new folder, with "okapi snapshot restore"`) {
+	if err := RunOn(ctx, networkOf(t), several, slog.New(slog.DiscardHandler), io.Discard); err == nil || !strings.Contains(err.Error(), `--initial-cluster names 2: restore the backup on each server to a new folder, with "okapi snapshot restore"`) {
 		t.Errorf("one of two members, with data for one that is alone: %v", err)
 	}
 
@@ -215,29 +215,33 @@ func TestImport(t *testing.T) {
 // found an empty cluster.
 func TestRestoredHasData(t *testing.T) {
 	t.Parallel()
-	address, other := "http://"+freeAddress(t), "http://"+freeAddress(t)
-	flags := []string{"data-dir=" + t.TempDir(), "name=n1", "tree-prefix=/tree", "listen-client-urls=http://" + freeAddress(t), "listen-zookeeper=", "listen-peer-urls=" + address,
-		"initial-advertise-peer-urls=" + address, "initial-cluster=n1=" + address + ",n2=" + other}
-	if err := Restore(load(t, flags...), config.Backup{Path: snapshotOf(t, "/zk/a", "b")}, io.Discard); err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	ended, cfg := make(chan error, 1), load(t, flags...)
-	go func() { ended <- Run(ctx, cfg, slog.New(slog.DiscardHandler), io.Discard) }()
-	for {
-		r, err := transport.AskToJoin(t.Context(), address, transport.JoinRequest{Name: "n2", URLs: []string{other}, DialTimeout: time.Second, Timeout: 10 * time.Second})
-		if err != nil && len(ended) == 0 {
-			continue // It has yet to start.
+	simulate(t, func(t *testing.T) {
+		address, other := "http://"+freeAddress(t), "http://"+freeAddress(t)
+		flags := []string{"data-dir=" + t.TempDir(), "name=n1", "tree-prefix=/tree", "listen-client-urls=http://" + freeAddress(t), "listen-zookeeper=", "listen-peer-urls=" + address,
+			"initial-advertise-peer-urls=" + address, "initial-cluster=n1=" + address + ",n2=" + other}
+		if err := Restore(load(t, flags...), config.Backup{Path: snapshotOf(t, "/zk/a", "b")}, io.Discard); err != nil {
+			t.Fatal(err)
 		}
-		if err != nil || r.Status != transport.JoinUnsure {
-			t.Errorf("it answers %+v, %v", r, err)
+		ctx, stop := context.WithCancel(t.Context())
+		ended, cfg := make(chan error, 1), load(t, flags...)
+		go func() { ended <- RunOn(ctx, networkOf(t), cfg, slog.New(slog.DiscardHandler), io.Discard) }()
+		waittest.Eventually(t, "the member answers", func() string {
+			r, err := transport.AskToJoin(t.Context(), address, transport.JoinRequest{
+				Name: "n2", URLs: []string{other}, Dial: dialerOf(t), DialTimeout: waittest.Deadline, Timeout: waittest.Deadline,
+			})
+			if err != nil && len(ended) == 0 {
+				return err.Error() // It has yet to start.
+			}
+			if err != nil || r.Status != transport.JoinUnsure {
+				t.Errorf("it answers %+v, %v", r, err)
+			}
+			return ""
+		})
+		stop()
+		if err := <-ended; !errors.Is(err, context.Canceled) {
+			t.Errorf("told to stop while it waits, it ended with %v", err)
 		}
-		break
-	}
-	stop()
-	if err := <-ended; !errors.Is(err, context.Canceled) {
-		t.Errorf("told to stop while it waits, it ended with %v", err)
-	}
+	})
 }
 
 // TestPackedBackups: a snapshot of the AdminServer that was packed by a script can be read. For other packed files, the

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -57,8 +56,9 @@ func TestBackupOfClosedZnodes(t *testing.T) {
 			}
 		}
 		const closed = `{"items":[{"name":"/closed","value":"secret","acl":[{"perms":"cdrwa","scheme":"ip","id":"10.9.9.9"}]}]}`
-		for !strings.Contains(post(t, address, closed), "revision") { // until all members understand edits
-			time.Sleep(10 * time.Millisecond)
+		awaitNewestLevel(t, address) // Edits need it.
+		if text := post(t, address, closed); !strings.Contains(text, "revision") {
+			t.Fatalf("the edit: %s", text)
 		}
 		if status, body := save(&port); status != http.StatusForbidden || strings.Contains(body, "secret") || !strings.Contains(body, "--zookeeper-user") {
 			t.Errorf("a client that cannot read it: %d %.200q", status, body)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/etcd"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/internal/zk"
 )
 
@@ -32,12 +32,7 @@ func TestReplicaForClients(t *testing.T) {
 	if r := <-done; r.Code != state.OK || len(membersOf(m.replica).Members) != 2 {
 		t.Fatalf("a new member: %v", r.Code)
 	}
-	for z.Status().Role != zk.RoleLeader { // as soon as its status has the new member
-		if err := t.Context().Err(); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(pollInterval)
-	}
+	waittest.Until(t, "its status has the new member", func() bool { return z.Status().Role == zk.RoleLeader })
 	s := m.replica.Status()
 	want := etcd.Status{ClusterID: m.agreed.Derived, MemberID: m.identity.MemberID, LeaderID: m.identity.MemberID, Term: s.Term, CommitIndex: s.Commit, AppliedIndex: s.Applied}
 	if got := e.Status(); got != want {

@@ -11,9 +11,9 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -37,51 +37,53 @@ func TestSigner(t *testing.T) {
 // have the reason.
 func TestBeforeTheFirstQuorum(t *testing.T) {
 	t.Parallel()
-	zooKeeper, etcd, peer, other := freeAddress(t), freeAddress(t), freeAddress(t), freeAddress(t)
-	both := "initial-cluster=n1=http://" + peer + ",n2=http://" + other
-	cfg := load(t, "data-dir="+t.TempDir(), "name=n1", "listen-zookeeper="+zooKeeper, "listen-client-urls=http://"+etcd, "listen-peer-urls=http://"+peer,
-		"heartbeat-interval=10", "election-timeout=100", // so that calls wait for a shorter time
-		both)
-	foundWith(t, cfg, load(t, "data-dir="+t.TempDir(), "name=n2", "listen-zookeeper=", "listen-client-urls=http://"+freeAddress(t), "listen-peer-urls=http://"+other, both))
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	ended := make(chan error, 1)
-	go func() { ended <- Run(ctx, cfg, slog.New(slog.DiscardHandler), io.Discard) }()
-	var conn net.Conn
-	for err := io.EOF; err != nil; { // until the port is open
-		if conn, err = net.Dial("tcp", zooKeeper); len(ended) > 0 {
-			t.Fatalf("it ended instead of waiting: %v", <-ended)
+	simulate(t, func(t *testing.T) {
+		zooKeeper, etcd, peer, other := freeAddress(t), freeAddress(t), freeAddress(t), freeAddress(t)
+		both := "initial-cluster=n1=http://" + peer + ",n2=http://" + other
+		cfg := load(t, "data-dir="+t.TempDir(), "name=n1", "listen-zookeeper="+zooKeeper, "listen-client-urls=http://"+etcd, "listen-peer-urls=http://"+peer,
+			"heartbeat-interval=10", "election-timeout=100", // so that calls wait for a shorter time
+			both)
+		foundWith(t, cfg, load(t, "data-dir="+t.TempDir(), "name=n2", "listen-zookeeper=", "listen-client-urls=http://"+freeAddress(t), "listen-peer-urls=http://"+other, both))
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		ended := make(chan error, 1)
+		go func() { ended <- RunOn(ctx, networkOf(t), cfg, slog.New(slog.DiscardHandler), io.Discard) }()
+		var conn net.Conn
+		waittest.Until(t, "the port is open", func() bool {
+			if len(ended) > 0 {
+				t.Fatalf("it ended instead of waiting: %v", <-ended)
+			}
+			var err error
+			conn, err = dial(t, zooKeeper)
+			return err == nil
+		})
+		defer conn.Close()
+		if _, err := conn.Write(jute.EndFrame((&jute.ConnectRequest{TimeoutMS: 10_000}).Append(jute.BeginFrame(nil)), 0)); err != nil {
+			t.Fatal(err)
 		}
-	}
-	defer conn.Close()
-	if _, err := conn.Write(jute.EndFrame((&jute.ConnectRequest{TimeoutMS: 10_000}).Append(jute.BeginFrame(nil)), 0)); err != nil {
-		t.Fatal(err)
-	}
-	if answer, err := io.ReadAll(conn); err != nil || len(answer) > 0 {
-		t.Errorf("a ZooKeeper client gets %q, %v; want the end of the connection", answer, err)
-	}
-	for word, want := range map[string]string{"ruok": "imok", "isro": "null", "srvr": "This ZooKeeper instance is not currently serving requests\n"} {
-		if got := ask(t, zooKeeper, word); got != want {
-			t.Errorf("%s says %q, want %q", word, got, want)
+		if answer, err := io.ReadAll(conn); err != nil || len(answer) > 0 {
+			t.Errorf("a ZooKeeper client gets %q, %v; want the end of the connection", answer, err)
 		}
-	}
-	client, err := grpc.NewClient(etcd, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	// The member answers within its own time limit, which is much shorter. With a shorter limit here, the answer could
-	// come too late on a busy machine.
-	limited, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	if _, err := pb.NewKVClient(client).Put(limited, &pb.PutRequest{Key: []byte("a")}, grpc.WaitForReady(true)); err == nil || !strings.Contains(err.Error(), "no leader") {
-		t.Errorf("a put ends with %v, want that there is no leader", err)
-	}
-	client.Close()
-	stop()
-	if err := <-ended; err != nil {
-		t.Errorf("told to stop, it ended with %v", err)
-	}
+		for word, want := range map[string]string{"ruok": "imok", "isro": "null", "srvr": "This ZooKeeper instance is not currently serving requests\n"} {
+			if got := ask(t, zooKeeper, word); got != want {
+				t.Errorf("%s says %q, want %q", word, got, want)
+			}
+		}
+		client := dialEtcd(t, etcd)
+		defer client.Close()
+		// The member answers within its own time limit, which is much shorter. With a shorter limit here, the answer could
+		// come too late on a busy machine.
+		limited, cancel := context.WithTimeout(ctx, waittest.Deadline)
+		defer cancel()
+		if _, err := pb.NewKVClient(client).Put(limited, &pb.PutRequest{Key: []byte("a")}, grpc.WaitForReady(true)); err == nil || !strings.Contains(err.Error(), "no leader") {
+			t.Errorf("a put ends with %v, want that there is no leader", err)
+		}
+		client.Close()
+		stop()
+		if err := <-ended; err != nil {
+			t.Errorf("told to stop, it ended with %v", err)
+		}
+	})
 }
 
 // foundWith runs members until they have founded a cluster, and stops them.
@@ -92,10 +94,10 @@ func foundWith(t *testing.T, members ...config.Config) {
 	for _, cfg := range members {
 		out := make(greeting, 1)
 		ready = append(ready, out)
-		go func() { ended <- Run(ctx, cfg, slog.New(slog.DiscardHandler), out) }()
+		go func() { ended <- RunOn(ctx, networkOf(t), cfg, slog.New(slog.DiscardHandler), out) }()
 	}
 	for _, r := range ready {
-		<-r
+		await(t, r)
 	}
 	stop()
 	for range members {

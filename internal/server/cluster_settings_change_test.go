@@ -8,15 +8,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // diary stores the log of a member.
@@ -72,7 +70,7 @@ func (c *trio) start(i int, more ...string) (await func()) {
 	cfg := load(c.t, append(more, c.flags[i]...)...)
 	c.log[i] = &diary{}
 	log := slog.New(slog.NewTextHandler(c.log[i], nil))
-	go func() { ended <- Run(ctx, cfg, log, ready) }()
+	go func() { ended <- RunOn(ctx, networkOf(c.t), cfg, log, ready) }()
 	c.stop[i] = func() {
 		cancel()
 		if err := <-ended; err != nil {
@@ -93,10 +91,7 @@ func (c *trio) start(i int, more ...string) (await func()) {
 // quota returns the quota of the cluster, as a member reports it.
 func (c *trio) quota(i int) int64 {
 	c.t.Helper()
-	conn, err := grpc.NewClient(c.clients[i], grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	conn := dialEtcd(c.t, c.clients[i])
 	defer conn.Close()
 	status, err := pb.NewMaintenanceClient(conn).Status(c.t.Context(), &pb.StatusRequest{})
 	if err != nil {
@@ -105,82 +100,76 @@ func (c *trio) quota(i int) int64 {
 	return status.GetDbSizeQuota()
 }
 
-// eventually waits until a condition is true.
-func (c *trio) eventually(what string, holds func() bool) {
-	c.t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			c.t.Fatalf("it does not come to this: %s", what)
-		}
-	}
-}
-
 // TestRaisedQuota: three members are restarted one by one with another quota, in several orders. None refuses to start,
 // and each logs the values of the others. The quota changes when the last one declares it.
 func TestRaisedQuota(t *testing.T) {
 	t.Parallel()
-	c := newTrio(t)
-	var awaits []func()
-	for i := range c.flags {
-		awaits = append(awaits, c.start(i, "quota-backend-bytes=1GiB"))
-	}
-	defer func() {
-		for _, stop := range c.stop {
-			stop()
-		}
-	}()
-	for _, await := range awaits {
-		await()
-	}
-	before := int64(1 << 30)
-	for round, order := range [][3]int{{0, 1, 2}, {2, 0, 1}, {1, 2, 0}} {
-		after := int64(2+round) << 30
-		for n, i := range order {
-			c.stop[i]()
-			c.start(i, fmt.Sprint("quota-backend-bytes=", after))()
-			if n == len(order)-1 {
-				break
-			}
-			want := fmt.Sprintf("setting=--quota-backend-bytes here=%s cluster=%s", config.Bytes(after), config.Bytes(before))
-			c.eventually(fmt.Sprintf("n%d warns: %s", i+1, want), func() bool { return c.log[i].has(want) })
-			if got := c.quota(i); got != before {
-				t.Fatalf("order %v: the quota is %d when %d of three members name another one", order, got, n+1)
-			}
-		}
+	simulate(t, func(t *testing.T) {
+		c := newTrio(t)
+		var awaits []func()
 		for i := range c.flags {
-			c.eventually(fmt.Sprintf("n%d has a quota of %d", i+1, after), func() bool { return c.quota(i) == after })
-			want := fmt.Sprintf("setting=--quota-backend-bytes value=%s former=%s", config.Bytes(after), config.Bytes(before))
-			c.eventually(fmt.Sprintf("n%d says: %s", i+1, want), func() bool { return c.log[i].has(want) })
+			awaits = append(awaits, c.start(i, "quota-backend-bytes=1GiB"))
 		}
-		before = after
-	}
+		defer func() {
+			for _, stop := range c.stop {
+				stop()
+			}
+		}()
+		for _, await := range awaits {
+			await()
+		}
+		before := int64(1 << 30)
+		for round, order := range [][3]int{{0, 1, 2}, {2, 0, 1}, {1, 2, 0}} {
+			after := int64(2+round) << 30
+			for n, i := range order {
+				c.stop[i]()
+				c.start(i, fmt.Sprint("quota-backend-bytes=", after))()
+				if n == len(order)-1 {
+					break
+				}
+				want := fmt.Sprintf("setting=--quota-backend-bytes here=%s cluster=%s", config.Bytes(after), config.Bytes(before))
+				waittest.Until(t, fmt.Sprintf("n%d warns: %s", i+1, want), func() bool { return c.log[i].has(want) })
+				if got := c.quota(i); got != before {
+					t.Fatalf("order %v: the quota is %d when %d of three members name another one", order, got, n+1)
+				}
+			}
+			for i := range c.flags {
+				waittest.Until(t, fmt.Sprintf("n%d has a quota of %d", i+1, after), func() bool { return c.quota(i) == after })
+				want := fmt.Sprintf("setting=--quota-backend-bytes value=%s former=%s", config.Bytes(after), config.Bytes(before))
+				waittest.Until(t, fmt.Sprintf("n%d says: %s", i+1, want), func() bool { return c.log[i].has(want) })
+			}
+			before = after
+		}
+	})
 }
 
 // TestKeptPrefix: a cluster keeps the prefix from its founding, and a member with another --tree-prefix logs that. The
 // default does not count as a value.
 func TestKeptPrefix(t *testing.T) {
 	t.Parallel()
-	address := freeAddress(t)
-	flags := []string{"data-dir=" + t.TempDir(), "listen-client-urls=http://" + address, "listen-zookeeper=", "listen-peer-urls=http://" + freeAddress(t)}
-	for _, c := range []struct{ flag, warning string }{
-		{"tree-prefix=/tree", ""}, {"name=default", ""}, {"tree-prefix=", `here="\"\"" cluster=/tree`}, {"tree-prefix=/zk", "here=/zk cluster=/tree"},
-	} {
-		log := &diary{}
-		ctx, stop := context.WithCancel(t.Context())
-		ready, ended := make(greeting, 1), make(chan error, 1)
-		cfg := load(t, append(flags, c.flag)...)
-		go func() { ended <- Run(ctx, cfg, slog.New(slog.NewTextHandler(log, nil)), ready) }()
-		select {
-		case <-ready:
-		case err := <-ended:
-			t.Fatalf("--%s: it ended instead of serving: %v", c.flag, err)
+	simulate(t, func(t *testing.T) {
+		address := freeAddress(t)
+		flags := []string{"data-dir=" + t.TempDir(), "listen-client-urls=http://" + address, "listen-zookeeper=", "listen-peer-urls=http://" + freeAddress(t)}
+		for _, c := range []struct{ flag, warning string }{
+			{"tree-prefix=/tree", ""}, {"name=default", ""}, {"tree-prefix=", `here="\"\"" cluster=/tree`}, {"tree-prefix=/zk", "here=/zk cluster=/tree"},
+		} {
+			log := &diary{}
+			ctx, stop := context.WithCancel(t.Context())
+			ready, ended := make(greeting, 1), make(chan error, 1)
+			cfg := load(t, append(flags, c.flag)...)
+			go func() { ended <- RunOn(ctx, networkOf(t), cfg, slog.New(slog.NewTextHandler(log, nil)), ready) }()
+			select {
+			case <-ready:
+			case err := <-ended:
+				t.Fatalf("--%s: it ended instead of serving: %v", c.flag, err)
+			}
+			if !log.has(c.warning) || log.has("--tree-prefix") != (c.warning != "") {
+				t.Errorf("--%s: want %q in its log:\n%s", c.flag, c.warning, log.text.String())
+			}
+			stop()
+			<-ended
 		}
-		if !log.has(c.warning) || log.has("--tree-prefix") != (c.warning != "") {
-			t.Errorf("--%s: want %q in its log:\n%s", c.flag, c.warning, log.text.String())
-		}
-		stop()
-		<-ended
-	}
+	})
 }
 
 // TestDisputedSettingIsLoggedOnce: a member whose value of a setting is not used says so once, with the values of all
@@ -279,19 +268,21 @@ func TestDeclaredServers(t *testing.T) {
 // TestListEditedEarly: a list of servers counts as new if it was changed before the cluster got the first one.
 func TestListEditedEarly(t *testing.T) {
 	t.Parallel()
-	e := newZooServers(t, 3)
-	for _, servers := range []int{2, 3} {
-		first, one, stopOne := e.run(1, servers)
-		second, two, stopTwo := e.run(2, servers)
-		if servers == 2 {
-			<-one
-			<-two
-		} else {
-			for !strings.Contains(first.String()+second.String(), "most servers have a new list of servers in their files") {
-				time.Sleep(pollInterval)
+	simulate(t, func(t *testing.T) {
+		e := newZooServers(t, 3)
+		for _, servers := range []int{2, 3} {
+			first, one, stopOne := e.run(1, servers)
+			second, two, stopTwo := e.run(2, servers)
+			if servers == 2 {
+				await(t, one)
+				await(t, two)
+			} else {
+				waittest.Until(t, "a server logs the new list", func() bool {
+					return strings.Contains(first.String()+second.String(), "most servers have a new list of servers in their files")
+				})
 			}
+			stopOne()
+			stopTwo()
 		}
-		stopOne()
-		stopTwo()
-	}
+	})
 }

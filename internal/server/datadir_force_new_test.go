@@ -50,55 +50,57 @@ func membership(ctx context.Context, t *testing.T, conn *grpc.ClientConn) (names
 // the former data. While the flag stays, the member does not leave those that have joined since.
 func TestForceNewCluster(t *testing.T) {
 	t.Parallel()
-	address := freeAddress(t)
-	flags := threeOf(t, address)
-	dir := load(t, flags...).DataDir
-	before, forced := begun(t, dir), append(flags, "force-new-cluster=true")
-	join := func(conn *grpc.ClientConn) {
-		if _, err := pb.NewClusterClient(conn).MemberAdd(t.Context(), &pb.MemberAddRequest{PeerURLs: []string{"http://127.0.0.1:3"}, IsLearner: true}); err != nil {
+	simulate(t, func(t *testing.T) {
+		address := freeAddress(t)
+		flags := threeOf(t, address)
+		dir := load(t, flags...).DataDir
+		before, forced := begun(t, dir), append(flags, "force-new-cluster=true")
+		join := func(conn *grpc.ClientConn) {
+			if _, err := pb.NewClusterClient(conn).MemberAdd(t.Context(), &pb.MemberAddRequest{PeerURLs: []string{"http://127.0.0.1:3"}, IsLearner: true}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, c := range []struct {
+			what  string
+			flags []string
+			want  int
+			then  func(*grpc.ClientConn)
+		}{
+			{"it is told to", forced, 1, nil},
+			{"the flag stays", forced, 1, join},
+			{"the flag stays, and somebody has joined", forced, 2, nil},
+			{"the flag is gone", flags, 2, nil},
+		} {
+			runMember(t, address, c.flags, func(conn *grpc.ClientConn) {
+				if names := membership(t.Context(), t, conn); len(names) != c.want {
+					t.Errorf("%s: the members are %q, want %d", c.what, names, c.want)
+				}
+				if got, err := pb.NewKVClient(conn).Range(t.Context(), &pb.RangeRequest{Key: []byte("a")}); err != nil || got.GetCount() != 1 {
+					t.Errorf("%s: the key is gone: %v, %v", c.what, got, err)
+				}
+				if c.then != nil {
+					c.then(conn)
+				}
+			})
+		}
+		after := begun(t, dir)
+		if after.MemberID != before.MemberID || after.ClusterID == before.ClusterID || after.Directory == before.Directory {
+			t.Errorf("it was %+v and is %+v: want the same member of another cluster", before, after)
+		}
+		former := filepath.Join(dir, formerFolder)
+		if m, err := readMember(former); err != nil || len(state.Members(m.View()).Members) != 3 {
+			t.Errorf("the former data cannot be read: %v", err)
+		}
+		// The flag counts again, but it does not overwrite the only copy of the former data.
+		wantRefused(t, "has former data of this member: move them away", forced...)
+		if err := os.RemoveAll(former); err != nil {
 			t.Fatal(err)
 		}
-	}
-	for _, c := range []struct {
-		what  string
-		flags []string
-		want  int
-		then  func(*grpc.ClientConn)
-	}{
-		{"it is told to", forced, 1, nil},
-		{"the flag stays", forced, 1, join},
-		{"the flag stays, and somebody has joined", forced, 2, nil},
-		{"the flag is gone", flags, 2, nil},
-	} {
-		runMember(t, address, c.flags, func(conn *grpc.ClientConn) {
-			if names := membership(t.Context(), t, conn); len(names) != c.want {
-				t.Errorf("%s: the members are %q, want %d", c.what, names, c.want)
-			}
-			if got, err := pb.NewKVClient(conn).Range(t.Context(), &pb.RangeRequest{Key: []byte("a")}); err != nil || got.GetCount() != 1 {
-				t.Errorf("%s: the key is gone: %v, %v", c.what, got, err)
-			}
-			if c.then != nil {
-				c.then(conn)
+		runMember(t, address, forced, func(conn *grpc.ClientConn) {
+			if names := membership(t.Context(), t, conn); len(names) != 1 {
+				t.Errorf("a second time: the members are %q", names)
 			}
 		})
-	}
-	after := begun(t, dir)
-	if after.MemberID != before.MemberID || after.ClusterID == before.ClusterID || after.Directory == before.Directory {
-		t.Errorf("it was %+v and is %+v: want the same member of another cluster", before, after)
-	}
-	former := filepath.Join(dir, formerFolder)
-	if m, err := readMember(former); err != nil || len(state.Members(m.View()).Members) != 3 {
-		t.Errorf("the former data cannot be read: %v", err)
-	}
-	// The flag counts again, but it does not overwrite the only copy of the former data.
-	wantRefused(t, "has former data of this member: move them away", forced...)
-	if err := os.RemoveAll(former); err != nil {
-		t.Fatal(err)
-	}
-	runMember(t, address, forced, func(conn *grpc.ClientConn) {
-		if names := membership(t.Context(), t, conn); len(names) != 1 {
-			t.Errorf("a second time: the members are %q", names)
-		}
 	})
 }
 
@@ -106,22 +108,24 @@ func TestForceNewCluster(t *testing.T) {
 // other. As long as the others have a majority, a member does not leave them.
 func TestForceNewClusterWhileOthersServe(t *testing.T) {
 	t.Parallel()
-	r := newRestoredMembers(t)
-	for _, m := range r.members {
-		m.start(t, r.founds)
-	}
-	for number := 1; number <= 3; number++ {
-		r.serve(number)
-	}
-	if err := r.members[0].stop(); err != nil {
-		t.Fatal(err)
-	}
-	wantRefused(t, "other members run (n2, n3)", append(r.members[0].flags, r.founds, "force-new-cluster=true")...)
-	r.members[0].start(t, r.founds)
-	r.serve(1)
-	if got := membersAt(t, r.members[0].client); len(got) != 3 {
-		t.Errorf("without the flag, its members are %q", got)
-	}
+	simulate(t, func(t *testing.T) {
+		r := newRestoredMembers(t)
+		for _, m := range r.members {
+			m.start(t, r.founds)
+		}
+		for number := 1; number <= 3; number++ {
+			r.serve(number)
+		}
+		if err := r.members[0].stop(); err != nil {
+			t.Fatal(err)
+		}
+		wantRefused(t, "other members run (n2, n3)", append(r.members[0].flags, r.founds, "force-new-cluster=true")...)
+		r.members[0].start(t, r.founds)
+		r.serve(1)
+		if got := membersAt(t, r.members[0].client); len(got) != 3 {
+			t.Errorf("without the flag, its members are %q", got)
+		}
+	})
 }
 
 // cutFS fails from one rename on.

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -20,6 +19,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/etcdfile"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // ofEtcd returns a copy of the data directory of a real etcd, and the flags for starting in its place.
@@ -45,9 +45,9 @@ func asAnn(t *testing.T, conn *grpc.ClientConn) context.Context {
 // wantRefused starts a member that must not serve, and checks the error.
 func wantRefused(t *testing.T, want string, flags ...string) {
 	t.Helper()
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute) // A member that is not refused serves until then.
+	ctx, stop := context.WithTimeout(t.Context(), waittest.Deadline) // A member that is not refused serves until then.
 	defer stop()
-	if err := Run(ctx, load(t, flags...), slog.New(slog.DiscardHandler), io.Discard); err == nil || !strings.Contains(err.Error(), want) {
+	if err := RunOn(ctx, networkOf(t), load(t, flags...), slog.New(slog.DiscardHandler), io.Discard); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("it ended with %v, want %q", err, want)
 	}
 }

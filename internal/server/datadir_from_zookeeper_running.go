@@ -25,7 +25,7 @@ func requireStopped(cfg config.Config, from config.Backup) error {
 	if name := zkfile.OpenForWriting(from.Path, from.ZooKeeperLogDir); name != "" {
 		return fmt.Errorf("the ZooKeeper seems to run, because a process has %s open to write to it: stop all servers of the ensemble, then import their data", name)
 	}
-	open, err := openAddresses("listen-zookeeper", slices.Concat(cfg.ListenZooKeeper, cfg.ListenSecureZooKeeper))
+	open, err := Network{}.openAddresses("listen-zookeeper", slices.Concat(cfg.ListenZooKeeper, cfg.ListenSecureZooKeeper))
 	for _, l := range open {
 		_ = l.Close() // No client was served.
 	}

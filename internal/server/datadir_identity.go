@@ -105,7 +105,7 @@ func (m *member) findIdentity(ctx context.Context) (err error) {
 	if err := m.cfg.FoundingProblems(); err != nil {
 		return err
 	}
-	j := joiner{tls: m.tls, log: m.log, directoryID: randomBits() | 1, founder: newFounder(m.directory, m.log)}
+	j := joiner{network: m.network, tls: m.tls, log: m.log, directoryID: randomBits() | 1, founder: newFounder(m.directory, m.log)}
 	defer j.founder.close()
 	clusterID, memberID, err := j.findIdentity(ctx, m)
 	m.founding = j.founding

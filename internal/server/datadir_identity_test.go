@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -16,6 +15,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/transport"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // TestFoundersOfAMember: a member begins with the founders only if the result of the agreement names it with its data
@@ -85,20 +85,22 @@ func TestDirectoryOfAnother(t *testing.T) {
 // A member starts with flags that were updated after a change of members, even if no snapshot has that change yet.
 func TestFlagsFollowAChangeOfMembers(t *testing.T) {
 	t.Parallel()
-	address, peer, added := freeAddress(t), "http://"+freeAddress(t), "http://"+freeAddress(t)
-	flags := []string{
-		"data-dir=" + t.TempDir(), "name=n1", "listen-client-urls=http://" + address, "listen-zookeeper=", "listen-peer-urls=" + peer,
-	}
-	runMember(t, address, flags, func(conn *grpc.ClientConn) {
-		if _, err := pb.NewClusterClient(conn).MemberAdd(t.Context(), &pb.MemberAddRequest{PeerURLs: []string{added}, IsLearner: true}); err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		address, peer, added := freeAddress(t), "http://"+freeAddress(t), "http://"+freeAddress(t)
+		flags := []string{
+			"data-dir=" + t.TempDir(), "name=n1", "listen-client-urls=http://" + address, "listen-zookeeper=", "listen-peer-urls=" + peer,
 		}
-	})
-	runMember(t, address, append(flags, "initial-cluster=n1="+peer+",n2="+added), func(conn *grpc.ClientConn) {
-		list, err := pb.NewClusterClient(conn).MemberList(t.Context(), &pb.MemberListRequest{Linearizable: true})
-		if err != nil || len(list.GetMembers()) != 2 {
-			t.Errorf("members %v, %v", list, err)
-		}
+		runMember(t, address, flags, func(conn *grpc.ClientConn) {
+			if _, err := pb.NewClusterClient(conn).MemberAdd(t.Context(), &pb.MemberAddRequest{PeerURLs: []string{added}, IsLearner: true}); err != nil {
+				t.Fatal(err)
+			}
+		})
+		runMember(t, address, append(flags, "initial-cluster=n1="+peer+",n2="+added), func(conn *grpc.ClientConn) {
+			list, err := pb.NewClusterClient(conn).MemberList(t.Context(), &pb.MemberListRequest{Linearizable: true})
+			if err != nil || len(list.GetMembers()) != 2 {
+				t.Errorf("members %v, %v", list, err)
+			}
+		})
 	})
 }
 
@@ -155,15 +157,17 @@ func TestAdviceForOtherCluster(t *testing.T) {
 // another member, and does not get the id of that one.
 func TestJoinerThatLooksLikeTheAsked(t *testing.T) {
 	t.Parallel()
-	address, peer := freeAddress(t), "http://"+freeAddress(t)
-	flags := []string{"data-dir=" + t.TempDir(), "name=n1", "listen-client-urls=http://" + address, "listen-zookeeper=", "listen-peer-urls=" + peer}
-	runMember(t, address, flags, func(*grpc.ClientConn) {
-		for name, url := range map[string]string{"n1": "http://" + freeAddress(t), "n2": peer} {
-			r, err := transport.AskToJoin(t.Context(), peer, transport.JoinRequest{Name: name, URLs: []string{url}, DialTimeout: 10 * time.Second, Timeout: 10 * time.Second})
-			if err != nil || r.Status != transport.JoinUnknown {
-				t.Errorf("%s at %s: %+v, %v", name, url, r, err)
+	simulate(t, func(t *testing.T) {
+		address, peer := freeAddress(t), "http://"+freeAddress(t)
+		flags := []string{"data-dir=" + t.TempDir(), "name=n1", "listen-client-urls=http://" + address, "listen-zookeeper=", "listen-peer-urls=" + peer}
+		runMember(t, address, flags, func(*grpc.ClientConn) {
+			for name, url := range map[string]string{"n1": "http://" + freeAddress(t), "n2": peer} {
+				r, err := transport.AskToJoin(t.Context(), peer, transport.JoinRequest{Name: name, URLs: []string{url}, Dial: dialerOf(t), DialTimeout: waittest.Deadline, Timeout: waittest.Deadline})
+				if err != nil || r.Status != transport.JoinUnknown {
+					t.Errorf("%s at %s: %+v, %v", name, url, r, err)
+				}
 			}
-		}
+		})
 	})
 }
 
@@ -171,34 +175,36 @@ func TestJoinerThatLooksLikeTheAsked(t *testing.T) {
 // tells the cluster itself. The flags for the founding do not matter any more.
 func TestFlagsFollowAMove(t *testing.T) {
 	t.Parallel()
-	address, told := freeAddress(t), "http://"+freeAddress(t)
-	flags := []string{"data-dir=" + t.TempDir(), "name=n1", "listen-client-urls=http://" + address, "listen-zookeeper="}
-	runMember(t, address, append(flags, "listen-peer-urls=http://"+freeAddress(t)), func(conn *grpc.ClientConn) {
-		c := pb.NewClusterClient(conn)
-		list, err := c.MemberList(t.Context(), &pb.MemberListRequest{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := c.MemberUpdate(t.Context(), &pb.MemberUpdateRequest{ID: list.GetMembers()[0].GetID(), PeerURLs: []string{told}}); err != nil {
-			t.Fatal(err)
-		}
-	})
-	for _, url := range []string{told, "http://" + freeAddress(t)} {
-		runMember(t, address, append(flags, "listen-peer-urls="+url), func(*grpc.ClientConn) {
-			waitForURL(t, address, url)
-		})
-	}
-	url := "http://" + freeAddress(t)
-	for _, other := range [][]string{
-		{"name=n2", "listen-peer-urls=" + url},
-		{"listen-peer-urls=" + url, "initial-cluster=n1=" + url + ",n2=http://" + freeAddress(t)},
-		{"listen-peer-urls=" + url, "initial-cluster=n3=http://" + freeAddress(t), "initial-cluster-token="},
-	} {
-		runMember(t, address, append(flags, other...), func(conn *grpc.ClientConn) {
-			list, err := pb.NewClusterClient(conn).MemberList(t.Context(), &pb.MemberListRequest{Linearizable: true})
-			if err != nil || len(list.GetMembers()) != 1 {
-				t.Errorf("with %s: members %v, %v", other, list, err)
+	simulate(t, func(t *testing.T) {
+		address, told := freeAddress(t), "http://"+freeAddress(t)
+		flags := []string{"data-dir=" + t.TempDir(), "name=n1", "listen-client-urls=http://" + address, "listen-zookeeper="}
+		runMember(t, address, append(flags, "listen-peer-urls=http://"+freeAddress(t)), func(conn *grpc.ClientConn) {
+			c := pb.NewClusterClient(conn)
+			list, err := c.MemberList(t.Context(), &pb.MemberListRequest{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := c.MemberUpdate(t.Context(), &pb.MemberUpdateRequest{ID: list.GetMembers()[0].GetID(), PeerURLs: []string{told}}); err != nil {
+				t.Fatal(err)
 			}
 		})
-	}
+		for _, url := range []string{told, "http://" + freeAddress(t)} {
+			runMember(t, address, append(flags, "listen-peer-urls="+url), func(*grpc.ClientConn) {
+				waitForURL(t, address, url)
+			})
+		}
+		url := "http://" + freeAddress(t)
+		for _, other := range [][]string{
+			{"name=n2", "listen-peer-urls=" + url},
+			{"listen-peer-urls=" + url, "initial-cluster=n1=" + url + ",n2=http://" + freeAddress(t)},
+			{"listen-peer-urls=" + url, "initial-cluster=n3=http://" + freeAddress(t), "initial-cluster-token="},
+		} {
+			runMember(t, address, append(flags, other...), func(conn *grpc.ClientConn) {
+				list, err := pb.NewClusterClient(conn).MemberList(t.Context(), &pb.MemberListRequest{Linearizable: true})
+				if err != nil || len(list.GetMembers()) != 1 {
+					t.Errorf("with %s: members %v, %v", other, list, err)
+				}
+			})
+		}
+	})
 }

@@ -42,30 +42,32 @@ func (k *killedFS) copy(i int) string { return filepath.Join(k.copies, strconv.I
 // all data. It records durably, before it replaces its data, what it has taken over from the etcd.
 func TestReplacingKilled(t *testing.T) {
 	t.Parallel()
-	address := freeAddress(t)
-	dir, flags := ofEtcd(t, address)
-	killed := renewed(t, dir, flags)
-	if killed.renamed[0] != filepath.Base(takenFile) {
-		t.Errorf("these files were made, in this order: %q; want %s first", killed.renamed, takenFile)
-	}
-	for i := range len(killed.renamed) + 1 {
-		runMember(t, address, append(slices.Clone(flags), "data-dir="+killed.copy(i)), func(conn *grpc.ClientConn) {
-			got, err := pb.NewKVClient(conn).Range(asAnn(t, conn), &pb.RangeRequest{Key: []byte("a")})
-			if err != nil || len(got.GetKvs()) != 1 || string(got.GetKvs()[0].GetValue()) != "2" {
-				t.Errorf("killed after %q: a is %v, %v", killed.renamed[:i], got, err)
-			}
-		})
-	}
-	flags = append(threeOf(t, address), "force-new-cluster=true")
-	killed = renewed(t, load(t, flags...).DataDir, flags)
-	for i := range len(killed.renamed) + 1 {
-		runMember(t, address, append(slices.Clone(flags), "data-dir="+killed.copy(i)), func(conn *grpc.ClientConn) {
-			got, err := pb.NewKVClient(conn).Range(t.Context(), &pb.RangeRequest{Key: []byte("a")})
-			if names := membership(t.Context(), t, conn); err != nil || got.GetCount() != 1 || len(names) != 1 {
-				t.Errorf("killed after %q: a is %v, %v; the members are %q", killed.renamed[:i], got, err, names)
-			}
-		})
-	}
+	simulate(t, func(t *testing.T) {
+		address := freeAddress(t)
+		dir, flags := ofEtcd(t, address)
+		killed := renewed(t, dir, flags)
+		if killed.renamed[0] != filepath.Base(takenFile) {
+			t.Errorf("these files were made, in this order: %q; want %s first", killed.renamed, takenFile)
+		}
+		for i := range len(killed.renamed) + 1 {
+			runMember(t, address, append(slices.Clone(flags), "data-dir="+killed.copy(i)), func(conn *grpc.ClientConn) {
+				got, err := pb.NewKVClient(conn).Range(asAnn(t, conn), &pb.RangeRequest{Key: []byte("a")})
+				if err != nil || len(got.GetKvs()) != 1 || string(got.GetKvs()[0].GetValue()) != "2" {
+					t.Errorf("killed after %q: a is %v, %v", killed.renamed[:i], got, err)
+				}
+			})
+		}
+		flags = append(threeOf(t, address), "force-new-cluster=true")
+		killed = renewed(t, load(t, flags...).DataDir, flags)
+		for i := range len(killed.renamed) + 1 {
+			runMember(t, address, append(slices.Clone(flags), "data-dir="+killed.copy(i)), func(conn *grpc.ClientConn) {
+				got, err := pb.NewKVClient(conn).Range(t.Context(), &pb.RangeRequest{Key: []byte("a")})
+				if names := membership(t.Context(), t, conn); err != nil || got.GetCount() != 1 || len(names) != 1 {
+					t.Errorf("killed after %q: a is %v, %v; the members are %q", killed.renamed[:i], got, err, names)
+				}
+			})
+		}
+	})
 }
 
 // renewed makes a member replace its data, and returns what it would have left at each moment.
@@ -73,7 +75,7 @@ func renewed(t *testing.T, dir string, flags []string) *killedFS {
 	t.Helper()
 	killed := &killedFS{FS: vfs.OS(), t: t, folder: dir, copies: t.TempDir()}
 	cfg := load(t, flags...)
-	m := &member{cfg: cfg, log: slog.New(slog.DiscardHandler), directory: cluster.Directory{FS: killed, Path: config.DataFolder(&cfg)}}
+	m := &member{cfg: cfg, network: networkOf(t), log: slog.New(slog.DiscardHandler), directory: cluster.Directory{FS: killed, Path: config.DataFolder(&cfg)}}
 	if err := m.prepareDirectory(); err != nil {
 		t.Fatal(err)
 	}

@@ -28,7 +28,7 @@ func (p *ports) openDNS(addresses []string) error {
 }
 
 func (p *ports) openDNSPort(address string) error {
-	l, err := openPort("listen-dns", address)
+	l, err := Network{}.openPort("listen-dns", address)
 	if err != nil {
 		return err
 	}

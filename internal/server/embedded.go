@@ -68,7 +68,7 @@ func Embed(cfg config.Config, log *slog.Logger, o EmbedOptions) *Embedded {
 	e.Done, done = newEvent()
 	e.running.run(func() error {
 		defer done()
-		err := run(ctx, cfg, log, io.Discard, e)
+		err := run(ctx, cfg, log, io.Discard, environment{embedded: e})
 		if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 			return nil
 		}

@@ -44,6 +44,7 @@ var errNoData = errors.New("the other members have no data either")
 type joiner struct {
 	cfg      config.Config
 	founding cluster.Founding // what the flags say; empty if this member may only join
+	network  Network
 	tls      func() *tls.Config
 	log      *slog.Logger
 	// former is the old identity of this member, if its cluster has refused it with its data: see join_again.go. Such a
@@ -193,7 +194,7 @@ func (j *joiner) askUntilDecided(ctx context.Context) (clusterID, memberID uint6
 
 // reportWait logs what this member waits for, and writes the file that okapi bootstrap needs.
 func (j *joiner) reportWait(next *joinDecision) error {
-	err := j.missing.update(&j.cfg, j.founder.directory.Path, next.missing) // First: the log names a command that needs the file.
+	err := j.missing.update(j.network, &j.cfg, j.founder.directory.Path, next.missing) // First: the log names a command that needs the file.
 	j.logWait(next)
 	return err
 }
@@ -220,13 +221,13 @@ func (j *joiner) describe() string {
 // serveQuestions opens the peer port, and tells other members without data whether this one has data. The caller calls
 // stop before it opens the port itself.
 func (j *joiner) serveQuestions(ctx context.Context) (stop func(), err error) {
-	listener, err := openPeerPort(j.cfg.ListenPeerURLs)
+	listener, err := j.network.openPeerPort(j.cfg.ListenPeerURLs)
 	if err != nil {
 		return nil, err
 	}
 	t := transport.New(transport.Options{
 		Identity: transport.Identity{ClusterID: noID, MemberID: noID},
-		Listener: listener, TLS: j.tls, AllowClearText: config.EitherScheme(j.cfg.ListenPeerURLs), Handler: noLinks{}, Logger: slog.New(slog.DiscardHandler),
+		Listener: listener, Dial: j.network.Dial, TLS: j.tls, AllowClearText: config.EitherScheme(j.cfg.ListenPeerURLs), Handler: noLinks{}, Logger: slog.New(slog.DiscardHandler),
 		JoinRequestsOnly: true,
 		Join: func(string, []string) transport.JoinResponse {
 			if j.former.ClusterID != 0 || j.restored {
@@ -261,8 +262,8 @@ type noLinks struct{ transport.Handler }
 // j.leavingPods that do not exist any more.
 func (j *joiner) ask(ctx context.Context, others []config.Member, p cluster.Proposal) []joinAnswer {
 	in := transport.JoinRequest{
-		Founding: p.Encode(),
-		Name:     j.cfg.Name, URLs: j.cfg.InitialAdvertisePeerURLs, TLS: j.tls, AllowClearText: config.EitherScheme(j.cfg.ListenPeerURLs), DialTimeout: joinDialTimeout, Timeout: joinTimeout,
+		Founding: p.Encode(), Dial: j.network.Dial,
+		Name: j.cfg.Name, URLs: j.cfg.InitialAdvertisePeerURLs, TLS: j.tls, AllowClearText: config.EitherScheme(j.cfg.ListenPeerURLs), DialTimeout: joinDialTimeout, Timeout: joinTimeout,
 	}
 	var all []joinAnswer
 	for _, other := range slices.Concat(others, j.leavingPods) {

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"log/slog"
 	"net"
@@ -17,7 +18,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/net/dns/dnsmessage"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
 	"github.com/okapi-kv/okapi/internal/clock"
@@ -60,7 +60,7 @@ func (s *seeker) run(t *testing.T, cfg config.Config) {
 	ended := make(chan error, 1)
 	s.ended = ended
 	go func() {
-		ended <- Run(ctx, cfg, slog.New(slog.NewTextHandler(s.log, nil)), s.ready)
+		ended <- RunOn(ctx, networkOf(t), cfg, slog.New(slog.NewTextHandler(s.log, nil)), s.ready)
 		close(ended)
 	}()
 	s.stop = sync.OnceValue(func() error { cancel(); return <-ended })
@@ -70,10 +70,7 @@ func (s *seeker) run(t *testing.T, cfg config.Config) {
 // membersAt returns the name and the peer URLs of each member, in order.
 func membersAt(t *testing.T, client string) (all []string) {
 	t.Helper()
-	conn, err := grpc.NewClient(client, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	conn := dialEtcd(t, client)
 	defer conn.Close()
 	list, err := pb.NewClusterClient(conn).MemberList(t.Context(), &pb.MemberListRequest{Linearizable: true})
 	if err != nil {
@@ -110,16 +107,16 @@ func TestDiscoverByToken(t *testing.T) {
 			}
 		}
 		first.start(t, found...)
-		first.log.wait("etcdctl put /_etcd/registry/t/_config/size 3")
+		first.log.wait(t, "etcdctl put /_etcd/registry/t/_config/size 3")
 		setSize("two")
-		first.log.wait("set it to the number of members")
+		first.log.wait(t, "set it to the number of members")
 		setSize("2")
-		first.log.wait("1 of 2 members are there")
+		first.log.wait(t, "1 of 2 members are there")
 		second.start(t, found...)
-		<-first.ready
-		<-second.ready
+		await(t, first.ready)
+		await(t, second.ready)
 		third.start(t, found...)
-		if err := <-third.ended; !errors.Is(err, discovery.ErrFull) || !strings.Contains(err.Error(), "--discovery-token t") {
+		if err := await(t, third.ended); !errors.Is(err, discovery.ErrFull) || !strings.Contains(err.Error(), "--discovery-token t") {
 			t.Errorf("a third member of two ends with %v", err)
 		}
 	})
@@ -130,7 +127,7 @@ func TestDiscoverByToken(t *testing.T) {
 		t.Error(err)
 	}
 	first.start(t, found...) // The registry is gone.
-	<-first.ready
+	await(t, first.ready)
 }
 
 // TestDiscoveryTLS: each setting about TLS turns it on for the endpoints. Files that cannot be used are errors.
@@ -216,25 +213,27 @@ func TestMembersInDNS(t *testing.T) {
 
 // A member that was interrupted when it had an identity but no data finds the others again.
 func TestDiscoverAfterInterruption(t *testing.T) {
-	z := serveZone(t)
-	alone := seek(t, "n1", "127.0.0.1", "discovery-srv=example.test")
-	_, text, _ := net.SplitHostPort(alone.peer)
-	number, _ := strconv.ParseUint(text, 10, 16)
-	z.set("_etcd-server._tcp.example.test.", &net.SRV{Target: "n1.example.test.", Port: uint16(number)})
-	cfg := load(t, alone.flags...)
-	m := &member{cfg: cfg, log: slog.New(slog.DiscardHandler), clock: clock.Real{}, directory: cluster.Directory{FS: vfs.OS(), Path: cfg.DataDir}}
-	if err := m.findIdentity(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if err := m.makeDirectory(); err != nil {
-		t.Fatal(err)
-	}
-	m.close()
-	alone.start(t)
-	<-alone.ready
+	simulate(t, func(t *testing.T) {
+		z := serveZone(t)
+		alone := seek(t, "n1", "127.0.0.1", "discovery-srv=example.test")
+		_, text, _ := net.SplitHostPort(alone.peer)
+		number, _ := strconv.ParseUint(text, 10, 16)
+		z.set("_etcd-server._tcp.example.test.", &net.SRV{Target: "n1.example.test.", Port: uint16(number)})
+		cfg := load(t, alone.flags...)
+		m := &member{cfg: cfg, network: networkOf(t), log: slog.New(slog.DiscardHandler), clock: clock.Real{}, directory: cluster.Directory{FS: vfs.OS(), Path: cfg.DataDir}}
+		if err := m.findIdentity(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if err := m.makeDirectory(); err != nil {
+			t.Fatal(err)
+		}
+		m.close()
+		alone.start(t)
+		await(t, alone.ready)
+	})
 }
 
-// zone is a DNS server on this machine.
+// zone is a DNS server inside the test.
 type zone struct {
 	mu      sync.Mutex
 	records map[string][]*net.SRV // by name, with a dot at the end
@@ -272,66 +271,61 @@ func (z *zone) answer(question []byte) ([]byte, error) {
 	return m.Pack()
 }
 
-// serveZone makes the resolver of this process use a DNS server of the test.
+// serveZone makes the resolver of this process ask a zone of the test. So the test must not be parallel.
 func serveZone(t *testing.T) *zone {
 	z := &zone{records: map[string][]*net.SRV{}}
-	socket, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var serving sync.WaitGroup
-	serving.Go(func() {
-		question := make([]byte, 4096)
-		for {
-			n, from, err := socket.ReadFrom(question)
-			if err != nil {
-				return
-			}
-			if answer, err := z.answer(question[:n]); err == nil {
-				_, _ = socket.WriteTo(answer, from) // If an answer is lost, the client asks again.
-			}
-		}
-	})
 	usual := net.DefaultResolver
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
-		// A net.Dialer would read net.DefaultResolver, and a look-up may outlive the test that restores it.
-		return net.DialUDP("udp", nil, socket.LocalAddr().(*net.UDPAddr))
+		client, server := net.Pipe()
+		go z.serve(server)
+		return client, nil
 	}}
-	t.Cleanup(func() {
-		net.DefaultResolver = usual
-		socket.Close()
-		serving.Wait()
-	})
+	t.Cleanup(func() { net.DefaultResolver = usual })
 	return z
+}
+
+// serve answers one request. As over TCP, each message has its length before it.
+func (z *zone) serve(conn net.Conn) {
+	defer conn.Close()
+	request := make([]byte, 4096)
+	n, err := conn.Read(request)
+	if err != nil {
+		return
+	}
+	if answer, err := z.answer(request[2:n]); err == nil {
+		_, _ = conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(answer))), answer...)) // The client may have gone.
+	}
 }
 
 // Members find each other by the SRV records of a domain, and wait until the records include them.
 func TestDiscoverByDNS(t *testing.T) {
-	z := serveZone(t)
-	record := func(s *seeker, host string) *net.SRV {
-		_, port, _ := net.SplitHostPort(s.peer)
-		n, _ := strconv.ParseUint(port, 10, 16)
-		return &net.SRV{Target: host + ".", Port: uint16(n)}
-	}
-	first, second := seek(t, "n1", "n1.example.test"), seek(t, "n2", "127.0.0.1") // Its record has a name.
-	one, two := record(first, "n1.example.test"), record(second, "n2.example.test")
-	flags := []string{"discovery-srv=example.test", "discovery-srv-name=blue"}
-	first.start(t, flags...)
-	first.log.wait("_etcd-server-blue._tcp.example.test")
-	z.set("_etcd-server-blue._tcp.example.test.", two, one)
-	second.start(t, flags...)
-	<-first.ready
-	<-second.ready
-	if got, want := membersAt(t, second.client), []string{"n1 http://n1.example.test:" + port(one), "n2 http://n2.example.test:" + port(two)}; !slices.Equal(got, want) {
-		t.Errorf("the members are %q, want %q", got, want)
-	}
-	// A member with data does not ask DNS.
-	z.set("_etcd-server-blue._tcp.example.test.")
-	if err := first.stop(); err != nil {
-		t.Error(err)
-	}
-	first.start(t, flags...)
-	<-first.ready
+	simulate(t, func(t *testing.T) {
+		z := serveZone(t)
+		record := func(s *seeker, host string) *net.SRV {
+			_, port, _ := net.SplitHostPort(s.peer)
+			n, _ := strconv.ParseUint(port, 10, 16)
+			return &net.SRV{Target: host + ".", Port: uint16(n)}
+		}
+		first, second := seek(t, "n1", "n1.example.test"), seek(t, "n2", "127.0.0.1") // Its record has a name.
+		one, two := record(first, "n1.example.test"), record(second, "n2.example.test")
+		flags := []string{"discovery-srv=example.test", "discovery-srv-name=blue"}
+		first.start(t, flags...)
+		first.log.wait(t, "_etcd-server-blue._tcp.example.test")
+		z.set("_etcd-server-blue._tcp.example.test.", two, one)
+		second.start(t, flags...)
+		await(t, first.ready)
+		await(t, second.ready)
+		if got, want := membersAt(t, second.client), []string{"n1 http://n1.example.test:" + port(one), "n2 http://n2.example.test:" + port(two)}; !slices.Equal(got, want) {
+			t.Errorf("the members are %q, want %q", got, want)
+		}
+		// A member with data does not ask DNS.
+		z.set("_etcd-server-blue._tcp.example.test.")
+		if err := first.stop(); err != nil {
+			t.Error(err)
+		}
+		first.start(t, flags...)
+		await(t, first.ready)
+	})
 }
 
 func port(r *net.SRV) string { return strconv.Itoa(int(r.Port)) }

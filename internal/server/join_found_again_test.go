@@ -28,7 +28,7 @@ func (r *restoredMembers) foundedBefore() (earlier cluster.Identity) {
 		r.t.Fatal(err)
 	}
 	r.members[2].start(r.t, r.founds)
-	r.members[2].log.wait("this member starts")
+	r.members[2].log.wait(r.t, "this member starts")
 	return earlier
 }
 
@@ -48,61 +48,67 @@ func (r *restoredMembers) together() {
 // never served. They found one again.
 func TestFoundersLoseTheirDisks(t *testing.T) {
 	t.Parallel()
-	r := newRestoredMembers(t)
-	earlier := r.foundedBefore()
-	r.members[0].start(t, r.founds)
-	r.members[1].start(t, r.founds)
-	r.together()
-	d, _ := foundingOf(t, r.members[2], r.founds)
-	if now := begun(t, d.Path); now.ClusterID == earlier.ClusterID || now.Directory == earlier.Directory {
-		t.Errorf("the third member still has cluster %x and directory %x", now.ClusterID, now.Directory)
-	}
+	simulate(t, func(t *testing.T) {
+		r := newRestoredMembers(t)
+		earlier := r.foundedBefore()
+		r.members[0].start(t, r.founds)
+		r.members[1].start(t, r.founds)
+		r.together()
+		d, _ := foundingOf(t, r.members[2], r.founds)
+		if now := begun(t, d.Path); now.ClusterID == earlier.ClusterID || now.Directory == earlier.Directory {
+			t.Errorf("the third member still has cluster %x and directory %x", now.ClusterID, now.Directory)
+		}
+	})
 }
 
 // TestFoundAgainAfterRestart: the same happens after a restart if the founders are not in the flags, but in DNS.
 // Members with data do not look there.
 func TestFoundAgainAfterRestart(t *testing.T) {
-	z, r := serveZone(t), &restoredMembers{t: t}
-	var list []string
-	var records []*net.SRV
-	for i, name := range []string{"n1", "n2", "n3"} {
-		host := name + ".example.test"
-		r.members[i] = seek(t, name, host)
-		_, port, _ := net.SplitHostPort(r.members[i].peer)
-		number, _ := strconv.ParseUint(port, 10, 16)
-		list = append(list, name+"=http://"+net.JoinHostPort(host, port))
-		records = append(records, &net.SRV{Target: host + ".", Port: uint16(number)})
-	}
-	z.set("_etcd-server._tcp.example.test.", records...)
-	r.founds = "initial-cluster=" + strings.Join(list, ",")
-	r.foundedBefore()
-	if err := r.members[2].stop(); err != nil {
-		t.Fatal(err)
-	}
-	for _, i := range []int{2, 0, 1} {
-		r.members[i].start(t, "discovery-srv=example.test")
-	}
-	r.together()
+	simulate(t, func(t *testing.T) {
+		z, r := serveZone(t), &restoredMembers{t: t}
+		var list []string
+		var records []*net.SRV
+		for i, name := range []string{"n1", "n2", "n3"} {
+			host := name + ".example.test"
+			r.members[i] = seek(t, name, host)
+			_, port, _ := net.SplitHostPort(r.members[i].peer)
+			number, _ := strconv.ParseUint(port, 10, 16)
+			list = append(list, name+"=http://"+net.JoinHostPort(host, port))
+			records = append(records, &net.SRV{Target: host + ".", Port: uint16(number)})
+		}
+		z.set("_etcd-server._tcp.example.test.", records...)
+		r.founds = "initial-cluster=" + strings.Join(list, ",")
+		r.foundedBefore()
+		if err := r.members[2].stop(); err != nil {
+			t.Fatal(err)
+		}
+		for _, i := range []int{2, 0, 1} {
+			r.members[i].start(t, "discovery-srv=example.test")
+		}
+		r.together()
+	})
 }
 
 // TestFoundAgainWithOtherFlags: a member with other flags than at its first start could found a cluster alone. So it
 // only says what to do.
 func TestFoundAgainWithOtherFlags(t *testing.T) {
 	t.Parallel()
-	r := newRestoredMembers(t)
-	r.foundedBefore()
-	if err := r.members[2].stop(); err != nil {
-		t.Fatal(err)
-	}
-	r.members[2].start(t)
-	r.members[0].start(t, r.founds)
-	r.members[1].start(t, r.founds)
-	r.members[2].log.wait("start it with a new --data-dir")
-	if err := r.members[2].stop(); err != nil {
-		t.Fatal(err)
-	}
-	r.members[2].start(t, r.founds, "data-dir="+t.TempDir())
-	r.together()
+	simulate(t, func(t *testing.T) {
+		r := newRestoredMembers(t)
+		r.foundedBefore()
+		if err := r.members[2].stop(); err != nil {
+			t.Fatal(err)
+		}
+		r.members[2].start(t)
+		r.members[0].start(t, r.founds)
+		r.members[1].start(t, r.founds)
+		r.members[2].log.wait(t, "start it with a new --data-dir")
+		if err := r.members[2].stop(); err != nil {
+			t.Fatal(err)
+		}
+		r.members[2].start(t, r.founds, "data-dir="+t.TempDir())
+		r.together()
+	})
 }
 
 // TestCanFoundAgain: a member gives up its directory only if its next start founds a cluster with the same founders.

@@ -22,11 +22,11 @@ const checkTimeout = time.Second
 // ports for ZooKeeper clients. Kubernetes starts the second pod of an ordered StatefulSet only when the first one
 // answers, and so does Docker Compose with depends_on. A port that cannot be opened is left out: the start reports it
 // later.
-func answerChecks(cfg *config.Config) (stop func()) {
+func answerChecks(n Network, cfg *config.Config) (stop func()) {
 	var ports []net.Listener
 	checks := newGroup(func(error) {})
 	serve := func(address string, answer func(net.Conn) string) {
-		l, err := net.Listen("tcp", address)
+		l, err := n.listen(address)
 		if err != nil {
 			return
 		}

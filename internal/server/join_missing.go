@@ -168,7 +168,7 @@ func (a *missingFounders) takeBootstrap(folder string) bool {
 
 // update writes the names of missing founders to missingFile, for Bootstrap. It also makes the data directory, so that
 // it belongs to the user of the server and not to the user of the command.
-func (a *missingFounders) update(cfg *config.Config, folder string, missing []string) error {
+func (a *missingFounders) update(n Network, cfg *config.Config, folder string, missing []string) error {
 	names := strings.Join(missing, ",")
 	if names == a.names {
 		return nil
@@ -179,7 +179,7 @@ func (a *missingFounders) update(cfg *config.Config, folder string, missing []st
 		return os.Remove(name)
 	}
 	if a.stopChecks == nil {
-		a.stopChecks = answerChecks(cfg)
+		a.stopChecks = answerChecks(n, cfg)
 	}
 	if err := vfs.MakeFolder(vfs.OS(), filepath.Clean(folder)); err != nil {
 		return fmt.Errorf("make data directory: %w", err)

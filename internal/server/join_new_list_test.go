@@ -50,156 +50,49 @@ func (s *zooServer) configure(t *testing.T, number int, servers string) config.C
 // list, the others join it, and it has its own number. The third one has data too: it keeps them and does not start.
 func TestServersThatWereAlone(t *testing.T) {
 	t.Parallel()
-	r := &restoredMembers{t: t}
-	var all [3]zooServer
-	list := ""
-	for i := range all {
-		all[i] = zooServer{seeker: seek(t, "", "127.0.0.1"), dir: t.TempDir(), zooKeeper: freeAddress(t)}
-		r.members[i] = all[i].seeker
-		list += fmt.Sprintf("server.%d=%s:1\n", i+1, all[i].peer)
-		all[i].startZoo(t, i+1, "")
-		r.serve(i + 1)
-	}
-	r.put(2, "a")
-	r.put(3, "b")
-	for i := range all {
-		if err := all[i].stop(); err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		r := &restoredMembers{t: t}
+		var all [3]zooServer
+		list := ""
+		for i := range all {
+			all[i] = zooServer{seeker: seek(t, "", "127.0.0.1"), dir: t.TempDir(), zooKeeper: freeAddress(t)}
+			r.members[i] = all[i].seeker
+			list += fmt.Sprintf("server.%d=%s:1\n", i+1, all[i].peer)
+			all[i].startZoo(t, i+1, "")
+			r.serve(i + 1)
 		}
-	}
-	all[1].startZoo(t, 2, list)
-	r.serve(2)
-	all[0].startZoo(t, 1, list)
-	r.serve(1)
-	if !r.has(1, "a") || !r.has(2, "a") {
-		t.Error("the ensemble lacks the data of the second server")
-	}
-	if got := membersAt(t, all[1].client); !strings.Contains(strings.Join(got, " "), "server.2 http://"+all[1].peer) {
-		t.Errorf("its members are %q", got)
-	}
-	all[2].startZoo(t, 3, list)
-	if err := <-all[2].ended; err == nil || !strings.Contains(err.Error(), "Keep both") {
-		t.Errorf("a server with other data: %v", err)
-	}
-	if m, err := readMember(filepath.Join(all[2].dir, "okapi")); err != nil || !strings.Contains(describe(m.View()), "1 keys") {
-		t.Errorf("its data cannot be read: %v", err)
-	}
+		r.put(2, "a")
+		r.put(3, "b")
+		for i := range all {
+			if err := all[i].stop(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		all[1].startZoo(t, 2, list)
+		r.serve(2)
+		all[0].startZoo(t, 1, list)
+		r.serve(1)
+		if !r.has(1, "a") || !r.has(2, "a") {
+			t.Error("the ensemble lacks the data of the second server")
+		}
+		if got := membersAt(t, all[1].client); !strings.Contains(strings.Join(got, " "), "server.2 http://"+all[1].peer) {
+			t.Errorf("its members are %q", got)
+		}
+		all[2].startZoo(t, 3, list)
+		if err := await(t, all[2].ended); err == nil || !strings.Contains(err.Error(), "Keep both") {
+			t.Errorf("a server with other data: %v", err)
+		}
+		if m, err := readMember(filepath.Join(all[2].dir, "okapi")); err != nil || !strings.Contains(describe(m.View()), "1 keys") {
+			t.Errorf("its data cannot be read: %v", err)
+		}
+	})
 }
 
 // TestOtherDataAtTheSameMoment: two servers with different data get a list of both, and start at the same moment. So
 // neither can ask the other one before it opens its ports. They do not both serve.
 func TestOtherDataAtTheSameMoment(t *testing.T) {
 	t.Parallel()
-	r := &restoredMembers{t: t}
-	var all [2]zooServer
-	list := ""
-	for i := range all {
-		all[i] = zooServer{seeker: seek(t, "", "127.0.0.1"), dir: t.TempDir(), zooKeeper: freeAddress(t)}
-		r.members[i] = all[i].seeker
-		list += fmt.Sprintf("server.%d=%s:1\n", i+1, all[i].peer)
-		all[i].startZoo(t, i+1, "")
-		r.serve(i + 1)
-		r.put(i+1, fmt.Sprint(i))
-		if err := all[i].stop(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	var members [2]*member
-	for i := range all {
-		cfg := all[i].configure(t, i+1, list)
-		for err := errRenumbered; errors.Is(err, errRenumbered); {
-			m := &member{cfg: cfg, log: slog.New(slog.DiscardHandler), clock: clock.Real{}, directory: cluster.Directory{FS: disks{vfs.OS()}, Path: config.DataFolder(&cfg)}, started: time.Now()}
-			if err = errors.Join(m.prepareDirectory(), m.findIdentity(t.Context())); err != nil && !errors.Is(err, errRenumbered) {
-				t.Fatal(err)
-			}
-			if members[i] = m; err != nil {
-				m.close()
-			}
-		}
-	}
-	for _, m := range members {
-		defer m.close()
-		if err := start(t.Context(), m.directory.Path, m.makeBudget, m.listen, m.openDisk, m.count, m.build); err != nil {
-			t.Fatal(err)
-		}
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	for i, m := range members {
-		ready, ended := make(greeting, 1), make(chan error, 1)
-		all[i].ready, all[i].ended, m.out = ready, ended, ready
-		go func() { ended <- m.run(ctx) }()
-	}
-	serving := 0
-	for i := range all {
-		select {
-		case <-all[i].ready:
-			serving++
-			defer func() { stop(); <-all[i].ended }()
-		case err := <-all[i].ended:
-			if err == nil || !strings.Contains(err.Error(), "Keep both") {
-				t.Errorf("a server with other data: %v", err)
-			}
-		}
-	}
-	if serving == len(all) {
-		t.Error("both serve, each with its own data")
-	}
-}
-
-// TestOtherDataWhileMostWereDown: a server with data gets the list while the others are down, so it serves alone. The
-// others are an ensemble with other data. When they are back, the server ends, and does not start beside them.
-func TestOtherDataWhileMostWereDown(t *testing.T) {
-	t.Parallel()
-	r := &restoredMembers{t: t}
-	var all [3]zooServer
-	list := ""
-	for i := range all {
-		all[i] = zooServer{seeker: seek(t, "", "127.0.0.1"), dir: t.TempDir(), zooKeeper: freeAddress(t)}
-		r.members[i] = all[i].seeker
-		list += fmt.Sprintf("server.%d=%s:1\n", i+1, all[i].peer)
-	}
-	for _, number := range []int{1, 2} {
-		all[number-1].startZoo(t, number, "")
-		r.serve(number)
-		r.put(number, fmt.Sprint(number))
-		if err := all[number-1].stop(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	startMost := func() {
-		for _, number := range []int{1, 3} {
-			all[number-1].startZoo(t, number, list)
-		}
-		r.serve(1)
-		r.serve(3)
-	}
-	startMost()
-	all[0].log.wait("a member votes now") // server.3, which may not have published its name yet
-	for _, number := range []int{1, 3} {
-		if err := all[number-1].stop(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	all[1].startZoo(t, 2, list)
-	r.serve(2)
-	startMost()
-	for range 2 {
-		if err := <-all[1].ended; err == nil || !strings.Contains(err.Error(), "Keep both") {
-			t.Errorf("the server with other data: %v", err)
-		}
-		all[1].startZoo(t, 2, list)
-	}
-	if !r.has(1, "1") || r.has(3, "2") {
-		t.Error("the ensemble has not kept its data")
-	}
-}
-
-// TestImportedServerGetsOthers: a server was alone with the data of a backup. With a list, it has its number there, and
-// the others join it.
-func TestImportedServerGetsOthers(t *testing.T) {
-	t.Parallel()
-	for _, number := range []int{1, 2} {
+	simulate(t, func(t *testing.T) {
 		r := &restoredMembers{t: t}
 		var all [2]zooServer
 		list := ""
@@ -207,23 +100,138 @@ func TestImportedServerGetsOthers(t *testing.T) {
 			all[i] = zooServer{seeker: seek(t, "", "127.0.0.1"), dir: t.TempDir(), zooKeeper: freeAddress(t)}
 			r.members[i] = all[i].seeker
 			list += fmt.Sprintf("server.%d=%s:1\n", i+1, all[i].peer)
+			all[i].startZoo(t, i+1, "")
+			r.serve(i + 1)
+			r.put(i+1, fmt.Sprint(i))
+			if err := all[i].stop(); err != nil {
+				t.Fatal(err)
+			}
 		}
-		first := &all[number-1]
-		if err := Restore(first.configure(t, number, ""), config.Backup{Path: snapshotOf(t, "a")}, io.Discard); err != nil {
-			t.Fatal(err)
+		var members [2]*member
+		for i := range all {
+			cfg := all[i].configure(t, i+1, list)
+			for err := errRenumbered; errors.Is(err, errRenumbered); {
+				m := &member{cfg: cfg, network: networkOf(t), log: slog.New(slog.DiscardHandler), clock: clock.Real{}, directory: cluster.Directory{FS: disks{vfs.OS()}, Path: config.DataFolder(&cfg)}, started: time.Now()}
+				if err = errors.Join(m.prepareDirectory(), m.findIdentity(t.Context())); err != nil && !errors.Is(err, errRenumbered) {
+					t.Fatal(err)
+				}
+				if members[i] = m; err != nil {
+					m.close()
+				}
+			}
 		}
-		first.startZoo(t, number, "")
-		r.serve(number)
-		first.log.wait("feature level raised")
-		if err := first.stop(); err != nil {
-			t.Fatal(err)
+		for _, m := range members {
+			defer m.close()
+			if err := start(t.Context(), m.directory.Path, m.makeBudget, m.listen, m.openDisk, m.count, m.build); err != nil {
+				t.Fatal(err)
+			}
 		}
-		first.startZoo(t, number, list)
-		r.serve(number)
-		all[2-number].startZoo(t, 3-number, list)
-		r.serve(3 - number)
-		if !r.has(3-number, "a") {
-			t.Errorf("server %d lacks the data", 3-number)
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		for i, m := range members {
+			ready, ended := make(greeting, 1), make(chan error, 1)
+			all[i].ready, all[i].ended, m.out = ready, ended, ready
+			go func() { ended <- m.run(ctx) }()
 		}
-	}
+		serving := 0
+		for i := range all {
+			select {
+			case <-all[i].ready:
+				serving++
+				defer func() { stop(); <-all[i].ended }()
+			case err := <-all[i].ended:
+				if err == nil || !strings.Contains(err.Error(), "Keep both") {
+					t.Errorf("a server with other data: %v", err)
+				}
+			}
+		}
+		if serving == len(all) {
+			t.Error("both serve, each with its own data")
+		}
+	})
+}
+
+// TestOtherDataWhileMostWereDown: a server with data gets the list while the others are down, so it serves alone. The
+// others are an ensemble with other data. When they are back, the server ends, and does not start beside them.
+func TestOtherDataWhileMostWereDown(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		r := &restoredMembers{t: t}
+		var all [3]zooServer
+		list := ""
+		for i := range all {
+			all[i] = zooServer{seeker: seek(t, "", "127.0.0.1"), dir: t.TempDir(), zooKeeper: freeAddress(t)}
+			r.members[i] = all[i].seeker
+			list += fmt.Sprintf("server.%d=%s:1\n", i+1, all[i].peer)
+		}
+		for _, number := range []int{1, 2} {
+			all[number-1].startZoo(t, number, "")
+			r.serve(number)
+			r.put(number, fmt.Sprint(number))
+			if err := all[number-1].stop(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		startMost := func() {
+			for _, number := range []int{1, 3} {
+				all[number-1].startZoo(t, number, list)
+			}
+			r.serve(1)
+			r.serve(3)
+		}
+		startMost()
+		all[0].log.wait(t, "a member votes now") // server.3, which may not have published its name yet
+		for _, number := range []int{1, 3} {
+			if err := all[number-1].stop(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		all[1].startZoo(t, 2, list)
+		r.serve(2)
+		startMost()
+		for range 2 {
+			if err := await(t, all[1].ended); err == nil || !strings.Contains(err.Error(), "Keep both") {
+				t.Errorf("the server with other data: %v", err)
+			}
+			all[1].startZoo(t, 2, list)
+		}
+		if !r.has(1, "1") || r.has(3, "2") {
+			t.Error("the ensemble has not kept its data")
+		}
+	})
+}
+
+// TestImportedServerGetsOthers: a server was alone with the data of a backup. With a list, it has its number there, and
+// the others join it.
+func TestImportedServerGetsOthers(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		for _, number := range []int{1, 2} {
+			r := &restoredMembers{t: t}
+			var all [2]zooServer
+			list := ""
+			for i := range all {
+				all[i] = zooServer{seeker: seek(t, "", "127.0.0.1"), dir: t.TempDir(), zooKeeper: freeAddress(t)}
+				r.members[i] = all[i].seeker
+				list += fmt.Sprintf("server.%d=%s:1\n", i+1, all[i].peer)
+			}
+			first := &all[number-1]
+			if err := Restore(first.configure(t, number, ""), config.Backup{Path: snapshotOf(t, "a")}, io.Discard); err != nil {
+				t.Fatal(err)
+			}
+			first.startZoo(t, number, "")
+			r.serve(number)
+			awaitNewestLevel(t, first.client)
+			if err := first.stop(); err != nil {
+				t.Fatal(err)
+			}
+			first.startZoo(t, number, list)
+			r.serve(number)
+			all[2-number].startZoo(t, 3-number, list)
+			r.serve(3 - number)
+			if !r.has(3-number, "a") {
+				t.Errorf("server %d lacks the data", 3-number)
+			}
+		}
+	})
 }

@@ -44,7 +44,7 @@ func (m *member) foundRestored(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	j := joiner{cfg: m.cfg, tls: m.tls, log: m.log, restored: true, imported: m.importedData(), directoryID: m.identity.Directory, founder: newFounder(m.directory, m.log)}
+	j := joiner{cfg: m.cfg, network: m.network, tls: m.tls, log: m.log, restored: true, imported: m.importedData(), directoryID: m.identity.Directory, founder: newFounder(m.directory, m.log)}
 	j.founder.lock = m.lock
 	j.founding = cluster.Founding{ClusterID: m.identity.ClusterID, Members: slices.Clone(members.Members)}
 	if err := j.founder.load(j.founding.ClusterID, m.identity.MemberID, m.identity.Directory); err != nil {

@@ -44,7 +44,7 @@ func TestServersWithDifferentImports(t *testing.T) {
 		s.run(t, cfg)
 	}
 	for i := range all[:2] {
-		all[i].log.wait("the servers have different data")
+		all[i].log.wait(t, "the servers have different data")
 		log := all[i].log.String()
 		for _, want := range []string{`data="server.1: zxid 0x34, server.2: zxid 0x19"`, "missing=server.3", fmt.Sprintf("folders=%q", all[i].dir+"/okapi, "+all[i].dir+"/version-2")} {
 			if !strings.Contains(log, want) {

@@ -11,14 +11,13 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/transport"
 	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // restoredMembers are three members that each have an address, and begin with the same backup.
@@ -59,8 +58,8 @@ func (r *restoredMembers) serve(number int) {
 	case <-m.ready:
 	case err := <-m.ended:
 		r.t.Fatalf("member %d ends: %v", number, err)
-	case <-time.After(time.Minute):
-		r.t.Fatalf("member %d does not serve after a minute: %s", number, m.log)
+	case <-time.After(waittest.Deadline):
+		r.t.Fatalf("member %d does not serve: %s", number, m.log)
 	}
 }
 
@@ -83,10 +82,7 @@ func (r *restoredMembers) put(number int, key string) {
 
 func (r *restoredMembers) keys(number int) pb.KVClient {
 	r.t.Helper()
-	conn, err := grpc.NewClient(r.members[number-1].client, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	conn := dialEtcd(r.t, r.members[number-1].client)
 	r.t.Cleanup(func() { conn.Close() })
 	return pb.NewKVClient(conn)
 }
@@ -96,50 +92,54 @@ func (r *restoredMembers) keys(number int) pb.KVClient {
 // data.
 func TestRestoreTwice(t *testing.T) {
 	t.Parallel()
-	r := newRestoredMembers(t)
-	first, third := r.restore(1), r.restore(3)
-	r.members[0].start(t, first, r.founds, "initial-cluster-wait=1ms")
-	r.members[2].start(t, third, r.founds, "initial-cluster-wait=1ms")
-	r.serve(1)
-	r.serve(3)
-	r.put(1, "b")
-	if err := r.members[0].stop(); err != nil {
-		t.Fatal(err)
-	}
-	if err := r.members[2].stop(); err != nil {
-		t.Fatal(err)
-	}
-	again, second := r.restore(1), r.restore(2)
-	r.members[0].start(t, again, r.founds, "initial-cluster-wait=1ms")
-	r.members[1].start(t, second, r.founds, "initial-cluster-wait=1ms")
-	r.serve(1)
-	r.serve(2)
-	r.put(2, "c")
-	r.members[2].start(t, third, r.founds)
-	r.members[2].log.wait("do not belong together")
-	for _, number := range []int{1, 2} {
-		if !r.has(number, "a") || r.has(number, "b") || !r.has(number, "c") {
-			t.Errorf("member %d has not exactly the data of the second restore", number)
+	simulate(t, func(t *testing.T) {
+		r := newRestoredMembers(t)
+		first, third := r.restore(1), r.restore(3)
+		r.members[0].start(t, first, r.founds, "initial-cluster-wait=1ms")
+		r.members[2].start(t, third, r.founds, "initial-cluster-wait=1ms")
+		r.serve(1)
+		r.serve(3)
+		r.put(1, "b")
+		if err := r.members[0].stop(); err != nil {
+			t.Fatal(err)
 		}
-	}
+		if err := r.members[2].stop(); err != nil {
+			t.Fatal(err)
+		}
+		again, second := r.restore(1), r.restore(2)
+		r.members[0].start(t, again, r.founds, "initial-cluster-wait=1ms")
+		r.members[1].start(t, second, r.founds, "initial-cluster-wait=1ms")
+		r.serve(1)
+		r.serve(2)
+		r.put(2, "c")
+		r.members[2].start(t, third, r.founds)
+		r.members[2].log.wait(t, "do not belong together")
+		for _, number := range []int{1, 2} {
+			if !r.has(number, "a") || r.has(number, "b") || !r.has(number, "c") {
+				t.Errorf("member %d has not exactly the data of the second restore", number)
+			}
+		}
+	})
 }
 
 // TestRestoredMemberComesLate starts the third of three restored members when the others serve. It joins them, and
 // needs no wait.
 func TestRestoredMemberComesLate(t *testing.T) {
 	t.Parallel()
-	r := newRestoredMembers(t)
-	for number := 1; number <= 2; number++ {
-		r.members[number-1].start(t, r.restore(number), r.founds, "initial-cluster-wait=1ms")
-	}
-	r.serve(1)
-	r.serve(2)
-	r.put(1, "b")
-	r.members[2].start(t, r.restore(3), r.founds, "initial-cluster-wait=1h")
-	r.serve(3)
-	if !r.has(3, "a") || !r.has(3, "b") {
-		t.Error("the third member lacks data")
-	}
+	simulate(t, func(t *testing.T) {
+		r := newRestoredMembers(t)
+		for number := 1; number <= 2; number++ {
+			r.members[number-1].start(t, r.restore(number), r.founds, "initial-cluster-wait=1ms")
+		}
+		r.serve(1)
+		r.serve(2)
+		r.put(1, "b")
+		r.members[2].start(t, r.restore(3), r.founds, "initial-cluster-wait=1h")
+		r.serve(3)
+		if !r.has(3, "a") || !r.has(3, "b") {
+			t.Error("the third member lacks data")
+		}
+	})
 }
 
 // TestRestoredAgainWhileFounding starts three restored members, of which the second has begun a cluster with the first
@@ -147,75 +147,81 @@ func TestRestoredMemberComesLate(t *testing.T) {
 // first and the third one found a cluster without the second.
 func TestRestoredAgainWhileFounding(t *testing.T) {
 	t.Parallel()
-	r := newRestoredMembers(t)
-	var dirs [3]string
-	var all [3]cluster.Acceptor
-	for i := range dirs {
-		dirs[i] = r.restore(i + 1)
-		id := begun(t, strings.TrimPrefix(dirs[i], "data-dir="))
-		all[i] = id.RestoredAcceptor()
-	}
-	lost := cluster.FounderDirectory{Member: all[0].Self.Member, Directory: 5}
-	value := cluster.FoundingValue{Cluster: 4, Founders: []cluster.FounderDirectory{lost, all[1].Self}}
-	for i := range all {
-		all[i].Promised, all[i].Accepted, all[i].Value = cluster.Ballot{Round: 1, Member: 1}, cluster.Ballot{Round: 1, Member: 1}, value
-		all[i].Agreed = i == 1
-		d := cluster.Directory{FS: vfs.OS(), Path: strings.TrimPrefix(dirs[i], "data-dir=")}
-		if err := d.SaveAcceptor(all[i]); err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		r := newRestoredMembers(t)
+		var dirs [3]string
+		var all [3]cluster.Acceptor
+		for i := range dirs {
+			dirs[i] = r.restore(i + 1)
+			id := begun(t, strings.TrimPrefix(dirs[i], "data-dir="))
+			all[i] = id.RestoredAcceptor()
 		}
-		r.members[i].start(t, dirs[i], r.founds)
-	}
-	r.serve(1)
-	r.serve(3)
-	r.members[1].log.wait("do not belong together")
+		lost := cluster.FounderDirectory{Member: all[0].Self.Member, Directory: 5}
+		value := cluster.FoundingValue{Cluster: 4, Founders: []cluster.FounderDirectory{lost, all[1].Self}}
+		for i := range all {
+			all[i].Promised, all[i].Accepted, all[i].Value = cluster.Ballot{Round: 1, Member: 1}, cluster.Ballot{Round: 1, Member: 1}, value
+			all[i].Agreed = i == 1
+			d := cluster.Directory{FS: vfs.OS(), Path: strings.TrimPrefix(dirs[i], "data-dir=")}
+			if err := d.SaveAcceptor(all[i]); err != nil {
+				t.Fatal(err)
+			}
+			r.members[i].start(t, dirs[i], r.founds)
+		}
+		r.serve(1)
+		r.serve(3)
+		r.members[1].log.wait(t, "do not belong together")
+	})
 }
 
 // TestRestoredFromAnotherFile: a member with other data than the cluster waits, says so, and keeps its data.
 func TestRestoredFromAnotherFile(t *testing.T) {
 	t.Parallel()
-	r := newRestoredMembers(t)
-	for number := 1; number <= 2; number++ {
-		r.members[number-1].start(t, r.restore(number), r.founds, "initial-cluster-wait=1ms")
-	}
-	r.serve(1)
-	r.from.Path = snapshotOf(t, "other")
-	dir := r.restore(3)
-	r.members[2].start(t, dir, r.founds)
-	r.members[2].log.wait("start this member with a new --data-dir")
-	if err := r.members[2].stop(); !errors.Is(err, context.Canceled) {
-		t.Errorf("told to stop while it waits, it ended with %v", err)
-	}
-	if m, err := readMember(strings.TrimPrefix(dir, "data-dir=")); err != nil || state.Count(m.View()).Keys != 1 {
-		t.Errorf("its data cannot be read: %v", err)
-	}
+	simulate(t, func(t *testing.T) {
+		r := newRestoredMembers(t)
+		for number := 1; number <= 2; number++ {
+			r.members[number-1].start(t, r.restore(number), r.founds, "initial-cluster-wait=1ms")
+		}
+		r.serve(1)
+		r.from.Path = snapshotOf(t, "other")
+		dir := r.restore(3)
+		r.members[2].start(t, dir, r.founds)
+		r.members[2].log.wait(t, "start this member with a new --data-dir")
+		if err := r.members[2].stop(); !errors.Is(err, context.Canceled) {
+			t.Errorf("told to stop while it waits, it ended with %v", err)
+		}
+		if m, err := readMember(strings.TrimPrefix(dir, "data-dir=")); err != nil || state.Count(m.View()).Keys != 1 {
+			t.Errorf("its data cannot be read: %v", err)
+		}
+	})
 }
 
 // TestRestoredByEarlierRelease starts members whose data a release without the agreement has restored. They begin at
 // once, with the id of the flags and the data. A member that this release has restored begins with the same id.
 func TestRestoredByEarlierRelease(t *testing.T) {
 	t.Parallel()
-	r := newRestoredMembers(t)
-	var derived uint64
-	for number := 1; number <= 3; number++ {
-		dir := r.restore(number)
-		folder := strings.TrimPrefix(dir, "data-dir=")
-		derived = begun(t, folder).ClusterID
-		if number < 3 {
-			if err := os.Remove(filepath.Join(folder, "okapi.founders")); err != nil {
-				t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		r := newRestoredMembers(t)
+		var derived uint64
+		for number := 1; number <= 3; number++ {
+			dir := r.restore(number)
+			folder := strings.TrimPrefix(dir, "data-dir=")
+			derived = begun(t, folder).ClusterID
+			if number < 3 {
+				if err := os.Remove(filepath.Join(folder, "okapi.founders")); err != nil {
+					t.Fatal(err)
+				}
 			}
+			r.members[number-1].start(t, dir, r.founds, "initial-cluster-wait=1h")
+			defer func() {
+				if now := begun(t, folder).ClusterID; now != derived {
+					t.Errorf("member %d is in cluster %x, want %x", number, now, derived)
+				}
+			}()
 		}
-		r.members[number-1].start(t, dir, r.founds, "initial-cluster-wait=1h")
-		defer func() {
-			if now := begun(t, folder).ClusterID; now != derived {
-				t.Errorf("member %d is in cluster %x, want %x", number, now, derived)
-			}
-		}()
-	}
-	for number := 1; number <= 3; number++ {
-		r.serve(number)
-	}
+		for number := 1; number <= 3; number++ {
+			r.serve(number)
+		}
+	})
 }
 
 // TestCompareRestored: a member with restored data ignores members with other data.

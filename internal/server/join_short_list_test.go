@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // ensembleOf starts servers of a zoo.cfg that list each other, and waits until they know each other's addresses. lines
@@ -29,9 +31,9 @@ func ensembleOf(t *testing.T, r *restoredMembers) (all [3]zooServer, lines [3]st
 	for i := range all {
 		r.serve(i + 1)
 	}
-	for !slices.Equal(membersAt(t, all[0].client), want) {
-		time.Sleep(pollInterval)
-	}
+	waittest.Eventually(t, "the servers know each other", func() string {
+		return cmp.Diff(want, membersAt(t, all[0].client))
+	})
 	return all, lines
 }
 
@@ -39,38 +41,40 @@ func ensembleOf(t *testing.T, r *restoredMembers) (all [3]zooServer, lines [3]st
 // others. They serve, and no server has left the ensemble. A server that is removed then waits to be added again.
 func TestFilesThatNameNoOtherServer(t *testing.T) {
 	t.Parallel()
-	r := &restoredMembers{t: t}
-	all, lines := ensembleOf(t, r)
-	r.put(1, "a")
-	members := membersAt(t, all[0].client)
-	for i := range all {
-		if err := all[i].stop(); err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		r := &restoredMembers{t: t}
+		all, lines := ensembleOf(t, r)
+		r.put(1, "a")
+		members := membersAt(t, all[0].client)
+		for i := range all {
+			if err := all[i].stop(); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	all[0].startZoo(t, 1, lines[0])
-	all[1].startZoo(t, 2, "") // Its address is in its data alone.
-	r.serve(1)
-	r.serve(2)
-	if !r.has(2, "a") {
-		t.Error("the data are lost")
-	}
-	if got := membersAt(t, all[1].client); !slices.Equal(got, members) {
-		t.Errorf("the members are %q, want %q", got, members)
-	}
-	for i, others := range []string{"server.2,server.3", "server.1,server.3"} {
-		if log := all[i].log.String(); strings.Count(log, "the file of this server names no other server") != 1 || !strings.Contains(log, "others="+others) {
-			t.Errorf("server %d does not say once that it has others: %s", i+1, log)
+		all[0].startZoo(t, 1, lines[0])
+		all[1].startZoo(t, 2, "") // Its address is in its data alone.
+		r.serve(1)
+		r.serve(2)
+		if !r.has(2, "a") {
+			t.Error("the data are lost")
 		}
-	}
-	all[2].startZoo(t, 3, strings.Join(lines[:], ""))
-	r.serve(3)
-	removeByName(t, all[1].client, "server.1")
-	if err := <-all[0].ended; err == nil || !strings.Contains(err.Error(), "this server was removed from the ensemble") {
-		t.Errorf("the removed server ends with %v", err)
-	}
-	all[0].startZoo(t, 1, lines[0])
-	all[0].log.wait("the cluster does not have this server yet")
+		if got := membersAt(t, all[1].client); !slices.Equal(got, members) {
+			t.Errorf("the members are %q, want %q", got, members)
+		}
+		for i, others := range []string{"server.2,server.3", "server.1,server.3"} {
+			if log := all[i].log.String(); strings.Count(log, "the file of this server names no other server") != 1 || !strings.Contains(log, "others="+others) {
+				t.Errorf("server %d does not say once that it has others: %s", i+1, log)
+			}
+		}
+		all[2].startZoo(t, 3, strings.Join(lines[:], ""))
+		r.serve(3)
+		removeByName(t, all[1].client, "server.1")
+		if err := await(t, all[0].ended); err == nil || !strings.Contains(err.Error(), "this server was removed from the ensemble") {
+			t.Errorf("the removed server ends with %v", err)
+		}
+		all[0].startZoo(t, 1, lines[0])
+		all[0].log.wait(t, "the cluster does not have this server yet")
+	})
 }
 
 // TestServerLines: members become lines of a zoo.cfg. A member that is known only by its name has no address yet.

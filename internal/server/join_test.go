@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"slices"
 	"strings"
@@ -17,7 +16,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
@@ -25,6 +23,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/transport"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // What a member without data does depends on who has data.
@@ -120,33 +119,37 @@ func TestJoinDecisionWithAutoJoin(t *testing.T) {
 // an observer gets none.
 func TestAutoJoin(t *testing.T) {
 	t.Parallel()
-	first, peer := freeAddress(t), "http://"+freeAddress(t)
-	flags := []string{"auto-join=true", "name=n1", "data-dir=" + t.TempDir(), "listen-client-urls=http://" + first, "listen-zookeeper=", "listen-peer-urls=" + peer}
-	runMember(t, first, flags, func(conn *grpc.ClientConn) {
-		for _, name := range []string{"n2", "n3"} {
-			address := freeAddress(t)
-			flags := []string{
-				"auto-join=true", "name=" + name, "data-dir=" + t.TempDir(), "listen-client-urls=http://" + address, "listen-zookeeper=", "listen-peer-urls=http://" + freeAddress(t), "initial-cluster=n1=" + peer,
+	simulate(t, func(t *testing.T) {
+		first, peer := freeAddress(t), "http://"+freeAddress(t)
+		flags := []string{"auto-join=true", "name=n1", "data-dir=" + t.TempDir(), "listen-client-urls=http://" + first, "listen-zookeeper=", "listen-peer-urls=" + peer}
+		runMember(t, first, flags, func(conn *grpc.ClientConn) {
+			for _, name := range []string{"n2", "n3"} {
+				address := freeAddress(t)
+				flags := []string{
+					"auto-join=true", "name=" + name, "data-dir=" + t.TempDir(), "listen-client-urls=http://" + address, "listen-zookeeper=", "listen-peer-urls=http://" + freeAddress(t), "initial-cluster=n1=" + peer,
+				}
+				role := state.Member{Role: command.Voter}
+				if name == "n3" {
+					role.Role, flags[6] = command.Observer, "initial-cluster=n1="+peer+",n3="+strings.TrimPrefix(flags[5], "listen-peer-urls=")
+					flags = append(flags, "initial-observers=n3")
+				}
+				ctx, stop := context.WithCancel(t.Context())
+				ended, log := make(chan error, 1), new(lines)
+				cfg := load(t, flags...)
+				go func() {
+					ended <- RunOn(ctx, networkOf(t), cfg, slog.New(slog.NewTextHandler(log, nil)), make(greeting, 1))
+				}()
+				log.wait(t, "this member has caught up and is a full member now\" role="+role.Role.String())
+				if name == "n2" { // Of two voters, both must stay.
+					defer func() { stop(); <-ended }()
+					continue
+				}
+				stop()
+				if err := <-ended; err != nil {
+					t.Errorf("%s: %v", name, err)
+				}
 			}
-			role := state.Member{Role: command.Voter}
-			if name == "n3" {
-				role.Role, flags[6] = command.Observer, "initial-cluster=n1="+peer+",n3="+strings.TrimPrefix(flags[5], "listen-peer-urls=")
-				flags = append(flags, "initial-observers=n3")
-			}
-			ctx, stop := context.WithCancel(t.Context())
-			ended, log := make(chan error, 1), new(lines)
-			cfg := load(t, flags...)
-			go func() { ended <- Run(ctx, cfg, slog.New(slog.NewTextHandler(log, nil)), make(greeting, 1)) }()
-			log.wait("this member has caught up and is a full member now\" role=" + role.Role.String())
-			if name == "n2" { // Of two voters, both must stay.
-				defer func() { stop(); <-ended }()
-				continue
-			}
-			stop()
-			if err := <-ended; err != nil {
-				t.Errorf("%s: %v", name, err)
-			}
-		}
+		})
 	})
 }
 
@@ -191,7 +194,7 @@ func (e *zooServers) run(number, servers int) (log *lines, ready greeting, stop 
 	ended := make(chan struct{})
 	e.parts.Go(func() {
 		defer close(ended)
-		if err := Run(ctx, cfg, slog.New(slog.NewTextHandler(log, nil)), ready); errors.Is(err, replica.ErrRemoved) {
+		if err := RunOn(ctx, networkOf(e.t), cfg, slog.New(slog.NewTextHandler(log, nil)), ready); errors.Is(err, replica.ErrRemoved) {
 			fmt.Fprintln(log, err)
 		} else if err != nil && ctx.Err() == nil {
 			e.t.Errorf("server %d: %v", number, err)
@@ -204,52 +207,52 @@ func (e *zooServers) run(number, servers int) (log *lines, ready greeting, stop 
 // joins later. Another new server waits until the others have it in their files.
 func TestLateServer(t *testing.T) {
 	t.Parallel()
-	e := newZooServers(t, 4)
-	log, first, stop := e.run(1, 3)
-	defer stop()
-	_, second, stop := e.run(2, 3)
-	defer stop()
-	log.wait("missing=server.3")
-	if err := Bootstrap(e.dirs[0]+"/okapi", io.Discard); err != nil {
-		t.Fatal(err)
-	}
-	<-first
-	<-second
-	_, third, stop := e.run(3, 3)
-	defer stop()
-	<-third
-	log, _, stop = e.run(4, 4)
-	defer stop()
-	log.wait("the cluster does not have this server yet")
+	simulate(t, func(t *testing.T) {
+		e := newZooServers(t, 4)
+		log, first, stop := e.run(1, 3)
+		defer stop()
+		_, second, stop := e.run(2, 3)
+		defer stop()
+		log.wait(t, "missing=server.3")
+		if err := Bootstrap(e.dirs[0]+"/okapi", io.Discard); err != nil {
+			t.Fatal(err)
+		}
+		await(t, first)
+		await(t, second)
+		_, third, stop := e.run(3, 3)
+		defer stop()
+		await(t, third)
+		log, _, stop = e.run(4, 4)
+		defer stop()
+		log.wait(t, "the cluster does not have this server yet")
+	})
 }
 
 // A server of a zoo.cfg that has lost its disk starts again with an empty folder, and gets the data from the others.
 func TestServerLosesItsData(t *testing.T) {
 	t.Parallel()
-	e := newZooServers(t, 3)
-	var stops [3]func()
-	var logs [3]*lines
-	var ready [3]greeting
-	for i := range stops {
-		logs[i], ready[i], stops[i] = e.run(i+1, 3)
-	}
-	for _, r := range ready {
-		<-r
-	}
-	// The leader logs it.
-	for !slices.ContainsFunc(logs[:], func(l *lines) bool { return strings.Contains(l.String(), "feature level raised") }) {
-		time.Sleep(pollInterval)
-	}
-	stops[2]()
-	if err := os.RemoveAll(e.dirs[2] + "/okapi"); err != nil {
-		t.Fatal(err)
-	}
-	log, again, stop := e.run(3, 3)
-	defer stop()
-	defer stops[1]()
-	defer stops[0]()
-	log.wait("the cluster has this server with other data")
-	<-again
+	simulate(t, func(t *testing.T) {
+		e := newZooServers(t, 3)
+		var stops [3]func()
+		var ready [3]greeting
+		for i := range stops {
+			_, ready[i], stops[i] = e.run(i+1, 3)
+		}
+		for _, r := range ready {
+			await(t, r)
+		}
+		awaitNewestLevel(t, e.clients[0])
+		stops[2]()
+		if err := os.RemoveAll(e.dirs[2] + "/okapi"); err != nil {
+			t.Fatal(err)
+		}
+		log, again, stop := e.run(3, 3)
+		defer stop()
+		defer stops[1]()
+		defer stops[0]()
+		log.wait(t, "the cluster has this server with other data")
+		await(t, again)
+	})
 }
 
 // A removed server does not keep others from adding it again: it waits, as in ZooKeeper.
@@ -258,7 +261,7 @@ func TestRemovedServerWaits(t *testing.T) {
 	for name, runs := range map[string]bool{"while it is down": false, "while it runs": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			removeServer(t, runs)
+			simulate(t, func(t *testing.T) { removeServer(t, runs) })
 		})
 	}
 }
@@ -274,19 +277,19 @@ func removeServer(t *testing.T, runs bool) {
 	defer stops[0]()
 	defer stops[1]()
 	for _, r := range ready {
-		<-r
+		await(t, r)
 	}
 	if !runs {
 		stops[2]()
 	}
 	removeByName(t, e.clients[0], "server.3")
 	if runs {
-		logs[2].wait("to have it back, start it again, and add it")
+		logs[2].wait(t, "to have it back, start it again, and add it")
 		stops[2]()
 	}
 	log, _, stop := e.run(3, 3)
 	defer stop()
-	log.wait("the cluster does not have this server yet")
+	log.wait(t, "the cluster does not have this server yet")
 	if begun(t, e.dirs[2]+"/okapi").Name != "server.3" {
 		t.Error("its data are not kept")
 	}
@@ -295,10 +298,7 @@ func removeServer(t *testing.T, runs bool) {
 // removeByName removes a member from the cluster of a client URL.
 func removeByName(t *testing.T, client, name string) {
 	t.Helper()
-	conn, err := grpc.NewClient(client, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	conn := dialEtcd(t, client)
 	defer conn.Close()
 	list, err := pb.NewClusterClient(conn).MemberList(t.Context(), &pb.MemberListRequest{Linearizable: true})
 	if err != nil {
@@ -333,10 +333,14 @@ func (l *lines) String() string {
 }
 
 // wait waits for a line that has a text.
-func (l *lines) wait(text string) {
-	for !strings.Contains(l.String(), text) {
-		time.Sleep(pollInterval)
-	}
+func (l *lines) wait(t testing.TB, text string) {
+	t.Helper()
+	waittest.Eventually(t, fmt.Sprintf("the log has %q", text), func() string {
+		if log := l.String(); !strings.Contains(log, text) {
+			return "it has\n" + log
+		}
+		return ""
+	})
 }
 
 // Members with --auto-join found a cluster only if each of them has answered that it has no data and founds the same
@@ -442,31 +446,30 @@ func TestWaitForMissingIsExplained(t *testing.T) {
 // Members can also found a cluster through proxies that accept connections before the members have started.
 func TestFoundBehindProxies(t *testing.T) {
 	t.Parallel()
-	var members []*seeker
-	var cluster []string
-	for _, name := range []string{"n1", "n2"} {
-		s := seek(t, name, "127.0.0.1")
-		url := "http://" + forward(t, s.peer)
-		s.flags = append(s.flags, "initial-advertise-peer-urls="+url)
-		members, cluster = append(members, s), append(cluster, name+"="+url)
-	}
-	for _, s := range members {
-		s.start(t, "initial-cluster="+strings.Join(cluster, ","))
-	}
-	for _, s := range members {
-		<-s.ready
-	}
-	if got := membersAt(t, members[0].client); len(got) != 2 {
-		t.Errorf("the members are %q", got)
-	}
+	simulate(t, func(t *testing.T) {
+		var members []*seeker
+		var cluster []string
+		for _, name := range []string{"n1", "n2"} {
+			s := seek(t, name, "127.0.0.1")
+			url := "http://" + forward(t, s.peer)
+			s.flags = append(s.flags, "initial-advertise-peer-urls="+url)
+			members, cluster = append(members, s), append(cluster, name+"="+url)
+		}
+		for _, s := range members {
+			s.start(t, "initial-cluster="+strings.Join(cluster, ","))
+		}
+		for _, s := range members {
+			await(t, s.ready)
+		}
+		if got := membersAt(t, members[0].client); len(got) != 2 {
+			t.Errorf("the members are %q", got)
+		}
+	})
 }
 
 // forward returns an address whose connections go on to another one. It waits for the other address if necessary.
 func forward(t *testing.T, to string) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	listener := listen(t, "127.0.0.1:0")
 	var serving sync.WaitGroup
 	t.Cleanup(func() { listener.Close(); serving.Wait() })
 	serving.Go(func() {
@@ -478,7 +481,7 @@ func forward(t *testing.T, to string) string {
 			serving.Go(func() {
 				defer from.Close()
 				for t.Context().Err() == nil {
-					if backend, err := net.Dial("tcp", to); err == nil {
+					if backend, err := dial(t, to); err == nil {
 						serving.Go(func() { _, _ = io.Copy(backend, from); backend.Close() })
 						_, _ = io.Copy(from, backend)
 						return

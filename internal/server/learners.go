@@ -22,15 +22,15 @@ import (
 )
 
 // openObservers opens the ports for the servers of a ZooKeeper that follow this cluster.
-func (p *ports) openObservers(cfg *config.Config) (err error) {
+func (p *ports) openObservers(n Network, cfg *config.Config) (err error) {
 	data, elections, ok := config.ObserverAddresses(cfg)
 	if !ok {
 		return nil // There is none: otherwise the configuration was refused.
 	}
-	if p.observers, err = openPort("listen-zookeeper-observers", data); err != nil {
+	if p.observers, err = n.openPort("listen-zookeeper-observers", data); err != nil {
 		return err
 	}
-	p.elections, err = openPort("listen-zookeeper-observers", elections)
+	p.elections, err = n.openPort("listen-zookeeper-observers", elections)
 	return err
 }
 

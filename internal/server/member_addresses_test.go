@@ -6,7 +6,6 @@ import (
 	"net"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/transport"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // TestHintsOf: the flags of a member have addresses for other members, which it finds by their names.
@@ -73,15 +73,10 @@ func TestMoveIsTakenAtOnce(t *testing.T) {
 		Handler: silentHandler{}, Logger: slog.New(slog.DiscardHandler),
 	})
 	parts.run(func() error { return moved.Run(ctx) })
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(pollInterval) {
+	waittest.Eventually(t, "the cluster has the new address", func() string {
 		one, _ := membersOf(m.replica).ByID(9)
-		if slices.Equal(one.PeerURLs, []string{now}) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the member runs at %s, and the cluster has it at %v", now, one.PeerURLs)
-		}
-	}
+		return cmp.Diff([]string{now}, one.PeerURLs)
+	})
 }
 
 // silentHandler is the handler of a member that takes frames and does not answer.

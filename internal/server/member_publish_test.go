@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net/http"
 	"os"
 	"strconv"
 	"strings"
@@ -15,11 +14,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // runMember runs a member, and calls fn with its client port.
@@ -35,16 +34,14 @@ func runMemberLogging(t *testing.T, log io.Writer, address string, flags []strin
 	defer stop()
 	ready, ended := make(greeting, 1), make(chan error, 1)
 	cfg := load(t, flags...)
-	go func() { ended <- Run(ctx, cfg, slog.New(slog.NewTextHandler(log, nil)), ready) }()
+	go func() { ended <- RunOn(ctx, networkOf(t), cfg, slog.New(slog.NewTextHandler(log, nil)), ready) }()
 	select {
 	case <-ready:
 	case err := <-ended:
 		t.Fatalf("it ended instead of serving: %v", err)
 	}
-	conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	conn := dialEtcd(t, address)
+	defer conn.Close() // if fn ends the test
 	fn(conn)
 	conn.Close()
 	stop()
@@ -57,47 +54,47 @@ func runMemberLogging(t *testing.T, log io.Writer, address string, flags []strin
 // and only then.
 func TestMemberIsPublished(t *testing.T) {
 	t.Parallel()
-	address := freeAddress(t)
-	flags := []string{
-		"data-dir=" + t.TempDir(), "name=n1", "listen-client-urls=http://" + address,
-		"listen-zookeeper=" + freeAddress(t), "listen-peer-urls=http://" + freeAddress(t),
-	}
-	index := uint64(0)
-	for _, run := range []struct {
-		advertise, want []string
-		entries         uint64 // one of them begins the new term
-	}{
-		{nil, []string{"http://" + address}, 0},
-		{nil, []string{"http://" + address}, 0}, // At a higher feature level, the member publishes more.
-		{nil, []string{"http://" + address}, 1},
-		{[]string{"http://b:2379", "http://a:2379"}, []string{"http://a:2379", "http://b:2379"}, 2},
-		{[]string{"http://a:2379", "http://b:2379"}, []string{"http://a:2379", "http://b:2379"}, 1},
-	} {
-		given := flags
-		if run.advertise != nil {
-			given = append(given, "advertise-client-urls="+strings.Join(run.advertise, ","))
+	simulate(t, func(t *testing.T) {
+		address := freeAddress(t)
+		flags := []string{
+			"data-dir=" + t.TempDir(), "name=n1", "listen-client-urls=http://" + address,
+			"listen-zookeeper=" + freeAddress(t), "listen-peer-urls=http://" + freeAddress(t),
 		}
-		runMember(t, address, given, func(conn *grpc.ClientConn) {
-			list, err := pb.NewClusterClient(conn).MemberList(t.Context(), &pb.MemberListRequest{Linearizable: true})
-			if err != nil || len(list.GetMembers()) != 1 {
-				t.Fatalf("members %v, %v", list, err)
+		index := uint64(0)
+		for _, run := range []struct {
+			advertise, want []string
+			entries         uint64 // one of them begins the new term
+		}{
+			{nil, []string{"http://" + address}, 0},
+			{nil, []string{"http://" + address}, 0}, // At a higher feature level, the member publishes more.
+			{nil, []string{"http://" + address}, 1},
+			{[]string{"http://b:2379", "http://a:2379"}, []string{"http://a:2379", "http://b:2379"}, 2},
+			{[]string{"http://a:2379", "http://b:2379"}, []string{"http://a:2379", "http://b:2379"}, 1},
+		} {
+			given := flags
+			if run.advertise != nil {
+				given = append(given, "advertise-client-urls="+strings.Join(run.advertise, ","))
 			}
-			if diff := cmp.Diff(run.want, list.GetMembers()[0].GetClientURLs()); diff != "" || list.GetMembers()[0].GetName() != "n1" {
-				t.Errorf("advertising %v, the member is %v", run.advertise, list.GetMembers()[0])
-			}
-			for statusAt(t, address).Cluster.Level < command.LevelNewest { // Raising it takes one entry, too.
-				time.Sleep(pollInterval)
-			}
-			status, err := pb.NewMaintenanceClient(conn).Status(t.Context(), &pb.StatusRequest{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			if n := status.GetRaftIndex() - index; run.entries != 0 && n != run.entries {
-				t.Errorf("advertising %v, the log grew by %d entries, want %d", run.advertise, n, run.entries)
-			}
-			index = status.GetRaftIndex()
-		})
-	}
+			runMember(t, address, given, func(conn *grpc.ClientConn) {
+				list, err := pb.NewClusterClient(conn).MemberList(t.Context(), &pb.MemberListRequest{Linearizable: true})
+				if err != nil || len(list.GetMembers()) != 1 {
+					t.Fatalf("members %v, %v", list, err)
+				}
+				if diff := cmp.Diff(run.want, list.GetMembers()[0].GetClientURLs()); diff != "" || list.GetMembers()[0].GetName() != "n1" {
+					t.Errorf("advertising %v, the member is %v", run.advertise, list.GetMembers()[0])
+				}
+				awaitNewestLevel(t, address) // Raising it takes one entry, too.
+				status, err := pb.NewMaintenanceClient(conn).Status(t.Context(), &pb.StatusRequest{})
+				if err != nil {
+					t.Fatal(err)
+				}
+				if n := status.GetRaftIndex() - index; run.entries != 0 && n != run.entries {
+					t.Errorf("advertising %v, the log grew by %d entries, want %d", run.advertise, n, run.entries)
+				}
+				index = status.GetRaftIndex()
+			})
+		}
+	})
 }
 
 // The metrics of a running member show its state.
@@ -149,22 +146,10 @@ func TestMetricsOfAMember(t *testing.T) {
 // each step of the replica's loop. So the last answer may arrive before that number falls.
 func settledMetrics(t *testing.T, address string) (body string) {
 	t.Helper()
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	for range 1000 {
-		resp, err := client.Get("http://" + address + "/metrics")
-		if err != nil {
-			t.Fatal(err)
-		}
-		raw, err := io.ReadAll(resp.Body)
-		_ = resp.Body.Close()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if body = string(raw); strings.Contains(body, "\netcd_server_proposals_pending 0\n") {
-			break
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+	waittest.Until(t, "no proposal is pending", func() bool {
+		body = scrape(t, address)
+		return strings.Contains(body, "\netcd_server_proposals_pending 0\n")
+	})
 	return body
 }
 
@@ -242,70 +227,62 @@ func TestAddressFor(t *testing.T) {
 // address for it. Then watches on the members see no more changes.
 func TestMemberWithoutAddress(t *testing.T) {
 	t.Parallel()
-	peers, client := []string{freeAddress(t), freeAddress(t)}, freeAddress(t)
-	servers := fmt.Sprintf("admin.enableServer=false\nserver.1=%s:1;%s\nserver.2=%s:1;%s\n", peers[0], freeAddress(t), peers[1], freeAddress(t))
-	// The file of server 2 has no address for server 1, so server 2 cannot publish one. So server 1 stops before the
-	// cluster knows its address. That also happens if a member stops right after the founding.
-	files := []string{servers, strings.Replace(servers, "server.1=127.0.0.1", "server.1=0.0.0.0", 1)}
-	var cfgs [2]config.Config
-	var dirs [2]string
-	for i, environment := range [][]string{{"OKAPI_LISTEN_CLIENT_URLS=http://" + client}, nil} {
-		dirs[i] = t.TempDir()
-		for name, content := range map[string]string{"/zoo.cfg": "dataDir=" + dirs[i] + "\n" + files[i], "/myid": strconv.Itoa(i + 1)} {
-			if err := os.WriteFile(dirs[i]+name, []byte(content), 0o600); err != nil {
+	simulate(t, func(t *testing.T) {
+		peers, client := []string{freeAddress(t), freeAddress(t)}, freeAddress(t)
+		servers := fmt.Sprintf("admin.enableServer=false\nserver.1=%s:1;%s\nserver.2=%s:1;%s\n", peers[0], freeAddress(t), peers[1], freeAddress(t))
+		// The file of server 2 has no address for server 1, so server 2 cannot publish one. So server 1 stops before the
+		// cluster knows its address. That also happens if a member stops right after the founding.
+		files := []string{servers, strings.Replace(servers, "server.1=127.0.0.1", "server.1=0.0.0.0", 1)}
+		var cfgs [2]config.Config
+		var dirs [2]string
+		for i, environment := range [][]string{{"OKAPI_LISTEN_CLIENT_URLS=http://" + client}, nil} {
+			dirs[i] = t.TempDir()
+			for name, content := range map[string]string{"/zoo.cfg": "dataDir=" + dirs[i] + "\n" + files[i], "/myid": strconv.Itoa(i + 1)} {
+				if err := os.WriteFile(dirs[i]+name, []byte(content), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			var err error
+			if cfgs[i], err = config.LoadZooKeeper(dirs[i]+"/zoo.cfg", environment, os.ReadFile); err != nil {
 				t.Fatal(err)
 			}
 		}
-		var err error
-		if cfgs[i], err = config.LoadZooKeeper(dirs[i]+"/zoo.cfg", environment, os.ReadFile); err != nil {
-			t.Fatal(err)
-		}
-	}
-	log := new(lines)
-	run := func(cfg config.Config) (stop func()) {
-		ctx, cancel := context.WithCancel(t.Context())
-		ready, ended := make(greeting, 1), make(chan error, 1)
-		go func() { ended <- Run(ctx, cfg, slog.New(slog.NewTextHandler(log, nil)), ready) }()
-		return func() {
-			cancel()
-			if err := <-ended; err != nil {
-				t.Error(err)
+		log := new(lines)
+		run := func(cfg config.Config) (stop func()) {
+			ctx, cancel := context.WithCancel(t.Context())
+			ready, ended := make(greeting, 1), make(chan error, 1)
+			go func() { ended <- RunOn(ctx, networkOf(t), cfg, slog.New(slog.NewTextHandler(log, nil)), ready) }()
+			return func() {
+				cancel()
+				if err := <-ended; err != nil {
+					t.Error(err)
+				}
 			}
 		}
-	}
-	defer run(cfgs[0])()
-	stop := run(cfgs[1])
-	log.wait("feature level raised")
-	stop()
-	defer run(load(t, "name=server.2", "data-dir="+dirs[1]+"/okapi", "listen-client-urls=", "listen-zookeeper="+freeAddress(t), "advertise-zookeeper=", "listen-peer-urls=http://"+peers[1]))()
-	conn, err := grpc.NewClient(client, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	index := func() uint64 {
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(pollInterval) {
-			status, err := pb.NewMaintenanceClient(conn).Status(t.Context(), &pb.StatusRequest{})
-			if err == nil && status.GetLeader() != 0 {
-				return status.GetRaftIndex()
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("no leader: %v; the members say\n%s", err, log)
-			}
+		defer run(cfgs[0])()
+		stop := run(cfgs[1])
+		log.wait(t, "feature level raised")
+		stop()
+		defer run(load(t, "name=server.2", "data-dir="+dirs[1]+"/okapi", "listen-client-urls=", "listen-zookeeper="+freeAddress(t), "advertise-zookeeper=", "listen-peer-urls=http://"+peers[1]))()
+		conn := dialEtcd(t, client)
+		defer conn.Close()
+		index := func() (index uint64) {
+			waittest.Eventually(t, "there is a leader", func() string {
+				status, err := pb.NewMaintenanceClient(conn).Status(t.Context(), &pb.StatusRequest{})
+				if err != nil || status.GetLeader() == 0 {
+					return fmt.Sprintf("%v; the members say\n%s", err, log)
+				}
+				index = status.GetRaftIndex()
+				return ""
+			})
+			return index
 		}
-	}
-	time.Sleep((publishedMax + 3) * levelInterval)
-	// On a busy machine, members start later or elect another leader, so the log becomes quiet later.
-	before, deadline := index(), time.Now().Add(time.Minute)
-	for {
+		index()
+		time.Sleep((publishedMax + 3) * levelInterval)
+		before := index()
 		time.Sleep(2 * levelInterval)
-		after := index()
-		if after == before {
-			return
+		if after := index(); after != before {
+			t.Errorf("the members go on telling each other: the log grew by %d entries", after-before)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the members go on telling each other: the log grew by %d entries", after-before)
-		}
-		before = after
-	}
+	})
 }

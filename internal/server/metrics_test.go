@@ -2,10 +2,8 @@ package server
 
 import (
 	"io"
-	"net"
 	"net/http"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +14,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -39,7 +38,7 @@ func TestMetricsOfUnknownAlarms(t *testing.T) {
 // scrape returns the metrics of a member.
 func scrape(t *testing.T, address string) string {
 	t.Helper()
-	answer, err := http.Get("http://" + address + "/metrics")
+	answer, err := httpClient(t).Get("http://" + address + "/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -157,11 +156,11 @@ func TestMetricsMove(t *testing.T) {
 // an event.
 func watchZooKeeper(t *testing.T, port, etcd string) (leave func() error) {
 	t.Helper()
-	conn, err := net.Dial("tcp", port)
+	conn, err := dial(t, port)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_ = conn.SetDeadline(time.Now().Add(time.Minute))
+	_ = conn.SetDeadline(time.Now().Add(waittest.Deadline))
 	send := func(frame []byte) {
 		if _, err := conn.Write(jute.EndFrame(frame, 0)); err != nil {
 			t.Fatal(err)
@@ -187,30 +186,33 @@ func watchZooKeeper(t *testing.T, port, etcd string) (leave func() error) {
 // The metrics that alert rules and dashboards for ZooKeeper read exist under ZooKeeper's names, and change.
 func TestMetricsOfZooKeeper(t *testing.T) {
 	t.Parallel()
-	address, port, metrics := freeAddress(t), freeAddress(t), freeAddress(t)
-	flags := []string{"data-dir=" + t.TempDir(), "listen-client-urls=http://" + address, "listen-zookeeper=" + port, "listen-peer-urls=http://" + freeAddress(t), "listen-metrics-urls=http://" + metrics}
-	list, err := os.ReadFile("testdata/zookeeper-metrics.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	runMember(t, address, flags, func(*grpc.ClientConn) {
-		leave := watchZooKeeper(t, port, address)
-		defer leave()
-		text := scrape(t, metrics)
-		for line := range strings.Lines(string(list)) {
-			name, kind, _ := strings.Cut(strings.TrimSpace(line), " ")
-			if name == "#" {
-				continue
-			}
-			found := regexp.MustCompile(`(?m)^` + name + `(?:{.*})? (.*)$`).FindStringSubmatch(text)
-			value := ""
-			if found != nil {
-				value = found[1]
-			}
-			wrong := map[string]bool{"moves": value == "" || value == "0", "there": value == "", "never": value != "0", "ensemble": value != "", "missing": value != ""}
-			if isWrong, known := wrong[kind]; isWrong || !known {
-				t.Errorf("%s is %q: want one that is %s", name, value, kind)
-			}
+	simulate(t, func(t *testing.T) {
+		address, port, metrics := freeAddress(t), freeAddress(t), freeAddress(t)
+		flags := []string{"data-dir=" + t.TempDir(), "listen-client-urls=http://" + address, "listen-zookeeper=" + port, "listen-peer-urls=http://" + freeAddress(t), "listen-metrics-urls=http://" + metrics}
+		list, err := os.ReadFile("testdata/zookeeper-metrics.txt")
+		if err != nil {
+			t.Fatal(err)
 		}
+		runMember(t, address, flags, func(*grpc.ClientConn) {
+			leave := watchZooKeeper(t, port, address)
+			defer leave()
+			values := map[string]string{} // of the first series of each name
+			for line := range strings.Lines(scrape(t, metrics)) {
+				if end := strings.IndexAny(line, "{ "); end > 0 && values[line[:end]] == "" {
+					values[line[:end]] = strings.TrimSpace(line[strings.LastIndex(line, " "):])
+				}
+			}
+			for line := range strings.Lines(string(list)) {
+				name, kind, _ := strings.Cut(strings.TrimSpace(line), " ")
+				if name == "#" {
+					continue
+				}
+				value := values[name]
+				wrong := map[string]bool{"moves": value == "" || value == "0", "there": value == "", "never": value != "0", "ensemble": value != "", "missing": value != ""}
+				if isWrong, known := wrong[kind]; isWrong || !known {
+					t.Errorf("%s is %q: want one that is %s", name, value, kind)
+				}
+			}
+		})
 	})
 }

@@ -48,7 +48,7 @@ func (m *member) openPorts() (err error) {
 	if m.accounts, err = m.cfg.ZooKeeperJAAS().Read(); err != nil {
 		return fmt.Errorf("--zookeeper-jaas-file: %w", err)
 	}
-	m.ports, err = openPorts(m.cfg, m.clientTLS)
+	m.ports, err = m.network.openPorts(m.cfg, m.clientTLS)
 	return err
 }
 
@@ -69,18 +69,18 @@ type ports struct {
 
 // openPorts opens all ports of the configuration, or none. Only ports for metrics may fail. secure has the TLS settings
 // for etcd clients.
-func openPorts(cfg config.Config, secure *tls.Config) (p ports, err error) {
+func (n Network) openPorts(cfg config.Config, secure *tls.Config) (p ports, err error) {
 	defer func() {
 		if err != nil {
 			p.close()
 			p = ports{}
 		}
 	}()
-	if err := p.openClients(cfg.ListenClientURLs, config.WebURLs(&cfg)); err != nil {
+	if err := p.openClients(n, cfg.ListenClientURLs, config.WebURLs(&cfg)); err != nil {
 		return p, err
 	}
 	for _, u := range cfg.ListenMetricsURLs {
-		l, err := openPort("listen-metrics-urls", config.HostPort(u))
+		l, err := n.openPort("listen-metrics-urls", config.HostPort(u))
 		if err != nil {
 			p.busy = append(p.busy, err)
 			continue
@@ -90,11 +90,11 @@ func openPorts(cfg config.Config, secure *tls.Config) (p ports, err error) {
 		}
 		p.probes = append(p.probes, l)
 	}
-	if p.zooKeeper, err = openAddresses("listen-zookeeper", cfg.ListenZooKeeper); err != nil {
+	if p.zooKeeper, err = n.openAddresses("listen-zookeeper", cfg.ListenZooKeeper); err != nil {
 		return p, err
 	}
 	both := func(address string) bool { return slices.Contains(cfg.ListenZooKeeper, address) }
-	if p.secureZooKeeper, err = openAddresses("listen-zookeeper-secure", slices.DeleteFunc(slices.Clone(cfg.ListenSecureZooKeeper), both)); err != nil {
+	if p.secureZooKeeper, err = n.openAddresses("listen-zookeeper-secure", slices.DeleteFunc(slices.Clone(cfg.ListenSecureZooKeeper), both)); err != nil {
 		return p, err
 	}
 	for i, address := range cfg.ListenZooKeeper {
@@ -102,23 +102,23 @@ func openPorts(cfg config.Config, secure *tls.Config) (p ports, err error) {
 			p.secureZooKeeper = append(p.secureZooKeeper, p.zooKeeper[i])
 		}
 	}
-	if err := p.openObservers(&cfg); err != nil {
+	if err := p.openObservers(n, &cfg); err != nil {
 		return p, err
 	}
 	if err := p.openDNS(cfg.ListenDNS); err != nil {
 		return p, err
 	}
-	p.peer, err = openPeerPort(cfg.ListenPeerURLs)
+	p.peer, err = n.openPeerPort(cfg.ListenPeerURLs)
 	return p, err
 }
 
 // openPeerPort opens the ports for other members. If one fails, it returns the open ones together with the error.
-func openPeerPort(urls []string) (all net.Listener, err error) {
+func (n Network) openPeerPort(urls []string) (all net.Listener, err error) {
 	for i, u := range urls {
 		if slices.Contains(urls[:i], config.OtherScheme(u)) {
 			continue // One port takes both.
 		}
-		openOne, address := openPort, config.HostPort(u)
+		openOne, address := n.openPort, config.HostPort(u)
 		if path, is := config.SocketPath(u); is {
 			openOne, address = openSocketOf, path
 		}
@@ -133,10 +133,10 @@ func openPeerPort(urls []string) (all net.Listener, err error) {
 
 // openClients opens the ports of etcd clients. An http and an https URL with the same address share a port. Port 0 is a
 // new port each time. web has the URLs that alone serve HTTP.
-func (p *ports) openClients(urls, web []string) error {
+func (p *ports) openClients(n Network, urls, web []string) error {
 	open := make(map[string]net.Listener)
 	for _, u := range urls {
-		address, openOne := config.HostPort(u), openClientPort
+		address, openOne := config.HostPort(u), n.openClientPort
 		if path, is := config.SocketPath(u); is {
 			address, openOne = path, openClientSocket
 		}
@@ -160,9 +160,9 @@ func (p *ports) openClients(urls, web []string) error {
 }
 
 // openAddresses opens ports. If one fails, it returns the open ones together with the error.
-func openAddresses(flag string, addresses []string) (open []net.Listener, err error) {
+func (n Network) openAddresses(flag string, addresses []string) (open []net.Listener, err error) {
 	for _, a := range addresses {
-		l, err := openPort(flag, a)
+		l, err := n.openPort(flag, a)
 		if err != nil {
 			return open, err
 		}
@@ -201,12 +201,12 @@ func openSocketOf(flag, path string) (net.Listener, error) {
 	return l, nil
 }
 
-func openClientPort(address string) (net.Listener, error) {
-	return openPort("listen-client-urls", address)
+func (n Network) openClientPort(address string) (net.Listener, error) {
+	return n.openPort("listen-client-urls", address)
 }
 
-func openPort(flag, address string) (net.Listener, error) {
-	l, err := net.Listen("tcp", address)
+func (n Network) openPort(flag, address string) (net.Listener, error) {
+	l, err := n.listen(address)
 	if err != nil {
 		do := "stop the program that uses the port, or choose another port"
 		switch {

@@ -18,7 +18,7 @@ import (
 func TestClientPorts(t *testing.T) {
 	both := freeAddress(t)
 	own := certtest.Sign(t, &x509.Certificate{}, nil)
-	p, err := openPorts(config.Config{
+	p, err := Network{}.openPorts(config.Config{
 		ListenClientURLs: []string{"http://127.0.0.1:0", "https://127.0.0.1:0", "http://" + both, "https://" + both}, ListenMetricsURLs: []string{"http://127.0.0.1:0", "https://127.0.0.1:0"}, ListenPeerURLs: []string{"http://127.0.0.1:0"},
 	}, &tls.Config{Certificates: []tls.Certificate{own}})
 	if err != nil {
@@ -113,7 +113,7 @@ func TestWebPorts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := openPorts(cfg, nil)
+	p, err := Network{}.openPorts(cfg, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,11 +33,23 @@ func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writ
 // Run also starts the member again when that is needed: for example, after the member has replaced a wrong state by
 // that of another member.
 func Run(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer) error {
-	return run(ctx, cfg, log, out, nil)
+	return RunOn(ctx, Network{}, cfg, log, out)
 }
 
-// run is Run. embedded is nil for a member that has its own process.
-func run(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer, embedded *Embedded) error {
+// RunOn is Run on a given network.
+func RunOn(ctx context.Context, network Network, cfg config.Config, log *slog.Logger, out io.Writer) error {
+	return run(ctx, cfg, log, out, environment{network: network})
+}
+
+// environment is what a member runs in. The zero value is a process of its own, with real sockets.
+type environment struct {
+	// embedded is nil unless the member runs inside another program.
+	embedded *Embedded
+	network  Network
+}
+
+// run is Run in an environment.
+func run(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer, env environment) error {
 	if reserve, fits := fitReserve(&cfg); !fits {
 		log.Warn("the disk is too small for --disk-reserve: okapi keeps less space free", "disk_reserve", cfg.DiskReserveBytes, "kept_free", reserve, "data_dir", cfg.DataDir)
 		cfg.DiskReserveBytes = reserve
@@ -49,8 +61,8 @@ func run(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer
 	var earlier earlierRuns
 	for {
 		m := &member{
-			cfg: cfg, log: log, out: out, clock: clock.Real{}, embedded: embedded, started: time.Now(),
-			directory: cluster.Directory{FS: disks{embedded.fileSystem()}, Path: config.DataFolder(&cfg)},
+			cfg: cfg, log: log, out: out, clock: clock.Real{}, embedded: env.embedded, network: env.network, started: time.Now(),
+			directory: cluster.Directory{FS: disks{env.embedded.fileSystem()}, Path: config.DataFolder(&cfg)},
 			reloads:   earlier.reloads, refused: earlier.refused, seemsUnused: earlier.seemsUnused,
 		}
 		err := m.runOnce(ctx)
@@ -177,7 +189,7 @@ func (m *member) run(stopRequest context.Context) error {
 	parts.run(func() error { return m.runPlan(core) })
 	parts.run(func() error { return m.runAddresses(core) })
 	parts.run(func() error { return m.runCompactor(core) })
-	if m.embedded == nil { // Otherwise the memory of the process belongs to another program.
+	if m.embedded == nil && m.network.isReal() { // Otherwise the memory of the process belongs to another program.
 		parts.run(func() error {
 			return host.RunTrimmer(core, func() uint64 { return m.replica.Status().Applied })
 		})

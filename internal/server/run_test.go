@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
-	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/replica"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // TestStartStopsAtTheFirstError: no step runs after one that has failed, or after the member was told to stop.
@@ -97,19 +96,17 @@ func TestWrongMemberServesOnlyProbes(t *testing.T) {
 	ended := make(chan error, 1)
 	m.cfg.ListenPeerURLs = []string{"http://" + m.ports.peer.Addr().String()} // Other members still use it.
 	go func() { ended <- m.serveProbes(ctx, t.Context()) }()
-	for range 1000 {
-		conn, err := net.Dial("tcp", address)
+	waittest.Eventually(t, "the port is open", func() string {
+		conn, err := dial(t, address)
 		if err != nil {
-			time.Sleep(pollInterval)
-			continue // The port has yet to be opened.
+			return err.Error()
 		}
 		conn.Close()
-		break
-	}
+		return ""
+	})
 	if text := scrape(t, address); !strings.Contains(text, "\nokapi_serves_clients 0\n") {
 		t.Errorf("its metrics are %.300s", text)
 	}
-	http.DefaultClient.CloseIdleConnections()
 	stop()
 	if err := <-ended; err != nil {
 		t.Error(err)

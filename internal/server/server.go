@@ -38,6 +38,7 @@ type member struct {
 	clock clock.Clock
 	// embedded is nil if the member has its own process.
 	embedded *Embedded
+	network  Network
 
 	identity        cluster.Identity   // of this member, from its data directory
 	founding        cluster.Founding   // of a new cluster; empty if this member joins one
@@ -113,8 +114,8 @@ func (m *member) transportOptions() transport.Options {
 		advertise = []string{nameURL(m.cfg.Name, advertise)}
 	}
 	return transport.Options{
-		Identity:      transport.Identity{ClusterID: m.identity.ClusterID, MemberID: m.identity.MemberID},
-		Listener:      m.ports.peer,
+		Identity: transport.Identity{ClusterID: m.identity.ClusterID, MemberID: m.identity.MemberID},
+		Listener: m.ports.peer, Dial: m.network.Dial,
 		AdvertiseURLs: advertise, TLS: m.tls, AllowClearText: config.EitherScheme(m.cfg.ListenPeerURLs), Handler: m.replica, Logger: m.log, NameOf: m.replica.Names.Find, VerifyPeer: judgePeers(&m.cfg),
 		Directory: m.identity.Directory, Starts: m.starts, Feature: command.LevelNewest,
 		KnowsDirectory: m.peerDirectories.LastConnectedWith, OnRefused: m.replica.Refused,

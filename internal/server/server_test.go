@@ -28,11 +28,14 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // TestMain fails if goroutines are left when all tests have ended.
 func TestMain(m *testing.M) {
 	effort.Parallel(16)
+	// The first lookup of a name makes channels for all later ones. They must not belong to a bubble of synctest.
+	_, _ = net.LookupHost("localhost")
 	goleak.VerifyTestMain(m)
 }
 
@@ -40,6 +43,9 @@ func TestMain(m *testing.M) {
 // while the same UDP port is taken, and nothing else here uses UDP.
 func freeAddress(t *testing.T) string {
 	t.Helper()
+	if n := simulationOf(t); n != nil {
+		return n.FreeAddress()
+	}
 	// The system uses ports above 32768 for outgoing connections. So none of these takes the port of a member that is
 	// down for a moment.
 	for range 1000 {
@@ -116,15 +122,13 @@ func running(t *testing.T, flags ...string) *member {
 			t.Errorf("told to stop, it ended with %v", err)
 		}
 	})
-	for m.self().Name == "" { // until it has published itself
-		select {
-		case err := <-ended:
-			ended <- nil
-			t.Fatalf("it ended instead of serving: %v", err)
-		case <-time.After(pollInterval):
+	waittest.Until(t, "the member publishes itself", func() bool {
+		if len(ended) > 0 {
+			t.Fatal("it ended instead of serving")
 		}
-	}
-	<-m.replica.Serving()
+		return m.self().Name != ""
+	})
+	await(t, m.replica.Serving())
 	return m
 }
 
@@ -142,9 +146,7 @@ func withMemory(t testing.TB, cfg config.Config, now clock.Clock, fill func(m *m
 		identity: cluster.Identity{ClusterID: 77, MemberID: self.Member, Directory: self.Directory, Name: cfg.Name, MadeBy: Version},
 		agreed:   cluster.Acceptor{Derived: founding.ClusterID, Self: self, Value: cluster.FoundingValue{Cluster: 77, Founders: []cluster.FounderDirectory{self}}, Agreed: true},
 	}
-	if m.ports.peer, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
-		t.Fatal(err)
-	}
+	m.network, m.ports.peer = networkOf(t), listen(t, "127.0.0.1:0")
 	t.Cleanup(func() {
 		if m.disk != nil {
 			_ = m.disk.Log.Close() // A member that has run has closed it.
@@ -230,7 +232,7 @@ func TestSocket(t *testing.T) {
 func TestPortForBoth(t *testing.T) {
 	t.Parallel()
 	address := freeAddress(t)
-	p, err := openPorts(config.Config{
+	p, err := Network{}.openPorts(config.Config{
 		ListenZooKeeper: []string{address}, ListenSecureZooKeeper: []string{address, "127.0.0.1:0"}, ListenPeerURLs: []string{"http://127.0.0.1:0", "https://127.0.0.1:0"},
 	}, nil)
 	defer p.close()
@@ -242,7 +244,7 @@ func TestPortForBoth(t *testing.T) {
 // ask sends a four-letter word.
 func ask(t *testing.T, address, word string) string {
 	t.Helper()
-	conn, err := net.DialTimeout("tcp", address, 5*time.Second)
+	conn, err := dial(t, address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -367,7 +369,7 @@ func TestJoinedListenersGoOn(t *testing.T) {
 	}
 	j := joinListeners(parts[0], parts[1])
 	defer j.Close()
-	defer time.AfterFunc(20*time.Second, func() { j.Close() }).Stop() // Only a failing test waits for it.
+	defer time.AfterFunc(waittest.Deadline, func() { j.Close() }).Stop() // Only a failing test waits for it.
 	for range parts {
 		if _, err := j.Accept(); !errors.Is(err, syscall.EMFILE) {
 			t.Fatalf("accept: %v, want the error of the listener", err)
@@ -396,7 +398,7 @@ func TestOpenPortsOrNone(t *testing.T) {
 	}
 	defer taken.Close()
 	free := freeAddress(t)
-	p, err := openPorts(load(t, "listen-client-urls=http://"+free, "listen-zookeeper="+taken.Addr().String()), nil)
+	p, err := Network{}.openPorts(load(t, "listen-client-urls=http://"+free, "listen-zookeeper="+taken.Addr().String()), nil)
 	if err == nil || p.clients != nil {
 		t.Errorf("opened %v, %v", p, err)
 	}

@@ -170,7 +170,7 @@ func (c *preflight) ports() {
 				continue
 			}
 			tried[a] = true
-			l, err := openPort(flag, a)
+			l, err := Network{}.openPort(flag, a)
 			if err != nil {
 				fails(err)
 				continue

@@ -48,7 +48,7 @@ func (m *member) outvoted() bool {
 func (m *member) serveProbes(ctx, core context.Context) error {
 	cfg := m.cfg
 	cfg.ListenPeerURLs = nil
-	ports, err := openPorts(cfg, m.clientTLS)
+	ports, err := m.network.openPorts(cfg, m.clientTLS)
 	if err != nil {
 		m.log.Warn("health checks and metrics cannot be served", "error", err)
 	}

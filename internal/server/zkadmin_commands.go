@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"net"
 	"os"
 	"strings"
 	"time"
@@ -23,7 +22,7 @@ func (m *member) runCommands(ctx context.Context, server *zk.Server) error {
 	if address == "" {
 		return nil
 	}
-	l, err := net.Listen("tcp", address)
+	l, err := m.network.listen(address)
 	if err != nil {
 		m.log.Warn("the port of ZooKeeper's AdminServer cannot be opened: choose another port, or turn the AdminServer off", "setting", m.cfg.RenameFlags("--listen-zookeeper-admin"), "error", err)
 		return nil

@@ -12,7 +12,7 @@ import (
 // older program. FeatureOf tries all addresses at which the member may be, because the membership may have an address
 // that the member will only use later.
 func FeatureOf(ctx context.Context, t *Transport, member uint64) (feature uint64) {
-	in := JoinRequest{TLS: t.options.TLS, AllowClearText: t.options.AllowClearText, DialTimeout: t.options.DialTimeout, Timeout: t.options.HandshakeTimeout}
+	in := t.emptyRequest()
 	for _, address := range t.candidates(member) {
 		err := askMember(ctx, address, in, func(_ net.Conn, who *answer) error {
 			if who.cluster == t.options.Identity.ClusterID && who.member == member {

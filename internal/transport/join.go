@@ -73,6 +73,8 @@ type JoinRequest struct {
 	// TLS and Either are as in Options.
 	TLS            func() *tls.Config
 	AllowClearText bool
+	// Dial opens the connection. Nil uses a net.Dialer.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// DialTimeout is the time limit for the connection, and Timeout that for the whole request.
 	DialTimeout, Timeout time.Duration
 }
@@ -123,8 +125,7 @@ func readFounding(r *bufio.Reader) ([]byte, error) {
 
 // identify returns the incarnation of the process at an address, and whether it is this member of this cluster.
 func (a *acceptor) identify(ctx context.Context, address string, member uint64) (incarnation uint64, is bool) {
-	in := JoinRequest{TLS: a.t.options.TLS, AllowClearText: a.t.options.AllowClearText, DialTimeout: a.t.options.DialTimeout, Timeout: a.t.options.HandshakeTimeout}
-	err := askMember(ctx, address, in, func(_ net.Conn, who *answer) error {
+	err := askMember(ctx, address, a.t.emptyRequest(), func(_ net.Conn, who *answer) error {
 		incarnation, is = who.incarnation, who.cluster == a.t.options.Identity.ClusterID && who.member == member
 		return nil
 	})
@@ -143,8 +144,7 @@ func askMember(ctx context.Context, address string, in JoinRequest, ask func(con
 	}
 	ctx, cancel := context.WithTimeout(ctx, in.Timeout)
 	defer cancel()
-	d := net.Dialer{Timeout: in.DialTimeout}
-	raw, err := d.DialContext(ctx, to.network, to.hostPort)
+	raw, err := in.dial(ctx, to)
 	if err != nil {
 		return wrap("dial", err)
 	}
@@ -178,6 +178,24 @@ func askMember(ctx context.Context, address string, in JoinRequest, ask func(con
 		return &RefusedError{reason: a.verdict, cluster: a.cluster, member: a.member}
 	}
 	return ask(conn, &a)
+}
+
+// dial opens the connection for a request.
+func (in *JoinRequest) dial(ctx context.Context, to target) (net.Conn, error) {
+	if in.Dial == nil {
+		return (&net.Dialer{Timeout: in.DialTimeout}).DialContext(ctx, to.network, to.hostPort)
+	}
+	ctx, cancel := context.WithTimeout(ctx, in.DialTimeout)
+	defer cancel()
+	return in.Dial(ctx, to.network, to.hostPort)
+}
+
+// emptyRequest returns a request that only finds out who listens at an address.
+func (t *Transport) emptyRequest() JoinRequest {
+	o := &t.options
+	return JoinRequest{
+		TLS: o.TLS, AllowClearText: o.AllowClearText, Dial: o.Dial, DialTimeout: o.DialTimeout, Timeout: o.HandshakeTimeout,
+	}
 }
 
 // encode writes r for a member that speaks a version.
