@@ -269,7 +269,7 @@ func (a *Archive) bytesMax() int64 {
 	if err != nil {
 		return unknownDiskBytes
 	}
-	return (free + a.size()) / diskPart
+	return free/diskPart + a.size()/diskPart // The sum could overflow: a disk in memory reports the largest int64.
 }
 
 // size returns the size of all parts, with the snapshots at which they begin.

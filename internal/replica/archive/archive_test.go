@@ -257,3 +257,14 @@ func TestEntriesAfterDamagedPart(t *testing.T) {
 		t.Errorf("the next call returns %v, want ErrGone; the archive has %q", err, m.has())
 	}
 }
+
+// TestDiskWithoutLimit: a disk in memory reports the largest int64 as its free space. The archive keeps its parts.
+func TestDiskWithoutLimit(t *testing.T) {
+	m := newMember()
+	m.opts.Bytes = 0
+	m.start(t, 1)
+	m.add(10)
+	if got, want := m.has(), "1-10 "; got != want {
+		t.Errorf("the archive has %q, want %q", got, want)
+	}
+}
