@@ -21,13 +21,16 @@ type Options struct {
 // MemoryBytesMin is the smallest memory for clients. A lower Options.MemoryBytes is raised to it.
 const MemoryBytesMin = 32 << 20
 
+// defaultMemoryBytes is the memory of a budget whose options name none.
+const defaultMemoryBytes = 256 << 20
+
 // New returns an unused budget.
 func New(o Options) *Budget {
 	if o.Connections == 0 {
 		o.Connections = 1 << 20
 	}
 	if o.MemoryBytes == 0 {
-		o.MemoryBytes = 256 << 20
+		o.MemoryBytes = defaultMemoryBytes
 	}
 	return &Budget{Connections: newConnections(o.Connections), Memory: newMemory(max(o.MemoryBytes, MemoryBytesMin)), Files: newFiles()}
 }

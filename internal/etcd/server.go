@@ -132,6 +132,8 @@ type Options struct {
 	Logger *slog.Logger
 }
 
+const defaultHandshakeTimeout = 10 * time.Second
+
 // withDefaults replaces zero values by their defaults.
 func (o Options) withDefaults() Options {
 	invariant.Assert(len(o.Secure) == 0 || o.TLS != nil, "a port with TLS has certificates")
@@ -149,7 +151,7 @@ func (o Options) withDefaults() Options {
 	setDefault(&o.WatchProgressInterval, 10*time.Minute)
 	setDefault(&o.MaxWatchesPerStream, 100_000)
 	setDefault(&o.ElectionTimeout, time.Second)
-	setDefault(&o.HandshakeTimeout, 10*time.Second)
+	setDefault(&o.HandshakeTimeout, defaultHandshakeTimeout)
 	setDefault(&o.DrainTimeout, drainTimeout)
 	setDefault(&o.Workers, 1024)
 	if o.Serving == nil {

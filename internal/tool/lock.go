@@ -12,6 +12,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/api"
 )
 
+const defaultLockTTL = 15 * time.Second
+
 func lockCommand() *cobra.Command {
 	h := &lockFlags{}
 	c := &cobra.Command{
@@ -62,7 +64,7 @@ func (h *lockFlags) add(c *cobra.Command) {
 	flags.Lookup("timeout").Usage = "How long to wait for the lock; 0 is no limit."
 	flags.StringVar(&h.like, "like", "", "Library that others use for the same lock, if nobody contends for it yet: curator or kazoo for a znode, etcd for a key. Default: curator, and etcd for a key.")
 	flags.StringVar(&h.as, "as", ownName(), "What others see of this contender.")
-	flags.DurationVar(&h.ttl, "ttl", 15*time.Second, "How long a holder that no longer answers keeps the lock.")
+	flags.DurationVar(&h.ttl, "ttl", defaultLockTTL, "How long a holder that no longer answers keeps the lock.")
 	flags.DurationVar(&h.grace, "grace", 0, "How long the command has to end by itself when the lock is lost; 0 is a third of --ttl, which is the most.")
 }
 
