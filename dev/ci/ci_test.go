@@ -133,7 +133,7 @@ func TestFull(t *testing.T) {
 
 // TestUnavailable checks that a step which the machine cannot run is named by the gate, and fails a full run.
 func TestUnavailable(t *testing.T) {
-	s := newSample(t, noting(step{name: "a", always: true, needs: []*need{{name: "luck", possible: "false"}}}))
+	s := newSample(t, noting(step{name: "a", always: true, needs: []need{{name: "luck", possible: "false"}}}))
 	if ran, out, err := s.ci("gate"); ran != "" || err != nil || !strings.Contains(out, "SKIPPED") {
 		t.Errorf("the gate ran %q:\n%s", ran, out)
 	}
@@ -141,7 +141,7 @@ func TestUnavailable(t *testing.T) {
 	if _, out, err := s.ci("full"); err == nil || s.read(baseFile) != base {
 		t.Errorf("the full run has passed:\n%s", out)
 	}
-	s.steps[0].needs = []*need{{name: "a program", build: "false"}}
+	s.steps[0].needs = []need{{name: "a program", build: "false"}}
 	if ran, out, err := s.ci("gate"); ran != "" || err == nil {
 		t.Errorf("without its program, the gate ran %q:\n%s", ran, out)
 	}
@@ -185,7 +185,7 @@ func TestFullRunHasEveryTest(t *testing.T) {
 		for !slices.Contains(files, path.Join(module, "go.mod")) {
 			module = path.Dir(module)
 		}
-		having := slices.DeleteFunc(slices.Clone(steps), func(s step) bool {
+		having := slices.DeleteFunc(allSteps(), func(s step) bool {
 			return s.gateOnly || path.Clean(s.module) != module || !slices.ContainsFunc(s.packages, func(pkg string) bool {
 				parent, below := strings.CutSuffix(pkg, "/...")
 				parent = path.Join(module, parent)
@@ -206,6 +206,7 @@ func TestFullRunHasEveryTest(t *testing.T) {
 
 // TestSteps checks that names are unique, that each path exists, and that the gate can reach each of its own steps.
 func TestSteps(t *testing.T) {
+	steps := allSteps()
 	for i, s := range steps {
 		if hasStep(steps[:i], s.name) {
 			t.Errorf("two steps are called %s", s.name)

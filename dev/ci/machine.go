@@ -38,9 +38,9 @@ type machine struct {
 	root, programs string
 	// installed is closed when install has ended. Until then, install owns the fields below.
 	installed chan struct{}
-	// unmet has the error of each need that cannot be met.
-	unmet map[*need]error
-	built map[*need]bool
+	// unmet has the error of each need that cannot be met, by its name.
+	unmet map[string]error
+	built map[string]bool
 	times []timed
 }
 
@@ -52,7 +52,7 @@ func newMachine(root string) (*machine, error) {
 	// Some tests run the programs as another user.
 	err = os.Chmod(programs, 0o755)
 	return &machine{
-		root: root, programs: programs, installed: make(chan struct{}), unmet: make(map[*need]error), built: make(map[*need]bool),
+		root: root, programs: programs, installed: make(chan struct{}), unmet: make(map[string]error), built: make(map[string]bool),
 	}, err
 }
 
@@ -61,11 +61,11 @@ func (m *machine) close() { _ = os.RemoveAll(m.programs) }
 // install installs the packages that the steps need, and downloads their files.
 func (m *machine) install(ctx context.Context, all []step) {
 	defer close(m.installed)
-	var needs []*need
+	var needs []need
 	var packages []string
 	for _, s := range all {
 		for _, n := range s.needs {
-			if !slices.Contains(needs, n) {
+			if !slices.ContainsFunc(needs, func(known need) bool { return known.name == n.name }) {
 				needs, packages = append(needs, n), append(packages, m.missing(ctx, n)...)
 			}
 		}
@@ -74,17 +74,17 @@ func (m *machine) install(ctx context.Context, all []step) {
 	cause := m.installPackages(ctx, slices.Compact(packages))
 	for _, n := range needs {
 		if missing := m.missing(ctx, n); len(missing) > 0 {
-			m.unmet[n] = fmt.Errorf("it needs %s: %w", strings.Join(missing, " "), cause)
+			m.unmet[n.name] = fmt.Errorf("it needs %s: %w", strings.Join(missing, " "), cause)
 		} else if err := m.shell(ctx, n.possible); err != nil {
-			m.unmet[n] = fmt.Errorf("it needs %s: %w: %w", n.name, errUnavailable, err)
+			m.unmet[n.name] = fmt.Errorf("it needs %s: %w: %w", n.name, errUnavailable, err)
 		} else if n.download != "" {
-			m.unmet[n] = m.prepare(ctx, "download "+n.name, n.download, downloadTries)
+			m.unmet[n.name] = m.prepare(ctx, "download "+n.name, n.download, downloadTries)
 		}
 	}
 }
 
 // missing returns the packages of a need that are not there.
-func (m *machine) missing(ctx context.Context, n *need) []string {
+func (m *machine) missing(ctx context.Context, n need) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(n.packages)), func(name string) bool {
 		return m.shell(ctx, n.packages[name]) == nil
 	})
@@ -106,13 +106,13 @@ func (m *machine) installPackages(ctx context.Context, packages []string) (cause
 }
 
 // provide waits until the needs are met, and returns their variables. Only one goroutine may call it.
-func (m *machine) provide(ctx context.Context, needs []*need) (variables []string, err error) {
+func (m *machine) provide(ctx context.Context, needs []need) (variables []string, err error) {
 	for _, n := range needs {
 		<-m.installed
-		if m.unmet[n] == nil && n.build != "" && !m.built[n] {
-			m.unmet[n], m.built[n] = m.prepare(ctx, "build "+n.name, n.build, 1), true
+		if m.unmet[n.name] == nil && n.build != "" && !m.built[n.name] {
+			m.unmet[n.name], m.built[n.name] = m.prepare(ctx, "build "+n.name, n.build, 1), true
 		}
-		if err := m.unmet[n]; err != nil {
+		if err := m.unmet[n.name]; err != nil {
 			return nil, err
 		}
 		for _, v := range n.variables {

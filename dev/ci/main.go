@@ -24,7 +24,7 @@ const usage = "usage: ci gate | full [-seed N] [-restart] [STEP...] | run [-seed
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	err := project{root: ".", steps: steps, out: os.Stdout}.command(ctx, os.Args[1:])
+	err := project{root: ".", steps: allSteps(), out: os.Stdout}.command(ctx, os.Args[1:])
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "ci:", err)

@@ -3,19 +3,19 @@ package main
 // What steps need on the machine. A variable OKAPI_REQUIRE_… makes a test fail where it would otherwise be skipped.
 var (
 	// programs are built once for all process tests, with the same flags as the tests themselves.
-	programs = &need{
+	programs = need{
 		name:      "okapi",
 		build:     `go build -o "$PROGRAMS/okapi" ./cmd/okapi`,
 		variables: []string{"OKAPI_BINARY=$PROGRAMS/okapi", "OKAPI_REQUIRE_CLIENTS=1"},
 	}
-	etcd = &need{
+	etcd = need{
 		name: "etcd, etcdctl and etcdutl",
 		build: `go -C test build -o "$PROGRAMS/etcdctl" go.etcd.io/etcd/etcdctl/v3
 			go -C test/etcdserver build -o "$PROGRAMS/etcd" .
 			go -C test/etcdserver build -o "$PROGRAMS/etcdutl" go.etcd.io/etcd/etcdutl/v3`,
 		variables: []string{"OKAPI_ETCD=$PROGRAMS/etcd", "OKAPI_ETCDCTL=$PROGRAMS/etcdctl", "OKAPI_ETCDUTL=$PROGRAMS/etcdutl"},
 	}
-	zooKeeper = &need{
+	zooKeeper = need{
 		name: "ZooKeeper",
 		packages: map[string]string{
 			"zookeeper":            `command -v "${OKAPI_ZKCLI:-zkCli.sh}" || test -x /usr/share/zookeeper/bin/zkCli.sh`,
@@ -25,7 +25,7 @@ var (
 		download: "dev/jars",
 	}
 	// namespaces let a test have its own network, mounts and processes, and make them fail.
-	namespaces = &need{
+	namespaces = need{
 		name: "namespaces",
 		packages: map[string]string{
 			"iproute2": "command -v ip", "nftables": "command -v nft", "strace": "command -v strace", "e2fsprogs": "command -v mkfs.ext4",
@@ -33,7 +33,7 @@ var (
 		possible:  "unshare --net --mount --pid --fork ip link",
 		variables: []string{"OKAPI_REQUIRE_NETNS=1"},
 	}
-	clients = &need{
+	clients = need{
 		name: "clients",
 		packages: map[string]string{
 			"python3-kazoo":       "/usr/bin/python3 -c 'import kazoo'",
@@ -46,28 +46,29 @@ var (
 			"clickhouse-server":   "command -v clickhouse-server",
 			"haproxy":             "command -v haproxy",
 			"nginx-light":         "command -v nginx",
+			"npm":                 "command -v npm",
 			"tmux":                "command -v tmux",
 			"bash-completion":     "test -e /usr/share/bash-completion/bash_completion",
 		},
-		download: "dev/jars jetcd; dev/jars hadoop",
+		download: "dev/jars jetcd; dev/jars hadoop; go -C test run ./install",
 	}
-	compiler = &need{
+	compiler = need{
 		name:      "a C compiler",
 		packages:  map[string]string{"gcc": "command -v gcc", "libc6-dev": "echo '#include <stdlib.h>' | gcc -E -"},
 		variables: []string{"CGO_ENABLED=1"},
 	}
-	npm      = &need{name: "npm", packages: map[string]string{"npm": "command -v npm"}}
-	chromium = &need{name: "Chromium", packages: map[string]string{"chromium": "command -v chromium"}}
+	npm      = need{name: "npm", packages: map[string]string{"npm": "command -v npm"}}
+	chromium = need{name: "Chromium", packages: map[string]string{"chromium": "command -v chromium"}}
 	// debian is a new machine with systemd, in a container.
-	debian = &need{
+	debian = need{
 		name:      "a new Debian",
 		packages:  map[string]string{"debootstrap": "command -v debootstrap", "systemd-container": "command -v systemd-nspawn"},
 		variables: []string{"OKAPI_REQUIRE_MACHINE=1"},
 	}
-	s3 = &need{
+	s3 = need{
 		name: "an S3 server", possible: `test -n "${OKAPI_WEED:-}" || command -v micromamba`, download: "dev/seaweedfs",
 	}
-	kubernetes = &need{
+	kubernetes = need{
 		name: "Kubernetes", possible: `test -n "${OKAPI_KUBERNETES:-}" || command -v micromamba`, download: "dev/kubernetes",
 	}
 )

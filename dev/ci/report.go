@@ -132,7 +132,7 @@ func (r report) check(patterns []string, expected expectedSkips) error {
 	return errors.Join(problems...)
 }
 
-// skipsFile lists the tests that may be skipped: on each line a pattern for package and test, and after " # " the reason.
+// skipsFile lists the tests that may be skipped. Each line has a pattern for package and test, " # ", and the reason.
 const skipsFile = ".ci/skips"
 
 // expectedSkips are the patterns of skipsFile.

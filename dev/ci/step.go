@@ -21,12 +21,12 @@ type step struct {
 	paths  []string
 	// gateOnly leaves the step out of the full run, because a larger step has the same tests.
 	gateOnly bool
-	// seedsJoinGate makes the gate repeat the seeds with which this step has failed. Other steps compile too much or take
-	// too long for that: only the full run repeats their seeds.
+	// seedsJoinGate makes the gate repeat the seeds with which this step has failed. Other steps compile too much or
+	// take too long for that: only the full run repeats their seeds.
 	seedsJoinGate bool
 
 	// needs is what must be installed or built first.
-	needs []*need
+	needs []need
 	// waits means that the step mostly waits for servers, so that others can run beside it.
 	waits bool
 

@@ -2,8 +2,10 @@ package main
 
 import "slices"
 
-// steps are all steps, in the order in which they start. Of those that run side by side, the longest come first.
-var steps = slices.Concat(sourceSteps, gateProcessSteps, processSteps, raceSteps, deploySteps)
+// allSteps returns the steps in the order in which they start. Of those that run side by side, the longest come first.
+func allSteps() []step {
+	return slices.Concat(sourceSteps, gateProcessSteps, processSteps, raceSteps, deploySteps)
+}
 
 // everyPackage is each package of a module.
 var everyPackage = []string{"./..."}
@@ -14,7 +16,7 @@ var sourceSteps = []step{
 	{name: "recipes-module", seconds: 30, always: true, module: "recipes", packages: everyPackage},
 	{name: "lint-changes", seconds: 120, always: true, gateOnly: true, script: []string{"dev/lint"}},
 	{name: "lint", seconds: 400, script: []string{"dev/lint", "--all"}},
-	{name: "console-types", seconds: 20, always: true, needs: []*need{npm}, script: []string{"dev/console", "--check"}},
+	{name: "console-types", seconds: 20, always: true, needs: []need{npm}, script: []string{"dev/console", "--check"}},
 	{
 		name: "fixed-seeds", seconds: 60, always: true, gateOnly: true, long: true,
 		packages: []string{"./internal/sim"}, tests: []string{"TestSeeds", "TestCorpus"}, flags: []string{"-sim.processes=0"},
@@ -36,9 +38,9 @@ var sourceSteps = []step{
 
 // What process tests need.
 var (
-	withPeers   = []*need{programs, etcd, zooKeeper}
-	withFaults  = []*need{programs, etcd, zooKeeper, namespaces}
-	withClients = []*need{programs, etcd, zooKeeper, namespaces, clients, compiler, npm}
+	withPeers   = []need{programs, etcd, zooKeeper}
+	withFaults  = []need{programs, etcd, zooKeeper, namespaces}
+	withClients = []need{programs, etcd, zooKeeper, namespaces, clients, compiler}
 )
 
 // process completes a step that tests a package of the module test.
@@ -111,7 +113,7 @@ var processSteps = []step{
 	}),
 	process("./zksuites", step{name: "zksuites", seconds: 150, needs: withClients, paths: []string{"test/zksuites/"}}),
 	process("./backups", step{
-		name: "backups", seconds: 90, seedsJoinGate: true, needs: []*need{programs, etcd, zooKeeper, s3},
+		name: "backups", seconds: 90, seedsJoinGate: true, needs: []need{programs, etcd, zooKeeper, s3},
 		paths: []string{"internal/bucket/", "internal/replica/backup/", "test/backups/"},
 	}),
 	process("./contention/...", step{
@@ -123,10 +125,10 @@ var processSteps = []step{
 		name: "services", seconds: 40, needs: withPeers, paths: []string{"internal/dns/", "internal/services/", "test/services/"},
 	}),
 	{name: "harness", seconds: 5, waits: true, module: "test", packages: []string{"./harness", "./robustness/check"}, paths: []string{"test/harness/", "test/robustness/check/"}},
-	{name: "embed", seconds: 40, waits: true, needs: []*need{programs, etcd}, module: "test/embed", packages: everyPackage, paths: []string{"embed/", "test/embed/"}},
-	{name: "etcd-suites", seconds: 200, needs: []*need{programs, etcd}, module: "test/etcdsuites", packages: everyPackage, paths: []string{"test/etcdsuites/"}},
+	{name: "embed", seconds: 40, waits: true, needs: []need{programs, etcd}, module: "test/embed", packages: everyPackage, paths: []string{"embed/", "test/embed/"}},
+	{name: "etcd-suites", seconds: 200, needs: []need{programs, etcd}, module: "test/etcdsuites", packages: everyPackage, paths: []string{"test/etcdsuites/"}},
 	{
-		name: "console", seconds: 170, needs: []*need{programs, etcd, zooKeeper, clients, npm, chromium}, module: "test/console", packages: everyPackage,
+		name: "console", seconds: 170, needs: []need{programs, etcd, zooKeeper, clients, chromium}, module: "test/console", packages: everyPackage,
 		paths: []string{"internal/console/", "test/console/"},
 	},
 }
@@ -134,19 +136,19 @@ var processSteps = []step{
 // raceSteps run the packages that use several goroutines under the race detector.
 var raceSteps = []step{
 	{
-		name: "race-of-requests", seconds: 150, gateOnly: true, needs: []*need{compiler}, except: matrices, flags: []string{"-race"},
+		name: "race-of-requests", seconds: 150, gateOnly: true, needs: []need{compiler}, except: matrices, flags: []string{"-race"},
 		packages: []string{"./internal/replica", "./internal/transport", "./internal/etcd", "./internal/zk"},
 		paths:    []string{"internal/replica/", "internal/transport/", "internal/etcd/", "internal/zk/"},
 	},
 	{
-		name: "race", seconds: 300, needs: []*need{compiler}, except: matrices, flags: []string{"-race"},
+		name: "race", seconds: 300, needs: []need{compiler}, except: matrices, flags: []string{"-race"},
 		packages: []string{
 			"./embed/...", "./internal/admin/...", "./internal/cli/...", "./internal/clock/...", "./internal/cluster/...",
 			"./internal/dns/...", "./internal/etcd/...", "./internal/lessor/...", "./internal/replica/...", "./internal/server/...",
 			"./internal/snapshot/...", "./internal/transport/...", "./internal/vfs/...", "./internal/wal/...", "./internal/zk/...",
 		},
 	},
-	{name: "race-of-recipes", seconds: 60, needs: []*need{compiler}, module: "recipes", packages: everyPackage, flags: []string{"-race"}},
+	{name: "race-of-recipes", seconds: 60, needs: []need{compiler}, module: "recipes", packages: everyPackage, flags: []string{"-race"}},
 }
 
 // matrices are the tests that try every bit and every operation, in one goroutine.
@@ -155,11 +157,11 @@ var matrices = []string{"TestEvery.*"}
 // deploySteps test what installs okapi. Their modules compile large libraries of their own.
 var deploySteps = []step{
 	{
-		name: "packages", seconds: 400, needs: []*need{namespaces, debian}, module: "deploy/packages", packages: everyPackage,
+		name: "packages", seconds: 400, needs: []need{namespaces, debian}, module: "deploy/packages", packages: everyPackage,
 		paths: []string{"deploy/packages/", "deploy/licences/", "dev/release"},
 	},
 	{
-		name: "image", seconds: 170, needs: []*need{namespaces, zooKeeper}, module: "deploy/image", packages: everyPackage,
+		name: "image", seconds: 170, needs: []need{namespaces, zooKeeper}, module: "deploy/image", packages: everyPackage,
 		paths: []string{"deploy/image/"},
 	},
 	{
@@ -171,7 +173,7 @@ var deploySteps = []step{
 		paths: []string{"deploy/monitoring/", "internal/telemetry/", "test/monitoring/"},
 	},
 	{
-		name: "chart", seconds: 400, long: true, needs: []*need{programs, etcd, namespaces, kubernetes}, module: "test/chart", packages: everyPackage,
+		name: "chart", seconds: 400, long: true, needs: []need{programs, etcd, namespaces, kubernetes}, module: "test/chart", packages: everyPackage,
 		paths: []string{"deploy/chart/", "test/chart/"},
 	},
 }

@@ -45,7 +45,8 @@ const switchPackage = "github.com/okapi-kv/okapi/internal/mutant"
 // notProduct has the packages that only tests and generated code use.
 var notProduct = []string{
 	"internal/model/", "internal/sim/", "internal/certtest/", "internal/goldenfile/", "internal/tidy/", "internal/mutants/",
-	"internal/effort/", "internal/etcd/recipepb/", "internal/invariant/",
+	"internal/effort/", "internal/etcd/recipepb/", "internal/invariant/", "internal/pagetest/", "internal/proptest/",
+	"internal/waittest/", "internal/testcache/",
 }
 
 // rewriteTree puts the defects into the source below tree.

@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// Environment returns the variables that give the tests in another process a size and a draw, and no limits on real time.
+// Environment returns the variables for tests in another process: a size, a draw, and no limits on real time.
 func Environment(long bool, draw uint64) []string {
 	size := "OKAPI_LONG="
 	if long {
