@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -29,10 +30,13 @@ type content struct {
 	Records     []record
 }
 
+// wholeFrame is a record that fills a frame.
+var wholeFrame = strings.Repeat("z", 1<<20)
+
 // small returns a snapshot of two frames and a few hundred bytes.
 func small(index uint64) content {
 	return content{Index: index, Term: 3, Payload: "payload", Records: []record{
-		{1, "state"}, {2, ""}, {2, fmt.Sprintf("record of %d", index)}, {0, "\x00"}, {7, strings.Repeat("z", 1<<20)}, {255, "last"},
+		{1, "state"}, {2, ""}, {2, fmt.Sprintf("record of %d", index)}, {0, "\x00"}, {7, wholeFrame}, {255, "last"},
 	}}
 }
 
@@ -95,6 +99,19 @@ func fileOf(t testing.TB, c content) []byte {
 		t.Fatal(err)
 	}
 	return b
+}
+
+// two is the disk that diskWithTwo copies.
+var two struct {
+	once sync.Once
+	disk *vfs.Mem
+}
+
+// diskWithTwo returns a disk with the durable snapshots small(5) and small(9). They are compressed only once.
+func diskWithTwo(t *testing.T) *vfs.Mem {
+	t.Helper()
+	two.once.Do(func() { two.disk = disk(t, small(5), small(9)) })
+	return two.disk.Clone(vfs.Survival{})
 }
 
 // disk returns a disk with durable snapshots.

@@ -28,7 +28,7 @@ func TestListedIsDurable(t *testing.T) {
 	t.Parallel()
 	for _, s := range steps(t) {
 		for n := 1; ; n++ {
-			m := disk(t, small(5), small(9))
+			m := diskWithTwo(t)
 			m.SetFaults(endAt(n))
 			err := s.do(m)
 			m.SetFaults(vfs.Faults{})
@@ -54,7 +54,7 @@ func TestListedIsDurable(t *testing.T) {
 func TestPurgeKeepsADurableSnapshot(t *testing.T) {
 	t.Parallel()
 	for stop := 1; ; stop++ {
-		m := disk(t, small(5), small(9))
+		m := diskWithTwo(t)
 		m.SetFaults(vfs.Faults{Check: func(op vfs.Op) error {
 			if op.Kind == vfs.OpSyncDir {
 				return vfs.ErrInjected

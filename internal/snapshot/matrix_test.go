@@ -23,7 +23,7 @@ func survivals() []vfs.Survival {
 // countOf counts the operations of a step without faults.
 func countOf(t *testing.T, s step) vfs.Counts {
 	t.Helper()
-	m := disk(t, small(5), small(9))
+	m := diskWithTwo(t)
 	m.SetFaults(vfs.Faults{})
 	must(t, s.do(m))
 	c := m.Counts()
@@ -61,7 +61,7 @@ func TestEveryCrashPoint(t *testing.T) {
 		total := countOf(t, s).Changes
 		points += total + 1 // and once after the last operation
 		for stop := 1; stop <= total+1; stop++ {
-			m := disk(t, small(5), small(9))
+			m := diskWithTwo(t)
 			m.SetFaults(vfs.Faults{StopAt: stop})
 			err := s.do(m)
 			if stop <= total && !errors.Is(err, vfs.ErrStopped) && s.name != "purge" {
@@ -119,7 +119,7 @@ func TestEveryFailingOperation(t *testing.T) {
 
 func failOnce(t *testing.T, s step, f vfs.Faults, mustFail bool) {
 	t.Helper()
-	m := disk(t, small(5), small(9))
+	m := diskWithTwo(t)
 	m.SetFaults(f)
 	err := s.do(m)
 	if mustFail && err == nil || err != nil && !errors.Is(err, vfs.ErrInjected) {
@@ -145,7 +145,7 @@ func failOnce(t *testing.T, s step, f vfs.Faults, mustFail bool) {
 func TestLyingSyncIsSeen(t *testing.T) {
 	t.Parallel()
 	s := steps(t)[0]
-	m := disk(t, small(5), small(9))
+	m := diskWithTwo(t)
 	m.SetFaults(vfs.Faults{LieAboutSync: true})
 	must(t, s.do(m))
 	if err := s.oneOf(m.Clone(vfs.Survival{Percent: 0}), true); err == nil {
@@ -240,7 +240,7 @@ func wantPrefix(t *testing.T, c, got content) {
 // TestDamagedFileIsListed checks that a damaged file is never skipped in favour of an older one.
 func TestDamagedFileIsListed(t *testing.T) {
 	t.Parallel()
-	m := disk(t, small(5), small(9))
+	m := diskWithTwo(t)
 	must(t, m.FlipBit(nameOf(small(9)), 1000))
 	all, err := snapshot.List(m, dir)
 	must(t, err)

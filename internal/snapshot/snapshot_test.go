@@ -241,7 +241,7 @@ func TestReceiveRefuses(t *testing.T) {
 		"broken at end": {12, 3, io.MultiReader(bytes.NewReader(file), iotest.ErrReader(broken)), broken},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := disk(t, small(5), small(9))
+			m := diskWithTwo(t)
 			err := snapshot.Receive(m, dir, c.index, c.term, c.body)
 			var corrupt *snapshot.CorruptError
 			if c.want == nil && !errors.As(err, &corrupt) || c.want != nil && !errors.Is(err, c.want) {
@@ -425,7 +425,7 @@ func repaired(b []byte) []byte {
 
 // TestCopyUnderAnotherName checks that an old file under the name of a newer one is refused.
 func TestCopyUnderAnotherName(t *testing.T) {
-	m := disk(t, small(5), small(9))
+	m := diskWithTwo(t)
 	must(t, m.WriteFile(nameOf(small(9)), fileOf(t, small(5))))
 	_, err := read(m, nameOf(small(9)))
 	if err := wantCorrupt(err, nameOf(small(9)), len(fileOf(t, small(5)))); err != nil {

@@ -344,8 +344,12 @@ func (w *world) verifyTwice(m *vfs.Mem, cut *wal.Cut) error {
 func TestEveryFailedWrite(t *testing.T) {
 	t.Parallel()
 	cases, total := 0, count(t).Writes
+	stride := effort.Pick(3, 1) // A short run lets each write fail in a third of the ways.
 	for n := 1; n <= total; n++ {
-		for _, partial := range []int{0, 1, 511, 512, 700, 4096, 1 << 20} {
+		for i, partial := range []int{0, 1, 511, 512, 700, 4096, 1 << 20} {
+			if (n+i)%stride != effort.Offset(stride) {
+				continue
+			}
 			cases++
 			restart(t, vfs.Faults{FailWrite: n, PartialBytes: partial})
 		}
