@@ -11,22 +11,23 @@ import (
 // TestSilentEndpointIsPassedOver: a member that does not answer uses its share of the time once. The other members do
 // the rest.
 func TestSilentEndpointIsPassedOver(t *testing.T) {
-	var asked atomic.Int32
-	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		asked.Add(1)
-		<-r.Context().Done()
-	}))
-	defer silent.Close()
-	follower, leader := threeMembers(t)
-	leader.members.Members[1].ClientURLs = []string{silent.URL}
-	follower.members.Members[1].ClientURLs = []string{silent.URL}
-	status, _, errs := member(silent.URL+","+follower.URL, "replace", "n1", "n4", "--peer-urls", "http://h1:1", "--timeout", "8s")
-	if status != 0 || errs != "" || len(follower.asked()) != 1 {
-		t.Errorf("status %d, errs %q", status, errs)
-	}
-	if n := asked.Load(); n != 1 {
-		t.Errorf("the silent one was asked %d times, want once", n)
-	}
+	simulate(t, func(t *testing.T, serve func(http.Handler) *httptest.Server) {
+		var asked atomic.Int32
+		silent := serve(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			asked.Add(1)
+			<-r.Context().Done()
+		}))
+		follower, leader := threeMembersAt(serve)
+		leader.members.Members[1].ClientURLs = []string{silent.URL}
+		follower.members.Members[1].ClientURLs = []string{silent.URL}
+		status, _, errs := member(silent.URL+","+follower.URL, "replace", "n1", "n4", "--peer-urls", "http://h1:1", "--timeout", "8s")
+		if status != 0 || errs != "" || len(follower.asked()) != 1 {
+			t.Errorf("status %d, errs %q", status, errs)
+		}
+		if n := asked.Load(); n != 1 {
+			t.Errorf("the silent one was asked %d times, want once", n)
+		}
+	})
 }
 
 // TestLostAnswerIsNoRefusal: a change whose answer was lost may have been made. It is not sent to another member, whose

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -24,9 +25,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/server"
 	"github.com/okapi-kv/okapi/internal/terminal"
 	"github.com/okapi-kv/okapi/internal/terminaltest"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // hostile changes the title and the colour of a terminal, moves the cursor, turns the direction of the text, and is
@@ -79,15 +82,19 @@ func TestEveryOutputIsSafe(t *testing.T) {
 	})
 	var all sync.WaitGroup
 	var hostiles atomic.Int32
-	slots := make(chan struct{}, 8)
+	slots := make(chan struct{}, 16)
 	for mode := range 4 {
 		member := httptest.NewServer(hostileMember(mode))
 		defer member.Close()
-		for _, line := range lines {
+		for i, line := range lines {
+			// Each line needs a process. So a slice has each line in mode 2, and in one of the other modes.
+			if !effort.Long() && mode != 2 && mode != []int{0, 1, 3}[(i+effort.Offset(3))%3] {
+				continue
+			}
 			all.Go(func() {
 				slots <- struct{}{}
 				defer func() { <-slots }()
-				shown := atTerminal(t, member.URL, line, true)
+				shown := atTerminal(t, member.URL, line)
 				if strings.Contains(shown, "evil") {
 					hostiles.Add(1)
 				}
@@ -98,7 +105,8 @@ func TestEveryOutputIsSafe(t *testing.T) {
 		}
 	}
 	all.Wait()
-	if shown := hostiles.Load(); shown < 100 {
+	t.Logf("%d outputs show what the cluster has sent", hostiles.Load())
+	if shown := hostiles.Load(); shown < effort.Pick[int32](50, 100) {
 		t.Errorf("only %d outputs show what the cluster has sent", shown)
 	}
 }
@@ -130,7 +138,7 @@ func TestEveryTableFits(t *testing.T) {
 			"ls /a -l", "du /", "stat /a", "log / --values", "diff / --from 5 --stat", "import " + file + " --dry-run", "sessions", "leases", "locks", "services", "status", "top -n 1 --interval 1ms", "context",
 			"user list", "role list", "role get x", "alarm list", "member list",
 		} {
-			shown, _, _ := strings.Cut(ownCodes.ReplaceAllString(atTerminal(t, member.URL, line, false), "\n"), "What needs attention") // Sentences follow.
+			shown, _, _ := strings.Cut(ownCodes.ReplaceAllString(resultsAtTerminal(t, member.URL, line), "\n"), "What needs attention") // Sentences follow.
 			if !strings.Contains(shown, "\n") {
 				t.Errorf("okapi %s shows no table: %s", line, shown)
 			}
@@ -143,18 +151,31 @@ func TestEveryTableFits(t *testing.T) {
 	}
 }
 
-// atTerminal runs a command line in a process of its own, whose terminal answers all questions with y. It returns what
-// the terminal gets. Without errs, that are only the results.
-func atTerminal(t *testing.T, endpoint, line string, errs bool) string {
+// resultsAtTerminal runs a command line in this process, and returns the results that a terminal gets.
+func resultsAtTerminal(t *testing.T, endpoint, line string) string {
+	t.Setenv("OKAPI_ENDPOINTS", endpoint)
+	t.Setenv("TERM", "xterm")
+	t.Setenv("NO_COLOR", "")
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	person, program := terminaltest.Open(t)
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	var shown bytes.Buffer
+	var reading sync.WaitGroup
+	reading.Go(func() { _, _ = shown.ReadFrom(person) }) // It ends with an error, because the other end is closed.
+	Main(strings.Fields(line), program, io.Discard, Program{OpenBackup: server.OpenBackup})
+	program.Close()
+	reading.Wait()
+	return shown.String()
+}
+
+// atTerminal runs a command line in a process of its own, whose terminal answers all questions with y. It returns what
+// the terminal gets.
+func atTerminal(t *testing.T, endpoint, line string) string {
+	person, program := terminaltest.Open(t)
+	ctx, stop := context.WithTimeout(t.Context(), waittest.Deadline)
 	defer stop()
 	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestEveryOutputIsSafe$")
 	cmd.Env = append(os.Environ(), "OKAPI_TEST_LINE="+strings.ReplaceAll(line, " ", "|"), "OKAPI_ENDPOINTS="+endpoint, "TERM=xterm", "NO_COLOR=", "VISUAL=true", "XDG_CONFIG_HOME="+t.TempDir())
-	cmd.Stdin, cmd.Stdout = program, program
-	if errs {
-		cmd.Stderr = program
-	}
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = program, program, program
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	ended, read := make(chan struct{}), make(chan struct{})
 	go func() { // The keys are typed again and again, because a question for a password drops earlier ones.

@@ -25,18 +25,30 @@ type fakeMember struct {
 }
 
 // newMember starts a member that answers under an id.
-func newMember(t *testing.T, id api.ID) *fakeMember {
-	t.Helper()
+func newMember(serve func(http.Handler) *httptest.Server, id api.ID) *fakeMember {
 	f := &fakeMember{members: api.Members{Cluster: 0xc, AnsweredBy: id}}
-	f.Server = httptest.NewServer(f)
-	t.Cleanup(f.Close)
+	f.Server = serve(f)
 	return f
 }
 
 // threeMembers starts two members, of which the second is the leader. The third does not run.
 func threeMembers(t *testing.T) (follower, leader *fakeMember) {
 	t.Helper()
-	follower, leader = newMember(t, 0xa), newMember(t, 0xb)
+	return threeMembersAt(onLoopback(t))
+}
+
+// onLoopback returns a function that starts an HTTP server on a real socket, until the test ends.
+func onLoopback(t *testing.T) func(http.Handler) *httptest.Server {
+	return func(h http.Handler) *httptest.Server {
+		server := httptest.NewServer(h)
+		t.Cleanup(server.Close)
+		return server
+	}
+}
+
+// threeMembersAt is threeMembers with a function that starts each server.
+func threeMembersAt(serve func(http.Handler) *httptest.Server) (follower, leader *fakeMember) {
+	follower, leader = newMember(serve, 0xa), newMember(serve, 0xb)
 	list := []api.Member{
 		{ID: 0xa, Name: "n1", Role: "voter", PeerURLs: []string{"http://h1:1"}, ClientURLs: []string{follower.URL}},
 		{ID: 0xb, Name: "n2", Role: "voter", PeerURLs: []string{"http://h2:1"}, ClientURLs: []string{leader.URL}},
@@ -202,7 +214,7 @@ func TestLostVoteWarns(t *testing.T) {
 		{5, 1, "remove n2", next},
 		{5, 0, "remove n2", "warning: n2 runs and has a vote. Without this vote, the cluster survives the failure of 1 instead of 2 voters.\n"},
 	} {
-		f := newMember(t, 0xa)
+		f := newMember(onLoopback(t), 0xa)
 		f.members.Leader = 0xa
 		for i := range c.voters {
 			m := api.Member{ID: api.ID(0xa + i), Name: fmt.Sprint("n", i+1), Role: "voter", PeerURLs: []string{fmt.Sprintf("http://h%d:1", i+1)}}
@@ -270,32 +282,34 @@ func TestMemberAddSaysHowToStart(t *testing.T) {
 
 // TestPromoteWaits: a member becomes a voter when it has caught up.
 func TestPromoteWaits(t *testing.T) {
-	follower, leader := threeMembers(t)
-	follower.problems = []admin.Problem{{Error: "it lacks some", Code: "not-caught-up", Missing: 2000}}
-	status, _, errs := member(follower.URL, "promote", "cafe")
-	if want := "waiting: cafe does not answer or is 2000 log entries behind\n"; status != 0 || errs != want {
-		t.Errorf("status %d, errs %q, want %q", status, errs, want)
-	}
-	if got := follower.asked(); len(got) != 2 {
-		t.Errorf("it was asked %q, want the same twice", got)
-	}
-	status, _, errs = member(follower.URL, "promote", "n9", "--timeout", "500ms")
-	for _, want := range []string{
-		"waiting: n9 is unknown or has not started yet: start it, or give its id\n",
-		`okapi: n9 has not become a voter within 500ms: no member that has started has the id or name "n9"`,
-	} {
-		if status != 1 || !strings.Contains(errs, want) {
+	simulate(t, func(t *testing.T, serve func(http.Handler) *httptest.Server) {
+		follower, leader := threeMembersAt(serve)
+		follower.problems = []admin.Problem{{Error: "it lacks some", Code: "not-caught-up", Missing: 2000}}
+		status, _, errs := member(follower.URL, "promote", "cafe")
+		if want := "waiting: cafe does not answer or is 2000 log entries behind\n"; status != 0 || errs != want {
 			t.Errorf("status %d, errs %q, want %q", status, errs, want)
 		}
-	}
-	follower.members.Members[2].Name, leader.members.Members[2].Name = "n3", "n3"
-	if status, _, errs = member(follower.URL, "promote", "n9"); status != 1 || errs != "okapi: no member has the id or name \"n9\": see okapi member list\n" {
-		t.Errorf("status %d, errs %q: nobody else can have that name, so there is nothing to wait for", status, errs)
-	}
-	follower.problems = []admin.Problem{{Error: "two changes at once", Code: "odd"}}
-	if status, _, errs = member(follower.URL, "promote", "cafe"); status != 1 || errs != "okapi: two changes at once\n" {
-		t.Errorf("status %d, errs %q", status, errs)
-	}
+		if got := follower.asked(); len(got) != 2 {
+			t.Errorf("it was asked %q, want the same twice", got)
+		}
+		status, _, errs = member(follower.URL, "promote", "n9", "--timeout", "500ms")
+		for _, want := range []string{
+			"waiting: n9 is unknown or has not started yet: start it, or give its id\n",
+			`okapi: n9 has not become a voter within 500ms: no member that has started has the id or name "n9"`,
+		} {
+			if status != 1 || !strings.Contains(errs, want) {
+				t.Errorf("status %d, errs %q, want %q", status, errs, want)
+			}
+		}
+		follower.members.Members[2].Name, leader.members.Members[2].Name = "n3", "n3"
+		if status, _, errs = member(follower.URL, "promote", "n9"); status != 1 || errs != "okapi: no member has the id or name \"n9\": see okapi member list\n" {
+			t.Errorf("status %d, errs %q: nobody else can have that name, so there is nothing to wait for", status, errs)
+		}
+		follower.problems = []admin.Problem{{Error: "two changes at once", Code: "odd"}}
+		if status, _, errs = member(follower.URL, "promote", "cafe"); status != 1 || errs != "okapi: two changes at once\n" {
+			t.Errorf("status %d, errs %q", status, errs)
+		}
+	})
 }
 
 // TestMoveLeader: the request goes to the leader, at its own address or at an endpoint.

@@ -15,7 +15,7 @@ import (
 
 // TestMemberOverTLS: the flags for TLS are those of etcdctl, and the printed commands have them too.
 func TestMemberOverTLS(t *testing.T) {
-	clear := newMember(t, 0xa)
+	clear := newMember(onLoopback(t), 0xa)
 	clear.members.Members = []api.Member{{ID: 0xd, Role: "learner", PeerURLs: []string{"http://h4:1"}}}
 	server := httptest.NewUnstartedServer(clear)
 	server.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
