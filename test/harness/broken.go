@@ -34,7 +34,7 @@ func BuildBroken(t testing.TB, file, before, after string) (program string) {
 			t.Fatal(err)
 		}
 	}
-	program, err = BuildOkapi(root, filepath.Join(dir, "okapi"), "-pgo=off", "-overlay", list)
+	program, err = BuildOkapi(root, filepath.Join(dir, "okapi"), "-overlay", list)
 	if err != nil {
 		t.Fatal(err)
 	}

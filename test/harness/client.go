@@ -17,7 +17,7 @@ import (
 
 // clientTimeout is the time limit for one run of a client. It is longer than that of okapi's own commands, which say
 // why they end.
-const clientTimeout = 90 * time.Second
+const clientTimeout = waittest.Deadline
 
 // RequireClients skips the test if a client is missing. With EnvRequireClients it fails the test instead.
 func RequireClients(t testing.TB, tools Tools) {
@@ -86,7 +86,8 @@ func (a Answer) String() string {
 // RunEtcdctl runs etcdctl against one member. input is its standard input; only txn reads it.
 func (tools Tools) RunEtcdctl(t testing.TB, m *Member, input string, args ...string) Answer {
 	t.Helper()
-	answer := run(t, input, tools.Etcdctl, slices.Concat(EtcdctlFlags(m), []string{"--command-timeout=15s", "--dial-timeout=15s"}, args)...)
+	timeouts := []string{"--command-timeout=50s", "--dial-timeout=50s"} // Together they are less than clientTimeout.
+	answer := run(t, input, tools.Etcdctl, slices.Concat(EtcdctlFlags(m), timeouts, args)...)
 	answer.Out = strings.TrimSpace(answer.Out)
 	return answer
 }
@@ -123,7 +124,8 @@ func (tools Tools) RunEtcdutl(t testing.TB, args ...string) Answer {
 // RunZKCli runs one command of zkCli.sh, in a new session at one member.
 func (tools Tools) RunZKCli(t testing.TB, m *Member, args ...string) Answer {
 	t.Helper()
-	answer := run(t, "", tools.ZKCli, append([]string{"-server", m.ZooKeeper}, args...)...)
+	const quickStart = "CLIENT_JVMFLAGS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData"
+	answer := run(t, "", "env", append([]string{quickStart, tools.ZKCli, "-server", m.ZooKeeper}, args...)...)
 	answer.Out = withoutEvents(answer.Out)
 	answer.Messages = withoutLines(answer.Messages, "SLF4J:", "log4j:")
 	return answer

@@ -6,9 +6,11 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // Cluster is a set of members on this machine. Each is a process with its own folder and ports.
@@ -21,9 +23,6 @@ type Cluster struct {
 	dir     string   // for all members
 	flags   []string // for every member, after the flags that make the cluster
 }
-
-// startTimeout is how long a cluster may take to serve after it was started.
-const startTimeout = 60 * time.Second
 
 // NewCluster makes n members on free ports of the loopback interface, and does not start them. They are killed at the
 // end of the test. If the test fails, the ends of their logs are printed. Every member gets flags, after those that
@@ -160,17 +159,12 @@ func (c *Cluster) Terminate() {
 
 // Leader waits until a running member leads, and returns it. A single member leads itself.
 func (c *Cluster) Leader() *Member {
-	deadline := time.Now().Add(startTimeout)
-	for time.Now().Before(deadline) {
-		for _, m := range c.Members {
-			if leads(m) {
-				return m
-			}
-		}
-		time.Sleep(pollInterval)
-	}
-	c.Members[0].t.Fatalf("no member says that it leads within %v", startTimeout)
-	return nil
+	at := -1
+	waittest.Until(c.Members[0].t, "a member says that it leads", func() bool {
+		at = slices.IndexFunc(c.Members, leads)
+		return at >= 0
+	})
+	return c.Members[at]
 }
 
 // leads returns whether a member says that it leads. The real etcd says so in its metrics.

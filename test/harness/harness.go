@@ -22,6 +22,8 @@ const (
 	EnvEtcd = "OKAPI_ETCD"
 	// EnvEtcdctl names an etcdctl; otherwise the one pinned in go.mod is built.
 	EnvEtcdctl = "OKAPI_ETCDCTL"
+	// EnvEtcdutl names an etcdutl; otherwise the one pinned in etcdserver/go.mod is built.
+	EnvEtcdutl = "OKAPI_ETCDUTL"
 	// EnvZKCli names a zkCli.sh; otherwise it is searched in PATH and in Debian's folder.
 	EnvZKCli = "OKAPI_ZKCLI"
 )
@@ -42,8 +44,8 @@ type Tools struct {
 // debianZKCli is the client in Debian's package zookeeper.
 const debianZKCli = "/usr/share/zookeeper/bin/zkCli.sh"
 
-// Prepare builds the server, and finds or builds the clients, in the folder dir. Call it from a folder of this module.
-// A missing client is no error.
+// Prepare puts the server, etcd and etcdctl into the folder dir, and finds zkCli.sh. It builds only the programs that
+// the environment does not name. A missing client is no error.
 func Prepare(dir string) (Tools, error) {
 	var tools Tools
 	var err error
@@ -62,13 +64,13 @@ func Prepare(dir string) (Tools, error) {
 	return tools, nil
 }
 
-// PrepareServer builds only the server, for tests whose clients are libraries.
+// PrepareServer provides only the server, for tests whose clients are libraries.
 func PrepareServer(dir string) (Tools, error) {
 	binary, err := okapi(dir)
 	return Tools{Okapi: binary}, err
 }
 
-// PrepareOracle builds the server and the real etcd, for tests that compare the two with client libraries. A missing
+// PrepareOracle provides the server and the real etcd, for tests that compare the two with client libraries. A missing
 // etcd is no error.
 func PrepareOracle(dir string) (Tools, error) {
 	tools, err := PrepareServer(dir)
@@ -85,14 +87,7 @@ func PrepareOracle(dir string) (Tools, error) {
 }
 
 func okapi(dir string) (string, error) {
-	if name := os.Getenv(EnvBinary); name != "" {
-		return filepath.Abs(name)
-	}
-	root, err := ProjectRoot()
-	if err != nil {
-		return "", err
-	}
-	return BuildOkapi(root, filepath.Join(dir, "okapi"))
+	return provide(filepath.Join(dir, "okapi"), EnvBinary, ".", "./cmd/okapi")
 }
 
 // BuildOkapi builds the server from a folder of sources, with additional flags for "go build". It returns the file to.
@@ -100,32 +95,56 @@ func BuildOkapi(sources, to string, flags ...string) (string, error) {
 	return build(sources, to, "./cmd/okapi", flags...)
 }
 
-// Etcdutl builds etcd's tool for files in the folder dir, in the version of the real etcd.
+// Etcdutl puts etcd's tool for files into the folder dir, in the version of the real etcd.
 func Etcdutl(dir string) (string, error) {
-	root, err := ProjectRoot()
-	if err != nil {
-		return "", err
-	}
-	return build(filepath.Join(root, "test", "etcdserver"), filepath.Join(dir, "etcdutl"), "go.etcd.io/etcd/etcdutl/v3")
+	return provide(filepath.Join(dir, "etcdutl"), EnvEtcdutl, "test/etcdserver", "go.etcd.io/etcd/etcdutl/v3")
 }
 
-// etcd builds the real etcd. It is pinned in a module of its own, to keep its dependencies out of this one.
+// etcd provides the real etcd. It is pinned in a module of its own, to keep its dependencies out of this one.
 func etcd(dir string) (string, error) {
-	if name := os.Getenv(EnvEtcd); name != "" {
-		return filepath.Abs(name)
-	}
-	root, err := ProjectRoot()
-	if err != nil {
-		return "", err
-	}
-	return build(filepath.Join(root, "test", "etcdserver"), filepath.Join(dir, "etcd"), ".")
+	return provide(filepath.Join(dir, "etcd"), EnvEtcd, "test/etcdserver", ".")
 }
 
 func etcdctl(dir string) (string, error) {
-	if name := os.Getenv(EnvEtcdctl); name != "" {
-		return exec.LookPath(name)
+	return provide(filepath.Join(dir, "etcdctl"), EnvEtcdctl, "test", "go.etcd.io/etcd/etcdctl/v3")
+}
+
+// provide makes a program available as the file to, and returns that name. It takes the program that the environment
+// variable names. Without one, it builds pkg in a module of the project.
+//
+// Either way tests find all programs in one folder, under their usual names, and other users may run them.
+func provide(to, variable, module, pkg string) (string, error) {
+	if name := os.Getenv(variable); name != "" {
+		if err := linkProgram(name, to); err != nil {
+			return "", fmt.Errorf("use %s: %w", variable, err)
+		}
+		return to, nil
 	}
-	return build(".", filepath.Join(dir, "etcdctl"), "go.etcd.io/etcd/etcdctl/v3")
+	root, err := ProjectRoot()
+	if err != nil {
+		return "", err
+	}
+	return build(filepath.Join(root, module), to, pkg)
+}
+
+// linkProgram makes a hard link to a program, or a copy if it is on another file system.
+func linkProgram(name, to string) error {
+	from, err := exec.LookPath(name)
+	if err != nil {
+		return err
+	}
+	if from, err = filepath.EvalSymlinks(from); err != nil {
+		return err
+	}
+	if os.Link(from, to) == nil {
+		return nil
+	}
+	// If this process wrote the copy, a child that starts meanwhile could inherit the open file. Then Linux would
+	// refuse to run it.
+	if out, err := exec.Command("cp", from, to).CombinedOutput(); err != nil {
+		return fmt.Errorf("copy %s: %w\n%s", from, err, out)
+	}
+	return nil
 }
 
 func zkCli() (string, error) {

@@ -10,7 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // KerberosRealm is the realm of a KDC.
@@ -81,18 +82,15 @@ func NewKDC(t testing.TB) *KDC {
 			t.Logf("the Kerberos server says:\n%s%s", messages.String(), log)
 		}
 	})
-	deadline := time.Now().Add(startTimeout)
-	for {
+	waittest.Eventually(t, "the Kerberos server listens", func() string {
 		conn, err := net.Dial("tcp", address)
-		if err == nil {
-			conn.Close()
-			return k
+		if err != nil {
+			return err.Error()
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the Kerberos server does not listen: %v", err)
-		}
-		time.Sleep(pollInterval)
-	}
+		conn.Close()
+		return ""
+	})
+	return k
 }
 
 // Keytab makes new principals, named without their realm, and returns a file with their keys. kinds are the kinds of
@@ -127,7 +125,7 @@ func (k *KDC) Env() []string {
 // run runs one of the server's programs.
 func (k *KDC) run(program string, args ...string) {
 	k.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), waittest.Deadline)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, sbin(program), args...)
 	cmd.Env = append(os.Environ(), k.Env()...)

@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // Member is one server, of okapi or of the real etcd or ZooKeeper. It keeps its folder and ports when the process is
@@ -84,11 +86,9 @@ func (m *Member) Dial(ctx context.Context, network, address string) (net.Conn, e
 }
 
 const (
-	pollInterval = 25 * time.Millisecond
-	// stopTimeout is how long a member may take to stop.
-	stopTimeout = 30 * time.Second
-	// dialTimeout is the time limit for one request to a member.
-	dialTimeout = 2 * time.Second
+	// probeTimeout is the time limit for one request that is repeated if it fails. It is short, because the member may
+	// be stopped or cut off.
+	probeTimeout = 2 * time.Second
 	// tailBytes is how much of a log is printed after a failure.
 	tailBytes = 8 << 10
 )
@@ -129,20 +129,14 @@ func (m *Member) Running() bool { return m.cmd != nil }
 // WaitReady waits until the member serves reads and writes in all its protocols.
 func (m *Member) WaitReady() {
 	m.t.Helper()
-	deadline := time.Now().Add(startTimeout)
-	why := ""
-	for time.Now().Before(deadline) {
+	waittest.Eventually(m.t, m.Name+" serves", func() string {
 		select {
 		case <-m.exited:
 			m.t.Fatalf("%s ended instead of serving: %v\n%s", m.Name, m.exit, m.LogTail())
 		default:
 		}
-		if why = m.notReady(); why == "" {
-			return
-		}
-		time.Sleep(pollInterval)
-	}
-	m.t.Fatalf("%s does not serve within %v: %s", m.Name, startTimeout, why)
+		return m.notReady()
+	})
 }
 
 // notReady returns why the member does not serve yet, or "". It skips protocols that the member does not have.
@@ -155,7 +149,7 @@ func (m *Member) notReady() string {
 	if m.ZooKeeper == "" {
 		return ""
 	}
-	answer, err := m.FourLetters("isro")
+	answer, err := m.fourLetters("isro", probeTimeout)
 	if err != nil || strings.TrimSpace(answer) != "rw" {
 		return fmt.Sprintf("isro says %q (%v)", answer, err)
 	}
@@ -181,7 +175,7 @@ func Metrics(m *Member) (string, error) {
 func get(m *Member, path string) (status int, body string, err error) {
 	transport := &http.Transport{DialContext: m.Dial}
 	defer transport.CloseIdleConnections()
-	client := http.Client{Timeout: dialTimeout, Transport: transport}
+	client := http.Client{Timeout: probeTimeout, Transport: transport}
 	response, err := client.Get("http://" + m.Client + path)
 	if err != nil {
 		return 0, "", err
@@ -193,14 +187,18 @@ func get(m *Member, path string) (status int, body string, err error) {
 
 // FourLetters sends a four-letter word to the ZooKeeper port and returns the answer.
 func (m *Member) FourLetters(word string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), dialTimeout)
+	return m.fourLetters(word, waittest.Deadline)
+}
+
+func (m *Member) fourLetters(word string, timeout time.Duration) (string, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	conn, err := m.Dial(ctx, "tcp", m.ZooKeeper)
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(dialTimeout)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return "", err
 	}
 	if _, err := io.WriteString(conn, word); err != nil {
@@ -215,7 +213,7 @@ func (m *Member) Mode() string {
 	if !m.Running() {
 		return ""
 	}
-	answer, err := m.FourLetters("srvr")
+	answer, err := m.fourLetters("srvr", probeTimeout)
 	if err != nil {
 		return ""
 	}
@@ -282,12 +280,12 @@ func (m *Member) Signal(sig syscall.Signal) {
 // WaitExit fails the test unless the process, which was told to stop, ends in time with status 0.
 func (m *Member) WaitExit() {
 	m.t.Helper()
-	timeout := time.NewTimer(stopTimeout)
+	timeout := time.NewTimer(waittest.Deadline)
 	defer timeout.Stop()
 	select {
 	case <-m.exited:
 	case <-timeout.C:
-		m.t.Fatalf("%s has not stopped %v after it was told to", m.Name, stopTimeout)
+		m.t.Fatalf("%s has not stopped %v after it was told to", m.Name, waittest.Deadline)
 	}
 	m.cmd = nil
 	if m.exit != nil {
@@ -350,12 +348,12 @@ func (m *Member) WrapWith(command ...string) { m.under = command }
 // WaitEnd waits until the process ends by itself, and returns its error. It fails the test if that takes too long.
 func (m *Member) WaitEnd() error {
 	m.t.Helper()
-	timeout := time.NewTimer(startTimeout)
+	timeout := time.NewTimer(waittest.Deadline)
 	defer timeout.Stop()
 	select {
 	case <-m.exited:
 	case <-timeout.C:
-		m.t.Fatalf("%s still runs after %v", m.Name, startTimeout)
+		m.t.Fatalf("%s still runs after %v", m.Name, waittest.Deadline)
 	}
 	m.cmd = nil
 	return m.exit

@@ -28,7 +28,7 @@ func TestPlantedDefect(t *testing.T) {
 		if strings.Contains(text, "--- SKIP: TestFaults") || strings.Contains(text, "left out: members "+withoutPower) {
 			t.Skip("skipped: nobody can be without power here:\n" + text)
 		}
-		found := regexp.MustCompile("nothing acknowledged is lost: .+|n[1-3] (does not serve within|ended instead of serving).+").FindString(text)
+		found := regexp.MustCompile("nothing acknowledged is lost: .+|n[1-3] (serves: still not after|ended instead of serving).+").FindString(text)
 		if err != nil && found != "" {
 			t.Logf("a log that is not synced is found by power cut %d: %s", seed, found)
 			return
