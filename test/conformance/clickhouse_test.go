@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -19,11 +19,7 @@ import (
 // At okapi it uses the requests of ClickHouse Keeper. As a library it cannot replicate rows: see
 // TestZKClientClickHouseServers.
 func TestZKClientClickHouse(t *testing.T) {
-	both, packages := servers(t), t.TempDir()
-	install := exec.Command("python3", "-m", "pip", "install", "--quiet", "--no-deps", "--no-compile", "--target", packages, "--requirement", "clients/clickhouse.txt")
-	if out, err := install.CombinedOutput(); err != nil {
-		missing(t, fmt.Sprintf("no ClickHouse: apt-get install python3-pip: %v\n%s", err, out))
-	}
+	both, packages := servers(t), harness.RequirePackages(t, "clickhouse")
 	t.Setenv("PYTHONPATH", packages)
 	runScenarios(t, "ClickHouse", both, "python3", "clients/clickhouse_scenarios.py")
 }
@@ -112,15 +108,12 @@ func (c *clickHouse) ask(query string) (string, error) {
 // opened again when a member of okapi ends.
 func (c *clickHouse) want(query, want string) {
 	c.t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		got, err := c.ask(query)
-		if err == nil && got == want {
-			return
+	waittest.Eventually(c.t, fmt.Sprintf("server %d: %s", c.number, query), func() string {
+		if got, err := c.ask(query); err != nil || got != want {
+			return fmt.Sprintf("%q, %v, want %q", got, err, want)
 		}
-		if time.Now().After(deadline) {
-			c.t.Fatalf("server %d: %s: %q, %v, want %q", c.number, query, got, err, want)
-		}
-	}
+		return ""
+	})
 }
 
 // TestZKClientClickHouseServers runs two ClickHouse servers, in Debian's release, that replicate tables through three

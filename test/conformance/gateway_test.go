@@ -5,10 +5,8 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -53,11 +51,7 @@ func TestGateway(t *testing.T) {
 // TestGatewayClients runs what users of etcd3gw and Patroni do. Both come from pip.
 func TestGatewayClients(t *testing.T) {
 	harness.RequireEtcd(t, tools)
-	packages := t.TempDir()
-	install := exec.Command("python3", "-m", "pip", "install", "--quiet", "--target", packages, "--requirement", "clients/gateway.txt")
-	if out, err := install.CombinedOutput(); err != nil {
-		missing(t, fmt.Sprintf("no clients of the gateway: apt-get install python3-pip: %v\n%s", err, out))
-	}
+	packages := harness.RequirePackages(t, "gateway")
 	both := []string{"etcd=" + startEtcd(t).Client, "okapi=" + startOkapi(t).Client}
 	runScenarios(t, "etcd3gw and Patroni", both, "env", "PYTHONPATH="+packages, "python3", "clients/gateway_scenarios.py")
 }

@@ -13,13 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/pagetest"
 	"github.com/okapi-kv/okapi/test/harness"
-)
-
-// The clients for TestThroughProxies that come from package registries.
-var (
-	pythonPackages = []string{"aetcd==1.0.0", "grpcio==1.86.1", "protobuf==6.33.5"}
-	nodePackages   = []string{"etcd3@1.1.2", "@grpc/grpc-js@1.14.7"}
 )
 
 // TestThroughProxies runs clients in four languages through HAProxy and nginx, against okapi and a real etcd. The
@@ -48,14 +43,12 @@ func TestThroughProxies(t *testing.T) {
 		t.Run("Go", func(t *testing.T) { useFromGo(t, p.authority.Cert, doors) })
 		t.Run("Python", func(t *testing.T) {
 			t.Parallel()
-			packages := t.TempDir()
-			bring(t, "apt-get install python3-pip", "python3", append([]string{"-m", "pip", "install", "--quiet", "--no-compile", "--target", packages}, pythonPackages...)...)
+			packages := harness.RequirePackages(t, "python-etcd")
 			runScenarios(t, "grpcio", doors, "env", "PYTHONPATH="+packages, "python3", "clients/etcd_scenarios.py", p.authority.Cert)
 		})
 		t.Run("Node", func(t *testing.T) {
 			t.Parallel()
-			packages := t.TempDir()
-			bring(t, "apt-get install npm", "npm", append([]string{"install", "--silent", "--ignore-scripts", "--no-audit", "--prefix", packages}, nodePackages...)...)
+			packages := harness.RequirePackages(t, "node-etcd")
 			runScenarios(t, "etcd3", doors, "env", "NODE_PATH="+filepath.Join(packages, "node_modules"), "node", "clients/etcd_scenarios.js", p.authority.Cert)
 		})
 		t.Run("Java", func(t *testing.T) {
@@ -70,14 +63,6 @@ func TestThroughProxies(t *testing.T) {
 	p.checkCompression(t)
 	t.Run("connections as they are", func(t *testing.T) { p.passOn(t, okapi) })
 	t.Run("address", func(t *testing.T) { p.checkAddress(t, okapi) })
-}
-
-// bring installs the packages of a client, or skips the test without them.
-func bring(t *testing.T, hint, name string, args ...string) {
-	t.Helper()
-	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
-		missing(t, fmt.Sprintf("%s %s: %v: %s\n%s", name, strings.Join(args, " "), err, hint, out))
-	}
 }
 
 // proxies starts HAProxy and nginx.
@@ -208,25 +193,13 @@ func TestHAProxyLosesMember(t *testing.T) {
 	}
 }
 
-// pageBlocks returns the blocks for a proxy on the documentation page.
-func pageBlocks(t *testing.T, name string) (blocks []string) {
-	t.Helper()
-	for _, found := range regexp.MustCompile("(?s)```"+name+"\n(.*?)```").FindAllStringSubmatch(read(t, "../../docs/operating/proxies.md"), -1) {
-		blocks = append(blocks, found[1])
-	}
-	if len(blocks) < 2 {
-		t.Fatalf("docs/operating/proxies.md has %d blocks for %s, want two or more", len(blocks), name)
-	}
-	return blocks
-}
-
-// pageSettings returns the first block for a proxy, which uses TLS, and the same without TLS: lines of the second block
-// replace those that begin with the same word.
+// pageSettings returns the page's settings for a proxy, which use TLS, and the same without TLS: lines of the block
+// without TLS replace those that begin with the same word.
 func pageSettings(t *testing.T, name string) (secret, clear string) {
 	t.Helper()
-	blocks := pageBlocks(t, name)
-	clear = blocks[0]
-	for line := range strings.Lines(blocks[1]) {
+	secret = pagetest.Named(t, proxiesPage, name)
+	clear = secret
+	for line := range strings.Lines(pagetest.Named(t, proxiesPage, name+"-without-tls")) {
 		word := strings.Fields(line)[0]
 		old := regexp.MustCompile(`(?m)^ *` + word + ` .*\n`)
 		if n := len(old.FindAllString(clear, -1)); n != 1 {
@@ -234,7 +207,7 @@ func pageSettings(t *testing.T, name string) (secret, clear string) {
 		}
 		clear = old.ReplaceAllLiteralString(clear, line)
 	}
-	return blocks[0], clear
+	return secret, clear
 }
 
 // aroundNginx adds Debian's /etc/nginx/nginx.conf around the settings of a site. Files that nginx needs are in the same

@@ -39,21 +39,10 @@ func okapiWithV2(t *testing.T) *harness.Member {
 	return cluster.Members[0]
 }
 
-// pipPackages installs the packages in a requirements file, and returns the folder.
-func pipPackages(t *testing.T, requirements string) string {
-	t.Helper()
-	packages := t.TempDir()
-	install := exec.Command("python3", "-m", "pip", "install", "--quiet", "--target", packages, "--requirement", requirements)
-	if out, err := install.CombinedOutput(); err != nil {
-		missing(t, fmt.Sprintf("no clients of the version 2 API: apt-get install python3-pip: %v\n%s", err, out))
-	}
-	return packages
-}
-
 // TestV2Clients runs what users of python-etcd and Patroni do, also against an etcd. Then it reads one node through all
 // three APIs of okapi.
 func TestV2Clients(t *testing.T) {
-	packages, okapi := pipPackages(t, "clients/v2.txt"), okapiWithV2(t)
+	packages, okapi := harness.RequirePackages(t, "v2"), okapiWithV2(t)
 	both := []string{"etcd=" + oldEtcd(t).Client, "okapi=" + okapi.Client}
 	runScenarios(t, "python-etcd and Patroni", both, "env", "PYTHONPATH="+packages, "python3", "clients/v2_scenarios.py")
 	runScenarios(t, "three doors", []string{"okapi=" + okapi.Client + "," + okapi.ZooKeeper}, "env", "PYTHONPATH="+packages, "python3", "clients/v2_doors.py")

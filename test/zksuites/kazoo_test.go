@@ -2,7 +2,6 @@ package zksuites
 
 import (
 	"encoding/xml"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,11 +13,7 @@ import (
 
 // TestKazoo runs kazoo's own tests. They start ensembles of ZooKeepers with "java", a zoo.cfg and -D flags.
 func TestKazoo(t *testing.T) {
-	packages := t.TempDir()
-	bring := exec.Command("python3", "-m", "pip", "install", "--quiet", "--target", packages, "--requirement", "kazoo.txt")
-	if out, err := bring.CombinedOutput(); err != nil {
-		missing(t, fmt.Sprintf("no kazoo and pytest: apt-get install python3-pip: %v\n%s", err, out))
-	}
+	packages := harness.RequirePackages(t, "kazoo-suite")
 	judge(t, "kazoo's own tests", "kazoo-suite", []string{
 		"test_client.py::TestReconfig", "test_connection.py::TestReadOnlyMode", "test_sasl.py", "test_lock.py::KazooLockTests::test_lock",
 	}, func(t *testing.T, s server, tests ...string) results {
