@@ -60,11 +60,11 @@ func TestSuites(t *testing.T) {
 // etcdutl.
 func prepare(t *testing.T, okapi, etcd string) {
 	t.Helper()
-	build(t, ".", etcd+"/etcd", "go.etcd.io/etcd/server/v3")
-	build(t, ".", etcd+"/etcdctl", "go.etcd.io/etcd/etcdctl/v3")
-	build(t, ".", etcd+"/etcdutl", "go.etcd.io/etcd/etcdutl/v3")
+	provide(t, "OKAPI_ETCD", ".", etcd+"/etcd", "go.etcd.io/etcd/server/v3")
+	provide(t, "OKAPI_ETCDCTL", ".", etcd+"/etcdctl", "go.etcd.io/etcd/etcdctl/v3")
+	provide(t, "OKAPI_ETCDUTL", ".", etcd+"/etcdutl", "go.etcd.io/etcd/etcdutl/v3")
 	if *inPlace == "" {
-		build(t, "../..", okapi+"/etcd", "./cmd/okapi")
+		provide(t, "OKAPI_BINARY", "../..", okapi+"/etcd", "./cmd/okapi")
 	} else {
 		link(t, *inPlace, okapi+"/etcd")
 	}
@@ -72,9 +72,23 @@ func prepare(t *testing.T, okapi, etcd string) {
 	link(t, etcd+"/etcdutl", okapi+"/etcdutl")
 }
 
-func build(t *testing.T, in, to, what string) {
+// provide makes a program available as the file to. It takes the program that the environment variable names. Without
+// one, it builds the package what in the folder in.
+func provide(t *testing.T, variable, in, to, what string) {
 	t.Helper()
-	run(t, in, "go", "build", "-o", to, what)
+	name := os.Getenv(variable)
+	if name == "" {
+		run(t, in, "go", "build", "-o", to, what)
+		return
+	}
+	built, err := exec.LookPath(name)
+	if err == nil {
+		built, err = filepath.Abs(built)
+	}
+	if err != nil {
+		t.Fatalf("use %s: %v", variable, err)
+	}
+	link(t, built, to)
 }
 
 func link(t *testing.T, from, to string) {
@@ -130,18 +144,14 @@ const (
 	absent  outcome = "does not apply"
 )
 
-// tries is how often a failed test may run again. Some fail with etcd too, when a server ends a little later than they
-// expect.
-const tries = 3
-
-// again runs a test with the programs of a folder until it passes, or has failed too often.
-func (s *suite) again(t *testing.T, test, bin string) (o outcome) {
-	for range tries {
-		if o = s.run(t, test, bin); o != failed {
-			break
-		}
+// passesWithEtcd runs a test with the real etcd, and once more if it fails. Some tests fail there by themselves, when a
+// server ends a little later than they expect.
+func (s *suite) passesWithEtcd(t *testing.T, test, etcd string) bool {
+	o := s.run(t, test, etcd)
+	if o == failed {
+		o = s.run(t, test, etcd)
 	}
-	return o
+	return o == passed
 }
 
 func (s *suite) run(t *testing.T, test, bin string) outcome {
@@ -189,12 +199,12 @@ type line struct {
 // together is how many tests run at the same time, if each has its own network. Most of the time they wait.
 const together = 4
 
-// fill runs the tests. Failed tests run again one by one, because some need more time than a busy machine has.
+// fill runs each test once with okapi, and the failed ones with etcd.
 func (r report) fill(t *testing.T, okapi, etcd string) {
 	t.Helper()
 	r.run(t, okapi)
 	for _, l := range r {
-		l.judge(t, okapi, etcd)
+		l.judge(t, etcd)
 		t.Logf("%s: %s %s %s", l.suite.name, l.test, l.outcome, l.why)
 	}
 }
@@ -225,19 +235,16 @@ func (r report) run(t *testing.T, okapi string) {
 }
 
 // judge decides what the result of a test means.
-func (l *line) judge(t *testing.T, okapi, etcd string) {
+func (l *line) judge(t *testing.T, etcd string) {
 	t.Helper()
 	reason, expected := known[l.test]
-	if l.outcome == failed && !expected {
-		l.outcome = l.suite.again(t, l.test, okapi)
-	}
 	switch {
 	case l.outcome == passed && expected:
 		t.Errorf("%s: %s passes: take it off the list of known differences", l.suite.name, l.test)
 	case l.outcome != failed:
 	case expected:
 		l.why = reason
-	case l.suite.again(t, l.test, etcd) != passed:
+	case !l.suite.passesWithEtcd(t, l.test, etcd):
 		l.why = "so it does with etcd"
 	default:
 		t.Errorf("%s: %s fails, and passes with etcd", l.suite.name, l.test)

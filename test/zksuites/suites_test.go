@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -74,25 +75,17 @@ func alone() []string {
 	return begin
 }
 
-// tries is how often a failed test may run again. Some need more time than a busy machine has.
-const tries = 3
-
 // judge runs a suite with okapi, and runs the failed tests with the real ZooKeeper too. A test may fail only if it
 // fails there as well. run runs the named tests, or all.
 func judge(t *testing.T, title, target string, slice []string, run func(t *testing.T, s server, tests ...string) results) {
 	jars := harness.RequireJars(t)
-	if os.Getenv("OKAPI_LONG") != "" || *markdown != "" {
+	if effort.Long() || *markdown != "" {
 		slice = nil
 	}
 	okapi := server{version: "3.9.4", okapi: tools.Okapi}
 	r, why := run(t, okapi, slice...), map[string]string{}
 	if len(r) == 0 {
 		t.Fatal("no test has run")
-	}
-	for range tries {
-		if again := r.failed(); len(again) > 0 {
-			maps.Copy(r, run(t, okapi, again...))
-		}
 	}
 	if bad := r.failed(); len(bad) > 0 {
 		for name, o := range run(t, server{version: "3.9.5", jars: jars}, bad...) {
