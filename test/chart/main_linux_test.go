@@ -1,6 +1,7 @@
 package chart
 
 import (
+	"debug/elf"
 	"errors"
 	"fmt"
 	"os"
@@ -18,6 +19,8 @@ const (
 	insideVariable = "OKAPI_CHART_PROGRAM"
 	// toolsVariable names the folder with the programs of Kubernetes. "none" leaves out the tests with pods.
 	toolsVariable = "OKAPI_KUBERNETES"
+	// binaryVariable names a built okapi. The tests build their own unless it is linked statically.
+	binaryVariable = "OKAPI_BINARY"
 	// etcdVariable names a real etcd; otherwise the tests build it.
 	etcdVariable = "OKAPI_ETCD"
 	// requireVariable makes missing namespaces a failure.
@@ -59,7 +62,7 @@ func missing() string {
 	return ""
 }
 
-// moveInside builds okapi and runs the tests in new namespaces.
+// moveInside provides okapi and etcd, and runs the tests in new namespaces.
 func moveInside() int {
 	folder, err := os.MkdirTemp("", "okapi-chart-")
 	if err != nil {
@@ -67,11 +70,9 @@ func moveInside() int {
 		return 1
 	}
 	defer os.RemoveAll(folder)
-	program := filepath.Join(folder, "okapi")
-	build := exec.Command("go", "build", "-o", program, "./cmd/okapi")
-	build.Dir, build.Env = "../..", append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "build okapi: %v\n%s", err, out)
+	program, err := staticOkapi(folder)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	if os.Getenv(etcdVariable) == "" {
@@ -103,6 +104,31 @@ func moveInside() int {
 		return 1
 	}
 	return 0
+}
+
+// staticOkapi returns an okapi that runs in a container, which has no C library. It is the one that binaryVariable
+// names, or else it is built in folder.
+func staticOkapi(folder string) (string, error) {
+	if built := os.Getenv(binaryVariable); isStatic(built) {
+		return filepath.Abs(built)
+	}
+	program := filepath.Join(folder, "okapi")
+	build := exec.Command("go", "build", "-o", program, "./cmd/okapi")
+	build.Dir, build.Env = "../..", append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build okapi: %w\n%s", err, out)
+	}
+	return program, nil
+}
+
+// isStatic reports whether a file is a program that needs no dynamic linker.
+func isStatic(name string) bool {
+	file, err := elf.Open(name)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	return file.Section(".interp") == nil
 }
 
 // settle prepares the namespaces: mounts stay inside, and there is a network for pods, with this process as their node.
