@@ -303,12 +303,15 @@ func (c *container) exec(command ...string) (string, error) {
 	return string(output), err
 }
 
+// patience is the time limit for what must happen. It only ends a test that would hang.
+const patience = 2 * time.Minute
+
 // stop stops a container as Docker does: with the signal that the image names, and then by force.
 func (c *container) stop() {
 	_ = c.server.Process.Signal(syscall.SIGTERM) // It may have ended already.
 	select {
 	case <-c.ended:
-	case <-time.After(10 * time.Second):
+	case <-time.After(patience):
 		c.engine.t.Errorf("%s did not stop:\n%s", c.name, &c.log)
 		_ = c.server.Process.Kill()
 		<-c.ended
@@ -336,13 +339,13 @@ func (c *container) healthy(test ...string) {
 func (e *engine) soon(what string, try func() error) {
 	e.t.Helper()
 	err := try()
-	for end := time.Now().Add(30 * time.Second); err != nil && time.Now().Before(end); err = try() {
+	for end := time.Now().Add(patience); err != nil && time.Now().Before(end); err = try() {
 		time.Sleep(100 * time.Millisecond)
 	}
 	if err != nil {
 		for _, c := range e.running {
 			e.t.Logf("%s:\n%s", c.name, &c.log)
 		}
-		e.t.Fatalf("not so within 30 s: %s: %v", what, err)
+		e.t.Fatalf("not so within %v: %s: %v", patience, what, err)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // clients are an etcd client and a ZooKeeper client, at okapi's default ports.
@@ -52,7 +54,7 @@ func (c *clients) close() {
 // fill writes keys with history, and znodes.
 func (c *clients) fill() {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(c.t.Context(), waittest.Deadline)
 	defer cancel()
 	for n := range 300 {
 		if _, err := c.etcd.Put(ctx, fmt.Sprintf("key/%d", n%100), fmt.Sprintf("value %d", n)); err != nil {
@@ -69,7 +71,7 @@ func (c *clients) fill() {
 // everything returns what clients see: each key and znode, and the revision.
 func (c *clients) everything() map[string]string {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(c.t.Context(), waittest.Deadline)
 	defer cancel()
 	got, err := c.etcd.Get(ctx, "\x00", clientv3.WithFromKey())
 	if err != nil {

@@ -11,9 +11,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // requireMachine is an environment variable. With it, a test fails instead of skipping if it needs root or a tool is
@@ -137,13 +138,12 @@ func (m *machine) copyIn(file string) string {
 // eventually waits until check succeeds.
 func (m *machine) eventually(what string, check func() error) {
 	m.t.Helper()
-	var err error
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		if err = check(); err == nil {
-			return
+	waittest.Eventually(m.t, what, func() string {
+		if err := check(); err != nil {
+			return err.Error()
 		}
-	}
-	m.t.Fatalf("not within a minute: %s: %v", what, err)
+		return ""
+	})
 }
 
 // dial connects to a port of the machine. The thread that enters its network ends with the goroutine.

@@ -149,7 +149,7 @@ func put(t *testing.T, etcd *clientv3.Client, key, value string) int64 {
 func call[T any](t *testing.T, what string, fn func(context.Context) (T, error)) (answer T) {
 	t.Helper()
 	waittest.Eventually(t, what, func() string {
-		ctx, cancel := context.WithTimeout(t.Context(), callTimeout)
+		ctx, cancel := context.WithTimeout(t.Context(), waittest.Deadline)
 		defer cancel()
 		var err error
 		answer, err = fn(ctx)

@@ -1,7 +1,6 @@
 package backups
 
 import (
-	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -15,12 +14,13 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
 var (
-	seedFlag = flag.Uint64("s3.seed", 0, "draws the writes, the order of the faults and the moments; 0 is a random seed")
+	seedFlag = harness.SeedFlag("s3.seed", "the seed of the writes, the order of the faults and the moments")
 	moments  = flag.Int("s3.moments", 3, "how many moments are restored")
 	whole    = flag.Bool("s3.whole", false, "make all faults, and check how many seconds are lost with all members")
 )
@@ -48,7 +48,7 @@ func TestS3(t *testing.T) {
 	weed := findWeed(t)
 	harness.RequireEtcd(t, tools)
 	jars := harness.RequireJars(t)
-	seed := cmp.Or(*seedFlag, 1+rand.Uint64N(1e9))
+	seed := seedFlag()
 	t.Logf("the same choices again: go test ./backups -s3.seed=%d -s3.moments=%d -s3.whole=%v", seed, *moments, *whole)
 	r := start(t, weed, seed)
 	r.makeFaults()
@@ -229,7 +229,7 @@ func checkLoss(t *testing.T, writes []write, newest contents, killed time.Time) 
 		age = max(0, killed.Sub(lost[0].acknowledged)).Round(time.Millisecond)
 	}
 	t.Logf("with all members, %d of %d acknowledged writes were lost: those of the last %v", len(lost), len(writes), age)
-	if *whole && age > lossMax {
-		t.Errorf("want at most %v", lossMax)
+	if *whole {
+		effort.AtMost(t, "the backup of a write", age, lossMax)
 	}
 }

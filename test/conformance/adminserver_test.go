@@ -13,6 +13,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -178,15 +179,14 @@ func compareCommands(t *testing.T, theirs, ours string) {
 }
 
 // nameOf returns the name of the command that a server runs for a URL. Snapshots are refused if they come too fast.
-func nameOf(t *testing.T, url string) string {
+func nameOf(t *testing.T, url string) (name string) {
 	t.Helper()
-	for {
+	waittest.Until(t, url+" is not refused as too fast", func() bool {
 		a := askAdmin(t, "GET", url, "")
-		if a.status != http.StatusTooManyRequests {
-			return a.fields[".command"]
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
+		name = a.fields[".command"]
+		return a.status != http.StatusTooManyRequests
+	})
+	return name
 }
 
 // TestAdminServer compares all commands of the AdminServers of a real ZooKeeper and okapi: for single servers, and for

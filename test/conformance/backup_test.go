@@ -338,7 +338,7 @@ func newEtcdutl(t *testing.T) etcdutl {
 
 func (u etcdutl) run(args ...string) string {
 	u.t.Helper()
-	ctx, cancel := context.WithTimeout(u.t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(u.t.Context(), waittest.Deadline)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, u.program, args...)
 	var messages strings.Builder

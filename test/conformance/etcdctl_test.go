@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -80,7 +81,7 @@ func (s *shell) run(t *testing.T, l line) output {
 var leaseGranted = regexp.MustCompile(`lease ([0-9a-f]+) granted`)
 
 // lineTimeout is how long to wait for the output of a command that does not end by itself.
-const lineTimeout = 20 * time.Second
+const lineTimeout = waittest.Deadline
 
 // runUntil runs etcdctl until it has printed this many lines, and returns them.
 func (s *shell) runUntil(t *testing.T, args []string, lines int) string {

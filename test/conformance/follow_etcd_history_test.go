@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
@@ -88,7 +88,7 @@ func TestFollowEtcdHistory(t *testing.T) {
 		}
 	}
 	large, many := strings.Repeat("x", 1_500_000), 10_000
-	if os.Getenv("OKAPI_LONG") != "" {
+	if effort.Long() {
 		many = 100_000
 	}
 	must(from.Put(t.Context(), "large", large))

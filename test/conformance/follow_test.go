@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -17,6 +16,7 @@ import (
 	"github.com/go-zookeeper/zk"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
@@ -129,10 +129,10 @@ func writeThroughCopy(t *testing.T, at *harness.Member, source *zk.Conn) {
 	want("okapi restore", "/tool/deep/a", "second")
 }
 
-// drawZooKeeper returns the libraries of a ZooKeeper 3.9, or of Debian's 3.8 if OKAPI_DRAW is an odd number.
+// drawZooKeeper returns the libraries of a ZooKeeper 3.9, or of Debian's 3.8 if effort.Draw is an odd number.
 func drawZooKeeper(t *testing.T) (jars string) {
 	jars = harness.RequireJars(t)
-	if n, err := strconv.Atoi(os.Getenv("OKAPI_DRAW")); err != nil || n%2 == 0 {
+	if effort.Draw()%2 == 0 {
 		return jars
 	}
 	if _, err := os.Stat(harness.DebianJar); err != nil {

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
@@ -88,7 +87,7 @@ func (c console) keepAliveUntilRevoked(other console) {
 	c.t.Helper()
 	id := c.grant("3", "3")
 	*c.count++
-	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(c.t.Context(), waittest.Deadline)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, tools.Etcdctl, "--endpoints=http://"+c.member.Client, "lease", "keep-alive", id)
 	var out following

@@ -19,6 +19,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -212,9 +213,10 @@ func TestLockEndsInTime(t *testing.T) {
 	if err := holder.Start(); err != nil {
 		t.Fatal(err)
 	}
-	for _, err := os.Stat(sign); err != nil; _, err = os.Stat(sign) {
-		time.Sleep(10 * time.Millisecond)
-	}
+	waittest.Until(t, "the holder's command runs", func() bool {
+		_, err := os.Stat(sign)
+		return err == nil
+	})
 	m.Signal(syscall.SIGSTOP)
 	cut := time.Now()
 	err := holder.Wait()

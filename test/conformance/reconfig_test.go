@@ -117,7 +117,7 @@ func playReconfigs(t *testing.T, cluster *harness.Cluster) (said []string) {
 	select {
 	case e := <-changes:
 		said = append(said, fmt.Sprintf("event %v of %s", e.Type, e.Path))
-	case <-time.After(20 * time.Second):
+	case <-time.After(waittest.Deadline):
 		t.Error("the watch of the configuration was not told of its changes")
 	}
 	number := strconv.Itoa(slices.Index(cluster.Members, leader) + 1)

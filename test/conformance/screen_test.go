@@ -7,7 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // screen is a terminal with a shell, as a user has it.
@@ -16,9 +17,6 @@ type screen struct {
 	socket string
 	seen   int // number of lines that were checked
 }
-
-// screenTime is how long to wait for an output.
-const screenTime = time.Minute
 
 // newScreen opens a terminal in a folder. env is added to its environment.
 func newScreen(t *testing.T, dir string, env ...string) *screen {
@@ -65,16 +63,16 @@ func (s *screen) enter(line string) {
 }
 
 // sees waits until the output after the last typed line matches a pattern, and returns the match.
-func (s *screen) sees(pattern string) []string {
+func (s *screen) sees(pattern string) (found []string) {
 	s.t.Helper()
-	want, all := regexp.MustCompile(`(?m)`+pattern), ""
-	for end := time.Now().Add(screenTime); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+	want := regexp.MustCompile(`(?m)` + pattern)
+	waittest.Eventually(s.t, "the screen shows "+pattern, func() string {
 		lines := s.lines()
-		all = strings.Join(lines[min(s.seen, len(lines)):], "\n")
-		if found := want.FindStringSubmatch(all); found != nil {
-			return found
+		all := strings.Join(lines[min(s.seen, len(lines)):], "\n")
+		if found = want.FindStringSubmatch(all); found == nil {
+			return "it shows\n" + all
 		}
-	}
-	s.t.Fatalf("the screen does not show %s, but\n%s", pattern, all)
-	return nil
+		return ""
+	})
+	return found
 }

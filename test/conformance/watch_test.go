@@ -16,7 +16,7 @@ import (
 )
 
 // watchPatience is how long to wait for an event.
-const watchPatience = 60 * time.Second
+const watchPatience = waittest.Deadline
 
 // etcdClient makes a client of some members.
 func etcdClient(t *testing.T, members ...*harness.Member) *clientv3.Client {

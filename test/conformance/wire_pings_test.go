@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -45,7 +46,7 @@ func greet(t *testing.T, conn net.Conn) *http2.Framer {
 	t.Cleanup(func() { conn.Close() })
 	f := http2.NewFramer(conn, conn)
 	_, err := io.WriteString(conn, http2.ClientPreface)
-	if err := errors.Join(err, f.WriteSettings(), conn.SetDeadline(time.Now().Add(time.Minute))); err != nil {
+	if err := errors.Join(err, f.WriteSettings(), conn.SetDeadline(time.Now().Add(waittest.Deadline))); err != nil {
 		t.Fatal(err)
 	}
 	return f

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // goClient uses go-zookeeper at one server.
@@ -38,7 +40,7 @@ func (g goClient) connect() *zk.Conn {
 			if e.State == zk.StateHasSession {
 				return c
 			}
-		case <-time.After(20 * time.Second):
+		case <-time.After(waittest.Deadline):
 			g.Fatal("no session")
 		}
 	}
@@ -68,7 +70,7 @@ func (g goClient) event(events <-chan zk.Event, typ zk.EventType, path string) {
 		if e.Type != typ || e.Path != path {
 			g.Errorf("got %v of %s, want %v of %s", e.Type, e.Path, typ, path)
 		}
-	case <-time.After(20 * time.Second):
+	case <-time.After(waittest.Deadline):
 		g.Fatalf("no %v of %s", typ, path)
 	}
 }

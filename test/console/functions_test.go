@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"testing"
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -26,7 +26,6 @@ func TestEveryFunction(t *testing.T) {
 	c := startCluster(t, 3)
 	c.addMany()
 	startClients(t, c.Members...)
-	draw, _ := strconv.Atoi(os.Getenv("OKAPI_DRAW")) // Without it, it is 0.
 	for turn, d := range []device{mouse, keyboard} {
 		for i, function := range []struct {
 			name string
@@ -39,7 +38,7 @@ func TestEveryFunction(t *testing.T) {
 			{"locks, sessions, leases, services", owners}, {"plots", plots}, {"members", members}, {"settings", settings},
 			{"downloads", downloads}, {"filters", filters},
 		} {
-			if os.Getenv("OKAPI_LONG") == "" && (draw+turn+i)%2 == 1 {
+			if !effort.Long() && (effort.Offset(2)+turn+i)%2 == 1 {
 				continue
 			}
 			t.Run(fmt.Sprint(d, "/", function.name), func(t *testing.T) {

@@ -15,6 +15,8 @@ import (
 	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 //go:embed testdata/probe.js
@@ -36,7 +38,7 @@ type page struct {
 	device device
 }
 
-var patience = flag.Duration("console.patience", time.Minute, "how long a page may take for one step")
+var patience = flag.Duration("console.patience", waittest.Deadline, "how long a page may take for one step")
 
 // openPage opens an address. The test fails if the page throws an exception or breaks its Content-Security-Policy.
 func openPage(t *testing.T, d device, address string) *page {

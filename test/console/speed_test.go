@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/okapi-kv/okapi/internal/effort"
 )
 
 var measure = flag.Bool("console.measure", false, "measure how long the first view and clicks take")
@@ -39,7 +41,7 @@ func TestSpeed(t *testing.T) {
 	p.awaitScript("probe.firstViewMS")
 	bytes := evaluate[int](p, `performance.getEntries().reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0)`)
 	t.Logf("console: %d znodes; first view after %.0f ms, with %d KB", *znodes, median(first), bytes/1000)
-	if median(first) > 1000 || bytes > 150_000 {
+	if effort.Timed() && median(first) > 1000 || bytes > 150_000 {
 		t.Error("want the first view within 1000 ms and 150 KB")
 	}
 	for _, one := range []click{
@@ -64,7 +66,7 @@ func TestSpeed(t *testing.T) {
 			took = append(took, p.time(one))
 		}
 		t.Logf("console: %-32s %-10s %4.0f ms, at most %.0f", one.hash, one.control, median(took), slices.Max(took))
-		if median(took) > 100 {
+		if effort.Timed() && median(took) > 100 {
 			t.Errorf("%s: want an answer within 100 ms", one.control)
 		}
 	}

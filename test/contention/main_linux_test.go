@@ -3,7 +3,6 @@ package contention
 import (
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"regexp"
 	"slices"
@@ -17,7 +16,7 @@ import (
 
 var (
 	handOvers   = flag.Int("contention.handovers", 100, "hand-overs at each place, at least")
-	seedFlag    = flag.Uint64("contention.seed", 0, "draws the faults; 0 is a new seed")
+	seedFlag    = harness.SeedFlag("contention.seed", "the seed of the faults")
 	realServers = flag.Bool("contention.real", false, "run against three real ZooKeepers and three real etcds")
 	only        = flag.String("contention.only", "", "a pattern for the places to use, such as curator/mutex")
 )
@@ -81,10 +80,7 @@ const (
 
 // TestContention uses all places at the same time, through all kinds of faults.
 func TestContention(t *testing.T) {
-	seed := *seedFlag
-	if seed == 0 {
-		seed = rand.Uint64N(1e9) + 1
-	}
+	seed := seedFlag()
 	t.Logf("the same faults again: go test ./contention -contention.seed=%d -contention.handovers=%d", seed, *handOvers)
 	r := newReferee(t, seed)
 	wanted := regexp.MustCompile(*only)

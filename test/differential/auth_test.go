@@ -38,12 +38,12 @@ func TestRights(t *testing.T) {
 	harness.RequireEtcd(t, tools)
 	etcd := newRights(t, &side{name: "etcd", member: harness.NewEtcd(t, tools, "--bcrypt-cost", "4")})
 	okapi := newRights(t, &side{name: "okapi", member: harness.NewCluster(t, tools, 1, "--log-level", "info", "--bcrypt-cost", "4").Members[0]})
-	r, outcomes := rand.New(rand.NewPCG(*seedFlag, 0)), map[string]int{}
+	r, outcomes := rand.New(rand.NewPCG(seedFlag(), 0)), map[string]int{}
 	for step := range rightsSteps {
 		what, call := drawGuarded(r)
 		want, got := outcome(call(etcd)), outcome(call(okapi))
 		if want != got {
-			t.Fatalf("seed %d, step %d, %s: okapi says %s, etcd %s", *seedFlag, step, what, got, want)
+			t.Fatalf("seed %d, step %d, %s: okapi says %s, etcd %s", seedFlag(), step, what, got, want)
 		}
 		kind, _, _ := strings.Cut(what, " ")
 		how, _, _ := strings.Cut(want, " ") // "ok" or the code

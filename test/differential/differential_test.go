@@ -1,11 +1,13 @@
 package differential
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -18,7 +20,7 @@ const differencesMax = 3
 // TestDifferential runs scripts against okapi and etcd. Services that okapi lacks are skipped, unless the environment
 // asks for all.
 func TestDifferential(t *testing.T) {
-	differential(t, newOkapi, *opsFlag)
+	differential(t, newOkapi, cmp.Or(*opsFlag, effort.Pick(2000, 5000)))
 }
 
 // TestEtcdWithItself runs scripts against two real etcds. They can differ only by chance, so if there is a difference,
@@ -31,7 +33,7 @@ func TestEtcdWithItself(t *testing.T) {
 func differential(t *testing.T, subject func(testing.TB, uint64) *side, operations int) {
 	harness.RequireEtcd(t, tools)
 	total := newTally()
-	differences, seed := 0, *seedFlag
+	differences, seed := 0, seedFlag()
 	for ; total.operations < operations && differences < differencesMax; seed++ {
 		s := newScript(seed, min(stepsPerScript, operations-total.operations))
 		try := func(s script) *difference { return runScript(t, subject, s, total) }
@@ -42,7 +44,7 @@ func differential(t *testing.T, subject func(testing.TB, uint64) *side, operatio
 	}
 	total.print(t)
 	t.Logf("seeds %d to %d: %d operations, %d restarts, %d backups, %d events of watches, %d differences",
-		*seedFlag, seed-1, total.operations, total.restarts, total.restores, total.received["watch event"], differences)
+		seedFlag(), seed-1, total.operations, total.restarts, total.restores, total.received["watch event"], differences)
 }
 
 // print prints the operations and their results.
@@ -74,14 +76,19 @@ func runScript(t *testing.T, subject func(testing.TB, uint64) *side, s script, t
 	return d
 }
 
-// shrinkTime is the time limit for shrinking a script. Each attempt waits for events that do not come.
-const shrinkTime = 3 * time.Minute
+// The time limits for shrinking a script, and for a call meanwhile. Each attempt may wait for events that do not come.
+const (
+	shrinkTime        = 3 * time.Minute
+	shrinkCallTimeout = 10 * time.Second
+)
 
 // report shrinks a script that has found a difference, and prints it.
 func report(t *testing.T, s script, d *difference, subject func(testing.TB, uint64) *side) {
 	t.Helper()
 	// The counts of these attempts are dropped.
 	ignored := newTally()
+	defer func(usual time.Duration) { callTimeout = usual }(callTimeout)
+	callTimeout = shrinkCallTimeout
 	deadline := time.Now().Add(shrinkTime)
 	small, last := shrink(s, d, *shrinkFlag, func(s script) *difference {
 		if time.Now().After(deadline) {

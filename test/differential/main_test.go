@@ -20,9 +20,9 @@ import (
 
 var (
 	// seedFlag is the seed of the first script. The next script has the next seed.
-	seedFlag = flag.Uint64("seed", 1, "seed of the first script")
+	seedFlag = harness.SeedFlag("seed", "seed of the first script")
 	// opsFlag is the total number of operations.
-	opsFlag = flag.Int("ops", 5000, "operations to run on okapi and on etcd")
+	opsFlag = flag.Int("ops", 0, "operations to run on okapi and on etcd (default 2000, or 5000 with OKAPI_LONG)")
 	// selfOpsFlag is the total number for two etcds.
 	selfOpsFlag = flag.Int("self-ops", 1000, "operations to run on two etcds")
 	// shrinkFlag limits the runs for shrinking a script.

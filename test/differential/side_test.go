@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -13,11 +12,13 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
-// callTimeout is the time limit for a call, and for everything else that a healthy server does at once.
-const callTimeout = 10 * time.Second
+// callTimeout is the time limit for a call, and for everything else that a healthy server does at once. It is shorter
+// while a script is shrunk.
+var callTimeout = waittest.Deadline
 
 // answer is the answer of a server to one request.
 type answer struct {

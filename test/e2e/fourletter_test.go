@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -147,13 +148,12 @@ func monitorWords(t *testing.T, c *harness.Cluster) {
 // awaitNumber waits until a figure has the wanted value.
 func awaitNumber(t *testing.T, want int64, read func() int64, name string) {
 	t.Helper()
-	got := read()
-	for deadline := time.Now().Add(callTimeout); got != want && time.Now().Before(deadline); got = read() {
-		time.Sleep(10 * time.Millisecond)
-	}
-	if got != want {
-		t.Errorf("%s is %d, want %d", name, got, want)
-	}
+	waittest.Eventually(t, name, func() string {
+		if got := read(); got != want {
+			return fmt.Sprintf("it is %d, want %d", got, want)
+		}
+		return ""
+	})
 }
 
 // settingWords checks the values that flags have set, in the output of conf and in a client's session.

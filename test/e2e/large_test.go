@@ -36,7 +36,7 @@ func TestLargeValue(t *testing.T) {
 	value := strings.Repeat("x", 20<<20)
 	write := func(m *harness.Member, key string) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), 3*callTimeout)
+		ctx, cancel := context.WithTimeout(t.Context(), callTimeout)
 		defer cancel()
 		client := dialLarge(t, m)
 		// It is refused until the members know of each other that they accept it. On a slow machine that may take

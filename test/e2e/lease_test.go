@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -39,6 +40,7 @@ func leaseLife(t *testing.T, client *clientv3.Client, prefix string) {
 			t.Fatalf("%s: %s: %v", prefix, what, err)
 		}
 	}
+	began := time.Now()
 	granted, err := client.Grant(ctx, 30)
 	fatal("grant", err)
 	if granted.ID <= 0 || granted.TTL != 30 || granted.Error != "" {
@@ -60,7 +62,8 @@ func leaseLife(t *testing.T, client *clientv3.Client, prefix string) {
 	for _, key := range left.Keys {
 		attached = append(attached, string(key))
 	}
-	if left.GrantedTTL != 30 || left.TTL < 20 || left.TTL > 29 || !slices.Equal(attached, keys) {
+	least := 28 - int64(time.Since(began)/time.Second) // Both sides round down.
+	if left.GrantedTTL != 30 || left.TTL < least || left.TTL > 29 || !slices.Equal(attached, keys) {
 		t.Errorf("%s: time to live is %d of %d s, keys %q", prefix, left.TTL, left.GrantedTTL, attached)
 	}
 	for range 3 {
@@ -144,7 +147,7 @@ func TestLeaseOutlivesLeader(t *testing.T) {
 	leader := c.Leader()
 	rest := c.Others(leader)
 	holder, observer := dialEtcd(t, c.Members...), dialEtcd(t, rest...)
-	ctx, cancel := context.WithTimeout(t.Context(), 3*callTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*callTimeout)
 	defer cancel()
 	grant := func(prefix string, ttl int64) clientv3.LeaseID {
 		granted, err := holder.Grant(ctx, ttl)

@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -28,7 +29,7 @@ func TestMain(m *testing.M) {
 }
 
 // callTimeout is the time limit for a call that must be answered.
-const callTimeout = 20 * time.Second
+const callTimeout = waittest.Deadline
 
 // dialEtcd makes an etcd client of the members.
 func dialEtcd(t *testing.T, members ...*harness.Member) *clientv3.Client {

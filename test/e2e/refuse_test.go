@@ -14,7 +14,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
@@ -232,7 +231,7 @@ func inOrder(line string, parts []string) bool {
 // okapi runs the program in a folder until it ends by itself.
 func okapi(t *testing.T, a attempt, dir string, args ...string) (status int, out, errs string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), waittest.Deadline)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, tools.Okapi, args...)
 	var o, e bytes.Buffer

@@ -16,6 +16,7 @@ import (
 	"github.com/go-zookeeper/zk"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
@@ -36,7 +37,7 @@ type load struct {
 func startLoad(t *testing.T, name string, members ...*harness.Member) *load {
 	t.Helper()
 	l := &load{t: t}
-	l.ctx, l.stop = context.WithTimeout(t.Context(), time.Minute)
+	l.ctx, l.stop = context.WithCancel(t.Context())
 	t.Cleanup(l.stop)
 	const writersEach = 4
 	for i, m := range members {
@@ -151,9 +152,7 @@ func TestIdleClientsAreNotWaitedFor(t *testing.T) {
 	}
 	start := time.Now()
 	m.Terminate()
-	if took := time.Since(start); took >= drainTimeout {
-		t.Errorf("it took %v to stop, as if idle clients were waited for", took)
-	}
+	effort.AtMost(t, "a stop with idle clients", time.Since(start), drainTimeout)
 }
 
 // TestStopWithoutQuorum stops a member that has not had a leader since its start.
@@ -207,20 +206,17 @@ func TestLeaderHandsOver(t *testing.T) {
 	client := dialEtcd(t, others[0])
 	put(t, client, "before", "v")
 	leader.Signal(syscall.SIGTERM)
-	ctx, cancel := context.WithTimeout(t.Context(), electionTimeout)
+	stopped := time.Now()
+	ctx, cancel := context.WithTimeout(t.Context(), callTimeout)
 	defer cancel()
 	leader.WaitExit()
-	tries := 0
-	for {
-		tries++
-		_, err := client.Put(ctx, "after", "v")
-		if err == nil {
-			break
+	waittest.Eventually(t, "a write through "+others[0].Name, func() string {
+		if _, err := client.Put(ctx, "after", "v"); err != nil {
+			return err.Error()
 		}
-		if ctx.Err() != nil {
-			t.Fatalf("no write through %s within an election timeout of the leader's end (%d tries): %v", others[0].Name, tries, err)
-		}
-	}
+		return ""
+	})
+	effort.AtMost(t, "the first write after the leader's stop", time.Since(stopped), electionTimeout)
 	if now := c.Leader(); now == leader {
 		t.Errorf("%s was stopped and still leads", leader.Name)
 	}

@@ -10,6 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
@@ -51,10 +52,7 @@ func TestWrongState(t *testing.T) {
 	if got := get(t, own, "dropped", clientv3.WithSerializable()); got != "v" {
 		t.Errorf("after it was mended, the member has %q", got)
 	}
-	if took > time.Minute {
-		t.Errorf("the member was mended after %v, want a minute", took)
-	}
-	t.Logf("a member that drops a command was mended after %v", took.Round(time.Second))
+	effort.AtMost(t, "the repair of a member that drops a command", took.Round(time.Second), time.Minute)
 	c.Terminate()
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/kubernetes"
 	"k8s.io/apimachinery/pkg/api/apitesting/fuzzer"
 	metafuzzer "k8s.io/apimachinery/pkg/apis/meta/fuzzer"
@@ -29,7 +30,7 @@ func stored(t testing.TB, object runtime.Object) []byte {
 // that Kubernetes' own types make of them, and write them back byte for byte.
 func TestObjects(t *testing.T) {
 	const each = 8
-	seed := rand.Int63()
+	seed := int64(effort.Seed())
 	fill := fuzzer.FuzzerFor(metafuzzer.Funcs, rand.NewSource(seed), scheme.Codecs)
 	for line := range strings.Lines(readTypes(t)) {
 		words := strings.Fields(line)

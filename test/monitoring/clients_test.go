@@ -10,11 +10,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
 // callTimeout is the time limit for a request that must be answered.
-const callTimeout = 20 * time.Second
+const callTimeout = waittest.Deadline
 
 // clients are one client of each protocol.
 type clients struct {

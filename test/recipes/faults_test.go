@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/recipes"
 	"github.com/okapi-kv/okapi/test/harness"
@@ -166,8 +167,10 @@ func TestCancelAtAnyStep(t *testing.T) {
 		end := time.Now().Add(2 * time.Second)
 		for worker := range 8 {
 			all.Go(func() {
+				random := rand.New(rand.NewPCG(effort.Seed(), uint64(worker+1)))
 				for i := 0; time.Now().Before(end); i++ {
-					ctx, cancel := context.WithTimeout(s.ctx, rand.N(time.Duration(1<<rand.N(9))*time.Millisecond))
+					timeout := time.Duration(random.Int64N(int64(time.Millisecond) << random.IntN(9)))
+					ctx, cancel := context.WithTimeout(s.ctx, timeout)
 					hold := func(kind int, limit int32, acquire func(context.Context) (*recipes.Hold, error)) error {
 						h, err := acquire(ctx)
 						if err != nil {
@@ -181,7 +184,7 @@ func TestCancelAtAnyStep(t *testing.T) {
 						return h.Release(ctx)
 					}
 					var err error
-					switch id := fmt.Sprint(worker, "-", i); rand.N(6) {
+					switch id := fmt.Sprint(worker, "-", i); random.IntN(6) {
 					case 0:
 						err = hold(0, 1, c.Mutex("/mutex").Lock)
 					case 1:
@@ -216,8 +219,8 @@ func TestCancelAtAnyStep(t *testing.T) {
 				}
 			})
 		}
-		for time.Now().Before(end) {
-			time.Sleep(rand.N(800 * time.Millisecond))
+		for random := rand.New(rand.NewPCG(effort.Seed(), 0)); time.Now().Before(end); {
+			time.Sleep(time.Duration(random.Int64N(int64(800 * time.Millisecond))))
 			p.heal()
 		}
 		all.Wait()

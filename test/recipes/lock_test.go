@@ -70,20 +70,18 @@ func TestContenderThatGivesUpLeavesNothing(t *testing.T) {
 
 func TestHoldOutlivesItsCallAndItsTTL(t *testing.T) {
 	everywhere(t, func(t *testing.T, s site) {
-		c, p := s.proxied(recipes.WithTTL(2 * shortTTL))
-		// A machine that stands still for seconds ends a hold, and rightly so. So one of several attempts must succeed.
-		waittest.Eventually(t, "a hold that lasts", func() string {
-			ctx, cancel := context.WithCancel(s.ctx)
-			h := must(c.Mutex("/lock").Lock(ctx))
-			cancel()
-			p.heal() // A new connection is no loss.
-			select {
-			case <-h.Context().Done():
-				return context.Cause(h.Context()).Error()
-			case <-time.After(2*shortTTL + time.Second):
-			}
-			return s.wantEntries("/lock/", 1)
-		})
+		const ttl = 4 * shortTTL // A machine that stands still for a large part of it ends a hold, and rightly so.
+		c, p := s.proxied(recipes.WithTTL(ttl))
+		ctx, cancel := context.WithCancel(s.ctx)
+		h := must(c.Mutex("/lock").Lock(ctx))
+		cancel()
+		p.heal() // A new connection is no loss.
+		select {
+		case <-h.Context().Done():
+			t.Fatalf("the hold has ended: %v", context.Cause(h.Context()))
+		case <-time.After(ttl + time.Second):
+		}
+		equal(t, s.wantEntries("/lock/", 1), "")
 	})
 }
 

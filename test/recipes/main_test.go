@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/recipes"
 	"github.com/okapi-kv/okapi/test/harness"
 )
@@ -52,7 +53,7 @@ func started(m *harness.Member) *harness.Member {
 }
 
 // patience is longer than anything takes that works.
-const patience = time.Minute
+const patience = waittest.Deadline
 
 // shortTTL is for clients that a test cuts off.
 const shortTTL = 3 * time.Second

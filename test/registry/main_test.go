@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/recipes"
 	"github.com/okapi-kv/okapi/recipes/registry"
 	"github.com/okapi-kv/okapi/recipes/registry/grpcresolver"
@@ -20,7 +21,7 @@ const (
 	// shortTTL is the shortest session that ZooKeeper grants. longTTL does not expire on a busy machine.
 	shortTTL, longTTL = 4 * time.Second, 40 * time.Second
 	// patience is the time limit for what must succeed.
-	patience = time.Minute
+	patience = waittest.Deadline
 )
 
 var tools harness.Tools

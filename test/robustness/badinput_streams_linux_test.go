@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/net/http2"
@@ -22,7 +21,7 @@ const (
 	manyStreams     = 10_000
 	streamConns     = 4
 	manyConnections = 3_000
-	streamsPatience = 2 * time.Minute
+	streamsPatience = waittest.Deadline
 )
 
 // streams opens very many streams and connections. All must be served, and all end at the same time.
@@ -157,7 +156,7 @@ func (a *assault) neverRead(t *testing.T) {
 		deaf = append(deaf, a.deaf(t, first))
 	}
 	polite := a.dial(t)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	answers := askWithoutReading(ctx, t, polite)
 	watches := watchWithoutReading(ctx, t, polite, first)

@@ -31,7 +31,7 @@ type bystander struct {
 const (
 	bystanderPause = 2 * time.Millisecond
 	// bystanderPatience is how long one put may take before it counts as not answered.
-	bystanderPatience = 20 * time.Second
+	bystanderPatience = waittest.Deadline
 	// checkPuts is how many more puts must succeed before the bystander counts as undisturbed.
 	checkPuts = 50
 )

@@ -30,7 +30,7 @@ func TestCampaign(t *testing.T) {
 	}
 	kinds, length := possible(t), time.Duration(*campaignMinutes*float64(time.Minute))
 	c := campaign{gaps: map[string][]time.Duration{}}
-	for start, seed := time.Now(), *faultSeed; time.Since(start) < length; seed++ {
+	for start, seed := time.Now(), faultSeed(); time.Since(start) < length; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			c.clusters++
 			r := newFaultRun(t, seed, draw(seed, kinds, campaignFaults))

@@ -18,7 +18,7 @@ import (
 
 var (
 	cutoffRounds = flag.Int("cutoff.rounds", 2, "how often a follower and the leader are cut off")
-	cutoffSeed   = flag.Uint64("cutoff.seed", 1, "of when members are cut off")
+	cutoffSeed   = harness.SeedFlag("cutoff.seed", "the seed of the times at which members are cut off")
 )
 
 const (
@@ -28,7 +28,7 @@ const (
 	// settlingMax is longer than the time between a client's pings.
 	settlingMax = 2500 * time.Millisecond
 	// patience is the time limit for each wait.
-	patience = time.Minute
+	patience = waittest.Deadline
 )
 
 // holderTimeouts are the timeouts of the sessions and leases that end. The first is the shortest that a ZooKeeper
@@ -41,7 +41,7 @@ var holderTimeouts = []time.Duration{4 * time.Second, 5 * time.Second, 6 * time.
 func TestCutOff(t *testing.T) {
 	network, cluster := harness.NewNetwork(t, tools, 3)
 	cluster.Start()
-	random := rand.New(rand.NewPCG(*cutoffSeed, 0))
+	random := rand.New(rand.NewPCG(cutoffSeed(), 0))
 	survived := 0
 	for n := range *cutoffRounds {
 		for _, leads := range []bool{false, true} {

@@ -136,7 +136,7 @@ func (d *damager) rest() {
 // write puts keys through the victim, so that it has them.
 func (d *damager) write(n, bytes int) {
 	d.t.Helper()
-	ctx, cancel := context.WithTimeout(d.t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(d.t.Context(), patience)
 	defer cancel()
 	c := dialFrom(d.t, d.victim)
 	for range n {

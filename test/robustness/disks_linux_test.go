@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
@@ -359,18 +360,15 @@ func testHung(t *testing.T, leads bool) {
 	if leads {
 		waittest.Eventually(t, "another leader", func() string {
 			for _, m := range others {
-				if answer, err := m.FourLetters("srvr"); err == nil && strings.Contains(answer, "Mode: leader") {
+				if m.Mode() == "leader" {
 					leader = m
 					return ""
 				}
 			}
 			return "none"
 		})
-		took := time.Since(began)
-		t.Logf("%s leads %v after the disk of %s hung", leader.Name, took.Round(time.Millisecond), hung.Name)
-		if took > 4*electionTimeout+time.Second {
-			t.Errorf("that is more than two election timeouts, an election and a second")
-		}
+		// The limit is two election timeouts, an election and a second.
+		effort.AtMost(t, "the change to the leader "+leader.Name, ms(time.Since(began)), 4*electionTimeout+time.Second)
 	}
 	time.Sleep(time.Until(began.Add(hangTime)))
 	ownAfter := own.count()
@@ -382,7 +380,7 @@ func testHung(t *testing.T, leads bool) {
 	if ownAfter > frozen+1 { // One write may be answered between the freeze and the look.
 		t.Errorf("%s acknowledged %d puts while its disk hung", hung.Name, ownAfter-frozen)
 	}
-	if during < 100 || !leads && w.gap > time.Second {
+	if during == 0 || effort.Timed() && (during < 100 || !leads && w.gap > time.Second) {
 		t.Errorf("the others were held up: %d puts, none for %v", during, w.gap)
 	}
 	volumes[hung].Thaw()

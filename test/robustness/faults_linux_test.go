@@ -9,30 +9,22 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 	"github.com/okapi-kv/okapi/test/robustness/check"
 )
 
 var (
 	faultCount = flag.Int("faults", 6, "how many faults hit the cluster")
-	faultSeed  = flag.Uint64("faults.seed", drawnSeed(), "of the faults, their times and the calls of the clients")
+	faultSeed  = harness.SeedFlag("faults.seed", "the seed of the faults, their times and the calls of the clients")
 	faultKind  = flag.String("faults.kind", "", "the only kind of fault, such as \"leader killed\"; empty draws from all")
 	faultPause = flag.Duration("faults.pause", 20*time.Millisecond, "between two calls of a client, on the average")
 )
-
-// drawnSeed returns 1, or the number in OKAPI_DRAW. CI sets it, so each commit gets other faults.
-func drawnSeed() uint64 {
-	n, err := strconv.ParseUint(os.Getenv("OKAPI_DRAW"), 10, 32)
-	if err != nil {
-		return 1
-	}
-	return n + 1
-}
 
 // How long no write may be acknowledged after the kill of a leader, over a run with at least enoughKills of them.
 const (
@@ -52,7 +44,7 @@ func TestFaults(t *testing.T) {
 	if !harness.InMounts(t, tools) {
 		return
 	}
-	r := newFaultRun(t, *faultSeed, draw(*faultSeed, possible(t), *faultCount))
+	r := newFaultRun(t, faultSeed(), draw(faultSeed(), possible(t), *faultCount))
 	r.run()
 	gaps := r.gaps()
 	reportGaps(t, "faults", gaps)
@@ -178,9 +170,13 @@ func (r *faultRun) hit(kind string) {
 	r.calm()
 }
 
-// judge checks a history and returns the findings.
+// judge checks a history and returns the findings. Sessions and leases must never end early. They may end late unless
+// real time counts.
 func judge(t *testing.T, h *check.History) (complaints []error) {
 	t.Helper()
+	if !effort.Timed() {
+		h.Grace = waittest.Deadline
+	}
 	began := time.Now()
 	for _, name := range check.Names() {
 		complaints = append(complaints, complain(t, name, check.Checkers[name](h))...)

@@ -14,17 +14,18 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
 var (
 	hourMinutes = flag.Float64("hour.minutes", 0, "how long TestOperatorsHour goes on, in minutes; 0 leaves it out")
-	hourSeed    = flag.Uint64("hour.seed", uint64(time.Now().Unix()), "draws what the operators of TestOperatorsHour do")
+	hourSeed    = harness.SeedFlag("hour.seed", "the seed of the first cluster of TestOperatorsHour")
 )
 
 const (
-	// hourWaitMax is the longest that a write may wait while a majority is up.
+	// hourWaitMax is the longest that a write may wait while a majority is up, on an idle machine.
 	hourWaitMax = 3 * time.Second
 	// hourActs are done to each cluster: few enough for a history that can be checked.
 	hourActs = 40
@@ -42,8 +43,8 @@ const (
 //   - the second starts with the configuration files of a ZooKeeper, and its list of servers changes,
 //   - the third is started by "okapi etcd" and operated by etcd's runbooks.
 //
-// No member may refuse to start, no write may wait longer than hourWaitMax, and operators must be able to read the log.
-// All answers to clients are checked as in TestFaults.
+// No member may refuse to start, and operators must be able to read the log. If real time counts, no write may wait
+// longer than hourWaitMax. All answers to clients are checked as in TestFaults.
 func TestOperatorsHour(t *testing.T) {
 	if *hourMinutes <= 0 {
 		t.Skip("no -hour.minutes")
@@ -58,7 +59,7 @@ func TestOperatorsHour(t *testing.T) {
 		func(t *testing.T, seed uint64) *hour { return newEtcdHour(t, etcdutl, seed) },
 	}
 	length, acts, clusters, longest := time.Duration(*hourMinutes*float64(time.Minute)), 0, 0, time.Duration(0)
-	for start, seed := time.Now(), *hourSeed; time.Since(start) < length; seed++ {
+	for start, seed := time.Now(), hourSeed(); time.Since(start) < length; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			h := kinds[seed%uint64(len(kinds))](t, seed)
 			defer func() { acts, clusters, longest = acts+len(h.steps), clusters+1, max(longest, h.longest(0, h.now())) }()
@@ -130,9 +131,7 @@ func (h *hour) live(end time.Time) {
 	history := h.gather(ctx)
 	endKeeping()
 	h.keeping.Wait()
-	if longest := h.longest(0, h.now()); longest > hourWaitMax {
-		h.t.Errorf("a write waited for %v, want %v at most", ms(longest), hourWaitMax)
-	}
+	effort.AtMost(h.t, "the slowest write", ms(h.longest(0, h.now())), hourWaitMax)
 	judge(h.t, history)
 	compareMembers(ctx, h.t, "operators-hour", h.living().Members)
 	h.living().Terminate()

@@ -12,6 +12,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 	"github.com/okapi-kv/okapi/test/robustness/check"
@@ -40,7 +41,7 @@ func (r *faultRun) gather(ctx context.Context) *check.History {
 	r.awaitGone(ctx, c)
 	reference := r.reference(ctx, c)
 	for _, w := range r.records {
-		w.await(ctx, r.t, reference)
+		w.await(r.t, reference)
 		r.complaints = append(r.complaints, complain(r.t, w.name, w.check(reference))...)
 	}
 	h := &check.History{Operations: r.operations, Owners: r.owners, Pauses: r.pauses()}
@@ -77,7 +78,7 @@ func (r *faultRun) awaitGone(ctx context.Context, c *clientv3.Client) {
 			owner[change.Value] = o.Owner
 		}
 	}
-	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); sleep(ctx, 100*time.Millisecond) {
+	for deadline := time.Now().Add(patience); time.Now().Before(deadline); sleep(ctx, 100*time.Millisecond) {
 		left := 0
 		for _, p := range prefixes() {
 			got, err := c.Get(ctx, p, clientv3.WithPrefix())
@@ -115,7 +116,7 @@ func (r *faultRun) reference(ctx context.Context, c *clientv3.Client) []event {
 		if err != nil {
 			r.t.Fatalf("read %s: %v", key, err)
 		}
-		limited, cancel := context.WithTimeout(ctx, time.Minute)
+		limited, cancel := context.WithTimeout(ctx, patience)
 		w := &record{name: "reference"}
 		complete := func() bool {
 			n := len(w.events)
@@ -214,8 +215,8 @@ func reportGaps(t *testing.T, figure string, gaps map[string][]time.Duration) {
 	}
 }
 
-// judgeRecovery fails the test if the cluster was without a leader for too long after kills: in the median, or once for
-// longer than limit.
+// judgeRecovery checks how long the cluster was without a leader after kills, if real time counts. The median has a
+// fixed limit, and each single time has the given one.
 func judgeRecovery(t *testing.T, figure string, gaps []time.Duration, limit time.Duration) {
 	t.Helper()
 	if len(gaps) < enoughKills {
@@ -223,12 +224,8 @@ func judgeRecovery(t *testing.T, figure string, gaps []time.Duration, limit time
 		return
 	}
 	kills := slices.Sorted(slices.Values(gaps))
-	if m := median(kills); m > recoveryMedianMax {
-		t.Errorf("a leader is missed for %v, want %v at most (median of %d)", ms(m), recoveryMedianMax, len(kills))
-	}
-	if most := kills[len(kills)-1]; most > limit {
-		t.Errorf("a leader is missed for %v, want %v at most", ms(most), limit)
-	}
+	effort.AtMost(t, "the median recovery from the kill of a leader", ms(median(kills)), recoveryMedianMax)
+	effort.AtMost(t, "the slowest recovery from the kill of a leader", ms(kills[len(kills)-1]), limit)
 }
 
 // reportCalls prints the outcomes of calls, and of sessions and leases, with the name of a figure.

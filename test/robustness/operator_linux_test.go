@@ -10,6 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -88,7 +89,7 @@ func (o *operator) longest(from, to time.Duration) (longest time.Duration) {
 	return longest
 }
 
-// report prints how long writes waited, and fails the test if one waited too long.
+// report prints how long writes waited. If real time counts, it fails the test if one waited too long.
 func (o *operator) report() {
 	o.t.Helper()
 	var all []time.Duration
@@ -100,9 +101,7 @@ func (o *operator) report() {
 	o.t.Logf("member-changes: %d steps in %v; %d writes that were sent until they were acknowledged waited for %v (median), %v (99 of 100), %v (longest)",
 		len(o.steps), o.now().Round(time.Second), len(all), median(all).Round(10*time.Microsecond), ms(all[len(all)*99/100]), ms(all[len(all)-1]))
 	o.t.Logf("member-changes: the longest wait of any write: %v", ms(longest))
-	if longest > membersWaitMax {
-		o.t.Errorf("a write waited for %v, want %v at most", ms(longest), membersWaitMax)
-	}
+	effort.AtMost(o.t, "the slowest write", ms(longest), membersWaitMax)
 	(&faultRun{fleet: o.fleet, t: o.t}).reportCalls("member-changes")
 }
 

@@ -18,7 +18,7 @@ var (
 	orderSessions = flag.Int("order.sessions", 100, "how many sessions use the same znodes")
 	orderRequests = flag.Int("order.requests", 2000, "how many answers each session waits for")
 	orderKills    = flag.Int("order.kills", 2, "how many members are killed meanwhile")
-	orderSeed     = flag.Uint64("order.seed", 1, "of what the sessions do, where they move and who is killed when")
+	orderSeed     = harness.SeedFlag("order.seed", "the seed of requests, moves of sessions and kills")
 )
 
 const (
@@ -37,13 +37,13 @@ func TestOrder(t *testing.T) {
 	users := make([]*user, *orderSessions)
 	var working sync.WaitGroup
 	for i := range users {
-		users[i] = &user{name: i, random: rand.New(rand.NewPCG(*orderSeed, uint64(i))), newest: &newest, armed: map[string]bool{}}
+		users[i] = &user{name: i, random: rand.New(rand.NewPCG(orderSeed(), uint64(i))), newest: &newest, armed: map[string]bool{}}
 		for _, m := range cluster.Members {
 			users[i].members = append(users[i].members, m.ZooKeeper)
 		}
 		working.Go(users[i].run)
 	}
-	l := &lab{t: t, cluster: cluster, random: rand.New(rand.NewPCG(*orderSeed, 1<<32))}
+	l := &lab{t: t, cluster: cluster, random: rand.New(rand.NewPCG(orderSeed(), 1<<32))}
 	for range *orderKills {
 		l.killOne()
 	}

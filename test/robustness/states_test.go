@@ -40,11 +40,14 @@ func agreeAgain(t testing.TB, members []*harness.Member) {
 	t.Helper()
 	last := uint64(0)
 	for _, m := range members {
-		c, err := comparisonOf(m)
-		if err != nil {
-			t.Fatalf("ask %s how its state compares: %v", m.Name, err)
-		}
-		last = max(last, c.Index)
+		waittest.Eventually(t, m.Name+" says how its state compares", func() string {
+			c, err := comparisonOf(m)
+			if err != nil {
+				return err.Error()
+			}
+			last = max(last, c.Index)
+			return ""
+		})
 	}
 	for _, m := range members {
 		waittest.Eventually(t, "comparison of the state of "+m.Name, func() string {

@@ -14,12 +14,13 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
 var (
 	watchKills = flag.Int("watch.kills", 6, "how many members are killed while watches are recorded")
-	watchSeed  = flag.Uint64("watch.seed", 1, "of the choices of the writers and of who is killed when")
+	watchSeed  = harness.SeedFlag("watch.seed", "the seed of writes and kills")
 )
 
 // TestWatchGuarantees records the events of watches while members are killed and started again, and checks etcd's
@@ -28,7 +29,7 @@ var (
 func TestWatchGuarantees(t *testing.T) {
 	cluster := harness.NewCluster(t, tools, 3, "--watch-progress-notify-interval", "200ms")
 	cluster.Start()
-	l := &lab{t: t, cluster: cluster, random: rand.New(rand.NewPCG(*watchSeed, 0))}
+	l := &lab{t: t, cluster: cluster, random: rand.New(rand.NewPCG(watchSeed(), 0))}
 	ctx, stop := context.WithTimeout(context.Background(), 10*time.Minute)
 	defer stop()
 	records := l.watch(ctx)
@@ -44,7 +45,7 @@ func TestWatchGuarantees(t *testing.T) {
 	writers.Wait()
 	reference := l.history(ctx)
 	for _, r := range records {
-		r.await(ctx, t, reference)
+		r.await(t, reference)
 		complain(t, r.name, r.check(reference))
 	}
 	stop()
@@ -92,7 +93,7 @@ func key(n int) string { return fmt.Sprintf("%sk%02d", prefix, n) }
 // the reference shows that.
 func (l *lab) write(ctx context.Context, writer int) {
 	c := l.client()
-	r := rand.New(rand.NewPCG(*watchSeed, uint64(writer+1)))
+	r := rand.New(rand.NewPCG(watchSeed(), uint64(writer+1)))
 	for n := 0; ctx.Err() == nil; n++ {
 		limited, cancel := context.WithTimeout(ctx, 2*time.Second)
 		value := fmt.Sprintf("%d-%d", writer, n)
@@ -253,7 +254,7 @@ func (l *lab) history(ctx context.Context) []event {
 }
 
 // await waits until the record has the last event for its keys.
-func (r *record) await(ctx context.Context, t *testing.T, reference []event) {
+func (r *record) await(t *testing.T, reference []event) {
 	t.Helper()
 	want := int64(0)
 	for _, e := range reference {
@@ -261,20 +262,14 @@ func (r *record) await(ctx context.Context, t *testing.T, reference []event) {
 			want = e.revision
 		}
 	}
-	deadline := time.Now().Add(time.Minute)
-	for {
+	waittest.Eventually(t, fmt.Sprintf("%s has revision %d", r.name, want), func() string {
 		r.mu.Lock()
-		n := len(r.events)
-		there := n > 0 && r.events[n-1].revision >= want
-		r.mu.Unlock()
-		if there {
-			return
+		defer r.mu.Unlock()
+		if n := len(r.events); n == 0 || r.events[n-1].revision < want {
+			return fmt.Sprintf("it has %d events", n)
 		}
-		if time.Now().After(deadline) || ctx.Err() != nil {
-			t.Fatalf("%s: %d events a minute after the last write, revision %d is missing", r.name, n, want)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
+		return ""
+	})
 }
 
 // check compares a record with the reference. If both are equal, the events were ordered, unique and reliable, also

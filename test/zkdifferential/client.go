@@ -8,10 +8,12 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // answerTimeout is how long a server may take for an answer.
-const answerTimeout = 20 * time.Second
+const answerTimeout = waittest.Deadline
 
 // messageKind is the kind of a message from a server.
 type messageKind int

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -23,16 +23,11 @@ func locals(t *testing.T, n int, upgrading bool) map[string]*harness.Cluster {
 func (k *kit) waitLocal() {
 	k.Helper()
 	k.control = k.open()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+	waittest.Until(k.T, "a session costs no zxid", func() bool {
 		before := k.control.zxid()
-		s := k.open()
-		if s.do(request{op: opClose}); k.control.zxid() == before {
-			return
-		}
-		if time.Now().After(deadline) {
-			k.Fatal("sessions still cost zxids after a minute")
-		}
-	}
+		k.open().do(request{op: opClose})
+		return k.control.zxid() == before
+	})
 }
 
 // TestLocalSessions checks that a session that only reads uses no zxid, and that only one server knows it. With its

@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	seedFlag     = flag.Uint64("zk.seed", 1, "the seed of the first script; each script after it has the next one")
+	seedFlag     = harness.SeedFlag("zk.seed", "the seed of the first script; each script after it has the next one")
 	opsFlag      = flag.Int("zk.ops", 10_000, "how many requests are sent to each server at least; a quarter of them where ZooKeeper is compared with itself, and in each special manner")
 	movedOpsFlag = flag.Int("zk.moved-ops", 1000, "how many requests are sent at least in scripts that go on from a backup")
 	keepFlag     = flag.Int("zk.keep", 1, "how many differences are looked for")
@@ -145,7 +145,7 @@ func compareScripts(t *testing.T, p *pair, enough int, generate func(seed uint64
 	start := time.Now()
 	kinds, outcomes := map[string]int{}, map[string]int{}
 	ops, scripts, found := 0, 0, 0
-	for seed := *seedFlag; ops < enough && found < *keepFlag; seed++ {
+	for seed := seedFlag(); ops < enough && found < *keepFlag; seed++ {
 		sc := generate(seed)
 		d, tr := p.run(sc)
 		tr.count(outcomes)
@@ -158,7 +158,7 @@ func compareScripts(t *testing.T, p *pair, enough int, generate func(seed uint64
 		}
 	}
 	t.Logf("seed %d: %d scripts, %d requests in %v, %d differences\nrequests: %s\nanswers: %s",
-		*seedFlag, scripts, ops, time.Since(start).Round(time.Second), found, counts(kinds), counts(outcomes))
+		seedFlag(), scripts, ops, time.Since(start).Round(time.Second), found, counts(kinds), counts(outcomes))
 }
 
 func counts(of map[string]int) string {

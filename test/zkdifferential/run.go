@@ -3,6 +3,8 @@ package zkdifferential
 import (
 	"fmt"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // server is one of the two servers. Its own client prepares it, asks for its zxid, and cleans up.
@@ -234,7 +236,7 @@ func (r *run) attach(st *step, out *stepTrace) error {
 }
 
 // expireTimeout is how long a session may exist after its timeout.
-const expireTimeout = 30 * time.Second
+const expireTimeout = waittest.Deadline
 
 // expire closes a connection, and waits until its session has expired.
 func (r *run) expire(c *client) error {

@@ -5,6 +5,7 @@ import time
 
 from kazoo.client import KazooClient
 
+random.seed(1)
 client = KazooClient(sys.argv[1], timeout=30)
 client.start()
 print("ready", flush=True)

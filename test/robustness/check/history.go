@@ -111,6 +111,8 @@ type History struct {
 	Pauses []Pause
 	// Contents is the data of each member at the end.
 	Contents []map[string]string
+	// Grace is added to the time that the keys of an abandoned owner may stay. It is for a busy machine.
+	Grace time.Duration
 }
 
 // Checkers has all checkers, by the promise that they check.

@@ -9,7 +9,7 @@ import (
 
 const (
 	// searchTimeout is the time limit for one key. The test fails if the search does not finish.
-	searchTimeout = 20 * time.Second
+	searchTimeout = 2 * time.Minute
 	// registerOperationsMax is the greatest number of operations that are searched for one key.
 	registerOperationsMax = 2000
 )

@@ -155,7 +155,7 @@ func OwnersGo(h *History) []error {
 				wrong.add("%s: its keys went at two revisions, %d and %d", o.Name, ends[o][0].Revision, e.Revision)
 			}
 		}
-		limit := o.deadline(vacancies, h.Pauses)
+		limit := o.deadline(vacancies, h.Pauses) + h.Grace
 		for _, key := range keys[o] {
 			e, gone := at[key]
 			switch {
