@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -198,17 +199,22 @@ func (c *cluster) stop(id uint64) {
 // put writes through one member until it is done; a change of leaders may make that take several tries.
 func (c *cluster) put(id uint64, key string, size int) {
 	c.t.Helper()
+	if _, err := c.propose(id, command.Caller{}, &command.Put{Key: key, Value: make([]byte, size)}); err != nil {
+		c.t.Fatalf("put %s through %d: %v", key, id, err)
+	}
+}
+
+// propose proposes a command through a member until the answer is about the command and not about a change of leaders.
+// The command may be applied twice. The pauses between the attempts let a simulated clock advance.
+func (c *cluster) propose(id uint64, caller command.Caller, cmd command.Command) (r state.Result, err error) {
+	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), waittest.Deadline)
 	defer cancel()
-	for {
-		_, err := c.member(id).Propose(ctx, command.Caller{}, &command.Put{Key: key, Value: make([]byte, size)})
-		if err == nil {
-			return
-		}
-		if err != command.NotDone && err != command.Unknown {
-			c.t.Fatalf("put %s through %d: %v", key, id, err)
-		}
-	}
+	waittest.Until(c.t, "a leader takes the command", func() bool {
+		r, err = c.member(id).Propose(ctx, caller, cmd)
+		return !errors.Is(err, command.NotDone) && !errors.Is(err, command.Unknown)
+	})
+	return r, err
 }
 
 // catchUp waits until a member has all that was acknowledged before.

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -24,14 +23,8 @@ import (
 // try proposes through a member until the answer is about the command and not about a change of leaders.
 func (c *cluster) try(member uint64, cmd command.Command) error {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), waittest.Deadline)
-	defer cancel()
-	for {
-		_, err := c.member(member).Propose(ctx, command.Caller{Protocol: command.Etcd}, cmd)
-		if !errors.Is(err, command.NotDone) && !errors.Is(err, command.Unknown) {
-			return err
-		}
-	}
+	_, err := c.propose(member, etcdClient, cmd)
+	return err
 }
 
 // limit bounds the disk of a member to what it has and free bytes more; free < 0 is no bound.

@@ -72,15 +72,11 @@ func contentOf(t *testing.T, fs vfs.FS, name string) []byte {
 // do proposes a command through a member until it is done. The command must bear being done twice.
 func (c *cluster) do(id uint64, cmd command.Command) state.Result {
 	c.t.Helper()
-	for {
-		r, err := c.member(id).Propose(c.t.Context(), command.Caller{}, cmd)
-		if err == nil && r.Code == state.OK {
-			return r
-		}
-		if err != command.NotDone && err != command.Unknown {
-			c.t.Fatalf("%T through %d: %v, %v", cmd, id, r.Code, err)
-		}
+	r, err := c.propose(id, command.Caller{}, cmd)
+	if err != nil || r.Code != state.OK {
+		c.t.Fatalf("%T through %d: %v, %v", cmd, id, r.Code, err)
 	}
+	return r
 }
 
 // afterPowerCut returns what a power cut would leave of a member's disk now.

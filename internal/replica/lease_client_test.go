@@ -29,14 +29,9 @@ func startThree(t *testing.T) (c *cluster, stop func()) {
 // grant makes a lease through a member; a change of leaders may make that take several tries.
 func (c *cluster) grant(member uint64, id, ttl int64) {
 	c.t.Helper()
-	for {
-		r, err := c.member(member).Propose(c.t.Context(), command.Caller{Protocol: command.Etcd}, &command.LeaseGrant{ID: id, TTL: ttl})
-		switch {
-		case err == nil && (r.Code == state.OK || r.Code == state.LeaseExists):
-			return
-		case err != command.NotDone && err != command.Unknown:
-			c.t.Fatalf("grant %d: %v, %v", id, r.Code, err)
-		}
+	r, err := c.propose(member, etcdClient, &command.LeaseGrant{ID: id, TTL: ttl})
+	if err != nil || r.Code != state.OK && r.Code != state.LeaseExists {
+		c.t.Fatalf("grant %d: %v, %v", id, r.Code, err)
 	}
 }
 

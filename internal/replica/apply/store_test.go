@@ -2,13 +2,12 @@ package apply
 
 import (
 	"io"
-	"runtime"
 	"testing"
-	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // TestWholeEntries: what applies entries, and what needs the state between two of them, excludes each other. Members
@@ -28,13 +27,13 @@ func TestWholeEntries(t *testing.T) {
 			defer close(done)
 			call(store)
 		}()
-		for begin := time.Now(); store.whole.TryLock(); runtime.Gosched() {
-			store.whole.Unlock()
-			if time.Since(begin) > 5*time.Second {
-				t.Errorf("%s does not wait for the end of an entry", name)
-				break
+		waittest.Until(t, name+" holds the lock for whole entries", func() bool {
+			isFree := store.whole.TryLock()
+			if isFree {
+				store.whole.Unlock()
 			}
-		}
+			return !isFree
+		})
 		store.mu.Unlock()
 		<-done
 	}
