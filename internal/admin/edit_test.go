@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -102,10 +103,12 @@ func TestEditAnswers(t *testing.T) {
 
 // TestEditWithOldMembers: an edit is refused while there are members that do not support it.
 func TestEditWithOldMembers(t *testing.T) {
-	s := withItems(t)
-	if status, body := s.send(t, "POST", "edit", `{"items":[{"name":"key:foo"}]}`); status != http.StatusConflict || !strings.Contains(body, "start the members that are down") {
-		t.Errorf("status %d, %s", status, body)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := withItems(t)
+		if status, body := s.send(t, "POST", "edit", `{"items":[{"name":"key:foo"}]}`); status != http.StatusConflict || !strings.Contains(body, "start the members that are down") {
+			t.Errorf("status %d, %s", status, body)
+		}
+	})
 }
 
 // silent is a store that does not return the outcome of a command.
@@ -134,16 +137,18 @@ func TestEditWithoutResult(t *testing.T) {
 
 // TestEditTakesLittleMemory: a request of a few megabytes must not take hundreds of them before it is refused.
 func TestEditTakesLittleMemory(t *testing.T) {
-	s := newStore(t)
-	many, value := strings.Repeat(",{}", 1_000_000), strings.Repeat(`,\"`, 400_000)
-	for body, want := range map[string]string{
-		`{"items":[{"name":"/a"}` + many + `]}`:                "parts",
-		`{"items":[1` + strings.Repeat(",1", 2_000_000) + `]}`: "parts",
-		`{"items":[{"name":"/a","acl":[{}` + many + `]}]}`:     "parts",
-		`{"items":[{"name":"/a","value":"` + value + `"}]}`:    "old-members", // It was parsed and then refused.
-	} {
-		if _, answer := s.send(t, "POST", "edit", body); !strings.Contains(answer, want) {
-			t.Errorf("%.50s…: %s, want %q", body, answer, want)
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore(t)
+		many, value := strings.Repeat(",{}", 1_000_000), strings.Repeat(`,\"`, 400_000)
+		for body, want := range map[string]string{
+			`{"items":[{"name":"/a"}` + many + `]}`:                "parts",
+			`{"items":[1` + strings.Repeat(",1", 2_000_000) + `]}`: "parts",
+			`{"items":[{"name":"/a","acl":[{}` + many + `]}]}`:     "parts",
+			`{"items":[{"name":"/a","value":"` + value + `"}]}`:    "old-members", // It was parsed and then refused.
+		} {
+			if _, answer := s.send(t, "POST", "edit", body); !strings.Contains(answer, want) {
+				t.Errorf("%.50s…: %s, want %q", body, answer, want)
+			}
 		}
-	}
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/effort"
 )
 
 // drawnRights returns a store with /p, /p/n and the user ann, with drawn roles and access lists.
@@ -74,7 +75,7 @@ func attempt(t *testing.T, s *store, c command.Caller, name, action string) stat
 func TestRightsAreThoseOfAttempts(t *testing.T) {
 	bob, near := command.Identity{Scheme: "digest", ID: "bob:hash"}, command.Identity{Scheme: "ip", ID: "10.0.0.7"}
 	seen := map[string]bool{}
-	for seed := range uint64(60) {
+	for seed := range effort.Pick[uint64](15, 60) {
 		for query, c := range map[string]command.Caller{
 			"user=ann": {Protocol: command.Etcd, User: "ann"}, "user=root": {Protocol: command.Etcd, User: "root"},
 			"user=ann&identity=digest:bob":             {Protocol: command.Etcd, User: "ann", Identities: []command.Identity{bob}},

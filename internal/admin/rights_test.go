@@ -173,7 +173,8 @@ type guardedDoor struct {
 	store   *store
 	cluster realCluster
 	desk    *auth.Authenticator
-	past    string // the number of the first change after the old state
+	past    string       // the number of the first change after the old state
+	open    http.Handler // checks no permissions; content builds it once
 }
 
 var itself = command.Caller{Protocol: command.Internal}
@@ -261,10 +262,13 @@ func (g *guardedDoor) ask(route, request string, sign func(*http.Request)) *http
 
 // content returns everything in the store.
 func (g *guardedDoor) content() string {
+	if g.open == nil {
+		g.open = New(Options{Cluster: g.cluster, Data: g.store, Open: true})
+	}
 	all := ""
 	for _, name := range []string{"/", "key:"} {
 		w := httptest.NewRecorder()
-		New(Options{Cluster: g.cluster, Data: g.store, Open: true}).ServeHTTP(w, httptest.NewRequestWithContext(g.t.Context(), "GET", "/okapi/v1/items?name="+name, nil))
+		g.open.ServeHTTP(w, httptest.NewRequestWithContext(g.t.Context(), "GET", "/okapi/v1/items?name="+name, nil))
 		all += w.Body.String()
 	}
 	return all

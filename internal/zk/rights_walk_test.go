@@ -185,8 +185,9 @@ type cell struct {
 func (r *rights) moment(number int, m moment) {
 	cells := make([][]cell, len(r.callers))
 	var nodes, fixed []string
+	requests := len(requestRights(""))
 	for i := range cells {
-		for j := range requestRights("") {
+		for j := range requests {
 			node := fmt.Sprintf("/%d-%s-%d-%d", number, strings.ReplaceAll(m.name, " ", "-"), i, j)
 			c := cell{requestRight: requestRights(node)[j], node: node}
 			if c.at != "" {

@@ -20,6 +20,8 @@ func reader(b []byte) *bufio.Reader { return bufio.NewReader(bytes.NewReader(b))
 
 // TestPackets: each packet is read as it was written, and is refused if it ends anywhere before its end.
 func TestPackets(t *testing.T) {
+	// cmp alone takes seconds for megabytes.
+	sameBytes := cmp.Comparer(func(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) })
 	for _, p := range []Packet{
 		{Type: TypeObserverInfo, Zxid: 5 << 32, Data: []byte{1, 2, 3}},
 		{Type: TypePing, Zxid: -1},
@@ -28,7 +30,7 @@ func TestPackets(t *testing.T) {
 	} {
 		b := p.Append(nil)
 		got, err := readPacket(reader(b))
-		if diff := cmp.Diff(p, got); diff != "" || err != nil {
+		if diff := cmp.Diff(p, got, sameBytes); diff != "" || err != nil {
 			t.Errorf("%v (-want +got):\n%s", err, diff)
 		}
 		for cut := 1; cut < min(len(b), 200); cut++ {
