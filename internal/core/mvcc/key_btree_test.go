@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/proptest"
 )
 
@@ -188,6 +189,9 @@ func TestIndexGrowsAndShrinks(t *testing.T) {
 		slices.Sort(keys)
 		for in, first := range orders {
 			for out, second := range orders {
+				if in != out && !effort.Long() {
+					continue
+				}
 				t.Run(fmt.Sprint(shape, " ", in, " ", out), func(t *testing.T) {
 					x := newTestIndex()
 					for i := range keys {
@@ -265,6 +269,7 @@ func TestIndexFill(t *testing.T) {
 
 // TestIndexModel adds and removes runs and single keys, and compares ranges with a sorted list.
 func TestIndexModel(t *testing.T) {
+	proptest.Slice(t, 20)
 	proptest.Check(t, func(t *rapid.T) {
 		x := newTestIndex()
 		shape := keyShapes[rapid.SampledFrom([]string{"digits", "paths", "deep", "zeros", "two bytes", "nested"}).Draw(t, "shape")]

@@ -58,6 +58,7 @@ func checkSegment(t fataler, x *table[string], s *segment[string], prefix uint64
 
 // TestTableModel adds, replaces and removes runs of keys and compares with a map.
 func TestTableModel(t *testing.T) {
+	proptest.Slice(t, 40)
 	proptest.Check(t, func(t *rapid.T) {
 		x := newTable[string](rapid.Uint64().Draw(t, "seed"))
 		model := map[string]*Version[string]{}
