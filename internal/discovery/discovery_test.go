@@ -26,6 +26,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/okapi-kv/okapi/internal/certtest"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // registry is a cluster with nothing but keys. If it has a user, a request needs a token, which counts only once. The
@@ -170,10 +171,10 @@ func TestJoin(t *testing.T) {
 	good := serve(t, at, "t/_config/size=2")
 	var log strings.Builder
 	r := Registry{
-		Endpoints: []string{goneAddress(t), "http://" + good + "/"}, Token: "t", User: "ann", Password: "pw", RequestTimeout: time.Minute, DialTimeout: time.Second,
+		Endpoints: []string{goneAddress(t), "http://" + good + "/"}, Token: "t", User: "ann", Password: "pw", RequestTimeout: time.Minute, DialTimeout: waittest.Deadline,
 		Log: slog.New(slog.NewTextHandler(&log, nil)), token: "old",
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second) // so that a member that waits in vain fails
+	ctx, cancel := context.WithTimeout(t.Context(), waittest.Deadline) // so that a member that waits in vain fails
 	defer cancel()
 	all, err := r.Join(ctx, 0xa, "n1=http://h:1")
 	if want := []string{"n1=http://h:1", "n2=http://h:2"}; err != nil || !slices.Equal(all, want) || len(at.keys) != 3 || string(at.keys[1].Key) != "/_etcd/registry/t/members/a" {

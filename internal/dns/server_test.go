@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // TestServer: Go's resolver gets a long list over TCP, although idle connections have taken all places. Run ends with
@@ -47,7 +48,7 @@ func TestServer(t *testing.T) {
 	if stop(); <-ended != nil {
 		t.Error("Run has failed")
 	}
-	_ = idle.SetDeadline(time.Now().Add(time.Minute))
+	_ = idle.SetDeadline(time.Now().Add(waittest.Deadline))
 	if _, err := idle.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("an idle connection after the end: %v, want EOF", err)
 	}

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -479,15 +480,17 @@ func TestReadRefuses(t *testing.T) {
 
 // TestReadInUse checks that Read refuses a database that an etcd has open.
 func TestReadInUse(t *testing.T) {
-	name := filepath.Join(t.TempDir(), "db")
-	db, err := bbolt.Open(name, 0o600, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
-	if _, err := Read(name, 1, true); !errors.Is(err, errInUse) || errors.Is(err, errContent) {
-		t.Errorf("%v, want %v", err, errInUse)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		name := filepath.Join(t.TempDir(), "db")
+		db, err := bbolt.Open(name, 0o600, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer db.Close()
+		if _, err := Read(name, 1, true); !errors.Is(err, errInUse) || errors.Is(err, errContent) {
+			t.Errorf("%v, want %v", err, errInUse)
+		}
+	})
 }
 
 // TestReadDamaged damages a database without a hash in many places. It must be read or refused, and must never crash

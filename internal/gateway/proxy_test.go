@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/okapi-kv/okapi/internal/certtest"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // answerer is a member that answers with its name, and with the list of members.
@@ -136,9 +137,7 @@ func TestProxy(t *testing.T) {
 			ended := make(chan error, 1)
 			go func() { ended <- p.Run(ctx) }()
 			callThrough(t, l.Addr().String(), client)
-			for !log.has("endpoints=" + second) {
-				time.Sleep(time.Millisecond)
-			}
+			waittest.Until(t, "the proxy knows the second member", func() bool { return log.has("endpoints=" + second) })
 			if !log.has("endpoints=" + second + "\n") {
 				t.Error("clients are sent to a learner, which refuses most calls")
 			}
@@ -212,7 +211,7 @@ func TestProxyLosesMember(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	limited, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	limited, cancel := context.WithTimeout(t.Context(), waittest.Deadline)
 	defer cancel()
 	watch, err := pb.NewWatchClient(conn).Watch(limited)
 	if err != nil {

@@ -19,6 +19,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -129,7 +131,7 @@ func TestTooLargeValues(t *testing.T) {
 	var s store
 	p := s.serve(t, "put")
 	p.ValueBytes, p.Requests = 5<<20, 20
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // without an answer the request would never end
+	ctx, cancel := context.WithTimeout(t.Context(), waittest.Deadline) // without an answer the request would never end
 	defer cancel()
 	r, err := p.Run(ctx)
 	if err != nil {
