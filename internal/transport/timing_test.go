@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/memnet"
 )
 
 // bubble runs f with a clock that jumps ahead when all goroutines wait.
@@ -27,11 +29,11 @@ func contextDone(t *testing.T) (context.Context, context.CancelFunc) {
 	return ctx, cancel
 }
 
-// pipeListener accepts the connections of its dial method. Both ends are in memory.
+// pipeListener accepts the connections of its dial method. It is the only port of an unbuffered network in memory.
 type pipeListener struct {
-	conns  chan net.Conn
-	closed chan struct{}
-	name   string
+	net.Listener
+	network *memnet.Network
+	name    string
 	// dialed counts the connections. deaf drops what is written in either direction.
 	dialed atomic.Int64
 	deaf   atomic.Bool
@@ -40,25 +42,17 @@ type pipeListener struct {
 }
 
 func newPipeListener(name string) *pipeListener {
-	return &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{}), name: name}
+	network := &memnet.Network{Unbuffered: true}
+	l, _ := network.Listen("tcp", "192.0.2.1:1") // All ports of a new network are free.
+	return &pipeListener{Listener: l, network: network, name: name}
 }
 
 func (l *pipeListener) Accept() (net.Conn, error) {
-	select {
-	case c := <-l.conns:
-		return c, nil
-	case <-l.closed:
-		return nil, net.ErrClosed
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
 	}
-}
-
-func (l *pipeListener) Close() error {
-	select {
-	case <-l.closed:
-	default:
-		close(l.closed)
-	}
-	return nil
+	return &swallower{conn, &l.deaf}, nil
 }
 
 func (l *pipeListener) Addr() net.Addr { return pipeAddr(l.name) }
@@ -70,15 +64,11 @@ func (a pipeAddr) String() string { return string(a) }
 
 func (l *pipeListener) dial(ctx context.Context) (net.Conn, error) {
 	l.dialed.Add(1)
-	here, there := net.Pipe()
-	select {
-	case l.conns <- &swallower{there, &l.deaf}:
-		return &slow{swallower{here, &l.deaf}, &l.bytesPerSecond}, nil
-	case <-l.closed:
-		return nil, errors.New("connection refused")
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	conn, err := l.network.Dial(ctx, "tcp", l.Listener.Addr().String())
+	if err != nil {
+		return nil, err
 	}
+	return &slow{swallower{conn, &l.deaf}, &l.bytesPerSecond}, nil
 }
 
 // swallower reports success for writes that are lost while deaf is set. A socket does the same when its packets are
@@ -347,17 +337,14 @@ func TestHandshakeCapClosesTheOldest(t *testing.T) {
 // after DialTimeout.
 func TestSilentCallers(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		l, dialed := newPipeListener("b:2"), make(chan time.Duration, 1)
+		l, dialed := newPipeListener("b:2"), make(chan time.Duration, 1000)
 		b := start(t, 2, l, func(o *Options) {
 			o.DialTimeout, o.LinkTimeout = 3*time.Second, 7*time.Second
 			o.Peers = map[uint64][]string{1: {"127.0.0.1:1"}}
 			o.Dial = func(ctx context.Context, _, _ string) (net.Conn, error) {
 				began := time.Now()
 				<-ctx.Done()
-				select {
-				case dialed <- time.Since(began):
-				default:
-				}
+				dialed <- time.Since(began)
 				return nil, ctx.Err()
 			}
 		})
@@ -396,10 +383,14 @@ func TestSilentCallers(t *testing.T) {
 				b.AddPeer(1, []string{"127.0.0.1:1"})
 			}
 		}
-		if took := <-dialed; took != 3*time.Second {
-			t.Errorf("an attempt to dial ended after %v, want 3s", took)
-		}
 		b.end()
+		var longest time.Duration // An attempt ends earlier if the member is removed, or is only asked who it is.
+		for len(dialed) > 0 {
+			longest = max(longest, <-dialed)
+		}
+		if longest != 3*time.Second {
+			t.Errorf("the longest attempt to dial ended after %v, want 3s", longest)
+		}
 	})
 }
 
