@@ -3,6 +3,7 @@ package consensus_test
 import (
 	"io"
 	"log/slog"
+	"runtime/debug"
 	"testing"
 
 	"go.etcd.io/raft/v3"
@@ -18,6 +19,7 @@ import (
 
 // TestMain gives the tests of the node the parts of a member that stand above it.
 func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // The tests allocate much and keep little.
 	consensus.SetAbove(consensus.Above{
 		OpenDisk:   openDisk,
 		NewWaiters: func(first uint64) consensus.Waiters { return apply.NewWaiters(first) },

@@ -2,10 +2,12 @@ package consensus
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"testing/cryptotest"
@@ -21,7 +23,7 @@ import (
 
 var (
 	foundingSeeds = flag.Uint64("founding.seeds", 0, "how many seeds TestRefounding runs; 0: a slice, or all with OKAPI_LONG=1")
-	foundingFirst = flag.Uint64("founding.first", 1, "the first seed of TestRefounding")
+	foundingFirst = flag.Uint64("founding.first", 0, "the first seed of TestRefounding; 0: the one that OKAPI_DRAW selects")
 )
 
 // derivedID is the cluster id that the flags give. It is the same for each founding. restoredID is that of the flags
@@ -501,26 +503,44 @@ func runRefounding(t *testing.T, seed uint64) (f *refounding) {
 	return f
 }
 
+// refoundingSeeds returns the seeds that the flags or OKAPI_DRAW select. Without flags, it adds seeds that catch the
+// mutants of test/mutants which name TestRefounding: only one seed in hundreds reaches some of these cases.
+func refoundingSeeds() (seeds []uint64) {
+	if *foundingSeeds == 0 && *foundingFirst == 0 {
+		seeds = []uint64{2, 3, 30, 31, 57, 176}
+	}
+	count := cmp.Or(*foundingSeeds, effort.Pick[uint64](10, 500))
+	first := cmp.Or(*foundingFirst, 1+effort.Draw()*count)
+	for i := range count {
+		seeds = append(seeds, first+i)
+	}
+	slices.Sort(seeds)
+	return slices.Compact(seeds)
+}
+
 // TestRefounding founds clusters several times with the same flags, and some of them with the same backup. No cluster
 // id has two histories, and members that have lost nothing always come to serve.
 func TestRefounding(t *testing.T) {
-	seeds := *foundingSeeds
-	if seeds == 0 {
-		seeds = effort.Pick[uint64](200, 500)
-	}
+	seeds := refoundingSeeds()
 	violations, again := 0, 0
-	for seed := *foundingFirst; seed < *foundingFirst+seeds && violations < 5; seed++ {
+	for _, seed := range seeds {
+		if violations == 5 {
+			break
+		}
 		f := runRefounding(t, seed)
+		if f == nil { // -run leaves this seed out
+			continue
+		}
 		if len(f.foundings) > 1 {
 			again++
 		}
 		if f.violation != "" {
 			violations++
 			t.Errorf("seed %d: %s", seed, f.violation)
-			if seeds == 1 {
+			if len(seeds) == 1 {
 				t.Log(strings.Join(f.trace, "\n"))
 			}
 		}
 	}
-	t.Logf("%d seeds, %d violations; in %d of them a cluster was founded more than once", seeds, violations, again)
+	t.Logf("%d seeds, %d violations; in %d of them a cluster was founded more than once", len(seeds), violations, again)
 }
