@@ -31,6 +31,7 @@ func openEtcd(t *testing.T) *etcd {
 	socket := filepath.Join(dir, "s")
 	cfg, err := config.Load(config.Inputs{ReadFile: os.ReadFile, Flags: map[string]string{
 		"data-dir": filepath.Join(dir, "data"), "listen-client-urls": "unix://" + socket, "listen-zookeeper": "", "listen-peer-urls": "http://127.0.0.1:0",
+		"bcrypt-cost":                 "4",
 		"initial-advertise-peer-urls": "http://127.0.0.1:1", // It has no peers.
 	}})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -139,26 +140,28 @@ func TestTransactionsBehind(t *testing.T) {
 
 // TestHangingServer: a server that accepts connections and says nothing does not keep the client from the next one.
 func TestHangingServer(t *testing.T) {
+	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), zkDialTimeout) // The silent one alone would take all of it.
-	defer cancel()
 	var o Options
 	for _, address := range []string{silent.Addr().String(), startZooKeeper(t)} {
 		o.Servers = append(o.Servers, Server{Network: "tcp", Address: address})
 	}
-	c, err := OpenZooKeeper(ctx, o)
+	began := time.Now()
+	c, err := OpenZooKeeper(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
+	effort.AtMost(t, "the connection", time.Since(began), zkDialTimeout) // The silent one alone would take all of it.
 	c.Close()
 }
 
 // TestSessionsBesideHangingServer: the first endpoint may hang. Another server is asked for the sessions then.
 func TestSessionsBesideHangingServer(t *testing.T) {
+	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -167,9 +170,9 @@ func TestSessionsBesideHangingServer(t *testing.T) {
 	address := startZooKeeper(t, "zookeeper-4lw-whitelist", "*")
 	z, other := openZooKeeper(t, address), openZooKeeper(t, address)
 	z.Servers = append([]Server{{Network: "tcp", Address: silent.Addr().String()}}, z.Servers...)
-	ctx, cancel := context.WithTimeout(t.Context(), zkWordTimeout) // The silent one alone would take all of it.
-	defer cancel()
-	if all, err := z.Sessions(ctx, ""); err != nil || len(all) != 1 || all[0].ID != sessionText(other.idle[0]) {
+	began := time.Now()
+	if all, err := z.Sessions(t.Context(), ""); err != nil || len(all) != 1 || all[0].ID != sessionText(other.idle[0]) {
 		t.Errorf("%+v, %v", all, err)
 	}
+	effort.AtMost(t, "the list", time.Since(began), zkWordTimeout) // The silent one alone would take all of it.
 }
