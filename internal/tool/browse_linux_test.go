@@ -2,14 +2,15 @@ package tool
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/okapi-kv/okapi/internal/terminaltest"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // watched is what a terminal has got so far.
@@ -28,21 +29,15 @@ func (w *watched) Write(p []byte) (int, error) {
 // await waits until the terminal has got a text, and then forgets what came before.
 func (w *watched) await(t *testing.T, text string) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
+	waittest.Eventually(t, fmt.Sprintf("the terminal shows %q", text), func() string {
 		w.mu.Lock()
-		got := w.text.String()
-		found := strings.Contains(got, text)
-		if found {
-			w.text.Reset()
+		defer w.mu.Unlock()
+		if got := w.text.String(); !strings.Contains(got, text) {
+			return fmt.Sprintf("it shows %q", got)
 		}
-		w.mu.Unlock()
-		if found {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the terminal does not show %q, but %q", text, got)
-		}
-	}
+		w.text.Reset()
+		return ""
+	})
 }
 
 // TestBrowse: at a real terminal and with a real member, the user sees a value, undoes a change and edits the value.
@@ -50,7 +45,7 @@ func (w *watched) await(t *testing.T, text string) {
 func TestBrowse(t *testing.T) {
 	t.Setenv("TERM", "xterm")
 	t.Setenv("VISUAL", "echo 'port: 9999' >")
-	endpoint := serveNewest(t)
+	endpoint := serveMember(t)
 	tell(t, endpoint, []story{
 		{"put /app/config one", "created /app/config\n"}, {"put /app/config two", "changed /app/config\n"},
 		{"browse", "error: browse needs a terminal: okapi tree prints what is there"},

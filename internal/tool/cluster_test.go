@@ -5,12 +5,17 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
+	"io"
 	"log/slog"
+	"net"
+	"net/http"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -20,23 +25,30 @@ import (
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/certtest"
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/memnet"
 	"github.com/okapi-kv/okapi/internal/server"
 	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
-// trio is a cluster of three members in this process.
+// trio is a cluster of three members in this process, on a network in memory. It is for a bubble of synctest.
 type trio struct {
 	t       *testing.T
+	network memnet.Network
 	clients [3]string
 	flags   [3]map[string]string
 	stops   [3]func()
 }
 
+// newTrio starts the members. Commands copy http.DefaultTransport, which is replaced until the test ends. So the test
+// must not be parallel.
 func newTrio(t *testing.T) *trio {
-	c := &trio{t: t}
+	c, usual := &trio{t: t}, http.DefaultTransport
+	http.DefaultTransport = &http.Transport{DialContext: c.network.Dial}
+	t.Cleanup(func() { http.DefaultTransport = usual })
 	var initial []string
 	for i := range c.flags {
-		c.clients[i] = freeAddress(t)
+		c.clients[i] = freeAddress(t) // server.Check tries the real port.
 		peer := "http://" + freeAddress(t)
 		initial = append(initial, fmt.Sprintf("n%d=%s", i+1, peer))
 		c.flags[i] = map[string]string{
@@ -70,7 +82,8 @@ func (c *trio) start(i int) {
 	cfg := c.load(i)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	go func() { ended <- server.Run(ctx, cfg, slog.New(slog.DiscardHandler), make(firstLine, 1)) }()
+	network := server.Network{Listen: c.network.Listen, Dial: c.network.Dial}
+	go func() { ended <- server.RunOn(ctx, network, cfg, slog.New(slog.DiscardHandler), io.Discard) }()
 	c.stops[i] = func() {
 		cancel()
 		if err := <-ended; err != nil {
@@ -83,13 +96,9 @@ func (c *trio) start(i int) {
 // shows waits until okapi status has the exit status and prints all texts.
 func (c *trio) shows(status int, texts ...string) {
 	c.t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+	waittest.Eventually(c.t, "okapi status shows the state", func() string {
+		time.Sleep(time.Second) // Each attempt costs CPU time, and a pause costs none.
 		got, out := call(c.t, "status", "--endpoints="+c.clients[0])
-		// The disk of this machine may be slow at the moment, and then the status says so. Otherwise the cluster must
-		// be healthy.
-		if slow := strings.Count(out, " is slow: "); status == 0 && slow > 0 && slow == strings.Count(out, "\nwarning ") {
-			got, out = 0, "Healthy\n"+out
-		}
 		missing := ""
 		for _, text := range texts {
 			if !strings.Contains(out, text) {
@@ -97,17 +106,21 @@ func (c *trio) shows(status int, texts ...string) {
 			}
 		}
 		if got == status && missing == "" {
-			return
+			return ""
 		}
-		if time.Now().After(deadline) {
-			c.t.Fatalf("status %d, want %d, and it does not say %q:\n%s", got, status, missing, out)
-		}
-	}
+		return fmt.Sprintf("status %d, want %d, and it does not say %q:\n%s", got, status, missing, out)
+	})
 }
 
 // TestStatusOfMembers: okapi status shows the problems of real members, and none while there is none.
 func TestStatusOfMembers(t *testing.T) {
-	t.Parallel()
+	// The first use of a signal makes channels and a goroutine for all later ones. They must not belong to the bubble.
+	_, stop := signal.NotifyContext(t.Context(), endSignals()...)
+	stop()
+	synctest.Test(t, testStatusOfMembers)
+}
+
+func testStatusOfMembers(t *testing.T) {
 	c := newTrio(t)
 	c.shows(0, "Healthy\n", "n1 ", "n2 ", "n3 ", "leader")
 
@@ -138,7 +151,8 @@ func TestStatusOfMembers(t *testing.T) {
 	c.start(1)
 	c.shows(7, troubles...)
 
-	conn, err := grpc.NewClient(c.clients[0], grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient(c.clients[0], grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithContextDialer(func(ctx context.Context, to string) (net.Conn, error) { return c.network.Dial(ctx, "tcp", to) }))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 func TestCopyBetweenClusters(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Setenv("HOME", t.TempDir()) // for systems without XDG
-	prod, staging := serveMember(t), serveNewest(t)
+	prod, staging := serveMember(t), serveMember(t)
 	putKeys(t, prod, "/zk/app/a=1", "/zk/app/b=2", "key:odd=3")
 	putKeys(t, staging, "/zk/app/a=1", "/zk/app/c=3")
 	for _, c := range []struct{ endpoint, line, want string }{
@@ -69,7 +69,7 @@ func TestContextOverruled(t *testing.T) {
 func TestMirror(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Setenv("HOME", t.TempDir()) // for systems without XDG
-	prod, staging := serveNewest(t), serveNewest(t)
+	prod, staging := serveMember(t), serveMember(t)
 	if _, err := okapi(t, staging, "context", "set", "staging"); err != nil {
 		t.Fatal(err)
 	}

@@ -30,7 +30,7 @@ func withBackups(t *testing.T) context.Context {
 // TestRestoreFromBackup: a backup restores what was lost since. The command says what the backup does not have.
 func TestRestoreFromBackup(t *testing.T) {
 	t.Parallel()
-	endpoint, file := serveNewest(t), filepath.Join(t.TempDir(), "monday.snap")
+	endpoint, file := serveMember(t), filepath.Join(t.TempDir(), "monday.snap")
 	putKeys(t, endpoint, "/zk/app/a=older", "/zk/app/a=old", "/zk/app/b", "/zk/other", "dir/x")
 	saveBackup(t, endpoint, file)
 	putKeys(t, endpoint, "/zk/app/a=new", "/zk/app/c", "/zk/other=new", "dir/x=new", "dir/y")

@@ -112,7 +112,7 @@ func (p *paper) judge(e *api.Edit) *api.Problem {
 // TestPaper sends the same edits to a member and to its model. k1 and k2 exist, and k3 does not.
 func TestPaper(t *testing.T) {
 	t.Parallel()
-	endpoint, tag := serveNewest(t), ""
+	endpoint, tag := serveMember(t), ""
 	var member client.Client
 	openClient(t, &member, endpoint)
 	for name, e := range map[string]api.EditItem{

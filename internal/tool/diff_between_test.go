@@ -21,7 +21,7 @@ func exitStatus(err error) int {
 func TestDiffBetween(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Setenv("HOME", t.TempDir()) // for systems without XDG
-	prod, staging := serveNewest(t), serveNewest(t)
+	prod, staging := serveMember(t), serveMember(t)
 	if _, err := okapi(t, staging, "context", "set", "staging"); err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func TestDiffBetween(t *testing.T) {
 // TestDiffBetweenPages: many items that only one side has do not shift the comparison.
 func TestDiffBetweenPages(t *testing.T) {
 	t.Parallel()
-	endpoint := serveNewest(t)
+	endpoint := serveMember(t)
 	text := new(strings.Builder)
 	fmt.Fprintln(text, `{"name":"/top","value":""}`)
 	for i := range 1100 {

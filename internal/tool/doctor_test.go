@@ -9,6 +9,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/health"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // TestDoctor: each problem is found, with the reason and what to do. A healthy cluster has none.
@@ -56,7 +57,7 @@ func TestDoctor(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			members := newCrew(t, 3)
 			c.wrong(members)
-			status, out := call(t, "doctor", "--timeout=20s", "--endpoints="+members.urls[0])
+			status, out := call(t, "doctor", "--timeout="+waittest.Deadline.String(), "--endpoints="+members.urls[0])
 			if status != c.status {
 				t.Errorf("status %d, want %d\n%s", status, c.status, out)
 			}
@@ -88,7 +89,7 @@ func TestDoctorOrder(t *testing.T) {
 	members.told[0].Member.Version = "0.9.0"
 	members.told[1].Member.Disk.Low = true
 	members.told[2].Member.Certificates = []api.Certificate{{Port: "peers", Ends: time.Now().Add(time.Hour)}}
-	_, out := call(t, "doctor", "-o", "json", "--timeout=20s", "--endpoints="+members.urls[0])
+	_, out := call(t, "doctor", "-o", "json", "--timeout="+waittest.Deadline.String(), "--endpoints="+members.urls[0])
 	var d health.Diagnosis
 	if err := json.Unmarshal([]byte(out), &d); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // story is a command line and its result: the whole output, or its beginning followed by …, or the beginning of the
@@ -33,7 +33,7 @@ func tell(t *testing.T, endpoint string, lines []story) {
 // TestWrites: values are written byte for byte, and are not overwritten by mistake.
 func TestWrites(t *testing.T) {
 	t.Parallel()
-	endpoint := serveNewest(t)
+	endpoint := serveMember(t)
 	file := filepath.Join(t.TempDir(), "value")
 	if err := os.WriteFile(file, []byte("\x00\xff\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -91,7 +91,7 @@ func TestEdit(t *testing.T) {
 		files, _ = filepath.Glob(os.Getenv("TMPDIR") + "/okapi-edit-*/*")
 		return files
 	}
-	endpoint := serveNewest(t)
+	endpoint := serveMember(t)
 	tell(t, endpoint, []story{{"put /app/limits.yaml a: 1", "error: okapi put takes"}, {"put /app/limits.yaml a:1", "created /app/limits.yaml\n"}, {"put /app/b --file /bin/true", "created /app/b\n"}})
 	editWith(t, `[ "${1##*/}" = limits.yaml ] && echo a:2 > "$1"`) // Editors add a line end.
 	tell(t, endpoint, []story{{"edit /app/limits.yaml", "changed /app/limits.yaml\n"}, {"get /app/limits.yaml", "a:2"}, {"edit /app/b", "error: /app/b is no text"}})
@@ -115,9 +115,7 @@ func TestEdit(t *testing.T) {
 	}
 	runBeside()
 	saving := filepath.Join(os.Getenv("TMPDIR"), "saving")
-	for _, err := os.Stat(saving); err != nil; _, err = os.Stat(saving) {
-		time.Sleep(time.Millisecond)
-	}
+	waittest.Until(t, "the editor saves", func() bool { _, err := os.Stat(saving); return err == nil })
 	tell(t, endpoint, []story{{"put /app/limits.yaml theirs", "changed /app/limits.yaml\n"}})
 	if err := os.Remove(saving); err != nil {
 		t.Fatal(err)

@@ -9,7 +9,7 @@ import (
 // confirm it.
 func TestUsersAndRoles(t *testing.T) {
 	t.Parallel()
-	endpoint := serveNewest(t)
+	endpoint := serveMember(t)
 	tell(t, endpoint, []story{
 		{"auth status", "off: all etcd clients may do everything\n"},
 		{"auth enable", "error: this will refuse all etcd clients that do not log in, from now on, in the cluster at " + endpoint + ": add --yes"},
@@ -48,7 +48,7 @@ func TestUsersAndRoles(t *testing.T) {
 // TestPasswordFromInput: a script writes the password to standard input, as for etcdctl with --interactive=false.
 func TestPasswordFromInput(t *testing.T) {
 	t.Parallel()
-	endpoint := serveNewest(t)
+	endpoint := serveMember(t)
 	var out strings.Builder
 	for _, line := range []string{"user add root", "user add ann --interactive=false", "user passwd ann", "auth enable --yes"} {
 		if err := (streams{in: strings.NewReader("se cret\nmore"), out: &out}).okapi(t.Context(), endpoint, strings.Fields(line)...); err != nil {
@@ -65,7 +65,7 @@ func TestPasswordFromInput(t *testing.T) {
 // TestCompactAndAlarms: compaction says what it forgets, and refuses a revision that does not exist yet.
 func TestCompactAndAlarms(t *testing.T) {
 	t.Parallel()
-	endpoint := serveNewest(t, "history=0")
+	endpoint := serveMember(t, "history=0")
 	tell(t, endpoint, []story{
 		{"put key:a 1", "created key:a\n"},
 		{"put key:a 2", "changed key:a\n"},
@@ -87,7 +87,9 @@ func TestCompactAndAlarms(t *testing.T) {
 func TestUsersAtSocket(t *testing.T) {
 	t.Parallel()
 	for _, flags := range [][]string{nil, {"listen-client-urls=", "listen-zookeeper=127.0.0.1:0"}} {
-		endpoint := strings.TrimSuffix(serveMember(t, flags...), "/s") + "/data/okapi.sock"
+		dir := shortTempDir(t)
+		serveMember(t, append(flags, "data-dir="+dir)...)
+		endpoint := "unix://" + dir + "/okapi.sock"
 		tell(t, endpoint, []story{
 			{"user add root:forgotten", "added the user root\n"},
 			{"auth enable --yes", "authentication is on…"},

@@ -43,7 +43,7 @@ func writeFile(t *testing.T, path, text string) {
 // TestExportAgain: an export to the folder of an earlier one brings it up to date. Files that no export has made stay.
 func TestExportAgain(t *testing.T) {
 	t.Parallel()
-	endpoint, dir := serveNewest(t), t.TempDir()+"/app"
+	endpoint, dir := serveMember(t), t.TempDir()+"/app"
 	export := func(want string, args ...string) {
 		t.Helper()
 		_, err := okapi(t, endpoint, append([]string{"export", "/app", "--to", dir + "/"}, args...)...)
@@ -170,7 +170,7 @@ func TestExportLeavesReplacedFiles(t *testing.T) {
 // other files.
 func TestExportStaysInFolder(t *testing.T) {
 	t.Parallel()
-	endpoint, dir := serveNewest(t), t.TempDir()
+	endpoint, dir := serveMember(t), t.TempDir()
 	putKeys(t, endpoint, "/zk/app/a=1")
 	writeFile(t, dir+"/other", "1")
 	writeFile(t, dir+"/app/.git/config", "1")

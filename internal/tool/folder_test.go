@@ -100,10 +100,9 @@ func sorted(have map[string]api.Item) (all []api.Item) {
 
 // TestExportsAreWhole: an export to files or lines is read back with the same items in the same order.
 func TestExportsAreWhole(t *testing.T) {
-	t.Parallel()
+	proptest.Slice(t, 25)
 	for name, draw := range map[string]func(*rapid.T) []api.Item{"nodes": nodes, "keys": keys("dir/"), "all keys": keys(""), "keys that begin alike": keys("fo")} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			proptest.Check(t, func(r *rapid.T) {
 				want := draw(r)
 				dir, err := os.MkdirTemp(t.TempDir(), "")

@@ -16,7 +16,7 @@ import (
 func TestForget(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	endpoint := serveNewest(t, "data-dir="+dir, "name=n1")
+	endpoint := serveMember(t, "data-dir="+dir, "name=n1")
 	tell(t, endpoint, []story{
 		{"put key:a SECRET", "created key:a\n"}, {"put key:a new", "changed key:a\n"}, // revisions 2 and 3
 		{"put /b SECRET", "created /b\n"}, {"rm /b", "removed /b\n…"},

@@ -10,7 +10,7 @@ import (
 // TestHistory: log has one line for each command, and diff has the exit statuses of diff(1).
 func TestHistory(t *testing.T) {
 	t.Parallel()
-	endpoint := serveNewest(t)
+	endpoint := serveMember(t)
 	tell(t, endpoint, []story{{"put /app/config a\nb", "created /app/config\n"}, {"put /app/config a\nc", "changed /app/config\n"}, {"rm -q /none", "error: unknown"}})
 	out, err := okapi(t, endpoint, "log", "-r", "/app", "--values")
 	lines := strings.Split(out, "\n")

@@ -13,7 +13,7 @@ import (
 // gives the same text.
 func TestImport(t *testing.T) {
 	t.Parallel()
-	from, to, dir := serveMember(t), serveNewest(t), t.TempDir()
+	from, to, dir := serveMember(t), serveMember(t), t.TempDir()
 	putKeys(t, from, "/zk/app/config=<v1>", "/zk/app/a", "/zk/app/a-b", "/zk/app/a/b=\xff\x00", "/zk/app/c/d/e=", "dir/x", "dir/x/y=", "dir/z", "other")
 	run := func(endpoint, line string) string {
 		t.Helper()
@@ -50,7 +50,7 @@ func TestImport(t *testing.T) {
 // TestImportOverData: existing items are changed or removed only with the right flags.
 func TestImportOverData(t *testing.T) {
 	t.Parallel()
-	endpoint, dir := serveNewest(t), t.TempDir()
+	endpoint, dir := serveMember(t), t.TempDir()
 	putKeys(t, endpoint, "/zk/app/same=1", "/zk/app/other=old", "/zk/app/more/x=1", "/zk/b=1")
 	for name, text := range map[string]string{"same": "1", "other": "new", "added/deep": "2", ".git/config": "no item"} {
 		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700); err != nil {

@@ -52,7 +52,7 @@ func contains(t *testing.T, about, text string, all, none []string) {
 func TestKubernetesObjects(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	t.Setenv("NO_COLOR", "1")
-	endpoint := serveNewest(t)
+	endpoint := serveMember(t)
 	const pod = "key:/registry/pods/default/web"
 	value, err := os.ReadFile(stored + "pod.value")
 	if err != nil {
@@ -89,7 +89,7 @@ func TestKubernetesObjects(t *testing.T) {
 // TestKubernetesSecrets: what is secret is shown only to a user who asks for it, also where it is stored as JSON.
 func TestKubernetesSecrets(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	endpoint, folder := serveNewest(t), t.TempDir()
+	endpoint, folder := serveMember(t), t.TempDir()
 	const secret, encoded = "key:/registry/secrets/default/login", "aHVudGVy" // the beginning of the password
 	value, err := os.ReadFile(stored + "secret.value")
 	if err != nil {
@@ -104,11 +104,20 @@ func TestKubernetesSecrets(t *testing.T) {
 		if _, err := okapi(t, endpoint, "put", secret, "--file", file); err != nil {
 			t.Fatal(err)
 		}
-		for _, line := range []string{"get --decode " + secret, "log --values " + secret, "watch --from 1 --timeout 100ms " + secret} {
-			shown, _ := okapi(t, endpoint, strings.Fields(line)...)
-			contains(t, line, shown, []string{"hidden, 7 bytes (--show-secrets)"}, []string{encoded, "hunter"})
-			shown, _ = okapi(t, endpoint, strings.Fields(line+" --show-secrets")...)
-			contains(t, line+" --show-secrets", shown, []string{encoded}, []string{"hidden"})
+		output := func(line string) (shown string) {
+			if !strings.HasPrefix(line, "watch") {
+				shown, _ = okapi(t, endpoint, strings.Fields(line)...)
+				return shown
+			}
+			next := lineReader(t, endpoint, strings.Fields(line)...)
+			for range i + 1 { // one line for each change
+				shown += next() + "\n"
+			}
+			return shown
+		}
+		for _, line := range []string{"get --decode " + secret, "log --values " + secret, "watch --from 1 " + secret} {
+			contains(t, line, output(line), []string{"hidden, 7 bytes (--show-secrets)"}, []string{encoded, "hunter"})
+			contains(t, line+" --show-secrets", output(line+" --show-secrets"), []string{encoded}, []string{"hidden"})
 		}
 		if i > 0 { // The last one is JSON, with the first password.
 			shown, _ := okapi(t, endpoint, "diff", secret, "--from", strconv.Itoa(i+1))
@@ -120,7 +129,7 @@ func TestKubernetesSecrets(t *testing.T) {
 
 // TestKubernetesEncrypted: where the value cannot be decoded, the user reads what it is.
 func TestKubernetesEncrypted(t *testing.T) {
-	endpoint, file := serveNewest(t), filepath.Join(t.TempDir(), "value")
+	endpoint, file := serveMember(t), filepath.Join(t.TempDir(), "value")
 	const secret = "key:/registry/secrets/default/login"
 	for _, value := range []string{"k8s:enc:aescbc:v1:key1:\xff", "k8s:enc:aescbc:v1:key1:\xff\xff"} {
 		if err := os.WriteFile(file, []byte(value), 0o600); err != nil {
@@ -143,7 +152,7 @@ func TestKubernetesEncrypted(t *testing.T) {
 // the JSON, which patch can apply.
 func TestKubernetesCustomResources(t *testing.T) {
 	t.Setenv("NO_COLOR", "1")
-	endpoint := serveNewest(t)
+	endpoint := serveMember(t)
 	const disk = "key:/registry/acme.io/disks/a"
 	for _, size := range []string{"1", "2"} {
 		if _, err := okapi(t, endpoint, "put", disk, `{"apiVersion":"acme.io/v1","kind":"Disk","metadata":{"name":"a","uid":"1"},"size":`+size+`}`); err != nil {

@@ -3,6 +3,7 @@ package tool
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -10,56 +11,78 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime/debug"
+	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
-	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/client"
 	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/server"
 	"github.com/okapi-kv/okapi/internal/terminal"
+	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
 func TestMain(m *testing.M) {
 	effort.Parallel(16)
+	debug.SetGCPercent(400) // The heap is small and mostly garbage, so the default collects all the time.
 	os.Exit(m.Run())
 }
 
-// serveMember runs a single member until the test ends, and returns its endpoint. flags are further flags as
-// "name=value".
+// serveMember runs a single member until the test ends, and returns its endpoint. The member has the newest feature
+// level at once. flags are further flags as "name=value". Without data-dir among them, the data are in memory.
 func serveMember(t *testing.T, flags ...string) (endpoint string) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "okapi") // The path of a socket must be short.
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	endpoint = "unix://" + filepath.Join(dir, "s")
-	given := map[string]string{"data-dir": dir + "/data", "listen-client-urls": endpoint, "listen-zookeeper": "", "listen-peer-urls": "http://" + freeAddress(t)}
+	endpoint = "unix://" + filepath.Join(shortTempDir(t), "s")
+	given := map[string]string{"listen-client-urls": endpoint, "listen-zookeeper": "", "bcrypt-cost": "4"}
 	for _, f := range flags {
-		name, value, _ := bytes.Cut([]byte(f), []byte("="))
-		given[string(name)] = string(value)
+		name, value, _ := strings.Cut(f, "=")
+		given[name] = value
 	}
-	cfg, err := config.Load(config.Inputs{Flags: given, ReadFile: os.ReadFile})
+	dir, onDisk := given["data-dir"]
+	delete(given, "data-dir")
+	cfg, err := server.ConfigInMemory(given)
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, stop := context.WithCancel(context.Background())
-	ready, ended := make(firstLine, 1), make(chan error, 1)
-	go func() { ended <- server.Run(ctx, cfg, slog.New(slog.DiscardHandler), ready) }()
+	options := server.EmbedOptions{Memory: vfs.NewMem(1)}
+	if onDisk {
+		cfg.DataDir, options.Memory = dir, nil
+	}
+	member := server.Embed(cfg, slog.New(slog.DiscardHandler), options)
 	t.Cleanup(func() {
-		stop()
-		if err := <-ended; err != nil {
+		if err := member.Stop(); err != nil {
 			t.Errorf("the member ended with %v", err)
 		}
 	})
 	select {
-	case <-ready:
-	case err := <-ended:
-		ended <- nil
-		t.Fatalf("the member ended instead of serving: %v", err)
+	case <-member.Ready:
+	case <-member.Done:
+		t.Fatal("the member ended instead of serving")
 	}
 	return endpoint
+}
+
+// shortTempDir is t.TempDir with a path that is short enough for a unix socket.
+func shortTempDir(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "okapi")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
+}
+
+func openClient(t *testing.T, c *client.Client, endpoint string) {
+	t.Helper()
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	c.Add(flags)
+	if err := errors.Join(flags.Set("endpoints", endpoint), c.Open()); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // freeAddress returns an unused address. Its port is below 32768, because the system uses higher ones for connections.
@@ -80,17 +103,6 @@ func freeAddress(t *testing.T) string {
 	}
 	t.Fatal("there are no free ports on 127.0.0.1")
 	return ""
-}
-
-// firstLine receives what a member prints when it is ready.
-type firstLine chan struct{}
-
-func (f firstLine) Write(p []byte) (int, error) {
-	select {
-	case f <- struct{}{}:
-	default:
-	}
-	return len(p), nil
 }
 
 // streams are the streams of a command. An input that is nil is empty, and an output that is nil is ignored.

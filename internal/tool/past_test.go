@@ -13,7 +13,7 @@ import (
 // differences. What was promised after a removal is kept.
 func TestPastThatTheMemberHasForgotten(t *testing.T) {
 	t.Parallel()
-	endpoint := serveNewest(t, "snapshot-bytes=1MiB")
+	endpoint := serveMember(t, "snapshot-bytes=1MiB")
 	tell(t, endpoint, []story{
 		{"put key:app/a one", "created key:app/a\n"}, {"put key:app/a two", "changed key:app/a\n"}, {"put key:app/b three", "created key:app/b\n"},
 	})
@@ -60,14 +60,14 @@ func TestPastAfterRestart(t *testing.T) {
 	t.Parallel()
 	dir := "data-dir=" + t.TempDir()
 	t.Run("first", func(t *testing.T) {
-		endpoint := serveNewest(t, dir, "snapshot-bytes=1MiB")
+		endpoint := serveMember(t, dir, "snapshot-bytes=1MiB")
 		tell(t, endpoint, []story{{"put key:a one", "created key:a\n"}, {"put key:a two", "changed key:a\n"}, {"put key:b x", "created key:b\n"}, {"compact 4 --yes", "forgot the history of keys before revision 4\n"}})
 	})
 	t.Run("again", func(t *testing.T) {
-		tell(t, serveNewest(t, dir), []story{{"get key:a --rev 2", "one"}})
+		tell(t, serveMember(t, dir), []story{{"get key:a --rev 2", "one"}})
 	})
 	t.Run("without", func(t *testing.T) {
-		endpoint := serveNewest(t, dir, "history=0")
+		endpoint := serveMember(t, dir, "history=0")
 		tell(t, endpoint, []story{{"get key:a --rev 2", "error: the history of key:a goes back to "}})
 		var out, errs bytes.Buffer
 		err := streams{out: &out, errs: &errs}.okapi(t.Context(), endpoint, "log", "key:a")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // crew is a cluster of members whose answers a test can change. n1 is the leader, and everything is healthy.
@@ -138,7 +139,7 @@ func TestStatus(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			members := newCrew(t, 3)
 			c.wrong(members)
-			status, out := call(t, "status", "--timeout=20s", "--endpoints="+members.urls[0])
+			status, out := call(t, "status", "--timeout="+waittest.Deadline.String(), "--endpoints="+members.urls[0])
 			if head, _, _ := strings.Cut(out, "\n"); status != c.status || head != c.head {
 				t.Errorf("status %d and %q, want %d and %q\n%s", status, head, c.status, c.head, out)
 			}
@@ -169,7 +170,7 @@ func TestStatusOfTwoClusters(t *testing.T) {
 func TestStatusForPrograms(t *testing.T) {
 	members := newCrew(t, 3)
 	members.stop(1)
-	status, out := call(t, "status", "-o", "json", "--timeout=20s", "--endpoints="+members.urls[2])
+	status, out := call(t, "status", "-o", "json", "--timeout="+waittest.Deadline.String(), "--endpoints="+members.urls[2])
 	var o overview
 	if err := json.Unmarshal([]byte(out), &o); err != nil || status != 7 || o.Healthy || len(o.Members) != 3 {
 		t.Fatalf("status %d, %v\n%s", status, err, out)

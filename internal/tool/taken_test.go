@@ -8,6 +8,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/client"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // TestLockIsTaken: with --no-wait, a command does not run while another client holds the lock. The exit status says so.
@@ -21,7 +22,7 @@ func TestLockIsTaken(t *testing.T) {
 	if _, err := holder.Next(t.Context()); err != nil || !holder.Position.Place.Holds {
 		t.Fatalf("the first one does not get the lock: %v", err)
 	}
-	out, err := okapi(t, endpoint, "lock", "--no-wait", "--timeout=10s", "/lock", "--", "echo", "it runs")
+	out, err := okapi(t, endpoint, "lock", "--no-wait", "--timeout="+waittest.Deadline.String(), "/lock", "--", "echo", "it runs")
 	var exit exitError
 	if !errors.As(err, &exit) || exit.status != statusTaken || !strings.Contains(err.Error(), "ann holds the lock") || out != "" {
 		t.Errorf("while it is held: %v, %q, want status %d and who holds it", err, out, statusTaken)

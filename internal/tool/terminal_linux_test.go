@@ -159,7 +159,7 @@ func TestTerminal(t *testing.T) {
 
 // TestQuestion: the user sees what will be removed, and can answer no.
 func TestQuestion(t *testing.T) {
-	endpoint := serveNewest(t)
+	endpoint := serveMember(t)
 	tell(t, endpoint, []story{{"put /app/a 1", "created /app/a\n"}})
 	undone := "" // the command that restores what was removed
 	for _, c := range []struct{ line, answer, sees, left string }{

@@ -19,7 +19,7 @@ func undo(t *testing.T, out string) string {
 // TestUndo: the printed command restores what was removed, and nothing is removed without confirmation.
 func TestUndo(t *testing.T) {
 	t.Parallel()
-	endpoint := serveNewest(t)
+	endpoint := serveMember(t)
 	tell(t, endpoint, []story{
 		{"put /app/config one", "created /app/config\n"}, {"put /app/config two", "changed /app/config\n"}, {"put /app/config/deep x", "created /app/config/deep\n"},
 		{"put key:reg/a 1", "created key:reg/a\n"}, {"put key:region 2", "created key:region\n"},
@@ -52,7 +52,7 @@ func TestUndo(t *testing.T) {
 // TestMoveAndCopy: mv and cp choose the same destination as mv and cp for files, also between znodes and keys.
 func TestMoveAndCopy(t *testing.T) {
 	t.Parallel()
-	endpoint := serveNewest(t)
+	endpoint := serveMember(t)
 	tell(t, endpoint, []story{
 		{"put /a/x 1", "created /a/x\n"}, {"put /b 2", "created /b\n"},
 		{"cp /a /c", "error: /a has something below it: add -r"},
@@ -74,7 +74,7 @@ func TestMoveAndCopy(t *testing.T) {
 // may remove the original next.
 func TestIncomplete(t *testing.T) {
 	t.Parallel()
-	endpoint := serveNewest(t)
+	endpoint := serveMember(t)
 	tell(t, endpoint, []story{
 		// The cluster is younger than that.
 		{"put /s/open 1", "created /s/open\n"}, {"get /s/open --at 10m", "error: /s/open does not exist"},
