@@ -1,23 +1,28 @@
 package model
 
 import (
+	"cmp"
 	"encoding/gob"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/testcache"
 )
 
 var (
 	releasedCommands = flag.Int("released.commands", 0, "how many commands of each mix TestReleased gives each release; 0 leaves it out")
-	releasedSeed     = flag.Uint64("released.seed", 1, "draws the commands of TestReleased")
+	releasedSeed     = flag.Uint64("released.seed", 0, "the first seed of TestReleased (default 1, or by OKAPI_DRAW)")
 )
+
+// releasedSeedsPerDraw is more than the number of mixes, which have one seed each. So two draws share no seed.
+const releasedSeedsPerDraw = 1000
 
 // releases has the newest released commit of each feature level, as in test/harness, and the first release.
 var releases = []release{
@@ -27,6 +32,7 @@ var releases = []release{
 	{5, "9b64e63ee95a7540bb29e1f8c0530cdc60157e2b"},
 	{6, "f7c5af47e7895ec4fbef4c71586f68601575910f"},
 	{7, "791f11702b5c0d4eebcc6b490668818f9d1fb589"},
+	{8, "c3ce8ab7a073d355082fed8d1e1d0bd87061cc6c"},
 }
 
 // release is a released commit, with the highest feature level that it supports.
@@ -43,26 +49,28 @@ var renamed = map[string]string{
 
 // TestReleased applies the same entries to the state machine of the working tree and to those of released commits, as
 // in a cluster during an upgrade. Each command must have the same result, and each entry the same digest. Sometimes one
-// machine continues from a snapshot of the other. The old machines are built from the history of the clone.
+// machine continues from a snapshot of the other. The old machines are built once from the history of the clone,
+// and kept in the user's cache.
 func TestReleased(t *testing.T) {
 	if *releasedCommands == 0 {
 		t.Skip("dev/show released-states")
 	}
+	first := cmp.Or(*releasedSeed, effort.Draw()*releasedSeedsPerDraw+1)
 	for _, r := range releases {
 		t.Run(fmt.Sprintf("level %d", r.level), func(t *testing.T) {
 			old := r.start(t)
 			for i, mix := range r.mixes() {
 				t.Run(mix.name, func(t *testing.T) {
-					seed := *releasedSeed + uint64(i)
+					seed := first + uint64(i)
 					u := newUpgrade(r, old, mix, seed)
 					if diff := u.compare(); diff != "" {
-						t.Errorf("seed %d, entry %d: %s\nTo run it again: dev/show released-states SEED=%d", seed, u.index, diff, *releasedSeed)
+						t.Errorf("seed %d, entry %d: %s\nTo run it again: dev/show released-states SEED=%d", seed, u.index, diff, first)
 					}
 				})
 			}
 		})
 	}
-	t.Logf("%d releases, %d commands of each mix from seed %d on: 0 differences", len(releases), *releasedCommands, *releasedSeed)
+	t.Logf("%d releases, %d commands of each mix from seed %d on: 0 differences", len(releases), *releasedCommands, first)
 }
 
 // mixes returns mixes with only those commands that the release knows, with large and with small quotas.
@@ -92,6 +100,9 @@ func (r release) mixes() (all []mix) {
 // sendable returns a command as members send it at the feature level of the release. It returns nil if they do not send
 // it.
 func (r release) sendable(c command.Command) command.Command {
+	if _, setsLevel := c.(*command.SetLevel); !setsLevel && r.level >= command.LevelFollowing {
+		return c
+	}
 	first := r.level == command.LevelFirst
 	switch c := c.(type) {
 	case *command.Create:
@@ -234,7 +245,9 @@ func (u *upgrade) apply(e *entry) string {
 // caller returns the caller of a command as members send it at the feature level of the release.
 func (u *upgrade) caller(p *command.Proposal) command.Caller {
 	c := p.Caller
-	c.Opening = nil
+	if u.level < command.LevelFollowing {
+		c.Opening = nil
+	}
 	if u.level > command.LevelFirst {
 		return c
 	}
@@ -328,23 +341,20 @@ func (m *releasedMachine) do(s *releasedStep) (*releasedAnswer, error) {
 	return a, nil
 }
 
-// start builds the state machine of the release, and runs it until the test ends.
+// start runs the state machine of the release until the test ends.
 func (r release) start(t *testing.T) *releasedMachine {
 	t.Helper()
-	dir := t.TempDir()
-	program, packed := filepath.Join(dir, "internal", "released"), filepath.Join(dir, "release.tar")
-	run := func(name string, args ...string) {
-		if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
-			t.Fatalf("%s %s: %v: %s", name, args, err, out)
-		}
+	driver := testcache.Release{
+		Clone: "../..", Commit: r.commit, Package: "internal/released", Driver: os.DirFS("testdata/released"),
 	}
-	run("git", "-C", "../..", "archive", "--output", packed, r.commit, "go.mod", "go.sum", "internal/core", "internal/invariant")
-	run("tar", "-xf", packed, "-C", dir)
-	if err := os.CopyFS(program, os.DirFS("testdata/released")); err != nil {
+	if r.level < command.LevelFollowing {
+		driver.Tags = "okapi_found"
+	}
+	program, err := driver.Program()
+	if err != nil {
 		t.Fatal(err)
 	}
-	run("go", "build", "-C", program, "-o", "released", ".")
-	cmd := exec.Command(filepath.Join(program, "released"))
+	cmd := exec.Command(program)
 	cmd.Stderr = os.Stderr
 	in, errIn := cmd.StdinPipe()
 	out, errOut := cmd.StdoutPipe()

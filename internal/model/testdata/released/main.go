@@ -80,7 +80,7 @@ func main() {
 func (s *step) do(m *state.Machine, a *answer) (*state.Machine, error) {
 	switch {
 	case s.Found:
-		return state.Found(7, []state.Member{{ID: 1, PeerURLs: []string{"http://p:1"}}, {ID: 2, PeerURLs: []string{"http://p:2"}}}), nil
+		return newCluster(7, []state.Member{{ID: 1, PeerURLs: []string{"http://p:1"}}, {ID: 2, PeerURLs: []string{"http://p:2"}}}), nil
 	case len(s.Kinds) > 0:
 		return state.Load(s, 3)
 	case s.Export:
