@@ -33,6 +33,7 @@ func reopen(t *testing.T, old string, end func(*harness.Member)) {
 	m.Program = tools.Okapi
 	m.Start()
 	m.WaitReady()
+	w.awaitSession()
 	if diff := cmp.Diff(want, w.everything()); diff != "" {
 		t.Fatalf("what clients find after the upgrade differs (-released +working tree):\n%s", diff)
 	}
@@ -86,11 +87,22 @@ func (w *written) must(err error) {
 	}
 }
 
+// awaitSession waits until ZooKeeper's client is connected again. It fails requests while it looks for a server.
+func (w *written) awaitSession() {
+	w.t.Helper()
+	waittest.Eventually(w.t, "the session is resumed", func() string {
+		if _, _, err := w.zk.Exists("/"); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+}
+
 // put writes a key until that is acknowledged: a member that has just started may have no leader yet.
 func (w *written) put(key, value string, opts ...clientv3.OpOption) {
 	w.t.Helper()
 	waittest.Eventually(w.t, "a put of "+key, func() string {
-		ctx, cancel := context.WithTimeout(w.t.Context(), callTimeout)
+		ctx, cancel := context.WithTimeout(w.t.Context(), patience)
 		defer cancel()
 		if _, err := w.etcd.Put(ctx, key, value, opts...); err != nil {
 			return err.Error()

@@ -20,7 +20,7 @@ import (
 const (
 	// callTimeout is the time limit for one attempt of a write, and patience the limit for all attempts.
 	callTimeout = 2 * time.Second
-	patience    = time.Minute
+	patience    = waittest.Deadline
 	// sessionTimeout is the timeout of the clients' session, and the TTL of their lease.
 	sessionTimeout = 10 * time.Second
 	// pause is the time between two writes of a client.

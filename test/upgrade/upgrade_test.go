@@ -2,19 +2,26 @@ package upgrade
 
 import (
 	"encoding/json"
-	"os"
+	"flag"
+	"fmt"
+	"maps"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
 // lookTwice is more than the time between two checks by the leader of what all members understand.
 const lookTwice = 2500 * time.Millisecond
+
+// backupsLevelMin is the feature level of the first release whose backups are tested.
+const backupsLevelMin = 7
 
 // TestNextLevel upgrades from the working tree to the same program with one more feature level, as the next release may
 // have. It needs no released program. The level must rise only with the last member, and then the old program must be
@@ -34,19 +41,32 @@ func TestNextLevel(t *testing.T) {
 	roll(t, tools.Okapi, next)
 }
 
-// TestReleases upgrades from released programs to the working tree: a cluster under load, and data directories. Without
-// OKAPI_LONG it tests only the first and the last release.
+var allReleases = flag.Bool("releases.all", false, "let TestReleases upgrade from each release, not only the newest")
+
+// releases has the released commits by the names of their subtests.
+var releases = map[string]string{
+	"level 2": harness.SecondLevel,
+	"level 4": harness.FourthLevel,
+	"level 5": harness.FifthLevel,
+	"level 6": harness.SixthLevel,
+	"level 7": harness.SeventhLevel,
+	"level 8": harness.EighthLevel,
+}
+
+// TestReleases upgrades from released programs to the working tree: a cluster under load, data directories and a
+// backup. Without -releases.all or OKAPI_LONG it tests only the newest release.
 func TestReleases(t *testing.T) {
-	for name, commit := range map[string]string{"level 2": harness.SecondLevel, "level 4": harness.FourthLevel, "level 5": harness.FifthLevel, "level 6": harness.SixthLevel, "level 7": harness.SeventhLevel} {
+	for _, name := range slices.Sorted(maps.Keys(releases)) {
+		commit := releases[name]
+		if commit != harness.NewestRelease && !*allReleases && !effort.Long() {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
-			if commit != harness.SecondLevel && commit != harness.SeventhLevel && os.Getenv("OKAPI_LONG") == "" {
-				t.Skip("it takes a minute: set OKAPI_LONG=1")
-			}
 			old := harness.ReleasedProgram(t, commit)
 			t.Run("rolling", func(t *testing.T) { roll(t, old, tools.Okapi) })
 			t.Run("directory after a stop", func(t *testing.T) { reopen(t, old, (*harness.Member).Terminate) })
 			t.Run("directory after a kill", func(t *testing.T) { reopen(t, old, (*harness.Member).Kill) })
-			if commit == harness.SeventhLevel {
+			if understands(t, old) >= backupsLevelMin {
 				t.Run("backup", func(t *testing.T) { restoreSaved(t, old) })
 			}
 		})
@@ -58,12 +78,7 @@ func roll(t *testing.T, old, next string) {
 	before, after := understands(t, old), understands(t, next)
 	cluster := harness.NewCluster(t, harness.Tools{Okapi: old}, 3, "--log-level", "info")
 	cluster.Start()
-	waittest.Eventually(t, "a new cluster finds out what its members understand", func() string {
-		if have := level(t, cluster.Members[0]); have != before {
-			return "it is at " + strconv.Itoa(have)
-		}
-		return ""
-	})
+	awaitLevel(t, "a new cluster finds out what its members understand", cluster, before)
 	l := startLoad(t, cluster)
 	for i, m := range cluster.Members {
 		expectLevel(t, cluster, before)
@@ -76,15 +91,12 @@ func roll(t *testing.T, old, next string) {
 		l.progress()
 		if i < len(cluster.Members)-1 {
 			lead(t, m) // Only a new leader could raise the level.
-			time.Sleep(lookTwice)
+			if before < after {
+				time.Sleep(lookTwice)
+			}
 		}
 	}
-	waittest.Eventually(t, "the feature level rises when all members are new", func() string {
-		if have := level(t, cluster.Members[0]); have != after {
-			return "it is " + strconv.Itoa(have)
-		}
-		return ""
-	})
+	awaitLevel(t, "the feature level rises when all members are new", cluster, after)
 	l.progress()
 	comeBack(t, cluster, old, before < after)
 	l.progress()
@@ -130,6 +142,19 @@ func level(t *testing.T, m *harness.Member) int {
 		t.Fatalf("okapi member list at %s: %v", m.Name, answer)
 	}
 	return said.Level
+}
+
+// awaitLevel waits until every member reports a feature level.
+func awaitLevel(t *testing.T, what string, cluster *harness.Cluster, want int) {
+	t.Helper()
+	waittest.Eventually(t, what, func() string {
+		for _, m := range cluster.Members {
+			if have := level(t, m); have != want {
+				return fmt.Sprintf("%s is at level %d, want %d", m.Name, have, want)
+			}
+		}
+		return ""
+	})
 }
 
 func expectLevel(t *testing.T, cluster *harness.Cluster, want int) {
