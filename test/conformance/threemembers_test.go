@@ -1,14 +1,22 @@
 package conformance
 
 import (
+	"flag"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/test/harness"
 )
+
+var wholeTrio = flag.Bool("three.whole", false, "let TestThreeMembersBothDoors make all its reads with zkCli.sh")
+
+// allZKReads reports whether zkCli.sh reads all that etcdctl reads. Otherwise it reads a part, because each of its
+// commands starts a JVM.
+func allZKReads() bool { return *wholeTrio || effort.Long() }
 
 // trio uses three members and remembers what they have acknowledged.
 type trio struct {
@@ -61,10 +69,10 @@ func TestThreeMembersBothDoors(t *testing.T) {
 func (c *trio) console(m *harness.Member) console { return console{c.t, m, &c.count} }
 
 // writeEverywhere writes through each of the members with both protocols, and reads each write through all of them with
-// both.
+// both. Without allZKReads, zkCli.sh reads only at the member after the one that has written.
 func (c *trio) writeEverywhere(members []*harness.Member) {
 	c.t.Helper()
-	for _, m := range members {
+	for i, m := range members {
 		c.round++
 		value := fmt.Sprintf("through-%s-%d", m.Name, c.round)
 		key, fromEtcd, fromZK := fmt.Sprintf("plain-%d", c.round), fmt.Sprintf("/etcd-%d", c.round), fmt.Sprintf("/zk-%d", c.round)
@@ -78,7 +86,9 @@ func (c *trio) writeEverywhere(members []*harness.Member) {
 			to.wantEtcd(key+"\n"+value, "get", key)
 			for _, path := range []string{fromEtcd, fromZK} {
 				to.wantEtcd("/zk"+path+"\n"+value, "get", "/zk"+path)
-				to.wantZKSoon(value, "get", path)
+				if allZKReads() || reader == members[(i+1)%len(members)] {
+					to.wantZKSoon(value, "get", path)
+				}
 			}
 		}
 	}
@@ -96,13 +106,16 @@ func (c *trio) readAll(members []*harness.Member) {
 		names = append(names, path[1:])
 	}
 	names = append(names, "zookeeper")
-	for _, m := range members {
+	samples := []string{"/etcd-1", fmt.Sprintf("/zk-%d", c.round), fmt.Sprintf("/etcd-%d", c.round), "/zk-1"}
+	for i, m := range members {
 		at := c.console(m)
 		at.wantEtcd(strings.Join(plain, "\n"), "get", "--prefix", "plain-")
 		at.wantEtcd(strings.Join(tree, "\n"), "get", "--prefix", "/zk/")
 		at.wantZKSoon("["+strings.Join(names, ", ")+"]", "ls", "/")
-		for _, path := range []string{"/etcd-1", "/zk-1", fmt.Sprintf("/etcd-%d", c.round), fmt.Sprintf("/zk-%d", c.round)} {
-			at.wantZKSoon(c.tree[path], "get", path)
+		for j, path := range samples {
+			if allZKReads() || j == i {
+				at.wantZKSoon(c.tree[path], "get", path)
+			}
 		}
 	}
 }
