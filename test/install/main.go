@@ -1,4 +1,4 @@
-// Program install installs the packages of pip and npm that tests use into the user's cache, and prints the directory
+// Command install installs the packages of pip and npm that tests use into the user's cache, and prints the directory
 // of each set. Tests install what they lack, so this is only for keeping downloads apart from tests:
 //
 //	go -C test run ./install [NAME]...
