@@ -2,7 +2,6 @@ package sim
 
 import (
 	"flag"
-	"runtime/debug"
 	"testing"
 )
 
@@ -18,12 +17,11 @@ func withBackups(seed uint64) Config {
 // TestBackups runs clusters that write backups, and restores random moments from them. Each fiftieth seed runs
 // twice, and both runs must be equal.
 func TestBackups(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(gcPercent))
 	var sum BackupCounts
 	runs, violations := 0, 0
 	for seed := range seeds(2, *backupSeedsFlag) {
 		if *seedFlag == 0 {
-			seed += *firstFlag - 1
+			seed += firstSeed() - 1
 		}
 		r := runSeed(t, withBackups(seed))
 		if seed%50 == 0 && runSeed(t, withBackups(seed)).Backups != r.Backups {

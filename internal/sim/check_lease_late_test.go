@@ -57,7 +57,7 @@ func TestSilentMember(t *testing.T) {
 			s := &silence{deaf: seed%2 == 0}
 			cfg := calm(seed, 3+2*int(seed/2%2), s.script)
 			cfg.FaultTime, cfg.Bug = 14*second, bug
-			r := runSeed(t, cfg)
+			r := runSeed(t, shortened(cfg))
 			switch {
 			case bug == StaleTouch && r.Err != nil:
 				found++

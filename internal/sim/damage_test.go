@@ -38,7 +38,7 @@ var damageFlag = flag.String("sim.damage", "", "do only the damage whose line ho
 // only member of a cluster must have everything that it had acknowledged, or refuse to start. All checks of the
 // simulator go on: entries, digests, reads, sessions.
 func TestDamagedDirectory(t *testing.T) {
-	stride := effort.Pick(53, 1) // a prime, so that a short run has all kinds of damage
+	stride := effort.Pick(101, 1) // a prime, so that a short run has all kinds of damage
 	first := effort.Offset(stride)
 	if *damageFlag != "" {
 		stride, first = 1, 0
@@ -166,6 +166,9 @@ func (d *damageRun) files() map[string][]byte {
 
 // look records the contents of the files, and does the damage once there are enough files.
 func (d *damageRun) look() {
+	if d.verdict != "" {
+		return
+	}
 	now := d.files()
 	for name, raw := range now { // the order makes no difference
 		if h := d.history[name]; len(h) == 0 || !bytes.Equal(h[len(h)-1], raw) {
@@ -173,7 +176,7 @@ func (d *damageRun) look() {
 		}
 	}
 	w := d.world
-	if w.now < 5*second || d.verdict != "" || !d.n.up || d.n.snapshotRun != nil || d.n.writing || len(segmentsOf(now)) < 3 || len(snapshotsOf(now)) < 2 {
+	if w.now < 5*second || !d.n.up || d.n.snapshotRun != nil || d.n.writing || len(segmentsOf(now)) < 3 || len(snapshotsOf(now)) < 2 {
 		return
 	}
 	last := slices.Max(segmentsOf(now))

@@ -8,7 +8,7 @@ import (
 // again meanwhile. Nothing else may suffer.
 func TestWrongState(t *testing.T) {
 	runs, repairs, crashes := 0, 0, 0
-	for seed := range seeds(2, 40) {
+	for seed := range seeds(1, 40) {
 		runs++
 		var victim *node
 		cfg := calm(seed, 3+2*int(seed%2), func(w *World) {
@@ -28,7 +28,7 @@ func TestWrongState(t *testing.T) {
 			}
 		})
 		cfg.FaultTime, cfg.Survive = 20*second, 0.5
-		r := runSeed(t, cfg)
+		r := runSeed(t, shortened(cfg))
 		if r.Err != nil {
 			t.Errorf("seed %d: %v", seed, r.Err)
 		}

@@ -1,12 +1,14 @@
 package sim
 
-import "testing"
+import (
+	"testing"
+)
 
 // TestFollow runs clusters that follow other servers, take over from them, and give the data back. So do some of the
 // runs of TestSeeds.
 func TestFollow(t *testing.T) {
 	var sum Coverage
-	for seed := range seeds(2, 300) {
+	for seed := range seeds(1, 300) {
 		cfg := withClients(seed)
 		cfg.follow()
 		r := runSeed(t, cfg)

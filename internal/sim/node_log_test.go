@@ -20,6 +20,12 @@ func calm(seed uint64, members int, script func(*World)) Config {
 	}
 }
 
+// shortened gives a cluster less time to heal, unless tests run all their cases.
+func shortened(cfg Config) Config {
+	cfg.HealTime = effort.Pick(12*second, cfg.HealTime)
+	return cfg
+}
+
 const (
 	hangAt   = 5 * second
 	hangTime = 20 * second
@@ -39,7 +45,9 @@ func TestHungDisk(t *testing.T) {
 		runs++
 		seed := (run + 1) / 2
 		h := &hangCheck{t: t, leads: run%2 == 1}
-		if r := runSeed(t, calm(seed, 3+2*int(seed%2), h.script), fmt.Sprintf("-sim.seed=%d", run)); r.Err != nil {
+		cfg := calm(seed, effort.Pick(3, 3+2*int(seed%2)), h.script)
+		cfg.FaultTime = effort.Pick(hangAt+hangTime+second, cfg.FaultTime)
+		if r := runSeed(t, shortened(cfg), fmt.Sprintf("-sim.seed=%d", run)); r.Err != nil {
 			t.Errorf("seed %d, leader %v: %v", seed, h.leads, r.Err)
 		}
 		slowest = max(slowest, h.took)
@@ -99,7 +107,7 @@ func (h *hangCheck) end(w *World, hung *node) {
 func TestFullDisks(t *testing.T) {
 	var late lateCheck
 	for seed := range seeds(1, 25) {
-		r := runSeed(t, calm(seed, []int{1, 3, 5}[seed%3], func(w *World) {
+		cfg := calm(seed, []int{1, 3, 5}[seed%3], func(w *World) {
 			for at := 5 * second; at < 20*second; at += second / 2 {
 				w.after(at, func() { fillMost(w) }) // repeatedly: others use the space that okapi frees
 			}
@@ -114,7 +122,9 @@ func TestFullDisks(t *testing.T) {
 					n.drive.setFaults(vfs.Faults{})
 				}
 			})
-		}))
+		})
+		cfg.FaultTime = effort.Pick(21*second, cfg.FaultTime)
+		r := runSeed(t, shortened(cfg))
 		switch {
 		case r.Err != nil:
 			t.Errorf("seed %d: %v", seed, r.Err)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,13 +21,22 @@ import (
 )
 
 var (
-	seedsFlag     = flag.Int("sim.seeds", effort.Pick(4, 60), "how many seeds to run")
+	seedsFlag     = flag.Int("sim.seeds", 0, "how many seeds to run; 0: one, or 60 with OKAPI_LONG=1")
 	seedFlag      = flag.Uint64("sim.seed", 0, "run only this seed, in any test, and print its events")
-	firstFlag     = flag.Uint64("sim.first", 1, "the first seed")
+	firstFlag     = flag.Uint64("sim.first", 0, "the first seed; 0: the one that OKAPI_DRAW selects")
 	stepFlag      = flag.Uint64("sim.step", 1, "the distance from one seed to the next")
 	processesFlag = flag.Int("sim.processes", 1, "how many processes share the seeds; 0: as many as there are processors")
 	reportFlag    = flag.Bool("sim.report", false, "write what each seed came to into a pipe, for the process that began this one")
 )
+
+// drawSeeds is the distance between the first seeds of two values of OKAPI_DRAW. No run has more seeds.
+const drawSeeds = 1_000_000
+
+// firstSeed returns -sim.first, or the first seed of the range that OKAPI_DRAW selects. Without either it is 1.
+func firstSeed() uint64 { return cmp.Or(*firstFlag, 1+effort.Draw()*drawSeeds) }
+
+// seedCount returns how many seeds TestSeeds runs.
+func seedCount() int { return cmp.Or(*seedsFlag, effort.Pick(1, 60)) }
 
 // reportFD is the file descriptor of that pipe: the first one after the standard ones.
 const reportFD = 3
@@ -65,12 +75,16 @@ type outcome struct {
 // gcPercent makes garbage collections rare. A simulated cluster is small, and runs become a fifth faster.
 const gcPercent = 800
 
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(gcPercent)
+	m.Run()
+}
+
 // runSeeds runs the seeds one after the other, until told returns false. Each hundredth seed runs twice, and both runs
 // must be equal.
 func runSeeds(t *testing.T, told func(outcome) (more bool)) {
-	defer debug.SetGCPercent(debug.SetGCPercent(gcPercent))
-	seed := *firstFlag
-	for range *seedsFlag {
+	seed := firstSeed()
+	for range seedCount() {
 		cfg := FromSeed(seed)
 		r := runSeed(t, cfg)
 		if seed%100 == 0 && runSeed(t, cfg).Fingerprint != r.Fingerprint {
@@ -144,13 +158,14 @@ func (y *tally) share(processes int) {
 	if processes == 0 {
 		processes = runtime.NumCPU()
 	}
+	processes = min(processes, seedCount()) // -sim.seeds=0 would mean the default
 	ctx, stop := context.WithCancel(y.t.Context())
 	defer stop()
 	var all sync.WaitGroup
 	for i := range processes {
 		cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestSeeds$", "-test.timeout=0", "-sim.report",
-			fmt.Sprintf("-sim.first=%d", *firstFlag+uint64(i)**stepFlag), fmt.Sprintf("-sim.step=%d", uint64(processes)**stepFlag),
-			fmt.Sprintf("-sim.seeds=%d", (*seedsFlag+processes-1-i)/processes))
+			fmt.Sprintf("-sim.first=%d", firstSeed()+uint64(i)**stepFlag), fmt.Sprintf("-sim.step=%d", uint64(processes)**stepFlag),
+			fmt.Sprintf("-sim.seeds=%d", (seedCount()+processes-1-i)/processes))
 		all.Go(func() {
 			if err := y.follow(cmd, stop); err != nil && ctx.Err() == nil {
 				y.t.Errorf("process %d of %d: %v", i+1, processes, err)

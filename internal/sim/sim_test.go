@@ -75,7 +75,7 @@ var corpus = []uint64{
 
 // TestCorpus runs the seeds of the corpus again.
 func TestCorpus(t *testing.T) {
-	for seed := range seeds(2, uint64(len(corpus))) {
+	for seed := range seeds(1, uint64(len(corpus))) {
 		if *seedFlag == 0 {
 			seed = corpus[seed-1]
 		}
@@ -108,8 +108,9 @@ func TestPlantedBugs(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			limit := effort.Pick[uint64](2, 400)
-			for seed := *firstFlag; seed < *firstFlag+limit; seed++ {
+			// OKAPI_DRAW does not count here: other seeds could miss a bug, and would show no defect of the product.
+			first, limit := max(*firstFlag, 1), effort.Pick[uint64](1, 400)
+			for seed := first; seed < first+limit; seed++ {
 				cfg := FromSeed(seed)
 				cfg.Bug = bug
 				if r := runSeed(t, cfg, fmt.Sprintf("-sim.first=%d", seed)); r.Err != nil {

@@ -3,6 +3,8 @@ package sim
 import (
 	"strings"
 	"testing"
+
+	"github.com/okapi-kv/okapi/internal/effort"
 )
 
 // TestShortestSessionOnSlowLinks checks how short a session may be on slow links. A member can confirm a session as
@@ -22,6 +24,7 @@ func TestShortestSessionOnSlowLinks(t *testing.T) {
 			w.after(w.cfg.FaultTime+8*second, func() { w.note("calm") }) // some requests are late until then
 		})
 		cfg.ZKClients, cfg.DelayLo, cfg.DelayHi = 6, trip-1, trip
+		cfg.FaultTime = effort.Pick(5*second, cfg.FaultTime)
 		r := runSeed(t, cfg)
 		_, calm, _ := strings.Cut(strings.Join(r.Trace, "\n"), "calm")
 		if kept := !strings.Contains(calm, "cannot keep sessions alive"); kept != c.kept {
