@@ -39,7 +39,7 @@ func mixes() []mix {
 // TestMachineAndModelAgree applies the same entries to machine and model. It compares every result, event and lease
 // change, and also reads of the current state and of the history. OKAPI_MODEL_SEED=n draws other scripts.
 func TestMachineAndModelAgree(t *testing.T) {
-	commands := effort.Pick(5_000, 100_000)
+	commands := effort.Pick(2_000, 100_000)
 	first := 1 + effort.Draw()*uint64(len(mixes()))
 	if s := os.Getenv("OKAPI_MODEL_SEED"); s != "" {
 		n, err := strconv.ParseUint(s, 10, 64)

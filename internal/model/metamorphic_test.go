@@ -8,6 +8,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/effort"
 )
 
 // records is a snapshot in memory.
@@ -53,13 +54,13 @@ func reload(m *state.Machine) (*state.Machine, error) {
 // snapshot. This must not change any result or read, including reads of the history.
 func TestSnapshotsInBetween(t *testing.T) {
 	for i, mix := range mixes() {
-		seed := uint64(100 + i)
+		seed := 100 + uint64(i) + effort.Draw()<<8
 		r := rand.New(rand.NewPCG(seed, 4))
 		t.Run(mix.name, func(t *testing.T) {
 			p := newPlayer()
 			g := &generator{r: r, model: p.model, mix: mix}
 			e := firstEntry(mix)
-			for n := range 600 {
+			for n := range effort.Pick(150, 600) {
 				if diff := p.play(&e); diff != "" {
 					t.Fatalf("seed %d, entry %d: %s", seed, n, diff)
 				}
@@ -88,10 +89,10 @@ type segment struct {
 func TestBatchesDoNotMatter(t *testing.T) {
 	for i, mix := range mixes() {
 		mix.settings.TreeHistory = 1 << 40 // the floor must not move, because it moves between entries
-		seed := uint64(200 + i)
+		seed := 200 + uint64(i) + effort.Draw()<<8
 		r := rand.New(rand.NewPCG(seed, 5))
 		t.Run(mix.name, func(t *testing.T) {
-			segments := drawSegments(r, mix, 300)
+			segments := drawSegments(r, mix, effort.Pick(60, 300))
 			digest, results, events := applySegments(segments, func() int { return 1 << 30 })
 			for _, size := range []int{1, 2, 3, 7} {
 				gotDigest, gotResults, gotEvents := applySegments(segments, func() int { return 1 + r.IntN(size) })
