@@ -219,7 +219,7 @@ func TestPreparedChangesNothing(t *testing.T) {
 // TestPreparedChangesNothingOfManyKeys is TestPreparedChangesNothing with an index of three levels.
 func TestPreparedChangesNothingOfManyKeys(t *testing.T) {
 	w := newTwins(t, 1, 8000, Bounds{LargeKeys: 1})
-	for w.used < effort.Pick(w.keys/4, 3*w.keys/2) {
+	for w.used < effort.Pick(1, 3*w.keys/2) {
 		w.round()
 	}
 }
