@@ -9,6 +9,8 @@ import (
 	"github.com/go-zookeeper/zk"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // sessionTimeout is the longest that a member grants by default. No session ends by itself during a test.
@@ -85,7 +87,7 @@ func connect(t testing.TB, address string, dialer ...zk.Dialer) session {
 // await waits until the client reports a state.
 func (s session) await(want zk.State) {
 	s.t.Helper()
-	limit := time.After(time.Minute)
+	limit := time.After(waittest.Deadline)
 	for {
 		select {
 		case got := <-s.states:

@@ -9,23 +9,20 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/okapi-kv/okapi/internal/pagetest"
 )
 
 var languages = flag.Bool("embed.languages", false, "also run the examples for Java, Python and Node.js, which download libraries")
 
-// TestServe builds okapi once, for the tests of "okapi serve --test" and of the page.
+// TestServe runs the tests of "okapi serve --test" and of the page.
 func TestServe(t *testing.T) {
 	t.Parallel()
-	bin := t.TempDir()
-	okapi := filepath.Join(bin, "okapi")
-	if out, err := exec.Command("go", "-C", "../..", "build", "-o", okapi, "./cmd/okapi").CombinedOutput(); err != nil {
-		t.Fatalf("build okapi: %v\n%s", err, out)
-	}
+	okapi := program(t)
 	tests := map[string]func(*testing.T, string){
 		"pipe": testEndsWithItsPipe, "signal": testRunsWithoutInput, "refusals": testRefusals, "Go": testGoExample,
 	}
@@ -38,6 +35,22 @@ func TestServe(t *testing.T) {
 			test(t, okapi)
 		})
 	}
+}
+
+// program returns a file with the name okapi: the program that OKAPI_BINARY names, or one built from the sources.
+func program(t *testing.T) string {
+	t.Helper()
+	okapi := filepath.Join(t.TempDir(), "okapi")
+	if built := os.Getenv("OKAPI_BINARY"); built != "" {
+		built, err := filepath.Abs(built)
+		must(t, err)
+		must(t, os.Symlink(built, okapi))
+		return okapi
+	}
+	if out, err := exec.Command("go", "-C", "../..", "build", "-o", okapi, "./cmd/okapi").CombinedOutput(); err != nil {
+		t.Fatalf("build okapi: %v\n%s", err, out)
+	}
+	return okapi
 }
 
 // serve starts a command, and reads its addresses. rest has its further output.
@@ -111,16 +124,11 @@ type example struct {
 	dir, okapi string
 }
 
-// newExample writes the page's code in a language to a file.
-func newExample(t *testing.T, okapi, language, file string) example {
-	page, err := os.ReadFile("../../docs/testing.md")
-	must(t, err)
-	blocks := regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllSubmatch(page, -1)
-	if len(blocks) != 1 {
-		t.Fatalf("the page has %d examples in %s, want one", len(blocks), language)
-	}
+// newExample writes the page's block with this name to a file.
+func newExample(t *testing.T, okapi, block, file string) example {
+	code := pagetest.Named(t, "../../docs/testing.md", block)
 	e := example{t, t.TempDir(), okapi}
-	must(t, os.WriteFile(filepath.Join(e.dir, file), blocks[0][1], 0o600))
+	must(t, os.WriteFile(filepath.Join(e.dir, file), []byte(code), 0o600))
 	return e
 }
 
@@ -163,12 +171,13 @@ func testJUnitExample(t *testing.T, okapi string) {
 
 func testPytestExample(t *testing.T, okapi string) {
 	e := newExample(t, okapi, "python", "test_okapi.py")
-	e.bring("python3", "-m", "pip", "install", "--quiet", "--no-compile", "--target", e.dir, "pytest==9.2.0", "kazoo==2.10.0")
-	e.run(e.dir, "1 passed", "python3", "-m", "pytest", "test_okapi.py")
+	packages := e.bring("go", "-C", "..", "run", "./install", "pytest")
+	e.run(e.dir, "1 passed", "env", "PYTHONPATH="+packages, "python3", "-m", "pytest", "test_okapi.py")
 }
 
 func testNodeExample(t *testing.T, okapi string) {
 	e := newExample(t, okapi, "js", "okapi.test.mjs")
-	e.bring("npm", "install", "--silent", "--ignore-scripts", "--no-audit", "--prefix", e.dir, "etcd3@1.1.2", "@grpc/grpc-js@1.14.7")
+	packages := e.bring("go", "-C", "..", "run", "./install", "node-etcd")
+	must(t, os.Symlink(filepath.Join(packages, "node_modules"), filepath.Join(e.dir, "node_modules")))
 	e.run(e.dir, "pass 1", "node", "--test", "okapi.test.mjs")
 }

@@ -1,7 +1,6 @@
 package embed_test
 
 import (
-	"flag"
 	"fmt"
 	"net/http"
 	"slices"
@@ -9,11 +8,10 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/embed"
+	"github.com/okapi-kv/okapi/internal/effort"
 )
 
-var judge = flag.Bool("embed.judge", false, "fail if TestHundredMembers is slower than promised; for a quiet machine")
-
-// The promises.
+// The promises, for an idle machine.
 const (
 	startMax   = 50 * time.Millisecond
 	hundredMax = 10 * time.Second
@@ -45,7 +43,7 @@ func TestHundredMembers(t *testing.T) {
 	slowest := starts[len(starts)-1]
 	t.Logf("%d tests: %.2f s; start of a member: first %v, median %v, slowest %v", len(starts), took.Seconds(),
 		first.Round(time.Millisecond), starts[len(starts)/2].Round(time.Millisecond), slowest.Round(time.Millisecond))
-	if *judge && (took >= hundredMax || slowest >= startMax) {
+	if effort.Timed() && (took >= hundredMax || slowest >= startMax) {
 		t.Errorf("want less than %v together, and less than %v for each start", hundredMax, startMax)
 	}
 }
