@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -52,9 +53,13 @@ func TestClientsLeaveNothing(t *testing.T) {
 			for n := range more {
 				round(first + n)
 			}
-			if kept := (heapBytes() - before) / (together * more); kept > bytesMax {
-				t.Errorf("%d bytes stay of each %s client, more than %d", kept, name, bytesMax)
-			}
+			// The member may not have noticed yet that the last clients have left.
+			waittest.Eventually(t, "the memory of the clients is free", func() string {
+				if kept := (heapBytes() - before) / (together * more); kept > bytesMax {
+					return fmt.Sprintf("%d bytes stay of each %s client, more than %d", kept, name, bytesMax)
+				}
+				return ""
+			})
 		}
 	})
 }

@@ -71,8 +71,7 @@ func TestBeforeTheFirstQuorum(t *testing.T) {
 		}
 		client := dialEtcd(t, etcd)
 		defer client.Close()
-		// The member answers within its own time limit, which is much shorter. With a shorter limit here, the answer could
-		// come too late on a busy machine.
+		// The member answers within its own time limit, which is much shorter. This one only ends a test that hangs.
 		limited, cancel := context.WithTimeout(ctx, waittest.Deadline)
 		defer cancel()
 		if _, err := pb.NewKVClient(client).Put(limited, &pb.PutRequest{Key: []byte("a")}, grpc.WaitForReady(true)); err == nil || !strings.Contains(err.Error(), "no leader") {

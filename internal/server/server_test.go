@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -34,6 +35,7 @@ import (
 // TestMain fails if goroutines are left when all tests have ended.
 func TestMain(m *testing.M) {
 	effort.Parallel(16)
+	debug.SetGCPercent(400) // The heap is small and mostly garbage, so the default collects all the time.
 	// The first lookup of a name makes channels for all later ones. They must not belong to a bubble of synctest.
 	_, _ = net.LookupHost("localhost")
 	goleak.VerifyTestMain(m)
