@@ -274,6 +274,5 @@ func TestGracefulStopOfTheIdle(t *testing.T) {
 	if frame, err := r.ReadFrame(); !errors.Is(err, io.EOF) {
 		t.Errorf("after the end comes %v (%v)", frame, err)
 	}
-	r.Close() // The server lingers until then.
 	<-stopped
 }

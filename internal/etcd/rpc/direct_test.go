@@ -173,7 +173,6 @@ func TestDrainDirect(t *testing.T) {
 	if _, err := r.ReadFrame(); !errors.Is(err, io.EOF) {
 		t.Errorf("after the last answer: %v", err)
 	}
-	r.Close() // The server lingers until then.
 	<-stopped
 }
 
