@@ -26,7 +26,7 @@ RATE ?= 50
 	member-changes catching-up cut-off-member failing-disks damaged-files crash-points model refounding \
 	bench-compare targets speed cores core-speed nobody-waits unread-answers many-watches many-sessions bench-leases \
 	tool tool-on-zookeeper peer-settings packages image chart alerts pgo dashboard-picture finished-level list simulation mutants \
-	hour-of-faults small-defects gate-protects history-undo history-day history-cost recipes contention registry-outage registry-storm services embed
+	hour-of-faults small-defects gate-protects stopping history-undo history-day history-cost recipes contention registry-outage registry-storm services embed
 
 list:
 	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*## / { printf "  %-20s %s\n", $$1, $$2 }' dev/checks.mk
@@ -137,7 +137,7 @@ services: ## Dubbo, Spring Cloud and Curator are found by DNS; 10,000 instances 
 	cd test && ../dev/run-tests TestManyInstances ./services -- -instances 10000
 
 embed: ## 100 tests with a member each take under 10 s, a start under 50 ms; etcd's embed API and the examples of docs/testing.md work
-	cd test/embed && ../../dev/run-tests TestHundredMembers . -- -embed.judge
+	cd test/embed && ../../dev/run-tests TestHundredMembers .
 	cd test/embed && ../../dev/run-tests TestServe . -- -embed.languages
 	cd test/embed && ../../dev/run-tests TestWithEtcd ./etcdapi -- -embed.etcd
 
@@ -153,6 +153,9 @@ faults: ## FAULTS faults of processes, networks, disks and power under load: not
 
 operators-hour: ## MINUTES (60) of restarts, new settings, members that come, go and are lost; no write waits over 3 s
 	cd test && ../dev/run-tests TestOperatorsHour ./robustness -- -hour.minutes=$(if $(filter command line,$(origin MINUTES)),$(MINUTES),60) $(if $(SEED),-hour.seed=$(SEED))
+
+stopping: ## a member that stops hands its leadership over and waits for no idle client; one with a wrong state is soon replaced
+	cd test && ../dev/run-tests 'TestLeaderHandsOver|TestIdleClientsAreNotWaitedFor|TestWrongState' ./e2e
 
 member-changes: ## 1 to 3 to 5 to 3 members under load, one of them lost, and an observer: how long a write waits
 	cd test && ../dev/run-tests TestMembers ./robustness -- -members.keys $(KEYS)

@@ -61,6 +61,10 @@ var gateProcessSteps = []step{
 	process("./robustness", step{
 		name: "faults", seconds: 60, always: true, gateOnly: true, needs: withFaults, tests: []string{"TestSyncs", "TestFaults"},
 	}),
+	process("./robustness", step{
+		name: "power-cut", seconds: 20, always: true, needs: withFaults,
+		tests: []string{"TestFaults"}, flags: []string{"-faults=1", "-faults.kind=all without power"},
+	}),
 	process("./differential", step{
 		name: "same-as-etcd", seconds: 60, always: true, gateOnly: true, needs: withPeers,
 		tests: []string{"TestDifferential", "TestRights", "TestRightsOfCalls"},
@@ -84,7 +88,7 @@ var (
 var processSteps = []step{
 	process("./conformance", step{
 		name: "conformance", seconds: 500, needs: withClients, except: slices.Concat(followingTests, zkClientTests),
-		paths: []string{"test/conformance/", "test/scenarios/", "test/java/"},
+		flags: []string{"-three.whole"}, paths: []string{"test/conformance/", "test/scenarios/", "test/java/"},
 	}),
 	process("./robustness", step{
 		name: "robustness", seconds: 400, seedsJoinGate: true, needs: withFaults, paths: []string{"test/robustness/"},
@@ -93,7 +97,9 @@ var processSteps = []step{
 	process("./zkdifferential", step{
 		name: "zkdifferential", seconds: 400, seedsJoinGate: true, needs: withPeers, paths: []string{"test/zkdifferential/"},
 	}),
-	process("./upgrade", step{name: "upgrade", seconds: 400, long: true, needs: withPeers, paths: []string{"test/upgrade/"}}),
+	process("./upgrade", step{
+		name: "upgrade", seconds: 400, needs: withPeers, flags: []string{"-releases.all"}, paths: []string{"test/upgrade/"},
+	}),
 	process("./conformance", step{
 		name: "following", seconds: 170, needs: withClients, tests: followingTests,
 		paths: []string{"internal/follow/", "internal/learners/"},
@@ -106,12 +112,12 @@ var processSteps = []step{
 		name: "operators", seconds: 200, needs: withFaults, tests: []string{"TestOperatorsHour"}, flags: []string{"-hour.minutes=3"},
 	}),
 	process("./differential", step{
-		name: "differential", seconds: 200, seedsJoinGate: true, needs: withPeers, paths: []string{"test/differential/"},
+		name: "differential", seconds: 200, seedsJoinGate: true, needs: withPeers, flags: []string{"-ops=5000"},
+		paths: []string{"test/differential/"},
 	}),
 	process("./pages", step{
 		name: "pages", seconds: 170, needs: withClients, paths: []string{"README.md", "docs/operating/", "docs/v2.md", "test/pages/"},
 	}),
-	process("./zksuites", step{name: "zksuites", seconds: 150, needs: withClients, paths: []string{"test/zksuites/"}}),
 	process("./backups", step{
 		name: "backups", seconds: 90, seedsJoinGate: true, needs: []need{programs, etcd, zooKeeper, s3},
 		paths: []string{"internal/bucket/", "internal/replica/backup/", "test/backups/"},
@@ -126,6 +132,8 @@ var processSteps = []step{
 	}),
 	{name: "harness", seconds: 5, waits: true, module: "test", packages: []string{"./harness", "./robustness/check"}, paths: []string{"test/harness/", "test/robustness/check/"}},
 	{name: "embed", seconds: 40, waits: true, needs: []need{programs, etcd}, module: "test/embed", packages: everyPackage, paths: []string{"embed/", "test/embed/"}},
+	// The suites of other projects have short timeouts, so they run alone.
+	{name: "zksuites", seconds: 150, needs: withClients, module: "test", packages: []string{"./zksuites"}, paths: []string{"test/zksuites/"}},
 	{name: "etcd-suites", seconds: 200, needs: []need{programs, etcd}, module: "test/etcdsuites", packages: everyPackage, paths: []string{"test/etcdsuites/"}},
 	{
 		name: "console", seconds: 170, needs: []need{programs, etcd, zooKeeper, clients, chromium}, module: "test/console", packages: everyPackage,
