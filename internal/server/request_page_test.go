@@ -31,7 +31,7 @@ Each request that a member serves has a row here. The columns say:
 |---|---|---|
 | 256 MiB<!--const replica.DefaultBudgetBytes--> of commands under way | writes of etcd clients and of ` + "`okapi`" + ` that have no result yet | the next one waits |
 | 256 MiB of ZooKeeper requests under way | requests of ZooKeeper clients that have no answer yet | the next one waits, except pings and small requests |
-| 256 MiB of unread answers | answers of more than 64 KiB that clients have not read, in all protocols | the next one waits. Over HTTP it is refused (503) |
+| 256 MiB<!--const budget.defaultMemoryBytes--> of unread answers | answers of more than 64 KiB that clients have not read, in all protocols | the next one waits. Over HTTP it is refused (503) |
 | one buffer for each connection | the answer: it is made in pieces, as fast as the client reads | the request waits for its client |
 | half of the processors | checks of passwords | the next one waits |
 | one at a time | requests of this kind | the next one waits |
@@ -41,7 +41,7 @@ Each request that a member serves has a row here. The columns say:
 More limits hold for all requests:
 
 - The size of requests, and the number of leases and sessions, have limits for all protocols together: ` + "`--max-request-bytes`, `--max-leases`, `--zookeeper-max-sessions`" + `.
-- The bodies of HTTP requests may take 64 MiB<!--const 256/budget.bodiesPart MiB--> together, and the first 64 KiB of each are free. A request beyond that is refused (503).
+- The bodies of HTTP requests may take 64 MiB<!--const budget.defaultMemoryBytes/budget.bodiesPart--> together, and the first 64 KiB of each are free. A request beyond that is refused (503).
 - The user of the server may do everything under ` + "`/okapi/v1`" + ` at the socket ` + "`okapi.sock`" + ` in the data directory.
 `
 
