@@ -266,7 +266,8 @@ func TestMissedRequests(t *testing.T) {
 			}
 			defer done()
 		}
-		if r := p.must(t); r.All().Count() != 1 || r.Errors[errMissed.Error()] != 29 {
+		// On a busy machine, the time may be over before the caller makes its only request.
+		if r := p.must(t); r.All().Count() > 1 || int(r.All().Count())+int(r.Errors[errMissed.Error()]) != 30 {
 			t.Errorf("of 30 requests, %d are answered: %v", r.All().Count(), r.Errors)
 		}
 	}

@@ -15,19 +15,20 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 func TestMain(m *testing.M) {
 	// The first lookup of a name makes channels for all later ones. If it is in a synctest bubble, those of other tests
 	// end the process.
 	_, _ = net.DefaultResolver.LookupHost(context.Background(), "localhost.invalid")
+	effort.Parallel(16)
 	goleak.VerifyTestMain(m)
 }
 
 const testCluster = 0xc1
-
-// waitTimeout limits every wait in these tests. Only a failing test waits that long.
-const waitTimeout = 20 * time.Second
 
 type received struct {
 	from  uint64
@@ -172,7 +173,7 @@ func start(t *testing.T, id uint64, l net.Listener, change func(*Options)) *node
 			if err != nil {
 				t.Errorf("Run of %x = %v", id, err)
 			}
-		case <-time.After(waitTimeout):
+		case <-time.After(waittest.Deadline):
 			t.Errorf("Run of %x does not end", id)
 		}
 	})
@@ -197,22 +198,6 @@ func pair(t *testing.T, change func(*Options)) (a, b *node) {
 	return a, b
 }
 
-// eventually waits until ok returns true.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.NewTimer(waitTimeout)
-	defer deadline.Stop()
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
-	for !ok() {
-		select {
-		case <-poll.C:
-		case <-deadline.C:
-			t.Fatalf("never came true: %s", what)
-		}
-	}
-}
-
 func (n *node) statusOf(id uint64) (PeerStatus, bool) {
 	for _, s := range n.Status() {
 		if s.ID == id {
@@ -224,7 +209,7 @@ func (n *node) statusOf(id uint64) (PeerStatus, bool) {
 
 func (n *node) waitLinked(t *testing.T, to uint64) {
 	t.Helper()
-	eventually(t, "link is up", func() bool {
+	waittest.Until(t, "link is up", func() bool {
 		s, _ := n.statusOf(to)
 		return s.Linked
 	})
@@ -237,7 +222,7 @@ func (n *node) waitLog(t *testing.T, text string) {
 			t.Logf("member %x logged:\n%s", n.id, n.log)
 		}
 	})
-	eventually(t, fmt.Sprintf("member %x logs %q", n.id, text), func() bool {
+	waittest.Until(t, fmt.Sprintf("member %x logs %q", n.id, text), func() bool {
 		return strings.Contains(n.log.String(), text)
 	})
 }
@@ -247,7 +232,7 @@ func await[T any](t *testing.T, c <-chan T, what string) T {
 	select {
 	case v := <-c:
 		return v
-	case <-time.After(waitTimeout):
+	case <-time.After(waittest.Deadline):
 		t.Fatalf("nothing came: %s", what)
 		panic("unreachable")
 	}
@@ -276,7 +261,7 @@ func rawDial(t *testing.T, n *node, h hello) (net.Conn, answer) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(waitTimeout)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(waittest.Deadline)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := conn.Write(h.encode("")); err != nil {

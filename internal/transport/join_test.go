@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 func TestAskToJoin(t *testing.T) {
@@ -35,7 +37,7 @@ func TestAskToJoin(t *testing.T) {
 		{"n3", "http://n3:1", b.address, JoinResponse{JoinTaken, testCluster, 33, "n3", []byte{}}},
 		{"n3", "http://n3:1", silent.address, JoinResponse{JoinUnsure, testCluster, 0, "", []byte{}}},
 	} {
-		got, err := AskToJoin(t.Context(), c.address, JoinRequest{Name: c.name, URLs: []string{c.url}, DialTimeout: waitTimeout, Timeout: waitTimeout})
+		got, err := AskToJoin(t.Context(), c.address, JoinRequest{Name: c.name, URLs: []string{c.url}, DialTimeout: waittest.Deadline, Timeout: waittest.Deadline})
 		if d := cmp.Diff(c.want, got); d != "" || err != nil {
 			t.Errorf("%s at %s: %v\n%s", c.name, c.url, err, d)
 		}
@@ -50,7 +52,7 @@ func TestWaits(t *testing.T) {
 		o.Expected = func(member uint64) { expected <- member }
 		o.JoinRequestsOnly, o.Join = true, func(string, []string) JoinResponse { return JoinResponse{Status: JoinFounding} }
 	})
-	if r, err := AskToJoin(t.Context(), b.address, JoinRequest{DialTimeout: waitTimeout, Timeout: waitTimeout}); err != nil || r.Status != JoinFounding {
+	if r, err := AskToJoin(t.Context(), b.address, JoinRequest{DialTimeout: waittest.Deadline, Timeout: waittest.Deadline}); err != nil || r.Status != JoinFounding {
 		t.Errorf("a question: %+v, %v", r, err)
 	}
 	conn, err := net.Dial("tcp", b.address)
@@ -145,7 +147,7 @@ func TestFoundingMessages(t *testing.T) {
 		}
 		o.Founding = func(message []byte) []byte { return append(message, '!') }
 	})
-	r, err := AskToJoin(t.Context(), b.address, JoinRequest{Founding: []byte("a"), DialTimeout: waitTimeout, Timeout: waitTimeout})
+	r, err := AskToJoin(t.Context(), b.address, JoinRequest{Founding: []byte("a"), DialTimeout: waittest.Deadline, Timeout: waittest.Deadline})
 	if err != nil || string(r.Founding) != "a!" || r.Status != JoinFoundingAccepted {
 		t.Errorf("%+v, %v", r, err)
 	}
@@ -181,8 +183,8 @@ func TestAskingWhoDoesNotAnswer(t *testing.T) {
 	}()
 	a := start(t, 1, listen(t, "127.0.0.1:0"), func(o *Options) { o.HandshakeTimeout = 50 * time.Millisecond })
 	var refused *RefusedError
-	_, silentErr := AskToJoin(t.Context(), silent(t), JoinRequest{DialTimeout: waitTimeout, Timeout: 50 * time.Millisecond})
-	_, refusedErr := AskToJoin(t.Context(), refuses.Addr().String(), JoinRequest{DialTimeout: waitTimeout, Timeout: waitTimeout})
+	_, silentErr := AskToJoin(t.Context(), silent(t), JoinRequest{DialTimeout: waittest.Deadline, Timeout: 50 * time.Millisecond})
+	_, refusedErr := AskToJoin(t.Context(), refuses.Addr().String(), JoinRequest{DialTimeout: waittest.Deadline, Timeout: waittest.Deadline})
 	if !errors.Is(silentErr, ErrSilent) || errors.Is(refusedErr, ErrSilent) || !errors.As(refusedErr, &refused) || refused.reason != refusedVersion || refused.member != 2 {
 		t.Errorf("a silent one: %v; one that refuses: %v", silentErr, refusedErr)
 	}

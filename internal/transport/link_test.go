@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 func number(i int) []byte { return binary.BigEndian.AppendUint32(nil, uint32(i)) }
@@ -44,7 +45,7 @@ func TestFramesArriveInOrderBothWays(t *testing.T) {
 	if s.FramesSent != n || s.FramesDropped != 0 || !s.Receiving {
 		t.Errorf("status = %+v", s)
 	}
-	eventually(t, "queue is empty", func() bool {
+	waittest.Until(t, "queue is empty", func() bool {
 		s, _ := a.statusOf(2)
 		return s.QueuedBytes == 0
 	})
@@ -61,7 +62,7 @@ func TestLargeFrameArrives(t *testing.T) {
 
 func TestRoundTripIsMeasured(t *testing.T) {
 	a, _ := pair(t, func(o *Options) { o.PingInterval = time.Millisecond })
-	eventually(t, "round trip is known", func() bool {
+	waittest.Until(t, "round trip is known", func() bool {
 		s, _ := a.statusOf(2)
 		return s.RoundTrip > 0
 	})
@@ -80,6 +81,7 @@ func TestRefusalsAreLoggedOnBothSides(t *testing.T) {
 		{"member", func(o *Options, _ string) { o.Identity.MemberID = 9 }, "was removed from it"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
 			lb := listen(t, "127.0.0.1:0")
 			b := start(t, 2, lb, func(o *Options) { o.Peers = map[uint64][]string{1: {nowhere(t)}} })
 			if c.name == "self" { // A Transport does not dial its own id, so the test dials in place of the copy.
@@ -99,7 +101,7 @@ func TestRefusalsAreLoggedOnBothSides(t *testing.T) {
 			b.waitLog(t, c.reason)
 			// It tries again and again, and logs that once.
 			before := a.attempts.Load()
-			eventually(t, "more attempts", func() bool { return a.attempts.Load() >= before+2 })
+			waittest.Until(t, "more attempts", func() bool { return a.attempts.Load() >= before+2 })
 			for _, n := range []*node{a, b} {
 				if lines := strings.Count(n.log.String(), c.reason); lines != 1 {
 					t.Errorf("member %x wrote %d lines:\n%s", n.id, lines, n.log)
@@ -114,7 +116,7 @@ func TestRefusalsAreLoggedOnBothSides(t *testing.T) {
 func TestReplacedMemberIsNoTrouble(t *testing.T) {
 	b := start(t, 2, listen(t, "127.0.0.1:0"), nil)
 	a := start(t, 1, listen(t, "127.0.0.1:0"), func(o *Options) { o.Peers = map[uint64][]string{3: {b.address}} })
-	eventually(t, "more attempts", func() bool { return a.attempts.Load() > 2 })
+	waittest.Until(t, "more attempts", func() bool { return a.attempts.Load() > 2 })
 	a.SetPeers(map[uint64][]string{2: {b.address}})
 	a.waitLog(t, "connected to a member")
 	for _, n := range []*node{a, b} {
@@ -157,7 +159,7 @@ func TestUnknownPeersAreClosed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(waitTimeout))
+	_ = conn.SetDeadline(time.Now().Add(waittest.Deadline))
 	if _, err := conn.Write([]byte("GET /members HTTP/1.1\r\n\r\n")); err != nil {
 		t.Fatal(err)
 	}
@@ -247,7 +249,7 @@ func TestReconnectsWhenThePeerRestarts(t *testing.T) {
 	if peer := await(t, a.ended, "report that nobody listens any more"); peer != 2 {
 		t.Errorf("ended %x", peer)
 	}
-	eventually(t, "link is down", func() bool {
+	waittest.Until(t, "link is down", func() bool {
 		s, _ := a.statusOf(2)
 		return !s.Linked
 	})
@@ -385,7 +387,7 @@ func TestPeersComeAndGo(t *testing.T) {
 	await(t, b.frames, "frame")
 	b.RemovePeer(1)
 	b.RemovePeer(1)
-	eventually(t, "the link from the removed member ends", func() bool {
+	waittest.Until(t, "the link from the removed member ends", func() bool {
 		s, _ := a.statusOf(2)
 		return !s.Linked
 	})
@@ -398,7 +400,7 @@ func TestPeersComeAndGo(t *testing.T) {
 	b.waitLinked(t, 1)
 	// A link to an address that is no longer in the list ends.
 	a.UpdatePeer(2, nil)
-	eventually(t, "link to the old address ends", func() bool {
+	waittest.Until(t, "link to the old address ends", func() bool {
 		s, _ := a.statusOf(2)
 		return !s.Linked
 	})
@@ -549,18 +551,21 @@ func TestExpelled(t *testing.T) {
 func TestRefusedByTheHeirOfAnAddress(t *testing.T) {
 	t.Parallel()
 	for _, reason := range []error{ErrRemoved, ErrOldDirectory, nil} {
-		b := start(t, 2, listen(t, "127.0.0.1:0"), func(o *Options) { o.Admit = func(Caller) error { return reason } })
-		a := start(t, 1, listen(t, "127.0.0.1:0"), func(o *Options) { o.Peers = map[uint64][]string{3: {b.address}} })
-		if errors.Is(reason, ErrRemoved) {
-			if err := await(t, a.expelled, "expulsion"); !errors.Is(err, reason) {
-				t.Errorf("expelled because of %v, want %v", err, reason)
+		t.Run(fmt.Sprint(reason), func(t *testing.T) {
+			t.Parallel()
+			b := start(t, 2, listen(t, "127.0.0.1:0"), func(o *Options) { o.Admit = func(Caller) error { return reason } })
+			a := start(t, 1, listen(t, "127.0.0.1:0"), func(o *Options) { o.Peers = map[uint64][]string{3: {b.address}} })
+			if errors.Is(reason, ErrRemoved) {
+				if err := await(t, a.expelled, "expulsion"); !errors.Is(err, reason) {
+					t.Errorf("expelled because of %v, want %v", err, reason)
+				}
+				return
 			}
-			continue
-		}
-		a.waitLog(t, refusedTarget.String())
-		if _, own := rawDial(t, b, rawHello(2, 3)); own.verdict != refusedTarget {
-			t.Errorf("a member that has dialed itself: %v", own.verdict)
-		}
+			a.waitLog(t, refusedTarget.String())
+			if _, own := rawDial(t, b, rawHello(2, 3)); own.verdict != refusedTarget {
+				t.Errorf("a member that has dialed itself: %v", own.verdict)
+			}
+		})
 	}
 }
 
@@ -571,7 +576,7 @@ func TestPeersSayWhatTheyUnderstand(t *testing.T) {
 		of   uint64
 		want uint64
 	}{{a, 2, 12}, {b, 1, 11}} {
-		eventually(t, "the feature level is known", func() bool {
+		waittest.Until(t, "the feature level is known", func() bool {
 			s, _ := c.n.statusOf(c.of)
 			return s.Feature == c.want
 		})
@@ -588,7 +593,7 @@ func TestSetPeers(t *testing.T) {
 	if _, known := b.statusOf(3); !known {
 		t.Error("member 3 is no peer")
 	}
-	eventually(t, "member 1 has lost its link", func() bool {
+	waittest.Until(t, "member 1 has lost its link", func() bool {
 		s, _ := a.statusOf(2)
 		return !s.Linked
 	})
@@ -732,7 +737,7 @@ func TestLinksAreCounted(t *testing.T) {
 	if sent.LinksLost != 0 || sent.LinksBroken != 0 {
 		t.Errorf("a link that is well counts as lost or broken: %+v", sent)
 	}
-	eventually(t, "round trips are taken", func() bool {
+	waittest.Until(t, "round trips are taken", func() bool {
 		families, err := m.Registry().Gather()
 		if err != nil {
 			t.Fatal(err)
@@ -745,7 +750,7 @@ func TestLinksAreCounted(t *testing.T) {
 		return false
 	})
 	b.end()
-	eventually(t, "the loss of both links is counted", func() bool {
+	waittest.Until(t, "the loss of both links is counted", func() bool {
 		s, _ := a.statusOf(2)
 		return s.LinksLost == 1 && s.LinksBroken == 1
 	})

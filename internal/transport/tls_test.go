@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/certtest"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // authority signs the certificates of members.
@@ -208,7 +209,7 @@ func TestMovedMemberIsKnownByItsData(t *testing.T) {
 			}
 			back.waitLog(t, errCertificateHost.Error())
 			attempts := moved.attempts.Load()
-			eventually(t, "more attempts", func() bool { return moved.attempts.Load() > attempts+5 })
+			waittest.Until(t, "more attempts", func() bool { return moved.attempts.Load() > attempts+5 })
 			if s, _ := moved.statusOf(2); s.Linked {
 				t.Error("linked")
 			}
