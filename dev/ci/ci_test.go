@@ -131,6 +131,27 @@ func TestFull(t *testing.T) {
 	}
 }
 
+// TestFilesChangeDuringFullRun checks that a step does not count for a commit whose files were edited while it ran.
+func TestFilesChangeDuringFullRun(t *testing.T) {
+	s := newSample(t, step{name: "edits", script: []string{"touch", "fix"}})
+	base := s.read(baseFile)
+	for range 2 {
+		if _, out, err := s.ci("full"); err == nil || s.read(baseFile) != base {
+			t.Fatalf("the full run has passed:\n%s", out)
+		}
+		s.mustGit("clean", "--force")
+	}
+}
+
+// TestUnknownBase checks that the gate runs its fixed steps, and fails, if the base is not in the history.
+func TestUnknownBase(t *testing.T) {
+	s := newSample(t, noting(step{name: "a", always: true}))
+	s.write(baseFile, strings.Repeat("1", 40))
+	if ran, out, err := s.ci("gate"); ran != "a=0" || err == nil || !strings.Contains(out, "not in the history") {
+		t.Errorf("the gate ran %q:\n%s", ran, out)
+	}
+}
+
 // TestUnavailable checks that a step which the machine cannot run is named by the gate, and fails a full run.
 func TestUnavailable(t *testing.T) {
 	s := newSample(t, noting(step{name: "a", always: true, needs: []need{{name: "luck", possible: "false"}}}))
@@ -163,6 +184,9 @@ func TestFailedSeedJoinsGate(t *testing.T) {
 		if _, out, err := s.ci("full -seed 13"); err == nil || s.read(seedsFile) != "seeded 13 ./p TestLuck" {
 			t.Fatalf("the seeds are %q:\n%s", s.read(seedsFile), out)
 		}
+	}
+	if _, out, err := s.ci("full seeded"); err == nil || strings.Contains(out, "==> seeded:") {
+		t.Errorf("the full run has tried a failed test again:\n%s", out)
 	}
 	if _, out, err := s.ci("gate"); err == nil || !strings.Contains(out, "TestLuck/case has failed, and began with:\nbad luck") {
 		t.Errorf("the gate has not repeated the seed:\n%s", out)

@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// seedMax is the largest seed that a full run picks.
+// seedMax is the largest seed.
 const seedMax = 1_000_000
 
 // fullOptions are the arguments of a full run.
@@ -30,7 +30,9 @@ type progress struct {
 	file   string
 	Commit string
 	Seed   uint64
-	Passed []string
+	// Passed has the steps that have passed, and Failed those in which a test has failed. Neither kind runs again: a test
+	// that passes at the second try is flaky.
+	Passed, Failed []string
 }
 
 // full runs the steps that have not passed on this commit. When all have passed, it writes the commit to baseFile.
@@ -49,21 +51,27 @@ func (p project) full(ctx context.Context, options fullOptions) error {
 	if options.only != nil {
 		todo = withSeed(options.only, done.Seed)
 	}
+	todo = slices.DeleteFunc(todo, func(s step) bool { return slices.Contains(done.Failed, s.name) })
 	fmt.Fprintf(p.out, "full run of %.8s with seed %d: %d of %d steps are left\n", done.Commit, done.Seed, len(done.missing(whole)), len(whole))
-	all, err := p.runSteps(ctx, todo, func(r result) error { return errors.Join(done.record(r), p.recordSeeds(r)) })
+	all, err := p.runSteps(ctx, todo, func(r result) error {
+		if err := p.requireAt(done.Commit); err != nil {
+			return fmt.Errorf("step %s does not count: %w", r.step.name, err)
+		}
+		return errors.Join(done.record(r), p.recordSeeds(r))
+	})
 	if err != nil {
 		return err
 	}
 	all.print(p.out)
-	if err := errors.Join(all.errorOf(failed), all.errorOf(skipped)); err != nil {
-		return fmt.Errorf("%w\nTo repeat a step: go run ./dev/ci run -seed %d STEP\n"+
-			"Failed tests were added to %s: commit that with the fix", err, done.Seed, seedsFile)
+	if err := errors.Join(all.errorOf(failed), all.errorOf(skipped), done.failures()); err != nil {
+		return err
 	}
 	if left := done.missing(whole); len(left) > 0 {
 		fmt.Fprintf(p.out, "\nThese steps are left: %s\n", strings.Join(namesOf(left), ", "))
 		return nil
 	}
-	return p.recordBase(done.Commit)
+	fmt.Fprintf(p.out, "\nThe full run of %.8s has passed. Commit %s.\n", done.Commit, baseFile)
+	return os.WriteFile(filepath.Join(p.root, baseFile), []byte(done.Commit+"\n"), 0o644)
 }
 
 // resume returns the progress of the full run of this commit, or starts one.
@@ -87,7 +95,7 @@ func (p project) resume(options fullOptions) (*progress, error) {
 	if done.Commit == commit && !options.restart && (options.seed == 0 || options.seed == done.Seed) {
 		return done, nil
 	}
-	done.Commit, done.Seed, done.Passed = commit, options.seed, nil
+	done = &progress{file: done.file, Commit: commit, Seed: options.seed}
 	if done.Seed == 0 {
 		done.Seed = 1 + rand.Uint64N(seedMax)
 	}
@@ -111,17 +119,13 @@ func (p project) cleanCommit() (string, error) {
 	return head[0], nil
 }
 
-// recordBase writes the commit to baseFile, unless the files have changed during the run.
-func (p project) recordBase(commit string) error {
+// requireAt fails unless the files are still those of the commit.
+func (p project) requireAt(commit string) error {
 	now, err := p.cleanCommit()
-	if err != nil {
-		return err
+	if err == nil && now != commit {
+		return fmt.Errorf("the full run began at %.8s, and the repository has moved to %.8s", commit, now)
 	}
-	if now != commit {
-		return fmt.Errorf("the full run began at %.8s, and the repository has moved to %.8s: run it again", commit, now)
-	}
-	fmt.Fprintf(p.out, "\nThe full run of %.8s has passed. Commit %s.\n", commit, baseFile)
-	return os.WriteFile(filepath.Join(p.root, baseFile), []byte(commit+"\n"), 0o644)
+	return err
 }
 
 // missing returns the steps that have not passed.
@@ -134,8 +138,19 @@ func (d *progress) record(r result) error {
 	d.Passed = slices.DeleteFunc(d.Passed, func(name string) bool { return name == r.step.name })
 	if r.outcome == passed {
 		d.Passed = append(d.Passed, r.step.name)
+	} else if len(r.report.failed) > 0 {
+		d.Failed = append(d.Failed, r.step.name)
 	}
 	return d.save()
+}
+
+// failures returns an error if tests have failed on this commit.
+func (d *progress) failures() error {
+	if len(d.Failed) == 0 {
+		return nil
+	}
+	return fmt.Errorf("tests have failed on this commit in: %s. Fix the cause, and commit it with %s.\n"+
+		"To see a failure again: go run ./dev/ci run -seed %d STEP", strings.Join(d.Failed, ", "), seedsFile, d.Seed)
 }
 
 func (d *progress) save() error {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,7 +13,8 @@ const budgetSeconds = 180
 
 // gate runs the steps that each commit must pass.
 func (p project) gate(ctx context.Context) error {
-	planned, due, err := p.plan()
+	changed, unknown := p.changedPaths() // Without them, the other steps still run.
+	planned, due, err := p.plan(changed)
 	if err != nil {
 		return err
 	}
@@ -25,12 +27,16 @@ func (p project) gate(ctx context.Context) error {
 			"    go run ./dev/ci run %s\n", strings.Join(namesOf(due), " "))
 	}
 	all.print(p.out)
-	return all.errorOf(failed)
+	return errors.Join(unknown, all.errorOf(failed))
 }
 
 // list prints each step with its recorded time, and whether the gate would run it.
 func (p project) list() error {
-	planned, due, err := p.plan()
+	changed, err := p.changedPaths()
+	if err != nil {
+		return err
+	}
+	planned, due, err := p.plan(changed)
 	if err != nil {
 		return err
 	}
@@ -51,11 +57,7 @@ func (p project) list() error {
 
 // plan returns the steps of the gate, and those that changed paths call for but that exceed the budget. It depends only
 // on the repository, not on the machine or the time.
-func (p project) plan() (planned, due []step, err error) {
-	changed, err := p.changedPaths()
-	if err != nil {
-		return nil, nil, err
-	}
+func (p project) plan(changed []string) (planned, due []step, err error) {
 	fixed, err := p.fixedSeeds()
 	if err != nil {
 		return nil, nil, err

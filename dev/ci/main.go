@@ -50,6 +50,9 @@ func (p project) command(ctx context.Context, args []string) error {
 	if err := flags.Parse(args[1:]); err != nil {
 		return err
 	}
+	if *seed > seedMax {
+		return fmt.Errorf("the seed is above %d", seedMax)
+	}
 	named, err := p.find(flags.Args())
 	if err != nil {
 		return err

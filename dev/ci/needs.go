@@ -36,7 +36,6 @@ var (
 	clients = need{
 		name: "clients",
 		packages: map[string]string{
-			"python3-kazoo":       "/usr/bin/python3 -c 'import kazoo'",
 			"python3-pure-sasl":   "/usr/bin/python3 -c 'import puresasl, kerberos'",
 			"python3-pip":         "python3 -m pip --version",
 			"krb5-kdc":            "test -x /usr/sbin/krb5kdc",
@@ -57,6 +56,7 @@ var (
 		packages:  map[string]string{"gcc": "command -v gcc", "libc6-dev": "echo '#include <stdlib.h>' | gcc -E -"},
 		variables: []string{"CGO_ENABLED=1"},
 	}
+	kazoo    = need{name: "kazoo", packages: map[string]string{"python3-kazoo": "/usr/bin/python3 -c 'import kazoo'"}}
 	npm      = need{name: "npm", packages: map[string]string{"npm": "command -v npm"}}
 	chromium = need{name: "Chromium", packages: map[string]string{"chromium": "command -v chromium"}}
 	// debian is a new machine with systemd, in a container.

@@ -116,20 +116,22 @@ func (r *reader) fail(name [2]string) {
 
 // check finds what "go test" accepts and CI does not: a pattern for which no test has passed, and an unexpected skip.
 func (r report) check(patterns []string, expected expectedSkips) error {
-	var problems []error
 	if len(patterns) == 0 {
 		patterns = []string{".*"}
 	}
 	for _, pattern := range patterns {
 		if !slices.ContainsFunc(r.passed, regexp.MustCompile(anyOf([]string{pattern})).MatchString) {
-			problems = append(problems, fmt.Errorf("no test %s has passed", pattern))
+			return fmt.Errorf("no test %s has passed", pattern)
 		}
 	}
-	if skips := slices.DeleteFunc(slices.Clone(r.skipped), expected.has); len(skips) > 0 {
-		problems = append(problems, fmt.Errorf("these tests were skipped. Let them run, or add them to %s with the reason:\n%s",
-			skipsFile, strings.Join(skips, "\n")))
+	skips := strings.Join(slices.DeleteFunc(slices.Clone(r.skipped), expected.has), "\n")
+	switch {
+	case skips == "":
+		return nil
+	case os.Geteuid() != 0:
+		return fmt.Errorf("some tests need root or something else that is %w. The others have passed:\n%s", errUnavailable, skips)
 	}
-	return errors.Join(problems...)
+	return fmt.Errorf("these tests were skipped. Let them run, or add them to %s with the reason:\n%s", skipsFile, skips)
 }
 
 // skipsFile lists the tests that may be skipped. Each line has a pattern for package and test, " # ", and the reason.

@@ -47,9 +47,14 @@ func (p project) changedPaths() ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the commit of the last full run: %w", err)
 	}
-	committed, err := p.git("log", "--name-only", "--no-renames", "--format=", strings.TrimSpace(string(base))+"..HEAD")
+	commit := strings.TrimSpace(string(base))
+	if _, err := p.git("merge-base", "--is-ancestor", commit, "HEAD"); err != nil {
+		return nil, fmt.Errorf("the commit in %s is not in the history of HEAD. In a shallow clone, run \"git fetch --unshallow\". "+
+			"If the commit was amended or rebased, put the previous one back: %w", baseFile, err)
+	}
+	committed, err := p.git("log", "--name-only", "--no-renames", "--format=", commit+"..HEAD")
 	if err != nil {
-		return nil, fmt.Errorf("list the changes since %s, which needs a clone with its history: %w", baseFile, err)
+		return nil, err
 	}
 	uncommitted, err := p.uncommittedPaths()
 	return append(uncommitted, committed...), err

@@ -84,11 +84,8 @@ func (r *runner) runAll(ctx context.Context, all []step) {
 
 // execute runs a step, unless its needs are not met.
 func (r *runner) execute(ctx context.Context, s step, variables []string, unmet error) result {
-	switch {
-	case errors.Is(unmet, errUnavailable):
-		return result{step: s, outcome: skipped, err: unmet}
-	case unmet != nil:
-		return result{step: s, outcome: failed, err: unmet}
+	if unmet != nil {
+		return result{step: s, outcome: outcomeOf(unmet), err: unmet}
 	}
 	r.mu.Lock()
 	fmt.Fprintf(r.out, "==> %s: %s\n", s.name, strings.Join(s.commandLine(), " "))
@@ -106,34 +103,57 @@ func (r *runner) execute(ctx context.Context, s step, variables []string, unmet 
 		res.err = res.report.check(s.tests, r.skips)
 	}
 	if res.err != nil {
-		res.outcome = failed
+		res.outcome = outcomeOf(res.err)
 	}
 	return res
 }
 
-// finish prints and records a result. A step that was interrupted has none.
-func (r *runner) finish(ctx context.Context, res result) {
-	if ctx.Err() != nil {
-		return
+// outcomeOf returns the outcome of a step with an error.
+func outcomeOf(err error) outcome {
+	if errors.Is(err, errUnavailable) {
+		return skipped
 	}
+	return failed
+}
+
+// finish prints and records a result. Of a step that was interrupted, it only prints the output.
+func (r *runner) finish(ctx context.Context, res result) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if ctx.Err() != nil {
+		fmt.Fprint(r.out, res.report.text)
+		return
+	}
 	fmt.Fprintf(r.out, "%s<== %s\n", res.report.text, res)
 	r.summary.results = append(r.summary.results, res)
 	r.err = errors.Join(r.err, r.record(res))
 }
 
-// output runs a command with additional variables, and returns all that it prints. When ctx ends, it kills the command
-// with the processes that it has started.
+// output runs a command with additional variables, and returns all that it prints. When ctx ends, the command is
+// interrupted, and has some seconds to clean up. What is left of its process group is killed in any case.
 func output(ctx context.Context, dir string, variables []string, line ...string) ([]byte, error) {
 	var out bytes.Buffer
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, append(os.Environ(), variables...), &out, &out
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, append(inherited(), variables...), &out, &out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = 10 * time.Second // A server that was left behind may keep the pipe open.
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
+	cmd.WaitDelay = 10 * time.Second
 	err := cmd.Run()
+	if cmd.Process != nil {
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // Usually nothing is left.
+	}
 	return out.Bytes(), err
+}
+
+// locations are the variables that say where a program of another project is.
+var locations = []string{"OKAPI_ZKCLI", "OKAPI_ZOOKEEPER_JARS", "OKAPI_WEED", "OKAPI_KUBERNETES"}
+
+// inherited returns the environment without okapi's other variables. They would change what tests do.
+func inherited() []string {
+	return slices.DeleteFunc(os.Environ(), func(v string) bool {
+		name, _, _ := strings.Cut(v, "=")
+		return strings.HasPrefix(name, "OKAPI_") && !slices.Contains(locations, name)
+	})
 }
 
 // modulePath returns the path of the Go module in a directory, or "" if there is none.

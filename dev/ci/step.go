@@ -59,22 +59,22 @@ func (s step) commandLine() []string {
 		return s.script
 	}
 	// A test that hangs prints its goroutines at this timeout, which comes before that of the step.
-	line := slices.Concat([]string{"go", "test"}, s.packages, []string{"-json", "-count=1", fmt.Sprint("-timeout=", s.timeout()*3/4)})
-	if s.tests != nil {
-		line = append(line, "-run="+anyOf(s.tests))
-	}
-	if s.except != nil {
-		line = append(line, "-skip="+anyOf(s.except))
-	}
-	return append(line, s.flags...)
+	limit := fmt.Sprint("-timeout=", s.timeout()*3/4)
+	// Empty patterns are given too, because they override GOFLAGS.
+	flags := []string{"-json", "-count=1", limit, "-run=" + anyOf(s.tests), "-skip=" + anyOf(s.except)}
+	return slices.Concat([]string{"go", "test"}, s.packages, flags, s.flags)
 }
 
-// variables returns the step's own variables. They replace those of the caller, so that a step has the same cases for
-// everyone.
+// variables returns the step's own variables.
 func (s step) variables() []string { return append(effort.Environment(s.long, s.seed), "CI=true") }
 
-// anyOf returns a pattern for the names that match one of the patterns in full.
-func anyOf(patterns []string) string { return "^(" + strings.Join(patterns, "|") + ")$" }
+// anyOf returns a pattern for the names that match one of the patterns in full, or "" if there are none.
+func anyOf(patterns []string) string {
+	if len(patterns) == 0 {
+		return ""
+	}
+	return "^(" + strings.Join(patterns, "|") + ")$"
+}
 
 // withSeed returns copies of the steps with a seed.
 func withSeed(all []step, seed uint64) []step {

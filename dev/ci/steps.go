@@ -38,9 +38,10 @@ var sourceSteps = []step{
 
 // What process tests need.
 var (
+	withEtcd    = []need{programs, etcd}
 	withPeers   = []need{programs, etcd, zooKeeper}
-	withFaults  = []need{programs, etcd, zooKeeper, namespaces}
-	withClients = []need{programs, etcd, zooKeeper, namespaces, clients, compiler}
+	withFaults  = []need{programs, etcd, namespaces}
+	withClients = []need{programs, etcd, zooKeeper, namespaces, kazoo, clients, compiler}
 )
 
 // process completes a step that tests a package of the module test.
@@ -52,7 +53,7 @@ func process(pkg string, s step) step {
 // gateProcessSteps are the process tests that protect data, permissions and compatibility.
 var gateProcessSteps = []step{
 	process("./upgrade", step{
-		name: "last-upgrade", seconds: 90, always: true, gateOnly: true, needs: withPeers, tests: []string{"TestReleases"},
+		name: "last-upgrade", seconds: 90, always: true, gateOnly: true, needs: withEtcd, tests: []string{"TestReleases"},
 	}),
 	process("./zkdifferential", step{
 		name: "same-as-zookeeper", seconds: 90, always: true, gateOnly: true, needs: withPeers,
@@ -66,7 +67,7 @@ var gateProcessSteps = []step{
 		tests: []string{"TestFaults"}, flags: []string{"-faults=1", "-faults.kind=all without power"},
 	}),
 	process("./differential", step{
-		name: "same-as-etcd", seconds: 60, always: true, gateOnly: true, needs: withPeers,
+		name: "same-as-etcd", seconds: 60, always: true, gateOnly: true, needs: withEtcd,
 		tests: []string{"TestDifferential", "TestRights", "TestRightsOfCalls"},
 	}),
 	process("./conformance", step{
@@ -74,7 +75,7 @@ var gateProcessSteps = []step{
 		tests: []string{"TestThreeMembersBothDoors", "TestOneServerBothClients"},
 	}),
 	process("./e2e", step{
-		name: "killed-under-load", seconds: 20, always: true, gateOnly: true, needs: withPeers, tests: []string{"TestKilledUnderLoad"},
+		name: "killed-under-load", seconds: 20, always: true, gateOnly: true, needs: withEtcd, tests: []string{"TestKilledUnderLoad"},
 	}),
 }
 
@@ -93,12 +94,12 @@ var processSteps = []step{
 	process("./robustness", step{
 		name: "robustness", seconds: 400, seedsJoinGate: true, needs: withFaults, paths: []string{"test/robustness/"},
 	}),
-	process("./e2e", step{name: "e2e", seconds: 400, needs: withFaults, paths: []string{"test/e2e/", "internal/cluster/"}}),
+	process("./e2e", step{name: "e2e", seconds: 400, needs: []need{programs, etcd, zooKeeper, namespaces, kazoo}, paths: []string{"test/e2e/", "internal/cluster/"}}),
 	process("./zkdifferential", step{
 		name: "zkdifferential", seconds: 400, seedsJoinGate: true, needs: withPeers, paths: []string{"test/zkdifferential/"},
 	}),
 	process("./upgrade", step{
-		name: "upgrade", seconds: 400, needs: withPeers, flags: []string{"-releases.all"}, paths: []string{"test/upgrade/"},
+		name: "upgrade", seconds: 400, needs: withEtcd, flags: []string{"-releases.all"}, paths: []string{"test/upgrade/"},
 	}),
 	process("./conformance", step{
 		name: "following", seconds: 170, needs: withClients, tests: followingTests,
@@ -112,18 +113,18 @@ var processSteps = []step{
 		name: "operators", seconds: 200, needs: withFaults, tests: []string{"TestOperatorsHour"}, flags: []string{"-hour.minutes=3"},
 	}),
 	process("./differential", step{
-		name: "differential", seconds: 200, seedsJoinGate: true, needs: withPeers, flags: []string{"-ops=5000"},
+		name: "differential", seconds: 200, seedsJoinGate: true, needs: withEtcd, flags: []string{"-ops=5000"},
 		paths: []string{"test/differential/"},
 	}),
 	process("./pages", step{
 		name: "pages", seconds: 170, needs: withClients, paths: []string{"README.md", "docs/operating/", "docs/v2.md", "test/pages/"},
 	}),
 	process("./backups", step{
-		name: "backups", seconds: 90, seedsJoinGate: true, needs: []need{programs, etcd, zooKeeper, s3},
+		name: "backups", seconds: 90, needs: []need{programs, etcd, zooKeeper, s3},
 		paths: []string{"internal/bucket/", "internal/replica/backup/", "test/backups/"},
 	}),
 	process("./contention/...", step{
-		name: "contention", seconds: 60, seedsJoinGate: true, needs: withClients, paths: []string{"test/contention/"},
+		name: "contention", seconds: 60, needs: withClients, paths: []string{"test/contention/"},
 	}),
 	process("./recipes", step{name: "recipes", seconds: 50, needs: withPeers, paths: []string{"recipes/", "test/recipes/"}}),
 	process("./registry", step{name: "registry", seconds: 50, needs: withPeers, paths: []string{"recipes/registry/", "test/registry/"}}),
@@ -131,12 +132,12 @@ var processSteps = []step{
 		name: "services", seconds: 40, needs: withPeers, paths: []string{"internal/dns/", "internal/services/", "test/services/"},
 	}),
 	{name: "harness", seconds: 5, waits: true, module: "test", packages: []string{"./harness", "./robustness/check"}, paths: []string{"test/harness/", "test/robustness/check/"}},
-	{name: "embed", seconds: 40, waits: true, needs: []need{programs, etcd}, module: "test/embed", packages: everyPackage, paths: []string{"embed/", "test/embed/"}},
+	{name: "embed", seconds: 40, waits: true, needs: withEtcd, module: "test/embed", packages: everyPackage, paths: []string{"embed/", "test/embed/"}},
 	// The suites of other projects have short timeouts, so they run alone.
 	{name: "zksuites", seconds: 150, needs: withClients, module: "test", packages: []string{"./zksuites"}, paths: []string{"test/zksuites/"}},
-	{name: "etcd-suites", seconds: 200, needs: []need{programs, etcd}, module: "test/etcdsuites", packages: everyPackage, paths: []string{"test/etcdsuites/"}},
+	{name: "etcd-suites", seconds: 200, needs: withEtcd, module: "test/etcdsuites", packages: everyPackage, paths: []string{"test/etcdsuites/"}},
 	{
-		name: "console", seconds: 170, needs: []need{programs, etcd, zooKeeper, clients, chromium}, module: "test/console", packages: everyPackage,
+		name: "console", seconds: 170, needs: []need{programs, etcd, zooKeeper, kazoo, npm, chromium}, module: "test/console", packages: everyPackage,
 		paths: []string{"internal/console/", "test/console/"},
 	},
 }
@@ -144,15 +145,16 @@ var processSteps = []step{
 // raceSteps run the packages that use several goroutines under the race detector.
 var raceSteps = []step{
 	{
-		name: "race-of-requests", seconds: 150, gateOnly: true, needs: []need{compiler}, except: matrices, flags: []string{"-race"},
+		name: "race-of-requests", seconds: 150, gateOnly: true, needs: []need{compiler}, except: []string{matrices}, flags: []string{"-race"},
 		packages: []string{"./internal/replica", "./internal/transport", "./internal/etcd", "./internal/zk"},
 		paths:    []string{"internal/replica/", "internal/transport/", "internal/etcd/", "internal/zk/"},
 	},
 	{
-		name: "race", seconds: 300, needs: []need{compiler}, except: matrices, flags: []string{"-race"},
+		name: "race", seconds: 300, needs: []need{compiler}, flags: []string{"-race"},
+		except: []string{matrices, "TestUseFiles"}, // It cannot run in a program with cgo.
 		packages: []string{
 			"./embed/...", "./internal/admin/...", "./internal/cli/...", "./internal/clock/...", "./internal/cluster/...",
-			"./internal/dns/...", "./internal/etcd/...", "./internal/lessor/...", "./internal/replica/...", "./internal/server/...",
+			"./internal/dns/...", "./internal/etcd/...", "./internal/lessor/...", "./internal/memnet/...", "./internal/replica/...", "./internal/server/...",
 			"./internal/snapshot/...", "./internal/transport/...", "./internal/vfs/...", "./internal/wal/...", "./internal/zk/...",
 		},
 	},
@@ -160,7 +162,7 @@ var raceSteps = []step{
 }
 
 // matrices are the tests that try every bit and every operation, in one goroutine.
-var matrices = []string{"TestEvery.*"}
+const matrices = "TestEvery.*"
 
 // deploySteps test what installs okapi. Their modules compile large libraries of their own.
 var deploySteps = []step{
@@ -177,7 +179,7 @@ var deploySteps = []step{
 		paths: []string{"internal/kubernetes/", "test/kubernetes/"},
 	},
 	{
-		name: "monitoring", seconds: 250, needs: withFaults, module: "test/monitoring", packages: everyPackage,
+		name: "monitoring", seconds: 250, needs: []need{programs, etcd, zooKeeper, namespaces}, module: "test/monitoring", packages: everyPackage,
 		paths: []string{"deploy/monitoring/", "internal/telemetry/", "test/monitoring/"},
 	},
 	{
