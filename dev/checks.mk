@@ -26,7 +26,7 @@ RATE ?= 50
 	member-changes catching-up cut-off-member failing-disks damaged-files crash-points model refounding \
 	bench-compare targets speed cores core-speed nobody-waits unread-answers many-watches many-sessions bench-leases \
 	tool tool-on-zookeeper peer-settings packages image chart alerts pgo dashboard-picture finished-level list simulation mutants \
-	hour-of-faults small-defects gate-protects stopping history-undo history-day history-cost recipes contention registry-outage registry-storm services embed
+	hour-of-faults small-defects gate-protects no-needless-waits history-undo history-day history-cost recipes contention registry-outage registry-storm services embed
 
 list:
 	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*## / { printf "  %-20s %s\n", $$1, $$2 }' dev/checks.mk
@@ -154,7 +154,8 @@ faults: ## FAULTS faults of processes, networks, disks and power under load: not
 operators-hour: ## MINUTES (60) of restarts, new settings, members that come, go and are lost; no write waits over 3 s
 	cd test && ../dev/run-tests TestOperatorsHour ./robustness -- -hour.minutes=$(if $(filter command line,$(origin MINUTES)),$(MINUTES),60) $(if $(SEED),-hour.seed=$(SEED))
 
-stopping: ## a member that stops hands its leadership over and waits for no idle client; one with a wrong state is soon replaced
+no-needless-waits: ## a member that stops, one that repairs its state, and a command beside a hanging ZooKeeper wait for no timeout
+	dev/run-tests 'TestHangingServer|TestSessionsBesideHangingServer' ./internal/foreign
 	cd test && ../dev/run-tests 'TestLeaderHandsOver|TestIdleClientsAreNotWaitedFor|TestWrongState' ./e2e
 
 member-changes: ## 1 to 3 to 5 to 3 members under load, one of them lost, and an observer: how long a write waits

@@ -195,8 +195,8 @@ func TestGreeting(t *testing.T) {
 	}
 }
 
-// TestLeaderHandsOver stops the leader of three. The election timeout is long, so the others can write before it has
-// passed only if the leader transfers its leadership.
+// TestLeaderHandsOver stops the leader of three. The others go on, and it catches up when it is back.
+// TestLeaderTransfersAtStop in internal/server checks that they need no election timeout for that.
 func TestLeaderHandsOver(t *testing.T) {
 	const electionTimeout = 5 * time.Second
 	c := harness.NewCluster(t, tools, 3, "--election-timeout", fmt.Sprint(electionTimeout.Milliseconds()))
