@@ -48,15 +48,6 @@ exec '`+s.okapi+`' zookeeper "$last" >"$last.log" 2>&1`) + ":" + path
 	})
 }
 
-// missing skips a test because something is missing, or fails it with EnvRequireClients.
-func missing(t *testing.T, what string) {
-	t.Helper()
-	if os.Getenv(harness.EnvRequireClients) == "1" {
-		t.Fatal(what)
-	}
-	t.Skip("skipped: " + what)
-}
-
 // readJUnit reads the results that pytest has written.
 func readJUnit(file string) (results, error) {
 	var report struct {
