@@ -36,13 +36,16 @@ type event struct {
 // causeLines is how many lines of a failed test are repeated in the summary.
 const causeLines = 25
 
-// readReport reads the output of a step in the Go module with this path. Lines that are not events stay as they are.
+// readReport reads the output of a step in the Go module with this path. Other lines than events stay as they are,
+// except for the list of downloads.
 func readReport(out []byte, module string) report {
 	r := reader{report: report{seconds: make(map[string]float64)}, module: module, running: make(map[[2]string][]string)}
 	for line := range bytes.Lines(out) {
 		var e event
 		if json.Unmarshal(line, &e) != nil || e.Action == "" {
-			r.printed.Write(line)
+			if !bytes.HasPrefix(line, []byte("go: downloading ")) {
+				r.printed.Write(line)
+			}
 			continue
 		}
 		r.add(e)

@@ -13,6 +13,7 @@ import (
 // that hangs has no result of its own, and counts as failed.
 func TestReport(t *testing.T) {
 	const events = `go: downloading y
+no event
 {"Action":"start","Package":"x/a"}
 {"Action":"output","Package":"x/a","Test":"TestGood","Output":"=== RUN   TestGood\n"}
 {"Action":"output","Package":"x/a","Test":"TestGood","Output":"    a_test.go:1: fine\n"}
@@ -33,7 +34,7 @@ func TestReport(t *testing.T) {
 {"Action":"skip","Package":"x/c","Elapsed":0}
 `
 	want := report{
-		text:    "go: downloading y\nok  \tx/a\t0.1s\nwrong\npanic: test timed out\nFAIL\tx/b\t9s\n",
+		text:    "no event\nok  \tx/a\t0.1s\nwrong\npanic: test timed out\nFAIL\tx/b\t9s\n",
 		causes:  "\nTestBad has failed, and began with:\nwrong\n\nTestHangs has failed, and began with:\npanic: test timed out\n",
 		passed:  []string{"TestGood"},
 		failed:  []string{"./b TestBad", "./b TestHangs"},
