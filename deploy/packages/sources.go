@@ -90,7 +90,11 @@ func (s *sources) program(system, arch string) (string, error) {
 	if _, err := os.Stat(name); err == nil {
 		return name, nil
 	}
-	cmd := exec.Command("go", "build", "-buildvcs=true", "-trimpath", "-pgo=cmd/okapi/cpu.pgo", "-ldflags=-s -w", "-o", name, "./cmd/okapi")
+	profile := "cmd/okapi/cpu.pgo"
+	if _, err := os.Stat(filepath.Join(s.dir, profile)); err != nil {
+		profile = "auto" // Older commits have default.pgo, or no profile.
+	}
+	cmd := exec.Command("go", "build", "-buildvcs=true", "-trimpath", "-pgo="+profile, "-ldflags=-s -w", "-o", name, "./cmd/okapi")
 	cmd.Dir = s.dir
 	// Settings of this machine would change the bytes. An empty GOFLAGS would count as unset.
 	cmd.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+arch, "CGO_ENABLED=0", "GOFLAGS=-trimpath", "GOWORK=off", "GOAMD64=v1", "GOARM64=v8.0", "GOEXPERIMENT=", "GOFIPS140=off")
