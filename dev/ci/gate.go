@@ -9,7 +9,7 @@ import (
 )
 
 // budgetSeconds is how much the gate spends on steps that changed paths call for, by their recorded times.
-const budgetSeconds = 180
+const budgetSeconds = 240
 
 // gate runs the steps that each commit must pass.
 func (p project) gate(ctx context.Context) error {

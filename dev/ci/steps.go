@@ -13,25 +13,25 @@ var everyPackage = []string{"./..."}
 // sourceSteps need no server processes.
 var sourceSteps = []step{
 	{name: "tests", seconds: 200, always: true, packages: everyPackage},
-	{name: "recipes-module", seconds: 30, always: true, module: "recipes", packages: everyPackage},
+	{name: "recipes-module", seconds: 15, always: true, module: "recipes", packages: everyPackage},
 	{name: "lint-changes", seconds: 120, always: true, gateOnly: true, script: []string{"dev/lint"}},
-	{name: "lint", seconds: 400, script: []string{"dev/lint", "--all"}},
+	{name: "lint", seconds: 560, script: []string{"dev/lint", "--all"}},
 	{name: "console-types", seconds: 20, always: true, needs: []need{npm}, script: []string{"dev/console", "--check"}},
 	{
-		name: "fixed-seeds", seconds: 60, always: true, gateOnly: true, long: true,
+		name: "fixed-seeds", seconds: 40, always: true, gateOnly: true, long: true,
 		packages: []string{"./internal/sim"}, tests: []string{"TestSeeds", "TestCorpus"}, flags: []string{"-sim.processes=0"},
 	},
 	{
-		name: "simulation", seconds: 180, seedsJoinGate: true,
+		name: "simulation", seconds: 110, seedsJoinGate: true,
 		packages: []string{"./internal/sim"}, tests: []string{"TestSeeds"}, flags: []string{"-sim.processes=0", "-sim.seeds=400"},
 	},
 	{
-		name: "released-states", seconds: 30, always: true, seedsJoinGate: true, long: true,
+		name: "released-states", seconds: 20, always: true, seedsJoinGate: true, long: true,
 		packages: []string{"./internal/model"}, tests: []string{"TestReleased"}, flags: []string{"-released.commands=500"},
 	},
-	{name: "long-tests", seconds: 700, seedsJoinGate: true, long: true, packages: everyPackage},
+	{name: "long-tests", seconds: 650, seedsJoinGate: true, long: true, packages: everyPackage},
 	{
-		name: "mutants", seconds: 120, long: true,
+		name: "mutants", seconds: 30, long: true,
 		packages: []string{"./internal/mutants"}, tests: []string{"TestMutants"}, flags: []string{"-mutants.run", "-mutants.draw=3"},
 	},
 }
@@ -88,56 +88,77 @@ var (
 // processSteps run okapi as processes, with real clients and beside the real etcd and ZooKeeper.
 var processSteps = []step{
 	process("./conformance", step{
-		name: "conformance", seconds: 500, needs: withClients, except: slices.Concat(followingTests, zkClientTests),
+		name: "conformance", seconds: 840, needs: withClients, except: slices.Concat(followingTests, zkClientTests),
 		flags: []string{"-three.whole"}, paths: []string{"test/conformance/", "test/scenarios/", "test/java/"},
 	}),
-	process("./robustness", step{
-		name: "robustness", seconds: 400, seedsJoinGate: true, needs: withFaults, paths: []string{"test/robustness/"},
-	}),
-	process("./e2e", step{name: "e2e", seconds: 400, needs: []need{programs, etcd, zooKeeper, namespaces, kazoo}, paths: []string{"test/e2e/", "internal/cluster/"}}),
-	process("./zkdifferential", step{
-		name: "zkdifferential", seconds: 400, seedsJoinGate: true, needs: withPeers, paths: []string{"test/zkdifferential/"},
-	}),
 	process("./upgrade", step{
-		name: "upgrade", seconds: 400, needs: withEtcd, flags: []string{"-releases.all"}, paths: []string{"test/upgrade/"},
+		name: "upgrade", seconds: 540, needs: withEtcd, flags: []string{"-releases.all"}, paths: []string{"test/upgrade/"},
+	}),
+	process("./robustness", step{
+		name: "robustness", seconds: 460, seedsJoinGate: true, needs: withFaults, paths: []string{"test/robustness/"},
+	}),
+	process("./e2e", step{
+		name: "e2e", seconds: 490, needs: []need{programs, etcd, zooKeeper, namespaces, kazoo},
+		paths: []string{"test/e2e/", "internal/cluster/"},
+	}),
+	process("./zkdifferential", step{
+		name: "zkdifferential", seconds: 260, seedsJoinGate: true, needs: withPeers, paths: []string{"test/zkdifferential/"},
 	}),
 	process("./conformance", step{
-		name: "following", seconds: 170, needs: withClients, tests: followingTests,
+		name: "following", seconds: 240, needs: withClients, tests: followingTests,
 		paths: []string{"internal/follow/", "internal/learners/"},
 	}),
 	process("./conformance", step{
-		name: "zookeeper-clients", seconds: 170, needs: withClients, tests: zkClientTests,
+		name: "zookeeper-clients", seconds: 260, needs: withClients, tests: zkClientTests,
 		paths: []string{"internal/zkadmin/", "internal/kerberos/"},
 	}),
 	process("./robustness", step{
-		name: "operators", seconds: 200, needs: withFaults, tests: []string{"TestOperatorsHour"}, flags: []string{"-hour.minutes=3"},
-	}),
-	process("./differential", step{
-		name: "differential", seconds: 200, seedsJoinGate: true, needs: withEtcd, flags: []string{"-ops=5000"},
-		paths: []string{"test/differential/"},
+		name: "operators", seconds: 190, needs: withFaults, tests: []string{"TestOperatorsHour"}, flags: []string{"-hour.minutes=3"},
 	}),
 	process("./pages", step{
-		name: "pages", seconds: 170, needs: withClients, paths: []string{"README.md", "docs/operating/", "docs/v2.md", "test/pages/"},
+		name: "pages", seconds: 175, needs: withClients, paths: []string{"README.md", "docs/operating/", "docs/v2.md", "test/pages/"},
+	}),
+	process("./differential", step{
+		name: "differential", seconds: 100, seedsJoinGate: true, needs: withEtcd, flags: []string{"-ops=5000"},
+		paths: []string{"test/differential/"},
+	}),
+	process("./registry", step{
+		name: "registry", seconds: 85, needs: withPeers,
+		paths: []string{"recipes/registry/", "test/registry/"},
 	}),
 	process("./backups", step{
-		name: "backups", seconds: 90, needs: []need{programs, etcd, zooKeeper, s3},
+		name: "backups", seconds: 65, needs: []need{programs, etcd, zooKeeper, s3},
 		paths: []string{"internal/bucket/", "internal/replica/backup/", "test/backups/"},
 	}),
 	process("./contention/...", step{
 		name: "contention", seconds: 60, needs: withClients, paths: []string{"test/contention/"},
 	}),
-	process("./recipes", step{name: "recipes", seconds: 50, needs: withPeers, paths: []string{"recipes/", "test/recipes/"}}),
-	process("./registry", step{name: "registry", seconds: 50, needs: withPeers, paths: []string{"recipes/registry/", "test/registry/"}}),
-	process("./services", step{
-		name: "services", seconds: 40, needs: withPeers, paths: []string{"internal/dns/", "internal/services/", "test/services/"},
+	process("./recipes", step{
+		name: "recipes", seconds: 30, needs: withPeers,
+		paths: []string{"recipes/", "test/recipes/"},
 	}),
-	{name: "harness", seconds: 5, waits: true, module: "test", packages: []string{"./harness", "./robustness/check"}, paths: []string{"test/harness/", "test/robustness/check/"}},
-	{name: "embed", seconds: 40, waits: true, needs: withEtcd, module: "test/embed", packages: everyPackage, paths: []string{"embed/", "test/embed/"}},
-	// The suites of other projects have short timeouts, so they run alone.
-	{name: "zksuites", seconds: 150, needs: withClients, module: "test", packages: []string{"./zksuites"}, paths: []string{"test/zksuites/"}},
-	{name: "etcd-suites", seconds: 200, needs: withEtcd, module: "test/etcdsuites", packages: everyPackage, paths: []string{"test/etcdsuites/"}},
+	process("./services", step{
+		name: "services", seconds: 20, needs: withPeers, paths: []string{"internal/dns/", "internal/services/", "test/services/"},
+	}),
 	{
-		name: "console", seconds: 170, needs: []need{programs, etcd, zooKeeper, kazoo, npm, chromium}, module: "test/console", packages: everyPackage,
+		name: "harness", seconds: 5, waits: true, module: "test", packages: []string{"./harness", "./robustness/check"},
+		paths: []string{"test/harness/", "test/robustness/check/"},
+	},
+	{
+		name: "embed", seconds: 30, waits: true, needs: withEtcd, module: "test/embed", packages: everyPackage,
+		paths: []string{"embed/", "test/embed/"},
+	},
+	// The suites of other projects have short timeouts, so they run alone.
+	{
+		name: "zksuites", seconds: 60, needs: withClients, module: "test", packages: []string{"./zksuites"},
+		paths: []string{"test/zksuites/"},
+	},
+	{
+		name: "etcd-suites", seconds: 100, needs: withEtcd, module: "test/etcdsuites", packages: everyPackage,
+		paths: []string{"test/etcdsuites/"},
+	},
+	{
+		name: "console", seconds: 210, needs: []need{programs, etcd, zooKeeper, kazoo, npm, chromium}, module: "test/console", packages: everyPackage,
 		paths: []string{"internal/console/", "test/console/"},
 	},
 }
@@ -150,7 +171,7 @@ var raceSteps = []step{
 		paths:    []string{"internal/replica/", "internal/transport/", "internal/etcd/", "internal/zk/"},
 	},
 	{
-		name: "race", seconds: 300, needs: []need{compiler}, flags: []string{"-race"},
+		name: "race", seconds: 360, needs: []need{compiler}, flags: []string{"-race"},
 		except: []string{matrices, "TestUseFiles"}, // It cannot run in a program with cgo.
 		packages: []string{
 			"./embed/...", "./internal/admin/...", "./internal/cli/...", "./internal/clock/...", "./internal/cluster/...",
@@ -158,7 +179,7 @@ var raceSteps = []step{
 			"./internal/snapshot/...", "./internal/transport/...", "./internal/vfs/...", "./internal/wal/...", "./internal/zk/...",
 		},
 	},
-	{name: "race-of-recipes", seconds: 60, needs: []need{compiler}, module: "recipes", packages: everyPackage, flags: []string{"-race"}},
+	{name: "race-of-recipes", seconds: 35, needs: []need{compiler}, module: "recipes", packages: everyPackage, flags: []string{"-race"}},
 }
 
 // matrices are the tests that try every bit and every operation, in one goroutine.
@@ -167,19 +188,19 @@ const matrices = "TestEvery.*"
 // deploySteps test what installs okapi. Their modules compile large libraries of their own.
 var deploySteps = []step{
 	{
-		name: "packages", seconds: 400, needs: []need{namespaces, debian}, module: "deploy/packages", packages: everyPackage,
+		name: "packages", seconds: 500, needs: []need{namespaces, debian}, module: "deploy/packages", packages: everyPackage,
 		paths: []string{"deploy/packages/", "deploy/licences/", "dev/release"},
 	},
 	{
-		name: "image", seconds: 170, needs: []need{namespaces, zooKeeper}, module: "deploy/image", packages: everyPackage,
+		name: "image", seconds: 200, needs: []need{namespaces, zooKeeper}, module: "deploy/image", packages: everyPackage,
 		paths: []string{"deploy/image/"},
 	},
 	{
-		name: "kubernetes-objects", seconds: 90, module: "test/kubernetes", packages: everyPackage,
+		name: "kubernetes-objects", seconds: 60, module: "test/kubernetes", packages: everyPackage,
 		paths: []string{"internal/kubernetes/", "test/kubernetes/"},
 	},
 	{
-		name: "monitoring", seconds: 250, needs: []need{programs, etcd, zooKeeper, namespaces}, module: "test/monitoring", packages: everyPackage,
+		name: "monitoring", seconds: 200, needs: []need{programs, etcd, zooKeeper, namespaces}, module: "test/monitoring", packages: everyPackage,
 		paths: []string{"deploy/monitoring/", "internal/telemetry/", "test/monitoring/"},
 	},
 	{
