@@ -46,8 +46,8 @@ no event
 	}
 }
 
-// TestCheck checks that each pattern needs a test that passed, and that a skip is expected only where the list names the
-// whole test, with a reason.
+// TestCheck checks that each pattern needs a test that passed, and that a skip is expected only where the list names
+// the whole test, with a reason.
 func TestCheck(t *testing.T) {
 	read := func(text string) (expectedSkips, error) {
 		file := filepath.Join(t.TempDir(), "skips")

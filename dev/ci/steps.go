@@ -148,14 +148,12 @@ var processSteps = []step{
 		name: "embed", seconds: 30, waits: true, needs: withEtcd, module: "test/embed", packages: everyPackage,
 		paths: []string{"embed/", "test/embed/"},
 	},
-	// The suites of other projects have short timeouts, so they run alone.
+	// The suites of other projects have short timeouts, so they run alone, and never in the gate.
 	{
 		name: "zksuites", seconds: 60, needs: withClients, module: "test", packages: []string{"./zksuites"},
-		paths: []string{"test/zksuites/"},
 	},
 	{
 		name: "etcd-suites", seconds: 100, needs: withEtcd, module: "test/etcdsuites", packages: everyPackage,
-		paths: []string{"test/etcdsuites/"},
 	},
 	{
 		name: "console", seconds: 210, needs: []need{programs, etcd, zooKeeper, kazoo, npm, chromium}, module: "test/console", packages: everyPackage,
