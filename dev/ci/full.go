@@ -30,8 +30,8 @@ type progress struct {
 	file   string
 	Commit string
 	Seed   uint64
-	// Passed has the steps that have passed, and Failed those in which a test has failed. Neither kind runs again: a test
-	// that passes at the second try is flaky.
+	// Passed has the steps that have passed, and Failed those in which a test has failed. A failed one does not run
+	// again: a test that passes at the second try is flaky.
 	Passed, Failed []string
 }
 
