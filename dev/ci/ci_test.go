@@ -104,6 +104,10 @@ func TestGate(t *testing.T) {
 	if ran, out, _ := s.ci("gate"); ran != "first=0 a=0 last=0" {
 		t.Errorf("with a new file in a, the gate ran %q:\n%s", ran, out)
 	}
+	s.write("test/chart/new.go", "")
+	if ran, out, _ := s.ci("gate"); ran != "first=0 b=0 last=0" {
+		t.Errorf("with a large module to lint, the gate ran %q:\n%s", ran, out)
+	}
 }
 
 // TestFull checks that a full run resumes with its seed, and records a commit only when all steps have passed on it.

@@ -12,7 +12,7 @@ var everyPackage = []string{"./..."}
 
 // sourceSteps need no server processes.
 var sourceSteps = []step{
-	{name: "tests", seconds: 200, always: true, packages: everyPackage},
+	{name: "tests", seconds: 300, always: true, packages: everyPackage},
 	{name: "recipes-module", seconds: 15, always: true, module: "recipes", packages: everyPackage},
 	{name: "lint-changes", seconds: 120, always: true, gateOnly: true, script: []string{"dev/lint"}},
 	{name: "lint", seconds: 560, script: []string{"dev/lint", "--all"}},
@@ -53,7 +53,11 @@ func process(pkg string, s step) step {
 // gateProcessSteps are the process tests that protect data, permissions and compatibility.
 var gateProcessSteps = []step{
 	process("./upgrade", step{
-		name: "last-upgrade", seconds: 90, always: true, gateOnly: true, needs: withEtcd, tests: []string{"TestReleases"},
+		name: "last-upgrade", seconds: 140, always: true, gateOnly: true, needs: withEtcd, tests: []string{"TestReleases"},
+	}),
+	process("./conformance", step{
+		name: "both-protocols", seconds: 125, always: true, gateOnly: true, needs: withPeers,
+		tests: []string{"TestThreeMembersBothDoors", "TestOneServerBothClients"},
 	}),
 	process("./zkdifferential", step{
 		name: "same-as-zookeeper", seconds: 90, always: true, gateOnly: true, needs: withPeers,
@@ -69,10 +73,6 @@ var gateProcessSteps = []step{
 	process("./differential", step{
 		name: "same-as-etcd", seconds: 60, always: true, gateOnly: true, needs: withEtcd,
 		tests: []string{"TestDifferential", "TestRights", "TestRightsOfCalls"},
-	}),
-	process("./conformance", step{
-		name: "both-protocols", seconds: 40, always: true, gateOnly: true, needs: withPeers,
-		tests: []string{"TestThreeMembersBothDoors", "TestOneServerBothClients"},
 	}),
 	process("./e2e", step{
 		name: "killed-under-load", seconds: 20, always: true, gateOnly: true, needs: withEtcd, tests: []string{"TestKilledUnderLoad"},
@@ -202,7 +202,7 @@ var deploySteps = []step{
 		paths: []string{"deploy/monitoring/", "internal/telemetry/", "test/monitoring/"},
 	},
 	{
-		name: "chart", seconds: 400, long: true, needs: []need{programs, etcd, namespaces, kubernetes}, module: "test/chart", packages: everyPackage,
+		name: "chart", seconds: 440, long: true, needs: []need{programs, etcd, namespaces, kubernetes}, module: "test/chart", packages: everyPackage,
 		paths: []string{"deploy/chart/", "test/chart/"},
 	},
 }
