@@ -410,7 +410,8 @@ func TestPeersComeAndGo(t *testing.T) {
 // The address of a member changes while the old one is being dialed, and the member still answers there.
 func TestAddressThatGoesDuringTheDialing(t *testing.T) {
 	la, lb := listen(t, "127.0.0.1:0"), listen(t, "127.0.0.1:0")
-	b := start(t, 2, lb, func(o *Options) { o.Peers = map[uint64][]string{1: {la.Addr().String()}} })
+	// If b reached a, then a would also dial the old address to look for a duplicate of b.
+	b := start(t, 2, lb, func(o *Options) { o.Peers = map[uint64][]string{1: {nowhere(t)}} })
 	dialing, changed, moved := make(chan struct{}), make(chan struct{}), make(chan struct{}, 100)
 	a := start(t, 1, la, func(o *Options) {
 		o.Peers = map[uint64][]string{2: {"old:1"}}
