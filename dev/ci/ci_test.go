@@ -85,6 +85,7 @@ func TestGate(t *testing.T) {
 		noting(step{name: "first", always: true}),
 		noting(step{name: "a", seconds: budgetSeconds, paths: []string{"a/"}}),
 		noting(step{name: "b", seconds: 1, paths: []string{"b/"}}),
+		noting(step{name: "large", module: "large", lintSeconds: 1}),
 		noting(step{name: "last", always: true}),
 	)
 	s.write("broken", "first")
@@ -104,7 +105,7 @@ func TestGate(t *testing.T) {
 	if ran, out, _ := s.ci("gate"); ran != "first=0 a=0 last=0" {
 		t.Errorf("with a new file in a, the gate ran %q:\n%s", ran, out)
 	}
-	s.write("test/chart/new.go", "")
+	s.write("large/new.go", "")
 	if ran, out, _ := s.ci("gate"); ran != "first=0 b=0 last=0" {
 		t.Errorf("with a large module to lint, the gate ran %q:\n%s", ran, out)
 	}

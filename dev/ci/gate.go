@@ -11,13 +11,6 @@ import (
 // budgetSeconds is how much the gate spends on steps that changed paths call for, by their recorded times.
 const budgetSeconds = 240
 
-// lintSeconds has the modules with large libraries, and about how long the linters compile those. The gate lints each
-// changed Go file, so it takes this time from the budget first.
-var lintSeconds = map[string]int{
-	"test/chart/": 150, "test/monitoring/": 80, "deploy/image/": 50, "test/kubernetes/": 40, "test/etcdsuites/": 30,
-	"deploy/packages/": 30,
-}
-
 // gate runs the steps that each commit must pass.
 func (p project) gate(ctx context.Context) error {
 	changed, unknown := p.changedPaths() // Without them, the other steps still run.
@@ -77,9 +70,9 @@ func (p project) plan(changed []string) (planned, due []step, err error) {
 // choose spends the budget on the steps that the paths call for. Earlier paths come first.
 func choose(all []step, paths []string) (chosen, due []step) {
 	left := budgetSeconds
-	for module, seconds := range lintSeconds {
-		if slices.ContainsFunc(paths, func(p string) bool { return strings.HasPrefix(p, module) && strings.HasSuffix(p, ".go") }) {
-			left -= seconds
+	for _, s := range all {
+		if slices.ContainsFunc(paths, func(p string) bool { return strings.HasPrefix(p, s.module+"/") && strings.HasSuffix(p, ".go") }) {
+			left -= s.lintSeconds
 		}
 	}
 	for _, path := range paths {

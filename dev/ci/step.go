@@ -15,6 +15,9 @@ type step struct {
 	// seconds is how long the step takes on two cores, with the packages that only it has to compile. The gate plans by
 	// it, and the step's timeout follows from it. Each run prints the actual time beside it.
 	seconds int
+	// lintSeconds is about how long the linters compile the libraries of a module that only this step has. The gate
+	// lints each changed Go file, so it takes this time from its budget first.
+	lintSeconds int
 
 	// always puts the step into each gate. Otherwise the gate runs it if a changed path begins with one of paths.
 	always bool

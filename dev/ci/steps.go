@@ -116,7 +116,8 @@ var processSteps = []step{
 		name: "operators", seconds: 190, needs: withFaults, tests: []string{"TestOperatorsHour"}, flags: []string{"-hour.minutes=3"},
 	}),
 	process("./pages", step{
-		name: "pages", seconds: 175, needs: withClients, paths: []string{"README.md", "docs/operating/", "docs/v2.md", "test/pages/"},
+		name: "pages", seconds: 175, needs: []need{programs, etcd, zooKeeper, namespaces},
+		paths: []string{"README.md", "docs/operating/", "docs/v2.md", "test/pages/"},
 	}),
 	process("./differential", step{
 		name: "differential", seconds: 100, seedsJoinGate: true, needs: withEtcd, flags: []string{"-ops=5000"},
@@ -153,7 +154,7 @@ var processSteps = []step{
 		name: "zksuites", seconds: 60, needs: withClients, module: "test", packages: []string{"./zksuites"},
 	},
 	{
-		name: "etcd-suites", seconds: 100, needs: withEtcd, module: "test/etcdsuites", packages: everyPackage,
+		name: "etcd-suites", seconds: 100, lintSeconds: 30, needs: withEtcd, module: "test/etcdsuites", packages: everyPackage,
 	},
 	{
 		name: "console", seconds: 210, needs: []need{programs, etcd, zooKeeper, kazoo, npm, chromium}, module: "test/console", packages: everyPackage,
@@ -186,23 +187,25 @@ const matrices = "TestEvery.*"
 // deploySteps test what installs okapi. Their modules compile large libraries of their own.
 var deploySteps = []step{
 	{
-		name: "packages", seconds: 500, needs: []need{namespaces, debian}, module: "deploy/packages", packages: everyPackage,
+		name: "packages", seconds: 500, lintSeconds: 30, needs: []need{namespaces, debian}, module: "deploy/packages", packages: everyPackage,
 		paths: []string{"deploy/packages/", "deploy/licences/", "dev/release"},
 	},
 	{
-		name: "image", seconds: 200, needs: []need{namespaces, zooKeeper}, module: "deploy/image", packages: everyPackage,
+		name: "image", seconds: 200, lintSeconds: 50, needs: []need{namespaces, zooKeeper}, module: "deploy/image", packages: everyPackage,
 		paths: []string{"deploy/image/"},
 	},
 	{
-		name: "kubernetes-objects", seconds: 60, module: "test/kubernetes", packages: everyPackage,
+		name: "kubernetes-objects", seconds: 60, lintSeconds: 40, module: "test/kubernetes", packages: everyPackage,
 		paths: []string{"internal/kubernetes/", "test/kubernetes/"},
 	},
 	{
-		name: "monitoring", seconds: 200, needs: []need{programs, etcd, zooKeeper, namespaces}, module: "test/monitoring", packages: everyPackage,
+		name: "monitoring", seconds: 200, lintSeconds: 80, needs: []need{programs, etcd, zooKeeper, namespaces},
+		module: "test/monitoring", packages: everyPackage,
 		paths: []string{"deploy/monitoring/", "internal/telemetry/", "test/monitoring/"},
 	},
 	{
-		name: "chart", seconds: 440, long: true, needs: []need{programs, etcd, namespaces, kubernetes}, module: "test/chart", packages: everyPackage,
+		name: "chart", seconds: 440, lintSeconds: 150, long: true, needs: []need{programs, etcd, namespaces, kubernetes},
+		module: "test/chart", packages: everyPackage,
 		paths: []string{"deploy/chart/", "test/chart/"},
 	},
 }
