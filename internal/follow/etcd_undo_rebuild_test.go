@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/effort"
 )
 
 // keyNumbers are the revisions and the version of a key.
@@ -32,7 +33,7 @@ func write(keys map[string]keyNumbers, key string, deleted bool, revision int64)
 // TestRebuild draws a history, of which an etcd has the beginning, and forgets it. What the plan writes must bring the
 // etcd to the same keys, versions and revisions, also if the rebuild stops halfway and the history goes on.
 func TestRebuild(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range effort.Seeds(300, 3000) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		here, there, revision := map[string]keyNumbers{}, map[string]keyNumbers{}, int64(1)
 		goOn := func(n int) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/effort"
 )
 
 // describeUsers returns everything that userChanges copies.
@@ -42,7 +43,7 @@ func changeUsersAtRandom(a *alone, r *rand.Rand) {
 
 // TestUserChanges makes the users of one cluster those of another one. No change may be refused.
 func TestUserChanges(t *testing.T) {
-	for seed := range uint64(500) {
+	for seed := range effort.Seeds(500, 2000) {
 		r, here, there := rand.New(rand.NewPCG(seed, 0)), newAlone(), newAlone()
 		changeUsersAtRandom(here, r)
 		changeUsersAtRandom(there, r)

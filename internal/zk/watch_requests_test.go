@@ -15,6 +15,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/watch"
+	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -485,7 +486,7 @@ type seenBy struct {
 // comes in its place. Reads show the client's earlier writes and not its later ones, and never go back. An event comes
 // before the first reply that shows its change.
 func TestOrderUnderLoad(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range effort.Seeds(20, 100) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inside(t, Options{}, func(d *testServer) {
 				nodes := []string{"/a", "/b", "/c"}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/effort"
 )
 
 // cluster is a machine to which other clients write while jobs run.
@@ -201,7 +202,7 @@ type trial struct {
 
 // try runs a test on many random trees.
 func try(t *testing.T, test func(t *testing.T, c trial)) {
-	for seed := range uint64(300) {
+	for seed := range effort.Seeds(300, 1200) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			c := trial{newCluster(t), r, r.IntN(2) == 0, map[string]string{}}
