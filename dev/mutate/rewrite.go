@@ -46,7 +46,7 @@ const switchPackage = "github.com/okapi-kv/okapi/internal/mutant"
 var notProduct = []string{
 	"internal/model/", "internal/sim/", "internal/certtest/", "internal/goldenfile/", "internal/tidy/", "internal/mutants/",
 	"internal/effort/", "internal/etcd/recipepb/", "internal/invariant/", "internal/pagetest/", "internal/proptest/",
-	"internal/waittest/", "internal/testcache/",
+	"internal/waittest/", "internal/testcache/", "internal/memnet/",
 }
 
 // rewriteTree puts the defects into the source below tree.
