@@ -158,8 +158,10 @@ func TestUnknownBase(t *testing.T) {
 }
 
 // TestUnavailable checks that a step which the machine cannot run is named by the gate, and fails a full run.
+// Nothing is built for it.
 func TestUnavailable(t *testing.T) {
-	s := newSample(t, noting(step{name: "a", always: true, needs: []need{{name: "luck", possible: "false"}}}))
+	needs := []need{{name: "a program", build: "echo built >>ran"}, {name: "luck", possible: "false"}}
+	s := newSample(t, noting(step{name: "a", always: true, needs: needs}))
 	if ran, out, err := s.ci("gate"); ran != "" || err != nil || !strings.Contains(out, "SKIPPED") {
 		t.Errorf("the gate ran %q:\n%s", ran, out)
 	}
@@ -190,11 +192,31 @@ func TestFailedSeedJoinsGate(t *testing.T) {
 			t.Fatalf("the seeds are %q:\n%s", s.read(seedsFile), out)
 		}
 	}
-	if _, out, err := s.ci("full seeded"); err == nil || strings.Contains(out, "==> seeded:") {
+	if _, out, err := s.ci("full seeded"); err == nil || strings.Contains(out, "==> seeded (") {
 		t.Errorf("the full run has tried a failed test again:\n%s", out)
 	}
 	if _, out, err := s.ci("gate"); err == nil || !strings.Contains(out, "TestLuck/case has failed, and began with:\nbad luck") {
 		t.Errorf("the gate has not repeated the seed:\n%s", out)
+	}
+}
+
+// TestSkippedTest checks that an unexpected skip fails the gate for root. Other users cannot run all tests: their gate
+// names the test, and their full run does not pass.
+func TestSkippedTest(t *testing.T) {
+	s := newSample(t, step{name: "a", always: true, packages: everyPackage})
+	s.write("go.mod", "module example.com/m\n")
+	s.write("m_test.go", `package m; import "testing"; func TestA(*testing.T) {}; func TestB(t *testing.T) { t.Skip() }`)
+	s.commit()
+	want := partial
+	if os.Geteuid() == 0 {
+		want = failed
+	}
+	_, out, err := s.ci("gate")
+	if (err != nil) != (want == failed) || !strings.Contains(out, "<== "+string(want)) || !strings.Contains(out, "m TestB") {
+		t.Errorf("the step has not ended as %q:\n%s", want, out)
+	}
+	if _, out, err := s.ci("full"); err == nil {
+		t.Errorf("the full run has passed:\n%s", out)
 	}
 }
 

@@ -63,7 +63,7 @@ func (p project) full(ctx context.Context, options fullOptions) error {
 		return err
 	}
 	all.print(p.out)
-	if err := errors.Join(all.errorOf(failed), all.errorOf(skipped), done.failures()); err != nil {
+	if err := errors.Join(all.errorOf(failed), all.errorOf(skipped), all.errorOf(partial), done.failures()); err != nil {
 		return err
 	}
 	if left := done.missing(whole); len(left) > 0 {
@@ -110,7 +110,7 @@ func (p project) cleanCommit() (string, error) {
 	}
 	changed = slices.DeleteFunc(changed, func(name string) bool { return name == baseFile || name == seedsFile })
 	if len(changed) > 0 {
-		return "", fmt.Errorf("a full run tests a commit, and %s has changed: commit first, or use \"ci run STEP\"", changed[0])
+		return "", fmt.Errorf("a full run tests a commit, and %s is not committed: commit it, or use \"go run ./dev/ci run STEP\"", changed[0])
 	}
 	head, err := p.git("rev-parse", "HEAD")
 	if err != nil {

@@ -30,7 +30,7 @@ func (p project) gate(ctx context.Context) error {
 	return errors.Join(unknown, all.errorOf(failed))
 }
 
-// list prints each step with its recorded time, and whether the gate would run it.
+// list prints each step with its recorded time, whether it needs root, and whether the gate would run it.
 func (p project) list() error {
 	changed, err := p.changedPaths()
 	if err != nil {
@@ -40,17 +40,22 @@ func (p project) list() error {
 	if err != nil {
 		return err
 	}
+	const row = "%-20s %7v  %-4s  %s\n"
+	fmt.Fprintf(p.out, row, "STEP", "SECONDS", "ROOT", "IN THE GATE")
 	for _, s := range p.steps {
-		where := ""
+		root, inGate := "no", "no"
+		if slices.ContainsFunc(s.needs, func(n need) bool { return n.name == namespaces.name }) {
+			root = "yes"
+		}
 		switch {
 		case s.always:
-			where = "gate"
+			inGate = "always"
 		case hasStep(planned, s.name):
-			where = "gate, for changed paths"
+			inGate = "for changed paths"
 		case hasStep(due, s.name):
-			where = "due for changed paths, but over the gate's budget"
+			inGate = "due for changed paths, but over the budget"
 		}
-		fmt.Fprintln(p.out, strings.TrimSpace(fmt.Sprintf("%-22s %4d s  %s", s.name, s.seconds, where)))
+		fmt.Fprintf(p.out, row, s.name, s.seconds, root, inGate)
 	}
 	return nil
 }

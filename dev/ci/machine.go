@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"os/exec"
@@ -23,7 +24,7 @@ type need struct {
 	name string
 	// packages has Debian packages, each with a command that succeeds if it is not necessary to install it.
 	packages map[string]string
-	// possible is a command that fails if the machine cannot have this need at all.
+	// possible is a command that fails if the machine cannot have this need at all. It runs before the installation.
 	possible string
 	// download gets files from a registry. It runs beside the first steps.
 	download string
@@ -36,6 +37,7 @@ type need struct {
 // machine meets the needs of steps.
 type machine struct {
 	root, programs string
+	out            io.Writer
 	// installed is closed when install has ended. Until then, install owns the fields below.
 	installed chan struct{}
 	// unmet has the error of each need that cannot be met, by its name.
@@ -44,7 +46,7 @@ type machine struct {
 	times []timed
 }
 
-func newMachine(root string) (*machine, error) {
+func newMachine(root string, out io.Writer) (*machine, error) {
 	programs, err := os.MkdirTemp("", "okapi-ci-")
 	if err != nil {
 		return nil, fmt.Errorf("make a directory for programs: %w", err)
@@ -52,7 +54,8 @@ func newMachine(root string) (*machine, error) {
 	// Some tests run the programs as another user.
 	err = os.Chmod(programs, 0o755)
 	return &machine{
-		root: root, programs: programs, installed: make(chan struct{}), unmet: make(map[string]error), built: make(map[string]bool),
+		root: root, programs: programs, out: out, installed: make(chan struct{}),
+		unmet: make(map[string]error), built: make(map[string]bool),
 	}, err
 }
 
@@ -63,24 +66,34 @@ func (m *machine) install(ctx context.Context, all []step) {
 	defer close(m.installed)
 	var needs []need
 	var packages []string
-	for _, s := range all {
-		for _, n := range s.needs {
-			if !slices.ContainsFunc(needs, func(known need) bool { return known.name == n.name }) {
-				needs, packages = append(needs, n), append(packages, m.missing(ctx, n)...)
-			}
+	for _, n := range needsOf(all) {
+		if err := m.shell(ctx, n.possible); err != nil {
+			m.unmet[n.name] = fmt.Errorf("it needs %s: %w: %w", n.name, errUnavailable, err)
+			continue
 		}
+		needs, packages = append(needs, n), append(packages, m.missing(ctx, n)...)
 	}
 	slices.Sort(packages)
 	cause := m.installPackages(ctx, slices.Compact(packages))
 	for _, n := range needs {
 		if missing := m.missing(ctx, n); len(missing) > 0 {
 			m.unmet[n.name] = fmt.Errorf("it needs %s: %w", strings.Join(missing, " "), cause)
-		} else if err := m.shell(ctx, n.possible); err != nil {
-			m.unmet[n.name] = fmt.Errorf("it needs %s: %w: %w", n.name, errUnavailable, err)
 		} else if n.download != "" {
 			m.unmet[n.name] = m.prepare(ctx, "download "+n.name, n.download, downloadTries)
 		}
 	}
+}
+
+// needsOf returns each need of the steps once.
+func needsOf(all []step) (needs []need) {
+	for _, s := range all {
+		for _, n := range s.needs {
+			if !slices.ContainsFunc(needs, func(known need) bool { return known.name == n.name }) {
+				needs = append(needs, n)
+			}
+		}
+	}
+	return needs
 }
 
 // missing returns the packages of a need that are not there.
@@ -107,13 +120,19 @@ func (m *machine) installPackages(ctx context.Context, packages []string) (cause
 
 // provide waits until the needs are met, and returns their variables. Only one goroutine may call it.
 func (m *machine) provide(ctx context.Context, needs []need) (variables []string, err error) {
-	for _, n := range needs {
+	for _, n := range needs { // Nothing is built for a step that cannot run.
 		<-m.installed
-		if m.unmet[n.name] == nil && n.build != "" && !m.built[n.name] {
-			m.unmet[n.name], m.built[n.name] = m.prepare(ctx, "build "+n.name, n.build, 1), true
-		}
 		if err := m.unmet[n.name]; err != nil {
 			return nil, err
+		}
+	}
+	for _, n := range needs {
+		if n.build != "" && !m.built[n.name] {
+			if err := m.prepare(ctx, "build "+n.name, n.build, 1); err != nil {
+				m.unmet[n.name] = err
+				return nil, err
+			}
+			m.built[n.name] = true
 		}
 		for _, v := range n.variables {
 			variables = append(variables, strings.ReplaceAll(v, "$PROGRAMS", m.programs))
@@ -127,12 +146,14 @@ func (m *machine) prepare(ctx context.Context, what, command string, tries int) 
 	const timeout = 30 * time.Minute
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	fmt.Fprintln(m.out, "==>", what)
 	start := time.Now()
 	defer func() { m.times = append(m.times, timed{what, time.Since(start).Seconds()}) }()
 	for range tries {
 		if err = m.shell(ctx, command); err == nil {
 			return nil
 		}
+		fmt.Fprintf(m.out, "%s has failed: %v\n", what, err)
 	}
 	return fmt.Errorf("%s: %w", what, err)
 }
@@ -140,9 +161,9 @@ func (m *machine) prepare(ctx context.Context, what, command string, tries int) 
 // shell runs a command. Its error has the end of what the command has printed.
 func (m *machine) shell(ctx context.Context, command string) error {
 	const tailBytes = 2000
-	out, err := output(ctx, m.root, []string{"PROGRAMS=" + m.programs}, "bash", "-euc", command)
-	if err != nil {
-		return fmt.Errorf("%w: %s", err, strings.TrimSpace(string(out[max(0, len(out)-tailBytes):])))
+	var out strings.Builder
+	if err := runCommand(ctx, m.root, []string{"PROGRAMS=" + m.programs}, &out, "bash", "-euc", command); err != nil {
+		return fmt.Errorf("%w: %s", err, strings.TrimSpace(out.String()[max(0, out.Len()-tailBytes):]))
 	}
 	return nil
 }

@@ -1,10 +1,5 @@
 // Command ci runs the gate and the full run. steps.go has the steps of both, and ADR 0034 the reasons.
 //
-//	ci gate                             what each commit must pass; .ci/run calls it
-//	ci full [-seed N] [-restart] [STEP...]  every test with new seeds; it resumes where the last call ended
-//	ci run [-seed N] STEP...            some steps, also with uncommitted changes; it records nothing
-//	ci list                             the steps, and which of them the gate would run
-//
 // Run it in the root of the repository.
 package main
 
@@ -16,11 +11,20 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 )
 
-const usage = "usage: ci gate | full [-seed N] [-restart] [STEP...] | run [-seed N] STEP... | list"
+const usage = `usage: go run ./dev/ci COMMAND
+
+  gate                                 what each commit must pass; .ci/run calls it
+  full [-seed N] [-restart] [STEP...]  every test with new seeds; it resumes where the last call ended
+  run [-seed N] STEP...                some steps, also with uncommitted changes; it records nothing
+  list                                 the steps, and which of them the gate would run
+
+  -seed N   the value of OKAPI_DRAW; without it, a full run picks a new one
+  -restart  forget the steps that have passed on this commit`
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
@@ -41,14 +45,15 @@ type project struct {
 
 // command runs the command line.
 func (p project) command(ctx context.Context, args []string) error {
-	if len(args) == 0 {
-		return errors.New(usage)
+	if len(args) == 0 || slices.ContainsFunc(args, isHelp) {
+		fmt.Fprintln(p.out, usage)
+		return nil
 	}
 	flags := flag.NewFlagSet(args[0], flag.ContinueOnError)
-	seed := flags.Uint64("seed", 0, "the value of OKAPI_DRAW; for a full run, 0 picks a new one")
-	restart := flags.Bool("restart", false, "forget the steps that have passed on this commit")
+	flags.SetOutput(io.Discard)
+	seed, restart := flags.Uint64("seed", 0, ""), flags.Bool("restart", false, "")
 	if err := flags.Parse(args[1:]); err != nil {
-		return err
+		return fmt.Errorf("%w\n%s", err, usage)
 	}
 	if *seed > seedMax {
 		return fmt.Errorf("the seed is above %d", seedMax)
@@ -64,11 +69,13 @@ func (p project) command(ctx context.Context, args []string) error {
 		return p.list()
 	case args[0] == "full":
 		return p.full(ctx, fullOptions{seed: *seed, restart: *restart, only: named})
-	case args[0] == "run" && len(named) > 0:
+	case args[0] == "run" && len(named) > 0 && !*restart:
 		return p.runNamed(ctx, withSeed(named, *seed))
 	}
 	return errors.New(usage)
 }
+
+func isHelp(arg string) bool { return slices.Contains([]string{"help", "-h", "-help", "--help"}, arg) }
 
 // find returns the steps with these names.
 func (p project) find(names []string) (found []step, err error) {
@@ -78,6 +85,9 @@ func (p project) find(names []string) (found []step, err error) {
 	}
 	for _, name := range names {
 		s, ok := byName[name]
+		if strings.HasPrefix(name, "-") {
+			return nil, fmt.Errorf("put %s before the steps", name)
+		}
 		if !ok {
 			return nil, fmt.Errorf("there is no step %q. The steps are: %s", name, strings.Join(namesOf(p.steps), " "))
 		}

@@ -26,11 +26,11 @@ var (
 	}
 	// namespaces let a test have its own network, mounts and processes, and make them fail.
 	namespaces = need{
-		name: "namespaces",
+		name: "root, for namespaces",
 		packages: map[string]string{
 			"iproute2": "command -v ip", "nftables": "command -v nft", "strace": "command -v strace", "e2fsprogs": "command -v mkfs.ext4",
 		},
-		possible:  "unshare --net --mount --pid --fork ip link",
+		possible:  "unshare --net --mount --pid --fork true",
 		variables: []string{"OKAPI_REQUIRE_NETNS=1"},
 	}
 	clients = need{

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"regexp"
@@ -15,9 +16,7 @@ import (
 
 // report is what the output of a step says.
 type report struct {
-	// text is the output as "go test" prints it without -v: failed tests in full, and a line for each package.
-	text string
-	// causes has the first lines of each failed test. The logs of servers follow them in text.
+	// causes has the first lines of each failed test. In the whole output, the logs of servers follow them.
 	causes string
 	// passed has the names of top-level tests, and failed their packages and names: "./internal/wal TestOpen".
 	passed, failed []string
@@ -36,40 +35,63 @@ type event struct {
 // causeLines is how many lines of a failed test are repeated in the summary.
 const causeLines = 25
 
-// readReport reads the output of a step in the Go module with this path. Other lines than events stay as they are,
-// except for the list of downloads.
-func readReport(out []byte, module string) report {
-	r := reader{report: report{seconds: make(map[string]float64)}, module: module, running: make(map[[2]string][]string)}
-	for line := range bytes.Lines(out) {
-		var e event
-		if json.Unmarshal(line, &e) != nil || e.Action == "" {
-			if !bytes.HasPrefix(line, []byte("go: downloading ")) {
-				r.printed.Write(line)
-			}
-			continue
-		}
-		r.add(e)
-	}
-	r.failRunning(func(string) bool { return true })
-	r.text = r.printed.String()
-	return r.report
-}
-
-// reader makes a report from events.
+// reader makes a report from the output of a step. While the step runs, it prints what "go test" prints without -v:
+// failed tests in full, and a line for each package. Other lines than events stay as they are, except for the list of
+// downloads.
 type reader struct {
 	report
-	module  string
-	printed strings.Builder
+	// module is the path of the step's Go module.
+	module string
+	out    io.Writer
+	// rest is the beginning of the next line.
+	rest []byte
 	// running has the output so far, by package and test.
 	running map[[2]string][]string
 }
+
+func newReader(module string, out io.Writer) *reader {
+	return &reader{
+		report: report{seconds: make(map[string]float64)}, module: module, out: out, running: make(map[[2]string][]string),
+	}
+}
+
+// Write implements io.Writer.
+func (r *reader) Write(output []byte) (int, error) {
+	r.rest = append(r.rest, output...)
+	whole := bytes.LastIndexByte(r.rest, '\n') + 1
+	for line := range bytes.Lines(r.rest[:whole]) {
+		r.read(line)
+	}
+	r.rest = r.rest[whole:]
+	return len(output), nil
+}
+
+// end returns the report, after the last output.
+func (r *reader) end() report {
+	r.read(r.rest)
+	r.failRunning(func(string) bool { return true })
+	return r.report
+}
+
+func (r *reader) read(line []byte) {
+	var e event
+	switch {
+	case json.Unmarshal(line, &e) == nil && e.Action != "":
+		r.add(e)
+	case !bytes.HasPrefix(line, []byte("go: downloading ")):
+		r.print(string(line))
+	}
+}
+
+// print prints lines in one piece, because other steps may print at the same time.
+func (r *reader) print(lines ...string) { fmt.Fprint(r.out, strings.Join(lines, "")) }
 
 func (r *reader) add(e event) {
 	name := [2]string{e.Package, e.Test}
 	lines := r.running[name]
 	switch {
 	case e.Action == "build-output":
-		r.printed.WriteString(e.Output)
+		r.print(e.Output)
 	case e.Action == "run":
 		r.running[name] = nil
 	case e.Action == "output" && !strings.HasPrefix(e.Output, "=== "):
@@ -81,7 +103,7 @@ func (r *reader) add(e event) {
 		r.fail(name)
 	case e.Action == "pass" && e.Test == "":
 		r.seconds[e.Package] = e.Elapsed
-		r.printed.WriteString(strings.Join(lines[max(0, len(lines)-1):], "")) // The last line has the time.
+		r.print(lines[max(0, len(lines)-1):]...) // The last line has the time.
 	case e.Action == "pass" && !strings.Contains(e.Test, "/"):
 		r.passed = append(r.passed, e.Test)
 	case e.Action == "skip" && e.Test != "":
@@ -106,7 +128,7 @@ func (r *reader) failRunning(of func(pkg string) bool) {
 func (r *reader) fail(name [2]string) {
 	pkg, test, lines := name[0], name[1], r.running[name]
 	delete(r.running, name)
-	r.printed.WriteString(strings.Join(lines, ""))
+	r.print(lines...)
 	if test == "" || len(lines) == 0 {
 		return
 	}
@@ -116,6 +138,9 @@ func (r *reader) fail(name [2]string) {
 		r.failed = append(r.failed, failed)
 	}
 }
+
+// errSkippedWithoutRoot means that a step has run only in part.
+var errSkippedWithoutRoot = errors.New("no test has failed, but without root these were skipped")
 
 // check finds what "go test" accepts and CI does not: a pattern for which no test has passed, and an unexpected skip.
 func (r report) check(patterns []string, expected expectedSkips) error {
@@ -132,7 +157,7 @@ func (r report) check(patterns []string, expected expectedSkips) error {
 	case skips == "":
 		return nil
 	case os.Geteuid() != 0:
-		return fmt.Errorf("some tests need root or something else that is %w. The others have passed:\n%s", errUnavailable, skips)
+		return fmt.Errorf("%w:\n%s", errSkippedWithoutRoot, skips)
 	}
 	return fmt.Errorf("these tests were skipped. Let them run, or add them to %s with the reason:\n%s", skipsFile, skips)
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -34,14 +35,21 @@ no event
 {"Action":"skip","Package":"x/c","Elapsed":0}
 `
 	want := report{
-		text:    "no event\nok  \tx/a\t0.1s\nwrong\npanic: test timed out\nFAIL\tx/b\t9s\n",
 		causes:  "\nTestBad has failed, and began with:\nwrong\n\nTestHangs has failed, and began with:\npanic: test timed out\n",
 		passed:  []string{"TestGood"},
 		failed:  []string{"./b TestBad", "./b TestHangs"},
 		skipped: []string{"x/a TestAbsent/one"},
 		seconds: map[string]float64{"x/a": 0.1, "x/b": 9},
 	}
-	if diff := cmp.Diff(want, readReport([]byte(events), "x"), cmp.AllowUnexported(report{})); diff != "" {
+	var printed strings.Builder
+	r := newReader("x", &printed)
+	for piece := range slices.Chunk([]byte(events), 50) {
+		r.Write(piece)
+	}
+	if got := printed.String(); got != "no event\nok  \tx/a\t0.1s\nwrong\npanic: test timed out\nFAIL\tx/b\t9s\n" {
+		t.Errorf("before the end of the step, it has printed %q", got)
+	}
+	if diff := cmp.Diff(want, r.end(), cmp.AllowUnexported(report{})); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -1,10 +1,10 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -39,7 +39,8 @@ func (p project) runSteps(ctx context.Context, all []step, record func(result) e
 	if err != nil {
 		return summary{}, err
 	}
-	m, err := newMachine(p.root)
+	p.out = &lockedWriter{to: p.out}
+	m, err := newMachine(p.root, p.out)
 	if err != nil {
 		return summary{}, err
 	}
@@ -87,18 +88,16 @@ func (r *runner) execute(ctx context.Context, s step, variables []string, unmet 
 	if unmet != nil {
 		return result{step: s, outcome: outcomeOf(unmet), err: unmet}
 	}
-	r.mu.Lock()
-	fmt.Fprintf(r.out, "==> %s: %s\n", s.name, strings.Join(s.commandLine(), " "))
-	r.mu.Unlock()
-
+	fmt.Fprintf(r.out, "==> %s (about %d s): %s\n", s.name, s.seconds, strings.Join(s.commandLine(), " "))
 	ctx, cancel := context.WithTimeout(ctx, s.timeout())
 	defer cancel()
 	start, dir := time.Now(), filepath.Join(r.root, s.module)
-	out, err := output(ctx, dir, slices.Concat(variables, s.variables()), s.commandLine()...)
+	output := newReader(modulePath(dir), r.out)
+	err := runCommand(ctx, dir, slices.Concat(variables, s.variables()), output, s.commandLine()...)
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		err = fmt.Errorf("stopped after its timeout of %v", s.timeout())
 	}
-	res := result{step: s, outcome: passed, took: time.Since(start), report: readReport(out, modulePath(dir)), err: err}
+	res := result{step: s, outcome: passed, took: time.Since(start), report: output.end(), err: err}
 	if res.err == nil && s.script == nil {
 		res.err = res.report.check(s.tests, r.skips)
 	}
@@ -110,31 +109,45 @@ func (r *runner) execute(ctx context.Context, s step, variables []string, unmet 
 
 // outcomeOf returns the outcome of a step with an error.
 func outcomeOf(err error) outcome {
-	if errors.Is(err, errUnavailable) {
+	switch {
+	case errors.Is(err, errUnavailable):
 		return skipped
+	case errors.Is(err, errSkippedWithoutRoot):
+		return partial
 	}
 	return failed
 }
 
-// finish prints and records a result. Of a step that was interrupted, it only prints the output.
+// finish prints and records a result. A step that was interrupted has none.
 func (r *runner) finish(ctx context.Context, res result) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if ctx.Err() != nil {
-		fmt.Fprint(r.out, res.report.text)
 		return
 	}
-	fmt.Fprintf(r.out, "%s<== %s\n", res.report.text, res)
+	fmt.Fprintf(r.out, "<== %s\n", res)
 	r.summary.results = append(r.summary.results, res)
 	r.err = errors.Join(r.err, r.record(res))
 }
 
-// output runs a command with additional variables, and returns all that it prints. When ctx ends, the command is
+// lockedWriter lets several goroutines print.
+type lockedWriter struct {
+	mu sync.Mutex
+	to io.Writer
+}
+
+// Write implements io.Writer.
+func (w *lockedWriter) Write(text []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.to.Write(text)
+}
+
+// runCommand runs a command with additional variables. out gets all that it prints. When ctx ends, the command is
 // interrupted, and has some seconds to clean up. What is left of its process group is killed in any case.
-func output(ctx context.Context, dir string, variables []string, line ...string) ([]byte, error) {
-	var out bytes.Buffer
+func runCommand(ctx context.Context, dir string, variables []string, out io.Writer, line ...string) error {
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, append(inherited(), variables...), &out, &out
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, append(inherited(), variables...), out, out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
 	cmd.WaitDelay = 10 * time.Second
@@ -142,7 +155,7 @@ func output(ctx context.Context, dir string, variables []string, line ...string)
 	if cmd.Process != nil {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // Usually nothing is left.
 	}
-	return out.Bytes(), err
+	return err
 }
 
 // locations are the variables that say where a program of another project is.

@@ -17,6 +17,8 @@ const (
 	failed outcome = "FAILED"
 	// skipped means that this machine lacks something that CI cannot install.
 	skipped outcome = "SKIPPED"
+	// partial means that the step has passed, except for tests that need root.
+	partial outcome = "partial"
 )
 
 // result is the result of one step.
