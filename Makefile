@@ -56,8 +56,8 @@ mutants: ## break the product on purpose, in test/mutants and in the simulator, 
 fuzz: ## run every fuzz test for FUZZTIME each
 	dev/fuzz $(FUZZTIME)
 
-conformance: ## run okapi with etcdctl and zkCli.sh (skipped where they are missing)
-	cd test && $(GO) test -count=1 -v ./...
+conformance: ## run all process tests of the module test; those that lack a program are skipped
+	cd test && $(GO) test -count=1 -timeout 60m ./...
 
 bench: ## run the benchmarks beside the code
 	$(GO) test -run '^$$' -bench . -benchmem ./internal/...

@@ -295,3 +295,6 @@ mutants:
 	$(MAKE) mutants
 hour-of-faults:
 	$(MAKE) -f dev/checks.mk robustness MINUTES=60
+
+.DEFAULT:
+	@echo 'There is no check "$@". dev/show lists them.' >&2; exit 2
