@@ -277,12 +277,15 @@ public class CuratorScenarios {
         check(!barrier.waitOnBarrier(50, TimeUnit.MILLISECONDS), "it holds");
         new DistributedBarrier(client(), "/curator-barrier").removeBarrier();
         check(barrier.waitOnBarrier(PATIENCE, TimeUnit.SECONDS), "it is gone");
-        AtomicInteger entered = new AtomicInteger();
+        AtomicInteger arrived = new AtomicInteger();
+        CountDownLatch entered = new CountDownLatch(3);
         contend(3, "/curator-double", (c, path, body) -> {
             DistributedDoubleBarrier b = new DistributedDoubleBarrier(c, path, 3);
-            check(b.enter(PATIENCE, TimeUnit.SECONDS), "entered");
-            entered.incrementAndGet();
-            check(b.leave(PATIENCE, TimeUnit.SECONDS) && entered.get() == 3, "left together");
+            arrived.incrementAndGet();
+            check(b.enter(PATIENCE, TimeUnit.SECONDS) && arrived.get() == 3, "entered together");
+            // Curator has one watcher for both calls. So leave can return early while another client still enters.
+            entered.countDown();
+            check(entered.await(PATIENCE, TimeUnit.SECONDS) && b.leave(PATIENCE, TimeUnit.SECONDS), "left");
         });
     }
 

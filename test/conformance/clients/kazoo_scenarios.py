@@ -219,11 +219,13 @@ class Scenarios:
 
     def double_barrier(self):
         entered, left = [], []
+        inside = threading.Barrier(3)
 
         def work(n):
             barrier = DoubleBarrier(self.client(), "/kazoo/double", 3, str(n))
             barrier.enter()
             entered.append(n)
+            inside.wait(PATIENCE)  # leave removes the signal to enter, which another client may still wait for.
             barrier.leave()
             left.append(n)
 
