@@ -81,7 +81,7 @@ func (m *Model) announceTakeover(c *command.Follow) state.Code {
 // ownTree makes the tree that of the cluster. The time of each session begins again.
 func (m *Model) ownTree() {
 	m.current.atEnd = append(m.current.atEnd, func() {
-		m.phase, m.takesOver, m.zxid = command.NotFollowing, false, (m.zxid>>32+epochsAhead)<<32
+		m.phase, m.takesOver, m.firstCopy, m.zxid = command.NotFollowing, false, false, (m.zxid>>32+epochsAhead)<<32
 	})
 	for _, id := range slices.Sorted(maps.Keys(m.leases)) {
 		if l := m.leases[id]; l.session {

@@ -36,7 +36,7 @@ func (m *Model) Restore(from Backup, bump int64, founders []state.Member) {
 	if m.authData.enabled { // a copy of a cluster has its own token key
 		m.authData.tokenKey = sha256.Sum256(m.authData.tokenKey[:])
 	}
-	m.phase, m.takesOver, m.servers, m.etcd = command.NotFollowing, false, 0, followedEtcd{}
+	m.phase, m.takesOver, m.firstCopy, m.servers, m.etcd = command.NotFollowing, false, false, 0, followedEtcd{}
 	level := m.membership.level
 	m.membership = newMembership(founders)
 	m.membership.level = level

@@ -2,6 +2,7 @@ package model
 
 import (
 	"fmt"
+	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -44,4 +45,28 @@ func (p *player) restore(r *restored) error {
 	}
 	p.seq, p.pinned = 0, nil
 	return nil
+}
+
+// TestFirstCopyEndsEarly interrupts the first copy of a ZooKeeper, and follows one again by giving the tree back. The
+// next copy is not a first one, so it keeps the history of the tree.
+func TestFirstCopyEndsEarly(t *testing.T) {
+	settings := mix{settings: command.Settings{TreePrefix: "/zk", TreeHistory: 60_000}}
+	internal := func(c command.Command) entry {
+		return entry{term: 1, timeMS: 1_000_000, reads: 1, commands: []scripted{{proposal: command.Proposal{Command: c}}}}
+	}
+	follow := func(phase command.FollowPhase) entry {
+		return internal(&command.Follow{Phase: phase, Servers: []string{"zk1:2888"}, Term: 1})
+	}
+	restore := internal(&command.Bootstrap{Settings: settings.settings})
+	restore.restored = &restored{from: DataDirectory}
+	for name, interruption := range map[string]entry{"restore": restore, "takeover": follow(command.NotFollowing)} {
+		script := []entry{
+			firstEntry(settings), internal(&command.SetLevel{Level: command.LevelFollowing}),
+			follow(command.Copying), interruption,
+			follow(command.GivenBack), follow(command.Following), follow(command.Copying), follow(command.Following),
+		}
+		if d := playAll(script); d != nil {
+			t.Errorf("after a %s, entry %d: %s", name, d.entry+1, d.text)
+		}
+	}
 }
