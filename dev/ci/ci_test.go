@@ -207,16 +207,18 @@ func TestSkippedTest(t *testing.T) {
 	s.write("go.mod", "module example.com/m\n")
 	s.write("m_test.go", `package m; import "testing"; func TestA(*testing.T) {}; func TestB(t *testing.T) { t.Skip() }`)
 	s.commit()
-	want := partial
-	if os.Geteuid() == 0 {
-		want = failed
+	for _, want := range []outcome{partial, failed} {
+		s.superuser = want == failed
+		_, out, err := s.ci("gate")
+		if (err != nil) != s.superuser || !strings.Contains(out, "<== "+string(want)) || !strings.Contains(out, "m TestB") {
+			t.Errorf("the step has not ended as %q:\n%s", want, out)
+		}
 	}
-	_, out, err := s.ci("gate")
-	if (err != nil) != (want == failed) || !strings.Contains(out, "<== "+string(want)) || !strings.Contains(out, "m TestB") {
-		t.Errorf("the step has not ended as %q:\n%s", want, out)
-	}
-	if _, out, err := s.ci("full"); err == nil {
-		t.Errorf("the full run has passed:\n%s", out)
+	s.superuser = false
+	for _, line := range []string{"run a", "full"} {
+		if _, out, err := s.ci(line); err == nil || !strings.HasSuffix(out, "partial: a") {
+			t.Errorf("%q has not failed for the skipped test:\n%s", line, out)
+		}
 	}
 }
 

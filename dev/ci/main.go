@@ -28,7 +28,7 @@ const usage = `usage: go run ./dev/ci COMMAND
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	err := project{root: ".", steps: allSteps(), out: os.Stdout}.command(ctx, os.Args[1:])
+	err := project{root: ".", steps: allSteps(), out: os.Stdout, superuser: os.Geteuid() == 0}.command(ctx, os.Args[1:])
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "ci:", err)
@@ -41,11 +41,16 @@ type project struct {
 	root  string
 	steps []step
 	out   io.Writer
+	// superuser says that the steps run as root, so no test has a reason to skip for permissions.
+	superuser bool
 }
 
 // command runs the command line.
 func (p project) command(ctx context.Context, args []string) error {
-	if len(args) == 0 || slices.ContainsFunc(args, isHelp) {
+	if len(args) == 0 {
+		return errors.New(usage)
+	}
+	if slices.ContainsFunc(args, isHelp) {
 		fmt.Fprintln(p.out, usage)
 		return nil
 	}
@@ -96,12 +101,12 @@ func (p project) find(names []string) (found []step, err error) {
 	return found, nil
 }
 
-// runNamed runs steps that were named on the command line. A step that this machine cannot run is an error.
+// runNamed runs steps that were named on the command line. It fails unless each of them has run whole.
 func (p project) runNamed(ctx context.Context, named []step) error {
 	all, err := p.runSteps(ctx, named, func(result) error { return nil })
 	if err != nil {
 		return err
 	}
 	all.print(p.out)
-	return errors.Join(all.errorOf(failed), all.errorOf(skipped))
+	return errors.Join(all.errorOf(failed), all.errorOf(skipped), all.errorOf(partial))
 }

@@ -143,7 +143,7 @@ func (r *reader) fail(name [2]string) {
 var errSkippedWithoutRoot = errors.New("no test has failed, but without root these were skipped")
 
 // check finds what "go test" accepts and CI does not: a pattern for which no test has passed, and an unexpected skip.
-func (r report) check(patterns []string, expected expectedSkips) error {
+func (r report) check(patterns []string, expected expectedSkips, superuser bool) error {
 	if len(patterns) == 0 {
 		patterns = []string{".*"}
 	}
@@ -156,7 +156,7 @@ func (r report) check(patterns []string, expected expectedSkips) error {
 	switch {
 	case skips == "":
 		return nil
-	case os.Geteuid() != 0:
+	case !superuser:
 		return fmt.Errorf("%w:\n%s", errSkippedWithoutRoot, skips)
 	}
 	return fmt.Errorf("these tests were skipped. Let them run, or add them to %s with the reason:\n%s", skipsFile, skips)

@@ -83,7 +83,7 @@ func TestCheck(t *testing.T) {
 		{"TestA TestB.*", "TestA1 TestB1", "", false},
 	} {
 		r := report{passed: strings.Fields(c.passed), skipped: strings.FieldsFunc(c.skipped, func(rune) bool { return false })}
-		if err := r.check(strings.Fields(c.patterns), expected); (err == nil) != c.ok {
+		if err := r.check(strings.Fields(c.patterns), expected, true); (err == nil) != c.ok {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
