@@ -77,6 +77,8 @@ type joiner struct {
 	// logged is the last line about what this member waits for, and loggedAt its time.
 	logged   string
 	loggedAt time.Time
+	// stopChecks ends the answers to health checks. It is nil until this member has to wait.
+	stopChecks func()
 }
 
 // joinAnswer is the answer from one address of another member, or the error.
@@ -94,7 +96,7 @@ func (j *joiner) findIdentity(ctx context.Context, m *member) (clusterID, member
 	if m.cfg.StatefulSet != "" {
 		interval = podsRefreshInterval
 	}
-	defer func() { j.missing.remove(m.directory.Path) }()
+	defer j.close()
 	for {
 		j.leavingPods = m.leavingPods
 		if err := j.prepare(ctx, m.cfg); err != nil {
@@ -194,13 +196,25 @@ func (j *joiner) askUntilDecided(ctx context.Context) (clusterID, memberID uint6
 
 // reportWait logs what this member waits for, and writes the file that okapi bootstrap needs.
 func (j *joiner) reportWait(next *joinDecision) error {
-	err := j.missing.update(j.network, &j.cfg, j.founder.directory.Path, next.missing) // First: the log names a command that needs the file.
-	j.logWait(next)
+	err := j.missing.update(j.founder.directory.Path, next.missing) // First: the log names a command that needs the file.
+	j.announceWait(next)
 	return err
 }
 
-// logWait logs what this member waits for. It repeats the same line only after joinReminder.
-func (j *joiner) logWait(next *joinDecision) {
+// close removes the files of the wait, and frees the ports at which health checks were answered.
+func (j *joiner) close() {
+	j.missing.remove(j.founder.directory.Path)
+	if j.stopChecks != nil {
+		j.stopChecks()
+	}
+}
+
+// announceWait answers health checks from now on, and logs what this member waits for. It repeats the same line only
+// after joinReminder.
+func (j *joiner) announceWait(next *joinDecision) {
+	if j.stopChecks == nil {
+		j.stopChecks = answerChecks(j.network, &j.cfg)
+	}
 	if text := next.waitsFor + strings.Join(next.missing, ","); text != j.logged || time.Since(j.loggedAt) > joinReminder {
 		j.loggedAt, j.logged = time.Now(), text
 		j.log.Warn(j.describe()+" and waits: "+next.waitsFor, next.details...)

@@ -98,6 +98,7 @@ func (m *member) rejoin(ctx context.Context) error {
 	cfg := m.cfg
 	cfg.InitialCluster, cfg.InitialClusterState = m.refused.others, config.StateExisting
 	j := joiner{cfg: cfg, network: m.network, tls: m.tls, log: m.log, former: m.refused.former, founder: newFounder(m.directory, m.log)}
+	defer j.close()
 	clusterID, memberID, err := j.askUntilDecided(ctx)
 	m.setIdentity(&j, clusterID, memberID)
 	return err

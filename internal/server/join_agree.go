@@ -215,7 +215,7 @@ func (j *joiner) found(ctx context.Context, others []config.Member, all []joinAn
 			}
 			next := joinDecision{waitsFor: j.cfg.RenameFlags(waits)}
 			j.explainDifferent(&next)
-			j.logWait(&next)
+			j.announceWait(&next)
 		}
 		return done, err
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,7 +17,7 @@ import (
 // checkTimeout is the time limit of one health check.
 const checkTimeout = time.Second
 
-// answerChecks answers health checks until stop is called: /livez at the metrics ports, and the word "ruok" at the
+// answerChecks answers health checks until stop is called: /livez at the metrics ports, and four-letter words at the
 // ports for ZooKeeper clients. Kubernetes starts the second pod of an ordered StatefulSet only when the first one
 // answers, and so does Docker Compose with depends_on. A port that cannot be opened is left out: the start reports it
 // later.
@@ -33,10 +32,8 @@ func answerChecks(n Network, cfg *config.Config) (stop func()) {
 		ports = append(ports, l)
 		checks.run(func() error { return serveChecks(l, answer) })
 	}
-	if slices.ContainsFunc(cfg.ZooKeeperWords, func(word string) bool { return word == "ruok" || word == zk.AllWords }) {
-		for _, address := range cfg.ListenZooKeeper {
-			serve(address, answerWord)
-		}
+	for _, address := range cfg.ListenZooKeeper {
+		serve(address, func(conn net.Conn) string { return answerWord(conn, cfg.ZooKeeperWords) })
 	}
 	for _, u := range cfg.ListenMetricsURLs {
 		if !config.IsSecure(u) {
@@ -68,13 +65,13 @@ func serveChecks(l net.Listener, answer func(net.Conn) string) error {
 	}
 }
 
-// answerWord returns the answer to "ruok". A client that sends anything else, such as a new session, gets none.
-func answerWord(conn net.Conn) string {
-	word := make([]byte, len("ruok"))
-	if _, err := io.ReadFull(conn, word); err != nil || string(word) != "ruok" {
+// answerWord returns the answer to a four-letter word. allowed is the whitelist.
+func answerWord(conn net.Conn, allowed []string) string {
+	var word [4]byte
+	if _, err := io.ReadFull(conn, word[:]); err != nil {
 		return ""
 	}
-	return "imok"
+	return zk.AnswerBeforeStart(string(word[:]), allowed)
 }
 
 // answerProbe returns the answer to an HTTP request: 200 for /livez, and 503 for everything else.

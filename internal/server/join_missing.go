@@ -154,11 +154,9 @@ func (j *joiner) explainMissing(next *joinDecision, all []joinAnswer, missing []
 	}
 }
 
-// missingFounders makes the wait for missing founders visible: a file names them for okapi bootstrap, and health checks
-// get answers.
+// missingFounders names the founders that a member waits for, in a file for okapi bootstrap.
 type missingFounders struct {
-	names      string // as in the file
-	stopChecks func() // nil if no health checks are answered
+	names string // as in the file
 }
 
 // takeBootstrap reports whether the operator has run okapi bootstrap since the last call.
@@ -168,7 +166,7 @@ func (a *missingFounders) takeBootstrap(folder string) bool {
 
 // update writes the names of missing founders to missingFile, for Bootstrap. It also makes the data directory, so that
 // it belongs to the user of the server and not to the user of the command.
-func (a *missingFounders) update(n Network, cfg *config.Config, folder string, missing []string) error {
+func (a *missingFounders) update(folder string, missing []string) error {
 	names := strings.Join(missing, ",")
 	if names == a.names {
 		return nil
@@ -178,21 +176,15 @@ func (a *missingFounders) update(n Network, cfg *config.Config, folder string, m
 	if names == "" {
 		return os.Remove(name)
 	}
-	if a.stopChecks == nil {
-		a.stopChecks = answerChecks(n, cfg)
-	}
 	if err := vfs.MakeFolder(vfs.OS(), filepath.Clean(folder)); err != nil {
 		return fmt.Errorf("make data directory: %w", err)
 	}
 	return os.WriteFile(name, []byte(names+"\n"), 0o600)
 }
 
-// remove removes the files of the wait, and ends the answers to health checks.
+// remove removes the files of the wait.
 func (a *missingFounders) remove(folder string) {
 	for _, name := range []string{missingFile, bootstrapFile} {
 		_ = os.Remove(filepath.Join(folder, name)) // There may be none.
-	}
-	if a.stopChecks != nil {
-		a.stopChecks()
 	}
 }

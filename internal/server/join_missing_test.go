@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/cluster"
-	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/transport"
@@ -228,8 +227,8 @@ func TestDataAppear(t *testing.T) {
 	if dataAppeared(cluster.Directory{FS: vfs.OS(), Path: dir}) {
 		t.Error("there is no folder, and it has data")
 	}
-	a := missingFounders{names: "n1", stopChecks: func() {}}
-	if err := a.update(Network{}, &config.Config{}, dir, []string{"n2"}); err != nil || dataAppeared(cluster.Directory{FS: vfs.OS(), Path: dir}) {
+	a := missingFounders{names: "n1"}
+	if err := a.update(dir, []string{"n2"}); err != nil || dataAppeared(cluster.Directory{FS: vfs.OS(), Path: dir}) {
 		t.Errorf("its own note counts as data, %v", err)
 	}
 	if err := os.WriteFile(filepath.Join(dir, cluster.IdentityFile), nil, 0o600); err != nil || !dataAppeared(cluster.Directory{FS: vfs.OS(), Path: dir}) {

@@ -61,7 +61,7 @@ func (m *member) foundRestored(ctx context.Context) error {
 			j.founding.Self, j.cfg.Name, j.cfg.InitialAdvertisePeerURLs = *one, one.Name, one.PeerURLs
 		}
 	}
-	defer func() { j.missing.remove(m.directory.Path) }()
+	defer j.close()
 	if _, _, err := j.askUntilDecided(ctx); err != nil {
 		return err
 	}

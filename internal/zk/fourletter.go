@@ -93,6 +93,25 @@ func (s *services) allows(name string) bool {
 // notServing is the answer of a member that does not serve yet, or has no leader.
 const notServing = "This ZooKeeper instance is not currently serving requests\n"
 
+// notAllowed follows a word that is not in the whitelist.
+const notAllowed = " is not executed because it is not in the whitelist.\n"
+
+// AnswerBeforeStart returns the answer of a member that has no Server yet, because it waits for its cluster. first are
+// the first four bytes of a connection, and allowed is the whitelist. A client that sends no word gets no answer.
+func AnswerBeforeStart(first string, allowed []string) string {
+	switch s := (services{words: whitelist(allowed)}); {
+	case !isWord([]byte(first)):
+		return ""
+	case !s.allows(first):
+		return first + notAllowed
+	case first == "ruok":
+		return "imok"
+	case first == "isro":
+		return "null"
+	}
+	return notServing
+}
+
 const (
 	// largeAnswers is the number of large answers that may be made at a time. It is one because making them takes a
 	// processor, and a small machine cannot spare more.
@@ -191,7 +210,7 @@ func (l *socketConn) sendPiece(piece []byte, until time.Time) error {
 func (a *wordReply) run(name string, closed <-chan struct{}) bool {
 	switch {
 	case !a.srv.allows(name):
-		a.printf("%s is not executed because it is not in the whitelist.\n", name)
+		a.printf("%s", name+notAllowed)
 		return true
 	case !a.srv.answers(name):
 		a.printf(notServing)
