@@ -217,7 +217,7 @@ func (f *Flags) checkSelf(lists map[string][]string, advertised []string) error 
 		return fmt.Errorf("%w: --name is %q, and --initial-cluster has %q; use one of these names, or add %s=%s",
 			errSelfMissing, f.Name, names, f.Name, strings.Join(advertised, ","+f.Name+"="))
 	}
-	if slices.Equal(listed, advertised) {
+	if SameURLs(listed, advertised) {
 		return nil
 	}
 	reason := ""

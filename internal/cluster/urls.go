@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strconv"
@@ -68,6 +69,26 @@ func parseURL(text string) (string, error) {
 		return bad("only scheme, host and port are allowed")
 	}
 	return u.Scheme + "://" + strings.ToLower(u.Host), nil
+}
+
+// SameURLs reports whether two lists have the same URLs. It ignores their order, upper and lower case, and how an IP
+// address is written. Ids are derived from the text of URLs, so ParseURLs must keep each spelling.
+func SameURLs(a, b []string) bool { return slices.Equal(canonical(a), canonical(b)) }
+
+// canonical returns URLs in one spelling and order.
+func canonical(urls []string) (all []string) {
+	for _, text := range urls {
+		scheme, address, _ := strings.Cut(strings.ToLower(text), "://")
+		if ip, err := netip.ParseAddrPort(address); err == nil {
+			address = netip.AddrPortFrom(ip.Addr().Unmap(), ip.Port()).String()
+		}
+		if _, is := Socket(text); !is { // Names of files are case-sensitive.
+			text = scheme + "://" + address
+		}
+		all = append(all, text)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // Socket returns the file of a unix socket if that is what a URL names: unix://, or unixs:// with TLS.

@@ -365,16 +365,6 @@ func hasHostName(urls []string) bool {
 	})
 }
 
-// sameSet compares two sets of peer URLs, and ignores upper and lower case.
-func sameSet(a, b []string) bool {
-	within := func(a, b []string) bool {
-		return !slices.ContainsFunc(a, func(url string) bool {
-			return !slices.ContainsFunc(b, func(other string) bool { return strings.EqualFold(url, other) })
-		})
-	}
-	return within(a, b) && within(b, a)
-}
-
 func (v *validator) limits() {
 	c := v.config
 	v.problem(validPrefix(c.TreePrefix), "tree-prefix", "%q: want a path such as /zk, without // or a slash at the end, or an empty value", c.TreePrefix)

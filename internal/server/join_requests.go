@@ -127,7 +127,7 @@ func (r *memberLookup) find(name string, urls []string) transport.JoinResponse {
 }
 
 func findByURLs(members state.Membership, urls []string) (state.Member, bool) {
-	i := slices.IndexFunc(members.Members, func(m state.Member) bool { return slices.Equal(m.PeerURLs, urls) })
+	i := slices.IndexFunc(members.Members, func(m state.Member) bool { return cluster.SameURLs(m.PeerURLs, urls) })
 	if i < 0 {
 		return state.Member{}, false
 	}
