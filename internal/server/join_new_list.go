@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica"
 )
@@ -29,17 +28,15 @@ const otherDataInterval = time.Second
 // so after errSeemsUnused, or if the member was started alone and has a new list. It returns errIsUnused or
 // errRenumbered if this member has to start again.
 func (m *member) handleNewList(ctx context.Context) error {
-	// The data of a server that is alone may also come from a ZooKeeper or a backup.
-	startedAlone := m.agreed.Derived == cluster.ClusterID([]uint64{m.identity.MemberID}) || !m.hasHadOthers()
-	hasNewList := startedAlone && m.cfg.ByName() && len(m.cfg.InitialCluster) > 1
+	hasNewList := m.cfg.ByName() && len(m.cfg.InitialCluster) > 1
 	if !hasNewList && !m.seemsUnused {
 		return nil
 	}
 	unchanged := func(all state.Membership) bool {
-		return isAsFounded(all, m.agreed.Derived) || hasNewList && len(all.Members) == 1 && all.Members[0].ID == m.identity.MemberID
+		return m.seemsUnused && isAsFounded(all, m.agreed.Derived) || hasNewList && m.startedAlone(all)
 	}
 	if snapshot, err := replica.ReadMembers(m.directory.FS, m.directory.Path); err == nil && !unchanged(snapshot) {
-		return nil // The cluster has got other members since.
+		return nil // The cluster has other members.
 	}
 	machine, err := m.replayed()
 	if err != nil {
@@ -54,13 +51,20 @@ func (m *member) handleNewList(ctx context.Context) error {
 			return err
 		}
 		return errIsUnused
-	case !hasNewList:
+	case !hasNewList || !m.startedAlone(members):
 		return nil
 	}
 	if err := m.refuseOtherData(ctx, describe(machine.View())); err != nil {
 		return err
 	}
 	return m.renumber(machine, members.Members[0])
+}
+
+// startedAlone reports whether this member is the only one of its cluster, and was so at the beginning. It may have
+// begun empty, or with the data of a ZooKeeper or a backup.
+func (m *member) startedAlone(all state.Membership) bool {
+	alone := len(all.Members) == 1 && all.Members[0].ID == m.identity.MemberID
+	return alone && (len(all.Removed) == 0 || isAsFounded(all, m.agreed.Derived))
 }
 
 // refuseOtherData returns an error if another server in the list has data too. own describes the data of this server.

@@ -235,3 +235,37 @@ func TestImportedServerGetsOthers(t *testing.T) {
 		}
 	})
 }
+
+// TestServersLoseTheirPeersFiles: servers of an ensemble stay in it without the file okapi.peers, whether their zoo.cfg
+// names the others or not. With a damaged one, they do not start.
+func TestServersLoseTheirPeersFiles(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		r := &restoredMembers{t: t}
+		all, lines := ensembleOf(t, r)
+		r.put(1, "a")
+		must(t, all[0].stop(), all[1].stop(), all[2].stop())
+		for i := range all {
+			folder := filepath.Join(all[i].dir, "okapi")
+			before, file := begun(t, folder), filepath.Join(folder, "okapi.peers")
+			must(t, os.WriteFile(file, []byte("x"), 0o600))
+			all[i].startZoo(t, i+1, strings.Join(lines[:], ""))
+			if err := await(t, all[i].ended); err == nil || !strings.Contains(err.Error(), "okapi.peers is damaged") {
+				t.Errorf("server %d, with a damaged file: %v", i+1, err)
+			}
+			if now := begun(t, folder); now != before {
+				t.Errorf("server %d was %+v, and is %+v", i+1, before, now)
+			}
+			must(t, os.Remove(file))
+		}
+		all[0].startZoo(t, 1, "")
+		all[1].startZoo(t, 2, "")
+		all[2].startZoo(t, 3, strings.Join(lines[:], ""))
+		for i := range all {
+			r.serve(i + 1)
+			if members := membersAt(t, all[i].client); len(members) != 3 || !r.has(i+1, "a") {
+				t.Errorf("server %d has the members %q, or lacks the data", i+1, members)
+			}
+		}
+	})
+}

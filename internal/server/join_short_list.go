@@ -9,6 +9,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/replica"
 )
 
 // The file of a ZooKeeper may name only its own server, or none, although the data of this server belong to a cluster
@@ -60,7 +61,11 @@ func (m *member) completeList() error {
 // most servers whose file names no other are alone, and should start fast.
 func (m *member) hasHadOthers() bool {
 	others, err := m.directory.OpenPeerDirectories()
-	return m.pending || err == nil && !others.Empty()
+	if m.pending || err != nil || !others.Empty() {
+		return true
+	}
+	snapshot, err := replica.ReadMembers(m.directory.FS, m.directory.Path) // The file of the others may be lost.
+	return err != nil || !m.startedAlone(snapshot)
 }
 
 // serverLines returns the values of the lines server.N for members, by number. It leaves out those without a number,
