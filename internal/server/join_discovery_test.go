@@ -31,6 +31,7 @@ import (
 type seeker struct {
 	client, peer string
 	flags        []string
+	network      Network
 	log          *lines
 	ready        greeting
 	ended        chan error
@@ -39,7 +40,7 @@ type seeker struct {
 
 // seek prepares a member with this name, which the others reach at a host.
 func seek(t *testing.T, name, host string, more ...string) *seeker {
-	s := &seeker{client: freeAddress(t), peer: freeAddress(t)}
+	s := &seeker{client: freeAddress(t), peer: freeAddress(t), network: networkOf(t)}
 	_, port, _ := net.SplitHostPort(s.peer)
 	s.flags = append([]string{
 		"name=" + name, "data-dir=" + t.TempDir(), "listen-zookeeper=", "listen-client-urls=http://" + s.client, "listen-peer-urls=http://" + s.peer,
@@ -60,7 +61,7 @@ func (s *seeker) run(t *testing.T, cfg config.Config) {
 	ended := make(chan error, 1)
 	s.ended = ended
 	go func() {
-		ended <- RunOn(ctx, networkOf(t), cfg, slog.New(slog.NewTextHandler(s.log, nil)), s.ready)
+		ended <- RunOn(ctx, s.network, cfg, slog.New(slog.NewTextHandler(s.log, nil)), s.ready)
 		close(ended)
 	}()
 	s.stop = sync.OnceValue(func() error { cancel(); return <-ended })

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/cluster"
+	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/transport"
 )
@@ -26,14 +27,17 @@ func (g *peerAdmission) answerJoin(name string, urls []string) transport.JoinRes
 	if err != nil {
 		return transport.JoinResponse{Status: transport.JoinUnknown, Text: err.Error()}
 	}
-	lookup := memberLookup{hasData: g.hasData(), members: g.others, catchUp: func() {}, hadDirectory: g.peerDirectories.HasConnected, linked: g.linked}
+	lookup := memberLookup{
+		hasData: g.hasData(), members: g.others, catchUp: func() bool { return false },
+		hadDirectory: g.peerDirectories.HasConnected, linked: g.linked, halfRuns: g.halfRuns,
+	}
 	select {
 	case <-g.replica.Serving():
 		lookup.serves = true
-		lookup.catchUp = func() {
+		lookup.catchUp = func() bool {
 			ctx, cancel := context.WithTimeout(context.Background(), catchUpTimeout)
 			defer cancel()
-			_ = g.replica.ReadIndex(ctx) // Without a majority, the local list of members is used.
+			return g.replica.ReadIndex(ctx) == nil
 		}
 	default:
 	}
@@ -87,43 +91,67 @@ func (g *peerAdmission) linked(member uint64) bool {
 	return slices.ContainsFunc(g.transport.Status(), func(p transport.PeerStatus) bool { return p.ID == member && p.Receiving })
 }
 
+// halfRuns reports whether exactly half of the voters are this member or connected to it.
+func (g *peerAdmission) halfRuns() bool {
+	voters, running := membersOf(g.replica).Voters(), 0
+	for _, id := range voters {
+		if id == g.self || g.linked(id) {
+			running++
+		}
+	}
+	return 2*running == len(voters)
+}
+
 // memberLookup finds a member without data in the list of members.
 type memberLookup struct {
-	// hasData says that the cluster has data. serves says that this member serves, so that its list of members is new
-	// enough.
+	// hasData says that the cluster has data. serves says that this member has served since its start, so that it has
+	// applied its log.
 	hasData, serves bool
 	members         func() state.Membership // without the one that is asked
-	// catchUp makes the list of members as new as that of the leader, if this member serves.
-	catchUp func()
+	// catchUp gets all that the cluster has committed. It returns false if no majority confirms that in time.
+	catchUp func() bool
 	// hadDirectory reports whether a member has ever connected with a data directory.
 	hadDirectory func(member uint64) bool
 	// linked reports whether a member is connected now.
-	linked func(member uint64) bool
+	linked   func(member uint64) bool
+	halfRuns func() bool
 }
 
-// find returns the answer to a member without data. The list of members may be old: the member may have been replaced
-// by a new one with the same URLs. With the id of the old one, the new one would be refused. So find updates the list
-// first.
+// find returns the answer to a member without data.
+//
+// That member may have lost its disk, and this one may never have seen it. Its vote could then elect a leader that
+// lacks acknowledged writes. So it is only expected after this member has caught up with a majority. That also updates
+// the list of members: the one that asks may have replaced another one with the same URLs.
+//
+// If half of the voters run, no majority is possible without the new voter, as when a cluster of one gets a second
+// one. That is safe: with an even number of voters, two majorities share at least two of them.
 func (r *memberLookup) find(name string, urls []string) transport.JoinResponse {
-	m, known := findByURLs(r.members(), urls)
-	if known && m.Name != "" {
-		r.catchUp()
-		m, known = findByURLs(r.members(), urls)
-	}
-	if !known {
-		m, known = r.findByName(name)
+	needed := func(m *state.Member) bool { return m.Role == command.Voter && r.halfRuns() }
+	m, known := r.lookUp(name, urls)
+	current := false
+	if known && (m.Name != "" || !needed(&m)) {
+		current = r.catchUp()
+		m, known = r.lookUp(name, urls)
 	}
 	switch {
 	case r.hadDirectory(m.ID):
 		return transport.JoinResponse{Status: transport.JoinTaken, Member: m.ID, Text: m.Name}
 	case !r.hasData:
 		return transport.JoinResponse{Status: transport.JoinFounding}
-	case !r.serves:
+	case !r.serves, known && !current && !needed(&m):
 		return transport.JoinResponse{Status: transport.JoinUnsure}
 	case known:
 		return transport.JoinResponse{Status: transport.JoinExpected, Member: m.ID}
 	}
 	return transport.JoinResponse{Status: transport.JoinUnknown, Text: fmt.Sprintf("no member has the peer URLs %s", strings.Join(urls, ","))}
+}
+
+// lookUp returns the member with these peer URLs, or else with this name.
+func (r *memberLookup) lookUp(name string, urls []string) (state.Member, bool) {
+	if m, known := findByURLs(r.members(), urls); known {
+		return m, true
+	}
+	return r.findByName(name)
 }
 
 func findByURLs(members state.Membership, urls []string) (state.Member, bool) {

@@ -3,9 +3,14 @@ package server
 import (
 	"testing"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/transport"
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
+
+func no() bool { return false }
 
 // A member without data asks for its id. If it replaces a lost member at the same address, it gets its own id, even
 // from a member that does not know of the change yet.
@@ -23,19 +28,19 @@ func TestJoinRequests(t *testing.T) {
 		id            uint64
 		learns        bool
 	}{
-		{"one that was added", heir, absent, 3, false, expected, 4, false},
+		{"one that was added", heir, heir, 3, false, expected, 4, true},
 		{"one in the place of a lost one", lost, heir, 3, false, expected, 4, true},
 		{"one that has lost its data", lost, lost, 3, false, taken, 3, true},
 		{"a founder that has never started", lost, lost, 0, false, expected, 3, true},
 		{"one that was removed", lost, absent, 3, false, unknown, 0, true},
 		{"one that nobody has added", absent, absent, 3, false, unknown, 0, false},
-		{"one that is at another address without its data", moved, moved, 3, false, taken, 3, false},
+		{"one that is at another address without its data", moved, moved, 3, false, taken, 3, true},
 		{"one with the name of another", moved, moved, 3, true, unknown, 0, false},
-		{"a founder that comes at another address", moved, moved, 0, false, expected, 3, false},
+		{"a founder that comes at another address", moved, moved, 0, false, expected, 3, true},
 	} {
 		third, learns := c.known, false
 		r := memberLookup{
-			hasData: true, serves: true, catchUp: func() { third, learns = c.learnt, true },
+			hasData: true, serves: true, catchUp: func() bool { third, learns = c.learnt, true; return true }, halfRuns: no,
 			members: func() state.Membership {
 				return state.NewMembership([]state.Member{{ID: 1, Name: "n1", PeerURLs: []string{"http://n1:2380"}}, third})
 			},
@@ -58,7 +63,7 @@ func TestJoinRequestsWithoutQuorum(t *testing.T) {
 		{false, false, transport.JoinFounding}, {true, false, transport.JoinUnsure}, {true, true, transport.JoinTaken},
 	} {
 		r := memberLookup{
-			hasData: c.founded, catchUp: func() {}, hadDirectory: func(uint64) bool { return c.recalls }, linked: func(uint64) bool { return false },
+			hasData: c.founded, catchUp: no, halfRuns: no, hadDirectory: func(uint64) bool { return c.recalls }, linked: func(uint64) bool { return false },
 			members: func() state.Membership { return state.NewMembership([]state.Member{{ID: 3, PeerURLs: urls}}) },
 		}
 		if got := r.find("n3", urls).Status; got != c.want {
@@ -71,7 +76,7 @@ func TestJoinRequestsWithoutQuorum(t *testing.T) {
 func TestJoinRequestsByNumber(t *testing.T) {
 	added, founder := state.Member{ID: 4, Number: 4, PeerURLs: []string{"http://n4:2888"}}, state.Member{ID: 2, Number: 2, Name: "server.2", PeerURLs: []string{"http://server.2:2888"}}
 	r := memberLookup{
-		hasData: true, serves: true, catchUp: func() {}, hadDirectory: func(uint64) bool { return false }, linked: func(uint64) bool { return false },
+		hasData: true, serves: true, catchUp: func() bool { return true }, halfRuns: no, hadDirectory: func(uint64) bool { return false }, linked: func(uint64) bool { return false },
 		members: func() state.Membership { return state.NewMembership([]state.Member{founder, added}) },
 	}
 	for name, want := range map[string]uint64{"server.2": 2, "server.4": 4, "server.3": 0, "server.x": 0, "4": 0} {
@@ -79,4 +84,55 @@ func TestJoinRequestsByNumber(t *testing.T) {
 			t.Errorf("%s: %+v, want member %d", name, got, want)
 		}
 	}
+}
+
+// TestEmptyMemberNeedsMajority: n1 and n3 acknowledge a write while n2 is cut off. n2 has never seen n3. Then n3 loses
+// its disk, and n1 stops. n2 must not let the empty n3 in: together they would serve without the write.
+func TestEmptyMemberNeedsMajority(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		r := newRestoredMembers(t)
+		first, second, third := r.members[0], r.members[1], r.members[2]
+		links := newPartitions(t, first, second, third)
+		links.cut(second, third)
+		first.start(t, r.founds, "initial-cluster-wait=1s")
+		second.start(t, r.founds, "initial-cluster-wait=1s")
+		r.serve(1)
+		r.serve(2)
+		r.lead(1)
+		third.start(t, r.founds)
+		r.serve(3)
+		links.cut(first, second)
+		waittest.Until(t, "n1 and n3 acknowledge a write", func() bool {
+			_, err := r.keys(3).Put(t.Context(), &pb.PutRequest{Key: []byte("b")})
+			return err == nil
+		})
+		must(t, third.stop(), first.stop())
+		links.heal()
+		third.start(t, r.founds, "data-dir="+t.TempDir())
+		third.log.wait(t, "the cluster has data but does not serve")
+		_ = third.stop() // Its start is canceled.
+		first.start(t, r.founds)
+		r.serve(1)
+		if !r.has(2, "b") {
+			t.Error("an acknowledged write is lost")
+		}
+	})
+}
+
+// TestNewVoterCompletesMajority: a cluster of one has no majority after it has added a voter, and lets that one in.
+func TestNewVoterCompletesMajority(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		first, second := seek(t, "n1", "127.0.0.1"), seek(t, "n2", "127.0.0.1")
+		first.start(t)
+		await(t, first.ready)
+		conn := dialEtcd(t, first.client)
+		defer conn.Close()
+		_, err := pb.NewClusterClient(conn).MemberAdd(t.Context(), &pb.MemberAddRequest{PeerURLs: []string{"http://" + second.peer}})
+		must(t, err)
+		first.log.wait(t, "quorum is lost")
+		second.start(t, "initial-cluster=n1=http://"+first.peer+",n2=http://"+second.peer)
+		await(t, second.ready)
+	})
 }

@@ -80,6 +80,25 @@ func (r *restoredMembers) put(number int, key string) {
 	}
 }
 
+// lead makes a member the leader.
+func (r *restoredMembers) lead(number int) {
+	r.t.Helper()
+	at := func(m *seeker) pb.MaintenanceClient {
+		conn := dialEtcd(r.t, m.client)
+		r.t.Cleanup(func() { conn.Close() })
+		return pb.NewMaintenanceClient(conn)
+	}
+	wanted := at(r.members[number-1])
+	waittest.Until(r.t, "the member leads", func() bool {
+		now, err := wanted.Status(r.t.Context(), &pb.StatusRequest{})
+		must(r.t, err)
+		for _, m := range r.members {
+			_, _ = at(m).MoveLeader(r.t.Context(), &pb.MoveLeaderRequest{TargetID: now.GetHeader().GetMemberId()}) // Only the leader obeys.
+		}
+		return now.GetLeader() == now.GetHeader().GetMemberId()
+	})
+}
+
 func (r *restoredMembers) keys(number int) pb.KVClient {
 	r.t.Helper()
 	conn := dialEtcd(r.t, r.members[number-1].client)

@@ -39,8 +39,8 @@ const (
 	// JoinFounding: the member that was asked has no data either. The id is a random number that tells it apart;
 	// older programs send 0.
 	JoinFounding JoinStatus = 3
-	// JoinUnsure: the member that was asked has data but does not serve, so its list of members may be old. The text
-	// may say what data these are.
+	// JoinUnsure: the member that was asked has data but does not serve, or has no majority now. So it may lack
+	// writes and members. The text may say what data these are.
 	JoinUnsure JoinStatus = 4
 	// JoinFoundingAccepted is JoinFounding of a member that has accepted a random cluster id. Older members do
 	// not know such ids, and would found another cluster. They get JoinUnsure, so that they wait until the new
