@@ -59,7 +59,8 @@ func (m *member) forceNew() error {
 	if err := m.requireLostMajority(&members); err != nil {
 		return err
 	}
-	state.StartNewCluster(machine, alone([]state.Member{self}, self.ID))
+	self.Role = command.Voter
+	state.ContinueAlone(machine, self)
 	id := newIdentity(m.cfg, cluster.RestoredID(m.identity.ClusterID, machine.Digest()), self.ID)
 	if err := m.replaceData(machine, id); err != nil {
 		return err

@@ -22,7 +22,7 @@ func (m *member) renumber(machine *state.Machine, self state.Member) error {
 		return err
 	}
 	self.Number = number
-	state.StartNewCluster(machine, []state.Member{self})
+	state.ContinueAlone(machine, self)
 	if err := m.replaceData(machine, newIdentity(m.cfg, cluster.ClusterID([]uint64{self.ID}), self.ID)); err != nil {
 		return err
 	}

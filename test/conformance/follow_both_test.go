@@ -2,18 +2,20 @@ package conformance
 
 import (
 	"encoding/json"
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/go-zookeeper/zk"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
-// TestFollowBoth: one cluster follows a ZooKeeper and an etcd, and takes over from each by itself. The ZooKeeper has far
-// more changes than the etcd has revisions.
-func TestFollowBoth(t *testing.T) {
+// startBoth starts a ZooKeeper and an etcd that okapi can follow.
+func startBoth(t *testing.T) (*harness.Cluster, *harness.Member) {
+	t.Helper()
 	harness.RequireClients(t, tools)
 	harness.RequireEtcd(t, tools)
 	ensemble := harness.NewEnsemble(t, harness.RequireJars(t), 1)
@@ -22,6 +24,28 @@ func TestFollowBoth(t *testing.T) {
 	etcd := harness.NewEtcd(t, tools)
 	etcd.Start()
 	etcd.WaitReady()
+	return ensemble, etcd
+}
+
+func waitFollowsBoth(t *testing.T, m *harness.Member) {
+	t.Helper()
+	waittest.Eventually(t, "okapi follows both", func() string {
+		var now struct {
+			Phase string
+			Etcd  struct{ Phase string }
+		}
+		answer := tools.RunOkapi(t, "follow", "status", "--json", "--endpoints", m.Client)
+		if json.Unmarshal([]byte(answer.Out), &now) != nil || now.Phase != "following" || now.Etcd.Phase != "following" {
+			return answer.String()
+		}
+		return ""
+	})
+}
+
+// TestFollowBoth: one cluster follows a ZooKeeper and an etcd, and takes over from each by itself. The ZooKeeper has far
+// more changes than the etcd has revisions.
+func TestFollowBoth(t *testing.T) {
+	ensemble, etcd := startBoth(t)
 	znodes, keys := connectZK(t, ensemble.Members[0].ZooKeeper), etcdAt(t, etcd.Client)
 	for range 500 {
 		if _, err := znodes.Create("/n-", []byte("x"), zk.FlagSequence, zk.WorldACL(zk.PermAll)); err != nil {
@@ -34,17 +58,7 @@ func TestFollowBoth(t *testing.T) {
 	m := harness.NewCluster(t, tools, 1, "--follow-zookeeper", ensemble.Members[0].Peer, "--follow-etcd", "http://"+etcd.Client).Members[0]
 	m.Start()
 	m.WaitReady()
-	waittest.Eventually(t, "okapi follows both", func() string {
-		var now struct {
-			Phase string
-			Etcd  struct{ Phase string }
-		}
-		answer := tools.RunOkapi(t, "follow", "status", "--json", "--endpoints", m.Client)
-		if json.Unmarshal([]byte(answer.Out), &now) != nil || now.Phase != "following" || now.Etcd.Phase != "following" {
-			return answer.String()
-		}
-		return ""
-	})
+	waitFollowsBoth(t, m)
 	here, there := connectZK(t, m.ZooKeeper), etcdAt(t, m.Client)
 	if _, err := here.Create("/both", []byte("1"), 0, zk.WorldACL(zk.PermAll)); err != nil {
 		t.Fatal(err)
@@ -76,4 +90,43 @@ func TestFollowBoth(t *testing.T) {
 	if data, _, err := here.Get("/both"); err != nil || string(data) != "3" {
 		t.Errorf("the followed znode is %q, %v", data, err)
 	}
+}
+
+// TestFollowAfterForceNewCluster: a cluster that follows loses its majority. The member that goes on alone still
+// follows, so its writes reach the ZooKeeper and the etcd, and theirs reach it.
+func TestFollowAfterForceNewCluster(t *testing.T) {
+	ensemble, etcd := startBoth(t)
+	c := harness.NewCluster(t, tools, 3, "--follow-zookeeper", ensemble.Members[0].Peer, "--follow-etcd", "http://"+etcd.Client)
+	c.Start()
+	m := c.Members[0]
+	waitFollowsBoth(t, m)
+	znodes, keys := connectZK(t, ensemble.Members[0].ZooKeeper), etcdAt(t, etcd.Client)
+	write := func(name string, tree *zk.Conn, kv clientv3.KV) {
+		t.Helper()
+		_, created := tree.Create(name, nil, 0, zk.WorldACL(zk.PermAll))
+		_, put := kv.Put(t.Context(), name, "")
+		if err := errors.Join(created, put); err != nil {
+			t.Fatalf("write %s: %v", name, err)
+		}
+	}
+	read := func(name string, tree *zk.Conn, kv clientv3.KV) {
+		t.Helper()
+		waittest.Until(t, "the znode and the key "+name+" arrive", func() bool {
+			exists, _, _ := tree.Exists(name)
+			got, err := kv.Get(t.Context(), name)
+			return exists && err == nil && got.Count == 1
+		})
+	}
+	write("/before", znodes, keys) // An empty cluster would begin to follow again anyway.
+	read("/before", connectZK(t, m.ZooKeeper), etcdAt(t, m.Client))
+	c.Kill()
+	write("/theirs", znodes, keys)
+	m.Join("--force-new-cluster")
+	m.Start()
+	m.WaitReady()
+	waitFollowsBoth(t, m)
+	ownZnodes, ownKeys := connectZK(t, m.ZooKeeper), etcdAt(t, m.Client)
+	read("/theirs", ownZnodes, ownKeys)
+	write("/ours", ownZnodes, ownKeys)
+	read("/ours", znodes, keys)
 }

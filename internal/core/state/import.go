@@ -221,12 +221,31 @@ func recountQuotas(m *Machine) {
 // can have used since. A server refuses ZooKeeper clients that have seen a higher zxid than its own.
 const epochsAhead = 1 << 16
 
-// StartNewCluster makes a machine the first state of a new cluster with these members.
+// StartNewCluster makes a machine the first state of a new cluster with these members. That cluster follows nothing.
 func StartNewCluster(m *Machine, members []Member) {
-	m.members, m.declared, m.plan, m.following = NewMembership(members), nil, nil, Following{granted: m.following.granted}
-	m.followedEtcd = FollowedEtcd{}
+	m.following, m.followedEtcd = Following{granted: m.following.granted}, FollowedEtcd{}
+	replaceCluster(m, members)
+}
+
+// ContinueAlone is StartNewCluster for a member that goes on with its own data, without the others. A copy of a
+// ZooKeeper or an etcd stays one: otherwise both sides would acknowledge writes that the other one never gets.
+func ContinueAlone(m *Machine, self Member) {
+	if !m.isCopy() {
+		m.following = Following{granted: m.following.granted}
+	}
+	if !m.followedEtcd.IsCopy() {
+		m.followedEtcd = FollowedEtcd{}
+	}
+	replaceCluster(m, []Member{self})
+}
+
+// replaceCluster gives a machine other members, and the zxids and tokens of another cluster.
+func replaceCluster(m *Machine, members []Member) {
+	m.members, m.declared, m.plan = NewMembership(members), nil, nil
 	m.sumTables()
-	m.zxid = (m.zxid>>32 + epochsAhead) << 32
+	if !m.isCopy() { // A copy has the zxids of its ZooKeeper.
+		m.zxid = (m.zxid>>32 + epochsAhead) << 32
+	}
 	m.cmd.startSeq, m.cmd.caller = m.seq, &command.Caller{}
 	config := *m.node(configPath)
 	config.data, config.mzxid = firstConfig(m.members, m.zxid), m.zxid
