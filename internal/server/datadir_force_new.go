@@ -59,6 +59,9 @@ func (m *member) forceNew() error {
 	if err := m.requireLostMajority(&members); err != nil {
 		return err
 	}
+	if err := m.requirePorts(); err != nil {
+		return err
+	}
 	self.Role = command.Voter
 	state.ContinueAlone(machine, self)
 	id := newIdentity(m.cfg, cluster.RestoredID(m.identity.ClusterID, machine.Digest()), self.ID)

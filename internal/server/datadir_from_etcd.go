@@ -45,6 +45,9 @@ func (m *member) takeOver() error {
 	if err := checkPrefix(from.Machine.View(), m.cfg.TreePrefix); err != nil {
 		return err
 	}
+	if err := m.requirePorts(); err != nil {
+		return err
+	}
 	lock, err := m.directory.Lock() // Not earlier: a start that is refused must leave no file.
 	if err != nil {
 		return err
@@ -182,16 +185,28 @@ func (m *member) requireEtcdUnchanged() error {
 		m.log.Info("this member has taken over the data of the etcd in this directory before, and uses its own now; to take them over again, delete "+takenFile, "data_dir", dir)
 		return nil
 	}
-	return fmt.Errorf("the files of the etcd in %s have changed since okapi took over its data, so there are two versions of the data: to use those of okapi, move %s and %s to another place; "+
-		"to use those of the etcd, leave its files and move %s to another place", dir, filepath.Join(dir, "member", "snap"), filepath.Join(dir, "member", "wal"), strings.Join(m.ownFiles(), ", "))
+	return etcdChanged(m.directory)
 }
 
-// ownFiles returns the files and folders of okapi in a data directory that it shares with an etcd.
-func (m *member) ownFiles() []string {
-	link := filepath.Join(m.directory.Path, logFolder)
-	names := []string{m.directory.Path}
-	if config.EtcdDir(m.directory.Path) == "" { // The data could not be moved: see moveIntoMemberFolder.
-		names = []string{filepath.Join(m.directory.Path, "okapi.*"), filepath.Join(m.directory.Path, snapshotFolder), link}
+// etcdChanged returns the error for a data directory beside an etcd that has run again.
+func etcdChanged(d cluster.Directory) error {
+	return fmt.Errorf("the files of the etcd in %s have changed since okapi took over its data, so there are two versions of the data: %s",
+		config.DataDirOf(d.Path), adviseTwoVersions(d))
+}
+
+// adviseTwoVersions says how to choose between the data in d and those of the etcd beside them.
+func adviseTwoVersions(d cluster.Directory) string {
+	etcd := filepath.Join(config.DataDirOf(d.Path), "member")
+	return fmt.Sprintf("to use those of okapi, move %s and %s to another place; to use those of the etcd, leave its files and move %s to another place",
+		filepath.Join(etcd, "snap"), filepath.Join(etcd, "wal"), strings.Join(ownFiles(d.Path), ", "))
+}
+
+// ownFiles returns the files and folders of okapi in a data directory that it shares with an etcd. folder has the data.
+func ownFiles(folder string) []string {
+	link := filepath.Join(folder, logFolder)
+	names := []string{folder}
+	if config.EtcdDir(folder) == "" { // The data are beside the folder member: see moveIntoMemberFolder.
+		names = []string{filepath.Join(folder, "okapi.*"), filepath.Join(folder, snapshotFolder), link}
 	}
 	if place, err := os.Readlink(link); err == nil { // see placeLog
 		names = append(names, place)

@@ -3,7 +3,6 @@ package server
 import (
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -50,10 +49,11 @@ func (m *member) moveIntoMemberFolder() error {
 		return err
 	}
 	defer lock.Close()
-	if etcdfile.IsDirectory(dir) && !exists(filepath.Join(dir, takenFile)) { // The earlier release has taken over the data of that etcd.
-		if err := m.noteTaken(dir, math.MaxUint64); err != nil {
-			return err
-		}
+	if err := m.requirePorts(); err != nil {
+		return err
+	}
+	if err := m.adoptTaken(outer); err != nil {
+		return err
 	}
 	err = errors.Join(makeAbsolute(filepath.Join(dir, logFolder)), makeAbsolute(filepath.Join(dir, snapshotFolder)))
 	if err == nil {
@@ -61,6 +61,7 @@ func (m *member) moveIntoMemberFolder() error {
 	}
 	if err == nil {
 		m.linkInto(dir, cluster.IdentityFile)
+		m.linkForEarlierRelease() // The rest of this start may be refused.
 		m.log.Warn("the data of this member have moved into the folder member, where an etcd has its own: do not delete that folder", "data", m.directory.Path)
 		return nil
 	}
@@ -70,6 +71,27 @@ func (m *member) moveIntoMemberFolder() error {
 	m.log.Warn("the data of this member cannot be moved into the folder member, and stay beside it: to restore or remove them, change the files in data_dir too", "data_dir", dir, "reason", err)
 	m.directory.Path = dir
 	return nil
+}
+
+// adoptTaken writes takenFile for the data of an earlier release that lie beside those of an etcd. That release has
+// noted the last entry that it took over. Unless that is still the etcd's last entry, there may be two versions.
+func (m *member) adoptTaken(outer cluster.Directory) error {
+	dir := outer.Path
+	if !etcdfile.IsDirectory(dir) || exists(filepath.Join(dir, takenFile)) {
+		return nil
+	}
+	applied := uint64(0)
+	text, err := os.ReadFile(filepath.Join(dir, filepath.Base(takenFile)))
+	if err == nil {
+		_, err = fmt.Sscan(string(text), &applied)
+	}
+	switch {
+	case err != nil:
+		return fmt.Errorf("okapi cannot tell whether it has the latest data of the etcd in %s (%w): %s", dir, err, adviseTwoVersions(outer))
+	case etcdfile.HasWritten(dir, m.cfg.WALDir, applied):
+		return etcdChanged(outer)
+	}
+	return m.noteTaken(dir, applied)
 }
 
 // isEarlierFile reports whether a name in --data-dir belongs to the data of an earlier release.

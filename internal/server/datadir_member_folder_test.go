@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -10,12 +11,14 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
 	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/etcdfile"
 	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
@@ -261,4 +264,45 @@ func TestTwoLayouts(t *testing.T) {
 	if !slices.Contains(entries(t, dir), "wal") {
 		t.Error("the data have moved")
 	}
+}
+
+// TestPortInUseChangesNothing: a start that would move or replace data leaves all files as they were if it is refused
+// for a port.
+func TestPortInUseChangesNothing(t *testing.T) {
+	t.Parallel()
+	for name, prepare := range map[string]func(address string) []string{
+		"an earlier layout": func(address string) []string { _, flags := earlier(t, address); return flags },
+		"data of an etcd":   func(address string) []string { _, flags := ofEtcd(t, address); return flags },
+		"a forced cluster":  func(address string) []string { return append(threeOf(t, address), "force-new-cluster=true") },
+	} {
+		address := freeAddress(t)
+		flags := prepare(address)
+		dir, busy := load(t, flags...).DataDir, listen(t, address)
+		before := filesIn(t, dir)
+		wantRefused(t, "address already in use", flags...)
+		if diff := cmp.Diff(before, filesIn(t, dir)); diff != "" {
+			t.Errorf("%s: -before +after\n%s", name, diff)
+		}
+		must(t, busy.Close())
+	}
+}
+
+// TestEarlierLayoutBesideEtcd: an earlier release has taken over the data of an etcd. Its data move only if its note
+// proves that the etcd has not written since.
+func TestEarlierLayoutBesideEtcd(t *testing.T) {
+	t.Parallel()
+	address := freeAddress(t)
+	dir, flags := earlier(t, address)
+	must(t, os.CopyFS(dir, os.DirFS("../etcdfile/testdata/stopped")))
+	note := filepath.Join(dir, "okapi.taken")
+	wantRefused(t, "cannot tell whether it has the latest data of the etcd", flags...)
+	must(t, os.WriteFile(note, []byte("12\n"), 0o600))
+	before := filesIn(t, dir)
+	wantRefused(t, "so there are two versions of the data", flags...)
+	if diff := cmp.Diff(before, filesIn(t, dir)); diff != "" {
+		t.Errorf("-before +after\n%s", diff)
+	}
+	etcd, err := etcdfile.ReadDirectory(dir, "", 0)
+	must(t, err, os.WriteFile(note, fmt.Appendln(nil, etcd.Applied), 0o600))
+	wantValue(t, address, flags, "kept", "")
 }

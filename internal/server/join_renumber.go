@@ -21,6 +21,9 @@ func (m *member) renumber(machine *state.Machine, self state.Member) error {
 	if err := refuseFormerData(m.directory.Path, filepath.Join(m.directory.Path, formerFolder), formerLogSuffix); err != nil {
 		return err
 	}
+	if err := m.requirePorts(); err != nil {
+		return err
+	}
 	self.Number = number
 	state.ContinueAlone(machine, self)
 	if err := m.replaceData(machine, newIdentity(m.cfg, cluster.ClusterID([]uint64{self.ID}), self.ID)); err != nil {

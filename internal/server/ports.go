@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"net"
 	"os"
 	"slices"
@@ -16,11 +17,20 @@ import (
 	"github.com/okapi-kv/okapi/internal/etcd"
 )
 
-// tryPorts opens and closes the ports of a new member, before it agrees with others to found a cluster. The new cluster
-// needs each founder that has agreed. So a member whose port is in use must fail before it agrees.
+// tryPorts calls requirePorts for a new member, before it agrees with others to found a cluster. The new cluster needs
+// each founder that has agreed. So a member whose port is in use must fail before it agrees.
 func (m *member) tryPorts() error {
 	if m.lock != nil && !m.pending {
 		return nil
+	}
+	return m.requirePorts()
+}
+
+// requirePorts returns an error if a port cannot be opened, or a file that it needs cannot be read. Each step that
+// moves or replaces data calls it first, so that such a start leaves the directory as it was.
+func (m *member) requirePorts() error {
+	if _, err := peerTLS(m.cfg, slog.New(slog.DiscardHandler)); err != nil {
+		return err
 	}
 	err := m.openPorts()
 	m.ports.close()
