@@ -99,7 +99,7 @@ func TestBackupsLeaveDiskSpace(t *testing.T) {
 	cfg := load(t, "data-dir="+t.TempDir(), "listen-zookeeper=", "listen-client-urls=http://"+freeAddress(t), "listen-peer-urls=http://"+freeAddress(t))
 	m := &member{cfg: cfg, log: slog.New(slog.DiscardHandler), out: io.Discard, clock: clock.Real{}, directory: cluster.Directory{FS: vfs.OS(), Path: cfg.DataDir}}
 	defer m.close()
-	if err := start(t.Context(), cfg.DataDir, m.prepareDirectory, func() error { return m.findIdentity(t.Context()) }, m.makeBudget, m.listen, m.openDisk, m.count, m.build); err != nil {
+	if err := start(t.Context(), cfg.DataDir, m.prepareDirectory, func() error { return m.findIdentity(t.Context()) }, m.makeBudget, m.listen, m.makeDirectory, m.openDisk, m.count, m.build); err != nil {
 		t.Fatal(err)
 	}
 	defer m.disk.Log.Close()

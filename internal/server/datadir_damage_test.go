@@ -21,7 +21,7 @@ func started(t *testing.T, disk vfs.FS) (*member, error) {
 		cfg: load(t, "data-dir=/data"), log: slog.New(slog.DiscardHandler), clock: clock.Real{}, directory: cluster.Directory{FS: disk, Path: "/data"},
 	}
 	t.Cleanup(m.close)
-	return m, start(t.Context(), m.cfg.DataDir, m.prepareDirectory, func() error { return m.findIdentity(t.Context()) }, m.openDisk)
+	return m, start(t.Context(), m.cfg.DataDir, m.prepareDirectory, func() error { return m.findIdentity(t.Context()) }, m.makeDirectory, m.openDisk)
 }
 
 // A member with a full disk does not start, and says what to do. It starts when there is free space again.

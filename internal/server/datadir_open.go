@@ -12,13 +12,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/wal"
 )
 
-// openDisk creates the data directory of a new member, and reads the data.
+// openDisk reads the data. The data directory exists and is locked.
 func (m *member) openDisk() error {
-	if m.lock == nil {
-		if err := m.makeDirectory(); err != nil {
-			return err
-		}
-	}
 	if err := m.placeLog(); err != nil {
 		return err
 	}

@@ -104,8 +104,11 @@ func (m *member) rejoin(ctx context.Context) error {
 	return err
 }
 
-// makeDirectory makes the data directory of a new member, and locks it.
+// makeDirectory makes the data directory of a new member, and locks it. It does nothing for a member that has one.
 func (m *member) makeDirectory() (err error) {
+	if m.lock != nil {
+		return nil
+	}
 	if m.refused != nil {
 		if err := m.swapDataDir(filepath.Clean(m.directory.Path)); err != nil {
 			return fmt.Errorf("put a new data directory in the place of the former one: %w", err)

@@ -122,7 +122,7 @@ func TestOtherDataAtTheSameMoment(t *testing.T) {
 		}
 		for _, m := range members {
 			defer m.close()
-			if err := start(t.Context(), m.directory.Path, m.makeBudget, m.listen, m.openDisk, m.count, m.build); err != nil {
+			if err := start(t.Context(), m.directory.Path, m.makeBudget, m.listen, m.makeDirectory, m.openDisk, m.count, m.build); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -125,7 +125,8 @@ func (p *earlierRuns) add(err error) {
 func (m *member) runOnce(ctx context.Context) error {
 	defer m.close()
 	started := logSlowStart(m.log, m.directory.Path)
-	err := start(ctx, m.directory.Path, m.prepareDirectory, m.completeList, m.tryPorts, func() error { return m.findIdentity(ctx) }, m.makeBudget, m.listen, m.openDisk, m.count, m.build)
+	err := start(ctx, m.directory.Path, m.prepareDirectory, m.completeList, m.tryPorts, func() error { return m.findIdentity(ctx) }, m.makeBudget, m.listen,
+		m.makeDirectory, m.guardDirectory, m.openDisk, m.guardFolders, m.count, m.build)
 	started()
 	if err != nil {
 		return err
@@ -173,6 +174,7 @@ func (m *member) run(stopRequest context.Context) error {
 	parts := newGroup(stopCore)
 	parts.run(func() error { return m.transport.Run(core) })
 	parts.run(func() error { return m.replica.Run(core, namedTransport{m.transport, &m.cfg}) })
+	parts.run(func() error { return m.runGuard(core) })
 	parts.run(func() error { return m.runNames(core) })
 	parts.run(func() error { return m.runRole(core) })
 	parts.run(func() error { return m.runPods(core) })

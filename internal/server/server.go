@@ -46,6 +46,7 @@ type member struct {
 	tls             func() *tls.Config // for links between members; nil for clear text
 	directory       cluster.Directory  // the folder with the data: see config.DataFolder
 	lock            io.Closer
+	guard           *directoryGuard          // nil if the data are in memory
 	pending         bool                     // restored data whose cluster is not founded yet: see foundRestored
 	starts          uint64                   // how often this member was started from its data directory
 	peerDirectories *cluster.PeerDirectories // the data directories of the other members

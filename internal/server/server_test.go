@@ -155,7 +155,7 @@ func withMemory(t testing.TB, cfg config.Config, now clock.Clock, fill func(m *m
 		}
 		m.close()
 	})
-	if err := start(t.Context(), cfg.DataDir, m.makeBudget, m.openDisk, func() error { return fill(m) }, m.count, m.build); err != nil {
+	if err := start(t.Context(), cfg.DataDir, m.makeBudget, m.makeDirectory, m.openDisk, func() error { return fill(m) }, m.count, m.build); err != nil {
 		t.Fatal(err)
 	}
 	return m

@@ -71,7 +71,7 @@ func TestSettingsArrive(t *testing.T) {
 	cfg := load(t, base...)
 	m := &member{cfg: cfg, log: slog.New(slog.DiscardHandler), out: io.Discard, clock: clock.Real{}, directory: cluster.Directory{FS: vfs.OS(), Path: cfg.DataDir}}
 	defer m.close()
-	if err := start(t.Context(), cfg.DataDir, m.prepareDirectory, func() error { return m.findIdentity(t.Context()) }, m.makeBudget, m.listen, m.openDisk, m.count, m.build); err != nil {
+	if err := start(t.Context(), cfg.DataDir, m.prepareDirectory, func() error { return m.findIdentity(t.Context()) }, m.makeBudget, m.listen, m.makeDirectory, m.openDisk, m.count, m.build); err != nil {
 		t.Fatal(err)
 	}
 	defer m.disk.Log.Close()

@@ -47,6 +47,9 @@ func (m *member) close() {
 	if m.replica == nil && m.disk != nil {
 		_ = m.disk.Log.Close() // This only releases the lock: everything is synced.
 	}
+	if m.guard != nil {
+		m.guard.close()
+	}
 	if m.lock != nil {
 		_ = m.lock.Close() // The end of the process releases it anyway.
 	}

@@ -1,0 +1,125 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/clock"
+	"github.com/okapi-kv/okapi/internal/vfs"
+)
+
+// guardInterval is the time between two checks of a member that opens no file.
+const guardInterval = time.Second
+
+// directoryGuard is the file system of a running member. It notices when a path of the member leads to another
+// directory than at the start, for example because a volume was mounted late. From then on it refuses to open and
+// change files: a snapshot in that directory would be served at its next start, in place of the real data.
+type directoryGuard struct {
+	vfs.FS
+	// held keeps the directories open, so that no new one gets the same inode. It changes only while the member starts.
+	held []*os.File
+}
+
+// guardDirectory puts a directoryGuard between the member and its data directory.
+func (m *member) guardDirectory() error {
+	if m.embedded.inMemory() {
+		return nil
+	}
+	m.guard = &directoryGuard{FS: m.directory.FS}
+	m.directory.FS = m.guard
+	return m.guard.hold(m.directory.Path)
+}
+
+// guardFolders guards the folders of the log and the snapshots too, because each may be a volume.
+func (m *member) guardFolders() error {
+	if m.guard == nil {
+		return nil
+	}
+	return errors.Join(m.guard.hold(filepath.Join(m.directory.Path, logFolder)), m.guard.hold(filepath.Join(m.directory.Path, snapshotFolder)))
+}
+
+// runGuard returns an error soon after a directory was replaced. Appends to the open log would not notice it.
+func (m *member) runGuard(core context.Context) error {
+	for ; m.guard != nil && core.Err() == nil; pause(core, clock.Aligned(time.Now(), guardInterval)) {
+		if err := m.guard.check(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (g *directoryGuard) hold(name string) error {
+	dir, err := os.Open(name)
+	if err != nil {
+		return fmt.Errorf("open data directory: %w", err)
+	}
+	g.held = append(g.held, dir)
+	return nil
+}
+
+// check returns an error if a held directory is no longer at its path. A path that cannot be read proves nothing.
+func (g *directoryGuard) check() error {
+	for _, dir := range g.held {
+		own, ownErr := dir.Stat()
+		now, err := os.Stat(dir.Name())
+		if errors.Is(err, fs.ErrNotExist) || err == nil && ownErr == nil && !os.SameFile(own, now) {
+			return fmt.Errorf("%s was moved, deleted or covered by a mount while this member ran, so it stops. What it has stored since its start is in the former directory: "+
+				"keep that, put the directory that you want in this place, and start the member again", dir.Name())
+		}
+	}
+	return nil
+}
+
+func (g *directoryGuard) close() {
+	for _, dir := range g.held {
+		_ = dir.Close() // It was never written.
+	}
+}
+
+// Create implements vfs.FS.
+func (g *directoryGuard) Create(name string) (vfs.File, error) {
+	if err := g.check(); err != nil {
+		return nil, err
+	}
+	return g.FS.Create(name)
+}
+
+// Open implements vfs.FS.
+func (g *directoryGuard) Open(name string) (vfs.File, error) {
+	if err := g.check(); err != nil {
+		return nil, err
+	}
+	return g.FS.Open(name)
+}
+
+// Remove implements vfs.FS.
+func (g *directoryGuard) Remove(name string) error {
+	if err := g.check(); err != nil {
+		return err
+	}
+	return g.FS.Remove(name)
+}
+
+// Rename implements vfs.FS.
+func (g *directoryGuard) Rename(from, to string) error {
+	if err := g.check(); err != nil {
+		return err
+	}
+	return g.FS.Rename(from, to)
+}
+
+// MkdirAll implements vfs.FS.
+func (g *directoryGuard) MkdirAll(name string) error {
+	if err := g.check(); err != nil {
+		return err
+	}
+	return g.FS.MkdirAll(name)
+}
+
+// Free returns the free space for a folder; vfs.Free calls it.
+func (g *directoryGuard) Free(folder string) (int64, error) { return vfs.Free(g.FS, folder) }

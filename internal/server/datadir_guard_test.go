@@ -1,0 +1,47 @@
+package server
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+)
+
+// TestDirectoryReplaced: a member starts empty, and then the real data appear at its path, as with a late mount. It
+// stops, whether it is idle or has a snapshot to write. The real data stay as they were.
+func TestDirectoryReplaced(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		folder string
+		writes int
+	}{"idle": {}, "a snapshot is due": {writes: 8}, "only the snapshots": {snapshotFolder, 8}, "only the log": {logFolder, 0}} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				dir, volume := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "volume")
+				m := seek(t, "n1", "127.0.0.1", "data-dir="+dir, "snapshot-bytes=1MiB")
+				wantValue(t, m.client, m.flags, "", "real")
+				must(t, os.Rename(dir, volume))
+				m.start(t)
+				await(t, m.ready)
+				place, mounted := filepath.Join(dir, c.folder), filepath.Join(volume, c.folder)
+				before := filesIn(t, mounted)
+				must(t, os.Rename(place, filepath.Join(t.TempDir(), "hidden")), os.Rename(mounted, place))
+				conn := dialEtcd(t, m.client)
+				defer conn.Close()
+				for range c.writes {
+					_, _ = pb.NewKVClient(conn).Put(t.Context(), &pb.PutRequest{Key: []byte("stray"), Value: make([]byte, 500_000)}) // It may have stopped.
+				}
+				if err := await(t, m.ended); err == nil || !strings.Contains(err.Error(), place+" was moved, deleted or covered by a mount") {
+					t.Errorf("it ends with %v", err)
+				}
+				must(t, os.Rename(place, mounted))
+				if diff := cmp.Diff(before, filesIn(t, mounted)); diff != "" {
+					t.Errorf("the volume has changed: -before +after\n%.2000s", diff)
+				}
+			})
+		})
+	}
+}
