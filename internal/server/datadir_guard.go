@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/clock"
@@ -23,6 +26,8 @@ type directoryGuard struct {
 	vfs.FS
 	// held keeps the directories open, so that no new one gets the same inode. It changes only while the member starts.
 	held []*os.File
+	// deleted says that files of the only voter were deleted, and that it goes on to serve reads.
+	deleted atomic.Bool
 }
 
 // guardDirectory puts a directoryGuard between the member and its data directory.
@@ -43,18 +48,41 @@ func (m *member) guardFolders() error {
 	return errors.Join(m.guard.hold(filepath.Join(m.directory.Path, logFolder)), m.guard.hold(filepath.Join(m.directory.Path, snapshotFolder)))
 }
 
-// runGuard returns an error soon after a directory was replaced. Appends to the open log would not notice it.
+// runGuard returns an error soon after a directory was replaced. Appends to the open log would not notice it. If the
+// files of the only voter were deleted, its memory has the last copy of the data, so it does not stop.
 func (m *member) runGuard(core context.Context) error {
 	for ; m.guard != nil && core.Err() == nil; pause(core, clock.Aligned(time.Now(), guardInterval)) {
-		if err := m.guard.check(); err != nil {
-			return err
+		err := m.guard.check()
+		if err == nil {
+			continue
 		}
+		if !slices.ContainsFunc(m.guard.held, isEmptied) {
+			return fmt.Errorf("%w, so the member stops. What it has stored since its start is in the former directory: "+
+				"keep that, put the directory that you want in this place, and start the member again", err)
+		}
+		if !slices.Equal(membersOf(m.replica).Voters(), []uint64{m.identity.MemberID}) {
+			return fmt.Errorf("%w, and its files are deleted, so the member stops: replace it (okapi member replace)", err)
+		}
+		m.guard.deleted.Store(true)
+		m.log.Error("files of this member were deleted, and its memory has the only copy of the data: do not stop it before you have copied them (okapi export)", "reason", err)
+		break
 	}
 	return nil
 }
 
+// isEmptied reports whether a directory has no files any more.
+func isEmptied(dir *os.File) bool {
+	_, err := dir.Readdirnames(1)
+	return errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist)
+}
+
+// hold opens a directory by its absolute path, because a mount may cover the working directory too.
 func (g *directoryGuard) hold(name string) error {
-	dir, err := os.Open(name)
+	absolute, _ := filepath.Abs(name)
+	dir, err := os.Open(absolute)
+	if err != nil { // This user may lack the permission for a parent of the working directory.
+		dir, err = os.Open(name)
+	}
 	if err != nil {
 		return fmt.Errorf("open data directory: %w", err)
 	}
@@ -68,8 +96,7 @@ func (g *directoryGuard) check() error {
 		own, ownErr := dir.Stat()
 		now, err := os.Stat(dir.Name())
 		if errors.Is(err, fs.ErrNotExist) || err == nil && ownErr == nil && !os.SameFile(own, now) {
-			return fmt.Errorf("%s was moved, deleted or covered by a mount while this member ran, so it stops. What it has stored since its start is in the former directory: "+
-				"keep that, put the directory that you want in this place, and start the member again", dir.Name())
+			return fmt.Errorf("%s was moved, deleted or covered by a mount while its member ran", dir.Name())
 		}
 	}
 	return nil
@@ -121,5 +148,10 @@ func (g *directoryGuard) MkdirAll(name string) error {
 	return g.FS.MkdirAll(name)
 }
 
-// Free returns the free space for a folder; vfs.Free calls it.
-func (g *directoryGuard) Free(folder string) (int64, error) { return vfs.Free(g.FS, folder) }
+// Free returns the free space for a folder; vfs.Free calls it. A deleted one has none, so puts are refused.
+func (g *directoryGuard) Free(folder string) (int64, error) {
+	if g.deleted.Load() {
+		return 0, nil
+	}
+	return vfs.Free(g.FS, folder)
+}

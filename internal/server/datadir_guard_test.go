@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,6 +9,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
 // TestDirectoryReplaced: a member starts empty, and then the real data appear at its path, as with a late mount. It
@@ -44,4 +48,25 @@ func TestDirectoryReplaced(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestDirectoryDeleted: the only member has the last copy of the data in its memory. It serves reads, and refuses puts.
+func TestDirectoryDeleted(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		dir := filepath.Join(t.TempDir(), "data")
+		r := &restoredMembers{t: t, members: [3]*seeker{seek(t, "n1", "127.0.0.1", "data-dir="+dir)}}
+		r.members[0].start(t)
+		r.serve(1)
+		r.put(1, "a")
+		must(t, os.RemoveAll(dir))
+		r.members[0].log.wait(t, "its memory has the only copy of the data")
+		waittest.Until(t, "puts are refused", func() bool {
+			_, err := r.keys(1).Put(t.Context(), &pb.PutRequest{Key: []byte("b")})
+			return errors.Is(err, rpctypes.ErrGRPCNoSpace)
+		})
+		if !r.has(1, "a") {
+			t.Error("the data cannot be read")
+		}
+	})
 }
