@@ -133,6 +133,17 @@ func HasWritten(name, walDir string, applied uint64) bool {
 	return err == nil && len(log.beyond) > 0
 }
 
+// IsAt reports whether the files of an etcd show that its last write was at or before this entry of its log, and that
+// it has reached that entry. An etcd that was restored or started again without data has not.
+func IsAt(name, walDir string, applied uint64) bool {
+	stored := uint64(0)
+	if view(Database(name), func(tx *bbolt.Tx) error { stored = readApplied(tx); return nil }) != nil {
+		return false
+	}
+	log, err := findLog(name, walDir, applied)
+	return stored == applied && errors.Is(err, ErrNoLog) || stored >= applied && err == nil && len(log.beyond) == 0
+}
+
 // findLog reads the log of an etcd, from its data directory or from walDir.
 func findLog(name, walDir string, applied uint64) (*etcdLog, error) {
 	log, err := readLog(filepath.Join(name, "member", "wal"), applied)

@@ -59,7 +59,7 @@ func (m *member) forceNew() error {
 	if err := m.requireLostMajority(&members); err != nil {
 		return err
 	}
-	if err := m.requirePorts(); err != nil {
+	if err := m.checkPortsAndFiles(); err != nil {
 		return err
 	}
 	self.Role = command.Voter

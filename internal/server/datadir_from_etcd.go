@@ -45,7 +45,7 @@ func (m *member) takeOver() error {
 	if err := checkPrefix(from.Machine.View(), m.cfg.TreePrefix); err != nil {
 		return err
 	}
-	if err := m.requirePorts(); err != nil {
+	if err := m.checkPortsAndFiles(); err != nil {
 		return err
 	}
 	lock, err := m.directory.Lock() // Not earlier: a start that is refused must leave no file.

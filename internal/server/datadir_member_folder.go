@@ -49,7 +49,7 @@ func (m *member) moveIntoMemberFolder() error {
 		return err
 	}
 	defer lock.Close()
-	if err := m.requirePorts(); err != nil {
+	if err := m.checkPortsAndFiles(); err != nil {
 		return err
 	}
 	if err := m.adoptTaken(outer); err != nil {
@@ -88,7 +88,7 @@ func (m *member) adoptTaken(outer cluster.Directory) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("okapi cannot tell whether it has the latest data of the etcd in %s (%w): %s", dir, err, adviseTwoVersions(outer))
-	case etcdfile.HasWritten(dir, m.cfg.WALDir, applied):
+	case !etcdfile.IsAt(dir, m.cfg.WALDir, applied):
 		return etcdChanged(outer)
 	}
 	return m.noteTaken(dir, applied)

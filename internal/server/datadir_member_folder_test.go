@@ -296,13 +296,16 @@ func TestEarlierLayoutBesideEtcd(t *testing.T) {
 	must(t, os.CopyFS(dir, os.DirFS("../etcdfile/testdata/stopped")))
 	note := filepath.Join(dir, "okapi.taken")
 	wantRefused(t, "cannot tell whether it has the latest data of the etcd", flags...)
-	must(t, os.WriteFile(note, []byte("12\n"), 0o600))
-	before := filesIn(t, dir)
-	wantRefused(t, "so there are two versions of the data", flags...)
-	if diff := cmp.Diff(before, filesIn(t, dir)); diff != "" {
-		t.Errorf("-before +after\n%s", diff)
-	}
 	etcd, err := etcdfile.ReadDirectory(dir, "", 0)
-	must(t, err, os.WriteFile(note, fmt.Appendln(nil, etcd.Applied), 0o600))
+	must(t, err)
+	for _, taken := range []uint64{etcd.Applied - 1, etcd.Applied + 100} { // The etcd has written, or was restored.
+		must(t, os.WriteFile(note, fmt.Appendln(nil, taken), 0o600))
+		before := filesIn(t, dir)
+		wantRefused(t, "so there are two versions of the data", flags...)
+		if diff := cmp.Diff(before, filesIn(t, dir)); diff != "" {
+			t.Errorf("-before +after\n%s", diff)
+		}
+	}
+	must(t, os.WriteFile(note, fmt.Appendln(nil, etcd.Applied), 0o600))
 	wantValue(t, address, flags, "kept", "")
 }

@@ -21,7 +21,7 @@ func (m *member) renumber(machine *state.Machine, self state.Member) error {
 	if err := refuseFormerData(m.directory.Path, filepath.Join(m.directory.Path, formerFolder), formerLogSuffix); err != nil {
 		return err
 	}
-	if err := m.requirePorts(); err != nil {
+	if err := m.checkPortsAndFiles(); err != nil {
 		return err
 	}
 	self.Number = number

@@ -17,19 +17,22 @@ import (
 	"github.com/okapi-kv/okapi/internal/etcd"
 )
 
-// tryPorts calls requirePorts for a new member, before it agrees with others to found a cluster. The new cluster needs
+// tryPorts checks the ports of a new member, before it agrees with others to found a cluster. The new cluster needs
 // each founder that has agreed. So a member whose port is in use must fail before it agrees.
 func (m *member) tryPorts() error {
 	if m.lock != nil && !m.pending {
 		return nil
 	}
-	return m.requirePorts()
+	return m.checkPortsAndFiles()
 }
 
-// requirePorts returns an error if a port cannot be opened, or a file that it needs cannot be read. Each step that
-// moves or replaces data calls it first, so that such a start leaves the directory as it was.
-func (m *member) requirePorts() error {
+// checkPortsAndFiles returns an error if a port cannot be opened, or if a TLS or JAAS file cannot be read.
+// Each step that moves or replaces data calls it first, so that such a start leaves the directory as it was.
+func (m *member) checkPortsAndFiles() error {
 	if _, err := peerTLS(m.cfg, slog.New(slog.DiscardHandler)); err != nil {
+		return err
+	}
+	if _, err := etcdServers(&m.cfg); err != nil {
 		return err
 	}
 	err := m.openPorts()
