@@ -210,9 +210,10 @@ func (j *joiner) close() {
 }
 
 // announceWait answers health checks from now on, and logs what this member waits for. It repeats the same line only
-// after joinReminder.
+// after joinReminder. A member that has lost its data must not pass a readiness probe: a rolling restart would then
+// stop a second member.
 func (j *joiner) announceWait(next *joinDecision) {
-	if j.stopChecks == nil {
+	if j.stopChecks == nil && !next.lostData {
 		j.stopChecks = answerChecks(j.network, &j.cfg)
 	}
 	if text := next.waitsFor + strings.Join(next.missing, ","); text != j.logged || time.Since(j.loggedAt) > joinReminder {
@@ -324,6 +325,7 @@ type joinDecision struct {
 	details         []any
 	unanswered      error    // why another member has not answered; errNoData if all have, and none has data
 	missing         []string // founders that have not answered; nil if it waits for something else
+	lostData        bool     // the cluster knows this member with another data directory
 }
 
 // decide decides from the answers of this round and from what earlier rounds have shown.
@@ -383,10 +385,10 @@ func (j *joiner) evaluate(all []joinAnswer) joinDecision {
 	}
 	if answer := find(transport.JoinTaken, anyAnswer); answer != nil {
 		if j.cfg.ByName() {
-			return joinDecision{waitsFor: "the cluster has this server with other data; start it with those. If they are lost, wait: this server gets the data from the others, once a " +
+			return joinDecision{lostData: true, waitsFor: "the cluster has this server with other data; start it with those. If they are lost, wait: this server gets the data from the others, once a " +
 				"majority of the servers is up. If a majority has lost its data, stop all servers and start a new cluster with what is left (okapi snapshot restore)", details: []any{"server", j.cfg.Name, "asked", answer.address}}
 		}
-		return joinDecision{waitsFor: "the cluster has this member with another data directory; start it with that one. If that one is lost, run the command where a member serves, to replace it. If a " +
+		return joinDecision{lostData: true, waitsFor: "the cluster has this member with another data directory; start it with that one. If that one is lost, run the command where a member serves, to replace it. If a " +
 			"majority of the members has lost its data, stop all members and start a new cluster with what is left (okapi snapshot restore)",
 			details: []any{"member", answer.Text, "asked", answer.address, "command", fmt.Sprintf("okapi member replace %s %s --peer-urls %s", telemetry.ShellWord(cmp.Or(answer.Text, strconv.FormatUint(answer.Member, 16))), telemetry.ShellWord(j.cfg.Name), telemetry.ShellWord(urls))}}
 	}

@@ -67,11 +67,12 @@ func serveChecks(l net.Listener, answer func(net.Conn) string) error {
 
 // answerWord returns the answer to a four-letter word. allowed is the whitelist.
 func answerWord(conn net.Conn, allowed []string) string {
-	var word [4]byte
-	if _, err := io.ReadFull(conn, word[:]); err != nil {
+	const wordBytes = 4
+	var line [64]byte // A connection that is closed with an unread newline is reset.
+	if _, err := io.ReadAtLeast(conn, line[:], wordBytes); err != nil {
 		return ""
 	}
-	return zk.AnswerBeforeStart(string(word[:]), allowed)
+	return zk.AnswerBeforeStart(string(line[:wordBytes]), allowed)
 }
 
 // answerProbe returns the answer to an HTTP request: 200 for /livez, and 503 for everything else.

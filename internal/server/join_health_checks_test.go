@@ -21,7 +21,7 @@ func TestHealthChecks(t *testing.T) {
 		answer      func(net.Conn) string
 		asked, want string
 	}{
-		{word, "ruok", "imok"}, {word, "isro", "null"}, {word, "srvr", notServing}, {word, "mntr", notServing},
+		{word, "ruok", "imok"}, {word, "isro", "null"}, {word, "srvr\n", notServing}, {word, "mntr", notServing},
 		{word, "stat", "stat is not executed because it is not in the whitelist.\n"},
 		{word, "ruo", ""}, {word, "", ""}, {word, "\x00\x00\x00\x2d", ""},
 		{answerProbe, "GET /livez HTTP/1.1\r\nHost: a\r\n\r\n", alive}, {answerProbe, "GET /livez?verbose HTTP/1.0\n\n", alive}, {answerProbe, "GET /livezz HTTP/1.1\r\n\r\n", unready},
@@ -58,5 +58,24 @@ func TestWordsWhileWaiting(t *testing.T) {
 		first.start(t)
 		await(t, first.ready)
 		wantWord("the cluster does not have this member yet")
+	})
+}
+
+// TestLostMemberFailsProbes: a member that has lost its disk opens no port for clients while it waits to be replaced.
+func TestLostMemberFailsProbes(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		r, zooKeeper := newRestoredMembers(t), freeAddress(t)
+		for _, m := range r.members {
+			m.start(t, r.founds)
+		}
+		r.together()
+		must(t, r.members[2].stop())
+		r.members[2].start(t, r.founds, "data-dir="+t.TempDir(), "listen-zookeeper="+zooKeeper)
+		r.members[2].log.wait(t, "the cluster has this member with another data directory")
+		if conn, err := dial(t, zooKeeper); err == nil {
+			conn.Close()
+			t.Error("its port for ZooKeeper clients is open")
+		}
 	})
 }
