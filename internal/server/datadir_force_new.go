@@ -16,6 +16,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica"
+	"github.com/okapi-kv/okapi/internal/telemetry"
 	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
@@ -72,6 +73,11 @@ func (m *member) forceNew() error {
 	m.log.Warn("this member has left the others and is a new cluster of its own, because of --force-new-cluster: remove the flag from the settings, and add other members with new data directories; "+
 		"do not start the former members with their old data. If nothing is missing, delete the former data of this member",
 		"former_members", len(members.Members), "former_data", filepath.Join(m.directory.Path, formerFolder), "data", describe(machine.View()))
+	znodes, keys := state.FollowingOf(machine.View()), state.FollowedEtcdOf(machine.View())
+	if znodes.IsCopy() || keys.IsCopy() {
+		m.log.Warn("the new cluster still follows its ZooKeeper or etcd. If that is lost too, stop this member, run the command, and start it with the new directory",
+			"command", "okapi snapshot restore "+telemetry.ShellWord(m.cfg.DataDir)+" --data-dir NEW")
+	}
 	return nil
 }
 

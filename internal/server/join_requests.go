@@ -29,7 +29,7 @@ func (g *peerAdmission) answerJoin(name string, urls []string) transport.JoinRes
 	}
 	lookup := memberLookup{
 		hasData: g.hasData(), members: g.others, catchUp: func() bool { return false },
-		hadDirectory: g.peerDirectories.HasConnected, linked: g.linked, halfRuns: g.halfRuns,
+		hadDirectory: g.peerDirectories.HasConnected, linked: g.linked, halfConnected: g.halfConnected,
 	}
 	select {
 	case <-g.replica.Serving():
@@ -91,8 +91,8 @@ func (g *peerAdmission) linked(member uint64) bool {
 	return slices.ContainsFunc(g.transport.Status(), func(p transport.PeerStatus) bool { return p.ID == member && p.Receiving })
 }
 
-// halfRuns reports whether exactly half of the voters are this member or connected to it.
-func (g *peerAdmission) halfRuns() bool {
+// halfConnected reports whether exactly half of the voters are this member or connected to it.
+func (g *peerAdmission) halfConnected() bool {
 	voters, running := membersOf(g.replica).Voters(), 0
 	for _, id := range voters {
 		if id == g.self || g.linked(id) {
@@ -113,8 +113,8 @@ type memberLookup struct {
 	// hadDirectory reports whether a member has ever connected with a data directory.
 	hadDirectory func(member uint64) bool
 	// linked reports whether a member is connected now.
-	linked   func(member uint64) bool
-	halfRuns func() bool
+	linked        func(member uint64) bool
+	halfConnected func() bool
 }
 
 // find returns the answer to a member without data.
@@ -126,7 +126,7 @@ type memberLookup struct {
 // If half of the voters run, no majority is possible without the new voter, as when a cluster of one gets a second
 // one. That is safe: with an even number of voters, two majorities share at least two of them.
 func (r *memberLookup) find(name string, urls []string) transport.JoinResponse {
-	needed := func(m *state.Member) bool { return m.Role == command.Voter && r.halfRuns() }
+	needed := func(m *state.Member) bool { return m.Role == command.Voter && r.halfConnected() }
 	m, known := r.lookUp(name, urls)
 	current := false
 	if known && (m.Name != "" || !needed(&m)) {

@@ -40,7 +40,7 @@ func TestJoinRequests(t *testing.T) {
 	} {
 		third, learns := c.known, false
 		r := memberLookup{
-			hasData: true, serves: true, catchUp: func() bool { third, learns = c.learnt, true; return true }, halfRuns: no,
+			hasData: true, serves: true, catchUp: func() bool { third, learns = c.learnt, true; return true }, halfConnected: no,
 			members: func() state.Membership {
 				return state.NewMembership([]state.Member{{ID: 1, Name: "n1", PeerURLs: []string{"http://n1:2380"}}, third})
 			},
@@ -63,7 +63,7 @@ func TestJoinRequestsWithoutQuorum(t *testing.T) {
 		{false, false, transport.JoinFounding}, {true, false, transport.JoinUnsure}, {true, true, transport.JoinTaken},
 	} {
 		r := memberLookup{
-			hasData: c.founded, catchUp: no, halfRuns: no, hadDirectory: func(uint64) bool { return c.recalls }, linked: func(uint64) bool { return false },
+			hasData: c.founded, catchUp: no, halfConnected: no, hadDirectory: func(uint64) bool { return c.recalls }, linked: func(uint64) bool { return false },
 			members: func() state.Membership { return state.NewMembership([]state.Member{{ID: 3, PeerURLs: urls}}) },
 		}
 		if got := r.find("n3", urls).Status; got != c.want {
@@ -76,7 +76,7 @@ func TestJoinRequestsWithoutQuorum(t *testing.T) {
 func TestJoinRequestsByNumber(t *testing.T) {
 	added, founder := state.Member{ID: 4, Number: 4, PeerURLs: []string{"http://n4:2888"}}, state.Member{ID: 2, Number: 2, Name: "server.2", PeerURLs: []string{"http://server.2:2888"}}
 	r := memberLookup{
-		hasData: true, serves: true, catchUp: func() bool { return true }, halfRuns: no, hadDirectory: func(uint64) bool { return false }, linked: func(uint64) bool { return false },
+		hasData: true, serves: true, catchUp: func() bool { return true }, halfConnected: no, hadDirectory: func(uint64) bool { return false }, linked: func(uint64) bool { return false },
 		members: func() state.Membership { return state.NewMembership([]state.Member{founder, added}) },
 	}
 	for name, want := range map[string]uint64{"server.2": 2, "server.4": 4, "server.3": 0, "server.x": 0, "4": 0} {

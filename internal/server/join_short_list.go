@@ -64,7 +64,7 @@ func (m *member) hasHadOthers() bool {
 	if m.pending || err != nil || !others.Empty() {
 		return true
 	}
-	snapshot, err := replica.ReadMembers(m.directory.FS, m.directory.Path) // The file of the others may be lost.
+	snapshot, err := replica.ReadMembers(m.directory.FS, m.directory.Path) // okapi.peers may be lost.
 	return err != nil || !m.startedAlone(snapshot)
 }
 

@@ -124,6 +124,9 @@ func TestFollowAfterForceNewCluster(t *testing.T) {
 	m.Join("--force-new-cluster")
 	m.Start()
 	m.WaitReady()
+	if m.Logged("the new cluster still follows") == "" {
+		t.Error("the log does not say that the member still follows")
+	}
 	waitFollowsBoth(t, m)
 	ownZnodes, ownKeys := connectZK(t, m.ZooKeeper), etcdAt(t, m.Client)
 	read("/theirs", ownZnodes, ownKeys)

@@ -227,8 +227,8 @@ func StartNewCluster(m *Machine, members []Member) {
 	replaceCluster(m, members)
 }
 
-// ContinueAlone is StartNewCluster for a member that goes on with its own data, without the others. A copy of a
-// ZooKeeper or an etcd stays one: otherwise both sides would acknowledge writes that the other one never gets.
+// ContinueAlone is StartNewCluster for a member that goes on with its own data, without the others. It keeps following
+// a ZooKeeper or an etcd: otherwise both sides would acknowledge writes that the other one never gets.
 func ContinueAlone(m *Machine, self Member) {
 	if !m.isCopy() {
 		m.following = Following{granted: m.following.granted}
@@ -239,7 +239,7 @@ func ContinueAlone(m *Machine, self Member) {
 	replaceCluster(m, []Member{self})
 }
 
-// replaceCluster gives a machine other members, and the zxids and tokens of another cluster.
+// replaceCluster gives a machine other members, a new token key, and a new epoch of zxids unless it follows.
 func replaceCluster(m *Machine, members []Member) {
 	m.members, m.declared, m.plan = NewMembership(members), nil, nil
 	m.sumTables()
