@@ -197,6 +197,9 @@ func (m *Model) editOldNode(c *command.Caller, it command.EditItem, old node) st
 		return state.PermissionDenied
 	case n.kind != old.kind || n.aversion != old.aversion || writes:
 		m.setNode(it.Name, &n, false)
+		if !writes {
+			m.keepRevision(it.Name, n)
+		}
 	}
 	if writes {
 		m.changeData(it.Name, n.data).kind = n.kind
@@ -240,4 +243,13 @@ func (m *Model) edited(c *command.Caller, it command.EditItem, n node) (node, st
 	}
 	n.kind = next
 	return n, state.OK
+}
+
+// keepRevision gives a new ACL the present revision if the edit has not written a key yet, even if a later item does. A
+// read at that revision then checks the new ACL. Released feature levels store it so.
+func (m *Model) keepRevision(path string, n node) {
+	if !m.current.wroteKey {
+		early := version[node]{m.revision, &n}
+		m.current.atEnd = append(m.current.atEnd, func() { m.nodes.past[path] = append(m.nodes.past[path], early) })
+	}
 }

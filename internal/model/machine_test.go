@@ -62,6 +62,11 @@ func firstEntry(mix mix) entry {
 	}}
 }
 
+// internal returns an entry with a command of the cluster itself, right after firstEntry.
+func internal(c command.Command) entry {
+	return entry{term: 1, timeMS: 1_000_000, reads: 1, commands: []scripted{{proposal: command.Proposal{Command: c}}}}
+}
+
 func applySettings(t *testing.T, mix mix, seed uint64, commands int) {
 	p := newPlayer()
 	g := &generator{r: rand.New(rand.NewPCG(seed, 3)), model: p.model, mix: mix}

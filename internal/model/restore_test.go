@@ -51,9 +51,6 @@ func (p *player) restore(r *restored) error {
 // next copy is not a first one, so it keeps the history of the tree.
 func TestFirstCopyEndsEarly(t *testing.T) {
 	settings := mix{settings: command.Settings{TreePrefix: "/zk", TreeHistory: 60_000}}
-	internal := func(c command.Command) entry {
-		return entry{term: 1, timeMS: 1_000_000, reads: 1, commands: []scripted{{proposal: command.Proposal{Command: c}}}}
-	}
 	follow := func(phase command.FollowPhase) entry {
 		return internal(&command.Follow{Phase: phase, Servers: []string{"zk1:2888"}, Term: 1})
 	}
@@ -69,4 +66,17 @@ func TestFirstCopyEndsEarly(t *testing.T) {
 			t.Errorf("after a %s, entry %d: %s", name, d.entry+1, d.text)
 		}
 	}
+}
+
+// withoutCoveredKeys returns the first entry of a restored cluster. If its tree would cover a plain key, the tree gets
+// no keys, because a server refuses such a restore.
+func (p *player) withoutCoveredKeys(e *entry) *entry {
+	bootstrap := *e.commands[0].proposal.Command.(*command.Bootstrap)
+	if _, covers := state.KeyInTree(p.machine.View(), bootstrap.Settings.TreePrefix); !covers {
+		return e
+	}
+	bootstrap.Settings.TreePrefix = ""
+	allowed := *e
+	allowed.commands = []scripted{{proposal: command.Proposal{Command: &bootstrap}}}
+	return &allowed
 }

@@ -96,6 +96,7 @@ func (p *player) play(e *entry) string {
 		if err := p.restore(e.restored); err != nil {
 			return err.Error()
 		}
+		e = p.withoutCoveredKeys(e)
 	}
 	ps := p.fill(e)
 	p.index++
@@ -178,15 +179,18 @@ func playAll(entries []entry) *difference {
 	return nil
 }
 
+// shrinkEntriesMax limits the entries that shrink plays in all. They take about a minute.
+const shrinkEntriesMax = 300_000
+
 // shrink removes entries that are not needed for the failure.
 func shrink(entries []entry, d *difference) ([]entry, *difference) {
 	entries = entries[:d.entry+1]
 	// It first tries the last entries alone, because most differences need few entries.
-	budget := 400
+	budget := shrinkEntriesMax
 	for size := len(entries) / 2; size >= 1 && budget > 0; {
 		shrunk := false
 		for from := 1; from+size <= len(entries) && budget > 0; {
-			budget--
+			budget -= len(entries) - size
 			less := append(append([]entry(nil), entries[:from]...), entries[from+size:]...)
 			if found := playAll(less); found != nil {
 				entries, d, shrunk = less[:found.entry+1], found, true
@@ -199,7 +203,8 @@ func shrink(entries []entry, d *difference) ([]entry, *difference) {
 		}
 	}
 	for i := 1; i < len(entries); i++ {
-		for j := 0; j < len(entries[i].commands) && len(entries[i].commands) > 1; {
+		for j := 0; j < len(entries[i].commands) && len(entries[i].commands) > 1 && budget > 0; {
+			budget -= len(entries)
 			less := append([]entry(nil), entries...)
 			less[i].commands = append(append([]scripted(nil), entries[i].commands[:j]...), entries[i].commands[j+1:]...)
 			if found := playAll(less); found != nil && found.entry == len(less)-1 {
@@ -215,6 +220,7 @@ func shrink(entries []entry, d *difference) ([]entry, *difference) {
 // report fails the test with a script that shows the difference.
 func report(t *testing.T, name string, seed uint64, entries []entry, d *difference) {
 	t.Helper()
+	t.Logf("before shrinking: entry %d: %s", d.entry+1, d.text)
 	short, d := shrink(entries, d)
 	var b strings.Builder
 	for i := range short {
