@@ -273,6 +273,12 @@ func (r *Replica) Unreachable(to uint64) { r.inbox.put(consensus.Unreachable{To:
 // PeerExited notes that the process of another member has ended.
 func (r *Replica) PeerExited(peer uint64) { r.inbox.put(consensus.PeerExited{ID: peer}) }
 
+// CommittedElsewhere notes how far another member has committed the log. For some seconds, this member then helps to
+// elect no leader with a shorter log.
+func (r *Replica) CommittedElsewhere(index uint64) {
+	r.inbox.put(consensus.CommittedElsewhere{Index: index})
+}
+
 // Refused stops the member, because another one refuses it for good.
 func (r *Replica) Refused(reason error) {
 	for told, meant := range map[error]error{

@@ -148,6 +148,9 @@ type Transfer struct{ To uint64 }
 // DiskSpace says whether the disk of this member has less free space than its reserve.
 type DiskSpace struct{ Low bool }
 
+// CommittedElsewhere says that another member has committed the log up to Index.
+type CommittedElsewhere struct{ Index uint64 }
+
 func (Begin) input()              {}
 func (Tick) input()               {}
 func (Frame) input()              {}
@@ -169,3 +172,4 @@ func (CancelLeaseQuery) input()   {}
 func (ShortenLeases) input()      {}
 func (Transfer) input()           {}
 func (DiskSpace) input()          {}
+func (CommittedElsewhere) input() {}

@@ -113,6 +113,7 @@ type Node struct {
 
 	soft         raft.SoftState
 	startup      startupElection
+	floor        electionFloor
 	exitedTerm   uint64    // the last term whose leader's process had ended; see leaderExited
 	followers    Followers // at the last tick
 	catchUps     followerCatchUps
@@ -214,6 +215,8 @@ func (m *Node) Step(now Time, in Input, fx *Effects) {
 			}
 			m.snapshotSent(in)
 		}
+	case CommittedElsewhere:
+		m.floor.raise(in.Index, now.MonotonicMS)
 	case PeerExited:
 		m.leaderExited(in.ID)
 	case Unreachable:
@@ -305,7 +308,7 @@ func (m *Node) receive(f Frame) {
 	body := f.Data[1:]
 	switch frameKind(f.Data[0]) {
 	case frameRaft:
-		if msg, err := decodeRaft(body); err == nil && msg.GetFrom() == f.From && !m.refuses(msg) && !m.asksEarly(msg) {
+		if msg, err := decodeRaft(body); err == nil && msg.GetFrom() == f.From && !m.refuses(msg) && !m.asksEarly(msg) && !m.electsBelowFloor(msg) {
 			m.acceptCommittedLog(msg)
 			m.cut.rejectShorterLog(msg)
 			m.lastAck.receive(msg)
