@@ -64,7 +64,7 @@ type CorruptError struct {
 func (e *CorruptError) Error() string {
 	folder := path.Dir(e.Path)
 	alone := fmt.Sprintf("if this is the only member, copy its data to a new directory (okapi snapshot restore %s --data-dir NEW)", folder)
-	if name := path.Base(e.Path); name == startsFile || name == peersFile || name == foundersFile {
+	if name := path.Base(e.Path); name == startsFile || name == peersFile || name == foundersFile || name == originFile {
 		alone = "if this is the only member, delete the file" // only the other members need it
 	}
 	return fmt.Sprintf("%s is damaged at offset %d: %v; replace this member by a new one (okapi member replace); %s", e.Path, e.Offset, e.Reason, alone)
@@ -179,7 +179,8 @@ func readError(name string, err error) error {
 //   - what volumes have in their roots: lost+found, .snapshot, .Trash-1000 and other names that begin with a dot
 func foreignName(name string) bool {
 	name = strings.TrimSuffix(name, temporarySuffix)
-	return name != lockFile && name != foundingFile && name != IdentityFile && name != startsFile && name != peersFile && name != foundersFile && name != ImportedFile && name != socketFile && name != "lost+found" && !strings.HasPrefix(name, ".")
+	own := []string{lockFile, foundingFile, IdentityFile, startsFile, peersFile, foundersFile, originFile, ImportedFile, socketFile}
+	return !slices.Contains(own, name) && name != "lost+found" && !strings.HasPrefix(name, ".")
 }
 
 // isEmpty reports whether a name is an empty folder, such as the mount point of a separate disk for the log.

@@ -103,7 +103,7 @@ func (d Directory) ClearAbandoned(id *Identity, folders ...string) (bool, error)
 		}
 	}
 	// The identity goes last: after a crash, the next start finds it and clears the rest.
-	for _, name := range []string{startsFile, peersFile, IdentityFile} {
+	for _, name := range []string{startsFile, peersFile, originFile, IdentityFile} {
 		if err := d.FS.Remove(path.Join(d.Path, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return false, err
 		}

@@ -76,6 +76,8 @@ const (
 	StepAccept Step = 2
 	// StepLearn announces that the value is agreed.
 	StepLearn Step = 3
+	// StepReport asks a member that runs for its Report. All others, and earlier releases, take it for StepRead.
+	StepReport Step = 4
 )
 
 // Proposal is a message to a founder. The answer is the state of its Acceptor.

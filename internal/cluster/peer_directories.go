@@ -18,42 +18,14 @@ import (
 // The other members can find out. Each member stores the ids of the data directories with which the others connect, and
 // how often they have been started from them. It does so before it takes the first frame over a new link.
 const (
-	startsFile  = "okapi.starts"
-	startsTitle = "okapi starts"
-	peersFile   = "okapi.peers"
-	peersTitle  = "okapi peers"
+	peersFile  = "okapi.peers"
+	peersTitle = "okapi peers"
 	// peersBytesMax is enough for some ten thousand members.
 	peersBytesMax = 1 << 20
 )
 
 // ErrOldDirectory says that a member has connected without data that it had before.
 var ErrOldDirectory = errors.New("the member has another data directory than before, or an older state of it")
-
-// randomBits is the number of low bits in a count of starts that are random.
-const randomBits = 24
-
-// plainStartsMax is the number of starts without random bits that may follow one that has them. The first release
-// counts like that. In 100 of 2^24 cases, an older copy of a directory passes for such a start.
-const plainStartsMax = 100
-
-// CountStart counts a start of the member from this directory, durably, and returns the count, with this start
-// included. Its low bits (randomBits) come from draw, which must be random.
-//
-// If an older copy of the directory is started, it reaches the same number as a start that it does not know of. The
-// random bits show the difference.
-func (d Directory) CountStart(draw uint64) (starts uint64, err error) {
-	lines, err := d.readLines(startsFile, startsTitle)
-	if err != nil {
-		return 0, err
-	}
-	if len(lines) > 0 {
-		if _, err := fmt.Sscanf(lines[0], "starts %d", &starts); err != nil {
-			return 0, &CorruptError{Path: path.Join(d.Path, startsFile), Reason: errLines}
-		}
-	}
-	starts = (starts>>randomBits+1)<<randomBits | draw&(1<<randomBits-1)
-	return starts, d.writeLines(startsFile, startsTitle, []string{fmt.Sprintf("starts %d", starts)})
-}
 
 // seenDirectory is the data directory with which a member last connected, and its count of starts.
 type seenDirectory struct{ directory, starts uint64 }
@@ -84,18 +56,9 @@ func (d Directory) OpenPeerDirectories() (*PeerDirectories, error) {
 	return r, nil
 }
 
-// forgot reports whether a member that connects with now does not know that it connected with s before. After a broken
-// link, it connects again with the same count, so the same number of starts must have the same random bits. The first
-// release, to which a member may have gone back, adds one to the count that it finds.
+// forgot reports whether a member that connects with now does not know that it connected with s before.
 func (s seenDirectory) forgot(now seenDirectory) bool {
-	before, number := s.starts>>randomBits, now.starts>>randomBits
-	switch {
-	case now.directory != s.directory || now.starts < s.starts:
-		return true
-	case before == 0 || number > before:
-		return false
-	}
-	return now.starts-s.starts > plainStartsMax
+	return now.directory != s.directory || forgotStart(s.starts, now.starts)
 }
 
 // Check returns nil if the other members can rely on a member that connects with this data directory and this count
@@ -140,6 +103,17 @@ func (r *PeerDirectories) LastConnectedWith(member, directory uint64) bool {
 	defer r.mu.Unlock()
 	was, known := r.seen[member]
 	return known && was.directory == directory
+}
+
+// Seen returns the records for a Report.
+func (r *PeerDirectories) Seen() map[uint64]SeenStart {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	all := make(map[uint64]SeenStart)
+	for id, was := range r.seen { // The order does not matter.
+		all[id] = SeenStart{Directory: Fingerprint(was.directory), Start: was.starts}
+	}
+	return all
 }
 
 // HasConnected reports whether a member has ever connected with a data directory.

@@ -73,7 +73,11 @@ func Restore(cfg config.Config, from config.Backup, out io.Writer) error {
 		return err
 	}
 	id := newIdentity(cfg, cluster.RestoredID(founding.ClusterID, m.Digest()), founding.Self.ID)
-	if err := createRestored(directory, id, m); err != nil {
+	origin := cluster.Origin{Kind: cluster.OriginRestored}
+	if from.InPlace {
+		origin.Kind = cluster.OriginTakenOver
+	}
+	if err := createRestored(directory, id, m, origin); err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "member %s (%x) of the new cluster %x is ready in %s: %s\n", cfg.Name, id.MemberID, id.ClusterID, directory.Path, describe(m.View()))

@@ -37,7 +37,7 @@ func (m *member) runBackups(core context.Context) (stop func()) {
 	part := newGroup(func(error) {})
 	part.run(func() error {
 		select {
-		case <-m.replica.Serving():
+		case <-m.surveyor.cleared:
 			m.backups.Run(ctx)
 		case <-ctx.Done():
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"path/filepath"
 	"strings"
 	"time"
@@ -23,7 +22,7 @@ import (
 
 // awaitServing waits until clients may connect. It returns false if the member must stop.
 func (m *member) awaitServing(ctx, core context.Context) bool {
-	serving := m.replica.Serving()
+	serving := m.surveyor.cleared
 	if m.outvoted() {
 		serving = nil
 	}
@@ -68,10 +67,6 @@ func (m *member) serveClients(ctx, core context.Context) error {
 		servers.run(func() error { return server.Run(ctx) })
 	}
 	servers.run(func() error { return m.runSocket(ctx, opened) })
-	if err := m.awaitOtherDataCheck(ctx, core); err != nil {
-		cancel()
-		return errors.Join(err, servers.wait())
-	}
 	if m.awaitServing(ctx, core) {
 		close(opened) // before anything says that this member is ready
 		m.printReady()

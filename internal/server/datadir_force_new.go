@@ -44,7 +44,7 @@ func (m *member) forceNew() error {
 	}
 	members := state.Members(machine.View())
 	self, known := members.ByID(m.identity.MemberID)
-	if known && len(members.Members) == 1 && self.Role == command.Voter {
+	if known && len(members.Members) == 1 && self.Role == command.Voter && refuseStale(m.directory) == nil {
 		m.log.Info("--force-new-cluster has nothing to do, because this member is the only one")
 		return nil
 	}
@@ -66,6 +66,7 @@ func (m *member) forceNew() error {
 	self.Role = command.Voter
 	state.ContinueAlone(machine, self)
 	id := newIdentity(m.cfg, cluster.RestoredID(m.identity.ClusterID, machine.Digest()), self.ID)
+	m.origin = m.origin.Forced(&m.identity)
 	if err := m.replaceData(machine, id); err != nil {
 		return err
 	}
@@ -100,7 +101,11 @@ func (m *member) requireLostMajority(members *state.Membership) (err error) {
 		}
 	}
 	up := map[string]bool{}
-	for _, answer := range m.askWithoutJoining(context.Background(), others) {
+	for _, answer := range m.askWithoutJoining(context.Background(), others, cluster.StepReport) {
+		if answer.report().Origin.ForcedBy(m.identity.ClusterID) != 0 {
+			return fmt.Errorf("--force-new-cluster: %s has made a new cluster with this flag already: start this member without the flag and with a "+
+				"new --data-dir, and keep the old one; to go on with its data instead, stop the others first", answer.from)
+		}
 		if answer.err == nil && answer.Cluster == m.identity.ClusterID {
 			up[answer.from] = true
 		}
@@ -120,6 +125,20 @@ func (m *member) replayed() (*state.Machine, error) {
 	}
 	defer disk.Log.Close()
 	return disk.Replay()
+}
+
+// loadOrigin reads how the cluster began. Earlier releases store no origin, but after --force-new-cluster the former
+// data name the cluster that was replaced.
+func (m *member) loadOrigin() (cluster.Origin, error) {
+	origin, err := m.directory.LoadOrigin()
+	if err != nil || origin.Kind != "" {
+		return origin, err
+	}
+	former, err := cluster.Directory{FS: m.directory.FS, Path: filepath.Join(m.directory.Path, formerFolder)}.Load()
+	if err == nil && former.MemberID == m.identity.MemberID && former.ClusterID != m.identity.ClusterID {
+		origin = origin.Forced(&former)
+	}
+	return origin, nil
 }
 
 // leftOthers reports whether --force-new-cluster has separated this member from the others. Its flags may still name

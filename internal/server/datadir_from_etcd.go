@@ -3,7 +3,6 @@ package server
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -15,7 +14,6 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/etcdfile"
-	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
 // mayTakeOver reports whether a data directory has the data of an etcd, and no files of okapi.
@@ -37,6 +35,9 @@ func holdsAny(d cluster.Directory, folders ...string) bool {
 // the derived cluster id follows from the data.
 func (m *member) takeOver() error {
 	dir := config.DataDirOf(m.directory.Path)
+	if err := m.refuseSecondTakeover(dir); err != nil {
+		return err
+	}
 	m.log.Info("this member reads the data of an etcd", "data_dir", dir)
 	from, err := readEtcdOf(&m.cfg, dir)
 	if err != nil {
@@ -66,12 +67,17 @@ func (m *member) takeOver() error {
 	if !mayTakeOver(m.directory) {
 		return nil // Another process has taken over the data before this one got the lock.
 	}
+	m.origin.Kind = cluster.OriginTakenOver
+	if etcdfile.IsRestored(dir, m.cfg.WALDir) {
+		m.origin.Kind = cluster.OriginRestored
+	}
 	if m.cfg.ForceNewCluster {
+		m.origin.Kind = cluster.OriginForced
 		from.Members = alone(from.Members, from.MemberID)
 	}
 	state.StartNewCluster(from.Machine, from.Members)
 	id := newIdentity(m.cfg, cluster.RestoredID(from.ClusterID, from.Machine.Digest()), from.MemberID)
-	if err = m.noteTaken(dir, from.Applied); err == nil {
+	if err = m.noteTaken(dir, takenNote{applied: from.Applied, unfinished: true}); err == nil {
 		err = m.replaceData(from.Machine, id)
 	}
 	if err != nil {
@@ -113,28 +119,6 @@ func readEtcdOf(cfg *config.Config, dir string) (*etcdfile.Directory, error) {
 		return nil, err
 	}
 	return &etcdfile.Directory{Machine: machine, ClusterID: founding.ClusterID, MemberID: founding.Self.ID, Members: founding.Members}, nil
-}
-
-// takenFile is beside the database of an etcd whose data okapi has taken over. It has the last entry of etcd's log, and
-// a checksum of the database. If an operator restores the folder of the database, the file is gone.
-const takenFile = "member/snap/okapi.taken"
-
-// noteTaken writes takenFile.
-func (m *member) noteTaken(dir string, applied uint64) error {
-	return vfs.WriteAtomic(m.directory.FS, filepath.Join(dir, takenFile), func(to io.Writer) error {
-		_, err := fmt.Fprintln(to, applied, etcdfile.MetaChecksum(dir))
-		return err
-	})
-}
-
-// isTaken reports whether the files of an etcd have not changed since okapi took over their data.
-func (m *member) isTaken(dir string) bool {
-	applied, checksum := uint64(0), uint32(0)
-	text, err := os.ReadFile(filepath.Join(dir, takenFile))
-	if _, scanErr := fmt.Sscan(string(text), &applied, &checksum); err != nil || scanErr != nil {
-		return false
-	}
-	return etcdfile.MetaChecksum(dir) == checksum && !etcdfile.HasWritten(dir, m.cfg.WALDir, applied)
 }
 
 // hasRestoredEtcd reports whether an operator has put the restored data of an etcd beside the data of this member. Then
@@ -181,11 +165,18 @@ func (m *member) requireEtcdUnchanged() error {
 	if !etcdfile.IsDirectory(dir) {
 		return nil
 	}
-	if m.isTaken(dir) {
-		m.log.Info("this member has taken over the data of the etcd in this directory before, and uses its own now; to take them over again, delete "+takenFile, "data_dir", dir)
+	note, err := readTaken(dir)
+	if err != nil || !note.matches(dir, m.cfg.WALDir) {
+		return etcdChanged(m.directory)
+	}
+	if m.lock == nil { // --check
 		return nil
 	}
-	return etcdChanged(m.directory)
+	if note.unfinished {
+		return m.noteTaken(dir, takenNote{applied: note.applied})
+	}
+	m.log.Info("this member has taken over the data of the etcd in this directory before, and uses its own now; to take them over again, delete "+takenFile, "data_dir", dir)
+	return nil
 }
 
 // etcdChanged returns the error for a data directory beside an etcd that has run again.

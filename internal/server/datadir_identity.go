@@ -11,11 +11,12 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/etcdfile"
+	"github.com/okapi-kv/okapi/internal/replica/archive"
 )
 
 // prepareDirectory opens and locks the data directory, if there is one. Before that, it converts the data of an etcd.
 // Afterwards it applies --force-new-cluster.
-func (m *member) prepareDirectory() error {
+func (m *member) prepareDirectory() (err error) {
 	if m.refused != nil {
 		return nil // This member joins again, and findIdentity gives it a new identity.
 	}
@@ -34,10 +35,22 @@ func (m *member) prepareDirectory() error {
 	if err := m.openDirectory(); err != nil || m.lock == nil {
 		return err
 	}
-	if err := errors.Join(m.requireEtcdUnchanged(), m.requireZooKeeperUnchanged()); err != nil || !m.cfg.ForceNewCluster {
+	if err := errors.Join(m.requireEtcdUnchanged(), m.requireZooKeeperUnchanged()); err != nil {
 		return err
 	}
-	return m.forceNew()
+	if m.origin, err = m.loadOrigin(); err == nil && m.cfg.ForceNewCluster {
+		err = m.forceNew()
+	}
+	if err != nil {
+		return err
+	}
+	if err := refuseStale(m.directory); err != nil && !m.rejoinsIfStale(err) {
+		if !m.cfg.ForceNewCluster {
+			return errors.Join(err, m.noteForce()) // The flag must count again, because it overrules the refusal.
+		}
+		return err
+	}
+	return nil
 }
 
 // openDirectory locks the data directory, if there is one, and reads the identity of this member from it. The flags for
@@ -64,7 +77,7 @@ func (m *member) openDirectory() (err error) {
 	if err != nil {
 		return err
 	}
-	if cleared, err := m.directory.ClearAbandoned(&id, logFolder, snapshotFolder); cleared || err != nil {
+	if cleared, err := m.directory.ClearAbandoned(&id, logFolder, snapshotFolder, archive.Folder); cleared || err != nil {
 		return errors.Join(err, lock.Close())
 	}
 	m.identity, m.lock = id, lock
@@ -106,6 +119,7 @@ func (m *member) findIdentity(ctx context.Context) (err error) {
 		return err
 	}
 	j := joiner{network: m.network, tls: m.tls, log: m.log, directoryID: randomBits() | 1, founder: newFounder(m.directory, m.log)}
+	j.claimants, j.sawData = m.claimants, len(m.claimants) > 0
 	defer j.founder.close()
 	clusterID, memberID, err := j.findIdentity(ctx, m)
 	m.founding = j.founding
@@ -118,6 +132,7 @@ func (m *member) setIdentity(j *joiner, clusterID, memberID uint64) {
 	m.identity, m.agreed = newIdentity(m.cfg, clusterID, memberID), j.result
 	if j.founds {
 		m.identity.Directory = j.result.Self.Directory
+		m.origin.Kind = cluster.OriginEmpty
 	}
 	m.agreed.Self = cluster.FounderDirectory{Member: memberID, Directory: m.identity.Directory}
 }

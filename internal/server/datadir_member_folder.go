@@ -91,7 +91,7 @@ func (m *member) adoptTaken(outer cluster.Directory) error {
 	case !etcdfile.IsAt(dir, m.cfg.WALDir, applied):
 		return etcdChanged(outer)
 	}
-	return m.noteTaken(dir, applied)
+	return m.noteTaken(dir, takenNote{applied: applied})
 }
 
 // isEarlierFile reports whether a name in --data-dir belongs to the data of an earlier release.

@@ -52,7 +52,10 @@ func (m *member) openDisk() error {
 		return err
 	}
 	m.linkForEarlierRelease()
-	m.starts, err = m.directory.CountStart(randomBits())
+	if m.starts, err = m.directory.CountStart(randomBits()); err != nil {
+		return err
+	}
+	m.latestStarts, _, err = m.directory.LoadStarts()
 	return err
 }
 

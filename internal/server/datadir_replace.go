@@ -31,12 +31,12 @@ const (
 	formerLogSuffix = ".apart"
 )
 
-// replaceData replaces the data of this member by a state, and its identity by id.
+// replaceData replaces the data of this member by a state, and its identity by id. It stores m.origin.
 func (m *member) replaceData(machine *state.Machine, id cluster.Identity) error {
 	next := cluster.Directory{FS: m.directory.FS, Path: filepath.Join(m.directory.Path, nextFolder)}
 	err := os.RemoveAll(next.Path)
 	if err == nil {
-		err = createRestored(next, id, machine)
+		err = createRestored(next, id, machine, m.origin)
 	}
 	if err != nil {
 		_ = os.RemoveAll(next.Path) // The disk may be full. If this fails, the next start removes it.

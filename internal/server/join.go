@@ -56,6 +56,10 @@ type joiner struct {
 	// from their last answers.
 	imported  importedData
 	different []otherData
+	// takenOver says that no operator has chosen the restored data: they were in the data directory.
+	takenOver bool
+	// claimants are members of a cluster that has this member. Its flags do not name them.
+	claimants []config.Member
 	// leavingPods are pods that the StatefulSet will remove. If one still exists, it may have data.
 	leavingPods []config.Member
 	// directoryID is the random id of the data directory that this member will have. It also tells the founders apart.
@@ -136,7 +140,7 @@ func (j *joiner) prepare(ctx context.Context, cfg config.Config) (err error) {
 
 // askUntilDecided asks the members of --initial-cluster again and again, until the ids of this member are decided.
 func (j *joiner) askUntilDecided(ctx context.Context) (clusterID, memberID uint64, err error) {
-	others := slices.DeleteFunc(slices.Clone(j.cfg.InitialCluster), func(other config.Member) bool { return other.Name == j.cfg.Name })
+	others := append(otherListed(&j.cfg), j.claimants...)
 	if j.cfg.InitialClusterState == config.StateExisting && len(others) == 0 {
 		return 0, 0, fmt.Errorf("data directory %s is empty, and --initial-cluster names no other member to join: add the running members to it, or use "+
 			"--initial-cluster-state new to form a cluster", j.cfg.DataDir)

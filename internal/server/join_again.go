@@ -125,7 +125,7 @@ func (m *member) makeDirectory() (err error) {
 
 // create makes a data directory of this member.
 func (m *member) create(d cluster.Directory) error {
-	return d.CreateWith(m.identity, func() error { return d.SaveAcceptor(m.agreed) })
+	return d.CreateWith(m.identity, func() error { return errors.Join(d.SaveOrigin(m.origin), d.SaveAcceptor(m.agreed)) })
 }
 
 // swapDataDir puts a new data directory in the place of the one that the cluster has refused.

@@ -69,16 +69,9 @@ func (m *member) askFounders(ctx context.Context, founders []state.Member) (know
 			others = append(others, config.Member{PeerURLs: reached(&m.cfg, one.PeerURLs)})
 		}
 	}
-	all := m.askWithoutJoining(ctx, others)
+	all := m.askWithoutJoining(ctx, others, cluster.StepRead)
 	for i := range all {
 		known = append(known, all[i].acceptor())
 	}
 	return known
-}
-
-// askWithoutJoining asks other members which cluster they are in, and whether it has data. The request has no name and
-// no URLs, so that no member handles it as a request to join.
-func (m *member) askWithoutJoining(ctx context.Context, others []config.Member) []joinAnswer {
-	j := joiner{cfg: config.Config{ListenPeerURLs: m.cfg.ListenPeerURLs}, network: m.network, tls: m.tls}
-	return j.ask(ctx, others, cluster.Proposal{Derived: m.agreed.Derived})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/transport"
 )
 
@@ -31,15 +32,8 @@ func (g *peerAdmission) answerJoin(name string, urls []string) transport.JoinRes
 		hasData: g.hasData(), members: g.others, catchUp: func() bool { return false },
 		hadDirectory: g.peerDirectories.HasConnected, linked: g.linked, halfConnected: g.halfConnected,
 	}
-	select {
-	case <-g.replica.Serving():
-		lookup.serves = true
-		lookup.catchUp = func() bool {
-			ctx, cancel := context.WithTimeout(context.Background(), catchUpTimeout)
-			defer cancel()
-			return g.replica.ReadIndex(ctx) == nil
-		}
-	default:
+	if lookup.serves = isClosed(g.replica.Serving()); lookup.serves {
+		lookup.catchUp = func() bool { return catchUp(context.Background(), g.replica) }
 	}
 	found := lookup.find(name, want)
 	if found.Status == transport.JoinFounding {
@@ -66,6 +60,13 @@ func (g *peerAdmission) answerJoin(name string, urls []string) transport.JoinRes
 		return lookup.find(name, want)
 	}
 	return found
+}
+
+// catchUp reports whether a member has all writes that its cluster had acknowledged before the call.
+func catchUp(ctx context.Context, r *replica.Replica) bool {
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	return r.ReadIndex(ctx) == nil
 }
 
 // hasData reports whether the cluster has begun to store data. A member that has joined has an empty list of members

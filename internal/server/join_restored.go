@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strconv"
 
@@ -28,12 +29,13 @@ const restoredWaits = "it founds a new cluster as soon as a majority of the memb
 
 // createRestored makes a data directory with the state m. Its cluster is founded at the first start. id has the derived
 // cluster id.
-func createRestored(d cluster.Directory, id cluster.Identity, m *state.Machine) error {
+func createRestored(d cluster.Directory, id cluster.Identity, m *state.Machine, origin cluster.Origin) error {
+	origin.Revision = m.View().Revision()
 	return d.CreateWith(id, func() error {
 		if err := replica.Restore(d.FS, d.Path, m); err != nil {
 			return err
 		}
-		return d.SaveAcceptor(id.RestoredAcceptor())
+		return errors.Join(d.SaveOrigin(origin), d.SaveAcceptor(id.RestoredAcceptor()))
 	})
 }
 
@@ -45,7 +47,7 @@ func (m *member) foundRestored(ctx context.Context) error {
 		return err
 	}
 	j := joiner{cfg: m.cfg, network: m.network, tls: m.tls, log: m.log, restored: true, imported: m.importedData(), directoryID: m.identity.Directory, founder: newFounder(m.directory, m.log)}
-	j.founder.lock = m.lock
+	j.founder.lock, j.takenOver = m.lock, m.origin.Kind == cluster.OriginTakenOver
 	j.founding = cluster.Founding{ClusterID: m.identity.ClusterID, Members: slices.Clone(members.Members)}
 	if err := j.founder.load(j.founding.ClusterID, m.identity.MemberID, m.identity.Directory); err != nil {
 		return err
@@ -97,7 +99,8 @@ func (m *member) peerURLs(one *state.Member) []string {
 //   - Its cluster serves and expects this member, or has the derived id.
 //   - Its cluster does not know another data directory of this member.
 //
-// All other answers become those of a member without data, so that this member need not wait for them.
+// All other answers become those of a member without data, so that this member need not wait for them. But data that
+// were taken over never replace a cluster in which this member has run since.
 func (j *joiner) compareRestored(all []joinAnswer) {
 	hasOtherDirectory := func(id uint64) bool {
 		return slices.ContainsFunc(all, func(answer joinAnswer) bool {
@@ -108,7 +111,8 @@ func (j *joiner) compareRestored(all []joinAnswer) {
 	for i := range all {
 		answer := &all[i]
 		joins := answer.Status == transport.JoinExpected && answer.Member == j.founding.Self.ID
-		counts[i] = answer.derived() == j.founding.ClusterID && (joins || answer.Cluster == j.founding.ClusterID) && !hasOtherDirectory(answer.Cluster)
+		counts[i] = answer.derived() == j.founding.ClusterID && (joins || answer.Cluster == j.founding.ClusterID) && !hasOtherDirectory(answer.Cluster) ||
+			j.takenOver && answer.Status == transport.JoinTaken && answer.derived() == j.founding.ClusterID
 	}
 	j.different = nil
 	for i := range all {

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/etcdfile"
 	"github.com/okapi-kv/okapi/internal/transport"
 )
 
@@ -39,9 +41,12 @@ func (m *member) importedData() (d importedData) {
 }
 
 // dataFolders returns the folders to move away before this member can begin without data: its own, and those of the
-// ZooKeeper that it replaces. If only these are left, a start asks to import them again.
+// etcd or ZooKeeper that it replaces. If only these are left, a start asks to import them again.
 func (m *member) dataFolders() []string {
 	all := []string{m.directory.Path}
+	if dir := config.EtcdDir(m.directory.Path); dir != "" && etcdfile.IsDirectory(dir) {
+		all[0] = filepath.Join(dir, "member")
+	}
 	from, _, _ := m.importedFrom()
 	for _, dir := range []string{from.DataDir, from.LogDir} {
 		if old := filepath.Join(dir, "version-2"); dir != "" && exists(old) && !slices.Contains(all, old) {

@@ -54,6 +54,7 @@ func TestMoveIsTakenAtOnce(t *testing.T) {
 	parts.run(func() error { return m.transport.Run(ctx) })
 	parts.run(func() error { return m.replica.Run(ctx, namedTransport{m.transport, &m.cfg}) })
 	parts.run(func() error { return m.followAddresses(ctx, nil) })
+	parts.run(func() error { return m.surveyor.run(ctx) })
 	defer func() {
 		stop()
 		_ = parts.wait()

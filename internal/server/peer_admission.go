@@ -23,10 +23,19 @@ type peerAdmission struct {
 	peerDirectories *cluster.PeerDirectories // the data directories of the other members
 	level           func() uint64
 	joins           *automaticJoins
+	surveyor        *surveyor
 	// founds says that this member has founded its cluster with others, and without restored data.
 	founds bool
 	// imported is importedData.zxid of this member.
 	imported string
+}
+
+// vetAndAdmit is admit for a caller that the surveyor has vetted.
+func (g *peerAdmission) vetAndAdmit(c transport.Caller) error {
+	if err := g.surveyor.vet(c); err != nil {
+		return err
+	}
+	return g.admit(c)
 }
 
 // admit returns an error if a member may not have a link. The caller may be missing from the membership that this
@@ -88,6 +97,12 @@ func (g *peerAdmission) unknownPeers(members state.Membership) (n int) {
 	return n
 }
 
-// answerFounding returns how this cluster was founded, for a member without data. The result of that agreement is
-// final.
-func (g *peerAdmission) answerFounding([]byte) []byte { return g.agreed.Encode() }
+// answerFounding returns the report of this member, if the message asks for that. Otherwise it returns how this cluster
+// was founded, for a member without data. The result of that agreement is final.
+func (g *peerAdmission) answerFounding(message []byte) []byte {
+	if p, err := cluster.DecodeProposal(message); err == nil && p.Step == cluster.StepReport {
+		report := g.surveyor.report()
+		return report.Encode()
+	}
+	return g.agreed.Encode()
+}

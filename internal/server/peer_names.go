@@ -187,3 +187,9 @@ func isUnspecified(raw string) bool {
 	u, err := url.Parse(raw)
 	return err == nil && net.ParseIP(u.Hostname()).IsUnspecified()
 }
+
+// isLocalURL reports whether only this machine can use a URL.
+func isLocalURL(raw string) bool {
+	u, err := url.Parse(raw)
+	return isSocket(raw) || err == nil && cluster.IsLocalHost(u.Hostname())
+}

@@ -63,7 +63,7 @@ func run(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer
 		m := &member{
 			cfg: cfg, log: log, out: out, clock: clock.Real{}, embedded: env.embedded, network: env.network, started: time.Now(),
 			directory: cluster.Directory{FS: disks{env.embedded.fileSystem()}, Path: config.DataFolder(&cfg)},
-			reloads:   earlier.reloads, refused: earlier.refused, seemsUnused: earlier.seemsUnused,
+			reloads:   earlier.reloads, refused: earlier.refused, seemsUnused: earlier.seemsUnused, claimants: earlier.claimants,
 		}
 		err := m.runOnce(ctx)
 		next, again := nextStart(err)
@@ -87,7 +87,7 @@ var restarts = [...]struct {
 	{errDataAppeared, "the data directory was empty and has data now: this member starts again with them"},
 	{errCannotServe, "this member founds its cluster again with the other members: it has no data, and the cluster has never served"},
 	{errSeemsUnused, ""}, // The next start reads the data, and ends with errIsUnused if no client has written any.
-	{errIsUnused, "this member leaves its empty cluster, to form one with the others in its list: no client has ever written to it"},
+	{errIsUnused, "this member leaves its empty cluster, to be in one with the others: no client has ever written to it"},
 	{errRenumbered, ""},
 	{replica.ErrReload, "this member restarts with the data of another member"}, // It had a wrong state.
 }
@@ -104,10 +104,11 @@ func nextStart(err error) (next string, again bool) {
 
 // earlierRuns is what a member keeps from its earlier runs in this process.
 type earlierRuns struct {
-	times       int           // how often it has started again
-	reloads     reloads       // the times of the starts after replica.ErrReload
-	refused     *rejoinReason // the error of the last run; nil if it was another one
-	seemsUnused bool          // whether the last run ended with errSeemsUnused
+	times       int             // how often it has started again
+	reloads     reloads         // the times of the starts after replica.ErrReload
+	refused     *rejoinReason   // the error of the last run; nil if it was another one
+	seemsUnused bool            // whether the last run ended with errSeemsUnused
+	claimants   []config.Member // of the last retirement
 }
 
 // add adds a run that has ended with one of the restarts.
@@ -115,6 +116,9 @@ func (p *earlierRuns) add(err error) {
 	p.times++
 	p.refused, _ = errors.AsType[*rejoinReason](err)
 	p.seemsUnused = errors.Is(err, errSeemsUnused)
+	if r, retires := errors.AsType[*retirement](err); retires {
+		p.claimants = r.claimants
+	}
 	if errors.Is(err, replica.ErrReload) {
 		p.reloads = append(p.reloads, time.Now())
 		debug.FreeOSMemory() // frees the wrong state before the right one is read
@@ -180,13 +184,12 @@ func (m *member) run(stopRequest context.Context) error {
 	parts.run(func() error { return m.runPods(core) })
 	parts.run(func() error { return m.runDelayedStop(core, stopRequest, stop) })
 	parts.run(func() error { return m.runFoundingCheck(core) })
-	parts.run(func() error { return m.runUnusedCheck(core) })
-	parts.run(func() error { return m.runOtherDataCheck(core) })
+	parts.run(func() error { return m.surveyor.run(core) })
 	parts.run(func() error { return m.runLevel(core) })
-	parts.run(func() error { return m.follower.Run(core) })
+	parts.run(func() error { return m.surveyor.whenCleared(core, m.follower.Run) })
 	parts.run(func() error { return m.forwarder.Run(core) })
 	parts.run(func() error { return m.runLearners(core) })
-	parts.run(func() error { return m.etcdFollower.Run(core) })
+	parts.run(func() error { return m.surveyor.whenCleared(core, m.etcdFollower.Run) })
 	parts.run(func() error { return m.etcdForwarder.Run(core) })
 	parts.run(func() error { return m.runPlan(core) })
 	parts.run(func() error { return m.runAddresses(core) })

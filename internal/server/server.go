@@ -46,9 +46,11 @@ type member struct {
 	tls             func() *tls.Config // for links between members; nil for clear text
 	directory       cluster.Directory  // the folder with the data: see config.DataFolder
 	lock            io.Closer
-	guard           *directoryGuard          // nil if the data are in memory
-	pending         bool                     // restored data whose cluster is not founded yet: see foundRestored
-	starts          uint64                   // how often this member was started from its data directory
+	guard           *directoryGuard // nil if the data are in memory
+	pending         bool            // restored data whose cluster is not founded yet: see foundRestored
+	origin          cluster.Origin  // as it was at the start
+	starts          uint64          // the count of this start from its data directory
+	latestStarts    cluster.Starts
 	peerDirectories *cluster.PeerDirectories // the data directories of the other members
 	ports           ports
 	// clientTLS and zooKeeperTLS are for the ports of clients. They are nil if no port uses TLS.
@@ -67,6 +69,7 @@ type member struct {
 	replica                 *replica.Replica
 	backups                 *backup.Runner
 	transport               *transport.Transport
+	surveyor                *surveyor
 	follower                *follow.Follower
 	etcdFollower            *follow.EtcdFollower
 	etcdForwarder           *follow.EtcdForwarder
@@ -74,9 +77,10 @@ type member struct {
 	learners                *learners.Server // nil if no ZooKeeper can follow this cluster
 	freeing                 sync.Mutex       // held while memory is returned to the system
 	reloads                 reloads
-	refused                 *rejoinReason // set if the cluster has refused this member with its old data
-	seemsUnused             bool          // set if the last run ended with errSeemsUnused
-	files                   declaredFiles // read when the member publishes itself
+	refused                 *rejoinReason   // set if the cluster has refused this member with its old data
+	seemsUnused             bool            // set if the last run ended with errSeemsUnused
+	claimants               []config.Member // see retirement
+	files                   declaredFiles   // read when the member publishes itself
 	// agreed says how the cluster was founded.
 	agreed     cluster.Acceptor
 	audit      *audit.Log // nil if there is none
@@ -90,9 +94,10 @@ func (m *member) build() (err error) {
 	if m.replica, err = replica.New(o); err != nil {
 		return err
 	}
-	gate := &peerAdmission{agreed: m.agreed, self: m.identity.MemberID, replica: m.replica, peerDirectories: m.peerDirectories, level: m.level, joins: &automaticJoins{m: m, requests: map[uint64]joinRequest{}}, founds: len(m.founders()) > 0, imported: m.importedData().zxid}
+	m.surveyor = newSurveyor(m)
+	gate := &peerAdmission{surveyor: m.surveyor, agreed: m.agreed, self: m.identity.MemberID, replica: m.replica, peerDirectories: m.peerDirectories, level: m.level, joins: &automaticJoins{m: m, requests: map[uint64]joinRequest{}}, founds: len(m.founders()) > 0, imported: m.importedData().zxid}
 	links := m.transportOptions()
-	links.Admit, links.Join, links.Founding = gate.admit, gate.answerJoin, gate.answerFounding
+	links.Admit, links.Join, links.Founding = gate.vetAndAdmit, gate.answerJoin, gate.answerFounding
 	m.transport = transport.New(links)
 	namedTransport{m.transport, &m.cfg}.SetPeers(consensus.PeerURLs(m.disk.Boot.Membership.Members, m.identity.MemberID))
 	gate.transport = m.transport
@@ -120,6 +125,7 @@ func (m *member) transportOptions() transport.Options {
 		AdvertiseURLs: advertise, TLS: m.tls, AllowClearText: config.EitherScheme(m.cfg.ListenPeerURLs), Handler: m.replica, Logger: m.log, NameOf: m.replica.Names.Find, VerifyPeer: judgePeers(&m.cfg),
 		Directory: m.identity.Directory, Starts: m.starts, Feature: command.LevelNewest,
 		KnowsDirectory: m.peerDirectories.LastConnectedWith, OnRefused: m.replica.Refused,
+		OnOtherCluster: m.surveyor.noteCaller, BackoffMax: redialMax,
 		SnapshotBytesPerSecond: int(m.cfg.SnapshotRate), HandshakesMax: handshakesFor(host.MaxFiles()),
 		Metrics: m.metrics, ResolveURLs: func(urls []string) []string { return reached(&m.cfg, urls) },
 	}

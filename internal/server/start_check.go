@@ -113,6 +113,7 @@ func (c *preflight) directory() {
 	have, err := d.Load()
 	switch {
 	case mayTakeOver(d) || m.hasRestoredEtcd():
+		c.refuse(m.refuseSecondTakeover(config.DataDirOf(d.Path)))
 		_, err := readEtcdOf(&c.cfg, config.DataDirOf(d.Path))
 		c.refuse(err)
 	case errors.Is(err, cluster.ErrNoIdentity):
@@ -123,6 +124,9 @@ func (c *preflight) directory() {
 		return
 	default:
 		c.refuse(requireHistory(d))
+		if err := refuseStale(d); !c.cfg.ForceNewCluster && !m.rejoinsIfStale(err) {
+			c.refuse(err)
+		}
 		c.refuse(m.requireZooKeeperUnchanged())
 		c.refuse(m.requireEtcdUnchanged())
 		if have.Name != c.cfg.Name {

@@ -16,7 +16,7 @@ import (
 // founding count only at the first start, and operators change them when the cluster has changed. But an operator who
 // has founded a second cluster by mistake must learn of it. ask asks the others whether they have data.
 func (m *member) warnOtherCluster(members state.Membership, ask func(others []config.Member) []joinAnswer) {
-	others := slices.DeleteFunc(slices.Clone(m.cfg.InitialCluster), func(other config.Member) bool { return other.Name == m.cfg.Name })
+	others := otherListed(&m.cfg)
 	known := func(other config.Member) bool {
 		return slices.ContainsFunc(members.Members, func(one state.Member) bool {
 			return one.Name == other.Name || slices.ContainsFunc(one.PeerURLs, func(have string) bool {

@@ -35,14 +35,7 @@ func (m *member) runStateGuard(core context.Context, stop func()) error {
 }
 
 // outvoted reports whether the state of this member has turned out to be wrong.
-func (m *member) outvoted() bool {
-	select {
-	case <-m.replica.Outvoted:
-		return true
-	default:
-		return false
-	}
-}
+func (m *member) outvoted() bool { return isClosed(m.replica.Outvoted) }
 
 // serveProbes answers health checks until ctx or core ends. Clients may not connect.
 func (m *member) serveProbes(ctx, core context.Context) error {

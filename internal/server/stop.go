@@ -25,7 +25,7 @@ func (m *member) stop(core context.Context, parts *group, isTold bool, clientErr
 	if err == nil {
 		m.log.Info("this member has stopped cleanly")
 	}
-	return m.asRejoinReason(err)
+	return m.asRejoinReason(errors.Join(err, m.recordStale(err)))
 }
 
 // transferLeadership makes another voter the leader, if there is one. Otherwise the others would first have to wait for

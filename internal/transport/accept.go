@@ -250,6 +250,9 @@ func (a *acceptor) judge(ctx context.Context, conn net.Conn, h *hello) (verdict 
 	}
 	switch {
 	case h.cluster != own.ClusterID:
+		if note := a.t.options.OnOtherCluster; note != nil && h.readURLs(conn) == nil {
+			note(a.reached(h.urls))
+		}
 		return refusedCluster, "", nil
 	case h.from == own.MemberID && h.to != own.MemberID: // it has dialed itself
 		return refusedTarget, "", nil

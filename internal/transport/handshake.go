@@ -25,8 +25,8 @@ const handshakeTimeout = 5 * time.Second
 //	answer  magic 8, refusal 1, reserved 1, version 2, cluster 8, member 8, incarnation 8, feature 8, CRC32C 4
 //
 // The first twelve bytes of both keep their meaning in every version. So two programs without a common version can
-// still say so. The fields of a hello are checked in this order, and the first wrong one ends the handshake. So no data
-// from another cluster are decoded.
+// still say so. The fields of a hello are checked in this order, and the first wrong one ends the handshake. So no
+// frame from another cluster is decoded.
 const (
 	magic = "\x89okapi\r\n"
 
@@ -85,8 +85,8 @@ func (r refusal) String() string {
 	case refusedVersion:
 		return "no protocol version in common: upgrade the older member"
 	case refusedCluster:
-		return "the data of the two members do not belong together, because the caller is in another cluster: check the peer URLs and --initial-cluster-token; if the cluster was founded again " +
-			"without one of them, or they have begun with different data of an etcd or a backup, start the one without a majority with a new --data-dir, and keep the old one"
+		return "the data of the two members do not belong together, because the caller is in another cluster: check the peer URLs and --initial-cluster-token; if both have client data, " +
+			"each may have writes that the other lacks: keep both data directories, choose one cluster, and start the members of the other with a new --data-dir"
 	case refusedTarget:
 		return errTarget.Error()
 	case refusedSelf:
@@ -131,7 +131,7 @@ var (
 	// ErrConflict is ErrOldDirectory from a member that has no leader to confirm it. This member may be the one that is
 	// wrong, so the caller does not stop.
 	ErrConflict = errors.New("the data of the two members do not belong together: one has lost its data directory or runs on an old copy, or the cluster was founded again " +
-		"without the other; if one has a majority, start the other with a new --data-dir; if none has, start a new cluster with the data of one (okapi snapshot restore)")
+		"without the other; keep all data directories, because the majority may have the older data; if no cluster serves, start a new cluster with the data of one (okapi snapshot restore)")
 )
 
 // verdictOf returns the verdict for an error of Admit.
@@ -271,7 +271,7 @@ func readHello(r io.Reader) (h hello, verdict refusal, err error) {
 	return h, accepted, nil
 }
 
-// readURLs reads the URLs after the fixed part of h. It is called only for callers that may be accepted.
+// readURLs reads the URLs after the fixed part of h.
 func (h *hello) readURLs(r io.Reader) error {
 	b := make([]byte, int(h.urlBytes)+4)
 	if _, err := io.ReadFull(r, b); err != nil {

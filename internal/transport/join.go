@@ -102,18 +102,21 @@ func AskToJoin(ctx context.Context, address string, in JoinRequest) (r JoinRespo
 			return err
 		}
 		if r.Cluster = a.cluster; a.version >= versionFounding {
-			r.Founding, err = readFounding(reader)
+			r.Founding, err = readFounding(reader, foundingAnswerBytesMax)
 		}
 		return err
 	})
 	return r, err
 }
 
-// foundingBytesMax is enough for some hundred founders.
-const foundingBytesMax = 4 << 10
+// foundingBytesMax is enough for some hundred founders. The answer may describe all members of a cluster.
+const (
+	foundingBytesMax       = 4 << 10
+	foundingAnswerBytesMax = 1 << 20
+)
 
-func readFounding(r *bufio.Reader) ([]byte, error) {
-	frame, err := readFrame(r, 1+foundingBytesMax)
+func readFounding(r *bufio.Reader, bytesMax int) ([]byte, error) {
+	frame, err := readFrame(r, 1+bytesMax)
 	if err != nil {
 		return nil, wrap("read the founding", err)
 	}
@@ -255,7 +258,7 @@ func (a *acceptor) serveJoin(conn net.Conn, h *hello) {
 	var founding []byte
 	if version >= versionFounding {
 		var err error
-		if founding, err = readFounding(reader); err != nil {
+		if founding, err = readFounding(reader, foundingBytesMax); err != nil {
 			return
 		}
 	}

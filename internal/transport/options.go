@@ -59,7 +59,10 @@ type Options struct {
 	// OnRefused is called when a peer has refused this member for good, possibly more than once. The reason wraps
 	// ErrRemoved, ErrOldDirectory, ErrFeature or ErrCopied. It must return soon. It may be nil.
 	OnRefused func(reason error)
-	Logger    *slog.Logger
+	// OnOtherCluster is called with the peer URLs of each caller that is refused because it is in another cluster. It
+	// must return soon, and may be nil.
+	OnOtherCluster func(urls []string)
+	Logger         *slog.Logger
 	// NameOf returns the name of a member, or an empty string if it is unknown. Without NameOf, all names are unknown.
 	NameOf func(member uint64) string
 	// Metrics records the round-trip times of pings. It may be nil.

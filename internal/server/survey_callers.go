@@ -1,0 +1,77 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/cluster"
+	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/transport"
+)
+
+const (
+	// callersMax limits the callers that one survey asks. Each is asked for callerTime after its last call.
+	callersMax = 16
+	callerTime = 5 * time.Second
+)
+
+var errVoterBehind = errors.New("it is the only voter, and has yet to apply entries that this member has")
+
+// noteCaller takes the peer URLs of a member that has dialed this one, and has other data.
+func (s *surveyor) noteCaller(urls []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, url := range urls {
+		if _, known := s.callers[url]; known || len(s.callers) < callersMax {
+			s.callers[url] = time.Now()
+		}
+	}
+}
+
+// vet returns an error if a caller may not have a link yet, or if its report contradicts that of this member.
+// The handshake has only the caller's last start, so it misses an older copy that was started twice.
+func (s *surveyor) vet(c transport.Caller) error {
+	select {
+	case <-s.surveyed:
+	case <-s.ended:
+		return context.Canceled
+	}
+	s.mu.Lock()
+	vetted := s.vetted[c.ID] == c.Starts
+	s.mu.Unlock()
+	if vetted {
+		return nil
+	}
+	if err := s.compareWith(c); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c.Known { // Others can come under any number of ids.
+		s.vetted[c.ID] = c.Starts
+	}
+	return nil
+}
+
+// compareWith asks a caller for its report. One that does not answer is judged by its handshake alone.
+func (s *surveyor) compareWith(c transport.Caller) error {
+	caller := []config.Member{{PeerURLs: c.URLs[:min(len(c.URLs), callersMax)]}}
+	for end := time.Now().Add(surveyTimeout); time.Now().Before(end); pause(context.Background(), joinPauseMin) {
+		answers, own := s.m.ask(context.Background(), caller).Answers, s.report()
+		i := slices.IndexFunc(answers, func(a cluster.Answer) bool { return a.Member == c.ID })
+		if i < 0 {
+			return nil
+		}
+		switch other := &answers[i].Report; {
+		case own.Contradicts(other):
+			s.noteCaller(c.URLs)
+			return transport.ErrConflict
+		case !other.MayFork(&own):
+			s.learn(&own, other)
+			return nil
+		}
+	}
+	return errVoterBehind
+}

@@ -1,0 +1,187 @@
+package server
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/effort"
+)
+
+var operatorSeeds = flag.Uint64("operators.seeds", 0, "run TestOperatorEvents with all seeds up to this one")
+
+// TestOperatorEvents checks the invariant of cluster.Survey on whole members. A seed draws a cluster, a history of writes,
+// restarts and copies, and then accidents on any machines but one, the witness. No member may then serve without a
+// write that the witness has. At the end, the operator must be able to go on with the data of the witness.
+//
+// A seed fixes the events. Ids and the order of goroutines differ from run to run.
+func TestOperatorEvents(t *testing.T) {
+	t.Parallel()
+	run := func(seed uint64) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			simulate(t, func(t *testing.T) { searchOperatorEvents(t, seed) })
+		})
+	}
+	for seed := range *operatorSeeds {
+		run(seed + 1)
+	}
+	if *operatorSeeds == 0 {
+		count := effort.Pick[uint64](3, 100)
+		for i := range count {
+			run(effort.Draw()*count + i + 1)
+		}
+	}
+}
+
+// diskCopy is an older state of a disk. live says that its member ran while it was made.
+type diskCopy struct {
+	path string
+	live bool
+}
+
+type operatorSearch struct {
+	*site
+	rng     *rand.Rand
+	copies  map[*machine][]diskCopy
+	witness *machine
+	victims []*machine
+	// late says that the witness is down when the victims start.
+	late bool
+}
+
+func searchOperatorEvents(t *testing.T, seed uint64) {
+	rng := rand.New(rand.NewPCG(seed, 49))
+	s := &operatorSearch{site: newSite(t, serverCommands[seed%3], []int{2, 3, 3, 3, 4, 5}[rng.IntN(6)]), rng: rng, copies: map[*machine][]diskCopy{}}
+	t.Logf("again: go test ./internal/server -run 'TestOperatorEvents/^%d$' -operators.seeds=%[1]d", seed)
+	s.bootstrap()
+	s.makeHistory()
+	order := slices.Clone(s.machines)
+	rng.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+	s.witness, s.victims, s.late = order[0], order[1:2+rng.IntN(len(order)-1)], rng.IntN(4) == 0
+	t.Logf("okapi %s on %d machines: witness %v (late: %t), victims %v", s.command, len(order), s.witness, s.late, s.victims)
+	s.witness.write()
+	s.haveAccidents()
+	for range 3 { // as a service manager does
+		for _, m := range s.machines {
+			m.up()
+		}
+		s.watch(time.Duration(1000+rng.IntN(3000)) * time.Millisecond)
+	}
+	if !s.witness.runs() {
+		t.Fatalf("the witness has stopped: %v", s.witness.err)
+	}
+	s.down(s.machines...)
+	s.witness.force()
+	s.witness.servesAll()
+	s.witness.write()
+	for _, m := range order[1+len(s.victims):] {
+		m.up()
+	}
+	s.watch(2 * time.Second)
+}
+
+func (s *operatorSearch) bootstrap() {
+	first := s.machines[0]
+	if s.rng.IntN(3) == 0 {
+		s.t.Log("the cluster grows from one member")
+		first.alone()
+		first.write()
+		s.copies[first] = []diskCopy{{first.copyDisk(), true}}
+		s.grow()
+		return
+	}
+	s.machines[len(s.machines)-1].observer = s.rng.IntN(4) == 0
+	s.t.Logf("the last member is an observer: %t", s.machines[len(s.machines)-1].observer)
+	s.serve(s.machines...)
+}
+
+// makeHistory writes, restarts members and copies their disks. Each disk gets a copy that a later start follows.
+func (s *operatorSearch) makeHistory() {
+	for round := range 1 + s.rng.IntN(2) {
+		s.machines[s.rng.IntN(len(s.machines))].write()
+		some := slices.DeleteFunc(slices.Clone(s.machines), func(*machine) bool { return round > 0 && s.rng.IntN(2) == 0 })
+		s.down(some...)
+		for _, m := range some {
+			s.copies[m] = append(s.copies[m], diskCopy{path: m.copyDisk()})
+		}
+		s.serve(s.machines...)
+	}
+	for _, m := range s.machines {
+		s.copies[m] = append(s.copies[m], diskCopy{m.copyDisk(), true})
+	}
+}
+
+// haveAccidents stops the victims, and changes their disks. In half of the runs, all have the same accident.
+func (s *operatorSearch) haveAccidents() {
+	if s.late {
+		s.down(s.witness)
+	}
+	s.down(s.victims...)
+	time.Sleep(time.Duration(s.rng.IntN(4000)) * time.Millisecond)
+	accidents := []func(*machine) string{s.lose, s.lose, s.rollBack, s.rollBack, s.rollBack, s.swap, s.breakFile, s.restoreOne}
+	accident, same := accidents[s.rng.IntN(len(accidents))], s.rng.IntN(2) == 0
+	for _, m := range s.victims {
+		s.t.Logf("%v: %s", m, accident(m))
+		if !same {
+			accident = accidents[s.rng.IntN(len(accidents))]
+		}
+	}
+	if !s.late {
+		return
+	}
+	for range 1 + s.rng.IntN(3) {
+		s.down(s.victims...)
+		for _, m := range s.victims {
+			m.up()
+		}
+		time.Sleep(4 * time.Second)
+	}
+	s.witness.up()
+	time.Sleep(3 * surveyInterval) // Members that are open need a survey to hear of it.
+}
+
+func (s *operatorSearch) lose(m *machine) string {
+	m.loseDisk()
+	return "lost disk"
+}
+
+// rollBack puts back a copy. A late witness cannot always tell a live copy: see docs/operating/members.md.
+func (s *operatorSearch) rollBack(m *machine) string {
+	copies := slices.DeleteFunc(slices.Clone(s.copies[m]), func(c diskCopy) bool { return c.live && s.late })
+	i := s.rng.IntN(len(copies))
+	m.mount(copies[i].path)
+	return fmt.Sprintf("copy %d of %d (live: %t)", i+1, len(copies), copies[i].live)
+}
+
+func (s *operatorSearch) swap(m *machine) string {
+	other := s.victims[s.rng.IntN(len(s.victims))]
+	m.disk, other.disk = other.disk, m.disk
+	return "disk swapped with " + other.String()
+}
+
+func (s *operatorSearch) breakFile(m *machine) string {
+	names := []string{"okapi.identity", "okapi.starts", "okapi.peers", "okapi.founders", "okapi.origin", "wal/end"}
+	name := names[s.rng.IntN(len(names))]
+	file := filepath.Join(m.folder(), name)
+	if s.rng.IntN(2) == 0 || !exists(file) {
+		must(s.t, os.RemoveAll(file))
+		return name + " missing"
+	}
+	writeFile(s.t, file, []byte("x"))
+	return name + " damaged"
+}
+
+// restoreOne restores an old backup on one machine of a cluster that keeps its quorum. A restore in a cluster without
+// one is a decision of the operator, so other victims only lose their disks.
+func (s *operatorSearch) restoreOne(m *machine) string {
+	if len(s.victims) > 1 || len(s.machines) < 3 {
+		return s.lose(m)
+	}
+	m.restore(snapshotOf(s.t, "k0"))
+	return "old backup restored"
+}

@@ -1,0 +1,290 @@
+package server
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/okapi-kv/okapi/internal/cluster"
+	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/vfs"
+)
+
+// These tests are the rows of the table in docs/adr/0035-one-rule-for-every-start.md.
+
+const rolledBackText = "another member knows a later data directory"
+
+// rollBackMajority gives b and c copies that lack a start and a write. a runs, and has no leader.
+func rollBackMajority(s *site, a, b, c *machine) {
+	s.serve(a, b, c)
+	s.down(b, c)
+	copyB, copyC := b.copyDisk(), c.copyDisk()
+	s.serve(b, c)
+	a.write()
+	b.mount(copyB)
+	c.mount(copyC)
+	time.Sleep(4 * time.Second)
+}
+
+// A rolled-back majority stops. It stays stopped without the witness, until the operator overrules that.
+func TestRolledBackMajority(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		rollBackMajority(s, a, b, c)
+		for range 2 {
+			b.up()
+			c.up()
+			s.watch(2 * time.Second)
+			b.awaitEnd(rolledBackText)
+			c.awaitEnd("--force-new-cluster")
+			s.down(a)
+		}
+		b.force()
+		b.put("overruled")
+	})
+}
+
+// The copies have had more starts than they lack, and more writes, when the witness comes back.
+func TestLateWitness(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		rollBackMajority(s, a, b, c)
+		s.down(a)
+		for range 3 {
+			s.down(b, c)
+			s.serve(b, c)
+			for range 10 {
+				b.put("other")
+			}
+		}
+		a.up()
+		b.awaitEnd(rolledBackText)
+		c.awaitEnd(rolledBackText)
+		s.down(a)
+		a.force()
+		a.servesAll()
+	})
+}
+
+// Snapshots of running machines lack no start. The members elect the one that has all writes, although it is slower.
+func TestMajorityFromVolumeSnapshots(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		s.serve(a, b, c)
+		copyB, copyC := b.copyDisk(), c.copyDisk()
+		a.write()
+		b.mount(copyB)
+		c.mount(copyC)
+		time.Sleep(4 * time.Second)
+		b.up()
+		c.up()
+		b.servesAll()
+		c.servesAll()
+		a.servesAll()
+	})
+}
+
+// The only voter elects itself at once. Its observer has the proof.
+func TestOnlyVoterFromVolumeSnapshot(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		b.observer, c.observer = true, true
+		s.serve(a, b, c)
+		older := a.copyDisk()
+		b.write()
+		a.mount(older)
+		a.up()
+		s.watch(2 * time.Second)
+		a.awaitEnd("have committed different entries")
+	})
+}
+
+// The flags of the first member of a grown cluster name only itself.
+func TestFirstMemberLosesItsDisk(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, _ *machine) {
+		a.alone()
+		a.write()
+		s.grow()
+		awaitNewestLevel(s.t, a.client)
+		a.loseDisk()
+		a.up()
+		s.watch(3 * time.Second)
+		if s.command != "zookeeper" { // A server of a zoo.cfg is replaced without a command.
+			a.log.wait(s.t, "okapi member replace n1 n1")
+			removeByName(s.t, b.client, "n1")
+			s.down(a)
+			b.add(a) // The cluster has neither its id nor its name now.
+			a.up()
+		}
+		a.servesAll()
+	})
+}
+
+// The first member has served an empty store while the others were down, and has data of its own now.
+func TestClaimedMemberKeepsItsData(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		a.alone()
+		a.write()
+		s.grow()
+		s.down(b, c)
+		a.loseDisk()
+		s.serve(a)
+		a.put("kept")
+		b.up()
+		a.awaitEnd("Keep both")
+		a.up()
+		s.watch(2 * time.Second)
+		a.awaitEnd("Keep both")
+		s.down(b)
+		a.up()
+		if keys := a.awaitKeys(); len(keys) != 1 || keys[0] != "kept" {
+			s.t.Errorf("it has the keys %q", keys)
+		}
+	})
+}
+
+// A restore is a decision of the operator. It counts against a former cluster unless that has a quorum.
+func TestRestoredAlone(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		s.serve(a, b, c)
+		b.write()
+		s.down(c)
+		a.list = []*machine{a}
+		a.restore(snapshotOf(s.t, "kept"))
+		s.serve(a)
+		c.up()
+		a.awaitEnd("Keep both")
+		b.servesAll()
+	})
+}
+
+// The former majority comes back after --force-new-cluster, with and without that flag.
+func TestForcedClusterSupersedes(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		s.serve(a, b, c)
+		s.down(a, b, c)
+		a.force()
+		a.write()
+		b.force()
+		b.awaitEnd("has made a new cluster with this flag already")
+		b.up()
+		c.up()
+		s.watch(2 * time.Second)
+		b.awaitEnd("was replaced by that of")
+		c.awaitEnd("was replaced by that of")
+		a.servesAll()
+	})
+}
+
+// A larger cluster has the address of a server by a typing error. That server goes on.
+func TestAddressAloneIsNoClaim(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		a.alone()
+		a.put("own")
+		b.list, c.list = s.machines[1:], s.machines[1:]
+		s.serve(b, c)
+		b.put("other")
+		b.add(a)
+		time.Sleep(5 * time.Second)
+		a.put("own")
+	})
+}
+
+// Two members are back at the data that they had taken over. They do not replace the cluster of the third, whether it
+// runs when they start or comes later.
+func TestTakenOverTwice(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		backup := snapshotOf(s.t, "old")
+		takeOver := func(machines ...*machine) {
+			for _, m := range machines {
+				m.restore(backup)
+				d := cluster.Directory{FS: vfs.OS(), Path: m.folder()}
+				origin, err := d.LoadOrigin()
+				origin.Kind = cluster.OriginTakenOver
+				must(s.t, err, d.SaveOrigin(origin))
+				m.up()
+			}
+		}
+		takeOver(a, b, c)
+		s.serve(a, b, c)
+		a.write()
+		takeOver(b, c)
+		s.watch(4 * time.Second)
+		b.log.wait(s.t, "the cluster has this")
+		s.down(a, b, c)
+		s.serve(b, c)
+		a.up()
+		b.awaitEnd("has taken over the same data before")
+		c.awaitEnd("has taken over the same data before")
+	})
+}
+
+// A single server has no witness. The note beside the etcd's database shows that okapi's own data are missing.
+func TestOwnDataLostAfterTakeover(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		address := freeAddress(t)
+		dir, flags := ofEtcd(t, address)
+		runMember(t, address, flags, func(*grpc.ClientConn) {})
+		must(t, os.RemoveAll(filepath.Join(dir, config.FolderInMember)))
+		wantRefused(t, "are gone, with all later writes", flags...)
+		must(t, os.Remove(filepath.Join(dir, takenFile)))
+		runMember(t, address, flags, func(*grpc.ClientConn) {})
+	})
+}
+
+// Two members have lost their disks, and have formed an empty cluster while the third was down.
+func TestUnusedClusterGivesWay(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		s.serve(a, b, c)
+		a.write()
+		s.down(a)
+		b.loseDisk()
+		c.loseDisk()
+		s.serve(b, c)
+		a.up()
+		b.log.wait(s.t, "leaves its empty cluster")
+		c.log.wait(s.t, "leaves its empty cluster")
+		s.watch(4 * time.Second)
+	})
+}
+
+// The witness has had more elections than the copies, and they have the longer log. It must not take the blame.
+func TestWitnessWithLaterTerm(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		s.serve(a, b, c)
+		s.down(b, c)
+		copyB, copyC := b.copyDisk(), c.copyDisk()
+		for range 4 {
+			s.serve(a, b, c)
+			s.down(a, b, c)
+		}
+		b.mount(copyB)
+		c.mount(copyC)
+		s.serve(b, c)
+		for range 50 {
+			b.put("other")
+		}
+		a.up()
+		b.awaitEnd(rolledBackText)
+		if !a.runs() {
+			s.t.Errorf("the witness has stopped: %v", a.err)
+		}
+	})
+}
+
+// With --auto-join, rolled-back members wait to join again. They still do after a restart without the witness.
+func TestRolledBackPodsRemember(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		s := newSite(t, "serve", 3)
+		rollBackMajority(s, s.machines[0], s.machines[1], s.machines[2])
+		for range 2 {
+			for _, m := range s.machines[1:] {
+				m.up("OKAPI_AUTO_JOIN=true")
+				m.log.wait(t, "this member joins again and waits")
+			}
+			s.watch(2 * time.Second)
+			s.down(s.machines...)
+		}
+	})
+}

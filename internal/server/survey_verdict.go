@@ -1,0 +1,124 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/okapi-kv/okapi/internal/cluster"
+	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/replica"
+)
+
+// A member retires in two steps, because a client may write at the last moment. errSeemsUnused ends the run. The next
+// start reads the log, which has each write that this member has acknowledged. If there is none, it gives up the data
+// directory, and ends with errIsUnused.
+var (
+	errSeemsUnused = errors.New("no client has ever written to the cluster of this member, and it belongs with other members")
+	errIsUnused    = errors.New("it has no data")
+)
+
+// retirement is errSeemsUnused, with the members that claim this one and are not in its flags.
+type retirement struct {
+	error
+	claimants []config.Member
+}
+
+// Unwrap returns errSeemsUnused.
+func (r *retirement) Unwrap() error { return r.error }
+
+// staleError stops a member because another one has proved a later history. The data directory records it.
+type staleError struct{ error }
+
+// Error adds how to overrule the proof.
+func (e *staleError) Error() string {
+	return e.error.Error() + ". To go on with the data of this member instead, stop all others, keep their data directories, " +
+		"and start this one with --force-new-cluster"
+}
+
+// Unwrap returns the proof.
+func (e *staleError) Unwrap() error { return e.error }
+
+// verdictError returns the error with which a verdict ends this member, or nil.
+func (m *member) verdictError(s *cluster.Survey, verdict cluster.Verdict, a *cluster.Answer) error {
+	switch verdict {
+	case cluster.Retire:
+		r := &retirement{error: errSeemsUnused}
+		for i := range s.Answers {
+			if other := &s.Answers[i]; !other.Listed && s.Claims(other) {
+				r.claimants = append(r.claimants, config.Member{Name: other.From, PeerURLs: []string{other.Address}})
+			}
+		}
+		return r
+	case cluster.RolledBack:
+		return &staleError{fmt.Errorf("%w. The member that knows it is %s: keep its data. If no majority is left, start that one with --force-new-cluster, or "+
+			"start a new cluster with the data of one (okapi snapshot restore)", replica.ErrDirectoryRefused, a.From)}
+	case cluster.Forked:
+		return &staleError{fmt.Errorf("this member and %s have committed different entries, because members have come back from older copies. "+
+			"Each may have writes that the other lacks: keep both data directories. To use the data of %[1]s, replace this member (okapi member "+
+			"replace), or, if no majority is left, start %[1]s with --force-new-cluster", a.From)}
+	case cluster.Superseded:
+		join := m.adviseJoining(a) + ", with that server in its list"
+		if !m.cfg.ByName() {
+			join = "to join that cluster, run okapi member add there, and start this member as the command says, with a new --data-dir"
+		}
+		return &staleError{fmt.Errorf("the cluster of this member was replaced by that of %s, with --force-new-cluster. This member may have writes "+
+			"that the new cluster lacks, so keep its data (revision %d here, %d there): %s", a.From, s.Own.Revision, a.Revision, join)}
+	case cluster.TakenOverTwice:
+		return &staleError{fmt.Errorf("%s has taken over the same data before, and has later writes (%s): %s", a.From, a.Data, m.adviseJoining(a))}
+	case cluster.Claimed:
+		why := m.cfg.RenameFlags("--initial-cluster") + " makes them one ensemble"
+		if s.Claims(a) {
+			why = "its cluster is another one, and has this server as a member"
+		}
+		return fmt.Errorf("this server has data (%s), and so has %s (%s), but %s. Keep both: %s. To use the data of this server, stop all "+
+			"others and do the same on each, then start this one first", s.Own.Data, a.From, a.Data, why, m.adviseJoining(a))
+	}
+	return nil
+}
+
+// adviseJoining says how this member gets the data of another cluster, and keeps its own.
+func (m *member) adviseJoining(a *cluster.Answer) string {
+	return fmt.Sprintf("to use the data of %s, move %s to another place and start this server again", a.From, strings.Join(m.dataFolders(), " and "))
+}
+
+// warnBehind logs why a member without a leader does not vote for all candidates.
+func (m *member) warnBehind(s *cluster.Survey) {
+	for i := range s.Answers {
+		if a := &s.Answers[i]; s.Own.SharesLog(&a.Report) && a.Commit > m.replica.Status().Last {
+			m.log.Warn("another member has committed entries that this one lacks, so only a voter with these can lead: start the other voters. "+
+				"If none has them, stop all members and start that one with --force-new-cluster", "member", a.From)
+			return
+		}
+	}
+}
+
+// recordStale records in the data directory if the member ends for a later history. A service manager starts it again
+// and again, and the member with the proof may be down at one of these starts.
+func (m *member) recordStale(err error) error {
+	if stale, is := errors.AsType[*staleError](err); is {
+		return m.directory.MarkStale(stale.error.Error())
+	}
+	if errors.Is(err, replica.ErrDirectoryRefused) { // by a handshake
+		return m.directory.MarkStale(err.Error())
+	}
+	return nil
+}
+
+// refuseStale returns the error that recordStale has recorded.
+func refuseStale(d cluster.Directory) error {
+	_, reason, err := d.LoadStarts()
+	if err != nil || reason == "" {
+		return err
+	}
+	if details, is := strings.CutPrefix(reason, replica.ErrDirectoryRefused.Error()); is {
+		return &staleError{fmt.Errorf("%w%s", replica.ErrDirectoryRefused, details)}
+	}
+	return &staleError{errors.New(reason)}
+}
+
+// rejoinsIfStale reports whether this member joins its cluster again after an error of refuseStale. It then starts, but
+// only to read its list of members: the surveyor admits no link and no client.
+func (m *member) rejoinsIfStale(err error) bool {
+	return m.cfg.AutoJoin && errors.Is(err, replica.ErrDirectoryRefused)
+}
