@@ -123,6 +123,9 @@ var processSteps = []step{
 		name: "differential", seconds: 100, seedsJoinGate: true, needs: withEtcd, flags: []string{"-ops=5000"},
 		paths: []string{"test/differential/"},
 	}),
+	process("./accidents", step{
+		name: "accidents", seconds: 90, needs: withPeers, paths: []string{"test/accidents/"},
+	}),
 	process("./registry", step{
 		name: "registry", seconds: 85, needs: withPeers,
 		paths: []string{"recipes/registry/", "test/registry/"},
