@@ -54,7 +54,8 @@ func (m *member) placeLog() error {
 		return fmt.Errorf("--wal-dir: %w: name a folder where this user can write", err)
 	}
 	if names, err := os.ReadDir(own); err != nil || len(names) > 0 {
-		return fmt.Errorf("--wal-dir: %s holds the log of another member: give each member its own folder, or empty this one if that member is gone", own)
+		return fmt.Errorf("--wal-dir: %s holds the log of another member: give each member its own folder, or mount "+
+			"the --data-dir that belongs to this log. If that member is gone, move the folder to another place", own)
 	}
 	if err := os.Symlink(own, link); err != nil {
 		return fmt.Errorf("--wal-dir: %w", err)

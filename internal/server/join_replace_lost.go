@@ -40,6 +40,9 @@ func (j *automaticJoins) replace(lost state.Member, urls []string) bool {
 	if asked < delay || !leads && (j.m.cfg.ByName() || asked < followerFactor*delay) {
 		return false
 	}
+	if j.m.replica.Status().Leader == 0 {
+		return false // The change would time out, and the member that asks would get no answer.
+	}
 	if j.m.cfg.ByName() {
 		urls = lost.PeerURLs // A server may call itself 0.0.0.0.
 	}

@@ -36,6 +36,8 @@ func (s *surveyor) vet(c transport.Caller) error {
 	select {
 	case <-s.surveyed:
 	case <-s.ended:
+	}
+	if isClosed(s.ended) {
 		return context.Canceled
 	}
 	s.mu.Lock()

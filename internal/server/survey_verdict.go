@@ -28,16 +28,22 @@ type retirement struct {
 func (r *retirement) Unwrap() error { return r.error }
 
 // staleError stops a member because another one has proved a later history. The data directory records it.
-type staleError struct{ error }
+type staleError string
+
+// rolledBack begins the text of replica.ErrDirectoryRefused, and that of each staleError with the same cause.
+const rolledBack = "another member knows a later data directory of this member"
+
+func stalef(format string, args ...any) error { return staleError(fmt.Sprintf(format, args...)) }
 
 // Error adds how to overrule the proof.
-func (e *staleError) Error() string {
-	return e.error.Error() + ". To go on with the data of this member instead, stop all others, keep their data directories, " +
-		"and start this one with --force-new-cluster"
+func (e staleError) Error() string {
+	return string(e) + ". To go on with this member's data, stop all others, keep theirs, and start it with --force-new-cluster"
 }
 
-// Unwrap returns the proof.
-func (e *staleError) Unwrap() error { return e.error }
+// Is matches replica.ErrDirectoryRefused by the text, because only that is recorded.
+func (e staleError) Is(target error) bool {
+	return target == replica.ErrDirectoryRefused && strings.HasPrefix(string(e), rolledBack)
+}
 
 // verdictError returns the error with which a verdict ends this member, or nil.
 func (m *member) verdictError(s *cluster.Survey, verdict cluster.Verdict, a *cluster.Answer) error {
@@ -51,21 +57,21 @@ func (m *member) verdictError(s *cluster.Survey, verdict cluster.Verdict, a *clu
 		}
 		return r
 	case cluster.RolledBack:
-		return &staleError{fmt.Errorf("%w. The member that knows it is %s: keep its data. If no majority is left, start that one with --force-new-cluster, or "+
-			"start a new cluster with the data of one (okapi snapshot restore)", replica.ErrDirectoryRefused, a.From)}
+		return stalef("%s: it was lost, replaced or rolled back. Put the latest one back, or replace this member (okapi member replace). Without "+
+			"a majority, start a new cluster with the data of one (okapi snapshot restore), or with --force-new-cluster: %s has later data", rolledBack, a.From)
 	case cluster.Forked:
-		return &staleError{fmt.Errorf("this member and %s have committed different entries, because members have come back from older copies. "+
+		return stalef("this member and %s have committed different entries, because members have come back from older copies. "+
 			"Each may have writes that the other lacks: keep both data directories. To use the data of %[1]s, replace this member (okapi member "+
-			"replace), or, if no majority is left, start %[1]s with --force-new-cluster", a.From)}
+			"replace), or, if no majority is left, start %[1]s with --force-new-cluster", a.From)
 	case cluster.Superseded:
 		join := m.adviseJoining(a) + ", with that server in its list"
 		if !m.cfg.ByName() {
 			join = "to join that cluster, run okapi member add there, and start this member as the command says, with a new --data-dir"
 		}
-		return &staleError{fmt.Errorf("the cluster of this member was replaced by that of %s, with --force-new-cluster. This member may have writes "+
-			"that the new cluster lacks, so keep its data (revision %d here, %d there): %s", a.From, s.Own.Revision, a.Revision, join)}
+		return stalef("the cluster of this member was replaced by that of %s, with --force-new-cluster. This member may have writes "+
+			"that the new cluster lacks, so keep its data (revision %d here, %d there): %s", a.From, s.Own.Revision, a.Revision, join)
 	case cluster.TakenOverTwice:
-		return &staleError{fmt.Errorf("%s has taken over the same data before, and has later writes (%s): %s", a.From, a.Data, m.adviseJoining(a))}
+		return stalef("%s has taken over the same data before, and has later writes (%s): %s", a.From, a.Data, m.adviseJoining(a))
 	case cluster.Claimed:
 		why := m.cfg.RenameFlags("--initial-cluster") + " makes them one ensemble"
 		if s.Claims(a) {
@@ -96,8 +102,8 @@ func (m *member) warnBehind(s *cluster.Survey) {
 // recordStale records in the data directory if the member ends for a later history. A service manager starts it again
 // and again, and the member with the proof may be down at one of these starts.
 func (m *member) recordStale(err error) error {
-	if stale, is := errors.AsType[*staleError](err); is {
-		return m.directory.MarkStale(stale.error.Error())
+	if stale, is := errors.AsType[staleError](err); is {
+		return m.directory.MarkStale(string(stale))
 	}
 	if errors.Is(err, replica.ErrDirectoryRefused) { // by a handshake
 		return m.directory.MarkStale(err.Error())
@@ -111,10 +117,7 @@ func refuseStale(d cluster.Directory) error {
 	if err != nil || reason == "" {
 		return err
 	}
-	if details, is := strings.CutPrefix(reason, replica.ErrDirectoryRefused.Error()); is {
-		return &staleError{fmt.Errorf("%w%s", replica.ErrDirectoryRefused, details)}
-	}
-	return &staleError{errors.New(reason)}
+	return staleError(reason)
 }
 
 // rejoinsIfStale reports whether this member joins its cluster again after an error of refuseStale. It then starts, but

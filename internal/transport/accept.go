@@ -132,7 +132,9 @@ func (a *acceptor) serveConn(ctx context.Context, raw net.Conn) {
 	defer a.handshakes.end(raw)
 	conn, h, err := a.receiveHello(ctx, raw)
 	if err != nil {
-		a.logRefused(raw, h, err)
+		if !errors.Is(err, context.Canceled) {
+			a.logRefused(raw, h, err)
+		}
 		return
 	}
 	if h.kind == linkJoin {
@@ -151,8 +153,10 @@ func (a *acceptor) serveConn(ctx context.Context, raw net.Conn) {
 		a.supersede(before, in, h.from)
 	}
 	if err := a.admits(&h); err != nil {
-		// The member was removed after receiveHello had checked it.
-		_ = a.answer(conn, &h, verdictOf(err))
+		// The member was removed after receiveHello had checked it, or this one stops.
+		if !errors.Is(err, context.Canceled) {
+			_ = a.answer(conn, &h, verdictOf(err))
+		}
 		return
 	}
 	a.handshakes.end(raw) // Before the answer: an accepted connection must not be closed because others begin.
@@ -267,7 +271,9 @@ func (a *acceptor) judge(ctx context.Context, conn net.Conn, h *hello) (verdict 
 		verdict, detail = refusedCertificate, err.Error()
 	} else if h.to == own.MemberID && a.isDuplicate(ctx, h) {
 		verdict = refusedSelf
-	} else if err := a.admits(h); err != nil {
+	} else if err := a.admits(h); errors.Is(err, context.Canceled) {
+		return accepted, "", err
+	} else if err != nil {
 		verdict, detail = verdictOf(err), err.Error()
 	}
 	if h.to != own.MemberID && verdict != refusedRemoved {

@@ -38,7 +38,8 @@ type Options struct {
 	Directory, Starts, Feature uint64
 	// Admit decides on every caller, whether it is a peer or not, possibly more than once. Nil admits the caller, and
 	// an error refuses it. Admit may call AddPeer, and may wait for the disk. Without Admit, only peers are admitted: a
-	// member that was down while others were replaced would not let the new ones in.
+	// member that was down while others were replaced would not let the new ones in. context.Canceled says that this
+	// member stops: the caller gets no verdict.
 	Admit func(c Caller) error
 	// ResolveURLs returns the URLs at which this member can reach a member that gives these peer URLs. Their hosts may
 	// be names that mean nothing here. Nil uses the URLs as they are.
