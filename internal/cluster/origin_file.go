@@ -37,11 +37,13 @@ type Origin struct {
 type Replaced struct {
 	Cluster uint64 `json:"cluster"`
 	By      uint64 `json:"by"`
+	// Seen has the last starts that this member had seen of the others.
+	Seen map[uint64]SeenStart `json:"seen,omitempty"`
 }
 
 // Forced returns the origin of the cluster that a member of this one makes by --force-new-cluster.
-func (o Origin) Forced(by *Identity) Origin {
-	return Origin{Kind: OriginForced, Replaces: append(slices.Clone(o.Replaces), Replaced{by.ClusterID, by.MemberID})}
+func (o Origin) Forced(by *Identity, seen map[uint64]SeenStart) Origin {
+	return Origin{Kind: OriginForced, Replaces: append(slices.Clone(o.Replaces), Replaced{by.ClusterID, by.MemberID, seen})}
 }
 
 // ForcedBy returns the member that has replaced a cluster by this one, or 0.

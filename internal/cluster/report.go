@@ -18,12 +18,11 @@ type Report struct {
 	Starts    Starts               `json:"starts"`
 	Seen      map[uint64]SeenStart `json:"seen"`
 
-	// Commit is the last entry that the member knows to be committed. Index and Term name the last applied one.
+	// Commit is the last entry that the member knows to be committed. Index is the last applied one.
 	Commit uint64 `json:"commit"`
 	Index  uint64 `json:"index"`
-	Term   uint64 `json:"term"`
-	// Terms has the first applied entry of each of the latest terms, as far as the log has them.
-	Terms []TermStart `json:"terms"`
+	// Terms has the applied entries of the latest terms, as far as the log has them.
+	Terms []TermRange `json:"terms"`
 	// Unapplied says that the member has no leader, and entries behind Commit. They may be acknowledged writes.
 	Unapplied bool `json:"unapplied"`
 	// Replaying says that the member still applies its log after a start. The fields below are then too old.
@@ -34,10 +33,22 @@ type Report struct {
 	Data string `json:"data"`
 }
 
-// TermStart is the first entry of a term.
-type TermStart struct {
+// TermRange names entries of one term.
+type TermRange struct {
 	Term  uint64 `json:"term"`
-	Index uint64 `json:"index"`
+	First uint64 `json:"first"`
+	Last  uint64 `json:"last"`
+	// Sum is the checksum of the entry behind First, which tells two leaders of one term apart. 0 means unknown.
+	Sum uint32 `json:"sum,omitempty"`
+}
+
+// overwrites reports whether these entries stand in the place of those of another log. In one log, terms never fall,
+// and a term has one leader.
+func (t TermRange) overwrites(other TermRange) bool {
+	if t.Term == other.Term {
+		return t.First == other.First && t.Sum != 0 && other.Sum != 0 && t.Sum != other.Sum
+	}
+	return t.Term > other.Term && t.First <= other.Last
 }
 
 // SeenStart is the last start with which another member has connected. Directory is a Fingerprint.
@@ -89,12 +100,23 @@ func (r *Report) isRolledBack(witness *Report) bool {
 	return r.SharesLog(witness) && r.Starts.lacks(witness.Seen[r.Member].Start)
 }
 
-// hasForked reports whether this member has committed an entry of a later term at or before one that a witness has
-// committed. In one log, terms never fall. So its leader was elected without entries of the witness. That does not
-// count if the witness is the one with the older copy.
+// hasForked reports whether a leader of this member was elected without entries that a witness has committed. That
+// does not count if the witness is the one with the older copy.
 func (r *Report) hasForked(witness *Report) bool {
-	tooEarly := func(s TermStart) bool { return s.Term > witness.Term && s.Index <= witness.Index }
-	return r.SharesLog(witness) && slices.ContainsFunc(r.Terms, tooEarly) && !witness.isRolledBack(r)
+	conflicts := func(t TermRange) bool { return slices.ContainsFunc(witness.Terms, t.overwrites) }
+	return r.SharesLog(witness) && slices.ContainsFunc(r.Terms, conflicts) && !witness.isRolledBack(r)
+}
+
+// isUntouched reports whether no key was written since the origin of this cluster.
+func (r *Report) isUntouched() bool { return r.Revision == r.Origin.Revision }
+
+// isOvertakenBy reports whether this cluster is untouched, and another one has a higher revision. That means something
+// only if both began with the same data. So a former member with an older copy does not count.
+func (r *Report) isOvertakenBy(other *Report) bool {
+	older := func(was Replaced) bool {
+		return was.Cluster == other.Cluster && other.Starts.lacks(was.Seen[other.Member].Start)
+	}
+	return r.isUntouched() && other.Revision > r.Revision && !slices.ContainsFunc(r.Origin.Replaces, older)
 }
 
 // MayFork reports whether this member is the only voter, and is behind a witness. It needs no vote, so it is about to

@@ -8,7 +8,7 @@ import "slices"
 // # Invariant
 //
 // While a member that has an acknowledged write runs and can be reached, no member at any of the cluster's addresses
-// serves without that write. If two clusters have each acknowledged writes, at most one serves, and both keep them.
+// serves without that write. Where two clusters have each acknowledged writes, both keep them: see the ADR.
 //
 // # Why not simpler
 //
@@ -57,8 +57,8 @@ const (
 	Forked
 	// Superseded: the operator has replaced its cluster by --force-new-cluster.
 	Superseded
-	// TakenOverTwice: another cluster has taken over the same data, and only that one has written since.
-	TakenOverTwice
+	// Overtaken: another cluster has had the same data, and only that one has written since.
+	Overtaken
 	// Claimed: it has data, and so has another cluster to which it should belong.
 	Claimed
 )
@@ -72,9 +72,9 @@ func (s *Survey) Judge() (Verdict, *Answer) {
 	}{
 		{RolledBack, func(a *Answer) bool { return s.Own.isRolledBack(&a.Report) }},
 		{Forked, func(a *Answer) bool { return s.Own.hasForked(&a.Report) }},
-		{Wait, func(a *Answer) bool { return s.isForeign(a) && (a.Replaying || s.Own.Replaying) }},
-		{Superseded, func(a *Answer) bool { return s.Own.has(a.Origin.ForcedBy(s.Own.Cluster)) }},
-		{TakenOverTwice, s.hasWrittenSinceTakeover},
+		{Wait, func(a *Answer) bool { return a.Cluster != s.Own.Cluster && (a.Replaying || s.Own.Replaying) }},
+		{Superseded, s.supersedes},
+		{Overtaken, s.overtakes},
 		{Retire, func(a *Answer) bool { return s.attracts(a) && (s.UpToDate || s.hasLostQuorum()) }},
 		{Wait, s.attracts},
 		{Claimed, func(a *Answer) bool { return s.HasLeader && (s.outranks(a) || s.sharesList(a)) }},
@@ -104,10 +104,28 @@ func (s *Survey) Claims(a *Answer) bool {
 	return s.isForeign(a) && (sameID || sameAddress)
 }
 
-func (s *Survey) hasWrittenSinceTakeover(a *Answer) bool {
-	own := &s.Own
-	untouched := own.Origin.Kind == OriginTakenOver && own.Revision == own.Origin.Revision
-	return (s.HasLeader || s.Open) && untouched && s.Claims(a) && a.Derived == own.Derived && a.Revision > own.Revision
+// supersedes reports whether the answer is from a cluster that has replaced this one.
+func (s *Survey) supersedes(a *Answer) bool {
+	if s.Own.Unapplied && a.isUntouched() {
+		return false // The revision of this member is known when it has a leader.
+	}
+	return s.Own.has(a.Origin.ForcedBy(s.Own.Cluster)) && !a.isOvertakenBy(&s.Own)
+}
+
+// overtakes reports whether the answer is from a cluster that has gone on from the data of this one. It has taken over
+// the same data, or it has got its quorum back after --force-new-cluster.
+func (s *Survey) overtakes(a *Answer) bool {
+	sameTakeover := s.Own.Origin.Kind == OriginTakenOver && a.Derived == s.Own.Derived && s.Claims(a)
+	recovered := s.Own.Origin.ForcedBy(a.Cluster) != 0 && s.hasQuorum(a)
+	return (s.HasLeader || s.Open) && s.Own.isOvertakenBy(&a.Report) && (sameTakeover || recovered)
+}
+
+// hasQuorum reports whether most voters of the cluster of an answer have answered.
+func (s *Survey) hasQuorum(a *Answer) bool {
+	all, running := a.voters(func(m ReportedMember) bool {
+		return slices.ContainsFunc(s.Answers, func(o Answer) bool { return o.Cluster == a.Cluster && o.Member == m.ID })
+	})
+	return 2*running > all
 }
 
 // attracts reports whether a member without client data belongs with the one that has answered.
@@ -134,11 +152,8 @@ func (s *Survey) hasLostQuorum() bool {
 // outranks reports whether a larger cluster with data claims this member. If the operator has made this cluster, as by
 // a restore, or if it has most voters of the other one, the other one counts only while it has a quorum.
 func (s *Survey) outranks(a *Answer) bool {
-	all, running := a.voters(func(m ReportedMember) bool {
-		return slices.ContainsFunc(s.Answers, func(o Answer) bool { return o.Cluster == a.Cluster && o.Member == m.ID })
-	})
-	own := s.Own.size()
-	return a.Data != "" && s.Claims(a) && all > own && (2*running > all || s.Own.Origin.isAutomatic() && 2*own <= all)
+	own, other := s.Own.size(), a.size()
+	return a.Data != "" && s.Claims(a) && other > own && (s.hasQuorum(a) || s.Own.Origin.isAutomatic() && 2*own <= other)
 }
 
 // sharesList reports whether a zoo.cfg makes one ensemble of this cluster and another one, and both have data. Clients

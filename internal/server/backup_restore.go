@@ -73,7 +73,7 @@ func Restore(cfg config.Config, from config.Backup, out io.Writer) error {
 		return err
 	}
 	id := newIdentity(cfg, cluster.RestoredID(founding.ClusterID, m.Digest()), founding.Self.ID)
-	origin := cluster.Origin{Kind: cluster.OriginRestored}
+	origin := cluster.Origin{Kind: cluster.OriginRestored, Revision: m.View().Revision()}
 	if from.InPlace {
 		origin.Kind = cluster.OriginTakenOver
 	}

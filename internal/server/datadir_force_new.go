@@ -66,7 +66,11 @@ func (m *member) forceNew() error {
 	self.Role = command.Voter
 	state.ContinueAlone(machine, self)
 	id := newIdentity(m.cfg, cluster.RestoredID(m.identity.ClusterID, machine.Digest()), self.ID)
-	m.origin = m.origin.Forced(&m.identity)
+	var seen map[uint64]cluster.SeenStart
+	if peers, err := m.directory.OpenPeerDirectories(); err == nil { // A damaged file must not prevent the recovery.
+		seen = peers.Seen()
+	}
+	m.origin = m.origin.Forced(&m.identity, seen)
 	if err := m.replaceData(machine, id); err != nil {
 		return err
 	}
@@ -136,7 +140,7 @@ func (m *member) loadOrigin() (cluster.Origin, error) {
 	}
 	former, err := cluster.Directory{FS: m.directory.FS, Path: filepath.Join(m.directory.Path, formerFolder)}.Load()
 	if err == nil && former.MemberID == m.identity.MemberID && former.ClusterID != m.identity.ClusterID {
-		origin = origin.Forced(&former)
+		origin = origin.Forced(&former, nil)
 	}
 	return origin, nil
 }

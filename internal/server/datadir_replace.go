@@ -34,6 +34,7 @@ const (
 // replaceData replaces the data of this member by a state, and its identity by id. It stores m.origin.
 func (m *member) replaceData(machine *state.Machine, id cluster.Identity) error {
 	next := cluster.Directory{FS: m.directory.FS, Path: filepath.Join(m.directory.Path, nextFolder)}
+	m.origin.Revision = machine.View().Revision()
 	err := os.RemoveAll(next.Path)
 	if err == nil {
 		err = createRestored(next, id, machine, m.origin)

@@ -55,7 +55,7 @@ func (m *member) placeLog() error {
 	}
 	if names, err := os.ReadDir(own); err != nil || len(names) > 0 {
 		return fmt.Errorf("--wal-dir: %s holds the log of another member: give each member its own folder, or mount "+
-			"the --data-dir that belongs to this log. If that member is gone, move the folder to another place", own)
+			"the --data-dir that belongs to this log. If that member is gone, move the folder away, and keep it with the data of that member", own)
 	}
 	if err := os.Symlink(own, link); err != nil {
 		return fmt.Errorf("--wal-dir: %w", err)

@@ -345,7 +345,8 @@ func (j *joiner) decide(all []joinAnswer) joinDecision {
 		next.waitsFor = "another member accepts connections but does not answer yet, perhaps because it still reads its data"
 		next.details = []any{"reason", next.unanswered}
 	case j.former.ClusterID != 0:
-		next.waitsFor = "the cluster refused its old data, and does not answer now; start the other members. This member keeps its data until they accept it as a new one"
+		next.waitsFor = "the cluster refused its old data, and does not answer now; start the other members. This member keeps its data until they accept it as a new one. " +
+			"If they are a new cluster now, start this member with a new --data-dir, and keep the old one"
 		next.details = []any{"reason", next.unanswered}
 	case j.sawData:
 		next.waitsFor = "a cluster with data answered before, but does not any more; start its members again. If their data are lost for good, restart all members that wait"

@@ -30,7 +30,6 @@ const restoredWaits = "it founds a new cluster as soon as a majority of the memb
 // createRestored makes a data directory with the state m. Its cluster is founded at the first start. id has the derived
 // cluster id.
 func createRestored(d cluster.Directory, id cluster.Identity, m *state.Machine, origin cluster.Origin) error {
-	origin.Revision = m.View().Revision()
 	return d.CreateWith(id, func() error {
 		if err := replica.Restore(d.FS, d.Path, m); err != nil {
 			return err

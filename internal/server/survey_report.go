@@ -2,6 +2,8 @@ package server
 
 import (
 	"context"
+	"hash/crc32"
+	"math"
 	"slices"
 	"sort"
 	"strings"
@@ -21,33 +23,43 @@ const dataPrefix = "data: "
 // report returns what this member knows about its data now.
 func (s *surveyor) report() (r cluster.Report) {
 	m := s.m
-	m.replica.Store().Read(func(v state.View) { r = m.reportOf(v) })
+	var term uint64
+	m.replica.Store().Read(func(v state.View) {
+		r = m.reportOf(v)
+		r.Index, term = v.Index() // Inside an entry, the index lags. Each term begins with an empty one, so they match.
+	})
 	r.Starts, r.Seen = m.latestStarts, m.peerDirectories.Seen()
 	status := m.replica.Status()
 	r.Commit, r.Unapplied = status.Commit, status.Leader == 0 && status.Last > status.Commit
-	r.Terms, r.Replaying = termStarts(m.disk.Log, r.Index, r.Term), r.Index < m.disk.Boot.Hard.GetCommit()
+	r.Terms, r.Replaying = termRanges(m.disk.Log, r.Index, term), r.Index < m.disk.Boot.Hard.GetCommit()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r.Origin = s.origin
 	return r
 }
 
-// termsMax limits the terms in a report.
-const termsMax = 64
+// termsMax limits the terms in a report, and sumsMax those for which an entry is read from the disk.
+const termsMax, sumsMax = 64, 4
 
-// termStarts returns where the terms up to an applied entry begin, the latest first. If the log lacks that entry, it
+// termRanges returns the terms up to an applied entry, the latest first. If the log lacks that entry, it
 // may have others that were never committed, so only the entry itself is known.
-func termStarts(log *wal.Log, index, term uint64) (all []cluster.TermStart) {
+func termRanges(log *wal.Log, index, term uint64) (all []cluster.TermRange) {
 	first, _ := log.Bounds()
 	if logged, err := log.Term(index); err != nil || logged != term || index < first {
-		return []cluster.TermStart{{Term: term, Index: index}}
+		return []cluster.TermRange{{Term: term, First: index, Last: index}}
 	}
 	for err := error(nil); err == nil && index >= first && len(all) < termsMax; term, err = log.Term(index) {
 		start := first + uint64(sort.Search(int(index-first), func(i int) bool {
 			logged, err := log.Term(first + uint64(i))
 			return err == nil && logged == term
 		}))
-		all, index = append(all, cluster.TermStart{Term: term, Index: start}), start-1
+		one := cluster.TermRange{Term: term, First: start, Last: index}
+		if start < index && len(all) < sumsMax {
+			if entries, err := log.Entries(start+1, start+2, math.MaxUint64); err == nil {
+				one.Sum = crc32.ChecksumIEEE(entries[0].GetData())
+			}
+		}
+		all, index = append(all, one), start-1
 	}
 	return all
 }
@@ -58,7 +70,6 @@ func (m *member) reportOf(v state.View) cluster.Report {
 		Cluster: m.identity.ClusterID, Derived: m.agreed.Derived, Member: m.identity.MemberID, Origin: m.origin,
 		Directory: cluster.Fingerprint(m.identity.Directory), Revision: v.Revision(),
 	}
-	r.Index, r.Term = v.Index()
 	for _, one := range state.Members(v).Members {
 		r.Members = append(r.Members, cluster.ReportedMember{
 			ID: one.ID, Name: one.Name, URLs: reached(&m.cfg, one.PeerURLs), Voter: one.Role == command.Voter,

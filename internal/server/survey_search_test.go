@@ -158,8 +158,13 @@ func (s *operatorSearch) rollBack(m *machine) string {
 	return fmt.Sprintf("copy %d of %d (live: %t)", i+1, len(copies), copies[i].live)
 }
 
+// swap exchanges two disks. It leaves out a machine whose flags name only itself. Its member would move with the disk,
+// and nobody would dial the former address any more: ADR 0035 has this limit.
 func (s *operatorSearch) swap(m *machine) string {
 	other := s.victims[s.rng.IntN(len(s.victims))]
+	if len(m.list) == 1 || len(other.list) == 1 {
+		return s.lose(m)
+	}
 	m.disk, other.disk = other.disk, m.disk
 	return "disk swapped with " + other.String()
 }

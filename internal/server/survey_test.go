@@ -213,8 +213,8 @@ func TestTakenOverTwice(t *testing.T) {
 		s.down(a, b, c)
 		s.serve(b, c)
 		a.up()
-		b.awaitEnd("has taken over the same data before")
-		c.awaitEnd("has taken over the same data before")
+		b.awaitEnd("has gone on without this member")
+		c.awaitEnd("has gone on without this member")
 	})
 }
 
@@ -286,5 +286,68 @@ func TestRolledBackPodsRemember(t *testing.T) {
 			s.watch(2 * time.Second)
 			s.down(s.machines...)
 		}
+	})
+}
+
+// One copy and a member that lags elect a second leader for a term. The two intact members must not join their logs.
+func TestTwoLeadersOfOneTerm(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		s.serve(a, b, c)
+		time.Sleep(3 * time.Second)
+		s.down(a, b, c)
+		older := b.copyDisk()
+		s.serve(a, b)
+		a.write()
+		time.Sleep(time.Second)
+		a.mount(a.copyDisk()) // as after a crash: a stop may begin another term
+		b.mount(older)
+		s.serve(b, c)
+		c.put("other")
+		time.Sleep(time.Second)
+		c.mount(c.copyDisk())
+		s.down(b)
+		a.up()
+		c.up()
+		s.watch(5 * time.Second)
+		if a.runs() && c.runs() {
+			s.t.Error("both members still run")
+		}
+	})
+}
+
+// A forced cluster was never used, and the former one has got its quorum back and has later writes.
+func TestAbandonedForce(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		s.serve(a, b, c)
+		a.write()
+		s.down(a, b, c)
+		s.serve(b, c)
+		b.write()
+		s.down(b, c)
+		a.force()
+		a.awaitKeys()
+		s.serve(b, c)
+		time.Sleep(2 * surveyInterval)
+		s.watch(3 * time.Second)
+		a.awaitEnd("has gone on without this member")
+		b.servesAll()
+	})
+}
+
+// A higher revision does not help a former majority that runs on older copies.
+func TestForcedWitnessOutranksCopies(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		rollBackMajority(s, a, b, c)
+		s.down(a)
+		a.force()
+		a.servesAll()
+		s.down(a)
+		s.serve(b, c)
+		for range 10 {
+			b.put("other")
+		}
+		a.up()
+		b.awaitEnd("was replaced by that of")
+		a.servesAll()
 	})
 }

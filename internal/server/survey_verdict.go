@@ -3,6 +3,8 @@ package server
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/cluster"
@@ -58,20 +60,22 @@ func (m *member) verdictError(s *cluster.Survey, verdict cluster.Verdict, a *clu
 		return r
 	case cluster.RolledBack:
 		return stalef("%s: it was lost, replaced or rolled back. Put the latest one back, or replace this member (okapi member replace). Without "+
-			"a majority, start a new cluster with the data of one (okapi snapshot restore), or with --force-new-cluster: %s has later data", rolledBack, a.From)
+			"a majority, start a new cluster with the data of one (okapi snapshot restore), or with --force-new-cluster. Keep both "+
+			"directories: %s has the later history, but if this copy has served, it may have writes of its own", rolledBack, a.From)
 	case cluster.Forked:
 		return stalef("this member and %s have committed different entries, because members have come back from older copies. "+
 			"Each may have writes that the other lacks: keep both data directories. To use the data of %[1]s, replace this member (okapi member "+
 			"replace), or, if no majority is left, start %[1]s with --force-new-cluster", a.From)
 	case cluster.Superseded:
-		join := m.adviseJoining(a) + ", with that server in its list"
+		join := m.adviseJoining(a) + ", with that server in its list. Its log then says how to add it"
 		if !m.cfg.ByName() {
 			join = "to join that cluster, run okapi member add there, and start this member as the command says, with a new --data-dir"
 		}
 		return stalef("the cluster of this member was replaced by that of %s, with --force-new-cluster. This member may have writes "+
-			"that the new cluster lacks, so keep its data (revision %d here, %d there): %s", a.From, s.Own.Revision, a.Revision, join)
-	case cluster.TakenOverTwice:
-		return stalef("%s has taken over the same data before, and has later writes (%s): %s", a.From, a.Data, m.adviseJoining(a))
+			"that the new cluster lacks, so keep its data (at least revision %d here, %d there): %s", a.From, s.Own.Revision, a.Revision, join)
+	case cluster.Overtaken:
+		return stalef("the cluster of %s has gone on without this member, and has a higher revision (%s). This member may have changes "+
+			"that it lacks, so keep its data: %s", a.From, a.Data, m.adviseJoining(a))
 	case cluster.Claimed:
 		why := m.cfg.RenameFlags("--initial-cluster") + " makes them one ensemble"
 		if s.Claims(a) {
@@ -85,7 +89,12 @@ func (m *member) verdictError(s *cluster.Survey, verdict cluster.Verdict, a *clu
 
 // adviseJoining says how this member gets the data of another cluster, and keeps its own.
 func (m *member) adviseJoining(a *cluster.Answer) string {
-	return fmt.Sprintf("to use the data of %s, move %s to another place and start this server again", a.From, strings.Join(m.dataFolders(), " and "))
+	steps := "move " + strings.Join(m.dataFolders(), " and ")
+	link := filepath.Join(m.directory.Path, logFolder)
+	if log, err := os.Readlink(link); err == nil { // see placeLog
+		steps = fmt.Sprintf("remove the link %s, move %s there, then %s", link, log, steps)
+	}
+	return fmt.Sprintf("to use the data of %s, %s to another place and start this server again", a.From, steps)
 }
 
 // warnBehind logs why a member without a leader does not vote for all candidates.
