@@ -58,7 +58,7 @@ func (o *sessionOrder) reply(c *zkClient, r *zkRequest, a *zkReply) {
 	if a.Err == jute.CodeQuotaExceeded {
 		return // the disks are full, so there is no command
 	}
-	if r.op == jute.OpCloseSession && o.world.check.leases.sessions[c.session] == nil {
+	if r.op == jute.OpCloseSession && o.isLocal(c.session) {
 		return // only its member knew the session
 	}
 	if r.writes() {
@@ -70,6 +70,12 @@ func (o *sessionOrder) reply(c *zkClient, r *zkRequest, a *zkReply) {
 	if err := o.matches(c, r, a); err != nil {
 		c.fail("the reply %+v to %+v is wrong: %v", *a, *r, err)
 	}
+}
+
+// isLocal reports whether the cluster has never had a session. That is also so if its first write was not done.
+func (o *sessionOrder) isLocal(session int64) bool {
+	s := o.world.check.leases.sessions[session]
+	return s == nil || !s.exists && s.endedAt == 0 && !s.closing
 }
 
 // write checks that no other write has the same zxid, and that the write comes after everything that was visible when
