@@ -59,7 +59,7 @@ func (m *member) verdictError(s *cluster.Survey, verdict cluster.Verdict, a *clu
 		}
 		return r
 	case cluster.RolledBack:
-		return stalef("%s: it was lost, replaced or rolled back. Put the latest one back, or replace this member (okapi member replace). Without "+
+		return stalef("%s: it was lost, replaced or rolled back. Put the latest one back, or replace this member by a new one (okapi member replace). Without "+
 			"a majority, start a new cluster with the data of one (okapi snapshot restore), or with --force-new-cluster. Keep both "+
 			"directories: %s has the later history, but if this copy has served, it may have writes of its own", rolledBack, a.From)
 	case cluster.Forked:
