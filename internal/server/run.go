@@ -67,7 +67,7 @@ func run(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer
 		}
 		err := m.runOnce(ctx)
 		next, again := nextStart(err)
-		if !again || ctx.Err() != nil {
+		if !again { // If ctx has ended, the next start says so before its first step.
 			return explainOwner(err, &cfg, os.Geteuid())
 		}
 		earlier.add(err)
