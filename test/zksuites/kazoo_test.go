@@ -14,6 +14,10 @@ import (
 // TestKazoo runs kazoo's own tests. They start ensembles of ZooKeepers with "java", a zoo.cfg and -D flags.
 func TestKazoo(t *testing.T) {
 	packages := harness.RequirePackages(t, "kazoo-suite")
+	plugins, err := filepath.Abs("testdata")
+	if err != nil {
+		t.Fatal(err)
+	}
 	judge(t, "kazoo's own tests", "kazoo-suite", []string{
 		"test_client.py::TestReconfig", "test_connection.py::TestReadOnlyMode", "test_sasl.py", "test_lock.py::KazooLockTests::test_lock",
 	}, func(t *testing.T, s server, tests ...string) results {
@@ -26,7 +30,7 @@ done
 export SERVER_JVMFLAGS
 exec '`+s.okapi+`' zookeeper "$last" >"$last.log" 2>&1`) + ":" + path
 		}
-		args := append(alone(), "python3", "-m", "pytest", "-q", "-p", "no:cacheprovider", "--junitxml", report)
+		args := append(alone(), "python3", "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "sasl_order", "--junitxml", report)
 		for _, test := range tests {
 			args = append(args, "kazoo/tests/"+test)
 		}
@@ -35,7 +39,7 @@ exec '`+s.okapi+`' zookeeper "$last" >"$last.log" 2>&1`) + ":" + path
 		}
 		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
 		cmd.Dir = packages
-		cmd.Env = append(os.Environ(), "CI=true", "PATH="+path, "PYTHONPATH="+packages, "ZOOKEEPER_VERSION="+s.version, "ZOOKEEPER_CLASSPATH="+filepath.Join(s.jars, "*"))
+		cmd.Env = append(os.Environ(), "CI=true", "PATH="+path, "PYTHONPATH="+packages+":"+plugins, "ZOOKEEPER_VERSION="+s.version, "ZOOKEEPER_CLASSPATH="+filepath.Join(s.jars, "*"))
 		out, err := cmd.CombinedOutput()
 		all, unread := readJUnit(report)
 		if unread != nil {
