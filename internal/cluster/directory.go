@@ -171,18 +171,6 @@ func readError(name string, err error) error {
 	return &CorruptError{Path: name, Reason: err}
 }
 
-// foreignName reports whether a name shows that a directory is in use. A directory that was never used may have these
-// names:
-//
-//   - the lock and other small files of the member that is starting in it
-//   - the rest of a creation that a crash interrupted
-//   - what volumes have in their roots: lost+found, .snapshot, .Trash-1000 and other names that begin with a dot
-func foreignName(name string) bool {
-	name = strings.TrimSuffix(name, temporarySuffix)
-	own := []string{lockFile, foundingFile, IdentityFile, startsFile, peersFile, foundersFile, originFile, ImportedFile, socketFile}
-	return !slices.Contains(own, name) && name != "lost+found" && !strings.HasPrefix(name, ".")
-}
-
 // isEmpty reports whether a name is an empty folder, such as the mount point of a separate disk for the log.
 func (d Directory) isEmpty(name string) bool {
 	names, err := d.FS.ReadDir(path.Join(d.Path, name))
@@ -270,27 +258,10 @@ func (d Directory) replace(name, text string) error {
 
 // IsUnfinished reports whether Create was called for this directory and Finish was not. Only then may the log be
 // missing. A member that has lost its log must not start without it, because the others count on its votes and entries.
-func (d Directory) IsUnfinished() (bool, error) {
-	_, err := d.FS.Stat(path.Join(d.Path, foundingFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	if err != nil {
-		return false, fmt.Errorf("look for %s: %w", foundingFile, err)
-	}
-	return true, nil
-}
+func (d Directory) IsUnfinished() (bool, error) { return d.exists(foundingFile) }
 
 // Finish records that the log is durable. Call it before the member sends its first message. It may be called again.
-func (d Directory) Finish() error {
-	if err := d.FS.Remove(path.Join(d.Path, foundingFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("remove %s: %w", foundingFile, err)
-	}
-	if err := d.FS.SyncDir(d.Path); err != nil {
-		return fmt.Errorf("sync data directory: %w", err)
-	}
-	return nil
-}
+func (d Directory) Finish() error { return d.remove(foundingFile) }
 
 func (d Directory) write(name, text string) (err error) {
 	f, err := d.FS.Create(name)

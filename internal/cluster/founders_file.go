@@ -1,9 +1,7 @@
 package cluster
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"path"
 )
 
@@ -65,50 +63,6 @@ func (d Directory) LoadAgreed(id *Identity) (Acceptor, error) {
 	}
 	a.Self = FounderDirectory{Member: id.MemberID, Directory: id.Directory}
 	return a, err
-}
-
-// Abandon gives up a directory without data whose cluster can never have a majority. The member must not vote any more.
-// Its next start empties the directory (see ClearAbandoned), and takes part in another founding. next is the random id
-// of the directory in that founding.
-func (d Directory) Abandon(derived uint64, id *Identity, next uint64) error {
-	if err := d.replace(foundingFile, ""); err != nil { // first: only a directory with this file may lack a log
-		return err
-	}
-	return d.SaveAcceptor(Acceptor{Derived: derived, Self: FounderDirectory{Member: id.MemberID, Directory: next}})
-}
-
-// ClearAbandoned empties an abandoned directory, and reports whether it was one. folders are those of the log and the
-// snapshots.
-func (d Directory) ClearAbandoned(id *Identity, folders ...string) (bool, error) {
-	unfinished, err := d.IsUnfinished()
-	if err != nil || !unfinished {
-		return false, err
-	}
-	a, err := d.LoadAcceptor()
-	if err != nil || a.Agreed || a.Self.Member != id.MemberID || a.Self.Directory == id.Directory {
-		return false, err
-	}
-	for _, folder := range folders {
-		names, err := d.FS.ReadDir(path.Join(d.Path, folder))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return false, err
-		}
-		for _, name := range names {
-			if !foreignName(name) {
-				continue // The folder may be a volume.
-			}
-			if err := d.FS.Remove(path.Join(d.Path, folder, name)); err != nil {
-				return false, err
-			}
-		}
-	}
-	// The identity goes last: after a crash, the next start finds it and clears the rest.
-	for _, name := range []string{startsFile, peersFile, originFile, IdentityFile} {
-		if err := d.FS.Remove(path.Join(d.Path, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return false, err
-		}
-	}
-	return true, d.FS.SyncDir(d.Path)
 }
 
 // EndFounding records that the member has begun. Call it before the member votes or stores an entry. If all other files

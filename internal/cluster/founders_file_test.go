@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"errors"
-	"path"
 	"slices"
 	"testing"
 
@@ -10,59 +9,6 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/vfs"
 )
-
-// An abandoned directory counts as empty after ClearAbandoned, even if its log is a volume and its member was killed.
-func TestClearAbandoned(t *testing.T) {
-	disk := vfs.NewMem(1)
-	d := Directory{FS: disk, Path: "/data"}
-	id := Identity{ClusterID: 4, MemberID: 2, Directory: 3, MadeBy: "test"}
-	err := d.CreateWith(id, func() error { return d.SaveAcceptor(id.RestoredAcceptor()) })
-	err = errors.Join(err, vfs.MakeFolder(d.FS, path.Join(d.Path, "wal")), vfs.MakeFolder(d.FS, path.Join(d.Path, "wal", "lost+found")))
-	for _, name := range []string{"wal/lost+found/#1", "wal/1.wal", socketFile} {
-		err = errors.Join(err, d.write(path.Join(d.Path, name), "text"))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	// A directory is abandoned only if its member takes part in the next founding with another one.
-	for name, a := range map[string]Acceptor{
-		"its founding has begun":          id.RestoredAcceptor(),
-		"it has begun in another one":     {Derived: 1, Self: FounderDirectory{Member: 2, Directory: 5}, Agreed: true},
-		"the record is about another one": {Derived: 1, Self: FounderDirectory{Member: 8, Directory: 5}},
-	} {
-		if err := d.SaveAcceptor(a); err != nil {
-			t.Fatal(err)
-		}
-		if cleared, err := d.ClearAbandoned(&id, "wal", "snap"); cleared || err != nil {
-			t.Fatalf("%s, and the directory is cleared: %t, %v", name, cleared, err)
-		}
-	}
-	if err := d.Finish(); err != nil {
-		t.Fatal(err)
-	}
-	if cleared, err := d.ClearAbandoned(&id, "wal", "snap"); cleared || err != nil {
-		t.Fatalf("its member has a log, and the directory is cleared: %t, %v", cleared, err)
-	}
-	if _, err := d.CountStart(1); err != nil {
-		t.Fatal(err)
-	}
-	if err := d.Abandon(1, &id, 5); err != nil {
-		t.Fatal(err)
-	}
-	if cleared, err := d.ClearAbandoned(&id, "wal", "snap"); !cleared || err != nil {
-		t.Fatalf("it is cleared: %t, %v", cleared, err)
-	}
-	if _, err := d.Load(); !errors.Is(err, ErrNoIdentity) {
-		t.Errorf("it holds %v", err)
-	}
-	if a, err := d.LoadAcceptor(); err != nil || !cmp.Equal(a, Acceptor{Derived: 1, Self: FounderDirectory{Member: 2, Directory: 5}}) {
-		t.Errorf("its member takes part as %+v, %v", a, err)
-	}
-	want := []string{"data/" + foundersFile, "data/" + foundingFile, "data/" + socketFile, "data/wal/lost+found/#1"}
-	if files := slices.Sorted(slices.Values(disk.Files())); !slices.Equal(files, want) {
-		t.Errorf("it has %q, want %q", files, want)
-	}
-}
 
 // restored returns a directory with restored data, whose cluster has the derived id 4.
 func restored(t *testing.T) (Directory, Identity) {

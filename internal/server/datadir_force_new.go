@@ -27,14 +27,10 @@ import (
 // The flag may stay in the settings while other members join. So it counts once, and counts again after a start without
 // it.
 
-// forcedFolder exists from the start that has applied --force-new-cluster to the next start without the flag. It is a
-// folder because checks of the data directory ignore empty folders.
-const forcedFolder = "okapi.obeyed"
-
 // forceNew makes this member a cluster of its own, with all its data (--force-new-cluster). The caller has locked the
 // data directory.
 func (m *member) forceNew() error {
-	if exists(filepath.Join(m.directory.Path, forcedFolder)) {
+	if m.directory.Has(cluster.ForcedFolder) {
 		m.log.Warn("--force-new-cluster is ignored, because an earlier start has applied it: remove it from the settings. It counts again after a start without it")
 		return nil
 	}
@@ -54,9 +50,6 @@ func (m *member) forceNew() error {
 	if !known { // it was removed
 		self = state.Member{ID: m.identity.MemberID, Number: 1, Name: m.cfg.Name, PeerURLs: m.cfg.InitialAdvertisePeerURLs}
 	}
-	if err := refuseFormerData(m.directory.Path, filepath.Join(m.directory.Path, formerFolder), formerLogSuffix); err != nil {
-		return fmt.Errorf("--force-new-cluster: %w", err)
-	}
 	if err := m.requireLostMajority(&members); err != nil {
 		return err
 	}
@@ -71,13 +64,14 @@ func (m *member) forceNew() error {
 		seen = peers.Seen()
 	}
 	m.origin = m.origin.Forced(&m.identity, seen)
-	if err := m.replaceData(machine, id); err != nil {
+	former, err := m.replaceData(machine, id)
+	if err != nil {
 		return err
 	}
 	m.identity, m.pending = id, true
 	m.log.Warn("this member has left the others and is a new cluster of its own, because of --force-new-cluster: remove the flag from the settings, and add other members with new data directories; "+
 		"do not start the former members with their old data. If nothing is missing, delete the former data of this member",
-		"former_members", len(members.Members), "former_data", filepath.Join(m.directory.Path, formerFolder), "data", describe(machine.View()))
+		"former_members", len(members.Members), "former_data", former, "data", describe(machine.View()))
 	znodes, keys := state.FollowingOf(machine.View()), state.FollowedEtcdOf(machine.View())
 	if znodes.IsCopy() || keys.IsCopy() {
 		m.log.Warn("the new cluster still follows its ZooKeeper or etcd. If that is lost too, stop this member, run the command, and start it with the new directory",
@@ -138,7 +132,7 @@ func (m *member) loadOrigin() (cluster.Origin, error) {
 	if err != nil || origin.Kind != "" {
 		return origin, err
 	}
-	former, err := cluster.Directory{FS: m.directory.FS, Path: filepath.Join(m.directory.Path, formerFolder)}.Load()
+	former, err := m.directory.Sub(cluster.FormerFolder).Load()
 	if err == nil && former.MemberID == m.identity.MemberID && former.ClusterID != m.identity.ClusterID {
 		origin = origin.Forced(&former, nil)
 	}
@@ -146,10 +140,10 @@ func (m *member) loadOrigin() (cluster.Origin, error) {
 }
 
 // leftOthers reports whether --force-new-cluster has separated this member from the others. Its flags may still name
-// them. Former data of a cluster with one member come from renumber, and not from the flag.
+// them. Former data of a cluster with one member are from an earlier release that has changed its number.
 func (m *member) leftOthers() bool {
-	former := filepath.Join(m.directory.Path, formerFolder)
-	if m.cfg.ForceNewCluster || !exists(former) {
+	former := filepath.Join(m.directory.Path, cluster.FormerFolder)
+	if m.cfg.ForceNewCluster || m.origin.Kind != cluster.OriginForced || !exists(former) {
 		return m.cfg.ForceNewCluster
 	}
 	members, err := replica.ReadMembers(m.directory.FS, former)
@@ -158,7 +152,7 @@ func (m *member) leftOthers() bool {
 
 // noteForce records on the disk whether this start has applied --force-new-cluster.
 func (m *member) noteForce() error {
-	name := filepath.Join(m.directory.Path, forcedFolder)
+	name := filepath.Join(m.directory.Path, cluster.ForcedFolder)
 	if m.cfg.ForceNewCluster {
 		return vfs.MakeFolder(m.directory.FS, name)
 	}

@@ -87,20 +87,17 @@ func TestForceNewCluster(t *testing.T) {
 		if after.MemberID != before.MemberID || after.ClusterID == before.ClusterID || after.Directory == before.Directory {
 			t.Errorf("it was %+v and is %+v: want the same member of another cluster", before, after)
 		}
-		former := filepath.Join(dir, formerFolder)
-		if m, err := readMember(former); err != nil || len(state.Members(m.View()).Members) != 3 {
-			t.Errorf("the former data cannot be read: %v", err)
-		}
-		// The flag counts again, but it does not overwrite the only copy of the former data.
-		wantRefused(t, "has former data of this member: move them away", forced...)
-		if err := os.RemoveAll(former); err != nil {
-			t.Fatal(err)
-		}
+		// The flag counts again, and does not overwrite the former data.
 		runMember(t, address, forced, func(conn *grpc.ClientConn) {
 			if names := membership(t.Context(), t, conn); len(names) != 1 {
 				t.Errorf("a second time: the members are %q", names)
 			}
 		})
+		for former, want := range map[string]int{"okapi.former": 3, "okapi.former.2": 2} {
+			if m, err := readMember(filepath.Join(dir, former)); err != nil || len(state.Members(m.View()).Members) != want {
+				t.Errorf("%s lacks the data with %d members: %v", former, want, err)
+			}
+		}
 	})
 }
 
@@ -146,33 +143,26 @@ var errCut = errors.New("cut short")
 // A crash at any moment leaves the former data directory or the next one, each complete. If the log is in --wal-dir,
 // the new log gets its place, and the former one is kept too.
 func TestRenewalCutShort(t *testing.T) {
-	for steps := range 10 { // more than there are
+	for steps := range 21 { // more than there are
 		m, folder, log := exchanger(t, nil)
-		former, next := m.refused.former, cluster.Directory{FS: vfs.OS(), Path: filepath.Join(folder, nextFolder)}
+		former, next := m.refused.former, cluster.Directory{FS: vfs.OS(), Path: filepath.Join(folder, "okapi.next")}
 		m.refused = nil
 		err := next.CreateWith(m.identity, func() error { return os.MkdirAll(filepath.Join(next.Path, snapshotFolder), 0o700) })
 		if err != nil {
 			t.Fatal(err)
 		}
 		cut := &cutFS{vfs.OS(), steps}
-		if err := finishReplacing(cut, folder); (err == nil) != (cut.left >= 0) {
+		if err := (cluster.Directory{FS: cut, Path: folder}).ResumeRetiring(); (err == nil) != (cut.left >= 0) {
 			t.Fatalf("with %d of %d renames left: %v", cut.left, steps, err)
 		}
 		if err := m.prepareDirectory(); err != nil {
 			t.Fatalf("cut short after %d steps: %v", steps, err)
 		}
-		if steps == 0 { // For example, the log cannot be moved. Then nothing is.
-			if m.identity.Directory != former.Directory || exists(next.Path) {
-				t.Errorf("nothing could be moved: it is %+v, and has %q", m.identity, entries(t, folder))
-			}
-			m.lock.Close()
-			continue
-		}
 		if m.identity.MemberID != 3 || exists(next.Path) || !exists(filepath.Join(folder, snapshotFolder)) {
 			t.Errorf("cut short after %d steps: it is %+v, and has %q", steps, m.identity, entries(t, folder))
 		}
 		m.lock.Close()
-		kept := cluster.Directory{FS: vfs.OS(), Path: filepath.Join(folder, formerFolder)}
+		kept := cluster.Directory{FS: vfs.OS(), Path: filepath.Join(folder, cluster.FormerFolder)}
 		if have, err := kept.Load(); err != nil || have.ClusterID != former.ClusterID || have.MemberID != former.MemberID {
 			t.Errorf("cut short after %d steps: the former data are those of %+v, %v", steps, have, err)
 		}
@@ -181,6 +171,18 @@ func TestRenewalCutShort(t *testing.T) {
 		}
 		if err := m.placeLog(); err != nil {
 			t.Errorf("cut short after %d steps: no place for the log in %s: %v", steps, log, err)
+		}
+	}
+}
+
+// If a folder is a volume, the data cannot be kept aside. They stay in place, and the member can start with them.
+func TestRenewalBesideVolume(t *testing.T) {
+	for _, volume := range []string{logFolder, snapshotFolder} {
+		m, folder, _ := exchanger(t, nil)
+		before := entries(t, folder)
+		_, err := cluster.Directory{FS: fixedFS{vfs.OS(), filepath.Join(folder, volume)}, Path: folder}.Replace(m.create)
+		if after := entries(t, folder); err == nil || !slices.Equal(before, after) {
+			t.Errorf("%s: %v; the directory had %q, and has %q", volume, err, before, after)
 		}
 	}
 }

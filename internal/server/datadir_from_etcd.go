@@ -54,17 +54,7 @@ func (m *member) takeOver() error {
 		return err
 	}
 	defer lock.Close()
-	former := ""
-	if m.hasRestoredEtcd() {
-		if former, err = m.renameFormerData(); err != nil {
-			return err
-		}
-		if lock, err = m.directory.Lock(); err != nil {
-			return err
-		}
-		defer lock.Close()
-	}
-	if !mayTakeOver(m.directory) {
+	if !mayTakeOver(m.directory) && !m.hasRestoredEtcd() {
 		return nil // Another process has taken over the data before this one got the lock.
 	}
 	m.origin.Kind = cluster.OriginTakenOver
@@ -77,11 +67,16 @@ func (m *member) takeOver() error {
 	}
 	state.StartNewCluster(from.Machine, from.Members)
 	id := newIdentity(m.cfg, cluster.RestoredID(from.ClusterID, from.Machine.Digest()), from.MemberID)
-	if err = m.noteTaken(dir, takenNote{applied: from.Applied, unfinished: true}); err == nil {
-		err = m.replaceData(from.Machine, id)
+	own, _ := m.directory.Load() // There may be none, or damaged ones.
+	if err := m.noteTaken(dir, takenNote{applied: from.Applied, unfinished: true, replaces: own.Directory}); err != nil {
+		return err
 	}
+	former, err := m.replaceData(from.Machine, id)
 	if err != nil {
-		return errors.Join(err, m.putBackFormerData(former))
+		return err
+	}
+	if former != "" {
+		m.log.Warn("the folder member has restored data of an etcd: this member serves them, and keeps its former data", "former_data", former)
 	}
 	m.log.Warn("this member has taken over the data of an etcd: do not start that etcd again, because it does not get later writes",
 		"data_dir", dir, "members", len(from.Members), "data", describe(from.Machine.View()))
@@ -125,37 +120,13 @@ func readEtcdOf(cfg *config.Config, dir string) (*etcdfile.Directory, error) {
 // the member serves the restored data, as an etcd would.
 func (m *member) hasRestoredEtcd() bool {
 	dir := config.EtcdDir(m.directory.Path)
-	return exists(filepath.Join(m.directory.Path, cluster.IdentityFile)) && etcdfile.IsDirectory(dir) && !exists(filepath.Join(dir, takenFile)) && etcdfile.IsRestored(dir, m.cfg.WALDir)
-}
-
-// renameFormerData renames the folder with the data of this member, and returns its new name. Restored data take its
-// place.
-func (m *member) renameFormerData() (former string, err error) {
-	suffix := m.clock.Now().UTC().Format(".20060102T150405")
-	former = m.directory.Path + suffix
-	if err := errors.Join(moveLog(m.directory.Path, suffix), os.Rename(m.directory.Path, former)); err != nil {
-		return "", fmt.Errorf("make room for the restored data of an etcd: %w", err)
+	if !exists(filepath.Join(m.directory.Path, cluster.IdentityFile)) || !etcdfile.IsDirectory(dir) {
+		return false
 	}
-	m.log.Warn("the folder member has restored data of an etcd: this member serves them, and keeps its former data", "former_data", former)
-	return former, nil
-}
-
-// putBackFormerData undoes renameFormerData if the restored data could not be written, for example because the disk is
-// full. The next start tries again. If an operator removes the restored data instead, the member has its former ones,
-// and does not begin without data.
-func (m *member) putBackFormerData(former string) error {
-	if former == "" || exists(filepath.Join(m.directory.Path, nextFolder)) || exists(filepath.Join(m.directory.Path, cluster.IdentityFile)) {
-		return nil // With new data that are complete, the next start continues.
-	}
-	err := os.Remove(filepath.Join(config.DataDirOf(m.directory.Path), takenFile))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	names, err := m.directory.FS.ReadDir(m.directory.Path)
-	for _, name := range names { // Only the lock is there.
-		err = errors.Join(err, os.Remove(filepath.Join(m.directory.Path, name)))
-	}
-	return errors.Join(err, os.Remove(m.directory.Path), os.Rename(former, m.directory.Path))
+	own, _ := m.directory.Load() // Restored data also replace damaged ones.
+	note, err := readTaken(dir)
+	untaken := errors.Is(err, fs.ErrNotExist) || note.unfinished && note.replaces == own.Directory
+	return untaken && etcdfile.IsRestored(dir, m.cfg.WALDir)
 }
 
 // requireEtcdUnchanged returns an error if an etcd has run in this data directory after okapi took over its data. Then

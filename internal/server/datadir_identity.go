@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/etcdfile"
-	"github.com/okapi-kv/okapi/internal/replica/archive"
 )
 
 // prepareDirectory opens and locks the data directory, if there is one. Before that, it converts the data of an etcd.
@@ -24,7 +22,7 @@ func (m *member) prepareDirectory() (err error) {
 		return err
 	}
 	// Data that a crash has left under another name must be found before those of an etcd.
-	if err := errors.Join(finishSwap(m.directory.FS, filepath.Clean(m.directory.Path)), continueReplacing(m.directory)); err != nil {
+	if err := m.directory.ResumeRetiring(); err != nil {
 		return err
 	}
 	if mayTakeOver(m.directory) || m.hasRestoredEtcd() {
@@ -56,9 +54,6 @@ func (m *member) prepareDirectory() (err error) {
 // openDirectory locks the data directory, if there is one, and reads the identity of this member from it. The flags for
 // the first start then do not matter any more.
 func (m *member) openDirectory() (err error) {
-	if err := finishSwap(m.directory.FS, filepath.Clean(m.directory.Path)); err != nil {
-		return err
-	}
 	id, err := m.directory.Load()
 	occupied := (*cluster.OccupiedError)(nil)
 	if errors.As(err, &occupied) && !occupied.Unfinished && holdsAny(m.directory, snapshotFolder) {
@@ -76,9 +71,6 @@ func (m *member) openDirectory() (err error) {
 	lock, err := m.directory.Lock()
 	if err != nil {
 		return err
-	}
-	if cleared, err := m.directory.ClearAbandoned(&id, logFolder, snapshotFolder, archive.Folder); cleared || err != nil {
-		return errors.Join(err, lock.Close())
 	}
 	m.identity, m.lock = id, lock
 	m.pending, err = m.directory.IsPending(&id)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -13,8 +14,8 @@ import (
 
 // The folders of a data directory.
 const (
-	logFolder      = "wal"
-	snapshotFolder = "snap"
+	logFolder      = cluster.LogFolder
+	snapshotFolder = cluster.SnapshotFolder
 )
 
 // requireHistory returns an error if a member has had a log and snapshots, and has lost all files of either. Such a
@@ -38,4 +39,9 @@ func requireHistory(d cluster.Directory) error {
 		}
 	}
 	return nil
+}
+
+func exists(name string) bool {
+	_, err := os.Lstat(name)
+	return err == nil
 }

@@ -22,7 +22,7 @@ import (
 //
 // Below, outer is the directory that --data-dir names, and member.directory is the folder member/okapi in it.
 
-// linkedNames are the names of the links. A link may have no target yet.
+// linkedNames are the names that those releases open. A link may have no target yet.
 var linkedNames = [...]string{cluster.IdentityFile, "okapi.lock", "okapi.starts", "okapi.peers", "okapi.founders", logFolder, snapshotFolder}
 
 // moveIntoMemberFolder moves the data of an earlier release into the folder member.
@@ -32,7 +32,7 @@ func (m *member) moveIntoMemberFolder() error {
 		return nil
 	}
 	outer := cluster.Directory{FS: m.directory.FS, Path: dir}
-	if err := errors.Join(finishSwap(outer.FS, dir), continueReplacing(outer)); err != nil {
+	if err := outer.ResumeRetiring(); err != nil {
 		return err
 	}
 	inMember, besideMember := exists(filepath.Join(m.directory.Path, cluster.IdentityFile)), config.CurrentFolder(m.directory.Path) == dir
@@ -55,17 +55,13 @@ func (m *member) moveIntoMemberFolder() error {
 	if err := m.adoptTaken(outer); err != nil {
 		return err
 	}
-	err = errors.Join(makeAbsolute(filepath.Join(dir, logFolder)), makeAbsolute(filepath.Join(dir, snapshotFolder)))
-	if err == nil {
-		err = moveDataFiles(outer.FS, dir, m.directory.Path, isEarlierFile)
-	}
-	if err == nil {
+	if err = outer.MoveTo(m.directory, outer.OwnNames()); err == nil {
 		m.linkInto(dir, cluster.IdentityFile)
 		m.linkForEarlierRelease() // The rest of this start may be refused.
 		m.log.Warn("the data of this member have moved into the folder member, where an etcd has its own: do not delete that folder", "data", m.directory.Path)
 		return nil
 	}
-	if back := moveDataFiles(outer.FS, m.directory.Path, dir, isEarlierFile); back != nil {
+	if back := m.directory.MoveTo(outer, m.directory.OwnNames()); back != nil {
 		return fmt.Errorf("move the data from %s to %s: %w", dir, m.directory.Path, errors.Join(err, back))
 	}
 	m.log.Warn("the data of this member cannot be moved into the folder member, and stay beside it: to restore or remove them, change the files in data_dir too", "data_dir", dir, "reason", err)
@@ -92,11 +88,6 @@ func (m *member) adoptTaken(outer cluster.Directory) error {
 		return etcdChanged(outer)
 	}
 	return m.noteTaken(dir, takenNote{applied: applied})
-}
-
-// isEarlierFile reports whether a name in --data-dir belongs to the data of an earlier release.
-func isEarlierFile(name string) bool {
-	return name == logFolder || name == snapshotFolder || strings.HasPrefix(name, "okapi.") && name != "okapi.sock" && name != filepath.Base(takenFile)
 }
 
 // refuseIncomplete returns an error if the directory has only a part of the data of an etcd or an earlier release. A
@@ -130,27 +121,7 @@ func (m *member) moveReplacedFiles(outer cluster.Directory) error {
 		return err
 	}
 	defer lock.Close()
-	for _, name := range replaced {
-		if err := outer.FS.Rename(filepath.Join(outer.Path, name), filepath.Join(m.directory.Path, name)); err != nil {
-			return err
-		}
-	}
-	return m.directory.FS.SyncDir(m.directory.Path)
-}
-
-// makeAbsolute makes the target of a link absolute, so that the link can be moved. An operator may have made the link.
-func makeAbsolute(link string) error {
-	target, err := os.Readlink(link)
-	if err != nil || filepath.IsAbs(target) {
-		return nil // It is not a link, or needs no change.
-	}
-	target, err = filepath.Abs(filepath.Join(filepath.Dir(link), target))
-	if err != nil {
-		return err
-	}
-	next := link + ".tmp"
-	_ = os.Remove(next) // A crash may have left it.
-	return errors.Join(os.Symlink(target, next), os.Rename(next, link))
+	return outer.MoveTo(m.directory, replaced)
 }
 
 // linkInto makes a link in the outer directory to a file in the data directory, and reports whether it has. Only an

@@ -88,11 +88,9 @@ func TestRestoredBesideOwnData(t *testing.T) {
 	restore("restored")
 	wantValue(t, address, flags, "restored", "later")
 	wantValue(t, address, flags, "later", "")
-	former, err := filepath.Glob(filepath.Join(dir, config.FolderInMember+".*"))
-	if err != nil || len(former) != 1 {
-		t.Fatalf("the former data are in %q, %v", former, err)
-	}
-	must(t, os.RemoveAll(filepath.Join(dir, "member", "snap")), os.RemoveAll(filepath.Join(dir, config.FolderInMember)), os.Rename(former[0], filepath.Join(dir, config.FolderInMember)))
+	folder, former := filepath.Join(dir, config.FolderInMember), filepath.Join(t.TempDir(), "former")
+	must(t, os.Rename(filepath.Join(folder, cluster.FormerFolder), former))
+	must(t, os.RemoveAll(filepath.Join(dir, "member", "snap")), os.RemoveAll(folder), os.Rename(former, folder))
 	wantValue(t, address, flags, "own", "")
 
 	// Only the database was copied. etcd serves it too.
@@ -106,7 +104,7 @@ func TestRestoredBesideOwnData(t *testing.T) {
 type fullFS struct{ vfs.FS }
 
 func (f fullFS) Create(name string) (vfs.File, error) {
-	if strings.Contains(name, nextFolder) {
+	if strings.Contains(name, "okapi.next") {
 		return nil, syscall.ENOSPC
 	}
 	return f.FS.Create(name)
@@ -137,7 +135,7 @@ func TestSwapBesideEtcd(t *testing.T) {
 	t.Parallel()
 	dir, flags := ofEtcd(t, freeAddress(t))
 	m := inPlace(t, vfs.OS(), flags)
-	must(t, m.prepareDirectory(), m.lock.Close(), os.Rename(m.directory.Path, m.directory.Path+nextSuffix))
+	must(t, m.prepareDirectory(), m.lock.Close(), os.Rename(m.directory.Path, m.directory.Path+".next"))
 	again := inPlace(t, vfs.OS(), flags)
 	must(t, again.prepareDirectory(), again.lock.Close())
 	if again.identity != m.identity {

@@ -17,7 +17,7 @@ const (
 	// takenFile is beside the database of an etcd whose data okapi has taken over, and has a takenNote. If an operator
 	// restores the folder of the database, the file is gone.
 	takenFile = "member/snap/okapi.taken"
-	// takenUnfinished is the second line of the file until the data of okapi are complete.
+	// takenUnfinished ends the second line of the file until the data of okapi are complete.
 	takenUnfinished = "unfinished\n"
 )
 
@@ -26,13 +26,14 @@ type takenNote struct {
 	applied    uint64 // the last entry of etcd's log
 	checksum   uint32 // of the database
 	unfinished bool
+	replaces   uint64 // while unfinished: the id of the directory whose data are to be replaced, or 0
 }
 
 // noteTaken writes takenFile, with the checksum that the database has now.
 func (m *member) noteTaken(dir string, note takenNote) error {
 	text := fmt.Sprintln(note.applied, etcdfile.MetaChecksum(dir))
 	if note.unfinished {
-		text += takenUnfinished
+		text += fmt.Sprint(note.replaces, " ", takenUnfinished)
 	}
 	return vfs.WriteAtomic(m.directory.FS, filepath.Join(dir, takenFile), func(to io.Writer) error {
 		_, err := io.WriteString(to, text)
@@ -45,7 +46,9 @@ func readTaken(dir string) (note takenNote, err error) {
 	if err == nil {
 		_, err = fmt.Sscan(string(text), &note.applied, &note.checksum)
 	}
-	note.unfinished = strings.HasSuffix(string(text), takenUnfinished)
+	if note.unfinished = strings.HasSuffix(string(text), takenUnfinished); note.unfinished {
+		_, _ = fmt.Sscan(string(text), &note.applied, &note.checksum, &note.replaces) // Earlier releases have no id.
+	}
 	return note, err
 }
 

@@ -8,6 +8,7 @@ import (
 	"path"
 	"path/filepath"
 
+	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
@@ -30,7 +31,7 @@ func (m *member) placeLog() error {
 	if m.cfg.WALDir == "" {
 		return nil
 	}
-	own, err := filepath.Abs(filepath.Join(m.cfg.WALDir, "okapi"))
+	own, err := filepath.Abs(filepath.Join(m.cfg.WALDir, cluster.SeparateLog))
 	if err != nil {
 		return fmt.Errorf("--wal-dir: %w", err)
 	}

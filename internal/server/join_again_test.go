@@ -1,10 +1,10 @@
 package server
 
 import (
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -34,9 +34,6 @@ func exchanger(t *testing.T, reason error) (m *member, folder, log string) {
 	if err := os.WriteFile(filepath.Join(log, "segment"), []byte("log"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := canSwapDataDir(folder, reason == replica.ErrRemoved); err != nil {
-		t.Fatal(err)
-	}
 	lock.Close()
 	m.refused, m.identity = &rejoinReason{error: reason, former: m.identity}, newIdentity(m.cfg, 10, 3)
 	return m, folder, log
@@ -54,105 +51,62 @@ func entries(t *testing.T, folder string) (all []string) {
 	return all
 }
 
-// A new data directory takes the place of the refused one. The directory and log of a removed member are deleted. Those
-// of a member that came back from an old copy are kept.
+// New data take the place of the refused ones. Those of a removed member are deleted, and an old copy is kept.
 func TestSwap(t *testing.T) {
-	for _, c := range []struct {
-		reason error
-		kept   []string
-	}{{replica.ErrRemoved, nil}, {replica.ErrDirectoryRefused, []string{"data.former"}}} {
-		m, folder, log := exchanger(t, c.reason)
-		if err := m.makeDirectory(); err != nil {
-			t.Fatal(err)
-		}
-		defer m.lock.Close()
+	for reason, want := range map[error]string{replica.ErrRemoved: "", replica.ErrDirectoryRefused: "log"} {
+		m, folder, log := exchanger(t, reason)
+		must(t, m.makeDirectory(), m.placeLog(), m.lock.Close())
 		if have, err := m.directory.Load(); err != nil || have.MemberID != 3 {
-			t.Errorf("%v: the data directory is that of %+v, %v", c.reason, have, err)
+			t.Errorf("%v: the data directory is that of %+v, %v", reason, have, err)
 		}
-		if have, want := entries(t, filepath.Dir(folder)), append([]string{"data"}, c.kept...); !slices.Equal(have, want) {
-			t.Errorf("%v: there are %q, want %q", c.reason, have, want)
+		if text, _ := os.ReadFile(filepath.Join(folder, cluster.FormerFolder, logFolder, "segment")); string(text) != want {
+			t.Errorf("%v: the former log is %q, want %q", reason, text, want)
 		}
-		for _, kept := range c.kept {
-			if text, err := os.ReadFile(filepath.Join(filepath.Dir(folder), kept, logFolder, "segment")); string(text) != "log" {
-				t.Errorf("the log is not with its directory: %v", err)
-			}
-		}
-		if have := entries(t, filepath.Dir(log)); len(have) != len(c.kept) {
-			t.Errorf("%v: --wal-dir has %q", c.reason, have)
-		}
-		if err := m.placeLog(); err != nil {
-			t.Errorf("%v: the new member has no place for its log: %v", c.reason, err)
+		if have := entries(t, log); len(have) > 0 {
+			t.Errorf("%v: the new log has %q", reason, have)
 		}
 	}
 }
 
-// A crash at any moment of the exchange leaves the former data directory or the new one, never none. A member without
-// data might found a cluster.
+// A removed member waits for its cluster, and other data are mounted meanwhile. It does not delete those.
+func TestRemovedMemberKeepsOtherData(t *testing.T) {
+	m, _, log := exchanger(t, replica.ErrRemoved)
+	m.refused.former.Directory++
+	if err := m.makeDirectory(); !errors.Is(err, errDataAppeared) || len(entries(t, log)) != 1 {
+		t.Errorf("%v, and the log has %q", err, entries(t, log))
+	}
+	must(t, m.lock.Close())
+}
+
+// An earlier release renames whole directories. A crash in between leaves the former one or the new one, never none.
 func TestSwapCutShort(t *testing.T) {
-	for _, renamed := range []int{0, 1, 2} { // steps that were done: the former directory, then its log
+	for renamed, want := range []uint64{2, 3, 3} { // steps that were done: the former directory, then its log
 		m, folder, log := exchanger(t, replica.ErrDirectoryRefused)
-		next := cluster.Directory{FS: m.directory.FS, Path: folder + nextSuffix}
-		if err := next.Create(m.identity); err != nil {
-			t.Fatal(err)
-		}
+		must(t, cluster.Directory{FS: m.directory.FS, Path: folder + ".next"}.Create(m.identity))
 		for _, name := range []string{folder, log}[:renamed] {
-			if err := os.Rename(name, name+formerSuffix); err != nil {
-				t.Fatal(err)
-			}
+			must(t, os.Rename(name, name+".former"))
 		}
 		m.refused = nil
-		if err := m.prepareDirectory(); err != nil {
-			t.Fatal(err)
-		}
-		want := uint64(2)
-		if renamed > 0 {
-			want = 3
-			if text, err := os.ReadFile(filepath.Join(folder+formerSuffix, logFolder, "segment")); string(text) != "log" {
-				t.Errorf("cut after %d steps: the former log is lost: %v", renamed, err)
-			}
+		must(t, m.prepareDirectory(), m.lock.Close())
+		if text, err := os.ReadFile(filepath.Join(folder+".former", logFolder, "segment")); renamed > 0 && string(text) != "log" {
+			t.Errorf("cut after %d steps: the former log is lost: %v", renamed, err)
 		}
 		if m.identity.MemberID != want {
 			t.Errorf("cut after %d steps: this is member %d, want %d", renamed, m.identity.MemberID, want)
 		}
-		m.lock.Close()
 	}
 }
 
-// A second old copy cannot be kept. The member finds that out before the cluster has a place for the new member.
-func TestMaySwap(t *testing.T) {
-	_, folder, _ := exchanger(t, replica.ErrDirectoryRefused)
-	if err := os.Mkdir(folder+formerSuffix, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := canSwapDataDir(folder, false); err == nil {
-		t.Error("the data that are kept would go")
-	}
-	if err := canSwapDataDir(folder, true); err != nil {
-		t.Errorf("a removed member cannot join because of data that are kept: %v", err)
-	}
-}
-
-// TestFormerLogIsKept: an operator has moved the former data to another place, as the error says. Their log is in
-// --wal-dir, and the next exchange does not delete it.
+// An operator has moved former data away. Their log is still in --wal-dir, and the next former log gets another name.
 func TestFormerLogIsKept(t *testing.T) {
-	_, folder, log := exchanger(t, replica.ErrDirectoryRefused)
-	for _, suffix := range []string{formerSuffix, formerLogSuffix} {
-		if err := os.Mkdir(log+suffix, 0o700); err != nil {
-			t.Fatal(err)
+	m, folder, log := exchanger(t, replica.ErrDirectoryRefused)
+	must(t, os.Mkdir(log+".apart", 0o700))
+	writeFile(t, log+".apart/segment", []byte("older"))
+	must(t, m.makeDirectory(), m.lock.Close())
+	for name, want := range map[string]string{log + ".apart/segment": "older", folder + "/okapi.former.2/wal/segment": "log"} {
+		if text, err := os.ReadFile(name); string(text) != want {
+			t.Errorf("%s has %q, %v; want %q", name, text, err, want)
 		}
-		writeFile(t, filepath.Join(log+suffix, "segment"), []byte("former"))
-		if err := refuseFormerData(folder, folder+suffix, suffix); err == nil || !strings.Contains(err.Error(), log+suffix+" has former data") {
-			t.Errorf("%s: %v", suffix, err)
-		}
-		if err := moveLog(folder, suffix); err == nil {
-			t.Errorf("%s: the log has taken the place of the former one", suffix)
-		}
-		if text, err := os.ReadFile(filepath.Join(log+suffix, "segment")); string(text) != "former" {
-			t.Errorf("%s: the former log is lost: %v", suffix, err)
-		}
-	}
-	if err := canSwapDataDir(folder, false); err == nil {
-		t.Error("the member would join again and has no place for its log")
 	}
 }
 

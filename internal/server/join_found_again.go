@@ -22,7 +22,7 @@ import (
 // questionInterval is the time between two rounds of questions to other members.
 const questionInterval = 5 * time.Second
 
-// errCannotServe says that this member has given up its data directory, because its cluster can never serve.
+// errCannotServe says that this member gives up its data directory, because its cluster can never serve.
 var errCannotServe = errors.New("the cluster of this member has never served, and too many of its founders have lost their data directories")
 
 // runFoundingCheck asks the other founders whether they have lost their data, until the cluster has its first leader.
@@ -42,9 +42,6 @@ func (m *member) runFoundingCheck(core context.Context) error {
 		switch {
 		case status.Leader != 0 || !m.agreed.CannotServe(founders.Voters(), m.askFounders(core, founders.Members)):
 		case m.canFoundAgain():
-			if err := m.directory.Abandon(m.agreed.Derived, &m.identity, randomBits()|1); err != nil {
-				return err
-			}
 			return errCannotServe
 		case time.Since(logged) > joinReminder:
 			logged = time.Now()

@@ -35,9 +35,6 @@ func (m *member) handleNewList(ctx context.Context) error {
 	case !unchanged(members):
 		return nil
 	case state.IsUnused(machine.View()) && isAsFounded(members, m.agreed.Derived):
-		if err := m.directory.Abandon(m.agreed.Derived, &m.identity, randomBits()|1); err != nil {
-			return err
-		}
 		return errIsUnused
 	case !hasNewList || !m.startedAlone(members):
 		return nil

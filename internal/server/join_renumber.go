@@ -2,7 +2,6 @@ package server
 
 import (
 	"errors"
-	"path/filepath"
 
 	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -18,17 +17,15 @@ func (m *member) renumber(machine *state.Machine, self state.Member) error {
 	if !is || number == self.Number {
 		return nil
 	}
-	if err := refuseFormerData(m.directory.Path, filepath.Join(m.directory.Path, formerFolder), formerLogSuffix); err != nil {
-		return err
-	}
 	if err := m.checkPortsAndFiles(); err != nil {
 		return err
 	}
 	self.Number = number
 	state.ContinueAlone(machine, self)
-	if err := m.replaceData(machine, newIdentity(m.cfg, cluster.ClusterID([]uint64{self.ID}), self.ID)); err != nil {
+	former, err := m.replaceData(machine, newIdentity(m.cfg, cluster.ClusterID([]uint64{self.ID}), self.ID))
+	if err != nil {
 		return err
 	}
-	m.log.Info("this server has its data under its new number now; if nothing is missing, delete the former ones", "server", m.cfg.Name, "former_data", filepath.Join(m.directory.Path, formerFolder))
+	m.log.Info("this server has its data under its new number now; if nothing is missing, delete the former ones", "server", m.cfg.Name, "former_data", former)
 	return errRenumbered
 }

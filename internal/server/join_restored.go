@@ -38,6 +38,13 @@ func createRestored(d cluster.Directory, id cluster.Identity, m *state.Machine, 
 	})
 }
 
+// replaceData replaces the data of this member by a state with the identity id and m.origin. It returns the path of the
+// former data.
+func (m *member) replaceData(machine *state.Machine, id cluster.Identity) (former string, err error) {
+	m.origin.Revision = machine.View().Revision()
+	return m.directory.Replace(func(next cluster.Directory) error { return createRestored(next, id, machine, m.origin) })
+}
+
 // foundRestored founds a cluster with the other members that have the same restored data. If they have begun without
 // this member, it joins them. It keeps its data, because their cluster has begun with the same data.
 func (m *member) foundRestored(ctx context.Context) error {

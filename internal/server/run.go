@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -84,7 +85,7 @@ var restarts = [...]struct {
 	next   string
 }{
 	{errRefused, "the cluster refuses this member with its old data: it joins again as a new member"},
-	{errDataAppeared, "the data directory was empty and has data now: this member starts again with them"},
+	{errDataAppeared, "the data directory has other data than at the start: this member starts again with them"},
 	{errCannotServe, "this member founds its cluster again with the other members: it has no data, and the cluster has never served"},
 	{errSeemsUnused, ""}, // The next start reads the data, and ends with errIsUnused if no client has written any.
 	{errIsUnused, "this member leaves its empty cluster, to be in one with the others: no client has ever written to it"},
@@ -126,10 +127,15 @@ func (p *earlierRuns) add(err error) {
 }
 
 // runOnce runs a member from one start to its end.
-func (m *member) runOnce(ctx context.Context) error {
+func (m *member) runOnce(ctx context.Context) (err error) {
 	defer m.close()
+	defer func() {
+		if errors.Is(err, errIsUnused) || errors.Is(err, errCannotServe) { // Nothing uses the files any more.
+			err = cmp.Or(m.directory.Discard(nil), err)
+		}
+	}()
 	started := logSlowStart(m.log, m.directory.Path)
-	err := start(ctx, m.directory.Path, m.prepareDirectory, m.completeList, m.tryPorts, func() error { return m.findIdentity(ctx) }, m.makeBudget, m.listen,
+	err = start(ctx, m.directory.Path, m.prepareDirectory, m.completeList, m.tryPorts, func() error { return m.findIdentity(ctx) }, m.makeBudget, m.listen,
 		m.makeDirectory, m.guardDirectory, m.openDisk, m.guardFolders, m.count, m.build)
 	started()
 	if err != nil {

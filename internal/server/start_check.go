@@ -112,6 +112,7 @@ func (c *preflight) directory() {
 	m := member{cfg: c.cfg, directory: d}
 	have, err := d.Load()
 	switch {
+	case d.IsRetiring(): // The start finishes that first.
 	case mayTakeOver(d) || m.hasRestoredEtcd():
 		c.refuse(m.refuseSecondTakeover(config.DataDirOf(d.Path)))
 		_, err := readEtcdOf(&c.cfg, config.DataDirOf(d.Path))

@@ -32,7 +32,6 @@ var allowed = map[string]string{
 	"delete this file and start the server again":             "the same, in the documentation",
 	"delete the directory and restore again":                  "a restore was interrupted, and the backup has all",
 	"delete them if nothing is missing":                       "it names the check",
-	"or delete them if you do not need them":                  "former data, of which the member has a later copy",
 	"If nothing is missing, delete":                           "it names the check",
 	"Delete them when all is well":                            "it names the check",
 	"free space, or delete data":                              "data that clients no longer need",

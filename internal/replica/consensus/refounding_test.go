@@ -146,12 +146,6 @@ func (f *refounding) boot(id uint64) {
 	if who.MemberID != id {
 		return // The disk of another member is refused.
 	}
-	cleared, err := d.ClearAbandoned(&who, "wal", "snap")
-	f.must(err)
-	if cleared {
-		f.boot(id)
-		return
-	}
 	pending, err := d.IsPending(&who)
 	f.must(err)
 	if !pending {
@@ -226,8 +220,8 @@ func (f *refounding) abandon(id uint64) {
 		return
 	}
 	f.note("%d gives up %x", id, a.Value.Cluster)
-	f.must(f.directory(id).Abandon(derivedID, &identity.Identity{MemberID: id}, f.rng.Uint64()|1))
 	f.halt(id)
+	f.must(f.directory(id).Discard(nil))
 	f.boot(id)
 }
 
