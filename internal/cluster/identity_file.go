@@ -38,6 +38,12 @@ type Identity struct {
 	Name string
 }
 
+// SetName stores another name in the identity of this directory.
+func (d Directory) SetName(id Identity, name string) error {
+	id.Name, id.Format = name, FormatNewest
+	return d.replace(IdentityFile, id.encode())
+}
+
 func (id *Identity) encode() string {
 	text := fmt.Sprintf("%s\nformat %d\nmade-by %s\ncluster %016x\nmember %016x\ndirectory %016x\nname %s\n",
 		identityTitle, id.Format, id.MadeBy, id.ClusterID, id.MemberID, id.Directory, strconv.Quote(id.Name))

@@ -220,8 +220,11 @@ func (g *generator) upkeepCommand() scripted {
 		}
 		return s
 	case 11:
-		return scripted{proposal: command.Proposal{Command: &command.SetLevel{Level: pick(g, []uint64{0, 1, 2, 3, 4, 5, 6, 7, 7, 7})}}}
+		return scripted{proposal: command.Proposal{Command: &command.SetLevel{Level: pick(g, []uint64{0, 1, 2, 3, 4, 5, 6, 7, 7, 7, 9})}}}
 	case 10:
+		if g.oneIn(3) {
+			return scripted{proposal: command.Proposal{Command: &command.Renumber{ID: uint64(1 + g.r.IntN(3)), Number: uint64(g.r.IntN(4))}}}
+		}
 		urls := []string{"http://a:1", "http://b:2"}[:g.r.IntN(3)]
 		return scripted{proposal: command.Proposal{Command: &command.PublishMember{
 			ID: uint64(1 + g.r.IntN(4)), Name: pick(g, []string{"", "n1", "n2"}), ClientURLs: slices.Clone(urls), ZooKeeper: pick(g, []string{"", "", "a:1", "b:2"}),

@@ -73,6 +73,24 @@ func (m *Model) publishMember(c *command.PublishMember) state.Code {
 	return state.OK
 }
 
+// renumber changes the number of a member that is alone.
+func (m *Model) renumber(c *command.Renumber) state.Code {
+	next := m.membership
+	member, known := next.members[c.ID]
+	switch {
+	case next.level < command.LevelClusterID:
+		return state.BadArguments
+	case !known:
+		return state.MemberNotFound
+	case len(next.members) != 1 || c.Number == 0:
+		return state.BadMemberChange
+	}
+	member.Number = c.Number
+	next.members = map[uint64]state.Member{c.ID: member}
+	m.setMembers(next)
+	return state.OK
+}
+
 // changeMembers applies all changes to a copy. The copy takes effect if every change is possible.
 func (m *Model) changeMembers(caller *command.Caller, c *command.ChangeMembers) state.Code {
 	node := m.nodes.live[configPath]

@@ -217,7 +217,7 @@ func (m *Model) checkCaller(p *command.Proposal) state.Code {
 func numbered(c command.Command) bool {
 	switch c.Kind() {
 	case command.KindBootstrap, command.KindAttachSession, command.KindLeaseGrant,
-		command.KindCompact, command.KindAlarm, command.KindSetAuth, command.KindChangeUser, command.KindChangeRole, command.KindPublishMember, command.KindChangeMembers, command.KindSetLevel, command.KindDeclare, command.KindFollow, command.KindFollowEtcd, command.KindForget:
+		command.KindCompact, command.KindAlarm, command.KindSetAuth, command.KindChangeUser, command.KindChangeRole, command.KindPublishMember, command.KindRenumber, command.KindChangeMembers, command.KindSetLevel, command.KindDeclare, command.KindFollow, command.KindFollowEtcd, command.KindForget:
 		return false
 	default:
 		return true
@@ -283,6 +283,8 @@ func (m *Model) execute(c *command.Caller, cmd command.Command) (any, state.Code
 		return nil, m.publishMember(cmd)
 	case *command.ChangeMembers:
 		return nil, m.changeMembers(c, cmd)
+	case *command.Renumber:
+		return nil, m.renumber(cmd)
 	case *command.Declare:
 		return nil, m.declare(cmd)
 	case *command.Edit:

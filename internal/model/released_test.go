@@ -100,6 +100,9 @@ func (r release) mixes() (all []mix) {
 // sendable returns a command as members send it at the feature level of the release. It returns nil if they do not send
 // it.
 func (r release) sendable(c command.Command) command.Command {
+	if c.Kind() == command.KindRenumber {
+		return onlyIf(r.level >= command.LevelClusterID, c)
+	}
 	if _, setsLevel := c.(*command.SetLevel); !setsLevel && r.level >= command.LevelFollowing {
 		return c
 	}

@@ -31,6 +31,7 @@ type Disk struct {
 	FS      vfs.FS
 	Dir     string
 	Seed    uint64 // of the machine; see state.New
+	Cluster uint64 // the random id
 	Log     *wal.Log
 	Machine *state.Machine
 	Boot    consensus.Boot
@@ -45,6 +46,13 @@ type Disk struct {
 
 // SnapshotDir is the folder of the snapshots.
 func (d *Disk) SnapshotDir() string { return path.Join(d.Dir, snapshotFolder) }
+
+// NewStore returns a store with the state of the newest snapshot.
+func (d *Disk) NewStore() *apply.Store {
+	store := apply.NewStore(d.Machine, d.Boot.Conf, d.Seed)
+	store.Cluster = d.Cluster
+	return store
+}
 
 // DiskOptions say where the durable part of a member is, and which member it is.
 type DiskOptions struct {
@@ -64,7 +72,7 @@ type DiskOptions struct {
 // OpenDisk reads the data directory of a member. In an empty directory, a founder starts with the empty state. A member
 // that joins waits for the state from the leader.
 func OpenDisk(o DiskOptions) (*Disk, error) {
-	d := &Disk{FS: o.FS, Dir: o.Dir, Seed: o.Seed, Feature: o.Feature}
+	d := &Disk{FS: o.FS, Dir: o.Dir, Cluster: o.Identity.ClusterID, Seed: o.Seed, Feature: o.Feature}
 	if err := vfs.MakeFolder(o.FS, o.Dir); err != nil {
 		return nil, err
 	}
@@ -174,6 +182,9 @@ func writeFirst(fs vfs.FS, dir string, m *state.Machine) error {
 
 // readState loads the machine from a snapshot, and returns its configuration.
 func (d *Disk) readState(from snapshot.Info) (*raftpb.ConfState, error) {
+	if err := snapshot.CheckCluster(d.FS, from.Name, d.Cluster); err != nil {
+		return nil, err
+	}
 	m, conf, err := apply.ReadSnapshot(d.FS, from.Name, d.Seed)
 	if err != nil {
 		return nil, err

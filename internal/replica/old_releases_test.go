@@ -60,6 +60,10 @@ func legacies() []legacy {
 			name: "level-7", level: 7, identity: wal.Identity{ClusterID: 0x5050ee90a90efb96, MemberID: 0x3a28a4c34f43f62f},
 			boot: 0x14a, digests: map[uint64]uint64{0x14a: 0xd3224c6bab763945, 332: 0x91cfbe3cc44ca504},
 		},
+		{ // of commit c3ce8ab; the second snapshot is of format 9
+			name: "level-8", level: 8, identity: wal.Identity{ClusterID: 0x73e95e175afaa148, MemberID: 0x93b9a450ef792039},
+			boot: 0x125, digests: map[uint64]uint64{0x125: 0x2ed75de014ef939b, 331: 0xedced9ac3091e1f0},
+		},
 	}
 }
 

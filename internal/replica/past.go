@@ -13,7 +13,7 @@ func (r *Replica) openArchive() (err error) {
 	disk := r.opts.Disk
 	r.archive, err = archive.Open(archive.Options{
 		FS: disk.FS, Dir: disk.Dir, SnapshotDir: disk.SnapshotDir(), Log: disk.Log, Logger: r.opts.Logger,
-		Age: r.opts.ArchiveAge, Bytes: r.opts.ArchiveBytes, Seed: disk.Seed, LastEdit: r.store.LastEdit,
+		Age: r.opts.ArchiveAge, Bytes: r.opts.ArchiveBytes, Seed: disk.Seed, Cluster: disk.Cluster, LastEdit: r.store.LastEdit,
 	}, r.store.Saved())
 	if err == nil {
 		r.store.KeepSnapshots(r.archive.Needs)

@@ -150,7 +150,7 @@ func New(o Options) (*Replica, error) {
 		o.GivenUp = func() string { return "" }
 	}
 	r := &Replica{
-		opts: o, store: apply.NewStore(o.Disk.Machine, o.Disk.Boot.Conf, o.Disk.Seed), waiters: apply.NewWaiters(consensus.FirstCommand(o.Incarnation)),
+		opts: o, store: o.Disk.NewStore(), waiters: apply.NewWaiters(consensus.FirstCommand(o.Incarnation)),
 		applyWait: newApplyWait(o.Disk.Boot.SnapshotIndex), budget: semaphore.NewWeighted(o.BudgetBytes),
 		persister: NewPersister(o.Disk.Log, o.Disk.Hard),
 		inbox:     newMailbox[consensus.Input](), proposals: newMailbox[consensus.EncodedCommand](), appends: newMailbox[writerJob](), applies: newMailbox[applierJob](),

@@ -105,7 +105,7 @@ func (m *member) findIdentity(ctx context.Context) (err error) {
 		if founding, err := foundedBy(m.cfg, m.agreed.Derived); err == nil && m.cfg.InitialClusterState == config.StateNew {
 			m.founding = founding // The first start may have been interrupted, and continues.
 		}
-		return m.handleNewList(ctx)
+		return m.leaveIfUnused()
 	}
 	if err := m.cfg.FoundingProblems(); err != nil {
 		return err

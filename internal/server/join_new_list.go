@@ -3,47 +3,35 @@ package server
 import (
 	"context"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
+	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica"
 )
 
-// A server of a zoo.cfg that gets a list of several servers decides before it serves. Clients may have that list too,
-// and would write to several clusters. If only this server has data, the others join it: see runPlan. If another one
-// has data too, this server does not start.
+// A server of a zoo.cfg that was alone may get a list of several servers. If it has no client data, it founds a cluster
+// with them. If only this server has data, the others join it: see runPlan. If another one has data too, the surveyor
+// stops this one.
 
-// handleNewList decides what happens to the data of this member if others in its list are not in its cluster. That is
-// so after errSeemsUnused, or if the member was started alone and has a new list. It returns errIsUnused or
-// errRenumbered if this member has to start again.
-func (m *member) handleNewList(ctx context.Context) error {
-	hasNewList := m.cfg.ByName() && len(m.cfg.InitialCluster) > 1
-	if !hasNewList && !m.seemsUnused {
+// leaveIfUnused returns errIsUnused if no client has written, and this member belongs with others. That is so after
+// errSeemsUnused, or if it has a new list.
+func (m *member) leaveIfUnused() error {
+	if !m.hasServerList() && !m.seemsUnused {
 		return nil
 	}
-	unchanged := func(all state.Membership) bool {
-		return m.seemsUnused && isAsFounded(all, m.agreed.Derived) || hasNewList && m.startedAlone(all)
+	mayLeave := func(all state.Membership) bool {
+		return isAsFounded(all, m.agreed.Derived) && (m.seemsUnused || m.startedAlone(all))
 	}
-	if snapshot, err := replica.ReadMembers(m.directory.FS, m.directory.Path); err == nil && !unchanged(snapshot) {
-		return nil // The cluster has other members.
+	if snapshot, err := replica.ReadMembers(m.directory.FS, m.directory.Path); err == nil && !mayLeave(snapshot) {
+		return nil // This saves reading the log.
 	}
-	machine, err := m.replayed()
-	if err != nil {
-		return nil //nolint:nilerr // openDisk reports it.
-	}
-	members := state.Members(machine.View())
-	switch {
-	case !unchanged(members):
-		return nil
-	case state.IsUnused(machine.View()) && isAsFounded(members, m.agreed.Derived):
+	machine, err := m.replayed() // openDisk reports an error.
+	if err == nil && mayLeave(state.Members(machine.View())) && state.IsUnused(machine.View()) {
 		return errIsUnused
-	case !hasNewList || !m.startedAlone(members):
-		return nil
 	}
-	if err := m.refuseOtherData(ctx, machine.View()); err != nil {
-		return err
-	}
-	return m.renumber(machine, members.Members[0])
+	return nil
 }
+
+func (m *member) hasServerList() bool { return m.cfg.ByName() && len(m.cfg.InitialCluster) > 1 }
 
 // startedAlone reports whether this member is the only one of its cluster, and was so at the beginning. It may have
 // begun empty, or with the data of a ZooKeeper or a backup.
@@ -52,17 +40,24 @@ func (m *member) startedAlone(all state.Membership) bool {
 	return alone && (len(all.Removed) == 0 || isAsFounded(all, m.agreed.Derived))
 }
 
-// refuseOtherData returns an error if another server in the list has data too. The surveyor would find that as well,
-// but only after renumber has changed the directory.
-func (m *member) refuseOtherData(ctx context.Context, own state.View) error {
-	for ; ctx.Err() == nil; pause(ctx, surveyInterval) {
-		survey := m.ask(ctx, otherListed(&m.cfg))
-		survey.Own, survey.HasLeader = m.reportOf(own), true
-		if verdict, answer := survey.Judge(); verdict == cluster.Claimed {
-			return m.verdictError(&survey, verdict, answer)
-		} else if verdict != cluster.Wait {
-			break
-		}
+// renumber gives a server that was alone its number in its new list. It reports whether nothing is left to do.
+func (m *member) renumber(ctx context.Context) bool {
+	number, _ := serverNumber(m.cfg.Name)
+	members := membersOf(m.replica)
+	if !m.hasServerList() || number == 0 || !m.startedAlone(members) || members.Members[0].Number == number {
+		return true
 	}
-	return ctx.Err()
+	m.maybeRaiseLevel(ctx)
+	alone := declaration(m.cfg, m.identity.MemberID) // The cluster follows only a list that differs from the last one.
+	alone.Servers = serversOf([]state.Member{m.self()})
+	if m.level() < command.LevelClusterID || !m.propose(ctx, &alone) {
+		return false
+	}
+	if err := m.directory.SetName(m.identity, m.cfg.Name); err != nil { // for completeList
+		m.log.Warn("this member cannot store its new name", "error", err)
+	}
+	if m.propose(ctx, &command.Renumber{ID: m.identity.MemberID, Number: number}) {
+		m.log.Info("this server has its data under its new number now", "server", m.cfg.Name)
+	}
+	return false
 }

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -68,8 +67,12 @@ func TestServersThatWereAlone(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+		before := begun(t, filepath.Join(all[1].dir, "okapi"))
 		all[1].startZoo(t, 2, list)
 		r.serve(2)
+		if now := begun(t, filepath.Join(all[1].dir, "okapi")); now.ClusterID != before.ClusterID || now.Directory != before.Directory {
+			t.Errorf("its directory was %+v, and is %+v", before, now)
+		}
 		all[0].startZoo(t, 1, list)
 		r.serve(1)
 		if !r.has(1, "a") || !r.has(2, "a") {
@@ -110,15 +113,8 @@ func TestOtherDataAtTheSameMoment(t *testing.T) {
 		var members [2]*member
 		for i := range all {
 			cfg := all[i].configure(t, i+1, list)
-			for err := errRenumbered; errors.Is(err, errRenumbered); {
-				m := &member{cfg: cfg, network: networkOf(t), log: slog.New(slog.DiscardHandler), clock: clock.Real{}, directory: cluster.Directory{FS: disks{vfs.OS()}, Path: config.DataFolder(&cfg)}, started: time.Now()}
-				if err = errors.Join(m.prepareDirectory(), m.findIdentity(t.Context())); err != nil && !errors.Is(err, errRenumbered) {
-					t.Fatal(err)
-				}
-				if members[i] = m; err != nil {
-					m.close()
-				}
-			}
+			members[i] = &member{cfg: cfg, network: networkOf(t), log: slog.New(slog.DiscardHandler), clock: clock.Real{}, directory: cluster.Directory{FS: disks{vfs.OS()}, Path: config.DataFolder(&cfg)}, started: time.Now()}
+			must(t, members[i].prepareDirectory(), members[i].findIdentity(t.Context()))
 		}
 		for _, m := range members {
 			defer m.close()

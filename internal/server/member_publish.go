@@ -22,6 +22,9 @@ func (m *member) publish(ctx, core context.Context) bool {
 	if m.embedded != nil { // A test uses all features at once, and cannot wait for runLevel.
 		m.maybeRaiseLevel(ctx)
 	}
+	if pollUntil(ctx, func() bool { return m.renumber(ctx) }) != nil {
+		return false
+	}
 	m.files.open(m)
 	poll := time.NewTicker(pollInterval)
 	defer poll.Stop()

@@ -89,7 +89,6 @@ var restarts = [...]struct {
 	{errCannotServe, "this member founds its cluster again with the other members: it has no data, and the cluster has never served"},
 	{errSeemsUnused, ""}, // The next start reads the data, and ends with errIsUnused if no client has written any.
 	{errIsUnused, "this member leaves its empty cluster, to be in one with the others: no client has ever written to it"},
-	{errRenumbered, ""},
 	{replica.ErrReload, "this member restarts with the data of another member"}, // It had a wrong state.
 }
 

@@ -58,7 +58,7 @@ func TestNextStart(t *testing.T) {
 	for _, c := range []struct {
 		ended error
 		want  string
-	}{{refusal, "joins again"}, {errSeemsUnused, ""}, {fmt.Errorf("a part: %w", replica.ErrReload), "the data of another member"}, {errRenumbered, ""}} {
+	}{{refusal, "joins again"}, {errSeemsUnused, ""}, {fmt.Errorf("a part: %w", replica.ErrReload), "the data of another member"}} {
 		next, again := nextStart(errors.Join(errors.New("failed"), c.ended))
 		if !again || !strings.Contains(next, c.want) || c.want == "" && next != "" {
 			t.Errorf("after %v: it starts again: %v, %q", c.ended, again, next)

@@ -26,6 +26,7 @@ type site struct {
 	t        *testing.T
 	command  string
 	machines []*machine
+	env      []string // variables of all members
 	// acknowledged has the keys of all writes that have succeeded.
 	acknowledged []string
 }
@@ -118,7 +119,7 @@ func (m *machine) String() string { return fmt.Sprintf("n%d", m.number) }
 
 // config returns the configuration as the command reads it. more has environment variables.
 func (m *machine) config(more ...string) (cfg config.Config) {
-	t, env := m.site.t, append(more, "OKAPI_ELECTION_TIMEOUT=1000", "OKAPI_INITIAL_CLUSTER_WAIT=2s")
+	t, env := m.site.t, append(slices.Concat(m.site.env, more), "OKAPI_ELECTION_TIMEOUT=1000", "OKAPI_INITIAL_CLUSTER_WAIT=2s")
 	var list, observers []string
 	file := fmt.Sprintf("dataDir=%s\nadmin.enableServer=false\nstandaloneEnabled=false\nclientPort=%s\n", m.disk, m.zooKeeper[len("127.0.0.1:"):])
 	for _, o := range m.list {
@@ -260,6 +261,20 @@ func (m *machine) put(key string) {
 			return err
 		})
 	})
+}
+
+// smallSnapshots is the setting with which fillLog causes a snapshot.
+const smallSnapshots = "OKAPI_SNAPSHOT_BYTES=1MiB"
+
+// fillLog tries to write large values, and gives the member time for a snapshot.
+func (m *machine) fillLog() {
+	for range 3 {
+		m.request(func(ctx context.Context, kv pb.KVClient) error {
+			_, err := kv.Put(ctx, &pb.PutRequest{Key: []byte("large"), Value: make([]byte, 600<<10)})
+			return err
+		})
+	}
+	time.Sleep(2 * time.Second)
 }
 
 // write writes a key that all members must have from now on.

@@ -64,10 +64,10 @@ func termRanges(log *wal.Log, index, term uint64) (all []cluster.TermRange) {
 	return all
 }
 
-// reportOf returns the part of a report that needs no running member.
+// reportOf returns the part of a report that the state and the identity have.
 func (m *member) reportOf(v state.View) cluster.Report {
 	r := cluster.Report{
-		Cluster: m.identity.ClusterID, Derived: m.agreed.Derived, Member: m.identity.MemberID, Origin: m.origin,
+		Cluster: m.identity.ClusterID, Derived: m.agreed.Derived, Member: m.identity.MemberID,
 		Directory: cluster.Fingerprint(m.identity.Directory), Revision: v.Revision(),
 	}
 	for _, one := range state.Members(v).Members {

@@ -351,3 +351,31 @@ func TestForcedWitnessOutranksCopies(t *testing.T) {
 		a.servesAll()
 	})
 }
+
+// A snapshot of another cluster with the same flags lies in the directory. The member does not serve it, and has its
+// own data when the file is gone.
+func TestSnapshotOfOtherCluster(t *testing.T) {
+	forEachCommand(t, func(s *site, a, _, _ *machine) {
+		s.env = []string{smallSnapshots}
+		a.alone()
+		awaitNewestLevel(s.t, a.client)
+		time.Sleep(3 * time.Second)
+		for range 20 {
+			a.put("other")
+		}
+		a.fillLog()
+		s.down(a)
+		others, _ := filepath.Glob(filepath.Join(a.folder(), snapshotFolder, "*.snap"))
+		a.loseDisk()
+		s.serve(a)
+		a.write()
+		s.down(a)
+		stray := filepath.Join(a.folder(), snapshotFolder, filepath.Base(others[len(others)-1]))
+		must(s.t, os.Rename(others[len(others)-1], stray))
+		a.up()
+		a.awaitEnd(stray + ": it belongs to another cluster")
+		must(s.t, os.Remove(stray))
+		a.up()
+		a.servesAll()
+	})
+}

@@ -133,7 +133,7 @@ func (n *node) start() {
 	incarnation := uint64(n.epoch+1)<<24 | w.rng.Uint64()>>40
 	n.disk, n.waiters = disk, apply.NewWaiters(incarnation<<20)
 	state.SetBounds(disk.Machine, w.cfg.Steps)
-	n.store = apply.NewStore(disk.Machine, disk.Boot.Conf, disk.Seed)
+	n.store = disk.NewStore()
 	n.archive.keepSnapshots()
 	n.persister = replica.NewPersister(n.log, disk.Hard)
 	n.applier = apply.NewApplier(n.id, disk.Feature, n.store, n.waiters)

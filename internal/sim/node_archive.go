@@ -42,7 +42,8 @@ func (a *nodeArchive) open(disk *replica.Disk) (err error) {
 	}
 	a.faults = &diskWarnings{Handler: slog.DiscardHandler}
 	a.Archive, err = archive.Open(archive.Options{
-		FS: disk.FS, Dir: disk.Dir, SnapshotDir: disk.SnapshotDir(), Log: disk.Log, Logger: slog.New(a.faults),
+		Cluster: disk.Cluster,
+		FS:      disk.FS, Dir: disk.Dir, SnapshotDir: disk.SnapshotDir(), Log: disk.Log, Logger: slog.New(a.faults),
 		Age: b.archiveAge, Bytes: b.archiveBytes, Seed: disk.Seed, LastEdit: func() uint64 { return n.store.LastEdit() },
 	}, at)
 	if err != nil {

@@ -29,7 +29,7 @@ type Encoder struct {
 
 // NewEncoder begins a snapshot and writes its header.
 func NewEncoder(out io.Writer, meta Meta) (*Encoder, error) {
-	if len(meta.Payload) > metaMax-16 {
+	if len(meta.Payload) > metaMax-24 {
 		return nil, fmt.Errorf("create snapshot: a payload of %d bytes is over the limit", len(meta.Payload))
 	}
 	pack, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
@@ -41,6 +41,9 @@ func NewEncoder(out io.Writer, meta Meta) (*Encoder, error) {
 	binary.LittleEndian.PutUint32(b[8:], max(meta.Format, FirstFormat))
 	body := binary.LittleEndian.AppendUint64(nil, meta.Index)
 	body = binary.LittleEndian.AppendUint64(body, meta.Term)
+	if meta.Format >= clusterFormat {
+		body = binary.LittleEndian.AppendUint64(body, meta.Cluster)
+	}
 	body = append(body, meta.Payload...)
 	binary.LittleEndian.PutUint32(b[12:], uint32(len(body)))
 	return e, e.put(appendSum(append(b, body...), 0))

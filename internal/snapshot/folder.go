@@ -147,6 +147,22 @@ func Find(fsys vfs.FS, dir string, index, term uint64) (string, error) {
 	return name, nil
 }
 
+// ErrOtherCluster says that a file was written by a member of another cluster.
+var ErrOtherCluster = errors.New("it belongs to another cluster")
+
+// CheckCluster returns ErrOtherCluster if a snapshot has the id of another cluster. One without an id passes.
+func CheckCluster(fsys vfs.FS, name string, cluster uint64) error {
+	r, err := Open(fsys, name)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	if id := r.meta.Cluster; id != 0 && id != cluster {
+		return fmt.Errorf("snapshot %s: %w (%x, not %x): move it to another place, and keep it", name, ErrOtherCluster, id, cluster)
+	}
+	return nil
+}
+
 // Name returns the path of the snapshot with this index and term. Names sort by index.
 func Name(dir string, index, term uint64) string {
 	return path.Join(dir, fmt.Sprintf("%016x-%016x%s", index, term, suffix))

@@ -1,11 +1,12 @@
 package snapshot
 
-// The versions of the file format. They differ only in this number. It tells an older program that the file has records
-// that the program does not know.
+// The versions of the file format. The number tells an older program that the file has records that it does not know.
 const (
 	FirstFormat = 1
+	// clusterFormat is the first version whose header has Meta.Cluster. That is the only change to the layout.
+	clusterFormat = 7
 	// Format is the newest version that this package reads.
-	Format = 6
+	Format = 7
 )
 
 const (
@@ -31,6 +32,8 @@ type Meta struct {
 	Index, Term uint64
 	// Format is the format version of the file. 0 means FirstFormat.
 	Format uint32
+	// Cluster is the random id of the cluster, or 0 if it is unknown. Formats below 7 do not store it.
+	Cluster uint64
 	// Payload is data of the caller: raft's configuration and the members.
 	Payload []byte
 }

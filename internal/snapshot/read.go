@@ -260,6 +260,12 @@ func (r *Reader) readEnds() error {
 	}
 	body := head[16 : 16+length]
 	r.meta = Meta{Format: format, Index: binary.LittleEndian.Uint64(body), Term: binary.LittleEndian.Uint64(body[8:]), Payload: body[16:]}
+	if format >= clusterFormat {
+		if length < 24 {
+			return r.corrupt(12, "the header has an impossible length")
+		}
+		r.meta.Cluster, r.meta.Payload = binary.LittleEndian.Uint64(body[16:]), body[24:]
+	}
 	r.frames = int64(len(head))
 	return r.readTrailer()
 }

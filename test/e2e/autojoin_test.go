@@ -67,7 +67,7 @@ func TestAutoJoin(t *testing.T) {
 	fourth.WaitRefused("was removed from the cluster")
 	fourth.Start()
 	waitVoters(t, fifth, all...)
-	if left, _ := filepath.Glob(fourth.DataDir + ".[^l]*"); len(left) > 0 { // except for its log
+	if left, _ := filepath.Glob(fourth.DataDir + "/okapi.former*"); len(left) > 0 {
 		t.Errorf("its former data take room: %q", left)
 	}
 

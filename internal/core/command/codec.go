@@ -23,8 +23,10 @@ import (
 // that has all fields and kinds of the batch, so older members can read everything that they understand. The first
 // release has version 1.
 const (
-	// Version is the highest version. It added the kinds from KindFollow to KindForget.
-	Version byte = 6
+	// Version is the highest version. It added KindRenumber.
+	Version byte = 7
+	// followVersion added the kinds from KindFollow to KindForget.
+	followVersion byte = 6
 	// openingVersion added Opening, KindDeleteTree, and the later fields of Create, Delete and Check.
 	openingVersion byte = 5
 	// editVersion added KindEdit.
@@ -76,8 +78,10 @@ func versionOf(c Command) byte {
 // versionOfKind returns the version that added a kind.
 func versionOfKind(k Kind) byte {
 	switch k {
-	case KindFollow, KindReplay, KindFollowEtcd, KindReplayKeys, KindForget:
+	case KindRenumber:
 		return Version
+	case KindFollow, KindReplay, KindFollowEtcd, KindReplayKeys, KindForget:
+		return followVersion
 	case KindDeleteTree:
 		return openingVersion
 	case KindEdit:

@@ -53,6 +53,7 @@ const (
 	KindFollowEtcd    Kind = 74
 	KindReplayKeys    Kind = 75
 	KindForget        Kind = 76
+	KindRenumber      Kind = 77
 )
 
 // Command is a change of the replicated state. The implementations are those listed as kinds; other packages cannot add

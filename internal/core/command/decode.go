@@ -376,6 +376,8 @@ func (d *decoder) ownLeaf(k Kind) Command {
 		return d.changeMembers()
 	case KindSetLevel:
 		return &SetLevel{Level: d.uvarint("level")}
+	case KindRenumber:
+		return &Renumber{ID: d.id("member"), Number: d.uvarint("number")}
 	case KindDeclare:
 		return d.declare()
 	case KindEdit:

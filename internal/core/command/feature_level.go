@@ -31,8 +31,10 @@ const (
 
 	// LevelFollowing brings snapshots of format 9, clusters that follow a running ZooKeeper, and Forget.
 	LevelFollowing uint64 = 8
+	// LevelClusterID brings snapshots that have the id of their cluster, and Renumber.
+	LevelClusterID uint64 = 9
 
 	// LevelNewest is the highest level that this program understands. The state machine must not use it, since the
 	// members of a cluster may have different programs.
-	LevelNewest = LevelFollowing + levelsAhead
+	LevelNewest = LevelClusterID + levelsAhead
 )

@@ -36,6 +36,7 @@ var (
 	_ Command = (*FollowEtcd)(nil)
 	_ Command = (*ReplayKeys)(nil)
 	_ Command = (*Forget)(nil)
+	_ Command = (*Renumber)(nil)
 )
 
 // String returns the name of the kind, for metrics, logs and tests. It is "unknown" for an unknown kind.
@@ -84,4 +85,5 @@ var kindNames = [...]string{
 	KindFollowEtcd:    "follow_etcd",
 	KindReplayKeys:    "replay_keys",
 	KindForget:        "forget",
+	KindRenumber:      "renumber",
 }

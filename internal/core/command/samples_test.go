@@ -151,6 +151,7 @@ func kindSamples() map[Kind][]sample {
 			{"nothing", &ChangeMembers{}},
 			{"number", &ChangeMembers{Changes: []MemberChange{{Action: AddMember, ID: 5, Number: 4}}, Since: 0x300000002, Verdict: Proceed}},
 		},
+		KindRenumber: {{"all", &Renumber{ID: 1, Number: 3}}},
 		KindSetLevel: {{"all", &SetLevel{Level: LevelUsers}}},
 		KindDeclare: {
 			{"all", &Declare{

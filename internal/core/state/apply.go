@@ -226,6 +226,8 @@ func (m *Machine) execute(c command.Command) (Code, any) {
 		return changeMembers(m, c)
 	case *command.SetLevel:
 		return setLevel(m, c)
+	case *command.Renumber:
+		return renumber(m, c), nil
 	case *command.Declare:
 		return declare(m, c)
 	case *command.Edit:

@@ -196,6 +196,11 @@ func clusterRequests() []request {
 			w.must(OK, command.Caller{}, &command.Declare{ID: 1, Servers: list[1:]})
 			return command.Caller{}, &command.Declare{ID: 1, Servers: list}
 		}},
+		{command.KindRenumber, "removed members", func(w *world, n int) (command.Caller, command.Command) {
+			w.raise(command.LevelClusterID)
+			w.m.members = Membership{Members: []Member{{ID: 1, Number: 1}}, Removed: each(n, func(i int) uint64 { return uint64(i + 2) })}
+			return command.Caller{}, &command.Renumber{ID: 1, Number: 2}
+		}},
 		{command.KindSetLevel, "members", func(w *world, n int) (command.Caller, command.Command) {
 			w.m.members = NewMembership(each(n, func(i int) Member { return Member{ID: uint64(i + 1)} }))
 			return command.Caller{}, &command.SetLevel{Level: command.LevelCommandBounds}

@@ -12,7 +12,7 @@ import (
 // Member is one member of the cluster.
 type Member struct {
 	ID uint64
-	// Number is the server id that ZooKeeper clients see. It does not change, and belongs to no other member; 0 is
+	// Number is the server id that ZooKeeper clients see. No other member has it, and only Renumber changes it. 0 is
 	// none: see Membership.isNumbered.
 	Number uint64
 	// Name is the name for people. It is empty until a member that was added has started.
@@ -279,6 +279,24 @@ func publishMember(m *Machine, c *command.PublishMember) (Code, any) {
 	updateConfigNode(m, next)
 	m.members = next
 	return OK, nil
+}
+
+// renumber changes the number of the only member. Other members would have the old one in their files.
+func renumber(m *Machine, c *command.Renumber) Code {
+	member, known := m.members.ByID(c.ID)
+	switch {
+	case m.level < command.LevelClusterID:
+		return BadArguments
+	case !known:
+		return MemberNotFound
+	case len(m.members.Members) > 1 || c.Number == 0:
+		return BadMemberChange
+	}
+	member.Number = c.Number
+	next := m.members.with(member)
+	updateConfigNode(m, next)
+	m.members = next
+	return OK
 }
 
 // assignNumbers makes next the members. It has their numbers.

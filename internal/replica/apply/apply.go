@@ -135,7 +135,8 @@ func (a *Applier) wanted() []bool {
 // changesMembers tells whether commands of a kind may change the members in the state. That includes their numbers,
 // which decide about later changes.
 func changesMembers(k command.Kind) bool {
-	return k == command.KindBootstrap || k == command.KindSetLevel || k == command.KindPublishMember || k == command.KindChangeMembers
+	return k == command.KindBootstrap || k == command.KindSetLevel || k == command.KindPublishMember || k == command.KindChangeMembers ||
+		k == command.KindRenumber
 }
 
 // CheckFeature returns ErrTooOld if a program that understands a feature level is too old for a state: it would

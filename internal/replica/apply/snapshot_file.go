@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/snapshot"
@@ -58,6 +59,9 @@ func SnapshotMeta(v state.View, conf *raftpb.ConfState) snapshot.Meta {
 	// The newest record format in files of the first format; each later one has a file format of its own.
 	const readByAll = 4
 	meta := snapshot.Meta{Format: snapshot.FirstFormat + uint32(max(state.FormatOf(v), readByAll)-readByAll), Payload: encodeConf(conf)}
+	if state.Level(v) >= command.LevelClusterID {
+		meta.Format++ // The header has the cluster id.
+	}
 	meta.Index, meta.Term = v.Index()
 	return meta
 }
@@ -69,6 +73,7 @@ func WriteSnapshot(fs vfs.FS, dir string, store *Store) (done consensus.Snapshot
 		done.Conf, saved = conf, PointOf(store.machine) // Export holds the locks.
 		done.Index, done.Term = v.Index()
 		file := &snapshotFile{fs: fs, dir: dir, meta: SnapshotMeta(v, conf), frameBytes: state.BoundsOf(v).RecordBytes}
+		file.meta.Cluster = store.Cluster
 		return file, func(xerr error) { err = file.end(xerr) }
 	})
 	if err != nil {

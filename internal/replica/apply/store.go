@@ -21,6 +21,9 @@ import (
 // The function passed to Read should only collect. It must not block, encode or send: while it holds the lock, this
 // member applies no entries.
 type Store struct {
+	// Cluster is the id that snapshots get. Set it before the first one.
+	Cluster uint64
+
 	seed uint64
 
 	// whole is held while one entry is applied. While another goroutine holds it, the state is between two entries.

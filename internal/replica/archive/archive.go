@@ -42,6 +42,8 @@ type Options struct {
 	Bytes int64
 	// Seed is for state.New.
 	Seed uint64
+	// Cluster is the random id of the cluster. Parts of other clusters are not used.
+	Cluster uint64
 	// LastEdit returns the last entry with a change by okapi's commands: see apply.Store.LastEdit.
 	LastEdit func() uint64
 }
@@ -85,6 +87,10 @@ func Open(o Options, last apply.Point) (*Archive, error) {
 			continue
 		}
 		p, err := a.describe(name)
+		if errors.Is(err, snapshot.ErrOtherCluster) {
+			o.Logger.Warn("a part of the archive belongs to another cluster, and is not used: move it to another place", "file", name)
+			continue
+		}
 		if err == nil && p.To.Index > last.Index {
 			err = errors.New("it is newer than the newest snapshot")
 		}
@@ -108,6 +114,9 @@ func (a *Archive) describe(name string) (p part, err error) {
 	defer r.Close()
 	if p.Span, _, err = ReadPart(r); err != nil {
 		return p, err
+	}
+	if p.Cluster != 0 && p.Cluster != a.opts.Cluster {
+		return p, snapshot.ErrOtherCluster
 	}
 	begin, err := a.opts.FS.Stat(a.snapshotName(p.From))
 	if err != nil {
@@ -165,7 +174,7 @@ func (a *Archive) Add(taken apply.Point, keep bool) {
 // add writes the part that ends at a snapshot, and removes what is too old.
 func (a *Archive) add(taken apply.Point, hasEdits bool) {
 	a.mu.Lock()
-	span := Span{From: a.last, To: taken, HasEdits: hasEdits}
+	span := Span{From: a.last, To: taken, HasEdits: hasEdits, Cluster: a.opts.Cluster}
 	a.mu.Unlock()
 	defer a.SkipTo(taken)
 	if taken.Index <= span.From.Index {

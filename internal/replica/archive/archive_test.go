@@ -268,3 +268,18 @@ func TestDiskWithoutLimit(t *testing.T) {
 		t.Errorf("the archive has %q, want %q", got, want)
 	}
 }
+
+// A part of another cluster is not used, and not deleted. One of an earlier release has no id, and is used.
+func TestPartOfOtherCluster(t *testing.T) {
+	m := newMember()
+	for cluster := range uint64(3) {
+		m.opts.Cluster = cluster
+		m.start(t, max(1, 10*cluster))
+		m.add(10 * (cluster + 1))
+	}
+	m.opts.Cluster = 1
+	m.start(t, 20)
+	if files, _ := m.disk.ReadDir("data/archive"); m.has() != "1-10 10-20 " || len(files) != 3 {
+		t.Errorf("the archive has %q; the files are %q", m.has(), files)
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
+	"github.com/okapi-kv/okapi/internal/snapshot"
 )
 
 // ErrTooOld says that a moment is before everything that the archive has.
@@ -95,6 +96,9 @@ func (a *Archive) find(m state.Moment, applied uint64) part {
 // load loads the snapshot at which a part begins, and applies its entries. Nothing is reclaimed, so everything in
 // between can be read.
 func (a *Archive) load(ctx context.Context, p *part) (v state.View, err error) {
+	if err := snapshot.CheckCluster(a.opts.FS, a.snapshotName(p.From), a.opts.Cluster); err != nil {
+		return v, err
+	}
 	m, conf, err := apply.ReadSnapshot(a.opts.FS, a.snapshotName(p.From), a.opts.Seed)
 	if err != nil {
 		return v, err

@@ -19,6 +19,8 @@ type Span struct {
 	From, To apply.Point
 	// HasEdits says that okapi's commands may have made changes in it, which a user may want to undo.
 	HasEdits bool
+	// Cluster is the random id of the cluster, or 0 if it is unknown.
+	Cluster uint64
 }
 
 // Pages calls fn with consecutive entries, some at a time, until fn returns an error.
@@ -31,7 +33,7 @@ const (
 	pageBytes = 4 << 20
 	// headerNumbers is how many numbers a part has in its header, and headerNumbersMin how many it must have. Those
 	// that are missing count as 0.
-	headerNumbers, headerNumbersMin = 9, 6
+	headerNumbers, headerNumbersMin = 10, 6
 )
 
 // errNotPart says that a file is no part of a log.
@@ -46,7 +48,7 @@ func WritePart(to io.Writer, s Span, entries Pages) error {
 		edits = 1
 	}
 	for _, n := range [headerNumbers]uint64{
-		s.From.Index, s.From.Term, uint64(s.From.TimeMS), uint64(s.To.TimeMS), uint64(s.To.Revision), s.To.Change, uint64(s.To.Zxid), s.To.Digest, edits,
+		s.From.Index, s.From.Term, uint64(s.From.TimeMS), uint64(s.To.TimeMS), uint64(s.To.Revision), s.To.Change, uint64(s.To.Zxid), s.To.Digest, edits, s.Cluster,
 	} {
 		header = binary.LittleEndian.AppendUint64(header, n)
 	}
@@ -93,6 +95,7 @@ func ReadPart(r *snapshot.Reader) (s Span, entries Pages, err error) {
 	s.From.Index, s.From.Term, s.From.TimeMS = number(0), number(1), int64(number(2))
 	s.To.Index, s.To.Term, s.To.TimeMS, s.To.Revision = meta.Index, meta.Term, int64(number(3)), int64(number(4))
 	s.To.Change, s.To.Zxid, s.To.Digest, s.HasEdits = number(5), int64(number(6)), number(7), number(8) != 0
+	s.Cluster = number(9)
 	return s, func(fn func([]*raftpb.Entry) error) error { return readEntries(r, s, fn) }, nil
 }
 
