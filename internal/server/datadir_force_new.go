@@ -117,6 +117,9 @@ func (m *member) requireLostMajority(members *state.Membership) (err error) {
 
 // replayed returns the state on the disk of this member. It does not change the files.
 func (m *member) replayed() (*state.Machine, error) {
+	if !holdsAny(m.directory, snapshotFolder) {
+		return nil, fmt.Errorf("the data in %s are empty, because the first start of this member was interrupted", m.directory.Path)
+	}
 	disk, err := openDisk(unchanged(m.directory.Path), m.directory.Path, m.identity)
 	if err != nil {
 		return nil, err

@@ -34,13 +34,24 @@ func (osFS) Create(name string) (File, error) {
 
 func (osFS) Open(name string) (File, error) { return openOS(name, os.O_RDWR) }
 
-// ReadOnly is like OS, but opens files for reading only. So it also works with write-protected files.
+// ReadOnly is like OS, but creates nothing, and opens files for reading only. So it works with write-protected files.
 func ReadOnly() FS { return readOnlyFS{osFS{}} }
 
 type readOnlyFS struct{ FS }
 
 // Open implements Files.
 func (readOnlyFS) Open(name string) (File, error) { return openOS(name, os.O_RDONLY) }
+
+// Create implements Files. It fails.
+func (readOnlyFS) Create(name string) (File, error) {
+	return nil, &fs.PathError{Op: "create", Path: name, Err: syscall.EROFS}
+}
+
+// MkdirAll implements Names. It fails unless the folder exists.
+func (readOnlyFS) MkdirAll(name string) error {
+	_, err := os.Stat(name)
+	return err
+}
 
 // Lock implements FS. If the lock file does not exist, no process holds the lock, and there is nothing to take.
 func (readOnlyFS) Lock(name string) (io.Closer, error) {

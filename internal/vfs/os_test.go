@@ -24,6 +24,9 @@ func TestReadOnly(t *testing.T) {
 	if _, err := f.WriteAt([]byte("x"), 0); err == nil {
 		t.Error("it writes")
 	}
+	if _, err := vfs.ReadOnly().Create(dir + "/new"); err == nil || vfs.ReadOnly().MkdirAll(dir+"/folder") == nil {
+		t.Error("it creates a file or a folder")
+	}
 	name := filepath.Join(dir, "lock")
 	free, err := vfs.ReadOnly().Lock(name)
 	must(t, err)
