@@ -32,7 +32,7 @@ const RequestTimeout = 5 * time.Second
 
 // Dial prepares a connection to a URL, or to host:port. Without a scheme, it uses TLS if there is a config. The first
 // request connects.
-func Dial(server string, config *tls.Config) (*Conn, error) {
+func Dial(server string, config *tls.Config, options ...grpc.DialOption) (*Conn, error) {
 	scheme, address, found := strings.Cut(server, "://")
 	if !found {
 		scheme, address = "", server
@@ -45,7 +45,8 @@ func Dial(server string, config *tls.Config) (*Conn, error) {
 	if scheme == "unix" {
 		target = "unix:" + address
 	}
-	conn, err := grpc.NewClient(target, grpc.WithTransportCredentials(creds), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
+	options = append(options, grpc.WithTransportCredentials(creds), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
+	conn, err := grpc.NewClient(target, options...)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", server, err)
 	}

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
 	grpccodes "google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -25,6 +27,8 @@ type EtcdServers struct {
 	TLS *tls.Config
 	// User may be empty.
 	User, Password string
+	// Dial replaces the dialer of the operating system, unless it is nil.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // etcdSource is a connection to one server of an etcd.
@@ -40,7 +44,7 @@ type etcdSource struct {
 func connectEtcd(ctx context.Context, s *EtcdServers) (*etcdSource, int64, error) {
 	var problems []error
 	for _, server := range s.URLs {
-		source, err := dialEtcd(server, s.TLS)
+		source, err := dialEtcd(server, s)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -72,8 +76,12 @@ func shorten(err error) error {
 	return errors.New(text)
 }
 
-func dialEtcd(server string, config *tls.Config) (*etcdSource, error) {
-	conn, err := etcdclient.Dial(server, config)
+func dialEtcd(server string, s *EtcdServers) (*etcdSource, error) {
+	var options []grpc.DialOption
+	if s.Dial != nil {
+		options = append(options, grpc.WithContextDialer(func(ctx context.Context, to string) (net.Conn, error) { return s.Dial(ctx, "tcp", to) }))
+	}
+	conn, err := etcdclient.Dial(server, s.TLS, options...)
 	return &etcdSource{server: server, Conn: conn}, err
 }
 

@@ -33,7 +33,7 @@ func TestUndoNoticesOthers(t *testing.T) {
 	pb.RegisterKVServer(server, etcd)
 	go func() { _ = server.Serve(listener) }()
 	defer server.Stop()
-	source, err := dialEtcd("http://"+listener.Addr().String(), nil)
+	source, err := dialEtcd("http://"+listener.Addr().String(), &EtcdServers{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,6 +25,7 @@ func etcdServers(cfg *config.Config) (s follow.EtcdServers, err error) {
 
 func (m *member) makeEtcdFollower() error {
 	source, err := etcdServers(&m.cfg)
+	source.Dial = m.network.Dial
 	o := follow.EtcdOptions{Source: source, Folder: m.directory.Path, Member: followedMember{newEtcdReplica(m)}, Log: m.log}
 	m.etcdFollower, m.etcdForwarder = follow.NewEtcd(o), follow.NewEtcdForwarder(o)
 	return err
