@@ -36,12 +36,7 @@ func (m *member) runBackups(core context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(core)
 	part := newGroup(func(error) {})
 	part.run(func() error {
-		select {
-		case <-m.surveyor.cleared:
-			m.backups.Run(ctx)
-		case <-ctx.Done():
-		}
-		return nil
+		return m.surveyor.whenCleared(ctx, func(ctx context.Context) error { m.backups.Run(ctx); return nil })
 	})
 	return func() {
 		cancel()

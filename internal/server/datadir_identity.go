@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/etcdfile"
+	"github.com/okapi-kv/okapi/internal/replica"
 )
 
 // prepareDirectory opens and locks the data directory, if there is one. Before that, it converts the data of an etcd.
@@ -105,6 +107,9 @@ func (m *member) findIdentity(ctx context.Context) (err error) {
 		if founding, err := foundedBy(m.cfg, m.agreed.Derived); err == nil && m.cfg.InitialClusterState == config.StateNew {
 			m.founding = founding // The first start may have been interrupted, and continues.
 		}
+		if err := m.refuseSwapped(); err != nil {
+			return err
+		}
 		return m.leaveIfUnused()
 	}
 	if err := m.cfg.FoundingProblems(); err != nil {
@@ -145,19 +150,35 @@ func newIdentity(cfg config.Config, clusterID, memberID uint64) cluster.Identity
 	}
 }
 
-// compareFlags refuses to start with the flags of another member of the cluster: two data directories were exchanged,
-// or one was copied. Other mistakes in the flags for the first start are only logged; see warnOtherCluster too.
-func (m *member) compareFlags(members state.Membership) error {
-	f := &m.founding
-	other := f.Self.ID != m.identity.MemberID && slices.ContainsFunc(members.Members, func(one state.Member) bool { return one.ID == f.Self.ID })
-	switch mistaken := f.ClusterID == m.agreed.Derived && other; {
-	case mistaken && m.cfg.ByName():
+// refuseSwapped refuses to start with the flags of another member of the cluster: two data directories were exchanged,
+// or one was copied. The others would stop dialing this member's own address, where an empty server could then serve.
+func (m *member) refuseSwapped() error {
+	members, _ := replica.ReadMembers(m.directory.FS, m.directory.Path) // openDisk reports the errors.
+	if self, _ := members.ByID(m.identity.MemberID); m.cfg.Name != cmp.Or(self.Name, m.identity.Name) {
+		if machine, err := m.replayed(); err == nil {
+			members = state.Members(machine.View())
+		}
+	}
+	self, _ := members.ByID(m.identity.MemberID)
+	i := slices.IndexFunc(members.Members, func(one state.Member) bool {
+		founder := m.founding.ClusterID == m.agreed.Derived && one.ID == m.founding.Self.ID
+		named := one.Name == m.cfg.Name && one.Name != cmp.Or(self.Name, m.identity.Name)
+		return one.ID != m.identity.MemberID && (founder || named && cluster.SameURLs(one.PeerURLs, m.cfg.InitialAdvertisePeerURLs))
+	})
+	switch {
+	case i < 0:
+		return nil
+	case m.cfg.ByName():
 		return fmt.Errorf("data directory %s belongs to %s, but the file myid says that this is %s: correct myid, or, if the directory is a copy, start with a new --data-dir",
 			m.directory.Path, m.identity.Name, m.cfg.Name)
-	case mistaken:
-		return fmt.Errorf("data directory %s belongs to member %x (%q), not to member %x (%q) of the same cluster: give each member its own --data-dir",
-			m.directory.Path, m.identity.MemberID, m.identity.Name, f.Self.ID, m.cfg.Name)
 	}
+	return fmt.Errorf("data directory %s belongs to member %x (%q), not to member %x (%q) of the same cluster: give each member its own --data-dir",
+		m.directory.Path, m.identity.MemberID, m.identity.Name, members.Members[i].ID, m.cfg.Name)
+}
+
+// compareFlags compares the flags for the first start with the data. Most mistakes are only logged: see
+// warnOtherCluster too.
+func (m *member) compareFlags(members state.Membership) error {
 	if len(members.Members) == 1 && m.leftOthers() {
 		m.cfg.InitialCluster = slices.DeleteFunc(slices.Clone(m.cfg.InitialCluster), func(one config.Member) bool { return one.Name != m.cfg.Name })
 	}

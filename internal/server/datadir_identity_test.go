@@ -64,7 +64,7 @@ func TestDirectoryOfAnother(t *testing.T) {
 		members := membersOf(m.replica)
 		log := new(lines)
 		m.log = slog.New(slog.NewTextHandler(log, nil))
-		if err := m.compareFlags(members); err != nil || log.String() != "" {
+		if err := errors.Join(m.refuseSwapped(), m.compareFlags(members)); err != nil || log.String() != "" {
 			t.Errorf("its own directory: %v, and the log says %q", err, log)
 		}
 		for i := range members.Members {
@@ -76,7 +76,7 @@ func TestDirectoryOfAnother(t *testing.T) {
 		if strings.Contains(want, "%x") {
 			want = fmt.Sprintf(want, m.identity.MemberID, m.founding.Self.ID)
 		}
-		if err := m.compareFlags(members); err == nil || err.Error() != want {
+		if err := m.refuseSwapped(); err == nil || err.Error() != want {
 			t.Errorf("that of another member: %v\nwant %s", err, want)
 		}
 	}

@@ -64,7 +64,7 @@ func (s *seeker) run(t *testing.T, cfg config.Config) {
 		ended <- RunOn(ctx, s.network, cfg, slog.New(slog.NewTextHandler(s.log, nil)), s.ready)
 		close(ended)
 	}()
-	s.stop = sync.OnceValue(func() error { cancel(); return <-ended })
+	s.stop = sync.OnceValue(func() error { cancel(); return errors.Join(<-ended, <-ended) }) // the result, and the close
 	t.Cleanup(func() { _ = s.stop() })
 }
 

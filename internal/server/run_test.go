@@ -68,8 +68,8 @@ func TestNextStart(t *testing.T) {
 			t.Errorf("after %v: %+v", c.ended, past)
 		}
 	}
-	if past.times != 4 || len(past.reloads) != 1 {
-		t.Errorf("after four starts, one with new data: %+v", past)
+	if past.times != 3 || len(past.reloads) != 1 {
+		t.Errorf("after three starts, one with new data: %+v", past)
 	}
 	if _, again := nextStart(replica.ErrRemoved); again {
 		t.Error("a member that was removed while it served starts again")

@@ -14,7 +14,9 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/vfs"
 	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
@@ -316,4 +318,42 @@ func (m *machine) loseDisk() { m.mount(m.site.t.TempDir()) }
 func (m *machine) restore(backup string) {
 	m.loseDisk()
 	must(m.site.t, Restore(m.config(), config.Backup{Path: backup}, io.Discard))
+}
+
+// takeOver gives the member a new disk with the data of a peer. okapi etcd finds a database. The other commands get the
+// directory that an import in place leaves.
+func (m *machine) takeOver(database string) {
+	if m.site.command == "etcd" {
+		m.loseDisk()
+		must(m.site.t, os.MkdirAll(filepath.Join(m.disk, "member/snap"), 0o700), os.Link(database, filepath.Join(m.disk, "member/snap/db")))
+		return
+	}
+	m.importInPlace(database)
+}
+
+func (m *machine) importInPlace(backup string) {
+	m.restore(backup)
+	d := cluster.Directory{FS: vfs.OS(), Path: m.folder()}
+	origin, err := d.LoadOrigin()
+	origin.Kind = cluster.OriginTakenOver
+	must(m.site.t, err, d.SaveOrigin(origin))
+}
+
+// lead makes the member the leader.
+func (m *machine) lead() {
+	t := m.site.t
+	call := func(at *machine, use func(pb.MaintenanceClient)) {
+		conn := dialEtcd(t, at.client)
+		defer conn.Close()
+		use(pb.NewMaintenanceClient(conn))
+	}
+	waittest.Until(t, m.String()+" leads", func() bool {
+		var status *pb.StatusResponse
+		call(m, func(c pb.MaintenanceClient) { status, _ = c.Status(t.Context(), &pb.StatusRequest{}) })
+		id := status.GetHeader().GetMemberId()
+		for _, other := range m.site.machines { // All but the leader refuse.
+			call(other, func(c pb.MaintenanceClient) { _, _ = c.MoveLeader(t.Context(), &pb.MoveLeaderRequest{TargetID: id}) })
+		}
+		return id != 0 && status.GetLeader() == id
+	})
 }

@@ -39,13 +39,12 @@ type surveyor struct {
 
 	mu      sync.Mutex
 	callers map[string]time.Time // when members without a link last dialed, by peer URL
-	vetted  map[uint64]uint64    // the last start that has passed vet, by member
 	origin  cluster.Origin
 }
 
 func newSurveyor(m *member) *surveyor {
 	return &surveyor{
-		m: m, origin: m.origin, callers: map[string]time.Time{}, vetted: map[uint64]uint64{},
+		m: m, origin: m.origin, callers: map[string]time.Time{},
 		surveyed: make(chan struct{}), cleared: make(chan struct{}), ended: make(chan struct{}),
 	}
 }

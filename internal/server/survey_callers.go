@@ -32,6 +32,8 @@ func (s *surveyor) noteCaller(urls []string) {
 
 // vet returns an error if a caller may not have a link yet, or if its report contradicts that of this member.
 // The handshake has only the caller's last start, so it misses an older copy that was started twice.
+// Logs can also fork while neither member restarts, so each link is checked. A caller that does not answer is judged by
+// its handshake alone.
 func (s *surveyor) vet(c transport.Caller) error {
 	select {
 	case <-s.surveyed:
@@ -40,25 +42,6 @@ func (s *surveyor) vet(c transport.Caller) error {
 	if isClosed(s.ended) {
 		return context.Canceled
 	}
-	s.mu.Lock()
-	vetted := s.vetted[c.ID] == c.Starts
-	s.mu.Unlock()
-	if vetted {
-		return nil
-	}
-	if err := s.compareWith(c); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if c.Known { // Others can come under any number of ids.
-		s.vetted[c.ID] = c.Starts
-	}
-	return nil
-}
-
-// compareWith asks a caller for its report. One that does not answer is judged by its handshake alone.
-func (s *surveyor) compareWith(c transport.Caller) error {
 	caller := []config.Member{{PeerURLs: c.URLs[:min(len(c.URLs), callersMax)]}}
 	for end := time.Now().Add(surveyTimeout); time.Now().Before(end); pause(context.Background(), joinPauseMin) {
 		answers, own := s.m.ask(context.Background(), caller).Answers, s.report()

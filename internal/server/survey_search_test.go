@@ -3,11 +3,13 @@ package server
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/effort"
@@ -52,14 +54,33 @@ type operatorSearch struct {
 	victims []*machine
 	// late says that the witness is down when the victims start.
 	late bool
+	// source is the etcd that the cluster follows, or nil. backups is --backup-to, or empty.
+	source  *machine
+	backups string
+	// taken is the file of the etcd whose data the cluster has taken over, or empty.
+	taken string
+	links *partitions
 }
 
 func searchOperatorEvents(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 49))
 	s := &operatorSearch{site: newSite(t, serverCommands[seed%3], []int{2, 3, 3, 3, 4, 5}[rng.IntN(6)]), rng: rng, copies: map[*machine][]diskCopy{}}
 	t.Logf("again: go test ./internal/server -run 'TestOperatorEvents/^%d$' -operators.seeds=%[1]d", seed)
+	var seekers []*seeker
+	for _, m := range s.machines {
+		seekers = append(seekers, m.seeker)
+	}
+	s.links = newPartitions(t, seekers...)
+	s.drawFeatures()
+	if len(s.machines) > 2 && s.source == nil && rng.IntN(8) == 0 {
+		s.loseDiskInPartition()
+		return
+	}
 	s.bootstrap()
 	s.makeHistory()
+	if rng.IntN(6) == 0 {
+		s.mountLate(s.machines[rng.IntN(2)])
+	}
 	order := slices.Clone(s.machines)
 	rng.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	s.witness, s.victims, s.late = order[0], order[1:2+rng.IntN(len(order)-1)], rng.IntN(4) == 0
@@ -75,14 +96,102 @@ func searchOperatorEvents(t *testing.T, seed uint64) {
 	if !s.witness.runs() {
 		t.Fatalf("the witness has stopped: %v", s.witness.err)
 	}
-	s.down(s.machines...)
-	s.witness.force()
-	s.witness.servesAll()
-	s.witness.write()
+	s.forceWitness()
 	for _, m := range order[1+len(s.victims):] {
 		m.up()
 	}
 	s.watch(2 * time.Second)
+}
+
+// drawFeatures turns on backups and following in some runs. Another okapi stands for the followed etcd.
+func (s *operatorSearch) drawFeatures() {
+	s.env = []string{smallSnapshots}
+	if s.rng.IntN(4) == 0 {
+		s.backups = s.t.TempDir()
+		s.env = append(s.env, "OKAPI_BACKUP_TO="+s.backups)
+	}
+	if s.rng.IntN(6) == 0 {
+		s.source = newSite(s.t, "etcd", 1).machines[0]
+		s.source.alone()
+		s.env = append(s.env, "OKAPI_FOLLOW_ETCD=http://"+s.source.client)
+	}
+	s.t.Log(s.env)
+}
+
+// forceWitness goes on with the data of the witness alone. The first attempt finds its port in use. Afterwards, the
+// followed etcd and the backups must have all writes too.
+func (s *operatorSearch) forceWitness() {
+	w := s.witness
+	s.down(s.machines...)
+	before, busy := filesIn(s.t, w.disk), listen(s.t, w.client)
+	w.force()
+	w.awaitEnd("address already in use")
+	if !maps.Equal(before, filesIn(s.t, w.disk)) {
+		s.t.Fatal("a refused start has changed files")
+	}
+	must(s.t, busy.Close())
+	w.force()
+	w.servesAll()
+	w.write()
+	if s.source != nil {
+		w.requireAcknowledged(s.source.awaitKeys())
+	}
+	if s.backups != "" {
+		time.Sleep(5 * time.Second)
+		spare := newSite(s.t, "serve", 1).machines[0]
+		spare.restore(statusAt(s.t, w.client).Member.Backup.Series)
+		spare.up()
+		w.requireAcknowledged(spare.awaitKeys())
+	}
+}
+
+// loseDiskInPartition loses one disk while links are cut and members are down. Raft alone must bear that, so no member
+// may serve without a write even while the others that have it are down. The last member joins late.
+func (s *operatorSearch) loseDiskInPartition() {
+	others, last := s.machines[:len(s.machines)-1], s.machines[len(s.machines)-1]
+	behind := others[:1+s.rng.IntN(len(others)/2)]
+	s.t.Logf("%v never sees %v, and loses its disk", last, behind)
+	s.serve(others...)
+	ahead := s.machines[len(behind):]
+	cut := func(from ...*machine) {
+		for _, m := range behind {
+			for _, other := range from {
+				s.links.cut(m.seeker, other.seeker)
+			}
+		}
+	}
+	cut(last)
+	ahead[0].lead()
+	s.serve(last)
+	cut(ahead...)
+	last.write()
+	s.down(ahead[s.rng.IntN(len(ahead)-1):]...)
+	last.loseDisk()
+	s.links.heal()
+	last.up()
+	s.watch(8 * time.Second)
+	s.serve(others...)
+	s.watch(time.Second)
+}
+
+// mountLate restarts the cluster. One member begins on an empty mount point, and clients write when its disk has come.
+func (s *operatorSearch) mountLate(m *machine) {
+	s.t.Logf("%v: disk mounted late", m)
+	s.down(s.machines...)
+	volume := m.disk
+	m.loseDisk()
+	m.up()
+	time.Sleep(time.Duration(s.rng.IntN(5000)) * time.Millisecond)
+	synctest.Wait()
+	must(s.t, os.Rename(m.disk, filepath.Join(s.t.TempDir(), "covered")), os.Rename(volume, m.disk))
+	for range 10 {
+		if _, serves := m.keys(); serves {
+			m.fillLog()
+		}
+	}
+	s.down(m)
+	s.serve(s.machines...)
+	m.servesAll()
 }
 
 func (s *operatorSearch) bootstrap() {
@@ -93,6 +202,15 @@ func (s *operatorSearch) bootstrap() {
 		first.write()
 		s.copies[first] = []diskCopy{{first.copyDisk(), true}}
 		s.grow()
+		return
+	}
+	if s.source == nil && s.rng.IntN(4) == 0 {
+		s.t.Log("the cluster begins with the data of a peer")
+		s.taken = snapshotOf(s.t, "old")
+		for _, m := range s.machines {
+			m.takeOver(s.taken)
+		}
+		s.serve(s.machines...)
 		return
 	}
 	s.machines[len(s.machines)-1].observer = s.rng.IntN(4) == 0
@@ -145,7 +263,15 @@ func (s *operatorSearch) haveAccidents() {
 	time.Sleep(3 * surveyInterval) // Members that are open need a survey to hear of it.
 }
 
+// lose loses a disk. After a takeover, the data of the peer may be left.
 func (s *operatorSearch) lose(m *machine) string {
+	if s.taken != "" && s.rng.IntN(4) > 0 {
+		must(s.t, os.RemoveAll(m.folder()))
+		if s.command != "etcd" {
+			m.takeOver(s.taken)
+		}
+		return "only the data of the peer are left"
+	}
 	m.loseDisk()
 	return "lost disk"
 }
@@ -158,13 +284,8 @@ func (s *operatorSearch) rollBack(m *machine) string {
 	return fmt.Sprintf("copy %d of %d (live: %t)", i+1, len(copies), copies[i].live)
 }
 
-// swap exchanges two disks. It leaves out a machine whose flags name only itself. Its member would move with the disk,
-// and nobody would dial the former address any more: ADR 0035 has this limit.
 func (s *operatorSearch) swap(m *machine) string {
 	other := s.victims[s.rng.IntN(len(s.victims))]
-	if len(m.list) == 1 || len(other.list) == 1 {
-		return s.lose(m)
-	}
 	m.disk, other.disk = other.disk, m.disk
 	return "disk swapped with " + other.String()
 }

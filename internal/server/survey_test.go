@@ -8,9 +8,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
 // These tests are the rows of the table in docs/adr/0035-one-rule-for-every-start.md.
@@ -196,11 +194,7 @@ func TestTakenOverTwice(t *testing.T) {
 		backup := snapshotOf(s.t, "old")
 		takeOver := func(machines ...*machine) {
 			for _, m := range machines {
-				m.restore(backup)
-				d := cluster.Directory{FS: vfs.OS(), Path: m.folder()}
-				origin, err := d.LoadOrigin()
-				origin.Kind = cluster.OriginTakenOver
-				must(s.t, err, d.SaveOrigin(origin))
+				m.importInPlace(backup)
 				m.up()
 			}
 		}
@@ -377,5 +371,62 @@ func TestSnapshotOfOtherCluster(t *testing.T) {
 		must(s.t, os.Remove(stray))
 		a.up()
 		a.servesAll()
+	})
+}
+
+// The disk of the first member of a grown cluster is in the machine of the second, and the first one starts empty.
+func TestDiskOfAnotherMember(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		a.alone()
+		a.write()
+		s.grow()
+		s.down(a, b)
+		b.mount(a.disk)
+		a.loseDisk()
+		b.up()
+		b.awaitEnd("belongs to")
+		a.up()
+		s.watch(3 * time.Second)
+	})
+}
+
+// The logs of a and b fork while they are cut off from each other, and neither restarts. They must not link again.
+func TestForkDuringPartition(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		links := newPartitions(s.t, a.seeker, b.seeker, c.seeker)
+		s.serve(a, b, c)
+		links.cut(a.seeker, b.seeker)
+		links.cut(b.seeker, c.seeker)
+		a.put("before")
+		older := c.copyDisk()
+		a.write()
+		links.cut(a.seeker, c.seeker)
+		c.mount(older)
+		links.heal()
+		links.cut(a.seeker, b.seeker)
+		links.cut(a.seeker, c.seeker)
+		s.serve(c, b)
+		b.put("other")
+		s.down(c)
+		links.heal()
+		b.awaitEnd("have committed different entries")
+		s.down(a)
+		a.force()
+		a.servesAll()
+	})
+}
+
+// All founders are killed between their identity and their first snapshot. The next start continues the bootstrap.
+func TestKilledBeforeFirstSnapshot(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		s.serve(a, b, c)
+		s.down(a, b, c)
+		for _, m := range s.machines {
+			for _, name := range []string{logFolder, snapshotFolder, "okapi.starts", "okapi.peers"} {
+				must(s.t, os.RemoveAll(filepath.Join(m.folder(), name)))
+			}
+			writeFile(s.t, filepath.Join(m.folder(), "okapi.founding"), nil)
+		}
+		s.serve(a, b, c)
 	})
 }

@@ -1,4 +1,4 @@
-// Package accidents loses and rolls back the disks of a cluster, at okapi and at the real etcd and ZooKeeper.
+// Package accidents loses, swaps and rolls back the disks of a cluster, at okapi and at the real etcd and ZooKeeper.
 package accidents
 
 import (
@@ -44,6 +44,8 @@ type accident struct {
 	rollBack bool
 	// grown says that the cluster began with the first member alone. A zoo.cfg would have the new list.
 	grown bool
+	// swap exchanges the disks of two victims. late puts the right disks in place while the victims run on empty ones.
+	swap, late bool
 }
 
 // TestAccidents runs each accident at all four servers. okapi must never serve without the key. With -v, the test prints
@@ -55,6 +57,9 @@ func TestAccidents(t *testing.T) {
 		{name: "one rolled back", victims: 1, rollBack: true},
 		{name: "two rolled back", victims: 2, rollBack: true},
 		{name: "first of a grown cluster lost", victims: 1, grown: true},
+		{name: "two swapped", victims: 2, swap: true},
+		{name: "two of a grown cluster swapped", victims: 2, grown: true, swap: true},
+		{name: "one mounted late", victims: 1, late: true},
 	} {
 		for _, server := range []string{"okapi etcd", "etcd", "okapi zookeeper", "zookeeper"} {
 			if a.grown && strings.HasSuffix(server, "zookeeper") {
@@ -125,12 +130,25 @@ func (a accident) happen(t *testing.T, c *harness.Cluster) {
 	awaitKey(t, c.Members[2])
 	for _, m := range victims {
 		m.Kill()
-		must(t, os.RemoveAll(m.DataDir))
-		must(t, os.Rename(m.DataDir+".older", m.DataDir))
+		must(t, os.Rename(m.DataDir, m.DataDir+".latest"))
 	}
 	time.Sleep(3 * time.Second) // A member without a quorum notices that. Either way, it has the key.
-	for _, m := range victims {
+	for i, m := range victims {
+		disk := m.DataDir + ".older"
+		if a.swap {
+			disk = victims[1-i].DataDir + ".latest"
+		}
+		if a.swap && m.Client == "" { // The machine keeps its myid.
+			must(t, os.Remove(filepath.Join(disk, "myid")))
+			must(t, os.Rename(filepath.Join(m.DataDir+".older", "myid"), filepath.Join(disk, "myid")))
+		}
+		must(t, os.Rename(disk, m.DataDir))
 		m.Start()
+		if a.late {
+			time.Sleep(3 * time.Second)
+			must(t, os.Rename(m.DataDir, disk))
+			must(t, os.Rename(m.DataDir+".latest", m.DataDir))
+		}
 	}
 }
 
