@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -127,11 +128,19 @@ func drawSegments(r *rand.Rand, mix mix, count int) []segment {
 			next.term, next.timeMS = e.term, e.timeMS
 			e = next
 		}
+		s.proposals = slices.DeleteFunc(s.proposals, movesTreeFloor)
 		out = append(out, s)
 		next := g.entry(&e, 8)
 		e.term, e.timeMS = next.term, max(next.timeMS, e.timeMS)
 	}
 	return out
+}
+
+// movesTreeFloor matches a Forget of znodes. The size of the history is then that at a mark, and marks are made between
+// entries.
+func movesTreeFloor(p command.Proposal) bool {
+	forget, is := p.Command.(*command.Forget)
+	return is && forget.Node
 }
 
 // applySegments applies proposals in batches. size returns the size of the next batch.
