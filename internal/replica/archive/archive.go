@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -70,6 +71,11 @@ type part struct {
 
 const partSuffix = ".log"
 
+var partName = regexp.MustCompile(`^[0-9a-f]{16}\.log(\..*part)?$`)
+
+// isForeign reports whether a file is neither a part nor an unfinished one. It may be the operator's, and stays.
+func isForeign(name string) bool { return !partName.MatchString(name) }
+
 // Open returns the archive of a member whose newest snapshot is at last.
 func Open(o Options, last apply.Point) (*Archive, error) {
 	a := &Archive{opts: o, dir: path.Join(o.Dir, Folder), last: last}
@@ -80,7 +86,7 @@ func Open(o Options, last apply.Point) (*Archive, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("open the archive: %w", err)
 	}
-	for _, name := range names {
+	for _, name := range slices.DeleteFunc(names, isForeign) {
 		name = path.Join(a.dir, name)
 		if !strings.HasSuffix(name, partSuffix) || o.Age == 0 {
 			a.remove(name) // It was not finished, or is not wanted.
@@ -237,7 +243,7 @@ func (a *Archive) RemoveStrays() error {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, name := range names {
+	for _, name := range slices.DeleteFunc(names, isForeign) {
 		if name = path.Join(a.dir, name); !slices.ContainsFunc(a.parts, func(p part) bool { return p.name == name }) {
 			err = errors.Join(err, a.opts.FS.Remove(name))
 		}

@@ -278,8 +278,9 @@ func TestPartOfOtherCluster(t *testing.T) {
 		m.add(10 * (cluster + 1))
 	}
 	m.opts.Cluster = 1
+	_ = m.disk.WriteFile("data/archive/operator.log", nil) // It stays too.
 	m.start(t, 20)
-	if files, _ := m.disk.ReadDir("data/archive"); m.has() != "1-10 10-20 " || len(files) != 3 {
+	if files, _ := m.disk.ReadDir("data/archive"); m.has() != "1-10 10-20 " || len(files) != 4 {
 		t.Errorf("the archive has %q; the files are %q", m.has(), files)
 	}
 }
