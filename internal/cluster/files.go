@@ -2,12 +2,16 @@ package cluster
 
 import (
 	"errors"
+	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/okapi-kv/okapi/internal/vfs"
 )
@@ -30,22 +34,26 @@ var (
 	localFiles = [...]string{lockFile, ImportedFile, ForcedFolder, retiringFile}
 )
 
-// OwnNames returns the names that okapi may have in this directory, except its socket. The identity is last.
+// OwnNames returns the names that are okapi's in a directory that it shares with others. The identity is last. It
+// leaves out the socket, and ArchiveFolder, which may be the operator's there.
 func (d Directory) OwnNames() []string {
 	names, _ := d.FS.ReadDir(d.Path) // The caller's next step reports an error.
 	former := slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, FormerFolder) })
-	return slices.Concat(dataFolders[:], former, localFiles[:], dataFiles[:])
+	return slices.Concat([]string{LogFolder, SnapshotFolder}, former, localFiles[:], dataFiles[:])
 }
 
 // foreignName reports whether a name shows that a directory is in use. A directory that was never used may have the
 // small files of an interrupted start, and what volumes have in their roots.
 func foreignName(name string) bool {
 	own := slices.Concat(dataFiles[:], localFiles[:], []string{socketFile})
-	return !slices.Contains(own, strings.TrimSuffix(name, temporarySuffix)) && !belongsToVolume(name)
+	return !slices.Contains(own, strings.TrimSuffix(name, temporarySuffix)) && name != "lost+found" && !strings.HasPrefix(name, ".")
 }
 
-// belongsToVolume matches lost+found, .snapshot, .Trash-1000 and the like.
-func belongsToVolume(name string) bool { return name == "lost+found" || strings.HasPrefix(name, ".") }
+// folderFile matches what okapi writes to dataFolders, and its unfinished small files.
+var folderFile = regexp.MustCompile(`^([0-9a-f-]{16,33}\.(wal|snap|log)|cut|end|lock|okapi\.[a-z]+)(\..*(tmp|part))?$`)
+
+// isForeignFile reports whether a name in one of the folders is not okapi's. Such files are never deleted.
+func isForeignFile(name string) bool { return !folderFile.MatchString(name) }
 
 // Sub returns a directory inside this one.
 func (d Directory) Sub(name string) Directory { return Directory{d.FS, path.Join(d.Path, name)} }
@@ -72,19 +80,67 @@ func (d Directory) MoveTo(to Directory, names []string) error {
 	}
 	sync := func() error { return errors.Join(d.FS.SyncDir(to.Path), d.FS.SyncDir(d.Path)) }
 	for _, name := range names {
-		from := path.Join(d.Path, name)
-		err := makeAbsolute(from)
-		if err == nil && name == IdentityFile {
-			err = sync()
+		if name == IdentityFile {
+			if err := sync(); err != nil {
+				return err
+			}
 		}
-		if err == nil {
-			err = d.FS.Rename(from, path.Join(to.Path, name))
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := d.rename(path.Join(d.Path, name), path.Join(to.Path, name)); err != nil {
 			return err
 		}
 	}
 	return sync()
+}
+
+// moveData moves the data to another directory.
+func (d Directory) moveData(to Directory) error {
+	if err := vfs.MakeFolder(d.FS, to.Path); err != nil {
+		return err
+	}
+	for _, folder := range dataFolders {
+		if err := d.Sub(folder).moveFolder(to.Sub(folder)); err != nil {
+			return err
+		}
+	}
+	return d.MoveTo(to, dataFiles[:])
+}
+
+// moveFolder renames this folder, if it exists. If either side is a volume, it copies the files, and removes them here
+// when all copies are durable.
+func (d Directory) moveFolder(to Directory) error {
+	if err := d.rename(d.Path, to.Path); !errors.Is(err, syscall.EBUSY) && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	names, err := d.FS.ReadDir(d.Path)
+	if err := errors.Join(err, vfs.MakeFolder(d.FS, to.Path)); err != nil {
+		return err
+	}
+	for _, name := range slices.DeleteFunc(names, isForeignFile) {
+		file, err := d.FS.Open(path.Join(d.Path, name))
+		if err != nil {
+			return err
+		}
+		err = vfs.WriteAtomic(d.FS, path.Join(to.Path, name), func(w io.Writer) error {
+			_, err := io.Copy(w, io.NewSectionReader(file, 0, math.MaxInt64))
+			return err
+		})
+		if err := errors.Join(err, file.Close()); err != nil {
+			return err
+		}
+	}
+	return d.empty()
+}
+
+// rename renames a file, folder or link, if it exists.
+func (d Directory) rename(from, to string) error {
+	err := makeAbsolute(from)
+	if err == nil {
+		err = d.FS.Rename(from, to)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
 }
 
 // makeAbsolute makes the target of a link absolute, so that the link can be moved. An operator may have made the link.
@@ -115,13 +171,13 @@ func (d Directory) remove(name string) error {
 	return d.FS.SyncDir(d.Path)
 }
 
-// empty removes the contents of this folder. The folder stays, because it may be a link or a volume.
+// empty removes okapi's files from this folder. The folder stays, because it may be a link or a volume.
 func (d Directory) empty() error {
 	names, err := d.FS.ReadDir(d.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	for _, name := range slices.DeleteFunc(names, belongsToVolume) {
+	for _, name := range slices.DeleteFunc(names, isForeignFile) {
 		err = errors.Join(err, d.FS.Remove(path.Join(d.Path, name)))
 	}
 	return errors.Join(err, d.FS.SyncDir(d.Path))

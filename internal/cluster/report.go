@@ -21,7 +21,7 @@ type Report struct {
 	// Commit is the last entry that the member knows to be committed. Index is the last applied one.
 	Commit uint64 `json:"commit"`
 	Index  uint64 `json:"index"`
-	// Terms has the applied entries of the latest terms, as far as the log has them.
+	// Terms has the committed entries of the latest terms, as far as the log has them.
 	Terms []TermRange `json:"terms"`
 	// Unapplied says that the member has no leader, and entries behind Commit. They may be acknowledged writes.
 	Unapplied bool `json:"unapplied"`

@@ -3,7 +3,6 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -108,7 +107,6 @@ func (d Directory) ResumeRetiring() error {
 // carryOut makes steps 3 to 5. It can be repeated.
 func (d Directory) carryOut(p retirePlan) (err error) {
 	next, former := d.Sub(nextFolder), d.Sub(FormerFolder+p.suffix)
-	names := slices.Concat(dataFolders[:], dataFiles[:])
 	committed, hasOld := true, false
 	if p.hasSuccessor {
 		committed, err = next.exists(IdentityFile)
@@ -133,19 +131,15 @@ func (d Directory) carryOut(p retirePlan) (err error) {
 			return fmt.Errorf("discard the data in %s: %w", d.Path, err)
 		}
 	case hasOld:
-		if err := d.MoveTo(former, names); err != nil { // A folder may be a volume.
-			if d.Has(IdentityFile) && former.MoveTo(d, names) == nil {
-				err = errors.Join(err, d.remove(FormerFolder+p.suffix), d.endRetiring())
-			}
-			return fmt.Errorf("move the former data to %s: %w: keep them, and use a new --data-dir. To fill it with these data, "+
-				"run okapi snapshot restore %s --data-dir NEW", former.Path, err, d.Path)
+		if err := d.moveData(former); err != nil {
+			return fmt.Errorf("move the former data to %s: %w: fix that, and the next start continues", former.Path, err)
 		}
 	}
 	if !p.deletes {
 		err = former.renameLog(formerLog + p.suffix)
 	}
 	if err == nil && p.hasSuccessor {
-		err = next.MoveTo(d, names)
+		err = next.moveData(d)
 	}
 	if err != nil {
 		return fmt.Errorf("move the new data to %s: %w", d.Path, err)
@@ -180,7 +174,7 @@ func (d Directory) endRetiring() error {
 		if err := next.remove(IdentityFile); err != nil {
 			return err
 		}
-		if err := errors.Join(next.deleteData(), next.empty(), d.remove(nextFolder)); err != nil {
+		if err := errors.Join(next.deleteData(), next.remove(SnapshotFolder), next.empty(), d.remove(nextFolder)); err != nil {
 			return err
 		}
 	}
@@ -199,11 +193,11 @@ func (d Directory) separateLog() Directory {
 // renameLog renames the log of retired data if it is in --wal-dir, because the new log needs its place.
 func (d Directory) renameLog(name string) error {
 	disk := d.separateLog()
-	if disk.Path == "" {
+	if disk.Path == "" || !disk.Has(".") {
 		return nil
 	}
 	target := path.Join(disk.Path, name)
-	if err := d.FS.Rename(path.Join(disk.Path, SeparateLog), target); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := disk.Sub(SeparateLog).moveFolder(disk.Sub(name)); err != nil {
 		return err
 	}
 	return errors.Join(d.FS.SyncDir(disk.Path), relink(path.Join(d.Path, LogFolder), target), d.FS.SyncDir(d.Path))

@@ -10,6 +10,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
+const segment, snap, part = "wal/0000000000000001.wal", "snap/0000000000000001-0000000000000001.snap", "archive/0000000000000002.log"
+
 // fill returns a function that makes a data directory in which each part has this number.
 func fill(number uint64) func(Directory) error {
 	return func(d Directory) error {
@@ -24,7 +26,7 @@ func used(t *testing.T) (Directory, *vfs.Mem) {
 	t.Helper()
 	d, disk := newDirectory()
 	err := errors.Join(fill(1)(d), d.Finish())
-	for _, name := range []string{"wal/1", "wal/lost+found/1", "snap/1", "archive/1"} {
+	for _, name := range []string{segment, "wal/lost+found/1", snap, part} {
 		name = path.Join(d.Path, name)
 		err = errors.Join(err, vfs.MakeFolder(disk, path.Dir(name)), disk.WriteFile(name, nil))
 	}
@@ -39,7 +41,7 @@ func holds(d Directory) string {
 	id, err := d.Load()
 	origin, _ := d.LoadOrigin()
 	starts, _, _ := d.LoadStarts()
-	switch found := fmt.Sprint(id.Directory, origin.Revision, starts, d.Has("wal/1"), d.Has("snap/1"), d.Has("archive/1"), d.Has(foundingFile)); {
+	switch found := fmt.Sprint(id.Directory, origin.Revision, starts, d.Has(segment), d.Has(snap), d.Has(part), d.Has(foundingFile)); {
 	case found == "1 1 [1] true true true false":
 		return "old"
 	case found == "2 2 [2] false false false true":
@@ -107,5 +109,13 @@ func TestAbandonedByEarlierRelease(t *testing.T) {
 		if err := errors.Join(d.replace(foundingFile, ""), d.ResumeRetiring()); err != nil || (holds(d) == "none") != (i == 0) {
 			t.Errorf("%+v, unfinished: %s, %v", a, holds(d), err)
 		}
+	}
+}
+
+func TestDiscardKeepsOperatorsFiles(t *testing.T) {
+	d, disk := used(t)
+	err := errors.Join(disk.WriteFile(path.Join(d.Path, snap+".bak"), nil), d.Discard(fill(2)))
+	if err != nil || holds(d) != "new" || !d.Has(snap+".bak") {
+		t.Errorf("%v; the files are %q", err, disk.Files())
 	}
 }

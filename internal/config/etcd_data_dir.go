@@ -64,6 +64,9 @@ func FindDataFolder(dir string) string {
 	if filepath.Base(dir) == "member" && !exists(filepath.Join(dir, cluster.IdentityFile)) {
 		dir = filepath.Dir(filepath.Clean(dir))
 	}
+	if own := filepath.Join(dir, "okapi"); exists(filepath.Join(dir, "myid")) && exists(filepath.Join(own, cluster.IdentityFile)) {
+		return own // dir is the dataDir of a zoo.cfg.
+	}
 	if folder := CurrentFolder(usedFolder(dir)); exists(folder) {
 		return folder
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"path"
+	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -109,7 +110,8 @@ func (d *Disk) bootstrap(founders []state.Member) (newest snapshot.Info, err err
 	if len(have) > 0 {
 		return have[len(have)-1], nil
 	}
-	if names, err := d.FS.ReadDir(path.Join(d.Dir, walFolder)); err == nil && len(names) > 0 {
+	isSegment := func(name string) bool { return path.Ext(name) == ".wal" } // A volume has lost+found too.
+	if names, err := d.FS.ReadDir(path.Join(d.Dir, walFolder)); err == nil && slices.ContainsFunc(names, isSegment) {
 		return newest, fmt.Errorf("%s holds a log but no snapshot: files were removed; replace this member", d.Dir)
 	}
 	m := state.NewCluster(0, founders) // it is only written here
@@ -182,7 +184,7 @@ func writeFirst(fs vfs.FS, dir string, m *state.Machine) error {
 
 // readState loads the machine from a snapshot, and returns its configuration.
 func (d *Disk) readState(from snapshot.Info) (*raftpb.ConfState, error) {
-	if err := snapshot.CheckCluster(d.FS, from.Name, d.Cluster); err != nil {
+	if err := snapshot.CheckCluster(d.FS, from.Name, d.Cluster, 0); err != nil {
 		return nil, err
 	}
 	m, conf, err := apply.ReadSnapshot(d.FS, from.Name, d.Seed)
@@ -200,6 +202,11 @@ func (d *Disk) join(newest snapshot.Info, found *wal.Recovered, conf *raftpb.Con
 	if mark.Index > newest.Index {
 		missing := snapshot.Name(d.SnapshotDir(), mark.Index, mark.Term)
 		return fmt.Errorf("%s lacks the snapshot of entry %d that the log builds on: %s is missing; replace this member", d.Dir, mark.Index, missing)
+	}
+	if _, last := d.Log.Bounds(); newest.Index > mark.Index && last > 0 { // Only a cluster's first snapshot has the id 0.
+		if err := snapshot.CheckCluster(d.FS, newest.Name, d.Cluster); err != nil {
+			return err
+		}
 	}
 	if newest.Index > mark.Index {
 		// A crash came between a snapshot and its mark in the log. If it came from a leader whose log differs, ours is

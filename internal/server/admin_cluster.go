@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/cluster"
+	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/follow"
@@ -24,6 +26,7 @@ type clusterAdmin struct {
 	forwarder *follow.Forwarder
 	// etcdForwarder does what clients ask for with keys while the cluster follows an etcd.
 	etcdForwarder *follow.EtcdForwarder
+	servers       []config.Member // of the zoo.cfg
 }
 
 // proposeTree proposes a command. A followed ZooKeeper gets edits of its znodes.
@@ -36,7 +39,7 @@ func (c clusterAdmin) proposeTree(ctx context.Context, caller command.Caller, cm
 }
 
 func (m *member) clusterAdmin() clusterAdmin {
-	return clusterAdmin{newEtcdReplica(m), m.clock, m.transport.Status, m.forwarder, m.etcdForwarder}
+	return clusterAdmin{newEtcdReplica(m), m.clock, m.transport.Status, m.forwarder, m.etcdForwarder, m.servers}
 }
 
 // Connected implements etcd.Members.
@@ -103,15 +106,32 @@ func (c clusterAdmin) ChangeMembers(ctx context.Context, caller command.Caller, 
 	}
 }
 
-// drawIDs sets the ids of new members that have none.
+// drawIDs sets the ids of new members that have none, and their numbers from a zoo.cfg.
 func (c clusterAdmin) drawIDs(changes []command.MemberChange) {
 	var members state.Membership
 	c.Store().Read(func(v state.View) { members = state.Members(v) })
 	for i := range changes {
 		if changes[i].Action == command.AddMember && changes[i].ID == 0 {
 			changes[i].ID = newMemberID(members, cluster.Token(c.cluster), changes[i].PeerURLs, c.clock.Now())
+			changes[i].Number = cmp.Or(changes[i].Number, c.listedNumber(members, changes[:i+1]))
 		}
 	}
+}
+
+// listedNumber returns the N of the line server.N with the address that the last change adds. It returns 0 if there is
+// no such line, or if the cluster would refuse the number.
+func (c clusterAdmin) listedNumber(members state.Membership, changes []command.MemberChange) uint64 {
+	changes = slices.Clone(changes)
+	added := &changes[len(changes)-1]
+	for _, one := range c.servers {
+		if cluster.SameURLs(one.PeerURLs, added.PeerURLs) {
+			added.Number, _ = serverNumber(one.Name)
+		}
+	}
+	if _, code := members.Change(&command.ChangeMembers{Changes: changes}); code != state.OK {
+		return 0
+	}
+	return added.Number
 }
 
 // newMemberID returns an unused id for a new member. Ids follow from the time in whole seconds, and a member may be

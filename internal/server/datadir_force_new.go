@@ -111,21 +111,11 @@ func (m *member) requireLostMajority(members *state.Membership) (err error) {
 	if len(up) == 0 || 2*(len(up)+voters-len(others)) <= voters {
 		return nil
 	}
+	if err := refuseStale(m.directory); err != nil {
+		return fmt.Errorf("--force-new-cluster: other members run, and this one lacks their writes: %w", err)
+	}
 	return fmt.Errorf("--force-new-cluster: the cluster of this member has not lost its majority, because other members run (%s): start this member without the flag; to go on with its data alone, stop the others first",
 		strings.Join(slices.Sorted(maps.Keys(up)), ", "))
-}
-
-// replayed returns the state on the disk of this member. It does not change the files.
-func (m *member) replayed() (*state.Machine, error) {
-	if !holdsAny(m.directory, snapshotFolder) {
-		return nil, fmt.Errorf("the data in %s are empty, because the first start of this member was interrupted", m.directory.Path)
-	}
-	disk, err := openDisk(unchanged(m.directory.Path), m.directory.Path, m.identity)
-	if err != nil {
-		return nil, err
-	}
-	defer disk.Log.Close()
-	return disk.Replay()
 }
 
 // loadOrigin reads how the cluster began. Earlier releases store no origin, but after --force-new-cluster the former

@@ -175,14 +175,25 @@ func TestRenewalCutShort(t *testing.T) {
 	}
 }
 
-// If a folder is a volume, the data cannot be kept aside. They stay in place, and the member can start with them.
-func TestRenewalBesideVolume(t *testing.T) {
+// The log and the snapshots may be volumes. Their files move, and a forced member has both versions of the data.
+func TestForceBesideVolume(t *testing.T) {
+	t.Parallel()
 	for _, volume := range []string{logFolder, snapshotFolder} {
-		m, folder, _ := exchanger(t, nil)
-		before := entries(t, folder)
-		_, err := cluster.Directory{FS: fixedFS{vfs.OS(), filepath.Join(folder, volume)}, Path: folder}.Replace(m.create)
-		if after := entries(t, folder); err == nil || !slices.Equal(before, after) {
-			t.Errorf("%s: %v; the directory had %q, and has %q", volume, err, before, after)
-		}
+		simulate(t, func(t *testing.T) {
+			s := newSite(t, "serve", 2)
+			a := s.machines[0]
+			s.serve(s.machines...)
+			a.write()
+			s.down(s.machines...)
+			must(t, os.Mkdir(filepath.Join(a.disk, volume, "lost+found"), 0o700))
+			m := inPlace(t, fixedFS{vfs.OS(), filepath.Join(a.disk, volume)}, []string{"data-dir=" + a.disk})
+			m.cfg, m.network = a.config("OKAPI_FORCE_NEW_CLUSTER=true"), a.network
+			must(t, m.prepareDirectory(), m.lock.Close())
+			a.up()
+			a.servesAll()
+			if former, err := readMember(filepath.Join(a.disk, cluster.FormerFolder)); err != nil || former.View().Revision() != 2 {
+				t.Errorf("%s: the former data lack the write: %v", volume, err)
+			}
+		})
 	}
 }

@@ -146,7 +146,7 @@ func (m *member) requireEtcdUnchanged() error {
 	if note.unfinished {
 		return m.noteTaken(dir, takenNote{applied: note.applied})
 	}
-	m.log.Info("this member has taken over the data of the etcd in this directory before, and uses its own now; to take them over again, delete "+takenFile, "data_dir", dir)
+	m.log.Info("this member has taken over the data of the etcd in this directory before, and uses its own now", "data_dir", dir)
 	return nil
 }
 

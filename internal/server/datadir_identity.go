@@ -169,16 +169,19 @@ func (m *member) refuseSwapped() error {
 	case i < 0:
 		return nil
 	case m.cfg.ByName():
-		return fmt.Errorf("data directory %s belongs to %s, but the file myid says that this is %s: correct myid, or, if the directory is a copy, start with a new --data-dir",
+		return fmt.Errorf("data directory %s belongs to %s, but the file myid says that this is %s: correct myid, or swap the disks back. Only if the directory is a copy, start with a new --data-dir",
 			m.directory.Path, m.identity.Name, m.cfg.Name)
 	}
-	return fmt.Errorf("data directory %s belongs to member %x (%q), not to member %x (%q) of the same cluster: give each member its own --data-dir",
+	return fmt.Errorf("data directory %s belongs to member %x (%q), not to member %x (%q) of the same cluster: give each member its own --data-dir. If disks were swapped, swap them back",
 		m.directory.Path, m.identity.MemberID, m.identity.Name, members.Members[i].ID, m.cfg.Name)
 }
 
 // compareFlags compares the flags for the first start with the data. Most mistakes are only logged: see
 // warnOtherCluster too.
 func (m *member) compareFlags(members state.Membership) error {
+	if m.cfg.ByName() {
+		m.servers = m.cfg.InitialCluster
+	}
 	if len(members.Members) == 1 && m.leftOthers() {
 		m.cfg.InitialCluster = slices.DeleteFunc(slices.Clone(m.cfg.InitialCluster), func(one config.Member) bool { return one.Name != m.cfg.Name })
 	}

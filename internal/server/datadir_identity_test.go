@@ -57,8 +57,8 @@ func TestDirectoryOfAnother(t *testing.T) {
 		cfg  config.Config
 		want string
 	}{
-		{flags, "data directory /data belongs to member %x (\"n1\"), not to member %x (\"n2\") of the same cluster: give each member its own --data-dir"},
-		{ensemble(t, "1", "0.0.0.0:2888:3888", "zoo2:2888:3888"), "data directory /d/okapi belongs to server.1, but the file myid says that this is server.2: correct myid, or, if the directory is a copy, start with a new --data-dir"},
+		{flags, "data directory /data belongs to member %x (\"n1\"), not to member %x (\"n2\") of the same cluster: give each member its own --data-dir. If disks were swapped, swap them back"},
+		{ensemble(t, "1", "0.0.0.0:2888:3888", "zoo2:2888:3888"), "data directory /d/okapi belongs to server.1, but the file myid says that this is server.2: correct myid, or swap the disks back. Only if the directory is a copy, start with a new --data-dir"},
 	} {
 		m := assembled(t, c.cfg, nil)
 		members := membersOf(m.replica)

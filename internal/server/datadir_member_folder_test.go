@@ -197,6 +197,8 @@ func TestEarlierLayout(t *testing.T) {
 	dir, flags := earlier(t, address)
 	must(t, os.Rename(filepath.Join(dir, "wal"), filepath.Join(dir, "..", "log")), os.Symlink("../log", filepath.Join(dir, "wal")))
 	killed := &killedFS{FS: vfs.OS(), t: t, folder: dir, copies: t.TempDir()}
+	must(t, os.MkdirAll(filepath.Join(dir, "archive"), 0o700))
+	defer func() { must(t, os.Remove(filepath.Join(dir, "archive"))) }() // It may be the operator's, and stays.
 	m := inPlace(t, killed, flags)
 	must(t, m.prepareDirectory(), m.lock.Close())
 	killed.keep()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/vfs"
 	"github.com/okapi-kv/okapi/internal/wal"
@@ -76,6 +77,9 @@ func openMember(name string, fsys vfs.FS) (*member, error) {
 	if err == nil {
 		m.disk, err = openDisk(m.directory.FS, name, m.identity)
 	}
+	if err != nil && m.directory.IsRetiring() {
+		err = fmt.Errorf("the member of %s was interrupted while it replaced its data: start it once, and it finishes that", name)
+	}
 	if err != nil {
 		m.close()
 		return nil, err
@@ -88,4 +92,19 @@ func openDisk(fsys vfs.FS, name string, id cluster.Identity) (*replica.Disk, err
 	return replica.OpenDisk(replica.DiskOptions{
 		FS: fsys, Dir: name, Identity: wal.Identity{ClusterID: id.ClusterID, MemberID: id.MemberID}, Feature: command.LevelNewest, Seed: randomBits(),
 	})
+}
+
+func (m *member) replayed() (*state.Machine, error) { return readState(m.directory, m.identity) }
+
+// readState returns the state in a data directory that the caller has locked. It does not change the files.
+func readState(d cluster.Directory, id cluster.Identity) (*state.Machine, error) {
+	if !holdsAny(d, snapshotFolder) {
+		return nil, fmt.Errorf("the data in %s are empty, because the first start of this member was interrupted", d.Path)
+	}
+	disk, err := openDisk(unchanged(d.Path), d.Path, id)
+	if err != nil {
+		return nil, err
+	}
+	defer disk.Log.Close()
+	return disk.Replay()
 }

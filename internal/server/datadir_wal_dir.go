@@ -56,7 +56,7 @@ func (m *member) placeLog() error {
 	}
 	if names, err := os.ReadDir(own); err != nil || len(names) > 0 {
 		return fmt.Errorf("--wal-dir: %s holds the log of another member: give each member its own folder, or mount "+
-			"the --data-dir that belongs to this log. If that member is gone, move the folder away, and keep it with the data of that member", own)
+			"the --data-dir that belongs to this log. If that member is gone, keep its data whole: remove the link wal in its directory, and move this folder there as wal", own)
 	}
 	if err := os.Symlink(own, link); err != nil {
 		return fmt.Errorf("--wal-dir: %w", err)

@@ -385,13 +385,17 @@ func (j *joiner) evaluate(all []joinAnswer) joinDecision {
 	// and need not wait until they serve.
 	ofOtherCluster := func(answer joinAnswer) bool { return answer.Cluster != j.founding.ClusterID }
 	urls := strings.Join(j.cfg.InitialAdvertisePeerURLs, ",")
+	add, restore := fmt.Sprintf("okapi member add %s --peer-urls %s", telemetry.ShellWord(j.cfg.Name), telemetry.ShellWord(urls)), "(okapi snapshot restore)"
+	if j.cfg.ByName() {
+		restore = "(okapi zookeeper --import=DIR on each server)"
+	}
 	if answer := find(transport.JoinExpected, notTaken); answer != nil {
 		return joinDecision{cluster: answer.Cluster, member: answer.Member}
 	}
 	if answer := find(transport.JoinTaken, anyAnswer); answer != nil {
 		if j.cfg.ByName() {
 			return joinDecision{lostData: true, waitsFor: "the cluster has this server with other data; start it with those. If they are lost, wait: this server gets the data from the others, once a " +
-				"majority of the servers is up. If a majority has lost its data, stop all servers and start a new cluster with what is left (okapi snapshot restore)", details: []any{"server", j.cfg.Name, "asked", answer.address}}
+				"majority of the servers is up. If a majority has lost its data, stop all servers and start a new cluster with what is left " + restore, details: []any{"server", j.cfg.Name, "asked", answer.address}}
 		}
 		return joinDecision{lostData: true, waitsFor: "the cluster has this member with another data directory; start it with that one. If that one is lost, run the command where a member serves, to replace it. If a " +
 			"majority of the members has lost its data, stop all members and start a new cluster with what is left (okapi snapshot restore)",
@@ -400,15 +404,15 @@ func (j *joiner) evaluate(all []joinAnswer) joinDecision {
 	if answer := find(transport.JoinUnknown, anyAnswer); answer != nil {
 		if j.cfg.ByName() {
 			return joinDecision{waitsFor: "the cluster does not have this server yet; give the other servers the new list of servers too, and restart them one by one. If they have had " +
-				"that list before, add this server with reconfig",
-				details: []any{"server", j.cfg.Name, "asked", answer.address}}
+				"that list before, add this server with reconfig, or run the command where one of them serves",
+				details: []any{"server", j.cfg.Name, "asked", answer.address, "command", add}}
 		}
 		return joinDecision{waitsFor: "the cluster does not have this member yet; run the command where one of its members serves, to add it",
-			details: []any{"asked", answer.address, "command", fmt.Sprintf("okapi member add %s --peer-urls %s", telemetry.ShellWord(j.cfg.Name), telemetry.ShellWord(urls))}}
+			details: []any{"asked", answer.address, "command", add}}
 	}
 	if answer := find(transport.JoinUnsure, ofOtherCluster); answer != nil {
 		return joinDecision{waitsFor: "the cluster has data but does not serve; start its other members. If these are lost for good, stop all members and start a new cluster with what is left " +
-			"(okapi snapshot restore)", details: []any{"asked", answer.address}}
+			restore, details: []any{"asked", answer.address}}
 	}
 	next := joinDecision{unanswered: errNoData}
 	answered := func(name string) bool {

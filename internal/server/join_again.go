@@ -8,6 +8,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica"
 )
 
@@ -19,9 +20,8 @@ import (
 // these may be the only data that are left. So the member founds no cluster, and tells members without data that it has
 // data.
 //
-// Then a new data directory takes the place of the old one. That of a removed member is deleted: all its committed
-// entries are in the log of the cluster. An old copy is kept: if other members came back from copies too, it may have
-// entries that they lack.
+// Then new data take the place of the old ones. These are kept, unless their log ends in the member's removal: the
+// cluster then has all its committed entries.
 
 // errRefused matches each rejoinReason in errors.Is.
 var errRefused = errors.New("the cluster refuses this member with its old data")
@@ -105,7 +105,7 @@ func (m *member) makeDirectory() (err error) {
 	if now, err := m.directory.Load(); err != nil || now.Directory != m.refused.former.Directory {
 		return errDataAppeared // The directory was not locked while this member waited.
 	}
-	if errors.Is(m.refused, replica.ErrRemoved) {
+	if m.hasLoggedRemoval() {
 		return m.directory.Discard(m.create)
 	}
 	former, err := m.directory.Replace(m.create)
@@ -113,6 +113,13 @@ func (m *member) makeDirectory() (err error) {
 		m.log.Warn("this member has joined again and keeps its old data: delete them if nothing is missing", "data", former)
 	}
 	return err
+}
+
+// hasLoggedRemoval reports whether the log of the refused member has its own removal. The word of the others is not
+// enough: they may have come back from older copies, and have removed the only member with later writes.
+func (m *member) hasLoggedRemoval() bool {
+	machine, err := readState(m.directory, m.refused.former)
+	return err == nil && errors.Is(m.refused, replica.ErrRemoved) && state.Members(machine.View()).WasRemoved(m.refused.former.MemberID)
 }
 
 // create makes a data directory of this member.

@@ -51,9 +51,10 @@ func entries(t *testing.T, folder string) (all []string) {
 	return all
 }
 
-// New data take the place of the refused ones. Those of a removed member are deleted, and an old copy is kept.
+// New data take the place of the refused ones. These are kept, also if only the others say that the member was removed.
 func TestSwap(t *testing.T) {
-	for reason, want := range map[error]string{replica.ErrRemoved: "", replica.ErrDirectoryRefused: "log"} {
+	const want = "log"
+	for _, reason := range []error{replica.ErrRemoved, replica.ErrDirectoryRefused} {
 		m, folder, log := exchanger(t, reason)
 		must(t, m.makeDirectory(), m.placeLog(), m.lock.Close())
 		if have, err := m.directory.Load(); err != nil || have.MemberID != 3 {

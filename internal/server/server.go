@@ -42,6 +42,7 @@ type member struct {
 
 	identity        cluster.Identity   // of this member, from its data directory
 	founding        cluster.Founding   // of a new cluster; empty if this member joins one
+	servers         []config.Member    // of the zoo.cfg, also those that this member has left
 	leavingPods     []config.Member    // pods that will be removed and may have data
 	tls             func() *tls.Config // for links between members; nil for clear text
 	directory       cluster.Directory  // the folder with the data: see config.DataFolder

@@ -31,7 +31,12 @@ func (s *surveyor) report() (r cluster.Report) {
 	r.Starts, r.Seen = m.latestStarts, m.peerDirectories.Seen()
 	status := m.replica.Status()
 	r.Commit, r.Unapplied = status.Commit, status.Leader == 0 && status.Last > status.Commit
-	r.Terms, r.Replaying = termRanges(m.disk.Log, r.Index, term), r.Index < m.disk.Boot.Hard.GetCommit()
+	index, committed := r.Index, m.disk.Boot.Hard.GetCommit()
+	r.Replaying = index < committed
+	if logged, err := m.disk.Log.Term(committed); r.Replaying && err == nil { // A fork must show before it is applied.
+		index, term = committed, logged
+	}
+	r.Terms = termRanges(m.disk.Log, index, term)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r.Origin = s.origin
@@ -41,7 +46,7 @@ func (s *surveyor) report() (r cluster.Report) {
 // termsMax limits the terms in a report, and sumsMax those for which an entry is read from the disk.
 const termsMax, sumsMax = 64, 4
 
-// termRanges returns the terms up to an applied entry, the latest first. If the log lacks that entry, it
+// termRanges returns the terms up to a committed entry, the latest first. If the log lacks that entry, it
 // may have others that were never committed, so only the entry itself is known.
 func termRanges(log *wal.Log, index, term uint64) (all []cluster.TermRange) {
 	first, _ := log.Bounds()

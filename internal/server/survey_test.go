@@ -9,6 +9,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
 // These tests are the rows of the table in docs/adr/0035-one-rule-for-every-start.md.
@@ -360,15 +362,19 @@ func TestSnapshotOfOtherCluster(t *testing.T) {
 		a.fillLog()
 		s.down(a)
 		others, _ := filepath.Glob(filepath.Join(a.folder(), snapshotFolder, "*.snap"))
+		a.restore(a.disk)
+		restored, _ := filepath.Glob(filepath.Join(a.folder(), snapshotFolder, "*.snap")) // It has no cluster id yet.
 		a.loseDisk()
 		s.serve(a)
 		a.write()
 		s.down(a)
-		stray := filepath.Join(a.folder(), snapshotFolder, filepath.Base(others[len(others)-1]))
-		must(s.t, os.Rename(others[len(others)-1], stray))
-		a.up()
-		a.awaitEnd(stray + ": it belongs to another cluster")
-		must(s.t, os.Remove(stray))
+		for _, other := range []string{others[len(others)-1], restored[0]} {
+			stray := filepath.Join(a.folder(), snapshotFolder, filepath.Base(other))
+			must(s.t, os.Rename(other, stray))
+			a.up()
+			a.awaitEnd(stray + ": it belongs to another cluster")
+			must(s.t, os.Remove(stray))
+		}
 		a.up()
 		a.servesAll()
 	})
@@ -428,5 +434,47 @@ func TestKilledBeforeFirstSnapshot(t *testing.T) {
 			writeFile(s.t, filepath.Join(m.folder(), "okapi.founding"), nil)
 		}
 		s.serve(a, b, c)
+	})
+}
+
+// After --force-new-cluster, the servers of a zoo.cfg are added in any order, and each gets the number of its line.
+func TestAddedServerGetsItsNumber(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		s := newSite(t, "zookeeper", 3)
+		a, c := s.machines[0], s.machines[2]
+		s.serve(s.machines...)
+		a.write()
+		s.down(s.machines...)
+		a.force()
+		a.servesAll()
+		a.add(c)
+		c.loseDisk()
+		s.serve(c)
+		s.down(a, c)
+		machine, err := readMember(c.folder())
+		must(t, err)
+		if self, _ := state.Members(machine.View()).ByID(begun(t, c.folder()).MemberID); self.Number != 3 {
+			t.Errorf("server.3 has the number %d", self.Number)
+		}
+	})
+}
+
+// A member that has yet to apply its log reports the terms of all committed entries.
+func TestReportWhileReplaying(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		a := newSite(t, "serve", 1).machines[0]
+		a.alone()
+		a.write()
+		a.site.down(a)
+		m := inPlace(t, vfs.OS(), []string{"data-dir=" + a.disk})
+		m.cfg, m.network = a.config(), a.network
+		defer m.close()
+		must(t, m.prepareDirectory(), m.findIdentity(t.Context()), m.makeBudget(), m.listen(), m.openDisk(), m.count(), m.build())
+		defer m.disk.Log.Close()
+		if r := m.surveyor.report(); !r.Replaying || r.Terms[0].Term != 2 {
+			t.Errorf("replaying: %t, terms %+v; want term 2", r.Replaying, r.Terms)
+		}
 	})
 }

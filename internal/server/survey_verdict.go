@@ -39,7 +39,7 @@ func stalef(format string, args ...any) error { return staleError(fmt.Sprintf(fo
 
 // Error adds how to overrule the proof.
 func (e staleError) Error() string {
-	return string(e) + ". To go on with this member's data, stop all others, keep theirs, and start it with --force-new-cluster"
+	return string(e) + ". To go on with this member's data instead, without the writes that it lacks, stop all others, keep theirs, and start it with --force-new-cluster"
 }
 
 // Is matches replica.ErrDirectoryRefused by the text, because only that is recorded.
@@ -60,8 +60,8 @@ func (m *member) verdictError(s *cluster.Survey, verdict cluster.Verdict, a *clu
 		return r
 	case cluster.RolledBack:
 		return stalef("%s: it was lost, replaced or rolled back. Put the latest one back, or replace this member by a new one (okapi member replace). Without "+
-			"a majority, start a new cluster with the data of one (okapi snapshot restore), or with --force-new-cluster. Keep both "+
-			"directories: %s has the later history, but if this copy has served, it may have writes of its own", rolledBack, a.From)
+			"a majority, start a new cluster with the data of one (okapi snapshot restore), or start %s with --force-new-cluster. Keep both "+
+			"directories: %[2]s has the later history, but if this copy has served, it may have writes of its own", rolledBack, a.From)
 	case cluster.Forked:
 		return stalef("this member and %s have committed different entries, because members have come back from older copies. "+
 			"Each may have writes that the other lacks: keep both data directories. To use the data of %[1]s, replace this member (okapi member "+

@@ -150,15 +150,15 @@ func Find(fsys vfs.FS, dir string, index, term uint64) (string, error) {
 // ErrOtherCluster says that a file was written by a member of another cluster.
 var ErrOtherCluster = errors.New("it belongs to another cluster")
 
-// CheckCluster returns ErrOtherCluster if a snapshot has the id of another cluster. One without an id passes.
-func CheckCluster(fsys vfs.FS, name string, cluster uint64) error {
+// CheckCluster returns ErrOtherCluster unless a snapshot has one of these ids, or is of a format without one.
+func CheckCluster(fsys vfs.FS, name string, ids ...uint64) error {
 	r, err := Open(fsys, name)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	if id := r.meta.Cluster; id != 0 && id != cluster {
-		return fmt.Errorf("snapshot %s: %w (%x, not %x): move it to another place, and keep it", name, ErrOtherCluster, id, cluster)
+	if r.meta.Format >= clusterFormat && !slices.Contains(ids, r.meta.Cluster) {
+		return fmt.Errorf("snapshot %s: %w: move it out of the data directory, and keep it", name, ErrOtherCluster)
 	}
 	return nil
 }

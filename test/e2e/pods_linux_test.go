@@ -149,8 +149,8 @@ func TestPods(t *testing.T) {
 	}
 }
 
-// TestVolumeAsDataDirectory uses a volume itself as the data directory, so it cannot be replaced. The member must say
-// so before the cluster has accepted it, and must keep its data.
+// TestVolumeAsDataDirectory uses a volume itself as the data directory, so it cannot be renamed. A member that was
+// removed while it was down joins again, and keeps its former data.
 func TestVolumeAsDataDirectory(t *testing.T) {
 	if !harness.InMounts(t, tools) {
 		return
@@ -164,9 +164,8 @@ func TestVolumeAsDataDirectory(t *testing.T) {
 		t.Fatal(answer)
 	}
 	last.Start()
-	last.WaitRefused("set --data-dir to a folder in the volume, not to the volume itself")
-	waitVoters(t, c.Members[0], "n1", "n2")
-	if _, err := os.Stat(last.DataDir + "/okapi.identity"); err != nil {
+	waitVoters(t, c.Members[0], "n1", "n2", "n3")
+	if _, err := os.Stat(last.DataDir + "/okapi.former/okapi.identity"); err != nil {
 		t.Error(err)
 	}
 }

@@ -96,7 +96,7 @@ func (a *Archive) find(m state.Moment, applied uint64) part {
 // load loads the snapshot at which a part begins, and applies its entries. Nothing is reclaimed, so everything in
 // between can be read.
 func (a *Archive) load(ctx context.Context, p *part) (v state.View, err error) {
-	if err := snapshot.CheckCluster(a.opts.FS, a.snapshotName(p.From), a.opts.Cluster); err != nil {
+	if err := snapshot.CheckCluster(a.opts.FS, a.snapshotName(p.From), a.opts.Cluster, 0); err != nil {
 		return v, err
 	}
 	m, conf, err := apply.ReadSnapshot(a.opts.FS, a.snapshotName(p.From), a.opts.Seed)
