@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -147,7 +148,7 @@ func (d Directory) Load() (Identity, error) {
 		return Identity{}, fmt.Errorf("read data directory: %w: %s", err, adviceFolder)
 	}
 	if !slices.Contains(names, IdentityFile) {
-		if i := slices.IndexFunc(names, func(name string) bool { return foreignName(name) && !d.isEmpty(name) }); i >= 0 {
+		if i := slices.IndexFunc(names, func(name string) bool { return foreignName(name) && !d.IsEmpty(name) }); i >= 0 {
 			return Identity{}, &OccupiedError{Path: d.Path, Found: names[i], Unfinished: names[i] == "snap" && slices.Contains(names, foundingFile)}
 		}
 		return Identity{}, ErrNoIdentity
@@ -171,9 +172,13 @@ func readError(name string, err error) error {
 	return &CorruptError{Path: name, Reason: err}
 }
 
-// isEmpty reports whether a name is an empty folder, such as the mount point of a separate disk for the log.
-func (d Directory) isEmpty(name string) bool {
+// IsEmpty reports whether a folder in this directory is missing or empty, such as a new volume for the log.
+func (d Directory) IsEmpty(name string) bool {
 	names, err := d.FS.ReadDir(path.Join(d.Path, name))
+	if errors.Is(err, fs.ErrNotExist) {
+		_, err = os.Readlink(path.Join(d.Path, name))
+		return err != nil // The target of a link may be on a disk that is yet to be mounted.
+	}
 	return err == nil && !slices.ContainsFunc(names, foreignName)
 }
 

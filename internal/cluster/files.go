@@ -37,9 +37,18 @@ var (
 // OwnNames returns the names that are okapi's in a directory that it shares with others. The identity is last. It
 // leaves out the socket, and ArchiveFolder, which may be the operator's there.
 func (d Directory) OwnNames() []string {
-	names, _ := d.FS.ReadDir(d.Path) // The caller's next step reports an error.
-	former := slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, FormerFolder) })
-	return slices.Concat([]string{LogFolder, SnapshotFolder}, former, localFiles[:], dataFiles[:])
+	return slices.Concat([]string{LogFolder, SnapshotFolder}, d.FormerNames(), localFiles[:], dataFiles[:])
+}
+
+// FormerNames returns the names of the folders with retired data.
+func (d Directory) FormerNames() (former []string) {
+	names, _ := d.FS.ReadDir(d.Path) // No member starts in a directory that cannot be read.
+	for _, name := range names {
+		if strings.HasPrefix(name, FormerFolder) {
+			former = append(former, name)
+		}
+	}
+	return former
 }
 
 // foreignName reports whether a name shows that a directory is in use. A directory that was never used may have the
@@ -108,14 +117,19 @@ func (d Directory) moveData(to Directory) error {
 // moveFolder renames this folder, if it exists. If either side is a volume, it copies the files, and removes them here
 // when all copies are durable.
 func (d Directory) moveFolder(to Directory) error {
-	if err := d.rename(d.Path, to.Path); !errors.Is(err, syscall.EBUSY) && !errors.Is(err, fs.ErrExist) {
+	err := d.rename(d.Path, to.Path)
+	if !errors.Is(err, syscall.EBUSY) && !errors.Is(err, syscall.EXDEV) && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
+	isPart := func(name string) bool { return strings.HasSuffix(name, vfs.PartSuffix) } // of a copy that was killed
 	names, err := d.FS.ReadDir(d.Path)
-	if err := errors.Join(err, vfs.MakeFolder(d.FS, to.Path)); err != nil {
+	if err := errors.Join(err, vfs.MakeFolder(d.FS, to.Path), to.removeFiles(isPart)); err != nil {
 		return err
 	}
 	for _, name := range slices.DeleteFunc(names, isForeignFile) {
+		if copied, _ := to.exists(name); copied || isPart(name) {
+			continue
+		}
 		file, err := d.FS.Open(path.Join(d.Path, name))
 		if err != nil {
 			return err
@@ -127,6 +141,9 @@ func (d Directory) moveFolder(to Directory) error {
 		if err := errors.Join(err, file.Close()); err != nil {
 			return err
 		}
+	}
+	if err := d.FS.SyncDir(to.Path); err != nil {
+		return err
 	}
 	return d.empty()
 }
@@ -172,13 +189,17 @@ func (d Directory) remove(name string) error {
 }
 
 // empty removes okapi's files from this folder. The folder stays, because it may be a link or a volume.
-func (d Directory) empty() error {
+func (d Directory) empty() error { return d.removeFiles(func(string) bool { return true }) }
+
+func (d Directory) removeFiles(matches func(name string) bool) error {
 	names, err := d.FS.ReadDir(d.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	for _, name := range slices.DeleteFunc(names, isForeignFile) {
-		err = errors.Join(err, d.FS.Remove(path.Join(d.Path, name)))
+		if matches(name) {
+			err = errors.Join(err, d.FS.Remove(path.Join(d.Path, name)))
+		}
 	}
 	return errors.Join(err, d.FS.SyncDir(d.Path))
 }

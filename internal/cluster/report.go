@@ -31,7 +31,29 @@ type Report struct {
 	Revision  int64            `json:"revision"`
 	// Data describes the data, for operators. It is empty if no client has ever written.
 	Data string `json:"data"`
+	// HasEntry says that the member has committed the entry that the question names: see EntryID.
+	HasEntry bool `json:"has_entry,omitempty"`
 }
+
+// EntryID tells an entry from those of any other history. Index and term are not enough, because older copies can elect
+// a second leader for a term.
+type EntryID struct{ Index, Hash uint64 }
+
+// NewEntryID returns the id of an entry. Hash is 0 for an empty entry, which has no time and no request ids.
+func NewEntryID(index, term uint64, data []byte) EntryID {
+	if len(data) == 0 {
+		return EntryID{Index: index}
+	}
+	return EntryID{index, hashID(append(fields{term}.encode(), data...))}
+}
+
+// Question asks for a report with HasEntry. The id travels in the place of the ballot.
+func (e EntryID) Question() Proposal {
+	return Proposal{Step: StepReport, Ballot: Ballot{e.Index, e.Hash}}
+}
+
+// Entry returns the id in a Question.
+func (p Proposal) Entry() EntryID { return EntryID{p.Ballot.Round, p.Ballot.Member} }
 
 // TermRange names entries of one term.
 type TermRange struct {

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -14,7 +15,8 @@ import (
 //
 //  1. retiringFile gets the plan.
 //  2. The new data, if there are any, are written to nextFolder. Their identity comes last, and commits the plan.
-//  3. The old data move to FormerFolder, or are deleted. Their identity goes last.
+//  3. The old data move to FormerFolder, or are deleted. Their identity goes last. If they cannot move, the plan is
+//     canceled.
 //  4. The new data move into place. Their identity goes last.
 //  5. nextFolder and retiringFile are removed.
 //
@@ -43,7 +45,15 @@ type retirePlan struct {
 // which is empty if there were none.
 func (d Directory) Replace(create func(next Directory) error) (former string, err error) {
 	plan, log := retirePlan{hasSuccessor: true}, d.separateLog()
-	for n := 2; d.Has(FormerFolder+plan.suffix) || log.Path != "" && log.Has(formerLog+plan.suffix); n++ {
+	taken := d.FormerNames()
+	if log.Path != "" {
+		names, err := d.FS.ReadDir(log.Path)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return "", fmt.Errorf("read --wal-dir: %w", err)
+		}
+		taken = append(taken, names...)
+	}
+	for n := 2; slices.Contains(taken, FormerFolder+plan.suffix) || slices.Contains(taken, formerLog+plan.suffix); n++ {
 		plan.suffix = fmt.Sprint(".", n)
 	}
 	if d.Has(IdentityFile) {
@@ -132,7 +142,7 @@ func (d Directory) carryOut(p retirePlan) (err error) {
 		}
 	case hasOld:
 		if err := d.moveData(former); err != nil {
-			return fmt.Errorf("move the former data to %s: %w: fix that, and the next start continues", former.Path, err)
+			return d.cancelMove(former, err)
 		}
 	}
 	if !p.deletes {
@@ -145,6 +155,18 @@ func (d Directory) carryOut(p retirePlan) (err error) {
 		return fmt.Errorf("move the new data to %s: %w", d.Path, err)
 	}
 	return d.endRetiring()
+}
+
+// cancelMove puts the old data back after step 3 has failed, and returns the error for the operator. Otherwise, a start
+// much later would carry out a plan that the operator has seen fail.
+func (d Directory) cancelMove(former Directory, cause error) error {
+	if hasOld, _ := d.exists(IdentityFile); !hasOld || former.moveData(d) != nil || d.endRetiring() != nil {
+		return fmt.Errorf("move the former data to %s: %w: fix that, and the next start continues", former.Path, cause)
+	}
+	for _, name := range append(dataFolders[:], "") {
+		_ = d.FS.Remove(path.Join(former.Path, name)) // It is empty, missing, or has files of the operator.
+	}
+	return fmt.Errorf("the data are unchanged, because they cannot be kept in %s: %w", former.Path, cause)
 }
 
 // lastStart returns the id of this directory, and the count of its last start. That is 0 if it is unknown.

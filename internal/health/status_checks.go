@@ -175,6 +175,10 @@ func checkDisks(r *Report) (found []Finding) {
 			found = append(found, newFinding(api.Warning, "OkapiDiskLow", fmt.Sprintf("The disk of %s is nearly full: %s are free, and --disk-reserve is %s.", m.Label(), Size(d.Free), Size(d.Reserve)),
 				"Free space, or enlarge the disk. To see what takes the space: du -xsh DATA-DIR/* | sort -h", "du -xsh DATA-DIR/* | sort -h"))
 		}
+		if len(d.Former) > 0 {
+			found = append(found, newFinding(api.Note, "", fmt.Sprintf("%s keeps former data in its data directory: %s.", m.Label(), strings.Join(d.Former, ", ")),
+				"They take space, and may have writes that the cluster lacks. Move them to another disk: see docs/operating/disks.md#former-data"))
+		}
 		if d.Hangs {
 			found = append(found, newFinding(api.Critical, "", "The disk of "+m.Label()+" does not answer.", "Check the disk and its cable, controller or network: dmesg | tail -n 50", "dmesg | tail -n 50"))
 		}

@@ -99,7 +99,7 @@ func (m *member) requireLostMajority(members *state.Membership) (err error) {
 		}
 	}
 	up := map[string]bool{}
-	for _, answer := range m.askWithoutJoining(context.Background(), others, cluster.StepReport) {
+	for _, answer := range m.askWithoutJoining(context.Background(), others, cluster.Proposal{Step: cluster.StepReport}) {
 		if answer.report().Origin.ForcedBy(m.identity.ClusterID) != 0 {
 			return fmt.Errorf("--force-new-cluster: %s has made a new cluster with this flag already: start this member without the flag and with a "+
 				"new --data-dir, and keep the old one; to go on with its data instead, stop the others first", answer.from)
@@ -135,12 +135,10 @@ func (m *member) loadOrigin() (cluster.Origin, error) {
 // leftOthers reports whether --force-new-cluster has separated this member from the others. Its flags may still name
 // them. Former data of a cluster with one member are from an earlier release that has changed its number.
 func (m *member) leftOthers() bool {
-	former := filepath.Join(m.directory.Path, cluster.FormerFolder)
-	if m.cfg.ForceNewCluster || m.origin.Kind != cluster.OriginForced || !exists(former) {
-		return m.cfg.ForceNewCluster
-	}
-	members, err := replica.ReadMembers(m.directory.FS, former)
-	return err != nil || len(members.Members) > 1
+	return m.cfg.ForceNewCluster || m.origin.Kind == cluster.OriginForced && slices.ContainsFunc(m.directory.FormerNames(), func(name string) bool {
+		members, err := replica.ReadMembers(m.directory.FS, m.directory.Sub(name).Path)
+		return err != nil || len(members.Members) > 1
+	})
 }
 
 // noteForce records on the disk whether this start has applied --force-new-cluster.

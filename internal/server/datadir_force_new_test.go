@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -194,6 +195,29 @@ func TestForceBesideVolume(t *testing.T) {
 			if former, err := readMember(filepath.Join(a.disk, cluster.FormerFolder)); err != nil || former.View().Revision() != 2 {
 				t.Errorf("%s: the former data lack the write: %v", volume, err)
 			}
+		})
+	}
+}
+
+// A force that fails for lack of space changes nothing. The next start without the flag is in the old cluster.
+func TestFailedForceIsCanceled(t *testing.T) {
+	t.Parallel()
+	for _, volume := range []string{logFolder, snapshotFolder} {
+		simulate(t, func(t *testing.T) {
+			s := newSite(t, "serve", 2)
+			a := s.machines[0]
+			s.serve(s.machines...)
+			a.write()
+			s.down(s.machines...)
+			before := filesIn(t, a.disk)
+			m := inPlace(t, fullFS{fixedFS{vfs.OS(), filepath.Join(a.disk, volume)}, cluster.FormerFolder}, []string{"data-dir=" + a.disk})
+			m.cfg, m.network = a.config("OKAPI_FORCE_NEW_CLUSTER=true"), a.network
+			if err := m.prepareDirectory(); !vfs.IsNoSpace(err) || !maps.Equal(before, filesIn(t, a.disk)) {
+				t.Fatalf("%s is a volume: %v, and the directory has %q", volume, err, entries(t, a.disk))
+			}
+			must(t, m.lock.Close())
+			s.serve(s.machines...)
+			a.servesAll()
 		})
 	}
 }

@@ -19,15 +19,7 @@ import (
 // mayTakeOver reports whether a data directory has the data of an etcd, and no files of okapi.
 func mayTakeOver(d cluster.Directory) bool {
 	// A member that has lost its identity must not start again with the old data of the etcd.
-	return etcdfile.IsDirectory(config.DataDirOf(d.Path)) && !exists(filepath.Join(d.Path, cluster.IdentityFile)) && !holdsAny(d, snapshotFolder, logFolder)
-}
-
-// holdsAny reports whether one of these folders in a data directory has files, or cannot be read.
-func holdsAny(d cluster.Directory, folders ...string) bool {
-	return slices.ContainsFunc(folders, func(folder string) bool {
-		names, err := d.FS.ReadDir(filepath.Join(d.Path, folder))
-		return len(names) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist)
-	})
+	return etcdfile.IsDirectory(config.DataDirOf(d.Path)) && !exists(filepath.Join(d.Path, cluster.IdentityFile)) && d.IsEmpty(snapshotFolder) && d.IsEmpty(logFolder)
 }
 
 // takeOver converts the data of the etcd in this data directory. The member gets the id that the etcd had, and the

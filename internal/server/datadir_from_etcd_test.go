@@ -151,3 +151,16 @@ func TestTakeOverAlone(t *testing.T) {
 		}
 	})
 }
+
+// A new volume for the log has lost+found, which does not prevent a takeover.
+func TestTakeOverBesideVolume(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		a := newSite(t, "etcd", 1).machines[0]
+		a.takeOver(snapshotOf(t, "key"))
+		must(t, os.MkdirAll(filepath.Join(a.folder(), logFolder, "lost+found"), 0o700))
+		a.site.acknowledged = []string{"key"}
+		a.up()
+		a.servesAll()
+	})
+}

@@ -23,6 +23,9 @@ func (m *member) prepareDirectory() (err error) {
 	if err := m.moveIntoMemberFolder(); err != nil {
 		return err
 	}
+	if m.directory.IsRetiring() {
+		m.log.Warn("an earlier start was interrupted while it replaced the data, as for --force-new-cluster: this start finishes that if the new data are complete")
+	}
 	// Data that a crash has left under another name must be found before those of an etcd.
 	if err := m.directory.ResumeRetiring(); err != nil {
 		return err
@@ -58,7 +61,7 @@ func (m *member) prepareDirectory() (err error) {
 func (m *member) openDirectory() (err error) {
 	id, err := m.directory.Load()
 	occupied := (*cluster.OccupiedError)(nil)
-	if errors.As(err, &occupied) && !occupied.Unfinished && holdsAny(m.directory, snapshotFolder) {
+	if errors.As(err, &occupied) && !occupied.Unfinished && !m.directory.IsEmpty(snapshotFolder) {
 		occupied.Found = snapshotFolder // The error names okapi's own files before others, such as the data of an etcd.
 	}
 	switch {

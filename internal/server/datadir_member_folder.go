@@ -93,7 +93,7 @@ func (m *member) adoptTaken(outer cluster.Directory) error {
 // refuseIncomplete returns an error if the directory has only a part of the data of an etcd or an earlier release. A
 // member must not start there as if it had no data.
 func refuseIncomplete(outer cluster.Directory) error {
-	if !etcdfile.IsDirectory(outer.Path) && holdsAny(cluster.Directory{FS: outer.FS, Path: filepath.Join(outer.Path, "member")}, "snap", "wal") {
+	if !etcdfile.IsDirectory(outer.Path) && (!outer.IsEmpty("member/snap") || !outer.IsEmpty("member/wal")) {
 		return &cluster.OccupiedError{Path: outer.Path, Found: "member"}
 	}
 	for folder, files := range map[string]string{snapshotFolder: "*", logFolder: "????????????????.wal"} { // An etcd's files have longer names.

@@ -100,11 +100,14 @@ func TestRestoredBesideOwnData(t *testing.T) {
 	wantValue(t, address, flags, "later", "")
 }
 
-// fullFS is a file system without space for the new data of a member.
-type fullFS struct{ vfs.FS }
+// fullFS is a file system without space for files whose path has a text.
+type fullFS struct {
+	vfs.FS
+	in string
+}
 
 func (f fullFS) Create(name string) (vfs.File, error) {
-	if strings.Contains(name, "okapi.next") {
+	if strings.Contains(name, f.in) {
 		return nil, syscall.ENOSPC
 	}
 	return f.FS.Create(name)
@@ -119,7 +122,7 @@ func TestDiskIsFullForRestored(t *testing.T) {
 	wantValue(t, address, flags, "", "own")
 	for _, want := range []string{"own", "restored"} {
 		must(t, os.CopyFS(filepath.Join(dir, "member"), os.DirFS("../etcdfile/testdata/restored/member")))
-		if err := inPlace(t, fullFS{vfs.OS()}, flags).prepareDirectory(); !vfs.IsNoSpace(err) {
+		if err := inPlace(t, fullFS{vfs.OS(), "okapi.next"}, flags).prepareDirectory(); !vfs.IsNoSpace(err) {
 			t.Errorf("without space: %v", err)
 		}
 		if want == "own" {

@@ -53,6 +53,9 @@ func (m *member) openDisk() error {
 		return err
 	}
 	m.linkForEarlierRelease()
+	if m.former = m.directory.FormerNames(); len(m.former) > 0 {
+		m.log.Info("former data take disk space: if this member runs out of it, move them to another disk", "data_dir", m.directory.Path, "folders", m.former)
+	}
 	if m.starts, err = m.directory.CountStart(randomBits()); err != nil {
 		return err
 	}
@@ -77,8 +80,8 @@ func openMember(name string, fsys vfs.FS) (*member, error) {
 	if err == nil {
 		m.disk, err = openDisk(m.directory.FS, name, m.identity)
 	}
-	if err != nil && m.directory.IsRetiring() {
-		err = fmt.Errorf("the member of %s was interrupted while it replaced its data: start it once, and it finishes that", name)
+	if err != nil && m.directory.IsRetiring() && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, vfs.ErrLocked) {
+		err = fmt.Errorf("the member of %s was interrupted while it replaced its data, as for --force-new-cluster: its next start finishes that", name)
 	}
 	if err != nil {
 		m.close()
@@ -94,17 +97,29 @@ func openDisk(fsys vfs.FS, name string, id cluster.Identity) (*replica.Disk, err
 	})
 }
 
-func (m *member) replayed() (*state.Machine, error) { return readState(m.directory, m.identity) }
-
-// readState returns the state in a data directory that the caller has locked. It does not change the files.
-func readState(d cluster.Directory, id cluster.Identity) (*state.Machine, error) {
-	if !holdsAny(d, snapshotFolder) {
-		return nil, fmt.Errorf("the data in %s are empty, because the first start of this member was interrupted", d.Path)
-	}
-	disk, err := openDisk(unchanged(d.Path), d.Path, id)
+// replayed returns the state in the data directory, which the caller has locked. It does not change the files.
+func (m *member) replayed() (*state.Machine, error) {
+	disk, err := readDisk(m.directory, m.identity)
 	if err != nil {
 		return nil, err
 	}
 	defer disk.Log.Close()
 	return disk.Replay()
+}
+
+// readDisk opens a data directory without changing its files.
+func readDisk(d cluster.Directory, id cluster.Identity) (*replica.Disk, error) {
+	if d.IsEmpty(snapshotFolder) {
+		return nil, fmt.Errorf("the data in %s are empty, because the first start of this member was interrupted", d.Path)
+	}
+	return openDisk(unchanged(d.Path), d.Path, id)
+}
+
+// formerData returns the folders with data that this member has replaced. A hung disk must not block the status, so it
+// reads the directory only if the start has found some.
+func (m *member) formerData() []string {
+	if len(m.former) == 0 || m.replica.Status().DiskHangs {
+		return m.former
+	}
+	return m.directory.FormerNames()
 }

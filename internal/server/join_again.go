@@ -8,7 +8,6 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica"
 )
 
@@ -20,8 +19,8 @@ import (
 // these may be the only data that are left. So the member founds no cluster, and tells members without data that it has
 // data.
 //
-// Then new data take the place of the old ones. These are kept, unless their log ends in the member's removal: the
-// cluster then has all its committed entries.
+// Then new data take the place of the old ones. These are kept, unless the member was removed and the cluster confirms
+// that it has committed the last entry of the old log. It then has all earlier entries too.
 
 // errRefused matches each rejoinReason in errors.Is.
 var errRefused = errors.New("the cluster refuses this member with its old data")
@@ -105,7 +104,7 @@ func (m *member) makeDirectory() (err error) {
 	if now, err := m.directory.Load(); err != nil || now.Directory != m.refused.former.Directory {
 		return errDataAppeared // The directory was not locked while this member waited.
 	}
-	if m.hasLoggedRemoval() {
+	if errors.Is(m.refused, replica.ErrRemoved) && m.clusterHasOldLog() {
 		return m.directory.Discard(m.create)
 	}
 	former, err := m.directory.Replace(m.create)
@@ -115,11 +114,21 @@ func (m *member) makeDirectory() (err error) {
 	return err
 }
 
-// hasLoggedRemoval reports whether the log of the refused member has its own removal. The word of the others is not
-// enough: they may have come back from older copies, and have removed the only member with later writes.
-func (m *member) hasLoggedRemoval() bool {
-	machine, err := readState(m.directory, m.refused.former)
-	return err == nil && errors.Is(m.refused, replica.ErrRemoved) && state.Members(machine.View()).WasRemoved(m.refused.former.MemberID)
+// clusterHasOldLog reports whether another member confirms the last entry of the refused member. A removal alone is no
+// proof: the others may have come back from older copies, and have removed the only member with later writes.
+func (m *member) clusterHasOldLog() bool {
+	disk, err := readDisk(m.directory, m.refused.former)
+	if err != nil {
+		return false
+	}
+	defer disk.Log.Close()
+	var last cluster.EntryID
+	for first, index := disk.Log.Bounds(); index >= first && last.Hash == 0 && err == nil; index-- {
+		last, err = entryID(disk.Log, index)
+	}
+	return last.Hash != 0 && slices.ContainsFunc(m.askWithoutJoining(context.Background(), m.refused.others, last.Question()), func(a joinAnswer) bool {
+		return a.Cluster == m.refused.former.ClusterID && a.report().HasEntry
+	})
 }
 
 // create makes a data directory of this member.

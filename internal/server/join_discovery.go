@@ -6,9 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -21,13 +19,8 @@ import (
 // discover finds the members of a new cluster if the flags do not list them, and sets --initial-cluster. A member with
 // data does not need that. But if its first start was interrupted, a member may have an identity and no data.
 func (m *member) discover(ctx context.Context) error {
-	if m.lock != nil {
-		begun, err := m.directory.FS.ReadDir(filepath.Join(m.directory.Path, snapshotFolder))
-		if len(begun) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
 	switch {
+	case m.lock != nil && !m.directory.IsEmpty(snapshotFolder):
 	case m.cfg.FoundingProblems() != nil: // The error is reported where the flags are used.
 	case m.cfg.DiscoveryToken != "":
 		return m.discoverByToken(ctx)

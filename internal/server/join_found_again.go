@@ -66,7 +66,7 @@ func (m *member) askFounders(ctx context.Context, founders []state.Member) (know
 			others = append(others, config.Member{PeerURLs: reached(&m.cfg, one.PeerURLs)})
 		}
 	}
-	all := m.askWithoutJoining(ctx, others, cluster.StepRead)
+	all := m.askWithoutJoining(ctx, others, cluster.Proposal{Step: cluster.StepRead})
 	for i := range all {
 		known = append(known, all[i].acceptor())
 	}

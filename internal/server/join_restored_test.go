@@ -81,19 +81,21 @@ func (r *restoredMembers) put(number int, key string) {
 }
 
 // lead makes a member the leader.
-func (r *restoredMembers) lead(number int) {
-	r.t.Helper()
+func (r *restoredMembers) lead(number int) { moveLeader(r.t, r.members[number-1], r.members[:]) }
+
+func moveLeader(t *testing.T, to *seeker, all []*seeker) {
+	t.Helper()
 	at := func(m *seeker) pb.MaintenanceClient {
-		conn := dialEtcd(r.t, m.client)
-		r.t.Cleanup(func() { conn.Close() })
+		conn := dialEtcd(t, m.client)
+		t.Cleanup(func() { conn.Close() })
 		return pb.NewMaintenanceClient(conn)
 	}
-	wanted := at(r.members[number-1])
-	waittest.Until(r.t, "the member leads", func() bool {
-		now, err := wanted.Status(r.t.Context(), &pb.StatusRequest{})
-		must(r.t, err)
-		for _, m := range r.members {
-			_, _ = at(m).MoveLeader(r.t.Context(), &pb.MoveLeaderRequest{TargetID: now.GetHeader().GetMemberId()}) // Only the leader obeys.
+	wanted := at(to)
+	waittest.Until(t, "the member leads", func() bool {
+		now, err := wanted.Status(t.Context(), &pb.StatusRequest{})
+		must(t, err)
+		for _, m := range all {
+			_, _ = at(m).MoveLeader(t.Context(), &pb.MoveLeaderRequest{TargetID: now.GetHeader().GetMemberId()}) // Only the leader obeys.
 		}
 		return now.GetLeader() == now.GetHeader().GetMemberId()
 	})

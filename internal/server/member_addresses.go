@@ -53,7 +53,9 @@ func (m *member) followAddresses(ctx context.Context, ticks <-chan time.Time) er
 		members := membersOf(m.replica)
 		if !compared && slices.ContainsFunc(members.Members, func(one state.Member) bool { return one.Name != "" }) {
 			compared = true
-			m.warnOtherCluster(members, func(others []config.Member) []joinAnswer { return m.askWithoutJoining(ctx, others, cluster.StepRead) })
+			m.warnOtherCluster(members, func(others []config.Member) []joinAnswer {
+				return m.askWithoutJoining(ctx, others, cluster.Proposal{Step: cluster.StepRead})
+			})
 		}
 		for id, urls := range hintsOf(m.cfg, members) {
 			m.transport.SetConfiguredAddresses(id, urls)

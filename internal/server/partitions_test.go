@@ -43,13 +43,17 @@ func newPartitions(t *testing.T, members ...*seeker) *partitions {
 
 // cut ends the connections between two members, and refuses new ones.
 func (p *partitions) cut(a, b *seeker) {
+	p.cutOneWay(a, b)
+	p.cutOneWay(b, a)
+}
+
+func (p *partitions) cutOneWay(from, to *seeker) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, r := range []route{{a.peer, b.peer}, {b.peer, a.peer}} {
-		p.isCut[r] = true
-		for _, conn := range p.opened[r] {
-			conn.Close()
-		}
+	r := route{from.peer, to.peer}
+	p.isCut[r] = true
+	for _, conn := range p.opened[r] {
+		conn.Close()
 	}
 }
 

@@ -102,6 +102,10 @@ func (g *peerAdmission) unknownPeers(members state.Membership) (n int) {
 func (g *peerAdmission) answerFounding(message []byte) []byte {
 	if p, err := cluster.DecodeProposal(message); err == nil && p.Step == cluster.StepReport {
 		report := g.surveyor.report()
+		if asked := p.Entry(); asked.Hash != 0 && asked.Index <= report.Commit {
+			own, err := entryID(g.surveyor.m.disk.Log, asked.Index)
+			report.HasEntry = err == nil && own == asked
+		}
 		return report.Encode()
 	}
 	return g.agreed.Encode()

@@ -40,18 +40,20 @@ type member struct {
 	embedded *Embedded
 	network  Network
 
-	identity        cluster.Identity   // of this member, from its data directory
-	founding        cluster.Founding   // of a new cluster; empty if this member joins one
-	servers         []config.Member    // of the zoo.cfg, also those that this member has left
-	leavingPods     []config.Member    // pods that will be removed and may have data
-	tls             func() *tls.Config // for links between members; nil for clear text
-	directory       cluster.Directory  // the folder with the data: see config.DataFolder
-	lock            io.Closer
-	guard           *directoryGuard // nil if the data are in memory
-	pending         bool            // restored data whose cluster is not founded yet: see foundRestored
-	origin          cluster.Origin  // as it was at the start
-	starts          uint64          // the count of this start from its data directory
-	latestStarts    cluster.Starts
+	identity     cluster.Identity   // of this member, from its data directory
+	founding     cluster.Founding   // of a new cluster; empty if this member joins one
+	servers      []config.Member    // of the zoo.cfg, also those that this member has left
+	leavingPods  []config.Member    // pods that will be removed and may have data
+	tls          func() *tls.Config // for links between members; nil for clear text
+	directory    cluster.Directory  // the folder with the data: see config.DataFolder
+	lock         io.Closer
+	guard        *directoryGuard // nil if the data are in memory
+	pending      bool            // restored data whose cluster is not founded yet: see foundRestored
+	origin       cluster.Origin  // as it was at the start
+	starts       uint64          // the count of this start from its data directory
+	latestStarts cluster.Starts
+	// former has the folders with former data that the start has found.
+	former          []string
 	peerDirectories *cluster.PeerDirectories // the data directories of the other members
 	ports           ports
 	// clientTLS and zooKeeperTLS are for the ports of clients. They are nil if no port uses TLS.

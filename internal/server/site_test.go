@@ -123,7 +123,7 @@ func (m *machine) String() string { return fmt.Sprintf("n%d", m.number) }
 func (m *machine) config(more ...string) (cfg config.Config) {
 	t, env := m.site.t, append(slices.Concat(m.site.env, more), "OKAPI_ELECTION_TIMEOUT=1000", "OKAPI_INITIAL_CLUSTER_WAIT=2s")
 	var list, observers []string
-	file := fmt.Sprintf("dataDir=%s\nadmin.enableServer=false\nstandaloneEnabled=false\nclientPort=%s\n", m.disk, m.zooKeeper[len("127.0.0.1:"):])
+	file := fmt.Sprintf("dataDir=%s\nadmin.enableServer=false\nstandaloneEnabled=%t\nclientPort=%s\n", m.disk, m.list == nil, m.zooKeeper[len("127.0.0.1:"):])
 	for _, o := range m.list {
 		role := "participant"
 		if o.observer {
@@ -298,6 +298,17 @@ func (m *machine) add(other *machine) {
 	})
 }
 
+// remove removes another member from the cluster of this one.
+func (m *machine) remove(other *machine) {
+	t := m.site.t
+	conn := dialEtcd(t, m.client)
+	defer conn.Close()
+	waittest.Until(t, "a member is removed", func() bool {
+		_, err := pb.NewClusterClient(conn).MemberRemove(t.Context(), &pb.MemberRemoveRequest{ID: begun(t, other.folder()).MemberID})
+		return err == nil
+	})
+}
+
 // copyDisk returns a copy of the disk. If the member runs, that is like a snapshot of its volume.
 func (m *machine) copyDisk() string {
 	synctest.Wait()
@@ -340,20 +351,11 @@ func (m *machine) importInPlace(backup string) {
 }
 
 // lead makes the member the leader.
-func (m *machine) lead() {
-	t := m.site.t
-	call := func(at *machine, use func(pb.MaintenanceClient)) {
-		conn := dialEtcd(t, at.client)
-		defer conn.Close()
-		use(pb.NewMaintenanceClient(conn))
+func (m *machine) lead() { moveLeader(m.site.t, m.seeker, m.site.seekers()) }
+
+func (s *site) seekers() (all []*seeker) {
+	for _, m := range s.machines {
+		all = append(all, m.seeker)
 	}
-	waittest.Until(t, m.String()+" leads", func() bool {
-		var status *pb.StatusResponse
-		call(m, func(c pb.MaintenanceClient) { status, _ = c.Status(t.Context(), &pb.StatusRequest{}) })
-		id := status.GetHeader().GetMemberId()
-		for _, other := range m.site.machines { // All but the leader refuse.
-			call(other, func(c pb.MaintenanceClient) { _, _ = c.MoveLeader(t.Context(), &pb.MoveLeaderRequest{TargetID: id}) })
-		}
-		return id != 0 && status.GetLeader() == id
-	})
+	return all
 }

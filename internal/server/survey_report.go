@@ -69,6 +69,14 @@ func termRanges(log *wal.Log, index, term uint64) (all []cluster.TermRange) {
 	return all
 }
 
+func entryID(log *wal.Log, index uint64) (cluster.EntryID, error) {
+	entries, err := log.Entries(index, index+1, math.MaxUint64)
+	if err != nil {
+		return cluster.EntryID{}, err
+	}
+	return cluster.NewEntryID(index, entries[0].GetTerm(), entries[0].GetData()), nil
+}
+
 // reportOf returns the part of a report that the state and the identity have.
 func (m *member) reportOf(v state.View) cluster.Report {
 	r := cluster.Report{
@@ -106,7 +114,7 @@ func (m *member) ask(ctx context.Context, others []config.Member) cluster.Survey
 		survey.Servers = len(m.cfg.InitialCluster)
 	}
 	listed := otherListed(&m.cfg)
-	for _, answer := range m.askWithoutJoining(ctx, others, cluster.StepReport) {
+	for _, answer := range m.askWithoutJoining(ctx, others, cluster.Proposal{Step: cluster.StepReport}) {
 		if answer.err == nil {
 			survey.Answers = append(survey.Answers, cluster.Answer{
 				Report: answer.report(), From: answer.from, Address: answer.address,
@@ -119,9 +127,10 @@ func (m *member) ask(ctx context.Context, others []config.Member) cluster.Survey
 
 // askWithoutJoining asks other members about their clusters. The request has no name and no URLs, so that no member
 // handles it as a request to join.
-func (m *member) askWithoutJoining(ctx context.Context, others []config.Member, step cluster.Step) []joinAnswer {
+func (m *member) askWithoutJoining(ctx context.Context, others []config.Member, p cluster.Proposal) []joinAnswer {
 	j := joiner{cfg: config.Config{ListenPeerURLs: m.cfg.ListenPeerURLs}, network: m.network, tls: m.tls}
-	return j.ask(ctx, others, cluster.Proposal{Derived: m.agreed.Derived, Step: step})
+	p.Derived = m.agreed.Derived
+	return j.ask(ctx, others, p)
 }
 
 // report returns the report in an answer to cluster.StepReport, or what the answer says without one.

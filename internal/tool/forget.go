@@ -133,6 +133,8 @@ func erasedLines(members []health.Member, index uint64) (lines string, busy bool
 			state = "does not answer: it keeps its old files until it runs and has caught up"
 		case status.Applied < index || status.Disk.Forgets:
 			state, busy = "has not removed its old files yet: it goes on, and its log says when it is done", true
+		case len(status.Disk.Former) > 0:
+			state = "may still have the values in its former data: see " + strings.Join(status.Disk.Former, ", ") + " in its data directory"
 		}
 		lines += fmt.Sprintf("%s %s\n", members[i].Label(), state)
 	}

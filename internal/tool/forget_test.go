@@ -68,6 +68,7 @@ func TestErasedLines(t *testing.T) {
 		{&api.MemberStatus{Applied: 7}, "n1 has removed", false},
 		{&api.MemberStatus{Applied: 6}, "n1 has not removed", true},
 		{&api.MemberStatus{Applied: 7, Disk: api.DiskStatus{Forgets: true}}, "n1 has not removed", true},
+		{&api.MemberStatus{Applied: 7, Disk: api.DiskStatus{Former: []string{"okapi.former"}}}, "n1 may still have", false},
 		{nil, "n1 does not answer", false},
 	} {
 		lines, busy := erasedLines([]health.Member{{Member: api.Member{Name: "n1"}, Status: c.status}}, 7)

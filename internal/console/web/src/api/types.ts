@@ -508,6 +508,7 @@ export interface DiskStatus {
   history_since?: Time;
   history_bytes?: number;
   forgets?: boolean;
+  former?: string[];
   syncs: number;
   slowest_ms: number;
   slow_at?: Time;
