@@ -12,7 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
 var operatorSeeds = flag.Uint64("operators.seeds", 0, "run TestOperatorEvents with all seeds up to this one")
@@ -66,11 +68,7 @@ func searchOperatorEvents(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 49))
 	s := &operatorSearch{site: newSite(t, serverCommands[seed%3], []int{2, 3, 3, 3, 4, 5}[rng.IntN(6)]), rng: rng, copies: map[*machine][]diskCopy{}}
 	t.Logf("again: go test ./internal/server -run 'TestOperatorEvents/^%d$' -operators.seeds=%[1]d", seed)
-	var seekers []*seeker
-	for _, m := range s.machines {
-		seekers = append(seekers, m.seeker)
-	}
-	s.links = newPartitions(t, seekers...)
+	s.links = newPartitions(t, s.seekers()...)
 	s.drawFeatures()
 	if len(s.machines) > 2 && s.source == nil && rng.IntN(8) == 0 {
 		s.loseDiskInPartition()
@@ -80,6 +78,12 @@ func searchOperatorEvents(t *testing.T, seed uint64) {
 	s.makeHistory()
 	if rng.IntN(6) == 0 {
 		s.mountLate(s.machines[rng.IntN(2)])
+	}
+	if rng.IntN(8) == 0 {
+		s.losePeersFiles()
+	}
+	if s.command == "etcd" && s.taken == "" && rng.IntN(4) == 0 {
+		s.upgradeLayout(s.machines[rng.IntN(len(s.machines))])
 	}
 	order := slices.Clone(s.machines)
 	rng.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
@@ -123,12 +127,8 @@ func (s *operatorSearch) drawFeatures() {
 func (s *operatorSearch) forceWitness() {
 	w := s.witness
 	s.down(s.machines...)
-	before, busy := filesIn(s.t, w.disk), listen(s.t, w.client)
-	w.force()
-	w.awaitEnd("address already in use")
-	if !maps.Equal(before, filesIn(s.t, w.disk)) {
-		s.t.Fatal("a refused start has changed files")
-	}
+	busy := listen(s.t, w.client)
+	s.requireRefusal(w, "address already in use", "OKAPI_FORCE_NEW_CLUSTER=true")
 	must(s.t, busy.Close())
 	w.force()
 	w.servesAll()
@@ -194,6 +194,53 @@ func (s *operatorSearch) mountLate(m *machine) {
 	m.servesAll()
 }
 
+// losePeersFiles restarts the cluster without the files okapi.peers. A zoo.cfg may also lack its list for that start.
+func (s *operatorSearch) losePeersFiles() {
+	s.t.Log("all lose okapi.peers")
+	s.down(s.machines...)
+	for _, m := range s.machines {
+		must(s.t, os.Remove(filepath.Join(m.folder(), "okapi.peers")))
+		list := m.list
+		if s.command == "zookeeper" && s.rng.IntN(2) == 0 {
+			m.list = nil
+		}
+		m.up()
+		m.list = list
+	}
+	for _, m := range s.machines {
+		m.servesAll()
+	}
+	time.Sleep(time.Second) // Each member has seen the others again.
+}
+
+// upgradeLayout gives a member the layout of an earlier release, beside an etcd that has run again. Its starts are
+// refused and change nothing, until the operator moves that etcd away and frees the port.
+func (s *operatorSearch) upgradeLayout(m *machine) {
+	s.t.Logf("%v: layout of an earlier release", m)
+	s.down(m)
+	own := cluster.Directory{FS: vfs.OS(), Path: m.folder()}
+	must(s.t, own.MoveTo(cluster.Directory{FS: vfs.OS(), Path: m.disk}, own.OwnNames()))
+	must(s.t, os.CopyFS(m.disk, os.DirFS("../etcdfile/testdata/stopped")))
+	writeFile(s.t, filepath.Join(m.disk, "okapi.taken"), []byte("1\n"))
+	s.requireRefusal(m, "two versions of the data")
+	must(s.t, os.RemoveAll(filepath.Join(m.disk, "member")))
+	busy := listen(s.t, m.client)
+	s.requireRefusal(m, "address already in use")
+	must(s.t, busy.Close())
+	s.serve(m)
+}
+
+// requireRefusal starts a member, which must end with a text and change no file.
+func (s *operatorSearch) requireRefusal(m *machine, text string, env ...string) {
+	cfg := m.config(env...)
+	before := filesIn(s.t, m.disk)
+	m.run(s.t, cfg)
+	m.awaitEnd(text)
+	if !maps.Equal(before, filesIn(s.t, m.disk)) {
+		s.t.Fatal("a refused start has changed files")
+	}
+}
+
 func (s *operatorSearch) bootstrap() {
 	first := s.machines[0]
 	if s.rng.IntN(3) == 0 {
@@ -215,6 +262,13 @@ func (s *operatorSearch) bootstrap() {
 	}
 	s.machines[len(s.machines)-1].observer = s.rng.IntN(4) == 0
 	s.t.Logf("the last member is an observer: %t", s.machines[len(s.machines)-1].observer)
+	if s.command != "etcd" && s.rng.IntN(4) == 0 { // The others start when the first one answers a probe.
+		first.up()
+		time.Sleep(1900 * time.Millisecond)
+		if got := ask(s.t, first.zooKeeper, "srvr"); got != notServing {
+			s.t.Fatalf("a member that waits answers srvr with %q", got)
+		}
+	}
 	s.serve(s.machines...)
 }
 
