@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
 // Retiring is the only way in which a member gives up its data. The directory may be a volume, so it stays in place:
@@ -44,7 +46,7 @@ type retirePlan struct {
 // Replace puts the data that create writes in the place of the present ones. It keeps those, and returns their path,
 // which is empty if there were none.
 func (d Directory) Replace(create func(next Directory) error) (former string, err error) {
-	plan, log := retirePlan{hasSuccessor: true}, d.separateLog()
+	plan, log := retirePlan{hasSuccessor: true}, d.WALDir()
 	taken := d.FormerNames()
 	if log.Path != "" {
 		names, err := d.FS.ReadDir(log.Path)
@@ -52,6 +54,12 @@ func (d Directory) Replace(create func(next Directory) error) (former string, er
 			return "", fmt.Errorf("read --wal-dir: %w", err)
 		}
 		taken = append(taken, names...)
+		// This directory may be a copy, whose link leads to the log of a member that runs.
+		if lock, err := d.FS.Lock(path.Join(d.Path, LogFolder, "lock")); err == nil {
+			defer lock.Close()
+		} else if errors.Is(err, vfs.ErrLocked) {
+			return "", fmt.Errorf("another member uses the log in %s: copy a data directory with cp -aL", log.Path)
+		}
 	}
 	for n := 2; slices.Contains(taken, FormerFolder+plan.suffix) || slices.Contains(taken, formerLog+plan.suffix); n++ {
 		plan.suffix = fmt.Sprint(".", n)
@@ -203,8 +211,8 @@ func (d Directory) endRetiring() error {
 	return d.remove(retiringFile)
 }
 
-// separateLog returns the --wal-dir that has the log of this directory as SeparateLog. Otherwise its Path is empty.
-func (d Directory) separateLog() Directory {
+// WALDir returns the --wal-dir that has the log of this directory as SeparateLog. Otherwise its Path is empty.
+func (d Directory) WALDir() Directory {
 	target, _ := os.Readlink(path.Join(d.Path, LogFolder))
 	if !filepath.IsAbs(target) || filepath.Base(target) != SeparateLog {
 		return Directory{}
@@ -212,9 +220,19 @@ func (d Directory) separateLog() Directory {
 	return Directory{d.FS, filepath.Dir(target)}
 }
 
+// FormerData returns FormerNames, and the paths of the retired logs in --wal-dir.
+func (d Directory) FormerData() []string {
+	all := d.FormerNames()
+	if disk := d.WALDir(); disk.Path != "" {
+		logs, _ := filepath.Glob(filepath.Join(disk.Path, formerLog+"*")) // The pattern is valid.
+		all = append(all, logs...)
+	}
+	return all
+}
+
 // renameLog renames the log of retired data if it is in --wal-dir, because the new log needs its place.
 func (d Directory) renameLog(name string) error {
-	disk := d.separateLog()
+	disk := d.WALDir()
 	if disk.Path == "" || !disk.Has(".") {
 		return nil
 	}

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -53,7 +54,7 @@ func (m *member) forceNew() error {
 	if err := m.requireLostMajority(&members); err != nil {
 		return err
 	}
-	if err := m.checkPortsAndFiles(); err != nil {
+	if err := errors.Join(m.requireOwnLog(), m.checkPortsAndFiles()); err != nil {
 		return err
 	}
 	self.Role = command.Voter
@@ -78,6 +79,26 @@ func (m *member) forceNew() error {
 			"command", "okapi snapshot restore "+telemetry.ShellWord(m.cfg.DataDir)+" --data-dir NEW")
 	}
 	return nil
+}
+
+// refuseUnfinishedForce refuses a start without --force-new-cluster if the start with it has failed. The former cluster
+// may serve again by now, and this member would stop it.
+func (m *member) refuseUnfinishedForce() error {
+	origin, _ := m.directory.LoadOrigin() // The caller has read it.
+	if first, err := m.directory.IsUnfinished(); err != nil || !first || origin.Kind != cluster.OriginForced {
+		return err
+	}
+	return errors.New("a start with --force-new-cluster has failed after it had replaced the data. To go on with this member alone, stop all others and repeat " +
+		"the flag. If the former cluster serves, keep this directory and replace the member (okapi member replace)")
+}
+
+// requireOwnLog returns an error if the directory may be a copy, whose link leads to the log of the original.
+func (m *member) requireOwnLog() error {
+	linked := m.directory.WALDir().Path
+	if own, _ := filepath.Abs(m.cfg.WALDir); linked == "" || m.cfg.WALDir == "" || own == linked {
+		return nil
+	}
+	return fmt.Errorf("--force-new-cluster: the log of these data is in %s, and not in --wal-dir: correct the flag. If the directory is a copy, make it again with cp -aL", linked)
 }
 
 // requireLostMajority returns an error if a majority of the voters is up, counting this member. Otherwise, a flag that

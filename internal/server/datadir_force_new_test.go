@@ -191,6 +191,8 @@ func TestForceBesideVolume(t *testing.T) {
 			m.cfg, m.network = a.config("OKAPI_FORCE_NEW_CLUSTER=true"), a.network
 			must(t, m.prepareDirectory(), m.lock.Close())
 			a.up()
+			a.awaitEnd("repeat the flag") // The forced start has not finished.
+			a.force()
 			a.servesAll()
 			if former, err := readMember(filepath.Join(a.disk, cluster.FormerFolder)); err != nil || former.View().Revision() != 2 {
 				t.Errorf("%s: the former data lack the write: %v", volume, err)

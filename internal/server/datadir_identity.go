@@ -43,6 +43,8 @@ func (m *member) prepareDirectory() (err error) {
 	}
 	if m.origin, err = m.loadOrigin(); err == nil && m.cfg.ForceNewCluster {
 		err = m.forceNew()
+	} else if err == nil {
+		err = m.refuseUnfinishedForce()
 	}
 	if err != nil {
 		return err

@@ -53,7 +53,7 @@ func (m *member) openDisk() error {
 		return err
 	}
 	m.linkForEarlierRelease()
-	if m.former = m.directory.FormerNames(); len(m.former) > 0 {
+	if m.former = m.directory.FormerData(); len(m.former) > 0 {
 		m.log.Info("former data take disk space: if this member runs out of it, move them to another disk", "data_dir", m.directory.Path, "folders", m.former)
 	}
 	if m.starts, err = m.directory.CountStart(randomBits()); err != nil {
@@ -121,5 +121,5 @@ func (m *member) formerData() []string {
 	if len(m.former) == 0 || m.replica.Status().DiskHangs {
 		return m.former
 	}
-	return m.directory.FormerNames()
+	return m.directory.FormerData()
 }

@@ -65,6 +65,9 @@ func TestSwap(t *testing.T) {
 		if text, _ := os.ReadFile(filepath.Join(folder, cluster.FormerFolder, logFolder, "segment")); string(text) != want {
 			t.Errorf("%v: the former log is %q, want %q", reason, text, want)
 		}
+		if got := m.directory.FormerData(); !slices.Equal(got, []string{cluster.FormerFolder, log + ".apart"}) {
+			t.Errorf("%v: the former data are %q", reason, got)
+		}
 		if have := entries(t, log); len(have) > 0 {
 			t.Errorf("%v: the new log has %q", reason, have)
 		}
@@ -174,4 +177,16 @@ func TestRefusedMemberFoundsNothing(t *testing.T) {
 	if next := other.decide(other.ask(t.Context(), []config.Member{{Name: "n1", PeerURLs: []string{address}}}, cluster.Proposal{})); !strings.Contains(next.waitsFor, "the cluster has data but does not serve") {
 		t.Errorf("the other one waits: %q", next.waitsFor)
 	}
+}
+
+// A copy of a data directory has the link to the log of the original, and must not take that log.
+func TestCopyLeavesLogOfOriginal(t *testing.T) {
+	m, _, log := exchanger(t, replica.ErrDirectoryRefused)
+	original, err := vfs.OS().Lock(filepath.Join(log, "lock"))
+	must(t, err)
+	m.cfg.WALDir = t.TempDir()
+	if m.makeDirectory() == nil || m.requireOwnLog() == nil || !exists(filepath.Join(log, "segment")) {
+		t.Error("the copy is not refused")
+	}
+	must(t, m.lock.Close(), original.Close())
 }

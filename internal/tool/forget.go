@@ -11,6 +11,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/health"
+	"github.com/okapi-kv/okapi/internal/telemetry"
 )
 
 func forgetCommand() *cobra.Command {
@@ -134,7 +135,7 @@ func erasedLines(members []health.Member, index uint64) (lines string, busy bool
 		case status.Applied < index || status.Disk.Forgets:
 			state, busy = "has not removed its old files yet: it goes on, and its log says when it is done", true
 		case len(status.Disk.Former) > 0:
-			state = "may still have the values in its former data: see " + strings.Join(status.Disk.Former, ", ") + " in its data directory"
+			state = "may still have the values in its former data: " + telemetry.Line(strings.Join(status.Disk.Former, ", "))
 		}
 		lines += fmt.Sprintf("%s %s\n", members[i].Label(), state)
 	}
