@@ -4,6 +4,8 @@ import (
 	"flag"
 	"maps"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -39,6 +41,44 @@ func TestApply(t *testing.T) {
 				"or, if the defect is not possible any more, remove the file. Then: make mutants ONLY=%s", m.name, err, m.name)
 		}
 	}
+}
+
+// TestCatchersExist checks that a rename has not left a mutant without its test.
+func TestCatchersExist(t *testing.T) {
+	all, err := readAll()
+	if err != nil {
+		t.Fatal(err)
+	}
+	tests := map[string][]string{} // by package
+	for _, m := range all {
+		if m.tests == "" {
+			continue
+		}
+		if tests[m.pkg] == nil {
+			tests[m.pkg] = testsIn(t, filepath.Join("../..", m.pkg))
+		}
+		top, _, _ := strings.Cut(m.tests, "/")
+		if !slices.ContainsFunc(tests[m.pkg], regexp.MustCompile("^("+top+")$").MatchString) {
+			t.Errorf("test/mutants/%s.mutant: %s has no test %s", m.name, m.pkg, m.tests)
+		}
+	}
+}
+
+func testsIn(t *testing.T, dir string) (names []string) {
+	files, _ := filepath.Glob(filepath.Join(dir, "*_test.go"))
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(string(text)) {
+			if rest, is := strings.CutPrefix(line, "func "); is {
+				name, _, _ := strings.Cut(rest, "(")
+				names = append(names, name)
+			}
+		}
+	}
+	return names
 }
 
 // TestParse checks which texts are mutants.
