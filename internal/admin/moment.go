@@ -67,6 +67,8 @@ func momentOf(m api.Moment, now time.Time) (moment, error) {
 func (m moment) browse(b state.Browser, node bool) (state.Browser, state.Code) {
 	b = m.of(b)
 	switch {
+	case b.Seq() < b.CopiedAt(node): // a state from the disk
+		return b, state.Compacted
 	case m.seq > 0:
 		return b.After(m.seq, node)
 	case m.rev > 0:
@@ -81,7 +83,13 @@ func (m moment) browse(b state.Browser, node bool) (state.Browser, state.Code) {
 
 // historyStart returns the text for a moment that is too old: how far the history goes back, and what to do.
 func historyStart(b state.Browser, n api.Name) string {
+	if b.Seq() < b.CopiedAt(n.Node()) {
+		return fmt.Sprintf("the history of %v begins when okapi had copied the data of the server that it followed: it has never known earlier ones", n)
+	}
 	text := fmt.Sprintf("the history of %v goes back to %s", n, timeText(b.Since(n.Node())))
+	if copied := b.CopiedAt(n.Node()); copied > 0 && copied >= b.LastForgotten(n.Node()) {
+		return text + ", when okapi had copied the data of the server that it followed: it has never known earlier ones"
+	}
 	if b.IsPast() {
 		return text + ": --history says how long the disk has all changes, and a backup may have what is older"
 	}

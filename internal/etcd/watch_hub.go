@@ -266,7 +266,7 @@ func (h *hub) collect(r *round, l state.ChangeLog, from hubPosition, installed b
 	if !r.wanted[log] {
 		return
 	}
-	if installed && l.Floor() > from.next {
+	if installed && l.Floor() > from.next || l.Gap() > from.next {
 		r.lost[log] = true
 		return
 	}

@@ -29,7 +29,7 @@ func (l *watchLog) open(v state.View) {
 // Floor implements watch.Log.
 func (l *watchLog) Floor() int64 {
 	if l.pinned != nil {
-		return min(l.log.Floor(), l.pinned.revision+1)
+		return max(min(l.log.Floor(), l.pinned.revision+1), l.log.Gap())
 	}
 	return l.log.Floor()
 }

@@ -167,3 +167,23 @@ func (m *Model) replayKeys(c *command.ReplayKeys) state.Code {
 	})
 	return state.OK
 }
+
+func (m *Model) noteSource(c *command.NoteSource) state.Code {
+	switch {
+	case m.membership.level < command.LevelSourceNotes || int(c.Source) >= len(m.notes):
+		return state.BadArguments
+	case c.Term != m.term || c.Version != m.notes[c.Source].Version:
+		return state.Stale
+	}
+	m.notes[c.Source] = *c
+	m.notes[c.Source].Version++
+	return state.OK
+}
+
+func (m *Model) changesCopiedUsers(c command.Command) bool {
+	switch c.(type) {
+	case *command.SetAuth, *command.ChangeUser, *command.ChangeRole:
+		return m.notes[command.SourceEtcd].HasUsers
+	}
+	return false
+}

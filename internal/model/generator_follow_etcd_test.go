@@ -39,6 +39,9 @@ func (g *generator) followEtcd() scripted {
 		return phase(command.Copying)
 	case m.etcd.phase == command.Copying && m.etcd.revision >= m.revision && g.oneIn(10):
 		return phase(command.Following)
+	case g.oneIn(20):
+		version := m.notes[command.SourceEtcd].Version + uint64(g.r.IntN(2))
+		return inside(&command.NoteSource{Source: command.Source(g.r.IntN(3)), Version: version, Term: term, Text: "{}", HasUsers: g.oneIn(2)})
 	case g.oneIn(300):
 		return phase(command.FollowPhase(g.r.IntN(6)))
 	case g.oneIn(10):

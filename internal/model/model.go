@@ -32,6 +32,8 @@ type Model struct {
 	firstCopy bool
 	authData  authData
 	etcd      followedEtcd
+	// notes has the last NoteSource for each source, with the version after it.
+	notes [2]command.NoteSource
 
 	// compacted is the floor of the plain keys, or -1 if there is none.
 	compacted int64
@@ -217,7 +219,7 @@ func (m *Model) checkCaller(p *command.Proposal) state.Code {
 func numbered(c command.Command) bool {
 	switch c.Kind() {
 	case command.KindBootstrap, command.KindAttachSession, command.KindLeaseGrant,
-		command.KindCompact, command.KindAlarm, command.KindSetAuth, command.KindChangeUser, command.KindChangeRole, command.KindPublishMember, command.KindRenumber, command.KindChangeMembers, command.KindSetLevel, command.KindDeclare, command.KindFollow, command.KindFollowEtcd, command.KindForget:
+		command.KindCompact, command.KindAlarm, command.KindSetAuth, command.KindChangeUser, command.KindChangeRole, command.KindPublishMember, command.KindRenumber, command.KindChangeMembers, command.KindSetLevel, command.KindDeclare, command.KindFollow, command.KindFollowEtcd, command.KindNoteSource, command.KindForget:
 		return false
 	default:
 		return true
@@ -233,7 +235,7 @@ func (m *Model) checkCommand(c *command.Caller, cmd command.Command) state.Code 
 	if code := m.authorize(c, cmd); code != state.OK {
 		return code
 	}
-	if m.followsEtcd() && c.Protocol != command.Internal && m.usesKeys(cmd) {
+	if m.followsEtcd() && c.Protocol != command.Internal && (m.usesKeys(cmd) || m.changesCopiedUsers(cmd)) {
 		return state.FollowsEtcd
 	}
 	return alarmed
@@ -283,6 +285,8 @@ func (m *Model) execute(c *command.Caller, cmd command.Command) (any, state.Code
 		return nil, m.publishMember(cmd)
 	case *command.ChangeMembers:
 		return nil, m.changeMembers(c, cmd)
+	case *command.NoteSource:
+		return nil, m.noteSource(cmd)
 	case *command.Renumber:
 		return nil, m.renumber(cmd)
 	case *command.Declare:

@@ -33,6 +33,7 @@ var releases = []release{
 	{6, "f7c5af47e7895ec4fbef4c71586f68601575910f"},
 	{7, "791f11702b5c0d4eebcc6b490668818f9d1fb589"},
 	{8, "c3ce8ab7a073d355082fed8d1e1d0bd87061cc6c"},
+	{9, "f9c60a249dd12a8a63e9fe7efb3c22e769b541d2"},
 }
 
 // release is a released commit, with the highest feature level that it supports.
@@ -100,6 +101,9 @@ func (r release) mixes() (all []mix) {
 // sendable returns a command as members send it at the feature level of the release. It returns nil if they do not send
 // it.
 func (r release) sendable(c command.Command) command.Command {
+	if c.Kind() == command.KindNoteSource {
+		return onlyIf(r.level >= command.LevelSourceNotes, c)
+	}
 	if c.Kind() == command.KindRenumber {
 		return onlyIf(r.level >= command.LevelClusterID, c)
 	}

@@ -64,6 +64,10 @@ func legacies() []legacy {
 			name: "level-8", level: 8, identity: wal.Identity{ClusterID: 0x73e95e175afaa148, MemberID: 0x93b9a450ef792039},
 			boot: 0x125, digests: map[uint64]uint64{0x125: 0x2ed75de014ef939b, 331: 0xedced9ac3091e1f0},
 		},
+		{ // of commit f9c60a2; the second snapshot has the cluster id
+			name: "level-9", level: 9, identity: wal.Identity{ClusterID: 0x450508078e004a18, MemberID: 0x691fff7fba752f0d},
+			boot: 0x14a, digests: map[uint64]uint64{0x14a: 0xf3bd65fb3e671d36, 332: 0xa7653a9e542dff30},
+		},
 	}
 }
 

@@ -119,7 +119,7 @@ func (n *notifier) start(p Publisher, s *sessions) (stop func()) {
 func (n *notifier) publish(p state.Publication) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if p.Installed {
+	if p.Installed || beginsCopy(&p) {
 		for _, w := range n.conns { // each by itself
 			w.conn.inbox.end(errInstalled)
 		}
@@ -131,6 +131,16 @@ func (n *notifier) publish(p state.Publication) {
 	if p.EntryEnd {
 		n.history.advance(p.Seq)
 	}
+}
+
+// beginsCopy reports whether the cluster copies a followed ZooKeeper again. Its steps are no transactions, so clients
+// must not see them. They connect again when the copy is complete.
+func beginsCopy(p *state.Publication) bool {
+	if p.Proposal == nil {
+		return false
+	}
+	c, is := p.Proposal.Command.(*command.Follow)
+	return is && c.Phase == command.Copying && p.Result.Code == state.OK
 }
 
 // notify sends events to the connections that watch them. It is a function of its own because its closure is allocated,

@@ -50,7 +50,7 @@ var releases = map[string]string{
 	"level 5": harness.FifthLevel,
 	"level 6": harness.SixthLevel,
 	"level 7": harness.SeventhLevel,
-	"level 8": harness.EighthLevel,
+	"level 8": harness.EighthLevel, "level 9": harness.NinthLevel,
 }
 
 // TestReleases upgrades from released programs to the working tree: a cluster under load, data directories and a

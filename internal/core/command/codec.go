@@ -23,8 +23,10 @@ import (
 // that has all fields and kinds of the batch, so older members can read everything that they understand. The first
 // release has version 1.
 const (
-	// Version is the highest version. It added KindRenumber.
-	Version byte = 7
+	// Version is the highest version. It added KindNoteSource.
+	Version byte = 8
+	// renumberVersion added KindRenumber.
+	renumberVersion byte = 7
 	// followVersion added the kinds from KindFollow to KindForget.
 	followVersion byte = 6
 	// openingVersion added Opening, KindDeleteTree, and the later fields of Create, Delete and Check.
@@ -78,8 +80,10 @@ func versionOf(c Command) byte {
 // versionOfKind returns the version that added a kind.
 func versionOfKind(k Kind) byte {
 	switch k {
-	case KindRenumber:
+	case KindNoteSource:
 		return Version
+	case KindRenumber:
+		return renumberVersion
 	case KindFollow, KindReplay, KindFollowEtcd, KindReplayKeys, KindForget:
 		return followVersion
 	case KindDeleteTree:

@@ -222,7 +222,7 @@ func TestRefusedBytes(t *testing.T) {
 	}{
 		{"empty", nil, ErrMalformed, "version at byte 0"},
 		{"version 0", []byte{0}, ErrMalformed, "version"},
-		{"newer version", []byte{Version + 1, 1, 2, 3}, ErrVersion, "version 8"},
+		{"newer version", []byte{Version + 1, 1, 2, 3}, ErrVersion, "version 9"},
 		{"kind of a later version", append([]byte{firstVersion}, head(0, byte(KindChangeRole), 0, 0, 0, 0, 0)[1:]...), ErrMalformed, "kind at byte 11"},
 		{"kind of the newest version", append([]byte{editVersion}, head(0, byte(KindDeleteTree), 0, 0)[1:]...), ErrMalformed, "kind at byte 11"},
 		{"late fields of the newest version", append([]byte{editVersion}, head(0, byte(KindDelete)|kindHasLaterFields, 0, 0)[1:]...), ErrMalformed, "kind at byte 11"},

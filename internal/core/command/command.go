@@ -54,6 +54,7 @@ const (
 	KindReplayKeys    Kind = 75
 	KindForget        Kind = 76
 	KindRenumber      Kind = 77
+	KindNoteSource    Kind = 78
 )
 
 // Command is a change of the replicated state. The implementations are those listed as kinds; other packages cannot add

@@ -390,6 +390,8 @@ func (d *decoder) ownLeaf(k Kind) Command {
 		return d.followEtcd()
 	case KindReplayKeys:
 		return d.replayKeys()
+	case KindNoteSource:
+		return d.noteSource()
 	case KindForget:
 		return d.forget()
 	default:

@@ -33,8 +33,10 @@ const (
 	LevelFollowing uint64 = 8
 	// LevelClusterID brings snapshots that have the id of their cluster, and Renumber.
 	LevelClusterID uint64 = 9
+	// LevelSourceNotes brings snapshots of format 10, NoteSource, and the beginning of copied data.
+	LevelSourceNotes uint64 = 10
 
 	// LevelNewest is the highest level that this program understands. The state machine must not use it, since the
 	// members of a cluster may have different programs.
-	LevelNewest = LevelClusterID + levelsAhead
+	LevelNewest = LevelSourceNotes + levelsAhead
 )

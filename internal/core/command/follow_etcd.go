@@ -12,7 +12,8 @@ type FollowEtcd struct {
 	Servers []string
 	// Cluster is the id of the etcd's cluster.
 	Cluster uint64
-	// Revision is how far a replaced etcd got the changes of this cluster. It is only used when GivingBack ends.
+	// Revision is how far a replaced etcd got the changes of this cluster, when GivingBack ends. With Copying, it is
+	// the revision up to which the etcd has compacted changes that the copy lacks.
 	Revision int64
 	// Term is that of the leader that proposes it. Apply ignores the command in another term.
 	Term uint64

@@ -37,6 +37,7 @@ var (
 	_ Command = (*ReplayKeys)(nil)
 	_ Command = (*Forget)(nil)
 	_ Command = (*Renumber)(nil)
+	_ Command = (*NoteSource)(nil)
 )
 
 // String returns the name of the kind, for metrics, logs and tests. It is "unknown" for an unknown kind.
@@ -86,4 +87,5 @@ var kindNames = [...]string{
 	KindReplayKeys:    "replay_keys",
 	KindForget:        "forget",
 	KindRenumber:      "renumber",
+	KindNoteSource:    "note_source",
 }

@@ -9,7 +9,7 @@ func TestGrows(t *testing.T) {
 		KindRange: false, KindDeleteRange: false, KindCompact: false, KindLeaseRevoke: false, KindAlarm: false, KindDelete: false, KindDeleteTree: false,
 		KindCheck: false, KindOpenSession: false, KindAttachSession: false, KindCloseSession: false, KindBootstrap: false,
 		KindExpire: false, KindReap: false, KindPublishMember: false, KindChangeMembers: false, KindSetLevel: false, KindDeclare: false,
-		KindSetAuth: false, KindFollow: false, KindForget: false, KindRenumber: false,
+		KindSetAuth: false, KindFollow: false, KindForget: false, KindRenumber: false, KindNoteSource: false,
 	}
 	for kind, samples := range kindSamples() {
 		want, listed := grows[kind]

@@ -148,6 +148,8 @@ func anyCommand(t *rapid.T, k Kind, depth int) Command {
 			return Server{rapid.Uint64().Draw(t, "number"), orNil(rapid.SliceOfN(anyString(), 0, 3).Draw(t, "urls")), Role(rapid.Byte().Draw(t, "role"))}
 		})
 		return &Declare{u64("member"), orNil(rapid.SliceOfN(values, 0, 3).Draw(t, "settings")), orNil(rapid.SliceOfN(servers, 0, 3).Draw(t, "servers"))}
+	case KindNoteSource:
+		return &NoteSource{Source(u64("source")), u64("version"), u64("term"), rapid.String().Draw(t, "text"), rapid.Bool().Draw(t, "users")}
 	case KindRenumber:
 		return &Renumber{u64("member"), u64("number")}
 	case KindSetLevel:

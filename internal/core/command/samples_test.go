@@ -151,8 +151,9 @@ func kindSamples() map[Kind][]sample {
 			{"nothing", &ChangeMembers{}},
 			{"number", &ChangeMembers{Changes: []MemberChange{{Action: AddMember, ID: 5, Number: 4}}, Since: 0x300000002, Verdict: Proceed}},
 		},
-		KindRenumber: {{"all", &Renumber{ID: 1, Number: 3}}},
-		KindSetLevel: {{"all", &SetLevel{Level: LevelUsers}}},
+		KindNoteSource: {{"all", &NoteSource{Source: SourceEtcd, Version: 2, Term: 3, Text: "{}", HasUsers: true}}},
+		KindRenumber:   {{"all", &Renumber{ID: 1, Number: 3}}},
+		KindSetLevel:   {{"all", &SetLevel{Level: LevelUsers}}},
 		KindDeclare: {
 			{"all", &Declare{
 				ID: 0x8e9e05c52164694d, Settings: []SettingValue{{SettingTreeHistory, 60_000}, {SettingQuotaBytes, 8 << 30}, {SettingTreeQuotaBytes, 0}, {SettingSkipACL, 1}},

@@ -164,6 +164,9 @@ func (m *Machine) runCommand(c command.Command) (Code, any) {
 		if keys, _ := spacesOf(m, c); keys {
 			return FollowsEtcd, nil
 		}
+		if changesCopiedUsers(m, c.Kind()) {
+			return refuseWith(m, FollowsEtcd, "users and roles are copied from the followed etcd: change them there"), nil
+		}
 	}
 	if blockable { // after authorize: a caller that may not write cannot raise the alarm
 		if code := m.checkQuota(m.costOf(c)); code != OK {
@@ -234,6 +237,16 @@ func (m *Machine) execute(c command.Command) (Code, any) {
 		return edit(m, c), nil
 	case *command.Forget:
 		return endHistory(m, c), nil
+	default:
+		return executeFollowing(m, c)
+	}
+}
+
+// executeFollowing is execute for the commands about a followed ZooKeeper or etcd.
+func executeFollowing(m *Machine, c command.Command) (Code, any) {
+	switch c := c.(type) {
+	case *command.NoteSource:
+		return noteSource(m, c), nil
 	case *command.Follow:
 		return follow(m, c)
 	case *command.Replay:

@@ -62,7 +62,7 @@ func (b Browser) Before(number uint64, node bool) (Browser, Code) {
 
 // Since returns the earliest time for which AtTime has an answer, in milliseconds since the epoch.
 func (b Browser) Since(node bool) int64 {
-	t, from := b.view.m.timeline, floorSeq(b.view.m, node)
+	t, from := b.view.m.timeline, max(floorSeq(b.view.m, node), b.CopiedAt(node))
 	for i := range t {
 		if t[i].seq >= from {
 			return t[i].time
@@ -74,7 +74,7 @@ func (b Browser) Since(node bool) int64 {
 // After returns a Browser of the znodes, or else of the plain keys, at the sequence number at which an earlier command
 // ended. The code is Compacted if the history does not go back that far.
 func (b Browser) After(seq uint64, node bool) (Browser, Code) {
-	if seq < floorSeq(b.view.m, node) {
+	if seq < max(floorSeq(b.view.m, node), b.CopiedAt(node)) {
 		return b, Compacted
 	}
 	return b.At(min(seq, b.view.seq)), OK

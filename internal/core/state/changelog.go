@@ -24,7 +24,7 @@ func (l ChangeLog) Floor() int64 {
 	if l.tree {
 		return l.view.m.treeHistory.floor
 	}
-	return l.view.m.compacted
+	return max(l.view.m.compacted, l.Gap())
 }
 
 // Head returns the newest revision of the log.

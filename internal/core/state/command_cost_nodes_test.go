@@ -196,6 +196,10 @@ func clusterRequests() []request {
 			w.must(OK, command.Caller{}, &command.Declare{ID: 1, Servers: list[1:]})
 			return command.Caller{}, &command.Declare{ID: 1, Servers: list}
 		}},
+		{command.KindNoteSource, "bytes", func(w *world, n int) (command.Caller, command.Command) {
+			w.raise(command.LevelSourceNotes)
+			return command.Caller{}, &command.NoteSource{Term: w.m.term, Text: strings.Repeat("x", n)}
+		}},
 		{command.KindRenumber, "removed members", func(w *world, n int) (command.Caller, command.Command) {
 			w.raise(command.LevelClusterID)
 			w.m.members = Membership{Members: []Member{{ID: 1, Number: 1}}, Removed: each(n, func(i int) uint64 { return uint64(i + 2) })}

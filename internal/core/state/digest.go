@@ -43,6 +43,7 @@ const (
 	sumDeclared
 	sumFollowing
 	sumFollowedEtcd
+	sumSourceNote
 )
 
 // sum is an unfinished hash. Begin with newSum, not with the zero value.
@@ -174,7 +175,7 @@ const tablesSumEntries = 64
 // have changed. Any other code that changes them must call it too.
 func (m *Machine) sumTables() {
 	m.tablesDigest = digestSettings(m.bootstrapped, &m.settings) + digestMembers(m.members) + digestDeclared(m) + digestFollowing(&m.following) +
-		digestFollowedEtcd(&m.followedEtcd)
+		digestFollowedEtcd(&m.followedEtcd) + m.notes.digest()
 }
 
 // recomputeDigest computes the sum again from all records. It must equal the one that the commands have updated step by

@@ -92,6 +92,7 @@ func follow(m *Machine, c *command.Follow) (Code, any) {
 	case command.Following:
 		if now.first { // Otherwise a restore of an earlier moment would delete everything.
 			m.treeHistory.forgetBefore(m.treeStamp())
+			noteCopied(m, command.SourceZooKeeper)
 		}
 		m.zxid = c.Zxid
 		*now = Following{Phase: c.Phase, checksum: checksumTree(m), granted: now.granted}

@@ -123,6 +123,11 @@ func followEtcd(m *Machine, c *command.FollowEtcd) (Code, any) {
 	for _, server := range c.Servers {
 		now.Servers = append(now.Servers, strings.Clone(server))
 	}
+	if c.Phase == command.Following {
+		noteCopied(m, command.SourceEtcd)
+	} else if m.level >= command.LevelSourceNotes && now.Revision > 0 && c.Revision > now.Revision {
+		m.notes[command.SourceEtcd].gap = c.Revision
+	}
 	if c.Phase == command.Following && m.mount.prefix != "" { // else the tree has no revisions
 		m.treeHistory.forgetBefore(m.revision) // what the tree was at the copied revisions is not known
 	}

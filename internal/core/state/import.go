@@ -241,6 +241,12 @@ func ContinueAlone(m *Machine, self Member) {
 
 // replaceCluster gives a machine other members, a new token key, and a new epoch of zxids unless it follows.
 func replaceCluster(m *Machine, members []Member) {
+	if !m.isCopy() {
+		m.notes[command.SourceZooKeeper].reset()
+	}
+	if !m.followedEtcd.IsCopy() {
+		m.notes[command.SourceEtcd].reset()
+	}
 	m.members, m.declared, m.plan = NewMembership(members), nil, nil
 	m.sumTables()
 	if !m.isCopy() { // A copy has the zxids of its ZooKeeper.

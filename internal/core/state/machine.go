@@ -125,6 +125,7 @@ type tables struct {
 
 	following    Following    // Replay changes its checksum, which is not part of the digest
 	followedEtcd FollowedEtcd // ReplayKeys changes its revisions, which are not part of the digest
+	notes        sourceNotes
 
 	historyEnd uint64 // see HistoryEnd; no result depends on it, and it is not part of the digest
 }

@@ -163,6 +163,9 @@ func (l *loader) state(d *decoder) {
 		m.following = d.following()
 		m.followedEtcd = d.followedEtcd()
 	}
+	if format >= formatSourceNotes {
+		m.notes = d.notes()
+	}
 	l.digest = d.uint()
 	if format >= formatFollowing && len(d.b) > 0 {
 		m.historyEnd = d.uint()

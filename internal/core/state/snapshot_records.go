@@ -12,14 +12,15 @@ import (
 // The first record has the format, which is raised when the encoding changes. A snapshot is written in the lowest
 // format that can hold it, so that members that do not know a higher one can read it.
 const (
-	firstFormat        uint64 = 3 // that of the first release
-	formatMembers      uint64 = 4 // with numbers of members, and with users and roles
-	formatSplitKeys    uint64 = 5 // the versions of a key may stand in several records; feature level 3 brings it
-	formatDeclarations uint64 = 6 // with what the members' files say; feature level 5 brings it
-	formatAuthors      uint64 = 7 // with who made the versions, and when; feature level 6 brings it
-	formatHashes       uint64 = 8 // with the hashes of compacted revisions; feature level 7 brings it
-	formatFollowing    uint64 = 9 // with what the cluster follows, and where its history ends; feature level 8 brings it
-	newestFormat              = formatFollowing
+	firstFormat        uint64 = 3  // that of the first release
+	formatMembers      uint64 = 4  // with numbers of members, and with users and roles
+	formatSplitKeys    uint64 = 5  // the versions of a key may stand in several records; feature level 3 brings it
+	formatDeclarations uint64 = 6  // with what the members' files say; feature level 5 brings it
+	formatAuthors      uint64 = 7  // with who made the versions, and when; feature level 6 brings it
+	formatHashes       uint64 = 8  // with the hashes of compacted revisions; feature level 7 brings it
+	formatFollowing    uint64 = 9  // with what the cluster follows, and where its history ends; feature level 8 brings it
+	formatSourceNotes  uint64 = 10 // with the notes about followed servers; feature level 10 brings it
+	newestFormat              = formatSourceNotes
 )
 
 // The kinds, in the order in which they come.
