@@ -8,6 +8,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/remote"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -56,20 +57,19 @@ func (z *zooKeeper) Edit(ctx context.Context, e *command.Edit) (revision int64, 
 
 // change sends the multi. The Detail of a refusal begins with the index of the item.
 func (p *zkEditPlan) change(ctx context.Context, x *zkExchange) (r state.Result, err error) {
-	if len(p.items) == 0 {
+	if len(p.plan.Items) == 0 {
 		return r, nil
 	}
-	end := jute.MultiEnd()
-	a, err := x.change(ctx, jute.OpMulti, end.Append(p.multi))
+	a, err := x.change(ctx, &p.plan.Multi)
 	if err != nil {
 		return r, err
 	}
 	if a.Err != jute.CodeOK {
-		return refusedChange(a.Err, p.items[0]), nil
+		return refusedChange(a.Err, p.plan.Items[0]), nil
 	}
 	var in jute.Reader
 	in.Reset(a.body)
-	for _, item := range p.items {
+	for _, item := range p.plan.Items {
 		var head jute.MultiHeader
 		if head.Decode(&in); head.Type != jute.OpError { // If one has failed, all are errors.
 			break
@@ -85,10 +85,9 @@ func (p *zkEditPlan) change(ctx context.Context, x *zkExchange) (r state.Result,
 
 // changeACLs changes the access lists of znodes that existed.
 func (p *zkEditPlan) changeACLs(ctx context.Context, x *zkExchange) error {
-	for _, i := range p.lists {
+	for _, i := range p.plan.NewACLs {
 		it := &p.Items[i]
-		q := jute.SetACLRequest{Path: it.Name, ACL: wireACL(it.ACL), Version: p.known[it.Name].stat().Aversion}
-		a, err := x.change(ctx, jute.OpSetACL, q.Append(nil))
+		a, err := x.change(ctx, &command.SetACL{Path: it.Name, ACL: it.ACL, Version: p.known[it.Name].stat().Aversion})
 		if err == nil && a.Err != jute.CodeOK {
 			r := refusedChange(a.Err, i)
 			if r.Code == state.BadVersion {
@@ -96,7 +95,7 @@ func (p *zkEditPlan) changeACLs(ctx context.Context, x *zkExchange) error {
 			}
 			err = admin.RefuseEdit(r, p.Edit)
 		}
-		if err != nil && len(p.items) > 0 {
+		if err != nil && len(p.plan.Items) > 0 {
 			return admin.PartlyDone(fmt.Sprintf("the values are written, and the access list of %s is not: %v", it.Name, err), err)
 		}
 		if err != nil {
@@ -124,7 +123,8 @@ func refusedChange(code jute.ErrorCode, item int) state.Result {
 const zkRequestBytesMax = jute.DefaultMaxFrameBytes
 
 // change sends a request that changes something, once. No other request may be under way.
-func (x *zkExchange) change(ctx context.Context, op jute.OpCode, body []byte) (a zkAnswer, err error) {
+func (x *zkExchange) change(ctx context.Context, c command.Command) (a zkAnswer, err error) {
+	op, body, _ := remote.ZooKeeperRequest(c) // A plan has only operations that ZooKeeper knows.
 	if x.conn.readOnly {
 		return a, notDone(x.conn.server.Address + " has no connection to a majority of the servers, and serves reads only")
 	}
@@ -139,13 +139,4 @@ func (x *zkExchange) change(ctx context.Context, op jute.OpCode, body []byte) (a
 	x.z.drop(x.conn)
 	x.conn = nil
 	return a, unknownOutcome(err.Error())
-}
-
-// wireACL converts an access list.
-func wireACL(list []command.ACL) []jute.ACL {
-	out := make([]jute.ACL, 0, len(list))
-	for _, a := range list {
-		out = append(out, jute.ACL{Perms: int32(a.Perms), Scheme: a.Scheme, ID: a.ID})
-	}
-	return out
 }

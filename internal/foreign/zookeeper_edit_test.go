@@ -102,7 +102,7 @@ func TestEditWithoutAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	x.conn.socket.Close()
-	if _, err := x.change(t.Context(), jute.OpMulti, nil); err == nil || !strings.Contains(err.Error(), "may or may not have been made") {
+	if _, err := x.change(t.Context(), &command.Multi{}); err == nil || !strings.Contains(err.Error(), "may or may not have been made") {
 		t.Errorf("the answer is lost: %v", err)
 	}
 	z.Servers = []Server{{Network: "tcp", Address: freeAddress(t)}}
@@ -128,8 +128,8 @@ func TestEditWithoutTheRightToRead(t *testing.T) {
 			"/a": {path: "/a", requests: []*zkRequest{{op: jute.OpExists, code: jute.CodeNoAuth}, {op: jute.OpGetACL, code: jute.CodeNoAuth}}},
 			"/":  {path: "/", requests: []*zkRequest{{op: jute.OpExists}, {op: jute.OpGetACL}}},
 		}}
-		if got := p.build(); got.Code != c.want || len(p.items) == 1 != (c.want == state.OK) {
-			t.Errorf("%+v: %v and %d operations, want %v", c.item, got, len(p.items), c.want)
+		if got := p.build(); got.Code != c.want || c.want == state.OK && len(p.plan.Items) != 1 {
+			t.Errorf("%+v: %v and the plan %+v, want %v", c.item, got, p.plan, c.want)
 		}
 	}
 }

@@ -97,7 +97,8 @@ var layers = []layer{
 	{"internal/zk/jute", "internal/invariant", whyJute},
 	{"internal/zk/quorum", "internal/zk/jute", whyJute},
 	{"internal/etcdclient", "", "a client knows the protocol of a server, not what it is used for"},
-	{"internal/follow", "internal/etcdclient internal/core/command internal/core/state internal/zkfile internal/etcdfile internal/zk/jute internal/zk/quorum", "what follows another server knows its protocol and its files, and proposes what it hears"},
+	{"internal/remote", "internal/core/command internal/core/state internal/zk/jute", "what plans requests for another server has no connection to it"},
+	{"internal/follow", "internal/remote internal/etcdclient internal/core/command internal/core/state internal/zkfile internal/etcdfile internal/zk/jute internal/zk/quorum", "what follows another server knows its protocol and its files, and proposes what it hears"},
 	{"internal/learners", "internal/core/command internal/core/state internal/zkfile internal/zk/jute internal/zk/quorum", "what leads another server knows its protocol, and reaches the member through an interface that it defines itself"},
 	{"internal/zk", "support edge-core internal/cluster internal/auth internal/zk/jute", whyEdge},
 	{"internal/etcd/rpc", "internal/invariant internal/clock internal/budget", whyRPC},
@@ -110,7 +111,7 @@ var layers = []layer{
 	{"internal/dns", "internal/api internal/services internal/telemetry", "DNS knows instances, not where they are stored"},
 	{"internal/console", "internal/api", "the console knows the API, not who answers it"},
 	{"internal/admin", "support edge-core internal/cluster internal/auth internal/api internal/health internal/services internal/kubernetes", whyEdge},
-	{"internal/foreign", "internal/etcdclient internal/telemetry internal/api internal/admin internal/core/command internal/core/state internal/zk/jute", "what reads another server speaks its protocol as a client does, and answers in the words of the API"},
+	{"internal/foreign", "internal/remote internal/etcdclient internal/telemetry internal/api internal/admin internal/core/command internal/core/state internal/zk/jute", "what reads another server speaks its protocol as a client does, and answers in the words of the API"},
 	{"internal/zkadmin", "support edge-core internal/auth", whyEdge},
 
 	{"internal/audit", "internal/core/command internal/core/state", "a log knows what is asked and how it ends, not who does it"},
@@ -216,7 +217,7 @@ type dependency struct {
 var dependencies = []dependency{
 	{"go.etcd.io/raft/v3", "internal/replica internal/replica/consensus internal/replica/apply internal/replica/archive internal/replica/backup internal/wal internal/sim bench", false},
 	{"go.etcd.io/bbolt", "internal/etcdfile", true},
-	{"go.etcd.io/etcd/api/v3", "internal/etcd internal/etcd/recipepb internal/etcdfile internal/load internal/discovery internal/gateway internal/follow internal/foreign internal/etcdclient", true},
+	{"go.etcd.io/etcd/api/v3", "internal/remote internal/etcd internal/etcd/recipepb internal/etcdfile internal/load internal/discovery internal/gateway internal/follow internal/foreign internal/etcdclient", true},
 	{"google.golang.org/grpc", "internal/etcd internal/etcd/rpc internal/etcd/recipepb internal/load internal/discovery internal/gateway internal/follow internal/foreign internal/etcdclient", true},
 	{"github.com/grpc-ecosystem/grpc-gateway/v2", "internal/etcd internal/etcd/recipepb", false},
 	{"google.golang.org/genproto", "internal/etcd", true},

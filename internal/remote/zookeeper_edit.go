@@ -1,0 +1,143 @@
+package remote
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+)
+
+// Znode is what a plan needs to know of a znode before the Edit.
+type Znode struct {
+	Exists bool
+	// Denied says that the user may not see its numbers.
+	Denied            bool
+	Mzxid             int64
+	Version, Aversion int32
+	// ACL is nil if the user may not see all of it.
+	ACL []command.ACL
+}
+
+// ZnodesOf returns the argument of PlanMulti for a copy of the znodes.
+func ZnodesOf(v state.View) func(path string) Znode {
+	return func(path string) Znode {
+		z, exists := state.ZnodeAt(v, path)
+		return Znode{Exists: exists, Mzxid: z.Mzxid, Version: z.Version, Aversion: z.Aversion, ACL: z.ACL}
+	}
+}
+
+// MultiPlan is an Edit of znodes as one multi. A znode that exists keeps its kind: a ZooKeeper cannot change that.
+type MultiPlan struct {
+	Multi command.Multi
+	// Items has the index of the item for each operation.
+	Items []int
+	// NewACLs has the indexes of the items whose ACL changes. A multi cannot do that.
+	NewACLs []int
+
+	edit   *command.Edit
+	before func(path string) Znode
+	// after has the znodes that the operations so far have changed.
+	after map[string]Znode
+	// parents has the creations of missing parents. A later item may give one its kind.
+	parents map[string]*command.Create
+}
+
+// PlanMulti plans an Edit of znodes, or returns why it is refused. before is asked for the znodes of the Edit, and for
+// those above new ones.
+func PlanMulti(c *command.Edit, before func(path string) Znode) (*MultiPlan, state.Result) {
+	p := &MultiPlan{edit: c, before: before, after: map[string]Znode{}, parents: map[string]*command.Create{}}
+	for _, i := range c.Order(strings.Compare) {
+		if code, reason := p.add(i); code != state.OK {
+			return nil, Refuse(i, code, reason)
+		}
+	}
+	return p, state.Result{}
+}
+
+func (p *MultiPlan) find(path string) Znode {
+	if z, changed := p.after[path]; changed {
+		return z
+	}
+	return p.before(path)
+}
+
+func (p *MultiPlan) op(item int, c command.Command) {
+	p.Multi.Ops, p.Items = append(p.Multi.Ops, c), append(p.Items, item)
+}
+
+// add adds the operations for an item. A znode whose state is a condition must still have its version.
+func (p *MultiPlan) add(i int) (code state.Code, reason string) {
+	it, version := &p.edit.Items[i], int32(-1)
+	z := p.find(it.Name)
+	if it.If == command.IfUnchanged {
+		version = z.Version
+	}
+	switch {
+	case it.If == command.IfUnchanged && z.Denied:
+		return state.NoAuth, ""
+	case it.If == command.IfAbsent && z.Exists, it.If == command.IfUnchanged && (!z.Exists || p.parents[it.Name] != nil || z.Mzxid != it.Changed || z.Aversion != it.Aversion):
+		return state.Changed, ""
+	case needsItem(it) && !z.Exists:
+		return state.NoNode, ""
+	case it.If == command.IfMissing && z.Exists, it.Remove && !z.Exists:
+		return state.OK, ""
+	case it.Remove:
+		p.after[it.Name] = Znode{}
+		p.op(i, &command.Delete{Path: it.Name, Version: version})
+		return state.OK, ""
+	case !z.Exists:
+		return p.create(i, it)
+	case !it.KeepData:
+		p.op(i, &command.SetData{Path: it.Name, Data: it.Data, Version: version})
+	case len(p.edit.Items) > 1:
+		p.op(i, &command.Check{Path: it.Name, Version: version})
+	}
+	if c := p.parents[it.Name]; c != nil {
+		setKind(c, it)
+	}
+	if len(it.ACL) > 0 && !slices.Equal(it.ACL, z.ACL) {
+		z.ACL, p.NewACLs = it.ACL, append(p.NewACLs, i)
+		p.after[it.Name] = z
+	}
+	return state.OK, ""
+}
+
+// create adds the creation of a znode and of its missing parents. They get the ACL of the first one above that exists,
+// if the item has none.
+func (p *MultiPlan) create(i int, it *command.EditItem) (code state.Code, reason string) {
+	var missing []string
+	above := state.ParentOf(it.Name)
+	for ; above != "/" && !p.find(above).Exists; above = state.ParentOf(above) {
+		missing = append(missing, above)
+	}
+	acl := p.find(above).ACL
+	switch {
+	case len(missing) > 0 && p.edit.Parents == command.NodeKeep:
+		return state.NoNode, "parent does not exist"
+	case acl == nil && (len(it.ACL) == 0 || len(missing) > 0):
+		return state.BadArguments, "you may not see the access list of " + above + ", which it would get: name one with --acl"
+	}
+	for _, path := range slices.Backward(missing) {
+		p.after[path] = Znode{Exists: true, ACL: acl}
+		p.parents[path] = &command.Create{Path: path, Data: []byte{}, ACL: acl, TTL: command.NoTTL}
+		p.op(i, p.parents[path])
+	}
+	c := &command.Create{Path: it.Name, Data: it.Data, ACL: acl, TTL: command.NoTTL}
+	if len(it.ACL) > 0 {
+		c.ACL = it.ACL
+	}
+	setKind(c, it)
+	p.after[it.Name] = Znode{Exists: true, ACL: c.ACL}
+	p.op(i, c)
+	return state.OK, ""
+}
+
+func setKind(c *command.Create, it *command.EditItem) {
+	switch it.Kind {
+	case command.NodeContainer:
+		c.Flags = command.FlagContainer
+	case command.NodeTTL:
+		c.Flags, c.TTL = command.FlagTTL, it.TTL
+	}
+}
