@@ -82,13 +82,14 @@ var gateProcessSteps = []step{
 // The parts of test/conformance. It would take too long as one step.
 var (
 	followingTests = []string{"TestFollow.*", "TestWayBack.*", "TestNoKeysBeforeCopy", "TestReplaceRunningZooKeeper"}
+	cutoverTests   = []string{"TestCutoverSweep"}
 	zkClientTests  = []string{"TestZKClient.*", "TestHadoopKerberos", "TestAdminServer.*"}
 )
 
 // processSteps run okapi as processes, with real clients and beside the real etcd and ZooKeeper.
 var processSteps = []step{
 	process("./conformance", step{
-		name: "conformance", seconds: 840, needs: withClients, except: slices.Concat(followingTests, zkClientTests),
+		name: "conformance", seconds: 840, needs: withClients, except: slices.Concat(followingTests, cutoverTests, zkClientTests),
 		flags: []string{"-three.whole"}, paths: []string{"test/conformance/", "test/scenarios/", "test/java/"},
 	}),
 	process("./upgrade", step{
@@ -105,8 +106,11 @@ var processSteps = []step{
 		name: "zkdifferential", seconds: 260, seedsJoinGate: true, needs: withPeers, paths: []string{"test/zkdifferential/"},
 	}),
 	process("./conformance", step{
-		name: "following", seconds: 240, needs: withClients, tests: followingTests,
-		paths: []string{"internal/follow/", "internal/learners/"},
+		name: "following", seconds: 330, needs: withClients, tests: followingTests,
+		paths: []string{"internal/follow/", "internal/learners/", "internal/remote/"},
+	}),
+	process("./conformance", step{
+		name: "cutover", seconds: 200, needs: withClients, tests: cutoverTests, paths: []string{"internal/follow/cutover.go"},
 	}),
 	process("./conformance", step{
 		name: "zookeeper-clients", seconds: 260, needs: withClients, tests: zkClientTests,

@@ -70,7 +70,6 @@ const (
 type handlers struct {
 	cluster       Cluster
 	follower      Follower
-	wayBack       WayBack
 	data          Data
 	past          Past
 	authenticator *auth.Authenticator
@@ -122,8 +121,6 @@ type Options struct {
 	Rates func() api.Rates
 	// Follower follows a ZooKeeper. It is nil if there is no member.
 	Follower Follower
-	// WayBack leads back to a ZooKeeper. It is needed if there is a Follower.
-	WayBack WayBack
 	// Leases has data about sessions and leases that are not in the state.
 	Leases Leases
 	// MinLeaseTTL is the shortest TTL of a lease, in seconds.
@@ -140,7 +137,7 @@ type Options struct {
 
 // New returns the handler of all paths under /okapi/v1/.
 func New(o Options) http.Handler {
-	d := handlers{cluster: o.Cluster, follower: o.Follower, wayBack: o.WayBack, data: o.Data, past: o.Past, authenticator: o.Authenticator, digests: o.Digests, implied: o.Implied, open: o.Open, draining: o.Draining, backupTurn: make(chan struct{}, 1)}
+	d := handlers{cluster: o.Cluster, follower: o.Follower, data: o.Data, past: o.Past, authenticator: o.Authenticator, digests: o.Digests, implied: o.Implied, open: o.Open, draining: o.Draining, backupTurn: make(chan struct{}, 1)}
 	if d.audit = o.Audit; d.audit == nil {
 		d.audit = func(command.Caller, error, ...string) {}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"time"
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -12,33 +11,19 @@ import (
 )
 
 // Follower follows a ZooKeeper or an etcd for the cluster.
-// tidy: there are two kinds of servers to follow, and two ways for each.
 type Follower interface {
 	// Describe returns which ZooKeeper the cluster follows, and how far the copy is.
 	Describe() api.Following
 	// CountClients returns how many clients are connected to the ZooKeeper itself; nil if that is not known.
 	CountClients(ctx context.Context) *int
-	// Finish makes the copied znodes those of the cluster. The error says why nothing has changed, or that the outcome
-	// is not known. It is for operators.
-	Finish(ctx context.Context) error
-	// FinishEtcd makes the copied keys those of the cluster, and returns for how long clients could write nowhere. The
-	// error is as that of Finish.
-	FinishEtcd(ctx context.Context) (paused time.Duration, err error)
-	// UndoEtcd makes the keys those of the etcd that the cluster has replaced. The results are as those of FinishEtcd.
-	UndoEtcd(ctx context.Context) (paused time.Duration, err error)
+	// Change does what a valid request asks for, and waits for the result. The error is for operators.
+	Change(ctx context.Context, c api.FollowChange) error
+	// Rehearse returns the risks of a cutover from a source, or why it would be refused.
+	Rehearse(ctx context.Context, source string) (warnings []string, err error)
 }
 
-// WayBack leads back to a ZooKeeper that the cluster has replaced. The errors are as for Follower.Finish.
-type WayBack interface {
-	// GiveBack makes the znodes those of the ZooKeeper whose servers follow the cluster.
-	GiveBack(ctx context.Context, servers []string) error
-	// Forget makes the cluster forget the ZooKeeper.
-	Forget(ctx context.Context) error
-}
-
-// finishEtcdTimeout limits the time to take over from an etcd. Most of it is for the comparison of all keys, while
-// clients still write there.
-const finishEtcdTimeout = time.Hour
+// followOperations has the names of the actions in the audit log. A rehearsal changes nothing, and has none.
+var followOperations = map[string]string{"finish": "finishFollowing", "undo": "undoFollowing", "forget": "forgetFollowed", "resume": "resumeFollowing", "rehearse": ""}
 
 func (d handlers) following(w http.ResponseWriter, r *http.Request, _ command.Caller) {
 	if d.requireLeader(w) {
@@ -53,44 +38,33 @@ func (d handlers) changeFollowing(w http.ResponseWriter, r *http.Request, caller
 	if !decode(w, r, &c) {
 		return
 	}
-	limit, paused, operation := requestTimeout, time.Duration(0), "finishFollowing"
-	var change func(ctx context.Context) error
+	operation, known := followOperations[c.Action]
 	switch {
-	case c.Action == "finish" && c.Source == "etcd":
-		limit, operation, change = finishEtcdTimeout, "finishFollowingEtcd", func(ctx context.Context) (err error) {
-			paused, err = d.follower.FinishEtcd(ctx)
-			return err
-		}
-	case c.Action == "undo" && c.Source == "etcd":
-		limit, operation, change = finishEtcdTimeout, "undoFollowingEtcd", func(ctx context.Context) (err error) {
-			paused, err = d.follower.UndoEtcd(ctx)
-			return err
-		}
-	case c.Action == "finish" && (c.Source == "" || c.Source == "zookeeper"):
-		change = d.follower.Finish
-	case c.Action == "undo" && (c.Source == "" || c.Source == "zookeeper"):
-		operation, change = "undoFollowing", func(ctx context.Context) error { return d.wayBack.GiveBack(ctx, c.Servers) }
 	case c.Action == "forget":
-		operation, change = "forgetFollowed", d.wayBack.Forget
-	default:
-		answerBadRequest(w, fmt.Errorf("action %q with source %q: want forget, or finish or undo with zookeeper or etcd", telemetry.Short(c.Action), telemetry.Short(c.Source)))
+	case !known || c.Source != "" && c.Source != "zookeeper" && c.Source != "etcd":
+		answerBadRequest(w, fmt.Errorf("action %q with source %q: want forget, or finish, undo, rehearse or resume with zookeeper or etcd", telemetry.Short(c.Action), telemetry.Short(c.Source)))
 		return
+	case c.Source == "etcd":
+		operation += "Etcd"
 	}
 	if !d.requireLeader(w) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), limit)
-	defer cancel()
-	err := change(ctx)
-	d.audit(caller, err, "operation", operation)
+	var warnings []string
+	var err error
+	if c.Action == "rehearse" {
+		warnings, err = d.follower.Rehearse(r.Context(), c.Source)
+	} else {
+		// The audit log needs the outcome, also if the client has gone.
+		err = d.follower.Change(context.WithoutCancel(r.Context()), c)
+		d.audit(caller, err, "operation", operation)
+	}
 	if err != nil {
 		answer(w, http.StatusConflict, Problem{Error: err.Error(), Code: "follows"})
 		return
 	}
 	now := d.follower.Describe()
-	if now.Etcd != nil {
-		now.Etcd.PausedMS = paused.Milliseconds()
-	}
+	now.Warnings = warnings
 	answer(w, http.StatusOK, now)
 }
 

@@ -154,17 +154,10 @@ type noFollower struct{}
 
 func (noFollower) Describe() api.Following           { return api.Following{} }
 func (noFollower) CountClients(context.Context) *int { return nil }
-func (noFollower) Finish(context.Context) error {
-	return errors.New("the cluster follows no ZooKeeper")
+func (noFollower) Change(context.Context, api.FollowChange) error {
+	return errors.New("the cluster follows nothing")
 }
-func (noFollower) GiveBack(context.Context, []string) error { return errors.New("no server follows") }
-func (noFollower) Forget(context.Context) error             { return errors.New("nothing to forget") }
-func (noFollower) FinishEtcd(context.Context) (time.Duration, error) {
-	return 0, errors.New("the cluster follows no etcd")
-}
-func (noFollower) UndoEtcd(context.Context) (time.Duration, error) {
-	return 0, errors.New("the cluster has replaced no etcd")
-}
+func (noFollower) Rehearse(context.Context, string) ([]string, error) { return nil, nil }
 
 // guardedDoor is the API with authentication on. Ann may use the items below open, as far as access lists allow it, and
 // the key of the znode /one/single. She may use the service open, and read the service seen.
@@ -254,8 +247,8 @@ func (g *guardedDoor) ask(route, request string, sign func(*http.Request)) *http
 	ending := make(chan struct{}) // This lets a watch end after the last change.
 	close(ending)
 	New(Options{
-		Follower: noFollower{}, WayBack: noFollower{},
-		Cluster: g.cluster, Data: g.store, Authenticator: g.desk, Leases: g.store, Draining: ending, Status: func() api.Status { return api.Status{} }, Traffic: new(telemetry.Traffic),
+		Follower: noFollower{},
+		Cluster:  g.cluster, Data: g.store, Authenticator: g.desk, Leases: g.store, Draining: ending, Status: func() api.Status { return api.Status{} }, Traffic: new(telemetry.Traffic),
 	}).ServeHTTP(w, r)
 	return w
 }

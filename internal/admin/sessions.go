@@ -121,7 +121,9 @@ func (h leaseHandlers) sessions(w http.ResponseWriter, r *http.Request, caller c
 		return
 	}
 	var left []int64
-	if !o.here && !isStale(r) {
+	timed := false // Only a followed ZooKeeper knows when it has heard of its sessions.
+	h.data.Read(func(v state.View) { timed = state.ExpiresHere(v, true) })
+	if timed && !o.here && !isStale(r) {
 		left = h.timesLeft(r.Context(), all)
 	}
 	for i := range all {

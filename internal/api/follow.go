@@ -29,25 +29,42 @@ type Following struct {
 	// Clients is how many clients are connected to the ZooKeeper itself, if it tells. Only the answer to a request for
 	// this object alone has it.
 	Clients *int `json:"clients,omitempty"`
-	// ReadOnly says that clients can only read here, because okapi reads the files of the ZooKeeper.
+	// ReadOnly says that clients can only read here: okapi reads the files of the ZooKeeper, or has
+	// --follow-read-only.
 	ReadOnly bool `json:"read_only,omitempty"`
 	// Unreached is where the clients of a single server should connect, but no such server has answered yet. okapi then
 	// cannot take over.
 	Unreached string `json:"unreached,omitempty"`
 	// PausedMS is how long clients could not write while the cluster took over: the time since the leader of the
-	// ZooKeeper had stopped. Only the member that took over has it, until it stops.
+	// ZooKeeper had stopped.
 	PausedMS int64 `json:"paused_ms,omitempty"`
 	// Missing is how many transactions of that server are not here yet, and BehindMS how old the answer is that says
 	// so.
 	Missing  int64 `json:"missing"`
 	BehindMS int64 `json:"behind_ms"`
 
+	// CatchingUp says that okapi has connected, and does not know yet how much is missing.
+	CatchingUp bool `json:"catching_up,omitempty"`
+	// Rejected says that okapi has stopped following for good, as Problem explains. Only the action resume ends that.
+	Rejected bool `json:"rejected,omitempty"`
+	// Cutover is the finish or undo that has not ended yet.
+	Cutover *Cutover `json:"cutover,omitempty"`
+	// Warnings are the risks of a cutover, in the answer to the action rehearse.
+	Warnings []string `json:"warnings,omitempty"`
 	// Observers are the servers of a ZooKeeper that follow this cluster.
 	Observers []FollowingServer `json:"observers,omitempty"`
 	// Refused are the servers of a ZooKeeper that want to follow this cluster and cannot.
 	Refused []RefusedServer `json:"refused,omitempty"`
 	// Etcd is absent if the cluster has never followed an etcd.
 	Etcd *FollowingEtcd `json:"etcd,omitempty"`
+}
+
+// Cutover is a finish or undo in progress. The leader of the cluster ends it, with or without the request.
+type Cutover struct {
+	// Action is finish or undo.
+	Action string `json:"action"`
+	// Problem says what the leader tries to do, and why that has failed the last time.
+	Problem string `json:"problem,omitempty"`
 }
 
 // FollowingServer is a server of a ZooKeeper that follows the cluster as an observer.
@@ -72,7 +89,8 @@ type RefusedServer struct {
 type FollowChange struct {
 	// Action is finish: the znodes of the followed ZooKeeper belong to the cluster from now on. Or it is undo: they
 	// belong to the ZooKeeper again, whose servers have followed the cluster. Or it is forget: the cluster forgets the
-	// ZooKeeper that it has replaced.
+	// ZooKeeper that it has replaced. rehearse makes the checks of finish, and changes nothing. resume compares a
+	// rejected source with the copy again.
 	Action string `json:"action"`
 	// Servers are the addresses where these servers connect with each other. They are only needed for undo, and only if
 	// the cluster has never followed that ZooKeeper.

@@ -22,6 +22,14 @@ type FollowingEtcd struct {
 	// Missing is how many revisions of the etcd are not here yet, and BehindMS how old the answer is that says so.
 	Missing  int64 `json:"missing"`
 	BehindMS int64 `json:"behind_ms"`
-	// PausedMS is for how long clients could not write, in the answer to finish and undo.
+	// CatchingUp says that okapi has connected, and does not know yet how much is missing.
+	CatchingUp bool `json:"catching_up,omitempty"`
+	// Rejected says that okapi has stopped following for good, as Problem explains. Only the action resume ends that.
+	Rejected bool `json:"rejected,omitempty"`
+	// Cutover is the finish or undo that has not ended yet.
+	Cutover *Cutover `json:"cutover,omitempty"`
+	// ReadOnly says that clients can only read here, because of --follow-read-only.
+	ReadOnly bool `json:"read_only,omitempty"`
+	// PausedMS is for how long clients could not write during the last finish or undo.
 	PausedMS int64 `json:"paused_ms,omitempty"`
 }

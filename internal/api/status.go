@@ -87,7 +87,7 @@ type DiskStatus struct {
 	HistoryBytes int64     `json:"history_bytes,omitempty"`
 	// Forgets says that files may still have a value that the cluster has forgotten. The member is removing them.
 	Forgets bool `json:"forgets,omitempty"`
-	// Former has the folders in the data directory with data that the member has replaced.
+	// Former has the folders with data that the member has replaced. A relative path is in the data directory.
 	Former []string `json:"former,omitempty"`
 	// Syncs is the number of batches that were written to the log since the member started. One in a hundred took
 	// SlowestMS or more.

@@ -53,7 +53,7 @@ var everyLine = map[string]string{
 	"role revoke-permission": "role revoke-permission x\x1b[35m y", "auth enable": "auth enable", "auth disable": "auth disable", "auth status": "auth status", "alarm list": "alarm list", "alarm disarm": "alarm disarm", "compact": "compact 5", "defrag": "defrag",
 	"member list": "member list", "member add": "member add x --peer-urls http://h:1", "member update": "member update 3 --peer-urls http://h:1", "member remove": "member remove 3", "member promote": "member promote 3 --timeout 1s",
 	"member demote": "member demote 3", "member replace": "member replace 3 n2 --peer-urls http://h:1", "member move-leader": "member move-leader 3 --timeout 1s",
-	"snapshot save": "snapshot save FILE.new", "snapshot status": "snapshot status FILE", "follow status": "follow status", "follow finish": "follow finish --timeout 1s", "follow back": "follow back --timeout 1s", "follow undo": "follow undo --timeout 1s", "follow forget": "follow forget",
+	"snapshot save": "snapshot save FILE.new", "snapshot status": "snapshot status FILE", "follow status": "follow status", "follow finish": "follow finish --timeout 1s", "follow back": "follow back --timeout 1s", "follow undo": "follow undo --timeout 1s", "follow forget": "follow forget", "follow resume": "follow resume",
 	"health": "health", "follow finish zookeeper": "follow finish zookeeper --timeout 1s", "follow finish etcd": "follow finish etcd --timeout 1s", "follow undo zookeeper": "follow undo zookeeper --timeout 1s",
 	"follow undo etcd": "follow undo etcd --timeout 1s",
 	"browse":           "", "bootstrap": "", "completion": "", "container": "", "etcd": "", "follow check": "", "follow etcd": "", "follow zookeeper": "", "gateway": "", "grpc-proxy": "", "repair": "", "serve": "",

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -19,7 +18,8 @@ import (
 )
 
 const followLong = `follow runs a server beside a ZooKeeper or an etcd, and keeps its data equal to the data there. Following changes
-nothing there, and needs no restart. When you are ready, this cluster takes over.
+nothing there, and needs no restart. With --follow-read-only, clients of okapi cannot write there either. When you are
+ready, this cluster takes over.
 
 A ZooKeeper:
 
@@ -51,7 +51,7 @@ func followCommand(p Program, errs io.Writer) *cobra.Command {
 	root := &cobra.Command{Use: "follow", Short: "Follow a ZooKeeper or an etcd that you run today, and take over from it", Long: followLong, RunE: chooseCommand}
 	root.AddCommand(
 		followCheckCommand(p), followZooKeeperCommand(p, errs), followEtcdCommand(p, errs),
-		followStatusCommand(errs), followFinishCommand(errs), followBackCommand(errs), followUndoCommand(errs), followForgetCommand(errs),
+		followStatusCommand(errs), followFinishCommand(errs), followBackCommand(errs), followUndoCommand(errs), followForgetCommand(errs), followResumeCommand(errs),
 	)
 	return root
 }
@@ -109,64 +109,25 @@ func followStatusCommand(errs io.Writer) *cobra.Command {
 	return cmd
 }
 
-func followFinishCommand(errs io.Writer) *cobra.Command {
-	finish := func(use, short string, source string) *cobra.Command {
-		t := &memberTool{errs: errs}
-		cmd := t.command(use, short, 0, func(ctx context.Context, _ []string) error { return t.finish(ctx, source) })
-		t.addFlags(cmd.Flags())
-		return cmd
-	}
-	cmd := finish("finish", "Take over from the ZooKeeper or the etcd that this cluster follows", "")
-	cmd.AddCommand(
-		finish("zookeeper", "Take over from the ZooKeeper, when its clients have moved or you have stopped it", sourceZooKeeper),
-		finish("etcd", "Stop the writes at the etcd, and take over from it", sourceEtcd),
-	)
-	return cmd
-}
-
-// The names of what can be followed, in the HTTP API.
-const (
-	sourceZooKeeper = "zookeeper"
-	sourceEtcd      = "etcd"
-)
-
-// finish takes over from one source. If it is not named, there must be only one.
-func (t *memberTool) finish(ctx context.Context, source string) error {
-	if source == "" {
-		now, err := t.following(ctx, http.MethodGet, nil)
+func followResumeCommand(errs io.Writer) *cobra.Command {
+	t := &memberTool{errs: errs}
+	cmd := t.command("resume", "Compare a source that okapi has rejected with the copy again", 0, func(ctx context.Context, _ []string) error {
+		now, err := t.following(ctx, http.MethodPost, api.FollowChange{Action: "resume"})
 		if err != nil {
 			return err
 		}
-		source = sourceZooKeeper
-		if now.Etcd != nil && now.Etcd.Phase != "" {
-			if source = sourceEtcd; now.Phase != "" {
-				return errors.New("the cluster follows a ZooKeeper and an etcd: run okapi follow finish zookeeper, or okapi follow finish etcd")
-			}
-		}
-	}
-	now, err := t.following(ctx, http.MethodPost, api.FollowChange{Action: "finish", Source: source})
-	switch {
-	case err != nil:
-		return err
-	case !t.output.Table():
-		return t.printFollowing(&now)
-	case source == sourceEtcd && now.Etcd != nil:
-		_, err = fmt.Fprintln(t.out, finishedEtcdText(now.Etcd))
-	default:
-		_, err = fmt.Fprintln(t.out, finishedText(&now))
-	}
-	return err
+		return t.printAnswer(&now, "okapi follows the source again if that has all that was copied: see okapi follow status.")
+	})
+	t.addFlags(cmd.Flags())
+	return cmd
 }
 
-func finishedText(now *api.Following) string {
-	pause := time.Duration(now.PausedMS) * time.Millisecond
-	switch {
-	case now.Unstopped:
-		return fmt.Sprintf("The znodes belong to this cluster now. Clients stayed connected, and their writes waited for %v. Stop the ZooKeeper, and make sure that nothing starts it again.", pause)
-	case pause > 0:
-		return fmt.Sprintf("The znodes belong to this cluster now. Clients could not write for %.1f s. Make sure that nothing starts the ZooKeeper again.", pause.Seconds())
-	}
-	return "The znodes belong to this cluster now. Make sure that nothing starts the ZooKeeper again."
+// printAnswer prints a line for people, or the answer itself in another format.
+func (t *memberTool) printAnswer(now *api.Following, line string) error {
+	return t.output.Print(t.out, now, func(out io.Writer) error {
+		_, err := fmt.Fprintln(out, line)
+		return err
+	})
 }
 
 var errNoServers = errors.New("name the servers of the ZooKeeper, such as zk1:2888,zk2:2888,zk3:2888, or the dataDir of a single one, such as /var/lib/zookeeper")
@@ -202,10 +163,10 @@ func (t *memberTool) printFollowing(now *api.Following) error {
 func followingLines(now *api.Following) string {
 	var text strings.Builder
 	if now.Etcd != nil {
-		fmt.Fprintln(&text, followingEtcdText(now.Etcd))
+		fmt.Fprintln(&text, followingEtcdText(now.Etcd)+cutoverText(now.Etcd.Cutover))
 	}
 	if now.Etcd == nil || now.Phase+now.Problem != "" || now.NotEmpty || len(now.Servers) > 0 {
-		fmt.Fprintln(&text, followingText(now))
+		fmt.Fprintln(&text, followingText(now)+cutoverText(now.Cutover))
 	}
 	text.WriteString(observersText(now.Observers))
 	text.WriteString(refusedText(now.Refused))
@@ -235,6 +196,8 @@ func followingText(now *api.Following) string {
 		return fmt.Sprintf("has the znodes of %s up to zxid %s, and is about to connect again", from, now.Zxid)
 	case server == "":
 		return fmt.Sprintf("has the znodes of %s up to zxid %s, but gets nothing new: %s", from, now.Zxid, problem)
+	case now.CatchingUp:
+		return fmt.Sprintf("catches up with %s, from zxid %s on", server, now.Zxid)
 	case now.Differs != "":
 		return fmt.Sprintf("follows %s, but some znodes differ since zxid %s", server, now.Differs)
 	case now.Missing > 0:

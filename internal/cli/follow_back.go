@@ -32,6 +32,7 @@ func followBackCommand(errs io.Writer) *cobra.Command {
 		_, err = fmt.Fprintf(t.out, `# Keep a copy of the old zoo.cfg. Then add these lines to it, on each server of the ZooKeeper:
 peerType=observer
 standaloneEnabled=false
+syncEnabled=true
 %s
 # And add :observer to the server lines that are there, such as server.1=zk1:2888:3888:observer
 # A ZooKeeper of one server may have none: it then needs this line, and a file myid with 1 in its dataDir.
@@ -105,13 +106,13 @@ func (t *memberTool) undo(ctx context.Context, source string, servers []string) 
 			return err
 		}
 		source = sourceZooKeeper
-		if now.Etcd != nil && now.Etcd.Phase == "" && len(now.Etcd.Servers) > 0 && len(servers) == 0 {
+		if now.Etcd != nil && (now.Etcd.Phase == "" || now.Etcd.Cutover != nil || len(now.Servers)+len(now.Observers) == 0) && len(now.Etcd.Servers) > 0 && len(servers) == 0 {
 			if source = sourceEtcd; now.Phase == "" && len(now.Servers)+len(now.Observers) > 0 {
 				return errors.New("the cluster has replaced a ZooKeeper and an etcd: run okapi follow undo zookeeper, or okapi follow undo etcd")
 			}
 		}
 	}
-	now, err := t.following(ctx, http.MethodPost, api.FollowChange{Action: "undo", Source: source, Servers: servers})
+	now, err := t.cutOver(ctx, api.FollowChange{Action: "undo", Source: source, Servers: servers})
 	switch {
 	case err != nil:
 		return err

@@ -68,8 +68,16 @@ func followingEtcdText(now *api.FollowingEtcd) string {
 		return fmt.Sprintf("has the keys of %s up to revision %d, and is about to connect again", from, now.Revision)
 	case server == "":
 		return fmt.Sprintf("has the keys of %s up to revision %d, but gets nothing new: %s", from, now.Revision, problem)
+	case problem != "":
+		return fmt.Sprintf("has the keys of %s up to revision %d, but %s", server, now.Revision, problem)
+	case now.CatchingUp:
+		return fmt.Sprintf("catches up with %s, from revision %d on", server, now.Revision)
 	case now.Missing > 0:
 		return fmt.Sprintf("follows %s, %d revisions behind", server, now.Missing)
 	}
-	return fmt.Sprintf("follows %s, equal at revision %d, %.1f s ago", server, now.Revision, float64(now.BehindMS)/1000)
+	text := fmt.Sprintf("follows %s, equal at revision %d, %.1f s ago", server, now.Revision, float64(now.BehindMS)/1000)
+	if now.ReadOnly {
+		text += "; clients can only read here"
+	}
+	return text
 }

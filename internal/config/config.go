@@ -171,6 +171,8 @@ type Config struct {
 	// FollowZooKeeper are the addresses where the servers of a running ZooKeeper connect with each other, or the
 	// folders with the files of a single server. The cluster copies its znodes, and follows its changes.
 	FollowZooKeeper []string
+	// FollowReadOnly says that the cluster sends no write to a ZooKeeper or etcd that it follows.
+	FollowReadOnly bool
 	// Follow says how to connect to these servers.
 	Follow FollowAccess
 	// FollowEtcd are the client URLs of a running etcd. The cluster copies its keys, and follows its changes.

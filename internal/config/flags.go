@@ -162,6 +162,7 @@ func (c *Config) clusterRows() []row {
 		{"force-new-cluster", groupCluster, "Go on without the other members, if their majority is lost for good. Counts once, and again after a start without it.", "", toggle{&c.ForceNewCluster}},
 		{"auto-join", groupCluster, "Let members join without okapi member add, and replace one that has lost its data. Set it on all members.", "", toggle{&c.AutoJoin}},
 		{"statefulset", groupCluster, "Kubernetes StatefulSet that runs the members. Its pods are --initial-cluster. A pod that is scaled away leaves the cluster.", "", text{&c.StatefulSet}},
+		{"follow-read-only", groupCluster, "Send no write to the ZooKeeper or etcd that this cluster follows, and refuse a cutover. The flag on one member counts for all.", "", toggle{&c.FollowReadOnly}},
 		{"follow-zookeeper", groupCluster, "Servers of a running ZooKeeper whose znodes this cluster copies and follows, such as zk1:2888,zk2:2888: the first port of each server line. For a ZooKeeper of one server, its dataDir, such as /var/lib/zookeeper. Or the zoo.cfg of a server. Only an unused cluster begins to follow.", "", list{&c.FollowZooKeeper, "addresses"}},
 		{"follow-zookeeper-ssl-keystore-location", groupCluster, "File (PEM, JKS or PKCS12) with the certificate and key for --follow-zookeeper, if the servers use TLS among themselves (sslQuorum).", "", text{&c.Follow.KeyStore}},
 		{"follow-zookeeper-ssl-keystore-password", groupCluster, "Password of a JKS or PKCS12 file in --follow-zookeeper-ssl-keystore-location.", "", secret{&c.Follow.KeyPassword}},

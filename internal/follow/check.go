@@ -105,6 +105,9 @@ func (c *Check) readFiles(ctx context.Context, o *Options, where *folders) error
 	}
 	defer files.Close()
 	answer, _ := f.ask(ctx, where.clients) // It may not run.
+	if hasPeers(answer) {
+		return errHasPeers
+	}
 	newest, _ := zxidIn(answer)
 	c.Zxid = files.zxid
 	for began := time.Now(); ; {

@@ -29,21 +29,25 @@ func (f *Follower) ask(ctx context.Context, address string) (answer string, err 
 	return b.String(), nil
 }
 
-// CountClients returns how many clients are connected to the ZooKeeper. known is false if a server does not tell.
-func (f *Follower) CountClients(ctx context.Context) (n int, known bool) {
-	f.mu.Lock()
-	servers := f.clients
-	f.mu.Unlock()
+// CountClients returns how many clients are connected to the ZooKeeper. The error says why that is unknown.
+func (f *Follower) CountClients(ctx context.Context) (n int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, countMax)
 	defer cancel()
-	for _, server := range servers {
-		one, err := f.countAt(ctx, server)
-		if err != nil && !isGone(err) { // One that has stopped has none.
-			return 0, false
+	if where := foldersOf(f.o.servers(f.o.following())); where != nil {
+		return f.countAt(ctx, where.clients)
+	}
+	servers := f.o.listed()
+	if len(servers) == 0 {
+		return 0, errors.New("its version does not say where its clients connect")
+	}
+	for _, s := range servers {
+		one, err := f.countAt(ctx, s.clientAddress())
+		if err != nil && (!isGone(err) || f.listens(ctx, s.elections)) { // One that has stopped has none.
+			return 0, fmt.Errorf("okapi cannot count its clients at %s: %w", s.clientAddress(), err)
 		}
 		n += one
 	}
-	return n, len(servers) > 0
+	return n, nil
 }
 
 // countAt returns how many clients a server has.
@@ -59,28 +63,11 @@ func (f *Follower) countAt(ctx context.Context, server string) (n int, err error
 
 // checkUnused returns an error if the ZooKeeper has clients of its own, or if a server that runs does not say how many.
 func (f *Follower) checkUnused(ctx context.Context) error {
-	f.mu.Lock()
-	servers := f.listed
-	f.mu.Unlock()
-	n := 0
-	for i := range servers {
-		s := &servers[i]
-		one, err := f.countAt(ctx, s.clientAddress())
-		if err != nil && isGone(err) && !f.listens(ctx, s.elections) {
-			continue
-		}
-		if err != nil {
-			return fmt.Errorf("okapi cannot count its clients at %s: %w", s.clientAddress(), err)
-		}
-		n += one
-	}
-	switch {
-	case len(servers) == 0:
-		return errors.New("its version does not say where its clients connect")
-	case n > 0:
+	n, err := f.CountClients(ctx)
+	if n > 0 {
 		return fmt.Errorf("clients are connected to it: %d", n)
 	}
-	return nil
+	return err
 }
 
 // listens reports whether a server can be reached at one of these addresses.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -40,7 +41,7 @@ func (w *writer) copy(ctx context.Context) error {
 	if !c.hasSameHistory() {
 		return errOtherHistory
 	}
-	for _, step := range []func() error{
+	err = inTurn(
 		func() error { return w.submit(ctx, &command.Follow{Phase: command.Copying, Servers: w.servers}) },
 		func() error { return w.proposer.settle(ctx) },
 		c.run,
@@ -49,11 +50,11 @@ func (w *writer) copy(ctx context.Context) error {
 			return w.submit(ctx, &command.Follow{Phase: command.Following, Servers: w.servers, Zxid: zxid})
 		},
 		func() error { return w.proposer.settle(ctx) },
-	} {
-		if err := step(); err != nil {
-			return err
-		}
+	)
+	if err != nil {
+		return err
 	}
+	w.f.setStatus(func(s *Status) { s.Sent, s.At = zxid, time.Now() })
 	w.last, w.copied, w.f.copyAgain = zxid, zxid, false
 	w.f.o.Log.Info("all znodes of the ZooKeeper are copied", "changed", c.changed, "znodes", c.from.NodeCount(), "zxid", fmt.Sprintf("%#x", zxid))
 	return nil
@@ -68,22 +69,34 @@ type copier struct {
 	changed int
 }
 
-// hasSameHistory reports whether the znodes of the snapshot that have not changed since the last copy are those of that
-// copy. Otherwise the ZooKeeper was started with older data, and has written other transactions since.
+// hasSameHistory reports whether the snapshot continues the copy. Otherwise the ZooKeeper was started with older data,
+// and copying it would delete the last copy of later writes. No znode may be older than it is here. If the copy is
+// exact, what has not changed since must be equal too.
 func (c *copier) hasSameHistory() bool {
 	same := true
 	c.w.f.o.Member.Read(func(v state.View) {
-		if now := state.FollowingOf(v); c.w.copied == 0 || now.DiffersSince != 0 || c.w.f.copyAgain {
-			return // There is no copy, or it is wrong.
-		}
+		now := state.FollowingOf(v)
+		isExact := c.w.copied != 0 && now.DiffersSince == 0 && !c.w.f.copyAgain
 		state.Znodes(c.from, func(path string, z *state.Znode) {
-			if z.Mzxid <= c.w.copied && !strings.HasPrefix(path, "/zookeeper") {
-				old, is := state.ZnodeAt(v, path)
+			if !now.IsCopy() || strings.HasPrefix(path+"/", "/zookeeper/") {
+				return
+			}
+			old, is := state.ZnodeAt(v, path)
+			same = same && (!is || !isOlder(z, &old))
+			if isExact && z.Mzxid <= c.w.copied {
 				same = same && is && old.Mzxid == z.Mzxid && old.Mtime == z.Mtime
 			}
 		})
 	})
 	return same
+}
+
+// isOlder reports whether a znode lacks changes that its copy has. Its counters may wrap around.
+func isOlder(z, copied *state.Znode) bool {
+	if z.Czxid != copied.Czxid {
+		return z.Czxid < copied.Czxid
+	}
+	return z.Mzxid < copied.Mzxid || z.Pzxid < copied.Pzxid || z.Version-copied.Version < 0 || z.Creates-copied.Creates < 0 || z.Aversion-copied.Aversion < 0
 }
 
 // run proposes all changes. It opens sessions before it creates their znodes.

@@ -7,13 +7,14 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/remote"
 )
 
 // describeOps returns the operations of a multi, with the index of the item in front.
-func describeOps(b *editBuilder) string {
+func describeOps(b *remote.MultiPlan) string {
 	var out []string
-	for i, op := range b.ops {
-		text := fmt.Sprintf("%d %v %s", b.items[i], op.Kind(), command.Subject(op))
+	for i, op := range b.Multi.Ops {
+		text := fmt.Sprintf("%d %v %s", b.Items[i], op.Kind(), command.Subject(op))
 		switch op := op.(type) {
 		case *command.Delete:
 			text += fmt.Sprintf(" v%d", op.Version)
@@ -40,12 +41,12 @@ func TestBuildEdit(t *testing.T) {
 		want    string
 		refused state.Code
 	}{
-		{[]command.EditItem{{Name: "/a/b", Data: []byte("3")}}, "0 set_data /a/b v1", state.OK},
-		{[]command.EditItem{{Name: "/a/b", KeepData: true}}, "0 check /a/b v1", state.OK},
+		{[]command.EditItem{{Name: "/a/b", Data: []byte("3")}}, "0 set_data /a/b v-1", state.OK},
+		{[]command.EditItem{{Name: "/a/b", If: command.IfUnchanged, Changed: 1<<32 + 4}}, "0 set_data /a/b v1", state.OK},
 		{[]command.EditItem{{Name: "/x/y/z"}}, "0 create /x, 0 create /x/y, 0 create /x/y/z", state.OK},
 		{[]command.EditItem{{Name: "/n"}, {Name: "/a", Remove: true}, {Name: "/a/b/c", Remove: true}, {Name: "/a/b", Remove: true}},
-			"2 delete /a/b/c v0, 3 delete /a/b v1, 1 delete /a v0, 0 create /n", state.OK},
-		{[]command.EditItem{{Name: "/a/b/c", Remove: true}, {Name: "/a/b/c", Data: []byte("new")}}, "0 delete /a/b/c v0, 1 create /a/b/c", state.OK},
+			"2 delete /a/b/c v-1, 3 delete /a/b v-1, 1 delete /a v-1, 0 create /n", state.OK},
+		{[]command.EditItem{{Name: "/a/b/c", Remove: true}, {Name: "/a/b/c", Data: []byte("new")}}, "0 delete /a/b/c v-1, 1 create /a/b/c", state.OK},
 		{[]command.EditItem{{Name: "/none", Remove: true}}, "", state.OK},
 		{[]command.EditItem{{Name: "/a", If: command.IfMissing}}, "", state.OK},
 		{[]command.EditItem{{Name: "/a", If: command.IfAbsent}}, "", state.Changed},
@@ -57,10 +58,11 @@ func TestBuildEdit(t *testing.T) {
 		for i := range c.items {
 			c.items[i].Node = true
 		}
-		var b editBuilder
-		a.Read(func(v state.View) { b = buildEdit(v, &command.Edit{Parents: command.NodePersistent, Items: c.items}) })
-		if got := describeOps(&b); got != c.want || b.refused != c.refused {
-			t.Errorf("%+v: got %s, %v; want %s, %v", c.items, got, b.refused, c.want, c.refused)
-		}
+		a.Read(func(v state.View) {
+			plan, r := planEdit(v, &command.Caller{}, &command.Edit{Parents: command.NodePersistent, Items: c.items})
+			if r.Code != c.refused || r.Code == state.OK && describeOps(plan) != c.want {
+				t.Errorf("%+v: got %+v, %v; want %s, %v", c.items, plan, r.Code, c.want, c.refused)
+			}
+		})
 	}
 }

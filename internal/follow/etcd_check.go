@@ -14,6 +14,7 @@ type EtcdCheck struct {
 	Bytes, InTree int64
 	// HasUsers says that clients must log in.
 	HasUsers bool
+	Rehearsal
 }
 
 // CheckEtcd looks at an etcd, and changes nothing there. The error says why okapi cannot follow it.
@@ -43,7 +44,10 @@ func CheckEtcd(ctx context.Context, servers *EtcdServers, treePrefix string) (fo
 		return nil
 	})
 	if err != nil {
-		err = shorten(err)
+		return found, shorten(err)
 	}
-	return found, err
+	if found.Rehearsal, err = source.rehearse(ctx); err != nil {
+		return found, err
+	}
+	return found, source.refuseAlarms(ctx, func(fence) bool { return true })
 }

@@ -3,6 +3,8 @@ package follow
 import (
 	"context"
 	"errors"
+	"maps"
+	"sort"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -17,8 +19,9 @@ func (w *etcdWriter) copy(ctx context.Context) error {
 	if err := w.source.saveSnapshot(ctx, name); err != nil {
 		return shorten(err)
 	}
+	var compacted int64
 	phase := func(phase command.FollowPhase) error {
-		c := &command.FollowEtcd{Phase: phase, Servers: w.servers, Cluster: w.source.cluster, Term: w.term}
+		c := &command.FollowEtcd{Phase: phase, Servers: w.servers, Cluster: w.source.cluster, Revision: compacted, Term: w.term}
 		if err := w.proposer.submit(ctx, c, expectOK); err != nil {
 			return err
 		}
@@ -28,13 +31,14 @@ func (w *etcdWriter) copy(ctx context.Context) error {
 		if err := w.checkPast(k); err != nil {
 			return err
 		}
+		compacted = k.Compacted()
 		if err := phase(command.Copying); err != nil {
 			return err
 		}
 		if err := w.f.copyUsers(ctx, k); err != nil { // first, so that nobody reads keys without their rights
 			return err
 		}
-		c := keyCopier{etcdWriter: w, keys: k, compacted: k.Compacted()}
+		c := keyCopier{etcdWriter: w, keys: k, compacted: compacted, written: map[string]int64{}}
 		return c.run(ctx)
 	})
 	if errors.Is(err, errOtherEtcd) {
@@ -67,6 +71,8 @@ type keyCopier struct {
 	next     []command.KeyVersion
 	size     int
 	complete int64
+	// written has the revision of each key in next.
+	written map[string]int64
 }
 
 func (c *keyCopier) run(ctx context.Context) error {
@@ -104,7 +110,8 @@ func (c *keyCopier) run(ctx context.Context) error {
 	return c.compact(ctx, c.compacted)
 }
 
-// add adds a version to the next command. A command has all versions of a revision.
+// add adds a version to the next command. A command has all versions of a revision. It has a key in one revision
+// only, because okapi log shows one change of a key for each command.
 func (c *keyCopier) add(ctx context.Context, v command.KeyVersion) error {
 	if n := len(c.next); n > 0 && c.next[n-1].Revision != v.Revision {
 		c.complete = c.next[n-1].Revision
@@ -114,6 +121,15 @@ func (c *keyCopier) add(ctx context.Context, v command.KeyVersion) error {
 			}
 		}
 	}
+	if revision, has := c.written[v.Key]; has && revision != v.Revision {
+		n := sort.Search(len(c.next), func(i int) bool { return c.next[i].Revision == v.Revision })
+		if err := c.propose(ctx, c.complete, c.next[:n:n]); err != nil {
+			return err
+		}
+		c.next = c.next[n:]
+		maps.DeleteFunc(c.written, func(_ string, revision int64) bool { return revision != v.Revision })
+	}
+	c.written[v.Key] = v.Revision
 	c.next, c.size = append(c.next, v), c.size+len(v.Key)+len(v.Value)
 	return nil
 }
@@ -121,6 +137,7 @@ func (c *keyCopier) add(ctx context.Context, v command.KeyVersion) error {
 func (c *keyCopier) flush(ctx context.Context, revision int64) error {
 	versions := c.next
 	c.next, c.size = nil, 0
+	clear(c.written)
 	return c.propose(ctx, revision, versions)
 }
 

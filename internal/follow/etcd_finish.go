@@ -14,72 +14,104 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
-// Finish makes the copied keys those of the cluster, so that its clients can write, and returns for how long clients
-// could write nowhere. Leases go on with their whole time.
-//
-// First it compares all keys. Then it stops the writes at the etcd, and waits for the last changes. If a step fails,
-// the etcd takes writes again, and the error says why nothing has changed, or that the outcome is unknown.
-func (f *EtcdFollower) Finish(ctx context.Context) (paused time.Duration, err error) {
-	var now state.FollowedEtcd
-	f.o.Member.Read(func(v state.View) { now = state.FollowedEtcdOf(v) })
-	switch now.Phase {
-	case command.NotFollowing:
-		return 0, errors.New("the cluster follows no etcd")
-	case command.Copying:
-		return 0, errors.New("not all keys are copied yet")
-	}
-	servers := f.o.servers(&now)
-	source, revision, err := connectEtcd(ctx, &servers)
+// finish makes the copied keys those of the cluster. Leases go on with their whole time. First it compares all keys.
+// Then it stops the writes at the etcd, and waits for the last changes.
+func (f *EtcdFollower) finish(ctx context.Context, a *attempt) (paused time.Duration, err error) {
+	source, revision, err := f.prepareFinish(ctx, a.Fence)
 	if err != nil {
 		return 0, err
 	}
 	defer source.close()
-	if source.cluster != now.Cluster {
-		return 0, errOtherEtcd
+	var stopped time.Time
+	err = a.inTurn(
+		func() error { return f.compare(ctx, source, revision) },
+		func() error { return f.updateTTLs(ctx, source) },
+		func() error { return f.updateUsers(ctx, source) },
+		func() error { return a.begin(ctx) },
+		func() error { stopped = time.Now(); return source.stopWrites(ctx, a.Fence) },
+		func() error { return source.refuseAlarms(ctx, a.Fence.isForeign) }, // Another cluster may do the same now.
+		func() error { return f.copyLast(ctx, source) },
+		func() error { return f.setPhase(ctx, a, command.NotFollowing) },
+	)
+	if errors.Is(err, errKeysDiffer) {
+		err = fmt.Errorf("%w: nothing was taken over; to copy them again, follow the etcd with a new data directory", err)
 	}
-	if err := f.waitFor(ctx, revision); err != nil {
-		return 0, err
-	}
-	if err := f.compare(ctx, source, revision); errors.Is(err, errKeysDiffer) {
-		return 0, fmt.Errorf("%w: nothing was taken over; to copy them again, follow the etcd with a new data directory", err)
-	} else if err != nil {
-		return 0, err
-	}
-	if err := f.checkRoom(); err != nil {
-		return 0, err
-	}
-	if err := f.updateTTLs(ctx, source); err != nil {
-		return 0, err
-	}
-	if there, err := source.usersRevision(ctx); err != nil {
-		return 0, shorten(err)
-	} else if !f.hasUsers(there) {
-		if err := f.updateUsers(ctx, source); err != nil {
-			return 0, err
-		}
-	}
-	stopped := time.Now()
-	if err := source.stopWrites(ctx); err != nil {
-		return 0, errors.Join(fmt.Errorf("stop the writes at the etcd: %w", shorten(err)), f.resumeWrites(ctx, source))
-	}
-	if err := f.copyLast(ctx, source); err != nil {
-		return 0, errors.Join(err, f.resumeWrites(ctx, source))
-	}
-	if done, err := f.takeOver(ctx); !done {
-		return 0, errors.Join(err, f.resumeWrites(ctx, source))
-	} else if err != nil {
+	if err != nil {
 		return 0, err
 	}
 	paused = time.Since(stopped)
 	if _, err := (&leaseRenewer{source: source}).renew(ctx); err != nil {
 		f.o.Log.Warn("the leases of the etcd were not renewed: if they run out, okapi follow undo etcd needs a restart there first", "reason", err)
 	}
-	f.mu.Lock()
-	f.disconnect()
-	f.status, f.usersRevision = EtcdStatus{}, 0
-	f.mu.Unlock()
-	f.o.Log.Info("this cluster has taken over the keys of the etcd", "revision", revision, "paused", paused)
+	f.o.Log.Info("this cluster has taken over the keys of the etcd", "revision", f.o.followed().Revision, "paused", paused)
 	return paused, nil
+}
+
+// prepareFinish connects to the etcd, and makes the quick checks of finish. The copy has the revision that it returns.
+func (f *EtcdFollower) prepareFinish(ctx context.Context, own fence) (*etcdSource, int64, error) {
+	switch f.o.followed().Phase {
+	case command.Following:
+	case command.Copying:
+		return nil, 0, errors.New("not all keys are copied yet")
+	default:
+		return nil, 0, errors.New("the cluster follows no etcd")
+	}
+	source, revision, err := f.connect(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
+	err = inTurn(
+		func() error { return source.refuseAlarms(ctx, own.isForeign) },
+		func() error { return f.waitFor(ctx, revision) },
+		f.checkRoom,
+	)
+	if err != nil {
+		source.close()
+		return nil, 0, err
+	}
+	return source, revision, nil
+}
+
+// connect connects to the etcd that the cluster has copied, and returns its revision.
+func (f *EtcdFollower) connect(ctx context.Context) (*etcdSource, int64, error) {
+	now := f.o.followed()
+	servers := f.o.servers(now)
+	source, revision, err := connectEtcd(ctx, &servers)
+	if err == nil && (source.cluster != now.Cluster || revision < now.Revision) {
+		source.close()
+		return nil, 0, errOtherEtcd
+	}
+	return source, revision, err
+}
+
+// settle leaves exactly one side that takes writes: the etcd while the cluster follows it, and else the cluster.
+func (f *EtcdFollower) settle(ctx context.Context, a *attempt) error {
+	switch now := f.o.followed(); {
+	case now.IsGivingBack():
+		return f.cancelUndo(ctx, a)
+	case !now.IsCopy():
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.disconnect()
+		f.status = EtcdStatus{}
+		return nil
+	}
+	source, _, err := f.connect(ctx)
+	if errors.Is(err, errOtherEtcd) {
+		return nil // The etcd with the alarm is gone.
+	}
+	if err != nil {
+		return fmt.Errorf("let the etcd take writes: %w", err)
+	}
+	defer source.close()
+	_, err = source.allowWrites(ctx, a.Fence.covers)
+	return err
+}
+
+func (f *EtcdFollower) phase(v state.View) command.FollowPhase { return state.FollowedEtcdOf(v).Phase }
+
+func (f *EtcdFollower) setPhase(ctx context.Context, a *attempt, phase command.FollowPhase) error {
+	return propose(ctx, f.o.Member, &command.FollowEtcd{Phase: phase, Term: a.term})
 }
 
 // checkRoom returns an error if clients could not write after the takeover, because the keys fill the quota.
@@ -117,29 +149,7 @@ func (f *EtcdFollower) updateTTLs(ctx context.Context, source *etcdSource) error
 	return w.proposer.settle(ctx)
 }
 
-// takeOver makes the keys those of the cluster. done is false if that has certainly not happened.
-func (f *EtcdFollower) takeOver(ctx context.Context) (done bool, err error) {
-	err = f.setPhase(ctx, &command.FollowEtcd{Phase: command.NotFollowing, Term: f.term()})
-	if reason, is := errors.AsType[command.Outcome](err); is && reason.MayHaveTakenEffect() {
-		return true, fmt.Errorf("%w. The etcd takes no writes until you run etcdctl alarm disarm there", err)
-	}
-	return err == nil, err
-}
-
-func (f *EtcdFollower) term() (term uint64) {
-	f.o.Member.Read(func(v state.View) { term = termOf(v) })
-	return term
-}
-
-// resumeWrites lets the etcd take writes again after a failed takeover. The error says what to do if that fails too.
-func (f *EtcdFollower) resumeWrites(ctx context.Context, source *etcdSource) error {
-	if err := source.allowWrites(context.WithoutCancel(ctx)); err != nil {
-		return fmt.Errorf("the etcd takes no writes until you run etcdctl alarm disarm there: %w", shorten(err))
-	}
-	return nil
-}
-
-// lagMax is how long Finish waits for changes that the etcd has and okapi does not.
+// lagMax is how long finish waits for changes that the etcd has and okapi does not.
 const lagMax = 10 * time.Second
 
 // waitFor waits until the copy has a revision.
@@ -149,8 +159,7 @@ func (f *EtcdFollower) waitFor(ctx context.Context, revision int64) error {
 	limit := time.NewTimer(lagMax)
 	defer limit.Stop()
 	for {
-		var now state.FollowedEtcd
-		f.o.Member.Read(func(v state.View) { now = state.FollowedEtcdOf(v) })
+		now := f.o.followed()
 		if now.Phase == command.Following && now.Revision >= revision {
 			return nil
 		}
@@ -186,11 +195,11 @@ func (f *EtcdFollower) copyLast(ctx context.Context, source *etcdSource) error {
 	if err := w.copyLeases(ctx); err != nil {
 		return err
 	}
-	there, err := source.usersRevision(ctx)
+	there, enabled, err := source.authStatus(ctx)
 	if err != nil {
-		return shorten(err)
+		return err
 	}
-	if there != usersRevisionUnknown && !f.hasUsers(there) {
+	if there != usersRevisionUnknown && !f.hasUsers(there, enabled) {
 		return errUsersDiffer
 	}
 	return w.proposer.settle(ctx)

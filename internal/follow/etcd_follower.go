@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
@@ -18,24 +20,33 @@ import (
 type EtcdOptions struct {
 	Source EtcdServers
 	// Folder is for a snapshot of the etcd, and for what it has sent and is not applied yet.
-	Folder string
-	Member Member
-	Log    *slog.Logger
+	Folder  string
+	Member  Member
+	Records *Records
+	Log     *slog.Logger
 }
 
-// servers returns where the etcd is: as the operator says now, or as it was when this began.
+// servers returns where the etcd is.
 func (o *EtcdOptions) servers(now *state.FollowedEtcd) EtcdServers {
 	servers := o.Source
-	if len(servers.URLs) == 0 {
-		servers.URLs = now.Servers
-	}
+	servers.URLs = o.Records.servers(now.Servers)
 	return servers
+}
+
+// followed returns what the cluster follows.
+func (o *EtcdOptions) followed() *state.FollowedEtcd {
+	var now state.FollowedEtcd
+	o.Member.Read(func(v state.View) { now = state.FollowedEtcdOf(v) })
+	return &now
 }
 
 // EtcdFollower keeps the plain keys of a cluster equal to those of a running etcd, while its member leads. It watches
 // all keys of the etcd, and proposes each revision as a command.ReplayKeys. The revision of the copy is in the state: a
 // new leader continues there.
 type EtcdFollower struct {
+	// Cutover takes over from the etcd, and gives the keys back.
+	Cutover *Cutover
+
 	o EtcdOptions
 	// copyAgain says that the etcd does not have all changes since the revision of the copy any more.
 	copyAgain bool
@@ -49,11 +60,6 @@ type EtcdFollower struct {
 
 	mu     sync.Mutex
 	status EtcdStatus
-	// undoing says that Undo is under way.
-	undoing bool
-	// usersRevision is the revision of the etcd's users and roles that are here. It is 0 if this member has not copied
-	// them.
-	usersRevision int64
 	// disconnect ends the present connection.
 	disconnect context.CancelFunc
 }
@@ -65,14 +71,18 @@ type EtcdStatus struct {
 	// Sent was the newest revision of the etcd at the time At.
 	Sent int64
 	At   time.Time
-	// Problem is why there is no connection.
+	// Problem is why there is no connection, or why the etcd takes no writes.
 	Problem string
 	// ReplacedRuns says that the cluster has replaced the etcd, and that clients write there again.
 	ReplacedRuns bool
 }
 
 // NewEtcd returns an EtcdFollower.
-func NewEtcd(o EtcdOptions) *EtcdFollower { return &EtcdFollower{o: o} }
+func NewEtcd(o EtcdOptions) *EtcdFollower {
+	f := &EtcdFollower{o: o, disconnect: func() {}}
+	f.Cutover = newCutover(o.Records, f, o.Log)
+	return f
+}
 
 // Status returns how far the EtcdFollower is.
 func (f *EtcdFollower) Status() EtcdStatus {
@@ -88,24 +98,31 @@ func (f *EtcdFollower) setStatus(change func(*EtcdStatus)) {
 }
 
 var (
-	errOtherEtcd = errors.New("this is not the etcd that okapi has copied: it was restored from a backup, or it is another one. " +
-		"To follow it as it is now, start okapi with a new data directory")
+	errOtherEtcd     = errors.New("this is not the etcd that okapi has copied: it was restored from a backup, or it is another one. " + adviceRejected)
 	errEtcdCompacted = errors.New("the etcd has compacted changes that okapi does not have yet: okapi copies the keys again")
 	errKeysInTree    = errors.New("the etcd has keys below the prefix of okapi's znodes: start okapi with a new data directory and another --tree-prefix")
 	errOwnRevisions  = errors.New("the revision of this cluster is already above that of the etcd: start okapi with a new data directory")
+	errTakenOver     = errors.New("the cluster has taken over")
 	errKeysDiffer    = errors.New("some keys here are not those of the etcd")
+	errEtcdOpen      = errors.New("the alarm that stops its writes is gone, and okapi does not get what clients write there: stop the etcd")
 	errEtcdRunsAgain = errors.New("clients write to the etcd that this cluster has replaced: give them the addresses of okapi")
 )
 
 // Run follows until ctx ends.
 func (f *EtcdFollower) Run(ctx context.Context) error {
+	var cutover sync.WaitGroup
+	defer cutover.Wait()
+	cutover.Go(func() { f.Cutover.run(ctx) })
 	for ctx.Err() == nil {
-		err := f.runConnection(ctx)
+		err := inTurn(func() error { return f.o.Records.publish(ctx) }, func() error { return f.runConnection(ctx) })
+		if errors.Is(err, errOtherEtcd) {
+			f.o.Records.reject(ctx, err)
+		}
 		if err != nil && ctx.Err() == nil {
 			f.report(err)
 		}
 		pause := retryInterval
-		if errors.Is(err, errOtherEtcd) || errors.Is(err, errKeysInTree) || errors.Is(err, errOwnRevisions) {
+		if errors.Is(err, errKeysInTree) || errors.Is(err, errOwnRevisions) {
 			pause = hopelessInterval
 		}
 		select {
@@ -148,10 +165,12 @@ func (f *EtcdFollower) runConnection(ctx context.Context) error {
 		return nil
 	}
 	if !able || now.IsGivingBack() {
-		return f.maintainReplaced(ctx, &servers, &now)
+		return f.maintainReplaced(ctx, &now)
+	}
+	if err := f.o.Records.rejection(); err != nil {
+		return err
 	}
 	f.renewer.disconnect()
-	running := ctx
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	f.mu.Lock()
@@ -170,7 +189,7 @@ func (f *EtcdFollower) runConnection(ctx context.Context) error {
 		return err
 	}
 	defer waiting.file.Close()
-	f.setStatus(func(s *EtcdStatus) { s.Server, s.Problem = source.server, "" })
+	f.setStatus(func(s *EtcdStatus) { *s = EtcdStatus{Server: source.server, Sent: revision} })
 	w := &etcdWriter{f: f, servers: servers.URLs, source: source, proposer: newProposer(f.o.Member), waiting: waiting, term: term, position: now.Revision, leases: leases}
 	from := now.Revision + 1
 	if now.Phase != command.Following || f.copyAgain {
@@ -182,11 +201,12 @@ func (f *EtcdFollower) runConnection(ctx context.Context) error {
 	var reading sync.WaitGroup
 	reading.Go(func() { waiting.end(readWatch(ctx, source, from, waiting)) })
 	reading.Go(func() { waiting.end(pollEtcd(ctx, source, waiting)) })
-	reading.Go(func() { f.runUsers(ctx, source) })
+	reading.Go(func() { f.runChecks(ctx, source) })
 	defer reading.Wait()
 	defer stop()
 	err = w.run(ctx)
-	if ctx.Err() != nil && running.Err() == nil { // Finish has ended it.
+	if ctx.Err() != nil || errors.Is(err, errTakenOver) {
+		f.setStatus(func(s *EtcdStatus) { *s = EtcdStatus{} })
 		return nil
 	}
 	if unsettled := w.proposer.settle(ctx); unsettled != nil && !errors.Is(unsettled, context.Canceled) {
@@ -196,17 +216,36 @@ func (f *EtcdFollower) runConnection(ctx context.Context) error {
 	return err
 }
 
-// checkReplaced returns errEtcdRunsAgain if clients write to an etcd that this cluster has replaced.
-func (f *EtcdFollower) checkReplaced(ctx context.Context, servers *EtcdServers, now *state.FollowedEtcd) error {
-	if time.Since(f.checkedAt) < replacedInterval {
+// checksInterval is the time between two looks at the alarms, users and roles. A watch does not tell of them.
+const checksInterval = 2 * time.Second
+
+// runChecks follows the alarms, users and roles of the etcd until ctx ends.
+func (f *EtcdFollower) runChecks(ctx context.Context, source *etcdSource) {
+	for logged := ""; ctx.Err() == nil; wait(ctx, checksInterval) {
+		err := errors.Join(f.checkFence(ctx, source), f.checkUsers(ctx, source))
+		if err != nil && ctx.Err() == nil && err.Error() != logged {
+			logged = err.Error()
+			f.o.Log.Warn("okapi cannot read the alarms, users or roles of the etcd: it tries again", "reason", err)
+		}
+	}
+}
+
+// checkReplaced returns an error if clients write, or can write, to an etcd that this cluster has replaced.
+func (f *EtcdFollower) checkReplaced(ctx context.Context) error {
+	before := f.o.Records.Load().Cutover
+	if time.Since(f.checkedAt) < replacedInterval || before.Running {
 		return nil
 	}
 	f.checkedAt = time.Now()
-	source, revision, err := connectEtcd(ctx, servers)
-	if err == nil {
-		source.close()
-		if source.cluster == now.Cluster && revision > now.Revision {
+	if source, revision, err := f.connect(ctx); err == nil {
+		defer source.close()
+		alarms, err := source.alarm(ctx, pb.AlarmRequest_GET, 0)
+		switch now := f.o.followed(); {
+		case now.Phase != command.NotFollowing || f.o.Records.Load().Cutover.Number != before.Number:
+		case revision > now.Revision:
 			return fmt.Errorf("%w (%s)", errEtcdRunsAgain, source.server)
+		case err == nil && len(alarms) == 0:
+			return errEtcdOpen
 		}
 	}
 	f.setStatus(func(s *EtcdStatus) { *s = EtcdStatus{} })

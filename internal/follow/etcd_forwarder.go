@@ -92,17 +92,28 @@ func (f *EtcdForwarder) waitFor(ctx context.Context, revision int64) error {
 	}
 }
 
-// connect returns a connection to the etcd.
+// connect returns a connection to the etcd. While clients need no login here, it has none either. So the etcd refuses
+// them from the moment of its auth enable.
 func (f *EtcdForwarder) connect(ctx context.Context) (*etcdSource, error) {
+	if err := f.awaitAccepted(ctx); err != nil {
+		return nil, err
+	}
+	user := ""
+	if usersOf(f.o.Member).Enabled {
+		user = f.o.Source.User
+	}
 	f.mu.Lock()
 	source := f.source
 	f.mu.Unlock()
-	if source != nil {
+	if source != nil && source.user == user {
 		return source, nil
 	}
-	var now state.FollowedEtcd
-	f.o.Member.Read(func(v state.View) { now = state.FollowedEtcdOf(v) })
-	servers := f.o.servers(&now)
+	if source != nil {
+		f.failed(context.WithoutCancel(ctx), source)
+	}
+	now := f.o.followed()
+	servers := f.o.servers(now)
+	servers.User = user
 	source, _, err := connectEtcd(ctx, &servers)
 	if err == nil && source.cluster != now.Cluster {
 		source.close()
@@ -112,6 +123,16 @@ func (f *EtcdForwarder) connect(ctx context.Context) (*etcdSource, error) {
 		return nil, command.NoLeader
 	}
 	return f.connected(source), nil
+}
+
+// awaitAccepted waits while the users of the etcd are copied. It returns an error if the etcd is rejected.
+func (f *EtcdForwarder) awaitAccepted(ctx context.Context) error {
+	for r := f.o.Records.Load(); r.UsersDiffer || r.Rejected != ""; r = f.o.Records.Load() {
+		if r.Rejected != "" || !wait(ctx, takeOverPoll) {
+			return command.NoLeader
+		}
+	}
+	return nil
 }
 
 // connected notes a new connection, and returns the one to use: another request may have made one meanwhile.
@@ -195,9 +216,9 @@ func (f *EtcdForwarder) noteLease(c command.Command) {
 // command.NotDone if the cluster does not follow the etcd any more.
 func (f *EtcdForwarder) connectToWrite(ctx context.Context) (*etcdSource, error) {
 	for {
-		var now state.FollowedEtcd
-		f.o.Member.Read(func(v state.View) { now = state.FollowedEtcdOf(v) })
-		switch {
+		switch now := f.o.followed(); {
+		case now.IsCopy() && f.o.Records.Flags().ReadOnly:
+			return nil, errTrial
 		case now.IsCopy() && !now.IsGivingBack():
 			return f.connect(ctx)
 		case !now.IsCopy() || !wait(ctx, takeOverPoll):
@@ -291,7 +312,7 @@ var errWritesStopped = errors.New("the etcd takes no writes")
 var refusals = map[error]state.Code{
 	rpctypes.ErrGRPCKeyNotFound: state.KeyNotFound, rpctypes.ErrGRPCLeaseNotFound: state.LeaseNotFound, rpctypes.ErrGRPCLeaseExist: state.LeaseExists,
 	rpctypes.ErrGRPCCompacted: state.Compacted, rpctypes.ErrGRPCFutureRev: state.FutureRevision, rpctypes.ErrGRPCNoSpace: state.NoSpace,
-	rpctypes.ErrGRPCPermissionDenied: state.PermissionDenied,
+	rpctypes.ErrGRPCPermissionDenied: state.PermissionDenied, rpctypes.ErrGRPCUserEmpty: state.PermissionDenied,
 }
 
 // outcomeOf returns the code of a refusal, or an error if there is no answer.

@@ -71,7 +71,7 @@ func (e *playedEtcd) forwarding(t *testing.T) *EtcdForwarder {
 	a.must(&command.FollowEtcd{Phase: command.Copying, Term: 1, Servers: servers, Cluster: 77})
 	a.must(&command.ReplayKeys{Revision: e.header().Revision, Term: 1})
 	a.must(&command.FollowEtcd{Phase: command.Following, Term: 1, Servers: servers, Cluster: 77})
-	f := NewEtcdForwarder(EtcdOptions{Member: a, Log: slog.New(slog.DiscardHandler)})
+	f := NewEtcdForwarder(EtcdOptions{Member: a, Records: NewRecords(a, command.SourceEtcd, 1, Flags{}), Log: slog.New(slog.DiscardHandler)})
 	f.note()
 	t.Cleanup(f.disconnect)
 	return f

@@ -44,7 +44,7 @@ func (k *leaseRenewer) renew(ctx context.Context) (ranOut int, err error) {
 				return 0, shorten(err)
 			}
 			kept = renewedLease{ttl: time.Duration(ttl) * time.Second}
-			if left <= 0 && !k.renewExpiring(ctx, l.ID) {
+			if left < 0 || left == 0 && !k.renewExpiring(ctx, l.ID) {
 				ranOut++
 				continue
 			}
@@ -104,34 +104,21 @@ func (s *etcdSource) renew(ctx context.Context, ids []int64) (renewed []int64, e
 	return renewed, err
 }
 
-// maintainReplaced renews the leases of an etcd that the cluster has replaced, so that Undo can give the keys back. It
-// returns errEtcdRunsAgain if clients write there. If a former leader has begun an Undo, it cancels that first.
-func (f *EtcdFollower) maintainReplaced(ctx context.Context, servers *EtcdServers, now *state.FollowedEtcd) error {
-	f.mu.Lock()
-	undoing := f.undoing
-	f.mu.Unlock()
-	if now.IsGivingBack() && !undoing {
-		return f.giveUp(ctx, nil, nil)
+// maintainReplaced renews the leases of an etcd that the cluster has replaced, so that undo can give the keys back. It
+// returns an error if clients can write there.
+func (f *EtcdFollower) maintainReplaced(ctx context.Context, now *state.FollowedEtcd) error {
+	if len(now.Servers) == 0 {
+		return nil
 	}
-	if k := &f.renewer; k.source == nil && len(now.Servers) > 0 {
-		source, _, err := connectEtcd(ctx, servers)
-		if err == nil && source.cluster != now.Cluster {
-			source.close()
-			err = errOtherEtcd
-		}
-		if err == nil {
-			k.source = source
-		}
+	if f.renewer.source == nil {
+		f.renewer.source, _, _ = f.connect(ctx) // It may be stopped.
 	}
 	if f.renewer.source != nil {
 		if _, err := f.renewer.renew(ctx); err != nil {
 			f.renewer.disconnect()
 		}
 	}
-	if undoing {
-		return nil
-	}
-	return f.checkReplaced(ctx, servers, now)
+	return f.checkReplaced(ctx)
 }
 
 // sendLeases makes the leases of the etcd those of this cluster. None that ends there has keys.
@@ -180,5 +167,5 @@ func (u *etcdUndo) grant(ctx context.Context, id, ttl int64) error {
 	return nil
 }
 
-// errLeasesRanOut says that Undo cannot begin.
+// errLeasesRanOut says that undo cannot begin.
 var errLeasesRanOut = errors.New("some leases have run out at the etcd, and would delete their keys there: restart the leader of the etcd, so that they have their whole time again. Then try again")

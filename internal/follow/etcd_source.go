@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -36,8 +37,10 @@ type etcdSource struct {
 	*etcdclient.Conn
 
 	server string
-	// cluster and member are the ids of the etcd and of the server.
-	cluster, member uint64
+	// cluster is the id of the etcd.
+	cluster uint64
+	// user is the one of the login, or empty.
+	user string
 }
 
 // connectEtcd connects to a server that has a leader, and returns the revision there.
@@ -51,7 +54,7 @@ func connectEtcd(ctx context.Context, s *EtcdServers) (*etcdSource, int64, error
 		if s.User != "" {
 			err = source.Login(ctx, s.User, s.Password)
 		}
-		if err == nil {
+		if err == nil || rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrGRPCAuthNotEnabled) {
 			var revision int64
 			if revision, err = source.revision(ctx); err == nil {
 				return source, revision, nil
@@ -66,12 +69,20 @@ func connectEtcd(ctx context.Context, s *EtcdServers) (*etcdSource, int64, error
 // shorten returns the text of the etcd for an error of gRPC. If okapi has no user with the right role, the text names
 // the flag.
 func shorten(err error) error {
+	if err == nil {
+		return nil
+	}
 	text := rpctypes.ErrorDesc(err)
 	switch text {
 	case rpctypes.ErrorDesc(rpctypes.ErrGRPCUserEmpty), rpctypes.ErrorDesc(rpctypes.ErrGRPCPermissionDenied):
 		text += ": give okapi a user with the role root, by --follow-etcd-user"
 	case rpctypes.ErrorDesc(rpctypes.ErrGRPCAuthFailed):
 		text += ": see --follow-etcd-user and --follow-etcd-password"
+	}
+	if strings.Contains(text, "x509: certificate signed by unknown authority") {
+		text += ": name its CA with --follow-etcd-cacert"
+	} else if strings.Contains(text, "tls: certificate required") || strings.Contains(text, "tls: bad certificate") {
+		text += ": give okapi a client certificate with --follow-etcd-cert and --follow-etcd-key"
 	}
 	return errors.New(text)
 }
@@ -82,7 +93,7 @@ func dialEtcd(server string, s *EtcdServers) (*etcdSource, error) {
 		options = append(options, grpc.WithContextDialer(func(ctx context.Context, to string) (net.Conn, error) { return s.Dial(ctx, "tcp", to) }))
 	}
 	conn, err := etcdclient.Dial(server, s.TLS, options...)
-	return &etcdSource{server: server, Conn: conn}, err
+	return &etcdSource{server: server, user: s.User, Conn: conn}, err
 }
 
 func (s *etcdSource) close() { _ = s.Close() } // Pending requests end with an error.
@@ -93,8 +104,8 @@ func (s *etcdSource) revision(ctx context.Context) (revision int64, err error) {
 		r, err := pb.NewKVClient(s).Range(ctx, &pb.RangeRequest{Key: []byte{0}, CountOnly: true})
 		head := r.GetHeader()
 		revision = head.GetRevision()
-		if err == nil && (s.cluster != head.ClusterId || s.member != head.MemberId) { // not again: others may read them
-			s.cluster, s.member = head.ClusterId, head.MemberId
+		if err == nil && s.cluster != head.ClusterId { // not again: others may read it
+			s.cluster = head.ClusterId
 		}
 		return err
 	})
@@ -142,32 +153,23 @@ func (s *etcdSource) lease(ctx context.Context, id int64) (left, ttl int64, err 
 	return left, ttl, err
 }
 
-// usersRevision returns the revision of the users and roles, or usersRevisionUnknown.
-func (s *etcdSource) usersRevision(ctx context.Context) (revision int64, err error) {
+// authStatus returns the revision of the users and roles, or usersRevisionUnknown, and whether clients must log in.
+func (s *etcdSource) authStatus(ctx context.Context) (revision int64, enabled bool, err error) {
 	err = s.Request(ctx, func(ctx context.Context) error {
 		r, err := pb.NewAuthClient(s).AuthStatus(ctx, &pb.AuthStatusRequest{})
-		revision = int64(r.GetAuthRevision())
+		revision, enabled = int64(r.GetAuthRevision()), r.GetEnabled()
 		return err
 	})
 	if status.Code(err) == grpccodes.Unimplemented {
-		return usersRevisionUnknown, nil
+		return usersRevisionUnknown, false, nil
 	}
-	return revision, err
+	return revision, enabled, shorten(err)
 }
 
-// stopWrites stops all writes at the etcd, by its alarm CORRUPT. Reads and watches go on.
-func (s *etcdSource) stopWrites(ctx context.Context) error {
-	return s.setCorrupt(ctx, pb.AlarmRequest_ACTIVATE)
-}
-
-// allowWrites ends the alarm of stopWrites.
-func (s *etcdSource) allowWrites(ctx context.Context) error {
-	return s.setCorrupt(ctx, pb.AlarmRequest_DEACTIVATE)
-}
-
-func (s *etcdSource) setCorrupt(ctx context.Context, action pb.AlarmRequest_AlarmAction) error {
-	return s.Request(ctx, func(ctx context.Context) error {
-		_, err := pb.NewMaintenanceClient(s).Alarm(ctx, &pb.AlarmRequest{Action: action, MemberID: s.member, Alarm: pb.AlarmType_CORRUPT})
+func (s *etcdSource) status(ctx context.Context) (r *pb.StatusResponse, err error) {
+	err = s.Request(ctx, func(ctx context.Context) error {
+		r, err = pb.NewMaintenanceClient(s).Status(ctx, &pb.StatusRequest{})
 		return err
 	})
+	return r, shorten(err)
 }

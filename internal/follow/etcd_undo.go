@@ -1,160 +1,142 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
-
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
 var (
-	errNoReplacedEtcd = errors.New("the cluster has replaced no etcd")
-	errForeignWrites  = errors.New("a client has written to the etcd since this cluster has replaced it. " + useSnapshot)
-	errHistoryGone    = errors.New("this cluster has compacted changes that the etcd lacks")
+	errNoReplacedEtcd  = errors.New("the cluster has replaced no etcd")
+	errForeignWrites   = errors.New("a client has written to the etcd since this cluster has replaced it. Only the etcd has these writes: copy them to okapi first. " + useSnapshot)
+	errForgottenClient = errors.New("a client still sends requests to the etcd, and could write there while okapi gives the keys back: stop it, or give it the addresses of okapi. Another okapi that follows the etcd counts too")
+	errHistoryGone     = errors.New("this cluster has compacted changes that the etcd lacks")
 )
 
-// useSnapshot is the way back if Undo cannot help.
+// useSnapshot is the way back if undo cannot help.
 const useSnapshot = "Run etcdctl snapshot save here, and make the etcd again from that with etcdutl snapshot restore"
 
 // etcdUndo gives the keys of this cluster back to an etcd.
 type etcdUndo struct {
 	f      *EtcdFollower
 	source *etcdSource
-	// term is that of this member as the leader. If another member leads meanwhile, the state refuses the next phase.
-	term uint64
+	*attempt
 	// reached is the revision up to which the etcd has every change.
 	reached int64
 	// leases are those that the etcd has.
 	leases map[int64]struct{}
+	// databaseBytes is the size of its database at the beginning.
+	databaseBytes int64
 }
 
-// Undo gives the keys back to the etcd that the cluster has replaced, and follows it again. It returns for how long
-// clients could write nowhere.
+// undo gives the keys back to the etcd that the cluster has replaced, and follows it again.
 //
 // The etcd gets each change with the revision that it has here. Clients write here until it has almost all, and all
-// keys were compared. Then they wait, and write at the etcd from then on. If a step fails, they go on here, and the
-// etcd takes no writes. The error says why, or that the outcome is unknown.
-func (f *EtcdFollower) Undo(ctx context.Context) (paused time.Duration, err error) {
-	f.mu.Lock()
-	busy := f.undoing
-	f.undoing = true
-	f.mu.Unlock()
-	if busy {
-		return 0, errors.New("another okapi follow undo etcd is under way")
+// keys were compared. Then they wait, and write at the etcd from then on.
+func (f *EtcdFollower) undo(ctx context.Context, a *attempt) (paused time.Duration, err error) {
+	switch now := f.o.followed(); {
+	case now.IsCopy():
+		return 0, errors.New("the cluster follows the etcd already")
+	case len(now.Servers) == 0:
+		return 0, errNoReplacedEtcd
 	}
-	defer func() {
-		f.mu.Lock()
-		f.undoing = false
-		f.mu.Unlock()
-	}()
-	u := &etcdUndo{f: f, term: f.term(), leases: map[int64]struct{}{}}
-	now, err := u.connect(ctx)
-	if err != nil {
+	u := &etcdUndo{f: f, attempt: a, leases: map[int64]struct{}{}}
+	if u.source, u.reached, err = f.connect(ctx); err != nil {
 		return 0, err
 	}
 	defer u.source.close()
-	if err := f.setPhase(ctx, &command.FollowEtcd{Phase: command.GivingBack, Term: u.term}); err != nil {
+	if err := u.check(ctx); err != nil {
 		return 0, err
 	}
-	if paused, err = u.run(ctx, &now); err != nil {
-		return 0, errors.Join(err, f.giveUp(context.WithoutCancel(ctx), u, err))
+	if paused, err = u.run(ctx); err != nil {
+		return 0, err
 	}
 	f.o.Log.Info("the etcd has its keys again, and this cluster follows it", "revision", u.reached, "paused", paused)
-	if err := u.source.endCorruptAlarms(context.WithoutCancel(ctx)); err != nil {
-		return paused, fmt.Errorf("the etcd has its keys again, but takes no writes until you run etcdctl alarm disarm there: %w", err)
-	}
 	return paused, nil
 }
 
-// connect connects to the etcd, and checks that it is as this cluster has left it.
-func (u *etcdUndo) connect(ctx context.Context) (now state.FollowedEtcd, err error) {
-	u.f.o.Member.Read(func(v state.View) { now = state.FollowedEtcdOf(v) })
-	switch {
-	case now.IsCopy():
-		return now, errors.New("the cluster follows the etcd already")
-	case len(now.Servers) == 0:
-		return now, errNoReplacedEtcd
-	case now.IsGivingBack():
-		return now, errors.New("the last attempt has not ended yet: try again in a few seconds")
+// check returns an error unless the etcd is as this cluster has left it, has room, and has no writers.
+func (u *etcdUndo) check(ctx context.Context) error {
+	if u.reached > u.f.o.followed().Revision {
+		return errForeignWrites
 	}
-	servers := u.f.o.servers(&now)
-	source, revision, err := connectEtcd(ctx, &servers)
+	if err := u.source.refuseAlarms(ctx, func(alarm fence) bool { return !u.mayEnd(alarm) }); err != nil {
+		return err
+	}
+	renewer := leaseRenewer{source: u.source}
+	if ranOut, err := renewer.renew(ctx); err != nil || ranOut > 0 {
+		return cmp.Or(err, errLeasesRanOut)
+	}
+	for id := range renewer.leases { // in any order: they are a set
+		u.leases[id] = struct{}{}
+	}
+	status, err := u.source.status(ctx)
 	if err != nil {
-		return now, err
+		return err
 	}
-	u.source, u.reached = source, revision
-	switch {
-	case source.cluster != now.Cluster || revision < now.Revision:
-		err = errOtherEtcd
-	case revision > now.Revision:
-		err = errForeignWrites
-	default:
-		renewer := leaseRenewer{source: source}
-		var ranOut int
-		if ranOut, err = renewer.renew(ctx); err == nil && ranOut > 0 {
-			err = errLeasesRanOut
+	var size int64
+	u.f.o.Member.Read(func(v state.View) { size = v.Sizes().Plain })
+	if u.databaseBytes = status.DbSizeInUse; status.DbSizeQuota > 0 && size > status.DbSizeQuota {
+		return errors.New("the keys and their history do not fit the quota of the etcd: run etcdctl compact here, or raise --quota-backend-bytes there")
+	}
+	return u.awaitSilence(ctx, status.RaftIndex)
+}
+
+// mayEnd reports whether an alarm is one with which this cluster may have replaced the etcd.
+func (u *etcdUndo) mayEnd(alarm fence) bool { return u.Fence.covers(alarm) || !alarm.isMarked() }
+
+// awaitSilence returns errForgottenClient unless the Raft log of the etcd stays at its index for a while. An etcd logs
+// refused writes too. It cannot take the writes of okapi and refuse those of others.
+func (u *etcdUndo) awaitSilence(ctx context.Context, index uint64) error {
+	const rounds, silence = 2, 3 * time.Second // The first round may have a last request of this cluster.
+	for range rounds {
+		wait(ctx, silence)
+		status, err := u.source.status(ctx)
+		if err != nil || status.RaftIndex == index {
+			return err
 		}
-		for id := range renewer.leases { // in any order: they are a set
-			u.leases[id] = struct{}{}
-		}
+		index = status.RaftIndex
 	}
-	if err != nil {
-		source.close()
-	}
-	return now, err
+	return errForgottenClient
 }
 
 // fewRevisions is how many changes the etcd may lack when the writes stop.
 const fewRevisions = 100
 
 // run brings the etcd to the revision of this cluster, and makes the cluster follow it.
-func (u *etcdUndo) run(ctx context.Context, now *state.FollowedEtcd) (paused time.Duration, err error) {
-	if err := u.source.endCorruptAlarms(ctx); err != nil {
-		return 0, err
-	}
-	if err := u.catchUp(ctx); err != nil {
-		return 0, err
-	}
-	// Others cannot write to the etcd while the keys are compared.
-	if err := u.source.stopWrites(ctx); err != nil {
-		return 0, shorten(err)
-	}
-	if err := u.f.compare(ctx, u.source, u.reached); err != nil {
-		return 0, err
-	}
-	if err := u.source.endCorruptAlarms(ctx); err != nil {
-		return 0, err
-	}
-	if err := u.catchUp(ctx); err != nil {
-		return 0, err
-	}
-	stopped := time.Now()
-	if err := u.f.setPhase(ctx, &command.FollowEtcd{Phase: command.GivenBack, Term: u.term}); err != nil {
-		return 0, err
-	}
-	if _, err := u.send(ctx); err != nil {
-		return 0, err
-	}
-	if err := u.sendLeases(ctx); err != nil {
-		return 0, err
-	}
-	if err := u.source.stopWrites(ctx); err != nil {
-		return 0, shorten(err)
-	}
-	revision, err := u.source.revision(ctx)
-	switch {
-	case err != nil:
-		return 0, shorten(err)
-	case revision != u.reached:
-		return 0, errForeignWrites
-	}
-	err = u.f.setPhase(ctx, &command.FollowEtcd{Phase: command.Following, Servers: now.Servers, Cluster: now.Cluster, Term: u.term})
+func (u *etcdUndo) run(ctx context.Context) (paused time.Duration, err error) {
+	var stopped time.Time
+	open := func() error { _, err := u.source.allowWrites(ctx, u.mayEnd); return err }
+	catchUp := func() error { return u.catchUp(ctx) }
+	stop := func() error { return u.source.stopWrites(ctx, u.Fence) }
+	err = u.inTurn(
+		func() error { return u.begin(ctx) },
+		func() error { return u.records.set(ctx, func(r *Record) { r.UsersRevision = 0 }) }, // They may have changed here.
+		func() error { return u.f.setPhase(ctx, u.attempt, command.GivingBack) },
+		open, catchUp, stop,
+		func() error { return u.f.compare(ctx, u.source, u.reached) },
+		open, catchUp,
+		func() error { stopped = time.Now(); return u.f.setPhase(ctx, u.attempt, command.GivenBack) },
+		func() error { _, err := u.send(ctx); return err },
+		func() error { return u.sendLeases(ctx) },
+		stop,
+		func() error { return u.checkRevision(ctx) },
+		func() error { return u.f.setPhase(ctx, u.attempt, command.Following) },
+	)
 	return time.Since(stopped), err
+}
+
+func (u *etcdUndo) checkRevision(ctx context.Context) error {
+	revision, err := u.source.revision(ctx)
+	if err == nil && revision != u.reached {
+		return errForeignWrites
+	}
+	return shorten(err)
 }
 
 // catchUp sends changes until the etcd lacks few.
@@ -166,79 +148,32 @@ func (u *etcdUndo) catchUp(ctx context.Context) error {
 	}
 }
 
-// giveUp lets clients go on here, and stops the writes at the etcd again. u is nil if another leader has begun, and
-// reason is why it failed.
-func (f *EtcdFollower) giveUp(ctx context.Context, u *etcdUndo, reason error) error {
-	var now state.FollowedEtcd
-	var term uint64
-	f.o.Member.Read(func(v state.View) { now, term = state.FollowedEtcdOf(v), termOf(v) })
-	if u != nil && term != u.term {
-		return errNotLeading // The next leader gives it up, and may have begun again.
-	}
+// cancelUndo lets clients go on here, and stops the writes at the etcd again. It records how far the etcd has come.
+func (f *EtcdFollower) cancelUndo(ctx context.Context, a *attempt) error {
+	now := f.o.followed()
 	if now.Phase == command.GivenBack {
-		if err := f.setPhase(ctx, &command.FollowEtcd{Phase: command.GivingBack, Term: term}); err != nil {
-			return err
+		if err := f.setPhase(ctx, a, command.GivingBack); err != nil {
+			return fmt.Errorf("let clients write here: %w", err)
 		}
 	}
-	servers := f.o.servers(&now)
-	source, _, err := connectEtcd(ctx, &servers)
+	end := &command.FollowEtcd{Revision: now.Revision, Term: a.term}
+	source, _, err := f.connect(ctx)
+	if errors.Is(err, errOtherEtcd) {
+		return propose(ctx, f.o.Member, end) // It is not for this cluster to stop.
+	}
 	if err != nil {
-		return fmt.Errorf("stop the writes at the etcd again: %w", err)
+		return fmt.Errorf("stop the writes at the etcd: %w", err)
 	}
 	defer source.close()
-	if err := source.stopWrites(ctx); err != nil {
-		return fmt.Errorf("stop the writes at the etcd again: %w", shorten(err))
+	if err := source.stopWrites(ctx, a.Fence); err != nil {
+		return err
 	}
 	revision, err := source.revision(ctx)
 	if err != nil {
-		return shorten(err)
+		return fmt.Errorf("read the revision of the etcd: %w", shorten(err))
 	}
-	var newest int64
-	f.o.Member.Read(func(v state.View) { newest = v.Revision() })
-	if revision = min(revision, newest); errors.Is(reason, errForeignWrites) {
-		revision = u.reached // The next attempt finds these writes too.
+	if a.Failure != errForeignWrites.Error() { // Otherwise the next attempt must find these writes too.
+		f.o.Member.Read(func(v state.View) { end.Revision = min(revision, v.Revision()) })
 	}
-	return f.setPhase(ctx, &command.FollowEtcd{Revision: max(revision, now.Revision), Term: term})
-}
-
-// setPhase proposes a phase, and waits until it is applied.
-func (f *EtcdFollower) setPhase(ctx context.Context, c *command.FollowEtcd) error {
-	outcome := make(chan error, 1)
-	err := f.o.Member.Submit(command.Caller{}, c, func(r state.Result, err error) {
-		if err == nil && r.Code == state.Stale {
-			err = errors.New("another member of okapi leads now: try again")
-		} else if err == nil {
-			err = expectOK(r.Code)
-		}
-		outcome <- err
-	})
-	if err != nil {
-		return err
-	}
-	select {
-	case err = <-outcome:
-	case <-ctx.Done():
-		err = command.TimedOut
-	}
-	if reason, is := errors.AsType[command.Outcome](err); is && reason.MayHaveTakenEffect() {
-		err = fmt.Errorf("the outcome is unknown, see okapi follow status: %w", err)
-	}
-	return err
-}
-
-// endCorruptAlarms lets an etcd take writes that okapi has replaced. Another connection may have stopped them.
-func (s *etcdSource) endCorruptAlarms(ctx context.Context) error {
-	return s.Request(ctx, func(ctx context.Context) error {
-		client := pb.NewMaintenanceClient(s)
-		list, err := client.Alarm(ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_GET})
-		for _, a := range list.GetAlarms() {
-			if a.Alarm == pb.AlarmType_CORRUPT && err == nil {
-				_, err = client.Alarm(ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_DEACTIVATE, MemberID: a.MemberID, Alarm: a.Alarm})
-			}
-		}
-		if err != nil {
-			return fmt.Errorf("let the etcd take writes: %w", shorten(err))
-		}
-		return nil
-	})
+	return propose(ctx, f.o.Member, end)
 }

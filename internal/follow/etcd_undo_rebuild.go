@@ -8,9 +8,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -31,6 +33,8 @@ type keyWrites struct {
 	done, count int64
 	// deleted says that the key is deleted at the revision end, and nothing else.
 	deleted bool
+	// size is that of the key and its last value.
+	size int64
 }
 
 // next returns the revision of the next write. The writes are spread evenly.
@@ -49,6 +53,8 @@ type rebuildPlan struct {
 	reached, compacted int64
 	keys               []*keyWrites
 	deletions          int64
+	// bytes counts the writes of existing keys that next has returned.
+	bytes int64
 }
 
 func (p *rebuildPlan) Len() int           { return len(p.keys) }
@@ -76,7 +82,7 @@ func (p *rebuildPlan) add(here *state.KeyValue, there *mvccpb.KeyValue) error {
 		p.keys = append(p.keys, &keyWrites{key: here.Key, deleted: true, end: here.CreateRevision - 1})
 		there = nil
 	}
-	w := &keyWrites{key: here.Key, begin: p.reached, end: here.ModRevision, count: here.Version}
+	w := &keyWrites{key: here.Key, begin: p.reached, end: here.ModRevision, count: here.Version, size: int64(len(here.Key) + len(here.Value))}
 	if there != nil {
 		w.count -= there.Version
 	} else {
@@ -109,6 +115,7 @@ func (p *rebuildPlan) next() (changes []keyChange, movable bool) {
 			w.created, movable = 0, false
 		default:
 			w.done++
+			p.bytes += w.size
 			c.unchanged = w.done < w.count
 			movable = movable && c.unchanged
 		}
@@ -139,32 +146,44 @@ func (u *etcdUndo) rebuild(ctx context.Context) error {
 		return err
 	}
 	var together []revisionChanges
+	var repeated int64 // bytes since the last compaction
 	for p.reached < p.compacted {
 		changes, movable := p.next()
 		one := revisionChanges{revision: p.reached, changes: changes}
 		if movable {
 			together = append(together, one)
 		}
-		if !movable || len(together) == togetherMax || p.reached == p.compacted {
-			if err := u.runTogether(ctx, together); err != nil {
-				return err
-			}
-			together = together[:0]
-		}
-		if movable {
+		if movable && len(together) < togetherMax && p.bytes < repeatedBytesMax && p.reached < p.compacted {
 			continue
 		}
-		if err := u.readValues(&one, p.compacted); err != nil {
+		err := u.runTogether(ctx, together)
+		if together = together[:0]; err == nil && !movable {
+			err = inTurn(func() error { return u.readValues(&one, p.compacted) }, func() error { return u.writeRevision(ctx, &one) })
+		}
+		if err != nil {
 			return err
 		}
-		if err := u.writeRevision(ctx, &one); err != nil {
-			return err
+		if p.bytes, repeated = 0, repeated+p.bytes; repeated >= max(repeatedBytesMax, u.databaseBytes/8) {
+			if repeated, err = 0, u.compact(ctx); err != nil {
+				return err
+			}
 		}
 	}
-	return u.source.Request(ctx, func(ctx context.Context) error {
-		_, err := pb.NewKVClient(u.source).Compact(ctx, &pb.CompactionRequest{Revision: p.compacted})
-		return err
-	})
+	return u.compact(ctx)
+}
+
+// repeatedBytesMax is how much repeated writes may add to a small etcd before it is compacted. Each stores the value.
+const repeatedBytesMax = 2 << 20
+
+// compact compacts the etcd up to its revision, and waits until the space is free.
+func (u *etcdUndo) compact(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	_, err := pb.NewKVClient(u.source).Compact(u.source.Context(ctx), &pb.CompactionRequest{Revision: u.reached, Physical: true})
+	if err != nil && rpctypes.ErrorDesc(err) != rpctypes.ErrorDesc(rpctypes.ErrGRPCCompacted) {
+		return shorten(err)
+	}
+	return nil
 }
 
 // errCompactedAgain says that this cluster has compacted more of its history meanwhile. A new plan goes on from there.
@@ -199,7 +218,7 @@ func (u *etcdUndo) plan(ctx context.Context, p *rebuildPlan) error {
 		next = end
 		return nil
 	}
-	err := eachKey(u.f.o.Member, &command.Range{Revision: p.compacted, KeysOnly: true}, func(here []state.KeyValue) error {
+	err := eachKey(u.f.o.Member, &command.Range{Revision: p.compacted}, func(here []state.KeyValue) error {
 		return page([]byte(here[len(here)-1].Key+"\x00"), here)
 	})
 	if err == nil {

@@ -20,10 +20,9 @@ func TestFormerLeaderLeavesUndo(t *testing.T) {
 			a.must(&command.ReplayKeys{Revision: 9, Term: 1})
 		}
 	}
-	former := &etcdUndo{f: f, term: 0}
-	err := f.giveUp(t.Context(), former, errKeysDiffer)
+	err := f.settle(t.Context(), &attempt{term: 0})
 	a.Read(func(v state.View) {
-		if now := state.FollowedEtcdOf(v); !errors.Is(err, errNotLeading) || now.Phase != command.GivenBack {
+		if now := state.FollowedEtcdOf(v); !errors.Is(err, errStale) || now.Phase != command.GivenBack {
 			t.Errorf("the phase is %d: %v", now.Phase, err)
 		}
 	})

@@ -7,58 +7,59 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/etcdfile"
 )
 
-// A watch does not tell of users and roles. The etcd has a revision for them, which moves with each change.
+// The etcd has a revision for its users and roles. It moves with each change but auth enable.
 const (
-	// usersInterval is the time between two looks at it.
-	usersInterval = 5 * time.Second
 	// usersRevisionFirst is the revision of an etcd that never had users.
 	usersRevisionFirst = 1
 	// usersRevisionUnknown stands for the revision of an etcd 3.4, which does not tell it.
 	usersRevisionUnknown = 0
 )
 
-// runUsers copies the users and roles of the etcd whenever they change, until ctx ends.
-func (f *EtcdFollower) runUsers(ctx context.Context, source *etcdSource) {
-	for ctx.Err() == nil {
-		there, err := source.usersRevision(ctx)
-		if err == nil && there == usersRevisionUnknown {
-			return // Finish copies them.
-		}
-		if err == nil && !f.hasUsers(there) {
-			err = f.updateUsers(ctx, source)
-		}
-		if err != nil && ctx.Err() == nil {
-			f.o.Log.Warn("the users and roles of the etcd are not copied: okapi tries again", "reason", err)
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(usersInterval):
-		}
+// checkUsers copies the users and roles of the etcd if they have changed. Nothing is forwarded until they are here.
+func (f *EtcdFollower) checkUsers(ctx context.Context, source *etcdSource) error {
+	revision, enabled, err := source.authStatus(ctx)
+	if err != nil || revision == usersRevisionUnknown { // finish copies those of an etcd 3.4.
+		return err
 	}
+	differ := !f.hasUsers(revision, enabled)
+	if err := f.o.Records.set(ctx, func(r *Record) { r.UsersDiffer = differ }); err != nil || !differ {
+		return err
+	}
+	return f.updateUsers(ctx, source)
 }
 
-// hasUsers reports whether the users and roles here are those of the etcd at a revision.
-func (f *EtcdFollower) hasUsers(revision int64) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return revision == max(f.usersRevision, usersRevisionFirst)
+// hasUsers reports whether the users and roles here are those of an etcd with this status.
+func (f *EtcdFollower) hasUsers(revision int64, enabled bool) bool {
+	copied := max(f.o.Records.Load().UsersRevision, usersRevisionFirst)
+	return revision == copied && (copied == usersRevisionFirst || enabled == usersOf(f.o.Member).Enabled)
 }
 
-// updateUsers copies the users and roles of the etcd again. Only a snapshot has their passwords.
+func usersOf(m Member) (here *state.Auth) {
+	m.Read(func(v state.View) { here = state.AuthOf(v) })
+	return here
+}
+
+// updateUsers copies the users and roles of the etcd, unless they are here. Only a snapshot has their passwords.
 func (f *EtcdFollower) updateUsers(ctx context.Context, source *etcdSource) error {
 	f.updatingUsers.Lock()
 	defer f.updatingUsers.Unlock()
-	var now state.FollowedEtcd
-	f.o.Member.Read(func(v state.View) { now = state.FollowedEtcdOf(v) })
-	if now.Phase != command.Following {
+	if f.o.followed().Phase != command.Following {
 		return nil // The copy of the keys begins with the users.
+	}
+	revision, enabled, err := source.authStatus(ctx)
+	if err != nil || f.hasUsers(revision, enabled) {
+		return err
+	}
+	if copied, here := f.o.Records.Load().UsersRevision, usersOf(f.o.Member); (copied > usersRevisionFirst || len(here.Users)+len(here.Roles) == 0) && revision != usersRevisionUnknown {
+		if there, err := source.listUsers(ctx, here); err == nil && keepsPasswords(userChanges(here, there), int64(there.Revision)-copied) {
+			return f.setUsers(ctx, there)
+		}
 	}
 	name := filepath.Join(f.o.Folder, "followed-etcd-users.db")
 	defer func() { _ = os.Remove(name) }() // The next snapshot would replace it.
@@ -75,12 +76,14 @@ func (f *EtcdFollower) copyUsers(ctx context.Context, keys etcdfile.Keys) error 
 	if err != nil {
 		return err
 	}
+	return f.setUsers(ctx, there)
+}
+
+func (f *EtcdFollower) setUsers(ctx context.Context, there *state.Auth) error {
 	if there.Revision > usersRevisionFirst {
 		_, _ = rand.Read(there.TokenKey[:]) // never fails
-		var here *state.Auth
-		f.o.Member.Read(func(v state.View) { here = state.AuthOf(v) })
 		p := newProposer(f.o.Member)
-		for _, c := range userChanges(here, there) {
+		for _, c := range userChanges(usersOf(f.o.Member), there) {
 			if err := p.submit(ctx, c, expectOK); err != nil {
 				return err
 			}
@@ -89,10 +92,7 @@ func (f *EtcdFollower) copyUsers(ctx context.Context, keys etcdfile.Keys) error 
 			return err
 		}
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.usersRevision = int64(there.Revision)
-	return nil
+	return f.o.Records.set(ctx, func(r *Record) { r.UsersRevision, r.UsersDiffer = int64(there.Revision), false })
 }
 
 var errUsersDiffer = errors.New("the users or roles of the etcd have just changed: try again")

@@ -50,6 +50,9 @@ func (w *etcdWriter) run(ctx context.Context) error {
 
 // handle handles one event.
 func (w *etcdWriter) handle(ctx context.Context, e *quorum.Event) error {
+	if e.Type != etcdWatched && w.f.o.followed().Phase != command.Following {
+		return errTakenOver
+	}
 	switch e.Type {
 	case etcdWatched:
 		var r pb.WatchResponse

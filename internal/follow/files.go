@@ -186,6 +186,11 @@ func (f *Follower) openFiles(ctx context.Context, where *folders, after int64) (
 	if errors.Is(err, zkfile.ErrReplaced) {
 		err = errOtherHistory
 	}
+	if errors.Is(err, errOtherHistory) { // After an undo, the server may have yet to write its last transactions.
+		if answer, _ := f.ask(ctx, where.clients); strings.Contains(answer, "\nMode: observer") {
+			err = errors.New("the server still follows okapi: start it with its old zoo.cfg")
+		}
+	}
 	return s, err
 }
 
@@ -245,10 +250,10 @@ func hasApplied(v state.View, x *command.Replay) bool {
 }
 
 // compareWithServer asks the server itself how far it is, until it answers and has a log. So it is clear that these are
-// its files and its address, and Finish can tell by the port whether it has stopped.
+// its files and its address, and finish can tell by the port whether it has stopped.
 func (f *Follower) compareWithServer(ctx context.Context, where *folders, s *fileSource) error {
 	f.mu.Lock()
-	isSure := f.reached && s.tail.HasLog()
+	isSure := f.reached && !f.hasPeers && s.tail.HasLog()
 	f.mu.Unlock()
 	if !isSure && time.Since(f.triedAt) > reachInterval {
 		answer, err := f.ask(ctx, where.clients)
@@ -258,6 +263,9 @@ func (f *Follower) compareWithServer(ctx context.Context, where *folders, s *fil
 			f.toldZxid, f.toldAt = zxid, f.triedAt
 		}
 		f.setStatus(func(now *Status) {
+			if err == nil {
+				f.hasPeers = hasPeers(answer)
+			}
 			f.reached = f.reached || err == nil && (!known || zxid > s.zxid-pendingMax) // Its last transactions may not be applied yet.
 			if now.Unreached = where.clients; f.reached {
 				now.Unreached = ""
@@ -270,15 +278,25 @@ func (f *Follower) compareWithServer(ctx context.Context, where *folders, s *fil
 	return nil
 }
 
+var errHasPeers = errors.New("these files are of one server of an ensemble, whose other servers may go on: to take over, start okapi " +
+	"with all servers and the first port of their server lines, such as zk1:2888,zk2:2888,zk3:2888")
+
+// hasPeers reports whether an answer to srvr is from a server of an ensemble.
+func hasPeers(answer string) bool {
+	return strings.Contains(answer, "not currently serving") || strings.Contains(answer, "\nMode: ") && !strings.Contains(answer, "\nMode: standalone")
+}
+
 // checkStopped returns an error if the server may still run. It closes its port for clients before it stops, so nobody
 // gets an answer for what it writes after that.
 func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 	f.mu.Lock()
-	reached := f.reached
+	reached, hasPeers := f.reached, f.hasPeers
 	f.mu.Unlock()
 	_, err := f.ask(ctx, w.clients)
 	open := zkfile.OpenForWriting(w.DataDir, w.LogDir)
 	switch {
+	case hasPeers:
+		return errHasPeers
 	case err == nil:
 		return fmt.Errorf("the ZooKeeper still runs at %s: stop it, and make sure that nothing starts it again", w.clients)
 	case open != "":
@@ -304,14 +322,3 @@ func (w *folders) runsAgain(ctx context.Context, f *Follower) bool {
 	f.o.Member.Read(func(v state.View) { own = v.Zxid() })
 	return known && zxid>>32 < own>>32
 }
-
-// readOnlyError refuses to write where okapi reads the files of a ZooKeeper.
-type readOnlyError struct{}
-
-// Error implements error.
-func (readOnlyError) Error() string {
-	return "okapi follows the files of a ZooKeeper, so clients can only read here: write to the ZooKeeper itself"
-}
-
-// Unwrap returns the outcome.
-func (readOnlyError) Unwrap() error { return command.Denied }

@@ -85,7 +85,7 @@ func (s *single) log(first int64, transactions ...[]byte) {
 
 // follow runs a Follower of the server while a test plays.
 func (s *single) follow(a *alone, play func(f *Follower)) {
-	f := New(Options{Servers: []string{s.folder}, Folder: s.t.TempDir(), Member: a, Log: slog.New(slog.DiscardHandler), Dial: s.dial, LookUp: noNames})
+	f := New(withRecords(Options{Servers: []string{s.folder}, Folder: s.t.TempDir(), Member: a, Log: slog.New(slog.DiscardHandler), Dial: s.dial, LookUp: noNames}))
 	ctx, stop := context.WithCancel(s.t.Context())
 	ended := make(chan error)
 	go func() { ended <- f.Run(ctx) }()
@@ -124,13 +124,13 @@ func TestFollowFiles(t *testing.T) {
 			s.want(a, "at first", "/a=old /e=new at 0x5")
 			s.log(5, created(6, "/f"))
 			s.want(a, "after a transaction", "/a=old /e=new /f=new at 0x6")
-			if n, known := f.CountClients(s.t.Context()); n != 2 || !known {
-				t.Errorf("the ZooKeeper has %d clients, %v", n, known)
+			if n, err := f.CountClients(s.t.Context()); n != 2 || err != nil {
+				t.Errorf("the ZooKeeper has %d clients, %v", n, err)
 			}
 			if at := f.Status(); at.Server != s.folder || at.Sent != 6 || at.Problem != "" {
 				t.Errorf("the status is %+v", at)
 			}
-			if err := f.Finish(s.t.Context()); err == nil || !strings.Contains(err.Error(), "still runs at localhost:2181") {
+			if err := f.Cutover.Do(s.t.Context(), Finish, nil); err == nil || !strings.Contains(err.Error(), "still runs at localhost:2181") {
 				t.Errorf("the copy was taken over while the ZooKeeper ran: %v", err)
 			}
 		})
@@ -140,12 +140,12 @@ func TestFollowFiles(t *testing.T) {
 		s.follow(a, func(f *Follower) {
 			s.want(a, "after a restart", "/a=old /e=new /f=new /g=new /h=new at 0x8")
 			s.answer.Store("srvr is not executed because it is not in the whitelist.")
-			if _, known := f.CountClients(s.t.Context()); known {
+			if _, err := f.CountClients(s.t.Context()); err == nil {
 				t.Error("okapi knows how many clients there are, and the ZooKeeper does not tell")
 			}
 			s.answer.Store("")
 			s.log(8, created(9, "/i"))
-			if err := f.Finish(s.t.Context()); err != nil {
+			if err := f.Cutover.Do(s.t.Context(), Finish, nil); err != nil {
 				t.Error(err)
 			}
 			a.must(&command.Edit{Items: []command.EditItem{{Node: true, Name: "/mine"}}})
@@ -214,7 +214,7 @@ func TestFinishWithoutProof(t *testing.T) {
 		s.answer.Store("")
 		s.follow(a, func(f *Follower) {
 			s.want(a, "at first", "/a=old /e=new at 0x5")
-			if err := f.Finish(s.t.Context()); err == nil || !strings.Contains(err.Error(), "it has not seen it run at localhost:2181") {
+			if err := f.Cutover.Do(s.t.Context(), Finish, nil); err == nil || !strings.Contains(err.Error(), "it has not seen it run at localhost:2181") {
 				t.Errorf("nobody has ever listened there: %v", err)
 			}
 			if at := f.Status(); at.Unreached != "localhost:2181" {
@@ -238,11 +238,11 @@ func TestFinishWithoutProof(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := f.Finish(s.t.Context()); err == nil || !strings.Contains(err.Error(), "still runs, and writes to "+log.Name()) {
+			if err := f.Cutover.Do(s.t.Context(), Finish, nil); err == nil || !strings.Contains(err.Error(), "still runs, and writes to "+log.Name()) {
 				t.Errorf("a process has the log open: %v", err)
 			}
 			_ = log.Close() // Nothing was written.
-			if err := f.Finish(s.t.Context()); err != nil {
+			if err := f.Cutover.Do(s.t.Context(), Finish, nil); err != nil {
 				t.Errorf("the server has stopped: %v", err)
 			}
 		})

@@ -11,15 +11,38 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
-// Finish makes the copy the cluster's own tree: its clients can write, and sessions go on with their whole timeout.
+// finish makes the copy the cluster's own tree: its clients can write, and sessions go on with their whole timeout.
 //
 // All clients of the ZooKeeper must have moved to this cluster, or all its servers must have stopped. Otherwise clients
 // could still write there, and okapi would lack those writes. If the servers have stopped, okapi must have been
 // connected until the leader closed the connection. The other servers have to stop first: then nothing more is
-// committed, and the leader has time to send the rest. The error says why nothing has changed, or that the outcome is
-// unknown.
-func (f *Follower) Finish(ctx context.Context) error {
+// committed, and the leader has time to send the rest.
+func (f *Follower) finish(ctx context.Context, a *attempt) (paused time.Duration, err error) {
+	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
+	defer cancel()
 	now := f.o.following()
+	if err := f.checkCopy(now); err != nil {
+		return 0, err
+	}
+	switch err := f.checkStopped(ctx, now); {
+	case err == nil:
+		return f.replaceStopped(ctx, a)
+	case !errors.Is(err, errStillRuns):
+		return 0, err
+	default:
+		paused, inUse := f.replaceRunning(ctx, a)
+		if inUse != nil {
+			return 0, fmt.Errorf("%w: %w. Let all its clients connect to okapi, or stop its servers: the leader a few seconds after the others", err, inUse)
+		}
+		return paused, nil
+	}
+}
+
+// finishTimeout limits the steps of finish.
+const finishTimeout = 30 * time.Second
+
+// checkCopy returns an error unless there is a complete copy on which clients could go on.
+func (f *Follower) checkCopy(now *state.Following) error {
 	switch now.Phase {
 	case command.NotFollowing:
 		return errors.New("the cluster follows no ZooKeeper")
@@ -28,47 +51,36 @@ func (f *Follower) Finish(ctx context.Context) error {
 	case command.GivenBack:
 		return errors.New("the ZooKeeper gets the last changes: try again in a few seconds")
 	}
-	if err := f.checkRoom(); err != nil {
-		return err
-	}
-	err := f.checkStopped(ctx, now)
-	if errors.Is(err, errStillRuns) && now.Phase == command.Following && !ReadsFiles(f.o.servers(now)) {
-		inUse := f.replaceRunning(ctx)
-		if inUse == nil {
-			return nil
-		}
-		return fmt.Errorf("%w: %w. Let all its clients connect to okapi, or stop its servers: the leader a few seconds after the others", err, inUse)
-	}
-	if err != nil {
-		return err
-	}
+	return f.checkRoom()
+}
+
+// replaceStopped takes over from a ZooKeeper whose end this member has seen.
+func (f *Follower) replaceStopped(ctx context.Context, a *attempt) (paused time.Duration, err error) {
 	select {
 	case f.busy <- struct{}{}: // Everything that it has sent is applied.
 		defer func() { <-f.busy }()
 	case <-ctx.Done():
-		return errors.New("what the ZooKeeper has sent is not applied yet: try again")
+		return 0, errors.New("what the ZooKeeper has sent is not applied yet: try again")
 	}
 	f.mu.Lock()
 	sawEnd, endedAt := f.sawEnd, f.endedAt
 	f.mu.Unlock()
-	byFiles := ReadsFiles(f.o.servers(now))
+	byFiles := ReadsFiles(f.o.servers(f.o.following()))
 	switch {
 	case sawEnd:
 	case byFiles:
-		return errors.New("okapi has not read all that the ZooKeeper has written: see okapi follow status, and try again")
+		return 0, errors.New("okapi has not read all that the ZooKeeper has written: see okapi follow status, and try again")
 	default:
-		return errors.New("okapi was not connected when the ZooKeeper stopped, so changes may be missing here: start the ZooKeeper again until okapi follow status says equal, and then stop it")
+		return 0, errors.New("okapi was not connected when the ZooKeeper stopped, so changes may be missing here: start the ZooKeeper again until okapi follow status says equal, and then stop it")
 	}
-	if err := f.takeOver(ctx); err != nil {
-		return err
+	if err := a.inTurn(func() error { return a.begin(ctx) }, func() error { return f.takeOver(ctx, a) }); err != nil {
+		return 0, err
 	}
-	f.setStatus(func(s *Status) {
-		*s = Status{}
-		if !byFiles {
-			f.pause = time.Since(endedAt)
-		}
-	})
-	return nil
+	f.setStatus(func(s *Status) { *s = Status{} })
+	if byFiles {
+		return 0, nil
+	}
+	return time.Since(endedAt), nil
 }
 
 // checkRoom returns an error if clients could not create anything after the takeover, because the znodes fill the
@@ -83,29 +95,60 @@ func (f *Follower) checkRoom() (err error) {
 }
 
 // takeOver makes the copy the cluster's own tree.
-func (f *Follower) takeOver(ctx context.Context) error {
-	if err := f.changePhase(ctx, command.NotFollowing); err != nil {
+func (f *Follower) takeOver(ctx context.Context, a *attempt) error {
+	if err := f.setPhase(ctx, a, command.NotFollowing); err != nil {
 		return err
 	}
 	f.o.Log.Info("this cluster has taken over the znodes of the ZooKeeper: never start that ZooKeeper with these clients again", "zxid", fmt.Sprintf("%#x", f.o.following().ReplacedAt))
 	return nil
 }
 
-// keepTree lets clients write here again if a former leader has begun to give the znodes back. The ZooKeeper may lack
-// the last changes.
-func (f *Follower) keepTree(ctx context.Context) error {
-	if f.o.GivesBack != nil && f.o.GivesBack() {
-		return nil
+// undo gives the znodes back to the servers that follow this cluster.
+func (f *Follower) undo(ctx context.Context, a *attempt) (time.Duration, error) {
+	now := f.o.following()
+	if now.IsCopy() {
+		return 0, errors.New("the znodes belong to a ZooKeeper already: see okapi follow status")
 	}
-	return f.changePhase(ctx, command.GivingBack)
+	var numbers []int64
+	if len(now.Servers) > 0 && (len(a.servers) == 0 || slices.Equal(a.servers, now.Servers)) {
+		numbers = voters(f.o.listed())
+	}
+	if err := a.begin(ctx); err != nil {
+		return 0, err
+	}
+	f.setEnd(false) // The servers will run again.
+	return 0, f.o.GiveBack(ctx, a.term, a.servers, numbers)
 }
 
-// Pause returns how long clients could not write before Finish succeeded: the time since the ZooKeeper's leader had
-// stopped. It is 0 before that, and not known for a ZooKeeper that is followed by its files.
-func (f *Follower) Pause() time.Duration {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.pause
+// settle lets the clients go on whose requests an Attempt has held back.
+func (f *Follower) settle(ctx context.Context, a *attempt) (err error) {
+	switch now := f.o.following(); {
+	case now.TakesOver:
+		err = f.setPhase(ctx, a, command.Following)
+	case now.Phase == command.GivenBack: // The ZooKeeper may lack the last changes.
+		err = f.setPhase(ctx, a, command.GivingBack)
+	}
+	if err != nil {
+		return fmt.Errorf("let clients write: %w", err)
+	}
+	return nil
+}
+
+func (f *Follower) phase(v state.View) command.FollowPhase {
+	now := state.FollowingOf(v)
+	if now.TakesOver {
+		return command.TakingOver
+	}
+	return now.Phase
+}
+
+func (f *Follower) setPhase(ctx context.Context, a *attempt, phase command.FollowPhase) error {
+	return f.Propose(ctx, &command.Follow{Phase: phase, Term: a.term})
+}
+
+// Propose submits a change of what the cluster follows, and waits for its result.
+func (f *Follower) Propose(ctx context.Context, c *command.Follow) error {
+	return propose(ctx, f.o.Member, c)
 }
 
 func termOf(v state.View) uint64 {
@@ -115,9 +158,7 @@ func termOf(v state.View) uint64 {
 
 // allServers returns where the servers of the ZooKeeper listen for each other.
 func (f *Follower) allServers(named []string) []string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return slices.Concat(named, electionAddresses(f.listed))
+	return slices.Concat(named, electionAddresses(f.o.listed()))
 }
 
 // errStillRuns says that a server of the ZooKeeper runs.

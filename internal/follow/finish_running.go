@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -35,7 +36,7 @@ func (w *writer) synced(ctx context.Context) error {
 	}
 	w.f.mu.Lock()
 	defer w.f.mu.Unlock()
-	if w.f.live != nil {
+	if w.f.live != nil && w.copying == nil {
 		select {
 		case w.f.live.synced <- w.last:
 		default: // Nobody waits for it any more.
@@ -50,40 +51,60 @@ const (
 	quietRounds   = 3
 	quietInterval = 10 * time.Millisecond
 	quietMax      = 3 * time.Second
-	// resumeMax is how long it may take to let clients write at the ZooKeeper again.
-	resumeMax = 5 * time.Second
+	// heldMax is how long members may take to name their sessions.
+	heldMax = time.Second
 )
 
 // replaceRunning takes over from a ZooKeeper that runs. All its clients must have moved to this cluster. They stay
 // connected, and their requests wait meanwhile.
-func (f *Follower) replaceRunning(ctx context.Context) error {
-	if err := f.checkUnused(ctx); err != nil {
-		return err
-	}
-	if err := f.changePhase(ctx, command.TakingOver); err != nil {
-		return err
-	}
-	began := time.Now()
-	err := f.awaitQuiet(ctx)
-	if err == nil {
-		err = f.checkUnused(ctx)
-	}
-	if err == nil {
-		err = f.takeOver(ctx)
-	}
+func (f *Follower) replaceRunning(ctx context.Context, a *attempt) (paused time.Duration, err error) {
+	var began time.Time
+	err = a.inTurn(
+		func() error { return f.checkUnused(ctx) },
+		func() error { return a.begin(ctx) },
+		func() error { began = time.Now(); return f.setPhase(ctx, a, command.TakingOver) },
+		func() error { return f.awaitHeld(ctx) },
+		func() error { return f.awaitQuiet(ctx) },
+		func() error { return f.awaitHeld(ctx) }, // Sessions may have begun meanwhile.
+		func() error { return f.checkUnused(ctx) },
+		func() error { return f.takeOver(ctx, a) },
+	)
 	if err != nil {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), resumeMax)
-		defer cancel()
-		_ = f.changePhase(ctx, command.Following) // If it fails, the next leader does it.
-		return err
+		return 0, err
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.pause, f.status = time.Since(began), Status{Unstopped: true}
+	f.status = Status{Unstopped: true}
 	if f.live != nil {
 		_ = f.live.source.Close() // Nothing more is needed from there.
 	}
-	return nil
+	return time.Since(began), nil
+}
+
+// awaitHeld waits until a member holds back the requests of each session. A count of connections misses clients at
+// other observers, and those that are about to connect again. Members of earlier releases name no sessions.
+func (f *Follower) awaitHeld(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, heldMax)
+	defer cancel()
+	for {
+		if !f.o.following().TakesOver {
+			return errors.New("okapi has copied its znodes again meanwhile")
+		}
+		var others []state.Session
+		f.o.Member.Read(func(v state.View) {
+			r, _ := f.o.Records.in(v)
+			others = slices.DeleteFunc(state.Sessions(v), func(s state.Session) bool {
+				_, held := slices.BinarySearch(r.Cutover.Held, s.ID)
+				return held || state.Level(v) < command.LevelSourceNotes
+			})
+		})
+		if len(others) == 0 {
+			return nil
+		}
+		if !wait(ctx, quietInterval) {
+			return fmt.Errorf("it has sessions that are not at this cluster: %d, such as %#x. That of a client that has crashed ends after its timeout", len(others), uint64(others[0].ID))
+		}
+	}
 }
 
 // awaitQuiet waits until this cluster has every transaction of the ZooKeeper, and no more come.
@@ -96,6 +117,10 @@ func (f *Follower) awaitQuiet(ctx context.Context) error {
 		f.mu.Unlock()
 		if live == nil {
 			return errors.New("okapi has lost the connection to its leader")
+		}
+		select {
+		case <-live.synced: // the late answer for an earlier Attempt
+		default:
 		}
 		if err := live.source.Send(syncPacket()); err != nil {
 			return fmt.Errorf("ask its leader: %w", err)
@@ -111,33 +136,6 @@ func (f *Follower) awaitQuiet(ctx context.Context) error {
 		time.Sleep(quietInterval)
 	}
 	return nil
-}
-
-// changePhase proposes a phase of the copy.
-func (f *Follower) changePhase(ctx context.Context, phase command.FollowPhase) error {
-	var term uint64
-	f.o.Member.Read(func(v state.View) { term = termOf(v) })
-	return f.Propose(ctx, &command.Follow{Phase: phase, Term: term})
-}
-
-// Propose submits a change of what the cluster follows, and waits for its result.
-func (f *Follower) Propose(ctx context.Context, c *command.Follow) error {
-	done := make(chan error, 1)
-	err := f.o.Member.Submit(command.Caller{}, c, func(r state.Result, err error) {
-		if err == nil && r.Code != state.OK {
-			err = errors.New(r.Code.String())
-		}
-		done <- err
-	})
-	if err != nil {
-		return err
-	}
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return fmt.Errorf("the outcome is unknown, see okapi follow status: %w", ctx.Err())
-	}
 }
 
 // hasReplaced reports whether this cluster has replaced the ZooKeeper.

@@ -2,6 +2,7 @@ package follow
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +38,7 @@ type alone struct {
 func newAlone() *alone {
 	a := &alone{machine: state.New(1)}
 	a.must(&command.Bootstrap{})
-	a.must(&command.SetLevel{Level: command.LevelFollowing})
+	a.must(&command.SetLevel{Level: command.LevelNewest})
 	return a
 }
 
@@ -203,11 +204,18 @@ func created(zxid int64, path string) []byte {
 	return jute.AppendInt32(jute.AppendBool(b, false), -1)
 }
 
+func withRecords(o Options) Options {
+	o.Member = cmp.Or(o.Member, Member(newAlone()))
+	o.Records = NewRecords(o.Member, command.SourceZooKeeper, 1, Flags{Servers: o.Servers})
+	o.Etcd = NewRecords(o.Member, command.SourceEtcd, 1, Flags{})
+	return o
+}
+
 // following runs a Follower beside a source that a test plays.
 func following(t *testing.T, play func(t *testing.T, a *alone, f *Follower, s *source)) {
 	synctest.Test(t, func(t *testing.T) {
 		s, a := &source{t, make(chan net.Conn, 1)}, newAlone()
-		f := New(Options{Servers: []string{"zk1:2888"}, Folder: t.TempDir(), Member: a, Log: slog.New(slog.DiscardHandler), Dial: s.dial, LookUp: noNames})
+		f := New(withRecords(Options{Servers: []string{"zk1:2888"}, Folder: t.TempDir(), Member: a, Log: slog.New(slog.DiscardHandler), Dial: s.dial, LookUp: noNames}))
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() { ended <- f.Run(ctx) }()
@@ -244,7 +252,7 @@ func TestFollower(t *testing.T) {
 		if at := f.Status(); at.Server != "zk1:2888" || at.Sent != 1<<32+8 {
 			t.Errorf("the status is %+v", at)
 		}
-		if err := f.Finish(t.Context()); err == nil || !strings.Contains(err.Error(), "still runs") {
+		if err := f.Cutover.Do(t.Context(), Finish, nil); err == nil || !strings.Contains(err.Error(), "still runs") {
 			t.Errorf("the copy was taken over while the ZooKeeper ran: %v", err)
 		}
 		<-s.conns // that of Finish
@@ -278,7 +286,7 @@ func TestFinish(t *testing.T) {
 		s.conns <- nil             // no more connections
 		time.Sleep(2 * silenceMax) // The network is cut.
 		synctest.Wait()
-		if err := f.Finish(t.Context()); err == nil || !strings.Contains(err.Error(), "was not connected when the ZooKeeper stopped") {
+		if err := f.Cutover.Do(t.Context(), Finish, nil); err == nil || !strings.Contains(err.Error(), "was not connected when the ZooKeeper stopped") {
 			t.Errorf("okapi takes over though it may lack changes: %v", err)
 		}
 		<-s.conns
@@ -288,8 +296,8 @@ func TestFinish(t *testing.T) {
 		_ = l.Close()
 		s.conns <- nil
 		time.Sleep(time.Second)
-		if err := f.Finish(t.Context()); err != nil || f.Pause() != time.Second {
-			t.Errorf("%v, and clients could not write for %v", err, f.Pause())
+		if err := f.Cutover.Do(t.Context(), Finish, nil); err != nil || f.o.Records.Load().Cutover.PausedMS != 1000 {
+			t.Errorf("%v, and clients could not write for %v ms", err, f.o.Records.Load().Cutover.PausedMS)
 		}
 		a.must(&command.Edit{Items: []command.EditItem{{Node: true, Name: "/mine"}}})
 		a.want(t, "after the takeover", "/a=old /mine= at 0x1000100000001")
@@ -303,20 +311,14 @@ func TestFinish(t *testing.T) {
 	})
 }
 
-// TestKeepTree: if a leader has ended while it gave the znodes back, the next one lets clients write here again. While
-// this member gives them back, they cannot write.
+// TestKeepTree: if a leader of an earlier release has ended while it gave the znodes back, the next one lets clients
+// write here again.
 func TestKeepTree(t *testing.T) {
-	a, gives := newAlone(), true
-	f := New(Options{Member: a, Log: slog.New(slog.DiscardHandler), GivesBack: func() bool { return gives }})
+	a := newAlone()
+	f := New(withRecords(Options{Member: a, Log: slog.New(slog.DiscardHandler)}))
 	a.must(&command.Follow{Phase: command.GivenBack, Servers: []string{"zk1:2888"}, Term: 1})
-	for _, want := range []command.FollowPhase{command.GivenBack, command.NotFollowing} {
-		err := f.runConnection(t.Context())
-		a.Read(func(v state.View) {
-			if now := state.FollowingOf(v); err != nil || now.Phase != want || len(now.Servers) != 1 {
-				t.Errorf("while this member gives znodes back (%v): %+v, want phase %d: %v", gives, now, want, err)
-			}
-		})
-		gives = false
+	if err, now := f.Cutover.drive(t.Context()), f.o.following(); err != nil || now.IsCopy() || len(now.Servers) != 1 {
+		t.Errorf("%+v, %v", now, err)
 	}
 }
 
@@ -327,7 +329,7 @@ func TestFinishFull(t *testing.T) {
 		a.machine, a.index = state.New(1), 0
 		a.mu.Unlock()
 		a.must(&command.Bootstrap{Settings: command.Settings{TreeQuotaBytes: 1}})
-		a.must(&command.SetLevel{Level: command.LevelFollowing})
+		a.must(&command.SetLevel{Level: command.LevelNewest})
 		l := s.accept(0)
 		l.snapshot(1<<32+5, "/a")
 		l.join(1<<32 + 5)
@@ -335,7 +337,7 @@ func TestFinishFull(t *testing.T) {
 		_ = l.Close()
 		s.conns <- nil // no more connections
 		synctest.Wait()
-		if err := f.Finish(t.Context()); err == nil || !strings.Contains(err.Error(), "--tree-quota-bytes") {
+		if err := f.Cutover.Do(t.Context(), Finish, nil); err == nil || !strings.Contains(err.Error(), "--tree-quota-bytes") {
 			t.Errorf("okapi takes over, and clients cannot create znodes: %v", err)
 		}
 	})
@@ -351,7 +353,7 @@ func TestReplacedWithoutZnodes(t *testing.T) {
 		_ = l.Close()
 		s.conns <- nil // no more connections
 		synctest.Wait()
-		if err := f.Finish(t.Context()); err != nil {
+		if err := f.Cutover.Do(t.Context(), Finish, nil); err != nil {
 			t.Fatal(err)
 		}
 		<-s.conns
@@ -425,7 +427,7 @@ func TestLostTransaction(t *testing.T) {
 			_ = l.Close()
 			synctest.Wait()
 			s.conns <- nil // no more connections
-			if err := f.Finish(t.Context()); err == nil {
+			if err := f.Cutover.Do(t.Context(), Finish, nil); err == nil {
 				t.Errorf("%v: okapi takes over without a transaction", why)
 			}
 			<-s.conns

@@ -43,18 +43,21 @@ type Options struct {
 	// Servers are the addresses where the ZooKeeper's servers connect with each other, as the operator has named them.
 	Servers []string
 	// Folder is for what the ZooKeeper has sent and is not applied yet.
-	Folder string
-	Member Member
-	Log    *slog.Logger
-	// KeysFirst says that the cluster also follows an etcd. Its keys are copied first: the revisions of this cluster
-	// must not be above those of the etcd, and each part of a tree that is copied would use one.
-	KeysFirst bool
+	Folder  string
+	Member  Member
+	Records *Records
+	Log     *slog.Logger
+	// Etcd has the records about an etcd. If the cluster follows one, its keys are copied first: the revisions of this
+	// cluster must not be above those of the etcd, and each part of a tree that is copied would use one.
+	Etcd *Records
 	// Dial opens a connection to a server.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 	// LookUp returns the addresses of a host.
 	LookUp func(ctx context.Context, host string) ([]string, error)
-	// GivesBack reports whether this member gives the znodes back now; see learners.Server. It is nil if it cannot.
-	GivesBack func() bool
+	// GiveBack makes the steps of an undo in a term: see learners.Server.
+	GiveBack func(ctx context.Context, term uint64, servers []string, voters []int64) error
+	// RequestBytesMax is the largest request that is forwarded, if that is more than ZooKeeper's default.
+	RequestBytesMax int
 	// StartTLS begins TLS on such a connection, as the servers do it among themselves; nil if they use clear text.
 	StartTLS func(ctx context.Context, conn net.Conn, address string) (net.Conn, error)
 	// Login begins a SASL login, and returns what answers the tokens of the server; nil if the servers need none.
@@ -98,6 +101,9 @@ func logIn(conn net.Conn, begin func() (func([]byte) ([]byte, error), error)) er
 
 // Follower follows a ZooKeeper while its member leads.
 type Follower struct {
+	// Cutover takes over from the ZooKeeper, and gives the znodes back.
+	Cutover *Cutover
+
 	o     Options
 	names hostNames
 	// copyAgain says that the copy differs from the ZooKeeper, so that the next connection begins with a snapshot. That
@@ -105,7 +111,7 @@ type Follower struct {
 	copyAgain   bool
 	copiedAgain time.Time
 
-	// busy is held while a connection or Finish runs.
+	// busy is held while a connection or finish runs.
 	busy chan struct{}
 	// acceptsDiffering says that a snapshot did not match its checksum.
 	acceptsDiffering bool
@@ -119,21 +125,16 @@ type Follower struct {
 
 	mu     sync.Mutex
 	status Status
-	// clients are where clients connect to the ZooKeeper.
-	clients []string
-	// listed are the servers of the ZooKeeper, if it has told them.
-	listed []listedServer
 	// live is the connection to the ZooKeeper's leader, if requests may be sent there.
 	live *liveConnection
 	// sawEnd says that the ZooKeeper's leader has closed the last connection, at endedAt, that everything it had sent
 	// is applied, and that no server has listened since.
 	sawEnd  bool
 	endedAt time.Time
-	pause   time.Duration // see Pause
 	// files are what okapi reads if the ZooKeeper is a single server; nil for others. reached says that the server has
-	// answered clients since the start.
-	files   *fileSource
-	reached bool
+	// answered clients since the start, and hasPeers that it is one of an ensemble.
+	files             *fileSource
+	reached, hasPeers bool
 }
 
 // Status says how far a Follower is.
@@ -145,7 +146,7 @@ type Status struct {
 	At   time.Time
 	// Problem is why there is no connection.
 	Problem string
-	// Unreached is where the clients of a single server should connect, but no such server has answered yet. Finish
+	// Unreached is where the clients of a single server should connect, but no such server has answered yet. A cutover
 	// then cannot tell whether it has stopped.
 	Unreached string
 	// ReplacedRuns says that the cluster has replaced the ZooKeeper, and that a server there leads and may have
@@ -156,7 +157,7 @@ type Status struct {
 // New returns a Follower.
 func New(o Options) *Follower {
 	f := &Follower{o: o, busy: make(chan struct{}, 1), names: hostNames{dial: o.Dial, lookUp: o.LookUp, known: map[string][]string{}}}
-	f.o.Dial = f.names.connect
+	f.o.Dial, f.Cutover = f.names.connect, newCutover(o.Records, f, o.Log)
 	return f
 }
 
@@ -193,20 +194,33 @@ const (
 	spoolBytes = 4 << 30
 )
 
+// adviceRejected ends each verdict in Record.Rejected.
+const adviceRejected = "okapi may have the only copy of later writes, so keep its data directory. When the right data are back, run okapi follow resume. " +
+	"To follow it as it is now, start another okapi with a new data directory"
+
 var (
-	errOtherHistory = errors.New("the ZooKeeper does not have the last transactions that okapi has: it was restored from a backup, or it is another one. " +
-		"To follow it as it is now, start okapi with a new data directory")
-	errKeysFirst  = errors.New("the keys of the etcd are copied first")
-	errUnreadable = errors.New("okapi cannot read what the ZooKeeper sends")
-	errNotLeading = errors.New("another member of okapi leads now, and follows the ZooKeeper")
-	errRunsAgain  = errors.New("the ZooKeeper that this cluster has replaced runs: clients that write there write to old data, so stop it")
-	errDiffers    = errors.New("the znodes here are not those of the ZooKeeper")
+	errOtherHistory = errors.New("the ZooKeeper does not have the last transactions that okapi has: it was restored from a backup, or it is another one. " + adviceRejected)
+	errKeysFirst    = errors.New("the keys of the etcd are copied first")
+	errUnreadable   = errors.New("okapi cannot read what the ZooKeeper sends")
+	errNotLeading   = errors.New("another member of okapi leads now, and follows the ZooKeeper")
+	errRunsAgain    = errors.New("the ZooKeeper that this cluster has replaced runs: clients that write there write to old data, so stop it")
+	errDiffers      = errors.New("the znodes here are not those of the ZooKeeper")
 )
 
 // Run follows until ctx ends.
 func (f *Follower) Run(ctx context.Context) error {
+	var cutover sync.WaitGroup
+	defer cutover.Wait()
+	cutover.Go(func() { f.Cutover.run(ctx) })
 	for ctx.Err() == nil {
-		err := f.runConnection(ctx)
+		err := inTurn(
+			func() error { return f.o.Etcd.publish(ctx) },
+			func() error { return f.o.Records.publish(ctx) },
+			func() error { return f.runConnection(ctx) },
+		)
+		if errors.Is(err, errOtherHistory) {
+			f.o.Records.reject(ctx, err)
+		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, errStopped) {
 			f.report(err)
 		}
@@ -223,7 +237,7 @@ func (f *Follower) pauseAfter(err error) time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
-	case errors.Is(err, errOtherHistory), errors.Is(err, errOtherFolder), errors.Is(err, errUnreadable), errors.Is(err, errDiffers) && !f.copyAgain:
+	case errors.Is(err, errOtherFolder), errors.Is(err, errUnreadable), errors.Is(err, errDiffers) && !f.copyAgain:
 		return hopelessInterval
 	case f.sawEnd && time.Since(f.endedAt) < electionMax:
 		return electionInterval
@@ -264,23 +278,21 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	var able, waits bool
 	f.o.Member.Read(func(v state.View) {
 		keys := state.FollowedEtcdOf(v)
-		waits = f.o.KeysFirst && (keys.Phase == command.Copying || keys.Phase == command.NotFollowing && len(keys.Servers) == 0)
+		waits = keys.Phase == command.Copying || keys.Phase == command.NotFollowing && len(keys.Servers) == 0
 		now, zxid, term = state.FollowingOf(v), v.Zxid(), termOf(v)
-		able = len(f.o.servers(&now)) > 0 && state.MayFollow(v)
+		able = state.MayFollow(v)
 	})
 	switch {
 	case now.Phase == command.GivenBack:
-		return f.keepTree(ctx)
-	case !able:
+		return nil
+	case !able || len(f.o.servers(&now)) == 0:
 		return f.checkReplaced(ctx, &now)
 	}
-	if waits {
+	if waits && len(f.o.Etcd.Flags().Servers) > 0 {
 		return errKeysFirst
 	}
-	if now.TakesOver { // Another member has led, and could not end it.
-		if err := f.changePhase(ctx, command.Following); err != nil {
-			return err
-		}
+	if err := f.o.Records.rejection(); err != nil {
+		return err
 	}
 	copied := zxid
 	if now.Phase != command.Following {
@@ -312,7 +324,7 @@ func (f *Follower) followFrom(ctx context.Context, servers []string, w *writer) 
 		return err
 	}
 	defer w.waiting.file.Close()
-	f.setStatus(func(s *Status) { s.Server, s.Problem = server, "" })
+	f.setStatus(func(s *Status) { *s = Status{Server: server, Unreached: s.Unreached} })
 	f.o.Log.Info("okapi follows a ZooKeeper", "server", server, "zxid", fmt.Sprintf("%#x", w.last))
 	w.servers, w.reader = slices.Clone(servers), &reader{source: source, waiting: w.waiting, folder: f.o.Folder}
 	err = w.runUntilEnd(ctx)
@@ -327,14 +339,14 @@ func (f *Follower) followFrom(ctx context.Context, servers []string, w *writer) 
 func (f *Follower) connect(ctx context.Context, servers []string, zxid int64) (server string, source eventSource, err error) {
 	where := foldersOf(servers)
 	if where == nil {
-		return findLeader(ctx, f.o.open, servers, observerID, zxid)
+		return findLeader(ctx, f.o.open, candidates(servers, f.o.listed()), observerID, zxid)
 	}
 	files, err := f.openFiles(ctx, where, zxid)
 	if err != nil {
 		return "", nil, err
 	}
 	f.mu.Lock()
-	f.files, f.clients = files, []string{where.clients}
+	f.files = files
 	f.mu.Unlock()
 	return where.DataDir, files, nil
 }
@@ -348,6 +360,9 @@ func (f *Follower) setEnd(saw bool) {
 
 // checkReplaced returns errRunsAgain if a ZooKeeper that this cluster has replaced has a leader again.
 func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) error {
+	if len(now.Servers) == 0 {
+		f.setStatus(func(s *Status) { *s = Status{} })
+	}
 	if len(now.Servers) == 0 || time.Since(f.checkedAt) < replacedInterval {
 		return nil
 	}
@@ -359,7 +374,7 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) erro
 		f.setStatus(func(s *Status) { *s = Status{} })
 		return nil
 	}
-	for _, server := range now.Servers {
+	for _, server := range candidates(now.Servers, f.o.listed()) {
 		if slices.Contains(f.reused, server) {
 			continue
 		}
@@ -390,13 +405,11 @@ func (o *Options) following() *state.Following {
 	return &now
 }
 
-// servers returns where the ZooKeeper is: as the operator says now, or as it was when this began.
-func (o *Options) servers(now *state.Following) []string {
-	if len(o.Servers) > 0 {
-		return o.Servers
-	}
-	return now.Servers
-}
+// servers returns where the ZooKeeper is.
+func (o *Options) servers(now *state.Following) []string { return o.Records.servers(now.Servers) }
+
+// listed returns the servers that the leader of the ZooKeeper has named.
+func (o *Options) listed() []listedServer { return parseServers(o.Records.Load().Ensemble) }
 
 // findLeader connects to the leader of a ZooKeeper. Only the leader accepts connections at these addresses.
 func findLeader(ctx context.Context, dial func(context.Context, string) (net.Conn, error), servers []string, id, zxid int64) (server string, source *quorum.Observer, err error) {

@@ -3,6 +3,7 @@ package follow
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,6 +38,8 @@ type Forwarder struct {
 	kept map[int64]numbering
 	// cutOff says that the last connection could not be made.
 	cutOff bool
+	// endedAt is when the last connection has ended.
+	endedAt time.Time
 }
 
 // request is a command that is sent to the ZooKeeper.
@@ -48,12 +51,15 @@ type request struct {
 
 // NewForwarder returns a Forwarder. number is that of this member in its cluster: each has a connection of its own.
 func NewForwarder(o Options, number uint64) *Forwarder {
-	return &Forwarder{o: o, id: observerID - 1 - int64(number%forwarderNumbers), wanted: make(chan struct{}, 1), cutOff: foldersOf(o.Servers) != nil}
+	return &Forwarder{o: o, id: observerID - 1 - int64(number%forwarderNumbers), wanted: make(chan struct{}, 1), cutOff: foldersOf(o.Servers) != nil || o.Records.own.ReadOnly}
 }
 
 const (
 	// cutOffInterval is the time between two attempts to connect while clients can only read.
-	cutOffInterval = 5 * time.Second
+	cutOffInterval = time.Second
+	// electionGrace is how long clients are turned away after a connection has ended, as during an election of any
+	// ZooKeeper. After that, new ones can read.
+	electionGrace = 10 * time.Second
 	// waitingMax limits the requests that wait for a connection.
 	waitingMax = 10_000
 )
@@ -175,7 +181,7 @@ func (f *Forwarder) Run(ctx context.Context) error {
 			continue
 		}
 		f.takeWaiting(l, nil)
-		err = l.run(ctx, func() { f.observeTakeover(l) })
+		err = l.run(ctx, func() { f.observeTakeover(ctx, l) })
 		kept := l.end()
 		if !f.o.following().IsCopy() {
 			f.keepClients(kept)
@@ -189,7 +195,7 @@ func (f *Forwarder) Run(ctx context.Context) error {
 }
 
 // observeTakeover lets requests wait while the cluster replaces the ZooKeeper, and ends the connection when it has.
-func (f *Forwarder) observeTakeover(l *link) {
+func (f *Forwarder) observeTakeover(ctx context.Context, l *link) {
 	now := f.o.following()
 	f.mu.Lock()
 	before := f.takesOver
@@ -198,9 +204,23 @@ func (f *Forwarder) observeTakeover(l *link) {
 	switch {
 	case !now.IsCopy() && f.o.Member.Published().Zxid > now.ReplacedAt:
 		_ = l.source.Close() // Clients have all that came from there.
-	case before && !now.TakesOver:
+	case now.TakesOver:
+		f.reportHeld(ctx, l.liveSessions())
+	case !now.IsCopy():
+	case before:
 		f.release(l.send)
+	case f.refusal() != nil:
+		_ = l.source.Close() // Its clients connect again, and can only read.
 	}
+}
+
+// reportHeld tells the leader whose requests this member holds back. If that fails, so does the cutover.
+func (f *Forwarder) reportHeld(ctx context.Context, sessions []int64) {
+	_ = f.o.Records.set(ctx, func(r *Record) {
+		if r.Cutover.Running {
+			r.Cutover.Held = slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Cutover.Held, sessions))))
+		}
+	})
 }
 
 // keepClients lets the cluster itself do what clients want. kept are the sessions whose requests all have an outcome.
@@ -214,7 +234,7 @@ func (f *Forwarder) keepClients(kept map[int64]numbering) {
 // disconnect notes that the connection has ended. Requests that wait belong to its sessions.
 func (f *Forwarder) disconnect() {
 	f.mu.Lock()
-	f.link = nil
+	f.link, f.endedAt = nil, time.Now()
 	waits := f.takesOver
 	f.mu.Unlock()
 	if waits {
@@ -240,23 +260,46 @@ func (f *Forwarder) release(send func(*request) error) {
 	}
 }
 
-// readsFiles reports whether the cluster follows the files of a ZooKeeper, which takes no requests of other servers.
-func (f *Forwarder) readsFiles() bool {
-	return foldersOf(f.o.servers(f.o.following())) != nil
+// readOnlyError says why a write is not forwarded.
+type readOnlyError string
+
+const (
+	errFiles readOnlyError = "okapi follows the files of a ZooKeeper, so clients can only read here: write to the ZooKeeper itself"
+	errTrial readOnlyError = "okapi follows with --follow-read-only, so clients can only read here: write to the followed server itself"
+)
+
+// Error implements error.
+func (e readOnlyError) Error() string { return string(e) }
+
+// Unwrap returns the outcome.
+func (readOnlyError) Unwrap() error { return command.Denied }
+
+// refusal returns why nothing is sent to the ZooKeeper, or nil.
+func (f *Forwarder) refusal() error {
+	switch rejected := f.o.Records.Load().Rejected; {
+	case rejected != "":
+		return readOnlyError(rejected)
+	case f.o.Records.Flags().ReadOnly:
+		return errTrial
+	case ReadsFiles(f.o.servers(f.o.following())):
+		return errFiles
+	}
+	return nil
 }
 
 // connect connects to the ZooKeeper's leader. This member gets its data from the cluster, so it asks for no old
 // transactions: it claims to have newer ones, and the leader skips them.
 func (f *Forwarder) connect(ctx context.Context) (*link, error) {
 	now := f.o.following()
-	if f.readsFiles() {
-		return nil, readOnlyError{}
+	if err := f.refusal(); err != nil {
+		return nil, err
 	}
-	_, source, err := findLeader(ctx, f.o.open, f.o.servers(now), f.id, newestZxid)
+	_, source, err := findLeader(ctx, f.o.open, candidates(f.o.servers(now), f.o.listed()), f.id, newestZxid)
 	if err != nil {
 		return nil, err
 	}
 	l := newLink(f.o.Member, source)
+	l.bytesMax = f.o.RequestBytesMax
 	for { // The leader closes the connection if a request comes earlier.
 		e, err := source.Next()
 		if err == nil {
@@ -276,7 +319,7 @@ func (f *Forwarder) connect(ctx context.Context) (*link, error) {
 func (f *Forwarder) takeWaiting(l *link, err error) {
 	f.mu.Lock()
 	waiting := f.waiting
-	f.waiting, f.link, f.cutOff = nil, l, l == nil
+	f.waiting, f.link, f.cutOff = nil, l, l == nil && time.Since(f.endedAt) > electionGrace
 	f.mu.Unlock()
 	f.used.Store(true)
 	for _, r := range waiting {

@@ -39,7 +39,7 @@ func forward(t *testing.T, play func(w *forwarding)) {
 		a.must(&command.Follow{Term: 1, Phase: command.Copying, Servers: []string{"zk1:2888"}})
 		a.must(&command.Follow{Term: 1, Phase: command.Following, Servers: []string{"zk1:2888"}, Zxid: 1 << 32})
 		w := &forwarding{t: t, a: a, zxid: 1 << 32, sent: map[int64]uint64{}}
-		w.f = NewForwarder(Options{Member: a, Log: slog.New(slog.DiscardHandler), Dial: s.dial}, 7)
+		w.f = NewForwarder(withRecords(Options{Member: a, Log: slog.New(slog.DiscardHandler), Dial: s.dial}), 7)
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() { ended <- w.f.Run(ctx) }()

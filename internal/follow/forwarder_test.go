@@ -29,7 +29,7 @@ func TestForwarder(t *testing.T) {
 		s, a := &source{t, make(chan net.Conn, 1)}, newAlone()
 		a.must(&command.Follow{Term: 1, Phase: command.Copying})
 		a.must(&command.Follow{Term: 1, Phase: command.Following, Zxid: 1 << 32})
-		f := NewForwarder(Options{Servers: []string{"zk1:2888"}, Member: a, Log: slog.New(slog.DiscardHandler), Dial: s.dial}, 7)
+		f := NewForwarder(withRecords(Options{Servers: []string{"zk1:2888"}, Member: a, Log: slog.New(slog.DiscardHandler), Dial: s.dial}), 7)
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() { ended <- f.Run(ctx) }()

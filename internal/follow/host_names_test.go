@@ -29,7 +29,7 @@ func TestMissingNames(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			missing := !c.known
-			f := New(Options{
+			f := New(withRecords(Options{
 				Servers: []string{"zk1:2888"},
 				LookUp: func(context.Context, string) ([]string, error) {
 					if missing {
@@ -47,7 +47,7 @@ func TestMissingNames(t *testing.T) {
 					here, _ := net.Pipe()
 					return here, c.last
 				},
-			})
+			}))
 			for range 2 {
 				f.names.refresh(t.Context(), []string{"zk1:2888", "10.0.0.1:3888"})
 				missing = true

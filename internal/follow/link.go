@@ -10,6 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/remote"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 	"github.com/okapi-kv/okapi/internal/zkfile"
@@ -19,6 +20,8 @@ import (
 type link struct {
 	member Member
 	source *quorum.Observer
+	// bytesMax is Options.RequestBytesMax.
+	bytesMax int
 	// answered gets a value when answers has a new one.
 	answered chan struct{}
 
@@ -32,6 +35,9 @@ type link struct {
 	sessions map[int64]numbering
 	active   map[int64]int32
 	usedAt   time.Time
+	// heardAt is when the ZooKeeper has last sent something. liveUntil is when each session expires without a touch.
+	heardAt   time.Time
+	liveUntil map[int64]time.Time
 	// last is the number of the last request. Those in pending have been sent. The ZooKeeper answers questions about
 	// sessions and syncs in the order in which they were sent.
 	last          int32
@@ -56,7 +62,7 @@ type answer struct {
 
 func newLink(m Member, source *quorum.Observer) *link {
 	return &link{
-		member: m, source: source, answered: make(chan struct{}, 1), sessions: map[int64]numbering{}, active: map[int64]int32{}, pending: map[int32]*request{}, usedAt: time.Now(),
+		member: m, source: source, answered: make(chan struct{}, 1), sessions: map[int64]numbering{}, active: map[int64]int32{}, pending: map[int32]*request{}, usedAt: time.Now(), liveUntil: map[int64]time.Time{},
 		last: rand.Int32N(1 << 30), // A client may come from another server while a request of its own is pending there.
 	}
 }
@@ -97,9 +103,9 @@ func (l *link) packet(r *request) (*quorum.Packet, error) {
 		}
 		l.sessions[session] = numbering{r.caller.Generation, r.caller.Sequence}
 	}
-	op, record, known := encodeRequest(r.command)
+	op, record, known := remote.ZooKeeperRequest(r.command)
 	switch {
-	case len(record) > requestMax:
+	case len(record) > max(requestMax, l.bytesMax):
 		return nil, command.TooLarge
 	case !known:
 		l.answers = append(l.answers, answer{request: r, refused: state.Unimplemented})
@@ -142,14 +148,29 @@ func syncPacket() *quorum.Packet {
 	return &quorum.Packet{Type: quorum.TypeRequest, Zxid: -1, Data: jute.AppendString(data, "/")}
 }
 
+// touch reports whether the session is certain to live until its client has had time to connect elsewhere. The
+// ZooKeeper has the touches up to its last ping, and clients ping at each third of their timeout.
 func (l *link) touch(session int64, timeoutMS int32) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	_, is := l.sessions[session]
+	now, timeout := time.Now(), time.Duration(timeoutMS)*time.Millisecond
 	if is {
-		l.active[session] = timeoutMS
+		l.active[session], l.liveUntil[session] = timeoutMS, now.Add(timeout)
 	}
-	return is
+	return is && now.Sub(l.heardAt) <= timeout/3
+}
+
+// liveSessions returns the sessions whose clients use this member. Others may have moved to another server.
+func (l *link) liveSessions() (ids []int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for id := range l.sessions { // in any order
+		if until, touched := l.liveUntil[id]; !touched || time.Now().Before(until) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // run reads what the ZooKeeper sends until the connection ends, and returns why. It calls applied after each entry that
@@ -178,6 +199,7 @@ func (l *link) take(e *quorum.Event) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	defer l.wake()
+	l.heardAt = time.Now()
 	switch e.Type {
 	case quorum.TypeInform:
 		return l.takeTransaction(e.Data)
@@ -234,6 +256,7 @@ func (l *link) takeTransaction(transaction []byte) error {
 		switch one := &o.Changes[i]; one.Kind {
 		case command.ChangeClose:
 			delete(l.sessions, one.Owner)
+			delete(l.liveUntil, one.Owner)
 		case command.ChangeOpen:
 			if sentHere {
 				l.sessions[one.Owner] = numbering{}

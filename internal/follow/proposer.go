@@ -1,7 +1,9 @@
 package follow
 
 import (
+	"cmp"
 	"context"
+	"errors"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -75,5 +77,28 @@ func (p *proposer) problem() error {
 		return err
 	default:
 		return nil
+	}
+}
+
+// errStale says that a command was made for an earlier term or state.
+var errStale = errors.New("another member of okapi leads now: try again")
+
+// propose proposes one command, and waits until it is applied.
+func propose(ctx context.Context, m Member, c command.Command) error {
+	outcome := make(chan error, 1)
+	err := m.Submit(command.Caller{}, c, func(r state.Result, err error) {
+		if err == nil && r.Code == state.Stale {
+			err = errStale
+		}
+		outcome <- cmp.Or(err, expectOK(r.Code))
+	})
+	if err != nil {
+		return err
+	}
+	select {
+	case err = <-outcome:
+		return err
+	case <-ctx.Done():
+		return command.TimedOut
 	}
 }

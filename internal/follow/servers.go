@@ -1,7 +1,9 @@
 package follow
 
 import (
+	"cmp"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -11,6 +13,8 @@ type listedServer struct {
 	number int64
 	// hosts has at least one. elections are the addresses where this server takes part in elections, one for each host.
 	hosts, elections []string
+	quorum           string // where it listens for observers while it leads
+	isObserver       bool
 	clients          string // the address or port for clients; empty if the line has none
 }
 
@@ -25,7 +29,7 @@ func parseServers(configuration string) (all []listedServer) {
 			continue
 		}
 		addresses, clients, _ := strings.Cut(value, ";")
-		s := listedServer{number: number, clients: clients}
+		s := listedServer{number: number, clients: clients, isObserver: strings.HasSuffix(addresses, ":observer")}
 		for one := range strings.SplitSeq(addresses, "|") {
 			one = strings.TrimSuffix(strings.TrimSuffix(one, ":participant"), ":observer")
 			end := strings.LastIndexByte(one, ':')
@@ -33,11 +37,43 @@ func parseServers(configuration string) (all []listedServer) {
 				continue
 			}
 			if host, _, err := net.SplitHostPort(one[:end]); err == nil {
+				s.quorum = cmp.Or(s.quorum, one[:end])
 				s.hosts, s.elections = append(s.hosts, host), append(s.elections, net.JoinHostPort(host, one[end+1:]))
 			}
 		}
 		if len(s.hosts) > 0 {
 			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// voters returns the numbers of the servers that vote.
+func voters(listed []listedServer) (numbers []int64) {
+	for _, s := range listed {
+		if !s.isObserver {
+			numbers = append(numbers, s.number)
+		}
+	}
+	return numbers
+}
+
+// candidates returns where a leader may listen: the addresses that the operator has named, and those of the other
+// voters. A server line with a local address would lead to okapi's own machine, so it counts only if the operator has
+// named such addresses too.
+func candidates(named []string, listed []listedServer) []string {
+	isLocal := func(address string) bool {
+		host, _, _ := net.SplitHostPort(address)
+		return host == "localhost" || net.ParseIP(host).IsLoopback() || net.ParseIP(host).IsUnspecified()
+	}
+	isNamed := func(s listedServer) bool { return slices.Contains(named, s.quorum) }
+	if len(named) >= len(voters(listed)) && !slices.ContainsFunc(listed, isNamed) {
+		return named // okapi reaches them by other addresses.
+	}
+	all := slices.Clone(named)
+	for _, s := range listed {
+		if !s.isObserver && !isNamed(s) && (!isLocal(s.quorum) || slices.ContainsFunc(named, isLocal)) {
+			all = append(all, s.quorum)
 		}
 	}
 	return all

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -80,7 +81,7 @@ func (s *spool) add(e quorum.Event) error {
 func (s *spool) end(why error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.ended = why
+	s.ended = cmp.Or(s.ended, why)
 	signal(s.added)
 }
 

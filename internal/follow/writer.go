@@ -73,10 +73,7 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event) error {
 			return fmt.Errorf("%w: %w", errUnreadable, err)
 		}
 	case quorum.TypeNewLeader:
-		w.f.mu.Lock()
-		w.f.listed = parseServers(string(e.Data))
-		w.f.clients = clientAddresses(w.f.listed, w.servers)
-		w.f.mu.Unlock()
+		return w.noteEnsemble(ctx, e.Data)
 	case quorum.TypeUpToDate:
 		w.f.setLive(w.reader.source)
 	case quorum.TypeSync:
@@ -86,14 +83,17 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event) error {
 			return err
 		}
 		if !w.pinged {
+			if err := w.proposer.settle(ctx); err != nil { // Zxids of two epochs do not tell how many are missing.
+				return err
+			}
 			w.complete, w.pinged = e.Zxid, true
 		}
 		if !w.f.o.Member.Leads() {
 			return errNotLeading
 		}
-		w.f.setStatus(func(s *Status) { s.Sent, s.At = e.Zxid, time.Now() })
 		w.f.names.refresh(ctx, w.f.allServers(w.servers))
 		if w.copying == nil {
+			w.f.setStatus(func(s *Status) { s.Sent, s.At = e.Zxid, time.Now() })
 			return w.compare()
 		}
 	}
@@ -106,6 +106,11 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event) error {
 		return nil
 	}
 	return w.copy(ctx)
+}
+
+// noteEnsemble records the servers that the leader names.
+func (w *writer) noteEnsemble(ctx context.Context, lines []byte) error {
+	return w.f.o.Records.set(ctx, func(r *Record) { r.Ensemble = string(lines) })
 }
 
 // compare returns errDiffers if the copy is wrong. Then it is made again. It does so at most once in copyAgainInterval.
@@ -128,6 +133,11 @@ func (w *writer) replay(ctx context.Context, transaction []byte) error {
 	}
 	if c.Zxid>>32 != w.last>>32 { // The first one of an epoch is applied even if one before it is missing.
 		if err := w.proposer.settle(ctx); err != nil {
+			return err
+		}
+	}
+	if len(c.Changes) == 1 && c.Changes[0].Kind == command.ChangeData && c.Changes[0].Path == "/zookeeper/config" {
+		if err := w.noteEnsemble(ctx, c.Changes[0].Data); err != nil {
 			return err
 		}
 	}

@@ -261,8 +261,20 @@ var ills = []scenario{
 		}
 	}},
 	{"an etcd that sends nothing", func(r *Report) {
-		r.Members[0].Status.Following = &api.Following{Etcd: &api.FollowingEtcd{Problem: "connection refused"}}
+		r.Members[0].Status.Following = &api.Following{Etcd: &api.FollowingEtcd{Phase: "following", Problem: "connection refused"}}
 	}},
+	{"a silent ZooKeeper, and a replaced etcd without its alarm", func(r *Report) {
+		r.Members[0].Status.Following = &api.Following{Phase: "following", Server: "zk1:2888", BehindMS: 15_000, Etcd: &api.FollowingEtcd{Problem: "its alarm is gone"}}
+	}},
+	{"cutovers that have not ended", func(r *Report) {
+		r.Members[0].Status.Following = &api.Following{
+			Cutover: &api.Cutover{Action: "undo"}, Etcd: &api.FollowingEtcd{Cutover: &api.Cutover{Action: "finish", Problem: "let the etcd take writes: timeout"}},
+		}
+	}},
+	{"a rejected source", func(r *Report) {
+		r.Members[0].Status.Following = &api.Following{Rejected: true, Problem: "it was restored"}
+	}},
+	{"former data", func(r *Report) { r.Members[0].Status.Disk.Former = []string{"okapi.former"} }},
 	{"a replaced etcd that gets writes", func(r *Report) {
 		r.Members[0].Status.Following = &api.Following{Etcd: &api.FollowingEtcd{ReplacedRuns: true}}
 	}},

@@ -176,7 +176,7 @@ func checkDisks(r *Report) (found []Finding) {
 				"Free space, or enlarge the disk. To see what takes the space: du -xsh DATA-DIR/* | sort -h", "du -xsh DATA-DIR/* | sort -h"))
 		}
 		if len(d.Former) > 0 {
-			found = append(found, newFinding(api.Note, "", fmt.Sprintf("%s keeps former data in its data directory: %s.", m.Label(), strings.Join(d.Former, ", ")),
+			found = append(found, newFinding(api.Note, "", fmt.Sprintf("%s keeps former data: %s.", m.Label(), strings.Join(d.Former, ", ")),
 				"They take space, and may have writes that the cluster lacks. Move them to another disk: see docs/operating/disks.md#former-data"))
 		}
 		if d.Hangs {
@@ -241,44 +241,6 @@ func checkData(r *Report) (found []Finding) {
 		}
 	}
 	return found
-}
-
-func checkFollowing(r *Report) (found []Finding) {
-	for i := range r.Members {
-		m := &r.Members[i]
-		if m.Status == nil || m.ID != r.Cluster.Leader || m.Status.Following == nil {
-			continue
-		}
-		now := m.Status.Following
-		switch {
-		case now.ReplacedRuns:
-			found = append(found, newFinding(api.Critical, "OkapiReplacedZooKeeperRuns", "The ZooKeeper that this cluster has replaced runs, and may have clients. Clients that write there write to old data.",
-				"Stop it, and make sure that nothing starts it again."))
-		case now.Problem != "":
-			found = append(found, newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the ZooKeeper that it follows: "+now.Problem,
-				"It tries again by itself. See docs/moving.md for what it needs."))
-		}
-		if now.Differs != "" {
-			found = append(found, newFinding(api.Warning, "OkapiFollowDiffers", "Some znodes are not as they are in the ZooKeeper that okapi follows, since zxid "+now.Differs+".",
-				"Do not take over before okapi follow status says equal.", "okapi follow status"))
-		}
-		if now.Etcd != nil {
-			found = append(found, checkFollowedEtcd(now.Etcd)...)
-		}
-	}
-	return found
-}
-
-func checkFollowedEtcd(now *api.FollowingEtcd) []Finding {
-	switch {
-	case now.ReplacedRuns:
-		return []Finding{newFinding(api.Critical, "OkapiReplacedEtcdRuns", "Clients write to the etcd that this cluster has replaced. okapi does not get these changes.",
-			"Give these clients the addresses of okapi, and stop the etcd.")}
-	case now.Problem != "":
-		return []Finding{newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the etcd that it follows: "+now.Problem,
-			"It tries again by itself. See docs/moving.md for what it needs.")}
-	}
-	return nil
 }
 
 func checkLimits(r *Report) (found []Finding) {

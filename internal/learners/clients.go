@@ -2,6 +2,8 @@ package learners
 
 import (
 	"context"
+	"math/rand/v2"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -76,6 +78,10 @@ func (l *learner) request(r *jute.Reader, p *quorum.Packet) error {
 	one.cxid = cxid
 	l.mu.Lock()
 	known := l.sessions[id]
+	if _, ended := l.ended[id]; known == nil && !ended && byte(id>>56) == byte(l.conn.ID) && op != jute.OpCloseSession {
+		known, one.local, id = l.localLocked(), id, 0
+		caller.Session = 0
+	}
 	if known == nil { // The command will be refused, and the observer needs that answer.
 		known = &session{generation: notAttached}
 		l.sessions[id] = known
@@ -83,11 +89,28 @@ func (l *learner) request(r *jute.Reader, p *quorum.Packet) error {
 	known.sequence++
 	caller.Generation, caller.Sequence = known.generation, known.sequence
 	if op == jute.OpCloseSession {
-		delete(l.sessions, id)
+		l.endLocked(id)
 	}
 	l.mu.Unlock()
 	l.s.requests.put(requestKey{id, caller.Generation, caller.Sequence}, one)
 	return l.submit(caller, cmd, func(state.Result) {})
+}
+
+// localLocked numbers the requests of all local sessions of the observer (localSessionsEnabled), as the session 0. Only
+// the observer knows those: its number is in their ids, and it has never opened them here.
+func (l *learner) localLocked() *session {
+	if l.sessions[0] == nil {
+		l.sessions[0] = &session{generation: rand.Uint64() | 1}
+	}
+	return l.sessions[0]
+}
+
+// endLocked forgets a session. Its last requests must not pass for those of a local one.
+func (l *learner) endLocked(id int64) {
+	if l.sessions[id] != nil {
+		l.ended[id] = time.Now()
+	}
+	delete(l.sessions, id)
 }
 
 // translate returns the command for a request. A request that cannot be decoded is refused in its turn: the command

@@ -3,6 +3,8 @@ package learners
 import (
 	"bufio"
 	"context"
+	"errors"
+	"fmt"
 	"net"
 	"time"
 
@@ -11,6 +13,8 @@ import (
 
 // electionInterval is the time between two looks at who leads, while a server waits for the answer.
 const electionInterval = 100 * time.Millisecond
+
+var errNoCallBack = errors.New("okapi cannot reach its port for elections at the address from which it connects: open that port, or set quorumListenOnAllIPs=true")
 
 // serveElections tells a server that looks for its leader which member leads.
 func (s *Server) serveElections(ctx context.Context, conn net.Conn) {
@@ -23,9 +27,11 @@ func (s *Server) serveElections(ctx context.Context, conn net.Conn) {
 		return
 	}
 	if id < s.o.Number() {
+		from := conn.RemoteAddr().String()
 		_ = conn.Close() // ZooKeeper keeps the connection that the server with the higher number opens.
 		if conn, err = s.callBack(ctx, conn, port); err != nil {
 			s.o.Log.Info("this member cannot answer a server that looks for its leader", "server", id, "reason", err)
+			s.refuse(Refused{ID: id, Address: from, at: time.Now(), Reason: fmt.Errorf("%w (%w)", errNoCallBack, err)})
 			return
 		}
 		defer conn.Close()
@@ -44,6 +50,9 @@ func (s *Server) callBack(ctx context.Context, from net.Conn, port string) (net.
 	}
 	if port == "" {
 		port = "3888" // A server older than 3.5 does not say it.
+	}
+	if own := from.LocalAddr().String(); net.JoinHostPort(host, port) == own {
+		return nil, fmt.Errorf("%s is okapi's own, so choose another port for --listen-zookeeper-observers", own)
 	}
 	conn, err := s.o.Dial(ctx, net.JoinHostPort(host, port))
 	if err != nil {

@@ -1,6 +1,7 @@
 package learners
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,46 +24,38 @@ const (
 // znodes. servers are the addresses where the servers of the ZooKeeper connect with each other; without any, those that
 // this cluster has followed before.
 //
-// More than half of the servers must have everything: then they elect one of these. Otherwise this cluster keeps the
-// znodes, and the error says why.
-func (s *Server) GiveBack(ctx context.Context, servers []string) error {
-	following := state.Following{}
-	var term uint64
-	s.o.Member.Read(func(v state.View) {
-		following = state.FollowingOf(v)
-		_, term = v.Index()
-	})
+// More than half of the voters must have everything: then they elect one of these. voters has their numbers, if these
+// are known. After an error the phase may be GivenBack, and the caller ends that.
+func (s *Server) GiveBack(ctx context.Context, term uint64, servers []string, voters []int64) error {
 	if len(servers) == 0 {
-		servers = following.Servers
+		s.o.Member.Read(func(v state.View) { servers = state.FollowingOf(v).Servers })
 	}
-	connected, total := s.Status(), countServers(servers)
+	connected, total := countVoters(s.Status(), voters), cmp.Or(len(voters), countServers(servers))
 	switch needed := total/2 + 1; {
-	case following.IsCopy():
-		return errors.New("the znodes belong to a ZooKeeper already: see okapi follow status")
 	case len(servers) == 0:
 		return errors.New("this cluster has replaced no ZooKeeper: name the servers that shall go on, such as zk1:2888,zk2:2888,zk3:2888")
-	case len(connected) < needed:
-		return fmt.Errorf("%d of the %d servers follow this cluster, and %d have to: see okapi follow status", len(connected), total, needed)
+	case connected < needed:
+		return fmt.Errorf("%d of the %d servers follow this cluster, and %d have to: see okapi follow status", connected, total, needed)
 	}
-	s.givingBack.Add(1)
-	defer s.givingBack.Add(-1)
 	if err := s.o.Propose(ctx, &command.Follow{Phase: command.GivenBack, Servers: servers, Term: term}); err != nil {
 		return err
 	}
-	late := s.awaitLevel(ctx, total/2+1)
-	if late == nil {
-		return s.o.Propose(ctx, &command.Follow{Phase: command.Following, Term: term})
+	if err := s.awaitLevel(ctx, voters, total/2+1); err != nil {
+		return err
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), levelMax)
-	defer cancel()
-	if err := s.o.Propose(ctx, &command.Follow{Phase: command.GivingBack, Term: term}); err != nil {
-		return fmt.Errorf("%w; clients can write again when okapi follow status says so: %w", late, err)
-	}
-	return late
+	return s.o.Propose(ctx, &command.Follow{Phase: command.Following, Term: term})
 }
 
-// GivesBack reports whether GiveBack runs. If it does not, and the phase is GivenBack, nobody else ends that phase.
-func (s *Server) GivesBack() bool { return s.givingBack.Load() > 0 }
+// countVoters returns how many voters are connected. A server may still have its last connection too.
+func countVoters(connected []Status, voters []int64) int {
+	numbers := map[int64]bool{}
+	for _, one := range connected {
+		if len(voters) == 0 || slices.Contains(voters, one.ID) {
+			numbers[one.ID] = true
+		}
+	}
+	return len(numbers)
+}
 
 // countServers returns the number of servers of a ZooKeeper. A single server can be named by the folders of its files.
 func countServers(servers []string) int {
@@ -73,7 +66,7 @@ func countServers(servers []string) int {
 }
 
 // awaitLevel waits until enough observers have everything. The error names those that do not.
-func (s *Server) awaitLevel(ctx context.Context, needed int) error {
+func (s *Server) awaitLevel(ctx context.Context, voters []int64, needed int) error {
 	ctx, cancel := context.WithTimeout(ctx, levelMax)
 	defer cancel()
 	var zxid int64
@@ -81,7 +74,7 @@ func (s *Server) awaitLevel(ctx context.Context, needed int) error {
 	for {
 		now := s.Status()
 		late := slices.DeleteFunc(slices.Clone(now), func(o Status) bool { return o.Has >= zxid })
-		if len(late) == 0 && len(now) >= needed {
+		if len(late) == 0 && countVoters(now, voters) >= needed {
 			return nil
 		}
 		select {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -37,6 +38,8 @@ type learner struct {
 	mu sync.Mutex
 	// sessions are those whose clients are connected with the observer.
 	sessions map[int64]*session
+	// ended has the sessions of the observer that have ended lately, with the time.
+	ended map[int64]time.Time
 	// replies are packets that wait to be sent.
 	replies []quorum.Packet
 	// syncs counts the syncs that wait for ReadIndex. Those in synced have to wait until the observer has everything up
@@ -74,7 +77,7 @@ var (
 
 // serveLearner leads one observer until its connection ends.
 func (s *Server) serveLearner(ctx context.Context, conn net.Conn) {
-	l := &learner{s: s, address: conn.RemoteAddr().String(), wake: make(chan struct{}, 1), asked: make(chan struct{}, 1), sessions: map[int64]*session{}}
+	l := &learner{s: s, address: conn.RemoteAddr().String(), wake: make(chan struct{}, 1), asked: make(chan struct{}, 1), sessions: map[int64]*session{}, ended: map[int64]time.Time{}}
 	l.pending.less.L = &l.pending.mu
 	err := l.run(ctx, conn)
 	for id, one := range l.sessions {
@@ -331,6 +334,9 @@ func (l *learner) take(p *quorum.Packet) error {
 			l.s.o.Member.Touch(r.Int64(), r.Int32())
 		}
 		l.has.Store(p.Zxid)
+		l.mu.Lock()
+		maps.DeleteFunc(l.ended, func(_ int64, at time.Time) bool { return time.Since(at) > joinMax })
+		l.mu.Unlock()
 	case quorum.TypeRevalidate:
 		id, timeout := r.Int64(), r.Int32()
 		if r.Err() != nil {

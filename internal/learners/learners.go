@@ -81,8 +81,6 @@ type Server struct {
 	requests requests
 	// copies says that a ZooKeeper has changed the znodes, and not this cluster.
 	copies atomic.Bool
-	// givingBack is the number of calls of GiveBack.
-	givingBack atomic.Int32
 
 	mu       sync.Mutex
 	learners map[*learner]struct{}
@@ -219,7 +217,7 @@ func (s *Server) forgetSession(id int64) {
 	defer s.mu.Unlock()
 	for l := range s.learners { // in any order
 		l.mu.Lock()
-		delete(l.sessions, id)
+		l.endLocked(id)
 		l.mu.Unlock()
 	}
 }

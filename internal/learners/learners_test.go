@@ -490,14 +490,14 @@ func TestElections(t *testing.T) {
 	})
 }
 
-// TestGiveBack: the observers go on alone when they have everything. If one does not answer, nothing changes.
+// TestGiveBack: the observers go on alone when they have everything. If one does not answer, they do not.
 func TestGiveBack(t *testing.T) {
 	leading(t, func(t *testing.T, b *bench) {
 		servers := []string{"zk1:2888"}
-		if err := b.s.GiveBack(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "name the servers") {
+		if err := b.s.GiveBack(t.Context(), 1, nil, nil); err == nil || !strings.Contains(err.Error(), "name the servers") {
 			t.Errorf("without servers: %v", err)
 		}
-		if err := b.s.GiveBack(t.Context(), servers); err == nil || !strings.Contains(err.Error(), "0 of the 1 servers") {
+		if err := b.s.GiveBack(t.Context(), 1, servers, nil); err == nil || !strings.Contains(err.Error(), "0 of the 1 servers") {
 			t.Errorf("without observers: %v", err)
 		}
 		o := b.join(t, 0)
@@ -508,15 +508,16 @@ func TestGiveBack(t *testing.T) {
 		}
 		b.must(command.Caller{}, create("/a", 0)) // The observer lacks it.
 		late := make(chan error)
-		go func() { late <- b.s.GiveBack(t.Context(), servers) }()
-		if err := <-late; err == nil || !strings.Contains(err.Error(), "server.7 (10.0.0.1:50000) did not get everything") || phase() != command.NotFollowing {
+		go func() { late <- b.s.GiveBack(t.Context(), 1, servers, nil) }()
+		if err := <-late; err == nil || !strings.Contains(err.Error(), "server.7 (10.0.0.1:50000) did not get everything") || phase() != command.GivenBack {
 			t.Errorf("with an observer that does not answer: %v, phase %d", err, phase())
 		}
+		b.must(command.Caller{}, &command.Follow{Term: 1, Phase: command.GivingBack})
 		_ = o.from.Close()
 		synctest.Wait()
 		o = b.join(t, 0)
 		b.must(command.Caller{}, create("/b", 0))
-		go func() { late <- b.s.GiveBack(t.Context(), servers) }()
+		go func() { late <- b.s.GiveBack(t.Context(), 1, servers, nil) }()
 		for {
 			o.until(quorum.TypePing)
 			synctest.Wait()

@@ -1,6 +1,7 @@
 package learners
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
@@ -104,7 +105,7 @@ func (s *Server) markOf(p *state.Publication) (m mark, is bool) {
 		m.op, m.session = jute.OpCloseSession, c.ID
 	}
 	if m.request = s.requests.take(key); m.request != nil {
-		m.cxid = m.request.cxid
+		m.cxid, m.session = m.request.cxid, cmp.Or(m.request.local, m.session)
 	}
 	if m.code = result.Code; m.code == state.FollowsZooKeeper && m.op != jute.OpCreateSession {
 		// The ZooKeeper is about to go on alone. Its clients wait until their server ends the connection, as with any

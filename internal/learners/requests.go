@@ -25,6 +25,8 @@ type requestKey struct {
 type request struct {
 	cxid int32
 	op   jute.OpCode
+	// local is the session if only the observer knows it, and else 0.
+	local int64
 	// ops are the operations of a multi, and replies the types that its response has for them. Both are nil for others.
 	ops     []command.Command
 	replies []jute.OpCode

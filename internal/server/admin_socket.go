@@ -41,7 +41,7 @@ func (m *member) adminOptions() admin.Options {
 		Leases: clientLeases{leases{m.replica.Leases, m.replica.Store(), m.etcdForwarder}, m}, MinLeaseTTL: minLeaseTTL(m.cfg),
 		Status: m.describeMember, Traffic: &m.metrics.Traffic, Rates: m.rates.describe, Audit: m.noteAudit,
 		SinceConfirmed: m.replica.SinceConfirmed, ElectionTimeout: time.Duration(m.cfg.ElectionTimeoutMS) * time.Millisecond,
-		Follower: followerAdmin{m}, WayBack: followerAdmin{m}, Draining: m.draining, RequestBytesMax: m.cfg.MaxRequestBytes,
+		Follower: followerAdmin{m}, Draining: m.draining, RequestBytesMax: m.cfg.MaxRequestBytes,
 	}
 }
 

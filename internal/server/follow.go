@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -24,14 +25,15 @@ func (m followedMember) Published() state.Publication { return m.Store().Publish
 // Leads implements follow.Member.
 func (m followedMember) Leads() bool { return m.Replica.Status().Leads }
 
-// followOptions say what the cluster follows: what the operator has named, or what the cluster knows.
-func (m *member) followOptions() follow.Options {
+// makeFollower makes the parts that follow a ZooKeeper.
+func (m *member) makeFollower() {
 	const dialTimeout = 2 * time.Second
 	o := connectionsTo(&m.cfg, dialTimeout, m.log)
 	o.Folder, o.Member, o.Log = m.directory.Path, followedMember{newEtcdReplica(m)}, m.log
-	o.KeysFirst = len(m.cfg.FollowEtcd) > 0
-	o.GivesBack = func() bool { return m.learners != nil && m.learners.GivesBack() }
-	return o
+	o.Etcd = m.etcdRecords
+	m.zooKeeperRecords = follow.NewRecords(o.Member, command.SourceZooKeeper, m.identity.MemberID, follow.Flags{Servers: o.Servers, ReadOnly: m.cfg.FollowReadOnly})
+	o.Records, o.GiveBack, o.RequestBytesMax = m.zooKeeperRecords, m.giveBack, int(m.cfg.ZooKeeperFrameBytes)
+	m.follower, m.forwarder = follow.New(o), follow.NewForwarder(o, m.identity.MemberID)
 }
 
 // awaitsZnodes returns a function that reports whether the cluster is to follow a ZooKeeper and has not begun to. It
@@ -78,15 +80,16 @@ type followerAdmin struct{ m *member }
 
 // Describe implements admin.Follower.
 func (a followerAdmin) Describe() api.Following {
-	status := a.m.follower.Status()
-	out := api.Following{Etcd: a.describeEtcd(), Server: status.Server, Problem: status.Problem, ReplacedRuns: status.ReplacedRuns, Unstopped: status.Unstopped, Unreached: status.Unreached, PausedMS: a.m.follower.Pause().Milliseconds()}
+	status, record, flags := a.m.follower.Status(), a.m.zooKeeperRecords.Load(), a.m.zooKeeperRecords.Flags()
+	out := api.Following{Etcd: a.describeEtcd(), Server: status.Server, Problem: cmp.Or(record.Rejected, status.Problem), ReplacedRuns: status.ReplacedRuns, Unstopped: status.Unstopped, Unreached: status.Unreached, PausedMS: record.Cutover.PausedMS}
+	out.CatchingUp, out.Rejected, out.Cutover = status.Server != "" && status.At.IsZero(), record.Rejected != "", describeCutover(&record.Cutover)
 	isNew := false
 	a.m.replica.Store().Read(func(v state.View) {
 		now := state.FollowingOf(v)
-		isNew = len(a.m.cfg.FollowZooKeeper) > 0 && !now.IsCopy() && len(now.Servers) == 0
+		isNew = len(flags.Servers) > 0 && !now.IsCopy() && len(now.Servers) == 0
 		out.NotEmpty = isNew && !state.CanBecomeCopy(v)
 		out.Phase, out.Servers, out.Zxid = phaseNames[now.Phase], now.Servers, fmt.Sprintf("%#x", v.Zxid())
-		out.ReadOnly = now.IsCopy() && follow.ReadsFiles(now.Servers)
+		out.ReadOnly = now.IsCopy() && (flags.ReadOnly || follow.ReadsFiles(now.Servers))
 		if now.DiffersSince != 0 {
 			out.Differs = fmt.Sprintf("%#x", now.DiffersSince)
 		}
@@ -95,7 +98,7 @@ func (a followerAdmin) Describe() api.Following {
 		}
 	})
 	if isNew && !out.NotEmpty {
-		out.Phase, out.Servers = phaseStarting, a.m.cfg.FollowedServers()
+		out.Phase, out.Servers = phaseStarting, flags.Servers
 	}
 	if !status.At.IsZero() {
 		out.BehindMS = time.Since(status.At).Milliseconds()
@@ -109,8 +112,8 @@ func (a followerAdmin) CountClients(ctx context.Context) *int {
 	if !a.m.replica.Store().FollowsZooKeeper() {
 		return nil
 	}
-	n, known := a.m.follower.CountClients(ctx)
-	if !known {
+	n, err := a.m.follower.CountClients(ctx)
+	if err != nil {
 		return nil
 	}
 	return &n
@@ -124,9 +127,6 @@ func followLag(server string, at time.Time) float64 {
 	}
 	return time.Since(at).Seconds()
 }
-
-// Finish implements admin.Follower.
-func (a followerAdmin) Finish(ctx context.Context) error { return a.m.follower.Finish(ctx) }
 
 // phaseStarting is the phase in the HTTP API before the cluster itself has one.
 const phaseStarting = "starting"

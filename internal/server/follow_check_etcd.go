@@ -25,7 +25,7 @@ func CheckFollowed(ctx context.Context, cfg *config.Config, out io.Writer) error
 	found, err := follow.CheckEtcd(ctx, &servers, cfg.TreePrefix)
 	if err != nil {
 		for _, named := range servers.URLs {
-			if url := etcdURL(ctx, config.HostPort(named)); url != "" && config.IsSecure(url) != config.IsSecure(named) {
+			if url := etcdURL(ctx, config.HostPort(named)); url != "" && !strings.Contains(err.Error(), "x509:") && config.IsSecure(url) != config.IsSecure(named) {
 				return fmt.Errorf("okapi cannot follow this etcd: it listens at %s, and not at %s", url, telemetry.Line(named))
 			}
 		}
@@ -48,6 +48,9 @@ func printEtcdCheck(out io.Writer, cfg *config.Config, found *follow.EtcdCheck) 
 	}
 	if len(flags) > 0 {
 		text += "Give okapi these flags: " + strings.Join(flags, " ") + "\n"
+	}
+	for _, warning := range found.Warnings {
+		text += warning + "\n"
 	}
 	var problem error
 	if found.HasUsers && cfg.FollowEtcdUser == "" {

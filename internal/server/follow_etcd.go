@@ -1,7 +1,7 @@
 package server
 
 import (
-	"context"
+	"cmp"
 	"slices"
 	"time"
 
@@ -27,20 +27,27 @@ func (m *member) makeEtcdFollower() error {
 	source, err := etcdServers(&m.cfg)
 	source.Dial = m.network.Dial
 	o := follow.EtcdOptions{Source: source, Folder: m.directory.Path, Member: followedMember{newEtcdReplica(m)}, Log: m.log}
+	m.etcdRecords = follow.NewRecords(o.Member, command.SourceEtcd, m.identity.MemberID, follow.Flags{Servers: source.URLs, ReadOnly: m.cfg.FollowReadOnly})
+	o.Records = m.etcdRecords
 	m.etcdFollower, m.etcdForwarder = follow.NewEtcd(o), follow.NewEtcdForwarder(o)
 	return err
 }
 
 // describeEtcd returns which etcd the cluster follows or has replaced; nil if there is none.
 func (a followerAdmin) describeEtcd() *api.FollowingEtcd {
-	status := a.m.etcdFollower.Status()
-	out := api.FollowingEtcd{Server: status.Server, Problem: status.Problem, ReplacedRuns: status.ReplacedRuns}
+	status, record, flags := a.m.etcdFollower.Status(), a.m.etcdRecords.Load(), a.m.etcdRecords.Flags()
+	out := api.FollowingEtcd{Server: status.Server, Problem: cmp.Or(record.Rejected, status.Problem), ReplacedRuns: status.ReplacedRuns, PausedMS: record.Cutover.PausedMS}
+	out.CatchingUp, out.Rejected, out.Cutover = status.Server != "" && status.At.IsZero(), record.Rejected != "", describeCutover(&record.Cutover)
 	a.m.replica.Store().Read(func(v state.View) {
 		now := state.FollowedEtcdOf(v)
 		out.Phase, out.Servers, out.Revision = phaseNames[now.Phase], now.Servers, now.Revision
-		if len(a.m.cfg.FollowEtcd) > 0 && !now.IsCopy() && len(now.Servers) == 0 {
+		out.ReadOnly = now.IsCopy() && flags.ReadOnly
+		if now.Phase == command.Following && record.UsersDiffer {
+			out.Problem = cmp.Or(out.Problem, "its users or roles have changed, and requests wait until okapi has copied them")
+		}
+		if len(flags.Servers) > 0 && !now.IsCopy() && len(now.Servers) == 0 {
 			if out.NotEmpty = state.Level(v) >= command.LevelFollowing && !state.MayFollowEtcd(v); !out.NotEmpty {
-				out.Phase, out.Servers = phaseStarting, a.m.cfg.FollowEtcd
+				out.Phase, out.Servers = phaseStarting, flags.Servers
 			}
 		}
 	})
@@ -52,14 +59,4 @@ func (a followerAdmin) describeEtcd() *api.FollowingEtcd {
 		return nil
 	}
 	return &out
-}
-
-// UndoEtcd implements admin.Follower.
-func (a followerAdmin) UndoEtcd(ctx context.Context) (time.Duration, error) {
-	return a.m.etcdFollower.Undo(ctx)
-}
-
-// FinishEtcd implements admin.Follower.
-func (a followerAdmin) FinishEtcd(ctx context.Context) (time.Duration, error) {
-	return a.m.etcdFollower.Finish(ctx)
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -51,7 +52,7 @@ func (c clusterAdmin) Propose(ctx context.Context, caller command.Caller, cmd co
 		return refused, nil
 	}
 	if edit, is := cmd.(*command.Edit); is {
-		return c.etcdForwarder.Edit(ctx, caller, edit)
+		return c.etcdForwarder.Edit(ctx, edit)
 	}
 	return c.etcdForwarder.Propose(ctx, cmd)
 }
@@ -92,8 +93,16 @@ func (l leases) Remaining(ctx context.Context, id int64) (ms int64, known bool, 
 
 // TimesLeft implements etcd.Leases.
 func (l leases) TimesLeft(ctx context.Context, ids []int64) (ms []int64, err error) {
-	if !l.usesEtcd() {
+	if !l.usesEtcd() || l.hasSession(ids) {
 		return l.Leases.TimesLeft(ctx, ids)
 	}
 	return l.forwarder.TimesLeft(ctx, ids)
+}
+
+// hasSession reports whether these are sessions of ZooKeeper clients, which the etcd does not know.
+func (l leases) hasSession(ids []int64) (has bool) {
+	l.store.Read(func(v state.View) {
+		has = slices.ContainsFunc(ids, func(id int64) bool { _, is := v.Session(id); return is })
+	})
+	return has
 }

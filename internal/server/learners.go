@@ -68,21 +68,18 @@ func (m *member) sessionPassword() func(int64) [command.PasswordSize]byte {
 	return zkfile.SessionPassword
 }
 
-// GiveBack implements admin.WayBack.
-func (a followerAdmin) GiveBack(ctx context.Context, servers []string) error {
-	if a.m.learners == nil {
+// giveBack is follow.Options.GiveBack.
+func (m *member) giveBack(ctx context.Context, term uint64, servers []string, voters []int64) error {
+	if m.learners == nil {
 		return errors.New("no ZooKeeper can follow this cluster: start each member with --listen-zookeeper-observers first")
 	}
-	cfg := config.Config{FollowZooKeeper: servers}
-	addresses := cfg.FollowedServers()
-	if len(addresses) < len(servers) {
-		return errors.New("name each server with the first port of its server line, such as zk1:2888")
-	}
-	return a.m.learners.GiveBack(ctx, addresses)
+	return m.learners.GiveBack(ctx, term, servers, voters)
 }
 
-// Forget implements admin.WayBack.
-func (a followerAdmin) Forget(ctx context.Context) error {
+// forget makes the cluster forget the ZooKeeper that it has replaced.
+func (a followerAdmin) forget(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, a.m.requestTimeout())
+	defer cancel()
 	if observers := a.m.observers(); len(observers) > 0 {
 		return fmt.Errorf("server.%d still follows this cluster: stop the old servers first", observers[0].Number)
 	}

@@ -57,33 +57,34 @@ type member struct {
 	peerDirectories *cluster.PeerDirectories // the data directories of the other members
 	ports           ports
 	// clientTLS and zooKeeperTLS are for the ports of clients. They are nil if no port uses TLS.
-	clientTLS, zooKeeperTLS *tls.Config
-	accounts                *auth.Accounts // of ZooKeeper clients that log in by SASL; nil if there are none
-	disk                    *replica.Disk
-	loading                 time.Duration  // how long it took to read the disk
-	budget                  *budget.Budget // the limits for all clients together
-	metrics                 *telemetry.Metrics
-	usage                   usage
-	draining                <-chan struct{} // closed when the protocol servers begin to stop
-	started                 time.Time
-	backedUp                atomic.Int64 // when a client last got a whole backup, in Unix seconds; 0 for never
-	growth                  growth
-	rates                   rates
-	replica                 *replica.Replica
-	backups                 *backup.Runner
-	transport               *transport.Transport
-	surveyor                *surveyor
-	follower                *follow.Follower
-	etcdFollower            *follow.EtcdFollower
-	etcdForwarder           *follow.EtcdForwarder
-	forwarder               *follow.Forwarder
-	learners                *learners.Server // nil if no ZooKeeper can follow this cluster
-	freeing                 sync.Mutex       // held while memory is returned to the system
-	reloads                 reloads
-	refused                 *rejoinReason   // set if the cluster has refused this member with its old data
-	seemsUnused             bool            // set if the last run ended with errSeemsUnused
-	claimants               []config.Member // see retirement
-	files                   declaredFiles   // read when the member publishes itself
+	clientTLS, zooKeeperTLS       *tls.Config
+	accounts                      *auth.Accounts // of ZooKeeper clients that log in by SASL; nil if there are none
+	disk                          *replica.Disk
+	loading                       time.Duration  // how long it took to read the disk
+	budget                        *budget.Budget // the limits for all clients together
+	metrics                       *telemetry.Metrics
+	usage                         usage
+	draining                      <-chan struct{} // closed when the protocol servers begin to stop
+	started                       time.Time
+	backedUp                      atomic.Int64 // when a client last got a whole backup, in Unix seconds; 0 for never
+	growth                        growth
+	rates                         rates
+	replica                       *replica.Replica
+	backups                       *backup.Runner
+	transport                     *transport.Transport
+	surveyor                      *surveyor
+	follower                      *follow.Follower
+	zooKeeperRecords, etcdRecords *follow.Records
+	etcdFollower                  *follow.EtcdFollower
+	etcdForwarder                 *follow.EtcdForwarder
+	forwarder                     *follow.Forwarder
+	learners                      *learners.Server // nil if no ZooKeeper can follow this cluster
+	freeing                       sync.Mutex       // held while memory is returned to the system
+	reloads                       reloads
+	refused                       *rejoinReason   // set if the cluster has refused this member with its old data
+	seemsUnused                   bool            // set if the last run ended with errSeemsUnused
+	claimants                     []config.Member // see retirement
+	files                         declaredFiles   // read when the member publishes itself
 	// agreed says how the cluster was founded.
 	agreed     cluster.Acceptor
 	audit      *audit.Log // nil if there is none
@@ -104,12 +105,12 @@ func (m *member) build() (err error) {
 	m.transport = transport.New(links)
 	namedTransport{m.transport, &m.cfg}.SetPeers(consensus.PeerURLs(m.disk.Boot.Membership.Members, m.identity.MemberID))
 	gate.transport = m.transport
-	m.follower, m.forwarder = follow.New(m.followOptions()), follow.NewForwarder(m.followOptions(), m.identity.MemberID)
-	m.backups = m.makeBackups()
-	m.makeLearners()
 	if err := m.makeEtcdFollower(); err != nil {
 		return err
 	}
+	m.makeFollower()
+	m.backups = m.makeBackups()
+	m.makeLearners()
 	m.metrics.CollectFrom(m.reading)
 	m.metrics.Traffic.LogSlow(m.cfg.SlowRequest, m.log, m.clock.Now)
 	return nil

@@ -14,7 +14,7 @@ import (
 
 // maxGoStatements is the greatest number of go statements in the product. Each one starts a goroutine that a reader
 // must know about.
-const maxGoStatements = 47
+const maxGoStatements = 49
 
 func checkInit(t *tree) []finding {
 	var out []finding

@@ -147,7 +147,8 @@ func (t *Tail) check(body []byte) error {
 		return fmt.Errorf("%s: a transaction of %d bytes", t.name, len(body))
 	}
 	zxid := int64(binary.BigEndian.Uint64(body[zxidAt:]))
-	if t.zxid != anyZxid && !state.FollowsZxid(t.zxid, zxid) {
+	// A server that has followed okapi logs a refused request with the zxid before it.
+	if t.zxid != anyZxid && zxid != t.zxid && !state.FollowsZxid(t.zxid, zxid) {
 		return fmt.Errorf("%w: zxid %#x comes after %#x in %s", ErrReplaced, zxid, t.zxid, t.name)
 	}
 	t.zxid = zxid

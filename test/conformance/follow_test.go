@@ -122,6 +122,7 @@ func writeThroughCopy(t *testing.T, at *harness.Member, source *zk.Conn) {
 	moment := time.Now().UTC().Format(time.RFC3339Nano)
 	time.Sleep(time.Second)
 	okapi("rm", "-r", "/tool", "--yes")
+	succeed(t, errorOf(source.Sync("/")))
 	if is, _, err := source.Exists("/tool"); is || err != nil {
 		t.Errorf("after okapi rm, the ZooKeeper still has the znode: %v", err)
 	}

@@ -102,9 +102,18 @@ export interface Following {
   paused_ms?: number;
   missing: number;
   behind_ms: number;
+  catching_up?: boolean;
+  rejected?: boolean;
+  cutover?: Cutover;
+  warnings?: string[];
   observers?: FollowingServer[];
   refused?: RefusedServer[];
   etcd?: FollowingEtcd;
+}
+
+export interface Cutover {
+  action: string;
+  problem?: string;
 }
 
 export interface FollowingServer {
@@ -135,6 +144,10 @@ export interface FollowingEtcd {
   replaced_runs?: boolean;
   missing: number;
   behind_ms: number;
+  catching_up?: boolean;
+  rejected?: boolean;
+  cutover?: Cutover;
+  read_only?: boolean;
   paused_ms?: number;
 }
 

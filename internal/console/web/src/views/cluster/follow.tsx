@@ -45,17 +45,14 @@ export const followed = computed(() => {
 
 export function FollowHeadline({ source: { title, servers, phase, state } }: { source: Source }): JSX.Element {
   const values = { kind: title, servers, seconds: (state.behind_ms / 1000).toFixed(1) };
+  const isCopied = phase === "following" && !state.catching_up;
   const writes = state.read_only ? t("Clients can only read here.") : t("What you write goes there.");
   return (
     <div class="headline follow">
-      {phase === "following" && (
-        <h2>{t("Following a running {kind}. The copy was checked {seconds} s ago.", values)}</h2>
-      )}
+      {isCopied && <h2>{t("Following a running {kind}. The copy was checked {seconds} s ago.", values)}</h2>}
       {phase === "giving back" && <h2>{t("Giving the data back to the {kind}.", values)}</h2>}
-      {phase !== "following" && phase !== "giving back" && (
-        <h2>{t("Copying the data of a running {kind}.", values)}</h2>
-      )}
-      {phase === "following" && (
+      {!isCopied && phase !== "giving back" && <h2>{t("Copying the data of a running {kind}.", values)}</h2>}
+      {isCopied && (
         <p>
           {t("All data of {servers} are here. Nothing was changed there. You can read, search and compare.", values)}{" "}
           {writes}
@@ -74,10 +71,10 @@ interface Check {
 /** checksOf returns what should hold before the cluster takes over. The member checks again, and refuses if it must. */
 function checksOf({ kind, phase, state }: Source): Check[] {
   const checks: (Check | false)[] = [
-    phase === "following"
+    phase === "following" && !state.catching_up
       ? { isMet: true, text: t("The copy is complete") }
       : { isMet: false, text: t("The copy is not complete yet") },
-    state.server
+    state.server && !state.problem
       ? { isMet: true, text: t("Changes arrive"), detail: state.server }
       : { isMet: false, text: t("No changes arrive"), detail: state.problem },
     kind === "zookeeper" &&
@@ -160,7 +157,7 @@ function Followed({ source }: { source: Source }): JSX.Element {
               t("Last change that is here"),
               state.zxid ? `zxid ${state.zxid}` : state.revision && t("revision {n}", { n: count(state.revision) }),
             ],
-            [t("Changes that are missing"), count(state.missing)],
+            [t("Changes that are missing"), !state.catching_up && count(state.missing)],
             [t("Clients there"), state.clients !== undefined && count(state.clients)],
           ]}
         />

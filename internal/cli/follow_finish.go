@@ -1,0 +1,132 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/client"
+	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/tool"
+)
+
+func followFinishCommand(errs io.Writer) *cobra.Command {
+	finish := func(use, short string, source string) *cobra.Command {
+		t := &memberTool{errs: errs}
+		var consent *tool.Confirmation
+		dryRun := false
+		cmd := t.command(use, short, 0, func(ctx context.Context, _ []string) error {
+			source, err := t.sourceToFinish(ctx, source)
+			switch {
+			case err != nil:
+				return err
+			case dryRun:
+				return t.rehearse(ctx, source)
+			}
+			return t.finish(ctx, source, consent)
+		})
+		consent = tool.NewConfirmation(cmd)
+		cmd.Flags().BoolVar(&dryRun, "dry-run", false, "List the risks of the cutover, and change nothing.")
+		t.addFlags(cmd.Flags())
+		return cmd
+	}
+	cmd := finish("finish", "Take over from the ZooKeeper or the etcd that this cluster follows", "")
+	cmd.AddCommand(
+		finish("zookeeper", "Take over from the ZooKeeper, when its clients have moved or you have stopped it", sourceZooKeeper),
+		finish("etcd", "Stop the writes at the etcd, and take over from it", sourceEtcd),
+	)
+	return cmd
+}
+
+// The names of what can be followed, in the HTTP API.
+const (
+	sourceZooKeeper = "zookeeper"
+	sourceEtcd      = "etcd"
+)
+
+// sourceToFinish returns the named source. If none is named, there must be only one.
+func (t *memberTool) sourceToFinish(ctx context.Context, named string) (string, error) {
+	if named != "" {
+		return named, nil
+	}
+	switch now, err := t.following(ctx, http.MethodGet, nil); {
+	case err != nil || now.Etcd == nil || now.Etcd.Phase == "" && len(now.Servers) > 0:
+		return sourceZooKeeper, err
+	case now.Phase != "":
+		return "", errors.New("the cluster follows a ZooKeeper and an etcd: run okapi follow finish zookeeper, or okapi follow finish etcd")
+	}
+	return sourceEtcd, nil
+}
+
+func (t *memberTool) rehearse(ctx context.Context, source string) error {
+	now, err := t.following(ctx, http.MethodPost, api.FollowChange{Action: "rehearse", Source: source})
+	if err != nil {
+		return err
+	}
+	return t.printAnswer(&now, cmp.Or(warningLines(&now), "No risk was found.")+"\nNothing was changed.")
+}
+
+func warningLines(now *api.Following) string {
+	var lines []string
+	for _, warning := range now.Warnings {
+		lines = append(lines, telemetry.Line(warning))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// finish shows the risks, and takes over from a source.
+func (t *memberTool) finish(ctx context.Context, source string, consent *tool.Confirmation) error {
+	// The cutover reports an error itself, and an earlier release has no rehearsal.
+	if found, _ := t.following(ctx, http.MethodPost, api.FollowChange{Action: "rehearse", Source: source}); len(found.Warnings) > 0 {
+		if err := consent.AskOrWarn(ctx, warningLines(&found), "take over, in "+t.Cluster()); err != nil {
+			return err
+		}
+	}
+	switch now, err := t.cutOver(ctx, api.FollowChange{Action: "finish", Source: source}); {
+	case err != nil:
+		return err
+	case source == sourceEtcd && now.Etcd != nil:
+		return t.printAnswer(&now, finishedEtcdText(now.Etcd))
+	default:
+		return t.printAnswer(&now, finishedText(&now))
+	}
+}
+
+// cutOver asks for a finish or an undo, and waits for its result.
+func (t *memberTool) cutOver(ctx context.Context, c api.FollowChange) (api.Following, error) {
+	now, err := t.following(ctx, http.MethodPost, c)
+	if p, is := errors.AsType[client.Problem](err); is && p.Code == "unknown-outcome" {
+		err = fmt.Errorf("%w. The leader ends the %s without this command: see okapi follow status", err, c.Action)
+	}
+	return now, err
+}
+
+// cutoverText describes a finish or undo that has not ended; empty for nil.
+func cutoverText(c *api.Cutover) string {
+	switch {
+	case c == nil:
+		return ""
+	case c.Problem != "":
+		return fmt.Sprintf("; okapi follow %s has not ended, because okapi cannot %s", telemetry.Line(c.Action), telemetry.Line(c.Problem))
+	}
+	return "; okapi follow " + telemetry.Line(c.Action) + " is under way"
+}
+
+func finishedText(now *api.Following) string {
+	pause := time.Duration(now.PausedMS) * time.Millisecond
+	switch {
+	case now.Unstopped:
+		return fmt.Sprintf("The znodes belong to this cluster now. Clients stayed connected, and their writes waited for %v. Stop the ZooKeeper, and make sure that nothing starts it again.", pause)
+	case pause > 0:
+		return fmt.Sprintf("The znodes belong to this cluster now. Clients could not write for %.1f s. Make sure that nothing starts the ZooKeeper again.", pause.Seconds())
+	}
+	return "The znodes belong to this cluster now. Make sure that nothing starts the ZooKeeper again."
+}

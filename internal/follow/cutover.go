@@ -1,0 +1,292 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+)
+
+// Cutover moves the right to write from a source to the cluster, and back: see docs/adr/0036-durable-cutover.md.
+//
+// # Idea
+//
+// A request only writes an Attempt to the log, and watches it. A loop on the leader does the rest, in two parts:
+//
+//  1. advance makes the steps. The last one is a single change of the phase, which says who owns the data.
+//  2. settle makes everything else agree with that phase. It is repeated until it succeeds, by whichever member leads.
+//
+// # Invariants
+//
+//   - One Attempt runs at a time. The log has it before anything is changed at the source, or for clients.
+//   - Only the leader that has taken an Attempt advances it, and only in that term. A later leader only settles. So no
+//     cutover happens hours after its operator has left.
+//   - An entry of the log separates the two parts. So settle knows the outcome of all that advance has proposed.
+type Cutover struct {
+	records *Records
+	steps   steps
+	log     *slog.Logger
+	wake    chan struct{}
+	stopped atomic.Bool // the loop has ended
+
+	// mu is held while an Attempt is written. asked is that Attempt, until the loop takes it.
+	mu    sync.Mutex
+	asked *attempt
+}
+
+// Action is the direction of an Attempt.
+type Action string
+
+// The actions, as the commands name them.
+const (
+	Finish Action = "finish"
+	Undo   Action = "undo"
+)
+
+// Attempt is one cutover or rollback.
+type Attempt struct {
+	Number uint64 `json:"number"`
+	Action Action `json:"action"`
+	// Running says that it is not settled yet. Begun says that it has passed its checks, and may have made changes.
+	Running bool `json:"running,omitempty"`
+	Begun   bool `json:"begun,omitempty"`
+	// Fence marks what it changes at an etcd. Held has the sessions whose requests the members hold back.
+	Fence fence   `json:"fence"`
+	Held  []int64 `json:"held,omitempty"`
+	// Failure says why the data have not changed their owner. Unsettled says why settle has failed the last time.
+	Failure   string `json:"failure,omitempty"`
+	Unsettled string `json:"unsettled,omitempty"`
+	// PausedMS is how long clients could write nowhere; 0 if that is unknown.
+	PausedMS int64 `json:"paused_ms,omitempty"`
+}
+
+// attempt is an Attempt in the hands of the leader of one term.
+type attempt struct {
+	Attempt
+	records *Records
+	term    uint64
+	servers []string // of the request
+}
+
+// steps are the steps of a Cutover for one kind of source.
+type steps interface {
+	// finish and undo advance. They call a.begin before their first change, and return how long writes were held.
+	finish(ctx context.Context, a *attempt) (time.Duration, error)
+	undo(ctx context.Context, a *attempt) (time.Duration, error)
+	settle(ctx context.Context, a *attempt) error
+	// phase returns the phase of the copy, with command.TakingOver as a phase of its own.
+	phase(v state.View) command.FollowPhase
+}
+
+// advanceTimeout limits the steps of an Attempt. Most of it is for comparing keys while clients still write.
+const advanceTimeout = time.Hour
+
+var errLeaderChanged = errors.New("the leader of okapi has changed meanwhile, and the data keep their owner: try again")
+
+func newCutover(r *Records, s steps, log *slog.Logger) *Cutover {
+	return &Cutover{records: r, steps: s, log: log, wake: make(chan struct{}, 1)}
+}
+
+// Do begins an Attempt, or attaches to the last one if that has the same action and has not failed. It returns when the
+// Attempt has ended. If ctx ends first, or another member leads, the Attempt goes on. Call it at the leader.
+func (c *Cutover) Do(ctx context.Context, action Action, servers []string) error {
+	number, err := c.ask(context.WithoutCancel(ctx), action, servers)
+	if err != nil {
+		return err
+	}
+	for led := time.Now(); ; {
+		switch now := c.records.Load().Cutover; {
+		case now.Number != number:
+			return errors.New("another okapi follow finish or undo has begun meanwhile: see okapi follow status")
+		case now.Unsettled != "":
+			return fmt.Errorf("%s; okapi still tries to %s: see okapi follow status", cmp.Or(now.Failure, "the data have their new owner"), now.Unsettled)
+		case !now.Running && now.Failure != "":
+			return errors.New(now.Failure)
+		case !now.Running:
+			return nil
+		}
+		if c.records.member.Leads() {
+			led = time.Now()
+		}
+		if !wait(ctx, takeOverPoll) || c.stopped.Load() || time.Since(led) > recordTimeout {
+			return fmt.Errorf("the leader of okapi ends this %s or takes it back, and this member does not know which: see okapi follow status", action)
+		}
+	}
+}
+
+// ask writes an Attempt to the log, and returns its number.
+func (c *Cutover) ask(ctx context.Context, action Action, servers []string) (number uint64, err error) {
+	if c.records.Flags().ReadOnly {
+		return 0, errors.New("this is a read-only trial: restart the members without --follow-read-only first")
+	}
+	defer signal(c.wake)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var asked *attempt
+	err = c.records.update(ctx, func(v state.View, r *Record) error {
+		last := r.Cutover
+		asked, number = nil, last.Number
+		switch {
+		case last.Action == action && (last.Running || c.hasSucceeded(v, &last)):
+			return nil
+		case last.Running:
+			return fmt.Errorf("okapi follow %s has not ended yet: see okapi follow status", last.Action)
+		case r.Rejected != "":
+			return errors.New(r.Rejected)
+		}
+		number++
+		r.Cutover = Attempt{Number: number, Action: action, Running: true, Fence: last.Fence.next()}
+		asked = &attempt{r.Cutover, c.records, termOf(v), servers}
+		return nil
+	})
+	if err == nil && asked != nil {
+		c.asked = asked
+	}
+	return number, err
+}
+
+// hasSucceeded reports whether an Attempt has made its last step.
+func (c *Cutover) hasSucceeded(v state.View, a *Attempt) bool {
+	phase := c.steps.phase(v)
+	if a.Action == Finish {
+		return a.Begun && phase == command.NotFollowing
+	}
+	return a.Begun && (phase == command.Following || phase == command.Copying)
+}
+
+// run drives Attempts while the member leads, until ctx ends.
+func (c *Cutover) run(ctx context.Context) {
+	defer c.stopped.Store(true)
+	for ctx.Err() == nil {
+		if err := c.drive(ctx); err != nil {
+			c.log.Debug("a cutover is not settled yet", "reason", err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-c.wake:
+		case <-time.After(retryInterval):
+		}
+	}
+}
+
+// drive takes the present Attempt as far as it can. It also settles what a leader of an earlier release has left.
+func (c *Cutover) drive(ctx context.Context) error {
+	a, isHalfway := &attempt{records: c.records}, false
+	c.mu.Lock()
+	asked := c.asked
+	c.asked = nil
+	c.records.member.Read(func(v state.View) {
+		r, _ := c.records.in(v)
+		a.Attempt, a.term, isHalfway = r.Cutover, termOf(v), c.steps.phase(v) > command.Following
+	})
+	c.mu.Unlock()
+	if !c.records.member.Leads() || !a.Running && !isHalfway {
+		return nil
+	}
+	paused, failure := time.Duration(0), errLeaderChanged
+	if asked != nil && asked.term == a.term {
+		paused, failure = c.advance(ctx, asked)
+	}
+	return a.inTurn(
+		func() error { return c.conclude(ctx, a, paused, failure) },
+		func() error {
+			if !a.Begun && !isHalfway {
+				return nil
+			}
+			return c.settle(ctx, a)
+		},
+		func() error { return a.note(ctx, func(state.View) { a.Running, a.Unsettled = false, "" }) },
+	)
+}
+
+// settle records its error, so that all members can show it.
+func (c *Cutover) settle(ctx context.Context, a *attempt) error {
+	err := c.steps.settle(ctx, a)
+	if err == nil {
+		return nil
+	}
+	return errors.Join(err, a.note(ctx, func(state.View) { a.Running, a.Unsettled = true, err.Error() }))
+}
+
+func (c *Cutover) advance(ctx context.Context, a *attempt) (time.Duration, error) {
+	ctx, cancel := context.WithTimeout(ctx, advanceTimeout)
+	defer cancel()
+	if a.Action == Finish {
+		return c.steps.finish(ctx, a)
+	}
+	return c.steps.undo(ctx, a)
+}
+
+// conclude ends the steps by an entry of the log, and then records their outcome. An Attempt that only settle has
+// failed for has both already.
+func (c *Cutover) conclude(ctx context.Context, a *attempt, paused time.Duration, failure error) error {
+	if a.Unsettled != "" {
+		return nil
+	}
+	err := a.note(ctx, func(state.View) {
+		a.Fence, a.Held, a.PausedMS = a.Fence.next(), nil, max(a.PausedMS, paused.Milliseconds())
+	})
+	if err != nil {
+		return err
+	}
+	return a.note(ctx, func(v state.View) {
+		if a.Failure == "" && !c.hasSucceeded(v, &a.Attempt) {
+			a.Failure = cmp.Or(failure, errLeaderChanged).Error()
+		}
+	})
+}
+
+// begin records that the Attempt may change something from now on.
+func (a *attempt) begin(ctx context.Context) error {
+	return a.note(ctx, func(state.View) { a.Begun = true })
+}
+
+// note reads the Attempt again, lets change set its fields, and stores them. It fails in a later term.
+func (a *attempt) note(ctx context.Context, change func(state.View)) error {
+	return a.records.update(ctx, func(v state.View, r *Record) error {
+		if termOf(v) != a.term || r.Cutover.Number != a.Number {
+			return errLeaderChanged
+		}
+		a.Attempt = r.Cutover
+		change(v)
+		r.Cutover = a.Attempt
+		return nil
+	})
+}
+
+// inTurn makes steps until one fails, or the term ends. Requests to the source have no term, so a former leader must
+// stop by itself.
+func (a *attempt) inTurn(steps ...func() error) error {
+	for _, step := range steps {
+		if err := inTurn(a.checkTerm, step); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *attempt) checkTerm() (err error) {
+	a.records.member.Read(func(v state.View) {
+		if termOf(v) != a.term {
+			err = errLeaderChanged
+		}
+	})
+	return err
+}
+
+// inTurn makes steps until one fails.
+func inTurn(steps ...func() error) error {
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,189 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+)
+
+// Record is what the cluster knows about a source, beside the copy itself. It is the text of a command.NoteSource, as
+// JSON. Fields may be added.
+type Record struct {
+	// Cutover is the last cutover or rollback.
+	Cutover Attempt `json:"cutover,omitzero"`
+	// Rejected says why the source is not the one that was copied. Nothing is copied or forwarded until an operator
+	// clears it.
+	Rejected string `json:"rejected,omitempty"`
+	// Flags has the flags of the members that have any, by member id.
+	Flags map[uint64]Flags `json:"flags,omitempty"`
+	// Ensemble has the server lines that the leader of a ZooKeeper has sent last.
+	Ensemble string `json:"ensemble,omitempty"`
+	// UsersRevision is the revision of the users and roles that are copied from an etcd. UsersDiffer says that the etcd
+	// has other ones now.
+	UsersRevision int64 `json:"users_revision,omitempty"`
+	UsersDiffer   bool  `json:"users_differ,omitempty"`
+}
+
+// Flags are the flags of one member. They count for the whole cluster.
+type Flags struct {
+	Servers  []string `json:"servers,omitempty"`
+	ReadOnly bool     `json:"read_only,omitempty"`
+}
+
+// recordTimeout limits one change of a Record.
+const recordTimeout = 5 * time.Second
+
+// Records reads and changes the Record of one source. It is safe for concurrent use. During an upgrade to
+// command.LevelSourceNotes, each member has its own Record, in memory.
+type Records struct {
+	member Member
+	source command.Source
+	self   uint64
+	own    Flags
+
+	mu sync.Mutex
+	// text is the last note that was read, and record the same decoded.
+	text   string
+	record Record
+	local  state.SourceNote // below the feature level
+}
+
+// NewRecords returns the Records of the member self, which has these flags.
+func NewRecords(m Member, source command.Source, self uint64, own Flags) *Records {
+	return &Records{member: m, source: source, self: self, own: own}
+}
+
+// Load returns the Record. Its slices and maps are shared: read only.
+func (s *Records) Load() (r Record) {
+	s.member.Read(func(v state.View) { r, _ = s.in(v) })
+	return r
+}
+
+// in returns the Record of a view, and its version.
+func (s *Records) in(v state.View) (Record, uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	note := state.NoteOf(v, s.source)
+	if state.Level(v) < command.LevelSourceNotes {
+		note = s.local
+	}
+	if note.Text != s.text {
+		s.text, s.record = note.Text, Record{}
+		if err := json.Unmarshal([]byte(cmp.Or(note.Text, "{}")), &s.record); err != nil {
+			s.record.Rejected = fmt.Sprintf("what okapi has recorded about the source cannot be read (%v): upgrade this member", err)
+		}
+	}
+	return s.record, note.Version
+}
+
+// Flags returns the flags of this member, together with those of the others.
+func (s *Records) Flags() Flags {
+	all := s.own
+	s.member.Read(func(v state.View) {
+		r, _ := s.in(v)
+		for _, m := range state.Members(v).Members {
+			if other := r.Flags[m.ID]; m.ID != s.self {
+				all.ReadOnly = all.ReadOnly || other.ReadOnly
+				if len(all.Servers) == 0 {
+					all.Servers = other.Servers
+				}
+			}
+		}
+	})
+	return all
+}
+
+// Resume clears Record.Rejected, so that the leader compares the source with the copy again.
+func (s *Records) Resume(ctx context.Context) error {
+	return s.set(ctx, func(r *Record) { r.Rejected = "" })
+}
+
+// publish records the flags of this member.
+func (s *Records) publish(ctx context.Context) error {
+	if known := s.Load().Flags[s.self]; known.ReadOnly == s.own.ReadOnly && slices.Equal(known.Servers, s.own.Servers) {
+		return nil
+	}
+	return s.update(ctx, func(v state.View, r *Record) error {
+		flags := map[uint64]Flags{s.self: s.own}
+		for _, m := range state.Members(v).Members {
+			if other, has := r.Flags[m.ID]; has && m.ID != s.self {
+				flags[m.ID] = other
+			}
+		}
+		r.Flags = flags
+		return nil
+	})
+}
+
+// servers returns where the source is: as this member's flag says, as it was when it was copied, or as the flag of
+// another member says.
+func (s *Records) servers(copied []string) []string {
+	if len(s.own.Servers) == 0 && len(copied) > 0 {
+		return copied
+	}
+	return s.Flags().Servers
+}
+
+// reject stores a verdict. It tries until that has succeeded, because the source may hide the evidence later.
+func (s *Records) reject(ctx context.Context, verdict error) {
+	for ctx.Err() == nil && s.set(ctx, func(r *Record) { r.Rejected = verdict.Error() }) != nil {
+		wait(ctx, retryInterval)
+	}
+}
+
+// rejection returns the stored verdict, or nil.
+func (s *Records) rejection() error {
+	if text := s.Load().Rejected; text != "" {
+		return errors.New(text)
+	}
+	return nil
+}
+
+func (s *Records) set(ctx context.Context, change func(*Record)) error {
+	return s.update(ctx, func(_ state.View, r *Record) error { change(r); return nil })
+}
+
+// update changes the Record. It calls change again if another change was faster. change must not write to shared slices
+// and maps.
+func (s *Records) update(ctx context.Context, change func(state.View, *Record) error) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
+	defer cancel()
+	for err = errStale; errors.Is(err, errStale) && ctx.Err() == nil; {
+		c, store := &command.NoteSource{Source: s.source}, s.storeLocally
+		var before, after Record
+		s.member.Read(func(v state.View) {
+			before, c.Version = s.in(v)
+			after, c.Term = before, termOf(v)
+			if err = change(v, &after); state.Level(v) >= command.LevelSourceNotes {
+				store = func(c *command.NoteSource) error { return propose(ctx, s.member, c) }
+			}
+		})
+		if c.Text, c.HasUsers = after.encode(), after.UsersRevision > usersRevisionFirst; err == nil && c.Text != before.encode() {
+			err = store(c)
+		}
+	}
+	return err
+}
+
+func (s *Records) storeLocally(c *command.NoteSource) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c.Version != s.local.Version {
+		return errStale
+	}
+	s.local = state.SourceNote{Version: c.Version + 1, Text: c.Text}
+	return nil
+}
+
+func (r *Record) encode() string {
+	text, _ := json.Marshal(r) // All fields have a form in JSON.
+	return string(text)
+}

@@ -1,0 +1,79 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/cluster"
+	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/follow"
+)
+
+// Change implements admin.Follower.
+func (a followerAdmin) Change(ctx context.Context, c api.FollowChange) error {
+	switch {
+	case c.Action == "forget":
+		return a.forget(ctx)
+	case c.Action == "resume":
+		return errors.Join(a.m.zooKeeperRecords.Resume(ctx), a.m.etcdRecords.Resume(ctx))
+	case c.Source == "etcd":
+		return a.m.etcdFollower.Cutover.Do(ctx, follow.Action(c.Action), nil)
+	}
+	servers := (&config.Config{FollowZooKeeper: c.Servers}).FollowedServers()
+	if len(servers) < len(c.Servers) {
+		return errors.New("name each server with the first port of its server line, such as zk1:2888")
+	}
+	return a.m.follower.Cutover.Do(ctx, follow.Action(c.Action), servers)
+}
+
+// Rehearse implements admin.Follower.
+func (a followerAdmin) Rehearse(ctx context.Context, source string) (warnings []string, err error) {
+	m := a.m
+	name, rehearse, records := "etcd", m.etcdFollower.Rehearse, m.etcdRecords
+	if source != "etcd" {
+		name, rehearse, records = "ZooKeeper", m.follower.Rehearse, m.zooKeeperRecords
+	}
+	found, err := rehearse(ctx)
+	if err != nil {
+		return nil, err
+	}
+	warnings = found.Warnings
+	warn := func(applies bool, format string, args ...any) {
+		if applies {
+			warnings = append(warnings, fmt.Sprintf(format, args...))
+		}
+	}
+	ports := slices.DeleteFunc(servedPorts(&m.cfg), func(l api.Listener) bool { return l.For != strings.ToLower(name) })
+	voters := len(membersOf(m.replica).Voters())
+	warn(records.Flags().ReadOnly, "This is a read-only trial: restart the members without --follow-read-only first.")
+	warn(voters < found.Voters, "The %s has %d voters, and okapi has only %d: add members (okapi member add).", name, found.Voters, voters)
+	warn(found.UsesTLS && slices.ContainsFunc(ports, func(l api.Listener) bool { return !l.TLS }), "The %s uses TLS, and %s serves its clients without it.", name, m.cfg.Name)
+	warn(slices.ContainsFunc(found.ClientAddresses, isRemote) && !slices.ContainsFunc(ports, isOnNetwork), "Clients on other machines reach the %s, but not %s.", name, m.cfg.Name)
+	warn(m.describeBackups() == nil, "%s makes no backups: set --backup-to.", m.cfg.Name)
+	warn(source != "etcd" && m.learners == nil, "The old servers cannot follow okapi for a rollback: set --listen-zookeeper-observers.")
+	return warnings, nil
+}
+
+// isRemote reports whether an address or URL is meant for other machines.
+func isRemote(address string) bool {
+	host, _, err := net.SplitHostPort(address[strings.LastIndexByte(address, '/')+1:])
+	return err == nil && !cluster.IsLocalHost(host)
+}
+
+func isOnNetwork(l api.Listener) bool {
+	host, _, _ := net.SplitHostPort(l.Address)
+	return host != "localhost" && !net.ParseIP(host).IsLoopback()
+}
+
+// describeCutover returns nil for an attempt that has ended.
+func describeCutover(a *follow.Attempt) *api.Cutover {
+	if !a.Running {
+		return nil
+	}
+	return &api.Cutover{Action: string(a.Action), Problem: a.Unsettled}
+}

@@ -1,0 +1,128 @@
+package conformance
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/test/harness"
+)
+
+// startEtcdTrial starts an etcd with the key a, and an okapi of one member that follows it.
+func startEtcdTrial(t *testing.T, flags ...string) (trial, *harness.Member) {
+	t.Helper()
+	harness.RequireClients(t, tools)
+	harness.RequireEtcd(t, tools)
+	etcd := harness.NewEtcd(t, tools, flags...)
+	etcd.Start()
+	etcd.WaitReady()
+	runEtcdctl(t, etcd, "put a 1")
+	return startTrial(t, 1, "--follow-etcd", "http://"+etcd.Client, "--follow-etcd-user", "root:secret"), etcd
+}
+
+func runEtcdctl(t *testing.T, at *harness.Member, lines ...string) {
+	t.Helper()
+	for _, line := range lines {
+		if answer := tools.RunEtcdctl(t, at, "", strings.Fields(line)...); answer.Failed() {
+			t.Fatalf("etcdctl %s: %v", line, answer)
+		}
+	}
+}
+
+// Strangers cannot write from the moment of auth enable. Users change only at the etcd, and roles cost no snapshot.
+func TestFollowEtcdAuthEnable(t *testing.T) {
+	o, etcd := startEtcdTrial(t)
+	at, root := o.Members[0], "--user root:secret "
+	okapi := console{t, at, new(int)}
+	awaitAnswer := func(text, line string) {
+		t.Helper()
+		waittest.Until(t, line+" prints "+text, func() bool {
+			return strings.Contains(tools.RunEtcdctl(t, at, "", strings.Fields(line)...).String(), text)
+		})
+	}
+	runEtcdctl(t, etcd, "user add root:secret", "user grant-role root root")
+	awaitAnswer("Roles: root", "user get root")
+	runEtcdctl(t, at, "put a 2")
+	runEtcdctl(t, etcd, "auth enable")
+	okapi.etcdFails("", "put", "a", "stranger")
+	awaitAnswer("user name is empty", "get a --consistency s")
+	okapi.etcdFails("change them there", "--user", "root:secret", "role", "add", "here")
+	runEtcdctl(t, etcd, root+"role add first")
+	awaitAnswer("first", root+"role list")
+	snapshots := func() int { return strings.Count(harness.Log(etcd), `"sending database snapshot to client"`) }
+	before := snapshots()
+	o.Terminate()
+	runEtcdctl(t, etcd, root+"role add second", root+"role grant-permission second read a", root+"role delete first")
+	o.Start()
+	awaitAnswer("second", root+"role list")
+	if now := snapshots(); now != before || now == 0 {
+		t.Errorf("%d snapshots before the roles changed, and %d now", before, now)
+	}
+}
+
+// One of two clusters takes over, right after its start. The other one says so, and refuses.
+func TestFollowEtcdOnlyOneTakesOver(t *testing.T) {
+	o, etcd := startEtcdTrial(t)
+	other := startTrial(t, 1, "--follow-etcd", "http://"+etcd.Client)
+	o.Terminate()
+	o.Start()
+	o.await("belong to this cluster now", "follow finish")
+	o.want("belong to this cluster now", "follow finish")
+	other.await("another okapi has replaced it", "follow status")
+	other.want("another okapi has replaced it", "follow finish")
+	other.want("another okapi has replaced it", "status")
+	console{t, etcd, new(int)}.etcdFails("corrupt", "put", "a", "2")
+}
+
+// An undo waits for a forgotten client, and gives back a key whose writes together exceed the quota.
+func TestWayBackToBusyEtcd(t *testing.T) {
+	o, etcd := startEtcdTrial(t, "--quota-backend-bytes", fmt.Sprint(16<<20))
+	o.want("belong to this cluster now", "follow finish")
+	here, there := etcdClient(t, o.Members...), etcdClient(t, etcd)
+	for range 300 {
+		succeed(t, errorOf(here.Put(t.Context(), "a", strings.Repeat("x", 100_000))))
+	}
+	succeed(t, errorOf(here.Compact(t.Context(), 300)))
+	stop := keepWriting(t, "forgotten", putAt(t, there))
+	o.want("a client still sends requests", "follow undo")
+	if written := stop(); len(written) > 0 {
+		t.Errorf("the etcd has confirmed %q", written)
+	}
+	o.await("The etcd has all keys", "follow undo")
+}
+
+// A watch ends as compacted if the etcd has compacted changes that okapi never saw.
+func TestFollowEtcdWatchAcrossGap(t *testing.T) {
+	o, etcd := startEtcdTrial(t)
+	o.Terminate()
+	runEtcdctl(t, etcd, "put b 1", "del b", "del a", "put c 1", "compact 6")
+	etcd.Signal(syscall.SIGSTOP)
+	o.Members[0].Start()
+	watch := etcdClient(t, o.Members...).Watch(t.Context(), "", clientv3.WithPrefix(), clientv3.WithRev(2))
+	<-watch
+	etcd.Signal(syscall.SIGCONT)
+	if r := <-watch; r.CompactRevision != 6 {
+		t.Errorf("the watch gets %+v", r)
+	}
+}
+
+func TestFollowEtcdWarnsOfFewerVoters(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	_, endpoints := newEtcds(t)
+	startTrial(t, 1, "--follow-etcd", "http://"+endpoints[0]).want("has 3 voters, and okapi has only 1", "follow finish")
+}
+
+func TestFollowEtcdCheckNamesCA(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	etcd := harness.NewEtcd(t, tools)
+	harness.NewAuthority(t).SecureClients(etcd)
+	etcd.Start()
+	etcd.WaitReady()
+	if answer := tools.RunOkapi(t, "follow", "check", "https://"+etcd.Client); !strings.Contains(answer.Messages, "--follow-etcd-cacert") {
+		t.Error(answer)
+	}
+}

@@ -1,0 +1,135 @@
+package conformance
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/go-zookeeper/zk"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/test/harness"
+)
+
+// trial is an okapi beside a real ZooKeeper or etcd.
+type trial struct {
+	*harness.Cluster
+	t *testing.T
+}
+
+// startTrial starts an okapi with flags that name a source, and waits until it has all data.
+func startTrial(t *testing.T, members int, flags ...string) trial {
+	t.Helper()
+	o := trial{harness.NewCluster(t, tools, members, flags...), t}
+	o.Start()
+	o.await("equal at", "follow status")
+	return o
+}
+
+// args returns the arguments of a command of okapi for this cluster.
+func (o trial) args(line string) []string {
+	var all []string
+	for _, m := range o.Members {
+		all = append(all, m.Client)
+	}
+	return append(strings.Fields(line), "--endpoints", strings.Join(all, ","))
+}
+
+func (o trial) run(line string) harness.Answer { return tools.RunOkapi(o.t, o.args(line)...) }
+
+// want runs a command once, which must print a text.
+func (o trial) want(text, line string) {
+	o.t.Helper()
+	if answer := o.run(line); !strings.Contains(answer.Out+answer.Messages, text) {
+		o.t.Fatalf("okapi %s: %v\nwant %q", line, answer, text)
+	}
+}
+
+// await runs a command until it prints a text.
+func (o trial) await(text, line string) {
+	o.t.Helper()
+	waittest.Eventually(o.t, "okapi "+line+" prints "+text, func() string {
+		if answer := o.run(line); !strings.Contains(answer.Out+answer.Messages, text) {
+			return answer.String()
+		}
+		return ""
+	})
+}
+
+func succeed(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func errorOf[T any](_ T, err error) error { return err }
+
+// The flags of one member that does not lead count for the cluster. With --follow-read-only, no route writes.
+func TestFollowReadOnly(t *testing.T) {
+	ensemble, etcd := startBoth(t)
+	zooKeeper, there, ctx := ensemble.Members[0], etcdClient(t, etcd), t.Context()
+	succeed(t, errorOf(there.Put(ctx, "a", "1")), errorOf(createAt(connectZK(t, zooKeeper.ZooKeeper), "/a")))
+	o := trial{harness.NewCluster(t, tools, 3), t}
+	o.Start()
+	flagged := o.Others(o.Leader())[0]
+	flagged.Terminate()
+	flagged.Join(append(harness.Identity(flagged), "--follow-zookeeper", zooKeeper.Peer, "--follow-etcd", "http://"+etcd.Client, "--follow-read-only")...)
+	flagged.Start()
+	o.await("equal at revision", "follow status")
+	o.await("equal at zxid", "follow status")
+	for _, line := range []string{"put /b 1", "put key:b 1", "rm /a", "rm key:a", "follow finish etcd", "follow finish zookeeper"} {
+		o.want("--follow-read-only", line)
+	}
+	for _, m := range o.Members {
+		here, conn := etcdClient(t, m), connectZK(t, m.ZooKeeper)
+		waittest.Eventually(t, "a client reads", func() string { _, _, err := conn.Get("/a"); return message(err) })
+		succeed(t, errorOf(here.Get(ctx, "a")))
+		if errs := []error{errorOf(createAt(conn, "/b")), errorOf(here.Put(ctx, "b", "")), errorOf(here.Grant(ctx, 60)), errorOf(here.Compact(ctx, 2))}; slices.Contains(errs, nil) {
+			t.Errorf("a write has succeeded: %v", errs)
+		}
+	}
+	o.want("equal at revision 2,", "follow status")
+	o.want("equal at zxid 0x100000002,", "follow status")
+}
+
+// The tools show what the sources have, and their edits mean the same there. A rehearsal lists risks.
+func TestFollowTools(t *testing.T) {
+	ensemble, etcd := startBoth(t)
+	zooKeeper := ensemble.Members[0]
+	conn, there := connectZK(t, zooKeeper.ZooKeeper), etcdClient(t, etcd)
+	succeed(t, errorOf(createAt(conn, "/app")), errorOf(conn.Create("/closed", nil, 0, zk.DigestACL(zk.PermAll, "ann", "pw"))))
+	for _, value := range []string{"1", "2", "3"} {
+		succeed(t, errorOf(there.Put(t.Context(), "/app/a", value)))
+	}
+	o := startTrial(t, 1, "--follow-zookeeper", zooKeeper.Peer, "--follow-etcd", "http://"+etcd.Client)
+	o.await("equal at zxid", "follow status")
+	o.want("never known", "restore -r /app --at 10m --yes")
+	o.want("never known", "restore -r key:/app/ --at 10m --yes")
+	o.want(fmt.Sprintf("%x", conn.SessionID()), "sessions")
+	if log := o.run("log key:/app/a").Out; strings.Count(log, "/app/a") != 3 {
+		t.Errorf("the log of three writes:\n%s", log)
+	}
+	in := t.TempDir()
+	succeed(t, os.Mkdir(in+"/db", 0o700), os.WriteFile(in+"/db/host", nil, 0o600), os.WriteFile(in+"/db/password", nil, 0o600))
+	answer := o.run("import " + in + " --to /closed/new --yes --zookeeper-user ann:pw")
+	if _, _, err := conn.Get("/closed/new/db/password"); !errors.Is(err, zk.ErrNoAuth) {
+		t.Errorf("a stranger reads below a closed znode: %v\n%v", err, answer)
+	}
+	replace := `{"items":[{"name":"key:/app/a","remove":true},{"name":"key:/app/a","value":"replaced"}]}`
+	response, err := http.Post("http://"+o.Members[0].Client+"/okapi/v1/edit", "application/json", strings.NewReader(replace))
+	succeed(t, err)
+	succeed(t, response.Body.Close())
+	o.want("replaced", "get key:/app/a")
+	o.want("clients are connected to it: 1", "follow finish zookeeper --dry-run")
+	o.want("makes no backups", "follow finish etcd --dry-run")
+	succeed(t, errorOf(there.Put(t.Context(), "after", "")))
+}
+
+func createAt(conn *zk.Conn, path string) (string, error) {
+	return conn.Create(path, nil, 0, zk.WorldACL(zk.PermAll))
+}

@@ -1,0 +1,104 @@
+package conformance
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/okapi-kv/okapi/test/harness"
+)
+
+// startEnsemble starts a ZooKeeper that takes observers, also if it has one server.
+func startEnsemble(t *testing.T, servers int, properties ...string) *harness.Cluster {
+	t.Helper()
+	ensemble := harness.NewEnsemble(t, harness.RequireJars(t), servers, properties...)
+	for _, m := range ensemble.Members {
+		harness.Configure(m, "standaloneEnabled=false")
+	}
+	ensemble.Start()
+	return ensemble
+}
+
+// okapi keeps the znodes that a restored ZooKeeper lacks, also when that has gone on. Only the operator ends that.
+func TestFollowRestoredZooKeeper(t *testing.T) {
+	ensemble := startEnsemble(t, 1)
+	server, other := ensemble.Members[0], t.TempDir()+"/other"
+	write := func(path string) {
+		conn := connectZK(t, server.ZooKeeper)
+		defer conn.Close()
+		succeed(t, errorOf(createAt(conn, path)))
+	}
+	swap := func() {
+		ensemble.Kill()
+		succeed(t, os.Rename(server.DataDir, other+".next"), os.Rename(other, server.DataDir), os.Rename(other+".next", other))
+		ensemble.Start()
+	}
+	write("/orders")
+	succeed(t, os.CopyFS(other, os.DirFS(server.DataDir)))
+	write("/orders/precious")
+	o := startTrial(t, 1, "--follow-zookeeper", server.Peer)
+	o.Terminate()
+	swap()
+	write("/later")
+	o.Start()
+	o.await("okapi follow resume", "follow status")
+	o.want("precious", "ls /orders")
+	o.want("okapi follow resume", "put /b 1")
+	o.Terminate()
+	swap()
+	o.Start()
+	o.want("okapi has stopped following", "status")
+	o.want("follows the source again", "follow resume")
+	o.await("equal at", "follow status")
+}
+
+// A session at another okapi prevents the cutover. A session here is not confirmed while the ZooKeeper is silent.
+func TestFollowSessions(t *testing.T) {
+	server := startEnsemble(t, 1, "-Djute.maxbuffer=1500000").Members[0]
+	o := startTrial(t, 1, "--follow-zookeeper", server.Peer)
+	other := startTrial(t, 1, "--follow-zookeeper", server.Peer, "--zookeeper-jute-maxbuffer", "1500000")
+	client := newMovedClient(t, 1, other.Members[0].ZooKeeper)
+	succeed(t, errorOf(client.conn.Set(client.path, make([]byte, 1_200_000), -1)))
+	o.want(fmt.Sprintf("not at this cluster: 1, such as %#x", uint64(client.session)), "follow finish")
+	server.Signal(syscall.SIGSTOP)
+	defer server.Signal(syscall.SIGCONT)
+	time.Sleep(6 * time.Second) // of 10 in which the session lives
+	var served atomic.Bool
+	go func() { _, _, err := client.conn.Exists("/"); served.Store(err == nil) }()
+	time.Sleep(time.Second)
+	if served.Load() {
+		t.Error("the client is still served")
+	}
+}
+
+// okapi knows all voters, although its flag names one: it finds the next leader, and an undo needs most of them. The old
+// servers may have local sessions.
+func TestFollowUnnamedVoters(t *testing.T) {
+	ensemble := startEnsemble(t, 3)
+	first := ensemble.Leader()
+	_, elections, _ := strings.Cut(harness.FreeAddress(t), ":")
+	o := startTrial(t, 1, "--follow-zookeeper", first.Peer, "--listen-zookeeper-observers", harness.FreeAddress(t)+":"+elections)
+	if answer := tools.RunOkapi(t, "follow", "check", first.DataDir+","+first.ZooKeeper); !strings.Contains(answer.Messages, "one server of an ensemble") {
+		t.Errorf("a check of its files: %v", answer)
+	}
+	first.Kill()
+	o.await("follows "+ensemble.Leader().Peer+", equal", "follow status")
+	first.Start()
+	first.WaitReady()
+	conn := connectZK(t, first.ZooKeeper)
+	config, _, err := conn.Get("/zookeeper/config")
+	succeed(t, err)
+	conn.Close()
+	o.await("belong to this cluster now", "follow finish")
+	servers, _, _ := strings.Cut(string(config), "version=")
+	observeOkapi(t, stopServers(t, ensemble), servers, o.run("follow back").Out+"localSessionsEnabled=true\n")
+	first.Start()
+	o.await("has everything", "follow status")
+	first.WaitReady()
+	succeed(t, errorOf(createAt(connectZK(t, first.ZooKeeper), "/local")))
+	o.want("1 of the 3 servers", "follow undo")
+}
