@@ -28,6 +28,9 @@ func (w *writer) copy(ctx context.Context) error {
 		return fmt.Errorf("%w: the snapshot does not match the ZooKeeper's checksum", errDiffers)
 	}
 	zxid := w.copying.Zxid()
+	if uint32(w.copied) == 0 { // An epoch begins without a transaction, so the next leader may not know this zxid.
+		zxid = max(zxid, w.copied)
+	}
 	if zxid < w.copied {
 		return errOtherHistory
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -36,9 +35,8 @@ type Cutover struct {
 	wake    chan struct{}
 	stopped atomic.Bool // the loop has ended
 
-	// mu is held while an Attempt is written. asked is that Attempt, until the loop takes it.
-	mu    sync.Mutex
-	asked *attempt
+	// asked has one value: the Attempt that the loop has yet to take, or nil. It is taken out while one is written.
+	asked chan *attempt
 }
 
 // Action is the direction of an Attempt.
@@ -91,7 +89,9 @@ const advanceTimeout = time.Hour
 var errLeaderChanged = errors.New("the leader of okapi has changed meanwhile, and the data keep their owner: try again")
 
 func newCutover(r *Records, s steps, log *slog.Logger) *Cutover {
-	return &Cutover{records: r, steps: s, log: log, wake: make(chan struct{}, 1)}
+	c := &Cutover{records: r, steps: s, log: log, wake: make(chan struct{}, 1), asked: make(chan *attempt, 1)}
+	c.asked <- nil
+	return c
 }
 
 // Do begins an Attempt, or attaches to the last one if that has the same action and has not failed. It returns when the
@@ -127,8 +127,7 @@ func (c *Cutover) ask(ctx context.Context, action Action, servers []string) (num
 		return 0, errors.New("this is a read-only trial: restart the members without --follow-read-only first")
 	}
 	defer signal(c.wake)
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	pending := <-c.asked
 	var asked *attempt
 	err = c.records.update(ctx, func(v state.View, r *Record) error {
 		last := r.Cutover
@@ -147,8 +146,9 @@ func (c *Cutover) ask(ctx context.Context, action Action, servers []string) (num
 		return nil
 	})
 	if err == nil && asked != nil {
-		c.asked = asked
+		pending = asked
 	}
+	c.asked <- pending
 	return number, err
 }
 
@@ -179,14 +179,12 @@ func (c *Cutover) run(ctx context.Context) {
 // drive takes the present Attempt as far as it can. It also settles what a leader of an earlier release has left.
 func (c *Cutover) drive(ctx context.Context) error {
 	a, isHalfway := &attempt{records: c.records}, false
-	c.mu.Lock()
-	asked := c.asked
-	c.asked = nil
+	asked := <-c.asked
 	c.records.member.Read(func(v state.View) {
 		r, _ := c.records.in(v)
 		a.Attempt, a.term, isHalfway = r.Cutover, termOf(v), c.steps.phase(v) > command.Following
 	})
-	c.mu.Unlock()
+	c.asked <- nil
 	if !c.records.member.Leads() || !a.Running && !isHalfway {
 		return nil
 	}

@@ -55,8 +55,8 @@ type EtcdFollower struct {
 	// renewer renews the leases of a replaced etcd.
 	renewer leaseRenewer
 
-	// updatingUsers is held while updateUsers runs.
-	updatingUsers sync.Mutex
+	// updatingUsers has a value while updateUsers runs.
+	updatingUsers chan struct{}
 
 	mu     sync.Mutex
 	status EtcdStatus
@@ -79,7 +79,7 @@ type EtcdStatus struct {
 
 // NewEtcd returns an EtcdFollower.
 func NewEtcd(o EtcdOptions) *EtcdFollower {
-	f := &EtcdFollower{o: o, disconnect: func() {}}
+	f := &EtcdFollower{o: o, disconnect: func() {}, updatingUsers: make(chan struct{}, 1)}
 	f.Cutover = newCutover(o.Records, f, o.Log)
 	return f
 }
@@ -110,6 +110,7 @@ var (
 
 // Run follows until ctx ends.
 func (f *EtcdFollower) Run(ctx context.Context) error {
+	defer f.renewer.disconnect()
 	var cutover sync.WaitGroup
 	defer cutover.Wait()
 	cutover.Go(func() { f.Cutover.run(ctx) })

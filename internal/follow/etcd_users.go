@@ -47,8 +47,8 @@ func usersOf(m Member) (here *state.Auth) {
 
 // updateUsers copies the users and roles of the etcd, unless they are here. Only a snapshot has their passwords.
 func (f *EtcdFollower) updateUsers(ctx context.Context, source *etcdSource) error {
-	f.updatingUsers.Lock()
-	defer f.updatingUsers.Unlock()
+	f.updatingUsers <- struct{}{}
+	defer func() { <-f.updatingUsers }()
 	if f.o.followed().Phase != command.Following {
 		return nil // The copy of the keys begins with the users.
 	}

@@ -460,6 +460,22 @@ func TestOlderSnapshot(t *testing.T) {
 	})
 }
 
+// TestEpochWithoutTransaction: an epoch without a write leaves no trace. The next leader is not rejected.
+func TestEpochWithoutTransaction(t *testing.T) {
+	following(t, func(t *testing.T, a *alone, _ *Follower, s *source) {
+		l := s.accept(0)
+		l.snapshot(2<<32, "/a")
+		l.join(2 << 32)
+		synctest.Wait()
+		_ = l.Close()
+		l = s.accept(2 << 32)
+		l.snapshot(1<<32+5, "/a")
+		l.join(3 << 32)
+		l.send(quorum.TypeInform, 3<<32+1, created(3<<32+1, "/b"))
+		a.want(t, "with the next leader", "/a=old /b=new at 0x300000001")
+	})
+}
+
 // TestElectionAddresses: every server of a ZooKeeper listens for elections, so these addresses show whether it runs.
 func TestElectionAddresses(t *testing.T) {
 	got := electionAddresses(parseServers("server.1=zk1:2888:3888:participant;0.0.0.0:2181\nserver.2=10.0.0.2:2888:3889:observer;2181\nserver.3=[::1]:2888:3888|zk3:2889:3890:participant\nserver.4=bad\nversion=100000000"))

@@ -26,15 +26,20 @@ var operatorSeeds = flag.Uint64("operators.seeds", 0, "run TestOperatorEvents wi
 // A seed fixes the events. Ids and the order of goroutines differ from run to run.
 func TestOperatorEvents(t *testing.T) {
 	t.Parallel()
+	forSeeds(t, *operatorSeeds, searchOperatorEvents)
+}
+
+// forSeeds runs a simulation for all seeds up to last. If that is 0, it runs some that OKAPI_DRAW selects.
+func forSeeds(t *testing.T, last uint64, search func(*testing.T, uint64)) {
 	run := func(seed uint64) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			simulate(t, func(t *testing.T) { searchOperatorEvents(t, seed) })
+			simulate(t, func(t *testing.T) { search(t, seed) })
 		})
 	}
-	for seed := range *operatorSeeds {
+	for seed := range last {
 		run(seed + 1)
 	}
-	if *operatorSeeds == 0 {
+	if last == 0 {
 		count := effort.Pick[uint64](3, 100)
 		for i := range count {
 			run(effort.Draw()*count + i + 1)
