@@ -84,11 +84,12 @@ func (m moment) browse(b state.Browser, node bool) (state.Browser, state.Code) {
 // historyStart returns the text for a moment that is too old: how far the history goes back, and what to do.
 func historyStart(b state.Browser, n api.Name) string {
 	if b.Seq() < b.CopiedAt(n.Node()) {
-		return fmt.Sprintf("the history of %v begins when okapi had copied the data of the server that it followed: it has never known earlier ones", n)
+		return fmt.Sprintf("the history of %v begins when okapi had copied its source: it has never known earlier data", n)
 	}
 	text := fmt.Sprintf("the history of %v goes back to %s", n, timeText(b.Since(n.Node())))
 	if copied := b.CopiedAt(n.Node()); copied > 0 && copied >= b.LastForgotten(n.Node()) {
-		return text + ", when okapi had copied the data of the server that it followed: it has never known earlier ones"
+		const roundUp = 999 // ms, so that the time can be pasted
+		return fmt.Sprintf("the history of %v begins at %s, when okapi had copied its source: it has never known earlier data", n, timeText(b.Since(n.Node())+roundUp))
 	}
 	if b.IsPast() {
 		return text + ": --history says how long the disk has all changes, and a backup may have what is older"

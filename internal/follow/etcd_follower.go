@@ -244,7 +244,7 @@ func (f *EtcdFollower) checkReplaced(ctx context.Context) error {
 		switch now := f.o.followed(); {
 		case now.Phase != command.NotFollowing || f.o.Records.Load().Cutover.Number != before.Number:
 		case revision > now.Revision:
-			return fmt.Errorf("%w (%s)", errEtcdRunsAgain, source.server)
+			return fmt.Errorf("%s: %w", source.server, errEtcdRunsAgain)
 		case err == nil && len(alarms) == 0:
 			return errEtcdOpen
 		}

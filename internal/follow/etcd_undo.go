@@ -19,7 +19,7 @@ var (
 )
 
 // useSnapshot is the way back if undo cannot help.
-const useSnapshot = "Run etcdctl snapshot save here, and make the etcd again from that with etcdutl snapshot restore"
+const useSnapshot = "Run etcdctl snapshot save at okapi, and make the etcd again from that with etcdutl snapshot restore"
 
 // etcdUndo gives the keys of this cluster back to an etcd.
 type etcdUndo struct {
@@ -47,7 +47,7 @@ func (f *EtcdFollower) undo(ctx context.Context, a *attempt) (paused time.Durati
 	}
 	u := &etcdUndo{f: f, attempt: a, leases: map[int64]struct{}{}}
 	if u.source, u.reached, err = f.connect(ctx); err != nil {
-		return 0, err
+		return 0, fmt.Errorf("the replaced etcd must run, with its data: %w", err)
 	}
 	defer u.source.close()
 	if err := u.check(ctx); err != nil {
@@ -82,7 +82,7 @@ func (u *etcdUndo) check(ctx context.Context) error {
 	var size int64
 	u.f.o.Member.Read(func(v state.View) { size = v.Sizes().Plain })
 	if u.databaseBytes = status.DbSizeInUse; status.DbSizeQuota > 0 && size > status.DbSizeQuota {
-		return errors.New("the keys and their history do not fit the quota of the etcd: run etcdctl compact here, or raise --quota-backend-bytes there")
+		return errors.New("the keys and their history do not fit the quota of the etcd: run etcdctl compact at okapi, or raise --quota-backend-bytes there")
 	}
 	return u.awaitSilence(ctx, status.RaftIndex)
 }

@@ -201,6 +201,20 @@ func TestOlderFiles(t *testing.T) {
 	}
 }
 
+// TestRepeatedZxid: a server that has followed okapi logs a refused request with the zxid before it.
+func TestRepeatedZxid(t *testing.T) {
+	playSingle(t, func(a *alone, s *single) {
+		s.follow(a, func(f *Follower) {
+			time.Sleep(time.Second)
+			last := f.Status().Sent
+			s.log(last+1, created(last+1, "/x"), transaction(7, 0, last+1, jute.OpError, jute.AppendInt32(nil, -118)), created(last+2, "/y"))
+			if time.Sleep(5 * time.Second); !strings.Contains(a.tree(), "/y=") {
+				s.t.Errorf("%s: %+v", a.tree(), f.Status())
+			}
+		})
+	})
+}
+
 func (s *single) remove(name string) {
 	if err := os.Remove(filepath.Join(s.folder, "version-2", name)); err != nil {
 		s.t.Fatal(err)

@@ -460,6 +460,23 @@ func TestOlderSnapshot(t *testing.T) {
 	})
 }
 
+// TestNotEqualWhileCatchingUp: what the last connection has said does not count for a new one.
+func TestNotEqualWhileCatchingUp(t *testing.T) {
+	following(t, func(t *testing.T, _ *alone, f *Follower, s *source) {
+		l := s.accept(0)
+		l.snapshot(1<<32+5, "/a")
+		l.join(1<<32 + 5)
+		synctest.Wait()
+		_ = l.Close()
+		l = s.accept(1<<32 + 5)
+		l.snapshot(2<<32+900, "/a", "/b")
+		l.join(2<<32 + 1000)
+		if synctest.Wait(); !f.Status().At.IsZero() {
+			t.Errorf("100 transactions are missing, and the status is %+v", f.Status())
+		}
+	})
+}
+
 // TestEpochWithoutTransaction: an epoch without a write leaves no trace. The next leader is not rejected.
 func TestEpochWithoutTransaction(t *testing.T) {
 	following(t, func(t *testing.T, a *alone, _ *Follower, s *source) {

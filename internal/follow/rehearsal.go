@@ -33,7 +33,7 @@ func (f *Follower) Rehearse(ctx context.Context) (r Rehearsal, err error) {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("Some znodes differ from those of the ZooKeeper, since zxid %#x.", now.DiffersSince))
 	}
 	if err := f.checkUnused(ctx); err != nil && len(listed) > 0 {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("The ZooKeeper has to be stopped first, because %v.", err))
+		r.Warnings = append(r.Warnings, fmt.Sprintf("A cutover is refused while the ZooKeeper runs, because %v.", err))
 	}
 	return r, nil
 }

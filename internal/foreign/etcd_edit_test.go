@@ -49,7 +49,7 @@ func TestEtcdEdit(t *testing.T) {
 		t.Error("an Edit was made in part")
 	}
 	revision, err := e.Edit(t.Context(), &command.Edit{Items: []command.EditItem{
-		{Name: "a", Remove: true}, write("a", command.IfPresent), {Name: "b", If: command.IfUnchanged, Changed: b.Revision, Data: []byte("new")},
+		{Name: "a", Remove: true}, write("a", command.IfAbsent), {Name: "b", If: command.IfUnchanged, Changed: b.Revision, Data: []byte("new")},
 		write("c", command.IfMissing), write("d", command.IfAny), remove("none", command.IfAny),
 	}})
 	if err != nil {

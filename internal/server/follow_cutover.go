@@ -52,6 +52,9 @@ func (a followerAdmin) Rehearse(ctx context.Context, source string) (warnings []
 	voters := len(membersOf(m.replica).Voters())
 	warn(records.Flags().ReadOnly, "This is a read-only trial: restart the members without --follow-read-only first.")
 	warn(voters < found.Voters, "The %s has %d voters, and okapi has only %d: add members (okapi member add).", name, found.Voters, voters)
+	for _, p := range m.transport.Status() {
+		warn(!p.Linked, "The member %s does not answer.", m.replica.Names.Find(p.ID))
+	}
 	warn(found.UsesTLS && slices.ContainsFunc(ports, func(l api.Listener) bool { return !l.TLS }), "The %s uses TLS, and %s serves its clients without it.", name, m.cfg.Name)
 	warn(slices.ContainsFunc(found.ClientAddresses, isRemote) && !slices.ContainsFunc(ports, isOnNetwork), "Clients on other machines reach the %s, but not %s.", name, m.cfg.Name)
 	warn(m.describeBackups() == nil, "%s makes no backups: set --backup-to.", m.cfg.Name)

@@ -52,6 +52,16 @@ type cutoverSearch struct {
 type slowConn struct {
 	net.Conn
 	delay func() time.Duration
+	since time.Time
+}
+
+// Read lets the watch lag behind the requests of a cutover, which have a newer connection.
+func (c slowConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if age := time.Since(c.since); age > 300*time.Millisecond && age < 3*time.Second {
+		time.Sleep(30 * time.Millisecond)
+	}
+	return n, err
 }
 
 func (c slowConn) Write(b []byte) (int, error) {
@@ -74,7 +84,7 @@ func newCutoverSearch(t *testing.T, seed uint64) *cutoverSearch {
 		m.network.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := dial(ctx, network, address)
 			if err == nil && address == s.source.client {
-				conn = slowConn{conn, delay}
+				conn = slowConn{conn, delay, time.Now()}
 			}
 			return conn, err
 		}

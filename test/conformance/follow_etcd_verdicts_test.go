@@ -2,9 +2,11 @@ package conformance
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -124,5 +126,26 @@ func TestFollowEtcdCheckNamesCA(t *testing.T) {
 	etcd.WaitReady()
 	if answer := tools.RunOkapi(t, "follow", "check", "https://"+etcd.Client); !strings.Contains(answer.Messages, "--follow-etcd-cacert") {
 		t.Error(answer)
+	}
+}
+
+// An etcd never ends a request to renew a lease that has run out, so okapi must not send one.
+func TestWayBackLeavesExpiredLeases(t *testing.T) {
+	o, etcd := startEtcdTrial(t)
+	lease, err := etcdClient(t, etcd).Grant(t.Context(), 4)
+	succeed(t, err)
+	o.want("belong to this cluster now", "follow finish")
+	o.Terminate()
+	time.Sleep(time.Duration(lease.TTL+2) * time.Second)
+	requests := func() string {
+		metrics, err := harness.Metrics(etcd)
+		succeed(t, err)
+		return regexp.MustCompile(`grpc_server_started_total.*LeaseKeepAlive.*`).FindString(metrics)
+	}
+	before := requests()
+	o.Start()
+	time.Sleep(3 * time.Second)
+	if now := requests(); now != before || now == "" {
+		t.Errorf("before: %q, now: %q", before, now)
 	}
 }

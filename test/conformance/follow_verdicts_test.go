@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -85,8 +86,10 @@ func TestFollowUnnamedVoters(t *testing.T) {
 	if answer := tools.RunOkapi(t, "follow", "check", first.DataDir+","+first.ZooKeeper); !strings.Contains(answer.Messages, "one server of an ensemble") {
 		t.Errorf("a check of its files: %v", answer)
 	}
+	client := newMovedClient(t, 1, o.Members[0].ZooKeeper)
 	first.Kill()
 	o.await("follows "+ensemble.Leader().Peer+", equal", "follow status")
+	waittest.Eventually(t, "the client writes its ephemeral znode", func() string { return message(errorOf(client.conn.Set(client.path, nil, -1))) })
 	first.Start()
 	first.WaitReady()
 	conn := connectZK(t, first.ZooKeeper)
