@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 )
@@ -87,4 +88,18 @@ func zxidIn(answer string) (zxid int64, known bool) {
 	_, after, _ := strings.Cut(answer, "\nZxid: ")
 	_, err := fmt.Sscanf(after, "0x%x", &zxid)
 	return zxid, err == nil
+}
+
+// hasGoneOn reports whether a server serves after the end that this member has seen, or has later transactions. Then a
+// firewall has ended the connection, and not the ZooKeeper.
+func (f *Follower) hasGoneOn(ctx context.Context, copied int64) bool {
+	f.mu.Lock()
+	sawEnd, stopping := f.sawEnd, time.Since(f.endedAt) < answerMax
+	f.mu.Unlock()
+	return sawEnd && slices.ContainsFunc(f.o.listed(), func(s listedServer) bool {
+		answer, _ := f.ask(ctx, s.clientAddress()) // Usually it has stopped.
+		zxid, _ := zxidIn(answer)
+		isOther := !hasPeers(answer) || strings.Contains(answer, "okapi") // It has the port now.
+		return !isOther && (zxid > copied && uint32(zxid) != 0 || !stopping && strings.Contains(answer, "\nMode: leader"))
+	})
 }

@@ -124,7 +124,7 @@ func (c *Cutover) Do(ctx context.Context, action Action, servers []string) error
 // ask writes an Attempt to the log, and returns its number.
 func (c *Cutover) ask(ctx context.Context, action Action, servers []string) (number uint64, err error) {
 	if c.records.Flags().ReadOnly {
-		return 0, errors.New("this is a read-only trial: restart the members without --follow-read-only first")
+		return 0, errors.New("this is a read-only trial: restart the members without --follow-read-only first. If a removed member had it, run okapi follow resume")
 	}
 	defer signal(c.wake)
 	pending := <-c.asked
@@ -142,6 +142,9 @@ func (c *Cutover) ask(ctx context.Context, action Action, servers []string) (num
 		}
 		number++
 		r.Cutover = Attempt{Number: number, Action: action, Running: true, Fence: last.Fence.next()}
+		if state.Level(v) < command.LevelSourceNotes {
+			r.Cutover.Fence = r.Cutover.Fence.unmarked()
+		}
 		asked = &attempt{r.Cutover, c.records, termOf(v), servers}
 		return nil
 	})
@@ -165,7 +168,7 @@ func (c *Cutover) hasSucceeded(v state.View, a *Attempt) bool {
 func (c *Cutover) run(ctx context.Context) {
 	defer c.stopped.Store(true)
 	for ctx.Err() == nil {
-		if err := c.drive(ctx); err != nil {
+		if err := errors.Join(c.records.publish(ctx), c.drive(ctx)); err != nil {
 			c.log.Debug("a cutover is not settled yet", "reason", err)
 		}
 		select {

@@ -21,9 +21,9 @@ import (
 type fence uint64
 
 const (
-	fenceMark       fence = 0x6f6b // "ok"
-	fenceMarkShift        = 48
-	fenceOwnerShift       = 20
+	fenceMark       = 0x6f6b // "ok"
+	fenceMarkShift  = 48
+	fenceOwnerShift = 20
 )
 
 var errFenced = errors.New("the etcd takes no writes because of an alarm CORRUPT that this cluster has not raised: another okapi has replaced it and has " +
@@ -35,6 +35,9 @@ func (f fence) next() fence {
 	}
 	return f + 1
 }
+
+// unmarked returns a fence that an undo can end without a Record, like that of an earlier release.
+func (f fence) unmarked() fence { return f &^ (fenceMark << fenceMarkShift) }
 
 // isForeign reports whether another cluster, an earlier release or the etcd itself has raised an alarm.
 func (f fence) isForeign(alarm fence) bool {

@@ -39,12 +39,12 @@ func NewEtcdForwarder(o EtcdOptions) *EtcdForwarder {
 // AwaitsCopy reports whether the cluster is to follow an etcd and has not begun to. Until then, requests of clients
 // must come here too, and fail: keys that clients write would keep the cluster from beginning.
 func (f *EtcdForwarder) AwaitsCopy() (awaits bool) {
-	if len(f.o.Source.URLs) == 0 || f.hasBegun.Load() {
+	if f.hasBegun.Load() {
 		return false
 	}
 	f.o.Member.Read(func(v state.View) { awaits = state.CanCopyEtcd(v) })
 	f.hasBegun.Store(!awaits)
-	return awaits
+	return awaits && len(f.o.Records.Flags().Servers) > 0
 }
 
 // Run notes the revision of the copy, until ctx ends.
@@ -114,8 +114,8 @@ func (f *EtcdForwarder) connect(ctx context.Context) (*etcdSource, error) {
 	now := f.o.followed()
 	servers := f.o.servers(now)
 	servers.User = user
-	source, _, err := connectEtcd(ctx, &servers)
-	if err == nil && source.cluster != now.Cluster {
+	source, revision, err := connectEtcd(ctx, &servers)
+	if err == nil && (source.cluster != now.Cluster || revision < now.Revision) {
 		source.close()
 		err = errOtherEtcd
 	}
@@ -171,6 +171,7 @@ func (f *EtcdForwarder) failed(ctx context.Context, source *etcdSource) {
 // Propose sends a command, and returns when its outcome is known and shown here.
 func (f *EtcdForwarder) Propose(ctx context.Context, c command.Command) (r state.Result, err error) {
 	var source *etcdSource
+	copied := f.o.followed().Revision
 	for {
 		if source, err = f.connectToWrite(ctx); err != nil {
 			return r, err
@@ -182,6 +183,9 @@ func (f *EtcdForwarder) Propose(ctx context.Context, c command.Command) (r state
 		if !wait(ctx, takeOverPoll) {
 			return r, command.NotDone
 		}
+	}
+	if err == nil && r.Code == state.OK && r.Revision < copied {
+		err = fmt.Errorf("%w: %w", command.Unknown, errOtherEtcd)
 	}
 	if err != nil {
 		if !errors.Is(err, command.TooLarge) { // That is an answer.

@@ -108,6 +108,7 @@ func (s *etcdSource) renew(ctx context.Context, ids []int64) (renewed []int64, e
 // returns an error if clients can write there.
 func (f *EtcdFollower) maintainReplaced(ctx context.Context, now *state.FollowedEtcd) error {
 	if len(now.Servers) == 0 {
+		f.setStatus(func(s *EtcdStatus) { *s = EtcdStatus{} })
 		return nil
 	}
 	if f.renewer.source == nil {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
@@ -172,8 +174,54 @@ func (f *EtcdFollower) cancelUndo(ctx context.Context, a *attempt) error {
 	if err != nil {
 		return fmt.Errorf("read the revision of the etcd: %w", shorten(err))
 	}
-	if a.Failure != errForeignWrites.Error() { // Otherwise the next attempt must find these writes too.
-		f.o.Member.Read(func(v state.View) { end.Revision = min(revision, v.Revision()) })
+	foreign, err := f.hasForeignWrites(ctx, source, revision)
+	if err != nil {
+		return fmt.Errorf("compare the keys of the etcd: %w", err)
+	}
+	if !foreign && a.Failure != errForeignWrites.Error() { // Otherwise status and the next attempt must find these writes.
+		end.Revision = revision
 	}
 	return propose(ctx, f.o.Member, end)
+}
+
+// hasForeignWrites reports whether the keys of an etcd are not those that this cluster has sent.
+func (f *EtcdFollower) hasForeignWrites(ctx context.Context, source *etcdSource, revision int64) (bool, error) {
+	var floor, newest int64
+	f.o.Member.Read(func(v state.View) { floor, newest = v.Log(false).Floor(), v.Revision() })
+	switch sent := f.o.followed().Revision; {
+	case revision == sent || revision > newest:
+		return revision > newest, nil
+	case revision < floor:
+		return f.hasForeignKeys(ctx, source, sent, floor)
+	}
+	err := f.compare(ctx, source, revision)
+	if errors.Is(err, errKeysDiffer) {
+		return true, nil
+	}
+	return false, err
+}
+
+// hasForeignKeys is hasForeignWrites in the middle of a rebuild. After the revision sent, that writes only keys which
+// this cluster had at its compaction, and none beyond its last write.
+func (f *EtcdFollower) hasForeignKeys(ctx context.Context, source *etcdSource, sent, compacted int64) (bool, error) {
+	for from := []byte{0}; ; {
+		var page *pb.RangeResponse
+		err := source.Request(ctx, func(ctx context.Context) (err error) {
+			page, err = pb.NewKVClient(source).Range(ctx, &pb.RangeRequest{Key: from, RangeEnd: []byte{0}, Limit: pageKeys, KeysOnly: true})
+			return err
+		})
+		if err != nil || len(page.Kvs) == 0 {
+			return false, shorten(err)
+		}
+		for _, kv := range page.Kvs {
+			var here state.RangeResult
+			f.o.Member.Read(func(v state.View) {
+				v.Range(&command.Caller{}, &command.Range{Key: string(kv.Key), Revision: compacted}, &here)
+			})
+			if kv.ModRevision > sent && (len(here.KVs) == 0 || here.KVs[0].CreateRevision != kv.CreateRevision || here.KVs[0].ModRevision < kv.ModRevision) {
+				return true, nil
+			}
+			from = append(kv.Key, 0)
+		}
+	}
 }

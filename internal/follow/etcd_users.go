@@ -37,7 +37,12 @@ func (f *EtcdFollower) checkUsers(ctx context.Context, source *etcdSource) error
 // hasUsers reports whether the users and roles here are those of an etcd with this status.
 func (f *EtcdFollower) hasUsers(revision int64, enabled bool) bool {
 	copied := max(f.o.Records.Load().UsersRevision, usersRevisionFirst)
-	return revision == copied && (copied == usersRevisionFirst || enabled == usersOf(f.o.Member).Enabled)
+	return f.hasOwnLogins() && !enabled && revision != usersRevisionUnknown || revision == copied && (copied == usersRevisionFirst || enabled == usersOf(f.o.Member).Enabled)
+}
+
+// hasOwnLogins reports whether an operator has enabled authentication at okapi. An etcd without it must not end that.
+func (f *EtcdFollower) hasOwnLogins() bool {
+	return f.o.Records.Load().UsersRevision <= usersRevisionFirst && usersOf(f.o.Member).Enabled
 }
 
 func usersOf(m Member) (here *state.Auth) {
@@ -80,6 +85,9 @@ func (f *EtcdFollower) copyUsers(ctx context.Context, keys etcdfile.Keys) error 
 }
 
 func (f *EtcdFollower) setUsers(ctx context.Context, there *state.Auth) error {
+	if f.hasOwnLogins() && !there.Enabled {
+		there.Revision = usersRevisionFirst
+	}
 	if there.Revision > usersRevisionFirst {
 		_, _ = rand.Read(there.TokenKey[:]) // never fails
 		p := newProposer(f.o.Member)

@@ -21,7 +21,7 @@ func (s *etcdSource) listUsers(ctx context.Context, here *state.Auth) (*state.Au
 	}
 	there, client := &state.Auth{Revision: uint64(before)}, pb.NewAuthClient(s)
 	err = s.Request(ctx, func(ctx context.Context) error {
-		return errors.Join(readRoles(ctx, client, there), readUsers(ctx, client, here, there))
+		return errors.Join(readRoles(ctx, client, here, there), readUsers(ctx, client, here, there))
 	})
 	after, enabled, statusErr := s.authStatus(ctx)
 	if there.Enabled = enabled; after != before {
@@ -30,7 +30,7 @@ func (s *etcdSource) listUsers(ctx context.Context, here *state.Auth) (*state.Au
 	return there, errors.Join(err, statusErr)
 }
 
-func readRoles(ctx context.Context, client pb.AuthClient, into *state.Auth) error {
+func readRoles(ctx context.Context, client pb.AuthClient, here, into *state.Auth) error {
 	list, err := client.RoleList(ctx, &pb.AuthRoleListRequest{})
 	for _, name := range slices.Sorted(slices.Values(list.GetRoles())) {
 		r, err := client.RoleGet(ctx, &pb.AuthRoleGetRequest{Role: name})
@@ -39,9 +39,10 @@ func readRoles(ctx context.Context, client pb.AuthClient, into *state.Auth) erro
 		}
 		role := state.Role{Name: name}
 		for _, p := range r.Perm {
-			if name != "root" { // The etcd shows a permission for it that it does not store.
-				role.Permissions = append(role.Permissions, state.Permission{Key: string(p.Key), End: string(p.RangeEnd), Use: command.KeyUse(p.PermType)})
-			}
+			role.Permissions = append(role.Permissions, state.Permission{Key: string(p.Key), End: string(p.RangeEnd), Use: command.KeyUse(p.PermType)})
+		}
+		if name == "root" { // The etcd does not show what it stores for this role.
+			role.Permissions = cmp.Or(here.Role(name), &state.Role{}).Permissions
 		}
 		into.Roles = append(into.Roles, role)
 	}

@@ -313,7 +313,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 func (f *Follower) followFrom(ctx context.Context, servers []string, w *writer) error {
 	server, source, err := f.connect(ctx, servers, w.last)
 	if err != nil {
-		if !isGone(err) {
+		if !isGone(err) || f.hasGoneOn(ctx, w.last) {
 			f.setEnd(false)
 		}
 		return err

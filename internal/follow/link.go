@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"io"
@@ -38,6 +39,10 @@ type link struct {
 	// heardAt is when the ZooKeeper has last sent something. liveUntil is when each session expires without a touch.
 	heardAt   time.Time
 	liveUntil map[int64]time.Time
+	// pingInterval is the mean time between the pings since the first one, at firstPing.
+	pingInterval time.Duration
+	firstPing    time.Time
+	pings        int
 	// last is the number of the last request. Those in pending have been sent. The ZooKeeper answers questions about
 	// sessions and syncs in the order in which they were sent.
 	last          int32
@@ -149,7 +154,8 @@ func syncPacket() *quorum.Packet {
 }
 
 // touch reports whether the session is certain to live until its client has had time to connect elsewhere. The
-// ZooKeeper has the touches up to its last ping, and clients ping at each third of their timeout.
+// ZooKeeper has the touches up to its last ping, and clients ping at each third of their timeout. A session that is
+// shorter than the ZooKeeper would allow is confirmed until a ping is overdue.
 func (l *link) touch(session int64, timeoutMS int32) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -158,7 +164,7 @@ func (l *link) touch(session int64, timeoutMS int32) bool {
 	if is {
 		l.active[session], l.liveUntil[session] = timeoutMS, now.Add(timeout)
 	}
-	return is && now.Sub(l.heardAt) <= timeout/3
+	return is && now.Sub(l.heardAt) <= max(timeout/3, l.pingInterval*5/4)
 }
 
 // liveSessions returns the sessions whose clients use this member. Others may have moved to another server.
@@ -226,6 +232,8 @@ func (l *link) take(e *quorum.Event) error {
 		l.zxid = e.Zxid
 		return l.source.ReadSnapshot(io.Discard)
 	case quorum.TypePing:
+		l.firstPing = cmp.Or(l.firstPing, l.heardAt)
+		l.pingInterval, l.pings = l.heardAt.Sub(l.firstPing)/time.Duration(max(l.pings, 1)), l.pings+1
 		active := make([]quorum.ActiveSession, 0, len(l.active))
 		for id, timeout := range l.active { // in any order
 			active = append(active, quorum.ActiveSession{ID: id, TimeoutMS: timeout})

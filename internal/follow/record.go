@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -90,37 +91,56 @@ func (s *Records) Flags() Flags {
 	s.member.Read(func(v state.View) {
 		r, _ := s.in(v)
 		for _, m := range state.Members(v).Members {
-			if other := r.Flags[m.ID]; m.ID != s.self {
-				all.ReadOnly = all.ReadOnly || other.ReadOnly
-				if len(all.Servers) == 0 {
-					all.Servers = other.Servers
-				}
+			if len(all.Servers) == 0 && m.ID != s.self {
+				all.Servers = r.Flags[m.ID].Servers
 			}
+		}
+		for id, other := range r.Flags { // in any order
+			all.ReadOnly = all.ReadOnly || other.ReadOnly && id != s.self
 		}
 	})
 	return all
 }
 
-// Resume clears Record.Rejected, so that the leader compares the source with the copy again.
+// Resume clears Record.Rejected, so that the leader compares the source with the copy again. It also drops the flags of
+// removed members: a read-only trial does not end by itself.
 func (s *Records) Resume(ctx context.Context) error {
-	return s.set(ctx, func(r *Record) { r.Rejected = "" })
-}
-
-// publish records the flags of this member.
-func (s *Records) publish(ctx context.Context) error {
-	if known := s.Load().Flags[s.self]; known.ReadOnly == s.own.ReadOnly && slices.Equal(known.Servers, s.own.Servers) {
-		return nil
-	}
 	return s.update(ctx, func(v state.View, r *Record) error {
-		flags := map[uint64]Flags{s.self: s.own}
-		for _, m := range state.Members(v).Members {
-			if other, has := r.Flags[m.ID]; has && m.ID != s.self {
-				flags[m.ID] = other
-			}
-		}
-		r.Flags = flags
+		r.Rejected, r.Flags = "", maps.Clone(r.Flags)
+		maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := state.Members(v).ByID(id); return !is })
 		return nil
 	})
+}
+
+// publish records the flags of this member, and what it has kept in memory below the feature level.
+func (s *Records) publish(ctx context.Context) error {
+	var known Flags
+	var kept Record
+	moves := false
+	s.member.Read(func(v state.View) {
+		r, _ := s.in(v)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		known = r.Flags[s.self]
+		moves = s.local.Text != "" && state.Level(v) >= command.LevelSourceNotes && json.Unmarshal([]byte(s.local.Text), &kept) == nil
+	})
+	if !moves && known.ReadOnly == s.own.ReadOnly && slices.Equal(known.Servers, s.own.Servers) {
+		return nil
+	}
+	err := s.set(ctx, func(r *Record) {
+		r.Flags = maps.Collect(maps.All(r.Flags))
+		r.Flags[s.self] = s.own
+		r.Rejected, r.Ensemble = cmp.Or(r.Rejected, kept.Rejected), cmp.Or(r.Ensemble, kept.Ensemble)
+		if kept.Cutover.Running && r.Cutover.Number == 0 {
+			r.Cutover = kept.Cutover
+		}
+	})
+	if err == nil && moves {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.local = state.SourceNote{}
+	}
+	return err
 }
 
 // servers returns where the source is: as this member's flag says, as it was when it was copied, or as the flag of

@@ -36,16 +36,12 @@ func (m *member) makeFollower() {
 	m.follower, m.forwarder = follow.New(o), follow.NewForwarder(o, m.identity.MemberID)
 }
 
-// awaitsZnodes returns a function that reports whether the cluster is to follow a ZooKeeper and has not begun to. It
-// returns nil if the operator has named no ZooKeeper.
-func (m *member) awaitsZnodes() func() bool {
-	if len(m.cfg.FollowZooKeeper) == 0 {
-		return nil
-	}
-	return func() (awaits bool) {
+// awaitsZnodes reports whether the cluster is to follow a ZooKeeper and has not begun to.
+func (m *member) awaitsZnodes() (awaits bool) {
+	if len(m.zooKeeperRecords.Flags().Servers) > 0 {
 		m.replica.Store().Read(func(v state.View) { awaits = state.CanBecomeCopy(v) })
-		return awaits
 	}
+	return awaits
 }
 
 // connectionsTo returns the options that say what to follow, and how to connect.

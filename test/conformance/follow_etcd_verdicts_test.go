@@ -46,7 +46,7 @@ func TestFollowEtcdAuthEnable(t *testing.T) {
 			return strings.Contains(tools.RunEtcdctl(t, at, "", strings.Fields(line)...).String(), text)
 		})
 	}
-	runEtcdctl(t, etcd, "user add root:secret", "user grant-role root root")
+	runEtcdctl(t, etcd, "role add root", "role grant-permission root read a", "user add app:old", "user add root:secret", "user grant-role root root")
 	awaitAnswer("Roles: root", "user get root")
 	runEtcdctl(t, at, "put a 2")
 	runEtcdctl(t, etcd, "auth enable")
@@ -64,6 +64,8 @@ func TestFollowEtcdAuthEnable(t *testing.T) {
 	if now := snapshots(); now != before || now == 0 {
 		t.Errorf("%d snapshots before the roles changed, and %d now", before, now)
 	}
+	tools.RunEtcdctl(t, etcd, "new\n", strings.Fields(root+"user passwd app --interactive=false")...)
+	awaitAnswer("authentication failed", "--user app:old get a")
 }
 
 // One of two clusters takes over, right after its start. The other one says so, and refuses.
@@ -148,4 +150,13 @@ func TestWayBackLeavesExpiredLeases(t *testing.T) {
 	if now := requests(); now != before || now == "" {
 		t.Errorf("before: %q, now: %q", before, now)
 	}
+}
+
+// An etcd without authentication does not turn off that of okapi.
+func TestFollowEtcdKeepsOwnLogins(t *testing.T) {
+	o, etcd := startEtcdTrial(t)
+	runEtcdctl(t, o.Members[0], "user add root:own", "user grant-role root root", "auth enable")
+	runEtcdctl(t, etcd, "role add other")
+	o.await("belong to this cluster now", "follow finish --user root:own")
+	console{t, o.Members[0], new(int)}.etcdFails("user name is empty", "get", "a")
 }

@@ -79,6 +79,18 @@ func TestCutoverSweep(t *testing.T) {
 			}
 		}
 	}
+	t.Run("a client writes at the open etcd", func(t *testing.T) {
+		s := &sweep{trial: trial{t: t}, line: "follow undo", paused: make(chan net.Conn, 1)}
+		_, endpoints := newEtcds(t)
+		s.start(program, []string{"--follow-etcd", "http://" + endpoints[0]})
+		s.want("belong to this cluster now", "follow finish")
+		succeed(t, putAt(t, etcdClient(t, s.Members...))("here"))
+		s.pauseAt(3)
+		succeed(t, putAt(t, etcdAt(t, endpoints...))("foreign"))
+		s.restart(s.Leader())
+		s.commands.Wait()
+		s.await("Clients write to the etcd", "status")
+	})
 }
 
 // buildWithPauses builds an okapi that connects to $STEP_ADDRESS before each step, and waits until that is closed.
@@ -139,13 +151,18 @@ func (s *sweep) freeze(members ...*harness.Member) {
 	time.Sleep(6 * time.Second) // longer than a request may take
 }
 
-// interrupt runs the command with a fault, waits until all is settled, and reports whether the source owns the data.
-func (s *sweep) interrupt(step int, fault string) (follows bool) {
+// pauseAt starts the command, and returns when the leader stands before a step.
+func (s *sweep) pauseAt(step int) {
 	s.stepsLeft.Store(int64(step) + 1)
 	s.ask()
 	waittest.Until(s.t, "the leader comes to the step", func() bool { return len(s.paused) > 0 })
 	conn := <-s.paused
 	s.goOn = func() { _ = conn.Close() }
+}
+
+// interrupt runs the command with a fault, waits until all is settled, and reports whether the source owns the data.
+func (s *sweep) interrupt(step int, fault string) (follows bool) {
+	s.pauseAt(step)
 	s.want("has not ended", "status")
 	cutoverFaults[fault](s)
 	s.goOn()

@@ -95,6 +95,9 @@ func TestFollowReadOnly(t *testing.T) {
 	}
 	o.want("equal at revision 2,", "follow status")
 	o.want("equal at zxid 0x100000002,", "follow status")
+	flagged.Terminate()
+	o.await("removed", "member remove --yes "+flagged.Name)
+	o.await("--follow-read-only", "put key:b 1")
 }
 
 // The tools show what the sources have, and their edits mean the same there. A rehearsal lists risks.
