@@ -58,6 +58,8 @@ type Attempt struct {
 	// Fence marks what it changes at an etcd. Held has the sessions whose requests the members hold back.
 	Fence fence   `json:"fence"`
 	Held  []int64 `json:"held,omitempty"`
+	// Rebuilt is the compacted revision to which an undo has begun to bring an etcd.
+	Rebuilt int64 `json:"rebuilt,omitempty"`
 	// Failure says why the data have not changed their owner. Unsettled says why settle has failed the last time.
 	Failure   string `json:"failure,omitempty"`
 	Unsettled string `json:"unsettled,omitempty"`
@@ -203,7 +205,7 @@ func (c *Cutover) drive(ctx context.Context) error {
 			}
 			return c.settle(ctx, a)
 		},
-		func() error { return a.note(ctx, func(state.View) { a.Running, a.Unsettled = false, "" }) },
+		func() error { return a.note(ctx, func(state.View) { a.Running, a.Unsettled, a.Held = false, "", nil }) },
 	)
 }
 

@@ -52,6 +52,9 @@ type EtcdFollower struct {
 	copyAgain bool
 	// checkedAt is when checkReplaced last looked.
 	checkedAt time.Time
+	// usersPause grows while checkUsers fails, because each try may cost the etcd a snapshot. It ends at usersRetryAt.
+	usersPause   time.Duration
+	usersRetryAt time.Time
 	// renewer renews the leases of a replaced etcd.
 	renewer leaseRenewer
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -80,6 +81,9 @@ func (u *etcdUndo) check(ctx context.Context) error {
 	status, err := u.source.status(ctx)
 	if err != nil {
 		return err
+	}
+	if strings.Contains(strings.Join(status.Errors, ""), "NOSPACE") {
+		return errors.New("the etcd has the alarm NOSPACE: close it to clients, raise its quota, and run etcdctl alarm disarm there")
 	}
 	var size int64
 	u.f.o.Member.Read(func(v state.View) { size = v.Sizes().Plain })
@@ -174,7 +178,7 @@ func (f *EtcdFollower) cancelUndo(ctx context.Context, a *attempt) error {
 	if err != nil {
 		return fmt.Errorf("read the revision of the etcd: %w", shorten(err))
 	}
-	foreign, err := f.hasForeignWrites(ctx, source, revision)
+	foreign, err := f.hasForeignWrites(ctx, source, revision, a.Rebuilt)
 	if err != nil {
 		return fmt.Errorf("compare the keys of the etcd: %w", err)
 	}
@@ -185,12 +189,14 @@ func (f *EtcdFollower) cancelUndo(ctx context.Context, a *attempt) error {
 }
 
 // hasForeignWrites reports whether the keys of an etcd are not those that this cluster has sent.
-func (f *EtcdFollower) hasForeignWrites(ctx context.Context, source *etcdSource, revision int64) (bool, error) {
+func (f *EtcdFollower) hasForeignWrites(ctx context.Context, source *etcdSource, revision, rebuilt int64) (bool, error) {
 	var floor, newest int64
 	f.o.Member.Read(func(v state.View) { floor, newest = v.Log(false).Floor(), v.Revision() })
 	switch sent := f.o.followed().Revision; {
 	case revision == sent || revision > newest:
 		return revision > newest, nil
+	case revision < floor && floor != rebuilt:
+		return false, nil // A compaction has removed what was sent.
 	case revision < floor:
 		return f.hasForeignKeys(ctx, source, sent, floor)
 	}

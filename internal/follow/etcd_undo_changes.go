@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -33,8 +35,8 @@ type revisionChanges struct {
 // changeBatch has the changes from one revision to another.
 type changeBatch struct {
 	revisions []revisionChanges
-	// complete is the revision up to which it has all changes.
-	complete int64
+	// complete is the revision up to which it has all changes, and newest that of this cluster.
+	complete, newest int64
 }
 
 // readChanges reads changes from a revision on. It returns all up to the newest revision, or at least chunkChanges.
@@ -46,7 +48,7 @@ func (u *etcdUndo) readChanges(from int64) (r changeBatch, err error) {
 			return
 		}
 		n, size := 0, 0
-		r.complete = v.Revision()
+		r.complete, r.newest = v.Revision(), v.Revision()
 		log.Each(from, func(c *state.Change) bool {
 			last := len(r.revisions) - 1
 			if last < 0 || r.revisions[last].revision != c.Revision {
@@ -66,8 +68,12 @@ func (u *etcdUndo) readChanges(from int64) (r changeBatch, err error) {
 	return r, err
 }
 
+// behindMax is how long send goes on without coming closer to the newest revision.
+const behindMax = 30 * time.Second
+
 // send sends the changes that the etcd lacks, and returns how many revisions these were.
 func (u *etcdUndo) send(ctx context.Context) (sent int64, err error) {
+	least, shrunk := int64(math.MaxInt64), time.Now()
 	for begin := u.reached; ; {
 		if !u.f.o.Member.Leads() { // The next leader gives this attempt up.
 			return 0, errNotLeading
@@ -75,6 +81,7 @@ func (u *etcdUndo) send(ctx context.Context) (sent int64, err error) {
 		r, err := u.readChanges(u.reached + 1)
 		if errors.Is(err, errHistoryGone) {
 			if err = u.rebuild(ctx); err == nil || errors.Is(err, errCompactedAgain) {
+				least = math.MaxInt64
 				continue
 			}
 		}
@@ -83,6 +90,11 @@ func (u *etcdUndo) send(ctx context.Context) (sent int64, err error) {
 		}
 		if r.complete <= u.reached {
 			return u.reached - begin, nil
+		}
+		if missing := r.newest - u.reached; missing < least {
+			least, shrunk = missing, time.Now()
+		} else if time.Since(shrunk) > behindMax {
+			return 0, errors.New("clients write faster than the etcd takes the changes: try again with less load")
 		}
 		for _, one := range r.revisions {
 			if err := u.fill(ctx, one.revision-1); err != nil {

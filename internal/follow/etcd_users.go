@@ -7,6 +7,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -24,14 +28,31 @@ const (
 // checkUsers copies the users and roles of the etcd if they have changed. Nothing is forwarded until they are here.
 func (f *EtcdFollower) checkUsers(ctx context.Context, source *etcdSource) error {
 	revision, enabled, err := source.authStatus(ctx)
-	if err != nil || revision == usersRevisionUnknown { // finish copies those of an etcd 3.4.
+	if err != nil {
 		return err
 	}
 	differ := !f.hasUsers(revision, enabled)
-	if err := f.o.Records.set(ctx, func(r *Record) { r.UsersDiffer = differ }); err != nil || !differ {
+	if revision == usersRevisionUnknown { // finish copies the other changes of an etcd 3.4.
+		differ = f.o.Records.Load().UsersRevision == 0 || !usersOf(f.o.Member).Enabled && source.wantsLogins(ctx)
+	}
+	if err := f.o.Records.set(ctx, func(r *Record) { r.UsersDiffer = differ }); err != nil || !differ || time.Now().Before(f.usersRetryAt) {
 		return err
 	}
-	return f.updateUsers(ctx, source)
+	if err = f.updateUsers(ctx, source); err == nil {
+		f.usersPause = 0
+		return nil
+	}
+	f.usersPause = min(2*f.usersPause+checksInterval, hopelessInterval)
+	f.usersRetryAt = time.Now().Add(f.usersPause)
+	return err
+}
+
+// wantsLogins reports whether an etcd refuses a read without a login.
+func (s *etcdSource) wantsLogins(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, checksInterval)
+	defer cancel()
+	_, err := pb.NewKVClient(s).Range(ctx, &pb.RangeRequest{Key: []byte{0}, CountOnly: true, Serializable: true})
+	return err != nil && rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrGRPCUserEmpty)
 }
 
 // hasUsers reports whether the users and roles here are those of an etcd with this status.
@@ -100,7 +121,9 @@ func (f *EtcdFollower) setUsers(ctx context.Context, there *state.Auth) error {
 			return err
 		}
 	}
-	return f.o.Records.set(ctx, func(r *Record) { r.UsersRevision, r.UsersDiffer = int64(there.Revision), false })
+	return f.o.Records.set(ctx, func(r *Record) {
+		r.UsersRevision, r.UsersDiffer = max(int64(there.Revision), usersRevisionFirst), false
+	})
 }
 
 var errUsersDiffer = errors.New("the users or roles of the etcd have just changed: try again")

@@ -201,6 +201,22 @@ func TestOlderFiles(t *testing.T) {
 	}
 }
 
+// TestFilesAfterUndo: only a snapshot has the zxid at which okapi has given the znodes back.
+func TestFilesAfterUndo(t *testing.T) {
+	playSingle(t, func(a *alone, s *single) {
+		const zxid = 1<<48 + 3
+		a.must(&command.Follow{Term: 1, Phase: command.Copying})
+		a.must(&command.Follow{Term: 1, Phase: command.Following, Zxid: zxid})
+		s.snapshot(zxid)
+		s.follow(a, func(*Follower) {
+			time.Sleep(time.Second)
+			s.log(zxid+1, created(zxid+1, "/x"))
+			time.Sleep(5 * time.Second)
+			s.want(a, "after a write", "/x=new at 0x1000000000004")
+		})
+	})
+}
+
 // TestRepeatedZxid: a server that has followed okapi logs a refused request with the zxid before it.
 func TestRepeatedZxid(t *testing.T) {
 	playSingle(t, func(a *alone, s *single) {

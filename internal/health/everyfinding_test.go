@@ -274,6 +274,7 @@ var ills = []scenario{
 	{"a rejected source", func(r *Report) {
 		r.Members[0].Status.Following = &api.Following{Rejected: true, Problem: "it was restored"}
 	}},
+	{"a replaced ZooKeeper without clients", func(r *Report) { r.Members[0].Status.Following = &api.Following{Unstopped: true} }},
 	{"former data", func(r *Report) { r.Members[0].Status.Disk.Former = []string{"okapi.former"} }},
 	{"a replaced etcd that gets writes", func(r *Report) {
 		r.Members[0].Status.Following = &api.Following{Etcd: &api.FollowingEtcd{ReplacedRuns: true}}

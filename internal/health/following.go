@@ -19,6 +19,9 @@ func checkFollowing(r *Report) (found []Finding) {
 				"Stop it, and make sure that nothing starts it again."))
 		case now.Cutover != nil:
 			found = append(found, cutoverFinding("ZooKeeper", now.Cutover))
+		case now.Unstopped:
+			found = append(found, newFinding(api.Warning, "", "The ZooKeeper that this cluster has replaced still runs. okapi does not get what is written there.",
+				"Stop it, and make sure that nothing starts it again."))
 		case now.Rejected:
 			found = append(found, rejectedFinding(now.Problem))
 		case now.Problem != "":

@@ -70,7 +70,7 @@ func (m *member) describeSelf(r *telemetry.Reading) api.MemberStatus {
 	if r.LastBackup > 0 {
 		out.LastBackup = time.Unix(r.LastBackup, 0).UTC()
 	}
-	if now := (followerAdmin{m}).Describe(); now.Phase != "" || now.Problem != "" || now.Etcd != nil || now.Cutover != nil {
+	if now := (followerAdmin{m}).Describe(); now.Phase != "" || now.Problem != "" || now.Etcd != nil || now.Cutover != nil || now.Unstopped {
 		out.Following = &now
 	}
 	for _, p := range m.transport.Status() {

@@ -14,6 +14,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/follow"
 )
 
+var errCutoverDiskFull = errors.New("clients could not write here, because the disks of okapi are full: free space first")
+
 // Change implements admin.Follower.
 func (a followerAdmin) Change(ctx context.Context, c api.FollowChange) error {
 	switch {
@@ -21,6 +23,8 @@ func (a followerAdmin) Change(ctx context.Context, c api.FollowChange) error {
 		return a.forget(ctx)
 	case c.Action == "resume":
 		return errors.Join(a.m.zooKeeperRecords.Resume(ctx), a.m.etcdRecords.Resume(ctx))
+	case c.Action == "finish" && a.m.replica.Status().DiskFull:
+		return errCutoverDiskFull
 	case c.Source == "etcd":
 		return a.m.etcdFollower.Cutover.Do(ctx, follow.Action(c.Action), nil)
 	}
@@ -37,6 +41,9 @@ func (a followerAdmin) Rehearse(ctx context.Context, source string) (warnings []
 	name, rehearse, records := "etcd", m.etcdFollower.Rehearse, m.etcdRecords
 	if source != "etcd" {
 		name, rehearse, records = "ZooKeeper", m.follower.Rehearse, m.zooKeeperRecords
+	}
+	if m.replica.Status().DiskFull {
+		return nil, errCutoverDiskFull
 	}
 	found, err := rehearse(ctx)
 	if err != nil {

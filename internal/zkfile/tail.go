@@ -68,6 +68,13 @@ func OpenTail(from Files, zxid int64) (*Tail, error) {
 		}
 		return t, nil
 	}
+	// A server that has followed okapi has got a snapshot, many epochs after its earlier logs.
+	const epochsAhead = 1 << 16
+	isRecent := func(f file) bool { return f.zxid <= zxid && zxid>>32-f.zxid>>32 < epochsAhead }
+	if slices.ContainsFunc(snapshots, func(f file) bool { return f.zxid == zxid }) && logs[0].zxid < zxid && !slices.ContainsFunc(logs, isRecent) {
+		t.begins = zxid
+		return t, nil
+	}
 	first := 0
 	for i, f := range logs {
 		if f.zxid <= zxid {

@@ -154,11 +154,15 @@ func TestWayBackToEtcd(t *testing.T) {
 			case <-stop:
 				written <- n
 				return
+			case <-t.Context().Done():
+				return
 			default:
 			}
+			began := time.Now()
 			if _, err := here.Put(t.Context(), fmt.Sprint("counter/", n), "x"); err != nil {
 				t.Errorf("a client writes at okapi all the time: %v", err)
 			}
+			time.Sleep(10 * time.Since(began)) // The etcd must be able to catch up.
 		}
 	}()
 	okapi("The etcd has all keys", "follow", "undo")

@@ -86,7 +86,7 @@ func TestCutoverSweep(t *testing.T) {
 		s.want("belong to this cluster now", "follow finish")
 		succeed(t, putAt(t, etcdClient(t, s.Members...))("here"))
 		s.pauseAt(3)
-		succeed(t, putAt(t, etcdAt(t, endpoints...))("foreign"))
+		succeed(t, putAt(t, etcdAt(t, endpoints[0]))("foreign"))
 		s.restart(s.Leader())
 		s.commands.Wait()
 		s.await("Clients write to the etcd", "status")
