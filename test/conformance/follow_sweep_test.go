@@ -64,7 +64,7 @@ func TestCutoverSweep(t *testing.T) {
 		line  string
 		steps int
 		run   func(s *sweep, start func(flags ...string), interrupt func() (follows bool))
-	}{{"finish etcd", 11, sweepEtcd}, {"undo etcd", 17, sweepEtcd}, {"finish zookeeper", 11, sweepZooKeeper}} {
+	}{{"finish etcd", 11, sweepEtcd}, {"undo etcd", 18, sweepEtcd}, {"finish zookeeper", 11, sweepZooKeeper}} {
 		for _, fault := range slices.Sorted(maps.Keys(cutoverFaults)) {
 			sample := rng.IntN(c.steps)
 			for step := range c.steps {
@@ -85,7 +85,7 @@ func TestCutoverSweep(t *testing.T) {
 		s.start(program, []string{"--follow-etcd", "http://" + endpoints[0]})
 		s.want("belong to this cluster now", "follow finish")
 		succeed(t, putAt(t, etcdClient(t, s.Members...))("here"))
-		s.pauseAt(3)
+		s.pauseAt(4) // The alarm has ended.
 		succeed(t, putAt(t, etcdAt(t, endpoints[0]))("foreign"))
 		s.restart(s.Leader())
 		s.commands.Wait()
