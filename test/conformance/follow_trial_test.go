@@ -96,7 +96,7 @@ func TestFollowReadOnly(t *testing.T) {
 	o.want("equal at revision 2,", "follow status")
 	o.want("equal at zxid 0x100000002,", "follow status")
 	flagged.Terminate()
-	o.await("removed", "member remove --yes "+flagged.Name)
+	o.await("no member has the id or name", "member remove --yes "+flagged.Name) // An earlier call has removed it.
 	o.await("--follow-read-only", "put key:b 1")
 }
 

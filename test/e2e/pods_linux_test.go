@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -149,8 +150,8 @@ func TestPods(t *testing.T) {
 	}
 }
 
-// TestVolumeAsDataDirectory uses a volume itself as the data directory, so it cannot be renamed. A member that was
-// removed while it was down joins again, and keeps its former data.
+// TestVolumeAsDataDirectory uses a volume itself as the data directory, so it cannot be renamed. A member joins again
+// after it was removed, and after its volume was rolled back. It keeps the data of the second event.
 func TestVolumeAsDataDirectory(t *testing.T) {
 	if !harness.InMounts(t, tools) {
 		return
@@ -165,7 +166,23 @@ func TestVolumeAsDataDirectory(t *testing.T) {
 	}
 	last.Start()
 	waitVoters(t, c.Members[0], "n1", "n2", "n3")
-	if _, err := os.Stat(last.DataDir + "/okapi.former/okapi.identity"); err != nil {
-		t.Error(err)
+	last.WaitReady()
+	last.Terminate()
+	old := t.TempDir()
+	run := func(script string) {
+		if out, err := exec.CommandContext(t.Context(), "sh", "-ec", script, "sh", last.DataDir, old).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
 	}
+	run(`cp -a "$1/." "$2"`)
+	last.Start()
+	last.WaitReady()
+	last.Terminate()
+	run(`rm -r "$1"/*; cp -a "$2/." "$1"`)
+	last.Start()
+	waittest.Until(t, "the volume has the former data", func() bool {
+		_, err := os.Stat(last.DataDir + "/okapi.former/okapi.identity")
+		return err == nil
+	})
+	waitVoters(t, c.Members[0], "n1", "n2", "n3")
 }
