@@ -38,6 +38,8 @@ func unreadable(code state.Code, n api.Name) (status int, p Problem) {
 		p.Error, status = fmt.Sprintf("%v does not exist", n), http.StatusNotFound
 	case state.Compacted:
 		p.Error, status = fmt.Sprintf("the history of %v does not go back so far", n), http.StatusGone
+	case state.Incomplete:
+		p.Error, status = fmt.Sprintf("the copy of %v from the followed server is incomplete: see okapi follow status", n), http.StatusConflict
 	case state.FutureRevision:
 		p.Error, status = "there is no such revision yet", http.StatusBadRequest
 	case state.PermissionDenied, state.NoAuth:

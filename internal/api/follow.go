@@ -59,6 +59,9 @@ type Following struct {
 	Etcd *FollowingEtcd `json:"etcd,omitempty"`
 }
 
+// SourceSilenceMS is how long a followed server may be silent. It is heard about once a second.
+const SourceSilenceMS = 10_000
+
 // Cutover is a finish or undo in progress. The leader of the cluster ends it, with or without the request.
 type Cutover struct {
 	// Action is finish or undo.

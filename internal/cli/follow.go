@@ -116,7 +116,7 @@ func followResumeCommand(errs io.Writer) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return t.printAnswer(&now, "okapi follows the source again if that has all that was copied: see okapi follow status.")
+		return t.printAnswer(&now, "okapi compares the source with its own data again: see okapi follow status.")
 	})
 	t.addFlags(cmd.Flags())
 	return cmd
@@ -176,7 +176,7 @@ func followingLines(now *api.Following) string {
 func followingText(now *api.Following) string {
 	from, problem, server := telemetry.Line(strings.Join(now.Servers, ",")), telemetry.Line(now.Problem), telemetry.Line(now.Server)
 	switch {
-	case now.Unstopped:
+	case now.Unstopped && !now.Rejected:
 		return "has replaced the ZooKeeper of " + from + ", which still runs, without clients: stop it"
 	case now.Phase == "giving back":
 		return "gives its znodes back to the ZooKeeper of " + from
@@ -198,6 +198,8 @@ func followingText(now *api.Following) string {
 		return fmt.Sprintf("has the znodes of %s up to zxid %s, but gets nothing new: %s", from, now.Zxid, problem)
 	case now.CatchingUp:
 		return fmt.Sprintf("catches up with %s, from zxid %s on", server, now.Zxid)
+	case now.BehindMS >= api.SourceSilenceMS:
+		return fmt.Sprintf("follows %s, which has been silent for %d s", server, now.BehindMS/1000)
 	case now.Differs != "":
 		return fmt.Sprintf("follows %s, but some znodes differ since zxid %s", server, now.Differs)
 	case now.Missing > 0:

@@ -35,7 +35,8 @@ standaloneEnabled=false
 syncEnabled=true
 %s
 # And add :observer to the server lines that are there, such as server.1=zk1:2888:3888:observer
-# A ZooKeeper of one server may have none: it then needs this line, and a file myid with 1 in its dataDir.
+# Remove sslQuorum and the quorum.auth settings: okapi uses neither TLS nor SASL at these ports.
+# A ZooKeeper of one server may have no server line: it then needs one, and a file myid with 1 in its dataDir.
 `, strings.Join(lines, "\n"))
 		return err
 	})
@@ -87,7 +88,7 @@ func followUndoCommand(errs io.Writer) *cobra.Command {
 		t.addFlags(cmd.Flags())
 		if source != sourceEtcd {
 			cmd.Long = followUndoLong
-			cmd.Flags().StringSliceVar(&servers, "servers", nil, "Servers of the ZooKeeper, such as zk1:2888,zk2:2888, if this cluster has never followed it.")
+			cmd.Flags().StringSliceVar(&servers, "servers", nil, "Servers of the ZooKeeper, such as zk1:2888,zk2:2888, if this cluster has never followed it, or if one is missing.")
 		}
 		return cmd
 	}
@@ -128,6 +129,7 @@ func (t *memberTool) undo(ctx context.Context, source string, servers []string) 
 1. Stop the server.
 2. Restore its old zoo.cfg: without peerType=observer, the lines of okapi's members, and :observer in its own lines.
 3. Start it.
+On a server that has not followed okapi, first move version-2 out of its dataDir and dataLogDir.
 Clients can write again when most servers run. okapi then follows them.
 `, telemetry.Line(now.Zxid))
 	return err

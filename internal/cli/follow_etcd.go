@@ -72,6 +72,8 @@ func followingEtcdText(now *api.FollowingEtcd) string {
 		return fmt.Sprintf("has the keys of %s up to revision %d, but %s", server, now.Revision, problem)
 	case now.CatchingUp:
 		return fmt.Sprintf("catches up with %s, from revision %d on", server, now.Revision)
+	case now.BehindMS >= api.SourceSilenceMS:
+		return fmt.Sprintf("follows %s, which has been silent for %d s", server, now.BehindMS/1000)
 	case now.Missing > 0:
 		return fmt.Sprintf("follows %s, %d revisions behind", server, now.Missing)
 	}

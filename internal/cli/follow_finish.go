@@ -94,10 +94,18 @@ func (t *memberTool) finish(ctx context.Context, source string, consent *tool.Co
 	case err != nil:
 		return err
 	case source == sourceEtcd && now.Etcd != nil:
-		return t.printAnswer(&now, finishedEtcdText(now.Etcd))
+		return t.printAnswer(&now, finishedEtcdText(now.Etcd)+problemLine(now.Etcd.Problem))
 	default:
-		return t.printAnswer(&now, finishedText(&now))
+		return t.printAnswer(&now, finishedText(&now)+problemLine(now.Problem))
 	}
+}
+
+// problemLine says what has gone wrong since the cutover, if the command has attached to an earlier one.
+func problemLine(problem string) string {
+	if problem == "" {
+		return ""
+	}
+	return "\nWarning: " + telemetry.Line(problem)
 }
 
 // cutOver asks for a finish or an undo, and waits for its result.

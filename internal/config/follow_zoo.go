@@ -12,6 +12,12 @@ import (
 	"strings"
 )
 
+// FollowedZooFile returns the settings of the followed ZooKeeper, or nil unless FollowZooKeeper names its zoo.cfg.
+func FollowedZooFile(c *Config) map[string]string {
+	set, _ := readZooFile(strings.Join(c.FollowZooKeeper, ",")) // Addresses and directories are no file.
+	return set
+}
+
 // followedInZooFile returns what to follow if name is the zoo.cfg of a server: all servers, or the folders and the
 // address for clients of a single one. is is false if name is no file.
 func followedInZooFile(name string) (all []string, is bool, err error) {

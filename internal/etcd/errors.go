@@ -39,6 +39,8 @@ func refusal(code state.Code, detail string) error {
 		return rpctypes.ErrGRPCLeaseNotFound
 	case state.LeaseExists:
 		return rpctypes.ErrGRPCLeaseExist
+	case state.Incomplete: // Clients repeat the read.
+		return status.Error(codes.Unavailable, "okapi: the data are being copied from the followed server")
 	case state.Compacted:
 		return rpctypes.ErrGRPCCompacted
 	case state.FutureRevision:

@@ -18,8 +18,7 @@ type Check struct {
 	// Problems are why okapi cannot reach a server, by address. Leader is the server that leads; empty if none does.
 	Problems map[string]error
 	Leader   string
-	// ClientAddresses are where the servers listen for clients.
-	ClientAddresses []string
+	Rehearsal
 	// Folder is the dataDir of a ZooKeeper of one server; empty for others. It has everything up to Zxid.
 	Folder string
 	Zxid   int64
@@ -46,6 +45,7 @@ func CheckServers(ctx context.Context, o *Options) *Check {
 		switch {
 		case err == nil:
 			c.Leader = server
+			c.Rehearsal = New(*o).rehearse(ctx, parseServers(configuration))
 			c.readServers(configuration)
 		case errors.Is(err, syscall.ECONNREFUSED): // It does not lead.
 		case errors.Is(err, quorum.ErrNotLeader) && !errors.Is(err, quorum.ErrNoLogin):

@@ -17,6 +17,10 @@ const answerMax, countMax = time.Second, 3 * time.Second
 // ask returns what a server says of itself where its clients connect; nothing if it does not. The error is for the
 // connection.
 func (f *Follower) ask(ctx context.Context, address string) (answer string, err error) {
+	return f.askWord(ctx, address, "srvr")
+}
+
+func (f *Follower) askWord(ctx context.Context, address, word string) (answer string, err error) {
 	conn, err := f.o.Dial(ctx, address)
 	if err != nil {
 		return "", err
@@ -24,20 +28,23 @@ func (f *Follower) ask(ctx context.Context, address string) (answer string, err 
 	defer conn.Close()
 	// A server that gets no answer logs a warning. Errors do not matter: the connection shows that it listens.
 	_ = conn.SetDeadline(time.Now().Add(answerMax))
-	_, _ = io.WriteString(conn, "srvr")
+	_, _ = io.WriteString(conn, word)
 	var b bytes.Buffer
-	_, _ = io.Copy(&b, io.LimitReader(conn, 4096))
+	_, _ = io.Copy(&b, io.LimitReader(conn, 1<<20))
 	return b.String(), nil
 }
 
 // CountClients returns how many clients are connected to the ZooKeeper. The error says why that is unknown.
 func (f *Follower) CountClients(ctx context.Context) (n int, err error) {
-	ctx, cancel := context.WithTimeout(ctx, countMax)
-	defer cancel()
 	if where := foldersOf(f.o.servers(f.o.following())); where != nil {
 		return f.countAt(ctx, where.clients)
 	}
-	servers := f.o.listed()
+	return f.countListed(ctx, f.o.listed())
+}
+
+func (f *Follower) countListed(ctx context.Context, servers []listedServer) (n int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, countMax)
+	defer cancel()
 	if len(servers) == 0 {
 		return 0, errors.New("its version does not say where its clients connect")
 	}
@@ -63,8 +70,9 @@ func (f *Follower) countAt(ctx context.Context, server string) (n int, err error
 }
 
 // checkUnused returns an error if the ZooKeeper has clients of its own, or if a server that runs does not say how many.
-func (f *Follower) checkUnused(ctx context.Context) error {
-	n, err := f.CountClients(ctx)
+func (f *Follower) checkUnused(ctx context.Context) error { return refuseClients(f.CountClients(ctx)) }
+
+func refuseClients(n int, err error) error {
 	if n > 0 {
 		return fmt.Errorf("clients are connected to it: %d", n)
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -81,7 +80,7 @@ func (c *copier) hasSameHistory() bool {
 		now := state.FollowingOf(v)
 		isExact := c.w.copied != 0 && now.DiffersSince == 0 && !c.w.f.copyAgain
 		state.Znodes(c.from, func(path string, z *state.Znode) {
-			if !now.IsCopy() || strings.HasPrefix(path+"/", "/zookeeper/") {
+			if !now.IsCopy() || isSystem(path) {
 				return
 			}
 			old, is := state.ZnodeAt(v, path)

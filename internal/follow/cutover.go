@@ -195,7 +195,9 @@ func (c *Cutover) drive(ctx context.Context) error {
 	}
 	paused, failure := time.Duration(0), errLeaderChanged
 	if asked != nil && asked.term == a.term {
-		paused, failure = c.advance(ctx, asked)
+		if paused, failure = c.advance(ctx, asked); failure != nil { // The command may have gone.
+			c.log.Warn("a cutover has failed", "action", a.Action, "reason", failure)
+		}
 	}
 	return a.inTurn(
 		func() error { return c.conclude(ctx, a, paused, failure) },

@@ -83,7 +83,10 @@ func planEdit(v state.View, caller *command.Caller, c *command.Edit) (*remote.Mu
 		return nil, remote.Refuse(i, state.FollowsZooKeeper, "keys cannot be changed together with znodes of the followed ZooKeeper")
 	}
 	plan, r := remote.PlanMulti(c, remote.ZnodesOf(v))
-	if r.Code == state.OK && len(plan.NewACLs) > 0 {
+	if r.Code != state.OK {
+		return nil, r
+	}
+	if plan.CreateWithNewACLs(); len(plan.NewACLs) > 0 {
 		r = remote.Refuse(plan.NewACLs[0], state.FollowsZooKeeper, "a ZooKeeper cannot change an access list together with other znodes: use setAcl there")
 	}
 	return plan, r

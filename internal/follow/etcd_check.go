@@ -39,14 +39,13 @@ func CheckEtcd(ctx context.Context, servers *EtcdServers, treePrefix string) (fo
 			}
 			found.InTree = r.Count
 		}
-		auth, err := pb.NewAuthClient(source).AuthStatus(ctx, &pb.AuthStatusRequest{})
-		found.HasUsers = err == nil && auth.Enabled // etcd 3.4 does not know the request.
+		_, found.HasUsers, _ = source.authStatus(ctx) // Without the role root, earlier requests fail.
 		return nil
 	})
 	if err != nil {
 		return found, shorten(err)
 	}
-	if found.Rehearsal, err = source.rehearse(ctx); err != nil {
+	if found.Rehearsal, err = source.rehearse(ctx, 0); err != nil {
 		return found, err
 	}
 	return found, source.refuseAlarms(ctx, func(fence) bool { return true })

@@ -9,8 +9,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/remote"
 )
 
-// Edit makes the changes of an Edit of keys at the followed etcd, in one txn. The caller has checked the permissions.
-func (f *EtcdForwarder) Edit(ctx context.Context, c *command.Edit) (state.Result, error) {
+// Edit makes the changes of an Edit of keys at the followed etcd, in one txn.
+func (f *EtcdForwarder) Edit(ctx context.Context, caller command.Caller, c *command.Edit) (state.Result, error) {
 	plan, r := remote.PlanTxn(c)
 	f.o.Member.Read(func(v state.View) {
 		if i := slices.IndexFunc(c.Items, func(it command.EditItem) bool { return it.Name == "" || v.LogOf(it.Name, "").Tree() }); i >= 0 {
@@ -20,7 +20,7 @@ func (f *EtcdForwarder) Edit(ctx context.Context, c *command.Edit) (state.Result
 	if r.Code != state.OK {
 		return r, nil
 	}
-	r, err := f.Propose(ctx, &plan.Txn)
+	r, err := f.forward(ctx, &caller, c, &plan.Txn)
 	if done, is := r.Body.(*state.TxnResult); is && r.Code == state.OK && !done.Succeeded {
 		r = plan.Refusal(done)
 	}

@@ -171,7 +171,7 @@ func (f *EtcdFollower) runConnection(ctx context.Context) error {
 	if !able || now.IsGivingBack() {
 		return f.maintainReplaced(ctx, &now)
 	}
-	if err := f.o.Records.rejection(); err != nil {
+	if err := f.o.Records.Rejection(); err != nil {
 		return err
 	}
 	f.renewer.disconnect()
@@ -223,10 +223,21 @@ func (f *EtcdFollower) runConnection(ctx context.Context) error {
 // checksInterval is the time between two looks at the alarms, users and roles. A watch does not tell of them.
 const checksInterval = 2 * time.Second
 
-// runChecks follows the alarms, users and roles of the etcd until ctx ends.
+// runChecks follows the alarms, users and roles of the etcd until ctx ends. The etcd logs each question about
+// them, so an idle one is not asked again.
 func (f *EtcdFollower) runChecks(ctx context.Context, source *etcdSource) {
+	var checked uint64 // the Raft index up to which the users are known
 	for logged := ""; ctx.Err() == nil; wait(ctx, checksInterval) {
-		err := errors.Join(f.checkFence(ctx, source), f.checkUsers(ctx, source))
+		before, err := source.status(ctx)
+		if err != nil || len(before.Errors) > 0 || f.Status().Problem != "" {
+			err = f.checkFence(ctx, source)
+		}
+		if index := before.GetRaftIndex(); index == 0 || index != checked || f.o.Records.Load().UsersDiffer {
+			err = errors.Join(err, f.checkUsers(ctx, source))
+			if after, _ := source.status(ctx); err == nil && after.GetRaftIndex() <= index+1 {
+				checked = after.GetRaftIndex()
+			}
+		}
 		if err != nil && ctx.Err() == nil && err.Error() != logged {
 			logged = err.Error()
 			f.o.Log.Warn("okapi cannot read the alarms, users or roles of the etcd: it tries again", "reason", err)
@@ -247,6 +258,7 @@ func (f *EtcdFollower) checkReplaced(ctx context.Context) error {
 		switch now := f.o.followed(); {
 		case now.Phase != command.NotFollowing || f.o.Records.Load().Cutover.Number != before.Number:
 		case revision > now.Revision:
+			f.o.Records.reject(ctx, fmt.Errorf("clients have written to the etcd since revision %d. %s", now.Revision, adviceDiverged))
 			return fmt.Errorf("%s: %w", source.server, errEtcdRunsAgain)
 		case err == nil && len(alarms) == 0:
 			return errEtcdOpen

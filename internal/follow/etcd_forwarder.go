@@ -105,7 +105,7 @@ func (f *EtcdForwarder) connect(ctx context.Context) (*etcdSource, error) {
 	f.mu.Lock()
 	source := f.source
 	f.mu.Unlock()
-	if source != nil && source.user == user {
+	if source != nil && source.servers.User == user {
 		return source, nil
 	}
 	if source != nil {
@@ -169,12 +169,22 @@ func (f *EtcdForwarder) failed(ctx context.Context, source *etcdSource) {
 }
 
 // Propose sends a command, and returns when its outcome is known and shown here.
-func (f *EtcdForwarder) Propose(ctx context.Context, c command.Command) (r state.Result, err error) {
+func (f *EtcdForwarder) Propose(ctx context.Context, caller command.Caller, c command.Command) (state.Result, error) {
+	return f.forward(ctx, &caller, c, c)
+}
+
+// forward sends c, which stands for the request of a client. The etcd sees only okapi's user, and permissions can
+// change while a request waits. So they are checked last.
+func (f *EtcdForwarder) forward(ctx context.Context, caller *command.Caller, request, c command.Command) (r state.Result, err error) {
 	var source *etcdSource
 	copied := f.o.followed().Revision
 	for {
 		if source, err = f.connectToWrite(ctx); err != nil {
 			return r, err
+		}
+		f.o.Member.Read(func(v state.View) { r = state.Result{Code: state.Authorize(v, caller, request)} })
+		if r.Code != state.OK {
+			return r, nil
 		}
 		if r, err = source.do(ctx, c); !errors.Is(err, errWritesStopped) {
 			break
@@ -265,10 +275,15 @@ func (f *EtcdForwarder) Sync(ctx context.Context) error {
 }
 
 // KeepAlive renews leases at the etcd. kept[i] tells whether there is a lease ids[i].
-func (f *EtcdForwarder) KeepAlive(ctx context.Context, ids []int64) (kept []bool, err error) {
+func (f *EtcdForwarder) KeepAlive(ctx context.Context, caller command.Caller, ids []int64) (kept []bool, err error) {
 	source, err := f.connectToWrite(ctx)
 	if err != nil {
 		return nil, command.NoLeader
+	}
+	code := state.OK
+	f.o.Member.Read(func(v state.View) { code = state.MayRenewLeases(v, &caller, ids...) })
+	if code != state.OK {
+		return nil, command.Denied
 	}
 	ttls, err := source.keepAlive(ctx, ids)
 	if err != nil {

@@ -93,7 +93,7 @@ func TestForwardedTogether(t *testing.T) {
 	put := func(ctx context.Context, key string) chan error {
 		done := make(chan error, 1)
 		go func() {
-			_, err := f.Propose(ctx, &command.Put{Key: key})
+			_, err := f.Propose(ctx, command.Caller{}, &command.Put{Key: key})
 			done <- err
 		}()
 		return done

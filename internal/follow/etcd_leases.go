@@ -122,7 +122,8 @@ func (f *EtcdFollower) maintainReplaced(ctx context.Context, now *state.Followed
 	return f.checkReplaced(ctx)
 }
 
-// sendLeases makes the leases of the etcd those of this cluster. None that ends there has keys.
+// sendLeases makes the leases of the etcd those of this cluster. None that ends there has keys. The others get their
+// whole time, because clients may just have renewed them here.
 func (u *etcdUndo) sendLeases(ctx context.Context) error {
 	list, err := u.source.Leases(ctx)
 	if err != nil {
@@ -135,8 +136,11 @@ func (u *etcdUndo) sendLeases(ctx context.Context) error {
 			here[id] = l.TTLMS / 1000
 		}
 	})
+	var kept []int64
 	for _, l := range list.Leases {
-		if _, is := here[l.ID]; !is {
+		if _, is := here[l.ID]; is {
+			kept = append(kept, l.ID)
+		} else {
 			err := u.source.Request(ctx, func(ctx context.Context) error {
 				_, err := pb.NewLeaseClient(u.source).LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: l.ID})
 				return err
@@ -152,7 +156,8 @@ func (u *etcdUndo) sendLeases(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	_, err = u.source.renew(ctx, kept)
+	return err
 }
 
 // grant grants a lease at the etcd.

@@ -25,8 +25,10 @@ func (f *EtcdFollower) checkPast(ctx context.Context, source *etcdSource, revisi
 		return nil
 	case source.cluster != now.Cluster || revision < now.Revision:
 		return errOtherEtcd
-	case now.Phase != command.Following || f.copyAgain:
+	case now.Phase != command.Following:
 		return nil // The snapshot shows it.
+	case f.copyAgain:
+		return source.checkGrowth(ctx, now.Revision) // The snapshot shows the rest.
 	}
 	keys, here := []string{}, map[string][]state.KeyValue{}
 	f.o.Member.Read(func(v state.View) {
@@ -54,6 +56,16 @@ func (f *EtcdFollower) checkPast(ctx context.Context, source *etcdSource, revisi
 		}
 	}
 	return nil
+}
+
+// checkGrowth returns errOtherEtcd if an etcd has more new revisions than Raft entries. That is the mark of etcdutl
+// snapshot restore --bump-revision. Otherwise the keys that it has lost look like deleted ones.
+func (s *etcdSource) checkGrowth(ctx context.Context, copied int64) error {
+	status, err := s.status(ctx)
+	if err == nil && copied > 0 && status.GetHeader().GetRevision()-copied > int64(status.RaftIndex) {
+		return errOtherEtcd
+	}
+	return err
 }
 
 // checkPast returns errOtherEtcd if a key in the snapshot is older than the last copy, and is not as it is here.

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -39,8 +41,10 @@ type etcdSource struct {
 	server string
 	// cluster is the id of the etcd.
 	cluster uint64
-	// user is the one of the login, or empty.
-	user string
+	// servers has the login of this connection.
+	servers EtcdServers
+	// isOld reports whether a member runs etcd 3.4. It would crash at the Raft entry of an AuthStatus.
+	isOld func() bool
 }
 
 // connectEtcd connects to a server that has a leader, and returns the revision there.
@@ -93,10 +97,28 @@ func dialEtcd(server string, s *EtcdServers) (*etcdSource, error) {
 		options = append(options, grpc.WithContextDialer(func(ctx context.Context, to string) (net.Conn, error) { return s.Dial(ctx, "tcp", to) }))
 	}
 	conn, err := etcdclient.Dial(server, s.TLS, options...)
-	return &etcdSource{server: server, user: s.User, Conn: conn}, err
+	isOld := sync.OnceValue(func() bool {
+		versions, _ := s.get(context.Background(), server, "/version")
+		return bytes.Contains(versions, []byte(`"etcdcluster":"3.4.`))
+	})
+	return &etcdSource{server: server, servers: *s, isOld: isOld, Conn: conn}, err
 }
 
 func (s *etcdSource) close() { _ = s.Close() } // Pending requests end with an error.
+
+// Request logs in again and repeats fn if the token has expired. The etcd has done nothing then.
+func (s *etcdSource) Request(ctx context.Context, fn func(ctx context.Context) error) error {
+	err := s.Conn.Request(ctx, fn)
+	if err != nil && isOldToken(err) && s.Login(ctx, s.servers.User, s.servers.Password) == nil {
+		return s.Conn.Request(ctx, fn)
+	}
+	return err
+}
+
+func isOldToken(err error) bool {
+	text := rpctypes.ErrorDesc(err)
+	return text == rpctypes.ErrorDesc(rpctypes.ErrGRPCInvalidAuthToken) || text == rpctypes.ErrorDesc(rpctypes.ErrGRPCAuthOldRevision)
+}
 
 // revision returns the revision of the etcd. It is the newest one, because the read is linearizable.
 func (s *etcdSource) revision(ctx context.Context) (revision int64, err error) {
@@ -155,6 +177,9 @@ func (s *etcdSource) lease(ctx context.Context, id int64) (left, ttl int64, err 
 
 // authStatus returns the revision of the users and roles, or usersRevisionUnknown, and whether clients must log in.
 func (s *etcdSource) authStatus(ctx context.Context) (revision int64, enabled bool, err error) {
+	if s.isOld() {
+		return usersRevisionUnknown, false, nil
+	}
 	err = s.Request(ctx, func(ctx context.Context) error {
 		r, err := pb.NewAuthClient(s).AuthStatus(ctx, &pb.AuthStatusRequest{})
 		revision, enabled = int64(r.GetAuthRevision()), r.GetEnabled()

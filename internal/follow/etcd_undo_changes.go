@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -174,6 +175,8 @@ func (u *etcdUndo) writeRevision(ctx context.Context, r *revisionChanges) error 
 	}
 	revision, err := u.source.commit(ctx, r.changes)
 	switch {
+	case err != nil && (strings.Contains(err.Error(), "too large") || strings.Contains(err.Error(), "larger than max")):
+		return fmt.Errorf("write revision %d to the etcd: %w: raise --max-request-bytes there", r.revision, err)
 	case err != nil:
 		return fmt.Errorf("write revision %d to the etcd: %w", r.revision, err)
 	case revision != r.revision:

@@ -310,15 +310,17 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 	return nil
 }
 
-// runsAgain reports whether a server answers clients with older data than this cluster has. okapi itself may have its
-// address now.
-func (w *folders) runsAgain(ctx context.Context, f *Follower) bool {
+// runsAgain is Follower.findReplaced for a single server. okapi may have its address now, with higher zxids.
+func (w *folders) runsAgain(ctx context.Context, f *Follower) (server string, epoch int64) {
 	answer, _ := f.ask(ctx, w.clients) // Usually it does not run.
 	if strings.Contains(answer, "not in the whitelist") {
-		return true // okapi always answers.
+		return w.clients, 0 // okapi always answers.
 	}
 	zxid, known := zxidIn(answer)
 	own := int64(0)
 	f.o.Member.Read(func(v state.View) { own = v.Zxid() })
-	return known && zxid>>32 < own>>32
+	if !known || zxid>>32 >= own>>32 {
+		return "", 0
+	}
+	return w.clients, zxid >> 32
 }

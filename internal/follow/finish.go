@@ -71,7 +71,7 @@ func (f *Follower) replaceStopped(ctx context.Context, a *attempt) (paused time.
 	case byFiles:
 		return 0, errors.New("okapi has not read all that the ZooKeeper has written: see okapi follow status, and try again")
 	default:
-		return 0, errors.New("okapi was not connected when the ZooKeeper stopped, so changes may be missing here: start the ZooKeeper again until okapi follow status says equal, and then stop it")
+		return 0, errors.New("okapi was not connected when the ZooKeeper stopped, or was behind, so changes may be missing here: start the ZooKeeper again until okapi follow status says equal, and then stop it")
 	}
 	if err := a.inTurn(func() error { return a.begin(ctx) }, func() error { return f.takeOver(ctx, a) }); err != nil {
 		return 0, err
@@ -109,15 +109,25 @@ func (f *Follower) undo(ctx context.Context, a *attempt) (time.Duration, error) 
 	if now.IsCopy() {
 		return 0, errors.New("the znodes belong to a ZooKeeper already: see okapi follow status")
 	}
-	var numbers []int64
-	if len(now.Servers) > 0 && (len(a.servers) == 0 || slices.Equal(a.servers, now.Servers)) {
-		numbers = voters(f.o.listed())
+	var listed []listedServer
+	if len(now.Servers) > 0 {
+		listed = f.o.listed()
 	}
-	if err := a.begin(ctx); err != nil {
+	numbers := voters(listed)
+	if len(a.servers) == 0 { // All servers are needed.
+		numbers = nil
+		for _, s := range listed {
+			numbers = append(numbers, s.number)
+		}
+	} else if known := candidates(now.Servers, listed); !slices.ContainsFunc(a.servers, func(one string) bool { return slices.Contains(known, one) }) {
+		numbers = nil // It is another ZooKeeper.
+	}
+	steps, err := f.o.GiveBack(ctx, a.term, a.servers, numbers)
+	if err != nil {
 		return 0, err
 	}
 	f.setEnd(false) // The servers will run again.
-	return 0, f.o.GiveBack(ctx, a.term, a.servers, numbers)
+	return 0, a.inTurn(slices.Insert(steps, 0, func() error { return a.begin(ctx) })...)
 }
 
 // settle lets the clients go on whose requests an Attempt has held back.

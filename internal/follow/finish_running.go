@@ -137,9 +137,3 @@ func (f *Follower) awaitQuiet(ctx context.Context) error {
 	}
 	return nil
 }
-
-// hasReplaced reports whether this cluster has replaced the ZooKeeper.
-func (f *Follower) hasReplaced() bool {
-	now := f.o.following()
-	return !now.IsCopy() && len(now.Servers) > 0
-}

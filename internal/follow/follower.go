@@ -54,8 +54,8 @@ type Options struct {
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 	// LookUp returns the addresses of a host.
 	LookUp func(ctx context.Context, host string) ([]string, error)
-	// GiveBack makes the steps of an undo in a term: see learners.Server.
-	GiveBack func(ctx context.Context, term uint64, servers []string, voters []int64) error
+	// GiveBack returns the steps of an undo in a term: see learners.Server.
+	GiveBack func(ctx context.Context, term uint64, servers []string, voters []int64) ([]func() error, error)
 	// RequestBytesMax is the largest request that is forwarded, if that is more than ZooKeeper's default.
 	RequestBytesMax int
 	// StartTLS begins TLS on such a connection, as the servers do it among themselves; nil if they use clear text.
@@ -115,8 +115,9 @@ type Follower struct {
 	busy chan struct{}
 	// acceptsDiffering says that a snapshot did not match its checksum.
 	acceptsDiffering bool
-	// checkedAt is when checkReplaced last looked.
+	// checkedAt is when checkReplaced last looked. No client has written there up to the zxid observed.
 	checkedAt time.Time
+	observed  int64
 	// triedAt is when okapi last asked a single server how far it is. At toldAt, it had the transaction toldZxid.
 	triedAt, toldAt time.Time
 	toldZxid        int64
@@ -186,10 +187,6 @@ const (
 	// electionInterval is the time between two attempts after the ZooKeeper's leader has closed its connection, for as
 	// long as an election may take. So okapi notices a leader that leads only for a moment.
 	electionInterval, electionMax = 100 * time.Millisecond, 30 * time.Second
-	// replacedInterval is the time between two looks at the servers of a ZooKeeper that this cluster has replaced.
-	replacedInterval = 10 * time.Second
-	// notLeaderInterval is added to it if a server there closes the connection.
-	notLeaderInterval = 10 * time.Minute
 	// spoolBytes limits the disk space for what is not applied yet.
 	spoolBytes = 4 << 30
 )
@@ -203,7 +200,6 @@ var (
 	errKeysFirst    = errors.New("the keys of the etcd are copied first")
 	errUnreadable   = errors.New("okapi cannot read what the ZooKeeper sends")
 	errNotLeading   = errors.New("another member of okapi leads now, and follows the ZooKeeper")
-	errRunsAgain    = errors.New("the ZooKeeper that this cluster has replaced runs: clients that write there write to old data, so stop it")
 	errDiffers      = errors.New("the znodes here are not those of the ZooKeeper")
 )
 
@@ -286,12 +282,14 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	case now.Phase == command.GivenBack:
 		return nil
 	case !able || len(f.o.servers(&now)) == 0:
-		return f.checkReplaced(ctx, &now)
+		f.checkReplaced(ctx, &now)
+		return nil
 	}
+	f.checkedAt, f.observed = time.Time{}, 0
 	if waits && len(f.o.Etcd.Flags().Servers) > 0 {
 		return errKeysFirst
 	}
-	if err := f.o.Records.rejection(); err != nil {
+	if err := f.o.Records.Rejection(); err != nil {
 		return err
 	}
 	copied := zxid
@@ -326,7 +324,7 @@ func (f *Follower) followFrom(ctx context.Context, servers []string, w *writer) 
 	defer w.waiting.file.Close()
 	f.setStatus(func(s *Status) { *s = Status{Server: server, Unreached: s.Unreached} })
 	f.o.Log.Info("okapi follows a ZooKeeper", "server", server, "zxid", fmt.Sprintf("%#x", w.last))
-	w.servers, w.reader = slices.Clone(servers), &reader{source: source, waiting: w.waiting, folder: f.o.Folder}
+	w.servers, w.reader = slices.Clone(servers), &reader{source: source, waiting: w.waiting, folder: f.o.Folder, askedAt: time.Now()}
 	err = w.runUntilEnd(ctx)
 	f.setLive(nil)
 	if f.hasReplaced() {
@@ -356,46 +354,6 @@ func (f *Follower) setEnd(saw bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.sawEnd, f.endedAt = saw, time.Now()
-}
-
-// checkReplaced returns errRunsAgain if a ZooKeeper that this cluster has replaced has a leader again.
-func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) error {
-	if len(now.Servers) == 0 {
-		f.setStatus(func(s *Status) { *s = Status{} })
-	}
-	if len(now.Servers) == 0 || time.Since(f.checkedAt) < replacedInterval {
-		return nil
-	}
-	f.checkedAt = time.Now()
-	if where := foldersOf(now.Servers); where != nil {
-		if where.runsAgain(ctx, f) {
-			return fmt.Errorf("%w (%s)", errRunsAgain, where.clients)
-		}
-		f.setStatus(func(s *Status) { *s = Status{} })
-		return nil
-	}
-	for _, server := range candidates(now.Servers, f.o.listed()) {
-		if slices.Contains(f.reused, server) {
-			continue
-		}
-		_, source, err := findLeader(ctx, f.o.open, []string{server}, observerID, newestZxid)
-		if err == nil {
-			_ = source.Close() // The connection only shows that a server leads.
-			if f.checkUnused(ctx) == nil {
-				f.setStatus(func(s *Status) { *s = Status{Unstopped: true} })
-				return nil
-			}
-			return fmt.Errorf("%w (%s)", errRunsAgain, server)
-		}
-		switch {
-		case errors.Is(err, quorum.ErrPacket):
-			f.reused = append(f.reused, server)
-		case errors.Is(err, quorum.ErrNotLeader): // It may be another program, which should not be disturbed all the time.
-			f.checkedAt = time.Now().Add(notLeaderInterval)
-		}
-	}
-	f.setStatus(func(s *Status) { *s = Status{} })
-	return nil
 }
 
 // following returns what the cluster follows.

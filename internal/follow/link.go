@@ -99,7 +99,7 @@ func (l *link) packet(r *request) (*quorum.Packet, error) {
 	switch c := r.command.(type) {
 	case *command.AttachSession:
 		l.revalidations = append(l.revalidations, r)
-		return &quorum.Packet{Type: quorum.TypeRevalidate, Zxid: -1, Data: jute.AppendInt32(jute.AppendInt64(nil, c.ID), c.Timeout)}, nil
+		return revalidatePacket(c.ID, c.Timeout), nil
 	case *command.OpenSession:
 		session = c.ID
 	default:
@@ -151,6 +151,11 @@ func (l *link) sync(done func(state.Result, error)) error {
 func syncPacket() *quorum.Packet {
 	data := jute.AppendInt32(jute.AppendInt32(jute.AppendInt64(nil, 0), 0), int32(jute.OpSync))
 	return &quorum.Packet{Type: quorum.TypeRequest, Zxid: -1, Data: jute.AppendString(data, "/")}
+}
+
+// revalidatePacket asks whether a session lives.
+func revalidatePacket(session int64, timeoutMS int32) *quorum.Packet {
+	return &quorum.Packet{Type: quorum.TypeRevalidate, Zxid: -1, Data: jute.AppendInt32(jute.AppendInt64(nil, session), timeoutMS)}
 }
 
 // touch reports whether the session is certain to live until its client has had time to connect elsewhere. The

@@ -1,9 +1,12 @@
 package follow
 
 import (
+	"errors"
 	"io"
 	"os"
 	"sync"
+	"syscall"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
@@ -21,6 +24,9 @@ type reader struct {
 	source  eventSource
 	waiting *spool
 	folder  string
+	// askedAt is when the last barrier was sent, or the connection was made. All that the leader had committed at
+	// completeAt has come.
+	askedAt, completeAt time.Time
 
 	mu sync.Mutex
 	// snapshot is the last snapshot that was sent.
@@ -36,6 +42,9 @@ func (r *reader) run() error {
 		if err == nil && e.Type == quorum.TypeSnapshot {
 			err = r.keepSnapshot()
 		}
+		if err == nil && r.passBarrier(e.Type) {
+			continue
+		}
 		if err == nil && e.Type == quorum.TypePing {
 			err = r.source.AnswerPing(e.Zxid, nil)
 		}
@@ -47,6 +56,32 @@ func (r *reader) run() error {
 		}
 	}
 }
+
+// barrierInterval is the time between two barriers. The last one before an end may be barrierAgeMax old.
+const barrierInterval, barrierAgeMax = 250 * time.Millisecond, 2 * time.Second
+
+// passBarrier notes how far the stream is behind, and reports whether an event has no other use. A barrier asks for a
+// session that does not exist. The answer comes behind all committed transactions. A sync would need a majority.
+func (r *reader) passBarrier(event quorum.PacketType) bool {
+	if event == quorum.TypePing && r.completeAt.IsZero() {
+		r.completeAt = r.askedAt
+	}
+	leader, is := r.source.(*quorum.Observer)
+	if is && (event == quorum.TypeRevalidate || event == quorum.TypeUpToDate) {
+		r.completeAt, r.askedAt = r.askedAt, time.Now().Add(barrierInterval)
+		time.AfterFunc(barrierInterval, func() { _ = leader.Send(revalidatePacket(0, 0)) }) // Next gets the error too.
+	}
+	return event == quorum.TypeRevalidate
+}
+
+// isWhole reports whether the stream has just ended with all that the leader had. A leader that stops, or that drops a
+// slow observer, discards what it has not sent yet (LearnerHandler.shutdown).
+func (r *reader) isWhole(end error) bool {
+	_, isLeader := r.source.(*quorum.Observer)
+	return isClosed(end) && (!isLeader || time.Since(r.completeAt) < barrierAgeMax)
+}
+
+func isClosed(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) }
 
 // keepSnapshot writes a snapshot to a file.
 func (r *reader) keepSnapshot() error {

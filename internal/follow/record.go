@@ -20,8 +20,8 @@ import (
 type Record struct {
 	// Cutover is the last cutover or rollback.
 	Cutover Attempt `json:"cutover,omitzero"`
-	// Rejected says why the source is not the one that was copied. Nothing is copied or forwarded until an operator
-	// clears it.
+	// Rejected says why the source is not the one that was copied, or that clients have written there after a
+	// cutover. Nothing is copied, forwarded or given back until an operator clears it.
 	Rejected string `json:"rejected,omitempty"`
 	// Flags has the flags of the members that have any, by member id.
 	Flags map[uint64]Flags `json:"flags,omitempty"`
@@ -159,8 +159,8 @@ func (s *Records) reject(ctx context.Context, verdict error) {
 	}
 }
 
-// rejection returns the stored verdict, or nil.
-func (s *Records) rejection() error {
+// Rejection returns the stored verdict, or nil.
+func (s *Records) Rejection() error {
 	if text := s.Load().Rejected; text != "" {
 		return errors.New(text)
 	}

@@ -18,7 +18,7 @@ func TestRecordSurvivesUpgrade(t *testing.T) {
 	records := NewRecords(a, command.SourceZooKeeper, 1, Flags{})
 	records.reject(t.Context(), errOtherHistory)
 	a.must(&command.SetLevel{Level: command.LevelSourceNotes})
-	if err := records.publish(t.Context()); err != nil || NewRecords(a, command.SourceZooKeeper, 2, Flags{}).rejection() == nil {
+	if err := records.publish(t.Context()); err != nil || NewRecords(a, command.SourceZooKeeper, 2, Flags{}).Rejection() == nil {
 		t.Errorf("another member does not know the verdict: %v", err)
 	}
 }

@@ -4,71 +4,74 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
-
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
 // Rehearsal is what the checks of a cutover have found at its source.
 type Rehearsal struct {
 	// Voters is 0 if the source does not say how many it has.
 	Voters int
-	// UsesTLS says that its clients are known to use TLS. ClientAddresses are where they connect.
-	UsesTLS         bool
+	// UsesTLS says that its clients are known to use TLS, and PeersUseTLS that its servers do among themselves.
+	UsesTLS, PeersUseTLS bool
+	// ClientAddresses are where its clients connect.
 	ClientAddresses []string
 	// Warnings are whole sentences.
 	Warnings []string
 }
 
+// Warn adds a warning if it applies, once.
+func (r *Rehearsal) Warn(applies bool, format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); applies && !slices.Contains(r.Warnings, text) {
+		r.Warnings = append(r.Warnings, text)
+	}
+}
+
 // Rehearse makes the checks of a cutover that change nothing. The error says why a cutover would be refused.
 func (f *Follower) Rehearse(ctx context.Context) (r Rehearsal, err error) {
 	now := f.o.following()
-	if err := cmp.Or(f.o.Records.rejection(), f.checkCopy(now)); err != nil {
+	if err := cmp.Or(f.o.Records.Rejection(), f.checkCopy(now)); err != nil {
 		return r, err
 	}
-	listed := f.o.listed()
-	r.Voters, r.ClientAddresses = len(voters(listed)), clientAddresses(listed, nil)
-	if now.DiffersSince != 0 {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("Some znodes differ from those of the ZooKeeper, since zxid %#x.", now.DiffersSince))
-	}
-	if err := f.checkUnused(ctx); err != nil && len(listed) > 0 {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("A cutover is refused while the ZooKeeper runs, because %v.", err))
-	}
+	r = f.rehearse(ctx, f.o.listed())
+	r.Warn(now.DiffersSince != 0, "Some znodes differ from those of the ZooKeeper, since zxid %#x.", now.DiffersSince)
 	return r, nil
 }
 
-// Rehearse is Follower.Rehearse for an etcd. It does not compare the keys.
-func (f *EtcdFollower) Rehearse(ctx context.Context) (r Rehearsal, err error) {
-	if err := f.o.Records.rejection(); err != nil {
-		return r, err
-	}
-	source, _, err := f.prepareFinish(ctx, f.o.Records.Load().Cutover.Fence)
-	if err != nil {
-		return r, err
-	}
-	defer source.close()
-	return source.rehearse(ctx)
-}
+// What the four-letter words conf, mntr and cons tell. A ZooKeeper answers them only if its whitelist has them.
+var (
+	securePort    = regexp.MustCompile(`(?m)^secureClientPort=[1-9]`)
+	localSessions = regexp.MustCompile(`(?m)^zk_local_sessions\s+[1-9]`)
+	clientSession = regexp.MustCompile(`/([\da-f.:\[\]]+)\[\d+\]\(.*?sid=(0x[\da-f]+)`)
+)
 
-func (s *etcdSource) rehearse(ctx context.Context) (r Rehearsal, err error) {
-	status, err := s.status(ctx)
-	if err != nil {
-		return r, err
-	}
-	if strings.HasPrefix(status.Version, "3.4.") || strings.HasPrefix(status.Version, "3.5.") {
-		r.Warnings = append(r.Warnings, "If this etcd runs with --enable-v2, the data of its v2 API do not come along.")
-	}
-	err = s.Request(ctx, func(ctx context.Context) error {
-		list, err := pb.NewClusterClient(s).MemberList(ctx, &pb.MemberListRequest{})
-		for _, m := range list.GetMembers() {
-			if !m.IsLearner {
-				r.Voters++
-			}
-			r.ClientAddresses = append(r.ClientAddresses, m.ClientURLs...)
+// namedClientsMax is how many clients of each server a rehearsal names.
+const namedClientsMax = 5
+
+// rehearse asks the servers of an ensemble. It needs no copy.
+func (f *Follower) rehearse(ctx context.Context, listed []listedServer) Rehearsal {
+	r := Rehearsal{Voters: len(voters(listed)), ClientAddresses: clientAddresses(listed, nil), PeersUseTLS: f.o.StartTLS != nil}
+	inUse := refuseClients(f.countListed(ctx, listed))
+	r.Warn(inUse != nil && len(listed) > 0, "A cutover is refused while the ZooKeeper runs, because %v.", inUse)
+	ctx, cancel := context.WithTimeout(ctx, countMax)
+	defer cancel()
+	for _, s := range listed {
+		conf, err := f.askWord(ctx, s.clientAddress(), "conf")
+		if err != nil {
+			continue // It has stopped, or inUse names it.
 		}
-		return err
-	})
-	r.UsesTLS = slices.ContainsFunc(r.ClientAddresses, func(url string) bool { return strings.HasPrefix(url, "https:") })
-	return r, shorten(err)
+		metrics, _ := f.askWord(ctx, s.clientAddress(), "mntr")
+		connections, _ := f.askWord(ctx, s.clientAddress(), "cons")
+		var clients []string
+		for _, found := range clientSession.FindAllStringSubmatch(connections, namedClientsMax) {
+			clients = append(clients, found[1]+" (session "+found[2]+")")
+		}
+		r.UsesTLS = r.UsesTLS || securePort.MatchString(conf)
+		r.Warn(len(clients) > 0, "The clients of server.%d include %s.", s.number, strings.Join(clients, ", "))
+		r.Warn(localSessions.MatchString(metrics), "The ZooKeeper has local sessions. They expire when their clients move.")
+		r.Warn(!f.listens(ctx, s.elections), "okapi cannot reach the election port %s, which a rollback needs.", s.elections[0])
+	}
+	r.Warn(r.PeersUseTLS || f.o.Login != nil, "For a rollback, the old servers must follow okapi without TLS and SASL.")
+	return r
 }

@@ -2,11 +2,9 @@ package follow
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"sync"
-	"syscall"
+	"sync/atomic"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -38,16 +36,20 @@ type writer struct {
 func (w *writer) runUntilEnd(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	var reading sync.WaitGroup
-	reading.Go(func() { w.waiting.end(w.reader.run()) })
+	var isWhole atomic.Bool
+	reading.Go(func() {
+		err := w.reader.run()
+		isWhole.Store(w.reader.isWhole(err))
+		w.waiting.end(err)
+	})
 	defer reading.Wait()
 	defer w.reader.source.Close()
 	defer stop()
 	err := w.waiting.each(ctx, w.handle)
-	closed := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
 	if unsettled := w.proposer.settle(ctx); unsettled != nil {
 		return unsettled
 	}
-	w.f.setEnd(closed && w.copying == nil)
+	w.f.setEnd(isClosed(err) && isWhole.Load() && w.copying == nil)
 	return err
 }
 

@@ -272,7 +272,10 @@ var ills = []scenario{
 		}
 	}},
 	{"a rejected source", func(r *Report) {
-		r.Members[0].Status.Following = &api.Following{Rejected: true, Problem: "it was restored"}
+		r.Members[0].Status.Following = &api.Following{Phase: "following", Rejected: true, Problem: "it was restored"}
+	}},
+	{"writes at a replaced source", func(r *Report) {
+		r.Members[0].Status.Following = &api.Following{Rejected: true, Problem: "it has run"}
 	}},
 	{"a replaced ZooKeeper without clients", func(r *Report) { r.Members[0].Status.Following = &api.Following{Unstopped: true} }},
 	{"former data", func(r *Report) { r.Members[0].Status.Disk.Former = []string{"okapi.former"} }},

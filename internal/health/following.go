@@ -19,11 +19,11 @@ func checkFollowing(r *Report) (found []Finding) {
 				"Stop it, and make sure that nothing starts it again."))
 		case now.Cutover != nil:
 			found = append(found, cutoverFinding("ZooKeeper", now.Cutover))
+		case now.Rejected:
+			found = append(found, rejectedFinding("OkapiReplacedZooKeeperRuns", now.Phase, now.Problem))
 		case now.Unstopped:
 			found = append(found, newFinding(api.Warning, "", "The ZooKeeper that this cluster has replaced still runs. okapi does not get what is written there.",
 				"Stop it, and make sure that nothing starts it again."))
-		case now.Rejected:
-			found = append(found, rejectedFinding(now.Problem))
 		case now.Problem != "":
 			found = append(found, newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the ZooKeeper that it follows: "+now.Problem,
 				"It tries again by itself. See docs/moving.md for what it needs."))
@@ -49,7 +49,7 @@ func checkFollowedEtcd(now *api.FollowingEtcd) []Finding {
 	case now.Cutover != nil:
 		return []Finding{cutoverFinding("etcd", now.Cutover)}
 	case now.Rejected:
-		return []Finding{rejectedFinding(now.Problem)}
+		return []Finding{rejectedFinding("OkapiReplacedEtcdRuns", now.Phase, now.Problem)}
 	case now.Problem != "" && now.Phase == "":
 		return []Finding{newFinding(api.Warning, "", "This cluster has replaced an etcd, but "+now.Problem+".", "See docs/moving.md.")}
 	case now.Problem != "":
@@ -59,12 +59,9 @@ func checkFollowedEtcd(now *api.FollowingEtcd) []Finding {
 	return checkFollowed("etcd", now.Phase, now.Server != "" && !now.CatchingUp, now.BehindMS)
 }
 
-// sourceSilenceMS is how long a followed server may be silent. It is heard about once a second.
-const sourceSilenceMS = 10_000
-
 // checkFollowed reports a source that has no known problem, and yet is not followed.
 func checkFollowed(source, phase string, connected bool, behindMS int64) []Finding {
-	if phase == "" || phase == "following" && connected && behindMS < sourceSilenceMS {
+	if phase == "" || phase == "following" && connected && behindMS < api.SourceSilenceMS {
 		return nil
 	}
 	return []Finding{newFinding(api.Warning, "OkapiFollowBehind", "okapi may lack changes of the "+source+" that it follows.", "Wait until okapi follow status says equal.", "okapi follow status")}
@@ -78,6 +75,9 @@ func cutoverFinding(source string, c *api.Cutover) Finding {
 	return newFinding(api.Critical, "", what+": okapi cannot "+c.Problem, "Fix that. The leader tries again each second.")
 }
 
-func rejectedFinding(problem string) Finding {
+func rejectedFinding(replacedAlert, phase, problem string) Finding {
+	if phase == "" {
+		return newFinding(api.Critical, replacedAlert, "okapi lacks writes, because "+problem+".", "See docs/moving.md#writes-at-a-replaced-source.")
+	}
 	return newFinding(api.Critical, "OkapiFollowBehind", "okapi has stopped following, and forwards no writes: "+problem, "See docs/moving.md#a-source-that-was-restored.")
 }

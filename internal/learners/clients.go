@@ -68,7 +68,7 @@ func (l *learner) request(r *jute.Reader, p *quorum.Packet) error {
 		l.sync()
 		return nil
 	case jute.OpCreateSession:
-		return l.open(id, r.Int32())
+		return l.open(id, cxid, r.Int32())
 	}
 	caller := command.Caller{Protocol: command.ZooKeeper, Session: id, Remote: l.address}
 	for _, one := range p.Identities {
@@ -129,11 +129,11 @@ func (s *Server) translate(op jute.OpCode, record []byte) (command.Command, *req
 }
 
 // open opens a session whose id the observer has chosen.
-func (l *learner) open(id int64, timeoutMS int32) error {
+func (l *learner) open(id int64, cxid, timeoutMS int32) error {
 	l.mu.Lock()
 	l.sessions[id] = &session{generation: 1}
 	l.mu.Unlock()
-	l.s.requests.put(requestKey{session: id}, &request{})
+	l.s.requests.put(requestKey{session: id}, &request{cxid: cxid})
 	open := &command.OpenSession{ID: id, Password: l.s.o.Password(id), Timeout: timeoutMS}
 	return l.submit(command.Caller{Protocol: command.ZooKeeper}, open, func(state.Result) {})
 }

@@ -20,30 +20,40 @@ const (
 	levelInterval = 50 * time.Millisecond
 )
 
-// GiveBack lets the observers go on alone, as the ZooKeeper that they were. From then on this cluster has a copy of its
+// GiveBack returns the steps that let the observers go on alone, as a ZooKeeper. Then this cluster has a copy of its
 // znodes. servers are the addresses where the servers of the ZooKeeper connect with each other; without any, those that
 // this cluster has followed before.
 //
-// More than half of the voters must have everything: then they elect one of these. voters has their numbers, if these
-// are known. After an error the phase may be GivenBack, and the caller ends that.
-func (s *Server) GiveBack(ctx context.Context, term uint64, servers []string, voters []int64) error {
-	if len(servers) == 0 {
+// All servers must have everything. Their logs have a gap where they got okapi's snapshot, and a later leader would
+// send such a log to a stale server (LearnerHandler.syncFollower). If the operator names servers, more than half
+// are enough. voters has the numbers of those that count, if these are known. After a failed step the phase may be
+// GivenBack, and the caller ends that.
+func (s *Server) GiveBack(ctx context.Context, term uint64, servers []string, voters []int64) (steps []func() error, err error) {
+	isNamed := len(servers) > 0
+	if !isNamed {
 		s.o.Member.Read(func(v state.View) { servers = state.FollowingOf(v).Servers })
 	}
 	connected, total := countVoters(s.Status(), voters), cmp.Or(len(voters), countServers(servers))
-	switch needed := total/2 + 1; {
+	needed := total
+	if isNamed {
+		needed = total/2 + 1
+	}
+	switch {
 	case len(servers) == 0:
-		return errors.New("this cluster has replaced no ZooKeeper: name the servers that shall go on, such as zk1:2888,zk2:2888,zk3:2888")
+		return nil, errors.New("this cluster has replaced no ZooKeeper: name the servers that shall go on, such as zk1:2888,zk2:2888,zk3:2888")
+	case connected < needed && connected > total/2:
+		return nil, fmt.Errorf("%d of the %d servers follow this cluster, and another one would later serve wrong data: let it follow. "+
+			"Or move version-2 out of its dataDir and dataLogDir before it starts again, and add --servers %s", connected, total, strings.Join(servers, ","))
 	case connected < needed:
-		return fmt.Errorf("%d of the %d servers follow this cluster, and %d have to: see okapi follow status", connected, total, needed)
+		return nil, fmt.Errorf("%d of the %d servers follow this cluster, and %d have to: see okapi follow status", connected, total, needed)
 	}
-	if err := s.o.Propose(ctx, &command.Follow{Phase: command.GivenBack, Servers: servers, Term: term}); err != nil {
-		return err
-	}
-	if err := s.awaitLevel(ctx, voters, total/2+1); err != nil {
-		return err
-	}
-	return s.o.Propose(ctx, &command.Follow{Phase: command.Following, Term: term})
+	return []func() error{
+		func() error {
+			return s.o.Propose(ctx, &command.Follow{Phase: command.GivenBack, Servers: servers, Term: term})
+		},
+		func() error { return s.awaitLevel(ctx, voters, needed) },
+		func() error { return s.o.Propose(ctx, &command.Follow{Phase: command.Following, Term: term}) },
+	}, nil
 }
 
 // countVoters returns how many voters are connected. A server may still have its last connection too.

@@ -72,6 +72,7 @@ const (
 var (
 	errNotLeading = errors.New("another member leads, or the znodes belong to a ZooKeeper")
 	errTooSlow    = errors.New("the observer is too slow: it gets a new snapshot")
+	errDiverged   = errors.New("it may have writes that okapi lacks, and would lose them")
 	errNewEpoch   = errors.New("a new epoch has begun")
 )
 
@@ -91,7 +92,7 @@ func (s *Server) serveLearner(ctx context.Context, conn net.Conn) {
 // report logs why the connection of an observer has ended. A server that cannot follow tries again all the time, so its
 // reason is only logged once.
 func (s *Server) report(l *learner, err error) {
-	if !errors.Is(err, quorum.ErrVoter) && !errors.Is(err, quorum.ErrNewer) {
+	if !errors.Is(err, quorum.ErrVoter) && !errors.Is(err, quorum.ErrNewer) && !errors.Is(err, errDiverged) {
 		s.o.Log.Info("an observer of this cluster has lost its connection: it can come again", "address", l.address, "reason", err)
 		return
 	}
@@ -126,6 +127,9 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 	}
 	if l.conn, err = quorum.Accept(conn, l.epoch, silenceMax); err != nil {
 		return err
+	}
+	if l.s.o.Diverged() != nil {
+		return errDiverged
 	}
 	if err := l.join(); err != nil {
 		return err

@@ -63,6 +63,8 @@ type Options struct {
 	// Propose submits a change of what the cluster follows, and waits for its result.
 	Propose func(ctx context.Context, c *command.Follow) error
 	Log     *slog.Logger
+	// Diverged returns an error if the old servers have writes that this cluster lacks. A snapshot would replace these.
+	Diverged func() error
 	// Translate returns the command for a write of ZooKeeper's protocol, and for a multi the types of the elements of
 	// its response; nil if it cannot be decoded.
 	Translate func(op jute.OpCode, record []byte) (command.Command, []jute.OpCode)

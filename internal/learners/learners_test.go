@@ -167,7 +167,8 @@ func leading(t *testing.T, play func(t *testing.T, b *bench)) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &bench{alone: newAlone(), quorum: newPipes(), elections: newPipes(), called: make(chan net.Conn, 1)}
 		b.s = New(Options{
-			Quorum: b.quorum, Elections: b.elections, Number: func() int64 { return 1001 }, Member: b.alone, Publisher: b.alone, Log: slog.New(slog.DiscardHandler),
+			Diverged: func() error { return nil },
+			Quorum:   b.quorum, Elections: b.elections, Number: func() int64 { return 1001 }, Member: b.alone, Publisher: b.alone, Log: slog.New(slog.DiscardHandler),
 			Translate: zk.TranslateForwarded, ErrorCode: zk.ErrorCode, Password: zkfile.SessionPassword,
 			Propose: func(_ context.Context, c *command.Follow) error {
 				if r := b.apply(command.Caller{}, c); r.Code != state.OK {
@@ -494,10 +495,10 @@ func TestElections(t *testing.T) {
 func TestGiveBack(t *testing.T) {
 	leading(t, func(t *testing.T, b *bench) {
 		servers := []string{"zk1:2888"}
-		if err := b.s.GiveBack(t.Context(), 1, nil, nil); err == nil || !strings.Contains(err.Error(), "name the servers") {
+		if err := giveBack(t, b.s, nil); err == nil || !strings.Contains(err.Error(), "name the servers") {
 			t.Errorf("without servers: %v", err)
 		}
-		if err := b.s.GiveBack(t.Context(), 1, servers, nil); err == nil || !strings.Contains(err.Error(), "0 of the 1 servers") {
+		if err := giveBack(t, b.s, servers); err == nil || !strings.Contains(err.Error(), "0 of the 1 servers") {
 			t.Errorf("without observers: %v", err)
 		}
 		o := b.join(t, 0)
@@ -508,7 +509,7 @@ func TestGiveBack(t *testing.T) {
 		}
 		b.must(command.Caller{}, create("/a", 0)) // The observer lacks it.
 		late := make(chan error)
-		go func() { late <- b.s.GiveBack(t.Context(), 1, servers, nil) }()
+		go func() { late <- giveBack(t, b.s, servers) }()
 		if err := <-late; err == nil || !strings.Contains(err.Error(), "server.7 (10.0.0.1:50000) did not get everything") || phase() != command.GivenBack {
 			t.Errorf("with an observer that does not answer: %v, phase %d", err, phase())
 		}
@@ -517,7 +518,7 @@ func TestGiveBack(t *testing.T) {
 		synctest.Wait()
 		o = b.join(t, 0)
 		b.must(command.Caller{}, create("/b", 0))
-		go func() { late <- b.s.GiveBack(t.Context(), 1, servers, nil) }()
+		go func() { late <- giveBack(t, b.s, servers) }()
 		for {
 			o.until(quorum.TypePing)
 			synctest.Wait()
@@ -532,4 +533,12 @@ func TestGiveBack(t *testing.T) {
 			}
 		}
 	})
+}
+
+func giveBack(t *testing.T, s *Server, servers []string) error {
+	steps, err := s.GiveBack(t.Context(), 1, servers, nil)
+	for i := 0; err == nil && i < len(steps); i++ {
+		err = steps[i]()
+	}
+	return err
 }

@@ -63,7 +63,7 @@ func (m *Model) keyValues(c *command.Caller, from, end string, revision int64) (
 
 // Range returns the answer to etcd's Range.
 func (m *Model) Range(c *command.Caller, r *command.Range) (*state.RangeResult, state.Code) {
-	if code := m.authorize(c, r); code != state.OK {
+	if code := m.checkRead(c, r); code != state.OK {
 		return nil, code
 	}
 	if r.Revision > 0 {
@@ -76,7 +76,7 @@ func (m *Model) Range(c *command.Caller, r *command.Range) (*state.RangeResult, 
 
 // Txn returns the answer to a txn that has only ranges.
 func (m *Model) Txn(c *command.Caller, t *command.Txn) (*state.TxnResult, state.Code) {
-	if code := m.authorize(c, t); code != state.OK {
+	if code := m.checkRead(c, t); code != state.OK {
 		return nil, code
 	}
 	body, code := m.txn(c, t)
@@ -84,6 +84,29 @@ func (m *Model) Txn(c *command.Caller, t *command.Txn) (*state.TxnResult, state.
 		return nil, code
 	}
 	return body.(*state.TxnResult), code
+}
+
+// checkRead refuses a client that lacks a permission, or that would see a part of a copy.
+func (m *Model) checkRead(c *command.Caller, read command.Command) state.Code {
+	code := m.authorize(c, read)
+	if code == state.OK && c.Protocol != command.Internal && m.isCopying(read) {
+		return state.Incomplete
+	}
+	return code
+}
+
+func (m *Model) isCopying(read command.Command) bool {
+	switch read := read.(type) {
+	case *command.Range:
+		if m.isTreeRange(read.Key, read.End) {
+			return m.phase == command.Copying
+		}
+		return m.etcd.phase == command.Copying
+	case *command.Txn:
+		return slices.ContainsFunc(read.Compares, func(c command.Compare) bool { return m.isCopying(&command.Range{Key: c.Key, End: c.End}) }) ||
+			slices.ContainsFunc(slices.Concat(read.Success, read.Failure), m.isCopying)
+	}
+	return false
 }
 
 // rangeOf reads a range whose revision has been checked (server/etcdserver/txn/range.go).

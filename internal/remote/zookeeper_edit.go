@@ -55,6 +55,18 @@ func PlanMulti(c *command.Edit, before func(path string) Znode) (*MultiPlan, sta
 	return p, state.Result{}
 }
 
+// CreateWithNewACLs moves those NewACLs into the multi whose znodes it creates as parents. These ACLs then must let the
+// user create the children.
+func (p *MultiPlan) CreateWithNewACLs() {
+	p.NewACLs = slices.DeleteFunc(p.NewACLs, func(i int) bool {
+		c := p.parents[p.edit.Items[i].Name]
+		if c != nil {
+			c.ACL = p.edit.Items[i].ACL
+		}
+		return c != nil
+	})
+}
+
 func (p *MultiPlan) find(path string) Znode {
 	if z, changed := p.after[path]; changed {
 		return z

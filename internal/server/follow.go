@@ -31,6 +31,9 @@ func (m *member) makeFollower() {
 	o := connectionsTo(&m.cfg, dialTimeout, m.log)
 	o.Folder, o.Member, o.Log = m.directory.Path, followedMember{newEtcdReplica(m)}, m.log
 	o.Etcd = m.etcdRecords
+	if dial := m.network.Dial; dial != nil {
+		o.Dial = func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) }
+	}
 	m.zooKeeperRecords = follow.NewRecords(o.Member, command.SourceZooKeeper, m.identity.MemberID, follow.Flags{Servers: o.Servers, ReadOnly: m.cfg.FollowReadOnly})
 	o.Records, o.GiveBack, o.RequestBytesMax = m.zooKeeperRecords, m.giveBack, int(m.cfg.ZooKeeperFrameBytes)
 	m.follower, m.forwarder = follow.New(o), follow.NewForwarder(o, m.identity.MemberID)
@@ -83,6 +86,7 @@ func (a followerAdmin) Describe() api.Following {
 	a.m.replica.Store().Read(func(v state.View) {
 		now := state.FollowingOf(v)
 		isNew = len(flags.Servers) > 0 && !now.IsCopy() && len(now.Servers) == 0
+		out.Unstopped, out.ReplacedRuns = out.Unstopped && !now.IsCopy(), out.ReplacedRuns && !now.IsCopy()
 		out.NotEmpty = isNew && !state.CanBecomeCopy(v)
 		out.Phase, out.Servers, out.Zxid = phaseNames[now.Phase], now.Servers, fmt.Sprintf("%#x", v.Zxid())
 		out.ReadOnly = now.IsCopy() && (flags.ReadOnly || follow.ReadsFiles(now.Servers))

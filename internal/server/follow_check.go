@@ -22,7 +22,9 @@ import (
 func checkZooKeeper(ctx context.Context, cfg *config.Config, out io.Writer) error {
 	o := connectionsTo(cfg, zooKeeperTimeout, slog.New(slog.DiscardHandler))
 	if follow.ReadsFiles(o.Servers) {
-		return printZooKeeperCheck(out, o.Servers, follow.CheckServers(ctx, &o))
+		found := follow.CheckServers(ctx, &o)
+		warnOfZooFile(&found.Rehearsal, cfg)
+		return printZooKeeperCheck(out, o.Servers, found)
 	}
 	first, cancel := context.WithTimeout(ctx, zooKeeperTimeout)
 	defer cancel()
@@ -39,6 +41,7 @@ func checkZooKeeper(ctx context.Context, cfg *config.Config, out io.Writer) erro
 	if found.Leader == "" && first.Err() != nil { // A leader may need more time. Other programs are silent for ever.
 		found = follow.CheckServers(ctx, &o)
 	}
+	warnOfZooFile(&found.Rehearsal, cfg)
 	return printZooKeeperCheck(out, o.Servers, found)
 }
 
@@ -111,6 +114,7 @@ func printZooKeeperCheck(out io.Writer, servers []string, found *follow.Check) e
 	}
 	if found.Leader != "" {
 		describeZooKeeper(&text, found.ClientAddresses)
+		text.WriteString(rehearsalText(&found.Rehearsal))
 	}
 	if _, err := io.WriteString(out, text.String()); err != nil {
 		return err
@@ -137,8 +141,20 @@ func printFolderCheck(out io.Writer, found *follow.Check) error {
 	fmt.Fprintf(&text, "%s has the files of a ZooKeeper, up to zxid %#x\n", found.Folder, found.Zxid)
 	text.WriteString("Clients can only read at okapi until it takes over\n")
 	describeZooKeeper(&text, found.ClientAddresses)
+	text.WriteString(rehearsalText(&found.Rehearsal))
 	_, err := io.WriteString(out, text.String())
 	return err
+}
+
+// rehearsalText returns what a cutover will need, for a check that has no cluster to compare with.
+func rehearsalText(found *follow.Rehearsal) string {
+	found.Warn(found.Voters > 1, "It has %d voters: give okapi as many before a cutover.", found.Voters)
+	found.Warn(found.UsesTLS || found.PeersUseTLS, "It uses TLS: give okapi certificates before a cutover.")
+	var text strings.Builder
+	for _, warning := range found.Warnings {
+		text.WriteString(telemetry.Line(warning) + "\n")
+	}
+	return text.String()
 }
 
 // describeZooKeeper writes the version of a ZooKeeper, and the flags with which okapi treats clients as it does.

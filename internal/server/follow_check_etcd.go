@@ -49,9 +49,7 @@ func printEtcdCheck(out io.Writer, cfg *config.Config, found *follow.EtcdCheck) 
 	if len(flags) > 0 {
 		text += "Give okapi these flags: " + strings.Join(flags, " ") + "\n"
 	}
-	for _, warning := range found.Warnings {
-		text += warning + "\n"
-	}
+	text += rehearsalText(&found.Rehearsal)
 	var problem error
 	if found.HasUsers && cfg.FollowEtcdUser == "" {
 		problem = errors.New("the etcd has users: give okapi one with the role root, by --follow-etcd-user")

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -49,12 +48,7 @@ func (a followerAdmin) Rehearse(ctx context.Context, source string) (warnings []
 	if err != nil {
 		return nil, err
 	}
-	warnings = found.Warnings
-	warn := func(applies bool, format string, args ...any) {
-		if applies {
-			warnings = append(warnings, fmt.Sprintf(format, args...))
-		}
-	}
+	warn := found.Warn
 	ports := slices.DeleteFunc(servedPorts(&m.cfg), func(l api.Listener) bool { return l.For != strings.ToLower(name) })
 	voters := len(membersOf(m.replica).Voters())
 	warn(records.Flags().ReadOnly, "This is a read-only trial: restart the members without --follow-read-only first.")
@@ -63,10 +57,28 @@ func (a followerAdmin) Rehearse(ctx context.Context, source string) (warnings []
 		warn(!p.Linked, "The member %s does not answer.", m.replica.Names.Find(p.ID))
 	}
 	warn(found.UsesTLS && slices.ContainsFunc(ports, func(l api.Listener) bool { return !l.TLS }), "The %s uses TLS, and %s serves its clients without it.", name, m.cfg.Name)
+	warn(found.PeersUseTLS && voters > 1 && !slices.ContainsFunc(m.self().PeerURLs, config.IsSecure), "The servers of the %s use TLS among themselves, and the members of okapi do not.", name)
 	warn(slices.ContainsFunc(found.ClientAddresses, isRemote) && !slices.ContainsFunc(ports, isOnNetwork), "Clients on other machines reach the %s, but not %s.", name, m.cfg.Name)
 	warn(m.describeBackups() == nil, "%s makes no backups: set --backup-to.", m.cfg.Name)
-	warn(source != "etcd" && m.learners == nil, "The old servers cannot follow okapi for a rollback: set --listen-zookeeper-observers.")
-	return warnings, nil
+	if source != "etcd" {
+		m.rehearseRollback(&found)
+	}
+	return found.Warnings, nil
+}
+
+// rehearseRollback adds what would keep the servers of a ZooKeeper from following this member.
+func (m *member) rehearseRollback(found *follow.Rehearsal) {
+	warnOfZooFile(found, &m.cfg)
+	_, line, listens := strings.Cut(m.serverLine(), "=")
+	found.Warn(!listens, "The old servers cannot follow okapi for a rollback: set --listen-zookeeper-observers.")
+	isLocal := listens && !isRemote(line[:strings.LastIndexByte(line, ':')])
+	found.Warn(isLocal && slices.ContainsFunc(found.ClientAddresses, isRemote), "The old servers cannot reach %s for a rollback: change --listen-zookeeper-observers.", line)
+}
+
+// warnOfZooFile warns of settings that only the zoo.cfg tells, if the operator has named that file.
+func warnOfZooFile(found *follow.Rehearsal, cfg *config.Config) {
+	set := config.FollowedZooFile(cfg)
+	found.Warn(strings.EqualFold(set["syncEnabled"], "false"), "Remove syncEnabled=false before a rollback: with it, an observer does not write changes to its disk.")
 }
 
 // isRemote reports whether an address or URL is meant for other machines.

@@ -52,9 +52,9 @@ func (c clusterAdmin) Propose(ctx context.Context, caller command.Caller, cmd co
 		return refused, nil
 	}
 	if edit, is := cmd.(*command.Edit); is {
-		return c.etcdForwarder.Edit(ctx, edit)
+		return c.etcdForwarder.Edit(ctx, caller, edit)
 	}
-	return c.etcdForwarder.Propose(ctx, cmd)
+	return c.etcdForwarder.Propose(ctx, caller, cmd)
 }
 
 // TrySubmit implements etcd.Replica. A caller that cannot wait has to use Propose for what the followed etcd does.

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -17,10 +19,11 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
-var cutoverSeeds = flag.Uint64("cutover.seeds", 0, "run TestCutoverEvents with all seeds up to this one")
+var cutoverSeeds = flag.Uint64("cutover.seeds", 0, "run the searches of cutovers with all seeds up to this one")
 
 // TestCutoverEvents runs finish and undo on three whole members, with restarts, partitions and late requests at drawn
 // times. Another okapi stands for the etcd. After each round, the side that status names has each acknowledged write,
@@ -28,9 +31,17 @@ var cutoverSeeds = flag.Uint64("cutover.seeds", 0, "run TestCutoverEvents with a
 func TestCutoverEvents(t *testing.T) {
 	t.Parallel()
 	forSeeds(t, *cutoverSeeds, func(t *testing.T, seed uint64) {
-		s := newCutoverSearch(t, seed)
+		s := newCutoverSearch(t, seed, "etcd")
+		s.requireNoEarlierHistory()
 		for range 4 {
 			s.round()
+		}
+		switch last := s.rng.IntN(4); {
+		case !s.follows:
+		case last == 0:
+			s.enableAuth()
+		case last == 1:
+			s.restoreSource()
 		}
 		s.down(s.machines...)
 		time.Sleep(6 * time.Second) // A connection that has failed is closed after the time of a request.
@@ -46,6 +57,10 @@ type cutoverSearch struct {
 	// stalled is the member whose requests to the source are late, or nil.
 	stalled atomic.Pointer[machine]
 	writes  int
+	kind    string // of the source
+	// sourceStopped says that the last fault has stopped the source. onSuccess is called when a request has succeeded.
+	sourceStopped bool
+	onSuccess     func()
 }
 
 // slowConn gives the steps of a cutover some time, in which events can happen.
@@ -69,11 +84,22 @@ func (c slowConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-func newCutoverSearch(t *testing.T, seed uint64) *cutoverSearch {
-	t.Logf("again: go test ./internal/server -run 'TestCutoverEvents/^%d$' -cutover.seeds=%[1]d", seed)
-	s := &cutoverSearch{site: newSite(t, "serve", 3), rng: rand.New(rand.NewPCG(seed, 50)), source: newSite(t, "etcd", 1).machines[0], follows: true}
-	s.source.alone()
-	s.env, s.links = []string{"OKAPI_FOLLOW_ETCD=http://" + s.source.client}, newPartitions(t, s.seekers()...)
+func newCutoverSearch(t *testing.T, seed uint64, kind string) *cutoverSearch {
+	t.Logf("again: go test ./internal/server -run '%s$' -cutover.seeds=%d", strings.Replace(t.Name(), "/", "/^", 1), seed)
+	s := &cutoverSearch{site: newSite(t, "serve", 3), rng: rand.New(rand.NewPCG(seed, 50)), kind: kind, follows: true, onSuccess: func() {}}
+	var followed string
+	if kind == "etcd" {
+		s.source = newSite(t, "etcd", 1).machines[0]
+		s.source.site.env = []string{"OKAPI_BCRYPT_COST=4"}
+		s.source.alone()
+		s.tryWrite(s.source)
+		followed, s.env = s.source.client, []string{"OKAPI_FOLLOW_ETCD=http://" + s.source.client, "OKAPI_FOLLOW_ETCD_USER=root:secret"}
+	} else {
+		s.source = newSite(t, "serve", 1).machines[0]
+		followed = s.startZooKeeper()
+		s.env = []string{"OKAPI_FOLLOW_ZOOKEEPER=" + followed}
+	}
+	s.links = newPartitions(t, s.seekers()...)
 	for _, m := range s.machines {
 		dial, delay := m.network.Dial, func() time.Duration {
 			if s.stalled.Load() == m {
@@ -83,8 +109,12 @@ func newCutoverSearch(t *testing.T, seed uint64) *cutoverSearch {
 		}
 		m.network.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := dial(ctx, network, address)
-			if err == nil && address == s.source.client {
+			switch {
+			case err != nil || address != followed:
+			case kind == "etcd":
 				conn = slowConn{conn, delay, time.Now()}
+			default:
+				conn = lateConn{conn, delay}
 			}
 			return conn, err
 		}
@@ -99,7 +129,10 @@ func (s *cutoverSearch) awaitSettled() (leader *machine) {
 		time.Sleep(500 * time.Millisecond)
 		return slices.ContainsFunc(s.machines, func(m *machine) bool {
 			status := statusAt(s.t, m.client)
-			now := status.Member.Following.Etcd
+			now := cmp.Or(status.Member.Following, &api.Following{})
+			if now.Etcd != nil {
+				now.Phase, now.Cutover = now.Etcd.Phase, now.Etcd.Cutover
+			}
 			leader, s.follows = m, now.Phase == "following"
 			return status.Cluster.Leader == status.Member.ID && now.Cutover == nil && (s.follows || now.Phase == "")
 		})
@@ -113,29 +146,11 @@ func (s *cutoverSearch) round() {
 	if !followed { // The first three seconds are a wait for silence.
 		action, delay = "undo", 3*time.Second+2*delay
 	}
-	var running sync.WaitGroup
-	var succeeded atomic.Bool
-	for range 1 + s.rng.IntN(2) {
-		running.Go(func() { succeeded.CompareAndSwap(false, s.ask(leader, action)) })
-	}
 	writers := []*machine{s.machines[s.rng.IntN(3)], s.source}
 	if !followed {
 		writers = writers[:1]
 	}
-	running.Go(func() {
-		time.Sleep(delay - min(delay, 20*time.Millisecond))
-		for i := range 8 {
-			s.tryWrite(writers[i%len(writers)])
-		}
-	})
-	time.Sleep(delay)
-	s.t.Logf("%s, after %v: %s", action, delay, s.interrupt(leader))
-	running.Wait()
-	s.serve(s.machines...)
-	leader = s.awaitSettled()
-	if succeeded.Load() && s.follows == followed {
-		s.t.Fatal("the request has succeeded, and the keys have kept their owner")
-	}
+	leader = s.attempt(leader, action, delay, func(i int) { s.tryWrite(writers[i%len(writers)]) })
 	waittest.Until(s.t, "okapi takes a write", func() bool { return s.tryWrite(leader) })
 	if s.tryWrite(s.source) != s.follows {
 		s.t.Fatalf("okapi follows: %t, and the source takes writes: %t", s.follows, !s.follows)
@@ -145,17 +160,43 @@ func (s *cutoverSearch) round() {
 	}
 }
 
+// attempt asks once or twice, with writes and a fault after a delay. It returns the leader when all is settled.
+func (s *cutoverSearch) attempt(leader *machine, action string, delay time.Duration, write func(int)) *machine {
+	followed := s.follows
+	var running sync.WaitGroup
+	var succeeded atomic.Bool
+	for range 1 + s.rng.IntN(2) {
+		running.Go(func() { succeeded.CompareAndSwap(false, s.ask(leader, action)) })
+	}
+	running.Go(func() {
+		time.Sleep(delay - min(delay, 20*time.Millisecond))
+		for i := range 8 {
+			write(i)
+		}
+	})
+	time.Sleep(delay)
+	s.t.Logf("%s, after %v: %s", action, delay, s.interrupt(leader))
+	running.Wait()
+	s.serve(s.machines...)
+	leader = s.awaitSettled()
+	if succeeded.Load() && s.follows == followed {
+		s.t.Fatal("the request has succeeded, and the data have kept their owner")
+	}
+	return leader
+}
+
 // interrupt makes one fault, and ends it.
 func (s *cutoverSearch) interrupt(leader *machine) string {
-	switch event := s.rng.IntN(6); event {
-	case 0:
+	event := s.rng.IntN(6)
+	switch s.sourceStopped = event == 1; {
+	case event == 0, event == 1 && !s.source.runs():
 		return "nothing"
-	case 1:
+	case event == 1:
 		s.down(s.source)
 		time.Sleep(time.Second)
 		s.serve(s.source)
 		return "the source restarts"
-	case 2:
+	case event == 2:
 		s.down(leader)
 		return "the leader stops"
 	default:
@@ -174,14 +215,16 @@ func (s *cutoverSearch) interrupt(leader *machine) string {
 }
 
 func (s *cutoverSearch) ask(m *machine, action string) bool {
-	client := http.Client{Transport: &http.Transport{DialContext: dialerOf(s.t), DisableKeepAlives: true}}
-	r, err := client.Post("http://"+m.client+"/okapi/v1/follow", "application/json", strings.NewReader(`{"source":"etcd","action":"`+action+`"}`))
+	r, err := s.httpClient().Post("http://"+m.client+"/okapi/v1/follow", "application/json", strings.NewReader(`{"source":"`+s.kind+`","action":"`+action+`"}`))
 	if err != nil {
 		return false
 	}
 	defer r.Body.Close()
 	answer, _ := io.ReadAll(io.LimitReader(r.Body, 100))
 	s.t.Logf("%s: %d %s", action, r.StatusCode, answer)
+	if r.StatusCode == http.StatusOK {
+		s.onSuccess()
+	}
 	return r.StatusCode == http.StatusOK
 }
 
@@ -197,4 +240,54 @@ func (s *cutoverSearch) tryWrite(m *machine) bool {
 		s.acknowledged = append(s.acknowledged, key)
 	}
 	return err == nil
+}
+
+func (s *cutoverSearch) httpClient() *http.Client {
+	return &http.Client{Transport: &http.Transport{DialContext: dialerOf(s.t), DisableKeepAlives: true}}
+}
+
+// requireNoEarlierHistory asks for the state before the first copied key. A restore of that would delete the source's.
+func (s *cutoverSearch) requireNoEarlierHistory() {
+	r, err := s.httpClient().Get("http://" + s.awaitSettled().client + "/okapi/v1/item?name=key:k1&before=1")
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer r.Body.Close()
+	if answer, _ := io.ReadAll(r.Body); !bytes.Contains(answer, []byte("never known")) {
+		s.t.Fatalf("a moment before the copy: %s", answer)
+	}
+}
+
+// enableAuth turns on authentication at the source. From then on, no member may take a write without a login.
+func (s *cutoverSearch) enableAuth() {
+	conn := dialEtcd(s.t, s.source.client)
+	defer conn.Close()
+	auth, ctx := pb.NewAuthClient(conn), s.t.Context()
+	_, addErr := auth.UserAdd(ctx, &pb.AuthUserAddRequest{Name: "root", Password: "secret"})
+	_, grantErr := auth.UserGrantRole(ctx, &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"})
+	if _, err := auth.AuthEnable(ctx, &pb.AuthEnableRequest{}); err != nil {
+		s.t.Fatal(addErr, grantErr, err)
+	}
+	for range 20 {
+		if time.Sleep(time.Duration(s.rng.IntN(300)) * time.Millisecond); s.tryWrite(s.machines[s.rng.IntN(3)]) {
+			s.t.Fatal("a stranger has written")
+		}
+	}
+}
+
+// restoreSource starts the source with older data. The verdict must outlast the source and the leader.
+func (s *cutoverSearch) restoreSource() {
+	s.down(s.source)
+	old := s.source.copyDisk()
+	s.serve(s.source)
+	waittest.Until(s.t, "okapi takes a write", func() bool { return s.tryWrite(s.machines[0]) })
+	s.down(s.source)
+	s.source.mount(old)
+	s.serve(s.source)
+	time.Sleep(10 * time.Second)
+	leader := s.awaitSettled()
+	s.down(s.source, leader)
+	if now := statusAt(s.t, s.machines[leader.number%3].client).Member.Following.Etcd; !now.Rejected {
+		s.t.Fatalf("the source was restored, and the status is %+v", now)
+	}
 }

@@ -47,6 +47,7 @@ func (m *member) makeLearners() {
 	m.learners = learners.New(learners.Options{
 		Quorum: m.ports.observers, Elections: m.ports.elections, Number: func() int64 { return memberNumberOffset + int64(m.self().Number) },
 		Member: observedMember{m.replica}, Publisher: observedStore{m.replica.Store()}, Propose: m.follower.Propose, Log: m.log,
+		Diverged:  m.zooKeeperRecords.Rejection,
 		Translate: zk.TranslateForwarded, ErrorCode: zk.ErrorCode, Password: zkfile.SessionPassword, Dial: dialWithin(dialTimeout),
 	})
 }
@@ -69,9 +70,9 @@ func (m *member) sessionPassword() func(int64) [command.PasswordSize]byte {
 }
 
 // giveBack is follow.Options.GiveBack.
-func (m *member) giveBack(ctx context.Context, term uint64, servers []string, voters []int64) error {
+func (m *member) giveBack(ctx context.Context, term uint64, servers []string, voters []int64) ([]func() error, error) {
 	if m.learners == nil {
-		return errors.New("no ZooKeeper can follow this cluster: start each member with --listen-zookeeper-observers first")
+		return nil, errors.New("no ZooKeeper can follow this cluster: start each member with --listen-zookeeper-observers first")
 	}
 	return m.learners.GiveBack(ctx, term, servers, voters)
 }

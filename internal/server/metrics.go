@@ -47,8 +47,10 @@ func (m *member) reading() telemetry.Reading {
 		Voters: voters, VotersPresent: present, Certificates: m.certificateEnds(),
 		PinnedViews: m.replica.Store().PinnedViews(), FilesOpen: host.OpenFiles(), FilesMax: host.MaxFiles(),
 		DiskFree: s.DiskFree, DiskReserve: m.cfg.DiskReserveBytes, DiskLow: s.DiskLow, DiskFull: s.DiskFull,
-		FollowLag: max(followLag(following.Server, following.At), followLag(etcd.Server, etcd.At)), ReplacedRuns: following.ReplacedRuns, ReplacedEtcdRuns: etcd.ReplacedRuns,
-		FollowProblem: following.Problem != "" && !following.ReplacedRuns || etcd.Problem != "" && !etcd.ReplacedRuns,
+		FollowLag:        max(followLag(following.Server, following.At), followLag(etcd.Server, etcd.At)),
+		ReplacedRuns:     following.ReplacedRuns || !m.replica.Store().FollowsZooKeeper() && m.zooKeeperRecords.Rejection() != nil,
+		ReplacedEtcdRuns: etcd.ReplacedRuns || !m.replica.Store().FollowsEtcd() && m.etcdRecords.Rejection() != nil,
+		FollowProblem:    following.Problem != "" && !following.ReplacedRuns || etcd.Problem != "" && !etcd.ReplacedRuns,
 	}
 	m.replica.Store().Read(func(v state.View) {
 		settings, _ := v.Settings()

@@ -8,8 +8,8 @@ import (
 // Network has the TCP ports of a member, and its connections to other members. The zero value is the network of the
 // operating system. A test sets both fields, to run whole members in memory and on the clock of testing/synctest.
 //
-// Unix sockets, UDP, host names, discovery, backups and a followed ZooKeeper always use the operating system. A member
-// on another network has no socket in its data directory.
+// Unix sockets, UDP, host names, discovery and backups always use the operating system. A member on another network
+// has no socket in its data directory.
 type Network struct {
 	// Listen replaces net.Listen.
 	Listen func(network, address string) (net.Listener, error)

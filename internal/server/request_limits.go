@@ -143,7 +143,7 @@ func (l leases) KeepAlive(ctx context.Context, caller command.Caller, ids []int6
 		}
 	}
 	if l.usesEtcd() {
-		return l.forwarder.KeepAlive(ctx, ids)
+		return l.forwarder.KeepAlive(ctx, caller, ids)
 	}
 	return l.Leases.KeepAlive(ctx, ids)
 }

@@ -36,6 +36,7 @@ type site struct {
 // machine runs one member. Its disk is a folder, which can be lost, copied and swapped.
 type machine struct {
 	*seeker
+	observers       string // for --listen-zookeeper-observers
 	site            *site
 	number          int
 	disk, zooKeeper string
@@ -141,7 +142,7 @@ func (m *machine) config(more ...string) (cfg config.Config) {
 	var err error
 	switch m.site.command {
 	case "serve":
-		flags["listen-zookeeper"] = m.zooKeeper
+		flags["listen-zookeeper"], flags["listen-zookeeper-observers"] = m.zooKeeper, m.observers
 		cfg, err = config.Load(config.Inputs{Flags: flags, Environment: config.Variables(env), ReadFile: os.ReadFile})
 	case "etcd":
 		args := []string{"--strict-reconfig-check=false"}

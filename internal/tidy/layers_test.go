@@ -247,7 +247,7 @@ var dependencies = []dependency{
 	{"github.com/anishathalye/porcupine", "test", true},
 	{"go.uber.org/goleak", "test", true},
 
-	{"net/http", "internal/bucket internal/budget internal/console internal/admin internal/foreign internal/zkadmin internal/cli internal/client internal/gateway internal/tool internal/etcd internal/etcd/rpc internal/etcd/recipepb", true},
+	{"net/http", "internal/bucket internal/budget internal/console internal/admin internal/foreign internal/zkadmin internal/cli internal/client internal/gateway internal/tool internal/etcd internal/etcdclient internal/etcd/rpc internal/etcd/recipepb", true},
 	{"text/tabwriter", "", false}, // internal/terminal has tables that fit the window.
 	{"log", "", false},
 	{"expvar", "internal/etcd", false},

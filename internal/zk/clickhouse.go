@@ -64,10 +64,13 @@ func keeperFeatures(level uint64) []byte {
 }
 
 // keeperNode returns the data of one of these nodes; false if path is none of them.
-func keeperNode(path string, level uint64, requestBytes int) (data []byte, is bool) {
+func keeperNode(path string, v state.View, requestBytes int) (data []byte, is bool) {
 	switch path {
 	case keeperFlagsPath:
-		return keeperFeatures(level), true
+		if now := state.FollowingOf(v); now.IsCopy() { // The followed ZooKeeper does the writes.
+			return keeperFeatures(command.LevelClickHouse - 1), true
+		}
+		return keeperFeatures(state.Level(v)), true
 	case keeperAPIVersionPath:
 		return []byte(keeperAPIVersion), true
 	case keeperRequestPath:

@@ -103,7 +103,7 @@ func (l *treeRead) readView(v state.View) {
 // has. A result that has become too long is refused.
 func (l *treeRead) finish(v state.View, op jute.OpCode, path string, s *readResult) {
 	if s.code == state.NoNode && (op == jute.OpGetData || op == jute.OpExists) {
-		if data, is := keeperNode(path, state.Level(v), l.requestBytes); is {
+		if data, is := keeperNode(path, v, l.requestBytes); is {
 			s.code, s.data = state.OK, data
 		}
 	}

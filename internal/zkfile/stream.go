@@ -2,6 +2,7 @@ package zkfile
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
@@ -34,6 +35,17 @@ func (s *Stream) Add(transaction []byte) error {
 
 // Zxid returns the zxid of the last transaction.
 func (s *Stream) Zxid() int64 { return s.p.at }
+
+// WrittenAfter returns the znodes that were created or set after a zxid, sorted.
+func (s *Stream) WrittenAfter(zxid int64) (paths []string) {
+	for path, n := range s.p.tree.nodes { // in any order
+		if n.stat.mzxid > zxid {
+			paths = append(paths, path)
+		}
+	}
+	slices.Sort(paths)
+	return paths
+}
 
 // Differs reports whether the ZooKeeper had another checksum of its tree after the last transaction.
 func (s *Stream) Differs() bool { return s.p.summed && s.p.sum != s.p.tree.digest() }

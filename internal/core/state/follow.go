@@ -44,6 +44,9 @@ func FollowingOf(v View) Following { return v.m.following }
 // IsCopy reports whether the tree is the copy of a ZooKeeper that the cluster follows.
 func (f *Following) IsCopy() bool { return f.Phase != command.NotFollowing }
 
+// FirstOwnEpoch returns the epoch in which the cluster went on when it had replaced the ZooKeeper.
+func (f *Following) FirstOwnEpoch() int64 { return f.ReplacedAt>>32 + epochsAhead }
+
 // Checksum returns ZooKeeper's checksum of the copy.
 func (f *Following) Checksum() int64 { return f.checksum }
 
@@ -137,7 +140,7 @@ func takeOver(m *Machine) {
 // clients that have seen one refuse to connect to the old ZooKeeper.
 func ownTree(m *Machine) {
 	m.following = Following{Servers: m.following.Servers, ReplacedAt: m.zxid, granted: m.following.granted}
-	m.zxid = (m.zxid>>32 + epochsAhead) << 32
+	m.zxid = m.following.FirstOwnEpoch() << 32
 	for _, l := range m.leases.sorted() {
 		if l.kind == leaseSession {
 			m.leaseChanged(l, false)

@@ -65,6 +65,26 @@ func (b Browser) CopiedAt(node bool) uint64 {
 	return m.notes[command.SourceEtcd].begin
 }
 
+// IsIncomplete reports whether the znodes, or else the keys, are being copied from a source. They then are a mix that
+// the source never had, which no client may see.
+func (b Browser) IsIncomplete(node bool) bool { return b.view.m.isIncomplete(node) }
+
+func (m *Machine) isIncomplete(node bool) bool {
+	if node {
+		return m.following.Phase == command.Copying
+	}
+	return m.followedEtcd.Phase == command.Copying
+}
+
+// readsIncomplete reports whether the read of a client would see a part of a copy.
+func readsIncomplete(m *Machine, c *command.Caller, read command.Command) bool {
+	if !m.isIncomplete(true) && !m.isIncomplete(false) || c.Protocol == command.Internal {
+		return false
+	}
+	keys, znodes := spacesOf(m, read)
+	return keys && m.isIncomplete(false) || znodes && m.isIncomplete(true)
+}
+
 // Gap returns the revision below which this log lacks changes of a followed etcd, or -1. A watch below it must end as
 // compacted, also before a new copy is complete.
 func (l ChangeLog) Gap() int64 {

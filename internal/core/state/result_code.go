@@ -136,6 +136,9 @@ const (
 	// NotCaughtUp: a member that is to vote lacks entries; Result.Detail says how many.
 	NotCaughtUp
 
+	// Incomplete: a read is refused, because the data are being copied from a source. No command has this result.
+	Incomplete
+
 	// codes is the number of codes.
 	codes
 )
@@ -160,7 +163,7 @@ var codeNames = [codes]string{
 	FollowsZooKeeper: "the tree follows a ZooKeeper", FollowsEtcd: "the keys follow an etcd",
 	Defective: "a bug in the server: the command was undone", Changed: "changed", Stale: "stale", NotBootstrapped: "not bootstrapped",
 	MemberExists: "member exists", PeerURLTaken: "peer URL is taken", MemberNotFound: "member not found",
-	BadMemberChange: "bad change of members", QuorumAtRisk: "quorum at risk", NotCaughtUp: "not caught up",
+	BadMemberChange: "bad change of members", QuorumAtRisk: "quorum at risk", NotCaughtUp: "not caught up", Incomplete: "incomplete",
 }
 
 // String names the code.

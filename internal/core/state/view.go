@@ -91,6 +91,9 @@ func (v View) Range(c *command.Caller, r *command.Range, res *RangeResult) Code 
 	if code := authorizeRead(v, c, r); code != OK {
 		return code
 	}
+	if readsIncomplete(v.m, c, r) {
+		return Incomplete
+	}
 	_, code := fetch(v, c, r, res)
 	return code
 }
@@ -100,6 +103,9 @@ func (v View) Range(c *command.Caller, r *command.Range, res *RangeResult) Code 
 func (v View) Txn(c *command.Caller, t *command.Txn) (*TxnResult, Code) {
 	if code := authorizeRead(v, c, t); code != OK {
 		return nil, code
+	}
+	if readsIncomplete(v.m, c, t) {
+		return nil, Incomplete
 	}
 	p := stepperOf(v)
 	run := txnRun{before: v, caller: c, steps: &p}

@@ -16,6 +16,9 @@ import (
 // (org.apache.zookeeper.server.quorum.Observer). The leader sends each committed transaction. It never waits for an
 // observer, and keeps in memory what the observer has not read yet. So call Next again without delay.
 type Observer struct {
+	// Epoch is the high half of the zxids that this leader assigns.
+	Epoch int64
+
 	conn limitedConn
 	in   *bufio.Reader
 	// proposed are transactions that are not committed yet, in order.
@@ -55,6 +58,7 @@ func Observe(conn net.Conn, id, last int64, silence time.Duration) (*Observer, e
 	if err != nil {
 		return nil, err
 	}
+	o.Epoch = leader.Zxid >> 32
 	const noEpoch = -1 // The leader then does not count this server for its majority.
 	return o, o.Send(&Packet{Type: TypeAckEpoch, Zxid: last, Data: jute.AppendInt32(nil, noEpoch)})
 }

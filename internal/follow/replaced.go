@@ -1,0 +1,153 @@
+package follow
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/zk/quorum"
+	"github.com/okapi-kv/okapi/internal/zkfile"
+)
+
+// A ZooKeeper has no fence, so clients can write there after a cutover. okapi observes it as long as it runs, and
+// stores the first such write as a verdict.
+
+const (
+	// replacedInterval is the time between two looks at a source that this cluster has replaced.
+	replacedInterval = 10 * time.Second
+	// notLeaderInterval is added to it if a server there closes the connection.
+	notLeaderInterval = 10 * time.Minute
+)
+
+// adviceDiverged ends a verdict about a replaced source.
+const adviceDiverged = "Only it has these writes: copy what you need to okapi. Then stop it, and run okapi follow resume"
+
+var errRunsAgain = errors.New("the ZooKeeper that this cluster has replaced runs: clients that write there write to old data, so stop it")
+
+// checkReplaced reports a replaced ZooKeeper that runs, and observes it until the next check.
+func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
+	if len(now.Servers) > 0 && time.Since(f.checkedAt) < replacedInterval {
+		return
+	}
+	server, epoch := f.findReplaced(ctx, now)
+	switch {
+	case server == "":
+		f.setStatus(func(s *Status) { *s = Status{} })
+		return
+	case !ReadsFiles(now.Servers) && f.checkUnused(ctx) == nil:
+		f.setStatus(func(s *Status) { *s = Status{Unstopped: true} })
+	default:
+		f.report(fmt.Errorf("%w (%s)", errRunsAgain, server))
+	}
+	isOkapi := false // It may have the old address.
+	f.o.Member.Read(func(v state.View) { isOkapi = epoch == v.Zxid()>>32 })
+	isMixed := ReadsFiles(now.Servers) && epoch >= now.FirstOwnEpoch() // A single server begins no epoch of its own.
+	if isOkapi || isMixed || f.o.Records.Rejection() != nil {
+		return
+	}
+	f.observed = max(f.observed, now.ReplacedAt)
+	if epoch >= now.FirstOwnEpoch() { // Its servers have followed okapi, and have okapi's writes.
+		f.observed = max(f.observed, epoch<<32)
+	}
+	path, err := f.awaitWrite(ctx, now.Servers)
+	if path != "" && f.hasReplaced() {
+		f.o.Records.reject(ctx, fmt.Errorf("clients have written to the ZooKeeper since the cutover, such as to %s. %s", path, adviceDiverged))
+	}
+	f.o.Log.Debug("okapi has observed the replaced ZooKeeper", "written", path, "end", err)
+}
+
+// findReplaced returns the server that leads a replaced ZooKeeper, and its epoch. server is empty if none does.
+func (f *Follower) findReplaced(ctx context.Context, now *state.Following) (server string, epoch int64) {
+	if len(now.Servers) == 0 {
+		return "", 0
+	}
+	f.checkedAt = time.Now()
+	if where := foldersOf(now.Servers); where != nil {
+		return where.runsAgain(ctx, f)
+	}
+	for _, server := range candidates(now.Servers, f.o.listed()) {
+		if slices.Contains(f.reused, server) {
+			continue
+		}
+		switch _, source, err := findLeader(ctx, f.o.open, []string{server}, observerID, newestZxid); {
+		case err == nil:
+			_ = source.Close() // The connection only shows that a server leads.
+			f.checkedAt = time.Now()
+			return server, source.Epoch
+		case errors.Is(err, quorum.ErrPacket):
+			f.reused = append(f.reused, server)
+		case errors.Is(err, quorum.ErrNotLeader) && !f.listens(ctx, electionAddresses(f.o.listed())):
+			f.checkedAt = time.Now().Add(notLeaderInterval) // Another program should not be disturbed all the time.
+		}
+	}
+	return "", 0
+}
+
+// awaitWrite returns a znode that a client has changed after the zxid f.observed. It gives up at the next check.
+func (f *Follower) awaitWrite(ctx context.Context, servers []string) (path string, err error) {
+	_, source, err := f.connect(ctx, servers, f.observed)
+	if err != nil {
+		return "", err
+	}
+	defer source.Close()
+	defer context.AfterFunc(ctx, func() { _ = source.Close() })() // Next returns the error.
+	for {
+		e, err := source.Next()
+		switch {
+		case err != nil:
+		case e.Type == quorum.TypeSnapshot:
+			path, err = writeInSnapshot(source, e.Zxid, f.observed)
+		case e.Type == quorum.TypeInform && e.Zxid > f.observed:
+			path, err = writeInTransaction(e.Data)
+		case e.Type != quorum.TypePing:
+			continue
+		case time.Since(f.checkedAt) >= replacedInterval || !f.hasReplaced() || !f.o.Member.Leads():
+			return "", nil
+		default:
+			err = source.AnswerPing(e.Zxid, nil)
+		}
+		if path != "" || err != nil {
+			return path, err
+		}
+		if e.Type != quorum.TypePing { // A ping can have the zxid of a proposal.
+			f.observed = max(f.observed, e.Zxid)
+		}
+	}
+}
+
+// writeInTransaction leaves out what a ZooKeeper does by itself: it ends sessions, and deletes containers.
+func writeInTransaction(transaction []byte) (path string, err error) {
+	c, err := zkfile.DecodeTransaction(transaction)
+	if err != nil || c.Session == 0 || len(c.Changes) == 0 || isSystem(c.Changes[0].Path) {
+		return "", err
+	}
+	return c.Changes[0].Path, nil
+}
+
+// writeInSnapshot cannot find deletions: they look like the ends of sessions.
+func writeInSnapshot(source eventSource, zxid, since int64) (path string, err error) {
+	var snapshot bytes.Buffer
+	if err := source.ReadSnapshot(&snapshot); err != nil {
+		return "", err
+	}
+	stream, err := zkfile.NewStream(snapshot.Bytes(), zxid)
+	if err != nil {
+		return "", err
+	}
+	return cmp.Or(slices.DeleteFunc(stream.WrittenAfter(since), isSystem)...), nil
+}
+
+// isSystem reports whether a znode is /zookeeper or below it.
+func isSystem(path string) bool { return strings.HasPrefix(path+"/", "/zookeeper/") }
+
+// hasReplaced reports whether this cluster has replaced the ZooKeeper.
+func (f *Follower) hasReplaced() bool {
+	now := f.o.following()
+	return !now.IsCopy() && len(now.Servers) > 0
+}

@@ -1,0 +1,271 @@
+package server
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/zk/jute"
+	"github.com/okapi-kv/okapi/internal/zk/quorum"
+)
+
+// TestZooKeeperCutoverEvents is TestCutoverEvents for a ZooKeeper. Another okapi stands for it, and leads these members
+// as its observers. The test itself is the old server that gets the znodes back.
+func TestZooKeeperCutoverEvents(t *testing.T) {
+	t.Parallel()
+	forSeeds(t, *cutoverSeeds, func(t *testing.T, seed uint64) {
+		s := zooKeeperSearch{newCutoverSearch(t, seed, "zookeeper")}
+		if s.rng.IntN(4) == 0 {
+			s.silenceSource()
+		}
+		for round := 0; round < 4 && s.follows; round++ {
+			s.finish()
+		}
+		if !s.follows && s.rng.IntN(4) == 0 {
+			s.writeAtReplaced()
+		} else if !s.follows {
+			s.undo()
+		}
+		s.down(s.machines...)
+	})
+}
+
+type zooKeeperSearch struct{ *cutoverSearch }
+
+// startZooKeeper starts the source, and returns where it listens for observers.
+func (s *cutoverSearch) startZooKeeper() (address string) {
+	for _, m := range append([]*machine{s.source}, s.machines...) {
+		m.observers = freeAddress(s.t) + strings.TrimPrefix(freeAddress(s.t), "127.0.0.1")
+	}
+	listen, line := s.source.network.Listen, "server.1="+s.source.observers+";"+s.source.zooKeeper
+	s.source.network.Listen = func(network, address string) (net.Listener, error) {
+		l, err := listen(network, address)
+		if err == nil && address == s.source.quorumAddress() {
+			l = namingListener{l, line}
+		}
+		return l, err
+	}
+	s.source.alone()
+	return s.source.quorumAddress()
+}
+
+func (m *machine) quorumAddress() string {
+	return m.observers[:strings.LastIndexByte(m.observers, ':')]
+}
+
+// lateConn is slowConn for a ZooKeeper. It delays only reads: writers hold a mutex, which stops the simulated clock.
+type lateConn struct {
+	net.Conn
+	delay func() time.Duration
+}
+
+func (c lateConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	time.Sleep(c.delay())
+	return n, err
+}
+
+// namingListener adds the server line with which a ZooKeeper announces itself as the leader.
+type namingListener struct {
+	net.Listener
+	line string
+}
+
+func (l namingListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return namingConn{conn, l.line}, err
+}
+
+type namingConn struct {
+	net.Conn
+	line string
+}
+
+func (c namingConn) Write(b []byte) (int, error) {
+	p := quorum.Packet{Type: quorum.TypeNewLeader}
+	if empty := p.Append(nil); len(b) != len(empty) || !bytes.HasPrefix(b, empty[:4]) {
+		return c.Conn.Write(b)
+	}
+	p.Zxid, p.Data = int64(binary.BigEndian.Uint64(b[4:])), []byte(c.line)
+	_, err := c.Conn.Write(p.Append(nil))
+	return len(b), err
+}
+
+// silenceSource lets a member hear nothing from the ZooKeeper, which may give the locks of its clients away.
+func (s zooKeeperSearch) silenceSource() {
+	s.awaitSettled()
+	m := s.machines[s.rng.IntN(3)]
+	c := s.connect(m)
+	s.stalled.Store(m)
+	time.Sleep(3500 * time.Millisecond)
+	if c.call(jute.OpExists, jute.AppendBool(jute.AppendString(nil, "/"), false)) != nil {
+		s.t.Fatal("a session is confirmed while the ZooKeeper is silent")
+	}
+	s.stalled.Store(nil)
+	time.Sleep(searchSession)
+}
+
+// finish may have a client at the ZooKeeper: one that is connected, or one that is about to connect again.
+func (s zooKeeperSearch) finish() {
+	leader := s.awaitSettled()
+	writer, forgotten := s.connect(s.machines[s.rng.IntN(3)]), s.rng.IntN(6)
+	var there zooKeeperClient
+	if forgotten < 2 {
+		there = s.connect(s.source)
+		if s.create(there); forgotten == 0 {
+			_ = there.Close()
+		}
+	}
+	leader = s.attempt(leader, "finish", time.Duration(s.rng.IntN(120))*time.Millisecond, func(int) { s.create(writer) })
+	if writer.end(); forgotten < 2 {
+		if !s.follows && !s.sourceStopped {
+			s.t.Fatal("okapi has taken over, and a session was at the ZooKeeper")
+		}
+		there.end()
+	}
+	if s.requireWrites(leader); s.follows {
+		s.requireWrites(s.source)
+	}
+	time.Sleep(searchSession + 2*time.Second) // Sessions without a client end.
+	if now := statusAt(s.t, s.awaitSettled().client).Member.Following; now != nil && now.Rejected {
+		s.t.Fatal(now.Problem)
+	}
+}
+
+func (s zooKeeperSearch) writeAtReplaced() {
+	there := s.connect(s.source)
+	s.create(there)
+	there.end()
+	time.Sleep(15 * time.Second)
+	s.down(s.source, s.awaitSettled())
+	s.serve(s.machines...)
+	if now := statusAt(s.t, s.awaitSettled().client).Member.Following; now == nil || !now.Rejected {
+		s.t.Fatalf("a client has written to the replaced ZooKeeper, and the status is %+v", now)
+	}
+}
+
+// undo has an old server that reads slowly, and is stopped as soon as the request has succeeded.
+func (s zooKeeperSearch) undo() {
+	s.down(s.source)
+	leader := s.awaitSettled()
+	conn, err := dialerOf(s.t)(s.t.Context(), "tcp", leader.quorumAddress())
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	var received bytes.Buffer
+	var observing sync.WaitGroup
+	observing.Go(func() { observeSlowly(conn, &received) })
+	writer := s.connect(s.machines[s.rng.IntN(3)])
+	time.Sleep(time.Second)
+	for range 5 {
+		s.create(writer)
+	}
+	s.onSuccess = func() { _ = conn.Close() }
+	leader = s.attempt(leader, "undo", time.Duration(s.rng.IntN(700))*time.Millisecond, func(int) { s.create(writer) })
+	_ = conn.Close()
+	observing.Wait()
+	if writer.end(); !s.follows {
+		s.requireWrites(leader)
+		return
+	}
+	leader.requireAcknowledged(regexp.MustCompile(`z\d+z`).FindAllString(received.String(), -1))
+	if writer = s.connect(leader); s.create(writer) {
+		s.t.Fatal("okapi takes a write after it has given the znodes back")
+	}
+	writer.end()
+}
+
+func observeSlowly(conn net.Conn, received io.Writer) {
+	leader, err := quorum.Observe(conn, 1, 0, time.Minute)
+	for err == nil {
+		time.Sleep(30 * time.Millisecond)
+		var e quorum.Event
+		switch e, err = leader.Next(); e.Type {
+		case quorum.TypeSnapshot:
+			err = leader.ReadSnapshot(received)
+		case quorum.TypePing:
+			err = leader.AnswerPing(e.Zxid, nil)
+		case quorum.TypeInform:
+			_, err = received.Write(e.Data)
+		}
+	}
+}
+
+// requireWrites waits until a server takes a write. It then must have all that were acknowledged.
+func (s zooKeeperSearch) requireWrites(m *machine) {
+	waittest.Until(s.t, "a client writes", func() bool {
+		time.Sleep(200 * time.Millisecond)
+		c := s.connect(m)
+		defer c.end()
+		if !s.create(c) {
+			return false
+		}
+		r := c.call(jute.OpGetChildren, jute.AppendBool(jute.AppendString(nil, "/"), false))
+		if r != nil {
+			m.requireAcknowledged(r.Strings())
+		}
+		return r != nil
+	})
+}
+
+func (s zooKeeperSearch) create(c zooKeeperClient) bool {
+	s.writes++
+	name := fmt.Sprint("z", s.writes, "z")
+	request := jute.CreateRequest{Path: "/" + name, ACL: []jute.ACL{{Perms: 31, Scheme: "world", ID: "anyone"}}}
+	done := c.call(jute.OpCreate, request.Append(nil)) != nil
+	if time.Sleep(5 * time.Millisecond); done {
+		s.acknowledged = append(s.acknowledged, name)
+	}
+	return done
+}
+
+const searchSession = 8 * time.Second
+
+// zooKeeperClient has one connection, which it closes at the first error.
+type zooKeeperClient struct{ net.Conn }
+
+func (s zooKeeperSearch) connect(m *machine) zooKeeperClient {
+	conn, err := dialerOf(s.t)(s.t.Context(), "tcp", m.zooKeeper)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	c := zooKeeperClient{conn}
+	c.exchange((&jute.ConnectRequest{TimeoutMS: int32(searchSession.Milliseconds())}).Append(nil))
+	return c
+}
+
+func (c zooKeeperClient) end() {
+	c.call(jute.OpCloseSession, nil)
+	_ = c.Close()
+}
+
+// call returns the body of the answer, or nil for an error.
+func (c zooKeeperClient) call(op jute.OpCode, body []byte) *jute.Reader {
+	r := &jute.Reader{}
+	r.Reset(c.exchange(append(jute.AppendInt32(jute.AppendInt32(nil, 1), int32(op)), body...)))
+	if _, _, code := r.Int32(), r.Int64(), r.Int32(); code != 0 || r.Err() != nil {
+		return nil
+	}
+	return r
+}
+
+func (c zooKeeperClient) exchange(frame []byte) []byte {
+	_ = c.SetDeadline(time.Now().Add(3 * time.Second))
+	_, _ = c.Write(jute.AppendBytes(nil, frame)) // The read fails too.
+	var size uint32
+	err := binary.Read(c, binary.BigEndian, &size)
+	answer := make([]byte, size)
+	if _, readErr := io.ReadFull(c, answer); err != nil || readErr != nil {
+		_ = c.Close()
+		return nil
+	}
+	return answer
+}
