@@ -43,11 +43,32 @@ func observeOkapi(t *testing.T, files map[string]string, servers, lines string) 
 	t.Helper()
 	dynamic := regexp.MustCompile(`(?m)^dynamicConfigFile=.*$`)
 	for name, text := range files {
+		text = regexp.MustCompile(`(?m)^(sslQuorum|quorum\.auth\.).*$`).ReplaceAllString(text, "")
 		text = dynamic.ReplaceAllString(text, strings.ReplaceAll(servers, ":participant", ":observer")+lines)
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
+}
+
+func restoreFiles(t *testing.T, files map[string]string) {
+	t.Helper()
+	for name, text := range files {
+		succeed(t, os.WriteFile(name, []byte(text), 0o600))
+	}
+}
+
+// observerPorts returns a value for --listen-zookeeper-observers.
+func observerPorts(t *testing.T) string {
+	_, elections, _ := strings.Cut(harness.FreeAddress(t), ":")
+	return harness.FreeAddress(t) + ":" + elections
+}
+
+// serverLines returns the server lines with which an ensemble was made.
+func serverLines(t *testing.T, c *harness.Cluster) string {
+	lines, err := os.ReadFile(c.Members[0].DataDir + ".cfg.dynamic")
+	succeed(t, err)
+	return string(lines)
 }
 
 // loadAll makes changes at several servers at the same time.
@@ -98,14 +119,9 @@ func TestWayBackToZooKeeper(t *testing.T) {
 	for _, m := range old.Members {
 		clients, peers = append(clients, m.ZooKeeper), append(peers, m.Peer)
 	}
-	servers, err := os.ReadFile(old.Members[0].DataDir + ".cfg.dynamic")
-	if err != nil {
-		t.Fatal(err)
-	}
 	to := harness.NewCluster(t, tools, 3, append([]string{"--follow-zookeeper", strings.Join(peers, ",")}, harness.LikeZooKeeper...)...)
 	for _, m := range to.Members {
-		_, port, _ := strings.Cut(harness.FreeAddress(t), ":")
-		harness.Set(m, "--listen-zookeeper-observers", harness.FreeAddress(t)+":"+port)
+		harness.Set(m, "--listen-zookeeper-observers", observerPorts(t))
 		harness.Set(m, "--log-level", "info")
 	}
 	to.Start()
@@ -138,7 +154,7 @@ func TestWayBackToZooKeeper(t *testing.T) {
 	if lines.Failed() || !strings.Contains(lines.Out, "peerType=observer\n") || strings.Count(lines.Out, "\nserver.100") != 3 {
 		t.Fatalf("okapi follow back: %v", lines)
 	}
-	observeOkapi(t, files, string(servers), lines.Out)
+	observeOkapi(t, files, serverLines(t, old), lines.Out)
 	if answer := okapi("follow", "undo"); !strings.Contains(answer, "0 of the 3 servers follow") {
 		t.Errorf("okapi gives the znodes to servers that do not run: %s", answer)
 	}
@@ -168,11 +184,7 @@ func TestWayBackToZooKeeper(t *testing.T) {
 	counting.waitCounting(t, late)
 	giveBackUnderLoad(t, to, addresses, func() string { return okapi("follow", "undo") })
 	stopServers(t, old)
-	for name, text := range files {
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	restoreFiles(t, files)
 	began := time.Now()
 	old.Start()
 	waittest.Eventually(t, "the clients write again", func() string {

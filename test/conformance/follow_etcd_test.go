@@ -23,7 +23,7 @@ import (
 // newEtcds makes a cluster of three real etcds and starts it. The members have different versions, as during an
 // upgrade, if OKAPI_ETCDS names their three programs, separated by commas. TestFollowEtcd passes with etcd 3.5.21
 // beside 3.6.5, and with 3.6.5 beside 3.7.3. An etcd 3.7.3 beside a 3.5.21 ends by a panic of its own.
-func newEtcds(t *testing.T) (members []*harness.Member, endpoints []string) {
+func newEtcds(t *testing.T, prepare ...func(*harness.Member)) (members []*harness.Member, endpoints []string) {
 	t.Helper()
 	var initial []string
 	for i := range 3 {
@@ -36,6 +36,9 @@ func newEtcds(t *testing.T) (members []*harness.Member, endpoints []string) {
 	}
 	for _, m := range members {
 		m.Join("--initial-cluster", strings.Join(initial, ","), "--initial-cluster-token", members[0].DataDir)
+		for _, one := range prepare {
+			one(m)
+		}
 		m.Start()
 	}
 	for _, m := range members {

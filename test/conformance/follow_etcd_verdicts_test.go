@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"syscall"
@@ -159,4 +160,70 @@ func TestFollowEtcdKeepsOwnLogins(t *testing.T) {
 	runEtcdctl(t, etcd, "role add other")
 	o.await("belong to this cluster now", "follow finish --user root:own")
 	console{t, o.Members[0], new(int)}.etcdFails("user name is empty", "get", "a")
+}
+
+// A write that waits while the users are copied is checked against these. An expired token of okapi fails no request.
+func TestFollowEtcdChecksWaitingWrites(t *testing.T) {
+	o, etcd := startEtcdTrial(t, "--auth-token-ttl", "2", "--bcrypt-cost", "4")
+	here, there := etcdClient(t, o.Members...), etcdClient(t, etcd)
+	for range 40 { // The snapshot with the users takes some time.
+		succeed(t, errorOf(there.Put(t.Context(), "large", strings.Repeat("x", 1<<20))))
+	}
+	runEtcdctl(t, etcd, "user add root:secret", "user grant-role root root", "auth enable")
+	stop := keepWriting(t, "stranger", putAt(t, here))
+	waittest.Until(t, "okapi wants logins", func() bool { return errorOf(here.Get(t.Context(), "a", clientv3.WithSerializable())) != nil })
+	if written := stop(); len(written) > 0 {
+		t.Errorf("a stranger has written %q", written)
+	}
+	o.await("equal at", "follow status --user root:secret")
+	runEtcdctl(t, o.Members[0], "--user root:secret put a 2")
+	time.Sleep(4 * time.Second)
+	runEtcdctl(t, o.Members[0], "--user root:secret put a 3")
+}
+
+func TestFollowEtcdLeavesIdleLogAlone(t *testing.T) {
+	_, etcd := startEtcdTrial(t)
+	there := etcdClient(t, etcd)
+	index := func() uint64 {
+		status, err := there.Status(t.Context(), etcd.Client)
+		succeed(t, err)
+		return status.RaftIndex
+	}
+	waittest.Until(t, "the Raft log of the etcd stands still", func() bool {
+		before := index()
+		time.Sleep(3 * time.Second)
+		return index() == before
+	})
+}
+
+// A lease has its whole time at the etcd after a rollback, which begins with three seconds of silence.
+func TestWayBackRenewsLeases(t *testing.T) {
+	o, etcd := startEtcdTrial(t)
+	there := etcdClient(t, etcd)
+	lease, err := there.Grant(t.Context(), 600)
+	succeed(t, err)
+	o.want("belong to this cluster now", "follow finish")
+	earliestEnd := time.Now().Add(603 * time.Second)
+	o.want("The etcd has all keys", "follow undo")
+	left, err := there.TimeToLive(t.Context(), lease.ID)
+	succeed(t, err)
+	if end := time.Now().Add(time.Duration(left.TTL+1) * time.Second); end.Before(earliestEnd) {
+		t.Errorf("the lease ends %v too early", earliestEnd.Sub(end))
+	}
+}
+
+// An etcd is restored as Kubernetes advises. okapi keeps the keys that were created after the backup.
+func TestFollowEtcdRestoredWithBump(t *testing.T) {
+	o, etcd := startEtcdTrial(t)
+	backup := t.TempDir() + "/backup.db"
+	runEtcdctl(t, etcd, "snapshot save "+backup, "put b precious")
+	o.want("precious", "get key:b")
+	etcd.Kill()
+	succeed(t, os.RemoveAll(etcd.DataDir))
+	newEtcdutl(t).run(append([]string{"snapshot", "restore", backup, "--bump-revision", "1000000", "--mark-compacted"}, harness.Identity(etcd)...)...)
+	etcd.Start()
+	o.await("okapi may have the only copy", "follow status")
+	if r, err := etcdClient(t, o.Members...).Get(t.Context(), "b", clientv3.WithSerializable()); err != nil || r.Count != 1 {
+		t.Errorf("the later key: %v, %v", r, err)
+	}
 }

@@ -22,24 +22,28 @@ QuorumServer { org.apache.zookeeper.server.auth.DigestLoginModule required user_
 QuorumLearner { org.apache.zookeeper.server.auth.DigestLoginModule required username="learner" password="se\"cret"; };
 `
 
+// startSecureEnsemble starts servers that use TLS and SASL among themselves, and returns the flags that okapi needs.
+func startSecureEnsemble(t *testing.T, servers int) (ensemble *harness.Cluster, flags []string) {
+	authority, jaas := harness.NewAuthority(t), filepath.Join(t.TempDir(), "jaas.conf")
+	succeed(t, os.WriteFile(jaas, []byte(quorumJAAS), 0o600))
+	ensemble = harness.NewEnsemble(t, harness.RequireJars(t), servers, "-Djava.security.auth.login.config="+jaas, "-Dzookeeper.fips-mode=false") // That mode forbids DIGEST-MD5.
+	for _, m := range ensemble.Members {
+		harness.Configure(m, "standaloneEnabled=false", "sslQuorum=true", "ssl.quorum.keyStore.location="+keyStore(t, authority.Issue(pkix.Name{CommonName: m.Name})),
+			"ssl.quorum.trustStore.location="+authority.Cert, "quorum.auth.enableSasl=true", "quorum.auth.serverRequireSasl=true", "quorum.auth.learnerRequireSasl=true")
+	}
+	ensemble.Start()
+	return ensemble, []string{
+		"--follow-zookeeper-ssl-keystore-location", keyStore(t, authority.Issue(pkix.Name{CommonName: "okapi"})), "--follow-zookeeper-ssl-truststore-location", authority.Cert,
+		"--follow-zookeeper-jaas-file", jaas,
+	}
+}
+
 // TestFollowSecure follows a real ZooKeeper whose servers use TLS and SASL among themselves. okapi follow check says
 // what is missing. Clients write through okapi, which then takes over.
 func TestFollowSecure(t *testing.T) {
 	harness.RequireClients(t, tools)
-	authority := harness.NewAuthority(t)
-	jaas := filepath.Join(t.TempDir(), "jaas.conf")
-	if err := os.WriteFile(jaas, []byte(quorumJAAS), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	source := harness.NewEnsemble(t, harness.RequireJars(t), 1, "-Djava.security.auth.login.config="+jaas).Members[0]
-	harness.Configure(source, "standaloneEnabled=false", "sslQuorum=true", "ssl.quorum.keyStore.location="+keyStore(t, authority.Issue(pkix.Name{CommonName: "zookeeper"})),
-		"ssl.quorum.trustStore.location="+authority.Cert, "quorum.auth.enableSasl=true", "quorum.auth.serverRequireSasl=true", "quorum.auth.learnerRequireSasl=true")
-	source.Start()
-	source.WaitReady()
-	flags := []string{
-		"--follow-zookeeper-ssl-keystore-location", keyStore(t, authority.Issue(pkix.Name{CommonName: "okapi"})), "--follow-zookeeper-ssl-truststore-location", authority.Cert,
-		"--follow-zookeeper-jaas-file", jaas,
-	}
+	ensemble, flags := startSecureEnsemble(t, 1)
+	source := ensemble.Members[0]
 	for given, want := range map[int]string{
 		0: "The servers use TLS among themselves: ", 4: "The servers log in to each other by SASL: ", 6: " leads, and lets okapi follow\n",
 	} {

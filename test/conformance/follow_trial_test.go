@@ -18,13 +18,14 @@ import (
 // trial is an okapi beside a real ZooKeeper or etcd.
 type trial struct {
 	*harness.Cluster
-	t *testing.T
+	t     *testing.T
+	login string // flags of each command
 }
 
 // startTrial starts an okapi with flags that name a source, and waits until it has all data.
 func startTrial(t *testing.T, members int, flags ...string) trial {
 	t.Helper()
-	o := trial{harness.NewCluster(t, tools, members, flags...), t}
+	o := trial{Cluster: harness.NewCluster(t, tools, members, flags...), t: t}
 	o.Start()
 	o.await("equal at", "follow status")
 	return o
@@ -36,7 +37,7 @@ func (o trial) args(line string) []string {
 	for _, m := range o.Members {
 		all = append(all, m.Client)
 	}
-	return append(strings.Fields(line), "--endpoints", strings.Join(all, ","))
+	return append(strings.Fields(line+" "+o.login), "--endpoints", strings.Join(all, ","))
 }
 
 func (o trial) run(line string) harness.Answer { return tools.RunOkapi(o.t, o.args(line)...) }
@@ -74,7 +75,7 @@ func TestFollowReadOnly(t *testing.T) {
 	ensemble, etcd := startBoth(t)
 	zooKeeper, there, ctx := ensemble.Members[0], etcdClient(t, etcd), t.Context()
 	succeed(t, errorOf(there.Put(ctx, "a", "1")), errorOf(createAt(connectZK(t, zooKeeper.ZooKeeper), "/a")))
-	o := trial{harness.NewCluster(t, tools, 3), t}
+	o := trial{Cluster: harness.NewCluster(t, tools, 3), t: t}
 	o.Start()
 	flagged := o.Others(o.Leader())[0]
 	flagged.Terminate()

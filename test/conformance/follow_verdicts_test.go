@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -53,7 +54,7 @@ func TestFollowRestoredZooKeeper(t *testing.T) {
 	swap()
 	o.Start()
 	o.want("okapi has stopped following", "status")
-	o.want("follows the source again", "follow resume")
+	o.want("compares the source", "follow resume")
 	o.await("equal at", "follow status")
 }
 
@@ -76,13 +77,12 @@ func TestFollowSessions(t *testing.T) {
 	}
 }
 
-// okapi knows all voters, although its flag names one: it finds the next leader, and an undo needs most of them. The old
+// okapi knows all voters, although its flag names one: it finds the next leader, and an undo needs all of them. The old
 // servers may have local sessions.
 func TestFollowUnnamedVoters(t *testing.T) {
 	ensemble := startEnsemble(t, 3)
 	first := ensemble.Leader()
-	_, elections, _ := strings.Cut(harness.FreeAddress(t), ":")
-	o := startTrial(t, 1, "--follow-zookeeper", first.Peer, "--listen-zookeeper-observers", harness.FreeAddress(t)+":"+elections)
+	o := startTrial(t, 1, "--follow-zookeeper", first.Peer, "--listen-zookeeper-observers", observerPorts(t))
 	if answer := tools.RunOkapi(t, "follow", "check", first.DataDir+","+first.ZooKeeper); !strings.Contains(answer.Messages, "one server of an ensemble") {
 		t.Errorf("a check of its files: %v", answer)
 	}
@@ -92,16 +92,31 @@ func TestFollowUnnamedVoters(t *testing.T) {
 	waittest.Eventually(t, "the client writes its ephemeral znode", func() string { return message(errorOf(client.conn.Set(client.path, nil, -1))) })
 	first.Start()
 	first.WaitReady()
-	conn := connectZK(t, first.ZooKeeper)
-	config, _, err := conn.Get("/zookeeper/config")
-	succeed(t, err)
-	conn.Close()
 	o.await("belong to this cluster now", "follow finish")
-	servers, _, _ := strings.Cut(string(config), "version=")
-	observeOkapi(t, stopServers(t, ensemble), servers, o.run("follow back").Out+"localSessionsEnabled=true\n")
+	observeOkapi(t, stopServers(t, ensemble), serverLines(t, ensemble), o.run("follow back").Out+"localSessionsEnabled=true\n")
 	first.Start()
 	o.await("has everything", "follow status")
 	first.WaitReady()
 	succeed(t, errorOf(createAt(connectZK(t, first.ZooKeeper), "/local")))
-	o.want("1 of the 3 servers", "follow undo")
+	o.want("1 of the 3 servers", "follow undo --servers "+first.Peer)
+	ensemble.Others(first)[0].Start()
+	o.await("another one would later serve wrong data", "follow undo")
+	o.want("first move version-2", "follow undo --servers "+first.Peer)
+}
+
+// The stream ends cleanly after a time in which nothing came through. A stopped ZooKeeper may have had more.
+func TestFollowFinishNeedsRecentBarrier(t *testing.T) {
+	ensemble := startEnsemble(t, 1)
+	l, err := net.Listen("tcp", harness.FreeAddress(t))
+	succeed(t, err)
+	var link cable
+	link.serve(t, l, ensemble.Members[0].Peer)
+	o := startTrial(t, 1, "--follow-zookeeper", l.Addr().String())
+	heal := link.cut()
+	succeed(t, errorOf(createAt(connectZK(t, ensemble.Members[0].ZooKeeper), "/late")), l.Close())
+	time.Sleep(3 * time.Second)
+	ensemble.Kill()
+	heal()
+	o.await("gets nothing new", "follow status")
+	o.want("changes may be missing", "follow finish")
 }

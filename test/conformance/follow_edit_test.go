@@ -1,0 +1,130 @@
+package conformance
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/foreign"
+	"github.com/okapi-kv/okapi/test/harness"
+)
+
+// editRoute is one way for an Edit, with its own names below root.
+type editRoute struct {
+	root        string
+	write, read http.Handler
+}
+
+func apiOf(m *harness.Member) http.Handler {
+	return httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: m.Client})
+}
+
+func callAPI(h http.Handler, method, path, body string) *httptest.ResponseRecorder {
+	answer, request := httptest.NewRecorder(), httptest.NewRequest(method, "http://127.0.0.1/okapi/v1/"+path, strings.NewReader(body))
+	request.Header.Set("Content-Type", "application/json")
+	h.ServeHTTP(answer, request)
+	return answer
+}
+
+func (r editRoute) edit(body string) *httptest.ResponseRecorder {
+	return callAPI(r.write, "POST", "edit", strings.ReplaceAll(body, "ROOT", r.root))
+}
+
+var editNames = []string{"/a", "/a/b", "/a/b/c", "/a/b/c/d", "/b"}
+
+// items returns the values, kinds and ACLs of the items that exist.
+func (r editRoute) items(t *testing.T) map[string]string {
+	all := map[string]string{}
+	for _, name := range editNames {
+		if answer := callAPI(r.read, "GET", "item?name="+r.root+name, ""); answer.Code != http.StatusNotFound {
+			var it api.Item
+			succeed(t, json.Unmarshal(answer.Body.Bytes(), &it))
+			value, err := it.Bytes()
+			all[name] = fmt.Sprintln(answer.Code, string(value), err, it.Kind, it.TTLMS, it.ACL)
+		}
+	}
+	return all
+}
+
+// drawEdit gives kinds and ACLs only to new znodes: a multi of ZooKeeper can change neither.
+func drawEdit(rng *rand.Rand, node bool, before map[string]string) string {
+	pick := func(from ...string) string { return from[rng.IntN(len(from))] }
+	var items []string
+	for _, i := range rng.Perm(len(editNames))[:1+rng.IntN(3)] {
+		name, value, what := editNames[i], rng.IntN(100), pick("write", "write", "remove", "replace")
+		if what != "write" {
+			items = append(items, fmt.Sprintf(`{"name":"ROOT%s","remove":true}`, name))
+		}
+		more := ""
+		if node && (what == "replace" || before[name] == "") {
+			more = pick("", `,"kind":"container"`, `,"kind":"ttl","ttl_ms":9000000`) +
+				pick("", fmt.Sprintf(`,"acl":[{"perms":"cdrwa","scheme":"world","id":"anyone"},{"perms":"r","scheme":"ip","id":"10.0.0.%d"}]`, value))
+		}
+		if what != "remove" {
+			items = append(items, fmt.Sprintf(`{"name":"ROOT%s","value":"%d","if":%q%s}`, name, value, pick("", "", "", api.IfAbsent, api.IfPresent, api.IfMissing), more))
+		}
+	}
+	return fmt.Sprintf(`{"parents":%q,"items":[%s]}`, pick("", api.Persistent, api.Persistent), strings.Join(items, ","))
+}
+
+// A random Edit gives the same values, kinds and ACLs at okapi, through a follower, and at a plain ZooKeeper or etcd.
+// The follower reads for the plain server too, because a ZooKeeper tells kinds only to its observers.
+func TestFollowEditsAreAlike(t *testing.T) {
+	o, etcd := startEtcdTrial(t)
+	zooKeeper := startEnsemble(t, 1, harness.LikeOkapi...).Members[0]
+	own := harness.NewCluster(t, tools, 1, harness.LikeZooKeeper...)
+	own.Start()
+	for _, c := range []struct {
+		prefix, address string
+		open            func(context.Context, foreign.Options) (*foreign.Cluster, error)
+		follower        trial
+	}{{"key:", etcd.Client, foreign.OpenEtcd, o}, {"", zooKeeper.ZooKeeper, foreign.OpenZooKeeper, startTrial(t, 1, "--follow-zookeeper", zooKeeper.Peer)}} {
+		plain, err := c.open(t.Context(), foreign.Options{Servers: []foreign.Server{{Network: "tcp", Address: c.address}}})
+		succeed(t, err)
+		t.Cleanup(plain.Close)
+		follower, direct := apiOf(c.follower.Members[0]), apiOf(own.Members[0])
+		for i := range uint64(20) {
+			seed := effort.Draw()*20 + i
+			root := fmt.Sprint(c.prefix, "/", seed)
+			compareEdits(t, seed, editRoute{root + "own", direct, direct},
+				editRoute{root + "plain", admin.NewForeign(plain.Foreign), follower}, editRoute{root + "forwarded", follower, follower})
+		}
+	}
+}
+
+func compareEdits(t *testing.T, seed uint64, own editRoute, others ...editRoute) {
+	rng, done := rand.New(rand.NewPCG(seed, 3)), 0
+	var want map[string]string
+	for range 25 {
+		body := drawEdit(rng, own.root[0] == '/', want)
+		answer := own.edit(body)
+		if want = own.items(t); answer.Code == http.StatusOK {
+			done++
+		}
+		for _, r := range others {
+			if got := r.edit(body); (got.Code == http.StatusOK) != (answer.Code == http.StatusOK) {
+				t.Fatalf("%s\nokapi: %s\n%s: %s", body, answer.Body, r.root, got.Body)
+			}
+		}
+		others[len(others)-1].edit(`{"items":[{"name":"ROOT-barrier","value":""}]}`) // The follower has all earlier writes now.
+		for _, r := range others {
+			if got := r.items(t); !maps.Equal(got, want) {
+				t.Fatalf("%s\nokapi: %v\n%s: %v", body, want, r.root, got)
+			}
+		}
+	}
+	if done == 0 {
+		t.Errorf("seed %d: all edits were refused", seed)
+	}
+}

@@ -1,0 +1,106 @@
+package conformance
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/go-zookeeper/zk"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/test/harness"
+)
+
+// rehearse wants these texts from okapi follow check, and from a dry run.
+func (o trial) rehearse(source string, texts ...string) {
+	o.t.Helper()
+	for _, text := range texts {
+		o.await(text, "follow finish --dry-run")
+		if answer := tools.RunOkapi(o.t, "follow", "check", source); !strings.Contains(answer.Out, text) {
+			o.t.Errorf("okapi follow check: %v\nwant %q", answer, text)
+		}
+	}
+}
+
+func TestFollowRehearsalOfZooKeeper(t *testing.T) {
+	ensemble := harness.NewEnsemble(t, harness.RequireJars(t), 1)
+	server := ensemble.Members[0]
+	harness.Configure(server, "standaloneEnabled=false", "syncEnabled=false", "localSessionsEnabled=true")
+	ensemble.Start()
+	conn, file := connectZK(t, server.ZooKeeper), server.DataDir+".cfg"
+	o := startTrial(t, 1, "--follow-zookeeper", file)
+	o.rehearse(file, "clients are connected to it: 1", fmt.Sprintf("(session %#x)", conn.SessionID()), "has local sessions", "syncEnabled=false")
+	o.want("clients at the ZooKeeper itself: 1", "follow status")
+	const createIfNotExists = 0x10 // A ZooKeeper does not know this write of ClickHouse.
+	if flags, _, err := connectZK(t, o.Members[0].ZooKeeper).Get("/keeper/feature_flags"); err != nil || flags[0]&createIfNotExists != 0 {
+		t.Errorf("the flags for ClickHouse: %x, %v", flags, err)
+	}
+}
+
+// The etcd of the tests has no v2 API, so a proxy answers for it.
+func TestFollowRehearsalOfEtcd(t *testing.T) {
+	o, etcd := startEtcdTrial(t)
+	if answer := o.run("follow finish --dry-run"); strings.Contains(answer.Out, "the etcd") || strings.Contains(answer.Out, "v2") {
+		t.Errorf("an etcd without clients: %v", answer)
+	}
+	o.Terminate()
+	var http2, both http.Protocols
+	http2.SetUnencryptedHTTP2(true)
+	both.SetUnencryptedHTTP2(true)
+	both.SetHTTP1(true)
+	grpc := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: etcd.Client})
+	grpc.Transport = &http.Transport{Protocols: &http2}
+	mux := http.NewServeMux()
+	mux.Handle("POST /", grpc)
+	mux.Handle("GET /metrics", apiOf(etcd))
+	mux.HandleFunc("GET /v2/keys", func(http.ResponseWriter, *http.Request) {})
+	proxy := httptest.NewUnstartedServer(mux)
+	proxy.Config.Protocols = &both
+	proxy.Start()
+	t.Cleanup(proxy.Close)
+	<-etcdClient(t, etcd).Watch(t.Context(), "a", clientv3.WithCreatedNotify())
+	startTrial(t, 1, "--follow-etcd", proxy.URL).rehearse(proxy.URL, "watch streams at the etcd", "v2 API")
+}
+
+// While okapi copies again, status does not say equal, and nobody reads a part of the copy.
+func TestFollowSecondCopyIsHidden(t *testing.T) {
+	server := startEnsemble(t, 1, "-Dzookeeper.snapshotSizeFactor=-1").Members[0]
+	conn := connectZK(t, server.ZooKeeper)
+	succeed(t, errorOf(createAt(conn, "/a")))
+	o := startTrial(t, 1, "--follow-zookeeper", server.Peer, "--tree-prefix", "/zk")
+	o.Terminate()
+	const znodes = 3000
+	for i := range znodes {
+		succeed(t, errorOf(conn.Create(fmt.Sprint("/a/", i), make([]byte, 10_000), 0, zk.WorldACL(zk.PermAll))))
+	}
+	server.Signal(syscall.SIGSTOP)
+	o.Members[0].Start()
+	o.await("a", "ls /")
+	here := etcdClient(t, o.Members...)
+	stop := keepWriting(t, "", func(string) error {
+		var it api.Item
+		_ = json.Unmarshal(callAPI(apiOf(o.Members[0]), "GET", "item?stale=true&name=/a", "").Body.Bytes(), &it) // An error has no children.
+		if it.Children%znodes != 0 {
+			t.Errorf("a tool sees %d znodes", it.Children)
+		}
+		return nil
+	})
+	defer stop()
+	defer keepWriting(t, "", func(string) error {
+		r, err := here.Get(t.Context(), "/zk/a/", clientv3.WithPrefix(), clientv3.WithCountOnly(), clientv3.WithSerializable())
+		if err == nil && r.Count%znodes != 0 {
+			t.Errorf("an etcd client sees %d znodes", r.Count)
+		}
+		return nil
+	})()
+	server.Signal(syscall.SIGCONT)
+	o.await("equal at", "follow status")
+	o.want(fmt.Sprint(znodes-1), "ls /a")
+}

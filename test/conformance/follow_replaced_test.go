@@ -1,0 +1,121 @@
+package conformance
+
+import (
+	"fmt"
+	"os"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/go-zookeeper/zk"
+
+	"github.com/okapi-kv/okapi/test/harness"
+)
+
+// oneServer is a ZooKeeper of one server with the znode /a, and an okapi that has replaced it.
+type oneServer struct {
+	trial
+	old    *harness.Cluster
+	server *harness.Member
+}
+
+func replaceOneServer(t *testing.T, byFiles bool) oneServer {
+	old := harness.NewEnsemble(t, harness.RequireJars(t), 1, "-Dzookeeper.snapshotSizeFactor=-1")
+	s := oneServer{old: old, server: old.Members[0]}
+	harness.Configure(s.server, fmt.Sprint("standaloneEnabled=", byFiles), "syncEnabled=false")
+	old.Start()
+	succeed(t, errorOf(createAt(connectZK(t, s.server.ZooKeeper), "/a")))
+	s.trial = startTrial(t, 1, "--follow-zookeeper", s.server.DataDir+".cfg", "--listen-zookeeper-observers", observerPorts(t))
+	s.want("Remove syncEnabled=false", "follow finish --dry-run")
+	s.stopServer()
+	s.await("belong to this cluster now", "follow finish")
+	return s
+}
+
+func (s oneServer) stopServer() {
+	s.server.Signal(syscall.SIGTERM)
+	_ = s.server.WaitEnd() // Java ends with a status that names the signal.
+}
+
+// observe starts the old server as okapi follow back says, with more lines. It returns its former file.
+func (s oneServer) observe(servers, more string) map[string]string {
+	name := s.server.DataDir + ".cfg"
+	text, err := os.ReadFile(name)
+	succeed(s.t, err)
+	files := map[string]string{name: string(text)}
+	observeOkapi(s.t, files, servers, "")
+	harness.Configure(s.server, s.run("follow back").Out, more)
+	s.server.Start()
+	return files
+}
+
+// A write at a replaced ZooKeeper is found in its log, its snapshot or its files, and is remembered. okapi does not
+// replace the data of that server until the operator says so.
+func TestFollowFindsWritesAtReplaced(t *testing.T) {
+	for way, writes := range map[string]int{"log": 1, "snapshot": 600, "files": 1} {
+		t.Run(way, func(t *testing.T) {
+			t.Parallel()
+			s := replaceOneServer(t, way == "files")
+			s.Terminate()
+			s.old.Start()
+			conn := connectZK(t, s.server.ZooKeeper)
+			for range writes {
+				succeed(t, errorOf(conn.Set("/a", []byte("late"), -1)))
+			}
+			s.Start()
+			const verdict = "since the cutover, such as to /a."
+			s.await(verdict, "follow status")
+			s.stopServer()
+			s.Terminate()
+			s.Start()
+			for _, line := range []string{"status", "follow undo", "follow finish"} {
+				s.want(verdict, line)
+			}
+			s.observe(serverLines(t, s.old), "")
+			s.await("wants to follow and cannot", "follow status")
+			s.want("compares the source", "follow resume")
+			s.await("server.1 has everything", "follow status")
+		})
+	}
+}
+
+// After a rollback, okapi follows the files again, also if a client was turned away meanwhile. If the server has not
+// written the changes to its disk, okapi keeps them.
+func TestWayBackToOneServer(t *testing.T) {
+	for more, want := range map[string]string{"": "equal at", "syncEnabled=false": "okapi may have the only copy"} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			s := replaceOneServer(t, more == "")
+			files := s.observe(serverLines(t, s.old), more)
+			s.await("server.1 has everything", "follow status")
+			succeed(t, errorOf(createAt(connectZK(t, s.Members[0].ZooKeeper), "/a/precious")))
+			s.want("have everything", "follow undo")
+			conn, events, err := zk.Connect([]string{s.server.ZooKeeper}, 4*time.Second, zk.WithLogger(quiet{}))
+			succeed(t, err)
+			for e := <-events; e.State != zk.StateDisconnected && e.State != zk.StateExpired; {
+				e = <-events
+			}
+			conn.Close()
+			s.stopServer()
+			restoreFiles(t, files)
+			s.old.Start()
+			succeed(t, errorOf(createAt(connectZK(t, s.server.ZooKeeper), "/later")))
+			s.await(want, "follow status")
+			if s.want("precious", "ls /a"); more == "" {
+				s.await("later", "ls /")
+			}
+		})
+	}
+}
+
+// An old server connects from another address than that of its server line.
+func TestWayBackNamesUnreachableServer(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs the address 127.0.0.2")
+	}
+	s := replaceOneServer(t, false)
+	s.observe(strings.Replace(serverLines(t, s.old), "127.0.0.1", "127.0.0.2", 1), "")
+	s.await("quorumListenOnAllIPs", "follow status")
+}
