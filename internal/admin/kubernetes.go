@@ -75,25 +75,7 @@ func OwnAPI() PodAPI {
 
 // Pods asks which pods a StatefulSet should have.
 func (a PodAPI) Pods(ctx context.Context, set string) (p Pods, err error) {
-	if a.Host == "" {
-		return p, errors.New("KUBERNETES_SERVICE_HOST is not set: --statefulset works only in Kubernetes")
-	}
-	var files [3][]byte
-	for i, name := range []string{"token", "namespace", "ca.crt"} {
-		if files[i], err = os.ReadFile(filepath.Join(a.Account, name)); err != nil {
-			return p, fmt.Errorf("the pod needs a service account: %w", err)
-		}
-	}
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(files[2])
-	client := http.Client{Timeout: podTimeout, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}}
-	url := fmt.Sprintf("https://%s/apis/apps/v1/namespaces/%s/statefulsets/%s", net.JoinHostPort(a.Host, a.Port), strings.TrimSpace(string(files[1])), set)
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return p, err
-	}
-	request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(files[0])))
-	response, err := client.Do(request)
+	response, err := a.get(ctx, "apis/apps/v1", "/statefulsets/"+set)
 	if err != nil {
 		return p, err
 	}
@@ -102,9 +84,48 @@ func (a PodAPI) Pods(ctx context.Context, set string) (p Pods, err error) {
 		return Pods{Deleted: true}, nil
 	}
 	if response.StatusCode != http.StatusOK {
-		return p, fmt.Errorf("%s answers %s: the service account must be allowed to get it", url, response.Status)
+		return p, fmt.Errorf("%s answers %s: the service account must be allowed to get it", response.Request.URL, response.Status)
 	}
 	return readPods(response.Body)
+}
+
+// IsNamespaceDeleted reports whether the namespace of the pod is known to be in deletion. Kubernetes then deletes the
+// pods first, and the StatefulSet shows nothing of it.
+func (a PodAPI) IsNamespaceDeleted(ctx context.Context) bool {
+	response, err := a.get(ctx, "api/v1", "")
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	var namespace struct {
+		Status struct {
+			Phase string `json:"phase"`
+		} `json:"status"`
+	}
+	return json.NewDecoder(response.Body).Decode(&namespace) == nil && namespace.Status.Phase == "Terminating"
+}
+
+// get asks for the namespace of the pod, or for an object in it.
+func (a PodAPI) get(ctx context.Context, group, object string) (_ *http.Response, err error) {
+	if a.Host == "" {
+		return nil, errors.New("KUBERNETES_SERVICE_HOST is not set: --statefulset works only in Kubernetes")
+	}
+	var files [3][]byte
+	for i, name := range []string{"token", "namespace", "ca.crt"} {
+		if files[i], err = os.ReadFile(filepath.Join(a.Account, name)); err != nil {
+			return nil, fmt.Errorf("the pod needs a service account: %w", err)
+		}
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(files[2])
+	client := http.Client{Timeout: podTimeout, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}}
+	url := fmt.Sprintf("https://%s/%s/namespaces/%s%s", net.JoinHostPort(a.Host, a.Port), group, strings.TrimSpace(string(files[1])), object)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(files[0])))
+	return client.Do(request)
 }
 
 // readPods parses a StatefulSet (apps/v1).

@@ -153,7 +153,7 @@ func (m *member) isNeeded(core context.Context) bool {
 			linked++
 		}
 	}
-	return err == nil && p.Needs(ordinal, min(p.Ready-1, linked))
+	return err == nil && p.Needs(ordinal, min(p.Ready-1, linked)) && !admin.OwnAPI().IsNamespaceDeleted(core)
 }
 
 // leave removes this member from the cluster if its pod is scaled away, and reports whether it has. It is called when

@@ -114,6 +114,7 @@ func TestNamespaceRestored(t *testing.T) {
 	c.write()
 	c.progress(k)
 	c.end()
+	k.hold(0) // The others must not wait for it.
 	must(t, k.call("DELETE", "/api/v1/namespaces/"+k.namespace, nil, nil))
 	k.eventually("the namespace is gone", func() string {
 		if k.call("GET", "/api/v1/namespaces/"+k.namespace, nil, nil) == nil {
@@ -121,6 +122,7 @@ func TestNamespaceRestored(t *testing.T) {
 		}
 		return ""
 	})
+	k.release(0)
 	create()
 	c.waitVoters(k, 3)
 	c.check()
