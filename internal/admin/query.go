@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -50,6 +51,9 @@ func readQuery(w http.ResponseWriter, r *http.Request, from itemReader) (q query
 	return q, from.caughtUp(w, r)
 }
 
+// ErrNoSource is an error of Data.ReadIndex while the cluster follows an etcd.
+var ErrNoSource = errors.New("okapi cannot confirm that its copy of the followed etcd is current: see okapi follow status, or add --stale")
+
 // caughtUp implements itemReader.
 func (d handlers) caughtUp(w http.ResponseWriter, r *http.Request) bool {
 	if isStale(r) {
@@ -58,7 +62,11 @@ func (d handlers) caughtUp(w http.ResponseWriter, r *http.Request) bool {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
 	if err := d.data.ReadIndex(ctx); err != nil {
-		answer(w, http.StatusServiceUnavailable, Problem{Error: "there is no leader: start the other members", Code: "timeout"})
+		p := Problem{Error: "there is no leader: start the other members", Code: "timeout"}
+		if errors.Is(err, ErrNoSource) {
+			p.Error = ErrNoSource.Error()
+		}
+		answer(w, http.StatusServiceUnavailable, p)
 		return false
 	}
 	return true

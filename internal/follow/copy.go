@@ -57,7 +57,7 @@ func (w *writer) copy(ctx context.Context) error {
 		return err
 	}
 	w.f.setStatus(func(s *Status) { s.Sent, s.At = zxid, time.Now() })
-	w.last, w.copied, w.f.copyAgain = zxid, zxid, false
+	w.last, w.copied, w.hasCopied, w.f.copyAgain = zxid, zxid, true, false
 	w.f.o.Log.Info("all znodes of the ZooKeeper are copied", "changed", c.changed, "znodes", c.from.NodeCount(), "zxid", fmt.Sprintf("%#x", zxid))
 	return nil
 }

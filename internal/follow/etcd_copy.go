@@ -14,6 +14,10 @@ import (
 // copy copies a snapshot of the etcd, with the history that it has. If okapi has a copy already, only the changes since
 // then are copied.
 func (w *etcdWriter) copy(ctx context.Context) error {
+	if err := w.f.requireSpace(ctx, w.source); err != nil {
+		return err
+	}
+	w.f.snapshots.isDue = true
 	defer w.f.removeSnapshot()
 	name := w.f.snapshotName()
 	if err := w.source.saveSnapshot(ctx, name); err != nil {
@@ -56,7 +60,7 @@ func (w *etcdWriter) copy(ctx context.Context) error {
 	if err := phase(command.Following); err != nil {
 		return err
 	}
-	w.f.copyAgain = false
+	w.f.copyAgain, w.f.snapshots = false, snapshotPause{}
 	w.f.o.Log.Info("all keys of the etcd are copied", "revision", w.position)
 	return nil
 }

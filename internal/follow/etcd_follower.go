@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ type EtcdOptions struct {
 	Source EtcdServers
 	// Folder is for a snapshot of the etcd, and for what it has sent and is not applied yet.
 	Folder  string
+	Free    FreeBytes
 	Member  Member
 	Records *Records
 	Log     *slog.Logger
@@ -50,6 +52,7 @@ type EtcdFollower struct {
 	o EtcdOptions
 	// copyAgain says that the etcd does not have all changes since the revision of the copy any more.
 	copyAgain bool
+	snapshots snapshotPause
 	// checkedAt is when checkReplaced last looked.
 	checkedAt time.Time
 	// usersPause grows while checkUsers fails, because each try may cost the etcd a snapshot. It ends at usersRetryAt.
@@ -125,7 +128,7 @@ func (f *EtcdFollower) Run(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			f.report(err)
 		}
-		pause := retryInterval
+		pause := retryInterval + f.snapshots.next()
 		if errors.Is(err, errKeysInTree) || errors.Is(err, errOwnRevisions) {
 			pause = hopelessInterval
 		}
@@ -266,6 +269,12 @@ func (f *EtcdFollower) checkReplaced(ctx context.Context) error {
 	}
 	f.setStatus(func(s *EtcdStatus) { *s = EtcdStatus{} })
 	return nil
+}
+
+// requireSpace returns an error unless a snapshot of the etcd fits on the disk, and its keys beside it.
+func (f *EtcdFollower) requireSpace(ctx context.Context, source *etcdSource) error {
+	status, err := source.status(ctx)
+	return cmp.Or(err, f.o.Free.require(status.GetDbSize()+status.GetDbSizeInUse()))
 }
 
 // snapshotName returns the file for a snapshot of the etcd. A crash can leave it there until the next one.

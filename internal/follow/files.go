@@ -311,7 +311,7 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 }
 
 // runsAgain is Follower.findReplaced for a single server. okapi may have its address now, with higher zxids.
-func (w *folders) runsAgain(ctx context.Context, f *Follower) (server string, epoch int64) {
+func (w *folders) runsAgain(ctx context.Context, f *Follower) (server string, since int64) {
 	answer, _ := f.ask(ctx, w.clients) // Usually it does not run.
 	if strings.Contains(answer, "not in the whitelist") {
 		return w.clients, 0 // okapi always answers.
@@ -319,8 +319,8 @@ func (w *folders) runsAgain(ctx context.Context, f *Follower) (server string, ep
 	zxid, known := zxidIn(answer)
 	own := int64(0)
 	f.o.Member.Read(func(v state.View) { own = v.Zxid() })
-	if !known || zxid>>32 >= own>>32 {
+	if !known || zxid>>32 >= own>>32 && (hasPeers(answer) || strings.Contains(answer, "okapi")) {
 		return "", 0
 	}
-	return w.clients, zxid >> 32
+	return w.clients, zxid
 }

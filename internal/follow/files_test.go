@@ -160,7 +160,7 @@ func TestFollowFiles(t *testing.T) {
 				if at := f.Status(); !at.ReplacedRuns {
 					t.Errorf("the ZooKeeper that was replaced runs again, and the status is %+v", at)
 				}
-				s.answer.Store("Zookeeper version: 3.9.3\nZxid: 0x1000000000001\n") // That is okapi.
+				s.answer.Store("Zookeeper version: 3.9.4-okapi\nZxid: 0x1000000000001\n")
 				time.Sleep(2 * replacedInterval)
 				if at := f.Status(); at.ReplacedRuns {
 					t.Errorf("okapi has the address of the ZooKeeper now, and the status is %+v", at)

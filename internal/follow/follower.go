@@ -44,6 +44,7 @@ type Options struct {
 	Servers []string
 	// Folder is for what the ZooKeeper has sent and is not applied yet.
 	Folder  string
+	Free    FreeBytes
 	Member  Member
 	Records *Records
 	Log     *slog.Logger
@@ -111,6 +112,7 @@ type Follower struct {
 	copyAgain   bool
 	copiedAgain time.Time
 
+	snapshots snapshotPause
 	// busy is held while a connection or finish runs.
 	busy chan struct{}
 	// acceptsDiffering says that a snapshot did not match its checksum.
@@ -222,7 +224,7 @@ func (f *Follower) Run(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(f.pauseAfter(err)):
+		case <-time.After(f.pauseAfter(err) + f.snapshots.next()):
 		}
 	}
 	return nil
@@ -309,6 +311,10 @@ func (f *Follower) runConnection(ctx context.Context) error {
 // followFrom connects to one of these servers, and lets w propose what comes after its last transaction. It returns why
 // the connection has ended.
 func (f *Follower) followFrom(ctx context.Context, servers []string, w *writer) error {
+	if err := f.o.Free.require(0); err != nil {
+		f.setEnd(false)
+		return err
+	}
 	server, source, err := f.connect(ctx, servers, w.last)
 	if err != nil {
 		if !isGone(err) || f.hasGoneOn(ctx, w.last) {
@@ -327,6 +333,9 @@ func (f *Follower) followFrom(ctx context.Context, servers []string, w *writer) 
 	w.servers, w.reader = slices.Clone(servers), &reader{source: source, waiting: w.waiting, folder: f.o.Folder, askedAt: time.Now()}
 	err = w.runUntilEnd(ctx)
 	f.setLive(nil)
+	if f.snapshots.isDue = w.reader.gotSnapshot; w.hasCopied {
+		f.snapshots = snapshotPause{}
+	}
 	if f.hasReplaced() {
 		return nil
 	}

@@ -27,6 +27,7 @@ type reader struct {
 	// askedAt is when the last barrier was sent, or the connection was made. All that the leader had committed at
 	// completeAt has come.
 	askedAt, completeAt time.Time
+	gotSnapshot         bool
 
 	mu sync.Mutex
 	// snapshot is the last snapshot that was sent.
@@ -40,7 +41,7 @@ func (r *reader) run() error {
 	for {
 		e, err := r.source.Next()
 		if err == nil && e.Type == quorum.TypeSnapshot {
-			err = r.keepSnapshot()
+			r.gotSnapshot, err = true, r.keepSnapshot()
 		}
 		if err == nil && r.passBarrier(e.Type) {
 			continue

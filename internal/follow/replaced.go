@@ -35,7 +35,7 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	if len(now.Servers) > 0 && time.Since(f.checkedAt) < replacedInterval {
 		return
 	}
-	server, epoch := f.findReplaced(ctx, now)
+	server, since := f.findReplaced(ctx, now)
 	switch {
 	case server == "":
 		f.setStatus(func(s *Status) { *s = Status{} })
@@ -46,14 +46,13 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 		f.report(fmt.Errorf("%w (%s)", errRunsAgain, server))
 	}
 	isOkapi := false // It may have the old address.
-	f.o.Member.Read(func(v state.View) { isOkapi = epoch == v.Zxid()>>32 })
-	isMixed := ReadsFiles(now.Servers) && epoch >= now.FirstOwnEpoch() // A single server begins no epoch of its own.
-	if isOkapi || isMixed || f.o.Records.Rejection() != nil {
+	f.o.Member.Read(func(v state.View) { isOkapi = since>>32 == v.Zxid()>>32 && !ReadsFiles(now.Servers) })
+	if isOkapi || f.o.Records.Rejection() != nil {
 		return
 	}
 	f.observed = max(f.observed, now.ReplacedAt)
-	if epoch >= now.FirstOwnEpoch() { // Its servers have followed okapi, and have okapi's writes.
-		f.observed = max(f.observed, epoch<<32)
+	if since>>32 >= now.FirstOwnEpoch() { // Its servers have followed okapi, and have okapi's writes.
+		f.observed = max(f.observed, since)
 	}
 	path, err := f.awaitWrite(ctx, now.Servers)
 	if path != "" && f.hasReplaced() {
@@ -62,8 +61,8 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	f.o.Log.Debug("okapi has observed the replaced ZooKeeper", "written", path, "end", err)
 }
 
-// findReplaced returns the server that leads a replaced ZooKeeper, and its epoch. server is empty if none does.
-func (f *Follower) findReplaced(ctx context.Context, now *state.Following) (server string, epoch int64) {
+// findReplaced returns the server that leads a replaced ZooKeeper, or "". All after the zxid since is its own.
+func (f *Follower) findReplaced(ctx context.Context, now *state.Following) (server string, since int64) {
 	if len(now.Servers) == 0 {
 		return "", 0
 	}
@@ -79,7 +78,7 @@ func (f *Follower) findReplaced(ctx context.Context, now *state.Following) (serv
 		case err == nil:
 			_ = source.Close() // The connection only shows that a server leads.
 			f.checkedAt = time.Now()
-			return server, source.Epoch
+			return server, source.Epoch << 32
 		case errors.Is(err, quorum.ErrPacket):
 			f.reused = append(f.reused, server)
 		case errors.Is(err, quorum.ErrNotLeader) && !f.listens(ctx, electionAddresses(f.o.listed())):

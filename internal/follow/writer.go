@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -26,10 +27,10 @@ type writer struct {
 	last, copied int64
 	// copying has a snapshot whose transactions have not all come yet; nil if there is none. It is complete at the zxid
 	// complete, if that is known.
-	copying  *zkfile.Stream
-	complete int64
-	pinged   bool
-	proposer *proposer
+	copying           *zkfile.Stream
+	complete          int64
+	pinged, hasCopied bool
+	proposer          *proposer
 }
 
 // runUntilEnd runs the reader and the writer until the connection ends, and returns why.
@@ -58,7 +59,7 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event) error {
 	switch e.Type {
 	case quorum.TypeSnapshot:
 		snapshot, err := w.reader.takeSnapshot()
-		if err != nil {
+		if err := cmp.Or(err, w.f.o.Free.require(int64(len(snapshot)))); err != nil {
 			return err
 		}
 		if w.copying, err = zkfile.NewStream(snapshot, e.Zxid); err != nil {

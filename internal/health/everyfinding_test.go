@@ -275,7 +275,7 @@ var ills = []scenario{
 		r.Members[0].Status.Following = &api.Following{Phase: "following", Rejected: true, Problem: "it was restored"}
 	}},
 	{"writes at a replaced source", func(r *Report) {
-		r.Members[0].Status.Following = &api.Following{Rejected: true, Problem: "it has run"}
+		r.Members[0].Status.Following = &api.Following{Rejected: true}
 	}},
 	{"a replaced ZooKeeper without clients", func(r *Report) { r.Members[0].Status.Following = &api.Following{Unstopped: true} }},
 	{"former data", func(r *Report) { r.Members[0].Status.Disk.Former = []string{"okapi.former"} }},

@@ -77,7 +77,8 @@ func cutoverFinding(source string, c *api.Cutover) Finding {
 
 func rejectedFinding(replacedAlert, phase, problem string) Finding {
 	if phase == "" {
-		return newFinding(api.Critical, replacedAlert, "okapi lacks writes, because "+problem+".", "See docs/moving.md#writes-at-a-replaced-source.")
+		return newFinding(api.Critical, replacedAlert, "Clients have written to the replaced source, and okapi lacks these writes.",
+			"See docs/moving.md#writes-at-a-replaced-source.")
 	}
 	return newFinding(api.Critical, "OkapiFollowBehind", "okapi has stopped following, and forwards no writes: "+problem, "See docs/moving.md#a-source-that-was-restored.")
 }

@@ -125,11 +125,12 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 	if err != nil {
 		return err
 	}
-	if l.conn, err = quorum.Accept(conn, l.epoch, silenceMax); err != nil {
-		return err
-	}
+	var refusal error
 	if l.s.o.Diverged() != nil {
-		return errDiverged
+		refusal = errDiverged
+	}
+	if l.conn, err = quorum.Accept(conn, l.epoch, silenceMax, refusal); err != nil {
+		return err
 	}
 	if err := l.join(); err != nil {
 		return err
@@ -157,8 +158,13 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 
 // join brings the observer up to date, and waits until it has stored that.
 func (l *learner) join() error {
+	var zxid int64
+	l.s.o.Member.Read(func(v state.View) { zxid = v.Zxid() })
+	if l.conn.Last > zxid && l.conn.Last>>32 == l.epoch { // It would replay its own log on top of a snapshot.
+		return quorum.ErrNewer
+	}
 	at, known := l.s.journal.after(l.conn.Last)
-	if l.at, l.sent = at, l.conn.Last; known {
+	if l.at, l.sent = at, l.conn.Last; known && l.s.hasConfirmed(l.conn.ID, l.conn.Last) {
 		if err := l.conn.Send(&quorum.Packet{Type: quorum.TypeDiff, Zxid: l.conn.Last}); err != nil {
 			return err
 		}

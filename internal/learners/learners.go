@@ -87,11 +87,13 @@ type Server struct {
 	mu       sync.Mutex
 	learners map[*learner]struct{}
 	refused  map[int64]Refused
+	// confirmed has the last zxid that each observer has confirmed on its last connection.
+	confirmed map[int64]int64
 }
 
 // New returns a Server.
 func New(o Options) *Server {
-	return &Server{o: o, requests: requests{waiting: map[requestKey]*request{}}, learners: map[*learner]struct{}{}, refused: map[int64]Refused{}}
+	return &Server{o: o, requests: requests{waiting: map[requestKey]*request{}}, learners: map[*learner]struct{}{}, refused: map[int64]Refused{}, confirmed: map[int64]int64{}}
 }
 
 // connectionsMax limits the connections of each port.
@@ -211,6 +213,18 @@ func (s *Server) remove(l *learner) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.learners, l)
+	if len(s.confirmed) == connectionsMax {
+		clear(s.confirmed)
+	}
+	s.confirmed[l.conn.ID] = l.has.Load()
+}
+
+// hasConfirmed reports whether the last zxid of an observer is known to be okapi's. A server that has run alone
+// meanwhile has used the same zxids for other transactions, and needs a snapshot.
+func (s *Server) hasConfirmed(id, zxid int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.confirmed[id] == zxid
 }
 
 // forgetSession drops a session that has ended, whose client was connected with an observer.

@@ -343,9 +343,11 @@ func TestObserverGetsEverything(t *testing.T) {
 			o.until(quorum.TypeInform)
 		}
 		b.same(t, o)
+		o.until(quorum.TypePing) // It confirms what it has.
 		b.must(inside, &command.Expire{ID: 5, Generation: 1, Term: 1})
 
 		_ = o.from.Close()
+		synctest.Wait()
 		again := b.join(t, zxid)
 		if again.data != nil {
 			t.Error("an observer that lacks one transaction gets a new snapshot")

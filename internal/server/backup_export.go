@@ -87,5 +87,5 @@ func readOwnBackup(from config.Backup) (m *state.Machine, notes []string, err er
 	default:
 		err = fmt.Errorf("%s is not a backup of okapi: name a file from okapi snapshot save, the place of --backup-to, or the data directory of a stopped member", from.Path)
 	}
-	return m, nil, err
+	return m, warnIncomplete(m), err
 }

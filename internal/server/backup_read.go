@@ -40,11 +40,11 @@ func readBackup(from config.Backup) (m *state.Machine, notes []string, err error
 			return readEtcd(config.DataDirOf(folder))
 		}
 		m, err := readMember(folder)
-		return m, nil, err
+		return m, warnIncomplete(m), err
 	}
 	if snapshot.Is(vfs.ReadOnly(), from.Path) {
 		m, err := apply.ReadBackup(vfs.ReadOnly(), from.Path, randomBits())
-		return m, nil, err
+		return m, warnIncomplete(m), err
 	}
 	switch is, gzipped := zkfile.IsSnapshot(from.Path); {
 	case is:
@@ -123,4 +123,12 @@ func (m *member) openByLog() error {
 	m.identity.ClusterID, m.identity.MemberID = owner.ClusterID, owner.MemberID
 	m.lock, err = m.directory.Lock()
 	return err
+}
+
+// warnIncomplete returns the note for a state that has a part of a copy. m may be nil.
+func warnIncomplete(m *state.Machine) []string {
+	if m == nil || refusePartialCopy(m.View()) == nil {
+		return nil
+	}
+	return []string{"warning: the data are incomplete, because the cluster was copying the ZooKeeper or etcd that it follows: choose another moment"}
 }

@@ -35,6 +35,10 @@ func (c clusterAdmin) Save(ctx context.Context, caller command.Caller) (*admin.B
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+	var err error
+	if c.Read(func(v state.View) { err = refusePartialCopy(v) }); err != nil {
+		return nil, err
+	}
 	file, err := c.writeBackup(ctx)
 	switch {
 	case vfs.IsNoSpace(err):
@@ -61,6 +65,14 @@ func (c clusterAdmin) mayCopy(caller command.Caller) bool {
 	code := state.OK
 	c.Read(func(v state.View) { code = state.MayBackUp(v, &caller) })
 	return code == state.OK
+}
+
+// refusePartialCopy returns an error while a source is being copied. A restore of such a backup would delete the rest.
+func refusePartialCopy(v state.View) error {
+	if b := state.Browse(v, nil); b.IsIncomplete(true) || b.IsIncomplete(false) {
+		return errors.New("the copy of the followed ZooKeeper or etcd is incomplete: see okapi follow status")
+	}
+	return nil
 }
 
 // writeBackup writes a backup to a file.

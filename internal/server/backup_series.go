@@ -6,7 +6,6 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/bucket"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
 )
@@ -41,9 +40,7 @@ func readSeries(from config.Backup) (m *state.Machine, notes []string, err error
 	if r.EndsBeforeTarget {
 		notes = append(notes, fmt.Sprintf("the backups end before %s: nothing was written after their end, or it was not backed up", from.Target))
 	}
-	if v := r.Machine.View(); state.FollowingOf(v).Phase == command.Copying || state.FollowedEtcdOf(v).Phase == command.Copying {
-		notes = append(notes, "warning: the data are incomplete, because the cluster was copying the ZooKeeper or etcd that it follows: choose another moment")
-	}
+	notes = append(notes, warnIncomplete(r.Machine)...)
 	return r.Machine, append(notes, fmt.Sprintf("read %s up to %s", series, backup.Describe(r.Point))), nil
 }
 

@@ -85,7 +85,11 @@ func (r etcdReplica) Backup(ctx context.Context) (etcd.Backup, error) {
 		return nil, err
 	}
 	var c *etcdfile.Content
-	r.Store().ReadHistory(func(v state.View) { c = etcdfile.Collect(v) })
+	r.Store().ReadHistory(func(v state.View) { err, c = refusePartialCopy(v), etcdfile.Collect(v) })
+	if err != nil {
+		release()
+		return nil, err
+	}
 	f, err := c.Write(ctx, r.backups)
 	if err != nil {
 		release()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/follow"
+	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
 // followedMember implements follow.Member.
@@ -30,13 +32,25 @@ func (m *member) makeFollower() {
 	const dialTimeout = 2 * time.Second
 	o := connectionsTo(&m.cfg, dialTimeout, m.log)
 	o.Folder, o.Member, o.Log = m.directory.Path, followedMember{newEtcdReplica(m)}, m.log
-	o.Etcd = m.etcdRecords
+	o.Etcd, o.Free = m.etcdRecords, m.freeBytes
 	if dial := m.network.Dial; dial != nil {
 		o.Dial = func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) }
 	}
 	m.zooKeeperRecords = follow.NewRecords(o.Member, command.SourceZooKeeper, m.identity.MemberID, follow.Flags{Servers: o.Servers, ReadOnly: m.cfg.FollowReadOnly})
 	o.Records, o.GiveBack, o.RequestBytesMax = m.zooKeeperRecords, m.giveBack, int(m.cfg.ZooKeeperFrameBytes)
 	m.follower, m.forwarder = follow.New(o), follow.NewForwarder(o, m.identity.MemberID)
+}
+
+// freeBytes is a follow.FreeBytes.
+func (m *member) freeBytes() int64 {
+	switch free, err := vfs.Free(vfs.OS(), m.directory.Path); {
+	case m.replica.Status().DiskFull:
+		return 0
+	case err != nil:
+		return math.MaxInt64 // as in vfs.WithReserve
+	default:
+		return free - m.cfg.DiskReserveBytes
+	}
 }
 
 // awaitsZnodes reports whether the cluster is to follow a ZooKeeper and has not begun to.

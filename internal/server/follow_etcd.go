@@ -26,7 +26,7 @@ func etcdServers(cfg *config.Config) (s follow.EtcdServers, err error) {
 func (m *member) makeEtcdFollower() error {
 	source, err := etcdServers(&m.cfg)
 	source.Dial = m.network.Dial
-	o := follow.EtcdOptions{Source: source, Folder: m.directory.Path, Member: followedMember{newEtcdReplica(m)}, Log: m.log}
+	o := follow.EtcdOptions{Source: source, Folder: m.directory.Path, Free: m.freeBytes, Member: followedMember{newEtcdReplica(m)}, Log: m.log}
 	m.etcdRecords = follow.NewRecords(o.Member, command.SourceEtcd, m.identity.MemberID, follow.Flags{Servers: source.URLs, ReadOnly: m.cfg.FollowReadOnly})
 	o.Records = m.etcdRecords
 	m.etcdFollower, m.etcdForwarder = follow.NewEtcd(o), follow.NewEtcdForwarder(o)

@@ -2,8 +2,10 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
+	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
@@ -73,7 +75,7 @@ func (c clusterAdmin) TrySubmit(caller command.Caller, cmd command.Command, done
 func (c clusterAdmin) ReadIndex(ctx context.Context) error {
 	if c.usesEtcd() {
 		if err := c.etcdForwarder.Sync(ctx); err != nil {
-			return err
+			return fmt.Errorf("%w: %w", admin.ErrNoSource, err)
 		}
 	}
 	return c.Replica.ReadIndex(ctx)

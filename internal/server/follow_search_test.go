@@ -260,6 +260,10 @@ func (s *cutoverSearch) requireNoEarlierHistory() {
 
 // enableAuth turns on authentication at the source. From then on, no member may take a write without a login.
 func (s *cutoverSearch) enableAuth() {
+	restarted := s.machines[s.awaitSettled().number%3] // It connects to the source when that has logins.
+	s.down(restarted)
+	restarted.up()
+	time.Sleep(3 * time.Second)
 	conn := dialEtcd(s.t, s.source.client)
 	defer conn.Close()
 	auth, ctx := pb.NewAuthClient(conn), s.t.Context()

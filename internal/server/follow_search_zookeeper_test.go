@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -162,13 +163,14 @@ func (s zooKeeperSearch) undo() {
 	}
 	var received bytes.Buffer
 	var observing sync.WaitGroup
-	observing.Go(func() { observeSlowly(conn, &received) })
+	running, stop := context.WithCancel(s.t.Context())
+	observing.Go(func() { observeSlowly(running, conn, &received) })
 	writer := s.connect(s.machines[s.rng.IntN(3)])
 	time.Sleep(time.Second)
 	for range 5 {
 		s.create(writer)
 	}
-	s.onSuccess = func() { _ = conn.Close() }
+	s.onSuccess = stop
 	leader = s.attempt(leader, "undo", time.Duration(s.rng.IntN(700))*time.Millisecond, func(int) { s.create(writer) })
 	_ = conn.Close()
 	observing.Wait()
@@ -183,9 +185,9 @@ func (s zooKeeperSearch) undo() {
 	writer.end()
 }
 
-func observeSlowly(conn net.Conn, received io.Writer) {
+func observeSlowly(ctx context.Context, conn net.Conn, received io.Writer) {
 	leader, err := quorum.Observe(conn, 1, 0, time.Minute)
-	for err == nil {
+	for err == nil && ctx.Err() == nil {
 		time.Sleep(30 * time.Millisecond)
 		var e quorum.Event
 		switch e, err = leader.Next(); e.Type {

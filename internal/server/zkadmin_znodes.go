@@ -46,7 +46,9 @@ func (z znodes) Save(ctx context.Context) (*zkadmin.Snapshot, error) {
 	file, err := z.member.writeAside(ctx, func(to io.Writer) (err error) {
 		z.member.Read(func(v state.View) {
 			out.Zxid = v.Zxid()
-			_, err = zkfile.Encode(to, v)
+			if err = refusePartialCopy(v); err == nil {
+				_, err = zkfile.Encode(to, v)
+			}
 		})
 		return err
 	})

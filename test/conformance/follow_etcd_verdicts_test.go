@@ -223,7 +223,6 @@ func TestFollowEtcdRestoredWithBump(t *testing.T) {
 	newEtcdutl(t).run(append([]string{"snapshot", "restore", backup, "--bump-revision", "1000000", "--mark-compacted"}, harness.Identity(etcd)...)...)
 	etcd.Start()
 	o.await("okapi may have the only copy", "follow status")
-	if r, err := etcdClient(t, o.Members...).Get(t.Context(), "b", clientv3.WithSerializable()); err != nil || r.Count != 1 {
-		t.Errorf("the later key: %v, %v", r, err)
-	}
+	o.want("add --stale", "get key:b")
+	o.want("precious", "get key:b --stale")
 }

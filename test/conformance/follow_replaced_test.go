@@ -70,11 +70,15 @@ func TestFollowFindsWritesAtReplaced(t *testing.T) {
 			s.stopServer()
 			s.Terminate()
 			s.Start()
-			for _, line := range []string{"status", "follow undo", "follow finish"} {
+			s.want("okapi lacks these writes", "status")
+			for _, line := range []string{"follow status", "follow undo", "follow finish"} {
 				s.want(verdict, line)
 			}
 			s.observe(serverLines(t, s.old), "")
 			s.await("wants to follow and cannot", "follow status")
+			if epoch, _ := os.ReadFile(s.server.DataDir + "/version-2/acceptedEpoch"); len(epoch) > 1 {
+				t.Errorf("the server has okapi's epoch %s, so it would accept okapi's clients", epoch)
+			}
 			s.want("compares the source", "follow resume")
 			s.await("server.1 has everything", "follow status")
 		})
@@ -118,4 +122,28 @@ func TestWayBackNamesUnreachableServer(t *testing.T) {
 	s := replaceOneServer(t, false)
 	s.observe(strings.Replace(serverLines(t, s.old), "127.0.0.1", "127.0.0.2", 1), "")
 	s.await("quorumListenOnAllIPs", "follow status")
+}
+
+// A single server runs alone between two times as an observer. Its own zxids must not hide okapi's writes from it.
+func TestWayBackAfterRunningAlone(t *testing.T) {
+	s := replaceOneServer(t, true)
+	files := s.observe(serverLines(t, s.old), "")
+	s.await("server.1 has everything", "follow status")
+	runAlone := func() *zk.Conn {
+		s.stopServer()
+		restoreFiles(t, files)
+		s.old.Start()
+		return connectZK(t, s.server.ZooKeeper)
+	}
+	runAlone().Close()
+	s.await("has replaced runs", "follow status")
+	s.stopServer()
+	want := []string{"1", "2", "3", "4", "5"}
+	for _, name := range want {
+		s.run("put /a/" + name + " x")
+	}
+	s.observe(serverLines(t, s.old), "")
+	s.await("have everything", "follow undo")
+	conn := runAlone()
+	requireNames(t, "the ZooKeeper", want, func() ([]string, error) { names, _, err := conn.Children("/a"); return names, err })
 }

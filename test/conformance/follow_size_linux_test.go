@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -104,4 +105,26 @@ func TestFollowSize(t *testing.T) {
 	peak, now := to.Members[0].Memory()
 	t.Logf("follow-size: %d keys with %.2f GB were copied in %v; okapi took %d MB at most, and %d MB afterwards", keys, *followGigabytes, took.Round(100*time.Millisecond), peak>>20, now>>20)
 	t.Logf("follow-size: 99 of 100 writes at the etcd took up to %v without okapi, %v while it copied, and %v while it followed", alone, copying, following)
+}
+
+// An okapi without disk space asks for no snapshot.
+func TestFollowEtcdWithoutSpace(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	etcd := harness.NewEtcd(t, tools)
+	etcd.Start()
+	etcd.WaitReady()
+	there := etcdClient(t, etcd)
+	for i := range 80 {
+		succeed(t, errorOf(there.Put(t.Context(), fmt.Sprint(i), strings.Repeat("x", 1<<20))))
+	}
+	o := trial{Cluster: harness.NewCluster(t, tools, 1, "--follow-etcd", "http://"+etcd.Client), t: t}
+	harness.MountMemory(o.Members[0], 64<<20)
+	o.Members[0].Start()
+	o.await("free some space", "follow status")
+	if strings.Contains(harness.Log(etcd), "sending database snapshot") {
+		t.Error("the etcd has sent a snapshot")
+	}
 }

@@ -31,9 +31,9 @@ var ErrVoter = errors.New("its zoo.cfg makes it a voter: add peerType=observer t
 var ErrNewer = errors.New("it has run without this cluster since it followed last, so its zxids are higher: move the folder version-2 out of its dataDir and dataLogDir, and start it again")
 
 // Accept begins to lead the observer at the other end of a connection. epoch is the high half of the zxids to come.
-// silence is the longest time without a packet from the observer. With ErrVoter and ErrNewer, the Learner only tells
-// the number of the server.
-func Accept(conn net.Conn, epoch int64, silence time.Duration) (*Learner, error) {
+// silence is the longest time without a packet from the observer. A refusal that is not nil is returned before the
+// server learns the epoch, which it would keep. With it, ErrVoter and ErrNewer, the Learner only has its ID.
+func Accept(conn net.Conn, epoch int64, silence time.Duration, refusal error) (*Learner, error) {
 	l := &Learner{conn: limitedConn{conn, silence}, from: limitedConn{conn, silence}}
 	l.in = bufio.NewReader(&l.from)
 	const idBytes = 8
@@ -47,6 +47,8 @@ func Accept(conn net.Conn, epoch int64, silence time.Duration) (*Learner, error)
 	}
 	l.ID = int64(binary.BigEndian.Uint64(info.Data))
 	switch {
+	case refusal != nil:
+		return l, refusal
 	case isVoter:
 		return l, ErrVoter
 	case info.Zxid>>32 > epoch:
