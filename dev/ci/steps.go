@@ -106,7 +106,7 @@ var processSteps = []step{
 		name: "zkdifferential", seconds: 260, seedsJoinGate: true, needs: withPeers, paths: []string{"test/zkdifferential/"},
 	}),
 	process("./conformance", step{
-		name: "following", seconds: 330, needs: withClients, tests: followingTests,
+		name: "following", seconds: 480, needs: withClients, tests: followingTests,
 		paths: []string{"internal/follow/", "internal/learners/", "internal/remote/"},
 	}),
 	process("./conformance", step{

@@ -366,6 +366,21 @@ func TestReplacedWithoutZnodes(t *testing.T) {
 	})
 }
 
+// Each snapshot that okapi cannot store doubles the time until it asks for the next one.
+func TestLostSnapshotsSlowDown(t *testing.T) {
+	following(t, func(t *testing.T, _ *alone, _ *Follower, s *source) {
+		began := time.Now()
+		for range 6 {
+			l := s.accept(0)
+			l.snapshot(1<<32+5, "/a")
+			_ = l.Close()
+		}
+		if took := time.Since(began); took < time.Minute {
+			t.Errorf("six snapshots within %v", took)
+		}
+	})
+}
+
 // TestSpool: events come out as they went in, and its file does not grow while they are taken out.
 func TestSpool(t *testing.T) {
 	s, err := newSpool(t.TempDir(), 1000)

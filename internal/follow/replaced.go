@@ -58,6 +58,9 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	if path != "" && f.hasReplaced() {
 		f.o.Records.reject(ctx, fmt.Errorf("clients have written to the ZooKeeper since the cutover, such as to %s. %s", path, adviceDiverged))
 	}
+	if isClosed(err) {
+		f.checkedAt = time.Time{} // It may have stopped.
+	}
 	f.o.Log.Debug("okapi has observed the replaced ZooKeeper", "written", path, "end", err)
 }
 

@@ -13,12 +13,14 @@ func checkFollowing(r *Report) (found []Finding) {
 			continue
 		}
 		now := m.Status.Following
+		if now.Cutover != nil {
+			found = append(found, cutoverFinding("ZooKeeper", now.Cutover))
+		}
 		switch {
 		case now.ReplacedRuns:
 			found = append(found, newFinding(api.Critical, "OkapiReplacedZooKeeperRuns", "The ZooKeeper that this cluster has replaced runs, and may have clients. Clients that write there write to old data.",
 				"Stop it, and make sure that nothing starts it again."))
-		case now.Cutover != nil:
-			found = append(found, cutoverFinding("ZooKeeper", now.Cutover))
+		case now.Cutover != nil: // It explains the rest.
 		case now.Rejected:
 			found = append(found, rejectedFinding("OkapiReplacedZooKeeperRuns", now.Phase, now.Problem))
 		case now.Unstopped:

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/api"
@@ -118,6 +119,10 @@ func (a followerAdmin) Describe() api.Following {
 		out.BehindMS = time.Since(status.At).Milliseconds()
 	}
 	out.Observers, out.Refused = a.m.observers(), a.m.refusedObservers()
+	out.Problem = strings.ReplaceAll(out.Problem, "\n", "; ")
+	if out.Phase == "following" && out.Server == "" && !out.Rejected && len(out.Observers) > 0 {
+		out.Problem = "nobody can write until you restart the old servers with their old zoo.cfg"
+	}
 	return out
 }
 

@@ -2,11 +2,13 @@ package conformance
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -100,6 +103,22 @@ func TestFollowSecondCopyIsHidden(t *testing.T) {
 		}
 		return nil
 	})()
+	backups := t.TempDir()
+	stopSaving := keepWriting(t, backups+"/", func(file string) error {
+		answer := callAPI(apiOf(o.Members[0]), "GET", "snapshot", "")
+		if answer.Code != http.StatusOK {
+			return errors.New(answer.Body.String())
+		}
+		return os.WriteFile(file, answer.Body.Bytes(), 0o600)
+	})
+	defer func() {
+		for _, file := range stopSaving() {
+			if answer := tools.RunOkapi(t, "stat", "/a", "--from", file); answer.Failed() {
+				t.Errorf("a backup: %v", answer)
+			}
+		}
+	}()
+	waittest.Until(t, "a backup is saved", func() bool { files, _ := os.ReadDir(backups); return len(files) > 0 })
 	server.Signal(syscall.SIGCONT)
 	o.await("equal at", "follow status")
 	o.want(fmt.Sprint(znodes-1), "ls /a")

@@ -96,6 +96,9 @@ func TestWayBackToOneServer(t *testing.T) {
 			s.await("server.1 has everything", "follow status")
 			succeed(t, errorOf(createAt(connectZK(t, s.Members[0].ZooKeeper), "/a/precious")))
 			s.want("have everything", "follow undo")
+			if more != "" { // Files can be followed at once.
+				s.want("restart the old servers", "status")
+			}
 			conn, events, err := zk.Connect([]string{s.server.ZooKeeper}, 4*time.Second, zk.WithLogger(quiet{}))
 			succeed(t, err)
 			for e := <-events; e.State != zk.StateDisconnected && e.State != zk.StateExpired; {
