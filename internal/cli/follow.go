@@ -111,7 +111,7 @@ func followStatusCommand(errs io.Writer) *cobra.Command {
 
 func followResumeCommand(errs io.Writer) *cobra.Command {
 	t := &memberTool{errs: errs}
-	cmd := t.command("resume", "Compare a source that okapi has rejected with the copy again", 0, func(ctx context.Context, _ []string) error {
+	cmd := t.command("resume", "Clear the verdict about a source that was restored, or that was written to after a cutover", 0, func(ctx context.Context, _ []string) error {
 		now, err := t.following(ctx, http.MethodPost, api.FollowChange{Action: "resume"})
 		if err != nil {
 			return err

@@ -26,7 +26,7 @@ const (
 )
 
 // adviceDiverged ends a verdict about a replaced source.
-const adviceDiverged = "Only it has these writes: copy what you need to okapi. Then stop it, and run okapi follow resume"
+const adviceDiverged = "Only it has these writes: copy what you need to okapi. Then stop it, and run okapi follow resume, which gives up the rest"
 
 var errRunsAgain = errors.New("the ZooKeeper that this cluster has replaced runs: clients that write there write to old data, so stop it")
 

@@ -136,7 +136,8 @@ func (s zooKeeperSearch) finish() {
 		s.requireWrites(s.source)
 	}
 	time.Sleep(searchSession + 2*time.Second) // Sessions without a client end.
-	if now := statusAt(s.t, s.awaitSettled().client).Member.Following; now != nil && now.Rejected {
+	mayHaveMore := s.sourceStopped && !s.follows // It may have logged a write whose answer never came.
+	if now := statusAt(s.t, s.awaitSettled().client).Member.Following; now != nil && now.Rejected && !mayHaveMore {
 		s.t.Fatal(now.Problem)
 	}
 }
