@@ -140,9 +140,6 @@ func (e *jobRun) pin(asked *api.Job) (code state.Code, refused *problemError) {
 				then, code = now, state.OK
 			}
 		}
-		if now.IsIncomplete(e.job.Subtree.Node) {
-			code = state.Incomplete
-		}
 		if code == state.OK && then.Seq() == 0 {
 			code = state.Compacted // A restore to an empty state would remove everything.
 		}

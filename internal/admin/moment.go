@@ -69,7 +69,7 @@ func (m moment) browse(b state.Browser, node bool) (state.Browser, state.Code) {
 	switch {
 	case b.Seq() < b.CopiedAt(node): // a state from the disk
 		return b, state.Compacted
-	case b.IsIncomplete(node) && (m == moment{} || b.IsPast() || b.CopiedAt(node) == 0): // The last copy stays readable.
+	case b.IsIncomplete(node):
 		return b, state.Incomplete
 	case m.seq > 0:
 		return b.After(m.seq, node)

@@ -52,7 +52,7 @@ func readQuery(w http.ResponseWriter, r *http.Request, from itemReader) (q query
 }
 
 // ErrNoSource is an error of Data.ReadIndex while the cluster follows an etcd.
-var ErrNoSource = errors.New("okapi cannot confirm that its copy of the followed etcd is current: see okapi follow status, or add --stale")
+var ErrNoSource = errors.New("okapi cannot confirm that its copy of the followed etcd is current: see okapi follow status")
 
 // caughtUp implements itemReader.
 func (d handlers) caughtUp(w http.ResponseWriter, r *http.Request) bool {

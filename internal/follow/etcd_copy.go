@@ -14,7 +14,7 @@ import (
 // copy copies a snapshot of the etcd, with the history that it has. If okapi has a copy already, only the changes since
 // then are copied.
 func (w *etcdWriter) copy(ctx context.Context) error {
-	if err := w.f.requireSpace(ctx, w.source); err != nil {
+	if err := w.f.requireSpace(ctx, w.source, w.f.snapshotName()); err != nil {
 		return err
 	}
 	w.f.snapshots.isDue = true

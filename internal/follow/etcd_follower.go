@@ -271,10 +271,16 @@ func (f *EtcdFollower) checkReplaced(ctx context.Context) error {
 	return nil
 }
 
-// requireSpace returns an error unless a snapshot of the etcd fits on the disk, and its keys beside it.
-func (f *EtcdFollower) requireSpace(ctx context.Context, source *etcdSource) error {
+// requireSpace returns an error unless a snapshot of the etcd fits on the disk. The first copy needs room for the keys
+// too. It deletes the file of that name first, which a crash may have left.
+func (f *EtcdFollower) requireSpace(ctx context.Context, source *etcdSource, name string) error {
+	_ = os.Remove(name) // Usually there is none.
 	status, err := source.status(ctx)
-	return cmp.Or(err, f.o.Free.require(status.GetDbSize()+status.GetDbSizeInUse()))
+	bytes := status.GetDbSize()
+	if !f.o.followed().IsCopy() {
+		bytes += status.GetDbSizeInUse()
+	}
+	return cmp.Or(err, f.o.Free.require(bytes))
 }
 
 // snapshotName returns the file for a snapshot of the etcd. A crash can leave it there until the next one.

@@ -87,10 +87,10 @@ func (f *EtcdFollower) updateUsers(ctx context.Context, source *etcdSource) erro
 			return f.setUsers(ctx, there)
 		}
 	}
-	if err := f.requireSpace(ctx, source); err != nil {
+	name := filepath.Join(f.o.Folder, "followed-etcd-users.db")
+	if err := f.requireSpace(ctx, source, name); err != nil {
 		return err
 	}
-	name := filepath.Join(f.o.Folder, "followed-etcd-users.db")
 	defer func() { _ = os.Remove(name) }() // The next snapshot would replace it.
 	if err := source.saveSnapshot(ctx, name); err != nil {
 		return shorten(err)

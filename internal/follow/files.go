@@ -203,7 +203,7 @@ func (f *Follower) checkHistory(s *fileSource, last int64) error {
 			return err
 		}
 		if transaction == nil {
-			if s.tail.Zxid() < last && uint32(last) != 0 { // A new epoch begins without a transaction.
+			if max(s.tail.Zxid(), s.tail.Stored()) < last && uint32(last) != 0 { // A new epoch begins without a transaction.
 				return errOtherHistory
 			}
 			return nil

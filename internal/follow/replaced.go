@@ -52,6 +52,10 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	}
 	f.observed = max(f.observed, now.ReplacedAt)
 	if since>>32 >= now.FirstOwnEpoch() { // Its servers have followed okapi, and have okapi's writes.
+		if ReadsFiles(now.Servers) { // It begins no epoch, so its own writes look the same.
+			f.o.Records.reject(ctx, errors.New("the ZooKeeper has run alone without okapi follow undo, and may have taken writes. "+adviceDiverged))
+			return
+		}
 		f.observed = max(f.observed, since)
 	}
 	path, err := f.awaitWrite(ctx, now.Servers)

@@ -35,6 +35,8 @@ type Tail struct {
 	next *file
 	// zxid is that of the last transaction; anyZxid before the first one.
 	zxid int64
+	// stored is the result of Stored.
+	stored int64
 	// damagedAt is the offset where the last call found damage.
 	damagedAt int64
 	// listed is when the folder was last listed, and changed is when it had changed then.
@@ -74,6 +76,11 @@ func OpenTail(from Files, zxid int64) (*Tail, error) {
 	if slices.ContainsFunc(snapshots, func(f file) bool { return f.zxid == zxid }) && logs[0].zxid < zxid && !slices.ContainsFunc(logs, isRecent) {
 		t.begins = zxid
 		return t, nil
+	}
+	for _, f := range snapshots {
+		if f.zxid <= zxid {
+			t.stored = f.zxid
+		}
 	}
 	first := 0
 	for i, f := range logs {
@@ -144,6 +151,10 @@ func (t *Tail) Next() ([]byte, error) {
 // Zxid returns the zxid of the last transaction. It is -1 before the first one.
 func (t *Tail) Zxid() int64 { return t.zxid }
 
+// Stored returns the zxid of the last snapshot up to that of OpenTail, or 0. The logs may have gaps before it, where a
+// leader has sent a snapshot.
+func (t *Tail) Stored() int64 { return t.stored }
+
 // HasLog reports whether the server has begun a log.
 func (t *Tail) HasLog() bool { return t.log != nil }
 
@@ -154,8 +165,9 @@ func (t *Tail) check(body []byte) error {
 		return fmt.Errorf("%s: a transaction of %d bytes", t.name, len(body))
 	}
 	zxid := int64(binary.BigEndian.Uint64(body[zxidAt:]))
+	isStored := t.zxid < min(t.stored, zxid) && (zxid <= t.stored || state.FollowsZxid(t.stored, zxid))
 	// A server that has followed okapi logs a refused request with the zxid before it.
-	if t.zxid != anyZxid && zxid != t.zxid && !state.FollowsZxid(t.zxid, zxid) {
+	if t.zxid != anyZxid && zxid != t.zxid && !state.FollowsZxid(t.zxid, zxid) && !isStored {
 		return fmt.Errorf("%w: zxid %#x comes after %#x in %s", ErrReplaced, zxid, t.zxid, t.name)
 	}
 	t.zxid = zxid

@@ -223,6 +223,6 @@ func TestFollowEtcdRestoredWithBump(t *testing.T) {
 	newEtcdutl(t).run(append([]string{"snapshot", "restore", backup, "--bump-revision", "1000000", "--mark-compacted"}, harness.Identity(etcd)...)...)
 	etcd.Start()
 	o.await("okapi may have the only copy", "follow status")
-	o.want("add --stale", "get key:b")
+	o.want("cannot confirm that its copy", "get key:b")
 	o.want("precious", "get key:b --stale")
 }

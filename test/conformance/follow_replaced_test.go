@@ -132,6 +132,8 @@ func TestWayBackAfterRunningAlone(t *testing.T) {
 	s := replaceOneServer(t, true)
 	files := s.observe(serverLines(t, s.old), "")
 	s.await("server.1 has everything", "follow status")
+	s.run("put /a logged")
+	s.await("server.1 has everything", "follow status")
 	runAlone := func() *zk.Conn {
 		s.stopServer()
 		restoreFiles(t, files)
@@ -139,8 +141,9 @@ func TestWayBackAfterRunningAlone(t *testing.T) {
 		return connectZK(t, s.server.ZooKeeper)
 	}
 	runAlone().Close()
-	s.await("has replaced runs", "follow status")
+	s.await("has run alone", "follow status")
 	s.stopServer()
+	s.want("compares the source", "follow resume")
 	want := []string{"1", "2", "3", "4", "5"}
 	for _, name := range want {
 		s.run("put /a/" + name + " x")
@@ -149,4 +152,6 @@ func TestWayBackAfterRunningAlone(t *testing.T) {
 	s.await("have everything", "follow undo")
 	conn := runAlone()
 	requireNames(t, "the ZooKeeper", want, func() ([]string, error) { names, _, err := conn.Children("/a"); return names, err })
+	succeed(t, errorOf(createAt(conn, "/later"))) // Its log has a gap where it got the snapshot.
+	s.await("later", "ls /")
 }
