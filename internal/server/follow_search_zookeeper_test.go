@@ -135,7 +135,7 @@ func (s zooKeeperSearch) finish() {
 	if s.requireWrites(leader); s.follows {
 		s.requireWrites(s.source)
 	}
-	time.Sleep(searchSession + 2*time.Second) // Sessions without a client end.
+	time.Sleep(searchSession + 2*time.Second)    // Sessions without a client end.
 	mayHaveMore := s.sourceStopped && !s.follows // It may have logged a write whose answer never came.
 	if now := statusAt(s.t, s.awaitSettled().client).Member.Following; now != nil && now.Rejected && !mayHaveMore {
 		s.t.Fatal(now.Problem)
