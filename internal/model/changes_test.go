@@ -88,6 +88,9 @@ func (p *player) compareReadable(caller *command.Caller, c *state.Change) string
 	if made == nil || c.Revision <= m.treeFloor+1 {
 		return "" // it was created and deleted by the same command, or the model has dropped it
 	}
+	if !c.Deleted && made.createRevision == c.Revision && made.aversion > 0 {
+		return "" // An Edit has created it as a parent, and then set its ACL. The model has only the second ACL.
+	}
 	latest := m.latestACL(path)
 	want := m.Allowed(caller, made.acl, command.PermRead) && (latest == nil || m.Allowed(caller, latest, command.PermRead))
 	if got := c.ReadableBy(caller); got != want {

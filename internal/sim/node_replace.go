@@ -45,6 +45,9 @@ func (r *replacement) next() {
 			{Action: command.RemoveMember, ID: r.lost.id},
 			{Action: command.AddMember, ID: r.fresh.id, Role: command.Learner, PeerURLs: []string{peerURL(r.fresh.id)}},
 		}
+	case !members.WasRemoved(r.lost.id): // The lost member was new, and the asked one has not heard of it yet.
+		again()
+		return
 	case joined && fresh.Role != command.Voter:
 		changes = []command.MemberChange{{Action: command.SetRole, ID: r.fresh.id, Role: command.Voter}}
 		if r.fresh.epoch == 0 {
