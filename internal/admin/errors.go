@@ -58,6 +58,9 @@ func (d handlers) refusal(code state.Code, q *query, caller *command.Caller) (st
 		d.data.Read(func(v state.View) { p.Error = historyStart(q.moment.of(state.Browse(v, caller)), q.name) })
 		p.Error += d.otherMembers()
 	}
+	if code == state.Incomplete {
+		d.data.Read(func(v state.View) { p.Error += lastComplete(q.moment.of(state.Browse(v, caller)), q.name) })
+	}
 	if status != http.StatusNotFound {
 		return status, p
 	}

@@ -134,7 +134,9 @@ func (e *jobRun) pin(asked *api.Job) (code state.Code, refused *problemError) {
 	e.data.Read(func(v state.View) {
 		now := state.Browse(v, &e.caller)
 		then := now
-		if asked.Before != now.Seq()+1 { // This is how a job continues that had changed nothing.
+		if now.IsIncomplete(e.job.Subtree.Node) {
+			code = state.Incomplete
+		} else if asked.Before != now.Seq()+1 { // This is how a job continues that had changed nothing.
 			then, code = e.moment.browse(now, e.job.Subtree.Node)
 			if code == state.Compacted && continues(now, asked) {
 				then, code = now, state.OK
@@ -236,8 +238,12 @@ func (e *jobRun) run(ctx context.Context) *problemError {
 func (e *jobRun) steps(ctx context.Context, p *job.Plan, tell bool) *problemError {
 	for ctx.Err() == nil {
 		var step job.Step
-		code := state.OK
-		e.data.Read(func(v state.View) { step, code = p.Next(state.Browse(v, &e.caller)) })
+		code := state.Incomplete
+		e.data.Read(func(v state.View) {
+			if b := state.Browse(v, &e.caller); !b.IsIncomplete(e.job.Subtree.Node) {
+				step, code = p.Next(b)
+			}
+		})
 		if code != state.OK {
 			status, problem := e.refusal(code, &e.query, &e.caller)
 			return &problemError{status, problem}

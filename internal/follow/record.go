@@ -62,6 +62,17 @@ func NewRecords(m Member, source command.Source, self uint64, own Flags) *Record
 	return &Records{member: m, source: source, self: self, own: own}
 }
 
+// Awaited returns the sources that members have named in their flags, and that a state has not begun to copy.
+func Awaited(v state.View) (all []command.Source) {
+	for source, isEmpty := range []bool{command.SourceZooKeeper: state.CanBecomeCopy(v), command.SourceEtcd: state.CanCopyEtcd(v)} {
+		r, _ := (&Records{source: command.Source(source)}).in(v)
+		if isEmpty && slices.ContainsFunc(slices.Collect(maps.Values(r.Flags)), func(f Flags) bool { return len(f.Servers) > 0 }) {
+			all = append(all, command.Source(source))
+		}
+	}
+	return all
+}
+
 // Load returns the Record. Its slices and maps are shared: read only.
 func (s *Records) Load() (r Record) {
 	s.member.Read(func(v state.View) { r, _ = s.in(v) })

@@ -68,6 +68,10 @@ func legacies() []legacy {
 			name: "level-9", level: 9, identity: wal.Identity{ClusterID: 0x450508078e004a18, MemberID: 0x691fff7fba752f0d},
 			boot: 0x14a, digests: map[uint64]uint64{0x14a: 0xf3bd65fb3e671d36, 332: 0xa7653a9e542dff30},
 		},
+		{ // of commit 6d44774, written by okapi's commands after a cutover from an etcd; format 10
+			name: "level-10", level: 10, identity: wal.Identity{ClusterID: 0x54fc633fabc8650a, MemberID: 0xb88f3686498e4b97},
+			boot: 0x2b, digests: map[uint64]uint64{0x2b: 0xc663afae76e49d7f, 45: 0xa38ae4863e9208a8},
+		},
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/etcdfile"
+	"github.com/okapi-kv/okapi/internal/follow"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/vfs"
 )
@@ -29,6 +30,9 @@ func OpenBackup(from config.Backup) (o admin.Options, notes []string, err error)
 	}
 	if err != nil {
 		return o, nil, err
+	}
+	for _, source := range follow.Awaited(m.View()) { // A restore of these would delete everything.
+		state.MarkIncomplete(m, source)
 	}
 	b := openedBackup{apply.NewStore(m, nil, randomBits())}
 	return admin.Options{Cluster: b, Data: b, Leases: b, Open: true}, notes, nil

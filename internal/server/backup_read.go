@@ -12,6 +12,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/etcdfile"
+	"github.com/okapi-kv/okapi/internal/follow"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/snapshot"
 	"github.com/okapi-kv/okapi/internal/vfs"
@@ -127,7 +128,7 @@ func (m *member) openByLog() error {
 
 // warnIncomplete returns the note for a state that has a part of a copy. m may be nil.
 func warnIncomplete(m *state.Machine) []string {
-	if m == nil || refusePartialCopy(m.View()) == nil {
+	if m == nil || refusePartialCopy(m.View()) == nil && len(follow.Awaited(m.View())) == 0 {
 		return nil
 	}
 	return []string{"warning: the data are incomplete, because the cluster was copying the ZooKeeper or etcd that it follows: choose another moment"}

@@ -17,9 +17,10 @@ const (
 	SeventhLevel = "791f11702b5c0d4eebcc6b490668818f9d1fb589"
 	EighthLevel  = "c3ce8ab7a073d355082fed8d1e1d0bd87061cc6c"
 	NinthLevel   = "f9c60a249dd12a8a63e9fe7efb3c22e769b541d2"
+	TenthLevel   = "6d4477438fee2ccd91c17b66761385d558e42746"
 
 	// NewestRelease is the last of them.
-	NewestRelease = NinthLevel
+	NewestRelease = TenthLevel
 )
 
 // ReleasedProgram returns the program of a released commit. It is built once from the history of this clone, and kept

@@ -45,12 +45,14 @@ var allReleases = flag.Bool("releases.all", false, "let TestReleases upgrade fro
 
 // releases has the released commits by the names of their subtests.
 var releases = map[string]string{
-	"level 2": harness.SecondLevel,
-	"level 4": harness.FourthLevel,
-	"level 5": harness.FifthLevel,
-	"level 6": harness.SixthLevel,
-	"level 7": harness.SeventhLevel,
-	"level 8": harness.EighthLevel, "level 9": harness.NinthLevel,
+	"level 2":  harness.SecondLevel,
+	"level 4":  harness.FourthLevel,
+	"level 5":  harness.FifthLevel,
+	"level 6":  harness.SixthLevel,
+	"level 7":  harness.SeventhLevel,
+	"level 8":  harness.EighthLevel,
+	"level 9":  harness.NinthLevel,
+	"level 10": harness.TenthLevel,
 }
 
 // TestReleases upgrades from released programs to the working tree: a cluster under load, data directories and a

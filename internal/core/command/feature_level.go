@@ -35,8 +35,10 @@ const (
 	LevelClusterID uint64 = 9
 	// LevelSourceNotes brings snapshots of format 10, NoteSource, and the beginning of copied data.
 	LevelSourceNotes uint64 = 10
+	// LevelCopies brings snapshots of format 11, which say where each later copy of a source begins and ends.
+	LevelCopies uint64 = 11
 
 	// LevelNewest is the highest level that this program understands. The state machine must not use it, since the
 	// members of a cluster may have different programs.
-	LevelNewest = LevelSourceNotes + levelsAhead
+	LevelNewest = LevelCopies + levelsAhead
 )

@@ -91,12 +91,14 @@ func follow(m *Machine, c *command.Follow) (Code, any) {
 	}
 	switch c.Phase {
 	case command.Copying:
+		m.copiesOf(true).beginCopy(m, now.Phase)
 		*now = Following{Phase: c.Phase, first: now.first || !m.isCopy(), granted: now.granted}
 	case command.Following:
 		if now.first { // Otherwise a restore of an earlier moment would delete everything.
 			m.treeHistory.forgetBefore(m.treeStamp())
-			noteCopied(m, command.SourceZooKeeper)
+			m.copiesOf(true).endFirst(m)
 		}
+		m.copiesOf(true).endLater(m)
 		m.zxid = c.Zxid
 		*now = Following{Phase: c.Phase, checksum: checksumTree(m), granted: now.granted}
 		recountQuotas(m)

@@ -119,12 +119,13 @@ func followEtcd(m *Machine, c *command.FollowEtcd) (Code, any) {
 		}
 		return OK, nil
 	}
+	m.copiesOf(false).beginCopy(m, now.Phase)
 	now.Phase, now.Cluster, now.Servers = c.Phase, c.Cluster, nil
 	for _, server := range c.Servers {
 		now.Servers = append(now.Servers, strings.Clone(server))
 	}
 	if c.Phase == command.Following {
-		noteCopied(m, command.SourceEtcd)
+		m.copiesOf(false).endFirst(m)
 	} else if m.level >= command.LevelSourceNotes && now.Revision > 0 && c.Revision > now.Revision {
 		m.notes[command.SourceEtcd].gap = c.Revision
 	}

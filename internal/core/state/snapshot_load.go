@@ -164,7 +164,7 @@ func (l *loader) state(d *decoder) {
 		m.followedEtcd = d.followedEtcd()
 	}
 	if format >= formatSourceNotes {
-		m.notes = d.notes()
+		m.notes = d.notes(format)
 	}
 	l.digest = d.uint()
 	if format >= formatFollowing && len(d.b) > 0 {

@@ -20,7 +20,8 @@ const (
 	formatHashes       uint64 = 8  // with the hashes of compacted revisions; feature level 7 brings it
 	formatFollowing    uint64 = 9  // with what the cluster follows, and where its history ends; feature level 8 brings it
 	formatSourceNotes  uint64 = 10 // with the notes about followed servers; feature level 10 brings it
-	newestFormat              = formatSourceNotes
+	formatCopies       uint64 = 11 // with the bounds of their later copies; feature level 11 brings it
+	newestFormat              = formatCopies
 )
 
 // The kinds, in the order in which they come.

@@ -61,6 +61,8 @@ func (m *Machine) Export(v View, w Sink) error {
 // formatOf returns the lowest format that can hold the state, so that all members can read it.
 func formatOf(m *Machine) uint64 {
 	switch {
+	case m.level >= command.LevelCopies:
+		return formatCopies
 	case m.level >= command.LevelSourceNotes:
 		return formatSourceNotes
 	case m.level >= command.LevelFollowing:
@@ -199,7 +201,7 @@ func (x *export) state(m *Machine) {
 		e.followedEtcd(&m.followedEtcd)
 	}
 	if x.format >= formatSourceNotes {
-		e.notes(&m.notes)
+		e.notes(&m.notes, x.format)
 	}
 	e.uint(m.Digest())
 	if m.historyEnd > 0 { // Only a state that has forgotten something has this field.
