@@ -59,7 +59,11 @@ func (d handlers) refusal(code state.Code, q *query, caller *command.Caller) (st
 		p.Error += d.otherMembers()
 	}
 	if code == state.Incomplete {
-		d.data.Read(func(v state.View) { p.Error += lastComplete(q.moment.of(state.Browse(v, caller)), q.name) })
+		d.data.Read(func(v state.View) {
+			if _, code := state.Browse(v, caller).Complete(q.name.Node()); code == state.OK && q.moment == (moment{}) {
+				p.Error += ". To read the last complete one, add --stale --at 1s"
+			}
+		})
 	}
 	if status != http.StatusNotFound {
 		return status, p

@@ -304,7 +304,7 @@ func (e *jobRun) proposeStep(ctx context.Context, p *job.Plan, c *command.Edit) 
 	r, err := e.data.Propose(limited, e.caller, c)
 	if err == nil {
 		e.revision, e.unfinished.created = r.Revision, e.unfinished.created || r.Code == state.OK
-	} else if o := command.OutcomeOf(err); o == command.DiskFull || o == command.Stopped {
+	} else if o := command.OutcomeOf(err); o == command.DiskFull || o == command.Stopped || o == command.Denied {
 		return editWithoutResult(err)
 	}
 	if !p.Finish(r, err) {

@@ -65,19 +65,21 @@ func momentOf(m api.Moment, now time.Time) (moment, error) {
 
 // browse returns a browser that shows the znodes, or the plain keys, at this moment.
 func (m moment) browse(b state.Browser, node bool) (state.Browser, state.Code) {
-	b, code := m.find(m.of(b), node)
+	found, code := m.find(m.of(b), node)
 	if code != state.OK {
-		return b, code
+		return found, code
 	}
-	return b.Complete(node)
+	b, code = found.Complete(node)
+	if found.IsIncomplete(node) && b.Seq() != found.Seq() && m.at == 0 && m.before == 0 { // No other state will do.
+		code = state.Incomplete
+	}
+	return b, code
 }
 
 func (m moment) find(b state.Browser, node bool) (state.Browser, state.Code) {
 	switch {
 	case b.Seq() < b.CopiedAt(node): // a state from the disk
 		return b, state.Compacted
-	case b.IsIncomplete(node) && b.LastComplete(node) == 0:
-		return b, state.Incomplete
 	case m.seq > 0:
 		return b.After(m.seq, node)
 	case m.rev > 0:
@@ -107,14 +109,6 @@ func historyStart(b state.Browser, n api.Name) string {
 		return text + ": --tree-history says how long znodes are remembered, and a backup may have what is older"
 	}
 	return text + ": keys are remembered up to the last compaction, and a backup may have what is older"
-}
-
-// lastComplete says how to read the state before a copy that has not ended. It is empty if there is none.
-func lastComplete(b state.Browser, n api.Name) string {
-	if seq := b.LastComplete(n.Node()); seq > 0 && seq < b.Seq() {
-		return fmt.Sprintf(". To read the last complete one, add --stale --before %d", seq+1)
-	}
-	return ""
 }
 
 // timeText writes a time in milliseconds since the epoch for people.

@@ -55,8 +55,8 @@ var everyLine = map[string]string{
 	"member demote": "member demote 3", "member replace": "member replace 3 n2 --peer-urls http://h:1", "member move-leader": "member move-leader 3 --timeout 1s",
 	"snapshot save": "snapshot save FILE.new", "snapshot status": "snapshot status FILE", "follow status": "follow status", "follow finish": "follow finish --timeout 1s", "follow back": "follow back --timeout 1s", "follow undo": "follow undo --timeout 1s", "follow forget": "follow forget", "follow resume": "follow resume",
 	"health": "health", "follow finish zookeeper": "follow finish zookeeper --timeout 1s", "follow finish etcd": "follow finish etcd --timeout 1s", "follow undo zookeeper": "follow undo zookeeper --timeout 1s",
-	"follow undo etcd": "follow undo etcd --timeout 1s",
-	"browse":           "", "bootstrap": "", "completion": "", "container": "", "etcd": "", "follow check": "", "follow etcd": "", "follow zookeeper": "", "gateway": "", "grpc-proxy": "", "repair": "", "serve": "",
+	"follow undo etcd": "follow undo etcd --timeout 1s", "follow resume etcd": "follow resume etcd", "follow resume zookeeper": "follow resume zookeeper",
+	"browse": "", "bootstrap": "", "completion": "", "container": "", "etcd": "", "follow check": "", "follow etcd": "", "follow zookeeper": "", "gateway": "", "grpc-proxy": "", "repair": "", "serve": "",
 	"backup key": "", "backup list": "", "backup verify": "", "snapshot export": "", "snapshot restore": "", "version": "", "zkServer.sh": "", "zookeeper": "",
 }
 

@@ -110,15 +110,20 @@ func followStatusCommand(errs io.Writer) *cobra.Command {
 }
 
 func followResumeCommand(errs io.Writer) *cobra.Command {
-	t := &memberTool{errs: errs}
-	cmd := t.command("resume", "Clear the verdict about a source that was restored, or that was written to after a cutover", 0, func(ctx context.Context, _ []string) error {
-		now, err := t.following(ctx, http.MethodPost, api.FollowChange{Action: "resume"})
-		if err != nil {
-			return err
-		}
-		return t.printAnswer(&now, "okapi compares the source with its own data again: see okapi follow status.")
-	})
-	t.addFlags(cmd.Flags())
+	resume := func(use, short, source string) *cobra.Command {
+		t := &memberTool{errs: errs}
+		cmd := t.command(use, short, 0, func(ctx context.Context, _ []string) error {
+			now, err := t.following(ctx, http.MethodPost, api.FollowChange{Action: "resume", Source: source})
+			if err != nil {
+				return err
+			}
+			return t.printAnswer(&now, "okapi compares the source with its own data again: see okapi follow status.")
+		})
+		t.addFlags(cmd.Flags())
+		return cmd
+	}
+	cmd := resume("resume", "Clear the verdict about a source that was restored, or that was written to after a cutover", "")
+	cmd.AddCommand(resume("zookeeper", "Clear the verdict about the ZooKeeper", sourceZooKeeper), resume("etcd", "Clear the verdict about the etcd", sourceEtcd))
 	return cmd
 }
 

@@ -100,6 +100,23 @@ func FlagsLike(conf string) (flags []string) {
 	return flags
 }
 
+// ConfOf returns what FlagsLike needs from the settings of a zoo.cfg, with ZooKeeper's defaults. It is empty for nil.
+func ConfOf(set map[string]string) string {
+	if set == nil {
+		return ""
+	}
+	value := func(key string, standard int64) int64 {
+		if n, err := strconv.ParseInt(strings.TrimSpace(set[key]), 10, 64); err == nil && n >= 0 {
+			return n
+		}
+		return standard
+	}
+	const tickMS, connections = 3000, 60
+	tick := value("tickTime", tickMS)
+	return fmt.Sprintf("tickTime=%d\nminSessionTimeout=%d\nmaxSessionTimeout=%d\nmaxClientCnxns=%d\n",
+		tick, value("minSessionTimeout", shortestTicks*tick), value("maxSessionTimeout", longestTicks*tick), value("maxClientCnxns", connections))
+}
+
 // withoutElectionPort removes the port for elections, which is the second one in the server lines of a zoo.cfg.
 func withoutElectionPort(raw string) string {
 	if parts := strings.Split(raw, ":"); len(parts) == 3 && parts[0] != "" && !strings.HasPrefix(raw, "[") {

@@ -44,9 +44,8 @@ func CheckServers(ctx context.Context, o *Options) *Check {
 		configuration, err := readConfiguration(ctx, o.open, server)
 		switch {
 		case err == nil:
-			c.Leader = server
-			c.Rehearsal = New(*o).rehearse(ctx, parseServers(configuration))
-			c.readServers(configuration)
+			listed := parseServers(configuration)
+			c.Leader, c.Rehearsal, c.TakenNumbers = server, New(*o).rehearse(ctx, listed), takenNumbers(listed)
 		case errors.Is(err, syscall.ECONNREFUSED): // It does not lead.
 		case errors.Is(err, quorum.ErrNotLeader) && !errors.Is(err, quorum.ErrNoLogin):
 			c.WantsTLS = c.WantsTLS || o.wantsTLS(ctx, server)
@@ -148,13 +147,12 @@ func readConfiguration(ctx context.Context, dial func(context.Context, string) (
 	}
 }
 
-// readServers reads the configuration that the leader has sent.
-func (c *Check) readServers(configuration string) {
-	listed := parseServers(configuration)
+// takenNumbers returns the numbers of servers that okapi needs for itself.
+func takenNumbers(listed []listedServer) (numbers []int64) {
 	for _, s := range listed {
 		if s.number >= observerID-forwarderNumbers && s.number <= observerID {
-			c.TakenNumbers = append(c.TakenNumbers, s.number)
+			numbers = append(numbers, s.number)
 		}
 	}
-	c.ClientAddresses = clientAddresses(listed, nil)
+	return numbers
 }

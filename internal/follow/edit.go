@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
+	"errors"
 	"slices"
 	"strconv"
 
@@ -28,6 +29,12 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 	open := &command.OpenSession{ID: f.newSessionID(), Timeout: timeoutMS}
 	r, err := f.propose(ctx, command.Caller{Protocol: command.ZooKeeper}, open)
 	session, is := r.Body.(*state.SessionResult)
+	if errors.Is(err, command.NoLeader) {
+		if !f.Available() {
+			return r, errCutOff
+		}
+		wait(ctx, electionInterval) // A job tries again at once.
+	}
 	if err != nil || !is {
 		return r, err
 	}

@@ -17,7 +17,16 @@ func (w *etcdWriter) copy(ctx context.Context) error {
 	if err := w.f.requireSpace(ctx, w.source, w.f.snapshotName()); err != nil {
 		return err
 	}
-	w.f.snapshots.isDue = true
+	if err := w.copySnapshot(ctx); err != nil {
+		w.f.snapshots.extend(snapshotPauseMax)
+		return err
+	}
+	w.f.copyAgain, w.f.snapshots = false, snapshotPause{}
+	w.f.o.Log.Info("all keys of the etcd are copied", "revision", w.position)
+	return nil
+}
+
+func (w *etcdWriter) copySnapshot(ctx context.Context) error {
 	defer w.f.removeSnapshot()
 	name := w.f.snapshotName()
 	if err := w.source.saveSnapshot(ctx, name); err != nil {
@@ -33,6 +42,9 @@ func (w *etcdWriter) copy(ctx context.Context) error {
 	}
 	err := etcdfile.ReadKeys(name, func(k etcdfile.Keys) error {
 		if err := w.checkPast(k); err != nil {
+			return err
+		}
+		if err := w.f.acceptRestore(ctx); err != nil {
 			return err
 		}
 		compacted = k.Compacted()
@@ -57,12 +69,7 @@ func (w *etcdWriter) copy(ctx context.Context) error {
 	if w.position < w.watchedAfter {
 		return errors.New("the snapshot of the etcd is too old")
 	}
-	if err := phase(command.Following); err != nil {
-		return err
-	}
-	w.f.copyAgain, w.f.snapshots = false, snapshotPause{}
-	w.f.o.Log.Info("all keys of the etcd are copied", "revision", w.position)
-	return nil
+	return phase(command.Following)
 }
 
 // keyCopier proposes the versions in a snapshot that are not here yet.

@@ -52,12 +52,12 @@ type EtcdFollower struct {
 	o EtcdOptions
 	// copyAgain says that the etcd does not have all changes since the revision of the copy any more.
 	copyAgain bool
-	snapshots snapshotPause
+	// wasRestored says that its Raft log has begun again since then.
+	wasRestored bool
+	// snapshots is for copies of the keys, and usersSnapshots for those of the users.
+	snapshots, usersSnapshots snapshotPause
 	// checkedAt is when checkReplaced last looked.
 	checkedAt time.Time
-	// usersPause grows while checkUsers fails, because each try may cost the etcd a snapshot. It ends at usersRetryAt.
-	usersPause   time.Duration
-	usersRetryAt time.Time
 	// renewer renews the leases of a replaced etcd.
 	renewer leaseRenewer
 
@@ -128,7 +128,7 @@ func (f *EtcdFollower) Run(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			f.report(err)
 		}
-		pause := retryInterval + f.snapshots.next()
+		pause := retryInterval + f.snapshots.left()
 		if errors.Is(err, errKeysInTree) || errors.Is(err, errOwnRevisions) {
 			pause = hopelessInterval
 		}
@@ -236,7 +236,7 @@ func (f *EtcdFollower) runChecks(ctx context.Context, source *etcdSource) {
 			err = f.checkFence(ctx, source)
 		}
 		if index := before.GetRaftIndex(); index == 0 || index != checked || f.o.Records.Load().UsersDiffer {
-			err = errors.Join(err, f.checkUsers(ctx, source))
+			err = errors.Join(err, f.checkUsers(ctx, source), f.noteIndex(ctx, index))
 			if after, _ := source.status(ctx); err == nil && after.GetRaftIndex() <= index+1 {
 				checked = after.GetRaftIndex()
 			}

@@ -347,7 +347,8 @@ func outcomeOf(err error) (state.Code, error) {
 		return state.OK, errWritesStopped
 	case rpctypes.ErrorDesc(rpctypes.ErrGRPCRequestTooLarge), rpctypes.ErrorDesc(rpctypes.ErrGRPCTooManyOps):
 		return state.OK, command.TooLarge
-	case rpctypes.ErrorDesc(rpctypes.ErrGRPCInvalidAuthToken), rpctypes.ErrorDesc(rpctypes.ErrGRPCAuthOldRevision):
+	}
+	if isOldToken(err) {
 		return state.OK, command.NotDone // The next connection logs in again.
 	}
 	return state.OK, fmt.Errorf("%w: %w", command.Unknown, shorten(err))

@@ -59,6 +59,7 @@ func (e *playedEtcd) serve(t *testing.T) string {
 	}
 	server := grpc.NewServer()
 	pb.RegisterKVServer(server, e)
+	pb.RegisterMaintenanceServer(server, playedStatus{})
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(server.Stop)
 	return listener.Addr().String()
@@ -143,4 +144,12 @@ func TestOutcomeOf(t *testing.T) {
 			t.Errorf("%v becomes %v, %v; want %v", from, code, err, want)
 		}
 	}
+}
+
+type playedStatus struct {
+	pb.UnimplementedMaintenanceServer
+}
+
+func (playedStatus) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
+	return &pb.StatusResponse{RaftIndex: 100}, nil
 }

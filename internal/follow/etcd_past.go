@@ -20,16 +20,32 @@ const pastRevisions, pastKeys = 10, 100
 
 // checkPast returns errOtherEtcd if an etcd with a revision does not have the last changes of the copy here.
 func (f *EtcdFollower) checkPast(ctx context.Context, source *etcdSource, revision int64, now *state.FollowedEtcd) error {
-	switch {
+	switch f.wasRestored = false; {
 	case !now.IsCopy():
 		return nil
 	case source.cluster != now.Cluster || revision < now.Revision:
 		return errOtherEtcd
 	case now.Phase != command.Following:
 		return nil // The snapshot shows it.
-	case f.copyAgain:
-		return source.checkGrowth(ctx, now.Revision) // The snapshot shows the rest.
 	}
+	status, err := source.status(ctx)
+	if err != nil {
+		return err
+	}
+	// etcdutl snapshot restore begins a new Raft log. With --bump-revision, there are more revisions than entries.
+	f.wasRestored = status.RaftIndex < f.o.Records.Load().RaftIndex || revision-now.Revision > int64(status.RaftIndex)
+	if f.copyAgain {
+		return nil // The snapshot shows the rest.
+	}
+	return inTurn(
+		func() error { return f.compareLast(ctx, source, now) },
+		func() error { return f.acceptRestore(ctx) },
+		func() error { return f.noteIndex(ctx, status.RaftIndex) },
+	)
+}
+
+// compareLast returns errOtherEtcd unless the keys of the last revisions are the same at the etcd.
+func (f *EtcdFollower) compareLast(ctx context.Context, source *etcdSource, now *state.FollowedEtcd) error {
 	keys, here := []string{}, map[string][]state.KeyValue{}
 	f.o.Member.Read(func(v state.View) {
 		log := v.Log(false)
@@ -58,17 +74,25 @@ func (f *EtcdFollower) checkPast(ctx context.Context, source *etcdSource, revisi
 	return nil
 }
 
-// checkGrowth returns errOtherEtcd if an etcd has more new revisions than Raft entries. That is the mark of etcdutl
-// snapshot restore --bump-revision. Otherwise the keys that it has lost look like deleted ones.
-func (s *etcdSource) checkGrowth(ctx context.Context, copied int64) error {
-	status, err := s.status(ctx)
-	if err == nil && copied > 0 && status.GetHeader().GetRevision()-copied > int64(status.RaftIndex) {
-		return errOtherEtcd
-	}
-	return err
+// noteIndex records how far the Raft log of the etcd has come. A rough figure is enough, and saves entries here.
+func (f *EtcdFollower) noteIndex(ctx context.Context, index uint64) error {
+	return f.o.Records.set(ctx, func(r *Record) {
+		if index > r.RaftIndex+r.RaftIndex/4 {
+			r.RaftIndex = index
+		}
+	})
 }
 
-// checkPast returns errOtherEtcd if a key in the snapshot is older than the last copy, and is not as it is here.
+// acceptRestore forgets the former Raft log of an etcd that was restored with all its keys.
+func (f *EtcdFollower) acceptRestore(ctx context.Context) error {
+	if !f.wasRestored {
+		return nil
+	}
+	return f.o.Records.set(ctx, func(r *Record) { r.RaftIndex = 0 })
+}
+
+// checkPast returns errOtherEtcd if a key in the snapshot is older than the last copy, and is not as it is here. After
+// a compaction, a lost key looks like a deleted one. So a restored etcd must have all keys.
 func (w *etcdWriter) checkPast(k etcdfile.Keys) error {
 	if w.position == 0 {
 		return nil // There is no copy.
@@ -94,7 +118,7 @@ func (w *etcdWriter) checkPast(k etcdfile.Keys) error {
 	}
 	err = eachKey(w.f.o.Member, &command.Range{}, func(kvs []state.KeyValue) error {
 		for i := range kvs {
-			if one, is := there[kvs[i].Key]; is && one != describe(&kvs[i]) {
+			if one, is := there[kvs[i].Key]; (is || w.f.wasRestored) && one != describe(&kvs[i]) {
 				return errOtherEtcd
 			}
 			delete(there, kvs[i].Key)

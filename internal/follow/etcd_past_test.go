@@ -87,7 +87,7 @@ func TestRestoredEtcd(t *testing.T) {
 		{"it lacks a deletion", []string{"a1", "b1", "a"}, []string{"a1", "b1", "b2", "c2", "c3"}, errOtherEtcd},
 	} {
 		here, there := copied(written(c.here...)), written(c.there...)
-		f := NewEtcd(EtcdOptions{Member: here})
+		f := NewEtcd(EtcdOptions{Member: here, Records: NewRecords(here, command.SourceEtcd, 1, Flags{})})
 		source, revision, err := connectEtcd(t.Context(), &EtcdServers{URLs: []string{(&playedEtcd{keys: there}).serve(t)}})
 		if err != nil {
 			t.Fatal(err)

@@ -9,8 +9,9 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -43,8 +44,8 @@ type etcdSource struct {
 	cluster uint64
 	// servers has the login of this connection.
 	servers EtcdServers
-	// isOld reports whether a member runs etcd 3.4. It would crash at the Raft entry of an AuthStatus.
-	isOld func() bool
+	// isNew says that no member runs etcd 3.4.
+	isNew atomic.Bool
 }
 
 // connectEtcd connects to a server that has a leader, and returns the revision there.
@@ -97,11 +98,7 @@ func dialEtcd(server string, s *EtcdServers) (*etcdSource, error) {
 		options = append(options, grpc.WithContextDialer(func(ctx context.Context, to string) (net.Conn, error) { return s.Dial(ctx, "tcp", to) }))
 	}
 	conn, err := etcdclient.Dial(server, s.TLS, options...)
-	isOld := sync.OnceValue(func() bool {
-		versions, _ := s.get(context.Background(), server, "/version")
-		return bytes.Contains(versions, []byte(`"etcdcluster":"3.4.`))
-	})
-	return &etcdSource{server: server, servers: *s, isOld: isOld, Conn: conn}, err
+	return &etcdSource{server: server, servers: *s, Conn: conn}, err
 }
 
 func (s *etcdSource) close() { _ = s.Close() } // Pending requests end with an error.
@@ -177,8 +174,8 @@ func (s *etcdSource) lease(ctx context.Context, id int64) (left, ttl int64, err 
 
 // authStatus returns the revision of the users and roles, or usersRevisionUnknown, and whether clients must log in.
 func (s *etcdSource) authStatus(ctx context.Context) (revision int64, enabled bool, err error) {
-	if s.isOld() {
-		return usersRevisionUnknown, false, nil
+	if isOld, err := s.hasOldMember(ctx); isOld || err != nil {
+		return usersRevisionUnknown, false, err
 	}
 	err = s.Request(ctx, func(ctx context.Context) error {
 		r, err := pb.NewAuthClient(s).AuthStatus(ctx, &pb.AuthStatusRequest{})
@@ -189,6 +186,38 @@ func (s *etcdSource) authStatus(ctx context.Context) (revision int64, enabled bo
 		return usersRevisionUnknown, false, nil
 	}
 	return revision, enabled, shorten(err)
+}
+
+// hasOldMember reports whether a member may run etcd 3.4. It would crash at the Raft entry of an AuthStatus. Only
+// /version tells that about a server of etcd 3.5, and a port may serve gRPC alone. Then the other servers are asked.
+func (s *etcdSource) hasOldMember(ctx context.Context) (has bool, err error) {
+	if s.isNew.Load() {
+		return false, nil
+	}
+	status, err := s.status(ctx)
+	if err != nil || strings.HasPrefix(status.Version, "3.4.") {
+		return true, err
+	}
+	if strings.HasPrefix(status.Version, "3.5.") {
+		versions, _ := s.servers.get(ctx, s.server, "/version")
+		if has = !bytes.Contains(versions, []byte(`"etcdcluster":"3.5.`)); !bytes.Contains(versions, []byte("etcdcluster")) {
+			has = slices.ContainsFunc(s.servers.URLs, func(server string) bool { return mayBeOld(ctx, s.servers, server) })
+		}
+	}
+	s.isNew.Store(!has)
+	return has, nil
+}
+
+// mayBeOld reports whether a server runs etcd 3.4, or does not answer.
+func mayBeOld(ctx context.Context, servers EtcdServers, server string) bool {
+	servers.URLs = []string{server}
+	one, _, err := connectEtcd(ctx, &servers)
+	if err != nil {
+		return true
+	}
+	defer one.close()
+	status, err := one.status(ctx)
+	return err != nil || strings.HasPrefix(status.Version, "3.4.")
 }
 
 func (s *etcdSource) status(ctx context.Context) (r *pb.StatusResponse, err error) {

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -35,15 +34,14 @@ func (f *EtcdFollower) checkUsers(ctx context.Context, source *etcdSource) error
 	if revision == usersRevisionUnknown { // finish copies the other changes of an etcd 3.4.
 		differ = f.o.Records.Load().UsersRevision == 0 || !usersOf(f.o.Member).Enabled && source.wantsLogins(ctx)
 	}
-	if err := f.o.Records.set(ctx, func(r *Record) { r.UsersDiffer = differ }); err != nil || !differ || time.Now().Before(f.usersRetryAt) {
+	if err := f.o.Records.set(ctx, func(r *Record) { r.UsersDiffer = differ }); err != nil || !differ || f.usersSnapshots.left() > 0 {
 		return err
 	}
 	if err = f.updateUsers(ctx, source); err == nil {
-		f.usersPause = 0
+		f.usersSnapshots = snapshotPause{}
 		return nil
 	}
-	f.usersPause = min(2*f.usersPause+checksInterval, hopelessInterval)
-	f.usersRetryAt = time.Now().Add(f.usersPause)
+	f.usersSnapshots.extend(hopelessInterval) // Clients wait meanwhile.
 	return err
 }
 

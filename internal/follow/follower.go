@@ -112,7 +112,8 @@ type Follower struct {
 	copyAgain   bool
 	copiedAgain time.Time
 
-	snapshots snapshotPause
+	// snapshots is for copies, and replacedSnapshots for the looks at a replaced ZooKeeper.
+	snapshots, replacedSnapshots snapshotPause
 	// busy is held while a connection or finish runs.
 	busy chan struct{}
 	// acceptsDiffering says that a snapshot did not match its checksum.
@@ -224,7 +225,7 @@ func (f *Follower) Run(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(f.pauseAfter(err) + f.snapshots.next()):
+		case <-time.After(f.pauseAfter(err) + f.snapshots.left()):
 		}
 	}
 	return nil
@@ -333,8 +334,10 @@ func (f *Follower) followFrom(ctx context.Context, servers []string, w *writer) 
 	w.servers, w.reader = slices.Clone(servers), &reader{source: source, waiting: w.waiting, folder: f.o.Folder, askedAt: time.Now()}
 	err = w.runUntilEnd(ctx)
 	f.setLive(nil)
-	if f.snapshots.isDue = w.reader.gotSnapshot; w.hasCopied {
+	if w.hasCopied {
 		f.snapshots = snapshotPause{}
+	} else if w.reader.gotSnapshot {
+		f.snapshots.extend(snapshotPauseMax)
 	}
 	if f.hasReplaced() {
 		return nil

@@ -264,8 +264,9 @@ func (f *Forwarder) release(send func(*request) error) {
 type readOnlyError string
 
 const (
-	errFiles readOnlyError = "okapi follows the files of a ZooKeeper, so clients can only read here: write to the ZooKeeper itself"
-	errTrial readOnlyError = "okapi follows with --follow-read-only, so clients can only read here: write to the followed server itself"
+	errFiles  readOnlyError = "okapi follows the files of a ZooKeeper, so clients can only read here: write to the ZooKeeper itself"
+	errCutOff readOnlyError = "okapi cannot reach a leader of the followed ZooKeeper, so clients can only read here: see okapi follow status"
+	errTrial  readOnlyError = "okapi follows with --follow-read-only, so clients can only read here: write to the followed server itself"
 )
 
 // Error implements error.

@@ -31,6 +31,8 @@ type Record struct {
 	// has other ones now.
 	UsersRevision int64 `json:"users_revision,omitempty"`
 	UsersDiffer   bool  `json:"users_differ,omitempty"`
+	// RaftIndex is an index that the Raft log of an etcd has reached. Only a restore makes that log shorter.
+	RaftIndex uint64 `json:"raft_index,omitempty"`
 }
 
 // Flags are the flags of one member. They count for the whole cluster.

@@ -17,6 +17,8 @@ type Rehearsal struct {
 	UsesTLS, PeersUseTLS bool
 	// ClientAddresses are where its clients connect.
 	ClientAddresses []string
+	// Conf is what a ZooKeeper answers to the word conf, or what its zoo.cfg says instead. It may be empty.
+	Conf string
 	// Warnings are whole sentences.
 	Warnings []string
 }
@@ -66,6 +68,9 @@ func (f *Follower) rehearse(ctx context.Context, listed []listedServer) Rehearsa
 		var clients []string
 		for _, found := range clientSession.FindAllStringSubmatch(connections, namedClientsMax) {
 			clients = append(clients, found[1]+" (session "+found[2]+")")
+		}
+		if strings.Contains(conf, "tickTime=") {
+			r.Conf = conf
 		}
 		r.UsesTLS = r.UsesTLS || securePort.MatchString(conf)
 		r.Warn(len(clients) > 0, "The clients of server.%d include %s.", s.number, strings.Join(clients, ", "))

@@ -47,7 +47,7 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	}
 	isOkapi := false // It may have the old address.
 	f.o.Member.Read(func(v state.View) { isOkapi = since>>32 == v.Zxid()>>32 && !ReadsFiles(now.Servers) })
-	if isOkapi || f.o.Records.Rejection() != nil {
+	if isOkapi || f.o.Records.Rejection() != nil || f.replacedSnapshots.left() > 0 {
 		return
 	}
 	f.observed = max(f.observed, now.ReplacedAt)
@@ -108,7 +108,9 @@ func (f *Follower) awaitWrite(ctx context.Context, servers []string) (path strin
 		switch {
 		case err != nil:
 		case e.Type == quorum.TypeSnapshot:
-			path, err = writeInSnapshot(source, e.Zxid, f.observed)
+			if path, err = writeInSnapshot(source, e.Zxid, f.observed); err != nil {
+				f.replacedSnapshots.extend(snapshotPauseMax)
+			}
 		case e.Type == quorum.TypeInform && e.Zxid > f.observed:
 			path, err = writeInTransaction(e.Data)
 		case e.Type != quorum.TypePing:

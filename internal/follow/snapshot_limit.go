@@ -8,21 +8,20 @@ import (
 // snapshotPauseMax is the longest time between two attempts that cost the source a snapshot.
 const snapshotPauseMax = 5 * time.Minute
 
-// snapshotPause protects a source from an okapi that cannot store its snapshots.
+// snapshotPause protects a source from an okapi that cannot store or read its snapshots.
 type snapshotPause struct {
 	length time.Duration
-	// isDue says that the last snapshot is not stored.
-	isDue bool
+	until  time.Time
 }
 
-// next returns what to add to the time until the next connection. That doubles with each lost snapshot.
-func (p *snapshotPause) next() time.Duration {
-	if !p.isDue {
-		return 0
-	}
-	p.length, p.isDue = min(2*p.length+retryInterval, snapshotPauseMax), false
-	return p.length
+// extend notes a lost snapshot. Each one doubles the pause, up to a limit.
+func (p *snapshotPause) extend(limit time.Duration) {
+	p.length = min(2*p.length+retryInterval, limit)
+	p.until = time.Now().Add(p.length)
 }
+
+// left returns the time until the next snapshot may be asked for.
+func (p *snapshotPause) left() time.Duration { return max(0, time.Until(p.until)) }
 
 // FreeBytes returns how much a member may write before it reaches its disk reserve. nil is for no limit.
 type FreeBytes func() int64

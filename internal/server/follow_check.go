@@ -23,7 +23,7 @@ func checkZooKeeper(ctx context.Context, cfg *config.Config, out io.Writer) erro
 	o := connectionsTo(cfg, zooKeeperTimeout, slog.New(slog.DiscardHandler))
 	if follow.ReadsFiles(o.Servers) {
 		found := follow.CheckServers(ctx, &o)
-		warnOfZooFile(&found.Rehearsal, cfg)
+		rehearseZooFile(&found.Rehearsal, cfg)
 		return printZooKeeperCheck(out, o.Servers, found)
 	}
 	first, cancel := context.WithTimeout(ctx, zooKeeperTimeout)
@@ -41,7 +41,7 @@ func checkZooKeeper(ctx context.Context, cfg *config.Config, out io.Writer) erro
 	if found.Leader == "" && first.Err() != nil { // A leader may need more time. Other programs are silent for ever.
 		found = follow.CheckServers(ctx, &o)
 	}
-	warnOfZooFile(&found.Rehearsal, cfg)
+	rehearseZooFile(&found.Rehearsal, cfg)
 	return printZooKeeperCheck(out, o.Servers, found)
 }
 
@@ -113,7 +113,7 @@ func printZooKeeperCheck(out io.Writer, servers []string, found *follow.Check) e
 		text.WriteString("The servers use TLS among themselves: give okapi a certificate with --follow-zookeeper-ssl-keystore-location, and their authority with --follow-zookeeper-ssl-truststore-location\n")
 	}
 	if found.Leader != "" {
-		describeZooKeeper(&text, found.ClientAddresses)
+		describeZooKeeper(&text, found.ClientAddresses, found.Conf)
 		text.WriteString(rehearsalText(&found.Rehearsal))
 	}
 	if _, err := io.WriteString(out, text.String()); err != nil {
@@ -140,7 +140,7 @@ func printFolderCheck(out io.Writer, found *follow.Check) error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "%s has the files of a ZooKeeper, up to zxid %#x\n", found.Folder, found.Zxid)
 	text.WriteString("Clients can only read at okapi until it takes over\n")
-	describeZooKeeper(&text, found.ClientAddresses)
+	describeZooKeeper(&text, found.ClientAddresses, found.Conf)
 	text.WriteString(rehearsalText(&found.Rehearsal))
 	_, err := io.WriteString(out, text.String())
 	return err
@@ -158,7 +158,7 @@ func rehearsalText(found *follow.Rehearsal) string {
 }
 
 // describeZooKeeper writes the version of a ZooKeeper, and the flags with which okapi treats clients as it does.
-func describeZooKeeper(text *strings.Builder, clientAddresses []string) {
+func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf string) {
 	for _, address := range clientAddresses {
 		answer, err := zk.AskWord(address, "srvr", time.Now().Add(zooKeeperTimeout))
 		version, is := strings.CutPrefix(answer, "Zookeeper version: ")
@@ -171,9 +171,11 @@ func describeZooKeeper(text *strings.Builder, clientAddresses []string) {
 		if n, _ := fmt.Sscanf(version, "3.%d.%d", &minor, &patch); n == 2 && (minor < 4 || minor == 4 && patch <= 12 || minor == 5 && patch <= 3) {
 			text.WriteString("This version counts okapi as a voter while it elects a leader: upgrade it first\n")
 		}
-		conf, err := zk.AskWord(address, "conf", time.Now().Add(zooKeeperTimeout))
+		if conf == "" {
+			conf, _ = zk.AskWord(address, "conf", time.Now().Add(zooKeeperTimeout)) // An error has no settings.
+		}
 		switch flags := config.FlagsLike(conf); {
-		case err != nil || !strings.Contains(conf, "tickTime="):
+		case !strings.Contains(conf, "tickTime="):
 			text.WriteString("It does not tell its settings: compare maxClientCnxns and the session timeouts in its zoo.cfg with docs/operating/config.md\n")
 		case len(flags) > 0:
 			fmt.Fprintf(text, "Give okapi these flags, so that it treats clients in the same way: %s\n", strings.Join(flags, " "))

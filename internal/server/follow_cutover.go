@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -21,7 +22,7 @@ func (a followerAdmin) Change(ctx context.Context, c api.FollowChange) error {
 	case c.Action == "forget":
 		return a.forget(ctx)
 	case c.Action == "resume":
-		return errors.Join(a.m.zooKeeperRecords.Resume(ctx), a.m.etcdRecords.Resume(ctx))
+		return a.resume(ctx, c.Source)
 	case c.Action == "finish" && a.m.replica.Status().DiskFull:
 		return errCutoverDiskFull
 	case c.Source == "etcd":
@@ -32,6 +33,20 @@ func (a followerAdmin) Change(ctx context.Context, c api.FollowChange) error {
 		return errors.New("name each server with the first port of its server line, such as zk1:2888")
 	}
 	return a.m.follower.Cutover.Do(ctx, follow.Action(c.Action), servers)
+}
+
+// resume clears the verdict about one source. That can give up writes, so the operator must choose between two.
+func (a followerAdmin) resume(ctx context.Context, source string) error {
+	switch zooKeeper, etcd := a.m.zooKeeperRecords, a.m.etcdRecords; {
+	case source == "zookeeper":
+		return zooKeeper.Resume(ctx)
+	case source == "etcd":
+		return etcd.Resume(ctx)
+	case zooKeeper.Rejection() != nil && etcd.Rejection() != nil:
+		return errors.New("both sources have a verdict: see okapi follow status, and run okapi follow resume zookeeper, or okapi follow resume etcd")
+	default:
+		return errors.Join(zooKeeper.Resume(ctx), etcd.Resume(ctx))
+	}
 }
 
 // Rehearse implements admin.Follower.
@@ -68,16 +83,17 @@ func (a followerAdmin) Rehearse(ctx context.Context, source string) (warnings []
 
 // rehearseRollback adds what would keep the servers of a ZooKeeper from following this member.
 func (m *member) rehearseRollback(found *follow.Rehearsal) {
-	warnOfZooFile(found, &m.cfg)
+	rehearseZooFile(found, &m.cfg)
 	_, line, listens := strings.Cut(m.serverLine(), "=")
 	found.Warn(!listens, "The old servers cannot follow okapi for a rollback: set --listen-zookeeper-observers.")
 	isLocal := listens && !isRemote(line[:strings.LastIndexByte(line, ':')])
 	found.Warn(isLocal && slices.ContainsFunc(found.ClientAddresses, isRemote), "The old servers cannot reach %s for a rollback: change --listen-zookeeper-observers.", line)
 }
 
-// warnOfZooFile warns of settings that only the zoo.cfg tells, if the operator has named that file.
-func warnOfZooFile(found *follow.Rehearsal, cfg *config.Config) {
+// rehearseZooFile adds the settings that only the zoo.cfg tells, if the operator has named that file.
+func rehearseZooFile(found *follow.Rehearsal, cfg *config.Config) {
 	set := config.FollowedZooFile(cfg)
+	found.Conf = cmp.Or(found.Conf, config.ConfOf(set))
 	found.Warn(strings.EqualFold(set["syncEnabled"], "false"), "Remove syncEnabled=false before a rollback: with it, an observer does not write changes to its disk.")
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -212,17 +213,35 @@ func TestWayBackRenewsLeases(t *testing.T) {
 	}
 }
 
-// An etcd is restored as Kubernetes advises. okapi keeps the keys that were created after the backup.
+// An etcd is restored as Kubernetes advises. okapi keeps the keys that were created after the backup, and follows again
+// when the etcd has them.
 func TestFollowEtcdRestoredWithBump(t *testing.T) {
-	o, etcd := startEtcdTrial(t)
-	backup := t.TempDir() + "/backup.db"
-	runEtcdctl(t, etcd, "snapshot save "+backup, "put b precious")
-	o.want("precious", "get key:b")
-	etcd.Kill()
-	succeed(t, os.RemoveAll(etcd.DataDir))
-	newEtcdutl(t).run(append([]string{"snapshot", "restore", backup, "--bump-revision", "1000000", "--mark-compacted"}, harness.Identity(etcd)...)...)
-	etcd.Start()
-	o.await("okapi may have the only copy", "follow status")
-	o.want("cannot confirm that its copy", "get key:b")
-	o.want("precious", "get key:b --stale")
+	for _, bump := range []string{"2", "1000000"} {
+		t.Run(bump, func(t *testing.T) {
+			o, etcd := startEtcdTrial(t)
+			older, newer := t.TempDir()+"/older.db", t.TempDir()+"/newer.db"
+			runEtcdctl(t, etcd, slices.Repeat([]string{"put a 2"}, 20)...)
+			runEtcdctl(t, etcd, "snapshot save "+older, "put b precious", "snapshot save "+newer)
+			o.want("precious", "get key:b")
+			o.Terminate()
+			o.Start() // Each connection records the Raft index.
+			o.await("equal at", "follow status")
+			restore := func(backup string) {
+				etcd.Kill()
+				succeed(t, os.RemoveAll(etcd.DataDir))
+				newEtcdutl(t).run(append([]string{"snapshot", "restore", backup, "--bump-revision", bump, "--mark-compacted"}, harness.Identity(etcd)...)...)
+				etcd.Start()
+				etcd.WaitReady()
+			}
+			restore(older)
+			o.await("okapi may have the only copy", "follow status")
+			o.want("cannot confirm that its copy", "get key:b")
+			o.want("precious", "get key:b --stale")
+			restore(newer)
+			o.want("compares the source", "follow resume etcd")
+			runEtcdctl(t, etcd, "put c later")
+			o.await("later", "get key:c")
+			o.want("precious", "get key:b")
+		})
+	}
 }

@@ -47,6 +47,33 @@ func TestFollowRehearsalOfZooKeeper(t *testing.T) {
 	}
 }
 
+// The server line has no port for clients, so their number is unknown, and not 0.
+func TestFollowUnknownClientPort(t *testing.T) {
+	ensemble := harness.NewEnsemble(t, harness.RequireJars(t), 1)
+	server := ensemble.Members[0]
+	line, _, _ := strings.Cut(serverLines(t, ensemble), ";")
+	_, port, _ := strings.Cut(server.ZooKeeper, ":")
+	settings := []string{"tickTime=500", "initLimit=10", "syncLimit=5", "standaloneEnabled=false", "admin.enableServer=false", "4lw.commands.whitelist=*",
+		"dataDir=" + server.DataDir, "clientPortAddress=127.0.0.1", "clientPort=" + port, line}
+	succeed(t, os.WriteFile(server.DataDir+".cfg", []byte(strings.Join(settings, "\n")), 0o600))
+	ensemble.Start()
+	connectZK(t, server.ZooKeeper)
+	o := startTrial(t, 1, "--follow-zookeeper", server.Peer)
+	if status := o.run("follow status").Out; strings.Contains(status, "itself: 0") {
+		t.Error(status)
+	}
+	o.want("still runs", "follow finish")
+}
+
+func TestFollowCheckTakesFlagsFromFile(t *testing.T) {
+	ensemble := harness.NewEnsemble(t, harness.RequireJars(t), 1)
+	harness.Configure(ensemble.Members[0], "standaloneEnabled=false", "4lw.commands.whitelist=srvr,isro", "maxClientCnxns=77")
+	ensemble.Start()
+	if answer := tools.RunOkapi(t, "follow", "check", ensemble.Members[0].DataDir+".cfg"); !strings.Contains(answer.Out, "=77") {
+		t.Error(answer)
+	}
+}
+
 // The etcd of the tests has no v2 API, so a proxy answers for it.
 func TestFollowRehearsalOfEtcd(t *testing.T) {
 	o, etcd := startEtcdTrial(t)
@@ -122,4 +149,6 @@ func TestFollowSecondCopyIsHidden(t *testing.T) {
 	server.Signal(syscall.SIGCONT)
 	o.await("equal at", "follow status")
 	o.want(fmt.Sprint(znodes-1), "ls /a")
+	// Change 2000 is in the middle of the copy.
+	o.want(fmt.Sprint(znodes, " removed"), "restore -r /a --before 2000 --dry-run")
 }

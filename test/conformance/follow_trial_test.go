@@ -83,7 +83,7 @@ func TestFollowReadOnly(t *testing.T) {
 	flagged.Start()
 	o.await("equal at revision", "follow status")
 	o.await("equal at zxid", "follow status")
-	for _, line := range []string{"put /b 1", "put key:b 1", "rm /a", "rm key:a", "follow finish etcd", "follow finish zookeeper"} {
+	for _, line := range []string{"put /b 1", "put key:b 1", "rm /a", "rm key:a", "rm -r /a --yes", "mv key:a key:b --yes", "cp /a /b --yes", "follow finish etcd", "follow finish zookeeper"} {
 		o.want("--follow-read-only", line)
 	}
 	for _, m := range o.Members {

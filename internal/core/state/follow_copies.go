@@ -56,10 +56,14 @@ func (c *copies) endLater(m *Machine) {
 }
 
 // Complete returns a Browser of znodes, or else of keys, that the source has had. A later copy counts as one command:
-// within it, this is the state before it. Codes are Compacted, and Incomplete within a copy that has not ended.
+// within it, this is the state before it. Codes are Compacted, and Incomplete if a copy has no such state and has not
+// ended.
 func (b Browser) Complete(node bool) (Browser, Code) {
 	c, seq := b.view.m.copiesOf(node), b.view.seq
 	if b.IsIncomplete(node) && (c.lastComplete == 0 || seq > c.lastComplete) {
+		if before, code := b.After(c.lastComplete, node); c.lastComplete > 0 && code == OK {
+			return before, OK
+		}
 		return b, Incomplete
 	}
 	for _, s := range c.later {
@@ -68,14 +72,6 @@ func (b Browser) Complete(node bool) (Browser, Code) {
 		}
 	}
 	return b, OK
-}
-
-// LastComplete returns the sequence number of the state before the copy that is under way; 0 if there is none.
-func (b Browser) LastComplete(node bool) uint64 {
-	if !b.IsIncomplete(node) {
-		return 0
-	}
-	return b.view.m.copiesOf(node).lastComplete
 }
 
 // MarkIncomplete refuses reads of the data of a source. It is for a backup that was made before their first copy, and
