@@ -93,6 +93,7 @@ func followUndoCommand(errs io.Writer) *cobra.Command {
 		return cmd
 	}
 	cmd := undo("undo", "Give the data back to the ZooKeeper or the etcd that this cluster has replaced", "")
+	cmd.Long = cmd.Short + ". It does not ask first.\nSee okapi follow undo zookeeper --help, and okapi follow undo etcd --help."
 	etcd := undo("etcd", "Give the keys back to the etcd that this cluster has replaced, and follow it again", sourceEtcd)
 	etcd.Long = followUndoEtcdLong
 	cmd.AddCommand(undo("zookeeper", "Give the znodes back to the ZooKeeper that follows this cluster", sourceZooKeeper), etcd)
@@ -120,7 +121,7 @@ func (t *memberTool) undo(ctx context.Context, source string, servers []string) 
 	case !t.output.Table():
 		return t.printFollowing(&now)
 	case source == sourceEtcd && now.Etcd != nil:
-		_, err = fmt.Fprintln(t.out, undoneEtcdText(now.Etcd))
+		_, err = fmt.Fprintln(t.out, undoneEtcdText(now.Etcd)+problemLine(now.Etcd.Problem))
 		return err
 	case len(now.Servers) == 0:
 		return errors.New("the answer names no servers: see okapi follow status")

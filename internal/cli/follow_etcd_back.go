@@ -13,7 +13,7 @@ still run, and no client may have written there since.
 Clients write here until the etcd has almost everything. Then they wait a moment, and this cluster follows the etcd
 again. If a step fails, clients go on here, and the error says why.
 
-Users and roles are not given back: repeat at the etcd what you have changed since the takeover.
+Users and roles are not given back, and those of the etcd replace okapi's. Note your changes first, and repeat them there.
 `
 
 // undoneEtcdText says that the etcd has its keys again.

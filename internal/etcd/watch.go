@@ -269,6 +269,9 @@ func (s *watchStream) create(r *pb.WatchCreateRequest) {
 		log := v.LogOf(span.Key, span.End)
 		at.revision, at.floor, at.tree = v.Revision(), log.Floor(), log.Tree()
 		at.refused = refusal(state.MayWatch(v, &who, span.Key, span.End), "")
+		if state.AwaitsUsers(v) { // The watch would keep its permissions.
+			at.refused = refusal(state.Incomplete, "")
+		}
 	})
 	if unknown != nil {
 		at.refused = unknown

@@ -22,7 +22,7 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 	var plan *remote.MultiPlan
 	var refused state.Result
 	f.o.Member.Read(func(v state.View) { plan, refused = planEdit(v, &caller, c) })
-	if refused.Code != state.OK || len(plan.Items) == 0 {
+	if refused.Code != state.OK || len(plan.Items)+len(plan.NewACLs) == 0 {
 		return refused, nil
 	}
 	const timeoutMS = 30_000
@@ -43,6 +43,9 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 		own.Sequence = 2
 		_ = f.Submit(own, &command.CloseSession{}, func(state.Result, error) {}) // Otherwise it expires.
 	}()
+	if len(plan.NewACLs) > 0 {
+		return f.setACL(ctx, own, &c.Items[0])
+	}
 	r, err = f.propose(ctx, own, &plan.Multi)
 	if multi, is := r.Body.(*state.MultiResult); is && r.Code != state.OK {
 		at := slices.IndexFunc(multi.Codes, func(code state.Code) bool { return code == r.Code })
@@ -52,6 +55,19 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 		}
 	}
 	r.Body = nil
+	return r, err
+}
+
+// setACL makes an Edit that changes one ACL and nothing else. A multi cannot do that.
+func (f *Forwarder) setACL(ctx context.Context, caller command.Caller, it *command.EditItem) (state.Result, error) {
+	c := &command.SetACL{Path: it.Name, ACL: it.ACL, Version: -1}
+	if it.If == command.IfUnchanged {
+		c.Version = it.Aversion
+	}
+	r, err := f.propose(ctx, caller, c)
+	if r.Body, r.Detail = nil, "0"; r.Code == state.BadVersion {
+		r.Code = state.Changed
+	}
 	return r, err
 }
 
@@ -93,8 +109,8 @@ func planEdit(v state.View, caller *command.Caller, c *command.Edit) (*remote.Mu
 	if r.Code != state.OK {
 		return nil, r
 	}
-	if plan.CreateWithNewACLs(); len(plan.NewACLs) > 0 {
-		r = remote.Refuse(plan.NewACLs[0], state.FollowsZooKeeper, "a ZooKeeper cannot change an access list together with other znodes: use setAcl there")
+	if plan.CreateWithNewACLs(); len(plan.NewACLs) > 0 && len(c.Items)+len(plan.Items) > 1 {
+		r = remote.Refuse(plan.NewACLs[0], state.FollowsZooKeeper, "a ZooKeeper cannot change an ACL together with a value or other znodes: change it alone")
 	}
 	return plan, r
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -20,9 +19,6 @@ import (
 type EtcdForwarder struct {
 	o EtcdOptions
 
-	// hasBegun says that AwaitsCopy has found a copy, or keys of clients.
-	hasBegun atomic.Bool
-
 	mu sync.Mutex
 	// source is the present connection; nil if there is none.
 	source *etcdSource
@@ -34,17 +30,6 @@ type EtcdForwarder struct {
 // NewEtcdForwarder returns an EtcdForwarder.
 func NewEtcdForwarder(o EtcdOptions) *EtcdForwarder {
 	return &EtcdForwarder{o: o, moved: make(chan struct{})}
-}
-
-// AwaitsCopy reports whether the cluster is to follow an etcd and has not begun to. Until then, requests of clients
-// must come here too, and fail: keys that clients write would keep the cluster from beginning.
-func (f *EtcdForwarder) AwaitsCopy() (awaits bool) {
-	if f.hasBegun.Load() {
-		return false
-	}
-	f.o.Member.Read(func(v state.View) { awaits = state.CanCopyEtcd(v) })
-	f.hasBegun.Store(!awaits)
-	return awaits && len(f.o.Records.Flags().Servers) > 0
 }
 
 // Run notes the revision of the copy, until ctx ends.
@@ -277,6 +262,9 @@ func (f *EtcdForwarder) Sync(ctx context.Context) error {
 // KeepAlive renews leases at the etcd. kept[i] tells whether there is a lease ids[i].
 func (f *EtcdForwarder) KeepAlive(ctx context.Context, caller command.Caller, ids []int64) (kept []bool, err error) {
 	source, err := f.connectToWrite(ctx)
+	if errors.Is(err, errTrial) {
+		return nil, err
+	}
 	if err != nil {
 		return nil, command.NoLeader
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
@@ -50,7 +49,7 @@ type etcdSource struct {
 
 // connectEtcd connects to a server that has a leader, and returns the revision there.
 func connectEtcd(ctx context.Context, s *EtcdServers) (*etcdSource, int64, error) {
-	var problems []error
+	var problems []string
 	for _, server := range s.URLs {
 		source, err := dialEtcd(server, s)
 		if err != nil {
@@ -66,9 +65,13 @@ func connectEtcd(ctx context.Context, s *EtcdServers) (*etcdSource, int64, error
 			}
 		}
 		source.close()
-		problems = append(problems, fmt.Errorf("%s: %w", server, shorten(err)))
+		if cause := shorten(err).Error(); len(problems) > 0 && strings.HasSuffix(problems[0], cause) {
+			problems[0] = server + ", " + problems[0]
+		} else {
+			problems = append(problems, server+": "+cause)
+		}
 	}
-	return nil, 0, errors.Join(problems...)
+	return nil, 0, errors.New(strings.Join(problems, "; "))
 }
 
 // shorten returns the text of the etcd for an error of gRPC. If okapi has no user with the right role, the text names
@@ -78,6 +81,9 @@ func shorten(err error) error {
 		return nil
 	}
 	text := rpctypes.ErrorDesc(err)
+	if inner, is := strings.CutPrefix(text, `connection error: desc = "transport: `); is {
+		text = strings.TrimSuffix(inner, `"`)
+	}
 	switch text {
 	case rpctypes.ErrorDesc(rpctypes.ErrGRPCUserEmpty), rpctypes.ErrorDesc(rpctypes.ErrGRPCPermissionDenied):
 		text += ": give okapi a user with the role root, by --follow-etcd-user"

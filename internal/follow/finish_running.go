@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
 
@@ -51,8 +49,6 @@ const (
 	quietRounds   = 3
 	quietInterval = 10 * time.Millisecond
 	quietMax      = 3 * time.Second
-	// heldMax is how long members may take to name their sessions.
-	heldMax = time.Second
 )
 
 // replaceRunning takes over from a ZooKeeper that runs. All its clients must have moved to this cluster. They stay
@@ -81,30 +77,13 @@ func (f *Follower) replaceRunning(ctx context.Context, a *attempt) (paused time.
 	return time.Since(began), nil
 }
 
-// awaitHeld waits until a member holds back the requests of each session. A count of connections misses clients at
-// other observers, and those that are about to connect again. Members of earlier releases name no sessions.
+// awaitHeld waits until a member holds back the requests of each session.
 func (f *Follower) awaitHeld(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, heldMax)
-	defer cancel()
-	for {
-		if !f.o.following().TakesOver {
-			return errors.New("okapi has copied its znodes again meanwhile")
-		}
-		var others []state.Session
-		f.o.Member.Read(func(v state.View) {
-			r, _ := f.o.Records.in(v)
-			others = slices.DeleteFunc(state.Sessions(v), func(s state.Session) bool {
-				_, held := slices.BinarySearch(r.Cutover.Held, s.ID)
-				return held || state.Level(v) < command.LevelSourceNotes
-			})
-		})
-		if len(others) == 0 {
-			return nil
-		}
-		if !wait(ctx, quietInterval) {
-			return fmt.Errorf("it has sessions that are not at this cluster: %d, such as %#x. That of a client that has crashed ends after its timeout", len(others), uint64(others[0].ID))
-		}
+	err := f.awaitNamed(ctx, func(r *Record) []int64 { return r.Cutover.Held })
+	if !f.o.following().TakesOver {
+		return errors.New("okapi has copied its znodes again meanwhile")
 	}
+	return err
 }
 
 // awaitQuiet waits until this cluster has every transaction of the ZooKeeper, and no more come.

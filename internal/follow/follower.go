@@ -114,6 +114,8 @@ type Follower struct {
 
 	// snapshots is for copies, and replacedSnapshots for the looks at a replaced ZooKeeper.
 	snapshots, replacedSnapshots snapshotPause
+	// counting is held while a Census runs.
+	counting sync.Mutex
 	// busy is held while a connection or finish runs.
 	busy chan struct{}
 	// acceptsDiffering says that a snapshot did not match its checksum.

@@ -3,7 +3,6 @@ package follow
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -211,6 +210,8 @@ func (f *Forwarder) observeTakeover(ctx context.Context, l *link) {
 		f.release(l.send)
 	case f.refusal() != nil:
 		_ = l.source.Close() // Its clients connect again, and can only read.
+	case f.o.Records.Load().Census != nil:
+		f.reportSessions(ctx, l.liveSessions())
 	}
 }
 
@@ -218,7 +219,7 @@ func (f *Forwarder) observeTakeover(ctx context.Context, l *link) {
 func (f *Forwarder) reportHeld(ctx context.Context, sessions []int64) {
 	_ = f.o.Records.set(ctx, func(r *Record) {
 		if r.Cutover.Running {
-			r.Cutover.Held = slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Cutover.Held, sessions))))
+			r.Cutover.Held = union(r.Cutover.Held, sessions)
 		}
 	})
 }

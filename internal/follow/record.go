@@ -25,6 +25,8 @@ type Record struct {
 	Rejected string `json:"rejected,omitempty"`
 	// Flags has the flags of the members that have any, by member id.
 	Flags map[uint64]Flags `json:"flags,omitempty"`
+	// Census is set while a rehearsal asks the members for their sessions.
+	Census *Census `json:"census,omitempty"`
 	// Ensemble has the server lines that the leader of a ZooKeeper has sent last.
 	Ensemble string `json:"ensemble,omitempty"`
 	// UsersRevision is the revision of the users and roles that are copied from an etcd. UsersDiffer says that the etcd
@@ -64,15 +66,17 @@ func NewRecords(m Member, source command.Source, self uint64, own Flags) *Record
 	return &Records{member: m, source: source, self: self, own: own}
 }
 
-// Awaited returns the sources that members have named in their flags, and that a state has not begun to copy.
-func Awaited(v state.View) (all []command.Source) {
-	for source, isEmpty := range []bool{command.SourceZooKeeper: state.CanBecomeCopy(v), command.SourceEtcd: state.CanCopyEtcd(v)} {
-		r, _ := (&Records{source: command.Source(source)}).in(v)
-		if isEmpty && slices.ContainsFunc(slices.Collect(maps.Values(r.Flags)), func(f Flags) bool { return len(f.Servers) > 0 }) {
-			all = append(all, command.Source(source))
-		}
+// Awaited returns which sources a state has not begun to copy, although a member has them in its flags.
+func Awaited(v state.View, zooKeeper, etcd *Records) state.Awaited {
+	return state.Awaited{
+		Znodes: len(zooKeeper.flagsIn(v).Servers) > 0 && state.CanBecomeCopy(v),
+		Keys:   len(etcd.flagsIn(v).Servers) > 0 && state.CanCopyEtcd(v),
 	}
-	return all
+}
+
+// AwaitedInBackup is Awaited for a state without a member.
+func AwaitedInBackup(v state.View) state.Awaited {
+	return Awaited(v, &Records{source: command.SourceZooKeeper}, &Records{source: command.SourceEtcd})
 }
 
 // Load returns the Record. Its slices and maps are shared: read only.
@@ -99,19 +103,22 @@ func (s *Records) in(v state.View) (Record, uint64) {
 }
 
 // Flags returns the flags of this member, together with those of the others.
-func (s *Records) Flags() Flags {
+func (s *Records) Flags() (all Flags) {
+	s.member.Read(func(v state.View) { all = s.flagsIn(v) })
+	return all
+}
+
+func (s *Records) flagsIn(v state.View) Flags {
 	all := s.own
-	s.member.Read(func(v state.View) {
-		r, _ := s.in(v)
-		for _, m := range state.Members(v).Members {
-			if len(all.Servers) == 0 && m.ID != s.self {
-				all.Servers = r.Flags[m.ID].Servers
-			}
+	r, _ := s.in(v)
+	for _, m := range state.Members(v).Members {
+		if len(all.Servers) == 0 && m.ID != s.self {
+			all.Servers = r.Flags[m.ID].Servers
 		}
-		for id, other := range r.Flags { // in any order
-			all.ReadOnly = all.ReadOnly || other.ReadOnly && id != s.self
-		}
-	})
+	}
+	for id, other := range r.Flags { // in any order
+		all.ReadOnly = all.ReadOnly || other.ReadOnly && id != s.self
+	}
 	return all
 }
 

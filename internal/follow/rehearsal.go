@@ -7,6 +7,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
 // Rehearsal is what the checks of a cutover have found at its source.
@@ -37,6 +40,12 @@ func (f *Follower) Rehearse(ctx context.Context) (r Rehearsal, err error) {
 		return r, err
 	}
 	r = f.rehearse(ctx, f.o.listed())
+	counts := f.Status().Server != "" && !ReadsFiles(now.Servers) && !now.TakesOver
+	f.o.Member.Read(func(v state.View) { counts = counts && state.Level(v) >= command.LevelCopies })
+	if counts {
+		elsewhere := f.countSessions(ctx)
+		r.Warn(elsewhere != nil, "A cutover is refused while the ZooKeeper runs, because %v.", elsewhere)
+	}
 	r.Warn(now.DiffersSince != 0, "Some znodes differ from those of the ZooKeeper, since zxid %#x.", now.DiffersSince)
 	return r, nil
 }

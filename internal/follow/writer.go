@@ -111,9 +111,9 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event) error {
 	return w.copy(ctx)
 }
 
-// noteEnsemble records the servers that the leader names.
+// noteEnsemble records the servers that the leader names. It ends a Census that a former leader of okapi has left.
 func (w *writer) noteEnsemble(ctx context.Context, lines []byte) error {
-	return w.f.o.Records.set(ctx, func(r *Record) { r.Ensemble = string(lines) })
+	return w.f.o.Records.set(ctx, func(r *Record) { r.Ensemble, r.Census = string(lines), nil })
 }
 
 // compare returns errDiffers if the copy is wrong. Then it is made again. It does so at most once in copyAgainInterval.

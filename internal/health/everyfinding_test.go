@@ -277,6 +277,7 @@ var ills = []scenario{
 	{"writes at a replaced source", func(r *Report) {
 		r.Members[0].Status.Following = &api.Following{Rejected: true}
 	}},
+	{"data of its own", func(r *Report) { r.Members[0].Status.Following = &api.Following{NotEmpty: true} }},
 	{"a replaced ZooKeeper without clients", func(r *Report) { r.Members[0].Status.Following = &api.Following{Unstopped: true} }},
 	{"former data", func(r *Report) { r.Members[0].Status.Disk.Former = []string{"okapi.former"} }},
 	{"a replaced etcd that gets writes", func(r *Report) {

@@ -32,6 +32,10 @@ func checkFollowing(r *Report) (found []Finding) {
 		default:
 			found = append(found, checkFollowed("ZooKeeper", now.Phase, now.Server != "" && !now.CatchingUp, now.BehindMS)...)
 		}
+		if now.NotEmpty || now.Etcd != nil && now.Etcd.NotEmpty {
+			found = append(found, newFinding(api.Warning, "", "A member is set to follow a source, but this cluster has data of its own. Writes stay in okapi.",
+				"Remove the flag, or follow with a new data directory."))
+		}
 		if now.Differs != "" {
 			found = append(found, newFinding(api.Warning, "OkapiFollowDiffers", "Some znodes are not as they are in the ZooKeeper that okapi follows, since zxid "+now.Differs+".",
 				"Do not take over before okapi follow status says equal.", "okapi follow status"))

@@ -31,10 +31,8 @@ func OpenBackup(from config.Backup) (o admin.Options, notes []string, err error)
 	if err != nil {
 		return o, nil, err
 	}
-	for _, source := range follow.Awaited(m.View()) { // A restore of these would delete everything.
-		state.MarkIncomplete(m, source)
-	}
 	b := openedBackup{apply.NewStore(m, nil, randomBits())}
+	b.SetAwaited(follow.AwaitedInBackup) // A restore of these data would delete everything.
 	return admin.Options{Cluster: b, Data: b, Leases: b, Open: true}, notes, nil
 }
 

@@ -128,7 +128,7 @@ func (m *member) openByLog() error {
 
 // warnIncomplete returns the note for a state that has a part of a copy. m may be nil.
 func warnIncomplete(m *state.Machine) []string {
-	if m == nil || refusePartialCopy(m.View()) == nil && len(follow.Awaited(m.View())) == 0 {
+	if m == nil || refusePartialCopy(m.View()) == nil && follow.AwaitedInBackup(m.View()) == (state.Awaited{}) {
 		return nil
 	}
 	return []string{"warning: the data are incomplete, because the cluster was copying the ZooKeeper or etcd that it follows: choose another moment"}

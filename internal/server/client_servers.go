@@ -141,7 +141,7 @@ func (m *member) zooKeeper(opened <-chan struct{}) zk.Options {
 	}
 	return zk.Options{
 		Listeners: m.ports.zooKeeper, Secure: m.ports.secureZooKeeper, TLS: m.zooKeeperTLS, Replica: zkReplica{m.replica, m.clusterAdmin(), m.forwarder}, Publisher: m.replica.Store(), Pin: m.replica.Store().Pin(), MemberNumber: m.number,
-		Serving: opened, AwaitsCopy: m.awaitsZnodes, ElectionTimeout: time.Duration(m.cfg.ElectionTimeoutMS) * time.Millisecond,
+		Serving: opened, AwaitsCopy: func() bool { return m.replica.Store().Awaited().Znodes }, ElectionTimeout: time.Duration(m.cfg.ElectionTimeoutMS) * time.Millisecond,
 		Refusals: telemetry.NewRefusals(m.log, zk.RefusalText, m.clock.Now, m.metrics.ZooKeeperRefused),
 		Clock:    m.clock, Random: rand.Reader, Password: m.sessionPassword(), Logger: m.log, Version: zooKeeperVersion + build.Version, Built: host.BuildTime(build.Time),
 		FourLetterWords: m.cfg.ZooKeeperWords, Host: m.process(), LogSyncs: m.metrics.LogSyncs, Snapshots: m.metrics.Snapshots, Elections: &m.metrics.Elections, Loads: &m.metrics.Loads, Traffic: &m.metrics.Traffic,

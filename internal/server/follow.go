@@ -39,6 +39,7 @@ func (m *member) makeFollower() {
 	}
 	m.zooKeeperRecords = follow.NewRecords(o.Member, command.SourceZooKeeper, m.identity.MemberID, follow.Flags{Servers: o.Servers, ReadOnly: m.cfg.FollowReadOnly})
 	o.Records, o.GiveBack, o.RequestBytesMax = m.zooKeeperRecords, m.giveBack, int(m.cfg.ZooKeeperFrameBytes)
+	m.replica.Store().SetAwaited(func(v state.View) state.Awaited { return follow.Awaited(v, o.Records, o.Etcd) })
 	m.follower, m.forwarder = follow.New(o), follow.NewForwarder(o, m.identity.MemberID)
 }
 
@@ -52,14 +53,6 @@ func (m *member) freeBytes() int64 {
 	default:
 		return free - m.cfg.DiskReserveBytes
 	}
-}
-
-// awaitsZnodes reports whether the cluster is to follow a ZooKeeper and has not begun to.
-func (m *member) awaitsZnodes() (awaits bool) {
-	if len(m.zooKeeperRecords.Flags().Servers) > 0 {
-		m.replica.Store().Read(func(v state.View) { awaits = state.CanBecomeCopy(v) })
-	}
-	return awaits
 }
 
 // connectionsTo returns the options that say what to follow, and how to connect.

@@ -14,20 +14,24 @@ import (
 // requests with znodes, is done here as always.
 
 // usesEtcd reports whether the cluster follows an etcd, or is to.
-func (c clusterAdmin) usesEtcd() bool { return c.Store().FollowsEtcd() || c.etcdForwarder.AwaitsCopy() }
+func (c clusterAdmin) usesEtcd() bool { return c.Store().Awaited().Keys || c.Store().FollowsEtcd() }
 
-func (l leases) usesEtcd() bool { return l.store.FollowsEtcd() || l.forwarder.AwaitsCopy() }
+func (l leases) usesEtcd() bool { return l.store.Awaited().Keys || l.store.FollowsEtcd() }
 
 // isForEtcd reports whether the followed etcd does a request. If the request cannot be done at all, the result says
 // why.
 func (c clusterAdmin) isForEtcd(caller *command.Caller, cmd command.Command) (is bool, refused state.Result) {
-	if !c.usesEtcd() {
+	usesEtcd := c.usesEtcd()
+	if !usesEtcd && !c.Store().Awaited().Znodes {
 		return false, refused
 	}
 	c.Read(func(v state.View) {
 		keys, znodes := state.SpacesOf(v, cmd)
-		is = keys
-		if !is {
+		if znodes && v.Awaited.Znodes { // A znode here would keep the cluster from following.
+			refused = state.Result{Code: state.Incomplete}
+			return
+		}
+		if is = keys && usesEtcd; !is {
 			return
 		}
 		if refused.Code = state.Authorize(v, caller, cmd); refused.Code == state.OK && znodes {

@@ -57,9 +57,13 @@ func (r editRoute) items(t *testing.T) map[string]string {
 	return all
 }
 
-// drawEdit gives kinds and ACLs only to new znodes: a multi of ZooKeeper can change neither.
+// drawEdit gives kinds only to new znodes, and changes an ACL only by itself: a ZooKeeper can do no more at once.
 func drawEdit(rng *rand.Rand, node bool, before map[string]string) string {
 	pick := func(from ...string) string { return from[rng.IntN(len(from))] }
+	if node && rng.IntN(5) == 0 {
+		const acl = `[{"perms":"cdrwa","scheme":"world","id":"anyone"},{"perms":"r","scheme":"ip","id":"10.0.1.%d"}]`
+		return fmt.Sprintf(`{"items":[{"name":"ROOT%s","keep_value":true,"acl":`+acl+`}]}`, pick(editNames...), rng.IntN(3))
+	}
 	var items []string
 	for _, i := range rng.Perm(len(editNames))[:1+rng.IntN(3)] {
 		name, value, what := editNames[i], rng.IntN(100), pick("write", "write", "remove", "replace")

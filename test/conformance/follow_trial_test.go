@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/go-zookeeper/zk"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
@@ -93,6 +94,7 @@ func TestFollowReadOnly(t *testing.T) {
 		if errs := []error{errorOf(createAt(conn, "/b")), errorOf(here.Put(ctx, "b", "")), errorOf(here.Grant(ctx, 60)), errorOf(here.Compact(ctx, 2))}; slices.Contains(errs, nil) {
 			t.Errorf("a write has succeeded: %v", errs)
 		}
+		console{t, m, new(int)}.etcdFails("permission denied", "lease", "keep-alive", "--once", "1")
 	}
 	o.want("equal at revision 2,", "follow status")
 	o.want("equal at zxid 0x100000002,", "follow status")
@@ -136,4 +138,25 @@ func TestFollowTools(t *testing.T) {
 
 func createAt(conn *zk.Conn, path string) (string, error) {
 	return conn.Create(path, nil, 0, zk.WorldACL(zk.PermAll))
+}
+
+// Until the first copy, the data are unknown: nobody reads, writes, watches or saves them.
+func TestFollowBeforeFirstCopy(t *testing.T) {
+	harness.RequireClients(t, tools)
+	flags := []string{"--follow-zookeeper", harness.FreeAddress(t), "--tree-prefix", "/zk"}
+	o := trial{Cluster: harness.NewCluster(t, tools, 1, flags...), t: t}
+	m := o.Members[0]
+	m.Start()
+	o.await("created", "put key:own 1")
+	for _, line := range []string{"put /a 1", "get /a", "export -r /", "snapshot save " + t.TempDir() + "/a.db"} {
+		o.want("is incomplete", line)
+	}
+	console{t, m, new(int)}.etcdFails("being copied", "put", "/zk/a", "1")
+
+	o.Cluster = harness.NewCluster(t, tools, 1, "--follow-etcd", "http://"+harness.FreeAddress(t))
+	o.Members[0].Start()
+	o.await("is incomplete", "get key:a --stale")
+	if r := <-etcdClient(t, o.Members...).Watch(t.Context(), "a", clientv3.WithCreatedNotify()); r.Err() == nil {
+		t.Error("a client watches before the users of the etcd are known")
+	}
 }

@@ -65,7 +65,10 @@ func TestFollowSessions(t *testing.T) {
 	other := startTrial(t, 1, "--follow-zookeeper", server.Peer, "--zookeeper-jute-maxbuffer", "1500000")
 	client := newMovedClient(t, 1, other.Members[0].ZooKeeper)
 	succeed(t, errorOf(client.conn.Set(client.path, make([]byte, 1_200_000), -1)))
-	o.want(fmt.Sprintf("not at this cluster: 1, such as %#x", uint64(client.session)), "follow finish")
+	newMovedClient(t, 2, o.Members[0].ZooKeeper)
+	elsewhere := fmt.Sprintf("not at this cluster: 1, such as %#x", uint64(client.session))
+	o.want(elsewhere, "follow finish --dry-run")
+	o.want(server.Peer+": it has sessions that are "+elsewhere, "follow finish")
 	server.Signal(syscall.SIGSTOP)
 	defer server.Signal(syscall.SIGCONT)
 	time.Sleep(6 * time.Second) // of 10 in which the session lives

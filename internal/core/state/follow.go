@@ -152,6 +152,9 @@ func ownTree(m *Machine) {
 
 // isTreeUnused reports whether no client has ever written a znode.
 func isTreeUnused(m *Machine) bool {
+	if m.node(rootPath).children > 1 { // the usual case, without the cost of a new machine
+		return false
+	}
 	fresh := New(0)
 	for _, path := range [...]string{rootPath, systemPath, quotaPath} {
 		if now, first := m.node(path), fresh.node(path); now.version != first.version || now.aversion != first.aversion || now.creates != first.creates {

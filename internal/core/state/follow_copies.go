@@ -74,15 +74,11 @@ func (b Browser) Complete(node bool) (Browser, Code) {
 	return b, OK
 }
 
-// MarkIncomplete refuses reads of the data of a source. It is for a backup that was made before their first copy, and
-// never for the machine of a member.
-func MarkIncomplete(m *Machine, source command.Source) {
-	if source == command.SourceZooKeeper {
-		m.following.Phase = command.Copying
-	} else {
-		m.followedEtcd.Phase = command.Copying
-	}
-}
+// Awaited says which data a cluster is to copy from a source, and has not begun to. They are unknown, and not empty.
+type Awaited struct{ Znodes, Keys bool }
+
+// AwaitsUsers reports whether the users of a followed etcd may be missing. They are copied before its first key.
+func AwaitsUsers(v View) bool { return v.isIncomplete(false) && v.m.followedEtcd.Revision == 0 }
 
 // CopiedAt returns the sequence number at which the znodes, or else the keys, were first copied from a source. It is 0
 // if they began in this cluster. No earlier state has the data of its time.
@@ -96,22 +92,22 @@ func (b Browser) CopiedAt(node bool) uint64 {
 
 // IsIncomplete reports whether the znodes, or else the keys, are being copied from a source. They then are a mix that
 // the source never had, which no client may see.
-func (b Browser) IsIncomplete(node bool) bool { return b.view.m.isIncomplete(node) }
+func (b Browser) IsIncomplete(node bool) bool { return b.view.isIncomplete(node) }
 
-func (m *Machine) isIncomplete(node bool) bool {
+func (v *View) isIncomplete(node bool) bool {
 	if node {
-		return m.following.Phase == command.Copying
+		return v.Awaited.Znodes || v.m.following.Phase == command.Copying
 	}
-	return m.followedEtcd.Phase == command.Copying
+	return v.Awaited.Keys || v.m.followedEtcd.Phase == command.Copying
 }
 
 // readsIncomplete reports whether the read of a client would see a part of a copy.
-func readsIncomplete(m *Machine, c *command.Caller, read command.Command) bool {
-	if !m.isIncomplete(true) && !m.isIncomplete(false) || c.Protocol == command.Internal {
+func readsIncomplete(v *View, c *command.Caller, read command.Command) bool {
+	if !v.isIncomplete(true) && !v.isIncomplete(false) || c.Protocol == command.Internal {
 		return false
 	}
-	keys, znodes := spacesOf(m, read)
-	return keys && m.isIncomplete(false) || znodes && m.isIncomplete(true)
+	keys, znodes := spacesOf(v.m, read)
+	return keys && v.isIncomplete(false) || znodes && v.isIncomplete(true)
 }
 
 // Gap returns the revision below which this log lacks changes of a followed etcd, or -1. A watch below it must end as

@@ -10,6 +10,7 @@ import (
 func TestLaterCopyIsOneCommand(t *testing.T) {
 	w, inside := followed(t, 9), command.Caller{}
 	w.raise(command.LevelCopies)
+	w.must(OK, inside, &command.Replay{Term: 1, Zxid: 10, Changes: []command.Change{{Kind: command.ChangeData, Path: "/a"}}})
 	requireState := func(at, want uint64) {
 		t.Helper()
 		for _, m := range []*Machine{w.m, reload(t, w.m)} {

@@ -14,6 +14,8 @@ type View struct {
 	// Aside, if set, runs work while the machine may run. It is for work that is too long for a step, on data that
 	// nobody else uses. The work may call Yield, which then only lets other goroutines run.
 	Aside func(work func())
+	// Awaited makes data count as incomplete. It comes from flags, so no command sees it.
+	Awaited Awaited
 
 	m                    *Machine
 	seq                  uint64
@@ -91,7 +93,7 @@ func (v View) Range(c *command.Caller, r *command.Range, res *RangeResult) Code 
 	if code := authorizeRead(v, c, r); code != OK {
 		return code
 	}
-	if readsIncomplete(v.m, c, r) {
+	if readsIncomplete(&v, c, r) {
 		return Incomplete
 	}
 	_, code := fetch(v, c, r, res)
@@ -104,7 +106,7 @@ func (v View) Txn(c *command.Caller, t *command.Txn) (*TxnResult, Code) {
 	if code := authorizeRead(v, c, t); code != OK {
 		return nil, code
 	}
-	if readsIncomplete(v.m, c, t) {
+	if readsIncomplete(&v, c, t) {
 		return nil, Incomplete
 	}
 	p := stepperOf(v)

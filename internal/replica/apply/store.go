@@ -68,6 +68,10 @@ type Store struct {
 	lastEdit atomic.Uint64
 	// largeLeases are the leases for which MayBeLargeLease returns true.
 	largeLeases atomic.Pointer[[]int64]
+
+	// findAwaited may be nil. The others are its last result.
+	findAwaited              func(state.View) state.Awaited
+	awaitsZnodes, awaitsKeys atomic.Bool
 }
 
 // NewStore takes over a machine that is at a snapshot with the configuration conf. The seed is for machines that
@@ -137,7 +141,7 @@ func (s *Store) newReader() *reader {
 // readLocked calls fn with a view. The view is pinned when fn first releases the lock.
 func (r *reader) readLocked(v state.View, fn func(v state.View)) {
 	r.seq = v.Seq()
-	v.Yield, v.Aside = r.letApplierIn, r.runAside
+	v.Yield, v.Aside, v.Awaited = r.letApplierIn, r.runAside, r.store.Awaited()
 	fn(v)
 	if r.pinned {
 		r.store.unpin(r.seq)
@@ -318,6 +322,7 @@ func (s *Store) apply(e *state.Entry, conf *raftpb.ConfState, out *state.Output)
 	if out.TablesChanged {
 		s.noteHead()
 	}
+	s.noteAwaited()
 	if len(out.LargeLeases) > 0 {
 		s.addLargeLeasesLocked(out.LargeLeases)
 	}
@@ -351,6 +356,7 @@ func (s *Store) install(m *state.Machine, conf *raftpb.ConfState) {
 	state.InheritOptions(m, s.head)
 	s.machine, s.head, s.conf = m, m.View(), conf
 	s.noteHead()
+	s.noteAwaited()
 	s.saved.Store(new(PointOf(m)))
 	s.largeLeases.Store(new(state.LargeLeases(s.head)))
 }
@@ -427,6 +433,27 @@ func (s *Store) FollowsEtcd() bool { return s.followsEtcd.Load() }
 
 // GivesKeysBack reports whether the cluster gives its plain keys to an etcd, which it then follows. It never waits.
 func (s *Store) GivesKeysBack() bool { return s.givesKeysBack.Load() }
+
+// Awaited returns View.Awaited after the last entry. It never waits.
+func (s *Store) Awaited() state.Awaited {
+	return state.Awaited{Znodes: s.awaitsZnodes.Load(), Keys: s.awaitsKeys.Load()}
+}
+
+// SetAwaited says how to find View.Awaited. find runs after entries, and must not use the Store.
+func (s *Store) SetAwaited(find func(state.View) state.Awaited) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.findAwaited = find
+	s.noteAwaited()
+}
+
+func (s *Store) noteAwaited() {
+	if s.findAwaited != nil {
+		now := s.findAwaited(s.head)
+		s.awaitsZnodes.Store(now.Znodes)
+		s.awaitsKeys.Store(now.Keys)
+	}
+}
 
 // HistoryEnd is state.HistoryEnd after the last entry. It never waits.
 func (s *Store) HistoryEnd() uint64 { return s.historyEnd.Load() }
