@@ -58,10 +58,12 @@ func (d handlers) refusal(code state.Code, q *query, caller *command.Caller) (st
 		d.data.Read(func(v state.View) { p.Error = historyStart(q.moment.of(state.Browse(v, caller)), q.name) })
 		p.Error += d.otherMembers()
 	}
-	if code == state.Incomplete {
+	if code == state.Incomplete && q.moment.rev > 0 {
+		p.Error = fmt.Sprintf("okapi has no complete copy of revision %d of the followed server: choose a later one", q.moment.rev)
+	} else if code == state.Incomplete {
 		d.data.Read(func(v state.View) {
 			if _, code := state.Browse(v, caller).Complete(q.name.Node()); code == state.OK && q.moment == (moment{}) {
-				p.Error += ". To read the last complete one, add --stale --at 1s"
+				p.Error += ". okapi export with --stale --at 1s reads the last complete one"
 			}
 		})
 	}

@@ -40,7 +40,7 @@ func (d handlers) forget(w http.ResponseWriter, r *http.Request, caller command.
 // the change that has replaced the value.
 func (d handlers) planForget(ctx context.Context, f api.Forget) (c *command.Forget, out api.Forgotten, _ *problemError) {
 	if err := d.data.ReadIndex(ctx); err != nil {
-		return nil, out, &problemError{http.StatusServiceUnavailable, Problem{Error: "there is no leader: start the other members", Code: "timeout"}}
+		return nil, out, &problemError{http.StatusServiceUnavailable, notCurrent(err)}
 	}
 	if old := oldMembers(ctx, d.data, command.LevelFollowing); old != nil {
 		return nil, out, old

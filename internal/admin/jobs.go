@@ -60,7 +60,12 @@ type jobRun struct {
 
 	total    int   // the number of changes
 	revision int64 // after the last step
+	// timeouts counts the steps that have timed out since the last result.
+	timeouts int
 }
+
+// stepTimeoutsMax ends a job whose writes get no answer, although reads do.
+const stepTimeoutsMax = 3
 
 // read checks and converts the request.
 func (e *jobRun) read(kind job.Kind, asked *api.Job) (err error) {
@@ -106,7 +111,7 @@ func (e *jobRun) catchUp(ctx context.Context) *problemError {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if err := e.data.ReadIndex(ctx); err != nil {
-		return &problemError{http.StatusServiceUnavailable, Problem{Code: "timeout", Error: "there is no leader: start the other members, then ask again, and it goes on where it was"}}
+		return &problemError{http.StatusServiceUnavailable, Problem{Code: "timeout", Error: notCurrent(err).Error + ", then ask again, and it goes on where it was"}}
 	}
 	return oldMembers(ctx, e.data, command.LevelEdits)
 }
@@ -302,9 +307,13 @@ func (e *jobRun) proposeStep(ctx context.Context, p *job.Plan, c *command.Edit) 
 	defer cancel()
 	e.addUnfinished(c)
 	r, err := e.data.Propose(limited, e.caller, c)
+	if limited.Err() != nil {
+		e.timeouts++
+	}
 	if err == nil {
+		e.timeouts = 0
 		e.revision, e.unfinished.created = r.Revision, e.unfinished.created || r.Code == state.OK
-	} else if o := command.OutcomeOf(err); o == command.DiskFull || o == command.Stopped || o == command.Denied {
+	} else if o := command.OutcomeOf(err); o == command.DiskFull || o == command.Stopped || o == command.Denied || e.timeouts >= stepTimeoutsMax {
 		return editWithoutResult(err)
 	}
 	if !p.Finish(r, err) {

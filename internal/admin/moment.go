@@ -70,8 +70,13 @@ func (m moment) browse(b state.Browser, node bool) (state.Browser, state.Code) {
 		return found, code
 	}
 	b, code = found.Complete(node)
-	if found.IsIncomplete(node) && b.Seq() != found.Seq() && m.at == 0 && m.before == 0 { // No other state will do.
-		code = state.Incomplete
+	isOfKeys := m.rev > 0 && !node
+	switch {
+	case m.at != 0 || m.before != 0: // For these, the state before a copy will do.
+	case found.IsIncomplete(node) && (code != state.OK || b.Seq() != found.Seq()), isOfKeys && found.LacksRevision(m.rev):
+		return found, state.Incomplete
+	case isOfKeys:
+		return found, state.OK
 	}
 	return b, code
 }

@@ -54,6 +54,14 @@ func readQuery(w http.ResponseWriter, r *http.Request, from itemReader) (q query
 // ErrNoSource is an error of Data.ReadIndex while the cluster follows an etcd.
 var ErrNoSource = errors.New("okapi cannot confirm that its copy of the followed etcd is current: see okapi follow status")
 
+// notCurrent returns the problem for an error of Data.ReadIndex.
+func notCurrent(err error) Problem {
+	if errors.Is(err, ErrNoSource) {
+		return Problem{Error: ErrNoSource.Error(), Code: "timeout"}
+	}
+	return Problem{Error: "there is no leader: start the other members", Code: "timeout"}
+}
+
 // caughtUp implements itemReader.
 func (d handlers) caughtUp(w http.ResponseWriter, r *http.Request) bool {
 	if isStale(r) {
@@ -62,11 +70,7 @@ func (d handlers) caughtUp(w http.ResponseWriter, r *http.Request) bool {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
 	if err := d.data.ReadIndex(ctx); err != nil {
-		p := Problem{Error: "there is no leader: start the other members", Code: "timeout"}
-		if errors.Is(err, ErrNoSource) {
-			p.Error = ErrNoSource.Error()
-		}
-		answer(w, http.StatusServiceUnavailable, p)
+		answer(w, http.StatusServiceUnavailable, notCurrent(err))
 		return false
 	}
 	return true

@@ -179,7 +179,7 @@ func (g *registration) run(w http.ResponseWriter, r *http.Request, attempt func(
 	defer cancel()
 	err := g.data.ReadIndex(ctx)
 	if err != nil {
-		answer(w, http.StatusServiceUnavailable, Problem{Error: "there is no leader: start the other members", Code: "timeout"})
+		answer(w, http.StatusServiceUnavailable, notCurrent(err))
 		return false
 	}
 	g.locate()

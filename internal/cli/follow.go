@@ -189,6 +189,8 @@ func followingText(now *api.Following) string {
 		return strings.TrimSuffix("has replaced the ZooKeeper of "+from+": "+problem, ": ")
 	case now.Phase != "following" && server != "":
 		return "copies the znodes of " + server
+	case now.Phase == "copying" && problem != "":
+		return "has only a part of the znodes, and does not follow yet: " + problem
 	case now.Phase != "following" && problem != "":
 		return "does not follow yet: " + problem
 	case now.Phase == "starting":

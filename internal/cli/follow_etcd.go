@@ -56,6 +56,8 @@ func followingEtcdText(now *api.FollowingEtcd) string {
 		return strings.TrimSuffix("has replaced the etcd of "+from+": "+problem, ": ")
 	case now.Phase != "following" && server != "":
 		return "copies the keys of " + server
+	case now.Phase == "copying" && problem != "":
+		return "has only a part of the keys, and does not follow yet: " + problem
 	case now.Phase != "following" && problem != "":
 		return "does not follow yet: " + problem
 	case now.Phase == "starting":

@@ -19,10 +19,8 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 	if err := f.refusal(); err != nil {
 		return state.Result{}, err
 	}
-	var plan *remote.MultiPlan
 	var refused state.Result
-	f.o.Member.Read(func(v state.View) { plan, refused = planEdit(v, &caller, c) })
-	if refused.Code != state.OK || len(plan.Items)+len(plan.NewACLs) == 0 {
+	if f.o.Member.Read(func(v state.View) { refused.Code = state.Authorize(v, &caller, c) }); refused.Code != state.OK {
 		return refused, nil
 	}
 	const timeoutMS = 30_000
@@ -38,11 +36,18 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 	if err != nil || !is {
 		return r, err
 	}
-	own := command.Caller{Protocol: command.ZooKeeper, Session: open.ID, Generation: session.Generation, Sequence: 1, Identities: caller.Identities}
+	own := command.Caller{Protocol: command.ZooKeeper, Session: open.ID, Generation: session.Generation, Identities: caller.Identities}
 	defer func() {
-		own.Sequence = 2
+		own.Sequence++
 		_ = f.Submit(own, &command.CloseSession{}, func(state.Result, error) {}) // Otherwise it expires.
 	}()
+	// The copy has the session, and so all earlier changes. A plan on an older one could inherit an open ACL.
+	var plan *remote.MultiPlan
+	f.o.Member.Read(func(v state.View) { plan, refused = planEdit(v, &caller, c) })
+	if refused.Code != state.OK || len(plan.Items)+len(plan.NewACLs) == 0 {
+		return refused, nil
+	}
+	own.Sequence++
 	if len(plan.NewACLs) > 0 {
 		return f.setACL(ctx, own, &c.Items[0])
 	}

@@ -34,7 +34,7 @@ func (f *EtcdFollower) finish(ctx context.Context, a *attempt) (paused time.Dura
 		func() error { return f.setPhase(ctx, a, command.NotFollowing) },
 	)
 	if errors.Is(err, errKeysDiffer) {
-		err = fmt.Errorf("%w: nothing was taken over; to copy them again, follow the etcd with a new data directory", err)
+		err = fmt.Errorf("%w: nothing was taken over. okapi may have the only copy of some, so keep its data directory. To copy them again, follow the etcd with a new one", err)
 	}
 	if err != nil {
 		return 0, err

@@ -52,8 +52,6 @@ type EtcdFollower struct {
 	o EtcdOptions
 	// copyAgain says that the etcd does not have all changes since the revision of the copy any more.
 	copyAgain bool
-	// wasRestored says that its Raft log has begun again since then.
-	wasRestored bool
 	// snapshots is for copies of the keys, and usersSnapshots for those of the users.
 	snapshots, usersSnapshots snapshotPause
 	// checkedAt is when checkReplaced last looked.

@@ -110,9 +110,10 @@ func (f *EtcdForwarder) connect(ctx context.Context) (*etcdSource, error) {
 	return f.connected(source), nil
 }
 
-// awaitAccepted waits while the users of the etcd are copied. It returns an error if the etcd is rejected.
+// awaitAccepted waits while the users of the etcd are copied, or its keys compared. It returns an error if the etcd is
+// rejected.
 func (f *EtcdForwarder) awaitAccepted(ctx context.Context) error {
-	for r := f.o.Records.Load(); r.UsersDiffer || r.Rejected != ""; r = f.o.Records.Load() {
+	for r := f.o.Records.Load(); r.UsersDiffer || r.Restored || r.Rejected != ""; r = f.o.Records.Load() {
 		if r.Rejected != "" || !wait(ctx, takeOverPoll) {
 			return command.NoLeader
 		}
@@ -163,7 +164,7 @@ func (f *EtcdForwarder) Propose(ctx context.Context, caller command.Caller, c co
 func (f *EtcdForwarder) forward(ctx context.Context, caller *command.Caller, request, c command.Command) (r state.Result, err error) {
 	var source *etcdSource
 	copied := f.o.followed().Revision
-	for {
+	for pause := takeOverPoll; ; {
 		if source, err = f.connectToWrite(ctx); err != nil {
 			return r, err
 		}
@@ -174,8 +175,10 @@ func (f *EtcdForwarder) forward(ctx context.Context, caller *command.Caller, req
 		if r, err = source.do(ctx, c); !errors.Is(err, errWritesStopped) {
 			break
 		}
-		// The cluster takes over in this moment, or it has just given the keys back.
-		if !wait(ctx, takeOverPoll) {
+		if !f.o.Records.Load().Cutover.Running { // Another cluster may have stopped the etcd, which logs each try.
+			pause = min(2*pause, retryInterval)
+		}
+		if !wait(ctx, pause) {
 			return r, command.NotDone
 		}
 	}

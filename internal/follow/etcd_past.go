@@ -20,54 +20,47 @@ const pastRevisions, pastKeys = 10, 100
 
 // checkPast returns errOtherEtcd if an etcd with a revision does not have the last changes of the copy here.
 func (f *EtcdFollower) checkPast(ctx context.Context, source *etcdSource, revision int64, now *state.FollowedEtcd) error {
-	switch f.wasRestored = false; {
+	switch {
 	case !now.IsCopy():
 		return nil
 	case source.cluster != now.Cluster || revision < now.Revision:
 		return errOtherEtcd
-	case now.Phase != command.Following:
-		return nil // The snapshot shows it.
 	}
 	status, err := source.status(ctx)
 	if err != nil {
 		return err
 	}
 	// etcdutl snapshot restore begins a new Raft log. With --bump-revision, there are more revisions than entries.
-	f.wasRestored = status.RaftIndex < f.o.Records.Load().RaftIndex || revision-now.Revision > int64(status.RaftIndex)
-	if f.copyAgain {
-		return nil // The snapshot shows the rest.
+	isBumped := now.Phase == command.Following && revision-now.Revision > int64(status.RaftIndex)
+	err = f.o.Records.set(ctx, func(r *Record) { r.Restored = r.Restored || isBumped || status.RaftIndex < r.RaftIndex })
+	if f.copyAgain = f.copyAgain || f.o.Records.Load().Restored; err != nil || f.copyAgain || now.Phase != command.Following {
+		return err // The snapshot shows the rest.
 	}
-	return inTurn(
-		func() error { return f.compareLast(ctx, source, now) },
-		func() error { return f.acceptRestore(ctx) },
-		func() error { return f.noteIndex(ctx, status.RaftIndex) },
-	)
+	return inTurn(func() error { return f.compareLast(ctx, source, now) }, func() error { return f.noteIndex(ctx, status.RaftIndex) })
 }
 
-// compareLast returns errOtherEtcd unless the keys of the last revisions are the same at the etcd.
+// compareLast returns errOtherEtcd unless the etcd has the last changes, and their keys are the same now.
 func (f *EtcdFollower) compareLast(ctx context.Context, source *etcdSource, now *state.FollowedEtcd) error {
-	keys, here := []string{}, map[string][]state.KeyValue{}
+	var reads []command.Range
 	f.o.Member.Read(func(v state.View) {
 		log := v.Log(false)
 		log.Each(max(log.Floor(), now.Revision-pastRevisions+1), func(c *state.Change) bool {
-			keys = append(keys, c.Key)
-			return len(keys) < pastKeys
+			reads = append(reads, command.Range{Key: c.Key, Revision: now.Revision}, command.Range{Key: c.Key, Revision: c.Revision})
+			return len(reads) < 2*pastKeys
 		})
-		for _, key := range keys {
-			var found state.RangeResult
-			v.Range(&command.Caller{}, &command.Range{Key: key, Revision: now.Revision}, &found) // without rights, nothing refuses it
-			here[key] = found.KVs
-		}
 	})
-	for key, kvs := range here { // in any order: one difference is enough
-		there, err := source.keys(ctx, []byte(key), []byte(key+"\x00"), now.Revision)
-		switch {
-		case rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrGRPCCompacted):
+	for _, read := range reads {
+		here, code := state.RangeResult{}, state.OK
+		f.o.Member.Read(func(v state.View) { code = v.Range(&command.Caller{}, &read, &here) })
+		there, err := source.keys(ctx, []byte(read.Key), []byte(read.Key+"\x00"), read.Revision)
+		switch isCompacted := err != nil && rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrGRPCCompacted); {
+		case isCompacted && read.Revision == now.Revision:
 			f.copyAgain = true
 			return errEtcdCompacted
+		case isCompacted, code != state.OK:
 		case err != nil:
 			return shorten(err)
-		case !slices.EqualFunc(kvs, there, isSameKey):
+		case !slices.EqualFunc(here.KVs, there, isSameKey):
 			return errOtherEtcd
 		}
 	}
@@ -85,14 +78,15 @@ func (f *EtcdFollower) noteIndex(ctx context.Context, index uint64) error {
 
 // acceptRestore forgets the former Raft log of an etcd that was restored with all its keys.
 func (f *EtcdFollower) acceptRestore(ctx context.Context) error {
-	if !f.wasRestored {
-		return nil
-	}
-	return f.o.Records.set(ctx, func(r *Record) { r.RaftIndex = 0 })
+	return f.o.Records.set(ctx, func(r *Record) {
+		if r.Restored {
+			r.Restored, r.RaftIndex = false, 0
+		}
+	})
 }
 
 // checkPast returns errOtherEtcd if a key in the snapshot is older than the last copy, and is not as it is here. After
-// a compaction, a lost key looks like a deleted one. So a restored etcd must have all keys.
+// a compaction, a lost key looks like a deleted one. So a restored etcd must have each key, or a later version.
 func (w *etcdWriter) checkPast(k etcdfile.Keys) error {
 	if w.position == 0 {
 		return nil // There is no copy.
@@ -102,10 +96,14 @@ func (w *etcdWriter) checkPast(k etcdfile.Keys) error {
 		sum      uint64 // of the value
 	}
 	seed, there := maphash.MakeSeed(), map[string]version{}
+	later, needsAll := map[string]state.KeyValue{}, w.f.o.Records.Load().Restored || k.Compacted() <= w.position
 	describe := func(kv *state.KeyValue) version { return version{kv.ModRevision, maphash.Bytes(seed, kv.Value)} }
 	err := k.EachVersion(func(kv *state.KeyValue, deleted bool) error {
 		switch {
 		case kv.ModRevision > w.position:
+			if needsAll && !deleted && kv.CreateRevision <= w.position {
+				later[kv.Key] = state.KeyValue{CreateRevision: kv.CreateRevision, Version: kv.Version}
+			}
 		case deleted:
 			delete(there, kv.Key)
 		default:
@@ -118,7 +116,9 @@ func (w *etcdWriter) checkPast(k etcdfile.Keys) error {
 	}
 	err = eachKey(w.f.o.Member, &command.Range{}, func(kvs []state.KeyValue) error {
 		for i := range kvs {
-			if one, is := there[kvs[i].Key]; (is || w.f.wasRestored) && one != describe(&kvs[i]) {
+			next := later[kvs[i].Key]
+			goesOn := next.CreateRevision == kvs[i].CreateRevision && next.Version > kvs[i].Version
+			if one, is := there[kvs[i].Key]; (is || needsAll && !goesOn) && one != describe(&kvs[i]) {
 				return errOtherEtcd
 			}
 			delete(there, kvs[i].Key)

@@ -35,6 +35,8 @@ type Record struct {
 	UsersDiffer   bool  `json:"users_differ,omitempty"`
 	// RaftIndex is an index that the Raft log of an etcd has reached. Only a restore makes that log shorter.
 	RaftIndex uint64 `json:"raft_index,omitempty"`
+	// Restored says that this has happened. Nothing is forwarded until all keys are compared.
+	Restored bool `json:"restored,omitempty"`
 }
 
 // Flags are the flags of one member. They count for the whole cluster.
@@ -126,7 +128,7 @@ func (s *Records) flagsIn(v state.View) Flags {
 // removed members: a read-only trial does not end by itself.
 func (s *Records) Resume(ctx context.Context) error {
 	return s.update(ctx, func(v state.View, r *Record) error {
-		r.Rejected, r.Flags = "", maps.Clone(r.Flags)
+		r.Rejected, r.Restored, r.Flags = "", r.Restored && r.Rejected == "", maps.Clone(r.Flags)
 		maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := state.Members(v).ByID(id); return !is })
 		return nil
 	})

@@ -81,6 +81,7 @@ func TestFollowEtcdOnlyOneTakesOver(t *testing.T) {
 	other.await("another okapi has replaced it", "follow status")
 	other.want("another okapi has replaced it", "follow finish")
 	other.want("another okapi has replaced it", "status")
+	other.want("nothing was changed", "mv key:a key:b --yes")
 	console{t, etcd, new(int)}.etcdFails("corrupt", "put", "a", "2")
 }
 
@@ -238,6 +239,10 @@ func TestFollowEtcdRestoredWithBump(t *testing.T) {
 			o.want("cannot confirm that its copy", "get key:b")
 			o.want("precious", "get key:b --stale")
 			restore(newer)
+			there := etcdClient(t, etcd)
+			put, err := there.Put(t.Context(), "a", "3")
+			succeed(t, err)
+			succeed(t, errorOf(there.Compact(t.Context(), put.Header.Revision, clientv3.WithCompactPhysical())))
 			o.want("compares the source", "follow resume etcd")
 			runEtcdctl(t, etcd, "put c later")
 			o.await("later", "get key:c")

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"math"
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -15,12 +16,20 @@ type copies struct {
 	gap int64
 	// lastComplete is the sequence number before the copy that is under way. It is 0 for the first one.
 	lastComplete uint64
-	// later has the other copies of a ZooKeeper that the history has. Those of an etcd end with a compaction.
+	// later has the other copies, in order. It outlasts compactions, because the history on disk does.
 	later []copySpan
 }
 
-// copySpan has the sequence numbers of the complete states before and after a copy.
-type copySpan struct{ from, to uint64 }
+// copySpan lies between two complete states.
+type copySpan struct {
+	// from and to are their sequence numbers. to is the highest number until an etcd is copied up to toRevision.
+	from, to uint64
+	// fromRevision and toRevision are their revisions at an etcd.
+	fromRevision, toRevision int64
+}
+
+// copiesMax limits copies.later.
+const copiesMax = 1000
 
 func (m *Machine) copiesOf(node bool) *copies {
 	if node {
@@ -46,13 +55,59 @@ func (c *copies) endFirst(m *Machine) {
 	}
 }
 
+// add records a later copy. If there are too many, the history up to the end of the oldest one counts as unknown.
+func (c *copies) add(s copySpan) {
+	if len(c.later) == copiesMax {
+		c.begin, c.later = c.later[0].to, c.later[1:]
+	}
+	c.later = append(c.later, s)
+}
+
 // endLater records the end of a later copy of the znodes.
 func (c *copies) endLater(m *Machine) {
-	if c.lastComplete == 0 || c.lastComplete == m.seq {
-		return
+	if c.lastComplete > 0 && c.lastComplete < m.seq {
+		c.add(copySpan{from: c.lastComplete, to: m.seq})
 	}
-	floor := floorSeq(m, true)
-	c.later = append(slices.DeleteFunc(slices.Clone(c.later), func(s copySpan) bool { return s.to <= floor }), copySpan{c.lastComplete, m.seq})
+}
+
+// beginGap records that an etcd has compacted the revisions between that of the copy and another one.
+func (c *copies) beginGap(m *Machine, compacted int64) {
+	c.gap = compacted
+	if open := c.openGap(); open != nil {
+		open.toRevision = compacted
+	} else if c.lastComplete > 0 {
+		c.add(copySpan{m.seq, math.MaxUint64, m.followedEtcd.Revision, compacted})
+	}
+}
+
+// maybeEndGap ends a gap that the copy has passed. The rest of a snapshot is the real history of the etcd.
+func (c *copies) maybeEndGap(m *Machine, revision int64) {
+	if open := c.openGap(); open != nil && revision >= open.toRevision {
+		open.to = m.seq
+	}
+}
+
+func (c *copies) openGap() *copySpan {
+	if n := len(c.later); n > 0 && c.later[n-1].to == math.MaxUint64 {
+		return &c.later[n-1]
+	}
+	return nil
+}
+
+// kept returns what stays when the cluster forgets the source. The history stays, and so do the bounds in it.
+func (c *copies) kept(m *Machine) copies {
+	if open := c.openGap(); open != nil {
+		open.to, open.toRevision = m.seq, m.revision
+	}
+	return copies{begin: c.begin, later: c.later}
+}
+
+// LacksRevision reports whether a Browser from AtRevision shows keys that the followed etcd never had, because it had
+// compacted that revision. A state from the disk does not know where the first copy was compacted.
+func (b Browser) LacksRevision(rev int64) bool {
+	c := b.view.latest().copiesOf(false)
+	return b.IsPast() && b.view.seq < c.begin ||
+		slices.ContainsFunc(c.later, func(s copySpan) bool { return s.fromRevision < rev && rev < s.toRevision })
 }
 
 // Complete returns a Browser of znodes, or else of keys, that the source has had. A later copy counts as one command:
@@ -82,13 +137,7 @@ func AwaitsUsers(v View) bool { return v.isIncomplete(false) && v.m.followedEtcd
 
 // CopiedAt returns the sequence number at which the znodes, or else the keys, were first copied from a source. It is 0
 // if they began in this cluster. No earlier state has the data of its time.
-func (b Browser) CopiedAt(node bool) uint64 {
-	m := b.view.m
-	if b.IsPast() {
-		m = b.view.today.m
-	}
-	return m.copiesOf(node).begin
-}
+func (b Browser) CopiedAt(node bool) uint64 { return b.view.latest().copiesOf(node).begin }
 
 // IsIncomplete reports whether the znodes, or else the keys, are being copied from a source. They then are a mix that
 // the source never had, which no client may see.
@@ -130,6 +179,7 @@ func (e *encoder) copies(c *copies, format uint64) {
 	for _, s := range c.later {
 		e.uint(s.from)
 		e.uint(s.to)
+		e.ints(s.fromRevision, s.toRevision)
 	}
 }
 
@@ -140,7 +190,7 @@ func (d *decoder) copies(format uint64) copies {
 	}
 	c.lastComplete = d.uint()
 	for range d.count() {
-		c.later = append(c.later, copySpan{d.uint(), d.uint()})
+		c.later = append(c.later, copySpan{d.uint(), d.uint(), d.int(), d.int()})
 	}
 	return c
 }

@@ -127,7 +127,7 @@ func followEtcd(m *Machine, c *command.FollowEtcd) (Code, any) {
 	if c.Phase == command.Following {
 		m.copiesOf(false).endFirst(m)
 	} else if m.level >= command.LevelSourceNotes && now.Revision > 0 && c.Revision > now.Revision {
-		m.notes[command.SourceEtcd].gap = c.Revision
+		m.copiesOf(false).beginGap(m, c.Revision)
 	}
 	if c.Phase == command.Following && m.mount.prefix != "" { // else the tree has no revisions
 		m.treeHistory.forgetBefore(m.revision) // what the tree was at the copied revisions is not known
@@ -157,6 +157,7 @@ func replayKeys(m *Machine, c *command.ReplayKeys) (Code, any) {
 	now.Revision, now.last = c.Revision, max(last, c.Revision)
 	if now.Phase == command.Copying {
 		newest = max(newest, last)
+		m.copiesOf(false).maybeEndGap(m, c.Revision)
 	}
 	m.cmd.rev, m.cmd.wroteKey = newest, true
 	return OK, nil

@@ -33,8 +33,8 @@ func noteSource(m *Machine, c *command.NoteSource) Code {
 	return OK
 }
 
-// reset forgets the source. The history stays, and so do the bounds of its copies.
-func (n *SourceNote) reset() { *n = SourceNote{copies: copies{begin: n.begin, later: n.later}} }
+// reset forgets the source.
+func (n *SourceNote) reset(m *Machine) { *n = SourceNote{copies: n.kept(m)} }
 
 // changesCopiedUsers reports whether a command would change users or roles that the followed etcd owns.
 func changesCopiedUsers(m *Machine, k command.Kind) bool {

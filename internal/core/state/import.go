@@ -242,10 +242,10 @@ func ContinueAlone(m *Machine, self Member) {
 // replaceCluster gives a machine other members, a new token key, and a new epoch of zxids unless it follows.
 func replaceCluster(m *Machine, members []Member) {
 	if !m.isCopy() {
-		m.notes[command.SourceZooKeeper].reset()
+		m.notes[command.SourceZooKeeper].reset(m)
 	}
 	if !m.followedEtcd.IsCopy() {
-		m.notes[command.SourceEtcd].reset()
+		m.notes[command.SourceEtcd].reset(m)
 	}
 	m.members, m.declared, m.plan = NewMembership(members), nil, nil
 	m.sumTables()
