@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -42,6 +43,8 @@ func TestCutoverEvents(t *testing.T) {
 			s.enableAuth()
 		case last == 1:
 			s.restoreSource()
+		case last == 2:
+			s.copyAgain()
 		}
 		s.down(s.machines...)
 		time.Sleep(6 * time.Second) // A connection that has failed is closed after the time of a request.
@@ -294,4 +297,39 @@ func (s *cutoverSearch) restoreSource() {
 	if now := statusAt(s.t, s.machines[leader.number%3].client).Member.Following.Etcd; !now.Rejected {
 		s.t.Fatalf("the source was restored, and the status is %+v", now)
 	}
+}
+
+// copyAgain lets the source compact changes that the members have missed. A watch must not go on without them.
+func (s *cutoverSearch) copyAgain() {
+	s.down(s.machines...)
+	there, ctx := dialEtcd(s.t, s.source.client), s.t.Context()
+	var last *pb.PutResponse
+	for range 3 {
+		last, _ = pb.NewKVClient(there).Put(ctx, &pb.PutRequest{Key: []byte("missed")}) // The compaction fails too.
+	}
+	compacted := last.GetHeader().GetRevision()
+	_, err := pb.NewKVClient(there).Compact(ctx, &pb.CompactionRequest{Revision: compacted})
+	if err := errors.Join(err, there.Close()); err != nil {
+		s.t.Fatal(err)
+	}
+	s.down(s.source)
+	for _, m := range s.machines {
+		m.up()
+	}
+	time.Sleep(5 * time.Second)
+	here := dialEtcd(s.t, s.machines[s.rng.IntN(3)].client)
+	defer here.Close()
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	watch, err := pb.NewWatchClient(here).Watch(ctx)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	_ = watch.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("missed")}}})
+	_, _ = watch.Recv() // An error comes again.
+	s.serve(s.source)
+	if r, err := watch.Recv(); r.GetCompactRevision() != compacted {
+		s.t.Fatalf("the watch gets %v, %v; want a compaction at %d", r, err, compacted)
+	}
+	s.awaitSettled().servesAll()
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"regexp"
 	"strings"
 	"sync"
@@ -24,8 +25,11 @@ func TestZooKeeperCutoverEvents(t *testing.T) {
 	t.Parallel()
 	forSeeds(t, *cutoverSeeds, func(t *testing.T, seed uint64) {
 		s := zooKeeperSearch{newCutoverSearch(t, seed, "zookeeper")}
-		if s.rng.IntN(4) == 0 {
+		switch s.rng.IntN(4) {
+		case 0:
 			s.silenceSource()
+		case 1:
+			s.inheritACL()
 		}
 		for round := 0; round < 4 && s.follows; round++ {
 			s.finish()
@@ -112,6 +116,24 @@ func (s zooKeeperSearch) silenceSource() {
 	}
 	s.stalled.Store(nil)
 	time.Sleep(searchSession)
+}
+
+// inheritACL creates a znode through a member that has yet to hear of its parent. It must get the ACL of that parent.
+func (s zooKeeperSearch) inheritACL() {
+	s.awaitSettled()
+	there := s.connect(s.source)
+	defer there.end()
+	parent := jute.CreateRequest{Path: "/closed", ACL: []jute.ACL{{Perms: 4, Scheme: "world", ID: "anyone"}}} // only create
+	there.call(jute.OpCreate, parent.Append(nil))
+	const edit = `{"items":[{"name":"/closed/a","value":"secret"}]}`
+	r, err := s.httpClient().Post("http://"+s.machines[s.rng.IntN(3)].client+"/okapi/v1/edit", "application/json", strings.NewReader(edit))
+	if err != nil || r.Body.Close() != nil || r.StatusCode != http.StatusOK {
+		s.t.Fatal(r, err)
+	}
+	if there.call(jute.OpGetData, jute.AppendBool(jute.AppendString(nil, "/closed/a"), false)) != nil {
+		s.t.Fatal("a stranger reads below a closed znode")
+	}
+	time.Sleep(time.Second) // The session of the edit ends.
 }
 
 // finish may have a client at the ZooKeeper: one that is connected, or one that is about to connect again.
