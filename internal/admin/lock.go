@@ -214,6 +214,9 @@ func (t *lockRequest) keep(ctx context.Context) error {
 }
 
 func (t *lockRequest) refused(r *state.Result) error {
+	if r.Code == state.Incomplete {
+		return refuse("incomplete", "%v cannot be locked, because the copy of the followed server is incomplete: see okapi follow status", t.Name)
+	}
 	return refuse(strings.ReplaceAll(r.Code.String(), " ", "-"), "%v cannot be locked: %v %s", t.Name, r.Code, r.Detail)
 }
 

@@ -47,33 +47,6 @@ type etcdSource struct {
 	isNew atomic.Bool
 }
 
-// connectEtcd connects to a server that has a leader, and returns the revision there.
-func connectEtcd(ctx context.Context, s *EtcdServers) (*etcdSource, int64, error) {
-	var problems []string
-	for _, server := range s.URLs {
-		source, err := dialEtcd(server, s)
-		if err != nil {
-			return nil, 0, err
-		}
-		if s.User != "" {
-			err = source.Login(ctx, s.User, s.Password)
-		}
-		if err == nil || rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrGRPCAuthNotEnabled) {
-			var revision int64
-			if revision, err = source.revision(ctx); err == nil {
-				return source, revision, nil
-			}
-		}
-		source.close()
-		if cause := shorten(err).Error(); len(problems) > 0 && strings.HasSuffix(problems[0], cause) {
-			problems[0] = server + ", " + problems[0]
-		} else {
-			problems = append(problems, server+": "+cause)
-		}
-	}
-	return nil, 0, errors.New(strings.Join(problems, "; "))
-}
-
 // shorten returns the text of the etcd for an error of gRPC. If okapi has no user with the right role, the text names
 // the flag.
 func shorten(err error) error {
@@ -207,7 +180,7 @@ func (s *etcdSource) hasOldMember(ctx context.Context) (has bool, err error) {
 	if strings.HasPrefix(status.Version, "3.5.") {
 		versions, _ := s.servers.get(ctx, s.server, "/version")
 		if has = !bytes.Contains(versions, []byte(`"etcdcluster":"3.5.`)); !bytes.Contains(versions, []byte("etcdcluster")) {
-			has = slices.ContainsFunc(s.servers.URLs, func(server string) bool { return mayBeOld(ctx, s.servers, server) })
+			has = slices.ContainsFunc(s.servers.URLs, func(server string) bool { return mayBeOld(ctx, &s.servers, server) })
 		}
 	}
 	s.isNew.Store(!has)
@@ -215,10 +188,9 @@ func (s *etcdSource) hasOldMember(ctx context.Context) (has bool, err error) {
 }
 
 // mayBeOld reports whether a server runs etcd 3.4, or does not answer.
-func mayBeOld(ctx context.Context, servers EtcdServers, server string) bool {
-	servers.URLs = []string{server}
-	one, _, err := connectEtcd(ctx, &servers)
-	if err != nil {
+func mayBeOld(ctx context.Context, servers *EtcdServers, server string) bool {
+	one := connectServer(ctx, servers, server).source
+	if one == nil {
 		return true
 	}
 	defer one.close()

@@ -111,6 +111,9 @@ func (h memberHistory) revision() (revision int64) {
 
 func (h memberHistory) compact(ctx context.Context, at int64) bool {
 	m := h.member
+	if m.replica.Store().Awaited().Keys { // After a compaction, the cluster could never follow the etcd.
+		return false
+	}
 	limited, stop := context.WithTimeout(ctx, m.requestTimeout())
 	defer stop()
 	result, err := m.replica.Propose(limited, command.Caller{}, &command.Compact{Revision: at})

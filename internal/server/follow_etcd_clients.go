@@ -27,7 +27,8 @@ func (c clusterAdmin) isForEtcd(caller *command.Caller, cmd command.Command) (is
 	}
 	c.Read(func(v state.View) {
 		keys, znodes := state.SpacesOf(v, cmd)
-		if znodes && v.Awaited.Znodes { // A znode here would keep the cluster from following.
+		writesTree := znodes || caller.Protocol == command.ZooKeeper && cmd.Kind() != command.KindChangeMembers
+		if writesTree && v.Awaited.Znodes || cmd.Kind() == command.KindForget && v.Awaited.Keys { // The cluster could never follow.
 			refused = state.Result{Code: state.Incomplete}
 			return
 		}

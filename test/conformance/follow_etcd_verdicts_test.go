@@ -123,6 +123,17 @@ func TestFollowEtcdWarnsOfFewerVoters(t *testing.T) {
 	startTrial(t, 1, "--follow-etcd", "http://"+endpoints[0]).want("has 3 voters, and okapi has only 1", "follow finish")
 }
 
+// The first server hangs. Clients give up sooner than okapi's request to it does.
+func TestFollowEtcdPassesSilentServer(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	servers, endpoints := newEtcds(t)
+	put := putAt(t, etcdClient(t, startTrial(t, 1, "--follow-etcd", strings.Join(endpoints, ",")).Members...))
+	succeed(t, put("before"))
+	servers[0].Signal(syscall.SIGSTOP)
+	defer servers[0].Signal(syscall.SIGCONT)
+	waittest.Eventually(t, "okapi takes a write", func() string { return message(put("after")) })
+}
+
 func TestFollowEtcdCheckNamesCA(t *testing.T) {
 	harness.RequireEtcd(t, tools)
 	etcd := harness.NewEtcd(t, tools)

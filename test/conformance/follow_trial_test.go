@@ -151,6 +151,9 @@ func TestFollowBeforeFirstCopy(t *testing.T) {
 	for _, line := range []string{"put /a 1", "get /a", "export -r /", "snapshot save " + t.TempDir() + "/a.db"} {
 		o.want("is incomplete", line)
 	}
+	if answer := tools.RunOkapi(t, "lock", "/l", "--endpoints", m.Client, "--", "true"); !strings.Contains(answer.Messages, "is incomplete") {
+		t.Errorf("a lock: %v", answer)
+	}
 	console{t, m, new(int)}.etcdFails("being copied", "put", "/zk/a", "1")
 
 	o.Cluster = harness.NewCluster(t, tools, 1, "--follow-etcd", "http://"+harness.FreeAddress(t))
