@@ -68,6 +68,7 @@ var (
 	s3 = need{
 		name: "an S3 server", possible: `test -n "${OKAPI_WEED:-}" || command -v micromamba`, download: "dev/seaweedfs",
 	}
+	oldEtcd    = need{name: "etcd 3.4", possible: "command -v micromamba", download: "dev/conda-program etcd 3.4.16 etcd"}
 	kubernetes = need{
 		name: "Kubernetes", possible: `test -n "${OKAPI_KUBERNETES:-}" || command -v micromamba`, download: "dev/kubernetes",
 	}

@@ -81,6 +81,7 @@ var gateProcessSteps = []step{
 
 // The parts of test/conformance. It would take too long as one step.
 var (
+	oldEtcdTests   = []string{"TestMoveFromOldEtcd"}
 	followingTests = []string{"TestFollow.*", "TestWayBack.*", "TestNoKeysBeforeCopy", "TestReplaceRunningZooKeeper"}
 	cutoverTests   = []string{"TestCutoverSweep"}
 	zkClientTests  = []string{"TestZKClient.*", "TestHadoopKerberos", "TestAdminServer.*"}
@@ -89,7 +90,7 @@ var (
 // processSteps run okapi as processes, with real clients and beside the real etcd and ZooKeeper.
 var processSteps = []step{
 	process("./conformance", step{
-		name: "conformance", seconds: 840, needs: withClients, except: slices.Concat(followingTests, cutoverTests, zkClientTests),
+		name: "conformance", seconds: 840, needs: withClients, except: slices.Concat(followingTests, oldEtcdTests, cutoverTests, zkClientTests),
 		flags: []string{"-three.whole"}, paths: []string{"test/conformance/", "test/scenarios/", "test/java/"},
 	}),
 	process("./upgrade", step{
@@ -106,8 +107,11 @@ var processSteps = []step{
 		name: "zkdifferential", seconds: 260, seedsJoinGate: true, needs: withPeers, paths: []string{"test/zkdifferential/"},
 	}),
 	process("./conformance", step{
-		name: "following", seconds: 480, needs: withClients, tests: followingTests,
+		name: "following", seconds: 640, needs: withClients, tests: followingTests,
 		paths: []string{"internal/follow/", "internal/learners/", "internal/remote/"},
+	}),
+	process("./conformance", step{
+		name: "old-etcd", seconds: 30, needs: []need{programs, etcd, oldEtcd}, tests: oldEtcdTests, paths: []string{"internal/follow/etcd_fence_users.go"},
 	}),
 	process("./conformance", step{
 		name: "cutover", seconds: 200, needs: withClients, tests: cutoverTests, paths: []string{"internal/follow/cutover.go"},

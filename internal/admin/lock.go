@@ -197,6 +197,7 @@ func (t *lockRequest) admit() (err error) {
 func (t *lockRequest) keep(ctx context.Context) error {
 	kept, err := t.Leases.KeepAlive(ctx, t.caller, []int64{t.id})
 	switch {
+	case t.Begin && t.Name.Node() && errors.Is(err, command.Denied): // A read-only follower takes a new id for a lease.
 	case err != nil || kept[0]:
 		return err
 	case !t.Begin:

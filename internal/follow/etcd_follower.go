@@ -124,6 +124,7 @@ func (f *EtcdFollower) Run(ctx context.Context) error {
 			f.o.Records.reject(ctx, err)
 		}
 		if err != nil && ctx.Err() == nil {
+			f.distrustUsers(ctx)
 			f.report(err)
 		}
 		pause := retryInterval + f.snapshots.left()
@@ -263,6 +264,8 @@ func (f *EtcdFollower) checkReplaced(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", source.server, errEtcdRunsAgain)
 		case err == nil && len(alarms) == 0:
 			return errEtcdOpen
+		case source.isUnguarded(ctx):
+			return errUnguarded
 		}
 	}
 	f.setStatus(func(s *EtcdStatus) { *s = EtcdStatus{} })

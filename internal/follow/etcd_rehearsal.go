@@ -53,6 +53,8 @@ func (s *etcdSource) rehearse(ctx context.Context, ownStreams int) (r Rehearsal,
 	}
 	r.Warn(streams > 0, "Clients have watch streams at the etcd: %d. They get no changes after the cutover.", streams)
 	r.Warn(asked < r.Voters, "okapi has looked for clients at only %d of the %d servers of the etcd.", asked, r.Voters)
+	loses, _ := s.losesPermissions(ctx) // MemberList has had the same error.
+	r.Warn(loses, "Before etcd 3.6, the alarm of a cutover lets anybody change its users. Afterwards, %s.", adviceUnguarded)
 	_, hasNoV2 := s.servers.get(ctx, s.server, "/v2/keys")
 	r.Warn(!hasNoV2, "The etcd may serve its v2 API. These data do not come along, and a cutover does not stop these writes.")
 	return r, shorten(err)

@@ -189,12 +189,12 @@ func (s *etcdSource) hasOldMember(ctx context.Context) (has bool, err error) {
 
 // mayBeOld reports whether a server runs etcd 3.4, or does not answer.
 func mayBeOld(ctx context.Context, servers *EtcdServers, server string) bool {
-	one := connectServer(ctx, servers, server).source
-	if one == nil {
+	one, err := servers.connect(ctx, server)
+	if err != nil {
 		return true
 	}
-	defer one.close()
-	status, err := one.status(ctx)
+	defer one.source.close()
+	status, err := one.source.status(ctx)
 	return err != nil || strings.HasPrefix(status.Version, "3.4.")
 }
 

@@ -90,7 +90,11 @@ func (u *etcdUndo) check(ctx context.Context) error {
 	if u.databaseBytes = status.DbSizeInUse; status.DbSizeQuota > 0 && size > status.DbSizeQuota {
 		return errors.New("the keys and their history do not fit the quota of the etcd: run etcdctl compact at okapi, or raise --quota-backend-bytes there")
 	}
-	return u.awaitSilence(ctx, status.RaftIndex)
+	return inTurn(
+		func() error { return u.awaitSilence(ctx, status.RaftIndex) },
+		func() error { return u.f.checkReplacedUsers(ctx, u.source) },
+		u.records.Rejection,
+	)
 }
 
 // mayEnd reports whether an alarm is one with which this cluster may have replaced the etcd.

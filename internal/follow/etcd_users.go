@@ -28,6 +28,7 @@ const (
 func (f *EtcdFollower) checkUsers(ctx context.Context, source *etcdSource) error {
 	revision, enabled, err := source.authStatus(ctx)
 	if err != nil {
+		f.distrustUsers(ctx)
 		return err
 	}
 	differ := !f.hasUsers(revision, enabled)
@@ -43,6 +44,14 @@ func (f *EtcdFollower) checkUsers(ctx context.Context, source *etcdSource) error
 	}
 	f.usersSnapshots.extend(hopelessInterval) // Clients wait meanwhile.
 	return err
+}
+
+// distrustUsers records that the leader cannot compare the users. Other members may still reach the etcd, and would
+// forward the writes of a deleted user as root.
+func (f *EtcdFollower) distrustUsers(ctx context.Context) {
+	if f.o.Member.Leads() && f.o.followed().IsCopy() && usersOf(f.o.Member).Enabled {
+		_ = f.o.Records.set(ctx, func(r *Record) { r.UsersDiffer = true }) // The next failure tries again.
+	}
 }
 
 // wantsLogins reports whether an etcd refuses a read without a login.
@@ -85,6 +94,10 @@ func (f *EtcdFollower) updateUsers(ctx context.Context, source *etcdSource) erro
 			return f.setUsers(ctx, there)
 		}
 	}
+	return f.readUsersSnapshot(ctx, source, func(k etcdfile.Keys) error { return f.copyUsers(ctx, k) })
+}
+
+func (f *EtcdFollower) readUsersSnapshot(ctx context.Context, source *etcdSource, read func(etcdfile.Keys) error) error {
 	name := filepath.Join(f.o.Folder, "followed-etcd-users.db")
 	if err := f.requireSpace(ctx, source, name); err != nil {
 		return err
@@ -93,7 +106,7 @@ func (f *EtcdFollower) updateUsers(ctx context.Context, source *etcdSource) erro
 	if err := source.saveSnapshot(ctx, name); err != nil {
 		return shorten(err)
 	}
-	return etcdfile.ReadKeys(name, func(k etcdfile.Keys) error { return f.copyUsers(ctx, k) })
+	return etcdfile.ReadKeys(name, read)
 }
 
 // copyUsers makes the users and roles here those in a snapshot, with their passwords. If the etcd never had any, those
@@ -124,6 +137,7 @@ func (f *EtcdFollower) setUsers(ctx context.Context, there *state.Auth) error {
 	}
 	return f.o.Records.set(ctx, func(r *Record) {
 		r.UsersRevision, r.UsersDiffer = max(int64(there.Revision), usersRevisionFirst), false
+		r.ReplacedUsersRevision, r.UsersReported = 0, false
 	})
 }
 

@@ -183,7 +183,7 @@ func (f *Follower) setStatus(change func(*Status)) {
 const (
 	// retryInterval is the time between two attempts to find the ZooKeeper's leader.
 	retryInterval = time.Second
-	// silenceMax is how long the ZooKeeper's leader may send nothing. It pings twice in each tick.
+	// silenceMax is how long the ZooKeeper's leader may send nothing: see quorum.Observe. It pings twice in each tick.
 	silenceMax = 20 * time.Second
 	// copyAgainInterval is the shortest time between two snapshots because of differences.
 	copyAgainInterval = time.Hour
@@ -385,21 +385,19 @@ func (o *Options) listed() []listedServer { return parseServers(o.Records.Load()
 
 // findLeader connects to the leader of a ZooKeeper. Only the leader accepts connections at these addresses.
 func findLeader(ctx context.Context, dial func(context.Context, string) (net.Conn, error), servers []string, id, zxid int64) (server string, source *quorum.Observer, err error) {
-	var problems []error
-	for _, server := range servers {
+	observe := func(ctx context.Context, server string) (source *quorum.Observer, err error) {
 		conn, err := dial(ctx, server)
 		if err == nil {
-			stop := context.AfterFunc(ctx, func() { _ = conn.Close() }) // Observe returns the error.
-			source, err = quorum.Observe(conn, id, zxid, silenceMax)
-			stop()
-			if err == nil {
-				return server, source, nil
+			defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // Observe returns the error.
+			if source, err = quorum.Observe(conn, id, zxid, silenceMax); err == nil {
+				return source, nil
 			}
 			_ = conn.Close() // It has failed already.
 		}
-		problems = append(problems, fmt.Errorf("%s: %w", server, err))
+		return nil, fmt.Errorf("%s: %w", server, err)
 	}
-	return "", nil, errors.Join(problems...)
+	source, server, errs := race[*quorum.Observer]{servers, observe, func(o *quorum.Observer) { _ = o.Close() }}.run(ctx)
+	return server, source, errors.Join(errs...)
 }
 
 // newestZxid is above that of all transactions. The leader sends no old ones to an observer that claims to have it.

@@ -30,9 +30,13 @@ type Record struct {
 	// Ensemble has the server lines that the leader of a ZooKeeper has sent last.
 	Ensemble string `json:"ensemble,omitempty"`
 	// UsersRevision is the revision of the users and roles that are copied from an etcd. UsersDiffer says that the etcd
-	// has other ones now.
+	// has other ones now, or that this is unknown.
 	UsersRevision int64 `json:"users_revision,omitempty"`
 	UsersDiffer   bool  `json:"users_differ,omitempty"`
+	// ReplacedUsersRevision is the revision that an undo has last found there. UsersReported says that it was
+	// another one, and that the users were not copied since.
+	ReplacedUsersRevision int64 `json:"replaced_users_revision,omitempty"`
+	UsersReported         bool  `json:"users_reported,omitempty"`
 	// RaftIndex is an index that the Raft log of an etcd has reached. Only a restore makes that log shorter.
 	RaftIndex uint64 `json:"raft_index,omitempty"`
 	// Restored says that this has happened. Nothing is forwarded until all keys are compared.

@@ -33,6 +33,9 @@ type clusterAdmin struct {
 func (c clusterAdmin) proposeTree(ctx context.Context, caller command.Caller, cmd command.Command) (state.Result, error) {
 	edit, is := cmd.(*command.Edit)
 	if is && c.Store().FollowsZooKeeper() && slices.ContainsFunc(edit.Items, func(it command.EditItem) bool { return it.Node }) {
+		if c.Replica.Status().DiskFull {
+			return state.Result{}, command.DiskFull
+		}
 		return c.forwarder.Edit(ctx, caller, edit)
 	}
 	return c.Replica.Propose(ctx, caller, cmd)

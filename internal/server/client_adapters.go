@@ -129,6 +129,9 @@ func (r zkReplica) Submit(c command.Caller, cmd command.Command, done func(state
 	if change, ok := cmd.(*command.ChangeMembers); ok {
 		r.admin.drawIDs(change.Changes)
 	}
+	if r.replica.Store().FollowsZooKeeper() && r.replica.Status().DiskFull && cmd.Kind() != command.KindChangeMembers {
+		return command.NotDone // The copy stands still, so the client must go to a server of the ZooKeeper.
+	}
 	if (r.replica.Store().FollowsZooKeeper() || r.forwarder.MustSubmit()) && cmd.Kind() != command.KindChangeMembers {
 		return r.forwarder.Submit(c, cmd, done)
 	}
@@ -153,7 +156,7 @@ func (r zkReplica) ReadTree(seq uint64, zxid int64, fn func(v state.View)) bool 
 // Touch implements zk.Replica.
 func (r zkReplica) Touch(session, timeoutMS int64, heard *zk.RecentTouches) bool {
 	if r.replica.Store().FollowsZooKeeper() {
-		return r.forwarder.Touch(session, int32(timeoutMS))
+		return !r.replica.Status().DiskFull && r.forwarder.Touch(session, int32(timeoutMS))
 	}
 	return r.replica.Touch(session, timeoutMS, (*consensus.RecentTouches)(heard))
 }

@@ -101,7 +101,7 @@ func (m *member) etcd(opened <-chan struct{}) etcd.Options {
 	o.Authenticator, o.Digests, o.Status = authenticator, m.cfg.ZooKeeperDigests(), m.describeToClient
 	options := etcd.Options{
 		Listeners: m.ports.clients, Secure: m.ports.secureClients, Probes: m.ports.probes, Web: m.ports.web, TLS: m.clientTLS, Serving: opened, NotServingReason: func() string { return replica.NotServingReason(m.replica.Status()) },
-		Replica: r, Leases: leases{m.replica.Leases, m.replica.Store(), m.etcdForwarder}, Maintenance: r, Members: r, Authenticator: authenticator, Admin: admin.New(o), Gateway: m.cfg.EnableGRPCGateway, V2: m.cfg.EnableV2, Profiles: m.cfg.EnablePprof, Origins: m.cfg.CORS, Hosts: m.cfg.HostWhitelist, Proxies: m.cfg.Proxies(), Metrics: m.metrics,
+		Replica: r, Leases: leases{m.replica.Leases, m.replica.Store(), m.etcdForwarder, m.replica.ReadIndex}, Maintenance: r, Members: r, Authenticator: authenticator, Admin: admin.New(o), Gateway: m.cfg.EnableGRPCGateway, V2: m.cfg.EnableV2, Profiles: m.cfg.EnablePprof, Origins: m.cfg.CORS, Hosts: m.cfg.HostWhitelist, Proxies: m.cfg.Proxies(), Metrics: m.metrics,
 		MinLeaseTTL:     minLeaseTTL(m.cfg),
 		MaxRequestBytes: int(m.cfg.MaxRequestBytes), MaxTxnOps: int(m.cfg.MaxTxnOps),
 		MaxConnections: int(m.cfg.MaxClientConnections), Budget: m.budget, Audit: m.noteAudit,

@@ -33,6 +33,9 @@ func (c clusterAdmin) isForEtcd(caller *command.Caller, cmd command.Command) (is
 			return
 		}
 		if is = keys && usesEtcd; !is {
+			if usesEtcd && state.ComparesZnodeRevisions(v, cmd) {
+				refused = state.Result{Code: state.FollowsEtcd, Detail: "znodes have no revisions of their own until the cutover, so a txn cannot compare them"}
+			}
 			return
 		}
 		if refused.Code = state.Authorize(v, caller, cmd); refused.Code == state.OK && znodes {
@@ -57,6 +60,13 @@ func (c clusterAdmin) Propose(ctx context.Context, caller command.Caller, cmd co
 	}
 	if refused.Code != state.OK {
 		return refused, nil
+	}
+	// A member that is cut off may have missed a cutover. With full disks, it could not answer what the etcd has done.
+	if pollUntil(ctx, func() bool { return c.Replica.Status().Leader != 0 }) != nil {
+		return refused, command.NoLeader
+	}
+	if c.Replica.Status().DiskFull {
+		return refused, command.DiskFull
 	}
 	if edit, is := cmd.(*command.Edit); is {
 		return c.etcdForwarder.Edit(ctx, caller, edit)
@@ -84,6 +94,18 @@ func (c clusterAdmin) ReadIndex(ctx context.Context) error {
 		}
 	}
 	return c.Replica.ReadIndex(ctx)
+}
+
+// keepAtEtcd renews leases at the followed etcd. A replaced etcd still does that, so the leader must confirm afterwards
+// that there was no cutover.
+func (l leases) keepAtEtcd(ctx context.Context, caller command.Caller, ids []int64) (kept []bool, err error) {
+	if kept, err = l.forwarder.KeepAlive(ctx, caller, ids); err == nil {
+		err = l.readIndex(ctx)
+	}
+	if !l.usesEtcd() {
+		return l.Leases.KeepAlive(ctx, ids)
+	}
+	return kept, err
 }
 
 // Remaining implements etcd.Leases.

@@ -130,6 +130,7 @@ type leases struct {
 	store *apply.Store
 	// forwarder renews the leases of an etcd that the cluster follows.
 	forwarder *follow.EtcdForwarder
+	readIndex func(context.Context) error
 }
 
 // KeepAlive renews leases for a caller that may write all their keys. A lease that is not renewed ends and deletes its
@@ -142,8 +143,8 @@ func (l leases) KeepAlive(ctx context.Context, caller command.Caller, ids []int6
 			return nil, command.Denied
 		}
 	}
-	if l.usesEtcd() {
-		return l.forwarder.KeepAlive(ctx, caller, ids)
+	if l.usesEtcd() && !l.hasSession(ids) {
+		return l.keepAtEtcd(ctx, caller, ids)
 	}
 	return l.Leases.KeepAlive(ctx, ids)
 }

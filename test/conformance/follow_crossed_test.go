@@ -167,6 +167,10 @@ func TestFollowBackupBeforeCopy(t *testing.T) {
 	server.Start()
 	o.await("equal at", "follow status")
 	o.want("is incomplete", "restore -r / --yes=/ --from "+early)
+	unflagged := trial{Cluster: harness.NewCluster(t, tools, 1), t: t}
+	unflagged.Start()
+	unflagged.want("saved", "snapshot save "+early+"/empty.db")
+	o.want("has no znodes", "restore -r / --yes --from "+early+"/empty.db")
 	o.want("a\n", "ls /")
 	server.Kill()
 	o.want("cannot reach a leader", "rm -r /a --yes")

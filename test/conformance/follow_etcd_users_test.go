@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"crypto/x509/pkix"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -63,4 +64,57 @@ func TestFollowEtcdUsers(t *testing.T) {
 	okapi.etcdFails("authentication failed", "get", "a/1", "--user", "ann:first")
 	okapi.wantEtcd("User: ann\nRoles: reader", "user", "get", "ann", "--user", "root:secret")
 	okapi.wantEtcd("ann\nroot", "user", "list", "--user", "root:secret")
+}
+
+// The alarm turns off the permissions of etcd 3.4. okapi says so, and does not copy a user that a stranger has added.
+func TestMoveFromOldEtcd(t *testing.T) {
+	harness.RequireClients(t, tools)
+	program, err := exec.CommandContext(t.Context(), "../../dev/conda-program", "etcd", "3.4.16", "etcd").Output()
+	if err != nil {
+		t.Skipf("skipped: there is no etcd 3.4, which micromamba brings: %v", err)
+	}
+	etcd := harness.NewEtcd(t, tools, "--enable-v2")
+	etcd.Program = strings.TrimSpace(string(program))
+	etcd.Start()
+	etcd.WaitReady()
+	o := followWithLogins(t, etcd, 1)
+	o.want("v2 API", "follow finish --dry-run")
+	o.want("lets anybody change its users", "follow finish")
+	o.await("anybody can add users", "status")
+	runEtcdctl(t, etcd, "user add stranger:x")
+	o.want("have changed since the cutover", "follow undo")
+	runEtcdctl(t, etcd, "user delete stranger")
+	o.want("compares the source", "follow resume")
+	o.want("The etcd has all keys", "follow undo")
+}
+
+func followWithLogins(t *testing.T, etcd *harness.Member, members int) trial {
+	runEtcdctl(t, etcd, "put a 1", "user add root:secret", "user grant-role root root", "auth enable")
+	flags := []string{"--follow-etcd", "http://" + etcd.Client, "--follow-etcd-user", "root:secret"}
+	o := trial{Cluster: harness.NewCluster(t, tools, members, flags...), t: t, login: asRoot}
+	o.Start()
+	o.await("equal at", "follow status")
+	return o
+}
+
+// The leader cannot log in, so nobody knows whether a user still exists. The other members forward nothing.
+func TestFollowEtcdNeedsCheckedUsers(t *testing.T) {
+	harness.RequireClients(t, tools)
+	harness.RequireEtcd(t, tools)
+	etcd := harness.NewEtcd(t, tools)
+	etcd.Start()
+	etcd.WaitReady()
+	o := followWithLogins(t, etcd, 3)
+	blind := o.Members[0]
+	blind.Terminate()
+	harness.Set(blind, "--follow-etcd-user", "root:wrong")
+	blind.Start()
+	waittest.Until(t, "the leader cannot follow", func() bool {
+		o.run("member move-leader " + blind.Name)
+		return strings.Contains(o.run("follow status").Out, "authentication failed")
+	})
+	console{t, o.Members[1], new(int)}.etcdFails("", "--user", "root:secret", "put", "a", "unchecked")
+	if answer := tools.RunEtcdctl(t, etcd, "", strings.Fields(asRoot+"get a")...); answer.Failed() || strings.Contains(answer.Out, "unchecked") {
+		t.Errorf("the etcd: %v", answer)
+	}
 }

@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"regexp"
@@ -259,5 +260,44 @@ func TestFollowEtcdRestoredWithBump(t *testing.T) {
 			o.await("later", "get key:c")
 			o.want("precious", "get key:b")
 		})
+	}
+}
+
+// A lock of a znode works by its session, and not by revisions that stand still. A member without a majority confirms
+// no lease: it may have missed a cutover.
+func TestFollowEtcdLocks(t *testing.T) {
+	single, etcd := startEtcdTrial(t)
+	at := single.Members[0]
+	console{t, at, new(int)}.etcdFails("no revisions of their own", "lock", "/zk/l", "true")
+	if answer := tools.RunOkapi(t, "lock", "/l", "--endpoints", at.Client, "--", "sleep", "2"); answer.Failed() {
+		t.Errorf("a lock of a znode: %v", answer)
+	}
+	o := startTrial(t, 3, "--follow-etcd", "http://"+etcd.Client)
+	here := etcdClient(t, o.Members[0])
+	lease, err := here.Grant(t.Context(), 600)
+	succeed(t, err)
+	succeed(t, errorOf(here.KeepAliveOnce(t.Context(), lease.ID)))
+	o.Members[1].Kill()
+	o.Members[2].Kill()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	defer cancel()
+	if errorOf(here.KeepAliveOnce(ctx, lease.ID)) == nil {
+		t.Error("a member confirms a lease without a majority")
+	}
+}
+
+// With full disks, the copy stands still. No write goes to a source then.
+func TestFollowWithFullDisk(t *testing.T) {
+	ensemble, etcd := startBoth(t)
+	o := startTrial(t, 1, "--follow-zookeeper", ensemble.Members[0].Peer, "--follow-etcd", "http://"+etcd.Client)
+	o.await("equal at zxid", "follow status")
+	o.Terminate()
+	harness.Set(o.Members[0], "--disk-reserve", "1000000GiB")
+	o.Members[0].Start()
+	o.await("are full", "follow finish etcd --dry-run")
+	o.want("are full", "put /a 1")
+	console{t, o.Members[0], new(int)}.etcdFails("space", "put", "a", "1")
+	if r, err := etcdClient(t, etcd).Get(t.Context(), "a"); err != nil || r.Count > 0 {
+		t.Errorf("the etcd has %v, %v", r, err)
 	}
 }

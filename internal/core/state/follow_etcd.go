@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -93,6 +94,18 @@ func spacesOf(m *Machine, c command.Command) (keys, znodes bool) {
 		}
 	}
 	return keys, znodes
+}
+
+// ComparesZnodeRevisions reports whether a request rests on the revisions of znodes. While the cluster follows an etcd,
+// these do not tell two writes apart.
+func ComparesZnodeRevisions(v View, c command.Command) bool {
+	txn, is := c.(*command.Txn)
+	if !is {
+		return false
+	}
+	return slices.ContainsFunc(txn.Compares, func(one command.Compare) bool {
+		return (one.Target == command.CompareMod || one.Target == command.CompareCreate) && v.m.spanInTree(spanOf(one.Key, one.End))
+	}) || slices.ContainsFunc(slices.Concat(txn.Success, txn.Failure), func(op command.Command) bool { return ComparesZnodeRevisions(v, op) })
 }
 
 // followEtcd changes the phase.

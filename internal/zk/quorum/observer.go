@@ -23,6 +23,8 @@ type Observer struct {
 	in   *bufio.Reader
 	// proposed are transactions that are not committed yet, in order.
 	proposed []Packet
+	// reads is conn with the limit for reading.
+	reads limitedConn
 	// joined says that this observer has acknowledged NewLeader. If it sends any other packet before that, the leader
 	// closes the connection.
 	joined bool
@@ -39,10 +41,11 @@ const protocolVersion = 0x10000
 
 // Observe begins to observe the leader at the other end of a connection. id is a number that no server of the ensemble
 // has. last is the zxid of the last transaction that okapi has, and the leader sends those after it. With 0, it begins
-// with a snapshot. silence is the longest time without a packet from the leader.
+// with a snapshot. silence is the longest time without a packet from the leader. It is half as long once this
+// observer is up to date, like the usual syncLimit and initLimit.
 func Observe(conn net.Conn, id, last int64, silence time.Duration) (*Observer, error) {
-	o := &Observer{conn: limitedConn{conn, silence}}
-	o.in = bufio.NewReaderSize(o.conn, 256<<10)
+	o := &Observer{conn: limitedConn{conn, silence}, reads: limitedConn{conn, silence}}
+	o.in = bufio.NewReaderSize(&o.reads, 256<<10)
 	// An epoch of 0 does not change what a new leader proposes. A configuration of version 0 is older than any.
 	info := jute.AppendInt64(jute.AppendInt32(jute.AppendInt64(nil, id), protocolVersion), 0)
 	if err := o.Send(&Packet{Type: TypeObserverInfo, Data: info}); err != nil {
@@ -141,7 +144,10 @@ func (o *Observer) Next() (Event, error) {
 			o.joined = true
 			return Event{p.Type, p.Zxid, p.Data}, nil
 		case TypeDiff:
-		case TypePing, TypeInform, TypeSnapshot, TypeTruncate, TypeSync, TypeRevalidate, TypeUpToDate:
+		case TypeUpToDate:
+			o.reads.limit = o.conn.limit / 2
+			return Event{p.Type, p.Zxid, p.Data}, nil
+		case TypePing, TypeInform, TypeSnapshot, TypeTruncate, TypeSync, TypeRevalidate:
 			if p.Type != TypePing || o.joined {
 				return Event{p.Type, p.Zxid, p.Data}, nil
 			}

@@ -1,0 +1,32 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// The first server hangs. Another one is found soon after its election, and without one the search ends.
+func TestRacePassesSilentServer(t *testing.T) {
+	for elected, want := range map[time.Duration]string{0: "b", 5 * time.Second: "b", time.Hour: ""} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			connect := func(ctx context.Context, server string) (int, error) {
+				if server == "b" && time.Since(began) >= elected {
+					return 1, nil
+				}
+				if server == "a" {
+					wait(ctx, silenceMax)
+				}
+				return 0, syscall.ECONNREFUSED
+			}
+			_, server, errs := race[int]{servers: []string{"a", "b", "c"}, connect: connect}.run(t.Context())
+			if took := time.Since(began); server != want || took > min(elected+3*headStart, silenceMax) || (errors.Join(errs...) == nil) != (want != "") {
+				t.Errorf("elected after %v: found %q after %v: %v", elected, server, took, errs)
+			}
+		})
+	}
+}
