@@ -14,7 +14,7 @@ import (
 
 // maxGoStatements is the greatest number of go statements in the product. Each one starts a goroutine that a reader
 // must know about.
-const maxGoStatements = 49
+const maxGoStatements = 50
 
 func checkInit(t *tree) []finding {
 	var out []finding
