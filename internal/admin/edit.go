@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -32,12 +33,18 @@ func (d handlers) edit(w http.ResponseWriter, r *http.Request, caller command.Ca
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
+	var before uint64
+	d.data.Read(func(v state.View) {
+		if etcd := state.FollowedEtcdOf(v); etcd.IsCopy() && slices.ContainsFunc(c.Items, func(it command.EditItem) bool { return it.Node }) {
+			before = v.Seq() + 1
+		}
+	})
 	revision, refusal := d.carryOut(ctx, caller, c)
 	if refusal != nil {
 		answer(w, refusal.status, refusal.problem)
 		return
 	}
-	answer(w, http.StatusOK, api.EditResult{Revision: revision})
+	answer(w, http.StatusOK, api.EditResult{Revision: revision, Before: before})
 }
 
 // carryOut proposes an Edit, if all members support edits. It returns the revision after it.

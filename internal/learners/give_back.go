@@ -45,7 +45,7 @@ func (s *Server) GiveBack(ctx context.Context, term uint64, servers []string, vo
 		return nil, fmt.Errorf("%d of the %d servers follow this cluster, and another one would later serve wrong data: let it follow. "+
 			"Or move version-2 out of its dataDir and dataLogDir before it starts again, and add --servers %s", connected, total, strings.Join(servers, ","))
 	case connected < needed:
-		return nil, fmt.Errorf("%d of the %d servers follow this cluster, and %d have to: see okapi follow status, and the logs of all members", connected, total, needed)
+		return nil, fmt.Errorf("%d of the %d servers follow this cluster, and %d have to: see okapi follow status, and the logs of all members. After a change of members, repeat okapi follow back", connected, total, needed)
 	}
 	return []func() error{
 		func() error {

@@ -76,7 +76,7 @@ func (c *copier) send(ctx context.Context, e *api.Edit) error {
 		err := c.into.Post(ctx, "edit", e, &done)
 		// An edit that only makes sure that parents are there may have changed nothing.
 		if err == nil && c.revision == 0 && slices.ContainsFunc(e.Items, func(it api.EditItem) bool { return it.If != api.IfMissing }) {
-			c.revision = done.Revision
+			c.revision, c.before = done.Revision, done.Before
 		}
 		var p client.Problem
 		switch {

@@ -80,16 +80,19 @@ func (p *copyFlags) copyItems(ctx context.Context, c *copier, from itemSource) (
 
 // printUndo prints the command that brings back what was at the destination before the copy, if that has changed.
 func (p *copyFlags) printUndo(ctx context.Context, c *copier) {
-	if c.plan.changed+c.plan.removed == 0 || c.revision <= 1 || c.outside {
+	if c.plan.changed+c.plan.removed == 0 || c.revision <= 1 && c.before == 0 || c.outside {
 		return
 	}
-	before := readFlags{revision: c.revision - 1}
-	switch code := codeOf(c.into.Get(ctx, "item", before.query(c.top, "values", "false"), new(api.Item))); {
+	counter, moment := "rev", strconv.FormatInt(c.revision-1, 10)
+	if c.before > 0 {
+		counter, moment = "before", strconv.FormatUint(c.before, 10)
+	}
+	switch code := codeOf(c.into.Get(ctx, "item", new(readFlags).query(c.top, "values", "false", counter, moment), new(api.Item))); {
 	case c.into.IsForeign():
 	case code == "compacted":
 		fmt.Fprintln(c.session.errs, "this was more than the cluster remembers: only a backup can bring it back")
 	default:
-		words := []string{"restore", "-r", c.top.String(), "--rev", strconv.FormatInt(before.revision, 10)}
+		words := []string{"restore", "-r", c.top.String(), "--" + counter, moment}
 		text := commandText(p.confirm.cmd, words...)
 		if c.context != "" {
 			text = wordsText(p.confirm.cmd.Root().Name(), append(words, "--context", c.context)...)

@@ -48,6 +48,7 @@ type copier struct {
 	refused int // the number of planned changes that failed
 	// revision is that of the first edit that was made, or 0. outside is set if not all items are below top.
 	revision int64
+	before   uint64 // of that edit: see api.EditResult
 	outside  bool
 }
 

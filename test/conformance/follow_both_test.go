@@ -3,6 +3,7 @@ package conformance
 import (
 	"encoding/json"
 	"errors"
+	"os"
 	"strings"
 	"testing"
 
@@ -132,4 +133,20 @@ func TestFollowAfterForceNewCluster(t *testing.T) {
 	read("/theirs", ownZnodes, ownKeys)
 	write("/ours", ownZnodes, ownKeys)
 	read("/ours", znodes, keys)
+}
+
+// Znodes get no revisions while an etcd is followed. The printed undo of an import must not take back earlier writes.
+func TestFollowBothUndoOfImport(t *testing.T) {
+	ensemble, etcd := startBoth(t)
+	o := startTrial(t, 1, "--follow-zookeeper", ensemble.Members[0].Peer, "--follow-etcd", "http://"+etcd.Client)
+	o.await("equal at zxid", "follow status")
+	for _, line := range []string{"put /app x", "put /app/a old", "put key:a 1", "put key:b 1", "put /app/other precious"} {
+		o.want("created", line)
+	}
+	in := t.TempDir()
+	succeed(t, os.WriteFile(in+"/a", []byte("new"), 0o600))
+	_, undo, _ := strings.Cut(o.run("import "+in+" --to /app --yes").Messages, "to undo this: okapi ")
+	o.want("1 changed", undo+" --yes")
+	o.want("old", "get /app/a")
+	o.want("precious", "get /app/other")
 }
