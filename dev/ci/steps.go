@@ -111,7 +111,7 @@ var processSteps = []step{
 		paths: []string{"internal/follow/", "internal/learners/", "internal/remote/"},
 	}),
 	process("./conformance", step{
-		name: "old-etcd", seconds: 30, needs: []need{programs, etcd, oldEtcd}, tests: oldEtcdTests, paths: []string{"internal/follow/etcd_fence_users.go"},
+		name: "old-etcd", seconds: 45, needs: []need{programs, etcd, oldEtcd}, tests: oldEtcdTests, paths: []string{"internal/follow/etcd_fence_users.go"},
 	}),
 	process("./conformance", step{
 		name: "cutover", seconds: 200, needs: withClients, tests: cutoverTests, paths: []string{"internal/follow/cutover.go"},

@@ -76,7 +76,7 @@ func refusal(code state.Code, detail string) error {
 		return rpctypes.ErrGRPCRootRoleNotExist
 	case state.InvalidPath:
 		return detailed(codes.InvalidArgument, code, detail)
-	case state.TreeConflict, state.FollowsZooKeeper:
+	case state.TreeConflict, state.FollowsZooKeeper, state.FollowsEtcd:
 		return detailed(codes.FailedPrecondition, code, detail)
 	case state.QuotaExceeded:
 		// etcd's "database space exceeded" would be wrong here: it sends operators to the NOSPACE alarm and to the

@@ -1,8 +1,11 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -13,10 +16,11 @@ import (
 // Before etcd 3.6, a new alarm replaces the applier that checks permissions (apply.go, newApplierV3Corrupt). Until its
 // restart, such a server lets anybody change users and roles. okapi warns of that, and does not copy such users.
 
-const adviceUnguarded = "close its client port to all but okapi, or restart or stop all its servers"
+const adviceUnguarded = "stop all its servers, and start none before all have stopped"
 
 var (
 	errUnguarded    = errors.New("the alarm has turned off its checks of permissions, so anybody can add users there: " + adviceUnguarded)
+	errUsersSplit   = errors.New("the servers of the etcd have different users, so some would drop writes. " + useSnapshot)
 	errUsersChanged = errors.New("the users or roles of the etcd have changed since the cutover, and its version lets anybody do that while it has an alarm. " +
 		"Check them and their passwords there, and run okapi follow resume")
 )
@@ -31,36 +35,60 @@ func (s *etcdSource) losesPermissions(ctx context.Context) (bool, error) {
 	return enabled || s.wantsLogins(ctx), err
 }
 
-// isUnguarded reports whether an etcd with logins lists its users without one.
+// eachServer calls fn for each named server. After a restart, one checks permissions again, and the others do not.
+func (s *etcdSource) eachServer(ctx context.Context, fn func(*etcdSource) error) (err error) {
+	for _, server := range s.servers.URLs {
+		one, failed := s.servers.connect(ctx, server)
+		if failed != nil {
+			err = cmp.Or(err, fmt.Errorf("check the users of %s: %w", server, failed))
+			continue
+		}
+		err = cmp.Or(fn(one.source), err)
+		one.source.close()
+	}
+	return err
+}
+
+// isUnguarded reports whether a server of an etcd with logins lists its users without one.
 func (s *etcdSource) isUnguarded(ctx context.Context) bool {
 	if loses, _ := s.losesPermissions(ctx); !loses || !s.wantsLogins(ctx) {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, checksInterval)
+	ctx, cancel := context.WithTimeout(ctx, countMax)
 	defer cancel()
-	_, err := pb.NewAuthClient(s).UserList(ctx, &pb.AuthUserListRequest{})
-	return err == nil
+	return errors.Is(s.eachServer(ctx, func(one *etcdSource) error {
+		if _, err := pb.NewAuthClient(one).UserList(ctx, &pb.AuthUserListRequest{}); err == nil {
+			return errUnguarded
+		}
+		return nil
+	}), errUnguarded)
 }
 
-// checkReplacedUsers stores a verdict if strangers may have changed the users of a replaced etcd. It does so
-// once: the operator changes them too.
+// checkReplacedUsers stores a verdict if strangers may have changed the users of a replaced etcd.
 func (f *EtcdFollower) checkReplacedUsers(ctx context.Context, source *etcdSource) error {
 	status, err := source.status(ctx)
 	r := f.o.Records.Load()
 	known := max(r.UsersRevision, r.ReplacedUsersRevision)
-	if err != nil || r.UsersReported || !isBefore36(status.Version) || known <= usersRevisionFirst || !usersOf(f.o.Member).Enabled {
+	if err != nil || !isBefore36(status.Version) || known <= usersRevisionFirst || !usersOf(f.o.Member).Enabled {
 		return err
 	}
-	return f.readUsersSnapshot(ctx, source, func(k etcdfile.Keys) error {
-		there, err := k.Users()
-		if err != nil {
-			return err
-		}
-		return f.o.Records.set(ctx, func(r *Record) {
-			if r.ReplacedUsersRevision = int64(there.Revision); r.ReplacedUsersRevision > known {
-				r.Rejected, r.UsersReported = errUsersChanged.Error(), true
+	var found []int64
+	err = source.eachServer(ctx, func(one *etcdSource) error {
+		return f.readUsersSnapshot(ctx, one, func(k etcdfile.Keys) error {
+			there, err := k.Users()
+			if err == nil {
+				found = append(found, int64(there.Revision))
 			}
+			return err
 		})
+	})
+	if err != nil || slices.Min(found) != slices.Max(found) {
+		return cmp.Or(err, errUsersSplit)
+	}
+	return f.o.Records.set(ctx, func(r *Record) {
+		if r.ReplacedUsersRevision = found[0]; found[0] > known {
+			r.Rejected = errUsersChanged.Error()
+		}
 	})
 }
 

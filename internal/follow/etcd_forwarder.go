@@ -110,10 +110,19 @@ func (f *EtcdForwarder) connect(ctx context.Context) (*etcdSource, error) {
 	return f.connected(source), nil
 }
 
-// awaitAccepted waits while the users of the etcd are copied, or its keys compared. It returns an error if the etcd is
-// rejected.
+// awaitUsers waits while the users here may not be those of the etcd. Renewals do not wait: locks would be lost.
+func (f *EtcdForwarder) awaitUsers(ctx context.Context) error {
+	for r := f.o.Records.Load(); r.UsersDiffer && r.Rejected == "" && f.o.followed().IsCopy(); r = f.o.Records.Load() {
+		if !wait(ctx, takeOverPoll) {
+			return command.NoLeader
+		}
+	}
+	return nil
+}
+
+// awaitAccepted waits while the keys of a restored etcd are compared. It returns an error if the etcd is rejected.
 func (f *EtcdForwarder) awaitAccepted(ctx context.Context) error {
-	for r := f.o.Records.Load(); r.UsersDiffer || r.Restored || r.Rejected != ""; r = f.o.Records.Load() {
+	for r := f.o.Records.Load(); r.Restored || r.Rejected != ""; r = f.o.Records.Load() {
 		if r.Rejected != "" || !wait(ctx, takeOverPoll) {
 			return command.NoLeader
 		}
@@ -165,7 +174,10 @@ func (f *EtcdForwarder) forward(ctx context.Context, caller *command.Caller, req
 	var source *etcdSource
 	copied := f.o.followed().Revision
 	for pause := takeOverPoll; ; {
-		if source, err = f.connectToWrite(ctx); err != nil {
+		if err = f.awaitUsers(ctx); err == nil {
+			source, err = f.connectToWrite(ctx)
+		}
+		if err != nil {
 			return r, err
 		}
 		f.o.Member.Read(func(v state.View) { r = state.Result{Code: state.Authorize(v, caller, request)} })
@@ -244,6 +256,9 @@ func wait(ctx context.Context, d time.Duration) bool {
 
 // Sync returns when this member shows everything that the etcd had before the call.
 func (f *EtcdForwarder) Sync(ctx context.Context) error {
+	if err := f.awaitUsers(ctx); err != nil {
+		return err
+	}
 	source, err := f.connect(ctx)
 	if err != nil {
 		return err

@@ -59,6 +59,7 @@ func (f *EtcdFollower) undo(ctx context.Context, a *attempt) (paused time.Durati
 	if paused, err = u.run(ctx); err != nil {
 		return 0, err
 	}
+	f.setStatus(func(s *EtcdStatus) { s.Problem = "" }) // It was about the replaced etcd.
 	f.o.Log.Info("the etcd has its keys again, and this cluster follows it", "revision", u.reached, "paused", paused)
 	return paused, nil
 }

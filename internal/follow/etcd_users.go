@@ -137,7 +137,7 @@ func (f *EtcdFollower) setUsers(ctx context.Context, there *state.Auth) error {
 	}
 	return f.o.Records.set(ctx, func(r *Record) {
 		r.UsersRevision, r.UsersDiffer = max(int64(there.Revision), usersRevisionFirst), false
-		r.ReplacedUsersRevision, r.UsersReported = 0, false
+		r.ReplacedUsersRevision = 0
 	})
 }
 

@@ -39,6 +39,9 @@ type link struct {
 	// heardAt is when the ZooKeeper has last sent something. liveUntil is when each session expires without a touch.
 	heardAt   time.Time
 	liveUntil map[int64]time.Time
+	// shown is the zxid of the copy at the last ping. stuckSince is when it has fallen behind and stopped, or zero.
+	shown      int64
+	stuckSince time.Time
 	// pingInterval is the mean time between the pings since the first one, at firstPing.
 	pingInterval time.Duration
 	firstPing    time.Time
@@ -169,7 +172,8 @@ func (l *link) touch(session int64, timeoutMS int32) bool {
 	if is {
 		l.active[session], l.liveUntil[session] = timeoutMS, now.Add(timeout)
 	}
-	return is && now.Sub(l.heardAt) <= max(timeout/3, l.pingInterval*5/4)
+	isStuck := !l.stuckSince.IsZero() && now.Sub(l.stuckSince) > timeout/2 // Another server has newer data.
+	return is && !isStuck && now.Sub(l.heardAt) <= max(timeout/3, l.pingInterval*5/4)
 }
 
 // liveSessions returns the sessions whose clients use this member. Others may have moved to another server.
@@ -207,6 +211,9 @@ func (l *link) run(ctx context.Context, applied func()) error {
 
 // take handles one event.
 func (l *link) take(e *quorum.Event) error {
+	if e.Type == quorum.TypePing {
+		l.noteShown(l.member.Published().Zxid)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	defer l.wake()
@@ -281,6 +288,17 @@ func (l *link) takeTransaction(transaction []byte) error {
 		l.answers = append(l.answers, answer{request: r, zxid: o.Zxid, outcome: o})
 	}
 	return nil
+}
+
+// noteShown notes whether the copy follows. Only the leader of okapi gets it, and that one may be cut off.
+func (l *link) noteShown(zxid int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if zxid >= l.zxid || uint32(l.zxid) == 0 || zxid != l.shown { // An epoch begins without a transaction.
+		l.shown, l.stuckSince = zxid, time.Time{}
+	} else if l.stuckSince.IsZero() {
+		l.stuckSince = time.Now()
+	}
 }
 
 func (l *link) wake() { signal(l.answered) }

@@ -33,10 +33,8 @@ type Record struct {
 	// has other ones now, or that this is unknown.
 	UsersRevision int64 `json:"users_revision,omitempty"`
 	UsersDiffer   bool  `json:"users_differ,omitempty"`
-	// ReplacedUsersRevision is the revision that an undo has last found there. UsersReported says that it was
-	// another one, and that the users were not copied since.
+	// ReplacedUsersRevision is the revision that an undo has last found there.
 	ReplacedUsersRevision int64 `json:"replaced_users_revision,omitempty"`
-	UsersReported         bool  `json:"users_reported,omitempty"`
 	// RaftIndex is an index that the Raft log of an etcd has reached. Only a restore makes that log shorter.
 	RaftIndex uint64 `json:"raft_index,omitempty"`
 	// Restored says that this has happened. Nothing is forwarded until all keys are compared.

@@ -34,7 +34,7 @@ func (c clusterAdmin) isForEtcd(caller *command.Caller, cmd command.Command) (is
 		}
 		if is = keys && usesEtcd; !is {
 			if usesEtcd && state.ComparesZnodeRevisions(v, cmd) {
-				refused = state.Result{Code: state.FollowsEtcd, Detail: "znodes have no revisions of their own until the cutover, so a txn cannot compare them"}
+				refused = state.Result{Code: state.FollowsEtcd, Detail: "znodes have no revisions of their own until the cutover: compare their versions instead"}
 			}
 			return
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -43,7 +44,8 @@ func (p *copyFlags) copyItems(ctx context.Context, c *copier, from itemSource) (
 		}
 		return nil
 	}
-	if err := c.compare(ctx, from); err != nil {
+	var source treeContent
+	if err := c.compare(ctx, source.noting(from)); err != nil {
 		return err
 	}
 	if c.plan.changed+c.plan.removed > 0 {
@@ -53,7 +55,7 @@ func (p *copyFlags) copyItems(ctx context.Context, c *copier, from itemSource) (
 				fmt.Fprintf(c.session.errs, "  … and %d more; --dry-run prints all\n", more)
 			}
 		}
-		if err := p.confirm.ask(ctx, fmt.Sprintf("%v at %s, in %s", &c.plan, shown(c.top), c.into.Cluster())); err != nil {
+		if err := p.ask(ctx, c, source); err != nil {
 			return err
 		}
 	}
@@ -76,6 +78,28 @@ func (p *copyFlags) copyItems(ctx context.Context, c *copier, from itemSource) (
 		err = exitError{errors.New("not everything could be changed as planned: the same command looks again"), statusChanged}
 	}
 	return err
+}
+
+// treeContent says what a source has. A backup or an export from before a ZooKeeper was followed has only the root.
+type treeContent struct{ hasRoot, hasOthers bool }
+
+func (t *treeContent) noting(from itemSource) itemSource {
+	return func(ctx context.Context, fn func(*api.Item) error) error {
+		return from(ctx, func(it *api.Item) error {
+			path := it.Name.Path
+			t.hasRoot, t.hasOthers = t.hasRoot || path == "/", t.hasOthers || len(path) > 1 && !strings.HasPrefix(path+"/", "/zookeeper/")
+			return fn(it)
+		})
+	}
+}
+
+// ask asks for the name of the root if all znodes would go.
+func (p *copyFlags) ask(ctx context.Context, c *copier, source treeContent) error {
+	what := fmt.Sprintf("%v at %s, in %s", &c.plan, shown(c.top), c.into.Cluster())
+	if source.hasRoot && !source.hasOthers && c.plan.removed > 0 {
+		return p.confirm.askByName(ctx, what+", because the source has no znodes", "/")
+	}
+	return p.confirm.ask(ctx, what)
 }
 
 // printUndo prints the command that brings back what was at the destination before the copy, if that has changed.

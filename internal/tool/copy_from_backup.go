@@ -20,26 +20,7 @@ func (p *copyFlags) restoreBackup(ctx context.Context, s *session, backup string
 	if err != nil {
 		return err
 	}
-	if request.Recursive && request.Name.Path == "/" {
-		from = refuseEmptyTree(from, backup)
-	}
 	return p.copyItems(ctx, &copier{session: s, into: &s.Client, exact: request.Recursive}, from)
-}
-
-// refuseEmptyTree fails for a backup without znodes. Each backup has the root, also one from before a ZooKeeper was
-// followed.
-func refuseEmptyTree(from itemSource, backup string) itemSource {
-	return func(ctx context.Context, fn func(*api.Item) error) error {
-		hasZnodes := false
-		err := from(ctx, func(it *api.Item) error {
-			hasZnodes = hasZnodes || it.Name.Path != "/" && !strings.HasPrefix(it.Name.Path+"/", "/zookeeper/")
-			return fn(it)
-		})
-		if err == nil && !hasZnodes {
-			return fmt.Errorf("%s has no znodes, so this would remove all: choose another backup, or use okapi rm -r /", backup)
-		}
-		return err
-	}
 }
 
 // isBackup reports whether a text is the name of a backup. If it is not, it is a moment; moments have no dots and

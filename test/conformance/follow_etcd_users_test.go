@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
@@ -73,38 +75,55 @@ func TestMoveFromOldEtcd(t *testing.T) {
 	if err != nil {
 		t.Skipf("skipped: there is no etcd 3.4, which micromamba brings: %v", err)
 	}
-	etcd := harness.NewEtcd(t, tools, "--enable-v2")
-	etcd.Program = strings.TrimSpace(string(program))
-	etcd.Start()
-	etcd.WaitReady()
-	o := followWithLogins(t, etcd, 1)
-	o.want("v2 API", "follow finish --dry-run")
+	servers, _ := newEtcds(t, func(m *harness.Member) {
+		m.Program = strings.TrimSpace(string(program))
+		harness.Set(m, "--bcrypt-cost", "4")
+	})
+	o := followWithLogins(t, 1, servers...)
 	o.want("lets anybody change its users", "follow finish")
 	o.await("anybody can add users", "status")
-	runEtcdctl(t, etcd, "user add stranger:x")
-	o.want("have changed since the cutover", "follow undo")
-	runEtcdctl(t, etcd, "user delete stranger")
-	o.want("compares the source", "follow resume")
-	o.want("The etcd has all keys", "follow undo")
+	for _, line := range []string{"user add stranger:x", "user delete stranger"} {
+		runEtcdctl(t, servers[0], line)
+		o.await("have changed since the cutover", "follow undo")
+		o.want("compares the source", "follow resume")
+	}
+	o.await("The etcd has all keys", "follow undo")
+
+	o.await("belong to this cluster now", "follow finish")
+	servers[0].Kill()
+	servers[0].Start() // It checks permissions again, so the next user is only at the others.
+	waittest.Until(t, "a stranger adds a user", func() bool {
+		return strings.Contains(tools.RunEtcdctl(t, servers[1], "", "user", "add", "second:x").String(), "already exists")
+	})
+	o.await("have different users", "follow undo")
 }
 
-func followWithLogins(t *testing.T, etcd *harness.Member, members int) trial {
-	runEtcdctl(t, etcd, "put a 1", "user add root:secret", "user grant-role root root", "auth enable")
-	flags := []string{"--follow-etcd", "http://" + etcd.Client, "--follow-etcd-user", "root:secret"}
+func followWithLogins(t *testing.T, members int, servers ...*harness.Member) trial {
+	runEtcdctl(t, servers[0], "put a 1", "user add root:secret", "user grant-role root root", "auth enable")
+	var urls []string
+	for _, m := range servers {
+		urls = append(urls, "http://"+m.Client)
+	}
+	flags := []string{"--follow-etcd", strings.Join(urls, ","), "--follow-etcd-user", "root:secret"}
 	o := trial{Cluster: harness.NewCluster(t, tools, members, flags...), t: t, login: asRoot}
 	o.Start()
 	o.await("equal at", "follow status")
 	return o
 }
 
-// The leader cannot log in, so nobody knows whether a user still exists. The other members forward nothing.
+// The leader cannot log in, so nobody knows whether a user still exists. The other members only renew leases.
 func TestFollowEtcdNeedsCheckedUsers(t *testing.T) {
 	harness.RequireClients(t, tools)
 	harness.RequireEtcd(t, tools)
 	etcd := harness.NewEtcd(t, tools)
 	etcd.Start()
 	etcd.WaitReady()
-	o := followWithLogins(t, etcd, 3)
+	o := followWithLogins(t, 3, etcd)
+	here := (&sweep{trial: o, secure: true}).etcdClient(o.Members[1:2])
+	lease, err := here.Grant(t.Context(), 600)
+	succeed(t, err)
+	renewals, err := pb.NewLeaseClient(here.ActiveConnection()).LeaseKeepAlive(t.Context()) // A later stream needs a login.
+	succeed(t, err)
 	blind := o.Members[0]
 	blind.Terminate()
 	harness.Set(blind, "--follow-etcd-user", "root:wrong")
@@ -113,8 +132,9 @@ func TestFollowEtcdNeedsCheckedUsers(t *testing.T) {
 		o.run("member move-leader " + blind.Name)
 		return strings.Contains(o.run("follow status").Out, "authentication failed")
 	})
-	console{t, o.Members[1], new(int)}.etcdFails("", "--user", "root:secret", "put", "a", "unchecked")
-	if answer := tools.RunEtcdctl(t, etcd, "", strings.Fields(asRoot+"get a")...); answer.Failed() || strings.Contains(answer.Out, "unchecked") {
+	succeed(t, renewals.Send(&pb.LeaseKeepAliveRequest{ID: int64(lease.ID)}), errorOf(renewals.Recv()))
+	_ = putAt(t, here)("unchecked") // It gets no answer in any case.
+	if answer := tools.RunEtcdctl(t, etcd, "", strings.Fields(asRoot+"get unchecked")...); answer.Failed() || strings.Contains(answer.Out, "unchecked") {
 		t.Errorf("the etcd: %v", answer)
 	}
 }

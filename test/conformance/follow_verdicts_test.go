@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-zookeeper/zk"
+
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
@@ -122,4 +124,23 @@ func TestFollowFinishNeedsRecentBarrier(t *testing.T) {
 	heal()
 	o.await("gets nothing new", "follow status")
 	o.want("changes may be missing", "follow finish")
+}
+
+// Only the leader of okapi is cut off. A client at another member must not go on reading a copy that stands still.
+func TestFollowStuckCopyDisconnects(t *testing.T) {
+	server := startEnsemble(t, 1).Members[0]
+	o, link := trial{Cluster: harness.NewCluster(t, tools, 3), t: t}, cable{}
+	for i, address := range []string{link.to(t, server.Peer), server.Peer, server.Peer} {
+		harness.Set(o.Members[i], "--follow-zookeeper", address)
+	}
+	o.Start()
+	waittest.Until(t, "the first member follows", func() bool {
+		o.run("member move-leader " + o.Members[0].Name)
+		status := o.run("follow status").Out
+		return strings.Contains(status, "equal at") && !strings.Contains(status, server.Peer)
+	})
+	client := newMovedClient(t, 1, o.Members[1].ZooKeeper)
+	defer link.cut()()
+	succeed(t, errorOf(createAt(connectZK(t, server.ZooKeeper), "/new")))
+	waittest.Until(t, "the client is disconnected", func() bool { return client.conn.State() != zk.StateHasSession })
 }
