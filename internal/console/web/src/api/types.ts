@@ -77,6 +77,7 @@ export interface EditItem extends Value {
 
 export interface EditResult {
   revision: number;
+  before?: number;
 }
 
 export interface Finding {
