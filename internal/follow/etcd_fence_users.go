@@ -38,9 +38,10 @@ func (s *etcdSource) losesPermissions(ctx context.Context) (bool, error) {
 // eachServer calls fn for each named server. After a restart, one checks permissions again, and the others do not.
 func (s *etcdSource) eachServer(ctx context.Context, fn func(*etcdSource) error) (err error) {
 	for _, server := range s.servers.URLs {
-		one, failed := s.servers.connect(ctx, server)
-		if failed != nil {
-			err = cmp.Or(err, fmt.Errorf("check the users of %s: %w", server, failed))
+		limited, cancel := context.WithTimeout(ctx, countMax)
+		one, failed := s.servers.connect(limited, server)
+		if cancel(); failed != nil {
+			err = cmp.Or(err, fmt.Errorf("check the users of %s: %w. Start it, or run etcdctl member remove for it and take it out of --follow-etcd", server, failed))
 			continue
 		}
 		err = cmp.Or(fn(one.source), err)
@@ -54,9 +55,9 @@ func (s *etcdSource) isUnguarded(ctx context.Context) bool {
 	if loses, _ := s.losesPermissions(ctx); !loses || !s.wantsLogins(ctx) {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, countMax)
-	defer cancel()
 	return errors.Is(s.eachServer(ctx, func(one *etcdSource) error {
+		ctx, cancel := context.WithTimeout(ctx, countMax)
+		defer cancel()
 		if _, err := pb.NewAuthClient(one).UserList(ctx, &pb.AuthUserListRequest{}); err == nil {
 			return errUnguarded
 		}

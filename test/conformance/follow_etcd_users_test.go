@@ -4,6 +4,7 @@ import (
 	"crypto/x509/pkix"
 	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -90,7 +91,12 @@ func TestMoveFromOldEtcd(t *testing.T) {
 	o.await("The etcd has all keys", "follow undo")
 
 	o.await("belong to this cluster now", "follow finish")
+	o.Terminate()
+	servers[0].Signal(syscall.SIGSTOP)
+	o.Start()
+	o.await("anybody can add users", "status")
 	servers[0].Kill()
+	o.await("Start it", "follow undo")
 	servers[0].Start() // It checks permissions again, so the next user is only at the others.
 	waittest.Until(t, "a stranger adds a user", func() bool {
 		return strings.Contains(tools.RunEtcdctl(t, servers[1], "", "user", "add", "second:x").String(), "already exists")
