@@ -35,7 +35,8 @@ func (d handlers) edit(w http.ResponseWriter, r *http.Request, caller command.Ca
 	defer cancel()
 	var before uint64
 	d.data.Read(func(v state.View) {
-		if etcd := state.FollowedEtcdOf(v); etcd.IsCopy() && slices.ContainsFunc(c.Items, func(it command.EditItem) bool { return it.Node }) {
+		etcd, zooKeeper := state.FollowedEtcdOf(v), state.FollowingOf(v)
+		if (etcd.IsCopy() || zooKeeper.IsCopy()) && slices.ContainsFunc(c.Items, func(it command.EditItem) bool { return it.Node }) {
 			before = v.Seq() + 1
 		}
 	})

@@ -45,7 +45,7 @@ type EditItem struct {
 type EditResult struct {
 	// Revision is the revision of the store after the Edit.
 	Revision int64 `json:"revision"`
-	// Before is the Moment.Before of the edit. It is set if the cluster follows an etcd and the edit has znodes,
-	// because these get no revision then.
+	// Before is the Moment.Before of the edit. It is set if the cluster follows a source and the edit has znodes,
+	// because Revision is not their own then.
 	Before uint64 `json:"before,omitempty"`
 }

@@ -68,9 +68,16 @@ func (s *etcdSource) isUnguarded(ctx context.Context) bool {
 // checkReplacedUsers stores a verdict if strangers may have changed the users of a replaced etcd.
 func (f *EtcdFollower) checkReplacedUsers(ctx context.Context, source *etcdSource) error {
 	status, err := source.status(ctx)
+	if err != nil || !isBefore36(status.Version) {
+		return err
+	}
 	r := f.o.Records.Load()
 	known := max(r.UsersRevision, r.ReplacedUsersRevision)
-	if err != nil || !isBefore36(status.Version) || known <= usersRevisionFirst || !usersOf(f.o.Member).Enabled {
+	hadLogins := known > usersRevisionFirst && usersOf(f.o.Member).Enabled // A stranger can turn them off too.
+	if hasLogins, err := source.losesPermissions(ctx); err != nil || !hasLogins && !hadLogins {
+		return err
+	}
+	if err := source.requireAllNamed(ctx); err != nil {
 		return err
 	}
 	var found []int64
@@ -91,6 +98,25 @@ func (f *EtcdFollower) checkReplacedUsers(ctx context.Context, source *etcdSourc
 			r.Rejected = errUsersChanged.Error()
 		}
 	})
+}
+
+// requireAllNamed returns an error unless the named servers are all voters of the etcd.
+func (s *etcdSource) requireAllNamed(ctx context.Context) error {
+	named := map[uint64]bool{}
+	err := s.eachServer(ctx, func(one *etcdSource) error {
+		status, err := one.status(ctx)
+		named[status.GetHeader().GetMemberId()] = true
+		return err
+	})
+	return cmp.Or(err, s.Request(ctx, func(ctx context.Context) error {
+		list, err := pb.NewClusterClient(s).MemberList(ctx, &pb.MemberListRequest{})
+		for _, m := range list.GetMembers() {
+			if !m.IsLearner && !named[m.ID] {
+				return fmt.Errorf("okapi must check the users at each server of the etcd: add %s to --follow-etcd", strings.Join(m.ClientURLs, ","))
+			}
+		}
+		return err
+	}))
 }
 
 func isBefore36(version string) bool {

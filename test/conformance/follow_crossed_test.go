@@ -174,7 +174,7 @@ func TestFollowBackupBeforeCopy(t *testing.T) {
 	unflagged.run("export -r / --to " + early + "/empty.jsonl")
 	o.want("has no znodes", "import --delete --yes "+early+"/empty.jsonl")
 	o.want("a\n", "ls /")
-	o.want("1 removed", "import --delete --yes=/ "+early+"/empty.jsonl")
+	o.want("restore -r / --before", "import --delete --yes=/ "+early+"/empty.jsonl")
 	o.want("created", "put /a 1")
 	server.Kill()
 	o.want("cannot reach a leader", "rm -r /a --yes")

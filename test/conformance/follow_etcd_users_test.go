@@ -6,6 +6,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -97,11 +98,26 @@ func TestMoveFromOldEtcd(t *testing.T) {
 	o.await("anybody can add users", "status")
 	servers[0].Kill()
 	o.await("Start it", "follow undo")
-	servers[0].Start() // It checks permissions again, so the next user is only at the others.
+	// It checks permissions again, unless it replays the alarm. Then the next user is only at the others.
+	waittest.Until(t, "the first server wants logins", func() bool {
+		servers[0].Start()
+		if strings.Contains(tools.RunEtcdctl(t, servers[0], "", "user", "list").String(), "user name is empty") {
+			return true
+		}
+		time.Sleep(time.Second) // It commits its database.
+		servers[0].Kill()
+		return false
+	})
 	waittest.Until(t, "a stranger adds a user", func() bool {
 		return strings.Contains(tools.RunEtcdctl(t, servers[1], "", "user", "add", "second:x").String(), "already exists")
 	})
+	runEtcdctl(t, o.Members[0], asRoot+"auth disable")
+	o.login = ""
 	o.await("have different users", "follow undo")
+	o.Terminate()
+	harness.Set(o.Members[0], "--follow-etcd", "http://"+servers[0].Client)
+	o.Start()
+	o.await("at each server", "follow undo")
 }
 
 func followWithLogins(t *testing.T, members int, servers ...*harness.Member) trial {
