@@ -144,3 +144,16 @@ func TestFollowStuckCopyDisconnects(t *testing.T) {
 	succeed(t, errorOf(createAt(connectZK(t, server.ZooKeeper), "/new")))
 	waittest.Until(t, "the client is disconnected", func() bool { return client.conn.State() != zk.StateHasSession })
 }
+
+// The copy lags when rm begins. Its undo must keep what the ZooKeeper had acknowledged before.
+func TestFollowJobWaitsForCopy(t *testing.T) {
+	server, link := startEnsemble(t, 1).Members[0], cable{}
+	conn := connectZK(t, server.ZooKeeper)
+	succeed(t, errorOf(createAt(conn, "/app")), errorOf(createAt(conn, "/app/a")))
+	o := startTrial(t, 1, "--follow-zookeeper", link.to(t, server.Peer))
+	heal := link.cut()
+	succeed(t, errorOf(createAt(conn, "/app/order")))
+	time.AfterFunc(2*time.Second, heal)
+	_, undo, _ := strings.Cut(o.run("rm -r /app --yes").Out, "to undo this: okapi ")
+	o.want("3 created", undo+" --yes")
+}
