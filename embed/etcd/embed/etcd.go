@@ -62,6 +62,10 @@ func StartEtcd(cfg *Config) (*Etcd, error) {
 	select {
 	case <-started:
 	case <-member.Done:
+	}
+	select {
+	case <-started: // Err reports a later problem, however soon it comes.
+	default:
 		defer closeLog()
 		return nil, member.Stop()
 	}
