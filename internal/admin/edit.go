@@ -33,6 +33,12 @@ func (d handlers) edit(w http.ResponseWriter, r *http.Request, caller command.Ca
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
+	if c.Items[0].Node {
+		if refusal := d.awaitFollowed(ctx, caller, c.Items[0].Name); refusal != nil {
+			answer(w, refusal.status, refusal.problem)
+			return
+		}
+	}
 	var before uint64
 	d.data.Read(func(v state.View) {
 		etcd, zooKeeper := state.FollowedEtcdOf(v), state.FollowingOf(v)
@@ -46,6 +52,26 @@ func (d handlers) edit(w http.ResponseWriter, r *http.Request, caller command.Ca
 		return
 	}
 	answer(w, http.StatusOK, api.EditResult{Revision: revision, Before: before})
+}
+
+// awaitFollowed lets the copy catch up with a followed ZooKeeper, by an Edit that changes nothing. Otherwise the undo
+// of the next change would take back earlier writes too. If writes are refused, so is that change.
+func (d handlers) awaitFollowed(ctx context.Context, caller command.Caller, path string) *problemError {
+	var now state.Following
+	if d.data.Read(func(v state.View) { now = state.FollowingOf(v) }); !now.IsCopy() {
+		return nil
+	}
+	nothing := &command.Edit{Items: []command.EditItem{{Node: true, Name: path, KeepData: true, If: command.IfPresent}}}
+	for ctx.Err() == nil {
+		_, err := d.data.Propose(ctx, caller, nothing)
+		if err == nil || errors.Is(err, command.Denied) || errors.Is(err, command.DiskFull) {
+			return nil
+		}
+		if !errors.Is(err, command.NoLeader) {
+			break
+		}
+	}
+	return editWithoutResult(fmt.Errorf("okapi cannot reach a leader of the followed ZooKeeper: %w", command.NotDone))
 }
 
 // carryOut proposes an Edit, if all members support edits. It returns the revision after it.

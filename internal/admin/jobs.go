@@ -113,18 +113,12 @@ func (e *jobRun) catchUp(ctx context.Context) *problemError {
 	if err := e.data.ReadIndex(ctx); err != nil {
 		return &problemError{http.StatusServiceUnavailable, Problem{Code: "timeout", Error: notCurrent(err).Error + ", then ask again, and it goes on where it was"}}
 	}
-	e.awaitFollowed(ctx)
-	return oldMembers(ctx, e.data, command.LevelEdits)
-}
-
-// awaitFollowed lets the copy catch up with a followed ZooKeeper, by an Edit that changes nothing. Otherwise the undo
-// of the job would take back earlier writes too.
-func (e *jobRun) awaitFollowed(ctx context.Context) {
-	var now state.Following
-	if e.data.Read(func(v state.View) { now = state.FollowingOf(v) }); now.IsCopy() && e.job.Subtree.Node {
-		nothing := command.EditItem{Node: true, Name: e.job.Subtree.Name, KeepData: true}
-		_, _ = e.data.Propose(ctx, e.caller, &command.Edit{Items: []command.EditItem{nothing}}) // The steps get its error.
+	if e.job.Subtree.Node {
+		if refused := e.awaitFollowed(ctx, e.caller, e.job.Subtree.Name); refused != nil {
+			return refused
+		}
 	}
+	return oldMembers(ctx, e.data, command.LevelEdits)
 }
 
 // begin prepares the job. A restore may bring back what only the disk has.
