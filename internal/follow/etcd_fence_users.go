@@ -67,10 +67,6 @@ func (s *etcdSource) isUnguarded(ctx context.Context) bool {
 
 // checkReplacedUsers stores a verdict if strangers may have changed the users of a replaced etcd.
 func (f *EtcdFollower) checkReplacedUsers(ctx context.Context, source *etcdSource) error {
-	status, err := source.status(ctx)
-	if err != nil || !isBefore36(status.Version) {
-		return err
-	}
 	r := f.o.Records.Load()
 	known := max(r.UsersRevision, r.ReplacedUsersRevision)
 	hadLogins := known > usersRevisionFirst && usersOf(f.o.Member).Enabled // A stranger can turn them off too.
@@ -81,7 +77,7 @@ func (f *EtcdFollower) checkReplacedUsers(ctx context.Context, source *etcdSourc
 		return err
 	}
 	var found []int64
-	err = source.eachServer(ctx, func(one *etcdSource) error {
+	err := source.eachServer(ctx, func(one *etcdSource) error {
 		return f.readUsersSnapshot(ctx, one, func(k etcdfile.Keys) error {
 			there, err := k.Users()
 			if err == nil {

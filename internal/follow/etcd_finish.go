@@ -104,8 +104,22 @@ func (f *EtcdFollower) settle(ctx context.Context, a *attempt) error {
 		return fmt.Errorf("let the etcd take writes: %w", err)
 	}
 	defer source.close()
-	_, err = source.allowWrites(ctx, a.Fence.covers)
+	if _, err = source.allowWrites(ctx, a.Fence.covers); err == nil {
+		f.storeAppliedIndex(ctx, source)
+	}
 	return err
+}
+
+// storeAppliedIndex writes a revision without changes at an etcd 3.4. That version stores its applied index with a
+// write, but not with the end of an alarm. A server that restarts in between applies the writes that it has refused.
+func (f *EtcdFollower) storeAppliedIndex(ctx context.Context, source *etcdSource) {
+	isOld, err := source.hasOldMember(ctx)
+	if isOld && err == nil {
+		_, err = source.commit(ctx, filler())
+	}
+	if err != nil {
+		f.o.Log.Warn("if the etcd has version 3.4, write any key before you restart one of its servers", "reason", err)
+	}
 }
 
 func (f *EtcdFollower) phase(v state.View) command.FollowPhase { return state.FollowedEtcdOf(v).Phase }

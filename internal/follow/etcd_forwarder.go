@@ -174,10 +174,7 @@ func (f *EtcdForwarder) forward(ctx context.Context, caller *command.Caller, req
 	var source *etcdSource
 	copied := f.o.followed().Revision
 	for pause := takeOverPoll; ; {
-		if err = f.awaitUsers(ctx); err == nil {
-			source, err = f.connectToWrite(ctx)
-		}
-		if err != nil {
+		if source, err = f.connectWithUsers(ctx); err != nil {
 			return r, err
 		}
 		f.o.Member.Read(func(v state.View) { r = state.Result{Code: state.Authorize(v, caller, request)} })
@@ -222,6 +219,18 @@ func (f *EtcdForwarder) noteLease(c command.Command) {
 		done := make(chan struct{})
 		if f.o.Member.Submit(command.Caller{}, c, func(state.Result, error) { close(done) }) == nil {
 			<-done
+		}
+	}
+}
+
+// connectWithUsers is connectToWrite, and returns at a moment when the users here are those of the etcd.
+func (f *EtcdForwarder) connectWithUsers(ctx context.Context) (*etcdSource, error) {
+	for {
+		if err := f.awaitUsers(ctx); err != nil {
+			return nil, err
+		}
+		if source, err := f.connectToWrite(ctx); err != nil || !f.o.Records.Load().UsersDiffer {
+			return source, err
 		}
 	}
 }

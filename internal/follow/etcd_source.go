@@ -2,15 +2,18 @@ package follow
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -128,18 +131,27 @@ func (s *etcdSource) saveSnapshot(ctx context.Context, name string) (err error) 
 		return err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	silence := time.AfterFunc(snapshotSilenceMax, func() { cancel(fmt.Errorf("%s has sent nothing for %v", s.server, snapshotSilenceMax)) })
+	defer silence.Stop()
 	stream, err := pb.NewMaintenanceClient(s).Snapshot(s.Context(ctx), &pb.SnapshotRequest{})
 	for err == nil {
 		var part *pb.SnapshotResponse
 		if part, err = stream.Recv(); err == nil {
+			silence.Stop()
 			_, err = file.Write(part.Blob)
+			silence.Reset(snapshotSilenceMax)
 		}
 	}
 	if errors.Is(err, io.EOF) {
 		return nil
 	}
-	return err
+	return cmp.Or(context.Cause(ctx), err)
 }
+
+// snapshotSilenceMax is how long saveSnapshot waits for the next part.
+const snapshotSilenceMax = 2 * etcdclient.RequestTimeout
 
 // lease returns the seconds that a lease has left, and its TTL. If it has ended, they are -1 and 0.
 func (s *etcdSource) lease(ctx context.Context, id int64) (left, ttl int64, err error) {

@@ -92,10 +92,18 @@ func (u *etcdUndo) check(ctx context.Context) error {
 		return errors.New("the keys and their history do not fit the quota of the etcd: run etcdctl compact at okapi, or raise --quota-backend-bytes there")
 	}
 	return inTurn(
-		func() error { return u.awaitSilence(ctx, status.RaftIndex) },
-		func() error { return u.f.checkReplacedUsers(ctx, u.source) },
+		func() error { return u.awaitSilence(ctx) },
+		func() error { return u.checkUsers(ctx, status.Version) },
 		u.records.Rejection,
 	)
+}
+
+// checkUsers is for an etcd whose users anybody can change. Its snapshots take long, so a client may have come since.
+func (u *etcdUndo) checkUsers(ctx context.Context, version string) error {
+	if !isBefore36(version) {
+		return nil
+	}
+	return inTurn(func() error { return u.f.checkReplacedUsers(ctx, u.source) }, func() error { return u.awaitSilence(ctx) })
 }
 
 // mayEnd reports whether an alarm is one with which this cluster may have replaced the etcd.
@@ -103,17 +111,17 @@ func (u *etcdUndo) mayEnd(alarm fence) bool { return u.Fence.covers(alarm) || !a
 
 // awaitSilence returns errForgottenClient unless the Raft log of the etcd stays at its index for a while. An etcd logs
 // refused writes too. It cannot take the writes of okapi and refuse those of others.
-func (u *etcdUndo) awaitSilence(ctx context.Context, index uint64) error {
+func (u *etcdUndo) awaitSilence(ctx context.Context) error {
 	const rounds, silence = 2, 3 * time.Second // The first round may have a last request of this cluster.
-	for range rounds {
+	status, err := u.source.status(ctx)
+	for round := 0; round < rounds && err == nil; round++ {
+		index := status.RaftIndex
 		wait(ctx, silence)
-		status, err := u.source.status(ctx)
-		if err != nil || status.RaftIndex == index {
+		if status, err = u.source.status(ctx); status.GetRaftIndex() == index {
 			return err
 		}
-		index = status.RaftIndex
 	}
-	return errForgottenClient
+	return cmp.Or(err, errForgottenClient)
 }
 
 // fewRevisions is how many changes the etcd may lack when the writes stop.

@@ -70,17 +70,46 @@ func TestFollowEtcdUsers(t *testing.T) {
 	okapi.wantEtcd("ann\nroot", "user", "list", "--user", "root:secret")
 }
 
-// The alarm turns off the permissions of etcd 3.4. okapi says so, and does not copy a user that a stranger has added.
-func TestMoveFromOldEtcd(t *testing.T) {
+func newOldEtcds(t *testing.T) (servers []*harness.Member, endpoints []string) {
+	t.Helper()
 	harness.RequireClients(t, tools)
 	program, err := exec.CommandContext(t.Context(), "../../dev/conda-program", "etcd", "3.4.16", "etcd").Output()
 	if err != nil {
 		t.Skipf("skipped: there is no etcd 3.4, which micromamba brings: %v", err)
 	}
-	servers, _ := newEtcds(t, func(m *harness.Member) {
+	return newEtcds(t, func(m *harness.Member) {
 		m.Program = strings.TrimSpace(string(program))
 		harness.Set(m, "--bcrypt-cost", "4")
+		harness.Set(m, "--snapshot-count", "1000")
 	})
+}
+
+// A server that restarts after a rollback does not apply the writes that the alarm has refused.
+func TestWayBackToOldEtcdSurvivesRestart(t *testing.T) {
+	servers, endpoints := newOldEtcds(t)
+	o := startTrial(t, 1, "--follow-etcd", strings.Join(endpoints, ","))
+	o.want("belong to this cluster now", "follow finish")
+	kv := pb.NewKVClient(etcdAt(t, endpoints...).ActiveConnection())
+	for range 1100 { // The etcd takes a Raft snapshot.
+		if _, err := kv.Put(t.Context(), &pb.PutRequest{Key: []byte("refused")}); err == nil {
+			t.Fatal("the replaced etcd takes a write")
+		}
+	}
+	o.await("The etcd has all keys", "follow undo")
+	last := etcdAt(t, endpoints[2])
+	succeed(t, errorOf(last.Get(t.Context(), "refused")))
+	succeed(t, errorOf(pb.NewMaintenanceClient(last.ActiveConnection()).Hash(t.Context(), &pb.HashRequest{}))) // It commits its database.
+	servers[2].Kill()
+	servers[2].Start()
+	servers[2].WaitReady()
+	if got, err := last.Get(t.Context(), "refused"); err != nil || got.Count > 0 {
+		t.Errorf("got %v, %v; want no key", got, err)
+	}
+}
+
+// The alarm turns off the permissions of etcd 3.4. okapi says so, and does not copy a user that a stranger has added.
+func TestMoveFromOldEtcd(t *testing.T) {
+	servers, _ := newOldEtcds(t)
 	o := followWithLogins(t, 1, servers...)
 	o.want("lets anybody change its users", "follow finish")
 	o.await("anybody can add users", "status")

@@ -301,3 +301,18 @@ func TestFollowWithFullDisk(t *testing.T) {
 		t.Errorf("the etcd has %v, %v", r, err)
 	}
 }
+
+func TestFollowEtcdEndsSilentSnapshot(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	etcd := harness.NewEtcd(t, tools)
+	etcd.Start()
+	etcd.WaitReady()
+	succeed(t, errorOf(etcdClient(t, etcd).Put(t.Context(), "large", strings.Repeat("v", 1<<20))))
+	var link cable
+	link.bytesMax.Store(1 << 19)
+	o := trial{Cluster: harness.NewCluster(t, tools, 1, "--follow-etcd", "http://"+link.to(t, etcd.Client)), t: t}
+	o.Members[0].Start()
+	o.await("has sent nothing", "follow status")
+	link.bytesMax.Store(0)
+	o.await("equal at", "follow status")
+}

@@ -5,6 +5,7 @@ import (
 	"crypto/x509/pkix"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"regexp"
 	"slices"
@@ -273,7 +274,12 @@ func sweepZooKeeper(s *sweep, start func(...string), interrupt func() bool) {
 }
 
 // cable carries the connections between okapi and its source. While it is cut, both sides run and hear nothing.
-type cable struct{ mu sync.RWMutex }
+type cable struct {
+	// bytesMax makes each connection silent after that many bytes, unless it is 0.
+	bytesMax atomic.Int64
+
+	mu sync.RWMutex
+}
 
 func (c *cable) cut() (heal func()) {
 	c.mu.Lock()
@@ -304,8 +310,13 @@ func (c *cable) serve(t *testing.T, l net.Listener, address string) {
 
 func (c *cable) carry(from, to net.Conn) {
 	defer to.Close()
-	for b := make([]byte, 32<<10); ; {
+	for b, sent := make([]byte, 32<<10), 0; ; {
 		n, err := from.Read(b)
+		sent += n
+		if limit := c.bytesMax.Load(); limit > 0 && int64(sent) > limit {
+			_, _ = io.Copy(io.Discard, from)
+			return
+		}
 		c.mu.RLock()
 		_, writeErr := to.Write(b[:n])
 		c.mu.RUnlock()
