@@ -70,7 +70,15 @@ func (f *Follower) countAt(ctx context.Context, server string) (n int, err error
 }
 
 // checkUnused returns an error if the ZooKeeper has clients of its own, or if a server that runs does not say how many.
-func (f *Follower) checkUnused(ctx context.Context) error { return refuseClients(f.CountClients(ctx)) }
+// A health check or okapi status counts as a client for a moment, so it looks again.
+func (f *Follower) checkUnused(ctx context.Context) error {
+	const looks, pause = 3, 100 * time.Millisecond
+	n, err := f.CountClients(ctx)
+	for look := 1; look < looks && n > 0 && wait(ctx, pause); look++ {
+		n, err = f.CountClients(ctx)
+	}
+	return refuseClients(n, err)
+}
 
 func refuseClients(n int, err error) error {
 	if n > 0 {

@@ -143,15 +143,8 @@ func (f *EtcdFollower) checkRoom() (err error) {
 // updateTTLs gives the leases here the TTLs that they have at the etcd. A client there can end a lease, and grant
 // another one with its id.
 func (f *EtcdFollower) updateTTLs(ctx context.Context, source *etcdSource) error {
-	here := map[int64]int64{}
-	f.o.Member.Read(func(v state.View) {
-		for _, id := range state.GrantedLeases(v) {
-			l, _ := v.Lease(id)
-			here[id] = l.TTLMS / 1000
-		}
-	})
 	w := etcdWriter{proposer: newProposer(f.o.Member), leases: map[int64]int64{}}
-	for id, ttl := range here { // in any order: each is a command of its own
+	for id, ttl := range leaseTTLs(f.o.Member) { // in any order: each is a command of its own
 		_, there, err := source.lease(ctx, id)
 		if err == nil && there > 0 && there != ttl {
 			err = w.grantFor(ctx, id, there)

@@ -197,11 +197,11 @@ func (f *EtcdFollower) runConnection(ctx context.Context) error {
 	defer waiting.file.Close()
 	f.setStatus(func(s *EtcdStatus) { *s = EtcdStatus{Server: source.server, Sent: revision} })
 	w := &etcdWriter{f: f, servers: servers.URLs, source: source, proposer: newProposer(f.o.Member), waiting: waiting, term: term, position: now.Revision, leases: leases}
-	from := now.Revision + 1
+	from := now.Revision // Not the next one: an etcd that was compacted there may leave out its deletions.
 	if now.Phase != command.Following || f.copyAgain {
 		// The watch begins before the snapshot. So nothing is missing between them, even if the etcd compacts
 		// meanwhile.
-		from, w.needsCopy, w.watchedAfter = revision+1, true, revision
+		from, w.needsCopy, w.watchedAfter = revision, true, revision
 	}
 	f.o.Log.Info("okapi follows an etcd", "server", source.server, "revision", revision, "copies", w.needsCopy)
 	var reading sync.WaitGroup

@@ -122,55 +122,16 @@ func (f *EtcdFollower) maintainReplaced(ctx context.Context, now *state.Followed
 	return f.checkReplaced(ctx)
 }
 
-// sendLeases makes the leases of the etcd those of this cluster. None that ends there has keys. The others get their
-// whole time, because clients may just have renewed them here.
-func (u *etcdUndo) sendLeases(ctx context.Context) error {
-	list, err := u.source.Leases(ctx)
-	if err != nil {
-		return shorten(err)
-	}
-	here := map[int64]int64{}
-	u.f.o.Member.Read(func(v state.View) {
+// leaseTTLs returns the TTL in seconds of each lease of this cluster.
+func leaseTTLs(m Member) map[int64]int64 {
+	all := map[int64]int64{}
+	m.Read(func(v state.View) {
 		for _, id := range state.GrantedLeases(v) {
 			l, _ := v.Lease(id)
-			here[id] = l.TTLMS / 1000
+			all[id] = l.TTLMS / 1000
 		}
 	})
-	var kept []int64
-	for _, l := range list.Leases {
-		if _, is := here[l.ID]; is {
-			kept = append(kept, l.ID)
-		} else {
-			err := u.source.Request(ctx, func(ctx context.Context) error {
-				_, err := pb.NewLeaseClient(u.source).LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: l.ID})
-				return err
-			})
-			if err != nil {
-				return shorten(err)
-			}
-		}
-		delete(here, l.ID)
-	}
-	for id, ttl := range here { // in any order: no lease has keys yet
-		if err := u.grant(ctx, id, ttl); err != nil {
-			return err
-		}
-	}
-	_, err = u.source.renew(ctx, kept)
-	return err
-}
-
-// grant grants a lease at the etcd.
-func (u *etcdUndo) grant(ctx context.Context, id, ttl int64) error {
-	u.leases[id] = struct{}{}
-	err := u.source.Request(ctx, func(ctx context.Context) error {
-		_, err := pb.NewLeaseClient(u.source).LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: id, TTL: ttl})
-		return err
-	})
-	if err != nil {
-		return shorten(err)
-	}
-	return nil
+	return all
 }
 
 // errLeasesRanOut says that undo cannot begin.

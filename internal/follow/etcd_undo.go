@@ -31,8 +31,8 @@ type etcdUndo struct {
 	*attempt
 	// reached is the revision up to which the etcd has every change.
 	reached int64
-	// leases are those that the etcd has.
-	leases map[int64]struct{}
+	// leases has the TTL in seconds of each lease at the etcd.
+	leases map[int64]int64
 	// databaseBytes is the size of its database at the beginning.
 	databaseBytes int64
 }
@@ -48,7 +48,7 @@ func (f *EtcdFollower) undo(ctx context.Context, a *attempt) (paused time.Durati
 	case len(now.Servers) == 0:
 		return 0, errNoReplacedEtcd
 	}
-	u := &etcdUndo{f: f, attempt: a, leases: map[int64]struct{}{}}
+	u := &etcdUndo{f: f, attempt: a, leases: map[int64]int64{}}
 	if u.source, u.reached, err = f.connect(ctx); err != nil {
 		return 0, fmt.Errorf("the replaced etcd must run, with its data: %w", err)
 	}
@@ -76,8 +76,8 @@ func (u *etcdUndo) check(ctx context.Context) error {
 	if ranOut, err := renewer.renew(ctx); err != nil || ranOut > 0 {
 		return cmp.Or(err, errLeasesRanOut)
 	}
-	for id := range renewer.leases { // in any order: they are a set
-		u.leases[id] = struct{}{}
+	for id, l := range renewer.leases { // in any order: they are a set
+		u.leases[id] = int64(l.ttl / time.Second)
 	}
 	status, err := u.source.status(ctx)
 	if err != nil {
@@ -160,8 +160,12 @@ func (u *etcdUndo) checkRevision(ctx context.Context) error {
 
 // catchUp sends changes until the etcd lacks few.
 func (u *etcdUndo) catchUp(ctx context.Context) error {
-	for {
-		if sent, err := u.send(ctx); err != nil || sent <= fewRevisions {
+	for round := 0; ; round++ {
+		sent, err := u.send(ctx)
+		if err == nil && round == 0 {
+			err = u.revokeEnded(ctx)
+		}
+		if err != nil || sent <= fewRevisions && round > 0 {
 			return err
 		}
 	}

@@ -153,24 +153,13 @@ func (u *etcdUndo) joinDeletions(r *revisionChanges) {
 	}
 }
 
-// endedHereTTL is the TTL in seconds of a lease that a key had, and that has ended here since then.
-const endedHereTTL = 600
-
 // writeRevision makes the changes of the next revision at the etcd.
 func (u *etcdUndo) writeRevision(ctx context.Context, r *revisionChanges) error {
 	for i := range r.changes {
-		id := r.changes[i].lease
-		if _, known := u.leases[id]; known || id == 0 {
-			continue
-		}
-		ttl := int64(endedHereTTL)
-		u.f.o.Member.Read(func(v state.View) {
-			if l, is := v.Lease(id); is {
-				ttl = l.TTLMS / 1000
+		if id := r.changes[i].lease; id != 0 {
+			if err := u.sendLease(ctx, id); err != nil {
+				return err
 			}
-		})
-		if err := u.grant(ctx, id, ttl); err != nil {
-			return err
 		}
 	}
 	revision, err := u.source.commit(ctx, r.changes)

@@ -54,10 +54,15 @@ func (f *EtcdFollower) distrustUsers(ctx context.Context) {
 	}
 }
 
-// wantsLogins reports whether an etcd refuses a read without a login.
+// wantsLogins reports whether an etcd has authentication on. A client certificate counts as a login for a read.
+// Then it tries to log in without a name, which the etcd logs.
 func (s *etcdSource) wantsLogins(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, checksInterval)
 	defer cancel()
+	if c := s.servers.TLS; c != nil && (len(c.Certificates) > 0 || c.GetClientCertificate != nil) {
+		_, err := pb.NewAuthClient(s).Authenticate(ctx, &pb.AuthenticateRequest{})
+		return err != nil && rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrGRPCAuthFailed)
+	}
 	_, err := pb.NewKVClient(s).Range(ctx, &pb.RangeRequest{Key: []byte{0}, CountOnly: true, Serializable: true})
 	return err != nil && rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrGRPCUserEmpty)
 }

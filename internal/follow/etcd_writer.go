@@ -199,6 +199,9 @@ func (w *etcdWriter) copyLeases(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := w.noteUnlisted(ctx); err != nil {
+		return err
+	}
 	at := w.listed.Header.GetRevision()
 	w.listed = nil
 	settled := false
@@ -224,6 +227,23 @@ func (w *etcdWriter) copyLeases(ctx context.Context) error {
 		})
 		if err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// noteUnlisted notes the leases that a client has got here, and that have ended at the etcd before any list had them.
+func (w *etcdWriter) noteUnlisted(ctx context.Context) error {
+	for id := range leaseTTLs(w.f.o.Member) { // in any order: they are a set
+		if _, known := w.leases[id]; known {
+			continue
+		}
+		_, ttl, err := w.source.lease(ctx, id)
+		if err != nil {
+			return shorten(err)
+		}
+		if ttl <= 0 {
+			w.leases[id] = w.position
 		}
 	}
 	return nil

@@ -70,22 +70,22 @@ func TestFollowEtcdUsers(t *testing.T) {
 	okapi.wantEtcd("ann\nroot", "user", "list", "--user", "root:secret")
 }
 
-func newOldEtcds(t *testing.T) (servers []*harness.Member, endpoints []string) {
+func newOldEtcds(t *testing.T, prepare ...func(*harness.Member)) (servers []*harness.Member, endpoints []string) {
 	t.Helper()
 	harness.RequireClients(t, tools)
 	program, err := exec.CommandContext(t.Context(), "../../dev/conda-program", "etcd", "3.4.16", "etcd").Output()
 	if err != nil {
 		t.Skipf("skipped: there is no etcd 3.4, which micromamba brings: %v", err)
 	}
-	return newEtcds(t, func(m *harness.Member) {
+	return newEtcds(t, append(prepare, func(m *harness.Member) {
 		m.Program = strings.TrimSpace(string(program))
 		harness.Set(m, "--bcrypt-cost", "4")
 		harness.Set(m, "--snapshot-count", "1000")
-	})
+	})...)
 }
 
 // A server that restarts after a rollback does not apply the writes that the alarm has refused.
-func TestWayBackToOldEtcdSurvivesRestart(t *testing.T) {
+func TestMoveFromOldEtcdAndRestartIt(t *testing.T) {
 	servers, endpoints := newOldEtcds(t)
 	o := startTrial(t, 1, "--follow-etcd", strings.Join(endpoints, ","))
 	o.want("belong to this cluster now", "follow finish")
@@ -188,4 +188,28 @@ func TestFollowEtcdNeedsCheckedUsers(t *testing.T) {
 	if answer := tools.RunEtcdctl(t, etcd, "", strings.Fields(asRoot+"get unchecked")...); answer.Failed() || strings.Contains(answer.Out, "unchecked") {
 		t.Errorf("the etcd: %v", answer)
 	}
+}
+
+// An etcd 3.4 takes a watch at its compacted revision, and leaves out the deletions of that revision.
+func TestMoveFromOldEtcdCompactedAtDeletion(t *testing.T) {
+	servers, endpoints := newOldEtcds(t)
+	runEtcdctl(t, servers[0], "put a 1", "put b 1", "del a", "compact --physical 4")
+	o := startTrial(t, 1, "--follow-etcd", strings.Join(endpoints, ","))
+	o.Terminate()
+	runEtcdctl(t, servers[0], "del b", "compact --physical 5", "put c 1")
+	o.Start()
+	o.await("does not exist", "get key:b")
+}
+
+// To the etcd, okapi's certificate is a login. So its reads do not show that others need one.
+func TestMoveFromOldEtcdWithCertificate(t *testing.T) {
+	authority := harness.NewAuthority(t)
+	servers, _ := newOldEtcds(t, authority.SecureClients)
+	own := authority.Issue(pkix.Name{CommonName: "root"})
+	o := startTrial(t, 1, "--follow-etcd", "https://"+servers[0].Client, "--follow-etcd-cacert", authority.Cert,
+		"--follow-etcd-cert", own.Cert, "--follow-etcd-key", own.Key, "--follow-etcd-user", "root:secret")
+	runEtcdctl(t, servers[0], "put a 1", "user add root:secret", "user grant-role root root", "auth enable")
+	o.await("--user", "get key:a")
+	o.login = asRoot
+	o.want("lets anybody change its users", "follow finish")
 }

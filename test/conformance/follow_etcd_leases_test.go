@@ -1,0 +1,44 @@
+package conformance
+
+import (
+	"fmt"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
+)
+
+func TestWayBackGivesLeasesTheirTTL(t *testing.T) {
+	o, etcd := startEtcdTrial(t)
+	here, ctx := etcdClient(t, o.Members...), t.Context()
+	use := func(id, ttl int64) {
+		succeed(t, errorOf(pb.NewLeaseClient(here.ActiveConnection()).LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: id, TTL: ttl})),
+			errorOf(here.Put(ctx, fmt.Sprint("lock", id), "", clientv3.WithLease(clientv3.LeaseID(id)))))
+	}
+	use(7, 300)
+	o.want("belong to this cluster now", "follow finish")
+	use(8, 300)
+	succeed(t, errorOf(here.Revoke(ctx, 7)), errorOf(here.Revoke(ctx, 8)))
+	use(7, 900)
+	o.await("The etcd has all keys", "follow undo")
+	for id, want := range map[clientv3.LeaseID]int64{7: 900, 8: 0} {
+		if got, err := etcdClient(t, etcd).TimeToLive(ctx, id); err != nil || got.GrantedTTL != want {
+			t.Errorf("lease %d: got %v, %v; want the TTL %d", id, got, err, want)
+		}
+	}
+}
+
+// The lease ends before okapi asks the etcd for its leases again.
+func TestFollowEtcdEndsShortLease(t *testing.T) {
+	o, etcd := startEtcdTrial(t)
+	here, there := etcdClient(t, o.Members...), etcdClient(t, etcd)
+	lease, err := here.Grant(t.Context(), 600)
+	succeed(t, err)
+	succeed(t, errorOf(there.Revoke(t.Context(), lease.ID)))
+	waittest.Until(t, "okapi has no lease", func() bool {
+		list, err := here.Leases(t.Context())
+		return err == nil && len(list.Leases) == 0
+	})
+}
