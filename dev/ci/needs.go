@@ -46,10 +46,12 @@ var (
 			"haproxy":             "command -v haproxy",
 			"nginx-light":         "command -v nginx",
 			"npm":                 "command -v npm",
+			"fish":                "command -v fish",
+			"zsh":                 "command -v zsh",
 			"tmux":                "command -v tmux",
 			"bash-completion":     "test -e /usr/share/bash-completion/bash_completion",
 		},
-		download: "dev/jars jetcd; dev/jars hadoop; go -C test run ./install",
+		download: "dev/jars jetcd; dev/jars hadoop; dev/jars applications; go -C test run ./install",
 	}
 	compiler = need{
 		name:      "a C compiler",

@@ -81,16 +81,18 @@ var gateProcessSteps = []step{
 
 // The parts of test/conformance. It would take too long as one step.
 var (
-	oldEtcdTests   = []string{"TestMoveFromOldEtcd"}
-	followingTests = []string{"TestFollow.*", "TestWayBack.*", "TestNoKeysBeforeCopy", "TestReplaceRunningZooKeeper"}
-	cutoverTests   = []string{"TestCutoverSweep"}
-	zkClientTests  = []string{"TestZKClient.*", "TestHadoopKerberos", "TestAdminServer.*"}
+	oldEtcdTests     = []string{"TestMoveFromOldEtcd.*"}
+	commandTests     = []string{"TestCommands.*"}
+	applicationTests = []string{"TestApplications.*"}
+	followingTests   = []string{"TestFollow.*", "TestWayBack.*", "TestNoKeysBeforeCopy", "TestReplaceRunningZooKeeper"}
+	cutoverTests     = []string{"TestCutoverSweep"}
+	zkClientTests    = []string{"TestZKClient.*", "TestHadoopKerberos", "TestAdminServer.*"}
 )
 
 // processSteps run okapi as processes, with real clients and beside the real etcd and ZooKeeper.
 var processSteps = []step{
 	process("./conformance", step{
-		name: "conformance", seconds: 840, needs: withClients, except: slices.Concat(followingTests, oldEtcdTests, cutoverTests, zkClientTests),
+		name: "conformance", seconds: 840, needs: withClients, except: slices.Concat(followingTests, oldEtcdTests, cutoverTests, zkClientTests, commandTests, applicationTests),
 		flags: []string{"-three.whole"}, paths: []string{"test/conformance/", "test/scenarios/", "test/java/"},
 	}),
 	process("./upgrade", step{
@@ -111,7 +113,13 @@ var processSteps = []step{
 		paths: []string{"internal/follow/", "internal/learners/", "internal/remote/"},
 	}),
 	process("./conformance", step{
-		name: "old-etcd", seconds: 45, needs: []need{programs, etcd, oldEtcd}, tests: oldEtcdTests, paths: []string{"internal/follow/etcd_fence_users.go"},
+		name: "old-etcd", seconds: 80, needs: []need{programs, etcd, oldEtcd}, tests: oldEtcdTests, paths: []string{"internal/follow/etcd_fence_users.go"},
+	}),
+	process("./conformance", step{
+		name: "commands", seconds: 90, seedsJoinGate: true, needs: withClients, tests: commandTests, paths: []string{"internal/plan/", "internal/core/job/"},
+	}),
+	process("./conformance", step{
+		name: "applications", seconds: 180, needs: withClients, tests: applicationTests,
 	}),
 	process("./conformance", step{
 		name: "cutover", seconds: 200, needs: withClients, tests: cutoverTests, paths: []string{"internal/follow/cutover.go"},

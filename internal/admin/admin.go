@@ -144,7 +144,7 @@ func New(o Options) http.Handler {
 	d.catalog, d.sinceConfirmed, d.minLeaseTTL = newCatalog(o.Data), o.SinceConfirmed, o.MinLeaseTTL
 	d.staleAfter = staleElections * max(o.ElectionTimeout, time.Second)
 	d.editBytesMax = 2*cmp.Or(o.RequestBytesMax, 3<<19) + bodyBytesMax // An edit is larger as Base64 and JSON.
-	mux, items := http.NewServeMux(), itemHandlers{d}
+	mux, items, running := http.NewServeMux(), itemHandlers{d}, new(runningJobs)
 	d.handle(mux, "GET caller", d.caller)
 	d.handle(mux, "POST login", d.login)
 	d.handle(mux, "GET rights", d.rights)
@@ -152,10 +152,11 @@ func New(o Options) http.Handler {
 	d.handle(mux, "GET items", items.items)
 	d.handle(mux, "GET usage", items.usage)
 	d.handle(mux, "GET diff", d.diff)
-	d.handle(mux, "POST restore", d.job(job.Restore))
-	d.handle(mux, "POST remove", d.job(job.Remove))
-	d.handle(mux, "POST copy", d.job(job.Copy))
-	d.handle(mux, "POST move", d.job(job.Move))
+	d.handle(mux, "POST restore", d.job(job.Restore, running))
+	d.handle(mux, "POST remove", d.job(job.Remove, running))
+	d.handle(mux, "POST copy", d.job(job.Copy, running))
+	d.handle(mux, "POST move", d.job(job.Move, running))
+	d.handle(mux, "POST stop", running.stop)
 	d.handle(mux, "GET watch", d.watch)
 	d.handle(mux, "GET grep", items.grep)
 	d.handle(mux, "GET search", items.search)

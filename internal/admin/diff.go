@@ -165,6 +165,8 @@ func wireDifference(d *state.Difference, values bool) api.Difference {
 		}
 	}
 	switch {
+	case d.OnlyCounter:
+		out.What = api.Counter
 	case d.Was == nil:
 		out.What = api.Create
 	case d.Is == nil:

@@ -33,51 +33,26 @@ func (d handlers) edit(w http.ResponseWriter, r *http.Request, caller command.Ca
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
-	if c.Items[0].Node {
-		if refusal := d.awaitFollowed(ctx, caller, c.Items[0].Name); refusal != nil {
-			answer(w, refusal.status, refusal.problem)
-			return
-		}
-	}
-	var before uint64
-	d.data.Read(func(v state.View) {
-		etcd, zooKeeper := state.FollowedEtcdOf(v), state.FollowingOf(v)
-		if (etcd.IsCopy() || zooKeeper.IsCopy()) && slices.ContainsFunc(c.Items, func(it command.EditItem) bool { return it.Node }) {
-			before = v.Seq() + 1
-		}
-	})
+	since := d.newestChange()
 	revision, refusal := d.carryOut(ctx, caller, c)
 	if refusal != nil {
 		answer(w, refusal.status, refusal.problem)
 		return
 	}
-	answer(w, http.StatusOK, api.EditResult{Revision: revision, Before: before})
-}
-
-// awaitFollowed lets the copy catch up with a followed ZooKeeper, by an Edit that changes nothing. Otherwise the undo
-// of the next change would take back earlier writes too. If writes are refused, so is that change.
-func (d handlers) awaitFollowed(ctx context.Context, caller command.Caller, path string) *problemError {
-	var now state.Following
-	if d.data.Read(func(v state.View) { now = state.FollowingOf(v) }); !now.IsCopy() {
-		return nil
+	done := api.EditResult{Revision: revision, Changes: d.changesOf(&caller, c, since, e.Continues)}
+	if len(done.Changes) > 0 {
+		done.Before = done.Changes[0].First
 	}
-	nothing := &command.Edit{Items: []command.EditItem{{Node: true, Name: path, KeepData: true, If: command.IfPresent}}}
-	for ctx.Err() == nil {
-		_, err := d.data.Propose(ctx, caller, nothing)
-		if err == nil || errors.Is(err, command.Denied) || errors.Is(err, command.DiskFull) {
-			return nil
-		}
-		if !errors.Is(err, command.NoLeader) {
-			break
-		}
-	}
-	return editWithoutResult(fmt.Errorf("okapi cannot reach a leader of the followed ZooKeeper: %w", command.NotDone))
+	answer(w, http.StatusOK, done)
 }
 
 // carryOut proposes an Edit, if all members support edits. It returns the revision after it.
 func (d handlers) carryOut(ctx context.Context, caller command.Caller, c *command.Edit) (revision int64, _ *problemError) {
 	if old := oldMembers(ctx, d.data, command.LevelEdits); old != nil {
 		return 0, old
+	}
+	if i := slices.IndexFunc(c.Items, func(it command.EditItem) bool { return it.Counter != 0 }); i >= 0 && !supportsLevel(d.data, command.LevelCounters) {
+		return 0, refusedEdit(state.Result{Code: state.BadArguments, Detail: fmt.Sprintf("%d sequence counters need feature level %d: upgrade all members", i, command.LevelCounters)}, c)
 	}
 	result, err := d.data.Propose(ctx, caller, c)
 	switch {
@@ -124,6 +99,8 @@ func editCommand(e *api.Edit) (*command.Edit, error) {
 	switch {
 	case len(e.Items) == 0:
 		return nil, errors.New("the request has no items")
+	case e.Continues != nil && len(e.Continues.Names) > undoNamesMax:
+		return nil, fmt.Errorf("continues may have %d names", undoNamesMax)
 	case len(e.Items) > EditItemsMax:
 		return nil, fmt.Errorf("the request has %d items, and may have %d: do it in several", len(e.Items), EditItemsMax)
 	case e.Parents == api.Persistent:
@@ -136,7 +113,7 @@ func editCommand(e *api.Edit) (*command.Edit, error) {
 	written := make(map[api.Name]bool, len(e.Items))
 	for i := range e.Items {
 		it, err := editItem(&e.Items[i])
-		if err == nil && !it.Remove {
+		if err == nil && !it.Remove && !it.IsRaise() {
 			if written[e.Items[i].Name] { // Otherwise other clients could read a state between the two.
 				err = errors.New("the request names it twice")
 			}
@@ -152,7 +129,10 @@ func editCommand(e *api.Edit) (*command.Edit, error) {
 
 func editItem(it *api.EditItem) (out command.EditItem, err error) {
 	out = command.EditItem{
-		Node: it.Name.Node(), Name: it.Name.Path + it.Name.Key, Remove: it.Remove, KeepData: it.KeepValue, TTL: it.TTLMS, DropLease: it.DropLease,
+		Node: it.Name.Node(), Name: it.Name.Path + it.Name.Key, Remove: it.Remove, KeepData: it.KeepValue, TTL: it.TTLMS, DropLease: it.DropLease, Counter: it.Sequence,
+	}
+	if it.Sequence < 0 || it.Sequence > 0 && !out.Node || out.IsRaise() && (it.Value != api.Value{} || it.If+it.Kind != "" || len(it.ACL) > 0) {
+		return out, errors.New("sequence: want a positive number, in an item of its own for a znode")
 	}
 	if out.Data, err = it.Value.Bytes(); err != nil {
 		return out, errors.New("value_base64 is no Base64")

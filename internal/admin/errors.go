@@ -218,6 +218,9 @@ func refusedEdit(r state.Result, c *command.Edit) *problemError {
 	default:
 		status, p.Error = http.StatusConflict, "the cluster refused the edit: "+r.Code.String()
 	}
+	if item.IsRaise() {
+		p.Code = api.LowCounter
+	}
 	return &problemError{status, p}
 }
 

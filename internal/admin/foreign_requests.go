@@ -22,11 +22,12 @@ type foreignHandlers struct{ Foreign }
 // the same process.
 func NewForeign(f Foreign) http.Handler {
 	mux, h, items := http.NewServeMux(), foreignHandlers{f}, itemHandlers{foreignItems{f}}
+	jobs := &foreignJobs{Foreign: f}
 	for route, handle := range map[string]serve{
 		"GET item": items.item, "GET items": h.items, "GET usage": items.usage, "GET grep": items.grep, "GET search": items.search,
 		"GET watch": h.watch, "GET locks": h.locks, "POST edit": h.edit, "GET log": h.log, "GET diff": h.diff,
-		"POST remove": h.foreignJobs(job.Remove), "POST copy": h.foreignJobs(job.Copy), "POST move": h.foreignJobs(job.Move), "POST restore": h.foreignJobs(job.Restore),
-		"GET sessions": h.sessions, "GET leases": h.leases, "GET services": h.services,
+		"POST remove": jobs.handler(job.Remove), "POST copy": jobs.handler(job.Copy), "POST move": jobs.handler(job.Move), "POST restore": jobs.handler(job.Restore),
+		"POST stop": jobs.running.stop, "GET sessions": h.sessions, "GET leases": h.leases, "GET services": h.services,
 		"GET members": func(w http.ResponseWriter, r *http.Request, _ command.Caller) { answerForeign(w, r, f.Members) },
 		"GET status": func(w http.ResponseWriter, r *http.Request, _ command.Caller) {
 			answerForeign(w, r, func(ctx context.Context) (api.Status, error) { return f.Status(ctx, r.Host) })
@@ -76,14 +77,9 @@ func (h foreignHandlers) edit(w http.ResponseWriter, r *http.Request, _ command.
 	if !decodeUpTo(w, r, 1<<30, &e) {
 		return
 	}
-	c, err := editCommand(&e)
-	if err != nil {
-		answerBadRequest(w, err)
-		return
-	}
 	answerForeign(w, r, func(ctx context.Context) (api.EditResult, error) {
-		revision, err := h.Edit(ctx, c)
-		return api.EditResult{Revision: revision}, err
+		done, _, err := foreignServer(h).Edit(ctx, &e)
+		return done, err
 	})
 }
 

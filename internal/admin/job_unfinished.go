@@ -30,7 +30,7 @@ func (e *jobRun) prepareUnfinished(b state.Browser, asked *api.Job) *problemErro
 		return &problemError{http.StatusConflict, Problem{Code: "unfinished-copy", Name: &source, Error: fmt.Sprintf("%v is an unfinished copy: give the command that makes it again, or remove %v to take it as it is", asked.Name, source)}}
 	}
 	name := api.UnfinishedCopyName(asked.To)
-	value, _ := json.Marshal(api.UnfinishedCopy{From: asked.Name, To: asked.To, Before: e.job.SourceSeq + 1, Note: api.UnfinishedCopyNote}) // It has only texts and numbers.
+	value := api.UnfinishedCopy{From: asked.Name, To: asked.To, Before: e.job.SourceSeq + 1}.Value()
 	item := command.EditItem{Node: node, Name: name.Path + name.Key, If: command.IfMissing, Data: value}
 	tried := item
 	if node { // The destination will have the access list of the source.
@@ -52,8 +52,8 @@ func continues(b state.Browser, asked *api.Job) bool {
 }
 
 // addUnfinished adds the item to the first Edit of a copy, unless this Edit makes the whole copy.
-func (e *jobRun) addUnfinished(c *command.Edit) {
-	if u := &e.unfinished; u.item.Name != "" && !u.created && len(c.Items) < e.total {
+func (e *jobRun) addUnfinished(p *job.Plan, c *command.Edit) {
+	if u := &e.unfinished; u.item.Name != "" && !u.created && !c.Items[0].IsRaise() && (len(c.Items) < e.total || p.HasMore()) {
 		c.Items = append(c.Items, u.item)
 	}
 }
@@ -74,6 +74,8 @@ func (e *jobRun) removeUnfinished(ctx context.Context) *problemError {
 	c := &command.Edit{Items: []command.EditItem{{Node: u.item.Node, Name: u.item.Name, Remove: true}}}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+	since := e.newestChange()
 	_, refused := e.carryOut(ctx, e.caller, c)
+	e.untold = e.undo.OfMarker(e.changesOf(&e.caller, c, since, &e.undo))
 	return refused
 }

@@ -17,7 +17,8 @@ type moment struct {
 	before uint64
 	// past is set if the member does not remember the moment: see handlers.recall.
 	past *pastState
-	// seq is set with past for a time: the present state knows best which change that was.
+	// seq is the last change before the moment, if that is known. For a time it is set with past: the present state
+	// knows best which change that was.
 	seq uint64
 }
 

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -63,7 +64,7 @@ func (d handlers) recall(ctx context.Context, r *reach, moments []*moment) (open
 		d.data.Read(func(v state.View) {
 			b := state.Browse(v, r.caller)
 			if _, code = m.browse(b, r.subtree.Node); code == state.Compacted && other != nil {
-				_, there := moment{rev: m.rev, before: m.before, at: m.at, past: other}.browse(b, r.subtree.Node)
+				_, there := moment{rev: m.rev, before: m.before, at: m.at, seq: m.seq, past: other}.browse(b, r.subtree.Node)
 				shared = there == state.OK
 			}
 			at = m.onDisk(v, r.subtree.Node)
@@ -100,7 +101,7 @@ func (m moment) onDisk(now state.View, node bool) state.Moment {
 		seq, _ := state.Browse(now, nil).SeqAtTime(m.at)
 		return state.Moment{Change: seq}
 	}
-	return state.Moment{Revision: m.rev, Change: m.before}
+	return state.Moment{Revision: m.rev, Change: cmp.Or(m.before, m.seq)}
 }
 
 // guarded returns a state of the past with the access lists that decide about its znodes: see state.Removals.

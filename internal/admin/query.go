@@ -73,7 +73,14 @@ func (d handlers) caughtUp(w http.ResponseWriter, r *http.Request) bool {
 		answer(w, http.StatusServiceUnavailable, notCurrent(err))
 		return false
 	}
-	return true
+	if r.URL.Query().Get("sync") != "true" {
+		return true
+	}
+	refused := d.awaitFollowed(ctx, command.Caller{}, "/")
+	if refused != nil {
+		answer(w, refused.status, refused.problem)
+	}
+	return refused == nil
 }
 
 // isStale reports whether a request wants what the member has, without a question to the leader.

@@ -36,7 +36,7 @@ func Replace(ctx context.Context, data Data, caller command.Caller, from state.V
 	e.onStep = func(_ *job.Plan, step *job.Step) bool {
 		for _, l := range step.Skipped {
 			if len(done.Examples) < examplesMax {
-				done.Examples = append(done.Examples, telemetry.Line(l.Name)+": "+reasonText(l))
+				done.Examples = append(done.Examples, telemetry.Line(l.Name)+": "+l.Text())
 			}
 		}
 		return true

@@ -23,6 +23,7 @@ func Requests() map[string]auth.Request {
 		"DELETE services/{name}/instances/{id}": job,
 
 		"GET caller":   {Who: auth.AnyUser, Cost: auth.Little, Budget: auth.Unbounded},
+		"POST stop":    {Who: auth.AnyUser, Cost: auth.Little, Budget: auth.Unbounded},
 		"GET rights":   {Who: auth.Own, Cost: auth.Found, Budget: auth.Buffer},
 		"POST login":   {Who: auth.Everybody, Cost: auth.Hash, Budget: auth.Processors},
 		"POST forget":  {Who: auth.Managers, Cost: auth.Found, Budget: auth.Commands},

@@ -116,6 +116,7 @@ var routeRights = []routeRight{
 		own:    []string{`lock {"name":"/open/lock",TURN}`, `lock {"name":"/open/lock",TURN,"leave":true}`, `lock {"name":"key:open/lock",TURN}`, `lock {"name":"key:open/lock",TURN,"leave":true}`},
 		others: []string{`lock {"name":"/shut/lock",TURN}`, `lock {"name":"key:shut/lock",TURN}`, `lock {"name":"key:open/lock","owner":"e2","ttl_ms":5000,"begin":true}`},
 	},
+	{route: "POST stop", own: []string{`stop {"id":"none"}`}},
 	{route: "GET caller", own: []string{"caller"}},
 	{
 		route:  "GET rights",

@@ -9,6 +9,8 @@ const (
 	Delete = "delete"
 	// Access is a change of the access list only.
 	Access = "access"
+	// Counter is a difference of the sequence counter only.
+	Counter = "counter"
 )
 
 // Change is one change of an item, from the change log.

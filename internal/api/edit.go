@@ -6,6 +6,9 @@ type Edit struct {
 	// child. If it is empty, an item whose parent is missing is refused.
 	Parents string     `json:"parents,omitempty"`
 	Items   []EditItem `json:"items"`
+	// Continues is the Undo of the earlier steps of the command; its last Span is enough. If nobody has changed its
+	// items since, the Changes of the result begin right after that Span.
+	Continues *Undo `json:"continues,omitempty"`
 }
 
 // The conditions of an EditItem. Any other text is a Tag that the item must have.
@@ -39,13 +42,16 @@ type EditItem struct {
 	// DropLease detaches a key from its lease, so that the key remains when the lease ends. Otherwise the key keeps its
 	// lease.
 	DropLease bool `json:"drop_lease,omitempty"`
+	// Sequence raises the sequence counter of a znode to at least this number. Such an item has no other fields, and
+	// may follow one with the same name. With Remove, it is a condition: the counter must be lower.
+	Sequence int32 `json:"sequence,omitempty"`
 }
 
 // EditResult is the answer to an Edit.
 type EditResult struct {
 	// Revision is the revision of the store after the Edit.
 	Revision int64 `json:"revision"`
-	// Before is the Moment.Before of the edit. It is set if the cluster follows a source and the edit has znodes,
-	// because Revision is not their own then.
-	Before uint64 `json:"before,omitempty"`
+	// Changes are the changes that the Edit has made. A ZooKeeper has no numbers for them. Before is the first one.
+	Changes []Span `json:"changes,omitempty"`
+	Before  uint64 `json:"before,omitempty"`
 }

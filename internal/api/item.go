@@ -2,6 +2,8 @@ package api
 
 import (
 	"encoding/base64"
+	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 )
@@ -31,6 +33,8 @@ type Item struct {
 	Size int `json:"size"`
 	// Children is the number of children of a znode.
 	Children int `json:"children,omitempty"`
+	// Sequence is the sequence counter of a znode: the number of its next sequential child.
+	Sequence int32 `json:"sequence,omitempty"`
 	// Tag changes when the value or the access list changes. An Edit that has the Tag is refused if another client was
 	// faster.
 	Tag string `json:"tag,omitempty"`
@@ -56,6 +60,30 @@ type Item struct {
 	ACL []ACL `json:"acl,omitempty"`
 	// Zxids are the numbers of a znode from ZooKeeper's Stat.
 	Zxids *Zxids `json:"zxids,omitempty"`
+}
+
+// Counter returns Sequence, also if an earlier release has sent the item without it.
+func (it *Item) Counter() int32 {
+	if it.Sequence > 0 || it.Zxids == nil {
+		return max(it.Sequence, 0)
+	}
+	return int32(uint32(it.Zxids.ChildVersion+int32(it.Children)+1) / 2)
+}
+
+// IsOwned reports whether the item belongs to a client: it ends with a session or lease. No command copies, restores or
+// overwrites such an item. It is false for nil.
+func (it *Item) IsOwned() bool { return it != nil && (it.Kind == Ephemeral || it.Owner != "") }
+
+// HidesPassword reports whether the ACL lacks the hash of a password, because the caller may not change it.
+func (it *Item) HidesPassword() bool {
+	return slices.ContainsFunc(it.ACL, func(a ACL) bool { return a.Scheme == "digest" && strings.HasSuffix(a.ID, ":x") })
+}
+
+// HasValueOf reports whether two values are equal. For a key, null and empty are the same.
+func (it *Item) HasValueOf(other *Item) bool {
+	x, err := it.Bytes()
+	y, otherErr := other.Bytes()
+	return err == nil && otherErr == nil && string(x) == string(y) && (!it.Name.Node() || (x == nil) == (y == nil))
 }
 
 // Usage is the size of an item and everything below it, as far as the caller may read it.

@@ -13,16 +13,27 @@ type Job struct {
 	To Name `json:"to,omitzero"`
 	// Moment is the moment whose state a restore brings back.
 	Moment
-	// AsOf is the number of a change. A restore or removal then leaves the items that were created since, and a restore
-	// also those that have changed since. With the AsOf of a dry run, a job touches only the items of that run.
+	// AsOf is the number of a change. A restore or removal then leaves the items that were created or changed since.
 	AsOf uint64 `json:"as_of,omitempty"`
+	// Undo makes a restore take back these changes and no others. It has no Moment then.
+	Undo []Span `json:"undo,omitempty"`
+	// Plan is that of a dry run of the same Job. It then makes no other changes than that run has listed, and keeps
+	// what others have written since.
+	Plan string `json:"plan,omitempty"`
+	// ID is a random text of the client, for Stop.
+	ID string `json:"id,omitempty"`
 	// DryRun reports what would change, and changes nothing.
 	DryRun bool `json:"dry_run,omitempty"`
 	// Recursive includes everything below the item.
 	Recursive bool `json:"recursive,omitempty"`
 }
 
-// JobLine is a line of the answer to a Job. One of its fields is set.
+// Stop ends the running Job with this ID after its present step. Its answer then has all that was done.
+type Stop struct {
+	ID string `json:"id"`
+}
+
+// JobLine is a line of the answer to a Job. It has one of Change, Left and Progress.
 type JobLine struct {
 	// Change is a change that a dry run would make. It is only sent for dry runs.
 	Change *Difference `json:"change,omitempty"`
@@ -30,6 +41,8 @@ type JobLine struct {
 	Left *Skipped `json:"left,omitempty"`
 	// Progress is sent from time to time, and in the last line, where Done is set.
 	Progress *Progress `json:"progress,omitempty"`
+	// Undo comes with the Progress after a step, and has the changes of that step.
+	Undo *Undo `json:"undo,omitempty"`
 }
 
 // Skipped says why an item was not changed.
@@ -59,7 +72,12 @@ type Progress struct {
 	From uint64 `json:"from,omitempty"`
 	// AsOf is the last change that the job has seen. A plain ZooKeeper or etcd does not tell it.
 	AsOf uint64 `json:"as_of,omitempty"`
+	// Plan names what a dry run has listed. It is in the last line.
+	Plan string `json:"plan,omitempty"`
 }
+
+// Changes returns the number of items that were created, changed or removed.
+func (p *Progress) Changes() int { return p.Created + p.Changed + p.Removed }
 
 // Summary describes what was done, such as "3 created, 1 changed".
 func (p *Progress) Summary() string {

@@ -27,6 +27,17 @@ const (
 // Node reports whether it is the name of a znode.
 func (n Name) Node() bool { return n.Path != "" }
 
+// Contains reports whether another name is this one, or below it. Below key:foo and key:foo/ are the keys that begin
+// with foo/, and below key: are all.
+func (n Name) Contains(other Name) bool {
+	top := n.Path + n.Key
+	rest, is := strings.CutPrefix(other.Path+other.Key, top)
+	return is && n.Node() == other.Node() && (rest == "" || top == "" || rest[0] == '/' || strings.HasSuffix(top, "/"))
+}
+
+// IsReserved reports whether it is a znode that belongs to the cluster itself.
+func (n Name) IsReserved() bool { return Name{Path: "/zookeeper"}.Contains(n) }
+
 // String returns the text of the name. ParseName parses it.
 func (n Name) String() string {
 	switch {

@@ -13,6 +13,9 @@ type Problem struct {
 	Missing uint64 `json:"missing,omitempty"`
 }
 
+// LowCounter is the code of an Edit that cannot raise the sequence counter of the named znode.
+const LowCounter = "low-counter"
+
 // The codes of a last line that says why a log ends early. The lines before it are complete.
 const (
 	// SearchEnded says that the search for older changes has taken its time.

@@ -1,6 +1,9 @@
 package api
 
-import "strings"
+import (
+	"encoding/json"
+	"strings"
+)
 
 // UnfinishedCopy is the value of an item below the destination of a copy or move. A copy that takes several
 // transactions creates the item in the first one, and removes it in the last one. So the same command can go on after
@@ -29,4 +32,11 @@ func UnfinishedCopyName(to Name) Name {
 // Is reports whether it is a copy from one name to another. A folder of keys may have a slash at its end.
 func (c *UnfinishedCopy) Is(from, to Name) bool {
 	return UnfinishedCopyName(c.From) == UnfinishedCopyName(from) && UnfinishedCopyName(c.To) == UnfinishedCopyName(to)
+}
+
+// Value returns the value of the item.
+func (c UnfinishedCopy) Value() []byte {
+	c.Note = UnfinishedCopyNote
+	value, _ := json.Marshal(c) // It has only texts and numbers.
+	return value
 }

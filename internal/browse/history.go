@@ -2,14 +2,17 @@ package browse
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/plan"
 )
 
 // focus gives the keys to the history.
@@ -86,24 +89,19 @@ func (d *detail) undo() tea.Cmd {
 	return d.restore(c)
 }
 
-// restore asks the user, and then restores an item to before a change. If the change has removed it, what was below it
-// comes back too.
+// restore asks the user, and then restores an item to before a change. If the change has removed a znode, what was
+// below it comes back too. The keys below a key do not depend on it.
 func (b *browser) restore(c *api.Change) tea.Cmd {
-	job := api.Job{Name: c.Name, Moment: api.Moment{Before: c.Number}, Recursive: c.What == api.Delete, DryRun: true}
+	job := api.Job{Name: c.Name, Moment: api.Moment{Before: c.Number}, Recursive: c.What == api.Delete && c.Name.Node(), DryRun: true}
 	name := safe(c.Name.String())
-	return b.runJob(job, func(plan *api.Progress, left string) tea.Cmd {
-		if plan.Created+plan.Changed+plan.Removed == 0 {
-			b.message = name + " is as it was before this change" + left
+	return b.runJob(job, func(p *plan.Report) tea.Cmd {
+		if p.Changes() == 0 {
+			b.message = name + " is as it was before this change" + leftOut(p)
 			return nil
 		}
-		job.DryRun, job.Moment = false, api.Moment{Before: plan.From} // This restores exactly the state that was shown.
-		text := fmt.Sprintf("Restore %s to before the change of %s (%s)", name, moment(c.Time, time.Now()), plan.Summary())
-		if plan.Removed > 0 {
-			text = fmt.Sprintf("Remove %s, which did not exist before the change of %s", name, moment(c.Time, time.Now()))
-		}
-		b.question = &question{text: text + ", in " + b.Cluster.Cluster() + "?", yes: func() tea.Cmd {
-			return b.runJob(job, func(done *api.Progress, left string) tea.Cmd {
-				b.message = fmt.Sprintf("restored %s: %s%s", name, done.Summary(), left)
+		b.question = &question{text: questionOf(p, c) + ", in " + b.Cluster.Cluster() + "?", yes: func() tea.Cmd {
+			return b.runJob(p.Confirmed("restore", job), func(done *plan.Report) tea.Cmd {
+				b.message = fmt.Sprintf("restored %s: %s%s", name, done.Summary(), leftOut(done))
 				return nil
 			})
 		}}
@@ -111,27 +109,43 @@ func (b *browser) restore(c *api.Change) tea.Cmd {
 	})
 }
 
-// runJob lets a member do a job. done gets the result, and what was left out, as an end of a sentence.
-func (b *browser) runJob(job api.Job, done func(p *api.Progress, left string) tea.Cmd) tea.Cmd {
-	return request(b.ctx, func(ctx context.Context) ([]api.JobLine, error) {
-		return ask[api.JobLine](ctx, b.Cluster, "restore", job)
-	},
-		func(lines []api.JobLine, err error) tea.Cmd {
-			last, left := api.Progress{}, ""
-			for _, line := range lines {
-				if line.Progress != nil {
-					last = *line.Progress
-				}
-				if line.Left != nil {
-					left = fmt.Sprintf("; %s was left out: %s", safe(line.Left.Name.String()), safe(line.Left.Why))
-				}
-			}
-			switch {
-			case err != nil:
-				return b.fail(err)
-			case !last.Done:
-				return b.fail(errors.New("the member has not finished: see what is there, and try again"))
-			}
-			return done(&last, left)
+// questionOf describes a plan that restores an item to before a change.
+func questionOf(p *plan.Report, c *api.Change) string {
+	name, at, summary := safe(c.Name.String()), moment(c.Time, time.Now()), p.Summary()
+	if p.Changes() == 1 && slices.Contains(p.First, api.Difference{Name: c.Name, What: api.Delete}) {
+		return fmt.Sprintf("Remove %s, which did not exist before the change of %s", name, at)
+	}
+	if i := slices.IndexFunc(p.First, func(d api.Difference) bool { return d.Name != c.Name && d.What != api.Create }); i >= 0 {
+		summary += ", such as " + safe(p.First[i].Name.String())
+	}
+	return fmt.Sprintf("Restore %s to before the change of %s (%s)", name, at, summary)
+}
+
+// leftOut returns the end of a sentence about the first item that stays as it is.
+func leftOut(p *plan.Report) string {
+	if len(p.Skipped) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; %s was left out: %s", safe(p.Skipped[0].Name.String()), safe(p.Skipped[0].Why))
+}
+
+// runJob lets a member do a job.
+func (b *browser) runJob(job api.Job, done func(*plan.Report) tea.Cmd) tea.Cmd {
+	return request(b.ctx, func(ctx context.Context) (*plan.Report, error) {
+		report := new(plan.Report)
+		return report, b.Cluster.Ask(ctx, "restore", job, func(value json.RawMessage) error {
+			var line api.JobLine
+			err := json.Unmarshal(value, &line)
+			report.Add(&line)
+			return err
 		})
+	}, func(report *plan.Report, err error) tea.Cmd {
+		switch {
+		case err != nil:
+			return b.fail(err)
+		case !report.Done:
+			return b.fail(errors.New("the member has not finished: see what is there, and try again"))
+		}
+		return done(report)
+	})
 }

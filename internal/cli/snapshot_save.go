@@ -34,6 +34,9 @@ func saveCommand() *cobra.Command {
 			if len(args) != 1 {
 				return fmt.Errorf("%s takes 1 file to write, but got %d: see %s --help", cmd.CommandPath(), len(args), cmd.CommandPath())
 			}
+			if err := vfs.RequireLocal(args[0]); err != nil {
+				return err
+			}
 			if cmd.Flags().Changed("keep") && keep < 1 {
 				return fmt.Errorf("--keep %d: want the number of backups to keep, 1 or more", keep)
 			}

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -13,8 +14,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/remote"
 )
 
-// Edit makes the changes of an Edit at the followed ZooKeeper: all or none. The result is as if this cluster had made
-// them. The ZooKeeper checks its access lists for the identities of the caller.
+// Edit makes the changes of an Edit at the followed ZooKeeper: all or none, but new ACLs of existing znodes follow one
+// by one. The result is as if this cluster had made them. The ZooKeeper checks its ACLs for the caller's identities.
 func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.Edit) (state.Result, error) {
 	if err := f.refusal(); err != nil {
 		return state.Result{}, err
@@ -42,16 +43,44 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 		_ = f.Submit(own, &command.CloseSession{}, func(state.Result, error) {}) // Otherwise it expires.
 	}()
 	// The copy has the session, and so all earlier changes. A plan on an older one could inherit an open ACL.
-	var plan *remote.MultiPlan
-	f.o.Member.Read(func(v state.View) { plan, refused = planEdit(v, &caller, c) })
-	if refused.Code != state.OK || len(plan.Items)+len(plan.NewACLs) == 0 {
-		return refused, nil
+	for {
+		var plan *remote.MultiPlan
+		f.o.Member.Read(func(v state.View) { plan, refused = planEdit(v, &caller, c) })
+		switch {
+		case refused.Code != state.OK || len(plan.Items)+len(plan.NewACLs) == 0:
+			return refused, nil
+		case plan.RaisesMore && len(c.Items) > 1:
+			return refused, command.TooLarge
+		}
+		if r, err = f.sendPlan(ctx, &own, plan, c); err != nil || r.Code != state.OK || !plan.RaisesMore {
+			return r, err
+		}
 	}
-	own.Sequence++
-	if len(plan.NewACLs) > 0 {
-		return f.setACL(ctx, own, &c.Items[0])
+}
+
+// sendPlan sends the multi, and then each new ACL.
+func (f *Forwarder) sendPlan(ctx context.Context, own *command.Caller, plan *remote.MultiPlan, c *command.Edit) (r state.Result, err error) {
+	if len(plan.Items) > 0 {
+		own.Sequence++
+		if r, err = f.sendMulti(ctx, *own, plan); err != nil || r.Code != state.OK {
+			return r, err
+		}
 	}
-	r, err = f.propose(ctx, own, &plan.Multi)
+	for n, i := range plan.NewACLs {
+		own.Sequence++
+		if r, err = f.setACL(ctx, *own, &c.Items[i]); err == nil && r.Code == state.OK {
+			continue
+		}
+		if r.Detail = strconv.Itoa(i); n > 0 || len(plan.Items) > 0 {
+			err = fmt.Errorf("%w: the values are written, and the ACL of %s may not be", command.Unknown, c.Items[i].Name)
+		}
+		break
+	}
+	return r, err
+}
+
+func (f *Forwarder) sendMulti(ctx context.Context, own command.Caller, plan *remote.MultiPlan) (state.Result, error) {
+	r, err := f.propose(ctx, own, &plan.Multi)
 	if multi, is := r.Body.(*state.MultiResult); is && r.Code != state.OK {
 		at := slices.IndexFunc(multi.Codes, func(code state.Code) bool { return code == r.Code })
 		r.Detail = strconv.Itoa(plan.Items[max(at, 0)])
@@ -63,14 +92,14 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 	return r, err
 }
 
-// setACL makes an Edit that changes one ACL and nothing else. A multi cannot do that.
+// setACL changes the ACL of an item. A multi cannot do that.
 func (f *Forwarder) setACL(ctx context.Context, caller command.Caller, it *command.EditItem) (state.Result, error) {
 	c := &command.SetACL{Path: it.Name, ACL: it.ACL, Version: -1}
 	if it.If == command.IfUnchanged {
 		c.Version = it.Aversion
 	}
 	r, err := f.propose(ctx, caller, c)
-	if r.Body, r.Detail = nil, "0"; r.Code == state.BadVersion {
+	if r.Body = nil; r.Code == state.BadVersion {
 		r.Code = state.Changed
 	}
 	return r, err
@@ -114,8 +143,11 @@ func planEdit(v state.View, caller *command.Caller, c *command.Edit) (*remote.Mu
 	if r.Code != state.OK {
 		return nil, r
 	}
-	if plan.CreateWithNewACLs(); len(plan.NewACLs) > 0 && len(c.Items)+len(plan.Items) > 1 {
-		r = remote.Refuse(plan.NewACLs[0], state.FollowsZooKeeper, "a ZooKeeper cannot change an ACL together with a value or other znodes: change it alone")
+	plan.CreateWithNewACLs()
+	for _, i := range plan.NewACLs { // The ZooKeeper would refuse these only after the multi.
+		if code := state.MaySetACL(v, caller, &c.Items[i]); code != state.OK && len(plan.Items)+len(plan.NewACLs) > 1 {
+			return nil, remote.Refuse(i, code, "")
+		}
 	}
 	return plan, r
 }

@@ -53,7 +53,7 @@ func TestBuildEdit(t *testing.T) {
 		{[]command.EditItem{{Name: "/a", If: command.IfUnchanged, Changed: 1}}, "", state.Changed},
 		{[]command.EditItem{{Name: "/none", If: command.IfPresent}}, "", state.NoNode},
 		{[]command.EditItem{{Name: "/none", KeepData: true}}, "", state.NoNode},
-		{[]command.EditItem{{Name: "/a", ACL: open}}, "", state.FollowsZooKeeper},
+		{[]command.EditItem{{Name: "/a", ACL: open}}, "0 set_data /a v-1", state.OK},
 	} {
 		for i := range c.items {
 			c.items[i].Node = true

@@ -103,8 +103,8 @@ func TestEtcdMoveGoesOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	last, left := e.job(t, "move", api.Job{Name: api.Name{Key: "a"}, To: api.Name{Key: "b"}, Moment: api.Moment{Before: uint64(revision) + 1}})
-	const changed, noCopy = ": somebody else has changed it meanwhile\n", ": there is no copy of it that is the same\n"
-	if last.Removed != 2 || left != "key:b/3"+changed+"key:a/2"+changed+"key:a/3"+noCopy+"key:a/5"+noCopy {
+	const changed = ": somebody else has changed it meanwhile\n"
+	if last.Removed != 2 || left != "key:b/3"+changed+"key:a/2"+changed {
 		t.Errorf("got %+v\n%s", last, left)
 	}
 	if got := e.names(t, admin.Walk{}); got != "a/2 a/3 a/5 b/1 b/2 b/3 b/4" {

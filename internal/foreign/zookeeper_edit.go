@@ -36,6 +36,9 @@ func (z *zooKeeper) Edit(ctx context.Context, e *command.Edit) (revision int64, 
 		if r := p.build(); r.Code != state.OK {
 			return 0, admin.RefuseEdit(r, e)
 		}
+		if p.plan.RaisesMore && len(e.Items) > 1 {
+			return 0, tooLarge("jute.maxbuffer")
+		}
 		r, err := p.change(ctx, x)
 		if err != nil {
 			return 0, err
@@ -51,7 +54,9 @@ func (z *zooKeeper) Edit(ctx context.Context, e *command.Edit) (revision int64, 
 		if r.Code != state.OK {
 			return 0, admin.RefuseEdit(r, e)
 		}
-		return 0, p.changeACLs(ctx, x)
+		if !p.plan.RaisesMore {
+			return 0, p.changeACLs(ctx, x)
+		}
 	}
 }
 

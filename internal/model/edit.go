@@ -122,8 +122,14 @@ func (m *Model) editNode(c *command.Caller, parents command.NodeKind, it command
 	}
 	do, code := wanted(it, old != nil, changed, aversion)
 	switch {
+	case it.Counter != 0 && m.membership.level < command.LevelCounters:
+		return state.BadArguments
+	case it.Counter > 0 && !it.Remove:
+		return m.raiseCounter(c, it, old)
 	case !do:
 		return code
+	case it.Counter > 0 && old.creates >= it.Counter:
+		return state.Changed
 	case old == nil:
 		return m.editNewNode(c, parents, it)
 	case !it.Remove:
@@ -171,10 +177,24 @@ func (m *Model) editNewNode(c *command.Caller, parents command.NodeKind, it comm
 	return state.OK
 }
 
+// raiseCounter does what creating and deleting children would do to a node.
+func (m *Model) raiseCounter(c *command.Caller, it command.EditItem, old *node) state.Code {
+	switch {
+	case old == nil || old.kind == ephemeral || old.creates >= it.Counter:
+		return state.OK
+	case old.czxid != m.current.zxid && !m.Allowed(c, old.acl, command.PermCreate):
+		return state.PermissionDenied
+	}
+	n := *old
+	n.creates, n.pzxid = it.Counter, m.current.zxid
+	m.setNode(it.Name, &n, false)
+	return state.OK
+}
+
 // raiseSequence makes sure that the next sequence number of the parent is above that of a new child.
 func (m *Model) raiseSequence(path string) {
 	p := *m.nodes.live[parentOf(path)]
-	if m.membership.level < command.LevelClickHouse || !sequence.MatchString(path) {
+	if m.membership.level < command.LevelClickHouse || !sequence.MatchString(path) || m.membership.level >= command.LevelCounters && strings.Contains("0123456789", path[len(path)-11:][:1]) {
 		return
 	}
 	if number, _ := strconv.Atoi(path[len(path)-9:]); int(p.creates) <= number {

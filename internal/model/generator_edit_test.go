@@ -12,6 +12,9 @@ func (g *generator) edit() scripted {
 	if g.model.membership.level < command.LevelEdits && g.oneIn(10) {
 		return scripted{proposal: command.Proposal{Command: &command.SetLevel{Level: command.LevelEdits}}}
 	}
+	if g.oneIn(300) {
+		return scripted{proposal: command.Proposal{Command: &command.SetLevel{Level: command.LevelCounters}}}
+	}
 	e := &command.Edit{Parents: pick(g, []command.NodeKind{0, 0, 1, 1, 4, 4, 3})}
 	for range g.r.IntN(5) {
 		it := g.editItem()
@@ -58,6 +61,9 @@ func (g *generator) editItem() command.EditItem {
 	}
 	if n := g.model.nodes.live[it.Name]; n != nil {
 		it.Changed, it.Aversion = n.mzxid-int64(g.r.IntN(8)/7), n.aversion+int32(g.r.IntN(8)/7)
+	}
+	if g.model.membership.level >= command.LevelCounters && g.oneIn(6) {
+		it.Counter = g.r.Int32N(40)
 	}
 	if g.oneIn(3) {
 		it.ACL = g.acl()

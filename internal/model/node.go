@@ -190,7 +190,7 @@ func (m *Model) finish(c command.Command) state.Code {
 		m.dropNode(path)
 	}
 	for _, e := range m.current.events {
-		if e.Type != state.NodeDeleted {
+		if e.Type != state.NodeDeleted || m.follows() && m.membership.level >= command.LevelCounters {
 			continue
 		}
 		for path := e.Path; path != "/"; {

@@ -35,6 +35,7 @@ var releases = []release{
 	{8, "c3ce8ab7a073d355082fed8d1e1d0bd87061cc6c"},
 	{9, "f9c60a249dd12a8a63e9fe7efb3c22e769b541d2"},
 	{10, "6d4477438fee2ccd91c17b66761385d558e42746"},
+	{11, "ef1d5a5107ebb09020b1c56fbdcb2632608b2385"},
 }
 
 // release is a released commit, with the highest feature level that it supports.

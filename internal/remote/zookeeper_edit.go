@@ -15,6 +15,8 @@ type Znode struct {
 	Denied            bool
 	Mzxid             int64
 	Version, Aversion int32
+	// Counter is its sequence counter.
+	Counter int32
 	// ACL is nil if the user may not see all of it.
 	ACL []command.ACL
 }
@@ -23,7 +25,7 @@ type Znode struct {
 func ZnodesOf(v state.View) func(path string) Znode {
 	return func(path string) Znode {
 		z, exists := state.ZnodeAt(v, path)
-		return Znode{Exists: exists, Mzxid: z.Mzxid, Version: z.Version, Aversion: z.Aversion, ACL: z.ACL}
+		return Znode{Exists: exists, Mzxid: z.Mzxid, Version: z.Version, Aversion: z.Aversion, Counter: z.Creates, ACL: z.ACL}
 	}
 }
 
@@ -34,9 +36,13 @@ type MultiPlan struct {
 	Items []int
 	// NewACLs has the indexes of the items whose ACL changes. A multi cannot do that.
 	NewACLs []int
+	// RaisesMore says that one multi is too small to raise a sequence counter. An Edit with only that item is planned
+	// and sent again. Any other Edit is too large.
+	RaisesMore bool
 
-	edit   *command.Edit
-	before func(path string) Znode
+	edit       *command.Edit
+	raiseBytes int
+	before     func(path string) Znode
 	// after has the znodes that the operations so far have changed.
 	after map[string]Znode
 	// parents has the creations of missing parents. A later item may give one its kind.
@@ -86,8 +92,12 @@ func (p *MultiPlan) add(i int) (code state.Code, reason string) {
 		version = z.Version
 	}
 	switch {
-	case it.If == command.IfUnchanged && z.Denied:
+	case z.Denied && (it.If == command.IfUnchanged || it.IsRaise()):
 		return state.NoAuth, ""
+	case it.IsRaise():
+		return p.raise(i, z)
+	case it.Counter > 0 && z.Counter >= it.Counter:
+		return state.Changed, ""
 	case it.If == command.IfAbsent && z.Exists, it.If == command.IfUnchanged && (!z.Exists || p.parents[it.Name] != nil || z.Mzxid != it.Changed || z.Aversion != it.Aversion):
 		return state.Changed, ""
 	case needsItem(it) && !z.Exists:
@@ -133,7 +143,7 @@ func (p *MultiPlan) create(i int, it *command.EditItem) (code state.Code, reason
 	for _, path := range slices.Backward(missing) {
 		p.after[path] = Znode{Exists: true, ACL: acl}
 		p.parents[path] = &command.Create{Path: path, Data: []byte{}, ACL: acl, TTL: command.NoTTL}
-		p.op(i, p.parents[path])
+		p.createOne(i, p.parents[path])
 	}
 	c := &command.Create{Path: it.Name, Data: it.Data, ACL: acl, TTL: command.NoTTL}
 	if len(it.ACL) > 0 {
@@ -141,7 +151,44 @@ func (p *MultiPlan) create(i int, it *command.EditItem) (code state.Code, reason
 	}
 	setKind(c, it)
 	p.after[it.Name] = Znode{Exists: true, ACL: c.ACL}
+	p.createOne(i, c)
+	return state.OK, ""
+}
+
+func (p *MultiPlan) createOne(i int, c *command.Create) {
+	parent := p.find(state.ParentOf(c.Path))
+	parent.Counter++
+	p.after[state.ParentOf(c.Path)] = parent
 	p.op(i, c)
+}
+
+const (
+	// raiseMax limits by how much a sequence counter is raised. Each number costs the ZooKeeper two operations.
+	raiseMax = 1_000_000
+	// raiseBytesMax limits these operations in one multi. raisePairBytes is the size of two without their paths.
+	raiseBytesMax, raisePairBytes = 256 << 10, 70
+)
+
+// raise raises a sequence counter. A ZooKeeper has no request for that, so it creates and deletes a child.
+func (p *MultiPlan) raise(i int, z Znode) (code state.Code, reason string) {
+	it := &p.edit.Items[i]
+	if !z.Exists {
+		return state.OK, ""
+	}
+	if it.Counter-z.Counter > raiseMax {
+		return state.BadArguments, "the sequence counter at a ZooKeeper is raised by at most a million"
+	}
+	child := strings.TrimSuffix(it.Name, "/") + "/" + state.CounterChild
+	acl := []command.ACL{{Perms: command.PermRead, Scheme: "world", ID: "anyone"}}
+	for range it.Counter - z.Counter {
+		if p.raiseBytes > raiseBytesMax {
+			p.RaisesMore = true
+			break
+		}
+		p.raiseBytes += raisePairBytes + 2*len(child)
+		p.createOne(i, &command.Create{Path: child, Data: []byte{}, ACL: acl, TTL: command.NoTTL})
+		p.op(i, &command.Delete{Path: child, Version: -1})
+	}
 	return state.OK, ""
 }
 

@@ -72,6 +72,10 @@ func legacies() []legacy {
 			name: "level-10", level: 10, identity: wal.Identity{ClusterID: 0x54fc633fabc8650a, MemberID: 0xb88f3686498e4b97},
 			boot: 0x2b, digests: map[uint64]uint64{0x2b: 0xc663afae76e49d7f, 45: 0xa38ae4863e9208a8},
 		},
+		{ // of commit ef1d5a5; format 11
+			name: "level-11", level: 11, identity: wal.Identity{ClusterID: 0x8f158ab80ba84632, MemberID: 0xf772eba1d5a6094c},
+			boot: 0x149, digests: map[uint64]uint64{0x149: 0xf8dfd37ef01d0217, 331: 0x1da48d2ae3640415},
+		},
 	}
 }
 

@@ -83,6 +83,7 @@ func TestEditIsWatched(t *testing.T) {
 			}
 
 			edited := post(t, etcd, `{"parents":"persistent","items":[{"name":"/app/a","value":"1"},{"name":"key:k","value":"2"}]}`)
+			edited = strings.Split(edited, ",")[0] + "}"
 			var event jute.WatcherEvent
 			r := receive(t, conn)
 			(&jute.ReplyHeader{}).Decode(r)

@@ -49,7 +49,10 @@ func (c *restores) applies(p *command.Proposal) (done func(zxid int64)) {
 		c.own[zxid] = true
 		for i := range e.Items {
 			path := e.Items[i].Name
-			tree.record(path) // access lists change without an event
+			tree.record(path)         // access lists change without an event
+			if e.Items[i].IsRaise() { // That overwrites nothing.
+				continue
+			}
 			was, begun, then := before[path], tree.at(path, j.begun.zxid), tree.at(path, j.then.zxid)
 			if e.Items[i].If != command.IfMissing && (was.there() != begun.there() || was.written() != begun.written()) {
 				c.world.fail("restore %d writes %s, which somebody has written since it began: %+v, was %+v", number, path, was, begun)

@@ -23,17 +23,6 @@ func Line(text string) string {
 	return strconv.Quote(text)
 }
 
-// ShellWord quotes a text, if necessary, so that it is one word of a shell command.
-func ShellWord(text string) string {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_./:,=+@%", r)
-	}
-	if text != "" && !strings.ContainsFunc(text, func(r rune) bool { return !plain(r) }) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-}
-
 // Short shortens a long text to its beginning and end.
 func Short(text string) string {
 	if len(text) <= lineHead+len(lineGap)+lineTail {

@@ -50,6 +50,28 @@ func TestBrowse(t *testing.T) {
 		{"put /app/config one", "created /app/config\n"}, {"put /app/config two", "changed /app/config\n"},
 		{"browse", "error: browse needs a terminal: okapi tree prints what is there"},
 	})
+	browseAt(t, endpoint, "/app/config", []browseStep{
+		{"History", "d"}, {"+two", "q"}, {"History", "u"}, {"[y/N]", "y"}, {"restored /app/config: 1 changed", "e"},
+		{"changed /app/config", "q"},
+	})
+	tell(t, endpoint, []story{{"get /app/config", "port: 9999"}})
+}
+
+func TestBrowseUndoesOneKey(t *testing.T) {
+	t.Setenv("TERM", "xterm")
+	endpoint := serveMember(t)
+	putKeys(t, endpoint, "svc=first", "svc/a=old")
+	tell(t, endpoint, []story{{"rm key:svc", "removed …"}})
+	putKeys(t, endpoint, "svc=second", "svc/a=new", "svc/b=new")
+	browseAt(t, endpoint, "key:svc", []browseStep{{"removed", "\tju"}, {"[y/N]", "y"}, {"restored key:svc: 1 changed", "\tq"}})
+	tell(t, endpoint, []story{{"get key:svc", "first"}, {"get key:svc/a", "new"}, {"get key:svc/b", "new"}})
+}
+
+// browseStep is what a user waits for, and then types.
+type browseStep struct{ sees, types string }
+
+func browseAt(t *testing.T, endpoint, name string, steps []browseStep) {
+	t.Helper()
 	person, program := terminaltest.Open(t)
 	if err := unix.IoctlSetWinsize(int(program.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 80}); err != nil {
 		t.Fatal(err)
@@ -57,12 +79,9 @@ func TestBrowse(t *testing.T) {
 	screen, ended := new(watched), make(chan error, 1)
 	go func() { _, _ = person.WriteTo(screen) }()
 	go func() {
-		ended <- streams{in: program, out: program, errs: program}.okapi(t.Context(), endpoint, "browse", "/app/config")
+		ended <- streams{in: program, out: program, errs: program}.okapi(t.Context(), endpoint, "browse", name)
 	}()
-	for _, step := range []struct{ sees, types string }{
-		{"History", "d"}, {"+two", "q"}, {"History", "u"}, {"[y/N]", "y"}, {"restored /app/config: 1 changed", "e"},
-		{"changed /app/config", "q"},
-	} {
+	for _, step := range steps {
 		screen.await(t, step.sees)
 		if _, err := person.WriteString(step.types); err != nil {
 			t.Fatal(err)
@@ -71,5 +90,4 @@ func TestBrowse(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Error("browse ends with", err)
 	}
-	tell(t, endpoint, []story{{"get /app/config", "port: 9999"}})
 }

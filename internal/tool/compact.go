@@ -2,6 +2,7 @@ package tool
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strconv"
 
@@ -15,7 +16,8 @@ func compactCommand() *cobra.Command {
 		Aliases: []string{"compaction"},
 		Short:   "Forget the history of keys before a revision",
 		Long: "compact forgets what keys were before a revision, to free space. Their present values stay, and so does the history of znodes, which forgets by itself.\n" +
-			"okapi log, diff, restore and --rev cannot look behind the revision any more, and watches cannot begin there. okapi status shows the newest revision.",
+			"Clients cannot read or watch behind the revision any more. okapi's commands can, while the history on disk has it: okapi forget erases a value.\n" +
+			"okapi status shows the newest revision.",
 		Example: "  okapi compact 4711",
 	}
 	consent, physical := NewConfirmation(c), false
@@ -37,7 +39,11 @@ func compactCommand() *cobra.Command {
 		if newest := status.Header.Revision; revision > newest {
 			return fmt.Errorf("revision %d has not been reached yet: the newest is %d", revision, newest)
 		}
-		if err := consent.ask(ctx, fmt.Sprintf("forget all that keys were before revision %d (the newest is %d): no restore brings that back, in %s", revision, status.Header.Revision, s.Cluster())); err != nil {
+		effect := "clients cannot read that any more, but the history on disk and backups keep it"
+		if s.Get(ctx, "members", nil, new(json.RawMessage)) == nil && s.IsForeign() {
+			effect = "only a backup brings that back"
+		}
+		if err := consent.ask(ctx, fmt.Sprintf("forget all that keys were before revision %d (the newest is %d): %s, in %s", revision, status.Header.Revision, effect, s.Cluster())); err != nil {
 			return err
 		}
 		return s.change(ctx, "kv/compaction", map[string]any{"revision": strconv.FormatInt(revision, 10), "physical": physical}, fmt.Sprintf("forgot the history of keys before revision %d", revision))

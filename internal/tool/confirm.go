@@ -61,16 +61,20 @@ func (c *Confirmation) Type() string { return "bool" }
 // AskOrWarn returns nil if the user confirms an action that has a risk. Where nobody can be asked, it prints the risk
 // and returns nil, for commands that scripts use without --yes. risk is a sentence.
 func (c *Confirmation) AskOrWarn(ctx context.Context, risk, what string) error {
-	canAsk := terminal.Is(c.cmd.InOrStdin()) && terminal.Is(c.cmd.ErrOrStderr())
 	switch {
 	case c.given != "":
-	case canAsk:
+	case c.asks():
 		fmt.Fprintln(c.cmd.ErrOrStderr(), risk)
 	default:
 		fmt.Fprintln(c.cmd.ErrOrStderr(), "warning: "+risk)
 		return nil
 	}
 	return c.ask(ctx, what)
+}
+
+// asks reports whether a user would be asked.
+func (c *Confirmation) asks() bool {
+	return c.given == "" && terminal.Is(c.cmd.InOrStdin()) && terminal.Is(c.cmd.ErrOrStderr())
 }
 
 // ask returns nil if the user confirms an action, such as "remove /app and 3 znodes below it, in the cluster prod".

@@ -44,7 +44,7 @@ func (s *session) openItem(text string) (clusterItem, error) {
 // false if neither of them has a context.
 //
 // With mirror, it also removes what is only at the destination. That may be in the same cluster.
-func (p *copyFlags) copyBetween(ctx context.Context, s *session, args []string, request *api.Job, mirror bool) (between bool, err error) {
+func (p *changeFlags) copyBetween(ctx context.Context, s *session, args []string, request *api.Job, mirror bool) (between bool, err error) {
 	if len(args) != 2 {
 		return false, nil
 	}
@@ -59,14 +59,14 @@ func (p *copyFlags) copyBetween(ctx context.Context, s *session, args []string, 
 	if strings.HasSuffix(args[1], "/") {
 		to.name = destinationIn(to.name, from.name)
 	}
-	c := copier{session: s, into: to.client, context: to.context, exact: mirror}
+	c := copier{session: s, into: to.client, context: to.context, exact: mirror, parentOf: emptyParent}
 	source := clusterSource(from.client, from.name, readingAt(request.Moment), request.Recursive)
 	if mirror {
 		if from.overlaps(to) {
 			return true, fmt.Errorf("%s and %s have items in common, so one cannot be a copy of the other", shown(from.name), shown(to.name))
 		}
 		c.folders = to.name.Node() && !from.name.Node()
-		c.implicit, source = c.folders, completeSource(source, args[0])
+		source = completeSource(source, args[0])
 	}
 	return true, p.copyItems(ctx, &c, renamedSource(source, to.name))
 }
@@ -85,8 +85,7 @@ func (p clusterItem) isSameCluster(q clusterItem) bool {
 
 // overlaps reports whether two items are the same, or one is below the other.
 func (p clusterItem) overlaps(q clusterItem) bool {
-	a, b := strings.TrimSuffix(plain(p.name), "/")+"/", strings.TrimSuffix(plain(q.name), "/")+"/"
-	return p.isSameCluster(q) && p.name.Node() == q.name.Node() && (strings.HasPrefix(a, b) || strings.HasPrefix(b, a))
+	return p.isSameCluster(q) && (p.name.Contains(q.name) || q.name.Contains(p.name))
 }
 
 // completeSource returns a source that ends with an error if something may be missing in it. Otherwise a mirror would

@@ -6,153 +6,74 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"github.com/okapi-kv/okapi/internal/api"
-	"github.com/okapi-kv/okapi/internal/terminal"
+	"github.com/okapi-kv/okapi/internal/plan"
 )
 
-// copyFlags are the flags of the commands that copy items into a cluster. These commands show their plan, ask for
-// confirmation, and carry it out.
-type copyFlags struct {
-	confirm *Confirmation
-	dryRun  bool
-}
-
-func newCopyFlags(c *cobra.Command) *copyFlags {
-	p := &copyFlags{confirm: newConfirmation(c)}
-	c.Flags().BoolVar(&p.dryRun, "dry-run", false, "Print what would change, and change nothing.")
-	return p
-}
-
-// listedChangesMax is the largest number of changes that are listed with the question.
-const listedChangesMax = 20
-
 // copyItems copies items into a cluster. It asks before it changes existing items.
-func (p *copyFlags) copyItems(ctx context.Context, c *copier, from itemSource) (err error) {
-	defer func() { err = cmp.Or(err, c.plan.close()) }()
+func (p *changeFlags) copyItems(ctx context.Context, c *copier, from itemSource) error {
 	if p.dryRun {
-		return p.show(ctx, c, from)
+		return c.printPlan(ctx, from)
 	}
-	first := ""
-	c.onDifference = func(d *api.Difference) error {
-		if c.plan.total() <= listedChangesMax {
-			first += fmt.Sprintf("  %s %s\n", changeWord(d.What), shown(d.Name))
-		}
-		return nil
+	err := c.compare(ctx, from, func(*api.Difference) error { return nil })
+	defer c.plan.Close()
+	if err == nil {
+		err = p.ask(ctx, c)
 	}
-	var source treeContent
-	if err := c.compare(ctx, source.noting(from)); err != nil {
+	if err != nil {
 		return err
 	}
-	if c.plan.changed+c.plan.removed > 0 {
-		if p.confirm.given == "" && terminal.Is(c.session.errs) {
-			fmt.Fprint(c.session.errs, first)
-			if more := c.plan.total() - listedChangesMax; more > 0 {
-				fmt.Fprintf(c.session.errs, "  … and %d more; --dry-run prints all\n", more)
-			}
-		}
-		if err := p.ask(ctx, c, source); err != nil {
-			return err
-		}
+	done, err := c.session.applyPlan("done", nil, func(report plan.Reporter) error { return c.plan.Apply(ctx, editor{c.into}, report) })
+	defer undoPrinter{p.confirm.cmd, c.session.errs, c.into, c.context}.print(ctx, done)
+	if err != nil {
+		fmt.Fprintln(c.session.errs, "to go on: give the same command again")
+		return err
 	}
-	if c.plan.total() > 0 || c.resumes {
-		defer p.printUndo(ctx, c) // also after an error, because some changes may have been made
-		if err := c.apply(ctx); err != nil {
-			return err
-		}
-	}
-	c.printSkipped()
-	done := api.Progress{Created: c.plan.created, Changed: c.plan.changed, Removed: c.plan.removed, Left: c.plan.skippedCount, Total: c.plan.total(), Done: true}
-	err = c.session.one(done, func(out io.Writer) error {
+	err = c.session.one(done.Progress, func(out io.Writer) error {
 		_, err := fmt.Fprintln(out, done.Summary())
 		return err
 	})
-	if err == nil {
-		err = c.plan.incomplete("brought over")
-	}
-	if err == nil && c.refused > 0 {
+	if err = cmp.Or(err, incomplete(done.Refused, "brought over")); err == nil && done.Left > c.planned.Left {
 		err = exitError{errors.New("not everything could be changed as planned: the same command looks again"), statusChanged}
 	}
 	return err
 }
 
-// treeContent says what a source has. A backup or an export from before a ZooKeeper was followed has only the root.
-type treeContent struct{ hasRoot, hasOthers bool }
-
-func (t *treeContent) noting(from itemSource) itemSource {
-	return func(ctx context.Context, fn func(*api.Item) error) error {
-		return from(ctx, func(it *api.Item) error {
-			path := it.Name.Path
-			t.hasRoot, t.hasOthers = t.hasRoot || path == "/", t.hasOthers || len(path) > 1 && !strings.HasPrefix(path+"/", "/zookeeper/")
-			return fn(it)
-		})
+// ask asks if a plan overwrites something, and for the name if everything would go. A backup or an export from before a
+// source was followed is empty.
+func (p *changeFlags) ask(ctx context.Context, c *copier) error {
+	if c.session.printRenewed(&c.planned); c.planned.Overwrites == 0 {
+		return nil
 	}
-}
-
-// ask asks for the name of the root if all znodes would go.
-func (p *copyFlags) ask(ctx context.Context, c *copier, source treeContent) error {
-	what := fmt.Sprintf("%v at %s, in %s", &c.plan, shown(c.top), c.into.Cluster())
-	if source.hasRoot && !source.hasOthers && c.plan.removed > 0 {
-		return p.confirm.askByName(ctx, what+", because the source has no znodes", "/")
+	if p.confirm.asks() {
+		c.session.printChanges(&c.planned)
+		c.session.printSkipped(&c.planned)
+	}
+	what := fmt.Sprintf("%s at %s, in %s", verbsOf(&c.planned.Progress), shown(c.top), c.into.Cluster())
+	if strings.Trim(plain(c.top), "/") == "" && !c.hasContent && c.planned.Removed > 0 {
+		return p.confirm.askByName(ctx, what+", because the source is empty", c.top.String())
 	}
 	return p.confirm.ask(ctx, what)
 }
 
-// printUndo prints the command that brings back what was at the destination before the copy, if that has changed.
-func (p *copyFlags) printUndo(ctx context.Context, c *copier) {
-	if c.plan.changed+c.plan.removed == 0 || c.revision <= 1 && c.before == 0 || c.outside {
-		return
-	}
-	counter, moment := "rev", strconv.FormatInt(c.revision-1, 10)
-	if c.before > 0 {
-		counter, moment = "before", strconv.FormatUint(c.before, 10)
-	}
-	switch code := codeOf(c.into.Get(ctx, "item", new(readFlags).query(c.top, "values", "false", counter, moment), new(api.Item))); {
-	case c.into.IsForeign():
-	case code == "compacted":
-		fmt.Fprintln(c.session.errs, "this was more than the cluster remembers: only a backup can bring it back")
-	default:
-		words := []string{"restore", "-r", c.top.String(), "--" + counter, moment}
-		text := commandText(p.confirm.cmd, words...)
-		if c.context != "" {
-			text = wordsText(p.confirm.cmd.Root().Name(), append(words, "--context", c.context)...)
-		}
-		fmt.Fprintln(c.session.errs, "to undo this: "+text)
-	}
-}
-
-// show prints what would change.
-func (p *copyFlags) show(ctx context.Context, c *copier, from itemSource) error {
+// printPlan prints what would change.
+func (c *copier) printPlan(ctx context.Context, from itemSource) error {
 	changes := c.session.list("CHANGE", "NAME")
-	c.onDifference = func(d *api.Difference) error { return changes.row(d, changeWord(d.What), quoted(d.Name.String())) }
-	err := c.compare(ctx, from)
+	err := c.compare(ctx, from, func(d *api.Difference) error { return changes.row(d, changeWord(d.What), quoted(d.Name.String())) })
+	defer c.plan.Close()
 	if err = cmp.Or(err, changes.end()); err != nil {
 		return err
 	}
-	c.printSkipped()
-	if c.plan.total() == 0 {
+	c.session.printSkipped(&c.planned)
+	c.session.printRenewed(&c.planned)
+	if c.planned.Changes() == 0 {
 		fmt.Fprintln(c.session.errs, "nothing would change")
 		return nil
 	}
-	fmt.Fprintf(c.session.errs, "would %v\n", &c.plan)
+	fmt.Fprintf(c.session.errs, "would %s\n", verbsOf(&c.planned.Progress))
 	return nil
-}
-
-// printSkipped lists items that were left as they are, with the reasons.
-func (c *copier) printSkipped() {
-	if c.plan.skippedCount > 0 {
-		fmt.Fprintf(c.session.errs, "%s left out:\n", count(c.plan.skippedCount, "item"))
-	}
-	for _, one := range c.plan.skipped {
-		fmt.Fprintf(c.session.errs, "  %s  %s\n", shown(one.Name), one.Why)
-	}
-	if more := c.plan.skippedCount - len(c.plan.skipped); more > 0 {
-		fmt.Fprintf(c.session.errs, "  … and %d more\n", more)
-	}
 }
 
 // changeWord returns the verb for a change.
@@ -162,8 +83,27 @@ func changeWord(what string) string {
 		return "remove"
 	case api.Set:
 		return "change"
+	case api.Counter:
+		return "raise counter of"
 	case api.Access:
 		return "change access of"
 	}
 	return what
+}
+
+// verbsOf describes a plan, such as "create 3, change 1 and remove 2".
+func verbsOf(p *api.Progress) string {
+	var parts []string
+	for _, one := range []struct {
+		verb string
+		n    int
+	}{{"create", p.Created}, {"change", p.Changed}, {"remove", p.Removed}} {
+		if one.n > 0 {
+			parts = append(parts, fmt.Sprintf("%s %d", one.verb, one.n))
+		}
+	}
+	if n := len(parts); n > 1 {
+		parts = append(parts[:n-2], parts[n-2]+" and "+parts[n-1])
+	}
+	return strings.Join(parts, ", ")
 }

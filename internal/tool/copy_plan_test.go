@@ -209,8 +209,8 @@ func TestCarryAmongOthers(t *testing.T) {
 		}
 		var out, errs bytes.Buffer
 		c := copier{session: &session{format: formatTable, out: &out, errs: &errs}, into: p.client(), exact: true}
-		err := (&copyFlags{confirm: &Confirmation{given: yesAlone}}).copyItems(t.Context(), &c, func(_ context.Context, fn func(*api.Item) error) error {
-			err := fn(&api.Item{Name: api.Name{Key: "k"}, Kind: api.Folder})
+		err := (&changeFlags{confirm: &Confirmation{given: yesAlone}}).copyItems(t.Context(), &c, func(_ context.Context, fn func(*api.Item) error) error {
+			err := fn(&api.Item{Name: api.Name{}, Kind: api.Folder})
 			for i := 1000; i < 3000 && err == nil; i++ {
 				it := api.Item{Name: api.Name{Key: fmt.Sprintf("k%d", i)}, Kind: api.Key, Value: api.ValueOf([]byte("new"))}
 				if i == 1000 {
@@ -226,7 +226,7 @@ func TestCarryAmongOthers(t *testing.T) {
 			t.Errorf("%v, %q, want %q; there are %d keys; the largest edit has %d items", err, out.String(), want, len(p.keys), largest)
 		}
 		for _, key := range others {
-			if p.keys[key] != "of somebody else" || !regexp.MustCompile(key+` +it has changed`).MatchString(errs.String()) {
+			if p.keys[key] != "of somebody else" || !regexp.MustCompile(key+` +somebody else has changed`).MatchString(errs.String()) {
 				t.Errorf("%s is %q, and it says %q; want that it stays, and is named", key, p.keys[key], errs.String())
 			}
 		}

@@ -3,7 +3,6 @@ package tool
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/api"
@@ -52,7 +51,7 @@ func renamedSource(from itemSource, to api.Name) itemSource {
 				return err
 			}
 			if it.Kind != api.Folder && node != it.Name.Node() {
-				it.ACL, it.TTLMS = nil, 0
+				it.ACL, it.TTLMS, it.Sequence = nil, 0, 0
 				if it.Kind == api.Key {
 					it.Kind = ""
 				}
@@ -90,24 +89,4 @@ func likeName(n api.Name, text string) api.Name {
 		return api.Name{Path: text}
 	}
 	return api.Name{Key: text}
-}
-
-// isBelow reports whether an item is top, or is below it.
-func isBelow(n, top api.Name) bool {
-	if n.Node() != top.Node() || !strings.HasPrefix(plain(n), plain(top)) {
-		return false
-	}
-	below := n.Path[len(top.Path):]
-	return !n.Node() || below == "" || below[0] == '/' || top.Path == "/"
-}
-
-// isReserved reports whether a znode belongs to the cluster itself.
-func isReserved(n api.Name) bool {
-	return n.Path == "/zookeeper" || strings.HasPrefix(n.Path, "/zookeeper/")
-}
-
-// hidden reports whether an access list lacks the hash of a password. Members replace it by x for callers that may not
-// change the list.
-func hidden(list []api.ACL) bool {
-	return slices.ContainsFunc(list, func(a api.ACL) bool { return a.Scheme == "digest" && strings.HasSuffix(a.ID, ":x") })
 }

@@ -25,6 +25,8 @@ type targetReader struct {
 	reads  readFlags
 	top    api.Name
 	size   int
+	// syncs lets a follower catch up with its ZooKeeper before the first page.
+	syncs bool
 	// page has all items after the name in after. It reaches to its last item or, if ended, to the end.
 	page  []api.Item
 	after string
@@ -38,7 +40,7 @@ func newTargetReader(c *client.Client, top api.Name) *targetReader {
 // find returns the item with this name, or nil if there is none.
 func (p *targetReader) find(ctx context.Context, name api.Name) (*api.Item, error) {
 	text := plain(name)
-	for try := 0; isBelow(name, p.top) && text > p.after && (try == 0 || p.reaches(text)); try++ {
+	for try := 0; p.top.Contains(name) && text > p.after && (try == 0 || p.reaches(text)); try++ {
 		if p.reaches(text) {
 			i, found := slices.BinarySearchFunc(p.page, text, func(it api.Item, text string) int { return cmp.Compare(plain(it.Name), text) })
 			if !found {
@@ -75,6 +77,8 @@ func (p *targetReader) turn(ctx context.Context) error {
 	}
 	if p.after != "" {
 		query.Set("after", likeName(p.top, p.after).String())
+	} else if p.syncs {
+		query.Set("sync", "true")
 	}
 	p.page = nil // The slice is not used again, because callers may still have its items.
 	bytes := 0

@@ -23,7 +23,7 @@ func copyCommand() *cobra.Command {
 	}
 	j, request, mirror := job{path: "copy", did: "copied"}, api.Job{}, false
 	return command(groupData, c, func(s *session) {
-		j.session, j.copyFlags = s, newCopyFlags(c)
+		j.session, j.changeFlags = s, newChangeFlags(c)
 		c.Flags().BoolVarP(&request.Recursive, "recursive", "r", false, "Copy all that is below, too.")
 		c.Flags().BoolVar(&mirror, "delete", false, "With -r: remove what is below TO, but not below FROM.")
 		j.addMoment(&request)
@@ -48,7 +48,7 @@ func copyCommand() *cobra.Command {
 			return j.copyOrMove(ctx, "copy", request)
 		case below:
 			from := clusterSource(&s.Client, request.Name, readFlags{}, true)
-			c := copier{session: s, into: &s.Client, resumes: j.resumes, unfinished: &api.UnfinishedCopy{From: request.Name, To: request.To, Note: api.UnfinishedCopyNote}}
+			c := copier{session: s, into: &s.Client, resumes: j.resumes, unfinished: &api.UnfinishedCopy{From: request.Name, To: request.To}, parentOf: emptyParent}
 			return j.copyItems(ctx, &c, renamedSource(from, request.To))
 		}
 		return j.replace(ctx, "copy", &request, there)

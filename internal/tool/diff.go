@@ -104,10 +104,11 @@ func (d *diffRun) compare(ctx context.Context, args []string) error {
 }
 
 func (d *diffRun) compareBackup(ctx context.Context, name api.Name) error {
-	source, err := d.session.backupSource(d.cmd, d.from, &api.Job{Name: name, Recursive: d.recursive})
+	from, err := d.session.backupClient(d.cmd, d.from)
 	if err != nil {
 		return err
 	}
+	source := backupSource(from, d.from, &api.Job{Name: name, Recursive: d.recursive})
 	return (&copier{session: d.session, into: &d.session.Client, reads: d.readFlags, exact: d.recursive}).compareBackup(ctx, source, d.take)
 }
 

@@ -93,7 +93,9 @@ func (c *itemComparison) pair(was, is *api.Item) error {
 		d.Name = is.Name
 		sameRest, sameList := c.sameValueAndKind(was, is), c.sameACL(was, is)
 		if sameRest && sameList && !was.Denied && !is.Denied {
-			return nil
+			if d.What = api.Counter; !c.alike() || !countersDiffer(was, is) {
+				return nil
+			}
 		}
 		if sameRest && !sameList {
 			d.What = api.Access
@@ -106,9 +108,9 @@ func (c *itemComparison) pair(was, is *api.Item) error {
 // znode without a counterpart that is only there for those below it.
 func (c *itemComparison) counted(it, other *api.Item) *api.Item {
 	switch {
-	case it == nil, isReserved(it.Name):
+	case it == nil, it.Name.IsReserved():
 		return nil
-	case it.Kind == api.Ephemeral, it.Owner != "":
+	case it.IsOwned():
 		c.ending++
 		return nil
 	case other == nil && (it.Kind == api.Implicit || !c.alike() && it.Size == 0 && it.Children > 0):
@@ -132,10 +134,17 @@ func (c *itemComparison) sameValueAndKind(was, is *api.Item) bool {
 		}
 		return it.Kind
 	}
-	return sameValues(was, is) && kind(was) == kind(is) && was.TTLMS == is.TTLMS
+	return was.HasValueOf(is) && kind(was) == kind(is) && was.TTLMS == is.TTLMS
 }
 
 // sameACL reports whether two access lists are equal, as far as the caller may see them.
 func (c *itemComparison) sameACL(was, is *api.Item) bool {
-	return !c.alike() || hidden(was.ACL) || hidden(is.ACL) || slices.Equal(was.ACL, is.ACL)
+	return !c.alike() || was.HidesPassword() || is.HidesPassword() || slices.Equal(was.ACL, is.ACL)
+}
+
+// countersDiffer reports whether the sequence counters of two znodes differ by more than their children explain. That
+// of a copy may be higher by as many as it has children.
+func countersDiffer(was, is *api.Item) bool {
+	more := int(is.Counter()) - int(was.Counter())
+	return more < min(is.Children-was.Children, 0) || more > is.Children
 }

@@ -20,6 +20,8 @@ func (d *diffRun) print(out io.Writer, one *api.Difference) error {
 	switch {
 	case was.Denied || is.Denied:
 		text = name + " cannot be compared: you may not read it\n"
+	case one.What == api.Counter:
+		text = fmt.Sprintf("%s had the sequence counter %d and has %d\n", name, was.Counter(), is.Counter())
 	case one.Was == nil:
 		text = fmt.Sprintf("%s was created (%s)\n", name, is.Kind)
 	case one.Is == nil:

@@ -2,6 +2,7 @@ package tool
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/client"
 	"github.com/okapi-kv/okapi/internal/telemetry"
 )
 
@@ -16,6 +18,21 @@ import (
 func (s *session) edit(ctx context.Context, e api.Edit) (*api.EditResult, error) {
 	done := new(api.EditResult)
 	return done, s.Post(ctx, "edit", e, done)
+}
+
+// editor implements plan.Server.
+type editor struct{ *client.Client }
+
+// Edit implements plan.Server.
+func (c editor) Edit(ctx context.Context, e *api.Edit) (done api.EditResult, _ api.Problem, _ error) {
+	err := c.Post(ctx, "edit", e, &done)
+	refused, _ := errors.AsType[client.Problem](err)
+	return done, refused.Problem, err
+}
+
+// Lacks implements plan.Server.
+func (c editor) Lacks(ctx context.Context, name api.Name) bool {
+	return isMissing(c.Get(ctx, "item", new(readFlags).query(name, "values", "false"), new(api.Item)))
 }
 
 // commandText returns a command that the user can type or paste. It has the words, and those flags of cmd that select

@@ -63,7 +63,7 @@ func TestWrites(t *testing.T) {
 		{"rm /new", "error: /new has children: remove them too: add -r"},
 		{"rm /new/*", "error: /new/* does not exist: names have no wildcards here"},
 		{"rm /new/one /new/none", "error: /new/none does not exist"},
-		{"rm /new/one key:foo", "removed /new/one, key:foo\nto undo this: okapi restore /new/one --before …"},
+		{"rm /new/one key:foo", "removed /new/one, key:foo\nto undo this: okapi restore /new/one key:foo --before …"},
 		{"get key:foo", "error: "},
 	})
 	var out strings.Builder

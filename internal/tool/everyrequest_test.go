@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -40,6 +41,7 @@ func (s *scripted) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return // Clients ask for it to see whether the member answers.
 	}
 	body, _ := io.ReadAll(r.Body) // The record shows a missing part.
+	body = regexp.MustCompile(`"id":"\w{26}"`).ReplaceAll(body, []byte(`"id":"RANDOM"`))
 	fmt.Fprintf(&s.requests, "  %s %s %s\n", r.Method, strings.TrimPrefix(r.RequestURI, "/okapi/v1/"), body)
 	answer := any(api.Problem{Error: "the test has no answer", Code: "test"})
 	if len(s.answers) > 0 {
@@ -86,7 +88,7 @@ var (
 	anyone  = []api.ACL{{Perms: "cdrwa", Scheme: "world", ID: "anyone"}}
 	missing = api.Problem{Error: "it does not exist", Code: "no-node"}
 	changed = api.Problem{Error: "it has changed since it was read", Code: "changed"}
-	edited  = api.EditResult{Revision: 7}
+	edited  = api.EditResult{Revision: 7, Changes: []api.Span{{First: 9, Last: 10}}}
 	// noLeader is what a member answers that finds no leader.
 	noLeader = api.Problem{Error: "there is no leader: start the other members", Code: "timeout"}
 )
@@ -140,8 +142,12 @@ type request struct {
 func jobRequests() []request {
 	closed, live := with(node("/app/closed", api.Persistent, ""), func(it *api.Item) { it.Denied = true }), node("/app/live", api.Ephemeral, "x")
 	removal := lines{gone(node("/app", api.Persistent, "")), gone(live), gone(closed), left("/app/kept", "it is reserved", false), progressed(api.Progress{Removed: 3, Left: 1, Done: true, From: 7})}
-	done := lines{progressed(api.Progress{Removed: 1}), progressed(api.Progress{Removed: 3, Done: true, From: 7})}
-	broken := lines{progressed(api.Progress{Removed: 1, Created: 2, From: 7}), api.Problem{Error: "there is no leader", Code: "not-done"}}
+	planned := lines{progressed(api.Progress{Created: 2, Done: true, From: 7, Plan: "6.6.2"})}
+	step := func(p api.Progress, first uint64) api.JobLine {
+		return api.JobLine{Progress: &p, Undo: &api.Undo{Names: []api.Name{{Path: "/app"}}, Recursive: true, Changes: []api.Span{{First: first, Last: first + 1}}}}
+	}
+	done := lines{step(api.Progress{Removed: 1}, 7), step(api.Progress{Removed: 3}, 12), progressed(api.Progress{Removed: 3, Done: true, Steps: 2, From: 7})}
+	broken := lines{step(api.Progress{Removed: 1, Created: 2, Steps: 1, From: 7}, 7), api.Problem{Error: "there is no leader", Code: "not-done"}}
 	restored := lines{}
 	for i := range 10 {
 		restored = append(restored, made(node(fmt.Sprint("/app/", i), api.Persistent, "")))
@@ -152,56 +158,56 @@ func jobRequests() []request {
 		{"rm -r /app --dry-run", []any{removal}},
 		{"rm -r /app --dry-run -o jsonl", []any{removal}},
 		{"rm -r /app", []any{removal}},
-		{"rm -r /app --yes", []any{removal, done, node("/app", api.Persistent, "")}},
-		{"rm -r /app --yes", []any{removal, done, api.Problem{Error: "it is forgotten", Code: "compacted"}}},
+		{"rm -r /app --yes", []any{removal, done, missing, node("/app", api.Persistent, "")}},
+		{"rm -r /app --yes", []any{removal, done, missing, api.Problem{Error: "it is forgotten", Code: "compacted"}}},
 		{"rm -r /app --yes", []any{removal, broken, node("/app", api.Persistent, "")}},
 		{"rm -r /app --yes -o jsonl", []any{removal, done}},
-		{"rm -r /app key:b --yes", []any{removal, lines{progressed(api.Progress{Removed: 1, Done: true})}, done, missing, done, missing}},
+		{"rm -r /app key:b --yes", []any{removal, lines{progressed(api.Progress{Removed: 1, Done: true})}, done, missing, missing, done, missing, missing}},
 		{"rm -r /app/b /app /app key:b --yes -o json", []any{removal, removal, done, done}},
 		{"rm -r /app --yes -o jsonl", []any{removal, lines{progressed(api.Progress{Removed: 1})}}},
 		{"rm -r /app --yes", []any{lines{progressed(api.Progress{Done: true})}}},
 		{"rm -r /app --yes", []any{missing}},
 		{"rm -r /app/live --yes", []any{lines{gone(live), progressed(api.Progress{Removed: 1, Done: true, From: 7})}, lines{progressed(api.Progress{Removed: 1, Done: true, From: 7})}}},
-		{"rm -r / --yes=/", []any{removal, done, missing}},
+		{"rm -r / --yes=/", []any{removal, done, missing, missing}},
 		{"rm /app --dry-run", []any{lines{gone(node("/app", api.Persistent, "")), progressed(api.Progress{Removed: 1, Done: true})}}},
 		{"restore /app -r --before 9 --dry-run", []any{restored}},
 		{"restore /app -r --before 9 --dry-run -o json", []any{lines{made(node("/app", api.Implicit, ""))}}},
 		{"restore /app -r --at 10m", []any{restored}},
 		{"restore /app -r --rev 3", []any{lines{progressed(api.Progress{Done: true})}}},
-		{"restore /app -r --rev 3 --yes", []any{copied}},
-		{"restore /app -r --rev 3 --yes -o jsonl", []any{copied}},
-		{"restore /app -r --rev 3 --yes -o jsonl", []any{done}},
-		{"restore /app -r --rev 3 --yes", []any{broken}},
-		{"restore /app --rev 3 --yes", []any{lines{progressed(api.Progress{Created: 1, From: 7})}}},
+		{"restore /app -r --rev 3 --yes", []any{planned, copied}},
+		{"restore /app -r --rev 3 --yes -o jsonl", []any{planned, copied}},
+		{"restore /app -r --rev 3 --yes -o jsonl", []any{planned, done}},
+		{"restore /app -r --rev 3 --yes", []any{planned, broken}},
+		{"restore /app --rev 3 --yes", []any{planned, lines{progressed(api.Progress{Created: 1, From: 7})}}},
 		{"restore /app --yes", nil},
 		{"restore /app --yes --rev 3 --at 10m", nil},
 		{"restore /app --yes --rev 3", []any{missing}},
-		{"cp -r /a /b", []any{lines{}, missing, lines{node("/a/x", api.Persistent, "")}, copied}},
-		{"cp -r /a /b", []any{lines{}, missing, lines{}, broken}},
-		{"cp /a /b", []any{lines{}, missing, lines{}, broken}},
-		{"cp /a /b -r --before 7", []any{lines{}, copied}},
-		{"cp /a /b --before 7 -o jsonl", []any{lines{}, done}},
+		{"cp -r /a /b", []any{lines{}, missing, lines{node("/a/x", api.Persistent, "")}, planned, copied}},
+		{"cp -r /a /b", []any{lines{}, missing, lines{}, planned, broken}},
+		{"cp /a /b", []any{lines{}, missing, lines{}, planned, broken}},
+		{"cp /a /b -r --before 7", []any{lines{}, planned, copied}},
+		{"cp /a /b --before 7 -o jsonl", []any{lines{}, planned, done}},
 		{"cp /a /b/ -r --dry-run", []any{missing, lines{}, copied}},
 		{"cp /a /b/ -r --dry-run -o jsonl", []any{missing, lines{}, copied}},
 		{"cp /a /b", []any{lines{}, node("/b", api.Persistent, "old"), lines{}, node("/a", api.Persistent, "new")}},
 		{"cp /a /b --yes", []any{lines{}, node("/b", api.Persistent, "old"), lines{}, node("/a", api.Persistent, "new"), edited}},
 		{"cp /a key:b", []any{lines{}, missing, lines{}, node("/a", api.Persistent, "new"), edited}},
 		{"cp /a key:b --dry-run", []any{lines{}, missing, lines{}, node("/a", api.Persistent, "new")}},
-		{"cp -r /a /b", []any{lines{node("/b/x", api.Persistent, "")}, unfinished("/a", "/b", 7), lines{node("/a/x", api.Persistent, "")}, done}},
-		{"cp -r /a /b", []any{lines{node("/b/x", api.Persistent, "")}, unfinished("/c", "/b", 7), missing, lines{node("/a/x", api.Persistent, "")}, done}},
-		{"cp -r /a /b", []any{lines{node("/b/x", api.Persistent, "")}, missing, node("/b/a", api.Persistent, ""), unfinished("/a", "/b/a", 7), lines{node("/a/x", api.Persistent, "")}, done}},
+		{"cp -r /a /b", []any{lines{node("/b/x", api.Persistent, "")}, unfinished("/a", "/b", 7), lines{node("/a/x", api.Persistent, "")}, planned, done}},
+		{"cp -r /a /b", []any{lines{node("/b/x", api.Persistent, "")}, unfinished("/c", "/b", 7), missing, lines{node("/a/x", api.Persistent, "")}, planned, done}},
+		{"cp -r /a /b", []any{lines{node("/b/x", api.Persistent, "")}, missing, node("/b/a", api.Persistent, ""), unfinished("/a", "/b/a", 7), lines{node("/a/x", api.Persistent, "")}, planned, done}},
 		{"cp -r /a key:b", []any{lines{key("b/x", "")}, unfinished("/a", "key:b", 0), missing, lines{node("/a/x", api.Persistent, "")}, lines{node("/a/x", api.Persistent, "")}, lines{key("b/x", "")}, edited, edited}},
 		{"cp /a", nil},
 		{"cp a /b", nil},
 		{"mv /a /b", []any{lines{}, missing, copied}},
-		{"mv /a /b --yes", []any{lines{}, missing, copied}},
-		{"mv /a /b --yes", []any{lines{}, missing, lines{progressed(api.Progress{Created: 2, Done: true})}}},
-		{"mv /a /b --yes", []any{lines{}, missing, broken}},
+		{"mv /a /b --yes", []any{lines{}, missing, planned, copied}},
+		{"mv /a /b --yes", []any{lines{}, missing, planned, lines{progressed(api.Progress{Created: 2, Done: true})}}},
+		{"mv /a /b --yes", []any{lines{}, missing, planned, broken}},
 		{"mv /a /b --yes", []any{lines{}, node("/b", api.Persistent, ""), lines{node("/a/x", api.Persistent, "")}}},
-		{"mv /a /b --yes", []any{lines{node("/b/x", api.Persistent, "")}, unfinished("/a", "/b", 7), done}},
+		{"mv /a /b --yes", []any{lines{node("/b/x", api.Persistent, "")}, unfinished("/a", "/b", 7), planned, done}},
 		{"mv /a /b --yes -o jsonl", []any{lines{}, node("/b", api.Persistent, ""), lines{}, node("/a", api.Persistent, "new"), edited}},
-		{"mv key:a key:dir/ --yes", []any{missing, lines{progressed(api.Progress{Created: 1, Done: true})}}},
-		{"mv key:a key:dir --yes", []any{lines{key("dir/x", "")}, missing, missing, lines{progressed(api.Progress{Created: 1, Done: true})}}},
+		{"mv key:a key:dir/ --yes", []any{missing, planned, lines{progressed(api.Progress{Created: 1, Done: true})}}},
+		{"mv key:a key:dir --yes", []any{lines{key("dir/x", "")}, missing, missing, planned, lines{progressed(api.Progress{Created: 1, Done: true})}}},
 	}
 }
 
@@ -228,12 +234,12 @@ func editRequests(file string) []request {
 		{"create /a x --container -o jsonl", []any{edited}},
 		{"create /a/b", []any{missing}},
 		{"create /a --ttl 1s", []any{changed}},
-		{"rm /a", []any{node("/a", api.Persistent, ""), edited, lines{api.Change{Number: 9}}}},
-		{"rm /a /live --yes", []any{node("/a", api.Persistent, ""), live, edited, lines{api.Change{Number: 9}}}},
-		{"rm /live", []any{live, edited, lines{api.Change{Number: 9}}}},
-		{"rm /live key:x", []any{live, with(key("x", ""), func(it *api.Item) { it.Owner = "e1" }), edited, lines{api.Change{Number: 9}}}},
+		{"rm /a", []any{node("/a", api.Persistent, ""), edited}},
+		{"rm /a /live --yes", []any{node("/a", api.Persistent, ""), live, edited}},
+		{"rm /live", []any{live, edited}},
+		{"rm /live key:x", []any{live, with(key("x", ""), func(it *api.Item) { it.Owner = "e1" }), edited}},
 		{"rm /live", []any{noLeader}},
-		{"rm /a", []any{node("/a", api.Persistent, ""), edited, missing}},
+		{"rm /a", []any{node("/a", api.Persistent, ""), api.EditResult{Revision: 7}}},
 		{"rm /a key:b -o json", []any{node("/a", api.Persistent, ""), missing, edited}},
 		{"rm /a --if-tag 7.0", []any{node("/a", api.Persistent, ""), changed}},
 		{"rm /a /b --if-tag 7.0", nil},

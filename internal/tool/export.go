@@ -58,6 +58,9 @@ type exportRun struct {
 }
 
 func (x *exportRun) run(ctx context.Context, s *session, name api.Name) error {
+	if err := vfs.RequireLocal(x.to); err != nil {
+		return err
+	}
 	from := clusterSource(&s.Client, name, x.readFlags, x.deep)
 	x.session, x.progress = s, newProgress(s.errs, "exported")
 	var err error
@@ -118,21 +121,21 @@ func (x *exportRun) files(ctx context.Context, from itemSource, name api.Name) e
 func (x *exportRun) only(write func(*api.Item) error) func(*api.Item) error {
 	return func(it *api.Item) error {
 		switch {
-		case isReserved(it.Name):
+		case it.Name.IsReserved():
 			return nil
 		case it.Denied:
 			if x.denied++; x.denied == 1 {
 				x.first = it.Name
 			}
 			return nil
-		case it.Kind == api.Ephemeral, !it.Name.Node() && it.Owner != "":
+		case it.IsOwned():
 			x.ending++
 			return nil
 		case it.Kind != api.Folder:
 			x.done++
 			x.progress.at(x.done, 0)
 		}
-		if hidden(it.ACL) {
+		if it.HidesPassword() {
 			x.hidden++
 		}
 		if !x.deep {

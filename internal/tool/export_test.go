@@ -1,6 +1,7 @@
 package tool
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -16,7 +17,8 @@ func TestExport(t *testing.T) {
 	endpoint, dir := serveMember(t), t.TempDir()
 	putKeys(t, endpoint, "/zk/app/config=<v1>", "/zk/app/a", "/zk/app/a/b=\xff\x00", "dir/x", "dir/x/y=", "other")
 	open := `"acl":[{"perms":"cdrwa","scheme":"world","id":"anyone"}]}` + "\n"
-	want := `{"name":"/app","kind":"implicit","value":"",` + open + `{"name":"/app/a","kind":"persistent","value":"/zk/app/a",` + open +
+	parent := func(n int) string { return strings.Replace(open, "]}", fmt.Sprintf(`],"sequence":%d}`, n), 1) }
+	want := `{"name":"/app","kind":"implicit","value":"",` + parent(2) + `{"name":"/app/a","kind":"persistent","value":"/zk/app/a",` + parent(1) +
 		`{"name":"/app/a/b","kind":"persistent","value":null,"value_base64":"/wA=",` + open + `{"name":"/app/config","kind":"persistent","value":"<v1>",` + strings.Replace(open, "}\n", `,"last":true}`+"\n", 1)
 	for _, c := range []struct{ line, want string }{
 		{"export /app -r", want},

@@ -118,7 +118,7 @@ func (r *folderReader) item(path, name string, n *fileNote) (*api.Item, error) {
 	value, err := readValue(path)
 	switch alone := errors.Is(err, fs.ErrNotExist); {
 	case alone && r.top.Node():
-		return &api.Item{Name: it.Name, Kind: api.Implicit, Value: api.Value{}, ACL: n.ACL}, nil
+		return &api.Item{Name: it.Name, Kind: api.Implicit, Value: api.Value{}, ACL: n.ACL, Sequence: n.Sequence}, nil
 	case alone:
 		return &api.Item{Name: it.Name, Kind: api.Folder}, nil
 	case err != nil:
@@ -128,7 +128,7 @@ func (r *folderReader) item(path, name string, n *fileNote) (*api.Item, error) {
 		value = nil
 	}
 	if it.Value = api.ValueOf(value); r.top.Node() {
-		it.Kind, it.TTLMS, it.ACL = cmp.Or(n.Kind, api.Persistent), n.TTLMS, n.ACL
+		it.Kind, it.TTLMS, it.ACL, it.Sequence = cmp.Or(n.Kind, api.Persistent), n.TTLMS, n.ACL, n.Sequence
 	}
 	return it, nil
 }

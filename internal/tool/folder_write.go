@@ -29,6 +29,8 @@ type fileNote struct {
 	Null  bool      `json:"null,omitempty"`
 	TTLMS int64     `json:"ttl_ms,omitempty"`
 	ACL   []api.ACL `json:"acl,omitempty"`
+	// Sequence is the sequence counter of a znode.
+	Sequence int32 `json:"sequence,omitempty"`
 }
 
 const (
@@ -80,7 +82,7 @@ func (w *folderWriter) write(it *api.Item) error {
 	for len(w.parents) > 0 && !strings.HasPrefix(name, w.parents[len(w.parents)-1].name) {
 		w.parents = w.parents[:len(w.parents)-1]
 	}
-	n := fileNote{Kind: it.Kind, Null: it.Name.Node() && it.Value == (api.Value{}), TTLMS: it.TTLMS, ACL: it.ACL}
+	n := fileNote{Kind: it.Kind, Null: it.Name.Node() && it.Value == (api.Value{}), TTLMS: it.TTLMS, ACL: it.ACL, Sequence: it.Counter()}
 	if n.Kind == api.Persistent || n.Kind == api.Key {
 		n.Kind = ""
 	}
@@ -101,7 +103,7 @@ func (w *folderWriter) write(it *api.Item) error {
 		if above != nil {
 			one.acl = above.acl
 		}
-		one.path, err = in.folder(name[slash:])
+		one.path, err = in.folder(name[slash:], n.Sequence)
 		w.parents = append(w.parents, one)
 		return err
 	}
@@ -118,7 +120,7 @@ func (w *folderWriter) write(it *api.Item) error {
 	if file != n.Name {
 		n.File = file
 	}
-	if n.File == "" && n.Kind == "" && !n.Null && len(n.ACL) == 0 {
+	if n.File == "" && n.Kind == "" && !n.Null && len(n.ACL) == 0 && n.Sequence == 0 {
 		return nil
 	}
 	return in.note(&n)
@@ -169,7 +171,7 @@ func (w *folderWriter) enter(prefix string) (*level, error) {
 		next, err := level{prefix: in.prefix + part + "/"}, error(nil)
 		switch item := w.parent(in.prefix + part); {
 		case item == nil:
-			next.path, err = in.folder(part)
+			next.path, err = in.folder(part, 0)
 		case item.folder:
 			next.path = item.path
 		default:
@@ -195,11 +197,11 @@ func intoFolder(path string) error {
 }
 
 // folder creates a folder for a part of a name.
-func (l *level) folder(part string) (path string, err error) {
+func (l *level) folder(part string, sequence int32) (path string, err error) {
 	name := fileName(part)
 	file, err := l.make(name, func(path string) error { return os.Mkdir(path, 0o700) })
-	if err == nil && file != name {
-		err = l.note(&fileNote{Name: name, File: file})
+	if err == nil && (file != name || sequence > 0) {
+		err = l.note(&fileNote{Name: name, File: file, Sequence: sequence})
 	}
 	return filepath.Join(l.path, file), err
 }

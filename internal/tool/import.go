@@ -26,7 +26,7 @@ func importCommand() *cobra.Command {
 	}
 	var in importRun
 	return command(groupData, c, func(*session) {
-		in.copyFlags = newCopyFlags(c)
+		in.changeFlags = newChangeFlags(c)
 		flags := c.Flags()
 		flags.StringVar(&in.to, "to", "", "Bring it below this name. It may be of the other kind: a znode or a key.")
 		flags.BoolVar(&in.keep, "keep-existing", false, "Leave everything that is there as it is, and only add.")
@@ -44,7 +44,7 @@ func importCommand() *cobra.Command {
 
 // importRun is one run of the command.
 type importRun struct {
-	*copyFlags
+	*changeFlags
 	to           string
 	keep, remove bool
 }
@@ -74,7 +74,7 @@ func (in *importRun) run(ctx context.Context, s *session, name string, standard 
 	if to != nil {
 		from.itemSource = renamedSource(from.itemSource, *to)
 	}
-	c := copier{session: s, into: &s.Client, keep: in.keep, exact: in.remove}
+	c := copier{session: s, into: &s.Client, keep: in.keep, exact: in.remove, parentOf: emptyParent}
 	err = in.copyItems(ctx, &c, from.itemSource)
 	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
 		return ctx.Err() // The error is only that reading was stopped.

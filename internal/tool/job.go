@@ -3,69 +3,53 @@ package tool
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 	"strconv"
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/client"
+	"github.com/okapi-kv/okapi/internal/plan"
 )
 
 // job is long work that a member does for a command: it removes, copies, moves or restores an item with everything
 // below it. The user first sees what will be done, and confirms it.
 type job struct {
 	*session
-	*copyFlags
+	*changeFlags
 	// path is the path in the API. did is the verb in the past tense.
 	path, did string
 	// resumes says that the job goes on with a copy that an earlier run has begun.
 	resumes bool
-	// rows is the output of a command that runs several jobs. It is nil if each job has its own, and for tables.
-	rows *list
 }
 
-// plan is the result of a dry run.
-type plan struct {
-	api.Progress
-	// itself says that the item of the job changes too, and not only items below it. ephemeral is the number of removed
-	// items that end with a session or lease.
-	itself    bool
-	ephemeral int
-	hidden    int              // the number of removed items that the caller may not read, and so could not restore
-	examples  []api.Difference // without values
-	left      copyPlan
+// jobPlan is the result of a dry run.
+type jobPlan struct {
+	plan.Report
+
+	request api.Job
+	// itself says that the item of the job changes too, and not only items below it.
+	itself bool
 }
 
-// examplesMax is how many changes of a plan are shown.
-const examplesMax = 8
-
-// plan makes a dry run of a job.
-func (j *job) plan(ctx context.Context, request api.Job) (*plan, error) {
-	p, shows := &plan{}, newProgress(j.errs, "looked at")
+// makePlan makes a dry run of a job.
+func (s *session) makePlan(ctx context.Context, path string, request api.Job) (*jobPlan, error) {
+	p, shows := &jobPlan{request: request}, newProgress(s.errs, "looked at")
 	defer shows.end()
 	request.DryRun = true
-	return p, client.Lines(ctx, &j.Client, j.path, request, func(line *api.JobLine) error {
-		if line.Left != nil {
-			p.left.skip(*line.Left)
-		}
-		if line.Progress != nil {
-			p.Progress = *line.Progress
-			shows.at(changes(&p.Progress), 0)
-		}
-		if c := line.Change; c != nil {
-			p.itself = p.itself || c.Name == request.Name
-			if c.Is == nil && c.Was != nil && (c.Was.Kind == api.Ephemeral || c.Was.Owner != "") {
-				p.ephemeral++
-			}
-			if c.Is == nil && c.Was != nil && c.Was.Denied {
-				p.hidden++
-			}
-			if len(p.examples) < examplesMax {
-				p.examples = append(p.examples, api.Difference{Name: c.Name, What: c.What})
-			}
-		}
+	err := client.Lines(ctx, &s.Client, path, request, func(line *api.JobLine) error {
+		p.Add(line)
+		shows.at(p.Changes(), 0)
+		p.itself = p.itself || line.Change != nil && line.Change.Name == request.Name
 		return nil
 	})
+	if err == nil && !p.Done {
+		err = fmt.Errorf("nothing was changed: the member %w", client.ErrCutOff)
+	}
+	return p, err
 }
 
 // printPlans lists what jobs would do, in JSON or YAML.
@@ -78,75 +62,106 @@ func (j *job) printPlans(ctx context.Context, requests ...api.Job) error {
 	return errors.Join(err, out.end())
 }
 
-// show prints some changes of a plan, and the items that it leaves out.
-func (j *job) show(p *plan) {
-	for _, c := range p.examples {
-		fmt.Fprintf(j.errs, "  %-6s  %s\n", c.What, shown(c.Name))
+// carryOut applies plans in turn, and calls tell after each, also after an error. With JSON or YAML it prints their
+// lines instead.
+func (j *job) carryOut(ctx context.Context, tell func(p *jobPlan, done *outcome), plans ...*jobPlan) (err error) {
+	var rows *list
+	if j.format != formatTable {
+		rows = j.list()
+		defer func() { err = errors.Join(err, rows.end()) }()
 	}
-	if more := changes(&p.Progress) - len(p.examples); more > 0 {
-		fmt.Fprintf(j.errs, "  … and %d more: --dry-run -o jsonl lists all\n", more)
+	left, skipped := 0, 0
+	for _, p := range plans {
+		if len(p.request.Undo) > 0 && skipped > 0 && p.Overwrites > 0 { // The source of a move has not come back whole.
+			return fmt.Errorf("%s stays, because it may have the only copy of what was left out: to undo it anyway, name it alone", shown(p.request.Name))
+		}
+		done, err := j.applyPlan(j.did, rows, func(report plan.Reporter) error { return j.send(ctx, p, report) })
+		if rows == nil {
+			j.printRest(ctx, p, done)
+			tell(p, done)
+		}
+		if err != nil {
+			return err
+		}
+		if j.path == "move" || j.path == "remove" { // The user must not believe that the place is empty.
+			done.Refused = done.SkippedCount
+		}
+		left, skipped = left+done.Refused, skipped+done.SkippedCount
 	}
-	j.printSkipped(&p.left)
+	return incomplete(left, j.did)
 }
 
-// printSkipped prints the items that are left out, with the reasons.
-func (j *job) printSkipped(left *copyPlan) { (&copier{session: j.session, plan: *left}).printSkipped() }
-
-// carryOut runs the job, and shows the progress. If the job ends early, it prints how to continue. With again, this is
-// the command with these words and the moment that is restored or copied. Without again, it is the same command.
-func (j *job) carryOut(ctx context.Context, request api.Job, again ...string) (last api.Progress, err error) {
-	shows, out := newProgress(j.errs, j.did), j.rows
-	if out == nil {
-		out = j.list()
+// send lets the server apply a plan. After Ctrl-C, it stops the job and reads on, so that it knows what was done.
+func (j *job) send(ctx context.Context, p *jobPlan, report plan.Reporter) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
 	}
-	var left copyPlan
-	err = client.Lines(ctx, &j.Client, j.path, request, func(line *api.JobLine) error {
-		if line.Left != nil {
-			left.skip(*line.Left)
+	late, cancel := plan.WithGrace(ctx)
+	defer cancel()
+	request, isDone := p.Confirmed(j.path, p.request), false
+	if p.Plan != "" { // An earlier release cannot stop a job.
+		request.ID = rand.Text()
+	}
+	err := client.Lines(late, &j.Client, j.path, request, func(line *api.JobLine) error {
+		if err := report(line); err != nil || line.Progress == nil {
+			return err
 		}
-		if line.Progress != nil {
-			last = *line.Progress
-			shows.at(changes(&last), last.Total)
-		}
-		if j.format != formatTable {
-			return out.row(line)
+		if isDone = line.Progress.Done; ctx.Err() != nil && !isDone && j.Post(late, "stop", api.Stop{ID: request.ID}, new(api.Stop)) != nil {
+			return ctx.Err()
 		}
 		return nil
 	})
-	shows.end()
-	if err == nil && !last.Done {
-		err = fmt.Errorf("the member %w", client.ErrCutOff)
+	switch {
+	case err != nil || isDone:
+		return err
+	case errors.Is(ctx.Err(), context.Canceled):
+		return plan.ErrStopped
 	}
-	if err = afterChanges(err, changes(&last) > 0); errors.Is(err, client.ErrCutOff) && !errors.Is(err, context.Canceled) {
-		err = exitError{err, statusUnknown}
-	}
-	if j.path == "move" { // The user must not believe that everything was moved.
-		left.refused = left.skippedCount
-	}
-	if j.format != formatTable {
-		if j.rows == nil {
-			err = errors.Join(err, out.end())
-		}
-		return last, cmp.Or(err, left.incomplete(j.did))
-	}
-	j.printSkipped(&left)
-	if err == nil {
-		return last, left.incomplete(j.did)
-	}
-	if last.From > 0 {
-		how := "give the same command again"
-		if again != nil {
-			how = commandText(j.confirm.cmd, append(again, "--before", strconv.FormatUint(last.From, 10))...)
-		}
-		fmt.Fprintf(j.errs, "ended early: %s\nto go on: %s\n", last.Summary(), how)
-	}
-	return last, err
+	return fmt.Errorf("the member %w", client.ErrCutOff)
 }
 
-// here adds to a question in which cluster something will be done.
-func (s *session) here(what string) string { return what + ", in " + s.Cluster() }
+// printRest says how to go on with a job that has ended early. Otherwise it names what others have written since the
+// plan: that is what a second plan finds.
+func (j *job) printRest(ctx context.Context, p *jobPlan, done *outcome) {
+	if !done.Done && done.From > 0 {
+		fmt.Fprintf(j.errs, "to go on: %s\n", j.continuation(&p.request, done.From))
+	}
+	if !done.Done || j.path == "copy" || !p.request.Recursive || len(p.request.Undo) > 0 || done.SkippedCount > len(done.Skipped) {
+		return
+	}
+	path, again := "remove", api.Job{Name: p.request.Name, Recursive: true}
+	if j.path == "restore" {
+		path, again.Before = j.path, p.From
+	}
+	rest, _ := j.makePlan(ctx, path, again) // Usually nothing is left, which is an error.
+	for _, c := range rest.First {
+		if !slices.ContainsFunc(done.Skipped, func(s api.Skipped) bool { return c.Name.Contains(s.Name) }) {
+			fmt.Fprintf(j.errs, "kept %s as it is: somebody else has changed it since the plan\n", shown(c.Name))
+		}
+	}
+	if more := rest.Changes() - len(rest.First); more > 0 {
+		fmt.Fprintf(j.errs, "  … and %d more\n", more)
+	}
+}
 
-func changes(p *api.Progress) int { return p.Created + p.Changed + p.Removed }
+// continuation returns the command that goes on with a job. from is the moment that it restores or copies.
+func (j *job) continuation(request *api.Job, from uint64) string {
+	if j.path == "remove" || len(request.Undo) > 0 {
+		return "give the same command again"
+	}
+	words := []string{j.confirm.cmd.Name(), request.Name.String()}
+	if j.path != "restore" {
+		words = append(words, request.To.String())
+	}
+	if j.path != "move" && request.Recursive {
+		words = append(words, "-r")
+	}
+	return commandText(j.confirm.cmd, append(words, "--before", strconv.FormatUint(from, 10))...)
+}
+
+func (j *job) printUndo(ctx context.Context, out io.Writer, done *outcome) {
+	undoPrinter{cmd: j.confirm.cmd, out: out, at: &j.Client}.print(ctx, done)
+}
 
 // extent describes n items of which one may be name itself, such as "/app and 104 znodes below it".
 func extent(name api.Name, itself bool, n int) string {

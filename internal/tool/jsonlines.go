@@ -21,8 +21,9 @@ type exported struct {
 	Name api.Name `json:"name"`
 	Kind string   `json:"kind"`
 	api.Value
-	TTLMS int64     `json:"ttl_ms,omitempty"`
-	ACL   []api.ACL `json:"acl,omitempty"`
+	TTLMS    int64     `json:"ttl_ms,omitempty"`
+	ACL      []api.ACL `json:"acl,omitempty"`
+	Sequence int32     `json:"sequence,omitempty"`
 	// Last says that the export ends here, and that it has everything below its first item.
 	Last bool `json:"last,omitempty"`
 }
@@ -73,7 +74,7 @@ func exportedOf(it *api.Item) any {
 	if it.Kind == api.Folder {
 		return exportedFolder{Name: it.Name, Kind: it.Kind}
 	}
-	return exported{Name: it.Name, Kind: it.Kind, Value: it.Value, TTLMS: it.TTLMS, ACL: it.ACL}
+	return exported{Name: it.Name, Kind: it.Kind, Value: it.Value, TTLMS: it.TTLMS, ACL: it.ACL, Sequence: it.Counter()}
 }
 
 // errNotWhole says that something may be missing in an export.

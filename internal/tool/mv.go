@@ -29,7 +29,7 @@ func moveCommand() *cobra.Command {
 	j := job{path: "move", did: "moved"}
 	request := api.Job{Recursive: true}
 	return command(groupData, c, func(s *session) {
-		j.session, j.copyFlags = s, newCopyFlags(c)
+		j.session, j.changeFlags = s, newChangeFlags(c)
 		j.addMoment(&request)
 	}, func(ctx context.Context, _ *session, args []string) error {
 		there, err := j.route(ctx, &request, args)
@@ -168,13 +168,14 @@ func (j *job) copyOrMove(ctx context.Context, verb string, request api.Job) erro
 	if j.dryRun && j.format != formatTable {
 		return j.printPlans(ctx, request)
 	}
+	p, err := j.makePlan(ctx, j.path, request)
+	if err != nil {
+		return err
+	}
+	j.printRenewed(&p.Report)
 	if j.dryRun || j.confirm.given == "" && verb == "move" {
-		p, err := j.plan(ctx, request)
-		if err != nil {
-			return err
-		}
-		j.printSkipped(&p.left)
-		what := fmt.Sprintf("%s %s to %s", verb, extent(request.Name, true, p.Created), shown(request.To))
+		j.printSkipped(&p.Report)
+		what := fmt.Sprintf("%s %s to %s", verb, extent(request.Name, true, max(p.Created, p.Removed)), shown(request.To))
 		if j.dryRun {
 			_, err = fmt.Fprintln(j.out, "would "+what)
 			return err
@@ -183,16 +184,12 @@ func (j *job) copyOrMove(ctx context.Context, verb string, request api.Job) erro
 			return err
 		}
 	}
-	again := []string{j.confirm.cmd.Name(), request.Name.String(), request.To.String()}
-	if verb == "copy" && request.Recursive {
-		again = append(again, "-r")
-	}
-	last, err := j.carryOut(ctx, request, again...)
-	if err != nil || j.format != formatTable {
-		return err
-	}
-	_, err = fmt.Fprintf(j.out, "%s %s to %s\n", j.did, extent(request.Name, true, last.Created), shown(request.To))
-	return err
+	return j.carryOut(ctx, func(_ *jobPlan, done *outcome) {
+		if done.Done && done.Refused == 0 && (verb == "copy" || done.SkippedCount == 0) {
+			fmt.Fprintf(j.out, "%s %s to %s\n", j.did, extent(request.Name, true, done.Created), shown(request.To))
+		}
+		j.printUndo(ctx, j.errs, done)
+	}, p)
 }
 
 // replace copies or moves one item in one step, to a place that is taken or that is for the other kind of items. verb
@@ -201,6 +198,11 @@ func (j *job) replace(ctx context.Context, verb string, request *api.Job, there 
 	from := new(api.Item)
 	if err := j.Get(ctx, "item", url.Values{"name": {request.Name.String()}}, from); err != nil {
 		return err
+	}
+	for _, owned := range []*api.Item{from, there} {
+		if owned.IsOwned() {
+			return fmt.Errorf("nothing was changed: %s belongs to a client, and ends with its session or lease", shown(owned.Name))
+		}
 	}
 	to := api.EditItem{Name: request.To, Value: from.Value, If: api.IfAbsent}
 	what := fmt.Sprintf("%s %s to %s", verb, shown(request.Name), shown(request.To))
@@ -212,8 +214,12 @@ func (j *job) replace(ctx context.Context, verb string, request *api.Job, there 
 		_, err := fmt.Fprintln(j.out, "would "+what)
 		return err
 	}
-	items := []api.EditItem{to}
+	items, changed := []api.EditItem{to}, []api.Name{request.To}
+	if there != nil && there.Name.Node() && there.Counter() < from.Counter() {
+		items = append(items, api.EditItem{Name: request.To, Sequence: from.Counter()})
+	}
 	if verb == "move" {
+		changed = []api.Name{request.Name, request.To}
 		items = append(items, api.EditItem{Name: request.Name, Remove: true, If: from.Tag})
 	}
 	if len(items) > 1 || there != nil {
@@ -225,6 +231,7 @@ func (j *job) replace(ctx context.Context, verb string, request *api.Job, there 
 	if err != nil {
 		return err
 	}
+	defer j.printUndo(ctx, j.errs, outcomeOf(done, changed...))
 	return j.one(done, func(out io.Writer) error {
 		_, err := fmt.Fprintf(out, "%s %s to %s\n", j.did, shown(request.Name), shown(request.To))
 		return err

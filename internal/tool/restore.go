@@ -1,11 +1,13 @@
 package tool
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -22,14 +24,28 @@ func restoreCommand() *cobra.Command {
 		Example: "  okapi restore /app/config --at 10m\n  okapi restore -r /app --before 4711\n  okapi restore -r /app --from monday.snap",
 	}
 	j, request, backup := job{path: "restore", did: "restored"}, api.Job{}, ""
+	through, except := uint64(0), []string(nil)
 	return command(groupHistory, c, func(s *session) {
-		j.session, j.copyFlags = s, newCopyFlags(c)
+		j.session, j.changeFlags = s, newChangeFlags(c)
 		c.Flags().Var((*timeFlag)(&request.At), "at", "The moment is a time, such as 10m for ten minutes ago, or \"yesterday 14:00\".")
 		c.Flags().Int64Var(&request.Revision, "rev", 0, "The moment is right after this revision.")
 		c.Flags().Uint64Var(&request.Before, "before", 0, "The moment is right before this change; okapi log shows the numbers.")
+		c.Flags().Uint64Var(&through, "through", 0, "Undo only the changes from --before to this one, at one or more names. Later ones stay.")
+		c.Flags().StringSliceVar(&except, "except", nil, "With --through: keep these changes too, such as 12-15,20-20.")
 		c.Flags().BoolVarP(&request.Recursive, "recursive", "r", false, "Restore all that is below, too.")
 		c.Flags().StringVar(&backup, "from", "", "Bring back what is in this backup: a file of okapi or etcdctl snapshot save, a place of --backup-to, or the data of a stopped member or ZooKeeper.")
 	}, func(ctx context.Context, s *session, args []string) (err error) {
+		if c.Flags().Changed("through") || len(except) > 0 {
+			if backup != "" || request.Moment != (api.Moment{Before: request.Before}) {
+				return errors.New("--through goes with --before, and not with --at, --rev or --from")
+			}
+			changes, err := parseUndo(request.Before, through, except)
+			all, badName := names(c, args)
+			if err = cmp.Or(err, badName); err != nil {
+				return err
+			}
+			return j.undo(ctx, &api.Undo{Names: all, Recursive: request.Recursive, Changes: changes})
+		}
 		if request.Name, err = oneName(c, args, ""); err != nil {
 			return err
 		}
@@ -43,37 +59,54 @@ func restoreCommand() *cobra.Command {
 	})
 }
 
-// restore shows what a restore would change, asks for confirmation, and restores it.
-func (j *job) restore(ctx context.Context, request api.Job) error {
-	if j.dryRun && j.format != formatTable {
-		return j.printPlans(ctx, request)
+// undo takes back the changes of one command.
+func (j *job) undo(ctx context.Context, u *api.Undo) error {
+	requests := make([]api.Job, 0, len(u.Names))
+	for _, name := range u.Names {
+		requests = append(requests, api.Job{Name: name, Recursive: u.Recursive, Undo: u.Changes})
 	}
-	name := request.Name.String()
-	if j.dryRun || j.confirm.given == "" {
-		p, err := j.plan(ctx, request)
+	return j.restore(ctx, requests...)
+}
+
+// restore shows what a restore would change, asks for confirmation, and restores it.
+func (j *job) restore(ctx context.Context, requests ...api.Job) error {
+	if j.dryRun && j.format != formatTable {
+		return j.printPlans(ctx, requests...)
+	}
+	var plans []*jobPlan
+	var texts []string
+	shows, sum := j.dryRun || j.confirm.given == "", 0
+	for _, request := range requests {
+		p, err := j.makePlan(ctx, j.path, request)
 		if err != nil {
 			return err
 		}
-		j.show(p)
-		if j.dryRun || changes(&p.Progress) == 0 {
-			return j.one(p.Progress, func(out io.Writer) error {
-				_, err := fmt.Fprintf(out, "%s: %s\n", shown(request.Name), p.Progress.Summary())
-				return err
-			})
+		if shows {
+			j.printChanges(&p.Report)
+			j.printSkipped(&p.Report)
 		}
-		request.Moment = api.Moment{Before: p.From} // This restores exactly the state that was shown.
-		if err := j.confirm.ask(ctx, j.here(fmt.Sprintf("restore %s (%s)", shown(request.Name), p.Progress.Summary()))); err != nil {
+		j.printRenewed(&p.Report)
+		plans, texts, sum = append(plans, p), append(texts, fmt.Sprintf("%s (%s)", shown(request.Name), p.Summary())), sum+p.Changes()
+	}
+	if j.dryRun || shows && sum == 0 {
+		return j.one(plans[0].Progress, func(out io.Writer) (err error) {
+			for _, p := range plans {
+				_, err = fmt.Fprintf(out, "%s: %s\n", shown(p.request.Name), p.Summary())
+			}
+			return err
+		})
+	}
+	if shows {
+		if err := j.confirm.ask(ctx, j.here("restore "+strings.Join(texts, " and "))); err != nil {
 			return err
 		}
 	}
-	again := []string{"restore", name}
-	if request.Recursive {
-		again = append(again, "-r")
-	}
-	last, err := j.carryOut(ctx, request, again...)
-	if err != nil || j.format != formatTable {
-		return err
-	}
-	_, err = fmt.Fprintf(j.out, "restored %s: %s\n", shown(request.Name), last.Summary())
-	return err
+	return j.carryOut(ctx, func(p *jobPlan, done *outcome) {
+		if done.Done && done.Refused == 0 {
+			fmt.Fprintf(j.out, "restored %s: %s\n", shown(p.request.Name), done.Summary())
+		}
+		if len(p.request.Undo) == 0 { // To take back an undo, give its command again.
+			j.printUndo(ctx, j.errs, done)
+		}
+	}, plans...)
 }

@@ -8,13 +8,11 @@ import (
 	"io"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/okapi-kv/okapi/internal/api"
-	"github.com/okapi-kv/okapi/internal/client"
 )
 
 func rmCommand() *cobra.Command {
@@ -28,7 +26,7 @@ func rmCommand() *cobra.Command {
 	}
 	j, tag, recursive := job{path: "remove", did: "removed"}, "", false
 	return command(groupData, c, func(s *session) {
-		j.session, j.copyFlags = s, newCopyFlags(c)
+		j.session, j.changeFlags = s, newChangeFlags(c)
 		c.Flags().BoolVarP(&recursive, "recursive", "r", false, "Remove all that is below, too.")
 		addPrefix(c.Flags(), &recursive)
 		c.Flags().StringVar(&tag, "if-tag", "", "Remove only if the item still has this tag, which okapi get -o json shows: nobody has changed it since.")
@@ -53,10 +51,7 @@ func rmCommand() *cobra.Command {
 // outermost returns the names without repetitions and, if deep, without those that go with another one.
 func outermost(all []api.Name, deep bool) (rest []api.Name) {
 	for _, name := range all {
-		goes := func(other api.Name) bool {
-			folder := strings.TrimSuffix(plain(other), "/") + "/"
-			return other.Node() == name.Node() && plain(name) != folder && (strings.HasPrefix(plain(name), folder) || other == (api.Name{}) && name != other)
-		}
+		goes := func(other api.Name) bool { return other != name && other.Contains(name) }
 		if !slices.Contains(rest, name) && !(deep && slices.ContainsFunc(all, goes)) {
 			rest = append(rest, name)
 		}
@@ -74,12 +69,15 @@ func (j *job) remove(ctx context.Context, all []api.Name, tag string) error {
 		}
 		request.Items, texts = append(request.Items, item), append(texts, shown(name))
 	}
-	owned, err := j.owned(ctx, all)
+	owned, tags, err := j.owned(ctx, all)
 	risk := j.noUndo(all[0])
 	if len(owned) > 0 {
 		risk = removalRisk(owned)
 	}
 	if err == nil && risk != "" {
+		for i := 0; i < len(all) && j.confirm.asks(); i++ { // Others may write while the question waits.
+			request.Items[i].If = cmp.Or(tag, tags[i], api.IfPresent)
+		}
 		err = j.confirm.AskOrWarn(ctx, risk, j.here("remove "+strings.Join(texts, ", ")))
 	}
 	if err != nil {
@@ -97,16 +95,10 @@ func (j *job) remove(ctx context.Context, all []api.Name, tag string) error {
 		for _, name := range owned {
 			fmt.Fprintf(out, "this cannot be undone: %s belonged to a client\n", shown(name))
 		}
-		if len(owned) == len(all) {
-			return nil
+		if rest := slices.DeleteFunc(all, func(name api.Name) bool { return slices.Contains(owned, name) }); len(rest) > 0 {
+			j.printUndo(ctx, out, outcomeOf(done, rest...))
 		}
-		last, err := j.lastChange(ctx, all[0])
-		for i := 0; i < len(all) && err == nil && last != nil; i++ {
-			if !slices.Contains(owned, all[i]) {
-				err = j.printUndo(last.Number, all[i].String())
-			}
-		}
-		return err
+		return nil
 	})
 }
 
@@ -119,19 +111,19 @@ func (s *session) noUndo(name api.Name) string {
 }
 
 // owned returns those of the items that end with a session or lease. No restore brings them back, because they belong
-// to clients. Items that cannot be read are left out.
-func (s *session) owned(ctx context.Context, all []api.Name) (owned []api.Name, err error) {
+// to clients. Items that cannot be read are left out. It also returns the tags of all.
+func (s *session) owned(ctx context.Context, all []api.Name) (owned []api.Name, tags []string, err error) {
 	for _, name := range all {
 		it := new(api.Item)
 		err := s.Get(ctx, "item", url.Values{"name": {name.String()}, "values": {"false"}}, it)
 		if code := codeOf(err); err != nil && (code == "" || code == "timeout") {
-			return nil, err
+			return nil, nil, err
 		}
-		if it.Owner != "" {
+		if tags = append(tags, it.Tag); it.IsOwned() {
 			owned = append(owned, name)
 		}
 	}
-	return owned, nil
+	return owned, tags, nil
 }
 
 // removalRisk says what it means to remove items that end with a session or lease.
@@ -144,19 +136,6 @@ func removalRisk(owned []api.Name) string {
 		names = append(names, shown(name))
 	}
 	return strings.Join(names, ", ") + " end with sessions or leases of clients, and may be locks. Removing them cannot be undone."
-}
-
-// lastChange returns the newest change of an item, or nil if it is not known any more.
-func (s *session) lastChange(ctx context.Context, name api.Name) (last *api.Change, err error) {
-	query := url.Values{"name": {name.String()}, "limit": {"1"}, "values": {"false"}}
-	err = client.Lines(ctx, &s.Client, "log?"+query.Encode(), nil, func(c *api.Change) error {
-		last = c
-		return nil
-	})
-	if err != nil && ctx.Err() == nil { // The command itself has succeeded.
-		return nil, nil
-	}
-	return last, err
 }
 
 // removeBelow removes items and, if deep, everything below them.
@@ -173,23 +152,23 @@ func (j *job) removeBelow(ctx context.Context, all []api.Name, deep bool) error 
 		return j.printPlans(ctx, requests...)
 	}
 	var texts []string
-	var plans []*plan
+	var plans []*jobPlan
 	sum := 0
 	for _, request := range requests {
-		p, err := j.plan(ctx, request)
+		p, err := j.makePlan(ctx, j.path, request)
 		if err != nil {
 			return err
 		}
 		text := extent(request.Name, p.itself, p.Removed)
-		if p.ephemeral > 0 {
+		if p.Owned > 0 {
 			what := map[bool]string{true: "ephemeral", false: "with a lease"}[request.Name.Node()]
-			text += fmt.Sprintf(", %d of them %s, which cannot be restored", p.ephemeral, what)
+			text += fmt.Sprintf(", %d of them %s, which cannot be restored", p.Owned, what)
 		}
-		if p.hidden > 0 {
-			text += fmt.Sprintf(", %d of which you may not read and could not restore", p.hidden)
+		if p.Hidden > 0 {
+			text += fmt.Sprintf(", %d of which you may not read and could not restore", p.Hidden)
 		}
 		texts, plans, sum = append(texts, text), append(plans, p), sum+p.Removed
-		j.printSkipped(&p.left)
+		j.printSkipped(&p.Report)
 	}
 	if sum == 0 {
 		return errors.New("there is nothing to remove")
@@ -210,53 +189,22 @@ func (j *job) removeBelow(ctx context.Context, all []api.Name, deep bool) error 
 	if err != nil {
 		return err
 	}
-	if j.format != formatTable {
-		j.rows = j.list()
-	}
-	for i := 0; i < len(requests) && err == nil; i++ {
-		err = j.removeOne(ctx, requests[i], plans[i])
-	}
-	if j.rows != nil {
-		err = errors.Join(err, j.rows.end())
-	}
-	return err
+	return j.carryOut(ctx, func(p *jobPlan, done *outcome) { j.printRemoved(ctx, p, done) }, plans...)
 }
 
-// removeOne removes an item and everything below it, and prints how to undo this. p is the plan that the user has seen.
-func (j *job) removeOne(ctx context.Context, request api.Job, p *plan) error {
-	last, err := j.carryOut(ctx, request)
-	if j.format != formatTable || last.Removed == 0 {
-		return err
+// printRemoved prints what was removed, and how to undo this.
+func (j *job) printRemoved(ctx context.Context, p *jobPlan, done *outcome) {
+	if done.Removed == 0 {
+		return
 	}
-	fmt.Fprintf(j.out, "removed %s\n", count(last.Removed, "item"))
-	if p.ephemeral == p.Removed {
+	fmt.Fprintf(j.out, "removed %s\n", count(done.Removed, "item"))
+	if p.Owned == p.Removed {
 		fmt.Fprintln(j.out, "this cannot be undone: all that was removed belonged to clients")
-		return err
+		return
 	}
-	if j.noUndo(request.Name) != "" {
-		return err
+	if j.printUndo(ctx, j.out, done); p.Hidden > 0 && len(done.Undo.Changes) > 0 {
+		fmt.Fprintf(j.out, "you may not read %d of them: somebody who may has to restore those\n", p.Hidden)
 	}
-	before := strconv.FormatUint(last.From, 10)
-	if gone := j.Get(ctx, "item", url.Values{"name": {request.Name.String()}, "before": {before}}, new(api.Item)); codeOf(gone) == "compacted" {
-		fmt.Fprintln(j.out, "this was more than the cluster remembers: only a backup can bring it back")
-		return err
-	}
-	err = cmp.Or(err, j.printUndo(last.From, "-r", request.Name.String()))
-	if p.hidden > 0 {
-		fmt.Fprintf(j.out, "you may not read %d of them: somebody who may has to restore those\n", p.hidden)
-	}
-	return err
-}
-
-// printUndo prints the command that restores the state from before a change.
-func (j *job) printUndo(change uint64, words ...string) error {
-	words = append([]string{"restore"}, append(words, "--before", strconv.FormatUint(change, 10))...)
-	until := ""
-	if j.IsForeign() {
-		until = ", until the etcd compacts its history"
-	}
-	_, err := fmt.Fprintf(j.out, "to undo this%s: %s\n", until, commandText(j.confirm.cmd, words...))
-	return err
 }
 
 // explainWildcards adds a hint to an error if a name has wildcards, such as /app/*.

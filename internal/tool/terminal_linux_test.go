@@ -182,7 +182,7 @@ func TestQuestion(t *testing.T) {
 		if c.line == "rm -r /app" && c.answer == "y" {
 			undone = undo(t, out.String())
 		}
-		if sees := strings.ReplaceAll(seen(t, person, program), endpoint, "ENDPOINT"); sees != c.sees {
+		if sees := strings.ReplaceAll(seen(t, person, program), endpoint, "ENDPOINT"); strings.Split(sees, "to undo this")[0] != c.sees {
 			t.Errorf("okapi %s: %v, and a person sees %q, want %q", c.line, err, sees, c.sees)
 		}
 		tell(t, endpoint, []story{{"get /app/a", c.left}})

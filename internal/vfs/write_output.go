@@ -3,9 +3,11 @@ package vfs
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -14,6 +16,15 @@ import (
 func IsReplaced(name string) bool {
 	info, err := os.Lstat(name)
 	return err != nil || info.Mode().IsRegular()
+}
+
+// RequireLocal returns an error if a user has given a URL for a file or directory. It would become a directory such as
+// s3: on this machine.
+func RequireLocal(name string) error {
+	if scheme, _, is := strings.Cut(name, "://"); is && !strings.Contains(scheme, "/") {
+		return fmt.Errorf("%s is a URL, and this needs a local path. Only a member's --backup-to writes to S3", name)
+	}
+	return nil
 }
 
 // WriteOutput writes to a file that a user has named. A regular file is replaced when it is complete: see WriteAtomic.

@@ -170,9 +170,9 @@ func TestFollowBackupBeforeCopy(t *testing.T) {
 	unflagged := trial{Cluster: harness.NewCluster(t, tools, 1), t: t}
 	unflagged.Start()
 	unflagged.want("saved", "snapshot save "+early+"/empty.db")
-	o.want("has no znodes", "restore -r / --yes --from "+early+"/empty.db")
+	o.want("source is empty", "restore -r / --yes --from "+early+"/empty.db")
 	unflagged.run("export -r / --to " + early + "/empty.jsonl")
-	o.want("has no znodes", "import --delete --yes "+early+"/empty.jsonl")
+	o.want("source is empty", "import --delete --yes "+early+"/empty.jsonl")
 	o.want("a\n", "ls /")
 	o.want("restore -r / --before", "import --delete --yes=/ "+early+"/empty.jsonl")
 	o.want("created", "put /a 1")

@@ -53,6 +53,7 @@ var releases = map[string]string{
 	"level 8":  harness.EighthLevel,
 	"level 9":  harness.NinthLevel,
 	"level 10": harness.TenthLevel,
+	"level 11": harness.EleventhLevel,
 }
 
 // TestReleases upgrades from released programs to the working tree: a cluster under load, data directories and a

@@ -83,7 +83,15 @@ type EditItem struct {
 	TTL int64
 	// DropLease detaches a key from its lease, so that the key stays when the lease ends.
 	DropLease bool
+
+	// Counter is about the sequence counter of a znode: the number of its next sequential child; 0 for nothing.
+	// With Remove it is a condition: the counter must be lower. Otherwise the item only raises the counter to at least
+	// this number, if the znode exists.
+	Counter int32
 }
+
+// IsRaise reports whether the item only raises a sequence counter.
+func (it *EditItem) IsRaise() bool { return it.Counter > 0 && it.Node && !it.Remove }
 
 // Kind implements Command.
 func (*Edit) Kind() Kind { return KindEdit }
@@ -97,7 +105,7 @@ const (
 	editChanged  = 0x10 // Changed and Aversion follow
 	editACL      = 0x20 // an access list follows
 	editKind     = 0x40 // Kind and TTL follow
-	editBits     = 0x7f
+	editCounter  = 0x80 // Counter follows
 )
 
 // minEditItem is the minimum size of an item: flags, condition, and the lengths of name and data.
@@ -115,7 +123,7 @@ func (c *Edit) maxSize() int {
 	n := 1 + maxVarint32
 	for i := range c.Items {
 		it := &c.Items[i]
-		n += 3 + stringMaxSize(it.Name) + bytesMaxSize(it.Data) + aclMaxSize(it.ACL) + 2*maxVarint + maxVarint32
+		n += 3 + stringMaxSize(it.Name) + bytesMaxSize(it.Data) + aclMaxSize(it.ACL) + 2*maxVarint + 2*maxVarint32
 	}
 	return n
 }
@@ -123,7 +131,7 @@ func (c *Edit) maxSize() int {
 func (it *EditItem) append(b []byte) []byte {
 	changed, kind := it.Changed != 0 || it.Aversion != 0, it.Kind != 0 || it.TTL != 0
 	b = append(b, bitIf(it.Node, editNode)|bitIf(it.Remove, editRemove)|bitIf(it.KeepData, editKeepData)|bitIf(it.DropLease, editDrop)|
-		bitIf(changed, editChanged)|bitIf(len(it.ACL) > 0, editACL)|bitIf(kind, editKind), byte(it.If))
+		bitIf(changed, editChanged)|bitIf(len(it.ACL) > 0, editACL)|bitIf(kind, editKind)|bitIf(it.Counter != 0, editCounter), byte(it.If))
 	b = appendBytes(appendString(b, it.Name), it.Data)
 	if changed {
 		b = binary.AppendVarint(binary.AppendVarint(b, it.Changed), int64(it.Aversion))
@@ -133,6 +141,9 @@ func (it *EditItem) append(b []byte) []byte {
 	}
 	if kind {
 		b = binary.AppendVarint(append(b, byte(it.Kind)), it.TTL)
+	}
+	if it.Counter != 0 {
+		b = binary.AppendVarint(b, int64(it.Counter))
 	}
 	return b
 }
@@ -151,7 +162,7 @@ func (d *decoder) edit() Command {
 }
 
 func (d *decoder) editItem() EditItem {
-	flags := d.flags("item flags", editBits)
+	flags := d.byte("item flags")
 	it := EditItem{
 		Node: flags&editNode != 0, Remove: flags&editRemove != 0, KeepData: flags&editKeepData != 0, DropLease: flags&editDrop != 0,
 		If: Condition(d.byte("condition")), Name: d.string("name"), Data: d.bytes("data"),
@@ -164,6 +175,9 @@ func (d *decoder) editItem() EditItem {
 	}
 	if flags&editKind != 0 {
 		it.Kind, it.TTL = NodeKind(d.byte("node kind")), d.varint("ttl")
+	}
+	if flags&editCounter != 0 {
+		it.Counter = d.int32("counter")
 	}
 	return it
 }

@@ -37,8 +37,10 @@ const (
 	LevelSourceNotes uint64 = 10
 	// LevelCopies brings snapshots of format 11, which say where each later copy of a source begins and ends.
 	LevelCopies uint64 = 11
+	// LevelCounters brings EditItem.Counter. And the copy of a ZooKeeper keeps its implicit znodes.
+	LevelCounters uint64 = 12
 
 	// LevelNewest is the highest level that this program understands. The state machine must not use it, since the
 	// members of a cluster may have different programs.
-	LevelNewest = LevelCopies + levelsAhead
+	LevelNewest = LevelCounters + levelsAhead
 )

@@ -49,6 +49,9 @@ func (p *Plan) push(l openParent, node bool) {
 // leaveTo takes those znodes off the chain below which name cannot be, and plans the removal of those that are to go.
 // The empty name ends the walk.
 func (p *Plan) leaveTo(name string) {
+	for _, r := range p.counters.Leave(name) {
+		p.add(change{item: command.EditItem{Node: true, Name: p.job.Target(r.Name), Counter: r.To}, isImplied: !r.IsAlone})
+	}
 	for n := len(p.chain) - 1; n >= 0 && !strings.HasPrefix(name, p.chain[n].name); n-- {
 		l := p.chain[n]
 		p.chain = p.chain[:n]
@@ -84,6 +87,7 @@ func (p *Plan) makeParents(name string) bool {
 			return false
 		case l.state == parentOnDemand:
 			l.state = parentMade
+			p.counters.Created(l.name)
 			p.batch = append(p.batch, l.change)
 		}
 	}
@@ -92,25 +96,22 @@ func (p *Plan) makeParents(name string) bool {
 
 // missingParents returns the parents of the extent that existed at the restored state and are gone now. Each is created
 // if something below it is.
-func missingParents(b state.Browser, j Job) (missing []openParent) {
-	path := j.Subtree.Name
+func (p *Plan) missingParents(b state.Browser) (missing []openParent) {
+	j, path := &p.job, p.job.Subtree.Name
 	for i := 1; j.Subtree.Node && i < len(path); i++ {
 		if path[i] != '/' {
 			continue
 		}
-		if _, code := b.At(j.BeginSeq).Item(path[:i], true); code != state.NoNode {
+		if _, code := j.begin(b).Item(path[:i], true); code != state.NoNode {
 			continue
 		}
-		then := b.At(j.SourceSeq)
-		if j.Source != nil {
-			then = j.Source(b)
-		}
-		it, code := then.Item(path[:i], true)
+		it, code := j.source(b).Item(path[:i], true)
 		if code != state.OK || it.Owner != 0 {
 			return append(missing, openParent{name: path[:i], state: parentBlocked})
 		}
 		c := change{creates: true, item: it.EditItem(), is: &it}
 		c.item.If = command.IfMissing
+		p.counters.Open(Raise{Name: it.Name, To: it.Stat.Counter()})
 		missing = append(missing, openParent{name: path[:i], state: parentOnDemand, change: c})
 	}
 	return missing

@@ -13,8 +13,8 @@
 // # Invariants
 //
 //   - An item is changed only if it is still as it was when the job began. Each item of an Edit has that as its
-//     condition, except when everything is to be removed. So a later write of another client stays, and an Edit that is
-//     applied late, or twice, does no harm.
+//     condition. So a later write of another client stays, and an Edit that is applied late, or twice, does no harm.
+//   - A znode gets at least the sequence counter of its original.
 //   - Each item of the extent ends as the job wants it, or is reported as Skipped, with the reason.
 //   - First everything is created and changed, parents before children. Then items are removed, children before
 //     parents. So a move can be interrupted at any point and nothing is lost. A job that is started again continues

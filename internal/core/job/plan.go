@@ -1,6 +1,8 @@
 package job
 
 import (
+	"bytes"
+	"slices"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -29,13 +31,29 @@ type Job struct {
 	// BeginSeq is the sequence number at which the job began. SourceSeq is the sequence number of the state that a
 	// restore brings back, or that a copy or move reads. The caller keeps both pinned.
 	BeginSeq, SourceSeq uint64
-	// Source returns a state that another machine has, for example one from a backup. A restore brings it back instead
-	// of SourceSeq. It is nil otherwise.
-	Source func(now state.Browser) state.Browser
+	// Begin and Source return these states if another machine has them, for example one from the disk. They are nil
+	// otherwise.
+	Begin, Source func(now state.Browser) state.Browser
 	// StepBytes limits the size of the values in one step, in bytes. A single value may be larger.
 	StepBytes int
+	// IsUndo says that a restore takes back one span of changes, and that later spans may be taken back already.
+	IsUndo bool
 	// DryRun plans without comparing with the newest state: each step counts as done.
 	DryRun bool
+}
+
+func (j *Job) begin(now state.Browser) state.Browser {
+	if j.Begin != nil {
+		return j.Begin(now)
+	}
+	return now.At(j.BeginSeq)
+}
+
+func (j *Job) source(now state.Browser) state.Browser {
+	if j.Source != nil {
+		return j.Source(now)
+	}
+	return now.At(j.SourceSeq)
 }
 
 // stepItems is how many changes a step has. Applying them takes a few milliseconds, for which other commands wait.
@@ -59,6 +77,7 @@ type Step struct {
 }
 
 // Change is a change of one item, as a dry run reports it. Was or Is is nil if the item does not exist before or after.
+// Both are nil if only its sequence counter is raised.
 type Change struct {
 	Name    string
 	Was, Is *state.Item
@@ -77,6 +96,10 @@ type Plan struct {
 	chain   []openParent
 	skipped []Skipped
 	changes []Change
+
+	counters Counters
+	// lowCounters has the copies whose sequence counter could not be raised. A move keeps their originals.
+	lowCounters map[string]bool
 
 	batch          []change // changes of the present step
 	bytes          int      // size of their names and values
@@ -97,7 +120,7 @@ const (
 // New returns the Plan of a job.
 func New(j Job) *Plan {
 	invariant.Assert(j.Kind != Restore || j.SourceSeq > 0 || j.Source != nil, "a restore is not a removal of everything")
-	p := &Plan{job: j, extent: j.Subtree}
+	p := &Plan{job: j, extent: j.Subtree, lowCounters: map[string]bool{}}
 	if j.Kind == Remove {
 		p.pass = passRemove
 	}
@@ -126,6 +149,12 @@ func (p *Plan) Next(b state.Browser) (Step, state.Code) {
 	}
 }
 
+// HasMore reports whether more changes are known to follow the present step, although it may have as many items as the
+// job has changes: those that raise counters do not count.
+func (p *Plan) HasMore() bool {
+	return len(p.deferred) > 0 || p.pass < passDone && slices.ContainsFunc(p.batch, func(c change) bool { return c.isImplied })
+}
+
 // full says whether the step is large enough.
 func (p *Plan) full() bool {
 	return len(p.batch) >= stepItems || p.bytes >= p.job.StepBytes && len(p.batch) > 0 || len(p.skipped) >= stepItems || len(p.changes) >= stepItems
@@ -134,7 +163,7 @@ func (p *Plan) full() bool {
 // fillStep walks through the extent until the step is full.
 func (p *Plan) fillStep(b state.Browser) state.Code {
 	if p.pass == passMake && p.extent.From == "" && p.job.Kind == Restore {
-		p.chain = missingParents(b, p.job)
+		p.chain = p.missingParents(b)
 	}
 	if len(p.deferred) > 0 {
 		p.batch, p.deferred = p.deferred, nil
@@ -158,17 +187,15 @@ func (p *Plan) fillStep(b state.Browser) state.Code {
 
 // walk continues the present pass until the step is full.
 func (p *Plan) walk(b state.Browser) state.Code {
-	now, then := p.job.BeginSeq, uint64(0)
-	switch p.job.Kind {
-	case Restore:
-		then = p.job.SourceSeq
-	case Copy, Move:
-		now = p.job.SourceSeq
+	switch j := &p.job; {
+	case j.Kind == Remove:
+		return j.begin(b).Differences(p.extent, 0, p.visit)
+	case j.Kind != Restore:
+		return j.source(b).Differences(p.extent, 0, p.visit)
+	case j.Begin == nil && j.Source == nil:
+		return j.begin(b).Differences(p.extent, j.SourceSeq, p.visit)
 	}
-	if p.job.Source != nil {
-		return p.walkOtherMachine(b)
-	}
-	return b.At(now).Differences(p.extent, then, p.visit)
+	return p.walkOtherMachine(b)
 }
 
 // visit plans what happens to one item. It returns false if the step is full.
@@ -187,7 +214,7 @@ func (p *Plan) visit(d *state.Difference) bool {
 // walkOtherMachine is walk for a restore from another machine. The first pass walks through the items there, the second
 // one through the items here.
 func (p *Plan) walkOtherMachine(b state.Browser) state.Code {
-	here, there := b.At(p.job.BeginSeq), p.job.Source(b)
+	here, there := p.job.begin(b), p.job.source(b)
 	if p.pass == passMake {
 		return there.Differences(p.extent, 0, func(d *state.Difference) bool {
 			found, none := here.CompareItem(d.Is)
@@ -228,22 +255,32 @@ func (p *Plan) planMake(d *state.Difference) {
 		}
 		return
 	}
+	raise := Raise{Name: wanted.Name, To: wanted.Stat.Counter(), IsAlone: d.OnlyCounter}
+	if now != nil {
+		raise.From = now.Stat.Counter()
+	}
+	if p.counters.Open(raise); d.OnlyCounter {
+		return
+	}
 	c.item = wanted.EditItem()
 	if c.item.Name = p.job.Target(wanted.Name); now != nil {
-		now.AddCondition(&c.item)
+		if now.AddCondition(&c.item); p.job.IsUndo && now.Node {
+			c.seenACL = now.EditItem().ACL
+			c.item.KeepData = bytes.Equal(now.Data, wanted.Data) && (now.Data == nil) == (wanted.Data == nil)
+		}
 		p.add(c)
 		return
 	}
 	c.item.If = command.IfAbsent
-	switch {
-	case !wanted.Implicit:
-		p.add(c)
-	case p.extent.Deep:
+	if wanted.Implicit && p.extent.Deep {
 		p.push(openParent{name: wanted.Name, state: parentOnDemand, change: p.detach(c)}, true)
-	default: // it has no children, and without them it would be removed
-		c.item.Kind = command.NodePersistent
-		p.add(c)
+		return
 	}
+	if wanted.Implicit { // It has no children, and without them it would be removed.
+		c.item.Kind = command.NodePersistent
+	}
+	p.counters.Created(wanted.Name)
+	p.add(c)
 }
 
 // reasonToSkip says why an item cannot become what it should be; 0 if it can.
@@ -272,9 +309,11 @@ func (p *Plan) planRemove(d *state.Difference) {
 			p.markKept(it.Name)
 			return
 		}
-		it.AddCondition(&c.item)
 	}
-	if p.job.Kind == Move {
+	if it.AddCondition(&c.item); p.job.Kind == Move {
+		if it.Node {
+			c.item.Counter = max(it.Stat.Counter()+1, 0) // The copy would repeat the numbers that it has given since.
+		}
 		copied := it.EditItem()
 		copied.Name = p.job.Target(it.Name)
 		c.copied = &copied

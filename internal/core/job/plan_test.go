@@ -28,7 +28,7 @@ type cluster struct {
 func newCluster(t testing.TB) *cluster {
 	c := &cluster{t: t, m: state.New(1), caller: command.Caller{Protocol: command.Etcd}}
 	c.must(&command.Bootstrap{Settings: command.Settings{TreePrefix: "/zk", TreeHistory: 1 << 40, ExtendedTypes: true}})
-	c.must(&command.SetLevel{Level: command.LevelEdits})
+	c.must(&command.SetLevel{Level: command.LevelCounters})
 	c.must(&command.OpenSession{ID: 1, Timeout: 10_000})
 	return c
 }

@@ -1,6 +1,10 @@
 package job
 
-import "github.com/okapi-kv/okapi/internal/core/state"
+import (
+	"slices"
+
+	"github.com/okapi-kv/okapi/internal/core/state"
+)
 
 // SkipReason says why an item was left as it is.
 type SkipReason uint8
@@ -28,6 +32,8 @@ const (
 	// HiddenList: its access list has a password that the caller may not see. Only servers that are none of okapi copy
 	// what the caller sees.
 	HiddenList
+	// LowCounter: its sequence counter could not be raised.
+	LowCounter
 )
 
 // Skipped is an item that was left as it is.
@@ -36,4 +42,38 @@ type Skipped struct {
 	Why  SkipReason
 	// Code is why the cluster refused the change, if it did.
 	Code state.Code
+}
+
+// IsError reports whether skipping an item is an error: the caller lacks a right, or a limit was reached.
+func (why SkipReason) IsError() bool {
+	return slices.Contains([]SkipReason{Hidden, HiddenList, Forbidden, Oversized, Refused, LowCounter}, why)
+}
+
+// Text says why an item was skipped.
+func (l Skipped) Text() string {
+	switch l.Why {
+	case Ephemeral:
+		return "it ends with a session or lease"
+	case HasChildren:
+		return "something below it was left, or made meanwhile"
+	case NoParent:
+		return "its parent was left, or is gone, or is ephemeral"
+	case Changed:
+		return "somebody else has changed it meanwhile"
+	case Hidden:
+		return "you may not read it"
+	case HiddenList:
+		return "its access list has a password that you may not see: use a user who may change the list"
+	case Forbidden:
+		return "you may not change it"
+	case NotCopied:
+		return "there is no copy of it that is the same"
+	case Oversized:
+		return "it is larger than a request may be (--max-request-bytes), or than ZooKeeper clients can read (--zookeeper-jute-maxbuffer)"
+	case LowCounter:
+		return "its sequence counter could not be raised, so sequential znodes would repeat numbers. That needs permission to create and delete children, " +
+			"and feature level 12. A ZooKeeper is raised by at most a million"
+	default:
+		return "the cluster refused it: " + l.Code.String()
+	}
 }

@@ -13,6 +13,11 @@ import (
 type change struct {
 	item    command.EditItem
 	creates bool // the item does not exist yet
+	// isImplied says that it belongs to another change of the same item, and does not count.
+	isImplied bool
+	// seenACL is the ACL that an undo expects, whatever its version. A followed ZooKeeper changes value and ACL apart,
+	// so the undo of a later span may have set it.
+	seenACL []command.ACL
 	// copied is the copy that must exist before the item is removed; nil if there is none.
 	copied *command.EditItem
 	// refused is the code with which the cluster refused the step because of this change.
@@ -40,7 +45,9 @@ func (p *Plan) detach(c change) change {
 func (p *Plan) finishDryRun() {
 	for i := range p.batch {
 		c := &p.batch[i]
-		p.changes = append(p.changes, Change{Name: c.item.Name, Was: c.was, Is: c.is})
+		if !c.isImplied {
+			p.changes = append(p.changes, Change{Name: c.item.Name, Was: c.was, Is: c.is})
+		}
 		p.count(c)
 	}
 	p.batch = nil
@@ -49,6 +56,7 @@ func (p *Plan) finishDryRun() {
 // count adds a change to the sums.
 func (p *Plan) count(c *change) {
 	switch {
+	case c.isImplied:
 	case c.item.Remove:
 		p.Sums.Removed++
 	case c.creates:
@@ -60,10 +68,11 @@ func (p *Plan) count(c *change) {
 
 // editBuilder makes an Edit of a step, by comparing it with the newest state.
 type editBuilder struct {
-	browser state.Browser
-	edit    *command.Edit
-	created map[string]bool // names that this Edit creates
-	removed map[string]int  // how many children this Edit removes, by parent
+	browser     state.Browser
+	edit        *command.Edit
+	created     map[string]bool // names that this Edit creates
+	removed     map[string]int  // how many children this Edit removes, by parent
+	lowCounters map[string]bool // of the Plan
 }
 
 // buildEdit makes an Edit of the step. It leaves out what other clients have changed since the job began: their writes
@@ -72,12 +81,16 @@ type editBuilder struct {
 // A write that comes after this check is caught by the condition of its item: the Edit is refused, and the step is
 // built again.
 func (p *Plan) buildEdit(b state.Browser) *command.Edit {
-	s := editBuilder{browser: b, edit: &command.Edit{}, created: map[string]bool{}, removed: map[string]int{}}
+	s := editBuilder{browser: b, edit: &command.Edit{}, created: map[string]bool{}, removed: map[string]int{}, lowCounters: p.lowCounters}
 	rest := p.batch[:0]
 	p.changeOf = p.changeOf[:0]
 	for _, c := range p.batch {
 		preview := b.Preview(&c.item)
-		if preview.Done || preview.Exists && c.item.If == command.IfMissing {
+		if c.seenACL != nil && slices.Equal(c.seenACL, preview.ACL) {
+			c.item.Aversion = preview.Aversion
+			preview = b.Preview(&c.item)
+		}
+		if preview.Done || preview.Exists && c.item.If == command.IfMissing || c.item.IsRaise() && !preview.Exists && !s.created[c.item.Name] {
 			if p.outcomeUnknown && preview.Done { // probably by this job, in the step with the unknown outcome
 				p.count(&c)
 			}
@@ -102,6 +115,12 @@ func (p *Plan) buildEdit(b state.Browser) *command.Edit {
 
 // add adds a change to the Edit, or says why it cannot be made.
 func (s *editBuilder) add(c *change, now state.EditPreview) SkipReason {
+	if c.item.IsRaise() {
+		return s.addRaise(c, now)
+	}
+	if !s.browser.KeepsCounters() {
+		c.item.Counter = 0
+	}
 	name, parent := c.item.Name, ""
 	if c.item.Node {
 		parent = state.ParentOf(name)
@@ -118,7 +137,7 @@ func (s *editBuilder) add(c *change, now state.EditPreview) SkipReason {
 		return HasChildren
 	case !c.item.Remove && !now.Parent && !s.created[parent]:
 		return NoParent
-	case needsCopy && !copied.Done:
+	case needsCopy && !copied.Done, c.copied != nil && s.lowCounters[c.copied.Name]:
 		return NotCopied
 	case c.refused != state.OK: // it could be made now, but other clients seem to be changing the item
 		return reasonOf(c.refused)
@@ -134,6 +153,15 @@ func (s *editBuilder) add(c *change, now state.EditPreview) SkipReason {
 	} else {
 		s.created[name] = true
 	}
+	return 0
+}
+
+func (s *editBuilder) addRaise(c *change, now state.EditPreview) SkipReason {
+	if now.Code != state.OK || c.refused != state.OK || !s.browser.KeepsCounters() {
+		s.lowCounters[c.item.Name] = true
+		return LowCounter
+	}
+	s.edit.Items = append(s.edit.Items, c.item)
 	return 0
 }
 

@@ -275,7 +275,8 @@ func (m *Machine) settle() Code {
 			return code
 		}
 	}
-	for i := 0; i < len(d.removed); i++ { // grows while it runs
+	keepsParents := m.isCopy() && m.level >= command.LevelCounters // A ZooKeeper has no implicit znodes.
+	for i := 0; i < len(d.removed) && !keepsParents; i++ {         // grows while it runs
 		m.sweepImplicit(ParentOf(d.removed[i]))
 		m.steps.yieldIfDue()
 	}

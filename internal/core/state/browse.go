@@ -49,6 +49,7 @@ type Item struct {
 	TTLMS               int64
 	Container, Implicit bool
 	list                *accessList // ACL as it is stored; nil for an item of another server
+	hidden              itemState   // for AddCondition, if it is Denied
 }
 
 // Scope says which items a walk visits.
@@ -322,7 +323,7 @@ func (b *browseWalk) visibleACL(n *treeVersion) []command.ACL {
 func (b *browseWalk) nodeItem(n *treeVersion) Item {
 	z := &n.Record
 	if !b.mayRead(n) {
-		return Item{Name: n.Key(), Node: true, Denied: true, Seq: n.Seq()}
+		return Item{Name: n.Key(), Node: true, Denied: true, Seq: n.Seq(), hidden: itemState{true, z.mzxid, z.aversion}}
 	}
 	return Item{
 		Name: n.Key(), Node: true, Data: z.data, Revision: z.mod, Create: z.create, Version: int64(z.version), Owner: z.owner, Seq: n.Seq(),

@@ -25,6 +25,8 @@ type Subtree struct {
 // Difference is an item that differs between two states. Was or Is is nil if the item did not exist.
 type Difference struct {
 	Was, Is *Item
+	// OnlyCounter says that nothing differs except that Is has a lower sequence counter.
+	OnlyCounter bool
 }
 
 // Item returns Is, or Was if there is no Is.
@@ -34,8 +36,8 @@ func (d *Difference) Item() *Item { return cmp.Or(d.Is, d.Was) }
 // order, until fn returns false. Keep then pinned. At 0 nothing existed.
 //
 // Items differ in their data, access list, kind or owner. One that was deleted and created again with the same content
-// does not differ. A znode that the caller may not read is always reported, as Denied: otherwise the caller would learn
-// whether it has changed. The Difference is reused for the next call.
+// differs only if its sequence counter is lower. A znode that the caller may not read is always reported, as Denied:
+// otherwise the caller would learn whether it has changed. The Difference is reused for the next call.
 //
 // Differences takes one pass over the index, in which items that were not written since cost next to nothing. It lets
 // the machine run between steps. Codes are those of a Range; Compacted says that versions that it needs were freed.
@@ -73,7 +75,8 @@ func (b Browser) CompareItem(was *Item) (d Difference, none bool) {
 	}
 	d.Was = was
 	p := stepperOf(b.view)
-	return d, d.isEmpty(&p)
+	none = d.isEmpty(&p)
+	return d, none
 }
 
 // DifferencesFrom is Differences for a state that another machine has. It compares a limited number of items, and
@@ -95,7 +98,7 @@ func (b Browser) DifferencesFrom(then Browser, e Subtree, fn func(*Difference) b
 			d, _ = then.CompareItem(&is[0])
 			d.Was, d.Is, is = d.Is, d.Was, is[1:]
 		default:
-			d, was, is = Difference{&was[0], &is[0]}, was[1:], is[1:]
+			d, was, is = Difference{Was: &was[0], Is: &is[0]}, was[1:], is[1:]
 		}
 		if !d.isEmpty(&p) && !fn(&d) || wasCut && len(was) == 0 || isCut && len(is) == 0 {
 			return d.Item().NextFrom(), OK
@@ -230,12 +233,14 @@ func versionsAt[R any](sp *mvcc.Space[R], newest *mvcc.Version[R], then, now uin
 	return was, is
 }
 
-// isEmpty says that both items are equal.
+// isEmpty says that both items are equal. It sets OnlyCounter.
 func (d *Difference) isEmpty(p *stepper) bool {
 	if d.Was == nil || d.Is == nil {
 		return d.Was == d.Is
 	}
-	return !d.Was.Denied && !d.Is.Denied && d.Was.equals(d.Is, p)
+	isEqual := !d.Was.Denied && !d.Is.Denied && d.Was.equals(d.Is, p)
+	d.OnlyCounter = isEqual && d.Is.Stat.Counter() < d.Was.Stat.Counter()
+	return isEqual && !d.OnlyCounter
 }
 
 // equals says whether two items of one name are equal, except for their Stats and counters. If only metadata has

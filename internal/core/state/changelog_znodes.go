@@ -2,6 +2,7 @@ package state
 
 import (
 	"math"
+	"strings"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/mvcc"
@@ -15,6 +16,8 @@ type ZnodeChange struct {
 	// Number is the new version of the data or of the access list. For a new znode, it is the number of children that
 	// its parent has ever had.
 	Number int32
+	// HasNoRecord says that ZooKeeper cannot log the change: the znode has got another kind or TTL.
+	HasNoRecord bool
 }
 
 // ZnodeChanges returns the changes of znodes with a sequence number above after and up to the given one, in order. The
@@ -56,13 +59,25 @@ func appendZnodeChanges(changes []ZnodeChange, tree *mvcc.Space[znode], k *treeV
 		if parent := getAt(tree, ParentOf(path), k.Seq()); parent != nil && parent.Record.creates < math.MaxInt32 {
 			creates = parent.Record.creates + 1 // The parent gets its new version after this one.
 		}
-		return append(changes, ZnodeChange{made, creates})
+		return append(changes, ZnodeChange{Change: made, Number: creates})
+	}
+	if was, is := before.Record.export(), z.export(); was.OwnerMark() != is.OwnerMark() {
+		return append(changes, ZnodeChange{Change: change(command.ChangeData), Number: z.version, HasNoRecord: true})
 	}
 	if old := &before.Record; z.mzxid != old.mzxid || z.version != old.version {
-		changes = append(changes, ZnodeChange{change(command.ChangeData), z.version})
+		changes = append(changes, ZnodeChange{Change: change(command.ChangeData), Number: z.version})
 	}
 	if z.aversion != before.Record.aversion {
-		changes = append(changes, ZnodeChange{change(command.ChangeACL), z.aversion})
+		changes = append(changes, ZnodeChange{Change: change(command.ChangeACL), Number: z.aversion})
+	}
+	if z.creates > before.Record.creates && z.children == before.Record.children { // An Edit has raised the counter.
+		child := strings.TrimSuffix(path, rootPath) + "/" + CounterChild
+		for getAt(tree, child, k.Seq()) != nil {
+			child += "-"
+		}
+		changes = append(changes,
+			ZnodeChange{Change: command.Change{Kind: command.ChangeCreate, Path: child, ACL: z.acl.entries}, Number: z.creates},
+			ZnodeChange{Change: command.Change{Kind: command.ChangeDelete, Path: child}})
 	}
 	return changes
 }

@@ -132,8 +132,14 @@ func editNode(m *Machine, parents command.NodeKind, it *command.EditItem) Code {
 		s = itemState{there: true, changed: z.mzxid, aversion: z.aversion}
 	}
 	switch write, code := checkCondition(it, s); {
+	case it.Counter != 0 && m.level < command.LevelCounters:
+		return refuseWith(m, BadArguments, "not all members know sequence counters")
+	case it.IsRaise():
+		return raiseCounter(m, old, it.Counter)
 	case !write:
 		return code
+	case it.Counter > 0 && z.creates >= it.Counter:
+		return Changed
 	case it.Remove:
 		return editRemove(m, it.Name, z)
 	case z == nil:
@@ -200,28 +206,6 @@ func editCreate(m *Machine, parents command.NodeKind, it *command.EditItem) Code
 	m.createZnode(it.Name, z)
 	raiseSequence(m, it.Name)
 	return OK
-}
-
-// raiseSequence raises the parent's count for sequence numbers above the number in the name of a new child. The child
-// may be restored or copied. Then it has its number from another parent, or from this one before it was deleted.
-// Sequential znodes that are created later would sort before the child, and creating one would fail for good when the
-// count reaches its name.
-func raiseSequence(m *Machine, path string) {
-	parent := m.tree.Get(ParentOf(path))
-	if n, has := sequenceOf(path); has && n >= parent.Record.creates && m.level >= command.LevelClickHouse {
-		p := parent.Record
-		p.creates = n + 1
-		m.putVersion(parent.Key(), parent, p, false)
-	}
-}
-
-// sequenceOf returns the sequence number at the end of a path. Ten digits that do not begin with 0 are something else,
-// such as a time: no znode has a billion children.
-func sequenceOf(path string) (n int32, has bool) {
-	name := nameOf(path)
-	digits := name[max(0, len(name)-sequenceDigits):]
-	number, err := strconv.ParseUint(digits, 10, 32)
-	return int32(number), err == nil && len(digits) == sequenceDigits && digits[0] == '0'
 }
 
 // editChange changes an existing znode. A change of its kind is also one of its data, so that a TTL begins again and

@@ -40,6 +40,9 @@ func (it *Item) AddCondition(e *command.EditItem) {
 	if it.Node {
 		e.Changed, e.Aversion = it.Stat.Mzxid, it.Stat.Aversion
 	}
+	if it.Denied {
+		e.Changed, e.Aversion = it.hidden.changed, it.hidden.aversion
+	}
 }
 
 // EditPreview is what an item of an Edit would find. Other clients may change it before the Edit is applied.
@@ -56,6 +59,8 @@ type EditPreview struct {
 	// Changed and Aversion are those of the item, for IfUnchanged.
 	Changed  int64
 	Aversion int32
+	// ACL is the stored ACL of a znode, which the caller may not be allowed to see.
+	ACL []command.ACL
 }
 
 // Preview returns the preview of an item that EditItem has made, or of a removal. It tells a caller nothing that an
@@ -75,7 +80,7 @@ func (b Browser) Preview(e *command.EditItem) EditPreview {
 		}
 		if z = v.znode(e.Name); z != nil {
 			s = itemState{there: true, changed: z.mzxid, aversion: z.aversion}
-			out.Done, out.Children = !e.Remove && isWanted(z, e), int(z.children)
+			out.Done, out.Children, out.ACL = !e.Remove && isWanted(z, e), int(z.children), z.acl.entries
 		}
 	}
 	out.Exists, out.Changed, out.Aversion = s.there, s.changed, s.aversion
@@ -84,6 +89,9 @@ func (b Browser) Preview(e *command.EditItem) EditPreview {
 	}
 	return out
 }
+
+// KeepsCounters reports whether an Edit may have command.EditItem.Counter.
+func (b Browser) KeepsCounters() bool { return b.view.m.level >= command.LevelCounters }
 
 // mayWrite checks the roles of the caller.
 func mayWrite(b Browser, e *command.EditItem) bool {
@@ -99,14 +107,30 @@ func mayEdit(b Browser, e *command.EditItem, z, parent *znode) bool {
 	switch {
 	case e.Remove:
 		return may(parent, command.PermDelete)
+	case e.IsRaise():
+		return may(z, command.PermCreate)
 	case z == nil:
 		return may(parent, command.PermCreate)
 	}
 	return may(z, command.PermWrite) && (slices.Equal(z.acl.entries, e.ACL) || may(z, command.PermAdmin))
 }
 
-// isEditItem says whether a znode is already as an item of EditItem says.
+// isWanted says whether a znode is already as an item says.
 func isWanted(z *znode, e *command.EditItem) bool {
+	if e.IsRaise() {
+		return z.creates >= e.Counter
+	}
 	return z.kind != ephemeral && kindsOfEdit[z.kind] == e.Kind && z.ttl == e.TTL && (z.data == nil) == (e.Data == nil) &&
 		slices.Equal(z.acl.entries, e.ACL) && bytes.Equal(z.data, e.Data)
+}
+
+// MaySetACL returns NoAuth or InvalidACL unless a caller can give a znode the ACL of an item.
+func MaySetACL(v View, c *command.Caller, e *command.EditItem) Code {
+	if z := v.znode(e.Name); z != nil && !v.m.aclAllows(c, z.acl, command.PermAdmin) {
+		return NoAuth
+	}
+	if _, ok := fixACL(v.m.level, c, e.ACL); !ok {
+		return InvalidACL
+	}
+	return OK
 }

@@ -110,6 +110,9 @@ func TestPreview(t *testing.T) {
 		{"one whose list may not be changed", as("/w", func(e *command.EditItem) { e.ACL = openList() }), is("/w", EditPreview{Code: NoAuth})},
 	} {
 		anybody := etcdCaller()
+		if z := s.m.node(c.e.Name); c.e.Node && z != nil {
+			c.want.ACL = z.acl.entries
+		}
 		same(t, c.name, Browse(s.m.View(), &anybody).Preview(&c.e), c.want)
 	}
 }

@@ -18,6 +18,7 @@ import type {
   SearchLine,
   SearchProgress,
   Skipped,
+  Undo,
 } from "./types";
 
 /** tops returns the names below which all items are. A ZooKeeper has no keys, and an etcd no znodes. */
@@ -153,14 +154,25 @@ export type JobKind = "restore" | "remove" | "copy" | "move";
 
 export interface JobReport {
   progress: Progress;
-  /** firstRevision is the revision at which the job began. */
-  firstRevision?: number;
+  /** undo has the changes that the job has made. */
+  undo?: Undo;
   /** left has the first items that were left as they are. */
   left: Skipped[];
   /** first has the first changes of a dry run. Of all its items, ephemeral have an owner and denied cannot be read. */
   first: Difference[];
   ephemeral: number;
   denied: number;
+}
+
+/** joinUndos adds the changes of a step to those before it. */
+function joinUndos(earlier: Undo | undefined, step: Undo): Undo {
+  const changes = [...(earlier?.changes ?? [])];
+  for (const span of step.changes ?? []) {
+    const last = changes.at(-1);
+    if (last && last.last + 1 >= span.first) changes[changes.length - 1] = { first: last.first, last: span.last };
+    else changes.push(span);
+  }
+  return { ...step, changes };
 }
 
 /** runJob runs a job, or with dry_run finds out what it would do. It shows its progress as it goes. */
@@ -181,7 +193,7 @@ export async function runJob(
     const [steps, changes] = [batch.flatMap((line) => line.progress ?? []), batch.flatMap((line) => line.change ?? [])];
     report = {
       progress: steps.at(-1) ?? report.progress,
-      firstRevision: report.firstRevision ?? steps[0]?.revision,
+      undo: batch.flatMap((line) => line.undo ?? []).reduce(joinUndos, report.undo),
       left: report.left.concat(batch.flatMap((line) => line.left ?? [])).slice(0, 20),
       first: report.first.concat(changes).slice(0, 20),
       ephemeral: report.ephemeral + changes.filter((change) => change.was?.owner).length,

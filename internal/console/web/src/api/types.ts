@@ -62,6 +62,7 @@ export interface Difference {
 export interface Edit {
   parents?: string;
   items: EditItem[] | null;
+  continues?: Undo;
 }
 
 export interface EditItem extends Value {
@@ -73,10 +74,12 @@ export interface EditItem extends Value {
   ttl_ms?: number;
   acl?: ACL[];
   drop_lease?: boolean;
+  sequence?: number;
 }
 
 export interface EditResult {
   revision: number;
+  changes?: Span[];
   before?: number;
 }
 
@@ -189,6 +192,7 @@ export interface Item extends Value {
   denied?: boolean;
   size: number;
   children?: number;
+  sequence?: number;
   tag?: string;
   revision?: number;
   created?: number;
@@ -245,14 +249,22 @@ export interface Job extends Moment {
   name: Name;
   to?: Name;
   as_of?: number;
+  undo?: Span[];
+  plan?: string;
+  id?: string;
   dry_run?: boolean;
   recursive?: boolean;
+}
+
+export interface Stop {
+  id: string;
 }
 
 export interface JobLine {
   change?: Difference;
   left?: Skipped;
   progress?: Progress;
+  undo?: Undo;
 }
 
 export interface Skipped {
@@ -272,6 +284,7 @@ export interface Progress {
   revision?: number;
   from?: number;
   as_of?: number;
+  plan?: string;
 }
 
 export interface Lock {
@@ -622,6 +635,17 @@ export interface Request {
   name?: string;
   client: string;
   took_ms: number;
+}
+
+export interface Span {
+  first: number;
+  last: number;
+}
+
+export interface Undo {
+  names: Name[] | null;
+  recursive?: boolean;
+  changes: Span[] | null;
 }
 
 export interface UnfinishedCopy {

@@ -18,11 +18,6 @@ export function wordToType(name: Name, changes: number): string | undefined {
   return changes > 1000 ? visible(lastPartOf(name)).trim() : undefined;
 }
 
-/** countsOf returns a text that is the same for two plans that change as many items in each way. */
-function countsOf({ progress }: JobReport): string {
-  return `${progress.created} ${progress.changed} ${progress.removed}`;
-}
-
 /**
  * runAsPlanned runs a job whose dry run the user has seen. It touches no other items. It throws if the job has
  * skipped more items than that dry run.
@@ -33,16 +28,10 @@ export async function runAsPlanned(
   plan: JobReport,
   show: (report: JobReport) => void,
 ): Promise<JobReport> {
-  const asOf = kind === "restore" || kind === "remove" ? plan.progress.as_of : undefined;
+  // A member of an earlier release names no plan.
+  const asOf = !plan.progress.plan && (kind === "restore" || kind === "remove") ? plan.progress.as_of : undefined;
   try {
-    // Where the server cannot hold to the plan, a second one must be like it.
-    if (!asOf && countsOf(await runJob(kind, { ...job, dry_run: true }, () => {})) !== countsOf(plan)) {
-      throw new Failure({
-        code: "changed",
-        error: t("Something has changed meanwhile, so nothing was done. Look at the new preview."),
-      });
-    }
-    const report = await runJob(kind, { ...job, as_of: asOf }, show);
+    const report = await runJob(kind, { ...job, plan: plan.progress.plan, as_of: asOf }, show);
     if (report.progress.done && report.progress.left <= plan.progress.left) return report;
     const done = t("Only a part was done. Changed items: {n}.", { n: count(changesOf(report)) });
     const unexpected = report.left.find((left) => !plan.left.some((known) => known.name === left.name));

@@ -46,6 +46,7 @@ export function MoveDialog({ name, kind }: { name: Name; kind: "move" | "copy" }
       <Field label={t("New name")} value={to} onInput={setTo} isCode />
       {plan && created === 0 && <p class="warn">{t("Nothing can be put at the new name.")}</p>}
       {created > 0 && <p class="mid">{t("Items that will be at the new name: {n}", { n: count(created) })}</p>}
+      {created > 0 && <p class="dim">{t("Versions and times will be new.")}</p>}
       <FailureLine failure={failure} />
       <LeftItems report={plan} />
       <JobProgress report={running} />

@@ -6,13 +6,13 @@ import type { Item } from "../api/types";
 import { count } from "../lib/format";
 import { useLoad } from "../lib/load";
 import { shellWord } from "../lib/names";
-import { Dialog, openDialog } from "../parts/dialog";
+import { Dialog } from "../parts/dialog";
 import { FullName, ShortName } from "../parts/name";
 import { FailureLine, Loading } from "../parts/states";
 import { toast } from "../parts/toast";
 import { t, tx } from "../texts/texts";
 import { JobProgress, LeftItems, runAsPlanned, wordToType } from "./job";
-import { RestoreDialog } from "./restore";
+import { undoAction } from "./restore";
 
 /** namesMax is how many items are listed. */
 const namesMax = 5;
@@ -30,14 +30,11 @@ export function RemoveDialog({ item }: { item: Item }): JSX.Element {
   const canRestore = hasHistory() && !!data && data.ephemeral + data.denied < removed;
 
   async function remove(): Promise<void> {
-    const { from } = (await runAsPlanned("remove", { name, recursive }, data!, setRunning)).progress;
-    const back = (
-      <RestoreDialog name={name} recursive={recursive} moment={`before:${from}`} label={t("before its removal")} />
-    );
+    const { undo } = await runAsPlanned("remove", { name, recursive }, data!, setRunning);
     toast(
       t("Removed from {cluster}.", { cluster: clusterName.value }),
       name,
-      canRestore ? () => openDialog(back) : undefined,
+      undoAction(canRestore ? undo : undefined),
     );
   }
 

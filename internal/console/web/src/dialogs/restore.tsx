@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { clusterName } from "../api/connection";
 import { runJob, type JobReport } from "../api/items";
 import { list } from "../api/request";
-import type { Difference, Name } from "../api/types";
+import type { Difference, Job, Name, Span, Undo } from "../api/types";
 import { count } from "../lib/format";
 import { useLoad } from "../lib/load";
 import { momentFields, momentFlag, momentText } from "../lib/moment";
@@ -23,8 +23,8 @@ interface RestoreProps {
   /** label is the moment for people, if there is a better text than its own. */
   label?: string;
   recursive: boolean;
-  /** undoes is the number of a change. Only what was done from the moment up to that change is undone. */
-  undoes?: number;
+  /** undoes has the changes to take back, which begin at the moment. Others stay. */
+  undoes?: Span[];
 }
 
 interface Preview {
@@ -32,14 +32,28 @@ interface Preview {
   differences: Difference[];
 }
 
+/** undoAction returns what opens the dialog that takes back a job, if that has changed something. */
+export function undoAction(undo?: Undo): (() => void) | undefined {
+  if (!undo?.names || !undo.changes) return undefined;
+  const { names, recursive = false, changes } = undo;
+  const moment = `before:${changes[0]!.first}`;
+  return () => openDialog(<RestoreDialog name={names[0]!} recursive={recursive} moment={moment} undoes={changes} />);
+}
+
+function jobOf({ name, moment, recursive, undoes }: RestoreProps): Job {
+  return undoes ? { name, recursive, undo: undoes } : { name, recursive, ...momentFields(moment) };
+}
+
+/** undoFlags returns the flags that limit a restore to some changes. */
+function undoFlags(changes?: Span[]): string {
+  if (!changes) return "";
+  const gaps = changes.slice(1).map((span, i) => `${changes[i]!.last + 1}-${span.first - 1}`);
+  return ` --through ${changes.at(-1)!.last}` + (gaps.length ? ` --except ${gaps.join(",")}` : "");
+}
+
 /** loadPreview finds out what a restore would change, with the values of the first items. */
-async function loadPreview({ name, moment, recursive, undoes }: RestoreProps, stop: AbortSignal): Promise<Preview> {
-  const plan = await runJob(
-    "restore",
-    { name, recursive, ...momentFields(moment), as_of: undoes, dry_run: true },
-    () => {},
-    stop,
-  );
+async function loadPreview(props: RestoreProps, stop: AbortSignal): Promise<Preview> {
+  const plan = await runJob("restore", { ...jobOf(props), dry_run: true }, () => {}, stop);
   const from = `before:${plan.progress.from}`;
   async function withValues({ name, what }: Difference): Promise<Difference> {
     const [since] = await list<Difference>({ path: "diff", query: { name, from, decode: true }, stop });
@@ -57,22 +71,14 @@ export function RestoreDialog(props: RestoreProps): JSX.Element {
   const values = { name: <FullName name={name} />, moment: label, cluster: clusterName.value };
 
   async function restore(): Promise<void> {
-    const job = { name, recursive, before: data!.plan.progress.from };
-    const { firstRevision, left } = await runAsPlanned("restore", job, data!.plan, setRunning);
-    const back = (
-      <RestoreDialog
-        name={name}
-        recursive={recursive}
-        moment={`rev:${firstRevision}`}
-        label={t("before the restore")}
-      />
-    );
+    const job = undoes ? jobOf(props) : { name, recursive, before: data!.plan.progress.from };
+    const { undo, left } = await runAsPlanned("restore", job, data!.plan, setRunning);
     if (!undoes) go(link("data", name, { at: undefined }));
     const isPart = left.some((one) => one.refused);
     toast(
       isPart ? t("Restored in part: some items were skipped.") : t("Restored on {cluster}.", values),
       name,
-      firstRevision ? () => openDialog(back) : undefined,
+      undoAction(undo),
     );
   }
 
@@ -83,9 +89,7 @@ export function RestoreDialog(props: RestoreProps): JSX.Element {
   return (
     <Dialog
       title={undoes ? tx("Undo this change of {name}?", values) : title}
-      command={
-        undoes && recursive ? undefined : `restore ${recursive ? "-r " : ""}${shellWord(name)}${momentFlag(moment)}`
-      }
+      command={`restore ${recursive ? "-r " : ""}${shellWord(name)}${momentFlag(moment)}${undoFlags(undoes)}`}
       button={undoes ? t("Undo on {cluster}", values) : t("Restore on {cluster}", values)}
       tone="past"
       disabled={changes === 0}
@@ -106,6 +110,7 @@ export function RestoreDialog(props: RestoreProps): JSX.Element {
               ? t("An item that somebody has changed since is skipped.")
               : t("It appears in the history as yours, and can be undone.")}
           </p>
+          {created > 0 && <p class="dim">{t("Versions and times will be new.")}</p>}
           <div class="preview" tabindex={0} role="group" aria-label={t("What will change")}>
             <Differences top={name} all={data.differences} isStacked />
             {changes > data.differences.length && (

@@ -50,9 +50,9 @@ export function commonAncestor(a: Name, b: Name): Name {
   return one;
 }
 
-/** shellWord quotes a text for a shell, if it needs that. */
+/** shellWord quotes a text for bash, zsh and fish, if it needs that. */
 export function shellWord(text: string): string {
-  return /^[\w/:.@%+=,-]+$/.test(text) ? text : "'" + text.replaceAll("'", "'\\''") + "'";
+  return /^(?![=%])[\w/:.@%+=,-]+$/.test(text) ? text : "'" + text.replace(/['\\]/g, "'\\$&'") + "'";
 }
 
 const invisible = /[\0-\x08\x0a-\x1f\x7f-\x9f\xad\u061c\u200b\u200e\u200f\u2028-\u202e\u2060\u2066-\u2069\ufeff]/g;

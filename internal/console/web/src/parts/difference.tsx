@@ -122,6 +122,11 @@ function ItemDifference({ was, is, isStacked }: { was?: Item; is?: Item; isStack
         ) : (
           <TextDifference was={wasText} is={isText} isStacked={isStacked} />
         ))}
+      {was && is && !valueDiffers && was.sequence !== is.sequence && (
+        <p class="note">
+          {t("Sequence counter: {was} → {is}", { was: count(was.sequence ?? 0), is: count(is.sequence ?? 0) })}
+        </p>
+      )}
       {was && is && accessText(was.acl) !== accessText(is.acl) && (
         <>
           <div class="fold">{t("Access list")}</div>
@@ -134,7 +139,9 @@ function ItemDifference({ was, is, isStacked }: { was?: Item; is?: Item; isStack
 
 /** whatText says what a change or a difference has done. */
 export function whatText(what: string): string {
-  return word({ create: "created", delete: "removed", set: "changed", access: "access" }[what] ?? what);
+  return word(
+    { create: "created", delete: "removed", set: "changed", access: "access", counter: "changed" }[what] ?? what,
+  );
 }
 
 /** Differences shows the differences at and below a name. */

@@ -157,13 +157,12 @@ function isBy({ by = "" }: Change, wanted: string): boolean {
   return by === wanted || by.split(/ from |, /).includes(wanted);
 }
 
-/** canUndo is false for several changes at a plain etcd, which cannot leave the later changes of other items. */
 function canUndo(entry: Entry): boolean {
-  return hasHistory() && !entry.ephemeral && (entry.others === 0 || !settings.value?.foreign);
+  return hasHistory() && !entry.ephemeral;
 }
 
 function undo({ top, command, last, others }: Entry): void {
-  const undoes = settings.value?.foreign ? undefined : last;
+  const undoes = [{ first: command, last }];
   openDialog(<RestoreDialog name={top} moment={`before:${command}`} recursive={others > 0} undoes={undoes} />);
 }
 

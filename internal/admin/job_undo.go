@@ -1,0 +1,78 @@
+package admin
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/job"
+	"github.com/okapi-kv/okapi/internal/core/state"
+)
+
+// undoNamesMax limits the names of api.Edit.Continues. Each costs a walk through the change log.
+const undoNamesMax = 4
+
+func (d handlers) newestChange() (seq uint64) {
+	d.data.Read(func(v state.View) { seq = v.Seq() })
+	return seq
+}
+
+// changesOf returns the changes of an Edit that was proposed after the change since. They also get the changes of
+// others since the earlier steps, if those concern other items. That keeps an undo short. earlier may be nil.
+func (d handlers) changesOf(caller *command.Caller, c *command.Edit, since uint64, earlier *api.Undo) (changes []api.Span) {
+	last := uint64(0)
+	if earlier != nil && len(earlier.Changes) > 0 {
+		last = earlier.Changes[len(earlier.Changes)-1].Last
+	}
+	d.data.Read(func(v state.View) {
+		for _, s := range state.ChangesOf(v, c, since) {
+			isTouched := func(name api.Name) bool {
+				within := state.Subtree{Name: name.Path + name.Key, Node: name.Node(), Deep: earlier.Recursive}
+				return !state.Browse(v, caller).IsUntouched(within, state.Span{First: last + 1, Last: s.First - 1})
+			}
+			if earlier != nil && last > 0 && last < s.First && !slices.ContainsFunc(earlier.Names, isTouched) {
+				s.First = last + 1
+			}
+			changes, last = append(changes, api.Span(s)), s.Last
+		}
+	})
+	return changes
+}
+
+// undoOf returns the names that a job changes. The source of a move comes first, so that its undo never leaves an item
+// without a copy.
+func undoOf(j *job.Job, asked *api.Job) api.Undo {
+	u := api.Undo{Recursive: j.Subtree.Deep}
+	if j.Kind != job.Copy {
+		u.Names = append(u.Names, asked.Name)
+	}
+	if j.To != "" {
+		u.Names = append(u.Names, asked.To)
+	}
+	return u
+}
+
+// coverParents widens the undo of a restore to the missing parents, which it creates.
+func coverParents(u *api.Undo, begin state.Browser) {
+	for top := &u.Names[0]; len(top.Path) > 1; top.Path, u.Recursive = state.ParentOf(top.Path), true {
+		if _, code := begin.Item(state.ParentOf(top.Path), true); code != state.NoNode {
+			return
+		}
+	}
+}
+
+// checkUndo returns an error unless the Undo of a request is possible.
+func checkUndo(kind job.Kind, asked *api.Job) error {
+	if len(asked.Undo) > 0 && (kind != job.Restore || asked.Moment != api.Moment{} || asked.AsOf > 0) {
+		return errors.New("undo is only for a restore, and replaces its moment")
+	}
+	last := uint64(0)
+	for _, s := range asked.Undo {
+		if s.First <= last || s.Last < s.First {
+			return errors.New("undo: want the numbers of changes in ascending order")
+		}
+		last = s.Last
+	}
+	return nil
+}

@@ -1,0 +1,275 @@
+package plan
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/core/job"
+)
+
+// Server is where a Plan is applied.
+type Server interface {
+	// Edit makes all changes of an Edit or none. If the server has answered with an error, refused is that answer.
+	Edit(ctx context.Context, e *api.Edit) (done api.EditResult, refused api.Problem, err error)
+	// Lacks reports whether an item is known not to exist.
+	Lacks(ctx context.Context, name api.Name) bool
+}
+
+// ErrStopped says that an interrupted command has ended between two steps. So all its changes are reported.
+var ErrStopped = fmt.Errorf("stopped: %w", context.Canceled)
+
+const (
+	// retryTime is how long a step waits for a leader. retryPause is the time between two attempts.
+	retryTime, retryPause = 30 * time.Second, 500 * time.Millisecond
+	// graceTime is how long an interrupted command waits for the outcome of its last step.
+	graceTime = 5 * time.Second
+)
+
+// WithGrace returns a context that ends graceTime after ctx is canceled, or at its deadline.
+func WithGrace(ctx context.Context) (context.Context, context.CancelFunc) {
+	late, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop, expire := context.AfterFunc(ctx, func() { time.AfterFunc(graceTime, cancel) }), cancel
+	if deadline, has := ctx.Deadline(); has {
+		late, expire = context.WithDeadline(late, deadline)
+	}
+	return late, func() { stop(); expire(); cancel() }
+}
+
+// applier makes the changes of a Plan in steps.
+type applier struct {
+	plan   *Plan
+	server Server
+	report Reporter
+	done   api.Progress
+
+	// queue has the next changes, from the first pages of the Plan.
+	queue []change
+	pages int
+	// itemsMax is lowered while the server finds steps too large.
+	itemsMax int
+	// failed has the items that did not become as planned. The value says that the item does not exist either.
+	failed    map[api.Name]bool
+	hasMarker bool
+}
+
+// Apply makes the planned changes, and reports the progress. If they fit into one step, readers see all or none.
+func (p *Plan) Apply(ctx context.Context, server Server, report Reporter) error {
+	a := applier{plan: p, server: server, report: report, itemsMax: stepItems, failed: map[api.Name]bool{}, hasMarker: p.Resumes && p.Marker != nil}
+	a.done = api.Progress{Total: p.Sums.Changes(), From: p.Sums.From}
+	err := a.tell(nil) // With this line, a command that is cut off later can go on.
+	for err == nil {
+		var n int
+		if n, err = a.next(); n == 0 || err != nil {
+			break
+		}
+		err = a.step(ctx, a.queue[:n])
+	}
+	if err != nil {
+		return err
+	}
+	return a.end(ctx)
+}
+
+// next moves the changes of the next step to the front of the queue, and returns their number. More changes follow if
+// the queue is longer.
+func (a *applier) next() (n int, err error) {
+	for bytes := 0; err == nil; {
+		if n == len(a.queue) {
+			if err = a.readPage(); n == len(a.queue) {
+				break
+			}
+		}
+		c := &a.queue[n]
+		if left := a.obstacleOf(c); left != nil {
+			err = a.skip(n, left)
+			continue
+		}
+		if bytes += c.size(); n == a.itemsMax || n > 0 && bytes > stepBytes {
+			break
+		}
+		n++
+	}
+	return n, err
+}
+
+// readPage reads the writes in order, and then the removals backwards: children before their parents.
+func (a *applier) readPage() (err error) {
+	var page []change
+	switch writes, removals := len(a.plan.writes.ends), len(a.plan.removals.ends); {
+	case a.pages < writes:
+		page, err = a.plan.writes.page(a.pages)
+	case a.pages < writes+removals:
+		page, err = a.plan.removals.page(writes + removals - 1 - a.pages)
+		slices.Reverse(page)
+	}
+	a.queue, a.pages = append(a.queue, page...), a.pages+1
+	return err
+}
+
+// obstacleOf says why a change is not even tried; nil if it is.
+func (a *applier) obstacleOf(c *change) *api.Skipped {
+	if c.Copy != nil {
+		if _, failed := a.failed[*c.Copy]; failed {
+			return Skipped(c.Item.Name, job.Skipped{Why: job.NotCopied})
+		}
+	}
+	for i, path := 1, c.Item.Name.Path; i < len(path) && c.creates(); i++ {
+		if path[i] == '/' && a.failed[api.Name{Path: path[:i]}] {
+			return Skipped(c.Item.Name, job.Skipped{Why: job.NoParent})
+		}
+	}
+	return c.Left
+}
+
+// skip takes a change out of the queue, and reports it.
+func (a *applier) skip(i int, left *api.Skipped) error {
+	if c := &a.queue[i]; c.creates() || c.isRaise() {
+		a.failed[c.Item.Name] = c.creates() && left.Why != job.Skipped{Why: job.Changed}.Text()
+	}
+	a.drop(i)
+	a.done.Left++
+	return a.report(&api.JobLine{Left: left})
+}
+
+func (a *applier) drop(i int) {
+	copy(a.queue[1:], a.queue[:i])
+	a.queue = a.queue[1:]
+}
+
+// step sends the first changes of the queue. If the server refuses them, it prepares a smaller step.
+func (a *applier) step(ctx context.Context, step []change) error {
+	e := a.editOf(step)
+	addsMarker := a.plan.Marker != nil && !a.hasMarker && len(step) < len(a.queue)
+	if addsMarker {
+		e.Items = append(e.Items, api.EditItem{Name: api.UnfinishedCopyName(a.plan.Marker.To), Value: api.ValueOf(a.plan.Marker.Value()), If: api.IfMissing})
+	}
+	done, refused, err := a.send(ctx, e)
+	if err != nil {
+		return a.shrink(ctx, step, refused, err)
+	}
+	for i := range step {
+		step[i].addTo(&a.done)
+	}
+	if step[0].Item.Name.Node() { // An etcd limits the number of changes, but a ZooKeeper only their size.
+		a.itemsMax = min(2*a.itemsMax, stepItems)
+	}
+	a.queue, a.hasMarker, a.done.Revision = a.queue[len(step):], a.hasMarker || addsMarker, done.Revision
+	a.done.Steps++
+	return a.tell(done.Changes)
+}
+
+func (a *applier) editOf(step []change) *api.Edit {
+	e, created := &api.Edit{}, map[api.Name]bool{}
+	for i := range step {
+		c := &step[i]
+		if c.Copy != nil && !created[*c.Copy] {
+			e.Items = append(e.Items, api.EditItem{Name: *c.Copy, If: api.IfPresent, KeepValue: true})
+		}
+		if c.NeedsParents {
+			e.Parents = a.plan.Parents
+		}
+		e.Items, created[c.Item.Name] = append(e.Items, c.Item), created[c.Item.Name] || c.creates()
+	}
+	return e
+}
+
+// send sends an edit, and again while there is no leader.
+func (a *applier) send(ctx context.Context, e *api.Edit) (done api.EditResult, refused api.Problem, err error) {
+	late, cancel := WithGrace(ctx)
+	defer cancel()
+	e.Continues = a.plan.Undo.With(a.plan.Undo.Changes[max(len(a.plan.Undo.Changes)-1, 0):])
+	for began := time.Now(); ctx.Err() == nil; {
+		if done, refused, err = a.server.Edit(late, e); refused.Code != "not-done" || time.Since(began) > retryTime {
+			return done, refused, err
+		}
+		select {
+		case <-time.After(retryPause):
+		case <-ctx.Done():
+		}
+	}
+	if err = ctx.Err(); errors.Is(err, context.Canceled) {
+		err = ErrStopped
+	}
+	return done, api.Problem{}, err
+}
+
+// itemProblems are the codes that concern one item, so that the others can be sent without it.
+var itemProblems = map[string]job.SkipReason{
+	"changed": job.Changed, "key-not-found": job.Changed, "not-empty": job.HasChildren, "no-node": job.NoParent, "no-children-for-ephemerals": job.NoParent,
+	"permission-denied": job.Forbidden, "no-auth": job.Forbidden, "too-large": job.Oversized,
+	"invalid-path": job.Refused, "invalid-acl": job.Refused, "bad-arguments": job.Refused, "tree-conflict": job.Refused,
+}
+
+// shrink makes the next step smaller than a refused one. It returns err if that cannot help.
+func (a *applier) shrink(ctx context.Context, step []change, refused api.Problem, err error) error {
+	why, i := itemProblems[refused.Code], culpritOf(step, refused)
+	switch {
+	case why == job.Oversized && len(step) > 1:
+		a.itemsMax = len(step) / 2
+		return nil
+	case i < 0:
+		return err
+	case step[i].isRaise():
+		why = job.LowCounter
+	case why == 0, why == job.Forbidden && !a.plan.SkipsForbidden:
+		return err
+	case refused.Name != nil && *refused.Name != step[i].Item.Name:
+		why = job.NotCopied
+	case why == job.Changed && step[i].Item.Remove && a.server.Lacks(ctx, step[i].Item.Name):
+		a.drop(i)
+		return nil
+	}
+	left := Skipped(step[i].Item.Name, job.Skipped{Why: why})
+	if why == job.Refused {
+		left.Why = refused.Error
+	}
+	if why == job.LowCounter {
+		left.Why += " (" + refused.Error + ")"
+	}
+	return a.skip(i, left)
+}
+
+// culpritOf returns the index of the change that is the reason for a refusal, or -1.
+func culpritOf(step []change, refused api.Problem) int {
+	switch why := itemProblems[refused.Code]; {
+	case refused.Code == "bad-request" && strings.Contains(refused.Error, `unknown field "sequence"`): // of an earlier release
+		return slices.IndexFunc(step, func(c change) bool { return c.isRaise() })
+	case why == job.Oversized:
+		return 0
+	case why == 0 && refused.Code != api.LowCounter, refused.Name == nil:
+		return -1
+	}
+	return slices.IndexFunc(step, func(c change) bool {
+		return c.isRaise() == (refused.Code == api.LowCounter) && (c.Item.Name == *refused.Name || c.Copy != nil && *c.Copy == *refused.Name)
+	})
+}
+
+// tell reports the progress, and the changes of a step.
+func (a *applier) tell(changes []api.Span) error {
+	a.plan.Undo.Add(changes...)
+	done := a.done
+	return a.report(&api.JobLine{Progress: &done, Undo: a.plan.Undo.With(changes)})
+}
+
+// end removes the marker.
+func (a *applier) end(ctx context.Context) error {
+	var changes []api.Span
+	if a.hasMarker {
+		name := api.UnfinishedCopyName(a.plan.Marker.To)
+		done, refused, err := a.send(ctx, &api.Edit{Items: []api.EditItem{{Name: name, Remove: true}}})
+		if itemProblems[refused.Code] == job.Forbidden {
+			err = a.report(&api.JobLine{Left: &api.Skipped{Name: name, Why: "the copy is complete, but you may not remove this: somebody who may has to"}})
+		}
+		if err != nil {
+			return err
+		}
+		changes = a.plan.Undo.OfMarker(done.Changes)
+	}
+	a.done.Done = true
+	return a.tell(changes)
+}

@@ -1,0 +1,257 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/core/job"
+	"github.com/okapi-kv/okapi/internal/core/state"
+)
+
+// Plan is a stored list of changes. Give it the items in the order of their names, call End, and then Apply.
+type Plan struct {
+	// Undo has the names that contain all changes. Set the expected ones: the Plan adds others.
+	Undo api.Undo
+	// Top is the destination, if missing parents come before it.
+	Top api.Name
+	// Parents is the kind of those parents that the source does not list, as in api.Edit.
+	Parents string
+	// Marker is stored at the destination while a copy takes several steps; nil for none. Resumes says that an earlier
+	// run may have stored it.
+	Marker  *api.UnfinishedCopy
+	Resumes bool
+	// Restores says that it is no error to find an item of a client at the destination.
+	Restores bool
+	// SkipsForbidden goes on after an item that the user may not change.
+	SkipsForbidden bool
+	// Sums counts what is planned.
+	Sums api.Progress
+
+	report           Reporter
+	writes, removals spool
+	counters         job.Counters
+	parents          []parent // each name begins with the one before it
+}
+
+// Reporter gets the lines of a plan, or of its application. An error ends the work.
+type Reporter func(*api.JobLine) error
+
+// parent is a znode of the source below which more may come.
+type parent struct {
+	name api.Name
+	// isBlocked says that nothing can be created below it.
+	isBlocked bool
+}
+
+// change is one entry of a Plan.
+type change struct {
+	Item api.EditItem `json:"i"`
+	// Left is set instead of Item if the item is skipped.
+	Left *api.Skipped `json:"l,omitempty"`
+	// Copy is the item that must exist before a move removes this one.
+	Copy *api.Name `json:"c,omitempty"`
+	// IsImplied says that it belongs to another change of the same item, and does not count.
+	IsImplied    bool `json:"m,omitempty"`
+	NeedsParents bool `json:"p,omitempty"`
+}
+
+func (c *change) isRaise() bool { return c.Item.Sequence > 0 && !c.Item.Remove }
+
+func (c *change) creates() bool { return c.Item.If == api.IfAbsent || c.Item.If == api.IfMissing }
+
+func (c *change) addTo(sums *api.Progress) {
+	switch {
+	case c.IsImplied:
+	case c.Left != nil:
+		sums.Left++
+	case c.Item.Remove:
+		sums.Removed++
+	case c.creates():
+		sums.Created++
+	default:
+		sums.Changed++
+	}
+}
+
+// New returns an empty Plan.
+func New(report Reporter) *Plan { return &Plan{report: report} }
+
+// Skipped returns the report of an item that is left as it is.
+func Skipped(name api.Name, l job.Skipped) *api.Skipped {
+	return &api.Skipped{Name: name, Why: l.Text(), Refused: l.Why.IsError()}
+}
+
+// Make plans that an item becomes like wanted. have is the present one, or nil.
+func (p *Plan) Make(wanted, have *api.Item) error {
+	_, err := p.make(wanted.Name, wanted, have)
+	return err
+}
+
+// Copy plans a copy of an item. have is the item at that name, or nil: an earlier run may have made it.
+func (p *Plan) Copy(it *api.Item, to api.Name, have *api.Item) (isCopied bool, err error) {
+	if have != nil && reasonToSkip(it, have) == 0 && differenceOf(it, have) != "" {
+		return false, p.Skip(Skipped(to, job.Skipped{Why: job.Changed}))
+	}
+	return p.make(to, it, have)
+}
+
+func (p *Plan) make(name api.Name, wanted, have *api.Item) (isMade bool, err error) {
+	if err := p.leaveTo(name.Path); err != nil {
+		return false, err
+	}
+	why := reasonToSkip(wanted, have)
+	if why == 0 && have == nil && slices.ContainsFunc(p.parents, func(a parent) bool { return a.isBlocked && a.name.Contains(name) }) {
+		why = job.NoParent
+	}
+	if name.Node() && (why != 0 || wanted.Kind != api.Implicit) {
+		p.parents = append(p.parents, parent{name, why != 0 && (have == nil || have.IsOwned())})
+	}
+	if why != 0 {
+		left := Skipped(wanted.Name, job.Skipped{Why: why})
+		left.Refused = left.Refused || have.IsOwned() && !wanted.IsOwned() && !p.Restores
+		return false, p.Skip(left)
+	}
+	what := differenceOf(wanted, have)
+	if name.Node() {
+		if have == nil {
+			p.counters.Created(name.Path)
+		}
+		p.counters.Open(job.Raise{Name: name.Path, From: cmp.Or(have, &api.Item{}).Counter(), To: wanted.Counter(), IsAlone: what == "" && have != nil})
+	}
+	if what == "" {
+		return true, nil
+	}
+	c := &change{Item: editItemOf(name, wanted, have)}
+	if name.Node() && have == nil {
+		if name != p.Top && name.Contains(p.Top) { // Another command may create the same parent.
+			c.Item.If = api.IfMissing
+		}
+		above := api.Name{Path: state.ParentOf(name.Path)}
+		c.NeedsParents = above.Path != "/" && !slices.Contains(p.parents, parent{name: above})
+	}
+	return true, p.add(&p.writes, c, &api.Difference{Name: name, What: what, Was: have, Is: wanted})
+}
+
+// reasonToSkip says why an item cannot become like wanted; 0 if it can.
+func reasonToSkip(wanted, have *api.Item) job.SkipReason {
+	switch {
+	case wanted.Kind == api.Implicit:
+		return 0
+	case wanted.Denied, have != nil && have.Denied:
+		return job.Hidden
+	case wanted.IsOwned(), have.IsOwned():
+		return job.Ephemeral
+	case wanted.HidesPassword():
+		return job.HiddenList
+	}
+	return 0
+}
+
+// differenceOf returns the kind of change that makes an item like wanted; "" for none. An implicit znode comes and goes
+// with its children.
+func differenceOf(wanted, have *api.Item) string {
+	switch {
+	case wanted.Kind == api.Implicit:
+		return ""
+	case have == nil:
+		return api.Create
+	case !wanted.HasValueOf(have), have.Name.Node() && wanted.Kind != "" && (wanted.Kind != have.Kind || wanted.TTLMS != have.TTLMS):
+		return api.Set
+	case len(wanted.ACL) > 0 && !slices.Equal(wanted.ACL, have.ACL):
+		return api.Access
+	}
+	return ""
+}
+
+func editItemOf(name api.Name, wanted, have *api.Item) api.EditItem {
+	e := api.EditItem{Name: name, If: api.IfAbsent, Value: wanted.Value, ACL: wanted.ACL}
+	if name.Node() {
+		e.Kind, e.TTLMS = wanted.Kind, wanted.TTLMS
+	}
+	if have == nil {
+		return e
+	}
+	if e.If = have.Tag; wanted.HasValueOf(have) {
+		e.Value, e.KeepValue = api.Value{}, true
+	}
+	if slices.Equal(e.ACL, have.ACL) {
+		e.ACL = nil
+	}
+	return e
+}
+
+// leaveTo ends the parents below which a path cannot be. The empty path ends all.
+func (p *Plan) leaveTo(path string) (err error) {
+	p.parents = slices.DeleteFunc(p.parents, func(a parent) bool { return !strings.HasPrefix(path, a.name.Path) || path == a.name.Path })
+	for _, r := range p.counters.Leave(path) {
+		name := api.Name{Path: r.Name}
+		d := &api.Difference{Name: name, What: api.Counter, Was: &api.Item{Name: name, Sequence: r.From}, Is: &api.Item{Name: name, Sequence: r.To}}
+		err = cmp.Or(err, p.add(&p.writes, &change{Item: api.EditItem{Name: name, Sequence: r.To}, IsImplied: !r.IsAlone}, d))
+	}
+	return err
+}
+
+// Remove plans to remove an item.
+func (p *Plan) Remove(it *api.Item) error { return p.remove(it, &change{}) }
+
+// RemoveMoved plans to remove an item once its copy exists.
+func (p *Plan) RemoveMoved(it *api.Item, copied api.Name) error {
+	c := &change{Copy: &copied}
+	if it.Name.Node() {
+		c.Item.Sequence = max(it.Counter()+1, 0) // The copy would repeat the numbers that it has given since.
+	}
+	return p.remove(it, c)
+}
+
+func (p *Plan) remove(it *api.Item, c *change) error {
+	c.Item.Name, c.Item.If, c.Item.Remove = it.Name, it.Tag, true
+	return p.add(&p.removals, c, &api.Difference{Name: it.Name, What: api.Delete, Was: it})
+}
+
+// Skip reports an item that stays as it is.
+func (p *Plan) Skip(left *api.Skipped) error { return p.add(&p.writes, &change{Left: left}, nil) }
+
+func (p *Plan) add(to *spool, c *change, d *api.Difference) error {
+	c.addTo(&p.Sums)
+	if err := to.add(c); err != nil || c.IsImplied {
+		return err
+	}
+	if d != nil {
+		p.cover(d.Name)
+	}
+	return p.report(&api.JobLine{Change: d, Left: c.Left})
+}
+
+// cover makes sure that the Undo contains a name. For an unexpected one, it takes all znodes or all keys.
+func (p *Plan) cover(name api.Name) {
+	u := &p.Undo
+	if slices.ContainsFunc(u.Names, func(top api.Name) bool { return top.Contains(name) }) {
+		u.Recursive = u.Recursive || !slices.Contains(u.Names, name)
+		return
+	}
+	if !slices.ContainsFunc(u.Names, name.Contains) {
+		name = api.Name{Path: name.Path[:min(len(name.Path), 1)]}
+	}
+	u.Names, u.Recursive = append(slices.DeleteFunc(u.Names, name.Contains), name), true
+}
+
+// End ends the planning, and reports the sums.
+func (p *Plan) End() error {
+	if err := cmp.Or(p.leaveTo(""), p.writes.turn(), p.removals.turn()); err != nil {
+		return err
+	}
+	sums := p.Sums
+	sums.Done = true
+	return p.report(&api.JobLine{Progress: &sums})
+}
+
+// Bytes returns the size of the stored changes.
+func (p *Plan) Bytes() int64 { return p.writes.size() + p.removals.size() }
+
+// Close frees the stored changes.
+func (p *Plan) Close() {
+	p.writes.close()
+	p.removals.close()
+}

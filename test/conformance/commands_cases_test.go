@@ -1,0 +1,195 @@
+package conformance
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/go-zookeeper/zk"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/test/harness"
+)
+
+// TestCommandsAtEveryServer runs the same cases at all kinds of servers.
+func TestCommandsAtEveryServer(t *testing.T) {
+	for _, p := range startPlaces(t) {
+		for name, run := range map[string]func(*commandPlace, *testing.T, string){
+			"counters": (*commandPlace).keepsCounters, "owned": (*commandPlace).leavesOwned, "similar": (*commandPlace).takesSimilarNames,
+			"late": (*commandPlace).namesLateItems, "interrupt": (*commandPlace).countsAfterInterrupt,
+		} {
+			t.Run(p.name+"/"+name, func(t *testing.T) { run(&p, t, "/"+p.name+"-"+name) })
+		}
+	}
+}
+
+// want runs a command that must print a text.
+func (p *commandPlace) want(t *testing.T, text, line string) {
+	t.Helper()
+	if answer := tools.RunOkapi(t, p.args(line)...); !strings.Contains(answer.Out+answer.Messages, text) {
+		t.Fatalf("okapi %s: %v\nwant %q", line, answer, text)
+	}
+}
+
+func (p *commandPlace) importText(t *testing.T, text string) (file string) {
+	t.Helper()
+	file = t.TempDir() + "/in.jsonl"
+	lines := p.args(text)
+	succeed(t, os.WriteFile(file, []byte(strings.Join(lines[:len(lines)-2], "\n")), 0o600))
+	return file
+}
+
+// The counter is more than one multi of a ZooKeeper can raise.
+func (p *commandPlace) keepsCounters(t *testing.T, top string) {
+	if p.zk == nil {
+		return
+	}
+	p.must(t, "import "+p.importText(t, `{"name":"`+top+`/q","value":"","sequence":2500}`))
+	p.must(t, "put "+top+"/new --file /dev/null")
+	p.want(t, "had the sequence counter 2500 and has 0", "diff "+top+"/q "+top+"/new")
+	p.must(t, "mv --yes "+top+"/q "+top+"/moved")
+	if name, err := p.zk.Create(top+"/moved/n-", nil, zk.FlagSequence, zk.WorldACL(zk.PermAll)); err != nil || name < top+"/moved/n-0000002500" {
+		t.Errorf("the next sequential znode is %s, %v", name, err)
+	}
+	if !strings.HasPrefix(p.name, "okapi") {
+		p.want(t, "at most a million", "import "+p.importText(t, `{"name":"`+top+`/huge","value":"","sequence":2000000}`))
+	}
+}
+
+func (p *commandPlace) leavesOwned(t *testing.T, top string) {
+	succeed(t, p.put(t, top, "", 0), p.put(t, top+"/lock", "held", zk.FlagEphemeral))
+	p.must(t, "put @"+top+"/value lasting")
+	before := p.read(t, top)
+	p.want(t, "belongs to a client", "mv --yes @"+top+"/value @"+top+"/lock")
+	p.want(t, "belongs to a client", "mv --yes @"+top+"/lock @"+top+"/value")
+	p.want(t, "could not be brought over", "import --yes "+p.importText(t, `{"name":"@`+top+`/lock","value":"x"}`))
+	if changed := changedItems(before, p.read(t, top)); len(changed) > 0 {
+		t.Errorf("%v have changed", changed)
+	}
+}
+
+func (p *commandPlace) takesSimilarNames(t *testing.T, top string) {
+	p.must(t, "put @"+top+"/app/backup-policy daily")
+	p.must(t, "cp -r @"+top+"/app @"+top+"/app/backup")
+	p.must(t, "mv --yes @"+top+"/app @"+top+"/ap")
+	p.want(t, "daily", "get @"+top+"/ap/backup/backup-policy")
+}
+
+func (p *commandPlace) namesLateItems(t *testing.T, top string) {
+	p.must(t, "put @"+top+"/a 1")
+	output := atTerminal(t, p.args("rm -r @"+top), func() { succeed(t, p.put(t, top+"/lock", "held", zk.FlagEphemeral)) }, func(*os.Process) {})
+	if left := p.read(t, top); !left[top+"/lock"].isOwned || left[top+"/a"].content != "" || !strings.Contains(output, top+"/lock") {
+		t.Errorf("%v are left after:\n%s", left, output)
+	}
+}
+
+func (p *commandPlace) countsAfterInterrupt(t *testing.T, top string) {
+	const all = 4000
+	var text strings.Builder
+	fmt.Fprintf(&text, `{"name":"@%s","value":""} `, top)
+	for i := range all - 1 {
+		fmt.Fprintf(&text, `{"name":"@%s/%04d","value":""} `, top, i)
+	}
+	p.must(t, "import "+p.importText(t, text.String()))
+	output := atTerminal(t, p.args("rm -r @"+top), func() {}, func(process *os.Process) {
+		waittest.Until(t, "the first step is made", func() bool { return p.count(t, top) < all })
+		_ = process.Signal(os.Interrupt) // It may have ended.
+	})
+	if want := fmt.Sprintf("removed %d items", all-p.count(t, top)); !strings.Contains(output, want) {
+		t.Fatalf("want %q in:\n%s", want, output)
+	}
+	if !p.hasNoHistory {
+		if p.must(t, undoIn(output)+" --yes"); p.count(t, top) != all {
+			t.Errorf("%d items are there after the undo of:\n%s", p.count(t, top), output)
+		}
+	}
+}
+
+// count counts an item and its children.
+func (p *commandPlace) count(t *testing.T, top string) int {
+	t.Helper()
+	if p.etcd != nil {
+		found, err := p.etcd.Get(t.Context(), top, clientv3.WithPrefix(), clientv3.WithCountOnly())
+		succeed(t, err)
+		return int(found.Count)
+	}
+	exists, stat, err := p.zk.Exists(top)
+	if succeed(t, err); !exists {
+		return 0
+	}
+	return 1 + int(stat.NumChildren)
+}
+
+func startOwnPlace(t *testing.T) *commandPlace {
+	t.Helper()
+	cluster := harness.NewCluster(t, tools, 1)
+	cluster.Start()
+	return &commandPlace{endpoint: cluster.Members[0].Client, etcd: etcdClient(t, cluster.Members...)}
+}
+
+func TestCommandsRestoreFromBackup(t *testing.T) {
+	p, backup := startOwnPlace(t), t.TempDir()+"/all.backup"
+	p.must(t, "put key:app/leader nobody")
+	p.must(t, "put /team settings --acl world:anyone:r,ip:127.0.0.1:cdrwa")
+	p.must(t, "put /team/app/config 8080")
+	p.must(t, "snapshot save "+backup)
+	lease, err := p.etcd.Grant(t.Context(), 600)
+	succeed(t, err)
+	p.lease = lease.ID
+	succeed(t, p.put(t, "app/leader", "holder", zk.FlagEphemeral))
+	want := p.must(t, "export -r /team")
+	p.must(t, "rm -r /team --yes")
+	p.must(t, "restore -r key:app/ --yes --from "+backup)
+	p.want(t, "holder", "get key:app/leader")
+	undo := undoIn(p.must(t, "restore -r /team/app --yes --from "+backup))
+	p.want(t, strings.TrimSpace(want), "export -r /team")
+	p.want(t, "3 removed", undo+" --yes")
+}
+
+func TestCommandsSayWhatTheyDo(t *testing.T) {
+	p := startOwnPlace(t)
+	for _, key := range []string{"/gate", "/gate/", "/gate/route"} {
+		p.must(t, "put key:"+key+" v")
+	}
+	p.want(t, "with and without a slash", "cp -r key:/gate /gate --yes")
+	p.must(t, "get /gate/route")
+	p.want(t, "needs a local path", "export -r /gate --to s3://backups/gate/")
+	p.want(t, "needs a local path", "snapshot save s3://backups/all")
+	p.want(t, "the history on disk and backups keep it", "compact 2")
+	p.want(t, "--yes=key:", "import --delete --yes "+p.importText(t, `{"name":"key:","kind":"folder","last":true}`))
+}
+
+// The memory forgets the history of znodes, and later that of keys.
+func TestCommandsOutlastTheMemory(t *testing.T) {
+	p := startOwnPlace(t)
+	for _, line := range []string{"put key:config good", "put /other one", "put /other two", "put key:config bad", "forget /other --yes"} {
+		p.must(t, line)
+	}
+	undo := undoIn(atTerminal(t, p.args("restore key:config --rev 2"), func() {}, func(*os.Process) {}))
+	p.want(t, "good", "get key:config")
+	last, err := p.etcd.Put(t.Context(), "later", "")
+	succeed(t, err)
+	succeed(t, errorOf(p.etcd.Compact(t.Context(), last.Header.Revision, clientv3.WithCompactPhysical())))
+	p.must(t, undo+" --yes")
+	p.want(t, "bad", "get key:config")
+}
+
+func TestCommandsCanBePasted(t *testing.T) {
+	p := startOwnPlace(t)
+	for _, shell := range []string{"bash", "zsh", "fish"} {
+		if _, err := exec.LookPath(shell); err != nil {
+			missing(t, "no "+shell+": apt-get install "+shell)
+		}
+		for _, name := range []string{"/zero\u200bwidth", `/b\';exit 9;#`, `/\\ $(x) "!*~{a,b}\`, "key:=%\u00a0"} {
+			tools.RunOkapi(t, append(p.args("put"), name, "v")...)
+			undo := undoIn(atTerminal(t, append(p.args("rm"), name), nil, nil))
+			out, err := exec.CommandContext(t.Context(), shell, "-c", tools.Okapi+" "+undo+" --yes --endpoints "+p.endpoint).CombinedOutput()
+			if got := tools.RunOkapi(t, append(p.args("get"), name)...); err != nil || got.Out != "v" {
+				t.Errorf("%s: %s: %v\n%s%v", shell, undo, err, out, got)
+			}
+		}
+	}
+}
