@@ -47,13 +47,30 @@ func (s *Server) GiveBack(ctx context.Context, term uint64, servers []string, vo
 	case connected < needed:
 		return nil, fmt.Errorf("%d of the %d servers follow this cluster, and %d have to: see okapi follow status, and the logs of all members. After a change of members, repeat okapi follow back", connected, total, needed)
 	}
+	if err := s.refuseLeased(); err != nil {
+		return nil, err
+	}
 	return []func() error{
 		func() error {
 			return s.o.Propose(ctx, &command.Follow{Phase: command.GivenBack, Servers: servers, Term: term})
 		},
-		func() error { return s.awaitLevel(ctx, voters, needed) },
+		func() error { return cmp.Or(s.refuseLeased(), s.awaitLevel(ctx, voters, needed)) },
 		func() error { return s.o.Propose(ctx, &command.Follow{Phase: command.Following, Term: term}) },
 	}, nil
+}
+
+// refuseLeased returns an error if a znode ends with a lease of etcd. Only the leader of the ZooKeeper would delete it,
+// without a transaction (ZooKeeperServer.loadData). Its servers would differ from then on.
+func (s *Server) refuseLeased() (err error) {
+	s.o.Member.Read(func(v state.View) {
+		for _, one := range state.AllOwned(v) {
+			_, isSession := v.Session(one.Owner)
+			if _, exists := state.ZnodeAt(v, one.Name); one.Node && exists && !isSession {
+				err = fmt.Errorf("%s ends with a lease of etcd, which a ZooKeeper cannot keep: stop its client, or remove it. okapi leases lists all", one.Name)
+			}
+		}
+	})
+	return err
 }
 
 // countVoters returns how many voters are connected. A server may still have its last connection too.

@@ -182,14 +182,14 @@ func (s *Server) encode(marks []mark, upTo int64) {
 	var records []record
 	for i := range marks {
 		m := &marks[i]
+		if m.op == jute.OpCloseSession && m.code == state.OK {
+			s.forgetSession(m.session)
+		}
 		one, known := m.operation(s.o.ErrorCode)
-		if !known {
+		if !known || len(m.changes) > 1 && len(one.record) > jute.DefaultMaxFrameBytes { // Observers get a new snapshot.
 			s.journal.restart(m.zxid)
 			records = nil
 			continue
-		}
-		if m.op == jute.OpCloseSession && m.code == state.OK {
-			s.forgetSession(m.session)
 		}
 		if one.op != 0 {
 			records = append(records, record{zxid: m.zxid, data: m.append(nil, one), isRefusal: m.code != state.OK})
@@ -214,7 +214,7 @@ func (m *mark) operation(errorCode func(state.Code) jute.ErrorCode) (one operati
 		return operation{m.op, jute.AppendStrings(nil, paths)}, true
 	}
 	owner, single := ownerOf(m.changes)
-	if !single {
+	if !single || !fitOneTransaction(m.changes) {
 		return operation{}, false
 	}
 	if owner != 0 {

@@ -1,6 +1,8 @@
 package learners
 
 import (
+	"slices"
+
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
@@ -77,6 +79,14 @@ func multi(parts []operation) operation {
 // refusal is the transaction of a request that was refused. It changes only the zxid.
 func refusal(code jute.ErrorCode) operation {
 	return operation{jute.OpError, jute.AppendInt32(nil, int32(code))}
+}
+
+// fitOneTransaction reports whether a ZooKeeper can apply these changes together. DataTree.processTxn silently drops
+// the rest of a multi that changes an ACL.
+func fitOneTransaction(changes []state.ZnodeChange) bool {
+	return !slices.ContainsFunc(changes, func(c state.ZnodeChange) bool {
+		return c.HasNoRecord || c.Kind == command.ChangeACL && len(changes) > 1
+	})
 }
 
 // ownerOf returns the session that owns the ephemeral znodes among the changes, or 0. A transaction has only one

@@ -78,16 +78,13 @@ func (m *Model) takeAuth(old *Model) {
 	}
 }
 
-// takeNodes copies the tree of another model. It leaves out ephemeral nodes whose session does not exist, like
-// ZooKeeper when it starts (org.apache.zookeeper.server.ZooKeeperServer, loadData). Implicit nodes become persistent.
+// takeNodes copies the tree of another model. It leaves out ephemeral nodes whose session does not exist, as an export
+// does. Implicit nodes become persistent.
 func (m *Model) takeNodes(old *Model) {
 	m.nodes.live = maps.Clone(old.nodes.live)
 	for path, n := range old.nodes.live {
 		if n.kind == ephemeral && m.leases[n.owner] == nil {
 			delete(m.nodes.live, path)
-			up := *m.nodes.live[parentOf(path)]
-			up.pzxid = old.zxid
-			m.nodes.live[parentOf(path)] = &up
 		}
 	}
 	for path, n := range m.nodes.live {

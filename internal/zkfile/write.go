@@ -70,7 +70,7 @@ func writeSnapshot(name string, v state.View) (notes []string, err error) {
 // Encode writes a snapshot of a view in the format of ZooKeeper 3.9. After the tree come the digest of the znodes and
 // the zxid, which older versions ignore. The machine of the view may change meanwhile.
 func Encode(out io.Writer, v state.View) (notes []string, err error) {
-	w := &writer{sum: adler32.New(), aside: v.Aside}
+	w := &writer{sum: adler32.New(), aside: v.Aside, skipsLeased: true}
 	w.out = io.MultiWriter(out, w.sum)
 	if w.aside != nil {
 		v.Yield = func() { w.aside(w.flush) }
@@ -95,6 +95,10 @@ type writer struct {
 	// aside runs work, such as writing to out, while the machine of the view may go on; nil if the machine does not
 	// run.
 	aside func(work func())
+
+	// skipsLeased leaves out znodes that end with a lease of etcd. Only the leader of a ZooKeeper would delete them,
+	// without a transaction (ZooKeeperServer.loadData).
+	skipsLeased bool
 
 	digest   int64
 	ttlNodes int // nodes with a TTL
@@ -146,12 +150,17 @@ func (w *writer) seal() {
 func (w *writer) tree(v state.View) {
 	sessions := state.Sessions(v)
 	w.b = jute.AppendInt32(w.b, int32(len(sessions)))
+	isSession := make(map[int64]bool, len(sessions))
 	for _, s := range sessions {
+		isSession[s.ID] = true
 		w.b = jute.AppendInt32(jute.AppendInt64(w.b, s.ID), s.TimeoutMS)
 	}
 	numbers := w.lists(v)
 	var list []byte
 	state.Znodes(v, func(path string, z *state.Znode) {
+		if w.skipsLeased && z.Owner != 0 && !isSession[z.Owner] {
+			return
+		}
 		list = appendList(list[:0], z.ACL)
 		w.node(path, z, numbers[string(list)])
 		if w.aside == nil && len(w.b) >= pieceBytes {

@@ -10,13 +10,17 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"regexp"
 	"strings"
 	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/effort"
 	"github.com/okapi-kv/okapi/internal/foreign"
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -72,8 +76,10 @@ func drawEdit(rng *rand.Rand, node bool, before map[string]string) string {
 		}
 		more := ""
 		if node && (what == "replace" || before[name] == "") {
-			more = pick("", `,"kind":"container"`, `,"kind":"ttl","ttl_ms":9000000`) +
-				pick("", fmt.Sprintf(`,"acl":[{"perms":"cdrwa","scheme":"world","id":"anyone"},{"perms":"r","scheme":"ip","id":"10.0.0.%d"}]`, value))
+			more = pick("", `,"kind":"container"`, `,"kind":"ttl","ttl_ms":9000000`)
+		}
+		if node {
+			more += pick("", fmt.Sprintf(`,"acl":[{"perms":"cdrwa","scheme":"world","id":"anyone"},{"perms":"r","scheme":"ip","id":"10.0.0.%d"}]`, value))
 		}
 		if what != "remove" {
 			items = append(items, fmt.Sprintf(`{"name":"ROOT%s","value":"%d","if":%q%s}`, name, value, pick("", "", "", api.IfAbsent, api.IfPresent, api.IfMissing), more))
@@ -131,4 +137,48 @@ func compareEdits(t *testing.T, seed uint64, own editRoute, others ...editRoute)
 	if done == 0 {
 		t.Errorf("seed %d: all edits were refused", seed)
 	}
+}
+
+// TestWayBackKeepsEveryEdit makes changes that no ZooKeeper client can make. An old server must have each of them.
+func TestWayBackKeepsEveryEdit(t *testing.T) {
+	s := replaceOneServer(t, false)
+	files := s.observe(serverLines(t, s.old), "syncEnabled=true")
+	s.await("server.1 has everything", "follow status")
+	own, old := commandPlace{endpoint: s.Members[0].Client}, commandPlace{endpoint: s.server.ZooKeeper}
+	requireSame := func(after string) {
+		t.Helper()
+		want := regexp.MustCompile(`"kind":"\w+"`).ReplaceAllString(own.must(t, "export -r /a"), `"kind":"persistent"`) // A ZooKeeper shows no kinds.
+		waittest.Eventually(t, "the old server is the same after "+after, func() string {
+			if got := tools.RunOkapi(t, old.args("export -r /a")...); !strings.HasPrefix(want, got.Out+"\n") {
+				return got.String() + "\nwant " + want
+			}
+			return ""
+		})
+	}
+	route, rng := editRoute{root: "/a/r", write: apiOf(s.Members[0])}, rand.New(rand.NewPCG(effort.Seed(), 4))
+	for range 20 {
+		body := strings.ReplaceAll(drawEdit(rng, true, nil), `,"kind":"ttl","ttl_ms":9000000`, "")
+		route.edit(body)
+		requireSame(body)
+	}
+	own.must(t, "import "+own.importText(t, `{"name":"/a/queue","value":"","sequence":70}`))
+	requireSame("a raised counter")
+	own.must(t, "put /a/queue secret --acl ip:127.0.0.1:cdrwa")
+	requireSame("a value with an ACL")
+
+	keys := etcdClient(t, s.Members...)
+	lease, err := keys.Grant(t.Context(), 600)
+	succeed(t, err)
+	succeed(t, errorOf(keys.Put(t.Context(), "/zk/a/implicit/x", "", clientv3.WithLease(lease.ID))))
+	s.await("ends with a lease of etcd", "follow undo")
+	succeed(t, errorOf(keys.Revoke(t.Context(), lease.ID)), errorOf(keys.Put(t.Context(), "/zk/a/implicit/x", "stays")))
+	requireSame("the end of a lease")
+	s.await("have everything", "follow undo")
+	s.stopServer()
+	restoreFiles(t, files)
+	s.old.Start()
+	old.must(t, "rm /a/implicit/x")
+	s.await("does not exist", "get /a/implicit/x")
+	requireSame("the rollback")
+	s.await("equal at", "follow status")
 }
