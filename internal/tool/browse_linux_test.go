@@ -63,7 +63,7 @@ func TestBrowseUndoesOneKey(t *testing.T) {
 	putKeys(t, endpoint, "svc=first", "svc/a=old")
 	tell(t, endpoint, []story{{"rm key:svc", "removed …"}})
 	putKeys(t, endpoint, "svc=second", "svc/a=new", "svc/b=new")
-	browseAt(t, endpoint, "key:svc", []browseStep{{"removed", "\tju"}, {"[y/N]", "y"}, {"restored key:svc: 1 changed", "\tq"}})
+	browseAt(t, endpoint, "key:svc", []browseStep{{"delete", "\tju"}, {"[y/N]", "y"}, {"restored key:svc: 1 changed", "\tq"}})
 	tell(t, endpoint, []story{{"get key:svc", "first"}, {"get key:svc/a", "new"}, {"get key:svc/b", "new"}})
 }
 

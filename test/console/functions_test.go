@@ -134,7 +134,7 @@ func whoChangedIt(v visit) {
 	v.see("Restored on prod-eu.")
 	v.c.want(v.top+"/config", bobsConfig)
 	v.useOr("Undo", "u")
-	v.use("Restore on prod-eu")
+	v.use("Undo on prod-eu")
 	v.seeIn(".value", "refresh: 1s")
 	v.c.want(v.top+"/config", annsConfig)
 }
