@@ -310,9 +310,9 @@ func (f *EtcdForwarder) KeepAlive(ctx context.Context, caller command.Caller, id
 		if kept[i] = ttl > 0; !kept[i] {
 			continue
 		}
-		known := false
-		f.o.Member.Read(func(v state.View) { _, known = v.Lease(ids[i]) })
-		if !known {
+		var here state.Lease
+		f.o.Member.Read(func(v state.View) { here, _ = v.Lease(ids[i]) })
+		if here.TTLMS != ttl*1000 { // The client gets this TTL, and the etcd may have a new lease with the same id.
 			f.noteLease(&command.LeaseGrant{ID: ids[i], TTL: ttl})
 		}
 	}

@@ -3,9 +3,9 @@ package follow
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
-
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
@@ -80,28 +80,18 @@ func (k *leaseRenewer) disconnect() {
 	*k = leaseRenewer{}
 }
 
+// renewBatch is how many leases one request renews.
+const renewBatch = 500
+
 // renew renews leases, and returns those for which an answer came.
 func (s *etcdSource) renew(ctx context.Context, ids []int64) (renewed []int64, err error) {
-	if len(ids) == 0 {
-		return nil, nil
-	}
-	err = s.Request(ctx, func(ctx context.Context) error {
-		stream, err := pb.NewLeaseClient(s).LeaseKeepAlive(ctx)
-		for _, id := range ids {
-			if err == nil {
-				err = stream.Send(&pb.LeaseKeepAliveRequest{ID: id})
-			}
-			if err == nil {
-				_, err = stream.Recv()
-			}
-			if err != nil {
-				return shorten(err)
-			}
-			renewed = append(renewed, id)
+	for some := range slices.Chunk(ids, renewBatch) {
+		if _, err := s.keepAlive(ctx, some); err != nil {
+			return renewed, fmt.Errorf("renew the leases of the etcd: %w", shorten(err))
 		}
-		return nil
-	})
-	return renewed, err
+		renewed = append(renewed, some...)
+	}
+	return renewed, nil
 }
 
 // maintainReplaced renews the leases of an etcd that the cluster has replaced, so that undo can give the keys back. It

@@ -163,7 +163,7 @@ func (u *etcdUndo) catchUp(ctx context.Context) error {
 	for round := 0; ; round++ {
 		sent, err := u.send(ctx)
 		if err == nil && round == 0 {
-			err = u.revokeEnded(ctx)
+			err = u.alignLeases(ctx)
 		}
 		if err != nil || sent <= fewRevisions && round > 0 {
 			return err

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -53,18 +55,20 @@ func (u *etcdUndo) revokeUnused(ctx context.Context, id int64) error {
 	}))
 }
 
-// revokeEnded ends the leases at the etcd that have ended here. Each takes a Raft entry, and each lock since the
-// cutover had one. So most of this must be done while clients still write.
-func (u *etcdUndo) revokeEnded(ctx context.Context) error {
+// alignLeases ends the leases at the etcd that have ended here, and grants the others. Each takes a Raft entry, and
+// each lock since the cutover had one. So most of this must be done while clients still write.
+func (u *etcdUndo) alignLeases(ctx context.Context) error {
 	here := leaseTTLs(u.f.o.Member)
-	for id := range u.leases { // in any order: none has keys
+	for _, id := range slices.AppendSeq(slices.Collect(maps.Keys(u.leases)), maps.Keys(here)) {
 		if !u.f.o.Member.Leads() {
 			return errNotLeading
 		}
-		if _, is := here[id]; !is {
-			if err := u.revokeUnused(ctx, id); err != nil {
-				return err
-			}
+		align := u.revokeUnused
+		if _, is := here[id]; is {
+			align = u.sendLease
+		}
+		if err := align(ctx, id); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -82,14 +86,11 @@ func (u *etcdUndo) sendLeases(ctx context.Context) error {
 	for _, l := range list.Leases {
 		u.leases[l.ID] = known[l.ID]
 	}
-	if err := u.revokeEnded(ctx); err != nil {
+	if err := u.alignLeases(ctx); err != nil {
 		return err
 	}
 	var kept []int64
-	for id, ttl := range leaseTTLs(u.f.o.Member) { // in any order: no new lease has keys
-		if err := u.sendLease(ctx, id); err != nil {
-			return err
-		}
+	for id, ttl := range leaseTTLs(u.f.o.Member) { // in any order: they are a set
 		if kept = append(kept, id); u.leases[id] < ttl {
 			return fmt.Errorf("the lease %x has a shorter TTL at the etcd, and would end early: let its client get a new one", id)
 		}

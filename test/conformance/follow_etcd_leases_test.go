@@ -42,3 +42,15 @@ func TestFollowEtcdEndsShortLease(t *testing.T) {
 		return err == nil && len(list.Leases) == 0
 	})
 }
+
+func TestFollowEtcdRenewsWithItsTTL(t *testing.T) {
+	o, etcd := startEtcdTrial(t)
+	here, there := etcdClient(t, o.Members...), etcdClient(t, etcd)
+	lease, err := here.Grant(t.Context(), 900)
+	succeed(t, err)
+	again := &pb.LeaseGrantRequest{ID: int64(lease.ID), TTL: 300}
+	succeed(t, errorOf(there.Revoke(t.Context(), lease.ID)), errorOf(pb.NewLeaseClient(there.ActiveConnection()).LeaseGrant(t.Context(), again)))
+	if got, err := here.KeepAliveOnce(t.Context(), lease.ID); err != nil || got.TTL != again.TTL {
+		t.Errorf("got %v, %v; want the TTL %d", got, err, again.TTL)
+	}
+}
