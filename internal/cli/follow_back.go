@@ -126,10 +126,10 @@ func (t *memberTool) undo(ctx context.Context, source string, servers []string) 
 	case len(now.Servers) == 0:
 		return errors.New("the answer names no servers: see okapi follow status")
 	}
-	_, err = fmt.Fprintf(t.out, `The servers of the ZooKeeper have everything up to zxid %s. Now, on each of them:
-1. Stop the server.
-2. Restore its old zoo.cfg: without peerType=observer, the lines of okapi's members, and :observer in its own lines.
-3. Start it.
+	_, err = fmt.Fprintf(t.out, `The servers of the ZooKeeper have everything up to zxid %s. Now:
+1. Stop all of them.
+2. On each, restore the old zoo.cfg: without peerType=observer, the lines of okapi's members, and :observer in its own lines.
+3. Start them.
 On a server that has not followed okapi, first move version-2 out of its dataDir and dataLogDir.
 Clients can write again when most servers run. okapi then follows them.
 `, telemetry.Line(now.Zxid))

@@ -319,7 +319,7 @@ func (w *folders) runsAgain(ctx context.Context, f *Follower) (server string, si
 	zxid, known := zxidIn(answer)
 	own := int64(0)
 	f.o.Member.Read(func(v state.View) { own = v.Zxid() })
-	if !known || zxid>>32 >= own>>32 && (hasPeers(answer) || strings.Contains(answer, "okapi")) {
+	if !known || strings.Contains(answer, "\nMode: observer") || zxid>>32 >= own>>32 && (hasPeers(answer) || strings.Contains(answer, "okapi")) {
 		return "", 0
 	}
 	return w.clients, zxid

@@ -2,6 +2,7 @@ package learners
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -69,6 +70,26 @@ func TestClientsWriteWhileGivingBack(t *testing.T) {
 		}
 		if got := jute.ErrorCode(o.request(11, 0, jute.OpCreateSession, jute.AppendInt32(nil, 4000)).Error); got != jute.CodeSessionMoved {
 			t.Errorf("a new client gets the error %d", got)
+		}
+	})
+}
+
+// TestObserversLeaveTogether: once a server has stopped after a rollback, the ZooKeeper may run again, and end the
+// sessions at the others.
+func TestObserversLeaveTogether(t *testing.T) {
+	leading(t, func(t *testing.T, b *bench) {
+		first, second := b.join(t, 0), b.join(t, 0)
+		defer second.from.Close()
+		b.must(command.Caller{}, &command.Follow{Term: 1, Phase: command.GivenBack, Servers: []string{"zk1:2888"}})
+		b.must(command.Caller{}, &command.Follow{Term: 1, Phase: command.Following})
+		synctest.Wait()
+		_ = first.from.Close()
+		synctest.Wait()
+		if e, err := second.from.Next(); err == nil {
+			t.Errorf("the other server still gets %+v", e)
+		}
+		if _, err := quorum.Observe(b.quorum.dial(), 7, 0, time.Minute); err == nil {
+			t.Error("a server can come back")
 		}
 	})
 }

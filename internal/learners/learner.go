@@ -104,17 +104,29 @@ func (s *Server) report(l *learner, err error) {
 // leads returns the epoch of the zxids to come, and whether the znodes are a copy of those of a ZooKeeper. It returns
 // errNotLeading if another member leads.
 //
-// Znodes that were given back are not a copy until the ZooKeeper changes them. If the leader ends meanwhile, the
-// observers get the last transactions from the next one.
+// While the znodes are being given back, they are not a copy. If the leader ends then, the observers get the last
+// transactions from the next one.
 func (s *Server) leads() (epoch int64, isCopy bool, err error) {
 	if _, isHere := s.o.Member.Leader(); !isHere {
 		return 0, false, errNotLeading
 	}
 	s.o.Member.Read(func(v state.View) {
 		following := state.FollowingOf(v)
-		epoch, isCopy = v.Zxid()>>32, following.Phase == command.Copying || following.Phase == command.Following && s.copies.Load()
+		epoch, isCopy = v.Zxid()>>32, following.Phase == command.Copying || following.Phase == command.Following
 	})
 	return epoch, isCopy, nil
+}
+
+// dropAllIfGivenBack ends all connections when one observer leaves after a rollback. The ZooKeeper may then run again.
+// It would end the sessions at the other observers, while their clients still get answers to their pings.
+func (s *Server) dropAllIfGivenBack() {
+	if _, isCopy, _ := s.leads(); isCopy {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for l := range s.learners { // in any order
+			_ = l.conn.Close() // Its reader returns an error.
+		}
+	}
 }
 
 func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
@@ -137,6 +149,7 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 	}
 	l.s.add(l)
 	defer l.s.remove(l)
+	defer l.s.dropAllIfGivenBack()
 	l.s.o.Log.Info("an observer follows this cluster", "address", l.address, "server", l.conn.ID, "zxid", fmt.Sprintf("%#x", l.sent))
 	ctx, stop := context.WithCancel(ctx)
 	var sending sync.WaitGroup
@@ -164,6 +177,8 @@ func (l *learner) join() error {
 		return quorum.ErrNewer
 	}
 	at, known := l.s.journal.after(l.conn.Last)
+	// No transaction begins an epoch. Without a snapshot, a single server would later go on in its old one.
+	known = known && l.conn.Last>>32 == zxid>>32
 	if l.at, l.sent = at, l.conn.Last; known && l.s.hasConfirmed(l.conn.ID, l.conn.Last) {
 		if err := l.conn.Send(&quorum.Packet{Type: quorum.TypeDiff, Zxid: l.conn.Last}); err != nil {
 			return err

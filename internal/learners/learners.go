@@ -16,7 +16,6 @@ import (
 	"log/slog"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -81,8 +80,6 @@ type Server struct {
 	o        Options
 	journal  journal
 	requests requests
-	// copies says that a ZooKeeper has changed the znodes, and not this cluster.
-	copies atomic.Bool
 
 	mu       sync.Mutex
 	learners map[*learner]struct{}

@@ -63,7 +63,6 @@ func (r *recorder) note(p state.Publication) {
 	case p.Proposal.Command.Kind() == command.KindFollow:
 		r.noteFollow(&p)
 	case p.Proposal.Command.Kind() == command.KindReplay:
-		r.s.copies.Store(true)
 		r.restart, r.marks = true, nil // Observers that are still connected have to leave.
 	default:
 		if m, is := r.s.markOf(&p); is {
@@ -80,9 +79,7 @@ func (r *recorder) noteFollow(p *state.Publication) {
 	if p.Result.Code != state.OK || phase == command.Forgotten {
 		return
 	}
-	if phase == command.GivenBack {
-		r.s.copies.Store(false)
-	} else if !r.givenBack || phase != command.Following {
+	if phase != command.GivenBack && (!r.givenBack || phase != command.Following) {
 		r.restart, r.marks = true, nil
 	}
 	r.givenBack = phase == command.GivenBack
@@ -209,6 +206,9 @@ func (m *mark) operation(errorCode func(state.Code) jute.ErrorCode) (one operati
 	case m.op == jute.OpCloseSession:
 		paths := []string{}
 		for i := range m.changes {
+			if m.changes[i].WasImplicit { // A ZooKeeper before 3.6 ignores the paths, and deletes only ephemeral znodes.
+				return operation{}, false
+			}
 			paths = append(paths, m.changes[i].Path)
 		}
 		return operation{m.op, jute.AppendStrings(nil, paths)}, true

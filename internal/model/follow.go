@@ -192,6 +192,9 @@ func (m *Model) replayChange(c *command.Change, copies bool) state.Code {
 	case command.ChangeACL:
 		n := *old
 		n.acl, n.aversion = c.ACL, nextVersion(n.aversion)
+		if n.kind == implicit && m.membership.level >= command.LevelCounters {
+			n.kind = persistent
+		}
 		m.setNode(c.Path, &n, false)
 	case command.ChangeDelete:
 		parent := *m.nodes.live[parentOf(c.Path)]

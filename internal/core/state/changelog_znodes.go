@@ -18,6 +18,8 @@ type ZnodeChange struct {
 	Number int32
 	// HasNoRecord says that ZooKeeper cannot log the change: the znode has got another kind or TTL.
 	HasNoRecord bool
+	// WasImplicit is set for a deleted znode.
+	WasImplicit bool
 }
 
 // ZnodeChanges returns the changes of znodes with a sequence number above after and up to the given one, in order. The
@@ -51,7 +53,7 @@ func appendZnodeChanges(changes []ZnodeChange, tree *mvcc.Space[znode], k *treeV
 	}
 	switch {
 	case k.Deleted():
-		return append(changes, ZnodeChange{Change: command.Change{Kind: command.ChangeDelete, Path: path}})
+		return append(changes, ZnodeChange{Change: command.Change{Kind: command.ChangeDelete, Path: path}, WasImplicit: before != nil && before.Record.kind == implicit})
 	case before == nil:
 		made, exported := change(command.ChangeCreate), z.export()
 		made.Owner = exported.OwnerMark()

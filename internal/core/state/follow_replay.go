@@ -90,6 +90,9 @@ func replayChange(m *Machine, c *command.Replay, one *command.Change) Code {
 		}
 		z := *old
 		z.acl, z.aversion = m.acls.intern(one.ACL), nextVersion(z.aversion)
+		if m.level >= command.LevelCounters {
+			z.kind = explicitKind(z.kind)
+		}
 		m.putNode(one.Path, z, false)
 		return OK
 	}
