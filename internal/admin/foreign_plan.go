@@ -151,13 +151,13 @@ func (j *foreignJob) copy(ctx context.Context) error {
 			return nil
 		}
 		name := wireName(j.job.Target(it.Name.Path+it.Name.Key), to.Node)
-		if isCopied, err := j.plan.Copy(it, name, have); !isCopied || err != nil || j.job.Kind == job.Copy {
-			return err
+		if j.job.Kind == job.Copy {
+			return j.plan.Copy(it, name, have)
 		}
 		if j.plan.Resumes && j.revision > 0 && !present(it.Name.Key) { // The earlier run has moved it.
 			return nil
 		}
-		return j.plan.RemoveMoved(it, name)
+		return j.plan.Move(it, name, have)
 	})
 }
 

@@ -18,7 +18,7 @@ import (
 const planFormat = "%d.%d.%d"
 
 func (e *jobRun) planName(total int) string {
-	return fmt.Sprintf(planFormat, e.job.BeginSeq, e.job.SourceSeq, total)
+	return fmt.Sprintf(planFormat, cmp.Or(e.job.SeenSeq, e.job.BeginSeq), e.job.SourceSeq, total)
 }
 
 // readPlan takes the moments of the job from its plan, if it has one.
@@ -72,7 +72,7 @@ func (e *jobRun) beginIn(v state.View, asked *api.Job) (state.Code, *problemErro
 	e.job.BeginSeq, e.job.SourceSeq, e.revision = begin.Seq(), source.Seq(), v.Revision()
 	e.pin(now.Seq())
 	if e.job.Kind == job.Restore {
-		coverParents(&e.undo, begin)
+		coverParents(&e.undo, now)
 	}
 	if len(asked.Undo) == 0 {
 		code = findAny(e.job.Subtree, now, begin, source)

@@ -54,12 +54,26 @@ func undoOf(j *job.Job, asked *api.Job) api.Undo {
 }
 
 // coverParents widens the undo of a restore to the missing parents, which it creates.
-func coverParents(u *api.Undo, begin state.Browser) {
+func coverParents(u *api.Undo, now state.Browser) {
 	for top := &u.Names[0]; len(top.Path) > 1; top.Path, u.Recursive = state.ParentOf(top.Path), true {
-		if _, code := begin.Item(state.ParentOf(top.Path), true); code != state.NoNode {
+		if _, code := now.Item(state.ParentOf(top.Path), true); code != state.NoNode {
 			return
 		}
 	}
+}
+
+// pinSeen pins the state that the plan of an undo has seen, or else the present one.
+func (e *jobRun) pinSeen() (release func(), code state.Code) {
+	e.data.Read(func(v state.View) {
+		seen := state.Browse(v, &e.caller)
+		if e.asOf.seq > 0 {
+			seen, code = seen.After(e.asOf.seq, e.job.Subtree.Node)
+		}
+		if code == state.OK {
+			e.job.SeenSeq, release = seen.Seq(), e.data.PinView(seen.Seq(), nil)
+		}
+	})
+	return release, code
 }
 
 // checkUndo returns an error unless the Undo of a request is possible.

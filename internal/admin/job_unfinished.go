@@ -17,6 +17,8 @@ type unfinished struct {
 	item command.EditItem
 	// created says that the cluster has the item.
 	created bool
+	// isOwn says that no earlier run has made it.
+	isOwn bool
 }
 
 // prepareUnfinished makes the item for a copy or move. A caller that could not create or remove it gets none. It
@@ -38,7 +40,7 @@ func (e *jobRun) prepareUnfinished(b state.Browser, asked *api.Job) *problemErro
 	}
 	removed := command.EditItem{Node: node, Name: tried.Name, Remove: true}
 	if b.Preview(&tried).Code == state.OK && b.Preview(&removed).Code == state.OK {
-		e.unfinished.item = item
+		e.unfinished.item, e.unfinished.isOwn = item, !b.Preview(&item).Exists
 	}
 	return nil
 }
@@ -76,6 +78,8 @@ func (e *jobRun) removeUnfinished(ctx context.Context) *problemError {
 	defer cancel()
 	since := e.newestChange()
 	_, refused := e.carryOut(ctx, e.caller, c)
-	e.untold = e.undo.OfMarker(e.changesOf(&e.caller, c, since, &e.undo))
+	if u.isOwn {
+		e.untold = e.undo.OfMarker(e.changesOf(&e.caller, c, since, &e.undo))
+	}
 	return refused
 }

@@ -83,7 +83,7 @@ func (e *jobRun) read(kind job.Kind, asked *api.Job) (err error) {
 	e.query = query{name: name, text: name.Path + name.Key}
 	e.job = job.Job{
 		Kind: kind, Subtree: state.Subtree{Name: e.query.text, Node: name.Node(), Deep: asked.Recursive || kind == job.Move},
-		To: asked.To.Path + asked.To.Key, StepBytes: jobStepBytes, DryRun: asked.DryRun, IsUndo: len(asked.Undo) > 0,
+		To: asked.To.Path + asked.To.Key, StepBytes: jobStepBytes, DryRun: asked.DryRun,
 	}
 	goes := kind == job.Copy || kind == job.Move
 	switch to := &e.job.To; {
@@ -147,6 +147,13 @@ func (d handlers) awaitFollowed(ctx context.Context, caller command.Caller, path
 
 // runParts runs the job. An undo is a restore for each of its spans, from the last to the first.
 func (e *jobRun) runParts(ctx context.Context, asked *api.Job) (refused *problemError) {
+	if len(asked.Undo) > 0 {
+		release, code := e.pinSeen()
+		if code != state.OK {
+			return &problemError{http.StatusConflict, Problem{Code: "changed", Error: "nothing was changed, because this plan is too old: make a new one"}}
+		}
+		defer release()
+	}
 	for e.partsLeft = max(len(asked.Undo)-1, 0); e.partsLeft >= 0 && refused == nil && ctx.Err() == nil; e.partsLeft-- {
 		if len(asked.Undo) > 0 {
 			s := asked.Undo[e.partsLeft]
@@ -221,7 +228,9 @@ func (e *jobRun) tell(p *job.Plan, step *job.Step) bool {
 		e.out.send(api.JobLine{Change: &d})
 	}
 	for _, l := range step.Skipped {
-		e.out.send(api.JobLine{Left: plan.Skipped(e.nameOfItem(l.Name), l)})
+		left := plan.Skipped(e.nameOfItem(l.Name), l)
+		left.Refused = left.Refused || l.Why == job.NoParent && e.job.SeenSeq > 0 // Nothing has taken its place.
+		e.out.send(api.JobLine{Left: left})
 	}
 	now := e.progressOf(p)
 	if now.Done = step.Done && e.partsLeft == 0; now.Done && e.job.DryRun {

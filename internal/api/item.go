@@ -74,6 +74,11 @@ func (it *Item) Counter() int32 {
 // overwrites such an item. It is false for nil.
 func (it *Item) IsOwned() bool { return it != nil && (it.Kind == Ephemeral || it.Owner != "") }
 
+// IsClosed reports whether the item has an ACL that does not let everybody do everything.
+func (it *Item) IsClosed() bool {
+	return len(it.ACL) > 0 && !slices.Contains(it.ACL, ACL{Perms: "cdrwa", Scheme: "world", ID: "anyone"})
+}
+
 // HidesPassword reports whether the ACL lacks the hash of a password, because the caller may not change it.
 func (it *Item) HidesPassword() bool {
 	return slices.ContainsFunc(it.ACL, func(a ACL) bool { return a.Scheme == "digest" && strings.HasSuffix(a.ID, ":x") })

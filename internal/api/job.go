@@ -72,6 +72,8 @@ type Progress struct {
 	From uint64 `json:"from,omitempty"`
 	// AsOf is the last change that the job has seen. A plain ZooKeeper or etcd does not tell it.
 	AsOf uint64 `json:"as_of,omitempty"`
+	// Raises is by how much a stored plan raises sequence counters in all.
+	Raises int64 `json:"raises,omitempty"`
 	// Plan names what a dry run has listed. It is in the last line.
 	Plan string `json:"plan,omitempty"`
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -43,7 +44,7 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 		_ = f.Submit(own, &command.CloseSession{}, func(state.Result, error) {}) // Otherwise it expires.
 	}()
 	// The copy has the session, and so all earlier changes. A plan on an older one could inherit an open ACL.
-	for {
+	for began := time.Now(); time.Since(began) < raiseMax; {
 		var plan *remote.MultiPlan
 		f.o.Member.Read(func(v state.View) { plan, refused = planEdit(v, &caller, c) })
 		switch {
@@ -56,7 +57,11 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 			return r, err
 		}
 	}
+	return state.Result{}, command.NotDone
 }
+
+// raiseMax is how long one request raises a sequence counter. The same request then goes on.
+const raiseMax = 2 * time.Second
 
 // sendPlan sends the multi, and then each new ACL.
 func (f *Forwarder) sendPlan(ctx context.Context, own *command.Caller, plan *remote.MultiPlan, c *command.Edit) (r state.Result, err error) {

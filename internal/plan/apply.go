@@ -26,6 +26,8 @@ var ErrStopped = fmt.Errorf("stopped: %w", context.Canceled)
 const (
 	// retryTime is how long a step waits for a leader. retryPause is the time between two attempts.
 	retryTime, retryPause = 30 * time.Second, 500 * time.Millisecond
+	// raiseTime replaces retryTime for a sequence counter. A follower raises it a part at a time.
+	raiseTime = 10 * time.Minute
 	// graceTime is how long an interrupted command waits for the outcome of its last step.
 	graceTime = 5 * time.Second
 )
@@ -89,7 +91,7 @@ func (a *applier) next() (n int, err error) {
 			err = a.skip(n, left)
 			continue
 		}
-		if bytes += c.size(); n == a.itemsMax || n > 0 && bytes > stepBytes {
+		if bytes += c.size(); n == a.itemsMax || n > 0 && bytes > stepBytes || n == stepItems-1 && a.queue[0].Needs != nil && c.creates() { // It may get the marker too.
 			break
 		}
 		n++
@@ -113,8 +115,8 @@ func (a *applier) readPage() (err error) {
 
 // obstacleOf says why a change is not even tried; nil if it is.
 func (a *applier) obstacleOf(c *change) *api.Skipped {
-	if c.Copy != nil {
-		if _, failed := a.failed[*c.Copy]; failed {
+	if c.Needs != nil {
+		if _, failed := a.failed[*c.Needs]; failed {
 			return Skipped(c.Item.Name, job.Skipped{Why: job.NotCopied})
 		}
 	}
@@ -144,7 +146,7 @@ func (a *applier) drop(i int) {
 // step sends the first changes of the queue. If the server refuses them, it prepares a smaller step.
 func (a *applier) step(ctx context.Context, step []change) error {
 	e := a.editOf(step)
-	addsMarker := a.plan.Marker != nil && !a.hasMarker && len(step) < len(a.queue)
+	addsMarker := a.plan.Marker != nil && !a.hasMarker && len(step) < len(a.queue) && !step[0].isRaise()
 	if addsMarker {
 		e.Items = append(e.Items, api.EditItem{Name: api.UnfinishedCopyName(a.plan.Marker.To), Value: api.ValueOf(a.plan.Marker.Value()), If: api.IfMissing})
 	}
@@ -164,16 +166,21 @@ func (a *applier) step(ctx context.Context, step []change) error {
 }
 
 func (a *applier) editOf(step []change) *api.Edit {
-	e, created := &api.Edit{}, map[api.Name]bool{}
+	e, isInStep := &api.Edit{}, map[api.Name]bool{}
+	for i := range step {
+		if !step[i].isRaise() {
+			isInStep[step[i].Item.Name] = true
+		}
+	}
 	for i := range step {
 		c := &step[i]
-		if c.Copy != nil && !created[*c.Copy] {
-			e.Items = append(e.Items, api.EditItem{Name: *c.Copy, If: api.IfPresent, KeepValue: true})
+		if c.Needs != nil && !isInStep[*c.Needs] {
+			e.Items = append(e.Items, api.EditItem{Name: *c.Needs, If: api.IfPresent, KeepValue: true})
 		}
 		if c.NeedsParents {
 			e.Parents = a.plan.Parents
 		}
-		e.Items, created[c.Item.Name] = append(e.Items, c.Item), created[c.Item.Name] || c.creates()
+		e.Items = append(e.Items, c.Item)
 	}
 	return e
 }
@@ -183,8 +190,12 @@ func (a *applier) send(ctx context.Context, e *api.Edit) (done api.EditResult, r
 	late, cancel := WithGrace(ctx)
 	defer cancel()
 	e.Continues = a.plan.Undo.With(a.plan.Undo.Changes[max(len(a.plan.Undo.Changes)-1, 0):])
+	limit := retryTime
+	if len(e.Items) == 1 && e.Items[0].Sequence > 0 {
+		limit = raiseTime
+	}
 	for began := time.Now(); ctx.Err() == nil; {
-		if done, refused, err = a.server.Edit(late, e); refused.Code != "not-done" || time.Since(began) > retryTime {
+		if done, refused, err = a.server.Edit(late, e); refused.Code != "not-done" || time.Since(began) > limit {
 			return done, refused, err
 		}
 		select {
@@ -219,7 +230,9 @@ func (a *applier) shrink(ctx context.Context, step []change, refused api.Problem
 	case why == 0, why == job.Forbidden && !a.plan.SkipsForbidden:
 		return err
 	case refused.Name != nil && *refused.Name != step[i].Item.Name:
-		why = job.NotCopied
+		if why = job.NotCopied; step[i].creates() {
+			why = job.Changed
+		}
 	case why == job.Changed && step[i].Item.Remove && a.server.Lacks(ctx, step[i].Item.Name):
 		a.drop(i)
 		return nil
@@ -244,9 +257,12 @@ func culpritOf(step []change, refused api.Problem) int {
 	case why == 0 && refused.Code != api.LowCounter, refused.Name == nil:
 		return -1
 	}
-	return slices.IndexFunc(step, func(c change) bool {
-		return c.isRaise() == (refused.Code == api.LowCounter) && (c.Item.Name == *refused.Name || c.Copy != nil && *c.Copy == *refused.Name)
-	})
+	if i := slices.IndexFunc(step, func(c change) bool {
+		return c.Item.Name == *refused.Name && c.isRaise() == (refused.Code == api.LowCounter)
+	}); i >= 0 {
+		return i
+	}
+	return slices.IndexFunc(step, func(c change) bool { return c.Needs != nil && *c.Needs == *refused.Name })
 }
 
 // tell reports the progress, and the changes of a step.
@@ -268,7 +284,9 @@ func (a *applier) end(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		changes = a.plan.Undo.OfMarker(done.Changes)
+		if !a.plan.Resumes {
+			changes = a.plan.Undo.OfMarker(done.Changes)
+		}
 	}
 	a.done.Done = true
 	return a.tell(changes)

@@ -43,6 +43,7 @@ type parent struct {
 	name api.Name
 	// isBlocked says that nothing can be created below it.
 	isBlocked bool
+	acl       []api.ACL
 }
 
 // change is one entry of a Plan.
@@ -50,8 +51,8 @@ type change struct {
 	Item api.EditItem `json:"i"`
 	// Left is set instead of Item if the item is skipped.
 	Left *api.Skipped `json:"l,omitempty"`
-	// Copy is the item that must exist before a move removes this one.
-	Copy *api.Name `json:"c,omitempty"`
+	// Needs is an item that must exist. For a move, that is the original of a copy, and the copy of a removed item.
+	Needs *api.Name `json:"c,omitempty"`
 	// IsImplied says that it belongs to another change of the same item, and does not count.
 	IsImplied    bool `json:"m,omitempty"`
 	NeedsParents bool `json:"p,omitempty"`
@@ -85,28 +86,49 @@ func Skipped(name api.Name, l job.Skipped) *api.Skipped {
 
 // Make plans that an item becomes like wanted. have is the present one, or nil.
 func (p *Plan) Make(wanted, have *api.Item) error {
-	_, err := p.make(wanted.Name, wanted, have)
+	_, err := p.make(wanted.Name, wanted, have, nil)
 	return err
 }
 
 // Copy plans a copy of an item. have is the item at that name, or nil: an earlier run may have made it.
-func (p *Plan) Copy(it *api.Item, to api.Name, have *api.Item) (isCopied bool, err error) {
+func (p *Plan) Copy(it *api.Item, to api.Name, have *api.Item) error {
+	_, err := p.copy(it, to, have, nil)
+	return err
+}
+
+// Move plans a Copy, and to remove the item once its copy exists.
+func (p *Plan) Move(it *api.Item, to api.Name, have *api.Item) error {
+	if isCopied, err := p.copy(it, to, have, new(it.Name)); !isCopied || err != nil {
+		return err
+	}
+	c := &change{Needs: &to}
+	if it.Name.Node() {
+		c.Item.Sequence = max(it.Counter()+1, 0) // The copy would repeat the numbers that it has given since.
+	}
+	return p.remove(it, c)
+}
+
+func (p *Plan) copy(it *api.Item, to api.Name, have *api.Item, needs *api.Name) (isCopied bool, err error) {
 	if have != nil && reasonToSkip(it, have) == 0 && differenceOf(it, have) != "" {
 		return false, p.Skip(Skipped(to, job.Skipped{Why: job.Changed}))
 	}
-	return p.make(to, it, have)
+	return p.make(to, it, have, needs)
 }
 
-func (p *Plan) make(name api.Name, wanted, have *api.Item) (isMade bool, err error) {
+func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isMade bool, err error) {
 	if err := p.leaveTo(name.Path); err != nil {
 		return false, err
+	}
+	if wanted.Kind == api.Implicit && have == nil && wanted.IsClosed() && !slices.Equal(wanted.ACL, p.inheritedACL(name)) {
+		wanted = new(*wanted)
+		wanted.Kind, wanted.Text = api.Persistent, new("") // An implicit znode can only get the ACL of its parent.
 	}
 	why := reasonToSkip(wanted, have)
 	if why == 0 && have == nil && slices.ContainsFunc(p.parents, func(a parent) bool { return a.isBlocked && a.name.Contains(name) }) {
 		why = job.NoParent
 	}
 	if name.Node() && (why != 0 || wanted.Kind != api.Implicit) {
-		p.parents = append(p.parents, parent{name, why != 0 && (have == nil || have.IsOwned())})
+		p.parents = append(p.parents, parent{name, why != 0 && (have == nil || have.IsOwned()), wanted.ACL})
 	}
 	if why != 0 {
 		left := Skipped(wanted.Name, job.Skipped{Why: why})
@@ -123,15 +145,25 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item) (isMade bool, err err
 	if what == "" {
 		return true, nil
 	}
-	c := &change{Item: editItemOf(name, wanted, have)}
+	c := &change{Item: editItemOf(name, wanted, have), Needs: needs}
 	if name.Node() && have == nil {
 		if name != p.Top && name.Contains(p.Top) { // Another command may create the same parent.
 			c.Item.If = api.IfMissing
 		}
 		above := api.Name{Path: state.ParentOf(name.Path)}
-		c.NeedsParents = above.Path != "/" && !slices.Contains(p.parents, parent{name: above})
+		c.NeedsParents = above.Path != "/" && !slices.ContainsFunc(p.parents, func(a parent) bool { return a.name == above })
 	}
 	return true, p.add(&p.writes, c, &api.Difference{Name: name, What: what, Was: have, Is: wanted})
+}
+
+// inheritedACL returns the ACL that a new znode would get from the planned ones above it, or nil.
+func (p *Plan) inheritedACL(name api.Name) (acl []api.ACL) {
+	for _, a := range p.parents {
+		if a.name.Contains(name) {
+			acl = a.acl
+		}
+	}
+	return acl
 }
 
 // reasonToSkip says why an item cannot become like wanted; 0 if it can.
@@ -187,6 +219,7 @@ func (p *Plan) leaveTo(path string) (err error) {
 	p.parents = slices.DeleteFunc(p.parents, func(a parent) bool { return !strings.HasPrefix(path, a.name.Path) || path == a.name.Path })
 	for _, r := range p.counters.Leave(path) {
 		name := api.Name{Path: r.Name}
+		p.Sums.Raises += int64(r.To - r.From)
 		d := &api.Difference{Name: name, What: api.Counter, Was: &api.Item{Name: name, Sequence: r.From}, Is: &api.Item{Name: name, Sequence: r.To}}
 		err = cmp.Or(err, p.add(&p.writes, &change{Item: api.EditItem{Name: name, Sequence: r.To}, IsImplied: !r.IsAlone}, d))
 	}
@@ -195,15 +228,6 @@ func (p *Plan) leaveTo(path string) (err error) {
 
 // Remove plans to remove an item.
 func (p *Plan) Remove(it *api.Item) error { return p.remove(it, &change{}) }
-
-// RemoveMoved plans to remove an item once its copy exists.
-func (p *Plan) RemoveMoved(it *api.Item, copied api.Name) error {
-	c := &change{Copy: &copied}
-	if it.Name.Node() {
-		c.Item.Sequence = max(it.Counter()+1, 0) // The copy would repeat the numbers that it has given since.
-	}
-	return p.remove(it, c)
-}
 
 func (p *Plan) remove(it *api.Item, c *change) error {
 	c.Item.Name, c.Item.If, c.Item.Remove = it.Name, it.Tag, true
@@ -224,15 +248,20 @@ func (p *Plan) add(to *spool, c *change, d *api.Difference) error {
 	return p.report(&api.JobLine{Change: d, Left: c.Left})
 }
 
-// cover makes sure that the Undo contains a name. For an unexpected one, it takes all znodes or all keys.
+// cover makes sure that the Undo contains a name. For an unexpected one, it takes the common parent.
 func (p *Plan) cover(name api.Name) {
 	u := &p.Undo
 	if slices.ContainsFunc(u.Names, func(top api.Name) bool { return top.Contains(name) }) {
 		u.Recursive = u.Recursive || !slices.Contains(u.Names, name)
 		return
 	}
-	if !slices.ContainsFunc(u.Names, name.Contains) {
-		name = api.Name{Path: name.Path[:min(len(name.Path), 1)]}
+	i := slices.IndexFunc(u.Names, func(top api.Name) bool { return top.Node() == name.Node() })
+	for i >= 0 && !name.Contains(u.Names[i]) {
+		if name.Node() {
+			name.Path = state.ParentOf(name.Path)
+		} else {
+			name.Key = name.Key[:strings.LastIndexByte(name.Key[:len(name.Key)-1], '/')+1]
+		}
 	}
 	u.Names, u.Recursive = append(slices.DeleteFunc(u.Names, name.Contains), name), true
 }

@@ -21,6 +21,9 @@ type recorder struct {
 func (r *recorder) Edit(_ context.Context, e *api.Edit) (api.EditResult, api.Problem, error) {
 	var made []string
 	for _, it := range e.Items {
+		if it.KeepValue { // only a condition
+			continue
+		}
 		text := "+" + it.Name.Path
 		if it.Remove {
 			text = "-" + it.Name.Path
@@ -49,8 +52,7 @@ func TestMoveKeepsWhatHasNoCopy(t *testing.T) {
 		p, server := New(discard), &recorder{refuses: c.refuses, code: c.code}
 		for _, it := range []api.Item{{Name: api.Name{Path: "/a"}, Sequence: 7}, {Name: api.Name{Path: "/a-b"}}, {Name: api.Name{Path: "/a/x"}}} {
 			to := api.Name{Path: "/to" + it.Name.Path}
-			_, err := p.Copy(&it, to, nil)
-			if err = errors.Join(err, p.RemoveMoved(&it, to)); err != nil {
+			if err := p.Move(&it, to, nil); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -165,8 +165,9 @@ func (p *MultiPlan) createOne(i int, c *command.Create) {
 const (
 	// raiseMax limits by how much a sequence counter is raised. Each number costs the ZooKeeper two operations.
 	raiseMax = 1_000_000
-	// raiseBytesMax limits these operations in one multi. raisePairBytes is the size of two without their paths.
-	raiseBytesMax, raisePairBytes = 256 << 10, 70
+	// raiseBytesMax limits these operations in one multi: a ZooKeeper keeps its last 500 transactions in memory.
+	// raisePairBytes is the size of two without their paths.
+	raiseBytesMax, raisePairBytes = 16 << 10, 70
 )
 
 // raise raises a sequence counter. A ZooKeeper has no request for that, so it creates and deletes a child.

@@ -20,6 +20,9 @@ import (
 
 // Export writes the znodes and sessions of a backup to a dataDir for ZooKeeper. It implements cli.Program.Export.
 func Export(from config.Backup, dataDir string, out io.Writer) error {
+	if err := vfs.RequireLocal(dataDir); err != nil {
+		return err
+	}
 	m, read, err := readOwnBackup(from)
 	if err != nil {
 		return err
@@ -40,6 +43,9 @@ func Export(from config.Backup, dataDir string, out io.Writer) error {
 // ExportEtcd writes the keys, leases and users of a backup to a file, as etcdctl snapshot save would. It implements
 // cli.Program.ExportEtcd.
 func ExportEtcd(from config.Backup, name string, out io.Writer) error {
+	if err := vfs.RequireLocal(name); err != nil {
+		return err
+	}
 	if _, err := os.Lstat(name); err == nil {
 		return fmt.Errorf("%s exists: name a new file", name)
 	}

@@ -20,6 +20,9 @@ import (
 // Restore creates the data directory of a member from a backup. The member belongs to a new cluster, and all members of
 // that cluster must be restored from the same backup. It implements cli.Program.Restore.
 func Restore(cfg config.Config, from config.Backup, out io.Writer) error {
+	if err := vfs.RequireLocal(cfg.DataDir); err != nil {
+		return err
+	}
 	directory := cluster.Directory{FS: vfs.OS(), Path: config.CurrentFolder(config.DataFolder(&cfg))}
 	if dir := config.EtcdDir(directory.Path); etcdfile.IsDirectory(dir) && mayTakeOver(directory) {
 		return &cluster.OccupiedError{Path: dir, Found: "member"}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -102,8 +103,24 @@ func (s *session) printSkipped(p *plan.Report) {
 	}
 }
 
-// printRenewed says that a plan does not keep the versions which clients may have stored.
-func (s *session) printRenewed(p *plan.Report) {
+// printKept names the changes of a second plan, which is made after the first was applied.
+func (s *session) printKept(rest *plan.Report, done *outcome) {
+	for _, c := range rest.First {
+		if !slices.ContainsFunc(done.Skipped, func(s api.Skipped) bool { return c.Name.Contains(s.Name) }) {
+			fmt.Fprintf(s.errs, "kept %s as it is: somebody else has changed it since the plan\n", shown(c.Name))
+		}
+	}
+	if more := rest.Changes() - len(rest.First); more > 0 {
+		fmt.Fprintf(s.errs, "  … and %d more\n", more)
+	}
+}
+
+// printNotes says what a plan costs, and that it does not keep the versions which clients may have stored.
+func (s *session) printNotes(p *plan.Report) {
+	const manyRaises = 10_000
+	if p.Raises > manyRaises {
+		fmt.Fprintf(s.errs, "note: sequence counters rise by %d. A ZooKeeper needs a create and a delete for each number, and gets at most a million for one znode\n", p.Raises)
+	}
 	if p.Renewed > 0 {
 		fmt.Fprintf(s.errs, "note: the version of %s begins again; times and revisions are new too\n", count(p.Renewed, "created item"))
 	}

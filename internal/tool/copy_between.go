@@ -60,6 +60,9 @@ func (p *changeFlags) copyBetween(ctx context.Context, s *session, args []string
 		to.name = destinationIn(to.name, from.name)
 	}
 	c := copier{session: s, into: to.client, context: to.context, exact: mirror, parentOf: emptyParent}
+	if from.name == to.name {
+		c.parentOf = from.parentWithACL
+	}
 	source := clusterSource(from.client, from.name, readingAt(request.Moment), request.Recursive)
 	if mirror {
 		if from.overlaps(to) {
@@ -69,6 +72,16 @@ func (p *changeFlags) copyBetween(ctx context.Context, s *session, args []string
 		source = completeSource(source, args[0])
 	}
 	return true, p.copyItems(ctx, &c, renamedSource(source, to.name))
+}
+
+// parentWithACL returns an empty znode with the ACL that it has in this cluster, if that is closed and can be read.
+func (p clusterItem) parentWithACL(ctx context.Context, name api.Name) (*api.Item, error) {
+	parent, err := emptyParent(ctx, name)
+	var it api.Item
+	if p.client.Get(ctx, "item", new(readFlags).query(name, "values", "false"), &it) == nil && it.IsClosed() && !it.HidesPassword() {
+		parent.ACL = it.ACL
+	}
+	return parent, err
 }
 
 // isSameCluster reports whether two items are in the same cluster, as far as the settings say. Two contexts may have

@@ -17,7 +17,8 @@ func (p *changeFlags) copyItems(ctx context.Context, c *copier, from itemSource)
 	if p.dryRun {
 		return c.printPlan(ctx, from)
 	}
-	err := c.compare(ctx, from, func(*api.Difference) error { return nil })
+	again, ignore := *c, func(*api.Difference) error { return nil }
+	err := c.compare(ctx, from, ignore)
 	defer c.plan.Close()
 	if err == nil {
 		err = p.ask(ctx, c)
@@ -30,6 +31,11 @@ func (p *changeFlags) copyItems(ctx context.Context, c *copier, from itemSource)
 	if err != nil {
 		fmt.Fprintln(c.session.errs, "to go on: give the same command again")
 		return err
+	}
+	if p.confirm.asks() && c.planned.Overwrites > 0 && done.SkippedCount == len(done.Skipped) && !c.readsOnce {
+		_ = again.compare(ctx, from, ignore) // The command has succeeded anyway.
+		again.plan.Close()
+		c.session.printKept(&again.planned, done)
 	}
 	err = c.session.one(done.Progress, func(out io.Writer) error {
 		_, err := fmt.Fprintln(out, done.Summary())
@@ -44,7 +50,7 @@ func (p *changeFlags) copyItems(ctx context.Context, c *copier, from itemSource)
 // ask asks if a plan overwrites something, and for the name if everything would go. A backup or an export from before a
 // source was followed is empty.
 func (p *changeFlags) ask(ctx context.Context, c *copier) error {
-	if c.session.printRenewed(&c.planned); c.planned.Overwrites == 0 {
+	if c.session.printNotes(&c.planned); c.planned.Overwrites == 0 {
 		return nil
 	}
 	if p.confirm.asks() {
@@ -67,7 +73,7 @@ func (c *copier) printPlan(ctx context.Context, from itemSource) error {
 		return err
 	}
 	c.session.printSkipped(&c.planned)
-	c.session.printRenewed(&c.planned)
+	c.session.printNotes(&c.planned)
 	if c.planned.Changes() == 0 {
 		fmt.Fprintln(c.session.errs, "nothing would change")
 		return nil

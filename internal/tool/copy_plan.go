@@ -32,6 +32,8 @@ type copier struct {
 	parentOf func(ctx context.Context, name api.Name) (*api.Item, error)
 	// restores is as in plan.Plan.
 	restores bool
+	// readsOnce says that the source is a pipe.
+	readsOnce bool
 	// folders is set if the source has keys and the destination has znodes. An empty znode with others below it is then
 	// only a folder, which the source does not have.
 	folders bool
@@ -57,7 +59,7 @@ func (c *copier) compare(ctx context.Context, from itemSource, take func(*api.Di
 	n := 0
 	err := from(ctx, func(it *api.Item) error {
 		if n++; n == 1 {
-			if err := c.begin(ctx, it.Name); err != nil {
+			if err := c.begin(ctx, it); err != nil {
 				return err
 			}
 		}
@@ -77,7 +79,8 @@ func (c *copier) compare(ctx context.Context, from itemSource, take func(*api.Di
 }
 
 // begin begins with the first item. It plans to create missing parents.
-func (c *copier) begin(ctx context.Context, top api.Name) error {
+func (c *copier) begin(ctx context.Context, first *api.Item) error {
+	top := first.Name
 	c.top, c.existing = top, newTargetReader(c.into, top)
 	c.existing.reads, c.existing.syncs = c.reads, top.Node()
 	if c.exact {
@@ -98,6 +101,9 @@ func (c *copier) begin(ctx context.Context, top api.Name) error {
 		}
 		if err != nil {
 			return err
+		}
+		if len(parent.ACL) == 0 && first.IsClosed() {
+			fmt.Fprintf(c.session.errs, "warning: the new parent %s gets the ACL of the znode above, which decides who may replace %s\n", shown(name), shown(top))
 		}
 	}
 	return nil
@@ -131,8 +137,10 @@ func (c *copier) take(ctx context.Context, it *api.Item) error {
 	switch c.hasContent = c.hasContent || it.Name.Path != "/"; {
 	case it.Name.Node() && pathProblem(it.Name.Path) != "":
 		return refuse(pathProblem(it.Name.Path))
-	case have != nil && c.keep:
+	case have != nil && c.keep && (have.Denied || have.IsOwned()):
 		return nil
+	case have != nil && c.keep: // Only its counter may rise, like with each new child.
+		it = &api.Item{Name: it.Name, Value: have.Value, Sequence: it.Counter()}
 	}
 	return c.plan.Make(it, have)
 }

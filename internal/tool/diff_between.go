@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/api"
@@ -19,6 +20,8 @@ type itemComparison struct {
 	take    func(*api.Difference) error
 	// ending is the number of items that end with a session or lease. They do not count.
 	ending int
+	// lower has the znodes whose lower counter is explained by missing children, unless these are ephemeral.
+	lower map[string]*api.Difference
 }
 
 // compareItems prints how the second of two items differs from the first one.
@@ -51,6 +54,7 @@ func (d *diffRun) compareItems(ctx context.Context, args []string) error {
 }
 
 func (c *itemComparison) run(ctx context.Context, r readFlags) error {
+	c.lower = map[string]*api.Difference{}
 	var name api.Name // of the current item, before it is renamed
 	from := renamedSource(func(ctx context.Context, fn func(*api.Item) error) error {
 		return clusterSource(c.was.client, c.was.name, r, true)(ctx, func(it *api.Item) error {
@@ -80,6 +84,12 @@ func (c *itemComparison) run(ctx context.Context, r readFlags) error {
 
 // pair reports an item if it differs from the one of the same name on the other side. One of them may be nil.
 func (c *itemComparison) pair(was, is *api.Item) error {
+	if above := path.Dir(orNothing(was).Name.Path); was.IsOwned() && c.lower[above] != nil {
+		if err := c.take(c.lower[above]); err != nil {
+			return err
+		}
+		delete(c.lower, above)
+	}
 	was, is = c.counted(was, is), c.counted(is, was)
 	d := api.Difference{What: api.Set, Was: was, Is: is}
 	switch {
@@ -94,6 +104,9 @@ func (c *itemComparison) pair(was, is *api.Item) error {
 		sameRest, sameList := c.sameValueAndKind(was, is), c.sameACL(was, is)
 		if sameRest && sameList && !was.Denied && !is.Denied {
 			if d.What = api.Counter; !c.alike() || !countersDiffer(was, is) {
+				if c.alike() && is.Counter() < was.Counter() {
+					c.lower[was.Name.Path] = &d
+				}
 				return nil
 			}
 		}

@@ -66,16 +66,19 @@ func (in *importRun) run(ctx context.Context, s *session, name string, standard 
 			standard = own
 		}
 	}
-	from, err := openExport(name, standard, to, in.remove)
-	if err != nil {
-		return cmp.Or(ctx.Err(), err)
-	}
-	defer from.Close()
-	if to != nil {
-		from.itemSource = renamedSource(from.itemSource, *to)
-	}
-	c := copier{session: s, into: &s.Client, keep: in.keep, exact: in.remove, parentOf: emptyParent}
-	err = in.copyItems(ctx, &c, from.itemSource)
+	info, err := os.Stat(name)
+	c := copier{session: s, into: &s.Client, keep: in.keep, exact: in.remove, parentOf: emptyParent, readsOnce: err != nil || !info.IsDir() && !info.Mode().IsRegular()}
+	err = in.copyItems(ctx, &c, func(ctx context.Context, fn func(*api.Item) error) error {
+		from, err := openExport(name, standard, to, in.remove)
+		if err != nil {
+			return cmp.Or(ctx.Err(), err)
+		}
+		defer from.Close()
+		if to != nil {
+			from.itemSource = renamedSource(from.itemSource, *to)
+		}
+		return from.itemSource(ctx, fn)
+	})
 	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
 		return ctx.Err() // The error is only that reading was stopped.
 	}

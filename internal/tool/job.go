@@ -7,8 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/client"
@@ -33,16 +33,21 @@ type jobPlan struct {
 	request api.Job
 	// itself says that the item of the job changes too, and not only items below it.
 	itself bool
+	// counters has the sequence counters of the znodes that an undo creates or removes, by their paths below its name.
+	counters map[string]int32
 }
 
 // makePlan makes a dry run of a job.
 func (s *session) makePlan(ctx context.Context, path string, request api.Job) (*jobPlan, error) {
-	p, shows := &jobPlan{request: request}, newProgress(s.errs, "looked at")
+	p, shows := &jobPlan{request: request, counters: map[string]int32{}}, newProgress(s.errs, "looked at")
 	defer shows.end()
 	request.DryRun = true
 	err := client.Lines(ctx, &s.Client, path, request, func(line *api.JobLine) error {
 		p.Add(line)
 		shows.at(p.Changes(), 0)
+		if c := line.Change; c != nil && len(request.Undo) > 0 && orNothing(cmp.Or(c.Is, c.Was)).Counter() > 0 {
+			p.counters[strings.TrimPrefix(c.Name.Path, request.Name.Path)] = cmp.Or(c.Is, c.Was).Counter()
+		}
 		p.itself = p.itself || line.Change != nil && line.Change.Name == request.Name
 		return nil
 	})
@@ -72,8 +77,10 @@ func (j *job) carryOut(ctx context.Context, tell func(p *jobPlan, done *outcome)
 	}
 	left, skipped := 0, 0
 	for _, p := range plans {
-		if len(p.request.Undo) > 0 && skipped > 0 && p.Overwrites > 0 { // The source of a move has not come back whole.
-			return fmt.Errorf("%s stays, because it may have the only copy of what was left out: to undo it anyway, name it alone", shown(p.request.Name))
+		if len(p.request.Undo) > 0 && p != plans[0] && p.Overwrites > 0 {
+			if err := j.leaveCopy(ctx, plans[0], p, skipped); err != nil {
+				return err
+			}
 		}
 		done, err := j.applyPlan(j.did, rows, func(report plan.Reporter) error { return j.send(ctx, p, report) })
 		if rows == nil {
@@ -134,14 +141,7 @@ func (j *job) printRest(ctx context.Context, p *jobPlan, done *outcome) {
 		path, again.Before = j.path, p.From
 	}
 	rest, _ := j.makePlan(ctx, path, again) // Usually nothing is left, which is an error.
-	for _, c := range rest.First {
-		if !slices.ContainsFunc(done.Skipped, func(s api.Skipped) bool { return c.Name.Contains(s.Name) }) {
-			fmt.Fprintf(j.errs, "kept %s as it is: somebody else has changed it since the plan\n", shown(c.Name))
-		}
-	}
-	if more := rest.Changes() - len(rest.First); more > 0 {
-		fmt.Fprintf(j.errs, "  … and %d more\n", more)
-	}
+	j.printKept(&rest.Report, done)
 }
 
 // continuation returns the command that goes on with a job. from is the moment that it restores or copies.

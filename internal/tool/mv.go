@@ -172,7 +172,7 @@ func (j *job) copyOrMove(ctx context.Context, verb string, request api.Job) erro
 	if err != nil {
 		return err
 	}
-	j.printRenewed(&p.Report)
+	j.printNotes(&p.Report)
 	if j.dryRun || j.confirm.given == "" && verb == "move" {
 		j.printSkipped(&p.Report)
 		what := fmt.Sprintf("%s %s to %s", verb, extent(request.Name, true, max(p.Created, p.Removed)), shown(request.To))

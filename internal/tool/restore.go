@@ -85,7 +85,7 @@ func (j *job) restore(ctx context.Context, requests ...api.Job) error {
 			j.printChanges(&p.Report)
 			j.printSkipped(&p.Report)
 		}
-		j.printRenewed(&p.Report)
+		j.printNotes(&p.Report)
 		plans, texts, sum = append(plans, p), append(texts, fmt.Sprintf("%s (%s)", shown(request.Name), p.Summary())), sum+p.Changes()
 	}
 	if j.dryRun || shows && sum == 0 {

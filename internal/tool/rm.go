@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -200,6 +201,10 @@ func (j *job) printRemoved(ctx context.Context, p *jobPlan, done *outcome) {
 	fmt.Fprintf(j.out, "removed %s\n", count(done.Removed, "item"))
 	if p.Owned == p.Removed {
 		fmt.Fprintln(j.out, "this cannot be undone: all that was removed belonged to clients")
+		return
+	}
+	if p.Plan == "" && len(done.Undo.Changes) == 0 { // A member of an earlier release knows only the beginning.
+		fmt.Fprintln(j.out, "to undo this: "+commandText(j.confirm.cmd, "restore", "-r", p.request.Name.String(), "--before", strconv.FormatUint(done.From, 10)))
 		return
 	}
 	if j.printUndo(ctx, j.out, done); p.Hidden > 0 && len(done.Undo.Changes) > 0 {

@@ -20,6 +20,7 @@ func TestCommandsAtEveryServer(t *testing.T) {
 		for name, run := range map[string]func(*commandPlace, *testing.T, string){
 			"counters": (*commandPlace).keepsCounters, "owned": (*commandPlace).leavesOwned, "similar": (*commandPlace).takesSimilarNames,
 			"late": (*commandPlace).namesLateItems, "interrupt": (*commandPlace).countsAfterInterrupt,
+			"move": (*commandPlace).undoesMove, "closed": (*commandPlace).keepsClosed,
 		} {
 			t.Run(p.name+"/"+name, func(t *testing.T) { run(&p, t, "/"+p.name+"-"+name) })
 		}
@@ -83,6 +84,36 @@ func (p *commandPlace) namesLateItems(t *testing.T, top string) {
 	output := atTerminal(t, p.args("rm -r @"+top), func() { succeed(t, p.put(t, top+"/lock", "held", zk.FlagEphemeral)) }, func(*os.Process) {})
 	if left := p.read(t, top); !left[top+"/lock"].isOwned || left[top+"/a"].content != "" || !strings.Contains(output, top+"/lock") {
 		t.Errorf("%v are left after:\n%s", left, output)
+	}
+}
+
+func (p *commandPlace) undoesMove(t *testing.T, top string) {
+	p.must(t, "put @"+top+"/old/q/consumed 1")
+	p.must(t, "put @"+top+"/old/q/item precious")
+	move := "mv @" + top + "/old/q @" + top + "/q"
+	undo := undoIn(atTerminal(t, p.args(move), func() { succeed(t, p.remove(t, top+"/old/q/consumed")) }, func(*os.Process) {})) + " --yes"
+	if p.want(t, "does not exist", "get @"+top+"/q/consumed"); p.hasNoHistory {
+		return
+	}
+	p.must(t, "put @"+top+"/old/q/item default")
+	p.want(t, "may have the only copy", undo)
+	p.must(t, "rm -r --yes @"+top+"/old")
+	for range 5 {
+		succeed(t, p.put(t, top+"/q/id", "", 0), p.remove(t, top+"/q/id"))
+	}
+	want := p.read(t, top)
+	p.must(t, undo)
+	if got := p.read(t, top); got[top+"/old/q/item"] != want[top+"/q/item"] || got[top+"/old/q"].counter < want[top+"/q"].counter {
+		t.Errorf("the undo makes %v of %v", got, want)
+	}
+	p.want(t, "old/q: nothing to do", undo+" --dry-run")
+}
+
+func (p *commandPlace) keepsClosed(t *testing.T, top string) {
+	if p.zk != nil {
+		const acl = `"value":"","acl":[{"perms":"cdrwa","scheme":"ip","id":"127.0.0.1"}]}`
+		p.want(t, "warning: the new parent", "import "+p.importText(t, `{"name":"`+top+`/a","kind":"implicit",`+acl+` {"name":"`+top+`/a/secret",`+acl))
+		p.want(t, "127.0.0.1", "export "+top+"/a")
 	}
 }
 
@@ -158,6 +189,11 @@ func TestCommandsSayWhatTheyDo(t *testing.T) {
 	p.must(t, "get /gate/route")
 	p.want(t, "needs a local path", "export -r /gate --to s3://backups/gate/")
 	p.want(t, "needs a local path", "snapshot save s3://backups/all")
+	for _, line := range []string{"export all.backup s3://backups/zk", "restore all.backup --data-dir s3://backups/data"} {
+		if answer := tools.RunOkapi(t, strings.Fields("snapshot "+line)...); !strings.Contains(answer.Messages, "needs a local path") {
+			t.Errorf("okapi snapshot %s: %v", line, answer)
+		}
+	}
 	p.want(t, "the history on disk and backups keep it", "compact 2")
 	p.want(t, "--yes=key:", "import --delete --yes "+p.importText(t, `{"name":"key:","kind":"folder","last":true}`))
 }

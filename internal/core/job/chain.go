@@ -102,7 +102,7 @@ func (p *Plan) missingParents(b state.Browser) (missing []openParent) {
 		if path[i] != '/' {
 			continue
 		}
-		if _, code := j.begin(b).Item(path[:i], true); code != state.NoNode {
+		if _, code := p.seen.Item(path[:i], true); code != state.NoNode {
 			continue
 		}
 		it, code := j.source(b).Item(path[:i], true)
@@ -111,7 +111,7 @@ func (p *Plan) missingParents(b state.Browser) (missing []openParent) {
 		}
 		c := change{creates: true, item: it.EditItem(), is: &it}
 		c.item.If = command.IfMissing
-		p.counters.Open(Raise{Name: it.Name, To: it.Stat.Counter()})
+		p.counters.Open(Raise{Name: it.Name, To: max(it.Stat.Counter(), p.seen.LastCounter(it.Name))})
 		missing = append(missing, openParent{name: path[:i], state: parentOnDemand, change: c})
 	}
 	return missing

@@ -36,8 +36,9 @@ type Job struct {
 	Begin, Source func(now state.Browser) state.Browser
 	// StepBytes limits the size of the values in one step, in bytes. A single value may be larger.
 	StepBytes int
-	// IsUndo says that a restore takes back one span of changes, and that later spans may be taken back already.
-	IsUndo bool
+	// SeenSeq is set if a restore is an undo of the changes from SourceSeq to BeginSeq. It is the newest state when the
+	// plan was made, and is pinned too. Later changes of the same command may have been taken back since.
+	SeenSeq uint64
 	// DryRun plans without comparing with the newest state: each step counts as done.
 	DryRun bool
 }
@@ -97,6 +98,8 @@ type Plan struct {
 	skipped []Skipped
 	changes []Change
 
+	// seen is the state that the plan has seen. It is valid during Next.
+	seen     state.Browser
 	counters Counters
 	// lowCounters has the copies whose sequence counter could not be raised. A move keeps their originals.
 	lowCounters map[string]bool
@@ -130,6 +133,10 @@ func New(j Job) *Plan {
 // Next returns the next step. b shows the newest state, with the rights of the caller; reading it lets the machine run.
 // A code other than OK comes from the Browser, and then the job cannot continue.
 func (p *Plan) Next(b state.Browser) (Step, state.Code) {
+	if p.seen = p.job.begin(b); p.job.SeenSeq > 0 {
+		p.seen = b.At(p.job.SeenSeq)
+	}
+	defer func() { p.seen = state.Browser{} }()
 	for {
 		if len(p.batch) == 0 {
 			if code := p.fillStep(b); code != state.OK {
@@ -138,7 +145,7 @@ func (p *Plan) Next(b state.Browser) (Step, state.Code) {
 		}
 		step := Step{Done: len(p.batch) == 0 && p.pass == passDone}
 		if p.job.DryRun {
-			p.finishDryRun()
+			p.finishDryRun(b)
 		} else {
 			step.Edit = p.buildEdit(b)
 		}
@@ -203,9 +210,11 @@ func (p *Plan) visit(d *state.Difference) bool {
 	name := d.Item().Name
 	p.extent.From = d.Item().NextFrom()
 	p.leaveTo(name)
-	if p.pass == passMake {
+	switch {
+	case p.job.SeenSeq > 0 && !p.reconcile(d):
+	case p.pass == passMake:
 		p.planMake(d)
-	} else {
+	default:
 		p.planRemove(d)
 	}
 	return !p.full()
@@ -258,20 +267,24 @@ func (p *Plan) planMake(d *state.Difference) {
 	raise := Raise{Name: wanted.Name, To: wanted.Stat.Counter(), IsAlone: d.OnlyCounter}
 	if now != nil {
 		raise.From = now.Stat.Counter()
+	} else if p.job.Kind == Restore && wanted.Node {
+		raise.To = max(raise.To, p.seen.LastCounter(wanted.Name))
 	}
 	if p.counters.Open(raise); d.OnlyCounter {
 		return
 	}
 	c.item = wanted.EditItem()
 	if c.item.Name = p.job.Target(wanted.Name); now != nil {
-		if now.AddCondition(&c.item); p.job.IsUndo && now.Node {
+		if now.AddCondition(&c.item); p.job.SeenSeq > 0 && now.Node {
 			c.seenACL = now.EditItem().ACL
 			c.item.KeepData = bytes.Equal(now.Data, wanted.Data) && (now.Data == nil) == (wanted.Data == nil)
 		}
 		p.add(c)
 		return
 	}
-	c.item.If = command.IfAbsent
+	if c.item.If = command.IfAbsent; p.job.Kind == Move {
+		c.original = wanted.Name
+	}
 	if wanted.Implicit && p.extent.Deep {
 		p.push(openParent{name: wanted.Name, state: parentOnDemand, change: p.detach(c)}, true)
 		return

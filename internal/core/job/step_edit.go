@@ -18,6 +18,8 @@ type change struct {
 	// seenACL is the ACL that an undo expects, whatever its version. A followed ZooKeeper changes value and ACL apart,
 	// so the undo of a later span may have set it.
 	seenACL []command.ACL
+	// original is the item that a move copies. If somebody has deleted it, it must not come back.
+	original string
 	// copied is the copy that must exist before the item is removed; nil if there is none.
 	copied *command.EditItem
 	// refused is the code with which the cluster refused the step because of this change.
@@ -42,9 +44,13 @@ func (p *Plan) detach(c change) change {
 }
 
 // finishDryRun records the changes of a dry run and counts them as done.
-func (p *Plan) finishDryRun() {
+func (p *Plan) finishDryRun(b state.Browser) {
 	for i := range p.batch {
 		c := &p.batch[i]
+		if c.item.IsRaise() && !b.KeepsCounters() {
+			p.skip(Skipped{Name: c.item.Name, Why: LowCounter})
+			continue
+		}
 		if !c.isImplied {
 			p.changes = append(p.changes, Change{Name: c.item.Name, Was: c.was, Is: c.is})
 		}
@@ -133,6 +139,8 @@ func (s *editBuilder) add(c *change, now state.EditPreview) SkipReason {
 	switch {
 	case now.Code != state.OK:
 		return reasonOf(now.Code)
+	case c.original != "" && !s.browser.Preview(&command.EditItem{Node: c.item.Node, Name: c.original, Remove: true}).Exists:
+		return Changed
 	case c.item.Remove && now.Children > s.removed[name]:
 		return HasChildren
 	case !c.item.Remove && !now.Parent && !s.created[parent]:

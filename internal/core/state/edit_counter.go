@@ -14,6 +14,14 @@ const CounterChild = "okapi-counter"
 // Counter returns the sequence counter of a znode: how many children it has ever had.
 func (s *Stat) Counter() int32 { return int32(uint32(s.Cversion+s.NumChildren+1) / 2) } // Cversion wraps.
 
+// LastCounter returns the sequence counter with which a znode was removed; 0 if it exists, or that is forgotten.
+func (b Browser) LastCounter(path string) int32 {
+	if k := b.view.latest().tree.Get(path); k != nil && k.Deleted() && k.Prev() != nil {
+		return k.Prev().Record.creates
+	}
+	return 0
+}
+
 // raiseCounter raises the sequence counter of a znode, as if children had come and gone.
 func raiseCounter(m *Machine, old *treeVersion, to int32) Code {
 	z := nodeOf(old)

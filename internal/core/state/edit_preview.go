@@ -45,6 +45,11 @@ func (it *Item) AddCondition(e *command.EditItem) {
 	}
 }
 
+// IsSameWrite reports whether two items have their value from the same write. It is false if either is nil.
+func (it *Item) IsSameWrite(other *Item) bool {
+	return it != nil && other != nil && it.Stat.Mzxid == other.Stat.Mzxid && it.hidden == other.hidden && (it.Node || it.Revision == other.Revision)
+}
+
 // EditPreview is what an item of an Edit would find. Other clients may change it before the Edit is applied.
 type EditPreview struct {
 	// Exists says that the item exists. Done says that it is already as the Edit would make it, or gone if it is to be
@@ -112,7 +117,7 @@ func mayEdit(b Browser, e *command.EditItem, z, parent *znode) bool {
 	case z == nil:
 		return may(parent, command.PermCreate)
 	}
-	return may(z, command.PermWrite) && (slices.Equal(z.acl.entries, e.ACL) || may(z, command.PermAdmin))
+	return (e.KeepData || may(z, command.PermWrite)) && (slices.Equal(z.acl.entries, e.ACL) || may(z, command.PermAdmin))
 }
 
 // isWanted says whether a znode is already as an item says.

@@ -284,6 +284,7 @@ export interface Progress {
   revision?: number;
   from?: number;
   as_of?: number;
+  raises?: number;
   plan?: string;
 }
 
