@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -103,6 +104,11 @@ func (k *keeper) settle() {
 			return ""
 		}
 		return "no member says so in its log"
+	})
+	waittest.Until(k.t, "the members have declared their settings", func() bool {
+		before := k.first().etcd("endpoint", "status")
+		time.Sleep(3 * time.Second) // Each looks once a second whether the level allows that.
+		return k.first().etcd("endpoint", "status") == before
 	})
 }
 
