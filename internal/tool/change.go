@@ -122,7 +122,7 @@ func (s *session) printNotes(p *plan.Report) {
 		fmt.Fprintf(s.errs, "note: sequence counters rise by %d. A ZooKeeper needs a create and a delete for each number, and gets at most a million for one znode\n", p.Raises)
 	}
 	if p.Renewed > 0 {
-		fmt.Fprintf(s.errs, "note: the version of %s begins again; times and revisions are new too\n", count(p.Renewed, "created item"))
+		fmt.Fprintln(s.errs, "note: created items get new versions, times and revisions. Restart clients that have stored the old ones")
 	}
 }
 

@@ -2,7 +2,6 @@ package tool
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"strconv"
 
@@ -39,10 +38,7 @@ func compactCommand() *cobra.Command {
 		if newest := status.Header.Revision; revision > newest {
 			return fmt.Errorf("revision %d has not been reached yet: the newest is %d", revision, newest)
 		}
-		effect := "clients cannot read that any more, but the history on disk and backups keep it"
-		if s.Get(ctx, "members", nil, new(json.RawMessage)) == nil && s.IsForeign() {
-			effect = "only a backup brings that back"
-		}
+		const effect = "clients cannot read that any more, but backups and an okapi's history on disk keep it"
 		if err := consent.ask(ctx, fmt.Sprintf("forget all that keys were before revision %d (the newest is %d): %s, in %s", revision, status.Header.Revision, effect, s.Cluster())); err != nil {
 			return err
 		}

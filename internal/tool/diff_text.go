@@ -21,7 +21,7 @@ func (d *diffRun) print(out io.Writer, one *api.Difference) error {
 	case was.Denied || is.Denied:
 		text = name + " cannot be compared: you may not read it\n"
 	case one.What == api.Counter:
-		text = fmt.Sprintf("%s had the sequence counter %d and has %d\n", name, was.Counter(), is.Counter())
+		text = fmt.Sprintf("%s has the sequence counter %d instead of %d\n", name, is.Counter(), was.Counter())
 	case one.Was == nil:
 		text = fmt.Sprintf("%s was created (%s)\n", name, is.Kind)
 	case one.Is == nil:

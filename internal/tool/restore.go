@@ -89,6 +89,9 @@ func (j *job) restore(ctx context.Context, requests ...api.Job) error {
 		plans, texts, sum = append(plans, p), append(texts, fmt.Sprintf("%s (%s)", shown(request.Name), p.Summary())), sum+p.Changes()
 	}
 	if j.dryRun || shows && sum == 0 {
+		if j.dryRun {
+			defer fmt.Fprintln(j.errs, "this was a dry run: nothing was changed")
+		}
 		return j.one(plans[0].Progress, func(out io.Writer) (err error) {
 			for _, p := range plans {
 				_, err = fmt.Fprintf(out, "%s: %s\n", shown(p.request.Name), p.Summary())

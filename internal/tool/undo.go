@@ -101,7 +101,9 @@ func outcomeOf(done *api.EditResult, names ...api.Name) *outcome {
 // gets the sequence counters that the copy has reached.
 func (j *job) leaveCopy(ctx context.Context, original, copied *jobPlan, skipped int) error {
 	if skipped > 0 {
-		return fmt.Errorf("%s stays, because it may have the only copy of what was left out: to undo it anyway, name it alone", shown(copied.request.Name))
+		r := &copied.request
+		alone := commandText(j.confirm.cmd, undoWords(&api.Undo{Names: []api.Name{r.Name}, Recursive: r.Recursive, Changes: r.Undo})...)
+		return fmt.Errorf("%s stays, because it may have the only copy of what was left out. When you have saved that, go on with: %s", shown(r.Name), alone)
 	}
 	for _, below := range slices.Sorted(maps.Keys(copied.counters)) {
 		if n, top := copied.counters[below], original.request.Name; n > original.counters[below] && top.Node() {

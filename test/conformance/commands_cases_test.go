@@ -50,7 +50,7 @@ func (p *commandPlace) keepsCounters(t *testing.T, top string) {
 	}
 	p.must(t, "import "+p.importText(t, `{"name":"`+top+`/q","value":"","sequence":2500}`))
 	p.must(t, "put "+top+"/new --file /dev/null")
-	p.want(t, "had the sequence counter 2500 and has 0", "diff "+top+"/q "+top+"/new")
+	p.want(t, "has the sequence counter 0 instead of 2500", "diff "+top+"/q "+top+"/new")
 	p.must(t, "mv --yes "+top+"/q "+top+"/moved")
 	if name, err := p.zk.Create(top+"/moved/n-", nil, zk.FlagSequence, zk.WorldACL(zk.PermAll)); err != nil || name < top+"/moved/n-0000002500" {
 		t.Errorf("the next sequential znode is %s, %v", name, err)
@@ -194,7 +194,7 @@ func TestCommandsSayWhatTheyDo(t *testing.T) {
 			t.Errorf("okapi snapshot %s: %v", line, answer)
 		}
 	}
-	p.want(t, "the history on disk and backups keep it", "compact 2")
+	p.want(t, "backups and an okapi's history on disk keep it", "compact 2")
 	p.want(t, "--yes=key:", "import --delete --yes "+p.importText(t, `{"name":"key:","kind":"folder","last":true}`))
 }
 
