@@ -116,10 +116,10 @@ var processSteps = []step{
 		name: "old-etcd", seconds: 80, needs: []need{programs, etcd, oldEtcd}, tests: oldEtcdTests, paths: []string{"internal/follow/etcd_fence_users.go"},
 	}),
 	process("./conformance", step{
-		name: "commands", seconds: 90, seedsJoinGate: true, needs: withClients, tests: commandTests, paths: []string{"internal/plan/", "internal/core/job/"},
+		name: "commands", seconds: 170, seedsJoinGate: true, needs: withClients, tests: commandTests, paths: []string{"internal/plan/", "internal/core/job/"},
 	}),
 	process("./conformance", step{
-		name: "applications", seconds: 180, needs: withClients, tests: applicationTests,
+		name: "applications", seconds: 60, needs: withClients, tests: applicationTests,
 	}),
 	process("./conformance", step{
 		name: "cutover", seconds: 200, needs: withClients, tests: cutoverTests, paths: []string{"internal/follow/cutover.go"},

@@ -79,7 +79,7 @@ func (j *foreignJob) undoKey(ctx context.Context, name api.Name, k undoneKey, wa
 		}
 	}
 	switch {
-	case was == nil && is == nil, was != nil && is != nil && was.HasValueOf(is):
+	case was == nil && is == nil, was != nil && is != nil && was.HasValueOf(is) && was.Owner == is.Owner:
 		return nil
 	case cmp.Or(is, &api.Item{}).Revision != k.left:
 		return j.plan.Skip(plan.Skipped(name, job.Skipped{Why: job.Changed}))

@@ -62,18 +62,17 @@ func coverParents(u *api.Undo, now state.Browser) {
 	}
 }
 
-// pinSeen pins the state that the plan of an undo has seen, or else the present one.
-func (e *jobRun) pinSeen() (release func(), code state.Code) {
+// pinSeen pins the state that the plan of an undo has seen. If there is none in memory, it takes the present one: the
+// spans still limit what changes.
+func (e *jobRun) pinSeen() (release func()) {
 	e.data.Read(func(v state.View) {
-		seen := state.Browse(v, &e.caller)
-		if e.asOf.seq > 0 {
-			seen, code = seen.After(e.asOf.seq, e.job.Subtree.Node)
+		e.job.SeenSeq = v.Seq()
+		if seen, code := state.Browse(v, &e.caller).After(e.asOf.seq, e.job.Subtree.Node); e.asOf.seq > 0 && code == state.OK {
+			e.job.SeenSeq = seen.Seq()
 		}
-		if code == state.OK {
-			e.job.SeenSeq, release = seen.Seq(), e.data.PinView(seen.Seq(), nil)
-		}
+		release = e.data.PinView(e.job.SeenSeq, nil)
 	})
-	return release, code
+	return release
 }
 
 // checkUndo returns an error unless the Undo of a request is possible.

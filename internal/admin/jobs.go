@@ -148,11 +148,7 @@ func (d handlers) awaitFollowed(ctx context.Context, caller command.Caller, path
 // runParts runs the job. An undo is a restore for each of its spans, from the last to the first.
 func (e *jobRun) runParts(ctx context.Context, asked *api.Job) (refused *problemError) {
 	if len(asked.Undo) > 0 {
-		release, code := e.pinSeen()
-		if code != state.OK {
-			return &problemError{http.StatusConflict, Problem{Code: "changed", Error: "nothing was changed, because this plan is too old: make a new one"}}
-		}
-		defer release()
+		defer e.pinSeen()()
 	}
 	for e.partsLeft = max(len(asked.Undo)-1, 0); e.partsLeft >= 0 && refused == nil && ctx.Err() == nil; e.partsLeft-- {
 		if len(asked.Undo) > 0 {

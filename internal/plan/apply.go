@@ -190,12 +190,12 @@ func (a *applier) send(ctx context.Context, e *api.Edit) (done api.EditResult, r
 	late, cancel := WithGrace(ctx)
 	defer cancel()
 	e.Continues = a.plan.Undo.With(a.plan.Undo.Changes[max(len(a.plan.Undo.Changes)-1, 0):])
-	limit := retryTime
-	if len(e.Items) == 1 && e.Items[0].Sequence > 0 {
-		limit = raiseTime
+	limit, repeated := retryTime, []string{"not-done"}
+	if len(e.Items) == 1 && e.Items[0].Sequence > 0 && !e.Items[0].Remove { // It may be done twice.
+		limit, repeated = raiseTime, append(repeated, "unknown-outcome")
 	}
 	for began := time.Now(); ctx.Err() == nil; {
-		if done, refused, err = a.server.Edit(late, e); refused.Code != "not-done" || time.Since(began) > limit {
+		if done, refused, err = a.server.Edit(late, e); !slices.Contains(repeated, refused.Code) || time.Since(began) > limit {
 			return done, refused, err
 		}
 		select {

@@ -78,7 +78,7 @@ func (p *changeFlags) copyBetween(ctx context.Context, s *session, args []string
 func (p clusterItem) parentWithACL(ctx context.Context, name api.Name) (*api.Item, error) {
 	parent, err := emptyParent(ctx, name)
 	var it api.Item
-	if p.client.Get(ctx, "item", new(readFlags).query(name, "values", "false"), &it) == nil && it.IsClosed() && !it.HidesPassword() {
+	if p.client.Get(ctx, "item", new(readFlags).query(name, "values", "false"), &it) == nil && it.IsClosed() {
 		parent.ACL = it.ACL
 	}
 	return parent, err

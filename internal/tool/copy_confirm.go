@@ -17,8 +17,8 @@ func (p *changeFlags) copyItems(ctx context.Context, c *copier, from itemSource)
 	if p.dryRun {
 		return c.printPlan(ctx, from)
 	}
-	again, ignore := *c, func(*api.Difference) error { return nil }
-	err := c.compare(ctx, from, ignore)
+	again := *c
+	err := c.compare(ctx, from, func(*api.Difference) error { return nil })
 	defer c.plan.Close()
 	if err == nil {
 		err = p.ask(ctx, c)
@@ -33,9 +33,7 @@ func (p *changeFlags) copyItems(ctx context.Context, c *copier, from itemSource)
 		return err
 	}
 	if p.confirm.asks() && c.planned.Overwrites > 0 && done.SkippedCount == len(done.Skipped) && !c.readsOnce {
-		_ = again.compare(ctx, from, ignore) // The command has succeeded anyway.
-		again.plan.Close()
-		c.session.printKept(&again.planned, done)
+		again.printKept(ctx, from, done)
 	}
 	err = c.session.one(done.Progress, func(out io.Writer) error {
 		_, err := fmt.Fprintln(out, done.Summary())
@@ -45,6 +43,20 @@ func (p *changeFlags) copyItems(ctx context.Context, c *copier, from itemSource)
 		err = exitError{errors.New("not everything could be changed as planned: the same command looks again"), statusChanged}
 	}
 	return err
+}
+
+// printKept compares again after a copy, and names what others have written while the question waited.
+func (c *copier) printKept(ctx context.Context, from itemSource, done *outcome) {
+	var rest plan.Report
+	_ = c.compare(ctx, from, func(d *api.Difference) error { // The command has succeeded anyway.
+		if d.What != api.Set || !d.Was.HasValueOf(d.Is) { // A ZooKeeper shows no kinds.
+			rest.Add(&api.JobLine{Change: d})
+			rest.Changed++
+		}
+		return nil
+	})
+	c.plan.Close()
+	c.session.printKept(&rest, done)
 }
 
 // ask asks if a plan overwrites something, and for the name if everything would go. A backup or an export from before a

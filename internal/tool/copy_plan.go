@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/client"
@@ -96,14 +97,16 @@ func (c *copier) begin(ctx context.Context, first *api.Item) error {
 			continue
 		}
 		parent, err := c.parentOf(ctx, name)
-		if err == nil {
-			err = p.Make(parent, nil)
-		}
 		if err != nil {
 			return err
 		}
-		if len(parent.ACL) == 0 && first.IsClosed() {
+		// Another ACL than that of the item may keep the user from creating it.
+		if !c.restores && (parent.IsClosed() || first.IsClosed()) && !slices.Equal(parent.ACL, first.ACL) {
+			parent.ACL = nil
 			fmt.Fprintf(c.session.errs, "warning: the new parent %s gets the ACL of the znode above, which decides who may replace %s\n", shown(name), shown(top))
+		}
+		if err := p.Make(parent, nil); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -29,7 +29,7 @@ func importCommand() *cobra.Command {
 		in.changeFlags = newChangeFlags(c)
 		flags := c.Flags()
 		flags.StringVar(&in.to, "to", "", "Bring it below this name. It may be of the other kind: a znode or a key.")
-		flags.BoolVar(&in.keep, "keep-existing", false, "Leave everything that is there as it is, and only add.")
+		flags.BoolVar(&in.keep, "keep-existing", false, "Leave everything that is there as it is, and only add. Sequence counters may rise.")
 		flags.BoolVar(&in.remove, "delete", false, "Remove what is below the name in the cluster, but not in the file.")
 	}, func(ctx context.Context, s *session, args []string) error {
 		if len(args) != 1 {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"strings"
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/client"
@@ -33,20 +32,20 @@ type jobPlan struct {
 	request api.Job
 	// itself says that the item of the job changes too, and not only items below it.
 	itself bool
-	// counters has the sequence counters of the znodes that an undo creates or removes, by their paths below its name.
-	counters map[string]int32
+	// overwritten has the items that an undo changes or removes.
+	overwritten map[api.Name]bool
 }
 
 // makePlan makes a dry run of a job.
 func (s *session) makePlan(ctx context.Context, path string, request api.Job) (*jobPlan, error) {
-	p, shows := &jobPlan{request: request, counters: map[string]int32{}}, newProgress(s.errs, "looked at")
+	p, shows := &jobPlan{request: request, overwritten: map[api.Name]bool{}}, newProgress(s.errs, "looked at")
 	defer shows.end()
 	request.DryRun = true
 	err := client.Lines(ctx, &s.Client, path, request, func(line *api.JobLine) error {
 		p.Add(line)
 		shows.at(p.Changes(), 0)
-		if c := line.Change; c != nil && len(request.Undo) > 0 && orNothing(cmp.Or(c.Is, c.Was)).Counter() > 0 {
-			p.counters[strings.TrimPrefix(c.Name.Path, request.Name.Path)] = cmp.Or(c.Is, c.Was).Counter()
+		if c := line.Change; c != nil && c.Was != nil && len(request.Undo) > 0 {
+			p.overwritten[c.Name] = true
 		}
 		p.itself = p.itself || line.Change != nil && line.Change.Name == request.Name
 		return nil
@@ -75,10 +74,10 @@ func (j *job) carryOut(ctx context.Context, tell func(p *jobPlan, done *outcome)
 		rows = j.list()
 		defer func() { err = errors.Join(err, rows.end()) }()
 	}
-	left, skipped := 0, 0
+	left := 0
 	for _, p := range plans {
-		if len(p.request.Undo) > 0 && p != plans[0] && p.Overwrites > 0 {
-			if err := j.leaveCopy(ctx, plans[0], p, skipped); err != nil {
+		if p != plans[0] && isUndoOfMove(plans) {
+			if err := j.leaveCopy(ctx, plans[0].request.Name, p); err != nil {
 				return err
 			}
 		}
@@ -93,7 +92,7 @@ func (j *job) carryOut(ctx context.Context, tell func(p *jobPlan, done *outcome)
 		if j.path == "move" || j.path == "remove" { // The user must not believe that the place is empty.
 			done.Refused = done.SkippedCount
 		}
-		left, skipped = left+done.Refused, skipped+done.SkippedCount
+		left += done.Refused
 	}
 	return incomplete(left, j.did)
 }

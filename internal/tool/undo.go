@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -95,22 +93,4 @@ func outcomeOf(done *api.EditResult, names ...api.Name) *outcome {
 	o.Undo.Names, o.Removed = names, len(names)
 	o.Undo.Add(done.Changes...)
 	return o
-}
-
-// leaveCopy prepares the second half of the undo of a move, which removes the copy. The original must be back whole. It
-// gets the sequence counters that the copy has reached.
-func (j *job) leaveCopy(ctx context.Context, original, copied *jobPlan, skipped int) error {
-	if skipped > 0 {
-		r := &copied.request
-		alone := commandText(j.confirm.cmd, undoWords(&api.Undo{Names: []api.Name{r.Name}, Recursive: r.Recursive, Changes: r.Undo})...)
-		return fmt.Errorf("%s stays, because it may have the only copy of what was left out. When you have saved that, go on with: %s", shown(r.Name), alone)
-	}
-	for _, below := range slices.Sorted(maps.Keys(copied.counters)) {
-		if n, top := copied.counters[below], original.request.Name; n > original.counters[below] && top.Node() {
-			if _, err := j.edit(ctx, api.Edit{Items: []api.EditItem{{Name: api.Name{Path: top.Path + below}, Sequence: n}}}); err != nil {
-				return fmt.Errorf("%s stays, because it has higher sequence counters: %w", shown(copied.request.Name), err)
-			}
-		}
-	}
-	return nil
 }

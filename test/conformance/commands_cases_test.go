@@ -98,11 +98,13 @@ func (p *commandPlace) undoesMove(t *testing.T, top string) {
 	p.must(t, "put @"+top+"/old/q/item default")
 	p.want(t, "may have the only copy", undo)
 	p.must(t, "rm -r --yes @"+top+"/old")
-	for range 5 {
-		succeed(t, p.put(t, top+"/q/id", "", 0), p.remove(t, top+"/q/id"))
-	}
-	want := p.read(t, top)
-	p.must(t, undo)
+	var want map[string]observed
+	t.Log(atTerminal(t, p.args(strings.TrimSuffix(undo, "--yes")), func() {
+		for range 5 {
+			succeed(t, p.put(t, top+"/q/id", "", 0), p.remove(t, top+"/q/id"))
+		}
+		want = p.read(t, top)
+	}, func(*os.Process) {}))
 	if got := p.read(t, top); got[top+"/old/q/item"] != want[top+"/q/item"] || got[top+"/old/q"].counter < want[top+"/q"].counter {
 		t.Errorf("the undo makes %v of %v", got, want)
 	}
