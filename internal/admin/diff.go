@@ -126,16 +126,19 @@ const pageBytes = 4 << 20
 // page collects the next differences. more says that there may be others after them.
 func (c *comparison) page(b state.Browser) (more bool, code state.Code) {
 	c.found, c.bytes = c.found[:0], 0
+	early, late, add := c.moments[0].of(b).At(c.from), c.moments[1].of(b).At(c.to), c.add
+	if c.from > c.to { // A sequence counter differs only if it has fallen over time.
+		early, late, add = late, early, func(d *state.Difference) bool {
+			d.Was, d.Is = d.Is, d.Was
+			return c.add(d)
+		}
+	}
 	if c.moments[0].past != nil || c.moments[1].past != nil {
-		was, is := c.moments[0].of(b).At(c.from), c.moments[1].of(b).At(c.to)
-		c.extent.From, code = is.DifferencesFrom(was, c.extent, c.add)
+		c.extent.From, code = late.DifferencesFrom(early, c.extent, add)
 		return c.extent.From != "", code
 	}
-	code = b.At(max(c.from, c.to)).Differences(c.extent, min(c.from, c.to), func(d *state.Difference) bool {
-		if c.from > c.to {
-			d.Was, d.Is = d.Is, d.Was
-		}
-		c.extent.From, more = d.Item().NextFrom(), !c.add(d)
+	code = late.Differences(c.extent, early.Seq(), func(d *state.Difference) bool {
+		c.extent.From, more = d.Item().NextFrom(), !add(d)
 		return !more
 	})
 	return more, code
