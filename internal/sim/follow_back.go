@@ -127,7 +127,8 @@ func (z *simZooKeeper) giveBack(c *connection, now *state.Following) {
 
 // observe brings the ZooKeeper to the state of the member that it follows. It returns false if it follows another one.
 func (z *simZooKeeper) observe(c *connection) bool {
-	if z.leader != c {
+	isNewer := false // A leader that still applies its log refuses the observers: see quorum.ErrNewer.
+	if c.node.store.Read(func(v state.View) { isNewer = z.zxid > v.Zxid() }); z.leader != c || isNewer {
 		return false
 	}
 	c.node.store.Read(func(v state.View) {
