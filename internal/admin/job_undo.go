@@ -43,7 +43,7 @@ func (d handlers) changesOf(caller *command.Caller, c *command.Edit, since uint6
 // undoOf returns the names that a job changes. The source of a move comes first, so that its undo never leaves an item
 // without a copy.
 func undoOf(j *job.Job, asked *api.Job) api.Undo {
-	u := api.Undo{Recursive: j.Subtree.Deep}
+	u := api.Undo{Recursive: j.Subtree.Deep, Moved: j.Kind == job.Move}
 	if j.Kind != job.Copy {
 		u.Names = append(u.Names, asked.Name)
 	}

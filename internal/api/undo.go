@@ -10,6 +10,8 @@ type Span struct {
 type Undo struct {
 	Names     []Name `json:"names"`
 	Recursive bool   `json:"recursive,omitempty"`
+	// Moved says that the command has moved the first name to the second one.
+	Moved bool `json:"moved,omitempty"`
 	// Changes are in order. Changes of others among them concern other names.
 	Changes []Span `json:"changes"`
 }
@@ -36,7 +38,7 @@ func (u *Undo) With(changes []Span) *Undo {
 	if len(changes) == 0 {
 		return nil
 	}
-	return &Undo{Names: u.Names, Recursive: u.Recursive, Changes: changes}
+	return &Undo{Names: u.Names, Recursive: u.Recursive, Moved: u.Moved, Changes: changes}
 }
 
 // OfMarker returns the removal of an UnfinishedCopy, if it joins the span of its creation. Taken back on its own, it

@@ -26,8 +26,6 @@ var ErrStopped = fmt.Errorf("stopped: %w", context.Canceled)
 const (
 	// retryTime is how long a step waits for a leader. retryPause is the time between two attempts.
 	retryTime, retryPause = 30 * time.Second, 500 * time.Millisecond
-	// raiseTime replaces retryTime for a sequence counter. A follower raises it a part at a time.
-	raiseTime = 10 * time.Minute
 	// graceTime is how long an interrupted command waits for the outcome of its last step.
 	graceTime = 5 * time.Second
 )
@@ -190,12 +188,12 @@ func (a *applier) send(ctx context.Context, e *api.Edit) (done api.EditResult, r
 	late, cancel := WithGrace(ctx)
 	defer cancel()
 	e.Continues = a.plan.Undo.With(a.plan.Undo.Changes[max(len(a.plan.Undo.Changes)-1, 0):])
-	limit, repeated := retryTime, []string{"not-done"}
+	repeated := []string{"not-done"}
 	if len(e.Items) == 1 && e.Items[0].Sequence > 0 && !e.Items[0].Remove { // It may be done twice.
-		limit, repeated = raiseTime, append(repeated, "unknown-outcome")
+		repeated = append(repeated, "unknown-outcome")
 	}
 	for began := time.Now(); ctx.Err() == nil; {
-		if done, refused, err = a.server.Edit(late, e); !slices.Contains(repeated, refused.Code) || time.Since(began) > limit {
+		if done, refused, err = a.server.Edit(late, e); !slices.Contains(repeated, refused.Code) || time.Since(began) > retryTime {
 			return done, refused, err
 		}
 		select {

@@ -30,7 +30,7 @@ func (r *Report) Add(line *api.JobLine) {
 		r.Progress = *line.Progress
 	}
 	if u := line.Undo; u != nil {
-		r.Undo.Names, r.Undo.Recursive = u.Names, u.Recursive
+		r.Undo.Names, r.Undo.Recursive, r.Undo.Moved = u.Names, u.Recursive, u.Moved
 		r.Undo.Add(u.Changes...)
 	}
 	if left := line.Left; left != nil {

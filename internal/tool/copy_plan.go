@@ -100,8 +100,8 @@ func (c *copier) begin(ctx context.Context, first *api.Item) error {
 		if err != nil {
 			return err
 		}
-		// Another ACL than that of the item may keep the user from creating it.
-		if !c.restores && (parent.IsClosed() || first.IsClosed()) && !slices.Equal(parent.ACL, first.ACL) {
+		// The parent's ACL may keep the user from creating the item, unless the item's children need it too.
+		if !c.restores && (parent.IsClosed() || first.IsClosed()) && (first.Children == 0 || !slices.Equal(parent.ACL, first.ACL)) {
 			parent.ACL = nil
 			fmt.Fprintf(c.session.errs, "warning: the new parent %s gets the ACL of the znode above, which decides who may replace %s\n", shown(name), shown(top))
 		}

@@ -23,6 +23,8 @@ type job struct {
 	path, did string
 	// resumes says that the job goes on with a copy that an earlier run has begun.
 	resumes bool
+	// undoesMove says that the first plan brings back originals, and that the second one removes their copies.
+	undoesMove bool
 }
 
 // jobPlan is the result of a dry run.
@@ -76,7 +78,7 @@ func (j *job) carryOut(ctx context.Context, tell func(p *jobPlan, done *outcome)
 	}
 	left := 0
 	for _, p := range plans {
-		if p != plans[0] && isUndoOfMove(plans) {
+		if p != plans[0] && j.undoesMove {
 			if err := j.leaveCopy(ctx, plans[0].request.Name, p); err != nil {
 				return err
 			}

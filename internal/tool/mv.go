@@ -231,7 +231,9 @@ func (j *job) replace(ctx context.Context, verb string, request *api.Job, there 
 	if err != nil {
 		return err
 	}
-	defer j.printUndo(ctx, j.errs, outcomeOf(done, changed...))
+	made := outcomeOf(done, changed...)
+	made.Undo.Moved = verb == "move"
+	defer j.printUndo(ctx, j.errs, made)
 	return j.one(done, func(out io.Writer) error {
 		_, err := fmt.Fprintf(out, "%s %s to %s\n", j.did, shown(request.Name), shown(request.To))
 		return err

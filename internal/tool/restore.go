@@ -32,10 +32,11 @@ func restoreCommand() *cobra.Command {
 		c.Flags().Uint64Var(&request.Before, "before", 0, "The moment is right before this change; okapi log shows the numbers.")
 		c.Flags().Uint64Var(&through, "through", 0, "Undo only the changes from --before to this one, at one or more names. Later ones stay.")
 		c.Flags().StringSliceVar(&except, "except", nil, "With --through: keep these changes too, such as 12-15,20-20.")
+		c.Flags().BoolVar(&j.undoesMove, "moved", false, "With --through: the first name was moved to the second one, which stays unless all is back.")
 		c.Flags().BoolVarP(&request.Recursive, "recursive", "r", false, "Restore all that is below, too.")
 		c.Flags().StringVar(&backup, "from", "", "Bring back what is in this backup: a file of okapi or etcdctl snapshot save, a place of --backup-to, or the data of a stopped member or ZooKeeper.")
 	}, func(ctx context.Context, s *session, args []string) (err error) {
-		if c.Flags().Changed("through") || len(except) > 0 {
+		if c.Flags().Changed("through") || len(except) > 0 || j.undoesMove {
 			if backup != "" || request.Moment != (api.Moment{Before: request.Before}) {
 				return errors.New("--through goes with --before, and not with --at, --rev or --from")
 			}
@@ -61,6 +62,9 @@ func restoreCommand() *cobra.Command {
 
 // undo takes back the changes of one command.
 func (j *job) undo(ctx context.Context, u *api.Undo) error {
+	if j.undoesMove && len(u.Names) != 2 {
+		return errors.New("--moved needs two names: the source and the destination of the move")
+	}
 	requests := make([]api.Job, 0, len(u.Names))
 	for _, name := range u.Names {
 		requests = append(requests, api.Job{Name: name, Recursive: u.Recursive, Undo: u.Changes})

@@ -66,6 +66,9 @@ func undoWords(u *api.Undo) []string {
 	if len(gaps) > 0 {
 		words = append(words, "--except", strings.Join(gaps, ","))
 	}
+	if u.Moved {
+		words = append(words, "--moved")
+	}
 	return words
 }
 

@@ -4,32 +4,24 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/plan"
 )
 
-// isUndoOfMove reports whether the first of these plans brings back originals, and the second one removes their copies.
-// The undo of an import has two names too, if they are a znode and a key.
-func isUndoOfMove(plans []*jobPlan) bool {
-	if len(plans) != 2 || len(plans[1].request.Undo) == 0 {
-		return false
-	}
-	original, copied := &plans[0].request, plans[1]
-	return copied.Created == 0 && copied.Overwrites+copied.SkippedCount > 0 && (!original.Recursive || original.Name.Node() == copied.request.Name.Node())
-}
-
 // leaveCopy runs between the two halves of the undo of a move. It returns an error unless each copy that is to go has
 // its original now. The originals get the sequence counters that the copies have reached.
 func (j *job) leaveCopy(ctx context.Context, original api.Name, copied *jobPlan) error {
 	raises, r := plan.New(func(*api.JobLine) error { return nil }), &copied.request
 	defer raises.Close()
+	var only plan.Report
 	err := j.eachMoved(ctx, original, r, func(it, back *api.Item) error {
-		switch {
-		case copied.overwritten[it.Name] && it.Name != api.UnfinishedCopyName(r.Name) && !isOriginal(back, it):
-			return fmt.Errorf("%s may have the only copy of its value", shown(it.Name))
-		case back == nil || back.Denied || back.IsOwned():
+		if copied.overwritten[it.Name] && it.Name != api.UnfinishedCopyName(r.Name) && !isOriginal(back, it, r.Recursive) {
+			only.Add(&api.JobLine{Left: &api.Skipped{Name: it.Name, Why: "its original is missing, or differs"}})
+		}
+		if back == nil || back.Denied || back.IsOwned() {
 			return nil
 		}
 		return raises.Make(&api.Item{Name: back.Name, Value: back.Value, Sequence: it.Counter()}, back)
@@ -41,6 +33,9 @@ func (j *job) leaveCopy(ctx context.Context, original api.Name, copied *jobPlan)
 			}
 			return nil
 		})
+	}
+	if j.printSkipped(&only); err == nil && only.SkippedCount > 0 {
+		err = fmt.Errorf("%s may have the only copy of a value or ACL", count(only.SkippedCount, "item"))
 	}
 	if err == nil {
 		return nil
@@ -73,12 +68,13 @@ func (j *job) eachMoved(ctx context.Context, original api.Name, copied *api.Job,
 }
 
 // isOriginal reports whether an item has the value of a copy. One that is older than the copy has never moved, and
-// counts with any value.
-func isOriginal(it, copied *api.Item) bool {
+// counts with any value. A move onto an existing item has not copied the ACL, so hasACL is false for it.
+func isOriginal(it, copied *api.Item, hasACL bool) bool {
 	if it == nil || it.Denied {
 		return false
 	}
 	isSame := it.HasValueOf(copied) || copied.HasValueOf(it) // Either may be a key, which has no null.
+	isSame = isSame && (!hasACL || slices.Equal(it.ACL, copied.ACL))
 	return isSame && !it.IsOwned() || it.Name.Node() == copied.Name.Node() && creationOf(it) < creationOf(copied)
 }
 

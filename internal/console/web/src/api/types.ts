@@ -646,6 +646,7 @@ export interface Span {
 export interface Undo {
   names: Name[] | null;
   recursive?: boolean;
+  moved?: boolean;
   changes: Span[] | null;
 }
 
