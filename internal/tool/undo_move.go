@@ -28,20 +28,18 @@ func (j *job) leaveCopy(ctx context.Context, original api.Name, copied *jobPlan)
 	})
 	if err = cmp.Or(err, raises.End()); err == nil {
 		err = raises.Apply(ctx, editor{&j.Client}, func(line *api.JobLine) error {
-			if line.Left != nil {
-				return fmt.Errorf("%s: %s", shown(line.Left.Name), line.Left.Why)
-			}
+			only.Add(line)
 			return nil
 		})
 	}
-	if j.printSkipped(&only); err == nil && only.SkippedCount > 0 {
-		err = fmt.Errorf("%s may have the only copy of a value or ACL", count(only.SkippedCount, "item"))
+	if j.printSkipped(&only); err != nil {
+		return afterChanges(fmt.Errorf("%s stays until you give the same command again: %w", shown(r.Name), err), true)
 	}
-	if err == nil {
+	if only.SkippedCount == 0 {
 		return nil
 	}
 	alone := commandText(j.confirm.cmd, undoWords(&api.Undo{Names: []api.Name{r.Name}, Recursive: r.Recursive, Changes: r.Undo})...)
-	return afterChanges(fmt.Errorf("%w, so %s stays. When you have saved what you need from there, go on with: %s", err, shown(r.Name), alone), true)
+	return fmt.Errorf("%s stays, because it may have the only copy of these values, ACLs or counters. When you have saved them, go on with: %s", shown(r.Name), alone)
 }
 
 // eachMoved calls fn for each present item of a copy, with the one at its original name, or nil.
