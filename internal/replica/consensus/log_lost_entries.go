@@ -37,6 +37,17 @@ func (m *Node) lostEntries(msg *raftpb.Message) error {
 	return nil
 }
 
+// rejectsAcknowledged reports whether a follower rejects a probe at an entry that it has acknowledged. Raft would send
+// the same probe again at once, in a busy loop. The next heartbeat stops that follower: see lostEntries.
+func (m *Node) rejectsAcknowledged(msg *raftpb.Message) bool {
+	if msg.GetType() != raftpb.MsgAppResp || !msg.GetReject() {
+		return false
+	}
+	status := m.raft.Status()
+	p, known := status.Progress[msg.GetFrom()]
+	return known && msg.GetTerm() == status.GetTerm() && msg.GetIndex() == p.Match && p.Next == p.Match+1
+}
+
 // contradicts tells whether the leader has another entry where this log is committed. The last entry that both have
 // decides, because logs that agree there agree before it. Only durable entries are compared: the storage does not know
 // yet what is on its way to the disk.

@@ -358,6 +358,7 @@ func (m *Node) stepRaft(msg *raftpb.Message) {
 	switch {
 	case msg.GetType() == raftpb.MsgTimeoutNow:
 		m.withOutlines(func() { _ = m.raft.Step(msg) })
+	case m.rejectsAcknowledged(msg):
 	case m.confirmsRead(msg):
 		m.answerRead(msg)
 	default:
