@@ -33,7 +33,7 @@ func (d handlers) edit(w http.ResponseWriter, r *http.Request, caller command.Ca
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
-	since := d.newestChange()
+	since := d.acknowledgedChange(ctx)
 	revision, refusal := d.carryOut(ctx, caller, c)
 	if refusal != nil {
 		answer(w, refusal.status, refusal.problem)

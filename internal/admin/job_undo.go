@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -16,6 +18,15 @@ const undoNamesMax = 4
 func (d handlers) newestChange() (seq uint64) {
 	d.data.Read(func(v state.View) { seq = v.Seq() })
 	return seq
+}
+
+// acknowledgedChange is newestChange after catching up. A member that is behind would take an earlier, equal write for
+// that of an Edit.
+func (d handlers) acknowledgedChange(ctx context.Context) uint64 {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_ = d.data.ReadIndex(ctx) // The Edit reports a missing leader or source itself.
+	return d.newestChange()
 }
 
 // changesOf returns the changes of an Edit that was proposed after the change since. They also get the changes of

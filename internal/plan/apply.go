@@ -10,6 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/core/job"
+	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
 // Server is where a Plan is applied.
@@ -136,6 +137,16 @@ func (a *applier) skip(i int, left *api.Skipped) error {
 	return a.report(&api.JobLine{Left: left})
 }
 
+// skipDeleted skips the copy of an item that somebody has deleted. Its number stays used at the destination.
+func (a *applier) skipDeleted(i int) error {
+	c := a.queue[i]
+	if c.ParentCounter > 0 {
+		raise := api.EditItem{Name: api.Name{Path: state.ParentOf(c.Item.Name.Path)}, Sequence: c.ParentCounter}
+		a.queue = slices.Insert(a.queue, i+1, change{Item: raise, IsImplied: true})
+	}
+	return a.skip(i, Skipped(c.Item.Name, job.Skipped{Why: job.Changed}))
+}
+
 func (a *applier) drop(i int) {
 	copy(a.queue[1:], a.queue[:i])
 	a.queue = a.queue[1:]
@@ -229,7 +240,7 @@ func (a *applier) shrink(ctx context.Context, step []change, refused api.Problem
 		return err
 	case refused.Name != nil && *refused.Name != step[i].Item.Name:
 		if why = job.NotCopied; step[i].creates() {
-			why = job.Changed
+			return a.skipDeleted(i)
 		}
 	case why == job.Changed && step[i].Item.Remove && a.server.Lacks(ctx, step[i].Item.Name):
 		a.drop(i)

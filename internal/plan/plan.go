@@ -56,6 +56,8 @@ type change struct {
 	// IsImplied says that it belongs to another change of the same item, and does not count.
 	IsImplied    bool `json:"m,omitempty"`
 	NeedsParents bool `json:"p,omitempty"`
+	// ParentCounter is the result of job.Counters.Created.
+	ParentCounter int32 `json:"n,omitempty"`
 }
 
 func (c *change) isRaise() bool { return c.Item.Sequence > 0 && !c.Item.Remove }
@@ -135,17 +137,17 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 		left.Refused = left.Refused || have.IsOwned() && !wanted.IsOwned() && !p.Restores
 		return false, p.Skip(left)
 	}
-	what := differenceOf(wanted, have)
+	what, parentCounter := differenceOf(wanted, have), int32(0)
 	if name.Node() {
 		if have == nil {
-			p.counters.Created(name.Path)
+			parentCounter = p.counters.Created(name.Path)
 		}
 		p.counters.Open(job.Raise{Name: name.Path, From: cmp.Or(have, &api.Item{}).Counter(), To: wanted.Counter(), IsAlone: what == "" && have != nil})
 	}
 	if what == "" {
 		return true, nil
 	}
-	c := &change{Item: editItemOf(name, wanted, have), Needs: needs}
+	c := &change{Item: editItemOf(name, wanted, have), Needs: needs, ParentCounter: parentCounter}
 	if name.Node() && have == nil {
 		if name != p.Top && name.Contains(p.Top) { // Another command may create the same parent.
 			c.Item.If = api.IfMissing

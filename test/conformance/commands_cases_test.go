@@ -89,9 +89,14 @@ func (p *commandPlace) namesLateItems(t *testing.T, top string) {
 
 func (p *commandPlace) undoesMove(t *testing.T, top string) {
 	p.must(t, "put @"+top+"/old/q/consumed 1")
+	p.must(t, "put @"+top+"/old/q/last 2")
 	p.must(t, "put @"+top+"/old/q/item precious")
+	consume := func() { succeed(t, p.remove(t, top+"/old/q/consumed"), p.remove(t, top+"/old/q/last")) }
 	move := "mv @" + top + "/old/q @" + top + "/q"
-	undo := undoIn(atTerminal(t, p.args(move), func() { succeed(t, p.remove(t, top+"/old/q/consumed")) }, func(*os.Process) {})) + " --yes"
+	undo := undoIn(atTerminal(t, p.args(move), consume, func(*os.Process) {})) + " --yes"
+	if got := p.read(t, top)[top+"/q"].counter; p.zk != nil && got < 3 {
+		t.Errorf("the moved queue has the counter %d, and repeats a number", got)
+	}
 	if p.want(t, "does not exist", "get @"+top+"/q/consumed"); p.hasNoHistory {
 		return
 	}

@@ -87,7 +87,7 @@ func (p *Plan) makeParents(name string) bool {
 			return false
 		case l.state == parentOnDemand:
 			l.state = parentMade
-			p.counters.Created(l.name)
+			l.change.parentCounter = p.counters.Created(l.name)
 			p.batch = append(p.batch, l.change)
 		}
 	}

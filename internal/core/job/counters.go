@@ -30,14 +30,16 @@ func (c *Counters) Open(r Raise) {
 	}
 }
 
-// Created notes that a znode will be created.
-func (c *Counters) Created(path string) {
+// Created notes that a znode will be created. It returns the counter that its parent is to have then, or 0 if that is
+// high enough. If the znode is left out later, the parent must be raised to it.
+func (c *Counters) Created(path string) int32 {
 	for i := range slices.Backward(c.open) {
 		if r := &c.open[i]; r.From < r.To && r.Name == state.ParentOf(path) {
 			r.From++
-			return
+			return r.From
 		}
 	}
+	return 0
 }
 
 // Leave returns the Raises that are due before the walk reaches a name. The empty name ends the walk.

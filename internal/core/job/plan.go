@@ -292,7 +292,7 @@ func (p *Plan) planMake(d *state.Difference) {
 	if wanted.Implicit { // It has no children, and without them it would be removed.
 		c.item.Kind = command.NodePersistent
 	}
-	p.counters.Created(wanted.Name)
+	c.parentCounter = p.counters.Created(wanted.Name)
 	p.add(c)
 }
 

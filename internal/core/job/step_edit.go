@@ -15,6 +15,8 @@ type change struct {
 	creates bool // the item does not exist yet
 	// isImplied says that it belongs to another change of the same item, and does not count.
 	isImplied bool
+	// parentCounter is the result of Counters.Created.
+	parentCounter int32
 	// seenACL is the ACL that an undo expects, whatever its version. A followed ZooKeeper changes value and ACL apart,
 	// so the undo of a later span may have set it.
 	seenACL []command.ACL
@@ -104,7 +106,17 @@ func (p *Plan) buildEdit(b state.Browser) *command.Edit {
 		}
 		if why := s.add(&c, preview); why != 0 {
 			p.skip(Skipped{Name: c.item.Name, Why: why, Code: c.refused})
-			continue
+			if c.parentCounter == 0 || why != Changed || preview.Exists {
+				continue
+			}
+			c = change{item: command.EditItem{Node: true, Name: state.ParentOf(c.item.Name), Counter: c.parentCounter}, isImplied: true}
+			if !preview.Parent && !s.created[c.item.Name] {
+				continue
+			}
+			if why = s.addRaise(&c, b.Preview(&c.item)); why != 0 {
+				p.skip(Skipped{Name: c.item.Name, Why: why})
+				continue
+			}
 		}
 		for len(p.changeOf) < len(s.edit.Items) {
 			p.changeOf = append(p.changeOf, len(rest))

@@ -89,7 +89,10 @@ func beforeNextCommand[R any](sp *mvcc.Space[R], seq, limit uint64) uint64 {
 
 // IsUntouched reports whether it is known that no change of a Span is in a Subtree.
 func (b Browser) IsUntouched(e Subtree, s Span) bool {
-	isUntouched := mayBrowseAll(b.view, b.caller, &e) == OK
+	if mayBrowseAll(b.view, b.caller, &e) != OK {
+		return false
+	}
+	isUntouched := true
 	Browse(b.view, &command.Caller{}).Changes(ChangeQuery{Subtree: e, After: s.First - 1, Before: s.Last + 1}, func(*ItemChange) bool {
 		isUntouched = false
 		return false
