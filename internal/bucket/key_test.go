@@ -15,7 +15,7 @@ import (
 func TestKeyFiles(t *testing.T) {
 	file := newKey(t)
 	key := strings.Split(file, "\n")[1]
-	sealed := encrypt(t, keysOf(t, file), "content")
+	sealed := encryptWith(t, keysOf(t, file), "content")
 	for name, text := range map[string]string{
 		"without a line end": key,
 		"CRLF":               strings.ReplaceAll(file, "\n", "\r\n"),
@@ -47,7 +47,7 @@ func TestFirstKeyEncrypts(t *testing.T) {
 	}
 	old := newKey(t)
 	for _, first := range []string{newKey(t), hybrid.String() + "\n"} {
-		sealed := encrypt(t, keysOf(t, first+old), "content")
+		sealed := encryptWith(t, keysOf(t, first+old), "content")
 		if got, err := decrypt(keysOf(t, first), sealed); err != nil || got != "content" {
 			t.Errorf("the first key gives %q, %v; want the content", got, err)
 		}
@@ -80,7 +80,7 @@ func keysOf(t *testing.T, text string) *Keys {
 	return keys
 }
 
-func encrypt(t *testing.T, keys *Keys, content string) []byte {
+func encryptWith(t *testing.T, keys *Keys, content string) []byte {
 	t.Helper()
 	var sealed bytes.Buffer
 	if err := keys.Encrypt(&sealed, writing(content)); err != nil {

@@ -14,15 +14,21 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
-	"github.com/minio/minio-go/v7"
+	minio "github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 )
 
 // s3 is a Bucket at a server that speaks S3.
 type s3 struct {
 	client         *minio.Core
 	bucket, prefix string
+	credentials    *credentialChain
+	encryption     encrypt.ServerSide // nil for the default of the bucket
+	// listsV1 is set when the server has turned out to lack ListObjectsV2.
+	listsV1 *atomic.Bool
 }
 
 // key returns the key of the object with a name.
@@ -73,7 +79,7 @@ func (u *upload) Write(b []byte) (int, error) {
 
 func (u *upload) sendPiece() (err error) {
 	if u.id == "" {
-		if u.id, err = u.s3.client.NewMultipartUpload(u.ctx, u.s3.bucket, u.key, minio.PutObjectOptions{}); err != nil {
+		if u.id, err = u.s3.client.NewMultipartUpload(u.ctx, u.s3.bucket, u.key, minio.PutObjectOptions{ServerSideEncryption: u.s3.encryption}); err != nil {
 			return err
 		}
 	}
@@ -89,7 +95,7 @@ func (u *upload) sendPiece() (err error) {
 func (u *upload) finish() (err error) {
 	if u.id == "" {
 		md5Sum, sha256Sum := checksums(u.piece)
-		_, err = u.s3.client.PutObject(u.ctx, u.s3.bucket, u.key, bytes.NewReader(u.piece), int64(len(u.piece)), md5Sum, sha256Sum, minio.PutObjectOptions{DisableContentSha256: true})
+		_, err = u.s3.client.PutObject(u.ctx, u.s3.bucket, u.key, bytes.NewReader(u.piece), int64(len(u.piece)), md5Sum, sha256Sum, minio.PutObjectOptions{DisableContentSha256: true, ServerSideEncryption: u.s3.encryption})
 		return err
 	}
 	if err = u.sendPiece(); err == nil {
@@ -164,11 +170,15 @@ func (d *download) Close() error { return d.body.Close() }
 
 // List implements Bucket.
 func (s s3) List(ctx context.Context, folder, after string) (files []File, err error) {
-	options := minio.ListObjectsOptions{Prefix: s.folderKey(folder)}
+	options := minio.ListObjectsOptions{Prefix: s.folderKey(folder), UseV1: s.listsV1.Load()}
 	if after != "" {
 		options.StartAfter = options.Prefix + after
 	}
 	for object := range s.client.ListObjectsIter(ctx, s.bucket, options) {
+		if !options.UseV1 && minio.ToErrorResponse(object.Err).Code == minio.NotImplemented {
+			s.listsV1.Store(true)
+			return s.List(ctx, folder, after)
+		}
 		if object.Err != nil {
 			return nil, s.explain(object.Err)
 		}
@@ -224,10 +234,12 @@ func (s s3) explain(err error) error {
 	switch answer.Code {
 	case "AuthorizationHeaderMalformed", "PermanentRedirect":
 		advice = "; check AWS_REGION"
+	case "PathStyleDomainForbidden", "SecondLevelDomainForbidden":
+		advice = "; set AWS_S3_ADDRESSING_STYLE=virtual"
 	case "NoSuchBucket":
 		advice = "; create the bucket " + s.bucket
 	case "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch":
-		advice = "; check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the profile or role, and its rights for the bucket " + s.bucket
+		advice = "; check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the profile or role, and its rights for the bucket " + s.bucket + s.credentials.explain()
 	}
 	return fmt.Errorf("S3 server %s: %w%s", s.client.EndpointURL().Host, err, advice)
 }

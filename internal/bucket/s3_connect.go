@@ -11,9 +11,10 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
-	"github.com/minio/minio-go/v7"
+	minio "github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
@@ -40,25 +41,20 @@ func openS3(name, prefix string) (Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
+	settings, err := readS3Settings(server.Hostname())
+	if err != nil {
+		return nil, err
+	}
+	chain := newCredentialChain()
 	client, err := minio.NewCore(server.Host, &minio.Options{
 		Secure: server.Scheme == "https", Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
-		Creds: credentials.NewChainCredentials(credentialSources()), Transport: transport, MaxRetries: triesMax,
+		Creds: credentials.New(chain), BucketLookup: settings.lookup, Transport: transport, MaxRetries: triesMax,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%s %q: %w", variable, endpoint, err)
 	}
-	return s3{client, name, prefix}, nil
-}
-
-// credentialSources returns where credentials are looked for, in this order: variables, the files in ~/.aws, and the
-// role of the pod, container or machine.
-func credentialSources() []credentials.Provider {
-	sources := []credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}
-	hasRole := os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE")+os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")+os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != ""
-	if hasRole || !strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true") {
-		sources = append(sources, &credentials.IAM{})
-	}
-	return sources
+	client.SetS3EnableDualstack(settings.isDualStack)
+	return s3{client, name, prefix, chain, settings.encryption, new(atomic.Bool)}, nil
 }
 
 // newTransport returns what makes the connections. It trusts the authorities in AWS_CA_BUNDLE, if that is set.

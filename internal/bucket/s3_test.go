@@ -149,7 +149,7 @@ func TestCredentials(t *testing.T) {
 	want("from-default", "from-server")
 	writeFile(t, filepath.Join(home, "credentials"), "")
 	want("from-config", "from-server")
-	if n := len(credentialSources()); n != 2 {
+	if n := len(newCredentialChain().sources); n != 2 {
 		t.Errorf("with AWS_EC2_METADATA_DISABLED there are %d sources, want only the variables and the files", n)
 	}
 }

@@ -30,7 +30,7 @@ func checkBlankImports(t *tree) []finding {
 	var out []finding
 	for _, f := range t.code() {
 		for _, imp := range f.syntax.Imports {
-			if name := importPath(imp); imp.Name != nil && imp.Name.Name == "_" && name != "embed" {
+			if name := importPath(imp); imp.Name != nil && imp.Name.Name == "_" && name != "embed" && name != "time/tzdata" {
 				out = append(out, finding{subject: f.dir + "->" + name, where: t.at(imp.Pos()), text: "blank import of " + name})
 			}
 		}

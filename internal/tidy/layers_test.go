@@ -225,6 +225,7 @@ var dependencies = []dependency{
 	{"google.golang.org/protobuf", "internal/kubernetes internal/foreign internal/load internal/follow internal/etcd internal/etcd/rpc internal/etcd/recipepb internal/etcdfile internal/replica/consensus internal/replica/apply internal/replica/archive internal/transport internal/wal internal/sim", true},
 	{"github.com/prometheus/client_golang", "internal/telemetry internal/etcd", true},
 	{"github.com/klauspost/compress", "internal/snapshot internal/zkfile", true},
+	{"gopkg.in/ini.v1", "internal/bucket", false},
 	{"github.com/minio/minio-go/v7", "internal/bucket", false},
 	{"filippo.io/age", "internal/bucket", false},
 	{"github.com/pavlo-v-chernykh/keystore-go/v4", "internal/keystore", false},
