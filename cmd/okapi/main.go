@@ -3,6 +3,7 @@ package main
 
 import (
 	"os"
+	_ "time/tzdata" // The image has no zone files.
 
 	"github.com/okapi-kv/okapi/internal/cli"
 	"github.com/okapi-kv/okapi/internal/server"

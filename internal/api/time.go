@@ -2,7 +2,9 @@ package api
 
 import (
 	"fmt"
+	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,27 +18,56 @@ import (
 //     day;
 //   - a date, such as 2026-12-22 or "2026-12-22 17:30", or a time as in RFC 3339.
 //
-// A time that ends in " UTC" is in that zone.
+// A time that ends in " UTC" is in that zone. A local time is refused if it has occurred twice, or TZ is unknown.
 func ParseTime(text string, now time.Time) (time.Time, error) {
 	words := strings.Join(strings.Fields(text), " ")
 	if local, is := strings.CutSuffix(words, " UTC"); is {
 		words, now = local, now.UTC()
 	}
-	if at, ok := parseDate(words, now.Location()); ok {
+	if at, err := time.ParseInLocation(time.RFC3339, words, now.Location()); err == nil {
 		return at, nil
+	}
+	if at, ok := parseDate(words, now.Location()); ok {
+		return checkLocal(text, at, now)
 	}
 	words = strings.ToLower(words)
 	if at, ok := parseAgo(words, now); ok {
 		return at, nil
 	}
 	if at, ok := parseDay(words, now); ok {
-		return at, nil
+		return checkLocal(text, at, now)
 	}
 	return time.Time{}, fmt.Errorf(`time %q: want one such as 10m, "2 hours ago", 17:30, "yesterday 14:00", "monday 9:30" or "2026-12-22 17:30"`, text)
 }
 
+// checkLocal returns a time that was written without a zone, if it has only one meaning.
+func checkLocal(text string, at, now time.Time) (time.Time, error) {
+	zone := strings.TrimPrefix(os.Getenv("TZ"), ":")
+	if now.Location() == time.Local && time.Local.String() == "UTC" && !slices.Contains([]string{"", "UTC", "UTC0"}, zone) {
+		return time.Time{}, fmt.Errorf("time %q: TZ=%s is no known zone: set it to one such as Asia/Shanghai", text, zone)
+	}
+	first, second := occurrences(at)
+	if !first.Equal(second) && !second.After(now) {
+		return time.Time{}, fmt.Errorf("time %q is ambiguous, because clocks were set back: write %s or %s", text, first.Format(time.RFC3339), second.Format(time.RFC3339))
+	}
+	return first, nil
+}
+
+// occurrences returns when the local clock has shown the time at. Both are equal unless it was set back.
+func occurrences(at time.Time) (first, second time.Time) {
+	for _, shift := range []time.Duration{time.Hour, time.Hour / 2} {
+		switch at.Format(time.DateTime) {
+		case at.Add(-shift).Format(time.DateTime):
+			return at.Add(-shift), at
+		case at.Add(shift).Format(time.DateTime):
+			return at, at.Add(shift)
+		}
+	}
+	return at, at
+}
+
 func parseDate(text string, zone *time.Location) (at time.Time, ok bool) {
-	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", time.DateOnly, "2006-01-02T15:04:05", "2006-01-02T15:04"} {
+	for _, layout := range []string{time.DateTime, "2006-01-02 15:04", time.DateOnly, "2006-01-02T15:04:05", "2006-01-02T15:04"} {
 		if at, err := time.ParseInLocation(layout, text, zone); err == nil {
 			return at, true
 		}
@@ -146,16 +177,9 @@ func parseWeekday(text string) (day time.Weekday, ok bool) {
 	return 0, false
 }
 
-// onDay returns a time of day on the day that was a number of days ago. When clocks are set back, a time comes twice.
-// Then it is the later one that is not after now.
+// onDay returns the first occurrence of a time of day on the day that was a number of days ago.
 func onDay(now time.Time, ago int, clock time.Time) time.Time {
 	year, month, day := now.Date()
-	at := time.Date(year, month, day-ago, clock.Hour(), clock.Minute(), clock.Second(), 0, now.Location())
-	for _, shift := range []time.Duration{time.Hour, -time.Hour} {
-		other := at.Add(shift)
-		if other.Format(time.DateTime) == at.Format(time.DateTime) && !other.After(now) && (shift > 0 || at.After(now)) {
-			return other
-		}
-	}
-	return at
+	first, _ := occurrences(time.Date(year, month, day-ago, clock.Hour(), clock.Minute(), clock.Second(), 0, now.Location()))
+	return first
 }

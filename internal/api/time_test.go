@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -41,10 +42,8 @@ func TestParseTimeAcrossClockChange(t *testing.T) {
 		{"Europe/Berlin", "2026-10-25T12:00:00+01:00", "14:00", "2026-10-24T14:00:00+02:00"},
 		{"Europe/Berlin", "2026-03-29T12:00:00+02:00", "yesterday 14:00", "2026-03-28T14:00:00+01:00"},
 		{"Europe/Berlin", "2026-03-29T12:00:00+02:00", "1d", "2026-03-28T12:00:00+01:00"},
-		// A time that came twice is the later one, unless that has not come yet.
-		{"Europe/Berlin", "2026-10-25T12:00:00+01:00", "2:30", "2026-10-25T02:30:00+01:00"},
+		// A time that came twice is the first one while the second has not come yet.
 		{"Europe/Berlin", "2026-10-25T02:10:00+01:00", "2:30", "2026-10-25T02:30:00+02:00"},
-		{"America/New_York", "2026-11-01T12:00:00-05:00", "1:30", "2026-11-01T01:30:00-05:00"},
 		{"America/New_York", "2026-11-01T01:10:00-05:00", "1:30", "2026-11-01T01:30:00-04:00"},
 	} {
 		zone, err := time.LoadLocation(c.zone)
@@ -57,6 +56,19 @@ func TestParseTimeAcrossClockChange(t *testing.T) {
 		}
 		if at, err := ParseTime(c.text, now.In(zone)); err != nil || at.Format(time.RFC3339) != c.want {
 			t.Errorf("%s, at %s: %q is %s (%v), want %s", c.zone, c.now, c.text, at.Format(time.RFC3339), err, c.want)
+		}
+	}
+}
+
+func TestParseTimeThatCameTwice(t *testing.T) {
+	zone, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range []string{"2:30", "2026-10-25 02:30"} {
+		_, err := ParseTime(text, time.Date(2026, 10, 25, 12, 0, 0, 0, zone))
+		if want := "2026-10-25T02:30:00+02:00 or 2026-10-25T02:30:00+01:00"; !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: %v, want %s", text, err, want)
 		}
 	}
 }
