@@ -147,8 +147,8 @@ var processSteps = []step{
 		paths: []string{"recipes/registry/", "test/registry/"},
 	}),
 	process("./backups", step{
-		name: "backups", seconds: 65, needs: []need{programs, etcd, zooKeeper, s3},
-		paths: []string{"internal/bucket/", "internal/replica/backup/", "test/backups/"},
+		name: "backups", seconds: 170, needs: []need{programs, etcd, zooKeeper, s3},
+		paths: []string{"internal/bucket/", "internal/replica/archive/", "internal/replica/backup/", "test/backups/"},
 	}),
 	process("./contention/...", step{
 		name: "contention", seconds: 60, needs: withClients, paths: []string{"test/contention/"},

@@ -24,6 +24,9 @@ const BackupType = "application/octet-stream"
 // AloneHeader is "true" in the answer if the Backup is Alone.
 const AloneHeader = "Okapi-Backup-Alone"
 
+// AloneBackup is the request for a backup that a member also answers before it serves clients.
+const AloneBackup = "snapshot?alone=true"
+
 // chunkTime is how long a client may take to read one chunk of a backup.
 const chunkTime = time.Minute
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/budget"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
@@ -28,7 +29,8 @@ func (d handlers) diff(w http.ResponseWriter, r *http.Request, caller command.Ca
 		answerBadRequest(w, err)
 		return
 	}
-	c := comparison{extent: q.subtree, values: q.needsValues()}
+	c := comparison{extent: q.subtree, values: q.needsValues(), room: budget.NewPage(r.Context())}
+	defer c.room.Release()
 	out := newLines(w)
 	hold := func(seq uint64) func() { return d.data.PinView(seq, out.stop) }
 	code, refused := d.atMoments(r.Context(), reach{caller: &caller, subtree: q.subtree}, func() (code state.Code) {
@@ -97,7 +99,7 @@ type comparison struct {
 	from, to uint64 // sequence numbers, which are pinned
 	release  func()
 	found    []api.Difference // on this page
-	bytes    int              // of their values
+	room     *budget.Page
 }
 
 // begin finds the sequence numbers of both moments, and pins the earlier one.
@@ -120,12 +122,10 @@ func (c *comparison) begin(b state.Browser, moments [2]moment, hold func(seq uin
 	return state.OK
 }
 
-// pageBytes is how many bytes of differences are collected before they are sent.
-const pageBytes = 4 << 20
-
 // page collects the next differences. more says that there may be others after them.
 func (c *comparison) page(b state.Browser) (more bool, code state.Code) {
-	c.found, c.bytes = c.found[:0], 0
+	c.found = c.found[:0]
+	c.room.Begin()
 	early, late, add := c.moments[0].of(b).At(c.from), c.moments[1].of(b).At(c.to), c.add
 	if c.from > c.to { // A sequence counter differs only if it has fallen over time.
 		early, late, add = late, early, func(d *state.Difference) bool {
@@ -149,10 +149,10 @@ func (c *comparison) add(d *state.Difference) bool {
 	c.found = append(c.found, wireDifference(d, c.values))
 	for _, it := range []*state.Item{d.Was, d.Is} {
 		if it != nil {
-			c.bytes += len(it.Data)
+			c.room.Add(bytesOf(it))
 		}
 	}
-	return len(c.found) < pageItems && c.bytes < pageBytes
+	return !c.room.IsFull()
 }
 
 // wireDifference converts a difference to JSON's type.

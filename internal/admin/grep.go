@@ -2,11 +2,7 @@ package admin
 
 import (
 	"bytes"
-	"errors"
-	"fmt"
 	"net/http"
-	"regexp"
-	"regexp/syntax"
 	"unicode/utf8"
 
 	"github.com/okapi-kv/okapi/internal/api"
@@ -21,7 +17,7 @@ func (h itemHandlers) grep(w http.ResponseWriter, r *http.Request, caller comman
 	if !ok {
 		return
 	}
-	pattern, err := readPattern(r.URL.Query().Get("pattern"))
+	pattern, err := newMatcher(r.Context(), r.URL.Query().Get("pattern"))
 	if err != nil {
 		answerBadRequest(w, err)
 		return
@@ -45,36 +41,11 @@ func (h itemHandlers) grep(w http.ResponseWriter, r *http.Request, caller comman
 	}
 }
 
-// The limits of a pattern, in bytes and in the steps of its program. Matching may take all steps for each byte of a
-// value, and cannot be interrupted.
-const (
-	patternBytesMax = 1000
-	patternStepsMax = 2000
-)
-
-// readPattern compiles a regular expression.
-func readPattern(text string) (*regexp.Regexp, error) {
-	if len(text) > patternBytesMax {
-		return nil, fmt.Errorf("the pattern has %d bytes, and may have %d", len(text), patternBytesMax)
-	}
-	tree, err := syntax.Parse(text, syntax.Perl)
-	if err != nil {
-		return nil, err
-	}
-	program, err := syntax.Compile(tree.Simplify())
-	if err != nil {
-		return nil, err
-	}
-	if len(program.Inst) > patternStepsMax {
-		return nil, errors.New("the pattern repeats too much: write * or + in the place of large numbers")
-	}
-	return regexp.Compile(text)
-}
-
 // matches finds a pattern in the lines of a value. If the value is not text, it is searched as a whole.
-func matches(pattern *regexp.Regexp, value []byte) (m api.Match) {
+func matches(pattern *matcher, value []byte) (m api.Match) {
+	defer pattern.rest()
 	if !isText(value) {
-		if pattern.Match(value) {
+		if pattern.find(value) != nil {
 			m.Binary, m.Count = true, 1
 		}
 		return m
@@ -83,7 +54,7 @@ func matches(pattern *regexp.Regexp, value []byte) (m api.Match) {
 	for line := range bytes.Lines(value) {
 		number++
 		line = bytes.TrimRight(line, "\r\n")
-		if at := pattern.FindIndex(line); at != nil {
+		if at := pattern.find(line); at != nil {
 			m.Count++
 			m.Lines = append(m.Lines, api.MatchLine{Number: number, Text: around(line, at[0], at[1])})
 		}

@@ -1,13 +1,13 @@
 package admin
 
 import (
-	"regexp"
+	"context"
 	"strings"
 	"testing"
 )
 
 func TestMatches(t *testing.T) {
-	pattern := regexp.MustCompile(`^ *b|ü$`)
+	pattern, _ := newMatcher(t.Context(), `^ *b|ü$`)
 	m := matches(pattern, []byte("a b\n  b\r\nü\n\nb"))
 	if m.Count != 3 || m.Lines[0].Number != 2 || m.Lines[0].Text != "  b" || m.Lines[2].Number != 5 {
 		t.Errorf("it found %+v", m)
@@ -15,8 +15,9 @@ func TestMatches(t *testing.T) {
 	if m := matches(pattern, []byte("b\x00")); !m.Binary || m.Count != 1 || m.Lines != nil {
 		t.Errorf("in a binary value it found %+v", m)
 	}
-	long := strings.Repeat("ü", lineBytes) + "here" + strings.Repeat("ü", lineBytes)
-	text := matches(regexp.MustCompile("here"), []byte(long)).Lines[0].Text
+	long := strings.Repeat("ü", turnSteps) + "here" + strings.Repeat("ü", lineBytes)
+	pattern, _ = newMatcher(t.Context(), "here")
+	text := matches(pattern, []byte(long)).Lines[0].Text
 	if want := "…" + strings.Repeat("ü", 50) + "here" + strings.Repeat("ü", 50) + "…"; text != want {
 		t.Errorf("of a long line it shows %s", text)
 	}
@@ -27,7 +28,7 @@ func TestPatternsAreBounded(t *testing.T) {
 	for pattern, want := range map[string]bool{
 		`(?i)colou?r *= *"[^"]{1,80}"`: true, `\d{1,3}(\.\d{1,3}){3}`: true, strings.Repeat("x{0,1000}", 5): false, strings.Repeat("x", patternBytesMax+1): false, "(": false,
 	} {
-		if _, err := readPattern(pattern); (err == nil) != want {
+		if _, err := newMatcher(t.Context(), pattern); (err == nil) != want {
 			t.Errorf("%.50s: %v, want it to be taken: %v", pattern, err, want)
 		}
 	}
@@ -49,6 +50,17 @@ func TestAround(t *testing.T) {
 	} {
 		if got := around([]byte(c.line), c.from, c.to); got != c.want {
 			t.Errorf("around %d to %d of %d bytes: %q, want %q", c.from, c.to, len(c.line), got, c.want)
+		}
+	}
+}
+
+func TestGrepEndsWithItsCaller(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	pattern, _ := newMatcher(ctx, "[xy]")
+	cancel()
+	for _, piece := range []string{"a", "a\n", "\x00"} {
+		if m := matches(pattern, []byte(strings.Repeat(piece, turnSteps)+"x")); m.Count > 0 {
+			t.Errorf("it has searched to the end of a value of %q", piece)
 		}
 	}
 }

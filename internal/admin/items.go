@@ -156,11 +156,15 @@ func (d handlers) each(ctx context.Context, q *query, caller *command.Caller, fn
 }
 
 func (d handlers) walk(ctx context.Context, q *query, caller *command.Caller, fn func(it *state.Item) bool) state.Code {
-	page, release := make([]state.Item, 0, min(q.limit, pageItems)), func() {}
+	var page []state.Item
+	room, release := budget.NewPage(ctx), func() {}
+	hasRoom := func() bool { return len(page) < min(q.limit, pageItems) && !room.IsFull() }
+	defer room.Release()
 	defer func() { release() }()
 	for scope := q.scope; ctx.Err() == nil; {
 		code := state.OK
 		page = page[:0]
+		room.Begin()
 		d.data.Read(func(v state.View) {
 			if q.stop != nil && q.stop() {
 				code = state.Compacted // The old versions may be gone.
@@ -177,7 +181,8 @@ func (d handlers) walk(ctx context.Context, q *query, caller *command.Caller, fn
 			}
 			code = b.Items(scope, func(it *state.Item) bool {
 				page = append(page, *it)
-				return len(page) < cap(page)
+				room.Add(len(it.Data))
+				return hasRoom()
 			})
 		})
 		if code != state.OK {
@@ -188,7 +193,7 @@ func (d handlers) walk(ctx context.Context, q *query, caller *command.Caller, fn
 				return state.OK
 			}
 		}
-		if len(page) < cap(page) {
+		if hasRoom() {
 			break
 		}
 		if scope.From = page[len(page)-1].NextFrom(); scope.From == "" {

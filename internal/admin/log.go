@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/budget"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
@@ -98,22 +99,26 @@ func (l *logRun) read(values url.Values) (err error) {
 func (l *logRun) list(ctx context.Context, from func(b state.Browser) uint64) (e edge, code state.Code) {
 	gone := func() bool { return ctx.Err() != nil }
 	searched := l.before // The changes from this one on need no second look, although none of them may have been listed.
-	for page := make([]api.Change, 0, min(l.query.limit, pageItems)); ; {
-		size := 0
-		page = page[:0]
+	room := budget.NewPage(ctx)
+	defer room.Release()
+	for {
+		var page []api.Change
+		hasRoom := func() bool { return len(page) < l.query.limit && !room.IsFull() }
+		room.Begin()
 		l.data.Read(func(v state.View) {
 			b := l.state.of(state.Browse(v, l.reach.caller))
 			t := state.ChangeQuery{Subtree: l.query.subtree, Before: min(l.before, searched), After: max(l.after, from(b)), Only: l.only.selection, Stop: gone}
 			e = l.edgeOf(b)
 			code = b.Changes(t, func(p *state.ItemChange) bool {
 				if l.before = p.Seq; l.only.has(p) && l.parents.take(p.Name) {
-					page, size = append(page, wireChange(p, l.query.needsValues())), size+len(p.Data)
+					page = append(page, wireChange(p, l.query.needsValues()))
+					room.Add(bytesOf(&p.Item))
 				}
-				return len(page) < cap(page) && size < pageBytes
+				return hasRoom()
 			})
 			// The member may have run during the walk.
 			e.moved = b.LastForgotten(t.Node) != e.floor
-			if t.Deep && len(page) < cap(page) && size < pageBytes {
+			if t.Deep && hasRoom() {
 				searched = b.LastForgotten(t.Node) + 1
 			}
 		})
@@ -125,7 +130,7 @@ func (l *logRun) list(ctx context.Context, from func(b state.Browser) uint64) (e
 				return e, state.OK
 			}
 		}
-		if len(page) < cap(page) && size < pageBytes && !e.moved {
+		if hasRoom() && !e.moved {
 			l.full = l.commands > 0 && l.sentCommands == l.commands // No command goes on in an older state.
 			return e, state.OK
 		}

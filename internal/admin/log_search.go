@@ -70,7 +70,7 @@ func (l *logRun) begin(ctx context.Context) *problemError {
 			var b state.Browser
 			b, code = q.browse(v, l.reach.caller)
 			if l.before = b.Seq() + 1; l.only.since > 0 {
-				l.after, _ = state.Browse(v, l.reach.caller).SeqAtTime(l.only.since*1000 - 1)
+				l.after = state.Browse(v, l.reach.caller).SeqsAtTime(l.only.since*1000 - 1)[0]
 			}
 		})
 		return code

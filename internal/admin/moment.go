@@ -1,9 +1,12 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
+	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/api"
@@ -119,3 +122,25 @@ func historyStart(b state.Browser, n api.Name) string {
 
 // timeText writes a time in milliseconds since the epoch for people.
 func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04:05 UTC") }
+
+// ambiguous returns the error for a time that has occurred twice, with the changes that it may mean.
+func (d handlers) ambiguous(moments ...*moment) *problemError {
+	text := "this time is ambiguous, because a leader's clock was set back"
+	d.data.Read(func(v state.View) {
+		for _, m := range moments {
+			seqs := state.Browse(v, nil).SeqsAtTime(m.at)
+			if m.at == 0 || len(seqs) == 1 {
+				continue
+			}
+			var choices []string
+			for _, seq := range seqs[:min(len(seqs), choicesMax)] {
+				choices = append(choices, cmp.Or(map[uint64]string{0: "a moment before the history", v.Seq(): "the present"}[seq], fmt.Sprint("--before ", seq+1)))
+			}
+			text += fmt.Sprintf(": for %s, choose %s", timeText(m.at), strings.Join(choices, " or "))
+		}
+	})
+	return &problemError{http.StatusConflict, Problem{Code: "ambiguous-time", Error: text}}
+}
+
+// choicesMax is how many meanings of a time an error lists.
+const choicesMax = 10

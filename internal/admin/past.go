@@ -46,6 +46,9 @@ func (m moment) of(b state.Browser) state.Browser { return m.past.of(b) }
 func (d handlers) atMoments(ctx context.Context, r reach, try func() state.Code, moments ...*moment) (state.Code, *problemError) {
 	for {
 		code := try()
+		if code == state.AmbiguousTime {
+			return code, d.ambiguous(moments...)
+		}
 		if code != state.Compacted || d.past == nil {
 			return code, nil
 		}
@@ -98,8 +101,7 @@ func (m moment) onDisk(now state.View, node bool) state.Moment {
 	case m.rev > 0 && node: // Znodes may change until the next revision, without moving it.
 		return state.Moment{Revision: min(m.rev+1, now.Revision())}
 	case m.at != 0: // A time that is not known is before all states.
-		seq, _ := state.Browse(now, nil).SeqAtTime(m.at)
-		return state.Moment{Change: seq}
+		return state.Moment{Change: state.Browse(now, nil).SeqsAtTime(m.at)[0]}
 	}
 	return state.Moment{Revision: m.rev, Change: cmp.Or(m.before, m.seq)}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/budget"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/effort"
@@ -410,7 +411,7 @@ func TestDiffOfPastInPages(t *testing.T) {
 	fill(3000, 3012, 1, strings.Repeat("x", 1<<20))
 	a.do(0, &command.DeleteRange{Key: "k/0100", End: "k/0500"})
 	a.forget()
-	c := comparison{extent: state.Subtree{Name: "k", Deep: true}}
+	c := comparison{room: budget.NewPage(t.Context()), extent: state.Subtree{Name: "k", Deep: true}}
 	b := state.Browse(a.machine.View(), &command.Caller{})
 	if code := c.begin(b, [2]moment{{rev: rev, past: &pastState{view: a.parts[0]}}}, func(uint64) func() { return nil }); code != state.OK {
 		t.Fatal(code)
@@ -423,7 +424,7 @@ func TestDiffOfPastInPages(t *testing.T) {
 				size += d.Is.Size
 			}
 		}
-		if len(c.found) > pageItems || size > pageBytes+1<<20 {
+		if len(c.found) > pageItems || size > budget.PageBytes+1<<20 {
 			t.Errorf("a page has %d items with %d bytes", len(c.found), size)
 		}
 	}

@@ -103,3 +103,9 @@ func letters(p command.Permission) (text string) {
 	}
 	return text
 }
+
+// bytesOf returns the size of what wireItem copies.
+func bytesOf(it *state.Item) int {
+	const entryBytes = 64
+	return len(it.Name) + len(it.Data) + entryBytes*len(it.ACL)
+}

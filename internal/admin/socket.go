@@ -25,7 +25,7 @@ func RunSocket(ctx context.Context, l net.Listener, opened <-chan struct{}, o Op
 		case <-opened:
 			inside.ServeHTTP(w, r)
 		default:
-			if r.URL.Path == statusPath {
+			if r.URL.Path == statusPath || r.URL.RequestURI() == "/okapi/v1/"+AloneBackup {
 				inside.ServeHTTP(w, r)
 				return
 			}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/budget"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
@@ -20,7 +21,8 @@ func (d handlers) watch(w http.ResponseWriter, r *http.Request, caller command.C
 	if !ok {
 		return
 	}
-	t := changeStream{handlers: d, caller: &caller, query: q, extent: q.subtree, release: func() {}}
+	t := changeStream{handlers: d, caller: &caller, query: q, extent: q.subtree, release: func() {}, room: budget.NewPage(r.Context())}
+	defer t.room.Release()
 	var err error
 	if t.only, err = readSelection(r.URL.Query(), &q); err != nil {
 		answerBadRequest(w, err)
@@ -56,6 +58,7 @@ func (d handlers) watch(w http.ResponseWriter, r *http.Request, caller command.C
 		if len(changes) > 0 {
 			continue
 		}
+		t.room.Release()
 		out.flush()
 		select {
 		case <-wake:
@@ -77,13 +80,12 @@ type changeStream struct {
 	only    state.ChangeSelection
 	number  uint64 // the last change that was read; 0 at the beginning
 	release func() // releases the pinned view
-	page    []api.Change
+	room    *budget.Page
 }
 
 // next returns the next changes. If there are none yet, it pins the versions that they will need.
-func (t *changeStream) next() ([]api.Change, state.Code) {
-	code, size := state.OK, 0
-	t.page = t.page[:0]
+func (t *changeStream) next() (page []api.Change, code state.Code) {
+	t.room.Begin()
 	t.data.Read(func(v state.View) {
 		b := state.Browse(v, t.caller)
 		if t.number == 0 {
@@ -95,22 +97,25 @@ func (t *changeStream) next() ([]api.Change, state.Code) {
 		}
 		t.number, code = b.ChangesAfter(t.extent, t.number, func(p *state.ItemChange) bool {
 			if t.only.Has(&t.extent, p) {
-				t.page, size = append(t.page, wireChange(p, t.query.values)), size+len(p.Data)
+				page = append(page, wireChange(p, t.query.values))
+				t.room.Add(bytesOf(&p.Item))
 			}
-			return len(t.page) < pageItems && size < pageBytes
+			return !t.room.IsFull()
 		})
 		t.release()
-		if t.release = func() {}; len(t.page) == 0 && code == state.OK {
+		if t.release = func() {}; len(page) == 0 && code == state.OK {
 			t.release = t.data.PinView(t.number, nil)
 		}
 	})
-	return t.page, code
+	return page, code
 }
 
 // missingChanges returns the problem when changes are missing.
 func (t *changeStream) missingChanges(code state.Code) (status int, p Problem) {
 	status, p = unreadable(code, t.query.name)
 	switch {
+	case code == state.AmbiguousTime:
+		p = t.ambiguous(&t.query.moment).problem
 	case code == state.Compacted && t.number == 0: // The watch could not begin where the request wants.
 		t.data.Read(func(v state.View) { p.Error = historyStart(state.Browse(v, t.caller), t.query.name) })
 	case code == state.Compacted:

@@ -69,9 +69,11 @@ type BackupStatus struct {
 	LagMS int64 `json:"lag_ms,omitempty"`
 	// Verified is when a member last restored them and found them right; zero for never.
 	Verified time.Time `json:"verified,omitzero"`
-	// Problem is why files cannot be written or removed, and VerifyProblem why the last test has failed.
+	// Problem is why files cannot be written, and VerifyProblem why the last test has failed.
 	Problem       string `json:"problem,omitempty"`
 	VerifyProblem string `json:"verify_problem,omitempty"`
+	// PruneProblem is why old files cannot be removed.
+	PruneProblem string `json:"prune_problem,omitempty"`
 }
 
 // DiskStatus is the status of the disks with a member's data.

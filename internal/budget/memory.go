@@ -30,6 +30,8 @@ type Memory struct {
 	answers answers
 	// bodies is the number of bytes of the bodies of HTTP requests. used does not include them.
 	bodies atomic.Int64
+	// pages is the same for the large pages of HTTP answers.
+	pages atomic.Int64
 }
 
 func newMemory(most int64) *Memory {

@@ -101,12 +101,17 @@ func save(ctx context.Context, from *client.Client, name string, out, errs io.Wr
 
 // requestBackup requests a backup from the first member that answers.
 func requestBackup(ctx context.Context, c *client.Client) (*http.Response, error) {
-	members, err := c.First(ctx, c.Addresses(), http.MethodGet, "members", nil) // This finds a member that answers.
-	if err != nil {
-		return nil, err
+	request := admin.AloneBackup // If no member serves, one that has restarted without a quorum may have the last copy.
+	members, notServing := c.First(ctx, c.Addresses(), http.MethodGet, "members", nil)
+	if notServing == nil {
+		members.Body.Close() // Only the connection matters.
+		request = "snapshot"
+	} else if status, err := c.First(ctx, c.Addresses(), http.MethodGet, "status", nil); err == nil {
+		status.Body.Close()
+	} else {
+		return nil, notServing
 	}
-	members.Body.Close() // Only the connection matters.
-	response, err := c.First(ctx, c.Addresses(), http.MethodGet, "snapshot", nil)
+	response, err := c.First(ctx, c.Addresses(), http.MethodGet, request, nil)
 	if err != nil {
 		return nil, err
 	}

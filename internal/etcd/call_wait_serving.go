@@ -108,7 +108,7 @@ type untilServing struct {
 
 // ServeHTTP implements http.Handler.
 func (o untilServing) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if o.isServing() || slices.Contains(statusPaths, r.URL.Path) {
+	if o.isServing() || slices.Contains(statusPaths, r.URL.Path) || r.URL.RequestURI() == "/okapi/v1/snapshot?alone=true" {
 		o.next.ServeHTTP(w, r)
 		return
 	}

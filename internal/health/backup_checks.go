@@ -75,6 +75,9 @@ func checkBackupWrites(r *Report) []Finding {
 	case lag > backupLagMax:
 		return []Finding{newFinding(api.Warning, "OkapiBackupFailing", fmt.Sprintf("The backups to %s are %s behind.", b.To, Span(lag)),
 			"A first snapshot needs time, and --backup-rate limits it: look again soon. If they stay behind, check the place, and the network from "+leader.Label()+" to it.")}
+	case b.PruneProblem != "":
+		return []Finding{newFinding(api.Note, "", "Old backups cannot be removed: "+b.PruneProblem,
+			"New backups work. If the bucket locks its objects, okapi removes them when the lock ends. Otherwise allow it to delete there.")}
 	}
 	return nil
 }

@@ -118,6 +118,7 @@ var ills = []scenario{
 		*backUp(r) = api.BackupStatus{To: "/mnt/b", Active: true, LagMS: 49 * time.Hour.Milliseconds(), Problem: "permission denied"}
 		r.Members[0].Status.Started = r.At.Add(-49 * time.Hour)
 	}},
+	{"a locked bucket", func(r *Report) { backUp(r).PruneProblem = "the object is locked" }},
 	{"a leader that begins its backups", func(r *Report) { *backUp(r) = api.BackupStatus{To: "/mnt/b/"} }},
 	{"a leader without --backup-to", func(r *Report) { backUp(r); r.Members[0].Status.Backup = nil }},
 	{"members without the key of the backups", func(r *Report) {

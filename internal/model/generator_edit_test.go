@@ -13,7 +13,7 @@ func (g *generator) edit() scripted {
 		return scripted{proposal: command.Proposal{Command: &command.SetLevel{Level: command.LevelEdits}}}
 	}
 	if g.oneIn(300) {
-		return scripted{proposal: command.Proposal{Command: &command.SetLevel{Level: command.LevelCounters}}}
+		return scripted{proposal: command.Proposal{Command: &command.SetLevel{Level: pick(g, []uint64{command.LevelCounters, command.LevelLastACL})}}}
 	}
 	e := &command.Edit{Parents: pick(g, []command.NodeKind{0, 0, 1, 1, 4, 4, 3})}
 	for range g.r.IntN(5) {

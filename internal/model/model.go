@@ -42,7 +42,7 @@ type Model struct {
 	floorMarks []floorMark
 	treeFloor  int64
 
-	// lastACLs has the last ACL of each deleted node.
+	// lastACLs has the last ACL of each deleted node, by its path and by lifeOf.
 	lastACLs map[string][]command.ACL
 
 	// openedSession has the session that the current command has opened. It stays open if the command fails.

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -92,8 +93,9 @@ func nextVersion(v int32) int32 {
 func (m *Model) setNode(path string, n *node, asKey bool) {
 	if n == nil {
 		acl := m.nodes.live[path].acl
-		m.current.lastACLs[path] = acl
-		m.current.atEnd = append(m.current.atEnd, func() { m.lastACLs[path] = acl })
+		life := lifeOf(path, m.nodes.live[path])
+		m.current.lastACLs[path], m.current.lastACLs[life] = acl, acl
+		m.current.atEnd = append(m.current.atEnd, func() { m.lastACLs[path], m.lastACLs[life] = acl, acl })
 	}
 	m.nodes.set(path, n)
 	if asKey && m.hasKey(path) {
@@ -114,6 +116,9 @@ func (m *Model) latestACL(path string) []command.ACL {
 	}
 	return m.lastACLs[path]
 }
+
+// lifeOf returns a name for latestACL that no later node at the same path has.
+func lifeOf(path string, n *node) string { return fmt.Sprint(n.czxid, path) }
 
 // addNode creates a node and updates its parent.
 func (m *Model) addNode(path string, n node) *node {

@@ -51,8 +51,12 @@ func (m *Model) keyValues(c *command.Caller, from, end string, revision int64) (
 		at = func(path string) *node { return m.nodes.at(path, revision) }
 	}
 	for _, path := range paths {
-		n, latest := at(path), m.latestACL(path)
-		if !m.Allowed(c, n.acl, command.PermRead) || latest != nil && !m.Allowed(c, latest, command.PermRead) {
+		n := at(path)
+		guards := [][]command.ACL{m.latestACL(path)}
+		if now := m.nodes.live[path]; m.membership.level >= command.LevelLastACL && (now == nil || now.czxid != n.czxid) {
+			guards = append(guards, m.latestACL(lifeOf(path, n)))
+		}
+		if !m.Allowed(c, n.acl, command.PermRead) || slices.ContainsFunc(guards, func(acl []command.ACL) bool { return acl != nil && !m.Allowed(c, acl, command.PermRead) }) {
 			hidden = true
 			continue
 		}

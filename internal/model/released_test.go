@@ -36,6 +36,7 @@ var releases = []release{
 	{9, "f9c60a249dd12a8a63e9fe7efb3c22e769b541d2"},
 	{10, "6d4477438fee2ccd91c17b66761385d558e42746"},
 	{11, "ef1d5a5107ebb09020b1c56fbdcb2632608b2385"},
+	{12, "4af811961d88191399b2061fd5933a1741c725a3"},
 }
 
 // release is a released commit, with the highest feature level that it supports.

@@ -55,6 +55,9 @@ func (m *diskMonitor) check() error {
 	if err != nil {
 		return err
 	}
+	if IsDiskLow(m.low, free, reserve) && m.r.shrinkArchive(reserve+reserve/4-free) {
+		return nil // The next check sees the space.
+	}
 	m.free.Store(free)
 	low := IsDiskLow(m.low, free, reserve)
 	if low == m.low {

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/replica/archive"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/vfs"
 	"github.com/okapi-kv/okapi/internal/waittest"
@@ -194,7 +195,7 @@ func TestFreeSpaceIsFollowed(t *testing.T) {
 	if err := fs.MkdirAll("data"); err != nil {
 		t.Fatal(err)
 	}
-	r := &Replica{inbox: newMailbox[consensus.Input](), opts: Options{Disk: &Disk{FS: fs, Dir: "data"}, DiskReserve: 1000, Logger: slog.New(slog.DiscardHandler)}}
+	r := &Replica{archive: new(archive.Archive), inbox: newMailbox[consensus.Input](), opts: Options{Disk: &Disk{FS: fs, Dir: "data"}, DiskReserve: 1000, Logger: slog.New(slog.DiscardHandler)}}
 	m := newDiskMonitor(r)
 	if free := m.free.Load(); free != -1 {
 		t.Errorf("before the first check %d bytes are free, want -1", free)

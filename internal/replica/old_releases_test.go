@@ -76,6 +76,10 @@ func legacies() []legacy {
 			name: "level-11", level: 11, identity: wal.Identity{ClusterID: 0x8f158ab80ba84632, MemberID: 0xf772eba1d5a6094c},
 			boot: 0x149, digests: map[uint64]uint64{0x149: 0xf8dfd37ef01d0217, 331: 0x1da48d2ae3640415},
 		},
+		{ // of commit 4af8119; format 11
+			name: "level-12", level: 12, identity: wal.Identity{ClusterID: 0x45d87d6950ff4e32, MemberID: 0xf62d3c40c942d5b5},
+			boot: 0x14a, digests: map[uint64]uint64{0x14a: 0xca60ec374bd2d58, 332: 0xf13430d8854482e1},
+		},
 	}
 }
 

@@ -14,6 +14,7 @@ func (r *Replica) openArchive() (err error) {
 	r.archive, err = archive.Open(archive.Options{
 		FS: disk.FS, Dir: disk.Dir, SnapshotDir: disk.SnapshotDir(), Log: disk.Log, Logger: r.opts.Logger,
 		Age: r.opts.ArchiveAge, Bytes: r.opts.ArchiveBytes, Seed: disk.Seed, Cluster: disk.Cluster, LastEdit: r.store.LastEdit,
+		CheckMemory: r.opts.CheckMemory,
 	}, r.store.Saved())
 	if err == nil {
 		r.store.KeepSnapshots(r.archive.Needs)
@@ -24,6 +25,24 @@ func (r *Replica) openArchive() (err error) {
 // archiveLog puts the log up to the newest snapshot into the archive.
 func (r *Replica) archiveLog() {
 	r.archive.Add(r.store.Saved(), !r.Status().DiskLow && !r.eraser.archiveIsOld())
+	r.purgeSnapshots()
+}
+
+// shrinkArchive removes the oldest history to free some bytes. It reports whether there was any.
+func (r *Replica) shrinkArchive(bytes int64) bool {
+	freed := r.archive.Shrink(bytes)
+	if freed > 0 {
+		r.purgeSnapshots()
+		r.opts.Logger.Warn("the disk is almost full, so okapi has made its history smaller: free some space", "removed_bytes", freed)
+	}
+	return freed > 0
+}
+
+// purgeSnapshots removes the snapshots that the archive no longer needs.
+func (r *Replica) purgeSnapshots() {
+	if err := r.store.Purge(r.opts.Disk.FS, r.opts.Disk.SnapshotDir(), r.store.Saved().Index); err != nil {
+		r.opts.Logger.Warn("old snapshots cannot be removed: check the disk", "error", err)
+	}
 }
 
 // Past returns a state whose history includes a moment; false if the disk does not have it any more.

@@ -14,6 +14,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/wal"
 )
 
 // snapshotter takes, sends, receives and installs snapshots. It also computes the hashes of compacted revisions, and
@@ -33,14 +34,16 @@ type snapshotter struct {
 	retryAt atomic.Int64
 	// taken is the index of the newest snapshot that was written here. The Node gets it a moment later.
 	taken atomic.Uint64
-	// written is how many bytes had been written to the log when the last snapshot began. It belongs to the applier.
-	written uint64
+	// written is Log.Written when the last snapshot began. It is negative while the log from before the start counts.
+	written atomic.Int64
 }
 
 func newSnapshotter(r *Replica) *snapshotter {
-	return &snapshotter{
+	a := &snapshotter{
 		r: r, begin: make(chan uint64), compact: make(chan struct{}, 1), fs: vfs.WithReserve(r.opts.Disk.FS, r.opts.DiskReserve/4),
 	}
+	a.written.Store(-int64(r.opts.Disk.Log.BytesAfter(r.opts.Disk.Boot.SnapshotIndex)))
+	return a
 }
 
 // A snapshot takes processor time from busy clients. So one usually begins when the applier is idle. If the applier
@@ -57,7 +60,6 @@ func (a *snapshotter) maybeBegin(times uint64) {
 	}
 	select {
 	case a.begin <- math.MaxUint64: // no existing snapshot makes this one unnecessary
-		a.written = a.r.opts.Disk.Log.Written.Load()
 		a.r.applier.SnapshotBegun()
 	default:
 	}
@@ -92,11 +94,20 @@ func (a *snapshotter) due(times uint64) bool {
 	if retryAt := a.retryAt.Load(); retryAt != 0 && a.r.monotonicMS() >= retryAt {
 		return true
 	}
-	if a.r.Status().DiskLow && a.r.opts.Disk.Log.Written.Load()-a.written >= uint64(a.r.opts.DiskReserve/4) {
+	onDisk := int64(a.r.opts.Disk.Log.Written.Load()) - a.written.Load()
+	if a.r.Status().DiskLow && onDisk >= a.r.opts.DiskReserve/4 || a.takesMuchDisk(onDisk, times) {
 		return true
 	}
 	logged := a.r.applier.Logged
 	return logged >= times*a.r.opts.SnapshotBytes && logged >= times*a.enough()
+}
+
+// takesMuchDisk tells whether the log since the last snapshot is too large, although its entries may be small. It may
+// take a third of the space above the reserve. Less than a segment cannot be freed.
+func (a *snapshotter) takesMuchDisk(bytes int64, times uint64) bool {
+	free := a.r.diskSpace.free.Load()
+	isTight := free >= 0 && 2*bytes >= free-a.r.opts.DiskReserve
+	return bytes >= wal.DefaultSegmentBytes && (isTight || uint64(bytes) >= times*a.r.opts.SnapshotBytes && uint64(bytes) >= times*a.enough())
 }
 
 // enough is how many bytes of log are worth a snapshot when idle: at least half of the size of the state. So the cost
@@ -154,6 +165,7 @@ func (a *snapshotter) write(ctx context.Context) {
 		return
 	}
 	start := a.r.opts.Clock.Now()
+	a.written.Store(int64(a.r.opts.Disk.Log.Written.Load()))
 	done, err := apply.WriteSnapshot(vfs.WithCancel(ctx.Done(), a.fs), a.r.opts.Disk.SnapshotDir(), a.r.store)
 	if err != nil && ctx.Err() != nil {
 		return

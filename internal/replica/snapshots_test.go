@@ -253,7 +253,7 @@ func TestSnapshotIsDue(t *testing.T) {
 	} {
 		r.applier.Logged = step.logged
 		r.snapshots.retryAt.Store(step.retryAt)
-		r.snapshots.written = 0
+		r.snapshots.written.Store(0)
 		r.opts.Disk.Log.Written.Store(step.written)
 		status := r.Status()
 		status.DiskLow = step.low

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 
 	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
@@ -47,16 +48,16 @@ func readBackup(from config.Backup) (m *state.Machine, notes []string, err error
 		m, err := apply.ReadBackup(vfs.ReadOnly(), from.Path, randomBits())
 		return m, warnIncomplete(m), err
 	}
-	switch is, gzipped := zkfile.IsSnapshot(from.Path); {
-	case is:
+	if zkfile.IsSnapshot(from.Path) {
 		content, err := os.ReadFile(from.Path)
 		if err != nil {
 			return nil, nil, err
 		}
 		m, err := zkfile.Decode(content, math.MaxInt, randomBits())
 		return m, []string{"a ZooKeeper's snapshot has no plain keys"}, err
-	case gzipped:
-		return nil, nil, fmt.Errorf("%s is packed: unpack it first, with gunzip", from.Path)
+	}
+	if tool := unpackerOf(from.Path); tool != "" {
+		return nil, nil, fmt.Errorf("%s is packed: unpack it first, with %s", from.Path, tool)
 	}
 	if m, err = etcdfile.Read(from.Path, randomBits(), from.SkipHashCheck); err != nil {
 		return nil, nil, err
@@ -66,6 +67,28 @@ func readBackup(from config.Backup) (m *state.Machine, notes []string, err error
 		notes = append(notes, "if the file is from the data directory of an etcd that was killed, the last writes are missing: they were only in etcd's log")
 	}
 	return m, notes, nil
+}
+
+// unpackerOf returns the program that unpacks a file, or "" if it is not packed.
+func unpackerOf(name string) string {
+	file, err := os.Open(name)
+	if err != nil {
+		return "" // The next reader reports it.
+	}
+	defer file.Close()
+	for _, format := range []struct {
+		at          int64
+		magic, tool string
+	}{
+		{0, "\x1f\x8b", "gunzip"}, {0, "PK\x03\x04", "unzip"}, {0, "\x28\xb5\x2f\xfd", "unzstd"}, {0, "\xfd7zXZ", "unxz"}, {0, "BZh", "bunzip2"},
+		{0, "\x04\x22\x4d\x18", "unlz4"}, {0, "age-encryption.org/", "age --decrypt"}, {257, "ustar", "tar -xf"},
+	} {
+		head := make([]byte, len(format.magic))
+		if _, err := file.ReadAt(head, format.at); err == nil && string(head) == format.magic {
+			return format.tool
+		}
+	}
+	return ""
 }
 
 // readEtcd reads the data directory of an etcd that does not run.
@@ -96,8 +119,13 @@ func unchanged(name string) vfs.FS {
 	return vfs.ScratchCopy(vfs.ReadOnly(), path.Join(name, logFolder))
 }
 
+var zooKeeperFile = regexp.MustCompile(`^((snapshot|log)\.[0-9a-f]+(\.gz|\.snappy)?|(accepted|current)Epoch)$`)
+
 // foreign returns the error for a directory that does not belong to a member, although the user wanted to read one.
 func foreign(found *cluster.OccupiedError) error {
+	if zooKeeperFile.MatchString(found.Found) && found.Found != "snapshot.db" { // That is the usual name for one of etcd.
+		return fmt.Errorf("%s has the files of a ZooKeeper: move them into a subdirectory version-2, and try again", found.Path)
+	}
 	switch found.Found {
 	case "snap", "wal":
 		return found // the directory of a member that has lost some files

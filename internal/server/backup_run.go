@@ -8,6 +8,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/bucket"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
+	"github.com/okapi-kv/okapi/internal/server/host"
 	"github.com/okapi-kv/okapi/internal/telemetry"
 	"github.com/okapi-kv/okapi/internal/vfs"
 )
@@ -21,7 +22,7 @@ func (m *member) makeBackups() *backup.Runner {
 		},
 		Open:        func() (backup.Place, error) { return backup.Open(m.cfg.BackupTo, m.cfg.BackupKeyFile) },
 		Leads:       func() bool { s := m.replica.Status(); return s.Leads && s.Serving },
-		CheckMemory: m.checkMemoryForState, Seed: randomBits(),
+		CheckMemory: host.CheckMemory, Seed: randomBits(),
 	}
 }
 
@@ -90,5 +91,6 @@ func (m *member) describeBackups() *api.BackupStatus {
 	}
 	return &api.BackupStatus{
 		To: m.cfg.BackupTo, Encrypts: m.cfg.BackupKeyFile != "", SetupProblem: setup, Active: s.Active, Series: s.Series, LagMS: s.Lag.Milliseconds(), Verified: s.Verified.UTC(), Problem: s.Problem, VerifyProblem: s.VerifyProblem,
+		PruneProblem: s.PruneProblem,
 	}
 }

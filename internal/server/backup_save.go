@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/etcd"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
+	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
@@ -26,6 +28,7 @@ func (c clusterAdmin) Save(ctx context.Context, caller command.Caller) (*admin.B
 	// All history stays readable until the rights of the caller to the contents of the file have been checked.
 	release := c.Store().PinView(0, nil)
 	defer release()
+	loaded := c.Replica.Status().Commit
 	if !c.mayCopy(caller) {
 		return nil, admin.ErrCopy
 	}
@@ -36,7 +39,7 @@ func (c clusterAdmin) Save(ctx context.Context, caller command.Caller) (*admin.B
 		return nil, err
 	}
 	var err error
-	if c.Read(func(v state.View) { err = refusePartialCopy(v) }); err != nil {
+	if c.Read(func(v state.View) { err = cmp.Or(refusePartialCopy(v), c.refuseUnready(v, loaded)) }); err != nil {
 		return nil, err
 	}
 	file, err := c.writeBackup(ctx)
@@ -65,6 +68,19 @@ func (c clusterAdmin) mayCopy(caller command.Caller) bool {
 	code := state.OK
 	c.Read(func(v state.View) { code = state.MayBackUp(v, &caller) })
 	return code == state.OK
+}
+
+// refuseUnready returns an error if a member that does not serve has no data worth saving. commit is the entry up to
+// which its state must have come.
+func (c clusterAdmin) refuseUnready(v state.View, commit uint64) error {
+	_, isBootstrapped := v.Settings()
+	switch applied, _ := v.Index(); {
+	case c.Replica.Status().Compared.Verdict == consensus.Outvoted:
+		return errors.New("the data of this member differ from those of the majority: ask another member")
+	case !isBootstrapped || applied < commit:
+		return errors.New("this member has no data yet, or is still reading them: ask another member, or try again")
+	}
+	return nil
 }
 
 // refusePartialCopy returns an error while a source is being copied. A restore of such a backup would delete the rest.

@@ -141,6 +141,7 @@ func (m *member) replicaOptions() replica.Options {
 		ID: m.identity.MemberID, Incarnation: m.starts, Disk: m.disk, Clock: m.clock, ClockOffset: m.embedded.clockOffset(), Logger: m.log,
 		TickMS:          m.cfg.HeartbeatIntervalMS,
 		ElectionTicks:   int(m.cfg.ElectionTimeoutMS / m.cfg.HeartbeatIntervalMS),
+		CheckMemory:     host.CheckMemory,
 		SnapshotBytes:   uint64(m.cfg.SnapshotBytes),
 		ArchiveAge:      m.cfg.History,
 		ArchiveBytes:    m.cfg.HistoryBytes,

@@ -26,7 +26,7 @@ import (
 // refused only if the bucket lacks that state. It keeps its own record of every entry, and of the state after it.
 //
 // A crossing is an entry that takes the state beyond the target. A revision or a zxid has at most one. A time can have
-// several, because clocks jump back, and a restore may end at any of them.
+// several, because clocks jump back, and a restore may end at any of them, or refuse.
 type moments struct {
 	backups *backups
 	// first is the entry at which the founders began, and founding their snapshot.
@@ -154,7 +154,7 @@ func (m *moments) restore(s backup.Series, t backup.Target) {
 	c := b.contentOf(s)
 	r, err := b.direct(s).Restore(context.Background(), t, b.rng.Uint64())
 	if err != nil {
-		if m.mustRestore(c, t) {
+		if m.mustRestore(c, t) && !(errors.Is(err, backup.ErrAmbiguous) && m.isAmbiguous(t)) {
 			w.fail("the bucket has all files for %v, and the restore fails: %v", t, err)
 		}
 		b.counts[refusedMoment]++
@@ -174,6 +174,16 @@ func (m *moments) restore(s backup.Series, t backup.Target) {
 // isCrossing reports whether an entry takes the state beyond a target.
 func (m *moments) isCrossing(index uint64, t backup.Target) bool {
 	return index > m.first && compare(m.points[index-1], t) <= 0 && compare(m.points[index], t) > 0
+}
+
+// isAmbiguous reports whether the clock has gone back over the time of a target.
+func (m *moments) isAmbiguous(t backup.Target) bool {
+	for i := m.first + 1; i <= m.backups.world.check.log.last; i++ {
+		if compare(m.points[i-1], t) > 0 && compare(m.points[i], t) <= 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // mustRestore reports whether a series has every state that a target may mean.

@@ -39,3 +39,22 @@ func (l *Log) deleteOldest() error {
 	}
 	return l.fs.SyncDir(l.dir)
 }
+
+// BytesAfter returns how much of the disk the batches after an entry take. Each takes whole blocks, so this can be
+// fifty times the size of their entries. Any goroutine can call it.
+func (l *Log) BytesAfter(index uint64) (bytes uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var last extent
+	for _, x := range l.index.extents {
+		switch {
+		case x.last <= index:
+		case x.segment == last.segment: // Batches without entries may be in between.
+			bytes += uint64(x.batchOffset + x.batchBytes - last.batchOffset - last.batchBytes)
+		default:
+			bytes += uint64(x.batchBytes)
+		}
+		last = x
+	}
+	return bytes
+}

@@ -53,28 +53,26 @@ func IsDataDir(dataDir string) bool {
 	return err == nil && info.IsDir()
 }
 
-// IsSnapshot reports whether a file is a snapshot. gzipped says that it is compressed by gzip, as backup scripts do.
-// Files that Java's snappy has compressed count as snapshots.
-func IsSnapshot(name string) (is, gzipped bool) {
+// IsSnapshot reports whether a file is a snapshot, also one that gzip or Java's snappy has compressed.
+func IsSnapshot(name string) bool {
 	f, err := os.Open(name)
 	if err != nil {
-		return false, false
+		return false
 	}
 	defer f.Close()
 	in := bufio.NewReader(f)
 	if begin, _ := in.Peek(len(snappyMagic)); string(begin) == snappyMagic {
-		return true, false
+		return true
 	}
 	var from io.Reader = in
 	if begin, _ := in.Peek(len(gzipMagic)); string(begin) == gzipMagic {
 		if from, err = gzip.NewReader(in); err != nil {
-			return false, true
+			return false
 		}
-		gzipped = true
 	}
 	var begin [4]byte
 	_, err = io.ReadFull(from, begin[:])
-	return err == nil && binary.BigEndian.Uint32(begin[:]) == uint32(snapshotMagic), gzipped
+	return err == nil && binary.BigEndian.Uint32(begin[:]) == uint32(snapshotMagic)
 }
 
 // file is one of the files.

@@ -192,11 +192,11 @@ func TestKinds(t *testing.T) {
 	}
 	all["plain"], all["other.gz"], all["cut.gz"], all["empty"] = plain, packed.Bytes(), []byte(gzipMagic), nil
 	dir := all.write(t, "")
-	for name, want := range map[string][2]bool{
-		newestSnapshot: {true, false}, "snapshot.0.gz": {true, true}, "plain": {true, false}, newestLog: {}, "other.gz": {false, true}, "cut.gz": {false, true}, "empty": {}, "none": {},
+	for name, want := range map[string]bool{
+		newestSnapshot: true, "snapshot.0.gz": true, "plain": true, newestLog: false, "other.gz": false, "cut.gz": false, "empty": false, "none": false,
 	} {
-		if is, gzipped := IsSnapshot(filepath.Join(dir, folder, name)); is != want[0] || gzipped != want[1] {
-			t.Errorf("%s is a snapshot: %v, gzipped: %v, want %v", name, is, gzipped, want)
+		if is := IsSnapshot(filepath.Join(dir, folder, name)); is != want {
+			t.Errorf("%s is a snapshot: %v, want %v", name, is, want)
 		}
 	}
 	file := t.TempDir()

@@ -19,9 +19,10 @@ const (
 	NinthLevel    = "f9c60a249dd12a8a63e9fe7efb3c22e769b541d2"
 	TenthLevel    = "6d4477438fee2ccd91c17b66761385d558e42746"
 	EleventhLevel = "ef1d5a5107ebb09020b1c56fbdcb2632608b2385"
+	TwelfthLevel  = "4af811961d88191399b2061fd5933a1741c725a3"
 
 	// NewestRelease is the last of them.
-	NewestRelease = EleventhLevel
+	NewestRelease = TwelfthLevel
 )
 
 // ReleasedProgram returns the program of a released commit. It is built once from the history of this clone, and kept

@@ -54,6 +54,7 @@ var releases = map[string]string{
 	"level 9":  harness.NinthLevel,
 	"level 10": harness.TenthLevel,
 	"level 11": harness.EleventhLevel,
+	"level 12": harness.TwelfthLevel,
 }
 
 // TestReleases upgrades from released programs to the working tree: a cluster under load, data directories and a

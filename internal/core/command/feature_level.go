@@ -39,8 +39,10 @@ const (
 	LevelCopies uint64 = 11
 	// LevelCounters brings EditItem.Counter. And the copy of a ZooKeeper keeps its implicit znodes.
 	LevelCounters uint64 = 12
+	// LevelLastACL keeps the past of a deleted znode closed to a Range if its name is created again.
+	LevelLastACL uint64 = 13
 
 	// LevelNewest is the highest level that this program understands. The state machine must not use it, since the
 	// members of a cluster may have different programs.
-	LevelNewest = LevelCounters + levelsAhead
+	LevelNewest = LevelLastACL + levelsAhead
 )

@@ -103,7 +103,7 @@ func (b Browser) Item(name string, node bool) (Item, Code) {
 }
 
 // Items calls fn for the items of a scope, in byte order, until fn returns false. For a znode that the caller may not
-// read, the Item has only the name. If the caller may not read the parent either, the znode is left out. The Item is
+// read, the Item has only the name, and everything below it is left out. The Item is
 // reused for the next call. Items lets the machine run between steps.
 //
 // Codes are those of Item. It is no error if there is no key below Below. Compacted says that items may be missing,
@@ -114,6 +114,7 @@ func (b Browser) Items(s Scope, fn func(*Item) bool) Code {
 		return code
 	}
 	walk := b.walk(fn)
+	walk.below = s.Below
 	if !s.Node {
 		if self, code := b.Item(s.Below, false); s.Self && s.From == "" && d.prefix != s.Below && code == OK && !fn(&self) {
 			return OK
@@ -219,13 +220,14 @@ type browseWalk struct {
 	aclCache aclCache
 	fn       func(*Item) bool
 	item     Item
-	// entries are the entries of list as the caller may see them, for znodes whose latest list is latest. Neighbours
-	// mostly share one list.
-	list, latest *accessList
-	entries      []command.ACL
-	// parentReadable says whether the caller may read the znode at parent.
-	parent         string
-	parentReadable bool
+	// entries is the result of visibleACL for guards. Neighbours mostly share one ACL.
+	guards  guards
+	entries []command.ACL
+	// entered is the last parent that mayList has allowed, at enteredSeq.
+	entered    string
+	enteredSeq uint64
+	// below is Scope.Below.
+	below string
 }
 
 func (b Browser) walk(fn func(*Item) bool) browseWalk {
@@ -267,56 +269,11 @@ func (b *browseWalk) visitNode(newest *treeVersion, cut int) (there, on bool) {
 	if z == nil {
 		return false, true
 	}
-	if b.item = b.nodeItem(z); b.item.Denied && !b.mayList(ParentOf(z.Key())) {
+	if !b.mayList(b.below, z.Key(), b.view.seq) {
 		return true, true
 	}
+	b.item = b.nodeItem(z)
 	return true, b.fn(&b.item)
-}
-
-// mayList says whether the caller may read a znode, and so may know the names of its children.
-func (b *browseWalk) mayList(path string) bool {
-	if path != b.parent {
-		n := keyAt(b.view.m.tree, path, b.view.seq, &b.steps)
-		b.parent, b.parentReadable = path, n != nil && b.mayRead(n)
-	}
-	return b.parentReadable
-}
-
-// mayRead checks the access list of a znode. In the past it also checks the latest one.
-func (b *browseWalk) mayRead(n *treeVersion) bool {
-	return b.allows(n.Record.acl) && (!b.view.isOld || b.allows(b.latestACL(n)))
-}
-
-// latestACL returns the latest access list of a znode. For a deleted znode it is the last one that it had: deleting a
-// secret must not give back the right to read it.
-func (b *browseWalk) latestACL(n *treeVersion) *accessList {
-	if !b.view.isOld {
-		return n.Record.acl
-	}
-	if latest := b.view.latest().tree.Get(n.Key()); latest != nil {
-		return latest.Record.acl
-	}
-	return b.view.removals.lastList(cmp.Or(b.view.m.tree.Get(n.Key()), n))
-}
-
-// allows checks one access list.
-func (b *browseWalk) allows(acl *accessList) bool {
-	return b.aclCache.ask(b.view.latest(), b.caller, aclQuery{acl, command.PermRead}, &b.steps) == OK
-}
-
-// visibleACL returns the access list of a znode as the caller may see it. Password hashes are left out if the caller
-// may not change the list. In the past, it must also be allowed to change the latest list, because the same passwords
-// may still be valid.
-func (b *browseWalk) visibleACL(n *treeVersion) []command.ACL {
-	acl, latest := n.Record.acl, b.latestACL(n)
-	if acl == b.list && latest == b.latest {
-		return b.entries
-	}
-	b.list, b.latest, b.entries = acl, latest, acl.entries
-	if m := b.view.latest(); !allows(m, b.caller, acl.entries, command.PermAdmin) || !allows(m, b.caller, latest.entries, command.PermAdmin) {
-		b.entries = maskDigests(acl.entries)
-	}
-	return b.entries
 }
 
 // nodeItem makes an Item of a znode.

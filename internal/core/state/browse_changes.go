@@ -63,7 +63,7 @@ func (b Browser) Changes(t ChangeQuery, fn func(*ItemChange) bool) Code {
 	case t.Node && t.Deep:
 		walkLogBack(&w, v.m.tree, w.selectsNode, w.reportNode)
 	case t.Node:
-		if latest := v.m.tree.Get(t.Name); latest != nil && !w.allows(w.latestACL(latest)) {
+		if latest := v.m.tree.Get(t.Name); latest != nil && !w.allows(w.guardsOf(latest)[2]) {
 			return NoAuth
 		}
 		walkVersions(&w, v.m.tree, w.reportNode)
@@ -87,11 +87,8 @@ type changeWalk struct {
 
 // walkVersions goes through the versions of one item, newest first, down to the one that is in force at the floor.
 func walkVersions[R any](w *changeWalk, sp *mvcc.Space[R], tell func(k, before *mvcc.Version[R]) bool) {
-	for k := sp.Get(w.query.Name); k != nil; k = k.Prev() {
+	for k := back(sp, sp.Get(w.query.Name), w.view.seq, &w.steps); k != nil; k = k.Prev() {
 		w.steps.step(0)
-		if k.Seq() > w.view.seq {
-			continue
-		}
 		if k.Seq() <= w.query.After {
 			return
 		}
@@ -153,7 +150,7 @@ func keyChangeKind(k *plainVersion) ChangeKind {
 // reportNode reports a change of a znode.
 func (w *changeWalk) reportNode(k, before *treeVersion) bool {
 	path := k.Key()
-	if w.change.Kind = changeKindOf(k, before); w.change.Kind == unchanged || inSystem(path) && !inSystem(w.query.Name) || !w.mayRead(k) {
+	if w.change.Kind = changeKindOf(k, before); w.change.Kind == unchanged || inSystem(path) && !inSystem(w.query.Name) || !w.mayRead(k) || !w.mayList(w.query.Name, path, k.Seq()) {
 		return true
 	}
 	if w.change.Item = (Item{Name: path, Node: true, Seq: k.Seq(), By: w.view.m.authors.name(k.Author()), Revision: k.Rev}); w.change.Kind != Removed {

@@ -215,6 +215,9 @@ func (d *diffWalk) compareNode(newest *treeVersion) bool {
 
 // mayName says whether the caller may know that a znode existed at a sequence number.
 func (d *diffWalk) mayName(it *Item, seq uint64) bool {
+	if it.Name != d.extent.Name {
+		return d.mayList(d.extent.Name, it.Name, seq)
+	}
 	if !it.Denied || it.Name == rootPath {
 		return !it.Denied
 	}

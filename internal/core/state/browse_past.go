@@ -1,39 +1,43 @@
 package state
 
-import "github.com/okapi-kv/okapi/internal/core/mvcc"
+import (
+	"slices"
+
+	"github.com/okapi-kv/okapi/internal/core/mvcc"
+)
 
 // AtTime returns a Browser of the znodes, or else of the plain keys, at a time in milliseconds since the epoch. It
 // shows nothing that was written later. It may lack what was written in the second before, and for old times what was
 // written within a small part of their age.
 //
-// The code is Compacted if the history does not go back that far: see Since. If you read it in several steps, keep its
-// sequence number pinned.
+// The code is Compacted if the history does not go back that far: see Since. It is AmbiguousTime if SeqsAtTime finds
+// several. If you read it in several steps, keep its sequence number pinned.
 func (b Browser) AtTime(ms int64, node bool) (Browser, Code) {
-	seq, known := b.SeqAtTime(ms)
-	switch {
-	case ms >= b.view.time:
+	switch seqs := b.SeqsAtTime(ms); {
+	case len(seqs) > 1:
+		return b, AmbiguousTime
+	case seqs[0] == b.view.seq:
 		return b, OK
-	case !known:
+	case seqs[0] == 0:
 		return b, Compacted
+	default:
+		return b.After(seqs[0], node)
 	}
-	return b.After(seq, node)
 }
 
-// SeqAtTime returns the sequence number at which AtTime reads, even if the history does not go back that far.
-func (b Browser) SeqAtTime(ms int64) (seq uint64, known bool) {
-	if ms >= b.view.time {
-		return b.view.seq, true
+// SeqsAtTime returns the sequence numbers that a time may mean, oldest first, even if the history does not go back that
+// far. There is at least one; 0 stands for an unknown one.
+func (b Browser) SeqsAtTime(ms int64) []uint64 {
+	t, search := b.view.m.timeline, TimeSearch[uint64]{At: ms}
+	for i := range t {
+		search.Add(t[i].time, t[i].seq)
 	}
-	t := b.view.m.timeline
-	for i := len(t) - 1; i >= 0; i-- {
-		if t[i].time <= ms {
-			return t[i].seq, true
-		}
+	search.Add(b.view.time, b.view.seq)
+	seqs := search.Places()
+	if seqs[0] == 0 && len(t) > 0 && t[0].rev == 1 { // The cluster is younger than ms: nothing had been written.
+		seqs[0] = t[0].seq
 	}
-	if len(t) > 0 && t[0].rev == 1 { // the cluster is younger than ms: nothing had been written
-		return t[0].seq, true
-	}
-	return 0, false
+	return slices.Compact(seqs)
 }
 
 // SeqPastTime returns a sequence number after which all changes were made later than a time.

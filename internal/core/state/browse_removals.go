@@ -35,11 +35,12 @@ func (b Browser) Unknown(e Subtree, depth int) (lives []Life) {
 			return
 		}
 		today := v.latest().tree.Get(newest.Key())
-		if today.Live() != nil || v.removals[Life{newest.Key(), newest.Record.czxid}] != nil {
+		last := lastOfLife(v.latest(), today, newest)
+		if last != nil && last == today || v.removals[Life{newest.Key(), newest.Record.czxid}] != nil {
 			return
 		}
-		if today != nil {
-			v.removals[lifeOf(newest)] = today.Record.acl
+		if last != nil {
+			v.removals[lifeOf(newest)] = last.Record.acl
 			return
 		}
 		lives = append(lives, lifeOf(newest))
@@ -96,7 +97,7 @@ func (r Removals) AddAll(past View, e Subtree) {
 // lastList returns the latest access list of a znode that the present state has forgotten. newest is its newest version
 // in a state of the past.
 func (r Removals) lastList(newest *treeVersion) *accessList {
-	if r == nil || newest.Deleted() {
+	if r == nil {
 		return newest.Record.acl
 	}
 	if list := r[Life{newest.Key(), newest.Record.czxid}]; list != nil {

@@ -1,6 +1,10 @@
 package state
 
-import "github.com/okapi-kv/okapi/internal/core/command"
+import (
+	"cmp"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+)
 
 // row is one key as a reader finds it: a plain key, or a znode that is a key.
 type row struct {
@@ -89,6 +93,12 @@ func (rd *rangeRead) current(floor int64) bool {
 func (rd *rangeRead) mayRead(v *treeVersion) Code {
 	if code := rd.listAllows(v.Record.acl); code != OK || rd.rev == 0 {
 		return code
+	}
+	if m := rd.view.m; m.level >= command.LevelLastACL {
+		newest, _ := m.tree.AtOrTombstone(m.tree.Get(v.Key()), rd.view.seq)
+		if code := rd.listAllows(cmp.Or(lastOfLife(m, newest, v), v).Record.acl); code != OK {
+			return code
+		}
 	}
 	if list := latestList(rd.view, v.Key()); list != nil {
 		return rd.listAllows(list)

@@ -138,6 +138,8 @@ const (
 
 	// Incomplete: a read is refused, because the data are being copied from a source. No command has this result.
 	Incomplete
+	// AmbiguousTime: a read is refused, because the clock has shown its time twice. No command has this result.
+	AmbiguousTime
 
 	// codes is the number of codes.
 	codes
@@ -164,6 +166,7 @@ var codeNames = [codes]string{
 	Defective: "a bug in the server: the command was undone", Changed: "changed", Stale: "stale", NotBootstrapped: "not bootstrapped",
 	MemberExists: "member exists", PeerURLTaken: "peer URL is taken", MemberNotFound: "member not found",
 	BadMemberChange: "bad change of members", QuorumAtRisk: "quorum at risk", NotCaughtUp: "not caught up", Incomplete: "incomplete",
+	AmbiguousTime: "ambiguous time",
 }
 
 // String names the code.

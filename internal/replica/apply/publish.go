@@ -123,7 +123,7 @@ func (a *Applier) Install(fs vfs.FS, dir string, job *consensus.Append) (consens
 	a.conf, a.term, a.Logged = conf, max(a.term, md.GetTerm()), 0
 	a.settle()
 	a.waiters.Fail(a.waiters.sentBefore(^uint64(0)), command.Unknown)
-	if err := a.store.purge(fs, dir, md.GetIndex()); err != nil {
+	if err := a.store.Purge(fs, dir, md.GetIndex()); err != nil {
 		return consensus.Appended{}, err
 	}
 	return consensus.Appended{

@@ -80,7 +80,7 @@ func WriteSnapshot(fs vfs.FS, dir string, store *Store) (done consensus.Snapshot
 		return done, makeRoom(fs, dir, done.Index, fmt.Errorf("write snapshot: %w", err))
 	}
 	store.saved.Store(&saved)
-	return done, store.purge(fs, dir, done.Index)
+	return done, store.Purge(fs, dir, done.Index)
 }
 
 // snapshotFile is the file of a snapshot of this member's own state. It is created with the first record. Before that,
@@ -179,8 +179,14 @@ func ReadBackup(fs vfs.FS, name string, seed uint64) (*state.Machine, error) {
 	return m, err
 }
 
+// Records is an open snapshot.
+type Records interface {
+	state.Source
+	Meta() snapshot.Meta
+}
+
 // Load loads the machine and the configuration from an open snapshot with this name. The seed is for state.Load.
-func Load(r *snapshot.Reader, name string, seed uint64) (*state.Machine, *raftpb.ConfState, error) {
+func Load(r Records, name string, seed uint64) (*state.Machine, *raftpb.ConfState, error) {
 	conf, err := decodeConf(r.Meta().Payload)
 	if err != nil {
 		return nil, nil, fmt.Errorf("read %s: %w", name, err)

@@ -89,8 +89,8 @@ func NewStore(m *state.Machine, conf *raftpb.ConfState, seed uint64) *Store {
 // KeepSnapshots keeps the older snapshots for whose entry isNeeded returns true. Call it before the Store is used.
 func (s *Store) KeepSnapshots(isNeeded func(index uint64) bool) { s.isArchived = isNeeded }
 
-// purge removes the snapshots that nobody needs any more. index is the entry of the newest one of this state.
-func (s *Store) purge(fs vfs.FS, dir string, index uint64) error {
+// Purge removes the snapshots that nobody needs any more. index is the entry of the newest one of this state.
+func (s *Store) Purge(fs vfs.FS, dir string, index uint64) error {
 	return snapshot.PurgeExcept(fs, dir, index, snapshot.Kept, func(index uint64) bool { return s.isArchived != nil && s.isArchived(index) })
 }
 

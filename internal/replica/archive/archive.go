@@ -47,6 +47,8 @@ type Options struct {
 	Cluster uint64
 	// LastEdit returns the last entry with a change by okapi's commands: see apply.Store.LastEdit.
 	LastEdit func() uint64
+	// CheckMemory is for Replay.
+	CheckMemory func() error
 }
 
 // Archive has the parts of a member. All methods are safe for concurrent use.
@@ -66,7 +68,10 @@ type part struct {
 	Span
 
 	name  string // empty for entries that are still in the log
-	bytes int64  // of its file and of the snapshot at which it begins
+	bytes int64
+	// hasBase says that the part begins a chain, so the snapshot at From stays. baseBytes is its size.
+	hasBase   bool
+	baseBytes int64
 }
 
 const partSuffix = ".log"
@@ -100,18 +105,19 @@ func Open(o Options, last apply.Point) (*Archive, error) {
 		if err == nil && p.To.Index > last.Index {
 			err = errors.New("it is newer than the newest snapshot")
 		}
+		if err == nil {
+			err = a.appendPart(p)
+		}
 		if err != nil {
 			o.Logger.Warn("a part of the archive cannot be read: the history has a gap", "file", name, "error", err)
 			a.remove(name)
-			continue
 		}
-		a.parts = append(a.parts, p)
 	}
 	a.addMissed()
 	return a, nil
 }
 
-// describe reads the header of a part. It fails if the snapshot at which the part begins is missing.
+// describe reads the header of a part.
 func (a *Archive) describe(name string) (p part, err error) {
 	r, err := snapshot.Open(a.opts.FS, name)
 	if err != nil {
@@ -124,11 +130,7 @@ func (a *Archive) describe(name string) (p part, err error) {
 	if p.Cluster != 0 && p.Cluster != a.opts.Cluster {
 		return p, snapshot.ErrOtherCluster
 	}
-	begin, err := a.opts.FS.Stat(a.snapshotName(p.From))
-	if err != nil {
-		return p, err
-	}
-	p.name, p.bytes = name, r.Size()+begin.Size()
+	p.name, p.bytes = name, r.Size()
 	return p, nil
 }
 
@@ -156,11 +158,11 @@ func (a *Archive) First() uint64 {
 	return a.parts[0].From.Index
 }
 
-// Needs reports whether the snapshot of an entry must stay, because a part begins there or will.
+// Needs reports whether the snapshot of an entry must stay, because a chain begins there or may.
 func (a *Archive) Needs(index uint64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return len(a.parts) > 0 && index >= a.last.Index || slices.ContainsFunc(a.parts, func(p part) bool { return p.From.Index == index })
+	return len(a.parts) > 0 && index >= a.last.Index || slices.ContainsFunc(a.parts, func(p part) bool { return p.hasBase && p.From.Index == index })
 }
 
 // Add puts the log up to a new snapshot into the archive, and removes what is too old. With keep false, it removes
@@ -187,13 +189,15 @@ func (a *Archive) add(taken apply.Point, hasEdits bool) {
 		return
 	}
 	p, err := a.write(span)
-	if err != nil {
-		a.opts.Logger.Warn("the log cannot be archived: the history has a gap", "from", span.From.Index, "to", taken.Index, "error", err)
-	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err == nil {
-		a.parts = append(a.parts, p)
+		if err = a.appendPart(p); err != nil {
+			a.remove(p.name)
+		}
+	}
+	if err != nil {
+		a.opts.Logger.Warn("the log cannot be archived: the history has a gap", "from", span.From.Index, "to", taken.Index, "error", err)
 	}
 	a.removeOld(taken.TimeMS)
 }
@@ -229,7 +233,7 @@ func (a *Archive) SkipTo(snapshot apply.Point) {
 // Clear removes all parts, and frees the state that was opened from them.
 func (a *Archive) Clear() {
 	a.mu.Lock()
-	a.removeParts(len(a.parts))
+	a.removeParts(0, len(a.parts))
 	a.mu.Unlock()
 	a.releaseOpened()
 }
@@ -251,52 +255,6 @@ func (a *Archive) RemoveStrays() error {
 	return errors.Join(err, a.opts.FS.SyncDir(a.dir))
 }
 
-// removeOld removes the parts that are too old, and more while all take too much space. Then those with edits go last,
-// as long as they take no more than half of it. So a flood of writes does not end the undo of okapi's commands.
-func (a *Archive) removeOld(nowMS int64) {
-	from, most := nowMS-a.opts.Age.Milliseconds(), a.bytesMax()
-	for len(a.parts) > 0 && a.parts[0].To.TimeMS < from {
-		a.removeParts(1)
-	}
-	for a.size() > most {
-		i := slices.IndexFunc(a.parts, func(p part) bool { return !p.HasEdits })
-		if i < 0 || bytesOf(a.parts[:i]) > most/2 {
-			i = 0
-		}
-		a.remove(a.parts[i].name)
-		a.parts = slices.Delete(a.parts, i, i+1)
-	}
-}
-
-// diskPart is the part of the disk that the archive may take, as a divisor. If the system does not report free space,
-// it may take unknownDiskBytes.
-const (
-	diskPart         = 10
-	unknownDiskBytes = 1 << 30
-)
-
-// bytesMax returns how large the archive may be.
-func (a *Archive) bytesMax() int64 {
-	if a.opts.Bytes > 0 {
-		return a.opts.Bytes
-	}
-	free, err := vfs.Free(a.opts.FS, a.dir)
-	if err != nil {
-		return unknownDiskBytes
-	}
-	return free/diskPart + a.size()/diskPart // The sum could overflow: a disk in memory reports the largest int64.
-}
-
-// size returns the size of all parts, with the snapshots at which they begin.
-func (a *Archive) size() int64 { return bytesOf(a.parts) }
-
-func bytesOf(parts []part) (bytes int64) {
-	for i := range parts {
-		bytes += parts[i].bytes
-	}
-	return bytes
-}
-
 // Since returns the time from which on every moment can be opened, in milliseconds since the epoch, and the size of the
 // archive. Parts before a gap do not count for the time. It is 0 if no log is kept.
 func (a *Archive) Since() (ms, bytes int64) {
@@ -312,14 +270,6 @@ func (a *Archive) Since() (ms, bytes int64) {
 		}
 	}
 	return from.TimeMS, a.size()
-}
-
-// removeParts removes the n oldest parts. Their snapshots go when the next one was written.
-func (a *Archive) removeParts(n int) {
-	for i := range a.parts[:n] {
-		a.remove(a.parts[i].name)
-	}
-	a.parts = a.parts[n:]
 }
 
 // remove removes a file. If that fails, the next start tries again.

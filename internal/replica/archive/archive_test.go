@@ -203,7 +203,7 @@ func TestFindPart(t *testing.T) {
 		25: {{TimeMS: momentAt(21).TimeMS}, {Revision: 21}, {Change: 21}},
 	} {
 		for _, at := range moments {
-			if p := m.find(at, 25); p.To.Index != want {
+			if p := m.find(at, 25)[0]; p.To.Index != want {
 				t.Errorf("%+v is in the part that ends at %d, want %d", at, p.To.Index, want)
 			}
 		}
@@ -282,5 +282,29 @@ func TestPartOfOtherCluster(t *testing.T) {
 	m.start(t, 20)
 	if files, _ := m.disk.ReadDir("data/archive"); m.has() != "1-10 10-20 " || len(files) != 4 {
 		t.Errorf("the archive has %q; the files are %q", m.has(), files)
+	}
+}
+
+// TestSnapshotsGoBeforeTheLog: if space is short, parts share a base, also through a restart.
+func TestSnapshotsGoBeforeTheLog(t *testing.T) {
+	m := newMember()
+	m.opts.Bytes = 250_000
+	m.start(t, 1)
+	name := func(index uint64) string { return snapshot.Name(m.opts.SnapshotDir, index, 1) }
+	for to := uint64(2); to <= 20; to++ {
+		if err := m.disk.WriteFile(name(to-1), make([]byte, 100_000)); err != nil {
+			t.Fatal(err)
+		}
+		m.add(to)
+	}
+	if err := snapshot.PurgeExcept(m.disk, m.opts.SnapshotDir, 20, 1, m.Needs); err != nil {
+		t.Fatal(err)
+	}
+	m.start(t, 20)
+	if freed := m.Shrink(1); freed != 100_000 || len(m.find(momentAt(19), 20)) != 19 {
+		t.Errorf("the archive has freed %d bytes, and has %q; want one snapshot less, and one chain with all parts", freed, m.has())
+	}
+	if m.Shrink(1); m.has() != "" || m.Needs(1) {
+		t.Errorf("the archive keeps %q on a full disk", m.has())
 	}
 }

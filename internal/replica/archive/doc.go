@@ -6,10 +6,13 @@
 // the snapshot at which it begins give the state at each moment in between. So the past costs disk, and memory only
 // while somebody looks at it.
 //
+// A quiet member's parts are much smaller than its snapshots. So if space is short, consecutive parts form a chain,
+// which keeps only the snapshot at its beginning: its base.
+//
 // # Invariants
 //
 //   - Parts do not overlap, and each has all entries of its span. There is a gap between two parts where the member has
 //     got a snapshot from another one, or where space was short.
-//   - The snapshots at which parts begin stay in the folder of the snapshots: see Needs.
-//   - Parts are never needed to start. They are removed if the disk is almost full.
+//   - The bases stay in the folder of the snapshots: see Needs.
+//   - Parts are never needed to start. If the disk is almost full, they go before writes are refused.
 package archive

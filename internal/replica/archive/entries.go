@@ -29,23 +29,28 @@ func (a *Archive) EntriesAfter(index uint64, head apply.Point) (end apply.Point,
 		return end, nil, ErrGone
 	}
 	p.From.Index = index
-	return p.To, func(fn func([]*raftpb.Entry) error) error {
+	return p.To, a.pages(p), nil
+}
+
+// pages returns the entries of a part. If it turns out to be damaged, it is removed.
+func (a *Archive) pages(p part) Pages {
+	return func(fn func([]*raftpb.Entry) error) error {
 		err := a.entries(&p, fn)
 		if damage, is := errors.AsType[*snapshot.CorruptError](err); is && damage.Cause == nil {
 			a.removeDamaged(p.name, err)
 		}
 		return err
-	}, nil
+	}
 }
 
-// removeDamaged removes the part with a name, if it is still there.
+// removeDamaged removes the part with a name, if it is still there, and the rest of its chain.
 func (a *Archive) removeDamaged(name string, damage error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if i := slices.IndexFunc(a.parts, func(p part) bool { return p.name == name }); i >= 0 {
 		a.opts.Logger.Warn("a part of the archive cannot be read: the history has a gap", "file", name, "error", damage)
-		a.remove(name)
-		a.parts = slices.Delete(a.parts, i, i+1)
+		_, end := a.chainOf(i)
+		a.removeParts(i, end)
 	}
 }
 

@@ -5,6 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,7 +16,6 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
-	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/snapshot"
 )
 
@@ -27,9 +29,11 @@ const openedTime = time.Minute
 type opened struct {
 	sync.Mutex // held while a state is opened: only one is in memory
 
-	from  uint64 // the snapshot at which it begins
-	view  *state.View
-	timer *time.Timer
+	from uint64 // the snapshot at which it begins
+	// skipped is the moment up to which the view may lack history; nil if it has all since that snapshot.
+	skipped *state.Moment
+	view    *state.View
+	timer   *time.Timer
 }
 
 // At returns a state whose history includes a moment. applied is up to where the log may be
@@ -45,22 +49,22 @@ func (a *Archive) At(ctx context.Context, m state.Moment, applied uint64) (state
 	}
 	o := &a.opened
 	for again := true; ; again = false {
-		p := a.find(m, applied)
-		if o.view != nil && o.from == p.From.Index && m.IsUntil(state.MomentOf(*o.view)) {
+		parts := a.find(m, applied)
+		if o.view != nil && o.from == parts[0].From.Index && m.IsUntil(state.MomentOf(*o.view)) && (o.skipped == nil || !m.IsUntil(*o.skipped)) {
 			break
 		}
 		o.view = nil // It may take as much memory as the next one.
-		v, err := a.load(ctx, &p)
-		if p.name == "" && errors.Is(err, raft.ErrCompacted) {
-			if again {
-				continue // This part of the log may have got a file meanwhile.
-			}
+		err := a.load(ctx, parts, m)
+		switch isGone := errors.Is(err, raft.ErrCompacted); {
+		case again && (isGone || errors.Is(err, fs.ErrNotExist)):
+			continue // The log has got a part meanwhile, or old files were removed.
+		case isGone:
 			return state.View{}, ErrTooOld // A snapshot from another member has replaced the log.
-		}
-		if err != nil {
+		case errors.Is(err, ErrNoMemory):
+			return state.View{}, fmt.Errorf("%w: ask a member with more, or look into a backup", err)
+		case err != nil:
 			return state.View{}, fmt.Errorf("read the archive: %w", err)
 		}
-		o.view, o.from = &v, p.From.Index
 		break
 	}
 	if o.timer != nil {
@@ -77,46 +81,70 @@ func (a *Archive) releaseOpened() {
 	a.opened.view = nil
 }
 
-// find returns the part with a moment. What is newer than all parts is still in the log of the member: that part has no
-// file.
-func (a *Archive) find(m state.Moment, applied uint64) part {
+// find returns the chain with a moment. What is newer than all parts is still in the log of the member: that part has
+// no file.
+func (a *Archive) find(m state.Moment, applied uint64) []part {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, p := range a.parts {
-		if m.IsUntil(p.To.Moment) {
-			return p
-		}
+	if i := slices.IndexFunc(a.parts, func(p part) bool { return m.IsUntil(p.To.Moment) }); i >= 0 {
+		first, end := a.chainOf(i)
+		return slices.Clone(a.parts[first:end])
 	}
 	_, last := a.opts.Log.Bounds() // What is applied may not be on this disk yet.
 	p := part{Span: Span{From: a.last}}
 	p.To.Index = min(applied, last)
-	return p
+	return []part{p}
 }
 
-// load loads the snapshot at which a part begins, and applies its entries. Nothing is reclaimed, so everything in
-// between can be read.
-func (a *Archive) load(ctx context.Context, p *part) (v state.View, err error) {
-	if err := snapshot.CheckCluster(a.opts.FS, a.snapshotName(p.From), a.opts.Cluster, 0); err != nil {
-		return v, err
-	}
-	m, conf, err := apply.ReadSnapshot(a.opts.FS, a.snapshotName(p.From), a.opts.Seed)
+// windowBytes is how much more history an opened state has than the member had at that time. A large state may have a
+// quarter of its size.
+const windowBytes = 32 << 20
+
+// load replays a chain in windows, and sets a.opened to the first window that reaches a moment. Within a window nothing
+// is reclaimed, so all its moments can be read.
+func (a *Archive) load(ctx context.Context, parts []part, m state.Moment) error {
+	r, err := a.loadBase(ctx, parts[0].From)
 	if err != nil {
-		return v, err
-	}
-	floors, applier := m.Floors(), apply.NewReplayer(m, conf)
-	err = a.entries(p, func(entries []*raftpb.Entry) error {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		for _, e := range entries {
-			e.Data = bytes.Clone(e.Data) // The state may refer to it.
-		}
-		_, err := applier.Apply(&consensus.Apply{Entries: entries})
 		return err
-	})
-	if err != nil {
-		return v, err
 	}
-	m.Reopen(floors)
-	return m.View(), nil
+	o, floors, sizes := &a.opened, r.Machine.Floors(), r.Machine.View().Sizes()
+	window, used := max(windowBytes, int((sizes.PlainLive+sizes.TreeLive)/4)), 0
+	o.from, o.skipped = parts[0].From.Index, nil
+	step := func(e *raftpb.Entry) error {
+		now := state.MomentOf(r.Machine.View())
+		if used >= window {
+			if m.IsUntil(now) {
+				return ErrStop
+			}
+			r.Machine.Reclaim(math.MaxInt, math.MaxUint64)
+			floors, used, o.skipped = r.Machine.Floors(), 0, new(now)
+		}
+		e.Data = bytes.Clone(e.Data) // The log reuses its buffer.
+		err := r.Apply(e)
+		used += r.bytesSince(now.Change, e)
+		return err
+	}
+	for i := 0; i < len(parts) && err == nil; i++ {
+		err = r.Run(ctx, a.pages(parts[i]), parts[i].To, step)
+	}
+	if err != nil && !errors.Is(err, ErrStop) {
+		return err
+	}
+	r.Machine.Reopen(floors)
+	o.view = new(r.Machine.View())
+	return nil
+}
+
+func (a *Archive) loadBase(ctx context.Context, at apply.Point) (*Replay, error) {
+	name := a.snapshotName(at)
+	if err := snapshot.CheckCluster(a.opts.FS, name, a.opts.Cluster, 0); err != nil {
+		return nil, err
+	}
+	file, err := snapshot.Open(a.opts.FS, name)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	r := &Replay{Seed: a.opts.Seed, CheckMemory: a.opts.CheckMemory}
+	return r, r.Load(ctx, file, name, at.Index)
 }

@@ -17,8 +17,8 @@
 //
 //   - Files have only committed entries, which are the same on all members. So it does no harm if two leaders write for
 //     a moment, or if a file is sent again after a lost answer. Files of the log may overlap.
-//   - A series has one history. A cluster whose log differs from the files, because its disks were set back, begins
-//     another series.
+//   - A series has one history. A cluster whose log differs from the files, because its disks were set back or a
+//     copy of it has written there, begins another series.
 //   - A cluster changes and removes files only in its newest series.
 //   - Each file of the log has the digest of the state at its end. A restore compares it for each file that it uses.
 //   - A restore never skips entries. If some are missing, it fails and names the moments that it can reach.

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -82,3 +83,5 @@ func endOf(snapshot File, logs []File) File {
 	}
 	return snapshot
 }
+
+func byIndex(a, b File) int { return cmp.Compare(a.Index, b.Index) }

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"path"
 	"testing"
@@ -251,9 +252,8 @@ func TestStatusKeepsFailedRemoval(t *testing.T) {
 			m.write(1)
 			time.Sleep(10 * time.Minute)
 		}
-		snapshots, _ := files(t, onlySeries(t, place))
-		if old, _ := r.Keep.prunable(snapshots); len(old) > 0 && r.Status().Problem == "" {
-			t.Errorf("%d old snapshots cannot be removed, and the status has no problem", len(old))
+		if s := r.Status(); s.PruneProblem == "" || s.Problem != "" {
+			t.Errorf("old snapshots cannot be removed, and the status is %+v", s)
 		}
 	})
 }
@@ -273,5 +273,29 @@ func TestPlaceIsASeries(t *testing.T) {
 		if s, err := inner.Choose(t.Context(), Target{}); err == nil {
 			wantPointOrError(t, s, Target{}, m.Point())
 		}
+	})
+}
+
+// TestTimeThatCameTwice: both the backups and the history refuse it.
+func TestTimeThatCameTwice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		place, _ := newPlace()
+		m := newMember(t)
+		m.applyAs(1, 0, &command.SetLevel{Level: command.LevelNewest})
+		w := m.writer(place)
+		m.snapshot(w)
+		m.backUp(w, 5)
+		first := m.Point()
+		m.write(5)
+		m.applyAs(1, -time.Hour, &command.Put{Key: "late"})
+		second := m.Point()
+		m.backUp(w, 5)
+		_, err := w.Series.Restore(t.Context(), Target{TimeMS: first.TimeMS}, 1)
+		wantError(t, err, fmt.Sprint("--rev ", first.Revision), fmt.Sprint("--rev ", second.Revision))
+		m.store.Read(func(v state.View) {
+			if _, code := state.Browse(v, nil).AtTime(first.TimeMS, false); code != state.AmbiguousTime {
+				t.Errorf("the history answers %v", code)
+			}
+		})
 	})
 }

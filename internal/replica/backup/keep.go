@@ -9,7 +9,10 @@ import (
 )
 
 // Keep says which snapshots stay: the first one of each of the last hours, days and weeks that have one. The newest two
-// always stay. The log stays from the oldest hourly snapshot on. Days and weeks are those of UTC.
+// always stay. Days and weeks are those of UTC.
+//
+// The log stays from the oldest hourly snapshot on, and for at least that many hours. So do the snapshots that it needs
+// after a gap.
 type Keep struct{ Hourly, Daily, Weekly int }
 
 // ParseKeep reads a text such as hourly=24,daily=7,weekly=4. A count that is not named is 0.
@@ -30,15 +33,24 @@ func ParseKeep(text string) (k Keep, err error) {
 // newestKept is how many snapshots stay in any case, so that a damaged one can be replaced by the one before.
 const newestKept = 2
 
-// prunable returns the snapshots that may go, and the entry up to which the log may. snapshots are sorted.
-func (k Keep) prunable(snapshots []File) (old []File, logUpTo uint64) {
+// prunable returns the snapshots that may go, and the entry up to which the log may. Both lists are sorted.
+func (k Keep) prunable(snapshots, logs []File) (old []File, logUpTo uint64) {
 	if len(snapshots) <= newestKept {
 		return nil, 0
 	}
 	withLog := slices.Concat(snapshots[len(snapshots)-newestKept:], firstOfEach(snapshots, time.Hour, k.Hourly))
+	if newest := snapshots[len(snapshots)-1].Time(); k.Hourly > 0 {
+		first := slices.IndexFunc(snapshots, func(f File) bool { return newest.Sub(f.Time()).Abs() < time.Duration(k.Hourly)*time.Hour })
+		withLog = append(withLog, snapshots[max(first-1, 0)])
+	}
 	logUpTo = withLog[0].Index
 	for _, f := range withLog {
 		logUpTo = min(logUpTo, f.Index)
+	}
+	for _, r := range rangesOf(snapshots, logs) {
+		if r.From.Index > logUpTo {
+			withLog = append(withLog, r.From)
+		}
 	}
 	kept := slices.Concat(withLog, firstOfEach(snapshots, 24*time.Hour, k.Daily), firstOfEach(snapshots, 7*24*time.Hour, k.Weekly))
 	return slices.DeleteFunc(slices.Clone(snapshots), func(f File) bool { return slices.Contains(kept, f) }), logUpTo

@@ -64,16 +64,27 @@ func (s Series) listing(ctx context.Context) (l Listing, err error) {
 			l.Encrypted++
 		}
 	}
-	for _, snapshot := range snapshots {
-		if n := len(l.Ranges); n == 0 || l.Ranges[n-1].To.Index < snapshot.Index {
-			l.Ranges = append(l.Ranges, Range{snapshot, endOf(snapshot, logs)})
-		}
-	}
+	l.Ranges = rangesOf(snapshots, logs)
 	if len(snapshots) > 0 {
 		l.Unusable = len(slices.DeleteFunc(logs, func(f File) bool { return f.Index <= l.End().Index }))
 	}
 	l.Verified, err = s.Verified(ctx)
 	return l, err
+}
+
+func rangesOf(snapshots, logs []File) (all []Range) {
+	for _, snapshot := range snapshots {
+		if n := len(all); n == 0 || all[n-1].To.Index < snapshot.Index {
+			all = append(all, Range{snapshot, endOf(snapshot, logs)})
+		}
+	}
+	return all
+}
+
+// IsAbandoned reports whether the cluster of a series has begun a later one in the same place.
+func (s Series) IsAbandoned(ctx context.Context) (bool, error) {
+	all, err := s.Series(ctx)
+	return slices.ContainsFunc(all, func(other Series) bool { return other.Cluster == s.Cluster && other.Begun.After(s.Begun) }), err
 }
 
 // End returns the newest file that can be restored.

@@ -12,7 +12,6 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
-	"github.com/okapi-kv/okapi/internal/replica/consensus"
 )
 
 // replay loads a snapshot, and applies the log after it.
@@ -21,14 +20,12 @@ import (
 // notes the last place that is not past the target. The second one stops there. One is not enough: the revision and
 // zxid of a command are known only after it was applied.
 type replay struct {
+	archive.Replay
 	series Series
-	seed   uint64
 	// target and found are for the first replay, and stop is for the second one.
 	target      Target
 	found, stop stopPoint
-
-	machine *state.Machine
-	applier *apply.Applier
+	times       state.TimeSearch[apply.Point]
 }
 
 // stopPoint is a place in the log: after the first commands of an entry. The zero value is no place.
@@ -37,23 +34,27 @@ type stopPoint struct {
 	commands int
 }
 
-// errStop ends the reading of entries early.
-var errStop = errors.New("no more entries are needed")
-
 // replayTo returns the state at a target, which is within a snapshot and the files after it.
 func (s Series) replayTo(ctx context.Context, target Target, base File, files []File, seed uint64) (*state.Machine, error) {
-	r := replay{series: s, seed: seed, target: target}
-	switch err := r.run(ctx, base, files); {
+	empty := archive.Replay{Seed: seed, CheckMemory: s.checkMemory}
+	r := replay{Replay: empty, series: s, target: target}
+	r.times.At = target.TimeMS
+	err := r.run(ctx, base, files)
+	if err == nil && target.TimeMS != 0 {
+		r.found.index, err = target.only(&r.times)
+		r.found.index++
+	}
+	switch {
 	case err != nil:
 		return nil, err
 	case r.found == r.here():
-		return r.machine, nil
+		return r.Machine, nil
 	case r.found == stopPoint{}:
 		return nil, fmt.Errorf("%s has no complete tree at %s: the cluster was copying the ZooKeeper that it follows", s, target)
 	}
-	r = replay{series: s, seed: seed, stop: r.found}
-	err := r.run(ctx, base, files)
-	return r.machine, err
+	r = replay{Replay: empty, series: s, stop: r.found}
+	err = r.run(ctx, base, files)
+	return r.Machine, err
 }
 
 // run loads a snapshot and applies files of the log.
@@ -65,7 +66,7 @@ func (r *replay) run(ctx context.Context, base File, files []File) error {
 	good := base
 	for _, f := range files {
 		switch err := r.applyFile(ctx, f); {
-		case errors.Is(err, errStop):
+		case errors.Is(err, archive.ErrStop):
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -84,16 +85,7 @@ func (r *replay) load(ctx context.Context, base File) error {
 		return err
 	}
 	defer file.Close()
-	name := r.series.String() + "/" + base.Name
-	machine, conf, err := apply.Load(file, name, r.seed)
-	if err != nil {
-		return err
-	}
-	if index, _ := machine.Index(); index != base.Index {
-		return fmt.Errorf("%s is a snapshot of entry %d, and has the name of another one", name, index)
-	}
-	r.machine, r.applier = machine, apply.NewReplayer(machine, conf)
-	return nil
+	return r.Load(ctx, file, r.series.String()+"/"+base.Name, base.Index)
 }
 
 // applyFile applies the entries of a file that are new, and compares the digest.
@@ -105,18 +97,8 @@ func (r *replay) applyFile(ctx context.Context, f File) error {
 	defer file.Close()
 	span, entries, err := archive.ReadPart(file)
 	if err == nil {
-		err = entries(func(page []*raftpb.Entry) error {
-			for _, e := range page {
-				if err := r.applyEntry(e); err != nil {
-					return err
-				}
-			}
-			r.applier.Reclaim(len(page))
-			return ctx.Err()
-		})
-	}
-	if now := apply.PointOf(r.machine); err == nil && (now.Index != f.Index || now.Digest != span.To.Digest) {
-		err = errors.New("it leads to other data than the cluster had: the digests differ")
+		span.To.Index = f.Index // The restore was planned by the name.
+		err = r.Run(ctx, entries, span.To, r.applyEntry)
 	}
 	if err != nil {
 		return fmt.Errorf("%s/%s: %w", r.series, f.Name, err)
@@ -124,41 +106,43 @@ func (r *replay) applyFile(ctx context.Context, f File) error {
 	return nil
 }
 
-// applyEntry applies the next entry, or returns errStop.
+// applyEntry applies the next entry, or returns archive.ErrStop.
 func (r *replay) applyEntry(e *raftpb.Entry) error {
-	switch next := r.here().index; {
-	case e.GetIndex() < next:
-		return nil
-	case e.GetIndex() > next:
-		return fmt.Errorf("entry %d is missing", next)
-	case e.GetIndex() == r.stop.index:
+	if e.GetIndex() == r.stop.index {
 		return r.applyFirst(e, r.stop.commands)
 	}
-	if err := r.apply(e); err != nil {
+	if err := r.Apply(e); err != nil {
 		return err
 	}
-	r.note(r.applier.Results())
+	r.note(r.Applier.Results())
+	r.Applier.Reclaim(1)
 	return nil
 }
 
 // here returns the place after the last applied entry.
 func (r *replay) here() stopPoint {
-	index, _ := r.machine.Index()
+	index, _ := r.Machine.Index()
 	return stopPoint{index: index + 1}
 }
 
 // note sets found if the last entry has a place that is not past the target. results are those of its commands.
 func (r *replay) note(results []state.Result) {
-	if r.target.Zxid != 0 && state.FollowingOf(r.machine.View()).Phase == command.Copying {
+	if r.target.Zxid != 0 && state.FollowingOf(r.Machine.View()).Phase == command.Copying {
 		return // The zxid stands still while the tree changes.
 	}
-	now := apply.PointOf(r.machine)
+	now := apply.PointOf(r.Machine)
+	if r.target.TimeMS != 0 { // All commands of an entry have the same time.
+		if now.Index >= r.target.after {
+			r.times.Add(now.TimeMS, now)
+		}
+		return
+	}
 	if !r.target.isPassedBy(now) {
 		r.found = r.here()
 		return
 	}
 	before := slices.IndexFunc(results, func(done state.Result) bool {
-		return r.target.isPassedBy(apply.Point{Moment: state.Moment{TimeMS: done.Time, Revision: done.Revision}, Zxid: done.Zxid})
+		return r.target.isPassedBy(apply.Point{Moment: state.Moment{Revision: done.Revision}, Zxid: done.Zxid})
 	})
 	if before < 0 {
 		before = len(results) // The revision has moved by itself, after the last command.
@@ -168,10 +152,10 @@ func (r *replay) note(results []state.Result) {
 	}
 }
 
-// applyFirst applies the first n commands of an entry, and returns errStop.
+// applyFirst applies the first n commands of an entry, and returns archive.ErrStop.
 func (r *replay) applyFirst(e *raftpb.Entry, n int) error {
 	if n == 0 {
-		return errStop
+		return archive.ErrStop
 	}
 	if e.GetType() == raftpb.EntryNormal { // A change of members cannot be divided.
 		var batch command.Batch
@@ -181,13 +165,8 @@ func (r *replay) applyFirst(e *raftpb.Entry, n int) error {
 		batch.Proposals = batch.Proposals[:n]
 		e.Data = command.AppendBatch(nil, &batch)
 	}
-	if err := r.apply(e); err != nil {
+	if err := r.Apply(e); err != nil {
 		return err
 	}
-	return errStop
-}
-
-func (r *replay) apply(e *raftpb.Entry) error {
-	_, err := r.applier.Apply(&consensus.Apply{Entries: []*raftpb.Entry{e}})
-	return err
+	return archive.ErrStop
 }

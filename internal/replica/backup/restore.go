@@ -8,6 +8,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
+	"github.com/okapi-kv/okapi/internal/replica/archive"
 )
 
 // Restored is the state at a moment.
@@ -35,6 +36,11 @@ func (s Series) Restore(ctx context.Context, target Target, seed uint64) (r Rest
 	if len(snapshots) == 0 {
 		return r, fmt.Errorf("%s has no snapshot yet", s)
 	}
+	if target.TimeMS != 0 {
+		if target, err = s.locate(ctx, target, snapshots); err != nil {
+			return r, err
+		}
+	}
 	base := len(snapshots) - 1
 	for base >= 0 && target.isPassedBy(snapshots[base].Point) {
 		base--
@@ -50,7 +56,7 @@ func (s Series) Restore(ctx context.Context, target Target, seed uint64) (r Rest
 			return r, nil
 		}
 		skipped = append(skipped, err)
-		if _, is := errors.AsType[snapshotError](err); !is || ctx.Err() != nil || errors.Is(err, errNoKey) {
+		if _, is := errors.AsType[snapshotError](err); !is || ctx.Err() != nil || errors.Is(err, errNoKey) || errors.Is(err, archive.ErrNoMemory) {
 			break
 		}
 	}
@@ -72,7 +78,7 @@ func (s Series) restoreFrom(ctx context.Context, snapshots []File, target Target
 	}
 	files := chain(base.Point, logs)
 	end, isShort := endOf(base, logs), false
-	last := len(files) // the file after the last one that does not pass the target: times and zxids can run back
+	last := len(files) // the file after the last one that does not pass the target: zxids can run back
 	for last > 0 && target.isPassedBy(files[last-1].Point) {
 		last--
 	}

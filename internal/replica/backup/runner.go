@@ -1,11 +1,13 @@
 package backup
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/replica/archive"
 )
 
 const (
@@ -33,8 +35,9 @@ type Status struct {
 	Lag      time.Duration
 	// Verified is when the series was last restored and found right; zero for never.
 	Verified time.Time
-	// Problem is why something could not be written or removed, and VerifyProblem why the last test has failed.
-	Problem, VerifyProblem string
+	// Problem is why something could not be written, PruneProblem why old files stay, and VerifyProblem why the last
+	// test has failed.
+	Problem, PruneProblem, VerifyProblem string
 }
 
 // Runner makes the backups while its member leads. All methods are safe for concurrent use.
@@ -45,7 +48,7 @@ type Runner struct {
 	Open func() (Place, error)
 	// Leads reports whether this member is the leader.
 	Leads func() bool
-	// CheckMemory returns an error if there is no memory for a second state.
+	// CheckMemory is for archive.Replay.
 	CheckMemory func() error
 	// Seed is for state.New.
 	Seed uint64
@@ -113,7 +116,10 @@ func (r *Runner) runAsLeader(stop context.Context) {
 	if w == nil {
 		return
 	}
-	all.Go(func() { r.runSnapshots(ctx, w) })
+	all.Go(func() {
+		r.runSnapshots(ctx, w)
+		cancel()
+	})
 	for next := time.Duration(0); sleep(ctx, r.Clock, next); {
 		began := r.Clock.Now()
 		err := w.WriteLog(ctx)
@@ -134,6 +140,7 @@ func (r *Runner) runAsLeader(stop context.Context) {
 func (r *Runner) connect(ctx context.Context) *Writer {
 	for next := time.Duration(0); sleep(ctx, r.Clock, next); next = logInterval {
 		place, err := r.Open()
+		place.checkMemory = r.CheckMemory
 		var w *Writer
 		if err == nil {
 			w, err = NewWriter(ctx, place, r.Options)
@@ -148,7 +155,7 @@ func (r *Runner) connect(ctx context.Context) *Writer {
 }
 
 // runSnapshots sends snapshots, removes old files and tests the series, until ctx ends. That is apart from the log,
-// because each of these may take long.
+// because each of these may take long. It also returns if the series has another history.
 func (r *Runner) runSnapshots(ctx context.Context, w *Writer) {
 	var checkAt, verifyAt time.Time
 	retry, prunes := time.Duration(0), false // retry is 0 after a round without an error
@@ -157,12 +164,16 @@ func (r *Runner) runSnapshots(ctx context.Context, w *Writer) {
 			continue
 		}
 		due, err := r.snapshotIfDue(ctx, w)
+		if errors.Is(err, errOtherHistory) {
+			r.isForked = true
+			return
+		}
+		r.isForked = r.isForked && !w.IsRestorable()
 		if err == nil && !r.Clock.Now().Before(verifyAt) {
 			verifyAt, err = r.verifyIfDue(ctx, w)
 		}
 		if prunes = prunes || due; prunes { // also after an error: if Keep was lowered, it makes room in a full bucket
-			failed := w.Prune(ctx)
-			prunes, err = failed != nil, cmp.Or(err, failed)
+			prunes = !r.prune(ctx, w)
 		}
 		r.report(ctx, snapshotProblem, err)
 		if err == nil {
@@ -172,6 +183,19 @@ func (r *Runner) runSnapshots(ctx context.Context, w *Writer) {
 		retry = min(max(2*retry, logInterval), checkInterval) // Each try may write a snapshot.
 		checkAt = r.Clock.Now().Add(retry)
 	}
+}
+
+// prune removes old files. A failure is no problem of the backups: the bucket may lock its objects.
+func (r *Runner) prune(ctx context.Context, w *Writer) (isDone bool) {
+	problem := ""
+	if err := w.Prune(ctx); err != nil && ctx.Err() == nil {
+		problem = err.Error()
+	}
+	if problem != "" && r.Status().PruneProblem == "" {
+		r.Logger.Warn("old backups cannot be removed: check the permissions, unless the bucket locks its objects; okapi tries again", "error", problem)
+	}
+	r.change(func() { r.status.PruneProblem = problem })
+	return problem == ""
 }
 
 // snapshotIfDue sends a snapshot if one is due.
@@ -197,11 +221,7 @@ func (r *Runner) verifyIfDue(ctx context.Context, w *Writer) (next time.Time, er
 	if r.Clock.Now().Sub(last).Abs() < verifyInterval {
 		return last.Add(verifyInterval), nil
 	}
-	noMemory := r.CheckMemory()
-	failed := noMemory
-	if failed == nil {
-		failed = w.Verify(ctx, r.Seed)
-	}
+	failed := w.Verify(ctx, r.Seed)
 	now := r.Clock.Now()
 	switch {
 	case ctx.Err() != nil:
@@ -213,7 +233,7 @@ func (r *Runner) verifyIfDue(ctx context.Context, w *Writer) (next time.Time, er
 	}
 	r.Logger.Error("the test of the newest backup has failed: okapi backup verify repeats it", "series", w.Series.String(), "error", failed)
 	r.change(func() { r.status.VerifyProblem = failed.Error() })
-	if noMemory == nil {
+	if !errors.Is(failed, archive.ErrNoMemory) {
 		if _, err = w.WriteSnapshot(ctx); err != nil {
 			err = fmt.Errorf("replace a backup that has failed its test: %w", err)
 		}

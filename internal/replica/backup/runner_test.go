@@ -118,7 +118,7 @@ func TestDays(t *testing.T) {
 		}
 		s := onlySeries(t, place)
 		snapshots, logs := files(t, s)
-		if len(snapshots) != 3 || logs[0].From != snapshots[0].Index {
+		if len(snapshots) != 4 || logs[0].From != snapshots[0].Index {
 			t.Errorf("three hours are kept as %+v, with the log behind entry %d", snapshots, logs[0].From)
 		}
 		for _, p := range m.points[snapshots[0].Index:] {

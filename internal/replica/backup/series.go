@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/bucket"
+	"github.com/okapi-kv/okapi/internal/replica/archive"
 	"github.com/okapi-kv/okapi/internal/snapshot"
 )
 
@@ -23,6 +24,8 @@ type Place struct {
 	Keys *bucket.Keys
 	// Location is the bucket as the user names it.
 	Location string
+	// checkMemory is for archive.Replay.
+	checkMemory func() error
 }
 
 // Open returns the place at a location, which is s3://BUCKET/PREFIX or a folder. keyFile may be empty.
@@ -149,6 +152,11 @@ func (s Series) open(ctx context.Context, f File) (*snapshot.Reader, error) {
 func (s Series) read(ctx context.Context, f File) (content []byte, err error) {
 	err = s.get(ctx, f, func(from io.Reader) error {
 		all := bytes.NewBuffer(make([]byte, 0, f.Bytes+bytes.MinRead))
+		if s.checkMemory != nil { // The system has not given the buffer its pages yet.
+			if err := s.checkMemory(); err != nil {
+				return fmt.Errorf("%w: %w", archive.ErrNoMemory, err)
+			}
+		}
 		_, err := all.ReadFrom(from)
 		content = all.Bytes()
 		return err

@@ -9,10 +9,9 @@ import (
 	"log/slog"
 	"path"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
-
-	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
@@ -45,6 +44,8 @@ type Options struct {
 	BytesPerSecond int64
 	Clock          clock.Clock
 	Logger         *slog.Logger
+	// isForked says that the last Writer has found files of another history in its series.
+	isForked bool
 }
 
 // Writer adds to the series of a cluster. One goroutine may call WriteLog, and another one the other methods.
@@ -58,6 +59,8 @@ type Writer struct {
 	gapEnd atomic.Uint64
 	// base is the entry of the newest snapshot; 0 if it is not known yet, or the log after it is broken.
 	base atomic.Uint64
+	// checked has the Points of the recent files that need no comparison with the log of the member.
+	checked sync.Map
 }
 
 // NewWriter finds out where the series of the cluster ends, so that the Writer continues there. It begins another
@@ -77,7 +80,7 @@ func NewWriter(ctx context.Context, place Place, o Options) (*Writer, error) {
 		if err := w.resume(ctx); !errors.Is(err, errOtherHistory) {
 			return w, err
 		}
-		o.Logger.Warn("the backups do not end with an entry that this member has, so the cluster begins another series; the old one stays", "old", w.Series.String())
+		o.Logger.Warn("the backups have entries that this member does not have, so the cluster begins another series, and the old one stays: check that no copy of a data directory runs with this --backup-to", "old", w.Series.String())
 		if !begun.After(w.Series.Begun) {
 			begun = w.Series.Begun.Add(time.Second)
 		}
@@ -87,22 +90,13 @@ func NewWriter(ctx context.Context, place Place, o Options) (*Writer, error) {
 	return w, nil
 }
 
-// errOtherHistory says that a series has entries that may not be those of the cluster.
-var errOtherHistory = errors.New("the series may have another history")
-
 // resume sets where the log continues. It prefers the log behind the older of the two newest snapshots, because a
 // snapshot may have been stored before the log up to it.
 func (w *Writer) resume(ctx context.Context) error {
-	snapshots, err := w.Series.Snapshots(ctx)
-	if err != nil {
-		return err
+	if w.opts.isForked {
+		return errOtherHistory
 	}
-	snapshots = snapshots[max(0, len(snapshots)-newestKept):]
-	behind := uint64(0)
-	if len(snapshots) > 0 {
-		behind = snapshots[0].Index
-	}
-	logs, err := w.Series.Logs(ctx, behind)
+	snapshots, logs, err := w.recent(ctx)
 	if err != nil {
 		return err
 	}
@@ -110,7 +104,7 @@ func (w *Writer) resume(ctx context.Context) error {
 		return fmt.Errorf("wait for the newest state: %w", err)
 	}
 	newest := slices.Concat(snapshots[max(0, len(snapshots)-1):], logs[max(0, len(logs)-1):])
-	if len(newest) > 0 && !w.matchesLog(slices.MaxFunc(newest, func(a, b File) int { return cmp.Compare(a.Index, b.Index) }).Point) {
+	if !w.adopt(slices.Concat(snapshots, logs)) {
 		return errOtherHistory
 	}
 	if w.Series.Keys == nil && slices.ContainsFunc(newest, File.isEncrypted) {
@@ -127,27 +121,6 @@ func (w *Writer) resume(ctx context.Context) error {
 	}
 	w.skipToHead()
 	return nil
-}
-
-// matchesLog reports whether the member can show that it has been at a point, by its snapshot or by the entry there.
-// Two histories have other terms or times.
-func (w *Writer) matchesLog(p apply.Point) (same bool) {
-	head := w.opts.Member.Point()
-	for _, known := range []apply.Point{head, w.opts.Member.Saved()} {
-		if known.Index == p.Index {
-			return known.Term == p.Term && known.TimeMS == p.TimeMS
-		}
-	}
-	_, entries, err := w.opts.Member.EntriesAfter(p.Index-1, head)
-	if err != nil || p.Index > head.Index {
-		return false
-	}
-	_ = entries(func(page []*raftpb.Entry) error { // An entry that cannot be read shows nothing.
-		ms, _ := apply.TimeOf(page[0])
-		same = page[0].GetTerm() == p.Term && (ms == 0 || ms == p.TimeMS)
-		return errStop
-	})
-	return same
 }
 
 // skipToHead lets the log begin at the present state, and makes a snapshot due.
@@ -172,6 +145,7 @@ func (w *Writer) WriteLog(ctx context.Context) error {
 		}
 		span := archive.Span{To: end}
 		span.From.Index = sent
+		w.noteChecked(end)
 		if err := w.Series.put(ctx, logName(sent, end), func(to io.Writer) error { return archive.WritePart(to, span, entries) }); err != nil {
 			return err
 		}
@@ -185,10 +159,14 @@ func (w *Writer) WriteLog(ctx context.Context) error {
 func (w *Writer) IsRestorable() bool { return w.base.Load() >= max(1, w.gapEnd.Load()) }
 
 // IsSnapshotDue reports whether the series needs a snapshot: because the log has a gap, or because the newest one is
-// old and the cluster has changed since. It lists the files, so it also notices those that were lost.
+// old and the cluster has changed since. It lists the files, so it also notices those that were lost, and
+// those of another history.
 func (w *Writer) IsSnapshotDue(ctx context.Context) (bool, error) {
 	sent := w.sent.Load() // before the listing
-	snapshots, err := w.Series.Snapshots(ctx)
+	snapshots, logs, err := w.recent(ctx)
+	if err == nil {
+		err = w.checkHistory(ctx, slices.Concat(snapshots, logs))
+	}
 	if err != nil {
 		return false, err
 	}
@@ -197,10 +175,6 @@ func (w *Writer) IsSnapshotDue(ctx context.Context) (bool, error) {
 		return true, nil
 	}
 	newest := snapshots[len(snapshots)-1]
-	logs, err := w.Series.Logs(ctx, newest.Index)
-	if err != nil {
-		return false, err
-	}
 	if end := endOf(newest, logs); end.Index < sent {
 		if w.IsRestorable() {
 			w.opts.Logger.Warn("files of the backups are missing, so the backups have a gap: this member sends a snapshot", "after", end.Name, "series", w.Series.String())
@@ -220,6 +194,7 @@ func (w *Writer) WriteSnapshot(ctx context.Context) (apply.Point, error) {
 		return at, err
 	}
 	defer file.Close()
+	w.noteChecked(at)
 	if err := w.Series.put(ctx, snapshotName(at), func(to io.Writer) error { return w.copySlowly(ctx, to, file) }); err != nil {
 		return at, err
 	}
@@ -260,35 +235,49 @@ func sleep(ctx context.Context, c clock.Clock, d time.Duration) bool {
 // unfinishedAge is after how long a file that is not finished counts as given up.
 const unfinishedAge = 24 * time.Hour
 
-// Prune removes the files that Keep does not need. The log goes from its beginning, so an interruption leaves no gap.
+// Prune removes the files that Keep does not need. Locked snapshots do not keep it from removing the log.
 func (w *Writer) Prune(ctx context.Context) error {
 	s := w.Series
 	snapshots, err := s.Snapshots(ctx)
 	if err != nil {
 		return err
 	}
-	old, logUpTo := w.opts.Keep.prunable(snapshots)
 	logs, err := s.Logs(ctx, 0)
 	if err != nil {
 		return err
 	}
-	for _, f := range append(old, slices.DeleteFunc(logs, func(f File) bool { return f.Index > logUpTo })...) {
-		if err := s.Bucket.Remove(ctx, path.Join(s.Folder, f.Name)); err != nil {
-			return fmt.Errorf("remove an old backup from %s: %w", s, err)
-		}
-	}
+	old, logUpTo := w.opts.Keep.prunable(snapshots, logs)
+	err = cmp.Or(s.remove(ctx, old), s.remove(ctx, slices.DeleteFunc(logs, func(f File) bool { return f.Index > logUpTo })))
 	for _, folder := range []string{snapshotFolder, logFolder} {
 		if err := s.Bucket.RemoveUnfinished(ctx, path.Join(s.Folder, folder), w.opts.Clock.Now().Add(-unfinishedAge)); err != nil {
 			w.opts.Logger.Debug("unfinished backups cannot be removed", "series", s.String(), "error", err) // It takes rights of its own.
 		}
 	}
-	return nil
+	return err
 }
 
-// Verify restores the newest moment of the series in memory. If all digests are right, it notes the time in the series.
+// refusalsMax is after how many errors remove ends. One file may have a legal hold, but with an object lock all newer
+// ones are refused too.
+const refusalsMax = 3
+
+// remove removes files, the oldest first, and returns the first error.
+func (s Series) remove(ctx context.Context, files []File) (first error) {
+	for i, refusals := 0, 0; i < len(files) && refusals < refusalsMax; i++ {
+		if err := s.Bucket.Remove(ctx, path.Join(s.Folder, files[i].Name)); err != nil {
+			first, refusals = cmp.Or(first, fmt.Errorf("remove an old backup from %s: %w", s, err)), refusals+1
+		}
+	}
+	return first
+}
+
+// Verify restores the newest moment of the series in memory. If all digests are right, and the member has been
+// at that point, it notes the time in the series.
 func (w *Writer) Verify(ctx context.Context, seed uint64) error {
 	restored, err := w.Series.Restore(ctx, Target{}, seed)
 	if err = errors.Join(err, errors.Join(restored.Skipped...)); err != nil {
+		return err
+	}
+	if err := w.checkHistory(ctx, []File{{Point: restored.Point}}); err != nil {
 		return err
 	}
 	s, folder := w.Series, path.Join(w.Series.Folder, verifiedFolder)

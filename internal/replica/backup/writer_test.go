@@ -101,12 +101,12 @@ func TestKeep(t *testing.T) {
 		all = append(all, File{Point: p})
 	}
 	for text, want := range map[string][]string{
-		"hourly=3, daily=2,weekly=2": {"12-14 00:10", "12-21 00:10", "12-22 00:10", "12-23 00:10", "log", "12-23 12:10", "12-23 13:10", "12-23 14:10", "12-23 14:40"},
+		"hourly=3, daily=2,weekly=2": {"12-14 00:10", "12-21 00:10", "12-22 00:10", "12-23 00:10", "log", "12-23 11:40", "12-23 12:10", "12-23 13:10", "12-23 14:10", "12-23 14:40"},
 		"daily=0":                    {"log", "12-23 14:10", "12-23 14:40"},
 	} {
 		keep, err := ParseKeep(text)
 		must(t, err)
-		old, logUpTo := keep.prunable(all)
+		old, logUpTo := keep.prunable(all, all[len(all)-1:]) // One file has the whole log.
 		var kept []string
 		for _, f := range all {
 			if f.Index == logUpTo {

@@ -1,11 +1,14 @@
 package host
 
 import (
+	"fmt"
 	"log/slog"
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
 	"slices"
 	"strconv"
 	"strings"
@@ -73,4 +76,24 @@ func memoryLimits(root string) (files []string) {
 		}
 	}
 	return files
+}
+
+// CheckMemory returns an error if the live heap takes more than 70 % of the limit from limitMemory. The rest is for
+// garbage and for clients. Work that can be refused calls it while it grows. It is cheap unless memory is short.
+func CheckMemory() error {
+	most := debug.SetMemoryLimit(-1) / 10 * 7
+	if heapBytes("/memory/classes/heap/objects:bytes") <= most+most/8 {
+		return nil
+	}
+	runtime.GC()
+	if heapBytes("/gc/heap/live:bytes") <= most {
+		return nil
+	}
+	return fmt.Errorf("the member may use %d MiB of memory, which is too little for a second copy of these data", min(UsableMemory(), debug.SetMemoryLimit(-1)/9*10)>>20)
+}
+
+func heapBytes(metric string) int64 {
+	sample := []metrics.Sample{{Name: metric}}
+	metrics.Read(sample)
+	return int64(sample[0].Value.Uint64())
 }

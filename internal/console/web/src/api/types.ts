@@ -526,6 +526,7 @@ export interface BackupStatus {
   verified?: Time;
   problem?: string;
   verify_problem?: string;
+  prune_problem?: string;
 }
 
 export interface DiskStatus {

@@ -1,0 +1,74 @@
+package budget
+
+import "context"
+
+const (
+	// PageBytes is the size of a large page.
+	PageBytes = 1 << 20
+	// pagesPart says how much memory all large pages may take: as much as an eighth of that for answers.
+	pagesPart = 8
+)
+
+// Page is the memory in which a handler collects the next lines of a long HTTP answer. It is large while there is
+// memory, and small otherwise. So clients that do not read make other answers slower, and never refuse them.
+type Page struct {
+	memory     *Memory // nil for no limit
+	isLarge    bool
+	used, size int
+}
+
+// NewPage returns the Page of a request. Call Begin before each use, and Release at the end.
+func NewPage(ctx context.Context) *Page { return &Page{memory: memoryOf(ctx)} }
+
+// Begin empties the page.
+func (p *Page) Begin() {
+	p.used, p.size = 0, PageBytes
+	if p.memory == nil || p.isLarge {
+		return
+	}
+	if p.isLarge = true; p.memory.pages.Add(PageBytes) > p.memory.max/pagesPart {
+		p.Release()
+		p.size = SmallBytes / answerCopies
+	}
+}
+
+// lineBytes is about what a line takes without its name and value.
+const lineBytes = 700
+
+// Add counts a line whose names and values have n bytes. It reports whether another one fits.
+func (p *Page) Add(n int) bool {
+	p.used += n + lineBytes
+	return !p.IsFull()
+}
+
+// IsFull reports whether no line fits any more.
+func (p *Page) IsFull() bool { return p.used >= p.size }
+
+// Release gives the memory back until the next Begin.
+func (p *Page) Release() {
+	if p.isLarge {
+		p.memory.pages.Add(-PageBytes)
+	}
+	p.isLarge = false
+}
+
+// TakeTurn waits until a request may use a CPU for a few milliseconds: see Memory.BeginLarge. It also returns when ctx
+// ends.
+func TakeTurn(ctx context.Context) (end func()) {
+	if m := memoryOf(ctx); m != nil {
+		select {
+		case m.turns <- struct{}{}:
+			return m.EndLarge
+		case <-ctx.Done():
+		}
+	}
+	return func() {}
+}
+
+// memoryOf returns the Memory of an HTTP request, or nil.
+func memoryOf(ctx context.Context) *Memory {
+	if a, is := ctx.Value(answerKey{}).(*answer); is {
+		return a.memory
+	}
+	return nil
+}

@@ -1,0 +1,146 @@
+package archive
+
+import (
+	"slices"
+
+	"github.com/okapi-kv/okapi/internal/vfs"
+)
+
+// chainEntries limits the time of a replay, also if the log packs very well.
+const chainEntries = 2_000_000
+
+// appendPart adds the newest part. It fails if the part has neither a snapshot nor a chain to continue.
+func (a *Archive) appendPart(p part) error {
+	last := len(a.parts) - 1
+	continues := last >= 0 && a.parts[last].To.Index == p.From.Index
+	base, err := a.opts.FS.Stat(a.snapshotName(p.From))
+	if err != nil && !continues {
+		return err
+	}
+	if err == nil {
+		p.hasBase, p.baseBytes = true, base.Size()
+	}
+	a.parts = append(a.parts, p)
+	return nil
+}
+
+// joinChains gives up the base between two chains, which frees space and loses no moment. It takes the shortest pair,
+// and reports whether there was one. A chain grows until its log is as large as a snapshot, or as long as the history.
+func (a *Archive) joinChains() bool {
+	var best *part
+	shortest := uint64(chainEntries)
+	for i := 1; i < len(a.parts); i++ {
+		p := &a.parts[i]
+		if !p.hasBase || a.parts[i-1].To.Index != p.From.Index {
+			continue
+		}
+		first, _ := a.chainOf(i - 1)
+		_, end := a.chainOf(i)
+		from, to := &a.parts[first], a.parts[end-1].To
+		isShort := bytesOf(a.parts[first:i])-from.baseBytes < p.baseBytes && p.From.TimeMS-from.From.TimeMS < a.opts.Age.Milliseconds()
+		if entries := to.Index - from.From.Index; isShort && entries < shortest {
+			best, shortest = p, entries
+		}
+	}
+	if best != nil {
+		best.hasBase, best.baseBytes = false, 0
+	}
+	return best != nil
+}
+
+// chainOf returns the bounds of the chain that has the part i.
+func (a *Archive) chainOf(i int) (first, end int) {
+	for first = i; !a.parts[first].hasBase; {
+		first--
+	}
+	for end = i + 1; end < len(a.parts) && !a.parts[end].hasBase; {
+		end++
+	}
+	return first, end
+}
+
+// removeOld removes the chains that are too old, and more while all take too much space.
+func (a *Archive) removeOld(nowMS int64) {
+	for len(a.parts) > 0 {
+		_, end := a.chainOf(0)
+		if slices.ContainsFunc(a.parts[:end], func(p part) bool { return p.To.TimeMS >= nowMS-a.opts.Age.Milliseconds() }) {
+			break
+		}
+		a.removeParts(0, end)
+	}
+	a.shrinkTo(a.bytesMax())
+}
+
+// Shrink frees at least that many bytes, or all, and returns how many. The caller removes the snapshots.
+func (a *Archive) Shrink(bytes int64) (freed int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	had := a.size()
+	a.shrinkTo(max(had-bytes, 0))
+	return had - a.size()
+}
+
+// shrinkTo joins chains, and then removes the oldest. Parts with edits go last, as long as they take no more than half
+// of the space. So a flood of writes does not end the undo of okapi's commands.
+func (a *Archive) shrinkTo(most int64) {
+	for a.size() > most {
+		if a.joinChains() {
+			continue
+		}
+		first, end := a.oldestWithoutEdits()
+		if first == end || bytesOf(a.parts[:first]) > most/2 {
+			first, end = a.chainOf(0)
+		}
+		a.removeParts(first, end)
+	}
+}
+
+// oldestWithoutEdits returns the oldest parts that no edit needs: a chain, or its end. There may be none.
+func (a *Archive) oldestWithoutEdits() (first, end int) {
+	for first == end && end < len(a.parts) {
+		first, end = a.chainOf(end)
+		for i := first; i < end; i++ {
+			if a.parts[i].HasEdits {
+				first = i + 1
+			}
+		}
+	}
+	return first, end
+}
+
+// removeParts removes parts up to the end of a chain. The newest goes first, so a crash leaves none without its base.
+func (a *Archive) removeParts(first, end int) {
+	for _, p := range slices.Backward(a.parts[first:end]) {
+		a.remove(p.name)
+	}
+	a.parts = slices.Delete(a.parts, first, end)
+}
+
+// diskPart is the part of the disk that the archive may take, as a divisor. If the system does not report free space,
+// it may take unknownDiskBytes.
+const (
+	diskPart         = 10
+	unknownDiskBytes = 1 << 30
+)
+
+// bytesMax returns how large the archive may be.
+func (a *Archive) bytesMax() int64 {
+	if a.opts.Bytes > 0 {
+		return a.opts.Bytes
+	}
+	free, err := vfs.Free(a.opts.FS, a.dir)
+	if err != nil {
+		return unknownDiskBytes
+	}
+	return free/diskPart + a.size()/diskPart // The sum could overflow: a disk in memory reports the largest int64.
+}
+
+// size returns the size of all parts, with the snapshots at which they begin.
+func (a *Archive) size() int64 { return bytesOf(a.parts) }
+
+func bytesOf(parts []part) (bytes int64) {
+	for i := range parts {
+		bytes += parts[i].bytes + parts[i].baseBytes
+	}
+	return bytes
+}
