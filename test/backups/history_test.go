@@ -99,7 +99,7 @@ func TestClosedZnodesStayClosed(t *testing.T) {
 		s.do("rm /password")
 	}
 	s.put("/password", "other")
-	for _, line := range []string{"ls -r /", "grep . /", "log -r /", "export -r /", "diff -r / --from 1", "log /password --limit 0", fmt.Sprint("get /password --rev ", rev)} {
+	for _, line := range []string{"ls -r /", "grep . /", "log -r /", "export -r /", "diff -r / --from 1", "log /password --limit 0 --values", fmt.Sprint("get /password --rev ", rev)} {
 		if got := said(t, line, "-o jsonl --endpoints", s.Client); strings.Contains(got, "secret") {
 			t.Errorf("okapi %s shows a stranger %s", line, got)
 		}

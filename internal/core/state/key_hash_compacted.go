@@ -60,6 +60,9 @@ func StoreCompactedHash(m *Machine, h KVHash) {
 	}
 }
 
+// SkipCompactedHashes releases the history of the hashes that are due. It is for a machine that nobody compares.
+func SkipCompactedHashes(m *Machine) { m.hashes.due = nil }
+
 func (e *encoder) hashes(all []KVHash) {
 	e.uint(uint64(len(all)))
 	for _, h := range all {
