@@ -73,7 +73,7 @@ func (f Foreign) readPairs(ctx context.Context, a, b itemsAt, rename func(string
 	var failed error
 	pull := func(from itemsAt) (next func() *state.Item, stop func()) {
 		read, stop := iter.Pull(func(yield func(*state.Item) bool) {
-			if err := f.readItems(ctx, from, yield); !isAbsent(err) {
+			if err := f.readItems(ctx, from, yield); !IsAbsent(err) {
 				failed = cmp.Or(failed, err)
 			}
 		})

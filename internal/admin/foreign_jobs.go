@@ -154,5 +154,5 @@ func surelyWrites(it command.EditItem) bool {
 // Lacks implements plan.Server.
 func (f foreignServer) Lacks(ctx context.Context, name api.Name) bool {
 	_, err := f.Item(ctx, name, 0)
-	return isAbsent(err)
+	return IsAbsent(err)
 }

@@ -66,7 +66,7 @@ func (j *foreignJob) chooseRevision(ctx context.Context) (err error) {
 		if j.revision, err = j.revisionOf(j.moment); err == nil {
 			_, err = j.Item(ctx, j.asked.Name, j.revision)
 		}
-		if isAbsent(err) {
+		if IsAbsent(err) {
 			err = nil
 		}
 	case j.History != nil:
@@ -82,8 +82,8 @@ func isCode(err error, codes ...string) bool {
 	return is && slices.Contains(codes, refused.problem.Code)
 }
 
-// isAbsent reports whether an error says that an item does not exist.
-func isAbsent(err error) bool { return isCode(err, "no-node", "key-not-found") }
+// IsAbsent reports whether an error says that an item does not exist.
+func IsAbsent(err error) bool { return isCode(err, "no-node", "key-not-found") }
 
 // checkTarget returns an error if the destination of a copy or move is not free, or the source is an unfinished copy.
 func (j *foreignJob) checkTarget(ctx context.Context, asked *api.Job) error {
@@ -99,7 +99,7 @@ func (j *foreignJob) checkTarget(ctx context.Context, asked *api.Job) error {
 	switch parent := j.job.To[:strings.LastIndexByte(j.job.To, '/')+1]; {
 	case taken:
 		return problemError{http.StatusConflict, Problem{Code: "node-exists", Name: &asked.To, Error: fmt.Sprintf("%v exists already: remove it first, or name a place that is free", asked.To)}}
-	case err != nil && !isAbsent(err):
+	case err != nil && !IsAbsent(err):
 		return err
 	case asked.To.Node() && parent != "/":
 		_, err := j.Item(ctx, api.Name{Path: strings.TrimSuffix(parent, "/")}, 0)

@@ -74,7 +74,7 @@ func (j *foreignJob) undoKey(ctx context.Context, name api.Name, k undoneKey, wa
 		it, err := j.Item(ctx, name, k.first-1)
 		if was = nil; err == nil {
 			was = new(wireItem(&it, true))
-		} else if !isAbsent(err) {
+		} else if !IsAbsent(err) {
 			return err
 		}
 	}

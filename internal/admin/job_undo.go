@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 	"time"
 
@@ -84,6 +85,17 @@ func (e *jobRun) pinSeen() (release func()) {
 		release = e.data.PinView(e.job.SeenSeq, nil)
 	})
 	return release
+}
+
+// checkNewPlan is for an undo whose plan was compacted. It returns an error if it would now do more than was confirmed.
+func (e *jobRun) checkNewPlan(ctx context.Context, asked *api.Job) *problemError {
+	dry := *e
+	dry.job.DryRun, dry.onStep = true, func(*job.Plan, *job.Step) bool { return true }
+	refused := dry.eachPart(ctx, asked)
+	if dry.release(); refused == nil && dry.earlier.Changes() > e.total {
+		return &problemError{http.StatusConflict, Problem{Code: "changed", Error: "the items have changed since the plan: give the same command again"}}
+	}
+	return refused
 }
 
 // checkUndo returns an error unless the Undo of a request is possible.

@@ -149,7 +149,17 @@ func (d handlers) awaitFollowed(ctx context.Context, caller command.Caller, path
 func (e *jobRun) runParts(ctx context.Context, asked *api.Job) (refused *problemError) {
 	if len(asked.Undo) > 0 {
 		defer e.pinSeen()()
+		if asked.Plan != "" && e.job.SeenSeq != e.asOf.seq {
+			refused = e.checkNewPlan(ctx, asked)
+		}
 	}
+	if refused != nil {
+		return refused
+	}
+	return e.eachPart(ctx, asked)
+}
+
+func (e *jobRun) eachPart(ctx context.Context, asked *api.Job) (refused *problemError) {
 	for e.partsLeft = max(len(asked.Undo)-1, 0); e.partsLeft >= 0 && refused == nil && ctx.Err() == nil; e.partsLeft-- {
 		if len(asked.Undo) > 0 {
 			s := asked.Undo[e.partsLeft]

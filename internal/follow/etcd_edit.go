@@ -24,6 +24,23 @@ func (f *EtcdForwarder) Edit(ctx context.Context, caller command.Caller, c *comm
 	if done, is := r.Body.(*state.TxnResult); is && r.Code == state.OK && !done.Succeeded {
 		r = plan.Refusal(done)
 	}
-	r.Body = nil
+	if r.Body = nil; r.Code == state.NoSpace {
+		return f.afterNoSpace(ctx, plan)
+	}
+	return r, err
+}
+
+// afterNoSpace returns the outcome of an Edit that the etcd has answered with NOSPACE.
+func (f *EtcdForwarder) afterNoSpace(ctx context.Context, plan *remote.TxnPlan) (r state.Result, err error) {
+	behind := f.Sync(ctx)
+	f.o.Member.Read(func(v state.View) {
+		r.Revision, err = plan.AppliedAt(func(key string) ([]byte, int64, error) {
+			it, _ := state.Browse(v, &command.Caller{}).Item(key, false) // A missing key has the revision 0.
+			return it.Data, it.Revision, behind
+		})
+	})
+	if r.Revision == 0 {
+		r.Code = state.NoSpace
+	}
 	return r, err
 }

@@ -44,6 +44,9 @@ func (e *etcd) Edit(ctx context.Context, c *command.Edit) (revision int64, err e
 		if err == nil {
 			break
 		}
+		if isError(err, rpctypes.ErrGRPCNoSpace) {
+			return e.afterNoSpace(ctx, plan, c)
+		}
 		if lost := e.isLost(conn, err); !mayRetry || !lost || !isUndone(err) {
 			return 0, e.editError(ctx, err, c)
 		}
@@ -52,6 +55,24 @@ func (e *etcd) Edit(ctx context.Context, c *command.Edit) (revision int64, err e
 		return r.Header.Revision, nil
 	}
 	return 0, admin.RefuseEdit(plan.Refusal(remote.TxnResult(r)), c)
+}
+
+// afterNoSpace returns the outcome of an Edit that the etcd has answered with NOSPACE.
+func (e *etcd) afterNoSpace(ctx context.Context, plan *remote.TxnPlan, c *command.Edit) (int64, error) {
+	revision, err := plan.AppliedAt(func(key string) ([]byte, int64, error) {
+		it, err := e.Item(ctx, api.Name{Key: key}, 0)
+		if admin.IsAbsent(err) {
+			err = nil
+		}
+		return it.Data, it.Revision, err
+	})
+	if err != nil {
+		return 0, unknownOutcome("the quota of the etcd is used up")
+	}
+	if revision == 0 {
+		return 0, refuseItem(c, 0, state.NoSpace)
+	}
+	return revision, nil
 }
 
 // refuseItem returns the error for an Edit that is refused because of one of its items.
@@ -74,8 +95,6 @@ func (e *etcd) editError(ctx context.Context, err error, c *command.Edit) error 
 			return !slices.ContainsFunc(allowed, func(r keyRange) bool { return r.from <= it.Name && (r.end == toLast || it.Name < r.end) })
 		})
 		return refuseItem(c, max(item, 0), state.PermissionDenied)
-	case isError(err, rpctypes.ErrGRPCNoSpace):
-		return refuseItem(c, 0, state.NoSpace)
 	case isError(err, rpctypes.ErrGRPCTooManyOps, rpctypes.ErrGRPCRequestTooLarge), status.Code(err) == codes.ResourceExhausted && !isError(err, rpctypes.ErrGRPCRequestTooManyRequests):
 		return tooLarge("--max-request-bytes, --max-txn-ops")
 	case isError(err, rpctypes.ErrGRPCNoLeader, rpctypes.ErrGRPCRequestTooManyRequests), isUnreachable(err) && isUndone(err):

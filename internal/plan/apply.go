@@ -53,14 +53,18 @@ type applier struct {
 	pages int
 	// itemsMax is lowered while the server finds steps too large.
 	itemsMax int
-	// failed has the items that did not become as planned. The value says that the item does not exist either.
-	failed    map[api.Name]bool
+	// failed has the items that did not become as planned. The value says that nothing is created below it.
+	failed map[api.Name]bool
+	// deleted has the originals that others have deleted before they were moved.
+	deleted map[api.Name]bool
+	// refusals counts the steps that were refused because of an item.
+	refusals  int
 	hasMarker bool
 }
 
 // Apply makes the planned changes, and reports the progress. If they fit into one step, readers see all or none.
 func (p *Plan) Apply(ctx context.Context, server Server, report Reporter) error {
-	a := applier{plan: p, server: server, report: report, itemsMax: stepItems, failed: map[api.Name]bool{}, hasMarker: p.Resumes && p.Marker != nil}
+	a := applier{plan: p, server: server, report: report, itemsMax: stepItems, failed: map[api.Name]bool{}, deleted: map[api.Name]bool{}, hasMarker: p.Resumes && p.Marker != nil}
 	a.done = api.Progress{Total: p.Sums.Changes(), From: p.Sums.From}
 	err := a.tell(nil) // With this line, a command that is cut off later can go on.
 	for err == nil {
@@ -86,6 +90,10 @@ func (a *applier) next() (n int, err error) {
 			}
 		}
 		c := &a.queue[n]
+		if c.Item.Remove && a.deleted[c.Item.Name] || c.isRaise() && a.failed[c.Item.Name] {
+			a.drop(n)
+			continue
+		}
 		if left := a.obstacleOf(c); left != nil {
 			err = a.skip(n, left)
 			continue
@@ -130,21 +138,28 @@ func (a *applier) obstacleOf(c *change) *api.Skipped {
 // skip takes a change out of the queue, and reports it.
 func (a *applier) skip(i int, left *api.Skipped) error {
 	if c := &a.queue[i]; c.creates() || c.isRaise() {
-		a.failed[c.Item.Name] = c.creates() && left.Why != job.Skipped{Why: job.Changed}.Text()
+		a.failed[c.Item.Name] = c.creates()
 	}
 	a.drop(i)
 	a.done.Left++
 	return a.report(&api.JobLine{Left: left})
 }
 
-// skipDeleted skips the copy of an item that somebody has deleted. Its number stays used at the destination.
-func (a *applier) skipDeleted(i int) error {
-	c := a.queue[i]
-	if c.ParentCounter > 0 {
+// skipTaken skips the creation of an item that somebody else has created. Its children go on, unless they rely on its
+// ACL, or it is the destination of a copy or move.
+func (a *applier) skipTaken(i int) error {
+	it := a.queue[i].Item
+	err := a.skip(i, Skipped(it.Name, job.Skipped{Why: job.Changed}))
+	a.failed[it.Name] = (&api.Item{ACL: it.ACL}).IsClosed() || a.plan.Marker != nil && it.Name == a.plan.Marker.To
+	return err
+}
+
+// keepNumber is for a child that will not be created. It raises the counter of the parent in its place.
+func (a *applier) keepNumber(i int) {
+	if c := a.queue[i]; c.ParentCounter > 0 {
 		raise := api.EditItem{Name: api.Name{Path: state.ParentOf(c.Item.Name.Path)}, Sequence: c.ParentCounter}
 		a.queue = slices.Insert(a.queue, i+1, change{Item: raise, IsImplied: true})
 	}
-	return a.skip(i, Skipped(c.Item.Name, job.Skipped{Why: job.Changed}))
 }
 
 func (a *applier) drop(i int) {
@@ -222,12 +237,18 @@ func (a *applier) send(ctx context.Context, e *api.Edit) (done api.EditResult, r
 var itemProblems = map[string]job.SkipReason{
 	"changed": job.Changed, "key-not-found": job.Changed, "not-empty": job.HasChildren, "no-node": job.NoParent, "no-children-for-ephemerals": job.NoParent,
 	"permission-denied": job.Forbidden, "no-auth": job.Forbidden, "too-large": job.Oversized,
-	"invalid-path": job.Refused, "invalid-acl": job.Refused, "bad-arguments": job.Refused, "tree-conflict": job.Refused,
+	"invalid-path": job.Refused, "invalid-acl": job.Refused, "bad-arguments": job.Refused, "tree-conflict": job.Refused, "unimplemented": job.Refused,
 }
+
+// refusalsMax is after how many refusals the steps get smaller. Each costs a ZooKeeper a read of the whole step.
+const refusalsMax = 8
 
 // shrink makes the next step smaller than a refused one. It returns err if that cannot help.
 func (a *applier) shrink(ctx context.Context, step []change, refused api.Problem, err error) error {
 	why, i := itemProblems[refused.Code], culpritOf(step, refused)
+	if a.refusals++; a.refusals > refusalsMax && step[0].Item.Name.Node() {
+		a.itemsMax = max(len(step)/2, 1)
+	}
 	switch {
 	case why == job.Oversized && len(step) > 1:
 		a.itemsMax = len(step) / 2
@@ -240,13 +261,18 @@ func (a *applier) shrink(ctx context.Context, step []change, refused api.Problem
 		return err
 	case refused.Name != nil && *refused.Name != step[i].Item.Name:
 		if why = job.NotCopied; step[i].creates() {
-			return a.skipDeleted(i)
+			why, a.deleted[*refused.Name] = job.Changed, true
 		}
+	case why == job.Changed && step[i].creates():
+		return a.skipTaken(i)
 	case why == job.Changed && step[i].Item.Remove && a.server.Lacks(ctx, step[i].Item.Name):
 		a.drop(i)
 		return nil
 	}
 	left := Skipped(step[i].Item.Name, job.Skipped{Why: why})
+	if why != job.Forbidden && why != job.NoParent {
+		a.keepNumber(i)
+	}
 	if why == job.Refused {
 		left.Why = refused.Error
 	}

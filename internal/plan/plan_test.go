@@ -47,7 +47,7 @@ func TestMoveKeepsWhatHasNoCopy(t *testing.T) {
 		{"", "", "+/to/a +/to/a-b +/to/a/x /to/a=7 -/a/x -/a-b -/a"},
 		{"/to/a=7", api.LowCounter, "+/to/a +/to/a-b +/to/a/x -/a/x -/a-b"},
 		{"+/to/a-b", "changed", "+/to/a +/to/a/x /to/a=7 -/a/x -/a"},
-		{"+/to/a", "invalid-acl", "+/to/a-b /to/a=7 -/a-b"},
+		{"+/to/a", "invalid-acl", "+/to/a-b -/a-b"},
 	} {
 		p, server := New(discard), &recorder{refuses: c.refuses, code: c.code}
 		for _, it := range []api.Item{{Name: api.Name{Path: "/a"}, Sequence: 7}, {Name: api.Name{Path: "/a-b"}}, {Name: api.Name{Path: "/a/x"}}} {

@@ -1,7 +1,9 @@
 package remote
 
 import (
+	"bytes"
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -109,6 +111,31 @@ func (p *TxnPlan) Refusal(r *state.TxnResult) state.Result {
 		}
 	}
 	return Refuse(0, state.Changed, "")
+}
+
+// AppliedAt is for a transaction that an etcd has answered with NOSPACE. The one that raises this alarm is applied all
+// the same. AppliedAt returns its revision then, 0 if it was refused, or command.Unknown. get reads a key.
+//
+// Only writes with a condition can show that: another one may have found its value there.
+func (p *TxnPlan) AppliedAt(get func(key string) (value []byte, revision int64, err error)) (int64, error) {
+	var revisions []int64
+	for _, it := range p.edit.Items {
+		if it.Remove || it.KeepData || it.If != command.IfAbsent && it.If != command.IfUnchanged {
+			continue
+		}
+		value, revision, err := get(it.Name)
+		if err != nil {
+			return 0, command.Unknown
+		}
+		if revision == it.Changed || !bytes.Equal(value, it.Data) {
+			revision = 0
+		}
+		revisions = append(revisions, revision)
+	}
+	if len(slices.Compact(revisions)) > 1 {
+		return 0, command.Unknown
+	}
+	return cmp.Or(revisions...), nil
 }
 
 // Refuse returns the result of an Edit that is refused because of one item. reason may be empty.

@@ -144,6 +144,9 @@ func (c *copier) take(ctx context.Context, it *api.Item) error {
 		return nil
 	case have != nil && c.keep: // Only its counter may rise, like with each new child.
 		it = &api.Item{Name: it.Name, Value: have.Value, Sequence: it.Counter()}
+	case c.restores && it.Kind == api.Implicit && (have == nil && !c.exact || have != nil && have.Size > 0):
+		it = new(*it) // No child brings it back, and no edit makes a znode implicit again.
+		it.Kind, it.Text = api.Persistent, new("")
 	}
 	return c.plan.Make(it, have)
 }

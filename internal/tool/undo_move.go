@@ -21,7 +21,7 @@ func (j *job) leaveCopy(ctx context.Context, original api.Name, copied *jobPlan)
 		if copied.overwritten[it.Name] && it.Name != api.UnfinishedCopyName(r.Name) && !isOriginal(back, it, r.Recursive) {
 			only.Add(&api.JobLine{Left: &api.Skipped{Name: it.Name, Why: "its original is missing, or differs"}})
 		}
-		if back == nil || back.Denied || back.IsOwned() {
+		if back == nil || back.Denied || back.IsOwned() || it.Counter() <= back.Counter() || j.hadCounter(ctx, it, r.Undo) {
 			return nil
 		}
 		return raises.Make(&api.Item{Name: back.Name, Value: back.Value, Sequence: it.Counter()}, back)
@@ -39,7 +39,14 @@ func (j *job) leaveCopy(ctx context.Context, original api.Name, copied *jobPlan)
 		return nil
 	}
 	alone := commandText(j.confirm.cmd, undoWords(&api.Undo{Names: []api.Name{r.Name}, Recursive: r.Recursive, Changes: r.Undo})...)
-	return fmt.Errorf("%s stays, because it may have the only copy of these values, ACLs or counters. When you have saved them, go on with: %s", shown(r.Name), alone)
+	return fmt.Errorf("%s stays, because it may have the only copy of these values, ACLs or counters: okapi diff with both names lists all. When you have saved them, go on with: %s", shown(r.Name), alone)
+}
+
+// hadCounter reports whether it is known that a copy has given no sequence number since the move.
+func (j *job) hadCounter(ctx context.Context, it *api.Item, moved []api.Span) bool {
+	var then api.Item
+	err := j.Get(ctx, "item", new(readFlags).query(it.Name, "before", strconv.FormatUint(moved[len(moved)-1].Last+1, 10)), &then)
+	return codeOf(err) == "future-revision" || err == nil && then.Counter() == it.Counter()
 }
 
 // eachMoved calls fn for each present item of a copy, with the one at its original name, or nil.
@@ -66,13 +73,13 @@ func (j *job) eachMoved(ctx context.Context, original api.Name, copied *api.Job,
 }
 
 // isOriginal reports whether an item has the value of a copy. One that is older than the copy has never moved, and
-// counts with any value. A move onto an existing item has not copied the ACL, so hasACL is false for it.
+// counts with any value. A move onto an existing item has not copied ACL and kind, so hasACL is false for it.
 func isOriginal(it, copied *api.Item, hasACL bool) bool {
 	if it == nil || it.Denied {
 		return false
 	}
 	isSame := it.HasValueOf(copied) || copied.HasValueOf(it) // Either may be a key, which has no null.
-	isSame = isSame && (!hasACL || slices.Equal(it.ACL, copied.ACL))
+	isSame = isSame && (!hasACL || slices.Equal(it.ACL, copied.ACL) && (it.Kind == copied.Kind && it.TTLMS == copied.TTLMS || it.Kind == api.Persistent))
 	return isSame && !it.IsOwned() || it.Name.Node() == copied.Name.Node() && creationOf(it) < creationOf(copied)
 }
 

@@ -20,7 +20,8 @@ func TestCommandsAtEveryServer(t *testing.T) {
 		for name, run := range map[string]func(*commandPlace, *testing.T, string){
 			"counters": (*commandPlace).keepsCounters, "owned": (*commandPlace).leavesOwned, "similar": (*commandPlace).takesSimilarNames,
 			"late": (*commandPlace).namesLateItems, "interrupt": (*commandPlace).countsAfterInterrupt,
-			"move": (*commandPlace).undoesMove, "closed": (*commandPlace).keepsClosed,
+			"move": (*commandPlace).undoesMove, "closed": (*commandPlace).keepsClosed, "taken": (*commandPlace).leavesTakenDestination,
+			"refused": (*commandPlace).keepsRefusedNumber, "container": (*commandPlace).distrustsContainers,
 		} {
 			t.Run(p.name+"/"+name, func(t *testing.T) { run(&p, t, "/"+p.name+"-"+name) })
 		}
@@ -114,6 +115,33 @@ func (p *commandPlace) undoesMove(t *testing.T, top string) {
 		t.Errorf("the undo makes %v of %v", got, want)
 	}
 	p.want(t, "old/q: nothing to do", undo+" --dry-run")
+}
+
+func (p *commandPlace) leavesTakenDestination(t *testing.T, top string) {
+	if p.zk != nil {
+		p.must(t, "put "+top+"/from/item kept")
+		atTerminal(t, p.args("mv "+top+"/from "+top+"/to"), func() { succeed(t, p.put(t, top+"/to", "", 0)) }, func(*os.Process) {})
+		p.want(t, "kept", "get "+top+"/from/item")
+	}
+}
+
+func (p *commandPlace) keepsRefusedNumber(t *testing.T, top string) {
+	if p.zk == nil {
+		return
+	}
+	lines := `{"name":"` + top + `","value":"","sequence":1} {"name":"` + top + `/a","value":"","acl":[{"perms":"r","scheme":"ip","id":"x"}]}`
+	if p.want(t, "not valid", "import "+p.importText(t, lines)); p.read(t, top)[top].counter < 1 {
+		t.Error("the number of the refused child is free again")
+	}
+}
+
+func (p *commandPlace) distrustsContainers(t *testing.T, top string) {
+	if p.zk != nil && !p.hasNoHistory {
+		p.must(t, "import "+p.importText(t, `{"name":"`+top+`/ids","value":"","sequence":5}`))
+		undo := undoIn(p.must(t, "mv --yes "+top+"/ids "+top+"/moved")) + " --yes"
+		p.must(t, "import "+p.importText(t, `{"name":"`+top+`/ids","value":"","kind":"container"}`))
+		p.want(t, "may have the only copy", undo)
+	}
 }
 
 func (p *commandPlace) keepsClosed(t *testing.T, top string) {

@@ -34,6 +34,8 @@ const (
 	HiddenList
 	// LowCounter: its sequence counter could not be raised.
 	LowCounter
+	// Reaped: it has become a container or TTL node, which loses its sequence counter when it is empty.
+	Reaped
 )
 
 // Skipped is an item that was left as it is.
@@ -46,7 +48,7 @@ type Skipped struct {
 
 // IsError reports whether skipping an item is an error: the caller lacks a right, or a limit was reached.
 func (why SkipReason) IsError() bool {
-	return slices.Contains([]SkipReason{Hidden, HiddenList, Forbidden, Oversized, Refused, LowCounter}, why)
+	return slices.Contains([]SkipReason{Hidden, HiddenList, Forbidden, Oversized, Refused, LowCounter, Reaped}, why)
 }
 
 // Text says why an item was skipped.
@@ -73,6 +75,8 @@ func (l Skipped) Text() string {
 	case LowCounter:
 		return "its sequence counter could not be raised, so sequential znodes would repeat numbers. That needs permission to create and delete children, " +
 			"and feature level 12. A ZooKeeper is raised by at most a million"
+	case Reaped:
+		return "somebody has created it again as a container or TTL node, so its sequence numbers will repeat once it is empty"
 	default:
 		return "the cluster refused it: " + l.Code.String()
 	}

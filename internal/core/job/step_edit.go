@@ -106,7 +106,7 @@ func (p *Plan) buildEdit(b state.Browser) *command.Edit {
 		}
 		if why := s.add(&c, preview); why != 0 {
 			p.skip(Skipped{Name: c.item.Name, Why: why, Code: c.refused})
-			if c.parentCounter == 0 || why != Changed || preview.Exists {
+			if c.parentCounter == 0 || why == Forbidden || preview.Exists {
 				continue
 			}
 			c = change{item: command.EditItem{Node: true, Name: state.ParentOf(c.item.Name), Counter: c.parentCounter}, isImplied: true}

@@ -23,8 +23,12 @@ func (p *Plan) reconcile(d *state.Difference) bool {
 	if d.Was != nil && seen.Is != nil && !seen.Is.Denied {
 		p.counters.Open(Raise{Name: d.Was.Name, From: seen.Is.Stat.Counter(), To: d.Was.Stat.Counter(), IsAlone: true})
 	}
-	if !isBack {
+	if was, is := d.Was, seen.Is; was != nil && is != nil && was.Stat.Counter() > 0 && isReaped(is) && !isReaped(was) {
+		p.skip(Skipped{Name: was.Name, Why: Reaped})
+	} else if !isBack {
 		p.skip(Skipped{Name: d.Item().Name, Why: Changed})
 	}
 	return false
 }
+
+func isReaped(it *state.Item) bool { return it.Container || it.TTLMS != 0 }
