@@ -35,6 +35,7 @@ standaloneEnabled=false
 syncEnabled=true
 %s
 # And add :observer to the server lines that are there, such as server.1=zk1:2888:3888:observer
+# With a dynamicConfigFile, all server lines go there. Keep a copy of that file too, and restore both.
 # Remove sslQuorum and the quorum.auth settings: okapi uses neither TLS nor SASL at these ports.
 # A ZooKeeper of one server may have no server line: it then needs one, and a file myid with 1 in its dataDir.
 `, strings.Join(lines, "\n"))
@@ -62,11 +63,15 @@ func (t *memberTool) serverLines(ctx context.Context) (lines []string, err error
 		}
 		switch {
 		case err != nil:
-			return nil, fmt.Errorf("ask %s: %w", telemetry.Line(m.Name), err)
+			fmt.Fprintf(t.errs, "warning: the line of %s is missing, so repeat this when it answers again: %v\n", telemetry.Line(m.Name), err)
+			continue
 		case status.Member.ServerLine == "":
 			return nil, fmt.Errorf("no ZooKeeper can follow %s: start each member with --listen-zookeeper-observers, such as 0.0.0.0:2888:3888", telemetry.Line(m.Name))
 		}
 		lines = append(lines, telemetry.Line(status.Member.ServerLine))
+	}
+	if len(lines) == 0 {
+		return nil, errors.New("no member answers at the client URLs that it advertises")
 	}
 	slices.Sort(lines)
 	return lines, nil

@@ -203,7 +203,7 @@ func (f *Follower) checkHistory(s *fileSource, last int64) error {
 			return err
 		}
 		if transaction == nil {
-			if max(s.tail.Zxid(), s.tail.Stored()) < last && uint32(last) != 0 { // A new epoch begins without a transaction.
+			if max(s.tail.Zxid(), s.tail.Stored()) < last {
 				return errOtherHistory
 			}
 			return nil
@@ -319,7 +319,7 @@ func (w *folders) runsAgain(ctx context.Context, f *Follower) (server string, si
 	zxid, known := zxidIn(answer)
 	own := int64(0)
 	f.o.Member.Read(func(v state.View) { own = v.Zxid() })
-	if !known || strings.Contains(answer, "\nMode: observer") || zxid>>32 >= own>>32 && (hasPeers(answer) || strings.Contains(answer, "okapi")) {
+	if !known || strings.Contains(answer, "\nMode: observer") || strings.Contains(answer, "okapi") || zxid>>32 >= own>>32 && hasPeers(answer) {
 		return "", 0
 	}
 	return w.clients, zxid

@@ -201,6 +201,21 @@ func TestOlderFiles(t *testing.T) {
 	}
 }
 
+// TestOlderFilesAfterElection: no transaction has the zxid at which an epoch begins, and older files lack it too.
+func TestOlderFilesAfterElection(t *testing.T) {
+	playSingle(t, func(a *alone, s *single) {
+		a.must(&command.Follow{Term: 1, Phase: command.Copying})
+		a.must(&command.Follow{Term: 1, Phase: command.Following, Zxid: 1 << 48})
+		s.snapshot(5)
+		s.log(6, created(6, "/x"))
+		s.follow(a, func(f *Follower) {
+			if time.Sleep(5 * time.Second); f.o.Records.Rejection() == nil {
+				t.Error("the older files are followed")
+			}
+		})
+	})
+}
+
 // TestFilesAfterUndo: only a snapshot has the zxid at which okapi has given the znodes back.
 func TestFilesAfterUndo(t *testing.T) {
 	playSingle(t, func(a *alone, s *single) {

@@ -405,7 +405,7 @@ const newestZxid = 1<<62 | 1
 
 // observerID is the number by which the ZooKeeper's leader knows okapi. No server of the ensemble may have it: the
 // leader would count a stopped voter with this number as running.
-const observerID = 126
+const observerID = quorum.OkapiID
 
 // forwarderNumbers is how many numbers below it Forwarders use: 66 to 125.
 const forwarderNumbers = 60

@@ -47,22 +47,26 @@ func (s *Server) GiveBack(ctx context.Context, term uint64, servers []string, vo
 	case connected < needed:
 		return nil, fmt.Errorf("%d of the %d servers follow this cluster, and %d have to: see okapi follow status, and the logs of all members. After a change of members, repeat okapi follow back", connected, total, needed)
 	}
-	if err := s.refuseLeased(); err != nil {
+	if err := s.refuseOrphans(); err != nil {
 		return nil, err
 	}
 	return []func() error{
 		func() error {
 			return s.o.Propose(ctx, &command.Follow{Phase: command.GivenBack, Servers: servers, Term: term})
 		},
-		func() error { return cmp.Or(s.refuseLeased(), s.awaitLevel(ctx, voters, needed)) },
+		func() error { return cmp.Or(s.refuseOrphans(), s.awaitLevel(ctx, voters, needed)) },
 		func() error { return s.o.Propose(ctx, &command.Follow{Phase: command.Following, Term: term}) },
 	}, nil
 }
 
-// refuseLeased returns an error if a znode ends with a lease of etcd. Only the leader of the ZooKeeper would delete it,
-// without a transaction (ZooKeeperServer.loadData). Its servers would differ from then on.
-func (s *Server) refuseLeased() (err error) {
+// refuseOrphans returns an error if the ZooKeeper would take the owner of a znode for a dead session. Only its leader
+// would delete it, without a transaction (ZooKeeperServer.loadData). Its servers would differ from then on.
+func (s *Server) refuseOrphans() (err error) {
+	hasOld := slices.ContainsFunc(s.Status(), func(o Status) bool { return o.IsOld })
 	s.o.Member.Read(func(v state.View) {
+		if path := state.AnyContainerOrTTL(v); hasOld && path != "" {
+			err = fmt.Errorf("%s is a container or TTL node, which ZooKeeper 3.4 would delete with its children: make all such znodes persistent, or upgrade the old servers", path)
+		}
 		for _, one := range state.AllOwned(v) {
 			_, isSession := v.Session(one.Owner)
 			if _, exists := state.ZnodeAt(v, one.Name); one.Node && exists && !isSession {

@@ -84,7 +84,7 @@ func (s *Server) serveLearner(ctx context.Context, conn net.Conn) {
 	for id, one := range l.sessions {
 		s.requests.forget(id, one.generation, one.sequence)
 	}
-	if ctx.Err() == nil && !errors.Is(err, errNotLeading) { // Observers try all members.
+	if ctx.Err() == nil && !errors.Is(err, errNotLeading) && !errors.Is(err, quorum.ErrOkapi) { // Observers try all members.
 		s.report(l, err)
 	}
 }
@@ -132,6 +132,10 @@ func (s *Server) dropAllIfGivenBack() {
 func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 	isCopy := false
 	if l.epoch, isCopy, err = l.s.leads(); isCopy {
+		select { // An observer tries again at once, and logs each attempt.
+		case <-time.After(pingInterval):
+		case <-ctx.Done():
+		}
 		err = errNotLeading
 	}
 	if err != nil {

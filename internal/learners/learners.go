@@ -150,6 +150,8 @@ type Status struct {
 	Address string
 	// Has is the zxid up to which it has everything.
 	Has int64
+	// IsOld says that it is a ZooKeeper 3.4.
+	IsOld bool
 }
 
 // Status returns the observers that have a snapshot.
@@ -157,7 +159,7 @@ func (s *Server) Status() (all []Status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for l := range s.learners { // in any order
-		all = append(all, Status{ID: l.conn.ID, Address: l.address, Has: l.has.Load()})
+		all = append(all, Status{ID: l.conn.ID, Address: l.address, Has: l.has.Load(), IsOld: l.conn.IsOld})
 	}
 	return all
 }

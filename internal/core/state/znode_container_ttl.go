@@ -120,3 +120,15 @@ func (m *Machine) reap(c *command.Reap) (Code, any) {
 	m.removeZnode(c.Path)
 	return OK, nil
 }
+
+// AnyContainerOrTTL returns the path of a container or TTL node, or "" if there is none.
+func AnyContainerOrTTL(v View) string {
+	for _, part := range &v.m.reapable.parts {
+		for path := range part { // in any order: it is an example
+			if z := v.m.node(path); z != nil && isReapable(z.kind) {
+				return path
+			}
+		}
+	}
+	return ""
+}

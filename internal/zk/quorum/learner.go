@@ -17,12 +17,20 @@ import (
 type Learner struct {
 	// ID is the number of the observer (myid). Last is the zxid of the last transaction that it has; 0 if it has none.
 	ID, Last int64
+	// IsOld says that it is a ZooKeeper 3.4, which sends no version of its configuration.
+	IsOld bool
 
 	conn limitedConn // for writing
 	from limitedConn // for reading
 	in   *bufio.Reader
 	mu   sync.Mutex // held while something is written
 }
+
+// OkapiID is the number with which okapi observes a ZooKeeper.
+const OkapiID = 126
+
+// ErrOkapi says that okapi has reached itself, because it has the address of the ZooKeeper that it has replaced.
+var ErrOkapi = errors.New("the observer is okapi")
 
 // ErrVoter says that a server wants a vote in elections.
 var ErrVoter = errors.New("its zoo.cfg makes it a voter: add peerType=observer there, and :observer to its own server line, and start it again")
@@ -36,7 +44,7 @@ var ErrNewer = errors.New("it has run without this cluster since it followed las
 func Accept(conn net.Conn, epoch int64, silence time.Duration, refusal error) (*Learner, error) {
 	l := &Learner{conn: limitedConn{conn, silence}, from: limitedConn{conn, silence}}
 	l.in = bufio.NewReader(&l.from)
-	const idBytes = 8
+	const idBytes, oldInfoBytes = 8, 12
 	info, err := l.Next()
 	isVoter := info.Type == TypeFollowerInfo
 	switch {
@@ -45,8 +53,10 @@ func Accept(conn net.Conn, epoch int64, silence time.Duration, refusal error) (*
 	case info.Type != TypeObserverInfo && !isVoter || len(info.Data) < idBytes:
 		return nil, fmt.Errorf("%w: type %d instead of the number of an observer", ErrPacket, info.Type)
 	}
-	l.ID = int64(binary.BigEndian.Uint64(info.Data))
+	l.ID, l.IsOld = int64(binary.BigEndian.Uint64(info.Data)), len(info.Data) <= oldInfoBytes
 	switch {
+	case l.ID == OkapiID:
+		return l, ErrOkapi
 	case refusal != nil:
 		return l, refusal
 	case isVoter:
