@@ -16,6 +16,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -177,7 +178,11 @@ func (d *day) archive() {
 }
 
 func (d *day) snapshot() {
-	w, err := snapshot.Create(vfs.OS(), filepath.Join(d.dir, "snap"), apply.SnapshotMeta(d.m.View(), d.conf))
+	identity, err := cluster.Directory{FS: vfs.OS(), Path: d.dir}.Load()
+	d.must(err)
+	meta := apply.SnapshotMeta(d.m.View(), d.conf)
+	meta.Cluster = identity.ClusterID
+	w, err := snapshot.Create(vfs.OS(), filepath.Join(d.dir, "snap"), meta)
 	d.must(err)
 	d.must(errors.Join(d.m.Export(d.m.View(), w), w.Commit()))
 	d.from, d.entries, d.logged = apply.PointOf(d.m), nil, 0
