@@ -47,10 +47,11 @@ func (d handlers) diff(w http.ResponseWriter, r *http.Request, caller command.Ca
 		return
 	}
 	defer c.release()
+	began := d.newestChange()
 	for more := true; more && r.Context().Err() == nil; out.flush() {
 		d.data.Read(func(v state.View) {
 			if code = state.Compacted; !out.stop() { // The old versions are still there.
-				more, code = c.page(state.Browse(v, &caller))
+				more, code = c.page(state.Browse(v, &caller).Continuing(began))
 			}
 		})
 		if code != state.OK {

@@ -157,6 +157,7 @@ func (d handlers) each(ctx context.Context, q *query, caller *command.Caller, fn
 
 func (d handlers) walk(ctx context.Context, q *query, caller *command.Caller, fn func(it *state.Item) bool) state.Code {
 	var page []state.Item
+	began := d.newestChange()
 	room, release := budget.NewPage(ctx), func() {}
 	hasRoom := func() bool { return len(page) < min(q.limit, pageItems) && !room.IsFull() }
 	defer room.Release()
@@ -179,7 +180,7 @@ func (d handlers) walk(ctx context.Context, q *query, caller *command.Caller, fn
 					release = d.data.PinView(q.seq, q.stop)
 				}
 			}
-			code = b.Items(scope, func(it *state.Item) bool {
+			code = b.Continuing(began).Items(scope, func(it *state.Item) bool {
 				page = append(page, *it)
 				room.Add(len(it.Data))
 				return hasRoom()

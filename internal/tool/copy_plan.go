@@ -144,11 +144,24 @@ func (c *copier) take(ctx context.Context, it *api.Item) error {
 		return nil
 	case have != nil && c.keep: // Only its counter may rise, like with each new child.
 		it = &api.Item{Name: it.Name, Value: have.Value, Sequence: it.Counter()}
-	case c.restores && it.Kind == api.Implicit && (have == nil && !c.exact || have != nil && have.Size > 0):
-		it = new(*it) // No child brings it back, and no edit makes a znode implicit again.
-		it.Kind, it.Text = api.Persistent, new("")
+	case it.Kind == api.Implicit && !c.folders:
+		it = c.explicit(it, have)
 	}
 	return c.plan.Make(it, have)
+}
+
+// explicit returns an implicit znode as a persistent one, if creating its children would not make it what it was.
+func (c *copier) explicit(it, have *api.Item) *api.Item {
+	own := *it
+	own.Kind, own.Text = api.Persistent, new("")
+	switch {
+	case have == nil && c.restores && !c.exact, have != nil && have.Size > 0 && (c.restores || c.exact):
+		return &own
+	case have != nil && (it.IsClosed() || c.restores && len(it.ACL) > 0) && !slices.Equal(it.ACL, have.ACL):
+		own.Value = have.Value
+		return &own
+	}
+	return it
 }
 
 // find returns the existing item with this name. With exact, it also plans to remove existing items that the source has

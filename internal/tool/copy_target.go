@@ -31,10 +31,12 @@ type targetReader struct {
 	page  []api.Item
 	after string
 	ended bool
+	// denied has the znodes that the pages do not enter.
+	denied map[api.Name]bool
 }
 
 func newTargetReader(c *client.Client, top api.Name) *targetReader {
-	return &targetReader{client: c, top: top, size: pageItemsMin}
+	return &targetReader{client: c, top: top, size: pageItemsMin, denied: map[api.Name]bool{}}
 }
 
 // find returns the item with this name, or nil if there is none.
@@ -43,6 +45,9 @@ func (p *targetReader) find(ctx context.Context, name api.Name) (*api.Item, erro
 	for try := 0; p.top.Contains(name) && text > p.after && (try == 0 || p.reaches(text)); try++ {
 		if p.reaches(text) {
 			i, found := slices.BinarySearchFunc(p.page, text, func(it api.Item, text string) int { return cmp.Compare(plain(it.Name), text) })
+			if !found && slices.ContainsFunc(ancestors(name), func(above api.Name) bool { return p.denied[above] }) {
+				break
+			}
 			if !found {
 				return nil, nil
 			}
@@ -83,7 +88,9 @@ func (p *targetReader) turn(ctx context.Context) error {
 	p.page = nil // The slice is not used again, because callers may still have its items.
 	bytes := 0
 	err := client.Lines(ctx, p.client, "items?"+query.Encode(), nil, func(it *api.Item) error {
-		p.page = append(p.page, *it)
+		if p.page = append(p.page, *it); it.Denied {
+			p.denied[it.Name] = true
+		}
 		if bytes += it.Size; bytes > pageBytesMax {
 			return errPage
 		}

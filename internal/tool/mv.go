@@ -204,6 +204,9 @@ func (j *job) replace(ctx context.Context, verb string, request *api.Job, there 
 			return fmt.Errorf("nothing was changed: %s belongs to a client, and ends with its session or lease", shown(owned.Name))
 		}
 	}
+	if verb == "move" && there != nil && (there.Kind == api.Container || there.Kind == api.TTL) && (there.Kind != from.Kind || there.TTLMS < from.TTLMS) {
+		return fmt.Errorf("nothing was changed: %s is a container or TTL node, and the value would end with it: remove it first", shown(there.Name))
+	}
 	to := api.EditItem{Name: request.To, Value: from.Value, If: api.IfAbsent}
 	what := fmt.Sprintf("%s %s to %s", verb, shown(request.Name), shown(request.To))
 	if there != nil {
@@ -221,6 +224,9 @@ func (j *job) replace(ctx context.Context, verb string, request *api.Job, there 
 	if verb == "move" {
 		changed = []api.Name{request.Name, request.To}
 		items = append(items, api.EditItem{Name: request.Name, Remove: true, If: from.Tag})
+		if from.Counter() > 0 && request.To.Node() { // The destination would repeat the numbers that it has given since.
+			items[len(items)-1].Sequence = from.Counter() + 1
+		}
 	}
 	if len(items) > 1 || there != nil {
 		if err := j.confirm.ask(ctx, j.here(what)); err != nil {

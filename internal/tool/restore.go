@@ -79,7 +79,7 @@ func (j *job) restore(ctx context.Context, requests ...api.Job) error {
 	}
 	var plans []*jobPlan
 	var texts []string
-	shows, sum := j.dryRun || j.confirm.given == "", 0
+	shows, sum, refused := j.dryRun || j.confirm.given == "", 0, 0
 	for _, request := range requests {
 		p, err := j.makePlan(ctx, j.path, request)
 		if err != nil {
@@ -90,7 +90,11 @@ func (j *job) restore(ctx context.Context, requests ...api.Job) error {
 			j.printSkipped(&p.Report)
 		}
 		j.printNotes(&p.Report)
+		refused += p.Refused
 		plans, texts, sum = append(plans, p), append(texts, fmt.Sprintf("%s (%s)", shown(request.Name), p.Summary())), sum+p.Changes()
+	}
+	if !j.dryRun && shows && sum == 0 && refused > 0 {
+		return incomplete(refused, j.did)
 	}
 	if j.dryRun || shows && sum == 0 {
 		if j.dryRun {

@@ -2,6 +2,8 @@ package conformance
 
 import (
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"strings"
@@ -141,6 +143,10 @@ func (p *commandPlace) distrustsContainers(t *testing.T, top string) {
 		undo := undoIn(p.must(t, "mv --yes "+top+"/ids "+top+"/moved")) + " --yes"
 		p.must(t, "import "+p.importText(t, `{"name":"`+top+`/ids","value":"","kind":"container"}`))
 		p.want(t, "may have the only copy", undo)
+		p.want(t, "would end with it", "mv --yes "+top+"/moved "+top+"/ids")
+		if strings.HasPrefix(p.name, "follower") {
+			p.want(t, "cannot make a container", "import --yes "+p.importText(t, `{"name":"`+top+`/ids","value":"v","kind":"persistent"}`))
+		}
 	}
 }
 
@@ -213,6 +219,33 @@ func TestCommandsRestoreFromBackup(t *testing.T) {
 	undo := undoIn(p.must(t, "restore -r /team/app --yes --from "+backup))
 	p.want(t, strings.TrimSpace(want), "export -r /team")
 	p.want(t, "3 removed", undo+" --yes")
+}
+
+func TestCommandsBelowClosedZnodes(t *testing.T) {
+	p, acl := startOwnPlace(t), " --acl digest:"+zk.DigestACL(0, "owner", "pw")[0].ID+":cdrwa"
+	p.must(t, "put /a/b/c v")
+	p.must(t, "put /a/d v")
+	undo := undoIn(p.must(t, "import --yes "+p.importText(t, `{"name":"/a/b/c","value":"new"} {"name":"/a/d","value":"new"}`)))
+	for _, closed := range []string{"/a/b", "/a"} {
+		p.must(t, "put "+closed+acl)
+		p.want(t, "could not be restored", undo+" --yes")
+	}
+	p.want(t, "1 changed", undo+" --yes --zookeeper-user owner:pw")
+
+	var lines strings.Builder
+	for i := range 400 { // They are more than the buffers of a connection hold.
+		fmt.Fprintf(&lines, `{"name":"/large/%d","value":"%0100000d"} `, i, i)
+	}
+	p.must(t, "import "+p.importText(t, lines.String()))
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+p.endpoint+"/okapi/v1/items?name=/large", nil)
+	succeed(t, err)
+	answer, err := http.DefaultClient.Do(request)
+	succeed(t, err)
+	defer answer.Body.Close()
+	p.must(t, "put /large"+acl)
+	if all, _ := io.ReadAll(answer.Body); !strings.Contains(string(all), "you may not read /large") {
+		t.Errorf("a walk whose top was closed ends after %d lines, without an error", strings.Count(string(all), "\n"))
+	}
 }
 
 func TestCommandsSayWhatTheyDo(t *testing.T) {

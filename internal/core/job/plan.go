@@ -2,6 +2,7 @@ package job
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 
@@ -98,9 +99,10 @@ type Plan struct {
 	skipped []Skipped
 	changes []Change
 
-	// seen is the state that the plan has seen. It is valid during Next.
-	seen     state.Browser
-	counters Counters
+	// seen is the state that the plan has seen, and begin that at BeginSeq. They are valid during Next.
+	seen, begin state.Browser
+	firstSeq    uint64 // of the first call of Next
+	counters    Counters
 	// lowCounters has the copies whose sequence counter could not be raised. A move keeps their originals.
 	lowCounters map[string]bool
 
@@ -133,10 +135,13 @@ func New(j Job) *Plan {
 // Next returns the next step. b shows the newest state, with the rights of the caller; reading it lets the machine run.
 // A code other than OK comes from the Browser, and then the job cannot continue.
 func (p *Plan) Next(b state.Browser) (Step, state.Code) {
-	if p.seen = p.job.begin(b); p.job.SeenSeq > 0 {
+	p.firstSeq = cmp.Or(p.firstSeq, b.Seq())
+	b = b.Continuing(p.firstSeq)
+	p.begin = p.job.begin(b)
+	if p.seen = p.begin; p.job.SeenSeq > 0 {
 		p.seen = b.At(p.job.SeenSeq)
 	}
-	defer func() { p.seen = state.Browser{} }()
+	defer func() { p.seen, p.begin = state.Browser{}, state.Browser{} }()
 	for {
 		if len(p.batch) == 0 {
 			if code := p.fillStep(b); code != state.OK {

@@ -9,8 +9,11 @@ import (
 // reconcile compares a difference of an undo with the state that its plan has seen. It reports whether the item still
 // needs the undo. It does not if it is back already, or if somebody has changed it since.
 func (p *Plan) reconcile(d *state.Difference) bool {
-	if (d.Was == nil) != (p.pass == passRemove) || d.Was.IsSameWrite(d.Is) && d.Was.Denied {
-		return false // It is for the other pass, or is only reported because the caller may not read it.
+	if (d.Was == nil) != (p.pass == passRemove) {
+		return false
+	}
+	if d.Was.IsSameWrite(d.Is) && d.Was.Denied { // It stands for its subtree, which the walk does not enter.
+		return p.job.Subtree.Deep && p.begin.HasChangesBelow(d.Was.Name, p.job.SourceSeq)
 	}
 	seen, isEqual := p.seen.CompareItem(cmp.Or(d.Was, d.Is))
 	isBack := seen.Is == nil

@@ -19,7 +19,14 @@ type Browser struct {
 }
 
 // Browse returns the Browser of a caller at a view.
-func Browse(v View, c *command.Caller) Browser { return Browser{v, c} }
+func Browse(v View, c *command.Caller) Browser { return Browser{v, c}.Continuing(v.seq) }
+
+// Continuing returns a Browser for the next page of a walk that began when seq was the newest change. If a parent has
+// been closed to the caller since, the walk ends with NoAuth: nothing else would show that children are missing.
+func (b Browser) Continuing(seq uint64) Browser {
+	b.view.began = seq
+	return b
+}
 
 // Item is a znode or a plain key as a view shows it.
 type Item struct {
@@ -129,7 +136,7 @@ func (b Browser) Items(s Scope, fn func(*Item) bool) Code {
 		}
 	}
 	walkPrefix(v.m.tree, d, &walk.steps, walk.visitNode)
-	return checkHistory(v.m.tree, v.seq, 0)
+	return cmp.Or(walk.cut, checkHistory(v.m.tree, v.seq, 0))
 }
 
 // NextFrom returns the From with which a walk continues after the item.
@@ -157,7 +164,7 @@ func (b Browser) At(seq uint64) Browser {
 func (b Browser) Past(v View, r Removals) Browser {
 	today := b.view
 	v.Yield, v.Aside, v.isOld, v.today, v.removals = today.Yield, today.Aside, true, &today, r
-	return Browser{v, b.caller}
+	return Browser{v, b.caller}.Continuing(today.began)
 }
 
 // IsPast reports whether the Browser comes from Past.
@@ -226,6 +233,8 @@ type browseWalk struct {
 	// entered is the last parent that mayList has allowed, at enteredSeq.
 	entered    string
 	enteredSeq uint64
+	// cut is NoAuth if mayList has met a parent that was closed during the walk.
+	cut Code
 	// below is Scope.Below.
 	below string
 }

@@ -50,7 +50,7 @@ func (b Browser) Differences(e Subtree, then uint64, fn func(*Difference) bool) 
 	d := diffWalk{browseWalk: browseWalk{view: v, caller: b.caller, steps: stepperOf(v)}, extent: e, then: then, fn: fn}
 	if e.Node {
 		walkDifferences(&d, v.m.tree, d.skipsNode, d.compareNode)
-		return checkHistory(v.m.tree, v.seq, then)
+		return cmp.Or(d.cut, checkHistory(v.m.tree, v.seq, then))
 	}
 	walkDifferences(&d, v.m.plain, d.skipsKey, d.compareKey)
 	return checkHistory(v.m.plain, v.seq, then)
@@ -204,25 +204,13 @@ func (d *diffWalk) compareNode(newest *treeVersion) bool {
 	found, named := Difference{}, false
 	if was != nil {
 		d.was, found.Was = d.nodeItem(was), &d.was
-		named = d.mayName(&d.was, d.then)
+		named = d.mayList(d.extent.Name, d.was.Name, d.then)
 	}
 	if is != nil {
 		d.is, found.Is = d.nodeItem(is), &d.is
-		named = named || d.mayName(&d.is, d.view.seq)
+		named = named || d.mayList(d.extent.Name, d.is.Name, d.view.seq)
 	}
 	return !named || found.isEmpty(&d.steps) || d.fn(&found)
-}
-
-// mayName says whether the caller may know that a znode existed at a sequence number.
-func (d *diffWalk) mayName(it *Item, seq uint64) bool {
-	if it.Name != d.extent.Name {
-		return d.mayList(d.extent.Name, it.Name, seq)
-	}
-	if !it.Denied || it.Name == rootPath {
-		return !it.Denied
-	}
-	parent := keyAt(d.view.m.tree, ParentOf(it.Name), seq, &d.steps)
-	return parent != nil && d.mayRead(parent)
 }
 
 // versionsAt returns the versions of a name at two sequence numbers, of which then is not above now; nil where the name

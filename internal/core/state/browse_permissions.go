@@ -17,6 +17,7 @@ func (b *browseWalk) mayList(top, path string, seq uint64) bool {
 	parent := ParentOf(path)
 	for at := parent; len(at) >= len(top) && !b.hasEntered(at, seq); at = ParentOf(at) {
 		if n := cmp.Or(keyAt(b.view.m.tree, at, seq, &b.steps), b.view.m.tree.Get(at)); n != nil && !b.mayRead(n) {
+			b.noteClosed(at)
 			return false
 		}
 		if at == rootPath {
@@ -25,6 +26,26 @@ func (b *browseWalk) mayList(top, path string, seq uint64) bool {
 	}
 	b.entered, b.enteredSeq = parent, seq
 	return true
+}
+
+// noteClosed sets cut if a znode has got another ACL since the walk began.
+func (b *browseWalk) noteClosed(path string) {
+	tree := b.view.latest().tree
+	if now := tree.Get(path); now != nil {
+		if then, _ := tree.AtOrTombstone(now, b.view.began); then == nil || then.Record.acl != now.Record.acl {
+			b.cut = NoAuth
+		}
+	}
+}
+
+// HasChangesBelow reports whether a znode below a path has changed after a sequence number. It checks no permissions.
+func (b Browser) HasChangesBelow(path string, after uint64) (has bool) {
+	p, below := stepperOf(b.view), (&Subtree{Name: path}).prefix()
+	walkPrefix(b.view.m.tree, prefixWalk{prefix: below, next: below}, &p, func(newest *treeVersion, _ int) (there, on bool) {
+		has = hasVersion(b.view.m.tree, newest.Key(), after, b.view.seq, &p)
+		return true, !has
+	})
+	return has
 }
 
 // hasEntered reports whether a znode was on the way of the last call of mayList that succeeded.

@@ -21,8 +21,9 @@ type View struct {
 	seq                  uint64
 	revision, zxid, time int64
 	term, index          uint64
-	txn                  bool // it shows the command that is being applied, for a txn
-	isOld                bool // see Browser.At
+	txn                  bool   // it shows the command that is being applied, for a txn
+	isOld                bool   // see Browser.At
+	began                uint64 // see Browser.Continuing
 	// today is set for a state of the past that another machine has: see Browser.Past.
 	today    *View
 	removals Removals // of such a state
