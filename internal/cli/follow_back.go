@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -57,11 +58,12 @@ func (t *memberTool) serverLines(ctx context.Context) (lines []string, err error
 			continue
 		}
 		var status api.Status
-		response, err := t.First(ctx, m.ClientURLs, http.MethodGet, "status", nil)
+		limited, cancel := context.WithTimeout(ctx, 5*time.Second) // A silent member must leave time for the others.
+		response, err := t.First(limited, m.ClientURLs, http.MethodGet, "status", nil)
 		if err == nil {
 			err = readAnswer(response, &status)
 		}
-		switch {
+		switch cancel(); {
 		case err != nil:
 			fmt.Fprintf(t.errs, "warning: the line of %s is missing, so repeat this when it answers again: %v\n", telemetry.Line(m.Name), err)
 			continue

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -264,7 +266,7 @@ func (f *Follower) compareWithServer(ctx context.Context, where *folders, s *fil
 		}
 		f.setStatus(func(now *Status) {
 			if err == nil {
-				f.hasPeers = hasPeers(answer)
+				f.hasPeers = hasPeers(answer) || !known && where.hasEpoch()
 			}
 			f.reached = f.reached || err == nil && (!known || zxid > s.zxid-pendingMax) // Its last transactions may not be applied yet.
 			if now.Unreached = where.clients; f.reached {
@@ -279,11 +281,17 @@ func (f *Follower) compareWithServer(ctx context.Context, where *folders, s *fil
 }
 
 var errHasPeers = errors.New("these files are of one server of an ensemble, whose other servers may go on: to take over, start okapi " +
-	"with all servers and the first port of their server lines, such as zk1:2888,zk2:2888,zk3:2888")
+	"with all servers and the first port of their server lines, such as zk1:2888,zk2:2888,zk3:2888. If it runs alone, let it answer srvr without TLS")
 
 // hasPeers reports whether an answer to srvr is from a server of an ensemble.
 func hasPeers(answer string) bool {
 	return strings.Contains(answer, "not currently serving") || strings.Contains(answer, "\nMode: ") && !strings.Contains(answer, "\nMode: standalone")
+}
+
+// hasEpoch reports whether the server has been in an ensemble. Nothing else tells that if it answers only with TLS.
+func (w *folders) hasEpoch() bool {
+	_, err := os.Stat(filepath.Join(w.DataDir, "version-2", "currentEpoch"))
+	return err == nil
 }
 
 // checkStopped returns an error if the server may still run. It closes its port for clients before it stops, so nobody
@@ -312,8 +320,8 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 
 // runsAgain is Follower.findReplaced for a single server. okapi may have its address now, with higher zxids.
 func (w *folders) runsAgain(ctx context.Context, f *Follower) (server string, since int64) {
-	answer, _ := f.ask(ctx, w.clients) // Usually it does not run.
-	if strings.Contains(answer, "not in the whitelist") {
+	answer, err := f.ask(ctx, w.clients) // Usually it does not run.
+	if strings.Contains(answer, "not in the whitelist") || err == nil && answer == "" && zkfile.OpenForWriting(w.DataDir, w.LogDir) != "" {
 		return w.clients, 0 // okapi always answers.
 	}
 	zxid, known := zxidIn(answer)

@@ -54,7 +54,7 @@ func (s *Server) GiveBack(ctx context.Context, term uint64, servers []string, vo
 		func() error {
 			return s.o.Propose(ctx, &command.Follow{Phase: command.GivenBack, Servers: servers, Term: term})
 		},
-		func() error { return cmp.Or(s.refuseOrphans(), s.awaitLevel(ctx, voters, needed)) },
+		func() error { return cmp.Or(s.awaitLevel(ctx, voters, needed), s.refuseOrphans()) },
 		func() error { return s.o.Propose(ctx, &command.Follow{Phase: command.Following, Term: term}) },
 	}, nil
 }

@@ -28,5 +28,9 @@ func TestContainersCannotGoBackToOldServers(t *testing.T) {
 		if err := giveBack(t, b.s, []string{"zk1:2888"}); !strings.Contains(fmt.Sprint(err), "/queue is a container") {
 			t.Errorf("got %v, want a refusal", err)
 		}
+		b.must(command.Caller{}, &command.Multi{Ops: []command.Command{create("/a", command.FlagContainer), create("/b", 0)}})
+		if synctest.Wait(); len(b.s.Status()) > 0 {
+			t.Error("the server gets a multi that it applies only in part")
+		}
 	})
 }

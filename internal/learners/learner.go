@@ -73,6 +73,7 @@ var (
 	errNotLeading = errors.New("another member leads, or the znodes belong to a ZooKeeper")
 	errTooSlow    = errors.New("the observer is too slow: it gets a new snapshot")
 	errDiverged   = errors.New("it may have writes that okapi lacks, and would lose them")
+	errOldServer  = errors.New("ZooKeeper 3.4 cannot apply this transaction: it gets a new snapshot")
 	errNewEpoch   = errors.New("a new epoch has begun")
 )
 
@@ -182,7 +183,7 @@ func (l *learner) join() error {
 	}
 	at, known := l.s.journal.after(l.conn.Last)
 	// No transaction begins an epoch. Without a snapshot, a single server would later go on in its old one.
-	known = known && l.conn.Last>>32 == zxid>>32
+	known = known && l.conn.Last>>32 == zxid>>32 && !l.conn.IsOld
 	if l.at, l.sent = at, l.conn.Last; known && l.s.hasConfirmed(l.conn.ID, l.conn.Last) {
 		if err := l.conn.Send(&quorum.Packet{Type: quorum.TypeDiff, Zxid: l.conn.Last}); err != nil {
 			return err
@@ -277,6 +278,9 @@ func (l *learner) sendAll() (upTo int64, err error) {
 		out := output{to: l.conn}
 		for i := range records {
 			r := &records[i]
+			if l.conn.IsOld && r.zxid > l.sent && needsNewServer(r.data) {
+				return 0, errOldServer
+			}
 			l.fill(&out, r.zxid-1)
 			if r.zxid > l.sent || r.isRefusal {
 				out.add(&quorum.Packet{Type: quorum.TypeInform, Zxid: r.zxid, Data: r.data})

@@ -6,6 +6,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
+	"github.com/okapi-kv/okapi/internal/zkfile"
 )
 
 // header begins a transaction (org.apache.zookeeper.txn.TxnHeader).
@@ -87,6 +88,22 @@ func fitOneTransaction(changes []state.ZnodeChange) bool {
 	return !slices.ContainsFunc(changes, func(c state.ZnodeChange) bool {
 		return c.HasNoRecord || c.Kind == command.ChangeACL && len(changes) > 1
 	})
+}
+
+// needsNewServer reports whether a transaction creates a container or TTL node. ZooKeeper 3.4 silently drops the rest
+// of such a multi.
+func needsNewServer(transaction []byte) bool {
+	x, err := zkfile.DecodeTransaction(transaction)
+	if err != nil {
+		return true
+	}
+	for i := range x.Changes {
+		var z state.Znode
+		if z.SetOwnerMark(x.Changes[i].Owner); z.Container || z.TTL != 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // ownerOf returns the session that owns the ephemeral znodes among the changes, or 0. A transaction has only one

@@ -32,6 +32,12 @@ func (f *clientFiles) config() (*tls.Config, error) {
 			return nil, fmt.Errorf("--%s-cert %s and --%s-key %s cannot be used: %w", f.prefix, f.cert, f.prefix, f.key, err)
 		}
 		secured.Certificates = []tls.Certificate{pair}
+		secured.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			if renewed, err := tls.LoadX509KeyPair(f.cert, f.key); err == nil {
+				return &renewed, nil
+			}
+			return &pair, nil // The files are being replaced.
+		}
 	}
 	return secured, nil
 }

@@ -178,10 +178,11 @@ func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf str
 		case !strings.Contains(conf, "tickTime="):
 			text.WriteString("It does not tell its settings: compare maxClientCnxns and the session timeouts in its zoo.cfg with docs/operating/config.md\n")
 		case len(flags) > 0:
-			fmt.Fprintf(text, "Give okapi these flags, so that it treats clients in the same way: %s\n", strings.Join(flags, " "))
+			fmt.Fprintf(text, "Give okapi these flags, for the same timeouts and connection limit: %s\n", strings.Join(flags, " "))
 		default:
-			text.WriteString("okapi treats clients in the same way without other flags\n")
+			text.WriteString("okapi has the same timeouts and connection limit without other flags\n")
 		}
+		text.WriteString("If it requires logins or certificates of clients, let okapi require them too: it does not by itself\n")
 		return
 	}
 	text.WriteString("No server answers at the port for clients, so its version and settings are not known\n")

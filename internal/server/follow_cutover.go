@@ -75,9 +75,10 @@ func (a followerAdmin) Rehearse(ctx context.Context, source string) (warnings []
 	warn(found.PeersUseTLS && voters > 1 && !slices.ContainsFunc(m.self().PeerURLs, config.IsSecure), "The servers of the %s use TLS among themselves, and the members of okapi do not.", name)
 	warn(slices.ContainsFunc(found.ClientAddresses, isRemote) && !slices.ContainsFunc(ports, isOnNetwork), "Clients on other machines reach the %s, but not %s.", name, m.cfg.Name)
 	warn(m.describeBackups() == nil, "%s makes no backups: set --backup-to.", m.cfg.Name)
-	if source != "etcd" {
-		m.rehearseRollback(&found)
+	if source == "etcd" {
+		return append(found.Warnings, etcdAccessWarnings(&m.cfg)...), nil
 	}
+	m.rehearseRollback(&found)
 	return found.Warnings, nil
 }
 
@@ -94,6 +95,7 @@ func (m *member) rehearseRollback(found *follow.Rehearsal) {
 func rehearseZooFile(found *follow.Rehearsal, cfg *config.Config) {
 	set := config.FollowedZooFile(cfg)
 	found.Conf = cmp.Or(found.Conf, config.ConfOf(set))
+	found.Warnings = append(found.Warnings, zooKeeperAccessWarnings(cfg)...)
 	found.Warn(strings.EqualFold(set["syncEnabled"], "false"), "Remove syncEnabled=false before a rollback: with it, an observer does not write changes to its disk.")
 }
 

@@ -26,6 +26,9 @@ func etcdServers(cfg *config.Config) (s follow.EtcdServers, err error) {
 func (m *member) makeEtcdFollower() error {
 	source, err := etcdServers(&m.cfg)
 	source.Dial = m.network.Dial
+	for _, warning := range append(etcdAccessWarnings(&m.cfg), zooKeeperAccessWarnings(&m.cfg)...) {
+		m.log.Warn("this member checks clients differently from its source", "difference", warning)
+	}
 	o := follow.EtcdOptions{Source: source, Folder: m.directory.Path, Free: m.freeBytes, Member: followedMember{newEtcdReplica(m)}, Log: m.log}
 	m.etcdRecords = follow.NewRecords(o.Member, command.SourceEtcd, m.identity.MemberID, follow.Flags{Servers: source.URLs, ReadOnly: m.cfg.FollowReadOnly})
 	o.Records = m.etcdRecords

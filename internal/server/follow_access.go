@@ -1,0 +1,33 @@
+package server
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/follow"
+)
+
+// etcdAccessWarnings says if this member lets clients in that the followed etcd may refuse.
+func etcdAccessWarnings(cfg *config.Config) []string {
+	user, _ := cfg.FollowEtcdLogin()
+	isOpen := cfg.TrustedCAFile == "" && !cfg.ClientCertAuth || slices.ContainsFunc(cfg.ListenClientURLs, func(u string) bool { return !config.IsSecure(u) })
+	if cfg.FollowEtcdCertFile == "" || user != "" || !isOpen {
+		return nil
+	}
+	return []string{"okapi shows the etcd a client certificate, and serves its keys to clients without one, unless the etcd has users: use only https, with --trusted-ca-file."}
+}
+
+// zooKeeperAccessWarnings compares who may do what here with the zoo.cfg of the followed ZooKeeper, if that is named.
+func zooKeeperAccessWarnings(cfg *config.Config) []string {
+	set, found := config.FollowedZooFile(cfg), follow.Rehearsal{}
+	isOn := func(key string) bool { return strings.EqualFold(set[key], "true") }
+	needsLogin := isOn("sessionRequireClientSASLAuth") || isOn("enforce.auth.enabled")
+	found.Warn(needsLogin && len(cfg.ZooKeeperRequiredSchemes) == 0, "The ZooKeeper requires a login, and okapi serves its znodes without one: set --zookeeper-enforce-auth-schemes.")
+	found.Warn(set["skipACL"] == "yes" && !cfg.ZooKeeperSkipACL, "The ZooKeeper ignores ACLs, and okapi checks them: set --zookeeper-skip-acl.")
+	found.Warn(isOn("enforceQuota") && !cfg.ZooKeeperEnforceQuota, "The ZooKeeper enforces quotas: set --zookeeper-enforce-quota.")
+	hash := cmp.Or(set["DigestAuthenticationProvider.digestAlg"], cfg.ZooKeeperDigestAlgorithm)
+	found.Warn(hash != cfg.ZooKeeperDigestAlgorithm, "The ZooKeeper hashes passwords with %s: set --zookeeper-digest-algorithm.", hash)
+	return found.Warnings
+}
