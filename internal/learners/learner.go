@@ -85,7 +85,7 @@ func (s *Server) serveLearner(ctx context.Context, conn net.Conn) {
 	for id, one := range l.sessions {
 		s.requests.forget(id, one.generation, one.sequence)
 	}
-	if ctx.Err() == nil && !errors.Is(err, errNotLeading) && !errors.Is(err, quorum.ErrOkapi) { // Observers try all members.
+	if ctx.Err() == nil && !errors.Is(err, errNotLeading) { // Observers try all members.
 		s.report(l, err)
 	}
 }
@@ -142,11 +142,7 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 	if err != nil {
 		return err
 	}
-	var refusal error
-	if l.s.o.Diverged() != nil {
-		refusal = errDiverged
-	}
-	if l.conn, err = quorum.Accept(conn, l.epoch, silenceMax, refusal); err != nil {
+	if l.conn, err = quorum.Accept(conn, l.epoch, silenceMax, l.s.refusal); err != nil {
 		return err
 	}
 	if err := l.join(); err != nil {
@@ -172,6 +168,20 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 			return err
 		}
 	}
+}
+
+// refusal returns why a server may not follow, or nil. If the members have the addresses of the ZooKeeper that they
+// have replaced, okapi must not take itself for that.
+func (s *Server) refusal(id int64) error {
+	hasReplaced := false
+	s.o.Member.Read(func(v state.View) { hasReplaced = len(state.FollowingOf(v).Servers) > 0 })
+	switch {
+	case id == quorum.OkapiID && hasReplaced:
+		return errNotLeading
+	case s.o.Diverged() != nil:
+		return errDiverged
+	}
+	return nil
 }
 
 // join brings the observer up to date, and waits until it has stored that.

@@ -29,9 +29,6 @@ type Learner struct {
 // OkapiID is the number with which okapi observes a ZooKeeper.
 const OkapiID = 126
 
-// ErrOkapi says that okapi has reached itself, because it has the address of the ZooKeeper that it has replaced.
-var ErrOkapi = errors.New("the observer is okapi")
-
 // ErrVoter says that a server wants a vote in elections.
 var ErrVoter = errors.New("its zoo.cfg makes it a voter: add peerType=observer there, and :observer to its own server line, and start it again")
 
@@ -39,9 +36,9 @@ var ErrVoter = errors.New("its zoo.cfg makes it a voter: add peerType=observer t
 var ErrNewer = errors.New("it has run without this cluster since it followed last, so its zxids are higher: move the folder version-2 out of its dataDir and dataLogDir, and start it again")
 
 // Accept begins to lead the observer at the other end of a connection. epoch is the high half of the zxids to come.
-// silence is the longest time without a packet from the observer. A refusal that is not nil is returned before the
+// silence is the longest time without a packet from the observer. An error of refuse is returned before the
 // server learns the epoch, which it would keep. With it, ErrVoter and ErrNewer, the Learner only has its ID.
-func Accept(conn net.Conn, epoch int64, silence time.Duration, refusal error) (*Learner, error) {
+func Accept(conn net.Conn, epoch int64, silence time.Duration, refuse func(id int64) error) (*Learner, error) {
 	l := &Learner{conn: limitedConn{conn, silence}, from: limitedConn{conn, silence}}
 	l.in = bufio.NewReader(&l.from)
 	const idBytes, oldInfoBytes = 8, 12
@@ -54,9 +51,7 @@ func Accept(conn net.Conn, epoch int64, silence time.Duration, refusal error) (*
 		return nil, fmt.Errorf("%w: type %d instead of the number of an observer", ErrPacket, info.Type)
 	}
 	l.ID, l.IsOld = int64(binary.BigEndian.Uint64(info.Data)), len(info.Data) <= oldInfoBytes
-	switch {
-	case l.ID == OkapiID:
-		return l, ErrOkapi
+	switch refusal := refuse(l.ID); {
 	case refusal != nil:
 		return l, refusal
 	case isVoter:
