@@ -2,10 +2,12 @@ package admin
 
 import (
 	"bytes"
+	"math/big"
 	"net/http"
 	"unicode/utf8"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/budget"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
@@ -25,41 +27,65 @@ func (h itemHandlers) grep(w http.ResponseWriter, r *http.Request, caller comman
 	q.scope.Self, q.want = true, WantValues
 	out, left, lines := newLines(w), q.limit, r.URL.Query().Get("lines") != "false"
 	q.stop = out.stop
+	var full error
 	refused := h.each(r.Context(), &q, &caller, func(it *state.Item) bool {
-		m := matches(pattern, it.Data)
-		if m.Count == 0 {
+		m, list := matches(pattern, it.Data)
+		if m.Name = nameOf(it); m.Count == 0 {
 			return true
 		}
-		if m.Name = nameOf(it); !lines {
-			m.Lines = nil
+		if lines && !m.Binary {
+			const lineCost = 50 // bytes beside the text
+			if full = budget.Prepare(r.Context(), min(len(it.Data), m.Count*lineBytes)+m.Count*lineCost); full != nil {
+				return false
+			}
+			m.Lines = list()
 		}
 		left--
 		return out.send(&m) && left > 0
 	})
 	if refused != nil {
 		out.fail(refused.status, refused.problem)
+	} else if full != nil {
+		out.fail(http.StatusServiceUnavailable, unread(full))
 	}
 }
 
-// matches finds a pattern in the lines of a value. If the value is not text, it is searched as a whole.
-func matches(pattern *matcher, value []byte) (m api.Match) {
+// matches counts the lines of a value that have a pattern. If the value is not text, it is searched as a whole. list
+// returns these lines, which may take many times the memory of the value.
+func matches(pattern *matcher, value []byte) (m api.Match, list func() []api.MatchLine) {
 	defer pattern.rest()
 	if !isText(value) {
 		if pattern.find(value) != nil {
 			m.Binary, m.Count = true, 1
 		}
-		return m
+		return m, nil
 	}
+	var found big.Int
+	inLongLines := map[int][2]int{}
+	eachLine(value, func(number int, line []byte) {
+		if at := pattern.find(line); at != nil {
+			m.Count++
+			if found.SetBit(&found, number, 1); len(line) > lineBytes {
+				inLongLines[number] = [2]int(at)
+			}
+		}
+	})
+	return m, func() (all []api.MatchLine) {
+		eachLine(value, func(number int, line []byte) {
+			if at := inLongLines[number]; found.Bit(number) == 1 {
+				all = append(all, api.MatchLine{Number: number, Text: around(line, at[0], at[1])})
+			}
+		})
+		return all
+	}
+}
+
+func eachLine(value []byte, fn func(number int, line []byte)) {
 	number := 0
 	for line := range bytes.Lines(value) {
 		number++
-		line = bytes.TrimRight(line, "\r\n")
-		if at := pattern.find(line); at != nil {
-			m.Count++
-			m.Lines = append(m.Lines, api.MatchLine{Number: number, Text: around(line, at[0], at[1])})
-		}
+		fn(number, bytes.TrimRight(line, "\r\n"))
 	}
-	return m
 }
 
 // isText reports whether a value has lines that can be shown.

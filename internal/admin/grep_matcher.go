@@ -21,9 +21,10 @@ const (
 
 // matcher is a regular expression that ends with its request, and leaves CPUs to others.
 type matcher struct {
-	ctx     context.Context
-	pattern *regexp.Regexp
-	steps   int // of its program
+	ctx       context.Context
+	pattern   *regexp.Regexp
+	steps     int // of its program
+	isLiteral bool
 
 	left    int    // steps of the present turn
 	endTurn func() // nil without a turn
@@ -46,13 +47,17 @@ func newMatcher(ctx context.Context, text string) (*matcher, error) {
 		return nil, errors.New("the pattern repeats too much: write * or + in the place of large numbers")
 	}
 	pattern, err := regexp.Compile(text)
-	return &matcher{ctx: ctx, pattern: pattern, steps: len(program.Inst)}, err
+	return &matcher{ctx: ctx, pattern: pattern, steps: len(program.Inst), isLiteral: tree.Op == syntax.OpLiteral}, err
 }
 
 // find returns the bounds of the first match, or nil. Call rest before waiting for anything else.
 func (m *matcher) find(text []byte) []int {
-	if prefix, _ := m.pattern.LiteralPrefix(); !bytes.Contains(text, []byte(prefix)) {
+	prefix, isWhole := m.pattern.LiteralPrefix()
+	switch at := bytes.Index(text, []byte(prefix)); {
+	case at < 0:
 		return nil
+	case isWhole && m.isLiteral:
+		return []int{at, at + len(prefix)}
 	}
 	if len(text) > turnSteps/m.steps { // Only a reader can interrupt a search.
 		m.text.Reset(text)

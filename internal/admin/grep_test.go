@@ -8,16 +8,17 @@ import (
 
 func TestMatches(t *testing.T) {
 	pattern, _ := newMatcher(t.Context(), `^ *b|ü$`)
-	m := matches(pattern, []byte("a b\n  b\r\nü\n\nb"))
-	if m.Count != 3 || m.Lines[0].Number != 2 || m.Lines[0].Text != "  b" || m.Lines[2].Number != 5 {
+	m, list := matches(pattern, []byte("a b\n  b\r\nü\n\nb"))
+	if m.Lines = list(); m.Count != 3 || m.Lines[0].Number != 2 || m.Lines[0].Text != "  b" || m.Lines[2].Number != 5 {
 		t.Errorf("it found %+v", m)
 	}
-	if m := matches(pattern, []byte("b\x00")); !m.Binary || m.Count != 1 || m.Lines != nil {
+	if m, _ := matches(pattern, []byte("b\x00")); !m.Binary || m.Count != 1 || m.Lines != nil {
 		t.Errorf("in a binary value it found %+v", m)
 	}
 	long := strings.Repeat("ü", turnSteps) + "here" + strings.Repeat("ü", lineBytes)
 	pattern, _ = newMatcher(t.Context(), "here")
-	text := matches(pattern, []byte(long)).Lines[0].Text
+	_, list = matches(pattern, []byte(long))
+	text := list()[0].Text
 	if want := "…" + strings.Repeat("ü", 50) + "here" + strings.Repeat("ü", 50) + "…"; text != want {
 		t.Errorf("of a long line it shows %s", text)
 	}
@@ -59,7 +60,7 @@ func TestGrepEndsWithItsCaller(t *testing.T) {
 	pattern, _ := newMatcher(ctx, "[xy]")
 	cancel()
 	for _, piece := range []string{"a", "a\n", "\x00"} {
-		if m := matches(pattern, []byte(strings.Repeat(piece, turnSteps)+"x")); m.Count > 0 {
+		if m, _ := matches(pattern, []byte(strings.Repeat(piece, turnSteps)+"x")); m.Count > 0 {
 			t.Errorf("it has searched to the end of a value of %q", piece)
 		}
 	}

@@ -157,6 +157,9 @@ func verify(ctx context.Context, place backup.Place, out io.Writer) error {
 	if len(all) > 1 {
 		fmt.Fprintf(out, "%s has the backups of %d clusters, and only the newest are tested: okapi backup list shows all\n", place.Location, len(all))
 	}
+	if doubt := newest.Doubt(ctx); doubt != "" {
+		fmt.Fprintln(out, doubt)
+	}
 	_, err = fmt.Fprintf(out, "%s is right up to %s: each file gave the digest that the cluster had (files: %d)\n", newest.Series, backup.Describe(r.Point), r.Files)
 	return err
 }

@@ -109,7 +109,7 @@ func requestBackup(ctx context.Context, c *client.Client) (*http.Response, error
 	} else if status, err := c.First(ctx, c.Addresses(), http.MethodGet, "status", nil); err == nil {
 		status.Body.Close()
 	} else {
-		return nil, notServing
+		return nil, err
 	}
 	response, err := c.First(ctx, c.Addresses(), http.MethodGet, request, nil)
 	if err != nil {

@@ -32,7 +32,7 @@ func (t *targetFlags) target(now time.Time) (backup.Target, error) {
 	switch {
 	case len(given) > 1:
 		return backup.Target{}, errors.New("want one of --at, --rev and --zxid")
-	case len(given) == 0:
+	case len(given) == 0, t.at == "now":
 		return backup.Target{}, nil
 	case given[0] != "at" && t.revision+t.zxid < 1:
 		return backup.Target{}, fmt.Errorf("--%s %d: want a number above 0", given[0], t.revision+t.zxid)

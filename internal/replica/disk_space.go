@@ -55,7 +55,7 @@ func (m *diskMonitor) check() error {
 	if err != nil {
 		return err
 	}
-	if IsDiskLow(m.low, free, reserve) && m.r.shrinkArchive(reserve+reserve/4-free) {
+	if missing := neededSpace(m.low, reserve) - free; missing > 0 && m.r.shrinkArchive(missing, free < reserve/4) {
 		return nil // The next check sees the space.
 	}
 	m.free.Store(free)
@@ -77,11 +77,13 @@ func (m *diskMonitor) check() error {
 // IsDiskLow tells whether a disk with free bytes of space is low. low is the present state. A low disk stays low until
 // there is a quarter more than the reserve. So a snapshot that is being written, for example, does not change the state
 // again and again.
-func IsDiskLow(low bool, free, reserve int64) bool {
+func IsDiskLow(low bool, free, reserve int64) bool { return free < neededSpace(low, reserve) }
+
+func neededSpace(low bool, reserve int64) int64 {
 	if low {
 		reserve += reserve / 4
 	}
-	return free < reserve
+	return reserve
 }
 
 // fullChanged logs that the cluster became full, or has space again. The loop calls it.

@@ -14,7 +14,7 @@ func (r *Replica) openArchive() (err error) {
 	r.archive, err = archive.Open(archive.Options{
 		FS: disk.FS, Dir: disk.Dir, SnapshotDir: disk.SnapshotDir(), Log: disk.Log, Logger: r.opts.Logger,
 		Age: r.opts.ArchiveAge, Bytes: r.opts.ArchiveBytes, Seed: disk.Seed, Cluster: disk.Cluster, LastEdit: r.store.LastEdit,
-		CheckMemory: r.opts.CheckMemory,
+		CheckMemory: r.opts.CheckMemory, MemoryBytes: r.opts.MemoryBytes,
 	}, r.store.Saved())
 	if err == nil {
 		r.store.KeepSnapshots(r.archive.Needs)
@@ -28,9 +28,9 @@ func (r *Replica) archiveLog() {
 	r.purgeSnapshots()
 }
 
-// shrinkArchive removes the oldest history to free some bytes. It reports whether there was any.
-func (r *Replica) shrinkArchive(bytes int64) bool {
-	freed := r.archive.Shrink(bytes)
+// shrinkArchive removes the oldest history to free some bytes. It reports whether it has.
+func (r *Replica) shrinkArchive(bytes int64, isUrgent bool) bool {
+	freed := r.archive.Shrink(bytes, isUrgent)
 	if freed > 0 {
 		r.purgeSnapshots()
 		r.opts.Logger.Warn("the disk is almost full, so okapi has made its history smaller: free some space", "removed_bytes", freed)

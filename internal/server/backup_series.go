@@ -37,8 +37,8 @@ func readSeries(from config.Backup) (m *state.Machine, notes []string, err error
 	for _, err := range r.Skipped {
 		notes = append(notes, fmt.Sprintf("warning: an older snapshot was used: %v", err))
 	}
-	if is, _ := series.IsAbandoned(context.Background()); is { // The place has just been listed without an error.
-		notes = append(notes, "warning: the cluster has left this series: if a copy of a data directory ran at that time, these may be the data of the copy")
+	if doubt := series.Doubt(context.Background()); doubt != "" {
+		notes = append(notes, doubt)
 	}
 	if r.EndsBeforeTarget {
 		notes = append(notes, fmt.Sprintf("the backups end before %s: nothing was written after their end, or it was not backed up", from.Target))

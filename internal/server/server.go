@@ -142,6 +142,7 @@ func (m *member) replicaOptions() replica.Options {
 		TickMS:          m.cfg.HeartbeatIntervalMS,
 		ElectionTicks:   int(m.cfg.ElectionTimeoutMS / m.cfg.HeartbeatIntervalMS),
 		CheckMemory:     host.CheckMemory,
+		MemoryBytes:     host.MemoryLimit(),
 		SnapshotBytes:   uint64(m.cfg.SnapshotBytes),
 		ArchiveAge:      m.cfg.History,
 		ArchiveBytes:    m.cfg.HistoryBytes,

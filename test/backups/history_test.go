@@ -12,7 +12,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/go-zookeeper/zk"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -126,16 +125,13 @@ func TestCopyDoesNotTakeTheBackups(t *testing.T) {
 	drill.start().put("/config", "drill")
 	awaitText(t, "drill", "get /config --from", to)
 	drill.Kill()
-	during := time.Now().Add(-time.Second).Format(time.RFC3339Nano)
 	original.Signal(syscall.SIGCONT)
 	original.put("/config", "production")
 	awaitText(t, "name the one that you want", "get /config --from", to)
 	series, err := filepath.Glob(to + "/*")
 	must(t, err)
 	awaitText(t, "production", "get /config --from", series[len(series)-1])
-	if got := said(t, "get /config --from", to, "--at", during); strings.Contains(got, "drill") && !strings.Contains(got, "data of the copy") {
-		t.Errorf("no warning in %s", got)
-	}
+	awaitText(t, "data of the copy", "backup verify", series[len(series)-1])
 }
 
 func TestPruningKeepsWhatFollowsAGap(t *testing.T) {

@@ -49,6 +49,8 @@ type Options struct {
 	LastEdit func() uint64
 	// CheckMemory is for Replay.
 	CheckMemory func() error
+	// MemoryBytes is how much memory the member may use; 0 if that is unknown.
+	MemoryBytes int64
 }
 
 // Archive has the parts of a member. All methods are safe for concurrent use.
@@ -269,7 +271,7 @@ func (a *Archive) Since() (ms, bytes int64) {
 			from = p.From
 		}
 	}
-	return from.TimeMS, a.size()
+	return from.TimeMS, bytesOf(a.parts)
 }
 
 // remove removes a file. If that fails, the next start tries again.

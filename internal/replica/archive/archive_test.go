@@ -301,10 +301,13 @@ func TestSnapshotsGoBeforeTheLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.start(t, 20)
-	if freed := m.Shrink(1); freed != 100_000 || len(m.find(momentAt(19), 20)) != 19 {
-		t.Errorf("the archive has freed %d bytes, and has %q; want one snapshot less, and one chain with all parts", freed, m.has())
+	if freed := m.Shrink(1, false); freed != 100_000 || len(m.parts) != 19 {
+		t.Errorf("the archive has freed %d bytes, and has %q; want one snapshot less, and all parts", freed, m.has())
 	}
-	if m.Shrink(1); m.has() != "" || m.Needs(1) {
-		t.Errorf("the archive keeps %q on a full disk", m.has())
+	if freed := m.Shrink(1<<20, false); freed > 0 {
+		t.Errorf("the archive gives up %d bytes, which do not help", freed)
+	}
+	if m.Shrink(1, false); m.has() != "19-20 " || m.Needs(1) {
+		t.Errorf("the archive has %q, want the newest part", m.has())
 	}
 }

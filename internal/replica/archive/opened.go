@@ -96,9 +96,9 @@ func (a *Archive) find(m state.Moment, applied uint64) []part {
 	return []part{p}
 }
 
-// windowBytes is how much more history an opened state has than the member had at that time. A large state may have a
-// quarter of its size.
-const windowBytes = 32 << 20
+// windowBytes is how much more history an opened state has than the member had at that time. It may be an eighth of
+// the memory, up to windowBytesMax: a search replays the chain again for each window.
+const windowBytes, windowBytesMax = 32 << 20, 1 << 30
 
 // load replays a chain in windows, and sets a.opened to the first window that reaches a moment. Within a window nothing
 // is reclaimed, so all its moments can be read.
@@ -107,8 +107,8 @@ func (a *Archive) load(ctx context.Context, parts []part, m state.Moment) error 
 	if err != nil {
 		return err
 	}
-	o, floors, sizes := &a.opened, r.Machine.Floors(), r.Machine.View().Sizes()
-	window, used := max(windowBytes, int((sizes.PlainLive+sizes.TreeLive)/4)), 0
+	o, floors := &a.opened, r.Machine.Floors()
+	window, used := int(min(max(a.opts.MemoryBytes/8, windowBytes), windowBytesMax)), 0
 	o.from, o.skipped = parts[0].From.Index, nil
 	step := func(e *raftpb.Entry) error {
 		now := state.MomentOf(r.Machine.View())

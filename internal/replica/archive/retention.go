@@ -29,7 +29,7 @@ func (a *Archive) appendPart(p part) error {
 func (a *Archive) joinChains() bool {
 	var best *part
 	shortest := uint64(chainEntries)
-	for i := 1; i < len(a.parts); i++ {
+	for i := 1; i < len(a.parts)-1; i++ { // The newest base takes no space: see size.
 		p := &a.parts[i]
 		if !p.hasBase || a.parts[i-1].To.Index != p.From.Index {
 			continue
@@ -71,12 +71,15 @@ func (a *Archive) removeOld(nowMS int64) {
 	a.shrinkTo(a.bytesMax())
 }
 
-// Shrink frees at least that many bytes, or all, and returns how many. The caller removes the snapshots.
-func (a *Archive) Shrink(bytes int64) (freed int64) {
+// Shrink frees at least that many bytes, and returns how many. If it has fewer, it frees them only if that is urgent.
+// The caller removes the snapshots.
+func (a *Archive) Shrink(bytes int64, isUrgent bool) (freed int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	had := a.size()
-	a.shrinkTo(max(had-bytes, 0))
+	if had >= bytes || isUrgent {
+		a.shrinkTo(max(had-bytes, 0))
+	}
 	return had - a.size()
 }
 
@@ -135,8 +138,15 @@ func (a *Archive) bytesMax() int64 {
 	return free/diskPart + a.size()/diskPart // The sum could overflow: a disk in memory reports the largest int64.
 }
 
-// size returns the size of all parts, with the snapshots at which they begin.
-func (a *Archive) size() int64 { return bytesOf(a.parts) }
+// size returns the size of all parts and bases, without the base of the newest part: the member keeps two snapshots
+// anyway.
+func (a *Archive) size() int64 {
+	bytes := bytesOf(a.parts)
+	if n := len(a.parts); n > 0 && a.parts[n-1].To.Index >= a.last.Index {
+		bytes -= a.parts[n-1].baseBytes
+	}
+	return bytes
+}
 
 func bytesOf(parts []part) (bytes int64) {
 	for i := range parts {

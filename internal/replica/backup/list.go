@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -81,10 +83,19 @@ func rangesOf(snapshots, logs []File) (all []Range) {
 	return all
 }
 
-// IsAbandoned reports whether the cluster of a series has begun a later one in the same place.
-func (s Series) IsAbandoned(ctx context.Context) (bool, error) {
-	all, err := s.Series(ctx)
-	return slices.ContainsFunc(all, func(other Series) bool { return other.Cluster == s.Cluster && other.Begun.After(s.Begun) }), err
+// Doubt returns a warning if the cluster of a series has others beside it. It is empty if these cannot be listed.
+func (s Series) Doubt(ctx context.Context) string {
+	parent, folder := path.Split(s.String())
+	own, _ := s.parseSeries(folder)
+	var all []Series
+	if place, err := Open(cmp.Or(parent, "."), ""); err == nil && own.Cluster != 0 {
+		all, _ = place.Series(ctx) // The user may have permissions for only one series.
+	}
+	if !slices.ContainsFunc(all, func(other Series) bool { return other.Cluster == own.Cluster && other.Folder != folder }) {
+		return ""
+	}
+	return "warning: this cluster has several series. If a copy of a data directory has run with this --backup-to, one has the data of the copy: " +
+		"the leader names its own in its log and in okapi status -o json"
 }
 
 // End returns the newest file that can be restored.

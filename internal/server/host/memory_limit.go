@@ -1,8 +1,10 @@
 package host
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
+	"math"
 	"os"
 	"path"
 	"path/filepath"
@@ -78,10 +80,15 @@ func memoryLimits(root string) (files []string) {
 	return files
 }
 
-// CheckMemory returns an error if the live heap takes more than 70 % of the limit from limitMemory. The rest is for
+// MemoryLimit returns the limit from limitMemory or GOMEMLIMIT. An embedded member may have neither.
+func MemoryLimit() int64 {
+	return min(debug.SetMemoryLimit(-1), cmp.Or(UsableMemory(), math.MaxInt64))
+}
+
+// CheckMemory returns an error if the live heap takes more than 70 % of MemoryLimit. The rest is for
 // garbage and for clients. Work that can be refused calls it while it grows. It is cheap unless memory is short.
 func CheckMemory() error {
-	most := debug.SetMemoryLimit(-1) / 10 * 7
+	most := MemoryLimit() / 10 * 7
 	if heapBytes("/memory/classes/heap/objects:bytes") <= most+most/8 {
 		return nil
 	}
@@ -89,7 +96,7 @@ func CheckMemory() error {
 	if heapBytes("/gc/heap/live:bytes") <= most {
 		return nil
 	}
-	return fmt.Errorf("the member may use %d MiB of memory, which is too little for a second copy of these data", min(UsableMemory(), debug.SetMemoryLimit(-1)/9*10)>>20)
+	return fmt.Errorf("the heap of the member may take %d MiB, which is too little for a second copy of these data", MemoryLimit()>>20)
 }
 
 func heapBytes(metric string) int64 {
