@@ -87,8 +87,14 @@ func (e *jobRun) pinSeen() (release func()) {
 	return release
 }
 
-// checkNewPlan is for an undo whose plan was compacted. It returns an error if it would now do more than was confirmed.
-func (e *jobRun) checkNewPlan(ctx context.Context, asked *api.Job) *problemError {
+// checkPlan returns an error if a plan would now do more than was confirmed. It can if a znode was opened to the
+// caller, or if the state that an undo has seen was compacted.
+func (e *jobRun) checkPlan(ctx context.Context, asked *api.Job) *problemError {
+	mayGrow := len(asked.Undo) > 0 && e.job.SeenSeq != e.asOf.seq
+	e.data.Read(func(v state.View) { mayGrow = mayGrow || state.Browse(v, nil).HasNewACLs(e.asOf.seq) })
+	if asked.Plan == "" || !mayGrow {
+		return nil
+	}
 	dry := *e
 	dry.job.DryRun, dry.onStep = true, func(*job.Plan, *job.Step) bool { return true }
 	refused := dry.eachPart(ctx, asked)

@@ -149,11 +149,8 @@ func (d handlers) awaitFollowed(ctx context.Context, caller command.Caller, path
 func (e *jobRun) runParts(ctx context.Context, asked *api.Job) (refused *problemError) {
 	if len(asked.Undo) > 0 {
 		defer e.pinSeen()()
-		if asked.Plan != "" && e.job.SeenSeq != e.asOf.seq {
-			refused = e.checkNewPlan(ctx, asked)
-		}
 	}
-	if refused != nil {
+	if refused = e.checkPlan(ctx, asked); refused != nil {
 		return refused
 	}
 	return e.eachPart(ctx, asked)

@@ -148,11 +148,6 @@ func planEdit(v state.View, caller *command.Caller, c *command.Edit) (*remote.Mu
 	if r.Code != state.OK {
 		return nil, r
 	}
-	for i := range c.Items {
-		if endsLater(v, &c.Items[i]) {
-			return nil, remote.Refuse(i, state.BadArguments, "a ZooKeeper cannot make a container or TTL node persistent: remove it first")
-		}
-	}
 	plan.CreateWithNewACLs()
 	for _, i := range plan.NewACLs { // The ZooKeeper would refuse these only after the multi.
 		if code := state.MaySetACL(v, caller, &c.Items[i]); code != state.OK && len(plan.Items)+len(plan.NewACLs) > 1 {
@@ -160,10 +155,4 @@ func planEdit(v state.View, caller *command.Caller, c *command.Edit) (*remote.Mu
 		}
 	}
 	return plan, r
-}
-
-// endsLater reports whether an item of a plan would become persistent, but stays a container or TTL node.
-func endsLater(v state.View, it *command.EditItem) bool {
-	now, _ := state.Browse(v, &command.Caller{}).Item(it.Name, true) // A missing one has no kind.
-	return it.If == command.IfUnchanged && !it.Remove && it.Kind == command.NodePersistent && (now.Container || now.TTLMS != 0)
 }

@@ -1,7 +1,9 @@
 package foreign
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -25,6 +27,8 @@ type zkWalk struct {
 
 	exchange *zkExchange
 	first    *zkStep
+	// unlisted says that the children of a readable znode are missing.
+	unlisted error
 }
 
 // zkStep is a step of a walk: a znode that is reported, or the subtree of one, or the rest of a folder.
@@ -55,7 +59,8 @@ func (z *zooKeeper) Items(ctx context.Context, w admin.Walk, fn func(*state.Item
 	defer x.end()
 	top := &zkNode{path: w.Below}
 	walk := zkWalk{Walk: w, exchange: x, first: &zkStep{node: top, next: &zkStep{node: top, below: true}}}
-	return walk.run(ctx, fn)
+	err = walk.run(ctx, fn)
+	return cmp.Or(err, walk.unlisted)
 }
 
 // run calls fn for each znode until it returns false.
@@ -176,6 +181,9 @@ func (w *zkWalk) open(at **zkStep) bool {
 	case n.children == nil:
 		*at = step.next
 	case n.children.answered:
+		if code := n.children.code; code != jute.CodeOK && code != jute.CodeNoNode && !slices.Contains(n.requests, n.children) {
+			w.unlisted = fmt.Errorf("list the children of %s: %s", n.path, inWords(code))
+		}
 		*at = &zkStep{folder: w.folder(n), next: step.next}
 	}
 	return true

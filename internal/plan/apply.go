@@ -149,7 +149,7 @@ func (a *applier) skip(i int, left *api.Skipped) error {
 // ACL, or it is the destination of a copy or move.
 func (a *applier) skipTaken(i int) error {
 	it := a.queue[i].Item
-	err := a.skip(i, Skipped(it.Name, job.Skipped{Why: job.Changed}))
+	err := a.skip(i, Skipped(it.Name, job.Skipped{Why: job.WhyTaken(it.Name.Path)}))
 	a.failed[it.Name] = (&api.Item{ACL: it.ACL}).IsClosed() || a.plan.Marker != nil && it.Name == a.plan.Marker.To
 	return err
 }

@@ -140,6 +140,7 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 	what, parentCounter := differenceOf(wanted, have), int32(0)
 	if name.Node() {
 		if have == nil {
+			p.counters.Cover(name.Path)
 			parentCounter = p.counters.Created(name.Path)
 		}
 		p.counters.Open(job.Raise{Name: name.Path, From: cmp.Or(have, &api.Item{}).Counter(), To: wanted.Counter(), IsAlone: what == "" && have != nil})

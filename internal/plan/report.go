@@ -2,6 +2,7 @@ package plan
 
 import (
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
 // listedMax is how many changes and skipped items a Report keeps.
@@ -21,7 +22,9 @@ type Report struct {
 	Overwrites, Owned, Hidden int
 	// Renewed counts the created items whose version will be lower than that of their original.
 	Renewed int
-	Undo    api.Undo
+	// HasQueues says that sequential znodes are created.
+	HasQueues bool
+	Undo      api.Undo
 }
 
 // Add adds a line.
@@ -50,6 +53,7 @@ func (r *Report) addChange(d *api.Difference) {
 	if len(r.First) < listedMax {
 		r.First = append(r.First, api.Difference{Name: d.Name, What: d.What})
 	}
+	r.HasQueues = r.HasQueues || d.What == api.Create && state.IsSequential(d.Name.Path)
 	if d.What != api.Create && d.What != api.Counter {
 		r.Overwrites++
 	}

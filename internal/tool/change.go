@@ -121,6 +121,9 @@ func (s *session) printNotes(p *plan.Report) {
 	if p.Raises > manyRaises {
 		fmt.Fprintf(s.errs, "note: sequence counters rise by %d. A ZooKeeper needs a create and a delete for each number, and gets at most a million for one znode\n", p.Raises)
 	}
+	if p.HasQueues {
+		fmt.Fprintln(s.errs, "note: stop the clients that create sequential znodes there. They could take the names of these")
+	}
 	if p.Renewed > 0 {
 		fmt.Fprintln(s.errs, "note: created items get new versions, times and revisions. Restart clients that have stored the old ones")
 	}

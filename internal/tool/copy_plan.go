@@ -157,7 +157,7 @@ func (c *copier) explicit(it, have *api.Item) *api.Item {
 	switch {
 	case have == nil && c.restores && !c.exact, have != nil && have.Size > 0 && (c.restores || c.exact):
 		return &own
-	case have != nil && (it.IsClosed() || c.restores && len(it.ACL) > 0) && !slices.Equal(it.ACL, have.ACL):
+	case have != nil && (it.IsClosed() && !have.IsClosed() || c.restores && len(it.ACL) > 0) && !slices.Equal(it.ACL, have.ACL):
 		own.Value = have.Value
 		return &own
 	}

@@ -74,7 +74,12 @@ func (x *exportRun) run(ctx context.Context, s *session, name api.Name) error {
 		err = x.files(ctx, from, name)
 	default:
 		x.device = !vfs.IsReplaced(x.to)
-		err = vfs.WriteOutput(ctx, x.to, func(to io.Writer) error { return x.write(ctx, from, to) })
+		err = vfs.WriteOutput(ctx, x.to, func(to io.Writer) error {
+			if err := x.write(ctx, from, to); err != nil || x.denied == 0 || x.device || none != nil || info.Size() == 0 {
+				return err
+			}
+			return fmt.Errorf("the earlier export stays, because you may not read %s, such as %s", count(x.denied, "znode"), shown(x.first))
+		})
 	}
 	x.progress.end()
 	if err != nil {

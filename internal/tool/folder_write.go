@@ -98,7 +98,9 @@ func (w *folderWriter) write(it *api.Item) error {
 	if err != nil {
 		return err
 	}
-	if it.Kind == api.Implicit { // The folder itself is enough.
+	if it.Kind == api.Implicit && len(n.ACL) > 0 && it.IsClosed() { // Only a persistent znode gets an ACL of its own back.
+		n.Kind, n.Null = "", false
+	} else if it.Kind == api.Implicit { // The folder itself is enough.
 		one := parent{name: name, folder: true}
 		if above != nil {
 			one.acl = above.acl

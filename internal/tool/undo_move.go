@@ -24,8 +24,7 @@ func (j *job) leaveCopy(ctx context.Context, original api.Name, copied *jobPlan)
 		if back == nil || back.Denied || back.IsOwned() || it.Counter() <= back.Counter() {
 			return nil
 		}
-		isMarker := it.Name == r.Name && it.Counter() == back.Counter()+1
-		if (len(r.Undo) == 1 || isMarker) && j.hadCounter(ctx, it, r.Undo) { // Between two spans, clients may have taken numbers.
+		if len(r.Undo) == 1 && j.hadCounter(ctx, it, r.Undo) { // Between two spans, clients may have taken numbers.
 			return nil
 		}
 		return raises.Make(&api.Item{Name: back.Name, Value: back.Value, Sequence: it.Counter()}, back)

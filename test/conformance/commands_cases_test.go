@@ -58,6 +58,8 @@ func (p *commandPlace) keepsCounters(t *testing.T, top string) {
 	if name, err := p.zk.Create(top+"/moved/n-", nil, zk.FlagSequence, zk.WorldACL(zk.PermAll)); err != nil || name < top+"/moved/n-0000002500" {
 		t.Errorf("the next sequential znode is %s, %v", name, err)
 	}
+	p.must(t, "import "+p.importText(t, `{"name":"`+top+`/old","value":""} {"name":"`+top+`/old/n-0000000001","value":""}`))
+	succeed(t, errorOf(p.zk.Create(top+"/old/n-", nil, zk.FlagSequence, zk.WorldACL(zk.PermAll))))
 	if !strings.HasPrefix(p.name, "okapi") {
 		p.want(t, "at most a million", "import "+p.importText(t, `{"name":"`+top+`/huge","value":"","sequence":2000000}`))
 	}
@@ -144,9 +146,6 @@ func (p *commandPlace) distrustsContainers(t *testing.T, top string) {
 		p.must(t, "import "+p.importText(t, `{"name":"`+top+`/ids","value":"","kind":"container"}`))
 		p.want(t, "may have the only copy", undo)
 		p.want(t, "would end with it", "mv --yes "+top+"/moved "+top+"/ids")
-		if strings.HasPrefix(p.name, "follower") {
-			p.want(t, "cannot make a container", "import --yes "+p.importText(t, `{"name":"`+top+`/ids","value":"v","kind":"persistent"}`))
-		}
 	}
 }
 
@@ -226,9 +225,15 @@ func TestCommandsBelowClosedZnodes(t *testing.T) {
 	p.must(t, "put /a/b/c v")
 	p.must(t, "put /a/d v")
 	undo := undoIn(p.must(t, "import --yes "+p.importText(t, `{"name":"/a/b/c","value":"new"} {"name":"/a/d","value":"new"}`)))
+	export := t.TempDir() + "/a.jsonl"
+	p.must(t, "export -r /a --to "+export)
 	for _, closed := range []string{"/a/b", "/a"} {
 		p.must(t, "put "+closed+acl)
 		p.want(t, "could not be restored", undo+" --yes")
+		p.want(t, "may not read", "export -r /a --to "+export)
+	}
+	if text, err := os.ReadFile(export); !strings.Contains(string(text), "/a/b/c") {
+		t.Errorf("a failed export has replaced the good one: %s, %v", text, err)
 	}
 	p.want(t, "1 changed", undo+" --yes --zookeeper-user owner:pw")
 
@@ -245,6 +250,17 @@ func TestCommandsBelowClosedZnodes(t *testing.T) {
 	p.must(t, "put /large"+acl)
 	if all, _ := io.ReadAll(answer.Body); !strings.Contains(string(all), "you may not read /large") {
 		t.Errorf("a walk whose top was closed ends after %d lines, without an error", strings.Count(string(all), "\n"))
+	}
+}
+
+func TestCommandsDoNotGrowWithPermissions(t *testing.T) {
+	p := startOwnPlace(t)
+	for _, line := range []string{"put /a/b/c old", "put /a/d old", "put /a/b/c new", "put /a/d new", "put /a/b --acl world:anyone:a"} {
+		p.must(t, line)
+	}
+	output := atTerminal(t, p.args("restore -r /a --rev 3"), func() { p.must(t, "put /a/b --acl world:anyone:cdrwa") }, func(*os.Process) {})
+	if p.want(t, "new", "get /a/b/c"); !strings.Contains(output, "changed since the plan") {
+		t.Errorf("no reason in %s", output)
 	}
 }
 

@@ -111,7 +111,7 @@ func (p *Plan) missingParents(b state.Browser) (missing []openParent) {
 		}
 		c := change{creates: true, item: it.EditItem(), is: &it}
 		c.item.If = command.IfMissing
-		p.counters.Open(Raise{Name: it.Name, To: max(it.Stat.Counter(), p.seen.LastCounter(it.Name))})
+		p.counters.Open(Raise{Name: it.Name, To: max(it.Stat.Counter(), p.seen.LastCounter(&it))})
 		missing = append(missing, openParent{name: path[:i], state: parentOnDemand, change: c})
 	}
 	return missing

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"math"
 	"slices"
 	"strings"
 
@@ -21,12 +22,24 @@ type Raise struct {
 	From, To int32
 	// IsAlone says that nothing else changes at this znode. Then the Raise is a change of its own.
 	IsAlone bool
+	// isQueue says that it has got a sequential child, and isEarly that Queues has returned it.
+	isQueue, isEarly bool
 }
 
 // Open notes a znode that the walk has reached.
-func (c *Counters) Open(r Raise) {
-	if r.From < r.To {
-		c.open = append(c.open, r)
+func (c *Counters) Open(r Raise) { c.open = append(c.open, r) }
+
+// coverMax limits by how much a name raises a counter. A larger number is hardly one of the sequence.
+const coverMax = 1_000_000
+
+// Cover makes the counter of a parent pass the number in the name of a new child. A running ZooKeeper shows the Stat
+// before the children, and older exports have no counters.
+func (c *Counters) Cover(path string) {
+	n, isSequential := state.SequenceNumber(path)
+	for i := range c.open {
+		if r := &c.open[i]; isSequential && r.Name == state.ParentOf(path) && n-r.To < coverMax {
+			r.To = max(r.To, n+1)
+		}
 	}
 }
 
@@ -34,12 +47,24 @@ func (c *Counters) Open(r Raise) {
 // high enough. If the znode is left out later, the parent must be raised to it.
 func (c *Counters) Created(path string) int32 {
 	for i := range slices.Backward(c.open) {
-		if r := &c.open[i]; r.From < r.To && r.Name == state.ParentOf(path) {
-			r.From++
+		if r := &c.open[i]; r.From < math.MaxInt32 && r.Name == state.ParentOf(path) {
+			if r.From, r.isQueue = r.From+1, r.isQueue || state.IsSequential(path); r.From > r.To {
+				break
+			}
 			return r.From
 		}
 	}
 	return 0
+}
+
+// Queues returns the Raises that cannot wait for the next step: a producer would take the name of a child to come.
+func (c *Counters) Queues() (due []Raise) {
+	for i := range c.open {
+		if r := &c.open[i]; r.isQueue && !r.isEarly && r.From < r.To {
+			r.isEarly, due = true, append(due, *r)
+		}
+	}
+	return due
 }
 
 // Leave returns the Raises that are due before the walk reaches a name. The empty name ends the walk.

@@ -186,6 +186,7 @@ func (p *Plan) fillStep(b state.Browser) state.Code {
 			return code
 		}
 		if p.full() {
+			p.raiseQueues(b)
 			break
 		}
 		p.leaveTo("")
@@ -195,6 +196,15 @@ func (p *Plan) fillStep(b state.Browser) state.Code {
 		p.extent.From = ""
 	}
 	return state.OK
+}
+
+// raiseQueues ends a step that is not the last one.
+func (p *Plan) raiseQueues(b state.Browser) {
+	if b.KeepsCounters() {
+		for _, r := range p.counters.Queues() {
+			p.add(change{item: command.EditItem{Node: true, Name: p.job.Target(r.Name), Counter: r.To}, isImplied: true})
+		}
+	}
 }
 
 // walk continues the present pass until the step is full.
@@ -272,10 +282,14 @@ func (p *Plan) planMake(d *state.Difference) {
 	raise := Raise{Name: wanted.Name, To: wanted.Stat.Counter(), IsAlone: d.OnlyCounter}
 	if now != nil {
 		raise.From = now.Stat.Counter()
-	} else if p.job.Kind == Restore && wanted.Node {
-		raise.To = max(raise.To, p.seen.LastCounter(wanted.Name))
 	}
-	if p.counters.Open(raise); d.OnlyCounter {
+	if p.job.Kind == Restore && wanted.Node {
+		raise.To = max(raise.To, p.seen.LastCounter(wanted))
+	}
+	if raise.From < raise.To {
+		p.counters.Open(raise)
+	}
+	if d.OnlyCounter {
 		return
 	}
 	c.item = wanted.EditItem()

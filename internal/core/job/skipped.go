@@ -36,6 +36,8 @@ const (
 	LowCounter
 	// Reaped: it has become a container or TTL node, which loses its sequence counter when it is empty.
 	Reaped
+	// NumberTaken: a client has created another sequential znode with its name.
+	NumberTaken
 )
 
 // Skipped is an item that was left as it is.
@@ -48,7 +50,7 @@ type Skipped struct {
 
 // IsError reports whether skipping an item is an error: the caller lacks a right, or a limit was reached.
 func (why SkipReason) IsError() bool {
-	return slices.Contains([]SkipReason{Hidden, HiddenList, Forbidden, Oversized, Refused, LowCounter, Reaped}, why)
+	return slices.Contains([]SkipReason{Hidden, HiddenList, Forbidden, Oversized, Refused, LowCounter, Reaped, NumberTaken}, why)
 }
 
 // Text says why an item was skipped.
@@ -77,7 +79,17 @@ func (l Skipped) Text() string {
 			"and feature level 12. A ZooKeeper is raised by at most a million"
 	case Reaped:
 		return "somebody has created it again as a container or TTL node, so its sequence numbers will repeat once it is empty"
+	case NumberTaken:
+		return "a client has got its sequence number again, so its value is not back: read it with okapi get --before, or at its source"
 	default:
 		return "the cluster refused it: " + l.Code.String()
 	}
+}
+
+// WhyTaken returns the reason to skip the creation of a znode that somebody else has created.
+func WhyTaken(path string) SkipReason {
+	if state.IsSequential(path) {
+		return NumberTaken
+	}
+	return Changed
 }

@@ -149,6 +149,8 @@ func (s *editBuilder) add(c *change, now state.EditPreview) SkipReason {
 		copied = s.browser.Preview(c.copied)
 	}
 	switch {
+	case now.Code == state.Changed && c.creates && c.item.Node:
+		return WhyTaken(name)
 	case now.Code != state.OK:
 		return reasonOf(now.Code)
 	case c.original != "" && !s.browser.Preview(&command.EditItem{Node: c.item.Node, Name: c.original, Remove: true}).Exists:

@@ -28,6 +28,8 @@ func (p *Plan) reconcile(d *state.Difference) bool {
 	}
 	if was, is := d.Was, seen.Is; was != nil && is != nil && was.Stat.Counter() > 0 && isReaped(is) && !isReaped(was) {
 		p.skip(Skipped{Name: was.Name, Why: Reaped})
+	} else if !isBack && d.Is == nil && was.Node && was.Owner == 0 {
+		p.skip(Skipped{Name: was.Name, Why: WhyTaken(was.Name)})
 	} else if !isBack {
 		p.skip(Skipped{Name: d.Item().Name, Why: Changed})
 	}

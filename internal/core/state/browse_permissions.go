@@ -38,6 +38,9 @@ func (b *browseWalk) noteClosed(path string) {
 	}
 }
 
+// HasNewACLs reports whether a znode may have got another ACL after a sequence number.
+func (b Browser) HasNewACLs(after uint64) bool { return b.view.m.acls.changedSeq > after }
+
 // HasChangesBelow reports whether a znode below a path has changed after a sequence number. It checks no permissions.
 func (b Browser) HasChangesBelow(path string, after uint64) (has bool) {
 	p, below := stepperOf(b.view), (&Subtree{Name: path}).prefix()
@@ -87,25 +90,25 @@ func lastACL(v *View, newest, n *treeVersion) *accessList {
 	if n.Deleted() {
 		return n.Record.acl
 	}
-	last := cmp.Or(lastOfLife(v.m, newest, n), n)
+	last := cmp.Or(lastOfLife(v.m, newest, n.Seq(), n.Record.czxid), n)
 	if v.today == nil || last != newest {
 		return last.Record.acl
 	}
-	if k := lastOfLife(v.today.m, v.today.m.tree.Get(n.Key()), last); k != nil { // It has outlived this state of the past.
+	if k := lastOfLife(v.today.m, v.today.m.tree.Get(n.Key()), last.Seq(), n.Record.czxid); k != nil { // It has outlived this state of the past.
 		return k.Record.acl
 	}
 	return v.removals.lastList(last)
 }
 
-// lastOfLife returns the last version of the znode n, before its deletion. It searches back from a version of the same
-// name in m, and returns nil if m has forgotten that znode.
-func lastOfLife(m *Machine, newest, n *treeVersion) *treeVersion {
-	isSame := func(k *treeVersion) bool { return k == nil || !k.Deleted() && k.Record.czxid == n.Record.czxid }
+// lastOfLife returns the last version of the znode that had a czxid at seq. It searches back from a version of the
+// same name in m, and returns nil if m has forgotten that znode.
+func lastOfLife(m *Machine, newest *treeVersion, seq uint64, czxid int64) *treeVersion {
+	isSame := func(k *treeVersion) bool { return k == nil || !k.Deleted() && k.Record.czxid == czxid }
 	if isSame(newest) {
 		return newest
 	}
 	var last *treeVersion
-	for from, later := n.Seq(), newest; from < later.Seq(); { // A name can have had millions of znodes.
+	for from, later := seq, newest; from < later.Seq(); { // A name can have had millions of znodes.
 		if isSame(later.Prev()) {
 			return later.Prev()
 		}

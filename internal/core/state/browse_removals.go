@@ -35,7 +35,7 @@ func (b Browser) Unknown(e Subtree, depth int) (lives []Life) {
 			return
 		}
 		today := v.latest().tree.Get(newest.Key())
-		last := lastOfLife(v.latest(), today, newest)
+		last := lastOfLife(v.latest(), today, newest.Seq(), newest.Record.czxid)
 		if last != nil && last == today || v.removals[Life{newest.Key(), newest.Record.czxid}] != nil {
 			return
 		}

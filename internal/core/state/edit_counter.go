@@ -14,12 +14,30 @@ const CounterChild = "okapi-counter"
 // Counter returns the sequence counter of a znode: how many children it has ever had.
 func (s *Stat) Counter() int32 { return int32(uint32(s.Cversion+s.NumChildren+1) / 2) } // Cversion wraps.
 
-// LastCounter returns the sequence counter with which a znode was removed; 0 if it exists, or that is forgotten.
-func (b Browser) LastCounter(path string) int32 {
-	if k := b.view.latest().tree.Get(path); k != nil && k.Deleted() && k.Prev() != nil {
-		return k.Prev().Record.creates
+// LastCounter returns the sequence counter with which a znode was removed, or a later one of its name; 0 if it exists,
+// or that is forgotten.
+func (b Browser) LastCounter(it *Item) (counter int32) {
+	m := b.view.latest()
+	newest := m.tree.Get(it.Name)
+	if newest != nil && newest.Deleted() && newest.Prev() != nil {
+		counter = newest.Prev().Record.creates
 	}
-	return 0
+	if last := lastOfLife(m, newest, it.Seq, it.Stat.Czxid); last != nil && last != newest {
+		counter = max(counter, last.Record.creates)
+	}
+	return counter
+}
+
+// IsSequential reports whether a path ends with a sequence number.
+func IsSequential(path string) bool {
+	_, has := SequenceNumber(path)
+	return has
+}
+
+// SequenceNumber returns the sequence number at the end of a path. A longer number is something else.
+func SequenceNumber(path string) (n int32, has bool) {
+	n, has = sequenceOf(path)
+	return n, has && len(path)-len(strings.TrimRight(path, "0123456789")) == sequenceDigits
 }
 
 // raiseCounter raises the sequence counter of a znode, as if children had come and gone.

@@ -96,7 +96,7 @@ func (rd *rangeRead) mayRead(v *treeVersion) Code {
 	}
 	if m := rd.view.m; m.level >= command.LevelLastACL {
 		newest, _ := m.tree.AtOrTombstone(m.tree.Get(v.Key()), rd.view.seq)
-		if code := rd.listAllows(cmp.Or(lastOfLife(m, newest, v), v).Record.acl); code != OK {
+		if code := rd.listAllows(cmp.Or(lastOfLife(m, newest, v.Seq(), v.Record.czxid), v).Record.acl); code != OK {
 			return code
 		}
 	}
