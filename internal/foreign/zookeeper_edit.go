@@ -92,7 +92,7 @@ func (p *zkEditPlan) change(ctx context.Context, x *zkExchange) (r state.Result,
 func (p *zkEditPlan) changeACLs(ctx context.Context, x *zkExchange) error {
 	for _, i := range p.plan.NewACLs {
 		it := &p.Items[i]
-		a, err := x.change(ctx, &command.SetACL{Path: it.Name, ACL: it.ACL, Version: p.known[it.Name].stat().Aversion})
+		a, err := x.change(ctx, &command.SetACL{Path: it.Name, ACL: it.ACL, Version: p.plan.Aversion(it.Name)})
 		if err == nil && a.Err != jute.CodeOK {
 			r := refusedChange(a.Err, i)
 			if r.Code == state.BadVersion {

@@ -73,6 +73,9 @@ func (p *MultiPlan) CreateWithNewACLs() {
 	})
 }
 
+// Aversion returns the version of the ACL that a znode has after the multi.
+func (p *MultiPlan) Aversion(path string) int32 { return p.find(path).Aversion }
+
 func (p *MultiPlan) find(path string) Znode {
 	if z, changed := p.after[path]; changed {
 		return z
