@@ -164,6 +164,8 @@ func (u *etcdUndo) writeRevision(ctx context.Context, r *revisionChanges) error 
 	}
 	revision, err := u.source.commit(ctx, r.changes)
 	switch {
+	case err != nil && strings.Contains(err.Error(), "duplicate key"):
+		return fmt.Errorf("revision %d removes a key and creates it again, which an etcd cannot do at once. %s", r.revision, useSnapshot)
 	case err != nil && (strings.Contains(err.Error(), "too large") || strings.Contains(err.Error(), "larger than max")):
 		return fmt.Errorf("write revision %d to the etcd: %w: raise --max-request-bytes there", r.revision, err)
 	case err != nil:

@@ -77,7 +77,7 @@ func (p *rebuildPlan) add(here *state.KeyValue, there *mvccpb.KeyValue) error {
 	}
 	if there != nil && there.CreateRevision != here.CreateRevision {
 		if here.CreateRevision < p.reached+2 {
-			return errKeysDiffer
+			return fmt.Errorf("%w. %s", errKeysDiffer, useSnapshot)
 		}
 		p.keys = append(p.keys, &keyWrites{key: here.Key, deleted: true, end: here.CreateRevision - 1})
 		there = nil
@@ -93,7 +93,7 @@ func (p *rebuildPlan) add(here *state.KeyValue, there *mvccpb.KeyValue) error {
 		return nil
 	}
 	if w.count < 0 || w.count > w.end-w.begin || w.created == 0 && w.count == 0 || w.created != 0 && w.created <= p.reached {
-		return errKeysDiffer
+		return fmt.Errorf("%w. %s", errKeysDiffer, useSnapshot)
 	}
 	p.keys = append(p.keys, w)
 	return nil

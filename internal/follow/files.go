@@ -322,6 +322,9 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 func (w *folders) runsAgain(ctx context.Context, f *Follower) (server string, since int64) {
 	answer, err := f.ask(ctx, w.clients) // Usually it does not run.
 	if strings.Contains(answer, "not in the whitelist") || err == nil && answer == "" && zkfile.OpenForWriting(w.DataDir, w.LogDir) != "" {
+		if f.o.HasObservers != nil && f.o.HasObservers() { // It cannot tell its mode.
+			return "", 0
+		}
 		return w.clients, 0 // okapi always answers.
 	}
 	zxid, known := zxidIn(answer)

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,9 @@ func (f *Follower) finish(ctx context.Context, a *attempt) (paused time.Duration
 	defer cancel()
 	now := f.o.following()
 	if err := f.checkCopy(now); err != nil {
+		return 0, err
+	}
+	if err := f.o.Records.set(ctx, func(r *Record) { r.ReplacedAt = 0 }); err != nil {
 		return 0, err
 	}
 	switch err := f.checkStopped(ctx, now); {
@@ -126,6 +130,9 @@ func (f *Follower) undo(ctx context.Context, a *attempt) (time.Duration, error) 
 	if err != nil {
 		return 0, err
 	}
+	if err := f.o.Records.set(ctx, func(r *Record) { r.ReplacedAt = cmp.Or(r.ReplacedAt, now.ReplacedAt) }); err != nil {
+		return 0, err
+	}
 	f.setEnd(false) // The servers will run again.
 	return 0, a.inTurn(slices.Insert(steps, 0, func() error { return a.begin(ctx) })...)
 }
@@ -188,6 +195,24 @@ func (f *Follower) checkStopped(ctx context.Context, now *state.Following) error
 		}
 		return nil
 	}
+	for began := time.Now(); ; {
+		if err := f.checkClosed(ctx, now); err != nil || len(f.o.listed()) > 0 || time.Since(began) >= unlistedTime {
+			return err
+		}
+		select {
+		case <-time.After(unlistedTime / 20):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// unlistedTime is how long a ZooKeeper must be without a leader to count as stopped, if it does not tell its ports for
+// elections. ZooKeeper 3.4 does not.
+const unlistedTime = 5 * time.Second
+
+// checkClosed returns an error unless all known ports of an ensemble refuse connections.
+func (f *Follower) checkClosed(ctx context.Context, now *state.Following) error {
 	for _, server := range f.allServers(f.o.servers(now)) {
 		conn, err := f.o.Dial(ctx, server)
 		if err == nil {

@@ -296,7 +296,7 @@ func TestFinish(t *testing.T) {
 		_ = l.Close()
 		s.conns <- nil
 		time.Sleep(time.Second)
-		if err := f.Cutover.Do(t.Context(), Finish, nil); err != nil || f.o.Records.Load().Cutover.PausedMS != 1000 {
+		if err := f.Cutover.Do(t.Context(), Finish, nil); err != nil || f.o.Records.Load().Cutover.PausedMS != 6000 { // Like 3.4, it has listed no servers.
 			t.Errorf("%v, and clients could not write for %v ms", err, f.o.Records.Load().Cutover.PausedMS)
 		}
 		a.must(&command.Edit{Items: []command.EditItem{{Node: true, Name: "/mine"}}})

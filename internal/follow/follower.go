@@ -57,6 +57,8 @@ type Options struct {
 	LookUp func(ctx context.Context, host string) ([]string, error)
 	// GiveBack returns the steps of an undo in a term: see learners.Server.
 	GiveBack func(ctx context.Context, term uint64, servers []string, voters []int64) ([]func() error, error)
+	// HasObservers reports whether a ZooKeeper server follows this member. It may be nil.
+	HasObservers func() bool
 	// RequestBytesMax is the largest request that is forwarded, if that is more than ZooKeeper's default.
 	RequestBytesMax int
 	// StartTLS begins TLS on such a connection, as the servers do it among themselves; nil if they use clear text.

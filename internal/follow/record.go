@@ -29,6 +29,8 @@ type Record struct {
 	Census *Census `json:"census,omitempty"`
 	// Ensemble has the server lines that the leader of a ZooKeeper has sent last.
 	Ensemble string `json:"ensemble,omitempty"`
+	// ReplacedAt is state.Following.ReplacedAt before the first undo since the cutover. An undo that fails moves that.
+	ReplacedAt int64 `json:"replaced_at,omitempty"`
 	// UsersRevision is the revision of the users and roles that are copied from an etcd. UsersDiffer says that the etcd
 	// has other ones now, or that this is unknown.
 	UsersRevision int64 `json:"users_revision,omitempty"`

@@ -50,8 +50,9 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	if isOkapi || f.o.Records.Rejection() != nil || f.replacedSnapshots.left() > 0 {
 		return
 	}
-	f.observed = max(f.observed, now.ReplacedAt)
-	if since>>32 >= now.FirstOwnEpoch() { // Its servers have followed okapi, and have okapi's writes.
+	cutover := state.Following{ReplacedAt: cmp.Or(f.o.Records.Load().ReplacedAt, now.ReplacedAt)}
+	f.observed = max(f.observed, cutover.ReplacedAt)
+	if since>>32 >= cutover.FirstOwnEpoch() { // Its servers have followed okapi, and have okapi's writes.
 		if ReadsFiles(now.Servers) { // It begins no epoch, so its own writes look the same.
 			f.o.Records.reject(ctx, errors.New("the ZooKeeper has run alone without okapi follow undo, and may have taken writes. "+adviceDiverged))
 			return

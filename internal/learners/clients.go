@@ -117,13 +117,13 @@ func (l *learner) endLocked(id int64) {
 // then changes nothing.
 func (s *Server) translate(op jute.OpCode, record []byte) (command.Command, *request) {
 	one := &request{op: op}
-	cmd, replies := s.o.Translate(op, record)
+	cmd := s.o.Translate(op, record)
 	if cmd == nil {
 		one.refuse = jute.CodeMarshallingError
 		return &command.Multi{Ops: []command.Command{&command.Check{Path: "/", Version: 1 << 30}}}, one
 	}
 	if multi, is := cmd.(*command.Multi); is {
-		one.ops, one.replies = multi.Ops, replies
+		one.ops = multi.Ops
 	}
 	return cmd, one
 }

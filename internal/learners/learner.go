@@ -29,6 +29,9 @@ type learner struct {
 	// at is the place in the journal behind what was sent, and sent the zxid up to which the observer gets everything.
 	at   place
 	sent int64
+	// resumedAt is the last zxid of an observer that has joined without a snapshot. needsSnapshot forbids that next time.
+	resumedAt     int64
+	needsSnapshot atomic.Bool
 	// has is the zxid up to which the observer has said that it has everything.
 	has     atomic.Int64
 	pending pending
@@ -195,6 +198,7 @@ func (l *learner) join() error {
 	// No transaction begins an epoch. Without a snapshot, a single server would later go on in its old one.
 	known = known && l.conn.Last>>32 == zxid>>32 && !l.conn.IsOld
 	if l.at, l.sent = at, l.conn.Last; known && l.s.hasConfirmed(l.conn.ID, l.conn.Last) {
+		l.resumedAt = l.conn.Last
 		if err := l.conn.Send(&quorum.Packet{Type: quorum.TypeDiff, Zxid: l.conn.Last}); err != nil {
 			return err
 		}
@@ -275,6 +279,10 @@ func (l *learner) runSender(ctx context.Context) {
 	}
 }
 
+// errRepeatedZxid says that the first transaction would be a refusal, which has the zxid before it. A ZooKeeper names
+// a new log file by that zxid, and overwrites an older one of this name (FileTxnLog.append).
+var errRepeatedZxid = errors.New("the observer needs a snapshot first")
+
 // sendAll sends everything that waits. upTo is the zxid up to which the observer then gets everything.
 func (l *learner) sendAll() (upTo int64, err error) {
 	for {
@@ -292,6 +300,10 @@ func (l *learner) sendAll() (upTo int64, err error) {
 				return 0, errOldServer
 			}
 			l.fill(&out, r.zxid-1)
+			if r.isRefusal && r.zxid <= l.sent && l.sent == l.resumedAt && l.resumedAt > 0 {
+				l.needsSnapshot.Store(true)
+				return 0, errRepeatedZxid
+			}
 			if r.zxid > l.sent || r.isRefusal {
 				out.add(&quorum.Packet{Type: quorum.TypeInform, Zxid: r.zxid, Data: r.data})
 				l.sent = max(l.sent, r.zxid)

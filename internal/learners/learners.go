@@ -64,9 +64,8 @@ type Options struct {
 	Log     *slog.Logger
 	// Diverged returns an error if the old servers have writes that this cluster lacks. A snapshot would replace these.
 	Diverged func() error
-	// Translate returns the command for a write of ZooKeeper's protocol, and for a multi the types of the elements of
-	// its response; nil if it cannot be decoded.
-	Translate func(op jute.OpCode, record []byte) (command.Command, []jute.OpCode)
+	// Translate returns the command for a write of ZooKeeper's protocol; nil if it is none.
+	Translate func(op jute.OpCode, record []byte) command.Command
 	// ErrorCode returns the number that a client gets for a refusal.
 	ErrorCode func(state.Code) jute.ErrorCode
 	// Password returns the password that a ZooKeeper expects of the client of a session.
@@ -215,7 +214,9 @@ func (s *Server) remove(l *learner) {
 	if len(s.confirmed) == connectionsMax {
 		clear(s.confirmed)
 	}
-	s.confirmed[l.conn.ID] = l.has.Load()
+	if s.confirmed[l.conn.ID] = l.has.Load(); l.needsSnapshot.Load() {
+		delete(s.confirmed, l.conn.ID)
+	}
 }
 
 // hasConfirmed reports whether the last zxid of an observer is known to be okapi's. A server that has run alone

@@ -391,6 +391,11 @@ func TestRequestsOfObservers(t *testing.T) {
 		check = (&jute.PathVersionRequest{Path: "/n"}).Append(check)
 		set := (&jute.MultiHeader{Type: jute.OpSetData, Err: -1}).Append(check)
 		end := jute.MultiEnd()
+		create2 := (&jute.MultiHeader{Type: jute.OpCreate2, Err: -1}).Append(nil)
+		ask("0 1 /three", 5, 4, jute.OpMulti, end.Append((&jute.CreateRequest{Path: "/three", ACL: list}).Append(create2)))
+		if op := jute.OpCode(binary.BigEndian.Uint32(o.last[8+4+8+8+4+4:])); op != jute.OpCreate {
+			t.Errorf("a multi has a part of type %d, which ZooKeeper 3.8 drops", op)
+		}
 		ask("0 3 /n", 5, 4, jute.OpMulti, end.Append((&jute.SetDataRequest{Path: "/n", Data: []byte("2")}).Append(set)))
 		if parts := binary.BigEndian.Uint32(o.last[8+4+8+8+4:]); parts != 2 {
 			t.Errorf("the client of a multi gets %d results, want one for the check too", parts)

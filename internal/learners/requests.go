@@ -27,9 +27,8 @@ type request struct {
 	op   jute.OpCode
 	// local is the session if only the observer knows it, and else 0.
 	local int64
-	// ops are the operations of a multi, and replies the types that its response has for them. Both are nil for others.
-	ops     []command.Command
-	replies []jute.OpCode
+	// ops are the operations of a multi; nil for others.
+	ops []command.Command
 	// refuse is why the request is refused, whatever the command does; 0 if it is not.
 	refuse jute.ErrorCode
 }
@@ -100,7 +99,7 @@ func (r *request) answer(parts []operation) operation {
 		return multi(parts)
 	}
 	all := make([]operation, 0, len(r.ops))
-	for i, op := range r.ops {
+	for _, op := range r.ops {
 		check, is := op.(*command.Check)
 		switch {
 		case is:
@@ -109,7 +108,7 @@ func (r *request) answer(parts []operation) operation {
 		case len(parts) == 0:
 			continue
 		}
-		all = append(all, parts[0].answering(r.replies[i]))
+		all = append(all, parts[0]) // ZooKeeper 3.8 drops the rest of a multi at a create2, so the client gets no Stat.
 		parts = parts[1:]
 	}
 	return multi(append(all, parts...))

@@ -185,5 +185,5 @@ func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf str
 		text.WriteString("If it requires logins or certificates of clients, let okapi require them too: it does not by itself\n")
 		return
 	}
-	text.WriteString("No server answers at the port for clients, so its version and settings are not known\n")
+	text.WriteString("No server answers at the port for clients, so its version and settings are not known. If it requires certificates of clients, let okapi require them too\n")
 }

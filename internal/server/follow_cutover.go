@@ -94,6 +94,7 @@ func (m *member) rehearseRollback(found *follow.Rehearsal) {
 // rehearseZooFile adds the settings that only the zoo.cfg tells, if the operator has named that file.
 func rehearseZooFile(found *follow.Rehearsal, cfg *config.Config) {
 	set := config.FollowedZooFile(cfg)
+	found.UsesTLS = found.UsesTLS || set["secureClientPort"] != ""
 	found.Conf = cmp.Or(found.Conf, config.ConfOf(set))
 	found.Warnings = append(found.Warnings, zooKeeperAccessWarnings(cfg)...)
 	found.Warn(strings.EqualFold(set["syncEnabled"], "false"), "Remove syncEnabled=false before a rollback: with it, an observer does not write changes to its disk.")

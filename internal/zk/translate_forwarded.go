@@ -7,19 +7,17 @@ import (
 )
 
 // TranslateForwarded returns the command for a write that another server has got from its client and sends to this
-// member, and for a multi the types of the elements of its response. It returns nil if the record cannot be decoded, or
-// is no write.
-func TranslateForwarded(op jute.OpCode, record []byte) (command.Command, []jute.OpCode) {
+// member. It returns nil if the record cannot be decoded, or is no write.
+func TranslateForwarded(op jute.OpCode, record []byte) command.Command {
 	if classOf(op) != classWrite {
-		return nil, nil
+		return nil
 	}
 	r := &jute.Reader{}
 	r.Reset(record)
-	cmd, replies := translate(op, r)
-	if r.Err() != nil {
-		return nil, nil
+	if cmd, _ := translate(op, r); r.Err() == nil {
+		return cmd
 	}
-	return cmd, replies
+	return nil
 }
 
 // ErrorCode returns the number that a client of another server gets for a refusal. That server has the connection, so
