@@ -53,6 +53,11 @@ func (j *foreignJob) makePlan(ctx context.Context) error {
 
 // chooseRevision finds out which revision the job reads.
 func (j *foreignJob) chooseRevision(ctx context.Context) (err error) {
+	if j.History != nil && !j.asked.Name.Node() { // A linearizable read makes a member catch up, also if it is denied.
+		if _, err := j.Item(ctx, api.Name{Key: "\x00"}, 0); err != nil && !isCode(err, "key-not-found", "permission-denied") {
+			return err
+		}
+	}
 	if len(j.asked.Undo) > 0 {
 		j.moment.before = j.asked.Undo[0].First
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"time"
@@ -157,6 +158,7 @@ func (e *jobRun) runParts(ctx context.Context, asked *api.Job) (refused *problem
 }
 
 func (e *jobRun) eachPart(ctx context.Context, asked *api.Job) (refused *problemError) {
+	e.job.Parents = map[string]bool{}
 	for e.partsLeft = max(len(asked.Undo)-1, 0); e.partsLeft >= 0 && refused == nil && ctx.Err() == nil; e.partsLeft-- {
 		if len(asked.Undo) > 0 {
 			s := asked.Undo[e.partsLeft]
@@ -176,7 +178,7 @@ func (e *jobRun) run(ctx context.Context, asked *api.Job) *problemError {
 		e.tell(p, &job.Step{})
 	}
 	if dry := e.job; !dry.DryRun && asked.Plan == "" {
-		dry.DryRun = true
+		dry.DryRun, dry.Parents = true, maps.Clone(dry.Parents)
 		counted := job.New(dry)
 		if refused := e.steps(ctx, counted, false); refused != nil {
 			return refused

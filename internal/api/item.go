@@ -161,6 +161,17 @@ func ValueOf(data []byte) Value {
 	return Value{Binary: &text}
 }
 
+// editTextBytesMax is the longest value that an Edit should have as text. JSON can take six bytes for each of its own.
+const editTextBytesMax = 64 << 10
+
+// ForEdit returns the same value in a form that fits a request.
+func (v Value) ForEdit() Value {
+	if v.Text == nil || len(*v.Text) <= editTextBytesMax {
+		return v
+	}
+	return Value{Binary: new(base64.StdEncoding.EncodeToString([]byte(*v.Text)))}
+}
+
 // Bytes returns the value, or nil for null. It returns an error if Binary is not Base64.
 func (v Value) Bytes() ([]byte, error) {
 	switch {
@@ -170,4 +181,10 @@ func (v Value) Bytes() ([]byte, error) {
 		return base64.StdEncoding.DecodeString(*v.Binary)
 	}
 	return nil, nil
+}
+
+// NeedsOwnACL reports whether an implicit znode must become persistent to get its ACL back. inherited is the ACL that
+// it would get from its parent; nil if that is unknown.
+func (it *Item) NeedsOwnACL(inherited []ACL) bool {
+	return it.Kind == Implicit && len(it.ACL) > 0 && (it.IsClosed() || len(inherited) > 0) && !slices.Equal(it.ACL, inherited)
 }

@@ -137,8 +137,8 @@ func (a *applier) obstacleOf(c *change) *api.Skipped {
 
 // skip takes a change out of the queue, and reports it.
 func (a *applier) skip(i int, left *api.Skipped) error {
-	if c := &a.queue[i]; c.creates() || c.isRaise() {
-		a.failed[c.Item.Name] = c.creates()
+	if c := &a.queue[i]; c.creates() || c.closes() || c.isRaise() {
+		a.failed[c.Item.Name] = !c.isRaise()
 	}
 	a.drop(i)
 	a.done.Left++
@@ -148,9 +148,9 @@ func (a *applier) skip(i int, left *api.Skipped) error {
 // skipTaken skips the creation of an item that somebody else has created. Its children go on, unless they rely on its
 // ACL, or it is the destination of a copy or move.
 func (a *applier) skipTaken(i int) error {
-	it := a.queue[i].Item
+	it, closes := a.queue[i].Item, a.queue[i].closes()
 	err := a.skip(i, Skipped(it.Name, job.Skipped{Why: job.WhyTaken(it.Name.Path)}))
-	a.failed[it.Name] = (&api.Item{ACL: it.ACL}).IsClosed() || a.plan.Marker != nil && it.Name == a.plan.Marker.To
+	a.failed[it.Name] = closes || a.plan.Marker != nil && it.Name == a.plan.Marker.To
 	return err
 }
 

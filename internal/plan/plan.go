@@ -64,6 +64,9 @@ func (c *change) isRaise() bool { return c.Item.Sequence > 0 && !c.Item.Remove }
 
 func (c *change) creates() bool { return c.Item.If == api.IfAbsent || c.Item.If == api.IfMissing }
 
+// closes reports whether it sets an ACL on which new children may rely.
+func (c *change) closes() bool { return (&api.Item{ACL: c.Item.ACL}).IsClosed() }
+
 func (c *change) addTo(sums *api.Progress) {
 	switch {
 	case c.IsImplied:
@@ -121,7 +124,7 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 	if err := p.leaveTo(name.Path); err != nil {
 		return false, err
 	}
-	if wanted.Kind == api.Implicit && have == nil && wanted.IsClosed() && !slices.Equal(wanted.ACL, p.inheritedACL(name)) {
+	if have == nil && wanted.NeedsOwnACL(p.inheritedACL(name)) {
 		wanted = new(*wanted)
 		wanted.Kind, wanted.Text = api.Persistent, new("") // An implicit znode can only get the ACL of its parent.
 	}
@@ -139,8 +142,10 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 	}
 	what, parentCounter := differenceOf(wanted, have), int32(0)
 	if name.Node() {
-		if have == nil {
+		if have == nil || p.counters.LacksCounter(name.Path) {
 			p.counters.Cover(name.Path)
+		}
+		if what == api.Create { // An implicit znode may never be created.
 			parentCounter = p.counters.Created(name.Path)
 		}
 		p.counters.Open(job.Raise{Name: name.Path, From: cmp.Or(have, &api.Item{}).Counter(), To: wanted.Counter(), IsAlone: what == "" && have != nil})
@@ -201,7 +206,7 @@ func differenceOf(wanted, have *api.Item) string {
 }
 
 func editItemOf(name api.Name, wanted, have *api.Item) api.EditItem {
-	e := api.EditItem{Name: name, If: api.IfAbsent, Value: wanted.Value, ACL: wanted.ACL}
+	e := api.EditItem{Name: name, If: api.IfAbsent, Value: wanted.Value.ForEdit(), ACL: wanted.ACL}
 	if name.Node() {
 		e.Kind, e.TTLMS = wanted.Kind, wanted.TTLMS
 	}

@@ -63,6 +63,9 @@ func (p *targetReader) find(ctx context.Context, name api.Name) (*api.Item, erro
 	if isMissing(err) {
 		return nil, nil
 	}
+	if codeOf(err) == "no-auth" {
+		return &api.Item{Name: name, Denied: true}, nil
+	}
 	return it, err
 }
 

@@ -165,7 +165,7 @@ func (e *editRun) save(ctx context.Context, text string) error {
 			}
 			file += ".value"
 		}
-		item.Value = api.ValueOf(value)
+		item.Value = api.ValueOf(value).ForEdit()
 		again = append(again, "--file", file)
 		// This is what would have been written.
 		if err := os.WriteFile(file, value, 0o600); err != nil {

@@ -75,8 +75,11 @@ func (x *exportRun) run(ctx context.Context, s *session, name api.Name) error {
 	default:
 		x.device = !vfs.IsReplaced(x.to)
 		err = vfs.WriteOutput(ctx, x.to, func(to io.Writer) error {
-			if err := x.write(ctx, from, to); err != nil || x.denied == 0 || x.device || none != nil || info.Size() == 0 {
+			if err := x.write(ctx, from, to); err != nil || x.denied+x.hidden == 0 || x.device || none != nil || info.Size() == 0 {
 				return err
+			}
+			if x.denied == 0 {
+				return fmt.Errorf("the earlier export stays, because you may not see the whole ACL of %s: log in, or name another file", count(x.hidden, "znode"))
 			}
 			return fmt.Errorf("the earlier export stays, because you may not read %s, such as %s", count(x.denied, "znode"), shown(x.first))
 		})

@@ -98,7 +98,7 @@ func (w *folderWriter) write(it *api.Item) error {
 	if err != nil {
 		return err
 	}
-	if it.Kind == api.Implicit && len(n.ACL) > 0 && it.IsClosed() { // Only a persistent znode gets an ACL of its own back.
+	if it.NeedsOwnACL(cmp.Or(above, &parent{}).acl) {
 		n.Kind, n.Null = "", false
 	} else if it.Kind == api.Implicit { // The folder itself is enough.
 		one := parent{name: name, folder: true}

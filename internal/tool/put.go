@@ -94,7 +94,7 @@ func (w *writeFlags) item(args []string) (it api.EditItem, err error) {
 	case len(args) == 2:
 		value = []byte(args[1])
 	}
-	it.Value = api.ValueOf(value)
+	it.Value = api.ValueOf(value).ForEdit()
 	return it, err
 }
 

@@ -24,6 +24,7 @@ func TestCommandsAtEveryServer(t *testing.T) {
 			"late": (*commandPlace).namesLateItems, "interrupt": (*commandPlace).countsAfterInterrupt,
 			"move": (*commandPlace).undoesMove, "closed": (*commandPlace).keepsClosed, "taken": (*commandPlace).leavesTakenDestination,
 			"refused": (*commandPlace).keepsRefusedNumber, "container": (*commandPlace).distrustsContainers,
+			"inherit": (*commandPlace).waitsForParentsACL, "padded": (*commandPlace).takesPaddedNames, "escaped": (*commandPlace).takesEscapedValues,
 		} {
 			t.Run(p.name+"/"+name, func(t *testing.T) { run(&p, t, "/"+p.name+"-"+name) })
 		}
@@ -149,6 +150,27 @@ func (p *commandPlace) distrustsContainers(t *testing.T, top string) {
 	}
 }
 
+func (p *commandPlace) waitsForParentsACL(t *testing.T, top string) {
+	if p.zk != nil {
+		p.must(t, "put "+top+" open")
+		file := p.importText(t, `{"name":"`+top+`","value":"","acl":[{"perms":"cdrwa","scheme":"ip","id":"127.0.0.1"}]} {"name":"`+top+`/secret","value":""}`)
+		atTerminal(t, p.args("import "+file), func() { p.must(t, "put "+top+" other") }, func(*os.Process) {})
+		p.want(t, "does not exist", "get "+top+"/secret")
+	}
+}
+
+func (p *commandPlace) takesPaddedNames(t *testing.T, top string) {
+	p.must(t, "put @"+top+"/ids/0000900000 a")
+	p.must(t, "put @"+top+"/ids/0001800000 b")
+	p.must(t, "mv --yes @"+top+"/ids @"+top+"/moved")
+}
+
+func (p *commandPlace) takesEscapedValues(t *testing.T, top string) {
+	if p.zk != nil {
+		p.must(t, "import "+p.importText(t, `{"name":"`+top+`","value":"`+strings.Repeat(`\u0000`, 800_000)+`"}`))
+	}
+}
+
 func (p *commandPlace) keepsClosed(t *testing.T, top string) {
 	if p.zk != nil {
 		const acl = `"value":"","acl":[{"perms":"cdrwa","scheme":"ip","id":"127.0.0.1"}]}`
@@ -194,9 +216,9 @@ func (p *commandPlace) count(t *testing.T, top string) int {
 	return 1 + int(stat.NumChildren)
 }
 
-func startOwnPlace(t *testing.T) *commandPlace {
+func startOwnPlace(t *testing.T, flags ...string) *commandPlace {
 	t.Helper()
-	cluster := harness.NewCluster(t, tools, 1)
+	cluster := harness.NewCluster(t, tools, 1, flags...)
 	cluster.Start()
 	return &commandPlace{endpoint: cluster.Members[0].Client, etcd: etcdClient(t, cluster.Members...)}
 }
@@ -218,6 +240,29 @@ func TestCommandsRestoreFromBackup(t *testing.T) {
 	undo := undoIn(p.must(t, "restore -r /team/app --yes --from "+backup))
 	p.want(t, strings.TrimSpace(want), "export -r /team")
 	p.want(t, "3 removed", undo+" --yes")
+}
+
+func TestCommandsUndoAfterTheReaper(t *testing.T) {
+	p := startOwnPlace(t, "--reap-interval", "100ms")
+	export := p.importText(t, `{"name":"/x","value":""} {"name":"/x/jobs","value":"","kind":"container"}`)
+	p.must(t, "import "+export)
+	p.must(t, "export -r /x --to "+export)
+	p.must(t, "put /x/jobs/a precious")
+	p.must(t, "put /kind precious")
+	for _, c := range []struct{ file, reaped, value string }{
+		{export + " --delete", "/x/jobs", "/x/jobs/a"},
+		{p.importText(t, `{"name":"/kind","value":"","kind":"container","sequence":1}`), "/kind", "/kind"},
+	} {
+		undo := undoIn(p.must(t, "import --yes "+c.file))
+		waittest.Eventually(t, "the reaper", func() string {
+			if !tools.RunOkapi(t, p.args("get "+c.reaped)...).Failed() {
+				return c.reaped + " exists"
+			}
+			return ""
+		})
+		p.must(t, undo+" --yes")
+		p.want(t, "precious", "get "+c.value)
+	}
 }
 
 func TestCommandsBelowClosedZnodes(t *testing.T) {

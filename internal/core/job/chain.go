@@ -1,6 +1,7 @@
 package job
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -86,7 +87,9 @@ func (p *Plan) makeParents(name string) bool {
 		case l.state == parentBlocked:
 			return false
 		case l.state == parentOnDemand:
-			l.state = parentMade
+			if l.state = parentMade; p.job.SeenSeq > 0 {
+				p.job.Parents[strings.Clone(l.name)] = true
+			}
 			l.change.parentCounter = p.counters.Created(l.name)
 			p.batch = append(p.batch, l.change)
 		}
@@ -94,25 +97,33 @@ func (p *Plan) makeParents(name string) bool {
 	return true
 }
 
-// missingParents returns the parents of the extent that existed at the restored state and are gone now. Each is created
-// if something below it is.
-func (p *Plan) missingParents(b state.Browser) (missing []openParent) {
-	j, path := &p.job, p.job.Subtree.Name
-	for i := 1; j.Subtree.Node && i < len(path); i++ {
-		if path[i] != '/' {
+// prepareUndo is for an item that an undo creates. A parent of it may have gone after the command, such as a container.
+func (p *Plan) prepareUndo(it *state.Item) {
+	p.openMissingParents(it.Name)
+	if it.Stat.Counter() != 0 && !it.Implicit {
+		p.job.Parents[strings.Clone(it.Name)] = true
+	}
+}
+
+// openMissingParents adds the parents of a path to the chain that existed at the restored state and are gone now. Each
+// is created if something below it is.
+func (p *Plan) openMissingParents(path string) {
+	for i := 1; p.job.Subtree.Node && i < len(path); i++ {
+		if path[i] != '/' || p.job.Parents[path[:i]] {
 			continue
 		}
-		if _, code := p.seen.Item(path[:i], true); code != state.NoNode {
+		at, isOpen := slices.BinarySearchFunc(p.chain, i, func(l openParent, length int) int { return len(l.name) - length })
+		if _, code := p.seen.Item(path[:i], true); isOpen || code != state.NoNode {
 			continue
 		}
-		it, code := j.source(b).Item(path[:i], true)
+		it, code := p.source.Item(path[:i], true)
 		if code != state.OK || it.Owner != 0 {
-			return append(missing, openParent{name: path[:i], state: parentBlocked})
+			p.chain = slices.Insert(p.chain, at, openParent{name: path[:i], state: parentBlocked})
+			return
 		}
 		c := change{creates: true, item: it.EditItem(), is: &it}
 		c.item.If = command.IfMissing
 		p.counters.Open(Raise{Name: it.Name, To: max(it.Stat.Counter(), p.seen.LastCounter(&it))})
-		missing = append(missing, openParent{name: path[:i], state: parentOnDemand, change: c})
+		p.chain = slices.Insert(p.chain, at, openParent{name: path[:i], state: parentOnDemand, change: c})
 	}
-	return missing
 }

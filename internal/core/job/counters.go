@@ -24,20 +24,32 @@ type Raise struct {
 	IsAlone bool
 	// isQueue says that it has got a sequential child, and isEarly that Queues has returned it.
 	isQueue, isEarly bool
+	// source is the first To.
+	source int32
 }
 
-// Open notes a znode that the walk has reached.
-func (c *Counters) Open(r Raise) { c.open = append(c.open, r) }
+// Open notes a znode that the walk has reached, or one above it.
+func (c *Counters) Open(r Raise) {
+	r.source = r.To
+	c.open = append(c.open, r)
+	slices.SortStableFunc(c.open, func(a, b Raise) int { return len(a.Name) - len(b.Name) })
+}
 
-// coverMax limits by how much a name raises a counter. A larger number is hardly one of the sequence.
-const coverMax = 1_000_000
+// A name raises a counter by at most coverMax above that of the source, or to coverUnknownMax if the source has none. A
+// larger number is hardly one of the sequence.
+const coverMax, coverUnknownMax = 10_000, 1_000_000
+
+// LacksCounter reports whether the source has no counter for the parent of a path.
+func (c *Counters) LacksCounter(path string) bool {
+	return slices.ContainsFunc(c.open, func(r Raise) bool { return r.source == 0 && r.Name == state.ParentOf(path) })
+}
 
 // Cover makes the counter of a parent pass the number in the name of a new child. A running ZooKeeper shows the Stat
 // before the children, and older exports have no counters.
 func (c *Counters) Cover(path string) {
 	n, isSequential := state.SequenceNumber(path)
 	for i := range c.open {
-		if r := &c.open[i]; isSequential && r.Name == state.ParentOf(path) && n-r.To < coverMax {
+		if r := &c.open[i]; isSequential && r.Name == state.ParentOf(path) && (n-max(r.source, r.From) < coverMax || r.source == 0 && n < coverUnknownMax) {
 			r.To = max(r.To, n+1)
 		}
 	}

@@ -40,6 +40,8 @@ type Job struct {
 	// SeenSeq is set if a restore is an undo of the changes from SourceSeq to BeginSeq. It is the newest state when the
 	// plan was made, and is pinned too. Later changes of the same command may have been taken back since.
 	SeenSeq uint64
+	// Parents has the znodes with children that an undo brings back. The Plans of all its spans share it.
+	Parents map[string]bool
 	// DryRun plans without comparing with the newest state: each step counts as done.
 	DryRun bool
 }
@@ -99,10 +101,11 @@ type Plan struct {
 	skipped []Skipped
 	changes []Change
 
-	// seen is the state that the plan has seen, and begin that at BeginSeq. They are valid during Next.
-	seen, begin state.Browser
-	firstSeq    uint64 // of the first call of Next
-	counters    Counters
+	// seen is the state that the plan has seen, begin that at BeginSeq, and source that at SourceSeq. They are valid
+	// during Next.
+	seen, begin, source state.Browser
+	firstSeq            uint64 // of the first call of Next
+	counters            Counters
 	// lowCounters has the copies whose sequence counter could not be raised. A move keeps their originals.
 	lowCounters map[string]bool
 
@@ -125,6 +128,9 @@ const (
 // New returns the Plan of a job.
 func New(j Job) *Plan {
 	invariant.Assert(j.Kind != Restore || j.SourceSeq > 0 || j.Source != nil, "a restore is not a removal of everything")
+	if j.Parents == nil {
+		j.Parents = map[string]bool{}
+	}
 	p := &Plan{job: j, extent: j.Subtree, lowCounters: map[string]bool{}}
 	if j.Kind == Remove {
 		p.pass = passRemove
@@ -137,11 +143,11 @@ func New(j Job) *Plan {
 func (p *Plan) Next(b state.Browser) (Step, state.Code) {
 	p.firstSeq = cmp.Or(p.firstSeq, b.Seq())
 	b = b.Continuing(p.firstSeq)
-	p.begin = p.job.begin(b)
+	p.begin, p.source = p.job.begin(b), p.job.source(b)
 	if p.seen = p.begin; p.job.SeenSeq > 0 {
 		p.seen = b.At(p.job.SeenSeq)
 	}
-	defer func() { p.seen, p.begin = state.Browser{}, state.Browser{} }()
+	defer func() { p.seen, p.begin, p.source = state.Browser{}, state.Browser{}, state.Browser{} }()
 	for {
 		if len(p.batch) == 0 {
 			if code := p.fillStep(b); code != state.OK {
@@ -175,7 +181,7 @@ func (p *Plan) full() bool {
 // fillStep walks through the extent until the step is full.
 func (p *Plan) fillStep(b state.Browser) state.Code {
 	if p.pass == passMake && p.extent.From == "" && p.job.Kind == Restore {
-		p.chain = p.missingParents(b)
+		p.openMissingParents(p.job.Subtree.Name)
 	}
 	if len(p.deferred) > 0 {
 		p.batch, p.deferred = p.deferred, nil
@@ -202,7 +208,7 @@ func (p *Plan) fillStep(b state.Browser) state.Code {
 func (p *Plan) raiseQueues(b state.Browser) {
 	if b.KeepsCounters() {
 		for _, r := range p.counters.Queues() {
-			p.add(change{item: command.EditItem{Node: true, Name: p.job.Target(r.Name), Counter: r.To}, isImplied: true})
+			p.add(change{item: command.EditItem{Node: true, Name: p.job.Target(r.Name), Counter: r.To}, isImplied: true, isEarly: true})
 		}
 	}
 }
@@ -269,6 +275,9 @@ func (p *Plan) planMake(d *state.Difference) {
 	}
 	c := change{creates: now == nil, was: now, is: wanted}
 	why := reasonToSkip(wanted, now)
+	if why == 0 && now == nil && p.job.SeenSeq > 0 {
+		p.prepareUndo(wanted)
+	}
 	if why == 0 && now == nil && !p.makeParents(wanted.Name) {
 		why = NoParent
 	}

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +18,8 @@ type change struct {
 	isImplied bool
 	// parentCounter is the result of Counters.Created.
 	parentCounter int32
+	// isEarly marks a raise that the last one of its znode repeats. So it may fail.
+	isEarly bool
 	// seenACL is the ACL that an undo expects, whatever its version. A followed ZooKeeper changes value and ACL apart,
 	// so the undo of a later span may have set it.
 	seenACL []command.ACL
@@ -102,6 +105,9 @@ func (p *Plan) buildEdit(b state.Browser) *command.Edit {
 			if p.outcomeUnknown && preview.Done { // probably by this job, in the step with the unknown outcome
 				p.count(&c)
 			}
+			continue
+		}
+		if c.isEarly && cmp.Or(preview.Code, c.refused) != state.OK {
 			continue
 		}
 		if why := s.add(&c, preview); why != 0 {

@@ -23,6 +23,10 @@ func (p *Plan) reconcile(d *state.Difference) bool {
 	if !isBack && (d.Is == nil && seen.Is == nil || d.Is.IsSameWrite(seen.Is) || d.Item().Denied) {
 		return true
 	}
+	if d.Was != nil && d.Is != nil && seen.Is == nil && isReaped(d.Is) && !isReaped(d.Was) { // It has ended because of its new kind.
+		d.Is = nil
+		return true
+	}
 	if d.Was != nil && seen.Is != nil && !seen.Is.Denied {
 		p.counters.Open(Raise{Name: d.Was.Name, From: seen.Is.Stat.Counter(), To: d.Was.Stat.Counter(), IsAlone: true})
 	}
@@ -36,4 +40,4 @@ func (p *Plan) reconcile(d *state.Difference) bool {
 	return false
 }
 
-func isReaped(it *state.Item) bool { return it.Container || it.TTLMS != 0 }
+func isReaped(it *state.Item) bool { return it.Container || it.Implicit || it.TTLMS != 0 }
