@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -297,5 +298,26 @@ func TestTimeThatCameTwice(t *testing.T) {
 				t.Errorf("the history answers %v", code)
 			}
 		})
+	})
+}
+
+func TestPruningKeepsWhatFollowsDamage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		place, b := newPlace()
+		m := newMember(t)
+		w := m.writer(place)
+		var points []apply.Point
+		for range 5 {
+			m.snapshot(w)
+			m.backUp(w, 2)
+			points = append(points, m.Point())
+		}
+		_, logs := files(t, w.Series)
+		b.damage(t, w.Series, logs[slices.IndexFunc(logs, func(f File) bool { return f.Index == points[0].Index })])
+		must(t, w.Prune(t.Context()))
+		wantPoint(t, w.Series, Target{Revision: points[1].Revision}, points[1])
+		if snapshots, _ := files(t, w.Series); len(snapshots) != 4 {
+			t.Errorf("%d snapshots are left, want all but the third", len(snapshots))
+		}
 	})
 }

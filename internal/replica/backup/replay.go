@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -97,7 +98,8 @@ func (r *replay) applyFile(ctx context.Context, f File) error {
 	defer file.Close()
 	span, entries, err := archive.ReadPart(file)
 	if err == nil {
-		span.To.Index = f.Index // The restore was planned by the name.
+		span.To.Index = f.Index                    // The restore was planned by the name.
+		span.To.Digest = cmp.Or(span.To.Digest, 1) // Each file of a backup has one, so Run must compare.
 		err = r.Run(ctx, entries, span.To, r.applyEntry)
 	}
 	if err != nil {

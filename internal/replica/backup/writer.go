@@ -61,6 +61,8 @@ type Writer struct {
 	base atomic.Uint64
 	// checked has the Points of the recent files that need no comparison with the log of the member.
 	checked sync.Map
+	// readable is the last span of the log in which Prune has found no damage.
+	readable [2]uint64
 }
 
 // NewWriter finds out where the series of the cluster ends, so that the Writer continues there. It begins another
@@ -247,6 +249,10 @@ func (w *Writer) Prune(ctx context.Context) error {
 		return err
 	}
 	old, logUpTo := w.opts.Keep.prunable(snapshots, logs)
+	old = slices.DeleteFunc(old, func(f File) bool {
+		i := slices.Index(snapshots, f)
+		return f.Index > logUpTo && i > 0 && !w.canRead(ctx, logs, snapshots[i-1].Index, f.Index)
+	})
 	err = cmp.Or(s.remove(ctx, old), s.remove(ctx, slices.DeleteFunc(logs, func(f File) bool { return f.Index > logUpTo })))
 	for _, folder := range []string{snapshotFolder, logFolder} {
 		if err := s.Bucket.RemoveUnfinished(ctx, path.Join(s.Folder, folder), w.opts.Clock.Now().Add(-unfinishedAge)); err != nil {
@@ -254,6 +260,26 @@ func (w *Writer) Prune(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// canRead reports whether the files with the entries in (from, to] are intact. If not, the snapshot at their end is the
+// only way to the moments after it.
+func (w *Writer) canRead(ctx context.Context, logs []File, from, to uint64) bool {
+	known := from
+	if w.readable[0] <= from {
+		known = max(from, w.readable[1])
+	}
+	for _, f := range logs {
+		if f.Index <= known || f.From >= to {
+			continue
+		}
+		file, err := w.Series.open(ctx, f)
+		if err != nil || errors.Join(file.Verify(), file.Close()) != nil {
+			return false
+		}
+	}
+	w.readable = [2]uint64{from, max(known, to)}
+	return true
 }
 
 // refusalsMax is after how many errors remove ends. One file may have a legal hold, but with an object lock all newer
@@ -273,6 +299,7 @@ func (s Series) remove(ctx context.Context, files []File) (first error) {
 // Verify restores the newest moment of the series in memory. If all digests are right, and the member has been
 // at that point, it notes the time in the series.
 func (w *Writer) Verify(ctx context.Context, seed uint64) error {
+	w.readable = [2]uint64{} // The test may find new damage.
 	restored, err := w.Series.Restore(ctx, Target{}, seed)
 	if err = errors.Join(err, errors.Join(restored.Skipped...)); err != nil {
 		return err
