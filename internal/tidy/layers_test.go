@@ -63,6 +63,7 @@ var layers = []layer{
 	{"internal/waittest", "", whySupport},
 	{"internal/pagetest", "", whySupport},
 	{"internal/memnet", "", whySupport},
+	{"internal/cgrouptest", "", whySupport},
 	{"internal/proptest", "internal/effort", "a property test gets its seed as every other test does"},
 	{"internal/testcache", "", whySupport},
 	{"internal/goldenfile", "", "a comparison knows texts, not what they are about"},
@@ -128,7 +129,7 @@ var layers = []layer{
 	{"internal/cli", belowCLI, whyTop},
 	{"embed", belowCLI, whyTop},
 	{"embed/etcd/embed", belowCLI, whyTop},
-	{"cmd/okapi", "internal/config internal/server internal/cli", whyTop},
+	{"cmd/okapi", "internal/clock internal/config internal/server internal/cli", whyTop},
 
 	{"internal/model", "support core disk consensus edge internal/config internal/server internal/cli test", whyTests},
 	{"internal/sim", "support core disk consensus edge internal/config internal/server internal/cli test", whyTests},
@@ -137,7 +138,7 @@ var layers = []layer{
 	{"dev/mutate", "", "a tool changes source, and knows nothing of what it does"},
 	{"dev/ci", "internal/effort", "a tool for CI knows the output of go test, not what is tested"},
 	{"deploy/licences", "", "a tool knows programs, not what they do"},
-	{"bench", "support core disk consensus edge internal/config internal/server internal/cli test", whyTests},
+	{"bench", "support core disk consensus edge internal/config internal/server internal/cli internal/cgrouptest test", whyTests},
 }
 
 // expand replaces the groups in a row by their packages.
