@@ -4,10 +4,9 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
+	"log/slog"
 	"math"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
@@ -50,13 +49,14 @@ func TestHistoryDay(t *testing.T) {
 	debug.FreeOSMemory()
 	m.again()
 	m.waitReady()
-	_, resident := m.memory()
-	parts, _ := filepath.Glob(filepath.Join(m.dir, "archive", "*"))
-	t.Logf("history: a day of %d writes a second has %d parts and %d MiB; the member takes %d MiB", *historyRate, len(parts), historyBytes(t, m)>>20, resident>>20)
+	m.settle()
+	_, size := m.memory()
+	parts, _ := filepath.Glob(filepath.Join(m.dir, "archive", "*.log"))
+	t.Logf("history: a day of %d writes a second has %d parts and %d MiB; the member takes %d MiB", *historyRate, len(parts), historyBytes(t, m)>>20, size>>20)
 
 	ago := func(hours time.Duration) string { return end.Add(-hours * time.Hour).UTC().Format(time.RFC3339) }
 	for _, line := range []string{
-		"log -r /bench", "get /config --at " + ago(20), "get /config --at " + ago(20), "log /config",
+		"log -r /bench", "get /config --at " + ago(20), "log /config", "log " + path(7), "log /lost/7", "log /bench",
 		"diff -r /bench --names --from " + ago(9) + " --to " + ago(8), "log -r /lost", "restore -r /lost --yes --at " + ago(13),
 	} {
 		// The peak of a command counts the memory that this process had when it started it, which is much here.
@@ -70,6 +70,9 @@ func TestHistoryDay(t *testing.T) {
 	if getJSON(t, m, "item?name=/lost", &lost); lost.Children != lostNodes {
 		t.Errorf("%d znodes are back, want %d", lost.Children, lostNodes)
 	}
+	readBesideWriters(t, m, binary, size, func(i int) string {
+		return []string{"log ", "get --at " + ago(20) + " "}[i%2] + path(i)
+	})
 }
 
 // day writes the snapshots and the parts that a single member has after a day. Its clock is the time of its entries.
@@ -85,6 +88,7 @@ type day struct {
 	from    apply.Point     // the newest snapshot
 	entries []*raftpb.Entry // since then
 	logged  uint64          // their size
+	history *archive.Archive
 }
 
 // newDay begins with the first snapshot of a data directory, and takes the settings from a backup of its member.
@@ -113,6 +117,7 @@ func (d *day) write() {
 		d.apply(client, d.put(fmt.Sprint("/lost/", i)))
 	}
 	d.snapshot()
+	d.openHistory()
 	for hour := range 24 {
 		switch hour {
 		case 2, 10, 18:
@@ -154,7 +159,14 @@ func (d *day) apply(caller command.Caller, c command.Command) {
 	if d.m.Apply(&e, &d.out, nil); d.out.Results[0].Code != state.OK {
 		d.t.Fatalf("%T: %v", c, d.out.Results[0].Code)
 	}
-	d.m.Reclaim(entryOps, math.MaxUint64)
+	if d.history == nil {
+		d.m.Reclaim(entryOps, math.MaxUint64)
+		return
+	}
+	if e.Index%10 == 0 {
+		d.history.UpdateIndex(d.t.Context())
+	}
+	d.m.Reclaim(entryOps, d.history.Indexed())
 }
 
 // due reports whether a single member with the default settings would take a snapshot.
@@ -166,15 +178,33 @@ func (d *day) due() bool {
 	return d.logged >= uint64(least+least/2)
 }
 
+// openHistory opens the archive, which begins at the last snapshot.
+func (d *day) openHistory() {
+	identity, err := cluster.Directory{FS: vfs.OS(), Path: d.dir}.Load()
+	d.must(err)
+	d.history, err = archive.Open(archive.Options{
+		FS: vfs.OS(), Dir: d.dir, SnapshotDir: filepath.Join(d.dir, "snap"), Log: dayLog{day: d}, Logger: slog.Default(), Age: config.Default().History,
+		Cluster: identity.ClusterID, LastEdit: func() uint64 { return 0 }, Read: func(fn func(state.View)) { fn(d.m.View()) },
+	}, d.from)
+	d.must(err)
+}
+
+// dayLog has the entries since the last part.
+type dayLog struct {
+	consensus.LogReader
+	day *day
+}
+
+func (dayLog) Bounds() (first, last uint64) { return 0, math.MaxUint64 }
+
+func (l dayLog) Scan(_, _ uint64, fn func([]*raftpb.Entry) error) error { return fn(l.day.entries) }
+
 // archive writes a snapshot, and the part that ends at it.
 func (d *day) archive() {
-	span := archive.Span{From: d.from, To: apply.PointOf(d.m)}
-	folder := filepath.Join(d.dir, "archive")
-	d.must(os.MkdirAll(folder, 0o700))
-	d.must(vfs.WriteAtomic(vfs.OS(), filepath.Join(folder, fmt.Sprintf("%016x.log", span.To.Index)), func(to io.Writer) error {
-		return archive.WritePart(to, span, func(fn func([]*raftpb.Entry) error) error { return fn(d.entries) })
-	}))
+	d.history.FlushIndex(d.t.Context())
 	d.snapshot()
+	d.history.Add(d.from, true)
+	d.entries, d.logged = nil, 0
 }
 
 func (d *day) snapshot() {
@@ -185,7 +215,7 @@ func (d *day) snapshot() {
 	w, err := snapshot.Create(vfs.OS(), filepath.Join(d.dir, "snap"), meta)
 	d.must(err)
 	d.must(errors.Join(d.m.Export(d.m.View(), w), w.Commit()))
-	d.from, d.entries, d.logged = apply.PointOf(d.m), nil, 0
+	d.from = apply.PointOf(d.m)
 }
 
 func (d *day) must(err error) {

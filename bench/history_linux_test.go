@@ -85,6 +85,7 @@ func TestHistoryCost(t *testing.T) {
 			cost[history], profiles[history] = writeOnePart(t, binary, history)
 		}
 		share := profileShare(t, profiles["24h"], `archive\.\(\*Archive\)\.Add`)
+		t.Logf("history: the index has %.1f %% of the profile", 100*profileShare(t, profiles["24h"], `archive\.\(\*index\)`))
 		ratios, shares = append(ratios, cost["24h"]/cost["0"]), append(shares, share)
 		t.Logf("history: %.2f us a write with --history=0, %.2f us by default; the archive has %.1f %% of the profile, and its compression %.1f %%",
 			cost["0"], cost["24h"], 100*share, 100*profileShare(t, profiles["24h"], `archive\.\(\*Archive\)\.Add`, "-show=s2"))

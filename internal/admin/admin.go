@@ -72,6 +72,7 @@ type handlers struct {
 	follower      Follower
 	data          Data
 	past          Past
+	excerpts      Excerpts
 	authenticator *auth.Authenticator
 	digests       auth.Digests
 	implied       func(command.Identity) []command.Identity
@@ -95,6 +96,8 @@ type Options struct {
 	Data    Data
 	// Past has older states than Data. It may be nil.
 	Past Past
+	// Excerpts may be nil.
+	Excerpts Excerpts
 	// Authenticator identifies the caller.
 	Authenticator *auth.Authenticator
 	// Digests check the passwords of callers for the access lists of znodes.
@@ -137,7 +140,7 @@ type Options struct {
 
 // New returns the handler of all paths under /okapi/v1/.
 func New(o Options) http.Handler {
-	d := handlers{cluster: o.Cluster, follower: o.Follower, data: o.Data, past: o.Past, authenticator: o.Authenticator, digests: o.Digests, implied: o.Implied, open: o.Open, draining: o.Draining, backupTurn: make(chan struct{}, 1)}
+	d := handlers{cluster: o.Cluster, follower: o.Follower, data: o.Data, past: o.Past, excerpts: o.Excerpts, authenticator: o.Authenticator, digests: o.Digests, implied: o.Implied, open: o.Open, draining: o.Draining, backupTurn: make(chan struct{}, 1)}
 	if d.audit = o.Audit; d.audit == nil {
 		d.audit = func(command.Caller, error, ...string) {}
 	}

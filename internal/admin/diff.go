@@ -60,8 +60,11 @@ func (d handlers) diff(w http.ResponseWriter, r *http.Request, caller command.Ca
 		}
 		out.begin()
 		for i := range c.found {
-			q.decodeItems(c.found[i].Was, c.found[i].Is)
-			if !out.send(&c.found[i]) {
+			if c.values && !out.prepare(r.Context(), c.found[i].Was, c.found[i].Is) {
+				return
+			}
+			one := wireDifference(&c.found[i], c.values)
+			if q.decodeItems(one.Was, one.Is); !out.send(&one) {
 				return
 			}
 		}
@@ -99,7 +102,7 @@ type comparison struct {
 	moments  [2]moment
 	from, to uint64 // sequence numbers, which are pinned
 	release  func()
-	found    []api.Difference // on this page
+	found    []state.Difference // on this page
 	room     *budget.Page
 }
 
@@ -147,12 +150,14 @@ func (c *comparison) page(b state.Browser) (more bool, code state.Code) {
 
 // add adds a difference to the page. It returns false if the page is full.
 func (c *comparison) add(d *state.Difference) bool {
-	c.found = append(c.found, wireDifference(d, c.values))
-	for _, it := range []*state.Item{d.Was, d.Is} {
-		if it != nil {
-			c.room.Add(bytesOf(it))
+	keep := func(it *state.Item) *state.Item {
+		if it == nil {
+			return nil
 		}
+		c.room.Add(bytesOf(it))
+		return new(*it)
 	}
+	c.found = append(c.found, state.Difference{Was: keep(d.Was), Is: keep(d.Is), OnlyCounter: d.OnlyCounter})
 	return !c.room.IsFull()
 }
 

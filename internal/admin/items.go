@@ -84,7 +84,6 @@ func (h itemHandlers) items(w http.ResponseWriter, r *http.Request, caller comma
 	case !q.brief || wanted.needsStats():
 		q.want = WantStats
 	}
-	var full error
 	refused := h.each(r.Context(), &q, &caller, func(it *state.Item) bool {
 		if !strings.HasPrefix(it.Name, q.prefix) {
 			return false // The items after this one are not sent either.
@@ -95,7 +94,7 @@ func (h itemHandlers) items(w http.ResponseWriter, r *http.Request, caller comma
 		left--
 		one := api.Item{Name: nameOf(it), Kind: kindOf(it), Denied: it.Denied}
 		if !q.brief {
-			if full = budget.Prepare(r.Context(), len(it.Data)); full != nil {
+			if !out.prepare(r.Context(), it) {
 				return false
 			}
 			one = wireItem(it, q.needsValues())
@@ -103,17 +102,14 @@ func (h itemHandlers) items(w http.ResponseWriter, r *http.Request, caller comma
 		}
 		return out.send(&one) && left > 0
 	})
-	switch {
-	case refused != nil:
+	if refused != nil {
 		out.fail(refused.status, refused.problem)
-	case full != nil:
-		out.fail(http.StatusServiceUnavailable, unread(full))
 	}
 }
 
 // one implements itemReader.
 func (d handlers) one(ctx context.Context, q *query, caller *command.Caller) (it state.Item, _ *problemError) {
-	code, refused := d.atMoments(ctx, reach{caller: caller, subtree: state.Subtree{Name: q.text, Node: q.name.Node()}}, func() (code state.Code) {
+	code, refused := d.atMoments(ctx, reach{caller: caller, subtree: state.Subtree{Name: q.text, Node: q.name.Node()}, isOneName: true}, func() (code state.Code) {
 		d.data.Read(func(v state.View) {
 			var b state.Browser
 			if b, code = q.browse(v, caller); code == state.OK {

@@ -1,11 +1,15 @@
 package admin
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/budget"
+	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
 // LinesType is the content type of a list of JSON values, one in each line.
@@ -73,6 +77,22 @@ func (l *lines) begin() {
 		l.out.Header().Set("Content-Type", l.contentType)
 		l.out.WriteHeader(http.StatusOK)
 	}
+}
+
+// prepare takes the memory for a line with the values of some items, which may be nil. Call it before the line is made.
+// If there is no memory, it ends the answer and returns false.
+func (l *lines) prepare(ctx context.Context, items ...*state.Item) bool {
+	bytes := 0
+	for _, it := range items {
+		if it != nil {
+			bytes += len(it.Data)
+		}
+	}
+	err := budget.Prepare(ctx, bytes)
+	if err != nil {
+		l.fail(http.StatusServiceUnavailable, unread(err))
+	}
+	return err == nil
 }
 
 // send sends one line. It returns false if the client does not read it.

@@ -31,7 +31,7 @@ func (h leaseHandlers) locks(w http.ResponseWriter, r *http.Request, caller comm
 		if isBarrier(all, places) {
 			continue
 		}
-		lock, holders := h.lock(places, &caller)
+		lock, holders := h.lock(places, within, &caller)
 		if locks = append(locks, lock); len(holders) > 0 {
 			waited[lock.Name] = holders
 		}
@@ -143,13 +143,17 @@ type contender struct {
 }
 
 // lock describes a lock by the places of its contenders, and returns the holders that may have waited. It leaves out
-// places that the caller may not read, and places that have gone in the meantime.
-func (h leaseHandlers) lock(places []lockPlace, caller *command.Caller) (*api.Lock, []queued) {
+// places that the caller may not read or list, and places that have gone in the meantime.
+func (h leaseHandlers) lock(places []lockPlace, within *api.Name, caller *command.Caller) (*api.Lock, []queued) {
+	top := "/"
+	if within != nil {
+		top = within.Path
+	}
 	all := make([]contender, 0, len(places))
 	h.data.Read(func(v state.View) {
 		b := state.Browse(v, caller)
 		for _, p := range places {
-			if it, code := b.Item(p.name, p.node); code == state.OK && it.Owner == p.owner {
+			if it, code := b.Item(p.name, p.node); code == state.OK && it.Owner == p.owner && (!p.node || b.MayList(top, p.name)) {
 				all = append(all, contenderAt(p, &it))
 			}
 		}

@@ -20,7 +20,7 @@ func (d handlers) log(w http.ResponseWriter, r *http.Request, caller command.Cal
 	if !ok {
 		return
 	}
-	l := logRun{handlers: d, query: q, reach: reach{caller: &caller, subtree: q.subtree}, out: newLines(w)}
+	l := logRun{handlers: d, query: q, reach: reach{caller: &caller, subtree: q.subtree, isOneName: !q.subtree.Deep}, out: newLines(w)}
 	if err := l.read(r.URL.Query()); err != nil {
 		answerBadRequest(w, err)
 		return
@@ -102,7 +102,7 @@ func (l *logRun) list(ctx context.Context, from func(b state.Browser) uint64) (e
 	room := budget.NewPage(ctx)
 	defer room.Release()
 	for {
-		var page []api.Change
+		var page []state.ItemChange
 		hasRoom := func() bool { return len(page) < l.query.limit && !room.IsFull() }
 		room.Begin()
 		l.data.Read(func(v state.View) {
@@ -111,7 +111,7 @@ func (l *logRun) list(ctx context.Context, from func(b state.Browser) uint64) (e
 			e = l.edgeOf(b)
 			code = b.Changes(t, func(p *state.ItemChange) bool {
 				if l.before = p.Seq; l.only.has(p) && l.parents.take(p.Name) {
-					page = append(page, wireChange(p, l.query.needsValues()))
+					page = append(page, *p)
 					room.Add(bytesOf(&p.Item))
 				}
 				return hasRoom()
@@ -126,7 +126,7 @@ func (l *logRun) list(ctx context.Context, from func(b state.Browser) uint64) (e
 			return e, code
 		}
 		for i := range page {
-			if l.send(&page[i]); l.full {
+			if l.send(ctx, &page[i]); l.full {
 				return e, state.OK
 			}
 		}
@@ -138,16 +138,20 @@ func (l *logRun) list(ctx context.Context, from func(b state.Browser) uint64) (e
 }
 
 // send sends a change, unless its command would exceed the limit l.commands.
-func (l *logRun) send(c *api.Change) {
-	if l.sent == 0 || c.Command != l.lastCommand {
+func (l *logRun) send(ctx context.Context, p *state.ItemChange) {
+	if l.sent == 0 || p.Command != l.lastCommand {
 		l.sentCommands++
 	}
 	if l.commands > 0 && l.sentCommands > l.commands {
 		l.full = true
 		return
 	}
+	l.sent, l.lastCommand = l.sent+1, p.Command
+	if l.full = l.query.needsValues() && !l.out.prepare(ctx, &p.Item); l.full {
+		return
+	}
+	c := new(wireChange(p, l.query.needsValues()))
 	l.query.decodeItems(nil, c.Item)
-	l.sent, l.lastCommand = l.sent+1, c.Command
 	l.full = !l.out.send(c) || l.sent == l.query.limit
 }
 

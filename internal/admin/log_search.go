@@ -13,6 +13,9 @@ import (
 // Each state takes seconds, and a day may have hundreds.
 const searchTime = 10 * time.Second
 
+// excerptBytes is how much of the history of one name a log has in memory.
+const excerptBytes = 1 << 20
+
 // edge is where the history of a state begins, and what the item of a log is there.
 type edge struct {
 	floor uint64 // see Browser.LastForgotten
@@ -134,6 +137,13 @@ func (l *logRun) openOlder(ctx context.Context, e edge, target uint64) (found bo
 		l.reach.removals.AddAll(l.state.view, s)
 	}
 	l.state = nil // It takes as much memory as the next one.
+	if p := l.excerpt(ctx, &l.reach, target, excerptBytes); p != nil {
+		floor, further := l.floorOf(p.view)
+		if l.before = min(l.before, target+1); further {
+			l.state = p
+		}
+		return further && floor < target, nil
+	}
 	var v state.View
 	if e.trace.WrittenMS > 0 && !s.Deep && !l.noTimeJumps && target == e.trace.Seq {
 		// A znode gets a version for each child, so the number leads only to the last of those.
@@ -148,12 +158,19 @@ func (l *logRun) openOlder(ctx context.Context, e edge, target uint64) (found bo
 			return false, err
 		}
 	}
-	floor, further := state.Browse(v, nil).LastForgotten(s.Node), false
-	l.data.Read(func(now state.View) { further = floor < state.Browse(now, nil).LastForgotten(s.Node) })
+	floor, further := l.floorOf(v)
 	if further {
 		l.state, err = l.guarded(ctx, &l.reach, v)
 	}
 	return further && floor < target, err
+}
+
+// floorOf returns where the history of a state begins, and whether that is before the history in memory.
+func (l *logRun) floorOf(v state.View) (floor uint64, further bool) {
+	node := l.query.subtree.Node
+	floor = state.Browse(v, nil).LastForgotten(node)
+	l.data.Read(func(now state.View) { further = floor < state.Browse(now, nil).LastForgotten(node) })
+	return floor, further
 }
 
 // notAfterNow returns a time, or that of the present state if it is earlier. A znode from another server may have any.

@@ -15,6 +15,9 @@ import (
 // not change.
 type Past func(ctx context.Context, m state.Moment) (v state.View, found bool, err error)
 
+// Excerpts returns the past of one name, which costs much less than Past: see state.Excerpt. It may not have it.
+type Excerpts func(ctx context.Context, q state.ExcerptQuery) (v state.View, found bool)
+
 // pastState is a state from the disk, for one request.
 type pastState struct {
 	view     state.View
@@ -26,6 +29,8 @@ type reach struct {
 	caller  *command.Caller
 	subtree state.Subtree
 	depth   int // 0 for all levels
+	// isOneName says that the request reads only the item, at one moment, or its changes. An excerpt will do.
+	isOneName bool
 	// removals are those that were found so far; nil until the first are needed.
 	removals state.Removals
 }
@@ -79,11 +84,8 @@ func (d handlers) recall(ctx context.Context, r *reach, moments []*moment) (open
 		case m.past != nil: // It is too old for the disk too.
 			return false, nil
 		case !shared || !at.IsUntil(state.MomentOf(other.view)):
-			v, found, err := d.past(ctx, at)
-			if !found || err != nil {
-				return false, unreadableDisk(err)
-			}
-			if other, err = d.guarded(ctx, r, v); err != nil {
+			var err error
+			if other, err = d.openPast(ctx, r, m, at); other == nil || err != nil {
 				return false, unreadableDisk(err)
 			}
 		}
@@ -93,6 +95,32 @@ func (d handlers) recall(ctx context.Context, r *reach, moments []*moment) (open
 		return true, nil
 	}
 	return false, nil
+}
+
+// openPast opens a state with a moment, which is at on the disk. It is nil if there is none.
+func (d handlers) openPast(ctx context.Context, r *reach, m *moment, at state.Moment) (*pastState, error) {
+	if m.at != 0 {
+		if p := d.excerpt(ctx, r, at.Change, 0); p != nil {
+			return p, nil
+		}
+	}
+	v, found, err := d.past(ctx, at)
+	if !found || err != nil {
+		return nil, err
+	}
+	return d.guarded(ctx, r, v)
+}
+
+// excerpt returns the state of a state.ExcerptQuery, or nil.
+func (d handlers) excerpt(ctx context.Context, r *reach, seq uint64, historyBytes int) *pastState {
+	if !r.isOneName || d.excerpts == nil {
+		return nil
+	}
+	v, found := d.excerpts(ctx, state.ExcerptQuery{Name: r.subtree.Name, Node: r.subtree.Node, Seq: seq, HistoryBytes: historyBytes})
+	if !found {
+		return nil
+	}
+	return &pastState{view: v}
 }
 
 // onDisk returns what Past is asked for to get the moment. now is the present state.

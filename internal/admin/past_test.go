@@ -55,6 +55,9 @@ type archived struct {
 	// opened has the end of each state that was asked for, and onOpen is called then.
 	opened []uint64
 	onOpen func(ctx context.Context) error
+	// hasIndex says that it gives excerpts after the change indexFrom.
+	hasIndex  bool
+	indexFrom uint64
 }
 
 // newArchived makes a member that remembers znodes for three seconds.
@@ -131,9 +134,33 @@ func (a *archived) past(ctx context.Context, m state.Moment) (v state.View, foun
 	return a.parts[i], err == nil, err
 }
 
+// excerpt gives excerpts with two commands at most.
+func (a *archived) excerpt(_ context.Context, q state.ExcerptQuery) (state.View, bool) {
+	if !a.hasIndex || q.Seq <= a.indexFrom {
+		return state.View{}, false
+	}
+	var deltas []state.Delta
+	all := a.all.machine.View()
+	for c := (state.DeltaCursor{Node: q.Node}); c.Seq < all.Seq(); {
+		c.Step(all, func(d state.Delta) { deltas = append(deltas, slices.Clone(d)) })
+	}
+	q.HistoryBytes = min(q.HistoryBytes, 1000)
+	e := state.NewExcerpt(a.machine.View(), q, a.indexFrom, all.Seq())
+	for _, d := range slices.Backward(deltas) {
+		if string(d.Name()) == q.Name && !e.Add(d) {
+			break
+		}
+	}
+	v, err := e.View()
+	if a.opened = append(a.opened, q.Seq); err != nil {
+		a.t.Fatal(err)
+	}
+	return v, true
+}
+
 func (a *archived) handler() http.Handler {
 	c := &fakeCluster{}
-	return New(Options{Cluster: c, Data: a, Past: a.past, Authenticator: deskOf(c)})
+	return New(Options{Cluster: c, Data: a, Past: a.past, Excerpts: a.excerpt, Authenticator: deskOf(c)})
 }
 
 // ask sends a request, and returns the status and the body. It is a POST if there is a body.
@@ -229,7 +256,8 @@ func TestPastIsAsInMemory(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			a := newArchived(t, []string{"/zk", "/zk", ""}[seed%3])
 			moments, fromDisk := a.drawHistory(r), 0
-			for range 150 {
+			for range 250 {
+				a.hasIndex, a.indexFrom = r.IntN(3) > 0, r.Uint64N(2)*a.parts[r.IntN(len(a.parts))].Seq()
 				name := []string{"/", "/a", "/a/b", "/e", "/s", "/s/1", "/s/2", "key:k", "key:k/b"}[r.IntN(9)]
 				m, other, recursive := moments[r.IntN(len(moments))], moments[r.IntN(len(moments))], fmt.Sprint("&recursive=", r.IntN(2) == 0)
 				since, until := moments[r.IntN(len(moments))/3*3][1], moments[r.IntN(len(moments))/3*3][1]
@@ -419,7 +447,8 @@ func TestDiffOfPastInPages(t *testing.T) {
 	for more := true; more; {
 		more, _ = c.page(b)
 		size := 0
-		for _, d := range c.found {
+		for i := range c.found {
+			d := wireDifference(&c.found[i], c.values)
 			if d.Is != nil {
 				size += d.Is.Size
 			}

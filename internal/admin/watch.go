@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/budget"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -51,7 +50,7 @@ func (d handlers) watch(w http.ResponseWriter, r *http.Request, caller command.C
 			return
 		}
 		for i := range changes {
-			if !out.send(&changes[i]) {
+			if q.values && !out.prepare(r.Context(), len(changes[i].Data)) || !out.send(new(wireChange(&changes[i], q.values))) {
 				return
 			}
 		}
@@ -84,7 +83,7 @@ type changeStream struct {
 }
 
 // next returns the next changes. If there are none yet, it pins the versions that they will need.
-func (t *changeStream) next() (page []api.Change, code state.Code) {
+func (t *changeStream) next() (page []state.ItemChange, code state.Code) {
 	t.room.Begin()
 	t.data.Read(func(v state.View) {
 		b := state.Browse(v, t.caller)
@@ -97,7 +96,7 @@ func (t *changeStream) next() (page []api.Change, code state.Code) {
 		}
 		t.number, code = b.ChangesAfter(t.extent, t.number, func(p *state.ItemChange) bool {
 			if t.only.Has(&t.extent, p) {
-				page = append(page, wireChange(p, t.query.values))
+				page = append(page, *p)
 				t.room.Add(bytesOf(&p.Item))
 			}
 			return !t.room.IsFull()

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/budget"
 )
 
 // EventsType is the content type of Server-Sent Events.
@@ -46,6 +48,17 @@ func acceptsEvents(r *http.Request) bool {
 // connects again sends it with the parameters of its first request.
 func newerOf(r *http.Request) string {
 	return cmp.Or(r.Header.Get("Last-Event-ID"), r.URL.Query().Get("newer"))
+}
+
+// prepare is like lines.prepare.
+func (a *watchAnswer) prepare(ctx context.Context, bytes int) bool {
+	a.mu.Lock()
+	err := budget.Prepare(ctx, bytes)
+	a.mu.Unlock()
+	if err != nil {
+		a.fail(http.StatusServiceUnavailable, unread(err))
+	}
+	return err == nil
 }
 
 // send sends a change. It returns false if the client does not read it.

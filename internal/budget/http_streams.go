@@ -35,11 +35,8 @@ func (p *Page) Begin() {
 // lineBytes is about what a line takes without its name and value.
 const lineBytes = 700
 
-// Add counts a line whose names and values have n bytes. It reports whether another one fits.
-func (p *Page) Add(n int) bool {
-	p.used += n + lineBytes
-	return !p.IsFull()
-}
+// Add counts a line whose names and values have n bytes.
+func (p *Page) Add(n int) { p.used += n + lineBytes }
 
 // IsFull reports whether no line fits any more.
 func (p *Page) IsFull() bool { return p.used >= p.size }

@@ -36,6 +36,7 @@ func (r *Replica) runApplier(ctx context.Context) error {
 			tick.Reset(clock.Aligned(time.Now(), idleTick))
 			r.applier.Reclaim(idleEntries)
 			r.eraser.maybeBegin()
+			r.maybeIndex()
 			if idle++; idle >= idleTicks {
 				r.snapshots.maybeBegin(whenIdle)
 			}

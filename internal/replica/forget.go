@@ -85,12 +85,12 @@ func (e *eraser) step(ctx context.Context) {
 	case old.Segments > 0:
 		r.inbox.put(consensus.DropLog{Index: needed})
 	default:
-		e.finish(end)
+		e.finish(ctx, end)
 	}
 }
 
 // finish removes the snapshots before the end of the history, and what is left of their archive.
-func (e *eraser) finish(end uint64) {
+func (e *eraser) finish(ctx context.Context, end uint64) {
 	disk, log := e.r.opts.Disk, e.r.opts.Logger
 	e.r.snapshots.writing.Lock() // A backup may write a snapshot, and its part.
 	defer e.r.snapshots.writing.Unlock()
@@ -102,7 +102,7 @@ func (e *eraser) finish(end uint64) {
 		e.r.archive.Clear()
 	}
 	isNew := func(index uint64) bool { return index >= end }
-	if err := errors.Join(e.r.archive.RemoveStrays(), snapshot.PurgeExcept(disk.FS, disk.SnapshotDir(), math.MaxUint64, 1, isNew)); err != nil {
+	if err := errors.Join(e.r.archive.RemoveStrays(ctx), snapshot.PurgeExcept(disk.FS, disk.SnapshotDir(), math.MaxUint64, 1, isNew)); err != nil {
 		if !e.failed {
 			log.Error("files with forgotten values cannot be removed: check the disk; okapi tries again", "error", err)
 		}

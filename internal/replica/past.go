@@ -11,15 +11,40 @@ import (
 // openArchive opens the archive.
 func (r *Replica) openArchive() (err error) {
 	disk := r.opts.Disk
+	r.indexDue = make(chan struct{}, 1)
 	r.archive, err = archive.Open(archive.Options{
 		FS: disk.FS, Dir: disk.Dir, SnapshotDir: disk.SnapshotDir(), Log: disk.Log, Logger: r.opts.Logger,
 		Age: r.opts.ArchiveAge, Bytes: r.opts.ArchiveBytes, Seed: disk.Seed, Cluster: disk.Cluster, LastEdit: r.store.LastEdit,
-		CheckMemory: r.opts.CheckMemory, MemoryBytes: r.opts.MemoryBytes,
+		CheckMemory: r.opts.CheckMemory, MemoryBytes: r.opts.MemoryBytes, Read: r.store.Read, IndexReserve: neededSpace(true, r.opts.DiskReserve),
 	}, r.store.Saved())
 	if err == nil {
 		r.store.KeepSnapshots(r.archive.Needs)
+		r.store.KeepVersions(r.archive.Indexed)
 	}
 	return err
+}
+
+// maybeIndex wakes runIndexer if it has changes to read.
+func (r *Replica) maybeIndex() {
+	if r.archive.Indexed() >= r.store.Seq() {
+		return
+	}
+	select {
+	case r.indexDue <- struct{}{}:
+	default:
+	}
+}
+
+// runIndexer adds new changes to the index of the archive.
+func (r *Replica) runIndexer(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-r.indexDue:
+			r.archive.UpdateIndex(ctx)
+		}
+	}
 }
 
 // archiveLog puts the log up to the newest snapshot into the archive.
@@ -56,6 +81,14 @@ func (r *Replica) Past(ctx context.Context, m state.Moment) (v state.View, found
 		return v, false, nil
 	}
 	return v, err == nil, err
+}
+
+// Excerpt returns the past of one name at little cost. If it returns false, use Past.
+func (r *Replica) Excerpt(ctx context.Context, q state.ExcerptQuery) (v state.View, found bool) {
+	if r.eraser.archiveIsOld() {
+		return v, false
+	}
+	return r.archive.Excerpt(ctx, q)
 }
 
 // PastSince returns the time from which on Past has an answer, in milliseconds since the epoch, and how much space that

@@ -120,6 +120,7 @@ type Replica struct {
 	eraser     *eraser
 	deletions  *deletions
 	archive    *archive.Archive
+	indexDue   chan struct{} // buffered: see maybeIndex
 	diskSpace  *diskMonitor
 	stateGuard *stateGuard
 
@@ -191,7 +192,7 @@ func (r *Replica) Run(ctx context.Context, transport Transport) error {
 	writer := func(ctx context.Context) error { return withAdvice(r.opts.Disk.Dir, r.runWriter(ctx)) }
 	for _, run := range []func(context.Context) error{
 		r.runLoop, writer, r.runApplier, r.snapshots.run, r.diskSpace.run, r.runServing, r.runClusterEvents, r.stateGuard.run, (&reaper{r}).run,
-		r.deletions.runHeld, r.deletions.runPreparer,
+		r.deletions.runHeld, r.deletions.runPreparer, r.runIndexer,
 	} {
 		wg.Go(func() {
 			if err := run(ctx); err != nil {

@@ -164,6 +164,7 @@ func (a *snapshotter) write(ctx context.Context) {
 	if a.stopped {
 		return
 	}
+	a.r.archive.FlushIndex(ctx)
 	start := a.r.opts.Clock.Now()
 	a.written.Store(int64(a.r.opts.Disk.Log.Written.Load()))
 	done, err := apply.WriteSnapshot(vfs.WithCancel(ctx.Done(), a.fs), a.r.opts.Disk.SnapshotDir(), a.r.store)

@@ -34,6 +34,8 @@ type Reader struct {
 	frameAt  int64  // offset of the frame in unpacked
 	raw      []byte // the unread rest of unpacked
 	read     uint64
+	// hasSkipped says that read does not count all records: see Search.
+	hasSkipped bool
 }
 
 // source is a file, or its bytes in memory.
@@ -141,7 +143,7 @@ func (r *Reader) nextFrame() error {
 		}
 	}
 	if len(r.offsets) == 0 {
-		if r.at != r.table || r.read != r.records {
+		if r.at != r.table || r.read != r.records && !r.hasSkipped {
 			return r.corrupt(r.at, "frames or records are missing")
 		}
 		return io.EOF
@@ -173,8 +175,13 @@ const zstdMagic = "\x28\xb5\x2f\xfd"
 
 // unpackFrame unpacks into a buffer. It does not exceed its capacity, so a frame that unpacks to more than it says
 // costs no memory.
-func (r *Reader) unpackFrame(packed, into []byte) ([]byte, error) {
+func (r *Reader) unpackFrame(packed, into []byte) (_ []byte, err error) {
 	if bytes.HasPrefix(packed, []byte(zstdMagic)) {
+		if r.unpack == nil {
+			if r.unpack, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecodeAllCapLimit(true)); err != nil {
+				return nil, err
+			}
+		}
 		return r.unpack.DecodeAll(packed, into[:0])
 	}
 	if n, err := s2.DecodedLen(packed); err != nil || n != len(into) {
@@ -184,12 +191,8 @@ func (r *Reader) unpackFrame(packed, into []byte) ([]byte, error) {
 }
 
 // begin reads the table of frames.
-func (r *Reader) begin() error {
-	unpack, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecodeAllCapLimit(true))
-	if err != nil {
-		return fmt.Errorf("read snapshot: %w", err)
-	}
-	r.unpack, r.at = unpack, r.frames
+func (r *Reader) begin() (err error) {
+	r.at = r.frames
 	r.offsets, err = r.readTable()
 	return err
 }

@@ -179,9 +179,16 @@ func changeKindOf(k, before *treeVersion) ChangeKind {
 		return Written
 	case before.Live() == nil:
 		return Created
-	case z.mzxid != before.Record.mzxid || z.version != before.Record.version:
+	}
+	return z.changeSince(&before.Record)
+}
+
+// changeSince is changeKindOf for two live versions.
+func (z *znode) changeSince(before *znode) ChangeKind {
+	switch {
+	case z.mzxid != before.mzxid || z.version != before.version:
 		return Written
-	case z.aversion != before.Record.aversion:
+	case z.aversion != before.aversion:
 		return AccessChanged
 	}
 	return unchanged

@@ -28,7 +28,7 @@ func (b Browser) AtTime(ms int64, node bool) (Browser, Code) {
 // SeqsAtTime returns the sequence numbers that a time may mean, oldest first, even if the history does not go back that
 // far. There is at least one; 0 stands for an unknown one.
 func (b Browser) SeqsAtTime(ms int64) []uint64 {
-	t, search := b.view.m.timeline, TimeSearch[uint64]{At: ms}
+	t, search := timelineOf(&b.view), TimeSearch[uint64]{At: ms}
 	for i := range t {
 		search.Add(t[i].time, t[i].seq)
 	}
@@ -66,7 +66,7 @@ func (b Browser) Before(number uint64, node bool) (Browser, Code) {
 
 // Since returns the earliest time for which AtTime has an answer, in milliseconds since the epoch.
 func (b Browser) Since(node bool) int64 {
-	t, from := b.view.m.timeline, max(floorSeq(b.view.m, node), b.CopiedAt(node))
+	t, from := timelineOf(&b.view), max(floorSeq(b.view.m, node), b.CopiedAt(node))
 	for i := range t {
 		if t[i].seq >= from {
 			return t[i].time
@@ -86,6 +86,9 @@ func (b Browser) After(seq uint64, node bool) (Browser, Code) {
 
 // floorSeq returns the lowest sequence number at which all znodes, or else all plain keys, can be read.
 func floorSeq(m *Machine, node bool) uint64 {
+	if m.excerpt != nil {
+		return m.excerpt.floor
+	}
 	if node {
 		return m.tree.SeqAt(m.tree.Floor())
 	}
@@ -95,6 +98,9 @@ func floorSeq(m *Machine, node bool) uint64 {
 // firstOfCommand returns the sequence number of the first change that the command of a change made, in either space; 0
 // if that is no longer known. Each sequence number belongs to a version in one of the two spaces.
 func firstOfCommand(v *View, number uint64, p *stepper) uint64 {
+	if v.m.excerpt != nil {
+		return v.m.excerpt.commands[number]
+	}
 	for at := number; at > 0; p.yieldIfDue() {
 		next, first := walkCommandBack(v, v.m.plain, at, p)
 		if first == 0 && next == at {

@@ -8,6 +8,11 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 )
 
+// MayList reports whether a walk from the znode top would find a path.
+func (b Browser) MayList(top, path string) bool {
+	return new(b.walk(nil)).mayList(top, path, b.view.seq)
+}
+
 // mayList reports whether a walk from top may enter the parent of a path at a sequence number. As at a ZooKeeper, the
 // caller must be allowed to read each znode on the way.
 func (b *browseWalk) mayList(top, path string, seq uint64) bool {

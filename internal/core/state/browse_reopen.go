@@ -38,7 +38,7 @@ func (m Moment) IsUntil(end Moment) bool {
 // LastForgotten returns the number of the newest change of znodes, or else of plain keys, that is before the history;
 // 0 if the history has all.
 func (b Browser) LastForgotten(node bool) uint64 {
-	if node && b.view.m.tree.Floor() == 0 {
+	if node && b.view.m.tree.Floor() == 0 && b.view.m.excerpt == nil {
 		return 0
 	}
 	return floorSeq(b.view.m, node)

@@ -101,6 +101,8 @@ type Machine struct {
 	authors  authors  // of the versions
 	timeline timeline // when the versions were made
 
+	excerpt *excerptNotes // nil unless the machine is the result of an Excerpt
+
 	head View // what View returns: the state after the last whole command
 
 	cmd         openCommand // the command that is being applied

@@ -50,15 +50,27 @@ func Load(src Source, seed uint64) (*Machine, error) {
 
 // LoadMembers reads the members, and leaves out the rest of the snapshot.
 func LoadMembers(src Source) (Membership, error) {
+	l, err := loadFirst(src)
+	if err != nil {
+		return Membership{}, fmt.Errorf("read the members in a snapshot: %w", err)
+	}
+	return l.m.members, nil
+}
+
+// LoadFloors reads the sequence numbers at which the history in a snapshot begins.
+func LoadFloors(src Source) (keys, znodes uint64, err error) {
+	l, err := loadFirst(src)
+	return l.plainFloorSeq, l.treeFloorSeq, err
+}
+
+// loadFirst loads the first record.
+func loadFirst(src Source) (*loader, error) {
 	l := &loader{m: newMachine(0)}
 	kind, data, err := src.Next()
 	if err == nil {
 		err = l.record(kind, data)
 	}
-	if err != nil {
-		return Membership{}, fmt.Errorf("read the members in a snapshot: %w", err)
-	}
-	return l.m.members, nil
+	return l, err
 }
 
 // loader is an unfinished Load.

@@ -64,6 +64,8 @@ type Store struct {
 	saved atomic.Pointer[Point]
 	// isArchived tells whether the archive needs the snapshot of an entry; nil if there is no archive.
 	isArchived func(index uint64) bool
+	// indexed is the argument of KeepVersions, or nil.
+	indexed func() uint64
 	// lastEdit is the answer of LastEdit.
 	lastEdit atomic.Uint64
 	// largeLeases are the leases for which MayBeLargeLease returns true.
@@ -88,6 +90,9 @@ func NewStore(m *state.Machine, conf *raftpb.ConfState, seed uint64) *Store {
 
 // KeepSnapshots keeps the older snapshots for whose entry isNeeded returns true. Call it before the Store is used.
 func (s *Store) KeepSnapshots(isNeeded func(index uint64) bool) { s.isArchived = isNeeded }
+
+// KeepVersions keeps the versions after the change that indexed returns. Call it before the Store is used.
+func (s *Store) KeepVersions(indexed func() uint64) { s.indexed = indexed }
 
 // Purge removes the snapshots that nobody needs any more. index is the entry of the newest one of this state.
 func (s *Store) Purge(fs vfs.FS, dir string, index uint64) error {
@@ -298,6 +303,9 @@ func (s *Store) oldestPin(head uint64) uint64 {
 		}
 	}
 	oldest := head
+	if s.indexed != nil {
+		oldest = min(oldest, s.indexed())
+	}
 	for seq := range s.pins { // the minimum does not depend on the order
 		oldest = min(oldest, seq)
 	}
@@ -340,6 +348,9 @@ func (s *Store) published() state.View {
 	defer s.mu.RUnlock()
 	return s.head
 }
+
+// Seq returns the number of the last change.
+func (s *Store) Seq() uint64 { return s.published().Seq() }
 
 // Applied returns the index of the last entry that was applied.
 func (s *Store) Applied() uint64 {

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -11,10 +12,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/snapshot"
@@ -51,6 +54,10 @@ type Options struct {
 	CheckMemory func() error
 	// MemoryBytes is how much memory the member may use; 0 if that is unknown.
 	MemoryBytes int64
+	// Read is apply.Store.Read. If it is nil, there is no index.
+	Read func(fn func(v state.View))
+	// IndexReserve is how many bytes the index leaves free on the disk.
+	IndexReserve int64
 }
 
 // Archive has the parts of a member. All methods are safe for concurrent use.
@@ -63,6 +70,10 @@ type Archive struct {
 	last  apply.Point // of the newest snapshot: the next part begins there
 
 	opened opened
+
+	keys, znodes index
+	excerpting   sync.Mutex
+	floors       atomic.Pointer[floors] // the last result of oldestFloors
 }
 
 // part is a file with the entries between two snapshots.
@@ -80,7 +91,7 @@ const partSuffix = ".log"
 
 var partName = regexp.MustCompile(`^[0-9a-f]{16}\.log(\..*part)?$`)
 
-// isForeign reports whether a file is neither a part nor an unfinished one. It may be the operator's, and stays.
+// isForeign reports whether a file is no part, no unfinished one and no run. It may be the operator's, and stays.
 func isForeign(name string) bool { return !partName.MatchString(name) }
 
 // Open returns the archive of a member whose newest snapshot is at last.
@@ -93,7 +104,8 @@ func Open(o Options, last apply.Point) (*Archive, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("open the archive: %w", err)
 	}
-	for _, name := range slices.DeleteFunc(names, isForeign) {
+	a.keys.a, a.znodes.a, a.znodes.node = a, a, true
+	for _, name := range a.keys.open(a.znodes.open(slices.DeleteFunc(names, isForeign))) {
 		name = path.Join(a.dir, name)
 		if !strings.HasSuffix(name, partSuffix) || o.Age == 0 {
 			a.remove(name) // It was not finished, or is not wanted.
@@ -179,6 +191,7 @@ func (a *Archive) Add(taken apply.Point, keep bool) {
 	from := a.last.Index
 	a.mu.Unlock()
 	a.add(taken, a.opts.LastEdit() > from)
+	a.trimIndex()
 }
 
 // add writes the part that ends at a snapshot, and removes what is too old.
@@ -232,25 +245,38 @@ func (a *Archive) SkipTo(snapshot apply.Point) {
 	}
 }
 
-// Clear removes all parts, and frees the state that was opened from them.
+// Clear removes all parts and runs, and frees the state that was opened from them.
 func (a *Archive) Clear() {
 	a.mu.Lock()
 	a.removeParts(0, len(a.parts))
 	a.mu.Unlock()
+	a.shrinkIndexTo(0)
 	a.releaseOpened()
 }
 
-// RemoveStrays removes the files that belong to no part, such as those that could not be removed with their part. Do
-// not call it beside Add.
-func (a *Archive) RemoveStrays() error {
+// RemoveStrays removes the files that belong to no part or run, such as those that could not be removed before, and the
+// runs from before a Forget. Do not call it beside Add.
+func (a *Archive) RemoveStrays(ctx context.Context) error {
+	a.UpdateIndex(ctx)
+	a.keys.mu.Lock()
+	defer a.keys.mu.Unlock()
+	a.znodes.mu.Lock()
+	defer a.znodes.mu.Unlock()
 	names, err := a.opts.FS.ReadDir(a.dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	isUsed := map[string]bool{}
+	for _, r := range slices.Concat(a.keys.runs, a.znodes.runs) {
+		isUsed[r.name] = true
+	}
+	for i := range a.parts {
+		isUsed[a.parts[i].name] = true
+	}
 	for _, name := range slices.DeleteFunc(names, isForeign) {
-		if name = path.Join(a.dir, name); !slices.ContainsFunc(a.parts, func(p part) bool { return p.name == name }) {
+		if name = path.Join(a.dir, name); !isUsed[name] {
 			err = errors.Join(err, a.opts.FS.Remove(name))
 		}
 	}
@@ -271,7 +297,7 @@ func (a *Archive) Since() (ms, bytes int64) {
 			from = p.From
 		}
 	}
-	return from.TimeMS, bytesOf(a.parts)
+	return from.TimeMS, bytesOf(a.parts) + a.indexBytes()
 }
 
 // remove removes a file. If that fails, the next start tries again.

@@ -9,6 +9,8 @@
 // A quiet member's parts are much smaller than its snapshots. So if space is short, consecutive parts form a chain,
 // which keeps only the snapshot at its beginning: its base.
 //
+// A replay costs as much as a start of the member. So there is also an index, which gives the past of one name.
+//
 // # Invariants
 //
 //   - Parts do not overlap, and each has all entries of its span. There is a gap between two parts where the member has

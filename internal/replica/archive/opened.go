@@ -126,6 +126,9 @@ func (a *Archive) load(ctx context.Context, parts []part, m state.Moment) error 
 	}
 	for i := 0; i < len(parts) && err == nil; i++ {
 		err = r.Run(ctx, a.pages(parts[i]), parts[i].To, step)
+		if err != nil && !errors.Is(err, ErrStop) && i > 0 && m.IsUntil(parts[i-1].To.Moment) {
+			return a.load(ctx, parts[:i], m) // The moment does not need the part that has failed.
+		}
 	}
 	if err != nil && !errors.Is(err, ErrStop) {
 		return err

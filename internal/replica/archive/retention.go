@@ -72,15 +72,19 @@ func (a *Archive) removeOld(nowMS int64) {
 }
 
 // Shrink frees at least that many bytes, and returns how many. If it has fewer, it frees them only if that is urgent.
-// The caller removes the snapshots.
+// The index goes first, and always. The caller removes the snapshots.
 func (a *Archive) Shrink(bytes int64, isUrgent bool) (freed int64) {
+	if freed = min(bytes, a.indexBytes()); freed > 0 {
+		a.shrinkIndexTo(a.indexBytes() - freed)
+		bytes -= freed
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	had := a.size()
 	if had >= bytes || isUrgent {
 		a.shrinkTo(max(had-bytes, 0))
 	}
-	return had - a.size()
+	return freed + had - a.size()
 }
 
 // shrinkTo joins chains, and then removes the oldest. Parts with edits go last, as long as they take no more than half
@@ -135,7 +139,7 @@ func (a *Archive) bytesMax() int64 {
 	if err != nil {
 		return unknownDiskBytes
 	}
-	return free/diskPart + a.size()/diskPart // The sum could overflow: a disk in memory reports the largest int64.
+	return free/diskPart + (a.size()+a.indexBytes())/diskPart // The sum could overflow: a disk in memory reports the largest int64.
 }
 
 // size returns the size of all parts and bases, without the base of the newest part: the member keeps two snapshots
