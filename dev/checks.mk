@@ -26,7 +26,7 @@ RATE ?= 50
 	member-changes catching-up cut-off-member failing-disks damaged-files crash-points model refounding \
 	bench-compare targets speed cores core-speed nobody-waits unread-answers many-watches many-sessions bench-leases \
 	tool tool-on-zookeeper peer-settings packages image chart alerts pgo dashboard-picture finished-level list simulation mutants \
-	hour-of-faults small-defects gate-protects no-needless-waits history-undo history-day history-cost recipes contention registry-outage registry-storm services embed
+	hour-of-faults small-defects gate-protects no-needless-waits history-undo history-day history-cost quiet-month lone-writes recipes contention registry-outage registry-storm services embed
 
 list:
 	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*## / { printf "  %-20s %s\n", $$1, $$2 }' dev/checks.mk
@@ -245,6 +245,12 @@ history-undo: ## rm -r is undone after 39 s of large writes, and after MINUTES o
 
 history-day: ## log, get --at, diff and restore with a million znodes and a day of history on the disk
 	OKAPI_BENCH=1 dev/run-tests TestHistoryDay ./bench -- -history.rate=$(RATE)
+
+quiet-month: ## 30 days of two writes a second on small machines, in fast time; needs root, and over an hour without HURRY=1
+	cd test && ../dev/run-tests TestQuietDays ./backups -- -quiet.days=30 $(if $(HURRY),-quiet.hurry)
+
+lone-writes: ## how much log a lone write takes, beside etcd and ZooKeeper
+	OKAPI_BENCH=1 dev/run-tests TestLoneWriteBytes ./bench
 
 history-cost: ## what writers pay for the history on the disk
 	OKAPI_BENCH=1 dev/run-tests TestHistoryCost ./bench -- -history.rounds=$(ROUNDS)

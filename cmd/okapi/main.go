@@ -11,5 +11,5 @@ import (
 
 func main() {
 	runProfile()
-	os.Exit(cli.Main(cli.Arguments(os.Args), os.Stdout, os.Stderr, cli.Program{Build: server.Build(), Serve: server.Serve, Restore: server.Restore, Export: server.Export, ExportEtcd: server.ExportEtcd, OpenBackup: server.OpenBackup, Repair: server.Repair, Bootstrap: server.Bootstrap, Check: server.Check, CheckFollowed: server.CheckFollowed}))
+	os.Exit(cli.Main(cli.Arguments(os.Args), os.Stdout, os.Stderr, cli.Program{Build: server.Build(), Serve: serve, Restore: server.Restore, Export: server.Export, ExportEtcd: server.ExportEtcd, OpenBackup: server.OpenBackup, Repair: server.Repair, Bootstrap: server.Bootstrap, Check: server.Check, CheckFollowed: server.CheckFollowed}))
 }

@@ -147,7 +147,7 @@ var processSteps = []step{
 		paths: []string{"recipes/registry/", "test/registry/"},
 	}),
 	process("./backups", step{
-		name: "backups", seconds: 210, needs: []need{programs, etcd, zooKeeper, s3},
+		name: "backups", seconds: 480, needs: []need{programs, etcd, zooKeeper, s3},
 		paths: []string{"internal/bucket/", "internal/replica/archive/", "internal/replica/backup/", "test/backups/"},
 	}),
 	process("./contention/...", step{

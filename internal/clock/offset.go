@@ -19,3 +19,12 @@ func (o *Offset) Get() time.Duration {
 	}
 	return time.Duration(o.total.Load())
 }
+
+// Shifted is a Clock plus an Offset. Its timers are those of the Clock.
+type Shifted struct {
+	Clock
+	Offset *Offset
+}
+
+// Now implements Clock.
+func (s Shifted) Now() time.Time { return s.Clock.Now().Add(s.Offset.Get()) }

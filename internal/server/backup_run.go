@@ -7,6 +7,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/bucket"
+	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
 	"github.com/okapi-kv/okapi/internal/server/host"
 	"github.com/okapi-kv/okapi/internal/telemetry"
@@ -18,7 +19,8 @@ func (m *member) makeBackups() *backup.Runner {
 	keep, _ := backup.ParseKeep(m.cfg.BackupKeep) // Load has checked it.
 	return &backup.Runner{
 		Options: backup.Options{
-			Member: m.replica, Cluster: m.identity.ClusterID, Every: m.cfg.BackupEvery, Keep: keep, BytesPerSecond: m.cfg.BackupRate, Clock: m.clock, Logger: m.log,
+			Member: m.replica, Cluster: m.identity.ClusterID, Every: m.cfg.BackupEvery, Keep: keep, BytesPerSecond: m.cfg.BackupRate,
+			Clock: clock.Shifted{Clock: m.clock, Offset: m.clockOffset}, Logger: m.log,
 		},
 		Open:        func() (backup.Place, error) { return backup.Open(m.cfg.BackupTo, m.cfg.BackupKeyFile) },
 		Leads:       func() bool { s := m.replica.Status(); return s.Leads && s.Serving },
@@ -68,6 +70,7 @@ func (c *preflight) backups() {
 func (m *member) readBackups(r *telemetry.Reading) {
 	s := m.backups.Status()
 	r.BackupWanted, r.BackupLag, r.BackupProblem, r.BackupWrong = m.cfg.BackupTo != "", -1, s.Problem != "", s.VerifyProblem != ""
+	r.BackupUnpruned = s.PruneProblem != ""
 	if s.Active {
 		r.BackupLag = s.Lag.Seconds()
 	}

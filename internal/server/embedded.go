@@ -68,7 +68,7 @@ func Embed(cfg config.Config, log *slog.Logger, o EmbedOptions) *Embedded {
 	e.Done, done = newEvent()
 	e.running.run(func() error {
 		defer done()
-		err := run(ctx, cfg, log, io.Discard, environment{embedded: e})
+		err := run(ctx, cfg, log, io.Discard, environment{clockOffset: e.opts.ClockOffset, embedded: e})
 		if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 			return nil
 		}
@@ -109,13 +109,6 @@ func (e *Embedded) fileSystem() vfs.FS {
 		return e.opts.Memory
 	}
 	return vfs.OS()
-}
-
-func (e *Embedded) clockOffset() *clock.Offset {
-	if e == nil {
-		return nil
-	}
-	return e.opts.ClockOffset
 }
 
 func (e *Embedded) noteJoining() {

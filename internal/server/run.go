@@ -23,9 +23,14 @@ import (
 
 // Serve is Run for a process that runs nothing else, so that it may tune the memory of the process.
 func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer) error {
+	return ServeShifted(ctx, nil, cfg, log, out)
+}
+
+// ServeShifted is Serve for tests. It adds an offset to the time of entries and backups.
+func ServeShifted(ctx context.Context, offset *clock.Offset, cfg config.Config, log *slog.Logger, out io.Writer) error {
 	folder := config.DataFolder(&cfg)
 	host.TuneMemory(log, filepath.Join(folder, snapshotFolder), filepath.Join(folder, logFolder))
-	return Run(ctx, cfg, log, out)
+	return run(ctx, cfg, log, out, environment{clockOffset: offset})
 }
 
 // Run runs one member until ctx ends or the member cannot continue. It finds every reason not to start before it
@@ -47,6 +52,8 @@ type environment struct {
 	// embedded is nil unless the member runs inside another program.
 	embedded *Embedded
 	network  Network
+	// clockOffset is nil except in tests.
+	clockOffset *clock.Offset
 }
 
 // run is Run in an environment.
@@ -62,7 +69,7 @@ func run(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer
 	var earlier earlierRuns
 	for {
 		m := &member{
-			cfg: cfg, log: log, out: out, clock: clock.Real{}, embedded: env.embedded, network: env.network, started: time.Now(),
+			cfg: cfg, log: log, out: out, clock: clock.Real{}, clockOffset: env.clockOffset, embedded: env.embedded, network: env.network, started: time.Now(),
 			directory: cluster.Directory{FS: disks{env.embedded.fileSystem()}, Path: config.DataFolder(&cfg)},
 			reloads:   earlier.reloads, refused: earlier.refused, seemsUnused: earlier.seemsUnused, claimants: earlier.claimants,
 		}

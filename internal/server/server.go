@@ -32,10 +32,11 @@ import (
 
 // member is one member: first what it needs to start, then its running parts.
 type member struct {
-	cfg   config.Config
-	log   *slog.Logger
-	out   io.Writer
-	clock clock.Clock
+	cfg         config.Config
+	log         *slog.Logger
+	out         io.Writer
+	clock       clock.Clock
+	clockOffset *clock.Offset
 	// embedded is nil if the member has its own process.
 	embedded *Embedded
 	network  Network
@@ -138,7 +139,7 @@ func (m *member) transportOptions() transport.Options {
 // replicaOptions returns the options of the replica.
 func (m *member) replicaOptions() replica.Options {
 	return replica.Options{
-		ID: m.identity.MemberID, Incarnation: m.starts, Disk: m.disk, Clock: m.clock, ClockOffset: m.embedded.clockOffset(), Logger: m.log,
+		ID: m.identity.MemberID, Incarnation: m.starts, Disk: m.disk, Clock: m.clock, ClockOffset: m.clockOffset, Logger: m.log,
 		TickMS:          m.cfg.HeartbeatIntervalMS,
 		ElectionTicks:   int(m.cfg.ElectionTimeoutMS / m.cfg.HeartbeatIntervalMS),
 		CheckMemory:     host.CheckMemory,

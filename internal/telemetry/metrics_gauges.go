@@ -41,9 +41,11 @@ type Reading struct {
 	// LastBackup is when this process last sent a complete backup, in seconds since 1970. It is 0 if it has sent none.
 	LastBackup int64
 	// BackupWanted says that this member has --backup-to. BackupLag is how many seconds ago the backups there last had
-	// everything; -1 if this member does not make them. BackupProblem says that files cannot be written or removed.
+	// everything; -1 if this member does not make them. BackupProblem says that files cannot be written.
 	BackupWanted, BackupProblem bool
 	BackupLag                   float64
+	// BackupUnpruned says that old files cannot be removed.
+	BackupUnpruned bool
 	// BackupVerified is when they were last restored and found right, in seconds since 1970; 0 for never. BackupWrong
 	// says that the last test has failed.
 	BackupVerified int64
@@ -199,8 +201,10 @@ var figures = []figure{
 		func(r *Reading) float64 { return oneIf(r.BackupWanted) }},
 	{"okapi_backup_lag_seconds", "Seconds since --backup-to last had everything; -1 on members that do not make the backups.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return r.BackupLag }},
-	{"okapi_backup_problem", "1 if this member cannot write or remove files in --backup-to, 0 otherwise.", prometheus.GaugeValue,
+	{"okapi_backup_problem", "1 if this member cannot write files in --backup-to, 0 otherwise.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return oneIf(r.BackupProblem) }},
+	{"okapi_backup_prune_failed", "1 if this member cannot remove old files in --backup-to, 0 otherwise.", prometheus.GaugeValue,
+		func(r *Reading) float64 { return oneIf(r.BackupUnpruned) }},
 	{"okapi_backup_verified_timestamp_seconds", "When the newest backup was last restored and found right, in seconds since 1970; 0 for never, and on members that do not make the backups.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.BackupVerified) }},
 	{"okapi_backup_verify_failed", "1 if the last test of the newest backup has failed, 0 otherwise.", prometheus.GaugeValue,

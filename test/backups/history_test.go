@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/go-zookeeper/zk"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -62,6 +63,17 @@ func awaitText(t *testing.T, text string, line ...any) {
 	})
 }
 
+// awaitLine waits until a member has logged a text.
+func awaitLine(s single, text string) {
+	s.t.Helper()
+	waittest.Eventually(s.t, s.Name+" logs "+text, func() string {
+		if s.Logged(text) == "" {
+			return s.LogTail()
+		}
+		return ""
+	})
+}
+
 // put writes an item, and returns the revision.
 func (s single) put(name, value string) int64 {
 	s.t.Helper()
@@ -89,6 +101,10 @@ func TestClosedZnodesStayClosed(t *testing.T) {
 	s := newSingle(t).start()
 	acl := "--acl digest:" + zk.DigestACL(0, "owner", "pw")[0].ID + ":cdrwa"
 	s.put("/closed/open/secret", "v")
+	holder, _, err := zk.Connect([]string{s.ZooKeeper}, time.Minute, zk.WithLogInfo(false))
+	must(t, err)
+	defer holder.Close()
+	must(t, zk.NewLock(holder, "/closed/open/secret", zk.WorldACL(zk.PermAll)).Lock())
 	s.do("put /closed", acl)
 	rev := s.put("/password", "secret")
 	s.do("put /password", acl)
@@ -98,7 +114,7 @@ func TestClosedZnodesStayClosed(t *testing.T) {
 		s.do("rm /password")
 	}
 	s.put("/password", "other")
-	for _, line := range []string{"ls -r /", "grep . /", "log -r /", "export -r /", "diff -r / --from 1", "log /password --limit 0 --values", fmt.Sprint("get /password --rev ", rev)} {
+	for _, line := range []string{"locks", "ls -r /", "grep . /", "log -r /", "export -r /", "diff -r / --from 1", "log /password --limit 0 --values", fmt.Sprint("get /password --rev ", rev)} {
 		if got := said(t, line, "-o jsonl --endpoints", s.Client); strings.Contains(got, "secret") {
 			t.Errorf("okapi %s shows a stranger %s", line, got)
 		}

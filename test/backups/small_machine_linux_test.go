@@ -3,8 +3,9 @@ package backups
 import (
 	"crypto/rand"
 	"fmt"
-	"net/http"
+	"net"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -93,26 +94,48 @@ func TestPastFitsTheMemory(t *testing.T) {
 	awaitText(t, "not enough memory", "get key:config --rev", revs[1], "--endpoints", s.start().Client)
 }
 
+// TestStalledReadersTakeLittle has clients for each GET of the request table that read nothing of the answer.
 func TestStalledReadersTakeLittle(t *testing.T) {
-	s := newSingle(t).start()
-	s.do("bench put --keys 4000 --value-size 4000 --requests 4000 --time 10m --warm-up 0s --keep")
-	_, before := s.Memory()
-	for _, request := range []string{"watch?newer=1", "log?", "diff?from=1", "items?"} {
-		for range 75 {
-			r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+strings.TrimPrefix(s.Client, "http://")+"/okapi/v1/"+request+"&name=key:&recursive=true", nil)
-			must(t, err)
-			answer, err := http.DefaultClient.Do(r)
-			must(t, err)
-			t.Cleanup(func() { _ = answer.Body.Close() })
-			if answer.StatusCode != http.StatusOK {
-				t.Fatalf("%s: %s", request, answer.Status)
-			}
+	t.Setenv("GOMEMLIMIT", "300MiB")
+	root, err := harness.ProjectRoot()
+	must(t, err)
+	table, err := os.ReadFile(root + "/docs/operating/requests.md")
+	must(t, err)
+	rows := regexp.MustCompile("`GET (?:/okapi/v1/)?([a-z/{}]+)`").FindAllStringSubmatch(string(table), -1)
+	if len(rows) < 20 {
+		t.Fatalf("the table has only %q", rows)
+	}
+	for _, keys := range []int{4000, 18} {
+		s := newSingle(t).start()
+		s.do("bench put --time 10m --warm-up 0s --callers 4 --keep --keys", keys, "--requests", keys, "--value-size", 16_000_000/keys)
+		s.ForgetPeak()
+		_, before := s.Memory()
+		for _, row := range rows {
+			stall(t, s, strings.ReplaceAll(row[1], "{name}", "web"))
 		}
+		if n := strings.Count(s.do("log -r key: --limit 18 -o jsonl"), "\n"); n != 18 {
+			t.Errorf("a client that reads gets %d of 18 changes", n)
+		}
+		if peak, _ := s.Memory(); peak > before+300*mib {
+			t.Errorf("with %d keys, the member has grown from %d to %d MiB", keys, before/mib, peak/mib)
+		}
+		s.Kill()
 	}
-	if n := strings.Count(s.do("log -r key: --limit 3000 -o jsonl"), "\n"); n != 3000 {
-		t.Errorf("a client that reads gets %d of 3000 changes", n)
+}
+
+// stall sends a request on 100 connections at once. It returns when one of them has got a byte.
+func stall(t *testing.T, s single, request string) {
+	answered := make(chan struct{}, 100)
+	for range cap(answered) {
+		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", s.Client)
+		must(t, err)
+		t.Cleanup(func() { _ = conn.Close() })
+		_, err = fmt.Fprintf(conn, "GET /okapi/v1/%s?name=key:&recursive=true&newer=1&from=1&pattern=.&text=a HTTP/1.1\r\nHost: %s\r\n\r\n", request, s.Client)
+		must(t, err)
+		go func() {
+			_, _ = conn.Read(make([]byte, 1))
+			answered <- struct{}{}
+		}()
 	}
-	if _, after := s.Memory(); after > before+300*mib {
-		t.Errorf("the member has grown from %d to %d MiB", before/mib, after/mib)
-	}
+	<-answered
 }

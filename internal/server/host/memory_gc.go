@@ -6,7 +6,6 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
-	"runtime/metrics"
 	"time"
 )
 
@@ -39,9 +38,7 @@ func followHeap(collected func(live uint64)) {
 	type sentinel struct{ _ [24]byte } // Smaller objects share a block with others, and live as long as those do.
 	var again func(*sentinel)
 	again = func(s *sentinel) {
-		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-		metrics.Read(live)
-		collected(live[0].Value.Uint64())
+		collected(uint64(heapBytes("/gc/heap/live:bytes")))
 		runtime.SetFinalizer(s, again)
 	}
 	again(new(sentinel))

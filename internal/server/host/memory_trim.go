@@ -3,7 +3,6 @@ package host
 import (
 	"context"
 	"runtime/debug"
-	"runtime/metrics"
 	"sync"
 	"time"
 )
@@ -56,11 +55,7 @@ func (t *trimmer) due(applied, allocated uint64) bool {
 }
 
 // allocatedBytes returns how much this process has allocated since it began, garbage included.
-func allocatedBytes() uint64 {
-	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
-	metrics.Read(sample)
-	return sample[0].Value.Uint64()
-}
+func allocatedBytes() uint64 { return uint64(heapBytes("/gc/heap/allocs:bytes")) }
 
 // FreeMemory collects garbage and returns free memory to the system. That takes a whole collection. So a call that
 // finds another one running waits for it and does no work of its own. All calls must pass the same mutex.

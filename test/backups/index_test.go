@@ -1,0 +1,99 @@
+package backups
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// indexed is a member that has forgotten three values of a znode and of a key.
+type indexed struct {
+	single
+	times []time.Time // at which they had these values
+}
+
+func newIndexed(t *testing.T) indexed {
+	s := indexed{single: newSingle(t, "--tree-history", "1s", "--snapshot-bytes", "4MiB")}
+	useTestClocks(t, s.Member)
+	for i := range 5 {
+		offset := time.Duration(i-10) * time.Hour
+		setClock(t, offset, s.Member)
+		s.start().put("/config", fmt.Sprint("value", i))
+		s.do("compact --yes", s.put("key:config", fmt.Sprint("value", i)))
+		for _, workload := range []string{"put", "set --zookeeper " + s.ZooKeeper} {
+			s.do("bench", workload, "--keys 300 --value-size 2000 --requests 3000 --time 10m --warm-up 0s --keep")
+		}
+		if s.Kill(); i < 3 {
+			s.times = append(s.times, time.Now().Add(offset+30*time.Minute))
+		}
+	}
+	return s
+}
+
+func (s indexed) checkValues() {
+	s.t.Helper()
+	for _, name := range []string{"/config", "key:config"} {
+		for i, at := range s.times {
+			if got := s.do("get", name, timeFlag(at)); strings.TrimSpace(got) != fmt.Sprint("value", i) {
+				s.t.Errorf("%s has %s, want value%d", name, got, i)
+			}
+		}
+		if log := s.do("log --limit 0 -o jsonl", name); strings.Count(log, "\n") != 5 {
+			s.t.Errorf("want 5 changes in %s", log)
+		}
+	}
+}
+
+func (s indexed) files(pattern string) []string {
+	all, err := filepath.Glob(filepath.Join(s.DataDir, "archive", pattern))
+	if err != nil || len(all) == 0 {
+		s.t.Fatalf("no files %s: %v", pattern, err)
+	}
+	return all
+}
+
+// damage changes everything in some files but their header and trailer.
+func (s indexed) damage(pattern string) {
+	for _, name := range s.files(pattern) {
+		content, err := os.ReadFile(name)
+		must(s.t, err)
+		clear(content[min(130, len(content)-40) : len(content)-32])
+		must(s.t, os.WriteFile(name, content, 0o600))
+	}
+}
+
+func TestOneNameNeedsNoReplay(t *testing.T) {
+	s := newIndexed(t)
+	s.damage("*.log")
+	s.start()
+	s.checkValues()
+}
+
+func TestDamagedIndexCostsNoHistory(t *testing.T) {
+	s := newIndexed(t)
+	s.damage("*.key-index-part")
+	must(t, os.Remove(s.files("*.znode-index-part")[3]))
+	s.start()
+	s.checkValues()
+	awaitLine(s.single, "a file of the index cannot be read")
+}
+
+func TestForgetRemovesTheIndex(t *testing.T) {
+	s := newIndexed(t)
+	old := s.files("*-index-part")
+	s.start().put("/config", "public")
+	s.do("forget /config --yes")
+	for _, name := range old {
+		if _, err := os.Stat(name); err == nil {
+			t.Errorf("%s is still there", name)
+		}
+	}
+	for _, line := range []string{"log --limit 0 --values", "get " + timeFlag(s.times[2])} {
+		if got := said(t, line, "/config --endpoints", s.Client); strings.Contains(got, "value2") || strings.Contains(got, "value4") {
+			t.Errorf("okapi %s shows %s", line, got)
+		}
+	}
+}
