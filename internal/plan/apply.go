@@ -55,6 +55,8 @@ type applier struct {
 	itemsMax int
 	// failed has the items that did not become as planned. The value says that nothing is created below it.
 	failed map[api.Name]bool
+	// unclosed has the existing znodes that did not get their closed ACL. Nothing may inherit the present one.
+	unclosed map[api.Name]bool
 	// deleted has the originals that others have deleted before they were moved.
 	deleted map[api.Name]bool
 	// refusals counts the steps that were refused because of an item.
@@ -65,6 +67,7 @@ type applier struct {
 // Apply makes the planned changes, and reports the progress. If they fit into one step, readers see all or none.
 func (p *Plan) Apply(ctx context.Context, server Server, report Reporter) error {
 	a := applier{plan: p, server: server, report: report, itemsMax: stepItems, failed: map[api.Name]bool{}, deleted: map[api.Name]bool{}, hasMarker: p.Resumes && p.Marker != nil}
+	a.unclosed = map[api.Name]bool{}
 	a.done = api.Progress{Total: p.Sums.Changes(), From: p.Sums.From}
 	err := a.tell(nil) // With this line, a command that is cut off later can go on.
 	for err == nil {
@@ -95,6 +98,7 @@ func (a *applier) next() (n int, err error) {
 			continue
 		}
 		if left := a.obstacleOf(c); left != nil {
+			a.keepNumber(n)
 			err = a.skip(n, left)
 			continue
 		}
@@ -128,7 +132,7 @@ func (a *applier) obstacleOf(c *change) *api.Skipped {
 		}
 	}
 	for i, path := 1, c.Item.Name.Path; i < len(path) && c.creates(); i++ {
-		if path[i] == '/' && a.failed[api.Name{Path: path[:i]}] {
+		if above := (api.Name{Path: path[:i]}); path[i] == '/' && (a.failed[above] || a.unclosed[above] && (len(c.Item.ACL) == 0 || c.NeedsParents)) {
 			return Skipped(c.Item.Name, job.Skipped{Why: job.NoParent})
 		}
 	}
@@ -137,8 +141,10 @@ func (a *applier) obstacleOf(c *change) *api.Skipped {
 
 // skip takes a change out of the queue, and reports it.
 func (a *applier) skip(i int, left *api.Skipped) error {
-	if c := &a.queue[i]; c.creates() || c.closes() || c.isRaise() {
-		a.failed[c.Item.Name] = !c.isRaise()
+	if c := &a.queue[i]; c.creates() || c.isRaise() {
+		a.failed[c.Item.Name] = c.creates()
+	} else if c.closes() {
+		a.unclosed[c.Item.Name] = true
 	}
 	a.drop(i)
 	a.done.Left++

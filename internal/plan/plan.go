@@ -43,7 +43,9 @@ type parent struct {
 	name api.Name
 	// isBlocked says that nothing can be created below it.
 	isBlocked bool
-	acl       []api.ACL
+	// isUnclosed says that it will not get its closed ACL, so nothing may inherit the present one.
+	isUnclosed bool
+	acl        []api.ACL
 }
 
 // change is one entry of a Plan.
@@ -129,11 +131,14 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 		wanted.Kind, wanted.Text = api.Persistent, new("") // An implicit znode can only get the ACL of its parent.
 	}
 	why := reasonToSkip(wanted, have)
-	if why == 0 && have == nil && slices.ContainsFunc(p.parents, func(a parent) bool { return a.isBlocked && a.name.Contains(name) }) {
+	blocks := func(a parent) bool {
+		return (a.isBlocked || a.isUnclosed && len(wanted.ACL) == 0) && a.name.Contains(name)
+	}
+	if why == 0 && have == nil && slices.ContainsFunc(p.parents, blocks) {
 		why = job.NoParent
 	}
 	if name.Node() && (why != 0 || wanted.Kind != api.Implicit) {
-		p.parents = append(p.parents, parent{name, why != 0 && (have == nil || have.IsOwned()), wanted.ACL})
+		p.parents = append(p.parents, parent{name, why != 0 && (have == nil || have.IsOwned()), why != 0 && wanted.IsClosed(), wanted.ACL})
 	}
 	if why != 0 {
 		left := Skipped(wanted.Name, job.Skipped{Why: why})

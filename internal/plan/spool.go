@@ -28,10 +28,10 @@ type spool struct {
 func (c *change) size() int {
 	it := &c.Item
 	size := 100 + len(it.Name.Path) + len(it.Name.Key) + len(it.If)
-	for _, text := range []*string{it.Text, it.Binary} {
-		if text != nil {
-			size += len(*text)
-		}
+	if it.Text != nil {
+		size += len(*it.Text)
+	} else if it.Binary != nil {
+		size += len(*it.Binary) / 4 * 3
 	}
 	for _, a := range it.ACL {
 		size += 50 + len(a.ID)

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -75,11 +77,11 @@ func (x *exportRun) run(ctx context.Context, s *session, name api.Name) error {
 	default:
 		x.device = !vfs.IsReplaced(x.to)
 		err = vfs.WriteOutput(ctx, x.to, func(to io.Writer) error {
-			if err := x.write(ctx, from, to); err != nil || x.denied+x.hidden == 0 || x.device || none != nil || info.Size() == 0 {
+			if err := x.write(ctx, from, to); err != nil || x.device || none != nil || info.Size() == 0 {
 				return err
 			}
 			if x.denied == 0 {
-				return fmt.Errorf("the earlier export stays, because you may not see the whole ACL of %s: log in, or name another file", count(x.hidden, "znode"))
+				return x.keepsHashes(x.to)
 			}
 			return fmt.Errorf("the earlier export stays, because you may not read %s, such as %s", count(x.denied, "znode"), shown(x.first))
 		})
@@ -119,10 +121,36 @@ func (x *exportRun) files(ctx context.Context, from itemSource, name api.Name) e
 	if err == nil {
 		err = folder.end(x.isWhole())
 	}
+	for _, file := range to.made {
+		if err == nil && filepath.Base(file) == notesFile {
+			err = x.keepsHashes(filepath.Join(x.to, file))
+		}
+	}
 	if err != nil {
 		return err
 	}
 	return to.finish(x.deep)
+}
+
+// passwordHash matches an ACL entry in an export that has its hash. A hidden one is "x".
+var passwordHash = regexp.MustCompile(`"scheme":"digest","id":"[^"]*:[^":]{2,}"`)
+
+// keepsHashes returns an error if this export lacks password hashes, and would replace a file that has some.
+func (x *exportRun) keepsHashes(earlier string) error {
+	if x.hidden == 0 {
+		return nil
+	}
+	file, err := os.Open(earlier)
+	if os.IsNotExist(err) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer file.Close()
+	if !passwordHash.MatchReader(bufio.NewReader(file)) {
+		return nil
+	}
+	return fmt.Errorf("the earlier export stays, because you may not see the whole ACL of %s: log in, or export to another place", count(x.hidden, "znode"))
 }
 
 // only leaves out items that cannot be imported.

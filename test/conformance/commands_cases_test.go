@@ -153,9 +153,12 @@ func (p *commandPlace) distrustsContainers(t *testing.T, top string) {
 func (p *commandPlace) waitsForParentsACL(t *testing.T, top string) {
 	if p.zk != nil {
 		p.must(t, "put "+top+" open")
-		file := p.importText(t, `{"name":"`+top+`","value":"","acl":[{"perms":"cdrwa","scheme":"ip","id":"127.0.0.1"}]} {"name":"`+top+`/secret","value":""}`)
+		file := p.importText(t, `{"name":"`+top+`","value":"","sequence":5,"acl":[{"perms":"cdrwa","scheme":"ip","id":"127.0.0.1"}]} {"name":"`+top+`/secret","value":""}`)
 		atTerminal(t, p.args("import "+file), func() { p.must(t, "put "+top+" other") }, func(*os.Process) {})
 		p.want(t, "does not exist", "get "+top+"/secret")
+		if got := p.read(t, top)[top].counter; got < 5 {
+			t.Errorf("the parent has the counter %d, want 5", got)
+		}
 	}
 }
 
@@ -262,6 +265,18 @@ func TestCommandsUndoAfterTheReaper(t *testing.T) {
 		})
 		p.must(t, undo+" --yes")
 		p.want(t, "precious", "get "+c.value)
+	}
+}
+
+func TestCommandsKeepExportedHashes(t *testing.T) {
+	p := startOwnPlace(t)
+	p.must(t, "put /h v --acl world:anyone:r,digest:"+zk.DigestACL(0, "owner", "pw")[0].ID+":cdrwa")
+	for _, to := range []string{"/file", "/folder/"} {
+		export := "export -r /h --to " + t.TempDir() + to
+		for _, login := range []string{"", "", " --zookeeper-user owner:pw"} {
+			p.must(t, export+login)
+		}
+		p.want(t, "the earlier export stays", export)
 	}
 }
 

@@ -116,14 +116,32 @@ func (p *Plan) openMissingParents(path string) {
 		if _, code := p.seen.Item(path[:i], true); isOpen || code != state.NoNode {
 			continue
 		}
-		it, code := p.source.Item(path[:i], true)
+		it, code := p.formerParent(path[:i])
 		if code != state.OK || it.Owner != 0 {
 			p.chain = slices.Insert(p.chain, at, openParent{name: path[:i], state: parentBlocked})
 			return
 		}
 		c := change{creates: true, item: it.EditItem(), is: &it}
-		c.item.If = command.IfMissing
+		if c.item.If = command.IfMissing; i >= len(p.job.Subtree.Name) {
+			c.item.If = command.IfAbsent
+		}
 		p.counters.Open(Raise{Name: it.Name, To: max(it.Stat.Counter(), p.seen.LastCounter(&it))})
 		p.chain = slices.Insert(p.chain, at, openParent{name: path[:i], state: parentOnDemand, change: c})
 	}
+}
+
+// formerParent returns what a missing parent becomes. An earlier span of the same undo may have changed it.
+func (p *Plan) formerParent(path string) (state.Item, state.Code) {
+	it, code := p.source.Item(path, true)
+	if code != state.OK || len(path) < len(p.job.Subtree.Name) || p.job.UndoneSeq == 0 || it.Seq <= p.job.UndoneSeq {
+		return it, code
+	}
+	before, code := p.source.After(p.job.UndoneSeq, true)
+	if code != state.OK {
+		return it, code
+	}
+	if was, code := before.Item(path, true); code != state.NoNode {
+		return was, code
+	}
+	return it, state.OK
 }

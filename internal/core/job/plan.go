@@ -40,6 +40,8 @@ type Job struct {
 	// SeenSeq is set if a restore is an undo of the changes from SourceSeq to BeginSeq. It is the newest state when the
 	// plan was made, and is pinned too. Later changes of the same command may have been taken back since.
 	SeenSeq uint64
+	// UndoneSeq is the state before the first span of an undo.
+	UndoneSeq uint64
 	// Parents has the znodes with children that an undo brings back. The Plans of all its spans share it.
 	Parents map[string]bool
 	// DryRun plans without comparing with the newest state: each step counts as done.

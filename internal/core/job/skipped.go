@@ -78,7 +78,7 @@ func (l Skipped) Text() string {
 		return "its sequence counter could not be raised, so sequential znodes would repeat numbers. That needs permission to create and delete children, " +
 			"and feature level 12. A ZooKeeper is raised by at most a million"
 	case Reaped:
-		return "somebody has created it again as a container or TTL node, so its sequence numbers will repeat once it is empty"
+		return "somebody has created it again as a container, TTL node or implicit parent, so its sequence numbers will repeat once it is empty"
 	case NumberTaken:
 		return "a client has got its sequence number again, so its value is not back: read it with okapi get --before, or at its source"
 	default:

@@ -16,6 +16,9 @@ func (p *Plan) reconcile(d *state.Difference) bool {
 		return p.job.Subtree.Deep && p.begin.HasChangesBelow(d.Was.Name, p.job.SourceSeq)
 	}
 	seen, isEqual := p.seen.CompareItem(cmp.Or(d.Was, d.Is))
+	if seen.Is == nil && p.job.Parents[d.Item().Name] { // The undo of a later span has brought it back.
+		return false
+	}
 	isBack := seen.Is == nil
 	if d.Was != nil {
 		isBack = isEqual || seen.OnlyCounter
@@ -23,7 +26,7 @@ func (p *Plan) reconcile(d *state.Difference) bool {
 	if !isBack && (d.Is == nil && seen.Is == nil || d.Is.IsSameWrite(seen.Is) || d.Item().Denied) {
 		return true
 	}
-	if d.Was != nil && d.Is != nil && seen.Is == nil && isReaped(d.Is) && !isReaped(d.Was) { // It has ended because of its new kind.
+	if d.Was != nil && d.Is != nil && seen.Is == nil && isReaped(d.Is) && !isSameKind(d.Was, d.Is) { // It has ended because of its new kind.
 		d.Is = nil
 		return true
 	}
@@ -41,3 +44,7 @@ func (p *Plan) reconcile(d *state.Difference) bool {
 }
 
 func isReaped(it *state.Item) bool { return it.Container || it.Implicit || it.TTLMS != 0 }
+
+func isSameKind(a, b *state.Item) bool {
+	return a.Container == b.Container && a.Implicit == b.Implicit && a.TTLMS == b.TTLMS
+}
