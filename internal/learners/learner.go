@@ -29,7 +29,8 @@ type learner struct {
 	// at is the place in the journal behind what was sent, and sent the zxid up to which the observer gets everything.
 	at   place
 	sent int64
-	// resumedAt is the last zxid of an observer that has joined without a snapshot. needsSnapshot forbids that next time.
+	// resumedAt is the last zxid of an observer that has joined without a snapshot. needsSnapshot forbids that
+	// next time.
 	resumedAt     int64
 	needsSnapshot atomic.Bool
 	// has is the zxid up to which the observer has said that it has everything.

@@ -360,6 +360,33 @@ func TestObserverGetsEverything(t *testing.T) {
 	})
 }
 
+// TestRefusalIsNeverFirst: see errRepeatedZxid.
+func TestRefusalIsNeverFirst(t *testing.T) {
+	leading(t, func(t *testing.T, b *bench) {
+		b.must(command.Caller{}, create("/a", 0))
+		o := b.join(t, 0)
+		zxid := o.until(quorum.TypePing).Zxid
+		synctest.Wait()
+		_ = o.from.Close()
+		synctest.Wait()
+		if o = b.join(t, zxid); o.data != nil {
+			t.Fatal("an observer that has everything gets a snapshot")
+		}
+		withoutSession := jute.AppendInt32(jute.AppendInt32(jute.AppendInt64(nil, 99), 1), int32(jute.OpCreate))
+		for err := o.from.Send(&quorum.Packet{Type: quorum.TypeRequest, Zxid: -1, Data: withoutSession}); err == nil; {
+			var e quorum.Event
+			if e, err = o.from.Next(); err == nil && e.Type == quorum.TypeInform {
+				t.Fatalf("after %#x, the first transaction is %#x", zxid, e.Zxid)
+			}
+		}
+		synctest.Wait()
+		if o = b.join(t, zxid); o.data == nil {
+			t.Error("it joins again without a snapshot")
+		}
+		_ = o.from.Close()
+	})
+}
+
 // TestRequestsOfObservers: what the clients of an observer ask for is done here, and the observer finds the answer in the
 // transactions.
 func TestRequestsOfObservers(t *testing.T) {

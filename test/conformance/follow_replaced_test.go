@@ -168,28 +168,3 @@ func TestWayBackFailsAndServerRunsAlone(t *testing.T) {
 	s.old.Start()
 	s.await("has run alone", "follow status")
 }
-
-// A refusal has the zxid before it. It must not begin a log file that replaces the one with that transaction.
-func TestWayBackKeepsTheLastLog(t *testing.T) {
-	s := replaceOneServer(t, true)
-	files := s.observe(serverLines(t, s.old), "")
-	s.await("server.1 has everything", "follow status")
-	s.run("put /a/last x")
-	s.await("server.1 has everything", "follow status")
-	s.stopServer()
-	s.old.Start()
-	s.await("have everything", "follow undo")
-	refused, events, err := zk.Connect([]string{s.server.ZooKeeper}, 4*time.Second, zk.WithLogInfo(false))
-	succeed(t, err)
-	for e := range events {
-		if e.State == zk.StateDisconnected || e.State == zk.StateExpired {
-			break
-		}
-	}
-	refused.Close()
-	s.stopServer()
-	restoreFiles(t, files)
-	s.old.Start()
-	conn := connectZK(t, s.server.ZooKeeper)
-	requireNames(t, "the ZooKeeper", []string{"last"}, func() ([]string, error) { names, _, err := conn.Children("/a"); return names, err })
-}
