@@ -160,7 +160,7 @@ func verify(ctx context.Context, place backup.Place, out io.Writer) error {
 	if doubt := newest.Doubt(ctx); doubt != "" {
 		fmt.Fprintln(out, doubt)
 	}
-	_, err = fmt.Fprintf(out, "%s is right up to %s: each file gave the digest that the cluster had (files: %d)\n", newest.Series, backup.Describe(r.Point), r.Files)
+	_, err = fmt.Fprintf(out, "%s is right up to %s: the newest snapshot and the log after it gave the digests that the cluster had (files: %d). Older files were not read\n", newest.Series, backup.Describe(r.Point), r.Files)
 	return err
 }
 

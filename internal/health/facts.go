@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -45,6 +46,8 @@ func (r *Report) Facts() (all [][2]string) {
 	switch last, since := r.lastBackup(); {
 	case !last.IsZero():
 		add("Last backup", "%s ago", Span(r.At.Sub(last)))
+	case slices.ContainsFunc(r.Members, func(m Member) bool { return m.Status == nil }):
+		add("Last backup", "not known: a member does not answer")
 	default:
 		add("Last backup", "none since the members started, %s ago", Span(r.At.Sub(since)))
 	}

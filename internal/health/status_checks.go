@@ -58,7 +58,7 @@ func checkLeader(r *Report) []Finding {
 		// It has heard from a member, but does not answer here, and a ZooKeeper's servers do not say which it is.
 	case r.Cluster.Leader == 0 && len(absent) > len(all)-majority:
 		return []Finding{newFinding(api.Critical, "OkapiNoLeader", fmt.Sprintf("There is no leader: %d of %d voters are needed, and %s cannot be reached. Writes wait, and so do reads that must be current.", majority, len(all), Listed(absent)),
-			"Start "+Listed(absent)+". If a majority is lost for good, restore a new cluster: okapi snapshot restore --help", "okapi snapshot restore --help").withState("no leader: writes wait")}
+			"Start "+Listed(absent)+". If a majority is lost for good, restore a new cluster from the data directory of the member that has most: okapi snapshot restore --help", "okapi snapshot restore --help").withState("no leader: writes wait")}
 	case r.Cluster.Leader == 0:
 		return []Finding{newFinding(api.Critical, "OkapiNoLeader", "There is no leader, although enough voters run. Writes wait, and so do reads that must be current.",
 			"Wait for some seconds. If none is elected, check the network between the peer ports of the members, and their logs: "+showLog, showLog).withState("no leader: writes wait")}
