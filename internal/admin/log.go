@@ -63,7 +63,8 @@ type logRun struct {
 	state         *pastState
 	after, before uint64
 	// noTimeJumps is set when the time of a znode has led to the wrong state.
-	noTimeJumps bool
+	noTimeJumps  bool
+	excerptCount int
 
 	sent         int
 	sentCommands uint64

@@ -13,8 +13,9 @@ import (
 // Each state takes seconds, and a day may have hundreds.
 const searchTime = 10 * time.Second
 
-// excerptBytes is how much of the history of one name a log has in memory.
-const excerptBytes = 1 << 20
+// The first excerpt of a log has excerptBytes of history, and each next one twice as much. Each begins at the present
+// again, so a replay is faster after excerptsMax.
+const excerptBytes, excerptsMax = 1 << 20, 5
 
 // edge is where the history of a state begins, and what the item of a log is there.
 type edge struct {
@@ -137,7 +138,9 @@ func (l *logRun) openOlder(ctx context.Context, e edge, target uint64) (found bo
 		l.reach.removals.AddAll(l.state.view, s)
 	}
 	l.state = nil // It takes as much memory as the next one.
-	if p := l.excerpt(ctx, &l.reach, target, excerptBytes); p != nil {
+	if p := l.excerpt(ctx, &l.reach, target, excerptBytes<<l.excerptCount); p != nil {
+		l.excerptCount++
+		l.reach.isOneName = l.excerptCount < excerptsMax
 		floor, further := l.floorOf(p.view)
 		if l.before = min(l.before, target+1); further {
 			l.state = p

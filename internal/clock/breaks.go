@@ -1,6 +1,9 @@
 package clock
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Breaks makes a goroutine with long work leave its processor idle now and then. The zero value is ready.
 //
@@ -10,7 +13,12 @@ import "time"
 // five goroutines, and could wait that long for each of them.
 //
 // Breaks uses the time of the operating system, because nothing but speed depends on it.
-type Breaks struct{ since time.Time }
+type Breaks struct {
+	// WorkMax replaces workMax unless it is 0.
+	WorkMax time.Duration
+
+	since time.Time
+}
 
 const (
 	// workMax is how long a goroutine works between two breaks.
@@ -24,7 +32,7 @@ const (
 func (b *Breaks) MaybeTake() {
 	switch {
 	case b.since.IsZero():
-	case time.Since(b.since) > workMax:
+	case time.Since(b.since) > cmp.Or(b.WorkMax, workMax):
 		time.Sleep(breakMin)
 	default:
 		return

@@ -91,7 +91,7 @@ func (l *deltaList) compare(q state.ExcerptQuery, caller *command.Caller, now, w
 		item, code := b.At(q.Seq).Item(q.Name, q.Node)
 		var changes []state.ItemChange
 		listed := b.Changes(state.ChangeQuery{Subtree: state.Subtree{Name: q.Name, Node: q.Node}, Before: q.Seq + 1, After: floor}, func(c *state.ItemChange) bool {
-			if c.Seq <= l.restarted { // The other space may have forgotten where the command began.
+			if c.Seq <= l.restarted || c.By == "" { // A machine may have forgotten where these commands began.
 				c.Command = 0
 			}
 			if c.Kind == state.Created && (c.Stat.Czxid != c.Stat.Mzxid || c.Stat.Aversion > 0) { // Only an older tombstone shows that a copy is new.
@@ -100,6 +100,9 @@ func (l *deltaList) compare(q state.ExcerptQuery, caller *command.Caller, now, w
 			changes = append(changes, *c)
 			return true
 		})
+		if len(changes) == 0 && code == state.NoNode { // The excerpt does not know of a closed znode before its history.
+			listed = state.OK
+		}
 		*compared += len(changes)
 		return []any{item, code, changes, listed}
 	}

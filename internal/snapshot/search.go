@@ -29,7 +29,7 @@ func (r *Reader) Search(guess float64, isBefore func(data []byte) bool) error {
 	return nil
 }
 
-// Buffers has the memory for frames, for somebody who searches one file after the other.
+// Buffers has the memory for frames, for a search through many files.
 type Buffers struct{ packed, unpacked []byte }
 
 // Borrow lets the Reader use the buffers until giveBack is called.

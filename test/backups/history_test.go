@@ -194,3 +194,25 @@ func TestUnknownTimeZoneIsRefused(t *testing.T) {
 	t.Setenv("TZ", "Asia/Nowhere")
 	awaitText(t, "TZ=Asia/Nowhere is no known zone", "get /config --at 14:00 --from", t.TempDir())
 }
+
+func TestGrepEndsWithItsClient(t *testing.T) {
+	s := newSingle(t).start()
+	s.do("bench put --keys 40 --requests 40 --callers 2 --value-size 1000000 --time 10m --warm-up 0s --keep")
+	goroutines := func() (n int) {
+		text, err := harness.Metrics(s.Member)
+		_, rest, _ := strings.Cut(text, "\ngo_goroutines ")
+		_, missing := fmt.Sscan(rest, &n)
+		must(t, errors.Join(err, missing))
+		return n
+	}
+	before := goroutines()
+	for range 8 {
+		awaitText(t, "--timeout", "grep (?:.?){900}[#%]{9} key: --timeout 500ms --endpoints", s.Client)
+	}
+	waittest.Eventually(t, "the searches end", func() string {
+		if n := goroutines(); n > before+2 {
+			return fmt.Sprint(n-before, " more goroutines")
+		}
+		return ""
+	})
+}

@@ -97,3 +97,13 @@ func TestForgetRemovesTheIndex(t *testing.T) {
 		}
 	}
 }
+
+func TestIndexGivesWayToAFlood(t *testing.T) {
+	s := newIndexed(t)
+	s.start()
+	for i := 0; i < 100 && s.Logged("gives way to many writes") == ""; i++ {
+		s.do("bench set --keys 10 --callers 4 --value-size 500000 --requests 200 --time 10m --warm-up 0s --zookeeper", s.ZooKeeper)
+	}
+	awaitLine(s.single, "gives way to many writes")
+	s.checkValues()
+}

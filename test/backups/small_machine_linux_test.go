@@ -8,7 +8,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
@@ -138,4 +140,19 @@ func stall(t *testing.T, s single, request string) {
 		}()
 	}
 	<-answered
+}
+
+func TestTimeZonesAreBuiltIn(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	if err := syscall.Mount("tmpfs", "/usr/share/zoneinfo", "tmpfs", 0, ""); !os.IsNotExist(err) {
+		must(t, err)
+	}
+	s := newSingle(t).start()
+	s.put("/config", "present")
+	t.Setenv("GOROOT", t.TempDir())
+	t.Setenv("TZ", "Asia/Shanghai") // As UTC, this time would be in the future.
+	soon := time.Now().UTC().Add(8*time.Hour + 30*time.Second).Format(time.DateTime)
+	awaitText(t, "present", "get /config --endpoints", s.Client, "--at", strings.Replace(soon, " ", "T", 1))
 }

@@ -72,7 +72,7 @@ type Archive struct {
 	opened opened
 
 	keys, znodes index
-	excerpting   sync.Mutex
+	excerpting   chan struct{}          // has a token during Excerpt
 	floors       atomic.Pointer[floors] // the last result of oldestFloors
 }
 
@@ -96,7 +96,7 @@ func isForeign(name string) bool { return !partName.MatchString(name) }
 
 // Open returns the archive of a member whose newest snapshot is at last.
 func Open(o Options, last apply.Point) (*Archive, error) {
-	a := &Archive{opts: o, dir: path.Join(o.Dir, Folder), last: last}
+	a := &Archive{opts: o, dir: path.Join(o.Dir, Folder), last: last, excerpting: make(chan struct{}, 1)}
 	if file, err := o.FS.Stat(a.snapshotName(last)); err == nil && last.TimeMS == 0 { // A new cluster has no time yet.
 		a.last.TimeMS = max(0, file.ModTime().UnixMilli())
 	}

@@ -25,7 +25,7 @@ import (
 //   - The runs and the batch have every change from the first run up to the cursor. Deltas lead back from the present,
 //     so whatever is older than a gap is useless, and is removed.
 //   - The member keeps the versions after the cursor in memory: see Archive.Indexed.
-//   - It is a cache. Without it, a replay gives the same answers.
+//   - It is a cache. Without it, a replay answers.
 type index struct {
 	a    *Archive
 	node bool
@@ -38,6 +38,7 @@ type index struct {
 	runs      []run // the oldest first
 	batch     batch
 	batchFrom uint64
+	pace      pace
 }
 
 // suffix ends the names of the runs. Releases without an index take them for unfinished parts and remove them, so no
@@ -87,7 +88,11 @@ func (x *index) catchUp(ctx context.Context) {
 	var head uint64
 	x.a.opts.Read(func(v state.View) { head = v.Seq() })
 	var breaks clock.Breaks
-	for x.step(head) && ctx.Err() == nil {
+	for more := true; more; {
+		had := x.bytes.Load()
+		if more = x.step(head) && ctx.Err() == nil; x.bytes.Load() > had {
+			x.a.trimIndex()
+		}
 		breaks.MaybeTake()
 	}
 }
@@ -96,16 +101,25 @@ func (x *index) catchUp(ctx context.Context) {
 func (x *index) step(head uint64) (more bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	continues := true
+	continues, isFlood := true, false
 	x.a.opts.Read(func(v state.View) {
 		if continues = x.cursor.Continues(v); !continues {
 			x.restartLocked(v)
 		}
-		x.cursor.Step(v, x.batch.add)
+		if isFlood = !x.pace.allows(v.Time()); isFlood {
+			x.cursor.Seq, x.batch, x.batchFrom = v.Seq(), batch{}, v.Seq()
+		} else {
+			had := x.batch
+			x.cursor.Step(v, x.batch.add)
+			x.pace.add(len(x.batch.order)-len(had.order), len(x.batch.data)-len(had.data))
+		}
 		x.seq.Store(x.cursor.Seq)
 		more = x.cursor.Seq < min(head, v.Seq())
 	})
-	if !continues {
+	if isFlood && len(x.runs) > 0 {
+		x.a.opts.Logger.Info("the index of the history gives way to many writes: reads of earlier moments are slower")
+	}
+	if !continues || isFlood {
 		x.dropLocked(len(x.runs))
 	}
 	if len(x.batch.data) >= runBytes {

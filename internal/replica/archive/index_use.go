@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -25,12 +26,8 @@ func (a *Archive) Indexed() uint64 { return min(a.keys.seq.Load(), a.znodes.seq.
 
 // UpdateIndex adds the changes that the member has applied. Call it several times a second.
 func (a *Archive) UpdateIndex(ctx context.Context) {
-	had := a.indexBytes()
 	for _, x := range a.indexes() {
 		x.catchUp(ctx)
-	}
-	if a.indexBytes() > had {
-		a.trimIndex()
 	}
 }
 
@@ -104,8 +101,12 @@ func (a *Archive) Excerpt(ctx context.Context, q state.ExcerptQuery) (v state.Vi
 	if !a.hasIndex() {
 		return v, false
 	}
-	a.excerpting.Lock()
-	defer a.excerpting.Unlock()
+	select {
+	case a.excerpting <- struct{}{}:
+		defer func() { <-a.excerpting }()
+	case <-ctx.Done():
+		return v, false
+	}
 	floors, err := a.oldestFloors()
 	x, oldest := &a.keys, floors.keys
 	if q.Node {
@@ -125,10 +126,13 @@ func (a *Archive) Excerpt(ctx context.Context, q state.ExcerptQuery) (v state.Vi
 	return v, err == nil
 }
 
+// searchWorkMax is how long a search works between two breaks. With two CPUs, writers wait that long several times.
+const searchWorkMax = 200 * time.Microsecond
+
 // searchRuns gives an Excerpt the deltas that it needs, and reports whether it could. A damaged run is removed.
 func (x *index) searchRuns(ctx context.Context, runs []run, name string, e state.Excerpt) bool {
 	var buffers snapshot.Buffers
-	var breaks clock.Breaks
+	breaks := clock.Breaks{WorkMax: searchWorkMax}
 	for _, r := range slices.Backward(runs) {
 		breaks.MaybeTake()
 		more, err := r.search(x.a.opts.FS, &buffers, name, e.Add)
