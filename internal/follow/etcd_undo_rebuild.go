@@ -67,6 +67,8 @@ func (p *rebuildPlan) Pop() any {
 	return last
 }
 
+var errNoRebuild = fmt.Errorf("%w. If clients have written there, copy these keys to okapi first. %s", errKeysDiffer, useSnapshot)
+
 // add plans what a key needs. here is the key as it was in this cluster at the compaction, and there as it is at the
 // etcd. One of them may be nil.
 func (p *rebuildPlan) add(here *state.KeyValue, there *mvccpb.KeyValue) error {
@@ -77,7 +79,7 @@ func (p *rebuildPlan) add(here *state.KeyValue, there *mvccpb.KeyValue) error {
 	}
 	if there != nil && there.CreateRevision != here.CreateRevision {
 		if here.CreateRevision < p.reached+2 {
-			return fmt.Errorf("%w. %s", errKeysDiffer, useSnapshot)
+			return errNoRebuild
 		}
 		p.keys = append(p.keys, &keyWrites{key: here.Key, deleted: true, end: here.CreateRevision - 1})
 		there = nil
@@ -93,7 +95,7 @@ func (p *rebuildPlan) add(here *state.KeyValue, there *mvccpb.KeyValue) error {
 		return nil
 	}
 	if w.count < 0 || w.count > w.end-w.begin || w.created == 0 && w.count == 0 || w.created != 0 && w.created <= p.reached {
-		return fmt.Errorf("%w. %s", errKeysDiffer, useSnapshot)
+		return errNoRebuild
 	}
 	p.keys = append(p.keys, w)
 	return nil

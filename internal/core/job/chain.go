@@ -101,7 +101,7 @@ func (p *Plan) makeParents(name string) bool {
 func (p *Plan) prepareUndo(it *state.Item) {
 	p.openMissingParents(it.Name)
 	if it.Stat.Counter() != 0 && !it.Implicit {
-		p.job.Parents[strings.Clone(it.Name)] = true
+		p.job.Parents[strings.Clone(it.Name)] = false
 	}
 }
 
@@ -109,7 +109,10 @@ func (p *Plan) prepareUndo(it *state.Item) {
 // is created if something below it is.
 func (p *Plan) openMissingParents(path string) {
 	for i := 1; p.job.Subtree.Node && i < len(path); i++ {
-		if path[i] != '/' || p.job.Parents[path[:i]] {
+		if path[i] != '/' {
+			continue
+		}
+		if _, isPlanned := p.job.Parents[path[:i]]; isPlanned {
 			continue
 		}
 		at, isOpen := slices.BinarySearchFunc(p.chain, i, func(l openParent, length int) int { return len(l.name) - length })

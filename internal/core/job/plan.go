@@ -42,7 +42,8 @@ type Job struct {
 	SeenSeq uint64
 	// UndoneSeq is the state before the first span of an undo.
 	UndoneSeq uint64
-	// Parents has the znodes with children that an undo brings back. The Plans of all its spans share it.
+	// Parents has the znodes with children that an undo brings back. The Plans of all its spans share it. The value
+	// says that the znode is only created for a child, and needs no undo of an earlier span.
 	Parents map[string]bool
 	// DryRun plans without comparing with the newest state: each step counts as done.
 	DryRun bool
