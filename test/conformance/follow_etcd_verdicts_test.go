@@ -286,22 +286,6 @@ func TestFollowEtcdLocks(t *testing.T) {
 	}
 }
 
-// With full disks, the copy stands still. No write goes to a source then.
-func TestFollowWithFullDisk(t *testing.T) {
-	ensemble, etcd := startBoth(t)
-	o := startTrial(t, 1, "--follow-zookeeper", ensemble.Members[0].Peer, "--follow-etcd", "http://"+etcd.Client)
-	o.await("equal at zxid", "follow status")
-	o.Terminate()
-	harness.Set(o.Members[0], "--disk-reserve", "1000000GiB")
-	o.Members[0].Start()
-	o.await("are full", "follow finish etcd --dry-run")
-	o.want("are full", "put /a 1")
-	console{t, o.Members[0], new(int)}.etcdFails("space", "put", "a", "1")
-	if r, err := etcdClient(t, etcd).Get(t.Context(), "a"); err != nil || r.Count > 0 {
-		t.Errorf("the etcd has %v, %v", r, err)
-	}
-}
-
 func TestFollowEtcdEndsSilentSnapshot(t *testing.T) {
 	harness.RequireEtcd(t, tools)
 	etcd := harness.NewEtcd(t, tools)

@@ -1,0 +1,26 @@
+package conformance
+
+import (
+	"testing"
+
+	"github.com/okapi-kv/okapi/test/harness"
+)
+
+// With full disks, the copy stands still. No write goes to a source then.
+func TestFollowWithFullDisk(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	ensemble, etcd := startBoth(t)
+	o := trial{t: t, Cluster: harness.NewCluster(t, tools, 1, "--follow-zookeeper", ensemble.Members[0].Peer, "--follow-etcd", "http://"+etcd.Client)}
+	disk := harness.MountMemory(o.Members[0], 600<<20)
+	o.Start()
+	o.await("equal at zxid", "follow status")
+	disk.Fill(200 << 20)
+	o.await("are full", "follow finish etcd --dry-run")
+	o.want("are full", "put /a 1")
+	console{t, o.Members[0], new(int)}.etcdFails("space", "put", "a", "1")
+	if r, err := etcdClient(t, etcd).Get(t.Context(), "a"); err != nil || r.Count > 0 {
+		t.Errorf("the etcd has %v, %v", r, err)
+	}
+}
