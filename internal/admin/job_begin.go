@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"hash/crc32"
 	"net/http"
 	"strings"
 
@@ -13,12 +14,19 @@ import (
 	"github.com/okapi-kv/okapi/internal/telemetry"
 )
 
-// planFormat is the name of a plan: its two moments, and the number of its changes. The member stores nothing.
-// Any member computes the same plan from these moments again.
-const planFormat = "%d.%d.%d"
+// planFormat is the name of a plan: its two moments, the number of its changes, and their checksum. The member stores
+// nothing. Any member computes the same plan from these moments again. An earlier release leaves out the checksum.
+const planFormat = "%d.%d.%d.%x"
 
 func (e *jobRun) planName(total int) string {
-	return fmt.Sprintf(planFormat, cmp.Or(e.job.SeenSeq, e.job.BeginSeq), e.job.SourceSeq, total)
+	return fmt.Sprintf(planFormat, cmp.Or(e.job.SeenSeq, e.job.BeginSeq), e.job.SourceSeq, total, e.checksum)
+}
+
+// addToChecksum adds the changes that a dry run has listed.
+func (e *jobRun) addToChecksum(changes []job.Change) {
+	for _, c := range changes {
+		e.checksum += crc32.ChecksumIEEE(fmt.Append(nil, c.Was == nil, c.Is == nil, c.Name))
+	}
 }
 
 // readPlan takes the moments of the job from its plan, if it has one.
@@ -27,7 +35,7 @@ func (e *jobRun) readPlan(asked *api.Job) error {
 		return nil
 	}
 	e.moment = moment{}
-	if _, err := fmt.Sscanf(asked.Plan, planFormat, &e.asOf.seq, &e.moment.seq, &e.total); err != nil || e.asOf.seq == 0 || e.moment.seq == 0 {
+	if n, _ := fmt.Sscanf(asked.Plan, planFormat, &e.asOf.seq, &e.moment.seq, &e.total, &e.confirmed); n < 3 || e.asOf.seq == 0 || e.moment.seq == 0 {
 		return fmt.Errorf("plan %q: want that of a dry run", telemetry.Short(asked.Plan))
 	}
 	return nil

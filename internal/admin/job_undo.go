@@ -87,7 +87,7 @@ func (e *jobRun) pinSeen() (release func()) {
 	return release
 }
 
-// checkPlan returns an error if a plan would now do more than was confirmed. It can if a znode was opened to the
+// checkPlan returns an error if a plan would now differ from what was confirmed. It can if a znode was opened to the
 // caller, or if the state that an undo has seen was compacted.
 func (e *jobRun) checkPlan(ctx context.Context, asked *api.Job) *problemError {
 	mayGrow := len(asked.Undo) > 0 && e.job.SeenSeq != e.asOf.seq
@@ -98,7 +98,7 @@ func (e *jobRun) checkPlan(ctx context.Context, asked *api.Job) *problemError {
 	dry := *e
 	dry.job.DryRun, dry.onStep = true, func(*job.Plan, *job.Step) bool { return true }
 	refused := dry.eachPart(ctx, asked)
-	if dry.release(); refused == nil && dry.earlier.Changes() > e.total {
+	if dry.release(); refused == nil && (dry.earlier.Changes() > e.total || e.confirmed != 0 && dry.checksum != e.confirmed) {
 		return &problemError{http.StatusConflict, Problem{Code: "changed", Error: "the items have changed since the plan: give the same command again"}}
 	}
 	return refused

@@ -66,6 +66,9 @@ type jobRun struct {
 	earlier   api.Progress
 	partsLeft int
 
+	// checksum is that of the changes of a dry run, and confirmed that of the plan in the request, or 0.
+	checksum, confirmed uint32
+
 	total    int   // the number of changes
 	revision int64 // after the last step
 	// timeouts counts the steps that have timed out since the last result.
@@ -215,7 +218,7 @@ func (e *jobRun) steps(ctx context.Context, p *job.Plan, tell bool) *problemErro
 				return refused
 			}
 		}
-		if tell && !e.onStep(p, &step) {
+		if e.addToChecksum(step.Changes); tell && !e.onStep(p, &step) {
 			return nil
 		}
 		if step.Done {
