@@ -30,6 +30,10 @@ func (p *Plan) reconcile(d *state.Difference) bool {
 		d.Is = nil
 		return true
 	}
+	if d.Is == nil && isPlaceholder(seen.Is) && !d.Was.Implicit {
+		d.Is = seen.Is
+		return true
+	}
 	if d.Was != nil && seen.Is != nil && !seen.Is.Denied {
 		p.counters.Open(Raise{Name: d.Was.Name, From: seen.Is.Stat.Counter(), To: d.Was.Stat.Counter(), IsAlone: true})
 	}
@@ -41,6 +45,11 @@ func (p *Plan) reconcile(d *state.Difference) bool {
 		p.skip(Skipped{Name: d.Item().Name, Why: Changed})
 	}
 	return false
+}
+
+// isPlaceholder reports whether a znode only exists because an etcd client has put a key below it.
+func isPlaceholder(it *state.Item) bool {
+	return it != nil && it.Implicit && it.Stat.Version == 0 && it.Stat.Aversion == 0
 }
 
 func isReaped(it *state.Item) bool { return it.Container || it.Implicit || it.TTLMS != 0 }
