@@ -70,6 +70,8 @@ func (p *changeFlags) copyBetween(ctx context.Context, s *session, args []string
 		}
 		c.folders = to.name.Node() && !from.name.Node()
 		source = completeSource(source, args[0])
+	} else if err := requireKeys(ctx, from.client, from.name, readingAt(request.Moment)); err != nil {
+		return true, err
 	}
 	return true, p.copyItems(ctx, &c, renamedSource(source, to.name))
 }

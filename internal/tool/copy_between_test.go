@@ -30,6 +30,7 @@ func TestCopyBetweenClusters(t *testing.T) {
 		{staging, "ls -r key:into", "app/a\napp/b\n"},
 		{prod, "cp /app/a staging:/app/c", "error: this will change 1 at /app/c, in the cluster staging: add --yes"},
 		{prod, "cp /app/a test:/app/c", `error: there is no context "test": you have staging`},
+		{prod, "cp -r staging:key:gone key:gone", "error: key:gone does not exist"},
 		{prod, "cp staging:/gone /gone", "error: /gone does not exist"},
 	} {
 		words := strings.Fields(c.line)

@@ -2,6 +2,7 @@ package tool
 
 import (
 	"context"
+	"errors"
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/client"
@@ -29,4 +30,17 @@ func clusterSource(from *client.Client, name api.Name, r readFlags, deep bool) i
 		}
 		return client.Lines(ctx, from, "items?"+r.query(name, "self", "true").Encode(), nil, fn)
 	}
+}
+
+// requireKeys returns the server's error for a missing item if there is no key at or below a name. Listing such a name
+// is no error, unlike listing a missing znode.
+func requireKeys(ctx context.Context, from *client.Client, name api.Name, r readFlags) error {
+	if name.Key == "" {
+		return nil
+	}
+	query := r.query(name, "self", "true", "limit", "1", "values", "false")
+	if err := client.Lines(ctx, from, "items?"+query.Encode(), nil, func(*api.Item) error { return errEnough }); errors.Is(err, errEnough) {
+		return nil
+	}
+	return from.Get(ctx, "item", r.query(name), new(api.Item))
 }

@@ -90,6 +90,11 @@ func (x *exportRun) run(ctx context.Context, s *session, name api.Name) error {
 	if err != nil {
 		return err
 	}
+	if x.done == 0 {
+		if err := requireKeys(ctx, &s.Client, name, x.readFlags); err != nil {
+			fmt.Fprintln(s.errs, "warning: the export is empty:", err)
+		}
+	}
 	return x.tell(name)
 }
 

@@ -252,9 +252,11 @@ func TestCommandsUndoAfterTheReaper(t *testing.T) {
 	p.must(t, "export -r /x --to "+export)
 	p.must(t, "put /x/jobs/a precious")
 	p.must(t, "put /kind precious")
+	p.must(t, "import "+p.importText(t, `{"name":"/ttl","value":"precious","kind":"ttl","ttl_ms":86400000}`))
 	for _, c := range []struct{ file, reaped, value string }{
 		{export + " --delete", "/x/jobs", "/x/jobs/a"},
 		{p.importText(t, `{"name":"/kind","value":"","kind":"container","sequence":1}`), "/kind", "/kind"},
+		{p.importText(t, `{"name":"/ttl","value":"","kind":"ttl","ttl_ms":1}`), "/ttl", "/ttl"},
 	} {
 		undo := undoIn(p.must(t, "import --yes "+c.file))
 		waittest.Eventually(t, "the reaper", func() string {
@@ -324,6 +326,36 @@ func TestCommandsDoNotGrowWithPermissions(t *testing.T) {
 	}
 }
 
+// One item leaves the plan and another one enters it, so the number of changes stays.
+func TestCommandsDoNotChangeWithCompaction(t *testing.T) {
+	p := startOwnPlace(t)
+	p.must(t, "put key:c/a 1")
+	p.must(t, "put key:c/b 1")
+	undo := undoIn(p.must(t, "rm -r key:c --yes"))
+	p.must(t, "put key:c/a other")
+	output := atTerminal(t, p.args(undo), func() {
+		p.must(t, "rm key:c/a")
+		last, err := p.etcd.Put(t.Context(), "c/b", "other")
+		succeed(t, err)
+		succeed(t, errorOf(p.etcd.Compact(t.Context(), last.Header.Revision, clientv3.WithCompactPhysical())))
+	}, func(*os.Process) {})
+	if p.want(t, "does not exist", "get key:c/a"); !strings.Contains(output, "changed since the plan") {
+		t.Errorf("no reason in %s", output)
+	}
+}
+
+func TestCommandsUndoOntoImplicitZnodes(t *testing.T) {
+	p := startOwnPlace(t)
+	p.must(t, "put /app precious --acl ip:127.0.0.0/8:cdrwa")
+	p.must(t, "put /app/conf 1")
+	undo := undoIn(p.must(t, "rm -r /app --yes"))
+	succeed(t, errorOf(p.etcd.Put(t.Context(), "/zk/app/heartbeat", "alive")))
+	p.must(t, undo+" --yes")
+	p.want(t, `"kind":"persistent","value":"precious","acl":[{"perms":"cdrwa","scheme":"ip"`, "export /app")
+	p.want(t, `"value":"1"`, "export /app/conf")
+	p.want(t, "alive", "get /app/heartbeat")
+}
+
 func TestCommandsSayWhatTheyDo(t *testing.T) {
 	p := startOwnPlace(t)
 	for _, key := range []string{"/gate", "/gate/", "/gate/route"} {
@@ -331,6 +363,7 @@ func TestCommandsSayWhatTheyDo(t *testing.T) {
 	}
 	p.want(t, "with and without a slash", "cp -r key:/gate /gate --yes")
 	p.must(t, "get /gate/route")
+	p.want(t, "the export is empty: key:/zk/gate does not exist, but there is a znode", "export -r key:/zk/gate")
 	p.want(t, "needs a local path", "export -r /gate --to s3://backups/gate/")
 	p.want(t, "needs a local path", "snapshot save s3://backups/all")
 	for _, line := range []string{"export all.backup s3://backups/zk", "restore all.backup --data-dir s3://backups/data"} {
