@@ -246,8 +246,8 @@ history-undo: ## rm -r is undone after 39 s of large writes, and after MINUTES o
 history-day: ## log, get --at, diff and restore with a million znodes and a day of history on the disk
 	OKAPI_BENCH=1 dev/run-tests TestHistoryDay ./bench -- -history.rate=$(RATE)
 
-quiet-month: ## 30 days of two writes a second on small machines, in fast time; needs root, and over an hour without HURRY=1
-	cd test && ../dev/run-tests TestQuietDays ./backups -- -quiet.days=30 $(if $(HURRY),-quiet.hurry)
+quiet-month: ## 30 days of two writes a second on small machines, in fast time; needs root, and over an hour
+	cd test && ../dev/run-tests TestQuietDays ./backups -- -quiet.days=30
 
 lone-writes: ## how much log a lone write takes, beside etcd and ZooKeeper
 	OKAPI_BENCH=1 dev/run-tests TestLoneWriteBytes ./bench

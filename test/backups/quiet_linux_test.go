@@ -16,14 +16,11 @@ import (
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
-var (
-	quietDays  = flag.Int("quiet.days", 1, "how many days TestQuietDays lasts")
-	quietHurry = flag.Bool("quiet.hurry", false, "make 120 writes at once, except on the first two days and the last two")
-)
+var quietDays = flag.Int("quiet.days", 1, "how many days TestQuietDays lasts")
 
 const day = 24 * time.Hour
 
-// quietCluster has three members with default settings, each with 1 GiB of disk and 512 MiB of memory.
+// quietCluster has three members with default settings, each with one CPU, 1 GiB of disk and 512 MiB of memory.
 type quietCluster struct {
 	t       *testing.T
 	members []*harness.Member
@@ -47,7 +44,7 @@ func TestQuietDays(t *testing.T) {
 	for d := range *quietDays {
 		var most footprint
 		for hour := 24 * d; hour < 24*(d+1); hour++ {
-			q.writeHour(hour)
+			q.writeHour(hour, &most)
 			q.measure(&most)
 			if hour%24 == 23 {
 				q.checkHour(hour - 23)
@@ -77,7 +74,7 @@ func startQuiet(t *testing.T) *quietCluster {
 	meminfo := filepath.Join(t.TempDir(), "meminfo")
 	must(t, os.WriteFile(meminfo, []byte("MemTotal: 524288 kB\n"), 0o600))
 	for _, m := range q.members {
-		m.WrapWith("unshare", "--mount", "sh", "-c", `mount --bind "$0" /proc/meminfo && exec "$@"`, meminfo)
+		m.WrapWith("env", "GOMAXPROCS=1", "unshare", "--mount", "sh", "-c", `mount --bind "$0" /proc/meminfo && exec "$@"`, meminfo)
 		q.disks = append(q.disks, harness.MountMemory(m, 1024*mib))
 	}
 	setClock(t, time.Until(q.begin), q.members...)
@@ -94,27 +91,20 @@ func startQuiet(t *testing.T) *quietCluster {
 }
 
 // writeHour writes the number of the hour to /0, and then random values to the other znodes.
-func (q *quietCluster) writeHour(hour int) {
-	atOnce := 1
-	if d := hour / 24; *quietHurry && d >= 2 && d < *quietDays-2 {
-		atOnce = 120
-	}
-	done := make(chan error, atOnce)
+func (q *quietCluster) writeHour(hour int, most *footprint) {
 	for i := range 7200 {
 		if i%240 == 0 {
 			setClock(q.t, time.Until(q.begin.Add(time.Duration(hour)*time.Hour+time.Duration(i)*time.Second/2)), q.members...)
+			for _, disk := range q.disks { // An hour adds 28 MiB of log, so measure would miss the peak.
+				most.disk = max(most.disk, 1024-disk.Free()/mib)
+			}
 		}
 		path, value := fmt.Sprint("/", 1+q.random.IntN(999)), fmt.Sprintf("%016x", q.random.Uint64())
 		if i == 0 {
 			path, value = "/0", fmt.Sprint("hour ", hour, ".")
 		}
-		go func() {
-			_, err := q.client.Set(path, []byte(value), -1)
-			done <- err
-		}()
-		for n := 0; (i+1)%atOnce == 0 && n < atOnce; n++ {
-			must(q.t, <-done)
-		}
+		_, err := q.client.Set(path, []byte(value), -1)
+		must(q.t, err)
 	}
 }
 
@@ -133,10 +123,10 @@ func (q *quietCluster) checkHour(hour int) {
 }
 
 func (q *quietCluster) measure(most *footprint) {
-	for i, m := range q.members {
+	for _, m := range q.members {
 		peak, _ := m.Memory()
 		m.ForgetPeak()
-		most.memory, most.disk = max(most.memory, peak/mib), max(most.disk, 1024-q.disks[i].Free()/mib)
+		most.memory = max(most.memory, peak/mib)
 	}
 	var bytes int64
 	must(q.t, filepath.Walk(q.backups, func(_ string, file fs.FileInfo, err error) error {
