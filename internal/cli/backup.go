@@ -121,7 +121,7 @@ func printSeries(out io.Writer, all []backup.Listing) (err error) {
 }
 
 func backupVerifyCommand() *cobra.Command {
-	keyFile := ""
+	keyFile, isAll := "", false
 	cmd := &cobra.Command{
 		Use:   "verify PLACE",
 		Short: "Restore the newest backup in memory, and compare its digests",
@@ -133,11 +133,30 @@ func backupVerifyCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if isAll {
+				return verifyAll(cmd.Context(), place, cmd.OutOrStdout())
+			}
 			return verify(cmd.Context(), place, cmd.OutOrStdout())
 		},
 	}
 	tool.AddKeyFlag(cmd.Flags(), &keyFile)
+	cmd.Flags().BoolVar(&isAll, "all", false, "Test every snapshot and the log after it, in every series.")
 	return cmd
+}
+
+// verifyAll tests every moment that a place offers.
+func verifyAll(ctx context.Context, place backup.Place, out io.Writer) error {
+	all, err := place.List(ctx)
+	for i := 0; i < len(all) && ctx.Err() == nil; i++ {
+		failed := all[i].VerifyAll(ctx, 0)
+		if all[i].Unusable > 0 {
+			failed = errors.Join(failed, fmt.Errorf("%s lacks the log after %s", all[i].Series, backup.Describe(all[i].End().Point)))
+		}
+		if err = errors.Join(err, failed); failed == nil {
+			fmt.Fprintf(out, "%s is right at every moment that okapi backup list shows\n", all[i].Series)
+		}
+	}
+	return cmp.Or(ctx.Err(), err)
 }
 
 // verify tests the series with the newest change.
@@ -160,7 +179,7 @@ func verify(ctx context.Context, place backup.Place, out io.Writer) error {
 	if doubt := newest.Doubt(ctx); doubt != "" {
 		fmt.Fprintln(out, doubt)
 	}
-	_, err = fmt.Fprintf(out, "%s is right up to %s: the newest snapshot and the log after it gave the digests that the cluster had (files: %d). Older files were not read\n", newest.Series, backup.Describe(r.Point), r.Files)
+	_, err = fmt.Fprintf(out, "%s is right up to %s: the newest snapshot and the log after it gave the digests that the cluster had (files: %d). Older files were not read: --all reads them\n", newest.Series, backup.Describe(r.Point), r.Files)
 	return err
 }
 

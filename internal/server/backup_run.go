@@ -58,9 +58,12 @@ func (c *preflight) backups() {
 	if bucket.IsS3(c.cfg.BackupTo) {
 		return
 	}
-	switch _, noParent := os.Stat(filepath.Dir(filepath.Clean(c.cfg.BackupTo))); {
+	parent := filepath.Dir(filepath.Clean(c.cfg.BackupTo))
+	switch _, noParent := os.Stat(parent); {
 	case noParent != nil:
 		c.add(api.Warning, "The folder above --backup-to "+c.cfg.BackupTo+" does not exist. The server would make it on this machine.", "Check the name, and whether the shared folder is mounted.")
+	case !exists(c.cfg.BackupTo) && (!isFolder(parent) || !vfs.CanWrite(parent)):
+		c.add(api.Warning, "The server would make no backups: this user cannot create --backup-to "+c.cfg.BackupTo+".", "")
 	case exists(c.cfg.BackupTo) && !(isFolder(c.cfg.BackupTo) && vfs.CanWrite(c.cfg.BackupTo)):
 		c.add(api.Warning, "The server would make no backups: --backup-to "+c.cfg.BackupTo+" is not a folder that this user may write to.", "")
 	}

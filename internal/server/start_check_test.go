@@ -256,6 +256,7 @@ func TestCheckOfBackups(t *testing.T) {
 		"":                   {"backup-to=" + dir + "/new"},
 		"--backup-key-file:": {"backup-to=" + dir, "backup-key-file=" + dir + "/none"},
 		"is not a folder":    {"backup-to=" + dir + "/file"},
+		"cannot create":      {"backup-to=" + dir + "/file/okapi"},
 		"does not exist":     {"backup-to=" + dir + "/mount/okapi"},
 	} {
 		c := preflight{cfg: load(t, flags...)}

@@ -162,6 +162,25 @@ func TestPruningKeepsWhatFollowsAGap(t *testing.T) {
 	s.put("/config", "bad")
 	s.awaitSnapshots(4)
 	awaitText(t, "good", "get /config --from", to, "--rev", rev)
+	okapi(t, "backup", "verify", "--all", to)
+}
+
+func TestVerifyAllFindsOldDamage(t *testing.T) {
+	t.Parallel()
+	to := t.TempDir()
+	s := newSingle(t, "--backup-to", to, "--backup-every", "2s").start()
+	s.awaitSnapshots(4)
+	s.Terminate()
+	okapi(t, "backup", "verify", "--all", to)
+	for _, folder := range []string{"log", "snapshots"} {
+		files, _ := filepath.Glob(to + "/*/" + folder + "/*")
+		must(t, os.Truncate(files[0], 50))
+		okapi(t, "backup", "verify", to)
+		if got := tools.RunOkapi(t, "backup", "verify", "--all", to); !got.Failed() || !strings.Contains(got.Messages, files[0]) {
+			t.Errorf("%v\nwant an error for %s", got, files[0])
+		}
+	}
+	awaitLine(newSingle(t, "--backup-to", to).start(), "backups of another cluster")
 }
 
 func TestLastMemberSavesAfterRestart(t *testing.T) {

@@ -102,6 +102,8 @@ func (s Series) restoreFrom(ctx context.Context, snapshots []File, target Target
 func (s Series) checkEnd(end File, target Target, logs, snapshots []File) error {
 	isLater := func(f File) bool { return f.Index > end.Index }
 	switch next := slices.IndexFunc(snapshots, isLater); {
+	case next >= 0 && !target.isPassedBy(snapshots[next].Point): // Restore has tried that one.
+		return fmt.Errorf("%s has no log for %s: the last moment before the unreadable snapshot is %s", s, target, AtFlag(end.Point))
 	case next >= 0:
 		return fmt.Errorf("%s has no log for %s: the nearest moments that it has are %s and %s", s, target, AtFlag(end.Point), AtFlag(snapshots[next].Point))
 	case slices.ContainsFunc(logs, isLater):

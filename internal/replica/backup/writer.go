@@ -77,6 +77,9 @@ func NewWriter(ctx context.Context, place Place, o Options) (*Writer, error) {
 	}
 	begun := o.Clock.Now().Truncate(time.Second)
 	w := &Writer{opts: o}
+	if len(all) > 0 && !slices.ContainsFunc(all, func(s Series) bool { return s.Cluster == o.Cluster }) {
+		o.Logger.Warn("--backup-to has the backups of another cluster, and they stay: if this cluster should have those data, see okapi backup list", "other", all[len(all)-1].String())
+	}
 	if all = slices.DeleteFunc(all, func(s Series) bool { return s.Cluster != o.Cluster }); len(all) > 0 {
 		w.Series = all[len(all)-1]
 		if err := w.resume(ctx); !errors.Is(err, errOtherHistory) {
