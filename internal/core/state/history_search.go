@@ -9,8 +9,10 @@ type TimeSearch[Place any] struct {
 	last   Place
 	lastMS int64
 	begun  bool
-	// near has the places at which the clock has moved by at most jumpMS, and far the others.
-	near, far []Place
+	// near has those of all places at which the clock has moved by at most jumpMS.
+	all, near []Place
+	// hasJumpedBack says that the clock has run back by more than jumpMS. Otherwise a long step is a quiet time.
+	hasJumpedBack bool
 }
 
 // jumpMS is the longest step over a time that competes with an ordinary one. Otherwise a single write with the wrong
@@ -25,16 +27,16 @@ func (s *TimeSearch[Place]) Add(ms int64, p Place) {
 	if ms > s.At {
 		s.pass(ms)
 	}
+	s.hasJumpedBack = s.hasJumpedBack || len(s.all) > 0 && s.lastMS-ms > jumpMS
 	s.last, s.lastMS = p, ms
 }
 
 // pass notes the last place, if the clock has gone from there over the time.
 func (s *TimeSearch[Place]) pass(toMS int64) {
-	switch {
-	case s.lastMS > s.At:
-	case toMS-s.lastMS > jumpMS:
-		s.far = append(s.far, s.last)
-	default:
+	if s.lastMS > s.At {
+		return
+	}
+	if s.all = append(s.all, s.last); toMS-s.lastMS <= jumpMS {
 		s.near = append(s.near, s.last)
 	}
 }
@@ -44,8 +46,8 @@ func (s *TimeSearch[Place]) Places() []Place {
 	if !s.begun {
 		return make([]Place, 1)
 	}
-	if s.pass(s.At); len(s.near) > 0 {
+	if s.pass(s.At); s.hasJumpedBack && len(s.near) > 0 {
 		return s.near
 	}
-	return s.far
+	return s.all
 }

@@ -20,6 +20,7 @@ func TestTimeSearch(t *testing.T) {
 		"too old, once behind": {[]int64{1, -7, 2}, []int{0, 2}},
 		"once a year ahead":    {[]int64{-9, year, -1, 1}, []int{3}},
 		"once a year behind":   {[]int64{-1, 1, -year, 2}, []int{1}},
+		"idle, once behind":    {[]int64{-50, 1, -7, 2}, []int{1, 3}},
 		"idle, a year behind":  {[]int64{-50, 1, -year, 2}, []int{1, 3}},
 	} {
 		var search TimeSearch[int]
