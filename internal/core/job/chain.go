@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -133,18 +134,53 @@ func (p *Plan) openMissingParents(path string) {
 	}
 }
 
-// formerParent returns what a missing parent becomes. An earlier span of the same undo may have changed it.
+// pushImplicit plans to create an implicit znode with its first child. In an undo, the command may have made it
+// implicit.
+func (p *Plan) pushImplicit(it *state.Item, c change) {
+	l := openParent{name: it.Name, state: parentOnDemand}
+	if len(p.job.Spans) > 1 {
+		if was, code := p.formerParent(it.Name); code == state.OK {
+			c.is, c.item = &was, was.EditItem()
+			c.item.If = command.IfAbsent
+		} else if !isPlaceholder(it) {
+			l.state = parentBlocked
+		}
+	}
+	l.change = p.detach(c)
+	p.push(l, true)
+}
+
+// formerParent returns what a missing parent becomes. It takes back the earlier spans of an undo, as far as nobody else
+// has changed the parent since.
 func (p *Plan) formerParent(path string) (state.Item, state.Code) {
 	it, code := p.source.Item(path, true)
-	if code != state.OK || len(path) < len(p.job.Subtree.Name) || p.job.UndoneSeq == 0 || it.Seq <= p.job.UndoneSeq {
+	if code != state.OK || len(path) < len(p.job.Subtree.Name) {
 		return it, code
 	}
-	before, code := p.source.After(p.job.UndoneSeq, true)
-	if code != state.OK {
-		return it, code
-	}
-	if was, code := before.Item(path, true); code != state.NoNode {
-		return was, code
+	for _, s := range slices.Backward(p.job.Spans) {
+		if it.Seq < s.First {
+			continue
+		}
+		left, code := p.znodeAfter(s.Last, path)
+		found, other := p.znodeAfter(s.First-1, path)
+		switch code = cmp.Or(code, other); {
+		case code == state.NoNode, code == state.OK && !it.IsSameWrite(&left):
+			return it, state.OK
+		case code != state.OK:
+			return it, code
+		case it.Stat.Aversion == left.Stat.Aversion:
+			it = found
+		default: // The ACL is another client's.
+			it.Data, it.Stat.Mzxid, it.Container, it.TTLMS = found.Data, found.Stat.Mzxid, found.Container, found.TTLMS
+		}
 	}
 	return it, state.OK
+}
+
+func (p *Plan) znodeAfter(seq uint64, path string) (state.Item, state.Code) {
+	then, code := p.source.After(seq, true)
+	if code != state.OK {
+		return state.Item{}, code
+	}
+	return then.Item(path, true)
 }

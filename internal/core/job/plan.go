@@ -40,8 +40,8 @@ type Job struct {
 	// SeenSeq is set if a restore is an undo of the changes from SourceSeq to BeginSeq. It is the newest state when the
 	// plan was made, and is pinned too. Later changes of the same command may have been taken back since.
 	SeenSeq uint64
-	// UndoneSeq is the state before the first span of an undo.
-	UndoneSeq uint64
+	// Spans are all changes that an undo takes back, in ascending order.
+	Spans []state.Span
 	// Parents has the znodes with children that an undo brings back. The Plans of all its spans share it. The value
 	// says that the znode is only created for a child, and needs no undo of an earlier span.
 	Parents map[string]bool
@@ -317,7 +317,7 @@ func (p *Plan) planMake(d *state.Difference) {
 		c.original = wanted.Name
 	}
 	if wanted.Implicit && p.extent.Deep {
-		p.push(openParent{name: wanted.Name, state: parentOnDemand, change: p.detach(c)}, true)
+		p.pushImplicit(wanted, c)
 		return
 	}
 	if wanted.Implicit { // It has no children, and without them it would be removed.

@@ -2,7 +2,9 @@ package job
 
 import (
 	"cmp"
+	"slices"
 
+	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
@@ -30,7 +32,7 @@ func (p *Plan) reconcile(d *state.Difference) bool {
 		d.Is = nil
 		return true
 	}
-	if d.Is == nil && isPlaceholder(seen.Is) && !d.Was.Implicit {
+	if d.Is == nil && isPlaceholder(seen.Is) && !d.Was.Implicit && staysClosed(seen.Is, d.Was) {
 		d.Is = seen.Is
 		return true
 	}
@@ -50,6 +52,12 @@ func (p *Plan) reconcile(d *state.Difference) bool {
 // isPlaceholder reports whether a znode only exists because an etcd client has put a key below it.
 func isPlaceholder(it *state.Item) bool {
 	return it != nil && it.Implicit && it.Stat.Version == 0 && it.Stat.Aversion == 0
+}
+
+// staysClosed reports whether it is sure that a znode opens to nobody if it gets the ACL of another one.
+func staysClosed(it, other *state.Item) bool {
+	acl := it.EditItem().ACL
+	return slices.Equal(acl, other.EditItem().ACL) || slices.Contains(acl, command.ACL{Perms: command.PermAll, Scheme: "world", ID: "anyone"})
 }
 
 func isReaped(it *state.Item) bool { return it.Container || it.Implicit || it.TTLMS != 0 }
