@@ -201,14 +201,17 @@ func (a *applier) editOf(step []change) *api.Edit {
 		if !step[i].isRaise() {
 			isInStep[step[i].Item.Name] = true
 		}
+		if step[i].NeedsParents {
+			e.Parents = a.plan.Parents
+		}
 	}
 	for i := range step {
 		c := &step[i]
 		if c.Needs != nil && !isInStep[*c.Needs] {
 			e.Items = append(e.Items, api.EditItem{Name: *c.Needs, If: api.IfPresent, KeepValue: true})
 		}
-		if c.NeedsParents {
-			e.Parents = a.plan.Parents
+		if above := c.ClosedParent; above != nil && e.Parents != "" && !isInStep[*above] {
+			e.Items, isInStep[*above] = append(e.Items, api.EditItem{Name: *above, If: api.IfPresent, KeepValue: true}), true
 		}
 		e.Items = append(e.Items, c.Item)
 	}
@@ -303,7 +306,9 @@ func culpritOf(step []change, refused api.Problem) int {
 	}); i >= 0 {
 		return i
 	}
-	return slices.IndexFunc(step, func(c change) bool { return c.Needs != nil && *c.Needs == *refused.Name })
+	return slices.IndexFunc(step, func(c change) bool {
+		return c.Needs != nil && *c.Needs == *refused.Name || c.ClosedParent != nil && *c.ClosedParent == *refused.Name
+	})
 }
 
 // tell reports the progress, and the changes of a step.

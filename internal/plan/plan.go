@@ -45,7 +45,11 @@ type parent struct {
 	isBlocked bool
 	// isUnclosed says that it will not get its closed ACL, so nothing may inherit the present one.
 	isUnclosed bool
-	acl        []api.ACL
+	// mayGo says that it exists and is open, and the source has only its children. They may create it again.
+	mayGo bool
+	// mustStay says that it exists and is closed. Its children would create it again with another ACL.
+	mustStay bool
+	acl      []api.ACL
 }
 
 // change is one entry of a Plan.
@@ -58,6 +62,8 @@ type change struct {
 	// IsImplied says that it belongs to another change of the same item, and does not count.
 	IsImplied    bool `json:"m,omitempty"`
 	NeedsParents bool `json:"p,omitempty"`
+	// ClosedParent is the nearest parent that must stay.
+	ClosedParent *api.Name `json:"a,omitempty"`
 	// ParentCounter is the result of job.Counters.Created.
 	ParentCounter int32 `json:"n,omitempty"`
 }
@@ -138,7 +144,12 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 		why = job.NoParent
 	}
 	if name.Node() && (why != 0 || wanted.Kind != api.Implicit) {
-		p.parents = append(p.parents, parent{name, why != 0 && (have == nil || have.IsOwned()), why != 0 && wanted.IsClosed(), wanted.ACL})
+		p.parents = append(p.parents, parent{
+			name: name, isBlocked: why != 0 && (have == nil || have.IsOwned()), isUnclosed: why != 0 && wanted.IsClosed(),
+			mustStay: have != nil && have.IsClosed(), acl: wanted.ACL,
+		})
+	} else if name.Node() && have != nil {
+		p.Pass(have)
 	}
 	if why != 0 {
 		left := Skipped(wanted.Name, job.Skipped{Why: why})
@@ -164,9 +175,26 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 			c.Item.If = api.IfMissing
 		}
 		above := api.Name{Path: state.ParentOf(name.Path)}
-		c.NeedsParents = above.Path != "/" && !slices.ContainsFunc(p.parents, func(a parent) bool { return a.name == above })
+		c.NeedsParents = above.Path != "/" && !slices.ContainsFunc(p.parents, func(a parent) bool { return a.name == above && !a.mayGo })
+		c.ClosedParent = p.closedParent(name)
 	}
 	return true, p.add(&p.writes, c, &api.Difference{Name: name, What: what, Was: have, Is: wanted})
+}
+
+// Pass notes an existing znode that stays as it is, and below which items may come.
+func (p *Plan) Pass(have *api.Item) {
+	p.parents = append(p.parents, parent{name: have.Name, mayGo: !have.IsClosed(), mustStay: have.IsClosed(), acl: have.ACL})
+}
+
+// closedParent returns the nearest znode above a name that must stay, or nil. Above Top, the roles of the user may
+// not allow a condition.
+func (p *Plan) closedParent(name api.Name) *api.Name {
+	for _, a := range slices.Backward(p.parents) {
+		if a.mustStay && p.Top.Contains(a.name) && a.name.Contains(name) {
+			return &a.name
+		}
+	}
+	return nil
 }
 
 // inheritedACL returns the ACL that a new znode would get from the planned ones above it, or nil.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/client"
@@ -41,6 +42,10 @@ type copier struct {
 
 	existing *targetReader
 	last     api.Name // of the last item
+	// inherited has the znodes above new ones that have no ACL of their own.
+	inherited map[api.Name]bool
+	// removing has the znodes to remove whose children may still come.
+	removing []api.Name
 	// hasContent says that the source has more than folders and the root.
 	hasContent bool
 	plan       *plan.Plan
@@ -82,7 +87,7 @@ func (c *copier) compare(ctx context.Context, from itemSource, take func(*api.Di
 // begin begins with the first item. It plans to create missing parents.
 func (c *copier) begin(ctx context.Context, first *api.Item) error {
 	top := first.Name
-	c.top, c.existing = top, newTargetReader(c.into, top)
+	c.top, c.existing, c.inherited = top, newTargetReader(c.into, top), map[api.Name]bool{}
 	c.existing.reads, c.existing.syncs = c.reads, top.Node()
 	if c.exact {
 		c.existing.size = pageItemsMax
@@ -93,7 +98,7 @@ func (c *copier) begin(ctx context.Context, first *api.Item) error {
 		p.Parents = api.Implicit
 	}
 	for _, name := range ancestors(top) {
-		if c.parentOf == nil || !(editor{c.into}).Lacks(ctx, name) {
+		if isAbsent := c.passIfClosed(ctx, name); !isAbsent || c.parentOf == nil {
 			continue
 		}
 		parent, err := c.parentOf(ctx, name)
@@ -109,7 +114,20 @@ func (c *copier) begin(ctx context.Context, first *api.Item) error {
 			return err
 		}
 	}
+	if first.Kind == api.Folder && top.Node() {
+		c.passIfClosed(ctx, top)
+	}
 	return nil
+}
+
+// passIfClosed tells the plan of a closed znode above the items, if the user may read it.
+func (c *copier) passIfClosed(ctx context.Context, name api.Name) (isAbsent bool) {
+	var have api.Item
+	err := c.into.Get(ctx, "item", new(readFlags).query(name, "values", "false"), &have)
+	if err == nil && have.IsClosed() {
+		c.plan.Pass(&have)
+	}
+	return isMissing(err)
 }
 
 // emptyParent is the parentOf for a source without parents. It gets the ACL of the znode above.
@@ -134,7 +152,14 @@ func (c *copier) take(ctx context.Context, it *api.Item) error {
 		c.plan.Parents = api.Implicit
 	}
 	have, err := c.find(ctx, it.Name)
-	if c.last = it.Name; err != nil || it.Kind == api.Folder || it.Name.IsReserved() {
+	if c.last = it.Name; err != nil || it.Kind == api.Folder && have == nil || it.Name.IsReserved() {
+		return err
+	}
+	if it.Kind == api.Folder {
+		c.plan.Pass(have)
+		return nil
+	}
+	if err := c.checkOrder(it, have); err != nil {
 		return err
 	}
 	switch c.hasContent = c.hasContent || it.Name.Path != "/"; {
@@ -150,6 +175,19 @@ func (c *copier) take(ctx context.Context, it *api.Item) error {
 	return c.plan.Make(it, have)
 }
 
+// checkOrder returns an error if a znode is closed only after a new child has inherited its ACL.
+func (c *copier) checkOrder(it, have *api.Item) error {
+	if c.inherited[it.Name] && it.IsClosed() && (have == nil || !slices.Equal(it.ACL, have.ACL)) {
+		return fmt.Errorf("nothing was changed: %s comes after its children, which would not get its ACL: move it before them", shown(it.Name))
+	}
+	if have == nil && len(it.ACL) == 0 {
+		for _, above := range ancestors(it.Name) {
+			c.inherited[above] = true
+		}
+	}
+	return nil
+}
+
 // explicit returns an implicit znode as a persistent one, if creating its children would not make it what it was.
 func (c *copier) explicit(it, have *api.Item) *api.Item {
 	own := *it
@@ -157,7 +195,7 @@ func (c *copier) explicit(it, have *api.Item) *api.Item {
 	switch {
 	case have == nil && c.restores && !c.exact, have != nil && have.Size > 0 && (c.restores || c.exact):
 		return &own
-	case have != nil && (it.IsClosed() && !have.IsClosed() || c.restores && len(it.ACL) > 0) && !slices.Equal(it.ACL, have.ACL):
+	case have != nil && (it.IsClosed() || c.restores && len(it.ACL) > 0) && !slices.Equal(it.ACL, have.ACL):
 		own.Value = have.Value
 		return &own
 	}
@@ -182,13 +220,19 @@ func (c *copier) find(ctx context.Context, name api.Name) (*api.Item, error) {
 
 // remove plans to remove an item that the source does not have.
 func (c *copier) remove(it *api.Item) error {
+	c.removing = slices.DeleteFunc(c.removing, func(n api.Name) bool { return !strings.HasPrefix(it.Name.Path, n.Path) })
 	switch {
+	case it.Kind == api.Implicit && slices.ContainsFunc(c.removing, func(n api.Name) bool { return n.Contains(it.Name) }):
+		// By itself, it would go only after the step that removes its parent.
 	case it.Kind == api.Implicit, it.Name.IsReserved(), it.Name.Node() && it.Name == c.top, c.folders && it.Size == 0 && it.Children > 0:
 		return nil
 	case it.IsOwned():
 		return nil // Its client removes it.
 	case it.Denied:
 		return c.plan.Skip(&api.Skipped{Name: it.Name, Why: "you may not read it", Refused: true})
+	}
+	if it.Name.Node() {
+		c.removing = append(c.removing, it.Name)
 	}
 	return c.plan.Remove(it)
 }

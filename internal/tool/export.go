@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -81,7 +82,7 @@ func (x *exportRun) run(ctx context.Context, s *session, name api.Name) error {
 				return err
 			}
 			if x.denied == 0 {
-				return x.keepsHashes(x.to)
+				return cmp.Or(x.keepsItems(x.to), x.keepsHashes(x.to))
 			}
 			return fmt.Errorf("the earlier export stays, because you may not read %s, such as %s", count(x.denied, "znode"), shown(x.first))
 		})
@@ -127,6 +128,9 @@ func (x *exportRun) files(ctx context.Context, from itemSource, name api.Name) e
 		err = folder.end(x.isWhole())
 	}
 	for _, file := range to.made {
+		if err == nil && x.done == 0 && file != notesFile && file != partialFile && file != emptyFile {
+			err = errEmptyExport
+		}
 		if err == nil && filepath.Base(file) == notesFile {
 			err = x.keepsHashes(filepath.Join(x.to, file))
 		}
@@ -134,7 +138,7 @@ func (x *exportRun) files(ctx context.Context, from itemSource, name api.Name) e
 	if err != nil {
 		return err
 	}
-	return to.finish(x.deep)
+	return to.finish()
 }
 
 // passwordHash matches an ACL entry in an export that has its hash. A hidden one is "x".
@@ -145,17 +149,36 @@ func (x *exportRun) keepsHashes(earlier string) error {
 	if x.hidden == 0 {
 		return nil
 	}
-	file, err := os.Open(earlier)
+	return refuseIfMatches(earlier, passwordHash,
+		fmt.Errorf("the earlier export stays, because you may not see the whole ACL of %s: log in, or export to another place", count(x.hidden, "znode")))
+}
+
+var (
+	exportedValue  = regexp.MustCompile(`"value(_base64)?":`)
+	errEmptyExport = errors.New("the earlier export stays, because this one is empty: check the name, or export to another place")
+)
+
+// keepsItems returns an error if this export is empty, and would replace a file that is not.
+func (x *exportRun) keepsItems(earlier string) error {
+	if x.done > 0 {
+		return nil
+	}
+	return refuseIfMatches(earlier, exportedValue, errEmptyExport)
+}
+
+// refuseIfMatches returns refusal if a file exists and has a pattern.
+func refuseIfMatches(name string, pattern *regexp.Regexp, refusal error) error {
+	file, err := os.Open(name)
 	if os.IsNotExist(err) {
 		return nil
 	} else if err != nil {
 		return err
 	}
 	defer file.Close()
-	if !passwordHash.MatchReader(bufio.NewReader(file)) {
+	if !pattern.MatchReader(bufio.NewReader(file)) {
 		return nil
 	}
-	return fmt.Errorf("the earlier export stays, because you may not see the whole ACL of %s: log in, or export to another place", count(x.hidden, "znode"))
+	return refusal
 }
 
 // only leaves out items that cannot be imported.

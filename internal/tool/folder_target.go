@@ -102,16 +102,15 @@ func (t *folderTarget) stage() string { return filepath.Join(t.path, stageFolder
 // close removes what is left of the export.
 func (t *folderTarget) close() { _ = cmp.Or(t.root.RemoveAll(stageFolder), t.root.Close()) } // The next export removes it.
 
-// finish puts the files of the export in the place of the last one. deep says that the export has what is below the
-// item too.
-func (t *folderTarget) finish(deep bool) error {
+// finish puts the files of the export in the place of the last one.
+func (t *folderTarget) finish() error {
 	made, err := t.staged()
 	if err != nil {
 		return err
 	}
 	t.made = slices.DeleteFunc(t.made, t.isReplaced)
 	gone := without(t.made, made)
-	if err := cmp.Or(t.checkGone(made, gone, deep), t.checkNew(without(made, t.made))); err != nil {
+	if err := cmp.Or(t.checkGone(made, gone), t.checkNew(without(made, t.made))); err != nil {
 		return err
 	}
 	// If this is interrupted, the next export knows all files that may be there. On a full disk, the list fails first.
@@ -175,11 +174,9 @@ func without(names, others []string) (rest []string) {
 	return rest
 }
 
-// checkGone returns an error if the export may lack something that the folder has. A folder that was incomplete before
-// may lack something again.
-func (t *folderTarget) checkGone(made, gone []string, deep bool) error {
-	partial := func(names []string) bool { return slices.Contains(names, partialFile) }
-	if !partial(made) || len(gone) == 0 || deep && partial(t.made) {
+// checkGone returns an error if the export may lack something that the folder has.
+func (t *folderTarget) checkGone(made, gone []string) error {
+	if !slices.Contains(made, partialFile) || len(gone) == 0 {
 		return nil
 	}
 	return fmt.Errorf("%s has more than this export, such as %s, and stays as it is: export with -r, as somebody who may read everything", t.path, quoted(gone[0]))

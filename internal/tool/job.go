@@ -76,7 +76,7 @@ func (j *job) carryOut(ctx context.Context, tell func(p *jobPlan, done *outcome)
 		rows = j.list()
 		defer func() { err = errors.Join(err, rows.end()) }()
 	}
-	left := 0
+	left, changes := 0, 0
 	for _, p := range plans {
 		if p != plans[0] && j.undoesMove {
 			if err := j.leaveCopy(ctx, plans[0].request.Name, p); err != nil {
@@ -88,8 +88,8 @@ func (j *job) carryOut(ctx context.Context, tell func(p *jobPlan, done *outcome)
 			j.printRest(ctx, p, done)
 			tell(p, done)
 		}
-		if err != nil {
-			return err
+		if changes += done.Changes(); err != nil {
+			return afterChanges(err, changes > 0)
 		}
 		if j.path == "move" || j.path == "remove" { // The user must not believe that the place is empty.
 			done.Refused = done.SkippedCount

@@ -25,6 +25,7 @@ func TestCommandsAtEveryServer(t *testing.T) {
 			"move": (*commandPlace).undoesMove, "closed": (*commandPlace).keepsClosed, "taken": (*commandPlace).leavesTakenDestination,
 			"refused": (*commandPlace).keepsRefusedNumber, "container": (*commandPlace).distrustsContainers,
 			"inherit": (*commandPlace).waitsForParentsACL, "padded": (*commandPlace).takesPaddedNames, "escaped": (*commandPlace).takesEscapedValues,
+			"vault": (*commandPlace).needsClosedParent,
 		} {
 			t.Run(p.name+"/"+name, func(t *testing.T) { run(&p, t, "/"+p.name+"-"+name) })
 		}
@@ -259,12 +260,7 @@ func TestCommandsUndoAfterTheReaper(t *testing.T) {
 		{p.importText(t, `{"name":"/ttl","value":"","kind":"ttl","ttl_ms":1}`), "/ttl", "/ttl"},
 	} {
 		undo := undoIn(p.must(t, "import --yes "+c.file))
-		waittest.Eventually(t, "the reaper", func() string {
-			if !tools.RunOkapi(t, p.args("get "+c.reaped)...).Failed() {
-				return c.reaped + " exists"
-			}
-			return ""
-		})
+		p.awaitReaper(t, c.reaped)
 		p.must(t, undo+" --yes")
 		p.want(t, "precious", "get "+c.value)
 	}

@@ -1,0 +1,105 @@
+package conformance
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"testing"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
+)
+
+const closedACL = `"acl":[{"perms":"cdrwa","scheme":"ip","id":"127.0.0.1"}]`
+
+// changeOf runs a command, and returns the numbers of its first and last change.
+func (p *commandPlace) changeOf(t *testing.T, line string) (first, last int) {
+	t.Helper()
+	undo := undoIn(p.must(t, line))
+	numbers := regexp.MustCompile(`--before \d+ --\S+ \d+`).FindString(undo)
+	if _, err := fmt.Sscanf(numbers, "--before %d %s %d", &first, new(string), &last); err != nil {
+		t.Fatalf("%q: %v", undo, err)
+	}
+	return first, last
+}
+
+// Two imports stand for the steps of one command, so that another client can write exactly between them.
+func TestCommandsUndoParentsInSpans(t *testing.T) {
+	p := startOwnPlace(t, "--reap-interval", "100ms")
+	for top, c := range map[string]struct{ other, want string }{
+		"/own":   {"/beside other", `"kind":"persistent","value":"precious"`},
+		"/value": {"/p other", `"value":"other"`},
+		"/acl":   {"/p --acl ip:127.0.0.1:cdrwa", `"value":"precious",` + closedACL},
+	} {
+		p.must(t, "put "+top+"/p precious")
+		p.must(t, "put "+top+"/p/child v")
+		first, beforeOther := p.changeOf(t, "import --yes "+p.importText(t, `{"name":"`+top+`/p","value":"","kind":"container"}`))
+		p.must(t, "put "+top+c.other)
+		afterOther, last := p.changeOf(t, "rm -r --yes "+top+"/p/child")
+		p.awaitReaper(t, top+"/p")
+		p.must(t, fmt.Sprintf("restore -r %s --yes --before %d --through %d --except %d-%d", top, first, last, beforeOther+1, afterOther-1))
+		p.want(t, c.want, "export "+top+"/p")
+	}
+}
+
+func TestCommandsUndoImplicitParentsInSpans(t *testing.T) {
+	p := startOwnPlace(t)
+	implicit, err := p.etcd.Put(t.Context(), "/zk/p/child", "")
+	succeed(t, err)
+	p.must(t, "put /p precious --acl ip:127.0.0.1:cdrwa")
+	first, beforeOther := p.changeOf(t, fmt.Sprint("restore -r /p --yes --rev ", implicit.Header.Revision))
+	p.must(t, "put /other v")
+	afterOther, last := p.changeOf(t, "rm -r --yes /p")
+	p.must(t, fmt.Sprintf("restore -r /p --yes --before %d --through %d --except %d-%d", first, last, beforeOther+1, afterOther-1))
+	p.want(t, `"value":"precious",`+closedACL, "export /p")
+}
+
+func (p *commandPlace) awaitReaper(t *testing.T, name string) {
+	t.Helper()
+	waittest.Eventually(t, "the reaper", func() string {
+		if !tools.RunOkapi(t, p.args("get "+name)...).Failed() {
+			return name + " exists"
+		}
+		return ""
+	})
+}
+
+// The file in new/ needs a parent, so the step may create parents.
+func (p *commandPlace) needsClosedParent(t *testing.T, top string) {
+	if p.zk == nil {
+		return
+	}
+	dir := t.TempDir()
+	succeed(t, os.Mkdir(dir+"/vault", 0o700), os.Mkdir(dir+"/new", 0o700))
+	for _, name := range []string{"/port", "/new/a", "/vault/secret"} {
+		succeed(t, os.WriteFile(dir+name, []byte("imported"), 0o600))
+	}
+	p.must(t, "put "+top+"/port 1")
+	p.must(t, "put "+top+"/vault v --acl ip:127.0.0.1:cdrwa")
+	atTerminal(t, p.args("import "+dir+" --to "+top), func() { p.must(t, "rm --yes "+top+"/vault") }, func(*os.Process) {})
+	p.want(t, "does not exist", "get "+top+"/vault")
+	p.want(t, "imported", "get "+top+"/new/a")
+	p.want(t, "comes after its children", "import --yes "+p.importText(t, `{"name":"`+top+`/x","value":""} {"name":"`+top+`","value":"",`+closedACL+`}`))
+}
+
+func TestCommandsMirrorImplicitZnodes(t *testing.T) {
+	p := startOwnPlace(t)
+	p.must(t, "put /m/gone v")
+	succeed(t, errorOf(p.etcd.Put(t.Context(), "/zk/m/gone/implicit/leaf", "")))
+	p.must(t, "put /m/d --file /dev/null --acl ip:127.0.0.1:cdrwa,world:anyone:r")
+	p.must(t, "import --delete --yes "+p.importText(t, `{"name":"/m","value":""} {"name":"/m/d","kind":"implicit",`+closedACL+`} {"name":"/m/d/x","value":"","last":true}`))
+	p.want(t, "does not exist", "get /m/gone")
+	p.want(t, closedACL, "export /m/d/x")
+}
+
+func TestCommandsKeepEarlierExports(t *testing.T) {
+	p := startOwnPlace(t)
+	for _, to := range []string{t.TempDir() + "/file", t.TempDir() + "/folder/"} {
+		export := "export -r key:app/ --to " + to
+		for _, line := range []string{export, export, "put key:app/a precious", export, "rm key:app/a"} {
+			p.must(t, line)
+		}
+		p.want(t, "the earlier export stays", export)
+		p.must(t, "import "+to)
+		p.must(t, "rm key:app/a")
+	}
+}
