@@ -19,6 +19,16 @@ type Census struct {
 // heldMax is how long members may take to name their sessions.
 const heldMax = time.Second
 
+// ownSessions returns the sessions whose clients are at this member now.
+func (f *Forwarder) ownSessions(l *link) []int64 {
+	live := l.liveSessions()
+	if len(live) == 0 || f.o.Connected == nil { // Without a session, the port for clients may not exist yet.
+		return live
+	}
+	isConnected := f.o.Connected()
+	return slices.DeleteFunc(live, func(id int64) bool { return !isConnected[id] })
+}
+
 // reportSessions names the sessions of this member. If that fails, they count as clients of the ZooKeeper.
 func (f *Forwarder) reportSessions(ctx context.Context, sessions []int64) {
 	_ = f.o.Records.set(ctx, func(r *Record) {

@@ -198,21 +198,20 @@ func (f *Follower) openFiles(ctx context.Context, where *folders, after int64) (
 
 // checkHistory reads the transactions up to the last one that this cluster has. It returns errOtherHistory if they are
 // not those that the cluster has applied, because the server was started with older files.
-func (f *Follower) checkHistory(s *fileSource, last int64) error {
+func (f *Follower) checkHistory(s *fileSource, last int64) (verdict error) {
 	for {
 		transaction, err := s.tail.Next()
 		if err != nil {
 			return err
 		}
-		if transaction == nil {
-			if max(s.tail.Zxid(), s.tail.Stored()) < last {
-				return errOtherHistory
-			}
-			return nil
+		if transaction == nil && max(s.tail.Zxid(), s.tail.Stored()) < last {
+			return errOtherHistory
 		}
-		if s.tail.Zxid() > last {
-			s.unread = transaction
-			return nil
+		if transaction == nil || s.tail.Zxid() > last {
+			if s.unread = transaction; s.tail.Stored() == last { // The log lacks it, so okapi has sent this snapshot.
+				return nil
+			}
+			return verdict
 		}
 		x, err := zkfile.DecodeTransaction(transaction)
 		if err != nil {
@@ -221,10 +220,10 @@ func (f *Follower) checkHistory(s *fileSource, last int64) error {
 		same := true
 		f.o.Member.Read(func(v state.View) { same = hasApplied(v, x) })
 		if !same {
-			return errOtherHistory
+			verdict = errOtherHistory
 		}
 		if x.Zxid == last {
-			return nil
+			return verdict
 		}
 	}
 }

@@ -57,6 +57,8 @@ type Options struct {
 	LookUp func(ctx context.Context, host string) ([]string, error)
 	// GiveBack returns the steps of an undo in a term: see learners.Server.
 	GiveBack func(ctx context.Context, term uint64, servers []string, voters []int64) ([]func() error, error)
+	// Connected returns the sessions that have an open connection to this member. If it is nil, all count.
+	Connected func() map[int64]bool
 	// HasObservers reports whether a ZooKeeper server follows this member. It may be nil.
 	HasObservers func() bool
 	// RequestBytesMax is the largest request that is forwarded, if that is more than ZooKeeper's default.

@@ -204,14 +204,14 @@ func (f *Forwarder) observeTakeover(ctx context.Context, l *link) {
 	case !now.IsCopy() && f.o.Member.Published().Zxid > now.ReplacedAt:
 		_ = l.source.Close() // Clients have all that came from there.
 	case now.TakesOver:
-		f.reportHeld(ctx, l.liveSessions())
+		f.reportHeld(ctx, f.ownSessions(l))
 	case !now.IsCopy():
 	case before:
 		f.release(l.send)
 	case f.refusal() != nil:
 		_ = l.source.Close() // Its clients connect again, and can only read.
 	case f.o.Records.Load().Census != nil:
-		f.reportSessions(ctx, l.liveSessions())
+		f.reportSessions(ctx, f.ownSessions(l))
 	}
 }
 

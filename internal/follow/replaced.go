@@ -45,19 +45,14 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	default:
 		f.report(fmt.Errorf("%w (%s)", errRunsAgain, server))
 	}
-	isOkapi := false // It may have the old address.
-	f.o.Member.Read(func(v state.View) { isOkapi = since>>32 == v.Zxid()>>32 && !ReadsFiles(now.Servers) })
-	if isOkapi || f.o.Records.Rejection() != nil || f.replacedSnapshots.left() > 0 {
+	if !f.hasReplaced() || f.o.Records.Rejection() != nil || f.replacedSnapshots.left() > 0 {
 		return
 	}
 	cutover := state.Following{ReplacedAt: cmp.Or(f.o.Records.Load().ReplacedAt, now.ReplacedAt)}
 	f.observed = max(f.observed, cutover.ReplacedAt)
-	if since>>32 >= cutover.FirstOwnEpoch() { // Its servers have followed okapi, and have okapi's writes.
-		if ReadsFiles(now.Servers) { // It begins no epoch, so its own writes look the same.
-			f.o.Records.reject(ctx, errors.New("the ZooKeeper has run alone without okapi follow undo, and may have taken writes. "+adviceDiverged))
-			return
-		}
-		f.observed = max(f.observed, since)
+	if since>>32 >= cutover.FirstOwnEpoch() { // Its servers have followed okapi, so their own zxids look like okapi's.
+		f.o.Records.reject(ctx, errors.New("the ZooKeeper has run alone without okapi follow undo, and may have taken writes. "+adviceDiverged))
+		return
 	}
 	path, err := f.awaitWrite(ctx, now.Servers)
 	if path != "" && f.hasReplaced() {

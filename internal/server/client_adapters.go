@@ -156,7 +156,8 @@ func (r zkReplica) ReadTree(seq uint64, zxid int64, fn func(v state.View)) bool 
 // Touch implements zk.Replica.
 func (r zkReplica) Touch(session, timeoutMS int64, heard *zk.RecentTouches) bool {
 	if r.replica.Store().FollowsZooKeeper() {
-		return !r.replica.Status().DiskFull && r.forwarder.Touch(session, int32(timeoutMS))
+		// A member that is cut off may have missed a cutover, and a replaced ZooKeeper still confirms sessions.
+		return !r.replica.Status().DiskFull && r.forwarder.Touch(session, int32(timeoutMS)) && r.replica.SinceConfirmed().Milliseconds() <= timeoutMS/3
 	}
 	return r.replica.Touch(session, timeoutMS, (*consensus.RecentTouches)(heard))
 }

@@ -40,8 +40,18 @@ func (m *member) makeFollower() {
 	m.zooKeeperRecords = follow.NewRecords(o.Member, command.SourceZooKeeper, m.identity.MemberID, follow.Flags{Servers: o.Servers, ReadOnly: m.cfg.FollowReadOnly})
 	o.Records, o.GiveBack, o.RequestBytesMax = m.zooKeeperRecords, m.giveBack, int(m.cfg.ZooKeeperFrameBytes)
 	o.HasObservers = func() bool { return m.learners != nil && len(m.learners.Status()) > 0 }
+	o.Connected = m.connectedSessions
 	m.replica.Store().SetAwaited(func(v state.View) state.Awaited { return follow.Awaited(v, o.Records, o.Etcd) })
 	m.follower, m.forwarder = follow.New(o), follow.NewForwarder(o, m.identity.MemberID)
+}
+
+// connectedSessions returns the sessions that have an open connection to this member.
+func (m *member) connectedSessions() map[int64]bool {
+	all := map[int64]bool{}
+	for session := range (clientLeases{m: m}).Connections() {
+		all[session] = true
+	}
+	return all
 }
 
 // freeBytes is a follow.FreeBytes.
@@ -114,7 +124,7 @@ func (a followerAdmin) Describe() api.Following {
 	}
 	out.Observers, out.Refused = a.m.observers(), a.m.refusedObservers()
 	out.Problem = strings.ReplaceAll(out.Problem, "\n", "; ")
-	if out.Phase == "following" && out.Server == "" && !out.Rejected && len(out.Observers) > 0 {
+	if out.Phase == "following" && (out.Server == "" || follow.ReadsFiles(out.Servers)) && !out.Rejected && len(out.Observers) > 0 {
 		out.Problem = "nobody can write until you restart the old servers with their old zoo.cfg"
 	}
 	return out

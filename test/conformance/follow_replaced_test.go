@@ -140,7 +140,9 @@ func TestWayBackAfterRunningAlone(t *testing.T) {
 		s.old.Start()
 		return connectZK(t, s.server.ZooKeeper)
 	}
-	runAlone().Close()
+	stray := runAlone()
+	succeed(t, errorOf(stray.Set("/a", []byte("given up"), -1)))
+	stray.Close()
 	s.await("has run alone", "follow status")
 	s.stopServer()
 	s.want("compares the source", "follow resume")
@@ -150,6 +152,7 @@ func TestWayBackAfterRunningAlone(t *testing.T) {
 	}
 	s.observe(serverLines(t, s.old), "")
 	s.await("have everything", "follow undo")
+	s.await("nobody can write", "follow status")
 	conn := runAlone()
 	requireNames(t, "the ZooKeeper", want, func() ([]string, error) { names, _, err := conn.Children("/a"); return names, err })
 	succeed(t, errorOf(createAt(conn, "/later"))) // Its log has a gap where it got the snapshot.
@@ -166,5 +169,19 @@ func TestWayBackFailsAndServerRunsAlone(t *testing.T) {
 	s.server.Kill()
 	restoreFiles(t, files)
 	s.old.Start()
+	s.await("has run alone", "follow status")
+}
+
+// okapi and the ZooKeeper both go on in the next epoch.
+func TestWayBackSkippedDuringOutage(t *testing.T) {
+	s := replaceOneServer(t, false)
+	files := s.observe(serverLines(t, s.old), "")
+	s.await("server.1 has everything", "follow status")
+	s.Kill()
+	s.stopServer()
+	restoreFiles(t, files)
+	s.old.Start()
+	succeed(t, errorOf(createAt(connectZK(t, s.server.ZooKeeper), "/only-there")))
+	s.Start()
 	s.await("has run alone", "follow status")
 }
