@@ -49,6 +49,21 @@ func (p *Page) Release() {
 	p.isLarge = false
 }
 
+// HoldExcerpt reserves memory for an excerpt of the history until the request ends, and reports whether there was
+// enough. All excerpts may take a quarter of what answers may.
+func HoldExcerpt(ctx context.Context, bytes int64) bool {
+	m := memoryOf(ctx)
+	if m == nil {
+		return true
+	}
+	if m.excerpts.Add(bytes) > m.max/4 {
+		m.excerpts.Add(-bytes)
+		return false
+	}
+	context.AfterFunc(ctx, func() { m.excerpts.Add(-bytes) })
+	return true
+}
+
 // TakeTurn waits until a request may use a CPU for a few milliseconds: see Memory.BeginLarge. It also returns when ctx
 // ends.
 func TakeTurn(ctx context.Context) (end func()) {

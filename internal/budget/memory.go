@@ -32,6 +32,8 @@ type Memory struct {
 	bodies atomic.Int64
 	// pages is the same for the large pages of HTTP answers.
 	pages atomic.Int64
+	// excerpts is the sum of HoldExcerpt.
+	excerpts atomic.Int64
 }
 
 func newMemory(most int64) *Memory {

@@ -155,6 +155,9 @@ func verifyAll(ctx context.Context, place backup.Place, out io.Writer) error {
 		if err = errors.Join(err, failed); failed == nil {
 			fmt.Fprintf(out, "%s is right at every moment that okapi backup list shows\n", all[i].Series)
 		}
+		if doubt := all[i].Doubt(ctx); doubt != "" {
+			fmt.Fprintln(out, doubt)
+		}
 	}
 	return cmp.Or(ctx.Err(), err)
 }

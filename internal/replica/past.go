@@ -16,6 +16,7 @@ func (r *Replica) openArchive() (err error) {
 		FS: disk.FS, Dir: disk.Dir, SnapshotDir: disk.SnapshotDir(), Log: disk.Log, Logger: r.opts.Logger,
 		Age: r.opts.ArchiveAge, Bytes: r.opts.ArchiveBytes, Seed: disk.Seed, Cluster: disk.Cluster, LastEdit: r.store.LastEdit,
 		CheckMemory: r.opts.CheckMemory, MemoryBytes: r.opts.MemoryBytes, Read: r.store.Read, IndexReserve: neededSpace(true, r.opts.DiskReserve),
+		PartReserve: r.opts.DiskReserve / 4,
 	}, r.store.Saved())
 	if err == nil {
 		r.store.KeepSnapshots(r.archive.Needs)
@@ -49,7 +50,7 @@ func (r *Replica) runIndexer(ctx context.Context) error {
 
 // archiveLog puts the log up to the newest snapshot into the archive.
 func (r *Replica) archiveLog() {
-	r.archive.Add(r.store.Saved(), !r.Status().DiskLow && !r.eraser.archiveIsOld())
+	r.archive.Add(r.store.Saved(), !r.eraser.archiveIsOld())
 	r.purgeSnapshots()
 }
 

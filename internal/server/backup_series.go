@@ -37,6 +37,9 @@ func readSeries(from config.Backup) (m *state.Machine, notes []string, err error
 	for _, err := range r.Skipped {
 		notes = append(notes, fmt.Sprintf("warning: an older snapshot was used: %v", err))
 	}
+	if r.Unread != nil {
+		notes = append(notes, fmt.Sprintf("warning: the next file may have more changes of this moment: %v", r.Unread))
+	}
 	if doubt := series.Doubt(context.Background()); doubt != "" {
 		notes = append(notes, doubt)
 	}

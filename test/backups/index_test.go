@@ -81,6 +81,16 @@ func TestDamagedIndexCostsNoHistory(t *testing.T) {
 	awaitLine(s.single, "a file of the index cannot be read")
 }
 
+func TestDamagedOldSnapshotsCostNoHistory(t *testing.T) {
+	s := newIndexed(t)
+	snapshots := s.files("../snap*/*.snap")
+	for _, name := range snapshots[1 : len(snapshots)-2] {
+		must(t, os.Truncate(name, 200))
+	}
+	awaitText(t, "value1", "export -r key:config", timeFlag(s.times[1]), "--endpoints", s.start().Client)
+	awaitLine(s.single, "a snapshot of the history is damaged")
+}
+
 func TestForgetRemovesTheIndex(t *testing.T) {
 	s := newIndexed(t)
 	old := s.files("*-index-part")

@@ -69,6 +69,23 @@ func TestHistoryGivesWayToWrites(t *testing.T) {
 	awaitText(t, "first", "get key:config --rev", rev, "--endpoints", s.Client)
 }
 
+// The disk is low at once, and the snapshot frees enough log.
+func TestBrieflyLowDiskKeepsTheHistory(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	s := newSingle(t)
+	disk := harness.MountMemory(s.Member, 1024*mib)
+	rev := s.start().put("key:config", "first")
+	s.do("compact --yes", s.put("key:config", "second"))
+	s.do("bench put --keys 10 --value-size 16 --callers 1 --connections 1 --requests 35000 --time 10m --warm-up 0s --keep")
+	s.Signal(syscall.SIGSTOP)
+	disk.Fill(245 * mib)
+	s.Signal(syscall.SIGCONT)
+	awaitLine(s, "enough space again")
+	awaitText(t, "first", "get key:config --rev", rev, "--endpoints", s.Client)
+}
+
 func TestPastFitsTheMemory(t *testing.T) {
 	t.Setenv("GOMEMLIMIT", "350MiB")
 	s := newSingle(t, "--snapshot-bytes", "1GiB").start()

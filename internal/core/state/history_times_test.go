@@ -43,3 +43,21 @@ func TestTimelineNotes(t *testing.T) {
 		}
 	}
 }
+
+func TestThinningKeepsATimeAmbiguous(t *testing.T) {
+	var all timeline
+	for i := range int64(timePointsMax + 1) {
+		at := timePoint{time: (1 + i) * timePointMS, seq: uint64(1 + i)}
+		if i == 60_000 {
+			at.time -= 12 * 3600 * 1000
+		}
+		all.note(at)
+	}
+	search := TimeSearch[uint64]{At: 30_000 * timePointMS}
+	for _, at := range all {
+		search.Add(at.time, at.seq)
+	}
+	if got := search.Places(); len(all) >= timePointsMax || len(got) != 2 || got[0] < 29_990 || got[0] > 30_000 {
+		t.Errorf("%d time points give the places %v, want 30000 and 60001", len(all), got)
+	}
+}

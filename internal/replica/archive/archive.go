@@ -56,8 +56,8 @@ type Options struct {
 	MemoryBytes int64
 	// Read is apply.Store.Read. If it is nil, there is no index.
 	Read func(fn func(v state.View))
-	// IndexReserve is how many bytes the index leaves free on the disk.
-	IndexReserve int64
+	// IndexReserve is how many bytes the index leaves free on the disk, and PartReserve how many a new part does.
+	IndexReserve, PartReserve int64
 }
 
 // Archive has the parts of a member. All methods are safe for concurrent use.
@@ -180,7 +180,7 @@ func (a *Archive) Needs(index uint64) bool {
 }
 
 // Add puts the log up to a new snapshot into the archive, and removes what is too old. With keep false, it removes
-// all parts instead: the disk is almost full, or they may have a forgotten value. Only one call may run at a time.
+// all parts instead: they may have a forgotten value. Only one call may run at a time.
 func (a *Archive) Add(taken apply.Point, keep bool) {
 	if !keep || a.opts.Age == 0 {
 		a.Clear()
@@ -214,7 +214,11 @@ func (a *Archive) add(taken apply.Point, hasEdits bool) {
 	if err != nil {
 		a.opts.Logger.Warn("the log cannot be archived: the history has a gap", "from", span.From.Index, "to", taken.Index, "error", err)
 	}
-	a.removeOld(taken.TimeMS)
+	nowMS := taken.TimeMS
+	if nowMS-span.From.TimeMS > a.opts.Age.Milliseconds() { // The clock may be wrong. The next part decides.
+		nowMS = span.From.TimeMS
+	}
+	a.removeOld(nowMS)
 }
 
 // write writes the file of a part. The entries come from the log. Names sort by the last entry.
@@ -223,7 +227,7 @@ func (a *Archive) write(s Span) (part, error) {
 	if err := vfs.MakeFolder(a.opts.FS, a.dir); err != nil {
 		return part{}, err
 	}
-	err := vfs.WriteAtomic(a.opts.FS, name, func(to io.Writer) error {
+	err := vfs.WriteAtomic(vfs.WithReserve(a.opts.FS, a.opts.PartReserve), name, func(to io.Writer) error {
 		return WritePart(to, s, func(fn func([]*raftpb.Entry) error) error { return a.entries(&part{Span: s}, fn) })
 	})
 	if err != nil {

@@ -22,6 +22,9 @@ import (
 // ErrTooOld says that a moment is before everything that the archive has.
 var ErrTooOld = errors.New("the archive does not go back that far")
 
+// errDamagedBase says that the archive has given up a snapshot. The chain before it may have the moment.
+var errDamagedBase = errors.New("a snapshot of the history is damaged")
+
 // openedTime is how long a state stays in memory after it was last asked for.
 const openedTime = time.Minute
 
@@ -58,6 +61,8 @@ func (a *Archive) At(ctx context.Context, m state.Moment, applied uint64) (state
 		switch isGone := errors.Is(err, raft.ErrCompacted); {
 		case again && (isGone || errors.Is(err, fs.ErrNotExist)):
 			continue // The log has got a part meanwhile, or old files were removed.
+		case errors.Is(err, errDamagedBase):
+			continue
 		case isGone:
 			return state.View{}, ErrTooOld // A snapshot from another member has replaced the log.
 		case errors.Is(err, ErrNoMemory):
@@ -104,6 +109,9 @@ const windowBytes, windowBytesMax = 32 << 20, 1 << 30
 // is reclaimed, so all its moments can be read.
 func (a *Archive) load(ctx context.Context, parts []part, m state.Moment) error {
 	r, err := a.loadBase(ctx, parts[0].From)
+	if damage, is := errors.AsType[*snapshot.CorruptError](err); is && damage.Cause == nil && a.dropBase(parts[0].name) {
+		return errDamagedBase
+	}
 	if err != nil {
 		return err
 	}

@@ -48,6 +48,25 @@ func (a *Archive) joinChains() bool {
 	return best != nil
 }
 
+// dropBase gives up the damaged base of a part, and reports whether it had one. The part then continues the chain
+// before it. If there is none, its own chain is lost.
+func (a *Archive) dropBase(name string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	i := slices.IndexFunc(a.parts, func(p part) bool { return p.name == name && p.hasBase })
+	if i < 0 {
+		return false
+	}
+	p := &a.parts[i]
+	a.opts.Logger.Warn("a snapshot of the history is damaged, and is not used any more: check the disk", "file", a.snapshotName(p.From))
+	if i > 0 && a.parts[i-1].To.Index == p.From.Index {
+		p.hasBase, p.baseBytes = false, 0
+	} else {
+		a.removeParts(a.chainOf(i))
+	}
+	return true
+}
+
 // chainOf returns the bounds of the chain that has the part i.
 func (a *Archive) chainOf(i int) (first, end int) {
 	for first = i; !a.parts[first].hasBase; {

@@ -57,7 +57,14 @@ func (k Keep) prunable(snapshots, logs []File) (old []File, logUpTo uint64) {
 }
 
 // firstOfEach returns the first snapshot of each of the last n periods that have one. Weeks begin on Monday.
+// Periods that a wrong clock has put out of order stay, but do not count.
 func firstOfEach(snapshots []File, period time.Duration, n int) []File {
 	first := slices.CompactFunc(slices.Clone(snapshots), func(a, b File) bool { return a.Time().Truncate(period).Equal(b.Time().Truncate(period)) })
-	return first[max(0, len(first)-n):]
+	from := len(first)
+	for counted := (time.Time{}); n > 0 && from > 0; from-- {
+		if at := first[from-1].Time().Truncate(period); counted.IsZero() || at.Before(counted) {
+			counted, n = at, n-1
+		}
+	}
+	return first[from:]
 }

@@ -83,7 +83,8 @@ func rangesOf(snapshots, logs []File) (all []Range) {
 	return all
 }
 
-// Doubt returns a warning if the cluster of a series has others beside it. It is empty if these cannot be listed.
+// Doubt returns a warning if the cluster of a series has others beside it, or if a later series has no snapshot. It is
+// empty if these cannot be listed.
 func (s Series) Doubt(ctx context.Context) string {
 	parent, folder := path.Split(s.String())
 	own, _ := s.parseSeries(folder)
@@ -92,10 +93,19 @@ func (s Series) Doubt(ctx context.Context) string {
 		all, _ = place.Series(ctx) // The user may have permissions for only one series.
 	}
 	if !slices.ContainsFunc(all, func(other Series) bool { return other.Cluster == own.Cluster && other.Folder != folder }) {
-		return ""
+		return warnUnusable(ctx, slices.DeleteFunc(all, func(other Series) bool { return other.Folder <= folder }))
 	}
 	return "warning: this cluster has several series. If a copy of a data directory has run with this --backup-to, one has the data of the copy: " +
 		"the leader names its own in its log and in okapi status -o json"
+}
+
+func warnUnusable(ctx context.Context, later []Series) string {
+	for _, s := range later {
+		if snapshots, err := s.Snapshots(ctx); err == nil && len(snapshots) == 0 {
+			return fmt.Sprintf("warning: the later series %s has no snapshot, so the writes of that cluster cannot be restored", s)
+		}
+	}
+	return ""
 }
 
 // End returns the newest file that can be restored.

@@ -72,7 +72,7 @@ func (r *replay) run(ctx context.Context, base File, files []File) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err != nil:
-			return fmt.Errorf("%w; the last moment before this file is %s", err, AtFlag(good.Point))
+			return fmt.Errorf("%w; the last moment before this file is %s", logError{err}, AtFlag(good.Point))
 		}
 		good = f
 	}

@@ -20,6 +20,8 @@ type Restored struct {
 	Files int
 	// Skipped has the errors of snapshots that could not be read, so that an older one was used.
 	Skipped []error
+	// Unread is the error of the file after the moment. It may have more changes with the same time or revision.
+	Unread error
 	// EndsBeforeTarget says that the target is a time after the end of the backups.
 	EndsBeforeTarget bool
 }
@@ -69,6 +71,12 @@ type snapshotError struct{ error }
 // Unwrap returns the cause.
 func (e snapshotError) Unwrap() error { return e.error }
 
+// logError says that a file of the log cannot be used.
+type logError struct{ error }
+
+// Unwrap returns the cause.
+func (e logError) Unwrap() error { return e.error }
+
 // restoreFrom restores a moment from the first of some snapshots, and the log behind it.
 func (s Series) restoreFrom(ctx context.Context, snapshots []File, target Target, seed uint64) (r Restored, err error) {
 	base := snapshots[0]
@@ -91,10 +99,14 @@ func (s Series) restoreFrom(ctx context.Context, snapshots []File, target Target
 		isShort = target.TimeMS != 0
 	}
 	m, err := s.replayTo(ctx, target, base, files, seed)
+	if _, isOfLog := errors.AsType[logError](err); isOfLog && last < len(files) && target.isAt(endOf(base, files[:last]).Point) {
+		r.Unread, files = err, files[:last]
+		m, err = s.replayTo(ctx, target, base, files, seed)
+	}
 	if err != nil {
 		return r, err
 	}
-	return Restored{Machine: m, Point: apply.PointOf(m), Files: 1 + len(files), EndsBeforeTarget: isShort}, nil
+	return Restored{Machine: m, Point: apply.PointOf(m), Files: 1 + len(files), Unread: r.Unread, EndsBeforeTarget: isShort}, nil
 }
 
 // checkEnd is for a target that the log does not reach. That is no error if the series ends there and the target is a

@@ -98,6 +98,7 @@ func TestDamagedFiles(t *testing.T) {
 		b.damage(t, s, logs[3])
 		_, err := s.Restore(t.Context(), Target{}, 2)
 		wantError(t, err, logs[3].Name, "the last moment before this file is "+AtFlag(m.points[10]))
+		wantError(t, wantPoint(t, s, Target{TimeMS: m.points[10].TimeMS}, m.points[10]).Unread, logs[3].Name)
 	})
 }
 
