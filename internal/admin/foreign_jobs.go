@@ -151,8 +151,11 @@ func surelyWrites(it command.EditItem) bool {
 	return !it.KeepData && it.If != command.IfMissing
 }
 
-// Lacks implements plan.Server.
-func (f foreignServer) Lacks(ctx context.Context, name api.Name) bool {
-	_, err := f.Item(ctx, name, 0)
-	return IsAbsent(err)
+// Find implements plan.Server.
+func (f foreignServer) Find(ctx context.Context, name api.Name) (*api.Item, error) {
+	it, err := f.Item(ctx, name, 0)
+	if IsAbsent(err) {
+		return nil, nil
+	}
+	return new(wireItem(&it, false)), err
 }

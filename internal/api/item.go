@@ -188,3 +188,16 @@ func (v Value) Bytes() ([]byte, error) {
 func (it *Item) NeedsOwnACL(inherited []ACL) bool {
 	return it.Kind == Implicit && len(it.ACL) > 0 && (it.IsClosed() || len(inherited) > 0) && !slices.Equal(it.ACL, inherited)
 }
+
+// GrantsOnly reports whether it is sure that the item's ACL allows nothing that another one does not.
+func (it *Item) GrantsOnly(other []ACL) bool {
+	return !slices.ContainsFunc(it.ACL, func(a ACL) bool {
+		granted := ""
+		for _, b := range other {
+			if b.Scheme == a.Scheme && b.ID == a.ID || b.Scheme == "world" {
+				granted += b.Perms
+			}
+		}
+		return strings.Trim(a.Perms, granted) != ""
+	})
+}

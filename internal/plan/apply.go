@@ -17,8 +17,8 @@ import (
 type Server interface {
 	// Edit makes all changes of an Edit or none. If the server has answered with an error, refused is that answer.
 	Edit(ctx context.Context, e *api.Edit) (done api.EditResult, refused api.Problem, err error)
-	// Lacks reports whether an item is known not to exist.
-	Lacks(ctx context.Context, name api.Name) bool
+	// Find returns an item, perhaps without its value, or nil if it does not exist.
+	Find(ctx context.Context, name api.Name) (*api.Item, error)
 }
 
 // ErrStopped says that an interrupted command has ended between two steps. So all its changes are reported.
@@ -55,8 +55,10 @@ type applier struct {
 	itemsMax int
 	// failed has the items that did not become as planned. The value says that nothing is created below it.
 	failed map[api.Name]bool
-	// unclosed has the existing znodes that did not get their closed ACL. Nothing may inherit the present one.
+	// unclosed has the existing znodes that do not have their closed ACL. Nothing may inherit the present one.
 	unclosed map[api.Name]bool
+	// unguarded has the closed parents on which the user may not put a condition.
+	unguarded map[api.Name]bool
 	// deleted has the originals that others have deleted before they were moved.
 	deleted map[api.Name]bool
 	// refusals counts the steps that were refused because of an item.
@@ -67,9 +69,12 @@ type applier struct {
 // Apply makes the planned changes, and reports the progress. If they fit into one step, readers see all or none.
 func (p *Plan) Apply(ctx context.Context, server Server, report Reporter) error {
 	a := applier{plan: p, server: server, report: report, itemsMax: stepItems, failed: map[api.Name]bool{}, deleted: map[api.Name]bool{}, hasMarker: p.Resumes && p.Marker != nil}
-	a.unclosed = map[api.Name]bool{}
+	a.unclosed, a.unguarded = map[api.Name]bool{}, map[api.Name]bool{}
 	a.done = api.Progress{Total: p.Sums.Changes(), From: p.Sums.From}
 	err := a.tell(nil) // With this line, a command that is cut off later can go on.
+	if err == nil {
+		err = a.checkParents(ctx)
+	}
 	for err == nil {
 		var n int
 		if n, err = a.next(); n == 0 || err != nil {
@@ -81,6 +86,23 @@ func (p *Plan) Apply(ctx context.Context, server Server, report Reporter) error 
 		return err
 	}
 	return a.end(ctx)
+}
+
+// checkParents finds the closed parents that were removed or opened since the plan was made.
+func (a *applier) checkParents(ctx context.Context) error {
+	for name, acl := range a.plan.inherited {
+		it, err := a.server.Find(ctx, name)
+		if err != nil {
+			return err
+		}
+		a.unclosed[name] = it == nil || !it.GrantsOnly(acl)
+	}
+	return nil
+}
+
+func (a *applier) isGone(ctx context.Context, name api.Name) bool {
+	it, err := a.server.Find(ctx, name)
+	return it == nil && err == nil
 }
 
 // next moves the changes of the next step to the front of the queue, and returns their number. More changes follow if
@@ -132,7 +154,7 @@ func (a *applier) obstacleOf(c *change) *api.Skipped {
 		}
 	}
 	for i, path := 1, c.Item.Name.Path; i < len(path) && c.creates(); i++ {
-		if above := (api.Name{Path: path[:i]}); path[i] == '/' && (a.failed[above] || a.unclosed[above] && (len(c.Item.ACL) == 0 || c.NeedsParents)) {
+		if above := (api.Name{Path: path[:i]}); path[i] == '/' && (a.failed[above] || a.unclosed[above] && c.inherits()) {
 			return Skipped(c.Item.Name, job.Skipped{Why: job.NoParent})
 		}
 	}
@@ -210,7 +232,7 @@ func (a *applier) editOf(step []change) *api.Edit {
 		if c.Needs != nil && !isInStep[*c.Needs] {
 			e.Items = append(e.Items, api.EditItem{Name: *c.Needs, If: api.IfPresent, KeepValue: true})
 		}
-		if above := c.ClosedParent; above != nil && e.Parents != "" && !isInStep[*above] {
+		if above := c.ClosedParent; above != nil && e.Parents != "" && !isInStep[*above] && !a.unguarded[*above] {
 			e.Items, isInStep[*above] = append(e.Items, api.EditItem{Name: *above, If: api.IfPresent, KeepValue: true}), true
 		}
 		e.Items = append(e.Items, c.Item)
@@ -264,6 +286,9 @@ func (a *applier) shrink(ctx context.Context, step []change, refused api.Problem
 		return nil
 	case i < 0:
 		return err
+	case why == job.Forbidden && step[i].ClosedParent != nil && *step[i].ClosedParent == *refused.Name && !a.unguarded[*refused.Name]:
+		a.unguarded[*refused.Name] = true
+		return nil
 	case step[i].isRaise():
 		why = job.LowCounter
 	case why == 0, why == job.Forbidden && !a.plan.SkipsForbidden:
@@ -274,7 +299,7 @@ func (a *applier) shrink(ctx context.Context, step []change, refused api.Problem
 		}
 	case why == job.Changed && step[i].creates():
 		return a.skipTaken(i)
-	case why == job.Changed && step[i].Item.Remove && a.server.Lacks(ctx, step[i].Item.Name):
+	case why == job.Changed && step[i].Item.Remove && a.isGone(ctx, step[i].Item.Name):
 		a.drop(i)
 		return nil
 	}

@@ -33,6 +33,8 @@ type Plan struct {
 	writes, removals spool
 	counters         job.Counters
 	parents          []parent // each name begins with the one before it
+	// inherited has the ACLs of the existing closed znodes on which new ones rely.
+	inherited map[api.Name][]api.ACL
 }
 
 // Reporter gets the lines of a plan, or of its application. An error ends the work.
@@ -47,9 +49,9 @@ type parent struct {
 	isUnclosed bool
 	// mayGo says that it exists and is open, and the source has only its children. They may create it again.
 	mayGo bool
-	// mustStay says that it exists and is closed. Its children would create it again with another ACL.
-	mustStay bool
-	acl      []api.ACL
+	// closedACL is its present ACL, if that is closed. Then it must stay: its children would create it with another one.
+	closedACL []api.ACL
+	acl       []api.ACL
 }
 
 // change is one entry of a Plan.
@@ -72,6 +74,9 @@ func (c *change) isRaise() bool { return c.Item.Sequence > 0 && !c.Item.Remove }
 
 func (c *change) creates() bool { return c.Item.If == api.IfAbsent || c.Item.If == api.IfMissing }
 
+// inherits reports whether a creation gives a znode the ACL of an existing one.
+func (c *change) inherits() bool { return len(c.Item.ACL) == 0 || c.NeedsParents }
+
 // closes reports whether it sets an ACL on which new children may rely.
 func (c *change) closes() bool { return (&api.Item{ACL: c.Item.ACL}).IsClosed() }
 
@@ -90,7 +95,7 @@ func (c *change) addTo(sums *api.Progress) {
 }
 
 // New returns an empty Plan.
-func New(report Reporter) *Plan { return &Plan{report: report} }
+func New(report Reporter) *Plan { return &Plan{report: report, inherited: map[api.Name][]api.ACL{}} }
 
 // Skipped returns the report of an item that is left as it is.
 func Skipped(name api.Name, l job.Skipped) *api.Skipped {
@@ -146,7 +151,7 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 	if name.Node() && (why != 0 || wanted.Kind != api.Implicit) {
 		p.parents = append(p.parents, parent{
 			name: name, isBlocked: why != 0 && (have == nil || have.IsOwned()), isUnclosed: why != 0 && wanted.IsClosed(),
-			mustStay: have != nil && have.IsClosed(), acl: wanted.ACL,
+			closedACL: closedACL(have), acl: wanted.ACL,
 		})
 	} else if name.Node() && have != nil {
 		p.Pass(have)
@@ -176,25 +181,39 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 		}
 		above := api.Name{Path: state.ParentOf(name.Path)}
 		c.NeedsParents = above.Path != "/" && !slices.ContainsFunc(p.parents, func(a parent) bool { return a.name == above && !a.mayGo })
-		c.ClosedParent = p.closedParent(name)
+		p.guard(c)
 	}
 	return true, p.add(&p.writes, c, &api.Difference{Name: name, What: what, Was: have, Is: wanted})
 }
 
 // Pass notes an existing znode that stays as it is, and below which items may come.
 func (p *Plan) Pass(have *api.Item) {
-	p.parents = append(p.parents, parent{name: have.Name, mayGo: !have.IsClosed(), mustStay: have.IsClosed(), acl: have.ACL})
+	p.parents = append(p.parents, parent{name: have.Name, mayGo: !have.IsClosed(), closedACL: closedACL(have), acl: have.ACL})
 }
 
-// closedParent returns the nearest znode above a name that must stay, or nil. Above Top, the roles of the user may
-// not allow a condition.
-func (p *Plan) closedParent(name api.Name) *api.Name {
-	for _, a := range slices.Backward(p.parents) {
-		if a.mustStay && p.Top.Contains(a.name) && a.name.Contains(name) {
-			return &a.name
-		}
+// HasParent reports whether a znode above the next item has been planned or passed.
+func (p *Plan) HasParent(name api.Name) bool {
+	return slices.ContainsFunc(p.parents, func(a parent) bool { return a.name == name })
+}
+
+func closedACL(it *api.Item) []api.ACL {
+	if it == nil || !it.IsClosed() {
+		return nil
 	}
-	return nil
+	return it.ACL
+}
+
+// guard makes a creation depend on the nearest closed znode above it.
+func (p *Plan) guard(c *change) {
+	for _, a := range slices.Backward(p.parents) {
+		if a.closedACL == nil || !a.name.Contains(c.Item.Name) || a.name.Path == "/" {
+			continue
+		}
+		if c.ClosedParent = &a.name; c.inherits() {
+			p.inherited[a.name] = a.closedACL
+		}
+		return
+	}
 }
 
 // inheritedACL returns the ACL that a new znode would get from the planned ones above it, or nil.

@@ -38,7 +38,7 @@ func (r *recorder) Edit(_ context.Context, e *api.Edit) (api.EditResult, api.Pro
 	return api.EditResult{}, api.Problem{}, nil
 }
 
-func (*recorder) Lacks(context.Context, api.Name) bool { return false }
+func (*recorder) Find(context.Context, api.Name) (*api.Item, error) { return &api.Item{}, nil }
 
 func discard(*api.JobLine) error { return nil }
 

@@ -34,8 +34,8 @@ type copier struct {
 	parentOf func(ctx context.Context, name api.Name) (*api.Item, error)
 	// restores is as in plan.Plan.
 	restores bool
-	// readsOnce says that the source is a pipe.
-	readsOnce bool
+	// readsOnce says that the source is a pipe, and readsFiles that it is a directory.
+	readsOnce, readsFiles bool
 	// folders is set if the source has keys and the destination has znodes. An empty znode with others below it is then
 	// only a folder, which the source does not have.
 	folders bool
@@ -44,6 +44,9 @@ type copier struct {
 	last     api.Name // of the last item
 	// inherited has the znodes above new ones that have no ACL of their own.
 	inherited map[api.Name]bool
+	kept      map[api.Name]keptACL
+	// absent is a znode near the last item that does not exist.
+	absent api.Name
 	// removing has the znodes to remove whose children may still come.
 	removing []api.Name
 	// hasContent says that the source has more than folders and the root.
@@ -88,6 +91,7 @@ func (c *copier) compare(ctx context.Context, from itemSource, take func(*api.Di
 func (c *copier) begin(ctx context.Context, first *api.Item) error {
 	top := first.Name
 	c.top, c.existing, c.inherited = top, newTargetReader(c.into, top), map[api.Name]bool{}
+	c.kept, c.absent = map[api.Name]keptACL{}, api.Name{}
 	c.existing.reads, c.existing.syncs = c.reads, top.Node()
 	if c.exact {
 		c.existing.size = pageItemsMax
@@ -98,7 +102,9 @@ func (c *copier) begin(ctx context.Context, first *api.Item) error {
 		p.Parents = api.Implicit
 	}
 	for _, name := range ancestors(top) {
-		if isAbsent := c.passIfClosed(ctx, name); !isAbsent || c.parentOf == nil {
+		if exists, err := c.pass(ctx, name); err != nil {
+			return err
+		} else if exists || c.parentOf == nil {
 			continue
 		}
 		parent, err := c.parentOf(ctx, name)
@@ -114,20 +120,7 @@ func (c *copier) begin(ctx context.Context, first *api.Item) error {
 			return err
 		}
 	}
-	if first.Kind == api.Folder && top.Node() {
-		c.passIfClosed(ctx, top)
-	}
 	return nil
-}
-
-// passIfClosed tells the plan of a closed znode above the items, if the user may read it.
-func (c *copier) passIfClosed(ctx context.Context, name api.Name) (isAbsent bool) {
-	var have api.Item
-	err := c.into.Get(ctx, "item", new(readFlags).query(name, "values", "false"), &have)
-	if err == nil && have.IsClosed() {
-		c.plan.Pass(&have)
-	}
-	return isMissing(err)
 }
 
 // emptyParent is the parentOf for a source without parents. It gets the ACL of the znode above.
@@ -172,34 +165,15 @@ func (c *copier) take(ctx context.Context, it *api.Item) error {
 	case it.Kind == api.Implicit && !c.folders:
 		it = c.explicit(it, have)
 	}
-	return c.plan.Make(it, have)
-}
-
-// checkOrder returns an error if a znode is closed only after a new child has inherited its ACL.
-func (c *copier) checkOrder(it, have *api.Item) error {
-	if c.inherited[it.Name] && it.IsClosed() && (have == nil || !slices.Equal(it.ACL, have.ACL)) {
-		return fmt.Errorf("nothing was changed: %s comes after its children, which would not get its ACL: move it before them", shown(it.Name))
+	if c.readsFiles {
+		it = c.inherit(it, have)
 	}
-	if have == nil && len(it.ACL) == 0 {
-		for _, above := range ancestors(it.Name) {
-			c.inherited[above] = true
+	if have == nil {
+		if err := c.passNearest(ctx, it.Name); err != nil {
+			return err
 		}
 	}
-	return nil
-}
-
-// explicit returns an implicit znode as a persistent one, if creating its children would not make it what it was.
-func (c *copier) explicit(it, have *api.Item) *api.Item {
-	own := *it
-	own.Kind, own.Text = api.Persistent, new("")
-	switch {
-	case have == nil && c.restores && !c.exact, have != nil && have.Size > 0 && (c.restores || c.exact):
-		return &own
-	case have != nil && (it.IsClosed() || c.restores && len(it.ACL) > 0) && !slices.Equal(it.ACL, have.ACL):
-		own.Value = have.Value
-		return &own
-	}
-	return it
+	return c.plan.Make(it, have)
 }
 
 // find returns the existing item with this name. With exact, it also plans to remove existing items that the source has

@@ -41,6 +41,8 @@ func requireKeys(ctx context.Context, from *client.Client, name api.Name, r read
 	query := r.query(name, "self", "true", "limit", "1", "values", "false")
 	if err := client.Lines(ctx, from, "items?"+query.Encode(), nil, func(*api.Item) error { return errEnough }); errors.Is(err, errEnough) {
 		return nil
+	} else if err != nil {
+		return err
 	}
 	return from.Get(ctx, "item", r.query(name), new(api.Item))
 }

@@ -30,9 +30,14 @@ func (c editor) Edit(ctx context.Context, e *api.Edit) (done api.EditResult, _ a
 	return done, refused.Problem, err
 }
 
-// Lacks implements plan.Server.
-func (c editor) Lacks(ctx context.Context, name api.Name) bool {
-	return isMissing(c.Get(ctx, "item", new(readFlags).query(name, "values", "false"), new(api.Item)))
+// Find implements plan.Server.
+func (c editor) Find(ctx context.Context, name api.Name) (*api.Item, error) {
+	it := new(api.Item)
+	err := c.Get(ctx, "item", new(readFlags).query(name, "values", "false"), it)
+	if isMissing(err) {
+		return nil, nil
+	}
+	return it, err
 }
 
 // commandText returns a command that the user can type or paste. It has the words, and those flags of cmd that select

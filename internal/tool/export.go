@@ -58,6 +58,8 @@ type exportRun struct {
 	denied   int
 	first    api.Name // the first one of these
 	hidden   int      // the number of items whose access lists lack the hash of a password
+	// hasItems says that there is more than the empty root.
+	hasItems bool
 }
 
 func (x *exportRun) run(ctx context.Context, s *session, name api.Name) error {
@@ -122,13 +124,19 @@ func (x *exportRun) files(ctx context.Context, from itemSource, name api.Name) e
 	defer to.close()
 	folder, err := newFolderWriter(to.stage(), name)
 	if err == nil {
-		err = from(ctx, x.only(folder.write))
+		write := x.only(folder.write)
+		err = from(ctx, func(it *api.Item) error {
+			if it.Denied || !x.deep {
+				to.noteUnread(it.Name)
+			}
+			return write(it)
+		})
 	}
 	if err == nil {
 		err = folder.end(x.isWhole())
 	}
 	for _, file := range to.made {
-		if err == nil && x.done == 0 && file != notesFile && file != partialFile && file != emptyFile {
+		if err == nil && x.below == 0 && !x.hasItems && to.isItem(file) {
 			err = errEmptyExport
 		}
 		if err == nil && filepath.Base(file) == notesFile {
@@ -154,13 +162,14 @@ func (x *exportRun) keepsHashes(earlier string) error {
 }
 
 var (
-	exportedValue  = regexp.MustCompile(`"value(_base64)?":`)
+	// exportedValue matches an item other than the empty root.
+	exportedValue  = regexp.MustCompile(`"value(_base64)?":"[^"]|"kind":"(container|ttl)"|"name":"/[^"].*"kind":"persistent"|"name":"[^/].*"value":`)
 	errEmptyExport = errors.New("the earlier export stays, because this one is empty: check the name, or export to another place")
 )
 
 // keepsItems returns an error if this export is empty, and would replace a file that is not.
 func (x *exportRun) keepsItems(earlier string) error {
-	if x.done > 0 {
+	if x.hasItems {
 		return nil
 	}
 	return refuseIfMatches(earlier, exportedValue, errEmptyExport)
@@ -197,6 +206,7 @@ func (x *exportRun) only(write func(*api.Item) error) func(*api.Item) error {
 			return nil
 		case it.Kind != api.Folder:
 			x.done++
+			x.hasItems = x.hasItems || it.Kind != api.Implicit && (it.Name.Path != "/" || it.Size > 0)
 			x.progress.at(x.done, 0)
 		}
 		if it.HidesPassword() {

@@ -31,6 +31,8 @@ type folderTarget struct {
 	root *os.Root // Nothing outside of the folder can be changed, whatever madeFile says.
 	top  api.Name
 	made []string // the files of the last export, sorted; those of folders end with a slash
+	// unread has the files of items below which the export has not looked. The top item is ".".
+	unread map[string]bool
 }
 
 // openFolderTarget opens a folder for an export of top.
@@ -42,7 +44,7 @@ func openFolderTarget(path string, top api.Name) (*folderTarget, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &folderTarget{path: path, root: root, top: top}
+	t := &folderTarget{path: path, root: root, top: top, unread: map[string]bool{}}
 	list, err := root.ReadFile(madeFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -174,12 +176,43 @@ func without(names, others []string) (rest []string) {
 	return rest
 }
 
+// isItem reports whether a file of the last export is an item, other than a top item without a value.
+func (t *folderTarget) isItem(file string) bool {
+	if file == valueFile {
+		info, err := t.root.Stat(file)
+		return err == nil && info.Size() > 0
+	}
+	return filepath.Base(file) != notesFile && file != partialFile && !strings.HasSuffix(file, "/")
+}
+
+// noteUnread notes an item that the export lacks, or whose children it lacks.
+func (t *folderTarget) noteUnread(name api.Name) {
+	file := "."
+	if name != t.top {
+		for part := range strings.SplitSeq(strings.TrimPrefix(plain(name), folderPrefix(t.top)), "/") {
+			file = filepath.Join(file, fileName(part))
+		}
+	}
+	t.unread[file] = true
+}
+
+// isUnread reports whether a file may be that of an item which the export has not seen.
+func (t *folderTarget) isUnread(file string) bool {
+	for above := filepath.Clean(file); above != "."; above = filepath.Dir(above) {
+		if t.unread[above] {
+			return true
+		}
+	}
+	return t.unread["."] || strings.Contains(file, aliasMark)
+}
+
 // checkGone returns an error if the export may lack something that the folder has.
 func (t *folderTarget) checkGone(made, gone []string) error {
-	if !slices.Contains(made, partialFile) || len(gone) == 0 {
+	i := slices.IndexFunc(gone, t.isUnread)
+	if !slices.Contains(made, partialFile) || i < 0 {
 		return nil
 	}
-	return fmt.Errorf("%s has more than this export, such as %s, and stays as it is: export with -r, as somebody who may read everything", t.path, quoted(gone[0]))
+	return fmt.Errorf("%s has more than this export, such as %s, and stays as it is: export with -r, as somebody who may read everything", t.path, quoted(gone[i]))
 }
 
 // checkNew returns an error if a new file would take the place of one that no export has made, unless they are equal.

@@ -68,6 +68,7 @@ func (in *importRun) run(ctx context.Context, s *session, name string, standard 
 	}
 	info, err := os.Stat(name)
 	c := copier{session: s, into: &s.Client, keep: in.keep, exact: in.remove, parentOf: emptyParent, readsOnce: err != nil || !info.IsDir() && !info.Mode().IsRegular()}
+	c.readsFiles = err == nil && info.IsDir()
 	err = in.copyItems(ctx, &c, func(ctx context.Context, fn func(*api.Item) error) error {
 		from, err := openExport(name, standard, to, in.remove)
 		if err != nil {

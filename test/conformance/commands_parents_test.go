@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
@@ -28,9 +30,10 @@ func TestCommandsUndoParentsInSpans(t *testing.T) {
 	for top, c := range map[string]struct{ other, want string }{
 		"/own":   {"/beside other", `"kind":"persistent","value":"precious"`},
 		"/value": {"/p other", `"value":"other"`},
+		"/wider": {"/p --acl world:anyone:cdrwa", `"value":"precious","acl":[{"perms":"cdrwa","scheme":"ip"`},
 		"/acl":   {"/p --acl ip:127.0.0.1:cdrwa", `"value":"precious",` + closedACL},
 	} {
-		p.must(t, "put "+top+"/p precious")
+		p.must(t, "put "+top+"/p precious --acl ip:127.0.0.1:cdrwa,ip:127.0.0.2:r")
 		p.must(t, "put "+top+"/p/child v")
 		first, beforeOther := p.changeOf(t, "import --yes "+p.importText(t, `{"name":"`+top+`/p","value":"","kind":"container"}`))
 		p.must(t, "put "+top+c.other)
@@ -78,6 +81,10 @@ func (p *commandPlace) needsClosedParent(t *testing.T, top string) {
 	atTerminal(t, p.args("import "+dir+" --to "+top), func() { p.must(t, "rm --yes "+top+"/vault") }, func(*os.Process) {})
 	p.want(t, "does not exist", "get "+top+"/vault")
 	p.want(t, "imported", "get "+top+"/new/a")
+	p.must(t, "put "+top+"/vault v --acl ip:127.0.0.1:cdrwa")
+	gaps := p.importText(t, `{"name":"`+top+`/port","value":"2"} {"name":"`+top+`/vault/secret","value":""}`)
+	atTerminal(t, p.args("import "+gaps), func() { p.must(t, "put "+top+"/vault --acl world:anyone:cdrwa") }, func(*os.Process) {})
+	p.want(t, "does not exist", "get "+top+"/vault/secret")
 	p.want(t, "comes after its children", "import --yes "+p.importText(t, `{"name":"`+top+`/x","value":""} {"name":"`+top+`","value":"",`+closedACL+`}`))
 }
 
@@ -91,15 +98,63 @@ func TestCommandsMirrorImplicitZnodes(t *testing.T) {
 	p.want(t, closedACL, "export /m/d/x")
 }
 
+func TestCommandsOpenNothingThroughImplicitZnodes(t *testing.T) {
+	p, dir := startOwnPlace(t), t.TempDir()
+	p.must(t, "put /org v --acl ip:127.0.0.1:cdrwa")
+	p.must(t, "put /org/open v --acl world:anyone:cdrwa")
+	p.must(t, "import "+p.importText(t, `{"name":"/org/open/d","kind":"implicit",`+closedACL+`} {"name":"/org/open/d/x","value":""}`))
+
+	p.must(t, "put /app v --acl ip:127.0.0.1:cdrwa,world:anyone:r")
+	p.must(t, "export -r /app --to "+dir)
+	p.must(t, "put /app/db secret --acl ip:127.0.0.1:cdrwa")
+	succeed(t, os.Mkdir(dir+"/db", 0o700), os.WriteFile(dir+"/db/new", nil, 0o600))
+	p.must(t, "import --yes "+dir)
+
+	p.must(t, "put /most v --acl ip:127.0.0.1:cdrwa,world:anyone:cdrw")
+	p.must(t, "put /most/s secret --acl ip:127.0.0.1:cdrwa")
+	first, last := p.changeOf(t, "rm /most/s")
+	succeed(t, errorOf(p.etcd.Put(t.Context(), "/zk/most/s/child", "")))
+	p.must(t, fmt.Sprintf("restore /most/s --yes --before %d --through %d", first, last))
+
+	for _, name := range []string{"/org/open/d", "/app/db", "/app/db/new", "/most/s"} {
+		t.Run(name, func(t *testing.T) { p.want(t, closedACL, "export "+name) })
+	}
+}
+
+func TestCommandsImportBelowReadOnlyParent(t *testing.T) {
+	p, dir, ctx := startOwnPlace(t), t.TempDir(), t.Context()
+	p.must(t, "put /app v --acl ip:127.0.0.1:cdrwa")
+	succeed(t, os.Mkdir(dir+"/new", 0o700), os.WriteFile(dir+"/new/x", nil, 0o600),
+		errorOf(p.etcd.UserAdd(ctx, "root", "r")), errorOf(p.etcd.UserGrantRole(ctx, "root", "root")),
+		errorOf(p.etcd.UserAdd(ctx, "u", "p")), errorOf(p.etcd.RoleAdd(ctx, "r")), errorOf(p.etcd.UserGrantRole(ctx, "u", "r")),
+		errorOf(p.etcd.RoleGrantPermission(ctx, "r", "/zk", "/zl", clientv3.PermissionType(clientv3.PermRead))),
+		errorOf(p.etcd.RoleGrantPermission(ctx, "r", "/zk/app/", "/zk/app0", clientv3.PermissionType(clientv3.PermReadWrite))),
+		errorOf(p.etcd.AuthEnable(ctx)))
+	p.must(t, "import "+dir+" --to /app --user u:p")
+	p.want(t, closedACL, "export /app/new/x --user u:p")
+}
+
 func TestCommandsKeepEarlierExports(t *testing.T) {
 	p := startOwnPlace(t)
-	for _, to := range []string{t.TempDir() + "/file", t.TempDir() + "/folder/"} {
-		export := "export -r key:app/ --to " + to
-		for _, line := range []string{export, export, "put key:app/a precious", export, "rm key:app/a"} {
-			p.must(t, line)
+	for name, top := range map[string]string{"key:app/a": "key:app/", "key:k/": "key:k/", "/a": "/"} {
+		for _, to := range []string{t.TempDir() + "/file", t.TempDir() + "/folder/"} {
+			export := "export -r " + top + " --to " + to
+			for _, line := range []string{export, export, "put " + name + " precious", export, "rm " + name} {
+				p.must(t, line)
+			}
+			p.want(t, "the earlier export stays", export)
+			p.must(t, "import "+to)
+			p.must(t, "rm "+name)
 		}
-		p.want(t, "the earlier export stays", export)
-		p.must(t, "import "+to)
-		p.must(t, "rm key:app/a")
 	}
+}
+
+func TestCommandsUpdatePartialExports(t *testing.T) {
+	p, export := startOwnPlace(t), "export -r /s --to "+t.TempDir()
+	for _, line := range []string{"put /s/gone v", "put /s/a:b/c v", export, "put /s/hidden v --acl ip:127.0.0.2:cdrwa", "rm /s/gone"} {
+		p.must(t, line)
+	}
+	p.want(t, "the export lacks 1 znode", export)
+	p.must(t, "put /s/a:b --acl ip:127.0.0.2:cdrwa")
+	p.want(t, "stays as it is", export)
 }

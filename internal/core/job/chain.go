@@ -168,9 +168,9 @@ func (p *Plan) formerParent(path string) (state.Item, state.Code) {
 			return it, state.OK
 		case code != state.OK:
 			return it, code
-		case it.Stat.Aversion == left.Stat.Aversion:
+		case it.Stat.Aversion == left.Stat.Aversion, !staysClosed(&found, &it):
 			it = found
-		default: // The ACL is another client's.
+		default: // Another client has narrowed the ACL.
 			it.Data, it.Stat.Mzxid, it.Container, it.TTLMS = found.Data, found.Stat.Mzxid, found.Container, found.TTLMS
 		}
 	}

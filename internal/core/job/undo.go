@@ -57,7 +57,14 @@ func isPlaceholder(it *state.Item) bool {
 // staysClosed reports whether it is sure that a znode opens to nobody if it gets the ACL of another one.
 func staysClosed(it, other *state.Item) bool {
 	acl := it.EditItem().ACL
-	return slices.Equal(acl, other.EditItem().ACL) || slices.Contains(acl, command.ACL{Perms: command.PermAll, Scheme: "world", ID: "anyone"})
+	return !slices.ContainsFunc(other.EditItem().ACL, func(a command.ACL) bool {
+		for _, b := range acl {
+			if b.Scheme == a.Scheme && b.ID == a.ID || b.Scheme == "world" {
+				a.Perms &^= b.Perms
+			}
+		}
+		return a.Perms != 0
+	})
 }
 
 func isReaped(it *state.Item) bool { return it.Container || it.Implicit || it.TTLMS != 0 }
