@@ -63,8 +63,9 @@ type logRun struct {
 	state         *pastState
 	after, before uint64
 	// noTimeJumps is set when the time of a znode has led to the wrong state.
-	noTimeJumps  bool
-	excerptCount int
+	noTimeJumps    bool
+	excerptCount   int
+	releaseExcerpt func()
 
 	sent         int
 	sentCommands uint64

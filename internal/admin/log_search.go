@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/budget"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
@@ -31,6 +32,8 @@ type edge struct {
 // run lists the changes state by state, from the present one back. Each state gives those above its floor, so none
 // comes twice. note is a last line that says why the list ends early.
 func (l *logRun) run(ctx context.Context) (note Problem, refused *problemError) {
+	l.releaseExcerpt = func() {}
+	defer func() { l.releaseExcerpt() }()
 	all := func(state.Browser) uint64 { return 0 }
 	aboveFloor := func(b state.Browser) uint64 { return b.LastForgotten(l.query.subtree.Node) }
 	if refused := l.begin(ctx); refused != nil {
@@ -138,9 +141,7 @@ func (l *logRun) openOlder(ctx context.Context, e edge, target uint64) (found bo
 		l.reach.removals.AddAll(l.state.view, s)
 	}
 	l.state = nil // It takes as much memory as the next one.
-	if p := l.excerpt(ctx, &l.reach, target, excerptBytes<<l.excerptCount); p != nil {
-		l.excerptCount++
-		l.reach.isOneName = l.excerptCount < excerptsMax
+	if p := l.nextExcerpt(ctx, target); p != nil {
 		floor, further := l.floorOf(p.view)
 		if l.before = min(l.before, target+1); further {
 			l.state = p
@@ -166,6 +167,23 @@ func (l *logRun) openOlder(ctx context.Context, e edge, target uint64) (found bo
 		l.state, err = l.guarded(ctx, &l.reach, v)
 	}
 	return further && floor < target, err
+}
+
+// nextExcerpt returns the excerpt that ends at the change target, or nil. The last one must not be in use any more.
+func (l *logRun) nextExcerpt(ctx context.Context, target uint64) *pastState {
+	l.releaseExcerpt()
+	bytes := excerptBytes << l.excerptCount
+	if l.reach.isOneName {
+		l.releaseExcerpt, l.reach.isOneName = budget.HoldExcerpt(ctx, int64(bytes))
+	}
+	p := l.excerpt(ctx, &l.reach, target, bytes)
+	if p == nil {
+		l.releaseExcerpt()
+		return nil
+	}
+	l.excerptCount++
+	l.reach.isOneName = l.excerptCount < excerptsMax
+	return p
 }
 
 // floorOf returns where the history of a state begins, and whether that is before the history in memory.

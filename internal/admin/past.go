@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/okapi-kv/okapi/internal/budget"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
@@ -114,7 +113,7 @@ func (d handlers) openPast(ctx context.Context, r *reach, m *moment, at state.Mo
 
 // excerpt returns the state of a state.ExcerptQuery, or nil.
 func (d handlers) excerpt(ctx context.Context, r *reach, seq uint64, historyBytes int) *pastState {
-	if !r.isOneName || d.excerpts == nil || !budget.HoldExcerpt(ctx, int64(historyBytes)) {
+	if !r.isOneName || d.excerpts == nil {
 		return nil
 	}
 	v, found := d.excerpts(ctx, state.ExcerptQuery{Name: r.subtree.Name, Node: r.subtree.Node, Seq: seq, HistoryBytes: historyBytes})

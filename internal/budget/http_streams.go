@@ -1,6 +1,10 @@
 package budget
 
-import "context"
+import (
+	"context"
+	"sync"
+	"time"
+)
 
 const (
 	// PageBytes is the size of a large page.
@@ -49,19 +53,22 @@ func (p *Page) Release() {
 	p.isLarge = false
 }
 
-// HoldExcerpt reserves memory for an excerpt of the history until the request ends, and reports whether there was
-// enough. All excerpts may take a quarter of what answers may.
-func HoldExcerpt(ctx context.Context, bytes int64) bool {
+// All excerpts may take one excerptsPart-th of what answers may. A request waits at most excerptWait for others, whose
+// clients may never read.
+const excerptsPart, excerptWait = 4, 5 * time.Second
+
+// HoldExcerpt reserves memory for an excerpt of the history, and reports whether there was enough.
+func HoldExcerpt(ctx context.Context, bytes int64) (release func(), ok bool) {
 	m := memoryOf(ctx)
 	if m == nil {
-		return true
+		return func() {}, true
 	}
-	if m.excerpts.Add(bytes) > m.max/4 {
-		m.excerpts.Add(-bytes)
-		return false
+	ctx, cancel := context.WithTimeout(ctx, excerptWait)
+	defer cancel()
+	if bytes > m.max/excerptsPart || m.excerpts.Acquire(ctx, bytes) != nil {
+		return func() {}, false
 	}
-	context.AfterFunc(ctx, func() { m.excerpts.Add(-bytes) })
-	return true
+	return sync.OnceFunc(func() { m.excerpts.Release(bytes) }), true
 }
 
 // TakeTurn waits until a request may use a CPU for a few milliseconds: see Memory.BeginLarge. It also returns when ctx

@@ -3,6 +3,8 @@ package budget
 import (
 	"runtime"
 	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
 )
 
 // Memory limits the answers that all clients of a member have requested and not read.
@@ -32,12 +34,12 @@ type Memory struct {
 	bodies atomic.Int64
 	// pages is the same for the large pages of HTTP answers.
 	pages atomic.Int64
-	// excerpts is the sum of HoldExcerpt.
-	excerpts atomic.Int64
+	// excerpts is for HoldExcerpt.
+	excerpts *semaphore.Weighted
 }
 
 func newMemory(most int64) *Memory {
-	return &Memory{max: most, turns: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
+	return &Memory{max: most, excerpts: semaphore.NewWeighted(most / excerptsPart), turns: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 }
 
 const (

@@ -1,10 +1,12 @@
 package budget
 
 import (
+	"context"
 	"runtime"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -150,4 +152,18 @@ func TestLargeAnswerBesideOpenCalls(t *testing.T) {
 	if calls.Add(-most / 2); m.calls.Load() != 0 {
 		t.Errorf("%d bytes are counted for calls that have ended", m.calls.Load())
 	}
+}
+
+func TestExcerptsWaitForEachOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := context.WithValue(t.Context(), answerKey{}, &answer{memory: newMemory(100 * excerptsPart)})
+		release, _ := HoldExcerpt(ctx, 60)
+		time.AfterFunc(time.Second, release)
+		if _, ok := HoldExcerpt(ctx, 60); !ok {
+			t.Error("an excerpt did not wait for the one before it")
+		}
+		if _, ok := HoldExcerpt(ctx, 60); ok {
+			t.Error("the excerpts take more than their part")
+		}
+	})
 }

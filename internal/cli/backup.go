@@ -159,7 +159,7 @@ func verifyAll(ctx context.Context, place backup.Place, out io.Writer) error {
 			fmt.Fprintln(out, doubt)
 		}
 	}
-	return cmp.Or(ctx.Err(), err)
+	return cmp.Or(ctx.Err(), err, place.VerifySnapshots(ctx))
 }
 
 // verify tests the series with the newest change.

@@ -16,7 +16,7 @@ func (r *Replica) openArchive() (err error) {
 		FS: disk.FS, Dir: disk.Dir, SnapshotDir: disk.SnapshotDir(), Log: disk.Log, Logger: r.opts.Logger,
 		Age: r.opts.ArchiveAge, Bytes: r.opts.ArchiveBytes, Seed: disk.Seed, Cluster: disk.Cluster, LastEdit: r.store.LastEdit,
 		CheckMemory: r.opts.CheckMemory, MemoryBytes: r.opts.MemoryBytes, Read: r.store.Read, IndexReserve: neededSpace(true, r.opts.DiskReserve),
-		PartReserve: r.opts.DiskReserve / 4,
+		PartReserve: r.opts.DiskReserve / 4, ReportUnreadable: func(index uint64, err error) { r.snapshots.reportUnreadable(index, err) },
 	}, r.store.Saved())
 	if err == nil {
 		r.store.KeepSnapshots(r.archive.Needs)

@@ -141,6 +141,9 @@ func TestCopyDoesNotTakeTheBackups(t *testing.T) {
 	drill.start().put("/config", "drill")
 	awaitText(t, "drill", "get /config --from", to)
 	drill.Kill()
+	time.Sleep(time.Second) // Series have their names to the second.
+	between := time.Now()
+	time.Sleep(time.Second)
 	original.Signal(syscall.SIGCONT)
 	original.put("/config", "production")
 	awaitText(t, "name the one that you want", "get /config --from", to)
@@ -148,6 +151,12 @@ func TestCopyDoesNotTakeTheBackups(t *testing.T) {
 	must(t, err)
 	awaitText(t, "production", "get /config --from", series[len(series)-1])
 	awaitText(t, "data of the copy", "backup verify", series[len(series)-1])
+	awaitText(t, "no log for", "get /config --from", to, timeFlag(between))
+	original.Terminate()
+	must(t, os.RemoveAll(series[0]+"/snapshots"))
+	if got := tools.RunOkapi(t, "backup", "verify", "--all", to); !got.Failed() || !strings.Contains(got.Messages, "has no snapshot") {
+		t.Errorf("%v\nwant an error for %s", got, series[0])
+	}
 }
 
 func TestPruningKeepsWhatFollowsAGap(t *testing.T) {

@@ -91,6 +91,18 @@ func TestDamagedOldSnapshotsCostNoHistory(t *testing.T) {
 	awaitLine(s.single, "a snapshot of the history is damaged")
 }
 
+func TestDamagedNewestSnapshotIsReplaced(t *testing.T) {
+	s := indexed{single: newSingle(t).start()}
+	rev := s.put("key:config", "old")
+	s.do("compact --yes", s.put("key:config", "new"))
+	snapshots := s.files("../snap*/*.snap")
+	must(t, os.Truncate(snapshots[len(snapshots)-1], 100))
+	awaitText(t, "cannot be read", "get key:config --rev", rev, "--endpoints", s.Client)
+	awaitLine(s.single, "snapshot written")
+	s.Terminate()
+	awaitText(t, "new", "get key:config --endpoints", s.start().Client)
+}
+
 func TestForgetRemovesTheIndex(t *testing.T) {
 	s := newIndexed(t)
 	old := s.files("*-index-part")

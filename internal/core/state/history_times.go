@@ -52,14 +52,15 @@ func (t *timeline) note(now timePoint) {
 }
 
 // thinned drops time points until a quarter of the list is free. Changes up to a dropped one count as made at the next
-// one. Both points around a step back of the clock stay, unless there are too many.
+// one. Both points around a step back of the clock stay, unless there are too many. An age is the sum of the
+// steps since, each up to jumpMS: the clock may be wrong just now.
 func (t timeline) thinned() timeline {
-	newest := t[len(t)-1].time
 	for shift := ageShift; shift >= 0 && len(t) > timePointsMax/4*3; shift-- {
 		kept := len(t) - 1 // from here on
-		for i := kept - 1; i >= 0; i-- {
+		for i, age := kept-1, int64(0); i >= 0; i-- {
 			at := t[i].time
-			if i == 0 || shift > 0 && (at < t[i-1].time || t[i+1].time < at || t[kept].time-at > max(newest-at, at-newest)>>shift) {
+			age += min(max(t[i+1].time-at, 0), jumpMS)
+			if i == 0 || shift > 0 && (at < t[i-1].time || t[i+1].time < at || t[kept].time-at > age>>shift) {
 				kept--
 				t[kept] = t[i]
 			}

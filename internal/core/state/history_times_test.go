@@ -61,3 +61,18 @@ func TestThinningKeepsATimeAmbiguous(t *testing.T) {
 		t.Errorf("%d time points give the places %v, want 30000 and 60001", len(all), got)
 	}
 }
+
+func TestThinningAtAWrongClock(t *testing.T) {
+	const year = 365 * 24 * 3600 * 1000
+	for _, off := range []int64{-25 * year, 25 * year} {
+		var all timeline
+		for i := range int64(timePointsMax + 1) {
+			all.note(timePoint{time: 50*year + i*timePointMS + i/65_000*off, seq: uint64(1 + i)})
+		}
+		for i, at := range all[1:] {
+			if gap := at.seq - all[i].seq; gap > 15 {
+				t.Fatalf("a clock that is off by %d ms leaves a gap of %d s", off, gap)
+			}
+		}
+	}
+}

@@ -50,6 +50,8 @@ type Options struct {
 	Cluster uint64
 	// LastEdit returns the last entry with a change by okapi's commands: see apply.Store.LastEdit.
 	LastEdit func() uint64
+	// ReportUnreadable is called if the newest snapshot is damaged. It may be nil.
+	ReportUnreadable func(index uint64, err error)
 	// CheckMemory is for Replay.
 	CheckMemory func() error
 	// MemoryBytes is how much memory the member may use; 0 if that is unknown.
@@ -214,11 +216,7 @@ func (a *Archive) add(taken apply.Point, hasEdits bool) {
 	if err != nil {
 		a.opts.Logger.Warn("the log cannot be archived: the history has a gap", "from", span.From.Index, "to", taken.Index, "error", err)
 	}
-	nowMS := taken.TimeMS
-	if nowMS-span.From.TimeMS > a.opts.Age.Milliseconds() { // The clock may be wrong. The next part decides.
-		nowMS = span.From.TimeMS
-	}
-	a.removeOld(nowMS)
+	a.removeOld(min(span.From.TimeMS, taken.TimeMS)) // The clock may be ahead. The next part decides.
 }
 
 // write writes the file of a part. The entries come from the log. Names sort by the last entry.

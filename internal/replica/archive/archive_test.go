@@ -111,26 +111,28 @@ func TestWhichPartsStay(t *testing.T) {
 	m.start(t, 20)
 	check("a restart", "1-10 10-20 ")
 	m.add(75)
-	check("what ends more than an hour ago goes", "10-20 20-75 ")
+	check("the clock may be ahead", "1-10 10-20 20-75 ")
+	m.add(76)
+	check("what ends more than an hour ago goes", "10-20 20-75 75-76 ")
 	if since, bytes := m.Since(); m.First() != 10 || since != momentAt(10).TimeMS || bytes < 65_000 {
 		t.Errorf("the oldest snapshot that it needs is %d, want 10; it is from %d ms, and the archive has %d bytes", m.First(), since, bytes)
 	}
-	m.add(75)
-	check("the same snapshot again", "10-20 20-75 ")
+	m.add(76)
+	check("the same snapshot again", "10-20 20-75 75-76 ")
 	m.start(t, 77)
-	check("a crash between a snapshot and its part", "10-20 20-75 75-77 ")
+	check("a crash between a snapshot and its part", "10-20 20-75 75-76 76-77 ")
 	m.log.first = 105
 	m.add(110)
-	check("the log was replaced", "20-75 75-77 ")
+	check("the log was replaced", "10-20 20-75 75-76 76-77 ")
 	m.log.first = 116
 	m.SkipTo(m.snapshot(115))
 	m.add(120)
-	check("a snapshot came from another member", "20-75 75-77 115-120 ")
+	check("a snapshot came from another member", "20-75 75-76 76-77 115-120 ")
 	if since, _ := m.Since(); since != momentAt(115).TimeMS {
 		t.Errorf("every moment is there from %d ms on, want those after the gap", since)
 	}
 	m.start(t, 119)
-	check("a part is newer than the state", "20-75 75-77 ")
+	check("a part is newer than the state", "20-75 75-76 76-77 ")
 	m.Add(m.snapshot(140), false)
 	check("the disk is almost full", "")
 	m.opts.Bytes = 3000

@@ -36,7 +36,7 @@ func (a *Archive) EntriesAfter(index uint64, head apply.Point) (end apply.Point,
 func (a *Archive) pages(p part) Pages {
 	return func(fn func([]*raftpb.Entry) error) error {
 		err := a.entries(&p, fn)
-		if damage, is := errors.AsType[*snapshot.CorruptError](err); is && damage.Cause == nil {
+		if isDamage(err) {
 			a.removeDamaged(p.name, err)
 		}
 		return err
@@ -79,4 +79,10 @@ func (a *Archive) entries(p *part, fn func([]*raftpb.Entry) error) error {
 		}
 		return fn(page)
 	})
+}
+
+// isDamage reports whether a file has wrong content, so that another try cannot help.
+func isDamage(err error) bool {
+	damage, is := errors.AsType[*snapshot.CorruptError](err)
+	return is && damage.Cause == nil
 }

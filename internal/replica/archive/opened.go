@@ -109,8 +109,11 @@ const windowBytes, windowBytesMax = 32 << 20, 1 << 30
 // is reclaimed, so all its moments can be read.
 func (a *Archive) load(ctx context.Context, parts []part, m state.Moment) error {
 	r, err := a.loadBase(ctx, parts[0].From)
-	if damage, is := errors.AsType[*snapshot.CorruptError](err); is && damage.Cause == nil && a.dropBase(parts[0].name) {
+	if isDamage(err) && a.dropBase(parts[0].name) {
 		return errDamagedBase
+	}
+	if isDamage(err) && parts[0].name == "" && a.opts.ReportUnreadable != nil {
+		a.opts.ReportUnreadable(parts[0].From.Index, err)
 	}
 	if err != nil {
 		return err

@@ -92,17 +92,19 @@ func (s Series) Doubt(ctx context.Context) string {
 	if place, err := Open(cmp.Or(parent, "."), ""); err == nil && own.Cluster != 0 {
 		all, _ = place.Series(ctx) // The user may have permissions for only one series.
 	}
-	if !slices.ContainsFunc(all, func(other Series) bool { return other.Cluster == own.Cluster && other.Folder != folder }) {
-		return warnUnusable(ctx, slices.DeleteFunc(all, func(other Series) bool { return other.Folder <= folder }))
+	hasTwin := slices.ContainsFunc(all, func(other Series) bool { return other.Cluster == own.Cluster && other.Folder != folder })
+	warning := warnUnusable(ctx, slices.DeleteFunc(all, func(other Series) bool { return other.Folder <= folder }))
+	if !hasTwin {
+		return warning
 	}
-	return "warning: this cluster has several series. If a copy of a data directory has run with this --backup-to, one has the data of the copy: " +
+	return strings.TrimPrefix(warning+"\n", "\n") + "warning: this cluster has several series. If a copy of a data directory has run with this --backup-to, one has the data of the copy: " +
 		"the leader names its own in its log and in okapi status -o json"
 }
 
 func warnUnusable(ctx context.Context, later []Series) string {
 	for _, s := range later {
 		if snapshots, err := s.Snapshots(ctx); err == nil && len(snapshots) == 0 {
-			return fmt.Sprintf("warning: the later series %s has no snapshot, so the writes of that cluster cannot be restored", s)
+			return fmt.Sprintf("warning: the later series %s has no snapshot, so its writes cannot be restored", s)
 		}
 	}
 	return ""
@@ -129,11 +131,21 @@ func (p Place) Choose(ctx context.Context, target Target) (Series, error) {
 		return len(all) > 1 && (target.TimeMS == 0 || target.TimeMS < min(l.Begun.UnixMilli(), l.Ranges[0].From.TimeMS))
 	})
 	if len(found) == 1 {
-		return found[0].Series, nil
+		return found[0].Series, found[0].checkGap(all, target)
 	}
 	var choices strings.Builder
 	for _, l := range all {
 		fmt.Fprintf(&choices, "\n  %s ends at %s", l.Series, Describe(l.End().Point))
 	}
 	return Series{}, fmt.Errorf("%s has the backups of %d clusters: name the one that you want%s", p.Location, len(all), &choices)
+}
+
+// checkGap returns an error if a time is after the end of a series, and its cluster has gone on in another one.
+func (l Listing) checkGap(all []Listing, target Target) error {
+	i := slices.IndexFunc(all, func(other Listing) bool { return other.Cluster == l.Cluster && other.Folder != l.Folder })
+	if i < 0 || target.TimeMS <= l.End().TimeMS {
+		return nil
+	}
+	return fmt.Errorf("the backups have no log for %s: the nearest moments are %s in %s and %s in %s",
+		target, AtFlag(l.End().Point), l.Series, AtFlag(all[i].Ranges[0].From.Point), all[i].Series)
 }

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/replica/archive"
@@ -44,4 +45,17 @@ func (s Series) hasLost(ctx context.Context, files []File) bool {
 	}
 	logs, err := s.Logs(ctx, 0)
 	return err == nil && slices.ContainsFunc(files, func(f File) bool { return !slices.Contains(snapshots, f) && !slices.Contains(logs, f) })
+}
+
+// VerifySnapshots returns an error if a series has log, but no snapshot. List leaves out such a series.
+func (p Place) VerifySnapshots(ctx context.Context) error {
+	all, err := p.Series(ctx)
+	for _, s := range all {
+		l, failed := s.listing(ctx)
+		if failed == nil && l.Files > 0 && l.Snapshots == 0 {
+			failed = fmt.Errorf("%s has no snapshot, so its writes cannot be restored: if its cluster runs, see okapi status", s)
+		}
+		err = errors.Join(err, failed)
+	}
+	return err
 }
