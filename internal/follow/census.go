@@ -26,7 +26,14 @@ func (f *Forwarder) ownSessions(l *link) []int64 {
 		return live
 	}
 	isConnected := f.o.Connected()
-	return slices.DeleteFunc(live, func(id int64) bool { return !isConnected[id] })
+	own := slices.DeleteFunc(live, func(id int64) bool {
+		_, isEdit := f.editSessions.Load(id)
+		return !isConnected[id] && !isEdit
+	})
+	if len(own) < len(live) { // A connection learns its session a moment after the link.
+		time.AfterFunc(quietInterval, l.wake)
+	}
+	return own
 }
 
 // reportSessions names the sessions of this member. If that fails, they count as clients of the ZooKeeper.

@@ -39,9 +39,12 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 		return r, err
 	}
 	own := command.Caller{Protocol: command.ZooKeeper, Session: open.ID, Generation: session.Generation, Identities: caller.Identities}
+	f.editSessions.Store(open.ID, true)
 	defer func() {
 		own.Sequence++
-		_ = f.Submit(own, &command.CloseSession{}, func(state.Result, error) {}) // Otherwise it expires.
+		if f.Submit(own, &command.CloseSession{}, func(state.Result, error) { f.editSessions.Delete(open.ID) }) != nil {
+			f.editSessions.Delete(open.ID) // It expires.
+		}
 	}()
 	// The copy has the session, and so all earlier changes. A plan on an older one could inherit an open ACL.
 	for began := time.Now(); time.Since(began) < raiseMax; {

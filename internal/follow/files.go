@@ -266,6 +266,7 @@ func (f *Follower) compareWithServer(ctx context.Context, where *folders, s *fil
 		f.setStatus(func(now *Status) {
 			if err == nil {
 				f.hasPeers = hasPeers(answer) || !known && where.hasEpoch()
+				now.NotServing = strings.Contains(answer, "not currently serving")
 			}
 			f.reached = f.reached || err == nil && (!known || zxid > s.zxid-pendingMax) // Its last transactions may not be applied yet.
 			if now.Unreached = where.clients; f.reached {

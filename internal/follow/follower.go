@@ -159,6 +159,8 @@ type Status struct {
 	// Unreached is where the clients of a single server should connect, but no such server has answered yet. A cutover
 	// then cannot tell whether it has stopped.
 	Unreached string
+	// NotServing says that this server waits for a leader.
+	NotServing bool
 	// ReplacedRuns says that the cluster has replaced the ZooKeeper, and that a server there leads and may have
 	// clients. Unstopped says that it has none.
 	ReplacedRuns, Unstopped bool

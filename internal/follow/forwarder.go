@@ -26,6 +26,8 @@ type Forwarder struct {
 
 	// used says that there has been a connection.
 	used atomic.Bool
+	// editSessions has the ids of the sessions of Edit, which have no client connection.
+	editSessions sync.Map
 
 	mu   sync.Mutex
 	link *link

@@ -31,6 +31,8 @@ type Record struct {
 	Ensemble string `json:"ensemble,omitempty"`
 	// ReplacedAt is state.Following.ReplacedAt before the first undo since the cutover. An undo that fails moves that.
 	ReplacedAt int64 `json:"replaced_at,omitempty"`
+	// LedEpoch is the last epoch that okapi has offered to an old server; 0 if that is unknown.
+	LedEpoch int64 `json:"led_epoch,omitempty"`
 	// UsersRevision is the revision of the users and roles that are copied from an etcd. UsersDiffer says that the etcd
 	// has other ones now, or that this is unknown.
 	UsersRevision int64 `json:"users_revision,omitempty"`
@@ -132,6 +134,9 @@ func (s *Records) flagsIn(v state.View) Flags {
 // removed members: a read-only trial does not end by itself.
 func (s *Records) Resume(ctx context.Context) error {
 	return s.update(ctx, func(v state.View, r *Record) error {
+		if r.Rejected != "" {
+			r.LedEpoch = 0
+		}
 		r.Rejected, r.Restored, r.Flags = "", r.Restored && r.Rejected == "", maps.Clone(r.Flags)
 		maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := state.Members(v).ByID(id); return !is })
 		return nil

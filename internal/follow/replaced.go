@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 	"github.com/okapi-kv/okapi/internal/zkfile"
@@ -27,6 +28,8 @@ const (
 
 // adviceDiverged ends a verdict about a replaced source.
 const adviceDiverged = "Only it has these writes: copy what you need to okapi. Then stop it, and run okapi follow resume, which gives up the rest"
+
+var errRanAlone = errors.New("the ZooKeeper has run alone without okapi follow undo, and may have taken writes. " + adviceDiverged)
 
 var errRunsAgain = errors.New("the ZooKeeper that this cluster has replaced runs: clients that write there write to old data, so stop it")
 
@@ -51,7 +54,7 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	cutover := state.Following{ReplacedAt: cmp.Or(f.o.Records.Load().ReplacedAt, now.ReplacedAt)}
 	f.observed = max(f.observed, cutover.ReplacedAt)
 	if since>>32 >= cutover.FirstOwnEpoch() { // Its servers have followed okapi, so their own zxids look like okapi's.
-		f.o.Records.reject(ctx, errors.New("the ZooKeeper has run alone without okapi follow undo, and may have taken writes. "+adviceDiverged))
+		f.o.Records.reject(ctx, errRanAlone)
 		return
 	}
 	path, err := f.awaitWrite(ctx, now.Servers)
@@ -62,6 +65,31 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 		f.checkedAt = time.Time{} // It may have stopped.
 	}
 	f.o.Log.Debug("okapi has observed the replaced ZooKeeper", "written", path, "end", err)
+}
+
+// Admit stores the epoch that an old server is offered. An ensemble that has run alone has begun a later epoch, which
+// its servers show when they return. So okapi need not have seen it run.
+func (s *Records) Admit(ctx context.Context, accepted, offered int64) error {
+	return s.update(ctx, func(v state.View, r *Record) error {
+		now := state.FollowingOf(v)
+		switch now.ReplacedAt = cmp.Or(r.ReplacedAt, now.ReplacedAt); {
+		case len(now.Servers) == 0 || state.Level(v) < command.LevelSourceNotes:
+		case r.LedEpoch >= now.FirstOwnEpoch() && accepted > r.LedEpoch:
+			return quorum.ErrNewer
+		default:
+			r.LedEpoch = max(r.LedEpoch, offered)
+		}
+		return nil
+	})
+}
+
+// RejectNewer stores that an old server has returned with transactions of its own.
+func (s *Records) RejectNewer(ctx context.Context) {
+	var now state.Following
+	s.member.Read(func(v state.View) { now = state.FollowingOf(v) })
+	if len(now.Servers) > 0 && !now.IsCopy() {
+		s.reject(ctx, fmt.Errorf("%w. If this comes again, first move version-2 out of its dataDir and dataLogDir", errRanAlone))
+	}
 }
 
 // findReplaced returns the server that leads a replaced ZooKeeper, or "". All after the zxid since is its own.

@@ -89,6 +89,9 @@ func (s *Server) serveLearner(ctx context.Context, conn net.Conn) {
 	for id, one := range l.sessions {
 		s.requests.forget(id, one.generation, one.sequence)
 	}
+	if errors.Is(err, quorum.ErrNewer) {
+		s.o.RejectNewer(ctx)
+	}
 	if ctx.Err() == nil && !errors.Is(err, errNotLeading) { // Observers try all members.
 		s.report(l, err)
 	}
@@ -135,6 +138,12 @@ func (s *Server) dropAllIfGivenBack() {
 }
 
 func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
+	if _, _, err := l.s.leads(); err != nil {
+		return err
+	}
+	if err := l.s.o.Member.ReadIndex(ctx); err != nil { // A new leader may not have applied what the observer has.
+		return err
+	}
 	isCopy := false
 	if l.epoch, isCopy, err = l.s.leads(); isCopy {
 		select { // An observer tries again at once, and logs each attempt.
@@ -146,7 +155,8 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 	if err != nil {
 		return err
 	}
-	if l.conn, err = quorum.Accept(conn, l.epoch, silenceMax, l.s.refusal); err != nil {
+	refuse := func(id, accepted int64) error { return l.s.refusal(ctx, id, accepted, l.epoch) }
+	if l.conn, err = quorum.Accept(conn, l.epoch, silenceMax, refuse); err != nil {
 		return err
 	}
 	if err := l.join(); err != nil {
@@ -176,7 +186,7 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 
 // refusal returns why a server may not follow, or nil. If the members have the addresses of the ZooKeeper that they
 // have replaced, okapi must not take itself for that.
-func (s *Server) refusal(id int64) error {
+func (s *Server) refusal(ctx context.Context, id, accepted, offered int64) error {
 	hasReplaced := false
 	s.o.Member.Read(func(v state.View) { hasReplaced = len(state.FollowingOf(v).Servers) > 0 })
 	switch {
@@ -185,7 +195,7 @@ func (s *Server) refusal(id int64) error {
 	case s.o.Diverged() != nil:
 		return errDiverged
 	}
-	return nil
+	return s.o.Admit(ctx, accepted, offered)
 }
 
 // join brings the observer up to date, and waits until it has stored that.

@@ -64,6 +64,10 @@ type Options struct {
 	Log     *slog.Logger
 	// Diverged returns an error if the old servers have writes that this cluster lacks. A snapshot would replace these.
 	Diverged func() error
+	// Admit stores the epoch that a server is offered. It returns quorum.ErrNewer if the server has accepted an epoch
+	// from another leader. RejectNewer stores that verdict for Diverged.
+	Admit       func(ctx context.Context, accepted, offered int64) error
+	RejectNewer func(ctx context.Context)
 	// Translate returns the command for a write of ZooKeeper's protocol; nil if it is none.
 	Translate func(op jute.OpCode, record []byte) command.Command
 	// ErrorCode returns the number that a client gets for a refusal.

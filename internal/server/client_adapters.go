@@ -155,11 +155,12 @@ func (r zkReplica) ReadTree(seq uint64, zxid int64, fn func(v state.View)) bool 
 
 // Touch implements zk.Replica.
 func (r zkReplica) Touch(session, timeoutMS int64, heard *zk.RecentTouches) bool {
+	// A follower needs both leaders: it may have missed a cutover, and a replaced ZooKeeper still confirms sessions.
+	isLive := r.replica.Touch(session, timeoutMS, (*consensus.RecentTouches)(heard))
 	if r.replica.Store().FollowsZooKeeper() {
-		// A member that is cut off may have missed a cutover, and a replaced ZooKeeper still confirms sessions.
-		return !r.replica.Status().DiskFull && r.forwarder.Touch(session, int32(timeoutMS)) && r.replica.SinceConfirmed().Milliseconds() <= timeoutMS/3
+		return !r.replica.Status().DiskFull && r.forwarder.Touch(session, int32(timeoutMS)) && isLive
 	}
-	return r.replica.Touch(session, timeoutMS, (*consensus.RecentTouches)(heard))
+	return isLive
 }
 
 // Status implements zk.Replica.

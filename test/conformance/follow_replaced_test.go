@@ -153,6 +153,10 @@ func TestWayBackAfterRunningAlone(t *testing.T) {
 	s.observe(serverLines(t, s.old), "")
 	s.await("have everything", "follow undo")
 	s.await("nobody can write", "follow status")
+	s.Kill()
+	restoreFiles(t, files) // okapi reads this zoo.cfg too.
+	s.Start()
+	s.await("nobody can write", "follow status")
 	conn := runAlone()
 	requireNames(t, "the ZooKeeper", want, func() ([]string, error) { names, _, err := conn.Children("/a"); return names, err })
 	succeed(t, errorOf(createAt(conn, "/later"))) // Its log has a gap where it got the snapshot.
@@ -184,4 +188,25 @@ func TestWayBackSkippedDuringOutage(t *testing.T) {
 	succeed(t, errorOf(createAt(connectZK(t, s.server.ZooKeeper), "/only-there")))
 	s.Start()
 	s.await("has run alone", "follow status")
+}
+
+// okapi never sees the ZooKeeper run alone. It has higher zxids when the server returns.
+func TestWayBackAfterUnseenWrites(t *testing.T) {
+	s := replaceOneServer(t, false)
+	files := s.observe(serverLines(t, s.old), "")
+	s.await("server.1 has everything", "follow status")
+	s.Kill()
+	s.stopServer()
+	restoreFiles(t, files)
+	s.old.Start()
+	succeed(t, errorOf(createAt(connectZK(t, s.server.ZooKeeper), "/only-there")))
+	s.stopServer()
+	s.Start()
+	for range 10 {
+		s.run("put /a later")
+	}
+	s.observe(serverLines(t, s.old), "")
+	s.await("has run alone", "follow status")
+	s.want("compares the source", "follow resume")
+	s.await("server.1 has everything", "follow status")
 }

@@ -1,7 +1,10 @@
 package conformance
 
 import (
+	"fmt"
 	"net"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -43,4 +46,22 @@ func TestFollowWaitsForSessionThatHasLeft(t *testing.T) {
 	t.Cleanup(conn.Close)
 	succeed(t, errorOf(createAt(conn, "/a")), first.Close())
 	o.want("not at this cluster: 1", "follow finish")
+}
+
+// The session of a command has no connection, and still belongs to okapi.
+func TestFollowNamesSessionsOfCommands(t *testing.T) {
+	o := startTrial(t, 1, "--follow-zookeeper", startEnsemble(t, 1).Members[0].Peer)
+	var writers sync.WaitGroup
+	var isDone atomic.Bool
+	defer writers.Wait()
+	defer isDone.Store(true)
+	for i := range 8 {
+		writers.Go(func() {
+			for !isDone.Load() {
+				o.run(fmt.Sprintf("put /k%d v", i))
+			}
+		})
+	}
+	o.await("k7", "ls /")
+	o.want("belong to this cluster now", "follow finish")
 }

@@ -33,12 +33,13 @@ const OkapiID = 126
 var ErrVoter = errors.New("its zoo.cfg makes it a voter: add peerType=observer there, and :observer to its own server line, and start it again")
 
 // ErrNewer says that a server has followed a leader with higher zxids. Such a server would refuse to follow.
-var ErrNewer = errors.New("it has run without this cluster since it followed last, so its zxids are higher: move the folder version-2 out of its dataDir and dataLogDir, and start it again")
+var ErrNewer = errors.New("it has run without this cluster since it followed last, and may have writes that okapi lacks: copy what you need, move the folder version-2 out of its dataDir and dataLogDir, and start it again")
 
 // Accept begins to lead the observer at the other end of a connection. epoch is the high half of the zxids to come.
-// silence is the longest time without a packet from the observer. An error of refuse is returned before the
-// server learns the epoch, which it would keep. With it, ErrVoter and ErrNewer, the Learner only has its ID.
-func Accept(conn net.Conn, epoch int64, silence time.Duration, refuse func(id int64) error) (*Learner, error) {
+// silence is the longest time without a packet from the observer. refuse gets the last epoch that the server has
+// accepted. Its error is returned before the server learns the new one, which it would keep.
+// With it, ErrVoter and ErrNewer, the Learner only has its ID.
+func Accept(conn net.Conn, epoch int64, silence time.Duration, refuse func(id, accepted int64) error) (*Learner, error) {
 	l := &Learner{conn: limitedConn{conn, silence}, from: limitedConn{conn, silence}}
 	l.in = bufio.NewReader(&l.from)
 	const idBytes, oldInfoBytes = 8, 12
@@ -51,7 +52,7 @@ func Accept(conn net.Conn, epoch int64, silence time.Duration, refuse func(id in
 		return nil, fmt.Errorf("%w: type %d instead of the number of an observer", ErrPacket, info.Type)
 	}
 	l.ID, l.IsOld = int64(binary.BigEndian.Uint64(info.Data)), len(info.Data) <= oldInfoBytes
-	switch refusal := refuse(l.ID); {
+	switch refusal := refuse(l.ID, info.Zxid>>32); {
 	case refusal != nil:
 		return l, refusal
 	case isVoter:
