@@ -201,7 +201,7 @@ func followingText(now *api.Following) string {
 		return "follows no ZooKeeper"
 	case server == "" && problem == "":
 		return fmt.Sprintf("has the znodes of %s up to zxid %s, and is about to connect again", from, now.Zxid)
-	case server == "":
+	case server == "" || problem != "":
 		return fmt.Sprintf("has the znodes of %s up to zxid %s, but gets nothing new: %s", from, now.Zxid, problem)
 	case now.CatchingUp:
 		return fmt.Sprintf("catches up with %s, from zxid %s on", server, now.Zxid)
