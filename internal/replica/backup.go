@@ -41,9 +41,10 @@ func (r *Replica) NewSnapshot(ctx context.Context) (at apply.Point, file io.Read
 	}
 	opened, err := snapshot.Open(r.opts.Disk.FS, snapshot.Name(r.opts.Disk.SnapshotDir(), at.Index, at.Term))
 	if err != nil {
+		r.snapshots.reportUnreadable(at.Index, err)
 		return at, nil, err
 	}
-	return at, &unforgotten{opened.Bytes(), opened, r, at.Index}, nil
+	return at, &unforgotten{&sentBody{io.NopCloser(opened.Bytes()), r.snapshots, at.Index}, opened, r, at.Index}, nil
 }
 
 // errForgotten ends the backup of a snapshot that may have a forgotten value.

@@ -38,6 +38,8 @@ type eraser struct {
 	base atomic.Uint64
 	// erased is the end of the history for which no file is left.
 	erased atomic.Uint64
+	// damaged is an index up to which the log has a damaged entry, or 0. Steps 1 to 3 remove that too.
+	damaged atomic.Uint64
 	// busy says that files were found, and failed that one could not be removed. They belong to the snapshotter.
 	busy, failed bool
 }
@@ -60,7 +62,7 @@ func (e *eraser) archiveIsOld() bool {
 
 // maybeBegin asks the snapshotter for a step, if one may be left.
 func (e *eraser) maybeBegin() {
-	if !e.r.IsErasing() {
+	if !e.r.IsErasing() && e.damaged.Load() == 0 {
 		return
 	}
 	select {
@@ -71,11 +73,24 @@ func (e *eraser) maybeBegin() {
 
 // step does the next step. Only the snapshotter calls it.
 func (e *eraser) step(ctx context.Context) {
+	if damaged := e.damaged.Load(); damaged != 0 && e.dropSegments(ctx, damaged) {
+		e.damaged.Store(0)
+		e.r.opts.Logger.Info("the damaged part of the log is replaced by a snapshot", "index", damaged)
+	}
+	switch end := e.r.store.HistoryEnd(); {
+	case !e.r.IsErasing():
+	case e.dropSegments(ctx, end):
+		e.finish(ctx, end)
+	default:
+		e.busy = true
+	}
+}
+
+// dropSegments does the next of steps 1 to 3 for the log up to an index. It returns true if none is left.
+func (e *eraser) dropSegments(ctx context.Context, end uint64) (isDone bool) {
 	r := e.r
-	end := r.store.HistoryEnd()
 	old := r.opts.Disk.Log.Old(end)
 	needed := max(end, old.Last)
-	e.busy = e.busy || old.Segments > 0
 	switch {
 	case old.Open:
 	case e.base.Load() < needed:
@@ -85,8 +100,9 @@ func (e *eraser) step(ctx context.Context) {
 	case old.Segments > 0:
 		r.inbox.put(consensus.DropLog{Index: needed})
 	default:
-		e.finish(ctx, end)
+		return true
 	}
+	return false
 }
 
 // finish removes the snapshots before the end of the history, and what is left of their archive.

@@ -3,9 +3,13 @@ package replica
 import (
 	"context"
 	"errors"
+	"fmt"
+
+	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
+	"github.com/okapi-kv/okapi/internal/wal"
 )
 
 // openArchive opens the archive.
@@ -13,7 +17,7 @@ func (r *Replica) openArchive() (err error) {
 	disk := r.opts.Disk
 	r.indexDue = make(chan struct{}, 1)
 	r.archive, err = archive.Open(archive.Options{
-		FS: disk.FS, Dir: disk.Dir, SnapshotDir: disk.SnapshotDir(), Log: disk.Log, Logger: r.opts.Logger,
+		FS: disk.FS, Dir: disk.Dir, SnapshotDir: disk.SnapshotDir(), Log: watchedLog{disk.Log, r}, Logger: r.opts.Logger,
 		Age: r.opts.ArchiveAge, Bytes: r.opts.ArchiveBytes, Seed: disk.Seed, Cluster: disk.Cluster, LastEdit: r.store.LastEdit,
 		CheckMemory: r.opts.CheckMemory, MemoryBytes: r.opts.MemoryBytes, Read: r.store.Read, IndexReserve: neededSpace(true, r.opts.DiskReserve),
 		PartReserve: r.opts.DiskReserve / 4, ReportUnreadable: func(index uint64, err error) { r.snapshots.reportUnreadable(index, err) },
@@ -21,6 +25,27 @@ func (r *Replica) openArchive() (err error) {
 	if err == nil {
 		r.store.KeepSnapshots(r.archive.Needs)
 		r.store.KeepVersions(r.archive.Indexed)
+	}
+	return err
+}
+
+// watchedLog lets the eraser remove damage that the archive finds in the log. The next start would fail on it, and the
+// state is still in memory.
+type watchedLog struct {
+	archive.Log
+	r *Replica
+}
+
+// Scan implements archive.Log.
+func (l watchedLog) Scan(lo, hi uint64, fn func([]*raftpb.Entry) error) error {
+	err := l.Log.Scan(lo, hi, fn)
+	damage, is := errors.AsType[*wal.CorruptError](err)
+	if !is {
+		return err
+	}
+	err = fmt.Errorf("log %s is damaged at offset %d: %s; check the disk", damage.File, damage.Offset, damage.Reason)
+	if l.r.eraser.damaged.CompareAndSwap(0, hi-1) {
+		l.r.opts.Logger.Error("the log cannot be read: okapi replaces it by a snapshot, so the history gets a gap", "error", err)
 	}
 	return err
 }

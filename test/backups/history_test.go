@@ -152,6 +152,7 @@ func TestCopyDoesNotTakeTheBackups(t *testing.T) {
 	awaitText(t, "production", "get /config --from", series[len(series)-1])
 	awaitText(t, "data of the copy", "backup verify", series[len(series)-1])
 	awaitText(t, "no log for", "get /config --from", to, timeFlag(between))
+	awaitText(t, "no log for", "get /config --from", series[0], timeFlag(between))
 	original.Terminate()
 	must(t, os.RemoveAll(series[0]+"/snapshots"))
 	if got := tools.RunOkapi(t, "backup", "verify", "--all", to); !got.Failed() || !strings.Contains(got.Messages, "has no snapshot") {
@@ -172,6 +173,20 @@ func TestPruningKeepsWhatFollowsAGap(t *testing.T) {
 	s.awaitSnapshots(4)
 	awaitText(t, "good", "get /config --from", to, "--rev", rev)
 	okapi(t, "backup", "verify", "--all", to)
+}
+
+func TestPruningKeepsWhatFollowsDamage(t *testing.T) {
+	t.Parallel()
+	to := t.TempDir()
+	s := newSingle(t, "--backup-to", to, "--backup-every", "2s").start()
+	s.awaitSnapshots(1)
+	s.Terminate()
+	files, _ := filepath.Glob(to + "/*/snapshots/*")
+	must(t, os.Truncate(files[0], 50))
+	s.start().awaitSnapshots(1)
+	rev := s.put("/config", "good")
+	s.awaitSnapshots(6)
+	awaitText(t, "good", "get /config --from", to, "--rev", rev)
 }
 
 func TestVerifyAllFindsOldDamage(t *testing.T) {

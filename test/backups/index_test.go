@@ -1,6 +1,8 @@
 package backups
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -91,16 +93,23 @@ func TestDamagedOldSnapshotsCostNoHistory(t *testing.T) {
 	awaitLine(s.single, "a snapshot of the history is damaged")
 }
 
-func TestDamagedNewestSnapshotIsReplaced(t *testing.T) {
-	s := indexed{single: newSingle(t).start()}
-	rev := s.put("key:config", "old")
-	s.do("compact --yes", s.put("key:config", "new"))
-	snapshots := s.files("../snap*/*.snap")
-	must(t, os.Truncate(snapshots[len(snapshots)-1], 100))
-	awaitText(t, "cannot be read", "get key:config --rev", rev, "--endpoints", s.Client)
-	awaitLine(s.single, "snapshot written")
-	s.Terminate()
-	awaitText(t, "new", "get key:config --endpoints", s.start().Client)
+func TestDamagedNewestFilesAreReplaced(t *testing.T) {
+	for file, line := range map[string]string{"../snap*/*.snap": "snapshot written", "../wal/*.wal": "replaced by a snapshot"} {
+		s := indexed{single: newSingle(t).start()}
+		rev := s.put("key:config", "old-value")
+		s.do("compact --yes", s.put("key:config", "new-value"))
+		name := s.files(file)[0]
+		content, err := os.ReadFile(name)
+		must(t, err)
+		f, err := os.OpenFile(name, os.O_WRONLY, 0)
+		must(t, err)
+		_, err = f.WriteAt([]byte("damage"), int64(max(bytes.Index(content, []byte("old-value")), 100)))
+		must(t, errors.Join(err, f.Close()))
+		awaitText(t, "check the disk", "get key:config --rev", rev, "--endpoints", s.Client)
+		awaitLine(s.single, line)
+		s.Terminate()
+		awaitText(t, "new-value", "get key:config --endpoints", s.start().Client)
+	}
 }
 
 func TestForgetRemovesTheIndex(t *testing.T) {

@@ -59,8 +59,8 @@ func (t timeline) thinned() timeline {
 		kept := len(t) - 1 // from here on
 		for i, age := kept-1, int64(0); i >= 0; i-- {
 			at := t[i].time
-			age += min(max(t[i+1].time-at, 0), jumpMS)
-			if i == 0 || shift > 0 && (at < t[i-1].time || t[i+1].time < at || t[kept].time-at > age>>shift) {
+			age += min(max(t[i+1].time-at, -jumpMS), jumpMS)
+			if i == 0 || shift > 0 && (at < t[i-1].time || t[i+1].time < at || t[kept].time-at > max(age, -age)>>shift) {
 				kept--
 				t[kept] = t[i]
 			}

@@ -64,10 +64,11 @@ func TestThinningKeepsATimeAmbiguous(t *testing.T) {
 
 func TestThinningAtAWrongClock(t *testing.T) {
 	const year = 365 * 24 * 3600 * 1000
-	for _, off := range []int64{-25 * year, 25 * year} {
+	for _, off := range []int64{-25 * year, 25 * year, 0} {
 		var all timeline
 		for i := range int64(timePointsMax + 1) {
-			all.note(timePoint{time: 50*year + i*timePointMS + i/65_000*off, seq: uint64(1 + i)})
+			flap := i % 2 * 8 * 3600 * 1000
+			all.note(timePoint{time: 50*year + i*timePointMS + i/65_000*(off+flap), seq: uint64(1 + i)})
 		}
 		for i, at := range all[1:] {
 			if gap := at.seq - all[i].seq; gap > 15 {

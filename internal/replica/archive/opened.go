@@ -112,11 +112,8 @@ func (a *Archive) load(ctx context.Context, parts []part, m state.Moment) error 
 	if isDamage(err) && a.dropBase(parts[0].name) {
 		return errDamagedBase
 	}
-	if isDamage(err) && parts[0].name == "" && a.opts.ReportUnreadable != nil {
-		a.opts.ReportUnreadable(parts[0].From.Index, err)
-	}
 	if err != nil {
-		return err
+		return a.reportIfNewest(parts[0].From, err)
 	}
 	o, floors := &a.opened, r.Machine.Floors()
 	window, used := int(min(max(a.opts.MemoryBytes/8, windowBytes), windowBytesMax)), 0
@@ -147,6 +144,19 @@ func (a *Archive) load(ctx context.Context, parts []part, m state.Moment) error 
 	r.Machine.Reopen(floors)
 	o.view = new(r.Machine.View())
 	return nil
+}
+
+// reportIfNewest asks for another snapshot if the next start would fail on this one. It returns the error for the user.
+func (a *Archive) reportIfNewest(base apply.Point, err error) error {
+	a.mu.Lock()
+	isNewest := base.Index == a.last.Index
+	a.mu.Unlock()
+	_, isCorrupt := errors.AsType[*snapshot.CorruptError](err)
+	if !isNewest || a.opts.ReportUnreadable == nil || !isCorrupt && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	a.opts.ReportUnreadable(base.Index, err)
+	return fmt.Errorf("%s is damaged or missing, so okapi writes a new snapshot: try again, and check the disk", a.snapshotName(base))
 }
 
 func (a *Archive) loadBase(ctx context.Context, at apply.Point) (*Replay, error) {

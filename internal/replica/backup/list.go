@@ -86,12 +86,8 @@ func rangesOf(snapshots, logs []File) (all []Range) {
 // Doubt returns a warning if the cluster of a series has others beside it, or if a later series has no snapshot. It is
 // empty if these cannot be listed.
 func (s Series) Doubt(ctx context.Context) string {
-	parent, folder := path.Split(s.String())
-	own, _ := s.parseSeries(folder)
-	var all []Series
-	if place, err := Open(cmp.Or(parent, "."), ""); err == nil && own.Cluster != 0 {
-		all, _ = place.Series(ctx) // The user may have permissions for only one series.
-	}
+	own, all := s.siblings(ctx)
+	folder := own.Folder
 	hasTwin := slices.ContainsFunc(all, func(other Series) bool { return other.Cluster == own.Cluster && other.Folder != folder })
 	warning := warnUnusable(ctx, slices.DeleteFunc(all, func(other Series) bool { return other.Folder <= folder }))
 	if !hasTwin {
@@ -99,6 +95,16 @@ func (s Series) Doubt(ctx context.Context) string {
 	}
 	return strings.TrimPrefix(warning+"\n", "\n") + "warning: this cluster has several series. If a copy of a data directory has run with this --backup-to, one has the data of the copy: " +
 		"the leader names its own in its log and in okapi status -o json"
+}
+
+// siblings returns the series as the place above it names it, and all series there.
+func (s Series) siblings(ctx context.Context) (own Series, all []Series) {
+	parent, folder := path.Split(s.String())
+	own, _ = s.parseSeries(folder)
+	if place, err := Open(cmp.Or(parent, "."), ""); err == nil && own.Cluster != 0 {
+		all, _ = place.Series(ctx) // The user may have permissions for only one series.
+	}
+	return own, all
 }
 
 func warnUnusable(ctx context.Context, later []Series) string {
@@ -121,7 +127,7 @@ func (p Place) Choose(ctx context.Context, target Target) (Series, error) {
 		return Series{}, err
 	}
 	if len(series) == 1 {
-		return series[0], nil
+		return series[0], series[0].checkGap(ctx, target)
 	}
 	all, err := p.List(ctx)
 	if err != nil {
@@ -131,7 +137,7 @@ func (p Place) Choose(ctx context.Context, target Target) (Series, error) {
 		return len(all) > 1 && (target.TimeMS == 0 || target.TimeMS < min(l.Begun.UnixMilli(), l.Ranges[0].From.TimeMS))
 	})
 	if len(found) == 1 {
-		return found[0].Series, found[0].checkGap(all, target)
+		return found[0].Series, found[0].checkGap(ctx, target)
 	}
 	var choices strings.Builder
 	for _, l := range all {
@@ -140,12 +146,19 @@ func (p Place) Choose(ctx context.Context, target Target) (Series, error) {
 	return Series{}, fmt.Errorf("%s has the backups of %d clusters: name the one that you want%s", p.Location, len(all), &choices)
 }
 
-// checkGap returns an error if a time is after the end of a series, and its cluster has gone on in another one.
-func (l Listing) checkGap(all []Listing, target Target) error {
-	i := slices.IndexFunc(all, func(other Listing) bool { return other.Cluster == l.Cluster && other.Folder != l.Folder })
-	if i < 0 || target.TimeMS <= l.End().TimeMS {
+// checkGap returns an error if a time is between the end of a series and the next one of its cluster.
+func (s Series) checkGap(ctx context.Context, target Target) error {
+	if target.TimeMS == 0 {
 		return nil
 	}
-	return fmt.Errorf("the backups have no log for %s: the nearest moments are %s in %s and %s in %s",
-		target, AtFlag(l.End().Point), l.Series, AtFlag(all[i].Ranges[0].From.Point), all[i].Series)
+	own, all := s.siblings(ctx)
+	next := slices.IndexFunc(all, func(other Series) bool { return other.Cluster == own.Cluster && other.Folder > own.Folder })
+	if next < 0 || all[next].Begun.UnixMilli() <= target.TimeMS {
+		return nil
+	}
+	l, err := s.listing(ctx)
+	if err != nil || len(l.Ranges) == 0 || target.TimeMS <= l.End().TimeMS {
+		return err
+	}
+	return fmt.Errorf("%s has no log for %s: its last moment is %s, and the cluster goes on later in %s", s, target, AtFlag(l.End().Point), all[next])
 }

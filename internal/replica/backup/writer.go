@@ -61,8 +61,9 @@ type Writer struct {
 	base atomic.Uint64
 	// checked has the Points of the recent files that need no comparison with the log of the member.
 	checked sync.Map
-	// readable is the last span of the log in which Prune has found no damage.
+	// readable is the last span of the log in which Prune has found no damage, and loadable the last such snapshot.
 	readable [2]uint64
+	loadable File
 }
 
 // NewWriter finds out where the series of the cluster ends, so that the Writer continues there. It begins another
@@ -252,10 +253,15 @@ func (w *Writer) Prune(ctx context.Context) error {
 		return err
 	}
 	old, logUpTo := w.opts.Keep.prunable(snapshots, logs)
-	old = slices.DeleteFunc(old, func(f File) bool {
-		i := slices.Index(snapshots, f)
-		return f.Index > logUpTo && i > 0 && !w.canRead(ctx, logs, snapshots[i-1].Index, f.Index)
-	})
+	var kept File // the last snapshot that stays
+	for i, f := range snapshots {
+		switch at := slices.Index(old, f); {
+		case at < 0:
+			kept = f
+		case f.Index > logUpTo && i > 0 && (!w.canRead(ctx, logs, snapshots[i-1].Index, f.Index) || !w.canLoad(ctx, kept)):
+			old, kept = slices.Delete(old, at, at+1), f
+		}
+	}
 	err = cmp.Or(s.remove(ctx, old), s.remove(ctx, slices.DeleteFunc(logs, func(f File) bool { return f.Index > logUpTo })))
 	for _, folder := range []string{snapshotFolder, logFolder} {
 		if err := s.Bucket.RemoveUnfinished(ctx, path.Join(s.Folder, folder), w.opts.Clock.Now().Add(-unfinishedAge)); err != nil {
@@ -276,13 +282,25 @@ func (w *Writer) canRead(ctx context.Context, logs []File, from, to uint64) bool
 		if f.Index <= known || f.From >= to {
 			continue
 		}
-		file, err := w.Series.open(ctx, f)
-		if err != nil || errors.Join(file.Verify(), file.Close()) != nil {
+		if !w.Series.isIntact(ctx, f) {
 			return false
 		}
 	}
 	w.readable = [2]uint64{from, max(known, to)}
 	return true
+}
+
+// canLoad reports whether a snapshot is intact. If not, the next one has to stay in its place.
+func (w *Writer) canLoad(ctx context.Context, f File) bool {
+	if f != w.loadable && w.Series.isIntact(ctx, f) {
+		w.loadable = f
+	}
+	return f == w.loadable
+}
+
+func (s Series) isIntact(ctx context.Context, f File) bool {
+	file, err := s.open(ctx, f)
+	return err == nil && errors.Join(file.Verify(), file.Close()) == nil
 }
 
 // refusalsMax is after how many errors remove ends. One file may have a legal hold, but with an object lock all newer
@@ -302,7 +320,7 @@ func (s Series) remove(ctx context.Context, files []File) (first error) {
 // Verify restores the newest moment of the series in memory. If all digests are right, and the member has been
 // at that point, it notes the time in the series.
 func (w *Writer) Verify(ctx context.Context, seed uint64) error {
-	w.readable = [2]uint64{} // The test may find new damage.
+	w.readable, w.loadable = [2]uint64{}, File{} // The test may find new damage.
 	restored, err := w.Series.Restore(ctx, Target{}, seed)
 	if err = errors.Join(err, errors.Join(restored.Skipped...)); err != nil {
 		return err
