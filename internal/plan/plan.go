@@ -188,7 +188,11 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 
 // Pass notes an existing znode that stays as it is, and below which items may come.
 func (p *Plan) Pass(have *api.Item) {
-	p.parents = append(p.parents, parent{name: have.Name, mayGo: !have.IsClosed(), closedACL: closedACL(have), acl: have.ACL})
+	closed := closedACL(have)
+	if have.Denied {
+		closed = []api.ACL{} // It must stay unreadable.
+	}
+	p.parents = append(p.parents, parent{name: have.Name, mayGo: closed == nil, closedACL: closed, acl: have.ACL})
 }
 
 // HasParent reports whether a znode above the next item has been planned or passed.

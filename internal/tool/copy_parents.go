@@ -11,7 +11,7 @@ import (
 // pass tells the plan of a znode that the source does not list, and reports whether it may exist.
 func (c *copier) pass(ctx context.Context, name api.Name) (exists bool, err error) {
 	have, err := editor{c.into}.Find(ctx, name)
-	if code := codeOf(err); code == "no-auth" || code == "permission-denied" {
+	if codeOf(err) == "permission-denied" {
 		have, err = &api.Item{Name: name}, nil
 	}
 	if err != nil || have == nil {
@@ -41,23 +41,44 @@ func (c *copier) passNearest(ctx context.Context, name api.Name) error {
 	return nil
 }
 
-// keptACL is about a znode that is implicit in the source, and keeps its own closed ACL at the destination.
-type keptACL struct{ source, present []api.ACL }
+// keptACL is about a znode that is implicit in the source, and keeps its closed ACL at the destination.
+type keptACL struct {
+	source, present []api.ACL
+	// conflicts says that each of the two may allow something that the other does not.
+	conflicts bool
+}
 
-// inherit gives a new file the ACL that its directory has in the cluster, unless it has a narrower or its own one.
-func (c *copier) inherit(it, have *api.Item) *api.Item {
-	if have != nil {
-		if it.Kind == api.Implicit && have.IsClosed() && !it.GrantsOnly(have.ACL) {
-			c.kept[it.Name] = keptACL{it.ACL, have.ACL}
-		}
-		return it
+const whyConflict = "its ACL is inherited in the source, and conflicts with that in the cluster: give the parent the same ACL in both"
+
+// noteKept notes an implicit znode of the source whose ACL is not applied, and reports whether that is a conflict.
+func (c *copier) noteKept(it, have *api.Item) (conflicts bool) {
+	if have == nil || it.Kind != api.Implicit || it.GrantsOnly(have.ACL) || !c.keep && c.explicit(it, have) != it {
+		return false
 	}
+	conflicts = it.IsClosed() && (have.Denied || !have.GrantsOnly(it.ACL))
+	if c.readsFiles {
+		c.kept[it.Name] = keptACL{it.ACL, have.ACL, conflicts}
+	}
+	return conflicts && !c.keep && !have.Denied
+}
+
+// inherit keeps a file from being more open than its directory is in the cluster, unless it has an ACL of its own. It
+// returns nil if no ACL is safe.
+func (c *copier) inherit(it, have *api.Item) *api.Item {
 	for _, above := range slices.Backward(ancestors(it.Name)) {
-		if kept, has := c.kept[above]; has && slices.Equal(it.ACL, kept.source) && (&api.Item{ACL: kept.present}).GrantsOnly(it.ACL) {
-			it = new(*it)
-			it.ACL = kept.present
-			break
+		kept, has := c.kept[above]
+		if !has || !slices.Equal(it.ACL, kept.source) {
+			continue
 		}
+		switch it = new(*it); {
+		case have != nil && (c.keep || have.GrantsOnly(it.ACL)):
+			it.ACL = have.ACL
+		case kept.conflicts:
+			return nil
+		default:
+			it.ACL = kept.present
+		}
+		break
 	}
 	return it
 }

@@ -155,7 +155,12 @@ func (c *copier) take(ctx context.Context, it *api.Item) error {
 	if err := c.checkOrder(it, have); err != nil {
 		return err
 	}
-	switch c.hasContent = c.hasContent || it.Name.Path != "/"; {
+	c.hasContent = c.hasContent || it.Name.Path != "/"
+	conflicts, own := c.noteKept(it, have), c.inherit(it, have)
+	if conflicts || own == nil {
+		return refuse(whyConflict)
+	}
+	switch it = own; {
 	case it.Name.Node() && pathProblem(it.Name.Path) != "":
 		return refuse(pathProblem(it.Name.Path))
 	case have != nil && c.keep && (have.Denied || have.IsOwned()):
@@ -164,9 +169,6 @@ func (c *copier) take(ctx context.Context, it *api.Item) error {
 		it = &api.Item{Name: it.Name, Value: have.Value, Sequence: it.Counter()}
 	case it.Kind == api.Implicit && !c.folders:
 		it = c.explicit(it, have)
-	}
-	if c.readsFiles {
-		it = c.inherit(it, have)
 	}
 	if have == nil {
 		if err := c.passNearest(ctx, it.Name); err != nil {

@@ -37,6 +37,9 @@ func (c editor) Find(ctx context.Context, name api.Name) (*api.Item, error) {
 	if isMissing(err) {
 		return nil, nil
 	}
+	if codeOf(err) == "no-auth" {
+		return &api.Item{Name: name, Denied: true}, nil
+	}
 	return it, err
 }
 

@@ -136,7 +136,7 @@ func (x *exportRun) files(ctx context.Context, from itemSource, name api.Name) e
 		err = folder.end(x.isWhole())
 	}
 	for _, file := range to.made {
-		if err == nil && x.below == 0 && !x.hasItems && to.isItem(file) {
+		if err == nil && (x.below == 0 || name.Path == "/") && !x.hasItems && to.isItem(file) {
 			err = errEmptyExport
 		}
 		if err == nil && filepath.Base(file) == notesFile {

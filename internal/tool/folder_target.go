@@ -208,7 +208,8 @@ func (t *folderTarget) isUnread(file string) bool {
 
 // checkGone returns an error if the export may lack something that the folder has.
 func (t *folderTarget) checkGone(made, gone []string) error {
-	i := slices.IndexFunc(gone, t.isUnread)
+	wasWhole := !slices.Contains(t.made, partialFile)
+	i := slices.IndexFunc(gone, func(file string) bool { return wasWhole || t.isUnread(file) })
 	if !slices.Contains(made, partialFile) || i < 0 {
 		return nil
 	}

@@ -108,7 +108,12 @@ func TestCommandsOpenNothingThroughImplicitZnodes(t *testing.T) {
 	p.must(t, "export -r /app --to "+dir)
 	p.must(t, "put /app/db secret --acl ip:127.0.0.1:cdrwa")
 	succeed(t, os.Mkdir(dir+"/db", 0o700), os.WriteFile(dir+"/db/new", nil, 0o600))
+	p.must(t, "import --keep-existing "+dir)
 	p.must(t, "import --yes "+dir)
+	p.must(t, "put /app/other v --acl ip:127.0.0.1:cdrwa,ip:127.0.0.2:rw")
+	succeed(t, os.Mkdir(dir+"/other", 0o700), os.WriteFile(dir+"/other/new", nil, 0o600))
+	p.want(t, "conflicts with", "import --yes "+dir)
+	p.want(t, "does not exist", "get /app/other/new")
 
 	p.must(t, "put /most v --acl ip:127.0.0.1:cdrwa,world:anyone:cdrw")
 	p.must(t, "put /most/s secret --acl ip:127.0.0.1:cdrwa")
@@ -154,7 +159,11 @@ func TestCommandsUpdatePartialExports(t *testing.T) {
 	for _, line := range []string{"put /s/gone v", "put /s/a:b/c v", export, "put /s/hidden v --acl ip:127.0.0.2:cdrwa", "rm /s/gone"} {
 		p.must(t, line)
 	}
-	p.want(t, "the export lacks 1 znode", export)
+	p.want(t, "stays as it is", export)
+	for _, line := range []string{"put /s/gone v", "rm /s/gone"} {
+		p.must(t, line)
+		p.want(t, "the export lacks 1 znode", export)
+	}
 	p.must(t, "put /s/a:b --acl ip:127.0.0.2:cdrwa")
 	p.want(t, "stays as it is", export)
 }
