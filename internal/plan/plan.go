@@ -49,7 +49,7 @@ type parent struct {
 	isUnclosed bool
 	// mayGo says that it exists and is open, and the source has only its children. They may create it again.
 	mayGo bool
-	// closedACL is its present ACL, if that is closed. Then it must stay: its children would create it with another one.
+	// closedACL is its present ACL, if that is closed. Then it must stay: its children would create it with another.
 	closedACL []api.ACL
 	acl       []api.ACL
 }

@@ -235,7 +235,7 @@ var dependencies = []dependency{
 	{"github.com/spf13/cobra", "internal/cli internal/tool", false},
 	{"github.com/spf13/pflag", "internal/cli internal/client internal/tool", false},
 	{"sigs.k8s.io/yaml", "internal/kubernetes internal/config internal/client internal/tool", true},
-	{"golang.org/x/sync/semaphore", "internal/replica", true},
+	{"golang.org/x/sync/semaphore", "internal/replica internal/budget", true},
 	{"golang.org/x/crypto/bcrypt", "internal/auth", true},
 	{"github.com/golang-jwt/jwt/v5", "internal/auth", true},
 	{"golang.org/x/net", "internal/dns internal/etcd/rpc internal/load", true},
