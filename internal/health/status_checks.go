@@ -179,6 +179,9 @@ func checkDisks(r *Report) (found []Finding) {
 			found = append(found, newFinding(api.Note, "", fmt.Sprintf("%s keeps former data: %s.", m.Label(), strings.Join(d.Former, ", ")),
 				"They take space, and may have writes that the cluster lacks. Move them to another disk: see docs/operating/disks.md#former-data"))
 		}
+		if d.DamagedLog {
+			found = append(found, newFinding(api.Critical, "", "The log of "+m.Label()+" is damaged.", "Do not restart it until it has replaced the log. That needs free space: see docs/operating/damage.md"))
+		}
 		if d.Hangs {
 			found = append(found, newFinding(api.Critical, "", "The disk of "+m.Label()+" does not answer.", "Check the disk and its cable, controller or network: dmesg | tail -n 50", "dmesg | tail -n 50"))
 		}

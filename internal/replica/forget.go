@@ -53,6 +53,9 @@ func newEraser(r *Replica) *eraser {
 // IsErasing reports whether this member may still have files with a value that the cluster has forgotten.
 func (r *Replica) IsErasing() bool { return r.eraser.erased.Load() < r.store.HistoryEnd() }
 
+// HasDamagedLog reports whether a start would fail on damage that this member has yet to remove.
+func (r *Replica) HasDamagedLog() bool { return r.eraser.damaged.Load() != 0 }
+
 // archiveIsOld reports whether the archive, or the log that it gets next, may have a forgotten value.
 func (e *eraser) archiveIsOld() bool {
 	end, base := e.r.store.HistoryEnd(), e.base.Load()
@@ -62,7 +65,7 @@ func (e *eraser) archiveIsOld() bool {
 
 // maybeBegin asks the snapshotter for a step, if one may be left.
 func (e *eraser) maybeBegin() {
-	if !e.r.IsErasing() && e.damaged.Load() == 0 {
+	if !e.r.IsErasing() && !e.r.HasDamagedLog() {
 		return
 	}
 	select {

@@ -45,7 +45,7 @@ func (l watchedLog) Scan(lo, hi uint64, fn func([]*raftpb.Entry) error) error {
 	}
 	err = fmt.Errorf("log %s is damaged at offset %d: %s; check the disk", damage.File, damage.Offset, damage.Reason)
 	if l.r.eraser.damaged.CompareAndSwap(0, hi-1) {
-		l.r.opts.Logger.Error("the log cannot be read: okapi replaces it by a snapshot, so the history gets a gap", "error", err)
+		l.r.opts.Logger.Error("the log cannot be read: okapi replaces it by a snapshot, and the history since the last one is lost here", "error", err)
 	}
 	return err
 }

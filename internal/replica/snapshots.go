@@ -167,7 +167,11 @@ func (a *snapshotter) write(ctx context.Context) {
 	a.r.archive.FlushIndex(ctx)
 	start := a.r.opts.Clock.Now()
 	a.written.Store(int64(a.r.opts.Disk.Log.Written.Load()))
-	done, err := apply.WriteSnapshot(vfs.WithCancel(ctx.Done(), a.fs), a.r.opts.Disk.SnapshotDir(), a.r.store)
+	fs := a.fs
+	if a.r.HasDamagedLog() { // This one cannot wait.
+		fs = vfs.WithReserve(a.r.opts.Disk.FS, a.r.opts.DiskReserve/64)
+	}
+	done, err := apply.WriteSnapshot(vfs.WithCancel(ctx.Done(), fs), a.r.opts.Disk.SnapshotDir(), a.r.store)
 	if err != nil && ctx.Err() != nil {
 		return
 	}

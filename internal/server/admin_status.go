@@ -48,6 +48,7 @@ func (m *member) describeSelf(r *telemetry.Reading) api.MemberStatus {
 		Memory: host.MemoryStatus(), ServerLine: m.serverLine(), Listeners: servedPorts(&m.cfg), Settings: commonSettings(&m.cfg), Backup: m.describeBackups(),
 	}
 	out.Disk.Forgets, out.Disk.Former = m.replica.IsErasing(), m.formerData()
+	out.Disk.DamagedLog = m.replica.HasDamagedLog()
 	since, bytes := m.replica.PastSince()
 	if out.Disk.HistoryBytes = bytes; since > 0 {
 		out.Disk.HistorySince = time.UnixMilli(since).UTC()

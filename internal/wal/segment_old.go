@@ -1,6 +1,10 @@
 package wal
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/okapi-kv/okapi/internal/vfs"
+)
 
 // A member that has forgotten a value must delete all segments that may have it: those with the entries up to some
 // index, also with ones that were overwritten. Such a segment is old. The one that is being written cannot be deleted,
@@ -45,7 +49,11 @@ func (l *Log) RollIfOld(index uint64) error {
 	if l.err != nil || !l.tail().isOld(index) || max(l.durable.Commit, l.index.mark.Index) < index {
 		return l.err
 	}
-	if err := l.roll(frameBytes(batchHeaderBytes, len(l.group.payload))); err != nil {
+	need := frameBytes(batchHeaderBytes, len(l.group.payload))
+	if free, err := vfs.Free(l.fs, l.dir); err == nil && free < 2*(need+l.opts.PrepareBytes) {
+		return nil // It can wait, and a failure would end the member.
+	}
+	if err := l.roll(need); err != nil {
 		return l.poison(fmt.Errorf("begin log segment: %w", err))
 	}
 	l.group.changed = true // As in Sync, a batch follows at once, so a segment that stays alone is never empty.

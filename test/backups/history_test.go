@@ -151,9 +151,14 @@ func TestCopyDoesNotTakeTheBackups(t *testing.T) {
 	must(t, err)
 	awaitText(t, "production", "get /config --from", series[len(series)-1])
 	awaitText(t, "data of the copy", "backup verify", series[len(series)-1])
+	original.awaitSnapshots(2)
+	original.Terminate()
+	snapshots, _ := filepath.Glob(series[len(series)-1] + "/snapshots/*.backup")
+	for _, name := range snapshots[:len(snapshots)-1] { // They may be of a state from before the drill.
+		must(t, os.Remove(name))
+	}
 	awaitText(t, "no log for", "get /config --from", to, timeFlag(between))
 	awaitText(t, "no log for", "get /config --from", series[0], timeFlag(between))
-	original.Terminate()
 	must(t, os.RemoveAll(series[0]+"/snapshots"))
 	if got := tools.RunOkapi(t, "backup", "verify", "--all", to); !got.Failed() || !strings.Contains(got.Messages, "has no snapshot") {
 		t.Errorf("%v\nwant an error for %s", got, series[0])

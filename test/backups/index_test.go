@@ -93,18 +93,23 @@ func TestDamagedOldSnapshotsCostNoHistory(t *testing.T) {
 	awaitLine(s.single, "a snapshot of the history is damaged")
 }
 
+// damageOldValue damages the first of some files in place.
+func (s indexed) damageOldValue(file string) {
+	name := s.files(file)[0]
+	content, err := os.ReadFile(name)
+	must(s.t, err)
+	f, err := os.OpenFile(name, os.O_WRONLY, 0)
+	must(s.t, err)
+	_, err = f.WriteAt([]byte("damage"), int64(max(bytes.Index(content, []byte("old-value")), 100)))
+	must(s.t, errors.Join(err, f.Close()))
+}
+
 func TestDamagedNewestFilesAreReplaced(t *testing.T) {
 	for file, line := range map[string]string{"../snap*/*.snap": "snapshot written", "../wal/*.wal": "replaced by a snapshot"} {
 		s := indexed{single: newSingle(t).start()}
 		rev := s.put("key:config", "old-value")
 		s.do("compact --yes", s.put("key:config", "new-value"))
-		name := s.files(file)[0]
-		content, err := os.ReadFile(name)
-		must(t, err)
-		f, err := os.OpenFile(name, os.O_WRONLY, 0)
-		must(t, err)
-		_, err = f.WriteAt([]byte("damage"), int64(max(bytes.Index(content, []byte("old-value")), 100)))
-		must(t, errors.Join(err, f.Close()))
+		s.damageOldValue(file)
 		awaitText(t, "check the disk", "get key:config --rev", rev, "--endpoints", s.Client)
 		awaitLine(s.single, line)
 		s.Terminate()

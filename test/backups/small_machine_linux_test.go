@@ -86,6 +86,24 @@ func TestBrieflyLowDiskKeepsTheHistory(t *testing.T) {
 	awaitText(t, "first", "get key:config --rev", rev, "--endpoints", s.Client)
 }
 
+func TestDamagedLogWaitsForSpace(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	s := indexed{single: newSingle(t)}
+	disk := harness.MountMemory(s.Member, 600*mib)
+	rev := s.start().put("key:config", "old-value")
+	s.do("compact --yes", s.put("key:config", "new-value"))
+	s.damageOldValue("../wal/*.wal")
+	disk.Fill(64 << 10)
+	awaitText(t, "check the disk", "get key:config --rev", rev, "--endpoints", s.Client)
+	awaitText(t, "Do not restart", "status --endpoints", s.Client)
+	disk.Empty()
+	awaitLine(s.single, "replaced by a snapshot")
+	s.Terminate()
+	awaitText(t, "new-value", "get key:config --endpoints", s.start().Client)
+}
+
 func TestPastFitsTheMemory(t *testing.T) {
 	t.Setenv("GOMEMLIMIT", "350MiB")
 	s := newSingle(t, "--snapshot-bytes", "1GiB").start()

@@ -114,6 +114,9 @@ func Open(o Options, last apply.Point) (*Archive, error) {
 			continue
 		}
 		p, err := a.describe(name)
+		if errors.Is(err, fs.ErrPermission) {
+			return nil, fmt.Errorf("open the archive: %w", err)
+		}
 		if errors.Is(err, snapshot.ErrOtherCluster) {
 			o.Logger.Warn("a part of the archive belongs to another cluster, and is not used: move it to another place", "file", name)
 			continue

@@ -153,8 +153,11 @@ func (s Series) checkGap(ctx context.Context, target Target) error {
 	}
 	own, all := s.siblings(ctx)
 	next := slices.IndexFunc(all, func(other Series) bool { return other.Cluster == own.Cluster && other.Folder > own.Folder })
-	if next < 0 || all[next].Begun.UnixMilli() <= target.TimeMS {
+	if next < 0 {
 		return nil
+	}
+	if later, _ := all[next].Snapshots(ctx); len(later) > 0 && later[0].TimeMS <= target.TimeMS {
+		return nil // The user has chosen between two series.
 	}
 	l, err := s.listing(ctx)
 	if err != nil || len(l.Ranges) == 0 || target.TimeMS <= l.End().TimeMS {

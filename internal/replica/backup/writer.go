@@ -61,9 +61,9 @@ type Writer struct {
 	base atomic.Uint64
 	// checked has the Points of the recent files that need no comparison with the log of the member.
 	checked sync.Map
-	// readable is the last span of the log in which Prune has found no damage, and loadable the last such snapshot.
+	// readable is the last span of the log in which Prune has found no damage. loadable has such snapshots.
 	readable [2]uint64
-	loadable File
+	loadable sync.Map
 }
 
 // NewWriter finds out where the series of the cluster ends, so that the Writer continues there. It begins another
@@ -292,10 +292,11 @@ func (w *Writer) canRead(ctx context.Context, logs []File, from, to uint64) bool
 
 // canLoad reports whether a snapshot is intact. If not, the next one has to stay in its place.
 func (w *Writer) canLoad(ctx context.Context, f File) bool {
-	if f != w.loadable && w.Series.isIntact(ctx, f) {
-		w.loadable = f
+	if _, isKnown := w.loadable.Load(f.Name); !isKnown && !w.Series.isIntact(ctx, f) {
+		return false
 	}
-	return f == w.loadable
+	w.loadable.Store(f.Name, true)
+	return true
 }
 
 func (s Series) isIntact(ctx context.Context, f File) bool {
@@ -320,7 +321,8 @@ func (s Series) remove(ctx context.Context, files []File) (first error) {
 // Verify restores the newest moment of the series in memory. If all digests are right, and the member has been
 // at that point, it notes the time in the series.
 func (w *Writer) Verify(ctx context.Context, seed uint64) error {
-	w.readable, w.loadable = [2]uint64{}, File{} // The test may find new damage.
+	w.readable = [2]uint64{} // The test may find new damage.
+	w.loadable.Clear()
 	restored, err := w.Series.Restore(ctx, Target{}, seed)
 	if err = errors.Join(err, errors.Join(restored.Skipped...)); err != nil {
 		return err

@@ -537,6 +537,7 @@ export interface DiskStatus {
   history_since?: Time;
   history_bytes?: number;
   forgets?: boolean;
+  damaged_log?: boolean;
   former?: string[];
   syncs: number;
   slowest_ms: number;
