@@ -157,5 +157,8 @@ func (f foreignServer) Find(ctx context.Context, name api.Name) (*api.Item, erro
 	if IsAbsent(err) {
 		return nil, nil
 	}
+	if isCode(err, "no-auth") {
+		return &api.Item{Name: name, Denied: true}, nil
+	}
 	return new(wireItem(&it, false)), err
 }

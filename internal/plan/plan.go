@@ -189,9 +189,6 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 // Pass notes an existing znode that stays as it is, and below which items may come.
 func (p *Plan) Pass(have *api.Item) {
 	closed := closedACL(have)
-	if have.Denied {
-		closed = []api.ACL{} // It must stay unreadable.
-	}
 	p.parents = append(p.parents, parent{name: have.Name, mayGo: closed == nil, closedACL: closed, acl: have.ACL})
 }
 
@@ -201,6 +198,9 @@ func (p *Plan) HasParent(name api.Name) bool {
 }
 
 func closedACL(it *api.Item) []api.ACL {
+	if it != nil && it.Denied {
+		return []api.ACL{} // It must stay unreadable.
+	}
 	if it == nil || !it.IsClosed() {
 		return nil
 	}

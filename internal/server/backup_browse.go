@@ -31,6 +31,13 @@ func OpenBackup(from config.Backup) (o admin.Options, notes []string, err error)
 	if err != nil {
 		return o, nil, err
 	}
+	switch end := m.View().Time(); {
+	case from.Target.TimeMS <= end || hasSeries(from.Path):
+	case end == 0:
+		return o, nil, errors.New("it has no times, so --at cannot choose a moment: leave that out to get its last state")
+	default:
+		notes = append(notes, fmt.Sprintf("the backup ends before %s: later changes are missing", from.Target))
+	}
 	b := openedBackup{apply.NewStore(m, nil, randomBits())}
 	b.SetAwaited(follow.AwaitedInBackup) // A restore of these data would delete everything.
 	return admin.Options{Cluster: b, Data: b, Leases: b, Open: true}, notes, nil

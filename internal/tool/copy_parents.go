@@ -52,7 +52,7 @@ const whyConflict = "its ACL is inherited in the source, and conflicts with that
 
 // noteKept notes an implicit znode of the source whose ACL is not applied, and reports whether that is a conflict.
 func (c *copier) noteKept(it, have *api.Item) (conflicts bool) {
-	if have == nil || it.Kind != api.Implicit || it.GrantsOnly(have.ACL) || !c.keep && c.explicit(it, have) != it {
+	if have == nil || it.Kind != api.Implicit || it.GrantsOnly(have.ACL) || c.appliesACL(it, have) {
 		return false
 	}
 	conflicts = it.IsClosed() && (have.Denied || !have.GrantsOnly(it.ACL))
@@ -72,6 +72,7 @@ func (c *copier) inherit(it, have *api.Item) *api.Item {
 		}
 		switch it = new(*it); {
 		case have != nil && (c.keep || have.GrantsOnly(it.ACL)):
+			c.kept[it.Name] = keptACL{it.ACL, have.ACL, !have.GrantsOnly(it.ACL) || have.Denied && it.IsClosed()}
 			it.ACL = have.ACL
 		case kept.conflicts:
 			return nil
@@ -96,14 +97,23 @@ func (c *copier) checkOrder(it, have *api.Item) error {
 	return nil
 }
 
+// appliesACL reports whether an existing znode gets the ACL of an implicit one. Only a restore or a mirror may widen
+// it, and not from a folder, which does not store that ACL.
+func (c *copier) appliesACL(it, have *api.Item) bool {
+	return !c.keep && (c.restores || c.exact && !c.readsFiles || it.IsClosed() && it.GrantsOnly(have.ACL))
+}
+
 // explicit returns an implicit znode as a persistent one, if creating its children would not make it what it was.
 func (c *copier) explicit(it, have *api.Item) *api.Item {
 	own := *it
 	own.Kind, own.Text = api.Persistent, new("")
+	if have != nil && !c.appliesACL(it, have) {
+		own.ACL = nil
+	}
 	switch {
 	case have == nil && c.restores && !c.exact, have != nil && have.Size > 0 && (c.restores || c.exact):
 		return &own
-	case have != nil && (it.IsClosed() && it.GrantsOnly(have.ACL) || c.restores && len(it.ACL) > 0) && !slices.Equal(it.ACL, have.ACL):
+	case have != nil && len(own.ACL) > 0 && !slices.Equal(it.ACL, have.ACL):
 		own.Value = have.Value
 		return &own
 	}

@@ -50,7 +50,7 @@ func restoreCommand() *cobra.Command {
 		if request.Name, err = oneName(c, args, ""); err != nil {
 			return err
 		}
-		if backup != "" {
+		if c.Flags().Changed("from") {
 			return j.restoreBackup(ctx, s, backup, &request)
 		}
 		if absent := func(flag string) bool { return !c.Flags().Changed(flag) }; len(slices.DeleteFunc([]string{"at", "rev", "before"}, absent)) != 1 {

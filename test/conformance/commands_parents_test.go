@@ -110,6 +110,7 @@ func TestCommandsOpenNothingThroughImplicitZnodes(t *testing.T) {
 	succeed(t, os.Mkdir(dir+"/db", 0o700), os.WriteFile(dir+"/db/new", nil, 0o600))
 	p.must(t, "import --keep-existing "+dir)
 	p.must(t, "import --yes "+dir)
+	p.must(t, "import --yes --delete "+dir)
 	p.must(t, "put /app/other v --acl ip:127.0.0.1:cdrwa,ip:127.0.0.2:rw")
 	succeed(t, os.Mkdir(dir+"/other", 0o700), os.WriteFile(dir+"/other/new", nil, 0o600))
 	p.want(t, "conflicts with", "import --yes "+dir)
@@ -166,4 +167,11 @@ func TestCommandsUpdatePartialExports(t *testing.T) {
 	}
 	p.must(t, "put /s/a:b --acl ip:127.0.0.2:cdrwa")
 	p.want(t, "stays as it is", export)
+}
+
+func TestCommandsRefuseATimeInAForeignBackup(t *testing.T) {
+	p, server := startOwnPlace(t), startEnsemble(t, 1).Members[0]
+	succeed(t, errorOf(createAt(connectZK(t, server.ZooKeeper), "/a")))
+	server.Kill()
+	p.want(t, "--at cannot choose", "restore /a --yes --at 1h --from "+server.DataDir)
 }
