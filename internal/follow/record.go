@@ -31,8 +31,8 @@ type Record struct {
 	Ensemble string `json:"ensemble,omitempty"`
 	// ReplacedAt is state.Following.ReplacedAt before the first undo since the cutover. An undo that fails moves that.
 	ReplacedAt int64 `json:"replaced_at,omitempty"`
-	// LedEpoch is the last epoch that okapi has offered to an old server; 0 if that is unknown.
-	LedEpoch int64 `json:"led_epoch,omitempty"`
+	// LedEpochs has the last epoch that okapi has offered to each old server, by its id.
+	LedEpochs map[int64]int64 `json:"led_epochs,omitempty"`
 	// UsersRevision is the revision of the users and roles that are copied from an etcd. UsersDiffer says that the etcd
 	// has other ones now, or that this is unknown.
 	UsersRevision int64 `json:"users_revision,omitempty"`
@@ -135,7 +135,7 @@ func (s *Records) flagsIn(v state.View) Flags {
 func (s *Records) Resume(ctx context.Context) error {
 	return s.update(ctx, func(v state.View, r *Record) error {
 		if r.Rejected != "" {
-			r.LedEpoch = 0
+			r.LedEpochs = nil
 		}
 		r.Rejected, r.Restored, r.Flags = "", r.Restored && r.Rejected == "", maps.Clone(r.Flags)
 		maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := state.Members(v).ByID(id); return !is })

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -67,17 +68,21 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	f.o.Log.Debug("okapi has observed the replaced ZooKeeper", "written", path, "end", err)
 }
 
+// ledServersMax limits Record.LedEpochs. No ensemble has more servers.
+const ledServersMax = 255
+
 // Admit stores the epoch that an old server is offered. An ensemble that has run alone has begun a later epoch, which
 // its servers show when they return. So okapi need not have seen it run.
-func (s *Records) Admit(ctx context.Context, accepted, offered int64) error {
+func (s *Records) Admit(ctx context.Context, id, accepted, offered int64) error {
 	return s.update(ctx, func(v state.View, r *Record) error {
 		now := state.FollowingOf(v)
 		switch now.ReplacedAt = cmp.Or(r.ReplacedAt, now.ReplacedAt); {
-		case len(now.Servers) == 0 || state.Level(v) < command.LevelSourceNotes:
-		case r.LedEpoch >= now.FirstOwnEpoch() && accepted > r.LedEpoch:
+		case len(now.Servers) == 0 || state.Level(v) < command.LevelLedEpochs:
+		case r.LedEpochs[id] >= now.FirstOwnEpoch() && accepted > r.LedEpochs[id]:
 			return quorum.ErrNewer
-		default:
-			r.LedEpoch = max(r.LedEpoch, offered)
+		case r.LedEpochs[id] > 0 || len(r.LedEpochs) < ledServersMax:
+			r.LedEpochs = maps.Collect(maps.All(r.LedEpochs))
+			r.LedEpochs[id] = max(r.LedEpochs[id], offered)
 		}
 		return nil
 	})

@@ -195,7 +195,7 @@ func (s *Server) refusal(ctx context.Context, id, accepted, offered int64) error
 	case s.o.Diverged() != nil:
 		return errDiverged
 	}
-	return s.o.Admit(ctx, accepted, offered)
+	return s.o.Admit(ctx, id, accepted, offered)
 }
 
 // join brings the observer up to date, and waits until it has stored that.

@@ -66,7 +66,7 @@ type Options struct {
 	Diverged func() error
 	// Admit stores the epoch that a server is offered. It returns quorum.ErrNewer if the server has accepted an epoch
 	// from another leader. RejectNewer stores that verdict for Diverged.
-	Admit       func(ctx context.Context, accepted, offered int64) error
+	Admit       func(ctx context.Context, id, accepted, offered int64) error
 	RejectNewer func(ctx context.Context)
 	// Translate returns the command for a write of ZooKeeper's protocol; nil if it is none.
 	Translate func(op jute.OpCode, record []byte) command.Command

@@ -37,6 +37,7 @@ var releases = []release{
 	{10, "6d4477438fee2ccd91c17b66761385d558e42746"},
 	{11, "ef1d5a5107ebb09020b1c56fbdcb2632608b2385"},
 	{12, "4af811961d88191399b2061fd5933a1741c725a3"},
+	{13, "5988bd6f07f203767f865ecf348e3a70380a64d3"},
 }
 
 // release is a released commit, with the highest feature level that it supports.

@@ -80,6 +80,10 @@ func legacies() []legacy {
 			name: "level-12", level: 12, identity: wal.Identity{ClusterID: 0x45d87d6950ff4e32, MemberID: 0xf62d3c40c942d5b5},
 			boot: 0x14a, digests: map[uint64]uint64{0x14a: 0xca60ec374bd2d58, 332: 0xf13430d8854482e1},
 		},
+		{ // of commit 5988bd6; format 11
+			name: "level-13", level: 13, identity: wal.Identity{ClusterID: 0x6fff01da0d98fc3a, MemberID: 0xb02d42b012839734},
+			boot: 0x14a, digests: map[uint64]uint64{0x14a: 0x55e4ae4178775edc, 332: 0x67dd9883eeff12a5},
+		},
 	}
 }
 

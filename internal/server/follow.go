@@ -124,7 +124,7 @@ func (a followerAdmin) Describe() api.Following {
 	}
 	out.Observers, out.Refused = a.m.observers(), a.m.refusedObservers()
 	out.Problem = strings.ReplaceAll(out.Problem, "\n", "; ")
-	isObserver := len(out.Observers) > 0 || status.NotServing && record.LedEpoch > 0
+	isObserver := len(out.Observers) > 0 || status.NotServing && len(record.LedEpochs) > 0
 	if out.Phase == "following" && (out.Server == "" || follow.ReadsFiles(out.Servers)) && !out.Rejected && isObserver {
 		out.Problem = "nobody can write until you restart the old servers with their old zoo.cfg"
 	}

@@ -108,24 +108,54 @@ func (l leases) keepAtEtcd(ctx context.Context, caller command.Caller, ids []int
 	return kept, err
 }
 
+// confirmGone calls ask again if a lease seems gone in a cluster with a source. A rollback stops the countdown here
+// before the etcd has the leases, and this member may learn of that late.
+func (l leases) confirmGone(ctx context.Context, ask func() (isGone bool, err error)) error {
+	isGone, err := ask()
+	if err != nil || !isGone {
+		return err
+	}
+	hasSource := false
+	if l.store.Read(func(v state.View) { hasSource = len(state.FollowedEtcdOf(v).Servers) > 0 }); !hasSource {
+		return nil
+	}
+	if err := l.readIndex(ctx); err != nil {
+		return err
+	}
+	if pollUntil(ctx, func() bool { return !l.usesEtcd() || !l.store.GivesKeysBack() }) != nil {
+		return command.NoLeader
+	}
+	_, err = ask()
+	return err
+}
+
 // Remaining implements etcd.Leases.
 func (l leases) Remaining(ctx context.Context, id int64) (ms int64, known bool, err error) {
-	if !l.usesEtcd() {
-		return l.Leases.Remaining(ctx, id)
-	}
-	left, err := l.forwarder.TimesLeft(ctx, []int64{id})
-	if err != nil || left[0] < 0 {
-		return 0, false, err
-	}
-	return left[0], true, nil
+	err = l.confirmGone(ctx, func() (bool, error) {
+		if !l.usesEtcd() {
+			ms, known, err = l.Leases.Remaining(ctx, id)
+			return !known, err
+		}
+		left, err := l.forwarder.TimesLeft(ctx, []int64{id})
+		if known = err == nil && left[0] >= 0; known {
+			ms = left[0]
+		}
+		return !known, err
+	})
+	return ms, known, err
 }
 
 // TimesLeft implements etcd.Leases.
 func (l leases) TimesLeft(ctx context.Context, ids []int64) (ms []int64, err error) {
-	if !l.usesEtcd() || l.hasSession(ids) {
-		return l.Leases.TimesLeft(ctx, ids)
-	}
-	return l.forwarder.TimesLeft(ctx, ids)
+	err = l.confirmGone(ctx, func() (bool, error) {
+		if !l.usesEtcd() || l.hasSession(ids) {
+			ms, err = l.Leases.TimesLeft(ctx, ids)
+		} else {
+			ms, err = l.forwarder.TimesLeft(ctx, ids)
+		}
+		return slices.Contains(ms, -1), err
+	})
+	return ms, err
 }
 
 // hasSession reports whether these are sessions of ZooKeeper clients, which the etcd does not know.

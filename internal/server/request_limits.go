@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/config"
@@ -143,8 +144,13 @@ func (l leases) KeepAlive(ctx context.Context, caller command.Caller, ids []int6
 			return nil, command.Denied
 		}
 	}
-	if l.usesEtcd() && !l.hasSession(ids) {
-		return l.keepAtEtcd(ctx, caller, ids)
-	}
-	return l.Leases.KeepAlive(ctx, ids)
+	err = l.confirmGone(ctx, func() (bool, error) {
+		if l.usesEtcd() && !l.hasSession(ids) {
+			kept, err = l.keepAtEtcd(ctx, caller, ids)
+		} else {
+			kept, err = l.Leases.KeepAlive(ctx, ids)
+		}
+		return slices.Contains(kept, false), err
+	})
+	return kept, err
 }

@@ -1,13 +1,16 @@
 package conformance
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/test/harness"
 )
 
 func TestWayBackGivesLeasesTheirTTL(t *testing.T) {
@@ -52,5 +55,27 @@ func TestFollowEtcdRenewsWithItsTTL(t *testing.T) {
 	succeed(t, errorOf(there.Revoke(t.Context(), lease.ID)), errorOf(pb.NewLeaseClient(there.ActiveConnection()).LeaseGrant(t.Context(), again)))
 	if got, err := here.KeepAliveOnce(t.Context(), lease.ID); err != nil || got.TTL != again.TTL {
 		t.Errorf("got %v, %v; want the TTL %d", got, err, again.TTL)
+	}
+}
+
+func TestWayBackNeverCallsALiveLeaseGone(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	_, endpoints := newEtcds(t)
+	o := startTrial(t, 3, "--follow-etcd", "http://"+endpoints[0])
+	here, ctx := etcdClient(t, o.Members...), t.Context()
+	lease, err := here.Grant(ctx, 300)
+	succeed(t, err)
+	succeed(t, errorOf(here.Put(ctx, "lock", "", clientv3.WithLease(lease.ID))))
+	defer inLoops(16, func(int) {
+		if _, err := here.KeepAliveOnce(ctx, lease.ID); errors.Is(err, rpctypes.ErrLeaseNotFound) {
+			t.Error("a renewal says that the lease has ended")
+		}
+		if got, err := here.TimeToLive(ctx, lease.ID); err == nil && got.TTL < 0 {
+			t.Error("TimeToLive says that the lease has ended")
+		}
+	})()
+	for range 5 {
+		o.await("belong to this cluster now", "follow finish")
+		o.await("The etcd has all keys", "follow undo")
 	}
 }

@@ -51,17 +51,21 @@ func TestFollowWaitsForSessionThatHasLeft(t *testing.T) {
 // The session of a command has no connection, and still belongs to okapi.
 func TestFollowNamesSessionsOfCommands(t *testing.T) {
 	o := startTrial(t, 1, "--follow-zookeeper", startEnsemble(t, 1).Members[0].Peer)
-	var writers sync.WaitGroup
+	defer inLoops(8, func(i int) { o.run(fmt.Sprintf("put /k%d v", i)) })()
+	o.await("k7", "ls /")
+	o.want("belong to this cluster now", "follow finish")
+}
+
+// inLoops calls fn again and again in n goroutines.
+func inLoops(n int, fn func(i int)) (stop func()) {
+	var loops sync.WaitGroup
 	var isDone atomic.Bool
-	defer writers.Wait()
-	defer isDone.Store(true)
-	for i := range 8 {
-		writers.Go(func() {
+	for i := range n {
+		loops.Go(func() {
 			for !isDone.Load() {
-				o.run(fmt.Sprintf("put /k%d v", i))
+				fn(i)
 			}
 		})
 	}
-	o.await("k7", "ls /")
-	o.want("belong to this cluster now", "follow finish")
+	return func() { isDone.Store(true); loops.Wait() }
 }

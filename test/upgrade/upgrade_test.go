@@ -55,6 +55,7 @@ var releases = map[string]string{
 	"level 10": harness.TenthLevel,
 	"level 11": harness.EleventhLevel,
 	"level 12": harness.TwelfthLevel,
+	"level 13": harness.ThirteenthLevel,
 }
 
 // TestReleases upgrades from released programs to the working tree: a cluster under load, data directories and a

@@ -41,8 +41,10 @@ const (
 	LevelCounters uint64 = 12
 	// LevelLastACL keeps the past of a deleted znode closed to a Range if its name is created again.
 	LevelLastACL uint64 = 13
+	// LevelLedEpochs says that each leader records the epoch that it offers to a server of a replaced ZooKeeper.
+	LevelLedEpochs uint64 = 14
 
 	// LevelNewest is the highest level that this program understands. The state machine must not use it, since the
 	// members of a cluster may have different programs.
-	LevelNewest = LevelLastACL + levelsAhead
+	LevelNewest = LevelLedEpochs + levelsAhead
 )
