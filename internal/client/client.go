@@ -69,8 +69,10 @@ func (c *Client) Add(flags *pflag.FlagSet) {
 // names comes before the environment. The current context counts only if nothing else names a cluster, so that a
 // password is never sent to another cluster than its own.
 func (c *Client) Open() error {
-	if f := c.flags.Lookup(endpointsSetting); f.Changed && f.Value.String() == "" {
-		return errors.New("--endpoints is empty: perhaps a shell variable is not set")
+	for _, name := range []string{endpointsSetting, "context"} {
+		if c.flags.Changed(name) && c.flags.Lookup(name).Value.String() == "" {
+			return errors.New("--" + name + " is empty: perhaps a shell variable is not set")
+		}
 	}
 	sources, name := []source{flagSource(c.flags)}, c.contextFlag
 	// A cluster that is named for one command comes before the variable for all commands.

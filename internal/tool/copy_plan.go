@@ -49,6 +49,8 @@ type copier struct {
 	absent api.Name
 	// removing has the znodes to remove whose children may still come.
 	removing []api.Name
+	// undecided has the znodes below which the source may still have items: a-b comes before a/b.
+	undecided []*api.Item
 	// hasContent says that the source has more than folders and the root.
 	hasContent bool
 	plan       *plan.Plan
@@ -79,7 +81,7 @@ func (c *copier) compare(ctx context.Context, from itemSource, take func(*api.Di
 		err = errors.New("there is nothing to bring: what it should come from is empty")
 	}
 	if err == nil && c.exact {
-		_, err = c.existing.upTo(ctx, "", c.remove)
+		_, err = c.removeUpTo(ctx, api.Name{})
 	}
 	if err != nil {
 		return err
@@ -191,11 +193,24 @@ func (c *copier) find(ctx context.Context, name api.Name) (*api.Item, error) {
 	case text <= plain(c.last):
 		return nil, fmt.Errorf("%s comes behind %s: to remove what is missing, the names have to come in order", shown(name), shown(c.last))
 	}
-	return c.existing.upTo(ctx, text, c.remove)
+	return c.removeUpTo(ctx, name)
 }
 
-// remove plans to remove an item that the source does not have.
-func (c *copier) remove(it *api.Item) error {
+// removeUpTo plans to remove the items before the next one of the source, and returns the existing one of that name.
+// The empty name is the end.
+func (c *copier) removeUpTo(ctx context.Context, next api.Name) (*api.Item, error) {
+	undecided := c.undecided
+	c.undecided = nil
+	for _, it := range undecided {
+		if err := c.remove(it, next); err != nil {
+			return nil, err
+		}
+	}
+	return c.existing.upTo(ctx, plain(next), func(it *api.Item) error { return c.remove(it, next) })
+}
+
+// remove plans to remove an item that the source does not have. A parent of its items only loses its value.
+func (c *copier) remove(it *api.Item, next api.Name) error {
 	c.removing = slices.DeleteFunc(c.removing, func(n api.Name) bool { return !strings.HasPrefix(it.Name.Path, n.Path) })
 	switch {
 	case it.Kind == api.Implicit && slices.ContainsFunc(c.removing, func(n api.Name) bool { return n.Contains(it.Name) }):
@@ -206,6 +221,13 @@ func (c *copier) remove(it *api.Item) error {
 		return nil // Its client removes it.
 	case it.Denied:
 		return c.plan.Skip(&api.Skipped{Name: it.Name, Why: "you may not read it", Refused: true})
+	case it.Name.Node() && it.Name.Contains(next) && it.Size == 0:
+		return nil
+	case it.Name.Node() && it.Name.Contains(next):
+		return c.plan.Make(&api.Item{Name: it.Name, Value: api.Value{Text: new("")}}, it)
+	case next.Node() && next.Path < it.Name.Path+"/":
+		c.undecided = append(c.undecided, it)
+		return nil
 	}
 	if it.Name.Node() {
 		c.removing = append(c.removing, it.Name)

@@ -35,14 +35,43 @@ func exportedTop(path string) (top api.Name, known bool, err error) {
 	return top, false, err
 }
 
+// enclosingExport returns the export that a folder is a part of, or else the folder. The note has what the folders
+// above say about it, without an open ACL.
+func enclosingExport(path string) (export string, own fileNote) {
+	dir, err := filepath.Abs(path)
+	for child, depth := "", 0; err == nil && !strings.HasPrefix(child, "."); depth++ {
+		notes, _ := readNotes(dir) // A folder above need not be readable.
+		if n := notes[child]; n != nil && depth == 1 {
+			own = *n
+		} else if n != nil && len(own.ACL) == 0 {
+			own.ACL = n.ACL
+		}
+		if top := notes[""]; top != nil && top.Top != nil {
+			if len(own.ACL) == 0 {
+				own.ACL = top.ACL
+			}
+			if !(&api.Item{ACL: own.ACL}).IsClosed() {
+				own.ACL = nil
+			}
+			return dir, own
+		}
+		if dir == filepath.Dir(dir) {
+			break
+		}
+		dir, child = filepath.Dir(dir), filepath.Base(dir)
+	}
+	return path, fileNote{}
+}
+
 // readFolder reads the items of a folder in the order of their names. top is the name of the top item. If the folder
 // must be whole, and items below that are missing, it returns an error.
 func readFolder(path string, top api.Name, mustBeWhole bool) itemSource {
 	return func(ctx context.Context, fn func(*api.Item) error) error {
-		if _, err := os.Stat(filepath.Join(path, unfinishedFile)); err == nil {
+		export, outer := enclosingExport(path)
+		if _, err := os.Stat(filepath.Join(export, unfinishedFile)); err == nil {
 			return fmt.Errorf("%s is incomplete: an export to it was interrupted, or goes on", path)
 		}
-		if _, err := os.Stat(filepath.Join(path, partialFile)); err == nil && mustBeWhole {
+		if _, err := os.Stat(filepath.Join(export, partialFile)); err == nil && mustBeWhole {
 			return fmt.Errorf("%s: %w", path, errNotWhole)
 		}
 		r := folderReader{top, func(it *api.Item) error { return cmp.Or(ctx.Err(), fn(it)) }}
@@ -56,7 +85,7 @@ func readFolder(path string, top api.Name, mustBeWhole bool) itemSource {
 		if err != nil {
 			return err
 		}
-		own := cmp.Or(notes[""], &fileNote{})
+		own := cmp.Or(notes[""], &outer)
 		it, err := r.item(path, top.Path, own)
 		if err == nil {
 			err = r.fn(it)

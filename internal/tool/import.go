@@ -38,6 +38,9 @@ func importCommand() *cobra.Command {
 		if in.keep && in.remove {
 			return errors.New("--keep-existing leaves everything that is there, and --delete removes some of it: choose one")
 		}
+		if c.Flags().Changed("to") && in.to == "" {
+			return errors.New("--to is empty: perhaps a shell variable is not set")
+		}
 		return in.run(ctx, s, args[0], c.InOrStdin())
 	})
 }
@@ -132,7 +135,7 @@ func openExport(name string, standard io.Reader, to *api.Name, mustBeWhole bool)
 func plainFolderSource(from itemSource) itemSource {
 	return func(ctx context.Context, fn func(*api.Item) error) error {
 		return from(ctx, func(it *api.Item) error {
-			if it.Kind == api.Implicit {
+			if it.Kind == api.Implicit && !it.IsClosed() {
 				it.Kind = api.Folder
 			}
 			return fn(it)

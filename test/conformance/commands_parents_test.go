@@ -175,3 +175,30 @@ func TestCommandsRefuseATimeInAForeignBackup(t *testing.T) {
 	server.Kill()
 	p.want(t, "--at cannot choose", "restore /a --yes --at 1h --from "+server.DataDir)
 }
+
+func TestCommandsImportOnePartOfAnExport(t *testing.T) {
+	p, dir := startOwnPlace(t), t.TempDir()
+	p.must(t, "import "+p.importText(t, `{"name":"/app/vault","value":"",`+closedACL+`} {"name":"/app/vault/ids","value":"","sequence":70} {"name":"/app/vault/ids/x","value":""}`))
+	p.must(t, "put /app/hidden v --acl ip:127.0.0.2:r")
+	p.want(t, "the export lacks", "export -r /app --to "+dir)
+	p.want(t, "--to is empty", "import "+dir+" --to=")
+	p.want(t, "--context is empty", "import "+dir+" --context=")
+	part := "import --yes " + dir + "/vault/ids --to /ids"
+	if got := tools.RunOkapi(t, p.args(part+" --delete")...); !got.Failed() {
+		t.Errorf("%v\nwant a refusal of a partial export", got)
+	}
+	p.must(t, part)
+	p.want(t, closedACL, "export /ids/x")
+	p.want(t, `"sequence":70`, "export /ids")
+}
+
+func TestCommandsMirrorKeepsParents(t *testing.T) {
+	p := startOwnPlace(t)
+	for _, line := range []string{"key:s/a-b v", "key:s/a/x v", "key:s/gone-not v", "/m/gone v", "/m/gone/child v", "/m/a old --acl ip:127.0.0.1:cdrwa"} {
+		p.must(t, "put "+line)
+	}
+	p.must(t, "cp -r --delete --yes key:s/ /m")
+	p.want(t, `"value":"",`+closedACL, "export /m/a")
+	p.want(t, closedACL, "export /m/a/x")
+	p.want(t, "does not exist", "get /m/gone")
+}
