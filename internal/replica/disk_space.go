@@ -14,9 +14,10 @@ import (
 // diskMonitor watches the free space on this member's disk. It tells the Node when the disk becomes low, and when it
 // has space again.
 type diskMonitor struct {
-	r    *Replica
-	free atomic.Int64 // when last checked, in bytes; -1 if it is not known
-	low  bool         // belongs to run
+	r     *Replica
+	free  atomic.Int64 // when last checked, in bytes; -1 if it is not known
+	low   bool         // belongs to run
+	tight bool         // belongs to run
 }
 
 func newDiskMonitor(r *Replica) *diskMonitor {
@@ -55,6 +56,10 @@ func (m *diskMonitor) check() error {
 	if err != nil {
 		return err
 	}
+	if tight := free-reserve < reserve/2; tight != m.tight { // Log that a snapshot covers goes before the history does.
+		m.tight = tight
+		m.r.inbox.put(consensus.DiskSpace{Low: m.low, Tight: tight})
+	}
 	if missing := neededSpace(m.low, reserve) - free; missing > 0 && m.r.shrinkArchive(missing, free < reserve/4) {
 		return nil // The next check sees the space.
 	}
@@ -64,7 +69,7 @@ func (m *diskMonitor) check() error {
 		return nil
 	}
 	m.low = low
-	m.r.inbox.put(consensus.DiskSpace{Low: low})
+	m.r.inbox.put(consensus.DiskSpace{Low: low, Tight: m.tight})
 	if low {
 		m.r.opts.Logger.Warn("the disk of this member is almost full: free some space; if too few members have space, okapi refuses writes that need space",
 			"folder", dir, "free_bytes", free, "reserve_bytes", reserve)

@@ -204,7 +204,9 @@ func TestFreeSpaceIsFollowed(t *testing.T) {
 		free int64 // -1: the disk does not say
 		want []consensus.Input
 	}{
-		{1000, nil}, {999, []consensus.Input{consensus.DiskSpace{Low: true}}}, {1249, nil}, {-1, nil}, {1250, []consensus.Input{consensus.DiskSpace{}}}, {1001, nil},
+		{1500, nil}, {1499, []consensus.Input{consensus.DiskSpace{Tight: true}}}, {1000, nil},
+		{999, []consensus.Input{consensus.DiskSpace{Low: true, Tight: true}}}, {1249, nil}, {-1, nil},
+		{1250, []consensus.Input{consensus.DiskSpace{Tight: true}}}, {1001, nil}, {1500, []consensus.Input{consensus.DiskSpace{}}},
 	} {
 		silent := c.free < 0
 		if r.opts.Disk.FS = fs; silent {

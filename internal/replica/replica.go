@@ -49,7 +49,7 @@ type Options struct {
 	// SnapshotBytes is how many bytes of log there are between two snapshots at least.
 	SnapshotBytes uint64
 	// CheckMemory and MemoryBytes are for archive.Options.
-	CheckMemory func() error
+	CheckMemory func(more int64) error
 	MemoryBytes int64
 	// ArchiveAge is how long old log is kept to look into the past; 0 keeps none. ArchiveBytes is how much space it may
 	// take with its snapshots; 0 is a tenth of free space.

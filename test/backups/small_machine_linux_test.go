@@ -86,6 +86,27 @@ func TestBrieflyLowDiskKeepsTheHistory(t *testing.T) {
 	awaitText(t, "first", "get key:config --rev", rev, "--endpoints", s.Client)
 }
 
+// The log that is kept for slow members has 5,000 entries, which would not fit.
+func TestKeptLogGivesWayToTheHistory(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	s := newSingle(t)
+	harness.MountMemory(s.Member, 1024*mib)
+	rev := s.start().put("key:config", "first")
+	etcd, value := dialEtcd(t, s.Member), strings.Repeat("x", 200_000)
+	for range 45 {
+		for range 100 {
+			put(t, etcd, "large", value)
+		}
+		s.do("compact --yes", s.put("key:config", "later"))
+	}
+	if line := s.Logged("almost full"); line != "" {
+		t.Error(line)
+	}
+	awaitText(t, "first", "get key:config --rev", rev, "--endpoints", s.Client)
+}
+
 func TestDamagedLogWaitsForSpace(t *testing.T) {
 	if !harness.InMounts(t, tools) {
 		return

@@ -53,7 +53,7 @@ type Options struct {
 	// ReportUnreadable is called if the newest snapshot is damaged. It may be nil.
 	ReportUnreadable func(index uint64, err error)
 	// CheckMemory is for Replay.
-	CheckMemory func() error
+	CheckMemory func(more int64) error
 	// MemoryBytes is how much memory the member may use; 0 if that is unknown.
 	MemoryBytes int64
 	// Read is apply.Store.Read. If it is nil, there is no index.

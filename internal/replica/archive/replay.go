@@ -19,7 +19,7 @@ type Replay struct {
 	// Seed is for state.Load.
 	Seed uint64
 	// CheckMemory is called while the state grows. Its error ends the replay. It may be nil.
-	CheckMemory func() error
+	CheckMemory func(more int64) error
 
 	// Machine and Applier are set by Load.
 	Machine *state.Machine
@@ -97,7 +97,7 @@ func (r *Replay) grow(ctx context.Context, bytes int) error {
 		return nil
 	}
 	if r.unchecked = 0; r.CheckMemory != nil {
-		if err := r.CheckMemory(); err != nil {
+		if err := r.CheckMemory(0); err != nil {
 			return fmt.Errorf("%w: %w", ErrNoMemory, err)
 		}
 	}

@@ -49,7 +49,7 @@ type Runner struct {
 	// Leads reports whether this member is the leader.
 	Leads func() bool
 	// CheckMemory is for archive.Replay.
-	CheckMemory func() error
+	CheckMemory func(more int64) error
 	// Seed is for state.New.
 	Seed uint64
 

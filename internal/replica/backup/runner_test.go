@@ -23,7 +23,7 @@ type running struct {
 
 func run(t *testing.T, m *member, place Place) *running {
 	r := &running{}
-	r.Runner = &Runner{Options: m.options(), Open: func() (Place, error) { return place, nil }, Leads: r.leads.Load, CheckMemory: func() error { return nil }}
+	r.Runner = &Runner{Options: m.options(), Open: func() (Place, error) { return place, nil }, Leads: r.leads.Load, CheckMemory: func(int64) error { return nil }}
 	r.leads.Store(true)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan struct{})

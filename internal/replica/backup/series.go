@@ -25,7 +25,7 @@ type Place struct {
 	// Location is the bucket as the user names it.
 	Location string
 	// checkMemory is for archive.Replay.
-	checkMemory func() error
+	checkMemory func(more int64) error
 }
 
 // Open returns the place at a location, which is s3://BUCKET/PREFIX or a folder. keyFile may be empty.
@@ -151,12 +151,12 @@ func (s Series) open(ctx context.Context, f File) (*snapshot.Reader, error) {
 
 func (s Series) read(ctx context.Context, f File) (content []byte, err error) {
 	err = s.get(ctx, f, func(from io.Reader) error {
-		all := bytes.NewBuffer(make([]byte, 0, f.Bytes+bytes.MinRead))
-		if s.checkMemory != nil { // The system has not given the buffer its pages yet.
-			if err := s.checkMemory(); err != nil {
+		if s.checkMemory != nil {
+			if err := s.checkMemory(f.Bytes); err != nil {
 				return fmt.Errorf("%w: %w", archive.ErrNoMemory, err)
 			}
 		}
+		all := bytes.NewBuffer(make([]byte, 0, f.Bytes+bytes.MinRead))
 		_, err := all.ReadFrom(from)
 		content = all.Bytes()
 		return err

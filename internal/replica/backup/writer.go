@@ -282,7 +282,7 @@ func (w *Writer) canRead(ctx context.Context, logs []File, from, to uint64) bool
 		if f.Index <= known || f.From >= to {
 			continue
 		}
-		if !w.Series.isIntact(ctx, f) {
+		if w.Series.verifyFile(ctx, f) != nil {
 			return false
 		}
 	}
@@ -292,16 +292,23 @@ func (w *Writer) canRead(ctx context.Context, logs []File, from, to uint64) bool
 
 // canLoad reports whether a snapshot is intact. If not, the next one has to stay in its place.
 func (w *Writer) canLoad(ctx context.Context, f File) bool {
-	if _, isKnown := w.loadable.Load(f.Name); !isKnown && !w.Series.isIntact(ctx, f) {
+	if _, isKnown := w.loadable.Load(f.Name); isKnown {
+		return true
+	}
+	// A member that lacks the memory must still prune. Its daily test fails and says so.
+	if err := w.Series.verifyFile(ctx, f); err != nil && !errors.Is(err, archive.ErrNoMemory) {
 		return false
 	}
 	w.loadable.Store(f.Name, true)
 	return true
 }
 
-func (s Series) isIntact(ctx context.Context, f File) bool {
+func (s Series) verifyFile(ctx context.Context, f File) error {
 	file, err := s.open(ctx, f)
-	return err == nil && errors.Join(file.Verify(), file.Close()) == nil
+	if err != nil {
+		return err
+	}
+	return errors.Join(file.Verify(), file.Close())
 }
 
 // refusalsMax is after how many errors remove ends. One file may have a legal hold, but with an object lock all newer

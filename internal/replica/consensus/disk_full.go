@@ -22,7 +22,7 @@ type diskReports struct {
 	member      uint64 // this one
 	reportTicks int    // for how many ticks a member's report counts
 
-	low bool // this member's disk
+	low, tight bool // this member's disk
 	// full says that the cluster takes nothing that grows. The leader counts it, and tells the others.
 	full bool
 

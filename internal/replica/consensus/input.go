@@ -146,7 +146,8 @@ type ShortenLeases struct {
 type Transfer struct{ To uint64 }
 
 // DiskSpace says whether the disk of this member has less free space than its reserve.
-type DiskSpace struct{ Low bool }
+// Tight says that it soon may be.
+type DiskSpace struct{ Low, Tight bool }
 
 // CommittedElsewhere says that another member has committed the log up to Index.
 type CommittedElsewhere struct{ Index uint64 }

@@ -233,8 +233,8 @@ func (m *Node) Step(now Time, in Input, fx *Effects) {
 	case Transfer:
 		m.transfer(in.To)
 	case DiskSpace:
-		m.disks.low = in.Low
-		if in.Low {
+		m.disks.low, m.disks.tight = in.Low, in.Low || in.Tight
+		if m.disks.tight {
 			m.trimLog()
 		}
 	case RepairState:

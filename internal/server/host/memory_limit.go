@@ -85,15 +85,15 @@ func MemoryLimit() int64 {
 	return min(debug.SetMemoryLimit(-1), cmp.Or(UsableMemory(), math.MaxInt64))
 }
 
-// CheckMemory returns an error if the live heap takes more than 70 % of MemoryLimit. The rest is for
+// CheckMemory returns an error if the live heap and more bytes take over 70 % of MemoryLimit. The rest is for
 // garbage and for clients. Work that can be refused calls it while it grows. It is cheap unless memory is short.
-func CheckMemory() error {
+func CheckMemory(more int64) error {
 	most := MemoryLimit() / 10 * 7
-	if heapBytes("/memory/classes/heap/objects:bytes") <= most+most/8 {
+	if heapBytes("/memory/classes/heap/objects:bytes")+more <= most+most/8 {
 		return nil
 	}
 	runtime.GC()
-	if heapBytes("/gc/heap/live:bytes") <= most {
+	if heapBytes("/gc/heap/live:bytes")+more <= most {
 		return nil
 	}
 	return fmt.Errorf("the heap of the member may take %d MiB, which is too little for a second copy of these data", MemoryLimit()>>20)
