@@ -65,14 +65,22 @@ func (c *Client) Add(flags *pflag.FlagSet) {
 	flags.StringVar(&c.contextFlag, "context", "", "Use the settings that have this name; see okapi context.")
 }
 
+// RefuseEmpty returns an error if one of some flags is given without a value. Its default could do harm.
+func RefuseEmpty(flags *pflag.FlagSet, names ...string) error {
+	for _, name := range names {
+		if flags.Changed(name) && flags.Lookup(name).Value.String() == "" {
+			return errors.New("--" + name + " is empty: perhaps a shell variable is not set")
+		}
+	}
+	return nil
+}
+
 // Open prepares the client from the flags, the environment and the contexts. Flags come first. A context that the user
 // names comes before the environment. The current context counts only if nothing else names a cluster, so that a
 // password is never sent to another cluster than its own.
 func (c *Client) Open() error {
-	for _, name := range []string{endpointsSetting, "context"} {
-		if c.flags.Changed(name) && c.flags.Lookup(name).Value.String() == "" {
-			return errors.New("--" + name + " is empty: perhaps a shell variable is not set")
-		}
+	if err := RefuseEmpty(c.flags, endpointsSetting, "context"); err != nil {
+		return err
 	}
 	sources, name := []source{flagSource(c.flags)}, c.contextFlag
 	// A cluster that is named for one command comes before the variable for all commands.

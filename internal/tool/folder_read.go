@@ -35,39 +35,53 @@ func exportedTop(path string) (top api.Name, known bool, err error) {
 	return top, false, err
 }
 
-// enclosingExport returns the export that a folder is a part of, or else the folder. The note has what the folders
-// above say about it, without an open ACL.
-func enclosingExport(path string) (export string, own fileNote) {
+// enclosingExport returns the export that has made a subfolder, and the names that lead to it. For any other folder, it
+// returns that one.
+func enclosingExport(path string) (export string, below []string) {
 	dir, err := filepath.Abs(path)
-	for child, depth := "", 0; err == nil && !strings.HasPrefix(child, "."); depth++ {
-		notes, _ := readNotes(dir) // A folder above need not be readable.
-		if n := notes[child]; n != nil && depth == 1 {
-			own = *n
-		} else if n != nil && len(own.ACL) == 0 {
-			own.ACL = n.ACL
-		}
-		if top := notes[""]; top != nil && top.Top != nil {
-			if len(own.ACL) == 0 {
-				own.ACL = top.ACL
-			}
-			if !(&api.Item{ACL: own.ACL}).IsClosed() {
-				own.ACL = nil
-			}
-			return dir, own
-		}
-		if dir == filepath.Dir(dir) {
-			break
-		}
-		dir, child = filepath.Dir(dir), filepath.Base(dir)
+	if err == nil {
+		dir, err = filepath.EvalSymlinks(dir)
 	}
-	return path, fileNote{}
+	for err == nil && dir != filepath.Dir(dir) {
+		dir, below = filepath.Dir(dir), slices.Insert(below, 0, filepath.Base(dir))
+		made, _ := os.ReadFile(filepath.Join(dir, madeFile)) // Most folders have none.
+		if strings.Contains(string(made), "\n"+strings.Join(below, "/")+"/\n") {
+			return dir, below
+		}
+	}
+	return path, nil
+}
+
+// topNote returns the note of an export, or of a subfolder with the ACL that it inherits. An open top passes on none,
+// so the destination decides.
+func topNote(dir string, below []string) (*fileNote, error) {
+	notes, err := readNotes(dir)
+	own := cmp.Or(notes[""], &fileNote{})
+	if len(below) > 0 && !(&api.Item{ACL: own.ACL}).IsClosed() {
+		own.ACL = nil
+	}
+	for i := 0; i < len(below) && err == nil; i++ {
+		inherited := own.ACL
+		if own = cmp.Or(notes[below[i]], &fileNote{}); len(own.ACL) == 0 {
+			own.ACL = inherited
+		}
+		dir = filepath.Join(dir, below[i])
+		notes, err = readNotes(dir)
+	}
+	return own, err
+}
+
+// hasValue reports whether a folder is an item itself.
+func hasValue(path string) bool {
+	_, err := os.Stat(filepath.Join(path, valueFile))
+	return err == nil
 }
 
 // readFolder reads the items of a folder in the order of their names. top is the name of the top item. If the folder
 // must be whole, and items below that are missing, it returns an error.
 func readFolder(path string, top api.Name, mustBeWhole bool) itemSource {
 	return func(ctx context.Context, fn func(*api.Item) error) error {
-		export, outer := enclosingExport(path)
+		export, below := enclosingExport(path)
 		if _, err := os.Stat(filepath.Join(export, unfinishedFile)); err == nil {
 			return fmt.Errorf("%s is incomplete: an export to it was interrupted, or goes on", path)
 		}
@@ -75,25 +89,28 @@ func readFolder(path string, top api.Name, mustBeWhole bool) itemSource {
 			return fmt.Errorf("%s: %w", path, errNotWhole)
 		}
 		r := folderReader{top, func(it *api.Item) error { return cmp.Or(ctx.Err(), fn(it)) }}
+		prefix := folderPrefix(top)
 		if !top.Node() {
 			if err := r.fn(&api.Item{Name: top, Kind: api.Folder}); err != nil {
 				return err
 			}
-			return r.folder(path, folderPrefix(top), nil)
+			if prefix == top.Key || !hasValue(path) {
+				return r.folder(path, prefix, nil)
+			}
+			prefix = top.Key + "/"
 		}
-		notes, err := readNotes(path)
+		own, err := topNote(export, below)
 		if err != nil {
 			return err
 		}
-		own := cmp.Or(notes[""], &outer)
-		it, err := r.item(path, top.Path, own)
+		it, err := r.item(path, plain(top), own)
 		if err == nil {
 			err = r.fn(it)
 		}
 		if err != nil {
 			return err
 		}
-		return r.folder(path, folderPrefix(top), own.ACL)
+		return r.folder(path, prefix, own.ACL)
 	}
 }
 

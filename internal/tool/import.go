@@ -38,9 +38,6 @@ func importCommand() *cobra.Command {
 		if in.keep && in.remove {
 			return errors.New("--keep-existing leaves everything that is there, and --delete removes some of it: choose one")
 		}
-		if c.Flags().Changed("to") && in.to == "" {
-			return errors.New("--to is empty: perhaps a shell variable is not set")
-		}
 		return in.run(ctx, s, args[0], c.InOrStdin())
 	})
 }
@@ -119,12 +116,12 @@ func openExport(name string, standard io.Reader, to *api.Name, mustBeWhole bool)
 	case !known && to == nil:
 		return from, fmt.Errorf("%s does not say where it is from: say with --to where it goes", name)
 	case !known:
-		if top = *to; top.Key != "" && !strings.HasSuffix(top.Key, "/") {
+		if top = *to; top.Key != "" && !strings.HasSuffix(top.Key, "/") && !hasValue(name) {
 			top.Key += "/" // The files become keys below the name.
 		}
 	}
 	from = opened{readFolder(name, top, mustBeWhole), io.NopCloser(nil)}
-	if !known {
+	if _, below := enclosingExport(name); !known && below == nil {
 		from.itemSource = plainFolderSource(from.itemSource)
 	}
 	return from, nil
@@ -135,7 +132,7 @@ func openExport(name string, standard io.Reader, to *api.Name, mustBeWhole bool)
 func plainFolderSource(from itemSource) itemSource {
 	return func(ctx context.Context, fn func(*api.Item) error) error {
 		return from(ctx, func(it *api.Item) error {
-			if it.Kind == api.Implicit && !it.IsClosed() {
+			if it.Kind == api.Implicit {
 				it.Kind = api.Folder
 			}
 			return fn(it)

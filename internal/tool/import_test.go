@@ -132,7 +132,7 @@ func TestImportOfOtherFolders(t *testing.T) {
 	}
 	for _, c := range []struct{ line, want string }{
 		{"linked --to /top", "create  /top\ncreate  /top/a/bAc\ncreate  /top/link/x\ncreate  /top/target/x\n"},
-		{"linked --to key:top", "create  key:top/a/bAc\ncreate  key:top/link/x\ncreate  key:top/target/x\n"},
+		{"linked --to key:top", "create  key:top\ncreate  key:top/a/bAc\ncreate  key:top/link/x\ncreate  key:top/target/x\n"},
 		{"a.jsonl.gz", "create  /a\n"},
 		{"half.jsonl.gz", "create  /a\nDIR/half.jsonl.gz, line 1: the file ends in the middle of an item: it is incomplete\n"},
 		{"bad.jsonl.gz", "unpack DIR/bad.jsonl.gz: "},

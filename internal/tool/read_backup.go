@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/client"
 )
 
 // backupCommands only read. So they can read a backup instead of a cluster.
@@ -46,6 +47,13 @@ func (s *session) addSource(c *cobra.Command) {
 
 // connect opens the cluster or the backup that the flags select.
 func (s *session) connect(cmd *cobra.Command) error {
+	guards := []string{"if-tag", "acl"}
+	if cmd.Name() == "import" {
+		guards = append(guards, "to")
+	}
+	if err := client.RefuseEmpty(cmd.Flags(), guards...); err != nil {
+		return err
+	}
 	if from := cmd.Flags().Lookup("from"); !slices.Contains(backupCommands[:], cmd.Name()) || !from.Changed {
 		s.Local, s.OpenForeign = ProgramOf(cmd).Local, ProgramOf(cmd).OpenForeign
 		return s.Open()

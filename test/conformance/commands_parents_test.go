@@ -190,6 +190,14 @@ func TestCommandsImportOnePartOfAnExport(t *testing.T) {
 	p.must(t, part)
 	p.want(t, closedACL, "export /ids/x")
 	p.want(t, `"sequence":70`, "export /ids")
+	p.want(t, "--if-tag is empty", "rm /ids/x --if-tag=")
+
+	keys := t.TempDir()
+	for _, line := range []string{"put key:a/db own", "put key:a/db/host h", "export -r key:a/ --to " + keys, "import " + keys + "/db --to key:b"} {
+		p.must(t, line)
+	}
+	p.want(t, `"value":"own"`, "export key:b")
+	p.want(t, `"value":"h"`, "export key:b/host")
 }
 
 func TestCommandsMirrorKeepsParents(t *testing.T) {
