@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net/url"
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/api"
@@ -58,8 +59,13 @@ func (p *targetReader) find(ctx context.Context, name api.Name) (*api.Item, erro
 		}
 	}
 	p.page, p.after, p.ended, p.size = nil, text, false, pageItemsMin
+	return findItem(ctx, p.client, name, p.reads.query(name))
+}
+
+// findItem reads one item. It is nil if there is none, and Denied if its ACL does not allow that.
+func findItem(ctx context.Context, from *client.Client, name api.Name, query url.Values) (*api.Item, error) {
 	it := new(api.Item)
-	err := p.client.Get(ctx, "item", p.reads.query(name), it)
+	err := from.Get(ctx, "item", query, it)
 	if isMissing(err) {
 		return nil, nil
 	}

@@ -32,15 +32,7 @@ func (c editor) Edit(ctx context.Context, e *api.Edit) (done api.EditResult, _ a
 
 // Find implements plan.Server.
 func (c editor) Find(ctx context.Context, name api.Name) (*api.Item, error) {
-	it := new(api.Item)
-	err := c.Get(ctx, "item", new(readFlags).query(name, "values", "false"), it)
-	if isMissing(err) {
-		return nil, nil
-	}
-	if codeOf(err) == "no-auth" {
-		return &api.Item{Name: name, Denied: true}, nil
-	}
-	return it, err
+	return findItem(ctx, c.Client, name, new(readFlags).query(name, "values", "false"))
 }
 
 // commandText returns a command that the user can type or paste. It has the words, and those flags of cmd that select
