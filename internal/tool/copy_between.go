@@ -69,7 +69,9 @@ func (p *changeFlags) copyBetween(ctx context.Context, s *session, args []string
 			return true, fmt.Errorf("%s and %s have items in common, so one cannot be a copy of the other", shown(from.name), shown(to.name))
 		}
 		c.folders = to.name.Node() && !from.name.Node()
-		source = completeSource(source, args[0])
+		if source = completeSource(source, args[0]); to.name != from.name && to.name.Contains(from.name) {
+			source = to.unlessItHolds(source)
+		}
 	} else if err := requireKeys(ctx, from.client, from.name, readingAt(request.Moment)); err != nil {
 		return true, err
 	}
@@ -101,6 +103,35 @@ func (p clusterItem) isSameCluster(q clusterItem) bool {
 // overlaps reports whether two items are the same, or one is below the other.
 func (p clusterItem) overlaps(q clusterItem) bool {
 	return p.isSameCluster(q) && (p.name.Contains(q.name) || q.name.Contains(p.name))
+}
+
+// unlessItHolds returns a source that fails if its first item is in this cluster too, with the same creation. Other
+// addresses, a proxy or a follower can lead to the same data.
+func (p clusterItem) unlessItHolds(from itemSource) itemSource {
+	return func(ctx context.Context, fn func(*api.Item) error) error {
+		checked := false
+		return from(ctx, func(it *api.Item) error {
+			if checked || it.Kind == api.Folder {
+				return fn(it)
+			}
+			checked = true
+			here, err := editor{p.client}.Find(ctx, it.Name)
+			if err != nil {
+				return err
+			}
+			if here != nil && hasSameCreation(it, here) {
+				return fmt.Errorf("both contexts seem to have the same %s, so --delete could remove its own source: copy without --delete", shown(it.Name))
+			}
+			return fn(it)
+		})
+	}
+}
+
+func hasSameCreation(a, b *api.Item) bool {
+	if a.Name.Node() {
+		return a.CreatedAt.Equal(b.CreatedAt)
+	}
+	return a.Created == b.Created
 }
 
 // completeSource returns a source that ends with an error if something may be missing in it. Otherwise a mirror would

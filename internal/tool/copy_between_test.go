@@ -77,6 +77,9 @@ func TestMirror(t *testing.T) {
 	if _, err := okapi(t, prod, "context", "set", "prod"); err != nil {
 		t.Fatal(err)
 	}
+	if _, err := okapi(t, strings.TrimSuffix(prod, "s")+"./s", "context", "set", "alias"); err != nil {
+		t.Fatal(err)
+	}
 	putKeys(t, prod, "/zk/app/a=1", "/zk/app/b/x=2", "conf/a=1", "conf/db/x=2", "/zk/secret/a/b=1")
 	putKeys(t, staging, "/zk/app/a=old", "/zk/app/c/x=3", "/zk/other=1", "/zk/app/c=3")
 	tell(t, prod, []story{
@@ -87,6 +90,7 @@ func TestMirror(t *testing.T) {
 		{"cp -r --delete /none staging:/app --yes", "error: /none does not exist"},
 		{"cp -r --delete /app /app/b --yes", "error: /app and /app/b have items in common"},
 		{"cp -r --delete prod:/app/b /app --yes", "error: /app/b and /app have items in common"},
+		{"cp -r --delete alias:/app/b /app --yes", "error: both contexts seem to have the same /app/b"},
 		{"cp -r --delete key:conf staging:/conf", "2 created\n"},
 		{"cp -r --delete key:conf staging:/conf", "nothing to do\n"},
 		{"rm key:conf/db/x", "removed key:conf/db/x\n…"},

@@ -36,8 +36,7 @@ type copier struct {
 	restores bool
 	// readsOnce says that the source is a pipe, and readsFiles that it is a directory.
 	readsOnce, readsFiles bool
-	// folders is set if the source has keys and the destination has znodes. An empty znode with others below it is then
-	// only a folder, which the source does not have.
+	// folders is set if the source has keys and the destination has znodes. New parents are implicit then.
 	folders bool
 
 	existing *targetReader
@@ -215,7 +214,7 @@ func (c *copier) remove(it *api.Item, next api.Name) error {
 	switch {
 	case it.Kind == api.Implicit && slices.ContainsFunc(c.removing, func(n api.Name) bool { return n.Contains(it.Name) }):
 		// By itself, it would go only after the step that removes its parent.
-	case it.Kind == api.Implicit, it.Name.IsReserved(), it.Name.Node() && it.Name == c.top, c.folders && it.Size == 0 && it.Children > 0:
+	case it.Kind == api.Implicit, it.Name.IsReserved(), it.Name.Node() && it.Name == c.top:
 		return nil
 	case it.IsOwned():
 		return nil // Its client removes it.

@@ -82,10 +82,25 @@ func WithStatus(err error) error {
 	return err
 }
 
-// afterChanges returns the error of a command that has made some changes before. Then it must not have an exit status
-// that says that nothing was done.
+// stepError is the error of a step that is not the first of its command.
+type stepError struct{ error }
+
+// Error returns the server's text, without its claim about the whole command.
+func (e stepError) Error() string {
+	return strings.Replace(e.error.Error(), "nothing was changed", "the next step was refused", 1)
+}
+
+// Unwrap returns the error.
+func (e stepError) Unwrap() error { return e.error }
+
+// afterChanges returns the error of a command that has made some changes before. Then neither its text nor its exit
+// status may say that nothing was done.
 func afterChanges(err error, some bool) error {
-	if own := (exitError{}); some && errors.As(WithStatus(err), &own) && (own.status == statusNotFound || own.status == statusChanged || own.status == statusNoAnswer) {
+	if err == nil || !some {
+		return err
+	}
+	err = stepError{err}
+	if own := (exitError{}); errors.As(WithStatus(err), &own) && (own.status == statusNotFound || own.status == statusChanged || own.status == statusNoAnswer) {
 		return exitError{err, 1}
 	}
 	return err

@@ -202,11 +202,12 @@ func TestCommandsImportOnePartOfAnExport(t *testing.T) {
 
 func TestCommandsMirrorKeepsParents(t *testing.T) {
 	p := startOwnPlace(t)
-	for _, line := range []string{"key:s/a-b v", "key:s/a/x v", "key:s/gone-not v", "/m/gone v", "/m/gone/child v", "/m/a old --acl ip:127.0.0.1:cdrwa"} {
+	for _, line := range []string{"key:s/a-b v", "key:s/a/x v", "key:s/gone-not v", "/m/gone v", "/m/gone/child v", "/m/old/a/b v", "/m/a old --acl ip:127.0.0.1:cdrwa"} {
 		p.must(t, "put "+line)
 	}
 	p.must(t, "cp -r --delete --yes key:s/ /m")
 	p.want(t, `"value":"",`+closedACL, "export /m/a")
 	p.want(t, closedACL, "export /m/a/x")
 	p.want(t, "does not exist", "get /m/gone")
+	p.want(t, "does not exist", "get /m/old")
 }
