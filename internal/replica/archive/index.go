@@ -39,6 +39,8 @@ type index struct {
 	batch     batch
 	batchFrom uint64
 	pace      pace
+	// backlogEnd is the last change that was in memory when the index began. Those are no flood, however many.
+	backlogEnd uint64
 }
 
 // suffix ends the names of the runs. Releases without an index take them for unfinished parts and remove them, so no
@@ -80,7 +82,7 @@ func (x *index) open(names []string) (others []string) {
 // restartLocked moves the cursor to the beginning of the history in memory. The caller drops the runs.
 func (x *index) restartLocked(v state.View) {
 	x.cursor = state.FirstDelta(v, x.node)
-	x.batch, x.batchFrom = batch{}, x.cursor.Seq
+	x.batch, x.batchFrom, x.backlogEnd = batch{}, x.cursor.Seq, v.Seq()
 }
 
 // catchUp adds the changes that the member has applied before the call.
@@ -109,9 +111,10 @@ func (x *index) step(head uint64) (more bool) {
 		if isFlood = !x.pace.allows(v.Time()); isFlood {
 			x.cursor.Seq, x.batch, x.batchFrom = v.Seq(), batch{}, v.Seq()
 		} else {
-			had := x.batch
-			x.cursor.Step(v, x.batch.add)
-			x.pace.add(len(x.batch.order)-len(had.order), len(x.batch.data)-len(had.data))
+			had, isNew := x.batch, x.cursor.Seq >= x.backlogEnd
+			if x.cursor.Step(v, x.batch.add); isNew {
+				x.pace.add(len(x.batch.order)-len(had.order), len(x.batch.data)-len(had.data))
+			}
 		}
 		x.seq.Store(x.cursor.Seq)
 		more = x.cursor.Seq < min(head, v.Seq())
