@@ -143,7 +143,7 @@ func completeSource(from itemSource, place string) itemSource {
 			if it.Denied {
 				return fmt.Errorf("you may not read %s, and --delete would remove what you cannot see there: copy as somebody who may read everything", shown(it.Name))
 			}
-			found = found || it.Kind != api.Folder
+			found = found || it.Kind != api.Folder && it.Name.Path != "/" && !it.Name.IsReserved()
 			return fn(it)
 		})
 		if err == nil && !found {

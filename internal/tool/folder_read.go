@@ -22,8 +22,9 @@ const valueBytesMax = 1 << 30
 // folderReader reads a folder that okapi export has written, or any other folder. Files are values, and folders are
 // items with others below them. It ignores hidden files.
 type folderReader struct {
-	top api.Name
-	fn  func(*api.Item) error
+	top         api.Name
+	fn          func(*api.Item) error
+	mustBeWhole bool
 }
 
 // exportedTop returns the name of the item that was exported to a folder, if the folder has it.
@@ -38,6 +39,9 @@ func exportedTop(path string) (top api.Name, known bool, err error) {
 // enclosingExport returns the export that has made a subfolder, and the names that lead to it. For any other folder, it
 // returns that one.
 func enclosingExport(path string) (export string, below []string) {
+	if _, isExport, _ := exportedTop(path); isExport { // Reading the items reports the error.
+		return path, nil
+	}
 	dir, err := filepath.Abs(path)
 	if err == nil {
 		dir, err = filepath.EvalSymlinks(dir)
@@ -45,7 +49,7 @@ func enclosingExport(path string) (export string, below []string) {
 	for err == nil && dir != filepath.Dir(dir) {
 		dir, below = filepath.Dir(dir), slices.Insert(below, 0, filepath.Base(dir))
 		made, _ := os.ReadFile(filepath.Join(dir, madeFile)) // Most folders have none.
-		if strings.Contains(string(made), "\n"+strings.Join(below, "/")+"/\n") {
+		if strings.Contains(string(made), "\n"+strings.Join(below, "/")+"/") {
 			return dir, below
 		}
 	}
@@ -81,52 +85,74 @@ func hasValue(path string) bool {
 // must be whole, and items below that are missing, it returns an error.
 func readFolder(path string, top api.Name, mustBeWhole bool) itemSource {
 	return func(ctx context.Context, fn func(*api.Item) error) error {
+		r := folderReader{top, func(it *api.Item) error { return cmp.Or(ctx.Err(), fn(it)) }, mustBeWhole}
 		export, below := enclosingExport(path)
-		if _, err := os.Stat(filepath.Join(export, unfinishedFile)); err == nil {
-			return fmt.Errorf("%s is incomplete: an export to it was interrupted, or goes on", path)
-		}
-		if _, err := os.Stat(filepath.Join(export, partialFile)); err == nil && mustBeWhole {
-			return fmt.Errorf("%s: %w", path, errNotWhole)
-		}
-		r := folderReader{top, func(it *api.Item) error { return cmp.Or(ctx.Err(), fn(it)) }}
-		prefix := folderPrefix(top)
-		if !top.Node() {
-			if err := r.fn(&api.Item{Name: top, Kind: api.Folder}); err != nil {
-				return err
-			}
-			if prefix == top.Key || !hasValue(path) {
-				return r.folder(path, prefix, nil)
-			}
-			prefix = top.Key + "/"
+		before, noList := os.Stat(filepath.Join(export, madeFile))
+		if err := r.checkMarks(export); err != nil {
+			return err
 		}
 		own, err := topNote(export, below)
-		if err != nil {
-			return err
-		}
-		it, err := r.item(path, plain(top), own)
 		if err == nil {
-			err = r.fn(it)
+			err = r.read(path, own)
 		}
-		if err != nil {
+		if err != nil || noList != nil {
 			return err
 		}
-		return r.folder(path, prefix, own.ACL)
+		if after, err := os.Stat(filepath.Join(export, madeFile)); err != nil || !after.ModTime().Equal(before.ModTime()) {
+			return fmt.Errorf("an export has changed %s meanwhile: try again", path)
+		}
+		return r.checkMarks(export)
 	}
+}
+
+// checkMarks returns an error if a folder is an export that lacks items.
+func (r *folderReader) checkMarks(path string) error {
+	if _, err := os.Stat(filepath.Join(path, unfinishedFile)); err == nil {
+		return fmt.Errorf("%s is incomplete: an export to it was interrupted, or goes on", path)
+	}
+	if _, err := os.Stat(filepath.Join(path, partialFile)); err == nil && r.mustBeWhole {
+		return fmt.Errorf("%s: %w", path, errNotWhole)
+	}
+	return nil
+}
+
+// read reads the top item, and those below it.
+func (r *folderReader) read(path string, own *fileNote) error {
+	prefix := folderPrefix(r.top)
+	if !r.top.Node() {
+		if err := r.fn(&api.Item{Name: r.top, Kind: api.Folder}); err != nil {
+			return err
+		}
+		if !hasValue(path) {
+			return r.folder(path, prefix, nil)
+		}
+		if prefix != r.top.Key {
+			prefix = r.top.Key + "/"
+		}
+	}
+	it, err := r.item(path, plain(r.top), own)
+	if err == nil {
+		err = r.fn(it)
+	}
+	if err != nil {
+		return err
+	}
+	return r.folder(path, prefix, own.ACL)
 }
 
 // entry is a file or folder. A folder has two entries: one for the item itself, and one for the items below it, which
 // may come later in the order.
 type entry struct {
-	name  string // It ends with a slash if it is for the items below.
-	file  string
-	below bool
+	name            string // It ends with a slash if it is for the items below.
+	file            string
+	isFolder, below bool
 }
 
 // folder reads the items in a folder. Their names begin with prefix. acl is the access list of the item that is the
 // folder itself.
 func (r *folderReader) folder(path, prefix string, acl []api.ACL) error {
 	notes, err := readNotes(path)
-	if err != nil {
+	if err = cmp.Or(r.checkMarks(path), err); err != nil {
 		return err
 	}
 	entries, err := listFolder(path, notes)
@@ -134,12 +160,14 @@ func (r *folderReader) folder(path, prefix string, acl []api.ACL) error {
 		return err
 	}
 	for _, e := range entries {
-		file, n := filepath.Join(path, e.file), notes[e.file]
-		if n == nil {
-			n = &fileNote{}
-		}
+		file, n := filepath.Join(path, e.file), cmp.Or(notes[e.file], &fileNote{})
 		if len(n.ACL) == 0 {
 			n.ACL = acl
+		}
+		if e.isFolder {
+			if n, err = nestedNote(file, n); err != nil {
+				return err
+			}
 		}
 		if e.below {
 			if err := r.folder(file, prefix+e.name, n.ACL); err != nil {
@@ -156,6 +184,20 @@ func (r *folderReader) folder(path, prefix string, acl []api.ACL) error {
 		}
 	}
 	return nil
+}
+
+// nestedNote returns the top note of a folder that is an export of its own, or else the outer one. An open top keeps
+// the outer ACL.
+func nestedNote(path string, outer *fileNote) (*fileNote, error) {
+	notes, err := readNotes(path)
+	own := notes[""]
+	if own == nil || own.Top == nil {
+		return outer, err
+	}
+	if !(&api.Item{ACL: own.ACL}).IsClosed() {
+		own.ACL = outer.ACL
+	}
+	return own, err
 }
 
 // item reads the item of a file or folder. n has the rest of its data.
@@ -220,14 +262,13 @@ func listFolder(path string, notes map[string]*fileNote) ([]entry, error) {
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", path, err)
 			}
-			all = append(all, entry{name: name, file: file})
 			folder := one.IsDir()
 			if one.Type()&fs.ModeSymlink != 0 {
 				info, err := os.Stat(filepath.Join(path, file))
 				folder = err == nil && info.IsDir()
 			}
-			if folder {
-				all = append(all, entry{name: name + "/", file: file, below: true})
+			if all = append(all, entry{name: name, file: file, isFolder: folder}); folder {
+				all = append(all, entry{name: name + "/", file: file, isFolder: true, below: true})
 			}
 		}
 		if errors.Is(err, io.EOF) {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
 const (
@@ -29,6 +31,7 @@ const (
 type folderTarget struct {
 	path string
 	root *os.Root // Nothing outside of the folder can be changed, whatever madeFile says.
+	lock io.Closer
 	top  api.Name
 	made []string // the files of the last export, sorted; those of folders end with a slash
 	// unread has the files of items below which the export has not looked. The top item is ".".
@@ -45,15 +48,23 @@ func openFolderTarget(path string, top api.Name) (*folderTarget, error) {
 		return nil, err
 	}
 	t := &folderTarget{path: path, root: root, top: top, unread: map[string]bool{}}
+	if t.lock, err = vfs.ReadOnly().Lock(path); errors.Is(err, vfs.ErrLocked) {
+		root.Close()
+		return nil, fmt.Errorf("another export to %s is running: wait for it", path)
+	} else if err != nil { // Not every file system can lock a directory.
+		t.lock = io.NopCloser(nil)
+	}
 	list, err := root.ReadFile(madeFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		err = cmp.Or(t.checkEmpty(), t.mark())
+		if err = t.checkEmpty(); err == nil {
+			err = t.mark()
+		}
 	case err == nil:
 		err = t.readList(string(list))
 	}
 	if err = cmp.Or(err, root.RemoveAll(stageFolder)); err != nil {
-		root.Close()
+		t.close()
 		return nil, err
 	}
 	return t, nil
@@ -102,7 +113,9 @@ func (t *folderTarget) writeList(made []string) error {
 func (t *folderTarget) stage() string { return filepath.Join(t.path, stageFolder) }
 
 // close removes what is left of the export.
-func (t *folderTarget) close() { _ = cmp.Or(t.root.RemoveAll(stageFolder), t.root.Close()) } // The next export removes it.
+func (t *folderTarget) close() {
+	_ = cmp.Or(t.root.RemoveAll(stageFolder), t.root.Close(), t.lock.Close()) // The next export removes it.
+}
 
 // finish puts the files of the export in the place of the last one.
 func (t *folderTarget) finish() error {

@@ -75,7 +75,7 @@ func (in *importRun) run(ctx context.Context, s *session, name string, standard 
 			return cmp.Or(ctx.Err(), err)
 		}
 		defer from.Close()
-		if to != nil {
+		if to != nil && !from.isRenamed {
 			from.itemSource = renamedSource(from.itemSource, *to)
 		}
 		return from.itemSource(ctx, fn)
@@ -90,6 +90,7 @@ func (in *importRun) run(ctx context.Context, s *session, name string, standard 
 type opened struct {
 	itemSource
 	io.Closer
+	isRenamed bool // The items have the names of the destination.
 }
 
 // openExport opens a file or folder. to is the destination for a folder that does not say where it came from. If the
@@ -120,7 +121,7 @@ func openExport(name string, standard io.Reader, to *api.Name, mustBeWhole bool)
 			top.Key += "/" // The files become keys below the name.
 		}
 	}
-	from = opened{readFolder(name, top, mustBeWhole), io.NopCloser(nil)}
+	from = opened{readFolder(name, top, mustBeWhole), io.NopCloser(nil), !known}
 	if _, below := enclosingExport(name); !known && below == nil {
 		from.itemSource = plainFolderSource(from.itemSource)
 	}
@@ -132,7 +133,7 @@ func openExport(name string, standard io.Reader, to *api.Name, mustBeWhole bool)
 func plainFolderSource(from itemSource) itemSource {
 	return func(ctx context.Context, fn func(*api.Item) error) error {
 		return from(ctx, func(it *api.Item) error {
-			if it.Kind == api.Implicit {
+			if it.Kind == api.Implicit && !it.IsClosed() {
 				it.Kind = api.Folder
 			}
 			return fn(it)
@@ -144,11 +145,11 @@ func plainFolderSource(from itemSource) itemSource {
 func openLines(name string, file io.ReadCloser, mustBeWhole bool) (opened, error) {
 	in := bufio.NewReader(file)
 	if start, _ := in.Peek(2); string(start) != "\x1f\x8b" { // An error is noticed later.
-		return opened{readLines(name, in, mustBeWhole), file}, nil
+		return opened{readLines(name, in, mustBeWhole), file, false}, nil
 	}
 	unpacked, err := gzip.NewReader(in)
 	if err != nil {
 		return opened{}, fmt.Errorf("unpack %s: %w", name, err)
 	}
-	return opened{readLines(name, unpacked, mustBeWhole), file}, nil
+	return opened{readLines(name, unpacked, mustBeWhole), file, false}, nil
 }

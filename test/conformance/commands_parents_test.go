@@ -8,6 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/vfs"
 	"github.com/okapi-kv/okapi/internal/waittest"
 )
 
@@ -198,6 +199,8 @@ func TestCommandsImportOnePartOfAnExport(t *testing.T) {
 	}
 	p.want(t, `"value":"own"`, "export key:b")
 	p.want(t, `"value":"h"`, "export key:b/host")
+	p.must(t, "import "+keys+"/db --to key:c/")
+	p.want(t, `"value":"own"`, "export key:c/")
 }
 
 func TestCommandsMirrorKeepsParents(t *testing.T) {
@@ -210,4 +213,42 @@ func TestCommandsMirrorKeepsParents(t *testing.T) {
 	p.want(t, closedACL, "export /m/a/x")
 	p.want(t, "does not exist", "get /m/gone")
 	p.want(t, "does not exist", "get /m/old")
+}
+
+func TestCommandsImportNestedExports(t *testing.T) {
+	p, dir := startOwnPlace(t), t.TempDir()
+	for _, line := range []string{"put /app/db/pw old", "export -r /app --to " + dir, "rm -r --yes /app"} {
+		p.must(t, line)
+	}
+	p.must(t, "import "+p.importText(t, `{"name":"/app/db","value":"","sequence":70,`+closedACL+`} {"name":"/app/db/pw","value":"secret"}`))
+	p.want(t, "is not empty", "export -r /app/db --to "+dir+"/db/")
+	p.must(t, "import --dry-run "+dir)
+	succeed(t, os.RemoveAll(dir+"/db"))
+	p.must(t, "export -r /app/db --to "+dir+"/db/")
+	for _, from := range []string{dir + "/db", dir} {
+		p.must(t, "rm -r --yes /app/db")
+		p.must(t, "import --yes "+from)
+		p.want(t, closedACL, "export /app/db/pw")
+		p.want(t, `"sequence":70`, "export /app/db")
+	}
+	succeed(t, os.RemoveAll(dir+"/db"))
+	p.must(t, "export /app/db --to "+dir+"/db/")
+	if got := tools.RunOkapi(t, p.args("import --yes --delete "+dir)...); !got.Failed() {
+		t.Errorf("%v\nwant a refusal of a partial export", got)
+	}
+}
+
+func TestCommandsLockTheirFolder(t *testing.T) {
+	p, dir := startOwnPlace(t), t.TempDir()
+	lock, err := vfs.ReadOnly().Lock(dir)
+	succeed(t, err)
+	p.want(t, "another export", "export -r / --to "+dir)
+	succeed(t, lock.Close())
+	p.must(t, "export -r / --to "+dir)
+}
+
+func TestCommandsMirrorNoEmptyCluster(t *testing.T) {
+	p := startOwnPlace(t)
+	p.must(t, "put key:backup/a v")
+	p.want(t, "there is nothing at /", "cp -r --delete --yes / key:backup/")
 }
