@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -14,7 +15,7 @@ import (
 
 // IsReplaced reports whether WriteOutput would replace a file, or make it.
 func IsReplaced(name string) bool {
-	info, err := os.Lstat(name)
+	info, err := os.Lstat(behindLinks(name))
 	return err != nil || info.Mode().IsRegular()
 }
 
@@ -28,10 +29,10 @@ func RequireLocal(name string) error {
 }
 
 // WriteOutput writes to a file that a user has named. A regular file is replaced when it is complete: see WriteAtomic.
-// A pipe, a device such as /dev/stdout, and what a link leads to are written to, as other programs do it.
+// That holds behind a link too, and the link stays. A pipe or a device, such as /dev/stdout, is written to.
 func WriteOutput(ctx context.Context, name string, fill func(to io.Writer) error) error {
 	if IsReplaced(name) {
-		return WriteAtomic(OS(), name, fill)
+		return WriteAtomic(OS(), behindLinks(name), fill)
 	}
 	file, err := openOutput(ctx, name)
 	if err != nil {
@@ -61,4 +62,25 @@ func openOutput(ctx context.Context, name string) (*os.File, error) {
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// linksMax ends a loop of links.
+const linksMax = 40
+
+// behindLinks returns the name that a link leads to. It does not follow those that stand for a file descriptor.
+func behindLinks(name string) string {
+	for range linksMax {
+		target, err := os.Readlink(name)
+		if _, denied := os.Stat(name); err != nil || os.IsPermission(denied) { // The system may refuse a stranger's link.
+			break
+		}
+		dir, _ := filepath.Split(name) // Dir would drop ".." behind a link.
+		if resolved, _ := filepath.EvalSymlinks(dir); resolved == "/dev" || strings.HasPrefix(resolved, "/proc/") {
+			break
+		}
+		if name = target; !filepath.IsAbs(target) {
+			name = dir + target
+		}
+	}
+	return name
 }

@@ -144,7 +144,9 @@ func TestCommandsImportBelowReadOnlyParent(t *testing.T) {
 func TestCommandsKeepEarlierExports(t *testing.T) {
 	p := startOwnPlace(t)
 	for name, top := range map[string]string{"key:app/a": "key:app/", "key:k/": "key:k/", "/a": "/"} {
-		for _, to := range []string{t.TempDir() + "/file", t.TempDir() + "/folder/"} {
+		link := t.TempDir() + "/link"
+		succeed(t, os.Symlink("file", link))
+		for _, to := range []string{link, t.TempDir() + "/file", t.TempDir() + "/folder/"} {
 			export := "export -r " + top + " --to " + to
 			for _, line := range []string{export, export, "put " + name + " precious", export, "rm " + name} {
 				p.must(t, line)
