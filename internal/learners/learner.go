@@ -100,7 +100,7 @@ func (s *Server) serveLearner(ctx context.Context, conn net.Conn) {
 // report logs why the connection of an observer has ended. A server that cannot follow tries again all the time, so its
 // reason is only logged once.
 func (s *Server) report(l *learner, err error) {
-	if !errors.Is(err, quorum.ErrVoter) && !errors.Is(err, quorum.ErrNewer) && !errors.Is(err, errDiverged) {
+	if !errors.Is(err, quorum.ErrVoter) && !errors.Is(err, quorum.ErrNewer) && !errors.Is(err, errDiverged) && !errors.Is(err, errRestored) {
 		s.o.Log.Info("an observer of this cluster has lost its connection: it can come again", "address", l.address, "reason", err)
 		return
 	}
@@ -155,6 +155,7 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 	if err != nil {
 		return err
 	}
+	isRecorded := l.s.recordsEpochs()
 	refuse := func(id, accepted int64) error { return l.s.refusal(ctx, id, accepted, l.epoch) }
 	if l.conn, err = quorum.Accept(conn, l.epoch, silenceMax, refuse); err != nil {
 		return err
@@ -168,7 +169,7 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 	l.s.o.Log.Info("an observer follows this cluster", "address", l.address, "server", l.conn.ID, "zxid", fmt.Sprintf("%#x", l.sent))
 	ctx, stop := context.WithCancel(ctx)
 	var sending sync.WaitGroup
-	sending.Go(func() { l.runSender(ctx) })
+	sending.Go(func() { l.runSender(ctx, isRecorded) })
 	sending.Go(func() { l.runSyncs(ctx) })
 	defer sending.Wait()
 	defer stop()
@@ -184,25 +185,12 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 	}
 }
 
-// refusal returns why a server may not follow, or nil. If the members have the addresses of the ZooKeeper that they
-// have replaced, okapi must not take itself for that.
-func (s *Server) refusal(ctx context.Context, id, accepted, offered int64) error {
-	hasReplaced := false
-	s.o.Member.Read(func(v state.View) { hasReplaced = len(state.FollowingOf(v).Servers) > 0 })
-	switch {
-	case id == quorum.OkapiID && hasReplaced:
-		return errNotLeading
-	case s.o.Diverged() != nil:
-		return errDiverged
-	}
-	return s.o.Admit(ctx, id, accepted, offered)
-}
-
 // join brings the observer up to date, and waits until it has stored that.
 func (l *learner) join() error {
 	var zxid int64
-	l.s.o.Member.Read(func(v state.View) { zxid = v.Zxid() })
-	if l.conn.Last > zxid && l.conn.Last>>32 == l.epoch { // It would replay its own log on top of a snapshot.
+	hasOwnWrites := false
+	l.s.o.Member.Read(func(v state.View) { zxid, hasOwnWrites = v.Zxid(), state.IsBeyondItsEpoch(v, l.conn.Last) })
+	if hasOwnWrites {
 		return quorum.ErrNewer
 	}
 	at, known := l.s.journal.after(l.conn.Last)
@@ -263,8 +251,9 @@ func (l *learner) Write(b []byte) (int, error) {
 	return l.conn.Write(b)
 }
 
-// runSender sends replies, transactions and pings until the connection ends.
-func (l *learner) runSender(ctx context.Context) {
+// runSender sends replies, transactions and pings until the connection ends. If Admit could not record the epoch, it
+// ends the connection once the feature level allows that.
+func (l *learner) runSender(ctx context.Context, isRecorded bool) {
 	defer l.s.journal.wait(l.wake)()
 	pings := time.NewTicker(pingInterval)
 	defer pings.Stop()
@@ -279,7 +268,7 @@ func (l *learner) runSender(ctx context.Context) {
 			return
 		case <-l.wake:
 		case <-pings.C:
-			if epoch, _, err := l.s.leads(); err != nil || epoch != l.epoch {
+			if epoch, _, err := l.s.leads(); err != nil || epoch != l.epoch || !isRecorded && l.s.recordsEpochs() {
 				_ = l.conn.Close() // The observer looks for the leader.
 				return
 			}

@@ -192,7 +192,18 @@ func TestWayBackSkippedDuringOutage(t *testing.T) {
 
 // okapi never sees the ZooKeeper run alone. It has higher zxids when the server returns.
 func TestWayBackAfterUnseenWrites(t *testing.T) {
-	s := replaceOneServer(t, false)
+	s := returnWithUnseenWrites(t, false)
+	s.want("compares the source", "follow resume")
+	s.await("server.1 has everything", "follow status")
+}
+
+// A single server goes on in okapi's last epoch.
+func TestWayBackAfterUnseenWritesAtOneServer(t *testing.T) {
+	returnWithUnseenWrites(t, true).want("has run alone", "follow undo")
+}
+
+func returnWithUnseenWrites(t *testing.T, byFiles bool) oneServer {
+	s := replaceOneServer(t, byFiles)
 	files := s.observe(serverLines(t, s.old), "")
 	s.await("server.1 has everything", "follow status")
 	s.Kill()
@@ -207,6 +218,20 @@ func TestWayBackAfterUnseenWrites(t *testing.T) {
 	}
 	s.observe(serverLines(t, s.old), "")
 	s.await("has run alone", "follow status")
-	s.want("compares the source", "follow resume")
+	return s
+}
+
+func TestWayBackAfterARestore(t *testing.T) {
+	s, backup := replaceOneServer(t, false), t.TempDir()+"/backup"
+	s.observe(serverLines(t, s.old), "")
 	s.await("server.1 has everything", "follow status")
+	s.run("snapshot save " + backup)
+	s.Kill()
+	m := s.Members[0]
+	succeed(t, os.RemoveAll(m.DataDir))
+	if got := tools.RunOkapi(t, "snapshot", "restore", backup, "--data-dir", m.DataDir); got.Failed() {
+		t.Fatal(got)
+	}
+	s.Start()
+	s.await("before a restore", "follow status")
 }

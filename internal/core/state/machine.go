@@ -101,6 +101,8 @@ type Machine struct {
 	authors  authors  // of the versions
 	timeline timeline // when the versions were made
 
+	epochEnds []int64 // see IsBeyondItsEpoch. Snapshots do not have them.
+
 	excerpt *excerptNotes // nil unless the machine is the result of an Excerpt
 
 	head View // what View returns: the state after the last whole command

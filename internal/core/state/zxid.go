@@ -1,6 +1,10 @@
 package state
 
-import "github.com/okapi-kv/okapi/internal/core/command"
+import (
+	"slices"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+)
 
 // beginEntry moves the clock of the state. In a new term it also begins a new epoch of zxids, so that the zxids of two
 // leaders differ, as in ZooKeeper.
@@ -9,9 +13,25 @@ func (m *Machine) beginEntry(e *Entry) {
 	if e.Term > m.term {
 		m.term = e.Term
 		if !m.isCopy() {
+			m.epochEnds = append(m.epochEnds[max(0, len(m.epochEnds)-epochEndsMax):], m.zxid)
 			m.zxid = (m.zxid>>32 + 1) << 32
 		}
 	}
+}
+
+// epochEndsMax limits Machine.epochEnds.
+const epochEndsMax = 1000
+
+// IsBeyondItsEpoch reports whether a zxid is in an epoch of this cluster, but after its last one there. It knows the
+// present epoch, and those that have ended since the machine was loaded.
+func IsBeyondItsEpoch(v View, zxid int64) bool {
+	isBeyond := func(end int64) bool { return zxid > end && zxid>>32 == end>>32 }
+	return isBeyond(v.Zxid()) || zxid>>32 >= v.m.following.FirstOwnEpoch() && slices.ContainsFunc(v.m.epochEnds, isBeyond)
+}
+
+// IsFromBeforeRestore reports whether an epoch was okapi's, and a restore or a forced new cluster has come since.
+func IsFromBeforeRestore(v View, epoch int64) bool {
+	return len(v.m.following.Servers) == 0 && epoch >= epochsAhead && v.Zxid()>>32-epoch >= epochsAhead/2
 }
 
 // numbered says whether commands of a kind use up a zxid, also when they are refused. These are the commands that

@@ -1,0 +1,37 @@
+package learners
+
+import (
+	"context"
+	"errors"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/zk/quorum"
+)
+
+var errRestored = errors.New("it has followed okapi before a restore, and may have the only copy of later writes: " +
+	"stop it, move version-2 out of its dataDir and dataLogDir, and keep that")
+
+// refusal returns why a server may not follow, or nil. If the members have the addresses of the ZooKeeper that they
+// have replaced, okapi must not take itself for that.
+func (s *Server) refusal(ctx context.Context, id, accepted, offered int64) error {
+	var hasReplaced, isRestored bool
+	s.o.Member.Read(func(v state.View) {
+		hasReplaced, isRestored = len(state.FollowingOf(v).Servers) > 0, state.IsFromBeforeRestore(v, accepted)
+	})
+	switch {
+	case id == quorum.OkapiID && hasReplaced:
+		return errNotLeading
+	case s.o.Diverged() != nil:
+		return errDiverged
+	case id != quorum.OkapiID && isRestored:
+		return errRestored
+	}
+	return s.o.Admit(ctx, id, accepted, offered)
+}
+
+// recordsEpochs reports whether the feature level lets Admit store anything.
+func (s *Server) recordsEpochs() (records bool) {
+	s.o.Member.Read(func(v state.View) { records = state.Level(v) >= command.LevelLedEpochs })
+	return records
+}
