@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/client"
@@ -50,6 +49,8 @@ type copier struct {
 	removing []api.Name
 	// undecided has the znodes below which the source may still have items: a-b comes before a/b.
 	undecided []*api.Item
+	// occupied has the znodes above ephemeral ones; nil until that is needed.
+	occupied map[api.Name]bool
 	// hasContent says that the source has more than folders and the root.
 	hasContent bool
 	plan       *plan.Plan
@@ -170,6 +171,9 @@ func (c *copier) take(ctx context.Context, it *api.Item) error {
 		it = &api.Item{Name: it.Name, Value: have.Value, Sequence: it.Counter()}
 	case it.Kind == api.Implicit && !c.folders:
 		it = c.explicit(it, have)
+	case c.exact && it.Kind == "" && it.Name.Node() && have != nil: // It must outlast the children that are removed.
+		it = new(*it)
+		it.Kind = api.Persistent
 	}
 	if have == nil {
 		if err := c.passNearest(ctx, it.Name); err != nil {
@@ -193,45 +197,6 @@ func (c *copier) find(ctx context.Context, name api.Name) (*api.Item, error) {
 		return nil, fmt.Errorf("%s comes behind %s: to remove what is missing, the names have to come in order", shown(name), shown(c.last))
 	}
 	return c.removeUpTo(ctx, name)
-}
-
-// removeUpTo plans to remove the items before the next one of the source, and returns the existing one of that name.
-// The empty name is the end.
-func (c *copier) removeUpTo(ctx context.Context, next api.Name) (*api.Item, error) {
-	undecided := c.undecided
-	c.undecided = nil
-	for _, it := range undecided {
-		if err := c.remove(it, next); err != nil {
-			return nil, err
-		}
-	}
-	return c.existing.upTo(ctx, plain(next), func(it *api.Item) error { return c.remove(it, next) })
-}
-
-// remove plans to remove an item that the source does not have. A parent of its items only loses its value.
-func (c *copier) remove(it *api.Item, next api.Name) error {
-	c.removing = slices.DeleteFunc(c.removing, func(n api.Name) bool { return !strings.HasPrefix(it.Name.Path, n.Path) })
-	switch {
-	case it.Kind == api.Implicit && slices.ContainsFunc(c.removing, func(n api.Name) bool { return n.Contains(it.Name) }):
-		// By itself, it would go only after the step that removes its parent.
-	case it.Kind == api.Implicit, it.Name.IsReserved(), it.Name.Node() && it.Name == c.top:
-		return nil
-	case it.IsOwned():
-		return nil // Its client removes it.
-	case it.Denied:
-		return c.plan.Skip(&api.Skipped{Name: it.Name, Why: "you may not read it", Refused: true})
-	case it.Name.Node() && it.Name.Contains(next) && it.Size == 0:
-		return nil
-	case it.Name.Node() && it.Name.Contains(next):
-		return c.plan.Make(&api.Item{Name: it.Name, Value: api.Value{Text: new("")}}, it)
-	case next.Node() && next.Path < it.Name.Path+"/":
-		c.undecided = append(c.undecided, it)
-		return nil
-	}
-	if it.Name.Node() {
-		c.removing = append(c.removing, it.Name)
-	}
-	return c.plan.Remove(it)
 }
 
 // ancestors returns the znodes above another one, except the root.

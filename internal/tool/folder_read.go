@@ -123,12 +123,10 @@ func (r *folderReader) read(path string, own *fileNote) error {
 		if err := r.fn(&api.Item{Name: r.top, Kind: api.Folder}); err != nil {
 			return err
 		}
-		if !hasValue(path) {
+		if prefix == r.top.Key || !hasValue(path) {
 			return r.folder(path, prefix, nil)
 		}
-		if prefix != r.top.Key {
-			prefix = r.top.Key + "/"
-		}
+		prefix = r.top.Key + "/"
 	}
 	it, err := r.item(path, plain(r.top), own)
 	if err == nil {
@@ -197,6 +195,7 @@ func nestedNote(path string, outer *fileNote) (*fileNote, error) {
 	if !(&api.Item{ACL: own.ACL}).IsClosed() {
 		own.ACL = outer.ACL
 	}
+	own.Sequence = max(own.Sequence, outer.Sequence)
 	return own, err
 }
 
@@ -204,7 +203,7 @@ func nestedNote(path string, outer *fileNote) (*fileNote, error) {
 func (r *folderReader) item(path, name string, n *fileNote) (*api.Item, error) {
 	it := &api.Item{Name: likeName(r.top, name), Kind: api.Key}
 	value, err := readValue(path)
-	switch alone := errors.Is(err, fs.ErrNotExist); {
+	switch alone := errors.Is(err, errNoValue); {
 	case alone && r.top.Node():
 		return &api.Item{Name: it.Name, Kind: api.Implicit, Value: api.Value{}, ACL: n.ACL, Sequence: n.Sequence}, nil
 	case alone:
@@ -221,11 +220,16 @@ func (r *folderReader) item(path, name string, n *fileNote) (*api.Item, error) {
 	return it, nil
 }
 
+var errNoValue = errors.New("the folder has no value of its own")
+
 // readValue reads a file. For a folder, it reads the file with its value.
 func readValue(path string) ([]byte, error) {
 	info, err := os.Stat(path)
 	if err == nil && info.IsDir() {
 		path = filepath.Join(path, valueFile)
+		if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
+			return nil, errNoValue
+		}
 		info, err = os.Stat(path)
 	}
 	switch {

@@ -36,10 +36,12 @@ type folderTarget struct {
 	made []string // the files of the last export, sorted; those of folders end with a slash
 	// unread has the files of items below which the export has not looked. The top item is ".".
 	unread map[string]bool
+	isNew  bool // This export has created the folder.
 }
 
 // openFolderTarget opens a folder for an export of top.
 func openFolderTarget(path string, top api.Name) (*folderTarget, error) {
+	_, missing := os.Lstat(filepath.Clean(path))
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, err
 	}
@@ -47,7 +49,7 @@ func openFolderTarget(path string, top api.Name) (*folderTarget, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &folderTarget{path: path, root: root, top: top, unread: map[string]bool{}}
+	t := &folderTarget{path: path, root: root, top: top, isNew: missing != nil, unread: map[string]bool{}}
 	if t.lock, err = vfs.ReadOnly().Lock(path); errors.Is(err, vfs.ErrLocked) {
 		root.Close()
 		return nil, fmt.Errorf("another export to %s is running: wait for it", path)
@@ -114,7 +116,12 @@ func (t *folderTarget) stage() string { return filepath.Join(t.path, stageFolder
 
 // close removes what is left of the export.
 func (t *folderTarget) close() {
-	_ = cmp.Or(t.root.RemoveAll(stageFolder), t.root.Close(), t.lock.Close()) // The next export removes it.
+	defer t.lock.Close()
+	defer t.root.Close()
+	_ = t.root.RemoveAll(stageFolder) // The next export removes it.
+	if _, err := t.root.Lstat(madeFile); t.isNew && errors.Is(err, fs.ErrNotExist) {
+		_ = cmp.Or(t.root.Remove(unfinishedFile), os.Remove(t.path)) // It stays if somebody has put files there.
+	}
 }
 
 // finish puts the files of the export in the place of the last one.
@@ -125,7 +132,7 @@ func (t *folderTarget) finish() error {
 	}
 	t.made = slices.DeleteFunc(t.made, t.isReplaced)
 	gone := without(t.made, made)
-	if err := cmp.Or(t.checkGone(made, gone), t.checkNew(without(made, t.made))); err != nil {
+	if err := cmp.Or(t.checkNested(slices.Concat(made, gone)), t.checkGone(made, gone), t.checkNew(without(made, t.made))); err != nil {
 		return err
 	}
 	// If this is interrupted, the next export knows all files that may be there. On a full disk, the list fails first.
@@ -217,6 +224,16 @@ func (t *folderTarget) isUnread(file string) bool {
 		}
 	}
 	return t.unread["."] || strings.Contains(file, aliasMark)
+}
+
+// checkNested returns an error if one of the names is the folder of another export. Their files would mix.
+func (t *folderTarget) checkNested(names []string) error {
+	for _, name := range names {
+		if _, err := os.Lstat(filepath.Join(t.path, name, madeFile)); err == nil {
+			return fmt.Errorf("%s has another export: move it away", filepath.Join(t.path, name))
+		}
+	}
+	return nil
 }
 
 // checkGone returns an error if the export may lack something that the folder has.

@@ -69,6 +69,11 @@ func (in *importRun) run(ctx context.Context, s *session, name string, standard 
 	info, err := os.Stat(name)
 	c := copier{session: s, into: &s.Client, keep: in.keep, exact: in.remove, parentOf: emptyParent, readsOnce: err != nil || !info.IsDir() && !info.Mode().IsRegular()}
 	c.readsFiles = err == nil && info.IsDir()
+	if to != nil && !to.Node() && folderPrefix(*to) == to.Key && hasValue(name) {
+		if _, isExport, _ := exportedTop(name); !isExport {
+			fmt.Fprintln(s.errs, "warning: the value of the folder itself is left out: for that, --to must name a key without a last slash")
+		}
+	}
 	err = in.copyItems(ctx, &c, func(ctx context.Context, fn func(*api.Item) error) error {
 		from, err := openExport(name, standard, to, in.remove)
 		if err != nil {
@@ -133,7 +138,7 @@ func openExport(name string, standard io.Reader, to *api.Name, mustBeWhole bool)
 func plainFolderSource(from itemSource) itemSource {
 	return func(ctx context.Context, fn func(*api.Item) error) error {
 		return from(ctx, func(it *api.Item) error {
-			if it.Kind == api.Implicit && !it.IsClosed() {
+			if it.Kind == api.Implicit && !it.IsClosed() && it.Sequence == 0 {
 				it.Kind = api.Folder
 			}
 			return fn(it)

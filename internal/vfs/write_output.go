@@ -29,10 +29,15 @@ func RequireLocal(name string) error {
 }
 
 // WriteOutput writes to a file that a user has named. A regular file is replaced when it is complete: see WriteAtomic.
-// That holds behind a link too, and the link stays. A pipe or a device, such as /dev/stdout, is written to.
+// That holds behind a link too, and the link and its file mode stay. A pipe or a device is written to.
 func WriteOutput(ctx context.Context, name string, fill func(to io.Writer) error) error {
 	if IsReplaced(name) {
-		return WriteAtomic(OS(), behindLinks(name), fill)
+		target := behindLinks(name)
+		old, missing := os.Stat(target)
+		if err := WriteAtomic(OS(), target, fill); err != nil || missing != nil || target == name {
+			return err
+		}
+		return os.Chmod(target, old.Mode().Perm())
 	}
 	file, err := openOutput(ctx, name)
 	if err != nil {

@@ -201,8 +201,9 @@ func TestCommandsImportOnePartOfAnExport(t *testing.T) {
 	}
 	p.want(t, `"value":"own"`, "export key:b")
 	p.want(t, `"value":"h"`, "export key:b/host")
-	p.must(t, "import "+keys+"/db --to key:c/")
-	p.want(t, `"value":"own"`, "export key:c/")
+	p.want(t, "the folder itself is left out", "import "+keys+"/db --to key:c/")
+	succeed(t, os.Symlink("nowhere", keys+"/link"))
+	p.want(t, "no such file", "import "+keys)
 }
 
 func TestCommandsMirrorKeepsParents(t *testing.T) {
@@ -215,6 +216,14 @@ func TestCommandsMirrorKeepsParents(t *testing.T) {
 	p.want(t, closedACL, "export /m/a/x")
 	p.want(t, "does not exist", "get /m/gone")
 	p.want(t, "does not exist", "get /m/old")
+
+	lease, err := p.etcd.Grant(t.Context(), 600)
+	succeed(t, err)
+	p.must(t, "put /m/locks v")
+	succeed(t, errorOf(p.etcd.Put(t.Context(), "/zk/m/locks/l", "", clientv3.WithLease(lease.ID))),
+		errorOf(p.etcd.Put(t.Context(), "/zk/m/listed/x", "")), errorOf(p.etcd.Put(t.Context(), "s/listed", "")))
+	p.must(t, "cp -r --delete --yes key:s/ /m")
+	p.want(t, `"kind":"persistent"`, "export /m/listed")
 }
 
 func TestCommandsImportNestedExports(t *testing.T) {
@@ -227,6 +236,8 @@ func TestCommandsImportNestedExports(t *testing.T) {
 	p.must(t, "import --dry-run "+dir)
 	succeed(t, os.RemoveAll(dir+"/db"))
 	p.must(t, "export -r /app/db --to "+dir+"/db/")
+	p.want(t, "has another export", "export -r /app --to "+dir)
+	p.want(t, "does not exist", "export -r /typo --to "+dir+"/typo/")
 	for _, from := range []string{dir + "/db", dir} {
 		p.must(t, "rm -r --yes /app/db")
 		p.must(t, "import --yes "+from)
