@@ -54,6 +54,7 @@ func (s *etcdSource) do(ctx context.Context, c command.Command) (r state.Result,
 // keepAlive renews leases, and returns their TTLs in seconds; 0 for one that has ended.
 func (s *etcdSource) keepAlive(ctx context.Context, ids []int64) (ttls []int64, err error) {
 	err = s.Request(ctx, func(ctx context.Context) error {
+		ttls = nil // A new login repeats the request.
 		stream, err := pb.NewLeaseClient(s).LeaseKeepAlive(ctx)
 		for i := 0; i < len(ids) && err == nil; i++ {
 			err = stream.Send(&pb.LeaseKeepAliveRequest{ID: ids[i]})

@@ -75,6 +75,9 @@ func TestGiveBack(t *testing.T) {
 		t.Errorf("sessions are not counted down again: %+v", w.out.Leases)
 	}
 	write(2)
+	if v := w.m.View(); IsBeyondItsEpoch(v, zxid) || !IsBeyondItsEpoch(v, zxid+1) {
+		t.Errorf("the epochs end at %#x, want %#x", w.m.epochEnds, zxid)
+	}
 	w.must(Stale, inside, keep)
 	w.must(Stale, inside, goOn)
 	w.must(OK, inside, back)

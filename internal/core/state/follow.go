@@ -136,13 +136,14 @@ func takeOver(m *Machine) {
 		}
 	}
 	ownTree(m)
+	m.epochEnds = nil // The ZooKeeper may have gone on in them.
 }
 
 // ownTree makes the tree that of the cluster. All sessions get their whole timeout. The next zxids are much higher, so
 // clients that have seen one refuse to connect to the old ZooKeeper.
 func ownTree(m *Machine) {
 	m.following = Following{Servers: m.following.Servers, ReplacedAt: m.zxid, granted: m.following.granted}
-	m.zxid = m.following.FirstOwnEpoch() << 32
+	beginEpoch(m, m.following.FirstOwnEpoch())
 	for _, l := range m.leases.sorted() {
 		if l.kind == leaseSession {
 			m.leaseChanged(l, false)

@@ -13,8 +13,7 @@ func (m *Machine) beginEntry(e *Entry) {
 	if e.Term > m.term {
 		m.term = e.Term
 		if !m.isCopy() {
-			m.epochEnds = append(m.epochEnds[max(0, len(m.epochEnds)-epochEndsMax):], m.zxid)
-			m.zxid = (m.zxid>>32 + 1) << 32
+			beginEpoch(m, m.zxid>>32+1)
 		}
 	}
 }
@@ -22,14 +21,20 @@ func (m *Machine) beginEntry(e *Entry) {
 // epochEndsMax limits Machine.epochEnds.
 const epochEndsMax = 1000
 
+func beginEpoch(m *Machine, epoch int64) {
+	m.epochEnds = append(m.epochEnds[max(0, len(m.epochEnds)-epochEndsMax):], m.zxid)
+	m.zxid = epoch << 32
+}
+
 // IsBeyondItsEpoch reports whether a zxid is in an epoch of this cluster, but after its last one there. It knows the
 // present epoch, and those that have ended since the machine was loaded.
 func IsBeyondItsEpoch(v View, zxid int64) bool {
 	isBeyond := func(end int64) bool { return zxid > end && zxid>>32 == end>>32 }
-	return isBeyond(v.Zxid()) || zxid>>32 >= v.m.following.FirstOwnEpoch() && slices.ContainsFunc(v.m.epochEnds, isBeyond)
+	return isBeyond(v.Zxid()) || zxid>>32 >= epochsAhead && slices.ContainsFunc(v.m.epochEnds, isBeyond)
 }
 
-// IsFromBeforeRestore reports whether an epoch was okapi's, and a restore or a forced new cluster has come since.
+// IsFromBeforeRestore reports whether an epoch was okapi's, and a restore or a forced new cluster has come since. It
+// misses that if the lost history has skipped epochs too.
 func IsFromBeforeRestore(v View, epoch int64) bool {
 	return len(v.m.following.Servers) == 0 && epoch >= epochsAhead && v.Zxid()>>32-epoch >= epochsAhead/2
 }
