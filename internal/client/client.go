@@ -118,6 +118,20 @@ func (c *Client) Open() error {
 	return c.askPasswords()
 }
 
+// VariableAsFlag returns the flag that selects the same cluster as the environment does; "" if that selects none.
+func VariableAsFlag(flags *pflag.FlagSet) string {
+	if flags.Changed(endpointsSetting) || flags.Changed("context") {
+		return ""
+	}
+	if name := os.Getenv(contextVariable); name != "" {
+		return "--context=" + telemetry.ShellWord(name)
+	}
+	if s, err := settingsOf(environment); err == nil && s.Endpoints != "" {
+		return "--endpoints=" + telemetry.ShellWord(s.Endpoints)
+	}
+	return ""
+}
+
 // use prepares the client from settings.
 func (c *Client) use(s Settings) (err error) {
 	if c.Settings = s; s.Endpoints == "" {

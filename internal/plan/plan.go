@@ -169,7 +169,10 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 		if what == api.Create { // An implicit znode may never be created.
 			parentCounter = p.counters.Created(name.Path)
 		}
-		p.counters.Open(job.Raise{Name: name.Path, From: cmp.Or(have, &api.Item{}).Counter(), To: wanted.Counter(), IsAlone: what == "" && have != nil})
+		p.counters.Open(job.Raise{
+			Name: name.Path, From: cmp.Or(have, &api.Item{}).Counter(), To: wanted.Counter(), IsAlone: what == "" && have != nil,
+			NeedsChild: have.IsUnusedContainer() && cmp.Or(wanted.Kind, have.Kind) != api.Persistent,
+		})
 	}
 	if what == "" {
 		return true, nil
@@ -283,6 +286,10 @@ func (p *Plan) leaveTo(path string) (err error) {
 	p.parents = slices.DeleteFunc(p.parents, func(a parent) bool { return !strings.HasPrefix(path, a.name.Path) || path == a.name.Path })
 	for _, r := range p.counters.Leave(path) {
 		name := api.Name{Path: r.Name}
+		if r.NeedsChild && r.From == 0 {
+			err = cmp.Or(err, p.Skip(&api.Skipped{Name: name, Why: "it is an empty container, which a higher sequence counter would end"}))
+			continue
+		}
 		p.Sums.Raises += int64(r.To - r.From)
 		d := &api.Difference{Name: name, What: api.Counter, Was: &api.Item{Name: name, Sequence: r.From}, Is: &api.Item{Name: name, Sequence: r.To}}
 		err = cmp.Or(err, p.add(&p.writes, &change{Item: api.EditItem{Name: name, Sequence: r.To}, IsImplied: !r.IsAlone}, d))

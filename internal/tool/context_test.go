@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"github.com/spf13/cobra"
+
 
 	"github.com/okapi-kv/okapi/internal/client"
 	"github.com/okapi-kv/okapi/internal/goldenfile"
@@ -46,5 +48,12 @@ func TestContexts(t *testing.T) {
 	}
 	if names, _ := CompleteContexts(nil, nil, ""); !slices.Equal(names, []string{"prod"}) {
 		t.Errorf("names are completed to %q", names)
+	}
+}
+
+func TestPrintedCommandsNameTheClusterOfAVariable(t *testing.T) {
+	t.Setenv("OKAPI_ENDPOINTS", "test:2379")
+	if got, want := commandText(&cobra.Command{Use: "okapi"}, "restore"), "okapi restore --endpoints=test:2379"; got != want {
+		t.Errorf("%s, want %s", got, want)
 	}
 }

@@ -51,6 +51,8 @@ type copier struct {
 	undecided []*api.Item
 	// occupied has the znodes above ephemeral ones; nil until that is needed.
 	occupied map[api.Name]bool
+	// isDiff lists those too, although they cannot be removed.
+	isDiff bool
 	// hasContent says that the source has more than folders and the root.
 	hasContent bool
 	plan       *plan.Plan
@@ -171,7 +173,7 @@ func (c *copier) take(ctx context.Context, it *api.Item) error {
 		it = &api.Item{Name: it.Name, Value: have.Value, Sequence: it.Counter()}
 	case it.Kind == api.Implicit && !c.folders:
 		it = c.explicit(it, have)
-	case c.exact && it.Kind == "" && it.Name.Node() && have != nil: // It must outlast the children that are removed.
+	case c.exact && it.Kind == "" && have != nil && have.Kind == api.Implicit: // It must outlast the children that are removed.
 		it = new(*it)
 		it.Kind = api.Persistent
 	}

@@ -41,7 +41,7 @@ func (c *copier) remove(ctx context.Context, it *api.Item, next api.Name) error 
 		c.undecided = append(c.undecided, it)
 		return nil
 	}
-	if it.Children > 0 && c.occupied == nil && !c.restores { // A diff must list such a parent.
+	if it.Children > 0 && c.occupied == nil && !c.isDiff {
 		if err := c.findOccupied(ctx); err != nil {
 			return err
 		}

@@ -109,7 +109,7 @@ func (d *diffRun) compareBackup(ctx context.Context, name api.Name) error {
 		return err
 	}
 	source := backupSource(from, d.from, &api.Job{Name: name, Recursive: d.recursive})
-	return (&copier{session: d.session, into: &d.session.Client, reads: d.readFlags, exact: d.recursive, restores: true}).compareBackup(ctx, source, d.take)
+	return (&copier{session: d.session, into: &d.session.Client, reads: d.readFlags, exact: d.recursive, restores: true, isDiff: true}).compareBackup(ctx, source, d.take)
 }
 
 // compareMoments lets a member compare two moments.

@@ -45,6 +45,9 @@ func commandText(cmd *cobra.Command, words ...string) string {
 			text += " --" + f.Name + "=" + telemetry.ShellWord(f.Value.String())
 		}
 	})
+	if flag := client.VariableAsFlag(cmd.Flags()); flag != "" { // It may have been set for this command alone.
+		text += " " + flag
+	}
 	return text
 }
 

@@ -4,12 +4,10 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -84,7 +82,7 @@ func (x *exportRun) run(ctx context.Context, s *session, name api.Name) error {
 				return err
 			}
 			if x.denied == 0 {
-				return cmp.Or(x.keepsItems(x.to), x.keepsHashes(x.to))
+				return cmp.Or(x.keepsItems(ctx, x.to), x.keepsHashes(x.to))
 			}
 			return fmt.Errorf("the earlier export stays, because you may not read %s, such as %s", count(x.denied, "znode"), shown(x.first))
 		})
@@ -149,47 +147,6 @@ func (x *exportRun) files(ctx context.Context, from itemSource, name api.Name) e
 	return to.finish()
 }
 
-// passwordHash matches an ACL entry in an export that has its hash. A hidden one is "x".
-var passwordHash = regexp.MustCompile(`"scheme":"digest","id":"[^"]*:[^":]{2,}"`)
-
-// keepsHashes returns an error if this export lacks password hashes, and would replace a file that has some.
-func (x *exportRun) keepsHashes(earlier string) error {
-	if x.hidden == 0 {
-		return nil
-	}
-	return refuseIfMatches(earlier, passwordHash,
-		fmt.Errorf("the earlier export stays, because you may not see the whole ACL of %s: log in, or export to another place", count(x.hidden, "znode")))
-}
-
-var (
-	// exportedValue matches an item other than the empty root.
-	exportedValue  = regexp.MustCompile(`"value(_base64)?":"[^"]|"kind":"(container|ttl)"|"name":"/[^"].*"kind":"persistent"|"name":"[^/].*"value":`)
-	errEmptyExport = errors.New("the earlier export stays, because this one is empty: check the name, or export to another place")
-)
-
-// keepsItems returns an error if this export is empty, and would replace a file that is not.
-func (x *exportRun) keepsItems(earlier string) error {
-	if x.hasItems {
-		return nil
-	}
-	return refuseIfMatches(earlier, exportedValue, errEmptyExport)
-}
-
-// refuseIfMatches returns refusal if a file exists and has a pattern.
-func refuseIfMatches(name string, pattern *regexp.Regexp, refusal error) error {
-	file, err := os.Open(name)
-	if os.IsNotExist(err) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	defer file.Close()
-	if !pattern.MatchReader(bufio.NewReader(file)) {
-		return nil
-	}
-	return refusal
-}
-
 // only leaves out items that cannot be imported.
 func (x *exportRun) only(write func(*api.Item) error) func(*api.Item) error {
 	return func(it *api.Item) error {
@@ -206,7 +163,7 @@ func (x *exportRun) only(write func(*api.Item) error) func(*api.Item) error {
 			return nil
 		case it.Kind != api.Folder:
 			x.done++
-			x.hasItems = x.hasItems || it.Kind != api.Implicit && (it.Name.Path != "/" || it.Size > 0)
+			x.hasItems = x.hasItems || isContent(it)
 			x.progress.at(x.done, 0)
 		}
 		if it.HidesPassword() {

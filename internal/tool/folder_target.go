@@ -250,6 +250,10 @@ func (t *folderTarget) checkGone(made, gone []string) error {
 func (t *folderTarget) checkNew(names []string) error {
 	for _, name := range names {
 		there, err := t.root.Lstat(strings.TrimSuffix(name, "/"))
+		if err == nil && there.IsDir() && !strings.HasSuffix(name, "/") { // See place.
+			name += "/" + valueFile
+			there, err = t.root.Lstat(name)
+		}
 		_, old := slices.BinarySearch(t.made, strings.TrimSuffix(name, "/"))
 		if err != nil || there.IsDir() || old || !strings.HasSuffix(name, "/") && t.isSame(name) {
 			continue

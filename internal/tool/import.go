@@ -148,13 +148,19 @@ func plainFolderSource(from itemSource) itemSource {
 
 // openLines opens JSON Lines, which may be compressed with gzip.
 func openLines(name string, file io.ReadCloser, mustBeWhole bool) (opened, error) {
+	text, err := unpack(name, file)
+	return opened{readLines(name, text, mustBeWhole), file, false}, err
+}
+
+// unpack returns the text of a file that may be compressed with gzip.
+func unpack(name string, file io.Reader) (io.Reader, error) {
 	in := bufio.NewReader(file)
 	if start, _ := in.Peek(2); string(start) != "\x1f\x8b" { // An error is noticed later.
-		return opened{readLines(name, in, mustBeWhole), file, false}, nil
+		return in, nil
 	}
-	unpacked, err := gzip.NewReader(in)
+	text, err := gzip.NewReader(in)
 	if err != nil {
-		return opened{}, fmt.Errorf("unpack %s: %w", name, err)
+		return nil, fmt.Errorf("unpack %s: %w", name, err)
 	}
-	return opened{readLines(name, unpacked, mustBeWhole), file, false}, nil
+	return text, nil
 }

@@ -218,7 +218,7 @@ func (j *job) replace(ctx context.Context, verb string, request *api.Job, there 
 		return err
 	}
 	items, changed := []api.EditItem{to}, []api.Name{request.To}
-	if there != nil && there.Name.Node() && there.Counter() < from.Counter() {
+	if there != nil && there.Name.Node() && there.Counter() < from.Counter() && !there.IsUnusedContainer() {
 		items = append(items, api.EditItem{Name: request.To, Sequence: from.Counter()})
 	}
 	if verb == "move" {

@@ -29,7 +29,7 @@ func RequireLocal(name string) error {
 }
 
 // WriteOutput writes to a file that a user has named. A regular file is replaced when it is complete: see WriteAtomic.
-// That holds behind a link too, and the link and its file mode stay. A pipe or a device is written to.
+// That holds behind a link too, and the link and its file's permissions stay. A pipe or a device is written to.
 func WriteOutput(ctx context.Context, name string, fill func(to io.Writer) error) error {
 	if IsReplaced(name) {
 		target := behindLinks(name)
@@ -37,7 +37,7 @@ func WriteOutput(ctx context.Context, name string, fill func(to io.Writer) error
 		if err := WriteAtomic(OS(), target, fill); err != nil || missing != nil || target == name {
 			return err
 		}
-		return os.Chmod(target, old.Mode().Perm())
+		return copyPermissions(target, old)
 	}
 	file, err := openOutput(ctx, name)
 	if err != nil {
@@ -67,6 +67,16 @@ func openOutput(ctx context.Context, name string) (*os.File, error) {
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// copyPermissions gives a file the owner, group and mode of another, as far as this user may.
+func copyPermissions(name string, from os.FileInfo) error {
+	user, group := Owner(from)
+	mode := from.Mode().Perm()
+	if os.Lchown(name, user, group) != nil && os.Lchown(name, -1, group) != nil {
+		mode &^= 0o070
+	}
+	return os.Chmod(name, mode)
 }
 
 // linksMax ends a loop of links.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -264,4 +265,26 @@ func TestCommandsMirrorNoEmptyCluster(t *testing.T) {
 	p := startOwnPlace(t)
 	p.must(t, "put key:backup/a v")
 	p.want(t, "there is nothing at /", "cp -r --delete --yes / key:backup/")
+}
+
+func TestCommandsKeepUnusedContainers(t *testing.T) {
+	p := startOwnPlace(t)
+	p.must(t, "import "+p.importText(t, `{"name":"/c","kind":"container","value":"old"}`))
+	queue := p.importText(t, `{"name":"/q","value":"new","sequence":7}`)
+	p.want(t, "it is an empty container", "import --keep-existing --to /c "+queue)
+	p.must(t, "import "+queue)
+	p.must(t, "cp --yes /q /c")
+	if got := p.must(t, "export /c"); strings.Contains(got, "sequence") {
+		t.Errorf("the container will end: %s", got)
+	}
+}
+
+func TestCommandsKeepOtherFiles(t *testing.T) {
+	p, dir := startOwnPlace(t), t.TempDir()
+	p.must(t, "put /a/x v")
+	p.want(t, "the earlier export stays", "export -r key:typo --to "+p.importText(t, `[{"name": "/a", "value": "v"}]`))
+	p.must(t, "export -r /a --to "+dir)
+	succeed(t, os.Mkdir(dir+"/db", 0o700), os.WriteFile(dir+"/db/%value", []byte("mine"), 0o600))
+	p.must(t, "put /a/db v")
+	p.want(t, "is not from an export", "export -r /a --to "+dir)
 }

@@ -22,6 +22,8 @@ type Raise struct {
 	From, To int32
 	// IsAlone says that nothing else changes at this znode. Then the Raise is a change of its own.
 	IsAlone bool
+	// NeedsChild says that the znode would end if it were raised from 0.
+	NeedsChild bool
 	// isQueue says that it has got a sequential child, and isEarly that Queues has returned it.
 	isQueue, isEarly bool
 	// source is the first To.
