@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"sort"
 	"sync/atomic"
 	"time"
 
@@ -14,10 +15,11 @@ import (
 // diskMonitor watches the free space on this member's disk. It tells the Node when the disk becomes low, and when it
 // has space again.
 type diskMonitor struct {
-	r     *Replica
-	free  atomic.Int64 // when last checked, in bytes; -1 if it is not known
-	low   bool         // belongs to run
-	tight bool         // belongs to run
+	r    *Replica
+	free atomic.Int64 // when last checked, in bytes; -1 if it is not known
+	low  bool         // belongs to run
+	// tightAt is the snapshot for which keepFrom holds; 0 if there is enough space. Both belong to run.
+	tightAt, keepFrom uint64
 }
 
 func newDiskMonitor(r *Replica) *diskMonitor {
@@ -56,11 +58,8 @@ func (m *diskMonitor) check() error {
 	if err != nil {
 		return err
 	}
-	if tight := free-reserve < reserve/2; tight != m.tight { // Log that a snapshot covers goes before the history does.
-		m.tight = tight
-		m.r.inbox.put(consensus.DiskSpace{Low: m.low, Tight: tight})
-	}
-	if missing := neededSpace(m.low, reserve) - free; missing > 0 && m.r.shrinkArchive(missing, free < reserve/4) {
+	m.limitKeptLog(free-reserve < reserve/2)
+	if free < neededSpace(m.low, reserve) && m.shrinkArchive() {
 		return nil // The next check sees the space.
 	}
 	m.free.Store(free)
@@ -69,7 +68,7 @@ func (m *diskMonitor) check() error {
 		return nil
 	}
 	m.low = low
-	m.r.inbox.put(consensus.DiskSpace{Low: low, Tight: m.tight})
+	m.r.inbox.put(consensus.DiskSpace{Low: low, KeepFrom: m.keepFrom})
 	if low {
 		m.r.opts.Logger.Warn("the disk of this member is almost full: free some space; if too few members have space, okapi refuses writes that need space",
 			"folder", dir, "free_bytes", free, "reserve_bytes", reserve)
@@ -77,6 +76,40 @@ func (m *diskMonitor) check() error {
 		m.r.opts.Logger.Info("the disk of this member has enough space again", "folder", dir, "free_bytes", free, "reserve_bytes", reserve)
 	}
 	return nil
+}
+
+// tightKeptBytes is how much log stays below a snapshot on a tight disk, for the backups and for members that lag.
+const tightKeptBytes = 16 << 20
+
+// limitKeptLog lets log that a snapshot covers go before the history does.
+func (m *diskMonitor) limitKeptLog(isTight bool) {
+	var saved uint64
+	if isTight {
+		saved = m.r.store.Saved().Index
+	}
+	if saved == m.tightAt {
+		return
+	}
+	log := m.r.opts.Disk.Log
+	first, _ := log.Bounds()
+	var keepFrom uint64
+	if drop := sort.Search(int(saved-min(first, saved)), func(i int) bool {
+		return log.BytesAfter(first+uint64(i)) <= log.BytesAfter(saved)+tightKeptBytes
+	}); drop > 0 {
+		keepFrom = first + uint64(drop)
+	}
+	if m.tightAt = saved; keepFrom != m.keepFrom {
+		m.keepFrom = keepFrom
+		m.r.inbox.put(consensus.DiskSpace{Low: m.low, KeepFrom: keepFrom})
+	}
+}
+
+// shrinkArchive removes history if its own disk is low, and reports whether it has. The log may be on another one.
+func (m *diskMonitor) shrinkArchive() bool {
+	reserve := m.r.opts.DiskReserve
+	free, err := vfs.Free(m.r.opts.Disk.FS, m.r.opts.Disk.SnapshotDir())
+	missing := neededSpace(m.low, reserve) - free
+	return err == nil && missing > 0 && m.r.shrinkArchive(missing, free < reserve/4)
 }
 
 // IsDiskLow tells whether a disk with free bytes of space is low. low is the present state. A low disk stays low until

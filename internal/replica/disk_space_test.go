@@ -15,7 +15,6 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/replica/archive"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/vfs"
 	"github.com/okapi-kv/okapi/internal/waittest"
@@ -192,10 +191,9 @@ func TestInstallationIsNoHungDisk(t *testing.T) {
 // known at any time, and stays if it cannot be found out.
 func TestFreeSpaceIsFollowed(t *testing.T) {
 	fs := vfs.NewMem(1)
-	if err := fs.MkdirAll("data"); err != nil {
-		t.Fatal(err)
-	}
-	r := &Replica{archive: new(archive.Archive), inbox: newMailbox[consensus.Input](), opts: Options{Disk: &Disk{FS: fs, Dir: "data"}, DiskReserve: 1000, Logger: slog.New(slog.DiscardHandler)}}
+	r := (&cluster{t: t, founders: 1, disks: map[uint64]*vfs.Mem{1: fs}}).open(1)
+	defer r.opts.Disk.Log.Close()
+	r.opts.DiskReserve = 1000
 	m := newDiskMonitor(r)
 	if free := m.free.Load(); free != -1 {
 		t.Errorf("before the first check %d bytes are free, want -1", free)
@@ -204,9 +202,7 @@ func TestFreeSpaceIsFollowed(t *testing.T) {
 		free int64 // -1: the disk does not say
 		want []consensus.Input
 	}{
-		{1500, nil}, {1499, []consensus.Input{consensus.DiskSpace{Tight: true}}}, {1000, nil},
-		{999, []consensus.Input{consensus.DiskSpace{Low: true, Tight: true}}}, {1249, nil}, {-1, nil},
-		{1250, []consensus.Input{consensus.DiskSpace{Tight: true}}}, {1001, nil}, {1500, []consensus.Input{consensus.DiskSpace{}}},
+		{1000, nil}, {999, []consensus.Input{consensus.DiskSpace{Low: true}}}, {1249, nil}, {-1, nil}, {1250, []consensus.Input{consensus.DiskSpace{}}}, {1001, nil},
 	} {
 		silent := c.free < 0
 		if r.opts.Disk.FS = fs; silent {

@@ -45,7 +45,7 @@ func (c clusterAdmin) Save(ctx context.Context, caller command.Caller) (*admin.B
 	file, err := c.writeBackup(ctx)
 	switch {
 	case vfs.IsNoSpace(err):
-		return nil, fmt.Errorf("this member has no disk space for a backup: free some space, or ask another member: %w", err)
+		return nil, fmt.Errorf("this member has no disk space for a backup beside 1.5 times --disk-reserve: free some space, or ask another member: %w", err)
 	case err != nil:
 		return nil, err
 	}

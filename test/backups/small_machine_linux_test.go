@@ -107,6 +107,25 @@ func TestKeptLogGivesWayToTheHistory(t *testing.T) {
 	awaitText(t, "first", "get key:config --rev", rev, "--endpoints", s.Client)
 }
 
+// The flood does not pack, and is larger than the space of the history.
+func TestUndoOutlastsAFloodOnASmallDisk(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	s := newSingle(t)
+	harness.MountMemory(s.Member, 1024*mib)
+	rev := s.start().put("key:config", "first")
+	s.do("rm key:config")
+	etcd, value := dialEtcd(t, s.Member), make([]byte, 1_000_000)
+	for range 400 {
+		_, _ = rand.Read(value) // never fails
+		_, err := etcd.Compact(t.Context(), put(t, etcd, "large", string(value)))
+		must(t, err)
+	}
+	s.awaitSnapshots(1)
+	awaitText(t, "first", "get key:config --rev", rev, "--endpoints", s.Client)
+}
+
 func TestDamagedLogWaitsForSpace(t *testing.T) {
 	if !harness.InMounts(t, tools) {
 		return

@@ -142,10 +142,10 @@ func (a *Archive) removeParts(first, end int) {
 	a.parts = slices.Delete(a.parts, first, end)
 }
 
-// diskPart is the part of the disk that the archive may take, as a divisor. If the system does not report free space,
+// DiskPart is the part of the disk that the archive may take, as a divisor. If the system does not report free space,
 // it may take unknownDiskBytes.
 const (
-	diskPart         = 10
+	DiskPart         = 10
 	unknownDiskBytes = 1 << 30
 )
 
@@ -158,7 +158,7 @@ func (a *Archive) bytesMax() int64 {
 	if err != nil {
 		return unknownDiskBytes
 	}
-	return free/diskPart + (a.size()+a.indexBytes())/diskPart // The sum could overflow: a disk in memory reports the largest int64.
+	return free/DiskPart + (a.size()+a.indexBytes())/DiskPart // The sum could overflow: a disk in memory reports the largest int64.
 }
 
 // size returns the size of all parts and bases, without the base of the newest part: the member keeps two snapshots

@@ -16,6 +16,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
+	"github.com/okapi-kv/okapi/internal/snapshot"
 )
 
 // Member is the member whose data are backed up.
@@ -295,8 +296,7 @@ func (w *Writer) canLoad(ctx context.Context, f File) bool {
 	if _, isKnown := w.loadable.Load(f.Name); isKnown {
 		return true
 	}
-	// A member that lacks the memory must still prune. Its daily test fails and says so.
-	if err := w.Series.verifyFile(ctx, f); err != nil && !errors.Is(err, archive.ErrNoMemory) {
+	if w.Series.verifyFile(ctx, f) != nil {
 		return false
 	}
 	w.loadable.Store(f.Name, true)
@@ -305,6 +305,9 @@ func (w *Writer) canLoad(ctx context.Context, f File) bool {
 
 func (s Series) verifyFile(ctx context.Context, f File) error {
 	file, err := s.open(ctx, f)
+	if errors.Is(err, archive.ErrNoMemory) {
+		return snapshot.VerifyStream(f.Name, func(read func(io.Reader) error) error { return s.get(ctx, f, read) })
+	}
 	if err != nil {
 		return err
 	}

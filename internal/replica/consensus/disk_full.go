@@ -22,7 +22,8 @@ type diskReports struct {
 	member      uint64 // this one
 	reportTicks int    // for how many ticks a member's report counts
 
-	low, tight bool // this member's disk
+	low      bool   // this member's disk
+	keepFrom uint64 // see DiskSpace
 	// full says that the cluster takes nothing that grows. The leader counts it, and tells the others.
 	full bool
 

@@ -146,8 +146,11 @@ type ShortenLeases struct {
 type Transfer struct{ To uint64 }
 
 // DiskSpace says whether the disk of this member has less free space than its reserve.
-// Tight says that it soon may be.
-type DiskSpace struct{ Low, Tight bool }
+type DiskSpace struct {
+	Low bool
+	// KeepFrom is the first entry that there is space to keep below a snapshot; 0 for no limit.
+	KeepFrom uint64
+}
 
 // CommittedElsewhere says that another member has committed the log up to Index.
 type CommittedElsewhere struct{ Index uint64 }

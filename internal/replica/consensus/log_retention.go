@@ -97,7 +97,7 @@ func (m *Node) snapshotTaken(in SnapshotTaken) {
 // release forgets the entries that no member needs, and returns up to where the log may drop them; 0 if there are none.
 // These entries are needed:
 //
-//   - those behind the newest snapshot, and Limits.KeptEntries before it, unless the disk is tight or has damaged some
+//   - those behind the newest snapshot, and Limits.KeptEntries before it, unless the disk lacks space or has damaged some
 //   - those that are kept for a member that gets a snapshot
 //   - those that are not applied here, as far as raft knows
 //
@@ -108,8 +108,8 @@ func (m *Node) release() uint64 {
 		return 0
 	}
 	first := m.store.snap.Index + 1
-	if !m.disks.tight && m.store.unread == 0 {
-		first -= min(m.store.snap.Index, m.opts.Limits.KeptEntries)
+	if !m.disks.low && m.store.unread == 0 {
+		first = max(first-min(m.store.snap.Index, m.opts.Limits.KeptEntries), min(first, m.disks.keepFrom))
 	}
 	first = min(first, m.applied+1)
 	for _, h := range m.retentions { // in any order: it is a minimum

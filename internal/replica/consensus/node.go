@@ -233,8 +233,8 @@ func (m *Node) Step(now Time, in Input, fx *Effects) {
 	case Transfer:
 		m.transfer(in.To)
 	case DiskSpace:
-		m.disks.low, m.disks.tight = in.Low, in.Low || in.Tight
-		if m.disks.tight {
+		m.disks.low, m.disks.keepFrom = in.Low, in.KeepFrom
+		if in.Low || in.KeepFrom > 0 {
 			m.trimLog()
 		}
 	case RepairState:
