@@ -2,11 +2,10 @@ package tool
 
 import (
 	"fmt"
+	"github.com/spf13/cobra"
 	"slices"
 	"strings"
 	"testing"
-	"github.com/spf13/cobra"
-
 
 	"github.com/okapi-kv/okapi/internal/client"
 	"github.com/okapi-kv/okapi/internal/goldenfile"

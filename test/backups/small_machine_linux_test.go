@@ -122,7 +122,7 @@ func TestUndoOutlastsAFloodOnASmallDisk(t *testing.T) {
 		_, err := etcd.Compact(t.Context(), put(t, etcd, "large", string(value)))
 		must(t, err)
 	}
-	s.awaitSnapshots(1)
+	awaitLine(s, "snapshot written")
 	awaitText(t, "first", "get key:config --rev", rev, "--endpoints", s.Client)
 }
 

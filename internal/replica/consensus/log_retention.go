@@ -97,7 +97,7 @@ func (m *Node) snapshotTaken(in SnapshotTaken) {
 // release forgets the entries that no member needs, and returns up to where the log may drop them; 0 if there are none.
 // These entries are needed:
 //
-//   - those behind the newest snapshot, and Limits.KeptEntries before it, unless the disk lacks space or has damaged some
+//   - those behind the newest snapshot, and Limits.KeptEntries before it, unless the disk is tight or has damaged some
 //   - those that are kept for a member that gets a snapshot
 //   - those that are not applied here, as far as raft knows
 //
