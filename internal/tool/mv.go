@@ -207,6 +207,9 @@ func (j *job) replace(ctx context.Context, verb string, request *api.Job, there 
 	if verb == "move" && there != nil && (there.Kind == api.Container || there.Kind == api.TTL) && (there.Kind != from.Kind || there.TTLMS < from.TTLMS) {
 		return fmt.Errorf("nothing was changed: %s is a container or TTL node, and the value would end with it: remove it first", shown(there.Name))
 	}
+	if there.IsUnusedContainer() && from.Counter() > 0 {
+		return fmt.Errorf("nothing was changed: %s is an empty container, which the sequence counter would end: remove it first", shown(there.Name))
+	}
 	to := api.EditItem{Name: request.To, Value: from.Value.ForEdit(), If: api.IfAbsent}
 	what := fmt.Sprintf("%s %s to %s", verb, shown(request.Name), shown(request.To))
 	if there != nil {
@@ -218,7 +221,7 @@ func (j *job) replace(ctx context.Context, verb string, request *api.Job, there 
 		return err
 	}
 	items, changed := []api.EditItem{to}, []api.Name{request.To}
-	if there != nil && there.Name.Node() && there.Counter() < from.Counter() && !there.IsUnusedContainer() {
+	if there != nil && there.Name.Node() && there.Counter() < from.Counter() {
 		items = append(items, api.EditItem{Name: request.To, Sequence: from.Counter()})
 	}
 	if verb == "move" {

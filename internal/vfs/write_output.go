@@ -34,10 +34,11 @@ func WriteOutput(ctx context.Context, name string, fill func(to io.Writer) error
 	if IsReplaced(name) {
 		target := behindLinks(name)
 		old, missing := os.Stat(target)
+		acl := readACL(target)
 		if err := WriteAtomic(OS(), target, fill); err != nil || missing != nil || target == name {
 			return err
 		}
-		return copyPermissions(target, old)
+		return copyPermissions(target, old, acl)
 	}
 	file, err := openOutput(ctx, name)
 	if err != nil {
@@ -69,12 +70,14 @@ func openOutput(ctx context.Context, name string) (*os.File, error) {
 	}
 }
 
-// copyPermissions gives a file the owner, group and mode of another, as far as this user may.
-func copyPermissions(name string, from os.FileInfo) error {
+// copyPermissions gives a file the owner, group, mode and ACL of another, as far as this user may.
+func copyPermissions(name string, from os.FileInfo, acl []byte) error {
 	user, group := Owner(from)
 	mode := from.Mode().Perm()
 	if os.Lchown(name, user, group) != nil && os.Lchown(name, -1, group) != nil {
 		mode &^= 0o070
+	} else if acl != nil {
+		return writeACL(name, acl) // It has the mode too.
 	}
 	return os.Chmod(name, mode)
 }

@@ -273,10 +273,17 @@ func TestCommandsKeepUnusedContainers(t *testing.T) {
 	queue := p.importText(t, `{"name":"/q","value":"new","sequence":7}`)
 	p.want(t, "it is an empty container", "import --keep-existing --to /c "+queue)
 	p.must(t, "import "+queue)
-	p.must(t, "cp --yes /q /c")
+	p.want(t, "is an empty container", "cp --yes /q /c")
 	if got := p.must(t, "export /c"); strings.Contains(got, "sequence") {
 		t.Errorf("the container will end: %s", got)
 	}
+	undo := undoIn(p.must(t, "import --yes --to /c "+p.importText(t, `{"name":"/q","kind":"persistent","value":"new","sequence":7}`)))
+	p.want(t, "only its kind", undo+" --yes")
+	p.want(t, `"kind":"persistent","value":"old"`, "export /c")
+
+	undo = undoIn(p.must(t, "rm -r --yes /c"))
+	p.must(t, "import "+p.importText(t, `{"name":"/c","kind":"container","value":"theirs"}`))
+	p.want(t, "it is an empty container", undo+" --yes")
 }
 
 func TestCommandsKeepOtherFiles(t *testing.T) {

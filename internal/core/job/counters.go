@@ -22,12 +22,16 @@ type Raise struct {
 	From, To int32
 	// IsAlone says that nothing else changes at this znode. Then the Raise is a change of its own.
 	IsAlone bool
-	// NeedsChild says that the znode would end if it were raised from 0.
+	// NeedsChild says that it is a container which has had no child, and gets none. The Raise would end it.
 	NeedsChild bool
 	// isQueue says that it has got a sequential child, and isEarly that Queues has returned it.
 	isQueue, isEarly bool
 	// source is the first To.
 	source int32
+}
+
+func isUnusedContainer(it *state.Item) bool {
+	return it != nil && it.Container && it.Stat.Counter() == 0
 }
 
 // Open notes a znode that the walk has reached, or one above it.
@@ -60,6 +64,9 @@ func (c *Counters) Cover(path string) {
 // Created notes that a znode will be created. It returns the counter that its parent is to have then, or 0 if that is
 // high enough. If the znode is left out later, the parent must be raised to it.
 func (c *Counters) Created(path string) int32 {
+	for i := range c.open {
+		c.open[i].NeedsChild = c.open[i].NeedsChild && !isBelow(path, c.open[i].Name)
+	}
 	for i := range slices.Backward(c.open) {
 		if r := &c.open[i]; r.From < math.MaxInt32 && r.Name == state.ParentOf(path) {
 			if r.From, r.isQueue = r.From+1, r.isQueue || state.IsSequential(path); r.From > r.To {

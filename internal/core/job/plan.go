@@ -291,7 +291,7 @@ func (p *Plan) planMake(d *state.Difference) {
 		}
 		return
 	}
-	raise := Raise{Name: wanted.Name, To: wanted.Stat.Counter(), IsAlone: d.OnlyCounter}
+	raise := Raise{Name: wanted.Name, To: wanted.Stat.Counter(), IsAlone: d.OnlyCounter, NeedsChild: wanted.Container && isUnusedContainer(now)}
 	if now != nil {
 		raise.From = now.Stat.Counter()
 	}
@@ -304,7 +304,10 @@ func (p *Plan) planMake(d *state.Difference) {
 	if d.OnlyCounter {
 		return
 	}
-	c.item = wanted.EditItem()
+	if c.item = wanted.EditItem(); p.job.SeenSeq > 0 && isUnusedContainer(wanted) && raise.From > 0 && !now.Container {
+		c.item.Kind = command.NodePersistent
+		p.skip(Skipped{Name: wanted.Name, Why: StaysPersistent})
+	}
 	if c.item.Name = p.job.Target(wanted.Name); now != nil {
 		if now.AddCondition(&c.item); p.job.SeenSeq > 0 && now.Node {
 			c.seenACL = now.EditItem().ACL

@@ -37,7 +37,7 @@ func (p *Plan) reconcile(d *state.Difference) bool {
 		return true
 	}
 	if d.Was != nil && seen.Is != nil && !seen.Is.Denied {
-		p.counters.Open(Raise{Name: d.Was.Name, From: seen.Is.Stat.Counter(), To: d.Was.Stat.Counter(), IsAlone: true})
+		p.counters.Open(Raise{Name: d.Was.Name, From: seen.Is.Stat.Counter(), To: d.Was.Stat.Counter(), IsAlone: true, NeedsChild: isUnusedContainer(seen.Is)})
 	}
 	if was, is := d.Was, seen.Is; was != nil && is != nil && was.Stat.Counter() > 0 && isReaped(is) && !isReaped(was) {
 		p.skip(Skipped{Name: was.Name, Why: Reaped})
