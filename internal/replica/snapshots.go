@@ -101,26 +101,26 @@ func (a *snapshotter) due(times uint64) bool {
 		return true
 	}
 	logged := a.r.applier.Logged
-	return logged >= times*a.r.opts.SnapshotBytes && logged >= times*a.enough() || a.fillsPart(logged/times)
+	return logged >= times*a.r.opts.SnapshotBytes && logged >= times*a.enough() || a.fillsPart(logged)
 }
 
 // partBytesMin is the least log for which the archive gets a snapshot.
 const partBytesMin = 4 << 20
 
-// fillsPart tells whether some log may take an eighth of the archive's space. History goes in whole parts, so one that
-// is too large would end all of it. Less log than state is not worth a snapshot.
+// fillsPart tells whether log with an edit may take an eighth of the archive's space. History goes in whole parts, so
+// a large one would end the undo. Less log than half the state is not worth a snapshot.
 func (a *snapshotter) fillsPart(logged uint64) bool {
 	space := cmp.Or(a.r.opts.ArchiveBytes, a.r.diskSpace.free.Load()/archive.DiskPart)
 	if a.r.opts.ArchiveAge == 0 || space <= 0 || logged < uint64(max(space/8, partBytesMin)) {
 		return false
 	}
-	sizes := a.sizes()
-	return logged >= uint64(sizes.Plain+sizes.Tree)
+	return a.r.store.LastEdit() > a.r.store.Saved().Index && logged >= a.liveBytes()/2
 }
 
-func (a *snapshotter) sizes() (sizes state.Sizes) {
+func (a *snapshotter) liveBytes() uint64 {
+	var sizes state.Sizes
 	a.r.store.Read(func(v state.View) { sizes = v.Sizes() })
-	return sizes
+	return uint64(sizes.PlainLive + sizes.TreeLive)
 }
 
 // takesMuchDisk tells whether the log since the last snapshot is too large, although its entries may be small. It may
@@ -138,7 +138,7 @@ func (a *snapshotter) takesMuchDisk(bytes int64, times uint64) bool {
 // A member answers a little slower while it writes a snapshot, so members take theirs at different times. Each waits
 // for up to 50 % more log, by its place in the list of members. The leader is last.
 func (a *snapshotter) enough() uint64 {
-	s, sizes := a.r.Status(), a.sizes()
+	s := a.r.Status()
 	members := uint64(max(1, len(s.Members.Members)))
 	place := uint64(0)
 	for place+1 < members && s.Members.Members[place].ID != s.ID {
@@ -147,7 +147,7 @@ func (a *snapshotter) enough() uint64 {
 	if s.Leads {
 		place = members
 	}
-	least := max(a.r.opts.SnapshotBytes, uint64(sizes.PlainLive+sizes.TreeLive)/2)
+	least := max(a.r.opts.SnapshotBytes, a.liveBytes()/2)
 	return least + least*place/(2*members)
 }
 
