@@ -15,4 +15,5 @@ func readACL(name string) []byte {
 	return acl[:n]
 }
 
+// writeACL sets the POSIX ACL of a file. An empty one removes it.
 func writeACL(name string, acl []byte) error { return syscall.Setxattr(name, aclAttribute, acl, 0) }

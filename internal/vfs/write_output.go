@@ -75,9 +75,12 @@ func copyPermissions(name string, from os.FileInfo, acl []byte) error {
 	user, group := Owner(from)
 	mode := from.Mode().Perm()
 	if os.Lchown(name, user, group) != nil && os.Lchown(name, -1, group) != nil {
-		mode &^= 0o070
-	} else if acl != nil {
-		return writeACL(name, acl) // It has the mode too.
+		mode, acl = mode&^0o070, nil
+	}
+	if acl != nil || readACL(name) != nil { // It may have the default ACL of its directory.
+		if err := writeACL(name, acl); err != nil {
+			return err
+		}
 	}
 	return os.Chmod(name, mode)
 }

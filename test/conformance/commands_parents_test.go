@@ -272,6 +272,8 @@ func TestCommandsKeepUnusedContainers(t *testing.T) {
 	p.must(t, "import "+p.importText(t, `{"name":"/c","kind":"container","value":"old"}`))
 	queue := p.importText(t, `{"name":"/q","value":"new","sequence":7}`)
 	p.want(t, "it is an empty container", "import --keep-existing --to /c "+queue)
+	refused := p.importText(t, `{"name":"/c","value":"","sequence":7} {"name":"/c/x","value":"`+strings.Repeat("x", 1_600_000)+`"}`)
+	p.want(t, "it is an empty container", "import --keep-existing "+refused)
 	p.must(t, "import "+queue)
 	p.want(t, "is an empty container", "cp --yes /q /c")
 	if got := p.must(t, "export /c"); strings.Contains(got, "sequence") {

@@ -14,7 +14,20 @@ import (
 // the children were too few.
 type Counters struct {
 	open []Raise // each name begins with the one before it
+	// guarded has the znodes that may be unused containers of others when their Raise is applied.
+	guarded map[string]bool
 }
+
+// Guard notes that a znode may be an unused container, which this walk has not created.
+func (c *Counters) Guard(name string) {
+	if c.guarded == nil {
+		c.guarded = map[string]bool{}
+	}
+	c.guarded[strings.Clone(name)] = true
+}
+
+// IsGuarded reports whether a znode must be read again before its Raise: its planned children may have failed.
+func (c *Counters) IsGuarded(name string) bool { return c.guarded[name] }
 
 // Raise raises the sequence counter of a znode.
 type Raise struct {
@@ -36,7 +49,9 @@ func isUnusedContainer(it *state.Item) bool {
 
 // Open notes a znode that the walk has reached, or one above it.
 func (c *Counters) Open(r Raise) {
-	r.source = r.To
+	if r.source = r.To; r.NeedsChild {
+		c.Guard(r.Name)
+	}
 	c.open = append(c.open, r)
 	slices.SortStableFunc(c.open, func(a, b Raise) int { return len(a.Name) - len(b.Name) })
 }

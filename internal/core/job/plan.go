@@ -295,7 +295,7 @@ func (p *Plan) planMake(d *state.Difference) {
 	if now != nil {
 		raise.From = now.Stat.Counter()
 	}
-	if p.job.Kind == Restore && wanted.Node {
+	if p.job.Kind == Restore && wanted.Node && !isUnusedContainer(wanted) {
 		raise.To = max(raise.To, p.seen.LastCounter(wanted))
 	}
 	if raise.From < raise.To {
@@ -304,7 +304,7 @@ func (p *Plan) planMake(d *state.Difference) {
 	if d.OnlyCounter {
 		return
 	}
-	if c.item = wanted.EditItem(); p.job.SeenSeq > 0 && isUnusedContainer(wanted) && raise.From > 0 && !now.Container {
+	if c.item = wanted.EditItem(); p.staysPersistent(wanted) {
 		c.item.Kind = command.NodePersistent
 		p.skip(Skipped{Name: wanted.Name, Why: StaysPersistent})
 	}
