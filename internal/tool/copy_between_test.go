@@ -134,3 +134,10 @@ func TestMirrorOfPart(t *testing.T) {
 		}
 	}
 }
+
+// The advice to copy and then remove would remove the only copy.
+func TestMoveIntoItsOwnParent(t *testing.T) {
+	member := serveMember(t)
+	putKeys(t, member, "/zk/app/db/x=1")
+	tell(t, member, []story{{"mv /app/db /app --yes", "error: nothing was changed: /app/db is there already"}})
+}
