@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/test/harness"
 )
 
 // indexed is a member that has forgotten three values of a znode and of a key.
@@ -25,9 +28,17 @@ func newIndexed(t *testing.T) indexed {
 		setClock(t, offset, s.Member)
 		s.start().put("/config", fmt.Sprint("value", i))
 		s.do("compact --yes", s.put("key:config", fmt.Sprint("value", i)))
+		snapshots := func() int { return strings.Count(harness.Log(s.Member), "snapshot written") }
+		had := snapshots()
 		for _, workload := range []string{"put", "set --zookeeper " + s.ZooKeeper} {
 			s.do("bench", workload, "--keys 300 --value-size 2000 --requests 3000 --time 10m --warm-up 0s --keep")
 		}
+		waittest.Eventually(t, "a snapshot in each round", func() string {
+			if snapshots() == had {
+				return "none yet"
+			}
+			return ""
+		})
 		if s.Kill(); i < 3 {
 			s.times = append(s.times, time.Now().Add(offset+30*time.Minute))
 		}
