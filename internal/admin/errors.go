@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -213,7 +214,9 @@ func refusedEdit(r state.Result, c *command.Edit) *problemError {
 		p.Error = "the access list of " + name + " is not valid"
 	case state.Unimplemented:
 		p.Error = name + " cannot be a TTL node: the cluster has none"
-	case state.InvalidPath, state.BadArguments, state.TreeConflict, state.FollowsZooKeeper:
+	case state.FollowsZooKeeper:
+		p.Error = name + " cannot be edited: " + cmp.Or(telemetry.Line(reason), "the followed ZooKeeper takes no writes from okapi now: see okapi follow status")
+	case state.InvalidPath, state.BadArguments, state.TreeConflict:
 		p.Error = name + " cannot be edited: " + telemetry.Line(reason)
 	default:
 		status, p.Error = http.StatusConflict, "the cluster refused the edit: "+r.Code.String()

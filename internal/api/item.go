@@ -62,11 +62,6 @@ type Item struct {
 	Zxids *Zxids `json:"zxids,omitempty"`
 }
 
-// IsUnusedContainer reports whether it is a container that has never had a child. A higher counter would end it.
-func (it *Item) IsUnusedContainer() bool {
-	return it != nil && it.Kind == Container && it.Counter() == 0
-}
-
 // Counter returns Sequence, also if an earlier release has sent the item without it.
 func (it *Item) Counter() int32 {
 	if it.Sequence > 0 || it.Zxids == nil {

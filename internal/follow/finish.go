@@ -25,7 +25,7 @@ func (f *Follower) finish(ctx context.Context, a *attempt) (paused time.Duration
 	if err := f.checkCopy(now); err != nil {
 		return 0, err
 	}
-	if err := f.o.Records.set(ctx, func(r *Record) { r.ReplacedAt = 0 }); err != nil {
+	if err := f.o.Records.set(ctx, func(r *Record) { r.ReplacedAt, r.Checked, r.Sent = 0, 0, nil }); err != nil {
 		return 0, err
 	}
 	switch err := f.checkStopped(ctx, now); {
@@ -76,6 +76,11 @@ func (f *Follower) replaceStopped(ctx context.Context, a *attempt) (paused time.
 		return 0, errors.New("okapi has not read all that the ZooKeeper has written: see okapi follow status, and try again")
 	default:
 		return 0, errors.New("okapi was not connected when the ZooKeeper stopped, or was behind, so changes may be missing here: start the ZooKeeper again until okapi follow status says equal, and then stop it")
+	}
+	if !byFiles { // Its servers may have logged proposals that were never committed.
+		if err := f.setChecked(ctx, state.LastOfEpoch(f.o.Member.Published().Zxid)); err != nil {
+			return 0, err
+		}
 	}
 	if err := a.inTurn(func() error { return a.begin(ctx) }, func() error { return f.takeOver(ctx, a) }); err != nil {
 		return 0, err
@@ -130,7 +135,7 @@ func (f *Follower) undo(ctx context.Context, a *attempt) (time.Duration, error) 
 	if err != nil {
 		return 0, err
 	}
-	if err := f.o.Records.set(ctx, func(r *Record) { r.ReplacedAt = cmp.Or(r.ReplacedAt, now.ReplacedAt) }); err != nil {
+	if err := f.o.Records.set(ctx, func(r *Record) { r.ReplacedAt = cmp.Or(r.ReplacedAt, now.ReplacedAt, 1) }); err != nil {
 		return 0, err
 	}
 	f.setEnd(false) // The servers will run again.

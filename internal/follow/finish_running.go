@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
 
@@ -68,6 +69,7 @@ func (f *Follower) replaceRunning(ctx context.Context, a *attempt) (paused time.
 	if err != nil {
 		return 0, err
 	}
+	f.watched.Store(state.LastOfEpoch(f.o.following().ReplacedAt))
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.status = Status{Unstopped: true}

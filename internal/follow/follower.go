@@ -17,6 +17,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -127,6 +128,9 @@ type Follower struct {
 	// checkedAt is when checkReplaced last looked. No client has written there up to the zxid observed.
 	checkedAt time.Time
 	observed  int64
+	// watched is the end of the epoch of a replaced ensemble that this leader observes, or 0. Its servers can log the
+	// ends of sessions until they stop, and begin another epoch if they start again.
+	watched atomic.Int64
 	// triedAt is when okapi last asked a single server how far it is. At toldAt, it had the transaction toldZxid.
 	triedAt, toldAt time.Time
 	toldZxid        int64
@@ -270,6 +274,7 @@ func (f *Follower) report(err error) {
 func (f *Follower) runConnection(ctx context.Context) error {
 	if !f.o.Member.Leads() {
 		f.setEnd(false) // Another member may get more.
+		f.watched.Store(0)
 		f.setStatus(func(s *Status) { *s = Status{} })
 		return nil
 	}
@@ -297,6 +302,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 		return nil
 	}
 	f.checkedAt, f.observed = time.Time{}, 0
+	f.watched.Store(0)
 	if waits && len(f.o.Etcd.Flags().Servers) > 0 {
 		return errKeysFirst
 	}

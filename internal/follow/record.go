@@ -30,9 +30,15 @@ type Record struct {
 	// Ensemble has the server lines that the leader of a ZooKeeper has sent last.
 	Ensemble string `json:"ensemble,omitempty"`
 	// ReplacedAt is state.Following.ReplacedAt before the first undo since the cutover. An undo that fails moves that.
+	// It is 1 if there was no cutover.
 	ReplacedAt int64 `json:"replaced_at,omitempty"`
 	// LedEpochs has the last epoch that okapi has offered to each old server, by its id.
 	LedEpochs map[int64]int64 `json:"led_epochs,omitempty"`
+	// Sent has what each of them has got since the cutover.
+	Sent map[int64]Sent `json:"sent,omitempty"`
+	// Checked is the zxid up to which the replaced ZooKeeper has no write of a client, or only those that an operator
+	// has given up.
+	Checked int64 `json:"checked,omitempty"`
 	// UsersRevision is the revision of the users and roles that are copied from an etcd. UsersDiffer says that the etcd
 	// has other ones now, or that this is unknown.
 	UsersRevision int64 `json:"users_revision,omitempty"`
@@ -134,8 +140,8 @@ func (s *Records) flagsIn(v state.View) Flags {
 // removed members: a read-only trial does not end by itself.
 func (s *Records) Resume(ctx context.Context) error {
 	return s.update(ctx, func(v state.View, r *Record) error {
-		if r.Rejected != "" {
-			r.LedEpochs = nil
+		if r.Rejected != "" && s.source == command.SourceZooKeeper {
+			r.LedEpochs, r.Sent, r.Checked = nil, nil, state.LastOfEpoch(v.Zxid())
 		}
 		r.Rejected, r.Restored, r.Flags = "", r.Restored && r.Rejected == "", maps.Clone(r.Flags)
 		maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := state.Members(v).ByID(id); return !is })

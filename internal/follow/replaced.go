@@ -6,12 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 	"github.com/okapi-kv/okapi/internal/zkfile"
@@ -42,6 +40,9 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	server, since := f.findReplaced(ctx, now)
 	switch {
 	case server == "":
+		if f.setChecked(ctx, f.watched.Load()) == nil {
+			f.watched.Store(0)
+		}
 		f.setStatus(func(s *Status) { *s = Status{} })
 		return
 	case !ReadsFiles(now.Servers) && f.checkUnused(ctx) == nil:
@@ -49,9 +50,13 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	default:
 		f.report(fmt.Errorf("%w (%s)", errRunsAgain, server))
 	}
-	if !f.hasReplaced() || f.o.Records.Rejection() != nil || f.replacedSnapshots.left() > 0 {
-		return
+	if f.hasReplaced() && f.o.Records.Rejection() == nil && f.replacedSnapshots.left() <= 0 {
+		f.observeReplaced(ctx, now, since)
 	}
+}
+
+// observeReplaced stores a write at the replaced ZooKeeper, or up to which zxid there is none.
+func (f *Follower) observeReplaced(ctx context.Context, now *state.Following, since int64) {
 	cutover := state.Following{ReplacedAt: cmp.Or(f.o.Records.Load().ReplacedAt, now.ReplacedAt)}
 	f.observed = max(f.observed, cutover.ReplacedAt)
 	if since>>32 >= cutover.FirstOwnEpoch() { // Its servers have followed okapi, so their own zxids look like okapi's.
@@ -65,36 +70,11 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	if isClosed(err) {
 		f.checkedAt = time.Time{} // It may have stopped.
 	}
-	f.o.Log.Debug("okapi has observed the replaced ZooKeeper", "written", path, "end", err)
-}
-
-// ledServersMax limits Record.LedEpochs. No ensemble has more servers.
-const ledServersMax = 255
-
-// Admit stores the epoch that an old server is offered. An ensemble that has run alone has begun a later epoch, which
-// its servers show when they return. So okapi need not have seen it run.
-func (s *Records) Admit(ctx context.Context, id, accepted, offered int64) error {
-	return s.update(ctx, func(v state.View, r *Record) error {
-		now := state.FollowingOf(v)
-		switch now.ReplacedAt = cmp.Or(r.ReplacedAt, now.ReplacedAt); {
-		case len(now.Servers) == 0 || state.Level(v) < command.LevelLedEpochs:
-		case r.LedEpochs[id] >= now.FirstOwnEpoch() && accepted > r.LedEpochs[id]:
-			return quorum.ErrNewer
-		case r.LedEpochs[id] > 0 || len(r.LedEpochs) < ledServersMax:
-			r.LedEpochs = maps.Collect(maps.All(r.LedEpochs))
-			r.LedEpochs[id] = max(r.LedEpochs[id], offered)
-		}
-		return nil
-	})
-}
-
-// RejectNewer stores that an old server has returned with transactions of its own.
-func (s *Records) RejectNewer(ctx context.Context) {
-	var now state.Following
-	s.member.Read(func(v state.View) { now = state.FollowingOf(v) })
-	if len(now.Servers) > 0 && !now.IsCopy() {
-		s.reject(ctx, fmt.Errorf("%w. If this comes again, first move version-2 out of its dataDir and dataLogDir", errRanAlone))
+	if err != nil && !isClosed(err) {
+		f.watched.Store(0)
 	}
+	err = errors.Join(err, f.setChecked(ctx, f.observed))
+	f.o.Log.Debug("okapi has observed the replaced ZooKeeper", "written", path, "end", err)
 }
 
 // findReplaced returns the server that leads a replaced ZooKeeper, or "". All after the zxid since is its own.
@@ -154,6 +134,8 @@ func (f *Follower) awaitWrite(ctx context.Context, servers []string) (path strin
 		}
 		if e.Type != quorum.TypePing { // A ping can have the zxid of a proposal.
 			f.observed = max(f.observed, e.Zxid)
+		} else if !ReadsFiles(servers) {
+			f.watched.Store(state.LastOfEpoch(e.Zxid))
 		}
 	}
 }

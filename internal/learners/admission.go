@@ -9,6 +9,16 @@ import (
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
 
+// Admission keeps okapi from overwriting a server that has writes of its own. For that, it returns quorum.ErrNewer.
+type Admission interface {
+	// Offer is called before a server learns the epoch, with the last one that it has accepted.
+	Offer(ctx context.Context, id, accepted, offered int64) error
+	// Admit is called when it has told its last zxid, and end after the connection.
+	Admit(ctx context.Context, id, last, epoch int64) (end func(sent int64), err error)
+	// RejectNewer stores the verdict for Options.Diverged.
+	RejectNewer(ctx context.Context)
+}
+
 var errRestored = errors.New("it has followed okapi before a restore, and may have the only copy of later writes: " +
 	"stop it, move version-2 out of its dataDir and dataLogDir, and keep that")
 
@@ -27,11 +37,11 @@ func (s *Server) refusal(ctx context.Context, id, accepted, offered int64) error
 	case id != quorum.OkapiID && isRestored:
 		return errRestored
 	}
-	return s.o.Admit(ctx, id, accepted, offered)
+	return s.o.Admission.Offer(ctx, id, accepted, offered)
 }
 
 // recordsEpochs reports whether the feature level lets Admit store anything.
 func (s *Server) recordsEpochs() (records bool) {
-	s.o.Member.Read(func(v state.View) { records = state.Level(v) >= command.LevelLedEpochs })
+	s.o.Member.Read(func(v state.View) { records = state.Level(v) >= command.LevelEpochEnds })
 	return records
 }

@@ -90,7 +90,7 @@ func (s *Server) serveLearner(ctx context.Context, conn net.Conn) {
 		s.requests.forget(id, one.generation, one.sequence)
 	}
 	if errors.Is(err, quorum.ErrNewer) {
-		s.o.RejectNewer(ctx)
+		s.o.Admission.RejectNewer(ctx)
 	}
 	if ctx.Err() == nil && !errors.Is(err, errNotLeading) { // Observers try all members.
 		s.report(l, err)
@@ -160,6 +160,11 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 	if l.conn, err = quorum.Accept(conn, l.epoch, silenceMax, refuse); err != nil {
 		return err
 	}
+	end, err := l.s.o.Admission.Admit(ctx, l.conn.ID, l.conn.Last, l.epoch)
+	if err != nil {
+		return err
+	}
+	defer func() { end(l.sent) }()
 	if err := l.join(); err != nil {
 		return err
 	}
@@ -188,11 +193,7 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 // join brings the observer up to date, and waits until it has stored that.
 func (l *learner) join() error {
 	var zxid int64
-	hasOwnWrites := false
-	l.s.o.Member.Read(func(v state.View) { zxid, hasOwnWrites = v.Zxid(), state.IsBeyondItsEpoch(v, l.conn.Last) })
-	if hasOwnWrites {
-		return quorum.ErrNewer
-	}
+	l.s.o.Member.Read(func(v state.View) { zxid = v.Zxid() })
 	at, known := l.s.journal.after(l.conn.Last)
 	// No transaction begins an epoch. Without a snapshot, a single server would later go on in its old one.
 	known = known && l.conn.Last>>32 == zxid>>32 && !l.conn.IsOld

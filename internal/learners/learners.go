@@ -63,11 +63,8 @@ type Options struct {
 	Propose func(ctx context.Context, c *command.Follow) error
 	Log     *slog.Logger
 	// Diverged returns an error if the old servers have writes that this cluster lacks. A snapshot would replace these.
-	Diverged func() error
-	// Admit stores the epoch that a server is offered. It returns quorum.ErrNewer if the server has accepted an epoch
-	// from another leader. RejectNewer stores that verdict for Diverged.
-	Admit       func(ctx context.Context, id, accepted, offered int64) error
-	RejectNewer func(ctx context.Context)
+	Diverged  func() error
+	Admission Admission
 	// Translate returns the command for a write of ZooKeeper's protocol; nil if it is none.
 	Translate func(op jute.OpCode, record []byte) command.Command
 	// ErrorCode returns the number that a client gets for a refusal.

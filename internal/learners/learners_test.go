@@ -167,7 +167,7 @@ func leading(t *testing.T, play func(t *testing.T, b *bench)) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &bench{alone: newAlone(), quorum: newPipes(), elections: newPipes(), called: make(chan net.Conn, 1)}
 		b.s = New(Options{
-			Diverged: func() error { return nil }, Admit: func(context.Context, int64, int64, int64) error { return nil }, RejectNewer: func(context.Context) {},
+			Diverged: func() error { return nil }, Admission: admitAll{},
 			Quorum: b.quorum, Elections: b.elections, Number: func() int64 { return 1001 }, Member: b.alone, Publisher: b.alone, Log: slog.New(slog.DiscardHandler),
 			Translate: zk.TranslateForwarded, ErrorCode: zk.ErrorCode, Password: zkfile.SessionPassword,
 			Propose: func(_ context.Context, c *command.Follow) error {
@@ -575,4 +575,12 @@ func giveBack(t *testing.T, s *Server, servers []string) error {
 		err = steps[i]()
 	}
 	return err
+}
+
+type admitAll struct{}
+
+func (admitAll) Offer(context.Context, int64, int64, int64) error { return nil }
+func (admitAll) RejectNewer(context.Context)                      {}
+func (admitAll) Admit(context.Context, int64, int64, int64) (func(int64), error) {
+	return func(int64) {}, nil
 }

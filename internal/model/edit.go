@@ -19,6 +19,7 @@ func (m *Model) edit(c *command.Caller, e *command.Edit) state.Code {
 	if m.membership.level < command.LevelEdits {
 		return state.BadArguments
 	}
+	m.current.holds = m.membership.level >= command.LevelEpochEnds
 	var going, rest []command.EditItem
 	for _, it := range e.Items {
 		if it.Remove {
@@ -186,7 +187,7 @@ func (m *Model) raiseCounter(c *command.Caller, it command.EditItem, old *node) 
 		return state.PermissionDenied
 	}
 	n := *old
-	n.creates, n.pzxid = it.Counter, m.current.zxid
+	n.creates, n.pzxid, n.isHeld = it.Counter, m.current.zxid, m.current.holds
 	m.setNode(it.Name, &n, false)
 	return state.OK
 }
@@ -261,7 +262,7 @@ func (m *Model) edited(c *command.Caller, it command.EditItem, n node) (node, st
 	case next == ttl && was != ttl && !m.settings.ExtendedTypes:
 		return n, state.Unimplemented
 	}
-	n.kind = next
+	n.kind, n.isHeld = next, m.current.holds
 	return n, state.OK
 }
 

@@ -38,6 +38,8 @@ type node struct {
 	version, aversion int32
 	// creates is the number of children ever created.
 	creates int32
+	// isHeld says that an empty container stays, because of an edit.
+	isHeld bool
 
 	createRevision, modRevision int64
 }
@@ -168,9 +170,17 @@ func (m *Model) touchParent(path string, created bool) []command.ACL {
 	p.pzxid = m.current.zxid
 	if created {
 		p.creates++
+	} else {
+		p.isHeld = m.current.holds && m.endsValue(parentOf(path))
 	}
 	m.setNode(parentOf(path), &p, false)
 	return p.acl
+}
+
+// endsValue reports whether a value may be lost when a node has no children.
+func (m *Model) endsValue(path string) bool {
+	n := m.nodes.live[path]
+	return path != "/" && (n.kind == container || n.kind == implicit) && (len(n.data) > 0 || m.endsValue(parentOf(path)))
 }
 
 func (m *Model) event(t state.EventType, path string, acl, parentACL []command.ACL) {
@@ -221,7 +231,7 @@ func (m *Model) reap(c *command.Reap) state.Code {
 		return state.Stale
 	case n.kind == ttl && m.steadyMS-n.set <= n.ttlMS:
 		return state.Stale
-	case n.kind == container && n.creates == 0:
+	case n.kind == container && (n.creates == 0 || n.isHeld):
 		// A container that never had a child is not deleted (org.apache.zookeeper.server.ContainerManager).
 		return state.Stale
 	case n.kind != container && n.kind != ttl:

@@ -163,7 +163,6 @@ func (a *applier) obstacleOf(c *change) *api.Skipped {
 
 // skip takes a change out of the queue, and reports it.
 func (a *applier) skip(i int, left *api.Skipped) error {
-	a.plan.counters.Guard(a.queue[i].Item.Name.Path)
 	if c := &a.queue[i]; c.creates() || c.isRaise() {
 		a.failed[c.Item.Name] = c.creates()
 	} else if c.closes() {
@@ -198,9 +197,6 @@ func (a *applier) drop(i int) {
 
 // step sends the first changes of the queue. If the server refuses them, it prepares a smaller step.
 func (a *applier) step(ctx context.Context, step []change) error {
-	if skipped, err := a.spareContainer(ctx, step); skipped || err != nil {
-		return err
-	}
 	e := a.editOf(step)
 	addsMarker := a.plan.Marker != nil && !a.hasMarker && len(step) < len(a.queue) && !step[0].isRaise()
 	if addsMarker {
@@ -219,23 +215,6 @@ func (a *applier) step(ctx context.Context, step []change) error {
 	a.queue, a.hasMarker, a.done.Revision = a.queue[len(step):], a.hasMarker || addsMarker, done.Revision
 	a.done.Steps++
 	return a.tell(done.Changes)
-}
-
-// spareContainer skips the first raise of a step that would end an unused container.
-func (a *applier) spareContainer(ctx context.Context, step []change) (skipped bool, _ error) {
-	for i := range step {
-		name := step[i].Item.Name
-		isChild := func(c change) bool { return c.creates() && name.Contains(c.Item.Name) }
-		if !step[i].isRaise() || !a.plan.counters.IsGuarded(name.Path) || slices.ContainsFunc(step, isChild) {
-			continue
-		}
-		if it, err := a.server.Find(ctx, name); err != nil {
-			return false, err
-		} else if it.IsUnusedContainer() {
-			return true, a.skip(i, Skipped(name, job.Skipped{Why: job.UnusedContainer}))
-		}
-	}
-	return false, nil
 }
 
 func (a *applier) editOf(step []change) *api.Edit {

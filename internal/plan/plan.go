@@ -171,7 +171,6 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 		}
 		p.counters.Open(job.Raise{
 			Name: name.Path, From: cmp.Or(have, &api.Item{}).Counter(), To: wanted.Counter(), IsAlone: what == "" && have != nil,
-			NeedsChild: have.IsUnusedContainer() && cmp.Or(wanted.Kind, have.Kind) == api.Container,
 		})
 	}
 	if what == "" {
@@ -286,10 +285,6 @@ func (p *Plan) leaveTo(path string) (err error) {
 	p.parents = slices.DeleteFunc(p.parents, func(a parent) bool { return !strings.HasPrefix(path, a.name.Path) || path == a.name.Path })
 	for _, r := range p.counters.Leave(path) {
 		name := api.Name{Path: r.Name}
-		if r.NeedsChild {
-			err = cmp.Or(err, p.Skip(Skipped(name, job.Skipped{Why: job.UnusedContainer})))
-			continue
-		}
 		p.Sums.Raises += int64(r.To - r.From)
 		d := &api.Difference{Name: name, What: api.Counter, Was: &api.Item{Name: name, Sequence: r.From}, Is: &api.Item{Name: name, Sequence: r.To}}
 		err = cmp.Or(err, p.add(&p.writes, &change{Item: api.EditItem{Name: name, Sequence: r.To}, IsImplied: !r.IsAlone}, d))

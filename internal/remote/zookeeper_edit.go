@@ -17,6 +17,8 @@ type Znode struct {
 	Version, Aversion int32
 	// Counter is its sequence counter.
 	Counter int32
+	// IsContainer is false for all existing znodes of a plain ZooKeeper, which does not show kinds.
+	IsContainer, HasValue bool
 	// ACL is nil if the user may not see all of it.
 	ACL []command.ACL
 }
@@ -25,7 +27,10 @@ type Znode struct {
 func ZnodesOf(v state.View) func(path string) Znode {
 	return func(path string) Znode {
 		z, exists := state.ZnodeAt(v, path)
-		return Znode{Exists: exists, Mzxid: z.Mzxid, Version: z.Version, Aversion: z.Aversion, Counter: z.Creates, ACL: z.ACL}
+		return Znode{
+			Exists: exists, Mzxid: z.Mzxid, Version: z.Version, Aversion: z.Aversion, Counter: z.Creates, ACL: z.ACL,
+			IsContainer: z.Container, HasValue: len(z.Data) > 0,
+		}
 	}
 }
 
@@ -114,6 +119,8 @@ func (p *MultiPlan) add(i int) (code state.Code, reason string) {
 	case !z.Exists:
 		return p.create(i, it)
 	case !it.KeepData:
+		z.HasValue = len(it.Data) > 0
+		p.after[it.Name] = z
 		p.op(i, &command.SetData{Path: it.Name, Data: it.Data, Version: version})
 	case len(p.edit.Items) > 1:
 		p.op(i, &command.Check{Path: it.Name, Version: version})
@@ -153,7 +160,7 @@ func (p *MultiPlan) create(i int, it *command.EditItem) (code state.Code, reason
 		c.ACL = it.ACL
 	}
 	setKind(c, it)
-	p.after[it.Name] = Znode{Exists: true, ACL: c.ACL}
+	p.after[it.Name] = Znode{Exists: true, ACL: c.ACL, IsContainer: it.Kind == command.NodeContainer, HasValue: len(it.Data) > 0}
 	p.createOne(i, c)
 	return state.OK, ""
 }
@@ -178,6 +185,9 @@ func (p *MultiPlan) raise(i int, z Znode) (code state.Code, reason string) {
 	it := &p.edit.Items[i]
 	if !z.Exists {
 		return state.OK, ""
+	}
+	if z.IsContainer && z.HasValue && z.Counter == 0 {
+		return state.BadArguments, "it is an unused container, which the ZooKeeper would end with its value"
 	}
 	if it.Counter-z.Counter > raiseMax {
 		return state.BadArguments, "the sequence counter at a ZooKeeper is raised by at most a million"

@@ -84,6 +84,10 @@ func legacies() []legacy {
 			name: "level-13", level: 13, identity: wal.Identity{ClusterID: 0x6fff01da0d98fc3a, MemberID: 0xb02d42b012839734},
 			boot: 0x14a, digests: map[uint64]uint64{0x14a: 0x55e4ae4178775edc, 332: 0x67dd9883eeff12a5},
 		},
+		{ // of commit 24ddef2; format 11
+			name: "level-14", level: 14, identity: wal.Identity{ClusterID: 0x74fe518040143cb0, MemberID: 0x15264f63fcca29dd},
+			boot: 0x14a, digests: map[uint64]uint64{0x14a: 0x92a874fd223d9289, 332: 0x9077c12802b73143},
+		},
 	}
 }
 

@@ -47,7 +47,7 @@ func (m *member) makeLearners() {
 	m.learners = learners.New(learners.Options{
 		Quorum: m.ports.observers, Elections: m.ports.elections, Number: func() int64 { return memberNumberOffset + int64(m.self().Number) },
 		Member: observedMember{m.replica}, Publisher: observedStore{m.replica.Store()}, Propose: m.follower.Propose, Log: m.log,
-		Diverged: m.zooKeeperRecords.Rejection, Admit: m.zooKeeperRecords.Admit, RejectNewer: m.zooKeeperRecords.RejectNewer,
+		Diverged: m.zooKeeperRecords.Rejection, Admission: m.follower,
 		Translate: zk.TranslateForwarded, ErrorCode: zk.ErrorCode, Password: zkfile.SessionPassword, Dial: dialWithin(dialTimeout),
 	})
 }

@@ -210,9 +210,6 @@ func (j *job) replace(ctx context.Context, verb string, request *api.Job, there 
 	if verb == "move" && there != nil && (there.Kind == api.Container || there.Kind == api.TTL) && (there.Kind != from.Kind || there.TTLMS < from.TTLMS) {
 		return fmt.Errorf("nothing was changed: %s is a container or TTL node, and the value would end with it: remove it first", shown(there.Name))
 	}
-	if there.IsUnusedContainer() && from.Counter() > 0 {
-		return fmt.Errorf("nothing was changed: %s is an empty container, which the sequence counter would end: remove it first", shown(there.Name))
-	}
 	to := api.EditItem{Name: request.To, Value: from.Value.ForEdit(), If: api.IfAbsent}
 	what := fmt.Sprintf("%s %s to %s", verb, shown(request.Name), shown(request.To))
 	if there != nil {

@@ -256,7 +256,7 @@ func TestCommandsUndoAfterTheReaper(t *testing.T) {
 	p.must(t, "import "+p.importText(t, `{"name":"/ttl","value":"precious","kind":"ttl","ttl_ms":86400000}`))
 	for _, c := range []struct{ file, reaped, value string }{
 		{export + " --delete", "/x/jobs", "/x/jobs/a"},
-		{p.importText(t, `{"name":"/kind","value":"","kind":"container","sequence":1}`), "/kind", "/kind"},
+		{p.importText(t, `{"name":"/kind","value":"","kind":"ttl","ttl_ms":1}`), "/kind", "/kind"},
 		{p.importText(t, `{"name":"/ttl","value":"","kind":"ttl","ttl_ms":1}`), "/ttl", "/ttl"},
 	} {
 		undo := undoIn(p.must(t, "import --yes "+c.file))

@@ -40,6 +40,9 @@ func TestCommandsUndoParentsInSpans(t *testing.T) {
 		first, beforeOther := p.changeOf(t, "import --yes "+p.importText(t, `{"name":"`+top+`/p","value":"","kind":"container"}`))
 		p.must(t, "put "+top+c.other)
 		afterOther, last := p.changeOf(t, "rm -r --yes "+top+"/p/child")
+		if top == "/value" {
+			p.releaseContainer(t, top+"/p")
+		}
 		p.awaitReaper(t, top+"/p")
 		p.must(t, fmt.Sprintf("restore -r %s --yes --before %d --through %d --except %d-%d", top, first, last, beforeOther+1, afterOther-1))
 		p.want(t, c.want, "export "+top+"/p")
@@ -267,25 +270,35 @@ func TestCommandsMirrorNoEmptyCluster(t *testing.T) {
 	p.want(t, "there is nothing at /", "cp -r --delete --yes / key:backup/")
 }
 
-func TestCommandsKeepUnusedContainers(t *testing.T) {
-	p := startOwnPlace(t)
-	p.must(t, "import "+p.importText(t, `{"name":"/c","kind":"container","value":"old"}`))
-	queue := p.importText(t, `{"name":"/q","value":"new","sequence":7}`)
-	p.want(t, "it is an empty container", "import --keep-existing --to /c "+queue)
-	refused := p.importText(t, `{"name":"/c","value":"","sequence":7} {"name":"/c/x","value":"`+strings.Repeat("x", 1_600_000)+`"}`)
-	p.want(t, "it is an empty container", "import --keep-existing "+refused)
-	p.must(t, "import "+queue)
-	p.want(t, "is an empty container", "cp --yes /q /c")
-	if got := p.must(t, "export /c"); strings.Contains(got, "sequence") {
-		t.Errorf("the container will end: %s", got)
+func TestCommandsHoldContainers(t *testing.T) {
+	p := startOwnPlace(t, "--reap-interval", "100ms")
+	load := func(flags, text string) { p.must(t, "import --yes "+flags+" "+p.importText(t, text)) }
+	for _, name := range []string{"/raised", "/emptied", "/restored", "/nested"} {
+		p.must(t, "create --container "+name+" precious")
 	}
-	undo := undoIn(p.must(t, "import --yes --to /c "+p.importText(t, `{"name":"/q","kind":"persistent","value":"new","sequence":7}`)))
-	p.want(t, "only its kind", undo+" --yes")
-	p.want(t, `"kind":"persistent","value":"old"`, "export /c")
+	load("--keep-existing", `{"name":"/raised","value":"new","sequence":7}`)
+	load("", `{"name":"/kind","value":"","sequence":7}`)
+	load("", `{"name":"/kind","value":"precious","kind":"container"}`)
+	load("", `{"name":"/large","kind":"container","value":"`+strings.Repeat("precious", 80_000)+`"}`)
+	p.must(t, "mv --yes /large /moved")
+	load("", `{"name":"/nested/c","value":"","kind":"container"} {"name":"/blank","value":"","kind":"container"}`)
+	for _, parent := range []string{"/emptied", "/restored", "/nested/c", "/blank"} {
+		p.must(t, "put "+parent+"/x v")
+		p.must(t, "rm "+parent+"/x")
+	}
+	p.must(t, undoIn(p.must(t, "rm -r --yes /restored"))+" --yes")
+	p.awaitReaper(t, "/blank")
+	for _, name := range []string{"/raised", "/emptied", "/restored", "/nested/c", "/kind", "/moved"} {
+		p.want(t, `"kind":"container"`, "export "+name)
+		p.releaseContainer(t, name)
+		p.awaitReaper(t, name)
+	}
+}
 
-	undo = undoIn(p.must(t, "rm -r --yes /c"))
-	p.must(t, "import "+p.importText(t, `{"name":"/c","kind":"container","value":"theirs"}`))
-	p.want(t, "it is an empty container", undo+" --yes")
+// releaseContainer lets a client delete the last child of a held container.
+func (p *commandPlace) releaseContainer(t *testing.T, name string) {
+	p.must(t, "put "+name+"/x v")
+	succeed(t, errorOf(p.etcd.Delete(t.Context(), "/zk"+name+"/x")))
 }
 
 func TestCommandsKeepOtherFiles(t *testing.T) {

@@ -209,22 +209,67 @@ func returnWithUnseenWrites(t *testing.T, byFiles bool) oneServer {
 	s.Kill()
 	s.stopServer()
 	restoreFiles(t, files)
+	s.writeDuringOutage()
+	s.await("has run alone", "follow status")
+	return s
+}
+
+// writeDuringOutage runs the old server alone. Then okapi starts and takes more writes, and the server returns.
+func (s oneServer) writeDuringOutage() {
 	s.old.Start()
-	succeed(t, errorOf(createAt(connectZK(t, s.server.ZooKeeper), "/only-there")))
+	succeed(s.t, errorOf(createAt(connectZK(s.t, s.server.ZooKeeper), "/only-there")))
 	s.stopServer()
 	s.Start()
 	for range 10 {
 		s.run("put /a later")
 	}
-	s.observe(serverLines(t, s.old), "")
-	s.await("has run alone", "follow status")
-	return s
+	s.observe(serverLines(s.t, s.old), "")
+}
+
+func TestWayBackNeedsAKnownZxid(t *testing.T) {
+	// follow lets the server follow okapi, and stops it.
+	follow := func(s oneServer) {
+		files := s.observe(serverLines(s.t, s.old), "")
+		s.await("server.1 has everything", "follow status")
+		s.stopServer()
+		restoreFiles(s.t, files)
+	}
+	for name, prepare := range map[string]func(oneServer){
+		"never followed": func(s oneServer) { s.Kill() },
+		"restored":       oneServer.restoreOkapi,
+		"forgotten":      func(s oneServer) { follow(s); s.run("follow forget"); s.Kill() },
+		"behind": func(s oneServer) {
+			follow(s)
+			for range 20 {
+				s.run("put /a missed")
+			}
+			s.Kill()
+		},
+	} {
+		for _, byFiles := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, " ", byFiles), func(t *testing.T) {
+				t.Parallel()
+				s := replaceOneServer(t, byFiles)
+				prepare(s)
+				s.writeDuringOutage()
+				s.await("wants to follow and cannot", "follow status")
+			})
+		}
+	}
 }
 
 func TestWayBackAfterARestore(t *testing.T) {
-	s, backup := replaceOneServer(t, false), t.TempDir()+"/backup"
+	s := replaceOneServer(t, false)
 	s.observe(serverLines(t, s.old), "")
 	s.await("server.1 has everything", "follow status")
+	s.restoreOkapi()
+	s.Start()
+	s.await("before a restore", "follow status")
+}
+
+// restoreOkapi stops okapi, and replaces its data with a backup.
+func (s oneServer) restoreOkapi() {
+	t, backup := s.t, s.t.TempDir()+"/backup"
 	s.run("snapshot save " + backup)
 	s.Kill()
 	m := s.Members[0]
@@ -232,6 +277,4 @@ func TestWayBackAfterARestore(t *testing.T) {
 	if got := tools.RunOkapi(t, "snapshot", "restore", backup, "--data-dir", m.DataDir); got.Failed() {
 		t.Fatal(got)
 	}
-	s.Start()
-	s.await("before a restore", "follow status")
 }

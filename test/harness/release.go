@@ -21,9 +21,10 @@ const (
 	EleventhLevel   = "ef1d5a5107ebb09020b1c56fbdcb2632608b2385"
 	TwelfthLevel    = "4af811961d88191399b2061fd5933a1741c725a3"
 	ThirteenthLevel = "5988bd6f07f203767f865ecf348e3a70380a64d3"
+	FourteenthLevel = "24ddef2d0bf0325dba9e760198081719749ae0fb"
 
 	// NewestRelease is the last of them.
-	NewestRelease = ThirteenthLevel
+	NewestRelease = FourteenthLevel
 )
 
 // ReleasedProgram returns the program of a released commit. It is built once from the history of this clone, and kept

@@ -56,6 +56,7 @@ var releases = map[string]string{
 	"level 11": harness.EleventhLevel,
 	"level 12": harness.TwelfthLevel,
 	"level 13": harness.ThirteenthLevel,
+	"level 14": harness.FourteenthLevel,
 }
 
 // TestReleases upgrades from released programs to the working tree: a cluster under load, data directories and a

@@ -43,8 +43,11 @@ const (
 	LevelLastACL uint64 = 13
 	// LevelLedEpochs says that each leader records the epoch that it offers to a server of a replaced ZooKeeper.
 	LevelLedEpochs uint64 = 14
+	// LevelEpochEnds brings snapshots of format 12, with the last zxid of each epoch. Each leader records which zxids
+	// it sends to an observer. And an Edit holds containers, so that they do not end.
+	LevelEpochEnds uint64 = 15
 
 	// LevelNewest is the highest level that this program understands. The state machine must not use it, since the
 	// members of a cluster may have different programs.
-	LevelNewest = LevelLedEpochs + levelsAhead
+	LevelNewest = LevelEpochEnds + levelsAhead
 )

@@ -52,10 +52,6 @@ func (p *Plan) push(l openParent, node bool) {
 // The empty name ends the walk.
 func (p *Plan) leaveTo(name string) {
 	for _, r := range p.counters.Leave(name) {
-		if r.NeedsChild {
-			p.skip(Skipped{Name: r.Name, Why: UnusedContainer})
-			continue
-		}
 		p.add(change{item: command.EditItem{Node: true, Name: p.job.Target(r.Name), Counter: r.To}, isImplied: !r.IsAlone})
 	}
 	for n := len(p.chain) - 1; n >= 0 && !strings.HasPrefix(name, p.chain[n].name); n-- {

@@ -14,20 +14,7 @@ import (
 // the children were too few.
 type Counters struct {
 	open []Raise // each name begins with the one before it
-	// guarded has the znodes that may be unused containers of others when their Raise is applied.
-	guarded map[string]bool
 }
-
-// Guard notes that a znode may be an unused container, which this walk has not created.
-func (c *Counters) Guard(name string) {
-	if c.guarded == nil {
-		c.guarded = map[string]bool{}
-	}
-	c.guarded[strings.Clone(name)] = true
-}
-
-// IsGuarded reports whether a znode must be read again before its Raise: its planned children may have failed.
-func (c *Counters) IsGuarded(name string) bool { return c.guarded[name] }
 
 // Raise raises the sequence counter of a znode.
 type Raise struct {
@@ -35,23 +22,15 @@ type Raise struct {
 	From, To int32
 	// IsAlone says that nothing else changes at this znode. Then the Raise is a change of its own.
 	IsAlone bool
-	// NeedsChild says that it is a container which has had no child, and gets none. The Raise would end it.
-	NeedsChild bool
 	// isQueue says that it has got a sequential child, and isEarly that Queues has returned it.
 	isQueue, isEarly bool
 	// source is the first To.
 	source int32
 }
 
-func isUnusedContainer(it *state.Item) bool {
-	return it != nil && it.Container && it.Stat.Counter() == 0
-}
-
 // Open notes a znode that the walk has reached, or one above it.
 func (c *Counters) Open(r Raise) {
-	if r.source = r.To; r.NeedsChild {
-		c.Guard(r.Name)
-	}
+	r.source = r.To
 	c.open = append(c.open, r)
 	slices.SortStableFunc(c.open, func(a, b Raise) int { return len(a.Name) - len(b.Name) })
 }
@@ -79,9 +58,6 @@ func (c *Counters) Cover(path string) {
 // Created notes that a znode will be created. It returns the counter that its parent is to have then, or 0 if that is
 // high enough. If the znode is left out later, the parent must be raised to it.
 func (c *Counters) Created(path string) int32 {
-	for i := range c.open {
-		c.open[i].NeedsChild = c.open[i].NeedsChild && !isBelow(path, c.open[i].Name)
-	}
 	for i := range slices.Backward(c.open) {
 		if r := &c.open[i]; r.From < math.MaxInt32 && r.Name == state.ParentOf(path) {
 			if r.From, r.isQueue = r.From+1, r.isQueue || state.IsSequential(path); r.From > r.To {

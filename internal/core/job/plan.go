@@ -291,11 +291,11 @@ func (p *Plan) planMake(d *state.Difference) {
 		}
 		return
 	}
-	raise := Raise{Name: wanted.Name, To: wanted.Stat.Counter(), IsAlone: d.OnlyCounter, NeedsChild: wanted.Container && isUnusedContainer(now)}
+	raise := Raise{Name: wanted.Name, To: wanted.Stat.Counter(), IsAlone: d.OnlyCounter}
 	if now != nil {
 		raise.From = now.Stat.Counter()
 	}
-	if p.job.Kind == Restore && wanted.Node && !isUnusedContainer(wanted) {
+	if p.job.Kind == Restore && wanted.Node && (!wanted.Container || raise.To > 0) { // A ZooKeeper would end it.
 		raise.To = max(raise.To, p.seen.LastCounter(wanted))
 	}
 	if raise.From < raise.To {
@@ -304,10 +304,7 @@ func (p *Plan) planMake(d *state.Difference) {
 	if d.OnlyCounter {
 		return
 	}
-	if c.item = wanted.EditItem(); p.staysPersistent(wanted) {
-		c.item.Kind = command.NodePersistent
-		p.skip(Skipped{Name: wanted.Name, Why: StaysPersistent})
-	}
+	c.item = wanted.EditItem()
 	if c.item.Name = p.job.Target(wanted.Name); now != nil {
 		if now.AddCondition(&c.item); p.job.SeenSeq > 0 && now.Node {
 			c.seenACL = now.EditItem().ACL

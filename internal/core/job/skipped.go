@@ -38,10 +38,6 @@ const (
 	Reaped
 	// NumberTaken: a client has created another sequential znode with its name.
 	NumberTaken
-	// UnusedContainer: its counter was not raised: see Raise.NeedsChild.
-	UnusedContainer
-	// StaysPersistent: it was a container without a counter, and has one now.
-	StaysPersistent
 )
 
 // Skipped is an item that was left as it is.
@@ -54,7 +50,7 @@ type Skipped struct {
 
 // IsError reports whether skipping an item is an error: the caller lacks a right, or a limit was reached.
 func (why SkipReason) IsError() bool {
-	return slices.Contains([]SkipReason{Hidden, HiddenList, Forbidden, Oversized, Refused, LowCounter, Reaped, NumberTaken, UnusedContainer}, why)
+	return slices.Contains([]SkipReason{Hidden, HiddenList, Forbidden, Oversized, Refused, LowCounter, Reaped, NumberTaken}, why)
 }
 
 // Text says why an item was skipped.
@@ -80,11 +76,7 @@ func (l Skipped) Text() string {
 		return "it is larger than a request may be (--max-request-bytes), or than ZooKeeper clients can read (--zookeeper-jute-maxbuffer)"
 	case LowCounter:
 		return "its sequence counter could not be raised, so sequential znodes would repeat numbers. That needs permission to create and delete children, " +
-			"and feature level 12. A ZooKeeper is raised by at most a million"
-	case UnusedContainer:
-		return "it is an empty container, which a higher sequence counter would end, so its numbers begin at 0"
-	case StaysPersistent:
-		return "only its kind: it is persistent, because a container with its sequence counter would end"
+			"and feature level 12. A ZooKeeper is raised by at most a million, and not at an unused container with a value"
 	case Reaped:
 		return "somebody has created it again as a container, TTL node or implicit parent, so its sequence numbers will repeat once it is empty"
 	case NumberTaken:

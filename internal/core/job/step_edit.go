@@ -84,7 +84,6 @@ type editBuilder struct {
 	created     map[string]bool // names that this Edit creates
 	removed     map[string]int  // how many children this Edit removes, by parent
 	lowCounters map[string]bool // of the Plan
-	counters    *Counters
 }
 
 // buildEdit makes an Edit of the step. It leaves out what other clients have changed since the job began: their writes
@@ -93,7 +92,7 @@ type editBuilder struct {
 // A write that comes after this check is caught by the condition of its item: the Edit is refused, and the step is
 // built again.
 func (p *Plan) buildEdit(b state.Browser) *command.Edit {
-	s := editBuilder{browser: b, edit: &command.Edit{}, created: map[string]bool{}, removed: map[string]int{}, lowCounters: p.lowCounters, counters: &p.counters}
+	s := editBuilder{browser: b, edit: &command.Edit{}, created: map[string]bool{}, removed: map[string]int{}, lowCounters: p.lowCounters}
 	rest := p.batch[:0]
 	p.changeOf = p.changeOf[:0]
 	for _, c := range p.batch {
@@ -113,9 +112,6 @@ func (p *Plan) buildEdit(b state.Browser) *command.Edit {
 		}
 		if why := s.add(&c, preview); why != 0 {
 			p.skip(Skipped{Name: c.item.Name, Why: why, Code: c.refused})
-			if s.isUnusedContainer(&c) {
-				p.counters.Guard(c.item.Name)
-			}
 			if c.parentCounter == 0 || why == Forbidden || preview.Exists {
 				continue
 			}
@@ -193,18 +189,8 @@ func (s *editBuilder) addRaise(c *change, now state.EditPreview) SkipReason {
 		s.lowCounters[c.item.Name] = true
 		return LowCounter
 	}
-	isChild := func(it command.EditItem) bool { return s.created[it.Name] && isBelow(it.Name, c.item.Name) }
-	if s.counters.IsGuarded(c.item.Name) && s.isUnusedContainer(c) && !slices.ContainsFunc(s.edit.Items, isChild) {
-		s.lowCounters[c.item.Name] = true
-		return UnusedContainer
-	}
 	s.edit.Items = append(s.edit.Items, c.item)
 	return 0
-}
-
-func (s *editBuilder) isUnusedContainer(c *change) bool {
-	it, code := s.browser.Item(c.item.Name, c.item.Node)
-	return code == state.OK && isUnusedContainer(&it)
 }
 
 // reasonOf returns the SkipReason for a refusal.

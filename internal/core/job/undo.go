@@ -37,7 +37,7 @@ func (p *Plan) reconcile(d *state.Difference) bool {
 		return true
 	}
 	if d.Was != nil && seen.Is != nil && !seen.Is.Denied {
-		p.counters.Open(Raise{Name: d.Was.Name, From: seen.Is.Stat.Counter(), To: d.Was.Stat.Counter(), IsAlone: true, NeedsChild: isUnusedContainer(seen.Is)})
+		p.counters.Open(Raise{Name: d.Was.Name, From: seen.Is.Stat.Counter(), To: d.Was.Stat.Counter(), IsAlone: true})
 	}
 	if was, is := d.Was, seen.Is; was != nil && is != nil && was.Stat.Counter() > 0 && isReaped(is) && !isReaped(was) {
 		p.skip(Skipped{Name: was.Name, Why: Reaped})
@@ -71,13 +71,4 @@ func isReaped(it *state.Item) bool { return it.Container || it.Implicit || it.TT
 
 func isSameKind(a, b *state.Item) bool {
 	return a.Container == b.Container && a.Implicit == b.Implicit && a.TTLMS == b.TTLMS
-}
-
-// staysPersistent reports whether an undo would end a znode by making it a container again.
-func (p *Plan) staysPersistent(wanted *state.Item) bool {
-	if p.job.SeenSeq == 0 || !isUnusedContainer(wanted) {
-		return false
-	}
-	now, code := p.seen.Item(wanted.Name, true)
-	return code == state.OK && !now.Container && now.Stat.Counter() > 0
 }

@@ -76,7 +76,7 @@ func TestGiveBack(t *testing.T) {
 	}
 	write(2)
 	if v := w.m.View(); IsBeyondItsEpoch(v, zxid) || !IsBeyondItsEpoch(v, zxid+1) {
-		t.Errorf("the epochs end at %#x, want %#x", w.m.epochEnds, zxid)
+		t.Errorf("the epochs end at %#x, want %#x", w.m.epochs.ends, zxid)
 	}
 	w.must(Stale, inside, keep)
 	w.must(Stale, inside, goOn)

@@ -114,7 +114,7 @@ func digestValue(key string, rev int64, v *value) uint64 {
 func digestNode(path string, z *znode) uint64 {
 	s := newSum(sumNode).ints(z.czxid, z.mzxid).ints(z.pzxid, z.ctime).ints(z.mtime, z.create)
 	s = s.ints(z.mod, z.owner).ints(z.ttl, int64(z.version)<<32|int64(uint32(z.aversion)))
-	s = s.ints(int64(z.creates)<<32|int64(uint32(z.children)), z.lead.ms()<<16|int64(z.kind)<<1|int64(flag(z.data == nil)))
+	s = s.ints(int64(z.creates)<<32|int64(uint32(z.children)), z.lead.ms()<<16|int64(flag(z.isHeld))<<8|int64(z.kind)<<1|int64(flag(z.data == nil)))
 	if z.acl != nil {
 		s = s.pair(z.acl.digest, 1)
 	}

@@ -23,6 +23,7 @@ func edit(m *Machine, c *command.Edit) Code {
 	if m.level < command.LevelEdits {
 		return BadArguments
 	}
+	m.cmd.isEdit = true
 	for _, i := range c.Order(yieldingCompare(&m.steps, strings.Compare)) {
 		code := OK
 		if it := &c.Items[i]; it.Node {
@@ -294,6 +295,7 @@ func setKind(m *Machine, it *command.EditItem, z znode) (znode, Code) {
 		z.kind, z.lead = kind, lead48{}
 	}
 	z.ttl = ttl
+	z.hold(m.level)
 	return z, OK
 }
 

@@ -53,6 +53,7 @@ func raiseCounter(m *Machine, old *treeVersion, to int32) Code {
 	}
 	raised := *z
 	raised.creates, raised.pzxid = to, m.cmd.zxid
+	raised.hold(m.level)
 	m.putVersion(old.Key(), old, raised, false)
 	return OK
 }

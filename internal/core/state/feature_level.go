@@ -7,6 +7,9 @@ func Level(v View) uint64 { return v.m.level }
 
 // setLevel raises the feature level.
 func setLevel(m *Machine, c *command.SetLevel) (Code, any) {
+	if m.level < command.LevelEpochEnds && c.Level >= command.LevelEpochEnds {
+		m.epochs = epochs{unrecorded: LastOfEpoch(m.zxid)} // The members have remembered different ends.
+	}
 	m.level = max(m.level, c.Level)
 	if m.level >= command.LevelUsers && !m.members.isNumbered() {
 		assignNumbers(m, m.members.numbered())

@@ -136,7 +136,7 @@ func takeOver(m *Machine) {
 		}
 	}
 	ownTree(m)
-	m.epochEnds = nil // The ZooKeeper may have gone on in them.
+	m.epochs = epochs{} // The ZooKeeper may have gone on in them.
 }
 
 // ownTree makes the tree that of the cluster. All sessions get their whole timeout. The next zxids are much higher, so

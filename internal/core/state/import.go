@@ -250,7 +250,7 @@ func replaceCluster(m *Machine, members []Member) {
 	m.members, m.declared, m.plan = NewMembership(members), nil, nil
 	m.sumTables()
 	if !m.isCopy() { // A copy has the zxids of its ZooKeeper.
-		m.zxid = (m.zxid>>32 + epochsAhead) << 32
+		m.zxid, m.epochs = (m.zxid>>32+epochsAhead)<<32, epochs{}
 	}
 	m.cmd.startSeq, m.cmd.caller = m.seq, &command.Caller{}
 	config := *m.node(configPath)

@@ -48,6 +48,8 @@ type znode struct {
 	creates             int32 // children ever created: the source of sequence names and of cversion
 	children            int32
 	kind                nodeKind
+	// isHeld keeps an empty container until a child is deleted: see hold.
+	isHeld bool
 	// lead of the clock when a ttlNode was last set: mtime + lead is that time in steady time
 	lead lead48
 }
@@ -101,7 +103,7 @@ type Machine struct {
 	authors  authors  // of the versions
 	timeline timeline // when the versions were made
 
-	epochEnds []int64 // see IsBeyondItsEpoch. Snapshots do not have them.
+	epochs epochs
 
 	excerpt *excerptNotes // nil unless the machine is the result of an Excerpt
 
@@ -154,6 +156,7 @@ type openCommand struct {
 	wroteConfig bool   // /zookeeper/config was written for a change of members: the zxid moves
 	quotaFull   bool   // it was refused because the quota of plain keys is used up
 	dropped     bool   // its result lacks something that it has read
+	isEdit      bool   // it is a command.Edit
 	settled     bool   // it has begun to change what rollback cannot undo; see UndoDefects
 	detail      string // becomes Result.Detail
 	events      int    // len(m.out.Events) when the command began

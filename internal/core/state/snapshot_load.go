@@ -178,6 +178,9 @@ func (l *loader) state(d *decoder) {
 	if format >= formatSourceNotes {
 		m.notes = d.notes(format)
 	}
+	if format >= formatEpochEnds {
+		m.epochs = d.epochs()
+	}
 	l.digest = d.uint()
 	if format >= formatFollowing && len(d.b) > 0 {
 		m.historyEnd = d.uint()

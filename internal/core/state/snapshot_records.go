@@ -21,7 +21,8 @@ const (
 	formatFollowing    uint64 = 9  // with what the cluster follows, and where its history ends; feature level 8 brings it
 	formatSourceNotes  uint64 = 10 // with the notes about followed servers; feature level 10 brings it
 	formatCopies       uint64 = 11 // with the bounds of their later copies; feature level 11 brings it
-	newestFormat              = formatCopies
+	formatEpochEnds    uint64 = 12 // with the ends of epochs, and held containers; feature level 15 brings it
+	newestFormat              = formatEpochEnds
 )
 
 // The kinds, in the order in which they come.
@@ -46,6 +47,9 @@ const (
 
 // kindLeads is set in the kind of a znode if the lead of the clock follows. It is never set below feature level 3.
 const kindLeads = 0x80
+
+// kindHeld is set there for znode.isHeld, from format 12 on.
+const kindHeld = 0x40
 
 // encoder appends to b.
 type encoder struct{ b []byte }
@@ -243,10 +247,10 @@ func (d *decoder) data(bits byte, before []byte) []byte {
 func (e *encoder) node(z *znode, bits byte) {
 	e.ints(z.czxid, z.mzxid, z.pzxid, z.ctime, z.mtime, z.create, z.mod, z.owner, z.ttl)
 	e.ints(int64(z.version), int64(z.aversion), int64(z.creates), int64(z.children))
-	if z.lead == (lead48{}) {
-		e.byte(byte(z.kind))
+	if kind := byte(z.kind) | byte(flag(z.isHeld))*kindHeld; z.lead == (lead48{}) {
+		e.byte(kind)
 	} else {
-		e.byte(byte(z.kind) | kindLeads)
+		e.byte(kind | kindLeads)
 		e.ints(z.lead.ms())
 	}
 	if bits&versionSharesData == 0 {
@@ -270,7 +274,8 @@ func (d *decoder) node(z *znode, bits byte, before *znode, acls *aclTable) {
 	if kind&kindLeads != 0 {
 		z.lead = packLead(d.int())
 	}
-	if z.kind = nodeKind(kind &^ kindLeads); z.kind > implicit {
+	z.isHeld = kind&kindHeld != 0
+	if z.kind = nodeKind(kind &^ (kindLeads | kindHeld)); z.kind > implicit {
 		d.fail()
 	}
 	z.data = d.data(bits, before.data)

@@ -61,6 +61,8 @@ func (m *Machine) Export(v View, w Sink) error {
 // formatOf returns the lowest format that can hold the state, so that all members can read it.
 func formatOf(m *Machine) uint64 {
 	switch {
+	case m.level >= command.LevelEpochEnds:
+		return formatEpochEnds
 	case m.level >= command.LevelCopies:
 		return formatCopies
 	case m.level >= command.LevelSourceNotes:
@@ -202,6 +204,9 @@ func (x *export) state(m *Machine) {
 	}
 	if x.format >= formatSourceNotes {
 		e.notes(&m.notes, x.format)
+	}
+	if x.format >= formatEpochEnds {
+		e.epochs(&m.epochs)
 	}
 	e.uint(m.Digest())
 	if m.historyEnd > 0 { // Only a state that has forgotten something has this field.

@@ -66,17 +66,33 @@ func (z *znode) stampTTL(c clock) {
 
 // mayReap says whether a znode is no longer needed (org.apache.zookeeper.server.ContainerManager). It has no children,
 // and
-//   - a container had a child once: a new one is not reaped before its first use;
+//   - a container had a child once, and is not held: a new one is not reaped before its first use;
 //   - a TTL node was not set for longer than its TTL. Children that come and go do not count.
 func (z *znode) mayReap(c clock) bool {
 	switch {
 	case z.children > 0:
 		return false
 	case z.kind == container:
-		return z.creates > 0
+		return z.creates > 0 && !z.isHeld
 	default:
 		return z.kind == ttlNode && c.steady()-z.mtime-z.lead.ms() > z.ttl
 	}
+}
+
+// hold keeps a container from ending as a side effect of an Edit. The next deletion of a child decides again.
+func (z *znode) hold(level uint64) { z.isHeld = z.kind == container && level >= command.LevelEpochEnds }
+
+// endsValue reports whether a value is lost if a znode ends: its own, or that of a parent that may end with it.
+func endsValue(m *Machine, path string) bool {
+	for ; path != rootPath; path = ParentOf(path) {
+		switch z := m.node(path); {
+		case z.kind != container && z.kind != implicit:
+			return false
+		case len(z.data) > 0:
+			return true
+		}
+	}
+	return false
 }
 
 // Reapable returns commands for znodes that may be reaped at the given time, in milliseconds since the Unix epoch. It

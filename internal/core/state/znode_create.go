@@ -117,7 +117,10 @@ func (m *Machine) countChild(parent *treeVersion, change int32) *accessList {
 	p.children += change
 	switch {
 	case change < 0:
-		p.pzxid = m.cmd.zxid
+		p.pzxid, p.isHeld = m.cmd.zxid, false
+		if m.cmd.isEdit && p.kind == container && p.children == 0 && endsValue(m, parent.Key()) {
+			p.hold(m.level)
+		}
 	case p.creates < math.MaxInt32:
 		p.creates++
 		p.pzxid = m.cmd.zxid

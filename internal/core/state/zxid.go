@@ -1,6 +1,7 @@
 package state
 
 import (
+	"math"
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -18,19 +19,46 @@ func (m *Machine) beginEntry(e *Entry) {
 	}
 }
 
-// epochEndsMax limits Machine.epochEnds.
+// epochs says which zxids the cluster has used since its last cutover or restore.
+type epochs struct {
+	// ends has the last zxid of each epoch. Below command.LevelEpochEnds, snapshots do not have them.
+	ends []int64
+	// unrecorded is the last zxid that an observer may have got below that level.
+	unrecorded int64
+}
+
+func (e *encoder) epochs(x *epochs) {
+	e.ints(x.unrecorded)
+	e.uint(uint64(len(x.ends)))
+	e.ints(x.ends...)
+}
+
+func (d *decoder) epochs() epochs {
+	x := epochs{unrecorded: d.int()}
+	for range d.count() {
+		x.ends = append(x.ends, d.int())
+	}
+	return x
+}
+
+// LastOfEpoch returns the highest zxid with the same epoch.
+func LastOfEpoch(zxid int64) int64 { return zxid | math.MaxUint32 }
+
+// LastUnrecordedZxid returns the last zxid that an observer may have from before command.LevelEpochEnds.
+func LastUnrecordedZxid(v View) int64 { return v.m.epochs.unrecorded }
+
+// epochEndsMax limits epochs.ends.
 const epochEndsMax = 1000
 
 func beginEpoch(m *Machine, epoch int64) {
-	m.epochEnds = append(m.epochEnds[max(0, len(m.epochEnds)-epochEndsMax):], m.zxid)
+	m.epochs.ends = append(m.epochs.ends[max(0, len(m.epochs.ends)-epochEndsMax):], m.zxid)
 	m.zxid = epoch << 32
 }
 
-// IsBeyondItsEpoch reports whether a zxid is in an epoch of this cluster, but after its last one there. It knows the
-// present epoch, and those that have ended since the machine was loaded.
+// IsBeyondItsEpoch reports whether a zxid is in an epoch of this cluster, but after its last one there.
 func IsBeyondItsEpoch(v View, zxid int64) bool {
 	isBeyond := func(end int64) bool { return zxid > end && zxid>>32 == end>>32 }
-	return isBeyond(v.Zxid()) || zxid>>32 >= epochsAhead && slices.ContainsFunc(v.m.epochEnds, isBeyond)
+	return isBeyond(v.Zxid()) || zxid>>32 >= epochsAhead && slices.ContainsFunc(v.m.epochs.ends, isBeyond)
 }
 
 // IsFromBeforeRestore reports whether an epoch was okapi's, and a restore or a forced new cluster has come since. It

@@ -1,0 +1,105 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/zk/quorum"
+)
+
+// A server that follows okapi loses its own data. So okapi must know its last zxid: okapi has sent that transaction to
+// it, or has seen it at the replaced ZooKeeper. See ADR 40.
+
+// Sent says which zxids a server can have if it has followed only okapi.
+type Sent struct {
+	// Connection counts its connections.
+	Connection int64 `json:"connection"`
+	// Had is its last zxid before the last one, and UpTo is the highest that it can have got there.
+	Had  int64 `json:"had"`
+	UpTo int64 `json:"up_to"`
+}
+
+func (s Sent) covers(zxid int64) bool {
+	return zxid>>32 == s.Had>>32 && zxid <= s.Had || zxid>>32 == s.UpTo>>32 && zxid <= s.UpTo
+}
+
+// ledServersMax limits Record.LedEpochs and Record.Sent. No ensemble has more servers.
+const ledServersMax = 255
+
+// Offer stores the epoch that an old server is offered. An ensemble that has run alone has begun a later epoch, which
+// its servers show when they return. So okapi need not have seen it run.
+func (f *Follower) Offer(ctx context.Context, id, accepted, offered int64) error {
+	return f.o.Records.update(ctx, func(v state.View, r *Record) error {
+		now := state.FollowingOf(v)
+		switch now.ReplacedAt = cmp.Or(r.ReplacedAt, now.ReplacedAt); {
+		case len(now.Servers) == 0 || state.Level(v) < command.LevelLedEpochs:
+		case r.LedEpochs[id] >= now.FirstOwnEpoch() && accepted > r.LedEpochs[id]:
+			return quorum.ErrNewer
+		case r.LedEpochs[id] > 0 || len(r.LedEpochs) < ledServersMax:
+			r.LedEpochs = maps.Collect(maps.All(r.LedEpochs))
+			r.LedEpochs[id] = max(r.LedEpochs[id], offered)
+		}
+		return nil
+	})
+}
+
+// Admit returns quorum.ErrNewer unless the last zxid of a server is known. Otherwise it stores that the server gets
+// the zxids of an epoch. Call end with the last one that was sent.
+func (f *Follower) Admit(ctx context.Context, id, last, epoch int64) (end func(sent int64), err error) {
+	var admitted Sent
+	err = f.o.Records.update(ctx, func(v state.View, r *Record) error {
+		switch {
+		case state.IsBeyondItsEpoch(v, last):
+			return quorum.ErrNewer
+		case id == quorum.OkapiID || state.Level(v) < command.LevelEpochEnds: // A follower protects its own data.
+			return nil
+		case !f.knows(v, r, id, last):
+			return quorum.ErrNewer
+		}
+		admitted = Sent{Connection: r.Sent[id].Connection + 1, Had: last, UpTo: state.LastOfEpoch(epoch << 32)}
+		r.setSent(id, admitted)
+		return nil
+	})
+	return func(sent int64) {
+		_ = f.o.Records.set(ctx, func(r *Record) { // If it fails, the end of the epoch is the limit.
+			if now, has := r.Sent[id]; has && now == admitted {
+				now.UpTo = sent
+				r.setSent(id, now)
+			}
+		})
+	}, err
+}
+
+// knows reports whether a server with this last zxid has no writes that okapi lacks.
+func (f *Follower) knows(v state.View, r *Record, id, last int64) bool {
+	if last <= max(0, cmp.Or(r.ReplacedAt, state.FollowingOf(v).ReplacedAt)) {
+		return true
+	}
+	if sent, hasFollowed := r.Sent[id]; hasFollowed {
+		return sent.covers(last)
+	}
+	return last <= max(r.Checked, f.watched.Load(), state.LastUnrecordedZxid(v))
+}
+
+func (r *Record) setSent(id int64, sent Sent) {
+	if _, has := r.Sent[id]; has || len(r.Sent) < ledServersMax {
+		r.Sent = maps.Collect(maps.All(r.Sent))
+		r.Sent[id] = sent
+	}
+}
+
+// setChecked raises Record.Checked.
+func (f *Follower) setChecked(ctx context.Context, zxid int64) error {
+	return f.o.Records.set(ctx, func(r *Record) { r.Checked = max(r.Checked, zxid) })
+}
+
+// RejectNewer stores that an old server has returned with transactions of its own.
+func (f *Follower) RejectNewer(ctx context.Context) {
+	if f.hasReplaced() {
+		f.o.Records.reject(ctx, fmt.Errorf("%w. If this comes again, first move version-2 out of its dataDir and dataLogDir", errRanAlone))
+	}
+}
