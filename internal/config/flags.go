@@ -65,7 +65,7 @@ func (c *Config) memberRows() []row {
 		{"wal-dir", groupMember, "Folder for the log, if it has a disk of its own. Counts at the first start.", "a folder in --data-dir", text{&c.WALDir}},
 		{"history", groupMember, "How long the disk keeps all changes, so that okapi's commands can show and restore what the memory has forgotten. 0 keeps none.", "", duration{&c.History}},
 		{"history-bytes", groupMember, "How much space that may take. The oldest changes go earlier. 0 is a tenth of the free disk space.", "", size{&c.HistoryBytes}},
-		{"snapshot-bytes", groupMember, "Take a snapshot when the log has grown by this much, or by half the size of the data if that is more. A busy member waits for twice as much.", "", size{&c.SnapshotBytes}},
+		{"snapshot-bytes", groupMember, "Take a snapshot when the log has grown by this much, or by half the size of the data if that is more. A busy member waits for twice as much. On a small disk, it can come earlier.", "", size{&c.SnapshotBytes}},
 		{"snapshot-rate", groupMember, "Limit, in bytes a second, for sending a snapshot to a member that lags; 0 is no limit.", "", size{&c.SnapshotRate}},
 		{"disk-reserve", groupMember, "How much disk space to keep free. If too few members have this much left, writes that need space are refused until there is room. 0 turns the check off.", "", size{&c.DiskReserveBytes}},
 		{"log-level", groupMember, "Lowest level to log: debug, info, warn or error.", "", level{&c.LogLevel}},

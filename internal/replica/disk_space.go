@@ -18,8 +18,11 @@ type diskMonitor struct {
 	r    *Replica
 	free atomic.Int64 // when last checked, in bytes; -1 if it is not known
 	low  bool         // belongs to run
+	// isArchiving says that the log is being copied into a part, which cannot give way yet.
+	isArchiving atomic.Bool
 	// tightAt is the snapshot for which keepFrom holds; 0 if there is enough space. Both belong to run.
 	tightAt, keepFrom uint64
+	dropping          int // what is left of dropChecks; belongs to run
 }
 
 func newDiskMonitor(r *Replica) *diskMonitor {
@@ -54,17 +57,19 @@ func (m *diskMonitor) run(ctx context.Context) error {
 // check checks once. If that fails, the last state stays.
 func (m *diskMonitor) check() error {
 	dir, reserve := m.r.opts.Disk.Dir, m.r.opts.DiskReserve
+	wasArchiving := m.isArchiving.Load()
 	free, err := vfs.Free(m.r.opts.Disk.FS, dir)
 	if err != nil {
 		return err
 	}
+	m.dropping = max(m.dropping-1, 0)
 	m.limitKeptLog(free-reserve < reserve/2)
 	if free < neededSpace(m.low, reserve) && m.shrinkArchive() {
 		return nil // The next check sees the space.
 	}
 	m.free.Store(free)
 	low := IsDiskLow(m.low, free, reserve)
-	if low == m.low {
+	if low == m.low || low && free >= reserve/2 && (wasArchiving || m.dropKeptLog()) {
 		return nil
 	}
 	m.low = low
@@ -102,6 +107,18 @@ func (m *diskMonitor) limitKeptLog(isTight bool) {
 		m.keepFrom = keepFrom
 		m.r.inbox.put(consensus.DiskSpace{Low: m.low, KeepFrom: keepFrom})
 	}
+}
+
+// dropChecks is for how many checks the deletion of log may delay a low disk.
+const dropChecks = 10
+
+// dropKeptLog gives up all log that the snapshot covers, before writes are refused. It reports whether to wait for it.
+func (m *diskMonitor) dropKeptLog() bool {
+	if first, _ := m.r.opts.Disk.Log.Bounds(); first < m.tightAt && m.keepFrom <= m.tightAt {
+		m.keepFrom, m.dropping = m.tightAt+1, dropChecks
+		m.r.inbox.put(consensus.DiskSpace{KeepFrom: m.keepFrom})
+	}
+	return m.dropping > 0
 }
 
 // shrinkArchive removes history if its own disk is low, and reports whether it has. The log may be on another one.

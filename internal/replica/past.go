@@ -75,6 +75,8 @@ func (r *Replica) runIndexer(ctx context.Context) error {
 
 // archiveLog puts the log up to the newest snapshot into the archive.
 func (r *Replica) archiveLog() {
+	r.diskSpace.isArchiving.Store(true)
+	defer r.diskSpace.isArchiving.Store(false)
 	r.archive.Add(r.store.Saved(), !r.eraser.archiveIsOld())
 	r.purgeSnapshots()
 }

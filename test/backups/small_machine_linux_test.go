@@ -107,6 +107,26 @@ func TestKeptLogGivesWayToTheHistory(t *testing.T) {
 	awaitText(t, "first", "get key:config --rev", rev, "--endpoints", s.Client)
 }
 
+// For a moment, the disk has both a segment of the log and its part. Later, the kept log must go.
+func TestNewPartRefusesNoWrites(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	s := newSingle(t)
+	disk := harness.MountMemory(s.Member, 1024*mib)
+	s.start()
+	disk.Fill(350 * mib)
+	etcd, value := dialEtcd(t, s.Member), make([]byte, 200_000)
+	for range 600 {
+		_, _ = rand.Read(value) // never fails
+		_, err := etcd.Compact(t.Context(), put(t, etcd, "large", string(value)))
+		must(t, err)
+	}
+	if awaitLine(s, "snapshot written"); s.Logged("refuses writes") != "" {
+		t.Error("the disk was low")
+	}
+}
+
 // The flood does not pack, and is larger than the space of the history.
 func TestUndoOutlastsAFloodOnASmallDisk(t *testing.T) {
 	if !harness.InMounts(t, tools) {
