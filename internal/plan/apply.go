@@ -276,6 +276,9 @@ const refusalsMax = 8
 
 // shrink makes the next step smaller than a refused one. It returns err if that cannot help.
 func (a *applier) shrink(ctx context.Context, step []change, refused api.Problem, err error) error {
+	if refused.Code == "bad-request" && strings.Contains(refused.Error, "request body too large") {
+		refused.Code = "too-large"
+	}
 	why, i := itemProblems[refused.Code], culpritOf(step, refused)
 	if a.refusals++; a.refusals > refusalsMax && step[0].Item.Name.Node() {
 		a.itemsMax = max(len(step)/2, 1)

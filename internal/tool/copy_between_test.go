@@ -140,4 +140,5 @@ func TestMoveIntoItsOwnParent(t *testing.T) {
 	member := serveMember(t)
 	putKeys(t, member, "/zk/app/db/x=1")
 	tell(t, member, []story{{"mv /app/db /app --yes", "error: nothing was changed: /app/db is there already"}})
+	tell(t, member, []story{{"mv key:p/ key:p --before 2 --yes", "error: nothing was changed: key:p/ is there already"}})
 }

@@ -36,10 +36,10 @@ func moveCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if request.To == request.Name || request.Before > 0 && !request.To.Node() && request.To.Key+"/" == request.Name.Key {
+			return fmt.Errorf("nothing was changed: %s is there already", shown(request.Name))
+		}
 		if !j.isMemberJob(&request, there) {
-			if request.To == request.Name {
-				return fmt.Errorf("nothing was changed: %s is there already", shown(request.Name))
-			}
 			if below, err := j.hasBelow(ctx, request.Name); below || err != nil {
 				return cmp.Or(err, fmt.Errorf("%s cannot take the place of %s with all that is below it: copy it there with okapi cp -r, then remove it", shown(request.Name), shown(request.To)))
 			}

@@ -310,3 +310,10 @@ func TestCommandsKeepOtherFiles(t *testing.T) {
 	p.must(t, "put /a/db v")
 	p.want(t, "is not from an export", "export -r /a --to "+dir)
 }
+
+func TestCommandsImportGoesOnAfterAHugeValue(t *testing.T) {
+	p := startOwnPlace(t)
+	file := p.importText(t, `{"name":"/a","value":"`+strings.Repeat("x", 3<<20)+`"} {"name":"/b","value":"next"}`)
+	p.want(t, "larger than a request", "import "+file)
+	p.want(t, "next", "get /b")
+}
