@@ -69,7 +69,7 @@ func (f *Follower) replaceRunning(ctx context.Context, a *attempt) (paused time.
 	if err != nil {
 		return 0, err
 	}
-	f.watched.Store(state.LastOfEpoch(f.o.following().ReplacedAt))
+	f.watched.Store(state.LastOfEpoch(f.epoch.Load() << 32))
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.status = Status{Unstopped: true}

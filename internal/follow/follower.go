@@ -131,6 +131,11 @@ type Follower struct {
 	// watched is the end of the epoch of a replaced ensemble that this leader observes, or 0. Its servers can log the
 	// ends of sessions until they stop, and begin another epoch if they start again.
 	watched atomic.Int64
+	// closedAt is when its leader last closed the connection. observesOn says that okapi did, and connects at once.
+	closedAt   time.Time
+	observesOn bool
+	// epoch is that of the last leader that okapi has connected to.
+	epoch atomic.Int64
 	// triedAt is when okapi last asked a single server how far it is. At toldAt, it had the transaction toldZxid.
 	triedAt, toldAt time.Time
 	toldZxid        int64
@@ -250,6 +255,9 @@ func (f *Follower) pauseAfter(err error) time.Duration {
 	switch {
 	case errors.Is(err, errOtherFolder), errors.Is(err, errUnreadable), errors.Is(err, errDiffers) && !f.copyAgain:
 		return hopelessInterval
+	case f.observesOn:
+		f.observesOn = false
+		return 0
 	case f.sawEnd && time.Since(f.endedAt) < electionMax:
 		return electionInterval
 	}
@@ -363,7 +371,11 @@ func (f *Follower) followFrom(ctx context.Context, servers []string, w *writer) 
 func (f *Follower) connect(ctx context.Context, servers []string, zxid int64) (server string, source eventSource, err error) {
 	where := foldersOf(servers)
 	if where == nil {
-		return findLeader(ctx, f.o.open, candidates(servers, f.o.listed()), observerID, zxid)
+		server, leader, err := findLeader(ctx, f.o.open, candidates(servers, f.o.listed()), observerID, zxid)
+		if err == nil {
+			f.epoch.Store(leader.Epoch)
+		}
+		return server, leader, err
 	}
 	files, err := f.openFiles(ctx, where, zxid)
 	if err != nil {

@@ -40,9 +40,7 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	server, since := f.findReplaced(ctx, now)
 	switch {
 	case server == "":
-		if f.setChecked(ctx, f.watched.Load()) == nil {
-			f.watched.Store(0)
-		}
+		f.noteEnd(ctx, now)
 		f.setStatus(func(s *Status) { *s = Status{} })
 		return
 	case !ReadsFiles(now.Servers) && f.checkUnused(ctx) == nil:
@@ -52,6 +50,26 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	}
 	if f.hasReplaced() && f.o.Records.Rejection() == nil && f.replacedSnapshots.left() <= 0 {
 		f.observeReplaced(ctx, now, since)
+	}
+}
+
+// noteEnd is called while the replaced ZooKeeper shows no leader. If okapi has seen that stop, its epoch is checked.
+func (f *Follower) noteEnd(ctx context.Context, now *state.Following) {
+	mayLead := func(server string) bool {
+		conn, err := f.o.Dial(ctx, server)
+		if err == nil {
+			_ = conn.Close() // The connection only shows that a server listens.
+		}
+		return !isGone(err)
+	}
+	if watched := f.watched.Load(); watched > 0 {
+		f.closedAt = time.Now()
+		if slices.ContainsFunc(candidates(now.Servers, f.o.listed()), mayLead) || f.setChecked(ctx, watched) == nil {
+			f.watched.Store(0)
+		}
+	}
+	if time.Since(f.closedAt) < electionMax && !f.checkedAt.After(time.Now()) {
+		f.checkedAt = time.Time{} // The other servers may elect a leader.
 	}
 }
 
@@ -68,11 +86,11 @@ func (f *Follower) observeReplaced(ctx context.Context, now *state.Following, si
 		f.o.Records.reject(ctx, fmt.Errorf("clients have written to the ZooKeeper since the cutover, such as to %s. %s", path, adviceDiverged))
 	}
 	if isClosed(err) {
-		f.checkedAt = time.Time{} // It may have stopped.
+		f.checkedAt, f.closedAt = time.Time{}, time.Now() // It may have stopped.
+	} else {
+		defer f.watched.Store(0)
 	}
-	if err != nil && !isClosed(err) {
-		f.watched.Store(0)
-	}
+	f.observesOn = err == nil && path == ""
 	err = errors.Join(err, f.setChecked(ctx, f.observed))
 	f.o.Log.Debug("okapi has observed the replaced ZooKeeper", "written", path, "end", err)
 }

@@ -278,3 +278,14 @@ func (s oneServer) restoreOkapi() {
 		t.Fatal(got)
 	}
 }
+
+func TestWayBackToANewCluster(t *testing.T) {
+	s := replaceOneServer(t, true)
+	s.Kill()
+	fresh := harness.NewCluster(t, tools, 1)
+	harness.Set(fresh.Members[0], "--listen-zookeeper-observers", observerPorts(t))
+	s.Cluster = fresh
+	s.Start()
+	s.observe(serverLines(t, s.old), "")
+	s.await("wants to follow and cannot", "follow status")
+}
