@@ -54,7 +54,7 @@ func (d handlers) carryOut(ctx context.Context, caller command.Caller, c *comman
 	if i := slices.IndexFunc(c.Items, func(it command.EditItem) bool { return it.Counter != 0 }); i >= 0 && !supportsLevel(d.data, command.LevelCounters) {
 		return 0, refusedEdit(state.Result{Code: state.BadArguments, Detail: fmt.Sprintf("%d sequence counters need feature level %d: upgrade all members", i, command.LevelCounters)}, c)
 	}
-	result, err := d.data.Propose(ctx, caller, c)
+	result, err := d.proposeEdit(ctx, caller, c)
 	switch {
 	case err != nil:
 		return 0, editWithoutResult(err)
@@ -85,6 +85,20 @@ func oldMembers(ctx context.Context, data Data, level uint64) *problemError {
 		}
 	}
 	return nil
+}
+
+// proposeEdit proposes an Edit, unless it would end a container during an upgrade.
+func (d handlers) proposeEdit(ctx context.Context, caller command.Caller, c *command.Edit) (state.Result, error) {
+	i := -1
+	d.data.Read(func(v state.View) {
+		if i = state.UnheldContainer(v, c); i >= 0 && state.Browse(v, &caller).Preview(&c.Items[i]).Code != state.OK {
+			i = -1 // The caller gets that refusal, and learns nothing else.
+		}
+	})
+	if i >= 0 {
+		return state.Result{Code: state.BadArguments, Detail: fmt.Sprintf("%d it would end as an empty container: upgrade all members", i)}, nil
+	}
+	return d.data.Propose(ctx, caller, c)
 }
 
 // supportsLevel reports whether all members support a feature level.

@@ -55,6 +55,9 @@ func continues(b state.Browser, asked *api.Job) bool {
 
 // addUnfinished adds the item to the first Edit of a copy, unless this Edit makes the whole copy.
 func (e *jobRun) addUnfinished(p *job.Plan, c *command.Edit) {
+	if e.job.Kind == job.Move && e.total <= 2 && p.Steps == 0 && c.Items[0].Kind == command.NodeContainer {
+		e.unfinished = unfinished{} // It would be the only child, and a ZooKeeper would end the container with it.
+	}
 	if u := &e.unfinished; u.item.Name != "" && !u.created && !c.Items[0].IsRaise() && (len(c.Items) < e.total || p.HasMore()) {
 		c.Items = append(c.Items, u.item)
 	}

@@ -276,7 +276,7 @@ func (e *jobRun) proposeStep(ctx context.Context, p *job.Plan, c *command.Edit) 
 	defer cancel()
 	e.addUnfinished(p, c)
 	since := e.newestChange()
-	r, err := e.data.Propose(limited, e.caller, c)
+	r, err := e.proposeEdit(limited, e.caller, c)
 	if limited.Err() != nil {
 		e.timeouts++
 	}

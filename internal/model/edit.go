@@ -24,6 +24,7 @@ func (m *Model) edit(c *command.Caller, e *command.Edit) state.Code {
 	for _, it := range e.Items {
 		if it.Remove {
 			going = append(going, it)
+			m.current.deletesAsClient = m.current.deletesAsClient || it.If == command.IfPresent
 		} else {
 			rest = append(rest, it)
 		}

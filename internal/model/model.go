@@ -57,8 +57,8 @@ type step struct {
 	rev, zxid int64
 	// wroteKey says that the command changes the revision.
 	wroteKey bool
-	// holds says that it is an edit that keeps containers from ending.
-	holds bool
+	// holds says that it is an edit that keeps containers from ending, except the parents of a plain delete.
+	holds, deletesAsClient bool
 	// wroteConfig says that a change of members has changed /zookeeper/config, which uses a zxid.
 	wroteConfig bool
 	// deletedParents are deleted nodes that still have children. These must be deleted by the end of the command.

@@ -171,16 +171,10 @@ func (m *Model) touchParent(path string, created bool) []command.ACL {
 	if created {
 		p.creates++
 	} else {
-		p.isHeld = m.current.holds && m.endsValue(parentOf(path))
+		p.isHeld = m.current.holds && !m.current.deletesAsClient
 	}
 	m.setNode(parentOf(path), &p, false)
 	return p.acl
-}
-
-// endsValue reports whether a value may be lost when a node has no children.
-func (m *Model) endsValue(path string) bool {
-	n := m.nodes.live[path]
-	return path != "/" && (n.kind == container || n.kind == implicit) && (len(n.data) > 0 || m.endsValue(parentOf(path)))
 }
 
 func (m *Model) event(t state.EventType, path string, acl, parentACL []command.ACL) {

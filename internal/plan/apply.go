@@ -198,7 +198,8 @@ func (a *applier) drop(i int) {
 // step sends the first changes of the queue. If the server refuses them, it prepares a smaller step.
 func (a *applier) step(ctx context.Context, step []change) error {
 	e := a.editOf(step)
-	addsMarker := a.plan.Marker != nil && !a.hasMarker && len(step) < len(a.queue) && !step[0].isRaise()
+	isOnlyChild := a.plan.Sums.Created == 1 && step[0].Item.Kind == api.Container // The container would end with it.
+	addsMarker := a.plan.Marker != nil && !isOnlyChild && !a.hasMarker && len(step) < len(a.queue) && !step[0].isRaise()
 	if addsMarker {
 		e.Items = append(e.Items, api.EditItem{Name: api.UnfinishedCopyName(a.plan.Marker.To), Value: api.ValueOf(a.plan.Marker.Value()), If: api.IfMissing})
 	}

@@ -26,6 +26,8 @@ type Plan struct {
 	Restores bool
 	// SkipsForbidden goes on after an item that the user may not change.
 	SkipsForbidden bool
+	// HidesKinds says that the destination is a plain ZooKeeper, where only the source tells an unused container.
+	HidesKinds bool
 	// Sums counts what is planned.
 	Sums api.Progress
 
@@ -171,6 +173,7 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 		}
 		p.counters.Open(job.Raise{
 			Name: name.Path, From: cmp.Or(have, &api.Item{}).Counter(), To: wanted.Counter(), IsAlone: what == "" && have != nil,
+			NeedsChild: p.HidesKinds && wanted.Kind == api.Container,
 		})
 	}
 	if what == "" {

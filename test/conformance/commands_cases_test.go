@@ -25,7 +25,7 @@ func TestCommandsAtEveryServer(t *testing.T) {
 			"move": (*commandPlace).undoesMove, "closed": (*commandPlace).keepsClosed, "taken": (*commandPlace).leavesTakenDestination,
 			"refused": (*commandPlace).keepsRefusedNumber, "container": (*commandPlace).distrustsContainers,
 			"inherit": (*commandPlace).waitsForParentsACL, "padded": (*commandPlace).takesPaddedNames, "escaped": (*commandPlace).takesEscapedValues,
-			"vault": (*commandPlace).needsClosedParent,
+			"vault": (*commandPlace).needsClosedParent, "unused": (*commandPlace).sparesUnusedContainer,
 		} {
 			t.Run(p.name+"/"+name, func(t *testing.T) { run(&p, t, "/"+p.name+"-"+name) })
 		}
@@ -151,6 +151,16 @@ func (p *commandPlace) distrustsContainers(t *testing.T, top string) {
 	}
 }
 
+// A counter would end the container at a ZooKeeper. The second run finds it there.
+func (p *commandPlace) sparesUnusedContainer(t *testing.T, top string) {
+	for i := 0; i < 2 && p.zk != nil; i++ {
+		p.must(t, "import --keep-existing "+p.importText(t, `{"name":"`+top+`","value":"v","kind":"container","sequence":5}`))
+		if got := p.read(t, top)[top].counter; (got > 0) != strings.HasPrefix(p.name, "okapi") {
+			t.Errorf("the counter is %d", got)
+		}
+	}
+}
+
 func (p *commandPlace) waitsForParentsACL(t *testing.T, top string) {
 	if p.zk != nil {
 		p.must(t, "put "+top+" open")
@@ -260,6 +270,9 @@ func TestCommandsUndoAfterTheReaper(t *testing.T) {
 		{p.importText(t, `{"name":"/ttl","value":"","kind":"ttl","ttl_ms":1}`), "/ttl", "/ttl"},
 	} {
 		undo := undoIn(p.must(t, "import --yes "+c.file))
+		if c.reaped != c.value {
+			p.releaseContainer(t, c.reaped)
+		}
 		p.awaitReaper(t, c.reaped)
 		p.must(t, undo+" --yes")
 		p.want(t, "precious", "get "+c.value)

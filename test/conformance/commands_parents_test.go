@@ -40,9 +40,7 @@ func TestCommandsUndoParentsInSpans(t *testing.T) {
 		first, beforeOther := p.changeOf(t, "import --yes "+p.importText(t, `{"name":"`+top+`/p","value":"","kind":"container"}`))
 		p.must(t, "put "+top+c.other)
 		afterOther, last := p.changeOf(t, "rm -r --yes "+top+"/p/child")
-		if top == "/value" {
-			p.releaseContainer(t, top+"/p")
-		}
+		p.releaseContainer(t, top+"/p")
 		p.awaitReaper(t, top+"/p")
 		p.must(t, fmt.Sprintf("restore -r %s --yes --before %d --through %d --except %d-%d", top, first, last, beforeOther+1, afterOther-1))
 		p.want(t, c.want, "export "+top+"/p")
@@ -282,11 +280,13 @@ func TestCommandsHoldContainers(t *testing.T) {
 	load("", `{"name":"/large","kind":"container","value":"`+strings.Repeat("precious", 80_000)+`"}`)
 	p.must(t, "mv --yes /large /moved")
 	load("", `{"name":"/nested/c","value":"","kind":"container"} {"name":"/blank","value":"","kind":"container"}`)
-	for _, parent := range []string{"/emptied", "/restored", "/nested/c", "/blank"} {
+	for _, parent := range []string{"/emptied", "/restored", "/nested/c"} {
 		p.must(t, "put "+parent+"/x v")
-		p.must(t, "rm "+parent+"/x")
+		p.must(t, "rm -r --yes "+parent+"/x")
 	}
 	p.must(t, undoIn(p.must(t, "rm -r --yes /restored"))+" --yes")
+	p.must(t, "put /blank/x v")
+	p.must(t, "rm /blank/x")
 	p.awaitReaper(t, "/blank")
 	for _, name := range []string{"/raised", "/emptied", "/restored", "/nested/c", "/kind", "/moved"} {
 		p.want(t, `"kind":"container"`, "export "+name)

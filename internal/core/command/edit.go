@@ -90,6 +90,12 @@ type EditItem struct {
 	Counter int32
 }
 
+// HoldsParents reports whether a container stays if the Edit removes its last child. Only removals with IfPresent end
+// it: they are what a client's delete is, and no plan has them.
+func (c *Edit) HoldsParents() bool {
+	return !slices.ContainsFunc(c.Items, func(it EditItem) bool { return it.Remove && it.If == IfPresent })
+}
+
 // IsRaise reports whether the item only raises a sequence counter.
 func (it *EditItem) IsRaise() bool { return it.Counter > 0 && it.Node && !it.Remove }
 

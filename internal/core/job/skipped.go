@@ -76,7 +76,7 @@ func (l Skipped) Text() string {
 		return "it is larger than a request may be (--max-request-bytes), or than ZooKeeper clients can read (--zookeeper-jute-maxbuffer)"
 	case LowCounter:
 		return "its sequence counter could not be raised, so sequential znodes would repeat numbers. That needs permission to create and delete children, " +
-			"and feature level 12. A ZooKeeper is raised by at most a million, and not at an unused container with a value"
+			"and feature level 12. A ZooKeeper is raised by at most a million"
 	case Reaped:
 		return "somebody has created it again as a container, TTL node or implicit parent, so its sequence numbers will repeat once it is empty"
 	case NumberTaken:

@@ -135,7 +135,7 @@ func (m *Machine) begin(p *command.Proposal) {
 	}
 	d.wrotePlain = false
 	d.wroteKey, d.wroteTree, d.wroteConfig, d.quotaFull, d.settled = false, false, false, false, false
-	d.isEdit = false
+	d.holdsParents = false
 	d.tables, d.endedLease, d.newLease, d.aclCache = m.tables, nil, nil, aclCache{}
 	d.events, d.leases = len(m.out.Events), len(m.out.Leases)
 	d.reapable, d.links, d.removed = emptied(d.reapable), emptied(d.links), emptied(d.removed)

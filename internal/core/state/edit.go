@@ -23,7 +23,7 @@ func edit(m *Machine, c *command.Edit) Code {
 	if m.level < command.LevelEdits {
 		return BadArguments
 	}
-	m.cmd.isEdit = true
+	m.cmd.holdsParents = c.HoldsParents()
 	for _, i := range c.Order(yieldingCompare(&m.steps, strings.Compare)) {
 		code := OK
 		if it := &c.Items[i]; it.Node {

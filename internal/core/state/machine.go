@@ -140,32 +140,32 @@ type tables struct {
 // Machine that it raises is seq, and all its writes have sequence numbers above startSeq. So a refused command is
 // undone by dropping everything above startSeq.
 type openCommand struct {
-	index       uint64 // of its entry
-	caller      *command.Caller
-	kind        command.Kind
-	author      uint32 // the caller's number, set with the first write; see setAuthor
-	member      uint64 // the member that proposed it
-	startSeq    uint64 // m.seq when the command began
-	digest      uint64 // m.digest when the command began
-	rev         int64  // the revision of its writes of keys: m.revision + 1
-	zxid        int64  // the zxid of its writes of znodes
-	clock       clock  // gives its writes of znodes their times
-	wroteKey    bool   // a key was written or deleted: the revision moves
-	wrotePlain  bool   // a plain key was written or deleted
-	wroteTree   bool   // a znode was written or deleted, other than /zookeeper/config
-	wroteConfig bool   // /zookeeper/config was written for a change of members: the zxid moves
-	quotaFull   bool   // it was refused because the quota of plain keys is used up
-	dropped     bool   // its result lacks something that it has read
-	isEdit      bool   // it is a command.Edit
-	settled     bool   // it has begun to change what rollback cannot undo; see UndoDefects
-	detail      string // becomes Result.Detail
-	events      int    // len(m.out.Events) when the command began
-	leases      int    // len(m.out.Leases) when the command began
-	history     int64  // m.treeHistory.total when the command began
-	aclExcess   int64  // m.aclExcess when the command began
-	tables      tables // those of the machine when the command began
-	parents     int    // size of the missing parents that it has created, in bytes
-	resultBytes int    // m.resultBytes when the command began
+	index        uint64 // of its entry
+	caller       *command.Caller
+	kind         command.Kind
+	author       uint32 // the caller's number, set with the first write; see setAuthor
+	member       uint64 // the member that proposed it
+	startSeq     uint64 // m.seq when the command began
+	digest       uint64 // m.digest when the command began
+	rev          int64  // the revision of its writes of keys: m.revision + 1
+	zxid         int64  // the zxid of its writes of znodes
+	clock        clock  // gives its writes of znodes their times
+	wroteKey     bool   // a key was written or deleted: the revision moves
+	wrotePlain   bool   // a plain key was written or deleted
+	wroteTree    bool   // a znode was written or deleted, other than /zookeeper/config
+	wroteConfig  bool   // /zookeeper/config was written for a change of members: the zxid moves
+	quotaFull    bool   // it was refused because the quota of plain keys is used up
+	dropped      bool   // its result lacks something that it has read
+	holdsParents bool   // see command.Edit.HoldsParents
+	settled      bool   // it has begun to change what rollback cannot undo; see UndoDefects
+	detail       string // becomes Result.Detail
+	events       int    // len(m.out.Events) when the command began
+	leases       int    // len(m.out.Leases) when the command began
+	history      int64  // m.treeHistory.total when the command began
+	aclExcess    int64  // m.aclExcess when the command began
+	tables       tables // those of the machine when the command began
+	parents      int    // size of the missing parents that it has created, in bytes
+	resultBytes  int    // m.resultBytes when the command began
 
 	wanted     bool // a caller waits for its result on this member; see Entry.Wanted
 	returnable int  // how much of what it reads a txn may still return; see keepResult

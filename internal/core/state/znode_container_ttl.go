@@ -1,6 +1,11 @@
 package state
 
-import "github.com/okapi-kv/okapi/internal/core/command"
+import (
+	"slices"
+	"strings"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+)
 
 // reapable has the paths of all containers and TTL nodes: the znodes that may be reaped. It follows from the tree, so
 // it is in no snapshot and no digest. It has parts, so that a walk through it can be divided into steps.
@@ -82,17 +87,22 @@ func (z *znode) mayReap(c clock) bool {
 // hold keeps a container from ending as a side effect of an Edit. The next deletion of a child decides again.
 func (z *znode) hold(level uint64) { z.isHeld = z.kind == container && level >= command.LevelEpochEnds }
 
-// endsValue reports whether a value is lost if a znode ends: its own, or that of a parent that may end with it.
-func endsValue(m *Machine, path string) bool {
-	for ; path != rootPath; path = ParentOf(path) {
-		switch z := m.node(path); {
-		case z.kind != container && z.kind != implicit:
-			return false
-		case len(z.data) > 0:
-			return true
-		}
+// UnheldContainer returns the index of an item that would end a container with a value, because the feature level is
+// too low to hold it. It returns -1 if there is none.
+func UnheldContainer(v View, c *command.Edit) int {
+	if v.m.level >= command.LevelEpochEnds || v.m.isCopy() {
+		return -1
 	}
-	return false
+	return slices.IndexFunc(c.Items, func(it command.EditItem) bool {
+		z := v.m.node(it.Name)
+		if !it.Node || z == nil || z.children > 0 || len(z.data) == 0 {
+			return false
+		}
+		ends := it.IsRaise() && z.kind == container && z.creates == 0 || it.Kind == command.NodeContainer && z.kind != container && z.creates > 0
+		return ends && !slices.ContainsFunc(c.Items, func(other command.EditItem) bool {
+			return other.Name == it.Name && other.Kind == command.NodePersistent || !other.Remove && strings.HasPrefix(other.Name, it.Name+"/")
+		})
+	})
 }
 
 // Reapable returns commands for znodes that may be reaped at the given time, in milliseconds since the Unix epoch. It

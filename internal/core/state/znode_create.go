@@ -118,7 +118,7 @@ func (m *Machine) countChild(parent *treeVersion, change int32) *accessList {
 	switch {
 	case change < 0:
 		p.pzxid, p.isHeld = m.cmd.zxid, false
-		if m.cmd.isEdit && p.kind == container && p.children == 0 && endsValue(m, parent.Key()) {
+		if m.cmd.holdsParents {
 			p.hold(m.level)
 		}
 	case p.creates < math.MaxInt32:
