@@ -3,6 +3,7 @@ package follow
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 
@@ -36,6 +37,8 @@ func (f *Follower) Offer(ctx context.Context, id, accepted, offered int64) error
 	return f.o.Records.update(ctx, func(v state.View, r *Record) error {
 		now := state.FollowingOf(v)
 		switch now.ReplacedAt = cmp.Or(r.ReplacedAt, now.ReplacedAt); {
+		case state.Level(v) < command.LevelFollowing: // A new cluster cannot check a zxid yet.
+			return errors.New("the feature level is too low: all members must run")
 		case len(now.Servers) == 0 || state.Level(v) < command.LevelLedEpochs:
 		case r.LedEpochs[id] >= now.FirstOwnEpoch() && accepted > r.LedEpochs[id]:
 			return quorum.ErrNewer
