@@ -118,8 +118,8 @@ func (c *Client) Open() error {
 	return c.askPasswords()
 }
 
-// ImpliedFlag returns the flag for the cluster that a variable or the current context selects, or "".
-func ImpliedFlag(flags *pflag.FlagSet) string {
+// VariableAsFlag returns the flag that selects the same cluster as the environment does; "" if that selects none.
+func VariableAsFlag(flags *pflag.FlagSet) string {
 	if flags.Changed(endpointsSetting) || flags.Changed("context") {
 		return ""
 	}
@@ -128,9 +128,6 @@ func ImpliedFlag(flags *pflag.FlagSet) string {
 	}
 	if s, err := settingsOf(environment); err == nil && s.Endpoints != "" {
 		return "--endpoints=" + telemetry.ShellWord(s.Endpoints)
-	}
-	if all, err := LoadContexts(); err == nil && all.Current != "" {
-		return "--context=" + telemetry.ShellWord(all.Current)
 	}
 	return ""
 }

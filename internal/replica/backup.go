@@ -24,6 +24,7 @@ func (r *Replica) EntriesAfter(index uint64, head apply.Point) (end apply.Point,
 	if index < r.store.HistoryEnd() { // They may have a forgotten value. The backups go on with a snapshot.
 		return end, nil, archive.ErrGone
 	}
+	r.diskSpace.backedUp.Store(index)
 	return r.archive.EntriesAfter(index, head)
 }
 

@@ -3,7 +3,6 @@ package replica
 import (
 	"context"
 	"errors"
-	"sort"
 	"sync/atomic"
 	"time"
 
@@ -22,7 +21,12 @@ type diskMonitor struct {
 	isArchiving atomic.Bool
 	// tightAt is the snapshot for which keepFrom holds; 0 if there is enough space. Both belong to run.
 	tightAt, keepFrom uint64
-	dropping          int // what is left of dropChecks; belongs to run
+	// dropping is what is left of dropChecks, and shortFor counts the checks with too little space. settledAt is the
+	// snapshot that replaceFiles saw last. All belong to run.
+	dropping, shortFor int
+	settledAt          uint64
+	// backedUp is an entry that the backups have; 0 if this member has made none.
+	backedUp atomic.Uint64
 }
 
 func newDiskMonitor(r *Replica) *diskMonitor {
@@ -64,12 +68,20 @@ func (m *diskMonitor) check() error {
 	}
 	m.dropping = max(m.dropping-1, 0)
 	m.limitKeptLog(free-reserve < reserve/2)
-	if free < neededSpace(m.low, reserve) && m.shrinkArchive() {
+	low := IsDiskLow(m.low, free, reserve)
+	switch m.shortFor++; {
+	case !low:
+		m.shortFor = 0
+	case free >= reserve/2 && (wasArchiving || !m.low && m.dropCoveredLog()):
+		low = m.low
+	case m.shrinkArchive():
 		return nil // The next check sees the space.
+	case m.low && m.shortFor%patienceChecks == 0:
+		m.replaceFiles(free)
+		low = m.shortFor == patienceChecks || free < reserve+reserve/16 // There may never be more.
 	}
 	m.free.Store(free)
-	low := IsDiskLow(m.low, free, reserve)
-	if low == m.low || low && free >= reserve/2 && (wasArchiving || m.dropKeptLog()) {
+	if low == m.low {
 		return nil
 	}
 	m.low = low
@@ -81,52 +93,6 @@ func (m *diskMonitor) check() error {
 		m.r.opts.Logger.Info("the disk of this member has enough space again", "folder", dir, "free_bytes", free, "reserve_bytes", reserve)
 	}
 	return nil
-}
-
-// tightKeptBytes is how much log stays below a snapshot on a tight disk, for the backups and for members that lag.
-const tightKeptBytes = 16 << 20
-
-// limitKeptLog lets log that a snapshot covers go before the history does.
-func (m *diskMonitor) limitKeptLog(isTight bool) {
-	var saved uint64
-	if isTight {
-		saved = m.r.store.Saved().Index
-	}
-	if saved == m.tightAt {
-		return
-	}
-	log := m.r.opts.Disk.Log
-	first, _ := log.Bounds()
-	var keepFrom uint64
-	if drop := sort.Search(int(saved-min(first, saved)), func(i int) bool {
-		return log.BytesAfter(first+uint64(i)) <= log.BytesAfter(saved)+tightKeptBytes
-	}); drop > 0 {
-		keepFrom = first + uint64(drop)
-	}
-	if m.tightAt = saved; keepFrom != m.keepFrom {
-		m.keepFrom = keepFrom
-		m.r.inbox.put(consensus.DiskSpace{Low: m.low, KeepFrom: keepFrom})
-	}
-}
-
-// dropChecks is for how many checks the deletion of log may delay a low disk.
-const dropChecks = 10
-
-// dropKeptLog gives up all log that the snapshot covers, before writes are refused. It reports whether to wait for it.
-func (m *diskMonitor) dropKeptLog() bool {
-	if first, _ := m.r.opts.Disk.Log.Bounds(); first < m.tightAt && m.keepFrom <= m.tightAt {
-		m.keepFrom, m.dropping = m.tightAt+1, dropChecks
-		m.r.inbox.put(consensus.DiskSpace{KeepFrom: m.keepFrom})
-	}
-	return m.dropping > 0
-}
-
-// shrinkArchive removes history if its own disk is low, and reports whether it has. The log may be on another one.
-func (m *diskMonitor) shrinkArchive() bool {
-	reserve := m.r.opts.DiskReserve
-	free, err := vfs.Free(m.r.opts.Disk.FS, m.r.opts.Disk.SnapshotDir())
-	missing := neededSpace(m.low, reserve) - free
-	return err == nil && missing > 0 && m.r.shrinkArchive(missing, free < reserve/4)
 }
 
 // IsDiskLow tells whether a disk with free bytes of space is low. low is the present state. A low disk stays low until

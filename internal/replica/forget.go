@@ -40,6 +40,8 @@ type eraser struct {
 	erased atomic.Uint64
 	// damaged is an index up to which the log has a damaged entry, or 0. Steps 1 to 3 remove that too.
 	damaged atomic.Uint64
+	// surplus is the same for log that takes the space of a low disk.
+	surplus atomic.Uint64
 	// busy says that files were found, and failed that one could not be removed. They belong to the snapshotter.
 	busy, failed bool
 }
@@ -65,7 +67,7 @@ func (e *eraser) archiveIsOld() bool {
 
 // maybeBegin asks the snapshotter for a step, if one may be left.
 func (e *eraser) maybeBegin() {
-	if !e.r.IsErasing() && !e.r.HasDamagedLog() {
+	if !e.r.IsErasing() && !e.r.HasDamagedLog() && e.surplus.Load() == 0 {
 		return
 	}
 	select {
@@ -79,6 +81,9 @@ func (e *eraser) step(ctx context.Context) {
 	if damaged := e.damaged.Load(); damaged != 0 && e.dropSegments(ctx, damaged) {
 		e.damaged.Store(0)
 		e.r.opts.Logger.Info("the damaged part of the log is replaced by a snapshot", "index", damaged)
+	}
+	if surplus := e.surplus.Load(); surplus != 0 && e.dropSegments(ctx, surplus) {
+		e.surplus.Store(0)
 	}
 	switch end := e.r.store.HistoryEnd(); {
 	case !e.r.IsErasing():

@@ -45,7 +45,7 @@ func commandText(cmd *cobra.Command, words ...string) string {
 			text += " --" + f.Name + "=" + telemetry.ShellWord(f.Value.String())
 		}
 	})
-	if flag := client.ImpliedFlag(cmd.Flags()); flag != "" { // Another cluster may be selected by then.
+	if flag := client.VariableAsFlag(cmd.Flags()); flag != "" { // It may have been set for this command alone.
 		text += " " + flag
 	}
 	return text

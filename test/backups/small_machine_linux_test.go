@@ -107,6 +107,24 @@ func TestKeptLogGivesWayToTheHistory(t *testing.T) {
 	awaitText(t, "first", "get key:config --rev", rev, "--endpoints", s.Client)
 }
 
+// The open segment has the missing space, and refused writes bring no snapshot.
+func TestFullClusterFreesItsLog(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	s := newSingle(t)
+	disk := harness.MountMemory(s.Member, 1024*mib)
+	s.start().do("bench put --keys 10 --value-size 16 --callers 1 --connections 1 --requests 10000 --time 10m --warm-up 0s --keep")
+	other := s.DataDir + "/other"
+	must(t, os.WriteFile(other, make([]byte, 70*mib), 0o600))
+	disk.Fill(235 * mib)
+	awaitLine(s, "refuses writes")
+	must(t, os.Remove(other))
+	awaitLine(s, "enough space again")
+	s.Kill()
+	s.start().put("key:config", "later")
+}
+
 // For a moment, the disk has both a segment of the log and its part. Later, the kept log must go.
 func TestNewPartRefusesNoWrites(t *testing.T) {
 	if !harness.InMounts(t, tools) {

@@ -1,0 +1,94 @@
+package replica
+
+import (
+	"sort"
+
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/replica/consensus"
+	"github.com/okapi-kv/okapi/internal/snapshot"
+	"github.com/okapi-kv/okapi/internal/vfs"
+)
+
+// A disk that falls below its reserve gives up, in this order: log that a snapshot covers and the backups have, the
+// history, and writes. While it is low, a new snapshot replaces the rest of the log and the older snapshots.
+
+const (
+	// dropChecks is for how many checks the monitor waits until log is deleted.
+	dropChecks = 10
+	// patienceChecks is for how many it waits for the backups, and between two attempts to replace files.
+	patienceChecks = 100
+	// gainBytesMin is the least space for which files are replaced.
+	gainBytesMin = 4 << 20
+)
+
+// dropCoveredLog gives up the log below the snapshot. It reports whether to wait for that space.
+func (m *diskMonitor) dropCoveredLog() bool {
+	if first, _ := m.r.opts.Disk.Log.Bounds(); first < m.tightAt && m.keepFrom <= m.tightAt {
+		if sent := m.backedUp.Load(); sent > 0 && sent < m.tightAt && m.r.Status().Leads {
+			return m.shortFor < patienceChecks
+		}
+		m.keepFrom, m.dropping = m.tightAt+1, dropChecks
+		m.r.inbox.put(consensus.DiskSpace{KeepFrom: m.keepFrom})
+	}
+	return m.dropping > 0
+}
+
+// tightKeptBytes is how much log stays below a snapshot on a tight disk, for the backups and for members that lag.
+const tightKeptBytes = 16 << 20
+
+// limitKeptLog lets log that a snapshot covers go before the history does.
+func (m *diskMonitor) limitKeptLog(isTight bool) {
+	var saved uint64
+	if isTight {
+		saved = m.r.store.Saved().Index
+	}
+	if saved == m.tightAt {
+		return
+	}
+	log := m.r.opts.Disk.Log
+	first, _ := log.Bounds()
+	var keepFrom uint64
+	if drop := sort.Search(int(saved-min(first, saved)), func(i int) bool {
+		return log.BytesAfter(first+uint64(i)) <= log.BytesAfter(saved)+tightKeptBytes
+	}); drop > 0 {
+		keepFrom = first + uint64(drop)
+	}
+	if m.tightAt = saved; keepFrom != m.keepFrom {
+		m.keepFrom = keepFrom
+		m.r.inbox.put(consensus.DiskSpace{Low: m.low, KeepFrom: keepFrom})
+	}
+}
+
+// shrinkArchive removes history if its own disk is low, and reports whether it has. The log may be on another one.
+func (m *diskMonitor) shrinkArchive() bool {
+	reserve := m.r.opts.DiskReserve
+	free, err := vfs.Free(m.r.opts.Disk.FS, m.r.opts.Disk.SnapshotDir())
+	missing := neededSpace(m.low, reserve) - free
+	return err == nil && missing > 0 && m.r.shrinkArchive(missing, free < reserve/4)
+}
+
+// replaceFiles asks the eraser for a snapshot, if that fits and frees space. A cluster that refuses writes would never
+// get enough log for one.
+func (m *diskMonitor) replaceFiles(free int64) {
+	r, disk := m.r, m.r.opts.Disk
+	if !r.snapshots.writing.TryLock() {
+		return
+	}
+	defer r.snapshots.writing.Unlock()
+	saved := r.store.Saved()
+	if saved.Index == m.settledAt { // The Node knows it by now, and offers no older one.
+		_ = snapshot.PurgeExcept(disk.FS, disk.SnapshotDir(), saved.Index, 1, r.archive.Needs) // It is tried again.
+	}
+	m.settledAt = saved.Index
+	newest, err := snapshot.Open(disk.FS, snapshot.Name(disk.SnapshotDir(), saved.Index, saved.Term))
+	if err != nil {
+		return
+	}
+	defer newest.Close()
+	var needed int64
+	r.store.Read(func(v state.View) { needed = v.Sizes().Plain + v.Sizes().Tree })
+	gain := newest.Size() + int64(disk.Log.BytesAfter(0)) - needed
+	if gain >= gainBytesMin && free-needed >= r.opts.DiskReserve/2 {
+		r.eraser.surplus.CompareAndSwap(0, r.store.Applied())
+	}
+}
