@@ -85,7 +85,7 @@ func (f *Follower) knows(v state.View, r *Record, id, last int64) bool {
 	if sent, hasFollowed := r.Sent[id]; hasFollowed {
 		return sent.covers(last)
 	}
-	return last <= max(r.Checked, f.watched.Load(), state.LastUnrecordedZxid(v))
+	return last <= max(r.Checked, state.LastUnrecordedZxid(v))
 }
 
 func (r *Record) setSent(id int64, sent Sent) {
@@ -105,4 +105,13 @@ func (f *Follower) RejectNewer(ctx context.Context) {
 	if f.hasReplaced() {
 		f.o.Records.reject(ctx, fmt.Errorf("%w. If this comes again, first move version-2 out of its dataDir and dataLogDir", errRanAlone))
 	}
+}
+
+// resetAdmission prepares the Record for a cutover.
+func resetAdmission(v state.View, r *Record) error {
+	r.ReplacedAt, r.Checked, r.Observed, r.Sessions, r.Sent = 0, 0, 0, 0, nil
+	if !ReadsFiles(state.FollowingOf(v).Servers) { // A single server has stopped.
+		r.Sessions = int64(len(state.Sessions(v)))
+	}
+	return nil
 }

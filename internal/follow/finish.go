@@ -25,7 +25,7 @@ func (f *Follower) finish(ctx context.Context, a *attempt) (paused time.Duration
 	if err := f.checkCopy(now); err != nil {
 		return 0, err
 	}
-	if err := f.o.Records.set(ctx, func(r *Record) { r.ReplacedAt, r.Checked, r.Sent = 0, 0, nil }); err != nil {
+	if err := f.o.Records.update(ctx, resetAdmission); err != nil {
 		return 0, err
 	}
 	switch err := f.checkStopped(ctx, now); {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
 
@@ -69,14 +68,16 @@ func (f *Follower) replaceRunning(ctx context.Context, a *attempt) (paused time.
 	if err != nil {
 		return 0, err
 	}
-	f.watched.Store(state.LastOfEpoch(f.epoch.Load() << 32))
+	paused = time.Since(began)
+	// If this fails, okapi admits fewer servers.
+	_ = f.setChecked(ctx, max(f.o.following().ReplacedAt, f.epoch.Load()<<32)+f.o.Records.Load().Sessions)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.status = Status{Unstopped: true}
 	if f.live != nil {
 		_ = f.live.source.Close() // Nothing more is needed from there.
 	}
-	return time.Since(began), nil
+	return paused, nil
 }
 
 // awaitHeld waits until a member holds back the requests of each session.

@@ -125,12 +125,9 @@ type Follower struct {
 	busy chan struct{}
 	// acceptsDiffering says that a snapshot did not match its checksum.
 	acceptsDiffering bool
-	// checkedAt is when checkReplaced last looked. No client has written there up to the zxid observed.
+	// checkedAt is when checkReplaced last looked.
 	checkedAt time.Time
-	observed  int64
-	// watched is the end of the epoch of a replaced ensemble that this leader observes, or 0. Its servers can log the
-	// ends of sessions until they stop, and begin another epoch if they start again.
-	watched atomic.Int64
+	observed  observation
 	// closedAt is when its leader last closed the connection. observesOn says that okapi did, and connects at once.
 	closedAt   time.Time
 	observesOn bool
@@ -282,7 +279,6 @@ func (f *Follower) report(err error) {
 func (f *Follower) runConnection(ctx context.Context) error {
 	if !f.o.Member.Leads() {
 		f.setEnd(false) // Another member may get more.
-		f.watched.Store(0)
 		f.setStatus(func(s *Status) { *s = Status{} })
 		return nil
 	}
@@ -309,8 +305,8 @@ func (f *Follower) runConnection(ctx context.Context) error {
 		f.checkReplaced(ctx, &now)
 		return nil
 	}
-	f.checkedAt, f.observed = time.Time{}, 0
-	f.watched.Store(0)
+	f.checkedAt, f.observed = time.Time{}, observation{}
+	defer func() { f.closedAt = time.Now() }()
 	if waits && len(f.o.Etcd.Flags().Servers) > 0 {
 		return errKeysFirst
 	}

@@ -39,6 +39,10 @@ type Record struct {
 	// Checked is the zxid up to which the replaced ZooKeeper has no write of a client, or only those that an operator
 	// has given up.
 	Checked int64 `json:"checked,omitempty"`
+	// Observed is the last transaction that okapi has seen there. Sessions is how many sessions have yet to end there,
+	// each with a zxid. Checked includes these.
+	Observed int64 `json:"observed,omitempty"`
+	Sessions int64 `json:"sessions,omitempty"`
 	// UsersRevision is the revision of the users and roles that are copied from an etcd. UsersDiffer says that the etcd
 	// has other ones now, or that this is unknown.
 	UsersRevision int64 `json:"users_revision,omitempty"`

@@ -30,6 +30,8 @@ const adviceDiverged = "Only it has these writes: copy what you need to okapi. T
 
 var errRanAlone = errors.New("the ZooKeeper has run alone without okapi follow undo, and may have taken writes. " + adviceDiverged)
 
+var errOlderData = errors.New("the ZooKeeper runs with older data than it had, and may have taken writes. " + adviceDiverged)
+
 var errRunsAgain = errors.New("the ZooKeeper that this cluster has replaced runs: clients that write there write to old data, so stop it")
 
 // checkReplaced reports a replaced ZooKeeper that runs, and observes it until the next check.
@@ -40,7 +42,9 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	server, since := f.findReplaced(ctx, now)
 	switch {
 	case server == "":
-		f.noteEnd(ctx, now)
+		if time.Since(f.closedAt) < electionMax && !f.checkedAt.After(time.Now()) {
+			f.checkedAt = time.Time{} // The other servers may elect a leader.
+		}
 		f.setStatus(func(s *Status) { *s = Status{} })
 		return
 	case !ReadsFiles(now.Servers) && f.checkUnused(ctx) == nil:
@@ -53,30 +57,29 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	}
 }
 
-// noteEnd is called while the replaced ZooKeeper shows no leader. If okapi has seen that stop, its epoch is checked.
-func (f *Follower) noteEnd(ctx context.Context, now *state.Following) {
-	mayLead := func(server string) bool {
-		conn, err := f.o.Dial(ctx, server)
-		if err == nil {
-			_ = conn.Close() // The connection only shows that a server listens.
+// observation says how far a replaced ZooKeeper has shown no write of a client.
+type observation struct {
+	zxid, sessions int64 // as Record.Observed and Record.Sessions
+	// hasGap says that it has sent a snapshot in place of transactions. That shows neither deletions nor new ACLs.
+	hasGap bool
+}
+
+// storeObserved stores f.observed. epoch is that of a leader which has sent everything, or 0.
+func (f *Follower) storeObserved(ctx context.Context, epoch int64) error {
+	return f.o.Records.set(ctx, func(r *Record) {
+		if o := f.observed; !o.hasGap {
+			r.Observed, r.Sessions, r.Checked = o.zxid, o.sessions, max(r.Checked, max(o.zxid, epoch<<32)+o.sessions)
 		}
-		return !isGone(err)
-	}
-	if watched := f.watched.Load(); watched > 0 {
-		f.closedAt = time.Now()
-		if slices.ContainsFunc(candidates(now.Servers, f.o.listed()), mayLead) || f.setChecked(ctx, watched) == nil {
-			f.watched.Store(0)
-		}
-	}
-	if time.Since(f.closedAt) < electionMax && !f.checkedAt.After(time.Now()) {
-		f.checkedAt = time.Time{} // The other servers may elect a leader.
-	}
+	})
 }
 
 // observeReplaced stores a write at the replaced ZooKeeper, or up to which zxid there is none.
 func (f *Follower) observeReplaced(ctx context.Context, now *state.Following, since int64) {
-	cutover := state.Following{ReplacedAt: cmp.Or(f.o.Records.Load().ReplacedAt, now.ReplacedAt)}
-	f.observed = max(f.observed, cutover.ReplacedAt)
+	record := f.o.Records.Load()
+	cutover := state.Following{ReplacedAt: cmp.Or(record.ReplacedAt, now.ReplacedAt)}
+	if from := max(record.Observed, cutover.ReplacedAt); f.observed.zxid < from {
+		f.observed = observation{zxid: from, sessions: record.Sessions}
+	}
 	if since>>32 >= cutover.FirstOwnEpoch() { // Its servers have followed okapi, so their own zxids look like okapi's.
 		f.o.Records.reject(ctx, errRanAlone)
 		return
@@ -87,11 +90,12 @@ func (f *Follower) observeReplaced(ctx context.Context, now *state.Following, si
 	}
 	if isClosed(err) {
 		f.checkedAt, f.closedAt = time.Time{}, time.Now() // It may have stopped.
-	} else {
-		defer f.watched.Store(0)
+	}
+	if errors.Is(err, errOlderData) && f.hasReplaced() {
+		f.o.Records.reject(ctx, err)
 	}
 	f.observesOn = err == nil && path == ""
-	err = errors.Join(err, f.setChecked(ctx, f.observed))
+	err = errors.Join(err, f.storeObserved(ctx, 0))
 	f.o.Log.Debug("okapi has observed the replaced ZooKeeper", "written", path, "end", err)
 }
 
@@ -122,9 +126,10 @@ func (f *Follower) findReplaced(ctx context.Context, now *state.Following) (serv
 	return "", 0
 }
 
-// awaitWrite returns a znode that a client has changed after the zxid f.observed. It gives up at the next check.
+// awaitWrite returns a znode that a client has changed after f.observed. It gives up at the next check.
 func (f *Follower) awaitWrite(ctx context.Context, servers []string) (path string, err error) {
-	_, source, err := f.connect(ctx, servers, f.observed)
+	from := f.observed.zxid
+	_, source, err := f.connect(ctx, servers, from)
 	if err != nil {
 		return "", err
 	}
@@ -135,13 +140,17 @@ func (f *Follower) awaitWrite(ctx context.Context, servers []string) (path strin
 		switch {
 		case err != nil:
 		case e.Type == quorum.TypeSnapshot:
-			if path, err = writeInSnapshot(source, e.Zxid, f.observed); err != nil {
+			f.observed.hasGap = f.observed.hasGap || e.Zxid > max(f.observed.zxid, f.o.Records.Load().Checked)
+			if path, err = writeInSnapshot(source, e.Zxid, f.observed.zxid); err != nil {
 				f.replacedSnapshots.extend(snapshotPauseMax)
 			}
-		case e.Type == quorum.TypeInform && e.Zxid > f.observed:
+		case e.Type == quorum.TypeInform && e.Zxid > f.observed.zxid:
+			f.observed.sessions = max(f.observed.sessions-1, 0)
 			path, err = writeInTransaction(e.Data)
 		case e.Type != quorum.TypePing:
 			continue
+		case e.Zxid < from && !ReadsFiles(servers):
+			return "", errOlderData
 		case time.Since(f.checkedAt) >= replacedInterval || !f.hasReplaced() || !f.o.Member.Leads():
 			return "", nil
 		default:
@@ -151,9 +160,9 @@ func (f *Follower) awaitWrite(ctx context.Context, servers []string) (path strin
 			return path, err
 		}
 		if e.Type != quorum.TypePing { // A ping can have the zxid of a proposal.
-			f.observed = max(f.observed, e.Zxid)
-		} else if !ReadsFiles(servers) {
-			f.watched.Store(state.LastOfEpoch(e.Zxid))
+			f.observed.zxid = max(f.observed.zxid, e.Zxid)
+		} else if err := f.storeObserved(ctx, e.Zxid>>32); err != nil {
+			return "", err
 		}
 	}
 }

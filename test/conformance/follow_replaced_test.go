@@ -11,6 +11,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/okapi-kv/okapi/internal/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -286,6 +287,28 @@ func TestWayBackToANewCluster(t *testing.T) {
 	harness.Set(fresh.Members[0], "--listen-zookeeper-observers", observerPorts(t))
 	s.Cluster = fresh
 	s.Start()
+	s.observe(serverLines(t, s.old), "")
+	s.await("wants to follow and cannot", "follow status")
+}
+
+// The ZooKeeper is so far ahead that it sends a snapshot, which does not show the deletion.
+func TestWayBackAfterAnUnseenDeletion(t *testing.T) {
+	s := replaceOneServer(t, false)
+	s.Terminate()
+	s.old.Start()
+	conn := connectZK(t, s.server.ZooKeeper)
+	for range 600 {
+		succeed(t, errorOf(conn.Set("/a", nil, -1)))
+	}
+	succeed(t, conn.Delete("/a", -1))
+	s.Start()
+	waittest.Eventually(t, "an observation", func() string {
+		if s.Members[0].Logged("has observed the replaced") == "" {
+			return "none is logged"
+		}
+		return ""
+	})
+	s.stopServer()
 	s.observe(serverLines(t, s.old), "")
 	s.await("wants to follow and cannot", "follow status")
 }
