@@ -197,6 +197,9 @@ func (a *applier) drop(i int) {
 
 // step sends the first changes of the queue. If the server refuses them, it prepares a smaller step.
 func (a *applier) step(ctx context.Context, step []change) error {
+	if skipped, err := a.spareContainer(ctx, step); skipped || err != nil {
+		return err
+	}
 	e := a.editOf(step)
 	isOnlyChild := a.plan.Sums.Created == 1 && step[0].Item.Kind == api.Container // The container would end with it.
 	addsMarker := a.plan.Marker != nil && !isOnlyChild && !a.hasMarker && len(step) < len(a.queue) && !step[0].isRaise()
@@ -216,6 +219,26 @@ func (a *applier) step(ctx context.Context, step []change) error {
 	a.queue, a.hasMarker, a.done.Revision = a.queue[len(step):], a.hasMarker || addsMarker, done.Revision
 	a.done.Steps++
 	return a.tell(done.Changes)
+}
+
+// spareContainer skips the first raise of a step that would end one of Plan.Containers.
+func (a *applier) spareContainer(ctx context.Context, step []change) (skipped bool, _ error) {
+	for i := range step {
+		name := step[i].Item.Name
+		isChild := func(c change) bool { return c.creates() && c.Item.Name != name && name.Contains(c.Item.Name) }
+		if !step[i].isRaise() || !a.plan.Containers[name] || slices.ContainsFunc(step, isChild) {
+			continue
+		}
+		it, err := a.server.Find(ctx, name)
+		if err != nil {
+			return false, err
+		}
+		if it == nil || it.Counter() == 0 {
+			return true, a.skip(i, Skipped(name, job.Skipped{Why: job.UnusedContainer}))
+		}
+		delete(a.plan.Containers, name)
+	}
+	return false, nil
 }
 
 func (a *applier) editOf(step []change) *api.Edit {

@@ -26,8 +26,8 @@ type Plan struct {
 	Restores bool
 	// SkipsForbidden goes on after an item that the user may not change.
 	SkipsForbidden bool
-	// HidesKinds says that the destination is a plain ZooKeeper, where only the source tells an unused container.
-	HidesKinds bool
+	// Containers has those of the source if the destination is a plain ZooKeeper, which does not show kinds.
+	Containers map[api.Name]bool
 	// Sums counts what is planned.
 	Sums api.Progress
 
@@ -97,7 +97,9 @@ func (c *change) addTo(sums *api.Progress) {
 }
 
 // New returns an empty Plan.
-func New(report Reporter) *Plan { return &Plan{report: report, inherited: map[api.Name][]api.ACL{}} }
+func New(report Reporter) *Plan {
+	return &Plan{Containers: map[api.Name]bool{}, report: report, inherited: map[api.Name][]api.ACL{}}
+}
 
 // Skipped returns the report of an item that is left as it is.
 func Skipped(name api.Name, l job.Skipped) *api.Skipped {
@@ -173,7 +175,6 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 		}
 		p.counters.Open(job.Raise{
 			Name: name.Path, From: cmp.Or(have, &api.Item{}).Counter(), To: wanted.Counter(), IsAlone: what == "" && have != nil,
-			NeedsChild: p.HidesKinds && wanted.Kind == api.Container,
 		})
 	}
 	if what == "" {

@@ -18,7 +18,7 @@ type Znode struct {
 	// Counter is its sequence counter.
 	Counter int32
 	// IsContainer is false for all existing znodes of a plain ZooKeeper, which does not show kinds.
-	IsContainer bool
+	IsContainer, HasValue bool
 	// ACL is nil if the user may not see all of it.
 	ACL []command.ACL
 }
@@ -29,7 +29,7 @@ func ZnodesOf(v state.View) func(path string) Znode {
 		z, exists := state.ZnodeAt(v, path)
 		return Znode{
 			Exists: exists, Mzxid: z.Mzxid, Version: z.Version, Aversion: z.Aversion, Counter: z.Creates, ACL: z.ACL,
-			IsContainer: z.Container,
+			IsContainer: z.Container, HasValue: len(z.Data) > 0,
 		}
 	}
 }
@@ -119,6 +119,8 @@ func (p *MultiPlan) add(i int) (code state.Code, reason string) {
 	case !z.Exists:
 		return p.create(i, it)
 	case !it.KeepData:
+		z.HasValue = len(it.Data) > 0
+		p.after[it.Name] = z
 		p.op(i, &command.SetData{Path: it.Name, Data: it.Data, Version: version})
 	case len(p.edit.Items) > 1:
 		p.op(i, &command.Check{Path: it.Name, Version: version})
@@ -158,7 +160,7 @@ func (p *MultiPlan) create(i int, it *command.EditItem) (code state.Code, reason
 		c.ACL = it.ACL
 	}
 	setKind(c, it)
-	p.after[it.Name] = Znode{Exists: true, ACL: c.ACL, IsContainer: it.Kind == command.NodeContainer}
+	p.after[it.Name] = Znode{Exists: true, ACL: c.ACL, IsContainer: it.Kind == command.NodeContainer, HasValue: len(it.Data) > 0}
 	p.createOne(i, c)
 	return state.OK, ""
 }
@@ -181,8 +183,13 @@ const (
 // raise raises a sequence counter. A ZooKeeper has no request for that, so it creates and deletes a child.
 func (p *MultiPlan) raise(i int, z Znode) (code state.Code, reason string) {
 	it := &p.edit.Items[i]
-	if !z.Exists || z.IsContainer && z.Counter == 0 { // A raise would end the container, and its counter with it.
+	if !z.Exists {
 		return state.OK, ""
+	}
+	for path := it.Name; z.Counter == 0 && path != "/" && p.find(path).IsContainer; path = state.ParentOf(path) {
+		if p.find(path).HasValue {
+			return state.BadArguments, "the ZooKeeper could end the container " + path + " with its value"
+		}
 	}
 	if it.Counter-z.Counter > raiseMax {
 		return state.BadArguments, "the sequence counter at a ZooKeeper is raised by at most a million"

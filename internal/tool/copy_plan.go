@@ -160,7 +160,9 @@ func (c *copier) take(ctx context.Context, it *api.Item) error {
 		return err
 	}
 	c.hasContent = c.hasContent || it.Name.Path != "/"
-	c.plan.HidesKinds = c.into.IsForeign() // It is known after the first request.
+	if it.Kind == api.Container && c.into.IsForeign() {
+		c.plan.Containers[it.Name] = true
+	}
 	conflicts, own := c.noteKept(it, have), c.inherit(it, have)
 	if conflicts || own == nil {
 		return refuse(whyConflict)
@@ -170,8 +172,6 @@ func (c *copier) take(ctx context.Context, it *api.Item) error {
 		return refuse(pathProblem(it.Name.Path))
 	case have != nil && c.keep && (have.Denied || have.IsOwned()):
 		return nil
-	case have != nil && c.keep && c.plan.HidesKinds && it.Kind == api.Container && have.Counter() == 0:
-		it = &api.Item{Name: it.Name, Value: have.Value}
 	case have != nil && c.keep: // Only its counter may rise, like with each new child.
 		it = &api.Item{Name: it.Name, Value: have.Value, Sequence: it.Counter()}
 	case it.Kind == api.Implicit && !c.folders:

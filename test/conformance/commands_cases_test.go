@@ -154,9 +154,10 @@ func (p *commandPlace) distrustsContainers(t *testing.T, top string) {
 // A counter would end the container at a ZooKeeper. The second run finds it there.
 func (p *commandPlace) sparesUnusedContainer(t *testing.T, top string) {
 	for i := 0; i < 2 && p.zk != nil; i++ {
-		p.must(t, "import --keep-existing "+p.importText(t, `{"name":"`+top+`","value":"v","kind":"container","sequence":5}`))
-		if got := p.read(t, top)[top].counter; (got > 0) != strings.HasPrefix(p.name, "okapi") {
-			t.Errorf("the counter is %d", got)
+		file := p.importText(t, `{"name":"`+top+`","value":"v","kind":"container","sequence":5}`)
+		answer, holds := tools.RunOkapi(t, p.args("import --keep-existing "+file)...), strings.HasPrefix(p.name, "okapi")
+		if got := p.read(t, top)[top].counter; (got > 0) != holds || strings.Contains(answer.Messages, "container") == holds {
+			t.Errorf("the counter is %d: %v", got, answer)
 		}
 	}
 }

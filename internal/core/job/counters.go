@@ -22,8 +22,6 @@ type Raise struct {
 	From, To int32
 	// IsAlone says that nothing else changes at this znode. Then the Raise is a change of its own.
 	IsAlone bool
-	// NeedsChild drops the Raise if the znode has never had a child.
-	NeedsChild bool
 	// isQueue says that it has got a sequential child, and isEarly that Queues has returned it.
 	isQueue, isEarly bool
 	// source is the first To.
@@ -84,7 +82,7 @@ func (c *Counters) Queues() (due []Raise) {
 // Leave returns the Raises that are due before the walk reaches a name. The empty name ends the walk.
 func (c *Counters) Leave(next string) (due []Raise) {
 	for n := len(c.open) - 1; n >= 0 && !strings.HasPrefix(next, c.open[n].Name); n-- {
-		if r := c.open[n]; r.From < r.To && (r.From > 0 || !r.NeedsChild) {
+		if r := c.open[n]; r.From < r.To {
 			due = append(due, r)
 		}
 		c.open = c.open[:n]

@@ -304,7 +304,10 @@ func (p *Plan) planMake(d *state.Difference) {
 	if d.OnlyCounter {
 		return
 	}
-	c.item = wanted.EditItem()
+	if c.item = wanted.EditItem(); p.staysPersistent(wanted) {
+		c.item.Kind = command.NodePersistent
+		p.skip(Skipped{Name: wanted.Name, Why: StaysPersistent})
+	}
 	if c.item.Name = p.job.Target(wanted.Name); now != nil {
 		if now.AddCondition(&c.item); p.job.SeenSeq > 0 && now.Node {
 			c.seenACL = now.EditItem().ACL

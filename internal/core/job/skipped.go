@@ -38,6 +38,10 @@ const (
 	Reaped
 	// NumberTaken: a client has created another sequential znode with its name.
 	NumberTaken
+	// UnusedContainer: its counter was not raised, because a ZooKeeper would end it.
+	UnusedContainer
+	// StaysPersistent: it has a counter now, and the feature level is too low to hold a container.
+	StaysPersistent
 )
 
 // Skipped is an item that was left as it is.
@@ -76,7 +80,11 @@ func (l Skipped) Text() string {
 		return "it is larger than a request may be (--max-request-bytes), or than ZooKeeper clients can read (--zookeeper-jute-maxbuffer)"
 	case LowCounter:
 		return "its sequence counter could not be raised, so sequential znodes would repeat numbers. That needs permission to create and delete children, " +
-			"and feature level 12. A ZooKeeper is raised by at most a million"
+			"and feature level 12. A ZooKeeper is raised by at most a million, and not if that ends a container with a value"
+	case UnusedContainer:
+		return "only its sequence counter: a ZooKeeper would end the empty container, so its numbers begin at 0"
+	case StaysPersistent:
+		return "only its kind: it is persistent, because a container with its sequence counter would end"
 	case Reaped:
 		return "somebody has created it again as a container, TTL node or implicit parent, so its sequence numbers will repeat once it is empty"
 	case NumberTaken:

@@ -72,3 +72,12 @@ func isReaped(it *state.Item) bool { return it.Container || it.Implicit || it.TT
 func isSameKind(a, b *state.Item) bool {
 	return a.Container == b.Container && a.Implicit == b.Implicit && a.TTLMS == b.TTLMS
 }
+
+// staysPersistent reports whether an undo would end a znode by making it a container again.
+func (p *Plan) staysPersistent(wanted *state.Item) bool {
+	if p.job.SeenSeq == 0 || !wanted.Container || wanted.Stat.Counter() > 0 || p.seen.HoldsContainers() {
+		return false
+	}
+	now, code := p.seen.Item(wanted.Name, true)
+	return code == state.OK && !now.Container && now.Stat.Counter() > 0
+}

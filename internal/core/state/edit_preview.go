@@ -95,6 +95,11 @@ func (b Browser) Preview(e *command.EditItem) EditPreview {
 	return out
 }
 
+// HoldsContainers reports whether an Edit keeps the containers that it writes from ending.
+func (b Browser) HoldsContainers() bool {
+	return b.view.m.level >= command.LevelEpochEnds && !b.view.m.isCopy()
+}
+
 // KeepsCounters reports whether an Edit may have command.EditItem.Counter.
 func (b Browser) KeepsCounters() bool { return b.view.m.level >= command.LevelCounters }
 

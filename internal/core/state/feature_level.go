@@ -8,7 +8,7 @@ func Level(v View) uint64 { return v.m.level }
 // setLevel raises the feature level.
 func setLevel(m *Machine, c *command.SetLevel) (Code, any) {
 	if m.level < command.LevelEpochEnds && c.Level >= command.LevelEpochEnds {
-		m.epochs = epochs{} // The members have remembered different ends.
+		m.epochs = epochs{}                                                 // The members have remembered different ends.
 		if m.level >= command.LevelFollowing || m.zxid>>32 >= epochsAhead { // It is upgraded or imported, and not new.
 			m.epochs.unrecorded = LastOfEpoch(m.zxid)
 		}
