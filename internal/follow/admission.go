@@ -58,7 +58,9 @@ func (f *Follower) Admit(ctx context.Context, id, last, epoch int64) (end func(s
 		switch {
 		case state.IsBeyondItsEpoch(v, last):
 			return quorum.ErrNewer
-		case id == quorum.OkapiID || state.Level(v) < command.LevelEpochEnds: // A follower protects its own data.
+		case id == quorum.OkapiID, last == newestZxid: // Another okapi protects its own data.
+			return nil
+		case state.Level(v) < command.LevelEpochEnds:
 			return nil
 		case !f.knows(v, r, id, last):
 			return quorum.ErrNewer
