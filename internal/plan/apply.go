@@ -221,22 +221,30 @@ func (a *applier) step(ctx context.Context, step []change) error {
 	return a.tell(done.Changes)
 }
 
-// spareContainer skips the first raise of a step that would end one of Plan.Containers.
+// spareContainer delays or skips the first raise of a step that would end one of Plan.containers.
 func (a *applier) spareContainer(ctx context.Context, step []change) (skipped bool, _ error) {
 	for i := range step {
 		name := step[i].Item.Name
 		isChild := func(c change) bool { return c.creates() && c.Item.Name != name && name.Contains(c.Item.Name) }
-		if !step[i].isRaise() || !a.plan.Containers[name] || slices.ContainsFunc(step, isChild) {
+		if !step[i].isRaise() || a.plan.containers[name] == 0 || slices.ContainsFunc(step[:i], isChild) {
 			continue
 		}
 		it, err := a.server.Find(ctx, name)
 		if err != nil {
 			return false, err
 		}
-		if it == nil || it.Counter() == 0 {
-			return true, a.skip(i, Skipped(name, job.Skipped{Why: job.UnusedContainer}))
+		if it != nil && it.Counter() > 0 {
+			delete(a.plan.containers, name)
+			continue
 		}
-		delete(a.plan.Containers, name)
+		raise := step[i]
+		a.drop(i)
+		if child := slices.IndexFunc(a.queue, isChild); child >= 0 { // The earlier children were left out.
+			a.queue = slices.Insert(a.queue, child+1, raise)
+			a.queue[child+1].Item.Sequence = max(raise.Item.Sequence, a.queue[child].ParentCounter)
+			return true, nil
+		}
+		return true, a.report(&api.JobLine{Left: Skipped(name, job.Skipped{Why: a.plan.containers[name]})})
 	}
 	return false, nil
 }

@@ -26,8 +26,6 @@ type Plan struct {
 	Restores bool
 	// SkipsForbidden goes on after an item that the user may not change.
 	SkipsForbidden bool
-	// Containers has those of the source if the destination is a plain ZooKeeper, which does not show kinds.
-	Containers map[api.Name]bool
 	// Sums counts what is planned.
 	Sums api.Progress
 
@@ -37,6 +35,8 @@ type Plan struct {
 	parents          []parent // each name begins with the one before it
 	// inherited has the ACLs of the existing closed znodes on which new ones rely.
 	inherited map[api.Name][]api.ACL
+	// containers has the znodes that get no counter without a child, and the reason.
+	containers map[api.Name]job.SkipReason
 }
 
 // Reporter gets the lines of a plan, or of its application. An error ends the work.
@@ -98,7 +98,7 @@ func (c *change) addTo(sums *api.Progress) {
 
 // New returns an empty Plan.
 func New(report Reporter) *Plan {
-	return &Plan{Containers: map[api.Name]bool{}, report: report, inherited: map[api.Name][]api.ACL{}}
+	return &Plan{containers: map[api.Name]job.SkipReason{}, report: report, inherited: map[api.Name][]api.ACL{}}
 }
 
 // Skipped returns the report of an item that is left as it is.
@@ -190,6 +190,13 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 		p.guard(c)
 	}
 	return true, p.add(&p.writes, c, &api.Difference{Name: name, What: what, Was: have, Is: wanted})
+}
+
+// NoteContainer notes a znode that may be a container at a plain ZooKeeper, which does not show kinds.
+func (p *Plan) NoteContainer(name api.Name, isInSource bool) {
+	if p.containers[name] = job.UnknownKind; isInSource {
+		p.containers[name] = job.UnusedContainer
+	}
 }
 
 // Pass notes an existing znode that stays as it is, and below which items may come.

@@ -18,7 +18,7 @@ type Znode struct {
 	// Counter is its sequence counter.
 	Counter int32
 	// IsContainer is false for all existing znodes of a plain ZooKeeper, which does not show kinds.
-	IsContainer, HasValue bool
+	IsContainer, HasTTL, HasValue bool
 	// ACL is nil if the user may not see all of it.
 	ACL []command.ACL
 }
@@ -29,7 +29,7 @@ func ZnodesOf(v state.View) func(path string) Znode {
 		z, exists := state.ZnodeAt(v, path)
 		return Znode{
 			Exists: exists, Mzxid: z.Mzxid, Version: z.Version, Aversion: z.Aversion, Counter: z.Creates, ACL: z.ACL,
-			IsContainer: z.Container, HasValue: len(z.Data) > 0,
+			IsContainer: z.Container, HasTTL: z.TTL > 0, HasValue: len(z.Data) > 0,
 		}
 	}
 }
@@ -119,7 +119,7 @@ func (p *MultiPlan) add(i int) (code state.Code, reason string) {
 	case !z.Exists:
 		return p.create(i, it)
 	case !it.KeepData:
-		z.HasValue = len(it.Data) > 0
+		z.HasValue = z.HasValue || len(it.Data) > 0
 		p.after[it.Name] = z
 		p.op(i, &command.SetData{Path: it.Name, Data: it.Data, Version: version})
 	case len(p.edit.Items) > 1:
@@ -186,10 +186,8 @@ func (p *MultiPlan) raise(i int, z Znode) (code state.Code, reason string) {
 	if !z.Exists {
 		return state.OK, ""
 	}
-	for path := it.Name; z.Counter == 0 && path != "/" && p.find(path).IsContainer; path = state.ParentOf(path) {
-		if p.find(path).HasValue {
-			return state.BadArguments, "the ZooKeeper could end the container " + path + " with its value"
-		}
+	if z.IsContainer && z.Counter == 0 && p.endsValue(it.Name) {
+		return state.BadArguments, "the ZooKeeper would end the empty container, and a value with it"
 	}
 	if it.Counter-z.Counter > raiseMax {
 		return state.BadArguments, "the sequence counter at a ZooKeeper is raised by at most a million"
@@ -206,6 +204,12 @@ func (p *MultiPlan) raise(i int, z Znode) (code state.Code, reason string) {
 		p.op(i, &command.Delete{Path: child, Version: -1})
 	}
 	return state.OK, ""
+}
+
+// endsValue reports whether a value may be lost with a znode: its own, or that of a parent that ends without children.
+func (p *MultiPlan) endsValue(path string) bool {
+	z := p.find(path)
+	return path != "/" && (z.IsContainer || z.HasTTL) && (z.HasValue || p.endsValue(state.ParentOf(path)))
 }
 
 func setKind(c *command.Create, it *command.EditItem) {

@@ -160,9 +160,7 @@ func (c *copier) take(ctx context.Context, it *api.Item) error {
 		return err
 	}
 	c.hasContent = c.hasContent || it.Name.Path != "/"
-	if it.Kind == api.Container && c.into.IsForeign() {
-		c.plan.Containers[it.Name] = true
-	}
+	c.noteContainer(it, have)
 	conflicts, own := c.noteKept(it, have), c.inherit(it, have)
 	if conflicts || own == nil {
 		return refuse(whyConflict)
@@ -212,4 +210,17 @@ func ancestors(n api.Name) (all []api.Name) {
 		}
 	}
 	return all
+}
+
+// noteContainer tells the plan about a znode that a higher counter may end at a plain ZooKeeper.
+func (c *copier) noteContainer(it, have *api.Item) {
+	switch {
+	case !c.into.IsForeign() || !it.Name.Node():
+	case it.Kind == api.Container:
+		c.plan.NoteContainer(it.Name, true)
+	case c.keep && have != nil && have.Counter() == 0 && !it.HasValueOf(have):
+		if value, _ := have.Bytes(); len(value) > 0 { // A value from a server is valid.
+			c.plan.NoteContainer(it.Name, false)
+		}
+	}
 }

@@ -156,7 +156,7 @@ func (p *commandPlace) sparesUnusedContainer(t *testing.T, top string) {
 	for i := 0; i < 2 && p.zk != nil; i++ {
 		file := p.importText(t, `{"name":"`+top+`","value":"v","kind":"container","sequence":5}`)
 		answer, holds := tools.RunOkapi(t, p.args("import --keep-existing "+file)...), strings.HasPrefix(p.name, "okapi")
-		if got := p.read(t, top)[top].counter; (got > 0) != holds || strings.Contains(answer.Messages, "container") == holds {
+		if got := p.read(t, top)[top].counter; (got > 0) != holds || strings.Contains(answer.Messages, "container") == holds || p.hasNoHistory && answer.Failed() {
 			t.Errorf("the counter is %d: %v", got, answer)
 		}
 	}

@@ -40,6 +40,8 @@ const (
 	NumberTaken
 	// UnusedContainer: its counter was not raised, because a ZooKeeper would end it.
 	UnusedContainer
+	// UnknownKind: the same for a kept znode that may be a container.
+	UnknownKind
 	// StaysPersistent: it has a counter now, and the feature level is too low to hold a container.
 	StaysPersistent
 )
@@ -54,7 +56,7 @@ type Skipped struct {
 
 // IsError reports whether skipping an item is an error: the caller lacks a right, or a limit was reached.
 func (why SkipReason) IsError() bool {
-	return slices.Contains([]SkipReason{Hidden, HiddenList, Forbidden, Oversized, Refused, LowCounter, Reaped, NumberTaken}, why)
+	return slices.Contains([]SkipReason{Hidden, HiddenList, Forbidden, Oversized, Refused, LowCounter, Reaped, NumberTaken, UnknownKind}, why)
 }
 
 // Text says why an item was skipped.
@@ -82,7 +84,9 @@ func (l Skipped) Text() string {
 		return "its sequence counter could not be raised, so sequential znodes would repeat numbers. That needs permission to create and delete children, " +
 			"and feature level 12. A ZooKeeper is raised by at most a million, and not if that ends a container with a value"
 	case UnusedContainer:
-		return "only its sequence counter: a ZooKeeper would end the empty container, so its numbers begin at 0"
+		return "only its sequence counter: a ZooKeeper would end an empty container with it, so its numbers begin at 0"
+	case UnknownKind:
+		return "only its sequence counter: if it is a container, that would end it with its value. If not, create and delete a child, and try again"
 	case StaysPersistent:
 		return "only its kind: it is persistent, because a container with its sequence counter would end"
 	case Reaped:

@@ -95,11 +95,12 @@ func UnheldContainer(v View, c *command.Edit) int {
 	}
 	return slices.IndexFunc(c.Items, func(it command.EditItem) bool {
 		z := v.m.node(it.Name)
-		if !it.Node || z == nil || z.children > 0 || len(z.data) == 0 {
+		if !it.Node || z == nil || z.children > 0 {
 			return false
 		}
 		ends := it.IsRaise() && z.kind == container && z.creates == 0 || it.Kind == command.NodeContainer && z.kind != container && z.creates > 0
-		return ends && !slices.ContainsFunc(c.Items, func(other command.EditItem) bool {
+		writesValue := func(other command.EditItem) bool { return other.Name == it.Name && len(other.Data) > 0 }
+		return ends && (len(z.data) > 0 || slices.ContainsFunc(c.Items, writesValue)) && !slices.ContainsFunc(c.Items, func(other command.EditItem) bool {
 			return other.Name == it.Name && other.Kind == command.NodePersistent || !other.Remove && strings.HasPrefix(other.Name, it.Name+"/")
 		})
 	})
