@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"math"
 	"sort"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -67,28 +68,50 @@ func (m *diskMonitor) shrinkArchive() bool {
 	return err == nil && missing > 0 && m.r.shrinkArchive(missing, free < reserve/4)
 }
 
-// replaceFiles asks the eraser for a snapshot, if that fits and frees space. A cluster that refuses writes would never
-// get enough log for one.
+// leastSpace is what ends a low state that has lasted for a while.
+func leastSpace(reserve int64) int64 { return reserve + reserve/16 }
+
+// replaceFiles asks the eraser for a snapshot, if that fits and ends the low state. A cluster that refuses writes would
+// never get enough log for one.
 func (m *diskMonitor) replaceFiles(free int64) {
 	r, disk := m.r, m.r.opts.Disk
 	if !r.snapshots.writing.TryLock() {
 		return
 	}
 	defer r.snapshots.writing.Unlock()
-	saved := r.store.Saved()
-	if saved.Index == m.settledAt { // The Node knows it by now, and offers no older one.
-		_ = snapshot.PurgeExcept(disk.FS, disk.SnapshotDir(), saved.Index, 1, r.archive.Needs) // It is tried again.
+	saved, missing := r.store.Saved().Index, leastSpace(r.opts.DiskReserve)-free
+	newest, older := m.snapshotBytes(saved)
+	if saved == m.settledAt { // The Node knows it by now, and offers no older one.
+		if room, err := vfs.Free(disk.FS, disk.SnapshotDir()); err == nil && room < leastSpace(r.opts.DiskReserve) && older >= missing && m.isPurged {
+			r.shrinkArchive(math.MaxInt64, true) // It needs those that are left.
+		}
+		m.isPurged = snapshot.PurgeExcept(disk.FS, disk.SnapshotDir(), saved, 1, r.archive.Needs) == nil
+	} else {
+		m.settledAt, m.isPurged = saved, false
 	}
-	m.settledAt = saved.Index
-	newest, err := snapshot.Open(disk.FS, snapshot.Name(disk.SnapshotDir(), saved.Index, saved.Term))
-	if err != nil {
-		return
-	}
-	defer newest.Close()
 	var needed int64
 	r.store.Read(func(v state.View) { needed = v.Sizes().Plain + v.Sizes().Tree })
-	gain := newest.Size() + int64(disk.Log.BytesAfter(0)) - needed
-	if gain >= gainBytesMin && free-needed >= r.opts.DiskReserve/2 {
+	gain := newest + int64(disk.Log.BytesAfter(0)) - needed
+	if gain >= max(gainBytesMin, missing-older) && free-needed >= r.opts.DiskReserve/2 {
 		r.eraser.surplus.CompareAndSwap(0, r.store.Applied())
 	}
+}
+
+// snapshotBytes returns the sizes of a snapshot and of the older ones. Unreadable ones count as no gain.
+func (m *diskMonitor) snapshotBytes(index uint64) (own, older int64) {
+	disk := m.r.opts.Disk
+	all, _ := snapshot.List(disk.FS, disk.SnapshotDir())
+	for _, one := range all {
+		file, err := snapshot.Open(disk.FS, one.Name)
+		if err != nil {
+			continue
+		}
+		if one.Index == index {
+			own = file.Size()
+		} else if one.Index < index {
+			older += file.Size()
+		}
+		_ = file.Close() // It was only read.
+	}
+	return own, older
 }

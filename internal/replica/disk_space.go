@@ -22,9 +22,10 @@ type diskMonitor struct {
 	// tightAt is the snapshot for which keepFrom holds; 0 if there is enough space. Both belong to run.
 	tightAt, keepFrom uint64
 	// dropping is what is left of dropChecks, and shortFor counts the checks with too little space. settledAt is the
-	// snapshot that replaceFiles saw last. All belong to run.
+	// snapshot that replaceFiles saw last, and isPurged says that it has removed older ones. All belong to run.
 	dropping, shortFor int
 	settledAt          uint64
+	isPurged           bool
 	// backedUp is an entry that the backups have; 0 if this member has made none.
 	backedUp atomic.Uint64
 }
@@ -78,7 +79,7 @@ func (m *diskMonitor) check() error {
 		return nil // The next check sees the space.
 	case m.low && m.shortFor%patienceChecks == 0:
 		m.replaceFiles(free)
-		low = m.shortFor == patienceChecks || free < reserve+reserve/16 // There may never be more.
+		low = m.shortFor == patienceChecks || free < leastSpace(reserve) // There may never be more.
 	}
 	m.free.Store(free)
 	if low == m.low {
