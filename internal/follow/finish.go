@@ -77,8 +77,11 @@ func (f *Follower) replaceStopped(ctx context.Context, a *attempt) (paused time.
 	default:
 		return 0, errors.New("okapi was not connected when the ZooKeeper stopped, or was behind, so changes may be missing here: start the ZooKeeper again until okapi follow status says equal, and then stop it")
 	}
-	if !byFiles { // Its servers may have logged proposals that were never committed.
-		if err := f.setChecked(ctx, state.LastOfEpoch(f.epoch.Load()<<32)); err != nil {
+	if checked := f.epoch.Load() << 32; !byFiles {
+		if len(voters(f.o.listed())) != 1 { // They may have logged proposals that were never committed.
+			checked = state.LastOfEpoch(checked)
+		}
+		if err := f.setChecked(ctx, checked); err != nil {
 			return 0, err
 		}
 	}

@@ -139,7 +139,10 @@ func (f *Follower) awaitWrite(ctx context.Context, servers []string) (path strin
 		e, err := source.Next()
 		switch {
 		case err != nil:
+		case e.Type == quorum.TypeTruncate && !ReadsFiles(servers):
+			return "", errOlderData
 		case e.Type == quorum.TypeSnapshot:
+			f.observed.sessions = 0 // Record.Checked has them already.
 			f.observed.hasGap = f.observed.hasGap || e.Zxid > max(f.observed.zxid, f.o.Records.Load().Checked)
 			if path, err = writeInSnapshot(source, e.Zxid, f.observed.zxid); err != nil {
 				f.replacedSnapshots.extend(snapshotPauseMax)
@@ -170,7 +173,7 @@ func (f *Follower) awaitWrite(ctx context.Context, servers []string) (path strin
 // writeInTransaction leaves out what a ZooKeeper does by itself: it ends sessions, and deletes containers.
 func writeInTransaction(transaction []byte) (path string, err error) {
 	c, err := zkfile.DecodeTransaction(transaction)
-	if err != nil || c.Session == 0 || len(c.Changes) == 0 || isSystem(c.Changes[0].Path) {
+	if err != nil || c.Session == 0 || len(c.Changes) == 0 || c.Changes[0].Path == "/zookeeper/config" {
 		return "", err
 	}
 	return c.Changes[0].Path, nil
