@@ -207,7 +207,8 @@ func refusedEdit(r state.Result, c *command.Edit) *problemError {
 	case state.QuotaExceeded:
 		status, p.Error = http.StatusInsufficientStorage, name+" does not fit: a quota of znodes is used up"
 	case state.NoSpace:
-		status, p.Error = http.StatusInsufficientStorage, "the quota of keys is used up (--quota-backend-bytes): okapi status says what helps"
+		status, p.Error = http.StatusInsufficientStorage, "the quota of keys is used up (--quota-backend-bytes): okapi status says what helps. "+
+			"At an etcd, a compaction ends each undo: first save removed keys with okapi export --rev"
 	case state.Incomplete:
 		status, p.Error = http.StatusConflict, "nothing was changed, because the copy of the followed server is incomplete: see okapi follow status"
 	case state.InvalidACL:

@@ -38,7 +38,8 @@ func (r *Report) foreignHelp(alert string) (do string, commands []string) {
 	switch alert {
 	case "OkapiQuotaReached", "OkapiQuotaNear": // Only an etcd has this quota.
 		compact, defrag, disarm := r.command("compact %d", r.Cluster.Revision), r.command("defrag"), r.command("alarm disarm")
-		return fmt.Sprintf("Remove the old versions, and free their space: %s; %s; %s. If the keys themselves need the space, okapi du shows where, and --quota-backend-bytes raises the quota.",
+		return fmt.Sprintf("Remove the old versions, and free their space: %s; %s; %s. That ends each undo: first save removed keys with okapi export --rev. "+
+			"If the keys themselves need the space, okapi du shows where, and --quota-backend-bytes raises the quota.",
 			compact, defrag, disarm), []string{compact, defrag, disarm, "okapi du"}
 	case "OkapiNoLeader", "OkapiQuorumAtRisk", "OkapiMemberDown":
 		return "Start the members that do not answer, and look into their logs.", nil

@@ -163,6 +163,9 @@ func (a *applier) obstacleOf(c *change) *api.Skipped {
 
 // skip takes a change out of the queue, and reports it.
 func (a *applier) skip(i int, left *api.Skipped) error {
+	if a.plan.HidesKinds && !a.queue[i].isRaise() { // Another client may have written it.
+		a.plan.NoteContainer(a.queue[i].Item.Name, false)
+	}
 	if c := &a.queue[i]; c.creates() || c.isRaise() {
 		a.failed[c.Item.Name] = c.creates()
 	} else if c.closes() {
@@ -239,6 +242,10 @@ func (a *applier) spareContainer(ctx context.Context, step []change) (skipped bo
 		}
 		raise := step[i]
 		a.drop(i)
+		if next := slices.IndexFunc(a.queue, func(c change) bool { return c.isRaise() && c.Item.Name == name }); next >= 0 {
+			a.queue[next].Item.Sequence = max(raise.Item.Sequence, a.queue[next].Item.Sequence)
+			return true, nil
+		}
 		if child := slices.IndexFunc(a.queue, isChild); child >= 0 { // The earlier children were left out.
 			a.queue = slices.Insert(a.queue, child+1, raise)
 			a.queue[child+1].Item.Sequence = max(raise.Item.Sequence, a.queue[child].ParentCounter)

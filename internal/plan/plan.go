@@ -26,6 +26,8 @@ type Plan struct {
 	Restores bool
 	// SkipsForbidden goes on after an item that the user may not change.
 	SkipsForbidden bool
+	// HidesKinds says that the destination is a plain ZooKeeper.
+	HidesKinds bool
 	// Sums counts what is planned.
 	Sums api.Progress
 
@@ -193,8 +195,8 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 }
 
 // NoteContainer notes a znode that may be a container at a plain ZooKeeper, which does not show kinds.
-func (p *Plan) NoteContainer(name api.Name, isInSource bool) {
-	if p.containers[name] = job.UnknownKind; isInSource {
+func (p *Plan) NoteContainer(name api.Name, isNew bool) {
+	if p.containers[name] = job.UnknownKind; isNew {
 		p.containers[name] = job.UnusedContainer
 	}
 }

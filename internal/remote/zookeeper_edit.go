@@ -160,7 +160,10 @@ func (p *MultiPlan) create(i int, it *command.EditItem) (code state.Code, reason
 		c.ACL = it.ACL
 	}
 	setKind(c, it)
-	p.after[it.Name] = Znode{Exists: true, ACL: c.ACL, IsContainer: it.Kind == command.NodeContainer, HasValue: len(it.Data) > 0}
+	p.after[it.Name] = Znode{
+		Exists: true, ACL: c.ACL,
+		IsContainer: it.Kind == command.NodeContainer, HasTTL: it.Kind == command.NodeTTL, HasValue: len(it.Data) > 0,
+	}
 	p.createOne(i, c)
 	return state.OK, ""
 }

@@ -38,7 +38,7 @@ func compactCommand() *cobra.Command {
 		if newest := status.Header.Revision; revision > newest {
 			return fmt.Errorf("revision %d has not been reached yet: the newest is %d", revision, newest)
 		}
-		const effect = "clients cannot read that any more, but backups and an okapi's history on disk keep it"
+		const effect = "clients cannot read that any more, and at an etcd no undo can, but backups and an okapi's history on disk keep it"
 		if err := consent.ask(ctx, fmt.Sprintf("forget all that keys were before revision %d (the newest is %d): %s, in %s", revision, status.Header.Revision, effect, s.Cluster())); err != nil {
 			return err
 		}

@@ -214,13 +214,8 @@ func ancestors(n api.Name) (all []api.Name) {
 
 // noteContainer tells the plan about a znode that a higher counter may end at a plain ZooKeeper.
 func (c *copier) noteContainer(it, have *api.Item) {
-	switch {
-	case !c.into.IsForeign() || !it.Name.Node():
-	case it.Kind == api.Container:
-		c.plan.NoteContainer(it.Name, true)
-	case c.keep && have != nil && have.Counter() == 0 && !it.HasValueOf(have):
-		if value, _ := have.Bytes(); len(value) > 0 { // A value from a server is valid.
-			c.plan.NoteContainer(it.Name, false)
-		}
+	c.plan.HidesKinds = c.into.IsForeign() && it.Name.Node()
+	if c.plan.HidesKinds && (it.Kind == api.Container || c.keep && have != nil && have.Counter() == 0) {
+		c.plan.NoteContainer(it.Name, have == nil)
 	}
 }

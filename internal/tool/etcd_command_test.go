@@ -71,7 +71,7 @@ func TestCompactAndAlarms(t *testing.T) {
 		{"put key:a 2", "changed key:a\n"},
 		{"compact 9", "error: revision 9 has not been reached yet: the newest is 3"},
 		{"compact -o json", "error: okapi compact takes REVISION, but got 0 arguments"},
-		{"compact 3", "error: this will forget all that keys were before revision 3 (the newest is 3): clients cannot read that any more, but backups and an okapi's history on disk keep it, in the cluster at "},
+		{"compact 3", "error: this will forget all that keys were before revision 3 (the newest is 3): clients cannot read that any more, and at an etcd no undo can, but backups and an okapi's history on disk keep it, in the cluster at "},
 		{"compact 3 --yes", "forgot the history of keys before revision 3\n"},
 		{"compaction 3 --yes", "error: this revision was compacted already"},
 		{"get key:a --rev 2", "error: "},

@@ -156,7 +156,7 @@ func (p *commandPlace) sparesUnusedContainer(t *testing.T, top string) {
 	for i := 0; i < 2 && p.zk != nil; i++ {
 		file := p.importText(t, `{"name":"`+top+`","value":"v","kind":"container","sequence":5}`)
 		answer, holds := tools.RunOkapi(t, p.args("import --keep-existing "+file)...), strings.HasPrefix(p.name, "okapi")
-		if got := p.read(t, top)[top].counter; (got > 0) != holds || strings.Contains(answer.Messages, "container") == holds || p.hasNoHistory && answer.Failed() {
+		if got := p.read(t, top)[top].counter; (got > 0) != holds || strings.Contains(answer.Messages, "container") == holds || p.hasNoHistory && answer.Failed() != (i > 0) {
 			t.Errorf("the counter is %d: %v", got, answer)
 		}
 	}
@@ -168,7 +168,7 @@ func (p *commandPlace) waitsForParentsACL(t *testing.T, top string) {
 		file := p.importText(t, `{"name":"`+top+`","value":"","sequence":5,"acl":[{"perms":"cdrwa","scheme":"ip","id":"127.0.0.1"}]} {"name":"`+top+`/secret","value":""}`)
 		atTerminal(t, p.args("import "+file), func() { p.must(t, "put "+top+" other") }, func(*os.Process) {})
 		p.want(t, "does not exist", "get "+top+"/secret")
-		if got := p.read(t, top)[top].counter; got < 5 {
+		if got := p.read(t, top)[top].counter; (got < 5) != p.hasNoHistory { // There it may be a container.
 			t.Errorf("the parent has the counter %d, want 5", got)
 		}
 	}

@@ -40,7 +40,7 @@ const (
 	NumberTaken
 	// UnusedContainer: its counter was not raised, because a ZooKeeper would end it.
 	UnusedContainer
-	// UnknownKind: the same for a kept znode that may be a container.
+	// UnknownKind: the same for an existing znode that may be a container.
 	UnknownKind
 	// StaysPersistent: it has a counter now, and the feature level is too low to hold a container.
 	StaysPersistent
