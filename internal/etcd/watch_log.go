@@ -77,9 +77,8 @@ func (l *watchLog) fill(e *watch.Entry[state.KeyValue], c *state.Change, floor i
 	if !c.Deleted {
 		e.Version = c.KeyValue()
 	}
-	before, live := c.Before()
-	e.Live = live || c.Deleted // only existing keys can be deleted
-	if live && l.watcher.prev && c.Revision > floor {
+	e.Live = c.Existed()
+	if before, isKnown := c.Before(); isKnown && l.watcher.prev && c.Revision > floor {
 		e.HasBefore, e.Before = true, before
 	}
 }

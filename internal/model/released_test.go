@@ -39,6 +39,7 @@ var releases = []release{
 	{12, "4af811961d88191399b2061fd5933a1741c725a3"},
 	{13, "5988bd6f07f203767f865ecf348e3a70380a64d3"},
 	{14, "24ddef2d0bf0325dba9e760198081719749ae0fb"},
+	{15, "ff1c3a879a246c26d14f348abc0af77e43e6895d"},
 }
 
 // release is a released commit, with the highest feature level that it supports.

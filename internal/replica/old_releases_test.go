@@ -88,6 +88,10 @@ func legacies() []legacy {
 			name: "level-14", level: 14, identity: wal.Identity{ClusterID: 0x74fe518040143cb0, MemberID: 0x15264f63fcca29dd},
 			boot: 0x14a, digests: map[uint64]uint64{0x14a: 0x92a874fd223d9289, 332: 0x9077c12802b73143},
 		},
+		{ // of commit ff1c3a8; format 12
+			name: "level-15", level: 15, identity: wal.Identity{ClusterID: 0xa327891c3fcc4dd9, MemberID: 0xbfad3debd4d67ce},
+			boot: 0x14a, digests: map[uint64]uint64{0x14a: 0xeb515f71a0eaadaa, 332: 0x4af943ebdf179cb2},
+		},
 	}
 }
 

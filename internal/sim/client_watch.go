@@ -237,7 +237,7 @@ func (l simLog) Changes(revision int64, after uint64, fn func(*watch.Entry[state
 			Key: ch.Key, Revision: ch.Revision, Seq: seq, Deleted: ch.Deleted, Version: ch.KeyValue(),
 			Hidden: !ch.ReadableBy(&command.Caller{Protocol: command.Etcd}),
 		}
-		_, e.Live = ch.Before()
+		e.Live = ch.Existed()
 		return fn(&e)
 	}
 	if after > 0 {

@@ -22,9 +22,10 @@ const (
 	TwelfthLevel    = "4af811961d88191399b2061fd5933a1741c725a3"
 	ThirteenthLevel = "5988bd6f07f203767f865ecf348e3a70380a64d3"
 	FourteenthLevel = "24ddef2d0bf0325dba9e760198081719749ae0fb"
+	FifteenthLevel  = "ff1c3a879a246c26d14f348abc0af77e43e6895d"
 
 	// NewestRelease is the last of them.
-	NewestRelease = FourteenthLevel
+	NewestRelease = FifteenthLevel
 )
 
 // ReleasedProgram returns the program of a released commit. It is built once from the history of this clone, and kept

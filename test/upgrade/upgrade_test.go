@@ -57,6 +57,7 @@ var releases = map[string]string{
 	"level 12": harness.TwelfthLevel,
 	"level 13": harness.ThirteenthLevel,
 	"level 14": harness.FourteenthLevel,
+	"level 15": harness.FifteenthLevel,
 }
 
 // TestReleases upgrades from released programs to the working tree: a cluster under load, data directories and a

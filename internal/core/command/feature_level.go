@@ -46,8 +46,10 @@ const (
 	// LevelEpochEnds brings snapshots of format 12, with the last zxid of each epoch. Each leader records which zxids
 	// it sends to an observer. And an Edit holds containers, so that they do not end.
 	LevelEpochEnds uint64 = 15
+	// LevelFreedFloor makes a compaction free the values that its own revision has replaced or deleted, as in etcd.
+	LevelFreedFloor uint64 = 16
 
 	// LevelNewest is the highest level that this program understands. The state machine must not use it, since the
 	// members of a cluster may have different programs.
-	LevelNewest = LevelEpochEnds + levelsAhead
+	LevelNewest = LevelFreedFloor + levelsAhead
 )

@@ -10,7 +10,7 @@ import (
 const chunkEntries = 1024
 
 type chunk[R any] struct {
-	// before is the sum of the amounts of all entries before the first one that is still in this chunk.
+	// before is the sum of the amounts of all entries before this chunk.
 	before  int64
 	entries [chunkEntries]*Version[R]
 	// toggles has a bit for each entry that created or deleted its key. toggled is the number of such entries before
@@ -87,10 +87,9 @@ func (l *changeLog[R]) pop() {
 	}
 }
 
-// shift removes the oldest entry. amount is the amount of that entry.
-func (l *changeLog[R]) shift(amount int64) {
+// shift removes the oldest entry.
+func (l *changeLog[R]) shift() {
 	*l.slot(l.start) = nil
-	l.chunks[0].before += amount
 	l.start++
 	if l.start < chunkEntries {
 		return

@@ -46,7 +46,7 @@
 // the Version of the oldest entry. If v is below the floor and no pinned view is older than v, every reader stops at v
 // or earlier in the chain. So everything behind v is cut off. If v is a tombstone and still the newest Version, no
 // reader can see the key, and it is removed. A tombstone at the floor stays, because a watch that starts there must
-// report the deletion.
+// report the deletion. ReclaimAtFloor frees the value behind it.
 //
 // The size of the history must follow the floor at once, and the floor can jump over a million entries. So each Version
 // has a fixed amount that disappears together with its entry: the size of its predecessor, unless that was a tombstone,

@@ -95,6 +95,7 @@ type machine struct {
 	seq    uint64
 	rev    int64
 	pinned []uint64
+	trims  bool // it calls ReclaimAtFloor
 }
 
 func (m *machine) write(t *rapid.T) {
@@ -150,6 +151,9 @@ func (m *machine) reclaim(t *rapid.T) {
 	if gone := before - m.space.log.len(); gone > steps || more && gone != steps {
 		t.Fatalf("%d of at most %d entries reclaimed, more is %v", gone, steps, more)
 	}
+	if m.trims {
+		m.space.ReclaimAtFloor(steps, m.oldestPinned())
+	}
 }
 
 // reload copies the space into a new one, as a snapshot does.
@@ -182,6 +186,13 @@ func (m *machine) reload(t *rapid.T) {
 func (m *machine) check(t *rapid.T) {
 	s := m.space
 	keys, live, history := m.model.bytes()
+	if m.trims {
+		history = s.Sizes().History // It depends on what a snapshot had.
+	}
+	above := model{versions: m.model.versions, floor: m.model.floor + 1}
+	if _, _, want := above.bytes(); s.HistoryAboveFloor() != want {
+		t.Fatalf("the history above the floor has %d bytes, want %d", s.HistoryAboveFloor(), want)
+	}
 	if got, want := s.Sizes(), (Sizes{keys, live, history}); got != want {
 		t.Fatalf("sizes are %+v, want %+v", got, want)
 	}
@@ -258,6 +269,9 @@ func (m *machine) checkRevision(t *rapid.T, rev int64) {
 		}
 		if v.rev >= rev {
 			prev, _ := m.model.at(v.key, v.seq-1)
+			if m.trims && v.rev == m.model.floor {
+				prev = ""
+			}
 			want = append(want, fmt.Sprint(v.key, v.seq, v.rev, v.deleted, v.record, "<-", prev))
 		}
 	}
@@ -266,7 +280,7 @@ func (m *machine) checkRevision(t *rapid.T, rev int64) {
 	}
 	text := func(v *Version[string]) string {
 		prev := ""
-		if p := v.Prev().Live(); p != nil {
+		if p := v.Prev().Live(); p != nil && (!m.trims || v.Rev > m.model.floor) {
 			prev = p.Record
 		}
 		return fmt.Sprint(v.Key(), v.Seq(), v.Rev, v.Deleted(), v.Record, "<-", prev)
@@ -392,7 +406,7 @@ func TestManyVersions(t *testing.T) {
 // TestModel compares a space with the list of all versions ever written.
 func TestModel(t *testing.T) {
 	proptest.Check(t, func(t *rapid.T) {
-		m := &machine{space: newTestSpace(), rev: 1}
+		m := &machine{space: newTestSpace(), rev: 1, trims: rapid.Bool().Draw(t, "trims")}
 		t.Repeat(map[string]func(*rapid.T){
 			"":        m.check,
 			"write":   m.write,

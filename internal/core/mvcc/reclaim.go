@@ -18,8 +18,19 @@ func (s *Space[R]) SetFloor(rev int64) {
 		return
 	}
 	s.floor = rev
-	s.sums.freed = s.amountsBefore(s.position(rev))
+	s.sums.freed, s.sums.throughFloor = s.amountsBefore(s.position(rev)), s.amountsBefore(s.position(rev+1))
 }
+
+// setNewest notes the newest version, after the sums have counted it.
+func (s *Space[R]) setNewest(seq uint64, rev int64) {
+	if s.seq, s.rev = seq, rev; rev <= s.floor {
+		s.sums.throughFloor = s.sums.freeable
+	}
+}
+
+// HistoryAboveFloor is Sizes.History without the tombstones at the floor, and without the versions that were replaced
+// there. Unlike that, it is the same in a space that was loaded without those versions.
+func (s *Space[R]) HistoryAboveFloor() int64 { return s.sums.freeable - s.sums.throughFloor }
 
 // Reopen makes an earlier floor the floor again. Nothing may have been reclaimed since, and nothing may be written
 // later.
@@ -30,15 +41,15 @@ func (s *Space[R]) position(rev int64) int {
 	return s.log.search(func(v *Version[R]) bool { return v.Rev >= rev })
 }
 
-// amountsBefore returns the sum of the amounts of all entries ever logged before position pos.
+// amountsBefore returns the sum of the amounts of all entries ever logged before position pos. It counts backwards,
+// because earlier entries may have lost their predecessors.
 func (s *Space[R]) amountsBefore(pos int) int64 {
-	if pos == s.log.end {
-		return s.sums.freeable
+	sum, end := s.sums.freeable, s.log.end
+	if next := pos/chunkEntries + 1; next < len(s.log.chunks) {
+		sum, end = s.log.chunks[next].before, next*chunkEntries
 	}
-	i := pos / chunkEntries
-	sum := s.log.chunks[i].before
-	for p := max(i*chunkEntries, s.log.start); p < pos; p++ {
-		sum += s.sums.amount(s.log.at(p))
+	for ; pos < end; pos++ {
+		sum -= s.sums.amount(s.log.at(pos))
 	}
 	return sum
 }
@@ -88,16 +99,43 @@ func (s *Space[R]) Reclaim(steps int, oldestPinned uint64) (more bool) {
 			return true
 		}
 		v := s.log.first()
-		s.log.shift(s.sums.amount(v))
-		s.floorSeq = v.Seq()
-		s.keys.settle(v)
-		s.keys.skipLists.cut(v.prev)
-		v.prev = nil
+		s.log.shift()
+		s.cutBehind(v)
 		if v.Deleted() && s.keys.newest(v) {
 			s.keys.remove(v)
 		}
 	}
 	return false
+}
+
+// ReclaimAtFloor frees the versions that were replaced at the floor. Only a reader of the floor's own changes notices:
+// they lose their predecessors. It does nothing until Reclaim has finished, and has the same arguments and result.
+func (s *Space[R]) ReclaimAtFloor(steps int, oldestPinned uint64) (more bool) {
+	if s.log.len() == 0 || s.log.first().Rev != s.floor {
+		return false
+	}
+	s.ChangesAfter(s.trimmedSeq, func(v *Version[R]) bool {
+		if v.Rev > s.floor || v.Seq() > oldestPinned {
+			return false
+		}
+		if more = steps <= 0; more {
+			return false
+		}
+		if v.prev != nil && v.prev.Rev < s.floor {
+			s.cutBehind(v)
+		}
+		s.trimmedSeq, steps = v.Seq(), steps-1
+		return true
+	})
+	return more
+}
+
+// cutBehind makes v the oldest version of its key.
+func (s *Space[R]) cutBehind(v *Version[R]) {
+	s.floorSeq = max(s.floorSeq, v.Seq())
+	s.keys.settle(v)
+	s.keys.skipLists.cut(v.prev)
+	v.prev = nil
 }
 
 // reclaimable returns whether no reader needs the oldest log entry.

@@ -8,6 +8,8 @@ type sums[R any] struct {
 	liveKeys int
 	freeable int64 // sum of the amounts of all entries ever logged; see amount
 	freed    int64 // the part of freeable that is below the floor
+
+	throughFloor int64 // the part that is below it or at it
 }
 
 // add adds a version that has become the newest of its key.

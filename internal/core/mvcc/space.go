@@ -3,8 +3,8 @@ package mvcc
 import "github.com/okapi-kv/okapi/internal/invariant"
 
 // Space is one key space, with one writer. Readers can run at the same time, but not during a method that changes the
-// Space: Write, Update, Insert, Delete, InsertTombstone, Rollback, SetFloor, Reclaim, Load, LoadDone, Settle and
-// Tombstones.Link. The package comment has the invariants.
+// Space: Write, Update, Insert, Delete, InsertTombstone, Rollback, SetFloor, Reclaim, ReclaimAtFloor, Load, LoadDone,
+// Settle and Tombstones.Link. The package comment has the invariants.
 type Space[R any] struct {
 	maker maker[R]
 	keys  keyset[R]
@@ -17,8 +17,9 @@ type Space[R any] struct {
 	changing bool   // true while a version is being entered or undone
 	undone   uint64 // number of versions undone, ever
 
-	floor    int64
-	floorSeq uint64 // that of the newest entry that has left the log
+	floor      int64
+	floorSeq   uint64 // that of the newest entry that has left the log, or has lost its predecessor
+	trimmedSeq uint64 // how far ReclaimAtFloor has come
 
 	loading []loadedVersion[R] // the versions between Load and LoadDone
 }
@@ -100,9 +101,9 @@ func IsBroken[R any](s *Space[R]) bool { return s.changing }
 
 // enter adds a version to the log and the sums.
 func (s *Space[R]) enter(v *Version[R]) {
-	s.seq, s.rev = v.Seq(), v.Rev
 	s.log.push(v, s.sums.freeable, (v.prev.Live() == nil) != v.Deleted())
 	s.sums.add(v)
+	s.setNewest(v.Seq(), v.Rev)
 }
 
 // Rollback undoes every change with a Seq above seq, newest first, as if it had never happened. There must be no view
@@ -121,11 +122,11 @@ func (s *Space[R]) Rollback(seq uint64) {
 		s.undone++
 		s.changing = false
 	}
-	s.seq, s.rev = s.floorSeq, s.floor
-	if s.log.len() > 0 {
-		v := s.log.last()
-		s.seq, s.rev = v.Seq(), v.Rev
+	if s.log.len() == 0 {
+		s.setNewest(s.floorSeq, s.floor)
+		return
 	}
+	s.setNewest(s.log.last().Seq(), s.log.last().Rev)
 }
 
 // undo makes the version before v the newest again. If that version can no longer be read, it removes the key.

@@ -324,3 +324,23 @@ func TestAuthorsAreFree(t *testing.T) {
 		t.Errorf("a version takes %d bytes, want %d", got, want)
 	}
 }
+
+func TestReclaimAtFloorFreesDeletedValues(t *testing.T) {
+	const keys = 3 * chunkEntries / 2
+	s := newTestSpace()
+	for i := range uint64(keys) {
+		s.Write(fmt.Sprint(i), 1+i, 1, "value")
+	}
+	for i := range uint64(keys) {
+		s.Delete(s.Get(fmt.Sprint(i)), 1+keys+i, 2, "")
+	}
+	s.SetFloor(2)
+	for _, pinned := range []uint64{keys, 2 * keys} {
+		for s.Reclaim(100, pinned) || s.ReclaimAtFloor(100, pinned) {
+			continue
+		}
+		if isKept := s.Get(fmt.Sprint(keys-1)).Prev() != nil; isKept != (pinned == keys) || s.HistoryAboveFloor() != 0 {
+			t.Errorf("with a reader at %d: kept is %v, and the history has %d bytes", pinned, isKept, s.HistoryAboveFloor())
+		}
+	}
+}

@@ -117,7 +117,8 @@ func (t *Tombstones[R]) Link(from, to int, seq uint64, rev int64, author uint32)
 	}
 	s.sums.liveKeys -= len(run)
 	clearLive(&s.keys.index, run)
-	s.seq, s.rev, s.changing = seq+uint64(len(run))-1, rev, false
+	s.setNewest(seq+uint64(len(run))-1, rev)
+	s.changing = false
 }
 
 // takeChunk returns an empty chunk for the log.

@@ -34,7 +34,7 @@ func MayBackUp(v View, c *command.Caller) Code {
 			return true
 		})
 		for _, newest := range keys {
-			kept = versionsToExport(newest, v.seq, m.tree.Floor(), kept[:0], &p)
+			kept = spaceFormat[znode]{floor: m.tree.Floor()}.versionsToExport(newest, v.seq, kept[:0], &p)
 			for _, z := range kept {
 				if code := mayBackUpZnode(m, c, z, &asked, &p); code != OK {
 					return code

@@ -86,6 +86,11 @@ func (c *Change) Before() (KeyValue, bool) {
 	return c.before.keyValue(c.view.m.mount.prefix, false), true
 }
 
+// Existed reports whether the key existed just before the change, also if Before no longer knows it.
+func (c *Change) Existed() bool {
+	return c.Deleted || c.before.value != nil || c.now.value != nil && c.now.value.version > 1 || c.before.node != nil && !c.before.isDeleted
+}
+
 // ReadableBy says whether the caller may learn of the change. Both the access list that the znode had and the latest
 // one must let it read. Plain keys have none.
 func (c *Change) ReadableBy(caller *command.Caller) bool {

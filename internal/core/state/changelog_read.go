@@ -61,6 +61,9 @@ func (l ChangeLog) plainChange(c *Change, v *plainVersion, fn func(*Change, uint
 	}
 	c.Key, c.Revision, c.Deleted = v.Key(), v.Rev, v.Deleted()
 	c.now, c.before = plainRow(v), plainRow(v.Prev())
+	if m := l.view.m; v.Rev <= m.plain.Floor() && m.freesFloor() {
+		c.before = row{} // whether or not Reclaim has come so far
+	}
 	return fn(c, v.Seq())
 }
 

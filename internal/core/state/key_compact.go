@@ -18,6 +18,9 @@ func (m *Machine) compact(c *command.Compact) (Code, any) {
 	return OK, nil
 }
 
+// freesFloor reports whether the changes of plain keys at the compacted revision have no predecessors.
+func (m *Machine) freesFloor() bool { return m.level >= command.LevelFreedFloor }
+
 // Reclaim frees up to steps versions in each space that nobody can read any more, and says whether there is more to
 // free.
 //
@@ -30,6 +33,9 @@ func (m *Machine) Reclaim(steps int, oldestPinned uint64) (more bool) {
 		oldestPlain = min(oldestPlain, due[0].from)
 	}
 	plain := m.plain.Reclaim(steps, oldestPlain)
+	if !plain && m.freesFloor() {
+		plain = m.plain.ReclaimAtFloor(steps, oldestPlain)
+	}
 	tree := m.tree.Reclaim(steps, oldestPinned)
 	return SettleDeleted(m, steps) || plain || tree
 }

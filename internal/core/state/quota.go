@@ -69,7 +69,11 @@ func countList(m *Machine, old, next *accessList) {
 // plainBytes returns the logical size of plain keys, their history, and the etcd leases.
 func (m *Machine) plainBytes() int64 {
 	leases := len(m.leases.byID) - m.leases.sessions
-	return m.plain.Sizes().Live + m.plain.Sizes().History + int64(leases)*leaseBytes
+	sizes := m.plain.Sizes()
+	if m.freesFloor() {
+		sizes.History = m.plain.HistoryAboveFloor()
+	}
+	return sizes.Live + sizes.History + int64(leases)*leaseBytes
 }
 
 // treeBytes returns the logical size of the znodes, their history, and the sessions.
@@ -168,4 +172,10 @@ func (v View) Sizes() Sizes {
 		Plain: v.m.plainBytes(), Tree: v.m.treeBytes(),
 		PlainLive: v.m.plain.Sizes().Live, TreeLive: v.m.tree.Sizes().Live,
 	}
+}
+
+// SnapshotBytes estimates the size of a snapshot.
+func SnapshotBytes(v View) int64 {
+	items := int64(v.m.plain.Sizes().Keys + v.m.tree.Sizes().Keys)
+	return v.m.plainBytes() + v.m.treeBytes() - items*(recordBytes-versionBytes)
 }

@@ -284,7 +284,7 @@ func TestNeededVersions(t *testing.T) {
 		{1, 0, nil},
 	} {
 		var got []int64
-		for _, v := range versionsToExport(sp.Get("k"), tt.seq, tt.floor, nil, &stepper{}) {
+		for _, v := range (spaceFormat[value]{floor: tt.floor}).versionsToExport(sp.Get("k"), tt.seq, nil, &stepper{}) {
 			got = append(got, v.Rev)
 		}
 		same(t, fmt.Sprintf("at %d with floor %d", tt.seq, tt.floor), got, tt.want)

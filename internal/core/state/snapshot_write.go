@@ -39,7 +39,7 @@ func (m *Machine) Export(v View, w Sink) error {
 	x.steps = stepper{bounds: &m.bounds, yield: x.flush}
 	plain := spaceFormat[value]{
 		kind: recordPlain, floor: m.plain.Floor(), data: valueData, bits: plainBits, write: (*encoder).value,
-		across: func(*value) value { return value{} },
+		across: func(*value) value { return value{} }, freesFloor: m.freesFloor(),
 	}
 	tree := spaceFormat[znode]{
 		kind: recordTree, floor: m.tree.Floor(), data: nodeData, bits: treeBits, write: (*encoder).node,

@@ -15,6 +15,8 @@ type spaceFormat[R any] struct {
 	write func(*encoder, *R, byte) // encodes the rest
 	// across returns what the first version of a key may share with the last one of the key before.
 	across func(last *R) R
+	// freesFloor leaves out the versions that were replaced at the floor.
+	freesFloor bool
 }
 
 // exportSpace writes the keys of one space.
@@ -33,7 +35,7 @@ func exportSpace[R any](x *export, sp *mvcc.Space[R], f spaceFormat[R]) {
 		})
 		// Versions do not change, and Reclaim waits: the machine may run at any point from here on.
 		for _, newest := range keys {
-			if kept = versionsToExport(newest, x.view.seq, f.floor, kept[:0], &x.steps); len(kept) > 0 {
+			if kept = f.versionsToExport(newest, x.view.seq, kept[:0], &x.steps); len(kept) > 0 {
 				last = exportKey(x, f, kept, last)
 			}
 		}
@@ -46,17 +48,17 @@ func exportSpace[R any](x *export, sp *mvcc.Space[R], f spaceFormat[R]) {
 // versionsToExport appends the versions of a key that the snapshot has, newest first. These are the versions at or
 // above the floor and, unless it is a tombstone, the one before. Reads at the floor find that one, and the size of the
 // history counts it.
-func versionsToExport[R any](v *mvcc.Version[R], seq uint64, floor int64, kept []*mvcc.Version[R], p *stepper) []*mvcc.Version[R] {
+func (f spaceFormat[R]) versionsToExport(v *mvcc.Version[R], seq uint64, kept []*mvcc.Version[R], p *stepper) []*mvcc.Version[R] {
 	for ; v != nil; v = v.Prev() {
 		p.step(0)
 		if v.Seq() > seq {
 			continue
 		}
-		if v.Rev >= floor {
+		if v.Rev >= f.floor {
 			kept = append(kept, v)
 			continue
 		}
-		if !v.Deleted() {
+		if isFreed := f.freesFloor && len(kept) > 0 && kept[len(kept)-1].Rev == f.floor; !v.Deleted() && !isFreed {
 			kept = append(kept, v)
 		}
 		break

@@ -102,7 +102,7 @@ func TestLongHistoryIsRefused(t *testing.T) {
 	}
 	x := &export{steps: stepper{bounds: &Bounds{}}}
 	pages := make([]byte, 256<<20, 257<<20) // never touched
-	kept := versionsToExport(sp.Get("k"), 5, 0, nil, &x.steps)
+	kept := spaceFormat[value]{}.versionsToExport(sp.Get("k"), 5, nil, &x.steps)
 	calls := 0
 	f := spaceFormat[value]{data: func(*value) []byte { calls++; return pages[calls:] }}
 	if reserve(x, f, kept) {
