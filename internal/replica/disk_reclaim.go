@@ -80,19 +80,26 @@ func (m *diskMonitor) replaceFiles(free int64) {
 	}
 	defer r.snapshots.writing.Unlock()
 	saved, missing := r.store.Saved().Index, leastSpace(r.opts.DiskReserve)-free
-	newest, older := m.snapshotBytes(saved)
+	room, err := vfs.Free(disk.FS, disk.SnapshotDir())
+	if err != nil {
+		return
+	}
+	var needed, newest, older int64
+	r.store.Read(func(v state.View) { needed = state.SnapshotBytes(v) })
+	gain := int64(disk.Log.BytesAfter(0))
+	if room < leastSpace(r.opts.DiskReserve) { // Otherwise only the log's own disk is low.
+		newest, older = m.snapshotBytes(saved)
+		gain += newest - needed
+	}
 	if saved == m.settledAt { // The Node knows it by now, and offers no older one.
-		if room, err := vfs.Free(disk.FS, disk.SnapshotDir()); err == nil && room < leastSpace(r.opts.DiskReserve) && older >= missing && m.isPurged {
+		if older >= max(missing, 1) && m.isPurged {
 			r.shrinkArchive(math.MaxInt64, true) // It needs those that are left.
 		}
 		m.isPurged = snapshot.PurgeExcept(disk.FS, disk.SnapshotDir(), saved, 1, r.archive.Needs) == nil
 	} else {
 		m.settledAt, m.isPurged = saved, false
 	}
-	var needed int64
-	r.store.Read(func(v state.View) { needed = v.Sizes().Plain + v.Sizes().Tree })
-	gain := newest + int64(disk.Log.BytesAfter(0)) - needed
-	if gain >= max(gainBytesMin, missing-older) && free-needed >= r.opts.DiskReserve/2 {
+	if gain >= max(gainBytesMin, missing-older) && room-needed >= r.opts.DiskReserve/2 {
 		r.eraser.surplus.CompareAndSwap(0, r.store.Applied())
 	}
 }
