@@ -3,13 +3,15 @@ package load
 import (
 	"context"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/parallel"
 )
 
 // runCallers runs each caller in a goroutine of its own. The callers make their requests by r.call.
 func (r *run) runCallers(ctx context.Context) {
 	const ahead = 1 << 16 // how many due requests can wait for a caller
 	due := make(chan time.Duration, ahead)
-	runEach(r.Callers+1, func(i int) {
+	parallel.Run(r.Callers+1, func(i int) {
 		switch {
 		case i < r.Callers:
 			r.callAll(ctx, i, due)

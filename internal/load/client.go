@@ -7,6 +7,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/parallel"
 )
 
 // client is one connection with its callers.
@@ -38,7 +40,7 @@ func (r *run) runOpen(ctx context.Context) ([]*client, error) {
 	clients := make([]*client, min(r.Connections, r.Callers))
 	errs := make([]error, len(clients))
 	const atOnce = 100
-	runEach(min(atOnce, len(clients)), func(from int) {
+	parallel.Run(min(atOnce, len(clients)), func(from int) {
 		for i := from; i < len(clients) && errs[from] == nil; i += atOnce {
 			places := r.Callers / len(clients)
 			if i < r.Callers%len(clients) {
@@ -90,7 +92,7 @@ func (r *run) runClients(ctx context.Context, clients []*client) {
 			c.close()
 		}
 	})()
-	runEach(len(clients)+1, func(i int) {
+	parallel.Run(len(clients)+1, func(i int) {
 		switch {
 		case i < len(clients):
 			clients[i].work(ctx)

@@ -11,6 +11,8 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/okapi-kv/okapi/internal/parallel"
 )
 
 // stock makes requests with grpc-go and etcd's own messages, like most clients of etcd. It needs several times the
@@ -64,7 +66,7 @@ func (s *stock) connect(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, dialTime)
 	defer cancel()
 	const atOnce = 100
-	runEach(min(atOnce, len(s.conns)), func(from int) {
+	parallel.Run(min(atOnce, len(s.conns)), func(from int) {
 		for i := from; i < len(s.conns); i += atOnce {
 			c := s.conns[i]
 			c.Connect()

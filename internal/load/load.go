@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/parallel"
 )
 
 // Load describes requests to servers, and how they are made.
@@ -126,7 +128,7 @@ func (l *Load) Run(ctx context.Context) (*Result, error) {
 	l.measure(func() {
 		done := make(chan struct{})
 		r.began = time.Now()
-		runEach(2, func(i int) {
+		parallel.Run(2, func(i int) {
 			if i == 0 {
 				work(ctx)
 				close(done)
@@ -149,15 +151,6 @@ func (l *Load) measure(part func()) {
 		return
 	}
 	l.Wrap(part)
-}
-
-// runEach calls do for each number below n, all at the same time, and waits for them.
-func runEach(n int, do func(i int)) {
-	var all sync.WaitGroup
-	for i := range n {
-		all.Go(func() { do(i) })
-	}
-	all.Wait()
 }
 
 // reportProgress calls Progress regularly until done is closed.

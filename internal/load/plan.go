@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/okapi-kv/okapi/internal/parallel"
 )
 
 // Plan is one workload or a mix of several, with the keys that they use.
@@ -31,7 +33,7 @@ func (p *Plan) needs(what ...Need) bool {
 // none is left, err is the first of them.
 func (p *Plan) DropUnreachable(ctx context.Context) (lost []error, err error) {
 	errs := make([]error, len(p.Targets))
-	runEach(len(p.Targets), func(i int) {
+	parallel.Run(len(p.Targets), func(i int) {
 		l, err := p.Targets[i].dial(ctx, p.zooKeeper(), 1)
 		if errs[i] = err; err == nil {
 			l.disconnect()

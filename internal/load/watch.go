@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/okapi-kv/okapi/internal/parallel"
 )
 
 // watchLoad is a set of watches on one key or znode, with a client that writes to it. The client writes again when all
@@ -55,7 +57,7 @@ func (p *Plan) RunWatches(ctx context.Context, watches int) (r *Result, err erro
 	const atOnce = 100
 	slots, stop, opened := make(chan struct{}, atOnce), make(chan struct{}), sync.WaitGroup{}
 	opened.Add(connections)
-	runEach(connections+1, func(i int) {
+	parallel.Run(connections+1, func(i int) {
 		if i < connections {
 			all[i] = watcher{watchLoad: f, tally: &f.tallies[i%tallies], unconfirmed: (watches + i) / connections}
 			slots <- struct{}{}

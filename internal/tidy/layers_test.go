@@ -12,7 +12,7 @@ import (
 
 // groups are the layers. A row of the table may name a group or single packages.
 var groups = map[string][]string{
-	"support": {"internal/invariant", "internal/clock", "internal/vfs", "internal/telemetry", "internal/keystore", "internal/ports", "internal/budget", "internal/rounds", "internal/kerberos"},
+	"support": {"internal/invariant", "internal/clock", "internal/vfs", "internal/telemetry", "internal/keystore", "internal/ports", "internal/budget", "internal/rounds", "internal/parallel", "internal/kerberos"},
 	"core":    {"internal/core/command", "internal/core/mvcc", "internal/core/state", "internal/core/watch", "internal/core/job"},
 	// edge-core is the part of the core that the adapters may use: commands, views and events, but not the store.
 	"edge-core": {"internal/core/command", "internal/core/state", "internal/core/watch", "internal/core/job"},
@@ -56,6 +56,7 @@ var layers = []layer{
 	{"internal/ports", "", whySupport},
 	{"internal/budget", "", whySupport},
 	{"internal/rounds", "", whySupport},
+	{"internal/parallel", "", whySupport},
 	{"internal/kerberos", "", whySupport},
 	{"internal/certtest", "", whySupport},
 	{"internal/effort", "", whySupport},
@@ -99,7 +100,7 @@ var layers = []layer{
 	{"internal/zk/quorum", "internal/zk/jute", whyJute},
 	{"internal/etcdclient", "", "a client knows the protocol of a server, not what it is used for"},
 	{"internal/remote", "internal/core/command internal/core/state internal/zk/jute", "what plans requests for another server has no connection to it"},
-	{"internal/follow", "internal/remote internal/etcdclient internal/core/command internal/core/state internal/zkfile internal/etcdfile internal/zk/jute internal/zk/quorum", "what follows another server knows its protocol and its files, and proposes what it hears"},
+	{"internal/follow", "internal/parallel internal/remote internal/etcdclient internal/core/command internal/core/state internal/zkfile internal/etcdfile internal/zk/jute internal/zk/quorum", "what follows another server knows its protocol and its files, and proposes what it hears"},
 	{"internal/learners", "internal/core/command internal/core/state internal/zkfile internal/zk/jute internal/zk/quorum", "what leads another server knows its protocol, and reaches the member through an interface that it defines itself"},
 	{"internal/zk", "support edge-core internal/cluster internal/auth internal/zk/jute", whyEdge},
 	{"internal/etcd/rpc", "internal/invariant internal/clock internal/budget", whyRPC},
@@ -120,7 +121,7 @@ var layers = []layer{
 	{"internal/server/host", "internal/clock internal/api", "the process and its machine know no cluster"},
 	{"internal/server", "support core disk consensus edge internal/audit internal/api internal/console internal/config internal/discovery internal/dns internal/follow internal/learners internal/server/host", whyTop},
 	{"internal/client", "support internal/api internal/config", whyTool},
-	{"internal/load", "internal/zk/jute", "a load generator knows protocols, not servers"},
+	{"internal/load", "internal/parallel internal/zk/jute", "a load generator knows protocols, not servers"},
 	{"internal/terminal", "", "an output knows texts, not what they are about"},
 	{"internal/kubernetes", "", "a codec knows bytes, not where they are stored"},
 	{"internal/plan", "internal/api internal/core/job internal/core/state", "a plan has no connection: its caller reads the items and sends the edits"},

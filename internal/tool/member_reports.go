@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/client"
@@ -98,13 +97,4 @@ func btoi(b bool) int {
 		return 1
 	}
 	return 0
-}
-
-// runEach calls do for 0 to n-1 at the same time, and returns when all calls have returned.
-func runEach(n int, do func(i int)) {
-	var all sync.WaitGroup
-	for i := range n {
-		all.Go(func() { do(i) })
-	}
-	all.Wait()
 }

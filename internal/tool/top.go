@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/parallel"
 	"github.com/okapi-kv/okapi/internal/terminal"
 )
 
@@ -63,7 +64,7 @@ func lookAtTraffic(ctx context.Context, s *session, interval time.Duration) (sum
 		}
 	}
 	all, errs := make([]api.Traffic, len(members)), make([]error, len(members))
-	runEach(len(members), func(i int) {
+	parallel.Run(len(members), func(i int) {
 		errs[i] = s.GetFrom(ctx, members[i], "traffic?"+url.Values{"for": {interval.String()}}.Encode(), &all[i])
 	})
 	if err := ctx.Err(); err != nil {
