@@ -23,10 +23,12 @@ func (f *EtcdFollower) finish(ctx context.Context, a *attempt) (paused time.Dura
 	}
 	defer source.close()
 	var stopped time.Time
+	renewer := leaseRenewer{source: source}
 	err = a.inTurn(
 		func() error { return f.compare(ctx, source, revision) },
 		func() error { return f.updateTTLs(ctx, source) },
 		func() error { return f.updateUsers(ctx, source) },
+		func() error { renewer.prepareFence(ctx); return nil },
 		func() error { return a.begin(ctx) },
 		func() error { stopped = time.Now(); return source.stopWrites(ctx, a.Fence) },
 		func() error { return source.refuseAlarms(ctx, a.Fence.isForeign) }, // Another cluster may do the same now.
@@ -40,7 +42,7 @@ func (f *EtcdFollower) finish(ctx context.Context, a *attempt) (paused time.Dura
 		return 0, err
 	}
 	paused = time.Since(stopped)
-	if _, err := (&leaseRenewer{source: source}).renew(ctx); err != nil {
+	if _, err := renewer.renew(ctx); err != nil {
 		f.o.Log.Warn("the leases of the etcd were not renewed: if they run out, okapi follow undo etcd needs a restart there first", "reason", err)
 	}
 	f.o.Log.Info("this cluster has taken over the keys of the etcd", "revision", f.o.followed().Revision, "paused", paused)

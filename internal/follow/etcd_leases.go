@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/parallel"
 )
 
 // leaseRenewer renews the leases of an etcd that the cluster has replaced. The etcd takes no writes, so its leases do
@@ -33,44 +35,83 @@ func (k *leaseRenewer) renew(ctx context.Context) (ranOut int, err error) {
 	if err != nil {
 		return 0, shorten(err)
 	}
-	var due []int64
+	var due, doubtful []int64
 	now, was := time.Now(), k.leases
 	k.leases = make(map[int64]renewedLease, len(list.Leases))
 	for _, l := range list.Leases {
 		kept, known := was[l.ID]
 		if !known || now.Sub(kept.at) >= kept.ttl {
-			left, ttl, err := k.source.lease(ctx, l.ID)
-			if err != nil {
-				return 0, shorten(err)
-			}
-			kept = renewedLease{ttl: time.Duration(ttl) * time.Second}
-			if left < 0 || left == 0 && !k.renewExpiring(ctx, l.ID) {
-				ranOut++
-				continue
-			}
-		}
-		if k.leases[l.ID] = kept; now.Sub(kept.at) >= kept.ttl/renewsPerTTL {
+			doubtful = append(doubtful, l.ID)
+		} else if k.leases[l.ID] = kept; now.Sub(kept.at) >= kept.ttl/renewsPerTTL {
 			due = append(due, l.ID)
 		}
 	}
 	renewed, err := k.source.renew(ctx, due)
 	for _, id := range renewed {
-		kept := k.leases[id]
-		kept.at = now
-		k.leases[id] = kept
+		k.leases[id] = renewedLease{k.leases[id].ttl, now}
 	}
-	return ranOut, err
+	if err != nil {
+		return 0, err
+	}
+	return k.renewApart(ctx, doubtful)
+}
+
+// renewsAtOnce limits the parallel requests of renewApart.
+const renewsAtOnce = 64
+
+// renewApart renews each lease on a stream of its own, so that one that has run out delays no other.
+func (k *leaseRenewer) renewApart(ctx context.Context, ids []int64) (ranOut int, _ error) {
+	results, errs := make([]renewedLease, len(ids)), make([]error, min(len(ids), renewsAtOnce))
+	parallel.Run(len(errs), func(worker int) {
+		for i := worker; i < len(ids) && errs[worker] == nil; i += len(errs) {
+			results[i], errs[worker] = k.source.renewOne(ctx, ids[i])
+		}
+	})
+	for i, l := range results {
+		if l == (renewedLease{}) {
+			ranOut++
+		} else {
+			k.leases[ids[i]] = l
+		}
+	}
+	return ranOut, cmp.Or(errs...)
 }
 
 // renewExpiringMax limits a request for a lease that has less than a second left, or none.
 const renewExpiringMax = 200 * time.Millisecond
 
-// renewExpiring renews a lease that may have run out. It reports whether it has not.
-func (k *leaseRenewer) renewExpiring(ctx context.Context, id int64) bool {
-	ctx, cancel := context.WithTimeout(ctx, renewExpiringMax)
-	defer cancel()
-	renewed, _ := k.source.renew(ctx, []int64{id}) // An error means that it has.
-	return len(renewed) > 0
+// renewOne renews a lease. It returns the zero value if that has run out.
+func (s *etcdSource) renewOne(ctx context.Context, id int64) (renewedLease, error) {
+	asked := time.Now()
+	left, ttl, err := s.lease(ctx, id)
+	if err != nil {
+		return renewedLease{}, shorten(err)
+	}
+	var renewed []int64
+	if left > 0 {
+		renewed, err = s.renew(ctx, []int64{id})
+	} else if left == 0 {
+		soon, cancel := context.WithTimeout(ctx, renewExpiringMax)
+		defer cancel()
+		renewed, _ = s.renew(soon, []int64{id}) // An error means that it has run out.
+	}
+	if len(renewed) == 0 {
+		return renewedLease{}, err
+	}
+	return renewedLease{time.Duration(ttl) * time.Second, asked}, nil
+}
+
+// An etcd ends the leases that have run out twice a second. prepareFence waits for that expiryChecks times.
+const expiryChecks, expiryInterval = 20, 100 * time.Millisecond
+
+// prepareFence renews all leases, and waits until the etcd has ended the others. Behind the fence it could not, and a
+// rollback would be refused. A failure is no reason to stop the cutover.
+func (k *leaseRenewer) prepareFence(ctx context.Context) {
+	for range expiryChecks {
+		if ranOut, err := k.renew(ctx); err != nil || ranOut == 0 || !wait(ctx, expiryInterval) {
+			return
+		}
+	}
 }
 
 func (k *leaseRenewer) disconnect() {
@@ -125,4 +166,4 @@ func leaseTTLs(m Member) map[int64]int64 {
 }
 
 // errLeasesRanOut says that undo cannot begin.
-var errLeasesRanOut = errors.New("some leases have run out at the etcd, and would delete their keys there: restart the leader of the etcd, so that they have their whole time again. Then try again")
+var errLeasesRanOut = errors.New("some leases have run out at the etcd, and would delete their keys there: run etcdctl move-leader or restart the leader of the etcd, so that they have their whole time again. Then try again")

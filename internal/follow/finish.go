@@ -79,7 +79,7 @@ func (f *Follower) replaceStopped(ctx context.Context, a *attempt) (paused time.
 	}
 	if checked := f.epoch.Load() << 32; !byFiles {
 		if len(voters(f.o.listed())) != 1 { // They may have logged proposals that were never committed.
-			checked = state.LastOfEpoch(checked)
+			checked = max(checked, f.proposed.Load(), f.o.Member.Published().Zxid) + f.o.Records.Load().Sessions
 		}
 		if err := f.setChecked(ctx, checked); err != nil {
 			return 0, err

@@ -133,6 +133,8 @@ type Follower struct {
 	observesOn bool
 	// epoch is that of the last leader that okapi has connected to.
 	epoch atomic.Int64
+	// proposed is reader.pinged of the last stream that has ended.
+	proposed atomic.Int64
 	// triedAt is when okapi last asked a single server how far it is. At toldAt, it had the transaction toldZxid.
 	triedAt, toldAt time.Time
 	toldZxid        int64

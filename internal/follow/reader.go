@@ -29,6 +29,9 @@ type reader struct {
 	askedAt, completeAt time.Time
 	gotSnapshot         bool
 
+	// pinged is the zxid of the last ping. It can be that of a proposal.
+	pinged int64
+
 	mu sync.Mutex
 	// snapshot is the last snapshot that was sent.
 	snapshot *os.File
@@ -47,6 +50,7 @@ func (r *reader) run() error {
 			continue
 		}
 		if err == nil && e.Type == quorum.TypePing {
+			r.pinged = e.Zxid
 			err = r.source.AnswerPing(e.Zxid, nil)
 		}
 		if err == nil {

@@ -40,6 +40,7 @@ func (w *writer) runUntilEnd(ctx context.Context) error {
 	var isWhole atomic.Bool
 	reading.Go(func() {
 		err := w.reader.run()
+		w.f.proposed.Store(w.reader.pinged)
 		isWhole.Store(w.reader.isWhole(err))
 		w.waiting.end(err)
 	})

@@ -40,8 +40,8 @@ func (s *Server) refusal(ctx context.Context, id, accepted, offered int64) error
 	return s.o.Admission.Offer(ctx, id, accepted, offered)
 }
 
-// recordsEpochs reports whether the feature level lets Admit store anything.
-func (s *Server) recordsEpochs() (records bool) {
-	s.o.Member.Read(func(v state.View) { records = state.Level(v) >= command.LevelEpochEnds })
-	return records
+// admissionLevel returns the feature level, within those that differ in what an Admission stores.
+func (s *Server) admissionLevel() (level uint64) {
+	s.o.Member.Read(func(v state.View) { level = state.Level(v) })
+	return min(max(level, command.LevelLedEpochs-1), command.LevelEpochEnds)
 }

@@ -155,7 +155,7 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 	if err != nil {
 		return err
 	}
-	isRecorded := l.s.recordsEpochs()
+	level := l.s.admissionLevel()
 	refuse := func(id, accepted int64) error { return l.s.refusal(ctx, id, accepted, l.epoch) }
 	if l.conn, err = quorum.Accept(conn, l.epoch, silenceMax, refuse); err != nil {
 		return err
@@ -174,7 +174,7 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 	l.s.o.Log.Info("an observer follows this cluster", "address", l.address, "server", l.conn.ID, "zxid", fmt.Sprintf("%#x", l.sent))
 	ctx, stop := context.WithCancel(ctx)
 	var sending sync.WaitGroup
-	sending.Go(func() { l.runSender(ctx, isRecorded) })
+	sending.Go(func() { l.runSender(ctx, level) })
 	sending.Go(func() { l.runSyncs(ctx) })
 	defer sending.Wait()
 	defer stop()
@@ -254,7 +254,7 @@ func (l *learner) Write(b []byte) (int, error) {
 
 // runSender sends replies, transactions and pings until the connection ends. If Admit could not record the epoch, it
 // ends the connection once the feature level allows that.
-func (l *learner) runSender(ctx context.Context, isRecorded bool) {
+func (l *learner) runSender(ctx context.Context, level uint64) {
 	defer l.s.journal.wait(l.wake)()
 	pings := time.NewTicker(pingInterval)
 	defer pings.Stop()
@@ -269,7 +269,7 @@ func (l *learner) runSender(ctx context.Context, isRecorded bool) {
 			return
 		case <-l.wake:
 		case <-pings.C:
-			if epoch, _, err := l.s.leads(); err != nil || epoch != l.epoch || !isRecorded && l.s.recordsEpochs() {
+			if epoch, _, err := l.s.leads(); err != nil || epoch != l.epoch || level != l.s.admissionLevel() {
 				_ = l.conn.Close() // The observer looks for the leader.
 				return
 			}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -78,4 +79,16 @@ func TestWayBackNeverCallsALiveLeaseGone(t *testing.T) {
 		o.await("belong to this cluster now", "follow finish")
 		o.await("The etcd has all keys", "follow undo")
 	}
+}
+
+// Leases run out all the time. One that does so at the fence can be neither ended nor renewed.
+func TestWayBackAfterLeasesEndedAtTheCutover(t *testing.T) {
+	o, etcd := startEtcdTrial(t)
+	there := etcdClient(t, etcd)
+	for range 210 {
+		succeed(t, errorOf(there.Grant(t.Context(), 10)))
+		time.Sleep(50 * time.Millisecond)
+	}
+	o.want("belong to this cluster now", "follow finish")
+	o.await("The etcd has all keys", "follow undo")
 }

@@ -312,3 +312,28 @@ func TestWayBackAfterAnUnseenDeletion(t *testing.T) {
 	s.observe(serverLines(t, s.old), "")
 	s.await("wants to follow and cannot", "follow status")
 }
+
+// A server without its list goes on in the epoch of the stopped ensemble.
+func TestWayBackAfterAVoterRanStandalone(t *testing.T) {
+	old := startEnsemble(t, 3)
+	server := old.Leader()
+	succeed(t, errorOf(createAt(connectZK(t, server.ZooKeeper), "/a")))
+	o := startTrial(t, 1, "--follow-zookeeper", server.Peer, "--listen-zookeeper-observers", observerPorts(t))
+	files, servers := stopServers(t, old), serverLines(t, old)
+	o.await("belong to this cluster now", "follow finish")
+	o.Kill()
+	_, port, _ := strings.Cut(server.ZooKeeper, ":")
+	restoreFiles(t, map[string]string{server.DataDir + ".cfg": "dataDir=" + server.DataDir + "\n"})
+	harness.Configure(server, "clientPort="+port, "clientPortAddress=127.0.0.1", "admin.enableServer=false", "4lw.commands.whitelist=*")
+	server.Start()
+	server.WaitReady()
+	conn := connectZK(t, server.ZooKeeper)
+	for range 20 {
+		succeed(t, errorOf(conn.Set("/a", []byte("only there"), -1)))
+	}
+	server.Kill()
+	o.Start()
+	observeOkapi(t, files, servers, o.run("follow back").Out)
+	server.Start()
+	o.await("wants to follow and cannot", "follow status")
+}
