@@ -71,6 +71,7 @@ type handlers struct {
 	cluster       Cluster
 	follower      Follower
 	data          Data
+	historyID     string
 	past          Past
 	excerpts      Excerpts
 	authenticator *auth.Authenticator
@@ -94,6 +95,8 @@ type handlers struct {
 type Options struct {
 	Cluster Cluster
 	Data    Data
+	// HistoryID is the api.HistoryID of Data.
+	HistoryID string
 	// Past has older states than Data. It may be nil.
 	Past Past
 	// Excerpts may be nil.
@@ -145,6 +148,7 @@ func New(o Options) http.Handler {
 		d.audit = func(command.Caller, error, ...string) {}
 	}
 	d.catalog, d.sinceConfirmed, d.minLeaseTTL = newCatalog(o.Data), o.SinceConfirmed, o.MinLeaseTTL
+	d.historyID = o.HistoryID
 	d.staleAfter = staleElections * max(o.ElectionTimeout, time.Second)
 	d.editBytesMax = 2*cmp.Or(o.RequestBytesMax, 3<<19) + bodyBytesMax // An edit is larger as Base64 and JSON.
 	mux, items, running := http.NewServeMux(), itemHandlers{d}, new(runningJobs)

@@ -16,11 +16,21 @@ import (
 
 // ForeignHistory is the history of a Foreign, which knows revisions and no times.
 type ForeignHistory interface {
+	// ID returns the api.HistoryID, which is known after the first read.
+	ID() string
 	// Revision returns the newest revision.
 	Revision(ctx context.Context) (int64, error)
 	// Changes calls fn for the changes of a subtree before a revision, newest first, until fn returns false. A revision
 	// of 0 stands for all changes.
 	Changes(ctx context.Context, what state.Subtree, before int64, fn func(*state.ItemChange) bool) error
+}
+
+// HistoryID returns the api.HistoryID; empty at a ZooKeeper.
+func (f Foreign) HistoryID() string {
+	if f.History == nil {
+		return ""
+	}
+	return f.History.ID()
 }
 
 type ownersKey struct{}

@@ -21,7 +21,13 @@ type foreignJobs struct {
 	running runningJobs
 
 	mu    sync.Mutex
-	plans []*plan.Plan // the oldest first
+	plans []keptPlan // the oldest first
+}
+
+// keptPlan is the result of a dry run. Only the same job may apply it.
+type keptPlan struct {
+	*plan.Plan
+	job job.Job
 }
 
 // Beyond these limits, the oldest plans are dropped. A console makes plans that nobody confirms.
@@ -59,15 +65,15 @@ func (h *foreignJobs) run(ctx context.Context, j *foreignJob, report plan.Report
 		j.plan = plan.New(report)
 		j.plan.Sums.Plan = rand.Text()
 		if err = j.makePlan(ctx); err == nil {
-			h.keep(j.plan)
+			h.keep(keptPlan{j.plan, j.job})
 			return nil
 		}
 	case j.asked.Plan == "":
 		j.plan = plan.New(func(*api.JobLine) error { return nil })
 		err = j.makePlan(ctx)
 	default:
-		if j.plan = h.take(j.asked.Plan); j.plan == nil {
-			return Refuse(http.StatusConflict, "changed", "nothing was changed, because this plan was applied or is too old: make a new one")
+		if j.plan = h.take(j.asked.Plan, &j.job); j.plan == nil {
+			return Refuse(http.StatusConflict, "changed", "nothing was changed, because this plan was applied, is too old, or is for another job: make a new one")
 		}
 	}
 	defer j.plan.Close()
@@ -77,7 +83,7 @@ func (h *foreignJobs) run(ctx context.Context, j *foreignJob, report plan.Report
 	return j.plan.Apply(ctx, foreignServer{h.Foreign}, report)
 }
 
-func (h *foreignJobs) keep(p *plan.Plan) {
+func (h *foreignJobs) keep(p keptPlan) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	bytes := int64(0)
@@ -93,11 +99,13 @@ func (h *foreignJobs) keep(p *plan.Plan) {
 }
 
 // take returns a plan once, and then nil.
-func (h *foreignJobs) take(name string) (p *plan.Plan) {
+func (h *foreignJobs) take(name string, j *job.Job) (p *plan.Plan) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if i := slices.IndexFunc(h.plans, func(p *plan.Plan) bool { return p.Sums.Plan == name }); i >= 0 {
-		p = h.plans[i]
+	if i := slices.IndexFunc(h.plans, func(k keptPlan) bool {
+		return k.Sums.Plan == name && k.job.Kind == j.Kind && k.job.Subtree == j.Subtree && k.job.To == j.To
+	}); i >= 0 {
+		p = h.plans[i].Plan
 		h.plans = slices.Delete(h.plans, i, i+1)
 	}
 	return p

@@ -147,7 +147,7 @@ func (j *foreignJob) copy(ctx context.Context) error {
 	}
 	to := j.job.Subtree
 	if to.Name = j.job.To; to.Deep {
-		j.plan.Marker = &api.UnfinishedCopy{From: j.asked.Name, To: j.asked.To, Before: j.plan.Sums.From}
+		j.plan.Marker = &api.UnfinishedCopy{From: j.asked.Name, To: j.asked.To, Before: j.plan.Sums.From, HistoryID: j.HistoryID()}
 	}
 	present, stop := j.presentNames(ctx)
 	defer stop()

@@ -32,7 +32,7 @@ func (e *jobRun) prepareUnfinished(b state.Browser, asked *api.Job) *problemErro
 		return &problemError{http.StatusConflict, Problem{Code: "unfinished-copy", Name: &source, Error: fmt.Sprintf("%v is an unfinished copy: give the command that makes it again, or remove %v to take it as it is", asked.Name, source)}}
 	}
 	name := api.UnfinishedCopyName(asked.To)
-	value := api.UnfinishedCopy{From: asked.Name, To: asked.To, Before: e.job.SourceSeq + 1}.Value()
+	value := api.UnfinishedCopy{From: asked.Name, To: asked.To, Before: e.job.SourceSeq + 1, HistoryID: e.historyID}.Value()
 	item := command.EditItem{Node: node, Name: name.Path + name.Key, If: command.IfMissing, Data: value}
 	tried := item
 	if node { // The destination will have the access list of the source.

@@ -4,7 +4,9 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/auth"
+	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/invariant"
 )
 
@@ -43,5 +45,10 @@ func (d handlers) handle(mux *http.ServeMux, name string, inside serve) {
 		guard = d.forAnyCaller
 	default:
 	}
-	mux.HandleFunc(strings.Replace(name, " ", " /okapi/v1/", 1), guard(inside))
+	mux.HandleFunc(strings.Replace(name, " ", " /okapi/v1/", 1), guard(func(w http.ResponseWriter, r *http.Request, c command.Caller) {
+		if d.historyID != "" {
+			w.Header().Set(api.HistoryHeader, d.historyID)
+		}
+		inside(w, r, c)
+	}))
 }

@@ -13,6 +13,8 @@ type UnfinishedCopy struct {
 	To   Name `json:"to"`
 	// Before is the change before which the source is read. It is 0 if the copy goes on by comparing.
 	Before uint64 `json:"before,omitempty"`
+	// HistoryID is that of Before.
+	HistoryID string `json:"history_id,omitempty"`
 	// Note is for people who find the item.
 	Note string `json:"note"`
 }

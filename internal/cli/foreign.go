@@ -23,5 +23,5 @@ func openForeign(ctx context.Context, c *client.Client, zooKeeper bool) (*client
 	if err != nil || cluster == nil {
 		return nil, err
 	}
-	return &client.Foreign{Handler: admin.NewForeign(cluster.Foreign), Close: cluster.Close}, nil
+	return &client.Foreign{Handler: admin.NewForeign(cluster.Foreign), Close: cluster.Close, HistoryID: cluster.HistoryID}, nil
 }

@@ -56,6 +56,18 @@ type Client struct {
 	unanswered []string
 	// answered says that an endpoint has answered.
 	answered bool
+	// historyID is the last one that a member has told.
+	historyID string
+}
+
+// HistoryID returns the api.HistoryID of the cluster. It is empty before the first answer, and at older members.
+func (c *Client) HistoryID() string {
+	if c.foreign != nil && c.foreign.HistoryID != nil {
+		return c.foreign.HistoryID()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.historyID
 }
 
 // Add makes the flags.
@@ -213,6 +225,11 @@ func (c *Client) send(ctx context.Context, method, endpoint, path string, body a
 	}
 	if err != nil {
 		return nil, fmt.Errorf("ask: %w", err)
+	}
+	if id := response.Header.Get(api.HistoryHeader); id != "" {
+		c.mu.Lock()
+		c.historyID = id
+		c.mu.Unlock()
 	}
 	if response.StatusCode == http.StatusOK {
 		return response, nil

@@ -14,6 +14,8 @@ type Foreign struct {
 	http.Handler
 	// Close ends the connection to the server.
 	Close func()
+	// HistoryID returns the api.HistoryID of the server. It may be nil.
+	HistoryID func() string
 }
 
 // errNotOkapi says that a server speaks HTTP and is none of okapi. It may be an etcd.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -18,6 +19,7 @@ type etcd struct {
 	options        Options
 	user, password string
 	conns          []*etcdclient.Conn // one for each of options.Servers
+	cluster        atomic.Uint64      // its id; 0 before the first read
 
 	mu sync.Mutex
 	// current is the connection for requests; nil if a server must be chosen. leaderless says that none has a leader.

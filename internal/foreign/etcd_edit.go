@@ -40,6 +40,7 @@ func (e *etcd) Edit(ctx context.Context, c *command.Edit) (revision int64, err e
 		}
 		limited, cancel := context.WithTimeout(conn.Context(ctx), etcdclient.RequestTimeout)
 		r, err = pb.NewKVClient(conn).Txn(limited, remote.TxnRequest(&plan.Txn))
+		e.noteCluster(r.GetHeader())
 		cancel()
 		if err == nil {
 			break

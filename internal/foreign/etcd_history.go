@@ -1,11 +1,14 @@
 package foreign
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/api"
@@ -13,12 +16,22 @@ import (
 	"github.com/okapi-kv/okapi/internal/etcdclient"
 )
 
+// ID implements admin.ForeignHistory.
+func (e *etcd) ID() string { return api.HistoryID("etcd", e.cluster.Load()) }
+
+func (e *etcd) noteCluster(h *pb.ResponseHeader) {
+	if h != nil {
+		e.cluster.Store(h.ClusterId)
+	}
+}
+
 // Revision implements admin.ForeignHistory.
 func (e *etcd) Revision(ctx context.Context) (revision int64, err error) {
 	err = e.read(ctx, func(ctx context.Context, conn *etcdclient.Conn) error {
 		// The user may not be allowed to read any key, but everybody may ask for the status.
 		r, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
 		revision = r.GetHeader().GetRevision()
+		e.noteCluster(r.GetHeader())
 		return err
 	})
 	return revision, apiError(err, api.Name{})
@@ -45,7 +58,10 @@ func (e *etcd) Changes(ctx context.Context, what state.Subtree, before int64, fn
 	found := false
 	for window := int64(historyWindow); err == nil && newest > 0; window *= historyGrowth {
 		s := historySearch{what: what, from: max(newest-window+1, 1), to: newest}
-		if err = s.run(ctx, e); err != nil {
+		if err = s.run(ctx, e); isError(err, rpctypes.ErrGRPCPermissionDenied) && what.Deep {
+			err = s.runApart(ctx, e)
+		}
+		if err != nil {
 			return apiError(err, api.Name{Key: what.Name})
 		}
 		for i := range slices.Backward(s.found) {
@@ -121,6 +137,24 @@ func (s *historySearch) run(ctx context.Context, e *etcd) error {
 			return nil
 		}
 	}
+}
+
+// runApart searches a key and those below it in turn. The user may be unable to read the keys between them.
+func (s *historySearch) runApart(ctx context.Context, e *etcd) error {
+	name := s.what.Name
+	if name == "" || strings.HasSuffix(name, "/") {
+		return rpctypes.ErrGRPCPermissionDenied
+	}
+	for _, what := range []state.Subtree{{Name: name}, {Name: name + "/", Deep: true}} {
+		part := historySearch{what: what, from: s.from, to: s.to, last: s.last}
+		if err := part.run(ctx, e); err != nil {
+			return err
+		}
+		s.from, s.last, s.found = part.from, part.last, append(s.found, part.found...)
+	}
+	s.found = slices.DeleteFunc(s.found, func(c state.ItemChange) bool { return c.Revision < s.from })
+	slices.SortStableFunc(s.found, func(a, b state.ItemChange) int { return cmp.Compare(a.Revision, b.Revision) })
+	return nil
 }
 
 // add adds a change. It returns false after the last one.

@@ -3,6 +3,7 @@ package foreign
 import (
 	"errors"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -56,5 +57,24 @@ func TestEtcdKnowsEndedLeases(t *testing.T) {
 	})
 	if err != nil {
 		t.Error(err)
+	}
+}
+
+func TestPlanBelongsToItsJob(t *testing.T) {
+	t.Parallel()
+	e := openEtcd(t)
+	e.put(t, "a")
+	handler := admin.NewForeign(admin.Foreign{ForeignData: e, ForeignServers: e, History: e})
+	post := func(path, body string) string {
+		answer := httptest.NewRecorder()
+		handler.ServeHTTP(answer, httptest.NewRequestWithContext(t.Context(), "POST", "/okapi/v1/"+path, strings.NewReader(body)))
+		return answer.Body.String()
+	}
+	plan := regexp.MustCompile(`"plan":"\w+"`).FindString(post("remove", `{"name":"key:a","dry_run":true}`))
+	if got := post("copy", `{"name":"key:a","to":"key:b",`+plan+`}`); !strings.Contains(got, "another job") {
+		t.Errorf("a copy with the plan of a removal: %s", got)
+	}
+	if got := post("remove", `{"name":"key:a",`+plan+`}`); !strings.Contains(got, `"removed":1`) {
+		t.Errorf("the removal: %s", got)
 	}
 }

@@ -104,7 +104,7 @@ func TestEtcdMoveGoesOn(t *testing.T) {
 	}
 	last, left := e.job(t, "move", api.Job{Name: api.Name{Key: "a"}, To: api.Name{Key: "b"}, Moment: api.Moment{Before: uint64(revision) + 1}})
 	const changed = ": somebody else has changed it meanwhile\n"
-	if last.Removed != 2 || left != "key:b/3"+changed+"key:a/2"+changed {
+	if last.Removed != 2 || left != "key:b/3: somebody else has changed it, or its original, since the first run\nkey:a/2"+changed {
 		t.Errorf("got %+v\n%s", last, left)
 	}
 	if got := e.names(t, admin.Walk{}); got != "a/2 a/3 a/5 b/1 b/2 b/3 b/4" {

@@ -124,6 +124,7 @@ func (p *pager) read(ctx context.Context, from, end string) (r *pb.RangeResponse
 		}
 		err = p.etcd.read(ctx, func(ctx context.Context, conn *etcdclient.Conn) (err error) {
 			r, err = pb.NewKVClient(conn).Range(ctx, request, grpc.MaxCallRecvMsgSize(most))
+			p.noteCluster(r.GetHeader())
 			return err
 		})
 		if status.Code(err) != codes.ResourceExhausted || p.limit == 1 {

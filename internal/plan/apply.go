@@ -163,7 +163,7 @@ func (a *applier) obstacleOf(c *change) *api.Skipped {
 
 // skip takes a change out of the queue, and reports it.
 func (a *applier) skip(i int, left *api.Skipped) error {
-	if a.plan.HidesKinds && !a.queue[i].isRaise() { // Another client may have written it.
+	if a.plan.HidesKinds && a.queue[i].Item.Name.Node() && !a.queue[i].isRaise() { // Another client may have written it.
 		a.plan.NoteContainer(a.queue[i].Item.Name, false)
 	}
 	if c := &a.queue[i]; c.creates() || c.isRaise() {

@@ -26,7 +26,7 @@ type Plan struct {
 	Restores bool
 	// SkipsForbidden goes on after an item that the user may not change.
 	SkipsForbidden bool
-	// HidesKinds says that the destination is a plain ZooKeeper.
+	// HidesKinds says that the destination is a plain server.
 	HidesKinds bool
 	// Sums counts what is planned.
 	Sums api.Progress
@@ -134,7 +134,10 @@ func (p *Plan) Move(it *api.Item, to api.Name, have *api.Item) error {
 
 func (p *Plan) copy(it *api.Item, to api.Name, have *api.Item, needs *api.Name) (isCopied bool, err error) {
 	if have != nil && reasonToSkip(it, have) == 0 && differenceOf(it, have) != "" {
-		return false, p.Skip(Skipped(to, job.Skipped{Why: job.Changed}))
+		// Its children still need its counter.
+		_, err = p.make(to, &api.Item{Name: it.Name, Value: have.Value, Sequence: it.Counter()}, have, nil)
+		left := &api.Skipped{Name: to, Why: "somebody else has changed it, or its original, since the first run", Refused: true}
+		return false, cmp.Or(err, p.Skip(left))
 	}
 	return p.make(to, it, have, needs)
 }
@@ -178,6 +181,10 @@ func (p *Plan) make(name api.Name, wanted, have *api.Item, needs *api.Name) (isM
 		p.counters.Open(job.Raise{
 			Name: name.Path, From: cmp.Or(have, &api.Item{}).Counter(), To: wanted.Counter(), IsAlone: what == "" && have != nil,
 		})
+	}
+	if what == "" && p.HidesKinds && name.Node() && have != nil && have.Counter() == 0 && wanted.Counter() > 0 {
+		// The counter may end a container. This condition keeps it if somebody writes it.
+		return true, p.add(&p.writes, &change{Item: api.EditItem{Name: name, If: have.Tag, KeepValue: true}, IsImplied: true}, nil)
 	}
 	if what == "" {
 		return true, nil
@@ -322,13 +329,13 @@ func (p *Plan) add(to *spool, c *change, d *api.Difference) error {
 		return err
 	}
 	if d != nil {
-		p.cover(d.Name)
+		p.Cover(d.Name)
 	}
 	return p.report(&api.JobLine{Change: d, Left: c.Left})
 }
 
-// cover makes sure that the Undo contains a name. For an unexpected one, it takes the common parent.
-func (p *Plan) cover(name api.Name) {
+// Cover makes sure that the Undo contains a name. For an unexpected one, it takes the common parent.
+func (p *Plan) Cover(name api.Name) {
 	u := &p.Undo
 	if slices.ContainsFunc(u.Names, func(top api.Name) bool { return top.Contains(name) }) {
 		u.Recursive = u.Recursive || !slices.Contains(u.Names, name)

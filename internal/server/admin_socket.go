@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/api"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/etcd"
 )
@@ -37,7 +38,8 @@ func (m *member) runSocket(ctx context.Context, opened <-chan struct{}) error {
 func (m *member) adminOptions() admin.Options {
 	r := m.clusterAdmin()
 	return admin.Options{
-		Cluster: r, Data: timedData{r, m.clock, &m.rates.apiWrites}, Past: m.replica.Past, Excerpts: m.replica.Excerpt, Implied: m.impliedIdentities,
+		HistoryID: api.HistoryID("okapi", m.identity.ClusterID),
+		Cluster:   r, Data: timedData{r, m.clock, &m.rates.apiWrites}, Past: m.replica.Past, Excerpts: m.replica.Excerpt, Implied: m.impliedIdentities,
 		Leases: clientLeases{leases{m.replica.Leases, m.replica.Store(), m.etcdForwarder, m.replica.ReadIndex}, m}, MinLeaseTTL: minLeaseTTL(m.cfg),
 		Status: m.describeMember, Traffic: &m.metrics.Traffic, Rates: m.rates.describe, Audit: m.noteAudit,
 		SinceConfirmed: m.replica.SinceConfirmed, ElectionTimeout: time.Duration(m.cfg.ElectionTimeoutMS) * time.Millisecond,

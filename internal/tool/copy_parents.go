@@ -34,6 +34,7 @@ func (c *copier) passNearest(ctx context.Context, name api.Name) error {
 			return err
 		}
 		c.absent = above
+		c.plan.Cover(above) // It will be created too.
 	}
 	if !c.absent.Contains(name) {
 		c.absent = name

@@ -214,8 +214,8 @@ func ancestors(n api.Name) (all []api.Name) {
 
 // noteContainer tells the plan about a znode that a higher counter may end at a plain ZooKeeper.
 func (c *copier) noteContainer(it, have *api.Item) {
-	c.plan.HidesKinds = c.into.IsForeign() && it.Name.Node()
-	if c.plan.HidesKinds && (it.Kind == api.Container || c.keep && have != nil && have.Counter() == 0) {
+	c.plan.HidesKinds = c.into.IsForeign()
+	if c.plan.HidesKinds && it.Name.Node() && (it.Kind == api.Container || c.keep && have != nil && have.Counter() == 0) {
 		c.plan.NoteContainer(it.Name, have == nil)
 	}
 }

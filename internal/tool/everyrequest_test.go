@@ -169,7 +169,7 @@ func jobRequests() []request {
 		{"rm -r /app --yes", []any{missing}},
 		{"rm -r /app/live --yes", []any{lines{gone(live), progressed(api.Progress{Removed: 1, Done: true, From: 7})}, lines{progressed(api.Progress{Removed: 1, Done: true, From: 7})}}},
 		{"rm -r / --yes=/", []any{removal, done, missing, missing}},
-		{"rm /app --dry-run", []any{lines{gone(node("/app", api.Persistent, "")), progressed(api.Progress{Removed: 1, Done: true})}}},
+		{"rm /app --dry-run", []any{node("/app", api.Persistent, ""), lines{gone(node("/app", api.Persistent, "")), progressed(api.Progress{Removed: 1, Done: true})}}},
 		{"restore /app -r --before 9 --dry-run", []any{restored}},
 		{"restore /app -r --before 9 --dry-run -o json", []any{lines{made(node("/app", api.Implicit, ""))}}},
 		{"restore /app -r --at 10m", []any{restored}},
@@ -206,8 +206,8 @@ func jobRequests() []request {
 		{"mv /a /b --yes", []any{lines{}, node("/b", api.Persistent, ""), lines{node("/a/x", api.Persistent, "")}}},
 		{"mv /a /b --yes", []any{lines{node("/b/x", api.Persistent, "")}, unfinished("/a", "/b", 7), planned, done}},
 		{"mv /a /b --yes -o jsonl", []any{lines{}, node("/b", api.Persistent, ""), lines{}, node("/a", api.Persistent, "new"), edited}},
-		{"mv key:a key:dir/ --yes", []any{missing, planned, lines{progressed(api.Progress{Created: 1, Done: true})}}},
-		{"mv key:a key:dir --yes", []any{lines{key("dir/x", "")}, missing, missing, planned, lines{progressed(api.Progress{Created: 1, Done: true})}}},
+		{"mv key:a key:dir/ --yes", []any{missing, append(lines{gone(key("a", ""))}, planned...), lines{progressed(api.Progress{Created: 1, Done: true})}}},
+		{"mv key:a key:dir --yes", []any{lines{key("dir/x", "")}, missing, missing, append(lines{gone(key("a", ""))}, planned...), lines{progressed(api.Progress{Created: 1, Done: true})}}},
 	}
 }
 

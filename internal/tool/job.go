@@ -25,6 +25,8 @@ type job struct {
 	resumes bool
 	// undoesMove says that the first plan brings back originals, and that the second one removes their copies.
 	undoesMove bool
+	// historyID is the flag --history-id.
+	historyID string
 }
 
 // jobPlan is the result of a dry run.
@@ -49,7 +51,7 @@ func (s *session) makePlan(ctx context.Context, path string, request api.Job) (*
 		if c := line.Change; c != nil && c.Was != nil && len(request.Undo) > 0 {
 			p.overwritten[c.Name] = true
 		}
-		p.itself = p.itself || line.Change != nil && line.Change.Name == request.Name
+		p.itself = p.itself || line.Change != nil && (line.Change.Name == request.Name || line.Change.Name == request.To)
 		return nil
 	})
 	if err == nil && !p.Done {
@@ -157,7 +159,7 @@ func (j *job) continuation(request *api.Job, from uint64) string {
 	if j.path != "move" && request.Recursive {
 		words = append(words, "-r")
 	}
-	return commandText(j.confirm.cmd, append(words, "--before", strconv.FormatUint(from, 10))...)
+	return commandText(j.confirm.cmd, withHistoryID(append(words, "--before", strconv.FormatUint(from, 10)), &j.Client)...)
 }
 
 func (j *job) printUndo(ctx context.Context, out io.Writer, done *outcome) {

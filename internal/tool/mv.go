@@ -52,6 +52,7 @@ func moveCommand() *cobra.Command {
 // addMoment adds the flag to continue a copy or move.
 func (j *job) addMoment(request *api.Job) {
 	j.confirm.cmd.Flags().Uint64Var(&request.Before, "before", 0, "Take what was there right before this change; to go on after an interruption.")
+	j.addHistoryID()
 }
 
 // route parses the arguments FROM and TO. It returns the item at TO, or nil if there is none. If an earlier run was
@@ -102,6 +103,10 @@ func (j *job) findUnfinished(ctx context.Context, request *api.Job) (there *api.
 	value, err := it.Value.Bytes()
 	if err != nil || json.Unmarshal(value, &earlier) != nil || !earlier.Is(request.Name, request.To) {
 		return nil, nil // It belongs to another copy.
+	}
+	if j.isOtherHistory(earlier.HistoryID) {
+		return nil, fmt.Errorf("nothing was changed: %s has a part of %s from a run at another cluster, or before a restore: "+
+			"go on there, or copy the rest with okapi export and okapi import, and remove %s", shown(request.To), shown(request.Name), shown(it.Name))
 	}
 	j.resumes, request.Before = true, earlier.Before
 	fmt.Fprintf(j.errs, "%s has a part of %s from an earlier run, which goes on\n", shown(request.To), shown(request.Name))
@@ -171,14 +176,15 @@ func (j *job) copyOrMove(ctx context.Context, verb string, request api.Job) erro
 	if j.dryRun && j.format != formatTable {
 		return j.printPlans(ctx, request)
 	}
-	p, err := j.makePlan(ctx, j.path, request)
+	p, err := j.planInHistory(ctx, request)
 	if err != nil {
 		return err
 	}
 	j.printNotes(&p.Report)
+	itself := p.itself || j.resumes || request.Name.Node() || !request.Recursive
 	if j.dryRun || j.confirm.given == "" && verb == "move" {
 		j.printSkipped(&p.Report)
-		what := fmt.Sprintf("%s %s to %s", verb, extent(request.Name, true, max(p.Created, p.Removed)), shown(request.To))
+		what := fmt.Sprintf("%s %s to %s", verb, extent(request.Name, itself, max(p.Created, p.Removed)), shown(request.To))
 		if j.dryRun {
 			_, err = fmt.Fprintln(j.out, "would "+what)
 			return err
@@ -189,7 +195,7 @@ func (j *job) copyOrMove(ctx context.Context, verb string, request api.Job) erro
 	}
 	return j.carryOut(ctx, func(_ *jobPlan, done *outcome) {
 		if done.Done && done.Refused == 0 && (verb == "copy" || done.SkippedCount == 0) {
-			fmt.Fprintf(j.out, "%s %s to %s\n", j.did, extent(request.Name, true, done.Created), shown(request.To))
+			fmt.Fprintf(j.out, "%s %s to %s\n", j.did, extent(request.Name, itself, done.Created), shown(request.To))
 		}
 		j.printUndo(ctx, j.errs, done)
 	}, p)
@@ -217,8 +223,17 @@ func (j *job) replace(ctx context.Context, verb string, request *api.Job, there 
 		what += ", over what is there"
 	}
 	if j.dryRun {
-		_, err := fmt.Fprintln(j.out, "would "+what)
-		return err
+		sums := api.Progress{Done: true, Created: 1}
+		if there != nil {
+			sums.Created, sums.Changed = 0, 1
+		}
+		if verb == "move" {
+			sums.Removed = 1
+		}
+		return j.one(api.JobLine{Progress: &sums}, func(out io.Writer) error {
+			_, err := fmt.Fprintln(out, "would "+what)
+			return err
+		})
 	}
 	items, changed := []api.EditItem{to}, []api.Name{request.To}
 	if there != nil && there.Name.Node() && there.Counter() < from.Counter() {
@@ -237,6 +252,10 @@ func (j *job) replace(ctx context.Context, verb string, request *api.Job, there 
 		}
 	}
 	done, err := j.edit(ctx, api.Edit{Items: items})
+	if codeOf(err) == "too-large" && len(items) > 1 && !items[1].Remove {
+		return fmt.Errorf("nothing was changed: the value and the sequence counter of %s do not fit one request: remove %s first",
+			shown(request.Name), shown(request.To))
+	}
 	if err != nil {
 		return err
 	}

@@ -27,6 +27,7 @@ func restoreCommand() *cobra.Command {
 	through, except := uint64(0), []string(nil)
 	return command(groupHistory, c, func(s *session) {
 		j.session, j.changeFlags = s, newChangeFlags(c)
+		j.addHistoryID()
 		c.Flags().Var((*timeFlag)(&request.At), "at", "The moment is a time, such as 10m for ten minutes ago, or \"yesterday 14:00\".")
 		c.Flags().Int64Var(&request.Revision, "rev", 0, "The moment is right after this revision.")
 		c.Flags().Uint64Var(&request.Before, "before", 0, "The moment is right before this change; okapi log shows the numbers.")
@@ -81,7 +82,7 @@ func (j *job) restore(ctx context.Context, requests ...api.Job) error {
 	var texts []string
 	shows, sum, refused := j.dryRun || j.confirm.given == "", 0, 0
 	for _, request := range requests {
-		p, err := j.makePlan(ctx, j.path, request)
+		p, err := j.planInHistory(ctx, request)
 		if err != nil {
 			return err
 		}

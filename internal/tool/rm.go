@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,7 +43,12 @@ func rmCommand() *cobra.Command {
 			return err
 		case tag != "" && (recursive || len(all) > 1):
 			return errors.New("--if-tag is about one item: name one, without -r")
-		case recursive || j.dryRun:
+		case j.dryRun && !recursive:
+			if err := j.checkRemoval(ctx, all, tag); err != nil {
+				return err
+			}
+			return j.removeBelow(ctx, all, false)
+		case recursive:
 			return j.removeBelow(ctx, all, recursive)
 		}
 		return j.remove(ctx, all, tag)
@@ -58,6 +64,24 @@ func outermost(all []api.Name, deep bool) (rest []api.Name) {
 		}
 	}
 	return rest
+}
+
+// checkRemoval tells a dry run why remove would refuse.
+func (j *job) checkRemoval(ctx context.Context, all []api.Name, tag string) error {
+	for _, name := range all {
+		it, _ := j.find(ctx, name) // The plan reports what is missing or closed.
+		if it == nil || it.Tag == "" {
+			continue
+		}
+		if tag != "" && tag != it.Tag {
+			return fmt.Errorf("%s has the tag %s now", shown(name), it.Tag)
+		}
+		named := slices.DeleteFunc(slices.Clone(all), func(n api.Name) bool { return path.Dir(n.Path) != name.Path })
+		if it.Children > len(named) {
+			return fmt.Errorf("%s has children: add -r", shown(name))
+		}
+	}
+	return nil
 }
 
 // remove removes items that have no others below them.
@@ -77,6 +101,12 @@ func (j *job) remove(ctx context.Context, all []api.Name, tag string) error {
 	}
 	if err == nil && risk != "" {
 		for i := 0; i < len(all) && j.confirm.asks(); i++ { // Others may write while the question waits.
+			if tags[i] == "" {
+				if err := j.Get(ctx, "item", url.Values{"name": {all[i].String()}}, new(api.Item)); isMissing(err) {
+					return err
+				}
+				risk += fmt.Sprintf(" %s cannot be read, so it is removed even if somebody changes it now.", shown(all[i]))
+			}
 			request.Items[i].If = cmp.Or(tag, tags[i], api.IfPresent)
 		}
 		err = j.confirm.AskOrWarn(ctx, risk, j.here("remove "+strings.Join(texts, ", ")))
@@ -167,6 +197,9 @@ func (j *job) removeBelow(ctx context.Context, all []api.Name, deep bool) error 
 		}
 		if p.Hidden > 0 {
 			text += fmt.Sprintf(", %d of which you may not read and could not restore", p.Hidden)
+			if j.IsForeign() {
+				text += ", even if somebody changes them now"
+			}
 		}
 		texts, plans, sum = append(texts, text), append(plans, p), sum+p.Removed
 		j.printSkipped(&p.Report)

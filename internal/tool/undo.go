@@ -36,9 +36,9 @@ func (p undoPrinter) print(ctx context.Context, done *outcome) {
 		fmt.Fprintln(p.out, "this was more than the cluster remembers: only a backup can bring it back")
 		return
 	}
-	text, limit := commandText(p.cmd, undoWords(u)...), ""
+	text, limit := commandText(p.cmd, undoWords(u, p.at)...), ""
 	if p.context != "" {
-		text = wordsText(p.cmd.Root().Name(), append(undoWords(u), "--context", p.context)...)
+		text = wordsText(p.cmd.Root().Name(), append(undoWords(u, p.at), "--context", p.context)...)
 	}
 	if p.at.IsForeign() {
 		limit = ", until the etcd compacts its history"
@@ -50,7 +50,7 @@ func (p undoPrinter) print(ctx context.Context, done *outcome) {
 }
 
 // undoWords returns the arguments of an undo.
-func undoWords(u *api.Undo) []string {
+func undoWords(u *api.Undo, at *client.Client) []string {
 	words := []string{"restore"}
 	if u.Recursive {
 		words = append(words, "-r")
@@ -69,7 +69,7 @@ func undoWords(u *api.Undo) []string {
 	if u.Moved {
 		words = append(words, "--moved")
 	}
-	return words
+	return withHistoryID(words, at)
 }
 
 // parseUndo returns the changes that the flags of undoWords name.

@@ -1,0 +1,40 @@
+package tool
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/client"
+)
+
+// The number of a change means another change at another cluster, and after a restore or a takeover. So each printed
+// command with such a number names its history.
+
+// withHistoryID adds the flag to the arguments of a printed command.
+func withHistoryID(words []string, at *client.Client) []string {
+	if id := at.HistoryID(); id != "" {
+		return append(words, "--history-id", id)
+	}
+	return words
+}
+
+func (j *job) addHistoryID() {
+	j.confirm.cmd.Flags().StringVar(&j.historyID, "history-id", "", "With --before: refuse if the cluster has another history, as after a restore from a backup.")
+}
+
+// isOtherHistory reports whether the cluster that has answered is known to have another history.
+func (s *session) isOtherHistory(id string) bool {
+	return id != "" && s.HistoryID() != "" && id != s.HistoryID()
+}
+
+// planInHistory makes a dry run, and checks --history-id.
+func (j *job) planInHistory(ctx context.Context, request api.Job) (*jobPlan, error) {
+	p, err := j.makePlan(ctx, j.path, request)
+	if j.isOtherHistory(j.historyID) {
+		return nil, fmt.Errorf("nothing was changed: this command is for the history %s, but the cluster has %s. "+
+			"It is another cluster, or was restored or taken over since: check the endpoints, or find the change with okapi log",
+			quoted(j.historyID), quoted(j.HistoryID()))
+	}
+	return p, err
+}
