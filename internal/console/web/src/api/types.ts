@@ -656,6 +656,7 @@ export interface UnfinishedCopy {
   from: Name;
   to: Name;
   before?: number;
+  history_id?: string;
   note: string;
 }
 

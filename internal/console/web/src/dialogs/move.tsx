@@ -16,7 +16,9 @@ import { JobProgress, LeftItems, runAsPlanned, wordToType } from "./job";
 
 /** MoveDialog moves or copies an item and all below it to a name that is free. */
 export function MoveDialog({ name, kind }: { name: Name; kind: "move" | "copy" }): JSX.Element {
-  const [to, setTo] = useState(name);
+  const [typed, setTyped] = useState(name);
+  // As in the command, a slash at the end means "into".
+  const to = typed.endsWith("/") ? typed + name.replace(/^key:/, "").split("/").at(-1)! : typed;
   const [running, setRunning] = useState<JobReport>();
   const debounced = useDebounced(to);
   const job = { name, to, recursive: true };
@@ -43,7 +45,7 @@ export function MoveDialog({ name, kind }: { name: Name; kind: "move" | "copy" }
       mustType={kind === "move" ? wordToType(name, created) : undefined}
       act={run}
     >
-      <Field label={t("New name")} value={to} onInput={setTo} isCode />
+      <Field label={t("New name")} value={typed} onInput={setTyped} isCode />
       {plan && created === 0 && <p class="warn">{t("Nothing can be put at the new name.")}</p>}
       {created > 0 && <p class="mid">{t("Items that will be at the new name: {n}", { n: count(created) })}</p>}
       {created > 0 && <p class="dim">{t("Versions and times will be new.")}</p>}
