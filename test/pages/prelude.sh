@@ -87,7 +87,7 @@ and the page shows
 $line"
 	done < <(alike)
 }
-alike() { sed -E 's/[0-9a-f]{14,16}/ID/g; s/[0-9]{4}(-[0-9]{2}){2} [0-9:]{8}/TIME/g; s/built on .*//; s/[[:blank:]]+/ /g; s/ $//; /^(\.\.\.|…)$/d'; }
+alike() { sed -E 's/[0-9a-f]{14,16}/ID/g; s/[0-9]{4}(-[0-9]{2}){2} [0-9:]{8}/TIME/g; s/history-id [0-9a-f]{6}/history-id ID/; s/built on .*//; s/[[:blank:]]+/ /g; s/ $//; /^(\.\.\.|…)$/d'; }
 
 # machine N: go to the folder of a machine.
 machine() {
