@@ -47,6 +47,7 @@ const (
 	// it sends to an observer. And an Edit holds containers, so that they do not end.
 	LevelEpochEnds uint64 = 15
 	// LevelFreedFloor makes a compaction free the values that its own revision has replaced or deleted, as in etcd.
+	// And the copy of an etcd keeps a deletion that follows another one.
 	LevelFreedFloor uint64 = 16
 
 	// LevelNewest is the highest level that this program understands. The state machine must not use it, since the

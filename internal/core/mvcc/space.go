@@ -74,10 +74,10 @@ func (s *Space[R]) Delete(old *Version[R], seq uint64, rev int64, r R) *Version[
 	return v
 }
 
-// InsertTombstone adds a tombstone for a key that has no versions. An import needs this when it knows that a key was
+// InsertTombstone adds a tombstone for a key that is not live. An import needs this when it knows that a key was
 // deleted, but not what it was. seq and rev are as for Write.
 func (s *Space[R]) InsertTombstone(key string, seq uint64, rev int64, r R) *Version[R] {
-	v := s.maker.version(key, nil, r)
+	v := s.maker.version(key, s.Get(key), r)
 	v.setStamp(seq, rev, true)
 	s.put(v)
 	return v

@@ -187,7 +187,8 @@ func replayVersion(m *Machine, v *command.KeyVersion) Code {
 		return TreeConflict
 	case v.Deleted && newest.Live() != nil:
 		m.deleteKey(v.Key)
-	case v.Deleted && newest == nil:
+	case v.Deleted && (newest == nil || m.level >= command.LevelFreedFloor && newest.Rev < v.Revision):
+		// An older tombstone must make no difference: some members have reclaimed it.
 		m.seq++
 		m.plain.InsertTombstone(v.Key, m.seq, v.Revision, value{})
 	case v.Deleted:

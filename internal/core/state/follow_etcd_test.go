@@ -160,3 +160,21 @@ func TestFollowEtcdBesideATree(t *testing.T) {
 	w.must(OK, inside, &command.FollowEtcd{Term: 1, Phase: command.Following})
 	w.must(OK, inside, &command.Create{Path: "/a", ACL: openList(), TTL: command.NoTTL})
 }
+
+// A second copy can have the deletion of a key that is deleted already.
+func TestReplayDoesNotDependOnReclaim(t *testing.T) {
+	digest := func(reclaimSteps int) uint64 {
+		w, inside := followedKeys(t), command.Caller{}
+		w.raise(command.LevelFreedFloor)
+		gone := func(revision int64) []command.KeyVersion {
+			return []command.KeyVersion{{Key: "a", Deleted: true, Revision: revision}}
+		}
+		w.must(OK, inside, &command.ReplayKeys{Term: 1, After: 9, Revision: 11, Versions: gone(10)})
+		w.must(OK, inside, &command.Compact{Revision: 11})
+		w.m.plain.Reclaim(reclaimSteps, w.m.seq)
+		w.must(OK, inside, &command.ReplayKeys{Term: 1, After: 11, Revision: 13, Versions: gone(13)})
+		same(t, "the last deletion", w.m.plain.Get("a").Rev, 13)
+		return w.m.Digest()
+	}
+	same(t, "the digest", digest(0), digest(100))
+}

@@ -173,9 +173,3 @@ func (v View) Sizes() Sizes {
 		PlainLive: v.m.plain.Sizes().Live, TreeLive: v.m.tree.Sizes().Live,
 	}
 }
-
-// SnapshotBytes estimates the size of a snapshot.
-func SnapshotBytes(v View) int64 {
-	items := int64(v.m.plain.Sizes().Keys + v.m.tree.Sizes().Keys)
-	return v.m.plainBytes() + v.m.treeBytes() - items*(recordBytes-versionBytes)
-}
