@@ -4,7 +4,7 @@ import (
 	"math"
 	"sort"
 
-	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/snapshot"
 	"github.com/okapi-kv/okapi/internal/vfs"
@@ -81,25 +81,28 @@ func (m *diskMonitor) replaceFiles(free int64) {
 	defer r.snapshots.writing.Unlock()
 	saved, missing := r.store.Saved().Index, leastSpace(r.opts.DiskReserve)-free
 	room, err := vfs.Free(disk.FS, disk.SnapshotDir())
-	if err != nil {
+	if err != nil || missing <= 0 { // Then the low state ends by itself.
 		return
 	}
-	var needed, newest, older int64
-	r.store.Read(func(v state.View) { needed = state.SnapshotBytes(v) })
-	gain := int64(disk.Log.BytesAfter(0))
-	if room < leastSpace(r.opts.DiskReserve) { // Otherwise only the log's own disk is low.
+	var newest, older int64
+	sharesDisk := room < neededSpace(true, r.opts.DiskReserve) // Otherwise only the log's own disk is low.
+	if sharesDisk {
 		newest, older = m.snapshotBytes(saved)
-		gain += newest - needed
 	}
 	if saved == m.settledAt { // The Node knows it by now, and offers no older one.
-		if older >= max(missing, 1) && m.isPurged {
+		if older >= missing && m.isPurged {
 			r.shrinkArchive(math.MaxInt64, true) // It needs those that are left.
 		}
 		m.isPurged = snapshot.PurgeExcept(disk.FS, disk.SnapshotDir(), saved, 1, r.archive.Needs) == nil
 	} else {
 		m.settledAt, m.isPurged = saved, false
 	}
-	if gain >= max(gainBytesMin, missing-older) && room-needed >= r.opts.DiskReserve/2 {
+	spare := newest + int64(disk.Log.BytesAfter(0)) - max(gainBytesMin, missing-older)
+	limit := room - r.opts.DiskReserve/2
+	if sharesDisk {
+		limit = min(limit, spare)
+	}
+	if spare > 0 && apply.SnapshotFits(r.store, limit) {
 		r.eraser.surplus.CompareAndSwap(0, r.store.Applied())
 	}
 }

@@ -115,14 +115,34 @@ func TestFullClusterFreesItsLog(t *testing.T) {
 	s := newSingle(t)
 	disk := harness.MountMemory(s.Member, 1024*mib)
 	s.start().do("bench put --keys 10 --value-size 16 --callers 1 --connections 1 --requests 10000 --time 10m --warm-up 0s --keep")
+	// The quota counts more for these versions than the log has.
+	s.do("bench put --keys 10 --value-size 1 --callers 500 --requests 200000 --time 10m --warm-up 0s --keep")
 	other := s.DataDir + "/other"
 	must(t, os.WriteFile(other, make([]byte, 70*mib), 0o600))
 	disk.Fill(235 * mib)
 	awaitLine(s, "refuses writes")
-	must(t, os.Remove(other))
+	must(t, os.Truncate(other, 45*mib))
 	awaitLine(s, "enough space again")
 	s.Kill()
 	s.start().put("key:config", "later")
+}
+
+// The low state ends by itself. A snapshot would take space, and so the history.
+func TestDipReplacesNoFiles(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	s := newSingle(t)
+	disk := harness.MountMemory(s.Member, 1024*mib)
+	s.start().do("bench put --keys 10 --value-size 16 --callers 1 --connections 1 --requests 5000 --time 10m --warm-up 0s --keep")
+	other := s.DataDir + "/other"
+	must(t, os.WriteFile(other, make([]byte, 50*mib), 0o600))
+	disk.Fill(230 * mib)
+	awaitLine(s, "refuses writes")
+	must(t, os.Remove(other))
+	if awaitLine(s, "enough space again"); s.Logged("snapshot written") != "" {
+		t.Error("the member has written a snapshot")
+	}
 }
 
 // For a moment, the disk has both a segment of the log and its part. Later, the kept log must go.
