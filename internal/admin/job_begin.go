@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"net/http"
@@ -19,7 +20,11 @@ import (
 const planFormat = "%d.%d.%d.%x"
 
 func (e *jobRun) planName(total int) string {
-	return fmt.Sprintf(planFormat, cmp.Or(e.job.SeenSeq, e.job.BeginSeq), e.job.SourceSeq, total, e.checksum)
+	name := fmt.Sprintf(planFormat, cmp.Or(e.job.SeenSeq, e.job.BeginSeq), e.job.SourceSeq, total, e.checksum)
+	if e.historyID != "" { // An earlier release ignores it.
+		name += "github.com/okapi-kv/okapi/internal/" + e.historyID
+	}
+	return name
 }
 
 // addToChecksum adds the changes that a dry run has listed.
@@ -33,6 +38,9 @@ func (e *jobRun) addToChecksum(changes []job.Change) {
 func (e *jobRun) readPlan(asked *api.Job) error {
 	if asked.Plan == "" {
 		return nil
+	}
+	if _, id, has := strings.Cut(asked.Plan, "github.com/okapi-kv/okapi/internal/"); has && id != e.historyID {
+		return errors.New("nothing was changed: the plan is from another cluster, or from before a restore: give the same command again")
 	}
 	e.moment = moment{}
 	if n, _ := fmt.Sscanf(asked.Plan, planFormat, &e.asOf.seq, &e.moment.seq, &e.total, &e.confirmed); n < 3 || e.asOf.seq == 0 || e.moment.seq == 0 {
@@ -99,7 +107,8 @@ func (e *jobRun) findSource(now state.Browser, asked *api.Job) (source state.Bro
 	case e.moment.before == now.Seq()+1: // This is how a job continues that had changed nothing.
 		source = now
 	default:
-		if source, code = e.moment.browse(now, e.job.Subtree.Node); code == state.Compacted && asked.Plan == "" && continues(now, asked) {
+		source, code = e.moment.browse(now, e.job.Subtree.Node)
+		if (code == state.Compacted || e.moment.before == 1) && asked.Plan == "" && continues(now, asked) {
 			source, code = now, state.OK
 		}
 	}

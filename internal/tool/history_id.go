@@ -1,7 +1,9 @@
 package tool
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/okapi-kv/okapi/internal/api"
@@ -23,18 +25,25 @@ func (j *job) addHistoryID() {
 	j.confirm.cmd.Flags().StringVar(&j.historyID, "history-id", "", "With --before: refuse if the cluster has another history, as after a restore from a backup.")
 }
 
-// isOtherHistory reports whether the cluster that has answered is known to have another history.
-func (s *session) isOtherHistory(id string) bool {
-	return id != "" && s.HistoryID() != "" && id != s.HistoryID()
-}
+// isOtherHistory reports whether an id is given, and is not that of the server that has answered.
+func (s *session) isOtherHistory(id string) bool { return id != "" && id != s.HistoryID() }
 
 // planInHistory makes a dry run, and checks --history-id.
 func (j *job) planInHistory(ctx context.Context, request api.Job) (*jobPlan, error) {
 	p, err := j.makePlan(ctx, j.path, request)
-	if j.isOtherHistory(j.historyID) {
-		return nil, fmt.Errorf("nothing was changed: this command is for the history %s, but the cluster has %s. "+
-			"It is another cluster, or was restored or taken over since: check the endpoints, or find the change with okapi log",
-			quoted(j.historyID), quoted(j.HistoryID()))
+	return p, j.checkHistory(err)
+}
+
+// checkHistory checks --history-id after a dry run that has ended with err.
+func (j *job) checkHistory(err error) error {
+	switch {
+	case !j.isOtherHistory(j.historyID):
+		return err
+	case j.HistoryID() == "":
+		return cmp.Or(err, errors.New("nothing was changed: this server is too old to confirm --history-id: "+
+			"check that it is the right cluster, and ask an upgraded member"))
 	}
-	return p, err
+	return fmt.Errorf("nothing was changed: this command is for the history %s, but the cluster has %s. "+
+		"It is another cluster, or was restored or taken over since: check the endpoints, or find the change with okapi log",
+		quoted(j.historyID), quoted(j.HistoryID()))
 }

@@ -67,7 +67,7 @@ func (j *job) printPlans(ctx context.Context, requests ...api.Job) error {
 		request.DryRun = true
 		err = cmp.Or(err, client.Lines(ctx, &j.Client, j.path, request, func(line *api.JobLine) error { return out.row(line) }))
 	}
-	return errors.Join(err, out.end())
+	return errors.Join(j.checkHistory(err), out.end())
 }
 
 // carryOut applies plans in turn, and calls tell after each, also after an error. With JSON or YAML it prints their

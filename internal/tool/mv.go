@@ -105,8 +105,7 @@ func (j *job) findUnfinished(ctx context.Context, request *api.Job) (there *api.
 		return nil, nil // It belongs to another copy.
 	}
 	if j.isOtherHistory(earlier.HistoryID) {
-		return nil, fmt.Errorf("nothing was changed: %s has a part of %s from a run at another cluster, or before a restore: "+
-			"go on there, or copy the rest with okapi export and okapi import, and remove %s", shown(request.To), shown(request.Name), shown(it.Name))
+		earlier.Before = 1 // No server has that moment, so the copy goes on from the present.
 	}
 	j.resumes, request.Before = true, earlier.Before
 	fmt.Fprintf(j.errs, "%s has a part of %s from an earlier run, which goes on\n", shown(request.To), shown(request.Name))

@@ -49,7 +49,26 @@ func TestCommandsRefuseAnotherHistory(t *testing.T) {
 		places[(i+1)%3].want(t, "is for the history", undo)
 		p.must(t, undo)
 		p.must(t, `put key:q/okapi-unfinished-copy {"from":"key:p","to":"key:q","before":2,"history_id":"other"}`)
-		p.want(t, "from a run at another cluster", "cp -r key:p key:q")
+		p.must(t, "cp -r key:p key:q")
+		p.must(t, "rm key:q/a")
+	}
+}
+
+// Another cluster takes the address during the question.
+func TestCommandsTieAPlanToItsHistory(t *testing.T) {
+	own := harness.NewCluster(t, tools, 1)
+	own.Start()
+	p := commandPlace{endpoint: own.Members[0].Client}
+	p.must(t, "put /app/a v")
+	got := atTerminal(t, p.args("rm -r /app"), func() {
+		own.Kill()
+		succeed(t, os.RemoveAll(own.Members[0].DataDir))
+		own.Start()
+		p.must(t, "put /app/b precious")
+		p.must(t, "put /later v")
+	}, func(*os.Process) {})
+	if p.want(t, "precious", "get /app/b"); !strings.Contains(got, "from another cluster") {
+		t.Error(got)
 	}
 }
 
