@@ -58,7 +58,7 @@ func (f *EtcdFollower) prepareFinish(ctx context.Context, own fence) (*etcdSourc
 	default:
 		return nil, 0, errors.New("the cluster follows no etcd")
 	}
-	source, revision, err := f.connect(ctx)
+	source, revision, err := f.connectLeader(ctx)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -84,6 +84,43 @@ func (f *EtcdFollower) connect(ctx context.Context) (*etcdSource, int64, error) 
 		return nil, 0, errOtherEtcd
 	}
 	return source, revision, err
+}
+
+// leaderSearchMax limits the question to one server whether it leads.
+const leaderSearchMax = 500 * time.Millisecond
+
+// connectLeader is like connect, but prefers the leader. Other servers forward each renewal of a lease on its own.
+func (f *EtcdFollower) connectLeader(ctx context.Context) (*etcdSource, int64, error) {
+	source, revision, err := f.connect(ctx)
+	if err != nil || len(source.servers.URLs) == 1 || source.leads(ctx) {
+		return source, revision, err
+	}
+	for _, url := range source.servers.URLs {
+		if url == source.server {
+			continue
+		}
+		one := source.servers
+		one.URLs = []string{url}
+		soon, cancel := context.WithTimeout(ctx, leaderSearchMax)
+		other, _, err := connectEtcd(soon, &one)
+		if cancel(); err != nil {
+			continue
+		}
+		if other.cluster == source.cluster && other.leads(ctx) {
+			other.servers = source.servers
+			source.close()
+			return other, revision, nil
+		}
+		other.close()
+	}
+	return source, revision, nil
+}
+
+func (s *etcdSource) leads(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, leaderSearchMax)
+	defer cancel()
+	status, err := s.status(ctx)
+	return err == nil && status.GetLeader() == status.GetHeader().GetMemberId()
 }
 
 // settle leaves exactly one side that takes writes: the etcd while the cluster follows it, and else the cluster.

@@ -35,25 +35,43 @@ func (k *leaseRenewer) renew(ctx context.Context) (ranOut int, err error) {
 	if err != nil {
 		return 0, shorten(err)
 	}
-	var due, doubtful []int64
-	now, was := time.Now(), k.leases
+	var doubtful []int64
+	was := k.leases
 	k.leases = make(map[int64]renewedLease, len(list.Leases))
 	for _, l := range list.Leases {
-		kept, known := was[l.ID]
-		if !known || now.Sub(kept.at) >= kept.ttl {
+		if kept, known := was[l.ID]; known && time.Since(kept.at) < kept.ttl {
+			k.leases[l.ID] = kept
+		} else {
 			doubtful = append(doubtful, l.ID)
-		} else if k.leases[l.ID] = kept; now.Sub(kept.at) >= kept.ttl/renewsPerTTL {
-			due = append(due, l.ID)
 		}
 	}
+	for some := range slices.Chunk(doubtful, renewBatch) { // Short leases cannot wait for all of these.
+		if err := k.renewDue(ctx); err != nil {
+			return 0, err
+		}
+		n, err := k.renewApart(ctx, some)
+		if ranOut += n; err != nil {
+			return 0, err
+		}
+	}
+	return ranOut, k.renewDue(ctx)
+}
+
+// renewDue renews those known leases whose turn it is.
+func (k *leaseRenewer) renewDue(ctx context.Context) error {
+	var due []int64
+	now := time.Now()
+	for id, l := range k.leases { // in any order: they are sorted below
+		if now.Sub(l.at) >= l.ttl/renewsPerTTL {
+			due = append(due, id)
+		}
+	}
+	slices.SortFunc(due, func(a, b int64) int { return cmp.Or(cmp.Compare(k.leases[a].ttl, k.leases[b].ttl), cmp.Compare(a, b)) })
 	renewed, err := k.source.renew(ctx, due)
 	for _, id := range renewed {
 		k.leases[id] = renewedLease{k.leases[id].ttl, now}
 	}
-	if err != nil {
-		return 0, err
-	}
-	return k.renewApart(ctx, doubtful)
+	return err
 }
 
 // renewsAtOnce limits the parallel requests of renewApart.
@@ -143,7 +161,7 @@ func (f *EtcdFollower) maintainReplaced(ctx context.Context, now *state.Followed
 		return nil
 	}
 	if f.renewer.source == nil {
-		f.renewer.source, _, _ = f.connect(ctx) // It may be stopped.
+		f.renewer.source, _, _ = f.connectLeader(ctx) // It may be stopped.
 	}
 	if f.renewer.source != nil {
 		if _, err := f.renewer.renew(ctx); err != nil {

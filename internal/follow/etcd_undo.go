@@ -49,7 +49,7 @@ func (f *EtcdFollower) undo(ctx context.Context, a *attempt) (paused time.Durati
 		return 0, errNoReplacedEtcd
 	}
 	u := &etcdUndo{f: f, attempt: a, leases: map[int64]int64{}}
-	if u.source, u.reached, err = f.connect(ctx); err != nil {
+	if u.source, u.reached, err = f.connectLeader(ctx); err != nil {
 		return 0, fmt.Errorf("the replaced etcd must run, with its data: %w", err)
 	}
 	defer u.source.close()

@@ -58,6 +58,10 @@ func (f *Follower) checkCopy(now *state.Following) error {
 	return f.checkRoom()
 }
 
+// unseenProposals is how many proposals a leader without a quorum may log after its last ping, and still be admitted.
+// okapi cannot tell them from as many later writes.
+const unseenProposals = 100
+
 // replaceStopped takes over from a ZooKeeper whose end this member has seen.
 func (f *Follower) replaceStopped(ctx context.Context, a *attempt) (paused time.Duration, err error) {
 	select {
@@ -79,7 +83,7 @@ func (f *Follower) replaceStopped(ctx context.Context, a *attempt) (paused time.
 	}
 	if checked := f.epoch.Load() << 32; !byFiles {
 		if len(voters(f.o.listed())) != 1 { // They may have logged proposals that were never committed.
-			checked = max(checked, f.proposed.Load(), f.o.Member.Published().Zxid) + f.o.Records.Load().Sessions
+			checked = max(checked, f.proposed.Load(), f.o.Member.Published().Zxid) + f.o.Records.Load().Sessions + unseenProposals
 		}
 		if err := f.setChecked(ctx, checked); err != nil {
 			return 0, err

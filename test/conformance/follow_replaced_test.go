@@ -328,7 +328,7 @@ func TestWayBackAfterAVoterRanStandalone(t *testing.T) {
 	server.Start()
 	server.WaitReady()
 	conn := connectZK(t, server.ZooKeeper)
-	for range 20 {
+	for range 200 {
 		succeed(t, errorOf(conn.Set("/a", []byte("only there"), -1)))
 	}
 	server.Kill()
