@@ -2,6 +2,7 @@ package replica
 
 import (
 	"math"
+	"path"
 	"sort"
 
 	"github.com/okapi-kv/okapi/internal/replica/apply"
@@ -64,8 +65,28 @@ func (m *diskMonitor) limitKeptLog(isTight bool) {
 func (m *diskMonitor) shrinkArchive() bool {
 	reserve := m.r.opts.DiskReserve
 	free, err := vfs.Free(m.r.opts.Disk.FS, m.r.opts.Disk.SnapshotDir())
-	missing := neededSpace(m.low, reserve) - free
+	missing := reserve - free
+	if m.low && m.logDisk().missing <= 0 {
+		missing = leastSpace(reserve) - free
+	}
 	return err == nil && missing > 0 && m.r.shrinkArchive(missing, free < reserve/4)
+}
+
+// logDisk describes a disk that has only the log. It is zero if the log is beside the snapshots.
+type logDisk struct {
+	isApart bool
+	// missing is how far it is below leastSpace.
+	missing int64
+}
+
+func (m *diskMonitor) logDisk() logDisk {
+	disk := m.r.opts.Disk
+	dir := path.Join(disk.Dir, walFolder)
+	free, err := vfs.Free(disk.FS, dir)
+	if err != nil || !vfs.AreApart(dir, disk.Dir) {
+		return logDisk{}
+	}
+	return logDisk{isApart: true, missing: leastSpace(m.r.opts.DiskReserve) - free}
 }
 
 // leastSpace is what ends a low state that has lasted for a while.
@@ -73,36 +94,35 @@ func leastSpace(reserve int64) int64 { return reserve + reserve/16 }
 
 // replaceFiles asks the eraser for a snapshot, if that fits and ends the low state. A cluster that refuses writes would
 // never get enough log for one.
-func (m *diskMonitor) replaceFiles(free int64) {
+func (m *diskMonitor) replaceFiles() {
 	r, disk := m.r, m.r.opts.Disk
 	if !r.snapshots.writing.TryLock() {
 		return
 	}
 	defer r.snapshots.writing.Unlock()
-	saved, missing := r.store.Saved().Index, leastSpace(r.opts.DiskReserve)-free
-	room, err := vfs.Free(disk.FS, disk.SnapshotDir())
-	if err != nil || missing <= 0 { // Then the low state ends by itself.
+	free, err := vfs.Free(disk.FS, disk.SnapshotDir())
+	missing, log, logBytes := leastSpace(r.opts.DiskReserve)-free, m.logDisk(), int64(disk.Log.BytesAfter(0))
+	if err != nil || max(missing, log.missing) <= 0 || log.missing > logBytes { // It ends by itself, or not at all.
 		return
 	}
-	var newest, older int64
-	sharesDisk := room < neededSpace(true, r.opts.DiskReserve) // Otherwise only the log's own disk is low.
-	if sharesDisk {
-		newest, older = m.snapshotBytes(saved)
-	}
-	if saved == m.settledAt { // The Node knows it by now, and offers no older one.
+	saved := r.store.Saved().Index
+	replaced, older := m.snapshotBytes(saved)
+	if older += r.archive.PartBytes(); saved != m.settledAt {
+		m.settledAt, m.isPurged = saved, false
+	} else if missing > 0 { // The Node knows that snapshot by now, and offers no older one.
 		if older >= missing && m.isPurged {
 			r.shrinkArchive(math.MaxInt64, true) // It needs those that are left.
 		}
 		m.isPurged = snapshot.PurgeExcept(disk.FS, disk.SnapshotDir(), saved, 1, r.archive.Needs) == nil
-	} else {
-		m.settledAt, m.isPurged = saved, false
 	}
-	spare := newest + int64(disk.Log.BytesAfter(0)) - max(gainBytesMin, missing-older)
-	limit := room - r.opts.DiskReserve/2
-	if sharesDisk {
-		limit = min(limit, spare)
+	if !log.isApart {
+		replaced += logBytes
 	}
-	if spare > 0 && apply.SnapshotFits(r.store, limit) {
+	limit := min(free-r.opts.DiskReserve/2, replaced+older-missing)
+	if log.missing <= 0 || logBytes < gainBytesMin {
+		limit = min(limit, replaced-gainBytesMin)
+	}
+	if limit > 0 && apply.SnapshotFits(r.store, limit) {
 		r.eraser.surplus.CompareAndSwap(0, r.store.Applied())
 	}
 }

@@ -78,7 +78,7 @@ func (m *diskMonitor) check() error {
 	case m.shrinkArchive():
 		return nil // The next check sees the space.
 	case m.low && m.shortFor%patienceChecks == 0:
-		m.replaceFiles(free)
+		m.replaceFiles()
 		low = m.shortFor == patienceChecks || free < leastSpace(reserve) // There may never be more.
 	}
 	m.free.Store(free)

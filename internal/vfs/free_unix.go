@@ -23,6 +23,12 @@ func DiskBytes(folder string) int64 {
 	return all
 }
 
+// AreApart reports whether two folders are known to be on different disks.
+func AreApart(one, other string) bool {
+	var a, b syscall.Stat_t
+	return syscall.Stat(one, &a) == nil && syscall.Stat(other, &b) == nil && a.Dev != b.Dev
+}
+
 // diskSpace returns the size of a disk, and its free space.
 func diskSpace(folder string) (all, free int64, err error) {
 	var s syscall.Statfs_t

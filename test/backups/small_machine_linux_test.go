@@ -127,6 +127,29 @@ func TestFullClusterFreesItsLog(t *testing.T) {
 	s.start().put("key:config", "later")
 }
 
+// The log becomes a part of the history that is nearly as large.
+func TestFullClusterFreesItsHistory(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	s := newSingle(t)
+	disk := harness.MountMemory(s.Member, 1024*mib)
+	etcd, value := dialEtcd(t, s.start().Member), make([]byte, 200_000)
+	for range 200 {
+		_, _ = rand.Read(value) // never fails
+		_, err := etcd.Compact(t.Context(), put(t, etcd, "large", string(value)))
+		must(t, err)
+	}
+	waittest.Eventually(t, "a full cluster", func() string {
+		if s.Logged("refuses writes") != "" {
+			return ""
+		}
+		disk.Fill(245 * mib) // again, if the index has given way
+		return "it has space"
+	})
+	awaitLine(s, "enough space again")
+}
+
 // The low state ends by itself. A snapshot would take space, and so the history.
 func TestDipReplacesNoFiles(t *testing.T) {
 	if !harness.InMounts(t, tools) {

@@ -106,6 +106,16 @@ func (a *Archive) Shrink(bytes int64, isUrgent bool) (freed int64) {
 	return freed + had - a.size()
 }
 
+// PartBytes returns the size of the parts, without their bases.
+func (a *Archive) PartBytes() (bytes int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for i := range a.parts {
+		bytes += a.parts[i].bytes
+	}
+	return bytes
+}
+
 // shrinkTo joins chains, and then removes the oldest. Parts with edits go last, as long as they take no more than half
 // of the space. So a flood of writes does not end the undo of okapi's commands.
 func (a *Archive) shrinkTo(most int64) {
