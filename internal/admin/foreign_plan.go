@@ -30,6 +30,7 @@ type foreignJob struct {
 
 func (j *foreignJob) makePlan(ctx context.Context) error {
 	j.plan.Undo, j.plan.SkipsForbidden, j.plan.Restores = undoOf(&j.job, j.asked), true, j.job.Kind == job.Restore
+	j.plan.HidesKinds = true
 	err := j.chooseRevision(ctx)
 	switch {
 	case err != nil:

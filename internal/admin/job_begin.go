@@ -22,7 +22,7 @@ const planFormat = "%d.%d.%d.%x"
 func (e *jobRun) planName(total int) string {
 	name := fmt.Sprintf(planFormat, cmp.Or(e.job.SeenSeq, e.job.BeginSeq), e.job.SourceSeq, total, e.checksum)
 	if e.historyID != "" { // An earlier release ignores it.
-		name += "github.com/okapi-kv/okapi/internal/" + e.historyID
+		name += "-" + e.historyID
 	}
 	return name
 }
@@ -39,7 +39,7 @@ func (e *jobRun) readPlan(asked *api.Job) error {
 	if asked.Plan == "" {
 		return nil
 	}
-	if _, id, has := strings.Cut(asked.Plan, "github.com/okapi-kv/okapi/internal/"); has && id != e.historyID {
+	if _, id, has := strings.Cut(asked.Plan, "-"); has && id != e.historyID {
 		return errors.New("nothing was changed: the plan is from another cluster, or from before a restore: give the same command again")
 	}
 	e.moment = moment{}

@@ -134,9 +134,12 @@ func (p *Plan) Move(it *api.Item, to api.Name, have *api.Item) error {
 
 func (p *Plan) copy(it *api.Item, to api.Name, have *api.Item, needs *api.Name) (isCopied bool, err error) {
 	if have != nil && reasonToSkip(it, have) == 0 && differenceOf(it, have) != "" {
+		if p.HidesKinds && to.Node() && have.Counter() == 0 {
+			p.NoteContainer(to, false)
+		}
 		// Its children still need its counter.
 		_, err = p.make(to, &api.Item{Name: it.Name, Value: have.Value, Sequence: it.Counter()}, have, nil)
-		left := &api.Skipped{Name: to, Why: "somebody else has changed it, or its original, since the first run", Refused: true}
+		left := &api.Skipped{Name: to, Why: "somebody else has changed it, or its original, since the first run"}
 		return false, cmp.Or(err, p.Skip(left))
 	}
 	return p.make(to, it, have, needs)

@@ -53,6 +53,9 @@ func (p *changeFlags) copyBetween(ctx context.Context, s *session, args []string
 	if from.context == "" && to.context == "" && !mirror {
 		return false, nil
 	}
+	if p.confirm.cmd.Flags().Changed("history-id") {
+		return true, errHistoryIDUnused
+	}
 	if err = errors.Join(err, other); err != nil {
 		return true, err
 	}

@@ -25,6 +25,8 @@ func (j *job) addHistoryID() {
 	j.confirm.cmd.Flags().StringVar(&j.historyID, "history-id", "", "With --before: refuse if the cluster has another history, as after a restore from a backup.")
 }
 
+var errHistoryIDUnused = errors.New("--history-id does not go with --from, --delete or a copy between contexts")
+
 // isOtherHistory reports whether an id is given, and is not that of the server that has answered.
 func (s *session) isOtherHistory(id string) bool { return id != "" && id != s.HistoryID() }
 

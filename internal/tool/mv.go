@@ -194,7 +194,7 @@ func (j *job) copyOrMove(ctx context.Context, verb string, request api.Job) erro
 	}
 	return j.carryOut(ctx, func(_ *jobPlan, done *outcome) {
 		if done.Done && done.Refused == 0 && (verb == "copy" || done.SkippedCount == 0) {
-			fmt.Fprintf(j.out, "%s %s to %s\n", j.did, extent(request.Name, itself, done.Created), shown(request.To))
+			fmt.Fprintf(j.out, "%s %s to %s\n", j.did, extent(request.Name, itself, max(done.Created, done.Removed)), shown(request.To))
 		}
 		j.printUndo(ctx, j.errs, done)
 	}, p)

@@ -52,6 +52,9 @@ func restoreCommand() *cobra.Command {
 			return err
 		}
 		if c.Flags().Changed("from") {
+			if j.historyID != "" {
+				return errHistoryIDUnused
+			}
 			return j.restoreBackup(ctx, s, backup, &request)
 		}
 		if absent := func(flag string) bool { return !c.Flags().Changed(flag) }; len(slices.DeleteFunc([]string{"at", "rev", "before"}, absent)) != 1 {

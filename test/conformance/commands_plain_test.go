@@ -90,8 +90,12 @@ func TestCommandsResumeWithTheCounter(t *testing.T) {
 	p := commandPlace{endpoint: startEnsemble(t, 1).Members[0].ZooKeeper}
 	p.must(t, "import "+p.importText(t, `{"name":"/p","value":"new","sequence":70} {"name":"/p/x","value":""} {"name":"/q","value":"old"}`))
 	p.must(t, `put /q/okapi-unfinished-copy {"from":"/p","to":"/q","before":1}`)
+	p.must(t, "import "+p.importText(t, `{"name":"/p/z","value":"","sequence":3} {"name":"/q/z","value":"precious","kind":"container"}`))
 	p.want(t, "since the first run", "cp -r /p /q")
-	p.want(t, `"sequence":70`, "export /q")
+	p.want(t, `"sequence":71`, "export /q")
+	if got := p.must(t, "export /q/z"); strings.Contains(got, "sequence") {
+		t.Errorf("the container will end: %s", got)
+	}
 }
 
 func TestCommandsDryRunsAreExact(t *testing.T) {
