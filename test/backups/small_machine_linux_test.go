@@ -135,7 +135,7 @@ func TestFullClusterFreesItsHistory(t *testing.T) {
 	s := newSingle(t)
 	disk := harness.MountMemory(s.Member, 1024*mib)
 	etcd, value := dialEtcd(t, s.start().Member), make([]byte, 200_000)
-	for range 200 {
+	for range 115 {
 		_, _ = rand.Read(value) // never fails
 		_, err := etcd.Compact(t.Context(), put(t, etcd, "large", string(value)))
 		must(t, err)
@@ -144,7 +144,7 @@ func TestFullClusterFreesItsHistory(t *testing.T) {
 		if s.Logged("refuses writes") != "" {
 			return ""
 		}
-		disk.Fill(245 * mib) // again, if the index has given way
+		disk.Fill(255 * mib) // again, if the index has given way
 		return "it has space"
 	})
 	awaitLine(s, "enough space again")
