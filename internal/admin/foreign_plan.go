@@ -66,6 +66,10 @@ func (j *foreignJob) chooseRevision(ctx context.Context) (err error) {
 	case j.job.To != "" && j.asked.Before > 0:
 		j.plan.Resumes, j.revision = true, int64(j.asked.Before)-1
 		if _, err := j.Item(ctx, j.asked.Name, j.revision); isCode(err, "compacted") {
+			marker, _ := j.Item(ctx, api.UnfinishedCopyName(j.asked.To), 0) // Without it, the first error holds.
+			if !isMarkerOf(marker.Data, j.asked) {
+				return err
+			}
 			j.revision = 0 // It goes on with what is there now.
 		}
 	case j.job.Kind == job.Restore:
@@ -104,7 +108,7 @@ func (j *foreignJob) checkTarget(ctx context.Context, asked *api.Job) error {
 	})
 	switch parent := j.job.To[:strings.LastIndexByte(j.job.To, '/')+1]; {
 	case taken:
-		return problemError{http.StatusConflict, Problem{Code: "node-exists", Name: &asked.To, Error: fmt.Sprintf("%v exists already: remove it first, or name a place that is free", asked.To)}}
+		return problemError{http.StatusConflict, Problem{Code: "node-exists", Name: &asked.To, Error: fmt.Sprintf("%v exists already: name a place that is free", asked.To)}}
 	case err != nil && !IsAbsent(err):
 		return err
 	case asked.To.Node() && parent != "/":

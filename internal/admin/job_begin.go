@@ -160,7 +160,7 @@ func (e *jobRun) target(v state.View, asked *api.Job) *problemError {
 		status, p := unreadable(code, asked.To)
 		return &problemError{status, p}
 	case code == state.OK && asked.Moment == api.Moment{}:
-		return &problemError{http.StatusConflict, Problem{Code: "node-exists", Name: &asked.To, Error: fmt.Sprintf("%v exists already: remove it first, or name a place that is free", asked.To)}}
+		return &problemError{http.StatusConflict, Problem{Code: "node-exists", Name: &asked.To, Error: fmt.Sprintf("%v exists already: name a place that is free", asked.To)}}
 	case there.Node && parent != "/":
 		parent = strings.TrimSuffix(parent, "/")
 		if _, code := now.Item(parent, true); code != state.OK {

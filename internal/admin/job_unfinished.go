@@ -48,9 +48,14 @@ func (e *jobRun) prepareUnfinished(b state.Browser, asked *api.Job) *problemErro
 // continues reports whether the destination of a request has an unfinished copy that the request continues. If the
 // history of that copy is gone, it continues with the present state of the source.
 func continues(b state.Browser, asked *api.Job) bool {
-	name, earlier := api.UnfinishedCopyName(asked.To), api.UnfinishedCopy{}
+	name := api.UnfinishedCopyName(asked.To)
 	it, code := b.Item(name.Path+name.Key, name.Node())
-	return asked.To != api.Name{} && code == state.OK && json.Unmarshal(it.Data, &earlier) == nil && earlier.Is(asked.Name, asked.To)
+	return asked.To != api.Name{} && code == state.OK && isMarkerOf(it.Data, asked)
+}
+
+func isMarkerOf(value []byte, asked *api.Job) bool {
+	var earlier api.UnfinishedCopy
+	return json.Unmarshal(value, &earlier) == nil && earlier.Is(asked.Name, asked.To)
 }
 
 // addUnfinished adds the item to the first Edit of a copy, unless this Edit makes the whole copy.

@@ -65,7 +65,7 @@ func TestEtcdJobs(t *testing.T) {
 	if last, left := e.job(t, "copy", api.Job{Name: name("a"), To: name("c"), Recursive: true}); last.Created != 301 || last.Steps < 2 || !last.Done || left != "" || keys("c") != 301 {
 		t.Errorf("copy: %+v %s, and %d keys", last, left, keys("c"))
 	}
-	if _, left := e.job(t, "copy", api.Job{Name: name("a"), To: name("b"), Recursive: true}); left != "key:b exists already: remove it first, or name a place that is free" {
+	if _, left := e.job(t, "copy", api.Job{Name: name("a"), To: name("b"), Recursive: true}); left != "key:b exists already: name a place that is free" {
 		t.Errorf("copy to a place that is taken: %s", left)
 	}
 	if last, left := e.job(t, "move", api.Job{Name: name("b"), To: name("d")}); last.Created != 2 || last.Removed != 2 || last.Steps != 1 || left != "" || keys("b") != 0 || keys("d") != 2 {

@@ -251,6 +251,7 @@ func (a *applier) spareContainer(ctx context.Context, step []change) (skipped bo
 			a.queue[child+1].Item.Sequence = max(raise.Item.Sequence, a.queue[child].ParentCounter)
 			return true, nil
 		}
+		a.failed[name] = false // A move keeps the original, which has the counter.
 		return true, a.report(&api.JobLine{Left: Skipped(name, job.Skipped{Why: a.plan.containers[name]})})
 	}
 	return false, nil

@@ -206,8 +206,8 @@ func jobRequests() []request {
 		{"mv /a /b --yes", []any{lines{}, node("/b", api.Persistent, ""), lines{node("/a/x", api.Persistent, "")}}},
 		{"mv /a /b --yes", []any{lines{node("/b/x", api.Persistent, "")}, unfinished("/a", "/b", 7), planned, done}},
 		{"mv /a /b --yes -o jsonl", []any{lines{}, node("/b", api.Persistent, ""), lines{}, node("/a", api.Persistent, "new"), edited}},
-		{"mv key:a key:dir/ --yes", []any{missing, append(lines{gone(key("a", ""))}, planned...), lines{progressed(api.Progress{Created: 1, Done: true})}}},
-		{"mv key:a key:dir --yes", []any{lines{key("dir/x", "")}, missing, missing, append(lines{gone(key("a", ""))}, planned...), lines{progressed(api.Progress{Created: 1, Done: true})}}},
+		{"mv key:a key:dir/ --yes", []any{missing, missing, append(lines{gone(key("a", ""))}, planned...), lines{progressed(api.Progress{Created: 1, Done: true})}}},
+		{"mv key:a key:dir --yes", []any{lines{key("dir/x", "")}, missing, missing, missing, append(lines{gone(key("a", ""))}, planned...), lines{progressed(api.Progress{Created: 1, Done: true})}}},
 	}
 }
 

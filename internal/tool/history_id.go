@@ -25,6 +25,9 @@ func (j *job) addHistoryID() {
 	j.confirm.cmd.Flags().StringVar(&j.historyID, "history-id", "", "With --before: refuse if the cluster has another history, as after a restore from a backup.")
 }
 
+var errNoHistoryID = errors.New("nothing was changed: this server is too old to confirm the history id: " +
+	"check that it is the right cluster, and name only upgraded members in --endpoints")
+
 var errHistoryIDUnused = errors.New("--history-id does not go with --from, --delete or a copy between contexts")
 
 // isOtherHistory reports whether an id is given, and is not that of the server that has answered.
@@ -42,8 +45,7 @@ func (j *job) checkHistory(err error) error {
 	case !j.isOtherHistory(j.historyID):
 		return err
 	case j.HistoryID() == "":
-		return cmp.Or(err, errors.New("nothing was changed: this server is too old to confirm --history-id: "+
-			"check that it is the right cluster, and ask an upgraded member"))
+		return cmp.Or(err, errNoHistoryID)
 	}
 	return fmt.Errorf("nothing was changed: this command is for the history %s, but the cluster has %s. "+
 		"It is another cluster, or was restored or taken over since: check the endpoints, or find the change with okapi log",

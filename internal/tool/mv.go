@@ -81,7 +81,7 @@ func (j *job) route(ctx context.Context, request *api.Job, args []string) (there
 	if err == nil {
 		there, err = j.find(ctx, request.To)
 	}
-	if err == nil && into && there != nil {
+	if err == nil && into && (there != nil || !request.To.Node()) { // A prefix is no item.
 		if earlier, err := j.findUnfinished(ctx, request); j.resumes || err != nil {
 			return earlier, err
 		}
@@ -105,6 +105,9 @@ func (j *job) findUnfinished(ctx context.Context, request *api.Job) (there *api.
 		return nil, nil // It belongs to another copy.
 	}
 	if j.isOtherHistory(earlier.HistoryID) {
+		if j.HistoryID() == "" && !j.IsForeign() {
+			return nil, errNoHistoryID
+		}
 		earlier.Before = 1 // No server has that moment, so the copy goes on from the present.
 	}
 	j.resumes, request.Before = true, earlier.Before

@@ -47,7 +47,7 @@ func (s *session) addSource(c *cobra.Command) {
 
 // connect opens the cluster or the backup that the flags select.
 func (s *session) connect(cmd *cobra.Command) error {
-	guards := []string{"if-tag", "acl"}
+	guards := []string{"if-tag", "history-id", "acl"}
 	if cmd.Name() == "import" {
 		guards = append(guards, "to")
 	}

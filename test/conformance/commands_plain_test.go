@@ -26,6 +26,18 @@ func TestCommandsUndoWithNarrowRoles(t *testing.T) {
 	p.want(t, "child", "get key:p/x --user u:p")
 }
 
+func TestCommandsCopyNoCompactedMoment(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	server := harness.NewEtcd(t, tools)
+	server.Start()
+	server.WaitReady()
+	p := commandPlace{endpoint: server.Client}
+	p.must(t, "put key:a old")
+	p.must(t, "put key:a new")
+	succeed(t, errorOf(etcdClient(t, server).Compact(t.Context(), 3)))
+	p.want(t, "compacted", "cp key:a key:b --before 3")
+}
+
 func TestCommandsExplainALargeCounter(t *testing.T) {
 	p := commandPlace{endpoint: startEnsemble(t, 1).Members[0].ZooKeeper}
 	p.must(t, "import "+p.importText(t, `{"name":"/m","value":"v","sequence":200} {"name":"/n","value":""}`))
@@ -51,6 +63,9 @@ func TestCommandsRefuseAnotherHistory(t *testing.T) {
 		p.must(t, `put key:q/okapi-unfinished-copy {"from":"key:p","to":"key:q","before":2,"history_id":"other"}`)
 		p.must(t, "cp -r key:p key:q")
 		p.must(t, "rm key:q/a")
+		p.must(t, `put key:d/p/okapi-unfinished-copy {"from":"key:p","to":"key:d/p","before":2,"history_id":"other"}`)
+		p.must(t, "mv --yes key:p key:d/")
+		p.must(t, "rm key:d/p/a")
 	}
 }
 
@@ -96,6 +111,14 @@ func TestCommandsResumeWithTheCounter(t *testing.T) {
 	if got := p.must(t, "export /q/z"); strings.Contains(got, "sequence") {
 		t.Errorf("the container will end: %s", got)
 	}
+}
+
+func TestCommandsKeepAnOriginalWithItsCounter(t *testing.T) {
+	p := commandPlace{endpoint: startEnsemble(t, 1).Members[0].ZooKeeper}
+	p.must(t, "import "+p.importText(t, `{"name":"/p/z","value":"","sequence":5} {"name":"/q/z","value":""}`))
+	p.must(t, `put /q/okapi-unfinished-copy {"from":"/p","to":"/q","before":1}`)
+	atTerminal(t, p.args("mv /p /q"), func() { p.must(t, "put /q/z other") }, func(*os.Process) {})
+	p.want(t, `"sequence":5`, "export /p/z")
 }
 
 func TestCommandsDryRunsAreExact(t *testing.T) {
