@@ -169,6 +169,9 @@ func (w *backupWriter) await(isDone func() bool) error {
 
 // ReadIndex implements backup.Member.
 func (w *backupWriter) ReadIndex(context.Context) error {
+	if w.node.world.resting { // The run could end before the answer.
+		return errNoAnswer
+	}
 	answer := errNoAnswer
 	w.node.readIndex(func(err error) { answer = err })
 	return errors.Join(w.await(func() bool { return answer != errNoAnswer }), answer)
