@@ -79,11 +79,15 @@ type logDisk struct {
 	missing int64
 }
 
+// Two devices whose free space differs by less than samePoolBytes count as one disk, like the datasets of a ZFS pool.
+const samePoolBytes = 64 << 10
+
 func (m *diskMonitor) logDisk() logDisk {
 	disk := m.r.opts.Disk
 	dir := path.Join(disk.Dir, walFolder)
 	free, err := vfs.Free(disk.FS, dir)
-	if err != nil || !vfs.AreApart(dir, disk.Dir) {
+	beside, besideErr := vfs.Free(disk.FS, disk.SnapshotDir())
+	if err != nil || besideErr != nil || !vfs.AreApart(dir, disk.SnapshotDir()) || max(free-beside, beside-free) < samePoolBytes {
 		return logDisk{}
 	}
 	return logDisk{isApart: true, missing: leastSpace(m.r.opts.DiskReserve) - free}
