@@ -247,6 +247,17 @@ func TestClusterWithoutHistory(t *testing.T) {
 	})
 }
 
+func TestReloadKeepsTheRowOfAnError(t *testing.T) {
+	f := services()
+	f.broken, f.problem = "items", api.Problem{Error: "no such items", Code: "not-okapi"}
+	browse(t, Options{Cluster: f}, func(u *user) {
+		u.model.Update(keyPress("R")) // The answer has not come yet.
+		if screen := u.screen(); !strings.Contains(screen, "no such items") {
+			t.Error(screen)
+		}
+	})
+}
+
 // TestNothingControlsTheScreen: names, values, users, sessions and errors of the cluster only appear as text, in all
 // views.
 func TestNothingControlsTheScreen(t *testing.T) {

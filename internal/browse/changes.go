@@ -52,7 +52,8 @@ func (s *changeStream) read(ctx context.Context, c Cluster) error {
 	}
 	s.mu.Unlock()
 	err := c.Ask(ctx, "watch?"+query(s.root, "recursive", "true", "values", "false", "newer", newer, "at", at), nil, s.put)
-	if client.CodeOf(err) == "compacted" { // The history does not reach back so far. Changes are missing.
+	// The history does not reach back so far, or is that of an etcd, without times. Changes are missing.
+	if code := client.CodeOf(err); code == "compacted" || code == "no-history" && !s.root.Node() {
 		s.dropChanges()
 		err = c.Ask(ctx, "watch?"+query(s.root, "recursive", "true", "values", "false"), nil, s.put)
 	}

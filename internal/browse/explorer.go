@@ -120,7 +120,7 @@ func (e *explorer) read(n, after *node) tea.Cmd {
 	if n.reading {
 		return nil
 	}
-	n.reading, n.err = true, nil
+	n.reading = true // An error keeps its row until the answer.
 	var last api.Name
 	if after != nil {
 		last = after.Name

@@ -112,6 +112,9 @@ func (b *browser) restore(c *api.Change) tea.Cmd {
 // questionOf describes a plan that restores an item to before a change.
 func questionOf(p *plan.Report, c *api.Change) string {
 	name, at, summary := safe(c.Name.String()), moment(c.Time, time.Now()), p.Summary()
+	if c.Time.IsZero() {
+		at = fmt.Sprint("revision ", c.Number)
+	}
 	if p.Changes() == 1 && slices.Contains(p.First, api.Difference{Name: c.Name, What: api.Delete}) {
 		return fmt.Sprintf("Remove %s, which did not exist before the change of %s", name, at)
 	}
