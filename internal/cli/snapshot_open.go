@@ -16,6 +16,7 @@ import (
 // the name may have a comma and its dataLogDir.
 func (p Program) openBackup(asked tool.Backup) (members http.Handler, notes []string, err error) {
 	from := config.Backup{Path: asked.Name, KeyFile: asked.KeyFile, Target: backup.Target{Revision: asked.Revision}}
+	from.RestoresChange = asked.RestoresChange
 	if !asked.At.IsZero() {
 		from.Target = backup.TargetAt(asked.At)
 	}

@@ -28,6 +28,8 @@ type Backup struct {
 	InPlace bool
 	// SkipHashCheck accepts a file without a hash.
 	SkipHashCheck bool
+	// RestoresChange refuses a backup whose changes do not have their original numbers.
+	RestoresChange bool
 	// BumpRevision is added to the revision, and then all history is compacted. With 0, neither happens.
 	BumpRevision int64
 }

@@ -32,6 +32,8 @@ func OpenBackup(from config.Backup) (o admin.Options, notes []string, err error)
 		return o, nil, err
 	}
 	switch end := m.View().Time(); {
+	case end == 0 && from.RestoresChange:
+		return o, nil, errors.New("it has no numbers of changes for --before: for an etcd, give --rev with the revision before the change")
 	case from.Target.TimeMS <= end || hasSeries(from.Path):
 	case end == 0:
 		return o, nil, errors.New("it has no times, so --at cannot choose a moment: leave that out to get its last state")

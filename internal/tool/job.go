@@ -133,7 +133,8 @@ func (j *job) send(ctx context.Context, p *jobPlan, report plan.Reporter) error 
 // printRest says how to go on with a job that has ended early. Otherwise it names what others have written since the
 // plan: that is what a second plan finds.
 func (j *job) printRest(ctx context.Context, p *jobPlan, done *outcome) {
-	if !done.Done && done.From > 0 {
+	isPartlyMoved := j.path == "move" && done.Refused > 0 && j.IsForeign() // The same command would move into the copy.
+	if (!done.Done || isPartlyMoved) && done.From > 0 {
 		fmt.Fprintf(j.errs, "to go on: %s\n", j.continuation(&p.request, done.From))
 	}
 	if !done.Done || j.path == "copy" || !p.request.Recursive || len(p.request.Undo) > 0 || done.SkippedCount > len(done.Skipped) {

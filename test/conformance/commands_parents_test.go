@@ -179,6 +179,7 @@ func TestCommandsRefuseATimeInAForeignBackup(t *testing.T) {
 	succeed(t, errorOf(createAt(connectZK(t, server.ZooKeeper), "/a")))
 	server.Kill()
 	p.want(t, "--at cannot choose", "restore /a --yes --at 1h --from "+server.DataDir)
+	p.want(t, "no numbers of changes", "restore /a --yes --before 3 --from "+server.DataDir)
 }
 
 func TestCommandsImportOnePartOfAnExport(t *testing.T) {

@@ -117,7 +117,10 @@ func TestCommandsKeepAnOriginalWithItsCounter(t *testing.T) {
 	p := commandPlace{endpoint: startEnsemble(t, 1).Members[0].ZooKeeper}
 	p.must(t, "import "+p.importText(t, `{"name":"/p/z","value":"","sequence":5} {"name":"/q/z","value":""}`))
 	p.must(t, `put /q/okapi-unfinished-copy {"from":"/p","to":"/q","before":1}`)
-	atTerminal(t, p.args("mv /p /q"), func() { p.must(t, "put /q/z other") }, func(*os.Process) {})
+	got := atTerminal(t, p.args("mv /p /q"), func() { p.must(t, "put /q/z other") }, func(*os.Process) {})
+	if !strings.Contains(got, "to go on: okapi mv /p /q --before 1") {
+		t.Error(got)
+	}
 	p.want(t, `"sequence":5`, "export /p/z")
 }
 
