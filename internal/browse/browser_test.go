@@ -197,6 +197,24 @@ func TestHistory(t *testing.T) {
 	})
 }
 
+func TestUndoBesideAWriter(t *testing.T) {
+	for _, c := range []struct{ broken, keys, want string }{{"watch", "", "three"}, {"", "tab", "one"}} {
+		f := services()
+		f.put("/k", "one")
+		f.put("/k", "two")
+		f.broken, f.problem = c.broken, api.Problem{Error: "denied", Code: "permission-denied"}
+		browse(t, Options{Cluster: f, Commands: fakeCommands{}, Start: api.Name{Path: "/k"}}, func(u *user) {
+			u.press(c.keys)
+			f.put("/k", "three")
+			f.put("/k", "four")
+			u.wait(time.Second)
+			if u.press("u y"); *f.items["/k"].Text != c.want {
+				t.Errorf("%+v: got %s", c, *f.items["/k"].Text)
+			}
+		})
+	}
+}
+
 // TestLiveChanges: what others change is shown at once and marked, and what they remove stays for a while.
 func TestLiveChanges(t *testing.T) {
 	f := services()

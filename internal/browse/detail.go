@@ -3,6 +3,7 @@ package browse
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -68,10 +69,20 @@ func (d *detail) read(delay time.Duration) tea.Cmd {
 	}), requestAfter(ctx, delay, func(ctx context.Context) ([]api.Change, error) {
 		return readLog(ctx, d.Cluster, name, false, historyItems)
 	}, func(log []api.Change, err error) tea.Cmd {
-		d.log, d.logErr = log, err
-		d.cursor = max(0, min(d.cursor, len(log)-1))
+		d.setLog(log, err)
 		return nil
 	}))
+}
+
+// setLog replaces the history. The selected change stays selected.
+func (d *detail) setLog(log []api.Change, err error) {
+	if d.focused && d.cursor < len(d.log) {
+		selected := d.log[d.cursor]
+		if d.cursor = slices.IndexFunc(log, func(c api.Change) bool { return c.Number == selected.Number }); d.cursor < 0 {
+			d.cursor, log = len(log), append(log, selected)
+		}
+	}
+	d.log, d.logErr, d.cursor = log, err, max(0, min(d.cursor, len(log)-1))
 }
 
 // selectedChange returns the change that the user has selected in the history, or else the last one.

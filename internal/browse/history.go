@@ -80,13 +80,25 @@ func readDifference(ctx context.Context, c Cluster, change *api.Change) (*api.Di
 	return d, nil
 }
 
-// undo restores an item to before the selected change.
+// undo restores an item to before the selected change. It reads the history again, because the watch may have ended.
 func (d *detail) undo() tea.Cmd {
-	c, err := d.selectedChange()
-	if err != nil {
+	if _, err := d.selectedChange(); err != nil {
 		return d.fail(err)
 	}
-	return d.restore(c)
+	name := d.name
+	return request(d.ctx, func(ctx context.Context) ([]api.Change, error) {
+		return readLog(ctx, d.Cluster, name, false, historyItems)
+	}, func(log []api.Change, err error) tea.Cmd {
+		if d.name != name {
+			return nil
+		}
+		d.setLog(log, err)
+		c, err := d.selectedChange()
+		if err != nil {
+			return d.fail(err)
+		}
+		return tea.Batch(d.read(0), d.restore(c))
+	})
 }
 
 // restore asks the user, and then restores an item to before a change. If the change has removed a znode, what was
