@@ -41,13 +41,15 @@ type cluster struct {
 	reserve  int64 // of the disk of each member
 	quota    int64 // of the keys; 0: none
 	// The victim is sent other bytes than the rest where "spoil-me" stands; if it leads, the rest is.
-	victim      atomic.Uint64
-	victimLeads bool
-	compare     time.Duration // between two comparisons of states
-	archiveAge  time.Duration // of the members that start from now on
-	givenUp     atomic.Bool   // a member whose state is wrong does not get another one
-	bounds      state.Bounds
-	arrives     func(from, to uint64, frame []byte) bool // whether a frame is delivered; if nil, all are
+	victim        atomic.Uint64
+	victimLeads   bool
+	compare       time.Duration // between two comparisons of states
+	archiveAge    time.Duration // of the members that start from now on
+	givenUp       atomic.Bool   // a member whose state is wrong does not get another one
+	bounds        state.Bounds
+	changeDisk    func(*DiskOptions)                       // may be nil
+	changeOptions func(*Options)                           // may be nil
+	arrives       func(from, to uint64, frame []byte) bool // whether a frame is delivered; if nil, all are
 }
 
 type running struct {
@@ -145,19 +147,27 @@ func (c *cluster) open(id uint64) *Replica {
 	if id <= c.founders {
 		begin = founders(c.founders)
 	}
-	disk, err := OpenDisk(DiskOptions{
+	diskOptions := DiskOptions{
 		FS: c.disks[id], Dir: "data", Identity: wal.Identity{ClusterID: 9, MemberID: id}, Founders: begin, SegmentBytes: 64 << 10,
-	})
+	}
+	if c.changeDisk != nil {
+		c.changeDisk(&diskOptions)
+	}
+	disk, err := OpenDisk(diskOptions)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	state.SetBounds(disk.Machine, c.bounds)
-	r, err := New(Options{
+	options := Options{
 		ID: id, Incarnation: c.starts.Add(1), Disk: disk, Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler),
 		TickMS: 10, ElectionTicks: 10, ReapInterval: 20 * time.Millisecond, SnapshotBytes: 16 << 10, DiskReserve: c.reserve, BudgetBytes: 1 << 20, MaxCommandBytes: 1 << 20,
 		Bootstrap:       command.Bootstrap{Settings: command.Settings{ExtendedTypes: true, QuotaBytes: c.quota}},
 		CompareInterval: c.compare, GivenUp: c.reason, ArchiveAge: c.archiveAge, ArchiveBytes: 1 << 30,
-	})
+	}
+	if c.changeOptions != nil {
+		c.changeOptions(&options)
+	}
+	r, err := New(options)
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -1,151 +1,160 @@
 package replica
 
 import (
-	"math"
 	"path"
-	"sort"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/replica/apply"
+	"github.com/okapi-kv/okapi/internal/replica/archive"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/snapshot"
 	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
-// A disk that falls below its reserve gives up, in this order: log that a snapshot covers and the backups have, the
-// history, and writes. While it is low, a new snapshot replaces the rest of the log and the older snapshots.
-
 const (
-	// dropChecks is for how many checks the monitor waits until log is deleted.
-	dropChecks = 10
-	// patienceChecks is for how many it waits for the backups, and between two attempts to replace files.
-	patienceChecks = 100
-	// gainBytesMin is the least space for which files are replaced.
-	gainBytesMin = 4 << 20
+	// settleTime is how long a file system may take to show the space of a removed file.
+	settleTime = time.Second
+	// patienceTime is how long a shortage waits for the backups, and how long a failure or a measurement holds.
+	patienceTime = 10 * time.Second
+	// Devices whose free space differs by less than samePoolBytes are one disk, like the datasets of a ZFS pool.
+	samePoolBytes = 64 << 10
 )
 
-// dropCoveredLog gives up the log below the snapshot. It reports whether to wait for that space.
-func (m *diskMonitor) dropCoveredLog() bool {
-	if first, _ := m.r.opts.Disk.Log.Bounds(); first < m.tightAt && m.keepFrom <= m.tightAt {
-		if sent := m.backedUp.Load(); sent > 0 && sent < m.tightAt && m.r.Status().Leads {
-			return m.shortFor < patienceChecks
+// reclaimer measures a spaceAccount and does its steps, during one shortage. It belongs to the diskMonitor.
+type reclaimer struct {
+	r *Replica
+	// written is Log.Written when the shortage began.
+	written uint64
+	// newest is the newest snapshot that the state and the log both know. The Node offers no older one.
+	newest uint64
+	// newestAt is when that was first seen, changedAt when files last changed, and failedAt when a removal failed.
+	newestAt, changedAt, failedAt time.Time
+	// snapshotBytes is the size that a snapshot would have had at measuredAt.
+	snapshotBytes int64
+	measuredAt    time.Time
+	// replacedAt is the applied index at the last replaceFiles. Another one would gain nothing there.
+	replacedAt uint64
+}
+
+// account measures the disks and the files.
+func (c *reclaimer) account(target int64) (spaceAccount, error) {
+	r, disk, now := c.r, c.r.opts.Disk, c.r.opts.Clock.Now()
+	wasActive := r.snapshots.active.Load() > 0
+	log, saved, applied, history := disk.Log.Usage(), r.store.Saved().Index, r.store.Applied(), r.archive.Usage()
+	if newest := min(saved, log.Mark); newest != c.newest {
+		c.newest, c.newestAt, c.measuredAt = newest, now, time.Time{}
+	}
+	sent, canWrite := r.diskSpace.backedUp.Load(), r.snapshots.retryAt.Load() == 0 && !r.stateGuard.isWrong()
+	a := spaceAccount{
+		reserve:        r.opts.DiskReserve,
+		target:         target,
+		floor:          c.floor(),
+		index:          folderBytes{archive: history.Index},
+		spareBase:      folderBytes{snapshots: history.SpareBase},
+		coveredLog:     folderBytes{log: log.Covered},
+		history:        folderBytes{snapshots: history.Bases, archive: history.Parts},
+		replaced:       folderBytes{log: log.Rest},
+		isBusy:         wasActive || saved != log.Mark || canWrite && r.eraser.surplus.Load() != 0,
+		isBackupBehind: sent > 0 && sent < c.newest && r.Status().Leads && now.Sub(c.newestAt) < patienceTime,
+	}
+	for index, bytes := range snapshot.Sizes(disk.FS, disk.SnapshotDir()) {
+		switch {
+		case index > applied: // It has been received, and waits to be installed.
+			a.isBusy = true
+		case index >= c.newest:
+			a.replaced.snapshots += bytes
+		case !r.archive.Needs(index) && now.Sub(c.failedAt) >= patienceTime:
+			a.oldSnapshots.snapshots += bytes
 		}
-		m.keepFrom, m.dropping = m.tightAt+1, dropChecks
-		m.r.inbox.put(consensus.DiskSpace{KeepFrom: m.keepFrom})
 	}
-	return m.dropping > 0
+	if canWrite && applied != c.replacedAt {
+		a.snapshotBytes = func() int64 { return c.measureSnapshot(a.replaced) }
+	}
+	var err error
+	a.disks, err = disk.spaces()
+	if a.isBusy = a.isBusy || r.snapshots.active.Load() > 0; a.isBusy {
+		c.changedAt = now
+	}
+	a.isSettling = now.Sub(c.changedAt) < settleTime
+	return a, err
 }
 
-// tightKeptBytes is how much log stays below a snapshot on a tight disk, for the backups and for members that lag.
-const tightKeptBytes = 16 << 20
-
-// limitKeptLog lets log that a snapshot covers go before the history does.
-func (m *diskMonitor) limitKeptLog(isTight bool) {
-	var saved uint64
-	if isTight {
-		saved = m.r.store.Saved().Index
-	}
-	if saved == m.tightAt {
-		return
-	}
-	log := m.r.opts.Disk.Log
-	first, _ := log.Bounds()
-	var keepFrom uint64
-	if drop := sort.Search(int(saved-min(first, saved)), func(i int) bool {
-		return log.BytesAfter(first+uint64(i)) <= log.BytesAfter(saved)+tightKeptBytes
-	}); drop > 0 {
-		keepFrom = first + uint64(drop)
-	}
-	if m.tightAt = saved; keepFrom != m.keepFrom {
-		m.keepFrom = keepFrom
-		m.r.inbox.put(consensus.DiskSpace{Low: m.low, KeepFrom: keepFrom})
-	}
+// floor is a quarter of the reserve, where snapshots and parts stop. Busy clients take longer to stop, and raise it to
+// half.
+func (c *reclaimer) floor() int64 {
+	quarter := c.r.opts.DiskReserve / 4
+	return quarter + min(int64(c.r.opts.Disk.Log.Written.Load()-c.written), quarter)
 }
 
-// shrinkArchive removes history if its own disk is low, and reports whether it has. The log may be on another one.
-func (m *diskMonitor) shrinkArchive() bool {
-	reserve := m.r.opts.DiskReserve
-	free, err := vfs.Free(m.r.opts.Disk.FS, m.r.opts.Disk.SnapshotDir())
-	missing := reserve - free
-	if m.low && m.logDisk().missing <= 0 {
-		missing = leastSpace(reserve) - free
+// measureSnapshot returns the size of a new snapshot. One above the reserve would take too long to measure, and counts
+// as large as the files that it replaces.
+func (c *reclaimer) measureSnapshot(replaced folderBytes) int64 {
+	reserve := c.r.opts.DiskReserve
+	if now := c.r.opts.Clock.Now(); now.Sub(c.measuredAt) >= patienceTime {
+		c.snapshotBytes, c.measuredAt = apply.SnapshotBytes(c.r.store, reserve), now
 	}
-	return err == nil && missing > 0 && m.r.shrinkArchive(missing, free < reserve/4)
+	if c.snapshotBytes > reserve {
+		return max(c.snapshotBytes, replaced.snapshots+replaced.log)
+	}
+	return c.snapshotBytes
 }
 
-// logDisk describes a disk that has only the log. It is zero if the log is beside the snapshots.
-type logDisk struct {
-	isApart bool
-	// missing is how far it is below leastSpace.
-	missing int64
-}
-
-// Two devices whose free space differs by less than samePoolBytes count as one disk, like the datasets of a ZFS pool.
-const samePoolBytes = 64 << 10
-
-func (m *diskMonitor) logDisk() logDisk {
-	disk := m.r.opts.Disk
-	dir := path.Join(disk.Dir, walFolder)
-	free, err := vfs.Free(disk.FS, dir)
-	beside, besideErr := vfs.Free(disk.FS, disk.SnapshotDir())
-	if err != nil || besideErr != nil || !vfs.AreApart(dir, disk.SnapshotDir()) || max(free-beside, beside-free) < samePoolBytes {
-		return logDisk{}
-	}
-	return logDisk{isApart: true, missing: leastSpace(m.r.opts.DiskReserve) - free}
-}
-
-// leastSpace is what ends a low state that has lasted for a while.
-func leastSpace(reserve int64) int64 { return reserve + reserve/16 }
-
-// replaceFiles asks the eraser for a snapshot, if that fits and ends the low state. A cluster that refuses writes would
-// never get enough log for one.
-func (m *diskMonitor) replaceFiles() {
-	r, disk := m.r, m.r.opts.Disk
-	if !r.snapshots.writing.TryLock() {
-		return
-	}
-	defer r.snapshots.writing.Unlock()
-	free, err := vfs.Free(disk.FS, disk.SnapshotDir())
-	missing, log, logBytes := leastSpace(r.opts.DiskReserve)-free, m.logDisk(), int64(disk.Log.BytesAfter(0))
-	if err != nil || max(missing, log.missing) <= 0 || log.missing > logBytes { // It ends by itself, or not at all.
-		return
-	}
-	saved := r.store.Saved().Index
-	replaced, older := m.snapshotBytes(saved)
-	if older += r.archive.PartBytes(); saved != m.settledAt {
-		m.settledAt, m.isPurged = saved, false
-	} else if missing > 0 { // The Node knows that snapshot by now, and offers no older one.
-		if older >= missing && m.isPurged {
-			r.shrinkArchive(math.MaxInt64, true) // It needs those that are left.
+// do does a step to free the missing bytes. It returns false if the step has only begun.
+func (c *reclaimer) do(step spaceStep, missing int64) (isDone bool) {
+	r, disk := c.r, c.r.opts.Disk
+	switch step {
+	case noStep, awaitSpace:
+		return false
+	case dropOldSnapshots:
+		if err := snapshot.PurgeExcept(disk.FS, disk.SnapshotDir(), c.newest, 1, r.archive.Needs); err != nil {
+			r.opts.Logger.Warn("old snapshots cannot be removed: check the disk", "error", err)
+			c.failedAt = r.opts.Clock.Now()
 		}
-		m.isPurged = snapshot.PurgeExcept(disk.FS, disk.SnapshotDir(), saved, 1, r.archive.Needs) == nil
+	case dropIndex:
+		r.archive.ShrinkIndex(missing)
+	case dropSpareBase:
+		r.archive.JoinChains()
+	case dropCoveredLog:
+		r.inbox.put(consensus.DropLog{Index: c.newest})
+	case replaceFiles:
+		c.replacedAt = r.store.Applied()
+		r.eraser.surplus.Store(c.replacedAt)
+	case dropHistory:
+		had := r.archive.Usage()
+		r.archive.RemoveOldest(missing)
+		has := r.archive.Usage()
+		r.opts.Logger.Warn("the disk is almost full, so okapi has made its history smaller: free some space",
+			"removed_bytes", had.Parts+had.Bases-has.Parts-has.Bases)
 	}
-	if !log.isApart {
-		replaced += logBytes
-	}
-	limit := min(free-r.opts.DiskReserve/2, replaced+older-missing)
-	if log.missing <= 0 || logBytes < gainBytesMin {
-		limit = min(limit, replaced-gainBytesMin)
-	}
-	if limit > 0 && apply.SnapshotFits(r.store, limit) {
-		r.eraser.surplus.CompareAndSwap(0, r.store.Applied())
-	}
+	c.changedAt = r.opts.Clock.Now()
+	return step != dropCoveredLog && step != replaceFiles
 }
 
-// snapshotBytes returns the sizes of a snapshot and of the older ones. Unreadable ones count as no gain.
-func (m *diskMonitor) snapshotBytes(index uint64) (own, older int64) {
-	disk := m.r.opts.Disk
-	all, _ := snapshot.List(disk.FS, disk.SnapshotDir())
-	for _, one := range all {
-		file, err := snapshot.Open(disk.FS, one.Name)
-		if err != nil {
-			continue
-		}
-		if one.Index == index {
-			own = file.Size()
-		} else if one.Index < index {
-			older += file.Size()
-		}
-		_ = file.Close() // It was only read.
+// free returns the free space for the data directory and for the log, whichever is less.
+func (d *Disk) free() (int64, error) {
+	free, err := vfs.Free(d.FS, d.Dir)
+	if log, logErr := vfs.Free(d.FS, path.Join(d.Dir, walFolder)); logErr == nil {
+		free = min(free, log)
 	}
-	return own, older
+	return free, err
+}
+
+// spaces returns the disk of the data directory, and that of the log if it is another one.
+func (d *Disk) spaces() ([]diskSpace, error) {
+	own, err := d.spaceOf(d.Dir)
+	if err != nil || own.hasLog {
+		return []diskSpace{own}, err
+	}
+	log, err := d.spaceOf(path.Join(d.Dir, walFolder))
+	return []diskSpace{own, log}, err
+}
+
+func (d *Disk) spaceOf(dir string) (diskSpace, error) {
+	free, err := vfs.Free(d.FS, dir)
+	has := func(folder string) bool {
+		folder = path.Join(d.Dir, folder)
+		beside, err := vfs.Free(d.FS, folder)
+		return !vfs.AreApart(d.FS, dir, folder) || err == nil && max(free-beside, beside-free) < samePoolBytes
+	}
+	return diskSpace{free, has(walFolder), has(snapshotFolder), has(archive.Folder)}, err
 }

@@ -3,12 +3,12 @@ package replica
 import (
 	"context"
 	"errors"
+	"sort"
 	"sync/atomic"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
-	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
 // diskMonitor watches the free space on this member's disk. It tells the Node when the disk becomes low, and when it
@@ -16,18 +16,16 @@ import (
 type diskMonitor struct {
 	r    *Replica
 	free atomic.Int64 // when last checked, in bytes; -1 if it is not known
-	low  bool         // belongs to run
-	// isArchiving says that the log is being copied into a part, which cannot give way yet.
-	isArchiving atomic.Bool
-	// tightAt is the snapshot for which keepFrom holds; 0 if there is enough space. Both belong to run.
-	tightAt, keepFrom uint64
-	// dropping is what is left of dropChecks, and shortFor counts the checks with too little space. settledAt is the
-	// snapshot that replaceFiles saw last, and isPurged says that it has removed older ones. All belong to run.
-	dropping, shortFor int
-	settledAt          uint64
-	isPurged           bool
 	// backedUp is an entry that the backups have; 0 if this member has made none.
 	backedUp atomic.Uint64
+
+	// The rest belongs to run.
+	low      bool
+	lowSince time.Time
+	// shortage is nil while there is enough space.
+	shortage *reclaimer
+	// tightAt is the snapshot for which keepFrom holds; 0 if there is enough space.
+	tightAt, keepFrom uint64
 }
 
 func newDiskMonitor(r *Replica) *diskMonitor {
@@ -62,30 +60,22 @@ func (m *diskMonitor) run(ctx context.Context) error {
 // check checks once. If that fails, the last state stays.
 func (m *diskMonitor) check() error {
 	dir, reserve := m.r.opts.Disk.Dir, m.r.opts.DiskReserve
-	wasArchiving := m.isArchiving.Load()
-	free, err := vfs.Free(m.r.opts.Disk.FS, dir)
+	free, err := m.r.opts.Disk.free()
 	if err != nil {
 		return err
 	}
-	m.dropping = max(m.dropping-1, 0)
-	m.limitKeptLog(free-reserve < reserve/2)
-	low := IsDiskLow(m.low, free, reserve)
-	switch m.shortFor++; {
-	case !low:
-		m.shortFor = 0
-	case free >= reserve/2 && (wasArchiving || !m.low && m.dropCoveredLog()):
-		low = m.low
-	case m.shrinkArchive():
-		return nil // The next check sees the space.
-	case m.low && m.shortFor%patienceChecks == 0:
-		m.replaceFiles()
-		low = m.shortFor == patienceChecks || free < leastSpace(reserve) // There may never be more.
-	}
 	m.free.Store(free)
+	m.limitKeptLog(free-reserve < reserve/2)
+	low := false
+	if !IsDiskLow(m.low, free, reserve) {
+		m.shortage = nil
+	} else if low, err = m.reclaim(); err != nil {
+		return err
+	}
 	if low == m.low {
 		return nil
 	}
-	m.low = low
+	m.low, m.lowSince = low, m.r.opts.Clock.Now()
 	m.r.inbox.put(consensus.DiskSpace{Low: low, KeepFrom: m.keepFrom})
 	if low {
 		m.r.opts.Logger.Warn("the disk of this member is almost full: free some space; if too few members have space, okapi refuses writes that need space",
@@ -94,6 +84,75 @@ func (m *diskMonitor) check() error {
 		m.r.opts.Logger.Info("the disk of this member has enough space again", "folder", dir, "free_bytes", free, "reserve_bytes", reserve)
 	}
 	return nil
+}
+
+// stepsMax limits the steps of one check.
+const stepsMax = 64
+
+// reclaim frees space until the reserve is free, and reports whether the disk is low.
+func (m *diskMonitor) reclaim() (low bool, err error) {
+	if m.shortage == nil {
+		m.shortage = &reclaimer{r: m.r, written: m.r.opts.Disk.Log.Written.Load()}
+	}
+	target := m.r.opts.DiskReserve
+	if m.low {
+		target = leastSpace(target)
+	}
+	for steps := 1; ; steps++ {
+		a, err := m.shortage.account(target)
+		if err != nil {
+			return m.low, err
+		}
+		step := noStep
+		if a.missing() > 0 {
+			step = a.next()
+		}
+		isNeeded := a.free() < a.reserve || !step.endsShortage() // For the margin, it is enough that there is a way.
+		low = m.isLow(&a, step)
+		if !isNeeded || !m.shortage.do(step, a.missing()) || m.low && !low || steps == stepsMax {
+			return low, nil
+		}
+	}
+}
+
+// lowTimeMin is how long a disk stays low if others have freed only a little on it.
+const lowTimeMin = 20 * time.Second
+
+// isLow reports whether the disk is low while a step is next.
+func (m *diskMonitor) isLow(a *spaceAccount, step spaceStep) bool {
+	switch {
+	case a.free() < a.floor:
+		return true
+	case a.free() >= a.reserve && (a.missing() <= 0 || step.endsShortage()):
+		return m.low && m.r.opts.Clock.Now().Sub(m.lowSince) < lowTimeMin
+	}
+	return step == noStep || m.low && !step.endsShortage()
+}
+
+// tightKeptBytes is how much log stays below a snapshot on a tight disk, for the backups and for members that lag.
+const tightKeptBytes = 16 << 20
+
+// limitKeptLog lets log that a snapshot covers go before the history does.
+func (m *diskMonitor) limitKeptLog(isTight bool) {
+	var saved uint64
+	if isTight {
+		saved = m.r.store.Saved().Index
+	}
+	if saved == m.tightAt {
+		return
+	}
+	log := m.r.opts.Disk.Log
+	first, _ := log.Bounds()
+	var keepFrom uint64
+	if drop := sort.Search(int(saved-min(first, saved)), func(i int) bool {
+		return log.BytesAfter(first+uint64(i)) <= log.BytesAfter(saved)+tightKeptBytes
+	}); drop > 0 {
+		keepFrom = first + uint64(drop)
+	}
+	if m.tightAt = saved; keepFrom != m.keepFrom {
+		m.keepFrom = keepFrom
+		m.r.inbox.put(consensus.DiskSpace{Low: m.low, KeepFrom: keepFrom})
+	}
 }
 
 // IsDiskLow tells whether a disk with free bytes of space is low. low is the present state. A low disk stays low until

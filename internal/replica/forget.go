@@ -40,7 +40,7 @@ type eraser struct {
 	erased atomic.Uint64
 	// damaged is an index up to which the log has a damaged entry, or 0. Steps 1 to 3 remove that too.
 	damaged atomic.Uint64
-	// surplus is the same for log that takes the space of a low disk.
+	// surplus is an index up to which the diskMonitor wants to drop the log, or 0. It needs steps 1 and 2.
 	surplus atomic.Uint64
 	// busy says that files were found, and failed that one could not be removed. They belong to the snapshotter.
 	busy, failed bool
@@ -82,7 +82,7 @@ func (e *eraser) step(ctx context.Context) {
 		e.damaged.Store(0)
 		e.r.opts.Logger.Info("the damaged part of the log is replaced by a snapshot", "index", damaged)
 	}
-	if surplus := e.surplus.Load(); surplus != 0 && e.dropSegments(ctx, surplus) {
+	if surplus := e.surplus.Load(); surplus != 0 && e.coverSegments(ctx, surplus) {
 		e.surplus.Store(0)
 	}
 	switch end := e.r.store.HistoryEnd(); {
@@ -96,19 +96,26 @@ func (e *eraser) step(ctx context.Context) {
 
 // dropSegments does the next of steps 1 to 3 for the log up to an index. It returns true if none is left.
 func (e *eraser) dropSegments(ctx context.Context, end uint64) (isDone bool) {
+	if !e.coverSegments(ctx, end) {
+		return false
+	}
+	old := e.r.opts.Disk.Log.Old(end)
+	if old.Segments > 0 {
+		e.r.inbox.put(consensus.DropLog{Index: max(end, old.Last)})
+	}
+	return old.Segments == 0
+}
+
+// coverSegments is dropSegments for steps 1 and 2.
+func (e *eraser) coverSegments(ctx context.Context, end uint64) (isDone bool) {
 	r := e.r
 	old := r.opts.Disk.Log.Old(end)
-	needed := max(end, old.Last)
-	switch {
+	switch needed := max(end, old.Last); {
 	case old.Open:
-	case e.base.Load() < needed:
-		if r.store.Applied() >= needed && r.monotonicMS() >= r.snapshots.retryAt.Load() {
-			r.snapshots.write(ctx)
-		}
-	case old.Segments > 0:
-		r.inbox.put(consensus.DropLog{Index: needed})
-	default:
+	case e.base.Load() >= needed:
 		return true
+	case r.store.Applied() >= needed && r.monotonicMS() >= r.snapshots.retryAt.Load():
+		r.snapshots.write(ctx)
 	}
 	return false
 }

@@ -75,24 +75,7 @@ func (r *Replica) runIndexer(ctx context.Context) error {
 
 // archiveLog puts the log up to the newest snapshot into the archive.
 func (r *Replica) archiveLog() {
-	r.diskSpace.isArchiving.Store(true)
-	defer r.diskSpace.isArchiving.Store(false)
 	r.archive.Add(r.store.Saved(), !r.eraser.archiveIsOld())
-	r.purgeSnapshots()
-}
-
-// shrinkArchive removes the oldest history to free some bytes. It reports whether it has.
-func (r *Replica) shrinkArchive(bytes int64, isUrgent bool) bool {
-	freed := r.archive.Shrink(bytes, isUrgent)
-	if freed > 0 {
-		r.purgeSnapshots()
-		r.opts.Logger.Warn("the disk is almost full, so okapi has made its history smaller: free some space", "removed_bytes", freed)
-	}
-	return freed > 0
-}
-
-// purgeSnapshots removes the snapshots that the archive no longer needs.
-func (r *Replica) purgeSnapshots() {
 	if err := r.store.Purge(r.opts.Disk.FS, r.opts.Disk.SnapshotDir(), r.store.Saved().Index); err != nil {
 		r.opts.Logger.Warn("old snapshots cannot be removed: check the disk", "error", err)
 	}

@@ -30,6 +30,8 @@ type snapshotter struct {
 	storing sync.Mutex    // held while a received snapshot is stored
 	writing sync.Mutex    // held while a snapshot of this member's own state is written
 	stopped bool          // no more are to be written; guarded by writing
+	// active counts the snapshots that are being written or received.
+	active atomic.Int32
 	// fs leaves a quarter of the disk's reserve to the log, because a snapshot can wait.
 	fs vfs.FS
 	// retryAt is the MonotonicMS at which a failed snapshot is due again; 0 if the last one did not fail.
@@ -180,6 +182,8 @@ func (a *snapshotter) write(ctx context.Context) {
 	if a.stopped {
 		return
 	}
+	a.active.Add(1)
+	defer a.active.Add(-1)
 	a.r.archive.FlushIndex(ctx)
 	start := a.r.opts.Clock.Now()
 	a.written.Store(int64(a.r.opts.Disk.Log.Written.Load()))
@@ -270,6 +274,8 @@ func (a *snapshotter) receive(from uint64, header []byte, body io.Reader) error 
 		return errBusy
 	}
 	defer a.storing.Unlock()
+	a.active.Add(1)
+	defer a.active.Add(-1)
 	start := a.r.opts.Clock.Now()
 	if err := apply.StoreSnapshot(a.fs, a.r.opts.Disk.SnapshotDir(), a.r.store.Applied(), header, body); err != nil {
 		return fmt.Errorf("store snapshot from member %x: %w", from, err)

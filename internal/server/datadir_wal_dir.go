@@ -5,25 +5,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 
 	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/vfs"
 )
-
-// disks is the file system of a member whose log may have a disk of its own. Its free space is that of the disk with
-// less free space.
-type disks struct{ vfs.FS }
-
-// Free returns the free space for a folder; vfs.Free calls it.
-func (d disks) Free(folder string) (int64, error) {
-	free, err := vfs.Free(d.FS, folder)
-	if log, logErr := vfs.Free(d.FS, path.Join(folder, logFolder)); logErr == nil {
-		free = min(free, log)
-	}
-	return free, err
-}
 
 // placeLog puts the log of a new member into --wal-dir, and a link to it into the data directory. Later starts use the
 // link, whatever the flag says, because the member cannot continue without its log.

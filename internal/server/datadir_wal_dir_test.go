@@ -18,7 +18,7 @@ func TestLogOnADiskOfItsOwn(t *testing.T) {
 	place := func(walDir string) (string, error) {
 		var log strings.Builder
 		m := &member{
-			cfg: config.Config{DataDir: data, WALDir: walDir}, log: slog.New(slog.NewTextHandler(&log, nil)), directory: cluster.Directory{FS: disks{vfs.OS()}, Path: data},
+			cfg: config.Config{DataDir: data, WALDir: walDir}, log: slog.New(slog.NewTextHandler(&log, nil)), directory: cluster.Directory{FS: vfs.OS(), Path: data},
 		}
 		err := m.placeLog()
 		return log.String(), err
@@ -43,34 +43,6 @@ func TestLogOnADiskOfItsOwn(t *testing.T) {
 	}
 	if _, err := place(fast); err == nil || !strings.Contains(err.Error(), "holds the log of another member") {
 		t.Errorf("the --wal-dir of another member: %v", err)
-	}
-}
-
-// space is a file system that knows the free space of some folders.
-type space struct {
-	vfs.FS
-	free map[string]int64
-}
-
-func (s space) Free(folder string) (int64, error) {
-	if n, known := s.free[folder]; known {
-		return n, nil
-	}
-	return 0, os.ErrNotExist
-}
-
-// TestFreeSpaceOfBothDisks: the disk with less free space counts, and a log that does not exist yet has none.
-func TestFreeSpaceOfBothDisks(t *testing.T) {
-	for _, c := range []struct {
-		free map[string]int64
-		want int64
-	}{{map[string]int64{"/d": 9, "/d/wal": 5}, 5}, {map[string]int64{"/d": 4, "/d/wal": 5}, 4}, {map[string]int64{"/d": 9}, 9}} {
-		if got, err := vfs.Free(disks{space{vfs.NewMem(1), c.free}}, "/d"); got != c.want || err != nil {
-			t.Errorf("%v: %d bytes are free, %v; want %d", c.free, got, err, c.want)
-		}
-	}
-	if _, err := vfs.Free(disks{space{vfs.NewMem(1), nil}}, "/d"); err == nil {
-		t.Error("the free space of a folder that does not exist is known")
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 func exchanger(t *testing.T, reason error) (m *member, folder, log string) {
 	t.Helper()
 	folder, log = filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "okapi")
-	m = &member{cfg: load(t, "data-dir="+folder, "wal-dir="+filepath.Dir(log)), log: slog.New(slog.DiscardHandler), directory: cluster.Directory{FS: disks{vfs.OS()}, Path: folder}}
+	m = &member{cfg: load(t, "data-dir="+folder, "wal-dir="+filepath.Dir(log)), log: slog.New(slog.DiscardHandler), directory: cluster.Directory{FS: vfs.OS(), Path: folder}}
 	m.identity = newIdentity(m.cfg, 10, 2)
 	lock, err := m.directory.Lock()
 	if err != nil {

@@ -113,7 +113,7 @@ func TestOtherDataAtTheSameMoment(t *testing.T) {
 		var members [2]*member
 		for i := range all {
 			cfg := all[i].configure(t, i+1, list)
-			members[i] = &member{cfg: cfg, network: networkOf(t), log: slog.New(slog.DiscardHandler), clock: clock.Real{}, directory: cluster.Directory{FS: disks{vfs.OS()}, Path: config.DataFolder(&cfg)}, started: time.Now()}
+			members[i] = &member{cfg: cfg, network: networkOf(t), log: slog.New(slog.DiscardHandler), clock: clock.Real{}, directory: cluster.Directory{FS: vfs.OS(), Path: config.DataFolder(&cfg)}, started: time.Now()}
 			must(t, members[i].prepareDirectory(), members[i].findIdentity(t.Context()))
 		}
 		for _, m := range members {

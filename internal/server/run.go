@@ -70,7 +70,7 @@ func run(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer
 	for {
 		m := &member{
 			cfg: cfg, log: log, out: out, clock: clock.Real{}, clockOffset: env.clockOffset, embedded: env.embedded, network: env.network, started: time.Now(),
-			directory: cluster.Directory{FS: disks{env.embedded.fileSystem()}, Path: config.DataFolder(&cfg)},
+			directory: cluster.Directory{FS: env.embedded.fileSystem(), Path: config.DataFolder(&cfg)},
 			reloads:   earlier.reloads, refused: earlier.refused, seemsUnused: earlier.seemsUnused, claimants: earlier.claimants,
 		}
 		err := m.runOnce(ctx)

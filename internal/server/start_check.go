@@ -108,7 +108,7 @@ func (c *preflight) settings() {
 const filesMin = 4096
 
 func (c *preflight) directory() {
-	d := cluster.Directory{FS: disks{vfs.OS()}, Path: config.CurrentFolder(config.DataFolder(&c.cfg))}
+	d := cluster.Directory{FS: vfs.OS(), Path: config.CurrentFolder(config.DataFolder(&c.cfg))}
 	m := member{cfg: c.cfg, directory: d}
 	have, err := d.Load()
 	switch {

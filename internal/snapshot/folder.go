@@ -35,6 +35,19 @@ func List(fsys vfs.FS, dir string) ([]Info, error) {
 	return all, nil
 }
 
+// Sizes returns the bytes of the snapshots in a folder, by their entries. Unlike List, it changes nothing. It leaves
+// out what cannot be read.
+func Sizes(fsys vfs.FS, dir string) map[uint64]int64 {
+	all, _, _ := scan(fsys, dir)
+	sizes := make(map[uint64]int64, len(all))
+	for _, i := range all {
+		if file, err := fsys.Stat(i.Name); err == nil {
+			sizes[i.Index] += file.Size()
+		}
+	}
+	return sizes
+}
+
 // makeDurable makes a snapshot and the names in its folder durable.
 func makeDurable(fsys vfs.FS, dir, name string) error {
 	file, err := fsys.Open(name)

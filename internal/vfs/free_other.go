@@ -11,4 +11,4 @@ func (osFS) Free(string) (int64, error) { return 0, errors.ErrUnsupported }
 func DiskBytes(string) int64 { return 0 }
 
 // AreApart returns false: disks are unknown on this system.
-func AreApart(_, _ string) bool { return false }
+func AreApart(_ FS, _, _ string) bool { return false }

@@ -24,9 +24,19 @@ func DiskBytes(folder string) int64 {
 }
 
 // AreApart reports whether two folders are known to be on different disks.
-func AreApart(one, other string) bool {
-	var a, b syscall.Stat_t
-	return syscall.Stat(one, &a) == nil && syscall.Stat(other, &b) == nil && a.Dev != b.Dev
+func AreApart(fsys FS, one, other string) bool {
+	a, b := statOf(fsys, one), statOf(fsys, other)
+	return a != nil && b != nil && a.Dev != b.Dev
+}
+
+// statOf returns what the operating system knows of a file, or nil.
+func statOf(fsys FS, name string) *syscall.Stat_t {
+	info, err := fsys.Stat(name)
+	if err != nil {
+		return nil
+	}
+	stat, _ := info.Sys().(*syscall.Stat_t)
+	return stat
 }
 
 // diskSpace returns the size of a disk, and its free space.

@@ -1,6 +1,9 @@
 package wal
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Release deletes the oldest segment if the durable mark covers its entries and all of them are at or below index. It
 // returns whether it deleted one; there may be more to delete. The segment that is being written always stays.
@@ -38,6 +41,36 @@ func (l *Log) deleteOldest() error {
 		return err
 	}
 	return l.fs.SyncDir(l.dir)
+}
+
+// Usage says how many bytes of its files a log can free. That includes entries that were overwritten.
+type Usage struct {
+	// Mark is the entry of the newest snapshot that the log knows.
+	Mark uint64
+	// Covered is what Release can free now. Rest also needs a new segment and a new snapshot.
+	Covered, Rest int64
+}
+
+// Usage measures the files. Any goroutine can call it.
+func (l *Log) Usage() (u Usage) {
+	l.mu.Lock()
+	segments, covered := slices.Clone(l.segments), len(l.segments)-1
+	u.Mark = l.index.mark.Index
+	if i := slices.IndexFunc(l.index.extents, func(x extent) bool { return x.last > u.Mark }); i >= 0 {
+		covered = slices.Index(segments, l.index.extents[i].segment)
+	}
+	l.mu.Unlock()
+	for i, s := range segments {
+		switch file, err := l.fs.Stat(s.path); {
+		case err != nil: // It has just been released.
+		case i < covered:
+			u.Covered += file.Size()
+		default:
+			u.Rest += file.Size()
+		}
+	}
+	u.Rest = max(u.Rest-2*l.opts.PrepareBytes, 0) // the new segment
+	return u
 }
 
 // BytesAfter returns how much of the disk the batches after an entry take. Each takes whole blocks, so this can be

@@ -59,17 +59,12 @@ func TestHistoryGivesWayToWrites(t *testing.T) {
 	harness.Set(s.Member, "--backup-every", "1h")
 	s.start()
 	disk.Fill(7 * mib)
-	waittest.Eventually(t, "free space", func() string {
-		if free := disk.Free(); free < 8*mib {
-			return fmt.Sprint(free, " bytes")
-		}
-		return ""
-	})
+	awaitFree(t, disk.Free, 8*mib)
 	s.put("key:config", "third")
 	awaitText(t, "first", "get key:config --rev", rev, "--endpoints", s.Client)
 }
 
-// The disk is low at once, and the snapshot frees enough log.
+// The reserve is gone at once, and the snapshot frees enough log.
 func TestBrieflyLowDiskKeepsTheHistory(t *testing.T) {
 	if !harness.InMounts(t, tools) {
 		return
@@ -82,7 +77,7 @@ func TestBrieflyLowDiskKeepsTheHistory(t *testing.T) {
 	s.Signal(syscall.SIGSTOP)
 	disk.Fill(245 * mib)
 	s.Signal(syscall.SIGCONT)
-	awaitLine(s, "enough space again")
+	awaitFree(t, disk.Free, 256*mib)
 	awaitText(t, "first", "get key:config --rev", rev, "--endpoints", s.Client)
 }
 
@@ -119,10 +114,11 @@ func TestFullClusterFreesItsLog(t *testing.T) {
 	s.do("bench put --keys 10 --value-size 1 --callers 500 --requests 200000 --time 10m --warm-up 0s --keep")
 	other := s.DataDir + "/other"
 	must(t, os.WriteFile(other, make([]byte, 70*mib), 0o600))
-	disk.Fill(235 * mib)
+	disk.Fill(190 * mib)
 	awaitLine(s, "refuses writes")
-	must(t, os.Truncate(other, 45*mib))
+	must(t, os.Truncate(other, 10*mib))
 	awaitLine(s, "enough space again")
+	awaitFree(t, disk.Free, 256*mib)
 	s.Kill()
 	s.start().put("key:config", "later")
 }
@@ -140,14 +136,45 @@ func TestFullClusterFreesItsHistory(t *testing.T) {
 		_, err := etcd.Compact(t.Context(), put(t, etcd, "large", string(value)))
 		must(t, err)
 	}
-	waittest.Eventually(t, "a full cluster", func() string {
-		if s.Logged("refuses writes") != "" {
+	waittest.Eventually(t, "a snapshot", func() string {
+		if s.Logged("snapshot written") != "" {
 			return ""
 		}
-		disk.Fill(255 * mib) // again, if the index has given way
-		return "it has space"
+		if disk.Free() >= 256*mib {
+			disk.Fill(252 * mib) // again, if the index has given way
+		}
+		return "none"
 	})
-	awaitLine(s, "enough space again")
+	awaitLine(s, "made its history smaller")
+	awaitFree(t, disk.Free, 256*mib)
+}
+
+// The disk has room for one snapshot above the reserve, and each backup writes another.
+func TestBackupRefusesNoWrites(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	s := newSingle(t, "--disk-reserve", "64MiB", "--backup-to", t.TempDir(), "--backup-every", "2s")
+	disk := harness.MountMemory(s.Member, 500*mib)
+	etcd := dialEtcd(t, s.start().Member)
+	disk.Fill((64 + 30) * mib)
+	for i := range 20 {
+		put(t, etcd, fmt.Sprint("large", i), strings.Repeat("x", mib))
+	}
+	if s.awaitSnapshots(4); s.Logged("refuses writes") != "" {
+		t.Error("the disk was low")
+	}
+	awaitFree(t, disk.Free, 64*mib)
+}
+
+func awaitFree(t *testing.T, free func() int64, bytes int64) {
+	t.Helper()
+	waittest.Eventually(t, "free space", func() string {
+		if has := free(); has < bytes {
+			return fmt.Sprint(has, " bytes")
+		}
+		return ""
+	})
 }
 
 // The low state ends by itself. A snapshot would take space, and so the history.

@@ -8,12 +8,11 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
-// SnapshotFits reports whether a snapshot would have at most the given size. It encodes no more than that.
-func SnapshotFits(store *Store, bytes int64) (fits bool) {
-	store.Export(func(state.View, *raftpb.ConfState) (state.Sink, func(error)) {
-		return &countingSink{left: bytes}, func(err error) { fits = err == nil }
-	})
-	return fits
+// SnapshotBytes returns the size that a snapshot would have. It stops as soon as that is above a limit.
+func SnapshotBytes(store *Store, limit int64) int64 {
+	sink := &countingSink{left: limit}
+	store.Export(func(state.View, *raftpb.ConfState) (state.Sink, func(error)) { return sink, func(error) {} })
+	return limit - sink.left
 }
 
 type countingSink struct{ left int64 }

@@ -303,13 +303,11 @@ func TestSnapshotsGoBeforeTheLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.start(t, 20)
-	if freed := m.Shrink(1, false); freed != 100_000 || len(m.parts) != 19 {
-		t.Errorf("the archive has freed %d bytes, and has %q; want one snapshot less, and all parts", freed, m.has())
+	had := m.Usage()
+	if m.JoinChains(); had.SpareBase != 100_000 || m.Usage().Bases != had.Bases-100_000 || len(m.parts) != 19 {
+		t.Errorf("the archive goes from %+v to %+v, and has %q; want one snapshot less, and all parts", had, m.Usage(), m.has())
 	}
-	if freed := m.Shrink(1<<20, false); freed > 0 {
-		t.Errorf("the archive gives up %d bytes, which do not help", freed)
-	}
-	if m.Shrink(1, false); m.has() != "19-20 " || m.Needs(1) {
+	if m.RemoveOldest(1); !strings.HasSuffix(m.has(), "19-20 ") || m.Needs(1) {
 		t.Errorf("the archive has %q, want the newest part", m.has())
 	}
 }

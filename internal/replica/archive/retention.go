@@ -24,12 +24,12 @@ func (a *Archive) appendPart(p part) error {
 	return nil
 }
 
-// joinChains gives up the base between two chains, which frees space and loses no moment. It takes the shortest pair,
-// and reports whether there was one. A chain grows until its log is as large as a snapshot, or as long as the history.
-func (a *Archive) joinChains() bool {
-	var best *part
+// spareBase returns a part whose base can go without the loss of a moment, because that joins two chains; nil if there
+// is none among the first n parts. It takes the shortest pair. A chain grows until its log is as large as a snapshot,
+// or as long as the history.
+func (a *Archive) spareBase(n int) (best *part) {
 	shortest := uint64(chainEntries)
-	for i := 1; i < len(a.parts)-1; i++ { // The newest base takes no space: see size.
+	for i := 1; i < n; i++ {
 		p := &a.parts[i]
 		if !p.hasBase || a.parts[i-1].To.Index != p.From.Index {
 			continue
@@ -42,10 +42,16 @@ func (a *Archive) joinChains() bool {
 			best, shortest = p, entries
 		}
 	}
-	if best != nil {
-		best.hasBase, best.baseBytes = false, 0
+	return best
+}
+
+// joinChains gives up the base that spareBase finds, and reports whether there was one.
+func (a *Archive) joinChains(n int) bool {
+	p := a.spareBase(n)
+	if p != nil {
+		p.hasBase, p.baseBytes = false, 0
 	}
-	return best != nil
+	return p != nil
 }
 
 // dropBase gives up the damaged base of a part, and reports whether it had one. The part then continues the chain
@@ -87,48 +93,61 @@ func (a *Archive) removeOld(nowMS int64) {
 		}
 		a.removeParts(0, end)
 	}
-	a.shrinkTo(a.bytesMax())
+	for most := a.bytesMax(); a.size() > most; {
+		if !a.joinChains(len(a.parts) - 1) { // The newest base takes no space: see size.
+			a.removeOldest(most)
+		}
+	}
 }
 
-// Shrink frees at least that many bytes, and returns how many. If it has fewer, it frees them only if that is urgent.
-// The index goes first, and always. The caller removes the snapshots.
-func (a *Archive) Shrink(bytes int64, isUrgent bool) (freed int64) {
-	if freed = min(bytes, a.indexBytes()); freed > 0 {
-		a.shrinkIndexTo(a.indexBytes() - freed)
-		bytes -= freed
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	had := a.size()
-	if had >= bytes || isUrgent {
-		a.shrinkTo(max(had-bytes, 0))
-	}
-	return freed + had - a.size()
+// Usage is the space that an archive takes, in bytes. The bases are in the folder of the snapshots.
+type Usage struct {
+	Index, Parts, Bases int64
+	// SpareBase is the base that the next JoinChains gives up.
+	SpareBase int64
 }
 
-// PartBytes returns the size of the parts, without their bases.
-func (a *Archive) PartBytes() (bytes int64) {
+// Usage returns the space that the archive takes.
+func (a *Archive) Usage() Usage {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	u := Usage{Index: a.indexBytes()}
 	for i := range a.parts {
-		bytes += a.parts[i].bytes
+		u.Parts, u.Bases = u.Parts+a.parts[i].bytes, u.Bases+a.parts[i].baseBytes
 	}
-	return bytes
+	if p := a.spareBase(len(a.parts)); p != nil {
+		u.SpareBase = p.baseBytes
+	}
+	return u
 }
 
-// shrinkTo joins chains, and then removes the oldest. Parts with edits go last, as long as they take no more than half
-// of the space. So a flood of writes does not end the undo of okapi's commands.
-func (a *Archive) shrinkTo(most int64) {
-	for a.size() > most {
-		if a.joinChains() {
-			continue
-		}
-		first, end := a.oldestWithoutEdits()
-		if first == end || bytesOf(a.parts[:first]) > most/2 {
-			first, end = a.chainOf(0)
-		}
-		a.removeParts(first, end)
+// ShrinkIndex removes that many bytes of the index, or all of it. No moment is lost.
+func (a *Archive) ShrinkIndex(bytes int64) { a.shrinkIndexTo(a.indexBytes() - bytes) }
+
+// JoinChains gives up one base, if that loses no moment. The caller removes the snapshot.
+func (a *Archive) JoinChains() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.joinChains(len(a.parts))
+}
+
+// RemoveOldest removes one chain or its end, as a step to free that many bytes. The caller removes the snapshot.
+func (a *Archive) RemoveOldest(bytes int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if len(a.parts) > 0 {
+		a.removeOldest(bytesOf(a.parts) - bytes)
 	}
+}
+
+// removeOldest is one step to an archive of at most that size. Parts with edits go last, as long as they take no more
+// than half of the space. So a flood of writes does not end the undo of okapi's commands.
+func (a *Archive) removeOldest(most int64) {
+	first, end := a.oldestWithoutEdits()
+	if first == end || bytesOf(a.parts[:first]) > most/2 {
+		first, end = a.chainOf(0)
+	}
+	a.removeParts(first, end)
 }
 
 // oldestWithoutEdits returns the oldest parts that no edit needs: a chain, or its end. There may be none.
