@@ -56,8 +56,8 @@ type Client struct {
 	unanswered []string
 	// answered says that an endpoint has answered.
 	answered bool
-	// historyID is the last one that a member has told.
-	historyID string
+	// historyID is that of historyFrom, the last endpoint that has answered.
+	historyID, historyFrom string
 }
 
 // HistoryID returns the api.HistoryID of the cluster. It is empty before the first answer, and at older members.
@@ -226,11 +226,11 @@ func (c *Client) send(ctx context.Context, method, endpoint, path string, body a
 	if err != nil {
 		return nil, fmt.Errorf("ask: %w", err)
 	}
-	if id := response.Header.Get(api.HistoryHeader); id != "" {
-		c.mu.Lock()
-		c.historyID = id
-		c.mu.Unlock()
+	c.mu.Lock()
+	if id := response.Header.Get(api.HistoryHeader); id != "" || endpoint != c.historyFrom {
+		c.historyID, c.historyFrom = id, endpoint
 	}
+	c.mu.Unlock()
 	if response.StatusCode == http.StatusOK {
 		return response, nil
 	}

@@ -232,3 +232,25 @@ func TestHistoryOfAnotherMember(t *testing.T) {
 		}
 	}
 }
+
+func TestHistoryIDEndsWithItsMember(t *testing.T) {
+	server := func(id string) *httptest.Server {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set(api.HistoryHeader, id)
+			_, _ = w.Write([]byte("{}"))
+		}))
+		t.Cleanup(s.Close)
+		return s
+	}
+	first := server("5c1f0e")
+	var client Client
+	if err := client.use(Settings{Endpoints: first.URL + "," + server("").URL}); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"5c1f0e", ""} {
+		if err := client.Get(t.Context(), "item", nil, new(struct{})); err != nil || client.HistoryID() != want {
+			t.Errorf("the history id is %q, want %q (%v)", client.HistoryID(), want, err)
+		}
+		first.Close()
+	}
+}
