@@ -46,11 +46,18 @@ func (m *marks) put(n *node, what mark, now time.Time) {
 	if now.IsZero() {
 		return
 	}
+	if what == removedMark || n.mark == removedMark { // Also a hidden item must go, or stay.
+		m.renew(n, what, now)
+	}
 	for above := n.parent; above != nil; above = above.parent {
 		if !above.open {
 			n, what = above, belowMark
 		}
 	}
+	m.renew(n, what, now)
+}
+
+func (m *marks) renew(n *node, what mark, now time.Time) {
 	n.mark = what
 	m.set = slices.DeleteFunc(m.set, func(one markedNode) bool { return one.node == n })
 	m.set = append(m.set, markedNode{n, now.Add(markTime)})

@@ -136,3 +136,18 @@ func TestChangeBeforeTheTreeWasRead(t *testing.T) {
 		t.Errorf("%v has %d children, want 1", n.Name, n.Children)
 	}
 }
+
+func TestRemovalBelowAClosedItem(t *testing.T) {
+	tr, now := newTree(), time.Unix(1, 0)
+	root := tr.root(api.Name{Path: "/"})
+	root.takePage(nil, []api.Item{{Name: api.Name{Path: "/f"}, Children: 2}}, false)
+	closed, items := root.childNodes[0], []api.Item{{Name: api.Name{Path: "/f/back"}}, {Name: api.Name{Path: "/f/gone"}}}
+	closed.takePage(nil, items, false)
+	for _, it := range items {
+		tr.apply(&api.Change{Name: it.Name, What: api.Delete}, now)
+	}
+	tr.apply(&api.Change{Name: items[0].Name, What: api.Create, Item: &items[0]}, now)
+	if tr.marks.expire(nil, now.Add(markTime)); len(closed.childNodes) != 1 || closed.childNodes[0].Name != items[0].Name {
+		t.Errorf("%d children are left, want only /f/back", len(closed.childNodes))
+	}
+}
