@@ -225,17 +225,7 @@ func (j *job) replace(ctx context.Context, verb string, request *api.Job, there 
 		what += ", over what is there"
 	}
 	if j.dryRun {
-		sums := api.Progress{Done: true, Created: 1}
-		if there != nil {
-			sums.Created, sums.Changed = 0, 1
-		}
-		if verb == "move" {
-			sums.Removed = 1
-		}
-		return j.one(api.JobLine{Progress: &sums}, func(out io.Writer) error {
-			_, err := fmt.Fprintln(out, "would "+what)
-			return err
-		})
+		return j.printReplacement(verb, what, there)
 	}
 	items, changed := []api.EditItem{to}, []api.Name{request.To}
 	if there != nil && there.Name.Node() && there.Counter() < from.Counter() {
@@ -253,6 +243,11 @@ func (j *job) replace(ctx context.Context, verb string, request *api.Job, there 
 			return err
 		}
 	}
+	if verb == "move" && request.To.Node() && j.confirm.given == "" {
+		if err := j.checkUnused(ctx, from); err != nil {
+			return err
+		}
+	}
 	done, err := j.edit(ctx, api.Edit{Items: items})
 	if codeOf(err) == "too-large" && len(items) > 1 && !items[1].Remove {
 		return fmt.Errorf("nothing was changed: the value and the sequence counter of %s do not fit one request: remove %s first",
@@ -266,6 +261,34 @@ func (j *job) replace(ctx context.Context, verb string, request *api.Job, there 
 	defer j.printUndo(ctx, j.errs, made)
 	return j.one(done, func(out io.Writer) error {
 		_, err := fmt.Fprintf(out, "%s %s to %s\n", j.did, shown(request.Name), shown(request.To))
+		return err
+	})
+}
+
+// checkUnused fails if a znode has given its first sequence number since it was read. A condition in the edit would
+// make every move fail below feature level 12.
+func (j *job) checkUnused(ctx context.Context, was *api.Item) error {
+	if !was.Name.Node() || was.Counter() > 0 {
+		return nil
+	}
+	now, err := j.find(ctx, was.Name)
+	if err == nil && now != nil && now.Counter() > 0 {
+		return client.Problem{Problem: api.Problem{Code: "changed", Error: fmt.Sprintf("nothing was changed: a client has begun to use %s", shown(was.Name))}}
+	}
+	return err
+}
+
+// printReplacement is the dry run of replace.
+func (j *job) printReplacement(verb, what string, there *api.Item) error {
+	sums := api.Progress{Done: true, Created: 1}
+	if there != nil {
+		sums.Created, sums.Changed = 0, 1
+	}
+	if verb == "move" {
+		sums.Removed = 1
+	}
+	return j.one(api.JobLine{Progress: &sums}, func(out io.Writer) error {
+		_, err := fmt.Fprintln(out, "would "+what)
 		return err
 	})
 }

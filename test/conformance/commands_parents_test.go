@@ -318,3 +318,34 @@ func TestCommandsImportGoesOnAfterAHugeValue(t *testing.T) {
 	p.want(t, "larger than a request", "import "+file)
 	p.want(t, "next", "get /b")
 }
+
+func TestCommandsPlanNoRemovalOfAParent(t *testing.T) {
+	p := startOwnPlace(t)
+	first, _ := p.changeOf(t, "import "+p.importText(t, `{"name":"/a","value":"v"} {"name":"/a/b","value":"v"}`))
+	if out := p.must(t, fmt.Sprint("restore --dry-run /a --before ", first)); strings.Contains(out, "1 removed") {
+		t.Errorf("the plan removes a znode with a child:\n%s", out)
+	}
+}
+
+func TestCommandsMoveBesideAClient(t *testing.T) {
+	p := startOwnPlace(t)
+	run := func(lines ...string) func() {
+		return func() {
+			for _, line := range lines {
+				p.must(t, line)
+			}
+		}
+	}
+	run("put /queue v", "put /taken v", "put /tree/a v", "put /tree/b v")()
+	for _, c := range []struct {
+		line, want string
+		meanwhile  func()
+	}{
+		{"mv /queue /taken", "has begun to use", run("put /queue/x v", "rm /queue/x")},
+		{"mv /tree /moved", "okapi diff /moved /tree", run("put /tree/a new")},
+	} {
+		if out := atTerminal(t, p.args(c.line), c.meanwhile, func(*os.Process) {}); !strings.Contains(out, c.want) {
+			t.Errorf("%s: want %q in\n%s", c.line, c.want, out)
+		}
+	}
+}

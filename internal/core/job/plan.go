@@ -369,7 +369,9 @@ func (p *Plan) planRemove(d *state.Difference) {
 		p.add(c)
 		return
 	}
-	p.push(openParent{name: it.Name, state: parentToRemove, change: p.detach(c)}, true)
+	// A removal or an undo may take the children with another of its names.
+	keepsChild := p.job.Kind == Restore && p.job.SeenSeq == 0 && !p.extent.Deep && it.Stat.NumChildren > 0
+	p.push(openParent{name: it.Name, state: parentToRemove, change: p.detach(c), keepsChild: keepsChild}, true)
 }
 
 // Target returns the new name of an item.
