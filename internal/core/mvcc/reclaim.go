@@ -206,3 +206,11 @@ func (s *Space[R]) LoadDone(floor int64, floorSeq uint64) {
 	s.floorSeq = max(s.floorSeq, floorSeq)
 	s.seq, s.rev = max(s.seq, s.floorSeq), max(s.rev, s.floor)
 }
+
+// OpenFloor lets CanRead go back to before the first change at the floor. Call it after LoadDone, if the snapshot had
+// the versions that were replaced there.
+func (s *Space[R]) OpenFloor() {
+	if s.log.len() > 0 && s.log.first().Rev == s.floor {
+		s.floorSeq = min(s.floorSeq, s.log.first().Seq()-1)
+	}
+}

@@ -90,9 +90,19 @@ func floorSeq(m *Machine, node bool) uint64 {
 		return m.excerpt.floor
 	}
 	if node {
-		return m.tree.SeqAt(m.tree.Floor())
+		return treeFloorSeq(m)
 	}
 	return m.plain.SeqAt(m.plain.Floor())
+}
+
+// treeFloorSeq is floorSeq for the tree. A revision can stay for days while ACLs change, or znodes beside a followed
+// etcd. So the changes at the floor's own revision belong to the history, except those of an import or a first copy.
+func treeFloorSeq(m *Machine) uint64 {
+	seq, copied := m.tree.SeqAt(m.tree.Floor()), m.copiesOf(true).begin
+	if m.mount.prefix == "" || len(m.timeline) == 0 || m.isCopy() && copied == 0 {
+		return seq
+	}
+	return min(seq, max(firstSince(m.tree, m.tree.Floor(), seq+1)-1, m.timeline[0].seq, copied))
 }
 
 // firstOfCommand returns the sequence number of the first change that the command of a change made, in either space; 0
@@ -102,9 +112,9 @@ func firstOfCommand(v *View, number uint64, p *stepper) uint64 {
 		return v.m.excerpt.commands[number]
 	}
 	for at := number; at > 0; p.yieldIfDue() {
-		next, first := walkCommandBack(v, v.m.plain, at, p)
+		next, first := walkCommandBack(v, v.m.plain, floorSeq(v.m, false), at, p)
 		if first == 0 && next == at {
-			next, first = walkCommandBack(v, v.m.tree, at, p)
+			next, first = walkCommandBack(v, v.m.tree, floorSeq(v.m, true), at, p)
 		}
 		switch {
 		case first != 0:
@@ -120,8 +130,7 @@ func firstOfCommand(v *View, number uint64, p *stepper) uint64 {
 // walkCommandBack follows a command back through its changes in one space, from the number at on, until the next change
 // is not in this space. It returns the number where it ended, and the first change of the command if it has found it.
 // Changes behind a compaction do not count: they are only kept until the memory is needed, and snapshots lack them.
-func walkCommandBack[R any](v *View, sp *mvcc.Space[R], at uint64, p *stepper) (next, first uint64) {
-	floor := sp.SeqAt(sp.Floor())
+func walkCommandBack[R any](v *View, sp *mvcc.Space[R], floor, at uint64, p *stepper) (next, first uint64) {
 	mvcc.ChangesBack(sp, at, func(k *mvcc.Version[R]) bool {
 		switch {
 		case k.Seq() != at || at <= floor:

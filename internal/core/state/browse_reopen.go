@@ -14,9 +14,7 @@ func (m *Machine) Floors() Floors {
 // since then, and nothing may be applied later.
 func (m *Machine) Reopen(f Floors) {
 	m.plain.Reopen(f.keys)
-	// A change of an access list does not move the revision. At the floor itself, such changes after the snapshot would
-	// count as forgotten.
-	m.tree.Reopen(max(f.nodes-1, min(f.nodes, 1)))
+	m.tree.Reopen(f.nodes)
 	m.compacted, m.treeHistory.floor = f.compacted, f.tree
 }
 

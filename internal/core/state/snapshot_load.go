@@ -127,6 +127,7 @@ func (l *loader) record(kind uint8, data []byte) error {
 		}
 		l.m.plain.LoadDone(l.plainFloor, l.plainFloorSeq)
 		l.m.tree.LoadDone(l.treeFloor, l.treeFloorSeq)
+		l.m.tree.OpenFloor()
 		l.done = true
 	default:
 		d.fail()

@@ -47,7 +47,7 @@ func exportSpace[R any](x *export, sp *mvcc.Space[R], f spaceFormat[R]) {
 
 // versionsToExport appends the versions of a key that the snapshot has, newest first. These are the versions at or
 // above the floor and, unless it is a tombstone, the one before. Reads at the floor find that one, and the size of the
-// history counts it.
+// history counts it. With freesFloor, one that was replaced at the floor is left out.
 func (f spaceFormat[R]) versionsToExport(v *mvcc.Version[R], seq uint64, kept []*mvcc.Version[R], p *stepper) []*mvcc.Version[R] {
 	for ; v != nil; v = v.Prev() {
 		p.step(0)
