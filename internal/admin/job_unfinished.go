@@ -82,7 +82,7 @@ func (e *jobRun) removeUnfinished(ctx context.Context) *problemError {
 		return nil
 	}
 	c := &command.Edit{Items: []command.EditItem{{Node: u.item.Node, Name: u.item.Name, Remove: true}}}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout) // as in proposeStep
 	defer cancel()
 	since := e.newestChange()
 	_, refused := e.carryOut(ctx, e.caller, c)

@@ -108,7 +108,9 @@ func (b *browser) restore(c *api.Change) tea.Cmd {
 	name := safe(c.Name.String())
 	return b.runJob(job, func(p *plan.Report) tea.Cmd {
 		if p.Changes() == 0 {
-			b.message = name + " is as it was before this change" + leftOut(p)
+			if b.message = name + " is as it was before this change"; p.SkippedCount > 0 {
+				b.message = "nothing was changed" + leftOut(p)
+			}
 			return nil
 		}
 		b.question = &question{text: questionOf(p, c) + ", in " + b.Cluster.Cluster() + "?", yes: func() tea.Cmd {

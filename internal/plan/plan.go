@@ -140,6 +140,7 @@ func (p *Plan) copy(it *api.Item, to api.Name, have *api.Item, needs *api.Name) 
 		// Its children still need its counter.
 		_, err = p.make(to, &api.Item{Name: it.Name, Value: have.Value, Sequence: it.Counter()}, have, nil)
 		left := &api.Skipped{Name: to, Why: "somebody else has changed it, or its original, since the first run"}
+		left.Refused = to.Node() && job.WhyTaken(to.Path).IsError()
 		return false, cmp.Or(err, p.Skip(left))
 	}
 	return p.make(to, it, have, needs)

@@ -90,3 +90,12 @@ func TestLargePlanIsInFileWithoutName(t *testing.T) {
 		t.Errorf("got %v, %v; want %v", server.made, err, want)
 	}
 }
+
+func TestReportNoticesAStepWithoutUndo(t *testing.T) {
+	var r Report
+	for i, undo := range []*api.Undo{{Changes: []api.Span{{First: 1, Last: 1}}}, nil} {
+		if r.Add(&api.JobLine{Progress: &api.Progress{Steps: i + 1, Removed: i + 1}, Undo: undo}); r.LacksUndo != (undo == nil) {
+			t.Errorf("after the undo %v, LacksUndo is %v", undo, r.LacksUndo)
+		}
+	}
+}

@@ -25,12 +25,15 @@ type Report struct {
 	// HasQueues says that sequential znodes are created.
 	HasQueues bool
 	Undo      api.Undo
+	// LacksUndo says that a step has created or removed items, and has not named its changes.
+	LacksUndo bool
 }
 
 // Add adds a line.
 func (r *Report) Add(line *api.JobLine) {
-	if line.Progress != nil {
-		r.Progress = *line.Progress
+	if p := line.Progress; p != nil {
+		r.LacksUndo = r.LacksUndo || line.Undo == nil && p.Steps > r.Steps && p.Created+p.Removed > r.Created+r.Removed
+		r.Progress = *p
 	}
 	if u := line.Undo; u != nil {
 		r.Undo.Names, r.Undo.Recursive, r.Undo.Moved = u.Names, u.Recursive, u.Moved

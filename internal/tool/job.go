@@ -136,9 +136,10 @@ func (j *job) printRest(ctx context.Context, p *jobPlan, done *outcome) {
 	isPartlyMoved := j.path == "move" && done.Refused > 0 && j.IsForeign() // The same command would move into the copy.
 	if (!done.Done || isPartlyMoved) && done.From > 0 {
 		fmt.Fprintf(j.errs, "to go on: %s\n", j.continuation(&p.request, done.From))
-	} else if j.path == "move" && done.SkippedCount > 0 && done.Created > 0 {
+	}
+	if done.Done && j.path == "move" && done.SkippedCount > 0 && done.Created > 0 {
 		fmt.Fprintf(j.errs, "the same command would move the rest into %s. To see what is left: %s\n", shown(p.request.To),
-			commandText(j.confirm.cmd, "diff", p.request.To.String(), p.request.Name.String()))
+			commandText(j.confirm.cmd, "tree", p.request.Name.String()))
 	}
 	if !done.Done || j.path == "copy" || !p.request.Recursive || len(p.request.Undo) > 0 || done.SkippedCount > len(done.Skipped) {
 		return

@@ -44,6 +44,9 @@ func (p undoPrinter) print(ctx context.Context, done *outcome) {
 		limit = ", until the etcd compacts its history"
 	}
 	fmt.Fprintf(p.out, "to undo this%s: %s\n", limit, text)
+	if done.LacksUndo {
+		fmt.Fprintln(p.out, "that leaves out steps that the member has not named: okapi log -r shows them, and okapi restore --before takes them back")
+	}
 	if done.isUncertain {
 		fmt.Fprintln(p.out, "that leaves out the last step: if okapi log -r shows it, restore it first")
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -342,10 +343,26 @@ func TestCommandsMoveBesideAClient(t *testing.T) {
 		meanwhile  func()
 	}{
 		{"mv /queue /taken", "has begun to use", run("put /queue/x v", "rm /queue/x")},
-		{"mv /tree /moved", "okapi diff /moved /tree", run("put /tree/a new")},
+		{"mv /tree /moved", "okapi tree /tree", run("put /tree/a new")},
 	} {
 		if out := atTerminal(t, p.args(c.line), c.meanwhile, func(*os.Process) {}); !strings.Contains(out, c.want) {
 			t.Errorf("%s: want %q in\n%s", c.line, c.want, out)
 		}
+	}
+}
+
+// forget moves the floor to the present revision, and an ACL does not move that.
+func TestCommandsUndoAtTheFloor(t *testing.T) {
+	p := startOwnPlace(t, "--history", "0")
+	for _, line := range []string{"put /app v", "put /pw secret", "put /pw new", "forget --yes /pw"} {
+		p.must(t, line)
+	}
+	undo := undoIn(p.must(t, "import --yes "+p.importText(t, `{"name":"/app","value":"v",`+closedACL+`}`)))
+	saved, words := t.TempDir()+"/saved", strings.Fields(undo)
+	p.must(t, "snapshot save "+saved)
+	p.want(t, "would change 1", "restore --dry-run /app --from "+saved+" --before "+words[slices.Index(words, "--before")+1])
+	p.want(t, "1 changed", undo+" --yes")
+	if out := p.must(t, "log -r / --values"); strings.Contains(out, "secret") {
+		t.Errorf("the forgotten value is in\n%s", out)
 	}
 }
