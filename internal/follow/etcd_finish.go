@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -99,15 +100,13 @@ func (f *EtcdFollower) connectLeader(ctx context.Context) (*etcdSource, int64, e
 		if url == source.server {
 			continue
 		}
-		one := source.servers
-		one.URLs = []string{url}
 		soon, cancel := context.WithTimeout(ctx, leaderSearchMax)
-		other, _, err := connectEtcd(soon, &one)
+		answer, err := source.servers.connect(soon, url)
 		if cancel(); err != nil {
 			continue
 		}
+		other := answer.source
 		if other.cluster == source.cluster && other.leads(ctx) {
-			other.servers = source.servers
 			source.close()
 			return other, revision, nil
 		}
@@ -154,7 +153,7 @@ func (f *EtcdFollower) settle(ctx context.Context, a *attempt) error {
 func (f *EtcdFollower) storeAppliedIndex(ctx context.Context, source *etcdSource) {
 	isOld, err := source.hasOldMember(ctx)
 	if isOld && err == nil {
-		_, err = source.commit(ctx, filler())
+		_, err = source.commit(ctx, filler(), math.MaxInt64)
 	}
 	if err != nil {
 		f.o.Log.Warn("if the etcd has version 3.4, write any key before you restart one of its servers", "reason", err)

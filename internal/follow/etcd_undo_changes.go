@@ -25,6 +25,8 @@ type keyChange struct {
 	end string
 	// unchanged says that the key keeps its value and lease, and only gets a new version.
 	unchanged bool
+	// overwrites says that a put is no creation.
+	overwrites bool
 }
 
 // revisionChanges are the changes of one revision, in their order.
@@ -61,7 +63,9 @@ func (u *etcdUndo) readChanges(from int64) (r changeBatch, err error) {
 				last++
 			}
 			kv := c.KeyValue()
-			r.revisions[last].changes = append(r.revisions[last].changes, keyChange{key: c.Key, value: kv.Value, lease: kv.Lease, deleted: c.Deleted})
+			r.revisions[last].changes = append(r.revisions[last].changes, keyChange{
+				key: c.Key, value: kv.Value, lease: kv.Lease, deleted: c.Deleted, overwrites: kv.Version > 1,
+			})
 			n, size = n+1, size+len(c.Key)+len(kv.Value)
 			return true
 		})
@@ -162,8 +166,10 @@ func (u *etcdUndo) writeRevision(ctx context.Context, r *revisionChanges) error 
 			}
 		}
 	}
-	revision, err := u.source.commit(ctx, r.changes)
+	revision, err := u.source.commit(ctx, r.changes, r.revision)
 	switch {
+	case errors.Is(err, errForeignWrites):
+		return err
 	case err != nil && strings.Contains(err.Error(), "duplicate key"):
 		return fmt.Errorf("revision %d removes a key and creates it again, which an etcd cannot do at once. %s", r.revision, useSnapshot)
 	case err != nil && (strings.Contains(err.Error(), "too large") || strings.Contains(err.Error(), "larger than max")):
@@ -177,17 +183,43 @@ func (u *etcdUndo) writeRevision(ctx context.Context, r *revisionChanges) error 
 	return nil
 }
 
-// commit makes changes in one transaction, and returns its revision.
-func (s *etcdSource) commit(ctx context.Context, changes []keyChange) (revision int64, err error) {
-	err = s.Request(ctx, func(ctx context.Context) error {
-		answer, err := pb.NewKVClient(s).Txn(ctx, requestFor(changes))
-		revision = answer.GetHeader().GetRevision()
+// commit makes changes in one transaction, and returns its revision. Their keys must be older than the revision below.
+func (s *etcdSource) commit(ctx context.Context, changes []keyChange, below int64) (revision int64, err error) {
+	request := requestFor(changes)
+	request.Compare = guardsOf(changes, below)
+	var answer *pb.TxnResponse
+	err = s.Request(ctx, func(ctx context.Context) (err error) {
+		answer, err = pb.NewKVClient(s).Txn(ctx, request)
 		return err
 	})
-	if err != nil {
-		err = shorten(err)
+	switch {
+	case err != nil:
+		return 0, shorten(err)
+	case !answer.Succeeded:
+		return 0, errForeignWrites
 	}
-	return revision, err
+	return answer.GetHeader().GetRevision(), nil
+}
+
+// guardsOf returns conditions that fail once the etcd has got these changes. The network can deliver the request of a
+// failed attempt after the next one has succeeded, and an etcd cannot compare its own revision.
+//
+// One key that existed before is enough: afterwards it is newer, or gone. Creations pass again if all of their keys
+// are gone.
+func guardsOf(changes []keyChange, below int64) (guards []*pb.Compare) {
+	modified := func(key string, is pb.Compare_CompareResult, revision int64) *pb.Compare {
+		return &pb.Compare{Key: []byte(key), Target: pb.Compare_MOD, Result: is, TargetUnion: &pb.Compare_ModRevision{ModRevision: revision}}
+	}
+	isCreated := map[string]bool{}
+	for _, c := range changes {
+		if (c.deleted || c.overwrites) && !isCreated[c.key] {
+			return []*pb.Compare{modified(c.key, pb.Compare_LESS, below), modified(c.key, pb.Compare_GREATER, 0)}
+		}
+		if isCreated[c.key] = true; len(guards) < groupMax {
+			guards = append(guards, modified(c.key, pb.Compare_LESS, below))
+		}
+	}
+	return guards
 }
 
 // opsMax is how many changes are in one nested transaction, and groupMax how many of these are in another one. An etcd

@@ -20,7 +20,7 @@ type countingEtcd struct {
 func (e *countingEtcd) Txn(_ context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
 	e.revision++
 	e.requests = append(e.requests, r)
-	return &pb.TxnResponse{Header: &pb.ResponseHeader{Revision: e.revision}}, nil
+	return &pb.TxnResponse{Header: &pb.ResponseHeader{Revision: e.revision}, Succeeded: true}, nil
 }
 
 // TestUndoNoticesOthers: a write of somebody else has a revision that okapi expects for its own.

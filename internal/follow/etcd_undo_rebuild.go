@@ -118,7 +118,7 @@ func (p *rebuildPlan) next() (changes []keyChange, movable bool) {
 		default:
 			w.done++
 			p.bytes += w.size
-			c.unchanged = w.done < w.count
+			c.unchanged, c.overwrites = w.done < w.count, true
 			movable = movable && c.unchanged
 		}
 		isLast := !w.deleted && w.done == w.count
@@ -266,7 +266,7 @@ func (u *etcdUndo) runTogether(ctx context.Context, all []revisionChanges) error
 	var running sync.WaitGroup
 	for i := range all {
 		running.Go(func() {
-			revision, err := u.source.commit(ctx, all[i].changes)
+			revision, err := u.source.commit(ctx, all[i].changes, last+1)
 			if errs[i] = err; err == nil && revision > last {
 				errs[i] = errForeignWrites
 			}
