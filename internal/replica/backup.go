@@ -28,6 +28,9 @@ func (r *Replica) EntriesAfter(index uint64, head apply.Point) (end apply.Point,
 	return r.archive.EntriesAfter(index, head)
 }
 
+// BackupDue is backup.Runner.Hurry.
+func (r *Replica) BackupDue() <-chan struct{} { return r.diskSpace.backupDue }
+
 // errNoSnapshot says that a snapshot could not be written. The log has a line with the cause.
 var errNoSnapshot = errors.New("this member cannot write a snapshot: its log says why")
 

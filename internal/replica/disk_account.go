@@ -29,9 +29,10 @@ type spaceAccount struct {
 	floor int64
 	// These are the gains of the steps. replaced is the newest snapshot with the log after it.
 	oldSnapshots, index, spareBase, coveredLog, history, replaced folderBytes
-	// snapshotBytes returns the size of a new snapshot, which is costly. It is nil if none can be written.
-	snapshotBytes func() int64
-	// isBusy says that a snapshot is under way. It takes space that comes back at its end.
+	// canWrite says that a new snapshot is possible. snapshotBytes is its size; 0 until it is measured.
+	canWrite      bool
+	snapshotBytes int64
+	// isBusy says that the figures are about to change: a snapshot is under way, or the member replays its log.
 	isBusy bool
 	// isBackupBehind says that the backups will soon have the covered log.
 	isBackupBehind bool
@@ -54,6 +55,7 @@ type spaceStep int
 const (
 	noStep spaceStep = iota
 	awaitSpace
+	measureSnapshot
 	dropOldSnapshots
 	dropIndex
 	dropSpareBase
@@ -67,7 +69,10 @@ func (s spaceStep) endsShortage() bool { return s == replaceFiles || s == dropHi
 
 // next returns the next step.
 func (a *spaceAccount) next() spaceStep {
-	mayWait := a.free() >= a.floor
+	mayWait, replace := a.free() >= a.floor, replaceFiles
+	if a.snapshotBytes == 0 {
+		replace = measureSnapshot
+	}
 	switch {
 	case a.helps(a.oldSnapshots):
 		return dropOldSnapshots
@@ -80,13 +85,13 @@ func (a *spaceAccount) next() spaceStep {
 	case a.helps(a.index):
 		return dropIndex
 	case a.canReplace(a.reserve/2, folderBytes{log: a.replaced.log}): // The history keeps the old snapshot.
-		return replaceFiles
+		return replace
 	case mayWait && a.isSettling:
 		return awaitSpace
 	case a.missing(a.history) <= 0 && a.helps(a.history), a.helpsBelow(a.reserve/4, a.history):
 		return dropHistory
 	case a.canReplace(a.reserve/4, a.replaced, a.history):
-		return replaceFiles
+		return replace
 	}
 	return noStep
 }
@@ -122,7 +127,7 @@ func (a *spaceAccount) canReplace(floor int64, gains ...folderBytes) bool {
 			limit = min(surplus, d.free-floor)
 		}
 	}
-	return !a.isBusy && a.snapshotBytes != nil && limit > 0 && a.snapshotBytes() <= limit
+	return !a.isBusy && a.canWrite && a.snapshotBytes < limit
 }
 
 // after returns the free space of a disk after some gains.

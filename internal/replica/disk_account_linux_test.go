@@ -15,7 +15,6 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/effort"
-	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/vfs"
 )
 
@@ -88,6 +87,7 @@ type spaceRun struct {
 	fs     *twoDisks
 	tight  uint64 // the disk that fills
 	keys   int
+	packed int  // the random bytes of a value
 	wasLow bool // during this event
 }
 
@@ -120,6 +120,7 @@ func newSpaceRun(t *testing.T, seed uint64, apart string) *spaceRun {
 		fs:      &twoDisks{Mem: vfs.NewMem(seed), apart: apart},
 	}
 	s.keys, s.tight = 1+s.random.IntN(100), s.random.Uint64N(1+s.fs.diskOf("data/wal"))
+	s.packed = spaceValue >> (3 * (seed % 2))
 	s.fs.sizes[0].Store(1 << 30)
 	s.fs.sizes[1].Store(2 << 30)
 	s.changeDisk = func(o *DiskOptions) {
@@ -143,13 +144,14 @@ func (s *spaceRun) needed() int64 {
 	if !s.has("snap") {
 		return 0
 	}
-	return apply.SnapshotBytes(s.member(1).store, math.MaxInt64)
+	return int64(s.keys * s.packed)
 }
 
 // event does one random event, lets the member come to rest, and checks it.
 func (s *spaceRun) event() {
 	s.wasLow = false
 	beganLow, history := s.member(tightMember).Status().DiskLow, s.member(tightMember).archive.Usage().Parts
+	had := s.fs.snapshots.Load()
 	name := s.act()
 	s.pass(40 * time.Second)
 	written := s.fs.snapshots.Load()
@@ -162,8 +164,9 @@ func (s *spaceRun) event() {
 		"the member stays low, although its data fit":  isLow && fits,
 		"the member was low, although its data fit":    s.wasLow && fits && !beganLow,
 		"the reserve is not free, and nothing says so": !isLow && free < spaceReserve,
+		"a restart has replaced files in vain":         name == "restart" && isLow && written > had,
 		"an idle member writes snapshots":              s.fs.snapshots.Load() > written,
-		"history was removed, and the member is low":   isShorter && isLow && name == "resize",
+		"history was removed, and the member is low":   isShorter && isLow && (name == "resize" || name == "restart"),
 		"history was removed for another disk":         isShorter && !s.has("snap") && !s.has("archive"),
 	} {
 		if is {
@@ -173,7 +176,11 @@ func (s *spaceRun) event() {
 }
 
 func (s *spaceRun) act() (name string) {
-	switch n, size := s.random.IntN(7), &s.fs.sizes[s.tight]; {
+	switch n, size := s.random.IntN(8), &s.fs.sizes[s.tight]; {
+	case n == 7:
+		s.stop(tightMember)
+		s.start(tightMember)
+		return "restart"
 	case n < 2, s.member(tightMember).Status().DiskLow: // Other members would fill a low disk to its end.
 		wanted := s.needed() + spaceReserve*7/8 + s.random.Int64N(spaceReserve/2)
 		size.Store(max(wanted, s.fs.used(s.tight)+spaceReserve*7/8))
@@ -198,11 +205,11 @@ func (s *spaceRun) act() (name string) {
 	return "outage"
 }
 
-// write overwrites keys with values that do not pack, and compacts.
+// write overwrites keys, and compacts.
 func (s *spaceRun) write(n int) {
 	for i := range n {
 		value := make([]byte, spaceValue)
-		_, _ = s.values.Read(value) // never fails
+		_, _ = s.values.Read(value[:s.packed]) // never fails
 		put, err := s.propose(1, etcdClient, &command.Put{Key: fmt.Sprint("k", i%s.keys), Value: value})
 		if err == nil {
 			err = s.try(1, &command.Compact{Revision: put.Revision})

@@ -4,7 +4,6 @@ import (
 	"path"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/snapshot"
@@ -29,9 +28,6 @@ type reclaimer struct {
 	newest uint64
 	// newestAt is when that was first seen, changedAt when files last changed, and failedAt when a removal failed.
 	newestAt, changedAt, failedAt time.Time
-	// snapshotBytes is the size that a snapshot would have had at measuredAt.
-	snapshotBytes int64
-	measuredAt    time.Time
 	// replacedAt is the applied index at the last replaceFiles. Another one would gain nothing there.
 	replacedAt uint64
 }
@@ -42,7 +38,7 @@ func (c *reclaimer) account(target int64) (spaceAccount, error) {
 	wasActive := r.snapshots.active.Load() > 0
 	log, saved, applied, history := disk.Log.Usage(), r.store.Saved().Index, r.store.Applied(), r.archive.Usage()
 	if newest := min(saved, log.Mark); newest != c.newest {
-		c.newest, c.newestAt, c.measuredAt = newest, now, time.Time{}
+		c.newest, c.newestAt = newest, now
 	}
 	sent, canWrite := r.diskSpace.backedUp.Load(), r.snapshots.retryAt.Load() == 0 && !r.stateGuard.isWrong()
 	a := spaceAccount{
@@ -54,7 +50,7 @@ func (c *reclaimer) account(target int64) (spaceAccount, error) {
 		coveredLog:     folderBytes{log: log.Covered},
 		history:        folderBytes{snapshots: history.Bases, archive: history.Parts},
 		replaced:       folderBytes{log: log.Rest},
-		isBusy:         wasActive || saved != log.Mark || canWrite && r.eraser.surplus.Load() != 0,
+		isBusy:         wasActive || applied < disk.Hard.Commit || saved != log.Mark || canWrite && r.eraser.surplus.Load() != 0,
 		isBackupBehind: sent > 0 && sent < c.newest && r.Status().Leads && now.Sub(c.newestAt) < patienceTime,
 	}
 	for index, bytes := range snapshot.Sizes(disk.FS, disk.SnapshotDir()) {
@@ -67,9 +63,7 @@ func (c *reclaimer) account(target int64) (spaceAccount, error) {
 			a.oldSnapshots.snapshots += bytes
 		}
 	}
-	if canWrite && applied != c.replacedAt {
-		a.snapshotBytes = func() int64 { return c.measureSnapshot(a.replaced) }
-	}
+	a.canWrite, a.snapshotBytes = canWrite && applied != c.replacedAt, c.snapshotBytes(a.replaced)
 	var err error
 	a.disks, err = disk.spaces()
 	if a.isBusy = a.isBusy || r.snapshots.active.Load() > 0; a.isBusy {
@@ -86,17 +80,17 @@ func (c *reclaimer) floor() int64 {
 	return quarter + min(int64(c.r.opts.Disk.Log.Written.Load()-c.written), quarter)
 }
 
-// measureSnapshot returns the size of a new snapshot. One above the reserve would take too long to measure, and counts
-// as large as the files that it replaces.
-func (c *reclaimer) measureSnapshot(replaced folderBytes) int64 {
-	reserve := c.r.opts.DiskReserve
-	if now := c.r.opts.Clock.Now(); now.Sub(c.measuredAt) >= patienceTime {
-		c.snapshotBytes, c.measuredAt = apply.SnapshotBytes(c.r.store, reserve), now
+// snapshotBytes returns the size of a new snapshot, or 0. The log since its measurement counts in full. One above the
+// reserve counts as large as the files that it replaces.
+func (c *reclaimer) snapshotBytes(replaced folderBytes) int64 {
+	switch size := c.r.snapshots.knownSize(); {
+	case size == nil:
+		return 0
+	case size.bytes > c.r.opts.DiskReserve:
+		return max(size.bytes, replaced.snapshots+replaced.log)
+	default:
+		return size.bytes + int64(c.r.opts.Disk.Log.BytesAfter(size.index))
 	}
-	if c.snapshotBytes > reserve {
-		return max(c.snapshotBytes, replaced.snapshots+replaced.log)
-	}
-	return c.snapshotBytes
 }
 
 // do does a step to free the missing bytes. It returns false if the step has only begun.
@@ -104,6 +98,9 @@ func (c *reclaimer) do(step spaceStep, missing int64) (isDone bool) {
 	r, disk := c.r, c.r.opts.Disk
 	switch step {
 	case noStep, awaitSpace:
+		return false
+	case measureSnapshot:
+		wake(r.snapshots.measure)
 		return false
 	case dropOldSnapshots:
 		if err := snapshot.PurgeExcept(disk.FS, disk.SnapshotDir(), c.newest, 1, r.archive.Needs); err != nil {

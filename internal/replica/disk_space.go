@@ -18,6 +18,8 @@ type diskMonitor struct {
 	free atomic.Int64 // when last checked, in bytes; -1 if it is not known
 	// backedUp is an entry that the backups have; 0 if this member has made none.
 	backedUp atomic.Uint64
+	// backupDue is buffered: a shortage waits for the backups.
+	backupDue chan struct{}
 
 	// The rest belongs to run.
 	low      bool
@@ -29,7 +31,7 @@ type diskMonitor struct {
 }
 
 func newDiskMonitor(r *Replica) *diskMonitor {
-	m := &diskMonitor{r: r}
+	m := &diskMonitor{r: r, backupDue: make(chan struct{}, 1)}
 	m.free.Store(-1)
 	return m
 }
@@ -92,6 +94,7 @@ const stepsMax = 64
 // reclaim frees space until the reserve is free, and reports whether the disk is low.
 func (m *diskMonitor) reclaim() (low bool, err error) {
 	if m.shortage == nil {
+		m.r.snapshots.measured.Store(nil)
 		m.shortage = &reclaimer{r: m.r, written: m.r.opts.Disk.Log.Written.Load()}
 	}
 	target := m.r.opts.DiskReserve
@@ -102,6 +105,9 @@ func (m *diskMonitor) reclaim() (low bool, err error) {
 		a, err := m.shortage.account(target)
 		if err != nil {
 			return m.low, err
+		}
+		if a.isBackupBehind {
+			wake(m.backupDue)
 		}
 		step := noStep
 		if a.missing() > 0 {

@@ -194,6 +194,7 @@ func TestFreeSpaceIsFollowed(t *testing.T) {
 	r := (&cluster{t: t, founders: 1, disks: map[uint64]*vfs.Mem{1: fs}}).open(1)
 	defer r.opts.Disk.Log.Close()
 	r.opts.DiskReserve = 1000
+	r.snapshots.retryAt.Store(1) // No snapshot can make room.
 	m := newDiskMonitor(r)
 	if free := m.free.Load(); free != -1 {
 		t.Errorf("before the first check %d bytes are free, want -1", free)

@@ -70,10 +70,7 @@ func (e *eraser) maybeBegin() {
 	if !e.r.IsErasing() && !e.r.HasDamagedLog() && e.surplus.Load() == 0 {
 		return
 	}
-	select {
-	case e.due <- struct{}{}:
-	default:
-	}
+	wake(e.due)
 }
 
 // step does the next step. Only the snapshotter calls it.

@@ -48,3 +48,11 @@ func (b *mailbox[T]) take(spare []T) []T {
 	b.items = spare[:0]
 	return items
 }
+
+// wake signals a buffered channel, unless a signal waits there already.
+func wake(signal chan<- struct{}) {
+	select {
+	case signal <- struct{}{}:
+	default:
+	}
+}

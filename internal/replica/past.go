@@ -9,6 +9,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
+	"github.com/okapi-kv/okapi/internal/vfs"
 	"github.com/okapi-kv/okapi/internal/wal"
 )
 
@@ -55,10 +56,7 @@ func (r *Replica) maybeIndex() {
 	if r.archive.Indexed() >= r.store.Seq() {
 		return
 	}
-	select {
-	case r.indexDue <- struct{}{}:
-	default:
-	}
+	wake(r.indexDue)
 }
 
 // runIndexer adds new changes to the index of the archive.
@@ -79,6 +77,17 @@ func (r *Replica) archiveLog() {
 	if err := r.store.Purge(r.opts.Disk.FS, r.opts.Disk.SnapshotDir(), r.store.Saved().Index); err != nil {
 		r.opts.Logger.Warn("old snapshots cannot be removed: check the disk", "error", err)
 	}
+}
+
+// noteFailedSnapshot ends the history if a snapshot has not fit, because its bases were removed to make room.
+func (r *Replica) noteFailedSnapshot(err error) {
+	if !vfs.IsNoSpace(err) {
+		return
+	}
+	if r.archive.First() != 0 {
+		r.opts.Logger.Warn("a snapshot does not fit the disk, so okapi has removed its history: free some space")
+	}
+	r.archive.Clear()
 }
 
 // Past returns a state whose history includes a moment; false if the disk does not have it any more.

@@ -30,6 +30,9 @@ type snapshotter struct {
 	storing sync.Mutex    // held while a received snapshot is stored
 	writing sync.Mutex    // held while a snapshot of this member's own state is written
 	stopped bool          // no more are to be written; guarded by writing
+	// measure is buffered: run is to set measured.
+	measure  chan struct{}
+	measured atomic.Pointer[snapshotSize]
 	// active counts the snapshots that are being written or received.
 	active atomic.Int32
 	// fs leaves a quarter of the disk's reserve to the log, because a snapshot can wait.
@@ -44,7 +47,8 @@ type snapshotter struct {
 
 func newSnapshotter(r *Replica) *snapshotter {
 	a := &snapshotter{
-		r: r, begin: make(chan uint64), compact: make(chan struct{}, 1), fs: vfs.WithReserve(r.opts.Disk.FS, r.opts.DiskReserve/4),
+		r: r, begin: make(chan uint64), compact: make(chan struct{}, 1), measure: make(chan struct{}, 1),
+		fs: vfs.WithReserve(r.opts.Disk.FS, r.opts.DiskReserve/4),
 	}
 	a.written.Store(-int64(r.opts.Disk.Log.BytesAfter(r.opts.Disk.Boot.SnapshotIndex)))
 	return a
@@ -71,10 +75,7 @@ func (a *snapshotter) maybeBegin(times uint64) {
 
 // hashDue starts the computation of a hash that a compaction made due.
 func (a *snapshotter) hashDue() {
-	select {
-	case a.compact <- struct{}{}:
-	default:
-	}
+	wake(a.compact)
 }
 
 // beginAfter begins a snapshot. It does nothing if one with an index above known was written, or if one is being
@@ -169,6 +170,8 @@ func (a *snapshotter) run(ctx context.Context) error {
 			if a.taken.Load() <= known {
 				a.write(ctx)
 			}
+		case <-a.measure:
+			a.measureSize()
 		case <-a.r.eraser.due:
 			a.r.eraser.step(ctx)
 		}
@@ -195,10 +198,8 @@ func (a *snapshotter) write(ctx context.Context) {
 	if err != nil && ctx.Err() != nil {
 		return
 	}
-	if vfs.IsNoSpace(err) { // The snapshots that the archive needs were removed to make room.
-		a.r.archive.Clear()
-	}
 	if err != nil {
+		a.r.noteFailedSnapshot(err)
 		a.r.opts.Logger.Error("snapshot not written: free some disk space, or check the disk; okapi keeps the log and tries again", "error", err)
 		a.retryAt.Store(a.r.monotonicMS() + retryMS)
 		return
@@ -278,6 +279,7 @@ func (a *snapshotter) receive(from uint64, header []byte, body io.Reader) error 
 	defer a.active.Add(-1)
 	start := a.r.opts.Clock.Now()
 	if err := apply.StoreSnapshot(a.fs, a.r.opts.Disk.SnapshotDir(), a.r.store.Applied(), header, body); err != nil {
+		a.r.noteFailedSnapshot(err)
 		return fmt.Errorf("store snapshot from member %x: %w", from, err)
 	}
 	a.r.eraser.erased.Store(0) // It may have been sent before a value was forgotten.

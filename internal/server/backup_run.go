@@ -24,6 +24,7 @@ func (m *member) makeBackups() *backup.Runner {
 		},
 		Open:        func() (backup.Place, error) { return backup.Open(m.cfg.BackupTo, m.cfg.BackupKeyFile) },
 		Leads:       func() bool { s := m.replica.Status(); return s.Leads && s.Serving },
+		Hurry:       m.replica.BackupDue(),
 		CheckMemory: host.CheckMemory, Seed: randomBits(),
 	}
 }

@@ -12,17 +12,26 @@ import (
 // space for data.
 const reserveShare = 4
 
-// fitReserve returns the space to keep free on the disk of the data directory. This is the value of --disk-reserve. If
-// that is more than half of the disk, the result is smaller, and fits is false.
+// fitReserve returns the space to keep free on the disks of the data directory and of the log. This is the value of
+// --disk-reserve. If that is more than half of the smaller disk, the result is smaller, and fits is false.
 func fitReserve(cfg *config.Config) (reserve int64, fits bool) {
-	folder, err := filepath.Abs(cfg.DataDir)
-	for err == nil && !isFolder(folder) && folder != filepath.Dir(folder) {
-		folder = filepath.Dir(folder)
+	log := filepath.Join(config.DataFolder(cfg), logFolder)
+	if cfg.WALDir != "" && !isFolder(log) {
+		log = cfg.WALDir
 	}
-	if all := vfs.DiskBytes(folder); all > 0 && cfg.DiskReserveBytes > all/2 {
+	if all := min(diskBytes(cfg.DataDir), diskBytes(log)); all > 0 && cfg.DiskReserveBytes > all/2 {
 		return all / reserveShare, false
 	}
 	return cfg.DiskReserveBytes, true
+}
+
+// diskBytes returns the size of the disk on which a folder is, or will be; 0 if that is unknown.
+func diskBytes(folder string) int64 {
+	folder, err := filepath.Abs(folder)
+	for err == nil && !isFolder(folder) && folder != filepath.Dir(folder) {
+		folder = filepath.Dir(folder)
+	}
+	return vfs.DiskBytes(folder)
 }
 
 func isFolder(name string) bool {

@@ -2,6 +2,7 @@ package vfs
 
 import (
 	"errors"
+	"io"
 	"io/fs"
 	"path"
 	"syscall"
@@ -67,4 +68,18 @@ func (f *reserveFile) WriteAt(p []byte, offset int64) (int, error) {
 		return 0, &fs.PathError{Op: "write", Path: f.name, Err: ErrNoSpace}
 	}
 	return f.File.WriteAt(p, offset)
+}
+
+// LimitedWriter writes to To, and fails with ErrNoSpace once Left is below zero.
+type LimitedWriter struct {
+	To   io.Writer
+	Left int64
+}
+
+// Write implements io.Writer.
+func (w *LimitedWriter) Write(p []byte) (int, error) {
+	if w.Left -= int64(len(p)); w.Left < 0 {
+		return 0, ErrNoSpace
+	}
+	return w.To.Write(p)
 }

@@ -159,7 +159,9 @@ func TestBackupRefusesNoWrites(t *testing.T) {
 	etcd := dialEtcd(t, s.start().Member)
 	disk.Fill((64 + 30) * mib)
 	for i := range 20 {
-		put(t, etcd, fmt.Sprint("large", i), strings.Repeat("x", mib))
+		value := make([]byte, mib)
+		_, _ = rand.Read(value) // never fails
+		put(t, etcd, fmt.Sprint("large", i), string(value))
 	}
 	if s.awaitSnapshots(4); s.Logged("refuses writes") != "" {
 		t.Error("the disk was low")
@@ -338,4 +340,17 @@ func TestTimeZonesAreBuiltIn(t *testing.T) {
 	t.Setenv("TZ", "Asia/Shanghai") // As UTC, this time would be in the future.
 	soon := time.Now().UTC().Add(8*time.Hour + 30*time.Second).Format(time.DateTime)
 	awaitText(t, "present", "get /config --endpoints", s.Client, "--at", strings.Replace(soon, " ", "T", 1))
+}
+
+func TestReserveFitsTheDiskOfTheLog(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	dir := t.TempDir()
+	must(t, syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=200m"))
+	t.Cleanup(func() { must(t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
+	s := newSingle(t, "--wal-dir", dir).start()
+	if s.put("key:config", "v"); s.Logged("almost full") != "" {
+		t.Error("an empty disk is low")
+	}
 }

@@ -228,9 +228,16 @@ func (a *Archive) write(s Span) (part, error) {
 	if err := vfs.MakeFolder(a.opts.FS, a.dir); err != nil {
 		return part{}, err
 	}
+	a.mu.Lock()
+	limited := vfs.LimitedWriter{Left: a.bytesMax()} // A larger part would fill the disk, and be removed at once.
+	a.mu.Unlock()
 	err := vfs.WriteAtomic(vfs.WithReserve(a.opts.FS, a.opts.PartReserve), name, func(to io.Writer) error {
-		return WritePart(to, s, func(fn func([]*raftpb.Entry) error) error { return a.entries(&part{Span: s}, fn) })
+		limited.To = to
+		return WritePart(&limited, s, func(fn func([]*raftpb.Entry) error) error { return a.entries(&part{Span: s}, fn) })
 	})
+	if limited.Left < 0 {
+		return part{}, errors.New("it is larger than the space of the history: raise --history-bytes, or lower --snapshot-bytes")
+	}
 	if err != nil {
 		return part{}, err
 	}

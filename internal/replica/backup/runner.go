@@ -48,6 +48,8 @@ type Runner struct {
 	Open func() (Place, error)
 	// Leads reports whether this member is the leader.
 	Leads func() bool
+	// Hurry has the log sent at once, because the member needs its space. It may be nil.
+	Hurry <-chan struct{}
 	// CheckMemory is for archive.Replay.
 	CheckMemory func(more int64) error
 	// Seed is for state.New.
@@ -120,7 +122,7 @@ func (r *Runner) runAsLeader(stop context.Context) {
 		r.runSnapshots(ctx, w)
 		cancel()
 	})
-	for next := time.Duration(0); sleep(ctx, r.Clock, next); {
+	for next := time.Duration(0); sleepOrWake(ctx, r.Clock, next, r.Hurry); {
 		began := r.Clock.Now()
 		err := w.WriteLog(ctx)
 		r.report(ctx, logProblem, err)

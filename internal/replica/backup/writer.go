@@ -229,14 +229,19 @@ func (w *Writer) copySlowly(ctx context.Context, to io.Writer, from io.Reader) e
 
 // sleep waits for some time. It returns false if ctx ends first.
 func sleep(ctx context.Context, c clock.Clock, d time.Duration) bool {
+	return sleepOrWake(ctx, c, d, nil)
+}
+
+// sleepOrWake is sleep that a signal ends early.
+func sleepOrWake(ctx context.Context, c clock.Clock, d time.Duration, wake <-chan struct{}) bool {
 	timer := c.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-timer.C():
-		return ctx.Err() == nil
+	case <-wake:
 	case <-ctx.Done():
-		return false
 	}
+	return ctx.Err() == nil
 }
 
 // unfinishedAge is after how long a file that is not finished counts as given up.
