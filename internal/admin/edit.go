@@ -33,7 +33,8 @@ func (d handlers) edit(w http.ResponseWriter, r *http.Request, caller command.Ca
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
-	since := d.acknowledgedChange(ctx)
+	since, release := d.acknowledgedChange(ctx)
+	defer release()
 	revision, refusal := d.carryOut(ctx, caller, c)
 	if refusal != nil {
 		answer(w, refusal.status, refusal.problem)

@@ -71,6 +71,11 @@ func (e *jobRun) begin(ctx context.Context, asked *api.Job) (refused *problemErr
 func (e *jobRun) beginIn(v state.View, asked *api.Job) (state.Code, *problemError) {
 	now := state.Browse(v, &e.caller)
 	source, code := e.findSource(now, asked)
+	planned := e.asOf
+	if code == state.Compacted && asked.Plan != "" && e.job.Kind == job.Remove && isOlder(now, e.job.Subtree, e.asOf.seq) {
+		// A nearly full tree forgets the moment of the plan at once. The present has nothing that the plan lacks.
+		source, code, planned = now, state.OK, moment{}
+	}
 	if code != state.OK {
 		return code, nil
 	}
@@ -78,7 +83,7 @@ func (e *jobRun) beginIn(v state.View, asked *api.Job) (state.Code, *problemErro
 		text := fmt.Sprintf("as_of %d: want a change that has been made, and that is not before the moment to restore", asOf)
 		return state.OK, &problemError{http.StatusBadRequest, Problem{Code: "bad-request", Error: text}}
 	}
-	begin, code := e.asOf.browse(now, e.job.Subtree.Node)
+	begin, code := planned.browse(now, e.job.Subtree.Node)
 	if code != state.OK {
 		return code, nil
 	}
@@ -129,6 +134,16 @@ func (e *jobRun) pin(oldest uint64) {
 	}
 	e.job.Begin, e.job.Source = fromDisk(e.asOf, e.job.BeginSeq), fromDisk(e.moment, e.job.SourceSeq)
 	e.release = e.data.PinView(oldest, nil)
+}
+
+// isOlder reports whether no item of a subtree was changed after a change.
+func isOlder(now state.Browser, e state.Subtree, seq uint64) bool {
+	is := true
+	code := now.Differences(e, 0, func(d *state.Difference) bool {
+		is = d.Is.Seq <= seq
+		return is
+	})
+	return is && code == state.OK
 }
 
 // findAny returns KeyNotFound if a subtree is empty in all these states.

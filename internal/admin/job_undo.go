@@ -21,13 +21,19 @@ func (d handlers) newestChange() (seq uint64) {
 	return seq
 }
 
-// acknowledgedChange is newestChange after catching up. A member that is behind would take an earlier, equal write for
+// pinChange is newestChange for changesOf. All later changes stay in memory until release.
+func (d handlers) pinChange() (seq uint64, release func()) {
+	d.data.Read(func(v state.View) { seq, release = v.Seq(), d.data.PinView(v.Seq(), nil) })
+	return seq, release
+}
+
+// acknowledgedChange is pinChange after catching up. A member that is behind would take an earlier, equal write for
 // that of an Edit.
-func (d handlers) acknowledgedChange(ctx context.Context) uint64 {
+func (d handlers) acknowledgedChange(ctx context.Context) (seq uint64, release func()) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	_ = d.data.ReadIndex(ctx) // The Edit reports a missing leader or source itself.
-	return d.newestChange()
+	return d.pinChange()
 }
 
 // changesOf returns the changes of an Edit that was proposed after the change since. They also get the changes of

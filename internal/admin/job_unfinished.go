@@ -84,7 +84,8 @@ func (e *jobRun) removeUnfinished(ctx context.Context) *problemError {
 	c := &command.Edit{Items: []command.EditItem{{Node: u.item.Node, Name: u.item.Name, Remove: true}}}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout) // as in proposeStep
 	defer cancel()
-	since := e.newestChange()
+	since, release := e.pinChange()
+	defer release()
 	_, refused := e.carryOut(ctx, e.caller, c)
 	if u.isOwn {
 		e.untold = e.undo.OfMarker(e.changesOf(&e.caller, c, since, &e.undo))

@@ -275,7 +275,8 @@ func (e *jobRun) proposeStep(ctx context.Context, p *job.Plan, c *command.Edit) 
 	limited, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	e.addUnfinished(p, c)
-	since := e.newestChange()
+	since, release := e.pinChange()
+	defer release()
 	r, err := e.proposeEdit(limited, e.caller, c)
 	if limited.Err() != nil {
 		e.timeouts++

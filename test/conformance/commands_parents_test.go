@@ -366,3 +366,26 @@ func TestCommandsUndoAtTheFloor(t *testing.T) {
 		t.Errorf("the forgotten value is in\n%s", out)
 	}
 }
+
+// Above 7/8 of its quota, the tree forgets each change at once.
+func TestCommandsInANearlyFullTree(t *testing.T) {
+	for _, history := range []string{"1h", "0"} {
+		p := startOwnPlace(t, "--tree-prefix", "", "--tree-quota-bytes", "1MiB", "--history", history)
+		p.must(t, "import "+p.importText(t, `{"name":"/large","value":"`+strings.Repeat("x", 930_000)+`"}`))
+		p.must(t, "put /app/a precious")
+		remove := func(other string) string {
+			return atTerminal(t, p.args("rm -r /app"), func() { p.must(t, "put "+other+" new") }, func(*os.Process) {})
+		}
+		out := remove("/other")
+		if !strings.Contains(out, "removed 2") {
+			t.Fatal(out)
+		}
+		if history != "0" {
+			p.must(t, undoIn(out)+" --yes")
+			p.want(t, "precious", "get /app/a")
+		}
+		p.must(t, "put /app/a old")
+		remove("/app/a")
+		p.want(t, "new", "get /app/a")
+	}
+}

@@ -111,10 +111,15 @@ func firstOfCommand(v *View, number uint64, p *stepper) uint64 {
 	if v.m.excerpt != nil {
 		return v.m.excerpt.commands[number]
 	}
+	return firstAbove(v, number, floorSeq(v.m, false), floorSeq(v.m, true), p)
+}
+
+// firstAbove is firstOfCommand for a caller that knows above which numbers the two spaces have all changes.
+func firstAbove(v *View, number, keyFloor, nodeFloor uint64, p *stepper) uint64 {
 	for at := number; at > 0; p.yieldIfDue() {
-		next, first := walkCommandBack(v, v.m.plain, floorSeq(v.m, false), at, p)
+		next, first := walkCommandBack(v, v.m.plain, keyFloor, at, p)
 		if first == 0 && next == at {
-			next, first = walkCommandBack(v, v.m.tree, floorSeq(v.m, true), at, p)
+			next, first = walkCommandBack(v, v.m.tree, nodeFloor, at, p)
 		}
 		switch {
 		case first != 0:

@@ -14,13 +14,14 @@ type Span struct{ First, Last uint64 }
 
 // ChangesOf returns the commands that have made an Edit, in order. The Edit was proposed after the sequence number
 // since. A Result cannot tell that: it may be lost, and an Edit at a followed server comes back as other commands.
+// Keep since pinned, because the floors may have passed it.
 func ChangesOf(v View, c *command.Edit, since uint64) (spans []Span) {
 	steps := stepperOf(v)
 	add := func(seq uint64) {
 		if seq == 0 || seq > v.seq || slices.ContainsFunc(spans, func(s Span) bool { return s.First <= seq && seq <= s.Last }) {
 			return
 		}
-		if first := firstOfCommand(&v, seq, &steps); first > 0 {
+		if first := firstAbove(&v, seq, since, since, &steps); first > 0 {
 			spans = append(spans, Span{first, min(beforeNextCommand(v.m.plain, seq, v.seq), beforeNextCommand(v.m.tree, seq, v.seq))})
 		}
 	}
