@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"math"
+	"net"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -45,12 +46,31 @@ func Dial(server string, config *tls.Config, options ...grpc.DialOption) (*Conn,
 	if scheme == "unix" {
 		target = "unix:" + address
 	}
-	options = append(options, grpc.WithTransportCredentials(creds), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
+	options = append(options, grpc.WithTransportCredentials(withoutLinger{creds}), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
 	conn, err := grpc.NewClient(target, options...)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", server, err)
 	}
 	return &Conn{ClientConn: conn}, nil
+}
+
+// withoutLinger lets a closed connection drop what it has not delivered. Otherwise the system would send a failed
+// request for minutes, and the etcd would apply it when the network is back. A dialer would have to replace gRPC's.
+type withoutLinger struct {
+	credentials.TransportCredentials
+}
+
+// ClientHandshake implements credentials.TransportCredentials.
+func (w withoutLinger) ClientHandshake(ctx context.Context, name string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	if tcp, is := conn.(*net.TCPConn); is {
+		_ = tcp.SetLinger(0) // It fails only if the connection has ended.
+	}
+	return w.TransportCredentials.ClientHandshake(ctx, name, conn)
+}
+
+// Clone implements credentials.TransportCredentials.
+func (w withoutLinger) Clone() credentials.TransportCredentials {
+	return withoutLinger{w.TransportCredentials.Clone()}
 }
 
 // Login logs a user in. Later requests are made as this user.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -215,8 +216,12 @@ func guardsOf(changes []keyChange, below int64) (guards []*pb.Compare) {
 		if (c.deleted || c.overwrites) && !isCreated[c.key] {
 			return []*pb.Compare{modified(c.key, pb.Compare_LESS, below), modified(c.key, pb.Compare_GREATER, 0)}
 		}
-		if isCreated[c.key] = true; len(guards) < groupMax {
-			guards = append(guards, modified(c.key, pb.Compare_LESS, below))
+		isCreated[c.key] = true
+	}
+	for keys := range slices.Chunk(slices.Sorted(maps.Keys(isCreated)), len(isCreated)/groupMax+1) {
+		guard := modified(keys[0], pb.Compare_LESS, below)
+		if guards = append(guards, guard); len(keys) > 1 { // An etcd takes a limited number of conditions.
+			guard.RangeEnd = []byte(keys[len(keys)-1] + "\x00")
 		}
 	}
 	return guards

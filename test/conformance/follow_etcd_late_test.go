@@ -2,11 +2,13 @@ package conformance
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/emptypb"
 
@@ -25,11 +27,16 @@ func TestWayBackIgnoresItsLateWrites(t *testing.T) {
 	here := etcdClient(t, o.Members...)
 	succeed(t, errorOf(here.Put(ctx, "key", "1")), errorOf(here.Put(ctx, "key", "2")), errorOf(here.Put(ctx, "gone", "2")),
 		errorOf(here.Delete(ctx, "lock")))
+	many := make([]clientv3.Op, 100)
+	for i := range many {
+		many[i] = clientv3.OpPut(fmt.Sprintf("many/%02d", i), "1")
+	}
+	succeed(t, errorOf(here.Txn(ctx).Then(many...).Commit()), errorOf(here.Delete(ctx, "many/", clientv3.WithRange("many/99"))))
 	o.await("The etcd has all keys", "follow undo")
 	succeed(t, errorOf(there.Put(ctx, "key", "new")), errorOf(there.Put(ctx, "lock", "new")))
 	last, err := there.Delete(ctx, "gone")
-	if succeed(t, err); len(txns) < 4 {
-		t.Fatalf("%d writes were recorded, want 4", len(txns))
+	if succeed(t, err); len(txns) < 6 {
+		t.Fatalf("%d writes were recorded, want 6", len(txns))
 	}
 	for i := range len(txns) {
 		var late pb.TxnResponse
