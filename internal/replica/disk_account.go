@@ -70,15 +70,16 @@ func (s spaceStep) endsShortage() bool { return s == replaceFiles || s == dropHi
 // next returns the next step.
 func (a *spaceAccount) next() spaceStep {
 	mayWait, replace := a.free() >= a.floor, replaceFiles
+	awaitsBackups := a.isBackupBehind && a.free() >= a.floor+a.reserve/8 // The other steps need the rest.
 	if a.snapshotBytes == 0 {
 		replace = measureSnapshot
 	}
 	switch {
 	case a.helps(a.oldSnapshots):
 		return dropOldSnapshots
-	case a.helps(a.coveredLog) && (!mayWait || !a.isBackupBehind):
+	case a.helps(a.coveredLog) && !awaitsBackups:
 		return dropCoveredLog
-	case mayWait && (a.isBusy || a.isBackupBehind):
+	case mayWait && a.isBusy, awaitsBackups:
 		return awaitSpace
 	case a.helps(a.spareBase):
 		return dropSpareBase
