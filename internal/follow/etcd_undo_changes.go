@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -187,7 +186,7 @@ func (u *etcdUndo) writeRevision(ctx context.Context, r *revisionChanges) error 
 // commit makes changes in one transaction, and returns its revision. Their keys must be older than the revision below.
 func (s *etcdSource) commit(ctx context.Context, changes []keyChange, below int64) (revision int64, err error) {
 	request := requestFor(changes)
-	request.Compare = guardsOf(changes, below)
+	addGuards(request, changes, below)
 	var answer *pb.TxnResponse
 	err = s.Request(ctx, func(ctx context.Context) (err error) {
 		answer, err = pb.NewKVClient(s).Txn(ctx, request)
@@ -196,35 +195,52 @@ func (s *etcdSource) commit(ctx context.Context, changes []keyChange, below int6
 	switch {
 	case err != nil:
 		return 0, shorten(err)
-	case !answer.Succeeded:
+	case hasFailed(answer):
 		return 0, errForeignWrites
 	}
 	return answer.GetHeader().GetRevision(), nil
 }
 
-// guardsOf returns conditions that fail once the etcd has got these changes. The network can deliver the request of a
+// addGuards adds conditions that fail once the etcd has got these changes. The network can deliver the request of a
 // failed attempt after the next one has succeeded, and an etcd cannot compare its own revision.
 //
-// One key that existed before is enough: afterwards it is newer, or gone. Creations pass again if all of their keys
-// are gone.
-func guardsOf(changes []keyChange, below int64) (guards []*pb.Compare) {
-	modified := func(key string, is pb.Compare_CompareResult, revision int64) *pb.Compare {
-		return &pb.Compare{Key: []byte(key), Target: pb.Compare_MOD, Result: is, TargetUnion: &pb.Compare_ModRevision{ModRevision: revision}}
-	}
+// One key that existed before is enough: afterwards it is newer, or gone. Creations can pass again if their
+// keys are gone.
+func addGuards(request *pb.TxnRequest, changes []keyChange, below int64) {
 	isCreated := map[string]bool{}
 	for _, c := range changes {
 		if (c.deleted || c.overwrites) && !isCreated[c.key] {
-			return []*pb.Compare{modified(c.key, pb.Compare_LESS, below), modified(c.key, pb.Compare_GREATER, 0)}
+			request.Compare = []*pb.Compare{compareMod([]byte(c.key), pb.Compare_LESS, below), compareMod([]byte(c.key), pb.Compare_GREATER, 0)}
+			return
 		}
 		isCreated[c.key] = true
 	}
-	for keys := range slices.Chunk(slices.Sorted(maps.Keys(isCreated)), len(isCreated)/groupMax+1) {
-		guard := modified(keys[0], pb.Compare_LESS, below)
-		if guards = append(guards, guard); len(keys) > 1 { // An etcd takes a limited number of conditions.
-			guard.RangeEnd = []byte(keys[len(keys)-1] + "\x00")
+	guardEachKey(request, below)
+}
+
+// guardEachKey gives each nested transaction the conditions for its own keys, because an etcd limits their number. One
+// condition on a range would make it read all keys in between.
+func guardEachKey(request *pb.TxnRequest, below int64) {
+	for _, op := range request.Success {
+		switch r := op.Request.(type) {
+		case *pb.RequestOp_RequestTxn:
+			guardEachKey(r.RequestTxn, below)
+		case *pb.RequestOp_RequestPut:
+			request.Compare = append(request.Compare, compareMod(r.RequestPut.Key, pb.Compare_LESS, below))
+		case *pb.RequestOp_RequestDeleteRange:
+			request.Compare = append(request.Compare, compareMod(r.RequestDeleteRange.Key, pb.Compare_LESS, below))
 		}
 	}
-	return guards
+}
+
+func compareMod(key []byte, is pb.Compare_CompareResult, revision int64) *pb.Compare {
+	return &pb.Compare{Key: key, Target: pb.Compare_MOD, Result: is, TargetUnion: &pb.Compare_ModRevision{ModRevision: revision}}
+}
+
+// hasFailed reports whether a condition of a transaction, or of a nested one, has failed. answer may be nil.
+func hasFailed(answer *pb.TxnResponse) bool {
+	isNested := func(op *pb.ResponseOp) bool { return hasFailed(op.GetResponseTxn()) }
+	return answer != nil && (!answer.Succeeded || slices.ContainsFunc(answer.Responses, isNested))
 }
 
 // opsMax is how many changes are in one nested transaction, and groupMax how many of these are in another one. An etcd

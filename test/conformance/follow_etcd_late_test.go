@@ -31,7 +31,7 @@ func TestWayBackIgnoresItsLateWrites(t *testing.T) {
 	for i := range many {
 		many[i] = clientv3.OpPut(fmt.Sprintf("many/%02d", i), "1")
 	}
-	succeed(t, errorOf(here.Txn(ctx).Then(many...).Commit()), errorOf(here.Delete(ctx, "many/", clientv3.WithRange("many/99"))))
+	succeed(t, errorOf(here.Txn(ctx).Then(many...).Commit()), errorOf(here.Delete(ctx, "many/", clientv3.WithRange("many/63"))))
 	o.await("The etcd has all keys", "follow undo")
 	succeed(t, errorOf(there.Put(ctx, "key", "new")), errorOf(there.Put(ctx, "lock", "new")))
 	last, err := there.Delete(ctx, "gone")
