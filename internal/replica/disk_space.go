@@ -26,7 +26,7 @@ type diskMonitor struct {
 	lowSince time.Time
 	// shortage is nil while there is enough space.
 	shortage *reclaimer
-	// tightAt is the snapshot for which keepFrom holds; 0 if there is enough space.
+	// tightAt is the entry for which keepFrom holds; 0 if there is enough space.
 	tightAt, keepFrom uint64
 }
 
@@ -143,6 +143,9 @@ func (m *diskMonitor) limitKeptLog(isTight bool) {
 	var saved uint64
 	if isTight {
 		saved = m.r.store.Saved().Index
+		if sent := m.backedUp.Load(); sent > 0 && m.r.Status().Leads { // Only a shortage drops what the backups lack.
+			saved = min(saved, sent)
+		}
 	}
 	if saved == m.tightAt {
 		return
