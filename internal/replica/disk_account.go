@@ -69,10 +69,10 @@ func (s spaceStep) endsShortage() bool { return s == replaceFiles || s == dropHi
 
 // next returns the next step.
 func (a *spaceAccount) next() spaceStep {
-	mayWait, replace := a.free() >= a.floor, replaceFiles
+	mayWait, replace, makeRoom := a.free() >= a.floor, replaceFiles, dropHistory
 	awaitsBackups := a.isBackupBehind && a.free() >= a.floor+a.reserve/8 // The other steps need the rest.
 	if a.snapshotBytes == 0 {
-		replace = measureSnapshot
+		replace, makeRoom = measureSnapshot, measureSnapshot
 	}
 	switch {
 	case a.helps(a.oldSnapshots):
@@ -93,8 +93,20 @@ func (a *spaceAccount) next() spaceStep {
 		return dropHistory
 	case a.canReplace(a.reserve/4, a.replaced, a.history):
 		return replace
+	case a.helps(a.history) && a.without(a.history).canReplace(a.reserve/4, a.replaced): // The snapshot needs its room.
+		return makeRoom
 	}
 	return noStep
+}
+
+// without returns the account with the free space after a gain.
+func (a *spaceAccount) without(gain folderBytes) *spaceAccount {
+	later := *a
+	later.disks = slices.Clone(a.disks)
+	for i, d := range a.disks {
+		later.disks[i].free = d.after(gain)
+	}
+	return &later
 }
 
 // free returns the free space of the fullest disk.

@@ -238,3 +238,16 @@ func TestFullClusterIsLogged(t *testing.T) {
 		}
 	}
 }
+
+// Neither the history nor a new snapshot is enough alone, and the snapshot fits only in the place of the history.
+func TestHistoryMakesRoomForASnapshot(t *testing.T) {
+	for size, want := range map[int64]spaceStep{0: measureSnapshot, 20: dropHistory, 30: noStep} {
+		a := spaceAccount{
+			disks: []diskSpace{{30, true, true, true}}, reserve: 64, target: 64, floor: 16, canWrite: true, snapshotBytes: size,
+			history: folderBytes{snapshots: 20}, replaced: folderBytes{log: 24, snapshots: 20},
+		}
+		if got := a.next(); got != want {
+			t.Errorf("with a snapshot of %d bytes, the step is %d, want %d", size, got, want)
+		}
+	}
+}
