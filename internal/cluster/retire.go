@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -213,7 +212,7 @@ func (d Directory) endRetiring() error {
 
 // WALDir returns the --wal-dir that has the log of this directory as SeparateLog. Otherwise its Path is empty.
 func (d Directory) WALDir() Directory {
-	target, _ := os.Readlink(path.Join(d.Path, LogFolder))
+	target := d.logTarget()
 	if !filepath.IsAbs(target) || filepath.Base(target) != SeparateLog {
 		return Directory{}
 	}

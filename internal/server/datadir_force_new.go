@@ -92,7 +92,8 @@ func (m *member) refuseUnfinishedForce() error {
 		"the flag. If the former cluster serves, keep this directory and replace the member (okapi member replace)")
 }
 
-// requireOwnLog returns an error if the directory may be a copy, whose link leads to the log of the original.
+// requireOwnLog returns an error if the directory may be a copy, whose link leads to the log of the original. The
+// log of an earlier release does not name its directory, so RefuseSharedLog cannot tell.
 func (m *member) requireOwnLog() error {
 	linked := m.directory.WALDir().Path
 	if own, _ := filepath.Abs(m.cfg.WALDir); linked == "" || m.cfg.WALDir == "" || own == linked {

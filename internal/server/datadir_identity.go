@@ -20,6 +20,9 @@ func (m *member) prepareDirectory() (err error) {
 	if m.refused != nil {
 		return nil // This member joins again, and findIdentity gives it a new identity.
 	}
+	if err := m.directory.RefuseSharedLog(); err != nil {
+		return err
+	}
 	if err := m.moveIntoMemberFolder(); err != nil {
 		return err
 	}

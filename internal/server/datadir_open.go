@@ -40,6 +40,9 @@ func (m *member) openDisk() error {
 	if err := disk.Log.NoteEnd(); err != nil {
 		return err
 	}
+	if err := m.directory.ClaimLog(); err != nil { // A member must start on a full disk.
+		m.log.Warn("the log does not name its data directory, so okapi cannot refuse a copy that shares it: check the disk", "error", err)
+	}
 	if disk.Cut != nil {
 		m.log.Warn("the last write before the stop was incomplete and was removed", "index", disk.Cut.Index, "term", disk.Cut.Term)
 	}
@@ -66,6 +69,9 @@ func (m *member) openDisk() error {
 // openMember opens the data directory of a member that does not run. The caller closes the member.
 func openMember(name string, fsys vfs.FS) (*member, error) {
 	m := &member{directory: cluster.Directory{FS: fsys, Path: name}}
+	if err := m.directory.RefuseSharedLog(); err != nil {
+		return nil, err
+	}
 	err := m.openDirectory()
 	occupied := (*cluster.OccupiedError)(nil)
 	switch {
