@@ -29,7 +29,7 @@ func (f *EtcdFollower) finish(ctx context.Context, a *attempt) (paused time.Dura
 		func() error { return f.compare(ctx, source, revision) },
 		func() error { return f.updateTTLs(ctx, source) },
 		func() error { return f.updateUsers(ctx, source) },
-		func() error { renewer.prepareFence(ctx); return nil },
+		func() error { renewer.prepareFence(ctx); f.passLeases(&renewer); return nil },
 		func() error { return a.begin(ctx) },
 		func() error { stopped = time.Now(); return source.stopWrites(ctx, a.Fence) },
 		func() error { return source.refuseAlarms(ctx, a.Fence.isForeign) }, // Another cluster may do the same now.
@@ -46,6 +46,7 @@ func (f *EtcdFollower) finish(ctx context.Context, a *attempt) (paused time.Dura
 	if _, err := renewer.renew(ctx); err != nil {
 		f.o.Log.Warn("the leases of the etcd were not renewed: if they run out, okapi follow undo etcd needs a restart there first", "reason", err)
 	}
+	f.passLeases(&renewer)
 	f.o.Log.Info("this cluster has taken over the keys of the etcd", "revision", f.o.followed().Revision, "paused", paused)
 	return paused, nil
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -58,6 +59,8 @@ type EtcdFollower struct {
 	checkedAt time.Time
 	// renewer renews the leases of a replaced etcd.
 	renewer leaseRenewer
+	// renewedAtCutover passes the leases from finish to renewer. To ask for all again can outlast the short ones.
+	renewedAtCutover atomic.Pointer[map[int64]renewedLease]
 
 	// updatingUsers has a value while updateUsers runs.
 	updatingUsers chan struct{}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -164,11 +165,20 @@ func (f *EtcdFollower) maintainReplaced(ctx context.Context, now *state.Followed
 		f.renewer.source, _, _ = f.connectLeader(ctx) // It may be stopped.
 	}
 	if f.renewer.source != nil {
+		if known := f.renewedAtCutover.Swap(nil); known != nil && f.renewer.leases == nil {
+			f.renewer.leases = *known
+		}
 		if _, err := f.renewer.renew(ctx); err != nil {
 			f.renewer.disconnect()
 		}
 	}
 	return f.checkReplaced(ctx)
+}
+
+// passLeases tells maintainReplaced when the leases were renewed.
+func (f *EtcdFollower) passLeases(from *leaseRenewer) {
+	known := maps.Clone(from.leases)
+	f.renewedAtCutover.Store(&known)
 }
 
 // leaseTTLs returns the TTL in seconds of each lease of this cluster.
