@@ -28,6 +28,14 @@ func (r *Replica) EntriesAfter(index uint64, head apply.Point) (end apply.Point,
 	return r.archive.EntriesAfter(index, head)
 }
 
+// backupPosition returns an entry that the backups have; 0 unless this member makes them.
+func (r *Replica) backupPosition() uint64 {
+	if !r.Status().Leads {
+		return 0
+	}
+	return r.diskSpace.backedUp.Load()
+}
+
 // BackupDue is backup.Runner.Hurry.
 func (r *Replica) BackupDue() <-chan struct{} { return r.diskSpace.backupDue }
 

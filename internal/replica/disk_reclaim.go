@@ -40,7 +40,7 @@ func (c *reclaimer) account(target int64) (spaceAccount, error) {
 	if newest := min(saved, log.Mark); newest != c.newest {
 		c.newest, c.newestAt = newest, now
 	}
-	sent, canWrite := r.diskSpace.backedUp.Load(), r.snapshots.retryAt.Load() == 0 && !r.stateGuard.isWrong()
+	sent, canWrite := r.backupPosition(), r.snapshots.retryAt.Load() == 0 && !r.stateGuard.isWrong()
 	a := spaceAccount{
 		reserve:        r.opts.DiskReserve,
 		target:         target,
@@ -51,7 +51,7 @@ func (c *reclaimer) account(target int64) (spaceAccount, error) {
 		history:        folderBytes{snapshots: history.Bases, archive: history.Parts},
 		replaced:       folderBytes{log: log.Rest},
 		isBusy:         wasActive || applied < disk.Hard.Commit || saved != log.Mark || canWrite && r.eraser.surplus.Load() != 0,
-		isBackupBehind: sent > 0 && sent < c.newest && r.Status().Leads && now.Sub(c.newestAt) < patienceTime,
+		isBackupBehind: sent > 0 && sent < c.newest && now.Sub(c.newestAt) < patienceTime,
 	}
 	for index, bytes := range snapshot.Sizes(disk.FS, disk.SnapshotDir()) {
 		switch {

@@ -143,7 +143,7 @@ func (m *diskMonitor) limitKeptLog(isTight bool) {
 	var saved uint64
 	if isTight {
 		saved = m.r.store.Saved().Index
-		if sent := m.backedUp.Load(); sent > 0 && m.r.Status().Leads { // Only a shortage drops what the backups lack.
+		if sent := m.r.backupPosition(); sent > 0 { // Only a shortage drops what the backups lack.
 			saved = min(saved, sent)
 		}
 	}

@@ -20,10 +20,7 @@ func (b *mailbox[T]) put(items ...T) {
 	b.mu.Lock()
 	b.items = append(b.items, items...)
 	b.mu.Unlock()
-	select {
-	case b.signal <- struct{}{}:
-	default: // it is awake already
-	}
+	wake(b.signal)
 }
 
 // leave adds items without waking the receiver, which finds them when it next takes.

@@ -1,7 +1,7 @@
 package replica
 
 import (
-	"io"
+	"context"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/replica/apply"
@@ -26,11 +26,26 @@ func (a *snapshotter) knownSize() *snapshotSize {
 }
 
 // measureSize packs the state, because nothing else tells how well it packs.
-func (a *snapshotter) measureSize() {
+func (a *snapshotter) measureSize(ctx context.Context) {
 	if a.knownSize() != nil {
 		return
 	}
-	index, counter := a.r.store.Applied(), vfs.LimitedWriter{To: io.Discard, Left: a.r.opts.DiskReserve}
+	index, counter := a.r.store.Applied(), vfs.LimitedWriter{To: discardUntil(ctx.Done()), Left: a.r.opts.DiskReserve}
 	_ = apply.WriteBackup(&counter, a.r.store) // It ends at the limit.
-	a.measured.Store(&snapshotSize{index, a.r.opts.DiskReserve - counter.Left, a.r.opts.Clock.Now().Add(patienceTime)})
+	if ctx.Err() == nil {
+		a.measured.Store(&snapshotSize{index, a.r.opts.DiskReserve - counter.Left, a.r.opts.Clock.Now().Add(patienceTime)})
+	}
+}
+
+// discardUntil is an io.Discard that fails once it is closed.
+type discardUntil <-chan struct{}
+
+// Write implements io.Writer.
+func (done discardUntil) Write(p []byte) (int, error) {
+	select {
+	case <-done:
+		return 0, context.Canceled
+	default:
+		return len(p), nil
+	}
 }

@@ -171,7 +171,7 @@ func (a *snapshotter) run(ctx context.Context) error {
 				a.write(ctx)
 			}
 		case <-a.measure:
-			a.measureSize()
+			a.measureSize(ctx)
 		case <-a.r.eraser.due:
 			a.r.eraser.step(ctx)
 		}
@@ -188,7 +188,7 @@ func (a *snapshotter) write(ctx context.Context) {
 	a.active.Add(1)
 	defer a.active.Add(-1)
 	a.r.archive.FlushIndex(ctx)
-	start := a.r.opts.Clock.Now()
+	start, previous := a.r.opts.Clock.Now(), a.r.store.Saved().Index
 	a.written.Store(int64(a.r.opts.Disk.Log.Written.Load()))
 	fs := a.fs
 	if a.r.HasDamagedLog() { // This one cannot wait.
@@ -211,6 +211,9 @@ func (a *snapshotter) write(ctx context.Context) {
 	a.r.opts.Logger.Info("snapshot written", "index", done.Index, "ms", took.Milliseconds())
 	a.taken.Store(done.Index)
 	a.r.eraser.base.Store(done.Index)
+	if sent := a.r.backupPosition(); sent > 0 { // Backups that fail must not fill the disk.
+		done.BackupFrom = max(sent, previous) + 1
+	}
 	a.r.inbox.put(done)
 }
 

@@ -82,10 +82,12 @@ func (s single) put(name, value string) int64 {
 	return done.Revision
 }
 
+func (s single) countLogged(text string) int { return strings.Count(harness.Log(s.Member), text) }
+
 // awaitSnapshots writes until the member has backed up n more snapshots.
 func (s single) awaitSnapshots(n int) {
 	s.t.Helper()
-	count := func() int { return strings.Count(harness.Log(s.Member), "snapshot backed up") }
+	count := func() int { return s.countLogged("snapshot backed up") }
 	for range n {
 		had := count()
 		waittest.Eventually(s.t, "a snapshot", func() string {
@@ -162,6 +164,28 @@ func TestCopyDoesNotTakeTheBackups(t *testing.T) {
 	must(t, os.RemoveAll(series[0]+"/snapshots"))
 	if got := tools.RunOkapi(t, "backup", "verify", "--all", to); !got.Failed() || !strings.Contains(got.Messages, "has no snapshot") {
 		t.Errorf("%v\nwant an error for %s", got, series[0])
+	}
+}
+
+// The backups lack more entries than a snapshot keeps for slow members.
+func TestSnapshotKeepsLogForBackups(t *testing.T) {
+	t.Parallel()
+	to := t.TempDir()
+	s := newSingle(t, "--backup-to", to, "--history", "0").start()
+	s.put("key:config", "first")
+	awaitText(t, "first", "get key:config --from", to)
+	series, err := filepath.Glob(to + "/*")
+	must(t, err)
+	must(t, errors.Join(os.Rename(series[0], to+".away"), os.WriteFile(series[0], nil, 0o600)))
+	rev := s.put("key:config", "second")
+	for had := s.countLogged("snapshot written"); s.countLogged("snapshot written") == had; {
+		s.do("bench put --keys 10 --value-size 2000 --callers 100 --requests 5000 --time 10m --warm-up 0s --keep")
+	}
+	s.do("compact --yes", s.put("key:config", "third"))
+	must(t, errors.Join(os.Remove(series[0]), os.Rename(to+".away", series[0])))
+	awaitText(t, "third", "get key:config --from", to)
+	if got := said(t, "get key:config --from", to, "--rev", rev); !strings.HasPrefix(got, "second") {
+		t.Error(got)
 	}
 }
 

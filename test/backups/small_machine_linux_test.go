@@ -164,7 +164,8 @@ func TestBackupRefusesNoWrites(t *testing.T) {
 		put(t, etcd, fmt.Sprint("large", i), string(value))
 	}
 	s.Terminate() // A snapshot in the middle of that flood may stop it.
-	s.Join("--backup-to", t.TempDir(), "--backup-every", "2s")
+	harness.Set(s.Member, "--backup-to", t.TempDir())
+	harness.Set(s.Member, "--backup-every", "2s")
 	if s.start().awaitSnapshots(4); s.Logged("refuses writes") != "" {
 		t.Error("the disk was low")
 	}

@@ -22,8 +22,9 @@ type diskReports struct {
 	member      uint64 // this one
 	reportTicks int    // for how many ticks a member's report counts
 
-	low      bool   // this member's disk
-	keepFrom uint64 // see DiskSpace
+	low        bool   // this member's disk
+	keepFrom   uint64 // see DiskSpace
+	backupFrom uint64 // see SnapshotTaken
 	// full says that the cluster takes nothing that grows. The leader counts it, and tells the others.
 	full bool
 

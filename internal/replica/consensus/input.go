@@ -90,6 +90,8 @@ type Applied struct {
 type SnapshotTaken struct {
 	Index, Term uint64
 	Conf        *raftpb.ConfState
+	// BackupFrom is the first entry that stays for the backups until the next snapshot; 0 for none.
+	BackupFrom uint64
 }
 
 // DropLog asks to drop the log up to an entry, as far as a snapshot covers it, also if other members still need it.

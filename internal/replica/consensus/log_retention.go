@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -90,6 +91,7 @@ func (m *Node) snapshotTaken(in SnapshotTaken) {
 	if !m.store.snapshotTaken(Position{in.Index, in.Term}, in.Conf) {
 		return // a snapshot from another member is newer
 	}
+	m.disks.backupFrom = in.BackupFrom
 	m.fx.TakeSnapshot = false // it was needed before this one was known
 	m.beginAppend(&Append{Taken: &Position{Index: in.Index, Term: in.Term}, Release: m.release(), Sync: true})
 }
@@ -97,7 +99,8 @@ func (m *Node) snapshotTaken(in SnapshotTaken) {
 // release forgets the entries that no member needs, and returns up to where the log may drop them; 0 if there are none.
 // These entries are needed:
 //
-//   - those behind the newest snapshot, and Limits.KeptEntries before it, unless the disk is tight or has damaged some
+//   - those behind the newest snapshot
+//   - Limits.KeptEntries before it and those that the backups lack, unless the disk is tight or has damaged some
 //   - those that are kept for a member that gets a snapshot
 //   - those that are not applied here, as far as raft knows
 //
@@ -109,7 +112,8 @@ func (m *Node) release() uint64 {
 	}
 	first := m.store.snap.Index + 1
 	if !m.disks.low && m.store.unread == 0 {
-		first = max(first-min(m.store.snap.Index, m.opts.Limits.KeptEntries), min(first, m.disks.keepFrom))
+		kept := first - min(m.store.snap.Index, m.opts.Limits.KeptEntries)
+		first = max(min(kept, cmp.Or(m.disks.backupFrom, kept)), min(first, m.disks.keepFrom))
 	}
 	first = min(first, m.applied+1)
 	for _, h := range m.retentions { // in any order: it is a minimum
