@@ -64,4 +64,7 @@ func TestPruneAfterWrongClock(t *testing.T) {
 	if status, _, errs := call(never, "snapshot", "save", folder, "--keep", "0"); status != 1 || !strings.Contains(errs, "--keep 0: want the number of backups to keep") {
 		t.Errorf("--keep 0: status %d, %s", status, errs)
 	}
+	if status, _, errs := call(never, "snapshot", "save", folder+"/missing", "--keep", "1"); status != 1 || !strings.Contains(errs, "--keep needs a folder") {
+		t.Errorf("a missing folder: status %d, %s", status, errs)
+	}
 }

@@ -40,6 +40,9 @@ func saveCommand() *cobra.Command {
 			if cmd.Flags().Changed("keep") && keep < 1 {
 				return fmt.Errorf("--keep %d: want the number of backups to keep, 1 or more", keep)
 			}
+			if info, err := os.Stat(args[0]); keep > 0 && (os.IsNotExist(err) || err == nil && !info.IsDir()) {
+				return fmt.Errorf("--keep needs a folder, and %s is none: create or mount it", args[0])
+			}
 			from.Local, from.OpenForeign, from.AskPassword = tool.ProgramOf(cmd).Local, tool.ProgramOf(cmd).OpenForeign, tool.AskPassword
 			defer from.Close()
 			if err := from.Open(); err != nil {
