@@ -22,6 +22,7 @@ import (
 // word sends a four-letter word and returns all that comes back.
 func (d *testServer) word(word string) string {
 	d.t.Helper()
+	synctest.Wait() // A client has its answer before the server has finished that write.
 	c := d.dialMute()
 	go func() { _, _ = c.socket.Write([]byte(word)) }()
 	answer, err := io.ReadAll(c.socket)
