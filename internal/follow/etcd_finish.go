@@ -117,10 +117,19 @@ func (f *EtcdFollower) connectLeader(ctx context.Context) (*etcdSource, int64, e
 }
 
 func (s *etcdSource) leads(ctx context.Context) bool {
+	leader, own := s.leader(ctx)
+	return leader != 0 && leader == own
+}
+
+// leader returns the ids of the leader and of this server; 0 if they are unknown.
+func (s *etcdSource) leader(ctx context.Context) (leader, own uint64) {
 	ctx, cancel := context.WithTimeout(ctx, leaderSearchMax)
 	defer cancel()
 	status, err := s.status(ctx)
-	return err == nil && status.GetLeader() == status.GetHeader().GetMemberId()
+	if err != nil {
+		return 0, 0
+	}
+	return status.GetLeader(), status.GetHeader().GetMemberId()
 }
 
 // settle leaves exactly one side that takes writes: the etcd while the cluster follows it, and else the cluster.

@@ -18,6 +18,8 @@ import (
 // renew such a lease, and the request for it never ends.
 type leaseRenewer struct {
 	source *etcdSource
+	// leader is the last leader that source has named.
+	leader uint64
 	leases map[int64]renewedLease
 }
 
@@ -26,6 +28,8 @@ type renewedLease struct {
 	ttl time.Duration
 	at  time.Time
 }
+
+func (l renewedLease) end() time.Time { return l.at.Add(l.ttl) }
 
 // renewsPerTTL is how often a lease is renewed within its time.
 const renewsPerTTL = 3
@@ -58,21 +62,39 @@ func (k *leaseRenewer) renew(ctx context.Context) (ranOut int, err error) {
 	return ranOut, k.renewDue(ctx)
 }
 
-// renewDue renews those known leases whose turn it is.
+// renewPassMax is how long renewDue sends batches before it looks for short leases again.
+const renewPassMax = 200 * time.Millisecond
+
+// renewDue renews those known leases whose turn it is. It ends after as many renewals as there are leases.
 func (k *leaseRenewer) renewDue(ctx context.Context) error {
-	var due []int64
+	due, chosen := k.due(), time.Now()
+	for left := len(k.leases); len(due) > 0 && left > 0; {
+		now := time.Now()
+		renewed, err := k.source.renew(ctx, due[:min(len(due), renewBatch)])
+		if err != nil {
+			return err
+		}
+		for _, id := range renewed {
+			k.leases[id] = renewedLease{k.leases[id].ttl, now}
+		}
+		due, left = due[len(renewed):], left-len(renewed)
+		if len(due) > 0 && time.Since(chosen) > renewPassMax {
+			due, chosen = k.due(), time.Now()
+		}
+	}
+	return nil
+}
+
+// due returns the known leases whose turn it is, in the order of their ends.
+func (k *leaseRenewer) due() (ids []int64) {
 	now := time.Now()
 	for id, l := range k.leases { // in any order: they are sorted below
 		if now.Sub(l.at) >= l.ttl/renewsPerTTL {
-			due = append(due, id)
+			ids = append(ids, id)
 		}
 	}
-	slices.SortFunc(due, func(a, b int64) int { return cmp.Or(cmp.Compare(k.leases[a].ttl, k.leases[b].ttl), cmp.Compare(a, b)) })
-	renewed, err := k.source.renew(ctx, due)
-	for _, id := range renewed {
-		k.leases[id] = renewedLease{k.leases[id].ttl, now}
-	}
-	return err
+	slices.SortFunc(ids, func(a, b int64) int { return cmp.Or(k.leases[a].end().Compare(k.leases[b].end()), cmp.Compare(a, b)) })
+	return ids
 }
 
 // renewsAtOnce limits the parallel requests of renewApart.
@@ -161,9 +183,7 @@ func (f *EtcdFollower) maintainReplaced(ctx context.Context, now *state.Followed
 		f.setStatus(func(s *EtcdStatus) { *s = EtcdStatus{} })
 		return nil
 	}
-	if f.renewer.source == nil {
-		f.renewer.source, _, _ = f.connectLeader(ctx) // It may be stopped.
-	}
+	f.connectRenewer(ctx)
 	if f.renewer.source != nil {
 		if known := f.renewedAtCutover.Swap(nil); known != nil && f.renewer.leases == nil {
 			f.renewer.leases = *known
@@ -173,6 +193,21 @@ func (f *EtcdFollower) maintainReplaced(ctx context.Context, now *state.Followed
 		}
 	}
 	return f.checkReplaced(ctx)
+}
+
+// connectRenewer connects the renewer to the leader of the etcd, and again when that changes.
+func (f *EtcdFollower) connectRenewer(ctx context.Context) {
+	k := &f.renewer
+	if k.source != nil {
+		leader, own := k.source.leader(ctx)
+		if leader == 0 || leader == own || leader == k.leader { // The leader may not be among the named servers.
+			k.leader = cmp.Or(leader, k.leader)
+			return
+		}
+		k.source.close()
+		k.leader = leader
+	}
+	k.source, _, _ = f.connectLeader(ctx) // It may be stopped.
 }
 
 // passLeases tells maintainReplaced when the leases were renewed.

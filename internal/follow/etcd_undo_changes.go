@@ -172,8 +172,6 @@ func (u *etcdUndo) writeRevision(ctx context.Context, r *revisionChanges) error 
 		return err
 	case err != nil && strings.Contains(err.Error(), "duplicate key"):
 		return fmt.Errorf("revision %d removes a key and creates it again, which an etcd cannot do at once. %s", r.revision, useSnapshot)
-	case err != nil && (strings.Contains(err.Error(), "too large") || strings.Contains(err.Error(), "larger than max")):
-		return fmt.Errorf("write revision %d to the etcd: %w: raise --max-request-bytes there", r.revision, err)
 	case err != nil:
 		return fmt.Errorf("write revision %d to the etcd: %w", r.revision, err)
 	case revision != r.revision:
@@ -193,6 +191,8 @@ func (s *etcdSource) commit(ctx context.Context, changes []keyChange, below int6
 		return err
 	})
 	switch {
+	case err != nil && (strings.Contains(err.Error(), "too large") || strings.Contains(err.Error(), "larger than max")):
+		return 0, fmt.Errorf("%w: raise --max-request-bytes at the etcd", shorten(err))
 	case err != nil:
 		return 0, shorten(err)
 	case hasFailed(answer):

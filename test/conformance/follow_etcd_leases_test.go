@@ -3,6 +3,8 @@ package conformance
 import (
 	"errors"
 	"fmt"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -91,4 +93,43 @@ func TestWayBackAfterLeasesEndedAtTheCutover(t *testing.T) {
 	}
 	o.want("belong to this cluster now", "follow finish")
 	o.await("The etcd has all keys", "follow undo")
+}
+
+// Other servers forward each renewal on its own, which is too slow for many leases.
+func TestWayBackRenewsAtANewLeader(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	etcd := harness.NewCluster(t, tools, 3)
+	harness.ReplaceByEtcd(etcd, tools)
+	etcd.Start()
+	var urls []string
+	for _, m := range etcd.Members {
+		urls = append(urls, "http://"+m.Client)
+	}
+	o := startTrial(t, 1, "--follow-etcd", strings.Join(urls, ","))
+	succeed(t, errorOf(etcdClient(t, etcd.Leader()).Grant(t.Context(), 15)))
+	o.want("belong to this cluster now", "follow finish")
+	former := etcd.Leader()
+	awaitRenewal(t, former)
+	next := etcd.Others(former)[0]
+	status, err := etcdClient(t, next).Status(t.Context(), next.Client)
+	succeed(t, err)
+	succeed(t, errorOf(etcdClient(t, former).MoveLeader(t.Context(), status.Header.MemberId)))
+	awaitRenewal(t, next)
+}
+
+// awaitRenewal waits until a client renews a lease at this server of an etcd.
+func awaitRenewal(t *testing.T, at *harness.Member) {
+	t.Helper()
+	count := func() string {
+		metrics, err := harness.Metrics(at)
+		succeed(t, err)
+		return regexp.MustCompile(`grpc_server_msg_received_total\{grpc_method="LeaseKeepAlive".*`).FindString(metrics)
+	}
+	had := count()
+	waittest.Eventually(t, "a renewal at "+at.Name, func() string {
+		if count() == had {
+			return "still " + had
+		}
+		return ""
+	})
 }
