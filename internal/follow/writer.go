@@ -3,6 +3,7 @@ package follow
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -55,6 +56,9 @@ func (w *writer) runUntilEnd(ctx context.Context) error {
 	return err
 }
 
+// errNoSnapshotSent ends a connection from before the first epoch, when the leader has zxid 0 too.
+var errNoSnapshotSent = errors.New("the ZooKeeper was starting, and has sent no snapshot")
+
 // handle handles one event.
 func (w *writer) handle(ctx context.Context, e *quorum.Event) error {
 	switch e.Type {
@@ -79,6 +83,9 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event) error {
 	case quorum.TypeNewLeader:
 		return w.noteEnsemble(ctx, e.Data)
 	case quorum.TypeUpToDate:
+		if w.last == 0 && w.copying == nil && !w.hasCopied {
+			return errNoSnapshotSent
+		}
 		w.f.setLive(w.reader.source)
 	case quorum.TypeSync:
 		return w.synced(ctx)
