@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"sync/atomic"
-	"time"
 
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
@@ -30,31 +28,12 @@ func (r *Replica) EntriesAfter(index uint64, head apply.Point) (end apply.Point,
 	return r.archive.EntriesAfter(index, head)
 }
 
-// backupPosition returns the entry after which this member keeps log for the backups; 0 if there are no backups. Only
-// the leader knows what they have. The others keep the last seconds, because one of them may have to send those.
+// backupPosition returns an entry that the backups have; 0 unless this member makes them.
 func (r *Replica) backupPosition() uint64 {
-	if sent := r.diskSpace.backedUp.Load(); sent > 0 && r.Status().Leads {
-		return sent
-	}
-	if !r.opts.HasBackups {
+	if !r.Status().Leads {
 		return 0
 	}
-	return max(1, r.diskSpace.recent.older.Load())
-}
-
-// appliedSamples has an index that was applied between a half and a whole patienceTime ago.
-type appliedSamples struct {
-	older atomic.Uint64
-	// The rest belongs to the caller of add.
-	newer   uint64
-	newerAt time.Time
-}
-
-func (s *appliedSamples) add(applied uint64, now time.Time) {
-	if now.Sub(s.newerAt) >= patienceTime/2 {
-		s.older.Store(s.newer)
-		s.newer, s.newerAt = applied, now
-	}
+	return r.diskSpace.backedUp.Load()
 }
 
 // BackupDue is backup.Runner.Hurry.

@@ -18,7 +18,6 @@ type diskMonitor struct {
 	free atomic.Int64 // when last checked, in bytes; -1 if it is not known
 	// backedUp is an entry that the backups have; 0 if this member has made none.
 	backedUp atomic.Uint64
-	recent   appliedSamples
 	// backupDue is buffered: a shortage waits for the backups.
 	backupDue chan struct{}
 
@@ -63,7 +62,6 @@ func (m *diskMonitor) run(ctx context.Context) error {
 // check checks once. If that fails, the last state stays.
 func (m *diskMonitor) check() error {
 	dir, reserve := m.r.opts.Disk.Dir, m.r.opts.DiskReserve
-	m.recent.add(m.r.store.Applied(), m.r.opts.Clock.Now())
 	free, err := m.r.opts.Disk.free()
 	if err != nil {
 		return err

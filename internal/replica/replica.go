@@ -57,8 +57,6 @@ type Options struct {
 	ArchiveBytes int64
 	// DiskReserve is a number of bytes. With less free space, this member calls its disk low; 0 never.
 	DiskReserve int64
-	// HasBackups says that this member makes backups while it leads.
-	HasBackups bool
 	// ReapInterval is the time between two searches for containers and TTL nodes that are to be deleted
 	// (--reap-interval).
 	ReapInterval time.Duration

@@ -212,7 +212,7 @@ func (a *snapshotter) write(ctx context.Context) {
 	a.taken.Store(done.Index)
 	a.r.eraser.base.Store(done.Index)
 	if sent := a.r.backupPosition(); sent > 0 { // Backups that fail must not fill the disk.
-		done.BackupFrom = max(sent, previous) // A new leader compares this entry with the backups.
+		done.BackupFrom = max(sent, previous) + 1
 	}
 	a.r.inbox.put(done)
 }

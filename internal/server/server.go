@@ -148,7 +148,6 @@ func (m *member) replicaOptions() replica.Options {
 		ArchiveAge:      m.cfg.History,
 		ArchiveBytes:    m.cfg.HistoryBytes,
 		DiskReserve:     m.cfg.DiskReserveBytes,
-		HasBackups:      m.cfg.BackupTo != "",
 		ReapInterval:    m.cfg.ReapInterval,
 		BudgetBytes:     replica.DefaultBudgetBytes,
 		MaxCommandBytes: commandBytes(max(m.cfg.MaxRequestBytes, m.cfg.ZooKeeperFrameBytes)),
