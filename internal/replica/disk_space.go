@@ -18,7 +18,7 @@ type diskMonitor struct {
 	free atomic.Int64 // when last checked, in bytes; -1 if it is not known
 	// backedUp is an entry that the backups have; 0 if this member has made none.
 	backedUp atomic.Uint64
-	// backupDue is buffered: a shortage waits for the backups.
+	// backupDue is buffered: the backups are to send the log at once.
 	backupDue chan struct{}
 
 	// The rest belongs to run.

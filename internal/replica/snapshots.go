@@ -212,7 +212,7 @@ func (a *snapshotter) write(ctx context.Context) {
 	a.taken.Store(done.Index)
 	a.r.eraser.base.Store(done.Index)
 	if sent := a.r.backupPosition(); sent > 0 { // Backups that fail must not fill the disk.
-		done.BackupFrom = max(sent, previous) + 1
+		done.BackupFrom = max(sent, previous+1)
 	}
 	a.r.inbox.put(done)
 }
@@ -236,6 +236,7 @@ func (a *snapshotter) send(s consensus.SnapshotSend) {
 		a.r.SnapshotSent(s.To, false)
 		return
 	}
+	wake(a.r.diskSpace.backupDue) // The receiver may be the next leader, and will lack the log up to here.
 	a.r.transport.SendSnapshot(s.To, s.Message, &sentBody{ReadCloser: file, a: a, index: s.Index})
 }
 

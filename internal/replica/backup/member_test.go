@@ -71,6 +71,12 @@ func (m *member) write(n int) {
 	}
 }
 
+func (m *member) dropLog() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.dropped = m.Point().Index
+}
+
 func (m *member) ReadIndex(context.Context) error { return nil }
 
 func (m *member) Point() apply.Point { return m.store.Point() }

@@ -19,7 +19,7 @@ const (
 	checkInterval = time.Minute
 	// verifyInterval is the time between two tests of the backups, and verifyRetry that after a test that has failed.
 	verifyInterval, verifyRetry = 24 * time.Hour, time.Hour
-	// stopTime is how long a member that stops may take to send the end of its log.
+	// stopTime is how long a leader that stops or steps down may take to send the end of its log.
 	stopTime = 3 * time.Second
 )
 
@@ -48,7 +48,7 @@ type Runner struct {
 	Open func() (Place, error)
 	// Leads reports whether this member is the leader.
 	Leads func() bool
-	// Hurry has the log sent at once, because the member needs its space. It may be nil.
+	// Hurry has the log sent at once, because a member will soon lack it. It may be nil.
 	Hurry <-chan struct{}
 	// CheckMemory is for archive.Replay.
 	CheckMemory func(more int64) error
@@ -101,14 +101,14 @@ func (r *Runner) Run(ctx context.Context) {
 
 // runAsLeader makes backups until this member does not lead any more, or stop ends.
 func (r *Runner) runAsLeader(stop context.Context) {
-	ctx, cancel := context.WithCancel(stop)
+	ctx, cancel := context.WithCancelCause(stop)
 	var all sync.WaitGroup
 	defer all.Wait()
-	defer cancel()
+	defer cancel(nil)
 	all.Go(func() {
 		for r.Leads() && sleep(ctx, r.Clock, leaderPoll) {
 		}
-		cancel()
+		cancel(nil)
 	})
 	r.change(func() {
 		r.status, r.begun, r.problems = Status{Active: true, Complete: r.status.Complete}, r.Clock.Now(), [2]error{}
@@ -120,7 +120,7 @@ func (r *Runner) runAsLeader(stop context.Context) {
 	}
 	all.Go(func() {
 		r.runSnapshots(ctx, w)
-		cancel()
+		cancel(errOtherHistory) // or ctx has ended already
 	})
 	for next := time.Duration(0); sleepOrWake(ctx, r.Clock, next, r.Hurry); {
 		began := r.Clock.Now()
@@ -131,21 +131,40 @@ func (r *Runner) runAsLeader(stop context.Context) {
 		}
 		next = logInterval - r.Clock.Now().Sub(began)
 	}
-	if stop.Err() != nil {
-		last, cancel := context.WithTimeout(context.WithoutCancel(stop), stopTime)
-		defer cancel()
-		_ = w.WriteLog(last) // The next leader sends what is missing.
+	// Without a snapshot, the series may have no file yet, and the next leader would begin a second one.
+	if !errors.Is(context.Cause(ctx), errOtherHistory) && (stop.Err() != nil || w.base.Load() > 0) {
+		r.change(func() { r.status.Active = false })
+		finish(stop, w, &all)
 	}
 }
 
-// connect tries to make a Writer until it succeeds. It returns nil if ctx ends first.
+// finish lets the series end at the present state, because the next leader may lack older entries. If it fails, that
+// leader sends what it has. others are the goroutines that use w.
+func finish(ctx context.Context, w *Writer, others *sync.WaitGroup) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTime)
+	defer cancel()
+	_ = w.WriteLog(ctx)
+	others.Wait()
+	if w.lacksSnapshot() {
+		_, _ = w.WriteSnapshot(ctx)
+	}
+}
+
+// connect tries to make a Writer until it succeeds. It returns nil if ctx ends first. Before it gives up a series, it
+// gives the last leader the time to finish.
 func (r *Runner) connect(ctx context.Context) *Writer {
-	for next := time.Duration(0); sleep(ctx, r.Clock, next); next = logInterval {
+	o := r.Options
+	for next, waited := time.Duration(0), time.Duration(0); sleep(ctx, r.Clock, next); waited += next {
+		next, o.mayWait = logInterval, waited < leaderPoll+stopTime
 		place, err := r.Open()
 		place.checkMemory = r.CheckMemory
 		var w *Writer
 		if err == nil {
-			w, err = NewWriter(ctx, place, r.Options)
+			w, err = NewWriter(ctx, place, o)
+		}
+		if errors.Is(err, errUnknownHistory) {
+			next = leaderPoll
+			continue
 		}
 		if r.report(ctx, logProblem, err); err == nil {
 			r.Logger.Info("this member makes the backups", "series", w.Series.String(), "encrypted", place.Keys != nil)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/bucket"
+	"github.com/okapi-kv/okapi/internal/core/command"
 )
 
 // running is a Runner whose member leads.
@@ -136,4 +137,38 @@ func TestDays(t *testing.T) {
 			t.Errorf("after the next test, the status is %+v", now)
 		}
 	})
+}
+
+// TestHandover: the next leader has only a snapshot. It continues the series if the last leader can finish it.
+func TestHandover(t *testing.T) {
+	for _, event := range []string{"join", "forget", "crash"} {
+		synctest.Test(t, func(t *testing.T) {
+			place, _ := newPlace()
+			m, next := newMember(t), newMember(t)
+			r := run(t, m, place)
+			time.Sleep(logInterval + time.Second)
+			for _, m := range []*member{m, next} {
+				m.apply(&command.Put{Key: "a"})
+				m.apply(&command.Put{Key: "b"})
+			}
+			next.dropLog()
+			if event == "forget" {
+				m.dropLog()
+			}
+			old := onlySeries(t, place)
+			if event == "crash" {
+				r.stop()
+				next.write(1)
+				next.dropLog()
+			}
+			second := run(t, next, place)
+			time.Sleep(leaderPoll + time.Millisecond)
+			r.leads.Store(false)
+			time.Sleep(3 * logInterval)
+			if s := second.Status(); s.Complete.IsZero() || (s.Series == old.String()) == (event == "crash") {
+				t.Errorf("after a %s, %v is followed by %+v", event, old, s)
+			}
+			wantPoint(t, old, Target{}, m.Point())
+		})
+	}
 }

@@ -47,6 +47,8 @@ type Options struct {
 	Logger         *slog.Logger
 	// isForked says that the last Writer has found files of another history in its series.
 	isForked bool
+	// mayWait has NewWriter return errUnknownHistory, because the last leader may still add to the series.
+	mayWait bool
 }
 
 // Writer adds to the series of a cluster. One goroutine may call WriteLog, and another one the other methods.
@@ -84,7 +86,7 @@ func NewWriter(ctx context.Context, place Place, o Options) (*Writer, error) {
 	}
 	if all = slices.DeleteFunc(all, func(s Series) bool { return s.Cluster != o.Cluster }); len(all) > 0 {
 		w.Series = all[len(all)-1]
-		if err := w.resume(ctx); !errors.Is(err, errOtherHistory) {
+		if err := w.resume(ctx); !errors.Is(err, errOtherHistory) || o.mayWait && errors.Is(err, errUnknownHistory) {
 			return w, err
 		}
 		o.Logger.Warn("the backups have entries that this member does not have, so the cluster begins another series, and the old one stays: check that no copy of a data directory runs with this --backup-to", "old", w.Series.String())
@@ -111,8 +113,8 @@ func (w *Writer) resume(ctx context.Context) error {
 		return fmt.Errorf("wait for the newest state: %w", err)
 	}
 	newest := slices.Concat(snapshots[max(0, len(snapshots)-1):], logs[max(0, len(logs)-1):])
-	if !w.adopt(slices.Concat(snapshots, logs)) {
-		return errOtherHistory
+	if err := w.adopt(slices.Concat(snapshots, logs)); err != nil {
+		return err
 	}
 	if w.Series.Keys == nil && slices.ContainsFunc(newest, File.isEncrypted) {
 		return fmt.Errorf("%s is encrypted, and this member has no --backup-key-file: give it the key; for backups without encryption, choose another --backup-to", w.Series)
@@ -164,6 +166,9 @@ func (w *Writer) WriteLog(ctx context.Context) error {
 // IsRestorable reports whether a snapshot and the log after it reach what WriteLog has sent, as far as IsSnapshotDue
 // and WriteSnapshot have found out.
 func (w *Writer) IsRestorable() bool { return w.base.Load() >= max(1, w.gapEnd.Load()) }
+
+// lacksSnapshot reports whether the series is known to have snapshots, and none after its last gap.
+func (w *Writer) lacksSnapshot() bool { return w.base.Load() > 0 && !w.IsRestorable() }
 
 // IsSnapshotDue reports whether the series needs a snapshot: because the log has a gap, or because the newest one is
 // old and the cluster has changed since. It lists the files, so it also notices those that were lost, and

@@ -17,6 +17,9 @@ import (
 // copy of a data directory writes to the same series.
 var errOtherHistory = errors.New("the series may have another history")
 
+// errUnknownHistory says that the member lacks the last entry of a series, and cannot compare it.
+var errUnknownHistory = fmt.Errorf("%w: this member lacks its last entry", errOtherHistory)
+
 // recent lists the two newest snapshots, and the log after the older one.
 func (w *Writer) recent(ctx context.Context) (snapshots, logs []File, err error) {
 	if snapshots, err = w.Series.Snapshots(ctx); err != nil {
@@ -42,22 +45,22 @@ func (w *Writer) noteChecked(p apply.Point) {
 	w.checked.Store(p, true)
 }
 
-// adopt reports whether the files of earlier leaders have the history of this member. It compares the last file, and
+// adopt returns nil if the files of earlier leaders have the history of this member. It compares the last file, and
 // those between which the term or the time runs back, as it does where two histories are mixed.
-func (w *Writer) adopt(files []File) bool {
+func (w *Writer) adopt(files []File) error {
 	slices.SortFunc(files, byIndex)
 	for i, f := range files {
 		w.noteChecked(f.Point)
 		if i == len(files)-1 {
-			return w.compareWithLog(f.Point) == logHasIt
+			return [...]error{logUnknown: errUnknownHistory, logDiffers: errOtherHistory}[w.compareWithLog(f.Point)]
 		}
 		next := files[i+1]
 		isOdd := f.Term > next.Term || f.TimeMS > next.TimeMS || f.Index == next.Index && f.Point != next.Point
 		if isOdd && (w.compareWithLog(f.Point) == logDiffers || w.compareWithLog(next.Point) == logDiffers) {
-			return false
+			return errOtherHistory
 		}
 	}
-	return true
+	return nil
 }
 
 // checkHistory returns errOtherHistory if somebody else has added a file that differs from the log of the member.
