@@ -55,7 +55,9 @@ func (m *member) serveClients(ctx, core context.Context) error {
 		m.usage.zooKeeper, m.usage.connections = server.Usage, server.Connections
 		m.metrics.ShowMntr(server.Monitor)
 		servers.run(func() error { return server.Run(ctx) })
-		servers.run(func() error { return m.runCommands(ctx, server) })
+		if l := m.listenForCommands(); l != nil { // before the member says that it is ready
+			servers.run(func() error { return m.runCommands(ctx, l, server) })
+		}
 	}
 	if len(m.ports.dnsTCP) > 0 {
 		servers.run(func() error { return m.runDNS(ctx, opened) })

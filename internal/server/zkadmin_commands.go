@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"net"
 	"os"
 	"strings"
 	"time"
@@ -15,9 +16,9 @@ import (
 	"github.com/okapi-kv/okapi/internal/zkadmin"
 )
 
-// runCommands serves the commands of ZooKeeper's AdminServer until ctx ends. A zoo.cfg opens this port unless it says
+// listenForCommands opens the port of ZooKeeper's AdminServer, or returns nil. A zoo.cfg opens this port unless it says
 // otherwise. So the member runs even if the port is in use.
-func (m *member) runCommands(ctx context.Context, server *zk.Server) error {
+func (m *member) listenForCommands() net.Listener {
 	address := m.cfg.ListenZooKeeperAdmin
 	if address == "" {
 		return nil
@@ -27,6 +28,11 @@ func (m *member) runCommands(ctx context.Context, server *zk.Server) error {
 		m.log.Warn("the port of ZooKeeper's AdminServer cannot be opened: choose another port, or turn the AdminServer off", "setting", m.cfg.RenameFlags("--listen-zookeeper-admin"), "error", err)
 		return nil
 	}
+	return l
+}
+
+// runCommands serves the commands of ZooKeeper's AdminServer until ctx ends.
+func (m *member) runCommands(ctx context.Context, l net.Listener, server *zk.Server) error {
 	secured, err := adminTLS(m.cfg, m.log)
 	if err != nil {
 		m.log.Warn("ZooKeeper's AdminServer is off: its certificates cannot be used", "error", m.cfg.RenameFlags(err.Error()))

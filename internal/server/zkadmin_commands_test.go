@@ -189,9 +189,14 @@ func TestStopDuringRestore(t *testing.T) {
 				return
 			}
 			r.Header.Set("Authorization", "digest super:secret")
-			if answer, err := httpClient(t).Do(r); err == nil { // The member may stop before it answers.
-				answer.Body.Close()
+			answer, err := httpClient(t).Do(r)
+			if err != nil { // The member may stop before it answers.
+				t.Log(err)
+				return
 			}
+			defer answer.Body.Close()
+			body, _ := io.ReadAll(answer.Body)
+			t.Logf("%s: %s", answer.Status, body)
 		})
 		waittest.Until(t, "the restore begins", func() bool { return count(conn) > 0 })
 	})
