@@ -16,6 +16,9 @@ func (r *Replica) Point() apply.Point { return r.store.Point() }
 // Saved implements backup.Member.
 func (r *Replica) Saved() apply.Point { return r.store.Saved() }
 
+// StampOf implements backup.Member.
+func (r *Replica) StampOf(index uint64) (apply.Stamp, bool) { return r.store.StampOf(index) }
+
 // EntriesAfter implements backup.Member. A wrong state gives none, because its digest would make them unusable.
 func (r *Replica) EntriesAfter(index uint64, head apply.Point) (end apply.Point, entries archive.Pages, err error) {
 	if r.stateGuard.isWrong() {

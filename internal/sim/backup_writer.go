@@ -183,6 +183,13 @@ func (w *backupWriter) Point() apply.Point { return w.node.store.Point() }
 // Saved implements backup.Member.
 func (w *backupWriter) Saved() apply.Point { return w.node.store.Saved() }
 
+// StampOf implements backup.Member.
+func (w *backupWriter) StampOf(index uint64) (apply.Stamp, bool) {
+	stamp, isKnown := w.node.store.StampOf(index)
+	w.sawEntry = w.sawEntry || isKnown
+	return stamp, isKnown
+}
+
 // EntriesAfter implements backup.Member. It checks that the member has the entries that it must have.
 func (w *backupWriter) EntriesAfter(index uint64, head apply.Point) (apply.Point, archive.Pages, error) {
 	n := w.node

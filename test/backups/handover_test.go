@@ -28,19 +28,18 @@ func TestNewMemberContinuesTheSeries(t *testing.T) {
 	}
 }
 
-func TestHandoverAfterForgetKeepsTheSeries(t *testing.T) {
+func TestCrashAfterForgetKeepsTheSeries(t *testing.T) {
 	t.Parallel()
 	to := t.TempDir()
 	c := harness.NewCluster(t, tools, 3, "--backup-to", to)
 	c.Start()
 	old := single{c.Leader(), t}
-	next := single{c.Others(old.Member)[0], t}
 	old.put("key:config", "secret")
 	awaitText(t, "secret", "get key:config --from", to)
 	old.put("key:config", "new")
 	old.do("forget key:config --yes")
-	old.do("member move-leader", next.Name)
-	wantOneSeries(next, to)
+	old.Kill()
+	wantOneSeries(single{c.Leader(), t}, to)
 }
 
 func wantOneSeries(leader single, to string) {

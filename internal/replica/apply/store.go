@@ -35,6 +35,7 @@ type Store struct {
 	head    state.View        // the state after the last whole command
 	conf    *raftpb.ConfState // at the last applied entry
 	digests digestLog
+	stamps  stampLog
 
 	pinMu    sync.Mutex
 	pins     map[uint64]int // readers that have released the lock, by sequence number
@@ -335,6 +336,7 @@ func (s *Store) apply(e *state.Entry, conf *raftpb.ConfState, out *state.Output)
 		s.addLargeLeasesLocked(out.LargeLeases)
 	}
 	digest = s.machine.Digest()
+	s.stamps.note(e.Index, Stamp{e.Term, s.head.Time()})
 	s.digests.note(before, ZxidDigest{s.head.Zxid(), digest})
 	return digest
 }

@@ -159,6 +159,7 @@ func TestSetBackWithoutOldLog(t *testing.T) {
 		m, old := backedUp(t, place)
 		back := newMember(t)
 		back.write(20)
+		back.hasJoined = true
 		back.dropped = back.Point().Index // by okapi forget, a low disk, --history, or a snapshot from the leader
 		w := back.writer(place)
 		w.opts.Keep = Keep{}

@@ -30,6 +30,8 @@ type member struct {
 	t       *testing.T
 	store   *apply.Store
 	applier *apply.Applier
+	// hasJoined says that it acts as if it had got its state as a snapshot.
+	hasJoined bool
 
 	mu      sync.Mutex
 	log     []*raftpb.Entry // the entry with the index i is at i-1
@@ -82,6 +84,11 @@ func (m *member) ReadIndex(context.Context) error { return nil }
 func (m *member) Point() apply.Point { return m.store.Point() }
 
 func (m *member) Saved() apply.Point { return m.store.Saved() }
+
+func (m *member) StampOf(index uint64) (apply.Stamp, bool) {
+	stamp, isKnown := m.store.StampOf(index)
+	return stamp, isKnown && !m.hasJoined
+}
 
 func (m *member) EntriesAfter(index uint64, head apply.Point) (apply.Point, archive.Pages, error) {
 	m.mu.Lock()

@@ -132,25 +132,25 @@ func (r *Runner) runAsLeader(stop context.Context) {
 		next = logInterval - r.Clock.Now().Sub(began)
 	}
 	// Without a snapshot, the series may have no file yet, and the next leader would begin a second one.
-	if !errors.Is(context.Cause(ctx), errOtherHistory) && (stop.Err() != nil || w.base.Load() > 0) {
+	if !errors.Is(context.Cause(ctx), errOtherHistory) && (stop.Err() != nil || w.hasSnapshot.Load()) {
 		r.change(func() { r.status.Active = false })
-		finish(stop, w, &all)
+		r.finish(stop, w, &all)
 	}
 }
 
 // finish lets the series end at the present state, because the next leader may lack older entries. If it fails, that
 // leader sends what it has. others are the goroutines that use w.
-func finish(ctx context.Context, w *Writer, others *sync.WaitGroup) {
+func (r *Runner) finish(ctx context.Context, w *Writer, others *sync.WaitGroup) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTime)
 	defer cancel()
 	_ = w.WriteLog(ctx)
 	others.Wait()
-	if w.lacksSnapshot() {
-		_, _ = w.WriteSnapshot(ctx)
+	if w.hasSnapshot.Load() && !w.IsRestorable() {
+		_, _ = r.snapshotIfDue(ctx, w)
 	}
 }
 
-// connect tries to make a Writer until it succeeds. It returns nil if ctx ends first. Before it gives up a series, it
+// connect tries to make a Writer until it succeeds. It returns nil if ctx ends first. Before it leaves a gap, it
 // gives the last leader the time to finish.
 func (r *Runner) connect(ctx context.Context) *Writer {
 	o := r.Options
@@ -162,7 +162,7 @@ func (r *Runner) connect(ctx context.Context) *Writer {
 		if err == nil {
 			w, err = NewWriter(ctx, place, o)
 		}
-		if errors.Is(err, errUnknownHistory) {
+		if errors.Is(err, errUnfinished) {
 			next = leaderPoll
 			continue
 		}

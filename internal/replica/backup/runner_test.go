@@ -139,24 +139,29 @@ func TestDays(t *testing.T) {
 	})
 }
 
-// TestHandover: the next leader has only a snapshot. It continues the series if the last leader can finish it.
+// TestHandover: the next leader lacks the end of the series. It continues there, unless nothing shows its history.
 func TestHandover(t *testing.T) {
-	for _, event := range []string{"join", "forget", "crash"} {
+	for _, c := range []struct{ joins, forgets, crashes bool }{
+		{}, {joins: true}, {joins: true, forgets: true}, {crashes: true}, {joins: true, crashes: true},
+	} {
 		synctest.Test(t, func(t *testing.T) {
-			place, _ := newPlace()
+			place, b := newPlace()
 			m, next := newMember(t), newMember(t)
 			r := run(t, m, place)
 			time.Sleep(logInterval + time.Second)
 			for _, m := range []*member{m, next} {
 				m.apply(&command.Put{Key: "a"})
-				m.apply(&command.Put{Key: "b"})
 			}
 			next.dropLog()
-			if event == "forget" {
+			next.hasJoined = c.joins
+			if c.forgets { // The leader finds the gap, and its first snapshot fails.
 				m.dropLog()
+				b.fail(errors.New("too slow"), false)
+				time.Sleep(2 * logInterval)
+				b.fail(nil, false)
 			}
 			old := onlySeries(t, place)
-			if event == "crash" {
+			if c.crashes {
 				r.stop()
 				next.write(1)
 				next.dropLog()
@@ -165,10 +170,32 @@ func TestHandover(t *testing.T) {
 			time.Sleep(leaderPoll + time.Millisecond)
 			r.leads.Store(false)
 			time.Sleep(3 * logInterval)
-			if s := second.Status(); s.Complete.IsZero() || (s.Series == old.String()) == (event == "crash") {
-				t.Errorf("after a %s, %v is followed by %+v", event, old, s)
+			if s := second.Status(); s.Complete.IsZero() || (s.Series != old.String()) != (c.joins && c.crashes) {
+				t.Errorf("%+v: %v is followed by %+v", c, old, s)
 			}
-			wantPoint(t, old, Target{}, m.Point())
+			wantPoint(t, old, Target{Revision: m.Point().Revision}, m.Point())
 		})
 	}
+}
+
+// TestLateFileWithOldKey: the last leader adds a file after the first snapshot of the next one, which has another key.
+func TestLateFileWithOldKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		place, _ := newPlace()
+		m := newMember(t)
+		var writers [2]*Writer
+		for i := range writers {
+			key, err := bucket.NewKey()
+			must(t, err)
+			place.Keys = readKeys(t, key)
+			m.write(1)
+			writers[i] = m.writer(place)
+			m.snapshot(writers[i])
+		}
+		m.backUp(writers[0], 1)
+		m.backUp(writers[1], 1)
+		if isDue, err := writers[1].IsSnapshotDue(t.Context()); !isDue {
+			t.Errorf("no snapshot is due (%v)", err)
+		}
+	})
 }

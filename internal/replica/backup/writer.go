@@ -20,12 +20,15 @@ import (
 )
 
 // Member is the member whose data are backed up.
+// tidy: the simulator checks each of these calls.
 type Member interface {
 	// ReadIndex returns when the state has everything that was committed before the call.
 	ReadIndex(ctx context.Context) error
 	// Point returns where the state is, and Saved where the member's newest snapshot is.
 	Point() apply.Point
 	Saved() apply.Point
+	// StampOf returns the stamp of a recent entry: see apply.Store.StampOf.
+	StampOf(index uint64) (_ apply.Stamp, isKnown bool)
 	// EntriesAfter returns the next entries after an index: see archive.Archive.EntriesAfter.
 	EntriesAfter(index uint64, head apply.Point) (end apply.Point, entries archive.Pages, err error)
 	// NewSnapshot opens a snapshot that has at least the present state.
@@ -47,7 +50,7 @@ type Options struct {
 	Logger         *slog.Logger
 	// isForked says that the last Writer has found files of another history in its series.
 	isForked bool
-	// mayWait has NewWriter return errUnknownHistory, because the last leader may still add to the series.
+	// mayWait has NewWriter return errUnfinished, because the last leader may still add to the series.
 	mayWait bool
 }
 
@@ -60,6 +63,10 @@ type Writer struct {
 	sent atomic.Uint64
 	// gapEnd is the entry after which the log has no gap. The series needs a snapshot that is not older.
 	gapEnd atomic.Uint64
+	// keylessEnd is like gapEnd, for files whose key this member lacks.
+	keylessEnd atomic.Uint64
+	// hasSnapshot says that the series has had a snapshot.
+	hasSnapshot atomic.Bool
 	// base is the entry of the newest snapshot; 0 if it is not known yet, or the log after it is broken.
 	base atomic.Uint64
 	// checked has the Points of the recent files that need no comparison with the log of the member.
@@ -86,7 +93,7 @@ func NewWriter(ctx context.Context, place Place, o Options) (*Writer, error) {
 	}
 	if all = slices.DeleteFunc(all, func(s Series) bool { return s.Cluster != o.Cluster }); len(all) > 0 {
 		w.Series = all[len(all)-1]
-		if err := w.resume(ctx); !errors.Is(err, errOtherHistory) || o.mayWait && errors.Is(err, errUnknownHistory) {
+		if err := w.resume(ctx); !errors.Is(err, errOtherHistory) {
 			return w, err
 		}
 		o.Logger.Warn("the backups have entries that this member does not have, so the cluster begins another series, and the old one stays: check that no copy of a data directory runs with this --backup-to", "old", w.Series.String())
@@ -113,9 +120,13 @@ func (w *Writer) resume(ctx context.Context) error {
 		return fmt.Errorf("wait for the newest state: %w", err)
 	}
 	newest := slices.Concat(snapshots[max(0, len(snapshots)-1):], logs[max(0, len(logs)-1):])
-	if err := w.adopt(slices.Concat(snapshots, logs)); err != nil {
-		return err
+	if w.opts.mayWait && w.isUnfinished(newest) {
+		return errUnfinished
 	}
+	if !w.adopt(slices.Concat(snapshots, logs)) {
+		return errOtherHistory
+	}
+	w.hasSnapshot.Store(len(snapshots) > 0)
 	if w.Series.Keys == nil && slices.ContainsFunc(newest, File.isEncrypted) {
 		return fmt.Errorf("%s is encrypted, and this member has no --backup-key-file: give it the key; for backups without encryption, choose another --backup-to", w.Series)
 	}
@@ -165,10 +176,9 @@ func (w *Writer) WriteLog(ctx context.Context) error {
 
 // IsRestorable reports whether a snapshot and the log after it reach what WriteLog has sent, as far as IsSnapshotDue
 // and WriteSnapshot have found out.
-func (w *Writer) IsRestorable() bool { return w.base.Load() >= max(1, w.gapEnd.Load()) }
-
-// lacksSnapshot reports whether the series is known to have snapshots, and none after its last gap.
-func (w *Writer) lacksSnapshot() bool { return w.base.Load() > 0 && !w.IsRestorable() }
+func (w *Writer) IsRestorable() bool {
+	return w.base.Load() >= max(1, w.gapEnd.Load(), w.keylessEnd.Load())
+}
 
 // IsSnapshotDue reports whether the series needs a snapshot: because the log has a gap, or because the newest one is
 // old and the cluster has changed since. It lists the files, so it also notices those that were lost, and
@@ -195,6 +205,7 @@ func (w *Writer) IsSnapshotDue(ctx context.Context) (bool, error) {
 		return true, nil
 	}
 	w.base.Store(newest.Index)
+	w.hasSnapshot.Store(true)
 	isOld := w.opts.Clock.Now().Sub(newest.Time()).Abs() >= w.opts.Every
 	return !w.IsRestorable() || isOld && newest.Index < w.opts.Member.Point().Index, nil
 }
@@ -211,6 +222,7 @@ func (w *Writer) WriteSnapshot(ctx context.Context) (apply.Point, error) {
 		return at, err
 	}
 	w.base.Store(at.Index)
+	w.hasSnapshot.Store(true)
 	return at, nil
 }
 

@@ -17,8 +17,8 @@ import (
 // copy of a data directory writes to the same series.
 var errOtherHistory = errors.New("the series may have another history")
 
-// errUnknownHistory says that the member lacks the last entry of a series, and cannot compare it.
-var errUnknownHistory = fmt.Errorf("%w: this member lacks its last entry", errOtherHistory)
+// errUnfinished says that the log of the member begins after the end of a series. See Options.mayWait.
+var errUnfinished = errors.New("the last leader has yet to finish the series")
 
 // recent lists the two newest snapshots, and the log after the older one.
 func (w *Writer) recent(ctx context.Context) (snapshots, logs []File, err error) {
@@ -45,22 +45,32 @@ func (w *Writer) noteChecked(p apply.Point) {
 	w.checked.Store(p, true)
 }
 
-// adopt returns nil if the files of earlier leaders have the history of this member. It compares the last file, and
+// isUnfinished reports whether the member lacks the last entry of some files.
+func (w *Writer) isUnfinished(files []File) bool {
+	if len(files) == 0 {
+		return false
+	}
+	end := slices.MaxFunc(files, byIndex).Point
+	_, _, err := w.opts.Member.EntriesAfter(end.Index, w.opts.Member.Point())
+	return errors.Is(err, archive.ErrGone) || w.compareWithLog(end) == logUnknown
+}
+
+// adopt reports whether the files of earlier leaders have the history of this member. It compares the last file, and
 // those between which the term or the time runs back, as it does where two histories are mixed.
-func (w *Writer) adopt(files []File) error {
+func (w *Writer) adopt(files []File) bool {
 	slices.SortFunc(files, byIndex)
 	for i, f := range files {
 		w.noteChecked(f.Point)
 		if i == len(files)-1 {
-			return [...]error{logUnknown: errUnknownHistory, logDiffers: errOtherHistory}[w.compareWithLog(f.Point)]
+			return w.compareWithLog(f.Point) == logHasIt
 		}
 		next := files[i+1]
 		isOdd := f.Term > next.Term || f.TimeMS > next.TimeMS || f.Index == next.Index && f.Point != next.Point
 		if isOdd && (w.compareWithLog(f.Point) == logDiffers || w.compareWithLog(next.Point) == logDiffers) {
-			return errOtherHistory
+			return false
 		}
 	}
-	return nil
+	return true
 }
 
 // checkHistory returns errOtherHistory if somebody else has added a file that differs from the log of the member.
@@ -74,6 +84,9 @@ func (w *Writer) checkHistory(ctx context.Context, files []File) error {
 		}
 		if w.compareWithLog(f.Point) == logDiffers {
 			return errOtherHistory
+		}
+		if w.Series.lacksKey(ctx, f) { // The last leader has added it late. New files must not depend on it.
+			w.keylessEnd.Store(max(w.keylessEnd.Load(), f.Index))
 		}
 		w.noteChecked(f.Point)
 	}
@@ -89,8 +102,8 @@ const (
 	logDiffers
 )
 
-// compareWithLog compares a point with the member's snapshot, or with its entry there. Two histories have other terms
-// or times. The member must have caught up.
+// compareWithLog compares a point with the member's snapshot, or with its entry or stamp there. Two histories have
+// other terms or times. The member must have caught up.
 func (w *Writer) compareWithLog(p apply.Point) (match logMatch) {
 	compare := func(term uint64, ms int64) logMatch {
 		if term == p.Term && ms == p.TimeMS {
@@ -107,7 +120,10 @@ func (w *Writer) compareWithLog(p apply.Point) (match logMatch) {
 	if p.Index > head.Index || p.Term > head.Term {
 		return logDiffers
 	}
-	if _, entries, err := w.opts.Member.EntriesAfter(p.Index-1, head); err == nil {
+	if stamp, isKnown := w.opts.Member.StampOf(p.Index); isKnown {
+		match = compare(stamp.Term, stamp.TimeMS)
+	}
+	if _, entries, err := w.opts.Member.EntriesAfter(p.Index-1, head); err == nil && match != logHasIt {
 		_ = entries(func(page []*raftpb.Entry) error { // An entry that cannot be read shows nothing.
 			ms, _ := apply.TimeOf(page[0])
 			match = compare(page[0].GetTerm(), cmp.Or(ms, p.TimeMS))
