@@ -34,6 +34,12 @@ func (l *stampLog) note(index uint64, stamp Stamp) {
 	*l = runs
 }
 
+// noteStamp notes the stamp of the head.
+func (s *Store) noteStamp() {
+	index, term := s.head.Index()
+	s.stamps.note(index, Stamp{term, s.head.Time()})
+}
+
 // StampOf returns the stamp of an entry that was applied lately, even if no file has the entry any more.
 func (s *Store) StampOf(index uint64) (_ Stamp, isKnown bool) {
 	s.mu.RLock()

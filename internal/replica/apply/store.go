@@ -85,6 +85,7 @@ func NewStore(m *state.Machine, conf *raftpb.ConfState, seed uint64) *Store {
 	}
 	s.noteHead()
 	s.saved.Store(new(PointOf(m)))
+	s.noteStamp()
 	s.largeLeases.Store(new(state.LargeLeases(s.head)))
 	return s
 }
@@ -336,7 +337,7 @@ func (s *Store) apply(e *state.Entry, conf *raftpb.ConfState, out *state.Output)
 		s.addLargeLeasesLocked(out.LargeLeases)
 	}
 	digest = s.machine.Digest()
-	s.stamps.note(e.Index, Stamp{e.Term, s.head.Time()})
+	s.noteStamp()
 	s.digests.note(before, ZxidDigest{s.head.Zxid(), digest})
 	return digest
 }
@@ -371,6 +372,7 @@ func (s *Store) install(m *state.Machine, conf *raftpb.ConfState) {
 	s.noteHead()
 	s.noteAwaited()
 	s.saved.Store(new(PointOf(m)))
+	s.noteStamp()
 	s.largeLeases.Store(new(state.LargeLeases(s.head)))
 }
 

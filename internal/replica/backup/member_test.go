@@ -48,13 +48,17 @@ func newMember(t *testing.T) *member {
 
 // apply applies an entry with some commands.
 func (m *member) apply(commands ...command.Command) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	batch := command.Batch{Time: time.Now().UnixMilli()}
 	for _, c := range commands {
 		batch.Proposals = append(batch.Proposals, command.Proposal{Caller: command.Caller{Protocol: command.Internal}, Command: c})
 	}
-	e := &raftpb.Entry{Index: new(uint64(len(m.log) + 1)), Term: new(uint64(1)), Data: command.AppendBatch(nil, &batch)}
+	m.applyData(command.AppendBatch(nil, &batch))
+}
+
+func (m *member) applyData(data []byte) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	e := &raftpb.Entry{Index: new(uint64(len(m.log) + 1)), Term: new(uint64(1)), Data: data}
 	if _, err := m.applier.Apply(&consensus.Apply{Entries: []*raftpb.Entry{e}}); err != nil {
 		m.t.Error(err)
 	}

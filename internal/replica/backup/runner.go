@@ -143,10 +143,14 @@ func (r *Runner) runAsLeader(stop context.Context) {
 func (r *Runner) finish(ctx context.Context, w *Writer, others *sync.WaitGroup) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTime)
 	defer cancel()
-	_ = w.WriteLog(ctx)
+	err := w.WriteLog(ctx)
 	others.Wait()
 	if w.hasSnapshot.Load() && !w.IsRestorable() {
-		_, _ = r.snapshotIfDue(ctx, w)
+		_, failed := r.snapshotIfDue(ctx, w)
+		err = errors.Join(err, failed)
+	}
+	if err != nil {
+		r.Logger.Warn("the last changes are not backed up: the next leader sends them", "error", err)
 	}
 }
 

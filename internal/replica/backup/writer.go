@@ -139,8 +139,15 @@ func (w *Writer) resume(ctx context.Context) error {
 			return nil
 		}
 	}
+	if len(snapshots) > 0 {
+		w.warnOfGap()
+	}
 	w.skipToHead()
 	return nil
+}
+
+func (w *Writer) warnOfGap() {
+	w.opts.Logger.Warn("the backups will have a gap, because the next log entries are no longer available: this member sends a snapshot instead", "after", w.sent.Load(), "series", w.Series.String())
 }
 
 // skipToHead lets the log begin at the present state, and makes a snapshot due.
@@ -156,7 +163,7 @@ func (w *Writer) WriteLog(ctx context.Context) error {
 		sent := w.sent.Load()
 		end, entries, err := w.opts.Member.EntriesAfter(sent, head)
 		if errors.Is(err, archive.ErrGone) {
-			w.opts.Logger.Warn("the backups will have a gap, because the next log entries are no longer available: this member sends a snapshot instead", "after", sent, "series", w.Series.String())
+			w.warnOfGap()
 			w.skipToHead()
 			return nil
 		}

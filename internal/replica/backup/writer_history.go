@@ -104,7 +104,7 @@ const (
 
 // compareWithLog compares a point with the member's snapshot, or with its entry or stamp there. Two histories have
 // other terms or times. The member must have caught up.
-func (w *Writer) compareWithLog(p apply.Point) (match logMatch) {
+func (w *Writer) compareWithLog(p apply.Point) logMatch {
 	compare := func(term uint64, ms int64) logMatch {
 		if term == p.Term && ms == p.TimeMS {
 			return logHasIt
@@ -121,14 +121,28 @@ func (w *Writer) compareWithLog(p apply.Point) (match logMatch) {
 		return logDiffers
 	}
 	if stamp, isKnown := w.opts.Member.StampOf(p.Index); isKnown {
-		match = compare(stamp.Term, stamp.TimeMS)
+		return compare(stamp.Term, stamp.TimeMS)
 	}
-	if _, entries, err := w.opts.Member.EntriesAfter(p.Index-1, head); err == nil && match != logHasIt {
+	stamp, isKnown := w.readStamp(p.Index, head)
+	if !isKnown {
+		return logUnknown
+	}
+	for index := p.Index - 1; isKnown && stamp.TimeMS == 0 && index > 0; index-- { // An election keeps the last time.
+		var earlier apply.Stamp
+		earlier, isKnown = w.readStamp(index, head)
+		stamp.TimeMS = earlier.TimeMS
+	}
+	return compare(stamp.Term, cmp.Or(stamp.TimeMS, p.TimeMS))
+}
+
+// readStamp reads the term and time of an entry from the log or the history. The time is 0 if it has none.
+func (w *Writer) readStamp(index uint64, head apply.Point) (stamp apply.Stamp, isKnown bool) {
+	if _, entries, err := w.opts.Member.EntriesAfter(index-1, head); err == nil {
 		_ = entries(func(page []*raftpb.Entry) error { // An entry that cannot be read shows nothing.
-			ms, _ := apply.TimeOf(page[0])
-			match = compare(page[0].GetTerm(), cmp.Or(ms, p.TimeMS))
+			stamp.TimeMS, _ = apply.TimeOf(page[0])
+			stamp.Term, isKnown = page[0].GetTerm(), true
 			return archive.ErrStop
 		})
 	}
-	return match
+	return stamp, isKnown
 }

@@ -125,3 +125,25 @@ func TestKeep(t *testing.T) {
 		wantError(t, err, "want counts such as")
 	}
 }
+
+// TestElectionWhereTheSeriesEnds: the entry of an election has no time, and must not match every file.
+func TestElectionWhereTheSeriesEnds(t *testing.T) {
+	for _, hasJoined := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			place, _ := newPlace()
+			m, old := backedUp(t, place)
+			other := newMember(t)
+			other.hasJoined = hasJoined
+			other.write(len(m.log) - 2)
+			other.applyData(nil)
+			other.write(1)
+			w := other.writer(place)
+			other.applyData(nil)
+			other.snapshot(w)
+			other.write(1)
+			if again := other.writer(place); w.Series.Folder == old.Folder || again.Series.Folder != w.Series.Folder {
+				t.Errorf("after %v, the cluster writes to %v, and then to %v", old, w.Series, again.Series)
+			}
+		})
+	}
+}
