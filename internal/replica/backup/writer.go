@@ -200,6 +200,9 @@ func (w *Writer) IsSnapshotDue(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	if len(snapshots) == 0 {
+		if w.IsRestorable() {
+			w.opts.Logger.Warn("all snapshots of the backups are missing, so the backups have a gap: check the mount, and okapi backup list; this member sends a snapshot", "series", w.Series.String())
+		}
 		w.base.Store(0)
 		return true, nil
 	}

@@ -56,7 +56,7 @@ func (w *Writer) isUnfinished(files []File) bool {
 }
 
 // adopt reports whether the files of earlier leaders have the history of this member. It compares the last file, and
-// those between which the term or the time runs back, as it does where two histories are mixed.
+// those that overlap or between which the term or the time runs back, as where two histories are mixed.
 func (w *Writer) adopt(files []File) bool {
 	slices.SortFunc(files, byIndex)
 	for i, f := range files {
@@ -65,7 +65,7 @@ func (w *Writer) adopt(files []File) bool {
 			return w.compareWithLog(f.Point) == logHasIt
 		}
 		next := files[i+1]
-		isOdd := f.Term > next.Term || f.TimeMS > next.TimeMS || f.Index == next.Index && f.Point != next.Point
+		isOdd := f.Term > next.Term || f.TimeMS > next.TimeMS || next.From < f.Index
 		if isOdd && (w.compareWithLog(f.Point) == logDiffers || w.compareWithLog(next.Point) == logDiffers) {
 			return false
 		}

@@ -147,3 +147,18 @@ func TestElectionWhereTheSeriesEnds(t *testing.T) {
 		})
 	}
 }
+
+// TestCopyInTheSameTerm: only an overlap shows the file of a copy, because terms and times ascend.
+func TestCopyInTheSameTerm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		place, _ := newPlace()
+		m, drill := newMember(t), newMember(t)
+		w := m.writer(place)
+		m.snapshot(w)
+		drill.backUp(drill.writer(place), 1)
+		m.backUp(w, 2)
+		if next := m.writer(place); next.Series.Folder == w.Series.Folder {
+			t.Errorf("the next leader continues %v", w.Series)
+		}
+	})
+}
