@@ -1,6 +1,8 @@
 package backups
 
 import (
+	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -40,6 +42,24 @@ func TestCrashAfterForgetKeepsTheSeries(t *testing.T) {
 	old.do("forget key:config --yes")
 	old.Kill()
 	wantOneSeries(single{c.Leader(), t}, to)
+}
+
+func TestLateMountKeepsTheSeries(t *testing.T) {
+	t.Parallel()
+	to, shared, bare := t.TempDir()+"/mount", t.TempDir(), t.TempDir()
+	mount := func(folder string) { must(t, errors.Join(os.Symlink(folder, to+".new"), os.Rename(to+".new", to))) }
+	mount(shared)
+	s := newSingle(t, "--backup-to", to).start()
+	s.put("key:config", "first")
+	awaitText(t, "first", "get key:config --from", to)
+	s.Terminate()
+	mount(bare)
+	rev := s.start().put("key:config", "second")
+	awaitText(t, "last tested", "backup list", to)
+	awaitText(t, "second", "get key:config --from", to)
+	mount(shared)
+	wantOneSeries(s, to)
+	awaitText(t, "second", "get key:config --from", to, "--rev", rev)
 }
 
 func wantOneSeries(leader single, to string) {

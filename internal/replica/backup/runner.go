@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/bucket"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
 )
 
@@ -125,6 +126,9 @@ func (r *Runner) runAsLeader(stop context.Context) {
 	for next := time.Duration(0); sleepOrWake(ctx, r.Clock, next, r.Hurry); {
 		began := r.Clock.Now()
 		err := w.WriteLog(ctx)
+		if errors.Is(err, errMounted) {
+			return
+		}
 		r.report(ctx, logProblem, err)
 		if err == nil && w.IsRestorable() {
 			r.change(func() { r.status.Complete = began })
@@ -161,7 +165,7 @@ func (r *Runner) connect(ctx context.Context) *Writer {
 	for next, waited := time.Duration(0), time.Duration(0); sleep(ctx, r.Clock, next); waited += next {
 		next, o.mayWait = logInterval, waited < leaderPoll+stopTime
 		place, err := r.Open()
-		place.checkMemory = r.CheckMemory
+		place.checkMemory, o.mayBeUnmounted = r.CheckMemory, !bucket.IsS3(place.Location)
 		var w *Writer
 		if err == nil {
 			w, err = NewWriter(ctx, place, o)
@@ -180,7 +184,7 @@ func (r *Runner) connect(ctx context.Context) *Writer {
 }
 
 // runSnapshots sends snapshots, removes old files and tests the series, until ctx ends. That is apart from the log,
-// because each of these may take long. It also returns if the series has another history.
+// because each of these may take long. It also returns if the series has to be chosen again.
 func (r *Runner) runSnapshots(ctx context.Context, w *Writer) {
 	var checkAt, verifyAt time.Time
 	retry, prunes := time.Duration(0), false // retry is 0 after a round without an error
@@ -189,8 +193,8 @@ func (r *Runner) runSnapshots(ctx context.Context, w *Writer) {
 			continue
 		}
 		due, err := r.snapshotIfDue(ctx, w)
-		if errors.Is(err, errOtherHistory) {
-			r.isForked = true
+		if errors.Is(err, errOtherHistory) || errors.Is(err, errMounted) {
+			r.isForked = errors.Is(err, errOtherHistory)
 			return
 		}
 		r.isForked = r.isForked && !w.IsRestorable()

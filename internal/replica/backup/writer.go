@@ -52,6 +52,8 @@ type Options struct {
 	isForked bool
 	// mayWait has NewWriter return errUnfinished, because the last leader may still add to the series.
 	mayWait bool
+	// mayBeUnmounted says that a place without a series of the cluster may be a bare mount point.
+	mayBeUnmounted bool
 }
 
 // Writer adds to the series of a cluster. One goroutine may call WriteLog, and another one the other methods.
@@ -92,7 +94,7 @@ func NewWriter(ctx context.Context, place Place, o Options) (*Writer, error) {
 		o.Logger.Warn("--backup-to has the backups of another cluster, and they stay: if this cluster should have those data, see okapi backup list", "other", all[len(all)-1].String())
 	}
 	if all = slices.DeleteFunc(all, func(s Series) bool { return s.Cluster != o.Cluster }); len(all) > 0 {
-		w.Series = all[len(all)-1]
+		w.Series, w.opts.mayBeUnmounted = all[len(all)-1], false
 		if err := w.resume(ctx); !errors.Is(err, errOtherHistory) {
 			return w, err
 		}
@@ -173,7 +175,7 @@ func (w *Writer) WriteLog(ctx context.Context) error {
 		span := archive.Span{To: end}
 		span.From.Index = sent
 		w.noteChecked(end)
-		if err := w.Series.put(ctx, logName(sent, end), func(to io.Writer) error { return archive.WritePart(to, span, entries) }); err != nil {
+		if err := w.put(ctx, logName(sent, end), func(to io.Writer) error { return archive.WritePart(to, span, entries) }); err != nil {
 			return err
 		}
 		w.sent.Store(end.Index)
@@ -201,7 +203,7 @@ func (w *Writer) IsSnapshotDue(ctx context.Context) (bool, error) {
 	}
 	if len(snapshots) == 0 {
 		if w.IsRestorable() {
-			w.opts.Logger.Warn("all snapshots of the backups are missing, so the backups have a gap: check the mount, and okapi backup list; this member sends a snapshot", "series", w.Series.String())
+			w.opts.Logger.Warn("all snapshots of the backups are missing, so the backups may have a gap: check the mount, and okapi backup list", "series", w.Series.String())
 		}
 		w.base.Store(0)
 		return true, nil
@@ -228,7 +230,7 @@ func (w *Writer) WriteSnapshot(ctx context.Context) (apply.Point, error) {
 	}
 	defer file.Close()
 	w.noteChecked(at)
-	if err := w.Series.put(ctx, snapshotName(at), func(to io.Writer) error { return w.copySlowly(ctx, to, file) }); err != nil {
+	if err := w.put(ctx, snapshotName(at), func(to io.Writer) error { return w.copySlowly(ctx, to, file) }); err != nil {
 		return at, err
 	}
 	w.base.Store(at.Index)
