@@ -41,7 +41,7 @@ type backupWriter struct {
 	mayLeaveGap bool
 	// sawOldEnd says that the Writer has read the cluster's entry at the index where the old series ends.
 	sawOldEnd bool
-	// sawEntry says that it has read any entry to compare. Without one, it must begin another series.
+	// sawEntry says that its last comparison had an entry or a stamp. Without one, it must begin another series.
 	sawEntry bool
 }
 
@@ -186,7 +186,7 @@ func (w *backupWriter) Saved() apply.Point { return w.node.store.Saved() }
 // StampOf implements backup.Member.
 func (w *backupWriter) StampOf(index uint64) (apply.Stamp, bool) {
 	stamp, isKnown := w.node.store.StampOf(index)
-	w.sawEntry = w.sawEntry || isKnown
+	w.sawEntry = isKnown // A comparison begins here.
 	return stamp, isKnown
 }
 
