@@ -22,15 +22,12 @@ const largePageBytes = 2 << 20
 
 // largePages is the part of the heap that has large pages. The zero value has none.
 type largePages struct {
-	parts   []heapPart
-	enabled bool   // The system is to use large pages there.
-	peak    uint64 // the largest live heap so far, in bytes
+	start, bytes uintptr
+	enabled      bool   // The system is to use large pages there.
+	peak         uint64 // the largest live heap so far, in bytes
 }
 
-// heapPart is a range of addresses.
-type heapPart struct{ start, bytes uintptr }
-
-// mark marks a part of the heap of this size, and reports whether that was possible. The part may overlap earlier ones.
+// mark marks a part of the heap of this size, and reports whether that was possible.
 func (l *largePages) mark(size int64) bool {
 	if size < 2*largePageBytes || addressSpaceLimited() {
 		return false
@@ -39,18 +36,11 @@ func (l *largePages) mark(size int64) bool {
 	unused.Grow(int(size))
 	unused.WriteByte(0) // An empty string need not have an address.
 	at := uintptr(unsafe.Pointer(unsafe.StringData(unused.String())))
-	start := (at + largePageBytes - 1) / largePageBytes * largePageBytes
-	l.parts = append(l.parts, heapPart{start, (at + uintptr(size) - start) / largePageBytes * largePageBytes})
+	l.start = (at + largePageBytes - 1) / largePageBytes * largePageBytes
+	l.bytes = (at + uintptr(size) - l.start) / largePageBytes * largePageBytes
 	l.advise(true)
 	runtime.KeepAlive(&unused)
 	return true
-}
-
-// collapseFirst restores the large pages of the first part. Returning memory to the system has split them. Linux before
-// 6.1 ignores the call, and restores them by itself within a minute or two. A part must have been marked.
-func (l *largePages) collapseFirst() {
-	const collapse = 25 // MADV_COLLAPSE
-	_, _, _ = syscall.Syscall(syscall.SYS_MADVISE, l.parts[0].start, l.parts[0].bytes, collapse)
 }
 
 // follow takes the size of the live heap after a collection, and the time since the collection before. If Go returns a
@@ -73,9 +63,7 @@ func (l *largePages) advise(large bool) {
 	if large {
 		advice = syscall.MADV_HUGEPAGE
 	}
-	for _, p := range l.parts {
-		_, _, _ = syscall.Syscall(syscall.SYS_MADVISE, p.start, p.bytes, uintptr(advice))
-	}
+	_, _, _ = syscall.Syscall(syscall.SYS_MADVISE, l.start, l.bytes, uintptr(advice))
 	l.enabled = large
 }
 

@@ -8,11 +8,13 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
 
-// TestLargePages: the parts of the heap for the next allocations have large pages. They have small ones while the live
+// TestLargePages: the part of the heap for the next allocations has large pages. It has small ones while the live
 // heap is smaller than it was, and while a small heap is seldom collected.
 func TestLargePages(t *testing.T) {
 	if _, err := os.Stat("/sys/kernel/mm/transparent_hugepage"); err != nil {
@@ -36,49 +38,72 @@ func TestLargePages(t *testing.T) {
 		{150, busy, false}, {5, busy, false}, {200, busy, true},
 	} {
 		l.follow(c.liveMiB<<20, c.since)
-		for _, p := range l.parts {
-			if flags := flagsAt(t, p.start); strings.Contains(flags, " hg") != c.large {
-				t.Errorf("when %d MiB live after %v, the memory has these flags: %s", c.liveMiB, c.since, flags)
-			}
+		if flags := flagsAt(t, l.start); strings.Contains(flags, " hg") != c.large {
+			t.Errorf("when %d MiB live after %v, the memory has these flags: %s", c.liveMiB, c.since, flags)
 		}
 	}
 }
 
-// TestLargePagesGrow: a process with little data marks a small part of the heap, and the rest when its heap grows. One
-// with much data marks all at once. The test uses a child process, because TuneMemory cannot be undone.
-func TestLargePagesGrow(t *testing.T) {
+// TestLargePagesFitTheData: a process with little data marks a small part of the heap. One with much data marks all.
+// The test uses a child process, because TuneMemory cannot be undone.
+func TestLargePagesFitTheData(t *testing.T) {
 	const variable = "OKAPI_TEST_FOLDER"
 	all := min(UsableMemory()/4, largePagesMax)
 	if folder := os.Getenv(variable); folder != "" {
-		hasAll := func() bool {
-			var m runtime.MemStats
-			runtime.ReadMemStats(&m)
-			return int64(m.HeapSys) >= all
-		}
 		TuneMemory(slog.New(slog.DiscardHandler), folder)
-		atStart, ballast := hasAll(), make([]byte, smallHeapBytes)
-		for cycles := 0; !hasAll() && cycles < 1000; cycles++ {
-			runtime.GC()
-		}
-		fmt.Println(atStart, hasAll())
-		runtime.KeepAlive(ballast)
+		var m runtime.MemStats
+		runtime.ReadMemStats(&m)
+		fmt.Println(int64(m.HeapSys) >= all)
 		return
 	}
-	if all < 2*largePagesFirstBytes || addressSpaceLimited() {
+	if all < largePagesSmallMax*5/4 || addressSpaceLimited() {
 		t.Skip("address space is limited here")
 	}
-	for stored, want := range map[int]string{smallHeapBytes - 1: "false true", smallHeapBytes: "true true"} {
+	for stored, want := range map[int]string{smallHeapBytes - 1: "false", smallHeapBytes: "true"} {
 		folder := t.TempDir()
 		if err := os.WriteFile(filepath.Join(folder, "log"), make([]byte, stored), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestLargePagesGrow$")
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestLargePagesFitTheData$")
 		child.Env = append(os.Environ(), variable+"="+folder)
 		out, err := child.CombinedOutput()
 		if got, _, _ := strings.Cut(string(out), "\n"); err != nil || got != want {
-			t.Errorf("with %d bytes on disk, all is marked at the start and later: %s, %v; want %s", stored, out, err, want)
+			t.Errorf("with %d bytes on disk, all is marked: %s, %v; want %s", stored, out, err, want)
 		}
 	}
+}
+
+// TestBurstIsCollected: the collector keeps up while a small heap grows beside many busy goroutines. The test uses a
+// child process, because TuneMemory cannot be undone.
+func TestBurstIsCollected(t *testing.T) {
+	const variable, goroutines, garbageMiB = "OKAPI_TEST_BURST", 300, 2400
+	if os.Getenv(variable) == "" {
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestBurstIsCollected$")
+		child.Env = append(os.Environ(), variable+"=1", "GOMAXPROCS=2", "GOGC=")
+		if out, err := child.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return
+	}
+	TuneMemory(slog.New(slog.DiscardHandler))
+	live := make([]byte, smallHeapBytes)
+	var all sync.WaitGroup
+	var garbage atomic.Value
+	for range goroutines {
+		all.Go(func() {
+			for range garbageMiB / goroutines * 16 {
+				garbage.Store(strings.Repeat("x", 64<<10))
+			}
+		})
+	}
+	all.Wait()
+	status, err := os.ReadFile("/proc/self/status")
+	_, peak, _ := strings.Cut(string(status), "VmHWM:")
+	var kib int
+	if n, _ := fmt.Sscan(peak, &kib); n != 1 || kib>>10 > garbageMiB/2 {
+		t.Errorf("the peak is %d MiB with %d MiB of garbage: %v", kib>>10, garbageMiB, err)
+	}
+	runtime.KeepAlive(live)
 }
 
 // TestLargePagesTakeNoMemory: nothing is written to the part with large pages, even if it begins in memory that was

@@ -9,6 +9,4 @@ type largePages struct{}
 
 func (*largePages) mark(int64) bool { return false }
 
-func (*largePages) collapseFirst() {}
-
 func (*largePages) follow(uint64, time.Duration) {}

@@ -48,9 +48,9 @@ const (
 	// largePagesMax limits the part of the heap that has large pages. A quarter of the usable memory is another limit.
 	largePagesMax = 8 << 30
 	// Go needs 1.2 MiB of tables for each GiB that is marked, and never frees them. So a member with little data marks
-	// only largePagesFirstBytes at its start. It marks the rest when its live heap has reached smallHeapBytes.
-	largePagesFirstBytes = 256 << 20
-	smallHeapBytes       = 32 << 20
+	// only largePagesSmallMax. It cannot mark more while it serves: the buffer of mark suspends garbage collection.
+	largePagesSmallMax = 1 << 30
+	smallHeapBytes     = 32 << 20
 )
 
 // TuneMemory sets the garbage collector and the page size for a process that runs one member. Call it once, at the
@@ -62,19 +62,14 @@ func TuneMemory(log *slog.Logger, folders ...string) {
 		stored += folderBytes(f)
 	}
 	var large largePages
-	all := min(UsableMemory()/4, largePagesMax)
-	marked := min(all, largePagesFirstBytes)
-	if stored >= smallHeapBytes { // Marking later would need a collection while the data is loaded.
-		marked = all
+	marked := min(UsableMemory()/4, largePagesMax)
+	if stored < smallHeapBytes {
+		marked = min(marked, largePagesSmallMax)
 	}
 	large.mark(marked)
 	debug.FreeOSMemory() // Marking large pages has used some heap.
 	percent, given, last := 0, os.Getenv("GOGC") != "", time.Now()
 	followHeap(func(live uint64) {
-		if live >= smallHeapBytes && marked < all {
-			marked = all
-			markMore(&large, marked)
-		}
 		if p := gcPercent(live); p != percent && !given {
 			percent = p
 			debug.SetGCPercent(p)
@@ -83,14 +78,4 @@ func TuneMemory(log *slog.Logger, folders ...string) {
 		last = time.Now()
 	})
 	limitMemory(log)
-}
-
-// markMore marks a part of the heap while the member works, and frees the buffer of mark. The collector is off
-// meanwhile: it would count the buffer as growth of the heap, and make all goroutines that allocate help it.
-func markMore(large *largePages, size int64) {
-	defer debug.SetGCPercent(debug.SetGCPercent(-1))
-	if large.mark(size) {
-		debug.FreeOSMemory()
-		large.collapseFirst()
-	}
 }
