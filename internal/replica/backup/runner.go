@@ -121,7 +121,7 @@ func (r *Runner) runAsLeader(stop context.Context) {
 	}
 	all.Go(func() {
 		r.runSnapshots(ctx, w)
-		cancel(errOtherHistory) // or ctx has ended already
+		cancel(errChooseSeries) // or ctx has ended already
 	})
 	for next := time.Duration(0); sleepOrWake(ctx, r.Clock, next, r.Hurry); {
 		began := r.Clock.Now()
@@ -136,11 +136,14 @@ func (r *Runner) runAsLeader(stop context.Context) {
 		next = logInterval - r.Clock.Now().Sub(began)
 	}
 	// Without a snapshot, the series may have no file yet, and the next leader would begin a second one.
-	if !errors.Is(context.Cause(ctx), errOtherHistory) && (stop.Err() != nil || w.hasSnapshot.Load()) {
+	if !errors.Is(context.Cause(ctx), errChooseSeries) && (stop.Err() != nil || w.hasSnapshot.Load()) {
 		r.change(func() { r.status.Active = false })
 		r.finish(stop, w, &all)
 	}
 }
+
+// errChooseSeries ends a writer whose series has to be chosen again.
+var errChooseSeries = errors.New("the series has to be chosen again")
 
 // finish lets the series end at the present state, because the next leader may lack older entries. If it fails, that
 // leader sends what it has. others are the goroutines that use w.
