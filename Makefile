@@ -44,13 +44,13 @@ lint: ## run vet and staticcheck on what has changed since the last full run
 	dev/lint
 
 tidy: ## check the project's rules: imports, purity, lengths, docs, links
-	$(GO) test ./internal/tidy -count=1
+	$(GO) test ./internal/testkit/tidy -count=1
 
 sim: ## simulate whole clusters: SEEDS=n many runs, or SEED=n one of them again
-	dev/run-tests TestSeeds ./internal/sim -- $(if $(SEED),-sim.seed=$(SEED),-sim.seeds=$(SEEDS) -sim.processes=0)
+	dev/run-tests TestSeeds ./internal/testkit/sim -- $(if $(SEED),-sim.seed=$(SEED),-sim.seeds=$(SEEDS) -sim.processes=0)
 
 mutants: ## break the product on purpose, in test/mutants and in the simulator, and see each caught: ONLY=name for one
-	OKAPI_LONG=1 dev/run-tests TestMutants ./internal/mutants -- -mutants.run -mutants.only='$(ONLY)' -mutants.repeat=$(REPEAT) \
+	OKAPI_LONG=1 dev/run-tests TestMutants ./internal/testkit/mutants -- -mutants.run -mutants.only='$(ONLY)' -mutants.repeat=$(REPEAT) \
 		$(if $(filter command line,$(origin SEEDS)),-mutants.seeds=$(SEEDS))
 
 fuzz: ## run every fuzz test for FUZZTIME each

@@ -23,8 +23,8 @@
 // figures are medians. The ratios are medians of the ratios of each round, because other load on the machine affects
 // both clusters in a round.
 //
-// internal/load makes the requests, as for okapi bench, so a row can be repeated at any cluster. Only the rows about
-// faults, and those that say so, use the clients of most programs.
+// internal/cli/load makes the requests, as for okapi bench, so a row can be repeated at any cluster. Only the rows
+// about faults, and those that say so, use the clients of most programs.
 //
 // The comparison is in this module, and not in that of the other tests with peers, because it needs the members and the
 // measurement of processor time here. From the other module it needs a build of etcd (test/etcdserver), programs with

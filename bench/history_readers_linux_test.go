@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/cgrouptest"
+	"github.com/okapi-kv/okapi/internal/testkit/cgrouptest"
 )
 
 // readBesideWriters restarts a member with a memory limit of 1.5 times its size. It compares the p99 of writers in 5 s

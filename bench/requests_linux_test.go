@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/load"
+	"github.com/okapi-kv/okapi/internal/cli/load"
 )
 
 // requests is a row with requests as okapi bench makes them.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/load"
+	"github.com/okapi-kv/okapi/internal/cli/load"
 )
 
 // restarts is a row about members with a million keys. It has three figures:

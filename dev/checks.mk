@@ -49,7 +49,7 @@ locks: ## okapi lock, Curator, kazoo and clientv3 pass locks on 10,000 times whi
 	cd test && OKAPI_REQUIRE_CLIENTS=1 ../dev/run-tests 'TestLock(sAreShared|EndsInTime)' ./conformance -- -handovers=10000 -killsevery=8s
 
 backups: ## OPS random operations in clusters that begin with backups of okapi, etcd and ZooKeeper
-	OKAPI_LONG=1 dev/run-tests TestMachineAndModelAgree ./internal/model
+	OKAPI_LONG=1 dev/run-tests TestMachineAndModelAgree ./internal/testkit/model
 	cd test && OKAPI_REQUIRE_CLIENTS=1 ../dev/run-tests TestDifferential ./differential -- -ops $(OPS) $(if $(SEED),-seed $(SEED))
 	cd test && OKAPI_REQUIRE_CLIENTS=1 ../dev/run-tests TestFromBackup ./zkdifferential -- -zk.moved-ops=$(OPS) $(if $(SEED),-zk.seed=$(SEED))
 
@@ -62,7 +62,7 @@ upgrade: ## members are replaced under load, from released versions and to one w
 		'TestNextLevel|TestReleases' ./upgrade
 
 released-states: ## the state machine gives the same results as those of released commits; SEED=n draws other commands
-	dev/run-tests TestReleased ./internal/model -- -released.commands=20000 $(if $(SEED),-released.seed=$(SEED))
+	dev/run-tests TestReleased ./internal/testkit/model -- -released.commands=20000 $(if $(SEED),-released.seed=$(SEED))
 
 ## etcd
 
@@ -155,7 +155,7 @@ operators-hour: ## MINUTES (60) of restarts, new settings, members that come, go
 	cd test && ../dev/run-tests TestOperatorsHour ./robustness -- -hour.minutes=$(if $(filter command line,$(origin MINUTES)),$(MINUTES),60) $(if $(SEED),-hour.seed=$(SEED))
 
 no-needless-waits: ## a member that stops, one that repairs its state, and a command beside a hanging ZooKeeper wait for no timeout
-	dev/run-tests 'TestHangingServer|TestSessionsBesideHangingServer' ./internal/foreign
+	dev/run-tests 'TestHangingServer|TestSessionsBesideHangingServer' ./internal/interop/foreign
 	cd test && ../dev/run-tests 'TestLeaderHandsOver|TestIdleClientsAreNotWaitedFor|TestWrongState' ./e2e
 
 member-changes: ## 1 to 3 to 5 to 3 members under load, one of them lost, and an observer: how long a write waits
@@ -169,30 +169,30 @@ cut-off-member: ## the clients of a cut-off member learn of it before another cl
 
 failing-disks: ## disks that are full, hang and fail: what clients see, and that nothing is lost
 	cd test && OKAPI_REQUIRE_NETNS=1 ../dev/run-tests 'TestDisks|TestPlantedDefect' ./robustness
-	dev/run-tests 'TestFullDisks|TestHungDisk' ./internal/sim
+	dev/run-tests 'TestFullDisks|TestHungDisk' ./internal/testkit/sim
 	dev/run-tests 'TestFullDisks|TestDiskErrorsStopTheMember' ./internal/replica
 
 damaged-files: ## each region of each kind of file damaged: recovered, or refused with file and offset
-	dev/run-tests TestDamagedDirectory ./internal/sim ./internal/server
+	dev/run-tests TestDamagedDirectory ./internal/testkit/sim ./internal/server
 	cd test && ../dev/run-tests TestDamagedDirectory ./robustness
 
 crash-points: ## log and snapshots: each failing operation, crash point and flipped bit
-	dev/run-tests 'TestEvery.*' ./internal/wal ./internal/snapshot
+	dev/run-tests 'TestEvery.*' ./internal/disk/wal ./internal/disk/snapshot
 
 small-defects: COUNT = 40
 small-defects: ## COUNT small defects (40) at places drawn by chance: how many the tests notice; ONLY=internal/zk/ for a package
 	$(GO) run ./dev/mutate -count=$(COUNT) $(if $(SEED),-seed=$(SEED)) $(if $(ONLY),-only=$(ONLY))
 
 gate-protects: ## 20 mutants on durability, consensus, permissions and formats: the gate catches 18, the full run all; SEED=n draws others
-	OKAPI_DRAW=$(SEED) dev/run-tests TestGateProtects ./internal/mutants -- -mutants.run
+	OKAPI_DRAW=$(SEED) dev/run-tests TestGateProtects ./internal/testkit/mutants -- -mutants.run
 
 model: ## the model and the state machine agree on 100,000 commands a mix; coverage of the core
-	dev/run-tests TestMachineAndModelAgree ./internal/model
+	dev/run-tests TestMachineAndModelAgree ./internal/testkit/model
 	dev/cover 90
 
 restored-moments: SEEDS = 500
 restored-moments: ## SEEDS simulated clusters (500) back up under faults: each restored moment is the state that the cluster had
-	dev/run-tests TestBackups ./internal/sim -- -sim.backups=$(SEEDS) $(if $(SEED),-sim.first=$(SEED))
+	dev/run-tests TestBackups ./internal/testkit/sim -- -sim.backups=$(SEEDS) $(if $(SEED),-sim.first=$(SEED))
 
 refounding: SEEDS = 10000
 refounding: ## SEEDS clusters (10,000) founded and restored repeatedly while disks are lost: one history a cluster id
@@ -216,7 +216,7 @@ cores: ## processor time a request in each stage that has only one goroutine, wi
 	OKAPI_BENCH=1 dev/run-tests TestSerialStages ./bench
 
 core-speed: ## benchmarks against their limits, and the memory of a million keys
-	$(GO) test -run '^$$' -bench . -benchmem ./internal/core/... ./internal/wal ./internal/zk/jute
+	$(GO) test -run '^$$' -bench . -benchmem ./internal/core/... ./internal/disk/wal ./internal/zk/jute
 	OKAPI_BENCH=1 dev/run-tests TestCoreSpeed ./bench
 
 nobody-waits: ## the longest write of a client beside requests for a million keys
@@ -296,7 +296,7 @@ dashboard-picture: ## draw the dashboard's picture again, from a cluster at work
 # Other names of the same checks.
 simulation:
 	$(MAKE) sim SEEDS=10000
-	dev/run-tests TestPlantedBugs ./internal/sim
+	dev/run-tests TestPlantedBugs ./internal/testkit/sim
 mutants:
 	$(MAKE) mutants
 hour-of-faults:

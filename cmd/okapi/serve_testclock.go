@@ -9,9 +9,9 @@ import (
 	"os"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/server"
+	"github.com/okapi-kv/okapi/internal/support/clock"
 )
 
 // serve runs a member whose clock a test sets. The file DATA_DIR.clock has the offset, such as -720h.

@@ -258,7 +258,7 @@ func testScript(t *testing.T, e *engine) {
 func testTakeOver(t *testing.T, e *engine) {
 	s := service{name: "zookeeper", volumes: []string{"/datalog"}, environment: []string{"ZOO_MY_ID=1"}, files: map[string][]string{}}
 	for to, pattern := range map[string]string{"/data/version-2": "snapshot.*", "/datalog/version-2": "log.*"} {
-		files, err := filepath.Glob("../../internal/zkfile/testdata/version-2/" + pattern)
+		files, err := filepath.Glob("../../internal/interop/zkfile/testdata/version-2/" + pattern)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("no %s, %v", pattern, err)
 		}

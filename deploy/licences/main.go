@@ -66,7 +66,7 @@ func write(out io.Writer, programs []string) error {
 
 // consoleLicences has the licences of the libraries in okapi's web console, which are no modules of Go. The path is
 // relative to the checkout.
-const consoleLicences = "internal/console/dist/licences.txt"
+const consoleLicences = "internal/admin/console/dist/licences.txt"
 
 // writeConsole writes consoleLicences if one of the programs is okapi.
 func writeConsole(out io.Writer, programs []string) error {

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/okapi-kv/okapi/internal/pagetest"
+	"github.com/okapi-kv/okapi/internal/testkit/pagetest"
 )
 
 // takeOver follows docs/operating/install.md: it replaces Debian's etcd by okapi, and then a ZooKeeper, with their
@@ -55,6 +55,6 @@ func (m *machine) installZooKeeper() {
 	// The machine has no network of its own. A process in its folder alone uses that of the real machine.
 	m.must(exec.Command("chroot", m.root, "sh", "-ec", "mkdir /root/zookeeper; cd /root/zookeeper; apt-get update; apt-get download zookeeper zookeeperd"))
 	m.do("sh", "-ec", "dpkg --install --force-depends /root/zookeeper/*.deb; sed -i 's,^dataDir=.*,dataDir=/var/lib/zookeeper,' /etc/zookeeper/conf/zoo.cfg; echo 1 >/etc/zookeeper/conf/myid")
-	m.must(exec.Command("cp", "-r", "../../internal/zkfile/testdata/version-2", m.root+"/var/lib/zookeeper/"))
+	m.must(exec.Command("cp", "-r", "../../internal/interop/zkfile/testdata/version-2", m.root+"/var/lib/zookeeper/"))
 	m.do("chown", "-R", "zookeeper:", "/var/lib/zookeeper/version-2")
 }

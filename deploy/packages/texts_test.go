@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/certtest"
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/testkit/certtest"
 )
 
 // TestConfiguration parses the installed configuration file, as it is and with all its examples enabled. These include

@@ -18,7 +18,7 @@ import (
 type report struct {
 	// causes has the first lines of each failed test. In the whole output, the logs of servers follow them.
 	causes string
-	// passed has the names of top-level tests, and failed their packages and names: "./internal/wal TestOpen".
+	// passed has the names of top-level tests, and failed their packages and names: "./internal/disk/wal TestOpen".
 	passed, failed []string
 	// skipped has tests and subtests, each after its import path.
 	skipped []string

@@ -64,7 +64,7 @@ func TestCheck(t *testing.T) {
 		}
 		return readSkips(file)
 	}
-	if _, err := read("internal/sim TestSeeds\n"); err == nil {
+	if _, err := read("internal/testkit/sim TestSeeds\n"); err == nil {
 		t.Error("a skip without a reason passes")
 	}
 	expected, err := read("# comment\n\ninternal/sim TestPlantedBugs/.+ # too few seeds\n")
@@ -75,9 +75,9 @@ func TestCheck(t *testing.T) {
 		patterns, passed, skipped string
 		ok                        bool
 	}{
-		{"", "TestA", "x/internal/sim TestPlantedBugs/lost", true},
-		{"", "TestA", "x/internal/sim TestPlantedBugs", false},
-		{"", "TestA", "x/my-internal/sim TestPlantedBugs/lost", false},
+		{"", "TestA", "x/internal/testkit/sim TestPlantedBugs/lost", true},
+		{"", "TestA", "x/internal/testkit/sim TestPlantedBugs", false},
+		{"", "TestA", "x/my-internal/testkit/sim TestPlantedBugs/lost", false},
 		{"", "", "", false},
 		{"TestA TestB.*", "TestA TestB1", "", true},
 		{"TestA TestB.*", "TestA1 TestB1", "", false},

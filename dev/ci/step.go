@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // step is one command of CI. Most steps run "go test".
@@ -43,7 +43,7 @@ type step struct {
 	except []string
 	// flags are for "go test" and the tests.
 	flags []string
-	// long sets OKAPI_LONG, and seed sets OKAPI_DRAW: see internal/effort.
+	// long sets OKAPI_LONG, and seed sets OKAPI_DRAW: see internal/testkit/effort.
 	long bool
 	seed uint64
 

@@ -19,20 +19,20 @@ var sourceSteps = []step{
 	{name: "console-types", seconds: 20, always: true, needs: []need{npm}, script: []string{"dev/console", "--check"}},
 	{
 		name: "fixed-seeds", seconds: 40, always: true, gateOnly: true, long: true,
-		packages: []string{"./internal/sim"}, tests: []string{"TestSeeds", "TestCorpus"}, flags: []string{"-sim.processes=0"},
+		packages: []string{"./internal/testkit/sim"}, tests: []string{"TestSeeds", "TestCorpus"}, flags: []string{"-sim.processes=0"},
 	},
 	{
 		name: "simulation", seconds: 110, seedsJoinGate: true,
-		packages: []string{"./internal/sim"}, tests: []string{"TestSeeds"}, flags: []string{"-sim.processes=0", "-sim.seeds=400"},
+		packages: []string{"./internal/testkit/sim"}, tests: []string{"TestSeeds"}, flags: []string{"-sim.processes=0", "-sim.seeds=400"},
 	},
 	{
 		name: "released-states", seconds: 20, always: true, seedsJoinGate: true, long: true,
-		packages: []string{"./internal/model"}, tests: []string{"TestReleased"}, flags: []string{"-released.commands=500"},
+		packages: []string{"./internal/testkit/model"}, tests: []string{"TestReleased"}, flags: []string{"-released.commands=500"},
 	},
 	{name: "long-tests", seconds: 650, seedsJoinGate: true, long: true, packages: everyPackage},
 	{
 		name: "mutants", seconds: 30, long: true,
-		packages: []string{"./internal/mutants"}, tests: []string{"TestMutants"}, flags: []string{"-mutants.run", "-mutants.draw=3"},
+		packages: []string{"./internal/testkit/mutants"}, tests: []string{"TestMutants"}, flags: []string{"-mutants.run", "-mutants.draw=3"},
 	},
 }
 
@@ -103,30 +103,30 @@ var processSteps = []step{
 	}),
 	process("./e2e", step{
 		name: "e2e", seconds: 490, needs: []need{programs, etcd, zooKeeper, namespaces, kazoo},
-		paths: []string{"test/e2e/", "internal/cluster/"},
+		paths: []string{"test/e2e/", "internal/replica/cluster/"},
 	}),
 	process("./zkdifferential", step{
 		name: "zkdifferential", seconds: 260, seedsJoinGate: true, needs: withPeers, paths: []string{"test/zkdifferential/"},
 	}),
 	process("./conformance", step{
 		name: "following", seconds: 640, needs: withClients, tests: followingTests,
-		paths: []string{"internal/follow/", "internal/learners/", "internal/remote/"},
+		paths: []string{"internal/interop/follow/", "internal/interop/learners/", "internal/interop/remote/"},
 	}),
 	process("./conformance", step{
-		name: "old-etcd", seconds: 80, needs: []need{programs, etcd, oldEtcd}, tests: oldEtcdTests, paths: []string{"internal/follow/etcd_fence_users.go"},
+		name: "old-etcd", seconds: 80, needs: []need{programs, etcd, oldEtcd}, tests: oldEtcdTests, paths: []string{"internal/interop/follow/etcd_fence_users.go"},
 	}),
 	process("./conformance", step{
-		name: "commands", seconds: 170, seedsJoinGate: true, needs: withClients, tests: commandTests, paths: []string{"internal/plan/", "internal/core/job/"},
+		name: "commands", seconds: 170, seedsJoinGate: true, needs: withClients, tests: commandTests, paths: []string{"internal/admin/plan/", "internal/core/job/"},
 	}),
 	process("./conformance", step{
 		name: "applications", seconds: 60, needs: withClients, tests: applicationTests,
 	}),
 	process("./conformance", step{
-		name: "cutover", seconds: 200, needs: withClients, tests: cutoverTests, paths: []string{"internal/follow/cutover.go"},
+		name: "cutover", seconds: 200, needs: withClients, tests: cutoverTests, paths: []string{"internal/interop/follow/cutover.go"},
 	}),
 	process("./conformance", step{
 		name: "zookeeper-clients", seconds: 260, needs: withClients, tests: zkClientTests,
-		paths: []string{"internal/zkadmin/", "internal/kerberos/"},
+		paths: []string{"internal/zk/zkadmin/", "internal/auth/kerberos/"},
 	}),
 	process("./robustness", step{
 		name: "operators", seconds: 190, needs: withFaults, tests: []string{"TestOperatorsHour"}, flags: []string{"-hour.minutes=3"},
@@ -148,7 +148,7 @@ var processSteps = []step{
 	}),
 	process("./backups", step{
 		name: "backups", seconds: 480, needs: []need{programs, etcd, zooKeeper, s3},
-		paths: []string{"internal/bucket/", "internal/replica/archive/", "internal/replica/backup/", "test/backups/"},
+		paths: []string{"internal/disk/bucket/", "internal/replica/archive/", "internal/replica/backup/", "test/backups/"},
 	}),
 	process("./contention/...", step{
 		name: "contention", seconds: 60, needs: withClients, paths: []string{"test/contention/"},
@@ -158,7 +158,7 @@ var processSteps = []step{
 		paths: []string{"recipes/", "test/recipes/"},
 	}),
 	process("./services", step{
-		name: "services", seconds: 20, needs: withPeers, paths: []string{"internal/dns/", "internal/services/", "test/services/"},
+		name: "services", seconds: 20, needs: withPeers, paths: []string{"internal/admin/dns/", "internal/admin/services/", "test/services/"},
 	}),
 	{
 		name: "harness", seconds: 5, waits: true, module: "test", packages: []string{"./harness", "./robustness/check"},
@@ -177,7 +177,7 @@ var processSteps = []step{
 	},
 	{
 		name: "console", seconds: 210, needs: []need{programs, etcd, zooKeeper, kazoo, npm, chromium}, module: "test/console", packages: everyPackage,
-		paths: []string{"internal/console/", "test/console/"},
+		paths: []string{"internal/admin/console/", "test/console/"},
 	},
 }
 
@@ -185,16 +185,16 @@ var processSteps = []step{
 var raceSteps = []step{
 	{
 		name: "race-of-requests", seconds: 150, gateOnly: true, needs: []need{compiler}, except: []string{matrices}, flags: []string{"-race"},
-		packages: []string{"./internal/replica", "./internal/transport", "./internal/etcd", "./internal/zk"},
-		paths:    []string{"internal/replica/", "internal/transport/", "internal/etcd/", "internal/zk/"},
+		packages: []string{"./internal/replica", "./internal/replica/transport", "./internal/etcd", "./internal/zk"},
+		paths:    []string{"internal/replica/", "internal/replica/transport/", "internal/etcd/", "internal/zk/"},
 	},
 	{
 		name: "race", seconds: 360, needs: []need{compiler}, flags: []string{"-race"},
 		except: []string{matrices, "TestUseFiles"}, // It cannot run in a program with cgo.
 		packages: []string{
-			"./embed/...", "./internal/admin/...", "./internal/cli/...", "./internal/clock/...", "./internal/cluster/...",
-			"./internal/dns/...", "./internal/etcd/...", "./internal/lessor/...", "./internal/memnet/...", "./internal/replica/...", "./internal/server/...",
-			"./internal/snapshot/...", "./internal/transport/...", "./internal/vfs/...", "./internal/wal/...", "./internal/zk/...",
+			"./embed/...", "./internal/support/clock", "./internal/support/vfs", "./internal/disk/snapshot", "./internal/disk/wal",
+			"./internal/replica/...", "./internal/zk/...", "./internal/etcd/...", "./internal/admin", "./internal/admin/dns",
+			"./internal/server/...", "./internal/cli", "./internal/testkit/memnet",
 		},
 	},
 	{name: "race-of-recipes", seconds: 35, needs: []need{compiler}, module: "recipes", packages: everyPackage, flags: []string{"-race"}},
@@ -215,12 +215,12 @@ var deploySteps = []step{
 	},
 	{
 		name: "kubernetes-objects", seconds: 60, lintSeconds: 40, module: "test/kubernetes", packages: everyPackage,
-		paths: []string{"internal/kubernetes/", "test/kubernetes/"},
+		paths: []string{"internal/admin/kubernetes/", "test/kubernetes/"},
 	},
 	{
 		name: "monitoring", seconds: 200, lintSeconds: 80, needs: []need{programs, etcd, zooKeeper, namespaces},
 		module: "test/monitoring", packages: everyPackage,
-		paths: []string{"deploy/monitoring/", "internal/telemetry/", "test/monitoring/"},
+		paths: []string{"deploy/monitoring/", "internal/support/telemetry/", "test/monitoring/"},
 	},
 	{
 		name: "chart", seconds: 440, lintSeconds: 150, long: true, needs: []need{programs, etcd, namespaces, kubernetes},

@@ -44,9 +44,9 @@ const switchPackage = "github.com/okapi-kv/okapi/internal/mutant"
 
 // notProduct has the packages that only tests and generated code use.
 var notProduct = []string{
-	"internal/model/", "internal/sim/", "internal/certtest/", "internal/goldenfile/", "internal/tidy/", "internal/mutants/",
-	"internal/effort/", "internal/etcd/recipepb/", "internal/invariant/", "internal/pagetest/", "internal/proptest/",
-	"internal/waittest/", "internal/testcache/", "internal/memnet/",
+	"internal/testkit/model/", "internal/testkit/sim/", "internal/testkit/certtest/", "internal/testkit/goldenfile/", "internal/testkit/tidy/", "internal/testkit/mutants/",
+	"internal/testkit/effort/", "internal/etcd/recipepb/", "internal/support/invariant/", "internal/testkit/pagetest/", "internal/testkit/proptest/",
+	"internal/testkit/waittest/", "internal/testkit/testcache/", "internal/testkit/memnet/",
 }
 
 // rewriteTree puts the defects into the source below tree.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 )
 
 func unsigned(*http.Request) {}

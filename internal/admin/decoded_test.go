@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
@@ -58,7 +58,7 @@ func TestDecoded(t *testing.T) {
 }
 
 func TestDecodingHasLimits(t *testing.T) {
-	pod, err := os.ReadFile("../kubernetes/testdata/pod.value")
+	pod, err := os.ReadFile("kubernetes/testdata/pod.value")
 	if err != nil {
 		t.Fatal(err)
 	}

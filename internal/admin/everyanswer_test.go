@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/goldenfile"
+	"github.com/okapi-kv/okapi/internal/testkit/goldenfile"
 )
 
 // withAllKinds returns a store with items of all kinds, and a history with times and users.

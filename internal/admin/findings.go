@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/health"
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/health"
 )
 
 // findingsOf answers with the findings of okapi status, for the statuses that the caller has collected from the

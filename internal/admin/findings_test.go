@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 )
 
 // oneOfTwo has the status of a member without a leader, with a field of a newer release. The other member is down.

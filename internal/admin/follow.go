@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // Follower follows a ZooKeeper or an etcd for the cluster.

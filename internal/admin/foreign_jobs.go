@@ -8,10 +8,10 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/plan"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/job"
-	"github.com/okapi-kv/okapi/internal/plan"
 )
 
 // foreignJobs serves the jobs for a Foreign. This process plans them, and keeps the plans of dry runs.

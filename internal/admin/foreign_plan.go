@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/plan"
 	"github.com/okapi-kv/okapi/internal/core/job"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/plan"
 )
 
 // foreignJob reads the items of a job from a Foreign, and gives them to a plan.

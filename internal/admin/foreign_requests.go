@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/job"
 	"github.com/okapi-kv/okapi/internal/core/state"

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/plan"
 	"github.com/okapi-kv/okapi/internal/core/job"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/plan"
 )
 
 // undoneKey is a key that the changes of an undo have written.

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"regexp/syntax"
 
-	"github.com/okapi-kv/okapi/internal/budget"
+	"github.com/okapi-kv/okapi/internal/support/budget"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 )
 

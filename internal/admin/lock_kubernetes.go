@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/kubernetes"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/kubernetes"
 )
 
 // Kubernetes elects leaders with objects of the kind Lease. Their keys have no lease of etcd.

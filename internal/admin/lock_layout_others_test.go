@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
@@ -138,7 +138,7 @@ func leaseJSON(labels, holder string) []byte {
 
 func TestKubernetesElections(t *testing.T) {
 	s := newStore(t)
-	stored, err := os.ReadFile("../kubernetes/testdata/lease.value")
+	stored, err := os.ReadFile("kubernetes/testdata/lease.value")
 	if err != nil {
 		t.Fatal(err)
 	}

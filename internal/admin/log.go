@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/okapi-kv/okapi/internal/api"
-	"github.com/okapi-kv/okapi/internal/budget"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/budget"
 )
 
 // log lists the changes of an item, and of everything below it if wanted, newest first.

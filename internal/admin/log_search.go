@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/api"
-	"github.com/okapi-kv/okapi/internal/budget"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/budget"
 )
 
 // searchTime is how long a log goes on opening older states without finding a change, unless the request wants all.

@@ -18,11 +18,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/okapi-kv/okapi/internal/api"
-	"github.com/okapi-kv/okapi/internal/budget"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/support/budget"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // records is a snapshot in memory.

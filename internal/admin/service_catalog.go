@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/services"
 )
 
 // catalog knows which entries each service has. It is safe for concurrent use.

@@ -1,10 +1,10 @@
 package admin
 
 import (
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/services"
 )
 
 // ServiceReader reads the instances of all services from the member's own state, with the rights of one user. It is not

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 )
 

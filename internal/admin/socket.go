@@ -8,7 +8,7 @@ import (
 	"net/http"
 
 	"github.com/okapi-kv/okapi/internal/auth"
-	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
 )
 
 // RunSocket serves the API at a listener until ctx ends. Only the server's own user can reach the listener. Until

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 )
 
 // TestTurnsThatMakeNoSense: a place in a queue needs an owner, a name, a password for a znode, and a TTL that is longer

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/api"
-	"github.com/okapi-kv/okapi/internal/budget"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/support/budget"
 )
 
 // EventsType is the content type of Server-Sent Events.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/kerberos"
+	"github.com/okapi-kv/okapi/internal/auth/kerberos"
 )
 
 // Accounts are the users who can log in by SASL: those of a list with passwords, or all who have a Kerberos ticket.

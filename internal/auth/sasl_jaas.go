@@ -10,7 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/okapi-kv/okapi/internal/kerberos"
+	"github.com/okapi-kv/okapi/internal/auth/kerberos"
 )
 
 // The names that a ZooKeeper server looks for in its JAAS file (org.apache.zookeeper.server.ServerCnxnFactory,

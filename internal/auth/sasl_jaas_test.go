@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/okapi-kv/okapi/internal/kerberos"
+	"github.com/okapi-kv/okapi/internal/auth/kerberos"
 )
 
 // jaasFile has all forms that Java's reader accepts. Java 17 found the same users in it.

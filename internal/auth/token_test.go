@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/clock"
+	"github.com/okapi-kv/okapi/internal/support/clock"
 )
 
 // TestTokensInUseAreKept checks that expired tokens are looked for more rarely when many are in use. Otherwise each new

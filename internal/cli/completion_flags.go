@@ -3,7 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/okapi-kv/okapi/internal/tool"
+	"github.com/okapi-kv/okapi/internal/cli/tool"
 )
 
 // flagValues are the values that a flag can have. They are the same for all commands with the flag.

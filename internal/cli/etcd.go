@@ -26,7 +26,7 @@ func Arguments(line []string) []string {
 	switch name := filepath.Base(line[0]); {
 	case name == "docker-entrypoint.sh":
 		return append([]string{"container"}, line[1:]...)
-	case name == "etcdctl": // The image's own program cannot read keys of root: internal/vfs/capability_linux.go.
+	case name == "etcdctl": // The image's own program cannot read keys of root: internal/support/vfs/capability_linux.go.
 		return append([]string{"container", "/usr/local/bin/etcdctl"}, line[1:]...)
 	case name == "healthcheck.sh":
 		return []string{"health"}

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/okapi-kv/okapi/internal/goldenfile"
+	"github.com/okapi-kv/okapi/internal/testkit/goldenfile"
 )
 
 // TestEveryFlag: scripts depend on the names of commands, and on their flags and defaults. testdata/commands.txt has

@@ -24,12 +24,12 @@ import (
 	"github.com/charmbracelet/x/ansi"
 	"github.com/spf13/cobra"
 
-	"github.com/okapi-kv/okapi/internal/api"
-	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/terminal"
 	"github.com/okapi-kv/okapi/internal/server"
-	"github.com/okapi-kv/okapi/internal/terminal"
-	"github.com/okapi-kv/okapi/internal/terminaltest"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/terminaltest"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // hostile changes the title and the colour of a terminal, moves the cursor, turns the direction of the text, and is

@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/okapi-kv/okapi/internal/api"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 const followBackLong = `back prints what the servers of your old ZooKeeper need in their zoo.cfg, so that they follow this cluster as its

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/okapi-kv/okapi/internal/api"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // followEtcdCommand runs a member, as serve does.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 )
 
 const followUndoEtcdLong = `The etcd that this cluster has replaced gets all changes since the takeover, with their revisions and leases. It must

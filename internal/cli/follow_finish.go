@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/okapi-kv/okapi/internal/api"
-	"github.com/okapi-kv/okapi/internal/client"
-	"github.com/okapi-kv/okapi/internal/telemetry"
-	"github.com/okapi-kv/okapi/internal/tool"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/client"
+	"github.com/okapi-kv/okapi/internal/cli/tool"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 func followFinishCommand(errs io.Writer) *cobra.Command {

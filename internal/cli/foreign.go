@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/okapi-kv/okapi/internal/admin"
-	"github.com/okapi-kv/okapi/internal/client"
-	"github.com/okapi-kv/okapi/internal/foreign"
+	"github.com/okapi-kv/okapi/internal/cli/client"
+	"github.com/okapi-kv/okapi/internal/interop/foreign"
 )
 
 // openForeign connects to the ZooKeeper or the etcd at the endpoints of a client: see client.Client.

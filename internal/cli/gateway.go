@@ -17,9 +17,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/okapi-kv/okapi/internal/discovery"
-	"github.com/okapi-kv/okapi/internal/gateway"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/cli/gateway"
+	"github.com/okapi-kv/okapi/internal/server/discovery"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // gatewayOptions are the flags of etcd's gateway.

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/gateway"
+	"github.com/okapi-kv/okapi/internal/cli/gateway"
 )
 
 // srvRecords is a resolver with SRV records, by their names. A value has addresses with their priorities, separated by

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/config"
 )
 

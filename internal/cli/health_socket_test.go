@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/config"
 )
 

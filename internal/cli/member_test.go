@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/admin"
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 )
 
 // fakeMember is a member for "okapi member". It records the requests.

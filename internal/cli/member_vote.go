@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/okapi-kv/okapi/internal/api"
-	"github.com/okapi-kv/okapi/internal/telemetry"
-	"github.com/okapi-kv/okapi/internal/tool"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/tool"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // confirmLostVote lets the user confirm a change that takes the vote of a running member, if the cluster then survives

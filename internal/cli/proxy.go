@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/okapi-kv/okapi/internal/cli/gateway"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/gateway"
 )
 
 // proxyOptions are the flags of etcd's gRPC proxy that okapi supports. Flags for the connections to members have the

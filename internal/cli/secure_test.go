@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 )
 
 // TestMemberOverTLS: the flags for TLS are those of etcdctl, and the printed commands have them too.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/okapi-kv/okapi/internal/memnet"
+	"github.com/okapi-kv/okapi/internal/testkit/memnet"
 )
 
 // simulate runs a test on a simulated clock and a network in memory, so that the timeouts of commands take no real

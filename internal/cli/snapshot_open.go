@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin"
-	"github.com/okapi-kv/okapi/internal/bucket"
+	"github.com/okapi-kv/okapi/internal/cli/tool"
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/disk/bucket"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
-	"github.com/okapi-kv/okapi/internal/tool"
 )
 
 // openBackup opens a backup for the commands that read a cluster: see tool.Program. After the dataDir of a ZooKeeper,

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // The names of scheduled backups have the time at which the backup began. So the order of the names is the order of

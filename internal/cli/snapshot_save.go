@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/okapi-kv/okapi/internal/admin"
-	"github.com/okapi-kv/okapi/internal/client"
-	"github.com/okapi-kv/okapi/internal/telemetry"
-	"github.com/okapi-kv/okapi/internal/tool"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/cli/client"
+	"github.com/okapi-kv/okapi/internal/cli/tool"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // saveCommand is "okapi snapshot save".

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // TestSave: the file gets its name only when the backup is complete. Until then, an older file with this name stays.

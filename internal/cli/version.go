@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/okapi-kv/okapi/internal/cli/tool"
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/telemetry"
-	"github.com/okapi-kv/okapi/internal/tool"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // Compatible has the versions of the two protocols that okapi follows where versions differ.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/auth"
-	"github.com/okapi-kv/okapi/internal/kerberos"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/auth/kerberos"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // IsSet reports whether the operator has set a value, by flag, environment or file.

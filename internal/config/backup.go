@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/bucket"
+	"github.com/okapi-kv/okapi/internal/disk/bucket"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
 )
 

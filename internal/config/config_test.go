@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/okapi-kv/okapi/internal/goldenfile"
+	"github.com/okapi-kv/okapi/internal/testkit/goldenfile"
 )
 
 // inputs makes Inputs of flags ("name=value"), environment and the text of a file named f.yaml.

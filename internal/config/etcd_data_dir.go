@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 // Operators of an etcd treat the folder "member" in --data-dir as its data: they delete it, copy it, and replace it by

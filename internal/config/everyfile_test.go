@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/goldenfile"
+	"github.com/okapi-kv/okapi/internal/testkit/goldenfile"
 )
 
 // Files of ZooKeeper with settings that depend on each other, one file a line. Semicolons separate the lines of a file,

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/goldenfile"
+	"github.com/okapi-kv/okapi/internal/testkit/goldenfile"
 )
 
 // Values that some settings of a kind accept and others refuse.

@@ -4,7 +4,7 @@ import (
 	"net"
 	"net/url"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 // defaultPeerURL is the default of --listen-peer-urls.

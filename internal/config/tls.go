@@ -6,7 +6,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 // tlsVersions are the TLS versions that can be set, by etcd's names. With an empty name, Go's default counts.

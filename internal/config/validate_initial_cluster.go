@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 // initialCluster checks that members do not share an address, and that this member is listed with the addresses that it

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 // zooServer is one server of an ensemble, from its line "server.N".

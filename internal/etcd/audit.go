@@ -37,7 +37,8 @@ func (a auditor) note(who command.Caller, request any, err error) {
 }
 
 // changeOf returns the names and values, in turn, that describe a request in the audit log; nil if it changes nothing.
-// Requests that become commands are logged anyway, so the fields are those that internal/audit has for the command.
+// Requests that become commands are logged anyway, so the fields are those that internal/server/audit has for the
+// command.
 func changeOf(request any) []string {
 	switch r := request.(type) {
 	case *pb.PutRequest:

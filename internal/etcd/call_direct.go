@@ -14,7 +14,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/etcd/rpc"
-	"github.com/okapi-kv/okapi/internal/rounds"
+	"github.com/okapi-kv/okapi/internal/support/rounds"
 )
 
 // direct serves calls that wait for nothing but the log or a read round, without a goroutine for each. The goroutine

@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/okapi-kv/okapi/internal/etcd/rpc"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // wireMessage is an encoded message. Its parts may be shared with other messages, so they must not be changed.

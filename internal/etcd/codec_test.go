@@ -18,8 +18,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/proptest"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/testkit/proptest"
 )
 
 func newCodec() codec { return codec{telemetry.NewMetrics(telemetry.Labels{})} }

@@ -4,7 +4,7 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // tooManyClients is the reason that a client above the connection limit gets.

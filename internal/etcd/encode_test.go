@@ -10,9 +10,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/invariant"
-	"github.com/okapi-kv/okapi/internal/proptest"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/testkit/proptest"
 )
 
 // TestEncodedAnswersAreThoseOfTheMessages draws results, and compares their encoded answers with protobuf's.

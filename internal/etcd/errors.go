@@ -10,7 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // etcd's clients compare the texts of errors. So where etcd has the same error, the text comes from its package

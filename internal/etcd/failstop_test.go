@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
 )
 
 // A failed assertion in an HTTP handler ends the process, and the output names the assertion and its place.

@@ -18,10 +18,10 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/okapi-kv/okapi/internal/auth"
-	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // fakeReplica is a cluster of one without a log: a real state machine behind a mutex. A test can script results that

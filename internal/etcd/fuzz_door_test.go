@@ -16,7 +16,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/etcd/rpc"
-	"github.com/okapi-kv/okapi/internal/ports"
+	"github.com/okapi-kv/okapi/internal/support/ports"
 )
 
 // FuzzDetection passes any first bytes of a connection to the detection of its protocol. No bytes may be lost, and a

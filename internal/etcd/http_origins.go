@@ -13,7 +13,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // access decides which web pages may use the client ports from a browser (etcd: accessController in

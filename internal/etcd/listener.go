@@ -13,10 +13,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/budget"
-	"github.com/okapi-kv/okapi/internal/clock"
-	"github.com/okapi-kv/okapi/internal/ports"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/budget"
+	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/ports"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // preface is the first bytes of every HTTP/2 connection (RFC 9113, 3.4), and so of every gRPC connection. No HTTP/1

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/okapi-kv/okapi/internal/etcd/rpc"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // Backup is a database file of etcd's, with the data that an etcd in the place of this member would have.

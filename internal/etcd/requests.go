@@ -9,7 +9,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/etcd/recipepb"
-	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
 )
 
 // Requests returns what each gRPC call requires, by its full name. The JSON gateway makes the same calls.

@@ -23,15 +23,15 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/okapi-kv/okapi/internal/auth"
-	"github.com/okapi-kv/okapi/internal/budget"
-	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/etcd/recipepb"
 	"github.com/okapi-kv/okapi/internal/etcd/rpc"
-	"github.com/okapi-kv/okapi/internal/invariant"
-	"github.com/okapi-kv/okapi/internal/ports"
-	"github.com/okapi-kv/okapi/internal/rounds"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/budget"
+	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
+	"github.com/okapi-kv/okapi/internal/support/ports"
+	"github.com/okapi-kv/okapi/internal/support/rounds"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // Options configure a Server. A comment that ends with a value names the default for zero.

@@ -11,8 +11,8 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
-	"github.com/okapi-kv/okapi/internal/ports"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/ports"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // ApplicationProtocols returns the protocols of client ports with TLS, the preferred one first, for

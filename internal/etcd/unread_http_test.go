@@ -9,8 +9,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/okapi-kv/okapi/internal/budget"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/support/budget"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // TestHTTPAnswersPay checks that unread HTTP answers count in the memory for all clients, over HTTP/1.1 and HTTP/2, and

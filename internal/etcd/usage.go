@@ -3,7 +3,7 @@ package etcd
 import (
 	"sync"
 
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // Usage is what clients use of a server at one moment.

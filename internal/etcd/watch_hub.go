@@ -6,9 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/core/watch"
+	"github.com/okapi-kv/okapi/internal/support/clock"
 )
 
 // hub tells etcd watches that there is something to read.

@@ -16,8 +16,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/core/watch"
-	"github.com/okapi-kv/okapi/internal/proptest"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/proptest"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // history is what really happened: the events of each revision, in order, with the previous values.

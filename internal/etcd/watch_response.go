@@ -7,9 +7,9 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/watch"
 	"github.com/okapi-kv/okapi/internal/etcd/rpc"
+	"github.com/okapi-kv/okapi/internal/support/clock"
 )
 
 // fragmentOverheadBytes is how much larger than a request a response may be before it is split

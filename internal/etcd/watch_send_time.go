@@ -3,8 +3,8 @@ package etcd
 import (
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/clock"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // measure measures how long a stream takes to send something. Reading the clock costs as much as sending a small event.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/clock"
+	"github.com/okapi-kv/okapi/internal/support/clock"
 )
 
 // slowClock advances by a second each time it is read.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
+	"github.com/okapi-kv/okapi/internal/support/clock"
 )
 
 // applierJob is an Apply, or an Append whose snapshot is to be installed.

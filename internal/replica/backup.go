@@ -5,9 +5,9 @@ import (
 	"errors"
 	"io"
 
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
-	"github.com/okapi-kv/okapi/internal/snapshot"
 )
 
 // Point implements backup.Member.

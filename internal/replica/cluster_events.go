@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
+	"github.com/okapi-kv/okapi/internal/support/clock"
 )
 
 // clusterEvents logs the events of the cluster: a new leader, a lost quorum, and changes of members. Each event is one

@@ -12,7 +12,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // newStory returns a story that names members n1, n2 and so on, and what it has told since the last call of said.

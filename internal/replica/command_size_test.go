@@ -6,7 +6,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
-	"github.com/okapi-kv/okapi/internal/transport"
+	"github.com/okapi-kv/okapi/internal/replica/transport"
 )
 
 // What counts is the size of a command and not the estimate, which is many times that for a txn of small operations.

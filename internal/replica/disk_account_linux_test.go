@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/effort"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // All sizes are a sixteenth of the defaults.

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
+	"github.com/okapi-kv/okapi/internal/support/clock"
 )
 
 // diskMonitor watches the free space on this member's disk. It tells the Node when the disk becomes low, and when it

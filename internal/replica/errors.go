@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // errBusy refuses a snapshot while another one is being stored.

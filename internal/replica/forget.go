@@ -6,8 +6,8 @@ import (
 	"math"
 	"sync/atomic"
 
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
-	"github.com/okapi-kv/okapi/internal/snapshot"
 )
 
 // eraser removes the files that may have a forgotten value (docs/adr/0026).

@@ -6,9 +6,9 @@ import (
 	"os"
 	"testing"
 
-	datadir "github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/wal"
+	"github.com/okapi-kv/okapi/internal/disk/wal"
+	datadir "github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 var keepLevel = flag.Uint64("keep.level", 0, "the feature level whose data directory TestKeepDescription describes")

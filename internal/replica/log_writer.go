@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
+	"github.com/okapi-kv/okapi/internal/support/clock"
 )
 
 // writerJob is an Append for the writer. queued is when the writer got it, if it has entries.

@@ -16,11 +16,11 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
+	"github.com/okapi-kv/okapi/internal/disk/wal"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
-	"github.com/okapi-kv/okapi/internal/snapshot"
-	"github.com/okapi-kv/okapi/internal/vfs"
-	"github.com/okapi-kv/okapi/internal/wal"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // legacy is a data directory that a former okapi wrote: that of the first of three members that were started as

@@ -8,8 +8,8 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/invariant"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // raftLogger writes raft's messages to a log. Raft reports broken invariants through Panic and Fatal.

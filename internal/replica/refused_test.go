@@ -13,7 +13,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // TestRefusedCommands: a client whose command is not taken gets the reason, the audit log is told of it too, and the

@@ -10,14 +10,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/goleak"
 
-	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
-	"github.com/okapi-kv/okapi/internal/telemetry"
-	"github.com/okapi-kv/okapi/internal/transport"
-	"github.com/okapi-kv/okapi/internal/vfs"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/replica/transport"
+	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // A client that gives up a read takes it back: without a leader, reads that nobody waits for would gather for ever.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // A member that does not serve yet says what it waits for.

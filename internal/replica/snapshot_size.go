@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/replica/apply"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // snapshotSize is the size that a snapshot would have had at an entry. One above the reserve is only a lower bound.

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
-	"github.com/okapi-kv/okapi/internal/snapshot"
 )
 
 // ErrReload ends a member whose state was wrong, when it has the state of another member in a snapshot on its disk.

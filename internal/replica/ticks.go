@@ -3,7 +3,7 @@ package replica
 import (
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/clock"
+	"github.com/okapi-kv/okapi/internal/support/clock"
 )
 
 // tickTimer times the ticks. No tick is shorter than it should be. A time.Ticker would make short ones: after a pause

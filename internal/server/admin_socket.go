@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/etcd"
 )

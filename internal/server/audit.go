@@ -4,12 +4,12 @@ import (
 	"context"
 	"os"
 
-	"github.com/okapi-kv/okapi/internal/audit"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/server/audit"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // openAudit opens the audit log, if --audit-log is set, and makes the replica report each change to it. If the file

@@ -13,12 +13,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/etcdfile"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // Opening the data directory of a member as a backup changes nothing there, although a start would.
@@ -47,7 +47,7 @@ func TestOpenBackupWritesNothing(t *testing.T) {
 // TestOpenBackups: an etcd's database needs no hash for reading. A backup shows its data and refuses all changes. A
 // member that runs is named as the reason why its data cannot be opened.
 func TestOpenBackups(t *testing.T) {
-	o, notes, err := OpenBackup(config.Backup{Path: etcdfile.Database("../etcdfile/testdata/stopped")})
+	o, notes, err := OpenBackup(config.Backup{Path: etcdfile.Database("../interop/etcdfile/testdata/stopped")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +91,7 @@ func TestOpenBackups(t *testing.T) {
 // use them.
 func TestExport(t *testing.T) {
 	dir, backup := t.TempDir()+"/data", t.TempDir()+"/everything.backup"
-	must(t, Restore(load(t, "data-dir="+dir), config.Backup{Path: "../zkfile/testdata/version-2/snapshot.0.gz"}, io.Discard))
+	must(t, Restore(load(t, "data-dir="+dir), config.Backup{Path: "../interop/zkfile/testdata/version-2/snapshot.0.gz"}, io.Discard))
 	original, err := readMember(dir)
 	must(t, err)
 	snapshots, err := filepath.Glob(dir + "/snap/*") // A backup has the format of a member's snapshots.

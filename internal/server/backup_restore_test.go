@@ -19,16 +19,16 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/etcdfile"
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
+	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
-	"github.com/okapi-kv/okapi/internal/snapshot"
-	"github.com/okapi-kv/okapi/internal/transport"
-	"github.com/okapi-kv/okapi/internal/vfs"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/replica/transport"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // snapshotOf writes a snapshot of etcd with some keys.
@@ -159,7 +159,7 @@ func TestImport(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		text := "dataDir=" + dir + "\nclientPortAddress=127.0.0.1\nclientPort=" + strings.TrimPrefix(freeAddress(t), "127.0.0.1:") + "\nadmin.enableServer=false\n" + c.servers
-		err := errors.Join(os.CopyFS(dir, os.DirFS("../zkfile/testdata")), os.WriteFile(dir+"/myid", []byte(c.number), 0o600), os.WriteFile(dir+"/zoo.cfg", []byte(text), 0o600))
+		err := errors.Join(os.CopyFS(dir, os.DirFS("../interop/zkfile/testdata")), os.WriteFile(dir+"/myid", []byte(c.number), 0o600), os.WriteFile(dir+"/zoo.cfg", []byte(text), 0o600))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -248,7 +248,7 @@ func TestRestoredHasData(t *testing.T) {
 // error says what to do.
 func TestPackedBackups(t *testing.T) {
 	for _, name := range []string{"snapshot.0.gz", "snapshot.19.snappy"} {
-		if m, _, err := readBackup(config.Backup{Path: "../zkfile/testdata/version-2/" + name}); err != nil || state.Count(m.View()).Nodes == 0 {
+		if m, _, err := readBackup(config.Backup{Path: "../interop/zkfile/testdata/version-2/" + name}); err != nil || state.Count(m.View()).Nodes == 0 {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -316,7 +316,7 @@ func TestReadWithoutIdentity(t *testing.T) {
 // TestEtcdWithoutLog: the data directory of an etcd that has lost its log is refused, with the way to do without.
 func TestEtcdWithoutLog(t *testing.T) {
 	dir := t.TempDir()
-	if err := errors.Join(os.CopyFS(dir, os.DirFS("../etcdfile/testdata/stopped")), os.RemoveAll(dir+"/member/wal")); err != nil {
+	if err := errors.Join(os.CopyFS(dir, os.DirFS("../interop/etcdfile/testdata/stopped")), os.RemoveAll(dir+"/member/wal")); err != nil {
 		t.Fatal(err)
 	}
 	want := ": to do without it, restore " + etcdfile.Database(dir) + " with --skip-hash-check; if that etcd was killed, its last writes are missing then"

@@ -5,13 +5,13 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/okapi-kv/okapi/internal/api"
-	"github.com/okapi-kv/okapi/internal/bucket"
-	"github.com/okapi-kv/okapi/internal/clock"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/disk/bucket"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
 	"github.com/okapi-kv/okapi/internal/server/host"
-	"github.com/okapi-kv/okapi/internal/telemetry"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // makeBackups returns what makes the backups of --backup-to.

@@ -15,7 +15,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/etcd"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // readIndexTimeout is how long a backup waits to learn from the leader which entries it must contain.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/okapi-kv/okapi/internal/bucket"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/disk/bucket"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
 )
 

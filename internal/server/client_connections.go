@@ -1,8 +1,8 @@
 package server
 
 import (
-	"github.com/okapi-kv/okapi/internal/budget"
 	"github.com/okapi-kv/okapi/internal/server/host"
+	"github.com/okapi-kv/okapi/internal/support/budget"
 )
 
 const (

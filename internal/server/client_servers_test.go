@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/clock"
 )
 
 // compactor compacts the history of plain keys automatically, while its member leads. It follows etcd's rules

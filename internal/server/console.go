@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/okapi-kv/okapi/internal/console"
+	"github.com/okapi-kv/okapi/internal/admin/console"
 )
 
 // describeToConsole returns what the console knows before a login. Everybody who reaches the port may read it.

@@ -16,17 +16,17 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/etcdfile"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // ofEtcd returns a copy of the data directory of a real etcd, and the flags for starting in its place.
 func ofEtcd(t *testing.T, address string) (dir string, flags []string) {
 	t.Helper()
 	dir = t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("../etcdfile/testdata/stopped")); err != nil {
+	if err := os.CopyFS(dir, os.DirFS("../interop/etcdfile/testdata/stopped")); err != nil {
 		t.Fatal(err)
 	}
 	return dir, []string{"data-dir=" + dir, "name=n1", "listen-client-urls=http://" + address, "listen-zookeeper=", "listen-peer-urls=http://" + freeAddress(t)}
@@ -98,7 +98,7 @@ func TestTakeOver(t *testing.T) {
 func TestTakeOverRefused(t *testing.T) {
 	t.Parallel()
 	dir, flags := ofEtcd(t, freeAddress(t))
-	older, err := os.ReadFile("../etcdfile/testdata/older.db")
+	older, err := os.ReadFile("../interop/etcdfile/testdata/older.db")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,9 +13,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/zkfile"
+	"github.com/okapi-kv/okapi/internal/interop/zkfile"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 // requireStopped returns an error if a server of the ZooKeeper whose files are to be read still runs. Its later writes

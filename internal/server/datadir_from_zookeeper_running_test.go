@@ -42,7 +42,7 @@ func answering(t *testing.T, answer string) (port string) {
 func TestImportWhileOthersRun(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	must(t, os.CopyFS(dir, os.DirFS("../zkfile/testdata")))
+	must(t, os.CopyFS(dir, os.DirFS("../interop/zkfile/testdata")))
 	must(t, os.WriteFile(dir+"/myid", []byte("1"), 0o600))
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // The kernel accepts connections, and nobody reads or answers.
 	if err != nil {

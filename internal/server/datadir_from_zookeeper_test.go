@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // TestZooKeeperRunsAgain: a member whose data were imported does not start if the ZooKeeper has written since. The
@@ -20,7 +20,7 @@ func TestZooKeeperRunsAgain(t *testing.T) {
 	t.Parallel()
 	top := t.TempDir()
 	dir, logs := top+"/data", top+"/logs"
-	err := errors.Join(os.CopyFS(dir, os.DirFS("../zkfile/testdata")), os.MkdirAll(logs+"/version-2", 0o700))
+	err := errors.Join(os.CopyFS(dir, os.DirFS("../interop/zkfile/testdata")), os.MkdirAll(logs+"/version-2", 0o700))
 	for _, name := range []string{"log.1", "log.1a"} {
 		err = errors.Join(err, os.Rename(dir+"/version-2/"+name, logs+"/version-2/"+name))
 	}
@@ -77,7 +77,7 @@ func TestZooKeeperRunsAfterBackup(t *testing.T) {
 	t.Parallel()
 	dir, backup := t.TempDir(), t.TempDir()
 	zooFile := filepath.Join(dir, "zoo.cfg")
-	err := errors.Join(os.CopyFS(dir, os.DirFS("../zkfile/testdata")), os.CopyFS(backup, os.DirFS("../zkfile/testdata")), os.Remove(backup+"/version-2/log.1a"),
+	err := errors.Join(os.CopyFS(dir, os.DirFS("../interop/zkfile/testdata")), os.CopyFS(backup, os.DirFS("../interop/zkfile/testdata")), os.Remove(backup+"/version-2/log.1a"),
 		os.WriteFile(zooFile, []byte("dataDir="+dir+"\nclientPort=2181\n"), 0o600))
 	if err != nil {
 		t.Fatal(err)
@@ -122,7 +122,7 @@ func TestZooKeeperRunsBesideNewMember(t *testing.T) {
 	if err := errors.Join(m.makeDirectory(), m.lock.Close(), m.requireZooKeeperUnchanged()); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.CopyFS(dir, os.DirFS("../zkfile/testdata")); err != nil {
+	if err := os.CopyFS(dir, os.DirFS("../interop/zkfile/testdata")); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.requireZooKeeperUnchanged(); err == nil || !strings.Contains(err.Error(), "has run again") {
@@ -136,7 +136,7 @@ func TestImportWithoutNote(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	inTheWay := filepath.Join(dir, "okapi", cluster.ImportedFile)
-	if err := errors.Join(os.CopyFS(dir, os.DirFS("../zkfile/testdata")), os.MkdirAll(inTheWay, 0o700)); err != nil {
+	if err := errors.Join(os.CopyFS(dir, os.DirFS("../interop/zkfile/testdata")), os.MkdirAll(inTheWay, 0o700)); err != nil {
 		t.Fatal(err)
 	}
 	cfg, from := load(t, "data-dir="+dir+"/okapi", "listen-zookeeper="+freeAddress(t), "listen-client-urls="), config.Backup{Path: dir, InPlace: true}

@@ -11,7 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // TestDirectoryReplaced: a member starts empty, and then the real data appear at its path, as with a late mount. It

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/etcdfile"
+	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
 	"github.com/okapi-kv/okapi/internal/replica"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 // prepareDirectory opens and locks the data directory, if there is one. Before that, it converts the data of an etcd.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 // The folders of a data directory.

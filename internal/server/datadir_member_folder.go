@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/etcdfile"
+	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 // A member that runs in the place of an etcd keeps its data in the folder member/okapi of --data-dir. Earlier releases

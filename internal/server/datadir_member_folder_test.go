@@ -15,11 +15,11 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"github.com/okapi-kv/okapi/internal/clock"
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/etcdfile"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // likeEtcd returns flags for a member in the place of an etcd, without data.
@@ -80,7 +80,7 @@ func TestRestoredBesideOwnData(t *testing.T) {
 	wantValue(t, address, flags, "", "own")
 	restore := func(from string) {
 		for _, folder := range []string{"member/snap", "member/wal"} {
-			must(t, os.RemoveAll(filepath.Join(dir, folder)), os.CopyFS(filepath.Join(dir, folder), os.DirFS(filepath.Join("../etcdfile/testdata", from, folder))))
+			must(t, os.RemoveAll(filepath.Join(dir, folder)), os.CopyFS(filepath.Join(dir, folder), os.DirFS(filepath.Join("../interop/etcdfile/testdata", from, folder))))
 		}
 	}
 	restore("stopped")
@@ -121,7 +121,7 @@ func TestDiskIsFullForRestored(t *testing.T) {
 	dir, flags := likeEtcd(t, address)
 	wantValue(t, address, flags, "", "own")
 	for _, want := range []string{"own", "restored"} {
-		must(t, os.CopyFS(filepath.Join(dir, "member"), os.DirFS("../etcdfile/testdata/restored/member")))
+		must(t, os.CopyFS(filepath.Join(dir, "member"), os.DirFS("../interop/etcdfile/testdata/restored/member")))
 		if err := inPlace(t, fullFS{vfs.OS(), "okapi.next"}, flags).prepareDirectory(); !vfs.IsNoSpace(err) {
 			t.Errorf("without space: %v", err)
 		}
@@ -296,7 +296,7 @@ func TestEarlierLayoutBesideEtcd(t *testing.T) {
 	t.Parallel()
 	address := freeAddress(t)
 	dir, flags := earlier(t, address)
-	must(t, os.CopyFS(dir, os.DirFS("../etcdfile/testdata/stopped")))
+	must(t, os.CopyFS(dir, os.DirFS("../interop/etcdfile/testdata/stopped")))
 	note := filepath.Join(dir, "okapi.taken")
 	wantRefused(t, "cannot tell whether it has the latest data of the etcd", flags...)
 	etcd, err := etcdfile.ReadDirectory(dir, "", 0)

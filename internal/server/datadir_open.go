@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/disk/wal"
 	"github.com/okapi-kv/okapi/internal/replica"
-	"github.com/okapi-kv/okapi/internal/vfs"
-	"github.com/okapi-kv/okapi/internal/wal"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // openDisk reads the data. The data directory exists and is locked.

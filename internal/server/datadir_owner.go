@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // explainOwner adds the cause and the next step to an error, if a file or folder of the member belongs to another user.

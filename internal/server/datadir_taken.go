@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/okapi-kv/okapi/internal/etcdfile"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // TestLogOnADiskOfItsOwn: the log of a new member is put into --wal-dir, and stays there whatever the flag says later.

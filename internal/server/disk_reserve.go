@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // reserveShare is the part of a small disk that is kept free: one fourth. There, --disk-reserve would leave too little

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin"
-	"github.com/okapi-kv/okapi/internal/dns"
+	"github.com/okapi-kv/okapi/internal/admin/dns"
 )
 
 // dnsPortTries is how many free TCP ports are tried for port 0. The same number may be in use for UDP.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/follow"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
 )
 
 // etcdAccessWarnings says if this member lets clients in that the followed etcd may refuse.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/follow"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // CheckFollowed prints whether okapi can follow the ZooKeeper or etcd that the settings name, and with which flags. It

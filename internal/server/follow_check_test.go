@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/okapi-kv/okapi/internal/follow"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
 )
 
 // TestOtherPorts: okapi follow check recognizes the port for clients and an etcd where it wants the port for other

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/okapi-kv/okapi/internal/api"
-	"github.com/okapi-kv/okapi/internal/cluster"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/follow"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 var errCutoverDiskFull = errors.New("clients could not write here, because the disks of okapi are full: free space first")

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/follow"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
 )
 
 // etcdServers say where the followed etcd is: as the operator has named it, or nowhere.

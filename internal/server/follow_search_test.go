@@ -20,8 +20,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/okapi-kv/okapi/internal/api"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 var cutoverSeeds = flag.Uint64("cutover.seeds", 0, "run the searches of cutovers with all seeds up to this one")

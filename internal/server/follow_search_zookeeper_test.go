@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/certtest"
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/testkit/certtest"
 )
 
 // TestQuorumTLS: okapi accepts the certificate of a ZooKeeper's server only if that is trusted, and for its host. Many

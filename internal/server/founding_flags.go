@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 // foundingFlags returns the part of the configuration that founds a cluster.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 // A cluster may refuse a member for good: it was removed, or its data directory is an old copy. With --auto-join, such

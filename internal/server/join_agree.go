@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/transport"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/replica/transport"
 )
 
 // Founders agree on a random cluster id before they begin: see cluster.Acceptor. The messages travel with the questions

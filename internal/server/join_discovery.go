@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/discovery"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/server/discovery"
 )
 
 // discover finds the members of a new cluster if the flags do not list them, and sets --initial-cluster. A member with

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // TestFirstStartFails starts two new members, of which one finds its port in use. That one must not take part in the

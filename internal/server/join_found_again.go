@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 // Founders may lose their disks before the new cluster has its first leader. If a majority of the data directories is

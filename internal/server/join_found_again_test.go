@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // foundedBefore gives the third member a data directory with which it has founded a cluster with the others. That

@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/transport"
-	"github.com/okapi-kv/okapi/internal/vfs"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/replica/transport"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // A founder begins without the missing ones if the operator says so, or if another founder has begun. Neither counts

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica"
-	"github.com/okapi-kv/okapi/internal/transport"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/replica/transport"
 )
 
 // Members with restored data agree on a random cluster id at their first start, as members without data do: see

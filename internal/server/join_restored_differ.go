@@ -9,8 +9,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/etcdfile"
-	"github.com/okapi-kv/okapi/internal/transport"
+	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/replica/transport"
 )
 
 // Each server of a ZooKeeper ensemble imports its own data. They can differ, because the ZooKeepers have stopped one

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/transport"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/replica/transport"
 )
 
 // TestServersWithDifferentImports: two servers of three have imported the data of ZooKeepers that stopped one after the
@@ -27,7 +27,7 @@ func TestServersWithDifferentImports(t *testing.T) {
 	for i := range all[:2] {
 		s := &all[i]
 		s.configure(t, i+1, list)
-		err := os.CopyFS(s.dir, os.DirFS("../zkfile/testdata"))
+		err := os.CopyFS(s.dir, os.DirFS("../interop/zkfile/testdata"))
 		if i == 1 {
 			err = errors.Join(err, os.Remove(s.dir+"/version-2/log.1a"))
 		}

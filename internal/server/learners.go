@@ -9,16 +9,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/api"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/learners"
+	"github.com/okapi-kv/okapi/internal/interop/learners"
+	"github.com/okapi-kv/okapi/internal/interop/zkfile"
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/zk"
-	"github.com/okapi-kv/okapi/internal/zkfile"
 )
 
 // openObservers opens the ports for the servers of a ZooKeeper that follow this cluster.

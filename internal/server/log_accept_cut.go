@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // Repair makes a member trust the rest of its log after the end was cut off. The member must not run. It implements

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // TestRepair: a member whose log has lost its end trusts the rest of it after the repair.

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/transport"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/replica/transport"
 )
 
 // The servers of a ZooKeeper ensemble know each other by their numbers. Each server has the addresses in its own file,

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/certtest"
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/testkit/certtest"
 )
 
 // TestClientPorts: an http and an https URL with the same address share a port, except port 0, which is a new one each

@@ -5,8 +5,8 @@ import (
 	"net"
 	"slices"
 
+	"github.com/okapi-kv/okapi/internal/admin/console"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/console"
 )
 
 // printReady logs that clients are served. For a person at a terminal, it also prints how to connect. A log in JSON is

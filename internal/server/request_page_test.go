@@ -11,10 +11,10 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/etcd"
-	"github.com/okapi-kv/okapi/internal/goldenfile"
-	"github.com/okapi-kv/okapi/internal/pagetest"
+	"github.com/okapi-kv/okapi/internal/testkit/goldenfile"
+	"github.com/okapi-kv/okapi/internal/testkit/pagetest"
 	"github.com/okapi-kv/okapi/internal/zk"
-	"github.com/okapi-kv/okapi/internal/zkadmin"
+	"github.com/okapi-kv/okapi/internal/zk/zkadmin"
 )
 
 const requestsHead = `# Requests

@@ -4,10 +4,10 @@ import (
 	"encoding/binary"
 
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/disk/wal"
 	"github.com/okapi-kv/okapi/internal/etcd"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
-	"github.com/okapi-kv/okapi/internal/transport"
-	"github.com/okapi-kv/okapi/internal/wal"
+	"github.com/okapi-kv/okapi/internal/replica/transport"
 )
 
 // These are the sizes in bytes of the largest request that any flag allows, at each step through the program. Each step

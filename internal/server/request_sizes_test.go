@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/snapshot"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // The largest request that any flag allows gets through all steps, and the constants are not larger than necessary. See

@@ -13,12 +13,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/clock"
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/goldenfile"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/server/host"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/testkit/goldenfile"
 )
 
 // samples has valid values for settings for which sample finds none.

@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/memnet"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/memnet"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // simulatedTimeMax ends a simulated test that hangs. Members have tickers, so synctest never sees a deadlock.

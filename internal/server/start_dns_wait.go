@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 // The name of a host may be known only after a machine has started: Kubernetes names a pod a while later, and operators

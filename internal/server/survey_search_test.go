@@ -12,9 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/cluster"
-	"github.com/okapi-kv/okapi/internal/effort"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 var operatorSeeds = flag.Uint64("operators.seeds", 0, "run TestOperatorEvents with all seeds up to this one")
@@ -225,7 +225,7 @@ func (s *operatorSearch) upgradeLayout(m *machine) {
 	s.down(m)
 	own := cluster.Directory{FS: vfs.OS(), Path: m.folder()}
 	must(s.t, own.MoveTo(cluster.Directory{FS: vfs.OS(), Path: m.disk}, own.OwnNames()))
-	must(s.t, os.CopyFS(m.disk, os.DirFS("../etcdfile/testdata/stopped")))
+	must(s.t, os.CopyFS(m.disk, os.DirFS("../interop/etcdfile/testdata/stopped")))
 	writeFile(s.t, filepath.Join(m.disk, "okapi.taken"), []byte("1\n"))
 	s.requireRefusal(m, "two versions of the data")
 	must(s.t, os.RemoveAll(filepath.Join(m.disk, "member")))

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/keystore"
+	"github.com/okapi-kv/okapi/internal/support/keystore"
 )
 
 // certificates are the TLS settings for one kind of link, as far as they come from files.

@@ -21,8 +21,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/certtest"
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/testkit/certtest"
 )
 
 // issuer signs the certificates of a test, and writes them to files.
@@ -126,9 +126,9 @@ func TestCertificatesAreRenewed(t *testing.T) {
 
 // Java's key and trust stores of a ZooKeeper can be used as they are.
 func TestStoresOfJava(t *testing.T) {
-	own := namedFile{"peer-cert-file", "../keystore/testdata/own.jks", "open sesame"}
+	own := namedFile{"peer-cert-file", "../support/keystore/testdata/own.jks", "open sesame"}
 	c := &certificates{
-		cert: own, key: own, authorities: namedFile{"peer-trusted-ca-file", "../keystore/testdata/trusted.p12", "open sesame"},
+		cert: own, key: own, authorities: namedFile{"peer-trusted-ca-file", "../support/keystore/testdata/trusted.p12", "open sesame"},
 		base: &tls.Config{MinVersion: tls.VersionTLS13}, log: slog.New(slog.DiscardHandler),
 	}
 	if err := c.load(); err != nil {
@@ -181,7 +181,7 @@ func TestBadCertificates(t *testing.T) {
 		{"no certificate", func(c *certificates) { c.cert.name = junk }, "--cert-file " + junk + " and --key-file " + key + " cannot be used"},
 		{"no file", func(c *certificates) { c.cert.name = junk + "x" }, "--cert-file: open " + junk + "x: no such file or directory: name a file"},
 		{"another password", func(c *certificates) {
-			c.cert = namedFile{"cert-file", "../keystore/testdata/own.jks", "sesame"}
+			c.cert = namedFile{"cert-file", "../support/keystore/testdata/own.jks", "sesame"}
 			c.key = c.cert
 		}, "--cert-file ../keystore/testdata/own.jks cannot be used: read JKS store"},
 		{"no authorities", func(c *certificates) { c.authorities = namedFile{flag: "trusted-ca-file", name: junk} }, "--trusted-ca-file " + junk + " holds no certificate"},

@@ -11,8 +11,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"github.com/okapi-kv/okapi/internal/certtest"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/testkit/certtest"
 )
 
 // TestCertificateEndsByPort: each port reports when its own certificate expires, also after the files were replaced.

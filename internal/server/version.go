@@ -1,6 +1,6 @@
 package server
 
-import "github.com/okapi-kv/okapi/internal/telemetry"
+import "github.com/okapi-kv/okapi/internal/support/telemetry"
 
 // Version is the newest release of these sources. dev/release sets it.
 const Version = "0.1.0"

@@ -13,7 +13,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/zk"
-	"github.com/okapi-kv/okapi/internal/zkadmin"
+	"github.com/okapi-kv/okapi/internal/zk/zkadmin"
 )
 
 // listenForCommands opens the port of ZooKeeper's AdminServer, or returns nil. A zoo.cfg opens this port unless it says

@@ -21,11 +21,11 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/effort"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/interop/zkfile"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/internal/zk"
-	"github.com/okapi-kv/okapi/internal/zkadmin"
-	"github.com/okapi-kv/okapi/internal/zkfile"
+	"github.com/okapi-kv/okapi/internal/zk/zkadmin"
 )
 
 // adminCommand sends a command to the AdminServer, as the superuser.

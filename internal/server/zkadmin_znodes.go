@@ -11,9 +11,9 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/vfs"
-	"github.com/okapi-kv/okapi/internal/zkadmin"
-	"github.com/okapi-kv/okapi/internal/zkfile"
+	"github.com/okapi-kv/okapi/internal/interop/zkfile"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/zk/zkadmin"
 )
 
 // znodes are all znodes of the cluster, in the format of ZooKeeper's snapshots. It implements zkadmin.Tree.

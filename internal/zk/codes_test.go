@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 

@@ -3,8 +3,8 @@ package zk
 import (
 	"sync"
 
-	"github.com/okapi-kv/okapi/internal/budget"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/budget"
 )
 
 // defaultMaxEventBytes is how many bytes of events may wait for one client.

@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/budget"
-	"github.com/okapi-kv/okapi/internal/ports"
+	"github.com/okapi-kv/okapi/internal/support/budget"
+	"github.com/okapi-kv/okapi/internal/support/ports"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 

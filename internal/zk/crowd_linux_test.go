@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/watch"
-	"github.com/okapi-kv/okapi/internal/ports"
+	"github.com/okapi-kv/okapi/internal/support/ports"
 )
 
 // BenchmarkEventFloor is the time that the system needs to send an event to each of 4,000 clients on this machine. No

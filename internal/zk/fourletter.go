@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/invariant"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // Four-letter words are ZooKeeper's commands for operators (org.apache.zookeeper.server.command). A connection begins

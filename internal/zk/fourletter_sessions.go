@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // dump lists the sessions, their ephemeral nodes, and when connections are closed if their clients stay silent.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/core/watch"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // Like ZooKeeper's, these words show only data watches, with persistent and recursive ones among them

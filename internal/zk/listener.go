@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/ports"
+	"github.com/okapi-kv/okapi/internal/support/ports"
 )
 
 // Pauses after accept has failed for lack of resources.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // monitoringTools has the figures that each tool reads by name, from mntr or from the AdminServer's command monitor,

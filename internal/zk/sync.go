@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/rounds"
+	"github.com/okapi-kv/okapi/internal/support/rounds"
 )
 
 // syncTimeout bounds one round, which is one call of ReadIndex. If a round fails, the connections whose syncs were part

@@ -12,7 +12,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/ports"
+	"github.com/okapi-kv/okapi/internal/support/ports"
 )
 
 // portConn is a connection to a port that takes TLS. Its first byte shows whether the client uses TLS. Nothing is sent

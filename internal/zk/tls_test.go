@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/certtest"
+	"github.com/okapi-kv/okapi/internal/testkit/certtest"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 

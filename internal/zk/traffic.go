@@ -3,7 +3,7 @@ package zk
 import (
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/budget"
+	"github.com/okapi-kv/okapi/internal/support/budget"
 )
 
 // unread counts the replies that a client has not read, in the memory that all clients share. If a reply does not fit,

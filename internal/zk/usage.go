@@ -1,6 +1,6 @@
 package zk
 
-import "github.com/okapi-kv/okapi/internal/telemetry"
+import "github.com/okapi-kv/okapi/internal/support/telemetry"
 
 // Usage is what the clients of a server use at one moment.
 type Usage struct {

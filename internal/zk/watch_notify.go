@@ -8,7 +8,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/core/watch"
-	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 

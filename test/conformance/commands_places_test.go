@@ -16,7 +16,7 @@ import (
 	"github.com/go-zookeeper/zk"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/okapi-kv/okapi/internal/terminaltest"
+	"github.com/okapi-kv/okapi/internal/testkit/terminaltest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 

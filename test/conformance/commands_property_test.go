@@ -15,8 +15,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"github.com/okapi-kv/okapi/internal/api"
-	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 var commandSeeds = flag.Uint64("commands.seeds", 20, "how many seeds TestCommandsHoldToTheirPlans runs at each kind of server")

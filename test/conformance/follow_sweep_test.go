@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/effort"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -95,7 +95,7 @@ func TestCutoverSweep(t *testing.T) {
 
 // buildWithPauses builds an okapi that connects to $STEP_ADDRESS before each step, and waits until that is closed.
 func buildWithPauses(t *testing.T) string {
-	const file, check = "internal/follow/cutover.go", "checkTerm() (err error) {\n"
+	const file, check = "internal/interop/follow/cutover.go", "checkTerm() (err error) {\n"
 	text, err := os.ReadFile("../../" + file)
 	succeed(t, err)
 	return harness.BuildBroken(t, file, string(text), strings.NewReplacer("import (", `import ("net"; "os"`, check, check+`

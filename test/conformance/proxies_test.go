@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/pagetest"
+	"github.com/okapi-kv/okapi/internal/testkit/pagetest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 

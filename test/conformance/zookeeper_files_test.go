@@ -16,13 +16,13 @@ import (
 	"github.com/go-zookeeper/zk"
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
-// zookeeperFiles makes the test data of internal/zkfile:
+// zookeeperFiles makes the test data of internal/interop/zkfile:
 //
-//	cd test && go test ./conformance -run TestBackupFromZooKeeper -zookeeper-files ../../internal/zkfile/testdata
+//	cd test && go test ./conformance -run TestBackupFromZooKeeper -zookeeper-files ../../internal/interop/zkfile/testdata
 var zookeeperFiles = flag.String("zookeeper-files", "", "an empty folder for files of the real ZooKeeper, and for what it shows of them")
 
 // TestBackupFromZooKeeper kills a real ZooKeeper again and again, starts a cluster of okapi with its files each time,

@@ -129,7 +129,7 @@ func TestHiddenTab(t *testing.T) {
 func checkAccessibility(p *page, what string) {
 	p.t.Helper()
 	if !evaluate[bool](p, "!!window.axe") {
-		axe, err := os.ReadFile("../../internal/console/web/node_modules/axe-core/axe.min.js")
+		axe, err := os.ReadFile("../../internal/admin/console/web/node_modules/axe-core/axe.min.js")
 		require(p.t, err == nil, "no axe-core: run dev/console")
 		p.run(string(axe))
 	}

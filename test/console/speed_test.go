@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 var measure = flag.Bool("console.measure", false, "measure how long the first view and clicks take")

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // onlyLoopback is an access list that lets the page in, and differs from that of the parent.

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/pagetest"
+	"github.com/okapi-kv/okapi/internal/testkit/pagetest"
 )
 
 var languages = flag.Bool("embed.languages", false, "also run the examples for Java, Python and Node.js, which download libraries")

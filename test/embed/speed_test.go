@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/embed"
-	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // The promises, for an idle machine.

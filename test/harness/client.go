@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // clientTimeout is the time limit for one run of a client. It is longer than that of okapi's own commands, which say

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // Cluster is a set of members on this machine. Each is a process with its own folder and ports.

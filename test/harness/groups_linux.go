@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/cgrouptest"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/cgrouptest"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // TryGroups returns why Exhaust and Starve would fail on this machine, or nil.

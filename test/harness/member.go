@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // Member is one server, of okapi or of the real etcd or ZooKeeper. It keeps its folder and ports when the process is

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/testcache"
+	"github.com/okapi-kv/okapi/internal/testkit/testcache"
 )
 
 // packageSets has all that tests install with pip and npm, by name.

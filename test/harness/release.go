@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/testcache"
+	"github.com/okapi-kv/okapi/internal/testkit/testcache"
 )
 
 // The commits that operators run: the newest of feature levels 2, 4, 5, 6, 7 and 8.

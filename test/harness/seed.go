@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"flag"
 
-	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // seedsPerDraw is more than any test uses in one run, so two draws share no seed.

@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-const examplesFolder = "../../internal/kubernetes/testdata"
+const examplesFolder = "../../internal/admin/kubernetes/testdata"
 
 // TestExamples compares the stored objects that okapi's own tests use with what Kubernetes' types make of their YAML.
 func TestExamples(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/effort"
-	"github.com/okapi-kv/okapi/internal/kubernetes"
+	"github.com/okapi-kv/okapi/internal/admin/kubernetes"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"k8s.io/apimachinery/pkg/api/apitesting/fuzzer"
 	metafuzzer "k8s.io/apimachinery/pkg/apis/meta/fuzzer"
 	"k8s.io/apimachinery/pkg/runtime"

@@ -18,9 +18,9 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 )
 
-var update = flag.Bool("update", false, "Write the types into internal/kubernetes, and the objects of its tests.")
+var update = flag.Bool("update", false, "Write the types into internal/admin/kubernetes, and the objects of its tests.")
 
-const typesFile = "../../internal/kubernetes/types.txt"
+const typesFile = "../../internal/admin/kubernetes/types.txt"
 
 // TestTypes compares the types that okapi knows with those of Kubernetes.
 func TestTypes(t *testing.T) {

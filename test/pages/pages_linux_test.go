@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/pagetest"
+	"github.com/okapi-kv/okapi/internal/testkit/pagetest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -44,7 +44,7 @@ var scenes = map[string]map[string]string{
 		"restore-member": `mkdir n1; cp everything.backup n1; cd n1`,
 		"from-etcd": `cd "$home"; stop; machine 4; mkdir -p /var/lib/zookeeper; echo "10.0.0.4 old-etcd" >>/etc/hosts; etcd --listen-client-urls http://10.0.0.4:2379 --advertise-client-urls http://10.0.0.4:2379
 			etcdctl put a 1; rm -rf restored.data; unset ETCDCTL_ENDPOINTS`,
-		"from-zookeeper": `stop; cp -r "$root/internal/zkfile/testdata/version-2" /var/lib/zookeeper/`,
+		"from-zookeeper": `stop; cp -r "$root/internal/interop/zkfile/testdata/version-2" /var/lib/zookeeper/`,
 		"to-zookeeper":   `stop; rm -r okapi.data; okapi serve`, // Access lists protect some of the znodes before.
 		"to-etcd":        `stop; okapi serve; etcdctl snapshot save backup.db; stop`,
 	},

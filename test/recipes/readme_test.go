@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/pagetest"
+	"github.com/okapi-kv/okapi/internal/testkit/pagetest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 

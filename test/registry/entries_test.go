@@ -17,8 +17,8 @@ import (
 	"go.etcd.io/etcd/client/v3/naming/endpoints"
 	"go.uber.org/zap"
 
-	"github.com/okapi-kv/okapi/internal/pagetest"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/pagetest"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/recipes"
 	"github.com/okapi-kv/okapi/recipes/registry"
 	"github.com/okapi-kv/okapi/test/harness"

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/effort"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 	"github.com/okapi-kv/okapi/test/robustness/check"
 )

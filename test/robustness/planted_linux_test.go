@@ -43,5 +43,5 @@ func withoutSyncs(t *testing.T) (program string) {
 	t.Helper()
 	const before = "	if err := s.file.Sync(); err != nil {\n"
 	const after = "	sync := s.file.Sync\n	if h.sequence > 100 {\n		sync = func() error { return nil }\n	}\n	if err := sync(); err != nil {\n"
-	return harness.BuildBroken(t, "internal/wal/sync.go", before, after)
+	return harness.BuildBroken(t, "internal/disk/wal/sync.go", before, after)
 }

@@ -9,7 +9,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // answerTimeout is how long a server may take for an answer.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // server is one of the two servers. Its own client prepares it, asks for its zxid, and cleans up.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 

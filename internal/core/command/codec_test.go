@@ -13,8 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/okapi-kv/okapi/internal/goldenfile"
-	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
+	"github.com/okapi-kv/okapi/internal/testkit/goldenfile"
 )
 
 // TestKinds checks that every kind has a name, a sample and an implementation.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
 )
 
 // Flag bits of the fields of commands.

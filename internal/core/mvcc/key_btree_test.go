@@ -9,8 +9,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/okapi-kv/okapi/internal/effort"
-	"github.com/okapi-kv/okapi/internal/proptest"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/proptest"
 )
 
 type testIndex struct {

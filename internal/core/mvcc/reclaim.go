@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/core/arena"
-	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
 )
 
 // Floor returns the lowest revision that can be read.

@@ -1,6 +1,6 @@
 package mvcc
 
-import "github.com/okapi-kv/okapi/internal/invariant"
+import "github.com/okapi-kv/okapi/internal/support/invariant"
 
 // Space is one key space, with one writer. Readers can run at the same time, but not during a method that changes the
 // Space: Write, Update, Insert, Delete, InsertTombstone, Rollback, SetFloor, Reclaim, ReclaimAtFloor, Load, LoadDone,

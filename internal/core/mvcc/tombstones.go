@@ -3,7 +3,7 @@ package mvcc
 import (
 	"sort"
 
-	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
 )
 
 // Tombstones are tombstones for many keys, made before the keys are deleted. Link then has the effect of Delete for

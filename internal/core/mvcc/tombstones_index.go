@@ -3,7 +3,7 @@ package mvcc
 import (
 	"math/bits"
 
-	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
 )
 
 // clearLive notes in the index that the keys of some tombstones are deleted. It searches once for each leaf, and finds

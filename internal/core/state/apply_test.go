@@ -7,7 +7,7 @@ import (
 	"weak"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
 )
 
 func TestNotBootstrapped(t *testing.T) {

@@ -1,7 +1,7 @@
 package state
 
 import (
-	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
 )
 
 // linkedPerKey is how many prepared tombstones count as one key of a step. Linking that many takes about as long as

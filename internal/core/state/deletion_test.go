@@ -10,8 +10,8 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/mvcc"
-	"github.com/okapi-kv/okapi/internal/effort"
-	"github.com/okapi-kv/okapi/internal/proptest"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/proptest"
 )
 
 // twins are two machines that apply the same commands. Only one of them prepares deletions.

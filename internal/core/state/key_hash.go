@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/core/mvcc"
-	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
 )
 
 // KVHash is the answer to etcd's HashKV.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // writing is a client whose commands are applied step by step, while others read.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // The floor of the tree follows the logged time, whatever etcd compacts.

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/proptest"
+	"github.com/okapi-kv/okapi/internal/testkit/proptest"
 )
 
 // TestTreeInvariants sends random commands through both protocols, and checks after each what must always hold. It

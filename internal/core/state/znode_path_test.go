@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/okapi-kv/okapi/internal/proptest"
+	"github.com/okapi-kv/okapi/internal/testkit/proptest"
 )
 
 func TestValidPath(t *testing.T) {

@@ -3,7 +3,7 @@ package watch
 import (
 	"errors"
 
-	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
 )
 
 // ErrCompacted says that the next revision of a cursor is below the floor of the history. Changes are lost, and the

@@ -3,7 +3,7 @@ package watch
 import (
 	"strings"
 
-	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
 )
 
 // Span is a set of keys in etcd's form (rpc.proto, WatchCreateRequest). If End is empty, it is Key alone. If End is

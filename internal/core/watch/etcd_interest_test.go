@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/okapi-kv/okapi/internal/proptest"
+	"github.com/okapi-kv/okapi/internal/testkit/proptest"
 )
 
 func TestSpanPrefix(t *testing.T) {

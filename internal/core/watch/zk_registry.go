@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
 )
 
 // ConnID identifies a client connection of this member. An id must not be reused while watches are registered for it.

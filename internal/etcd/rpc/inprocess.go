@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/okapi-kv/okapi/internal/budget"
+	"github.com/okapi-kv/okapi/internal/support/budget"
 )
 
 // Local calls the services of a Server from inside the process, as a grpc.ClientConn does from outside. The calls use

@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/net/http2"
 
-	"github.com/okapi-kv/okapi/internal/budget"
+	"github.com/okapi-kv/okapi/internal/support/budget"
 )
 
 // connMemory counts the memory of a connection, except for that of its send budgets. The mutex of the connection guards

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/net/http2"
 
-	"github.com/okapi-kv/okapi/internal/budget"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/support/budget"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // madeAnswer counts how many answers are encoded.

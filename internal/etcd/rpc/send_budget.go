@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
-	"github.com/okapi-kv/okapi/internal/budget"
+	"github.com/okapi-kv/okapi/internal/support/budget"
 )
 
 // SmallBytes is the size of the largest small message. Small messages need no place in the send budget, so a client

@@ -20,8 +20,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/okapi-kv/okapi/internal/effort"
-	"github.com/okapi-kv/okapi/internal/waittest"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // newTestConn returns a connection that nobody reads or writes.

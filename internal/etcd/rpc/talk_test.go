@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/okapi-kv/okapi/internal/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // talk is a client that makes many calls at once and keeps all rules. It sends no more than it may, and checks that the

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/snapshot"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // TestLongHistoryIsReadInPieces: to read a snapshot takes the memory of what is in it, and little more, though all of

@@ -3,7 +3,7 @@ package apply
 import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // Counts are operations of etcd's API that were applied. Each operation of a txn counts, and the txn itself only if it

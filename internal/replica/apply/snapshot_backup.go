@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/snapshot"
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 )
 
 // backupBuffer holds the beginning of a backup. That is written while the state is locked, and must not wait for a

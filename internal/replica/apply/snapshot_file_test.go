@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/snapshot"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // A disk that has room for two snapshots, and not for a third, takes new ones all the same: the older one goes. Were it

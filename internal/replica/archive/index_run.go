@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/snapshot"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // run is a file of an index. It has the format of a snapshot's file, with a state.Delta in each record. They are sorted

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/clock"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/snapshot"
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
+	"github.com/okapi-kv/okapi/internal/support/clock"
 )
 
 func (a *Archive) hasIndex() bool { return a.opts.Age > 0 && a.opts.Read != nil }

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
-	"github.com/okapi-kv/okapi/internal/snapshot"
 )
 
 // Span is the entries behind From, up to To. Of From, the file of a part has only the position and the time.

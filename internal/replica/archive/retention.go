@@ -3,7 +3,7 @@ package archive
 import (
 	"slices"
 
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // chainEntries limits the time of a replay, also if the log packs very well.

@@ -13,9 +13,9 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/okapi-kv/okapi/internal/bucket"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/disk/bucket"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"

@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/bucket"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/disk/bucket"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/bucket"
+	"github.com/okapi-kv/okapi/internal/disk/bucket"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
 )
 

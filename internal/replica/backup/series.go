@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/bucket"
+	"github.com/okapi-kv/okapi/internal/disk/bucket"
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
-	"github.com/okapi-kv/okapi/internal/snapshot"
 )
 
 // Place is where backups are.

@@ -13,10 +13,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/clock"
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
-	"github.com/okapi-kv/okapi/internal/snapshot"
+	"github.com/okapi-kv/okapi/internal/support/clock"
 )
 
 // Member is the member whose data are backed up.

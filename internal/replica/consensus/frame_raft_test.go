@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
-	"github.com/okapi-kv/okapi/internal/proptest"
+	"github.com/okapi-kv/okapi/internal/testkit/proptest"
 )
 
 // checkRaft finds out whether a message comes back from a frame as it was, and as the library decodes it.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/lessor"
+	"github.com/okapi-kv/okapi/internal/replica/lessor"
 )
 
 // TestFormerLeaderStartsAnew: a leader that learns of a newer one keeps nothing of its leadership, except the commands

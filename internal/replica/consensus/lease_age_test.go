@@ -8,8 +8,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/lessor"
-	"github.com/okapi-kv/okapi/internal/proptest"
+	"github.com/okapi-kv/okapi/internal/replica/lessor"
+	"github.com/okapi-kv/okapi/internal/testkit/proptest"
 )
 
 // reporting is a member whose leader the test plays.

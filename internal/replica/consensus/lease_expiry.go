@@ -2,7 +2,7 @@ package consensus
 
 import (
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/lessor"
+	"github.com/okapi-kv/okapi/internal/replica/lessor"
 )
 
 // expiriesMax is how many expiries go into one batch. When very many sessions and leases expire at once, clients must

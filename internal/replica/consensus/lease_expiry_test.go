@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/lessor"
+	"github.com/okapi-kv/okapi/internal/replica/lessor"
 )
 
 // TestExpiriesInBatches: sessions and leases that run out at the same time are ended in order and in parts. Then

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/lessor"
+	"github.com/okapi-kv/okapi/internal/replica/lessor"
 )
 
 // leaseLeader is the leader's part of keeping sessions and leases. Other members only follow the TTLs, in case they

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/okapi-kv/okapi/internal/lessor"
+	"github.com/okapi-kv/okapi/internal/replica/lessor"
 )
 
 // touchReporter is a member's part of keeping sessions and leases. It has the touches of its clients, and their

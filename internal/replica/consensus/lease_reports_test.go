@@ -3,7 +3,7 @@ package consensus
 import (
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/lessor"
+	"github.com/okapi-kv/okapi/internal/replica/lessor"
 )
 
 // TestAnswersToOldReports: a member remembers its last 64 reports. The answer to an older one counts no more.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/snapshot"
-	"github.com/okapi-kv/okapi/internal/vfs"
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // laggard founds a cluster of which member 3 is away and comes back when only a snapshot helps it. The stream of that

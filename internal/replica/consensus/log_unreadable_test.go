@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/vfs"
-	"github.com/okapi-kv/okapi/internal/wal"
+	"github.com/okapi-kv/okapi/internal/disk/wal"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // damageLog flips a bit in the second segment of a member's log.

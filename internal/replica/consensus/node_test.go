@@ -7,8 +7,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/okapi-kv/okapi/internal/vfs"
-	"github.com/okapi-kv/okapi/internal/wal"
+	"github.com/okapi-kv/okapi/internal/disk/wal"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 const missedTicks = 10

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/clock"
+	"github.com/okapi-kv/okapi/internal/support/clock"
 )
 
 // Process describes this process to the ZooKeeper server; it implements zk.Host. It leaves out what the system does

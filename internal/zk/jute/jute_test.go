@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/okapi-kv/okapi/internal/proptest"
+	"github.com/okapi-kv/okapi/internal/testkit/proptest"
 )
 
 func TestReaderRefusesBadLengths(t *testing.T) {

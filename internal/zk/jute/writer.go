@@ -3,7 +3,7 @@ package jute
 import (
 	"encoding/binary"
 
-	"github.com/okapi-kv/okapi/internal/invariant"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
 )
 
 // AppendBool adds a boolean to b.

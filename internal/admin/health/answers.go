@@ -1,0 +1,88 @@
+package health
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+)
+
+// Answers has the answer of each URL that was asked for a status.
+type Answers map[string]Answer
+
+// Answer is the answer of one URL.
+type Answer struct {
+	URL string
+	// Status is valid only if Err is nil.
+	Status api.Status
+	Err    error
+	// The difference between the member's clock and that of the caller is between AheadLeast and AheadAtMost.
+	AheadLeast, AheadAtMost time.Duration
+}
+
+// ErrOlder is the Err of a member whose version has no request for its status.
+var ErrOlder = errors.New("it runs an older version, which cannot say how it is")
+
+var (
+	errOther    = errors.New("another member answers at its client URL")
+	errNotAsked = errors.New("it was not asked")
+)
+
+// Complete reports whether all members have answered that serve etcd clients.
+func (all Answers) Complete() bool {
+	best := all.best()
+	return len(best) > 0 && !slices.ContainsFunc(best[0].Status.Cluster.Members, func(m api.Member) bool {
+		return len(m.ClientURLs) > 0 && !slices.ContainsFunc(best, func(a Answer) bool { return a.Status.Member.ID == m.ID })
+	})
+}
+
+// best returns one answer for each member. The member that knows the most is first.
+func (all Answers) best() (best []Answer) {
+	for _, a := range all {
+		if a.Err == nil {
+			best = append(best, a)
+		}
+	}
+	slices.SortFunc(best, func(a, b Answer) int {
+		leads := func(a Answer) int { return btoi(a.Status.Cluster.Leader == a.Status.Member.ID) }
+		return cmp.Or(leads(b)-leads(a), cmp.Compare(b.Status.Member.Applied, a.Status.Member.Applied), cmp.Compare(a.Status.Member.ID, b.Status.Member.ID), cmp.Compare(a.URL, b.URL))
+	})
+	return slices.CompactFunc(best, func(a, b Answer) bool { return a.Status.Member.ID == b.Status.Member.ID })
+}
+
+// fewestClients returns the number of etcd clients of a member. If the member was asked at several of its URLs, some of
+// its answers also count connections of the caller.
+func (all Answers) fewestClients(id api.ID) int {
+	least := math.MaxInt
+	for _, a := range all {
+		if a.Err == nil && a.Status.Member.ID == id {
+			least = min(least, a.Status.Member.EtcdClients)
+		}
+	}
+	return least
+}
+
+// noAnswerReason says why a member has not answered at its client URLs. It is nil if the member has none.
+func (all Answers) noAnswerReason(urls []string) (err error) {
+	for _, u := range urls {
+		switch a, asked := all[u]; {
+		case !asked:
+			err = cmp.Or(err, errNotAsked)
+		case a.Err != nil:
+			return a.Err
+		default:
+			err = errOther
+		}
+	}
+	return err
+}
+
+func btoi(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}

@@ -1,0 +1,90 @@
+package health
+
+import (
+	"fmt"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+)
+
+func checkFollowing(r *Report) (found []Finding) {
+	for i := range r.Members {
+		m := &r.Members[i]
+		if m.Status == nil || m.ID != r.Cluster.Leader || m.Status.Following == nil {
+			continue
+		}
+		now := m.Status.Following
+		if now.Cutover != nil {
+			found = append(found, cutoverFinding("ZooKeeper", now.Cutover))
+		}
+		switch {
+		case now.ReplacedRuns:
+			found = append(found, newFinding(api.Critical, "OkapiReplacedZooKeeperRuns", "The ZooKeeper that this cluster has replaced runs, and may have clients. Clients that write there write to old data.",
+				"Stop it, and make sure that nothing starts it again."))
+		case now.Cutover != nil: // It explains the rest.
+		case now.Rejected:
+			found = append(found, rejectedFinding("OkapiReplacedZooKeeperRuns", now.Phase, now.Problem))
+		case now.Unstopped:
+			found = append(found, newFinding(api.Warning, "", "The ZooKeeper that this cluster has replaced still runs. okapi does not get what is written there.",
+				"Stop it, and make sure that nothing starts it again."))
+		case now.Problem != "":
+			found = append(found, newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the ZooKeeper that it follows: "+now.Problem,
+				"It tries again by itself. See docs/moving.md for what it needs."))
+		default:
+			found = append(found, checkFollowed("ZooKeeper", now.Phase, now.Server != "" && !now.CatchingUp, now.BehindMS)...)
+		}
+		if now.NotEmpty || now.Etcd != nil && now.Etcd.NotEmpty {
+			found = append(found, newFinding(api.Warning, "", "A member is set to follow a source, but this cluster has data of its own. Writes stay in okapi.",
+				"Remove the flag, or follow with a new data directory."))
+		}
+		if now.Differs != "" {
+			found = append(found, newFinding(api.Warning, "OkapiFollowDiffers", "Some znodes are not as they are in the ZooKeeper that okapi follows, since zxid "+now.Differs+".",
+				"Do not take over before okapi follow status says equal.", "okapi follow status"))
+		}
+		if now.Etcd != nil {
+			found = append(found, checkFollowedEtcd(now.Etcd)...)
+		}
+	}
+	return found
+}
+
+func checkFollowedEtcd(now *api.FollowingEtcd) []Finding {
+	switch {
+	case now.ReplacedRuns:
+		return []Finding{newFinding(api.Critical, "OkapiReplacedEtcdRuns", "Clients write to the etcd that this cluster has replaced. okapi does not get these changes.",
+			"Give these clients the addresses of okapi, and stop the etcd.")}
+	case now.Cutover != nil:
+		return []Finding{cutoverFinding("etcd", now.Cutover)}
+	case now.Rejected:
+		return []Finding{rejectedFinding("OkapiReplacedEtcdRuns", now.Phase, now.Problem)}
+	case now.Problem != "" && now.Phase == "":
+		return []Finding{newFinding(api.Warning, "", "This cluster has replaced an etcd, but "+now.Problem+".", "See docs/moving.md.")}
+	case now.Problem != "":
+		return []Finding{newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the etcd that it follows: "+now.Problem,
+			"It tries again by itself. See docs/moving.md for what it needs.")}
+	}
+	return checkFollowed("etcd", now.Phase, now.Server != "" && !now.CatchingUp, now.BehindMS)
+}
+
+// checkFollowed reports a source that has no known problem, and yet is not followed.
+func checkFollowed(source, phase string, connected bool, behindMS int64) []Finding {
+	if phase == "" || phase == "following" && connected && behindMS < api.SourceSilenceMS {
+		return nil
+	}
+	return []Finding{newFinding(api.Warning, "OkapiFollowBehind", "okapi may lack changes of the "+source+" that it follows.", "Wait until okapi follow status says equal.", "okapi follow status")}
+}
+
+func cutoverFinding(source string, c *api.Cutover) Finding {
+	what := fmt.Sprintf("okapi follow %s has not ended for the %s", c.Action, source)
+	if c.Problem == "" {
+		return newFinding(api.Warning, "", what+", so writes may wait.", "The leader ends it by itself.")
+	}
+	return newFinding(api.Critical, "", what+": okapi cannot "+c.Problem, "Fix that. The leader tries again each second.")
+}
+
+func rejectedFinding(replacedAlert, phase, problem string) Finding {
+	if phase == "" {
+		return newFinding(api.Critical, replacedAlert, "Clients have written to the replaced source, and okapi lacks these writes.",
+			"See docs/moving.md#writes-at-a-replaced-source.")
+	}
+	return newFinding(api.Critical, "OkapiFollowBehind", "okapi has stopped following, and forwards no writes: "+problem, "See docs/moving.md#a-source-that-was-restored.")
+}

@@ -1,0 +1,115 @@
+package services
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+)
+
+// Dubbo registers a provider by interface, by application, or both. The names are the same on ZooKeeper and etcd:
+//
+//	/dubbo/INTERFACE/providers/URL   The URL is escaped once. The value means nothing.
+//	/services/APPLICATION/HOST:PORT  The value is JSON.
+//
+// An interface and an application are two services, as they are for Dubbo's consumers.
+
+func dubboPlace(e *entry) (place, bool) {
+	above, category := split(e.folder)
+	root, name := split(above)
+	certain := baseOf(root) == "dubbo" || strings.Contains(e.base, "%3A%2F%2F")
+	return place{e.folder, name, certain}, category == "providers" && name != "" && len(e.base) <= valueBytesMax
+}
+
+// dubboProvider decodes an entry by interface. The service has Dubbo's name for it: GROUP/INTERFACE:VERSION.
+func dubboProvider(e *entry) (instance, bool) {
+	text, _ := url.QueryUnescape(e.base) // After an error it is empty.
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme == "" || text == e.base {
+		return instance{}, false
+	}
+	q := u.Query()
+	p, _ := dubboPlace(e)
+	if group := q.Get("group"); group != "" {
+		p.service = group + "/" + p.service
+	}
+	if version := q.Get("version"); version != "" {
+		p.service += ":" + version
+	}
+	return instance{
+		service: p.service, endpoints: []string{withScheme(u.Scheme, hostPort(u.Hostname(), u.Port()))},
+		status: downIf(q.Get("disabled") == "true" || q.Get("enabled") == "false"),
+		weight: weightOf(q.Get("weight")), zone: q.Get("zone"), version: q.Get("version"),
+		tags: map[string]string{"application": q.Get("application"), "tag": q.Get("dubbo.tag")},
+	}.ifHasEndpoint()
+}
+
+// dubboApplication decodes an entry by application. On ZooKeeper it is an instance of Curator. On etcd it has fields
+// of its own.
+func dubboApplication(e *entry) (instance, bool) {
+	var v struct {
+		curatorValue
+		Host     string
+		Metadata map[string]any
+	}
+	if !e.decodeJSON("dubbo.", &v) {
+		return instance{}, false
+	}
+	class, metadata := v.payload()
+	if metadata == nil {
+		metadata = v.Metadata
+	}
+	host, isDubbo := cmp.Or(v.Host, v.Address), strings.Contains(class, ".dubbo.")
+	in := instance{endpoints: dubboEndpoints(host, metadata), status: v.status()}
+	for name := range metadata {
+		if strings.HasPrefix(name, "dubbo.") { // These are for Dubbo itself, and some are long.
+			isDubbo = true
+			delete(metadata, name)
+		}
+	}
+	if cmp.Or(in.endpoints...) == "" {
+		in.endpoints = []string{hostPort(host, v.Port)}
+	}
+	in, ok := in.withMetadata(metadata).ifHasEndpoint()
+	return in, ok && isDubbo && !strings.Contains(class, springPackage)
+}
+
+// dubboEndpoints returns an endpoint for each protocol that an application serves.
+func dubboEndpoints(host string, metadata map[string]any) (endpoints []string) {
+	var listed []struct {
+		Port     json.Number
+		Protocol string
+	}
+	if json.Unmarshal([]byte(scalarText(metadata["dubbo.endpoints"])), &listed) != nil {
+		return nil
+	}
+	for _, one := range listed[:min(len(listed), endpointsMax)] {
+		endpoints = append(endpoints, withScheme(one.Protocol, hostPort(host, one.Port)))
+	}
+	return endpoints
+}
+
+// onePerAddress merges instances with the same host and port, and keeps the newest entry. A provider has an entry for
+// each protocol. After a restart, its old entries also stay until their session ends.
+func onePerAddress(all []api.Instance) (merged []api.Instance) {
+	index := map[string]int{}
+	for _, in := range all {
+		address := addressOf(cmp.Or(in.Endpoints...))
+		at, seen := index[address]
+		if !seen || address == "" {
+			index[address], merged = len(merged), append(merged, in)
+			continue
+		}
+		if in.Since.After(merged[at].Since) {
+			in, merged[at] = merged[at], in
+		}
+		merged[at].Endpoints = slices.Clip(merged[at].Endpoints) // They belong to a Decoded.
+		for _, one := range in.Endpoints {
+			merged[at].Endpoints = addEndpoint(merged[at].Endpoints, one)
+		}
+	}
+	return merged
+}

@@ -1,0 +1,135 @@
+package services
+
+import (
+	"cmp"
+	"encoding/json"
+	"strings"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+)
+
+// Servers that announce themselves to the rest of their cluster. Each place may be below a chroot:
+//
+//	Kafka       /brokers/ids/1
+//	Solr        /live_nodes/HOST:PORT_CONTEXT
+//	HBase       /hbase/rs/HOST,PORT,START
+//	BookKeeper  /ledgers/available/HOST:PORT, /ledgers/available/readonly/HOST:PORT
+//	ClickHouse  TABLE/replicas/REPLICA/is_active, with the address in host beside it
+//	Patroni     /service/SCOPE/members/NAME, on etcd too
+
+func kafkaPlace(e *entry) (place, bool) {
+	return place{e.folder, "kafka", true}, e.Name.Node() && strings.HasSuffix(e.folder, "/brokers/ids") && isDigits(e.base)
+}
+
+// kafkaBroker takes the listeners as they are: their names, such as SASL_SSL, are no valid schemes of URLs.
+func kafkaBroker(e *entry) (instance, bool) {
+	var v struct {
+		Host, Rack string
+		Port       json.Number
+		Endpoints  []string
+	}
+	if !e.decodeJSON("{", &v) {
+		return instance{}, false
+	}
+	if len(v.Endpoints) == 0 {
+		v.Endpoints = []string{hostPort(v.Host, v.Port)}
+	}
+	return instance{endpoints: v.Endpoints, zone: v.Rack, tags: map[string]string{"id": e.base}}.ifHasEndpoint()
+}
+
+func solrPlace(e *entry) (place, bool) {
+	return place{folder: e.folder, service: "solr"}, e.Name.Node() && baseOf(e.folder) == "live_nodes"
+}
+
+// solrNode looks for the underscore after the port, because a host name may have one too.
+func solrNode(e *entry) (instance, bool) {
+	at := strings.LastIndexByte(e.base, ':')
+	port, _, found := strings.Cut(e.base[at+1:], "_")
+	if at < 0 || !found {
+		return instance{}, false
+	}
+	return instance{endpoints: []string{hostPort(e.base[:at], port)}}.ifHasEndpoint()
+}
+
+func hbasePlace(e *entry) (place, bool) {
+	above, base := split(e.folder)
+	return place{e.folder, "hbase", strings.HasPrefix(baseOf(above), "hbase")}, e.Name.Node() && base == "rs"
+}
+
+func hbaseRegionServer(e *entry) (instance, bool) {
+	parts := strings.SplitN(e.base, ",", 3)
+	if len(parts) < 3 || !isDigits(parts[2]) {
+		return instance{}, false
+	}
+	return instance{endpoints: []string{hostPort(parts[0], parts[1])}}.ifHasEndpoint()
+}
+
+func bookKeeperPlace(e *entry) (place, bool) {
+	folder := strings.TrimSuffix(e.folder, "/readonly")
+	return place{folder, "bookkeeper", true}, e.Name.Node() && e.Owner != 0 && strings.HasSuffix(folder, "ledgers/available")
+}
+
+// bookie decodes only the name. A bookie whose operator has given it an id has no address there, and gets no endpoint.
+func bookie(e *entry) (instance, bool) {
+	in := instance{endpoints: []string{endpointOf(e.base)}, tags: map[string]string{}}
+	if in.endpoints[0] == "" {
+		in.tags["id"] = e.base
+	}
+	if baseOf(e.folder) == "readonly" {
+		in.tags["mode"] = "read-only"
+	}
+	return in, true
+}
+
+// CompanionOf returns the item that has the rest of an entry, if there is one. Its value belongs in Entry.Companion.
+func CompanionOf(name api.Name) (api.Name, bool) {
+	e := newEntry(&Entry{Name: name})
+	if _, is := clickHousePlace(e); !is {
+		return api.Name{}, false
+	}
+	return api.Name{Path: e.folder + "/host"}, true
+}
+
+// clickHousePlace names a service by the path of its table, without the usual beginning.
+func clickHousePlace(e *entry) (place, bool) {
+	replicas, _ := split(e.folder)
+	table, base := split(replicas)
+	name := strings.TrimPrefix(strings.TrimPrefix(table, "/clickhouse/tables/"), "/")
+	return place{replicas, name, strings.Contains(table, "clickhouse")}, e.Name.Node() && e.base == "is_active" && base == "replicas" && name != ""
+}
+
+func clickHouseReplica(e *entry) (instance, bool) {
+	fields := map[string]string{}
+	for line := range strings.Lines(string(e.Companion)) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		fields[name] = value
+	}
+	tags := map[string]string{"replica": baseOf(e.folder), "database": fields["database"], "table": fields["table"]}
+	return instance{endpoints: []string{hostPort(fields["host"], fields["tcp_port"])}, tags: tags}.ifHasEndpoint()
+}
+
+// patroniPlace names a service by its scope. With Citus, the number of a group follows the scope.
+func patroniPlace(e *entry) (place, bool) {
+	above, base := split(e.folder)
+	namespace, scope := split(above)
+	if isDigits(scope) && baseOf(namespace) != "service" {
+		scope = baseOf(namespace) + "/" + scope
+	}
+	return place{folder: e.folder, service: scope}, base == "members" && scope != ""
+}
+
+func patroniMember(e *entry) (instance, bool) {
+	var v struct {
+		Database             string `json:"conn_url"`
+		API                  string `json:"api_url"`
+		State, Role, Version string
+		Timeline             json.Number
+	}
+	if !e.decodeJSON(`_url"`, &v) || cmp.Or(v.Role, v.State, v.Database) == "" {
+		return instance{}, false
+	}
+	return instance{
+		endpoints: []string{endpointOf(v.Database), endpointOf(v.API)}, status: statusOf(v.State), version: v.Version,
+		tags: map[string]string{"role": v.Role, "state": v.State, "timeline": string(v.Timeline)},
+	}.ifHasEndpoint()
+}

@@ -1,0 +1,48 @@
+package tool
+
+import (
+	"context"
+	"errors"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/client"
+)
+
+// itemSource calls fn for each item of a backup, a file, a folder or another cluster, in the order of their names. It
+// ends with the first error of fn.
+type itemSource func(ctx context.Context, fn func(*api.Item) error) error
+
+// clusterSource returns a source for an item of a cluster and, if deep, for everything below it. For keys, the first
+// item is a Folder for their common prefix.
+func clusterSource(from *client.Client, name api.Name, r readFlags, deep bool) itemSource {
+	return func(ctx context.Context, fn func(*api.Item) error) error {
+		if !deep {
+			it := new(api.Item)
+			if err := from.Get(ctx, "item", r.query(name), it); err != nil {
+				return err
+			}
+			return fn(it)
+		}
+		if !name.Node() {
+			if err := fn(&api.Item{Name: name, Kind: api.Folder}); err != nil {
+				return err
+			}
+		}
+		return client.Lines(ctx, from, "items?"+r.query(name, "self", "true").Encode(), nil, fn)
+	}
+}
+
+// requireKeys returns the server's error for a missing item if there is no key at or below a name. Listing such a name
+// is no error, unlike listing a missing znode.
+func requireKeys(ctx context.Context, from *client.Client, name api.Name, r readFlags) error {
+	if name.Key == "" {
+		return nil
+	}
+	query := r.query(name, "self", "true", "limit", "1", "values", "false")
+	if err := client.Lines(ctx, from, "items?"+query.Encode(), nil, func(*api.Item) error { return errEnough }); errors.Is(err, errEnough) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return from.Get(ctx, "item", r.query(name), new(api.Item))
+}

@@ -1,0 +1,56 @@
+package tool
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+)
+
+func copyCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:        "cp FROM TO",
+		SuggestFor: []string{"copy"},
+		Short:      "Copy a znode or key",
+		Long: "cp copies a znode or key, and with -r all that is below it, also between znodes and keys. If TO ends with a slash, or has something below it, cp copies\n" +
+			"into it, as it does with files. It asks before it writes over what is there.\n" +
+			"staging:/app is /app in another cluster, which okapi context calls staging.\n" +
+			"With --delete, TO becomes a mirror of FROM: what is only at TO is removed, after a question.",
+		Example: "  okapi cp /app/config /app/config.old\n  okapi cp -r /app key:/app\n  okapi cp -r prod:/app staging:/app\n  okapi cp -r --delete prod:/app staging:/app --dry-run",
+	}
+	j, request, mirror := job{path: "copy", did: "copied"}, api.Job{}, false
+	return command(groupData, c, func(s *session) {
+		j.session, j.changeFlags = s, newChangeFlags(c)
+		c.Flags().BoolVarP(&request.Recursive, "recursive", "r", false, "Copy all that is below, too.")
+		c.Flags().BoolVar(&mirror, "delete", false, "With -r: remove what is below TO, but not below FROM.")
+		j.addMoment(&request)
+	}, func(ctx context.Context, s *session, args []string) error {
+		if mirror && !request.Recursive {
+			return errors.New("--delete is for all that is below the names: add -r")
+		}
+		if between, err := j.copyBetween(ctx, s, args, &request, mirror); between || err != nil {
+			return err
+		}
+		there, err := j.route(ctx, &request, args)
+		if err != nil {
+			return err
+		}
+		below, err := j.hasBelow(ctx, request.Name)
+		switch {
+		case err != nil:
+			return err
+		case below && !request.Recursive:
+			return fmt.Errorf("%s has something below it: add -r to copy that too", shown(request.Name))
+		case j.isMemberJob(&request, there):
+			return j.copyOrMove(ctx, "copy", request)
+		case below:
+			from := clusterSource(&s.Client, request.Name, readFlags{}, true)
+			c := copier{session: s, into: &s.Client, resumes: j.resumes, unfinished: &api.UnfinishedCopy{From: request.Name, To: request.To}, parentOf: emptyParent}
+			return j.copyItems(ctx, &c, renamedSource(from, request.To))
+		}
+		return j.replace(ctx, "copy", &request, there)
+	})
+}

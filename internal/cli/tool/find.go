@@ -1,0 +1,98 @@
+package tool
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/client"
+	"github.com/okapi-kv/okapi/internal/config"
+)
+
+func findCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "find [NAME]",
+		Short: "Find znodes and keys by name, kind, size, time or owner",
+		Long:  "find prints the names of a znode and all znodes below it, or of all keys that begin with a name, if they have everything that is asked for. The member looks for them.",
+		Example: "  okapi find / --name '*.json' --larger 10k\n  okapi find / --kind ephemeral --owner 0x1000a3b\n" +
+			"  okapi find key:/registry/ --changed-within 1h",
+	}
+	var r readFlags
+	var pattern, kinds, larger, within, owner string
+	var limit int
+	return command(groupData, c, func(*session) {
+		flags := c.Flags()
+		flags.StringVar(&pattern, "name", "", "The last part of the name fits a pattern, such as *.json or lock-?.")
+		flags.StringVar(&kinds, "kind", "", "It is persistent, ephemeral, container, ttl, implicit or key; or one of several, separated by commas.")
+		flags.StringVar(&larger, "larger", "", "The value is larger than this size, such as 10k or 1MiB.")
+		flags.StringVar(&within, "changed-within", "", "The value was written within the last time span, such as 1h, or since a time such as monday.")
+		flags.StringVar(&owner, "owner", "", "It ends with this session or lease.")
+		flags.IntVar(&limit, "limit", 0, "Print at most so many names; 0 is no limit.")
+		r.add(flags)
+	}, func(ctx context.Context, s *session, args []string) error {
+		name, err := oneName(c, args, "/")
+		if err != nil {
+			return err
+		}
+		bytes, err := readSize(larger)
+		if err == nil && within != "" {
+			within, err = spanSince(within, time.Now())
+		}
+		if err != nil {
+			return err
+		}
+		query := r.query(name, "self", "true", "values", "false", "match", pattern, "kind", kinds, "larger", bytes, "changed_within", within, "owner", owner, "limit", number(limit), "brief", s.brief())
+		return s.printNames(ctx, "items?"+query.Encode())
+	})
+}
+
+// spanSince returns the time span since a time, in the form of time.ParseDuration.
+func spanSince(text string, now time.Time) (string, error) {
+	if _, err := time.ParseDuration(text); err == nil {
+		return text, nil
+	}
+	at, err := api.ParseTime(text, now)
+	if err == nil && !at.Before(now) {
+		err = fmt.Errorf("time %q: it has not come yet", text)
+	}
+	return now.Sub(at).String(), err
+}
+
+// brief returns the value of the parameter brief. For a table, only the names of the items are needed.
+func (s *session) brief() string {
+	if s.format == formatTable {
+		return "true"
+	}
+	return ""
+}
+
+// printNames prints the names of the items of a list.
+func (s *session) printNames(ctx context.Context, path string) error {
+	out := s.list()
+	err := client.Lines(ctx, &s.Client, path, nil, func(it *api.Item) error { return out.row(it, it.Name.String()) })
+	if err != nil {
+		return err
+	}
+	return out.end()
+}
+
+// readSize parses a size and returns the number of bytes. It accepts the units of settings, and the single letters of
+// find(1). It returns an empty text for an empty one.
+func readSize(text string) (bytes string, err error) {
+	if text == "" {
+		return "", nil
+	}
+	if strings.ContainsAny(text[len(text)-1:], "kKMG") {
+		text += "iB"
+	}
+	n, err := config.ParseBytes(strings.Replace(text, "kiB", "KiB", 1))
+	if err != nil {
+		return "", fmt.Errorf("--larger %q: %w", text, err)
+	}
+	return strconv.FormatInt(n, 10), nil
+}

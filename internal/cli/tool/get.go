@@ -1,0 +1,63 @@
+package tool
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/terminal"
+)
+
+// getCommand prints a value unchanged, so that "okapi get /app/config > file" makes a copy.
+func getCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:        "get NAME",
+		SuggestFor: []string{"cat", "read", "show"},
+		Short:      "Print the value of a znode or key",
+		Long: "get prints the value of a znode (/app/config) or of a key (key:foo), byte for byte. Only at a terminal a line end follows if the value has none.\n" +
+			"At a terminal, objects of Kubernetes are shown as YAML. With --decode they are in a file or pipe too.",
+		Example: "  okapi get /app/config > config.json\n  okapi get /app/config --at 10m",
+	}
+	var r readFlags
+	var o getOptions
+	return command(groupData, c, func(*session) { r.add(c.Flags()); o.add(c.Flags()) }, func(ctx context.Context, s *session, args []string) error {
+		name, err := oneName(c, args, "")
+		if err != nil {
+			return err
+		}
+		asked := o.decode
+		if !c.Flags().Changed("decode") {
+			o.decode = terminal.Is(s.out)
+		}
+		if o.prefix {
+			return o.list(ctx, s, &r, name)
+		}
+		var it api.Item
+		if err := s.Get(ctx, "item", r.query(name), &it); err != nil {
+			return err
+		}
+		if _, what := objectOf(&it); asked && what != "" { // A script must not take a sentence for YAML.
+			return fmt.Errorf("%s is %s", shown(it.Name), what)
+		}
+		return s.one(it, func(out io.Writer) error {
+			if o.names {
+				return o.print(out, &it)
+			}
+			value, err := o.value(&it)
+			if err != nil {
+				return err
+			}
+			if (terminal.Is(out) || o.stat) && len(value) > 0 && !bytes.HasSuffix(value, []byte("\n")) {
+				value = append(value, '\n')
+			}
+			if _, err = out.Write(value); err != nil || !o.stat {
+				return err
+			}
+			return printStat(out, &it)
+		})
+	})
+}

@@ -1,0 +1,166 @@
+package tool
+
+import (
+	"bufio"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+)
+
+func importCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "import FILE",
+		Short: "Read znodes or keys from a file or a folder",
+		Long: "import brings what okapi export has written into a cluster: to where it was, or to --to. It also takes any other folder of files: then --to says where\n" +
+			"they go. It compares first, and asks before it changes what is there. After an interruption, the same command goes on.",
+		Example: "  okapi import app.jsonl\n  okapi import app/ --to key:/app/\n  okapi import conf.d/ --to /app/conf --dry-run",
+	}
+	var in importRun
+	return command(groupData, c, func(*session) {
+		in.changeFlags = newChangeFlags(c)
+		flags := c.Flags()
+		flags.StringVar(&in.to, "to", "", "Bring it below this name. It may be of the other kind: a znode or a key.")
+		flags.BoolVar(&in.keep, "keep-existing", false, "Leave everything that is there as it is, and only add. Sequence counters may rise.")
+		flags.BoolVar(&in.remove, "delete", false, "Remove what is below the name in the cluster, but not in the file.")
+	}, func(ctx context.Context, s *session, args []string) error {
+		if len(args) != 1 {
+			return fmt.Errorf("%s takes one file or folder, but got %d: see %[1]s --help", c.CommandPath(), len(args))
+		}
+		if in.keep && in.remove {
+			return errors.New("--keep-existing leaves everything that is there, and --delete removes some of it: choose one")
+		}
+		return in.run(ctx, s, args[0], c.InOrStdin())
+	})
+}
+
+// importRun is one run of the command.
+type importRun struct {
+	*changeFlags
+	to           string
+	keep, remove bool
+}
+
+func (in *importRun) run(ctx context.Context, s *session, name string, standard io.Reader) error {
+	var to *api.Name // nil without --to, because the empty name stands for all keys
+	if in.to != "" {
+		place, err := api.ParseName(in.to)
+		if err != nil {
+			return err
+		}
+		to = &place
+	}
+	if in, is := standard.(*os.File); is && name == "-" {
+		// The input may come from a program or a user that is still writing.
+		if info, err := in.Stat(); err == nil && !info.Mode().IsRegular() {
+			own, done := openInterruptible(ctx, in, "/dev/stdin")
+			defer done()
+			standard = own
+		}
+	}
+	info, err := os.Stat(name)
+	c := copier{session: s, into: &s.Client, keep: in.keep, exact: in.remove, parentOf: emptyParent, readsOnce: err != nil || !info.IsDir() && !info.Mode().IsRegular()}
+	c.readsFiles = err == nil && info.IsDir()
+	if to != nil && !to.Node() && folderPrefix(*to) == to.Key && hasValue(name) {
+		if _, isExport, _ := exportedTop(name); !isExport {
+			fmt.Fprintln(s.errs, "warning: the value of the folder itself is left out: for that, --to must name a key without a last slash")
+		}
+	}
+	err = in.copyItems(ctx, &c, func(ctx context.Context, fn func(*api.Item) error) error {
+		from, err := openExport(name, standard, to, in.remove)
+		if err != nil {
+			return cmp.Or(ctx.Err(), err)
+		}
+		defer from.Close()
+		if to != nil && !from.isRenamed {
+			from.itemSource = renamedSource(from.itemSource, *to)
+		}
+		return from.itemSource(ctx, fn)
+	})
+	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
+		return ctx.Err() // The error is only that reading was stopped.
+	}
+	return err
+}
+
+// opened is an export that is open for reading. The caller of openExport closes it.
+type opened struct {
+	itemSource
+	io.Closer
+	isRenamed bool // The items have the names of the destination.
+}
+
+// openExport opens a file or folder. to is the destination for a folder that does not say where it came from. If the
+// export must be whole, the source ends with an error if something may be missing.
+func openExport(name string, standard io.Reader, to *api.Name, mustBeWhole bool) (from opened, err error) {
+	if name == "-" {
+		return openLines("standard input", io.NopCloser(standard), mustBeWhole)
+	}
+	info, err := os.Stat(name)
+	if err != nil {
+		return from, err
+	}
+	if !info.IsDir() {
+		file, err := os.Open(name)
+		if err != nil {
+			return from, err
+		}
+		return openLines(name, file, mustBeWhole)
+	}
+	top, known, err := exportedTop(name)
+	switch {
+	case err != nil:
+		return from, err
+	case !known && to == nil:
+		return from, fmt.Errorf("%s does not say where it is from: say with --to where it goes", name)
+	case !known:
+		if top = *to; top.Key != "" && !strings.HasSuffix(top.Key, "/") && !hasValue(name) {
+			top.Key += "/" // The files become keys below the name.
+		}
+	}
+	from = opened{readFolder(name, top, mustBeWhole), io.NopCloser(nil), !known}
+	if _, below := enclosingExport(name); !known && below == nil {
+		from.itemSource = plainFolderSource(from.itemSource)
+	}
+	return from, nil
+}
+
+// plainFolderSource is the source for a folder that okapi export has not written. Its folders must not become znodes
+// that are deleted with their last child.
+func plainFolderSource(from itemSource) itemSource {
+	return func(ctx context.Context, fn func(*api.Item) error) error {
+		return from(ctx, func(it *api.Item) error {
+			if it.Kind == api.Implicit && !it.IsClosed() && it.Sequence == 0 {
+				it.Kind = api.Folder
+			}
+			return fn(it)
+		})
+	}
+}
+
+// openLines opens JSON Lines, which may be compressed with gzip.
+func openLines(name string, file io.ReadCloser, mustBeWhole bool) (opened, error) {
+	text, err := unpack(name, file)
+	return opened{readLines(name, text, mustBeWhole), file, false}, err
+}
+
+// unpack returns the text of a file that may be compressed with gzip.
+func unpack(name string, file io.Reader) (io.Reader, error) {
+	in := bufio.NewReader(file)
+	if start, _ := in.Peek(2); string(start) != "\x1f\x8b" { // An error is noticed later.
+		return in, nil
+	}
+	text, err := gzip.NewReader(in)
+	if err != nil {
+		return nil, fmt.Errorf("unpack %s: %w", name, err)
+	}
+	return text, nil
+}

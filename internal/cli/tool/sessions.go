@@ -1,0 +1,150 @@
+package tool
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/client"
+)
+
+func sessionsCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "sessions [ID]",
+		Short: "List the sessions of ZooKeeper clients, or what ends with one",
+		Long: `sessions lists the sessions of ZooKeeper clients. CLIENT and WATCHES are known to the member to which a client is connected: all members are asked. HEARD is
+when the client last gave a sign of life. A session ends when that is longer ago than its timeout.
+With the ID of a session it lists the znodes that end with it.`,
+	}
+	var r readFlags
+	return command(ClusterGroup, c, func(*session) { r.addStale(c.Flags()) }, func(ctx context.Context, s *session, args []string) error {
+		query, err := r.ownerQuery(c, args)
+		if err != nil {
+			return err
+		}
+		if query.Has("id") {
+			return s.eachSession(ctx, query, s.errs, func(one *api.Session) error {
+				return s.one(one, func(out io.Writer) error { return printNames(out, one.Nodes) })
+			})
+		}
+		ifKnown := func(known bool, text string) string {
+			if !known {
+				return "-"
+			}
+			return text
+		}
+		table := s.list("SESSION", "CLIENT", "MEMBER", "TIMEOUT", "HEARD", "EPHEMERALS", "WATCHES", "IDENTITY")
+		err = s.eachSession(ctx, query, s.errs, func(one *api.Session) error {
+			to := cmp.Or(one.Connection, &api.Connection{Address: "-", Member: "-"})
+			return table.row(one, one.ID, to.Address, to.Member, ifKnown(one.TimeoutMS > 0 || !s.IsForeign(), milliseconds(one.TimeoutMS)), heard(one),
+				strconv.Itoa(one.Ephemerals), ifKnown(!s.IsForeign(), strconv.Itoa(to.Watches)), strings.Join(to.Identities, " "))
+		})
+		if err != nil {
+			return err
+		}
+		return table.end()
+	})
+}
+
+// heard says how long ago the client of a session was last heard of.
+func heard(one *api.Session) string {
+	if one.HeardMS == nil {
+		return "-"
+	}
+	return (time.Duration(*one.HeardMS) * time.Millisecond).Round(100*time.Millisecond).String() + " ago"
+}
+
+// eachSession calls take for each session of a request, with its connection to whichever member. errs gets the members
+// that do not answer.
+func (s *session) eachSession(ctx context.Context, query url.Values, errs io.Writer, take func(*api.Session) error) error {
+	connections := s.connections(ctx, errs)
+	return client.Lines(ctx, &s.Client, "sessions?"+query.Encode(), nil, func(one *api.Session) error {
+		one.Connection = cmp.Or(one.Connection, connections[one.ID])
+		return take(one)
+	})
+}
+
+// ownerQuery returns the parameters of a request for all sessions or leases, or for the one in args.
+func (r *readFlags) ownerQuery(c *cobra.Command, args []string) (url.Values, error) {
+	if len(args) < 2 {
+		return r.owners(args), nil
+	}
+	return nil, fmt.Errorf("%s takes one id, but got %d: see %[1]s --help", c.CommandPath(), len(args))
+}
+
+func printNames(out io.Writer, names []api.Name) error {
+	for _, name := range names {
+		if _, err := fmt.Fprintln(out, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// milliseconds formats a duration in ms.
+func milliseconds(ms int64) string { return (time.Duration(ms) * time.Millisecond).String() }
+
+// connections asks each member for the clients that are connected to it, and returns them by session. errs gets the
+// members that do not answer.
+func (s *session) connections(ctx context.Context, errs io.Writer) map[string]*api.Connection {
+	found := map[string]*api.Connection{}
+	var cluster struct {
+		Members []struct {
+			Name       string   `json:"name"`
+			ClientURLs []string `json:"client_urls"`
+		} `json:"members"`
+	}
+	if s.Get(ctx, "members", nil, &cluster) != nil {
+		return found // The request for the list will return the same error.
+	}
+	var reasons []string             // in the order of the members
+	unknown := map[string][]string{} // the members by the reason
+	for _, m := range cluster.Members {
+		if len(m.ClientURLs) == 0 || len(cluster.Members) == 1 && !s.IsForeign() {
+			continue
+		}
+		if err := s.clientsOf(ctx, m.ClientURLs, found); err != nil {
+			if unknown[err.Error()] == nil {
+				reasons = append(reasons, err.Error())
+			}
+			unknown[err.Error()] = append(unknown[err.Error()], m.Name)
+		}
+	}
+	for _, reason := range reasons {
+		fmt.Fprintf(errs, "the clients of %s are not known: %s\n", listed(unknown[reason]), reason)
+	}
+	return found
+}
+
+// memberTimeout is how long a member may take to list its clients.
+const memberTimeout = 5 * time.Second
+
+func (s *session) clientsOf(ctx context.Context, urls []string, found map[string]*api.Connection) error {
+	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
+	defer cancel()
+	response, err := s.First(ctx, urls, http.MethodGet, "sessions?here=true&stale=true", nil)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	for in := json.NewDecoder(response.Body); ; {
+		one := api.Session{}
+		if err := in.Decode(&one); errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return fmt.Errorf("read answer: %w", err)
+		}
+		found[one.ID] = one.Connection
+	}
+}

@@ -1,0 +1,165 @@
+// Package tool has okapi's commands that read and change the data of a running cluster. Each command is in its own
+// file, with its flags, its requests through package client, and its output. The members do the work; the commands only
+// decide how to show it.
+package tool
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/client"
+)
+
+// The groups of the commands in the help.
+const (
+	groupData    = "data"
+	groupHistory = "history"
+	// ClusterGroup has the commands about the cluster as a whole.
+	ClusterGroup = "cluster"
+)
+
+// Groups returns the groups of the commands, in the order of the help.
+func Groups() []*cobra.Group {
+	return []*cobra.Group{
+		{ID: groupData, Title: "Znodes and keys:"}, {ID: groupHistory, Title: "History:"}, {ID: ClusterGroup, Title: "A running cluster:"},
+	}
+}
+
+// Program has the functions that the commands need from the program that runs them.
+type Program struct {
+	// Local returns the URLs of the servers on this machine: see client.Client.
+	Local func() ([]string, error)
+	// Check checks whether the server could start that a command line starts. It does not start it.
+	Check func(line []string) (found []api.Finding, well []string, err error)
+	// OpenBackup opens a backup, and returns a handler that answers like a member. notes are things that the user
+	// should know about the backup.
+	OpenBackup func(from Backup) (members http.Handler, notes []string, err error)
+	// OpenForeign connects to a ZooKeeper or an etcd: see client.Client.
+	OpenForeign func(ctx context.Context, c *client.Client, zooKeeper bool) (*client.Foreign, error)
+}
+
+type programKey struct{}
+
+// Context returns a context with a Program, for ProgramOf.
+func Context(ctx context.Context, p Program) context.Context {
+	return context.WithValue(ctx, programKey{}, p)
+}
+
+// ProgramOf returns the Program of a command. In a test there may be none.
+func ProgramOf(cmd *cobra.Command) Program {
+	p, _ := cmd.Context().Value(programKey{}).(Program)
+	return p
+}
+
+// Commands returns all commands.
+func Commands() []*cobra.Command {
+	return []*cobra.Command{
+		getCommand(), listCommand(), treeCommand(), browseCommand(), findCommand(), grepCommand(), usageCommand(), statCommand(), rightsCommand(), watchCommand(),
+		putCommand(), createCommand(), editCommand(), rmCommand(), moveCommand(), copyCommand(), exportCommand(), importCommand(),
+		logCommand(), diffCommand(), restoreCommand(), forgetCommand(),
+		statusCommand(), consoleCommand(), doctorCommand(), topCommand(), benchCommand(), contextCommand(),
+		sessionsCommand(), leasesCommand(), locksCommand(), lockCommand(), electCommand(), servicesCommand(),
+		userCommand(), roleCommand(), authCommand(), alarmCommand(), compactCommand(), defragCommand(),
+	}
+}
+
+// session is one run of a command: its connection to a cluster, and its output.
+type session struct {
+	client.Client
+	from, keyFile string
+
+	timeout time.Duration
+	format  string
+	out     io.Writer
+	errs    io.Writer
+	unsent  *bufio.Writer // the buffer of the last list
+}
+
+// command completes a command with the flags and the error handling that all commands share. setUp adds its own flags,
+// and run carries it out. Arguments that the usage calls NAME, FROM or TO are completed with the names of existing
+// items.
+func command(group string, c *cobra.Command, setUp func(s *session), run func(ctx context.Context, s *session, args []string) error) *cobra.Command {
+	s := &session{}
+	c.GroupID = group
+	flags := c.Flags()
+	flags.SortFlags = false
+	if setUp != nil {
+		setUp(s)
+	}
+	var output OutputFlag
+	output.Add(flags)
+	flags.DurationVar(&s.timeout, "timeout", 0, "How long the command may take; 0 is no limit.")
+	s.addSource(c)
+	s.Add(flags)
+	if c.ValidArgsFunction == nil && completes(c.Use) {
+		c.ValidArgsFunction = s.completeNames
+	}
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := output.Check(); err != nil {
+			return err
+		}
+		s.format = output.format
+		s.out, s.errs, s.AskPassword = cmd.OutOrStdout(), cmd.ErrOrStderr(), AskPassword
+		s.Progress = newProgress(s.errs, "read").items
+		if err := s.connect(cmd); err != nil {
+			return WithStatus(err)
+		}
+		defer s.Close()
+		told, stop := signal.NotifyContext(cmd.Context(), endSignals()...)
+		defer stop()
+		ctx, cancel := client.Within(told, s.timeout)
+		defer cancel()
+		err := run(ctx, s, args)
+		if len(args) == 0 && isMissing(err) && s.IsForeign() { // There is no top of the tree, so it is an etcd.
+			err = run(ctx, s, []string{"key:"})
+		}
+		err = suggestStale(explainWildcards(err, args), flags)
+		if err != nil && s.timeout > 0 && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			err = overdueError{err, s.timeout}
+		}
+		return WithStatus(s.finish(err))
+	}
+	return c
+}
+
+// endSignals are the signals that end a command after it has cleaned up: those of Ctrl-C, kill and timeout, and of a
+// terminal that was closed. The last one is ignored if nohup runs the command.
+func endSignals() []os.Signal {
+	all := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) {
+		all = append(all, syscall.SIGHUP)
+	}
+	return all
+}
+
+// completes reports whether a usage, such as "cp FROM TO", has names of items.
+func completes(usage string) bool {
+	return slices.ContainsFunc(strings.FieldsFunc(usage, func(r rune) bool { return !unicode.IsUpper(r) }), func(word string) bool {
+		return word == "NAME" || word == "FROM" || word == "TO" || word == "PATH"
+	})
+}
+
+// oneName parses the argument of a command that takes one name. If root is not empty, it is the default.
+func oneName(cmd *cobra.Command, args []string, root string) (api.Name, error) {
+	switch {
+	case len(args) == 1:
+		return api.ParseName(args[0])
+	case len(args) == 0 && root != "":
+		return api.ParseName(root)
+	}
+	return api.Name{}, fmt.Errorf("%s takes the name of one znode or key, but got %d: see %[1]s --help", cmd.CommandPath(), len(args))
+}

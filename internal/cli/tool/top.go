@@ -1,0 +1,145 @@
+package tool
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/terminal"
+	"github.com/okapi-kv/okapi/internal/support/parallel"
+)
+
+func topCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "top",
+		Short: "Show what clients ask for: how much, how fast, about what, and who",
+		Long: "top looks at the requests of all clients of all members, and shows rates and latencies by kind, the busiest znodes, keys and clients, and the slowest requests. Members count\n" +
+			"this only while somebody looks. Streams, such as watches, are not counted. With authentication on, it is for users with the role root.",
+	}
+	interval, looks, rows := time.Duration(0), 0, 0
+	return command(ClusterGroup, c, func(*session) {
+		c.Flags().DurationVar(&interval, "interval", 2*time.Second, "How long to look each time; at most 1m.")
+		c.Flags().IntVarP(&looks, "number", "n", 0, "How many times to look; 0 is until Ctrl-C.")
+		c.Flags().IntVar(&rows, "rows", 10, "How many znodes, keys and clients to show.")
+	}, func(ctx context.Context, s *session, args []string) error {
+		if len(args) > 0 {
+			return fmt.Errorf("%s takes no arguments, but got %q: see %[1]s --help", c.CommandPath(), args[0])
+		}
+		for n := 0; n < looks || looks <= 0; n++ {
+			all, why, err := lookAtTraffic(ctx, s, interval)
+			if err != nil {
+				return err
+			}
+			s.beginScreen()
+			if err := s.one(all, func(out io.Writer) error { return printTraffic(out, all, rows) }); err != nil {
+				return err
+			}
+			if why != "" {
+				fmt.Fprintln(s.errs, "\nNot everything is known: "+why)
+			}
+		}
+		return nil
+	})
+}
+
+// lookAtTraffic records the requests of all members that answer, at the same time. incomplete says why a ZooKeeper does
+// not count more.
+func lookAtTraffic(ctx context.Context, s *session, interval time.Duration) (sum *api.Traffic, incomplete string, err error) {
+	v, err := look(ctx, s, false)
+	if err != nil {
+		return nil, "", err
+	}
+	var members []string
+	for _, m := range v.Members {
+		if m.Status != nil {
+			members = append(members, m.Answer.URL)
+		}
+	}
+	all, errs := make([]api.Traffic, len(members)), make([]error, len(members))
+	parallel.Run(len(members), func(i int) {
+		errs[i] = s.GetFrom(ctx, members[i], "traffic?"+url.Values{"for": {interval.String()}}.Encode(), &all[i])
+	})
+	if err := ctx.Err(); err != nil {
+		return nil, "", err
+	}
+	if i := slices.Index(errs, nil); i < 0 {
+		return nil, "", errors.Join(errs...)
+	}
+	return merged(all), v.Incomplete(), nil
+}
+
+// merged adds up the requests of several members.
+func merged(all []api.Traffic) *api.Traffic {
+	sum := &api.Traffic{}
+	for _, t := range all {
+		sum.Seconds = max(sum.Seconds, t.Seconds)
+		sum.Requests, sum.Names, sum.Clients = mergedTallies(sum.Requests, t.Requests), mergedTallies(sum.Names, t.Names), mergedTallies(sum.Clients, t.Clients)
+		sum.Slowest = append(sum.Slowest, t.Slowest...)
+	}
+	slices.SortStableFunc(sum.Slowest, func(a, b api.Request) int { return cmp.Compare(b.TookMS, a.TookMS) })
+	return sum
+}
+
+func mergedTallies(sum, more []api.Tally) []api.Tally {
+	for _, t := range more {
+		i := slices.IndexFunc(sum, func(one api.Tally) bool { return one.Protocol == t.Protocol && one.Name == t.Name })
+		if i < 0 {
+			sum = append(sum, t)
+			continue
+		}
+		sum[i].Count += t.Count
+		sum[i].TotalMS += t.TotalMS
+		sum[i].LongestMS = max(sum[i].LongestMS, t.LongestMS)
+	}
+	slices.SortStableFunc(sum, func(a, b api.Tally) int { return cmp.Compare(b.Count, a.Count) })
+	return sum
+}
+
+// printTraffic prints tables of requests.
+func printTraffic(out io.Writer, t *api.Traffic, rows int) error {
+	if len(t.Requests) == 0 {
+		_, err := fmt.Fprintf(out, "No client has asked for anything in %.0f seconds.\n", t.Seconds)
+		return err
+	}
+	for i, part := range []struct {
+		head string
+		all  []api.Tally
+	}{{"REQUEST", t.Requests}, {"ZNODE OR KEY", t.Names}, {"CLIENT", t.Clients}} {
+		if i > 0 {
+			part.all = part.all[:min(len(part.all), rows)]
+			fmt.Fprintln(out)
+		}
+		table := terminal.NewTable(out, out, part.head, "DOOR", "PER SECOND", "MEAN", "LONGEST")
+		for _, one := range part.all {
+			table.Row(quoted(one.Name), one.Protocol, fmt.Sprintf("%.1f", float64(one.Count)/t.Seconds), took(one.TotalMS/float64(one.Count)), took(one.LongestMS))
+		}
+		if err := table.Flush(); err != nil {
+			return err
+		}
+	}
+	if len(t.Slowest) == 0 {
+		return nil
+	}
+	fmt.Fprintln(out)
+	table := terminal.NewTable(out, out, "SLOWEST", "DOOR", "TOOK", "CLIENT", "ZNODE OR KEY")
+	for _, r := range t.Slowest[:min(len(t.Slowest), rows)] {
+		table.Row(r.Kind, r.Protocol, fmt.Sprintf("%.1fms", r.TookMS), r.Client, quoted(r.Name))
+	}
+	return table.Flush()
+}
+
+// took formats a time in ms. A ZooKeeper and an etcd do not know all times, and no request takes none.
+func took(ms float64) string {
+	if ms == 0 {
+		return "-"
+	}
+	return fmt.Sprintf("%.1fms", ms)
+}
