@@ -10,7 +10,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
@@ -87,7 +87,7 @@ func translate(changes []api.MemberChange) ([]command.MemberChange, error) {
 			}
 		}
 		if action == command.AddMember || action == command.SetPeerURLs {
-			urls, err := cluster.ParseURLs(strings.Join(c.PeerURLs, ","))
+			urls, err := netaddr.ParseURLs(strings.Join(c.PeerURLs, ","))
 			if err != nil {
 				return nil, fmt.Errorf("peer URLs: %w", err)
 			}

@@ -22,7 +22,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/cli/terminal"
 	"github.com/okapi-kv/okapi/internal/cli/tool"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
@@ -500,7 +500,7 @@ func (t *memberTool) printAdded(members api.Members, name string, urls []string)
 	var initial []string
 	role := ""
 	// ParseURLs gives them the same form as the members' URLs. The cluster has already accepted them.
-	added, _ := cluster.ParseURLs(strings.Join(urls, ","))
+	added, _ := netaddr.ParseURLs(strings.Join(urls, ","))
 	for _, m := range members.Members {
 		memberName := m.Name
 		if slices.Equal(added, m.PeerURLs) {
@@ -532,5 +532,5 @@ func (t *memberTool) printAdded(members api.Members, name string, urls []string)
 // isLocalURL reports whether a URL leads to the machine that uses it.
 func isLocalURL(text string) bool {
 	u, err := url.Parse(text)
-	return err == nil && cluster.IsLocalHost(u.Hostname())
+	return err == nil && netaddr.IsLocalHost(u.Hostname())
 }

@@ -4,7 +4,7 @@ import (
 	"net"
 	"net/url"
 
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
 // defaultPeerURL is the default of --listen-peer-urls.
@@ -19,7 +19,7 @@ func (c *Config) derivedPeerURLs() []string {
 	var all []string
 	for _, text := range c.InitialAdvertisePeerURLs {
 		u, err := url.Parse(text)
-		if err != nil || u.Port() == "" || cluster.IsLocalHost(u.Hostname()) || IsSecure(text) != (c.PeerCertFile != "" || c.PeerAutoTLS) {
+		if err != nil || u.Port() == "" || netaddr.IsLocalHost(u.Hostname()) || IsSecure(text) != (c.PeerCertFile != "" || c.PeerAutoTLS) {
 			return c.ListenPeerURLs
 		}
 		if net.ParseIP(u.Hostname()) == nil {

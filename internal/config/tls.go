@@ -6,7 +6,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
 // tlsVersions are the TLS versions that can be set, by etcd's names. With an empty name, Go's default counts.
@@ -124,7 +124,7 @@ func (v *validator) checksNeedTLS() {
 // isReachable reports whether other machines may reach the port of a URL.
 func isReachable(raw string) bool {
 	u, err := url.Parse(raw)
-	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && (isEverywhere(u.Hostname()) || !cluster.IsLocalHost(u.Hostname()))
+	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && (isEverywhere(u.Hostname()) || !netaddr.IsLocalHost(u.Hostname()))
 }
 
 // versions checks the TLS versions and cipher suites for clients.

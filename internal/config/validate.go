@@ -12,8 +12,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/support/invariant"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 	"github.com/okapi-kv/okapi/internal/zk"
 )
@@ -544,7 +544,7 @@ func HostPort(raw string) string {
 }
 
 // SocketPath returns the path of a unix socket, if the URL is one (unix://, or unixs:// with TLS).
-func SocketPath(raw string) (path string, is bool) { return cluster.Socket(raw) }
+func SocketPath(raw string) (path string, is bool) { return netaddr.Socket(raw) }
 
 // IsSecure reports whether a URL uses TLS.
 func IsSecure(raw string) bool {

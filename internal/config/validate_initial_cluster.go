@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
 // initialCluster checks that members do not share an address, and that this member is listed with the addresses that it
@@ -36,6 +36,6 @@ func (v *validator) initialCluster() {
 	if hasHostName(c.InitialCluster[i].PeerURLs) || hasHostName(c.InitialAdvertisePeerURLs) {
 		return // A host name and an address may be the same host. Package cluster looks them up.
 	}
-	v.problem(cluster.SameURLs(c.InitialCluster[i].PeerURLs, c.InitialAdvertisePeerURLs), flag, "has %s for this member, but --initial-advertise-peer-urls has %s: make them equal",
+	v.problem(netaddr.SameURLs(c.InitialCluster[i].PeerURLs, c.InitialAdvertisePeerURLs), flag, "has %s for this member, but --initial-advertise-peer-urls has %s: make them equal",
 		strings.Join(c.InitialCluster[i].PeerURLs, ","), strings.Join(c.InitialAdvertisePeerURLs, ","))
 }

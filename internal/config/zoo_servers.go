@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
 // zooServer is one server of an ensemble, from its line "server.N".
@@ -136,12 +136,12 @@ func (r *zooReader) peers() {
 			observers = append(observers, name)
 		}
 	}
-	allLocal := !slices.ContainsFunc(slices.Collect(maps.Values(servers)), func(s zooServer) bool { return !cluster.IsLocalHost(s.hosts[0]) })
-	isForClients := func(s zooServer) bool { return allLocal || !cluster.IsLocalHost(s.hosts[0]) }
+	allLocal := !slices.ContainsFunc(slices.Collect(maps.Values(servers)), func(s zooServer) bool { return !netaddr.IsLocalHost(s.hosts[0]) })
+	isForClients := func(s zooServer) bool { return allLocal || !netaddr.IsLocalHost(s.hosts[0]) }
 	r.clientAddresses, r.elections = map[uint64]string{}, map[uint64]uint16{}
 	for number, s := range servers {
 		r.elections[uint64(number)] = s.elections
-		if address := cluster.ClientAddress(s.hosts[0], s.clients); s.clients != "" && isForClients(s) && address != "" {
+		if address := netaddr.ClientAddress(s.hosts[0], s.clients); s.clients != "" && isForClients(s) && address != "" {
 			r.clientAddresses[uint64(number)] = address
 		}
 	}
@@ -234,7 +234,7 @@ func (r *zooReader) setOwnAddresses(name, scheme string, self zooServer, forClie
 	r.set("listen-peer-urls", strings.Join(listen, ","), line)
 	r.clientPorts(line, self)
 	if listens := r.flags["listen-zookeeper"]; listens != "" && forClients {
-		if address := cluster.ClientAddress(self.hosts[0], listens); address != "" {
+		if address := netaddr.ClientAddress(self.hosts[0], listens); address != "" {
 			r.set("advertise-zookeeper", address, line)
 		}
 	}

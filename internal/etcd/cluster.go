@@ -12,7 +12,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
 // Members changes the members of the cluster.
@@ -117,7 +117,7 @@ func (c *clusterServer) known() (ms state.Membership) {
 // changeURLs is change for a change with peer URLs.
 func (c *clusterServer) changeURLs(ctx context.Context, change *command.MemberChange, urls []string) ([]*pb.Member, error) {
 	var err error
-	if change.PeerURLs, err = cluster.ParseURLs(strings.Join(urls, ",")); err != nil {
+	if change.PeerURLs, err = netaddr.ParseURLs(strings.Join(urls, ",")); err != nil {
 		return nil, rpctypes.ErrGRPCMemberBadURLs
 	}
 	return c.change(ctx, change)

@@ -15,6 +15,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
 	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
 // clusterAdmin does what operators ask of the cluster. It implements admin.Cluster and etcd.Members.
@@ -127,7 +128,7 @@ func (c clusterAdmin) listedNumber(members state.Membership, changes []command.M
 	changes = slices.Clone(changes)
 	added := &changes[len(changes)-1]
 	for _, one := range c.servers {
-		if cluster.SameURLs(one.PeerURLs, added.PeerURLs) {
+		if netaddr.SameURLs(one.PeerURLs, added.PeerURLs) {
 			added.Number, _ = serverNumber(one.Name)
 		}
 	}

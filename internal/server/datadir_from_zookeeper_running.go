@@ -15,7 +15,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
 // requireStopped returns an error if a server of the ZooKeeper whose files are to be read still runs. Its later writes
@@ -94,7 +94,7 @@ func clientAddress(cfg *config.Config, other config.Member, number uint64) strin
 	}
 	host, _, _ := net.SplitHostPort(config.HostPort(other.PeerURLs[0]))
 	_, port, _ := net.SplitHostPort(cfg.ListenZooKeeper[0])
-	return cluster.ClientAddress(host, port)
+	return netaddr.ClientAddress(host, port)
 }
 
 // isZooKeeper reports whether a port for clients belongs to a ZooKeeper that serves. okapi names itself in its version.

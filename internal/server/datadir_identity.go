@@ -12,6 +12,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
 // prepareDirectory opens and locks the data directory, if there is one. Before that, it converts the data of an etcd.
@@ -171,7 +172,7 @@ func (m *member) refuseSwapped() error {
 	i := slices.IndexFunc(members.Members, func(one state.Member) bool {
 		founder := m.founding.ClusterID == m.agreed.Derived && one.ID == m.founding.Self.ID
 		named := one.Name == m.cfg.Name && one.Name != cmp.Or(self.Name, m.identity.Name)
-		return one.ID != m.identity.MemberID && (founder || named && cluster.SameURLs(one.PeerURLs, m.cfg.InitialAdvertisePeerURLs))
+		return one.ID != m.identity.MemberID && (founder || named && netaddr.SameURLs(one.PeerURLs, m.cfg.InitialAdvertisePeerURLs))
 	})
 	switch {
 	case i < 0:

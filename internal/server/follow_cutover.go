@@ -11,7 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
 var errCutoverDiskFull = errors.New("clients could not write here, because the disks of okapi are full: free space first")
@@ -103,7 +103,7 @@ func rehearseZooFile(found *follow.Rehearsal, cfg *config.Config) {
 // isRemote reports whether an address or URL is meant for other machines.
 func isRemote(address string) bool {
 	host, _, err := net.SplitHostPort(address[strings.LastIndexByte(address, '/')+1:])
-	return err == nil && !cluster.IsLocalHost(host)
+	return err == nil && !netaddr.IsLocalHost(host)
 }
 
 func isOnNetwork(l api.Listener) bool {

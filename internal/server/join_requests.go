@@ -10,8 +10,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica"
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
 // catchUpTimeout is how long a member tries to get the newest list of members before it answers a joiner.
@@ -24,7 +24,7 @@ func (g *peerAdmission) answerJoin(name string, urls []string) transport.JoinRes
 	if name == "" && len(urls) == 0 {
 		return g.describeData()
 	}
-	want, err := cluster.ParseURLs(strings.Join(urls, ",")) // in the form of the list of members
+	want, err := netaddr.ParseURLs(strings.Join(urls, ",")) // in the form of the list of members
 	if err != nil {
 		return transport.JoinResponse{Status: transport.JoinUnknown, Text: err.Error()}
 	}
@@ -156,7 +156,7 @@ func (r *memberLookup) lookUp(name string, urls []string) (state.Member, bool) {
 }
 
 func findByURLs(members state.Membership, urls []string) (state.Member, bool) {
-	i := slices.IndexFunc(members.Members, func(m state.Member) bool { return cluster.SameURLs(m.PeerURLs, urls) })
+	i := slices.IndexFunc(members.Members, func(m state.Member) bool { return netaddr.SameURLs(m.PeerURLs, urls) })
 	if i < 0 {
 		return state.Member{}, false
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
 // An address does not identify a member: each member proves its identity in the handshake. So the others find a member
@@ -125,7 +126,7 @@ func (m *member) currentAddresses(ctx context.Context) map[uint64][]string {
 
 // usableURLs returns the peer URLs of this member in its flags, if they can replace those that the cluster knows.
 func (m *member) usableURLs(known []string) []string {
-	own, err := cluster.ParseURLs(strings.Join(m.cfg.InitialAdvertisePeerURLs, ","))
+	own, err := netaddr.ParseURLs(strings.Join(m.cfg.InitialAdvertisePeerURLs, ","))
 	if err != nil {
 		return nil
 	}
@@ -157,7 +158,7 @@ func hintsOf(cfg config.Config, members state.Membership) map[uint64][]string {
 		if i < 0 {
 			continue
 		}
-		if urls, err := cluster.ParseURLs(strings.Join(cfg.InitialCluster[i].PeerURLs, ",")); err == nil {
+		if urls, err := netaddr.ParseURLs(strings.Join(cfg.InitialCluster[i].PeerURLs, ",")); err == nil {
 			found[one.ID] = urls
 		}
 	}

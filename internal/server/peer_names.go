@@ -14,6 +14,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
 // The servers of a ZooKeeper ensemble know each other by their numbers. Each server has the addresses in its own file,
@@ -191,5 +192,5 @@ func isUnspecified(raw string) bool {
 // isLocalURL reports whether only this machine can use a URL.
 func isLocalURL(raw string) bool {
 	u, err := url.Parse(raw)
-	return isSocket(raw) || err == nil && cluster.IsLocalHost(u.Hostname())
+	return isSocket(raw) || err == nil && netaddr.IsLocalHost(u.Hostname())
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -258,7 +258,7 @@ func translateReconfig(r *jute.ReconfigRequest, members state.Membership) ([]com
 // address and role. like is a peer URL of another member; it shows whether members use TLS with each other.
 func (s *server) join(members []state.Member, like string) (changes []command.MemberChange, ok bool) {
 	scheme, _, _ := strings.Cut(like, "://")
-	urls, err := cluster.ParseURLs(scheme + "://" + s.address)
+	urls, err := netaddr.ParseURLs(scheme + "://" + s.address)
 	if err != nil {
 		return nil, false
 	}
@@ -353,7 +353,7 @@ func parseServer(text string) (s server, code jute.ErrorCode) {
 		s.elections = uint16(port)
 	}
 	if s.address, s.hasClientPort = host+":"+parts[0], has; has {
-		s.clientAddress = cluster.ClientAddress(host, clients)
+		s.clientAddress = netaddr.ClientAddress(host, clients)
 		if ip := net.ParseIP(strings.Trim(host, "[]")); s.clientAddress == "" && ip != nil && ip.IsUnspecified() {
 			_, port := cutHost(clients)
 			s.clientAddress = host + ":" + port // No better address is known, and ZooKeeper shows it like this.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
 var (
@@ -95,7 +96,7 @@ func checkMembers(members []state.Member) error {
 		ids[m.ID] = m.Name
 		for _, u := range m.PeerURLs {
 			if other, taken := owner[u]; taken {
-				return fmt.Errorf("%w: %s belongs to %q and to %q", errDuplicateURL, u, other, m.Name)
+				return fmt.Errorf("%w: %s belongs to %q and to %q", netaddr.ErrDuplicateURL, u, other, m.Name)
 			}
 			owner[u] = m.Name
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
 // The defaults of etcd's flags.
@@ -46,12 +47,12 @@ func ParseInitialCluster(text string) (map[string][]string, error) {
 		if !found || name == "" {
 			return nil, fmt.Errorf("%w, not %q", errNoName, entry)
 		}
-		u, err := parseURL(value)
+		u, err := netaddr.ParseURL(value)
 		if err != nil {
 			return nil, fmt.Errorf("--initial-cluster, member %q: %w", name, err)
 		}
 		if other, taken := owner[u]; taken {
-			return nil, fmt.Errorf("--initial-cluster: %w: %s is listed for %q and for %q; each member needs its own", errDuplicateURL, u, other, name)
+			return nil, fmt.Errorf("--initial-cluster: %w: %s is listed for %q and for %q; each member needs its own", netaddr.ErrDuplicateURL, u, other, name)
 		}
 		owner[u] = name
 		lists[name] = append(lists[name], u)
@@ -126,7 +127,7 @@ func (f *Founding) Names() []command.Founder {
 // DeriveFounding checks the flags and derives all ids. Every member with the same --initial-cluster and token derives
 // the same ids, at every start. Of the other members, only names and peer URLs are known.
 func DeriveFounding(f Flags) (Founding, error) {
-	advertised, err := ParseURLs(f.InitialAdvertisePeerURLs)
+	advertised, err := netaddr.ParseURLs(f.InitialAdvertisePeerURLs)
 	if err != nil {
 		return Founding{}, fmt.Errorf("--initial-advertise-peer-urls: %w", err)
 	}
@@ -197,7 +198,7 @@ func parseClientURLs(list string) ([]string, error) {
 	if list == "" {
 		return nil, nil
 	}
-	urls, err := ParseURLs(list)
+	urls, err := netaddr.ParseURLs(list)
 	if err != nil {
 		return nil, fmt.Errorf("--advertise-client-urls: %w", err)
 	}
@@ -217,7 +218,7 @@ func (f *Flags) checkSelf(lists map[string][]string, advertised []string) error 
 		return fmt.Errorf("%w: --name is %q, and --initial-cluster has %q; use one of these names, or add %s=%s",
 			errSelfMissing, f.Name, names, f.Name, strings.Join(advertised, ","+f.Name+"="))
 	}
-	if SameURLs(listed, advertised) {
+	if netaddr.SameURLs(listed, advertised) {
 		return nil
 	}
 	reason := ""

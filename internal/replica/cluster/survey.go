@@ -1,6 +1,10 @@
 package cluster
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
+)
 
 // Survey is one round of questions of a member: what it knows about itself, and what the others have answered. Judge
 // decides from it whether the member may serve. docs/adr/0035-one-rule-for-every-start.md has the rule as a table.
@@ -99,7 +103,7 @@ func (s *Survey) isForeign(a *Answer) bool {
 func (s *Survey) Claims(a *Answer) bool {
 	sameID := s.Servers == 0 && (a.has(s.Own.Member) || a.Members == nil && a.Data != "" && a.Derived == s.Own.Derived)
 	sameAddress := slices.ContainsFunc(a.Members, func(m ReportedMember) bool {
-		return m.Name == s.Name && a.Listed || SameURLs(m.URLs, s.URLs) && (m.Name == s.Name || a.Derived == s.Own.Derived)
+		return m.Name == s.Name && a.Listed || netaddr.SameURLs(m.URLs, s.URLs) && (m.Name == s.Name || a.Derived == s.Own.Derived)
 	})
 	return s.isForeign(a) && (sameID || sameAddress)
 }

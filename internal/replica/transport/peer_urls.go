@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
 // hostsOf returns the hosts of all well-formed addresses.
@@ -29,7 +29,7 @@ type target struct {
 }
 
 func parseAddress(address string) (target, error) {
-	if file, is := cluster.Socket(address); is && file != "" {
+	if file, is := netaddr.Socket(address); is && file != "" {
 		scheme := "http"
 		if strings.HasPrefix(address, "unixs:") {
 			scheme = "https"

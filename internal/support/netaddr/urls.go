@@ -1,4 +1,5 @@
-package cluster
+// Package netaddr parses and compares the URLs and addresses of members.
+package netaddr
 
 import (
 	"errors"
@@ -12,9 +13,10 @@ import (
 )
 
 var (
-	errNoURL        = errors.New("expected at least one URL")
-	errBadURL       = errors.New("bad URL")
-	errDuplicateURL = errors.New("duplicate URL")
+	errNoURL  = errors.New("expected at least one URL")
+	errBadURL = errors.New("bad URL")
+	// ErrDuplicateURL says that a list has a URL twice.
+	ErrDuplicateURL = errors.New("duplicate URL")
 )
 
 // ParseURLs parses a comma-separated list of URLs, as in the --listen-*-urls and --*advertise-*-urls flags. It returns
@@ -26,7 +28,7 @@ func ParseURLs(list string) ([]string, error) {
 	}
 	var urls []string
 	for item := range strings.SplitSeq(list, ",") {
-		u, err := parseURL(strings.TrimSpace(item))
+		u, err := ParseURL(strings.TrimSpace(item))
 		if err != nil {
 			return nil, err
 		}
@@ -35,13 +37,14 @@ func ParseURLs(list string) ([]string, error) {
 	slices.Sort(urls)
 	for i := 1; i < len(urls); i++ {
 		if urls[i] == urls[i-1] {
-			return nil, fmt.Errorf("%w: %s", errDuplicateURL, urls[i])
+			return nil, fmt.Errorf("%w: %s", ErrDuplicateURL, urls[i])
 		}
 	}
 	return urls, nil
 }
 
-func parseURL(text string) (string, error) {
+// ParseURL is ParseURLs for one URL.
+func ParseURL(text string) (string, error) {
 	bad := func(rule string) (string, error) {
 		return "", fmt.Errorf("%w %q: %s", errBadURL, text, rule)
 	}
