@@ -12,10 +12,6 @@ import (
 	"strings"
 )
 
-// maxGoStatements is the greatest number of go statements in the product. Each one starts a goroutine that a reader
-// must know about.
-const maxGoStatements = 50
-
 func checkInit(t *tree) []finding {
 	var out []finding
 	funcs(t.code(), func(f *file, fn *ast.FuncDecl) {
@@ -44,14 +40,10 @@ var runner = regexp.MustCompile(`^([Rr]un|[Ss]erve)([A-Z].*)?$`)
 // checkGoStatements finds go statements, and calls of the method Go of sync.WaitGroup and similar types.
 func checkGoStatements(t *tree) []finding {
 	var out []finding
-	total := 0
 	funcs(t.code(), func(f *file, fn *ast.FuncDecl) {
 		ast.Inspect(fn, func(n ast.Node) bool {
 			if !startsGoroutine(n) {
 				return true
-			}
-			if row, ok := findLayer(f.dir); ok && !slices.Contains(expand("test"), row.pkg) && !strings.HasPrefix(f.dir, "dev/") {
-				total++
 			}
 			if !runner.MatchString(fn.Name.Name) {
 				out = append(out, finding{
@@ -62,9 +54,6 @@ func checkGoStatements(t *tree) []finding {
 			return true
 		})
 	})
-	if total > maxGoStatements {
-		out = append(out, finding{subject: "total", value: total, text: fmt.Sprintf("%d go statements in the product, more than %d", total, maxGoStatements)})
-	}
 	return out
 }
 

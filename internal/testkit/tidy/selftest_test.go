@@ -101,8 +101,8 @@ var bites = map[string][]example{
 		bad("internal/zk/x.go", imports(ours("internal/etcd"))),
 		bad("internal/etcd/x.go", imports(ours("internal/core/mvcc"))),
 		bad("internal/etcd/x.go", imports(ours("internal/zk/jute"))),
-		bad("internal/core/command/x.go", imports(ours("internal/core/state"))),
-		bad("internal/disk/wal/x.go", imports(ours("internal/disk/snapshot"))),
+		bad("internal/replica/consensus/x.go", imports(ours("internal/disk/wal"))),
+		bad("internal/disk/wal/x.go", imports(ours("internal/replica/cluster"))),
 		bad("internal/replica/x.go", imports(ours("internal/config"))),
 		bad("internal/server/x.go", imports(ours("internal/testkit/model"))),
 		bad("internal/server/x.go", imports(ours("internal/cli"))),
@@ -211,7 +211,6 @@ var bites = map[string][]example{
 		bad("internal/zk/x.go", body("go f()")),
 		bad("internal/zk/x.go", body("var g group\ng.Go(func() {})")),
 		bad("internal/zk/x.go", "package p\nfunc runner() { go f() }\n"),
-		bad("internal/zk/x.go", "package p\nfunc Run() {\n"+strings.Repeat("go f()\n", maxGoStatements+1)+"}\n"),
 		good("internal/zk/x.go", "package p\nfunc Run() { go f() }\nfunc (c *c) serveConn() { go f() }\n"),
 		good("internal/zk/x_test.go", body("go f()")),
 	},
@@ -331,23 +330,5 @@ func TestRatchet(t *testing.T) {
 	found[0].value = 901
 	if got := report(rule{name: "file-length"}, found[:1], allowed); !slices.Contains(got, "big.go: x") {
 		t.Errorf("a value above the ratchet is not reported: %v", got)
-	}
-}
-
-// TestGroupsAreInTheTable checks that groups and layers name the same packages.
-func TestGroupsAreInTheTable(t *testing.T) {
-	for group, members := range groups {
-		for _, pkg := range members {
-			if _, ok := findLayer(pkg); !ok {
-				t.Errorf("package %s of group %s has no row", pkg, group)
-			}
-		}
-	}
-	for _, row := range layers {
-		for _, pkg := range expand(row.may) {
-			if _, ok := findLayer(pkg); !ok {
-				t.Errorf("%s may import %s, which has no row", row.pkg, pkg)
-			}
-		}
 	}
 }

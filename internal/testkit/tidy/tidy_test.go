@@ -23,7 +23,7 @@ type rule struct {
 
 // rules is every rule, in the order in which they are checked.
 var rules = []rule{
-	{"layers", "edge -> replica -> disk -> core; server sees all; nobody sees server. A part that can see everything ends up needing everything.", checkLayers},
+	{"layers", "a part that can see everything ends up needing everything.", checkLayers},
 	{"dependencies", "a library that is named in few places can be replaced; raft, grpc and HTTP types must not leak through the code.", checkDependencies},
 	{"dependency-record", "each library is code that somebody else changes; it is written down what it is for.", checkDependencyRecord},
 	{"purity", "the core must be a function of its state and its entries, on every member, on every run, on replay.", checkPurity},
