@@ -25,7 +25,7 @@ func (d handlers) forManagers(inside serve) http.HandlerFunc {
 // they may see and do.
 func (d handlers) forAnyCaller(inside serve) http.HandlerFunc {
 	return d.admitted(func(caller command.Caller) (code state.Code) {
-		d.data.Read(func(v state.View) { code = state.IsLoggedIn(v, &caller) })
+		d.data.Read(func(v state.View) { code = v.IsLoggedIn(&caller) })
 		return code
 	}, inside)
 }

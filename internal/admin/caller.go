@@ -15,7 +15,7 @@ import (
 func (d handlers) caller(w http.ResponseWriter, _ *http.Request, caller command.Caller) {
 	out := api.Caller{Manages: d.cluster.MayManage(caller) == state.OK}
 	d.data.Read(func(v state.View) {
-		users := state.AuthOf(v)
+		users := v.Auth()
 		out.Authentication = users.Enabled && !d.open
 		if u := users.User(caller.User); u != nil && out.Authentication {
 			out.User, out.Roles = u.Name, u.Roles

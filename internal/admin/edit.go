@@ -92,7 +92,7 @@ func oldMembers(ctx context.Context, data Data, level uint64) *problemError {
 func (d handlers) proposeEdit(ctx context.Context, caller command.Caller, c *command.Edit) (state.Result, error) {
 	i := -1
 	d.data.Read(func(v state.View) {
-		if i = state.UnheldContainer(v, c); i >= 0 && state.Browse(v, &caller).Preview(&c.Items[i]).Code != state.OK {
+		if i = v.UnheldContainer(c); i >= 0 && state.Browse(v, &caller).Preview(&c.Items[i]).Code != state.OK {
 			i = -1 // The caller gets that refusal, and learns nothing else.
 		}
 	})
@@ -104,7 +104,7 @@ func (d handlers) proposeEdit(ctx context.Context, caller command.Caller, c *com
 
 // supportsLevel reports whether all members support a feature level.
 func supportsLevel(data Data, level uint64) (all bool) {
-	data.Read(func(v state.View) { all = state.Level(v) >= level })
+	data.Read(func(v state.View) { all = v.Level() >= level })
 	return all
 }
 

@@ -48,8 +48,8 @@ func (d handlers) planForget(ctx context.Context, f api.Forget) (c *command.Forg
 	item := state.Subtree{Name: f.Name.Path + f.Name.Key, Node: f.Name.Node(), Deep: f.Recursive}
 	plan, code := state.ForgetPlan{}, state.OK
 	d.data.Read(func(v state.View) {
-		if code = state.MayForget(v); code == state.OK {
-			plan, code = state.PlanForget(v, item)
+		if code = v.MayForget(); code == state.OK {
+			plan, code = v.PlanForget(item)
 		}
 	})
 	if code != state.OK {
@@ -72,7 +72,7 @@ func (d handlers) proposeForget(ctx context.Context, caller command.Caller, c *c
 	case result.Code != state.OK:
 		return 0, refusedForget(result.Code)
 	}
-	d.data.Read(func(v state.View) { index = state.HistoryEnd(v) })
+	d.data.Read(func(v state.View) { index = v.HistoryEnd() })
 	return index, nil
 }
 

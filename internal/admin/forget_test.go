@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
 // TestForgetRefusals: a request that is refused says why, and does not reach the log. Neither does a dry run.
@@ -29,7 +28,7 @@ func TestForgetRefusals(t *testing.T) {
 		want(`{"name":"/a"}`, 409, "follows an etcd")
 		s.must(t, itself, &command.Follow{Term: 1, Phase: command.Copying})
 		want(`{"name":"key:a","dry_run":true}`, 409, "follows a ZooKeeper")
-		if end := state.HistoryEnd(s.machine.View()); end != 0 {
+		if end := s.machine.View().HistoryEnd(); end != 0 {
 			t.Errorf("the history ends at entry %d", end)
 		}
 	})

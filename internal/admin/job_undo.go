@@ -44,7 +44,7 @@ func (d handlers) changesOf(caller *command.Caller, c *command.Edit, since uint6
 		last = earlier.Changes[len(earlier.Changes)-1].Last
 	}
 	d.data.Read(func(v state.View) {
-		for _, s := range state.ChangesOf(v, c, since) {
+		for _, s := range v.ChangesOf(c, since) {
 			isTouched := func(name api.Name) bool {
 				within := state.Subtree{Name: name.Path + name.Key, Node: name.Node(), Deep: earlier.Recursive}
 				return !state.Browse(v, caller).IsUntouched(within, state.Span{First: last + 1, Last: s.First - 1})

@@ -133,7 +133,7 @@ func (e *jobRun) catchUp(ctx context.Context) *problemError {
 // would lack acknowledged writes. If writes are refused, so are the steps.
 func (d handlers) awaitFollowed(ctx context.Context, caller command.Caller, path string) *problemError {
 	var now state.Following
-	if d.data.Read(func(v state.View) { now = state.FollowingOf(v) }); !now.IsCopy() {
+	if d.data.Read(func(v state.View) { now = v.Following() }); !now.IsCopy() {
 		return nil
 	}
 	nothing := &command.Edit{Items: []command.EditItem{{Node: true, Name: path, KeepData: true, If: command.IfPresent}}}

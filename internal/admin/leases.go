@@ -49,7 +49,7 @@ func (h leaseHandlers) leases(w http.ResponseWriter, r *http.Request, caller com
 func (h leaseHandlers) readable(all []state.Lease, caller *command.Caller) (may []state.Lease) {
 	h.data.Read(func(v state.View) {
 		for _, one := range all {
-			if state.MayReadLeases(v, caller, one.ID) == state.OK {
+			if v.MayReadLeases(caller, one.ID) == state.OK {
 				may = append(may, one)
 			}
 		}

@@ -177,7 +177,7 @@ func (t *lockRequest) admit() (err error) {
 			err = refuse("bad-request", "%v is the znode %s: lock it by that name", t.Name, cmp.Or(strings.TrimPrefix(t.Name.Key, settings.TreePrefix), "/"))
 			return
 		}
-		if code := state.MayLock(v, &t.caller, t.Name.Path+t.Name.Key, t.Name.Node()); code != state.OK {
+		if code := v.MayLock(&t.caller, t.Name.Path+t.Name.Key, t.Name.Node()); code != state.OK {
 			err = problemError{http.StatusForbidden, Problem{Error: fmt.Sprintf("you may not read and write below %v", t.Name), Code: "permission-denied"}}
 			return
 		}
@@ -186,7 +186,7 @@ func (t *lockRequest) admit() (err error) {
 		if found && (one.Session != t.Name.Node() || one.Session && session.Password != t.password) {
 			err = refuse("owner-taken", "the owner %s is somebody else's: draw another number", t.Owner)
 		}
-		if !t.Name.Node() && state.MayRenewLeases(v, &t.caller, t.id) != state.OK { // A lease has no password.
+		if !t.Name.Node() && v.MayRenewLeases(&t.caller, t.id) != state.OK { // A lease has no password.
 			err = problemError{http.StatusForbidden, Problem{Error: fmt.Sprintf("you may not keep the lease %s: draw another number", t.Owner), Code: "permission-denied"}}
 		}
 	})
@@ -394,7 +394,7 @@ func (t *lockRequest) take(ctx context.Context, mark, like string) error {
 	var caller command.Caller
 	var missing []string
 	t.data.Read(func(v state.View) {
-		caller = state.CallerInSession(v, &t.caller, t.id)
+		caller = v.CallerInSession(&t.caller, t.id)
 		missing, create.ACL = parents(v, t.Name.Path)
 	})
 	if len(missing) > 0 {
@@ -454,7 +454,7 @@ func (t *lockRequest) makeParents(ctx context.Context, missing []string, acl []c
 	}
 	for _, path := range missing {
 		var caller command.Caller
-		t.data.Read(func(v state.View) { caller = state.CallerInSession(v, &t.caller, 0) })
+		t.data.Read(func(v state.View) { caller = v.CallerInSession(&t.caller, 0) })
 		result, err := t.data.Propose(ctx, caller, &command.Create{Path: path, Data: []byte{}, ACL: acl, Flags: flags, TTL: command.NoTTL})
 		if err != nil {
 			return err
@@ -472,7 +472,7 @@ func (t *lockRequest) leave(ctx context.Context) error {
 		caller, end := t.caller, command.Command(&command.LeaseRevoke{ID: t.id})
 		if t.Name.Node() {
 			end = &command.CloseSession{}
-			t.data.Read(func(v state.View) { caller = state.CallerInSession(v, &t.caller, t.id) })
+			t.data.Read(func(v state.View) { caller = v.CallerInSession(&t.caller, t.id) })
 		}
 		result, err := t.data.Propose(ctx, caller, end)
 		switch {

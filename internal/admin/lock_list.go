@@ -24,7 +24,7 @@ func (h leaseHandlers) locks(w http.ResponseWriter, r *http.Request, caller comm
 	}
 	var locks []*api.Lock
 	var owned []state.Owned
-	h.data.Read(func(v state.View) { owned = state.AllOwned(v) })
+	h.data.Read(func(v state.View) { owned = v.AllOwned() })
 	waited := map[api.Name][]queued{}
 	all := memberItems{h.data, &command.Caller{Protocol: command.Internal}}
 	for _, places := range placesByLock(owned, within) {

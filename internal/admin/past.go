@@ -83,7 +83,7 @@ func (d handlers) recall(ctx context.Context, r *reach, moments []*moment) (open
 			continue
 		case m.past != nil: // It is too old for the disk too.
 			return false, nil
-		case !shared || !at.IsUntil(state.MomentOf(other.view)):
+		case !shared || !at.IsUntil(other.view.Moment()):
 			var err error
 			if other, err = d.openPast(ctx, r, m, at); other == nil || err != nil {
 				return false, unreadableDisk(err)

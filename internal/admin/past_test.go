@@ -124,7 +124,7 @@ func (a *archived) forget() {
 }
 
 func (a *archived) past(ctx context.Context, m state.Moment) (v state.View, found bool, err error) {
-	i := slices.IndexFunc(a.parts, func(v state.View) bool { return m.IsUntil(state.MomentOf(v)) })
+	i := slices.IndexFunc(a.parts, func(v state.View) bool { return m.IsUntil(v.Moment()) })
 	if i < 0 {
 		a.t.Fatalf("%+v is after the last part", m)
 	}

@@ -72,7 +72,7 @@ func inaccessibleZnode(data Data, caller *command.Caller, from state.View) (path
 	data.Read(func(v state.View) {
 		from.Yield = v.Yield
 		var last *command.ACL // Neighbours usually share a list.
-		state.Znodes(from, func(name string, z *state.Znode) {
+		from.Znodes(func(name string, z *state.Znode) {
 			if path != "" || z.Owner != 0 || len(z.ACL) == 0 || &z.ACL[0] == last || strings.HasPrefix(name+"/", "/zookeeper/") {
 				return
 			}

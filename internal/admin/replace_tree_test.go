@@ -16,7 +16,7 @@ import (
 // nodes returns the znodes of a store with their data, except /zookeeper.
 func (s *store) nodes() map[string]string {
 	all := map[string]string{}
-	state.Znodes(s.machine.View(), func(path string, z *state.Znode) {
+	s.machine.View().Znodes(func(path string, z *state.Znode) {
 		if !strings.HasPrefix(path, "/zookeeper") {
 			all[path] = string(z.Data)
 		}

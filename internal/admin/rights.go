@@ -39,7 +39,7 @@ func (d handlers) rights(w http.ResponseWriter, r *http.Request, caller command.
 	d.data.Read(func(v state.View) {
 		out, code = wireRights(v, &caller, state.RightsQuestion{Name: q.text, Node: q.name.Node(), About: about})
 		if manages && code == state.OK {
-			out.Roles = wireRoles(state.RolesOf(v, q.text, q.name.Node()), state.AuthOf(v))
+			out.Roles = wireRoles(v.RolesOf(q.text, q.name.Node()), v.Auth())
 		}
 	})
 	switch code {
@@ -82,7 +82,7 @@ func (d handlers) readOtherCaller(values url.Values, name api.Name) (c *command.
 
 // wireRights answers a question in JSON's type. The code is UserNotFound, or one of state.Explain.
 func wireRights(v state.View, asker *command.Caller, q state.RightsQuestion) (out api.Rights, _ state.Code) {
-	if users := state.AuthOf(v); q.About != nil && q.About.User != "" {
+	if users := v.Auth(); q.About != nil && q.About.User != "" {
 		if users.User(q.About.User) == nil {
 			return out, state.UserNotFound
 		}
@@ -90,7 +90,7 @@ func wireRights(v state.View, asker *command.Caller, q state.RightsQuestion) (ou
 			q.About.User = ""
 		}
 	}
-	decisions, code := state.Explain(v, asker, q)
+	decisions, code := v.Explain(asker, q)
 	actions := [...]string{state.ActionRead: "read", state.ActionWrite: "write", state.ActionDelete: "delete", state.ActionCreate: "create", state.ActionAdmin: "admin"}
 	refusers := [...]string{state.ByRoles: "roles", state.ByAccessList: "access list", state.ByReservation: "reserved"}
 	for _, d := range decisions {

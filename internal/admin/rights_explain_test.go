@@ -58,7 +58,7 @@ func attempt(t *testing.T, s *store, c command.Caller, name, action string) stat
 	}[action]
 	if c.Protocol == command.ZooKeeper {
 		s.sessions(t, 0x51)
-		if c = state.CallerInSession(s.machine.View(), &c, 0x51); action == "read" {
+		if c = s.machine.View().CallerInSession(&c, 0x51); action == "read" {
 			_, _, code := s.machine.View().Data(&c, name)
 			return code
 		}
@@ -83,7 +83,7 @@ func TestRightsAreThoseOfAttempts(t *testing.T) {
 			"identity=sasl:bob":                        {Protocol: command.ZooKeeper, Identities: []command.Identity{{Scheme: "sasl", ID: "bob"}}},
 		} {
 			s := drawnRights(t, seed)
-			if c.AuthRevision = math.MaxUint64; !state.AuthOf(s.machine.View()).Enabled {
+			if c.AuthRevision = math.MaxUint64; !s.machine.View().Auth().Enabled {
 				c.User = "" // as auth.Authenticator has it
 			}
 			for _, name := range []string{"/p/n", "key:p/n", "key:/zk/p/n"} {

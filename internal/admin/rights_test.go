@@ -144,11 +144,11 @@ type realCluster struct {
 }
 
 func (c realCluster) MayManage(caller command.Caller) (code state.Code) {
-	c.store.Read(func(v state.View) { code = state.MayManage(v, &caller) })
+	c.store.Read(func(v state.View) { code = v.MayManage(&caller) })
 	return code
 }
 
-func (c realCluster) Users() *state.Auth { return state.AuthOf(c.store.machine.View()) }
+func (c realCluster) Users() *state.Auth { return c.store.machine.View().Auth() }
 
 // noFollower follows nothing.
 type noFollower struct{}

@@ -93,7 +93,7 @@ func walkServices(data Data, old *serviceIndex) *serviceIndex {
 	}
 	index := &serviceIndex{entries: make(map[api.Name]*services.Decoded, len(old.entries)), byService: old.byService}
 	var owned []state.Owned
-	data.Read(func(v state.View) { index.seq, owned = v.Seq(), state.AllOwned(v) })
+	data.Read(func(v state.View) { index.seq, owned = v.Seq(), v.AllOwned() })
 	names := make(map[api.Name]bool, len(owned))
 	for _, one := range owned {
 		names[ownedName(one.Name, one.Node)] = true

@@ -110,7 +110,7 @@ func (s *instanceStream) serve(w http.ResponseWriter, r *http.Request) {
 
 // login returns the current users, and whether the caller is still logged in.
 func (s *instanceStream) login() (users *state.Auth, code state.Code) {
-	s.data.Read(func(v state.View) { users, code = state.AuthOf(v), state.IsLoggedIn(v, s.caller) })
+	s.data.Read(func(v state.View) { users, code = v.Auth(), v.IsLoggedIn(s.caller) })
 	return users, code
 }
 

@@ -30,7 +30,7 @@ func NewServiceReader(data Data, user string) *ServiceReader {
 // If anything was written since the last call, it walks over all sessions and leases. The caller limits how often.
 func (r *ServiceReader) Changes() map[string][]api.Instance {
 	old, oldUsers := r.index, r.users
-	r.data.Read(func(v state.View) { r.users = state.AuthOf(v) })
+	r.data.Read(func(v state.View) { r.users = v.Auth() })
 	if seqOf(r.data) != old.seq {
 		r.index = walkServices(r.data, old)
 	} else if r.users == oldUsers {

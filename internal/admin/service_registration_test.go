@@ -60,7 +60,7 @@ func (r *registry) entry() state.Item {
 
 func (r *registry) wantLeases(t *testing.T, want int) {
 	t.Helper()
-	if got := state.Count(r.machine.View()).Leases; got != want {
+	if got := r.machine.View().Count().Leases; got != want {
 		t.Errorf("%d leases, want %d", got, want)
 	}
 }

@@ -26,7 +26,7 @@ func (h leaseHandlers) services(w http.ResponseWriter, r *http.Request, caller c
 	}
 	out, search := newLines(w), serviceSearch{from: memberItems{h.data, &caller}, within: within}
 	var owned []state.Owned
-	h.data.Read(func(v state.View) { owned = state.AllOwned(v) })
+	h.data.Read(func(v state.View) { owned = v.AllOwned() })
 	for _, one := range owned {
 		if r.Context().Err() != nil || out.failForeign(search.readOwned(ownedName(one.Name, one.Node))) {
 			return

@@ -103,7 +103,7 @@ type storeAsForeign struct {
 }
 
 func (f storeAsForeign) Owned(context.Context, *api.Name) (all []state.Item, _ error) {
-	for _, one := range state.AllOwned(f.s.machine.View()) {
+	for _, one := range f.s.machine.View().AllOwned() {
 		it := state.Item{Name: one.Name, Owner: one.Owner} // An etcd tells no more than this.
 		if one.Node {
 			it, _ = state.Browse(f.s.machine.View(), &itself).Item(one.Name, true)

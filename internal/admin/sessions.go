@@ -99,7 +99,7 @@ func parseLeaseID(text string) (int64, error) {
 func (h leaseHandlers) find(o leaseQuery, sessions bool) (all []state.Lease) {
 	h.data.Read(func(v state.View) {
 		if o.id == 0 {
-			all = state.ListLeases(v)
+			all = v.ListLeases()
 		} else if one, found := v.Lease(o.id); found {
 			all = append(all, one)
 		}
@@ -122,7 +122,7 @@ func (h leaseHandlers) sessions(w http.ResponseWriter, r *http.Request, caller c
 	}
 	var left []int64
 	timed := false // Only a followed ZooKeeper knows when it has heard of its sessions.
-	h.data.Read(func(v state.View) { timed = state.ExpiresHere(v, true) })
+	h.data.Read(func(v state.View) { timed = v.ExpiresHere(true) })
 	if timed && !o.here && !isStale(r) {
 		left = h.timesLeft(r.Context(), all)
 	}
@@ -156,7 +156,7 @@ func sessionID(id int64) string { return "0x" + strconv.FormatUint(uint64(id), 1
 func (h leaseHandlers) ownedBy(id int64, caller *command.Caller) (names []api.Name) {
 	h.data.Read(func(v state.View) {
 		b := state.Browse(v, caller)
-		for _, one := range state.OwnedBy(v, id) {
+		for _, one := range v.OwnedBy(id) {
 			if _, code := b.Item(one.Name, one.Node); code == state.OK {
 				names = append(names, ownedName(one.Name, one.Node))
 			}
@@ -170,7 +170,7 @@ func (h leaseHandlers) ownedBy(id int64, caller *command.Caller) (names []api.Na
 // checks the rights only for names that are among the first so far.
 func (h leaseHandlers) firstOwnedBy(id int64, caller *command.Caller, n int) (names []api.Name) {
 	var all []state.Owned
-	h.data.Read(func(v state.View) { all = state.OwnedBy(v, id) })
+	h.data.Read(func(v state.View) { all = v.OwnedBy(id) })
 	for page := range slices.Chunk(all, pageItems) {
 		h.data.Read(func(v state.View) {
 			for _, one := range page {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
 // followed is a store that one watch follows. It frees history as soon as it is compacted and nothing pins it.
@@ -38,8 +37,8 @@ func (f *followed) PinView(seq uint64, _ func() bool) (release func()) {
 func (f *followed) compact(t *testing.T) {
 	t.Helper()
 	f.must(t, command.Caller{}, &command.Compact{Revision: f.machine.View().Revision()})
-	for state.CompactedHashDue(f.machine.View()) {
-		state.StoreCompactedHash(f.machine, state.CompactedHash(f.machine.View()))
+	for f.machine.View().CompactedHashDue() {
+		f.machine.StoreCompactedHash(f.machine.View().CompactedHash())
 	}
 	oldest := f.machine.View().Seq()
 	for seq := range f.pins { // in any order

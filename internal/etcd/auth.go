@@ -151,7 +151,7 @@ func (a *authServer) UserList(ctx context.Context, _ *pb.AuthUserListRequest) (*
 		for i := range users.Users {
 			out.Users = append(out.Users, users.Users[i].Name)
 		}
-		return state.MayManage(v, who)
+		return v.MayManage(who)
 	})
 	out.Header = h
 	return out, err
@@ -173,7 +173,7 @@ func (a *authServer) RoleDelete(ctx context.Context, r *pb.AuthRoleDeleteRequest
 func (a *authServer) RoleGrantPermission(ctx context.Context, r *pb.AuthRoleGrantPermissionRequest) (*pb.AuthRoleGrantPermissionResponse, error) {
 	p := r.GetPerm()
 	if p == nil {
-		if _, err := a.readUsers(ctx, func(v state.View, who *command.Caller, _ *state.Auth) state.Code { return state.MayManage(v, who) }); err != nil {
+		if _, err := a.readUsers(ctx, func(v state.View, who *command.Caller, _ *state.Auth) state.Code { return v.MayManage(who) }); err != nil {
 			return nil, err
 		}
 		return nil, rpctypes.ErrGRPCPermissionNotGiven
@@ -219,7 +219,7 @@ func (a *authServer) RoleList(ctx context.Context, _ *pb.AuthRoleListRequest) (*
 		for i := range users.Roles {
 			out.Roles = append(out.Roles, users.Roles[i].Name)
 		}
-		return state.MayManage(v, who)
+		return v.MayManage(who)
 	})
 	out.Header = h
 	return out, err
@@ -228,9 +228,9 @@ func (a *authServer) RoleList(ctx context.Context, _ *pb.AuthRoleListRequest) (*
 // mayReadUser checks whether a caller may read a user or role. own says that it is the caller's own.
 func mayReadUser(v state.View, who *command.Caller, own bool) state.Code {
 	if own {
-		return state.IsLoggedIn(v, who)
+		return v.IsLoggedIn(who)
 	}
-	return state.MayManage(v, who)
+	return v.MayManage(who)
 }
 
 // permissions returns the permissions of a role as messages.
@@ -251,7 +251,7 @@ func (a *authServer) readUsers(ctx context.Context, fn func(v state.View, who *c
 	revision := int64(0)
 	err := a.kv.readAs(ctx, false, func(v state.View, who *command.Caller) state.Code {
 		revision = v.Revision()
-		return fn(v, who, state.AuthOf(v))
+		return fn(v, who, v.Auth())
 	})
 	if err != nil {
 		return nil, err
@@ -283,7 +283,7 @@ func (a *authServer) awaitLevel(ctx context.Context) error {
 	defer tick.Stop()
 	for {
 		level := uint64(0)
-		a.kv.replica.Read(func(v state.View) { level = state.Level(v) })
+		a.kv.replica.Read(func(v state.View) { level = v.Level() })
 		if level >= command.LevelUsers {
 			return nil
 		}
@@ -304,7 +304,7 @@ func (a *authServer) hash(ctx context.Context, password, hashed string) (string,
 		return "", err
 	}
 	code := state.OK
-	a.kv.replica.Read(func(v state.View) { code = state.MayManage(v, &who) })
+	a.kv.replica.Read(func(v state.View) { code = v.MayManage(&who) })
 	if code != state.OK {
 		return "", refusal(code, "")
 	}

@@ -82,12 +82,12 @@ func (g *callGuard) admit(ctx context.Context, kind, method string) error {
 
 // authorize checks a call by its row in Requests. Permissions for keys are checked when the call is carried out.
 func (g *callGuard) authorize(ctx context.Context, method string) error {
-	may := state.MayManage
+	may := state.View.MayManage
 	switch g.requests[method].Who {
 	case auth.Everybody, auth.PerItem, auth.Own:
 		return nil
 	case auth.AnyUser:
-		may = state.IsLoggedIn
+		may = state.View.IsLoggedIn
 	}
 	who, err := identify(ctx, g.authn)
 	if err != nil {

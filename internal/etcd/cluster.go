@@ -41,7 +41,7 @@ type clusterServer struct {
 func (c *clusterServer) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
 	out := &pb.MemberListResponse{}
 	err := c.kv.read(ctx, !r.GetLinearizable(), func(v state.View) state.Code {
-		out.Members = replyMembers(state.Members(v))
+		out.Members = replyMembers(v.Members())
 		return state.OK
 	})
 	if err != nil {
@@ -110,7 +110,7 @@ func (c *clusterServer) learners() (n int) {
 
 // known returns the members that this member knows.
 func (c *clusterServer) known() (ms state.Membership) {
-	c.kv.replica.Read(func(v state.View) { ms = state.Members(v) })
+	c.kv.replica.Read(func(v state.View) { ms = v.Members() })
 	return ms
 }
 

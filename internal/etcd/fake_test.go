@@ -234,7 +234,7 @@ func (f *fakeReplica) Propose(ctx context.Context, c command.Caller, cmd command
 func (f *fakeReplica) Users() *state.Auth {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return state.AuthOf(f.machine.View())
+	return f.machine.View().Auth()
 }
 
 // deskAt returns an authenticator with a fast password hash.
@@ -271,7 +271,7 @@ func (f *fakeReplica) KeepAlive(ctx context.Context, who command.Caller, ids []i
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if state.MayRenewLeases(f.machine.View(), &who, ids...) != state.OK {
+	if f.machine.View().MayRenewLeases(&who, ids...) != state.OK {
 		return nil, command.Denied
 	}
 	f.keptAlive = append(f.keptAlive, slices.Clone(ids))
@@ -341,7 +341,7 @@ func (f *fakeReplica) ReadHistory(fn func(state.View)) { f.Read(fn) }
 func (f *fakeReplica) Hash() (uint32, int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return state.Hash(f.machine)
+	return f.machine.Hash()
 }
 
 func (f *fakeReplica) MoveLeader(ctx context.Context, to uint64) error {

@@ -43,7 +43,7 @@ type access struct {
 
 func newAccess(o *Options, refusals *telemetry.Refusals, next http.Handler) *access {
 	return &access{web: o.Web, hasConsole: o.Console != nil, origins: o.Origins, hosts: o.Hosts, refusals: refusals, next: next, proxies: o.Proxies, members: func() (all []state.Member) {
-		o.Replica.Read(func(v state.View) { all = state.Members(v).Members })
+		o.Replica.Read(func(v state.View) { all = v.Members().Members })
 		return all
 	}}
 }

@@ -232,7 +232,7 @@ func (k *kvServer) revision() (revision int64) {
 func (k *kvServer) role(id uint64) (role command.Role, ok bool) {
 	k.replica.Read(func(v state.View) {
 		var m state.Member
-		m, ok = state.Members(v).ByID(id)
+		m, ok = v.Members().ByID(id)
 		role = m.Role
 	})
 	return role, ok

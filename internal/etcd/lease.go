@@ -77,9 +77,9 @@ type leaseRead struct {
 func (l *leaseServer) readLease(ctx context.Context, r *pb.LeaseTimeToLiveRequest, known bool) (found *leaseRead, revision int64, err error) {
 	err = l.kv.readAs(ctx, !known, func(v state.View, who *command.Caller) state.Code {
 		revision = v.Revision()
-		code := state.IsLoggedIn(v, who)
+		code := v.IsLoggedIn(who)
 		if r.GetKeys() {
-			code = state.MayReadLeases(v, who, r.GetID())
+			code = v.MayReadLeases(who, r.GetID())
 		}
 		if code != state.OK {
 			return code
@@ -90,7 +90,7 @@ func (l *leaseServer) readLease(ctx context.Context, r *pb.LeaseTimeToLiveReques
 		}
 		found = &leaseRead{Lease: lease}
 		if r.GetKeys() {
-			found.keys = state.KeysOfLease(v, who, r.GetID())
+			found.keys = v.KeysOfLease(who, r.GetID())
 		}
 		return state.OK
 	})
@@ -106,8 +106,8 @@ func (l *leaseServer) readLease(ctx context.Context, r *pb.LeaseTimeToLiveReques
 func (l *leaseServer) readLeases(ctx context.Context) (ids []int64, revision int64, err error) {
 	err = l.kv.readAs(ctx, true, func(v state.View, who *command.Caller) state.Code {
 		revision = v.Revision()
-		ids = state.GrantedLeases(v)
-		return state.MayReadLeases(v, who, ids...)
+		ids = v.GrantedLeases()
+		return v.MayReadLeases(who, ids...)
 	})
 	slices.Sort(ids)
 	return ids, revision, err

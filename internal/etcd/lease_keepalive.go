@@ -136,11 +136,11 @@ func (l *leaseServer) beforeKeepAlive(ctx context.Context, ids []int64) (header 
 // mayKeep returns the ids before the first lease that has a key which the caller may not write, and the code for that
 // lease.
 func mayKeep(v state.View, who *command.Caller, ids []int64) ([]int64, state.Code) {
-	if state.MayRenewLeases(v, who, ids...) == state.OK {
+	if v.MayRenewLeases(who, ids...) == state.OK {
 		return ids, state.OK
 	}
 	for i, id := range ids {
-		if code := state.MayRenewLeases(v, who, id); code != state.OK {
+		if code := v.MayRenewLeases(who, id); code != state.OK {
 			return ids[:i], code
 		}
 	}

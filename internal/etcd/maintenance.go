@@ -121,7 +121,7 @@ func (m *maintenanceServer) HashKV(ctx context.Context, r *pb.HashKVRequest) (*p
 	revision, code := int64(0), state.OK
 	m.maintenance.ReadHistory(func(v state.View) {
 		revision = v.Revision()
-		hash, code = state.HashKV(v, r.GetRevision())
+		hash, code = v.HashKV(r.GetRevision())
 	})
 	if err := refusal(code, ""); err != nil {
 		return nil, err

@@ -11,7 +11,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/etcd/v2"
+	v2 "github.com/okapi-kv/okapi/internal/etcd/v2"
 )
 
 // wait answers a request that waits for events: with the first event, or with all events until the client goes. The
@@ -65,7 +65,7 @@ func (s *v2Server) watchFor(ctx context.Context, r *v2.Request) (wanted *pb.Watc
 		} else if r.Recursive {
 			// after everything that begins with the key and a slash; other keys in the range are left out later
 			end = key + "0"
-			if state.MayWatch(v, who, key, end) != state.OK {
+			if v.MayWatch(who, key, end) != state.OK {
 				key += "/" // a role may only cover what is below a directory
 			}
 		}
@@ -76,7 +76,7 @@ func (s *v2Server) watchFor(ctx context.Context, r *v2.Request) (wanted *pb.Watc
 		if r.WaitIndex == 0 {
 			wanted.StartRevision = index + 1
 		}
-		return state.MayWatch(v, who, key, end)
+		return v.MayWatch(who, key, end)
 	})
 	if err != nil {
 		return nil, 0, v2Error(err, 0)

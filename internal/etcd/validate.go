@@ -149,7 +149,7 @@ func (k *kvServer) checkSize(r proto.Message, cmd command.Command) (err error) {
 		return rpctypes.ErrGRPCRequestTooLarge
 	}
 	if deep := state.DeepPuts(cmd); len(deep) > 0 {
-		k.replica.Read(func(v state.View) { err = refusal(state.CheckLevels(v, deep)) })
+		k.replica.Read(func(v state.View) { err = refusal(v.CheckLevels(deep)) })
 	}
 	return err
 }

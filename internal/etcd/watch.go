@@ -268,8 +268,8 @@ func (s *watchStream) create(r *pb.WatchCreateRequest) {
 	s.server.replica.Read(func(v state.View) {
 		log := v.LogOf(span.Key, span.End)
 		at.revision, at.floor, at.tree = v.Revision(), log.Floor(), log.Tree()
-		at.refused = refusal(state.MayWatch(v, &who, span.Key, span.End), "")
-		if state.AwaitsUsers(v) { // The watch would keep its permissions.
+		at.refused = refusal(v.MayWatch(&who, span.Key, span.End), "")
+		if v.AwaitsUsers() { // The watch would keep its permissions.
 			at.refused = refusal(state.Incomplete, "")
 		}
 	})

@@ -11,7 +11,7 @@ import (
 // AdvanceClock adds d to Options.ClockOffset, and takes it from the time that the sessions and leases in ids have left.
 // When it returns, those that have no time left have ended, and so have the TTL nodes and containers that are due. It
 // is for tests with a single member. The errors are those of Leases.KeepAlive.
-func AdvanceClock(ctx context.Context, r *Replica, d time.Duration, ids []int64) error {
+func (r *Replica) AdvanceClock(ctx context.Context, d time.Duration, ids []int64) error {
 	tick := time.Duration(r.opts.TickMS) * time.Millisecond
 	total := r.opts.ClockOffset.Add(d)
 	ticks := int64(total/tick - (total-d)/tick) // Steps that are shorter than a tick add up.
@@ -29,7 +29,7 @@ func AdvanceClock(ctx context.Context, r *Replica, d time.Duration, ids []int64)
 
 // ExpireLease ends a session or lease as if its time were up, and returns when it has ended. It is for tests with a
 // single member. The errors are those of Leases.KeepAlive.
-func ExpireLease(ctx context.Context, r *Replica, id int64) error {
+func (r *Replica) ExpireLease(ctx context.Context, id int64) error {
 	return r.shortenLeases(ctx, []int64{id}, math.MaxInt64/2)
 }
 

@@ -29,7 +29,7 @@ func TestSessionsLiveWhileHeardOf(t *testing.T) {
 				t.Fatal(err)
 			}
 			lives := func() (n int) {
-				c.member(id).Store().Read(func(v state.View) { n = state.Count(v).Sessions })
+				c.member(id).Store().Read(func(v state.View) { n = v.Count().Sessions })
 				return n
 			}
 			for ping := range 12 {

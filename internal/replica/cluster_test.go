@@ -157,7 +157,7 @@ func (c *cluster) open(id uint64) *Replica {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	state.SetBounds(disk.Machine, c.bounds)
+	disk.Machine.SetBounds(c.bounds)
 	options := Options{
 		ID: id, Incarnation: c.starts.Add(1), Disk: disk, Clock: clock.Real{}, Logger: slog.New(slog.DiscardHandler),
 		TickMS: 10, ElectionTicks: 10, ReapInterval: 20 * time.Millisecond, SnapshotBytes: 16 << 10, DiskReserve: c.reserve, BudgetBytes: 1 << 20, MaxCommandBytes: 1 << 20,

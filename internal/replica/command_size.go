@@ -31,6 +31,6 @@ func (r *Replica) accepts(size, limit int) bool {
 		return true
 	}
 	level := uint64(0)
-	r.store.Read(func(v state.View) { level = state.Level(v) })
+	r.store.Read(func(v state.View) { level = v.Level() })
 	return level >= command.LevelLongHistory
 }

@@ -78,7 +78,7 @@ func (d *deletions) mayBeLarge(from command.Protocol, c command.Command) (large 
 }
 
 func (d *deletions) hasLargeRange(c command.Command) (large bool) {
-	d.r.store.Read(func(v state.View) { large = state.HasLargeRangeDelete(v, c) })
+	d.r.store.Read(func(v state.View) { large = v.HasLargeRangeDelete(c) })
 	return large
 }
 
@@ -159,7 +159,7 @@ func (d *deletions) deletionOf(c *heldCommand) (deletion state.Deletion, isLarge
 	if d.r.opts.Clock.Now().Sub(c.since) > heldTimeMax {
 		return deletion, false
 	}
-	d.r.store.Read(func(v state.View) { deletion, isLarge = state.LargeDeletion(v, &c.caller, c.command) })
+	d.r.store.Read(func(v state.View) { deletion, isLarge = v.LargeDeletion(&c.caller, c.command) })
 	return deletion, isLarge && len(deletion.Key)+len(deletion.End) <= prepareKeyBytesMax
 }
 

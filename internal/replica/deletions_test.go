@@ -63,7 +63,7 @@ func (d *deleting) onFrame(from, to uint64, frame []byte) bool {
 
 func (d *deleting) hasPrepared(id uint64) (has bool) {
 	if m := d.member(id); m != nil {
-		m.Store().Read(func(v state.View) { has = state.HasPrepared(v) })
+		m.Store().Read(func(v state.View) { has = v.HasPrepared() })
 	}
 	return has
 }

@@ -165,7 +165,7 @@ func Restore(fs vfs.FS, dir string, m *state.Machine) error {
 
 // writeFirst writes the first snapshot of a data directory, with the members of the machine as raft's configuration.
 func writeFirst(fs vfs.FS, dir string, m *state.Machine) error {
-	members := state.Members(m.View())
+	members := m.View().Members()
 	conf := &raftpb.ConfState{Voters: members.Voters(), Learners: members.Learners()}
 	w, err := snapshot.Create(fs, path.Join(dir, snapshotFolder), apply.SnapshotMeta(m.View(), conf))
 	if err != nil {
@@ -231,7 +231,7 @@ func (d *Disk) join(newest snapshot.Info, found *wal.Recovered, conf *raftpb.Con
 	if d.Hard.Term < newest.Term {
 		d.Boot.Hard.Vote = new(uint64(0)) // the vote was of an older term
 	}
-	d.Boot.Leases, d.Boot.Membership, d.Boot.Digest = apply.LeasesOf(view), state.Members(view), d.Machine.Digest()
+	d.Boot.Leases, d.Boot.Membership, d.Boot.Digest = apply.LeasesOf(view), view.Members(), d.Machine.Digest()
 	return nil
 }
 

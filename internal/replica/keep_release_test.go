@@ -6,7 +6,6 @@ import (
 	"os"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/disk/wal"
 	datadir "github.com/okapi-kv/okapi/internal/replica/cluster"
 )
@@ -36,7 +35,7 @@ func TestKeepDescription(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := state.Level(m.View()); got != *keepLevel {
+	if got := m.View().Level(); got != *keepLevel {
 		t.Fatalf("the directory has feature level %d", got)
 	}
 	if err := os.WriteFile("testdata/"+name+".txt", []byte(describe(m.View())), 0o644); err != nil {

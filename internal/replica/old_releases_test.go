@@ -205,7 +205,7 @@ func describe(v state.View) string {
 	var b strings.Builder
 	say := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	index, term := v.Index()
-	say("entry %d of term %d, level %d, revision %d, zxid %#x, seq %d, time %d, compacted %d", index, term, state.Level(v), v.Revision(), v.Zxid(), v.Seq(), v.Time(), v.CompactRevision())
+	say("entry %d of term %d, level %d, revision %d, zxid %#x, seq %d, time %d, compacted %d", index, term, v.Level(), v.Revision(), v.Zxid(), v.Seq(), v.Time(), v.CompactRevision())
 	settings, bootstrapped := v.Settings()
 	say("settings %+v %v", settings, bootstrapped)
 	say("sizes %+v", v.Sizes())
@@ -227,16 +227,16 @@ func describe(v state.View) string {
 			say("session %+v", s)
 		}
 	}
-	for _, r := range state.Reapable(v, 1<<60, 100) {
+	for _, r := range v.Reapable(1<<60, 100) {
 		say("mortal %+v", r)
 	}
 	say("alarms %v", v.Alarms())
-	ms := state.Members(v)
+	ms := v.Members()
 	for _, m := range ms.Members {
 		say("member %s", strings.Replace(fmt.Sprintf("%+v", m), " Elections:0", "", 1)) // which level 7 brought
 	}
 	say("removed %v", ms.Removed)
-	users := state.AuthOf(v)
+	users := v.Auth()
 	say("auth %v at %d with %x", users.Enabled, users.Revision, users.TokenKey)
 	for _, u := range users.Users {
 		say("user %+v", u)

@@ -167,7 +167,7 @@ func New(o Options) (*Replica, error) {
 		return nil, err
 	}
 	r.Outvoted, r.Names = r.stateGuard.wrong, Names{r.store, o.Bootstrap.Founders}
-	state.UndoDefects(o.Disk.Machine, func(d state.Defect) { reportDefect(o.Logger, o.Metrics, d) })
+	o.Disk.Machine.UndoDefects(func(d state.Defect) { reportDefect(o.Logger, o.Metrics, d) })
 	r.applier = apply.NewApplier(o.ID, o.Disk.Feature, r.store, r.waiters)
 	r.applier.Measure(o.Clock, o.Metrics, o.Logger, o.SlowApply)
 	member, err := consensus.NewNode(consensus.Options{

@@ -38,7 +38,7 @@ func (p *reaper) run(ctx context.Context) error {
 func (p *reaper) round(ctx context.Context) (deleted bool) {
 	var found []command.Reap
 	now := p.r.wallMS()
-	p.r.store.Read(func(v state.View) { found = state.Reapable(v, now, reapMax) })
+	p.r.store.Read(func(v state.View) { found = v.Reapable(now, reapMax) })
 	settled := make(chan bool, len(found))
 	for i := range found {
 		err := p.r.Submit(command.Caller{}, &found[i], func(res state.Result, err error) { settled <- err == nil && res.Code == state.OK })

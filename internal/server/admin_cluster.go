@@ -65,7 +65,7 @@ func (c clusterAdmin) Describe() api.Members {
 	if last := s.Compared; last.Number > 0 {
 		out.Compared = &api.Comparison{Result: last.Verdict.String(), Index: last.Index, Digest: fmt.Sprintf("%016x", last.Digest)}
 	}
-	c.Store().Read(func(v state.View) { out.Members, out.Level = shownMembers(v), state.Level(v) })
+	c.Store().Read(func(v state.View) { out.Members, out.Level = shownMembers(v), v.Level() })
 	for i := range out.Members {
 		one := &out.Members[i]
 		for _, p := range s.Following.Members {
@@ -79,7 +79,7 @@ func (c clusterAdmin) Describe() api.Members {
 
 // shownMembers returns the members in a view, for the HTTP API.
 func shownMembers(v state.View) (out []api.Member) {
-	for _, m := range state.Members(v).Members {
+	for _, m := range v.Members().Members {
 		out = append(out, api.Member{ID: api.ID(m.ID), Name: m.Name, Role: m.Role.String(), PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs})
 	}
 	return out
@@ -87,7 +87,7 @@ func shownMembers(v state.View) (out []api.Member) {
 
 // MayManage implements admin.Cluster.
 func (c clusterAdmin) MayManage(caller command.Caller) (code state.Code) {
-	c.Store().Read(func(v state.View) { code = state.MayManage(v, &caller) })
+	c.Store().Read(func(v state.View) { code = v.MayManage(&caller) })
 	return code
 }
 
@@ -113,7 +113,7 @@ func (c clusterAdmin) ChangeMembers(ctx context.Context, caller command.Caller, 
 // drawIDs sets the ids of new members that have none, and their numbers from a zoo.cfg.
 func (c clusterAdmin) drawIDs(changes []command.MemberChange) {
 	var members state.Membership
-	c.Store().Read(func(v state.View) { members = state.Members(v) })
+	c.Store().Read(func(v state.View) { members = v.Members() })
 	for i := range changes {
 		if changes[i].Action == command.AddMember && changes[i].ID == 0 {
 			changes[i].ID = newMemberID(members, cluster.Token(c.cluster), changes[i].PeerURLs, c.clock.Now())

@@ -60,7 +60,7 @@ func (openedBackup) Propose(context.Context, command.Caller, command.Command) (s
 
 // Describe implements admin.Cluster.
 func (b openedBackup) Describe() (out api.Members) {
-	b.Read(func(v state.View) { out.Members, out.Level = shownMembers(v), state.Level(v) })
+	b.Read(func(v state.View) { out.Members, out.Level = shownMembers(v), v.Level() })
 	return out
 }
 

@@ -34,7 +34,7 @@ func TestOpenBackupWritesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		o.Data.Read(func(v state.View) {
-			if n := state.Count(v); n.Keys != 2 {
+			if n := v.Count(); n.Keys != 2 {
 				t.Errorf("%d keys are there, want 2", n.Keys)
 			}
 		})
@@ -108,10 +108,10 @@ func TestExport(t *testing.T) {
 		name, has, _ := strings.Cut(lines[0], " has ")
 		m, _, err := readBackup(config.Backup{Path: name})
 		must(t, err)
-		if got, want := state.Count(m.View()).Nodes, state.Count(original.View()).Nodes; got != want || want == 0 {
+		if got, want := m.View().Count().Nodes, original.View().Count().Nodes; got != want || want == 0 {
 			t.Errorf("%s: the files have %d znodes, want %d", from, got, want)
 		}
-		if !strings.HasPrefix(name, to) || has != fmt.Sprintf("%d znodes and 0 sessions", state.Count(original.View()).Nodes) || lines[1] != "start ZooKeeper with dataDir="+to+", or give each server of an ensemble a copy; it has znodes only, not the keys of etcd clients" {
+		if !strings.HasPrefix(name, to) || has != fmt.Sprintf("%d znodes and 0 sessions", original.View().Count().Nodes) || lines[1] != "start ZooKeeper with dataDir="+to+", or give each server of an ensemble a copy; it has znodes only, not the keys of etcd clients" {
 			t.Errorf("%s: it prints\n%s", from, &out)
 		}
 	}

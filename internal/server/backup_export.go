@@ -31,7 +31,7 @@ func Export(from config.Backup, dataDir string, out io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("write ZooKeeper's files: %w", err)
 	}
-	n := state.Count(m.View())
+	n := m.View().Count()
 	fmt.Fprintf(out, "%s has %d znodes and %d sessions\n", name, n.Nodes, n.Sessions)
 	fmt.Fprintf(out, "start ZooKeeper with dataDir=%s, or give each server of an ensemble a copy; it has znodes only, not the keys of etcd clients\n", dataDir)
 	for _, note := range append(notes, read...) {
@@ -69,7 +69,7 @@ func ExportEtcd(from config.Backup, name string, out io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("write etcd's snapshot: %w", err)
 	}
-	n := state.Count(m.View())
+	n := m.View().Count()
 	fmt.Fprintf(out, "%s has %d keys and %d leases at revision %d, and no znodes\n", name, n.Keys, n.Leases, m.View().Revision())
 	fmt.Fprintf(out, "make an etcd of it: etcdutl snapshot restore %s --data-dir DIRECTORY\n", telemetry.ShellWord(name))
 	for _, note := range notes {

@@ -59,7 +59,7 @@ func Restore(cfg config.Config, from config.Backup, out io.Writer) error {
 		if at := m.View().Revision(); from.BumpRevision > revisionMax-at {
 			return fmt.Errorf("--bump-revision %d is too large: the backup is at revision %d, and 1000000000 is enough", from.BumpRevision, at)
 		}
-		state.SkipRevisions(m, from.BumpRevision)
+		m.SkipRevisions(from.BumpRevision)
 	}
 	state.StartNewCluster(m, founding.Members)
 	lock, err := directory.Lock()
@@ -110,17 +110,17 @@ const revisionMax = 1 << 62
 
 // describe returns what a view contains, as text for users.
 func describe(v state.View) string {
-	n := state.Count(v)
+	n := v.Count()
 	text := fmt.Sprintf("%d keys and %d leases", n.Keys, n.Leases)
 	// Users of etcd need not know about znodes and sessions, so these are left out if there are none.
-	if n.Sessions > 0 || n.Nodes > state.Count(state.New(0).View()).Nodes {
+	if n.Sessions > 0 || n.Nodes > state.New(0).View().Count().Nodes {
 		text = fmt.Sprintf("%d keys, %d leases, %d znodes and %d sessions", n.Keys, n.Leases, n.Nodes, n.Sessions)
 	}
 	text += fmt.Sprintf(" at revision %d", v.Revision())
 	if at := v.CompactRevision(); at >= 0 {
 		text += fmt.Sprintf(", compacted at %d", at)
 	}
-	if a := state.AuthOf(v); a.Enabled {
+	if a := v.Auth(); a.Enabled {
 		text += fmt.Sprintf("; authentication is on, with %d users", len(a.Users))
 	}
 	return text
@@ -132,7 +132,7 @@ func checkPrefix(v state.View, prefix string) error {
 	if _, settled := v.Settings(); settled {
 		return nil
 	}
-	if key, found := state.KeyInTree(v, prefix); found {
+	if key, found := v.KeyInTree(prefix); found {
 		return fmt.Errorf("okapi keeps znodes as keys that begin with --tree-prefix %s, and so does the key %q in the backup: choose another prefix, the same for all members", prefix, key)
 	}
 	return nil

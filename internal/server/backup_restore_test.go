@@ -248,7 +248,7 @@ func TestRestoredHasData(t *testing.T) {
 // error says what to do.
 func TestPackedBackups(t *testing.T) {
 	for _, name := range []string{"snapshot.0.gz", "snapshot.19.snappy"} {
-		if m, _, err := readBackup(config.Backup{Path: "../interop/zkfile/testdata/version-2/" + name}); err != nil || state.Count(m.View()).Nodes == 0 {
+		if m, _, err := readBackup(config.Backup{Path: "../interop/zkfile/testdata/version-2/" + name}); err != nil || m.View().Count().Nodes == 0 {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -270,7 +270,7 @@ func TestDescribe(t *testing.T) {
 		&command.ChangeUser{Name: "root"}, &command.ChangeRole{Name: "root"}, &command.ChangeUser{Action: command.GrantRole, Name: "root", Role: "root"}, &command.SetAuth{Enabled: true})
 	for want, m := range map[string]*state.Machine{
 		"0 keys and 0 leases at revision 1": state.New(1),
-		fmt.Sprintf("1 keys, 1 leases, %d znodes and 1 sessions at revision 3, compacted at 2; authentication is on, with 1 users", state.Count(full.View()).Nodes): full,
+		fmt.Sprintf("1 keys, 1 leases, %d znodes and 1 sessions at revision 3, compacted at 2; authentication is on, with 1 users", full.View().Count().Nodes): full,
 	} {
 		if got := describe(m.View()); got != want {
 			t.Errorf("it has %s, want %s", got, want)

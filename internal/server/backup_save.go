@@ -66,7 +66,7 @@ func (c clusterAdmin) Save(ctx context.Context, caller command.Caller) (*admin.B
 // mayBackUp reports whether a caller may have a backup. Call it while all history is pinned.
 func (c clusterAdmin) mayCopy(caller command.Caller) bool {
 	code := state.OK
-	c.Read(func(v state.View) { code = state.MayBackUp(v, &caller) })
+	c.Read(func(v state.View) { code = v.MayBackUp(&caller) })
 	return code == state.OK
 }
 

@@ -124,7 +124,7 @@ func (m *member) authenticatorOptions(r clusterAdmin) auth.Options {
 		Replica: r, Clock: m.clock, TokenTTL: time.Duration(m.cfg.AuthTokenTTL) * time.Second, RequestTimeout: m.requestTimeout(), BcryptCost: int(m.cfg.BcryptCost), Certificates: m.cfg.ClientCertAuth,
 		Signer: m.signer(),
 		Level: func() (level uint64) {
-			r.Read(func(v state.View) { level = state.Level(v) })
+			r.Read(func(v state.View) { level = v.Level() })
 			return level
 		},
 	}

@@ -71,10 +71,10 @@ func (m *member) undeclared() command.Command {
 	var known bool
 	var members state.Membership
 	m.replica.Store().Read(func(v state.View) {
-		members = state.Members(v)
+		members = v.Members()
 		self, _ = members.ByID(m.identity.MemberID)
-		declared, known = state.DeclarationOf(v, m.identity.MemberID)
-		level = state.Level(v)
+		declared, known = v.DeclarationOf(m.identity.MemberID)
+		level = v.Level()
 	})
 	urls, address := slices.Sorted(slices.Values(m.cfg.AdvertiseClientURLs)), addressFor(&self, &m.cfg)
 	cmd := &command.PublishMember{ID: m.identity.MemberID, Name: m.cfg.Name, ClientURLs: urls, ZooKeeper: address, Elections: self.Elections}
@@ -155,10 +155,10 @@ func (f *declaredFiles) open(m *member) {
 	m.replica.Store().Read(func(v state.View) {
 		f.settings, _ = v.Settings()
 		if m.cfg.ServersFromData() { // The file has no list, and requests no change.
-			last, _ := state.DeclarationOf(v, m.identity.MemberID)
+			last, _ := v.DeclarationOf(m.identity.MemberID)
 			f.declared.Servers = last.Servers
 		}
-		mixed = state.IsMixedUp(v, f.declared.Servers)
+		mixed = v.IsMixedUp(f.declared.Servers)
 	})
 	if mixed {
 		f.foreign = true
@@ -200,10 +200,10 @@ func (m *member) declaredValues(s sharedSetting) string {
 	named := map[uint64]string{}
 	allDeclare := false
 	m.replica.Store().Read(func(v state.View) {
-		allDeclare = state.Level(v) >= command.LevelDeclarations
-		for _, id := range state.Members(v).Voters() {
+		allDeclare = v.Level() >= command.LevelDeclarations
+		for _, id := range v.Members().Voters() {
 			named[id] = "unknown yet"
-			if d, known := state.DeclarationOf(v, id); known {
+			if d, known := v.DeclarationOf(id); known {
 				named[id] = "not set"
 				if value, names := d.Value(s.setting); names {
 					named[id] = s.show(value)

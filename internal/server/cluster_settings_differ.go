@@ -15,8 +15,8 @@ func (m *member) disputes() (all []api.Dispute) {
 		for _, s := range sharedSettings() {
 			is := s.setting.Value(&now)
 			one, differs := api.Dispute{Flag: s.flag, Value: s.show(is), Named: map[string]string{}}, false
-			for _, id := range state.Members(v).Voters() {
-				d, _ := state.DeclarationOf(v, id)
+			for _, id := range v.Members().Voters() {
+				d, _ := v.DeclarationOf(id)
 				if value, names := d.Value(s.setting); names {
 					one.Named[m.replica.Names.Of(id)] = s.show(value)
 					differs = differs || value != is

@@ -39,7 +39,7 @@ func (m *member) forceNew() error {
 	if err != nil {
 		return err
 	}
-	members := state.Members(machine.View())
+	members := machine.View().Members()
 	self, known := members.ByID(m.identity.MemberID)
 	if known && len(members.Members) == 1 && self.Role == command.Voter && refuseStale(m.directory) == nil {
 		m.log.Info("--force-new-cluster has nothing to do, because this member is the only one")
@@ -58,7 +58,7 @@ func (m *member) forceNew() error {
 		return err
 	}
 	self.Role = command.Voter
-	state.ContinueAlone(machine, self)
+	machine.ContinueAlone(self)
 	id := newIdentity(m.cfg, cluster.RestoredID(m.identity.ClusterID, machine.Digest()), self.ID)
 	var seen map[uint64]cluster.SeenStart
 	if peers, err := m.directory.OpenPeerDirectories(); err == nil { // A damaged file must not prevent the recovery.
@@ -73,7 +73,7 @@ func (m *member) forceNew() error {
 	m.log.Warn("this member has left the others and is a new cluster of its own, because of --force-new-cluster: remove the flag from the settings, and add other members with new data directories; "+
 		"do not start the former members with their old data. If nothing is missing, delete the former data of this member",
 		"former_members", len(members.Members), "former_data", former, "data", describe(machine.View()))
-	znodes, keys := state.FollowingOf(machine.View()), state.FollowedEtcdOf(machine.View())
+	znodes, keys := machine.View().Following(), machine.View().FollowedEtcd()
 	if znodes.IsCopy() || keys.IsCopy() {
 		m.log.Warn("the new cluster still follows its ZooKeeper or etcd. If that is lost too, stop this member, run the command, and start it with the new directory",
 			"command", "okapi snapshot restore "+telemetry.ShellWord(m.cfg.DataDir)+" --data-dir NEW")

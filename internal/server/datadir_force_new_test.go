@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
@@ -95,7 +94,7 @@ func TestForceNewCluster(t *testing.T) {
 			}
 		})
 		for former, want := range map[string]int{"okapi.former": 3, "okapi.former.2": 2} {
-			if m, err := readMember(filepath.Join(dir, former)); err != nil || len(state.Members(m.View()).Members) != want {
+			if m, err := readMember(filepath.Join(dir, former)); err != nil || len(m.View().Members().Members) != want {
 				t.Errorf("%s lacks the data with %d members: %v", former, want, err)
 			}
 		}

@@ -165,7 +165,7 @@ func (m *member) refuseSwapped() error {
 	members, _ := replica.ReadMembers(m.directory.FS, m.directory.Path) // openDisk reports the errors.
 	if self, _ := members.ByID(m.identity.MemberID); m.cfg.Name != cmp.Or(self.Name, m.identity.Name) {
 		if machine, err := m.replayed(); err == nil {
-			members = state.Members(machine.View())
+			members = machine.View().Members()
 		}
 	}
 	self, _ := members.ByID(m.identity.MemberID)

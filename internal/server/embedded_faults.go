@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
@@ -32,7 +31,7 @@ func (e *Embedded) Advance(ctx context.Context, d time.Duration, alive func(clie
 		}
 	}
 	slices.Sort(ids)
-	return replica.AdvanceClock(ctx, m.replica, d, slices.Compact(ids))
+	return m.replica.AdvanceClock(ctx, d, slices.Compact(ids))
 }
 
 // Expire ends a session or lease as if its time were up. found is false if there is none with this id.
@@ -41,11 +40,11 @@ func (e *Embedded) Expire(ctx context.Context, id int64) (found bool, err error)
 	if !slices.ContainsFunc(m.listLeases(), func(l state.Lease) bool { return l.ID == id }) {
 		return false, nil
 	}
-	return true, replica.ExpireLease(ctx, m.replica, id)
+	return true, m.replica.ExpireLease(ctx, id)
 }
 
 func (m *member) listLeases() (all []state.Lease) {
-	m.replica.Store().Read(func(v state.View) { all = state.ListLeases(v) })
+	m.replica.Store().Read(func(v state.View) { all = v.ListLeases() })
 	return all
 }
 

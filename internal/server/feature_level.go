@@ -7,7 +7,6 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
-	"github.com/okapi-kv/okapi/internal/replica/transport"
 )
 
 // levelInterval is the time between two checks of what all members understand.
@@ -50,7 +49,7 @@ func (m *member) maybeRaiseLevel(ctx context.Context) {
 
 // level is the feature level of the cluster, as far as it is applied here.
 func (m *member) level() (level uint64) {
-	m.replica.Store().Read(func(v state.View) { level = state.Level(v) })
+	m.replica.Store().Read(func(v state.View) { level = v.Level() })
 	return level
 }
 
@@ -77,7 +76,7 @@ func (m *member) levelOfAll(ctx context.Context, members state.Membership) uint6
 		features, asked := make([]uint64, len(peers)), newGroup(func(error) {})
 		for i := range peers {
 			asked.run(func() error {
-				features[i] = transport.FeatureOf(ctx, m.transport, peers[i].ID)
+				features[i] = m.transport.FeatureOf(ctx, peers[i].ID)
 				return nil
 			})
 		}

@@ -103,10 +103,10 @@ func (a followerAdmin) Describe() api.Following {
 	out.CatchingUp, out.Rejected, out.Cutover = status.Server != "" && status.At.IsZero(), record.Rejected != "", describeCutover(&record.Cutover)
 	isNew := false
 	a.m.replica.Store().Read(func(v state.View) {
-		now := state.FollowingOf(v)
+		now := v.Following()
 		isNew = len(flags.Servers) > 0 && !now.IsCopy() && len(now.Servers) == 0
 		out.Unstopped, out.ReplacedRuns = out.Unstopped && !now.IsCopy(), out.ReplacedRuns && !now.IsCopy()
-		out.NotEmpty = isNew && !state.CanBecomeCopy(v)
+		out.NotEmpty = isNew && !v.CanBecomeCopy()
 		out.Phase, out.Servers, out.Zxid = phaseNames[now.Phase], now.Servers, fmt.Sprintf("%#x", v.Zxid())
 		out.ReadOnly = now.IsCopy() && (flags.ReadOnly || follow.ReadsFiles(now.Servers))
 		if now.DiffersSince != 0 {

@@ -42,14 +42,14 @@ func (a followerAdmin) describeEtcd() *api.FollowingEtcd {
 	out := api.FollowingEtcd{Server: status.Server, Problem: cmp.Or(record.Rejected, status.Problem), ReplacedRuns: status.ReplacedRuns, PausedMS: record.Cutover.PausedMS}
 	out.CatchingUp, out.Rejected, out.Cutover = status.Server != "" && status.At.IsZero(), record.Rejected != "", describeCutover(&record.Cutover)
 	a.m.replica.Store().Read(func(v state.View) {
-		now := state.FollowedEtcdOf(v)
+		now := v.FollowedEtcd()
 		out.Phase, out.Servers, out.Revision = phaseNames[now.Phase], now.Servers, now.Revision
 		out.ReadOnly = now.IsCopy() && flags.ReadOnly
 		if now.Phase == command.Following && record.UsersDiffer {
 			out.Problem = cmp.Or(out.Problem, "its users or roles have changed, and requests wait until okapi has copied them")
 		}
 		if len(flags.Servers) > 0 && !now.IsCopy() && len(now.Servers) == 0 {
-			if out.NotEmpty = state.Level(v) >= command.LevelFollowing && !state.MayFollowEtcd(v); !out.NotEmpty {
+			if out.NotEmpty = v.Level() >= command.LevelFollowing && !v.MayFollowEtcd(); !out.NotEmpty {
 				out.Phase, out.Servers = phaseStarting, flags.Servers
 			}
 		}

@@ -26,19 +26,19 @@ func (c clusterAdmin) isForEtcd(caller *command.Caller, cmd command.Command) (is
 		return false, refused
 	}
 	c.Read(func(v state.View) {
-		keys, znodes := state.SpacesOf(v, cmd)
+		keys, znodes := v.SpacesOf(cmd)
 		writesTree := znodes || caller.Protocol == command.ZooKeeper && cmd.Kind() != command.KindChangeMembers
 		if writesTree && v.Awaited.Znodes || cmd.Kind() == command.KindForget && v.Awaited.Keys { // The cluster could never follow.
 			refused = state.Result{Code: state.Incomplete}
 			return
 		}
 		if is = keys && usesEtcd; !is {
-			if usesEtcd && state.ComparesZnodeRevisions(v, cmd) {
+			if usesEtcd && v.ComparesZnodeRevisions(cmd) {
 				refused = state.Result{Code: state.FollowsEtcd, Detail: "znodes have no revisions of their own until the cutover: compare their versions instead"}
 			}
 			return
 		}
-		if refused.Code = state.Authorize(v, caller, cmd); refused.Code == state.OK && znodes {
+		if refused.Code = v.Authorize(caller, cmd); refused.Code == state.OK && znodes {
 			refused = state.Result{Code: state.FollowsEtcd, Detail: "one request cannot use znodes and keys of the followed etcd"}
 		}
 	})
@@ -116,7 +116,7 @@ func (l leases) confirmGone(ctx context.Context, ask func() (isGone bool, err er
 		return err
 	}
 	hasSource := false
-	if l.store.Read(func(v state.View) { hasSource = len(state.FollowedEtcdOf(v).Servers) > 0 }); !hasSource {
+	if l.store.Read(func(v state.View) { hasSource = len(v.FollowedEtcd().Servers) > 0 }); !hasSource {
 		return nil
 	}
 	if err := l.readIndex(ctx); err != nil {

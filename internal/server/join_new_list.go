@@ -25,7 +25,7 @@ func (m *member) leaveIfUnused() error {
 		return nil // This saves reading the log.
 	}
 	machine, err := m.replayed() // openDisk reports an error.
-	if err == nil && mayLeave(state.Members(machine.View())) && state.IsUnused(machine.View()) {
+	if err == nil && mayLeave(machine.View().Members()) && machine.View().IsUnused() {
 		return errIsUnused
 	}
 	return nil

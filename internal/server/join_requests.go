@@ -75,7 +75,7 @@ func catchUp(ctx context.Context, r *replica.Replica) bool {
 func (g *peerAdmission) hasData() (hasData bool) {
 	g.replica.Store().Read(func(v state.View) {
 		_, begun := v.Settings()
-		hasData = begun || !g.founds || len(state.Members(v).Members) == 0 || g.replica.Status().Last > 1
+		hasData = begun || !g.founds || len(v.Members().Members) == 0 || g.replica.Status().Last > 1
 	})
 	return hasData
 }

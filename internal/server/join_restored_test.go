@@ -13,7 +13,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
@@ -210,7 +209,7 @@ func TestRestoredFromAnotherFile(t *testing.T) {
 		if err := r.members[2].stop(); !errors.Is(err, context.Canceled) {
 			t.Errorf("told to stop while it waits, it ended with %v", err)
 		}
-		if m, err := readMember(strings.TrimPrefix(dir, "data-dir=")); err != nil || state.Count(m.View()).Keys != 1 {
+		if m, err := readMember(strings.TrimPrefix(dir, "data-dir=")); err != nil || m.View().Count().Keys != 1 {
 			t.Errorf("its data cannot be read: %v", err)
 		}
 	})

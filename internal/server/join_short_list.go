@@ -31,7 +31,7 @@ func (m *member) completeList() error {
 	if err != nil {
 		return nil //nolint:nilerr // openDisk reports it.
 	}
-	members := state.Members(machine.View())
+	members := machine.View().Members()
 	self, belongs := members.ByID(m.identity.MemberID)
 	number := self.Number
 	if !belongs {

@@ -87,7 +87,7 @@ func (a followerAdmin) forget(ctx context.Context) error {
 	var term uint64
 	isCopy := false
 	a.m.replica.Store().Read(func(v state.View) {
-		following := state.FollowingOf(v)
+		following := v.Following()
 		_, term = v.Index()
 		isCopy = following.IsCopy()
 	})

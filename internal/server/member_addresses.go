@@ -69,7 +69,7 @@ func (m *member) followAddresses(ctx context.Context, ticks <-chan time.Time) er
 				continue
 			}
 			checks[p.ID]++
-			if decides := status.Leads || status.Leader == p.ID || checks[p.ID] > leaderChecks; !decides || !transport.LeftOldAddress(ctx, m.transport, p.ID) {
+			if decides := status.Leads || status.Leader == p.ID || checks[p.ID] > leaderChecks; !decides || !m.transport.LeftOldAddress(ctx, p.ID) {
 				continue
 			}
 			why := m.readdress(ctx, p)
@@ -110,7 +110,7 @@ func (m *member) proposeChanges(ctx context.Context, changes []command.MemberCha
 func (m *member) currentAddresses(ctx context.Context) map[uint64][]string {
 	self, addresses := m.self(), make(map[uint64][]string)
 	for _, p := range m.transport.Status() {
-		if p.Moved != nil && transport.LeftOldAddress(ctx, m.transport, p.ID) {
+		if p.Moved != nil && m.transport.LeftOldAddress(ctx, p.ID) {
 			addresses[p.ID] = p.Moved
 		}
 	}
@@ -146,7 +146,7 @@ func swapAddresses(addresses map[uint64][]string) (changes []command.MemberChang
 
 // membersOf returns the members of the cluster, as far as the log is applied here.
 func membersOf(r *replica.Replica) (ms state.Membership) {
-	r.Store().Read(func(v state.View) { ms = state.Members(v) })
+	r.Store().Read(func(v state.View) { ms = v.Members() })
 	return ms
 }
 

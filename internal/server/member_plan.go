@@ -54,9 +54,9 @@ func (p *planner) step(ctx context.Context) bool {
 	var since uint64
 	completed := false
 	p.m.replica.Store().Read(func(v state.View) {
-		plan, changes = state.Plan(v), state.NextChanges(v)
-		_, since, _ = state.MembersForChange(v, &command.Caller{})
-		completed = state.MatchesServers(v, p.plan)
+		plan, changes = v.Plan(), v.NextChanges()
+		_, since, _ = v.MembersForChange(&command.Caller{})
+		completed = v.MatchesServers(p.plan)
 	})
 	p.announce(plan, completed)
 	stuck := ""
@@ -114,7 +114,7 @@ func (p *planner) announce(plan []command.Server, completed bool) {
 // same server: it has its data, and a new number in its files.
 func (m *member) addressInUse(c *command.MemberChange) string {
 	replacement := uint64(0)
-	m.replica.Store().Read(func(v state.View) { replacement = state.PlannedReplacement(v, c.ID) })
+	m.replica.Store().Read(func(v state.View) { replacement = v.PlannedReplacement(c.ID) })
 	away := slices.ContainsFunc(m.transport.Status(), func(p transport.PeerStatus) bool {
 		return p.ID == c.ID && !p.Linked && !p.Receiving && time.Since(p.Since) > unlinkedMin
 	})

@@ -61,7 +61,7 @@ func (m *member) propose(ctx context.Context, what command.Command) bool {
 // self returns the record of this member in the state. In the status of the replica, a member may have only an id, a
 // role and peer URLs.
 func (m *member) self() (self state.Member) {
-	m.replica.Store().Read(func(v state.View) { self, _ = state.Members(v).ByID(m.identity.MemberID) })
+	m.replica.Store().Read(func(v state.View) { self, _ = v.Members().ByID(m.identity.MemberID) })
 	return self
 }
 
@@ -97,7 +97,7 @@ func (m *member) missingAddress() *command.PublishMember {
 	var members state.Membership
 	anyMemberMay := false
 	m.replica.Store().Read(func(v state.View) {
-		members, anyMemberMay = state.Members(v), state.Level(v) >= command.LevelClickHouse
+		members, anyMemberMay = v.Members(), v.Level() >= command.LevelClickHouse
 	})
 	silent, leads := map[uint64]bool{}, m.replica.Status().Leads
 	for _, p := range m.transport.Status() {

@@ -54,9 +54,9 @@ func (m *member) reading() telemetry.Reading {
 	}
 	m.replica.Store().Read(func(v state.View) {
 		settings, _ := v.Settings()
-		sizes, counts := v.Sizes(), state.Count(v)
-		r.Revision, r.CompactRevision, r.AuthRevision = v.Revision(), v.CompactRevision(), state.AuthOf(v).Revision
-		r.FollowDiffers = state.FollowingOf(v).DiffersSince != 0
+		sizes, counts := v.Sizes(), v.Count()
+		r.Revision, r.CompactRevision, r.AuthRevision = v.Revision(), v.CompactRevision(), v.Auth().Revision
+		r.FollowDiffers = v.Following().DiffersSince != 0
 		r.Keys, r.Nodes, r.Leases, r.Sessions = counts.Keys, counts.Nodes, counts.Leases, counts.Sessions
 		r.KeyBytes, r.KeyQuota = sizes.Plain, boundOrNone(settings.QuotaBytes)
 		r.TreeBytes, r.TreeQuota = sizes.Tree, boundOrNone(settings.TreeQuotaBytes)

@@ -155,7 +155,7 @@ func (m *member) runNames(core context.Context) error {
 // their names.
 func (m *member) resolveNames() (changes []command.MemberChange, open bool) {
 	var members state.Membership
-	m.replica.Store().Read(func(v state.View) { members = state.Members(v) })
+	m.replica.Store().Read(func(v state.View) { members = v.Members() })
 	status := m.replica.Status()
 	if len(members.Members) == 1 && !slices.ContainsFunc(m.cfg.InitialAdvertisePeerURLs, isUnspecified) {
 		known := members.Members[0].PeerURLs

@@ -62,7 +62,7 @@ func (r limitError) Unwrap() error { return r.Outcome }
 // requests that are under way at the same time can exceed the limit.
 func (a admission) admitOne(what, flag string, most int64, count func(state.Counts) int) error {
 	n := 0
-	a.store.Read(func(v state.View) { n = count(state.Count(v)) })
+	a.store.Read(func(v state.View) { n = count(v.Count()) })
 	if int64(n) < most {
 		return nil
 	}
@@ -139,7 +139,7 @@ type leases struct {
 func (l leases) KeepAlive(ctx context.Context, caller command.Caller, ids []int64) (kept []bool, err error) {
 	if l.store.Users().Enabled {
 		code := state.OK
-		l.store.Read(func(v state.View) { code = state.MayRenewLeases(v, &caller, ids...) })
+		l.store.Read(func(v state.View) { code = v.MayRenewLeases(&caller, ids...) })
 		if code != state.OK {
 			return nil, command.Denied
 		}

@@ -73,7 +73,7 @@ func (m *member) setUpAuth(ctx, core context.Context) bool {
 
 // users returns the present users and roles of etcd clients.
 func (m *member) users() (users *state.Auth) {
-	m.replica.Store().Read(func(v state.View) { users = state.AuthOf(v) })
+	m.replica.Store().Read(func(v state.View) { users = v.Auth() })
 	return users
 }
 

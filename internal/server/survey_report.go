@@ -83,12 +83,12 @@ func (m *member) reportOf(v state.View) cluster.Report {
 		Cluster: m.identity.ClusterID, Derived: m.agreed.Derived, Member: m.identity.MemberID,
 		Directory: cluster.Fingerprint(m.identity.Directory), Revision: v.Revision(),
 	}
-	for _, one := range state.Members(v).Members {
+	for _, one := range v.Members().Members {
 		r.Members = append(r.Members, cluster.ReportedMember{
 			ID: one.ID, Name: one.Name, URLs: reached(&m.cfg, one.PeerURLs), Voter: one.Role == command.Voter,
 		})
 	}
-	if !state.IsUnused(v) {
+	if !v.IsUnused() {
 		r.Data = describe(v)
 	}
 	return r
@@ -98,7 +98,7 @@ func (m *member) reportOf(v state.View) cluster.Report {
 func (g *peerAdmission) describeData() transport.JoinResponse {
 	r := transport.JoinResponse{Status: transport.JoinUnknown}
 	g.replica.Store().Read(func(v state.View) {
-		if !state.IsUnused(v) {
+		if !v.IsUnused() {
 			r.Text = dataPrefix + describe(v)
 		}
 	})

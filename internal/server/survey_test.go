@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
@@ -454,7 +453,7 @@ func TestAddedServerGetsItsNumber(t *testing.T) {
 		s.down(a, c)
 		machine, err := readMember(c.folder())
 		must(t, err)
-		if self, _ := state.Members(machine.View()).ByID(begun(t, c.folder()).MemberID); self.Number != 3 {
+		if self, _ := machine.View().Members().ByID(begun(t, c.folder()).MemberID); self.Number != 3 {
 			t.Errorf("server.3 has the number %d", self.Number)
 		}
 	})

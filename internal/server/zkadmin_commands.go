@@ -70,7 +70,7 @@ func (c commandMember) Read(fn func(v state.View)) { c.m.replica.Store().Read(fn
 func (c commandMember) Ensemble() zkadmin.Ensemble {
 	s, out := c.m.replica.Status(), zkadmin.Ensemble{}
 	var members state.Membership
-	c.Read(func(v state.View) { out.Zxid, members = v.Zxid(), state.Members(v) })
+	c.Read(func(v state.View) { out.Zxid, members = v.Zxid(), v.Members() })
 	out.Serves = c.Serves()
 	for i := range members.Members {
 		one := &members.Members[i]
@@ -101,7 +101,7 @@ func (c commandMember) Ensemble() zkadmin.Ensemble {
 func (c commandMember) Expiries(ctx context.Context) (map[int64]int64, error) {
 	var ids []int64
 	c.Read(func(v state.View) {
-		for _, l := range state.ListLeases(v) {
+		for _, l := range v.ListLeases() {
 			if l.Session {
 				ids = append(ids, l.ID)
 			}

@@ -125,7 +125,7 @@ func TestSnapshotAndRestoreByCommand(t *testing.T) {
 			if err := os.WriteFile(file, []byte(snapshot), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if m, _, err := readBackup(config.Backup{Path: file}); err != nil || state.Count(m.View()).Nodes != 7 {
+			if m, _, err := readBackup(config.Backup{Path: file}); err != nil || m.View().Count().Nodes != 7 {
 				t.Errorf("as a backup it is not what it should be: %v", err)
 			}
 			post(t, etcd, `{"parents":"persistent","items":[{"name":"/app/a","value":"9"},{"name":"/app/b","remove":true},{"name":"/new","value":""}]}`)

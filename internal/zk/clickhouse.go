@@ -67,10 +67,10 @@ func keeperFeatures(level uint64) []byte {
 func keeperNode(path string, v state.View, requestBytes int) (data []byte, is bool) {
 	switch path {
 	case keeperFlagsPath:
-		if now := state.FollowingOf(v); now.IsCopy() { // The followed ZooKeeper does the writes.
+		if now := v.Following(); now.IsCopy() { // The followed ZooKeeper does the writes.
 			return keeperFeatures(command.LevelClickHouse - 1), true
 		}
-		return keeperFeatures(state.Level(v)), true
+		return keeperFeatures(v.Level()), true
 	case keeperAPIVersionPath:
 		return []byte(keeperAPIVersion), true
 	case keeperRequestPath:
@@ -88,7 +88,7 @@ func (r *request) isClickHouseWrite() bool {
 // it is true, it stays so.
 func (s *services) allowsClickHouse() bool {
 	if !s.clickHouse.Load() {
-		s.notifier.read(func(v state.View) { s.clickHouse.Store(state.Level(v) >= command.LevelClickHouse) })
+		s.notifier.read(func(v state.View) { s.clickHouse.Store(v.Level() >= command.LevelClickHouse) })
 	}
 	return s.clickHouse.Load()
 }

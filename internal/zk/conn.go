@@ -183,7 +183,7 @@ func (c *conn) receive(frame []byte, nowNS int64) {
 
 // touchSession tells the replica that the client is alive, or ends the connection if the member cannot keep the session
 // alive. Requests that arrived together count once.
-func touchSession(c *conn) {
+func (c *conn) touchSession() {
 	if c.touchedNS == c.nowNS {
 		return
 	}
@@ -199,7 +199,7 @@ func touchSession(c *conn) {
 
 // serve takes the frame of a request.
 func (c *conn) serve(frame []byte) {
-	if touchSession(c); c.phase == phaseFinished {
+	if c.touchSession(); c.phase == phaseFinished {
 		return
 	}
 	if !decode(&c.reader, frame, &c.req) {
@@ -451,7 +451,7 @@ func (c *conn) advance(nowNS int64) {
 		}
 	}
 	if c.sending && c.phase == phaseServing && !c.hasRoom() {
-		touchSession(c) // The client is reading its replies, and its pings cannot be received now.
+		c.touchSession() // The client is reading its replies, and its pings cannot be received now.
 	}
 }
 

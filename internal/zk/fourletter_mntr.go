@@ -68,8 +68,8 @@ func (m monitor) state() {
 	var bytes int64
 	// This allocates nothing for each session, because many programs may ask at a time.
 	m.srv.notifier.read(func(v state.View) {
-		nodes, bytes, sessions = v.NodeCount(), v.Sizes().TreeLive, state.Count(v).Sessions
-		ephemerals = state.Ephemerals(v)
+		nodes, bytes, sessions = v.NodeCount(), v.Sizes().TreeLive, v.Count().Sessions
+		ephemerals = v.EphemeralCount()
 	})
 	watches := m.srv.notifier.stats()
 	m.number("znode_count", int64(nodes))

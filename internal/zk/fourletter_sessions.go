@@ -26,7 +26,7 @@ func (a *wordReply) dump() {
 // leases returns sessions and leases by id.
 func (a *wordReply) leases() []state.Lease {
 	var leases []state.Lease
-	a.srv.notifier.read(func(v state.View) { leases = state.ListLeases(v) })
+	a.srv.notifier.read(func(v state.View) { leases = v.ListLeases() })
 	slices.SortFunc(leases, func(x, y state.Lease) int { return cmp.Compare(x.ID, y.ID) })
 	return slices.CompactFunc(leases, func(x, y state.Lease) bool { return x.ID == y.ID })
 }

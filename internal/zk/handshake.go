@@ -172,7 +172,7 @@ func (h *handshake) open(n uint64) {
 // are being opened may exceed the limit. Clients can always attach existing sessions.
 func (h *handshake) sessionFits() bool {
 	srv, count := h.conn.srv, 0
-	srv.notifier.read(func(v state.View) { count = state.Count(v).Sessions })
+	srv.notifier.read(func(v state.View) { count = v.Count().Sessions })
 	return count < srv.limits.sessions
 }
 

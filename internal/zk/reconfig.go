@@ -61,7 +61,7 @@ func (r *reconfigs) begin(n uint64) {
 	if !c.srv.replica.ReadTree(c.at.seq, c.at.zxid, func(v state.View) {
 		var members state.Membership
 		var code state.Code
-		members, change.Since, code = state.MembersForChange(v, &caller)
+		members, change.Since, code = v.MembersForChange(&caller)
 		switch {
 		case c.srv.reconfigDisabled(v):
 			it.code = jute.CodeReconfigDisabled
@@ -104,7 +104,7 @@ func (r *reconfigs) noteRefused(request *jute.ReconfigRequest, why error) {
 		return
 	}
 	var change command.ChangeMembers
-	srv.notifier.read(func(v state.View) { change.Changes, _ = translateReconfig(request, state.Members(v)) })
+	srv.notifier.read(func(v state.View) { change.Changes, _ = translateReconfig(request, v.Members()) })
 	srv.audit(r.conn.caller, &change, why)
 }
 
@@ -166,13 +166,13 @@ func (r *reconfigs) clientAddresses(it *item) (say []command.PublishMember) {
 	c := r.conn
 	joining, _ := parseServers(it.reconfig)
 	c.srv.replica.ReadTree(c.at.seq, c.at.zxid, func(v state.View) {
-		members := state.Members(v).Members
+		members := v.Members().Members
 		published := slices.ContainsFunc(members, func(m state.Member) bool { return m.ZooKeeper != "" })
 		for _, s := range joining {
 			if !published {
 				s.clientAddress = ""
 			}
-			if state.Level(v) < command.LevelClickHouse {
+			if v.Level() < command.LevelClickHouse {
 				s.elections = 0
 			}
 			i := slices.IndexFunc(members, func(m state.Member) bool { return m.Number == s.number && m.Name == "" })

@@ -50,7 +50,7 @@ func (s *services) bootstrapped() (is bool) {
 // followed reports whether the cluster follows another ZooKeeper, and whether it has a complete copy of its tree.
 func (s *services) followed() (follows, copied bool) {
 	s.notifier.read(func(v state.View) {
-		now := state.FollowingOf(v)
+		now := v.Following()
 		follows, copied = now.IsCopy(), now.Phase >= command.Following
 	})
 	return follows, copied

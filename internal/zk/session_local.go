@@ -119,8 +119,8 @@ func (l *localSessions) count() int {
 func (s *services) opensLocally() (does bool) {
 	if s.localSessions.enabled {
 		s.notifier.read(func(v state.View) {
-			following := state.FollowingOf(v)
-			does = state.Level(v) >= command.LevelClickHouse && !following.IsCopy()
+			following := v.Following()
+			does = v.Level() >= command.LevelClickHouse && !following.IsCopy()
 		})
 	}
 	return does

@@ -59,7 +59,7 @@ func (m *Machine) applyOne(p *command.Proposal) Result {
 	}
 	m.begin(p)
 	m.cmd.kind = p.Command.Kind()
-	code, body := attempt(m, p.Command)
+	code, body := m.attempt(p.Command)
 	if code != OK {
 		m.rollback()
 		body = failedBody(body)
@@ -104,7 +104,7 @@ func (m *Machine) admit(p *command.Proposal) Code {
 	}
 	l := m.leases.session(c.Session)
 	if l == nil && c.Opening != nil {
-		l = openWith(m, c)
+		l = m.openWith(c)
 	}
 	switch {
 	case l == nil:
@@ -162,11 +162,11 @@ func (m *Machine) runCommand(c command.Command) (Code, any) {
 		return code, nil
 	}
 	if m.followedEtcd.IsCopy() && m.cmd.caller.Protocol != command.Internal {
-		if keys, _ := spacesOf(m, c); keys {
+		if keys, _ := m.spacesOf(c); keys {
 			return FollowsEtcd, nil
 		}
-		if changesCopiedUsers(m, c.Kind()) {
-			return refuseWith(m, FollowsEtcd, "users and roles are copied from the followed etcd: change them there"), nil
+		if m.changesCopiedUsers(c.Kind()) {
+			return m.refuseWith(FollowsEtcd, "users and roles are copied from the followed etcd: change them there"), nil
 		}
 	}
 	if blockable { // after authorize: a caller that may not write cannot raise the alarm
@@ -195,17 +195,17 @@ func (m *Machine) execute(c command.Command) (Code, any) {
 	case *command.Alarm:
 		return m.alarm(c)
 	case *command.SetAuth:
-		return setAuth(m, c)
+		return m.setAuth(c)
 	case *command.ChangeUser:
-		return changeUser(m, c)
+		return m.changeUser(c)
 	case *command.ChangeRole:
-		return changeRole(m, c)
+		return m.changeRole(c)
 	case *command.Create:
 		return m.create(c)
 	case *command.Delete:
 		return m.remove(c)
 	case *command.DeleteTree:
-		return removeTree(m, c), nil
+		return m.removeTree(c), nil
 	case *command.SetData:
 		return m.setData(c)
 	case *command.SetACL:
@@ -225,37 +225,37 @@ func (m *Machine) execute(c command.Command) (Code, any) {
 	case *command.Reap:
 		return m.reap(c)
 	case *command.PublishMember:
-		return publishMember(m, c)
+		return m.publishMember(c)
 	case *command.ChangeMembers:
-		return changeMembers(m, c)
+		return m.changeMembers(c)
 	case *command.SetLevel:
-		return setLevel(m, c)
+		return m.setLevel(c)
 	case *command.Renumber:
-		return renumber(m, c), nil
+		return m.renumber(c), nil
 	case *command.Declare:
-		return declare(m, c)
+		return m.declare(c)
 	case *command.Edit:
-		return edit(m, c), nil
+		return m.edit(c), nil
 	case *command.Forget:
-		return endHistory(m, c), nil
+		return m.endHistory(c), nil
 	default:
-		return executeFollowing(m, c)
+		return m.executeFollowing(c)
 	}
 }
 
 // executeFollowing is execute for the commands about a followed ZooKeeper or etcd.
-func executeFollowing(m *Machine, c command.Command) (Code, any) {
+func (m *Machine) executeFollowing(c command.Command) (Code, any) {
 	switch c := c.(type) {
 	case *command.NoteSource:
-		return noteSource(m, c), nil
+		return m.noteSource(c), nil
 	case *command.Follow:
-		return follow(m, c)
+		return m.follow(c)
 	case *command.Replay:
-		return replay(m, c)
+		return m.replay(c)
 	case *command.FollowEtcd:
-		return followEtcd(m, c)
+		return m.followEtcd(c)
 	case *command.ReplayKeys:
-		return replayKeys(m, c)
+		return m.replayKeys(c)
 	default: // Range and Check
 		return BadArguments, nil
 	}
@@ -282,10 +282,10 @@ func (m *Machine) settle() Code {
 		m.steps.yieldIfDue()
 	}
 	if len(d.stats) > 0 {
-		settleStats(m)
+		m.settleStats()
 	}
 	if len(d.deferredSums) > 0 {
-		sumDeferred(m)
+		m.sumDeferred()
 	}
 	d.settled = true
 	if d.endedLease != nil || d.newLease != nil {

@@ -25,16 +25,16 @@ type Defect struct {
 
 // UndoDefects makes a machine undo commands that break a rule. It reports each to onDefect while the stack still shows
 // the place. Without it such a command ends the process, as tests want it.
-func UndoDefects(m *Machine, onDefect func(Defect)) { m.onDefect = onDefect }
+func (m *Machine) UndoDefects(onDefect func(Defect)) { m.onDefect = onDefect }
 
 // InheritOptions gives a machine the bounds and the defect handler of the one that it replaces.
-func InheritOptions(m *Machine, old View) { m.bounds, m.onDefect = old.m.bounds, old.m.onDefect }
+func (m *Machine) InheritOptions(old View) { m.bounds, m.onDefect = old.m.bounds, old.m.onDefect }
 
 // attempt runs a command. One that breaks a rule is refused as Defective.
-func attempt(m *Machine, c command.Command) (code Code, body any) {
+func (m *Machine) attempt(c command.Command) (code Code, body any) {
 	ended := false
 	defer func() {
-		if ended || m.onDefect == nil || !canRollBack(m) {
+		if ended || m.onDefect == nil || !m.canRollBack() {
 			return
 		}
 		if broken := recover(); broken != nil {
@@ -52,6 +52,6 @@ func attempt(m *Machine, c command.Command) (code Code, body any) {
 }
 
 // canRollBack says whether rollback can undo everything that the present command has done so far.
-func canRollBack(m *Machine) bool {
+func (m *Machine) canRollBack() bool {
 	return !m.cmd.settled && !mvcc.IsBroken(m.plain) && !mvcc.IsBroken(m.tree)
 }

@@ -19,7 +19,7 @@ func TestDefectiveCommandIsUndone(t *testing.T) {
 	s.ok(&command.Put{Key: "leased", Lease: 7})
 	s.ok(&command.Put{Key: "/zk/leased", Lease: 7})
 	var told []Defect
-	UndoDefects(s.m, func(d Defect) { told = append(told, d) })
+	s.m.UndoDefects(func(d Defect) { told = append(told, d) })
 	s.unwritable()
 	for _, c := range []command.Command{
 		&command.Put{Key: "/zk/x"},
@@ -56,12 +56,12 @@ func TestDefectLeavesTables(t *testing.T) {
 			s.m.members = s.m.members.numbered() // SetLevel does it itself
 		}
 		s.m.sumTables()
-		UndoDefects(s.m, func(Defect) {})
+		s.m.UndoDefects(func(Defect) {})
 		s.unwritable()
-		before := digestRecords(s.m)
+		before := s.m.digestRecords()
 		s.refused(Defective, c)
 		same(t, "level", s.m.level, command.LevelFirst)
-		same(t, "members, users, alarms and all records", digestRecords(s.m), before)
+		same(t, "members, users, alarms and all records", s.m.digestRecords(), before)
 	}
 }
 
@@ -74,7 +74,7 @@ func TestDefectThatEndsTheMember(t *testing.T) {
 		cmd    command.Command
 	}{
 		"a change of members": {func(*Machine) {}, added},
-		"without a guard":     {func(m *Machine) { UndoDefects(m, nil) }, &command.Put{Key: "/zk/x"}},
+		"without a guard":     {func(m *Machine) { m.UndoDefects(nil) }, &command.Put{Key: "/zk/x"}},
 		"a space that is half changed": {func(m *Machine) {
 			shape, broken := plainShape(), false
 			shape.Size = func(string, *value) int64 {
@@ -90,7 +90,7 @@ func TestDefectThatEndsTheMember(t *testing.T) {
 		s := newStore(t)
 		// a member with a number, so that /zookeeper/config lists it
 		s.m.members = NewMembership([]Member{{ID: 1, Number: 1, PeerURLs: []string{"http://one:1"}}})
-		UndoDefects(s.m, func(Defect) {})
+		s.m.UndoDefects(func(Defect) {})
 		s.unwritable()
 		c.breaks(s.m)
 		func() {
@@ -107,12 +107,12 @@ func TestDefectThatEndsTheMember(t *testing.T) {
 // A machine that takes the place of another one, as after a snapshot, works like it.
 func TestInheritOptions(t *testing.T) {
 	old, told := newStore(t), 0
-	UndoDefects(old.m, func(Defect) { told++ })
-	SetBounds(old.m, Bounds{StepKeys: 7, StepBytes: 8, RecordBytes: 9, TxnResultBytes: 10, LargeKeys: 11})
+	old.m.UndoDefects(func(Defect) { told++ })
+	old.m.SetBounds(Bounds{StepKeys: 7, StepBytes: 8, RecordBytes: 9, TxnResultBytes: 10, LargeKeys: 11})
 	m := New(2)
-	InheritOptions(m, old.m.View())
+	m.InheritOptions(old.m.View())
 	w := worldOf(t, m, zkSettings())
-	same(t, "bounds", BoundsOf(m.View()), Bounds{StepKeys: 7, StepBytes: 8, RecordBytes: 9, TxnResultBytes: 10, LargeKeys: 11})
+	same(t, "bounds", m.View().Bounds(), Bounds{StepKeys: 7, StepBytes: 8, RecordBytes: 9, TxnResultBytes: 10, LargeKeys: 11})
 	w.unwritable()
 	w.must(Defective, etcdCaller(), &command.Put{Key: "/zk/x"})
 	same(t, "defects that were reported", told, 1)

@@ -91,15 +91,15 @@ func (m *Machine) putVersion(path string, newest *treeVersion, z znode, asKey bo
 	m.steps.count(0)
 	old := nodeOf(newest)
 	if old != nil {
-		m.treeHistory.total += sizeSuperseded(m, path, old, &z, asKey)
-		countList(m, old.acl, z.acl)
+		m.treeHistory.total += m.sizeSuperseded(path, old, &z, asKey)
+		m.countList(old.acl, z.acl)
 		if old.acl != z.acl {
 			m.acls.changedSeq = m.seq
 		}
 	} else {
 		m.aclExcess += z.acl.excess
 	}
-	sumChange(m, path, old, &z)
+	m.sumChange(path, old, &z)
 	if newest == nil {
 		made := m.tree.Insert(path, m.seq, m.treeStamp(), z)
 		setAuthor(m, made)
@@ -123,9 +123,9 @@ func (m *Machine) removeNode(newest *treeVersion) {
 		m.cmd.wroteKey = true
 	}
 	m.steps.count(0)
-	sumChange(m, path, old, nil)
+	m.sumChange(path, old, nil)
 	m.treeHistory.total += sizeNode(path, old) + sizeNode(path, &znode{})
-	countList(m, old.acl, &accessList{})
+	m.countList(old.acl, &accessList{})
 	m.cmd.removed = append(m.cmd.removed, path)
 	setAuthor(m, m.tree.Delete(newest, m.seq, m.treeStamp(), znode{acl: old.acl}))
 }
@@ -137,9 +137,9 @@ const deferredSumMin = 1024
 
 // sumChange updates the digest when a znode goes from one version to the next. old is nil if the znode did not exist,
 // next if it is deleted.
-func sumChange(m *Machine, path string, old, next *znode) {
+func (m *Machine) sumChange(path string, old, next *znode) {
 	if m.following.Phase == command.Following {
-		updateChecksum(m, path, old, next)
+		m.updateChecksum(path, old, next)
 	}
 	if _, late := m.cmd.deferredSums[path]; old != nil && !late {
 		m.digest -= digestNode(path, old)
@@ -160,7 +160,7 @@ func sumChange(m *Machine, path string, old, next *znode) {
 }
 
 // sumDeferred adds the znodes to the digest that sumChange has left for the end of the command.
-func sumDeferred(m *Machine) {
+func (m *Machine) sumDeferred() {
 	for path := range m.cmd.deferredSums { // a sum does not depend on the order
 		z := m.node(path)
 		m.digest += digestNode(path, z)

@@ -196,10 +196,10 @@ func authenticated(scheme string) bool {
 // Commands of okapi itself always may. So may ZooKeeper clients where ACLs are switched off, the super user, and etcd
 // users with the role root. An etcd user appears as etcd:name.
 func (m *Machine) aclAllows(c *command.Caller, acl *accessList, perm command.Permission) bool {
-	return allows(m, c, acl.entries, perm)
+	return m.allows(c, acl.entries, perm)
 }
 
-func allows(m *Machine, c *command.Caller, list []command.ACL, perm command.Permission) bool {
+func (m *Machine) allows(c *command.Caller, list []command.ACL, perm command.Permission) bool {
 	if c.Protocol == command.Internal || c.Protocol == command.ZooKeeper && m.settings.SkipACL {
 		return true
 	}
@@ -208,11 +208,11 @@ func allows(m *Machine, c *command.Caller, list []command.ACL, perm command.Perm
 			return true
 		}
 	}
-	return privileged(m, c)
+	return m.privileged(c)
 }
 
 // privileged says whether access lists do not apply to the caller.
-func privileged(m *Machine, c *command.Caller) bool {
+func (m *Machine) privileged(c *command.Caller) bool {
 	if c.Protocol == command.Etcd {
 		if u := m.auth.User(c.User); u != nil && u.Has(rootName) {
 			return true
@@ -265,7 +265,7 @@ func (a *aclCache) ask(m *Machine, c *command.Caller, q aclQuery, p *stepper) Co
 }
 
 // mayDo is nodeAllows for the caller of the present command.
-func mayDo(m *Machine, acl *accessList, perm command.Permission) Code {
+func (m *Machine) mayDo(acl *accessList, perm command.Permission) Code {
 	return m.cmd.aclCache.ask(m, m.cmd.caller, aclQuery{acl, perm}, &m.steps)
 }
 

@@ -17,11 +17,11 @@ import (
 //     caller could end the session and its znodes.
 //
 // All history of the view must stay until MayBackUp returns. It calls Yield between steps.
-func MayBackUp(v View, c *command.Caller) Code {
-	if code := MayManage(v, c); code != OK || v.m.settings.SkipACL {
+func (v View) MayBackUp(c *command.Caller) Code {
+	if code := v.MayManage(c); code != OK || v.m.settings.SkipACL {
 		return code
 	}
-	m, p, asked := v.m, stepperOf(v), aclCache{}
+	m, p, asked := v.m, v.stepper(), aclCache{}
 	var keys, kept []*mvcc.Version[znode]
 	for from, more := "", true; more; {
 		keys, more = keys[:0], false
@@ -36,7 +36,7 @@ func MayBackUp(v View, c *command.Caller) Code {
 		for _, newest := range keys {
 			kept = spaceFormat[znode]{floor: m.tree.Floor()}.versionsToExport(newest, v.seq, kept[:0], &p)
 			for _, z := range kept {
-				if code := mayBackUpZnode(m, c, z, &asked, &p); code != OK {
+				if code := m.mayBackUpZnode(c, z, &asked, &p); code != OK {
 					return code
 				}
 			}
@@ -46,7 +46,7 @@ func MayBackUp(v View, c *command.Caller) Code {
 }
 
 // mayBackUpZnode is MayBackUp for one version of a znode.
-func mayBackUpZnode(m *Machine, c *command.Caller, z *mvcc.Version[znode], asked *aclCache, p *stepper) Code {
+func (m *Machine) mayBackUpZnode(c *command.Caller, z *mvcc.Version[znode], asked *aclCache, p *stepper) Code {
 	list := z.Record.acl
 	if z.Deleted() || list == nil {
 		return OK

@@ -34,7 +34,7 @@ func TestMayCopy(t *testing.T) {
 			w.raise(command.LevelEdits)
 			defer func() {
 				w.m.settings.SkipACL = true
-				if code := MayBackUp(w.m.View(), &stranger); code != OK {
+				if code := w.m.View().MayBackUp(&stranger); code != OK {
 					t.Errorf("a stranger, when access lists are switched off: %v", code)
 				}
 			}()
@@ -42,14 +42,14 @@ func TestMayCopy(t *testing.T) {
 			for _, c := range tt.do {
 				w.want(OK, c)
 			}
-			SetBounds(w.m, Bounds{StepKeys: 1}) // so that each znode is a step of its own
+			w.m.SetBounds(Bounds{StepKeys: 1}) // so that each znode is a step of its own
 			yields := 0
 			v := w.m.View()
 			v.Yield = func() { yields++ }
-			if code := MayBackUp(v, &stranger); code != tt.want {
+			if code := v.MayBackUp(&stranger); code != tt.want {
 				t.Errorf("a stranger: %v, want %v", code, tt.want)
 			}
-			if code := MayBackUp(v, &super); code != OK || yields == 0 {
+			if code := v.MayBackUp(&super); code != OK || yields == 0 {
 				t.Errorf("a superuser: %v, with %d steps", code, yields)
 			}
 		})

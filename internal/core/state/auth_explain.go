@@ -56,20 +56,20 @@ type RightsQuestion struct {
 // Explain answers a question of a caller, with a Decision for each action. A key need not exist. Codes are those of
 // IsLoggedIn and Browser.Item. To ask about another caller, the one that asks must manage the cluster and be allowed to
 // read the item.
-func Explain(v View, asker *command.Caller, q RightsQuestion) ([]Decision, Code) {
+func (v View) Explain(asker *command.Caller, q RightsQuestion) ([]Decision, Code) {
 	e := explanation{m: v.m, asker: asker, caller: cmp.Or(q.About, asker), name: q.Name, node: q.Node}
 	if !e.node && v.m.inTree(e.name) {
 		e.name, e.node = e.name[len(v.m.mount.prefix):], true
 	}
 	if q.About != nil {
-		if code := MayManage(v, asker); code != OK {
+		if code := v.MayManage(asker); code != OK {
 			return nil, code
 		}
 		if _, code := Browse(v, asker).Item(e.name, e.node); code != OK && code != KeyNotFound {
 			return nil, code
 		}
 	}
-	r, code := rightsAt(v, e.caller)
+	r, code := v.rightsAt(e.caller)
 	if code != OK && code != UserEmpty {
 		return nil, code
 	}
@@ -145,7 +145,7 @@ func withPasswords(c *command.Caller, list []command.ACL) *command.Caller {
 // firstRole returns a role of a user that allows an action by itself, or the empty text.
 func (e *explanation) firstRole(u *User, a Action) string {
 	for _, role := range u.Roles {
-		if roleAllows(e.m, role, a, e.name, e.node) {
+		if e.m.roleAllows(role, a, e.name, e.node) {
 			return role
 		}
 	}
@@ -159,10 +159,10 @@ type RoleAccess struct {
 }
 
 // RolesOf returns the roles that allow reading or writing a znode or key, by name. It calls Yield between steps.
-func RolesOf(v View, name string, node bool) (all []RoleAccess) {
-	p := stepperOf(v)
+func (v View) RolesOf(name string, node bool) (all []RoleAccess) {
+	p := v.stepper()
 	for _, role := range v.m.auth.Roles {
-		if one := (RoleAccess{role.Name, roleAllows(v.m, role.Name, ActionRead, name, node), roleAllows(v.m, role.Name, ActionWrite, name, node)}); one.Read || one.Write {
+		if one := (RoleAccess{role.Name, v.m.roleAllows(role.Name, ActionRead, name, node), v.m.roleAllows(role.Name, ActionWrite, name, node)}); one.Read || one.Write {
 			all = append(all, one)
 		}
 		p.step(0)
@@ -171,7 +171,7 @@ func RolesOf(v View, name string, node bool) (all []RoleAccess) {
 }
 
 // roleAllows says whether the roles of a user with only this one allow an action.
-func roleAllows(m *Machine, role string, a Action, name string, node bool) bool {
+func (m *Machine) roleAllows(role string, a Action, name string, node bool) bool {
 	r := rights{machine: m, user: &User{Roles: []string{role}}}
 	return role == rootName || r.action(a, name, node) == OK
 }

@@ -31,7 +31,7 @@ func (m *Machine) authorize(c *command.Caller, req command.Command) Code {
 	if !m.auth.Enabled || c.Protocol != command.Etcd {
 		return OK
 	}
-	r, code := rightsOf(m, c)
+	r, code := m.rightsOf(c)
 	if code != OK || r.root {
 		return code
 	}
@@ -40,11 +40,11 @@ func (m *Machine) authorize(c *command.Caller, req command.Command) Code {
 }
 
 // Authorize says whether the roles of a caller allow a command that another server will execute.
-func Authorize(v View, c *command.Caller, req command.Command) Code { return authorizeRead(v, c, req) }
+func (v View) Authorize(c *command.Caller, req command.Command) Code { return v.authorizeRead(c, req) }
 
 // authorizeRead is authorize for a request that only reads.
-func authorizeRead(v View, c *command.Caller, req command.Command) Code {
-	r, code := rightsAt(v, c)
+func (v View) authorizeRead(c *command.Caller, req command.Command) Code {
+	r, code := v.rightsAt(c)
 	if code != OK || r.root {
 		return code
 	}
@@ -64,7 +64,7 @@ type rights struct {
 
 // rightsOf returns what a caller may do. The code is AuthOld if its user has got another password since it logged in,
 // or is gone.
-func rightsOf(m *Machine, c *command.Caller) (rights, Code) {
+func (m *Machine) rightsOf(c *command.Caller) (rights, Code) {
 	if c.User == "" {
 		return rights{}, UserEmpty
 	}
@@ -155,7 +155,7 @@ func withClearance(list []clearance, c clearance) []clearance {
 }
 
 // stillCleared returns the users that may write all keys of a lease after the present command has attached another one.
-func stillCleared(m *Machine, list []clearance, k *leaseLink) []clearance {
+func (m *Machine) stillCleared(list []clearance, k *leaseLink) []clearance {
 	key := k.name
 	if k.node {
 		key = m.mount.prefix + k.name
@@ -192,7 +192,7 @@ func (r *rights) edit(e *command.Edit) Code {
 	for i := range e.Items {
 		switch code := r.item(&e.Items[i]); {
 		case code != OK && r.inApply:
-			return refuseItem(r.machine, i, code)
+			return r.machine.refuseItem(i, code)
 		case code != OK:
 			return code
 		}
@@ -281,14 +281,14 @@ func (r *rights) covers(s span, permitted func(*Role) []span) bool {
 // These checks are not about one request for keys. While etcd's authentication is off, all of them return OK.
 
 // IsLoggedIn says whether the caller has logged in, if it has to.
-func IsLoggedIn(v View, c *command.Caller) Code {
-	_, code := rightsAt(v, c)
+func (v View) IsLoggedIn(c *command.Caller) Code {
+	_, code := v.rightsAt(c)
 	return code
 }
 
 // MayManage says whether the caller may make requests about the whole cluster.
-func MayManage(v View, c *command.Caller) Code {
-	r, code := rightsAt(v, c)
+func (v View) MayManage(c *command.Caller) Code {
+	r, code := v.rightsAt(c)
 	if code != OK || r.root {
 		return code
 	}
@@ -296,19 +296,19 @@ func MayManage(v View, c *command.Caller) Code {
 }
 
 // MayReadLeases says whether the caller may learn the keys of leases.
-func MayReadLeases(v View, c *command.Caller, ids ...int64) Code {
-	return mayUseLeases(v, c, accessRead, ids)
+func (v View) MayReadLeases(c *command.Caller, ids ...int64) Code {
+	return v.mayUseLeases(c, accessRead, ids)
 }
 
 // MayRenewLeases says whether the caller may renew leases.
-func MayRenewLeases(v View, c *command.Caller, ids ...int64) Code {
-	return mayUseLeases(v, c, accessWrite, ids)
+func (v View) MayRenewLeases(c *command.Caller, ids ...int64) Code {
+	return v.mayUseLeases(c, accessWrite, ids)
 }
 
 // MayLock says whether the roles of the caller let it read and write everything below a znode, or else below a key.
 // To wait for a lock there, it must.
-func MayLock(v View, c *command.Caller, name string, node bool) Code {
-	r, code := rightsAt(v, c)
+func (v View) MayLock(c *command.Caller, name string, node bool) Code {
+	r, code := v.rightsAt(c)
 	if code != OK || r.root {
 		return code
 	}
@@ -322,8 +322,8 @@ func MayLock(v View, c *command.Caller, name string, node bool) Code {
 	return r.keys(accessRead|accessWrite, name, mountAt(name).end)
 }
 
-func mayUseLeases(v View, c *command.Caller, want access, ids []int64) Code {
-	r, code := rightsAt(v, c)
+func (v View) mayUseLeases(c *command.Caller, want access, ids []int64) Code {
+	r, code := v.rightsAt(c)
 	for i := 0; i < len(ids) && code == OK && !r.root; i++ {
 		code = r.lease(want, ids[i])
 	}
@@ -331,13 +331,13 @@ func mayUseLeases(v View, c *command.Caller, want access, ids []int64) Code {
 }
 
 // rightsAt is rightsOf for a view. A caller that need not log in has the role root.
-func rightsAt(v View, c *command.Caller) (rights, Code) {
+func (v View) rightsAt(c *command.Caller) (rights, Code) {
 	m := v.latest()
 	if !m.auth.Enabled || c.Protocol != command.Etcd {
 		return rights{root: true}, OK
 	}
-	r, code := rightsOf(m, c)
-	p := stepperOf(v)
+	r, code := m.rightsOf(c)
+	p := v.stepper()
 	r.steps = &p
 	return r, code
 }

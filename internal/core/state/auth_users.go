@@ -66,8 +66,8 @@ type Permission struct {
 // root passes every check.
 const rootName = "root"
 
-// AuthOf returns the present users and roles.
-func AuthOf(v View) *Auth { return v.m.auth }
+// Auth returns the present users and roles.
+func (v View) Auth() *Auth { return v.m.auth }
 
 // newAuth returns the Auth of a new cluster.
 func newAuth() *Auth { return &Auth{Revision: 1} }
@@ -131,7 +131,7 @@ func replaceOrInsert[T any](list []T, x T, compare func(x, y T) int) []T {
 
 // setAuth turns authentication on or off, as etcd's authStore.AuthEnable and AuthDisable do (server/auth/store.go,
 // where the rules of the other changes are too).
-func setAuth(m *Machine, c *command.SetAuth) (Code, any) {
+func (m *Machine) setAuth(c *command.SetAuth) (Code, any) {
 	a := m.auth
 	root := a.User(rootName)
 	switch {
@@ -154,13 +154,13 @@ func setAuth(m *Machine, c *command.SetAuth) (Code, any) {
 }
 
 // changeUser changes a user.
-func changeUser(m *Machine, c *command.ChangeUser) (Code, any) {
+func (m *Machine) changeUser(c *command.ChangeUser) (Code, any) {
 	next, code := m.auth.changeUser(c)
-	return replaceAuth(m, next, code), nil
+	return m.replaceAuth(next, code), nil
 }
 
 // replaceAuth makes next, the result of a change, the present users and roles, unless they are too large.
-func replaceAuth(m *Machine, next *Auth, code Code) Code {
+func (m *Machine) replaceAuth(next *Auth, code Code) Code {
 	if next == m.auth {
 		return code
 	}
@@ -234,9 +234,9 @@ func without(names []string, name string) []string {
 }
 
 // changeRole changes a role.
-func changeRole(m *Machine, c *command.ChangeRole) (Code, any) {
+func (m *Machine) changeRole(c *command.ChangeRole) (Code, any) {
 	next, code := m.auth.changeRole(c)
-	return replaceAuth(m, next, code), nil
+	return m.replaceAuth(next, code), nil
 }
 
 func (a *Auth) changeRole(c *command.ChangeRole) (*Auth, Code) {

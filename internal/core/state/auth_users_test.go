@@ -142,22 +142,22 @@ func TestOtherRights(t *testing.T) {
 			may        func(v View, c *command.Caller) Code
 			tom, ghost Code
 		}{
-			{"be here", IsLoggedIn, OK, OK},
-			{"manage the cluster", MayManage, PermissionDenied, UserNotFound},
-			{"read the keys of no lease", func(v View, c *command.Caller) Code { return MayReadLeases(v, c) }, OK, OK},
-			{"read those of a lease", func(v View, c *command.Caller) Code { return MayReadLeases(v, c, 11, 13, 14) }, OK, PermissionDenied},
-			{"read those of another one too", func(v View, c *command.Caller) Code { return MayReadLeases(v, c, 11, 12) }, PermissionDenied, PermissionDenied},
-			{"read those of another one first", func(v View, c *command.Caller) Code { return MayReadLeases(v, c, 12, 11) }, PermissionDenied, PermissionDenied},
-			{"read those of a znode's lease", func(v View, c *command.Caller) Code { return MayReadLeases(v, c, 15) }, PermissionDenied, PermissionDenied},
-			{"renew a lease", func(v View, c *command.Caller) Code { return MayRenewLeases(v, c, 11, 14, 99) }, OK, PermissionDenied},
-			{"renew one whose key it may read", func(v View, c *command.Caller) Code { return MayRenewLeases(v, c, 13) }, PermissionDenied, PermissionDenied},
-			{"lock a key", func(v View, c *command.Caller) Code { return MayLock(v, c, "b1", false) }, OK, PermissionDenied},
-			{"lock another key", func(v View, c *command.Caller) Code { return MayLock(v, c, "x", false) }, PermissionDenied, PermissionDenied},
-			{"lock what it may read", func(v View, c *command.Caller) Code { return MayLock(v, c, "/app", false) }, PermissionDenied, PermissionDenied},
-			{"lock a znode", func(v View, c *command.Caller) Code { return MayLock(v, c, "/app", true) }, inTree, PermissionDenied},
-			{"lock another znode", func(v View, c *command.Caller) Code { return MayLock(v, c, "/ap", true) }, PermissionDenied, PermissionDenied},
-			{"watch keys", func(v View, c *command.Caller) Code { return MayWatch(v, c, "b", "d") }, OK, PermissionDenied},
-			{"watch more keys", func(v View, c *command.Caller) Code { return MayWatch(v, c, "b", "e") }, PermissionDenied, PermissionDenied},
+			{"be here", View.IsLoggedIn, OK, OK},
+			{"manage the cluster", View.MayManage, PermissionDenied, UserNotFound},
+			{"read the keys of no lease", func(v View, c *command.Caller) Code { return v.MayReadLeases(c) }, OK, OK},
+			{"read those of a lease", func(v View, c *command.Caller) Code { return v.MayReadLeases(c, 11, 13, 14) }, OK, PermissionDenied},
+			{"read those of another one too", func(v View, c *command.Caller) Code { return v.MayReadLeases(c, 11, 12) }, PermissionDenied, PermissionDenied},
+			{"read those of another one first", func(v View, c *command.Caller) Code { return v.MayReadLeases(c, 12, 11) }, PermissionDenied, PermissionDenied},
+			{"read those of a znode's lease", func(v View, c *command.Caller) Code { return v.MayReadLeases(c, 15) }, PermissionDenied, PermissionDenied},
+			{"renew a lease", func(v View, c *command.Caller) Code { return v.MayRenewLeases(c, 11, 14, 99) }, OK, PermissionDenied},
+			{"renew one whose key it may read", func(v View, c *command.Caller) Code { return v.MayRenewLeases(c, 13) }, PermissionDenied, PermissionDenied},
+			{"lock a key", func(v View, c *command.Caller) Code { return v.MayLock(c, "b1", false) }, OK, PermissionDenied},
+			{"lock another key", func(v View, c *command.Caller) Code { return v.MayLock(c, "x", false) }, PermissionDenied, PermissionDenied},
+			{"lock what it may read", func(v View, c *command.Caller) Code { return v.MayLock(c, "/app", false) }, PermissionDenied, PermissionDenied},
+			{"lock a znode", func(v View, c *command.Caller) Code { return v.MayLock(c, "/app", true) }, inTree, PermissionDenied},
+			{"lock another znode", func(v View, c *command.Caller) Code { return v.MayLock(c, "/ap", true) }, PermissionDenied, PermissionDenied},
+			{"watch keys", func(v View, c *command.Caller) Code { return v.MayWatch(c, "b", "d") }, OK, PermissionDenied},
+			{"watch more keys", func(v View, c *command.Caller) Code { return v.MayWatch(c, "b", "e") }, PermissionDenied, PermissionDenied},
 		} {
 			for i, want := range []Code{c.tom, OK, UserEmpty, AuthOld, c.ghost, OK, OK} {
 				if got := c.may(s.m.View(), &callers[i]); got != want {
@@ -166,7 +166,7 @@ func TestOtherRights(t *testing.T) {
 			}
 		}
 		s.must(OK, root, &command.SetAuth{})
-		if code := cmp.Or(MayManage(s.m.View(), &callers[2]), MayLock(s.m.View(), &callers[2], "/x", true), IsLoggedIn(s.m.View(), &callers[3])); code != OK {
+		if code := cmp.Or(s.m.View().MayManage(&callers[2]), s.m.View().MayLock(&callers[2], "/x", true), s.m.View().IsLoggedIn(&callers[3])); code != OK {
 			t.Errorf("prefix %q: without authentication: %v", prefix, code)
 		}
 	}
@@ -215,7 +215,7 @@ func TestRefusedChangeOfMembers(t *testing.T) {
 	add := &command.ChangeMembers{Verdict: command.Proceed, Changes: []command.MemberChange{{ID: 9, PeerURLs: []string{"http://p:9"}}}}
 	for _, user := range []string{"tom", "", "root"} {
 		who := s.as(user)
-		would := WouldChange(s.m.View(), &who, add)
+		would := s.m.View().WouldChange(&who, add)
 		if did := s.apply(who, add).Code == OK; would != did || did != (user == "root") {
 			t.Errorf("%q: would change %v, did %v", user, would, did)
 		}
@@ -245,7 +245,7 @@ func TestProofLasts(t *testing.T) {
 func TestKeysOfLeaseAreAskedOnce(t *testing.T) {
 	const keys = 1000
 	s := newGuarded(t)
-	SetBounds(s.m, Bounds{StepKeys: math.MaxInt, StepBytes: math.MaxInt})
+	s.m.SetBounds(Bounds{StepKeys: math.MaxInt, StepBytes: math.MaxInt})
 	tom := s.as("tom")
 	s.must(OK, tom, &command.LeaseGrant{ID: 7, TTL: 5})
 	with := func(key string) command.Command { return &command.Put{Key: key, Lease: 7} }
@@ -302,12 +302,12 @@ func TestForeignNodeEndsClearance(t *testing.T) {
 func TestReaderLeavesNoClearance(t *testing.T) {
 	txn := &command.Txn{Success: ops{&command.Put{Key: "b", Lease: 7}, &command.DeleteRange{Key: "b", End: "c"}}}
 	for name, read := range map[string]func(View, *command.Caller){
-		"LargeDeletion": func(v View, c *command.Caller) { LargeDeletion(v, c, txn) },
-		"Authorize":     func(v View, c *command.Caller) { Authorize(v, c, txn) },
+		"LargeDeletion": func(v View, c *command.Caller) { v.LargeDeletion(c, txn) },
+		"Authorize":     func(v View, c *command.Caller) { v.Authorize(c, txn) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newGuarded(t)
-			SetBounds(s.m, Bounds{StepKeys: 1})
+			s.m.SetBounds(Bounds{StepKeys: 1})
 			s.must(OK, s.as(rootName), &command.LeaseGrant{ID: 7, TTL: 5})
 			s.must(OK, s.as(rootName), &command.Put{Key: "c1", Lease: 7})
 			v := s.m.View()
@@ -330,7 +330,7 @@ func TestReaderLeavesNoClearance(t *testing.T) {
 // A reader that checks an edit must not write the reason into the command that is being applied.
 func TestReaderLeavesNoReason(t *testing.T) {
 	s := newGuarded(t)
-	code := Authorize(s.m.View(), new(s.as("tom")), &command.Edit{Items: []command.EditItem{{Name: "zzz"}}})
+	code := s.m.View().Authorize(new(s.as("tom")), &command.Edit{Items: []command.EditItem{{Name: "zzz"}}})
 	if code != PermissionDenied || s.m.cmd.detail != "" {
 		t.Errorf("the check returns %v, and leaves the reason %q", code, s.m.cmd.detail)
 	}
@@ -470,7 +470,7 @@ func TestChangesOfUsersAndRoles(t *testing.T) {
 		if r := s.apply(command.Caller{}, c.do); r.Code != c.code {
 			t.Fatalf("%d, %+v: %v, want %v", i, c.do, r.Code, c.code)
 		}
-		if got, want := authText(AuthOf(s.m.View())), cmp.Or(c.want, held); got != want || c.want == "" && s.m.auth != before || s.m.digest != was {
+		if got, want := authText(s.m.View().Auth()), cmp.Or(c.want, held); got != want || c.want == "" && s.m.auth != before || s.m.digest != was {
 			t.Fatalf("%d, %+v:\n got %s\nwant %s", i, c.do, got, want)
 		}
 		same(t, "what a reader holds", authText(before), held)

@@ -95,7 +95,7 @@ func (s Scope) prefixWalk() prefixWalk {
 
 // Item returns one item. Codes are those of a Range, and NoNode or KeyNotFound.
 func (b Browser) Item(name string, node bool) (Item, Code) {
-	if code := mayBrowse(b.view, b.caller, name, "", node); code != OK {
+	if code := b.view.mayBrowse(b.caller, name, "", node); code != OK {
 		return Item{}, code
 	}
 	walk := b.walk(nil)
@@ -106,7 +106,7 @@ func (b Browser) Item(name string, node bool) (Item, Code) {
 	if k == nil {
 		return Item{}, KeyNotFound
 	}
-	return plainItem(&b.view, k), OK
+	return b.view.plainItem(k), OK
 }
 
 // Items calls fn for the items of a scope, in byte order, until fn returns false. For a znode that the caller may not
@@ -117,7 +117,7 @@ func (b Browser) Item(name string, node bool) (Item, Code) {
 // because the view needs versions that were freed.
 func (b Browser) Items(s Scope, fn func(*Item) bool) Code {
 	v, d := b.view, s.prefixWalk()
-	if code := mayBrowse(v, b.caller, d.prefix, cmp.Or(mountAt(d.prefix).end, fromKey), s.Node); code != OK {
+	if code := v.mayBrowse(b.caller, d.prefix, cmp.Or(mountAt(d.prefix).end, fromKey), s.Node); code != OK {
 		return code
 	}
 	walk := b.walk(fn)
@@ -131,7 +131,7 @@ func (b Browser) Items(s Scope, fn func(*Item) bool) Code {
 	}
 	if s.From == "" { // only for the first page: since then, the top may have got a version for each new child
 		top, code := walk.top(s.Below)
-		if code != OK || s.Self && mayBrowse(v, b.caller, s.Below, "", true) == OK && !fn(&top) {
+		if code != OK || s.Self && v.mayBrowse(b.caller, s.Below, "", true) == OK && !fn(&top) {
 			return code
 		}
 	}
@@ -177,7 +177,7 @@ func (b Browser) AtRevision(rev int64, node bool) (Browser, Code) {
 	if node {
 		s.from, s.to = m.mount.prefix, m.mount.end
 	}
-	seq, code := seqAt(b.view, rev, s)
+	seq, code := b.view.seqAt(rev, s)
 	if code != OK || !node || seq == b.view.seq {
 		return b.At(seq), code
 	}
@@ -196,8 +196,8 @@ func (b Browser) AtRevision(rev int64, node bool) (Browser, Code) {
 
 // mayBrowse checks whether the roles of the caller let it read the keys [from, end), which are as in command.Range. For
 // znodes these are the keys that they have, or would have if the tree had keys.
-func mayBrowse(v View, c *command.Caller, from, end string, node bool) Code {
-	r, code := rightsAt(v, c)
+func (v View) mayBrowse(c *command.Caller, from, end string, node bool) Code {
+	r, code := v.rightsAt(c)
 	if code != OK || r.root {
 		return code
 	}
@@ -240,7 +240,7 @@ type browseWalk struct {
 }
 
 func (b Browser) walk(fn func(*Item) bool) browseWalk {
-	return browseWalk{view: b.view, caller: b.caller, steps: stepperOf(b.view), fn: fn}
+	return browseWalk{view: b.view, caller: b.caller, steps: b.view.stepper(), fn: fn}
 }
 
 // top returns the znode at a path. Codes are NoNode and NoAuth.
@@ -264,7 +264,7 @@ func (b *browseWalk) visitKey(newest *plainVersion, cut int) (there, on bool) {
 	case cut > 0:
 		b.item = Item{Name: k.Key()[:cut], Folder: true}
 	default:
-		b.item = plainItem(&b.view, k)
+		b.item = b.view.plainItem(k)
 	}
 	return true, b.fn(&b.item)
 }
@@ -299,11 +299,11 @@ func (b *browseWalk) nodeItem(n *treeVersion) Item {
 }
 
 // plainItem makes an Item of a plain key.
-func plainItem(v *View, k *plainVersion) Item {
+func (v *View) plainItem(k *plainVersion) Item {
 	r := &k.Record
 	return Item{
 		Name: k.Key(), Data: r.data, Revision: k.Rev, Create: r.create, Version: r.version, Owner: r.lease, Seq: k.Seq(),
-		By: v.m.authors.name(k.Author()), ChangedMS: changedAt(v, k.Seq()), CreatedMS: madeAt(v, r.create),
+		By: v.m.authors.name(k.Author()), ChangedMS: v.changedAt(k.Seq()), CreatedMS: v.madeAt(r.create),
 	}
 }
 

@@ -51,14 +51,14 @@ type ChangeQuery struct {
 // The ItemChange is reused for the next call. Changes lets the machine run between steps. Codes are those of a Range.
 func (b Browser) Changes(t ChangeQuery, fn func(*ItemChange) bool) Code {
 	v := b.view
-	if code := mayBrowseAll(v, b.caller, &t.Subtree); code != OK {
+	if code := v.mayBrowseAll(b.caller, &t.Subtree); code != OK {
 		return code
 	}
 	if t.Before > 0 {
 		v.seq = min(v.seq, t.Before-1)
 	}
 	v.isOld = true
-	w := changeWalk{browseWalk: browseWalk{view: v, caller: b.caller, steps: stepperOf(v)}, query: t, fn: fn}
+	w := changeWalk{browseWalk: browseWalk{view: v, caller: b.caller, steps: v.stepper()}, query: t, fn: fn}
 	switch {
 	case t.Node && t.Deep:
 		walkLogBack(&w, v.m.tree, w.selectsNode, w.reportNode)
@@ -132,7 +132,7 @@ func walkLogBack[R any](w *changeWalk, sp *mvcc.Space[R], selects func(k *mvcc.V
 
 // reportKey reports a change of a plain key.
 func (w *changeWalk) reportKey(k, _ *plainVersion) bool {
-	w.change.Item, w.change.Kind, w.change.HadOwner = plainItem(&w.view, k), keyChangeKind(k), keyHadOwner(k)
+	w.change.Item, w.change.Kind, w.change.HadOwner = w.view.plainItem(k), keyChangeKind(k), keyHadOwner(k)
 	return w.report()
 }
 
@@ -163,7 +163,7 @@ func (w *changeWalk) reportNode(k, before *treeVersion) bool {
 // nodeChangedAt returns the time of a change of a znode. The znode knows only when its value was written.
 func (w *changeWalk) nodeChangedAt(k *treeVersion, kind ChangeKind) int64 {
 	if kind == Removed || kind == AccessChanged {
-		return changedAt(&w.view, k.Seq())
+		return w.view.changedAt(k.Seq())
 	}
 	return k.Record.mtime
 }
@@ -200,7 +200,7 @@ func (w *changeWalk) report() bool {
 		return true
 	}
 	if seq := w.change.Seq; seq < w.command || seq > w.upTo {
-		w.command, w.upTo = cmp.Or(firstOfCommand(&w.view, seq, &w.steps), seq), seq
+		w.command, w.upTo = cmp.Or(w.view.firstOfCommand(seq, &w.steps), seq), seq
 	}
 	w.change.Command = w.command
 	return w.fn(&w.change)

@@ -11,11 +11,11 @@ import (
 // Compacted if changes may be missing. So a caller that waits for further changes keeps the number pinned.
 func (b Browser) ChangesAfter(e Subtree, number uint64, fn func(*ItemChange) bool) (reached uint64, code Code) {
 	v := b.view
-	if code := mayBrowseAll(v, b.caller, &e); code != OK {
+	if code := v.mayBrowseAll(b.caller, &e); code != OK {
 		return number, code
 	}
 	v.isOld = true // for items that were deleted since, too
-	w := changeWalk{browseWalk: browseWalk{view: v, caller: b.caller, steps: stepperOf(v)}, query: ChangeQuery{Subtree: e}, fn: fn}
+	w := changeWalk{browseWalk: browseWalk{view: v, caller: b.caller, steps: v.stepper()}, query: ChangeQuery{Subtree: e}, fn: fn}
 	if e.Node {
 		return walkLog(&w, v.m.tree, number, w.reportNode)
 	}
@@ -39,7 +39,7 @@ func walkLog[R any](w *changeWalk, sp *mvcc.Space[R], at uint64, tell func(k, be
 				return false
 			}
 			w.steps.count(0)
-			if at = k.Seq(); at == w.upTo+1 && !k.First() && hasAuthor(w.view.m, at) {
+			if at = k.Seq(); at == w.upTo+1 && !k.First() && w.view.m.hasAuthor(at) {
 				w.upTo = at // another change of the command that was reported last, which may have any number of them
 			}
 			if k.Key() == w.query.Name || w.query.Deep && strings.HasPrefix(k.Key(), below) {

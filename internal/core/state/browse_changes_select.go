@@ -36,7 +36,7 @@ func (c *ItemChange) IsEphemeral() bool { return c.Owner != 0 || c.HadOwner }
 // walk can pass many versions in one iteration.
 func (w *changeWalk) selectsKey(k *plainVersion) bool {
 	s := &w.query.Only
-	return s.hasKind(keyChangeKind(k), k.Record.lease != 0 || keyHadOwner(k)) && (s.UntilMS == 0 || changedAt(&w.view, k.Seq()) <= s.UntilMS)
+	return s.hasKind(keyChangeKind(k), k.Record.lease != 0 || keyHadOwner(k)) && (s.UntilMS == 0 || w.view.changedAt(k.Seq()) <= s.UntilMS)
 }
 
 // selectsNode is selectsKey for a znode.

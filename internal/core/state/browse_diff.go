@@ -43,11 +43,11 @@ func (d *Difference) Item() *Item { return cmp.Or(d.Is, d.Was) }
 // the machine run between steps. Codes are those of a Range; Compacted says that versions that it needs were freed.
 func (b Browser) Differences(e Subtree, then uint64, fn func(*Difference) bool) Code {
 	v := b.view
-	if code := mayBrowseAll(v, b.caller, &e); code != OK {
+	if code := v.mayBrowseAll(b.caller, &e); code != OK {
 		return code
 	}
 	v.isOld = true // for items that were deleted since, too
-	d := diffWalk{browseWalk: browseWalk{view: v, caller: b.caller, steps: stepperOf(v)}, extent: e, then: then, fn: fn}
+	d := diffWalk{browseWalk: browseWalk{view: v, caller: b.caller, steps: v.stepper()}, extent: e, then: then, fn: fn}
 	if e.Node {
 		walkDifferences(&d, v.m.tree, d.skipsNode, d.compareNode)
 		return cmp.Or(d.cut, checkHistory(v.m.tree, v.seq, then))
@@ -74,7 +74,7 @@ func (b Browser) CompareItem(was *Item) (d Difference, none bool) {
 		d.Is = &Item{Name: was.Name, Node: was.Node, Denied: true}
 	}
 	d.Was = was
-	p := stepperOf(b.view)
+	p := b.view.stepper()
 	none = d.isEmpty(&p)
 	return d, none
 }
@@ -87,7 +87,7 @@ func (b Browser) DifferencesFrom(then Browser, e Subtree, fn func(*Difference) b
 	if code = cmp.Or(wasCode, isCode); code != OK {
 		return "", code
 	}
-	wasCut, isCut, p := len(was) == compareItems, len(is) == compareItems, stepperOf(b.view)
+	wasCut, isCut, p := len(was) == compareItems, len(is) == compareItems, b.view.stepper()
 	for len(was)+len(is) > 0 {
 		var d Difference
 		switch { // An item that one side does not list may be there, and hidden.
@@ -121,13 +121,13 @@ func (b Browser) firstItems(e Subtree) (items []Item, code Code) {
 }
 
 // mayBrowseAll is mayBrowse for a Subtree.
-func mayBrowseAll(v View, c *command.Caller, e *Subtree) Code {
-	code := mayBrowse(v, c, e.Name, "", e.Node)
+func (v View) mayBrowseAll(c *command.Caller, e *Subtree) Code {
+	code := v.mayBrowse(c, e.Name, "", e.Node)
 	if code != OK || !e.Deep {
 		return code
 	}
 	below := e.prefix()
-	return mayBrowse(v, c, below, cmp.Or(mountAt(below).end, fromKey), e.Node)
+	return v.mayBrowse(c, below, cmp.Or(mountAt(below).end, fromKey), e.Node)
 }
 
 // checkHistory returns Compacted if a walk that read two sequence numbers may have missed something. That happens on a
@@ -188,10 +188,10 @@ func (d *diffWalk) compareKey(newest *plainVersion) bool {
 	was, is := versionsAt(d.view.m.plain, newest, d.then, d.view.seq, &d.steps)
 	found := Difference{}
 	if was != nil {
-		d.was, found.Was = plainItem(&d.view, was), &d.was
+		d.was, found.Was = d.view.plainItem(was), &d.was
 	}
 	if is != nil {
-		d.is, found.Is = plainItem(&d.view, is), &d.is
+		d.is, found.Is = d.view.plainItem(is), &d.is
 	}
 	return found.isEmpty(&d.steps) || d.fn(&found)
 }

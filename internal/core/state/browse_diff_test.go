@@ -65,7 +65,7 @@ func TestDifferences(t *testing.T) {
 		{Subtree{Deep: true}, "foo:1>2 foo/x:1>- foo/y:1>2 foo/z:->1 foobar:1>2"},
 	} {
 		for _, step := range []int{1, 0} {
-			SetBounds(w.m, Bounds{StepKeys: step})
+			w.m.SetBounds(Bounds{StepKeys: step})
 			b := now
 			b.view.Yield = func() {}
 			if got := toldOf(t, b, c.e, then); got != c.want {
@@ -161,7 +161,7 @@ func TestCompareItem(t *testing.T) {
 			t.Errorf("%s: %v, %s, want %s", path, code, got, want)
 		}
 	}
-	SetBounds(there.m, Bounds{StepKeys: 1})
+	there.m.SetBounds(Bounds{StepKeys: 1})
 	if itemsText(b.OfMachine(there.m.View()), Scope{Node: true, Below: rootPath}); yields == 0 {
 		t.Error("a walk through the other machine does not let this one run")
 	}

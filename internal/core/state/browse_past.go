@@ -28,7 +28,7 @@ func (b Browser) AtTime(ms int64, node bool) (Browser, Code) {
 // SeqsAtTime returns the sequence numbers that a time may mean, oldest first, even if the history does not go back that
 // far. There is at least one; 0 stands for an unknown one.
 func (b Browser) SeqsAtTime(ms int64) []uint64 {
-	t, search := timelineOf(&b.view), TimeSearch[uint64]{At: ms}
+	t, search := b.view.timeline(), TimeSearch[uint64]{At: ms}
 	for i := range t {
 		search.Add(t[i].time, t[i].seq)
 	}
@@ -56,8 +56,8 @@ func (b Browser) Before(number uint64, node bool) (Browser, Code) {
 	if number > b.view.seq {
 		return b, FutureRevision
 	}
-	p := stepperOf(b.view)
-	first := firstOfCommand(&b.view, number, &p)
+	p := b.view.stepper()
+	first := b.view.firstOfCommand(number, &p)
 	if first == 0 {
 		return b, Compacted
 	}
@@ -66,7 +66,7 @@ func (b Browser) Before(number uint64, node bool) (Browser, Code) {
 
 // Since returns the earliest time for which AtTime has an answer, in milliseconds since the epoch.
 func (b Browser) Since(node bool) int64 {
-	t, from := timelineOf(&b.view), max(floorSeq(b.view.m, node), b.CopiedAt(node))
+	t, from := b.view.timeline(), max(b.view.m.floorSeq(node), b.CopiedAt(node))
 	for i := range t {
 		if t[i].seq >= from {
 			return t[i].time
@@ -78,26 +78,26 @@ func (b Browser) Since(node bool) int64 {
 // After returns a Browser of the znodes, or else of the plain keys, at the sequence number at which an earlier command
 // ended. The code is Compacted if the history does not go back that far.
 func (b Browser) After(seq uint64, node bool) (Browser, Code) {
-	if seq < max(floorSeq(b.view.m, node), b.CopiedAt(node)) {
+	if seq < max(b.view.m.floorSeq(node), b.CopiedAt(node)) {
 		return b, Compacted
 	}
 	return b.At(min(seq, b.view.seq)), OK
 }
 
 // floorSeq returns the lowest sequence number at which all znodes, or else all plain keys, can be read.
-func floorSeq(m *Machine, node bool) uint64 {
+func (m *Machine) floorSeq(node bool) uint64 {
 	if m.excerpt != nil {
 		return m.excerpt.floor
 	}
 	if node {
-		return treeFloorSeq(m)
+		return m.treeFloorSeq()
 	}
 	return m.plain.SeqAt(m.plain.Floor())
 }
 
 // treeFloorSeq is floorSeq for the tree. A revision can stay for days while ACLs change, or znodes beside a followed
 // etcd. So the changes at the floor's own revision belong to the history, except those of an import or a first copy.
-func treeFloorSeq(m *Machine) uint64 {
+func (m *Machine) treeFloorSeq() uint64 {
 	seq, copied := m.tree.SeqAt(m.tree.Floor()), m.copiesOf(true).begin
 	if m.mount.prefix == "" || len(m.timeline) == 0 || m.isCopy() && copied == 0 {
 		return seq
@@ -107,15 +107,15 @@ func treeFloorSeq(m *Machine) uint64 {
 
 // firstOfCommand returns the sequence number of the first change that the command of a change made, in either space; 0
 // if that is no longer known. Each sequence number belongs to a version in one of the two spaces.
-func firstOfCommand(v *View, number uint64, p *stepper) uint64 {
+func (v *View) firstOfCommand(number uint64, p *stepper) uint64 {
 	if v.m.excerpt != nil {
 		return v.m.excerpt.commands[number]
 	}
-	return firstAbove(v, number, floorSeq(v.m, false), floorSeq(v.m, true), p)
+	return v.firstAbove(number, v.m.floorSeq(false), v.m.floorSeq(true), p)
 }
 
 // firstAbove is firstOfCommand for a caller that knows above which numbers the two spaces have all changes.
-func firstAbove(v *View, number, keyFloor, nodeFloor uint64, p *stepper) uint64 {
+func (v *View) firstAbove(number, keyFloor, nodeFloor uint64, p *stepper) uint64 {
 	for at := number; at > 0; p.yieldIfDue() {
 		next, first := walkCommandBack(v, v.m.plain, keyFloor, at, p)
 		if first == 0 && next == at {
@@ -125,7 +125,7 @@ func firstAbove(v *View, number, keyFloor, nodeFloor uint64, p *stepper) uint64 
 		case first != 0:
 			return first
 		case next == at:
-			return firstByRevision(v.m, at, number)
+			return v.m.firstByRevision(at, number)
 		}
 		at = next
 	}
@@ -143,7 +143,7 @@ func walkCommandBack[R any](v *View, sp *mvcc.Space[R], floor, at uint64, p *ste
 		case k.First():
 			first = at
 			return false
-		case !hasAuthor(v.m, at):
+		case !v.m.hasAuthor(at):
 			return false
 		}
 		at--
@@ -156,7 +156,7 @@ func walkCommandBack[R any](v *View, sp *mvcc.Space[R], floor, at uint64, p *ste
 // firstByRevision is firstOfCommand where the versions do not tell. Either the change at was made before versions had
 // authors, or one space has forgotten it and the change behind it belongs to the same command. Then the revision tells
 // commands apart.
-func firstByRevision(m *Machine, at, number uint64) uint64 {
+func (m *Machine) firstByRevision(at, number uint64) uint64 {
 	oneCount := m.mount.prefix != "" // both spaces share the revision
 	key, node := revisionAt(m.plain, at), revisionAt(m.tree, at)
 	if key+node == 0 {
@@ -198,4 +198,4 @@ func firstSince[R any](sp *mvcc.Space[R], rev int64, at uint64) uint64 {
 }
 
 // hasAuthor says whether a version with a sequence number has an author.
-func hasAuthor(m *Machine, seq uint64) bool { return len(m.timeline) > 0 && seq > m.timeline[0].seq }
+func (m *Machine) hasAuthor(seq uint64) bool { return len(m.timeline) > 0 && seq > m.timeline[0].seq }

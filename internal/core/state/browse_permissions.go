@@ -48,7 +48,7 @@ func (b Browser) HasNewACLs(after uint64) bool { return b.view.m.acls.changedSeq
 
 // HasChangesBelow reports whether a znode below a path has changed after a sequence number. It checks no permissions.
 func (b Browser) HasChangesBelow(path string, after uint64) (has bool) {
-	p, below := stepperOf(b.view), (&Subtree{Name: path}).prefix()
+	p, below := b.view.stepper(), (&Subtree{Name: path}).prefix()
 	walkPrefix(b.view.m.tree, prefixWalk{prefix: below, next: below}, &p, func(newest *treeVersion, _ int) (there, on bool) {
 		has = hasVersion(b.view.m.tree, newest.Key(), after, b.view.seq, &p)
 		return true, !has
@@ -85,21 +85,21 @@ func (b *browseWalk) guardsOf(n *treeVersion) guards {
 	}
 	newest := cmp.Or(v.m.tree.Get(n.Key()), n)
 	if today := v.latest().tree.Get(n.Key()); today != nil {
-		return guards{own, lastACL(v, newest, n), today.Record.acl}
+		return guards{own, v.lastACL(newest, n), today.Record.acl}
 	}
-	return guards{own, lastACL(v, newest, n), lastACL(v, newest, newest)}
+	return guards{own, v.lastACL(newest, n), v.lastACL(newest, newest)}
 }
 
 // lastACL returns the last ACL of the znode n. newest is the newest version of its name in the machine of the view.
-func lastACL(v *View, newest, n *treeVersion) *accessList {
+func (v *View) lastACL(newest, n *treeVersion) *accessList {
 	if n.Deleted() {
 		return n.Record.acl
 	}
-	last := cmp.Or(lastOfLife(v.m, newest, n.Seq(), n.Record.czxid), n)
+	last := cmp.Or(v.m.lastOfLife(newest, n.Seq(), n.Record.czxid), n)
 	if v.today == nil || last != newest {
 		return last.Record.acl
 	}
-	if k := lastOfLife(v.today.m, v.today.m.tree.Get(n.Key()), last.Seq(), n.Record.czxid); k != nil { // It has outlived this state of the past.
+	if k := v.today.m.lastOfLife(v.today.m.tree.Get(n.Key()), last.Seq(), n.Record.czxid); k != nil { // It has outlived this state of the past.
 		return k.Record.acl
 	}
 	return v.removals.lastList(last)
@@ -107,7 +107,7 @@ func lastACL(v *View, newest, n *treeVersion) *accessList {
 
 // lastOfLife returns the last version of the znode that had a czxid at seq. It searches back from a version of the
 // same name in m, and returns nil if m has forgotten that znode.
-func lastOfLife(m *Machine, newest *treeVersion, seq uint64, czxid int64) *treeVersion {
+func (m *Machine) lastOfLife(newest *treeVersion, seq uint64, czxid int64) *treeVersion {
 	isSame := func(k *treeVersion) bool { return k == nil || !k.Deleted() && k.Record.czxid == czxid }
 	if isSame(newest) {
 		return newest
@@ -140,7 +140,7 @@ func (b *browseWalk) visibleACL(n *treeVersion) []command.ACL {
 		return b.entries
 	}
 	b.guards, b.entries = all, n.Record.acl.entries
-	if slices.ContainsFunc(all[:], func(acl *accessList) bool { return !allows(b.view.latest(), b.caller, acl.entries, command.PermAdmin) }) {
+	if slices.ContainsFunc(all[:], func(acl *accessList) bool { return !b.view.latest().allows(b.caller, acl.entries, command.PermAdmin) }) {
 		b.entries = maskDigests(b.entries)
 	}
 	return b.entries

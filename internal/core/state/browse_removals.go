@@ -22,20 +22,20 @@ type Life struct {
 // NeedsRemovals reports whether Past needs Removals for a state. It does not if no znode has got another list since, or
 // if the caller passes every list.
 func (b Browser) NeedsRemovals(past View) bool {
-	return b.view.m.acls.changedSeq > past.seq && !allows(b.view.m, b.caller, nil, 0)
+	return b.view.m.acls.changedSeq > past.seq && !b.view.m.allows(b.caller, nil, 0)
 }
 
 // Unknown returns the znodes that a Browser from Past has at its end, and whose latest list is not known. It looks at a
 // Subtree down to a depth, or all of it for 0, and at the parents. Removals that the present state still has go into
 // the Removals, because it may forget them.
 func (b Browser) Unknown(e Subtree, depth int) (lives []Life) {
-	v, p := b.view, stepperOf(b.view)
+	v, p := b.view, b.view.stepper()
 	check := func(newest *treeVersion) {
 		if newest.Live() == nil {
 			return
 		}
 		today := v.latest().tree.Get(newest.Key())
-		last := lastOfLife(v.latest(), today, newest.Seq(), newest.Record.czxid)
+		last := v.latest().lastOfLife(today, newest.Seq(), newest.Record.czxid)
 		if last != nil && last == today || v.removals[Life{newest.Key(), newest.Record.czxid}] != nil {
 			return
 		}
@@ -83,7 +83,7 @@ func (r Removals) Find(past View, lives []Life) (earlier, later []Life) {
 // AddAll adds the lists of the znodes of a Subtree that a state of the past has at its beginning, and then removes. A
 // walk from state to older state saves their search that way.
 func (r Removals) AddAll(past View, e Subtree) {
-	tree, floor, below, p := past.m.tree, floorSeq(past.m, true), e.prefix(), stepperOf(past)
+	tree, floor, below, p := past.m.tree, past.m.floorSeq(true), e.prefix(), past.stepper()
 	mvcc.ChangesBack(tree, past.seq, func(k *treeVersion) bool {
 		if last := k.Prev().Live(); k.Deleted() && last != nil && (k.Key() == e.Name || e.Deep && strings.HasPrefix(k.Key(), below)) {
 			if first := versionAt(tree, last, floor, &p); first != nil && first.Record.czxid == last.Record.czxid {

@@ -25,8 +25,8 @@ type Moment struct {
 	Change           uint64
 }
 
-// MomentOf returns the moment at which a view ends, with all three numbers.
-func MomentOf(v View) Moment { return Moment{TimeMS: v.time, Revision: v.revision, Change: v.seq} }
+// Moment returns the moment at which a view ends, with all three numbers.
+func (v View) Moment() Moment { return Moment{TimeMS: v.time, Revision: v.revision, Change: v.seq} }
 
 // IsUntil reports whether a moment is not after another one, which has all three numbers.
 func (m Moment) IsUntil(end Moment) bool {
@@ -39,7 +39,7 @@ func (b Browser) LastForgotten(node bool) uint64 {
 	if node && b.view.m.tree.Floor() == 0 && b.view.m.excerpt == nil {
 		return 0
 	}
-	return floorSeq(b.view.m, node)
+	return b.view.m.floorSeq(node)
 }
 
 // Trace says where the older changes of an item are. It is for a search through the states of the past, and checks no
@@ -60,7 +60,7 @@ type Trace struct {
 
 // Trace returns the Trace of an item at a sequence number, which must not be below LastForgotten.
 func (b Browser) Trace(name string, node bool, seq uint64) Trace {
-	p := stepperOf(b.view)
+	p := b.view.stepper()
 	if !node {
 		k := keyAt(b.view.m.plain, name, seq, &p)
 		if k == nil {
@@ -87,7 +87,7 @@ func (t Trace) IsSame(other Trace) bool {
 
 // HasChanges reports whether an item has a version above one sequence number, up to another one. It checks no rights.
 func (b Browser) HasChanges(name string, node bool, after, upTo uint64) bool {
-	p := stepperOf(b.view)
+	p := b.view.stepper()
 	if node {
 		return hasVersion(b.view.m.tree, name, after, upTo, &p)
 	}

@@ -108,6 +108,6 @@ func (c *Change) ReadableBy(caller *command.Caller) bool {
 	if !allows(z.acl) {
 		return false
 	}
-	list := latestList(c.view, c.now.key)
+	list := c.view.latestList(c.now.key)
 	return list == nil || allows(list)
 }

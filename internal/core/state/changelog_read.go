@@ -11,8 +11,8 @@ func (l ChangeLog) History() History { return History{l.view.m} }
 
 // MayWatch says whether the caller may watch the keys [key, end), which are as in command.Range. Change.ReadableBy then
 // leaves out znodes that it may not read.
-func MayWatch(v View, c *command.Caller, key, end string) Code {
-	return authorizeRead(v, c, &command.Range{Key: key, End: end})
+func (v View) MayWatch(c *command.Caller, key, end string) Code {
+	return v.authorizeRead(c, &command.Range{Key: key, End: end})
 }
 
 // Tree says whether this is the log of the tree.

@@ -85,7 +85,7 @@ func TestFollowTheTree(t *testing.T) {
 	if v.Log(true).History() != s.m.View().Log(false).History() || v.Log(true).History() == other.m.View().Log(true).History() {
 		t.Error("histories are mistaken for each other")
 	}
-	if code := MayWatch(v, &command.Caller{Protocol: command.Etcd}, "a", ""); code != OK {
+	if code := v.MayWatch(&command.Caller{Protocol: command.Etcd}, "a", ""); code != OK {
 		t.Errorf("without authentication, a watch is refused: %v", code)
 	}
 }

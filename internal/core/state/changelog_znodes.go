@@ -24,8 +24,8 @@ type ZnodeChange struct {
 
 // ZnodeChanges returns the changes of znodes with a sequence number above after and up to the given one, in order. The
 // caller keeps the view at after pinned. The members of the cluster and the statistics of quotas are left out.
-func ZnodeChanges(v View, after, upTo uint64) (changes []ZnodeChange) {
-	steps := stepperOf(v)
+func (v View) ZnodeChanges(after, upTo uint64) (changes []ZnodeChange) {
+	steps := v.stepper()
 	for more := true; more; steps.yieldIfDue() {
 		more = false
 		v.m.tree.ChangesAfter(after, func(k *treeVersion) bool {

@@ -30,7 +30,7 @@ func TestZnodeChanges(t *testing.T) {
 		after := s.m.View().Seq()
 		s.make(fmt.Sprintf("/later-%d", after))
 		got := ""
-		for i, one := range ZnodeChanges(s.m.View(), before, after) {
+		for i, one := range s.m.View().ZnodeChanges(before, after) {
 			if i > 0 {
 				got += ", "
 			}
@@ -61,7 +61,7 @@ func TestGiveBack(t *testing.T) {
 	}
 	w.must(FollowsZooKeeper, etcdCaller(), put("/zk/a", "late"))
 	w.must(Stale, inside, &command.Expire{ID: 7, Generation: 1, Term: 1})
-	if now := FollowingOf(w.m.View()); w.m.zxid != zxid || now.Phase != command.GivenBack || len(now.Servers) != 1 || now.checksum != checksumTree(w.m) {
+	if now := w.m.View().Following(); w.m.zxid != zxid || now.Phase != command.GivenBack || len(now.Servers) != 1 || now.checksum != w.m.checksumTree() {
 		t.Errorf("at zxid %#x, want %#x: %+v", w.m.zxid, zxid, now)
 	}
 	theirs := &command.Replay{Term: 1, Zxid: (zxid>>32+1)<<32 + 1, Changes: []command.Change{{Kind: command.ChangeData, Path: "/a", Data: []byte("theirs")}}}
@@ -75,7 +75,7 @@ func TestGiveBack(t *testing.T) {
 		t.Errorf("sessions are not counted down again: %+v", w.out.Leases)
 	}
 	write(2)
-	if v := w.m.View(); IsBeyondItsEpoch(v, zxid) || !IsBeyondItsEpoch(v, zxid+1) {
+	if v := w.m.View(); v.IsBeyondItsEpoch(zxid) || !v.IsBeyondItsEpoch(zxid+1) {
 		t.Errorf("the epochs end at %#x, want %#x", w.m.epochs.ends, zxid)
 	}
 	w.must(Stale, inside, keep)

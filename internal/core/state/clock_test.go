@@ -62,7 +62,7 @@ func TestTTLWithAClockThatJumps(t *testing.T) {
 		if got := w.reapable(); got != "/after /during" {
 			t.Errorf("jump by %d days: after a day %q may go", jump/day, got)
 		}
-		for _, c := range Reapable(w.m.View(), w.now, 10) {
+		for _, c := range w.m.View().Reapable(w.now, 10) {
 			w.must(OK, command.Caller{}, &c)
 		}
 	}

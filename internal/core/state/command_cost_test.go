@@ -28,7 +28,7 @@ type work struct{ keys, hashed, allocated int }
 func workOf(t *testing.T, r *request, n int) work {
 	t.Helper()
 	w := newWorld(t, zkSettings())
-	SetBounds(w.m, Bounds{StepKeys: math.MaxInt, StepBytes: math.MaxInt}) // one step, so that the stepper counts everything
+	w.m.SetBounds(Bounds{StepKeys: math.MaxInt, StepBytes: math.MaxInt}) // one step, so that the stepper counts everything
 	w.raise(command.LevelCommandBounds)
 	c, cmd := r.of(w, n)
 	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // A collection would empty the pools.
@@ -86,7 +86,7 @@ func TestStepsWriteLittle(t *testing.T) {
 			w := newWorld(t, zkSettings())
 			w.raise(command.LevelCommandBounds)
 			c, cmd := r.of(w, 200)
-			SetBounds(w.m, Bounds{StepKeys: step})
+			w.m.SetBounds(Bounds{StepKeys: step})
 			last, longest := w.m.seq, uint64(0)
 			rest := func() { last, longest = w.m.seq, max(longest, w.m.seq-last) }
 			w.m.Apply(next(w.m, command.Proposal{Caller: c, Command: cmd}), &w.out, rest)

@@ -9,7 +9,7 @@ type Counts struct {
 }
 
 // Count returns how many keys, znodes, sessions and leases there are at present.
-func Count(v View) Counts {
+func (v View) Count() Counts {
 	sessions := v.m.leases.sessions
 	return Counts{
 		Keys: v.m.plain.Sizes().Keys, Nodes: v.m.tree.Sizes().Keys, Sessions: sessions, Leases: len(v.m.leases.byID) - sessions,

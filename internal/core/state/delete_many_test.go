@@ -19,7 +19,7 @@ func TestManyGoAtOnce(t *testing.T) {
 	everything := command.Range{Key: "\x00", End: fromKey}
 	proptest.Check(t, func(t *rapid.T) {
 		s := newStore(t)
-		SetBounds(s.m, Bounds{StepKeys: rapid.IntRange(1, 100).Draw(t, "step")})
+		s.m.SetBounds(Bounds{StepKeys: rapid.IntRange(1, 100).Draw(t, "step")})
 		s.ok(&command.LeaseGrant{ID: 7, TTL: 100})
 		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
 		name := rapid.SampledFrom([]string{"%d", "k%03d", "a/long/common/beginning/%d", "k\x00%[1]*.[1]d"}).Draw(t, "name")

@@ -24,8 +24,8 @@ func HasRangeDelete(c command.Command) bool {
 }
 
 // HasLargeRangeDelete is HasRangeDelete for ranges that have many plain keys now. It visits no key.
-func HasLargeRangeDelete(v View, c command.Command) bool {
-	return anyDelete(c, func(d *command.DeleteRange) bool { return isLarge(v.m, Deletion{Key: d.Key, End: d.End}) })
+func (v View) HasLargeRangeDelete(c command.Command) bool {
+	return anyDelete(c, func(d *command.DeleteRange) bool { return v.m.isLarge(Deletion{Key: d.Key, End: d.End}) })
 }
 
 func anyDelete(c command.Command, is func(*command.DeleteRange) bool) bool {
@@ -42,7 +42,7 @@ func anyDelete(c command.Command, is func(*command.DeleteRange) bool) bool {
 
 // LargeLeases returns the leases that have many plain keys now, in any order. Output.LargeLeases reports those
 // that become large later.
-func LargeLeases(v View) (ids []int64) {
+func (v View) LargeLeases() (ids []int64) {
 	for id, l := range v.m.leases.byID { // in any order
 		if len(l.keys) >= v.m.bounds.LargeKeys {
 			ids = append(ids, id)
@@ -52,12 +52,12 @@ func LargeLeases(v View) (ids []int64) {
 }
 
 // IsLarge says whether a deletion has enough keys now to be worth a preparation.
-func IsLarge(v View, d Deletion) bool { return isLarge(v.m, d) }
+func (v View) IsLarge(d Deletion) bool { return v.m.isLarge(d) }
 
-func isLarge(m *Machine, d Deletion) bool { return keysOf(m, d) >= m.bounds.LargeKeys }
+func (m *Machine) isLarge(d Deletion) bool { return m.keysOf(d) >= m.bounds.LargeKeys }
 
 // keysOf returns how many plain keys a deletion has now. A single key counts as none.
-func keysOf(m *Machine, d Deletion) int {
+func (m *Machine) keysOf(d Deletion) int {
 	if l := m.leases.get(d.Lease); l != nil {
 		return len(l.keys)
 	}
@@ -70,11 +70,11 @@ func keysOf(m *Machine, d Deletion) int {
 
 // LargeDeletion returns the first large deletion that a command would make in a view. It returns false if there is
 // none, or if the caller lacks the rights for the command.
-func LargeDeletion(v View, caller *command.Caller, c command.Command) (Deletion, bool) {
-	if authorizeRead(v, caller, c) != OK {
+func (v View) LargeDeletion(caller *command.Caller, c command.Command) (Deletion, bool) {
+	if v.authorizeRead(caller, c) != OK {
 		return Deletion{}, false
 	}
-	p := stepperOf(v)
+	p := v.stepper()
 	run := txnRun{before: v, caller: caller, steps: &p}
 	if t, isTxn := c.(*command.Txn); isTxn && run.chooseBranch(t) != OK {
 		return Deletion{}, false
@@ -99,5 +99,5 @@ func (r *txnRun) largeDeletion(c command.Command) (d Deletion, found bool) {
 			}
 		}
 	}
-	return d, isLarge(r.before.m, d)
+	return d, r.before.m.isLarge(d)
 }

@@ -1,8 +1,6 @@
 package state
 
-import (
-	"github.com/okapi-kv/okapi/internal/support/invariant"
-)
+import "github.com/okapi-kv/okapi/internal/support/invariant"
 
 // linkedPerKey is how many prepared tombstones count as one key of a step. Linking that many takes about as long as
 // deleting one key in the usual way.
@@ -10,7 +8,7 @@ const linkedPerKey = 16
 
 // deletePrepared makes a deletion with the machine's preparation. It returns nil, and changes nothing, if there is no
 // preparation for it, or if the preparation is too old.
-func deletePrepared(m *Machine, d Deletion) *DeleteRangeResult {
+func (m *Machine) deletePrepared(d Deletion) *DeleteRangeResult {
 	p := m.prepared
 	if p == nil || p.of != d {
 		return nil
@@ -20,7 +18,7 @@ func deletePrepared(m *Machine, d Deletion) *DeleteRangeResult {
 	if !ok {
 		return nil
 	}
-	res, next, want := &DeleteRangeResult{}, 0, keysOf(m, d)
+	res, next, want := &DeleteRangeResult{}, 0, m.keysOf(d)
 	for _, key := range sorted(changed, &m.steps) {
 		at, found := p.tombstones.Search(key)
 		p.link(next, at, res)
@@ -120,7 +118,7 @@ func (p *Prepared) deleteChanged(key string, res *DeleteRangeResult) {
 	if p.of.Lease == 0 {
 		// countScanned counts the key's tombstone in the view, if it had one. Correct that to the key's present state.
 		was, _ := m.plain.AtOrTombstone(newest, p.seq)
-		m.steps.scanned += scannedIfDeleted(m, newest) - scannedIfDeleted(m, was)
+		m.steps.scanned += m.scannedIfDeleted(newest) - m.scannedIfDeleted(was)
 	} else if _, attached := m.cmd.endedLease.keys[key]; !attached {
 		return
 	}
@@ -135,7 +133,7 @@ func (p *Prepared) deleteChanged(key string, res *DeleteRangeResult) {
 }
 
 // scannedIfDeleted returns what countKey counts for a tombstone, and 0 for other versions. v may be nil.
-func scannedIfDeleted(m *Machine, v *plainVersion) int {
+func (m *Machine) scannedIfDeleted(v *plainVersion) int {
 	if v == nil || !v.Deleted() || v.Rev < m.plain.Floor() {
 		return 0
 	}

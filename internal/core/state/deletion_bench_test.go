@@ -18,7 +18,7 @@ func BenchmarkPreparedDeletion(b *testing.B) {
 			var prepared time.Duration
 			for b.Loop() {
 				b.StopTimer()
-				SettleDeleted(s.m, keys)
+				s.m.SettleDeleted(keys)
 				s.etcd(&command.LeaseGrant{ID: 7, TTL: 100})
 				for from := 0; from < keys; from += perTxn {
 					s.ok(&command.Txn{Success: each(perTxn, func(i int) command.Command {
@@ -27,7 +27,7 @@ func BenchmarkPreparedDeletion(b *testing.B) {
 				}
 				v, began := s.m.View(), time.Now()
 				v.Yield = func() {}
-				SetPrepared(s.m, Prepare(v, d))
+				s.m.SetPrepared(v.Prepare(d))
 				prepared += time.Since(began)
 				runtime.GC()
 				b.StartTimer()

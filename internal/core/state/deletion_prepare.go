@@ -47,8 +47,8 @@ const walkedPerKey = 3
 
 // Prepare prepares a deletion at a view of the present. It returns nil if the deletion is not large. It takes about
 // 200 bytes for each key. Most of that is the tombstones, which the command would allocate anyway.
-func Prepare(v View, d Deletion) *Prepared {
-	if !isLarge(v.m, d) {
+func (v View) Prepare(d Deletion) *Prepared {
+	if !v.m.isLarge(d) {
 		return nil
 	}
 	p := &Prepared{of: d, machine: v.m, seq: v.seq}
@@ -56,17 +56,17 @@ func Prepare(v View, d Deletion) *Prepared {
 	switch {
 	case d.Lease == 0:
 		live = p.walk(v, spanOf(d.Key, d.End))
-	case keysOf(v.m, d)*walkedPerKey >= v.m.plain.Sizes().Keys:
+	case v.m.keysOf(d)*walkedPerKey >= v.m.plain.Sizes().Keys:
 		live = p.walk(v, span{})
 	default:
-		live = lookUpLease(v, d)
+		live = v.lookUpLease(d)
 	}
-	runAside(v, func() { p.compute(live, stepperOf(v)) })
+	v.runAside(func() { p.compute(live, v.stepper()) })
 	return p
 }
 
 // runAside runs work while the machine may run, if the view allows that.
-func runAside(v View, work func()) {
+func (v View) runAside(work func()) {
 	if v.Aside == nil {
 		work()
 		return
@@ -77,7 +77,7 @@ func runAside(v View, work func()) {
 // appendAside appends to a long list. It grows the list while the machine may run, to a capacity of at least n.
 func appendAside[T any](v View, list []T, n int, more ...T) []T {
 	if cap(list)-len(list) < len(more) {
-		runAside(v, func() { list = grown(v, list, max(len(more), len(list)/2, n-len(list))) })
+		v.runAside(func() { list = grown(v, list, max(len(more), len(list)/2, n-len(list))) })
 	}
 	return append(list, more...)
 }
@@ -85,7 +85,7 @@ func appendAside[T any](v View, list []T, n int, more ...T) []T {
 // walk returns the versions that the keys of the deletion have in a view, in the order of keys. s must contain all
 // these keys. For a range, walk also notes the keys that are deleted already.
 func (p *Prepared) walk(v View, s span) (live []*plainVersion) {
-	steps, n, isRange := stepperOf(v), keysOf(v.m, p.of), p.of.Lease == 0
+	steps, n, isRange := v.stepper(), v.m.keysOf(p.of), p.of.Lease == 0
 	var found []*plainVersion // in one step
 	var deletedAt []int64
 	for more := true; more; steps.yieldIfDue() {
@@ -112,15 +112,15 @@ func (p *Prepared) walk(v View, s span) (live []*plainVersion) {
 }
 
 // lookUpLease is like walk, for a lease that has a small part of all keys. Keys that change meanwhile may be missing.
-func lookUpLease(v View, d Deletion) (live []*plainVersion) {
-	l, steps := v.m.leases.get(d.Lease), stepperOf(v)
+func (v View) lookUpLease(d Deletion) (live []*plainVersion) {
+	l, steps := v.m.leases.get(d.Lease), v.stepper()
 	var found []sortName
 	for key := range l.keys { // in any order: sorted below
 		found = appendAside(v, found, len(l.keys), sortName{name: key})
 		steps.step(0)
 	}
 	var keys []string
-	runAside(v, func() {
+	v.runAside(func() {
 		keys = slices.Compact(sortNames(found, &steps)) // a key that was attached again may have come twice
 		live = make([]*plainVersion, 0, len(keys))
 	})
@@ -167,7 +167,7 @@ func (p *Prepared) compute(live []*plainVersion, steps stepper) {
 
 // SetPrepared replaces the preparation of a machine; nil drops it. A preparation that was made from another machine is
 // ignored. Call it as you call Reclaim: between two steps, while no reader runs.
-func SetPrepared(m *Machine, p *Prepared) {
+func (m *Machine) SetPrepared(p *Prepared) {
 	if p == nil || p.machine == m {
 		m.prepared = p
 	}
@@ -175,7 +175,7 @@ func SetPrepared(m *Machine, p *Prepared) {
 
 // SettleDeleted settles one tombstone of the last prepared deletion in each step (see mvcc.Settle), and returns whether
 // there are more. Reclaim does it too. The next prepared deletion must settle all that are left when it is applied.
-func SettleDeleted(m *Machine, steps int) (more bool) { return mvcc.Settle(m.plain, steps) }
+func (m *Machine) SettleDeleted(steps int) (more bool) { return mvcc.Settle(m.plain, steps) }
 
 // HasPrepared says whether the machine of a view has a preparation that no command has used yet.
-func HasPrepared(v View) bool { return v.m.prepared != nil }
+func (v View) HasPrepared() bool { return v.m.prepared != nil }

@@ -27,8 +27,8 @@ type twins struct {
 
 func newTwins(t failer, seed uint64, keys int, b Bounds) *twins {
 	w := &twins{t: t, rng: rand.New(rand.NewPCG(seed, 0)), plain: New(1), prepared: New(2), keys: keys}
-	SetBounds(w.plain, b)
-	SetBounds(w.prepared, b)
+	w.plain.SetBounds(b)
+	w.prepared.SetBounds(b)
 	w.apply(command.Caller{}, &command.Bootstrap{Settings: zkSettings()})
 	if w.rng.IntN(4) > 0 {
 		w.apply(command.Caller{}, &command.SetLevel{Level: command.LevelNewest})
@@ -87,7 +87,7 @@ func (w *twins) prepare(d Deletion) {
 	}
 	v.Aside = func(work func()) { v.Yield(); work(); v.Yield() }
 	w.reading = &v
-	SetPrepared(w.prepared, Prepare(v, d))
+	w.prepared.SetPrepared(v.Prepare(d))
 	w.reading = nil
 }
 
@@ -172,7 +172,7 @@ func (w *twins) compare() {
 	same(w.t, "changes", slices.Equal(past(w.prepared), past(w.plain)), true)
 	for range 10 {
 		d := Deletion{Key: w.key(), End: w.key()}
-		same(w.t, "keys in the index", keysOf(w.prepared, d), keysOf(w.plain, d))
+		same(w.t, "keys in the index", w.prepared.keysOf(d), w.plain.keysOf(d))
 		same(w.t, "key in the table", w.prepared.liveKey(d.Key) == nil, w.plain.liveKey(d.Key) == nil)
 	}
 }
@@ -226,7 +226,7 @@ func TestPreparedChangesNothingOfManyKeys(t *testing.T) {
 
 func TestLargeDeletion(t *testing.T) {
 	s := newStore(t)
-	SetBounds(s.m, Bounds{LargeKeys: 3})
+	s.m.SetBounds(Bounds{LargeKeys: 3})
 	s.ok(&command.LeaseGrant{ID: 7, TTL: 100})
 	s.ok(&command.LeaseGrant{ID: 8, TTL: 100})
 	s.put("/zk/a=1", "/zk/b=1", "/zk/c=1")
@@ -235,7 +235,7 @@ func TestLargeDeletion(t *testing.T) {
 		s.ok(&command.Put{Key: key, Lease: 7})
 	}
 	same(t, "leases that have become large", s.out.LargeLeases, []int64{7})
-	same(t, "large leases", LargeLeases(s.m.View()), []int64{7})
+	same(t, "large leases", s.m.View().LargeLeases(), []int64{7})
 
 	large, small := &command.DeleteRange{Key: "k", End: "l", PrevKV: true}, &command.DeleteRange{Key: "k2", End: "l"}
 	ofLarge := Deletion{Key: "k", End: "l", PrevKV: true}
@@ -256,7 +256,7 @@ func TestLargeDeletion(t *testing.T) {
 		"branch not taken": {&command.Txn{Compares: fails, Success: ops(large)}, Deletion{}},
 		"nested txn":       {&command.Txn{Success: ops(small, &command.Txn{}, &command.Txn{Compares: fails, Failure: ops(large)})}, ofLarge},
 	} {
-		got, found := LargeDeletion(s.m.View(), new(etcdCaller()), c.command)
+		got, found := s.m.View().LargeDeletion(new(etcdCaller()), c.command)
 		if found != (c.want != Deletion{}) || found && got != c.want {
 			t.Errorf("%s: %+v, %v, want %+v", name, got, found, c.want)
 		}
@@ -266,10 +266,10 @@ func TestLargeDeletion(t *testing.T) {
 // A preparation belongs to its machine: a snapshot may replace the machine while the preparation is made.
 func TestPreparedOfAnotherMachine(t *testing.T) {
 	s := newStore(t)
-	SetBounds(s.m, Bounds{LargeKeys: 1})
+	s.m.SetBounds(Bounds{LargeKeys: 1})
 	s.put("k=1")
 	other := reload(t, s.m)
-	if SetPrepared(other, Prepare(s.m.View(), Deletion{Key: "k", End: "l"})); HasPrepared(other.View()) {
+	if other.SetPrepared(s.m.View().Prepare(Deletion{Key: "k", End: "l"})); other.View().HasPrepared() {
 		t.Error("a machine has taken the tombstones of another one")
 	}
 }
@@ -282,7 +282,7 @@ func TestDeletionSkipsDeletedKeys(t *testing.T) {
 	s.ok(&command.Put{Key: "k5"})
 	s.ok(&command.Put{Key: "l"})
 	var out Output
-	SetBounds(s.m, Bounds{})
+	s.m.SetBounds(Bounds{})
 	s.m.steps.keys = 0
 	s.m.Apply(next(s.m, command.Proposal{Caller: etcdCaller(), Command: all}), &out, func() { t.Error("the deletion takes more than one step") })
 	if deleted := out.Results[0].Body.(*DeleteRangeResult).Deleted; deleted != 1 {

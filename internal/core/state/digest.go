@@ -155,11 +155,11 @@ func digestSettings(on bool, c *command.Settings) uint64 {
 func (m *Machine) Digest() uint64 {
 	s := newSum(sumCounters).pair(m.index, m.term).ints(m.clock.now, m.revision).pair(uint64(m.zxid), m.seq)
 	s = s.ints(m.compacted, m.treeHistory.floor).ints(m.plainBytes(), m.treeBytes()).pair(m.level, uint64(m.clock.lead))
-	return digestRecords(m) + uint64(s)
+	return m.digestRecords() + uint64(s)
 }
 
 // digestRecords is the part of the digest that does not depend on counters.
-func digestRecords(m *Machine) uint64 {
+func (m *Machine) digestRecords() uint64 {
 	d := m.digest + m.tablesDigest + m.auth.digest
 	for _, a := range m.alarms.list {
 		d += digestAlarm(a)
@@ -174,7 +174,7 @@ const tablesSumEntries = 64
 // sumTables computes the digest of the settings, the members, and what they have declared. Apply calls it when they may
 // have changed. Any other code that changes them must call it too.
 func (m *Machine) sumTables() {
-	m.tablesDigest = digestSettings(m.bootstrapped, &m.settings) + digestMembers(m.members) + digestDeclared(m) + digestFollowing(&m.following) +
+	m.tablesDigest = digestSettings(m.bootstrapped, &m.settings) + digestMembers(m.members) + m.digestDeclared() + digestFollowing(&m.following) +
 		digestFollowedEtcd(&m.followedEtcd) + m.notes.digest()
 }
 

@@ -19,7 +19,7 @@ import (
 //   - An ephemeral znode stays ephemeral.
 
 // edit brings items to the states that they name. If one cannot get there, the whole Edit is refused.
-func edit(m *Machine, c *command.Edit) Code {
+func (m *Machine) edit(c *command.Edit) Code {
 	if m.level < command.LevelEdits {
 		return BadArguments
 	}
@@ -27,12 +27,12 @@ func edit(m *Machine, c *command.Edit) Code {
 	for _, i := range c.Order(yieldingCompare(&m.steps, strings.Compare)) {
 		code := OK
 		if it := &c.Items[i]; it.Node {
-			code = editNode(m, c.Parents, it)
+			code = m.editNode(c.Parents, it)
 		} else {
-			code = editKey(m, it)
+			code = m.editKey(it)
 		}
 		if code != OK {
-			return refuseItem(m, i, code)
+			return m.refuseItem(i, code)
 		}
 		m.steps.yieldIfDue()
 	}
@@ -40,13 +40,13 @@ func edit(m *Machine, c *command.Edit) Code {
 }
 
 // refuseItem notes which item of an edit was refused, in front of the reason if there is one.
-func refuseItem(m *Machine, i int, code Code) Code {
+func (m *Machine) refuseItem(i int, code Code) Code {
 	m.cmd.detail = strings.TrimSpace(strconv.Itoa(i) + " " + m.cmd.detail)
 	return code
 }
 
 // refuseWith notes why an item is refused, where the code does not say it.
-func refuseWith(m *Machine, code Code, reason string) Code {
+func (m *Machine) refuseWith(code Code, reason string) Code {
 	m.cmd.detail = reason
 	return code
 }
@@ -82,12 +82,12 @@ func absent(it *command.EditItem) Code {
 }
 
 // editKey writes or deletes a plain key.
-func editKey(m *Machine, it *command.EditItem) Code {
+func (m *Machine) editKey(it *command.EditItem) Code {
 	switch {
 	case it.Name == "":
-		return refuseWith(m, BadArguments, "key is empty")
+		return m.refuseWith(BadArguments, "key is empty")
 	case m.inTree(it.Name):
-		return refuseWith(m, BadArguments, "key is that of the znode "+shortened(it.Name[len(m.mount.prefix):]))
+		return m.refuseWith(BadArguments, "key is that of the znode "+shortened(it.Name[len(m.mount.prefix):]))
 	}
 	newest, s := m.plain.Get(it.Name), itemState{}
 	old := newest.Live()
@@ -120,12 +120,12 @@ func editKey(m *Machine, it *command.EditItem) Code {
 }
 
 // editNode writes or deletes a znode.
-func editNode(m *Machine, parents command.NodeKind, it *command.EditItem) Code {
+func (m *Machine) editNode(parents command.NodeKind, it *command.EditItem) Code {
 	if reason := validPath(it.Name); reason != "" {
-		return refuseWith(m, InvalidPath, reason)
+		return m.refuseWith(InvalidPath, reason)
 	}
 	if reserved(it.Name) && (it.Name != rootPath || it.Remove) {
-		return refuseWith(m, BadArguments, "node is reserved")
+		return m.refuseWith(BadArguments, "node is reserved")
 	}
 	old, s := m.tree.Get(it.Name), itemState{}
 	z := nodeOf(old)
@@ -134,25 +134,25 @@ func editNode(m *Machine, parents command.NodeKind, it *command.EditItem) Code {
 	}
 	switch write, code := checkCondition(it, s); {
 	case it.Counter != 0 && m.level < command.LevelCounters:
-		return refuseWith(m, BadArguments, "not all members know sequence counters")
+		return m.refuseWith(BadArguments, "not all members know sequence counters")
 	case it.IsRaise():
-		return raiseCounter(m, old, it.Counter)
+		return m.raiseCounter(old, it.Counter)
 	case !write:
 		return code
 	case it.Counter > 0 && z.creates >= it.Counter:
 		return Changed
 	case it.Remove:
-		return editRemove(m, it.Name, z)
+		return m.editRemove(it.Name, z)
 	case z == nil:
-		return editCreate(m, parents, it)
+		return m.editCreate(parents, it)
 	default:
-		return editChange(m, old, it)
+		return m.editChange(old, it)
 	}
 }
 
 // editRemove deletes a znode.
-func editRemove(m *Machine, path string, z *znode) Code {
-	if code := mayDo(m, m.node(ParentOf(path)).acl, command.PermDelete); code != OK {
+func (m *Machine) editRemove(path string, z *znode) Code {
+	if code := m.mayDo(m.node(ParentOf(path)).acl, command.PermDelete); code != OK {
 		return code
 	}
 	if z.children > 0 {
@@ -163,35 +163,35 @@ func editRemove(m *Machine, path string, z *znode) Code {
 }
 
 // editCreate creates a znode, and its missing parents if the Edit allows them.
-func editCreate(m *Machine, parents command.NodeKind, it *command.EditItem) Code {
-	nearestPath := nearestNode(m, ParentOf(it.Name))
+func (m *Machine) editCreate(parents command.NodeKind, it *command.EditItem) Code {
+	nearestPath := m.nearestNode(ParentOf(it.Name))
 	ancestor, end := *m.node(nearestPath), len(strings.TrimSuffix(nearestPath, rootPath))
 	missing := levels(it.Name[end:]) - 1
 	if ancestor.czxid != m.cmd.zxid {
-		if code := mayDo(m, ancestor.acl, command.PermCreate); code != OK {
+		if code := m.mayDo(ancestor.acl, command.PermCreate); code != OK {
 			return code
 		}
 	}
 	switch {
 	case missing > 0 && parents != command.NodePersistent && parents != command.NodeImplicit:
-		return refuseWith(m, NoNode, "parent does not exist")
+		return m.refuseWith(NoNode, "parent does not exist")
 	case ancestor.kind == ephemeral:
 		return NoChildrenForEphemerals
 	}
-	z, code := editedNode(m, it, znode{acl: ancestor.acl})
+	z, code := m.editedNode(it, znode{acl: ancestor.acl})
 	if code != OK {
 		return code
 	}
-	if tooDeep(m, it.Name) {
-		return refuseWith(m, InvalidPath, deepReason)
+	if m.tooDeep(it.Name) {
+		return m.refuseWith(InvalidPath, deepReason)
 	}
-	if code := mayMakeParents(m, it.Name, it.Name, missing); code != OK {
-		return refuseWith(m, code, "too many parents are missing")
+	if code := m.mayMakeParents(it.Name, it.Name, missing); code != OK {
+		return m.refuseWith(code, "too many parents are missing")
 	}
 	if code := m.checkNodesQuota(it.Name, z.data, ancestor.acl, missing); code != OK {
 		return code
 	}
-	if code := checkListQuota(m, z.acl, len(it.Name)+len(z.data)); code != OK {
+	if code := m.checkListQuota(z.acl, len(it.Name)+len(z.data)); code != OK {
 		return code
 	}
 	between := znode{data: []byte{}, acl: ancestor.acl}
@@ -201,33 +201,33 @@ func editCreate(m *Machine, parents command.NodeKind, it *command.EditItem) Code
 	for range missing {
 		end = partEnd(it.Name, end+1)
 		m.createZnode(it.Name[:end], between)
-		raiseSequence(m, it.Name[:end])
+		m.raiseSequence(it.Name[:end])
 		m.steps.yieldIfDue()
 	}
 	m.createZnode(it.Name, z)
-	raiseSequence(m, it.Name)
+	m.raiseSequence(it.Name)
 	return OK
 }
 
 // editChange changes an existing znode. A change of its kind is also one of its data, so that a TTL begins again and
 // readers notice it.
-func editChange(m *Machine, old *treeVersion, it *command.EditItem) Code {
+func (m *Machine) editChange(old *treeVersion, it *command.EditItem) Code {
 	was := &old.Record
-	z, code := editedNode(m, it, *was)
+	z, code := m.editedNode(it, *was)
 	if code != OK {
 		return code
 	}
 	writes := !it.KeepData || explicitKind(z.kind) != explicitKind(was.kind) || z.ttl != was.ttl
 	if writes || z.kind != was.kind {
-		if code := mayDo(m, was.acl, command.PermWrite); code != OK {
+		if code := m.mayDo(was.acl, command.PermWrite); code != OK {
 			return code
 		}
 	}
 	if z.aversion != was.aversion {
-		if code := mayDo(m, was.acl, command.PermAdmin); code != OK {
+		if code := m.mayDo(was.acl, command.PermAdmin); code != OK {
 			return code
 		}
-		if code := checkListQuota(m, z.acl, 0); code != OK {
+		if code := m.checkListQuota(z.acl, 0); code != OK {
 			return code
 		}
 	}
@@ -239,7 +239,7 @@ func editChange(m *Machine, old *treeVersion, it *command.EditItem) Code {
 		if code := m.mayGrow(it.Name, z.data, was); code != OK {
 			return code
 		}
-		rewriteZnode(m, old, z)
+		m.rewriteZnode(old, z)
 	case z.kind != was.kind || z.aversion != was.aversion:
 		m.putVersion(it.Name, old, z, false)
 	}
@@ -247,7 +247,7 @@ func editChange(m *Machine, old *treeVersion, it *command.EditItem) Code {
 }
 
 // editedNode returns the znode that an item makes of z. An access list that z already has is no change.
-func editedNode(m *Machine, it *command.EditItem, z znode) (znode, Code) {
+func (m *Machine) editedNode(it *command.EditItem, z znode) (znode, Code) {
 	aversion := z.aversion
 	if !it.KeepData {
 		z.data = it.Data
@@ -264,11 +264,11 @@ func editedNode(m *Machine, it *command.EditItem, z znode) (znode, Code) {
 	if !it.KeepData || z.aversion != aversion {
 		z.kind = explicitKind(z.kind)
 	}
-	return setKind(m, it, z)
+	return m.setKind(it, z)
 }
 
 // setKind gives a znode the kind that an item names.
-func setKind(m *Machine, it *command.EditItem, z znode) (znode, Code) {
+func (m *Machine) setKind(it *command.EditItem, z znode) (znode, Code) {
 	kind, ttl := z.kind, it.TTL
 	switch it.Kind {
 	case command.NodeKeep:
@@ -282,13 +282,13 @@ func setKind(m *Machine, it *command.EditItem, z znode) (znode, Code) {
 	case command.NodeImplicit:
 		kind = implicit
 	default:
-		return z, refuseWith(m, BadArguments, "kind is not possible")
+		return z, m.refuseWith(BadArguments, "kind is not possible")
 	}
 	switch {
 	case kind == ttlNode && (ttl <= 0 || ttl > maxTTL), kind != ttlNode && ttl != 0:
-		return z, refuseWith(m, BadArguments, "TTL is not possible")
+		return z, m.refuseWith(BadArguments, "TTL is not possible")
 	case kind != z.kind && z.kind == ephemeral:
-		return z, refuseWith(m, BadArguments, "node ends with its owner, and keeps its kind")
+		return z, m.refuseWith(BadArguments, "node ends with its owner, and keeps its kind")
 	case kind != z.kind && kind == ttlNode && !m.settings.ExtendedTypes:
 		return z, Unimplemented
 	case kind != z.kind:

@@ -15,13 +15,13 @@ type Span struct{ First, Last uint64 }
 // ChangesOf returns the commands that have made an Edit, in order. The Edit was proposed after the sequence number
 // since. A Result cannot tell that: it may be lost, and an Edit at a followed server comes back as other commands.
 // Keep since pinned, because the floors may have passed it.
-func ChangesOf(v View, c *command.Edit, since uint64) (spans []Span) {
-	steps := stepperOf(v)
+func (v View) ChangesOf(c *command.Edit, since uint64) (spans []Span) {
+	steps := v.stepper()
 	add := func(seq uint64) {
 		if seq == 0 || seq > v.seq || slices.ContainsFunc(spans, func(s Span) bool { return s.First <= seq && seq <= s.Last }) {
 			return
 		}
-		if first := firstAbove(&v, seq, since, since, &steps); first > 0 {
+		if first := v.firstAbove(seq, since, since, &steps); first > 0 {
 			spans = append(spans, Span{first, min(beforeNextCommand(v.m.plain, seq, v.seq), beforeNextCommand(v.m.tree, seq, v.seq))})
 		}
 	}
@@ -90,7 +90,7 @@ func beforeNextCommand[R any](sp *mvcc.Space[R], seq, limit uint64) uint64 {
 
 // IsUntouched reports whether it is known that no change of a Span is in a Subtree.
 func (b Browser) IsUntouched(e Subtree, s Span) bool {
-	if mayBrowseAll(b.view, b.caller, &e) != OK {
+	if b.view.mayBrowseAll(b.caller, &e) != OK {
 		return false
 	}
 	isUntouched := true

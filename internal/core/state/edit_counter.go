@@ -22,7 +22,7 @@ func (b Browser) LastCounter(it *Item) (counter int32) {
 	if newest != nil && newest.Deleted() && newest.Prev() != nil {
 		counter = newest.Prev().Record.creates
 	}
-	if last := lastOfLife(m, newest, it.Seq, it.Stat.Czxid); last != nil && last != newest {
+	if last := m.lastOfLife(newest, it.Seq, it.Stat.Czxid); last != nil && last != newest {
 		counter = max(counter, last.Record.creates)
 	}
 	return counter
@@ -41,13 +41,13 @@ func SequenceNumber(path string) (n int32, has bool) {
 }
 
 // raiseCounter raises the sequence counter of a znode, as if children had come and gone.
-func raiseCounter(m *Machine, old *treeVersion, to int32) Code {
+func (m *Machine) raiseCounter(old *treeVersion, to int32) Code {
 	z := nodeOf(old)
 	if z == nil || z.creates >= to || z.kind == ephemeral {
 		return OK
 	}
 	if z.czxid != m.cmd.zxid {
-		if code := mayDo(m, z.acl, command.PermCreate); code != OK {
+		if code := m.mayDo(z.acl, command.PermCreate); code != OK {
 			return code
 		}
 	}
@@ -62,7 +62,7 @@ func raiseCounter(m *Machine, old *treeVersion, to int32) Code {
 // may be restored or copied. Then it has its number from another parent, or from this one before it was deleted.
 // Sequential znodes that are created later would sort before the child, and creating one would fail for good when the
 // count reaches its name.
-func raiseSequence(m *Machine, path string) {
+func (m *Machine) raiseSequence(path string) {
 	if len(path)-len(strings.TrimRight(path, "0123456789")) > sequenceDigits && m.level >= command.LevelCounters {
 		return // It is a longer number, such as a hash of ClickHouse.
 	}

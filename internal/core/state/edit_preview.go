@@ -105,7 +105,7 @@ func (b Browser) KeepsCounters() bool { return b.view.m.level >= command.LevelCo
 
 // mayWrite checks the roles of the caller.
 func mayWrite(b Browser, e *command.EditItem) bool {
-	r, code := rightsAt(b.view, b.caller)
+	r, code := b.view.rightsAt(b.caller)
 	return code == OK && (r.root || r.item(e) == OK)
 }
 
@@ -135,7 +135,7 @@ func isWanted(z *znode, e *command.EditItem) bool {
 }
 
 // MaySetACL returns NoAuth or InvalidACL unless a caller can give a znode the ACL of an item.
-func MaySetACL(v View, c *command.Caller, e *command.EditItem) Code {
+func (v View) MaySetACL(c *command.Caller, e *command.EditItem) Code {
 	if z := v.znode(e.Name); z != nil && !v.m.aclAllows(c, z.acl, command.PermAdmin) {
 		return NoAuth
 	}

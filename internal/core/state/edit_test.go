@@ -120,7 +120,7 @@ func TestEditKeeps(t *testing.T) {
 	s.now += 10_000
 	s.ok(editOf(command.EditItem{Name: "k", KeepData: true, DropLease: true}, command.EditItem{Node: true, Name: "/a", KeepData: true, Kind: command.NodePersistent},
 		command.EditItem{Node: true, Name: "/a/b", KeepData: true, Kind: command.NodeTTL, TTL: 5000}, command.EditItem{Node: true, Name: "/e", KeepData: true, ACL: mine}))
-	if reap := Reapable(s.m.View(), s.now, 9); len(reap) > 0 || s.m.reapable.count != 1 {
+	if reap := s.m.View().Reapable(s.now, 9); len(reap) > 0 || s.m.reapable.count != 1 {
 		t.Errorf("a TTL that has begun now is over: %v; %d nodes may be reaped one day", reap, s.m.reapable.count)
 	}
 	if a, e := s.m.node("/a"), s.m.node("/e"); string(a.data) != "2" || a.kind != persistent || a.ttl != 0 || e.aversion != 1 || e.version != 1 {

@@ -34,7 +34,7 @@ func NewRows(v View) *Rows {
 		from = min(from, first.Seq()-1)
 		return false
 	})
-	if p := stepperOf(v); floor > 0 {
+	if p := v.stepper(); floor > 0 {
 		scan(plain, span{}, at, &p, func(kv *plainVersion) bool {
 			r.add(kv)
 			return true

@@ -138,7 +138,7 @@ func checkRows(t failer, v View) {
 	if at > v.Revision()+1 {
 		t.Fatalf("rows up to revision %d, beyond %d", at, v.Revision())
 	}
-	if h, _ := HashKV(v, 0); v.CompactRevision() < 0 && rows.revision == rows.last && len(before) == 17 && h.Hash != sum {
+	if h, _ := v.HashKV(0); v.CompactRevision() < 0 && rows.revision == rows.last && len(before) == 17 && h.Hash != sum {
 		t.Fatalf("the rows have the hash %d, HashKV says %d", sum, h.Hash)
 	}
 }

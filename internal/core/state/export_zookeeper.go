@@ -9,8 +9,8 @@ import (
 
 // Znodes calls fn for each znode as a ZooKeeper stores it, parents before their children. What a Znode refers to
 // belongs to the store: read only. It calls Yield between steps.
-func Znodes(v View, fn func(path string, z *Znode)) {
-	p := stepperOf(v)
+func (v View) Znodes(fn func(path string, z *Znode)) {
+	p := v.stepper()
 	visit := func(path string, z *znode) bool {
 		p.bytes += len(z.data)
 		exported := z.export()
@@ -22,7 +22,7 @@ func Znodes(v View, fn func(path string, z *Znode)) {
 }
 
 // Sessions returns all ZooKeeper sessions, by id.
-func Sessions(v View) (all []Session) {
+func (v View) Sessions() (all []Session) {
 	for _, l := range v.m.leases.sorted() {
 		if s, ok := v.Session(l.id); ok {
 			all = append(all, s)
@@ -32,7 +32,7 @@ func Sessions(v View) (all []Session) {
 }
 
 // ZnodeAt returns a znode as Znodes does; false if there is none.
-func ZnodeAt(v View, path string) (Znode, bool) {
+func (v View) ZnodeAt(path string) (Znode, bool) {
 	z := v.znode(path)
 	if z == nil {
 		return Znode{}, false

@@ -38,8 +38,8 @@ type Following struct {
 // generations are zxids.
 const copyGeneration = 1 << 63
 
-// FollowingOf returns which ZooKeeper the cluster follows.
-func FollowingOf(v View) Following { return v.m.following }
+// Following returns which ZooKeeper the cluster follows.
+func (v View) Following() Following { return v.m.following }
 
 // IsCopy reports whether the tree is the copy of a ZooKeeper that the cluster follows.
 func (f *Following) IsCopy() bool { return f.Phase != command.NotFollowing }
@@ -54,24 +54,24 @@ func (m *Machine) isCopy() bool { return m.following.IsCopy() }
 
 // MayFollow reports whether the cluster follows a ZooKeeper or can begin to. It can begin if no client has ever written
 // a znode, unless it has replaced one.
-func MayFollow(v View) bool {
-	return v.m.level >= command.LevelFollowing && (v.m.isCopy() || CanBecomeCopy(v))
+func (v View) MayFollow() bool {
+	return v.m.level >= command.LevelFollowing && (v.m.isCopy() || v.CanBecomeCopy())
 }
 
 // CanBecomeCopy reports whether no client has ever written a znode, and the cluster has never followed a ZooKeeper.
-func CanBecomeCopy(v View) bool {
-	return !v.m.isCopy() && len(v.m.following.Servers) == 0 && isTreeUnused(v.m)
+func (v View) CanBecomeCopy() bool {
+	return !v.m.isCopy() && len(v.m.following.Servers) == 0 && v.m.isTreeUnused()
 }
 
 // follow changes the phase. Only a tree that no client has ever written to can become a copy.
-func follow(m *Machine, c *command.Follow) (Code, any) {
+func (m *Machine) follow(c *command.Follow) (Code, any) {
 	switch c.Phase {
 	case command.GivenBack:
-		return giveBack(m, c), nil
+		return m.giveBack(c), nil
 	case command.Forgotten:
-		return forget(m, c), nil
+		return m.forget(c), nil
 	case command.TakingOver:
-		return announceTakeover(m, c), nil
+		return m.announceTakeover(c), nil
 	}
 	now := &m.following
 	switch {
@@ -80,8 +80,8 @@ func follow(m *Machine, c *command.Follow) (Code, any) {
 	case c.Term != m.term:
 		return Stale, nil
 	case now.Phase == command.GivenBack || c.Phase == command.GivingBack:
-		return endGiveBack(m, c), nil
-	case c.Phase == command.Copying && !m.isCopy() && !isTreeUnused(m):
+		return m.endGiveBack(c), nil
+	case c.Phase == command.Copying && !m.isCopy() && !m.isTreeUnused():
 		return NotEmpty, nil
 	case c.Phase == command.Following && now.TakesOver:
 		now.TakesOver = false
@@ -100,11 +100,11 @@ func follow(m *Machine, c *command.Follow) (Code, any) {
 		}
 		m.copiesOf(true).endLater(m)
 		m.zxid = c.Zxid
-		*now = Following{Phase: c.Phase, checksum: checksumTree(m), granted: now.granted}
-		recountQuotas(m)
+		*now = Following{Phase: c.Phase, checksum: m.checksumTree(), granted: now.granted}
+		m.recountQuotas()
 	case command.NotFollowing:
 		if m.isCopy() {
-			takeOver(m)
+			m.takeOver()
 		}
 		return OK, nil
 	}
@@ -115,7 +115,7 @@ func follow(m *Machine, c *command.Follow) (Code, any) {
 }
 
 // announceTakeover says that the cluster is about to replace the ZooKeeper.
-func announceTakeover(m *Machine, c *command.Follow) Code {
+func (m *Machine) announceTakeover(c *command.Follow) Code {
 	switch {
 	case m.level < command.LevelFollowing:
 		return BadArguments
@@ -127,7 +127,7 @@ func announceTakeover(m *Machine, c *command.Follow) Code {
 }
 
 // takeOver makes the copy the cluster's own tree.
-func takeOver(m *Machine) {
+func (m *Machine) takeOver() {
 	for _, l := range m.leases.sorted() {
 		if l.kind == leaseSession {
 			m.digest -= digestLease(l)
@@ -135,15 +135,15 @@ func takeOver(m *Machine) {
 			m.digest += digestLease(l)
 		}
 	}
-	ownTree(m)
+	m.ownTree()
 	m.epochs = epochs{} // The ZooKeeper may have gone on in them.
 }
 
 // ownTree makes the tree that of the cluster. All sessions get their whole timeout. The next zxids are much higher, so
 // clients that have seen one refuse to connect to the old ZooKeeper.
-func ownTree(m *Machine) {
+func (m *Machine) ownTree() {
 	m.following = Following{Servers: m.following.Servers, ReplacedAt: m.zxid, granted: m.following.granted}
-	beginEpoch(m, m.following.FirstOwnEpoch())
+	m.beginEpoch(m.following.FirstOwnEpoch())
 	for _, l := range m.leases.sorted() {
 		if l.kind == leaseSession {
 			m.leaseChanged(l, false)
@@ -152,7 +152,7 @@ func ownTree(m *Machine) {
 }
 
 // isTreeUnused reports whether no client has ever written a znode.
-func isTreeUnused(m *Machine) bool {
+func (m *Machine) isTreeUnused() bool {
 	if m.node(rootPath).children > 1 { // the usual case, without the cost of a new machine
 		return false
 	}
@@ -166,7 +166,7 @@ func isTreeUnused(m *Machine) bool {
 }
 
 // checksumTree computes ZooKeeper's checksum of the tree.
-func checksumTree(m *Machine) (sum int64) {
+func (m *Machine) checksumTree() (sum int64) {
 	scan(m.tree, span{}, m.seq, &m.steps, func(v *treeVersion) bool {
 		sum += checksumZnode(v.Key(), &v.Record)
 		m.steps.count(len(v.Record.data))
@@ -177,7 +177,7 @@ func checksumTree(m *Machine) (sum int64) {
 
 // updateChecksum updates ZooKeeper's checksum for a new version of a znode. old is nil for a new znode, and next is nil
 // for a deleted one.
-func updateChecksum(m *Machine, path string, old, next *znode) {
+func (m *Machine) updateChecksum(path string, old, next *znode) {
 	if old != nil {
 		m.following.checksum -= checksumZnode(path, old)
 	}

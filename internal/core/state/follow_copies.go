@@ -133,7 +133,7 @@ func (b Browser) Complete(node bool) (Browser, Code) {
 type Awaited struct{ Znodes, Keys bool }
 
 // AwaitsUsers reports whether the users of a followed etcd may be missing. They are copied before its first key.
-func AwaitsUsers(v View) bool { return v.isIncomplete(false) && v.m.followedEtcd.Revision == 0 }
+func (v View) AwaitsUsers() bool { return v.isIncomplete(false) && v.m.followedEtcd.Revision == 0 }
 
 // CopiedAt returns the sequence number at which the znodes, or else the keys, were first copied from a source. It is 0
 // if they began in this cluster. No earlier state has the data of its time.
@@ -151,11 +151,11 @@ func (v *View) isIncomplete(node bool) bool {
 }
 
 // readsIncomplete reports whether the read of a client would see a part of a copy.
-func readsIncomplete(v *View, c *command.Caller, read command.Command) bool {
+func (v *View) readsIncomplete(c *command.Caller, read command.Command) bool {
 	if !v.isIncomplete(true) && !v.isIncomplete(false) || c.Protocol == command.Internal {
 		return false
 	}
-	keys, znodes := spacesOf(v.m, read)
+	keys, znodes := v.m.spacesOf(read)
 	return keys && v.isIncomplete(false) || znodes && v.isIncomplete(true)
 }
 

@@ -26,31 +26,31 @@ type FollowedEtcd struct {
 	last int64
 }
 
-// FollowedEtcdOf returns which etcd the cluster follows.
-func FollowedEtcdOf(v View) FollowedEtcd { return v.m.followedEtcd }
+// FollowedEtcd returns which etcd the cluster follows.
+func (v View) FollowedEtcd() FollowedEtcd { return v.m.followedEtcd }
 
 // MayFollowEtcd reports whether the cluster follows an etcd or can begin to. It can begin if no client has ever written
 // a plain key, unless it has replaced one.
-func MayFollowEtcd(v View) bool {
+func (v View) MayFollowEtcd() bool {
 	f := &v.m.followedEtcd
-	return v.m.level >= command.LevelFollowing && (f.IsCopy() || CanCopyEtcd(v))
+	return v.m.level >= command.LevelFollowing && (f.IsCopy() || v.CanCopyEtcd())
 }
 
 // CanCopyEtcd reports whether no client has ever written a plain key, and the cluster has never followed an etcd.
-func CanCopyEtcd(v View) bool {
+func (v View) CanCopyEtcd() bool {
 	f := &v.m.followedEtcd
-	return !f.IsCopy() && len(f.Servers) == 0 && hasNoKeys(v.m)
+	return !f.IsCopy() && len(f.Servers) == 0 && v.m.hasNoKeys()
 }
 
 // hasNoKeys reports whether no client has ever written a plain key.
-func hasNoKeys(m *Machine) bool {
+func (m *Machine) hasNoKeys() bool {
 	sizes := m.plain.Sizes()
 	return sizes.Keys == 0 && sizes.History == 0 && m.compacted < 0
 }
 
 // ExpiresHere reports whether this cluster counts down the time of sessions or leases, and not a server that it
 // follows.
-func ExpiresHere(v View, session bool) bool { return v.m.expires(session) }
+func (v View) ExpiresHere(session bool) bool { return v.m.expires(session) }
 
 func (m *Machine) expires(session bool) bool {
 	if session {
@@ -62,9 +62,9 @@ func (m *Machine) expires(session bool) bool {
 // SpacesOf says whether a request of a client uses plain keys or leases, and whether it uses znodes. While the cluster
 // follows an etcd, that etcd does everything with keys and leases, even if it changes nothing: a txn must see their
 // newest values.
-func SpacesOf(v View, c command.Command) (keys, znodes bool) { return spacesOf(v.m, c) }
+func (v View) SpacesOf(c command.Command) (keys, znodes bool) { return v.m.spacesOf(c) }
 
-func spacesOf(m *Machine, c command.Command) (keys, znodes bool) {
+func (m *Machine) spacesOf(c command.Command) (keys, znodes bool) {
 	note := func(from, end string) {
 		inTree := m.spanInTree(spanOf(from, end))
 		keys, znodes = keys || !inTree, znodes || inTree
@@ -84,7 +84,7 @@ func spacesOf(m *Machine, c command.Command) (keys, znodes bool) {
 		}
 		for _, branch := range [...][]command.Command{c.Success, c.Failure} {
 			for _, op := range branch {
-				k, z := spacesOf(m, op)
+				k, z := m.spacesOf(op)
 				keys, znodes = keys || k, znodes || z
 			}
 		}
@@ -98,27 +98,27 @@ func spacesOf(m *Machine, c command.Command) (keys, znodes bool) {
 
 // ComparesZnodeRevisions reports whether a request rests on the revisions of znodes. While the cluster follows an etcd,
 // these do not tell two writes apart.
-func ComparesZnodeRevisions(v View, c command.Command) bool {
+func (v View) ComparesZnodeRevisions(c command.Command) bool {
 	txn, is := c.(*command.Txn)
 	if !is {
 		return false
 	}
 	return slices.ContainsFunc(txn.Compares, func(one command.Compare) bool {
 		return (one.Target == command.CompareMod || one.Target == command.CompareCreate) && v.m.spanInTree(spanOf(one.Key, one.End))
-	}) || slices.ContainsFunc(slices.Concat(txn.Success, txn.Failure), func(op command.Command) bool { return ComparesZnodeRevisions(v, op) })
+	}) || slices.ContainsFunc(slices.Concat(txn.Success, txn.Failure), func(op command.Command) bool { return v.ComparesZnodeRevisions(op) })
 }
 
 // followEtcd changes the phase.
-func followEtcd(m *Machine, c *command.FollowEtcd) (Code, any) {
+func (m *Machine) followEtcd(c *command.FollowEtcd) (Code, any) {
 	now := &m.followedEtcd
 	switch {
 	case m.level < command.LevelFollowing || c.Phase > command.GivingBack:
 		return BadArguments, nil
 	case now.IsGivingBack() || c.Phase >= command.GivenBack:
-		return giveKeysBack(m, c), nil
+		return m.giveKeysBack(c), nil
 	case c.Term != m.term:
 		return Stale, nil
-	case c.Phase == command.Copying && !now.IsCopy() && !hasNoKeys(m):
+	case c.Phase == command.Copying && !now.IsCopy() && !m.hasNoKeys():
 		return NotEmpty, nil
 	case c.Phase == command.Following && now.Phase != command.Copying:
 		return Stale, nil
@@ -150,7 +150,7 @@ func followEtcd(m *Machine, c *command.FollowEtcd) (Code, any) {
 
 // replayKeys writes versions of keys as the followed etcd has them. It refuses changes that do not follow on those
 // before.
-func replayKeys(m *Machine, c *command.ReplayKeys) (Code, any) {
+func (m *Machine) replayKeys(c *command.ReplayKeys) (Code, any) {
 	now := &m.followedEtcd
 	if !now.IsCopy() || now.IsGivingBack() || c.Term != m.term || c.After != now.Revision {
 		return Stale, nil
@@ -162,7 +162,7 @@ func replayKeys(m *Machine, c *command.ReplayKeys) (Code, any) {
 			return BadArguments, nil
 		}
 		last = v.Revision
-		if code := replayVersion(m, v); code != OK {
+		if code := m.replayVersion(v); code != OK {
 			return code, nil
 		}
 		m.steps.yieldIfDue()
@@ -177,7 +177,7 @@ func replayKeys(m *Machine, c *command.ReplayKeys) (Code, any) {
 }
 
 // replayVersion writes one version of a key.
-func replayVersion(m *Machine, v *command.KeyVersion) Code {
+func (m *Machine) replayVersion(v *command.KeyVersion) Code {
 	m.cmd.rev = v.Revision
 	newest := m.plain.Get(v.Key)
 	switch {

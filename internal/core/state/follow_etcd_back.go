@@ -21,7 +21,7 @@ func (f *FollowedEtcd) IsGivingBack() bool {
 }
 
 // giveKeysBack changes the phase to give the keys back, or to give that up.
-func giveKeysBack(m *Machine, c *command.FollowEtcd) Code {
+func (m *Machine) giveKeysBack(c *command.FollowEtcd) Code {
 	now := &m.followedEtcd
 	switch from, to := now.Phase, c.Phase; {
 	case c.Term != m.term:

@@ -131,14 +131,14 @@ func TestGiveKeysBack(t *testing.T) {
 	w.must(FutureRevision, inside, &command.FollowEtcd{Term: 1, Revision: 13})
 	w.must(FutureRevision, inside, &command.FollowEtcd{Term: 1, Revision: 8})
 	w.must(OK, inside, &command.FollowEtcd{Term: 1, Revision: 11})
-	same(t, "the revision of the etcd", FollowedEtcdOf(w.m.View()).Revision, 11)
+	same(t, "the revision of the etcd", w.m.View().FollowedEtcd().Revision, 11)
 
 	w.must(OK, inside, phase(command.GivingBack))
 	w.must(OK, inside, phase(command.GivenBack))
 	w.must(OK, inside, &command.FollowEtcd{Term: 1, Phase: command.Following, Servers: []string{"https://etcd1:2379"}})
 	w.must(Stale, inside, &command.ReplayKeys{Term: 1, After: 11, Revision: 12})
 	w.must(OK, inside, &command.ReplayKeys{Term: 1, After: 12, Revision: 13, Versions: []command.KeyVersion{{Key: "a", Deleted: true, Revision: 13}}})
-	same(t, "the servers", len(FollowedEtcdOf(w.m.View()).Servers), 1)
+	same(t, "the servers", len(w.m.View().FollowedEtcd().Servers), 1)
 }
 
 // TestGiveKeysBackRefuses: a cluster that has replaced no etcd has none to give its keys to.

@@ -19,9 +19,9 @@ type SourceNote struct {
 type sourceNotes [command.SourceEtcd + 1]SourceNote
 
 // NoteOf returns what the cluster has recorded about a source.
-func NoteOf(v View, source command.Source) SourceNote { return v.m.notes[source] }
+func (v View) NoteOf(source command.Source) SourceNote { return v.m.notes[source] }
 
-func noteSource(m *Machine, c *command.NoteSource) Code {
+func (m *Machine) noteSource(c *command.NoteSource) Code {
 	if m.level < command.LevelSourceNotes || c.Source > command.SourceEtcd {
 		return BadArguments
 	}
@@ -37,7 +37,7 @@ func noteSource(m *Machine, c *command.NoteSource) Code {
 func (n *SourceNote) reset(m *Machine) { *n = SourceNote{copies: n.kept(m)} }
 
 // changesCopiedUsers reports whether a command would change users or roles that the followed etcd owns.
-func changesCopiedUsers(m *Machine, k command.Kind) bool {
+func (m *Machine) changesCopiedUsers(k command.Kind) bool {
 	return m.notes[command.SourceEtcd].HasUsers && (k == command.KindSetAuth || k == command.KindChangeUser || k == command.KindChangeRole)
 }
 

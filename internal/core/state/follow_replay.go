@@ -1,13 +1,11 @@
 package state
 
-import (
-	"github.com/okapi-kv/okapi/internal/core/command"
-)
+import "github.com/okapi-kv/okapi/internal/core/command"
 
 // replay applies a transaction of the followed ZooKeeper, or a part of its snapshot. It refuses a transaction that is
 // not the next one. It also refuses changes that do not fit the tree: a part of the tree is then missing or wrong, and
 // has to be copied again.
-func replay(m *Machine, c *command.Replay) (Code, any) {
+func (m *Machine) replay(c *command.Replay) (Code, any) {
 	fromSnapshot := c.Zxid == 0
 	if !m.isCopy() || c.Term != m.term || fromSnapshot != (m.following.Phase == command.Copying) {
 		return Stale, nil
@@ -23,13 +21,13 @@ func replay(m *Machine, c *command.Replay) (Code, any) {
 		m.cmd.clock = clock{now: c.Time, lead: max(0, m.clock.steady()-c.Time)}
 	}
 	for i := range c.Changes {
-		if code := replayChange(m, c, &c.Changes[i]); code != OK {
+		if code := m.replayChange(c, &c.Changes[i]); code != OK {
 			return code, nil
 		}
 		m.steps.yieldIfDue()
 	}
 	if c.HasDigest {
-		compareChecksums(m, c)
+		m.compareChecksums(c)
 	}
 	return OK, nil
 }
@@ -41,7 +39,7 @@ func FollowsZxid(zxid, next int64) bool {
 }
 
 // compareChecksums records whether the tree is equal to that of the ZooKeeper.
-func compareChecksums(m *Machine, c *command.Replay) {
+func (m *Machine) compareChecksums(c *command.Replay) {
 	f := &m.following
 	switch {
 	case f.checksum == c.Digest:
@@ -53,10 +51,10 @@ func compareChecksums(m *Machine, c *command.Replay) {
 
 // replayChange makes one change. It makes no checks that depend on the client, such as those of rights and versions:
 // the ZooKeeper has made them.
-func replayChange(m *Machine, c *command.Replay, one *command.Change) Code {
+func (m *Machine) replayChange(c *command.Replay, one *command.Change) Code {
 	switch one.Kind {
 	case command.ChangeOpen:
-		return replayOpen(m, one)
+		return m.replayOpen(one)
 	case command.ChangeClose:
 		if l := m.leases.session(one.Owner); l != nil {
 			m.endLease(l)
@@ -69,16 +67,16 @@ func replayChange(m *Machine, c *command.Replay, one *command.Change) Code {
 	if validPath(one.Path) != "" {
 		return BadArguments
 	}
-	if code := checkOwner(m, one); code != OK {
+	if code := m.checkOwner(one); code != OK {
 		return code
 	}
 	switch one.Kind {
 	case command.ChangeCreate:
-		return replayCreate(m, one)
+		return m.replayCreate(one)
 	case command.ChangeCopy:
-		return copyZnode(m, one)
+		return m.copyZnode(one)
 	case command.ChangeDelete:
-		return replayDelete(m, one.Path, c.Zxid == 0)
+		return m.replayDelete(one.Path, c.Zxid == 0)
 	case command.ChangeData, command.ChangeACL:
 		old := m.node(one.Path)
 		if old == nil {
@@ -100,7 +98,7 @@ func replayChange(m *Machine, c *command.Replay, one *command.Change) Code {
 }
 
 // checkOwner checks that a znode may have this owner. An ephemeral znode needs an open session, and has no children.
-func checkOwner(m *Machine, c *command.Change) Code {
+func (m *Machine) checkOwner(c *command.Change) Code {
 	z := Znode{}
 	z.SetOwnerMark(c.Owner)
 	old, parent := m.node(c.Path), m.node(ParentOf(c.Path))
@@ -119,7 +117,7 @@ func checkOwner(m *Machine, c *command.Change) Code {
 
 // replayOpen opens a session. The session may be open already, because a snapshot and the transactions after it can
 // both have it.
-func replayOpen(m *Machine, c *command.Change) Code {
+func (m *Machine) replayOpen(c *command.Change) Code {
 	l := lease{id: c.Owner, kind: leaseSession, generation: 1}
 	if old := m.leases.get(c.Owner); old != nil {
 		if old.kind != leaseSession {
@@ -134,7 +132,7 @@ func replayOpen(m *Machine, c *command.Change) Code {
 }
 
 // replayCreate creates a znode.
-func replayCreate(m *Machine, c *command.Change) Code {
+func (m *Machine) replayCreate(c *command.Change) Code {
 	parent, newest := m.tree.Get(ParentOf(c.Path)), m.tree.Get(c.Path)
 	switch {
 	case parent.Live() == nil:
@@ -150,7 +148,7 @@ func replayCreate(m *Machine, c *command.Change) Code {
 
 // replayDelete deletes a znode. fromSnapshot says that the snapshot does not have it. Then the parent keeps its pzxid,
 // because the snapshot has that too.
-func replayDelete(m *Machine, path string, fromSnapshot bool) Code {
+func (m *Machine) replayDelete(path string, fromSnapshot bool) Code {
 	z := m.node(path)
 	switch {
 	case z == nil:
@@ -170,7 +168,7 @@ func replayDelete(m *Machine, path string, fromSnapshot bool) Code {
 }
 
 // copyZnode gives a znode the values that it has in a snapshot.
-func copyZnode(m *Machine, c *command.Change) Code {
+func (m *Machine) copyZnode(c *command.Change) Code {
 	from := Znode{}
 	from.SetOwnerMark(c.Owner)
 	n := c.Copied

@@ -41,7 +41,7 @@ func TestFollow(t *testing.T) {
 	}
 	w.must(FollowsZooKeeper, command.Caller{Protocol: command.ZooKeeper}, &command.OpenSession{ID: 9})
 	w.must(FollowsZooKeeper, etcdCaller(), put("/zk/a", "mine"))
-	if w.m.following.checksum != checksumTree(w.m) {
+	if w.m.following.checksum != w.m.checksumTree() {
 		t.Error("a put that was refused has changed the checksum")
 	}
 	w.must(Stale, inside, &command.Replay{Term: 2, Zxid: zxid + 2})
@@ -78,13 +78,13 @@ func TestFollowedSum(t *testing.T) {
 		{Kind: command.ChangeClose, Owner: 7},
 	} {
 		w.must(OK, inside, &command.Replay{Term: 1, Zxid: w.m.zxid + 1, Time: 5, Session: 7, Changes: []command.Change{c}})
-		if got, want := w.m.following.checksum, checksumTree(w.m); got != want {
+		if got, want := w.m.following.checksum, w.m.checksumTree(); got != want {
 			t.Fatalf("after %+v the checksum is %x, want %x", c, got, want)
 		}
 	}
 	for _, c := range []struct{ wrong, since int64 }{{0, 0}, {1, 17}, {2, 17}, {0, 0}} {
 		w.must(OK, inside, &command.Replay{Term: 1, Zxid: w.m.zxid + 1, HasDigest: true, Digest: w.m.following.checksum + c.wrong})
-		if since := FollowingOf(w.m.View()).DiffersSince; since != c.since {
+		if since := w.m.View().Following().DiffersSince; since != c.since {
 			t.Errorf("with a checksum that is wrong by %d, the tree differs since %#x, want %#x", c.wrong, since, c.since)
 		}
 	}

@@ -37,8 +37,8 @@ type DeltaCursor struct {
 }
 
 // FirstDelta returns a cursor at the beginning of the history in memory.
-func FirstDelta(v View, node bool) DeltaCursor {
-	return DeltaCursor{Node: node, Seq: floorSeq(v.m, node), HistoryEnd: v.m.historyEnd}
+func (v View) FirstDelta(node bool) DeltaCursor {
+	return DeltaCursor{Node: node, Seq: v.m.floorSeq(node), HistoryEnd: v.m.historyEnd}
 }
 
 // Continues reports whether a view has all changes after the cursor, and no Forget among them.
@@ -50,14 +50,14 @@ func (c *DeltaCursor) Continues(v View) bool {
 // Step calls fn with the next deltas, as many as fit one step of a reader. The Delta is reused. Continues must hold.
 func (c *DeltaCursor) Step(v View, fn func(Delta)) {
 	if c.Node {
-		stepDeltas(c, &v, treeDeltas(v.m), v.m.plain, fn)
+		stepDeltas(c, &v, v.m.treeDeltas(), v.m.plain, fn)
 	} else {
-		stepDeltas(c, &v, plainDeltas(v.m), v.m.tree, fn)
+		stepDeltas(c, &v, v.m.plainDeltas(), v.m.tree, fn)
 	}
 }
 
 func stepDeltas[R, Other any](c *DeltaCursor, v *View, f *deltaCodec[R], other *mvcc.Space[Other], fn func(Delta)) {
-	p, end := stepperOf(*v), v.seq
+	p, end := v.stepper(), v.seq
 	f.space.ChangesAfter(c.Seq, func(k *mvcc.Version[R]) bool {
 		if k.Seq() > v.seq {
 			return false
@@ -89,10 +89,10 @@ func commandOf[R, Other any](c *DeltaCursor, v *View, k *mvcc.Version[R], other 
 	switch {
 	case isFirst:
 		return at
-	case at == c.last+1 && c.command > 0 && hasAuthor(v.m, at):
+	case at == c.last+1 && c.command > 0 && v.m.hasAuthor(at):
 		return c.command
 	}
-	return cmp.Or(firstOfCommand(v, k.Seq(), &stepper{}), k.Seq())
+	return cmp.Or(v.firstOfCommand(k.Seq(), &stepper{}), k.Seq())
 }
 
 // deltaCodec writes and reads the versions of one space of a machine.
@@ -109,14 +109,14 @@ type deltaCodec[R any] struct {
 	kind func(r, before *R) ChangeKind
 }
 
-func plainDeltas(m *Machine) *deltaCodec[value] {
+func (m *Machine) plainDeltas() *deltaCodec[value] {
 	return &deltaCodec[value]{
 		space: m.plain, authors: &m.authors, data: plainShape().Data, bits: plainBits, write: (*encoder).value, read: (*decoder).value,
 		kind: func(_, _ *value) ChangeKind { return Written },
 	}
 }
 
-func treeDeltas(m *Machine) *deltaCodec[znode] {
+func (m *Machine) treeDeltas() *deltaCodec[znode] {
 	return &deltaCodec[znode]{
 		space: m.tree, authors: &m.authors, data: treeShape().Data, bits: treeBits, write: (*encoder).node,
 		read: func(d *decoder, z *znode, bits byte, other *znode) { d.node(z, bits, other, &m.acls) },

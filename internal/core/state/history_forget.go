@@ -26,11 +26,11 @@ type ForgetPlan struct {
 
 // PlanForget looks for the last change that has replaced or removed something in a Subtree. It checks no rights, and
 // lets the machine run between steps. The code is TreeConflict for a key that belongs to the tree.
-func PlanForget(v View, t Subtree) (plan ForgetPlan, code Code) {
+func (v View) PlanForget(t Subtree) (plan ForgetPlan, code Code) {
 	if !t.Node && v.m.inTree(t.Name) {
 		return plan, TreeConflict
 	}
-	w := &changeWalk{browseWalk: browseWalk{view: v, steps: stepperOf(v)}, query: ChangeQuery{Subtree: t}}
+	w := &changeWalk{browseWalk: browseWalk{view: v, steps: v.stepper()}, query: ChangeQuery{Subtree: t}}
 	if t.Node {
 		plan = lastReplaced(w, v.m.tree, func(k, before *treeVersion) bool { return changeKindOf(k, before) != unchanged })
 	} else {
@@ -51,7 +51,7 @@ func PlanForget(v View, t Subtree) (plan ForgetPlan, code Code) {
 func lastReplaced[R any](w *changeWalk, sp *mvcc.Space[R], differs func(k, before *mvcc.Version[R]) bool) (plan ForgetPlan) {
 	visit := func(k, before *mvcc.Version[R]) bool {
 		if before.Live() != nil && differs(k, before) {
-			plan = ForgetPlan{Floor: k.Rev + 1, ChangedMS: changedAt(&w.view, k.Seq())}
+			plan = ForgetPlan{Floor: k.Rev + 1, ChangedMS: w.view.changedAt(k.Seq())}
 		}
 		return plan.Floor == 0
 	}
@@ -65,9 +65,9 @@ func lastReplaced[R any](w *changeWalk, sp *mvcc.Space[R], differs func(k, befor
 
 // MayForget says whether the cluster can end its history now. It cannot while it exchanges changes with a ZooKeeper or
 // an etcd: that server has the value too, and the exchange needs the history and the revisions as they are.
-func MayForget(v View) Code { return mayForget(v.m) }
+func (v View) MayForget() Code { return v.m.mayForget() }
 
-func mayForget(m *Machine) Code {
+func (m *Machine) mayForget() Code {
 	switch {
 	case m.level < command.LevelFollowing:
 		return BadArguments
@@ -81,25 +81,25 @@ func mayForget(m *Machine) Code {
 
 // HistoryEnd returns the index of the last entry with a Forget; 0 if there was none. Files with older entries or states
 // may have a forgotten value.
-func HistoryEnd(v View) uint64 { return v.m.historyEnd }
+func (v View) HistoryEnd() uint64 { return v.m.historyEnd }
 
 // endHistory applies a Forget.
-func endHistory(m *Machine, c *command.Forget) Code {
-	if code := mayForget(m); code != OK {
+func (m *Machine) endHistory(c *command.Forget) Code {
+	if code := m.mayForget(); code != OK {
 		return code
 	}
 	m.cmd.settled = true
 	m.historyEnd = m.cmd.index
 	if c.Node {
-		forgetNodes(m, c.Floor)
+		m.forgetNodes(c.Floor)
 	} else {
-		forgetKeys(m, c.Floor)
+		m.forgetKeys(c.Floor)
 	}
 	return OK
 }
 
 // forgetKeys compacts the plain keys. The revision moves if the floor is above it.
-func forgetKeys(m *Machine, floor int64) {
+func (m *Machine) forgetKeys(floor int64) {
 	m.hashes = compactedHashes{} // They were computed from the value, and would help to guess it.
 	if floor <= max(m.compacted, 0) {
 		return
@@ -111,7 +111,7 @@ func forgetKeys(m *Machine, floor int64) {
 
 // forgetNodes raises the floor of the tree. If the floor is above the present stamp, the stamp moves: the revision, or
 // else the sequence number, by a version of the root that changes nothing.
-func forgetNodes(m *Machine, floor int64) {
+func (m *Machine) forgetNodes(floor int64) {
 	h := &m.treeHistory
 	if floor <= max(h.floor, 0) {
 		return

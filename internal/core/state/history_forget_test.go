@@ -10,7 +10,7 @@ import (
 // forgetItem plans and applies a Forget.
 func (s *store) forgetItem(t Subtree) ForgetPlan {
 	s.t.Helper()
-	plan, code := PlanForget(s.m.View(), t)
+	plan, code := s.m.View().PlanForget(t)
 	same(s.t, "code of the plan", code, OK)
 	s.ok(&command.Forget{Node: t.Node, Floor: plan.Floor})
 	s.audit()
@@ -61,7 +61,7 @@ func TestForget(t *testing.T) {
 				if has, kept := s.inSnapshot("SECRET"), s.inSnapshot("KEPT"); !had || has || kept != (later != nil) || plan.Present != c.present {
 					t.Errorf("%s, prefix %q, then %v: a snapshot had the value: %v, has it: %v, has later history: %v; plan %+v", c.name, prefix, later, had, has, kept, plan)
 				}
-				if index, _ := s.m.Index(); HistoryEnd(reload(t, s.m).View()) != index {
+				if index, _ := s.m.Index(); reload(t, s.m).View().HistoryEnd() != index {
 					t.Errorf("%s: a snapshot does not say that the history ends at entry %d", c.name, index)
 				}
 				same(t, "floor for a second time", s.forgetItem(c.item).Floor, 0)
@@ -82,7 +82,7 @@ func TestForgetTakesNoMoreThanNeeded(t *testing.T) {
 	same(t, "a key that was only created", s.forgetItem(Subtree{Name: "a"}).Floor, 0)
 	v := s.m.View()
 	same(t, "floors and revision", []int64{v.Log(true).Floor(), v.Log(false).Floor(), v.Revision()}, []int64{4, -1, 7})
-	_, code := PlanForget(v, Subtree{Name: "/zk/a"})
+	_, code := v.PlanForget(Subtree{Name: "/zk/a"})
 	same(t, "the key of a znode", code, TreeConflict)
 }
 
@@ -95,5 +95,5 @@ func TestForgetIsRefused(t *testing.T) {
 	s.refused(FollowsEtcd, forget)
 	s.must(OK, command.Caller{}, &command.Follow{Term: s.m.term, Phase: command.Copying})
 	s.refused(FollowsZooKeeper, forget)
-	same(t, "end of the history", HistoryEnd(s.m.View()), 0)
+	same(t, "end of the history", s.m.View().HistoryEnd(), 0)
 }

@@ -85,16 +85,16 @@ func (t timeline) timeOfFirst(now int64, is func(*timePoint) bool) int64 {
 
 // changedAt returns when the change with a sequence number was made, in ms, and madeAt when a revision was; 0 if that
 // is not known.
-func changedAt(v *View, seq uint64) int64 {
-	return timelineOf(v).timeOfFirst(v.time, func(at *timePoint) bool { return at.seq >= seq })
+func (v *View) changedAt(seq uint64) int64 {
+	return v.timeline().timeOfFirst(v.time, func(at *timePoint) bool { return at.seq >= seq })
 }
 
-func madeAt(v *View, rev int64) int64 {
-	return timelineOf(v).timeOfFirst(v.time, func(at *timePoint) bool { return at.rev >= rev })
+func (v *View) madeAt(rev int64) int64 {
+	return v.timeline().timeOfFirst(v.time, func(at *timePoint) bool { return at.rev >= rev })
 }
 
-// timelineOf returns the timeline of a view. An Excerpt uses that of the present state.
-func timelineOf(v *View) timeline {
+// timeline returns the timeline of a view. An Excerpt uses that of the present state.
+func (v *View) timeline() timeline {
 	if v.m.excerpt != nil {
 		return v.latest().timeline
 	}

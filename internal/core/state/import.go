@@ -180,7 +180,7 @@ func (i *Import) Done(compacted, zxid int64) *Machine {
 	if i.last > 0 {
 		m.treeHistory.forgetBefore(m.revision) // what the tree was at these revisions is not known
 	}
-	recountQuotas(m)
+	m.recountQuotas()
 	i.clearUnknownLeases()
 	m.relink()
 	m.digest = m.recomputeDigest()
@@ -204,7 +204,7 @@ func (i *Import) clearUnknownLeases() {
 
 // recountQuotas updates the statistics of all quotas, as ZooKeeper does when it has read its files
 // (DataTree.setupQuota).
-func recountQuotas(m *Machine) {
+func (m *Machine) recountQuotas() {
 	var stats []string
 	m.walkBelow(quotaPath, m.seq, func(path string, _ *znode) bool {
 		if nameOf(path) == statsName && m.node(ParentOf(path)+"/"+limitsName) != nil {
@@ -224,23 +224,23 @@ const epochsAhead = 1 << 16
 // StartNewCluster makes a machine the first state of a new cluster with these members. That cluster follows nothing.
 func StartNewCluster(m *Machine, members []Member) {
 	m.following, m.followedEtcd = Following{granted: m.following.granted}, FollowedEtcd{}
-	replaceCluster(m, members)
+	m.replaceCluster(members)
 }
 
 // ContinueAlone is StartNewCluster for a member that goes on with its own data, without the others. It keeps following
 // a ZooKeeper or an etcd: otherwise both sides would acknowledge writes that the other one never gets.
-func ContinueAlone(m *Machine, self Member) {
+func (m *Machine) ContinueAlone(self Member) {
 	if !m.isCopy() {
 		m.following = Following{granted: m.following.granted}
 	}
 	if !m.followedEtcd.IsCopy() {
 		m.followedEtcd = FollowedEtcd{}
 	}
-	replaceCluster(m, []Member{self})
+	m.replaceCluster([]Member{self})
 }
 
 // replaceCluster gives a machine other members, a new token key, and a new epoch of zxids unless it follows.
-func replaceCluster(m *Machine, members []Member) {
+func (m *Machine) replaceCluster(members []Member) {
 	if !m.isCopy() {
 		m.notes[command.SourceZooKeeper].reset(m)
 	}
@@ -267,7 +267,7 @@ func replaceCluster(m *Machine, members []Member) {
 
 // SkipRevisions adds n to the revision and compacts everything before, because nothing is known about the skipped
 // revisions. Clients may have seen later revisions than a backup has. With the gap, none of them is used twice.
-func SkipRevisions(m *Machine, n int64) {
+func (m *Machine) SkipRevisions(n int64) {
 	m.revision += n
 	m.compact(&command.Compact{Revision: m.revision})
 	if !m.bootstrapped || m.mount.prefix != "" { // else the tree has no revisions
@@ -278,11 +278,11 @@ func SkipRevisions(m *Machine, n int64) {
 
 // KeyInTree returns the first plain key that the tree would cover at a prefix, and whether there is one. A cluster that
 // has no settings yet may have imported keys.
-func KeyInTree(v View, prefix string) (key string, found bool) {
+func (v View) KeyInTree(prefix string) (key string, found bool) {
 	if prefix == "" {
 		return "", false
 	}
-	tree, p := mountAt(prefix), stepperOf(v)
+	tree, p := mountAt(prefix), v.stepper()
 	scan(v.m.plain, span{from: tree.prefix, to: tree.end}, v.seq, &p, func(kv *plainVersion) bool {
 		key, found = kv.Key(), true
 		return false

@@ -45,10 +45,10 @@ func imported(t failer, v View) *Machine {
 func importedTree(t failer, v View) *Machine {
 	t.Helper()
 	in := NewImport(5)
-	for _, s := range Sessions(v) {
+	for _, s := range v.Sessions() {
 		in.Session(s)
 	}
-	Znodes(v, func(path string, z *Znode) {
+	v.Znodes(func(path string, z *Znode) {
 		if _, lives := v.Session(z.Owner); z.Owner != 0 && !lives {
 			return // it is of a lease
 		}
@@ -75,10 +75,10 @@ func beginAnyhow(t *rapid.T, settings command.Settings) draw {
 		d.m = importedTree(t, d.m.View())
 	}
 	if d.chance(50) {
-		SkipRevisions(d.m, pick[int64](d, "bump", 1, 1000))
+		d.m.SkipRevisions(pick[int64](d, "bump", 1, 1000))
 	}
 	StartNewCluster(d.m, []Member{{ID: 1, Number: 1, Name: "n1"}})
-	if _, found := KeyInTree(d.m.View(), settings.TreePrefix); found {
+	if _, found := d.m.View().KeyInTree(settings.TreePrefix); found {
 		settings.TreePrefix = ""
 	}
 	auditMachine(t, d.m)
@@ -134,7 +134,7 @@ func TestImportRefusesDisorder(t *testing.T) {
 func TestSkipRevisions(t *testing.T) {
 	s := newStore(t)
 	s.put("a=1")
-	SkipRevisions(s.m, 1000)
+	s.m.SkipRevisions(1000)
 	StartNewCluster(s.m, []Member{{ID: 1}})
 	loaded := reload(t, s.m)
 	for _, m := range []*Machine{s.m, loaded} {
@@ -203,7 +203,7 @@ func TestTreeBeforeAnImport(t *testing.T) {
 		t.Fatal(err)
 	}
 	moved := tree.Done(-1, 5)
-	SkipRevisions(moved, 998)
+	moved.SkipRevisions(998)
 	StartNewCluster(moved, []Member{{ID: 1}})
 	for name, m := range map[string]*Machine{"an etcd": importedAt(t, 1000, 0), "a ZooKeeper, moved on": moved} {
 		s := &store{worldOf(t, reload(t, m), zkSettings())}
@@ -241,7 +241,7 @@ func TestKeyInTree(t *testing.T) {
 	}
 	v := in.Done(-1, 0).View()
 	for prefix, want := range map[string]string{"/zk": "/zk1", "/z": "/zj", "/zm": "", "": "", "/zk2": ""} {
-		if got, found := KeyInTree(v, prefix); got != want || found != (want != "") {
+		if got, found := v.KeyInTree(prefix); got != want || found != (want != "") {
 			t.Errorf("%q covers %q (%v), want %q", prefix, got, found, want)
 		}
 	}
@@ -264,7 +264,7 @@ func TestRefoundConfig(t *testing.T) {
 // because an import counts them again.
 func znodesOf(m *Machine) (nodes map[string]Znode, stats map[string]Stat) {
 	nodes, stats = map[string]Znode{}, map[string]Stat{}
-	Znodes(m.View(), func(path string, z *Znode) {
+	m.View().Znodes(func(path string, z *Znode) {
 		n, s := *z, m.node(path).stat()
 		if nameOf(path) == statsName {
 			n.Data, s.DataLength = nil, 0
@@ -395,7 +395,7 @@ func TestImportUsers(t *testing.T) {
 	v := in.Done(-1, 0).View()
 	tom := command.Caller{Protocol: command.Etcd, User: "tom", AuthRevision: 9}
 	for key, want := range map[string]Code{"b": OK, "a": PermissionDenied, "c": PermissionDenied} {
-		same(t, "tom reads "+key, MayWatch(v, &tom, key, ""), want)
+		same(t, "tom reads "+key, v.MayWatch(&tom, key, ""), want)
 	}
 }
 

@@ -37,5 +37,5 @@ func (m *Machine) Reclaim(steps int, oldestPinned uint64) (more bool) {
 		plain = m.plain.ReclaimAtFloor(steps, oldestPlain)
 	}
 	tree := m.tree.Reclaim(steps, oldestPinned)
-	return SettleDeleted(m, steps) || plain || tree
+	return m.SettleDeleted(steps) || plain || tree
 }

@@ -32,11 +32,11 @@ func (rd *rangeRead) count(s span) (sum int64, code Code) {
 	case rd.view.txn || s.single:
 	case !m.mount.coversSpan(s):
 		known, ok = countKeys(m.plain, rd.seq, &rd.steps, mvcc.KeyRange{From: s.from, To: s.to})
-	case readsAll(m, rd.caller):
+	case m.readsAll(rd.caller):
 		known, ok = countKeys(m.tree, rd.seq, &rd.steps, pathsWithKeys(m.mount.paths(s))...)
 	}
 	if ok {
-		rd.current(floorOf(m, s))
+		rd.current(m.floorOf(s))
 		return int64(known), rd.code
 	}
 	code = rd.each(s, func(row) bool {
@@ -66,6 +66,6 @@ func pathsWithKeys(s span) []mvcc.KeyRange {
 
 // readsAll says that there is no znode that the caller may not read, and never was. It may be false although there is
 // none.
-func readsAll(m *Machine, c *command.Caller) bool {
-	return !m.acls.guards || c.Protocol == command.Internal || privileged(m, c)
+func (m *Machine) readsAll(c *command.Caller) bool {
+	return !m.acls.guards || c.Protocol == command.Internal || m.privileged(c)
 }

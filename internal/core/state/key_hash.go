@@ -33,7 +33,7 @@ type KVHash struct {
 //
 // The znode tree is left out. An etcd client that reads all keys does not get it either, and its history has its own
 // floor, which moves with time and not with the revision.
-func HashKV(v View, revision int64) (KVHash, Code) {
+func (v View) HashKV(revision int64) (KVHash, Code) {
 	if h, known := v.m.hashes.hash(revision); known {
 		return h, OK
 	}
@@ -91,7 +91,7 @@ func (h *kvHash) survivors(v View, floor int64, seq uint64) {
 		seq uint64 // a copy: reading it from the version costs a cache miss
 		kv  *plainVersion
 	}
-	p, all := stepperOf(v), []survivor(nil)
+	p, all := v.stepper(), []survivor(nil)
 	scan(v.m.plain, span{}, seq, &p, func(kv *plainVersion) bool {
 		if kv.Rev <= floor {
 			all = append(all, survivor{kv.Seq(), kv})
@@ -112,7 +112,7 @@ func (h *kvHash) changes(v View, from, to uint64) {
 // eachChange calls fn for each change of a space after sequence number from, up to and including to, in order. fn
 // returns how many bytes it has gone through. eachChange lets the machine run between steps.
 func eachChange[R any](v View, sp *mvcc.Space[R], from, to uint64, fn func(*mvcc.Version[R]) (bytes int)) {
-	p := stepperOf(v)
+	p := v.stepper()
 	for more := true; more; {
 		more = false
 		sp.ChangesAfter(from, func(kv *mvcc.Version[R]) bool {
@@ -145,10 +145,10 @@ func (h *kvHash) next(v *plainVersion) (bytes int) {
 // Hash answers etcd's Hash: a CRC-32C of the revision and of everything that commands made, including znodes, sessions
 // and leases. The log's position and time are left out, as in etcd, so a restart does not change the hash. Call it
 // between two entries. It costs next to nothing, because the digest has the sums already.
-func Hash(m *Machine) (hash uint32, revision int64) {
+func (m *Machine) Hash() (hash uint32, revision int64) {
 	invariant.Assert(m.out == nil, "the state is hashed between two entries")
 	var b [24]byte
-	binary.BigEndian.PutUint64(b[:], digestRecords(m))
+	binary.BigEndian.PutUint64(b[:], m.digestRecords())
 	binary.BigEndian.PutUint64(b[8:], uint64(m.revision))
 	binary.BigEndian.PutUint64(b[16:], uint64(m.compacted))
 	return crc32.Checksum(b[:], castagnoli), m.revision

@@ -47,21 +47,21 @@ func (p *compactedHashes) addDue(s revisionSpan) {
 }
 
 // CompactedHashDue says whether the hash of a compacted revision still has to be computed.
-func CompactedHashDue(v View) bool { return len(v.m.hashes.due) > 0 }
+func (v View) CompactedHashDue() bool { return len(v.m.hashes.due) > 0 }
 
 // CompactedHash computes the first hash that is due. The history of the view must be kept.
-func CompactedHash(v View) KVHash { return v.m.hashes.due[0].hash(v) }
+func (v View) CompactedHash() KVHash { return v.m.hashes.due[0].hash(v) }
 
 // StoreCompactedHash stores the first hash that was due, and releases its history. It ignores a hash that is no longer
 // due, or that is of another state.
-func StoreCompactedHash(m *Machine, h KVHash) {
+func (m *Machine) StoreCompactedHash(h KVHash) {
 	if due := m.hashes.due; len(due) > 0 && due[0].revision == h.Revision && due[0].floor == h.CompactRevision {
 		m.hashes = compactedHashes{known: m.hashes.with(h), due: due[1:]}
 	}
 }
 
 // SkipCompactedHashes releases the history of the hashes that are due. It is for a machine that nobody compares.
-func SkipCompactedHashes(m *Machine) { m.hashes.due = nil }
+func (m *Machine) SkipCompactedHashes() { m.hashes.due = nil }
 
 func (e *encoder) hashes(all []KVHash) {
 	e.uint(uint64(len(all)))

@@ -12,8 +12,8 @@ import (
 
 // hashPast computes the hashes that are due, so that the history can be freed.
 func hashPast(m *Machine) {
-	for CompactedHashDue(m.View()) {
-		StoreCompactedHash(m, CompactedHash(m.View()))
+	for m.View().CompactedHashDue() {
+		m.StoreCompactedHash(m.View().CompactedHash())
 	}
 }
 
@@ -29,7 +29,7 @@ func TestCompactedHashes(t *testing.T) {
 		}
 		s.delete("k0")
 		floor := s.m.View().Revision() - int64(round%2)
-		before[floor], _ = HashKV(s.m.View(), floor)
+		before[floor], _ = s.m.View().HashKV(floor)
 		s.ok(&command.Compact{Revision: floor})
 		s.put("k0=again")
 		s.m.Reclaim(1<<20, s.m.View().Seq())
@@ -37,10 +37,10 @@ func TestCompactedHashes(t *testing.T) {
 		if round == 5 || round == 6 { // their hashes are not computed before the next compaction comes
 			continue
 		}
-		stale := CompactedHash(s.m.View())
+		stale := s.m.View().CompactedHash()
 		stale.Revision--
-		StoreCompactedHash(s.m, stale)
-		if !CompactedHashDue(s.m.View()) {
+		s.m.StoreCompactedHash(stale)
+		if !s.m.View().CompactedHashDue() {
 			t.Fatal("a hash of another revision is taken for the one that is due")
 		}
 		hashPast(s.m)
@@ -50,13 +50,13 @@ func TestCompactedHashes(t *testing.T) {
 				if revision < floor && len(before) > compactedHashesMax {
 					continue
 				}
-				if got, code := HashKV(m.View(), revision); got != want || code != OK {
+				if got, code := m.View().HashKV(revision); got != want || code != OK {
 					t.Errorf("%s, compacted at %d: hash at %d is %+v (%v), want %+v", name, floor, revision, got, code, want)
 				}
 			}
 		}
 	}
-	if _, code := HashKV(s.m.View(), 11); code != Compacted {
+	if _, code := s.m.View().HashKV(11); code != Compacted {
 		t.Errorf("at the first compaction of %d: %v, want %v", len(before), code, Compacted)
 	}
 }
@@ -66,13 +66,13 @@ func TestCompactedHashOfAnyHistory(t *testing.T) {
 	proptest.Check(t, func(t *rapid.T) {
 		d := beginAnyhow(t, randomSettings(t))
 		m := d.m
-		SetBounds(m, d.bounds())
+		m.SetBounds(d.bounds())
 		d.run(30)
 		if m.revision <= m.compacted {
 			return
 		}
 		floor := rapid.Int64Range(max(m.compacted+1, 1), max(m.revision, 1)).Draw(t, "floor")
-		want, _ := HashKV(m.View(), floor)
+		want, _ := m.View().HashKV(floor)
 		var out Output
 		m.Apply(&Entry{Index: m.index + 1, Term: m.term, Batch: command.Batch{Proposals: []command.Proposal{{Command: &command.Compact{Revision: floor}}}}}, &out, nil)
 		if m.compacted != floor {
@@ -83,7 +83,7 @@ func TestCompactedHashOfAnyHistory(t *testing.T) {
 			m.Apply(d.entry(), &out, nil)
 			m.Reclaim(10, m.View().Seq())
 		}
-		if got, code := HashKV(m.View(), floor); m.compacted == floor && (got != want || code != OK) {
+		if got, code := m.View().HashKV(floor); m.compacted == floor && (got != want || code != OK) {
 			t.Fatalf("compacted at %d: %+v (%v), want %+v", floor, got, code, want)
 		}
 	})

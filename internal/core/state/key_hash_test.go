@@ -10,7 +10,7 @@ import (
 // hashAt is HashKV, which must succeed.
 func hashAt(t *testing.T, v View, revision int64) uint32 {
 	t.Helper()
-	h, code := HashKV(v, revision)
+	h, code := v.HashKV(revision)
 	if code != OK {
 		t.Fatalf("HashKV(%d): %v", revision, code)
 	}
@@ -31,23 +31,23 @@ func TestHashKVIsEtcds(t *testing.T) {
 		-5: 1084519789, 1: 1084519789, 2: 2587454935, 3: 1827592406, 4: 2069675932, 5: 1125682900, 6: 3071562260, 7: 728210106,
 	}
 	for revision, want := range all {
-		if got, code := HashKV(s.m.View(), revision); code != OK || got != (KVHash{want, revision, -1}) {
+		if got, code := s.m.View().HashKV(revision); code != OK || got != (KVHash{want, revision, -1}) {
 			t.Errorf("at %d: %+v, %v, want %d", revision, got, code, want)
 		}
 	}
-	if got, _ := HashKV(s.m.View(), 0); got != (KVHash{728210106, 8, -1}) {
+	if got, _ := s.m.View().HashKV(0); got != (KVHash{728210106, 8, -1}) {
 		t.Errorf("newest: %+v", got)
 	}
 	s.ok(&command.Compact{Revision: 4})
 	s.m.Reclaim(1<<20, s.m.View().Seq())
 	// A key that is alone in its revision survives under the number that it had.
 	for revision, want := range map[int64]uint32{5: 1468967122, 7: 4146087978} {
-		if got, code := HashKV(s.m.View(), revision); code != OK || got != (KVHash{want, revision, 4}) {
+		if got, code := s.m.View().HashKV(revision); code != OK || got != (KVHash{want, revision, 4}) {
 			t.Errorf("after a compaction, at %d: %+v, %v, want %d", revision, got, code, want)
 		}
 	}
 	for revision, want := range map[int64]Code{1: Compacted, 3: Compacted, 4: OK, 8: OK, 9: FutureRevision} {
-		if _, code := HashKV(s.m.View(), revision); code != want {
+		if _, code := s.m.View().HashKV(revision); code != want {
 			t.Errorf("at %d: %v, want %v", revision, code, want)
 		}
 	}
@@ -155,16 +155,16 @@ func TestHashKVWhileApplying(t *testing.T) {
 func TestHash(t *testing.T) {
 	s := snapshotStore(t)
 	s.ok(&command.Alarm{Action: command.AlarmDeactivate, Member: 4, Alarm: command.AlarmNoSpace})
-	before, revision := Hash(s.m)
+	before, revision := s.m.Hash()
 	if revision != s.m.View().Revision() {
 		t.Errorf("revision %d, want %d", revision, s.m.View().Revision())
 	}
-	if got, _ := Hash(reload(t, s.m)); got != before {
+	if got, _ := reload(t, s.m).Hash(); got != before {
 		t.Errorf("loaded from a snapshot, the hash is %d, want %d", got, before)
 	}
 	s.term++
 	s.apply(command.Caller{}, &command.Bootstrap{}) // changes nothing but the term
-	if got, _ := Hash(s.m); got != before {
+	if got, _ := s.m.Hash(); got != before {
 		t.Errorf("in another term, the hash is %d, want %d", got, before)
 	}
 	seen := map[uint32]string{before: "before"}
@@ -179,7 +179,7 @@ func TestHash(t *testing.T) {
 		{"member", judged(command.MemberChange{Action: command.AddMember, ID: 9, PeerURLs: []string{"http://n9:2380"}})},
 	} {
 		s.must(OK, command.Caller{}, step.cmd)
-		got, _ := Hash(s.m)
+		got, _ := s.m.Hash()
 		if other, twice := seen[got]; twice {
 			t.Errorf("%s: the hash is that of %s", step.name, other)
 		}

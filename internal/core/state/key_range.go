@@ -43,7 +43,7 @@ type rangeRead struct {
 	seq    uint64  // the sequence number that is read: that of the view, or a lower one
 	rev    int64   // the revision asked for; 0 if it is the view's own
 	strict bool    // a znode that the caller may not read refuses the walk, rather than being left out
-	steps  stepper // made by stepperOf
+	steps  stepper // made by View.stepper
 
 	code     Code
 	aclCache aclCache // neighbours mostly share an access list
@@ -96,11 +96,11 @@ func (rd *rangeRead) mayRead(v *treeVersion) Code {
 	}
 	if m := rd.view.m; m.level >= command.LevelLastACL {
 		newest, _ := m.tree.AtOrTombstone(m.tree.Get(v.Key()), rd.view.seq)
-		if code := rd.listAllows(cmp.Or(lastOfLife(m, newest, v.Seq(), v.Record.czxid), v).Record.acl); code != OK {
+		if code := rd.listAllows(cmp.Or(m.lastOfLife(newest, v.Seq(), v.Record.czxid), v).Record.acl); code != OK {
 			return code
 		}
 	}
-	if list := latestList(rd.view, v.Key()); list != nil {
+	if list := rd.view.latestList(v.Key()); list != nil {
 		return rd.listAllows(list)
 	}
 	return OK
@@ -109,7 +109,7 @@ func (rd *rangeRead) mayRead(v *treeVersion) Code {
 // latestList returns the access list that a znode has in a view. For a deleted znode it is the last one, because
 // deleting a secret must give nobody the right to read it. Below feature level 6 it is nil then. The caller has found
 // an older version at or above the floor, so all members still have the newest one.
-func latestList(v View, path string) *accessList {
+func (v View) latestList(path string) *accessList {
 	newest, _ := v.m.tree.AtOrTombstone(v.m.tree.Get(path), v.seq)
 	if newest == nil || newest.Deleted() && v.m.level < command.LevelEdits {
 		return nil
@@ -123,13 +123,13 @@ func (rd *rangeRead) listAllows(acl *accessList) Code {
 }
 
 // seqAt returns the sequence number at which a request for a revision reads. For 0 or less it is that of the view.
-func seqAt(v View, rev int64, s span) (uint64, Code) {
+func (v View) seqAt(rev int64, s span) (uint64, Code) {
 	switch {
 	case rev > v.revision:
 		return 0, FutureRevision
 	case rev <= 0 || rev == v.revision:
 		return v.seq, OK
-	case rev < floorOf(v.m, s):
+	case rev < v.m.floorOf(s):
 		return 0, Compacted
 	case v.m.mount.coversSpan(s):
 		return min(v.seq, v.m.tree.SeqAt(rev)), OK
@@ -139,7 +139,7 @@ func seqAt(v View, rev int64, s span) (uint64, Code) {
 }
 
 // floorOf returns the lowest revision at which the keys of a span can be read.
-func floorOf(m *Machine, s span) int64 {
+func (m *Machine) floorOf(s span) int64 {
 	if m.mount.coversSpan(s) {
 		return m.treeHistory.floor
 	}
@@ -148,16 +148,16 @@ func floorOf(m *Machine, s span) int64 {
 
 // fetch answers a Range that its caller may make. res is empty; the memory of its KVs is reused. read is how much it
 // has gone through: see stepper.
-func fetch(v View, c *command.Caller, r *command.Range, res *RangeResult) (read int, code Code) {
+func (v View) fetch(c *command.Caller, r *command.Range, res *RangeResult) (read int, code Code) {
 	s := spanOf(r.Key, r.End)
-	seq, code := seqAt(v, r.Revision, s)
+	seq, code := v.seqAt(r.Revision, s)
 	if code != OK {
 		return 0, code
 	}
 	if s.single && !v.m.inTree(s.from) {
-		return fetchKey(v, r, seq, res), OK
+		return v.fetchKey(r, seq, res), OK
 	}
-	rd := rangeRead{view: v, caller: c, seq: seq, strict: s.single, steps: stepperOf(v)}
+	rd := rangeRead{view: v, caller: c, seq: seq, strict: s.single, steps: v.stepper()}
 	if r.Revision > 0 && r.Revision != v.revision {
 		rd.rev = r.Revision
 	}
@@ -203,8 +203,8 @@ func (rd *rangeRead) gather(s span, rc *rangeCollector) (code Code) {
 }
 
 // fetchKey answers a Range of one plain key, the most frequent request.
-func fetchKey(v View, r *command.Range, seq uint64, res *RangeResult) (read int) {
-	p := stepperOf(v)
+func (v View) fetchKey(r *command.Range, seq uint64, res *RangeResult) (read int) {
+	p := v.stepper()
 	found := keyAt(v.m.plain, r.Key, seq, &p)
 	if found == nil {
 		return p.scanned

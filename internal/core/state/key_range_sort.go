@@ -106,7 +106,7 @@ func (rc *rangeCollector) betweenSteps() {
 
 // sortAside is sort while the machine may run.
 func (rc *rangeCollector) sortAside() {
-	p := stepperOf(rc.view)
+	p := rc.view.stepper()
 	rc.view.Aside(func() { rc.sort(&p) })
 }
 

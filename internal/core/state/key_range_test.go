@@ -218,7 +218,7 @@ func TestCompactionTakesTheRestOfARead(t *testing.T) {
 			settings := zkSettings()
 			settings.TreeHistory = 1000
 			s := newStoreWith(t, settings)
-			SetBounds(s.m, Bounds{StepKeys: 4})
+			s.m.SetBounds(Bounds{StepKeys: 4})
 			write := func(value string) {
 				for i := range 10 {
 					s.put(fmt.Sprintf("%s%d=%s", prefix, i, value))
@@ -288,7 +288,7 @@ func TestPages(t *testing.T) {
 				s.want(OK, &command.SetACL{Path: "/other", ACL: []command.ACL{acl(command.PermRead, "digest", "a:b")}, Version: -1})
 			}
 			s.delete(key(0))
-			SetBounds(s.m, Bounds{StepKeys: step})
+			s.m.SetBounds(Bounds{StepKeys: step})
 			r := command.Range{Key: name, End: mountAt(name).end, Limit: page, Revision: s.m.View().Revision()}
 			left, writes := int64(keys-1), 0
 			for more := true; more; {

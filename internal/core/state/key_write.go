@@ -64,7 +64,7 @@ func (m *Machine) deleteRange(c *command.DeleteRange) (Code, any) {
 	if m.spanInTree(s) {
 		return m.deleteNodeKeys(c, s)
 	}
-	if res := deletePrepared(m, Deletion{Key: c.Key, End: c.End, PrevKV: c.PrevKV}); res != nil {
+	if res := m.deletePrepared(Deletion{Key: c.Key, End: c.End, PrevKV: c.PrevKV}); res != nil {
 		return OK, res
 	}
 	res := &DeleteRangeResult{}

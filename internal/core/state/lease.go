@@ -189,7 +189,7 @@ func (m *Machine) settleLinks() {
 			continue
 		}
 		if k.attached && l.cleared != nil {
-			l.cleared = stillCleared(m, l.cleared, k)
+			l.cleared = m.stillCleared(l.cleared, k)
 		}
 		switch {
 		case k.node && k.attached:

@@ -1,14 +1,12 @@
 package state
 
-import (
-	"github.com/okapi-kv/okapi/internal/core/command"
-)
+import "github.com/okapi-kv/okapi/internal/core/command"
 
 // endLease ends a session or lease. It deletes its plain keys and then its znodes, each in the order of names. The
 // lease itself ends with the command, so that readers in between find it as it was.
 func (m *Machine) endLease(l *lease) {
 	m.cmd.endedLease = l
-	if deletePrepared(m, Deletion{Lease: l.id}) == nil {
+	if m.deletePrepared(Deletion{Lease: l.id}) == nil {
 		m.deleteKeys(sorted(l.keys, &m.steps))
 	}
 	for _, path := range sorted(l.nodes, &m.steps) {
@@ -24,7 +22,7 @@ func (m *Machine) leaseRevoke(c *command.LeaseRevoke) (Code, any) {
 	if l == nil {
 		return LeaseNotFound, nil
 	}
-	if code := mayDeleteNodes(m, l); code != OK {
+	if code := m.mayDeleteNodes(l); code != OK {
 		return code, nil
 	}
 	m.endLease(l)
@@ -33,12 +31,12 @@ func (m *Machine) leaseRevoke(c *command.LeaseRevoke) (Code, any) {
 
 // mayDeleteNodes says whether the access lists let the caller delete the znodes of a lease, as if it did so one by one.
 // Below feature level 4 they are not checked. Roles were checked before, for all keys: see rights.lease.
-func mayDeleteNodes(m *Machine, l *lease) Code {
+func (m *Machine) mayDeleteNodes(l *lease) Code {
 	if m.level < command.LevelCommandBounds {
 		return OK
 	}
 	for path := range l.nodes { // in any order: one that is refused refuses all
-		if code := mayDo(m, m.node(ParentOf(path)).acl, command.PermDelete); code != OK {
+		if code := m.mayDo(m.node(ParentOf(path)).acl, command.PermDelete); code != OK {
 			return code
 		}
 		m.steps.step(0)

@@ -23,7 +23,7 @@ func TestListLeases(t *testing.T) {
 	w.must(OK, etcd, &command.LeaseGrant{ID: 9, TTL: 60})
 	w.must(OK, etcd, &command.Put{Key: "/zk/l", Lease: 9})
 	w.must(OK, etcd, &command.Put{Key: "plain", Lease: 9})
-	got := ListLeases(w.m.View())
+	got := w.m.View().ListLeases()
 	slices.SortFunc(got, func(a, b Lease) int { return int(a.ID - b.ID) })
 	want := []Lease{
 		{ID: 1, TTL: 10, TTLMS: 10_000, Generation: 1, Session: true}, {ID: 2, TTL: 10, TTLMS: 10_000, Generation: 1, Session: true, Ephemerals: 3},
@@ -33,7 +33,7 @@ func TestListLeases(t *testing.T) {
 		t.Error(diff)
 	}
 	v := w.m.View()
-	if n := Ephemerals(v); n != 4 {
+	if n := v.EphemeralCount(); n != 4 {
 		t.Errorf("%d ephemerals, want 4", n)
 	}
 	for _, l := range want {
@@ -49,10 +49,10 @@ func TestListLeases(t *testing.T) {
 		return all
 	}
 	e, l := []Owned{{2, "/e0", true}, {2, "/e1", true}, {2, "/e2", true}}, []Owned{{9, "/l", true}, {9, "plain", false}}
-	same(t, "what ends with a session", inOrder(OwnedBy(v, 2)), e)
-	same(t, "what ends with a lease", inOrder(OwnedBy(v, 9)), l)
-	same(t, "what ends with none", OwnedBy(v, 10), nil)
-	same(t, "what ends with any", inOrder(AllOwned(v)), append(e, l...))
+	same(t, "what ends with a session", inOrder(v.OwnedBy(2)), e)
+	same(t, "what ends with a lease", inOrder(v.OwnedBy(9)), l)
+	same(t, "what ends with none", v.OwnedBy(10), nil)
+	same(t, "what ends with any", inOrder(v.AllOwned()), append(e, l...))
 }
 
 // TestCallerInSession: an etcd client that acts in a session keeps what access lists allow it.
@@ -80,10 +80,10 @@ func TestCallerInSession(t *testing.T) {
 		{"without a session", command.Caller{Protocol: command.Etcd}, 0, command.Caller{Protocol: command.ZooKeeper}},
 		{"in one that is over", command.Caller{Protocol: command.Etcd}, 9, command.Caller{Protocol: command.ZooKeeper, Session: 9}},
 	} {
-		same(t, c.name, CallerInSession(v, &c.caller, c.session), c.want)
+		same(t, c.name, v.CallerInSession(&c.caller, c.session), c.want)
 	}
 	same(t, "identities of the caller", len(ids), 1)
-	s.must(OK, CallerInSession(v, &command.Caller{}, 1), newNode("/c"))
+	s.must(OK, v.CallerInSession(&command.Caller{}, 1), newNode("/c"))
 }
 
 // TestLongSessionReads: a reader of all sessions, and of the ephemerals of one, lets the machine run after every 256.
@@ -102,11 +102,11 @@ func TestLongSessionReads(t *testing.T) {
 		opened++
 		w.open(int64(1_000_000 + opened))
 	}
-	if got := Ephemerals(v); got != n || yields < 4 {
+	if got := v.EphemeralCount(); got != n || yields < 4 {
 		t.Errorf("%d ephemerals after %d yields", got, yields)
 	}
 	yields = 0
-	if got := len(ListLeases(v)); got < n+1 || got > n+1+opened || yields < 4 {
+	if got := len(v.ListLeases()); got < n+1 || got > n+1+opened || yields < 4 {
 		t.Errorf("%d leases after %d yields", got, yields)
 	}
 	v, yields = w.m.View(), 0
@@ -169,7 +169,7 @@ func TestSessionsComeBack(t *testing.T) {
 		}
 	}
 	seen := map[int64]int{}
-	for _, l := range ListLeases(v) {
+	for _, l := range v.ListLeases() {
 		seen[l.ID]++
 	}
 	for id := int64(2); id <= n; id += 2 {

@@ -30,7 +30,7 @@ func (m *Machine) openSession(c *command.OpenSession) (Code, any) {
 // openWith creates the session of its first command. Until then only one member knew the session, and has already
 // answered the client. It returns nil if the command is not the first one, or if the id is taken. Below feature level
 // 7, only OpenSession creates sessions.
-func openWith(m *Machine, c *command.Caller) *lease {
+func (m *Machine) openWith(c *command.Caller) *lease {
 	if m.level < command.LevelClickHouse || c.Sequence != 1 || m.leases.get(c.Session) != nil {
 		return nil
 	}

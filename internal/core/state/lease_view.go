@@ -11,9 +11,9 @@ import (
 // between steps. So what begins or ends meanwhile may be missing there or not.
 
 // GrantedLeases returns the ids of all etcd leases, in no order.
-func GrantedLeases(v View) []int64 {
-	ids := make([]int64, 0, Count(v).Leases)
-	p := stepperOf(v)
+func (v View) GrantedLeases() []int64 {
+	ids := make([]int64, 0, v.Count().Leases)
+	p := v.stepper()
 	for id, l := range v.m.leases.byID { // in any order: the caller sorts
 		if l.kind == leaseGranted {
 			ids = append(ids, id)
@@ -26,15 +26,15 @@ func GrantedLeases(v View) []int64 {
 // KeysOfLease is View.LeaseKeys for a lease that may have very many keys. Call it after MayReadLeases has passed the
 // caller. The keys are in no order. Znodes that the caller may not read are left out, and so are such keys that were
 // attached since that check.
-func KeysOfLease(v View, c *command.Caller, id int64) []string {
+func (v View) KeysOfLease(c *command.Caller, id int64) []string {
 	l := v.m.leases.get(id)
-	r, code := rightsAt(v, c)
+	r, code := v.rightsAt(c)
 	if l == nil || code != OK {
 		return nil
 	}
 	mayRead := func(key string) bool { return r.root || r.keys(accessRead, key, "") == OK }
 	keys := make([]string, 0, len(l.keys)+len(l.nodes))
-	p := stepperOf(v)
+	p := v.stepper()
 	for key := range l.keys { // in any order: the caller sorts
 		if mayRead(key) {
 			keys = append(keys, key)

@@ -11,7 +11,7 @@ import (
 func TestLeaseReads(t *testing.T) {
 	s := newStore(t)
 	v := s.m.View()
-	if got := GrantedLeases(v); len(got) > 0 || Count(v).Leases != 0 || KeysOfLease(v, &command.Caller{}, 7) != nil {
+	if got := v.GrantedLeases(); len(got) > 0 || v.Count().Leases != 0 || v.KeysOfLease(&command.Caller{}, 7) != nil {
 		t.Errorf("an empty store has leases %v", got) // but a session
 	}
 	for _, id := range []int64{7, -3, 8} {
@@ -21,10 +21,10 @@ func TestLeaseReads(t *testing.T) {
 		s.ok(&command.Put{Key: key, Lease: 7})
 	}
 	v = s.m.View()
-	same(t, "leases", slices.Sorted(slices.Values(GrantedLeases(v))), []int64{-3, 7, 8})
-	same(t, "count", Count(v).Leases, 3)
+	same(t, "leases", slices.Sorted(slices.Values(v.GrantedLeases())), []int64{-3, 7, 8})
+	same(t, "count", v.Count().Leases, 3)
 	for _, id := range []int64{7, 8, 1, 99} {
-		same(t, fmt.Sprintf("keys of %d", id), slices.Sorted(slices.Values(KeysOfLease(v, &command.Caller{}, id))), v.LeaseKeys(id))
+		same(t, fmt.Sprintf("keys of %d", id), slices.Sorted(slices.Values(v.KeysOfLease(&command.Caller{}, id))), v.LeaseKeys(id))
 	}
 }
 
@@ -44,7 +44,7 @@ func TestLongLeaseReads(t *testing.T) {
 		s.ok(&command.LeaseGrant{ID: int64(1000_000 + yields), TTL: 10})
 		s.ok(&command.Put{Key: fmt.Sprintf("l%04d", yields), Lease: -1})
 	}
-	if got := GrantedLeases(v); len(got) < n+1 || yields < 4 {
+	if got := v.GrantedLeases(); len(got) < n+1 || yields < 4 {
 		t.Errorf("%d leases with %d yields", len(got), yields)
 	}
 	yields = 0
@@ -55,7 +55,7 @@ func TestLongLeaseReads(t *testing.T) {
 			once()
 		}
 	}
-	if got := KeysOfLease(v, &command.Caller{}, -1); len(got) < stepKeys || yields != 1 {
+	if got := v.KeysOfLease(&command.Caller{}, -1); len(got) < stepKeys || yields != 1 {
 		t.Errorf("%d keys with %d yields", len(got), yields)
 	}
 	if _, ok := s.m.View().Lease(-1); ok {
@@ -73,7 +73,7 @@ func TestLeaseHidesNodes(t *testing.T) {
 	s.want(OK, withFlags("/open", command.FlagEphemeral))
 	for user, want := range map[string][]string{"": {"/zk/open"}, "ann": {"/zk/hidden", "/zk/open"}} {
 		who := command.Caller{Protocol: command.Etcd, User: user}
-		same(t, fmt.Sprintf("what %q learns", user), slices.Sorted(slices.Values(KeysOfLease(s.m.View(), &who, 1))), want)
+		same(t, fmt.Sprintf("what %q learns", user), slices.Sorted(slices.Values(s.m.View().KeysOfLease(&who, 1))), want)
 	}
 }
 
@@ -83,7 +83,7 @@ func TestLeaseOfNoKeys(t *testing.T) {
 	settings.TreePrefix = ""
 	s := newStoreWith(t, settings)
 	s.want(OK, withFlags("/e", command.FlagEphemeral))
-	same(t, "keys", len(KeysOfLease(s.m.View(), &command.Caller{}, 1))+len(s.m.View().LeaseKeys(1)), 0)
+	same(t, "keys", len(s.m.View().KeysOfLease(&command.Caller{}, 1))+len(s.m.View().LeaseKeys(1)), 0)
 }
 
 // TestLeaseHidesKeysThatCome: a key that is put while a long list of keys is made is only in the list if the caller may
@@ -93,7 +93,7 @@ func TestLeaseHidesKeysThatCome(t *testing.T) {
 	tom, root := s.as("tom"), s.as(rootName)
 	s.must(OK, tom, &command.LeaseGrant{ID: 7, TTL: 10})
 	s.must(OK, tom, &command.Put{Key: "b", Lease: 7})
-	SetBounds(s.m, Bounds{StepKeys: 1})
+	s.m.SetBounds(Bounds{StepKeys: 1})
 	v := s.m.View()
 	v.Yield = func() {
 		for i := range 100 { // a few of them at least are met
@@ -101,9 +101,9 @@ func TestLeaseHidesKeysThatCome(t *testing.T) {
 		}
 		v.Yield = nil
 	}
-	if code := MayReadLeases(s.m.View(), &tom, 7); code != OK {
+	if code := s.m.View().MayReadLeases(&tom, 7); code != OK {
 		t.Fatal(code)
 	}
-	same(t, "keys told to tom", KeysOfLease(v, &tom, 7), []string{"b"})
-	same(t, "keys told to root", len(KeysOfLease(s.m.View(), &root, 7)), 101)
+	same(t, "keys told to tom", v.KeysOfLease(&tom, 7), []string{"b"})
+	same(t, "keys told to root", len(s.m.View().KeysOfLease(&root, 7)), 101)
 }

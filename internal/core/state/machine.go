@@ -222,6 +222,6 @@ func newMachine(seed uint64) *Machine {
 		tables:      tables{auth: newAuth(), level: command.LevelFirst},
 	}
 	m.head.m, m.steps.bounds = m, &m.bounds
-	SetBounds(m, Bounds{})
+	m.SetBounds(Bounds{})
 	return m
 }

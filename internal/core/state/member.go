@@ -240,8 +240,8 @@ func ownTexts(list []string) []string {
 }
 
 // changeMembers applies a change of members, as the leader has decided.
-func changeMembers(m *Machine, c *command.ChangeMembers) (Code, any) {
-	if code := mayReconfigure(m, m.cmd.caller, c.Since); code != OK {
+func (m *Machine) changeMembers(c *command.ChangeMembers) (Code, any) {
+	if code := m.mayReconfigure(m.cmd.caller, c.Since); code != OK {
 		return code, nil
 	}
 	switch c.Verdict {
@@ -251,9 +251,9 @@ func changeMembers(m *Machine, c *command.ChangeMembers) (Code, any) {
 		if code != OK {
 			return code, nil
 		}
-		updateConfigNode(m, next)
+		m.updateConfigNode(next)
 		m.members = next
-		followChange(m)
+		m.followChange()
 		return OK, nil
 	case command.QuorumAtRisk:
 		return QuorumAtRisk, nil
@@ -266,7 +266,7 @@ func changeMembers(m *Machine, c *command.ChangeMembers) (Code, any) {
 }
 
 // publishMember stores what a member says about itself.
-func publishMember(m *Machine, c *command.PublishMember) (Code, any) {
+func (m *Machine) publishMember(c *command.PublishMember) (Code, any) {
 	member, known := m.members.ByID(c.ID)
 	if !known {
 		return MemberNotFound, nil
@@ -276,13 +276,13 @@ func publishMember(m *Machine, c *command.PublishMember) (Code, any) {
 		member.Elections = cmp.Or(c.Elections, member.Elections)
 	}
 	next := m.members.with(member)
-	updateConfigNode(m, next)
+	m.updateConfigNode(next)
 	m.members = next
 	return OK, nil
 }
 
 // renumber changes the number of the only member. Other members would have the old one in their files.
-func renumber(m *Machine, c *command.Renumber) Code {
+func (m *Machine) renumber(c *command.Renumber) Code {
 	member, known := m.members.ByID(c.ID)
 	switch {
 	case m.level < command.LevelClusterID:
@@ -294,27 +294,27 @@ func renumber(m *Machine, c *command.Renumber) Code {
 	}
 	member.Number = c.Number
 	next := m.members.with(member)
-	updateConfigNode(m, next)
+	m.updateConfigNode(next)
 	m.members = next
 	return OK
 }
 
 // assignNumbers makes next the members. It has their numbers.
-func assignNumbers(m *Machine, next Membership) {
+func (m *Machine) assignNumbers(next Membership) {
 	if len(next.Members) > 1 { // one that has always been alone is not listed in /zookeeper/config
-		updateConfigNode(m, next)
+		m.updateConfigNode(next)
 	}
 	m.members = next
 }
 
 // WouldChange says whether the machine would apply a change of members if it were the next command.
-func WouldChange(v View, caller *command.Caller, c *command.ChangeMembers) bool {
+func (v View) WouldChange(caller *command.Caller, c *command.ChangeMembers) bool {
 	_, code := v.m.members.Change(c)
-	return v.m.bootstrapped && c.Verdict == command.Proceed && code == OK && mayReconfigure(v.m, caller, c.Since) == OK
+	return v.m.bootstrapped && c.Verdict == command.Proceed && code == OK && v.m.mayReconfigure(caller, c.Since) == OK
 }
 
 // Members returns the members of the cluster.
-func Members(v View) Membership { return v.m.members }
+func (v View) Members() Membership { return v.m.members }
 
 // digestMembers hashes the members of the cluster.
 func digestMembers(ms Membership) uint64 {

@@ -53,7 +53,7 @@ func firstConfig(ms Membership, zxid int64) []byte {
 
 // updateConfigNode writes the znode again if the lines of the next members differ from those of the present ones. The
 // znode's own version stays.
-func updateConfigNode(m *Machine, next Membership) {
+func (m *Machine) updateConfigNode(next Membership) {
 	lines := configLines(next)
 	if lines == configLines(m.members) || !next.isNumbered() {
 		return
@@ -69,7 +69,7 @@ func updateConfigNode(m *Machine, next Membership) {
 
 // mayReconfigure says whether a caller may change the members now. A ZooKeeper client needs the right to write to the
 // znode, an etcd user the role root.
-func mayReconfigure(m *Machine, c *command.Caller, since uint64) Code {
+func (m *Machine) mayReconfigure(c *command.Caller, since uint64) Code {
 	config := m.node(configPath)
 	switch {
 	case since != 0 && since != uint64(config.mzxid)+1:
@@ -82,8 +82,8 @@ func mayReconfigure(m *Machine, c *command.Caller, since uint64) Code {
 
 // MembersForChange returns the members for a ZooKeeper client that wants to change them, and the Since for its change.
 // The code says whether the client may. It is QuorumAtRisk as long as the members have no numbers.
-func MembersForChange(v View, c *command.Caller) (ms Membership, since uint64, code Code) {
-	code = mayReconfigure(v.m, c, 0)
+func (v View) MembersForChange(c *command.Caller) (ms Membership, since uint64, code Code) {
+	code = v.m.mayReconfigure(c, 0)
 	if code == OK && !v.m.members.isNumbered() {
 		code = QuorumAtRisk
 	}

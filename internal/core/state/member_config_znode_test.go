@@ -54,10 +54,10 @@ func TestConfig(t *testing.T) {
 	want("when one tells where clients reach it", "server.1=a:1:0:participant\nserver.2=[::1]:2:0:observer;b:2181\n", before+2)
 
 	late.Since += 2
-	if _, since, code := MembersForChange(s.m.View(), &anybody); since != late.Since || code != NoAuth {
+	if _, since, code := s.m.View().MembersForChange(&anybody); since != late.Since || code != NoAuth {
 		t.Errorf("anybody may change the members since %x: %v, want %x", since, code, late.Since)
 	}
-	if ms, since, code := MembersForChange(s.m.View(), &super); since != late.Since || code != OK || len(ms.Members) != 2 {
+	if ms, since, code := s.m.View().MembersForChange(&super); since != late.Since || code != OK || len(ms.Members) != 2 {
 		t.Errorf("the superuser may change %d members since %x: %v, want %x", len(ms.Members), since, code, late.Since)
 	}
 	try(OK, internal, late)
@@ -89,14 +89,14 @@ func TestLevelNumbersMembers(t *testing.T) {
 		t.Errorf("config %q, zxid %d after %d, snapshot of format %d", config(), s.m.zxid, zxid, format)
 	}
 	sameState(t, "loaded", reload(t, s.m), s.m)
-	if _, _, code := MembersForChange(s.m.View(), &command.Caller{}); code != QuorumAtRisk {
+	if _, _, code := s.m.View().MembersForChange(&command.Caller{}); code != QuorumAtRisk {
 		t.Errorf("a reconfig may begin: %v", code)
 	}
 
 	s.ok(&command.SetLevel{Level: command.LevelUsers})
 	same(t, "config", config(), fmt.Sprintf("server.1=c:1:0:participant\nserver.2=a:1:0:participant\nserver.3=b:1:0:participant\nversion=%x", zxid+1))
 	same(t, "add again", change(command.MemberChange{Action: command.AddMember, ID: 7, PeerURLs: []string{"http://d:1"}}), OK)
-	if added, _ := Members(s.m.View()).ByID(7); added.Number != 4 {
+	if added, _ := s.m.View().Members().ByID(7); added.Number != 4 {
 		t.Errorf("the next member has number %d, want 4", added.Number)
 	}
 	s.audit()

@@ -30,7 +30,7 @@ func (d *Declaration) Value(which command.Setting) (value int64, named bool) {
 }
 
 // DeclarationOf returns what a member has declared; false if it has declared nothing yet.
-func DeclarationOf(v View, member uint64) (Declaration, bool) {
+func (v View) DeclarationOf(member uint64) (Declaration, bool) {
 	i, known := findDeclaration(v.m.declared, member)
 	if !known {
 		return Declaration{}, false
@@ -44,7 +44,7 @@ func findDeclaration(all []Declaration, member uint64) (int, bool) {
 
 // declare stores what a member declares, and applies what the members now agree on. Below feature level 5, snapshots
 // cannot hold it.
-func declare(m *Machine, c *command.Declare) (Code, any) {
+func (m *Machine) declare(c *command.Declare) (Code, any) {
 	if m.level < command.LevelDeclarations {
 		return BadArguments, nil
 	}
@@ -63,15 +63,15 @@ func declare(m *Machine, c *command.Declare) (Code, any) {
 	if len(last.Servers) > 0 && len(next.Servers) > 0 {
 		m.declared[i].Requested = last.Requested || !asksForSame(m.members, last.Servers, next.Servers)
 	}
-	makePlan(m)
+	m.makePlan()
 	if !known || !slices.Equal(last.Settings, next.Settings) {
-		adoptSettings(m)
+		m.adoptSettings()
 	}
 	return OK, nil
 }
 
 // dropDeclarations drops the declarations of members that were removed.
-func dropDeclarations(m *Machine) {
+func (m *Machine) dropDeclarations() {
 	gone := func(d Declaration) bool { _, stays := m.members.find(d.Member); return !stays }
 	if slices.ContainsFunc(m.declared, gone) {
 		m.declared = slices.DeleteFunc(slices.Clone(m.declared), gone)
@@ -80,7 +80,7 @@ func dropDeclarations(m *Machine) {
 
 // digestDeclared hashes what the members have declared, and the plan. It is 0 if there is neither, as below feature
 // level 5.
-func digestDeclared(m *Machine) uint64 {
+func (m *Machine) digestDeclared() uint64 {
 	if len(m.declared) == 0 && len(m.plan) == 0 {
 		return 0
 	}

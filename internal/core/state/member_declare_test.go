@@ -88,7 +88,7 @@ func TestSettingsFollowMembers(t *testing.T) {
 	if got := s.m.settings.QuotaBytes; got != 8000 {
 		t.Errorf("the quota is %d when the only voter names 8000", got)
 	}
-	if _, known := DeclarationOf(s.m.View(), 2); known {
+	if _, known := s.m.View().DeclarationOf(2); known {
 		t.Error("what a removed member declared is still there")
 	}
 	s.must(OK, command.Caller{}, judged(command.MemberChange{Action: command.SetRole, ID: 3, Role: command.Voter}))

@@ -20,14 +20,14 @@ import (
 
 // Plan returns the servers that the cluster will have, by number; nil if there is no plan. The list must not be
 // changed.
-func Plan(v View) []command.Server { return v.m.plan }
+func (v View) Plan() []command.Server { return v.m.plan }
 
 // MatchesServers says whether the members are the servers of a list. Their addresses do not matter.
-func MatchesServers(v View, list []command.Server) bool { return isFulfilled(v.m.members, list) }
+func (v View) MatchesServers(list []command.Server) bool { return isFulfilled(v.m.members, list) }
 
 // PlannedReplacement returns the number of the server that the plan has at the address of a member, if that is another
 // server; 0 if there is none.
-func PlannedReplacement(v View, member uint64) (number uint64) {
+func (v View) PlannedReplacement(member uint64) (number uint64) {
 	m, _ := v.m.members.ByID(member)
 	for _, s := range v.m.plan {
 		if _, known := v.m.members.byNumber(s.Number); !known && slices.ContainsFunc(s.PeerURLs, func(u string) bool { return slices.Contains(m.PeerURLs, u) }) {
@@ -47,7 +47,7 @@ func PlannedReplacement(v View, member uint64) (number uint64) {
 //
 // After each change, call NextChanges again. With the Since of MembersForChange, a change is refused if another client
 // was faster.
-func NextChanges(v View) []command.MemberChange {
+func (v View) NextChanges() []command.MemberChange {
 	m := v.m
 	if len(m.plan) == 0 {
 		return nil
@@ -142,8 +142,8 @@ func (w *planDiff) minScope() addressScope {
 }
 
 // makePlan checks whether a majority of the voters requests the same list, and whether the plan is fulfilled.
-func makePlan(m *Machine) {
-	if asked := majorityList(m); asked != nil {
+func (m *Machine) makePlan() {
+	if asked := m.majorityList(); asked != nil {
 		m.plan = asked
 	}
 	if m.plan != nil && !isFulfilled(m.members, m.plan) {
@@ -151,11 +151,11 @@ func makePlan(m *Machine) {
 	}
 	m.plan = nil
 	settle := func(d *Declaration) bool { return d.Requested && isFulfilled(m.members, d.Servers) }
-	stopAsking(m, settle)
+	m.stopAsking(settle)
 }
 
 // majorityList returns the list that a majority of the voters requests; nil if there is none.
-func majorityList(m *Machine) []command.Server {
+func (m *Machine) majorityList() []command.Server {
 	voters := m.members.Voters()
 	var lists [][]command.Server
 	for i := range m.declared {
@@ -179,18 +179,18 @@ func majorityList(m *Machine) []command.Server {
 
 // followChange updates the declarations and the plan after a change of members. A change by okapi itself belongs to the
 // plan, or does not conflict with it. A change by a client ends the plan.
-func followChange(m *Machine) {
-	dropDeclarations(m)
+func (m *Machine) followChange() {
+	m.dropDeclarations()
 	if m.cmd.caller.Protocol != command.Internal {
 		m.plan = nil
-		stopAsking(m, func(d *Declaration) bool { return d.Requested })
+		m.stopAsking(func(d *Declaration) bool { return d.Requested })
 	}
-	makePlan(m)
-	adoptSettings(m)
+	m.makePlan()
+	m.adoptSettings()
 }
 
 // stopAsking ends the requests of some members' lists.
-func stopAsking(m *Machine, which func(d *Declaration) bool) {
+func (m *Machine) stopAsking(which func(d *Declaration) bool) {
 	changed := false
 	for i := range m.declared {
 		if which(&m.declared[i]) {
@@ -306,7 +306,7 @@ func isMixedUp(ms Membership, list []command.Server) bool {
 }
 
 // IsMixedUp says whether a list has a member at the address of another one. Such a list is ignored.
-func IsMixedUp(v View, list []command.Server) bool { return isMixedUp(v.m.members, list) }
+func (v View) IsMixedUp(list []command.Server) bool { return isMixedUp(v.m.members, list) }
 
 // ownServers copies a list that belongs to an entry.
 func ownServers(list []command.Server) []command.Server {

@@ -38,7 +38,7 @@ func (s *store) lists(id uint64, lines ...string) {
 // carryOut makes the first of the next changes until there is none, and returns them.
 func (s *store) carryOut() (made []string) {
 	s.t.Helper()
-	for next := NextChanges(s.m.View()); len(next) > 0; next = NextChanges(s.m.View()) {
+	for next := s.m.View().NextChanges(); len(next) > 0; next = s.m.View().NextChanges() {
 		c := next[0]
 		if len(made) > 20 {
 			s.t.Fatalf("it does not end: %q", made)
@@ -65,7 +65,7 @@ func asked(t testing.TB, lines ...string) *store {
 		s.lists(id+1, "1=zk1", "2=zk2", "3=zk3")
 	}
 	s.lists(1, lines...)
-	if plan := Plan(s.m.View()); plan != nil {
+	if plan := s.m.View().Plan(); plan != nil {
 		t.Fatalf("one of three members asks, and the plan is %+v", plan)
 	}
 	s.lists(2, lines...)
@@ -94,9 +94,9 @@ func TestPlan(t *testing.T) {
 		}},
 	} {
 		s := asked(t, strings.Split(c.list, ",")...)
-		same(t, c.name+": a snapshot of the plan", Plan(reload(t, s.m).View()), Plan(s.m.View()))
+		same(t, c.name+": a snapshot of the plan", reload(t, s.m).View().Plan(), s.m.View().Plan())
 		same(t, c.name, s.carryOut(), c.want)
-		if plan := Plan(s.m.View()); c.want != nil && plan != nil {
+		if plan := s.m.View().Plan(); c.want != nil && plan != nil {
 			t.Errorf("%s: the plan stays: %+v", c.name, plan)
 		}
 		auditMachine(t, s.m)
@@ -116,7 +116,7 @@ func TestPlanOnOneMachine(t *testing.T) {
 
 // TestPlanNeedsVoters: the request of an observer does not count, nor does a list without a voter.
 func TestPlanNeedsVoters(t *testing.T) {
-	same(t, "the plan without a voter", Plan(asked(t, "1=zk1 observer", "2=zk2 observer", "3=zk3 observer").m.View()), nil)
+	same(t, "the plan without a voter", asked(t, "1=zk1 observer", "2=zk2 observer", "3=zk3 observer").m.View().Plan(), nil)
 	list := []string{"1=zk1", "2=zk2 observer", "3=zk3 observer"}
 	s := ensembleOf(t, listOf(append(list, "4=zk4")...))
 	for id := range uint64(4) {
@@ -125,9 +125,9 @@ func TestPlanNeedsVoters(t *testing.T) {
 	for id := range uint64(3) {
 		s.lists(id+1, append(list, "4=zk4", "5=zk5")...)
 	}
-	same(t, "the plan of one voter and two observers", Plan(s.m.View()), nil)
+	same(t, "the plan of one voter and two observers", s.m.View().Plan(), nil)
 	s.lists(4, append(list, "4=zk4", "5=zk5")...)
-	same(t, "the servers that both voters want", len(Plan(s.m.View())), 5)
+	same(t, "the servers that both voters want", len(s.m.View().Plan()), 5)
 }
 
 func TestScopeOfAddresses(t *testing.T) {
@@ -146,7 +146,7 @@ func TestScopeOfAddresses(t *testing.T) {
 func TestPlannedReplacement(t *testing.T) {
 	s := asked(t, "1=zk1", "2=zk2", "4=zk3", "5=zk5")
 	for member, want := range map[uint64]uint64{1: 0, 2: 0, 3: 4, 9: 0} {
-		if got := PlannedReplacement(s.m.View(), member); got != want {
+		if got := s.m.View().PlannedReplacement(member); got != want {
 			t.Errorf("member %d is replaced by server %d, want %d", member, got, want)
 		}
 	}
@@ -156,7 +156,7 @@ func TestPlannedReplacement(t *testing.T) {
 func TestPlanLeavesAddresses(t *testing.T) {
 	s := asked(t, "1=zk1", "2=zk2", "3=zk9")
 	same(t, "changes", s.carryOut(), nil)
-	same(t, "the plan", Plan(s.m.View()), nil)
+	same(t, "the plan", s.m.View().Plan(), nil)
 	s.lists(1, "1=zk1", "2=zk8", "3=zk9", "4=zk4")
 	s.lists(3, "1=zk1", "2=zk2", "3=zk3", "4=zk4")
 	same(t, "changes", s.carryOut(), []string{"add 4 http://zk4:2888", "voter 4"})
@@ -167,7 +167,7 @@ func TestPlanOutlivesAMove(t *testing.T) {
 	s := asked(t, "1=zk1", "2=zk2", "3=zk3", "4=zk4")
 	m, _ := s.m.members.byNumber(3)
 	s.reconfigure(command.Caller{}, judged(command.MemberChange{Action: command.SetPeerURLs, ID: m.ID, PeerURLs: []string{"http://zk9:2888"}}))
-	same(t, "the servers of the plan", len(Plan(s.m.View())), 4)
+	same(t, "the servers of the plan", len(s.m.View().Plan()), 4)
 }
 
 // TestOwnAddressInLists: servers may write 0.0.0.0 or localhost for themselves. Their lists still count as equal, and
@@ -190,7 +190,7 @@ func TestListsThatAskForNothing(t *testing.T) {
 			s.lists(id+1, "1=zk1", "2=zk2")
 		}
 	}
-	same(t, "the plan after first lists", Plan(s.m.View()), nil)
+	same(t, "the plan after first lists", s.m.View().Plan(), nil)
 
 	byHand := judged(command.MemberChange{Action: command.AddMember, ID: 7, Number: 7, Role: command.Observer, PeerURLs: []string{"http://zk7:2888"}})
 	s = asked(t, "1=zk1", "2=zk2", "3=zk3", "4=zk4")
@@ -198,13 +198,13 @@ func TestListsThatAskForNothing(t *testing.T) {
 	for id := range uint64(2) {
 		s.lists(id+1, "1=zk1", "2=zk2", "3=zk3", "4=zk4")
 	}
-	same(t, "the plan after a change by hand", Plan(s.m.View()), nil)
+	same(t, "the plan after a change by hand", s.m.View().Plan(), nil)
 
 	s = asked(t, "1=zk1", "2=zk2", "3=zk3", "4=zk4")
 	s.lists(1, "1=zk1", "2=zk2", "3=zk3")
-	same(t, "the servers that the plan has when one has changed its mind", len(Plan(s.m.View())), 4)
+	same(t, "the servers that the plan has when one has changed its mind", len(s.m.View().Plan()), 4)
 	s.lists(2, "1=zk1", "2=zk2", "3=zk3")
-	same(t, "the plan when the majority has", Plan(s.m.View()), nil)
+	same(t, "the plan when the majority has", s.m.View().Plan(), nil)
 }
 
 // TestPlanArrives: from any members to any list, each next change is possible, a majority of the planned voters votes
@@ -222,7 +222,7 @@ func TestPlanArrives(t *testing.T) {
 		}
 		least := min(len(s.m.members.Voters()), planned/2+1)
 		for s.m.plan != nil {
-			next := NextChanges(s.m.View())
+			next := s.m.View().NextChanges()
 			if len(next) == 0 {
 				break
 			}
@@ -276,7 +276,7 @@ func TestNewAddressesUndoNothing(t *testing.T) {
 		}
 		s.must(OK, command.Caller{}, &command.Declare{ID: id, Servers: list})
 	}
-	same(t, "the plan", Plan(s.m.View()), nil)
+	same(t, "the plan", s.m.View().Plan(), nil)
 	s.lists(1, "1=zk1", "2=zk2", "3=zk8", "7=zk7")
 	s.lists(2, "1=zk1", "2=zk2", "3=zk8", "7=zk7")
 	same(t, "changes when the removed one is to be elsewhere", s.carryOut(), []string{"add 3 http://zk8:2888", "voter 3"})

@@ -22,7 +22,7 @@ func TestPublishMember(t *testing.T) {
 	before := s.m.View()
 	s.must(OK, internal, &command.PublishMember{ID: 9, Name: "n9", ClientURLs: []string{"http://b:1", "http://a:1"}})
 	s.must(MemberNotFound, internal, &command.PublishMember{ID: 3, Name: "n3"})
-	held := Members(s.m.View())
+	held := s.m.View().Members()
 	urls := []string{"http://c:1"}
 	s.must(OK, internal, &command.PublishMember{ID: 9, Name: "nine", ClientURLs: urls})
 	urls[0] = "changed: the entry's, not ours"
@@ -30,7 +30,7 @@ func TestPublishMember(t *testing.T) {
 	same(t, "members that a reader holds", held.Members, []Member{
 		n2, {ID: 9, Name: "n9", PeerURLs: []string{"http://p9:1"}, ClientURLs: []string{"http://b:1", "http://a:1"}},
 	})
-	same(t, "members", Members(s.m.View()).Members, []Member{
+	same(t, "members", s.m.View().Members().Members, []Member{
 		n2, {ID: 9, Name: "nine", PeerURLs: []string{"http://p9:1"}, ClientURLs: []string{"http://c:1"}},
 	})
 	if v := s.m.View(); v.Revision() != before.Revision() || v.Zxid() != before.Zxid() {
@@ -46,7 +46,7 @@ func judged(changes ...command.MemberChange) *command.ChangeMembers {
 // reconfigure applies a change of members. Raft changes its own configuration if WouldChange says so before, so the two
 // must agree.
 func (s *store) reconfigure(c command.Caller, change *command.ChangeMembers) Result {
-	would := WouldChange(s.m.View(), &c, change)
+	would := s.m.View().WouldChange(&c, change)
 	r := s.apply(c, change)
 	if would != (r.Code == OK) {
 		s.t.Fatalf("%+v ends with %v, but it was said before that it would be made: %v", change, r.Code, would)
@@ -94,7 +94,7 @@ func TestChangeMembers(t *testing.T) {
 		{MemberNotFound, judged(remove(9))},
 		{OK, judged(command.MemberChange{Action: command.SetPeerURLs, ID: 2, PeerURLs: []string{"http://p2:1", "http://p2:2"}})},
 	} {
-		before := Members(s.m.View())
+		before := s.m.View().Members()
 		r := s.reconfigure(internal, c.change)
 		if r.Code != c.want {
 			t.Errorf("change %d: %v, want %v", i, r.Code, c.want)
@@ -103,10 +103,10 @@ func TestChangeMembers(t *testing.T) {
 			t.Errorf("change %d: detail %q, want the entries that are missing", i, r.Detail)
 		}
 		if c.want != OK {
-			same(t, "members after a refusal", Members(s.m.View()), before)
+			same(t, "members after a refusal", s.m.View().Members(), before)
 		}
 	}
-	same(t, "members", Members(s.m.View()), Membership{
+	same(t, "members", s.m.View().Members(), Membership{
 		Members: []Member{
 			{ID: 2, Name: "n2", PeerURLs: []string{"http://p2:1", "http://p2:2"}},
 			{ID: 4, PeerURLs: []string{"http://p4:1"}},
@@ -114,14 +114,14 @@ func TestChangeMembers(t *testing.T) {
 		},
 		Removed: []uint64{9},
 	})
-	same(t, "voters", Members(s.m.View()).Voters(), []uint64{2, 4})
-	same(t, "learners", Members(s.m.View()).Learners(), []uint64{5})
+	same(t, "voters", s.m.View().Members().Voters(), []uint64{2, 4})
+	same(t, "learners", s.m.View().Members().Learners(), []uint64{5})
 	s.must(OK, internal, &command.SetLevel{Level: command.LevelLongHistory})
 	s.must(OK, internal, &command.SetLevel{Level: command.LevelUsers})
 	n := reload(t, s.m)
 	sameState(t, "loaded", n, s.m)
-	same(t, "members after a load", Members(n.View()), Members(s.m.View()))
-	same(t, "level after a load", Level(n.View()), uint64(3))
+	same(t, "members after a load", n.View().Members(), s.m.View().Members())
+	same(t, "level after a load", n.View().Level(), uint64(3))
 }
 
 // Clusters of different members are different states.
@@ -148,7 +148,7 @@ func TestDigestOfMembers(t *testing.T) {
 func TestFoundersGetNames(t *testing.T) {
 	m := NewCluster(1, []Member{{ID: 9, PeerURLs: []string{"http://p9:1"}}, {ID: 2, PeerURLs: []string{"http://p2:1"}}})
 	m.Apply(next(m, command.Proposal{Command: &command.Bootstrap{Founders: []command.Founder{{ID: 9, Number: 1, Name: "n9"}, {ID: 2, Number: 2, Name: "n2"}, {ID: 5, Number: 3}}}}), &Output{}, nil)
-	same(t, "members", Members(m.View()).Members, []Member{
+	same(t, "members", m.View().Members().Members, []Member{
 		{ID: 2, Number: 2, Name: "n2", PeerURLs: []string{"http://p2:1"}}, {ID: 9, Number: 1, Name: "n9", PeerURLs: []string{"http://p9:1"}},
 	})
 	same(t, "config", string(m.node(configPath).data), "server.1=p9:1:0:participant\nserver.2=p2:1:0:participant\nversion=100000001")

@@ -39,7 +39,7 @@ func sizeNode(path string, z *znode) int64 {
 
 // sizeSuperseded is what an old version of a znode adds to the history. It leaves out the data if the next version
 // shares it. Below feature level 4, a version that does not change the key always counts as if it shared data and path.
-func sizeSuperseded(m *Machine, path string, old, next *znode, asKey bool) int64 {
+func (m *Machine) sizeSuperseded(path string, old, next *znode, asKey bool) int64 {
 	switch {
 	case m.level < command.LevelCommandBounds && !asKey:
 		return recordBytes
@@ -59,7 +59,7 @@ func sizeACL(entries []command.ACL) (size int64) {
 
 // countList counts that an access list replaces that of a live znode. The history keeps the old one, unless they are
 // equal.
-func countList(m *Machine, old, next *accessList) {
+func (m *Machine) countList(old, next *accessList) {
 	m.aclExcess += next.excess - old.excess
 	if m.level >= command.LevelCommandBounds && next.digest != old.digest {
 		m.treeHistory.total += old.excess
@@ -114,7 +114,7 @@ func (m *Machine) checkTreeQuota(bytes int) Code {
 }
 
 // checkListQuota says whether the tree may grow by an access list and a number of other bytes.
-func checkListQuota(m *Machine, acl *accessList, bytes int) Code {
+func (m *Machine) checkListQuota(acl *accessList, bytes int) Code {
 	if m.level < command.LevelCommandBounds || acl.excess == 0 {
 		return OK
 	}

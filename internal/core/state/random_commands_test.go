@@ -353,7 +353,7 @@ func reload(t failer, m *Machine) *Machine {
 	if err != nil {
 		t.Fatalf("load: %v", err)
 	}
-	SetBounds(n, BoundsOf(m.View()))
+	n.SetBounds(m.View().Bounds())
 	return n
 }
 
@@ -385,7 +385,7 @@ func TestRandomCommands(t *testing.T) {
 	proptest.Check(t, func(t *rapid.T) {
 		d := beginAnyhow(t, randomSettings(t))
 		m := d.m
-		SetBounds(m, d.bounds())
+		m.SetBounds(d.bounds())
 		for i := range rapid.IntRange(1, 40).Draw(t, "entries") {
 			old := m.View()
 			var before []any
@@ -432,7 +432,7 @@ func TestRollback(t *testing.T) {
 	proptest.Check(t, func(t *rapid.T) {
 		d := beginAnyhow(t, randomSettings(t))
 		m := d.m
-		SetBounds(m, d.bounds())
+		m.SetBounds(d.bounds())
 		d.run(15)
 		p := d.proposal()
 		if _, is := p.Command.(*command.Compact); is {
@@ -465,7 +465,7 @@ func TestSnapshotGoesOn(t *testing.T) {
 	proptest.Check(t, func(t *rapid.T) {
 		d := beginAnyhow(t, randomSettings(t))
 		m := d.m
-		SetBounds(m, d.bounds())
+		m.SetBounds(d.bounds())
 		var out, twinOut Output
 		twin := reload(t, m)
 		for range rapid.IntRange(1, 40).Draw(t, "entries") {
@@ -519,8 +519,8 @@ func sameHistory(t failer, got, want *Machine) {
 			if d := cmp.Diff(w, g); d != "" || gotCode != wantCode {
 				t.Fatalf("revision %d: %v, want %v (-want +got):\n%s", rev, gotCode, wantCode, d)
 			}
-			gotRead, _ := fetch(got.View(), &command.Caller{}, &r, &RangeResult{})
-			if wantRead, _ := fetch(want.View(), &command.Caller{}, &r, &RangeResult{}); gotRead != wantRead {
+			gotRead, _ := got.View().fetch(&command.Caller{}, &r, &RangeResult{})
+			if wantRead, _ := want.View().fetch(&command.Caller{}, &r, &RangeResult{}); gotRead != wantRead {
 				t.Fatalf("revision %d: went through %d, want %d: txns are refused by it", rev, gotRead, wantRead)
 			}
 		}

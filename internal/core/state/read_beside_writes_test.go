@@ -83,7 +83,7 @@ func TestReadsBesideWrites(t *testing.T) {
 	settings.TreeHistory = 1000
 	w := &writing{newStoreWith(t, settings), rand.New(rand.NewPCG(effort.Seed(), 1)), 120}
 	c, found := etcdCaller(), 0
-	SetBounds(w.m, Bounds{StepKeys: 5})
+	w.m.SetBounds(Bounds{StepKeys: 5})
 	step, stop := w.begin()
 	for range reads {
 		step()

@@ -19,12 +19,12 @@ func (m *Machine) bootstrap(c *command.Bootstrap) (Code, any) {
 	m.mount = mountAt(m.settings.TreePrefix)
 	m.bootstrapped = true
 	m.treeHistory.floor = min(m.treeHistory.floor, m.treeStamp()) // an import can store it as a revision only
-	nameFounders(m, c.Founders)
+	m.nameFounders(c.Founders)
 	return OK, nil
 }
 
 // nameFounders gives the members that founded the cluster their names and numbers.
-func nameFounders(m *Machine, founders []command.Founder) {
+func (m *Machine) nameFounders(founders []command.Founder) {
 	next := m.members
 	next.Members = slices.Clone(next.Members)
 	for _, f := range founders {
@@ -33,13 +33,13 @@ func nameFounders(m *Machine, founders []command.Founder) {
 			next = next.put(member)
 		}
 	}
-	assignNumbers(m, next)
+	m.assignNumbers(next)
 }
 
 // adoptSettings applies the values that the voters agree on. They agree on a setting if all that name a value name the
 // same one. As long as a voter has declared nothing, it might name another value, so nothing changes. There is one
 // exception: access lists are checked as soon as one voter wants it.
-func adoptSettings(m *Machine) {
+func (m *Machine) adoptSettings() {
 	voters := m.members.Voters()
 	for which := command.SettingTreeHistory; which < command.SettingsEnd; which++ {
 		var named []int64
@@ -54,15 +54,15 @@ func adoptSettings(m *Machine) {
 		}
 		switch {
 		case which == command.SettingSkipACL && slices.Contains(named, 0):
-			changeSetting(m, which, 0)
+			m.changeSetting(which, 0)
 		case len(named) == 1 && !undeclared:
-			changeSetting(m, which, named[0])
+			m.changeSetting(which, named[0])
 		}
 	}
 }
 
 // changeSetting gives a setting a value. If a higher quota makes room for plain keys, the NOSPACE alarm ends.
-func changeSetting(m *Machine, which command.Setting, value int64) {
+func (m *Machine) changeSetting(which command.Setting, value int64) {
 	former := m.settings.QuotaBytes
 	which.Set(&m.settings, value)
 	q := m.settings.QuotaBytes

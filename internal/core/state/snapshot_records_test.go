@@ -91,7 +91,7 @@ func TestLoadMembers(t *testing.T) {
 		t.Errorf("the member is %+v", m)
 	}
 	written := snapshot(t, s.m)
-	same(t, "members after a load", Members(reload(t, s.m).View()), s.m.members)
+	same(t, "members after a load", reload(t, s.m).View().Members(), s.m.members)
 	got, err := LoadMembers(&tape{kinds: written.kinds[:1], data: written.data[:1]})
 	if same(t, "members alone", got, s.m.members); err != nil {
 		t.Error(err)

@@ -35,7 +35,7 @@ var ErrLongHistory = errors.New("a key has more than 1 GiB of history, which old
 func (m *Machine) Export(v View, w Sink) error {
 	invariant.Assert(m.out == nil && v.m == m && v.seq == m.seq && v.index == m.index,
 		"a snapshot begins between two entries, at the newest view")
-	x := &export{view: v, sink: w, format: formatOf(m)}
+	x := &export{view: v, sink: w, format: m.formatOf()}
 	x.steps = stepper{bounds: &m.bounds, yield: x.flush}
 	plain := spaceFormat[value]{
 		kind: recordPlain, floor: m.plain.Floor(), data: valueData, bits: plainBits, write: (*encoder).value,
@@ -59,7 +59,7 @@ func (m *Machine) Export(v View, w Sink) error {
 }
 
 // formatOf returns the lowest format that can hold the state, so that all members can read it.
-func formatOf(m *Machine) uint64 {
+func (m *Machine) formatOf() uint64 {
 	switch {
 	case m.level >= command.LevelEpochEnds:
 		return formatEpochEnds
@@ -84,8 +84,8 @@ func formatOf(m *Machine) uint64 {
 	}
 }
 
-// FormatOf returns the format that a snapshot of the view has. Every program reads formats 3 and 4.
-func FormatOf(v View) uint64 { return formatOf(v.m) }
+// Format returns the format that a snapshot of the view has. Every program reads formats 3 and 4.
+func (v View) Format() uint64 { return v.m.formatOf() }
 
 // export is an unfinished Export.
 type export struct {

@@ -15,7 +15,7 @@ func hotStore(t *testing.T, level uint64) *store {
 	t.Helper()
 	s := newStore(t)
 	s.raise(level)
-	SetBounds(s.m, Bounds{StepKeys: 16, StepBytes: 2000, RecordBytes: 1000})
+	s.m.SetBounds(Bounds{StepKeys: 16, StepBytes: 2000, RecordBytes: 1000})
 	s.want(OK, &command.Create{Path: "/p", Data: []byte(strings.Repeat("p", 500)), ACL: openList(), TTL: command.NoTTL})
 	for i := range 100 {
 		s.ok(&command.Put{Key: "hot", Value: []byte(strings.Repeat(fmt.Sprint(i%10), 300))})

@@ -30,15 +30,15 @@ const (
 )
 
 // SetBounds sets the bounds of a machine. Nobody else may use the machine meanwhile.
-func SetBounds(m *Machine, b Bounds) {
+func (m *Machine) SetBounds(b Bounds) {
 	m.bounds = Bounds{
 		StepKeys: cmp.Or(b.StepKeys, stepKeys), StepBytes: cmp.Or(b.StepBytes, stepBytes), RecordBytes: cmp.Or(b.RecordBytes, recordLimit),
 		TxnResultBytes: cmp.Or(b.TxnResultBytes, keptBytes), LargeKeys: cmp.Or(b.LargeKeys, largeKeys),
 	}
 }
 
-// BoundsOf returns the bounds of the machine of a view.
-func BoundsOf(v View) Bounds { return v.m.bounds }
+// Bounds returns the bounds of the machine of a view.
+func (v View) Bounds() Bounds { return v.m.bounds }
 
 // stepper divides long work into steps. Between two steps others may run, and change what an iteration goes over. So
 // code that iterates checks due. If a step is over, it ends the iteration, calls yieldIfDue, and begins another
@@ -53,8 +53,8 @@ type stepper struct {
 	scanned int
 }
 
-// stepperOf returns the steps of a reader.
-func stepperOf(v View) stepper { return stepper{bounds: &v.m.bounds, yield: v.Yield} }
+// stepper returns the steps of a reader.
+func (v View) stepper() stepper { return stepper{bounds: &v.m.bounds, yield: v.Yield} }
 
 // count notes that a key or version was visited, and how many bytes of it were hashed or encoded.
 func (p *stepper) count(bytes int) {
@@ -87,7 +87,7 @@ const copiedAtOnce = 1024
 // runtime cannot interrupt. While the garbage collector runs, that takes 0.2 s for a million pointers. If the collector
 // has to stop all goroutines meanwhile, they all wait for the copy.
 func grown[T any](v View, list []T, n int) []T {
-	longer, p := make([]T, 0, len(list)+n), stepperOf(v)
+	longer, p := make([]T, 0, len(list)+n), v.stepper()
 	for piece := range slices.Chunk(list, copiedAtOnce) {
 		longer = append(longer, piece...)
 		p.keys += len(piece)

@@ -25,13 +25,13 @@ func TestStepsEndByBytes(t *testing.T) {
 		for i := range puts {
 			s.ok(puts[i].Command)
 		}
-		SetBounds(s.m, Bounds{StepBytes: 1000})
+		s.m.SetBounds(Bounds{StepBytes: 1000})
 		rests := 0
 		rest := func() { rests++ }
 		if work == nil {
 			v := s.m.View()
 			v.Yield = rest
-			HashKV(v, 0)
+			v.HashKV(0)
 		} else {
 			s.index++
 			s.m.Apply(&Entry{Index: s.index, Term: 1, Batch: command.Batch{Proposals: work}}, &s.out, rest)
@@ -50,7 +50,7 @@ func TestSortsAndUndoingRest(t *testing.T) {
 	for i := range keys {
 		s.ok(&command.Put{Key: fmt.Sprintf("k%02d", i*37%keys), Lease: 7})
 	}
-	SetBounds(s.m, Bounds{StepKeys: 8})
+	s.m.SetBounds(Bounds{StepKeys: 8})
 	rests := 0
 	v := s.m.View()
 	v.Yield = func() { rests++ }

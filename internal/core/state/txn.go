@@ -9,7 +9,7 @@ import (
 
 // txn applies an etcd Txn that writes.
 func (m *Machine) txn(t *command.Txn) (Code, any) {
-	m.cmd.returnable = returnable(m)
+	m.cmd.returnable = m.returnable()
 	before := m.txnView()
 	run := txnRun{before: before, machine: m, caller: m.cmd.caller, steps: &m.steps}
 	res, code := run.do(t)
@@ -90,7 +90,7 @@ func (r *txnRun) check(t *command.Txn) Code {
 		var code Code
 		switch op := op.(type) {
 		case *command.Range:
-			code = checkRevision(r.before, op)
+			code = r.before.checkRevision(op)
 		case *command.Txn:
 			code = r.check(op)
 		case *command.Put:
@@ -114,13 +114,13 @@ func (r *txnRun) check(t *command.Txn) Code {
 
 // checkRevision checks the revision of a Range within a txn. Outside of a txn, a negative revision means now. Here it
 // is compared with the floor, as in etcd.
-func checkRevision(v View, r *command.Range) Code {
+func (v View) checkRevision(r *command.Range) Code {
 	switch {
 	case r.Revision == 0:
 		return OK
 	case r.Revision > v.revision:
 		return FutureRevision
-	case r.Revision < floorOf(v.m, spanOf(r.Key, r.End)):
+	case r.Revision < v.m.floorOf(spanOf(r.Key, r.End)):
 		return Compacted
 	default:
 		return OK
@@ -204,7 +204,7 @@ func (r *txnRun) fetch(op *command.Range) (body any, code Code) {
 		return nil, code
 	}
 	res := &RangeResult{}
-	read, code := fetch(r.view(), r.caller, op, res)
+	read, code := r.view().fetch(r.caller, op, res)
 	if code != OK {
 		return nil, code
 	}
@@ -217,7 +217,7 @@ func (r *txnRun) fetch(op *command.Range) (body any, code Code) {
 		r.steps.step(0)
 	}
 	if r.machine != nil {
-		keepResult(r.machine, res, taken)
+		r.machine.keepResult(res, taken)
 	}
 	return res, OK
 }
@@ -239,7 +239,7 @@ func (r *txnRun) holds(cp *command.Compare) (bool, Code) {
 	if code := r.checkScanned(); code != OK {
 		return false, code
 	}
-	rd := rangeRead{view: r.before, caller: r.caller, seq: r.before.seq, strict: true, steps: stepperOf(r.before)}
+	rd := rangeRead{view: r.before, caller: r.caller, seq: r.before.seq, strict: true, steps: r.before.stepper()}
 	found, compared, ok := 0, 0, true
 	code := rd.each(spanOf(cp.Key, cp.End), func(row row) bool {
 		found++

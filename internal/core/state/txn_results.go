@@ -15,7 +15,7 @@ const keptBytes = 512 << 20
 const fewBytes = 64 << 10
 
 // returnable returns how much of what it reads a txn may return. Below the limit, that is as much as it may read.
-func returnable(m *Machine) int {
+func (m *Machine) returnable() int {
 	switch {
 	case !m.cmd.wanted:
 		return 0
@@ -27,7 +27,7 @@ func returnable(m *Machine) int {
 }
 
 // keepResult keeps what a range in a txn has found, if it may be returned. bytes is its size.
-func keepResult(m *Machine, found *RangeResult, bytes int) {
+func (m *Machine) keepResult(found *RangeResult, bytes int) {
 	if bytes > m.cmd.returnable {
 		found.KVs, m.cmd.dropped = nil, true
 		return

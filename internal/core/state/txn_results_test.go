@@ -39,7 +39,7 @@ func TestUnheardTxnsReturnNothing(t *testing.T) {
 // txns.
 func TestTxnsOfEntryReturnSoMuch(t *testing.T) {
 	s := newStore(t)
-	SetBounds(s.m, Bounds{TxnResultBytes: 1})
+	s.m.SetBounds(Bounds{TxnResultBytes: 1})
 	const few = fewBytes / (keyValueBytes + len("a"))
 	path := "/zk/" + strings.Repeat("n", fewBytes)
 	s.put("a=1", path+"=")

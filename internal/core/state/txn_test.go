@@ -49,7 +49,7 @@ func TestCountsOfTxnHaveABound(t *testing.T) {
 	}
 	for name, read := range map[string]func(r *txnRun, key, end string) Code{"count": count, "compare": compare} {
 		for key, end := range map[string]string{"a": "d", "/zk/": "/zk0"} {
-			p := stepperOf(s.m.View())
+			p := s.m.View().stepper()
 			run := txnRun{before: s.m.View(), caller: &c, steps: &p, scanned: txnScanMax - 3*keyValueBytes}
 			same(t, name+" up to the bound", read(&run, key, end), OK)
 			same(t, name+" at the bound", read(&run, key, end), OK)

@@ -5,7 +5,7 @@ package state
 //
 // A member may give up such data for those of others. So each write leaves a trace here, also if its key was deleted
 // again.
-func IsUnused(v View) bool {
+func (v View) IsUnused() bool {
 	fresh := New(0)
 	for _, path := range []string{rootPath, systemPath, quotaPath, configPath} {
 		now, first := v.m.node(path), fresh.node(path)
@@ -13,6 +13,6 @@ func IsUnused(v View) bool {
 			return false
 		}
 	}
-	n := Count(v)
-	return v.revision == fresh.revision && n.Keys == 0 && n.Leases == 0 && n.Nodes == Count(fresh.View()).Nodes && v.m.auth.Revision == fresh.auth.Revision
+	n := v.Count()
+	return v.revision == fresh.revision && n.Keys == 0 && n.Leases == 0 && n.Nodes == fresh.View().Count().Nodes && v.m.auth.Revision == fresh.auth.Revision
 }

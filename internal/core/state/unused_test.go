@@ -20,7 +20,7 @@ func TestAnyWriteIsUse(t *testing.T) {
 	} {
 		for _, prefix := range []string{"", "/zk"} {
 			w := newWorld(t, command.Settings{TreePrefix: prefix, ExtendedTypes: true})
-			if !IsUnused(w.m.View()) {
+			if !w.m.View().IsUnused() {
 				t.Fatal("a session alone counts as use")
 			}
 			for _, one := range writes {
@@ -31,7 +31,7 @@ func TestAnyWriteIsUse(t *testing.T) {
 					w.want(OK, one)
 				}
 			}
-			if IsUnused(w.m.View()) {
+			if w.m.View().IsUnused() {
 				t.Errorf("%s, with the tree at %q: it is still unused", name, prefix)
 			}
 		}

@@ -91,26 +91,26 @@ func (v View) Settings() (command.Settings, bool) { return v.m.settings, v.m.boo
 // is that of the view, whatever revision was read. After a refusal, ignore res.
 func (v View) Range(c *command.Caller, r *command.Range, res *RangeResult) Code {
 	*res = RangeResult{KVs: res.KVs[:0]}
-	if code := authorizeRead(v, c, r); code != OK {
+	if code := v.authorizeRead(c, r); code != OK {
 		return code
 	}
-	if readsIncomplete(&v, c, r) {
+	if v.readsIncomplete(c, r) {
 		return Incomplete
 	}
-	_, code := fetch(v, c, r, res)
+	_, code := v.fetch(c, r, res)
 	return code
 }
 
 // Txn answers an etcd Txn whose operations are all Range, or again such a Txn. For others it returns BadArguments: they
 // are commands, and go through the log.
 func (v View) Txn(c *command.Caller, t *command.Txn) (*TxnResult, Code) {
-	if code := authorizeRead(v, c, t); code != OK {
+	if code := v.authorizeRead(c, t); code != OK {
 		return nil, code
 	}
-	if readsIncomplete(&v, c, t) {
+	if v.readsIncomplete(c, t) {
 		return nil, Incomplete
 	}
-	p := stepperOf(v)
+	p := v.stepper()
 	run := txnRun{before: v, caller: c, steps: &p}
 	return run.do(t)
 }

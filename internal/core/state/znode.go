@@ -1,8 +1,6 @@
 package state
 
-import (
-	"github.com/okapi-kv/okapi/internal/core/command"
-)
+import "github.com/okapi-kv/okapi/internal/core/command"
 
 // Three functions change the set of znodes and their data, for both protocols: createZnode, setZnode and removeZnode.
 // They also update what follows from a change, so that no command can forget it: the parent's counters, the znodes that
@@ -14,11 +12,11 @@ import (
 func (m *Machine) setZnode(old *treeVersion, data []byte) {
 	z := old.Record
 	z.data, z.kind = data, explicitKind(z.kind)
-	rewriteZnode(m, old, z)
+	m.rewriteZnode(old, z)
 }
 
 // rewriteZnode is like setZnode, but may also change the kind and the access list.
-func rewriteZnode(m *Machine, old *treeVersion, z znode) {
+func (m *Machine) rewriteZnode(old *treeVersion, z znode) {
 	grown := int64(len(z.data)) - int64(len(old.Record.data))
 	z.version = nextVersion(z.version)
 	z.mzxid, z.mtime = m.cmd.zxid, m.cmd.clock.now
@@ -50,7 +48,7 @@ func (m *Machine) removeZnode(path string) {
 func (m *Machine) sweepImplicit(path string) {
 	for {
 		z := m.node(path)
-		if z == nil || z.kind != implicit || z.children > 0 || tooDeep(m, path) {
+		if z == nil || z.kind != implicit || z.children > 0 || m.tooDeep(path) {
 			return
 		}
 		m.removeZnode(path)
@@ -105,7 +103,7 @@ func (m *Machine) mustRemove(c *command.Delete) Code {
 	if parent == nil {
 		return NoNode
 	}
-	if mayDo(m, parent.acl, command.PermDelete) != OK {
+	if m.mayDo(parent.acl, command.PermDelete) != OK {
 		return NoAuth
 	}
 	z := m.node(c.Path)
@@ -131,7 +129,7 @@ func (m *Machine) setData(c *command.SetData) (Code, any) {
 	switch {
 	case z == nil:
 		return NoNode, nil
-	case mayDo(m, z.acl, command.PermWrite) != OK:
+	case m.mayDo(z.acl, command.PermWrite) != OK:
 		return NoAuth, nil
 	case m.mayGrow(c.Path, c.Data, z) != OK:
 		return QuotaExceeded, nil
@@ -156,14 +154,14 @@ func (m *Machine) setACL(c *command.SetACL) (Code, any) {
 	switch {
 	case old == nil:
 		return NoNode, nil
-	case mayDo(m, old.acl, command.PermAdmin) != OK:
+	case m.mayDo(old.acl, command.PermAdmin) != OK:
 		return NoAuth, nil
 	case !versionFits(old.aversion, c.Version):
 		return BadVersion, nil
 	}
 	z := *old
 	z.acl = m.acls.intern(acl)
-	if code := checkListQuota(m, z.acl, 0); code != OK {
+	if code := m.checkListQuota(z.acl, 0); code != OK {
 		return code, nil
 	}
 	z.aversion = nextVersion(z.aversion)

@@ -11,7 +11,7 @@ import (
 
 // removeTree deletes a znode and everything below it, as single deletes would. It is no error if there is no such
 // znode.
-func removeTree(m *Machine, c *command.DeleteTree) Code {
+func (m *Machine) removeTree(c *command.DeleteTree) Code {
 	parentPath, ok := lexicalParent(c.Path)
 	if !ok || isSpecial(c.Path) || m.level < command.LevelClickHouse {
 		return BadArguments
@@ -20,7 +20,7 @@ func removeTree(m *Machine, c *command.DeleteTree) Code {
 	switch {
 	case parent == nil:
 		return OK
-	case mayDo(m, parent.acl, command.PermDelete) != OK:
+	case m.mayDo(parent.acl, command.PermDelete) != OK:
 		return NoAuth
 	case nodeOf(root) == nil:
 		return OK
@@ -36,7 +36,7 @@ func removeTree(m *Machine, c *command.DeleteTree) Code {
 		return NotEmpty
 	}
 	for _, path := range paths {
-		if z := m.node(path); z.children > 0 && mayDo(m, z.acl, command.PermDelete) != OK {
+		if z := m.node(path); z.children > 0 && m.mayDo(z.acl, command.PermDelete) != OK {
 			return NoAuth
 		}
 		m.steps.step(0)
@@ -54,7 +54,7 @@ func (m *Machine) check(c *command.Check) (Code, any) {
 		return BadArguments, nil
 	}
 	z := m.node(c.Path)
-	if z != nil && mayDo(m, z.acl, command.PermRead) != OK {
+	if z != nil && m.mayDo(z.acl, command.PermRead) != OK {
 		return NoAuth, nil
 	}
 	return checkNode(z, c), nil
@@ -106,7 +106,7 @@ func (v View) EachChild(c *command.Caller, path string, fn func(name string, sta
 	if code != OK {
 		return Stat{}, code
 	}
-	if p := stepperOf(v); z.children > 0 {
+	if p := v.stepper(); z.children > 0 {
 		v.m.walkChildren(rootIfEmpty(path), v.seq, func(child string, z *znode) bool {
 			if !v.m.aclAllows(c, z.acl, command.PermRead) {
 				code = NoAuth
@@ -125,7 +125,7 @@ func (v View) EachBelow(c *command.Caller, path string, fn func(path string) boo
 	if _, code := v.readNode(c, path, command.PermRead); code != OK {
 		return code
 	}
-	p := stepperOf(v)
+	p := v.stepper()
 	for next, on := []string{rootIfEmpty(path)}, true; on && len(next) > 0; next = next[1:] {
 		v.m.walkChildren(next[0], v.seq, func(child string, z *znode) bool {
 			if !v.m.aclAllows(c, z.acl, command.PermRead) {

@@ -89,7 +89,7 @@ func (z *znode) hold(level uint64) { z.isHeld = z.kind == container && level >= 
 
 // UnheldContainer returns the index of an item that would end a container with a value, because the feature level is
 // too low to hold it. It returns -1 if there is none.
-func UnheldContainer(v View, c *command.Edit) int {
+func (v View) UnheldContainer(c *command.Edit) int {
 	if v.m.level >= command.LevelEpochEnds || v.m.isCopy() {
 		return -1
 	}
@@ -109,7 +109,7 @@ func UnheldContainer(v View, c *command.Edit) int {
 // Reapable returns commands for znodes that may be reaped at the given time, in milliseconds since the Unix epoch. It
 // returns at most limit of them, in no order. It calls Yield between steps. The commands are checked again when they
 // are applied.
-func Reapable(v View, now int64, limit int) []command.Reap {
+func (v View) Reapable(now int64, limit int) []command.Reap {
 	var found []command.Reap
 	if v.m.isCopy() {
 		return nil
@@ -149,7 +149,7 @@ func (m *Machine) reap(c *command.Reap) (Code, any) {
 }
 
 // AnyContainerOrTTL returns the path of a container or TTL node, or "" if there is none.
-func AnyContainerOrTTL(v View) string {
+func (v View) AnyContainerOrTTL() string {
 	for _, part := range &v.m.reapable.parts {
 		for path := range part { // in any order: it is an example
 			if z := v.m.node(path); z != nil && isReapable(z.kind) {

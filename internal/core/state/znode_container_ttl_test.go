@@ -70,7 +70,7 @@ func TestReapOthers(t *testing.T) {
 // reapable lists the paths of what may be reaped now.
 func (w *world) reapable() string {
 	var paths []string
-	for _, c := range Reapable(w.m.View(), w.now, 100) {
+	for _, c := range w.m.View().Reapable(w.now, 100) {
 		paths = append(paths, c.Path)
 		if z := w.m.node(c.Path); z.czxid != c.Czxid {
 			w.t.Fatalf("%s has czxid %d, the command %d", c.Path, z.czxid, c.Czxid)
@@ -115,12 +115,12 @@ func TestReapable(t *testing.T) {
 	w.want(OK, &command.Delete{Path: "/c/y", Version: -1})
 	w.m = reload(t, w.m)
 	want("/c")
-	if got := len(Reapable(w.m.View(), w.now, 0)); got != 0 {
+	if got := len(w.m.View().Reapable(w.now, 0)); got != 0 {
 		t.Errorf("%d commands, want none", got)
 	}
 	v, yields := w.m.View(), 0
 	v.Yield = func() { yields++ }
-	if Reapable(v, w.now, 9); yields != 2 {
+	if v.Reapable(w.now, 9); yields != 2 {
 		t.Errorf("others run %d times between 2 containers in different parts", yields)
 	}
 	w.want(OK, &command.Delete{Path: "/c", Version: -1})

@@ -148,14 +148,14 @@ func (m *Machine) create(c *command.Create) (Code, any) {
 	if parent == nil {
 		return NoNode, nil
 	}
-	if mayDo(m, parent.acl, command.PermCreate) != OK {
+	if m.mayDo(parent.acl, command.PermCreate) != OK {
 		return NoAuth, nil
 	}
 	path := c.Path
 	if mode.sequential {
 		path += sequenceName(parent.creates)
 	}
-	if validPath(path) != "" || tooDeep(m, path) {
+	if validPath(path) != "" || m.tooDeep(path) {
 		return BadArguments, nil
 	}
 	newest := m.tree.Get(path)
@@ -166,7 +166,7 @@ func (m *Machine) create(c *command.Create) (Code, any) {
 		return code, nil
 	}
 	z := znode{data: c.Data, acl: m.acls.intern(acl), kind: mode.kind}
-	if code := checkListQuota(m, z.acl, len(path)+len(c.Data)); code != OK {
+	if code := m.checkListQuota(z.acl, len(path)+len(c.Data)); code != OK {
 		return code, nil
 	}
 	switch mode.kind {

@@ -19,7 +19,7 @@ func TestLevelsHaveABound(t *testing.T) {
 	s.raise(command.LevelCommandBounds)
 	for _, cmd := range (ops{put("/zk"+old+"/e", ""), put("/zk/n"+last, ""), del("/zk/none")}) {
 		deep := DeepPuts(&command.Txn{Failure: []command.Command{cmd}})
-		code, reason := CheckLevels(s.m.View(), deep)
+		code, reason := s.m.View().CheckLevels(deep)
 		if _, is := cmd.(*command.Put); is != (code == InvalidPath) || is != strings.HasSuffix(reason, "…: path has more than 256 levels") {
 			t.Errorf("before it is proposed: %v, %q", code, reason)
 		}
@@ -34,7 +34,7 @@ func TestLevelsHaveABound(t *testing.T) {
 	s.put("/zk"+last+"/b=y", "/zk"+old+"=y", "/zk/n"+last[2:]+"=z")
 	if deep := DeepPuts(put("/zk"+old, "")); len(deep) != 1 {
 		t.Errorf("%d keys to look at", len(deep))
-	} else if code, reason := CheckLevels(s.m.View(), deep); code != OK {
+	} else if code, reason := s.m.View().CheckLevels(deep); code != OK {
 		t.Errorf("a put on a node that is there: %v, %s", code, reason)
 	}
 	if kv, _ := s.kv("/zk" + old); string(kv.Value) != "y" {
@@ -83,7 +83,7 @@ func TestDeepPutLooksAtLittle(t *testing.T) {
 	s := newStore(t)
 	s.make("/q")
 	s.quota("/q", "count=9")
-	SetBounds(s.m, Bounds{StepKeys: math.MaxInt, StepBytes: math.MaxInt})
+	s.m.SetBounds(Bounds{StepKeys: math.MaxInt, StepBytes: math.MaxInt})
 	before := s.m.steps.keys
 	s.put("/zk" + strings.Repeat("/a", levels) + "=x")
 	if looks := s.m.steps.keys - before; looks > 20*levels {

@@ -199,11 +199,11 @@ func (m *Machine) putNodeKey(c *command.Put) (Code, any) {
 
 // maySetKey checks a put on an existing znode.
 func (m *Machine) maySetKey(c *command.Put, path string, z *znode) Code {
-	if code := mayDo(m, z.acl, command.PermWrite); code != OK {
+	if code := m.mayDo(z.acl, command.PermWrite); code != OK {
 		return code
 	}
 	if c.PrevKV {
-		if code := mayDo(m, z.acl, command.PermRead); code != OK {
+		if code := m.mayDo(z.acl, command.PermRead); code != OK {
 			return code
 		}
 	}
@@ -219,10 +219,10 @@ const parentsMax = 16 << 20
 
 // createKey creates a znode and its missing parents.
 func (m *Machine) createKey(c *command.Put, path string, data []byte) Code {
-	nearestPath := nearestNode(m, ParentOf(path))
+	nearestPath := m.nearestNode(ParentOf(path))
 	ancestor, end := *m.node(nearestPath), len(strings.TrimSuffix(nearestPath, rootPath))
 	missing := levels(path[end:]) - 1
-	if code := mayDo(m, ancestor.acl, command.PermCreate); code != OK {
+	if code := m.mayDo(ancestor.acl, command.PermCreate); code != OK {
 		return code
 	}
 	switch {
@@ -233,7 +233,7 @@ func (m *Machine) createKey(c *command.Put, path string, data []byte) Code {
 	case c.Lease < 0:
 		return m.refuse(TreeConflict, c.Key, "id of the lease is negative")
 	}
-	if code := mayMakeParents(m, c.Key, path, missing); code != OK {
+	if code := m.mayMakeParents(c.Key, path, missing); code != OK {
 		return code
 	}
 	if code := m.checkNodesQuota(path, data, ancestor.acl, missing); code != OK {
@@ -253,8 +253,8 @@ func (m *Machine) createKey(c *command.Put, path string, data []byte) Code {
 }
 
 // mayMakeParents says whether a znode may be created where a number of parents are missing.
-func mayMakeParents(m *Machine, key, path string, missing int) Code {
-	if tooDeep(m, path) {
+func (m *Machine) mayMakeParents(key, path string, missing int) Code {
+	if m.tooDeep(path) {
 		return m.refuse(InvalidPath, key, deepReason)
 	}
 	m.cmd.parents += missing * (recordBytes + len(path))
@@ -294,7 +294,7 @@ func (m *Machine) deleteNodeKeys(c *command.DeleteRange, s span) (Code, any) {
 	}
 	res := &DeleteRangeResult{}
 	if c.PrevKV {
-		rd := rangeRead{view: m.txnView(), caller: m.cmd.caller, seq: m.seq, strict: true, steps: stepperOf(m.txnView())}
+		rd := rangeRead{view: m.txnView(), caller: m.cmd.caller, seq: m.seq, strict: true, steps: m.txnView().stepper()}
 		code := rd.each(s, func(r row) bool {
 			res.Prev = append(res.Prev, r.keyValue(m.mount.prefix, false))
 			return true
@@ -322,7 +322,7 @@ func (m *Machine) deleteNodeKeys(c *command.DeleteRange, s span) (Code, any) {
 
 // deleteNode deletes one znode. If it has children, the deletion is pending.
 func (m *Machine) deleteNode(path string) Code {
-	if code := mayDo(m, m.node(ParentOf(path)).acl, command.PermDelete); code != OK {
+	if code := m.mayDo(m.node(ParentOf(path)).acl, command.PermDelete); code != OK {
 		return code
 	}
 	if m.node(path).children == 0 {

@@ -30,7 +30,7 @@ func (m *Machine) multiOp(op command.Command) (Code, any) {
 	case *command.Delete:
 		return m.remove(op)
 	case *command.DeleteTree:
-		return removeTree(m, op), nil
+		return m.removeTree(op), nil
 	case *command.SetData:
 		return m.setData(op)
 	case *command.Check:

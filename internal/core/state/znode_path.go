@@ -42,7 +42,7 @@ const deepReason = "path has more than 256 levels"
 func levels(path string) int { return strings.Count(path, "/") }
 
 // tooDeep says that no znode may be created at a valid path, because it has too many levels.
-func tooDeep(m *Machine, path string) bool {
+func (m *Machine) tooDeep(path string) bool {
 	return m.level >= command.LevelCommandBounds && levels(path) > levelsMax
 }
 
@@ -65,7 +65,7 @@ func DeepPuts(c command.Command) (deep []*command.Put) {
 
 // CheckLevels refuses DeepPuts that would create a znode with too many levels, with a reason for the client. Call it
 // before the command is proposed: below feature level 4 the command would be applied, and block all clients for long.
-func CheckLevels(v View, deep []*command.Put) (code Code, reason string) {
+func (v View) CheckLevels(deep []*command.Put) (code Code, reason string) {
 	for _, p := range deep {
 		if !v.m.inTree(p.Key) {
 			continue
@@ -96,7 +96,7 @@ func partEnd(path string, i int) int {
 
 // nearestNode returns the path of the deepest znode at or above a path. Below a missing znode all others are missing
 // too, so a binary search finds it with few look-ups.
-func nearestNode(m *Machine, path string) string {
+func (m *Machine) nearestNode(path string) string {
 	if m.node(path) != nil {
 		return path // nearly always
 	}

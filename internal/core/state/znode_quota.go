@@ -36,7 +36,7 @@ const quotaDataMax = 256
 type quotaFields map[string]int64
 
 // readQuota returns the fields of a quota node.
-func readQuota(m *Machine, z *znode) quotaFields {
+func (m *Machine) readQuota(z *znode) quotaFields {
 	if m.level >= command.LevelCommandBounds && len(z.data) > quotaDataMax {
 		return parseQuota(z.data[:quotaDataMax])
 	}
@@ -90,7 +90,7 @@ func (m *Machine) quotaOf(path string) string {
 	if m.node(quotaPath).children == 0 {
 		return "" // nearly always
 	}
-	for home := nearestNode(m, quotaPath+path); home != quotaPath; home = ParentOf(home) {
+	for home := m.nearestNode(quotaPath + path); home != quotaPath; home = ParentOf(home) {
 		m.steps.count(len(home))
 		if m.node(home+"/"+limitsName) != nil {
 			return home[len(quotaPath):]
@@ -127,8 +127,8 @@ func (m *Machine) overHardLimit(path string, size, nodes int64) bool {
 	if stats == nil {
 		return false
 	}
-	limits := readQuota(m, m.node(quotaPath+q+"/"+limitsName))
-	used := readQuota(m, stats)
+	limits := m.readQuota(m.node(quotaPath + q + "/" + limitsName))
+	used := m.readQuota(stats)
 	over := func(limit string, used, change int64) bool {
 		hard := limits.get(limit)
 		return change != 0 && hard > -1 && used+change > hard
@@ -149,7 +149,7 @@ func (m *Machine) chargeQuota(path string, size, nodes int64) {
 	if stats == nil {
 		return // the limit was set by hand and has no statistics yet
 	}
-	f := readQuota(m, stats)
+	f := m.readQuota(stats)
 	f[quotaCount] = f.get(quotaCount) + nodes
 	f[quotaBytes] = f.get(quotaBytes) + size
 	m.rewriteStats(quotaPath+q+"/"+statsName, f)
@@ -163,22 +163,22 @@ func (m *Machine) quotaNodeCreated(path string) {
 	case m.level >= command.LevelCommandBounds:
 		m.cmd.stats = append(m.cmd.stats, path)
 	default:
-		countQuota(m, path)
+		m.countQuota(path)
 	}
 }
 
 // settleStats fills in the statistics that a command has created and not deleted again.
-func settleStats(m *Machine) {
+func (m *Machine) settleStats() {
 	slices.Sort(m.cmd.stats)
 	for _, path := range slices.Compact(m.cmd.stats) {
 		if m.node(path) != nil {
-			countQuota(m, path)
+			m.countQuota(path)
 		}
 	}
 }
 
 // countQuota fills in statistics by counting their subtree.
-func countQuota(m *Machine, path string) {
+func (m *Machine) countQuota(path string) {
 	subject := ParentOf(path)[len(quotaPath):]
 	if subject == "" {
 		subject = rootPath

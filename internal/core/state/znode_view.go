@@ -74,7 +74,7 @@ func (v View) ChildrenUnless(c *command.Caller, path string, known func(*Stat) b
 	if stat := z.stat(); known(&stat) {
 		return nil, stat, OK
 	}
-	names, p := make([]string, 0, z.children), stepperOf(v)
+	names, p := make([]string, 0, z.children), v.stepper()
 	if z.children > 0 {
 		v.m.walkChildren(rootIfEmpty(path), v.seq, func(child string, _ *znode) bool {
 			names = append(names, nameOf(child))
@@ -100,7 +100,7 @@ func (v View) ACL(c *command.Caller, path string) ([]command.ACL, Stat, Code) {
 
 // Allows says whether an access list, such as that of an Event, gives the caller any one of the permissions perm.
 func (v View) Allows(c *command.Caller, list []command.ACL, perm command.Permission) bool {
-	return allows(v.m, c, list, perm)
+	return v.m.allows(c, list, perm)
 }
 
 // AllowsAll says whether an access list lets the caller do everything.
@@ -127,7 +127,7 @@ func (v View) CountDescendants(c *command.Caller, path string) (int32, Code) {
 	if z.children == 0 {
 		return n, OK
 	}
-	p, below := stepperOf(v), mvcc.KeyRange{From: path + "/", To: path + "0"} // '0' follows '/'
+	p, below := v.stepper(), mvcc.KeyRange{From: path + "/", To: path + "0"} // '0' follows '/'
 	if path == rootPath {
 		below = mvcc.KeyRange{From: rootPath + "\x00"}
 	}
@@ -146,7 +146,7 @@ func (v View) CountDescendants(c *command.Caller, path string) (int32, Code) {
 // steps.
 func (v View) Ephemerals(session int64) []string {
 	var paths []string
-	p := stepperOf(v)
+	p := v.stepper()
 	add := func(path string) {
 		if z := v.znode(path); z != nil && z.kind == ephemeral && z.owner == session {
 			paths = append(paths, path)

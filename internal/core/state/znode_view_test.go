@@ -90,7 +90,7 @@ func TestTreeAt(t *testing.T) {
 func TestCountInBusyTree(t *testing.T) {
 	w := newWorld(t, zkSettings())
 	w.make("/p", "/p/a", "/p/a/b", "/q")
-	SetBounds(w.m, Bounds{StepKeys: 1})
+	w.m.SetBounds(Bounds{StepKeys: 1})
 	v := w.m.View()
 	for range 20 {
 		w.want(OK, &command.SetData{Path: "/q", Version: -1})

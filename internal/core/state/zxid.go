@@ -14,7 +14,7 @@ func (m *Machine) beginEntry(e *Entry) {
 	if e.Term > m.term {
 		m.term = e.Term
 		if !m.isCopy() {
-			beginEpoch(m, m.zxid>>32+1)
+			m.beginEpoch(m.zxid>>32 + 1)
 		}
 	}
 }
@@ -45,25 +45,25 @@ func (d *decoder) epochs() epochs {
 func LastOfEpoch(zxid int64) int64 { return zxid | math.MaxUint32 }
 
 // LastUnrecordedZxid returns the last zxid that an observer may have from before command.LevelEpochEnds.
-func LastUnrecordedZxid(v View) int64 { return v.m.epochs.unrecorded }
+func (v View) LastUnrecordedZxid() int64 { return v.m.epochs.unrecorded }
 
 // epochEndsMax limits epochs.ends.
 const epochEndsMax = 1000
 
-func beginEpoch(m *Machine, epoch int64) {
+func (m *Machine) beginEpoch(epoch int64) {
 	m.epochs.ends = append(m.epochs.ends[max(0, len(m.epochs.ends)-epochEndsMax):], m.zxid)
 	m.zxid = epoch << 32
 }
 
 // IsBeyondItsEpoch reports whether a zxid is in an epoch of this cluster, but after its last one there.
-func IsBeyondItsEpoch(v View, zxid int64) bool {
+func (v View) IsBeyondItsEpoch(zxid int64) bool {
 	isBeyond := func(end int64) bool { return zxid > end && zxid>>32 == end>>32 }
 	return isBeyond(v.Zxid()) || zxid>>32 >= epochsAhead && slices.ContainsFunc(v.m.epochs.ends, isBeyond)
 }
 
 // IsFromBeforeRestore reports whether an epoch was okapi's, and a restore or a forced new cluster has come since. It
 // misses that if the lost history has skipped epochs too.
-func IsFromBeforeRestore(v View, epoch int64) bool {
+func (v View) IsFromBeforeRestore(epoch int64) bool {
 	return len(v.m.following.Servers) == 0 && epoch >= epochsAhead && v.Zxid()>>32-epoch >= epochsAhead/2
 }
 

@@ -61,7 +61,7 @@ func TestReadDirectory(t *testing.T) {
 		t.Errorf("it is member %d of cluster %d; members (-want +got):\n%s", d.MemberID, d.ClusterID, diff)
 	}
 	v := d.Machine.View()
-	if n, users := state.Count(v), state.AuthOf(v); v.Revision() != 6 || v.CompactRevision() != 3 || n.Keys != 2 || n.Leases != 1 || !users.Enabled || len(users.Users) != 2 {
+	if n, users := v.Count(), v.Auth(); v.Revision() != 6 || v.CompactRevision() != 3 || n.Keys != 2 || n.Leases != 1 || !users.Enabled || len(users.Users) != 2 {
 		t.Errorf("revision %d, compacted at %d, %+v, %d users", v.Revision(), v.CompactRevision(), n, len(users.Users))
 	}
 	if !slices.Equal(database, content(t, Database(directory))) || !slices.Equal(content(t, log), content(t, strings.Replace(log, directory, stopped, 1))) {

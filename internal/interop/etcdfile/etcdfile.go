@@ -87,8 +87,8 @@ func Collect(v state.View) *Content {
 	for _, a := range v.Alarms() {
 		c.add(bucketAlarm, message(a.Member, uint64(a.Type)), nil)
 	}
-	c.members(state.Members(v))
-	c.auth(state.AuthOf(v))
+	c.members(v.Members())
+	c.auth(v.Auth())
 	c.rows = state.NewRows(v) // last: data without history must be from the time of the view
 	return c
 }

@@ -242,7 +242,7 @@ func TestUsersComeBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, want := state.AuthOf(restored.View()), state.AuthOf(m.View())
+	got, want := restored.View().Auth(), m.View().Auth()
 	unlike := cmpopts.IgnoreFields(state.User{}, "Since")
 	if diff := cmp.Diff(want.Users, got.Users, unlike); diff != "" || !got.Enabled || got.Revision != want.Revision {
 		t.Errorf("enabled %t, revision %d; users (-saved +restored):\n%s", got.Enabled, got.Revision, diff)
@@ -251,7 +251,7 @@ func TestUsersComeBack(t *testing.T) {
 		t.Errorf("roles (-saved +restored):\n%s", diff)
 	}
 	ask := func(user, key string) state.Code {
-		return state.MayWatch(restored.View(), &command.Caller{Protocol: command.Etcd, User: user, AuthRevision: math.MaxUint64}, key, "")
+		return restored.View().MayWatch(&command.Caller{Protocol: command.Etcd, User: user, AuthRevision: math.MaxUint64}, key, "")
 	}
 	if in, out, nobody := ask("ann", "/app/a"), ask("ann", "/b"), ask("", "/app/a"); in != state.OK || out != state.PermissionDenied || nobody == state.OK {
 		t.Errorf("ann reads her keys: %v; others: %v; nobody in particular reads them: %v", in, out, nobody)
@@ -266,7 +266,7 @@ func TestTokenKey(t *testing.T) {
 		&command.ChangeUser{Action: command.GrantRole, Name: "root", Role: "root"},
 		&command.SetAuth{Enabled: true, TokenKey: [command.TokenKeySize]byte{1}},
 	)
-	keys := map[[command.TokenKeySize]byte]string{{}: "none", state.AuthOf(m.View()).TokenKey: "that of the old cluster"}
+	keys := map[[command.TokenKeySize]byte]string{{}: "none", m.View().Auth().TokenKey: "that of the old cluster"}
 	for _, c := range []struct {
 		what string
 		drop string
@@ -288,7 +288,7 @@ func TestTokenKey(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			key := state.AuthOf(restored.View()).TokenKey
+			key := restored.View().Auth().TokenKey
 			if known := keys[key]; known != "" && known != c.what || known == "" && (seed > 0 || c.more == bucketMeta) {
 				t.Errorf("%s, member %d: the key is %x (%s)", c.what, seed, key, known)
 			}

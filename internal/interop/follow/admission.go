@@ -35,11 +35,11 @@ const ledServersMax = 255
 // its servers show when they return. So okapi need not have seen it run.
 func (f *Follower) Offer(ctx context.Context, id, accepted, offered int64) error {
 	return f.o.Records.update(ctx, func(v state.View, r *Record) error {
-		now := state.FollowingOf(v)
+		now := v.Following()
 		switch now.ReplacedAt = cmp.Or(r.ReplacedAt, now.ReplacedAt); {
-		case state.Level(v) < command.LevelFollowing: // A new cluster cannot check a zxid yet.
+		case v.Level() < command.LevelFollowing: // A new cluster cannot check a zxid yet.
 			return errors.New("the feature level is too low: all members must run")
-		case len(now.Servers) == 0 || state.Level(v) < command.LevelLedEpochs:
+		case len(now.Servers) == 0 || v.Level() < command.LevelLedEpochs:
 		case r.LedEpochs[id] >= now.FirstOwnEpoch() && accepted > r.LedEpochs[id]:
 			return quorum.ErrNewer
 		case r.LedEpochs[id] > 0 || len(r.LedEpochs) < ledServersMax:
@@ -56,11 +56,11 @@ func (f *Follower) Admit(ctx context.Context, id, last, epoch int64) (end func(s
 	var admitted Sent
 	err = f.o.Records.update(ctx, func(v state.View, r *Record) error {
 		switch {
-		case state.IsBeyondItsEpoch(v, last):
+		case v.IsBeyondItsEpoch(last):
 			return quorum.ErrNewer
 		case id == quorum.OkapiID, last == newestZxid: // Another okapi protects its own data.
 			return nil
-		case state.Level(v) < command.LevelEpochEnds:
+		case v.Level() < command.LevelEpochEnds:
 			return nil
 		case !f.knows(v, r, id, last):
 			return quorum.ErrNewer
@@ -81,13 +81,13 @@ func (f *Follower) Admit(ctx context.Context, id, last, epoch int64) (end func(s
 
 // knows reports whether a server with this last zxid has no writes that okapi lacks.
 func (f *Follower) knows(v state.View, r *Record, id, last int64) bool {
-	if last <= max(0, cmp.Or(r.ReplacedAt, state.FollowingOf(v).ReplacedAt)) {
+	if last <= max(0, cmp.Or(r.ReplacedAt, v.Following().ReplacedAt)) {
 		return true
 	}
 	if sent, hasFollowed := r.Sent[id]; hasFollowed {
 		return sent.covers(last)
 	}
-	return last <= max(r.Checked, state.LastUnrecordedZxid(v))
+	return last <= max(r.Checked, v.LastUnrecordedZxid())
 }
 
 func (r *Record) setSent(id int64, sent Sent) {
@@ -112,8 +112,8 @@ func (f *Follower) RejectNewer(ctx context.Context) {
 // resetAdmission prepares the Record for a cutover.
 func resetAdmission(v state.View, r *Record) error {
 	r.ReplacedAt, r.Checked, r.Observed, r.Sessions, r.Sent = 0, 0, 0, 0, nil
-	if !ReadsFiles(state.FollowingOf(v).Servers) { // A single server has stopped.
-		r.Sessions = int64(len(state.Sessions(v)))
+	if !ReadsFiles(v.Following().Servers) { // A single server has stopped.
+		r.Sessions = int64(len(v.Sessions()))
 	}
 	return nil
 }

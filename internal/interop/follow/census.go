@@ -73,9 +73,9 @@ func (f *Follower) awaitNamed(ctx context.Context, named func(*Record) []int64) 
 		var others []state.Session
 		f.o.Member.Read(func(v state.View) {
 			r, _ := f.o.Records.in(v)
-			others = slices.DeleteFunc(state.Sessions(v), func(s state.Session) bool {
+			others = slices.DeleteFunc(v.Sessions(), func(s state.Session) bool {
 				_, held := slices.BinarySearch(named(&r), s.ID)
-				return held || state.Level(v) < command.LevelSourceNotes
+				return held || v.Level() < command.LevelSourceNotes
 			})
 		})
 		if len(others) == 0 {

@@ -77,13 +77,13 @@ type copier struct {
 func (c *copier) hasSameHistory() bool {
 	same := true
 	c.w.f.o.Member.Read(func(v state.View) {
-		now := state.FollowingOf(v)
+		now := v.Following()
 		isExact := c.w.copied != 0 && now.DiffersSince == 0 && !c.w.f.copyAgain
-		state.Znodes(c.from, func(path string, z *state.Znode) {
+		c.from.Znodes(func(path string, z *state.Znode) {
 			if !now.IsCopy() || isSystem(path) {
 				return
 			}
-			old, is := state.ZnodeAt(v, path)
+			old, is := v.ZnodeAt(path)
 			same = same && (!is || !isOlder(z, &old))
 			if isExact && z.Mzxid <= c.w.copied {
 				same = same && is && old.Mzxid == z.Mzxid && old.Mtime == z.Mtime
@@ -107,8 +107,8 @@ func (c *copier) run() error {
 	var gone []string
 	c.w.f.o.Member.Read(func(v state.View) {
 		here = sessionsOf(v)
-		state.Znodes(v, func(path string, _ *state.Znode) {
-			if _, is := state.ZnodeAt(c.from, path); !is {
+		v.Znodes(func(path string, _ *state.Znode) {
+			if _, is := c.from.ZnodeAt(path); !is {
 				gone = append(gone, path)
 			}
 		})
@@ -140,7 +140,7 @@ func (c *copier) run() error {
 
 func sessionsOf(v state.View) map[int64]state.Session {
 	all := map[int64]state.Session{}
-	for _, s := range state.Sessions(v) {
+	for _, s := range v.Sessions() {
 		all[s.ID] = s
 	}
 	return all
@@ -156,7 +156,7 @@ func (c *copier) znodes() (err error) {
 	compare := func() {
 		c.w.f.o.Member.Read(func(v state.View) {
 			batch = slices.DeleteFunc(batch, func(e entry) bool {
-				old, is := state.ZnodeAt(v, e.path)
+				old, is := v.ZnodeAt(e.path)
 				return is && state.SameZnode(&old, &e.z)
 			})
 		})
@@ -166,7 +166,7 @@ func (c *copier) znodes() (err error) {
 		}
 		batch = batch[:0]
 	}
-	state.Znodes(c.from, func(path string, z *state.Znode) {
+	c.from.Znodes(func(path string, z *state.Znode) {
 		if batch = append(batch, entry{path, *z}); len(batch) == chunkChanges && err == nil {
 			compare()
 			err = c.flush()

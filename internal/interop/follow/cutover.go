@@ -144,7 +144,7 @@ func (c *Cutover) ask(ctx context.Context, action Action, servers []string) (num
 		}
 		number++
 		r.Cutover = Attempt{Number: number, Action: action, Running: true, Fence: last.Fence.next()}
-		if state.Level(v) < command.LevelSourceNotes {
+		if v.Level() < command.LevelSourceNotes {
 			r.Cutover.Fence = r.Cutover.Fence.unmarked()
 		}
 		asked = &attempt{r.Cutover, c.records, termOf(v), servers}

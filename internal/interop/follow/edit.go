@@ -22,7 +22,7 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 		return state.Result{}, err
 	}
 	var refused state.Result
-	if f.o.Member.Read(func(v state.View) { refused.Code = state.Authorize(v, &caller, c) }); refused.Code != state.OK {
+	if f.o.Member.Read(func(v state.View) { refused.Code = v.Authorize(&caller, c) }); refused.Code != state.OK {
 		return refused, nil
 	}
 	const timeoutMS = 30_000
@@ -141,7 +141,7 @@ func (f *Forwarder) propose(ctx context.Context, caller command.Caller, c comman
 
 // planEdit plans an Edit on the copy, or returns why it is refused.
 func planEdit(v state.View, caller *command.Caller, c *command.Edit) (*remote.MultiPlan, state.Result) {
-	if code := state.Authorize(v, caller, c); code != state.OK {
+	if code := v.Authorize(caller, c); code != state.OK {
 		return nil, state.Result{Code: code}
 	}
 	if i := slices.IndexFunc(c.Items, func(it command.EditItem) bool { return !it.Node }); i >= 0 {
@@ -153,7 +153,7 @@ func planEdit(v state.View, caller *command.Caller, c *command.Edit) (*remote.Mu
 	}
 	plan.CreateWithNewACLs()
 	for _, i := range plan.NewACLs { // The ZooKeeper would refuse these only after the multi.
-		if code := state.MaySetACL(v, caller, &c.Items[i]); code != state.OK && len(plan.Items)+len(plan.NewACLs) > 1 {
+		if code := v.MaySetACL(caller, &c.Items[i]); code != state.OK && len(plan.Items)+len(plan.NewACLs) > 1 {
 			return nil, remote.Refuse(i, code, "")
 		}
 	}

@@ -170,7 +170,7 @@ func (f *EtcdFollower) storeAppliedIndex(ctx context.Context, source *etcdSource
 	}
 }
 
-func (f *EtcdFollower) phase(v state.View) command.FollowPhase { return state.FollowedEtcdOf(v).Phase }
+func (f *EtcdFollower) phase(v state.View) command.FollowPhase { return v.FollowedEtcd().Phase }
 
 func (f *EtcdFollower) setPhase(ctx context.Context, a *attempt, phase command.FollowPhase) error {
 	return propose(ctx, f.o.Member, &command.FollowEtcd{Phase: phase, Term: a.term})
@@ -243,7 +243,7 @@ func (f *EtcdFollower) copyLast(ctx context.Context, source *etcdSource) error {
 	}
 	w := etcdWriter{f: f, source: source, proposer: newProposer(f.o.Member), leases: map[int64]int64{}, listed: list}
 	f.o.Member.Read(func(v state.View) {
-		for _, id := range state.GrantedLeases(v) {
+		for _, id := range v.GrantedLeases() {
 			w.leases[id] = 0
 		}
 	})

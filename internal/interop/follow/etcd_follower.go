@@ -39,7 +39,7 @@ func (o *EtcdOptions) servers(now *state.FollowedEtcd) EtcdServers {
 // followed returns what the cluster follows.
 func (o *EtcdOptions) followed() *state.FollowedEtcd {
 	var now state.FollowedEtcd
-	o.Member.Read(func(v state.View) { now = state.FollowedEtcdOf(v) })
+	o.Member.Read(func(v state.View) { now = v.FollowedEtcd() })
 	return &now
 }
 
@@ -163,8 +163,8 @@ func (f *EtcdFollower) runConnection(ctx context.Context) error {
 	var able bool
 	leases := map[int64]int64{}
 	f.o.Member.Read(func(v state.View) {
-		now, term, able = state.FollowedEtcdOf(v), termOf(v), state.MayFollowEtcd(v)
-		for _, id := range state.GrantedLeases(v) {
+		now, term, able = v.FollowedEtcd(), termOf(v), v.MayFollowEtcd()
+		for _, id := range v.GrantedLeases() {
 			leases[id] = now.Revision
 		}
 	})

@@ -177,7 +177,7 @@ func (f *EtcdForwarder) forward(ctx context.Context, caller *command.Caller, req
 		if source, err = f.connectWithUsers(ctx); err != nil {
 			return r, err
 		}
-		f.o.Member.Read(func(v state.View) { r = state.Result{Code: state.Authorize(v, caller, request)} })
+		f.o.Member.Read(func(v state.View) { r = state.Result{Code: v.Authorize(caller, request)} })
 		if r.Code != state.OK {
 			return r, nil
 		}
@@ -274,7 +274,7 @@ func (f *EtcdForwarder) Sync(ctx context.Context) error {
 	}
 	var copied int64
 	f.o.Member.Read(func(v state.View) {
-		if now := state.FollowedEtcdOf(v); now.IsCopy() {
+		if now := v.FollowedEtcd(); now.IsCopy() {
 			copied = now.Revision
 		}
 	})
@@ -296,7 +296,7 @@ func (f *EtcdForwarder) KeepAlive(ctx context.Context, caller command.Caller, id
 		return nil, command.NoLeader
 	}
 	code := state.OK
-	f.o.Member.Read(func(v state.View) { code = state.MayRenewLeases(v, &caller, ids...) })
+	f.o.Member.Read(func(v state.View) { code = v.MayRenewLeases(&caller, ids...) })
 	if code != state.OK {
 		return nil, command.Denied
 	}

@@ -220,7 +220,7 @@ func (f *EtcdFollower) passLeases(from *leaseRenewer) {
 func leaseTTLs(m Member) map[int64]int64 {
 	all := map[int64]int64{}
 	m.Read(func(v state.View) {
-		for _, id := range state.GrantedLeases(v) {
+		for _, id := range v.GrantedLeases() {
 			l, _ := v.Lease(id)
 			all[id] = l.TTLMS / 1000
 		}

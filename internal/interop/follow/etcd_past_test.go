@@ -94,7 +94,7 @@ func TestRestoredEtcd(t *testing.T) {
 		}
 		defer source.close()
 		var now state.FollowedEtcd
-		here.Read(func(v state.View) { now = state.FollowedEtcdOf(v) })
+		here.Read(func(v state.View) { now = v.FollowedEtcd() })
 		if err := f.checkPast(t.Context(), source, revision, &now); !errors.Is(err, c.want) {
 			t.Errorf("%s: the answers say %v, want %v", c.what, err, c.want)
 		}

@@ -22,7 +22,7 @@ func TestFormerLeaderLeavesUndo(t *testing.T) {
 	}
 	err := f.settle(t.Context(), &attempt{term: 0})
 	a.Read(func(v state.View) {
-		if now := state.FollowedEtcdOf(v); !errors.Is(err, errStale) || now.Phase != command.GivenBack {
+		if now := v.FollowedEtcd(); !errors.Is(err, errStale) || now.Phase != command.GivenBack {
 			t.Errorf("the phase is %d: %v", now.Phase, err)
 		}
 	})

@@ -79,7 +79,7 @@ func (f *EtcdFollower) hasOwnLogins() bool {
 }
 
 func usersOf(m Member) (here *state.Auth) {
-	m.Read(func(v state.View) { here = state.AuthOf(v) })
+	m.Read(func(v state.View) { here = v.Auth() })
 	return here
 }
 

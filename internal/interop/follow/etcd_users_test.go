@@ -48,7 +48,7 @@ func TestUserChanges(t *testing.T) {
 		changeUsersAtRandom(here, r)
 		changeUsersAtRandom(there, r)
 		users := func(a *alone) (now *state.Auth) {
-			a.Read(func(v state.View) { now = state.AuthOf(v) })
+			a.Read(func(v state.View) { now = v.Auth() })
 			return now
 		}
 		before, want := describeUsers(users(here)), describeUsers(users(there))

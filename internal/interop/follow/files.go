@@ -230,7 +230,7 @@ func (f *Follower) checkHistory(s *fileSource, last int64) (verdict error) {
 
 // hasApplied reports whether a cluster with a complete copy seems to have applied a transaction.
 func hasApplied(v state.View, x *command.Replay) bool {
-	now := state.FollowingOf(v)
+	now := v.Following()
 	if now.DiffersSince != 0 {
 		return true // It is known that the copy is wrong.
 	}
@@ -242,7 +242,7 @@ func hasApplied(v state.View, x *command.Replay) bool {
 		if one.Kind != command.ChangeCreate && one.Kind != command.ChangeData || strings.HasPrefix(one.Path, "/zookeeper/") {
 			continue
 		}
-		z, is := state.ZnodeAt(v, one.Path)
+		z, is := v.ZnodeAt(one.Path)
 		if is && (z.Mzxid < x.Zxid || z.Mzxid == x.Zxid && z.Mtime != x.Time) {
 			return false
 		}

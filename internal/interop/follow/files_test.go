@@ -272,7 +272,7 @@ func TestFinishWithoutProof(t *testing.T) {
 				t.Errorf("the server has answered, and the status is %+v", at)
 			}
 			a.Read(func(v state.View) {
-				now := state.FollowingOf(v)
+				now := v.Following()
 				for sum, want := range map[int64]bool{now.Checksum(): true, now.Checksum() + 1: false} {
 					if got := hasApplied(v, &command.Replay{Zxid: 5, HasDigest: true, Digest: sum}); got != want {
 						t.Errorf("the last transaction has the checksum %#x of %#x, and counts as applied: %v", sum, now.Checksum(), got)

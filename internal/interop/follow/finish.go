@@ -164,7 +164,7 @@ func (f *Follower) settle(ctx context.Context, a *attempt) (err error) {
 }
 
 func (f *Follower) phase(v state.View) command.FollowPhase {
-	now := state.FollowingOf(v)
+	now := v.Following()
 	if now.TakesOver {
 		return command.TakingOver
 	}

@@ -106,7 +106,7 @@ func (a *alone) Follow(wake func()) (cancel func()) {
 func (a *alone) tree() string {
 	var b strings.Builder
 	a.Read(func(v state.View) {
-		state.Znodes(v, func(path string, z *state.Znode) {
+		v.Znodes(func(path string, z *state.Znode) {
 			if len(path) > 1 && !strings.HasPrefix(path, "/zookeeper") {
 				fmt.Fprintf(&b, "%s=%s ", path, z.Data)
 			}

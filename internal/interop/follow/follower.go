@@ -295,10 +295,10 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	var term uint64
 	var able, waits bool
 	f.o.Member.Read(func(v state.View) {
-		keys := state.FollowedEtcdOf(v)
+		keys := v.FollowedEtcd()
 		waits = keys.Phase == command.Copying || keys.Phase == command.NotFollowing && len(keys.Servers) == 0
-		now, zxid, term = state.FollowingOf(v), v.Zxid(), termOf(v)
-		able = state.MayFollow(v)
+		now, zxid, term = v.Following(), v.Zxid(), termOf(v)
+		able = v.MayFollow()
 	})
 	switch {
 	case now.Phase == command.GivenBack:
@@ -395,7 +395,7 @@ func (f *Follower) setEnd(saw bool) {
 // following returns what the cluster follows.
 func (o *Options) following() *state.Following {
 	var now state.Following
-	o.Member.Read(func(v state.View) { now = state.FollowingOf(v) })
+	o.Member.Read(func(v state.View) { now = v.Following() })
 	return &now
 }
 

@@ -335,7 +335,7 @@ func (l *link) answerNext() bool {
 	}
 	shown := true
 	l.member.Read(func(v state.View) {
-		if now := state.FollowingOf(v); now.IsCopy() || a.zxid <= now.ReplacedAt {
+		if now := v.Following(); now.IsCopy() || a.zxid <= now.ReplacedAt {
 			result = a.result(v)
 		} else {
 			shown = false

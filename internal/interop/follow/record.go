@@ -87,8 +87,8 @@ func NewRecords(m Member, source command.Source, self uint64, own Flags) *Record
 // Awaited returns which sources a state has not begun to copy, although a member has them in its flags.
 func Awaited(v state.View, zooKeeper, etcd *Records) state.Awaited {
 	return state.Awaited{
-		Znodes: len(zooKeeper.flagsIn(v).Servers) > 0 && state.CanBecomeCopy(v),
-		Keys:   len(etcd.flagsIn(v).Servers) > 0 && state.CanCopyEtcd(v),
+		Znodes: len(zooKeeper.flagsIn(v).Servers) > 0 && v.CanBecomeCopy(),
+		Keys:   len(etcd.flagsIn(v).Servers) > 0 && v.CanCopyEtcd(),
 	}
 }
 
@@ -107,8 +107,8 @@ func (s *Records) Load() (r Record) {
 func (s *Records) in(v state.View) (Record, uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	note := state.NoteOf(v, s.source)
-	if state.Level(v) < command.LevelSourceNotes {
+	note := v.NoteOf(s.source)
+	if v.Level() < command.LevelSourceNotes {
 		note = s.local
 	}
 	if note.Text != s.text {
@@ -129,7 +129,7 @@ func (s *Records) Flags() (all Flags) {
 func (s *Records) flagsIn(v state.View) Flags {
 	all := s.own
 	r, _ := s.in(v)
-	for _, m := range state.Members(v).Members {
+	for _, m := range v.Members().Members {
 		if len(all.Servers) == 0 && m.ID != s.self {
 			all.Servers = r.Flags[m.ID].Servers
 		}
@@ -148,7 +148,7 @@ func (s *Records) Resume(ctx context.Context) error {
 			r.LedEpochs, r.Sent, r.Checked = nil, nil, state.LastOfEpoch(v.Zxid())
 		}
 		r.Rejected, r.Restored, r.Flags = "", r.Restored && r.Rejected == "", maps.Clone(r.Flags)
-		maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := state.Members(v).ByID(id); return !is })
+		maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := v.Members().ByID(id); return !is })
 		return nil
 	})
 }
@@ -163,7 +163,7 @@ func (s *Records) publish(ctx context.Context) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		known = r.Flags[s.self]
-		moves = s.local.Text != "" && state.Level(v) >= command.LevelSourceNotes && json.Unmarshal([]byte(s.local.Text), &kept) == nil
+		moves = s.local.Text != "" && v.Level() >= command.LevelSourceNotes && json.Unmarshal([]byte(s.local.Text), &kept) == nil
 	})
 	if !moves && known.ReadOnly == s.own.ReadOnly && slices.Equal(known.Servers, s.own.Servers) {
 		return nil
@@ -223,7 +223,7 @@ func (s *Records) update(ctx context.Context, change func(state.View, *Record) e
 		s.member.Read(func(v state.View) {
 			before, c.Version = s.in(v)
 			after, c.Term = before, termOf(v)
-			if err = change(v, &after); state.Level(v) >= command.LevelSourceNotes {
+			if err = change(v, &after); v.Level() >= command.LevelSourceNotes {
 				store = func(c *command.NoteSource) error { return propose(ctx, s.member, c) }
 			}
 		})

@@ -41,7 +41,7 @@ func (f *Follower) Rehearse(ctx context.Context) (r Rehearsal, err error) {
 	}
 	r = f.rehearse(ctx, f.o.listed())
 	counts := f.Status().Server != "" && !ReadsFiles(now.Servers) && !now.TakesOver
-	f.o.Member.Read(func(v state.View) { counts = counts && state.Level(v) >= command.LevelCopies })
+	f.o.Member.Read(func(v state.View) { counts = counts && v.Level() >= command.LevelCopies })
 	if counts {
 		elsewhere := f.countSessions(ctx)
 		r.Warn(elsewhere != nil, "A cutover is refused while the ZooKeeper runs, because %v.", elsewhere)

@@ -27,7 +27,7 @@ var errRestored = errors.New("it has followed okapi before a restore, and may ha
 func (s *Server) refusal(ctx context.Context, id, accepted, offered int64) error {
 	var hasReplaced, isRestored bool
 	s.o.Member.Read(func(v state.View) {
-		hasReplaced, isRestored = len(state.FollowingOf(v).Servers) > 0, state.IsFromBeforeRestore(v, accepted)
+		hasReplaced, isRestored = len(v.Following().Servers) > 0, v.IsFromBeforeRestore(accepted)
 	})
 	switch {
 	case id == quorum.OkapiID && hasReplaced:
@@ -42,6 +42,6 @@ func (s *Server) refusal(ctx context.Context, id, accepted, offered int64) error
 
 // admissionLevel returns the feature level, within those that differ in what an Admission stores.
 func (s *Server) admissionLevel() (level uint64) {
-	s.o.Member.Read(func(v state.View) { level = state.Level(v) })
+	s.o.Member.Read(func(v state.View) { level = v.Level() })
 	return min(max(level, command.LevelLedEpochs-1), command.LevelEpochEnds)
 }

@@ -31,7 +31,7 @@ const (
 func (s *Server) GiveBack(ctx context.Context, term uint64, servers []string, voters []int64) (steps []func() error, err error) {
 	isNamed := len(servers) > 0
 	if !isNamed {
-		s.o.Member.Read(func(v state.View) { servers = state.FollowingOf(v).Servers })
+		s.o.Member.Read(func(v state.View) { servers = v.Following().Servers })
 	}
 	connected, total := countVoters(s.Status(), voters), cmp.Or(len(voters), countServers(servers))
 	needed := total
@@ -64,12 +64,12 @@ func (s *Server) GiveBack(ctx context.Context, term uint64, servers []string, vo
 func (s *Server) refuseOrphans() (err error) {
 	hasOld := slices.ContainsFunc(s.Status(), func(o Status) bool { return o.IsOld })
 	s.o.Member.Read(func(v state.View) {
-		if path := state.AnyContainerOrTTL(v); hasOld && path != "" {
+		if path := v.AnyContainerOrTTL(); hasOld && path != "" {
 			err = fmt.Errorf("%s is a container or TTL node, which ZooKeeper 3.4 would delete with its children: make all such znodes persistent, or upgrade the old servers", path)
 		}
-		for _, one := range state.AllOwned(v) {
+		for _, one := range v.AllOwned() {
 			_, isSession := v.Session(one.Owner)
-			if _, exists := state.ZnodeAt(v, one.Name); one.Node && exists && !isSession {
+			if _, exists := v.ZnodeAt(one.Name); one.Node && exists && !isSession {
 				err = fmt.Errorf("%s ends with a lease of etcd, which a ZooKeeper cannot keep: stop its client, or remove it. okapi leases lists all", one.Name)
 			}
 		}

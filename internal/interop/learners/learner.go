@@ -119,7 +119,7 @@ func (s *Server) leads() (epoch int64, isCopy bool, err error) {
 		return 0, false, errNotLeading
 	}
 	s.o.Member.Read(func(v state.View) {
-		following := state.FollowingOf(v)
+		following := v.Following()
 		epoch, isCopy = v.Zxid()>>32, following.Phase == command.Copying || following.Phase == command.Following
 	})
 	return epoch, isCopy, nil

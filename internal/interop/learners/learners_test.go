@@ -280,12 +280,12 @@ func (o *observer) request(session int64, cxid int32, op jute.OpCode, record []b
 // describe returns all znodes with their Stats.
 func describe(v state.View) string {
 	var b strings.Builder
-	state.Znodes(v, func(path string, z *state.Znode) {
+	v.Znodes(func(path string, z *state.Znode) {
 		if path != "/zookeeper/config" {
 			fmt.Fprintf(&b, "%s %+v\n", path, *z)
 		}
 	})
-	for _, s := range state.Sessions(v) {
+	for _, s := range v.Sessions() {
 		fmt.Fprintf(&b, "session %d, %d ms\n", s.ID, s.TimeoutMS)
 	}
 	return b.String()
@@ -538,7 +538,7 @@ func TestGiveBack(t *testing.T) {
 		o := b.join(t, 0)
 		defer o.from.Close()
 		phase := func() (now command.FollowPhase) {
-			b.Read(func(v state.View) { now = state.FollowingOf(v).Phase })
+			b.Read(func(v state.View) { now = v.Following().Phase })
 			return now
 		}
 		b.must(command.Caller{}, create("/a", 0)) // The observer lacks it.

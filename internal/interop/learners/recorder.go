@@ -162,7 +162,7 @@ func (r *recorder) record() (more bool) {
 		r.s.o.Member.Read(func(v state.View) {
 			for i := range marks {
 				if m := &marks[i]; m.upTo > m.after {
-					m.changes = state.ZnodeChanges(v, m.after, m.upTo)
+					m.changes = v.ZnodeChanges(m.after, m.upTo)
 				}
 			}
 		})

@@ -42,7 +42,7 @@ func (m *machine) keys(from, end string) []state.KeyValue {
 
 // String returns all values, kinds, ACLs and leases.
 func (m *machine) String() (text string) {
-	state.Znodes(m.View(), func(path string, z *state.Znode) { text += fmt.Sprintln(path, string(z.Data), z.OwnerMark(), z.ACL) })
+	m.View().Znodes(func(path string, z *state.Znode) { text += fmt.Sprintln(path, string(z.Data), z.OwnerMark(), z.ACL) })
 	for _, kv := range m.keys("/a", "/c") {
 		text += fmt.Sprintln("key", kv.Key, string(kv.Value), kv.Lease)
 	}
@@ -83,7 +83,7 @@ func drawEdit(t *rapid.T, m *machine) *command.Edit {
 		for it.If < command.IfUnchanged && oneIn(2) {
 			it.If++
 		}
-		z, exists := state.ZnodeAt(m.View(), it.Name)
+		z, exists := m.View().ZnodeAt(it.Name)
 		if kvs := m.keys(it.Name, ""); node {
 			it.Changed, it.Aversion = z.Mzxid, z.Aversion
 		} else if len(kvs) > 0 {

@@ -26,7 +26,7 @@ type Znode struct {
 // ZnodesOf returns the argument of PlanMulti for a copy of the znodes.
 func ZnodesOf(v state.View) func(path string) Znode {
 	return func(path string) Znode {
-		z, exists := state.ZnodeAt(v, path)
+		z, exists := v.ZnodeAt(path)
 		return Znode{
 			Exists: exists, Mzxid: z.Mzxid, Version: z.Version, Aversion: z.Aversion, Counter: z.Creates, ACL: z.ACL,
 			IsContainer: z.Container, HasTTL: z.TTL > 0, HasValue: len(z.Data) > 0,

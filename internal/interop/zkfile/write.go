@@ -148,7 +148,7 @@ func (w *writer) seal() {
 
 // tree writes the sessions, the access lists and the nodes.
 func (w *writer) tree(v state.View) {
-	sessions := state.Sessions(v)
+	sessions := v.Sessions()
 	w.b = jute.AppendInt32(w.b, int32(len(sessions)))
 	isSession := make(map[int64]bool, len(sessions))
 	for _, s := range sessions {
@@ -157,7 +157,7 @@ func (w *writer) tree(v state.View) {
 	}
 	numbers := w.lists(v)
 	var list []byte
-	state.Znodes(v, func(path string, z *state.Znode) {
+	v.Znodes(func(path string, z *state.Znode) {
 		if w.skipsLeased && z.Owner != 0 && !isSession[z.Owner] {
 			return
 		}
@@ -174,7 +174,7 @@ func (w *writer) tree(v state.View) {
 func (w *writer) lists(v state.View) map[string]int64 {
 	numbers := map[string]int64{}
 	var table, list []byte
-	state.Znodes(v, func(_ string, z *state.Znode) {
+	v.Znodes(func(_ string, z *state.Znode) {
 		list = appendList(list[:0], z.ACL)
 		if numbers[string(list)] == 0 {
 			numbers[string(list)] = int64(len(numbers) + 1)

@@ -659,7 +659,7 @@ func TestEncodeAside(t *testing.T) {
 	if _, err := Encode(&alone, v); err != nil {
 		t.Fatal(err)
 	}
-	state.SetBounds(m, state.Bounds{StepKeys: 2})
+	m.SetBounds(state.Bounds{StepKeys: 2})
 	v.Aside = func(work func()) {
 		rests++
 		work()

@@ -50,7 +50,7 @@ func NewApplier(member uint64, feature uint64, store *Store, waiters *Waiters) *
 // NewReplayer returns an Applier that applies entries again which a member has applied. Nobody waits for the results.
 // m is at a snapshot with the configuration conf.
 func NewReplayer(m *state.Machine, conf *raftpb.ConfState) *Applier {
-	state.UndoDefects(m, func(state.Defect) {}) // The member has undone them too, and has reported them.
+	m.UndoDefects(func(state.Defect) {}) // The member has undone them too, and has reported them.
 	return NewApplier(0, command.LevelNewest, NewStore(m, conf, 0), NewWaiters(0))
 }
 
@@ -143,7 +143,7 @@ func changesMembers(k command.Kind) bool {
 // misunderstand the entries that follow. Other members refuse such a member too. But a single member meets nobody, and
 // a linked one is not asked again.
 func CheckFeature(feature uint64, v state.View) error {
-	if feature > 0 && state.Level(v) > feature {
+	if feature > 0 && v.Level() > feature {
 		return ErrTooOld
 	}
 	return nil

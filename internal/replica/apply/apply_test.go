@@ -41,7 +41,7 @@ func TestTooOld(t *testing.T) {
 // brought.
 func TestDefectEndsNoMember(t *testing.T) {
 	machine, told := state.New(1), 0
-	state.UndoDefects(machine, func(state.Defect) { told++ })
+	machine.UndoDefects(func(state.Defect) { told++ })
 	conf := &raftpb.ConfState{Voters: []uint64{1}}
 	store := NewStore(machine, conf, 1)
 	store.install(state.New(2), conf)

@@ -36,7 +36,7 @@ func (a *Applier) configure(e *raftpb.Entry, cc *raftpb.ConfChangeV2, v state.Vi
 	for i := range a.batch.Proposals {
 		p := &a.batch.Proposals[i]
 		c, ok := p.Command.(*command.ChangeMembers)
-		if ok && !state.WouldChange(v, &p.Caller, c) {
+		if ok && !v.WouldChange(&p.Caller, c) {
 			return a.conf, nil
 		}
 	}

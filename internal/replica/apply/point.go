@@ -20,7 +20,7 @@ type Point struct {
 // PointOf returns where a machine is. It must be between two entries.
 func PointOf(m *state.Machine) Point {
 	v := m.View()
-	p := Point{Moment: state.MomentOf(v), Zxid: v.Zxid(), Digest: m.Digest()}
+	p := Point{Moment: v.Moment(), Zxid: v.Zxid(), Digest: m.Digest()}
 	p.Index, p.Term = v.Index()
 	return p
 }

@@ -23,7 +23,7 @@ func WriteBackup(out io.Writer, store *Store) (err error) {
 		if begun != nil {
 			return failedSink{begun}, func(error) { err = begun }
 		}
-		e.FrameBytes = state.BoundsOf(v).RecordBytes
+		e.FrameBytes = v.Bounds().RecordBytes
 		return e, func(exported error) {
 			if err = exported; err == nil {
 				err = errors.Join(e.Finish(), buffer.Flush())

@@ -58,8 +58,8 @@ func decodeConf(b []byte) (*raftpb.ConfState, error) {
 func SnapshotMeta(v state.View, conf *raftpb.ConfState) snapshot.Meta {
 	// The newest record format in files of the first format; each later one has a file format of its own.
 	const readByAll = 4
-	meta := snapshot.Meta{Format: snapshot.FirstFormat + uint32(max(state.FormatOf(v), readByAll)-readByAll), Payload: encodeConf(conf)}
-	if state.Level(v) >= command.LevelClusterID {
+	meta := snapshot.Meta{Format: snapshot.FirstFormat + uint32(max(v.Format(), readByAll)-readByAll), Payload: encodeConf(conf)}
+	if v.Level() >= command.LevelClusterID {
 		meta.Format++ // The header has the cluster id.
 	}
 	meta.Index, meta.Term = v.Index()
@@ -72,7 +72,7 @@ func WriteSnapshot(fs vfs.FS, dir string, store *Store) (done consensus.Snapshot
 	store.Export(func(v state.View, conf *raftpb.ConfState) (sink state.Sink, finish func(error)) {
 		done.Conf, saved = conf, PointOf(store.machine) // Export holds the locks.
 		done.Index, done.Term = v.Index()
-		file := &snapshotFile{fs: fs, dir: dir, meta: SnapshotMeta(v, conf), frameBytes: state.BoundsOf(v).RecordBytes}
+		file := &snapshotFile{fs: fs, dir: dir, meta: SnapshotMeta(v, conf), frameBytes: v.Bounds().RecordBytes}
 		file.meta.Cluster = store.Cluster
 		return file, func(xerr error) { err = file.end(xerr) }
 	})

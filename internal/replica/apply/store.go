@@ -86,7 +86,7 @@ func NewStore(m *state.Machine, conf *raftpb.ConfState, seed uint64) *Store {
 	s.noteHead()
 	s.saved.Store(new(PointOf(m)))
 	s.noteStamp()
-	s.largeLeases.Store(new(state.LargeLeases(s.head)))
+	s.largeLeases.Store(new(s.head.LargeLeases()))
 	return s
 }
 
@@ -188,14 +188,14 @@ func (s *Store) ReadHistory(fn func(v state.View)) {
 // until then.
 func (s *Store) HashCompacted() (h state.KVHash, due bool) {
 	s.ReadHistory(func(v state.View) {
-		if due = state.CompactedHashDue(v); due {
-			h = state.CompactedHash(v)
+		if due = v.CompactedHashDue(); due {
+			h = v.CompactedHash()
 		}
 	})
 	if due {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		state.StoreCompactedHash(s.machine, h)
+		s.machine.StoreCompactedHash(h)
 	}
 	return h, due
 }
@@ -367,13 +367,13 @@ func (s *Store) install(m *state.Machine, conf *raftpb.ConfState) {
 	defer s.whole.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	state.InheritOptions(m, s.head)
+	m.InheritOptions(s.head)
 	s.machine, s.head, s.conf = m, m.View(), conf
 	s.noteHead()
 	s.noteAwaited()
 	s.saved.Store(new(PointOf(m)))
 	s.noteStamp()
-	s.largeLeases.Store(new(state.LargeLeases(s.head)))
+	s.largeLeases.Store(new(s.head.LargeLeases()))
 }
 
 // bootstrapped tells whether the cluster has its settings.
@@ -397,7 +397,7 @@ func LeasesOf(v state.View) []state.LeaseChange {
 	all := v.Leases()
 	changes := make([]state.LeaseChange, 0, len(all))
 	for _, l := range all {
-		if state.ExpiresHere(v, l.Session) {
+		if v.ExpiresHere(l.Session) {
 			changes = append(changes, state.LeaseChange{ID: l.ID, TTLMS: l.TTLMS, Generation: l.Generation})
 		}
 	}
@@ -420,7 +420,7 @@ func (s *Store) Hash() (hash uint32, revision int64) {
 	defer s.whole.Unlock()
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return state.Hash(s.machine)
+	return s.machine.Hash()
 }
 
 // Members returns the members of the cluster after the last entry. It never waits.
@@ -475,14 +475,14 @@ func (s *Store) HistoryEnd() uint64 { return s.historyEnd.Load() }
 
 // noteHead copies what can be read without the lock: users, members, what the cluster follows, the end of the history.
 func (s *Store) noteHead() {
-	now := state.FollowingOf(s.head)
+	now := s.head.Following()
 	s.follows.Store(now.IsCopy())
-	etcd := state.FollowedEtcdOf(s.head)
+	etcd := s.head.FollowedEtcd()
 	s.followsEtcd.Store(etcd.IsCopy())
 	s.givesKeysBack.Store(etcd.IsGivingBack())
-	s.historyEnd.Store(state.HistoryEnd(s.head))
-	s.users.Store(state.AuthOf(s.head))
-	members := state.Members(s.head)
+	s.historyEnd.Store(s.head.HistoryEnd())
+	s.users.Store(s.head.Auth())
+	members := s.head.Members()
 	was := s.members.Load()
 	if was != nil && isSame(*was, members) {
 		return

@@ -10,7 +10,7 @@ import (
 // replaces any earlier one. The next command that makes this deletion uses it.
 func (s *Store) Prepare(d state.Deletion) {
 	var p *state.Prepared
-	if s.Read(func(v state.View) { p = state.Prepare(v, d) }); p == nil {
+	if s.Read(func(v state.View) { p = v.Prepare(d) }); p == nil {
 		return
 	}
 	for s.settleDeleted() { // Otherwise the command would have to do it.
@@ -22,7 +22,7 @@ func (s *Store) Prepare(d state.Deletion) {
 func (s *Store) settleDeleted() (more bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return state.SettleDeleted(s.machine, reclaimStep)
+	return s.machine.SettleDeleted(reclaimStep)
 }
 
 // DropPrepared frees the preparation, if no command has used it.
@@ -31,7 +31,7 @@ func (s *Store) DropPrepared() { s.setPrepared(nil) }
 func (s *Store) setPrepared(p *state.Prepared) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	state.SetPrepared(s.machine, p)
+	s.machine.SetPrepared(p)
 }
 
 // MayBeLargeLease reports whether a lease has many plain keys, or had them. It never waits.
@@ -40,7 +40,7 @@ func (s *Store) MayBeLargeLease(id int64) bool { return slices.Contains(*s.large
 // addLargeLeasesLocked adds leases that have become large, and forgets those that are not large any more.
 func (s *Store) addLargeLeasesLocked(ids []int64) {
 	all := slices.DeleteFunc(slices.Concat(*s.largeLeases.Load(), ids), func(id int64) bool {
-		return !state.IsLarge(s.head, state.Deletion{Lease: id})
+		return !s.head.IsLarge(state.Deletion{Lease: id})
 	})
 	slices.Sort(all)
 	s.largeLeases.Store(new(slices.Compact(all)))

@@ -24,7 +24,7 @@ func TestReadHistoryHoldsHistory(t *testing.T) {
 		apply(&command.Put{Key: fmt.Sprint(i % 3), Value: fmt.Append(nil, i)})
 	}
 	hashOf := func(v state.View) uint32 {
-		h, code := state.HashKV(v, 0)
+		h, code := v.HashKV(0)
 		if code != state.OK {
 			t.Fatal(code)
 		}

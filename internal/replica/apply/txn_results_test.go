@@ -15,7 +15,7 @@ func TestTxnsAreHeard(t *testing.T) {
 	f := newFeeder(t)
 	c := command.Caller{Protocol: command.Etcd}
 	f.apply(c, &command.Put{Key: "a"})
-	state.SetBounds(f.applier.store.machine, state.Bounds{TxnResultBytes: 1})
+	f.applier.store.machine.SetBounds(state.Bounds{TxnResultBytes: 1})
 	var told []string
 	tell := func(r state.Result, err error) {
 		if err != nil {

@@ -81,7 +81,7 @@ func (x *index) open(names []string) (others []string) {
 
 // restartLocked moves the cursor to the beginning of the history in memory. The caller drops the runs.
 func (x *index) restartLocked(v state.View) {
-	x.cursor = state.FirstDelta(v, x.node)
+	x.cursor = v.FirstDelta(x.node)
 	x.batch, x.batchFrom, x.backlogEnd = batch{}, x.cursor.Seq, v.Seq()
 }
 

@@ -53,7 +53,7 @@ func (a *Archive) At(ctx context.Context, m state.Moment, applied uint64) (state
 	o := &a.opened
 	for again := true; ; again = false {
 		parts := a.find(m, applied)
-		if o.view != nil && o.from == parts[0].From.Index && m.IsUntil(state.MomentOf(*o.view)) && (o.skipped == nil || !m.IsUntil(*o.skipped)) {
+		if o.view != nil && o.from == parts[0].From.Index && m.IsUntil(o.view.Moment()) && (o.skipped == nil || !m.IsUntil(*o.skipped)) {
 			break
 		}
 		o.view = nil // It may take as much memory as the next one.
@@ -119,7 +119,7 @@ func (a *Archive) load(ctx context.Context, parts []part, m state.Moment) error 
 	window, used := int(min(max(a.opts.MemoryBytes/8, windowBytes), windowBytesMax)), 0
 	o.from, o.skipped = parts[0].From.Index, nil
 	step := func(e *raftpb.Entry) error {
-		now := state.MomentOf(r.Machine.View())
+		now := r.Machine.View().Moment()
 		if used >= window {
 			if m.IsUntil(now) {
 				return ErrStop

@@ -82,7 +82,7 @@ func (r *Replay) Run(ctx context.Context, entries Pages, end apply.Point, step f
 // Apply applies the next entry. The state may keep its data.
 func (r *Replay) Apply(e *raftpb.Entry) error {
 	_, err := r.Applier.Apply(&consensus.Apply{Entries: []*raftpb.Entry{e}})
-	state.SkipCompactedHashes(r.Machine)
+	r.Machine.SkipCompactedHashes()
 	return err
 }
 

@@ -129,7 +129,7 @@ func (r *replay) here() stopPoint {
 
 // note sets found if the last entry has a place that is not past the target. results are those of its commands.
 func (r *replay) note(results []state.Result) {
-	if r.target.Zxid != 0 && state.FollowingOf(r.Machine.View()).Phase == command.Copying {
+	if r.target.Zxid != 0 && r.Machine.View().Following().Phase == command.Copying {
 		return // The zxid stands still while the tree changes.
 	}
 	now := apply.PointOf(r.Machine)

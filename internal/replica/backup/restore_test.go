@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/disk/bucket"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
 )
@@ -49,7 +48,7 @@ func TestEveryMoment(t *testing.T) {
 			for _, target := range []Target{{Revision: revision}, {Zxid: zxid}} {
 				r, err := s.Restore(t.Context(), target, 2)
 				must(t, err)
-				if keys := state.Count(r.Machine.View()).Keys; r.Point.Revision != revision || r.Point.Zxid != zxid || keys != int(revision-1) {
+				if keys := r.Machine.View().Count().Keys; r.Point.Revision != revision || r.Point.Zxid != zxid || keys != int(revision-1) {
 					t.Errorf("%v gives %d keys at %+v", target, keys, r.Point)
 				}
 			}

@@ -263,7 +263,7 @@ func (f *refounding) joinStatus(at, of uint64) string {
 	a := f.agreed[at]
 	var begun bool
 	var members state.Membership
-	m.store.Read(func(v state.View) { _, begun = v.Settings(); members = state.Members(v) })
+	m.store.Read(func(v state.View) { _, begun = v.Settings(); members = v.Members() })
 	_, last := m.disk.Log.Bounds()
 	founded := begun || a.Derived == restoredID || !a.Value.Names(a.Self) || len(members.Members) == 0 || last > 1
 	f.serving[at] = f.serving[at] || m.mayRead()

@@ -11,7 +11,7 @@ import (
 // PeerStatus.Feature has the level from the last handshake. But a member that has stopped since may come back with an
 // older program. FeatureOf tries all addresses at which the member may be, because the membership may have an address
 // that the member will only use later.
-func FeatureOf(ctx context.Context, t *Transport, member uint64) (feature uint64) {
+func (t *Transport) FeatureOf(ctx context.Context, member uint64) (feature uint64) {
 	in := t.emptyRequest()
 	for _, address := range t.candidates(member) {
 		err := askMember(ctx, address, in, func(_ net.Conn, who *answer) error {

@@ -14,7 +14,7 @@ func TestFeatureOf(t *testing.T) {
 	for i, want := range [][]uint64{{6, 7}, {6, 0}} {
 		for k, id := range []uint64{2, 3} {
 			s, _ := a.statusOf(id)
-			if got := FeatureOf(t.Context(), a.Transport, id); got != want[k] || s.Feature != uint64(4+id) {
+			if got := a.FeatureOf(t.Context(), id); got != want[k] || s.Feature != uint64(4+id) {
 				t.Errorf("when %d have ended, member %d understands %d, want %d; its last handshake said %d", i, id, got, want[k], s.Feature)
 			}
 		}

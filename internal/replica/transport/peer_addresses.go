@@ -160,7 +160,7 @@ func (t *Transport) SetConfiguredAddresses(id uint64, addresses []string) {
 
 // LeftOldAddress reports whether a member that was found at another address has stopped answering at its known ones. If
 // it still answers there, PeerStatus does not say that it has moved, until the next link.
-func LeftOldAddress(ctx context.Context, t *Transport, id uint64) bool {
+func (t *Transport) LeftOldAddress(ctx context.Context, id uint64) bool {
 	p := t.peer(id)
 	if p == nil {
 		return false

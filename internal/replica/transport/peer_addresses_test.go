@@ -20,8 +20,8 @@ func TestMovedMemberIsFound(t *testing.T) {
 		o.Peers, o.AdvertiseURLs = map[uint64][]string{1: {a.address}}, []string{now}
 	})
 	await(t, a.Moves(), "a move")
-	if got := a.moved(2); !slices.Equal(got, []string{now}) || !LeftOldAddress(t.Context(), a.Transport, 2) {
-		t.Errorf("it has moved to %v, and the former address is of no more use: %v", got, LeftOldAddress(t.Context(), a.Transport, 2))
+	if got := a.moved(2); !slices.Equal(got, []string{now}) || !a.LeftOldAddress(t.Context(), 2) {
+		t.Errorf("it has moved to %v, and the former address is of no more use: %v", got, a.LeftOldAddress(t.Context(), 2))
 	}
 	since, _ := a.statusOf(2)
 	a.SetPeers(map[uint64][]string{2: {now}})
@@ -43,7 +43,7 @@ func TestMemberThatHasChangedToTLS(t *testing.T) {
 		o.Peers = map[uint64][]string{1: {"https://" + a.address}}
 	})
 	a.waitLinked(t, 2)
-	if got := a.moved(2); !slices.Equal(got, []string{now}) || !LeftOldAddress(t.Context(), a.Transport, 2) {
+	if got := a.moved(2); !slices.Equal(got, []string{now}) || !a.LeftOldAddress(t.Context(), 2) {
 		t.Errorf("it has moved to %v, and is taken to be at its former URL", got)
 	}
 }
@@ -86,12 +86,12 @@ func TestMemberWithTwoAddresses(t *testing.T) {
 	a.SetConfiguredAddresses(2, []string{"http://" + b.address})
 	a.waitLinked(t, 2)
 	other := start(t, 3, listen(t, former[len("http://"):]), nil)
-	if !LeftOldAddress(t.Context(), a.Transport, 2) {
+	if !a.LeftOldAddress(t.Context(), 2) {
 		t.Error("another member at the former address is taken for it")
 	}
 	other.end()
 	start(t, 2, listen(t, other.address), nil)
-	if LeftOldAddress(t.Context(), a.Transport, 2) || a.moved(2) != nil {
+	if a.LeftOldAddress(t.Context(), 2) || a.moved(2) != nil {
 		t.Errorf("it is said to have moved to %v", a.moved(2))
 	}
 }
@@ -130,7 +130,7 @@ func TestMemberThatIsGoingToMove(t *testing.T) {
 	if got := a.moved(2); got != nil {
 		t.Errorf("it is said to have moved to %v", got)
 	}
-	if got := FeatureOf(t.Context(), a.Transport, 2); got != 6 {
+	if got := a.FeatureOf(t.Context(), 2); got != 6 {
 		t.Errorf("asked while it runs where it was, it understands %d, want 6", got)
 	}
 }

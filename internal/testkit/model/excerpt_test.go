@@ -23,7 +23,7 @@ type deltaList struct {
 
 func (l *deltaList) catchUp(v state.View) {
 	if !l.cursor.Continues(v) {
-		l.cursor = state.FirstDelta(v, l.cursor.Node)
+		l.cursor = v.FirstDelta(l.cursor.Node)
 		l.from, l.restarted, l.deltas = l.cursor.Seq, v.Seq(), nil
 	}
 	for l.cursor.Seq < v.Seq() {
@@ -49,7 +49,7 @@ func TestExcerptsAreThePast(t *testing.T) {
 			all.Apply(entry, &p.out, nil)
 			p.machine.Apply(entry, &p.out, nil)
 			lists[g.r.IntN(2)].catchUp(p.machine.View())
-			state.SkipCompactedHashes(p.machine)
+			p.machine.SkipCompactedHashes()
 			p.machine.Reclaim(math.MaxInt, min(lists[0].cursor.Seq, lists[1].cursor.Seq))
 			ends = append(ends, all.View().Seq())
 		}

@@ -32,7 +32,7 @@ func (p *player) restore(r *restored) error {
 		return fmt.Errorf("restore: %w", err)
 	}
 	if r.bump > 0 {
-		state.SkipRevisions(m, r.bump)
+		m.SkipRevisions(r.bump)
 	}
 	state.StartNewCluster(m, founders())
 	if p.machine, err = reload(m); err != nil {
@@ -72,7 +72,7 @@ func TestFirstCopyEndsEarly(t *testing.T) {
 // no keys, because a server refuses such a restore.
 func (p *player) withoutCoveredKeys(e *entry) *entry {
 	bootstrap := *e.commands[0].proposal.Command.(*command.Bootstrap)
-	if _, covers := state.KeyInTree(p.machine.View(), bootstrap.Settings.TreePrefix); !covers {
+	if _, covers := p.machine.View().KeyInTree(bootstrap.Settings.TreePrefix); !covers {
 		return e
 	}
 	bootstrap.Settings.TreePrefix = ""

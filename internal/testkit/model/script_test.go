@@ -277,14 +277,14 @@ func (p *player) compareReads(r *rand.Rand) string {
 		return fmt.Sprintf("view at revision %d zxid %x time %d index %d term %d, want %d %x %d %d %d",
 			v.Revision(), v.Zxid(), v.Time(), index, term, m.revision, m.zxid, m.timeMS, m.index, m.term)
 	}
-	if members, level := m.Members(); differ(members, state.Members(v)) != "" || level != state.Level(v) {
-		return fmt.Sprintf("members %v at level %d, want %v at %d", state.Members(v), state.Level(v), members, level)
+	if members, level := m.Members(); differ(members, v.Members()) != "" || level != v.Level() {
+		return fmt.Sprintf("members %v at level %d, want %v at %d", v.Members(), v.Level(), members, level)
 	}
-	if settings, _ := v.Settings(); settings != m.Settings() || differ(m.Plan(), state.Plan(v)) != "" {
-		return fmt.Sprintf("settings %+v and plan %+v, want %+v and %+v", settings, state.Plan(v), m.Settings(), m.Plan())
+	if settings, _ := v.Settings(); settings != m.Settings() || differ(m.Plan(), v.Plan()) != "" {
+		return fmt.Sprintf("settings %+v and plan %+v, want %+v and %+v", settings, v.Plan(), m.Settings(), m.Plan())
 	}
-	if auth := m.Auth(); differ(auth, state.AuthOf(v)) != "" {
-		return "users and roles: -model +machine\n" + differ(auth, state.AuthOf(v))
+	if auth := m.Auth(); differ(auth, v.Auth()) != "" {
+		return "users and roles: -model +machine\n" + differ(auth, v.Auth())
 	}
 	if diff := p.compareRights(g, v); diff != "" {
 		return diff
@@ -343,10 +343,10 @@ func (p *player) compareRights(g *generator, v state.View) string {
 		what      string
 		got, want state.Code
 	}{
-		{"ask", state.IsLoggedIn(v, &caller), p.model.authData.decide(&caller, nil, false)},
-		{"manage", state.MayManage(v, &caller), p.model.authData.decide(&caller, nil, true)},
-		{"know the keys of a lease", state.MayReadLeases(v, &caller, id), p.model.authData.decide(&caller, p.model.leaseNeeds(id, command.UseRead), false)},
-		{"keep a lease", state.MayRenewLeases(v, &caller, id), p.model.authData.decide(&caller, p.model.leaseNeeds(id, command.UseWrite), false)},
+		{"ask", v.IsLoggedIn(&caller), p.model.authData.decide(&caller, nil, false)},
+		{"manage", v.MayManage(&caller), p.model.authData.decide(&caller, nil, true)},
+		{"know the keys of a lease", v.MayReadLeases(&caller, id), p.model.authData.decide(&caller, p.model.leaseNeeds(id, command.UseRead), false)},
+		{"keep a lease", v.MayRenewLeases(&caller, id), p.model.authData.decide(&caller, p.model.leaseNeeds(id, command.UseWrite), false)},
 	} {
 		if c.got != c.want {
 			return fmt.Sprintf("may %+v %s: %v, want %v", caller, c.what, c.got, c.want)
@@ -436,11 +436,11 @@ func (p *player) compareLeases(v state.View) string {
 			granted = append(granted, l.ID)
 		}
 	}
-	if diff := differ(granted, slices.Sorted(slices.Values(state.GrantedLeases(v)))); diff != "" || len(granted) != state.Count(v).Leases {
+	if diff := differ(granted, slices.Sorted(slices.Values(v.GrantedLeases()))); diff != "" || len(granted) != v.Count().Leases {
 		return "etcd leases: -model +machine\n" + diff
 	}
 	for _, l := range want {
-		if diff := differ(m.LeaseKeys(l.ID), slices.Sorted(slices.Values(state.KeysOfLease(v, &command.Caller{}, l.ID)))); diff != "" {
+		if diff := differ(m.LeaseKeys(l.ID), slices.Sorted(slices.Values(v.KeysOfLease(&command.Caller{}, l.ID)))); diff != "" {
 			return fmt.Sprintf("keys of %d, in no order: -model +machine\n%s", l.ID, diff)
 		}
 		if diff := differ(m.LeaseKeys(l.ID), v.LeaseKeys(l.ID)); diff != "" {

@@ -44,7 +44,7 @@ func (b *StartData) restore(w *World) error {
 		return err
 	}
 	if b.Bump > 0 {
-		state.SkipRevisions(machine, b.Bump)
+		machine.SkipRevisions(b.Bump)
 	}
 	state.StartNewCluster(machine, w.founders())
 	known.Restore(b.From, b.Bump, w.founders())
@@ -62,7 +62,7 @@ func (b *StartData) restore(w *World) error {
 	w.check.history.begin(machine.View())
 	w.check.tree.begin(known)
 	w.crossed.Coverage[restored]++
-	w.note("all begin with a backup of kind %d: %+v, moved on by %d", b.From, state.Count(machine.View()), b.Bump)
+	w.note("all begin with a backup of kind %d: %+v, moved on by %d", b.From, machine.View().Count(), b.Bump)
 	return nil
 }
 

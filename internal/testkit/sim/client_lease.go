@@ -129,7 +129,7 @@ func (c *client) keepAlive(id int64) {
 func (c *client) mayRenew(n *node, who *command.Caller, id int64) bool {
 	code := state.OK
 	n.store.Read(func(v state.View) {
-		code = state.MayRenewLeases(v, who, id)
+		code = v.MayRenewLeases(who, id)
 		c.world.check.rights.keeps(v, who, id, code)
 	})
 	c.login.sawCode(code)

@@ -88,7 +88,7 @@ func (c *watcher) connect() {
 func (c *watcher) mayWatch(n *node, who *command.Caller) bool {
 	code := state.OK
 	n.store.Read(func(v state.View) {
-		code = state.MayWatch(v, who, c.span.Key, c.span.End)
+		code = v.MayWatch(who, c.span.Key, c.span.End)
 		c.world.check.rights.reads(v, who, c.span.Key, c.span.End, code)
 	})
 	c.login.sawCode(code)

@@ -114,7 +114,7 @@ func (u *upgrades) raise() {
 
 // levelAt returns the feature level that a member has applied.
 func (n *node) levelAt() (level uint64) {
-	n.store.Read(func(v state.View) { level = state.Level(v) })
+	n.store.Read(func(v state.View) { level = v.Level() })
 	return level
 }
 

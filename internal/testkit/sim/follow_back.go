@@ -45,7 +45,7 @@ func (w *etcdConnection) giveBack(now *state.FollowedEtcd) {
 	}
 	clear(e.leases)
 	w.node.store.Read(func(v state.View) {
-		for _, id := range state.GrantedLeases(v) { // in any order: it is a set
+		for _, id := range v.GrantedLeases() { // in any order: it is a set
 			e.leases[id] = true
 		}
 	})

@@ -138,8 +138,8 @@ func (e *simEtcd) run(c *connection) {
 	var now state.FollowedEtcd
 	w := etcdConnection{connection: c, etcd: e, leases: map[int64]int64{}}
 	c.node.store.Read(func(v state.View) {
-		now = state.FollowedEtcdOf(v)
-		for _, id := range state.GrantedLeases(v) {
+		now = v.FollowedEtcd()
+		for _, id := range v.GrantedLeases() {
 			w.leases[id] = now.Revision
 		}
 	})
@@ -250,13 +250,13 @@ func (w *etcdConnection) hasKeys(id int64) (has bool) {
 
 // phaseOf implements source.
 func (e *simEtcd) phaseOf(v state.View) (command.FollowPhase, bool) {
-	now := state.FollowedEtcdOf(v)
+	now := v.FollowedEtcd()
 	return now.Phase, len(now.Servers) > 0
 }
 
 // compare implements source. A write can come in the same entry as the takeover, so it reads at a revision.
 func (e *simEtcd) compare(v state.View) string {
-	now := state.FollowedEtcdOf(v)
+	now := v.FollowedEtcd()
 	var found state.RangeResult
 	if code := v.Range(&command.Caller{}, &command.Range{Key: "\x00", End: "\x00", Revision: now.Revision}, &found); code != state.OK {
 		return fmt.Sprintf("its keys at revision %d cannot be read: %v", now.Revision, code)

@@ -147,7 +147,7 @@ func (z *simZooKeeper) remove(path string) {
 func (z *simZooKeeper) run(c *connection) {
 	var now state.Following
 	var zxid int64
-	c.node.store.Read(func(v state.View) { now, zxid = state.FollowingOf(v), v.Zxid() })
+	c.node.store.Read(func(v state.View) { now, zxid = v.Following(), v.Zxid() })
 	if now.Phase == command.NotFollowing && len(now.Servers) > 0 || now.Phase == command.GivenBack {
 		z.giveBack(c, &now)
 		return
@@ -233,12 +233,12 @@ func (z *simZooKeeper) differences(v state.View) (changes []command.Change) {
 // znodesOf returns the znodes of a member that a ZooKeeper can have, and its sessions with their timeouts.
 func znodesOf(v state.View) (nodes map[string]state.Znode, sessions map[int64]int32) {
 	nodes, sessions = map[string]state.Znode{}, map[int64]int32{}
-	state.Znodes(v, func(path string, n *state.Znode) {
+	v.Znodes(func(path string, n *state.Znode) {
 		if !strings.HasPrefix(path, "/zookeeper/") {
 			nodes[path] = *n
 		}
 	})
-	for _, s := range state.Sessions(v) {
+	for _, s := range v.Sessions() {
 		sessions[s.ID] = s.TimeoutMS
 	}
 	return nodes, sessions
@@ -263,13 +263,13 @@ func tellZnodes(nodes map[string]state.Znode, sessions map[int64]int32) string {
 
 // phaseOf implements source.
 func (z *simZooKeeper) phaseOf(v state.View) (command.FollowPhase, bool) {
-	now := state.FollowingOf(v)
+	now := v.Following()
 	return now.Phase, len(now.Servers) > 0
 }
 
 // compare implements source.
 func (z *simZooKeeper) compare(v state.View) string {
-	now, zxid := state.FollowingOf(v), v.Zxid()
+	now, zxid := v.Following(), v.Zxid()
 	if now.DiffersSince != 0 {
 		return fmt.Sprintf("it says that it differs since %#x", now.DiffersSince)
 	}
@@ -295,7 +295,7 @@ func (z *simZooKeeper) writes(id int64) clientWrite {
 		return is
 	}
 	w.here = func(v state.View) bool {
-		_, is := state.ZnodeAt(v, path)
+		_, is := v.ZnodeAt(path)
 		return is
 	}
 	return w

@@ -218,7 +218,7 @@ func (w *World) current() (members []*node) {
 		return w.nodes
 	}
 	furthest.store.Read(func(v state.View) {
-		for _, m := range state.Members(v).Members {
+		for _, m := range v.Members().Members {
 			members = append(members, w.node(m.ID))
 		}
 	})

@@ -132,7 +132,7 @@ func (n *node) start() {
 	n.log.Log = disk.Log
 	incarnation := uint64(n.epoch+1)<<24 | w.rng.Uint64()>>40
 	n.disk, n.waiters = disk, apply.NewWaiters(incarnation<<20)
-	state.SetBounds(disk.Machine, w.cfg.Steps)
+	disk.Machine.SetBounds(w.cfg.Steps)
 	n.store = disk.NewStore()
 	n.archive.keepSnapshots()
 	n.persister = replica.NewPersister(n.log, disk.Hard)

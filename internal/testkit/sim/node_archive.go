@@ -128,7 +128,7 @@ func (a *nodeArchive) checkMoment() {
 		return
 	}
 	index, _ := v.Index()
-	if got, want := state.MomentOf(v), b.moments.points[index].Moment; got != want || isDue && !m.IsUntil(got) {
+	if got, want := v.Moment(), b.moments.points[index].Moment; got != want || isDue && !m.IsUntil(got) {
 		n.world.fail("member %d opens %+v of entry %d as %+v of entry %d, where the cluster had %+v", n.id, m, at.Index, got, index, want)
 	}
 	if m.Revision != 0 && m.Revision <= v.Revision() {

@@ -17,7 +17,7 @@ func (n *node) maybePrepare(index uint64) {
 		return
 	}
 	var leases []int64
-	if n.store.Read(func(v state.View) { leases = state.LargeLeases(v) }); len(leases) > 0 {
+	if n.store.Read(func(v state.View) { leases = v.LargeLeases() }); len(leases) > 0 {
 		slices.Sort(leases)
 		n.store.Prepare(state.Deletion{Lease: leases[turn/prepareEvery%uint64(len(leases))]})
 	}

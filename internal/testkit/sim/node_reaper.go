@@ -24,7 +24,7 @@ func (p *reaper) look() {
 	}
 	p.next = n.world.now + second/2
 	var found []command.Reap
-	n.store.Read(func(v state.View) { found = state.Reapable(v, n.clock().WallMS, 100) })
+	n.store.Read(func(v state.View) { found = v.Reapable(n.clock().WallMS, 100) })
 	// They come in random order.
 	slices.SortFunc(found, func(a, b command.Reap) int { return strings.Compare(a.Path, b.Path) })
 	for i := range found {

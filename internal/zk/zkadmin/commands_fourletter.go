@@ -256,7 +256,7 @@ func (q *request) dump() {
 		times[at] = append(times[at], id)
 	}
 	var leases []state.Lease
-	q.server.Member.Read(func(v state.View) { leases = state.ListLeases(v) })
+	q.server.Member.Read(func(v state.View) { leases = v.ListLeases() })
 	q.add(field{"expiry_time_to_session_ids", object(func(yield func(string, any) bool) {
 		for _, at := range slices.Sorted(maps.Keys(times)) {
 			if !yield(strconv.FormatInt(at, 10), list(slices.Values(times[at]))) {

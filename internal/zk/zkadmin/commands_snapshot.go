@@ -122,7 +122,7 @@ func (q *request) allowedByAll(allowed func(v state.View, caller *command.Caller
 	refused := ""
 	q.server.Member.Read(func(v state.View) {
 		var last *command.ACL // neighbours usually share a list
-		state.Znodes(v, func(path string, z *state.Znode) {
+		v.Znodes(func(path string, z *state.Znode) {
 			if refused != "" || len(z.ACL) == 0 || &z.ACL[0] == last {
 				return
 			}
