@@ -12,6 +12,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // catalog knows which entries each service has. It is safe for concurrent use.
@@ -70,9 +71,7 @@ func (c *catalog) current(ctx context.Context) (*serviceIndex, error) {
 	if c.index != nil && c.index.seq >= seq {
 		return c.index, nil
 	}
-	select {
-	case <-time.After(time.Until(c.next)):
-	case <-ctx.Done():
+	if !wait.Sleep(ctx, time.Until(c.next)) {
 		return nil, ctx.Err()
 	}
 	began := time.Now()

@@ -24,6 +24,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/support/netaddr"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // memberTool has the settings and functions that the commands under "okapi member" share.
@@ -150,10 +151,7 @@ func (t *memberTool) promote() *cobra.Command {
 				last = why
 			}
 			waits = err
-			select {
-			case <-time.After(time.Second):
-			case <-ctx.Done():
-			}
+			wait.Sleep(ctx, time.Second)
 		}
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/ports"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // preface is the first bytes of every HTTP/2 connection (RFC 9113, 3.4), and so of every gRPC connection. No HTTP/1
@@ -66,7 +67,7 @@ func (f *front) runAccept(ctx context.Context, l ports.Port) error {
 			return fmt.Errorf("accept clients on %s: %w", l.Addr(), err)
 		}
 		f.log.Warn("cannot accept client connections for a moment", "address", l.Addr().String(), "error", err)
-		f.wait(ctx, pause)
+		wait.SleepOn(ctx, f.clock, pause)
 		pause = min(2*pause, acceptPauseMax)
 	}
 	return nil
@@ -169,16 +170,6 @@ func sniff(r io.Reader) (head []byte, http2 bool, err error) {
 		}
 	}
 	return buffer, true, nil
-}
-
-// wait waits for d, or until ctx is done.
-func (f *front) wait(ctx context.Context, d time.Duration) {
-	timer := f.clock.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C():
-	case <-ctx.Done():
-	}
 }
 
 // handoff is the listener of a server behind the front. It has no queue: pass waits until the server accepts the

@@ -8,6 +8,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/archive"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 const (
@@ -100,7 +101,7 @@ func (c *reclaimer) do(step spaceStep, missing int64) (isDone bool) {
 	case noStep, awaitSpace:
 		return false
 	case measureSnapshot:
-		wake(r.snapshots.measure)
+		wait.Signal(r.snapshots.measure)
 		return false
 	case dropOldSnapshots:
 		if err := snapshot.PurgeExcept(disk.FS, disk.SnapshotDir(), c.newest, 1, r.archive.Needs); err != nil {

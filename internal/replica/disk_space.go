@@ -9,6 +9,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // diskMonitor watches the free space on this member's disk. It tells the Node when the disk becomes low, and when it
@@ -107,7 +108,7 @@ func (m *diskMonitor) reclaim() (low bool, err error) {
 			return m.low, err
 		}
 		if a.isBackupBehind {
-			wake(m.backupDue)
+			wait.Signal(m.backupDue)
 		}
 		step := noStep
 		if a.missing() > 0 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // eraser removes the files that may have a forgotten value (docs/adr/0026).
@@ -70,7 +71,7 @@ func (e *eraser) maybeBegin() {
 	if !e.r.IsErasing() && !e.r.HasDamagedLog() && e.surplus.Load() == 0 {
 		return
 	}
-	wake(e.due)
+	wait.Signal(e.due)
 }
 
 // step does the next step. Only the snapshotter calls it.

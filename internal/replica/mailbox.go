@@ -1,6 +1,10 @@
 package replica
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
+)
 
 // mailbox passes items from many goroutines to one, in order. It has no limit of its own. The budget of commands limits
 // what is in it, and so do raft's limits on what is on its way to each member. Of other frames, a member sends a few in
@@ -20,7 +24,7 @@ func (b *mailbox[T]) put(items ...T) {
 	b.mu.Lock()
 	b.items = append(b.items, items...)
 	b.mu.Unlock()
-	wake(b.signal)
+	wait.Signal(b.signal)
 }
 
 // leave adds items without waking the receiver, which finds them when it next takes.
@@ -44,12 +48,4 @@ func (b *mailbox[T]) take(spare []T) []T {
 	clear(spare)
 	b.items = spare[:0]
 	return items
-}
-
-// wake signals a buffered channel, unless a signal waits there already.
-func wake(signal chan<- struct{}) {
-	select {
-	case signal <- struct{}{}:
-	default:
-	}
 }

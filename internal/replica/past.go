@@ -11,6 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/disk/wal"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // openArchive opens the archive.
@@ -56,7 +57,7 @@ func (r *Replica) maybeIndex() {
 	if r.archive.Indexed() >= r.store.Seq() {
 		return
 	}
-	wake(r.indexDue)
+	wait.Signal(r.indexDue)
 }
 
 // runIndexer adds new changes to the index of the archive.

@@ -17,6 +17,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/archive"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // snapshotter takes, sends, receives and installs snapshots. It also computes the hashes of compacted revisions, and
@@ -75,7 +76,7 @@ func (a *snapshotter) maybeBegin(times uint64) {
 
 // hashDue starts the computation of a hash that a compaction made due.
 func (a *snapshotter) hashDue() {
-	wake(a.compact)
+	wait.Signal(a.compact)
 }
 
 // beginAfter begins a snapshot. It does nothing if one with an index above known was written, or if one is being
@@ -236,7 +237,7 @@ func (a *snapshotter) send(s consensus.SnapshotSend) {
 		a.r.SnapshotSent(s.To, false)
 		return
 	}
-	wake(a.r.diskSpace.backupDue) // The receiver may be the next leader, and will lack the log up to here.
+	wait.Signal(a.r.diskSpace.backupDue) // The receiver may be the next leader, and will lack the log up to here.
 	a.r.transport.SendSnapshot(s.To, s.Message, &sentBody{ReadCloser: file, a: a, index: s.Index})
 }
 

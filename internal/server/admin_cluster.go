@@ -16,6 +16,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/transport"
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/netaddr"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // clusterAdmin does what operators ask of the cluster. It implements admin.Cluster and etcd.Members.
@@ -95,7 +96,7 @@ func (c clusterAdmin) MayManage(caller command.Caller) (code state.Code) {
 // leader changed.
 func (c clusterAdmin) ChangeMembers(ctx context.Context, caller command.Caller, changes []command.MemberChange) (state.Result, error) {
 	c.drawIDs(changes)
-	poll := time.NewTicker(pollInterval)
+	poll := time.NewTicker(wait.PollInterval)
 	defer poll.Stop()
 	for {
 		result, err := c.Propose(ctx, caller, &command.ChangeMembers{Changes: changes})

@@ -4,6 +4,8 @@ import (
 	"context"
 	"os"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -46,11 +48,11 @@ func (m *member) runAudit() (stop func()) {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	running := newGroup(func(error) {})
-	running.run(func() error { return m.audit.Run(ctx) })
+	var running errgroup.Group
+	running.Go(func() error { return m.audit.Run(ctx) })
 	return func() {
 		cancel()
-		_ = running.wait() // Run returns no error.
+		_ = running.Wait() // Run returns no error.
 		if err := m.closeAudit(); err != nil {
 			m.log.Warn("the file of the audit log cannot be closed", "error", err)
 		}

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/disk/bucket"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
@@ -38,13 +40,13 @@ func (m *member) runBackups(core context.Context) (stop func()) {
 		m.log.Error("this member cannot make backups when it leads", "error", err)
 	}
 	ctx, cancel := context.WithCancel(core)
-	part := newGroup(func(error) {})
-	part.run(func() error {
+	var part errgroup.Group
+	part.Go(func() error {
 		return m.surveyor.whenCleared(ctx, func(ctx context.Context) error { m.backups.Run(ctx); return nil })
 	})
 	return func() {
 		cancel()
-		_ = part.wait() // It never fails.
+		_ = part.Wait() // It never fails.
 	}
 }
 

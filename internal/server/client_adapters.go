@@ -15,6 +15,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/server/host"
 	"github.com/okapi-kv/okapi/internal/support/budget"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/zk"
 )
 
@@ -66,7 +67,7 @@ func (r etcdReplica) Status() etcd.Status {
 // when ctx ends.
 func (r etcdReplica) MoveLeader(ctx context.Context, to uint64) error {
 	r.TransferLeadership(to)
-	return pollUntil(ctx, func() bool { return r.Replica.Status().Leader == to })
+	return wait.Until(ctx, func() bool { return r.Replica.Status().Leader == to })
 }
 
 // ReadHistory implements etcd.Maintenance.

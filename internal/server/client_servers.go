@@ -17,6 +17,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/server/host"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/zk"
 )
 
@@ -38,7 +39,7 @@ func (m *member) awaitServing(ctx, core context.Context) bool {
 // awaitConfirmed waits until the leader has first confirmed this member's reports about its sessions. Before that, the
 // first request of a ZooKeeper client would end its connection. It returns false if the member must stop.
 func (m *member) awaitConfirmed(ctx context.Context) bool {
-	return pollUntil(ctx, func() bool { return m.replica.Status().ConfirmedMS >= 0 }) == nil
+	return wait.Until(ctx, func() bool { return m.replica.Status().ConfirmedMS >= 0 }) == nil
 }
 
 // serveClients serves the ports of clients until ctx or core ends, or a port fails. A client that connects before the

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
 	"github.com/okapi-kv/okapi/internal/support/netaddr"
@@ -49,9 +51,9 @@ const runningTimeout = time.Second
 func runningZooKeepers(cfg *config.Config) (running []string) {
 	deadline := time.Now().Add(runningTimeout)
 	var mu sync.Mutex
-	asked := newGroup(func(error) {})
+	var asked errgroup.Group
 	ask := func(name, address string, answers func(net.Conn) bool) {
-		asked.run(func() error {
+		asked.Go(func() error {
 			conn, err := (&net.Dialer{Deadline: deadline}).Dial("tcp", address)
 			if err != nil {
 				return nil // Nothing runs there.
@@ -80,7 +82,7 @@ func runningZooKeepers(cfg *config.Config) (running []string) {
 			}
 		}
 	}
-	_ = asked.wait() // No part returns an error.
+	_ = asked.Wait() // No part returns an error.
 	slices.Sort(running)
 	return running
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // guardInterval is the time between two checks of a member that opens no file.
@@ -51,7 +52,7 @@ func (m *member) guardFolders() error {
 // runGuard returns an error soon after a directory was replaced. Appends to the open log would not notice it. If the
 // files of the only voter were deleted, its memory has the last copy of the data, so it does not stop.
 func (m *member) runGuard(core context.Context) error {
-	for ; m.guard != nil && core.Err() == nil; pause(core, clock.Aligned(time.Now(), guardInterval)) {
+	for ; m.guard != nil && core.Err() == nil; wait.Sleep(core, clock.Aligned(time.Now(), guardInterval)) {
 		err := m.guard.check()
 		if err == nil {
 			continue

@@ -9,6 +9,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // The methods in this file are for a single member in memory, after Ready is closed.
@@ -57,12 +58,12 @@ func (e *Embedded) FillDisk(ctx context.Context) error {
 	}
 	disk := e.opts.Memory
 	disk.SetFaults(vfs.Faults{LimitBytes: disk.Counts().UsedBytes + m.cfg.DiskReserveBytes/4})
-	return pollUntil(ctx, func() bool { return m.replica.Status().DiskFull })
+	return wait.Until(ctx, func() bool { return m.replica.Status().DiskFull })
 }
 
 // FreeDisk undoes FillDisk, and waits until the member accepts all writes.
 func (e *Embedded) FreeDisk(ctx context.Context) error {
 	m := e.serving.Load()
 	e.opts.Memory.SetFaults(vfs.Faults{})
-	return pollUntil(ctx, func() bool { return !m.replica.Status().DiskFull })
+	return wait.Until(ctx, func() bool { return !m.replica.Status().DiskFull })
 }

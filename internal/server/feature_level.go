@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
@@ -73,14 +75,14 @@ func (m *member) levelOfAll(ctx context.Context, members state.Membership) uint6
 		}
 	}
 	ask := func() map[uint64]uint64 {
-		features, asked := make([]uint64, len(peers)), newGroup(func(error) {})
+		features, asked := make([]uint64, len(peers)), new(errgroup.Group)
 		for i := range peers {
-			asked.run(func() error {
+			asked.Go(func() error {
 				features[i] = m.transport.FeatureOf(ctx, peers[i].ID)
 				return nil
 			})
 		}
-		_ = asked.wait() // A member that does not answer understands nothing.
+		_ = asked.Wait() // A member that does not answer understands nothing.
 		now := make(map[uint64]uint64)
 		for i := range peers {
 			now[peers[i].ID] = features[i]

@@ -8,6 +8,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // While the cluster follows an etcd, that etcd does what clients ask for with keys and leases. Everything else, such as
@@ -62,7 +63,7 @@ func (c clusterAdmin) Propose(ctx context.Context, caller command.Caller, cmd co
 		return refused, nil
 	}
 	// A member that is cut off may have missed a cutover. With full disks, it could not answer what the etcd has done.
-	if pollUntil(ctx, func() bool { return c.Replica.Status().Leader != 0 }) != nil {
+	if wait.Until(ctx, func() bool { return c.Replica.Status().Leader != 0 }) != nil {
 		return refused, command.NoLeader
 	}
 	if c.Replica.Status().DiskFull {
@@ -122,7 +123,7 @@ func (l leases) confirmGone(ctx context.Context, ask func() (isGone bool, err er
 	if err := l.readIndex(ctx); err != nil {
 		return err
 	}
-	if pollUntil(ctx, func() bool { return !l.usesEtcd() || !l.store.GivesKeysBack() }) != nil {
+	if wait.Until(ctx, func() bool { return !l.usesEtcd() || !l.store.GivesKeysBack() }) != nil {
 		return command.NoLeader
 	}
 	_, err = ask()

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
@@ -257,9 +259,9 @@ func (j *joiner) serveQuestions(ctx context.Context) (stop func(), err error) {
 		Founding: j.founder.receive, Expected: j.founder.expected,
 	})
 	ctx, cancel := context.WithCancel(ctx)
-	running := newGroup(func(error) {})
-	running.run(func() error { return t.Run(ctx) })
-	return func() { cancel(); _ = running.wait() }, nil // A member that got no answer asks again.
+	var running errgroup.Group
+	running.Go(func() error { return t.Run(ctx) })
+	return func() { cancel(); _ = running.Wait() }, nil // A member that got no answer asks again.
 }
 
 var (
@@ -290,14 +292,14 @@ func (j *joiner) ask(ctx context.Context, others []config.Member, p cluster.Prop
 			all = append(all, joinAnswer{address: address, from: other.Name})
 		}
 	}
-	asked := newGroup(func(error) {})
+	var asked errgroup.Group
 	for i := range all {
-		asked.run(func() error {
+		asked.Go(func() error {
 			all[i].JoinResponse, all[i].err = transport.AskToJoin(ctx, all[i].address, in)
 			return nil
 		})
 	}
-	_ = asked.wait() // The errors are in the answers.
+	_ = asked.Wait() // The errors are in the answers.
 	return slices.DeleteFunc(all, func(answer joinAnswer) bool {
 		optional := slices.ContainsFunc(j.leavingPods, func(one config.Member) bool { return one.Name == answer.from })
 		return optional && answer.err != nil && !errors.Is(answer.err, transport.ErrSilent)

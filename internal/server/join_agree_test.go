@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
@@ -101,11 +102,11 @@ func TestAddedMemberGoesOn(t *testing.T) {
 		Handler: silentHandler{}, Logger: slog.New(slog.DiscardHandler),
 	})
 	ctx, stop := context.WithCancel(t.Context())
-	running := newGroup(func(error) {})
-	running.run(func() error { return other.Run(ctx) })
+	var running errgroup.Group
+	running.Go(func() error { return other.Run(ctx) })
 	j.pauseOrLearn(t.Context(), never)
 	stop()
-	_ = running.wait()
+	_ = running.Wait()
 	for _, c := range []struct {
 		member uint64
 		wakes  int

@@ -14,6 +14,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/server/discovery"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // discover finds the members of a new cluster if the flags do not list them, and sets --initial-cluster. A member with
@@ -96,7 +97,7 @@ func discoveryTLS(cfg *config.Config) (*tls.Config, error) {
 // discoverByDNS finds the members by the SRV records of a domain. It waits until the records include this member,
 // because DNS may learn of a machine only after its start.
 func (m *member) discoverByDNS(ctx context.Context) error {
-	for loggedAt := (time.Time{}); ctx.Err() == nil; pause(ctx, nameInterval) {
+	for loggedAt := (time.Time{}); ctx.Err() == nil; wait.Sleep(ctx, nameInterval) {
 		found, err := membersInDNS(ctx, net.DefaultResolver, &m.cfg)
 		if err == nil {
 			m.cfg.InitialCluster = found

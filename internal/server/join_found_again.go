@@ -8,6 +8,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // Founders may lose their disks before the new cluster has its first leader. If a majority of the data directories is
@@ -34,7 +35,7 @@ func (m *member) runFoundingCheck(core context.Context) error {
 		return nil
 	}
 	for logged := (time.Time{}); ; {
-		pause(core, questionInterval)
+		wait.Sleep(core, questionInterval)
 		status := m.replica.Status()
 		if core.Err() != nil || status.Last > 1 {
 			return nil

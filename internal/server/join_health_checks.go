@@ -10,7 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/zk"
 )
 
@@ -23,14 +26,14 @@ const checkTimeout = time.Second
 // later.
 func answerChecks(n Network, cfg *config.Config) (stop func()) {
 	var ports []net.Listener
-	checks := newGroup(func(error) {})
+	var checks errgroup.Group
 	serve := func(address string, answer func(net.Conn) string) {
 		l, err := n.listen(address)
 		if err != nil {
 			return
 		}
 		ports = append(ports, l)
-		checks.run(func() error { return serveChecks(l, answer) })
+		checks.Go(func() error { return serveChecks(l, answer) })
 	}
 	for _, address := range cfg.ListenZooKeeper {
 		serve(address, func(conn net.Conn) string { return answerWord(conn, cfg.ZooKeeperWords) })
@@ -44,7 +47,7 @@ func answerChecks(n Network, cfg *config.Config) (stop func()) {
 		for _, l := range ports {
 			_ = l.Close()
 		}
-		_ = checks.wait() // The ports were closed.
+		_ = checks.Wait() // The ports were closed.
 	}
 }
 
@@ -56,7 +59,7 @@ func serveChecks(l net.Listener, answer func(net.Conn) string) error {
 			return nil
 		}
 		if err != nil {
-			pause(context.Background(), joinPauseMin) // The process may have no free file descriptor.
+			wait.Sleep(context.Background(), joinPauseMin) // The process may have no free file descriptor.
 			continue
 		}
 		_ = conn.SetDeadline(time.Now().Add(checkTimeout))

@@ -12,6 +12,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
 	"github.com/okapi-kv/okapi/internal/support/netaddr"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // catchUpTimeout is how long a member tries to get the newest list of members before it answers a joiner.
@@ -32,7 +33,7 @@ func (g *peerAdmission) answerJoin(name string, urls []string) transport.JoinRes
 		hasData: g.hasData(), members: g.others, catchUp: func() bool { return false },
 		hadDirectory: g.peerDirectories.HasConnected, linked: g.linked, halfConnected: g.halfConnected,
 	}
-	if lookup.serves = isClosed(g.replica.Serving()); lookup.serves {
+	if lookup.serves = wait.IsClosed(g.replica.Serving()); lookup.serves {
 		lookup.catchUp = func() bool { return catchUp(context.Background(), g.replica) }
 	}
 	found := lookup.find(name, want)

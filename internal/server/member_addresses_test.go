@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -50,14 +51,14 @@ func TestMoveIsTakenAtOnce(t *testing.T) {
 	cfg := load(t, "data-dir="+t.TempDir()+"/none", "name=n1", "listen-peer-urls=http://127.0.0.1:3")
 	m := withMemory(t, cfg, clock.Real{}, func(*member) error { return nil })
 	ctx, stop := context.WithCancel(t.Context())
-	parts := newGroup(func(error) {})
-	parts.run(func() error { return m.transport.Run(ctx) })
-	parts.run(func() error { return m.replica.Run(ctx, namedTransport{m.transport, &m.cfg}) })
-	parts.run(func() error { return m.followAddresses(ctx, nil) })
-	parts.run(func() error { return m.surveyor.run(ctx) })
+	var parts errgroup.Group
+	parts.Go(func() error { return m.transport.Run(ctx) })
+	parts.Go(func() error { return m.replica.Run(ctx, namedTransport{m.transport, &m.cfg}) })
+	parts.Go(func() error { return m.followAddresses(ctx, nil) })
+	parts.Go(func() error { return m.surveyor.run(ctx) })
 	defer func() {
 		stop()
-		_ = parts.wait()
+		_ = parts.Wait()
 	}()
 	<-m.replica.Serving()
 	if !m.changeMembers(t.Context(), command.MemberChange{Action: command.AddMember, ID: 9, Role: command.Learner, PeerURLs: []string{"http://" + freeAddress(t)}}) {
@@ -73,7 +74,7 @@ func TestMoveIsTakenAtOnce(t *testing.T) {
 		Peers: map[uint64][]string{m.identity.MemberID: {m.ports.peer.Addr().String()}}, Feature: command.LevelNewest, Directory: 9, Starts: 1,
 		Handler: silentHandler{}, Logger: slog.New(slog.DiscardHandler),
 	})
-	parts.run(func() error { return moved.Run(ctx) })
+	parts.Go(func() error { return moved.Run(ctx) })
 	waittest.Eventually(t, "the cluster has the new address", func() string {
 		one, _ := membersOf(m.replica).ByID(9)
 		return cmp.Diff([]string{now}, one.PeerURLs)

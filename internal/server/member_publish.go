@@ -7,6 +7,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // publish publishes the name of this member, its addresses for clients and what its files say, unless the cluster knows
@@ -22,11 +23,11 @@ func (m *member) publish(ctx, core context.Context) bool {
 	if m.embedded != nil { // A test uses all features at once, and cannot wait for runLevel.
 		m.maybeRaiseLevel(ctx)
 	}
-	if pollUntil(ctx, func() bool { return m.renumber(ctx) }) != nil {
+	if wait.Until(ctx, func() bool { return m.renumber(ctx) }) != nil {
 		return false
 	}
 	m.files.open(m)
-	poll := time.NewTicker(pollInterval)
+	poll := time.NewTicker(wait.PollInterval)
 	defer poll.Stop()
 	var last command.Kind
 	for {

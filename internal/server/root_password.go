@@ -8,6 +8,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // rootName is the name of the etcd user with all rights, and of its role.
@@ -49,7 +50,7 @@ func (m *member) setUpAuth(ctx, core context.Context) bool {
 	if err != nil { // ctx has ended: bcrypt takes every password that validation allows.
 		return false
 	}
-	poll, slow := time.NewTicker(pollInterval), time.NewTimer(authLogDelay)
+	poll, slow := time.NewTicker(wait.PollInterval), time.NewTimer(authLogDelay)
 	defer poll.Stop()
 	defer slow.Stop()
 	for lacksAuth(m.users()) {

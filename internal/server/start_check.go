@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
@@ -269,9 +271,9 @@ func (c *preflight) names() {
 	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
 	var mu sync.Mutex
-	asked := newGroup(func(error) {})
+	var asked errgroup.Group
 	for host, flag := range hosts {
-		asked.run(func() error {
+		asked.Go(func() error {
 			if _, err := c.lookUp(ctx, host); err != nil {
 				mu.Lock()
 				defer mu.Unlock()
@@ -280,20 +282,20 @@ func (c *preflight) names() {
 			return nil
 		})
 	}
-	_ = asked.wait() // No part returns an error.
+	_ = asked.Wait() // No part returns an error.
 	slices.SortFunc(c.found, func(a, b api.Finding) int { return strings.Compare(a.What, b.What) })
 }
 
 // members connects to the ports of the other members, and sends nothing.
 func (c *preflight) members() {
 	var mu sync.Mutex
-	asked := newGroup(func(error) {})
+	var asked errgroup.Group
 	for _, other := range c.cfg.InitialCluster {
 		if other.Name == c.cfg.Name {
 			continue
 		}
 		for _, address := range hostPorts(other.PeerURLs) {
-			asked.run(func() error {
+			asked.Go(func() error {
 				conn, err := net.DialTimeout("tcp", address, probeTimeout)
 				if err == nil {
 					return conn.Close()
@@ -305,7 +307,7 @@ func (c *preflight) members() {
 			})
 		}
 	}
-	_ = asked.wait() // An error of Close does not matter.
+	_ = asked.Wait() // An error of Close does not matter.
 	slices.SortFunc(c.found, func(a, b api.Finding) int { return strings.Compare(a.What, b.What) })
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // reloads are the times at which this process took over the state of another member.
@@ -35,7 +37,7 @@ func (m *member) runStateGuard(core context.Context, stop func()) error {
 }
 
 // outvoted reports whether the state of this member has turned out to be wrong.
-func (m *member) outvoted() bool { return isClosed(m.replica.Outvoted) }
+func (m *member) outvoted() bool { return wait.IsClosed(m.replica.Outvoted) }
 
 // serveProbes answers health checks until ctx or core ends. Clients may not connect.
 func (m *member) serveProbes(ctx, core context.Context) error {

@@ -13,6 +13,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // The members of a cluster may be the pods of a Kubernetes StatefulSet (--statefulset). Operators can change their
@@ -42,7 +43,7 @@ func (m *member) findPods(ctx context.Context) error {
 			return err
 		}
 	}
-	for loggedAt := (time.Time{}); ctx.Err() == nil; pause(ctx, podsInterval) {
+	for loggedAt := (time.Time{}); ctx.Err() == nil; wait.Sleep(ctx, podsInterval) {
 		p, err := admin.OwnAPI().Pods(ctx, m.cfg.StatefulSet)
 		if err == nil && !p.Deleted {
 			m.cfg.InitialCluster, m.leavingPods = nil, nil
@@ -76,7 +77,7 @@ func podMember(cfg *config.Config, ordinal int) config.Member {
 // Those whose machine was lost, or that were killed first, would count as voters for ever.
 func (m *member) runPods(core context.Context) error {
 	for m.cfg.StatefulSet != "" && core.Err() == nil {
-		pause(core, podsInterval)
+		wait.Sleep(core, podsInterval)
 		absent := m.absentPods()
 		if len(absent) == 0 || !m.replica.Status().Leads {
 			continue
@@ -90,7 +91,7 @@ func (m *member) runPods(core context.Context) error {
 				m.log.Info("the StatefulSet was scaled down, and a pod is gone: its member is removed", "pod", podMember(&m.cfg, ordinal).Name)
 			}
 		}
-		pause(core, absenceMin)
+		wait.Sleep(core, absenceMin)
 	}
 	return nil
 }
@@ -122,7 +123,7 @@ func (m *member) runDelayedStop(core, stopRequest context.Context, stop context.
 	case <-core.Done():
 		return nil
 	}
-	for logged := false; m.isNeeded(core); pause(core, podsInterval) {
+	for logged := false; m.isNeeded(core); wait.Sleep(core, podsInterval) {
 		if !logged {
 			logged = true
 			m.log.Warn("this member was told to stop, and goes on until another pod is ready: without this one, the cluster has no majority", "statefulset", m.cfg.StatefulSet)
@@ -171,7 +172,7 @@ func (m *member) leave(core context.Context) bool {
 		if err == nil && (result.Code == state.OK || result.Code == state.MemberNotFound) {
 			return true
 		}
-		pause(ctx, podsInterval)
+		wait.Sleep(ctx, podsInterval)
 		// The others may refuse this member before the answer comes.
 		if errors.Is(context.Cause(core), replica.ErrRemoved) {
 			return true
@@ -196,16 +197,6 @@ func (m *member) isScaledAway(core context.Context, ordinal int) bool {
 			m.log.Warn("this member stops and stays in the cluster: it cannot find out whether its StatefulSet was scaled down", "reason", err)
 			return false
 		}
-		pause(ctx, podsInterval)
-	}
-}
-
-// pause waits for a time, or until ctx ends.
-func pause(ctx context.Context, least time.Duration) {
-	timer := time.NewTimer(least)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
+		wait.Sleep(ctx, podsInterval)
 	}
 }

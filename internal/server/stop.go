@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/replica"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // stop ends what run has started, in reverse order. The protocol servers have ended already, so no client gets in that
@@ -38,7 +39,7 @@ func (m *member) transferLeadership(core context.Context) {
 	m.replica.TransferLeadership(0)
 	ctx, cancel := context.WithTimeout(core, time.Duration(m.cfg.ElectionTimeoutMS)*time.Millisecond)
 	defer cancel()
-	_ = pollUntil(ctx, func() bool { return !m.replica.Status().Leads }) // The member stops either way.
+	_ = wait.Until(ctx, func() bool { return !m.replica.Status().Leads }) // The member stops either way.
 }
 
 // close closes what run has not taken over.

@@ -12,6 +12,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
 	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 const (
@@ -57,7 +58,7 @@ func (s *surveyor) run(core context.Context) error {
 		err = s.surveyUntilVerdict(core)
 	}
 	if s.m.rejoinsIfStale(err) { // It needs the latest list of members.
-		_ = pollUntil(core, func() bool { return !s.report().Replaying })
+		_ = wait.Until(core, func() bool { return !s.report().Replaying })
 	}
 	return err
 }
@@ -66,7 +67,7 @@ func (s *surveyor) surveyUntilVerdict(core context.Context) error {
 	listened := time.Now().Add(s.m.listenTime())
 	asksList, logged := true, time.Now()
 	for core.Err() == nil {
-		ready := isClosed(s.m.replica.Serving()) && !time.Now().Before(listened)
+		ready := wait.IsClosed(s.m.replica.Serving()) && !time.Now().Before(listened)
 		survey := s.take(core, asksList)
 		verdict, answer := survey.Judge()
 		if err := s.m.verdictError(&survey, verdict, answer); err != nil || core.Err() != nil {
@@ -83,7 +84,7 @@ func (s *surveyor) surveyUntilVerdict(core context.Context) error {
 		if ready && verdict == cluster.Serve && survey.HasLeader {
 			closeOnce(s.cleared)
 		}
-		asksList = !isClosed(s.cleared) || survey.MayRetire || survey.LacksMostServers()
+		asksList = !wait.IsClosed(s.cleared) || survey.MayRetire || survey.LacksMostServers()
 		if ready {
 			s.awaitDoubt(core, asksList)
 		} else {
@@ -111,7 +112,7 @@ func (m *member) listenTime() time.Duration {
 func (s *surveyor) awaitReady(core context.Context, listened time.Time) {
 	select {
 	case <-s.m.replica.Serving():
-		pause(core, time.Until(listened))
+		wait.Sleep(core, time.Until(listened))
 	case <-time.After(surveyInterval):
 	case <-core.Done():
 	}
@@ -120,14 +121,14 @@ func (s *surveyor) awaitReady(core context.Context, listened time.Time) {
 // awaitDoubt waits until a survey may have news.
 func (s *surveyor) awaitDoubt(core context.Context, asksList bool) {
 	for core.Err() == nil {
-		pause(core, clock.Aligned(time.Now(), surveyInterval))
+		wait.Sleep(core, clock.Aligned(time.Now(), surveyInterval))
 		s.mu.Lock()
 		called := len(s.callers) > 0
 		s.mu.Unlock()
 		peers := s.m.transport.Status()
 		unlinked := slices.ContainsFunc(peers, func(p transport.PeerStatus) bool { return !p.Linked })
 		outsiders := asksList && len(s.m.cfg.InitialCluster) > len(peers)+1
-		if called || unlinked || outsiders || !isClosed(s.cleared) || s.m.replica.Status().Leader == 0 {
+		if called || unlinked || outsiders || !wait.IsClosed(s.cleared) || s.m.replica.Status().Leader == 0 {
 			return
 		}
 	}
@@ -139,11 +140,11 @@ func (s *surveyor) take(core context.Context, asksList bool) cluster.Survey {
 	survey := m.ask(core, s.targets(asksList))
 	survey.Own = s.report()
 	foreign := slices.ContainsFunc(survey.Answers, func(a cluster.Answer) bool { return a.Cluster != m.identity.ClusterID })
-	if foreign && survey.Own.Data == "" && isClosed(s.surveyed) {
+	if foreign && survey.Own.Data == "" && wait.IsClosed(s.surveyed) {
 		survey.UpToDate = catchUp(core, m.replica)
 		survey.Own = s.report()
 	}
-	survey.HasLeader, survey.Open = m.replica.Status().Serving, isClosed(s.cleared)
+	survey.HasLeader, survey.Open = m.replica.Status().Serving, wait.IsClosed(s.cleared)
 	survey.MayRetire = survey.Own.Data == "" && !m.seemsUnused && isAsFounded(membersOf(m.replica), m.agreed.Derived) &&
 		m.cfg.InitialClusterState == config.StateNew && !m.embedded.inMemory()
 	return survey
@@ -199,18 +200,9 @@ func (s *surveyor) whenCleared(ctx context.Context, run func(context.Context) er
 	}
 }
 
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
-}
-
 // closeOnce closes a channel that only the calling goroutine closes.
 func closeOnce(c chan struct{}) {
-	if !isClosed(c) {
+	if !wait.IsClosed(c) {
 		close(c)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 const (
@@ -39,11 +40,11 @@ func (s *surveyor) vet(c transport.Caller) error {
 	case <-s.surveyed:
 	case <-s.ended:
 	}
-	if isClosed(s.ended) {
+	if wait.IsClosed(s.ended) {
 		return context.Canceled
 	}
 	caller := []config.Member{{PeerURLs: c.URLs[:min(len(c.URLs), callersMax)]}}
-	for end := time.Now().Add(surveyTimeout); time.Now().Before(end); pause(context.Background(), joinPauseMin) {
+	for end := time.Now().Add(surveyTimeout); time.Now().Before(end); wait.Sleep(context.Background(), joinPauseMin) {
 		answers, own := s.m.ask(context.Background(), caller).Answers, s.report()
 		i := slices.IndexFunc(answers, func(a cluster.Answer) bool { return a.Member == c.ID })
 		if i < 0 {

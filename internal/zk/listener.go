@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/support/ports"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // Pauses after accept has failed for lack of resources.
@@ -28,7 +29,7 @@ func (s *Server) servePort(ctx context.Context, p ports.Port) error {
 			return nil
 		case isShortage(err):
 			s.logger.Warn("cannot accept ZooKeeper connections for a while", "error", err, "pause", pause)
-			s.pause(ctx, pause)
+			wait.SleepOn(ctx, s.srv.clock, pause)
 			pause = min(2*pause, acceptPauseMax)
 			continue
 		case err != nil:
@@ -53,16 +54,6 @@ func isShortage(err error) bool {
 		}
 	}
 	return false
-}
-
-// pause waits for d or the end of ctx.
-func (s *Server) pause(ctx context.Context, d time.Duration) {
-	timer := s.srv.clock.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C():
-	case <-ctx.Done():
-	}
 }
 
 // serveConn serves one connection to its end. This goroutine reads. A second one sends the answers that become ready

@@ -11,6 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/job"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // Server is where a Plan is applied.
@@ -293,10 +294,7 @@ func (a *applier) send(ctx context.Context, e *api.Edit) (done api.EditResult, r
 		if done, refused, err = a.server.Edit(late, e); !slices.Contains(repeated, refused.Code) || time.Since(began) > retryTime {
 			return done, refused, err
 		}
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
-		}
+		wait.Sleep(ctx, retryPause)
 	}
 	if err = ctx.Err(); errors.Is(err, context.Canceled) {
 		err = ErrStopped

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/support/parallel"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // client is one connection with its callers.
@@ -125,10 +126,8 @@ func (c *client) work(ctx context.Context) {
 func (c *client) reconnect(ctx context.Context) bool {
 	const pause = 20 * time.Millisecond
 	for gone := time.Now(); time.Since(gone) < answerTimeout && time.Since(c.run.began) < c.run.ends; {
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return false
-		case <-time.After(pause):
 		}
 		c.at++
 		if c.open(ctx) == nil {

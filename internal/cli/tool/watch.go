@@ -17,6 +17,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/cli/client"
 	"github.com/okapi-kv/okapi/internal/cli/terminal"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // watchRun is one run of watch.
@@ -85,9 +86,7 @@ func (w *watchRun) run(ctx context.Context, name api.Name) error {
 		if w.last == 0 {
 			fmt.Fprintln(w.session.errs, "The member has gone, and another one is asked. Changes of this moment may be missing.")
 		}
-		select {
-		case <-time.After(nextMemberDelay):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, nextMemberDelay) {
 			return ctx.Err()
 		}
 	}

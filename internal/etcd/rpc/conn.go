@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc/peer"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // Limits of a connection.
@@ -158,7 +160,7 @@ func (c *conn) open() error {
 		http2.Setting{ID: http2.SettingMaxHeaderListSize, Val: o.HeaderBytesMax})
 	c.out = append(appendWindowUpdate(c.out, 0, connWindowBytes-windowBytes), goAway...)
 	c.mu.Unlock()
-	signal(c.wake)
+	wait.Signal(c.wake)
 	return nil
 }
 
@@ -248,7 +250,7 @@ func (c *conn) takeData(f *http2.DataFrame) error {
 	if c.received >= connWindowBytes/4 {
 		c.out = appendWindowUpdate(c.out, 0, c.received)
 		c.received = 0
-		signal(c.wake)
+		wait.Signal(c.wake)
 	}
 	st := c.streams[f.StreamID]
 	if st == nil || st.closedByClient {
@@ -274,7 +276,7 @@ func (c *conn) takeWindow(f *http2.WindowUpdateFrame) error {
 		if len(c.stalled) > 0 {
 			c.ready = append(c.ready, c.stalled...)
 			c.stalled = nil
-			signal(c.wake)
+			wait.Signal(c.wake)
 		}
 		return nil
 	}
@@ -321,7 +323,7 @@ func (c *conn) takeSettings(f *http2.SettingsFrame) error {
 		return err
 	}
 	c.out = appendFrame(c.out, http2.FrameSettings, http2.FlagSettingsAck, 0, 0)
-	signal(c.wake)
+	wait.Signal(c.wake)
 	return nil
 }
 
@@ -362,7 +364,7 @@ func (c *conn) reset(id uint32, code http2.ErrCode) {
 	c.lastID = max(c.lastID, id)
 	c.out = appendReset(c.out, id, code)
 	c.mu.Unlock()
-	signal(c.wake)
+	wait.Signal(c.wake)
 	if st != nil {
 		st.cancelContext()
 	}
@@ -395,14 +397,14 @@ func (c *conn) drain() {
 	c.state = connGoAwaySent
 	c.out = appendGoAway(c.out, windowMax, http2.ErrCodeNo, "")
 	c.out = appendPing(c.out, 0, drainPing)
-	signal(c.wake)
+	wait.Signal(c.wake)
 }
 
 // drainedLocked ends a draining connection after its last stream.
 func (c *conn) drainedLocked() {
 	if c.state == connDraining && len(c.streams) == 0 {
 		c.state = connEnding
-		signal(c.wake)
+		wait.Signal(c.wake)
 	}
 }
 
@@ -435,16 +437,16 @@ func (c *conn) end(why error) {
 	}
 	if !linger {
 		c.raw.Close()
-		signal(c.wake)
+		wait.Signal(c.wake)
 		return
 	}
 	// Closing a socket with unread bytes sends a reset, which can overtake the last written bytes.
 	if c.raw.SetDeadline(time.Now().Add(lingerTime)) == nil {
-		signal(c.wake)
+		wait.Signal(c.wake)
 		_, _ = io.Copy(io.Discard, c.raw)
 	}
 	c.raw.Close()
-	signal(c.wake)
+	wait.Signal(c.wake)
 }
 
 // goAwayError ends a connection with ENHANCE_YOUR_CALM and a text.
@@ -452,11 +454,3 @@ type goAwayError struct{ text string }
 
 // Error implements error.
 func (s *goAwayError) Error() string { return s.text }
-
-// signal puts a token into a channel of capacity one, unless one is there already.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}

@@ -8,6 +8,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc/status"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // Begin starts a call of one message without a goroutine of its own. The connection's reader calls it, so it must not
@@ -94,7 +96,7 @@ func (c Call) Answer(a Answer) {
 	conn.noteSentLocked(n)
 	st.ending = true
 	st.endAnswerLocked()
-	signal(conn.wake)
+	wait.Signal(conn.wake)
 }
 
 // Fail ends the call with the status of an error.
@@ -189,7 +191,7 @@ func (st *stream) setDueLocked(due int64) {
 func (s *Server) lowerDue(to int64) {
 	for was := s.due.Load(); to < was; was = s.due.Load() {
 		if s.due.CompareAndSwap(was, to) {
-			signal(s.dueWake)
+			wait.Signal(s.dueWake)
 			return
 		}
 	}

@@ -11,6 +11,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // webExchange is a request that is not gRPC's, with its answer. It is an http.ResponseWriter with the methods that
@@ -116,7 +118,7 @@ func (x *webExchange) take(b []byte) (int, error) {
 	}
 	if x.expectsContinue && !st.headSent {
 		st.conn.out = st.conn.replies.appendAnswer(st.conn.out, st.id, http.StatusContinue, nil)
-		signal(st.conn.wake)
+		wait.Signal(st.conn.wake)
 	}
 	x.expectsContinue = false
 	return 0, errNotYet
@@ -152,7 +154,7 @@ func (x *webExchange) SetWriteDeadline(by time.Time) error {
 	x.st.conn.mu.Lock()
 	defer x.st.conn.mu.Unlock()
 	x.writeBy, x.aborted = by, x.aborted || !by.IsZero() && by.Before(x.st.conn.server.opts.Clock.Now())
-	signal(x.st.writable) // wakes a write that waits, so that it sees the new deadline
+	wait.Signal(x.st.writable) // wakes a write that waits, so that it sees the new deadline
 	return nil
 }
 
@@ -212,7 +214,7 @@ func (x *webExchange) FlushError() error {
 	defer x.st.conn.mu.Unlock()
 	if !x.st.headSent && !x.st.closed {
 		x.st.sendHeadersLocked()
-		signal(x.st.conn.wake)
+		wait.Signal(x.st.conn.wake)
 	}
 	return nil
 }

@@ -5,6 +5,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc/credentials"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // drainPing and alivePing are the data of the server's pings. drainPing follows a GOAWAY. alivePing checks whether the
@@ -54,7 +56,7 @@ func (c *conn) takePing(f *http2.PingFrame) error {
 		if f.Data == drainPing && c.state == connGoAwaySent {
 			c.state = connDraining
 			c.out = appendGoAway(c.out, c.lastID, http2.ErrCodeNo, "")
-			signal(c.wake)
+			wait.Signal(c.wake)
 			c.drainedLocked()
 		}
 		return nil
@@ -81,7 +83,7 @@ func (c *conn) answerPingLocked(data [8]byte) {
 		c.bandwidth.sent = 0
 	}
 	c.out = appendPing(c.out, http2.FlagPingAck, data)
-	signal(c.wake)
+	wait.Signal(c.wake)
 }
 
 // bandwidthProbe says when a bandwidthPing is answered.
@@ -130,7 +132,7 @@ func (c *conn) checkAlive() {
 	case c.pinged.IsZero():
 		c.pinged = now
 		c.out = appendPing(c.out, 0, alivePing)
-		signal(c.wake)
+		wait.Signal(c.wake)
 	case now.Sub(c.pinged) >= c.server.opts.KeepaliveTimeout:
 		c.socket.Close() // the reader notices it
 	}

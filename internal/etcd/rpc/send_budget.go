@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/okapi-kv/okapi/internal/support/budget"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // SmallBytes is the size of the largest small message. Small messages need no place in the send budget, so a client
@@ -75,7 +76,7 @@ func (st *stream) acquireLocked(bytes int, e *budgetWaiter) bool {
 		e.stream, e.bytes = st, bytes
 		r.waiting = append(r.waiting, e)
 		st.conn.server.hasWaiters.Store(true)
-		signal(st.conn.server.dueWake)
+		wait.Signal(st.conn.server.dueWake)
 	}
 	return false
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/support/budget"
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/invariant"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // Options configure a Server. All must be set, except the interceptors, Memory, ReadMeta and Ready.
@@ -286,7 +287,7 @@ func (s *Server) runReady() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for c := range s.conns { // in any order
-		signal(c.wake)
+		wait.Signal(c.wake)
 	}
 }
 

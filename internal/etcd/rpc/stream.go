@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // queueBytes is how much of a stream's output may wait before its next message has to: gRPC's own value.
@@ -191,7 +193,7 @@ func (st *stream) workLocked() {
 // doneLocked counts the end of a worker's call.
 func (c *conn) doneLocked() {
 	c.running--
-	signal(c.resume)
+	wait.Signal(c.resume)
 }
 
 // takeLocked handles received data.
@@ -248,7 +250,7 @@ func (st *stream) allowLocked(bytes int64) {
 	st.allowed += more
 	c := st.conn
 	c.out = appendWindowUpdate(c.out, st.id, uint32(more))
-	signal(c.wake)
+	wait.Signal(c.wake)
 }
 
 // endLocked handles the end of the client's stream. It starts a call of one message.
@@ -264,7 +266,7 @@ func (st *stream) endLocked() error {
 // wakeHandlerLocked wakes the handler if it waits for the client.
 func (st *stream) wakeHandlerLocked() {
 	if st.readable != nil {
-		signal(st.readable)
+		wait.Signal(st.readable)
 	}
 }
 
@@ -288,7 +290,7 @@ func (st *stream) closeLocked() {
 // sendLocked moves as much of the stream's queue as possible to the output of its connection.
 func (st *stream) sendLocked() {
 	c := st.conn
-	defer signal(c.wake)
+	defer wait.Signal(c.wake)
 	if !st.headSent && len(st.queue) > 0 {
 		st.sendHeadersLocked()
 	}
@@ -331,7 +333,7 @@ func (st *stream) sentLocked(m *message, n int) {
 		st.queue = st.queue[1:]
 	}
 	if st.writable != nil && st.queued < queueBytes {
-		signal(st.writable)
+		wait.Signal(st.writable)
 	}
 }
 
@@ -608,7 +610,7 @@ func (st *stream) SendHeader(md metadata.MD) error {
 		return st.closedError()
 	}
 	st.sendHeadersLocked()
-	signal(st.conn.wake)
+	wait.Signal(st.conn.wake)
 	return nil
 }
 

@@ -3,6 +3,8 @@ package rpc
 import (
 	"runtime"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // bufferBytesMax is the size of the largest buffer that is reused.
@@ -34,7 +36,7 @@ func (c *conn) runWriter() {
 				c.stopWriting()
 				return
 			}
-			signal(c.resume)
+			wait.Signal(c.resume)
 		}
 	}
 }
@@ -101,5 +103,5 @@ func (c *conn) stopWriting() {
 	c.state = connClosed
 	c.mu.Unlock()
 	c.raw.Close()
-	signal(c.resume)
+	wait.Signal(c.resume)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // Census has the sessions that the members have named for a rehearsal, in order.
@@ -81,7 +82,7 @@ func (f *Follower) awaitNamed(ctx context.Context, named func(*Record) []int64) 
 		if len(others) == 0 {
 			return nil
 		}
-		if !wait(ctx, quietInterval) {
+		if !wait.Sleep(ctx, quietInterval) {
 			return fmt.Errorf("it has sessions that are not at this cluster: %d, such as %#x. That of a client that has crashed ends after its timeout", len(others), uint64(others[0].ID))
 		}
 	}

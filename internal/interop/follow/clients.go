@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // answerMax is how long a server may take to answer where clients connect, and countMax how long all of them may take.
@@ -74,7 +76,7 @@ func (f *Follower) countAt(ctx context.Context, server string) (n int, err error
 func (f *Follower) checkUnused(ctx context.Context) error {
 	const looks, pause = 3, 100 * time.Millisecond
 	n, err := f.CountClients(ctx)
-	for look := 1; look < looks && n > 0 && wait(ctx, pause); look++ {
+	for look := 1; look < looks && n > 0 && wait.Sleep(ctx, pause); look++ {
 		n, err = f.CountClients(ctx)
 	}
 	return refuseClients(n, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // Cutover moves the right to write from a source to the cluster, and back: see docs/adr/0036-durable-cutover.md.
@@ -117,7 +118,7 @@ func (c *Cutover) Do(ctx context.Context, action Action, servers []string) error
 		if c.records.member.Leads() {
 			led = time.Now()
 		}
-		if !wait(ctx, takeOverPoll) || c.stopped.Load() || time.Since(led) > recordTimeout {
+		if !wait.Sleep(ctx, takeOverPoll) || c.stopped.Load() || time.Since(led) > recordTimeout {
 			return fmt.Errorf("the leader of okapi ends this %s or takes it back, and this member does not know which: see okapi follow status", action)
 		}
 	}
@@ -128,7 +129,7 @@ func (c *Cutover) ask(ctx context.Context, action Action, servers []string) (num
 	if c.records.Flags().ReadOnly {
 		return 0, errors.New("this is a read-only trial: restart the members without --follow-read-only first. If a removed member had it, run okapi follow resume")
 	}
-	defer signal(c.wake)
+	defer wait.Signal(c.wake)
 	pending := <-c.asked
 	var asked *attempt
 	err = c.records.update(ctx, func(v state.View, r *Record) error {

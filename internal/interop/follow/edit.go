@@ -13,6 +13,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/remote"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // Edit makes the changes of an Edit at the followed ZooKeeper: all or none, but new ACLs of existing znodes follow one
@@ -33,7 +34,7 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 		if !f.Available() {
 			return r, errCutOff
 		}
-		wait(ctx, electionInterval) // A job tries again at once.
+		wait.Sleep(ctx, electionInterval) // A job tries again at once.
 	}
 	if err != nil || !is {
 		return r, err

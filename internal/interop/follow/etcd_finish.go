@@ -13,6 +13,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // finish makes the copied keys those of the cluster. Leases go on with their whole time. First it compares all keys.
@@ -210,7 +211,7 @@ const lagMax = 10 * time.Second
 // waitFor waits until the copy has a revision.
 func (f *EtcdFollower) waitFor(ctx context.Context, revision int64) error {
 	changed := make(chan struct{}, 1)
-	defer f.o.Member.Follow(func() { signal(changed) })()
+	defer f.o.Member.Follow(func() { wait.Signal(changed) })()
 	limit := time.NewTimer(lagMax)
 	defer limit.Stop()
 	for {

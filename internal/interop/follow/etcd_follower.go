@@ -16,6 +16,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // EtcdOptions say which etcd to follow.
@@ -134,10 +135,7 @@ func (f *EtcdFollower) Run(ctx context.Context) error {
 		if errors.Is(err, errKeysInTree) || errors.Is(err, errOwnRevisions) {
 			pause = hopelessInterval
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		wait.Sleep(ctx, pause)
 	}
 	return nil
 }
@@ -232,7 +230,7 @@ const checksInterval = 2 * time.Second
 // them, so an idle one is not asked again.
 func (f *EtcdFollower) runChecks(ctx context.Context, source *etcdSource) {
 	var checked uint64 // the Raft index up to which the users are known
-	for logged := ""; ctx.Err() == nil; wait(ctx, checksInterval) {
+	for logged := ""; ctx.Err() == nil; wait.Sleep(ctx, checksInterval) {
 		before, err := source.status(ctx)
 		if err != nil || len(before.Errors) > 0 || f.Status().Problem != "" {
 			err = f.checkFence(ctx, source)

@@ -12,6 +12,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/etcdclient"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // EtcdForwarder sends what clients write here to the etcd that the cluster follows, and their reads wait for what the
@@ -35,7 +36,7 @@ func NewEtcdForwarder(o EtcdOptions) *EtcdForwarder {
 // Run notes the revision of the copy, until ctx ends.
 func (f *EtcdForwarder) Run(ctx context.Context) error {
 	changed := make(chan struct{}, 1)
-	defer f.o.Member.Follow(func() { signal(changed) })()
+	defer f.o.Member.Follow(func() { wait.Signal(changed) })()
 	for {
 		f.note()
 		select {
@@ -113,7 +114,7 @@ func (f *EtcdForwarder) connect(ctx context.Context) (*etcdSource, error) {
 // awaitUsers waits while the users here may not be those of the etcd. Renewals do not wait: locks would be lost.
 func (f *EtcdForwarder) awaitUsers(ctx context.Context) error {
 	for r := f.o.Records.Load(); r.UsersDiffer && r.Rejected == "" && f.o.followed().IsCopy(); r = f.o.Records.Load() {
-		if !wait(ctx, takeOverPoll) {
+		if !wait.Sleep(ctx, takeOverPoll) {
 			return command.NoLeader
 		}
 	}
@@ -123,7 +124,7 @@ func (f *EtcdForwarder) awaitUsers(ctx context.Context) error {
 // awaitAccepted waits while the keys of a restored etcd are compared. It returns an error if the etcd is rejected.
 func (f *EtcdForwarder) awaitAccepted(ctx context.Context) error {
 	for r := f.o.Records.Load(); r.Restored || r.Rejected != ""; r = f.o.Records.Load() {
-		if r.Rejected != "" || !wait(ctx, takeOverPoll) {
+		if r.Rejected != "" || !wait.Sleep(ctx, takeOverPoll) {
 			return command.NoLeader
 		}
 	}
@@ -187,7 +188,7 @@ func (f *EtcdForwarder) forward(ctx context.Context, caller *command.Caller, req
 		if !f.o.Records.Load().Cutover.Running { // Another cluster may have stopped the etcd, which logs each try.
 			pause = min(2*pause, retryInterval)
 		}
-		if !wait(ctx, pause) {
+		if !wait.Sleep(ctx, pause) {
 			return r, command.NotDone
 		}
 	}
@@ -244,7 +245,7 @@ func (f *EtcdForwarder) connectToWrite(ctx context.Context) (*etcdSource, error)
 			return nil, errTrial
 		case now.IsCopy() && !now.IsGivingBack():
 			return f.connect(ctx)
-		case !now.IsCopy() || !wait(ctx, takeOverPoll):
+		case !now.IsCopy() || !wait.Sleep(ctx, takeOverPoll):
 			return nil, command.NotDone
 		}
 	}
@@ -252,16 +253,6 @@ func (f *EtcdForwarder) connectToWrite(ctx context.Context) (*etcdSource, error)
 
 // takeOverPoll is the time between two looks at whether the etcd takes writes.
 const takeOverPoll = 10 * time.Millisecond
-
-// wait returns false if ctx ends first.
-func wait(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
-}
 
 // Sync returns when this member shows everything that the etcd had before the call.
 func (f *EtcdForwarder) Sync(ctx context.Context) error {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/support/parallel"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // leaseRenewer renews the leases of an etcd that the cluster has replaced. The etcd takes no writes, so its leases do
@@ -149,7 +150,7 @@ const expiryChecks, expiryInterval = 20, 100 * time.Millisecond
 // rollback would be refused. A failure is no reason to stop the cutover.
 func (k *leaseRenewer) prepareFence(ctx context.Context) {
 	for range expiryChecks {
-		if ranOut, err := k.renew(ctx); err != nil || ranOut == 0 || !wait(ctx, expiryInterval) {
+		if ranOut, err := k.renew(ctx); err != nil || ranOut == 0 || !wait.Sleep(ctx, expiryInterval) {
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
 
@@ -81,10 +82,8 @@ func pollEtcd(ctx context.Context, source *etcdSource, waiting *spool) error {
 				return err
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, revisionInterval) {
 			return ctx.Err()
-		case <-time.After(revisionInterval):
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 var (
@@ -116,7 +117,7 @@ func (u *etcdUndo) awaitSilence(ctx context.Context) error {
 	status, err := u.source.status(ctx)
 	for round := 0; round < rounds && err == nil; round++ {
 		index := status.RaftIndex
-		wait(ctx, silence)
+		wait.Sleep(ctx, silence)
 		if status, err = u.source.status(ctx); status.GetRaftIndex() == index {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // finish makes the copy the cluster's own tree: its clients can write, and sessions go on with their whole timeout.
@@ -211,9 +212,7 @@ func (f *Follower) checkStopped(ctx context.Context, now *state.Following) error
 		if err := f.checkClosed(ctx, now); err != nil || len(f.o.listed()) > 0 || time.Since(began) >= unlistedTime {
 			return err
 		}
-		select {
-		case <-time.After(unlistedTime / 20):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, unlistedTime/20) {
 			return ctx.Err()
 		}
 	}

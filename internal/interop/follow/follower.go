@@ -22,6 +22,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
 
@@ -239,10 +240,7 @@ func (f *Follower) Run(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil && !errors.Is(err, errStopped) {
 			f.report(err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(f.pauseAfter(err) + f.snapshots.left()):
-		}
+		wait.Sleep(ctx, f.pauseAfter(err)+f.snapshots.left())
 	}
 	return nil
 }

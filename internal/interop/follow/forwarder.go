@@ -9,6 +9,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
 
@@ -98,7 +99,7 @@ func (f *Forwarder) Submit(caller command.Caller, c command.Command, done func(s
 		return command.NotDone // The session belonged to an earlier connection.
 	}
 	f.waiting = append(f.waiting, r)
-	signal(f.wanted)
+	wait.Signal(f.wanted)
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/remote"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
@@ -301,7 +302,7 @@ func (l *link) noteShown(zxid int64) {
 	}
 }
 
-func (l *link) wake() { signal(l.answered) }
+func (l *link) wake() { wait.Signal(l.answered) }
 
 // runAnswers tells clients the outcomes, in order, when they are shown here.
 func (l *link) runAnswers(ctx context.Context, applied func()) {

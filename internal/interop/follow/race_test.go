@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // The first server hangs. Another one is found soon after its election, and without one the search ends.
@@ -19,7 +21,7 @@ func TestRacePassesSilentServer(t *testing.T) {
 					return 1, nil
 				}
 				if server == "a" {
-					wait(ctx, silenceMax)
+					wait.Sleep(ctx, silenceMax)
 				}
 				return 0, syscall.ECONNREFUSED
 			}

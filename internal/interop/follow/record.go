@@ -13,6 +13,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // Record is what the cluster knows about a source, beside the copy itself. It is the text of a command.NoteSource, as
@@ -196,7 +197,7 @@ func (s *Records) servers(copied []string) []string {
 // reject stores a verdict. It tries until that has succeeded, because the source may hide the evidence later.
 func (s *Records) reject(ctx context.Context, verdict error) {
 	for ctx.Err() == nil && s.set(ctx, func(r *Record) { r.Rejected = verdict.Error() }) != nil {
-		wait(ctx, retryInterval)
+		wait.Sleep(ctx, retryInterval)
 	}
 }
 

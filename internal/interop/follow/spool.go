@@ -10,6 +10,7 @@ import (
 	"os"
 	"sync"
 
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
 
@@ -73,7 +74,7 @@ func (s *spool) add(e quorum.Event) error {
 		return fmt.Errorf("keep what the followed server sends: %w", err)
 	}
 	s.written += int64(n)
-	signal(s.added)
+	wait.Signal(s.added)
 	return nil
 }
 
@@ -82,15 +83,7 @@ func (s *spool) end(why error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ended = cmp.Or(s.ended, why)
-	signal(s.added)
-}
-
-// signal puts a value into a channel with room for one, unless it has one.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	wait.Signal(s.added)
 }
 
 // each calls fn with each event, until it returns an error or nothing more comes. It returns the reason.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // metrics are the values at /metrics, by their names with labels.
@@ -52,9 +53,7 @@ func (e *etcd) Traffic(ctx context.Context, server string, length time.Duration)
 	if err != nil {
 		return t, admin.Refuse(http.StatusNotImplemented, "no-metrics", "an etcd says only in its metrics what clients ask for, and they cannot be read here: "+err.Error())
 	}
-	select {
-	case <-time.After(length):
-	case <-ctx.Done():
+	if !wait.Sleep(ctx, length) {
 		return t, ctx.Err()
 	}
 	after, err := readMetrics(ctx, at)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // zkLoad is what a server has done for its clients since its start.
@@ -39,9 +40,7 @@ func (z *zooKeeper) Traffic(ctx context.Context, server string, length time.Dura
 		return t, err
 	}
 	began := time.Now()
-	select {
-	case <-time.After(length):
-	case <-ctx.Done():
+	if !wait.Sleep(ctx, length) {
 		return t, ctx.Err()
 	}
 	t.Seconds = time.Since(began).Seconds()

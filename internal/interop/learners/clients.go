@@ -7,6 +7,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
@@ -143,7 +144,7 @@ func (l *learner) sync() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.syncs++
-	signal(l.asked)
+	wait.Signal(l.asked)
 }
 
 // runSyncs asks the other members how far the log is. One question is enough for all syncs that wait.
@@ -166,6 +167,6 @@ func (l *learner) runSyncs(ctx context.Context) {
 		l.mu.Lock()
 		l.synced = append(l.synced, at)
 		l.mu.Unlock()
-		signal(l.wake)
+		wait.Signal(l.wake)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
 
@@ -72,10 +73,8 @@ func (s *Server) answerVotes(ctx context.Context, conn net.Conn) {
 	for quorum.ReadVote(in) == nil {
 		leader, isHere := s.o.Member.Leader()
 		for ; leader == 0; leader, isHere = s.o.Member.Leader() {
-			select {
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, electionInterval) {
 				return
-			case <-time.After(electionInterval):
 			}
 		}
 		if err := conn.SetWriteDeadline(time.Now().Add(quorum.ElectionTimeout)); err != nil {

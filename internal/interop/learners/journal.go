@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sort"
 	"sync"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // journal has the last transactions, encoded, for all observers.
@@ -52,7 +54,7 @@ func (j *journal) add(records []record, upTo int64) {
 	}
 	j.records, j.first, j.upTo = j.records[dropped:], j.first+uint64(dropped), max(j.upTo, upTo)
 	for c := range j.waiting {
-		signal(c)
+		wait.Signal(c)
 	}
 }
 
@@ -63,7 +65,7 @@ func (j *journal) restart(since int64) {
 	j.records, j.first, j.bytes = nil, j.first+uint64(len(j.records)), 0
 	j.since, j.upTo, j.generation = since, since, j.generation+1
 	for c := range j.waiting {
-		signal(c)
+		wait.Signal(c)
 	}
 }
 

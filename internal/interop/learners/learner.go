@@ -15,6 +15,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
@@ -376,7 +377,7 @@ func (l *learner) reply(p quorum.Packet) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.replies = append(l.replies, p)
-	signal(l.wake)
+	wait.Signal(l.wake)
 }
 
 // take handles a packet of the observer.

@@ -20,6 +20,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -122,10 +123,7 @@ func (s *Server) serve(ctx context.Context, listener net.Listener, handle func(c
 			return
 		default:
 			const pause = 100 * time.Millisecond // such as for a lack of file descriptors
-			select {
-			case <-ctx.Done():
-			case <-time.After(pause):
-			}
+			wait.Sleep(ctx, pause)
 			continue
 		}
 		select {
@@ -236,13 +234,5 @@ func (s *Server) forgetSession(id int64) {
 		l.mu.Lock()
 		l.endLocked(id)
 		l.mu.Unlock()
-	}
-}
-
-// signal wakes a goroutine that waits for c, which has room for one value.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -59,7 +60,7 @@ func (r *recorder) note(p state.Publication) {
 	case p.Installed, len(r.marks) >= marksMax:
 		r.restart, r.marks = true, nil
 	case p.Proposal == nil:
-		signal(r.wake)
+		wait.Signal(r.wake)
 	case p.Proposal.Command.Kind() == command.KindFollow:
 		r.noteFollow(&p)
 	case p.Proposal.Command.Kind() == command.KindReplay:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/disk/bucket"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 const (
@@ -85,7 +86,7 @@ func (r *Runner) Run(ctx context.Context) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		for sleep(ctx, r.Clock, leaderPoll) {
+		for wait.SleepOn(ctx, r.Clock, leaderPoll) {
 			if r.Leads() {
 				r.runAsLeader(ctx)
 			}
@@ -107,7 +108,7 @@ func (r *Runner) runAsLeader(stop context.Context) {
 	defer all.Wait()
 	defer cancel(nil)
 	all.Go(func() {
-		for r.Leads() && sleep(ctx, r.Clock, leaderPoll) {
+		for r.Leads() && wait.SleepOn(ctx, r.Clock, leaderPoll) {
 		}
 		cancel(nil)
 	})
@@ -123,7 +124,7 @@ func (r *Runner) runAsLeader(stop context.Context) {
 		r.runSnapshots(ctx, w)
 		cancel(errChooseSeries) // or ctx has ended already
 	})
-	for next := time.Duration(0); sleepOrWake(ctx, r.Clock, next, r.Hurry); {
+	for next := time.Duration(0); wait.SleepOrWake(ctx, r.Clock, next, r.Hurry); {
 		began := r.Clock.Now()
 		err := w.WriteLog(ctx)
 		if errors.Is(err, errMounted) {
@@ -165,7 +166,7 @@ func (r *Runner) finish(ctx context.Context, w *Writer, others *sync.WaitGroup) 
 // gives the last leader the time to finish.
 func (r *Runner) connect(ctx context.Context) *Writer {
 	o := r.Options
-	for next, waited := time.Duration(0), time.Duration(0); sleep(ctx, r.Clock, next); waited += next {
+	for next, waited := time.Duration(0), time.Duration(0); wait.SleepOn(ctx, r.Clock, next); waited += next {
 		next, o.mayWait = logInterval, waited < leaderPoll+stopTime
 		place, err := r.Open()
 		place.checkMemory, o.mayBeUnmounted = r.CheckMemory, !bucket.IsS3(place.Location)
@@ -191,7 +192,7 @@ func (r *Runner) connect(ctx context.Context) *Writer {
 func (r *Runner) runSnapshots(ctx context.Context, w *Writer) {
 	var checkAt, verifyAt time.Time
 	retry, prunes := time.Duration(0), false // retry is 0 after a round without an error
-	for next := time.Duration(0); sleep(ctx, r.Clock, next); next = logInterval {
+	for next := time.Duration(0); wait.SleepOn(ctx, r.Clock, next); next = logInterval {
 		if r.Clock.Now().Before(checkAt) && (retry > 0 || w.IsRestorable()) {
 			continue
 		}

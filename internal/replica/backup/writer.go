@@ -17,6 +17,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
 	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // Member is the member whose data are backed up.
@@ -250,27 +251,10 @@ func (w *Writer) copySlowly(ctx context.Context, to io.Writer, from io.Reader) e
 		} else if err != nil {
 			return err
 		}
-		if rate := w.opts.BytesPerSecond; rate > 0 && !sleep(ctx, w.opts.Clock, time.Duration(copyBytes*int64(time.Second)/rate)-w.opts.Clock.Now().Sub(began)) {
+		if rate := w.opts.BytesPerSecond; rate > 0 && !wait.SleepOn(ctx, w.opts.Clock, time.Duration(copyBytes*int64(time.Second)/rate)-w.opts.Clock.Now().Sub(began)) {
 			return ctx.Err()
 		}
 	}
-}
-
-// sleep waits for some time. It returns false if ctx ends first.
-func sleep(ctx context.Context, c clock.Clock, d time.Duration) bool {
-	return sleepOrWake(ctx, c, d, nil)
-}
-
-// sleepOrWake is sleep that a signal ends early.
-func sleepOrWake(ctx context.Context, c clock.Clock, d time.Duration, wake <-chan struct{}) bool {
-	timer := c.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C():
-	case <-wake:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }
 
 // unfinishedAge is after how long a file that is not finished counts as given up.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/support/ports"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // acceptor is the receiving side: it decides which members may connect, and keeps their connections.
@@ -171,7 +172,7 @@ func (a *acceptor) serveConn(ctx context.Context, raw net.Conn) {
 		p.feature.Store(h.feature)
 		p.noteAnnounced(h.incarnation, a.reached(h.urls))
 		a.t.noteMove(p)
-		signal(p.redial) // The member is alive, so dialing it may succeed now.
+		wait.Signal(p.redial) // The member is alive, so dialing it may succeed now.
 	}
 	if h.kind == linkSnapshot {
 		a.serveSnapshot(conn, h.from)

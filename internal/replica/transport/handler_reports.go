@@ -3,6 +3,8 @@ package transport
 import (
 	"context"
 	"sync"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // reports collects reports for the handler. The handler's own goroutines call Send and SendSnapshot, so these never
@@ -29,21 +31,21 @@ func (r *reports) dropped(to uint64) {
 	r.mu.Lock()
 	r.unreachable[to] = true
 	r.mu.Unlock()
-	signal(r.wake)
+	wait.Signal(r.wake)
 }
 
 func (r *reports) hasEnded(peer uint64) {
 	r.mu.Lock()
 	r.ended[peer] = true
 	r.mu.Unlock()
-	signal(r.wake)
+	wait.Signal(r.wake)
 }
 
 func (r *reports) snapshotFailed(to uint64) {
 	r.mu.Lock()
 	r.failed[to]++
 	r.mu.Unlock()
-	signal(r.wake)
+	wait.Signal(r.wake)
 }
 
 // deliver passes all collected reports to h, without holding the lock.

@@ -10,6 +10,8 @@ import (
 	"net"
 	"strings"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // A member without data does not know its own id or that of the cluster. It asks other members, over a connection of
@@ -267,7 +269,7 @@ func (a *acceptor) serveJoin(conn net.Conn, h *hello) {
 		r = a.t.options.Join(name, h.urls)
 	}
 	if p := a.t.peer(r.Member); p != nil && r.Status == JoinExpected {
-		signal(p.redial) // The member starts now, and knows no addresses of the others yet.
+		wait.Signal(p.redial) // The member starts now, and knows no addresses of the others yet.
 	}
 	if writeFrameNow(conn, r.encode(version)) != nil {
 		return

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // peer is the sending side of the links to one member.
@@ -137,7 +139,7 @@ func (p *peer) update(addresses []string) {
 	if p.link != nil {
 		p.link.leave(p.candidatesLocked())
 	}
-	signal(p.redial)
+	wait.Signal(p.redial)
 }
 
 // confirm reports whether the membership has the same addresses as p.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // otherAddresses are addresses at which a member may be if it does not answer at those of the membership. They prove
@@ -119,7 +121,7 @@ func (t *Transport) noteAddress(address string, refused *RefusedError) {
 	defer p.mu.Unlock()
 	if !slices.Contains(p.otherAddresses.answeredAt, address) {
 		p.otherAddresses.answeredAt = []string{address}
-		signal(p.redial)
+		wait.Signal(p.redial)
 	}
 }
 
@@ -145,7 +147,7 @@ func (t *Transport) Moves() <-chan struct{} { return t.moves }
 // noteMove is called after a change that may show that a member has moved.
 func (t *Transport) noteMove(p *peer) {
 	if p.status().Moved != nil {
-		signal(t.moves)
+		wait.Signal(t.moves)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/support/ports"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // queueBytes is the size at which the queue of a connection takes no more frames.
@@ -69,7 +70,7 @@ func (p *peer) enqueue(q *queue, frame []byte, bytesMax int) error {
 	}
 	q.bytes.Add(int64(len(frame) + frameOverheadBytes))
 	q.frames = append(q.frames, frame)
-	signal(q.wake)
+	wait.Signal(q.wake)
 	return nil
 }
 

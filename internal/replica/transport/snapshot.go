@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/support/invariant"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 const (
@@ -92,7 +93,7 @@ func (p *peer) giveJob(job *snapshotJob) bool {
 		return false
 	}
 	p.job, p.busy = job, true
-	signal(p.jobs)
+	wait.Signal(p.jobs)
 	return true
 }
 

@@ -1,6 +1,10 @@
 package transport
 
-import "time"
+import (
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
+)
 
 // A goroutine that sends a small frame writes it to the socket itself if the writer of the connection is idle. Waking
 // the writer takes as long as the write, and on a machine with few processors the writer may have to wait for one. Then
@@ -31,7 +35,7 @@ func (q *queue) writeDirectly(frame []byte) bool {
 	}
 	if n < len(q.buffer) {
 		q.rest = append(q.rest, q.buffer[n:]...)
-		signal(q.wake)
+		wait.Signal(q.wake)
 	}
 	return true
 }

@@ -47,6 +47,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/support/invariant"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // Identity is the identity of this member. Neither number is zero.
@@ -254,7 +255,7 @@ func (t *Transport) AddPeer(id uint64, addresses []string) {
 		p.update(addresses)
 		return
 	}
-	signal(t.changed)
+	wait.Signal(t.changed)
 }
 
 // RemovePeer ends the links from and to a member, and refuses new ones unless Admit admits the member again. It does
@@ -401,14 +402,6 @@ func guard(ctx context.Context, c io.Closer) (release func()) {
 			<-ended
 		}
 		_ = c.Close()
-	}
-}
-
-// signal puts a token into a channel of capacity one, unless it has one.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }
 

@@ -40,6 +40,7 @@ var dependencies = []dependency{
 	{"github.com/spf13/pflag", "cli cli/client cli/tool", false},
 	{"sigs.k8s.io/yaml", "admin/kubernetes config cli/client cli/tool", true},
 	{"golang.org/x/sync/semaphore", "replica support/budget", true},
+	{"golang.org/x/sync/errgroup", "server server/boot server/join server/upkeep", true},
 	{"golang.org/x/crypto/bcrypt", "auth", true},
 	{"github.com/golang-jwt/jwt/v5", "auth", true},
 	{"golang.org/x/net", "admin/dns etcd/rpc cli/load", true},

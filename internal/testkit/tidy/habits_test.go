@@ -45,16 +45,25 @@ func checkGoStatements(t *tree) []finding {
 			if !startsGoroutine(n) {
 				return true
 			}
-			if !runner.MatchString(fn.Name.Name) {
+			if !runner.MatchString(fn.Name.Name) && !callsWait(fn) {
 				out = append(out, finding{
 					subject: funcName(f, fn), where: t.at(n.Pos()),
-					text: fmt.Sprintf("%s starts a goroutine, but is not named Run, run…, Serve… or serve…", fn.Name.Name),
+					text: fmt.Sprintf("%s starts a goroutine, but does not wait for it, and is not named Run, run…, Serve… or serve…", fn.Name.Name),
 				})
 			}
 			return true
 		})
 	})
 	return out
+}
+
+func callsWait(fn *ast.FuncDecl) bool {
+	for n := range ast.Preorder(fn) {
+		if method, is := n.(*ast.SelectorExpr); is && method.Sel.Name == "Wait" {
+			return true
+		}
+	}
+	return false
 }
 
 func startsGoroutine(n ast.Node) bool {

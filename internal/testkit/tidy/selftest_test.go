@@ -212,6 +212,7 @@ var bites = map[string][]example{
 		bad("internal/zk/x.go", body("var g group\ng.Go(func() {})")),
 		bad("internal/zk/x.go", "package p\nfunc runner() { go f() }\n"),
 		good("internal/zk/x.go", "package p\nfunc Run() { go f() }\nfunc (c *c) serveConn() { go f() }\n"),
+		good("internal/zk/x.go", body("var g group\ng.Go(func() {})\ng.Wait()")),
 		good("internal/zk/x_test.go", body("go f()")),
 	},
 	"panic": {
