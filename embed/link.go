@@ -1,13 +1,15 @@
 package embed
 
 import (
+	"context"
 	"errors"
 	"net"
 	"net/netip"
 	"sync"
-	"time"
 
 	"github.com/okapi-kv/okapi/internal/server"
+	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/ports"
 )
 
 // Link is a network path from clients to a member, with a port for each protocol. [Member.NewLink] returns one. Its
@@ -32,12 +34,8 @@ type relay struct {
 	broken bool
 }
 
-const (
-	// relayBytes is how many bytes a relay reads at once.
-	relayBytes = 32 << 10
-	// acceptPause is the wait after accept has failed, for example because the process has too many open files.
-	acceptPause = 10 * time.Millisecond
-)
+// relayBytes is how many bytes a relay reads at once.
+const relayBytes = 32 << 10
 
 // listen opens the ports of a link. It closes all connections until forwardTo is called.
 func listen() (*Link, error) {
@@ -131,15 +129,11 @@ func (l *Link) run(serve func()) { l.serving.Go(serve) }
 // servePort accepts connections until the port is closed. target selects the member's address for them.
 func (l *Link) servePort(port *net.TCPListener, target func(*server.Addresses) net.Addr) {
 	for {
-		client, err := port.AcceptTCP()
-		if errors.Is(err, net.ErrClosed) {
+		client, err := ports.Accept(context.Background(), port, clock.Real{}, nil)
+		if err != nil {
 			return
 		}
-		if err != nil {
-			time.Sleep(acceptPause)
-			continue
-		}
-		l.run(func() { l.serveClient(&relay{client: client}, target) })
+		l.run(func() { l.serveClient(&relay{client: client.(*net.TCPConn)}, target) })
 	}
 }
 

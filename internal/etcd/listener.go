@@ -10,14 +10,12 @@ import (
 	"log/slog"
 	"net"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/support/budget"
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/ports"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
-	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // preface is the first bytes of every HTTP/2 connection (RFC 9113, 3.4), and so of every gRPC connection. No HTTP/1
@@ -51,44 +49,20 @@ type front struct {
 func (f *front) runAccept(ctx context.Context, l ports.Port) error {
 	var opening sync.WaitGroup
 	defer opening.Wait()
-	pause := acceptPauseMin
+	warn := func(err error, _ time.Duration) {
+		f.log.Warn("cannot accept client connections for a moment", "address", l.Addr().String(), "error", err)
+	}
 	for ctx.Err() == nil {
-		raw, err := l.Accept()
-		if err == nil {
-			pause = acceptPauseMin
+		raw, err := ports.Accept(ctx, l, f.clock, warn)
+		switch {
+		case err == nil:
 			conn := f.clients.Accept(ports.NewSocket(raw))
 			opening.Go(func() { f.serveHandshake(ctx, l, conn) })
-			continue
-		}
-		if ctx.Err() != nil {
-			return nil
-		}
-		if !transient(err) {
+		case ctx.Err() == nil:
 			return fmt.Errorf("accept clients on %s: %w", l.Addr(), err)
 		}
-		f.log.Warn("cannot accept client connections for a moment", "address", l.Addr().String(), "error", err)
-		wait.SleepOn(ctx, f.clock, pause)
-		pause = min(2*pause, acceptPauseMax)
 	}
 	return nil
-}
-
-// The pauses after an accept that failed for lack of file descriptors or memory.
-const (
-	acceptPauseMin = 5 * time.Millisecond
-	acceptPauseMax = time.Second
-)
-
-// transient reports whether an accept may succeed later: the client had gone, or this machine was short of resources.
-func transient(err error) bool {
-	for _, errno := range [...]syscall.Errno{
-		syscall.ECONNABORTED, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.EINTR,
-	} {
-		if errors.Is(err, errno) {
-			return true
-		}
-	}
-	return false
 }
 
 // serveHandshake passes one half-open connection to the server of its protocol, or closes it.

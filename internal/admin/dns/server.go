@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/ports"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
@@ -107,13 +109,9 @@ func (s *Server) serveUDP(conn *net.UDPConn) {
 
 func (s *Server) serveTCP(ctx context.Context, l net.Listener, all *sync.WaitGroup) {
 	for {
-		conn, err := l.Accept()
-		switch {
-		case errors.Is(err, net.ErrClosed):
+		conn, err := ports.Accept(ctx, l, clock.Real{}, nil)
+		if err != nil {
 			return
-		case err != nil:
-			time.Sleep(errorPause)
-			continue
 		}
 		s.add(conn)
 		all.Go(func() {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // ErrLost says that a place in the queue of a lock is lost. Another client may hold the lock.
@@ -70,12 +71,12 @@ const (
 // if there was no change within a part of the TTL. The error is ErrLost, or a Problem if the members refuse the
 // request.
 func (p *LockPlace) Next(ctx context.Context) (changed bool, err error) {
-	wait := p.ttl() / waitPart
+	longPoll := p.ttl() / waitPart
 	if p.request.Begin {
-		wait = 0 // the first answer counts as a change
+		longPoll = 0 // the first answer counts as a change
 	}
 	for {
-		err := p.ask(ctx, wait)
+		err := p.ask(ctx, longPoll)
 		var problem Problem
 		switch {
 		case ctx.Err() != nil:
@@ -90,10 +91,8 @@ func (p *LockPlace) Next(ctx context.Context) (changed bool, err error) {
 		case errors.As(err, &problem), p.keptUntil.Load() == 0:
 			return false, err
 		}
-		wait = 0 // keeping the place comes first
-		select {
-		case <-time.After(p.ttl() / 100):
-		case <-ctx.Done():
+		longPoll = 0 // keeping the place comes first
+		if !wait.Sleep(ctx, p.ttl()/100) {
 			return false, ctx.Err()
 		}
 	}

@@ -2,16 +2,15 @@ package gateway
 
 import (
 	"context"
-	"errors"
 	"io"
 	"log/slog"
 	"net"
 	"sync"
 	"time"
-)
 
-// acceptPause is the time to wait after a connection could not be accepted. Most likely no file descriptor is free.
-const acceptPause = 100 * time.Millisecond
+	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/ports"
+)
 
 // Gateway forwards connections unchanged. So clients and members see each other's certificates, and need no other
 // settings.
@@ -30,19 +29,17 @@ func (g *Gateway) Run(ctx context.Context) error {
 	defer stop()
 	// Accept returns the error of a listener that is closed.
 	defer context.AfterFunc(ctx, func() { _ = g.Listener.Close() })()
+	warn := func(err error, _ time.Duration) { g.Log.Warn("a connection cannot be accepted", "reason", err) }
 	for {
-		client, err := g.Listener.Accept()
+		client, err := ports.Accept(ctx, g.Listener, clock.Real{}, warn)
 		switch {
 		case ctx.Err() != nil:
 			if err == nil {
 				_ = client.Close()
 			}
 			return nil
-		case errors.Is(err, net.ErrClosed):
-			return err
 		case err != nil:
-			g.Log.Warn("a connection cannot be accepted", "reason", err)
-			time.Sleep(acceptPause)
+			return err
 		default:
 			g.run(func() { g.serve(ctx, client) })
 		}

@@ -20,7 +20,8 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/support/wait"
+	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/ports"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -116,15 +117,9 @@ func (s *Server) serve(ctx context.Context, listener net.Listener, handle func(c
 	defer open.Wait()
 	places := make(chan struct{}, connectionsMax)
 	for {
-		conn, err := listener.Accept()
-		switch {
-		case err == nil:
-		case ctx.Err() != nil || errors.Is(err, net.ErrClosed):
+		conn, err := ports.Accept(ctx, listener, clock.Real{}, nil)
+		if err != nil {
 			return
-		default:
-			const pause = 100 * time.Millisecond // such as for a lack of file descriptors
-			wait.Sleep(ctx, pause)
-			continue
 		}
 		select {
 		case places <- struct{}{}:

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/ports"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
@@ -32,27 +33,22 @@ type acceptor struct {
 // serveListener accepts connections until ctx is done, and then returns nil. It returns an error if the listener was
 // closed by something else.
 func (a *acceptor) serveListener(ctx context.Context) error {
-	pause := backoff{max: a.t.options.BackoffMax}
+	warn := func(err error, _ time.Duration) {
+		if a.t.lines.allow("accept") {
+			a.t.log.Warn("cannot accept connections from members, trying again", slog.Any("reason", err))
+		}
+	}
 	for {
-		raw, err := a.t.options.Listener.Accept()
+		raw, err := ports.Accept(ctx, a.t.options.Listener, clock.Real{}, warn)
 		if ctx.Err() != nil {
 			if err == nil {
 				_ = raw.Close()
 			}
 			return nil
 		}
-		if errors.Is(err, net.ErrClosed) {
+		if err != nil {
 			return wrap("accept peers", err)
 		}
-		if err != nil {
-			// Most likely no file descriptor is free. That passes.
-			if a.t.lines.allow("accept") {
-				a.t.log.Warn("cannot accept connections from members, trying again", slog.Any("reason", err))
-			}
-			pause.wait(ctx, nil)
-			continue
-		}
-		pause = backoff{max: a.t.options.BackoffMax}
 		if tcp, ok := raw.(*net.TCPConn); ok {
 			_ = tcp.SetKeepAliveConfig(keepAlive())
 		}

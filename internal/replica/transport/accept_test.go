@@ -29,8 +29,8 @@ func TestNoFileForAConnection(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := &failing{pipeListener: newPipeListener("b:2")}
 		l.fails.Store(12)
-		b := start(t, 2, l, func(o *Options) { o.BackoffMax = 10 * time.Second })
-		for i, within := range [][2]time.Duration{{20 * time.Second, 60 * time.Second}, {0, 0}, {backoffMin / 2, backoffMin}} {
+		b := start(t, 2, l, func(*Options) {})
+		for i, within := range [][2]time.Duration{{5 * time.Second, 6 * time.Second}, {0, 0}, {time.Millisecond, 5 * time.Millisecond}} {
 			began := time.Now()
 			if i == 1 {
 				l.fails.Store(1) // for the call after this connection
