@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/http"
 	"strings"
 	"time"
 
@@ -64,8 +65,7 @@ func checkPort(ctx context.Context, address string) error {
 // etcdURL returns the client URL of an etcd that listens at an address; empty if none does. An etcd with TLS is known
 // by the protocol that it chooses, which needs no certificate.
 func etcdURL(ctx context.Context, address string) string {
-	answer, _ := zk.AskWord(address, "GET /version HTTP/1.0\r\n\r\n", time.Now().Add(zooKeeperTimeout)) // An error shows again.
-	if strings.Contains(answer, `"etcdserver"`) {
+	if hasEtcdVersion(ctx, address) {
 		return "http://" + address
 	}
 	ctx, cancel := context.WithTimeout(ctx, zooKeeperTimeout)
@@ -186,4 +186,21 @@ func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf str
 		return
 	}
 	text.WriteString("No server answers at the port for clients, so its version and settings are not known. If it requires certificates of clients, let okapi require them too\n")
+}
+
+// hasEtcdVersion reports whether a server without TLS answers /version as an etcd does.
+func hasEtcdVersion(ctx context.Context, address string) bool {
+	ctx, cancel := context.WithTimeout(ctx, zooKeeperTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/version", nil)
+	if err != nil {
+		return false
+	}
+	answer, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request) // without a proxy or a redirect
+	if err != nil {
+		return false
+	}
+	defer answer.Body.Close()
+	body, _ := io.ReadAll(io.LimitReader(answer.Body, 4<<10)) // A part may be enough.
+	return strings.Contains(string(body), `"etcdserver"`)
 }

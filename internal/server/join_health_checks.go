@@ -1,69 +1,72 @@
 package server
 
 import (
-	"bufio"
 	"context"
-	"errors"
-	"fmt"
 	"io"
+	"log/slog"
 	"net"
-	"strings"
+	"net/http"
+	"slices"
 	"time"
 
+	"golang.org/x/net/netutil"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/support/wait"
+	"github.com/okapi-kv/okapi/internal/support/clock"
+	sockets "github.com/okapi-kv/okapi/internal/support/ports"
 	"github.com/okapi-kv/okapi/internal/zk"
 )
 
 // checkTimeout is the time limit of one health check.
 const checkTimeout = time.Second
 
+// probesMax limits the connections at one port for metrics.
+const probesMax = 16
+
 // answerChecks answers health checks until stop is called: /livez at the metrics ports, and four-letter words at the
 // ports for ZooKeeper clients. Kubernetes starts the second pod of an ordered StatefulSet only when the first one
 // answers, and so does Docker Compose with depends_on. A port that cannot be opened is left out: the start reports it
 // later.
 func answerChecks(n Network, cfg *config.Config) (stop func()) {
-	var ports []net.Listener
+	var open []io.Closer
 	var checks errgroup.Group
-	serve := func(address string, answer func(net.Conn) string) {
-		l, err := n.listen(address)
-		if err != nil {
-			return
-		}
-		ports = append(ports, l)
-		checks.Go(func() error { return serveChecks(l, answer) })
-	}
 	for _, address := range cfg.ListenZooKeeper {
-		serve(address, func(conn net.Conn) string { return answerWord(conn, cfg.ZooKeeperWords) })
+		if l, err := n.listen(address); err == nil {
+			open = append(open, l)
+			checks.Go(func() error { return serveWords(l, cfg.ZooKeeperWords) })
+		}
 	}
-	for _, u := range cfg.ListenMetricsURLs {
-		if !config.IsSecure(u) {
-			serve(config.HostPort(u), answerProbe)
+	for _, u := range slices.DeleteFunc(slices.Clone(cfg.ListenMetricsURLs), config.IsSecure) {
+		if l, err := n.listen(config.HostPort(u)); err == nil {
+			probes := &http.Server{
+				Handler:      http.HandlerFunc(answerProbe),
+				ReadTimeout:  checkTimeout,
+				WriteTimeout: checkTimeout,
+				ErrorLog:     slog.NewLogLogger(slog.DiscardHandler, slog.LevelError),
+			}
+			probes.SetKeepAlivesEnabled(false)
+			open = append(open, probes)
+			checks.Go(func() error { return probes.Serve(netutil.LimitListener(l, probesMax)) })
 		}
 	}
 	return func() {
-		for _, l := range ports {
+		for _, l := range open {
 			_ = l.Close()
 		}
 		_ = checks.Wait() // The ports were closed.
 	}
 }
 
-// serveChecks answers one client after the other until the port is closed.
-func serveChecks(l net.Listener, answer func(net.Conn) string) error {
+// serveWords answers one client after the other until the port is closed.
+func serveWords(l net.Listener, allowed []string) error {
 	for {
-		conn, err := l.Accept()
-		if errors.Is(err, net.ErrClosed) {
-			return nil
-		}
+		conn, err := sockets.Accept(context.Background(), l, clock.Real{}, nil)
 		if err != nil {
-			wait.Sleep(context.Background(), joinPauseMin) // The process may have no free file descriptor.
-			continue
+			return err
 		}
 		_ = conn.SetDeadline(time.Now().Add(checkTimeout))
-		_, _ = io.WriteString(conn, answer(conn)) // A client that has gone needs no answer.
+		_, _ = io.WriteString(conn, answerWord(conn, allowed)) // A client that has gone needs no answer.
 		_ = conn.Close()
 	}
 }
@@ -78,16 +81,13 @@ func answerWord(conn net.Conn, allowed []string) string {
 	return zk.AnswerBeforeStart(string(line[:wordBytes]), allowed)
 }
 
-// answerProbe returns the answer to an HTTP request: 200 for /livez, and 503 for everything else.
-func answerProbe(conn net.Conn) string {
-	lines := bufio.NewReader(io.LimitReader(conn, 64<<10))
-	request, err := lines.ReadString('\n')
-	for line := request; err == nil && strings.TrimSpace(line) != ""; {
-		line, err = lines.ReadString('\n')
+// answerProbe answers /livez with 200, and everything else with 503.
+func answerProbe(w http.ResponseWriter, r *http.Request) {
+	status, text := http.StatusServiceUnavailable, "this member has no data and waits for others: see its log\n"
+	if r.URL.Path == "/livez" {
+		status, text = http.StatusOK, "ok\n"
 	}
-	status, text := "503 Service Unavailable", "this member has no data and waits for others: see its log\n"
-	if path := strings.Fields(request + " - -")[1]; path == "/livez" || strings.HasPrefix(path, "/livez?") {
-		status, text = "200 OK", "ok\n"
-	}
-	return fmt.Sprintf("HTTP/1.1 %s\r\nContent-Type: text/plain\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", status, len(text), text)
+	w.Header().Set("Content-Type", "text/plain")
+	w.WriteHeader(status)
+	_, _ = io.WriteString(w, text) // A client that has gone needs no answer.
 }

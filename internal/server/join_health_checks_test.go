@@ -1,42 +1,43 @@
 package server
 
 import (
+	"fmt"
 	"io"
-	"net"
-	"strings"
 	"testing"
+
+	"github.com/okapi-kv/okapi/internal/config"
 )
 
 const notServing = "This ZooKeeper instance is not currently serving requests\n"
 
 // TestHealthChecks: a member that waits answers words like a ZooKeeper without a leader, and only /livez with 200.
 func TestHealthChecks(t *testing.T) {
-	const waits = "this member has no data and waits for others: see its log\n"
-	probe := func(status, text string, bytes string) string {
-		return "HTTP/1.1 " + status + "\r\nContent-Type: text/plain\r\nContent-Length: " + bytes + "\r\nConnection: close\r\n\r\n" + text
-	}
-	alive, unready := probe("200 OK", "ok\n", "3"), probe("503 Service Unavailable", waits, "58")
-	word := func(conn net.Conn) string { return answerWord(conn, []string{"ruok", "isro", "mntr"}) }
-	for _, c := range []struct {
-		answer      func(net.Conn) string
-		asked, want string
-	}{
-		{word, "ruok", "imok"}, {word, "isro", "null"}, {word, "srvr\n", notServing}, {word, "mntr", notServing},
-		{word, "stat", "stat is not executed because it is not in the whitelist.\n"},
-		{word, "ruo", ""}, {word, "", ""}, {word, "\x00\x00\x00\x2d", ""},
-		{answerProbe, "GET /livez HTTP/1.1\r\nHost: a\r\n\r\n", alive}, {answerProbe, "GET /livez?verbose HTTP/1.0\n\n", alive}, {answerProbe, "GET /livezz HTTP/1.1\r\n\r\n", unready},
-		{answerProbe, "GET /readyz HTTP/1.1\r\n\r\n", unready}, {answerProbe, "GET\r\n\r\n", unready}, {answerProbe, "", unready},
-	} {
-		client, server := net.Pipe()
-		go func() {
-			_, _ = io.WriteString(client, c.asked) // The server need not read all of it.
-			client.Close()
-		}()
-		if got := c.answer(server); got != c.want {
-			t.Errorf("%q is answered with %q, want %q", strings.TrimSpace(c.asked), got, c.want)
+	simulate(t, func(t *testing.T) {
+		words, probes := freeAddress(t), "http://"+freeAddress(t)
+		defer answerChecks(networkOf(t), &config.Config{
+			ListenZooKeeper:   []string{words},
+			ListenMetricsURLs: []string{probes},
+			ZooKeeperWords:    []string{"ruok", "isro", "mntr"},
+		})()
+		for word, want := range map[string]string{
+			"ruok": "imok", "isro": "null", "srvr\n": notServing, "mntr": notServing, "ruo": "", "\x00\x00\x00\x2d": "",
+			"stat": "stat is not executed because it is not in the whitelist.\n",
+		} {
+			if got := ask(t, words, word); got != want {
+				t.Errorf("%q is answered with %q, want %q", word, got, want)
+			}
 		}
-		server.Close()
-	}
+		const alive, waits = "200 ok\n", "503 this member has no data and waits for others: see its log\n"
+		for path, want := range map[string]string{"/livez": alive, "/livez?verbose": alive, "/livezz": waits, "/readyz": waits} {
+			answer, err := httpClient(t).Get(probes + path)
+			must(t, err)
+			body, err := io.ReadAll(answer.Body)
+			must(t, err, answer.Body.Close())
+			if got := fmt.Sprintf("%d %s", answer.StatusCode, body); got != want {
+				t.Errorf("%s is answered with %q, want %q", path, got, want)
+			}
+		}
+	})
 }
 
 // TestWordsWhileWaiting: a member answers srvr while it waits for other founders, and while it waits to be added.
