@@ -52,14 +52,16 @@ func TestLateMountKeepsTheSeries(t *testing.T) {
 	s := newSingle(t, "--backup-to", to).start()
 	s.put("key:config", "first")
 	awaitText(t, "first", "get key:config --from", to)
-	s.Terminate()
-	mount(bare)
-	rev := s.start().put("key:config", "second")
-	awaitText(t, "last tested", "backup list", to)
-	awaitText(t, "second", "get key:config --from", to)
-	mount(shared)
-	wantOneSeries(s, to)
-	awaitText(t, "second", "get key:config --from", to, "--rev", rev)
+	for _, value := range []string{"second", "third"} { // The second time, the bare mount point has a series.
+		s.Terminate()
+		mount(bare)
+		rev := s.start().put("key:config", value)
+		awaitText(t, "last tested", "backup list", to)
+		awaitText(t, value, "get key:config --from", to)
+		mount(shared)
+		wantOneSeries(s, to)
+		awaitText(t, value, "get key:config --from", to, "--rev", rev)
+	}
 }
 
 func wantOneSeries(leader single, to string) {

@@ -53,7 +53,7 @@ type Options struct {
 	isForked bool
 	// mayWait has NewWriter return errUnfinished, because the last leader may still add to the series.
 	mayWait bool
-	// mayBeUnmounted says that a place without a series of the cluster may be a bare mount point.
+	// mayBeUnmounted says that the place may be a bare mount point.
 	mayBeUnmounted bool
 }
 
@@ -62,6 +62,9 @@ type Writer struct {
 	Series Series
 
 	opts Options
+	// foundAtStart and hasWritten are for checkMount.
+	foundAtStart []string
+	hasWritten   atomic.Bool
 	// sent is the entry up to which the series has the log. Only WriteLog changes it.
 	sent atomic.Uint64
 	// gapEnd is the entry after which the log has no gap. The series needs a snapshot that is not older.
@@ -90,12 +93,12 @@ func NewWriter(ctx context.Context, place Place, o Options) (*Writer, error) {
 		return nil, fmt.Errorf("%s is the series of one cluster: set --backup-to to the folder that it is in", place.Location)
 	}
 	begun := o.Clock.Now().Truncate(time.Second)
-	w := &Writer{opts: o}
+	w := &Writer{opts: o, foundAtStart: foldersOf(all, o.Cluster)}
 	if len(all) > 0 && !slices.ContainsFunc(all, func(s Series) bool { return s.Cluster == o.Cluster }) {
 		o.Logger.Warn("--backup-to has the backups of another cluster, and they stay: if this cluster should have those data, see okapi backup list", "other", all[len(all)-1].String())
 	}
 	if all = slices.DeleteFunc(all, func(s Series) bool { return s.Cluster != o.Cluster }); len(all) > 0 {
-		w.Series, w.opts.mayBeUnmounted = all[len(all)-1], false
+		w.Series = all[len(all)-1]
 		if err := w.resume(ctx); !errors.Is(err, errOtherHistory) {
 			return w, err
 		}
@@ -361,6 +364,9 @@ func (w *Writer) Verify(ctx context.Context, seed uint64) error {
 	s, folder := w.Series, path.Join(w.Series.Folder, verifiedFolder)
 	earlier, err := s.Bucket.List(ctx, folder, "")
 	if err != nil {
+		return err
+	}
+	if err := w.checkMount(ctx); err != nil {
 		return err
 	}
 	name := w.opts.Clock.Now().UTC().Format(secondLayout)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -20,24 +19,6 @@ var errOtherHistory = errors.New("the series may have another history")
 
 // errUnfinished says that the log of the member begins after the end of a series. See Options.mayWait.
 var errUnfinished = errors.New("the last leader has yet to finish the series")
-
-// errMounted says that the series of the cluster has appeared in a place that seemed to have none.
-var errMounted = errors.New("the folder with the backups has been mounted")
-
-// put stores a file, unless that would begin a second series after a late mount.
-func (w *Writer) put(ctx context.Context, name string, fill func(io.Writer) error) error {
-	if w.opts.mayBeUnmounted {
-		all, err := w.Series.Series(ctx)
-		if err != nil {
-			return err
-		}
-		all = slices.DeleteFunc(all, func(s Series) bool { return s.Cluster != w.opts.Cluster })
-		if len(all) > 0 && !slices.ContainsFunc(all, func(s Series) bool { return s.Folder == w.Series.Folder }) {
-			return errMounted
-		}
-	}
-	return w.Series.put(ctx, name, fill)
-}
 
 // recent lists the two newest snapshots, and the log after the older one.
 func (w *Writer) recent(ctx context.Context) (snapshots, logs []File, err error) {
