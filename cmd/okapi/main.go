@@ -7,9 +7,12 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/cli"
 	"github.com/okapi-kv/okapi/internal/server"
+	"github.com/okapi-kv/okapi/internal/server/boot"
+	"github.com/okapi-kv/okapi/internal/server/join"
+	"github.com/okapi-kv/okapi/internal/support/version"
 )
 
 func main() {
 	runProfile()
-	os.Exit(cli.Main(cli.Arguments(os.Args), os.Stdout, os.Stderr, cli.Program{Build: server.Build(), Serve: serve, Restore: server.Restore, Export: server.Export, ExportEtcd: server.ExportEtcd, OpenBackup: server.OpenBackup, Repair: server.Repair, Bootstrap: server.Bootstrap, Check: server.Check, CheckFollowed: server.CheckFollowed}))
+	os.Exit(cli.Main(cli.Arguments(os.Args), os.Stdout, os.Stderr, cli.Program{Build: version.Build(), Serve: serve, Restore: boot.Restore, Export: boot.Export, ExportEtcd: boot.ExportEtcd, OpenBackup: server.OpenBackup, Repair: boot.Repair, Bootstrap: join.Bootstrap, Check: boot.Check, CheckFollowed: server.CheckFollowed}))
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/server"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 )
 
 // TestCommandsOnKeptBackups runs the commands on backups that a member of feature level 8 has written. These files do
@@ -16,7 +17,7 @@ func TestCommandsOnKeptBackups(t *testing.T) {
 	const place, between = "testdata/backups", "2026-12-25T19:23:44Z"
 	const third, fifth = "2026-12-25T19:23:42.368Z (revision 3, zxid 0x200000004)", "2026-12-25T19:23:46.455Z (revision 5, zxid 0x200000006)"
 	dir := t.TempDir()
-	program := Program{OpenBackup: server.OpenBackup, Restore: server.Restore, Export: server.Export, ExportEtcd: server.ExportEtcd}
+	program := Program{OpenBackup: server.OpenBackup, Restore: boot.Restore, Export: boot.Export, ExportEtcd: boot.ExportEtcd}
 	for _, c := range []struct{ line, out, errs string }{
 		{"backup list PLACE", "to " + fifth + "\n  snapshots: 1, files: 4", ""},
 		{"backup list PLACE -o json", `"revision": 5`, ""},

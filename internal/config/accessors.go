@@ -3,6 +3,7 @@ package config
 import (
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/auth/kerberos"
@@ -61,4 +62,9 @@ func (c *Config) ZooKeeperJAAS() auth.JAAS {
 	return auth.JAAS{Passwords: c.saslUsers, File: c.ZooKeeperJAASFile, Section: c.ZooKeeperJAASSection, Naming: kerberos.Naming{
 		ConfFile: c.ZooKeeperKrb5Conf, Rules: c.ZooKeeperKerberosRules, WithoutHost: c.ZooKeeperKerberosWithoutHost, WithoutRealm: c.ZooKeeperKerberosWithoutRealm,
 	}}
+}
+
+// RequestTimeout is how long a request of an etcd client may wait for consensus. It is the same as in etcd.
+func (c *Config) RequestTimeout() time.Duration {
+	return 5*time.Second + 2*time.Duration(c.ElectionTimeoutMS)*time.Millisecond
 }

@@ -347,3 +347,9 @@ func (r *Replica) publishStatus() {
 		r.isReady.Do(func() { close(r.ready) })
 	}
 }
+
+// Members returns the members as the state has them. In Status, a member may have only an id, a role and peer URLs.
+func (r *Replica) Members() (members state.Membership) {
+	r.Store().Read(func(v state.View) { members = v.Members() })
+	return members
+}

@@ -1,22 +1,18 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
-	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
+	"github.com/okapi-kv/okapi/internal/server/upkeep"
 	"github.com/okapi-kv/okapi/internal/support/clock"
-	"github.com/okapi-kv/okapi/internal/support/netaddr"
-	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // clusterAdmin does what operators ask of the cluster. It implements admin.Cluster and etcd.Members.
@@ -28,7 +24,7 @@ type clusterAdmin struct {
 	forwarder *follow.Forwarder
 	// etcdForwarder does what clients ask for with keys while the cluster follows an etcd.
 	etcdForwarder *follow.EtcdForwarder
-	servers       []config.Member // of the zoo.cfg
+	upkeep        *upkeep.Member
 }
 
 // proposeTree proposes a command. A followed ZooKeeper gets edits of its znodes.
@@ -44,7 +40,7 @@ func (c clusterAdmin) proposeTree(ctx context.Context, caller command.Caller, cm
 }
 
 func (m *member) clusterAdmin() clusterAdmin {
-	return clusterAdmin{newEtcdReplica(m), m.clock, m.transport.Status, m.forwarder, m.etcdForwarder, m.servers}
+	return clusterAdmin{newEtcdReplica(m), m.Clock, m.transport.Status, m.forwarder, m.etcdForwarder, m.upkeep}
 }
 
 // Connected implements etcd.Members.
@@ -92,61 +88,7 @@ func (c clusterAdmin) MayManage(caller command.Caller) (code state.Code) {
 	return code
 }
 
-// ChangeMembers implements admin.Cluster and etcd.Members. It sends a change again if that was not done because the
-// leader changed.
+// ChangeMembers implements admin.Cluster and etcd.Members.
 func (c clusterAdmin) ChangeMembers(ctx context.Context, caller command.Caller, changes []command.MemberChange) (state.Result, error) {
-	c.drawIDs(changes)
-	poll := time.NewTicker(wait.PollInterval)
-	defer poll.Stop()
-	for {
-		result, err := c.Propose(ctx, caller, &command.ChangeMembers{Changes: changes})
-		if err != command.NotDone {
-			return result, err
-		}
-		select {
-		case <-poll.C:
-		case <-ctx.Done():
-			return result, err
-		}
-	}
-}
-
-// drawIDs sets the ids of new members that have none, and their numbers from a zoo.cfg.
-func (c clusterAdmin) drawIDs(changes []command.MemberChange) {
-	var members state.Membership
-	c.Store().Read(func(v state.View) { members = v.Members() })
-	for i := range changes {
-		if changes[i].Action == command.AddMember && changes[i].ID == 0 {
-			changes[i].ID = newMemberID(members, cluster.Token(c.cluster), changes[i].PeerURLs, c.clock.Now())
-			changes[i].Number = cmp.Or(changes[i].Number, c.listedNumber(members, changes[:i+1]))
-		}
-	}
-}
-
-// listedNumber returns the N of the line server.N with the address that the last change adds. It returns 0 if there is
-// no such line, or if the cluster would refuse the number.
-func (c clusterAdmin) listedNumber(members state.Membership, changes []command.MemberChange) uint64 {
-	changes = slices.Clone(changes)
-	added := &changes[len(changes)-1]
-	for _, one := range c.servers {
-		if netaddr.SameURLs(one.PeerURLs, added.PeerURLs) {
-			added.Number, _ = serverNumber(one.Name)
-		}
-	}
-	if _, code := members.Change(&command.ChangeMembers{Changes: changes}); code != state.OK {
-		return 0
-	}
-	return added.Number
-}
-
-// newMemberID returns an unused id for a new member. Ids follow from the time in whole seconds, and a member may be
-// removed in the same second in which it was added.
-func newMemberID(members state.Membership, token string, peerURLs []string, now time.Time) uint64 {
-	for {
-		id := cluster.AddedMemberID(token, peerURLs, now)
-		if _, known := members.ByID(id); !known && !members.WasRemoved(id) {
-			return id
-		}
-		now = now.Add(time.Second)
-	}
+	return c.upkeep.ChangeMembers(ctx, caller, changes)
 }

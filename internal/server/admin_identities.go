@@ -14,12 +14,12 @@ func (m *member) impliedIdentities(id command.Identity) (more []command.Identity
 	isSuper := false
 	switch id.Scheme {
 	case "digest":
-		isSuper = strings.HasPrefix(m.cfg.ZooKeeperDigests().Super, id.ID+":")
+		isSuper = strings.HasPrefix(m.Config.ZooKeeperDigests().Super, id.ID+":")
 	case "x509":
-		isSuper = id.ID == m.cfg.ZooKeeperSuperSubject
+		isSuper = id.ID == m.Config.ZooKeeperSuperSubject
 	case "sasl":
-		isSuper = slices.Contains(m.cfg.ZooKeeperSuperUsers, id.ID)
-		if shared := m.cfg.ZooKeeperAnySASLUser; shared != "" {
+		isSuper = slices.Contains(m.Config.ZooKeeperSuperUsers, id.ID)
+		if shared := m.Config.ZooKeeperAnySASLUser; shared != "" {
 			more = append(more, command.Identity{Scheme: command.SchemeAnySASL, ID: shared})
 		}
 	}

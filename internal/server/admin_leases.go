@@ -25,7 +25,7 @@ func (c clientLeases) Connections() map[int64]admin.Connection {
 	}
 	for _, one := range c.m.usage.connections() {
 		all[one.Session] = admin.Connection{
-			Member: c.m.cfg.Name, Address: one.Address.String(), Since: one.Since.UTC(), Watches: one.Watches, Identities: one.Identities,
+			Member: c.m.Config.Name, Address: one.Address.String(), Since: one.Since.UTC(), Watches: one.Watches, Identities: one.Identities,
 		}
 	}
 	return all

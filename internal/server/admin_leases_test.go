@@ -9,13 +9,14 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/zk"
 )
 
 // TestConnectionsOfSessions: each session has the connection of its client, with the name of this member. A member
 // without a port for ZooKeeper clients has none.
 func TestConnectionsOfSessions(t *testing.T) {
-	m, since := &member{cfg: config.Config{Name: "n1"}}, time.Unix(1_700_000_000, 0)
+	m, since := &member{Member: &boot.Member{Config: config.Config{Name: "n1"}}}, time.Unix(1_700_000_000, 0)
 	if all := (clientLeases{m: m}).Connections(); len(all) > 0 {
 		t.Errorf("without a port: %v", all)
 	}

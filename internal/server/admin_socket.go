@@ -11,22 +11,23 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/etcd"
+	"github.com/okapi-kv/okapi/internal/server/listen"
 )
 
 // runSocket serves the commands of okapi at a unix socket in the data directory until ctx ends. Only the user of the
 // server can open the socket. That user can read the data anyway, and so may do everything. For a member without a port
 // for etcd clients, the socket is the only way for these commands.
 func (m *member) runSocket(ctx context.Context, opened <-chan struct{}) error {
-	if m.embedded.inMemory() || !m.network.isReal() {
+	if m.embedded.inMemory() || !m.Network.IsReal() {
 		return nil
 	}
-	l, err := openOwnSocket(config.Socket(&m.cfg))
-	if err != nil && len(m.ports.clients)+len(m.ports.secureClients) > 0 {
-		m.log.Info("okapi's commands reach this member only at its ports, and not at the socket in its data directory", "reason", err)
+	l, err := openOwnSocket(config.Socket(&m.Config))
+	if err != nil && len(m.Ports.Clients)+len(m.Ports.SecureClients) > 0 {
+		m.Log.Info("okapi's commands reach this member only at its ports, and not at the socket in its data directory", "reason", err)
 		return nil
 	}
 	if err != nil {
-		m.log.Warn("okapi's commands cannot reach this member: set OKAPI_LISTEN_CLIENT_URLS, or use a data directory with a shorter path on a local disk", "reason", err)
+		m.Log.Warn("okapi's commands cannot reach this member: set OKAPI_LISTEN_CLIENT_URLS, or use a data directory with a shorter path on a local disk", "reason", err)
 		return nil
 	}
 	o := m.adminOptions()
@@ -38,18 +39,18 @@ func (m *member) runSocket(ctx context.Context, opened <-chan struct{}) error {
 func (m *member) adminOptions() admin.Options {
 	r := m.clusterAdmin()
 	return admin.Options{
-		HistoryID: api.HistoryID("okapi", m.identity.ClusterID),
-		Cluster:   r, Data: timedData{r, m.clock, &m.rates.apiWrites}, Past: m.replica.Past, Excerpts: m.replica.Excerpt, Implied: m.impliedIdentities,
-		Leases: clientLeases{leases{m.replica.Leases, m.replica.Store(), m.etcdForwarder, m.replica.ReadIndex}, m}, MinLeaseTTL: minLeaseTTL(m.cfg),
+		HistoryID: api.HistoryID("okapi", m.Identity.ClusterID),
+		Cluster:   r, Data: timedData{r, m.Clock, &m.rates.apiWrites}, Past: m.replica.Past, Excerpts: m.replica.Excerpt, Implied: m.impliedIdentities,
+		Leases: clientLeases{leases{m.replica.Leases, m.replica.Store(), m.etcdForwarder, m.replica.ReadIndex}, m}, MinLeaseTTL: minLeaseTTL(m.Config),
 		Status: m.describeMember, Traffic: &m.metrics.Traffic, Rates: m.rates.describe, Audit: m.noteAudit,
-		SinceConfirmed: m.replica.SinceConfirmed, ElectionTimeout: time.Duration(m.cfg.ElectionTimeoutMS) * time.Millisecond,
-		Follower: followerAdmin{m}, Draining: m.draining, RequestBytesMax: m.cfg.MaxRequestBytes,
+		SinceConfirmed: m.replica.SinceConfirmed, ElectionTimeout: time.Duration(m.Config.ElectionTimeoutMS) * time.Millisecond,
+		Follower: followerAdmin{m}, Draining: m.draining, RequestBytesMax: m.Config.MaxRequestBytes,
 	}
 }
 
 // openOwnSocket listens at a unix socket that only the user of this process may open.
 func openOwnSocket(name string) (net.Listener, error) {
-	l, err := openSocket(name)
+	l, err := listen.OpenSocket(name)
 	if err != nil {
 		return nil, err
 	}

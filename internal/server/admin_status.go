@@ -1,24 +1,23 @@
 package server
 
 import (
-	"cmp"
-	"net"
-	"slices"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
-	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/server/host"
+	"github.com/okapi-kv/okapi/internal/server/listen"
+	"github.com/okapi-kv/okapi/internal/server/upkeep"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/version"
 )
 
 // describeMember returns the status of this member, and that of the cluster as far as this member knows it.
 func (m *member) describeMember() api.Status {
 	r, s := m.reading(), m.replica.Status()
-	out := api.Status{Time: m.clock.Now().UTC(), Member: m.describeSelf(&r), Cluster: m.describeCluster(&r)}
+	out := api.Status{Time: m.Clock.Now().UTC(), Member: m.describeSelf(&r), Cluster: m.describeCluster(&r)}
 	out.Member.Disk.Hangs = s.DiskHangs
 	if s.Compared.Number > 0 {
 		out.Member.Compared = s.Compared.Verdict.String()
@@ -39,13 +38,13 @@ func (m *member) describeToClient() api.Status {
 // describeSelf returns what the member knows about itself.
 func (m *member) describeSelf(r *telemetry.Reading) api.MemberStatus {
 	out := api.MemberStatus{
-		ID: api.ID(r.MemberID), Name: m.cfg.Name, Version: Build().Version, Started: m.started.UTC(), Understands: command.LevelNewest,
+		ID: api.ID(r.MemberID), Name: m.Config.Name, Version: version.Build().Version, Started: m.started.UTC(), Understands: command.LevelNewest,
 		Committed: r.Committed, Applied: r.Applied, Reloads: len(m.reloads),
 		Disk: api.DiskStatus{
 			Free: r.DiskFree, Reserve: r.DiskReserve, Low: r.DiskLow, Syncs: m.metrics.LogSyncs.Count(), SlowestMS: m.metrics.LogSyncs.Quantile(0.99).Milliseconds(),
 			LatestMS: m.metrics.LatestSyncs.Median().Milliseconds(), SlowAt: m.metrics.LatestSyncs.LastSlow().UTC(),
 		},
-		Memory: host.MemoryStatus(), ServerLine: m.serverLine(), Listeners: servedPorts(&m.cfg), Settings: commonSettings(&m.cfg), Backup: m.describeBackups(),
+		Memory: host.MemoryStatus(), ServerLine: m.serverLine(), Listeners: listen.ServedPorts(&m.Config), Settings: upkeep.CommonSettings(&m.Config), Backup: m.describeBackups(),
 	}
 	out.Disk.Forgets, out.Disk.Former = m.replica.IsErasing(), m.formerData()
 	out.Disk.DamagedLog = m.replica.HasDamagedLog()
@@ -85,7 +84,7 @@ func (m *member) describeCluster(r *telemetry.Reading) api.ClusterStatus {
 	known := m.clusterAdmin().Describe()
 	out := api.ClusterStatus{
 		ID: known.Cluster, Leader: known.Leader, Members: known.Members, Level: known.Level, DiskFull: r.DiskFull, Keys: r.Keys, Nodes: r.Nodes, Sessions: r.Sessions, Leases: r.Leases,
-		Revision: r.Revision, Compacted: r.CompactRevision, Authentication: m.replica.Store().Users().Enabled, Disputes: m.disputes(),
+		Revision: r.Revision, Compacted: r.CompactRevision, Authentication: m.replica.Store().Users().Enabled, Disputes: m.upkeep.Disputes(),
 	}
 	for _, a := range r.Alarms {
 		out.Alarms = append(out.Alarms, api.Alarm{Member: api.ID(a.Member), Type: a.Type})
@@ -102,23 +101,11 @@ func (m *member) describeCluster(r *telemetry.Reading) api.ClusterStatus {
 	return out
 }
 
-// servedPorts returns where a member listens, and whether clients there must prove who they are.
-func servedPorts(cfg *config.Config) (all []api.Listener) {
-	add := func(who string, identified bool, urls ...string) {
-		for _, u := range urls {
-			if _, is := config.SocketPath(u); !is {
-				all = append(all, api.Listener{For: who, Address: config.HostPort(u), TLS: config.IsSecure(u), Identified: identified && config.IsSecure(u)})
-			}
-		}
+// formerData returns the folders with data that this member has replaced. A hung disk must not block the status, so it
+// reads the directory only if the start has found some.
+func (m *member) formerData() []string {
+	if len(m.Former) == 0 || m.replica.Status().DiskHangs {
+		return m.Former
 	}
-	add("etcd", cfg.TrustedCAFile != "" || cfg.ClientCertAuth, cfg.ListenClientURLs...)
-	add("peers", cfg.PeerTrustedCAFile != "", cfg.ListenPeerURLs...)
-	for _, a := range cfg.ListenZooKeeper {
-		all = append(all, api.Listener{For: "zookeeper", Address: a, Identified: len(cfg.ZooKeeperRequiredSchemes) > 0})
-	}
-	for _, a := range cfg.ListenSecureZooKeeper {
-		needs := len(cfg.ZooKeeperRequiredSchemes) > 0 || cmp.Or(cfg.ZooKeeperClientAuth, "need") == "need"
-		all = append(all, api.Listener{For: "zookeeper", Address: a, TLS: true, Identified: needs})
-	}
-	return slices.DeleteFunc(all, func(d api.Listener) bool { _, _, err := net.SplitHostPort(d.Address); return err != nil })
+	return m.Directory.FormerData()
 }

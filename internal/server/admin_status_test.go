@@ -19,8 +19,11 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/etcd"
+	"github.com/okapi-kv/okapi/internal/server/certs"
 	"github.com/okapi-kv/okapi/internal/server/host"
+	"github.com/okapi-kv/okapi/internal/server/upkeep"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/version"
 	"github.com/okapi-kv/okapi/internal/testkit/certtest"
 	"github.com/okapi-kv/okapi/internal/zk"
 )
@@ -45,7 +48,7 @@ func TestStatus(t *testing.T) {
 		}
 		s := statusAt(t, address)
 		m, c := s.Member, s.Cluster
-		if m.Name != "n1" || m.ID != c.Leader || m.WaitsFor != "" || m.Version != Version || m.EtcdClients != 1 || m.Applied == 0 || m.Disk.Syncs == 0 || time.Since(m.Started) > time.Hour {
+		if m.Name != "n1" || m.ID != c.Leader || m.WaitsFor != "" || m.Version != version.Version || m.EtcdClients != 1 || m.Applied == 0 || m.Disk.Syncs == 0 || time.Since(m.Started) > time.Hour {
 			t.Errorf("the member: %+v", m)
 		}
 		if _, err := os.Stat("/proc/self/status"); err == nil && m.Memory.Used < 1<<20 {
@@ -63,7 +66,8 @@ func TestStatus(t *testing.T) {
 // TestWholeStatus: a member without a leader reports everything that it knows.
 func TestWholeStatus(t *testing.T) {
 	certificate := certtest.Sign(t, &x509.Certificate{NotAfter: time.Unix(1_800_000_000, 0)}, nil)
-	cfg := load(t, "data-dir=/data", "name=n1", "listen-client-urls=https://127.0.0.1:1,http://10.0.0.1:1", "auto-tls=true", "listen-zookeeper=127.0.0.1:2", "listen-zookeeper-secure=127.0.0.1:5", "zookeeper-ssl-keystore-location=server_test.go",
+	cfg := load(t, "data-dir=/data", "name=n1", "listen-client-urls=https://127.0.0.1:1,http://10.0.0.1:1", "auto-tls=true", "listen-zookeeper=127.0.0.1:2", "listen-zookeeper-secure=127.0.0.1:5",
+		"zookeeper-ssl-keystore-location=../support/keystore/testdata/own.jks", "zookeeper-ssl-keystore-password=open sesame",
 		"zookeeper-ssl-client-auth=want", "listen-peer-urls=http://127.0.0.1:3", "initial-cluster=n1=http://127.0.0.1:3,n2=http://127.0.0.1:4", "quota-backend-bytes=1GiB", "tree-quota-bytes=-1", "tree-history=1h", "max-leases=7")
 	var ids []uint64
 	m := assembled(t, cfg, func(members []uint64) []command.Command {
@@ -74,7 +78,7 @@ func TestWholeStatus(t *testing.T) {
 			&command.Declare{ID: ids[1], Settings: []command.SettingValue{{Setting: command.SettingQuotaBytes, Value: 2 << 30}, {Setting: command.SettingTreeHistory, Value: 3_600_000}}},
 		}
 	})
-	m.reloads, m.clientTLS = make(reloads, 2), &tls.Config{Certificates: []tls.Certificate{certificate}}
+	m.reloads, m.TLS = make(reloads, 2), certs.Set{Etcd: &tls.Config{Certificates: []tls.Certificate{certificate}}}
 	m.backedUp.Store(1_650_000_000)
 	m.growth.note(sizesAt{time.Unix(1_690_000_000, 0), state.Sizes{Plain: 11, Tree: 12}})
 	m.usage.etcd = func() etcd.Usage {
@@ -90,8 +94,8 @@ func TestWholeStatus(t *testing.T) {
 	if last := len(one.Limits) - 1; one.Limits[last].Flag != api.OpenFiles || one.Limits[last].Used <= 0 || one.Limits[last].Max != host.MaxFiles() {
 		t.Errorf("the last of its limits is %+v, want that of open files", one.Limits[last])
 	}
-	if len(one.Settings) != len(commonFlags) || one.Settings["max-leases"] != "7" || one.Memory.Max != host.UsableMemory() {
-		t.Errorf("it has %d settings, want %d: %v; and its memory is %+v", len(one.Settings), len(commonFlags), one.Settings, one.Memory)
+	if len(one.Settings) != len(upkeep.CommonSettings(&m.Config)) || one.Settings["max-leases"] != "7" || one.Memory.Max != host.UsableMemory() {
+		t.Errorf("it has %d settings, want %d: %v; and its memory is %+v", len(one.Settings), len(upkeep.CommonSettings(&m.Config)), one.Settings, one.Memory)
 	}
 	one.Limits, one.Settings, one.Memory = one.Limits[:len(one.Limits)-1], nil, api.MemoryStatus{}
 	var sizes state.Sizes
@@ -100,7 +104,7 @@ func TestWholeStatus(t *testing.T) {
 	want := api.Status{
 		Time: time.Unix(1_700_000_000, 0).UTC(),
 		Member: api.MemberStatus{
-			ID: api.ID(ids[0]), Name: "n1", Version: Version, Started: time.Unix(1_600_000_000, 0).UTC(), Understands: command.LevelNewest, Committed: 1, Applied: 1, Reloads: 2,
+			ID: api.ID(ids[0]), Name: "n1", Version: version.Version, Started: time.Unix(1_600_000_000, 0).UTC(), Understands: command.LevelNewest, Committed: 1, Applied: 1, Reloads: 2,
 			WaitsFor: "there is no leader: start the other members; a majority of the voters must run and reach each other",
 			Disk:     api.DiskStatus{Free: -1, Reserve: 256 << 20, HistorySince: time.Unix(1_700_000_000, 0).UTC()}, EtcdClients: 4, ZooKeeperClients: 6,
 			Limits: []api.Limit{
@@ -113,7 +117,7 @@ func TestWholeStatus(t *testing.T) {
 			},
 		},
 		Cluster: api.ClusterStatus{
-			ID: api.ID(m.agreed.Derived), Level: command.LevelClickHouse, Keys: 1, Nodes: 4, Sessions: 2, Leases: 1, Revision: 3, Compacted: 2, TreeHistoryMS: 3_600_000,
+			ID: api.ID(m.Agreed.Derived), Level: command.LevelClickHouse, Keys: 1, Nodes: 4, Sessions: 2, Leases: 1, Revision: 3, Compacted: 2, TreeHistoryMS: 3_600_000,
 			Members: []api.Member{
 				{ID: api.ID(ids[0]), Name: "n1", Role: "voter", PeerURLs: []string{"http://127.0.0.1:3"}},
 				{ID: api.ID(ids[1]), Name: "n2", Role: "voter", PeerURLs: []string{"http://127.0.0.1:4"}, ClientURLs: []string{"http://c:1"}},

@@ -17,14 +17,14 @@ import (
 // openAudit opens the audit log, if --audit-log is set, and makes the replica report each change to it. If the file
 // cannot be written, the lines go to standard error: the member serves all the same.
 func (m *member) openAudit(o *replica.Options) {
-	if m.cfg.AuditLog == "" {
+	if m.Config.AuditLog == "" {
 		return
 	}
-	to, closeFile, err := telemetry.OpenOutput(m.cfg.AuditLog, m.cfg.Log().Rotation, os.Stdout, os.Stderr)
+	to, closeFile, err := telemetry.OpenOutput(m.Config.AuditLog, m.Config.Log().Rotation, os.Stdout, os.Stderr)
 	if err != nil {
-		m.log.Warn("the file of the audit log cannot be written: its lines go to standard error", "setting", m.cfg.RenameFlags("--audit-log"), "error", err)
+		m.Log.Warn("the file of the audit log cannot be written: its lines go to standard error", "setting", m.Config.RenameFlags("--audit-log"), "error", err)
 	}
-	m.audit = audit.New(to, m.cfg.AuditFormat == config.AuditJSON, m.clock.Now, m.log)
+	m.audit = audit.New(to, m.Config.AuditFormat == config.AuditJSON, m.Clock.Now, m.Log)
 	m.closeAudit, o.OnSubmit = closeFile, m.audit.WrapDone
 }
 
@@ -54,7 +54,7 @@ func (m *member) runAudit() (stop func()) {
 		cancel()
 		_ = running.Wait() // Run returns no error.
 		if err := m.closeAudit(); err != nil {
-			m.log.Warn("the file of the audit log cannot be closed", "error", err)
+			m.Log.Warn("the file of the audit log cannot be closed", "error", err)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/replica"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
@@ -50,13 +51,13 @@ func TestAuditLog(t *testing.T) {
 // Without an audit log, nothing happens.
 func TestAuditIsWhole(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "audit.log")
-	m := &member{cfg: load(t), log: slog.New(slog.DiscardHandler), clock: clock.NewManual(time.Unix(1_700_000_000, 0))}
+	m := &member{Member: &boot.Member{Config: load(t), Log: slog.New(slog.DiscardHandler), Clock: clock.NewManual(time.Unix(1_700_000_000, 0))}}
 	who := command.Caller{Protocol: command.ZooKeeper, Remote: "10.0.0.1", Session: 5, Identities: []command.Identity{{Scheme: "digest", ID: "ann"}}}
-	for _, m.cfg.AuditLog = range []string{"", file} {
+	for _, m.Config.AuditLog = range []string{"", file} {
 		var o replica.Options
 		m.openAudit(&o)
-		if (o.OnSubmit != nil) != (m.cfg.AuditLog != "") {
-			t.Errorf("with the audit log %q, commands are reported: %v", m.cfg.AuditLog, o.OnSubmit != nil)
+		if (o.OnSubmit != nil) != (m.Config.AuditLog != "") {
+			t.Errorf("with the audit log %q, commands are reported: %v", m.Config.AuditLog, o.OnSubmit != nil)
 		}
 		end := m.runAudit()
 		m.noteAudit(who, nil, "operation", "moveLeader", "member", "n2")

@@ -13,6 +13,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
@@ -20,10 +22,10 @@ import (
 // data. There is no login, because the user has the whole file anyway. notes say what the user should know about the
 // backup. It implements cli.Program.OpenBackup.
 func OpenBackup(from config.Backup) (o admin.Options, notes []string, err error) {
-	m, notes, err := readBackup(from)
+	m, notes, err := boot.ReadBackup(from)
 	if errors.Is(err, etcdfile.ErrNoHash) { // The database file of an etcd has no hash. It is good enough for reading.
 		from.SkipHashCheck = true
-		m, notes, err = readBackup(from)
+		m, notes, err = boot.ReadBackup(from)
 	}
 	if errors.Is(err, vfs.ErrLocked) {
 		err = fmt.Errorf("a member runs with these data (%w): ask the cluster, without a backup", vfs.ErrLocked)
@@ -34,13 +36,13 @@ func OpenBackup(from config.Backup) (o admin.Options, notes []string, err error)
 	switch end := m.View().Time(); {
 	case end == 0 && from.RestoresChange:
 		return o, nil, errors.New("it has no numbers of changes for --before: for an etcd, give --rev with the revision before the change")
-	case from.Target.TimeMS <= end || hasSeries(from.Path):
+	case from.Target.TimeMS <= end || boot.HasSeries(from.Path):
 	case end == 0:
 		return o, nil, errors.New("it has no times, so --at cannot choose a moment: leave that out to get its last state")
 	default:
 		notes = append(notes, fmt.Sprintf("the backup ends before %s: later changes are missing", from.Target))
 	}
-	b := openedBackup{apply.NewStore(m, nil, randomBits())}
+	b := openedBackup{apply.NewStore(m, nil, cluster.RandomID())}
 	b.SetAwaited(follow.AwaitedInBackup) // A restore of these data would delete everything.
 	return admin.Options{Cluster: b, Data: b, Leases: b, Open: true}, notes, nil
 }

@@ -18,13 +18,14 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // Opening the data directory of a member as a backup changes nothing there, although a start would.
 func TestOpenBackupWritesNothing(t *testing.T) {
 	dir := t.TempDir() + "/data"
-	if err := Restore(load(t, "data-dir="+dir), config.Backup{Path: snapshotOf(t, "a", "b")}, io.Discard); err != nil {
+	if err := boot.Restore(load(t, "data-dir="+dir), config.Backup{Path: snapshotOf(t, "a", "b")}, io.Discard); err != nil {
 		t.Fatal(err)
 	}
 	before := filesIn(t, dir)
@@ -68,7 +69,7 @@ func TestOpenBackups(t *testing.T) {
 		}
 	}
 	dir := t.TempDir() + "/data"
-	if err := Restore(load(t, "data-dir="+dir, "name=n1"), config.Backup{Path: snapshotOf(t, "a")}, io.Discard); err != nil {
+	if err := boot.Restore(load(t, "data-dir="+dir, "name=n1"), config.Backup{Path: snapshotOf(t, "a")}, io.Discard); err != nil {
 		t.Fatal(err)
 	}
 	if o, _, err = OpenBackup(config.Backup{Path: dir}); err != nil {
@@ -91,8 +92,8 @@ func TestOpenBackups(t *testing.T) {
 // use them.
 func TestExport(t *testing.T) {
 	dir, backup := t.TempDir()+"/data", t.TempDir()+"/everything.backup"
-	must(t, Restore(load(t, "data-dir="+dir), config.Backup{Path: "../interop/zkfile/testdata/version-2/snapshot.0.gz"}, io.Discard))
-	original, err := readMember(dir)
+	must(t, boot.Restore(load(t, "data-dir="+dir), config.Backup{Path: "../interop/zkfile/testdata/version-2/snapshot.0.gz"}, io.Discard))
+	original, err := stateIn(dir)
 	must(t, err)
 	snapshots, err := filepath.Glob(dir + "/snap/*") // A backup has the format of a member's snapshots.
 	if err != nil || len(snapshots) != 1 {
@@ -103,10 +104,10 @@ func TestExport(t *testing.T) {
 	for _, from := range []string{dir, backup} {
 		var out bytes.Buffer
 		to = t.TempDir()
-		must(t, Export(config.Backup{Path: from}, to, &out))
+		must(t, boot.Export(config.Backup{Path: from}, to, &out))
 		lines := strings.Split(out.String(), "\n")
 		name, has, _ := strings.Cut(lines[0], " has ")
-		m, _, err := readBackup(config.Backup{Path: name})
+		m, _, err := boot.ReadBackup(config.Backup{Path: name})
 		must(t, err)
 		if got, want := m.View().Count().Nodes, original.View().Count().Nodes; got != want || want == 0 {
 			t.Errorf("%s: the files have %d znodes, want %d", from, got, want)
@@ -116,7 +117,7 @@ func TestExport(t *testing.T) {
 		}
 	}
 	for what, err := range map[string]error{
-		"no member": Export(config.Backup{Path: "none"}, t.TempDir(), io.Discard), "files of a ZooKeeper": Export(config.Backup{Path: dir}, to, io.Discard), "a snapshot of etcd": Export(config.Backup{Path: snapshotOf(t, "a")}, t.TempDir(), io.Discard),
+		"no member": boot.Export(config.Backup{Path: "none"}, t.TempDir(), io.Discard), "files of a ZooKeeper": boot.Export(config.Backup{Path: dir}, to, io.Discard), "a snapshot of etcd": boot.Export(config.Backup{Path: snapshotOf(t, "a")}, t.TempDir(), io.Discard),
 	} {
 		if err == nil {
 			t.Errorf("%s: no error", what)

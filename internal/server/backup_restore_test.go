@@ -2,7 +2,6 @@ package server
 
 import (
 	"bytes"
-	"compress/gzip"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -22,11 +21,10 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
-	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
@@ -84,7 +82,7 @@ func TestRestore(t *testing.T) {
 	from := config.Backup{Path: snapshotOf(t, "/zk/a", "b")}
 	refused := func(want string, from config.Backup, flags ...string) {
 		t.Helper()
-		err := Restore(load(t, append(flags, "data-dir="+dir)...), from, io.Discard)
+		err := boot.Restore(load(t, append(flags, "data-dir="+dir)...), from, io.Discard)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Restore(%v) = %v, want %q", flags, err, want)
 		}
@@ -102,7 +100,7 @@ func TestRestore(t *testing.T) {
 	}
 	var out bytes.Buffer
 	from.BumpRevision = 100
-	if err := Restore(load(t, "data-dir="+dir, "tree-prefix=/tree"), from, &out); err != nil {
+	if err := boot.Restore(load(t, "data-dir="+dir, "tree-prefix=/tree"), from, &out); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"is ready in " + dir + ": 2 keys and 0 leases at revision 103, compacted at 103\n", "etcd's snapshots have no znodes and no sessions\n"} {
@@ -116,7 +114,7 @@ func TestRestore(t *testing.T) {
 	clusters := map[uint64]string{cluster.ClusterID([]uint64{begun(t, dir).MemberID}): "nothing", begun(t, dir).ClusterID: "what was there first"}
 	for _, bump := range []int64{100, 101, 0} {
 		other := t.TempDir()
-		if err := Restore(load(t, "data-dir="+other, "tree-prefix=/tree"), config.Backup{Path: from.Path, BumpRevision: bump}, io.Discard); err != nil {
+		if err := boot.Restore(load(t, "data-dir="+other, "tree-prefix=/tree"), config.Backup{Path: from.Path, BumpRevision: bump}, io.Discard); err != nil {
 			t.Fatal(err)
 		}
 		id := begun(t, other).ClusterID
@@ -174,7 +172,7 @@ func TestImport(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := Restore(cfg, from, io.Discard); err == nil || !strings.Contains(err.Error(), "the ZooKeeper seems to run") {
+		if err := boot.Restore(cfg, from, io.Discard); err == nil || !strings.Contains(err.Error(), "the ZooKeeper seems to run") {
 			t.Errorf("import while the ZooKeeper serves: %v", err)
 		}
 		running.Close()
@@ -186,7 +184,7 @@ func TestImport(t *testing.T) {
 			t.Fatalf("after an import that was interrupted: %v", err)
 		}
 		var out bytes.Buffer
-		if err := Restore(cfg, from, &out); err != nil || !strings.Contains(out.String(), c.want) {
+		if err := boot.Restore(cfg, from, &out); err != nil || !strings.Contains(out.String(), c.want) {
 			t.Fatalf("%v, it says %q, want %q", err, &out, c.want)
 		}
 		clusters = append(clusters, begun(t, cfg.DataDir).ClusterID)
@@ -219,7 +217,7 @@ func TestRestoredHasData(t *testing.T) {
 		address, other := "http://"+freeAddress(t), "http://"+freeAddress(t)
 		flags := []string{"data-dir=" + t.TempDir(), "name=n1", "tree-prefix=/tree", "listen-client-urls=http://" + freeAddress(t), "listen-zookeeper=", "listen-peer-urls=" + address,
 			"initial-advertise-peer-urls=" + address, "initial-cluster=n1=" + address + ",n2=" + other}
-		if err := Restore(load(t, flags...), config.Backup{Path: snapshotOf(t, "/zk/a", "b")}, io.Discard); err != nil {
+		if err := boot.Restore(load(t, flags...), config.Backup{Path: snapshotOf(t, "/zk/a", "b")}, io.Discard); err != nil {
 			t.Fatal(err)
 		}
 		ctx, stop := context.WithCancel(t.Context())
@@ -244,26 +242,6 @@ func TestRestoredHasData(t *testing.T) {
 	})
 }
 
-// TestPackedBackups: a snapshot of the AdminServer that was packed by a script can be read. For other packed files, the
-// error says what to do.
-func TestPackedBackups(t *testing.T) {
-	for _, name := range []string{"snapshot.0.gz", "snapshot.19.snappy"} {
-		if m, _, err := readBackup(config.Backup{Path: "../interop/zkfile/testdata/version-2/" + name}); err != nil || m.View().Count().Nodes == 0 {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
-	_, err := w.Write([]byte("a database of etcd"))
-	if err = errors.Join(err, w.Close()); err != nil {
-		t.Fatal(err)
-	}
-	file := writeFile(t, filepath.Join(t.TempDir(), "backup.db.gz"), packed.Bytes())
-	if _, _, err := readBackup(config.Backup{Path: file}); err == nil || !strings.Contains(err.Error(), "unpack it first, with gunzip") {
-		t.Error(err)
-	}
-}
-
 // TestDescribe: users of etcd hear of znodes and sessions only if there are some.
 func TestDescribe(t *testing.T) {
 	full := machineOf(t, &command.Put{Key: "a"}, &command.Put{Key: "a"}, &command.Compact{Revision: 2}, &command.LeaseGrant{ID: 1, TTL: 9}, &command.OpenSession{ID: 2, Timeout: 9000},
@@ -272,75 +250,8 @@ func TestDescribe(t *testing.T) {
 		"0 keys and 0 leases at revision 1": state.New(1),
 		fmt.Sprintf("1 keys, 1 leases, %d znodes and 1 sessions at revision 3, compacted at 2; authentication is on, with 1 users", full.View().Count().Nodes): full,
 	} {
-		if got := describe(m.View()); got != want {
+		if got := boot.Describe(m.View()); got != want {
 			t.Errorf("it has %s, want %s", got, want)
-		}
-	}
-}
-
-// TestUnfinishedRestore: only an interrupted restore may begin again in a folder that has files.
-func TestUnfinishedRestore(t *testing.T) {
-	for err, want := range map[error]bool{&cluster.OccupiedError{Found: "snap", Unfinished: true}: true, &cluster.OccupiedError{Found: "snap"}: false, cluster.ErrNoIdentity: false} {
-		if got := unfinished(err); got != want {
-			t.Errorf("%v: %v", err, got)
-		}
-	}
-}
-
-// TestReadWithoutIdentity: the data of a member that has lost its identity can be read, because its log says whose they
-// are.
-func TestReadWithoutIdentity(t *testing.T) {
-	disk, _, identity, _ := lived(t)
-	for _, lost := range []bool{false, true} {
-		if lost && disk.Erase("/data/okapi.identity") != nil {
-			t.Fatal("the file cannot be removed")
-		}
-		m, err := openMember("/data", disk)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if m.identity.ClusterID != identity.ClusterID || m.identity.MemberID != identity.MemberID {
-			t.Errorf("without its identity (%v), it is %+v, want %+v", lost, m.identity, identity)
-		}
-		if _, err := openMember("/data", disk); !errors.Is(err, vfs.ErrLocked) {
-			t.Errorf("without its identity (%v), a second process may read it: %v", lost, err)
-		}
-		_ = m.disk.Log.Close()
-		m.close()
-	}
-	if _, err := openMember("/data", vfs.NewMem(1)); !errors.Is(err, cluster.ErrNoIdentity) || !strings.HasPrefix(err.Error(), "/data: ") {
-		t.Errorf("an empty directory: %v", err)
-	}
-}
-
-// TestEtcdWithoutLog: the data directory of an etcd that has lost its log is refused, with the way to do without.
-func TestEtcdWithoutLog(t *testing.T) {
-	dir := t.TempDir()
-	if err := errors.Join(os.CopyFS(dir, os.DirFS("../interop/etcdfile/testdata/stopped")), os.RemoveAll(dir+"/member/wal")); err != nil {
-		t.Fatal(err)
-	}
-	want := ": to do without it, restore " + etcdfile.Database(dir) + " with --skip-hash-check; if that etcd was killed, its last writes are missing then"
-	if _, _, err := readBackup(config.Backup{Path: dir}); !errors.Is(err, etcdfile.ErrNoLog) || !strings.HasSuffix(err.Error(), want) {
-		t.Errorf("%v, want …%s", err, want)
-	}
-}
-
-// TestDamagedBackup: a damaged backup has nothing to do with a member, whatever its name is. The error says that
-// another backup is needed.
-func TestDamagedBackup(t *testing.T) {
-	var whole bytes.Buffer
-	if err := apply.WriteBackup(&whole, apply.NewStore(state.New(1), nil, 1)); err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range []string{"monday.snap", "monday", filepath.Base(snapshot.Name("", 0, 0))} {
-		for _, at := range []int{20, whole.Len() / 2} { // in the header, and in a frame
-			damaged := bytes.Clone(whole.Bytes())
-			damaged[at] ^= 1
-			file := writeFile(t, filepath.Join(t.TempDir(), name), damaged)
-			_, _, err := readBackup(config.Backup{Path: file})
-			if err == nil || !strings.Contains(err.Error(), "backup "+file+" is damaged at offset ") || !strings.HasSuffix(err.Error(), "; use another backup") {
-				t.Errorf("byte %d of %s is damaged: %v", at, name, err)
-			}
 		}
 	}
 }

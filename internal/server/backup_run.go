@@ -2,47 +2,44 @@ package server
 
 import (
 	"context"
-	"os"
-	"path/filepath"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
-	"github.com/okapi-kv/okapi/internal/disk/bucket"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/server/host"
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
-	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // makeBackups returns what makes the backups of --backup-to.
 func (m *member) makeBackups() *backup.Runner {
-	keep, _ := backup.ParseKeep(m.cfg.BackupKeep) // Load has checked it.
+	keep, _ := backup.ParseKeep(m.Config.BackupKeep) // Load has checked it.
 	return &backup.Runner{
 		Options: backup.Options{
-			Member: m.replica, Cluster: m.identity.ClusterID, Every: m.cfg.BackupEvery, Keep: keep, BytesPerSecond: m.cfg.BackupRate,
-			Clock: clock.Shifted{Clock: m.clock, Offset: m.clockOffset}, Logger: m.log,
+			Member: m.replica, Cluster: m.Identity.ClusterID, Every: m.Config.BackupEvery, Keep: keep, BytesPerSecond: m.Config.BackupRate,
+			Clock: clock.Shifted{Clock: m.Clock, Offset: m.clockOffset}, Logger: m.Log,
 		},
-		Open:        func() (backup.Place, error) { return backup.Open(m.cfg.BackupTo, m.cfg.BackupKeyFile) },
+		Open:        func() (backup.Place, error) { return backup.Open(m.Config.BackupTo, m.Config.BackupKeyFile) },
 		Leads:       func() bool { s := m.replica.Status(); return s.Leads && s.Serving },
 		Hurry:       m.replica.BackupDue(),
-		CheckMemory: host.CheckMemory, Seed: randomBits(),
+		CheckMemory: host.CheckMemory, Seed: cluster.RandomID(),
 	}
 }
 
 // runBackups makes backups in the background. Call stop while the log is still open: it sends the last entries.
 func (m *member) runBackups(core context.Context) (stop func()) {
-	if m.cfg.BackupTo == "" {
+	if m.Config.BackupTo == "" {
 		return func() {}
 	}
 	if _, err := m.backups.Open(); err != nil { // Only the leader would notice it later.
-		m.log.Error("this member cannot make backups when it leads", "error", err)
+		m.Log.Error("this member cannot make backups when it leads", "error", err)
 	}
 	ctx, cancel := context.WithCancel(core)
 	var part errgroup.Group
 	part.Go(func() error {
-		return m.surveyor.whenCleared(ctx, func(ctx context.Context) error { m.backups.Run(ctx); return nil })
+		return m.upkeep.WhenCleared(ctx, func(ctx context.Context) error { m.backups.Run(ctx); return nil })
 	})
 	return func() {
 		cancel()
@@ -50,32 +47,10 @@ func (m *member) runBackups(core context.Context) (stop func()) {
 	}
 }
 
-// backups checks the settings of the backups. It connects to no server.
-func (c *preflight) backups() {
-	if c.cfg.BackupTo == "" {
-		return
-	}
-	if _, err := backup.Open(c.cfg.BackupTo, c.cfg.BackupKeyFile); err != nil {
-		c.add(api.Warning, "The server would make no backups: "+err.Error(), "")
-	}
-	if bucket.IsS3(c.cfg.BackupTo) {
-		return
-	}
-	parent := filepath.Dir(filepath.Clean(c.cfg.BackupTo))
-	switch _, noParent := os.Stat(parent); {
-	case noParent != nil:
-		c.add(api.Warning, "The folder above --backup-to "+c.cfg.BackupTo+" does not exist. The server would make it on this machine.", "Check the name, and whether the shared folder is mounted.")
-	case !exists(c.cfg.BackupTo) && (!isFolder(parent) || !vfs.CanWrite(parent)):
-		c.add(api.Warning, "The server would make no backups: this user cannot create --backup-to "+c.cfg.BackupTo+".", "")
-	case exists(c.cfg.BackupTo) && !(isFolder(c.cfg.BackupTo) && vfs.CanWrite(c.cfg.BackupTo)):
-		c.add(api.Warning, "The server would make no backups: --backup-to "+c.cfg.BackupTo+" is not a folder that this user may write to.", "")
-	}
-}
-
 // readBackups adds the figures of the backups.
 func (m *member) readBackups(r *telemetry.Reading) {
 	s := m.backups.Status()
-	r.BackupWanted, r.BackupLag, r.BackupProblem, r.BackupWrong = m.cfg.BackupTo != "", -1, s.Problem != "", s.VerifyProblem != ""
+	r.BackupWanted, r.BackupLag, r.BackupProblem, r.BackupWrong = m.Config.BackupTo != "", -1, s.Problem != "", s.VerifyProblem != ""
 	r.BackupUnpruned = s.PruneProblem != ""
 	if s.Active {
 		r.BackupLag = s.Lag.Seconds()
@@ -90,7 +65,7 @@ func (m *member) readBackups(r *telemetry.Reading) {
 
 // describeBackups returns the status of the backups; nil without --backup-to.
 func (m *member) describeBackups() *api.BackupStatus {
-	if m.cfg.BackupTo == "" {
+	if m.Config.BackupTo == "" {
 		return nil
 	}
 	s := m.backups.Status()
@@ -99,7 +74,7 @@ func (m *member) describeBackups() *api.BackupStatus {
 		setup = err.Error()
 	}
 	return &api.BackupStatus{
-		To: m.cfg.BackupTo, Encrypts: m.cfg.BackupKeyFile != "", SetupProblem: setup, Active: s.Active, Series: s.Series, LagMS: s.Lag.Milliseconds(), Verified: s.Verified.UTC(), Problem: s.Problem, VerifyProblem: s.VerifyProblem,
+		To: m.Config.BackupTo, Encrypts: m.Config.BackupKeyFile != "", SetupProblem: setup, Active: s.Active, Series: s.Series, LagMS: s.Lag.Milliseconds(), Verified: s.Verified.UTC(), Problem: s.Problem, VerifyProblem: s.VerifyProblem,
 		PruneProblem: s.PruneProblem,
 	}
 }

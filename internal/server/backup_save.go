@@ -14,7 +14,9 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/etcd"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
@@ -39,7 +41,7 @@ func (c clusterAdmin) Save(ctx context.Context, caller command.Caller) (*admin.B
 		return nil, err
 	}
 	var err error
-	if c.Read(func(v state.View) { err = cmp.Or(refusePartialCopy(v), c.refuseUnready(v, loaded)) }); err != nil {
+	if c.Read(func(v state.View) { err = cmp.Or(boot.RefusePartialCopy(v), c.refuseUnready(v, loaded)) }); err != nil {
 		return nil, err
 	}
 	file, err := c.writeBackup(ctx)
@@ -83,14 +85,6 @@ func (c clusterAdmin) refuseUnready(v state.View, commit uint64) error {
 	return nil
 }
 
-// refusePartialCopy returns an error while a source is being copied. A restore of such a backup would delete the rest.
-func refusePartialCopy(v state.View) error {
-	if b := state.Browse(v, nil); b.IsIncomplete(true) || b.IsIncomplete(false) {
-		return errors.New("the copy of the followed ZooKeeper or etcd is incomplete: see okapi follow status")
-	}
-	return nil
-}
-
 // writeBackup writes a backup to a file.
 func (c clusterAdmin) writeBackup(ctx context.Context) (vfs.File, error) {
 	return c.writeAside(ctx, func(to io.Writer) error { return apply.WriteBackup(to, c.Store()) })
@@ -125,7 +119,7 @@ func (f placedFile) Close() error {
 
 func (c clusterAdmin) writeFile(ctx context.Context, write func(to io.Writer) error) (vfs.File, error) {
 	fs := vfs.WithReserve(vfs.OS(), c.backups.Reserve)
-	name := path.Join(c.backups.Folder, fmt.Sprintf("backup-%016x.tmp", randomBits()))
+	name := path.Join(c.backups.Folder, fmt.Sprintf("backup-%016x.tmp", cluster.RandomID()))
 	file, err := fs.Create(name)
 	if err != nil {
 		return nil, fmt.Errorf("create backup: %w", err)

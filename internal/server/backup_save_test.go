@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -14,8 +13,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
-	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/server/listen"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
@@ -97,12 +95,7 @@ func saveAsEtcd(ctx context.Context, conn *grpc.ClientConn) error {
 func TestBackupsLeaveDiskSpace(t *testing.T) {
 	t.Parallel()
 	cfg := load(t, "data-dir="+t.TempDir(), "listen-zookeeper=", "listen-client-urls=http://"+freeAddress(t), "listen-peer-urls=http://"+freeAddress(t))
-	m := &member{cfg: cfg, log: slog.New(slog.DiscardHandler), out: io.Discard, clock: clock.Real{}, directory: cluster.Directory{FS: vfs.OS(), Path: cfg.DataDir}}
-	defer m.close()
-	if err := start(t.Context(), cfg.DataDir, m.prepareDirectory, func() error { return m.findIdentity(t.Context()) }, m.makeBudget, m.listen, m.makeDirectory, m.openDisk, m.count, m.build); err != nil {
-		t.Fatal(err)
-	}
-	defer m.disk.Log.Close()
+	m := built(t, cfg, listen.Network{})
 	c := m.clusterAdmin()
 	if c.backups.Reserve <= cfg.DiskReserveBytes {
 		t.Errorf("backups leave %d bytes, and the disk is called low below %d", c.backups.Reserve, cfg.DiskReserveBytes)

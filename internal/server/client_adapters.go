@@ -13,6 +13,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/server/host"
 	"github.com/okapi-kv/okapi/internal/support/budget"
 	"github.com/okapi-kv/okapi/internal/support/wait"
@@ -31,15 +32,15 @@ type etcdReplica struct {
 
 // newEtcdReplica returns the adapter. Backups leave so much disk space free that they never make the disk count as low.
 func newEtcdReplica(m *member) etcdReplica {
-	backups := etcdfile.Place{Folder: m.directory.Path, Reserve: m.cfg.DiskReserveBytes + m.cfg.DiskReserveBytes/2}
+	backups := etcdfile.Place{Folder: m.Directory.Path, Reserve: m.Config.DiskReserveBytes + m.Config.DiskReserveBytes/2}
 	if m.embedded.inMemory() {
 		backups = etcdfile.Place{Folder: os.TempDir()} // The library for etcd's format needs a real file.
 	}
 	return etcdReplica{
-		Replica: m.replica, cluster: m.agreed.Derived, member: m.identity.MemberID, freeing: &m.freeing,
+		Replica: m.replica, cluster: m.Agreed.Derived, member: m.Identity.MemberID, freeing: &m.freeing,
 		backups: backups,
 		files:   m.budget.Files,
-		saved:   func() { m.backedUp.Store(m.clock.Now().Unix()) },
+		saved:   func() { m.backedUp.Store(m.Clock.Now().Unix()) },
 	}
 }
 
@@ -86,7 +87,7 @@ func (r etcdReplica) Backup(ctx context.Context) (etcd.Backup, error) {
 		return nil, err
 	}
 	var c *etcdfile.Content
-	r.Store().ReadHistory(func(v state.View) { err, c = refusePartialCopy(v), etcdfile.Collect(v) })
+	r.Store().ReadHistory(func(v state.View) { err, c = boot.RefusePartialCopy(v), etcdfile.Collect(v) })
 	if err != nil {
 		release()
 		return nil, err
@@ -128,7 +129,7 @@ type zkReplica struct {
 // Submit implements zk.Replica.
 func (r zkReplica) Submit(c command.Caller, cmd command.Command, done func(state.Result, error)) error {
 	if change, ok := cmd.(*command.ChangeMembers); ok {
-		r.admin.drawIDs(change.Changes)
+		r.admin.upkeep.DrawIDs(change.Changes)
 	}
 	if r.replica.Store().FollowsZooKeeper() && r.replica.Status().DiskFull && cmd.Kind() != command.KindChangeMembers {
 		return command.NotDone // The copy stands still, so the client must go to a server of the ZooKeeper.

@@ -21,7 +21,7 @@ func TestReplicaForClients(t *testing.T) {
 	t.Parallel()
 	m := running(t)
 	z, e := zkReplica{m.replica, m.clusterAdmin(), m.forwarder}, newEtcdReplica(m)
-	if s := z.Status(); s.Role != zk.RoleStandalone || s.Leader != m.identity.MemberID || s.Voters != 1 {
+	if s := z.Status(); s.Role != zk.RoleStandalone || s.Leader != m.Identity.MemberID || s.Voters != 1 {
 		t.Errorf("alone it is %+v", s)
 	}
 	done := make(chan state.Result, 1)
@@ -29,12 +29,12 @@ func TestReplicaForClients(t *testing.T) {
 	if err := z.Submit(command.Caller{}, change, func(r state.Result, _ error) { done <- r }); err != nil {
 		t.Fatal(err)
 	}
-	if r := <-done; r.Code != state.OK || len(membersOf(m.replica).Members) != 2 {
+	if r := <-done; r.Code != state.OK || len(m.replica.Members().Members) != 2 {
 		t.Fatalf("a new member: %v", r.Code)
 	}
 	waittest.Until(t, "its status has the new member", func() bool { return z.Status().Role == zk.RoleLeader })
 	s := m.replica.Status()
-	want := etcd.Status{ClusterID: m.agreed.Derived, MemberID: m.identity.MemberID, LeaderID: m.identity.MemberID, Term: s.Term, CommitIndex: s.Commit, AppliedIndex: s.Applied}
+	want := etcd.Status{ClusterID: m.Agreed.Derived, MemberID: m.Identity.MemberID, LeaderID: m.Identity.MemberID, Term: s.Term, CommitIndex: s.Commit, AppliedIndex: s.Applied}
 	if got := e.Status(); got != want {
 		t.Errorf("etcd's clients see %+v, want %+v", got, want)
 	}
@@ -52,7 +52,7 @@ func TestReplicaForClients(t *testing.T) {
 // TestStatusForZooKeeper: a member without a leader has no role. Sizes of proposals are -1 until there was one.
 func TestStatusForZooKeeper(t *testing.T) {
 	m := assembled(t, load(t, "data-dir=/data", "name=n1", "listen-peer-urls=http://127.0.0.1:3", "initial-cluster=n1=http://127.0.0.1:3,n2=http://127.0.0.1:4"), nil)
-	want := zk.Status{Member: m.identity.MemberID, Role: zk.RoleNone, Voters: 2, Committed: 1, Proposals: zk.Proposals{BytesLast: -1, BytesMin: -1, BytesMax: -1}}
+	want := zk.Status{Member: m.Identity.MemberID, Role: zk.RoleNone, Voters: 2, Committed: 1, Proposals: zk.Proposals{BytesLast: -1, BytesMin: -1, BytesMax: -1}}
 	if diff := cmp.Diff(want, zkReplica{m.replica, m.clusterAdmin(), m.forwarder}.Status()); diff != "" {
 		t.Errorf("status (-want +got):\n%s", diff)
 	}

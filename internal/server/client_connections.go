@@ -18,14 +18,13 @@ const (
 
 // makeBudget sets the limits for all clients of this member. They follow from the limit of open files, which Go has
 // raised as far as the system allows.
-func (m *member) makeBudget() error {
+func (m *member) makeBudget() {
 	files := host.MaxFiles()
 	if files >= 0 && files < filesLow {
-		m.log.Warn("the limit of open files of this process is low, so it refuses clients early: raise it (LimitNOFILE= of systemd, ulimit -n)",
+		m.Log.Warn("the limit of open files of this process is low, so it refuses clients early: raise it (LimitNOFILE= of systemd, ulimit -n)",
 			"files", files, "connections", connectionsFor(files))
 	}
 	m.budget = budget.New(budget.Options{Connections: connectionsFor(files)})
-	return nil
 }
 
 // connectionsFor returns the limit of client connections for a limit of open files. A negative number of files stands

@@ -13,19 +13,22 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/server/boot"
+	"github.com/okapi-kv/okapi/internal/testkit/certtest"
+	"github.com/okapi-kv/okapi/internal/testkit/servertest"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
 // TestSigner: tokens of another program are accepted only if there is a key to check them with.
 func TestSigner(t *testing.T) {
-	i := newIssuer(t)
-	_, key := i.issue(t, "signer", time.Now().Add(time.Hour))
+	i := certtest.NewIssuer(t)
+	_, key := i.Issue(t, "signer", time.Now().Add(time.Hour))
 	for option, want := range map[string]struct{ accepts, warns bool }{
 		"simple": {}, "jwt": {false, true}, "jwt,sign-method=RS256,pub-key=none.pem": {false, true}, "jwt,sign-method=ES256,priv-key=" + key: {true, false},
 	} {
-		log := new(lines)
-		m := &member{cfg: config.Config{AuthToken: option}, log: slog.New(slog.NewTextHandler(log, nil))}
+		log := new(servertest.Log)
+		m := &member{Member: &boot.Member{Config: config.Config{AuthToken: option}, Log: slog.New(slog.NewTextHandler(log, nil))}}
 		if s := m.signer(); (s != nil) != want.accepts || strings.Contains(log.String(), "--auth-token names no key") != want.warns {
 			t.Errorf("%s: tokens of another program are accepted: %v, and the log says %q", option, s != nil, log)
 		}

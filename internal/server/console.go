@@ -10,7 +10,7 @@ import (
 // describeToConsole returns what the console knows before a login. Everybody who reaches the port may read it.
 func (m *member) describeToConsole() console.Settings {
 	known := m.clusterAdmin().Describe()
-	out := console.Settings{Name: m.cfg.ConsoleName, Cluster: known.Cluster, Self: known.AnsweredBy, HasLeader: known.Leader != 0}
+	out := console.Settings{Name: m.Config.ConsoleName, Cluster: known.Cluster, Self: known.AnsweredBy, HasLeader: known.Leader != 0}
 	for _, one := range known.Members {
 		// A browser cannot reach a unix socket.
 		if i := slices.IndexFunc(one.ClientURLs, func(u string) bool { return strings.HasPrefix(u, "http") }); i >= 0 {

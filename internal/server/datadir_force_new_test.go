@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 	"io"
 	"maps"
 	"os"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
@@ -26,7 +26,7 @@ func threeOf(t *testing.T, address string) []string {
 		"name=n1", "data-dir=" + t.TempDir(), "listen-client-urls=http://" + address, "listen-zookeeper=", "listen-peer-urls=http://" + own,
 		"initial-cluster=n1=http://" + own + ",n2=" + other + ",n3=http://127.0.0.1:2",
 	}
-	if err := Restore(load(t, flags...), config.Backup{Path: snapshotOf(t, "a")}, io.Discard); err != nil {
+	if err := boot.Restore(load(t, flags...), config.Backup{Path: snapshotOf(t, "a")}, io.Discard); err != nil {
 		t.Fatal(err)
 	}
 	return flags
@@ -94,7 +94,7 @@ func TestForceNewCluster(t *testing.T) {
 			}
 		})
 		for former, want := range map[string]int{"okapi.former": 3, "okapi.former.2": 2} {
-			if m, err := readMember(filepath.Join(dir, former)); err != nil || len(m.View().Members().Members) != want {
+			if m, err := stateIn(filepath.Join(dir, former)); err != nil || len(m.View().Members().Members) != want {
 				t.Errorf("%s lacks the data with %d members: %v", former, want, err)
 			}
 		}
@@ -125,60 +125,10 @@ func TestForceNewClusterWhileOthersServe(t *testing.T) {
 	})
 }
 
-// cutFS fails from one rename on.
-type cutFS struct {
-	vfs.FS
-	left int
-}
-
-func (c *cutFS) Rename(from, to string) error {
-	if c.left--; c.left < 0 {
-		return errCut
-	}
-	return c.FS.Rename(from, to)
-}
-
-var errCut = errors.New("cut short")
-
-// A crash at any moment leaves the former data directory or the next one, each complete. If the log is in --wal-dir,
-// the new log gets its place, and the former one is kept too.
-func TestRenewalCutShort(t *testing.T) {
-	for steps := range 21 { // more than there are
-		m, folder, log := exchanger(t, nil)
-		former, next := m.refused.former, cluster.Directory{FS: vfs.OS(), Path: filepath.Join(folder, "okapi.next")}
-		m.refused = nil
-		err := next.CreateWith(m.identity, func() error { return os.MkdirAll(filepath.Join(next.Path, snapshotFolder), 0o700) })
-		if err != nil {
-			t.Fatal(err)
-		}
-		cut := &cutFS{vfs.OS(), steps}
-		if err := (cluster.Directory{FS: cut, Path: folder}).ResumeRetiring(); (err == nil) != (cut.left >= 0) {
-			t.Fatalf("with %d of %d renames left: %v", cut.left, steps, err)
-		}
-		if err := m.prepareDirectory(); err != nil {
-			t.Fatalf("cut short after %d steps: %v", steps, err)
-		}
-		if m.identity.MemberID != 3 || exists(next.Path) || !exists(filepath.Join(folder, snapshotFolder)) {
-			t.Errorf("cut short after %d steps: it is %+v, and has %q", steps, m.identity, entries(t, folder))
-		}
-		m.lock.Close()
-		kept := cluster.Directory{FS: vfs.OS(), Path: filepath.Join(folder, cluster.FormerFolder)}
-		if have, err := kept.Load(); err != nil || have.ClusterID != former.ClusterID || have.MemberID != former.MemberID {
-			t.Errorf("cut short after %d steps: the former data are those of %+v, %v", steps, have, err)
-		}
-		if text, err := os.ReadFile(filepath.Join(kept.Path, logFolder, "segment")); string(text) != "log" {
-			t.Errorf("cut short after %d steps: the former log is lost: %v", steps, err)
-		}
-		if err := m.placeLog(); err != nil {
-			t.Errorf("cut short after %d steps: no place for the log in %s: %v", steps, log, err)
-		}
-	}
-}
-
 // The log and the snapshots may be volumes. Their files move, and a forced member has both versions of the data.
 func TestForceBesideVolume(t *testing.T) {
 	t.Parallel()
-	for _, volume := range []string{logFolder, snapshotFolder} {
+	for _, volume := range []string{cluster.LogFolder, cluster.SnapshotFolder} {
 		simulate(t, func(t *testing.T) {
 			s := newSite(t, "serve", 2)
 			a := s.machines[0]
@@ -186,14 +136,12 @@ func TestForceBesideVolume(t *testing.T) {
 			a.write()
 			s.down(s.machines...)
 			must(t, os.Mkdir(filepath.Join(a.disk, volume, "lost+found"), 0o700))
-			m := inPlace(t, fixedFS{vfs.OS(), filepath.Join(a.disk, volume)}, []string{"data-dir=" + a.disk})
-			m.cfg, m.network = a.config("OKAPI_FORCE_NEW_CLUSTER=true"), a.network
-			must(t, m.prepareDirectory(), m.lock.Close())
+			must(t, prepareOn(t, fixedFS{vfs.OS(), filepath.Join(a.disk, volume)}, a.config("OKAPI_FORCE_NEW_CLUSTER=true"), a.network))
 			a.up()
 			a.awaitEnd("repeat the flag") // The forced start has not finished.
 			a.force()
 			a.servesAll()
-			if former, err := readMember(filepath.Join(a.disk, cluster.FormerFolder)); err != nil || former.View().Revision() != 2 {
+			if former, err := stateIn(filepath.Join(a.disk, cluster.FormerFolder)); err != nil || former.View().Revision() != 2 {
 				t.Errorf("%s: the former data lack the write: %v", volume, err)
 			}
 		})
@@ -203,7 +151,7 @@ func TestForceBesideVolume(t *testing.T) {
 // A force that fails for lack of space changes nothing. The next start without the flag is in the old cluster.
 func TestFailedForceIsCanceled(t *testing.T) {
 	t.Parallel()
-	for _, volume := range []string{logFolder, snapshotFolder} {
+	for _, volume := range []string{cluster.LogFolder, cluster.SnapshotFolder} {
 		simulate(t, func(t *testing.T) {
 			s := newSite(t, "serve", 2)
 			a := s.machines[0]
@@ -211,12 +159,11 @@ func TestFailedForceIsCanceled(t *testing.T) {
 			a.write()
 			s.down(s.machines...)
 			before := filesIn(t, a.disk)
-			m := inPlace(t, fullFS{fixedFS{vfs.OS(), filepath.Join(a.disk, volume)}, cluster.FormerFolder}, []string{"data-dir=" + a.disk})
-			m.cfg, m.network = a.config("OKAPI_FORCE_NEW_CLUSTER=true"), a.network
-			if err := m.prepareDirectory(); !vfs.IsNoSpace(err) || !maps.Equal(before, filesIn(t, a.disk)) {
+			full := fullFS{fixedFS{vfs.OS(), filepath.Join(a.disk, volume)}, cluster.FormerFolder}
+			err := prepareOn(t, full, a.config("OKAPI_FORCE_NEW_CLUSTER=true"), a.network)
+			if !vfs.IsNoSpace(err) || !maps.Equal(before, filesIn(t, a.disk)) {
 				t.Fatalf("%s is a volume: %v, and the directory has %q", volume, err, entries(t, a.disk))
 			}
-			must(t, m.lock.Close())
 			s.serve(s.machines...)
 			a.servesAll()
 		})

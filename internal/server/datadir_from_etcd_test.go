@@ -19,6 +19,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
@@ -83,7 +84,7 @@ func TestTakeOver(t *testing.T) {
 	}
 
 	// The etcd was started again. For okapi, it now has more entries than were taken over.
-	if err := os.WriteFile(filepath.Join(dir, takenFile), fmt.Appendln(nil, 12, etcdfile.MetaChecksum(dir)), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, takenMark), fmt.Appendln(nil, 12, etcdfile.MetaChecksum(dir)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	wantRefused(t, "to use those of the etcd, leave its files and move "+filepath.Join(dir, config.FolderInMember)+", "+filepath.Join(logs, "okapi")+" to another place", flags...)
@@ -121,9 +122,8 @@ func TestTakeOverRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantRefused(t, "name the folder where it is with --wal-dir", flags...)
-	check := preflight{cfg: load(t, flags...)}
-	if check.directory(); !strings.Contains(fmt.Sprint(check.found), "there is no log of etcd") {
-		t.Errorf("the check of a start finds %v", check.found)
+	if found, _ := boot.Check(load(t, flags...)); !strings.Contains(fmt.Sprint(found), "there is no log of etcd") {
+		t.Errorf("the check of a start finds %v", found)
 	}
 	if have := append(entries(t, dir), entries(t, filepath.Join(dir, "member"))...); !slices.Equal(have, []string{"member", "snap", "wal.moved"}) {
 		t.Errorf("refused starts have left %q", have)
@@ -158,7 +158,7 @@ func TestTakeOverBesideVolume(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		a := newSite(t, "etcd", 1).machines[0]
 		a.takeOver(snapshotOf(t, "key"))
-		must(t, os.MkdirAll(filepath.Join(a.folder(), logFolder, "lost+found"), 0o700))
+		must(t, os.MkdirAll(filepath.Join(a.folder(), cluster.LogFolder, "lost+found"), 0o700))
 		a.site.acknowledged = []string{"key"}
 		a.up()
 		a.servesAll()

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 )
 
 // answering opens a port where each connection gets an answer after its first four bytes, and is closed.
@@ -68,7 +69,7 @@ func TestImportWhileOthersRun(t *testing.T) {
 		return cfg, from
 	}
 	cfg, from := load(servers...)
-	err = Restore(cfg, from, io.Discard)
+	err = boot.Restore(cfg, from, io.Discard)
 	for _, want := range []string{"127.0.0.1:" + clients + " (server.2)", "127.0.0.1:" + elections + " (server.3)", "stop all servers of the ensemble first"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("while two ZooKeepers run: %v, want %q", err, want)
@@ -78,20 +79,5 @@ func TestImportWhileOthersRun(t *testing.T) {
 		t.Errorf("okapi, or nothing, is taken for a ZooKeeper: %v", err)
 	}
 	cfg, from = load(slices.Delete(servers, 1, 3)...)
-	must(t, Restore(cfg, from, io.Discard))
-}
-
-// TestClientAddress: without a client port in its line, another server is asked at the clientPort of this one.
-func TestClientAddress(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	must(t, os.WriteFile(dir+"/myid", []byte("1"), 0o600))
-	must(t, os.WriteFile(dir+"/zoo.cfg", []byte("clientPort=2182\ndataDir="+dir+"\nserver.1=10.0.0.1:2888:3888\nserver.2=10.0.0.2:2888:3888\nserver.3=10.0.0.3:2888:3888;2183"), 0o600))
-	cfg, err := config.LoadZooKeeper(dir+"/zoo.cfg", nil, os.ReadFile)
-	must(t, err)
-	for i, want := range []string{"10.0.0.1:2182", "10.0.0.2:2182", "10.0.0.3:2183"} {
-		if got := clientAddress(&cfg, cfg.InitialCluster[i], uint64(i+1)); got != want {
-			t.Errorf("server %d is asked at %s, want %s", i+1, got, want)
-		}
-	}
+	must(t, boot.Restore(cfg, from, io.Discard))
 }

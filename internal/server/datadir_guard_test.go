@@ -11,6 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
@@ -21,7 +22,7 @@ func TestDirectoryReplaced(t *testing.T) {
 	for name, c := range map[string]struct {
 		folder string
 		writes int
-	}{"idle": {}, "a snapshot is due": {writes: 8}, "only the snapshots": {snapshotFolder, 8}, "only the log": {logFolder, 0}} {
+	}{"idle": {}, "a snapshot is due": {writes: 8}, "only the snapshots": {cluster.SnapshotFolder, 8}, "only the log": {cluster.LogFolder, 0}} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				dir, volume := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "volume")
@@ -60,7 +61,7 @@ func TestDirectoryDeleted(t *testing.T) {
 		r.serve(1)
 		r.put(1, "a")
 		must(t, os.RemoveAll(dir))
-		r.members[0].log.wait(t, "its memory has the only copy of the data")
+		r.members[0].log.Wait(t, "its memory has the only copy of the data")
 		waittest.Until(t, "puts are refused", func() bool {
 			_, err := r.keys(1).Put(t.Context(), &pb.PutRequest{Key: []byte("b")})
 			return errors.Is(err, rpctypes.ErrGRPCNoSpace)

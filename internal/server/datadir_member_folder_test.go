@@ -1,9 +1,7 @@
 package server
 
 import (
-	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,7 +16,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
-	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/server/boot"
+	"github.com/okapi-kv/okapi/internal/server/listen"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
@@ -28,13 +27,6 @@ func likeEtcd(t *testing.T, address string) (dir string, flags []string) {
 	dir = t.TempDir()
 	must(t, os.MkdirAll(filepath.Join(dir, config.FolderInMember), 0o700))
 	return dir, []string{"data-dir=" + dir, "name=n1", "listen-client-urls=http://" + address, "listen-zookeeper=", "listen-peer-urls=http://" + freeAddress(t)}
-}
-
-func must(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // wantValue starts a member, checks the value of the key a, and writes another one if there is one.
@@ -122,7 +114,7 @@ func TestDiskIsFullForRestored(t *testing.T) {
 	wantValue(t, address, flags, "", "own")
 	for _, want := range []string{"own", "restored"} {
 		must(t, os.CopyFS(filepath.Join(dir, "member"), os.DirFS("../interop/etcdfile/testdata/restored/member")))
-		if err := inPlace(t, fullFS{vfs.OS(), "okapi.next"}, flags).prepareDirectory(); !vfs.IsNoSpace(err) {
+		if err := prepareOn(t, fullFS{vfs.OS(), "okapi.next"}, load(t, flags...), listen.Network{}); !vfs.IsNoSpace(err) {
 			t.Errorf("without space: %v", err)
 		}
 		if want == "own" {
@@ -130,43 +122,6 @@ func TestDiskIsFullForRestored(t *testing.T) {
 		}
 		wantValue(t, address, flags, want, "")
 	}
-}
-
-// TestSwapBesideEtcd: a crash has interrupted the exchange of the data of this member, which were taken over from an
-// etcd. The next start finishes it, and does not go back to the data of the etcd.
-func TestSwapBesideEtcd(t *testing.T) {
-	t.Parallel()
-	dir, flags := ofEtcd(t, freeAddress(t))
-	m := inPlace(t, vfs.OS(), flags)
-	must(t, m.prepareDirectory(), m.lock.Close(), os.Rename(m.directory.Path, m.directory.Path+".next"))
-	again := inPlace(t, vfs.OS(), flags)
-	must(t, again.prepareDirectory(), again.lock.Close())
-	if again.identity != m.identity {
-		t.Errorf("it has the identity %+v, want %+v; the files are %q", again.identity, m.identity, entries(t, filepath.Join(dir, "member")))
-	}
-}
-
-// TestPartOfMember: a member does not begin without data where an etcd or an earlier release has lost a part of its
-// own.
-func TestPartOfMember(t *testing.T) {
-	t.Parallel()
-	for name, want := range map[string]string{
-		"member/wal/0000000000000000-0000000000000000.wal": "seems to be etcd's", "snap/0000000000000001-0000000000000001.snap": "has lost its okapi.identity",
-		"wal/0000000000000001.wal": "has lost its okapi.identity", "wal/0000000000000000-0000000000000000.wal": "", "name": "",
-	} {
-		dir, flags := likeEtcd(t, freeAddress(t))
-		must(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700), os.WriteFile(filepath.Join(dir, name), []byte("x"), 0o600))
-		if err := inPlace(t, vfs.OS(), flags).prepareDirectory(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", name, err, want)
-		}
-	}
-}
-
-// inPlace returns a member that has not started.
-func inPlace(t *testing.T, fsys vfs.FS, flags []string) *member {
-	t.Helper()
-	cfg := load(t, flags...)
-	return &member{cfg: cfg, log: slog.New(slog.DiscardHandler), clock: clock.Real{}, directory: cluster.Directory{FS: fsys, Path: config.DataFolder(&cfg)}}
 }
 
 // earlier returns a data directory of an earlier release, which is to be used in the place of an etcd. Its log is
@@ -202,20 +157,18 @@ func TestEarlierLayout(t *testing.T) {
 	killed := &killedFS{FS: vfs.OS(), t: t, folder: dir, copies: t.TempDir()}
 	must(t, os.MkdirAll(filepath.Join(dir, "archive"), 0o700))
 	defer func() { must(t, os.Remove(filepath.Join(dir, "archive"))) }() // It may be the operator's, and stays.
-	m := inPlace(t, killed, flags)
-	must(t, m.prepareDirectory(), m.lock.Close())
+	must(t, prepareOn(t, killed, load(t, flags...), listen.Network{}))
 	killed.keep()
 	if len(killed.renamed) < 5 {
 		t.Fatalf("only these files have moved: %q", killed.renamed)
 	}
 	for i := range len(killed.renamed) + 1 {
-		again := inPlace(t, vfs.OS(), append(flags, "data-dir="+killed.copy(i)))
-		must(t, again.prepareDirectory())
-		machine, err := again.replayed()
+		again := load(t, append(flags, "data-dir="+killed.copy(i))...)
+		must(t, prepareOn(t, vfs.OS(), again, listen.Network{}))
+		machine, err := stateIn(config.DataFolder(&again))
 		if err != nil || machine.View().Revision() != 2 {
 			t.Errorf("killed after %q: %v", killed.renamed[:i], err)
 		}
-		must(t, again.lock.Close())
 	}
 	wantValue(t, address, flags, "kept", "")
 
@@ -223,7 +176,7 @@ func TestEarlierLayout(t *testing.T) {
 	content, err := os.ReadFile(starts)
 	must(t, err, os.Remove(starts), os.WriteFile(starts, content, 0o600), os.WriteFile(filepath.Join(dir, config.FolderInMember, "okapi.starts"), nil, 0o600))
 	wantValue(t, address, flags, "kept", "")
-	for _, name := range linkedNames {
+	for _, name := range [...]string{cluster.IdentityFile, "okapi.lock", "okapi.starts", "okapi.peers", "okapi.founders", cluster.LogFolder, cluster.SnapshotFolder} {
 		if target, err := os.Readlink(filepath.Join(dir, name)); err != nil || target != filepath.Join(config.FolderInMember, name) {
 			t.Errorf("%s leads to %q, %v", name, target, err)
 		}
@@ -248,12 +201,12 @@ func TestEarlierLayoutStays(t *testing.T) {
 	t.Parallel()
 	dir, flags := earlier(t, freeAddress(t))
 	for _, volume := range []string{"wal", "snap"} {
-		m := inPlace(t, fixedFS{vfs.OS(), filepath.Join(dir, volume)}, flags)
-		must(t, m.prepareDirectory())
-		if machine, err := m.replayed(); err != nil || machine.View().Revision() != 2 || m.directory.Path != dir {
-			t.Errorf("with %s as a volume: the data are in %s, %v", volume, m.directory.Path, err)
+		m, err := boot.Start(t.Context(), optionsFor(fixedFS{vfs.OS(), filepath.Join(dir, volume)}, load(t, flags...), listen.Network{}))
+		must(t, err)
+		if machine, err := m.Disk.Replay(); err != nil || machine.View().Revision() != 2 || m.Directory.Path != dir {
+			t.Errorf("with %s as a volume: the data are in %s, %v", volume, m.Directory.Path, err)
 		}
-		must(t, m.lock.Close())
+		must(t, m.End(nil))
 	}
 }
 
@@ -280,7 +233,7 @@ func TestPortInUseChangesNothing(t *testing.T) {
 	} {
 		address := freeAddress(t)
 		flags := prepare(address)
-		dir, busy := load(t, flags...).DataDir, listen(t, address)
+		dir, busy := load(t, flags...).DataDir, listenAt(t, address)
 		before := filesIn(t, dir)
 		wantRefused(t, "address already in use", flags...)
 		if diff := cmp.Diff(before, filesIn(t, dir)); diff != "" {
@@ -311,4 +264,39 @@ func TestEarlierLayoutBesideEtcd(t *testing.T) {
 	}
 	must(t, os.WriteFile(note, fmt.Appendln(nil, etcd.Applied), 0o600))
 	wantValue(t, address, flags, "kept", "")
+}
+
+// TestSwapBesideEtcd: a crash has interrupted the exchange of the data of this member, which were taken over from an
+// etcd. The next start finishes it, and does not go back to the data of the etcd.
+func TestSwapBesideEtcd(t *testing.T) {
+	t.Parallel()
+	dir, flags := ofEtcd(t, freeAddress(t))
+	cfg := load(t, flags...)
+	prepared := func() cluster.Identity {
+		must(t, prepareOn(t, vfs.OS(), cfg, listen.Network{}))
+		id, err := cluster.Directory{FS: vfs.OS(), Path: config.DataFolder(&cfg)}.Load()
+		must(t, err)
+		return id
+	}
+	first, folder := prepared(), config.DataFolder(&cfg)
+	must(t, os.Rename(folder, folder+".next"))
+	if again := prepared(); again != first {
+		t.Errorf("it has the identity %+v, want %+v; the files are %q", again, first, entries(t, filepath.Join(dir, "member")))
+	}
+}
+
+// TestPartOfMember: a member does not begin without data where an etcd or an earlier release has lost a part of its
+// own.
+func TestPartOfMember(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{
+		"member/wal/0000000000000000-0000000000000000.wal": "seems to be etcd's", "snap/0000000000000001-0000000000000001.snap": "has lost its okapi.identity",
+		"wal/0000000000000001.wal": "has lost its okapi.identity", "wal/0000000000000000-0000000000000000.wal": "", "name": "",
+	} {
+		dir, flags := likeEtcd(t, freeAddress(t))
+		must(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700), os.WriteFile(filepath.Join(dir, name), []byte("x"), 0o600))
+		if err := prepareOn(t, vfs.OS(), load(t, flags...), listen.Network{}); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", name, err, want)
+		}
+	}
 }

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,8 +10,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
@@ -46,8 +43,8 @@ func TestReplacingKilled(t *testing.T) {
 		address := freeAddress(t)
 		dir, flags := ofEtcd(t, address)
 		killed := renewed(t, dir, flags)
-		if killed.renamed[0] != filepath.Base(takenFile) {
-			t.Errorf("these files were made, in this order: %q; want %s first", killed.renamed, takenFile)
+		if killed.renamed[0] != filepath.Base(takenMark) {
+			t.Errorf("these files were made, in this order: %q; want %s first", killed.renamed, takenMark)
 		}
 		for i := range len(killed.renamed) + 1 {
 			runMember(t, address, append(slices.Clone(flags), "data-dir="+killed.copy(i)), func(conn *grpc.ClientConn) {
@@ -75,11 +72,7 @@ func renewed(t *testing.T, dir string, flags []string) *killedFS {
 	t.Helper()
 	killed := &killedFS{FS: vfs.OS(), t: t, folder: dir, copies: t.TempDir()}
 	cfg := load(t, flags...)
-	m := &member{cfg: cfg, network: networkOf(t), log: slog.New(slog.DiscardHandler), directory: cluster.Directory{FS: killed, Path: config.DataFolder(&cfg)}}
-	if err := m.prepareDirectory(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, prepareOn(t, killed, cfg, networkOf(t)))
 	killed.keep()
-	m.lock.Close()
 	return killed
 }

@@ -92,7 +92,7 @@ func (e *Embedded) IDs() (self, leader uint64) {
 	if m == nil {
 		return 0, 0
 	}
-	return m.identity.MemberID, m.replica.Status().Leader
+	return m.Identity.MemberID, m.replica.Status().Leader
 }
 
 // Stop stops the member, and waits until it has. It returns the error with which the member has ended, if there was
@@ -123,13 +123,13 @@ func (e *Embedded) noteListening(m *member) {
 	if e == nil {
 		return
 	}
-	a := &Addresses{Peer: m.ports.peer.Addr()}
-	for _, l := range m.ports.zooKeeper {
+	a := &Addresses{Peer: m.Ports.Peer.Addr()}
+	for _, l := range m.Ports.ZooKeeper {
 		a.ZooKeeper = append(a.ZooKeeper, l.Addr())
 	}
-	plain, secure := m.ports.clients, m.ports.secureClients
-	advertise := slices.Clone(m.cfg.AdvertiseClientURLs)
-	for _, u := range m.cfg.ListenClientURLs {
+	plain, secure := m.Ports.Clients, m.Ports.SecureClients
+	advertise := slices.Clone(m.Config.AdvertiseClientURLs)
+	for _, u := range m.Config.ListenClientURLs {
 		next, scheme := &plain, "http://"
 		if config.IsSecure(u) {
 			next, scheme = &secure, "https://"
@@ -140,7 +140,7 @@ func (e *Embedded) noteListening(m *member) {
 			advertise[i] = scheme + reachable(address)
 		}
 	}
-	m.cfg.AdvertiseClientURLs = advertise
+	m.Config.AdvertiseClientURLs = advertise
 	e.addresses.Store(a)
 	e.listening()
 }

@@ -53,11 +53,11 @@ func (m *member) listLeases() (all []state.Lease) {
 // writes that need space.
 func (e *Embedded) FillDisk(ctx context.Context) error {
 	m := e.serving.Load()
-	if m.cfg.DiskReserveBytes == 0 {
+	if m.Config.DiskReserveBytes == 0 {
 		return errors.New("the member does not watch its disk, because --disk-reserve is 0")
 	}
 	disk := e.opts.Memory
-	disk.SetFaults(vfs.Faults{LimitBytes: disk.Counts().UsedBytes + m.cfg.DiskReserveBytes/4})
+	disk.SetFaults(vfs.Faults{LimitBytes: disk.Counts().UsedBytes + m.Config.DiskReserveBytes/4})
 	return wait.Until(ctx, func() bool { return m.replica.Status().DiskFull })
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/server/certs"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
@@ -31,18 +32,18 @@ func (m followedMember) Leads() bool { return m.Replica.Status().Leads }
 // makeFollower makes the parts that follow a ZooKeeper.
 func (m *member) makeFollower() {
 	const dialTimeout = 2 * time.Second
-	o := connectionsTo(&m.cfg, dialTimeout, m.log)
-	o.Folder, o.Member, o.Log = m.directory.Path, followedMember{newEtcdReplica(m)}, m.log
+	o := connectionsTo(&m.Config, dialTimeout, m.Log)
+	o.Folder, o.Member, o.Log = m.Directory.Path, followedMember{newEtcdReplica(m)}, m.Log
 	o.Etcd, o.Free = m.etcdRecords, m.freeBytes
-	if dial := m.network.Dial; dial != nil {
+	if dial := m.Network.Dial; dial != nil {
 		o.Dial = func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) }
 	}
-	m.zooKeeperRecords = follow.NewRecords(o.Member, command.SourceZooKeeper, m.identity.MemberID, follow.Flags{Servers: o.Servers, ReadOnly: m.cfg.FollowReadOnly})
-	o.Records, o.GiveBack, o.RequestBytesMax = m.zooKeeperRecords, m.giveBack, int(m.cfg.ZooKeeperFrameBytes)
+	m.zooKeeperRecords = follow.NewRecords(o.Member, command.SourceZooKeeper, m.Identity.MemberID, follow.Flags{Servers: o.Servers, ReadOnly: m.Config.FollowReadOnly})
+	o.Records, o.GiveBack, o.RequestBytesMax = m.zooKeeperRecords, m.giveBack, int(m.Config.ZooKeeperFrameBytes)
 	o.HasObservers = func() bool { return m.learners != nil && len(m.learners.Status()) > 0 }
 	o.Connected = m.connectedSessions
 	m.replica.Store().SetAwaited(func(v state.View) state.Awaited { return follow.Awaited(v, o.Records, o.Etcd) })
-	m.follower, m.forwarder = follow.New(o), follow.NewForwarder(o, m.identity.MemberID)
+	m.follower, m.forwarder = follow.New(o), follow.NewForwarder(o, m.Identity.MemberID)
 }
 
 // connectedSessions returns the sessions that have an open connection to this member.
@@ -56,13 +57,13 @@ func (m *member) connectedSessions() map[int64]bool {
 
 // freeBytes is a follow.FreeBytes.
 func (m *member) freeBytes() int64 {
-	switch free, err := vfs.Free(vfs.OS(), m.directory.Path); {
+	switch free, err := vfs.Free(vfs.OS(), m.Directory.Path); {
 	case m.replica.Status().DiskFull:
 		return 0
 	case err != nil:
 		return math.MaxInt64 // as in vfs.WithReserve
 	default:
-		return free - m.cfg.DiskReserveBytes
+		return free - m.Config.DiskReserveBytes
 	}
 }
 
@@ -71,7 +72,7 @@ func connectionsTo(cfg *config.Config, dialTimeout time.Duration, log *slog.Logg
 	a := &cfg.Follow
 	o := follow.Options{Servers: cfg.FollowedServers(), Dial: dialWithin(dialTimeout), LookUp: net.DefaultResolver.LookupHost}
 	if a.KeyStore != "" {
-		o.StartTLS = startQuorumTLS(a, log)
+		o.StartTLS = certs.StartQuorumTLS(a, log)
 	}
 	if a.JAASFile != "" {
 		o.Login = func() (func([]byte) ([]byte, error), error) {

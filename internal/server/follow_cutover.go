@@ -11,6 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/server/listen"
 	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
@@ -64,19 +65,19 @@ func (a followerAdmin) Rehearse(ctx context.Context, source string) (warnings []
 		return nil, err
 	}
 	warn := found.Warn
-	ports := slices.DeleteFunc(servedPorts(&m.cfg), func(l api.Listener) bool { return l.For != strings.ToLower(name) })
-	voters := len(membersOf(m.replica).Voters())
+	ports := slices.DeleteFunc(listen.ServedPorts(&m.Config), func(l api.Listener) bool { return l.For != strings.ToLower(name) })
+	voters := len(m.replica.Members().Voters())
 	warn(records.Flags().ReadOnly, "This is a read-only trial: restart the members without --follow-read-only first.")
 	warn(voters < found.Voters, "The %s has %d voters, and okapi has only %d: add members (okapi member add).", name, found.Voters, voters)
 	for _, p := range m.transport.Status() {
 		warn(!p.Linked, "The member %s does not answer.", m.replica.Names.Find(p.ID))
 	}
-	warn(found.UsesTLS && slices.ContainsFunc(ports, func(l api.Listener) bool { return !l.TLS }), "The %s uses TLS, and %s serves its clients without it.", name, m.cfg.Name)
-	warn(found.PeersUseTLS && voters > 1 && !slices.ContainsFunc(m.self().PeerURLs, config.IsSecure), "The servers of the %s use TLS among themselves, and the members of okapi do not.", name)
-	warn(slices.ContainsFunc(found.ClientAddresses, isRemote) && !slices.ContainsFunc(ports, isOnNetwork), "Clients on other machines reach the %s, but not %s.", name, m.cfg.Name)
-	warn(m.describeBackups() == nil, "%s makes no backups: set --backup-to.", m.cfg.Name)
+	warn(found.UsesTLS && slices.ContainsFunc(ports, func(l api.Listener) bool { return !l.TLS }), "The %s uses TLS, and %s serves its clients without it.", name, m.Config.Name)
+	warn(found.PeersUseTLS && voters > 1 && !slices.ContainsFunc(m.upkeep.Self().PeerURLs, config.IsSecure), "The servers of the %s use TLS among themselves, and the members of okapi do not.", name)
+	warn(slices.ContainsFunc(found.ClientAddresses, isRemote) && !slices.ContainsFunc(ports, isOnNetwork), "Clients on other machines reach the %s, but not %s.", name, m.Config.Name)
+	warn(m.describeBackups() == nil, "%s makes no backups: set --backup-to.", m.Config.Name)
 	if source == "etcd" {
-		return append(found.Warnings, etcdAccessWarnings(&m.cfg)...), nil
+		return append(found.Warnings, etcdAccessWarnings(&m.Config)...), nil
 	}
 	m.rehearseRollback(&found)
 	return found.Warnings, nil
@@ -84,7 +85,7 @@ func (a followerAdmin) Rehearse(ctx context.Context, source string) (warnings []
 
 // rehearseRollback adds what would keep the servers of a ZooKeeper from following this member.
 func (m *member) rehearseRollback(found *follow.Rehearsal) {
-	rehearseZooFile(found, &m.cfg)
+	rehearseZooFile(found, &m.Config)
 	_, line, listens := strings.Cut(m.serverLine(), "=")
 	found.Warn(!listens, "The old servers cannot follow okapi for a rollback: set --listen-zookeeper-observers.")
 	isLocal := listens && !isRemote(line[:strings.LastIndexByte(line, ':')])

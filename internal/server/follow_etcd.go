@@ -2,7 +2,6 @@ package server
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
@@ -10,27 +9,25 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/server/certs"
 )
 
 // etcdServers say where the followed etcd is: as the operator has named it, or nowhere.
 func etcdServers(cfg *config.Config) (s follow.EtcdServers, err error) {
 	s.URLs = cfg.FollowEtcd
 	s.User, s.Password = cfg.FollowEtcdLogin()
-	if slices.ContainsFunc(s.URLs, config.IsSecure) || cfg.FollowEtcdCAFile+cfg.FollowEtcdCertFile != "" {
-		files := clientFiles{"follow-etcd", cfg.FollowEtcdCAFile, cfg.FollowEtcdCertFile, cfg.FollowEtcdKeyFile}
-		s.TLS, err = files.config()
-	}
+	s.TLS, err = certs.ForFollowedEtcd(cfg)
 	return s, err
 }
 
 func (m *member) makeEtcdFollower() error {
-	source, err := etcdServers(&m.cfg)
-	source.Dial = m.network.Dial
-	for _, warning := range append(etcdAccessWarnings(&m.cfg), zooKeeperAccessWarnings(&m.cfg)...) {
-		m.log.Warn("this member checks clients differently from its source", "difference", warning)
+	source, err := etcdServers(&m.Config)
+	source.Dial = m.Network.Dial
+	for _, warning := range append(etcdAccessWarnings(&m.Config), zooKeeperAccessWarnings(&m.Config)...) {
+		m.Log.Warn("this member checks clients differently from its source", "difference", warning)
 	}
-	o := follow.EtcdOptions{Source: source, Folder: m.directory.Path, Free: m.freeBytes, Member: followedMember{newEtcdReplica(m)}, Log: m.log}
-	m.etcdRecords = follow.NewRecords(o.Member, command.SourceEtcd, m.identity.MemberID, follow.Flags{Servers: source.URLs, ReadOnly: m.cfg.FollowReadOnly})
+	o := follow.EtcdOptions{Source: source, Folder: m.Directory.Path, Free: m.freeBytes, Member: followedMember{newEtcdReplica(m)}, Log: m.Log}
+	m.etcdRecords = follow.NewRecords(o.Member, command.SourceEtcd, m.Identity.MemberID, follow.Flags{Servers: source.URLs, ReadOnly: m.Config.FollowReadOnly})
 	o.Records = m.etcdRecords
 	m.etcdFollower, m.etcdForwarder = follow.NewEtcd(o), follow.NewEtcdForwarder(o)
 	return err

@@ -12,9 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
-	"github.com/google/go-cmp/cmp"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/net/dns/dnsmessage"
 	"google.golang.org/grpc"
@@ -22,17 +20,20 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/server/discovery"
-	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/server/join"
+	"github.com/okapi-kv/okapi/internal/server/listen"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/testkit/servertest"
 )
 
 // seeker is a member that must find the others.
 type seeker struct {
 	client, peer string
 	flags        []string
-	network      Network
-	log          *lines
+	network      listen.Network
+	log          *servertest.Log
 	ready        greeting
 	ended        chan error
 	stop         func() error
@@ -57,7 +58,7 @@ func (s *seeker) start(t *testing.T, more ...string) {
 // run is start with a whole configuration.
 func (s *seeker) run(t *testing.T, cfg config.Config) {
 	ctx, cancel := context.WithCancel(t.Context())
-	s.log, s.ready = new(lines), make(greeting, 1)
+	s.log, s.ready = new(servertest.Log), make(greeting, 1)
 	ended := make(chan error, 1)
 	s.ended = ended
 	go func() {
@@ -108,11 +109,11 @@ func TestDiscoverByToken(t *testing.T) {
 			}
 		}
 		first.start(t, found...)
-		first.log.wait(t, "etcdctl put /_etcd/registry/t/_config/size 3")
+		first.log.Wait(t, "etcdctl put /_etcd/registry/t/_config/size 3")
 		setSize("two")
-		first.log.wait(t, "set it to the number of members")
+		first.log.Wait(t, "set it to the number of members")
 		setSize("2")
-		first.log.wait(t, "1 of 2 members are there")
+		first.log.Wait(t, "1 of 2 members are there")
 		second.start(t, found...)
 		await(t, first.ready)
 		await(t, second.ready)
@@ -131,87 +132,6 @@ func TestDiscoverByToken(t *testing.T) {
 	await(t, first.ready)
 }
 
-// TestDiscoveryTLS: each setting about TLS turns it on for the endpoints. Files that cannot be used are errors.
-func TestDiscoveryTLS(t *testing.T) {
-	i := newIssuer(t)
-	cert, key := i.issue(t, "member", time.Now().Add(time.Hour))
-	authorities, junk := filepath.Join(i.dir, "ca.pem"), writeIn(t, "junk")
-	type result struct {
-		TLS, Any, Authorities bool
-		Certificates          int
-	}
-	for name, c := range map[string]struct {
-		cfg  config.Config
-		want result
-		err  string
-	}{
-		"clear text":      {config.Config{DiscoveryEndpoints: []string{"http://a:1", "b:1"}, DiscoveryInsecureTransport: true}, result{}, ""},
-		"one with https":  {config.Config{DiscoveryEndpoints: []string{"http://a:1", "https://b:1"}, DiscoveryInsecureTransport: true}, result{TLS: true}, ""},
-		"no clear text":   {config.Config{}, result{TLS: true}, ""},
-		"any certificate": {config.Config{DiscoveryInsecureTransport: true, DiscoverySkipVerify: true}, result{TLS: true, Any: true}, ""},
-		"own authorities": {config.Config{DiscoveryInsecureTransport: true, DiscoveryCAFile: authorities}, result{TLS: true, Authorities: true}, ""},
-		"own certificate": {config.Config{DiscoveryInsecureTransport: true, DiscoveryCertFile: cert, DiscoveryKeyFile: key}, result{TLS: true, Certificates: 1}, ""},
-		"no authorities":  {config.Config{DiscoveryCAFile: junk}, result{}, "--discovery-cacert " + junk + " holds no certificate in PEM form"},
-		"no file":         {config.Config{DiscoveryCAFile: "none.pem"}, result{}, "--discovery-cacert: open none.pem: no such file or directory"},
-		"a spoilt key":    {config.Config{DiscoveryCertFile: cert, DiscoveryKeyFile: junk}, result{}, "--discovery-cert " + cert + " and --discovery-key " + junk + " cannot be used: "},
-	} {
-		got, err := discoveryTLS(&c.cfg)
-		if err != nil || c.err != "" {
-			if err == nil || !strings.HasPrefix(err.Error(), c.err) {
-				t.Errorf("%s: %v, want %s", name, err, c.err)
-			}
-			continue
-		}
-		var is result
-		if got != nil {
-			is = result{true, got.InsecureSkipVerify, got.RootCAs != nil, len(got.Certificates)}
-		}
-		if is != c.want {
-			t.Errorf("%s: %+v, want %+v", name, is, c.want)
-		}
-	}
-}
-
-// TestRegistered: members that have registered need different names.
-func TestRegistered(t *testing.T) {
-	got, err := registered([]string{"n2=http://b:1", "n1=http://a:2,n1=http://a:1"})
-	if diff := cmp.Diff([]config.Member{{Name: "n2", PeerURLs: []string{"http://b:1"}}, {Name: "n1", PeerURLs: []string{"http://a:1", "http://a:2"}}}, got); diff != "" || err != nil {
-		t.Errorf("%v, members (-want +got):\n%s", err, diff)
-	}
-	for text, want := range map[string]string{"n1=http://a:1 n1=http://b:1": "two members have the --name n1", "n1": "without a name"} {
-		if got, err := registered(strings.Fields(text)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, %v; want %s", text, got, err, want)
-		}
-	}
-}
-
-// srv is a resolver with the records of one service. Each host has its own name as its address.
-type srv map[string][]*net.SRV
-
-func (r srv) LookupSRV(_ context.Context, service, _, name string) (string, []*net.SRV, error) {
-	return "", r[service+" "+name], nil
-}
-
-func (srv) LookupHost(_ context.Context, host string) ([]string, error) { return []string{host}, nil }
-
-// TestMembersInDNS: this member has its own name, and the others have their addresses. With https, the records have
-// another name.
-func TestMembersInDNS(t *testing.T) {
-	records := []*net.SRV{{Target: "n3.x.", Port: 1}, {Target: "N1.x.", Port: 1}, {Target: "n2.x.", Port: 1}, {Target: "n1.x.", Port: 2}}
-	for scheme, service := range map[string]string{"http://": "etcd-server-blue x", "https://": "etcd-server-ssl-blue x"} {
-		cfg := config.Config{Name: "me", InitialAdvertisePeerURLs: []string{scheme + "n1.x:1", scheme + "n1.x:2"}, DiscoverySRV: "x", DiscoverySRVName: "blue"}
-		got, err := membersInDNS(t.Context(), srv{service: records}, &cfg)
-		want := []config.Member{{Name: "n2.x:1", PeerURLs: []string{scheme + "n2.x:1"}}, {Name: "n3.x:1", PeerURLs: []string{scheme + "n3.x:1"}}, {Name: "me", PeerURLs: []string{scheme + "n1.x:1", scheme + "n1.x:2"}}}
-		if diff := cmp.Diff(want, got); diff != "" || err != nil {
-			t.Errorf("%s: %v, members (-want +got):\n%s", scheme, err, diff)
-		}
-		cfg.InitialAdvertisePeerURLs = []string{scheme + "n4.x:1"}
-		if _, err := membersInDNS(t.Context(), srv{service: records}, &cfg); !errors.Is(err, errNotInDNS) {
-			t.Errorf("%s, a member without a record: %v", scheme, err)
-		}
-	}
-}
-
 // A member that was interrupted when it had an identity but no data finds the others again.
 func TestDiscoverAfterInterruption(t *testing.T) {
 	simulate(t, func(t *testing.T) {
@@ -221,14 +141,10 @@ func TestDiscoverAfterInterruption(t *testing.T) {
 		number, _ := strconv.ParseUint(text, 10, 16)
 		z.set("_etcd-server._tcp.example.test.", &net.SRV{Target: "n1.example.test.", Port: uint16(number)})
 		cfg := load(t, alone.flags...)
-		m := &member{cfg: cfg, network: networkOf(t), log: slog.New(slog.DiscardHandler), clock: clock.Real{}, directory: cluster.Directory{FS: vfs.OS(), Path: cfg.DataDir}}
-		if err := m.findIdentity(t.Context()); err != nil {
-			t.Fatal(err)
+		_, err := boot.Start(t.Context(), optionsFor(fullFS{vfs.OS(), cluster.SnapshotFolder}, cfg, networkOf(t)))
+		if !vfs.IsNoSpace(err) || !fileExists(filepath.Join(cfg.DataDir, cluster.IdentityFile)) {
+			t.Fatalf("the start was not interrupted after it had stored its identity: %v", err)
 		}
-		if err := m.makeDirectory(); err != nil {
-			t.Fatal(err)
-		}
-		m.close()
 		alone.start(t)
 		await(t, alone.ready)
 	})
@@ -311,7 +227,7 @@ func TestDiscoverByDNS(t *testing.T) {
 		one, two := record(first, "n1.example.test"), record(second, "n2.example.test")
 		flags := []string{"discovery-srv=example.test", "discovery-srv-name=blue"}
 		first.start(t, flags...)
-		first.log.wait(t, "_etcd-server-blue._tcp.example.test")
+		first.log.Wait(t, "_etcd-server-blue._tcp.example.test")
 		z.set("_etcd-server-blue._tcp.example.test.", two, one)
 		second.start(t, flags...)
 		await(t, first.ready)
@@ -330,3 +246,26 @@ func TestDiscoverByDNS(t *testing.T) {
 }
 
 func port(r *net.SRV) string { return strconv.Itoa(int(r.Port)) }
+
+// TestDiscoveryTokenIsClusterToken: members that find each other by a token have the same ids as in etcd, where the
+// token is part of the ids.
+func TestDiscoveryTokenIsClusterToken(t *testing.T) {
+	t.Parallel()
+	registry := freeAddress(t)
+	flags := []string{"data-dir=" + t.TempDir(), "listen-zookeeper=", "listen-client-urls=http://" + registry, "listen-peer-urls=http://" + freeAddress(t)}
+	runMember(t, registry, flags, func(conn *grpc.ClientConn) {
+		if _, err := pb.NewKVClient(conn).Put(t.Context(), &pb.PutRequest{Key: []byte("/_etcd/registry/blue/_config/size"), Value: []byte("1")}); err != nil {
+			t.Fatal(err)
+		}
+		cfg := load(t, "name=n1", "listen-peer-urls=http://127.0.0.1:1", "initial-cluster-token=another", "discovery-token=blue", "discovery-endpoints=http://"+registry)
+		if err := join.Discover(t.Context(), &cfg, slog.New(slog.DiscardHandler)); err != nil {
+			t.Fatal(err)
+		}
+		if got := cfg.InitialClusterToken; got != "blue" {
+			t.Errorf("the cluster has the token %q, want that of the discovery", got)
+		}
+		if all := cfg.InitialCluster; len(all) != 1 || all[0].Name != "n1" {
+			t.Errorf("the members are %v, want n1", all)
+		}
+	})
+}

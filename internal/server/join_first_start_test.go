@@ -15,7 +15,7 @@ func TestFirstStartFails(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		one, two := seek(t, "n1", "127.0.0.1"), seek(t, "n2", "127.0.0.1")
 		founders := "initial-cluster=n1=http://" + one.peer + ",n2=http://" + two.peer
-		busy := listen(t, two.client)
+		busy := listenAt(t, two.client)
 		one.start(t, founders)
 		two.start(t, founders)
 		if err := await(t, two.ended); err == nil || !strings.Contains(err.Error(), "cannot be opened") {

@@ -1,15 +1,12 @@
 package server
 
 import (
-	"log/slog"
 	"net"
 	"strconv"
 	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
-	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // foundedBefore gives the third member a data directory with which it has founded a cluster with the others. That
@@ -28,7 +25,7 @@ func (r *restoredMembers) foundedBefore() (earlier cluster.Identity) {
 		r.t.Fatal(err)
 	}
 	r.members[2].start(r.t, r.founds)
-	r.members[2].log.wait(r.t, "this member starts")
+	r.members[2].log.Wait(r.t, "this member starts")
 	return earlier
 }
 
@@ -102,31 +99,13 @@ func TestFoundAgainWithOtherFlags(t *testing.T) {
 		r.members[2].start(t)
 		r.members[0].start(t, r.founds)
 		r.members[1].start(t, r.founds)
-		r.members[2].log.wait(t, "start it with a new --data-dir")
+		r.members[2].log.Wait(t, "start it with a new --data-dir")
 		if err := r.members[2].stop(); err != nil {
 			t.Fatal(err)
 		}
 		r.members[2].start(t, r.founds, "data-dir="+t.TempDir())
 		r.together()
 	})
-}
-
-// TestCanFoundAgain: a member gives up its directory only if its next start founds a cluster with the same founders.
-func TestCanFoundAgain(t *testing.T) {
-	for name, c := range map[string]struct {
-		cfg     config.Config
-		derived uint64
-		want    bool
-	}{
-		"the same flags": {config.Config{InitialClusterState: config.StateNew}, 9, true}, "other flags": {config.Config{InitialClusterState: config.StateNew}, 8, false},
-		"it would join": {config.Config{InitialClusterState: config.StateExisting}, 9, false}, "it looks in DNS": {config.Config{InitialClusterState: config.StateNew, DiscoverySRV: "x"}, 8, true},
-		"it asks Kubernetes": {config.Config{InitialClusterState: config.StateNew, StatefulSet: "x"}, 8, true},
-	} {
-		m := &member{cfg: c.cfg, founding: cluster.Founding{ClusterID: c.derived}, agreed: cluster.Acceptor{Derived: 9}}
-		if got := m.canFoundAgain(); got != c.want {
-			t.Errorf("%s: %v, want %v", name, got, c.want)
-		}
-	}
 }
 
 // TestFounderKeepsItsCluster: one lost disk of three does not end a founding, nor does a founder that is yet to start.
@@ -155,23 +134,6 @@ func TestFounderKeepsItsCluster(t *testing.T) {
 	} {
 		if got := self.CannotServe([]uint64{1, 2, 3}, c.known); got != c.dead {
 			t.Errorf("%s: the founding is dead: %t", c.name, got)
-		}
-	}
-}
-
-// TestWaitingFounderLearns: a member that knows of data makes no promise, but learns of a founding that counts on it.
-func TestWaitingFounderLearns(t *testing.T) {
-	f := newFounder(cluster.Directory{FS: vfs.NewMem(1), Path: "data"}, slog.New(slog.DiscardHandler))
-	defer f.close()
-	if err := f.load(9, 1, 5); err != nil {
-		t.Fatal(err)
-	}
-	f.setKnowsData(true)
-	value := cluster.FoundingValue{Cluster: 4, Founders: []cluster.FounderDirectory{{Member: 1, Directory: 5}}}
-	for _, step := range []cluster.Step{cluster.StepPrepare, cluster.StepLearn} {
-		got, err := f.answer(cluster.Proposal{Derived: 9, Step: step, Ballot: cluster.Ballot{Round: 1}, Value: value})
-		if err != nil || got.Agreed != (step == cluster.StepLearn) || got.Promised != (cluster.Ballot{}) {
-			t.Errorf("step %d: %+v, %v", step, got, err)
 		}
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"io"
 	"testing"
-
-	"github.com/okapi-kv/okapi/internal/config"
 )
 
 const notServing = "This ZooKeeper instance is not currently serving requests\n"
@@ -14,11 +12,10 @@ const notServing = "This ZooKeeper instance is not currently serving requests\n"
 func TestHealthChecks(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		words, probes := freeAddress(t), "http://"+freeAddress(t)
-		defer answerChecks(networkOf(t), &config.Config{
-			ListenZooKeeper:   []string{words},
-			ListenMetricsURLs: []string{probes},
-			ZooKeeperWords:    []string{"ruok", "isro", "mntr"},
-		})()
+		m := seek(t, "n2", "127.0.0.1", "listen-zookeeper="+words, "listen-metrics-urls="+probes, "zookeeper-4lw-whitelist=ruok,isro,mntr")
+		m.start(t, "initial-cluster=n1=http://"+freeAddress(t)+",n2=http://"+m.peer)
+		m.log.Wait(t, "missing=n1")
+		defer m.stop() //nolint:errcheck // Its start is canceled.
 		for word, want := range map[string]string{
 			"ruok": "imok", "isro": "null", "srvr\n": notServing, "mntr": notServing, "ruo": "", "\x00\x00\x00\x2d": "",
 			"stat": "stat is not executed because it is not in the whitelist.\n",
@@ -49,7 +46,7 @@ func TestWordsWhileWaiting(t *testing.T) {
 		wantWord := func(waits string) {
 			t.Helper()
 			second.start(t, "initial-cluster=n1=http://"+first.peer+",n2=http://"+second.peer)
-			second.log.wait(t, waits)
+			second.log.Wait(t, waits)
 			if got := ask(t, zooKeeper, "srvr"); got != notServing {
 				t.Errorf("%s: srvr says %q", waits, got)
 			}
@@ -73,7 +70,7 @@ func TestLostMemberFailsProbes(t *testing.T) {
 		r.together()
 		must(t, r.members[2].stop())
 		r.members[2].start(t, r.founds, "data-dir="+t.TempDir(), "listen-zookeeper="+zooKeeper)
-		r.members[2].log.wait(t, "the cluster has this member with another data directory")
+		r.members[2].log.Wait(t, "the cluster has this member with another data directory")
 		if conn, err := dial(t, zooKeeper); err == nil {
 			conn.Close()
 			t.Error("its port for ZooKeeper clients is open")

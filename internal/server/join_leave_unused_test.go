@@ -1,8 +1,6 @@
 package server
 
-import (
-	"testing"
-)
+import "testing"
 
 // alone starts members without the others, until they have served. write says which of them get a key.
 func (r *restoredMembers) alone(write ...int) {
@@ -34,7 +32,7 @@ func TestUnusedMembersFormOneCluster(t *testing.T) {
 			m.start(t, r.founds)
 		}
 		for _, m := range r.members {
-			m.log.wait(t, "leaves its empty cluster")
+			m.log.Wait(t, "leaves its empty cluster")
 			select {
 			case <-m.ready: // It may have served alone until it has heard of the others.
 			default:
@@ -53,8 +51,8 @@ func TestOneWriteKeepsTheData(t *testing.T) {
 		for _, m := range r.members {
 			m.start(t, r.founds)
 		}
-		r.members[0].log.wait(t, "okapi member add n1")
-		r.members[2].log.wait(t, "okapi member add n3")
+		r.members[0].log.Wait(t, "okapi member add n1")
+		r.members[2].log.Wait(t, "okapi member add n3")
 		r.serve(2)
 		if !r.has(2, "a") {
 			t.Error("the only write is lost")
@@ -89,7 +87,7 @@ func TestUnusedMemberKeepsItsVote(t *testing.T) {
 		r.serve(3)
 		r.put(3, "b")
 		r.members[0].start(t, r.founds)
-		r.members[0].log.wait(t, "not serving yet")
+		r.members[0].log.Wait(t, "not serving yet")
 		r.members[1].start(t, r.founds)
 		r.serve(1)
 		if !r.has(1, "a") {

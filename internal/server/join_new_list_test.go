@@ -4,17 +4,13 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
-	"github.com/okapi-kv/okapi/internal/support/clock"
-	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 )
 
 // zooServer is a server of a zoo.cfg that can have the list of all servers or none.
@@ -85,7 +81,7 @@ func TestServersThatWereAlone(t *testing.T) {
 		if err := await(t, all[2].ended); err == nil || !strings.Contains(err.Error(), "Keep both") {
 			t.Errorf("a server with other data: %v", err)
 		}
-		if m, err := readMember(filepath.Join(all[2].dir, "okapi")); err != nil || !strings.Contains(describe(m.View()), "1 keys") {
+		if m, err := stateIn(filepath.Join(all[2].dir, "okapi")); err != nil || !strings.Contains(boot.Describe(m.View()), "1 keys") {
 			t.Errorf("its data cannot be read: %v", err)
 		}
 	})
@@ -113,14 +109,7 @@ func TestOtherDataAtTheSameMoment(t *testing.T) {
 		var members [2]*member
 		for i := range all {
 			cfg := all[i].configure(t, i+1, list)
-			members[i] = &member{cfg: cfg, network: networkOf(t), log: slog.New(slog.DiscardHandler), clock: clock.Real{}, directory: cluster.Directory{FS: vfs.OS(), Path: config.DataFolder(&cfg)}, started: time.Now()}
-			must(t, members[i].prepareDirectory(), members[i].findIdentity(t.Context()))
-		}
-		for _, m := range members {
-			defer m.close()
-			if err := start(t.Context(), m.directory.Path, m.makeBudget, m.listen, m.makeDirectory, m.openDisk, m.count, m.build); err != nil {
-				t.Fatal(err)
-			}
+			members[i] = built(t, cfg, networkOf(t))
 		}
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
@@ -176,7 +165,7 @@ func TestOtherDataWhileMostWereDown(t *testing.T) {
 			r.serve(3)
 		}
 		startMost()
-		all[0].log.wait(t, "a member votes now") // server.3, which may not have published its name yet
+		all[0].log.Wait(t, "a member votes now") // server.3, which may not have published its name yet
 		for _, number := range []int{1, 3} {
 			if err := all[number-1].stop(); err != nil {
 				t.Fatal(err)
@@ -212,7 +201,7 @@ func TestImportedServerGetsOthers(t *testing.T) {
 				list += fmt.Sprintf("server.%d=%s:1\n", i+1, all[i].peer)
 			}
 			first := &all[number-1]
-			if err := Restore(first.configure(t, number, ""), config.Backup{Path: snapshotOf(t, "a")}, io.Discard); err != nil {
+			if err := boot.Restore(first.configure(t, number, ""), config.Backup{Path: snapshotOf(t, "a")}, io.Discard); err != nil {
 				t.Fatal(err)
 			}
 			first.startZoo(t, number, "")

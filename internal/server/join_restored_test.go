@@ -14,7 +14,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
-	"github.com/okapi-kv/okapi/internal/replica/transport"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
@@ -43,7 +43,7 @@ func (r *restoredMembers) restore(number int) (dir string) {
 	r.t.Helper()
 	dir = "data-dir=" + r.t.TempDir()
 	m := r.members[number-1]
-	if err := Restore(load(r.t, append(m.flags, dir, r.founds)...), r.from, io.Discard); err != nil {
+	if err := boot.Restore(load(r.t, append(m.flags, dir, r.founds)...), r.from, io.Discard); err != nil {
 		r.t.Fatal(err)
 	}
 	return dir
@@ -133,7 +133,7 @@ func TestRestoreTwice(t *testing.T) {
 		r.serve(2)
 		r.put(2, "c")
 		r.members[2].start(t, third, r.founds)
-		r.members[2].log.wait(t, "do not belong together")
+		r.members[2].log.Wait(t, "do not belong together")
 		for _, number := range []int{1, 2} {
 			if !r.has(number, "a") || r.has(number, "b") || !r.has(number, "c") {
 				t.Errorf("member %d has not exactly the data of the second restore", number)
@@ -189,7 +189,7 @@ func TestRestoredAgainWhileFounding(t *testing.T) {
 		}
 		r.serve(1)
 		r.serve(3)
-		r.members[1].log.wait(t, "do not belong together")
+		r.members[1].log.Wait(t, "do not belong together")
 	})
 }
 
@@ -205,11 +205,11 @@ func TestRestoredFromAnotherFile(t *testing.T) {
 		r.from.Path = snapshotOf(t, "other")
 		dir := r.restore(3)
 		r.members[2].start(t, dir, r.founds)
-		r.members[2].log.wait(t, "start this member with a new --data-dir")
+		r.members[2].log.Wait(t, "start this member with a new --data-dir")
 		if err := r.members[2].stop(); !errors.Is(err, context.Canceled) {
 			t.Errorf("told to stop while it waits, it ended with %v", err)
 		}
-		if m, err := readMember(strings.TrimPrefix(dir, "data-dir=")); err != nil || m.View().Count().Keys != 1 {
+		if m, err := stateIn(strings.TrimPrefix(dir, "data-dir=")); err != nil || m.View().Count().Keys != 1 {
 			t.Errorf("its data cannot be read: %v", err)
 		}
 	})
@@ -242,34 +242,4 @@ func TestRestoredByEarlierRelease(t *testing.T) {
 			r.serve(number)
 		}
 	})
-}
-
-// TestCompareRestored: a member with restored data ignores members with other data.
-func TestCompareRestored(t *testing.T) {
-	const derived, drawn, other, self = 10, 20, 30, 3
-	says := func(status transport.JoinStatus, id, from, member uint64) joinAnswer {
-		a := cluster.Acceptor{Derived: from, Value: cluster.FoundingValue{Cluster: id}, Agreed: true}
-		return joinAnswer{JoinResponse: transport.JoinResponse{Status: status, Cluster: id, Member: member, Founding: a.Encode()}}
-	}
-	for _, c := range []struct {
-		name  string
-		heard []joinAnswer
-		joins uint64
-		old   bool // it begins with the derived id, as earlier releases do
-	}{
-		{"a cluster with the same data serves", []joinAnswer{says(transport.JoinExpected, drawn, derived, self)}, drawn, false},
-		{"it knows this member with another directory", []joinAnswer{says(transport.JoinExpected, drawn, derived, self), says(transport.JoinTaken, drawn, derived, self)}, 0, false},
-		{"it has another member in this place", []joinAnswer{says(transport.JoinExpected, drawn, derived, 4)}, 0, false},
-		{"it does not serve", []joinAnswer{says(transport.JoinUnsure, drawn, derived, 0)}, 0, false},
-		{"a cluster with other data serves", []joinAnswer{says(transport.JoinExpected, other, other, self)}, 0, false},
-		{"an earlier release has begun", []joinAnswer{says(transport.JoinUnsure, derived, derived, 0)}, 0, true},
-		{"it knows this member, which was restored again", []joinAnswer{says(transport.JoinUnsure, derived, derived, 0), says(transport.JoinTaken, derived, derived, self)}, 0, false},
-	} {
-		n := joiner{cfg: load(t, "name=n3"), restored: true, founding: cluster.Founding{ClusterID: derived}}
-		n.founding.Self.ID = self
-		n.compareRestored(c.heard)
-		if next := n.decide(c.heard); next.waitsFor != "" || next.cluster != c.joins || n.othersUseDerivedID(c.heard) != c.old {
-			t.Errorf("%s: it joins %d, waits %q, and takes the derived id: %t", c.name, next.cluster, next.waitsFor, n.othersUseDerivedID(c.heard))
-		}
-	}
 }

@@ -1,14 +1,12 @@
 package server
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -21,99 +19,9 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica"
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
-	"github.com/okapi-kv/okapi/internal/replica/transport"
-	"github.com/okapi-kv/okapi/internal/testkit/waittest"
+	"github.com/okapi-kv/okapi/internal/server/join"
+	"github.com/okapi-kv/okapi/internal/testkit/servertest"
 )
-
-// What a member without data does depends on who has data.
-func TestJoinDecision(t *testing.T) {
-	const own, other, self = 10, 20, 3
-	says := func(status transport.JoinStatus, cluster, member uint64) joinAnswer {
-		return joinAnswer{address: "http://n1:2380", JoinResponse: transport.JoinResponse{Status: status, Cluster: cluster, Member: member, Text: "n3"}}
-	}
-	silent, empty := joinAnswer{from: "n2", err: errors.New("connection refused")}, says(transport.JoinFounding, own, 0)
-	for _, c := range []struct {
-		name            string
-		heard           []joinAnswer
-		cluster, member uint64
-		waits           string
-	}{
-		{"nobody has data", []joinAnswer{empty, empty}, 0, 0, ""},
-		{"one that is missing may have data", []joinAnswer{silent, empty}, 0, 0, "missing n2 command okapi bootstrap"},
-		{"a cluster with the same founders does not serve yet", []joinAnswer{says(transport.JoinUnsure, own, 0), empty}, 0, 0, ""},
-		{"a founder comes late", []joinAnswer{says(transport.JoinExpected, own, self)}, own, self, ""},
-		{"it was added", []joinAnswer{silent, says(transport.JoinExpected, other, 7)}, other, 7, ""},
-		{"one member has yet to learn that it was added", []joinAnswer{says(transport.JoinUnknown, other, 0), says(transport.JoinExpected, other, 7)}, other, 7, ""},
-		{"it was not added", []joinAnswer{empty, says(transport.JoinUnknown, other, 0)}, 0, 0, "member add n3 --peer-urls http://n3:2380"},
-		{"it was removed", []joinAnswer{says(transport.JoinUnknown, own, 0)}, 0, 0, "member add n3"},
-		{"it has lost its data, as one member remembers", []joinAnswer{says(transport.JoinExpected, own, self), says(transport.JoinTaken, own, self)}, 0, 0, "member replace n3 n3 --peer-urls http://n3:2380"},
-		{"it takes the place of a lost one", []joinAnswer{says(transport.JoinTaken, own, self), says(transport.JoinExpected, own, 7)}, own, 7, ""},
-		{"another cluster does not serve", []joinAnswer{says(transport.JoinUnsure, other, 0)}, 0, 0, "does not serve"},
-	} {
-		n := joiner{
-			cfg:      load(t, "name=n3", "initial-advertise-peer-urls=http://n3:2380", "initial-cluster=n3=http://n3:2380,n1=http://n1:2380"),
-			founding: cluster.Founding{ClusterID: own, Self: state.Member{ID: self}},
-		}
-		got := n.decide(c.heard)
-		said := got.waitsFor
-		for _, d := range got.details {
-			said += " " + d.(string)
-		}
-		if got.cluster != c.cluster || got.member != c.member || !strings.Contains(said, c.waits) || (got.waitsFor == "") != (c.waits == "") {
-			t.Errorf("%s: cluster %d, member %d, it waits: %q; want %d, %d, %q", c.name, got.cluster, got.member, said, c.cluster, c.member, c.waits)
-		}
-	}
-}
-
-// A member that has had an answer from a cluster with data founds no cluster while the members of that cluster restart.
-func TestHeardOfData(t *testing.T) {
-	n := joiner{cfg: load(t, "name=n3", "initial-advertise-peer-urls=http://n3:2380", "initial-cluster=n3=http://n3:2380,n1=http://n1:2380")}
-	silent := []joinAnswer{{from: "n1", err: errors.New("connection refused")}}
-	if first := n.decide(silent); !strings.Contains(first.waitsFor, "as soon as all members") {
-		t.Fatalf("the other member is missing, and it waits: %q", first.waitsFor)
-	}
-	for _, status := range []transport.JoinStatus{transport.JoinTaken, transport.JoinUnknown} {
-		n.sawData = false
-		n.decide([]joinAnswer{{address: "http://n1:2380", JoinResponse: transport.JoinResponse{Status: status, Cluster: 10, Member: 3, Text: "n3"}}})
-		for range 2 {
-			if next := n.decide(silent); !strings.Contains(next.waitsFor, "start its members again") {
-				t.Errorf("status %d, then silence: it waits %q", status, next.waitsFor)
-			}
-		}
-	}
-	if joins := n.decide([]joinAnswer{{address: "http://n1:2380", JoinResponse: transport.JoinResponse{Cluster: 10, Member: 7}}}); joins.member != 7 {
-		t.Errorf("it was added and is %d, want 7", joins.member)
-	}
-	n.sawData = false
-	if next := n.decide([]joinAnswer{{err: fmt.Errorf("ask: %w", transport.ErrSilent)}}); !strings.Contains(next.waitsFor, "perhaps because it still reads its data") {
-		t.Errorf("somebody takes connections and is silent: it waits %q", next.waitsFor)
-	}
-	if next := n.decide(silent); !strings.Contains(next.waitsFor, "as soon as all members") {
-		t.Errorf("the silent one has gone, and it waits: %q", next.waitsFor)
-	}
-	n.sawData, n.cfg.InitialClusterState = false, config.StateExisting
-	if next := n.decide(silent); !strings.Contains(next.waitsFor, "--initial-cluster-state new") {
-		t.Errorf("it is to join others, and nobody answers: it waits %q", next.waitsFor)
-	}
-}
-
-// With --auto-join, a member founds a cluster only when all others have answered that they have no data. A member that
-// does not answer may have data.
-func TestJoinDecisionWithAutoJoin(t *testing.T) {
-	n := joiner{cfg: load(t, "name=n3", "auto-join=true", "initial-advertise-peer-urls=http://n3:2380", "initial-cluster=n3=http://n3:2380,n1=http://n1:2380,n2=http://n2:2380")}
-	empty, silent := joinAnswer{JoinResponse: transport.JoinResponse{Status: transport.JoinFounding}}, joinAnswer{address: "http://n1:2380", from: "n1", err: errors.New("no route to host")}
-	if next := n.decide([]joinAnswer{empty, silent}); !strings.Contains(next.waitsFor, "as soon as all members of --initial-cluster have started and none of them has data") {
-		t.Errorf("one is silent, and it waits: %q", next.waitsFor)
-	}
-	other := joinAnswer{JoinResponse: transport.JoinResponse{Status: transport.JoinFounding, Cluster: 10}}
-	if next := n.decide([]joinAnswer{empty, other}); next.waitsFor == "" {
-		t.Error("one would found another cluster, and it does not wait")
-	}
-	if next := n.decide([]joinAnswer{empty, empty}); next.waitsFor != "" {
-		t.Errorf("none has data, and it waits: %q", next.waitsFor)
-	}
-}
 
 // Members with --auto-join add other members that ask, and request a vote when they have joined. A member that is to be
 // an observer gets none.
@@ -134,12 +42,12 @@ func TestAutoJoin(t *testing.T) {
 					flags = append(flags, "initial-observers=n3")
 				}
 				ctx, stop := context.WithCancel(t.Context())
-				ended, log := make(chan error, 1), new(lines)
+				ended, log := make(chan error, 1), new(servertest.Log)
 				cfg := load(t, flags...)
 				go func() {
 					ended <- RunOn(ctx, networkOf(t), cfg, slog.New(slog.NewTextHandler(log, nil)), make(greeting, 1))
 				}()
-				log.wait(t, "this member has caught up and is a full member now\" role="+role.Role.String())
+				log.Wait(t, "this member has caught up and is a full member now\" role="+role.Role.String())
 				if name == "n2" { // Of two voters, both must stay.
 					defer func() { stop(); <-ended }()
 					continue
@@ -171,7 +79,7 @@ func newZooServers(t *testing.T, servers int) *zooServers {
 }
 
 // run starts a server with the lines of the first servers. Its own line has 0.0.0.0.
-func (e *zooServers) run(number, servers int) (log *lines, ready greeting, stop func()) {
+func (e *zooServers) run(number, servers int) (log *servertest.Log, ready greeting, stop func()) {
 	dir := e.dirs[number-1]
 	text := fmt.Sprintf("dataDir=%s\nclientPortAddress=127.0.0.1\nclientPort=%s\n", dir, strings.TrimPrefix(freeAddress(e.t), "127.0.0.1:"))
 	for i, address := range e.addresses[:servers] {
@@ -190,7 +98,7 @@ func (e *zooServers) run(number, servers int) (log *lines, ready greeting, stop 
 		e.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(e.t.Context())
-	log, ready = new(lines), make(greeting, 1)
+	log, ready = new(servertest.Log), make(greeting, 1)
 	ended := make(chan struct{})
 	e.parts.Go(func() {
 		defer close(ended)
@@ -213,8 +121,8 @@ func TestLateServer(t *testing.T) {
 		defer stop()
 		_, second, stop := e.run(2, 3)
 		defer stop()
-		log.wait(t, "missing=server.3")
-		if err := Bootstrap(e.dirs[0]+"/okapi", io.Discard); err != nil {
+		log.Wait(t, "missing=server.3")
+		if err := join.Bootstrap(e.dirs[0]+"/okapi", io.Discard); err != nil {
 			t.Fatal(err)
 		}
 		await(t, first)
@@ -224,7 +132,7 @@ func TestLateServer(t *testing.T) {
 		await(t, third)
 		log, _, stop = e.run(4, 4)
 		defer stop()
-		log.wait(t, "the cluster does not have this server yet")
+		log.Wait(t, "the cluster does not have this server yet")
 	})
 }
 
@@ -250,7 +158,7 @@ func TestServerLosesItsData(t *testing.T) {
 		defer stop()
 		defer stops[1]()
 		defer stops[0]()
-		log.wait(t, "the cluster has this server with other data")
+		log.Wait(t, "the cluster has this server with other data")
 		await(t, again)
 	})
 }
@@ -269,7 +177,7 @@ func TestRemovedServerWaits(t *testing.T) {
 func removeServer(t *testing.T, runs bool) {
 	e := newZooServers(t, 3)
 	var stops [3]func()
-	var logs [3]*lines
+	var logs [3]*servertest.Log
 	var ready [3]greeting
 	for i := range stops {
 		logs[i], ready[i], stops[i] = e.run(i+1, 3)
@@ -284,12 +192,12 @@ func removeServer(t *testing.T, runs bool) {
 	}
 	removeByName(t, e.clients[0], "server.3")
 	if runs {
-		logs[2].wait(t, "to have it back, start it again, and add it")
+		logs[2].Wait(t, "to have it back, start it again, and add it")
 		stops[2]()
 	}
 	log, _, stop := e.run(3, 3)
 	defer stop()
-	log.wait(t, "the cluster does not have this server yet")
+	log.Wait(t, "the cluster does not have this server yet")
 	if begun(t, e.dirs[2]+"/okapi").Name != "server.3" {
 		t.Error("its data are not kept")
 	}
@@ -310,135 +218,6 @@ func removeByName(t *testing.T, client, name string) {
 		}
 		if _, err := pb.NewClusterClient(conn).MemberRemove(t.Context(), &pb.MemberRemoveRequest{ID: m.GetID()}); err != nil {
 			t.Fatal(err)
-		}
-	}
-}
-
-// lines is a log that can be read while it is written.
-type lines struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (l *lines) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(p)
-}
-
-func (l *lines) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
-}
-
-// wait waits for a line that has a text.
-func (l *lines) wait(t testing.TB, text string) {
-	t.Helper()
-	waittest.Eventually(t, fmt.Sprintf("the log has %q", text), func() string {
-		if log := l.String(); !strings.Contains(log, text) {
-			return "it has\n" + log
-		}
-		return ""
-	})
-}
-
-// Members with --auto-join found a cluster only if each of them has answered that it has no data and founds the same
-// cluster.
-func TestWrongAnswers(t *testing.T) {
-	const own, other = 10, 20
-	says := func(of string, cluster, number uint64) joinAnswer {
-		return joinAnswer{address: "http://" + of + ":2380", from: of, JoinResponse: transport.JoinResponse{Status: transport.JoinFounding, Cluster: cluster, Member: number}}
-	}
-	for _, c := range []struct {
-		name  string
-		heard []joinAnswer
-		waits string
-	}{
-		{"all are there", []joinAnswer{says("n1", own, 1), says("n2", own, 2)}, ""},
-		{"one has two addresses", []joinAnswer{says("n1", own, 1), says("n1", own, 1), says("n2", own, 2)}, ""},
-		{"an older program has no number", []joinAnswer{says("n1", own, 0), says("n2", own, 0)}, ""},
-		{"one has yet to join", []joinAnswer{says("n1", own, 1), says("n2", noID, 2)}, ""},
-		{"the address of n1 leads to n2", []joinAnswer{says("n1", own, 2), says("n2", own, 2)}, "have started"},
-		{"the address of n1 leads back", []joinAnswer{says("n1", own, 3), says("n2", own, 2)}, "have started"},
-		{"n2 has another list", []joinAnswer{says("n1", own, 1), says("n2", other, 2)}, "have started"},
-	} {
-		n := joiner{cfg: load(t, "name=n3", "auto-join=true", "initial-advertise-peer-urls=http://n3:2380"), founding: cluster.Founding{ClusterID: own}, directoryID: 3}
-		if next := n.decide(c.heard); !strings.Contains(next.waitsFor, c.waits) || (next.waitsFor == "") != (c.waits == "") {
-			t.Errorf("%s: it waits %q, want %q", c.name, next.waitsFor, c.waits)
-		}
-	}
-}
-
-// TestAnswersOfTheFormerCluster: a member that joins its cluster again listens only to that cluster. A member that has
-// joined since does not know of its former data.
-func TestAnswersOfTheFormerCluster(t *testing.T) {
-	lost := errors.New("connection refused")
-	says := func(status transport.JoinStatus, cluster, member uint64) joinAnswer {
-		return joinAnswer{JoinResponse: transport.JoinResponse{Status: status, Cluster: cluster, Member: member}}
-	}
-	j := joiner{former: cluster.Identity{ClusterID: 10, MemberID: 3}}
-	for _, c := range []struct {
-		name   string
-		answer joinAnswer
-		want   error
-	}{
-		{"another cluster", says(transport.JoinExpected, 11, 4), errOtherCluster}, {"a new place", says(transport.JoinExpected, 10, 4), nil}, {"its former place", says(transport.JoinExpected, 10, 3), errJoinedLater},
-		{"it is known", says(transport.JoinTaken, 10, 3), nil}, {"it is not known", says(transport.JoinUnknown, 10, 0), nil}, {"no answer", joinAnswer{err: lost}, lost},
-	} {
-		all := []joinAnswer{c.answer}
-		if j.rejectWrongAnswers(all); all[0].err != c.want {
-			t.Errorf("%s: %v, want %v", c.name, all[0].err, c.want)
-		}
-	}
-}
-
-// TestWaitsHaveReasons: the log says why another member has not answered.
-func TestWaitsHaveReasons(t *testing.T) {
-	lost := errors.New("connection refused")
-	flags := []string{"name=n3", "initial-advertise-peer-urls=http://n3:2380", "initial-cluster=n3=http://n3:2380,n1=http://n1:2380"}
-	for name, c := range map[string]struct {
-		j   joiner
-		err error
-	}{
-		"it is silent": {joiner{cfg: load(t, flags...)}, transport.ErrSilent}, "it joins again": {joiner{cfg: load(t, flags...), former: cluster.Identity{ClusterID: 10}}, lost},
-		"it joins": {joiner{cfg: load(t, append(flags, "initial-cluster-state=existing")...)}, lost},
-	} {
-		next := c.j.decide([]joinAnswer{{address: "http://n1:2380", from: "n1", err: c.err}})
-		if want := "[reason ask http://n1:2380: " + c.err.Error() + "]"; next.waitsFor == "" || fmt.Sprint(next.details) != want {
-			t.Errorf("%s: it waits: %s, with %v; want %s", name, next.waitsFor, next.details, want)
-		}
-	}
-}
-
-// TestWaitForMissingIsExplained: the log says who is missing, how the wait ends, and which command ends it.
-func TestWaitForMissingIsExplained(t *testing.T) {
-	three := cluster.Founding{ClusterID: 9, Members: []state.Member{{Name: "n1"}, {Name: "n2"}, {Name: "n3"}}}
-	const (
-		empty    = "it founds a new cluster as soon as all members of --initial-cluster have started and none of them has data. A missing one may have the data of this cluster: start it. If none of them has data, and you want to begin without them, run the command"
-		restored = "it founds a new cluster as soon as all members have started. To begin without the missing ones, run the command"
-		majority = ". The cluster serves clients as soon as a majority has started"
-		limit    = ". Without the command, this member begins when it has waited for them for as long as waits_for says"
-	)
-	for _, c := range []struct {
-		name     string
-		missing  []string
-		restored bool
-		autoJoin string
-		want     string
-		details  string
-	}{
-		{"one", []string{"n3"}, false, "false", empty + limit, "reason ask n3 missing n3 command okapi bootstrap '/a b' waits_for 7s"},
-		{"one, with --auto-join", []string{"n3"}, false, "true", empty, "reason ask n3 missing n3 command okapi bootstrap '/a b'"},
-		{"two", []string{"n2", "n3"}, false, "false", empty + majority, "reason ask n3 missing n2,n3 command okapi bootstrap '/a b'"},
-		{"one, with restored data", []string{"n3"}, true, "false", restored + limit, "reason ask n3 missing n3 command okapi bootstrap '/a b' waits_for 7s"},
-		{"none", nil, true, "false", "it founds a new cluster as soon as all members have started", "reason ask n3"},
-	} {
-		j := joiner{cfg: load(t, "name=n1", "data-dir=/a b", "initial-cluster-wait=7s", "auto-join="+c.autoJoin), founding: three, restored: c.restored}
-		next := joinDecision{unanswered: errors.New("ask n3")}
-		j.explainMissing(&next, nil, c.missing)
-		if details := strings.Trim(fmt.Sprint(next.details), "[]"); next.waitsFor != c.want || details != c.details || !slices.Equal(next.missing, c.missing) {
-			t.Errorf("%s: %q\n%s\nwant %q\n%s", c.name, next.waitsFor, details, c.want, c.details)
 		}
 	}
 }
@@ -469,7 +248,7 @@ func TestFoundBehindProxies(t *testing.T) {
 
 // forward returns an address whose connections go on to another one. It waits for the other address if necessary.
 func forward(t *testing.T, to string) string {
-	listener := listen(t, "127.0.0.1:0")
+	listener := listenAt(t, "127.0.0.1:0")
 	var serving sync.WaitGroup
 	t.Cleanup(func() { listener.Close(); serving.Wait() })
 	serving.Go(func() {

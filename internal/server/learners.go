@@ -21,32 +21,19 @@ import (
 	"github.com/okapi-kv/okapi/internal/zk"
 )
 
-// openObservers opens the ports for the servers of a ZooKeeper that follow this cluster.
-func (p *ports) openObservers(n Network, cfg *config.Config) (err error) {
-	data, elections, ok := config.ObserverAddresses(cfg)
-	if !ok {
-		return nil // There is none: otherwise the configuration was refused.
-	}
-	if p.observers, err = n.openPort("listen-zookeeper-observers", data); err != nil {
-		return err
-	}
-	p.elections, err = n.openPort("listen-zookeeper-observers", elections)
-	return err
-}
-
 // memberNumberOffset is added to the number of a member. The sum is its number in the zoo.cfg of the observers. Servers
 // of a ZooKeeper have numbers up to 255.
 const memberNumberOffset = 1000
 
 // makeLearners makes the learners.Server, if the operator has given its ports.
 func (m *member) makeLearners() {
-	if m.ports.observers == nil {
+	if m.Ports.Observers == nil {
 		return
 	}
 	const dialTimeout = 2 * time.Second
 	m.learners = learners.New(learners.Options{
-		Quorum: m.ports.observers, Elections: m.ports.elections, Number: func() int64 { return memberNumberOffset + int64(m.self().Number) },
-		Member: observedMember{m.replica}, Publisher: observedStore{m.replica.Store()}, Propose: m.follower.Propose, Log: m.log,
+		Quorum: m.Ports.Observers, Elections: m.Ports.Elections, Number: func() int64 { return memberNumberOffset + int64(m.upkeep.Self().Number) },
+		Member: observedMember{m.replica}, Publisher: observedStore{m.replica.Store()}, Propose: m.follower.Propose, Log: m.Log,
 		Diverged: m.zooKeeperRecords.Rejection, Admission: m.follower,
 		Translate: zk.TranslateForwarded, ErrorCode: zk.ErrorCode, Password: zkfile.SessionPassword, Dial: dialWithin(dialTimeout),
 	})
@@ -79,7 +66,7 @@ func (m *member) giveBack(ctx context.Context, term uint64, servers []string, vo
 
 // forget makes the cluster forget the ZooKeeper that it has replaced.
 func (a followerAdmin) forget(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, a.m.requestTimeout())
+	ctx, cancel := context.WithTimeout(ctx, a.m.Config.RequestTimeout())
 	defer cancel()
 	if observers := a.m.observers(); len(observers) > 0 {
 		return fmt.Errorf("server.%d still follows this cluster: stop the old servers first", observers[0].Number)
@@ -134,13 +121,13 @@ func (m *member) refusedObservers() (all []api.RefusedServer) {
 // serverLine returns the line for this member in the zoo.cfg of observers. If the member listens at all addresses, the
 // host is that at which the other members reach it.
 func (m *member) serverLine() string {
-	data, elections, ok := config.ObserverAddresses(&m.cfg)
+	data, elections, ok := config.ObserverAddresses(&m.Config)
 	if !ok {
 		return ""
 	}
 	host, port, _ := net.SplitHostPort(data)
 	_, second, _ := net.SplitHostPort(elections)
-	self := m.self()
+	self := m.upkeep.Self()
 	if ip := net.ParseIP(host); (host == "" || ip != nil && ip.IsUnspecified()) && len(self.PeerURLs) > 0 {
 		host, _, _ = net.SplitHostPort(config.HostPort(self.PeerURLs[0]))
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/server/host"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/version"
 	"github.com/okapi-kv/okapi/internal/zk"
 )
 
@@ -24,15 +25,14 @@ type usage struct {
 	connections func() []zk.Connection
 }
 
-// count creates the metrics of the member.
-func (m *member) count() error {
+// makeMetrics creates the metrics of the member.
+func (m *member) makeMetrics() {
 	m.metrics = telemetry.NewMetrics(telemetry.Labels{
-		Version: Build().Version, EtcdVersion: etcd.ServerVersion, ClusterVersion: strings.TrimSuffix(etcd.ClusterVersion, ".0"),
-		MemberID: m.identity.MemberID,
+		Version: version.Build().Version, EtcdVersion: etcd.ServerVersion, ClusterVersion: strings.TrimSuffix(etcd.ClusterVersion, ".0"),
+		MemberID: m.Identity.MemberID,
 	})
 	m.metrics.StateReloads.Add(float64(len(m.reloads)))
-	m.metrics.Loads.Add(m.loading)
-	return nil
+	m.metrics.Loads.Add(m.Loading)
 }
 
 // reading returns the current state of the member, for its metrics.
@@ -43,10 +43,10 @@ func (m *member) reading() telemetry.Reading {
 	following, etcd := m.follower.Status(), m.etcdFollower.Status()
 	r := telemetry.Reading{
 		MemberID: s.ID, LeaderID: s.Leader, Learner: self.Role != command.Voter, Committed: s.Commit, Applied: s.Applied,
-		LogBytes: m.disk.Log.Written.Load(), ComparedIndex: s.Compared.Index, LastBackup: m.backedUp.Load(),
-		Voters: voters, VotersPresent: present, Certificates: m.certificateEnds(),
+		LogBytes: m.Disk.Log.Written.Load(), ComparedIndex: s.Compared.Index, LastBackup: m.backedUp.Load(),
+		Voters: voters, VotersPresent: present, Certificates: m.TLS.Ends(),
 		PinnedViews: m.replica.Store().PinnedViews(), FilesOpen: host.OpenFiles(), FilesMax: host.MaxFiles(),
-		DiskFree: s.DiskFree, DiskReserve: m.cfg.DiskReserveBytes, DiskLow: s.DiskLow, DiskFull: s.DiskFull,
+		DiskFree: s.DiskFree, DiskReserve: m.Config.DiskReserveBytes, DiskLow: s.DiskLow, DiskFull: s.DiskFull,
 		FollowLag:        max(followLag(following.Server, following.At), followLag(etcd.Server, etcd.At)),
 		ReplacedRuns:     following.ReplacedRuns || !m.replica.Store().FollowsZooKeeper() && m.zooKeeperRecords.Rejection() != nil,
 		ReplacedEtcdRuns: etcd.ReplacedRuns || !m.replica.Store().FollowsEtcd() && m.etcdRecords.Rejection() != nil,
@@ -64,7 +64,7 @@ func (m *member) reading() telemetry.Reading {
 			r.Alarms = append(r.Alarms, telemetry.Alarm{Member: a.Member, Type: alarmName(a.Type)})
 		}
 	})
-	m.usage.read(&m.cfg, &r)
+	m.usage.read(&m.Config, &r)
 	m.readBackups(&r)
 	for _, p := range m.transport.Status() {
 		r.Peers = append(r.Peers, telemetry.Peer{

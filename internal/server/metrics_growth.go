@@ -27,7 +27,7 @@ const (
 
 // runSampling records the load of the member every ten seconds, and the sizes of the data every hour.
 func (m *member) runSampling(ctx context.Context) error {
-	timer := m.clock.NewTimer(ratesInterval)
+	timer := m.Clock.NewTimer(ratesInterval)
 	defer timer.Stop()
 	counts := m.countLoad()
 	for due := counts.time; ; counts = m.sampleRates(counts) {

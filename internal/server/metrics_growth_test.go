@@ -22,7 +22,7 @@ func TestGrowthIsRecordedHourly(t *testing.T) {
 			if n := len(m.growth.sizes); n != hour+1 || m.growth.oldest().time.Unix() != 1_700_000_000 || m.growth.oldest().sizes.Tree == 0 {
 				t.Errorf("after %d hours it has %d sizes, the first %+v", hour, n, m.growth.oldest())
 			}
-			m.clock.(*clock.Manual).Advance(growthInterval)
+			m.Clock.(*clock.Manual).Advance(growthInterval)
 		}
 		stop()
 		if err := <-ended; err != nil {

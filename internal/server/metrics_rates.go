@@ -42,7 +42,7 @@ type loadCounts struct {
 
 // countLoad reads the counters.
 func (m *member) countLoad() *loadCounts {
-	c := &loadCounts{time: m.clock.Now()}
+	c := &loadCounts{time: m.Clock.Now()}
 	m.metrics.AddCalls(&c.reads, &c.writes)
 	c.writes.Add(&m.rates.apiWrites)
 	c.syncs.Add(m.metrics.LogSyncs)

@@ -35,7 +35,7 @@ func TestRates(t *testing.T) {
 		defer stop()
 		go func() { _ = m.runSampling(ctx) }()
 		step := func() {
-			m.clock.(*clock.Manual).Advance(ratesInterval)
+			m.Clock.(*clock.Manual).Advance(ratesInterval)
 			synctest.Wait()
 		}
 		synctest.Wait()
@@ -47,7 +47,7 @@ func TestRates(t *testing.T) {
 		writes.Add(0)
 		m.metrics.LogSync.Observe(0.25)
 		o := m.adminOptions()
-		_, _ = timedData{openedBackup{}, m.clock, o.Data.(timedData).times}.Propose(ctx, command.Caller{}, nil)
+		_, _ = timedData{openedBackup{}, m.Clock, o.Data.(timedData).times}.Propose(ctx, command.Caller{}, nil)
 		step()
 		step()
 		idle := api.RateSample{Time: time.Unix(1_700_000_020, 0).UTC(), Clients: 11, Unlinked: []api.ID{api.ID(ids[1])}}

@@ -10,6 +10,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/server/boot"
+	"github.com/okapi-kv/okapi/internal/server/listen"
+	"github.com/okapi-kv/okapi/internal/support/version"
 )
 
 // TestReadyMessage: the message names each port, with the address for clients on this machine.
@@ -27,17 +30,16 @@ func TestReadyMessage(t *testing.T) {
 	zooKeeper, c := open()
 	secureZooKeeper, d := open()
 	socket := t.TempDir() + "/s"
-	atSocket, err := openSocket(socket)
+	atSocket, err := listen.OpenSocket(socket)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer atSocket.Close()
 	var out, log bytes.Buffer
-	m := member{cfg: load(t, "name=n1"), directory: cluster.Directory{Path: "/d"}, log: slog.New(slog.NewTextHandler(&log, nil)), out: &out}
-	m.ports = ports{clients: []net.Listener{clients, atSocket}, secureClients: []net.Listener{secure}, zooKeeper: []net.Listener{zooKeeper}, secureZooKeeper: []net.Listener{secureZooKeeper}}
-	m.files.settings.TreePrefix = "/tree"
-	m.printReady()
-	want := "okapi " + Version + " is ready: member n1, data in /d\n" +
+	m := member{Member: &boot.Member{Config: load(t, "name=n1"), Directory: cluster.Directory{Path: "/d"}, Log: slog.New(slog.NewTextHandler(&log, nil))}, out: &out}
+	m.Ports = listen.Ports{Clients: []net.Listener{clients, atSocket}, SecureClients: []net.Listener{secure}, ZooKeeper: []net.Listener{zooKeeper}, SecureZooKeeper: []net.Listener{secureZooKeeper}}
+	m.printReady("/tree")
+	want := "okapi " + version.Version + " is ready: member n1, data in /d\n" +
 		"  etcd clients:       etcdctl --endpoints=http://" + a + " get \"\" --prefix\n" +
 		"  etcd clients:       etcdctl --endpoints=unix://" + socket + " get \"\" --prefix\n" +
 		"  etcd clients:       etcdctl --endpoints=https://" + b + " --cacert … get \"\" --prefix\n" +
@@ -48,17 +50,17 @@ func TestReadyMessage(t *testing.T) {
 	if diff := cmp.Diff(want, out.String()); diff != "" {
 		t.Errorf("it prints (-want +got):\n%s", diff)
 	}
-	m.ports.clients = []net.Listener{atSocket}
-	if m.printReady(); !strings.Contains(out.String(), "web console:        https://"+b+"/console/\n") {
+	m.Ports.Clients = []net.Listener{atSocket}
+	if m.printReady("/tree"); !strings.Contains(out.String(), "web console:        https://"+b+"/console/\n") {
 		t.Errorf("it does not name the console at the port with TLS:\n%s", &out)
 	}
 	out.Reset()
-	m.cfg = load(t, "console=false")
-	if m.printReady(); strings.Contains(out.String(), "web console") {
+	m.Config = load(t, "console=false")
+	if m.printReady("/tree"); strings.Contains(out.String(), "web console") {
 		t.Errorf("it names a console that is off:\n%s", &out)
 	}
-	m.cfg.LogFormat = "json"
-	if m.printReady(); !strings.Contains(log.String(), `msg="serving client traffic securely" address=`+b+"\n") {
+	m.Config.LogFormat = "json"
+	if m.printReady("/tree"); !strings.Contains(log.String(), `msg="serving client traffic securely" address=`+b+"\n") {
 		t.Errorf("the log lacks the port with TLS:\n%s", &log)
 	}
 }
@@ -80,9 +82,9 @@ func TestGreeting(t *testing.T) {
 		"json": nil,
 	} {
 		var out, log bytes.Buffer
-		m := member{cfg: load(t, "log-format="+format), log: slog.New(slog.NewTextHandler(&log, nil)), out: &out}
-		m.ports.clients, m.ports.zooKeeper = []net.Listener{everywhere}, []net.Listener{everywhere}
-		m.printReady()
+		m := member{Member: &boot.Member{Config: load(t, "log-format="+format), Log: slog.New(slog.NewTextHandler(&log, nil))}, out: &out}
+		m.Ports.Clients, m.Ports.ZooKeeper = []net.Listener{everywhere}, []net.Listener{everywhere}
+		m.printReady("")
 		if told := strings.Contains(log.String(), `msg="serving client traffic insecurely" address=`+everywhere.Addr().String()); told != (want == nil) {
 			t.Errorf("the log in %s says\n%s", format, &log)
 		}
@@ -94,17 +96,16 @@ func TestGreeting(t *testing.T) {
 		if want == nil && out.Len() > 0 {
 			t.Errorf("beside a log in JSON it prints:\n%s", &out)
 		}
-		if m.cfg.EnableV2 = true; strings.Contains(log.String(), "--enable-v2") {
+		if m.Config.EnableV2 = true; strings.Contains(log.String(), "--enable-v2") {
 			t.Errorf("without --enable-v2 the log says\n%s", &log)
 		}
-		if m.printReady(); !strings.Contains(log.String(), "--enable-v2 comes too late") {
+		if m.printReady(""); !strings.Contains(log.String(), "--enable-v2 comes too late") {
 			t.Errorf("in a cluster without keys for it the log says\n%s", &log)
 		}
-		m.files.settings.TreePrefix = "/zk"
 		for _, clients := range [][]net.Listener{{everywhere}, nil} { // Without etcd clients, keys are not mentioned.
 			out.Reset()
-			m.ports.clients = clients
-			m.printReady()
+			m.Ports.Clients = clients
+			m.printReady("/zk")
 			if told := strings.Contains(out.String(), "is the key /zk/a"); told != (want != nil && clients != nil) {
 				t.Errorf("with %d ports for etcd clients it says:\n%s", len(clients), &out)
 			}

@@ -22,7 +22,7 @@ import (
 
 // admit is replica.Options.Admit.
 func (m *member) admit(from command.Protocol, cmd command.Command, bytes int) error {
-	return admission{&m.cfg, m.replica.Store()}.admit(from, cmd, bytes)
+	return admission{&m.Config, m.replica.Store()}.admit(from, cmd, bytes)
 }
 
 // admission has the limits of a member.

@@ -24,14 +24,14 @@ const authLogDelay = 10 * time.Second
 // Several members may run it at once: each proposes only what the state still lacks, and a command that comes twice
 // changes nothing. It tries until it succeeds, and returns true. It returns false if the member must stop.
 func (m *member) enableAuth(ctx, core context.Context) bool {
-	if m.cfg.RootPassword == "" {
+	if m.Config.RootPassword == "" {
 		return true
 	}
 	if lacksAuth(m.users()) && !m.setUpAuth(ctx, core) {
 		return false
 	}
 	if !m.users().Enabled {
-		m.log.Warn("etcd clients need no login although --root-password is set, because a user has turned authentication off: to turn it on again, run etcdctl auth enable")
+		m.Log.Warn("etcd clients need no login although --root-password is set, because a user has turned authentication off: to turn it on again, run etcdctl auth enable")
 	}
 	return true
 }
@@ -46,7 +46,7 @@ func (m *member) setUpAuth(ctx, core context.Context) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(core, cancel)()
-	hash, err := auth.NewAuthenticator(m.authenticatorOptions(m.clusterAdmin())).Hash(ctx, m.cfg.RootPassword)
+	hash, err := auth.NewAuthenticator(m.authenticatorOptions(m.clusterAdmin())).Hash(ctx, m.Config.RootPassword)
 	if err != nil { // ctx has ended: bcrypt takes every password that validation allows.
 		return false
 	}
@@ -54,20 +54,20 @@ func (m *member) setUpAuth(ctx, core context.Context) bool {
 	defer poll.Stop()
 	defer slow.Stop()
 	for lacksAuth(m.users()) {
-		if m.level() >= command.LevelUsers {
-			m.propose(ctx, nextAuthCommand(m.users(), hash))
+		if m.upkeep.Level() >= command.LevelUsers {
+			m.upkeep.Propose(ctx, nextAuthCommand(m.users(), hash))
 		}
 		select {
 		case <-poll.C:
 		case <-slow.C:
-			m.log.Warn("clients are not served yet, because authentication cannot be turned on: start the members that are down, and upgrade old ones")
+			m.Log.Warn("clients are not served yet, because authentication cannot be turned on: start the members that are down, and upgrade old ones")
 		case <-ctx.Done():
 			return false
 		}
 	}
-	m.log.Info("authentication is on: etcd clients need a login, such as that of root with --root-password")
-	if len(m.ports.zooKeeper)+len(m.ports.secureZooKeeper) > 0 && len(m.cfg.ZooKeeperRequiredSchemes) == 0 {
-		m.log.Warn("ZooKeeper clients still need no login: to require one, set --zookeeper-enforce-auth-schemes")
+	m.Log.Info("authentication is on: etcd clients need a login, such as that of root with --root-password")
+	if len(m.Ports.ZooKeeper)+len(m.Ports.SecureZooKeeper) > 0 && len(m.Config.ZooKeeperRequiredSchemes) == 0 {
+		m.Log.Warn("ZooKeeper clients still need no login: to require one, set --zookeeper-enforce-auth-schemes")
 	}
 	return true
 }

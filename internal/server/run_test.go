@@ -4,67 +4,31 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/replica"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/testkit/boottest"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
-
-// TestStartStopsAtTheFirstError: no step runs after one that has failed, or after the member was told to stop.
-func TestStartStopsAtTheFirstError(t *testing.T) {
-	failed, ran := errors.New("failed"), ""
-	step := func(name string, err error) func() error {
-		return func() error { ran += name; return err }
-	}
-	if err := start(t.Context(), "/d", step("a", nil), step("b", failed), step("c", nil)); err != failed || ran != "ab" {
-		t.Errorf("%v after the steps %s, want %v after ab", err, ran, failed)
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	if err := start(ctx, "/d", func() error { stop(); return nil }, step("d", nil)); !errors.Is(err, context.Canceled) || ran != "ab" {
-		t.Errorf("told to stop: %v after the steps %s", err, ran)
-	}
-}
-
-// TestSlowStartIsLogged: a start that takes long says so once, and one that has ended in time says nothing.
-func TestSlowStartIsLogged(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var out strings.Builder
-		started := logSlowStart(slog.New(slog.NewTextHandler(&out, nil)), "/d")
-		time.Sleep(slowStart - 1)
-		started()
-		time.Sleep(slowStart)
-		if out.Len() != 0 {
-			t.Errorf("a start that ended in time: %s", &out)
-		}
-		defer logSlowStart(slog.New(slog.NewTextHandler(&out, nil)), "/d")()
-		time.Sleep(3 * slowStart)
-		synctest.Wait()
-		if strings.Count(out.String(), "still starting") != 1 || !strings.Contains(out.String(), "data_dir=/d") {
-			t.Errorf("a slow start: %q", &out)
-		}
-	})
-}
 
 // TestNextStart: a member starts again for each of the restarts, also if another part has failed too. A refusal counts
 // only for the next start, and the times at which data were replaced for all later ones.
 func TestNextStart(t *testing.T) {
 	var past earlierRuns
-	refusal := &rejoinReason{error: replica.ErrRemoved}
 	for _, c := range []struct {
 		ended error
 		want  string
-	}{{refusal, "joins again"}, {errSeemsUnused, ""}, {fmt.Errorf("a part: %w", replica.ErrReload), "the data of another member"}} {
+	}{{boot.ErrRefused, "joins again"}, {boot.ErrSeemsUnused, ""}, {fmt.Errorf("a part: %w", replica.ErrReload), "the data of another member"}} {
 		next, again := nextStart(errors.Join(errors.New("failed"), c.ended))
 		if !again || !strings.Contains(next, c.want) || c.want == "" && next != "" {
 			t.Errorf("after %v: it starts again: %v, %q", c.ended, again, next)
 		}
 		past.add(c.ended)
-		if (past.refused == refusal) != (c.ended == refusal) || past.seemsUnused != (c.ended == errSeemsUnused) {
+		if past.ends.SeemsUnused != (c.ended == boot.ErrSeemsUnused) {
 			t.Errorf("after %v: %+v", c.ended, past)
 		}
 	}
@@ -81,7 +45,7 @@ func TestNextStart(t *testing.T) {
 func TestWrongMemberServesOnlyProbes(t *testing.T) {
 	t.Parallel()
 	address := freeAddress(t)
-	m := withMemory(t, load(t, "data-dir="+t.TempDir(), "listen-client-urls=http://"+address, "listen-zookeeper=", "listen-peer-urls=http://127.0.0.1:3"), clock.Real{}, func(*member) error { return nil })
+	m := buildFrom(t, boottest.Start(t, load(t, "data-dir="+t.TempDir(), "listen-client-urls=http://"+address, "listen-zookeeper=", "listen-peer-urls=http://127.0.0.1:3"), clock.Real{}))
 	wrong := make(chan struct{})
 	m.replica.Outvoted = wrong
 	if m.outvoted() {
@@ -94,7 +58,7 @@ func TestWrongMemberServesOnlyProbes(t *testing.T) {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	m.cfg.ListenPeerURLs = []string{"http://" + m.ports.peer.Addr().String()} // Other members still use it.
+	m.Config.ListenPeerURLs = []string{"http://" + m.Ports.Peer.Addr().String()} // Other members still use it.
 	go func() { ended <- m.serveProbes(ctx, t.Context()) }()
 	waittest.Eventually(t, "the port is open", func() string {
 		conn, err := dial(t, address)

@@ -3,65 +3,37 @@
 package server
 
 import (
-	"crypto/rand"
-	"crypto/tls"
-	"encoding/binary"
 	"io"
-	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/interop/learners"
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
-	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
 	"github.com/okapi-kv/okapi/internal/server/audit"
+	"github.com/okapi-kv/okapi/internal/server/boot"
+	"github.com/okapi-kv/okapi/internal/server/certs"
 	"github.com/okapi-kv/okapi/internal/server/host"
+	"github.com/okapi-kv/okapi/internal/server/join"
+	"github.com/okapi-kv/okapi/internal/server/listen"
+	"github.com/okapi-kv/okapi/internal/server/upkeep"
 	"github.com/okapi-kv/okapi/internal/support/budget"
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
-// member is one member: first what it needs to start, then its running parts.
+// member has the parts of a running member.
 type member struct {
-	cfg         config.Config
-	log         *slog.Logger
-	out         io.Writer
-	clock       clock.Clock
-	clockOffset *clock.Offset
-	// embedded is nil if the member has its own process.
-	embedded *Embedded
-	network  Network
-
-	identity     cluster.Identity   // of this member, from its data directory
-	founding     cluster.Founding   // of a new cluster; empty if this member joins one
-	servers      []config.Member    // of the zoo.cfg, also those that this member has left
-	leavingPods  []config.Member    // pods that will be removed and may have data
-	tls          func() *tls.Config // for links between members; nil for clear text
-	directory    cluster.Directory  // the folder with the data: see config.DataFolder
-	lock         io.Closer
-	guard        *directoryGuard // nil if the data are in memory
-	pending      bool            // restored data whose cluster is not founded yet: see foundRestored
-	origin       cluster.Origin  // as it was at the start
-	starts       uint64          // the count of this start from its data directory
-	latestStarts cluster.Starts
-	// former has the folders with former data that the start has found.
-	former          []string
-	peerDirectories *cluster.PeerDirectories // the data directories of the other members
-	ports           ports
-	// clientTLS and zooKeeperTLS are for the ports of clients. They are nil if no port uses TLS.
-	clientTLS, zooKeeperTLS       *tls.Config
-	accounts                      *auth.Accounts // of ZooKeeper clients that log in by SASL; nil if there are none
-	disk                          *replica.Disk
-	loading                       time.Duration  // how long it took to read the disk
+	*boot.Member
+	out                           io.Writer
+	clockOffset                   *clock.Offset
+	embedded                      *Embedded      // nil if the member has its own process
 	budget                        *budget.Budget // the limits for all clients together
 	metrics                       *telemetry.Metrics
 	usage                         usage
@@ -73,7 +45,7 @@ type member struct {
 	replica                       *replica.Replica
 	backups                       *backup.Runner
 	transport                     *transport.Transport
-	surveyor                      *surveyor
+	upkeep                        *upkeep.Member
 	follower                      *follow.Follower
 	zooKeeperRecords, etcdRecords *follow.Records
 	etcdFollower                  *follow.EtcdFollower
@@ -82,30 +54,25 @@ type member struct {
 	learners                      *learners.Server // nil if no ZooKeeper can follow this cluster
 	freeing                       sync.Mutex       // held while memory is returned to the system
 	reloads                       reloads
-	refused                       *rejoinReason   // set if the cluster has refused this member with its old data
-	seemsUnused                   bool            // set if the last run ended with errSeemsUnused
-	claimants                     []config.Member // see retirement
-	files                         declaredFiles   // read when the member publishes itself
-	// agreed says how the cluster was founded.
-	agreed     cluster.Acceptor
-	audit      *audit.Log // nil if there is none
-	closeAudit func() error
+	audit                         *audit.Log // nil if there is none
+	closeAudit                    func() error
 }
 
-// build creates the replica and the transport.
+// build creates the parts.
 func (m *member) build() (err error) {
+	m.makeBudget()
+	m.makeMetrics()
 	o := m.replicaOptions()
 	m.openAudit(&o)
 	if m.replica, err = replica.New(o); err != nil {
 		return err
 	}
-	m.surveyor = newSurveyor(m)
-	gate := &peerAdmission{surveyor: m.surveyor, agreed: m.agreed, self: m.identity.MemberID, replica: m.replica, peerDirectories: m.peerDirectories, level: m.level, joins: &automaticJoins{m: m, requests: map[uint64]joinRequest{}}, founds: len(m.founders()) > 0, imported: m.importedData().zxid}
-	links := m.transportOptions()
-	links.Admit, links.Join, links.Founding = gate.vetAndAdmit, gate.answerJoin, gate.answerFounding
-	m.transport = transport.New(links)
-	namedTransport{m.transport, &m.cfg}.SetPeers(consensus.PeerURLs(m.disk.Boot.Membership.Members, m.identity.MemberID))
-	gate.transport = m.transport
+	m.upkeep, m.transport = upkeep.New(upkeep.Options{
+		Started:    m.Member,
+		Replica:    m.replica,
+		Links:      m.transportOptions(),
+		IsEmbedded: m.embedded != nil,
+	})
 	if err := m.makeEtcdFollower(); err != nil {
 		return err
 	}
@@ -113,59 +80,51 @@ func (m *member) build() (err error) {
 	m.backups = m.makeBackups()
 	m.makeLearners()
 	m.metrics.CollectFrom(m.reading)
-	m.metrics.Traffic.LogSlow(m.cfg.SlowRequest, m.log, m.clock.Now)
+	m.metrics.Traffic.LogSlow(m.Config.SlowRequest, m.Log, m.Clock.Now)
 	return nil
 }
 
-// transportOptions returns the options for the links to other members. peerAdmission decides which members may have
-// one.
+// transportOptions returns the options for the links to other members.
 func (m *member) transportOptions() transport.Options {
-	advertise := m.cfg.InitialAdvertisePeerURLs
-	if m.cfg.ByName() && slices.ContainsFunc(advertise, isUnspecified) {
-		advertise = []string{nameURL(m.cfg.Name, advertise)}
+	advertise := m.Config.InitialAdvertisePeerURLs
+	if m.Config.ByName() && slices.ContainsFunc(advertise, listen.IsUnspecified) {
+		advertise = []string{join.NameURL(m.Config.Name, advertise)}
 	}
 	return transport.Options{
-		Identity: transport.Identity{ClusterID: m.identity.ClusterID, MemberID: m.identity.MemberID},
-		Listener: m.ports.peer, Dial: m.network.Dial,
-		AdvertiseURLs: advertise, TLS: m.tls, AllowClearText: config.EitherScheme(m.cfg.ListenPeerURLs), Handler: m.replica, Logger: m.log, NameOf: m.replica.Names.Find, VerifyPeer: judgePeers(&m.cfg),
-		Directory: m.identity.Directory, Starts: m.starts, Feature: command.LevelNewest,
-		KnowsDirectory: m.peerDirectories.LastConnectedWith, OnRefused: m.replica.Refused,
-		OnOtherCluster: m.surveyor.noteCaller, BackoffMax: redialMax,
-		SnapshotBytesPerSecond: int(m.cfg.SnapshotRate), HandshakesMax: handshakesFor(host.MaxFiles()),
-		Metrics: m.metrics, ResolveURLs: func(urls []string) []string { return reached(&m.cfg, urls) },
+		Identity: transport.Identity{ClusterID: m.Identity.ClusterID, MemberID: m.Identity.MemberID},
+		Listener: m.Ports.Peer, Dial: m.Network.Dial,
+		AdvertiseURLs: advertise, TLS: m.TLS.Peers, AllowClearText: config.EitherScheme(m.Config.ListenPeerURLs), Handler: m.replica, Logger: m.Log, NameOf: m.replica.Names.Find, VerifyPeer: certs.VerifyPeers(&m.Config),
+		Directory: m.Identity.Directory, Starts: m.Starts, Feature: command.LevelNewest,
+		KnowsDirectory: m.PeerDirectories.LastConnectedWith, OnRefused: m.replica.Refused,
+		SnapshotBytesPerSecond: int(m.Config.SnapshotRate), HandshakesMax: handshakesFor(host.MaxFiles()),
+		Metrics: m.metrics, ResolveURLs: func(urls []string) []string { return join.ResolveNames(&m.Config, urls) },
 	}
 }
 
 // replicaOptions returns the options of the replica.
 func (m *member) replicaOptions() replica.Options {
 	return replica.Options{
-		ID: m.identity.MemberID, Incarnation: m.starts, Disk: m.disk, Clock: m.clock, ClockOffset: m.clockOffset, Logger: m.log,
-		TickMS:          m.cfg.HeartbeatIntervalMS,
-		ElectionTicks:   int(m.cfg.ElectionTimeoutMS / m.cfg.HeartbeatIntervalMS),
+		ID: m.Identity.MemberID, Incarnation: m.Starts, Disk: m.Disk, Clock: m.Clock, ClockOffset: m.clockOffset, Logger: m.Log,
+		TickMS:          m.Config.HeartbeatIntervalMS,
+		ElectionTicks:   int(m.Config.ElectionTimeoutMS / m.Config.HeartbeatIntervalMS),
 		CheckMemory:     host.CheckMemory,
 		MemoryBytes:     host.MemoryLimit(),
-		SnapshotBytes:   uint64(m.cfg.SnapshotBytes),
-		ArchiveAge:      m.cfg.History,
-		ArchiveBytes:    m.cfg.HistoryBytes,
-		DiskReserve:     m.cfg.DiskReserveBytes,
-		ReapInterval:    m.cfg.ReapInterval,
+		SnapshotBytes:   uint64(m.Config.SnapshotBytes),
+		ArchiveAge:      m.Config.History,
+		ArchiveBytes:    m.Config.HistoryBytes,
+		DiskReserve:     m.Config.DiskReserveBytes,
+		ReapInterval:    m.Config.ReapInterval,
 		BudgetBytes:     replica.DefaultBudgetBytes,
-		MaxCommandBytes: commandBytes(max(m.cfg.MaxRequestBytes, m.cfg.ZooKeeperFrameBytes)),
+		MaxCommandBytes: commandBytes(max(m.Config.MaxRequestBytes, m.Config.ZooKeeperFrameBytes)),
 		MaxCopiedBytes:  commandMax,
 		Admit:           m.admit,
-		Bootstrap:       command.Bootstrap{Settings: m.foundingSettings(), Founders: m.founding.Names()},
+		Bootstrap:       command.Bootstrap{Settings: upkeep.FoundingSettings(m.Member), Founders: m.Founding.Names()},
 		Metrics:         m.metrics,
-		SlowApply:       m.cfg.SlowApply,
-		CompareInterval: m.cfg.CompareInterval(), GivenUp: func() string { return m.reloads.tooMany(m.clock.Now()) },
+		SlowApply:       m.Config.SlowApply,
+		CompareInterval: m.Config.CompareInterval(), GivenUp: func() string { return m.reloads.tooMany(m.Clock.Now()) },
 	}
-}
-
-func randomBits() uint64 {
-	var b [8]byte
-	_, _ = rand.Read(b[:]) // never fails
-	return binary.BigEndian.Uint64(b[:])
 }
 
 // number returns the number of this member for ZooKeeper clients. It is the high byte of its session ids. Two members
 // may have the same byte there: then an id that is taken is refused, and another one is drawn.
-func (m *member) number() byte { return byte(m.self().Number) }
+func (m *member) number() byte { return byte(m.upkeep.Self().Number) }

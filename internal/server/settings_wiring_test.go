@@ -3,8 +3,6 @@ package server
 import (
 	"bytes"
 	"fmt"
-	"io"
-	"log/slog"
 	"maps"
 	"net/netip"
 	"os"
@@ -14,10 +12,8 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
-	"github.com/okapi-kv/okapi/internal/server/host"
-	"github.com/okapi-kv/okapi/internal/support/clock"
-	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/server/listen"
+	"github.com/okapi-kv/okapi/internal/server/upkeep"
 	"github.com/okapi-kv/okapi/internal/testkit/goldenfile"
 )
 
@@ -50,18 +46,6 @@ func sample(s *config.Setting) string {
 	return "ann"
 }
 
-// TestQuotaByDefault: without a value, the quota is a quarter of the memory, for keys and for znodes. With a negative
-// value there is no limit.
-func TestQuotaByDefault(t *testing.T) {
-	for _, c := range []struct{ flag, want int64 }{{0, host.UsableMemory() / 4}, {-1, 0}, {5, 5}} {
-		cfg := config.Default()
-		cfg.QuotaBackendBytes, cfg.TreeQuotaBytes = c.flag, c.flag
-		if got := settings(cfg); got.QuotaBytes != c.want || got.TreeQuotaBytes != c.want {
-			t.Errorf("with %d the quotas are %d and %d, want %d", c.flag, got.QuotaBytes, got.TreeQuotaBytes, c.want)
-		}
-	}
-}
-
 // TestSettingsArrive gives each setting another value, and compares the options of the replica, the protocol servers
 // and a new cluster. testdata/settings.txt has the expected changes. A setting without a change there has its effect
 // elsewhere, or is refused alone.
@@ -69,12 +53,7 @@ func TestSettingsArrive(t *testing.T) {
 	t.Parallel()
 	base := []string{"data-dir=" + t.TempDir(), "listen-zookeeper=" + freeAddress(t), "listen-client-urls=http://" + freeAddress(t), "listen-peer-urls=http://" + freeAddress(t)}
 	cfg := load(t, base...)
-	m := &member{cfg: cfg, log: slog.New(slog.DiscardHandler), out: io.Discard, clock: clock.Real{}, directory: cluster.Directory{FS: vfs.OS(), Path: cfg.DataDir}}
-	defer m.close()
-	if err := start(t.Context(), cfg.DataDir, m.prepareDirectory, func() error { return m.findIdentity(t.Context()) }, m.makeBudget, m.listen, m.makeDirectory, m.openDisk, m.count, m.build); err != nil {
-		t.Fatal(err)
-	}
-	defer m.disk.Log.Close()
+	m := built(t, cfg, listen.Network{})
 	standard := optionsOf(m)
 	var out bytes.Buffer
 	for _, s := range cfg.Settings() {
@@ -88,7 +67,7 @@ func TestSettingsArrive(t *testing.T) {
 		if err != nil {
 			continue // This setting needs another one.
 		}
-		m.cfg = other
+		m.Config = other
 		now := optionsOf(m)
 		for _, name := range slices.Sorted(maps.Keys(now)) {
 			if now[name] != standard[name] {
@@ -103,7 +82,7 @@ func TestSettingsArrive(t *testing.T) {
 // optionsOf returns all numbers and texts in the options of a member's parts, by name.
 func optionsOf(m *member) map[string]string {
 	all := map[string]string{}
-	for name, options := range map[string]any{"etcd": m.etcd(nil), "zk": m.zooKeeper(nil), "replica": m.replicaOptions(), "transport": m.transportOptions(), "cluster": settings(m.cfg), "admin": m.adminOptions(), "users": m.authenticatorOptions(m.clusterAdmin()), "zkadmin": m.commandOptions(nil, znodes{}, nil)} {
+	for name, options := range map[string]any{"etcd": m.etcd(nil), "zk": m.zooKeeper(nil), "replica": m.replicaOptions(), "transport": m.transportOptions(), "cluster": upkeep.FoundingSettings(m.Member), "admin": m.adminOptions(), "users": m.authenticatorOptions(m.clusterAdmin()), "zkadmin": m.commandOptions(nil, znodes{}, nil)} {
 		addOptions(all, name, reflect.ValueOf(options))
 	}
 	return all

@@ -14,7 +14,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/server/listen"
 	"github.com/okapi-kv/okapi/internal/testkit/memnet"
+	"github.com/okapi-kv/okapi/internal/testkit/servertest"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
@@ -27,7 +29,7 @@ var simulations sync.Map
 // simulate runs a test on a simulated clock and a network in memory. The clock jumps ahead when all goroutines wait, so
 // an election takes no real time, and a busy machine causes no timeout. Data directories are on the real disk.
 //
-// The helpers that take t use that network: freeAddress, listen, dial, dialEtcd, httpClient, and all that start a
+// The helpers that take t use that network: freeAddress, listenAt, dial, dialEtcd, httpClient, and all that start a
 // member. Outside of simulate they use real sockets. The test must not wait for a real socket, because the clock stands
 // still meanwhile. For host names, see serveZone. The test cannot have subtests.
 func simulate(t *testing.T, test func(t *testing.T)) {
@@ -51,17 +53,17 @@ func simulationOf(t testing.TB) *memnet.Network {
 }
 
 // networkOf returns the network for the members of a test.
-func networkOf(t testing.TB) Network {
+func networkOf(t testing.TB) listen.Network {
 	if n := simulationOf(t); n != nil {
-		return Network{Listen: n.Listen, Dial: dialerOf(t)}
+		return listen.Network{Listen: n.Listen, Dial: dialerOf(t)}
 	}
-	return Network{}
+	return listen.Network{}
 }
 
-// listen opens a port on the network of a test.
-func listen(t testing.TB, address string) net.Listener {
+// listenAt opens a port on the network of a test.
+func listenAt(t testing.TB, address string) net.Listener {
 	t.Helper()
-	l, err := networkOf(t).listen(address)
+	l, err := networkOf(t).ListenTCP(address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,4 +129,13 @@ func awaitNewestLevel(t *testing.T, client string) {
 	waittest.Until(t, "the feature level is raised", func() bool {
 		return statusAt(t, client).Cluster.Level == command.LevelNewest
 	})
+}
+
+// freeAddress returns an address at which nothing listens, on the network of a test.
+func freeAddress(t *testing.T) string {
+	t.Helper()
+	if n := simulationOf(t); n != nil {
+		return n.FreeAddress()
+	}
+	return servertest.FreeAddress(t)
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
@@ -329,7 +330,7 @@ func (m *machine) loseDisk() { m.mount(m.site.t.TempDir()) }
 // restore gives the member a new disk with a backup.
 func (m *machine) restore(backup string) {
 	m.loseDisk()
-	must(m.site.t, Restore(m.config(), config.Backup{Path: backup}, io.Discard))
+	must(m.site.t, boot.Restore(m.config(), config.Backup{Path: backup}, io.Discard))
 }
 
 // takeOver gives the member a new disk with the data of a peer. okapi etcd finds a database. The other commands get the

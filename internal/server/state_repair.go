@@ -41,12 +41,12 @@ func (m *member) outvoted() bool { return wait.IsClosed(m.replica.Outvoted) }
 
 // serveProbes answers health checks until ctx or core ends. Clients may not connect.
 func (m *member) serveProbes(ctx, core context.Context) error {
-	cfg := m.cfg
+	cfg := m.Config
 	cfg.ListenPeerURLs = nil
-	ports, err := m.network.openPorts(cfg, m.clientTLS)
+	ports, err := m.Network.OpenPorts(cfg, m.TLS.Etcd)
 	if err != nil {
-		m.log.Warn("health checks and metrics cannot be served", "error", err)
+		m.Log.Warn("health checks and metrics cannot be served", "error", err)
 	}
-	m.ports = ports
+	m.Ports = ports
 	return m.serveClients(ctx, core)
 }

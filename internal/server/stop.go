@@ -17,16 +17,16 @@ import (
 // protocol servers.
 func (m *member) stop(core context.Context, parts *group, isTold bool, clientErr error) error {
 	m.transferLeadership(core)
-	left := isTold && m.leave(core)
+	left := isTold && m.upkeep.Leave(core)
 	parts.stop(nil)
 	err := errors.Join(parts.wait(), clientErr)
 	if left && errors.Is(err, replica.ErrRemoved) {
 		err = nil
 	}
 	if err == nil {
-		m.log.Info("this member has stopped cleanly")
+		m.Log.Info("this member has stopped cleanly")
 	}
-	return m.asRejoinReason(errors.Join(err, m.recordStale(err)))
+	return m.AsRejoinReason(errors.Join(err, m.RecordStale(err)), m.replica)
 }
 
 // transferLeadership makes another voter the leader, if there is one. Otherwise the others would first have to wait for
@@ -37,21 +37,7 @@ func (m *member) transferLeadership(core context.Context) {
 		return
 	}
 	m.replica.TransferLeadership(0)
-	ctx, cancel := context.WithTimeout(core, time.Duration(m.cfg.ElectionTimeoutMS)*time.Millisecond)
+	ctx, cancel := context.WithTimeout(core, time.Duration(m.Config.ElectionTimeoutMS)*time.Millisecond)
 	defer cancel()
 	_ = wait.Until(ctx, func() bool { return !m.replica.Status().Leads }) // The member stops either way.
-}
-
-// close closes what run has not taken over.
-func (m *member) close() {
-	m.ports.close()
-	if m.replica == nil && m.disk != nil {
-		_ = m.disk.Log.Close() // This only releases the lock: everything is synced.
-	}
-	if m.guard != nil {
-		m.guard.close()
-	}
-	if m.lock != nil {
-		_ = m.lock.Close() // The end of the process releases it anyway.
-	}
 }

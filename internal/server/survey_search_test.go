@@ -19,9 +19,9 @@ import (
 
 var operatorSeeds = flag.Uint64("operators.seeds", 0, "run TestOperatorEvents with all seeds up to this one")
 
-// TestOperatorEvents checks the invariant of cluster.Survey on whole members. A seed draws a cluster, a history of writes,
-// restarts and copies, and then accidents on any machines but one, the witness. No member may then serve without a
-// write that the witness has. At the end, the operator must be able to go on with the data of the witness.
+// TestOperatorEvents checks the invariant of cluster.Survey on whole members. A seed draws a cluster, a history of
+// writes, restarts and copies, and then accidents on any machines but one, the witness. No member may then serve
+// without a write that the witness has. At the end, the operator must be able to go on with the data of the witness.
 //
 // A seed fixes the events. Ids and the order of goroutines differ from run to run.
 func TestOperatorEvents(t *testing.T) {
@@ -132,7 +132,7 @@ func (s *operatorSearch) drawFeatures() {
 func (s *operatorSearch) forceWitness() {
 	w := s.witness
 	s.down(s.machines...)
-	busy := listen(s.t, w.client)
+	busy := listenAt(s.t, w.client)
 	s.requireRefusal(w, "address already in use", "OKAPI_FORCE_NEW_CLUSTER=true")
 	must(s.t, busy.Close())
 	w.force()
@@ -229,7 +229,7 @@ func (s *operatorSearch) upgradeLayout(m *machine) {
 	writeFile(s.t, filepath.Join(m.disk, "okapi.taken"), []byte("1\n"))
 	s.requireRefusal(m, "two versions of the data")
 	must(s.t, os.RemoveAll(filepath.Join(m.disk, "member")))
-	busy := listen(s.t, m.client)
+	busy := listenAt(s.t, m.client)
 	s.requireRefusal(m, "address already in use")
 	must(s.t, busy.Close())
 	s.serve(m)
@@ -319,7 +319,7 @@ func (s *operatorSearch) haveAccidents() {
 		time.Sleep(4 * time.Second)
 	}
 	s.witness.up()
-	time.Sleep(3 * surveyInterval) // Members that are open need a survey to hear of it.
+	time.Sleep(3 * time.Second) // Members that are open need a survey to hear of it.
 }
 
 // lose loses a disk. After a takeover, the data of the peer may be left.
@@ -353,7 +353,7 @@ func (s *operatorSearch) breakFile(m *machine) string {
 	names := []string{"okapi.identity", "okapi.starts", "okapi.peers", "okapi.founders", "okapi.origin", "wal/end"}
 	name := names[s.rng.IntN(len(names))]
 	file := filepath.Join(m.folder(), name)
-	if s.rng.IntN(2) == 0 || !exists(file) {
+	if s.rng.IntN(2) == 0 || !fileExists(file) {
 		must(s.t, os.RemoveAll(file))
 		return name + " missing"
 	}

@@ -3,13 +3,14 @@ package server
 import (
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 // These tests are the rows of the table in docs/adr/0035-one-rule-for-every-start.md.
@@ -108,7 +109,7 @@ func TestFirstMemberLosesItsDisk(t *testing.T) {
 		a.up()
 		s.watch(3 * time.Second)
 		if s.command != "zookeeper" { // A server of a zoo.cfg is replaced without a command.
-			a.log.wait(s.t, "okapi member replace n1 n1")
+			a.log.Wait(s.t, "okapi member replace n1 n1")
 			removeByName(s.t, b.client, "n1")
 			s.down(a)
 			b.add(a) // The cluster has neither its id nor its name now.
@@ -204,7 +205,7 @@ func TestTakenOverTwice(t *testing.T) {
 		a.write()
 		takeOver(b, c)
 		s.watch(4 * time.Second)
-		b.log.wait(s.t, "the cluster has this")
+		b.log.Wait(s.t, "the cluster has this")
 		s.down(a, b, c)
 		s.serve(b, c)
 		a.up()
@@ -222,7 +223,7 @@ func TestOwnDataLostAfterTakeover(t *testing.T) {
 		runMember(t, address, flags, func(*grpc.ClientConn) {})
 		must(t, os.RemoveAll(filepath.Join(dir, config.FolderInMember)))
 		wantRefused(t, "are gone, with all later writes", flags...)
-		must(t, os.Remove(filepath.Join(dir, takenFile)))
+		must(t, os.Remove(filepath.Join(dir, takenMark)))
 		runMember(t, address, flags, func(*grpc.ClientConn) {})
 	})
 }
@@ -237,8 +238,8 @@ func TestUnusedClusterGivesWay(t *testing.T) {
 		c.loseDisk()
 		s.serve(b, c)
 		a.up()
-		b.log.wait(s.t, "leaves its empty cluster")
-		c.log.wait(s.t, "leaves its empty cluster")
+		b.log.Wait(s.t, "leaves its empty cluster")
+		c.log.Wait(s.t, "leaves its empty cluster")
 		s.watch(4 * time.Second)
 	})
 }
@@ -276,7 +277,7 @@ func TestRolledBackPodsRemember(t *testing.T) {
 		for range 2 {
 			for _, m := range s.machines[1:] {
 				m.up("OKAPI_AUTO_JOIN=true")
-				m.log.wait(t, "this member joins again and waits")
+				m.log.Wait(t, "this member joins again and waits")
 			}
 			s.watch(2 * time.Second)
 			s.down(s.machines...)
@@ -322,7 +323,7 @@ func TestAbandonedForce(t *testing.T) {
 		a.force()
 		a.awaitKeys()
 		s.serve(b, c)
-		time.Sleep(2 * surveyInterval)
+		time.Sleep(2 * time.Second)
 		s.watch(3 * time.Second)
 		a.awaitEnd("has gone on without this member")
 		b.servesAll()
@@ -360,15 +361,15 @@ func TestSnapshotOfOtherCluster(t *testing.T) {
 		}
 		a.fillLog()
 		s.down(a)
-		others, _ := filepath.Glob(filepath.Join(a.folder(), snapshotFolder, "*.snap"))
+		others, _ := filepath.Glob(filepath.Join(a.folder(), cluster.SnapshotFolder, "*.snap"))
 		a.restore(a.disk)
-		restored, _ := filepath.Glob(filepath.Join(a.folder(), snapshotFolder, "*.snap")) // It has no cluster id yet.
+		restored, _ := filepath.Glob(filepath.Join(a.folder(), cluster.SnapshotFolder, "*.snap")) // It has no cluster id yet.
 		a.loseDisk()
 		s.serve(a)
 		a.write()
 		s.down(a)
 		for _, other := range []string{others[len(others)-1], restored[0]} {
-			stray := filepath.Join(a.folder(), snapshotFolder, filepath.Base(other))
+			stray := filepath.Join(a.folder(), cluster.SnapshotFolder, filepath.Base(other))
 			must(s.t, os.Rename(other, stray))
 			a.up()
 			a.awaitEnd(stray + ": it belongs to another cluster")
@@ -427,7 +428,7 @@ func TestKilledBeforeFirstSnapshot(t *testing.T) {
 		s.serve(a, b, c)
 		s.down(a, b, c)
 		for _, m := range s.machines {
-			for _, name := range []string{logFolder, snapshotFolder, "okapi.starts", "okapi.peers"} {
+			for _, name := range []string{cluster.LogFolder, cluster.SnapshotFolder, "okapi.starts", "okapi.peers"} {
 				must(s.t, os.RemoveAll(filepath.Join(m.folder(), name)))
 			}
 			writeFile(s.t, filepath.Join(m.folder(), "okapi.founding"), nil)
@@ -451,7 +452,7 @@ func TestAddedServerGetsItsNumber(t *testing.T) {
 		c.loseDisk()
 		s.serve(c)
 		s.down(a, c)
-		machine, err := readMember(c.folder())
+		machine, err := stateIn(c.folder())
 		must(t, err)
 		if self, _ := machine.View().Members().ByID(begun(t, c.folder()).MemberID); self.Number != 3 {
 			t.Errorf("server.3 has the number %d", self.Number)
@@ -467,12 +468,13 @@ func TestReportWhileReplaying(t *testing.T) {
 		a.alone()
 		a.write()
 		a.site.down(a)
-		m := inPlace(t, vfs.OS(), []string{"data-dir=" + a.disk})
-		m.cfg, m.network = a.config(), a.network
-		defer m.close()
-		must(t, m.prepareDirectory(), m.findIdentity(t.Context()), m.makeBudget(), m.listen(), m.openDisk(), m.count(), m.build())
-		defer m.disk.Log.Close()
-		if r := m.surveyor.report(); !r.Replaying || r.Terms[0].Term != 2 {
+		m := built(t, a.config(), a.network)
+		var links sync.WaitGroup // The replica does not run, so it applies nothing.
+		links.Go(func() { _ = m.transport.Run(t.Context()) })
+		t.Cleanup(links.Wait)
+		self := []config.Member{{PeerURLs: m.Config.InitialAdvertisePeerURLs}}
+		answers := m.AskWithoutJoining(t.Context(), self, cluster.Proposal{Step: cluster.StepReport})
+		if r := answers[0].Report(); !r.Replaying || r.Terms[0].Term != 2 {
 			t.Errorf("replaying: %t, terms %+v; want term 2", r.Replaying, r.Terms)
 		}
 	})

@@ -12,6 +12,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/server/certs"
+	"github.com/okapi-kv/okapi/internal/server/listen"
 	"github.com/okapi-kv/okapi/internal/zk"
 	"github.com/okapi-kv/okapi/internal/zk/zkadmin"
 )
@@ -19,13 +21,13 @@ import (
 // listenForCommands opens the port of ZooKeeper's AdminServer, or returns nil. A zoo.cfg opens this port unless it says
 // otherwise. So the member runs even if the port is in use.
 func (m *member) listenForCommands() net.Listener {
-	address := m.cfg.ListenZooKeeperAdmin
+	address := m.Config.ListenZooKeeperAdmin
 	if address == "" {
 		return nil
 	}
-	l, err := m.network.listen(address)
+	l, err := m.Network.ListenTCP(address)
 	if err != nil {
-		m.log.Warn("the port of ZooKeeper's AdminServer cannot be opened: choose another port, or turn the AdminServer off", "setting", m.cfg.RenameFlags("--listen-zookeeper-admin"), "error", err)
+		m.Log.Warn("the port of ZooKeeper's AdminServer cannot be opened: choose another port, or turn the AdminServer off", "setting", m.Config.RenameFlags("--listen-zookeeper-admin"), "error", err)
 		return nil
 	}
 	return l
@@ -33,26 +35,26 @@ func (m *member) listenForCommands() net.Listener {
 
 // runCommands serves the commands of ZooKeeper's AdminServer until ctx ends.
 func (m *member) runCommands(ctx context.Context, l net.Listener, server *zk.Server) error {
-	secured, err := adminTLS(m.cfg, m.log)
+	secured, err := certs.ForAdminServer(m.Config, m.Log)
 	if err != nil {
-		m.log.Warn("ZooKeeper's AdminServer is off: its certificates cannot be used", "error", m.cfg.RenameFlags(err.Error()))
+		m.Log.Warn("ZooKeeper's AdminServer is off: its certificates cannot be used", "error", m.Config.RenameFlags(err.Error()))
 		return l.Close()
 	}
-	tree := znodes{m.clusterAdmin(), m.log, make(chan struct{}, 1)}
+	tree := znodes{m.clusterAdmin(), m.Log, make(chan struct{}, 1)}
 	defer tree.end()
 	return zkadmin.New(m.commandOptions(server, tree, secured)).Run(ctx, m.budget.Connections.Port(0).Listener(l))
 }
 
 // commandOptions returns the options for these commands.
 func (m *member) commandOptions(server *zk.Server, tree znodes, secured *tls.Config) zkadmin.Options {
-	c := m.cfg.AdminServer
+	c := m.Config.AdminServer
 	return zkadmin.Options{
 		TLS: secured, Clear: c.TLS == config.AdminEither,
 		Certified: func(shown []*x509.Certificate) []command.Identity {
-			return zk.Certified(shown, m.cfg.ZooKeeperSuperSubject)
+			return zk.Certified(shown, m.Config.ZooKeeperSuperSubject)
 		},
-		Member: commandMember{server, m}, Tree: tree, NoSnapshots: !c.Snapshots, NoRestores: !c.Restores, Digests: m.cfg.ZooKeeperDigests(), Path: c.Path, AllowRemote: c.Everywhere,
-		Hosts: m.cfg.HostWhitelist, IdleTimeout: c.IdleTimeout, RateInterval: c.RateInterval, Config: m.cfg.ZooKeeperFile(),
+		Member: commandMember{server, m}, Tree: tree, NoSnapshots: !c.Snapshots, NoRestores: !c.Restores, Digests: m.Config.ZooKeeperDigests(), Path: c.Path, AllowRemote: c.Everywhere,
+		Hosts: m.Config.HostWhitelist, IdleTimeout: c.IdleTimeout, RateInterval: c.RateInterval, Config: m.Config.ZooKeeperFile(),
 		Memory: m.budget.Memory, Audit: m.noteAudit,
 	}
 }
@@ -74,11 +76,11 @@ func (c commandMember) Ensemble() zkadmin.Ensemble {
 	out.Serves = c.Serves()
 	for i := range members.Members {
 		one := &members.Members[i]
-		p := zkadmin.Peer{Number: one.Number, Votes: one.Role == command.Voter, Addresses: hostPorts(one.PeerURLs), Client: one.ZooKeeper}
+		p := zkadmin.Peer{Number: one.Number, Votes: one.Role == command.Voter, Addresses: listen.HostPorts(one.PeerURLs), Client: one.ZooKeeper}
 		if one.ID == s.ID {
 			out.Self = one.Number
-			if p.Client == "" && len(c.m.cfg.ListenZooKeeper) > 0 {
-				p.Client = c.m.cfg.ListenZooKeeper[0]
+			if p.Client == "" && len(c.m.Config.ListenZooKeeper) > 0 {
+				p.Client = c.m.Config.ListenZooKeeper[0]
 			}
 		}
 		if one.ID == s.Leader {
@@ -111,7 +113,7 @@ func (c commandMember) Expiries(ctx context.Context) (map[int64]int64, error) {
 	if err != nil {
 		return nil, err
 	}
-	now, ends := c.m.clock.Now().UnixMilli(), make(map[int64]int64, len(ids))
+	now, ends := c.m.Clock.Now().UnixMilli(), make(map[int64]int64, len(ids))
 	for i, ms := range left {
 		if ms >= 0 {
 			ends[ids[i]] = now + ms

@@ -22,6 +22,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/internal/zk"
@@ -73,7 +74,7 @@ func TestEnsemble(t *testing.T) {
 		return []command.Command{&command.PublishMember{ID: ids[1], Name: "n2", ZooKeeper: "b:1"}}
 	})
 	options := m.zooKeeper(nil)
-	options.Listeners = []net.Listener{m.ports.peer} // It is not used.
+	options.Listeners = []net.Listener{m.Ports.Peer} // It is not used.
 	got := commandMember{zk.New(options), m}.Ensemble()
 	for i := range got.Servers {
 		if one := &got.Servers[i]; one.Since.IsZero() != (one.Number == 1) {
@@ -125,7 +126,7 @@ func TestSnapshotAndRestoreByCommand(t *testing.T) {
 			if err := os.WriteFile(file, []byte(snapshot), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if m, _, err := readBackup(config.Backup{Path: file}); err != nil || m.View().Count().Nodes != 7 {
+			if m, _, err := boot.ReadBackup(config.Backup{Path: file}); err != nil || m.View().Count().Nodes != 7 {
 				t.Errorf("as a backup it is not what it should be: %v", err)
 			}
 			post(t, etcd, `{"parents":"persistent","items":[{"name":"/app/a","value":"9"},{"name":"/app/b","remove":true},{"name":"/new","value":""}]}`)

@@ -12,6 +12,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 	"github.com/okapi-kv/okapi/internal/zk/zkadmin"
 )
@@ -46,7 +48,7 @@ func (z znodes) Save(ctx context.Context) (*zkadmin.Snapshot, error) {
 	file, err := z.member.writeAside(ctx, func(to io.Writer) (err error) {
 		z.member.Read(func(v state.View) {
 			out.Zxid = v.Zxid()
-			if err = refusePartialCopy(v); err == nil {
+			if err = boot.RefusePartialCopy(v); err == nil {
 				_, err = zkfile.Encode(to, v)
 			}
 		})
@@ -97,7 +99,7 @@ func (z znodes) Restore(ctx context.Context, who command.Caller, from io.Reader)
 	if err != nil {
 		return nil, fmt.Errorf("nothing was changed: the snapshot has not come: %w", err)
 	}
-	m, err := zkfile.Decode(content, snapshotBytesMax, randomBits())
+	m, err := zkfile.Decode(content, snapshotBytesMax, cluster.RandomID())
 	if err != nil {
 		return nil, fmt.Errorf("nothing was changed: the body is not a whole snapshot of a ZooKeeper: %w", err)
 	}

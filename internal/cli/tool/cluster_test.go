@@ -25,9 +25,12 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/server"
+	"github.com/okapi-kv/okapi/internal/server/boot"
+	"github.com/okapi-kv/okapi/internal/server/listen"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 	"github.com/okapi-kv/okapi/internal/testkit/certtest"
 	"github.com/okapi-kv/okapi/internal/testkit/memnet"
+	"github.com/okapi-kv/okapi/internal/testkit/servertest"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
@@ -48,8 +51,8 @@ func newTrio(t *testing.T) *trio {
 	t.Cleanup(func() { http.DefaultTransport = usual })
 	var initial []string
 	for i := range c.flags {
-		c.clients[i] = freeAddress(t) // server.Check tries the real port.
-		peer := "http://" + freeAddress(t)
+		c.clients[i] = servertest.FreeAddress(t) // boot.Check tries the real port.
+		peer := "http://" + servertest.FreeAddress(t)
 		initial = append(initial, fmt.Sprintf("n%d=%s", i+1, peer))
 		c.flags[i] = map[string]string{
 			"name": fmt.Sprintf("n%d", i+1), "data-dir": t.TempDir(), "listen-client-urls": "http://" + c.clients[i], "listen-peer-urls": peer, "listen-zookeeper": "", "disk-reserve": "0",
@@ -82,7 +85,7 @@ func (c *trio) start(i int) {
 	cfg := c.load(i)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	network := server.Network{Listen: c.network.Listen, Dial: c.network.Dial}
+	network := listen.Network{Listen: c.network.Listen, Dial: c.network.Dial}
 	go func() { ended <- server.RunOn(ctx, network, cfg, slog.New(slog.DiscardHandler), io.Discard) }()
 	c.stops[i] = func() {
 		cancel()
@@ -144,7 +147,7 @@ func testStatusOfMembers(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.flags[1]["disk-reserve"] = fmt.Sprint(free + 1<<30) // With a disk that is half empty, this reserve has no effect.
-	found, _ := server.Check(c.load(1))
+	found, _ := boot.Check(c.load(1))
 	if !slices.ContainsFunc(found, func(f api.Finding) bool { return strings.Contains(f.What, "too small for --disk-reserve") }) {
 		troubles = append(troubles, "The disk of n2 is nearly full")
 	}

@@ -4,11 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -83,26 +80,6 @@ func openClient(t *testing.T, c *client.Client, endpoint string) {
 	if err := errors.Join(flags.Set("endpoints", endpoint), c.Open()); err != nil {
 		t.Fatal(err)
 	}
-}
-
-// freeAddress returns an unused address. Its port is below 32768, because the system uses higher ones for connections.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	for range 1000 {
-		address := fmt.Sprintf("127.0.0.1:%d", 10_000+rand.IntN(22_000))
-		// This keeps other tests from using the port before the member does.
-		mark, err := net.ListenPacket("udp", address)
-		if err != nil {
-			continue
-		}
-		t.Cleanup(func() { mark.Close() })
-		if l, err := net.Listen("tcp", address); err == nil {
-			l.Close()
-			return address
-		}
-	}
-	t.Fatal("there are no free ports on 127.0.0.1")
-	return ""
 }
 
 // streams are the streams of a command. An input that is nil is empty, and an output that is nil is ignored.

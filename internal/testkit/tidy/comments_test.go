@@ -66,8 +66,8 @@ func checkComments(t *tree) []finding {
 var (
 	// namedFile is a Go file that a text names, perhaps with folders before it.
 	namedFile = regexp.MustCompile(`(?:^|[^\w/.*-])((?:[a-z][\w-]*/)*[a-z][a-z0-9_]*\.go)\b`)
-	// namedDeclaration is an exported name of a package in backquotes.
-	namedDeclaration = regexp.MustCompile("`([a-z][a-z0-9]*)\\.([A-Z]\\w*)(?:\\.(\\w+))?(?:\\(\\))?`")
+	// namedDeclaration is an exported name of a package in backquotes. One letter is a placeholder: server.N.
+	namedDeclaration = regexp.MustCompile("`([a-z][a-z0-9]*)\\.([A-Z]\\w+)(?:\\.(\\w+))?(?:\\(\\))?`")
 )
 
 // checkNames finds files and exported names of this project that a page or a package doc mentions, and that are not

@@ -43,7 +43,7 @@ var dependencies = []dependency{
 	{"golang.org/x/sync/errgroup", "server server/boot server/join server/upkeep", true},
 	{"golang.org/x/crypto/bcrypt", "auth", true},
 	{"github.com/golang-jwt/jwt/v5", "auth", true},
-	{"golang.org/x/net", "server admin/dns etcd/rpc cli/load", true},
+	{"golang.org/x/net", "server/join admin/dns etcd/rpc cli/load", true},
 	{"golang.org/x/sys", "support/vfs testkit/terminaltest", true},
 	{"golang.org/x/term", "cli/terminal cli/tool", false},
 	{"charm.land/bubbletea/v2", "cli/browse", false},

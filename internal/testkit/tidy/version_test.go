@@ -18,13 +18,13 @@ var (
 // these sources. dev/release changes all of them.
 func TestVersionNamed(t *testing.T) {
 	root := os.DirFS("../../..")
-	source, err := fs.ReadFile(root, "internal/server/version.go")
+	source, err := fs.ReadFile(root, "internal/support/version/version.go")
 	if err != nil {
 		t.Fatal(err)
 	}
 	version := versionConstant.FindSubmatch(source)
 	if version == nil {
-		t.Fatal("internal/server/version.go has no version")
+		t.Fatal("internal/support/version/version.go has no version")
 	}
 	named := 0
 	for _, folder := range []string{"README.md", "docs", "deploy"} {

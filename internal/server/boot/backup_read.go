@@ -1,0 +1,171 @@
+package boot
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+
+	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
+	"github.com/okapi-kv/okapi/internal/disk/wal"
+	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/interop/zkfile"
+	"github.com/okapi-kv/okapi/internal/replica/apply"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
+)
+
+// ReadBackup reads a backup of any kind: one of okapi, a snapshot of etcd or ZooKeeper, a data directory of one of the
+// three, or a place that members write backups to. notes say what the backup lacks.
+func ReadBackup(from config.Backup) (m *state.Machine, notes []string, err error) {
+	if HasSeries(from.Path) {
+		return readSeries(from)
+	}
+	if dir := filepath.Dir(filepath.Clean(from.Path)); filepath.Base(from.Path) == "version-2" && zkfile.IsDataDir(dir) {
+		from.Path = dir // The user named the folder of the files, which is in the dataDir.
+	}
+	if zkfile.IsDataDir(from.Path) || from.InPlace { // In place, the dataDir may have been replaced by an empty one.
+		return zkfile.Read(zkfile.Files{DataDir: from.Path, LogDir: from.ZooKeeperLogDir, TrustLogs: from.TrustZooKeeperLogs}, cluster.RandomID())
+	}
+	if from.ZooKeeperLogDir != "" {
+		return nil, nil, fmt.Errorf("--zookeeper-log-dir needs ZooKeeper's dataDir as the backup, and %s is not one", from.Path)
+	}
+	if isFolder(from.Path) {
+		folder := config.FindDataFolder(from.Path)
+		if mayTakeOver(cluster.Directory{FS: vfs.ReadOnly(), Path: folder}) {
+			return readEtcd(config.DataDirOf(folder))
+		}
+		m, err := readMember(folder)
+		return m, warnIncomplete(m), err
+	}
+	if snapshot.Is(vfs.ReadOnly(), from.Path) {
+		m, err := apply.ReadBackup(vfs.ReadOnly(), from.Path, cluster.RandomID())
+		return m, warnIncomplete(m), err
+	}
+	if zkfile.IsSnapshot(from.Path) {
+		content, err := os.ReadFile(from.Path)
+		if err != nil {
+			return nil, nil, err
+		}
+		m, err := zkfile.Decode(content, math.MaxInt, cluster.RandomID())
+		return m, []string{"a ZooKeeper's snapshot has no plain keys"}, err
+	}
+	if tool := unpackerOf(from.Path); tool != "" {
+		return nil, nil, fmt.Errorf("%s is packed: unpack it first, with %s", from.Path, tool)
+	}
+	if m, err = etcdfile.Read(from.Path, cluster.RandomID(), from.SkipHashCheck); err != nil {
+		return nil, nil, err
+	}
+	notes = []string{"etcd's snapshots have no znodes and no sessions"}
+	if from.SkipHashCheck {
+		notes = append(notes, "if the file is from the data directory of an etcd that was killed, the last writes are missing: they were only in etcd's log")
+	}
+	return m, notes, nil
+}
+
+// unpackerOf returns the program that unpacks a file, or "" if it is not packed.
+func unpackerOf(name string) string {
+	file, err := os.Open(name)
+	if err != nil {
+		return "" // The next reader reports it.
+	}
+	defer file.Close()
+	for _, format := range []struct {
+		at          int64
+		magic, tool string
+	}{
+		{0, "\x1f\x8b", "gunzip"}, {0, "PK\x03\x04", "unzip"}, {0, "\x28\xb5\x2f\xfd", "unzstd"}, {0, "\xfd7zXZ", "unxz"}, {0, "BZh", "bunzip2"},
+		{0, "\x04\x22\x4d\x18", "unlz4"}, {0, "age-encryption.org/", "age --decrypt"}, {257, "ustar", "tar -xf"},
+	} {
+		head := make([]byte, len(format.magic))
+		if _, err := file.ReadAt(head, format.at); err == nil && string(head) == format.magic {
+			return format.tool
+		}
+	}
+	return ""
+}
+
+// readEtcd reads the data directory of an etcd that does not run.
+func readEtcd(name string) (*state.Machine, []string, error) {
+	d, err := etcdfile.ReadDirectory(name, "", cluster.RandomID())
+	if errors.Is(err, etcdfile.ErrNoLog) {
+		return nil, nil, fmt.Errorf("%w: to do without it, restore %s with --skip-hash-check; if that etcd was killed, its last writes are missing then", err, etcdfile.Database(name))
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	return d.Machine, nil, nil
+}
+
+// readMember reads the whole state from the data directory of a member, as the member would at its start. The member
+// must not run. Nothing in the directory changes: the repairs of a start are made to a copy of the log in memory.
+func readMember(name string) (*state.Machine, error) {
+	source, err := openMember(name, unchanged(name))
+	if err != nil {
+		return nil, err
+	}
+	defer source.close()
+	return source.Disk.Replay()
+}
+
+// unchanged returns a file system with which a data directory can be read as at a start, without any change to it.
+func unchanged(name string) vfs.FS {
+	return vfs.ScratchCopy(vfs.ReadOnly(), path.Join(name, cluster.LogFolder))
+}
+
+var zooKeeperFile = regexp.MustCompile(`^((snapshot|log)\.[0-9a-f]+(\.gz|\.snappy)?|(accepted|current)Epoch)$`)
+
+// foreign returns the error for a directory that does not belong to a member, although the user wanted to read one.
+func foreign(found *cluster.OccupiedError) error {
+	if zooKeeperFile.MatchString(found.Found) && found.Found != "snapshot.db" { // That is the usual name for one of etcd.
+		return fmt.Errorf("%s has the files of a ZooKeeper: move them into a subdirectory version-2, and try again", found.Path)
+	}
+	switch found.Found {
+	case "snap", "wal":
+		return found // the directory of a member that has lost some files
+	case "member":
+		return fmt.Errorf("%s is the data directory of an etcd, but has no %s: save a snapshot with etcdctl and restore that", found.Path, etcdfile.Database(""))
+	}
+	return fmt.Errorf("%s is not the data directory of a member: it has %q, but no %s", found.Path, found.Found, cluster.IdentityFile)
+}
+
+// lacksIdentity reports whether a data directory has everything except the file with its identity.
+func lacksIdentity(err error) bool {
+	var damaged *cluster.CorruptError
+	var occupied *cluster.OccupiedError
+	return errors.As(err, &damaged) || errors.As(err, &occupied) && !occupied.Unfinished && (occupied.Found == cluster.LogFolder || occupied.Found == cluster.SnapshotFolder)
+}
+
+// openByLog takes the identity of this member from its log, and locks the directory. That is enough to read the data.
+// It is not enough to take part in a cluster again.
+func (m *startingMember) openByLog() error {
+	owner, err := wal.Owner(m.Directory.FS, path.Join(m.Directory.Path, cluster.LogFolder))
+	if err != nil {
+		return err
+	}
+	m.Identity.ClusterID, m.Identity.MemberID = owner.ClusterID, owner.MemberID
+	m.lock, err = m.Directory.Lock()
+	return err
+}
+
+// warnIncomplete returns the note for a state that has a part of a copy. m may be nil.
+func warnIncomplete(m *state.Machine) []string {
+	if m == nil || RefusePartialCopy(m.View()) == nil && follow.AwaitedInBackup(m.View()) == (state.Awaited{}) {
+		return nil
+	}
+	return []string{"warning: the data are incomplete, because the cluster was copying the ZooKeeper or etcd that it follows: choose another moment"}
+}
+
+// RefusePartialCopy returns an error while a source is being copied. A restore of such a backup would delete the rest.
+func RefusePartialCopy(v state.View) error {
+	if b := state.Browse(v, nil); b.IsIncomplete(true) || b.IsIncomplete(false) {
+		return errors.New("the copy of the followed ZooKeeper or etcd is incomplete: see okapi follow status")
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+package listen
+
+import (
+	"cmp"
+	"net"
+	"net/url"
+	"slices"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
+)
+
+// ServedPorts returns where a member listens, and whether clients there must prove who they are.
+func ServedPorts(cfg *config.Config) (all []api.Listener) {
+	add := func(who string, identified bool, urls ...string) {
+		for _, u := range urls {
+			if _, is := config.SocketPath(u); !is {
+				all = append(all, api.Listener{For: who, Address: config.HostPort(u), TLS: config.IsSecure(u), Identified: identified && config.IsSecure(u)})
+			}
+		}
+	}
+	add("etcd", cfg.TrustedCAFile != "" || cfg.ClientCertAuth, cfg.ListenClientURLs...)
+	add("peers", cfg.PeerTrustedCAFile != "", cfg.ListenPeerURLs...)
+	for _, a := range cfg.ListenZooKeeper {
+		all = append(all, api.Listener{For: "zookeeper", Address: a, Identified: len(cfg.ZooKeeperRequiredSchemes) > 0})
+	}
+	for _, a := range cfg.ListenSecureZooKeeper {
+		needs := len(cfg.ZooKeeperRequiredSchemes) > 0 || cmp.Or(cfg.ZooKeeperClientAuth, "need") == "need"
+		all = append(all, api.Listener{For: "zookeeper", Address: a, TLS: true, Identified: needs})
+	}
+	return slices.DeleteFunc(all, func(d api.Listener) bool { _, _, err := net.SplitHostPort(d.Address); return err != nil })
+}
+
+// HostPorts returns the addresses in URLs. It drops unix sockets, which are files.
+func HostPorts(urls []string) (all []string) {
+	for _, u := range urls {
+		if !IsSocket(u) {
+			all = append(all, config.HostPort(u))
+		}
+	}
+	return all
+}
+
+// IsSocket reports whether a URL is that of a unix socket, which only this machine can reach.
+func IsSocket(url string) bool {
+	_, is := config.SocketPath(url)
+	return is
+}
+
+// IsUnspecified reports whether the host of a URL means all interfaces of a machine. Other machines cannot connect to
+// such a URL.
+func IsUnspecified(raw string) bool {
+	u, err := url.Parse(raw)
+	return err == nil && net.ParseIP(u.Hostname()).IsUnspecified()
+}
+
+// IsLocalURL reports whether only this machine can use a URL.
+func IsLocalURL(raw string) bool {
+	u, err := url.Parse(raw)
+	return IsSocket(raw) || err == nil && netaddr.IsLocalHost(u.Hostname())
+}

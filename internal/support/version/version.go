@@ -1,0 +1,10 @@
+// Package version has the version of this program.
+package version
+
+import "github.com/okapi-kv/okapi/internal/support/telemetry"
+
+// Version is the newest release of these sources. dev/release sets it.
+const Version = "0.1.0"
+
+// Build returns the release and the commit of this program.
+func Build() telemetry.Build { return telemetry.ReadBuild(Version, nil) }
