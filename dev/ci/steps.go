@@ -113,7 +113,7 @@ var processSteps = []step{
 		paths: []string{"internal/interop/follow/", "internal/interop/learners/", "internal/interop/remote/"},
 	}),
 	process("./conformance", step{
-		name: "old-etcd", seconds: 80, needs: []need{programs, etcd, oldEtcd}, tests: oldEtcdTests, paths: []string{"internal/interop/follow/etcd_fence_users.go"},
+		name: "old-etcd", seconds: 80, needs: []need{programs, etcd, oldEtcd}, tests: oldEtcdTests, paths: []string{"internal/interop/follow/etcdfollow/fence_users.go"},
 	}),
 	process("./conformance", step{
 		name: "commands", seconds: 170, seedsJoinGate: true, needs: withClients, tests: commandTests, paths: []string{"internal/admin/plan/", "internal/core/job/"},

@@ -9,7 +9,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/interop/follow/etcdfollow"
+	"github.com/okapi-kv/okapi/internal/interop/follow/zkfollow"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
 	"github.com/okapi-kv/okapi/internal/server/upkeep"
 	"github.com/okapi-kv/okapi/internal/support/clock"
@@ -21,9 +22,9 @@ type clusterAdmin struct {
 	clock clock.Clock
 	links func() []transport.PeerStatus
 	// forwarder makes edits while the cluster follows a ZooKeeper.
-	forwarder *follow.Forwarder
+	forwarder *zkfollow.Forwarder
 	// etcdForwarder does what clients ask for with keys while the cluster follows an etcd.
-	etcdForwarder *follow.EtcdForwarder
+	etcdForwarder *etcdfollow.Forwarder
 	upkeep        *upkeep.Member
 }
 

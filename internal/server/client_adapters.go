@@ -9,7 +9,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/etcd"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
-	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/interop/follow/zkfollow"
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
@@ -123,7 +123,7 @@ type zkReplica struct {
 	replica *replica.Replica
 	admin   clusterAdmin
 	// forwarder takes the writes of clients while the cluster follows a ZooKeeper.
-	forwarder *follow.Forwarder
+	forwarder *zkfollow.Forwarder
 }
 
 // Submit implements zk.Replica.

@@ -16,6 +16,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/interop/follow/zkfollow"
 	"github.com/okapi-kv/okapi/internal/server/certs"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
@@ -43,7 +44,7 @@ func (m *member) makeFollower() {
 	o.HasObservers = func() bool { return m.learners != nil && len(m.learners.Status()) > 0 }
 	o.Connected = m.connectedSessions
 	m.replica.Store().SetAwaited(func(v state.View) state.Awaited { return follow.Awaited(v, o.Records, o.Etcd) })
-	m.follower, m.forwarder = follow.New(o), follow.NewForwarder(o, m.Identity.MemberID)
+	m.follower, m.forwarder = zkfollow.New(o), zkfollow.NewForwarder(o, m.Identity.MemberID)
 }
 
 // connectedSessions returns the sessions that have an open connection to this member.
@@ -68,9 +69,9 @@ func (m *member) freeBytes() int64 {
 }
 
 // connectionsTo returns the options that say what to follow, and how to connect.
-func connectionsTo(cfg *config.Config, dialTimeout time.Duration, log *slog.Logger) follow.Options {
+func connectionsTo(cfg *config.Config, dialTimeout time.Duration, log *slog.Logger) zkfollow.Options {
 	a := &cfg.Follow
-	o := follow.Options{Servers: cfg.FollowedServers(), Dial: dialWithin(dialTimeout), LookUp: net.DefaultResolver.LookupHost}
+	o := zkfollow.Options{Servers: cfg.FollowedServers(), Dial: dialWithin(dialTimeout), LookUp: net.DefaultResolver.LookupHost}
 	if a.KeyStore != "" {
 		o.StartTLS = certs.StartQuorumTLS(a, log)
 	}
@@ -109,7 +110,7 @@ func (a followerAdmin) Describe() api.Following {
 		out.Unstopped, out.ReplacedRuns = out.Unstopped && !now.IsCopy(), out.ReplacedRuns && !now.IsCopy()
 		out.NotEmpty = isNew && !v.CanBecomeCopy()
 		out.Phase, out.Servers, out.Zxid = phaseNames[now.Phase], now.Servers, fmt.Sprintf("%#x", v.Zxid())
-		out.ReadOnly = now.IsCopy() && (flags.ReadOnly || follow.ReadsFiles(now.Servers))
+		out.ReadOnly = now.IsCopy() && (flags.ReadOnly || zkfollow.ReadsFiles(now.Servers))
 		if now.DiffersSince != 0 {
 			out.Differs = fmt.Sprintf("%#x", now.DiffersSince)
 		}
@@ -126,7 +127,7 @@ func (a followerAdmin) Describe() api.Following {
 	out.Observers, out.Refused = a.m.observers(), a.m.refusedObservers()
 	out.Problem = strings.ReplaceAll(out.Problem, "\n", "; ")
 	isObserver := len(out.Observers) > 0 || status.NotServing && len(record.LedEpochs) > 0
-	if out.Phase == "following" && (out.Server == "" || follow.ReadsFiles(out.Servers)) && !out.Rejected && isObserver {
+	if out.Phase == "following" && (out.Server == "" || zkfollow.ReadsFiles(out.Servers)) && !out.Rejected && isObserver {
 		out.Problem = "nobody can write until you restart the old servers with their old zoo.cfg"
 	}
 	return out

@@ -14,6 +14,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/interop/follow/zkfollow"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 	"github.com/okapi-kv/okapi/internal/zk"
 )
@@ -22,14 +23,14 @@ import (
 // and changes nothing there. The error says why okapi cannot follow.
 func checkZooKeeper(ctx context.Context, cfg *config.Config, out io.Writer) error {
 	o := connectionsTo(cfg, zooKeeperTimeout, slog.New(slog.DiscardHandler))
-	if follow.ReadsFiles(o.Servers) {
-		found := follow.CheckServers(ctx, &o)
+	if zkfollow.ReadsFiles(o.Servers) {
+		found := zkfollow.CheckServers(ctx, &o)
 		rehearseZooFile(&found.Rehearsal, cfg)
 		return printZooKeeperCheck(out, o.Servers, found)
 	}
 	first, cancel := context.WithTimeout(ctx, zooKeeperTimeout)
 	defer cancel()
-	found := follow.CheckServers(first, &o)
+	found := zkfollow.CheckServers(first, &o)
 	for _, server := range o.Servers {
 		failed := (*net.OpError)(nil)
 		if server == found.Leader || errors.As(found.Problems[server], &failed) && failed.Op == "dial" {
@@ -40,7 +41,7 @@ func checkZooKeeper(ctx context.Context, cfg *config.Config, out io.Writer) erro
 		}
 	}
 	if found.Leader == "" && first.Err() != nil { // A leader may need more time. Other programs are silent for ever.
-		found = follow.CheckServers(ctx, &o)
+		found = zkfollow.CheckServers(ctx, &o)
 	}
 	rehearseZooFile(&found.Rehearsal, cfg)
 	return printZooKeeperCheck(out, o.Servers, found)
@@ -88,7 +89,7 @@ func etcdURL(ctx context.Context, address string) string {
 const zooKeeperTimeout = 3 * time.Second
 
 // printZooKeeperCheck prints what okapi has found at a ZooKeeper. The error says why okapi cannot follow it.
-func printZooKeeperCheck(out io.Writer, servers []string, found *follow.Check) error {
+func printZooKeeperCheck(out io.Writer, servers []string, found *zkfollow.Check) error {
 	var text strings.Builder
 	if found.Folder != "" {
 		return printFolderCheck(out, found)
@@ -133,7 +134,7 @@ func printZooKeeperCheck(out io.Writer, servers []string, found *follow.Check) e
 }
 
 // printFolderCheck prints what okapi has found in the files of a ZooKeeper of one server.
-func printFolderCheck(out io.Writer, found *follow.Check) error {
+func printFolderCheck(out io.Writer, found *zkfollow.Check) error {
 	if err := found.Problems[found.Folder]; err != nil {
 		return fmt.Errorf("okapi cannot read ZooKeeper's files: %w", err)
 	}

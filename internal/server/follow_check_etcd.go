@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/interop/follow/etcdfollow"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
@@ -22,7 +22,7 @@ func CheckFollowed(ctx context.Context, cfg *config.Config, out io.Writer) error
 	if err != nil {
 		return err
 	}
-	found, err := follow.CheckEtcd(ctx, &servers, cfg.TreePrefix)
+	found, err := etcdfollow.CheckServers(ctx, &servers, cfg.TreePrefix)
 	if err != nil {
 		for _, named := range servers.URLs {
 			if url := etcdURL(ctx, config.HostPort(named)); url != "" && !strings.Contains(err.Error(), "x509:") && config.IsSecure(url) != config.IsSecure(named) {
@@ -34,7 +34,7 @@ func CheckFollowed(ctx context.Context, cfg *config.Config, out io.Writer) error
 	return printEtcdCheck(out, cfg, &found)
 }
 
-func printEtcdCheck(out io.Writer, cfg *config.Config, found *follow.EtcdCheck) error {
+func printEtcdCheck(out io.Writer, cfg *config.Config, found *etcdfollow.Check) error {
 	var flags []string
 	if found.Bytes > cfg.QuotaBackendBytes && cfg.QuotaBackendBytes > 0 {
 		flags = append(flags, fmt.Sprintf("--quota-backend-bytes=%d", 2*found.Bytes))

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/interop/follow/zkfollow"
 )
 
 // TestOtherPorts: okapi follow check recognizes the port for clients and an etcd where it wants the port for other
@@ -83,7 +84,7 @@ func TestCheckOfZooKeeper(t *testing.T) {
 	}()
 	address := listener.Addr().String()
 	var out strings.Builder
-	err = printZooKeeperCheck(&out, []string{"zk1:2888", "zk2:2888", "zk3:2888"}, &follow.Check{
+	err = printZooKeeperCheck(&out, []string{"zk1:2888", "zk2:2888", "zk3:2888"}, &zkfollow.Check{
 		Leader: "zk2:2888", Problems: map[string]error{"zk3:2888": errors.New("i/o timeout")}, Rehearsal: follow.Rehearsal{ClientAddresses: []string{"127.0.0.1:1", address}}, TakenNumbers: []int64{70},
 	})
 	if err == nil || !strings.Contains(err.Error(), "cannot follow this ZooKeeper yet") {

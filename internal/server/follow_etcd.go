@@ -9,11 +9,12 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/interop/follow/etcdfollow"
 	"github.com/okapi-kv/okapi/internal/server/certs"
 )
 
 // etcdServers say where the followed etcd is: as the operator has named it, or nowhere.
-func etcdServers(cfg *config.Config) (s follow.EtcdServers, err error) {
+func etcdServers(cfg *config.Config) (s etcdfollow.Servers, err error) {
 	s.URLs = cfg.FollowEtcd
 	s.User, s.Password = cfg.FollowEtcdLogin()
 	s.TLS, err = certs.ForFollowedEtcd(cfg)
@@ -26,10 +27,10 @@ func (m *member) makeEtcdFollower() error {
 	for _, warning := range append(etcdAccessWarnings(&m.Config), zooKeeperAccessWarnings(&m.Config)...) {
 		m.Log.Warn("this member checks clients differently from its source", "difference", warning)
 	}
-	o := follow.EtcdOptions{Source: source, Folder: m.Directory.Path, Free: m.freeBytes, Member: followedMember{newEtcdReplica(m)}, Log: m.Log}
+	o := etcdfollow.Options{Source: source, Folder: m.Directory.Path, Free: m.freeBytes, Member: followedMember{newEtcdReplica(m)}, Log: m.Log}
 	m.etcdRecords = follow.NewRecords(o.Member, command.SourceEtcd, m.Identity.MemberID, follow.Flags{Servers: source.URLs, ReadOnly: m.Config.FollowReadOnly})
 	o.Records = m.etcdRecords
-	m.etcdFollower, m.etcdForwarder = follow.NewEtcd(o), follow.NewEtcdForwarder(o)
+	m.etcdFollower, m.etcdForwarder = etcdfollow.New(o), etcdfollow.NewForwarder(o)
 	return err
 }
 

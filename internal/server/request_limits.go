@@ -9,7 +9,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/interop/follow/etcdfollow"
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 )
@@ -130,7 +130,7 @@ type leases struct {
 	*replica.Leases
 	store *apply.Store
 	// forwarder renews the leases of an etcd that the cluster follows.
-	forwarder *follow.EtcdForwarder
+	forwarder *etcdfollow.Forwarder
 	readIndex func(context.Context) error
 }
 

@@ -12,6 +12,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/interop/follow/etcdfollow"
+	"github.com/okapi-kv/okapi/internal/interop/follow/zkfollow"
 	"github.com/okapi-kv/okapi/internal/interop/learners"
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
@@ -46,11 +48,11 @@ type member struct {
 	backups                       *backup.Runner
 	transport                     *transport.Transport
 	upkeep                        *upkeep.Member
-	follower                      *follow.Follower
+	follower                      *zkfollow.Follower
 	zooKeeperRecords, etcdRecords *follow.Records
-	etcdFollower                  *follow.EtcdFollower
-	etcdForwarder                 *follow.EtcdForwarder
-	forwarder                     *follow.Forwarder
+	etcdFollower                  *etcdfollow.Follower
+	etcdForwarder                 *etcdfollow.Forwarder
+	forwarder                     *zkfollow.Forwarder
 	learners                      *learners.Server // nil if no ZooKeeper can follow this cluster
 	freeing                       sync.Mutex       // held while memory is returned to the system
 	reloads                       reloads

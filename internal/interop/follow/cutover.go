@@ -31,13 +31,13 @@ import (
 //   - An entry of the log separates the two parts. So settle knows the outcome of all that advance has proposed.
 type Cutover struct {
 	records *Records
-	steps   steps
+	steps   Steps
 	log     *slog.Logger
 	wake    chan struct{}
 	stopped atomic.Bool // the loop has ended
 
 	// asked has one value: the Attempt that the loop has yet to take, or nil. It is taken out while one is written.
-	asked chan *attempt
+	asked chan *ActiveAttempt
 }
 
 // Action is the direction of an Attempt.
@@ -57,7 +57,7 @@ type Attempt struct {
 	Running bool `json:"running,omitempty"`
 	Begun   bool `json:"begun,omitempty"`
 	// Fence marks what it changes at an etcd. Held has the sessions whose requests the members hold back.
-	Fence fence   `json:"fence"`
+	Fence Fence   `json:"fence"`
 	Held  []int64 `json:"held,omitempty"`
 	// Rebuilt is the compacted revision to which an undo has begun to bring an etcd.
 	Rebuilt int64 `json:"rebuilt,omitempty"`
@@ -68,22 +68,22 @@ type Attempt struct {
 	PausedMS int64 `json:"paused_ms,omitempty"`
 }
 
-// attempt is an Attempt in the hands of the leader of one term.
-type attempt struct {
+// ActiveAttempt is an Attempt in the hands of the leader of one term.
+type ActiveAttempt struct {
 	Attempt
-	records *Records
-	term    uint64
-	servers []string // of the request
+	Records *Records
+	Term    uint64
+	Servers []string // of the request
 }
 
-// steps are the steps of a Cutover for one kind of source.
-type steps interface {
-	// finish and undo advance. They call a.begin before their first change, and return how long writes were held.
-	finish(ctx context.Context, a *attempt) (time.Duration, error)
-	undo(ctx context.Context, a *attempt) (time.Duration, error)
-	settle(ctx context.Context, a *attempt) error
-	// phase returns the phase of the copy, with command.TakingOver as a phase of its own.
-	phase(v state.View) command.FollowPhase
+// Steps are the steps of a Cutover for one kind of source.
+type Steps struct {
+	// Finish and Undo advance. They call a.Begin before their first change, and return how long writes were held.
+	Finish func(ctx context.Context, a *ActiveAttempt) (time.Duration, error)
+	Undo   func(ctx context.Context, a *ActiveAttempt) (time.Duration, error)
+	Settle func(ctx context.Context, a *ActiveAttempt) error
+	// Phase returns the phase of the copy, with command.TakingOver as a phase of its own.
+	Phase func(v state.View) command.FollowPhase
 }
 
 // advanceTimeout limits the steps of an Attempt. Most of it is for comparing keys while clients still write.
@@ -91,8 +91,9 @@ const advanceTimeout = time.Hour
 
 var errLeaderChanged = errors.New("the leader of okapi has changed meanwhile, and the data keep their owner: try again")
 
-func newCutover(r *Records, s steps, log *slog.Logger) *Cutover {
-	c := &Cutover{records: r, steps: s, log: log, wake: make(chan struct{}, 1), asked: make(chan *attempt, 1)}
+// NewCutover returns a Cutover that does nothing until Run is called.
+func NewCutover(r *Records, s Steps, log *slog.Logger) *Cutover {
+	c := &Cutover{records: r, steps: s, log: log, wake: make(chan struct{}, 1), asked: make(chan *ActiveAttempt, 1)}
 	c.asked <- nil
 	return c
 }
@@ -118,7 +119,7 @@ func (c *Cutover) Do(ctx context.Context, action Action, servers []string) error
 		if c.records.member.Leads() {
 			led = time.Now()
 		}
-		if !wait.Sleep(ctx, takeOverPoll) || c.stopped.Load() || time.Since(led) > recordTimeout {
+		if !wait.Sleep(ctx, CutoverPoll) || c.stopped.Load() || time.Since(led) > recordTimeout {
 			return fmt.Errorf("the leader of okapi ends this %s or takes it back, and this member does not know which: see okapi follow status", action)
 		}
 	}
@@ -131,8 +132,8 @@ func (c *Cutover) ask(ctx context.Context, action Action, servers []string) (num
 	}
 	defer wait.Signal(c.wake)
 	pending := <-c.asked
-	var asked *attempt
-	err = c.records.update(ctx, func(v state.View, r *Record) error {
+	var asked *ActiveAttempt
+	err = c.records.Update(ctx, func(v state.View, r *Record) error {
 		last := r.Cutover
 		asked, number = nil, last.Number
 		switch {
@@ -148,7 +149,7 @@ func (c *Cutover) ask(ctx context.Context, action Action, servers []string) (num
 		if v.Level() < command.LevelSourceNotes {
 			r.Cutover.Fence = r.Cutover.Fence.unmarked()
 		}
-		asked = &attempt{r.Cutover, c.records, termOf(v), servers}
+		asked = &ActiveAttempt{r.Cutover, c.records, TermOf(v), servers}
 		return nil
 	})
 	if err == nil && asked != nil {
@@ -160,47 +161,47 @@ func (c *Cutover) ask(ctx context.Context, action Action, servers []string) (num
 
 // hasSucceeded reports whether an Attempt has made its last step.
 func (c *Cutover) hasSucceeded(v state.View, a *Attempt) bool {
-	phase := c.steps.phase(v)
+	phase := c.steps.Phase(v)
 	if a.Action == Finish {
 		return a.Begun && phase == command.NotFollowing
 	}
 	return a.Begun && (phase == command.Following || phase == command.Copying)
 }
 
-// run drives Attempts while the member leads, until ctx ends.
-func (c *Cutover) run(ctx context.Context) {
+// Run drives Attempts while the member leads, until ctx ends.
+func (c *Cutover) Run(ctx context.Context) {
 	defer c.stopped.Store(true)
 	for ctx.Err() == nil {
-		if err := errors.Join(c.records.publish(ctx), c.drive(ctx)); err != nil {
+		if err := errors.Join(c.records.Publish(ctx), c.Drive(ctx)); err != nil {
 			c.log.Debug("a cutover is not settled yet", "reason", err)
 		}
 		select {
 		case <-ctx.Done():
 		case <-c.wake:
-		case <-time.After(retryInterval):
+		case <-time.After(RetryInterval):
 		}
 	}
 }
 
-// drive takes the present Attempt as far as it can. It also settles what a leader of an earlier release has left.
-func (c *Cutover) drive(ctx context.Context) error {
-	a, isHalfway := &attempt{records: c.records}, false
+// Drive takes the present Attempt as far as it can. It also settles what a leader of an earlier release has left.
+func (c *Cutover) Drive(ctx context.Context) error {
+	a, isHalfway := &ActiveAttempt{Records: c.records}, false
 	asked := <-c.asked
 	c.records.member.Read(func(v state.View) {
-		r, _ := c.records.in(v)
-		a.Attempt, a.term, isHalfway = r.Cutover, termOf(v), c.steps.phase(v) > command.Following
+		r, _ := c.records.In(v)
+		a.Attempt, a.Term, isHalfway = r.Cutover, TermOf(v), c.steps.Phase(v) > command.Following
 	})
 	c.asked <- nil
 	if !c.records.member.Leads() || !a.Running && !isHalfway {
 		return nil
 	}
 	paused, failure := time.Duration(0), errLeaderChanged
-	if asked != nil && asked.term == a.term {
+	if asked != nil && asked.Term == a.Term {
 		if paused, failure = c.advance(ctx, asked); failure != nil { // The command may have gone.
 			c.log.Warn("a cutover has failed", "action", a.Action, "reason", failure)
 		}
 	}
-	return a.inTurn(
+	return a.InTurn(
 		func() error { return c.conclude(ctx, a, paused, failure) },
 		func() error {
 			if !a.Begun && !isHalfway {
@@ -208,56 +209,56 @@ func (c *Cutover) drive(ctx context.Context) error {
 			}
 			return c.settle(ctx, a)
 		},
-		func() error { return a.note(ctx, func(state.View) { a.Running, a.Unsettled, a.Held = false, "", nil }) },
+		func() error { return a.Note(ctx, func(state.View) { a.Running, a.Unsettled, a.Held = false, "", nil }) },
 	)
 }
 
 // settle records its error, so that all members can show it.
-func (c *Cutover) settle(ctx context.Context, a *attempt) error {
-	err := c.steps.settle(ctx, a)
+func (c *Cutover) settle(ctx context.Context, a *ActiveAttempt) error {
+	err := c.steps.Settle(ctx, a)
 	if err == nil {
 		return nil
 	}
-	return errors.Join(err, a.note(ctx, func(state.View) { a.Running, a.Unsettled = true, err.Error() }))
+	return errors.Join(err, a.Note(ctx, func(state.View) { a.Running, a.Unsettled = true, err.Error() }))
 }
 
-func (c *Cutover) advance(ctx context.Context, a *attempt) (time.Duration, error) {
+func (c *Cutover) advance(ctx context.Context, a *ActiveAttempt) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, advanceTimeout)
 	defer cancel()
 	if a.Action == Finish {
-		return c.steps.finish(ctx, a)
+		return c.steps.Finish(ctx, a)
 	}
-	return c.steps.undo(ctx, a)
+	return c.steps.Undo(ctx, a)
 }
 
 // conclude ends the steps by an entry of the log, and then records their outcome. An Attempt that only settle has
 // failed for has both already.
-func (c *Cutover) conclude(ctx context.Context, a *attempt, paused time.Duration, failure error) error {
+func (c *Cutover) conclude(ctx context.Context, a *ActiveAttempt, paused time.Duration, failure error) error {
 	if a.Unsettled != "" {
 		return nil
 	}
-	err := a.note(ctx, func(state.View) {
+	err := a.Note(ctx, func(state.View) {
 		a.Fence, a.Held, a.PausedMS = a.Fence.next(), nil, max(a.PausedMS, paused.Milliseconds())
 	})
 	if err != nil {
 		return err
 	}
-	return a.note(ctx, func(v state.View) {
+	return a.Note(ctx, func(v state.View) {
 		if a.Failure == "" && !c.hasSucceeded(v, &a.Attempt) {
 			a.Failure = cmp.Or(failure, errLeaderChanged).Error()
 		}
 	})
 }
 
-// begin records that the Attempt may change something from now on.
-func (a *attempt) begin(ctx context.Context) error {
-	return a.note(ctx, func(state.View) { a.Begun = true })
+// Begin records that the Attempt may change something from now on.
+func (a *ActiveAttempt) Begin(ctx context.Context) error {
+	return a.Note(ctx, func(state.View) { a.Begun = true })
 }
 
-// note reads the Attempt again, lets change set its fields, and stores them. It fails in a later term.
-func (a *attempt) note(ctx context.Context, change func(state.View)) error {
-	return a.records.update(ctx, func(v state.View, r *Record) error {
-		if termOf(v) != a.term || r.Cutover.Number != a.Number {
+// Note reads the Attempt again, lets change set its fields, and stores them. It fails in a later term.
+func (a *ActiveAttempt) Note(ctx context.Context, change func(state.View)) error {
+	return a.Records.Update(ctx, func(v state.View, r *Record) error {
+		if TermOf(v) != a.Term || r.Cutover.Number != a.Number {
 			return errLeaderChanged
 		}
 		a.Attempt = r.Cutover
@@ -267,28 +268,28 @@ func (a *attempt) note(ctx context.Context, change func(state.View)) error {
 	})
 }
 
-// inTurn makes steps until one fails, or the term ends. Requests to the source have no term, so a former leader must
+// InTurn makes steps until one fails, or the term ends. Requests to the source have no term, so a former leader must
 // stop by itself.
-func (a *attempt) inTurn(steps ...func() error) error {
+func (a *ActiveAttempt) InTurn(steps ...func() error) error {
 	for _, step := range steps {
-		if err := inTurn(a.checkTerm, step); err != nil {
+		if err := InTurn(a.checkTerm, step); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (a *attempt) checkTerm() (err error) {
-	a.records.member.Read(func(v state.View) {
-		if termOf(v) != a.term {
+func (a *ActiveAttempt) checkTerm() (err error) {
+	a.Records.member.Read(func(v state.View) {
+		if TermOf(v) != a.Term {
 			err = errLeaderChanged
 		}
 	})
 	return err
 }
 
-// inTurn makes steps until one fails.
-func inTurn(steps ...func() error) error {
+// InTurn makes steps until one fails.
+func InTurn(steps ...func() error) error {
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return err

@@ -4,28 +4,30 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
-// pendingMax is how many commands are proposed and not applied yet.
-const pendingMax = 1024
+// PendingMax is how many commands are proposed and not applied yet.
+const PendingMax = 1024
 
-// proposer proposes commands in order, and does not wait for each. pendingMax limits how many are pending.
-type proposer struct {
+// Proposer proposes commands in order, and does not wait for each. PendingMax limits how many are pending.
+type Proposer struct {
 	member Member
 	// room limits the pending commands, and failed gets the error of the first one that was not done.
 	room   chan struct{}
 	failed chan error
 }
 
-func newProposer(m Member) *proposer {
-	return &proposer{member: m, room: make(chan struct{}, pendingMax), failed: make(chan error, 1)}
+// NewProposer returns a Proposer with no pending command.
+func NewProposer(m Member) *Proposer {
+	return &Proposer{member: m, room: make(chan struct{}, PendingMax), failed: make(chan error, 1)}
 }
 
-// submit proposes a command. check returns an error if its outcome means that the copy cannot go on.
-func (p *proposer) submit(ctx context.Context, cmd command.Command, check func(state.Code) error) error {
+// Submit proposes a command. check returns an error if its outcome means that the copy cannot go on.
+func (p *Proposer) Submit(ctx context.Context, cmd command.Command, check func(state.Code) error) error {
 	select {
 	case p.room <- struct{}{}:
 	case err := <-p.failed:
@@ -55,23 +57,23 @@ func (p *proposer) submit(ctx context.Context, cmd command.Command, check func(s
 	return err
 }
 
-// settle waits until everything that was proposed is applied.
-func (p *proposer) settle(ctx context.Context) error {
-	for range pendingMax {
+// Settle waits until everything that was proposed is applied.
+func (p *Proposer) Settle(ctx context.Context) error {
+	for range PendingMax {
 		select {
 		case p.room <- struct{}{}:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
-	for range pendingMax {
+	for range PendingMax {
 		<-p.room
 	}
-	return p.problem()
+	return p.Problem()
 }
 
-// problem returns the error of the first command that was not done, or nil.
-func (p *proposer) problem() error {
+// Problem returns the error of the first command that was not done, or nil.
+func (p *Proposer) Problem() error {
 	select {
 	case err := <-p.failed:
 		return err
@@ -80,17 +82,17 @@ func (p *proposer) problem() error {
 	}
 }
 
-// errStale says that a command was made for an earlier term or state.
-var errStale = errors.New("another member of okapi leads now: try again")
+// ErrStale says that a command was made for an earlier term or state.
+var ErrStale = errors.New("another member of okapi leads now: try again")
 
-// propose proposes one command, and waits until it is applied.
-func propose(ctx context.Context, m Member, c command.Command) error {
+// Propose proposes one command, and waits until it is applied.
+func Propose(ctx context.Context, m Member, c command.Command) error {
 	outcome := make(chan error, 1)
 	err := m.Submit(command.Caller{}, c, func(r state.Result, err error) {
 		if err == nil && r.Code == state.Stale {
-			err = errStale
+			err = ErrStale
 		}
-		outcome <- cmp.Or(err, expectOK(r.Code))
+		outcome <- cmp.Or(err, ExpectOK(r.Code))
 	})
 	if err != nil {
 		return err
@@ -101,4 +103,29 @@ func propose(ctx context.Context, m Member, c command.Command) error {
 	case <-ctx.Done():
 		return command.TimedOut
 	}
+}
+
+// ChunkBytes and ChunkChanges limit the changes of one command.
+const (
+	ChunkBytes   = 256 << 10
+	ChunkChanges = 256
+)
+
+// These errors say why a cluster can never copy an etcd.
+var (
+	ErrKeysInTree   = errors.New("the etcd has keys below the prefix of okapi's znodes: start okapi with a new data directory and another --tree-prefix")
+	ErrOwnRevisions = errors.New("the revision of this cluster is already above that of the etcd: start okapi with a new data directory")
+)
+
+// ExpectOK returns an error if a command was refused. Only then does the copy lack something.
+func ExpectOK(code state.Code) error {
+	switch code {
+	case state.OK:
+		return nil
+	case state.TreeConflict:
+		return ErrKeysInTree
+	case state.FutureRevision:
+		return ErrOwnRevisions
+	}
+	return fmt.Errorf("a change of the copy was refused: %v", code)
 }

@@ -21,12 +21,12 @@ func TestRacePassesSilentServer(t *testing.T) {
 					return 1, nil
 				}
 				if server == "a" {
-					wait.Sleep(ctx, silenceMax)
+					wait.Sleep(ctx, time.Minute)
 				}
 				return 0, syscall.ECONNREFUSED
 			}
-			_, server, errs := race[int]{servers: []string{"a", "b", "c"}, connect: connect}.run(t.Context())
-			if took := time.Since(began); server != want || took > min(elected+3*headStart, silenceMax) || (errors.Join(errs...) == nil) != (want != "") {
+			_, server, errs := Race[int]{Servers: []string{"a", "b", "c"}, Connect: connect}.Run(t.Context())
+			if took := time.Since(began); server != want || took > min(elected+3*headStart, time.Minute) || (errors.Join(errs...) == nil) != (want != "") {
 				t.Errorf("elected after %v: found %q after %v: %v", elected, server, took, errs)
 			}
 		})

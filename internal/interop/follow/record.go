@@ -71,7 +71,7 @@ type Records struct {
 	member Member
 	source command.Source
 	self   uint64
-	own    Flags
+	Own    Flags
 
 	mu sync.Mutex
 	// text is the last note that was read, and record the same decoded.
@@ -82,7 +82,7 @@ type Records struct {
 
 // NewRecords returns the Records of the member self, which has these flags.
 func NewRecords(m Member, source command.Source, self uint64, own Flags) *Records {
-	return &Records{member: m, source: source, self: self, own: own}
+	return &Records{member: m, source: source, self: self, Own: own}
 }
 
 // Awaited returns which sources a state has not begun to copy, although a member has them in its flags.
@@ -100,12 +100,12 @@ func AwaitedInBackup(v state.View) state.Awaited {
 
 // Load returns the Record. Its slices and maps are shared: read only.
 func (s *Records) Load() (r Record) {
-	s.member.Read(func(v state.View) { r, _ = s.in(v) })
+	s.member.Read(func(v state.View) { r, _ = s.In(v) })
 	return r
 }
 
-// in returns the Record of a view, and its version.
-func (s *Records) in(v state.View) (Record, uint64) {
+// In returns the Record of a view, and its version.
+func (s *Records) In(v state.View) (Record, uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	note := v.NoteOf(s.source)
@@ -128,8 +128,8 @@ func (s *Records) Flags() (all Flags) {
 }
 
 func (s *Records) flagsIn(v state.View) Flags {
-	all := s.own
-	r, _ := s.in(v)
+	all := s.Own
+	r, _ := s.In(v)
 	for _, m := range v.Members().Members {
 		if len(all.Servers) == 0 && m.ID != s.self {
 			all.Servers = r.Flags[m.ID].Servers
@@ -144,7 +144,7 @@ func (s *Records) flagsIn(v state.View) Flags {
 // Resume clears Record.Rejected, so that the leader compares the source with the copy again. It also drops the flags of
 // removed members: a read-only trial does not end by itself.
 func (s *Records) Resume(ctx context.Context) error {
-	return s.update(ctx, func(v state.View, r *Record) error {
+	return s.Update(ctx, func(v state.View, r *Record) error {
 		if r.Rejected != "" && s.source == command.SourceZooKeeper {
 			r.LedEpochs, r.Sent, r.Checked = nil, nil, state.LastOfEpoch(v.Zxid())
 		}
@@ -154,24 +154,24 @@ func (s *Records) Resume(ctx context.Context) error {
 	})
 }
 
-// publish records the flags of this member, and what it has kept in memory below the feature level.
-func (s *Records) publish(ctx context.Context) error {
+// Publish records the flags of this member, and what it has kept in memory below the feature level.
+func (s *Records) Publish(ctx context.Context) error {
 	var known Flags
 	var kept Record
 	moves := false
 	s.member.Read(func(v state.View) {
-		r, _ := s.in(v)
+		r, _ := s.In(v)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		known = r.Flags[s.self]
 		moves = s.local.Text != "" && v.Level() >= command.LevelSourceNotes && json.Unmarshal([]byte(s.local.Text), &kept) == nil
 	})
-	if !moves && known.ReadOnly == s.own.ReadOnly && slices.Equal(known.Servers, s.own.Servers) {
+	if !moves && known.ReadOnly == s.Own.ReadOnly && slices.Equal(known.Servers, s.Own.Servers) {
 		return nil
 	}
-	err := s.set(ctx, func(r *Record) {
+	err := s.Set(ctx, func(r *Record) {
 		r.Flags = maps.Collect(maps.All(r.Flags))
-		r.Flags[s.self] = s.own
+		r.Flags[s.self] = s.Own
 		r.Rejected, r.Ensemble = cmp.Or(r.Rejected, kept.Rejected), cmp.Or(r.Ensemble, kept.Ensemble)
 		if kept.Cutover.Running && r.Cutover.Number == 0 {
 			r.Cutover = kept.Cutover
@@ -185,19 +185,19 @@ func (s *Records) publish(ctx context.Context) error {
 	return err
 }
 
-// servers returns where the source is: as this member's flag says, as it was when it was copied, or as the flag of
+// Servers returns where the source is: as this member's flag says, as it was when it was copied, or as the flag of
 // another member says.
-func (s *Records) servers(copied []string) []string {
-	if len(s.own.Servers) == 0 && len(copied) > 0 {
+func (s *Records) Servers(copied []string) []string {
+	if len(s.Own.Servers) == 0 && len(copied) > 0 {
 		return copied
 	}
 	return s.Flags().Servers
 }
 
-// reject stores a verdict. It tries until that has succeeded, because the source may hide the evidence later.
-func (s *Records) reject(ctx context.Context, verdict error) {
-	for ctx.Err() == nil && s.set(ctx, func(r *Record) { r.Rejected = verdict.Error() }) != nil {
-		wait.Sleep(ctx, retryInterval)
+// Reject stores a verdict. It tries until that has succeeded, because the source may hide the evidence later.
+func (s *Records) Reject(ctx context.Context, verdict error) {
+	for ctx.Err() == nil && s.Set(ctx, func(r *Record) { r.Rejected = verdict.Error() }) != nil {
+		wait.Sleep(ctx, RetryInterval)
 	}
 }
 
@@ -209,26 +209,27 @@ func (s *Records) Rejection() error {
 	return nil
 }
 
-func (s *Records) set(ctx context.Context, change func(*Record)) error {
-	return s.update(ctx, func(_ state.View, r *Record) error { change(r); return nil })
+// Set is Update for a change that needs no view and cannot fail.
+func (s *Records) Set(ctx context.Context, change func(*Record)) error {
+	return s.Update(ctx, func(_ state.View, r *Record) error { change(r); return nil })
 }
 
-// update changes the Record. It calls change again if another change was faster. change must not write to shared slices
+// Update changes the Record. It calls change again if another change was faster. change must not write to shared slices
 // and maps.
-func (s *Records) update(ctx context.Context, change func(state.View, *Record) error) (err error) {
+func (s *Records) Update(ctx context.Context, change func(state.View, *Record) error) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
 	defer cancel()
-	for err = errStale; errors.Is(err, errStale) && ctx.Err() == nil; {
+	for err = ErrStale; errors.Is(err, ErrStale) && ctx.Err() == nil; {
 		c, store := &command.NoteSource{Source: s.source}, s.storeLocally
 		var before, after Record
 		s.member.Read(func(v state.View) {
-			before, c.Version = s.in(v)
-			after, c.Term = before, termOf(v)
+			before, c.Version = s.In(v)
+			after, c.Term = before, TermOf(v)
 			if err = change(v, &after); v.Level() >= command.LevelSourceNotes {
-				store = func(c *command.NoteSource) error { return propose(ctx, s.member, c) }
+				store = func(c *command.NoteSource) error { return Propose(ctx, s.member, c) }
 			}
 		})
-		if c.Text, c.HasUsers = after.encode(), after.UsersRevision > usersRevisionFirst; err == nil && c.Text != before.encode() {
+		if c.Text, c.HasUsers = after.encode(), after.UsersRevision > UsersRevisionFirst; err == nil && c.Text != before.encode() {
 			err = store(c)
 		}
 	}
@@ -239,7 +240,7 @@ func (s *Records) storeLocally(c *command.NoteSource) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if c.Version != s.local.Version {
-		return errStale
+		return ErrStale
 	}
 	s.local = state.SourceNote{Version: c.Version + 1, Text: c.Text}
 	return nil
@@ -249,3 +250,32 @@ func (r *Record) encode() string {
 	text, _ := json.Marshal(r) // All fields have a form in JSON.
 	return string(text)
 }
+
+// AdviceRejected ends each verdict in Record.Rejected.
+const AdviceRejected = "okapi may have the only copy of later writes, so keep its data directory. When the right data are back, run okapi follow resume. " +
+	"To follow it as it is now, start another okapi with a new data directory"
+
+// AdviceDiverged ends a verdict about a replaced source.
+const AdviceDiverged = "Only it has these writes: copy what you need to okapi. Then stop it, and run okapi follow resume, which gives up the rest"
+
+// Sent says which zxids a server can have if it has followed only okapi.
+type Sent struct {
+	// Connection counts its connections.
+	Connection int64 `json:"connection"`
+	// Had is its last zxid before the last one, and UpTo is the highest that it can have got there.
+	Had  int64 `json:"had"`
+	UpTo int64 `json:"up_to"`
+}
+
+// Covers reports whether the server can have got a zxid from okapi.
+func (s Sent) Covers(zxid int64) bool {
+	return zxid>>32 == s.Had>>32 && zxid <= s.Had || zxid>>32 == s.UpTo>>32 && zxid <= s.UpTo
+}
+
+// Census has the sessions that the members have named for a rehearsal, in order.
+type Census struct {
+	Sessions []int64 `json:"sessions,omitempty"`
+}
+
+// UsersRevisionFirst is the revision of an etcd that never had users.
+const UsersRevisionFirst = 1

@@ -11,15 +11,14 @@ import (
 	"sync"
 
 	"github.com/okapi-kv/okapi/internal/support/wait"
-	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
 
-// spool has what a followed server has sent and okapi has not applied yet. It is a file, which has no name, so
+// Spool has what a followed server has sent and okapi has not applied yet. It is a file, which has no name, so
 // nothing is left of it when the process ends.
 //
 // The leader keeps in memory what an observer does not read. So one goroutine reads at once and adds events, and
 // another one takes them out.
-type spool struct {
+type Spool struct {
 	file *os.File
 	most int64 // bytes
 	// added gets a value when there is something new.
@@ -30,20 +29,32 @@ type spool struct {
 	ended         error // why nothing more comes
 }
 
+// SpoolEvent is one message of the source.
+type SpoolEvent struct {
+	// Type is up to the follower.
+	Type int32
+	// Position is a zxid or a revision.
+	Position int64
+	Data     []byte
+}
+
+// SpoolBytes limits the disk space for what is not applied yet.
+const SpoolBytes = 4 << 30
+
 // errSpoolFull says that okapi applies transactions more slowly than they come.
 var errSpoolFull = errors.New("okapi is too far behind, and its disk has no room for more transactions")
 
-// newSpool makes a spool in a folder, with a limit in bytes.
-func newSpool(folder string, most int64) (*spool, error) {
-	file, err := unnamedFile(folder)
+// NewSpool makes a spool in a folder, with a limit in bytes.
+func NewSpool(folder string, most int64) (*Spool, error) {
+	file, err := UnnamedFile(folder)
 	if err != nil {
 		return nil, err
 	}
-	return &spool{file: file, most: most, added: make(chan struct{}, 1)}, nil
+	return &Spool{file: file, most: most, added: make(chan struct{}, 1)}, nil
 }
 
-// unnamedFile makes a file that is deleted when it is closed.
-func unnamedFile(folder string) (*os.File, error) {
+// UnnamedFile makes a file that is deleted when it is closed.
+func UnnamedFile(folder string) (*os.File, error) {
 	file, err := os.CreateTemp(folder, "okapi-follow-")
 	if err == nil {
 		err = os.Remove(file.Name())
@@ -54,13 +65,13 @@ func unnamedFile(folder string) (*os.File, error) {
 	return file, nil
 }
 
-// eventHead is the size of an event without its data: type, zxid, and the length of the data.
+// eventHead is the size of an event without its data: type, position, and the length of the data.
 const eventHead = 4 + 8 + 4
 
-// add adds an event.
-func (s *spool) add(e quorum.Event) error {
+// Add adds an event.
+func (s *Spool) Add(e SpoolEvent) error {
 	b := binary.BigEndian.AppendUint32(make([]byte, 0, eventHead+len(e.Data)), uint32(e.Type))
-	b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(b, uint64(e.Zxid)), uint32(len(e.Data)))
+	b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(b, uint64(e.Position)), uint32(len(e.Data)))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.read == s.written {
@@ -78,16 +89,19 @@ func (s *spool) add(e quorum.Event) error {
 	return nil
 }
 
-// end says that nothing more comes, and why.
-func (s *spool) end(why error) {
+// Close deletes the file.
+func (s *Spool) Close() error { return s.file.Close() }
+
+// End says that nothing more comes, and why.
+func (s *Spool) End(why error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ended = cmp.Or(s.ended, why)
 	wait.Signal(s.added)
 }
 
-// each calls fn with each event, until it returns an error or nothing more comes. It returns the reason.
-func (s *spool) each(ctx context.Context, fn func(ctx context.Context, e *quorum.Event) error) error {
+// Each calls fn with each event, until it returns an error or nothing more comes. It returns the reason.
+func (s *Spool) Each(ctx context.Context, fn func(ctx context.Context, e *SpoolEvent) error) error {
 	for {
 		e, err := s.next(ctx)
 		if err == nil {
@@ -100,7 +114,7 @@ func (s *spool) each(ctx context.Context, fn func(ctx context.Context, e *quorum
 }
 
 // next waits for the next event. After the last one it returns the reason for the end.
-func (s *spool) next(ctx context.Context) (quorum.Event, error) {
+func (s *Spool) next(ctx context.Context) (SpoolEvent, error) {
 	for {
 		if e, ready, err := s.take(); ready || err != nil {
 			return e, err
@@ -108,12 +122,12 @@ func (s *spool) next(ctx context.Context) (quorum.Event, error) {
 		select {
 		case <-s.added:
 		case <-ctx.Done():
-			return quorum.Event{}, ctx.Err()
+			return SpoolEvent{}, ctx.Err()
 		}
 	}
 }
 
-func (s *spool) take() (e quorum.Event, ready bool, err error) {
+func (s *Spool) take() (e SpoolEvent, ready bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.read == s.written {
@@ -123,7 +137,7 @@ func (s *spool) take() (e quorum.Event, ready bool, err error) {
 	if _, err := s.file.ReadAt(head[:], s.read); err != nil {
 		return e, false, fmt.Errorf("read what the followed server has sent: %w", err)
 	}
-	e.Type, e.Zxid = quorum.PacketType(binary.BigEndian.Uint32(head[:])), int64(binary.BigEndian.Uint64(head[4:]))
+	e.Type, e.Position = int32(binary.BigEndian.Uint32(head[:])), int64(binary.BigEndian.Uint64(head[4:]))
 	e.Data = make([]byte, binary.BigEndian.Uint32(head[12:]))
 	if _, err := io.ReadFull(io.NewSectionReader(s.file, s.read+eventHead, int64(len(e.Data))), e.Data); err != nil {
 		return e, false, fmt.Errorf("read what the followed server has sent: %w", err)

@@ -1,0 +1,50 @@
+package etcdfollow
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+)
+
+// etcdAnswer is a new connection, and the revision there.
+type etcdAnswer struct {
+	source   *etcdSource
+	revision int64
+}
+
+// connectEtcd connects to the first server that answers and has a leader, and returns the revision there.
+func connectEtcd(ctx context.Context, s *Servers) (*etcdSource, int64, error) {
+	first, server, errs := follow.Race[etcdAnswer]{Servers: s.URLs, Connect: s.connect, Discard: func(a etcdAnswer) { a.source.close() }}.Run(ctx)
+	if server != "" {
+		return first.source, first.revision, nil
+	}
+	var problems []string
+	for i, err := range errs {
+		if i > 0 && err.Error() == errs[0].Error() {
+			problems[0] = s.URLs[i] + ", " + problems[0]
+		} else {
+			problems = append(problems, s.URLs[i]+": "+err.Error())
+		}
+	}
+	return nil, 0, errors.New(strings.Join(problems, "; "))
+}
+
+func (s *Servers) connect(ctx context.Context, server string) (a etcdAnswer, err error) {
+	if a.source, err = dialEtcd(server, s); err != nil {
+		return a, err
+	}
+	if s.User != "" {
+		err = a.source.Login(ctx, s.User, s.Password)
+	}
+	if err == nil || rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrGRPCAuthNotEnabled) {
+		a.revision, err = a.source.revision(ctx)
+	}
+	if err != nil {
+		a.source.close()
+	}
+	return a, shorten(err)
+}

@@ -1,0 +1,298 @@
+// Package etcdfollow follows an etcd: see package follow.
+//
+// A Follower works on the member that leads. It watches all keys, and proposes their changes as command.ReplayKeys. A
+// Forwarder works on each member.
+package etcdfollow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/support/wait"
+)
+
+// Options say which etcd to follow.
+type Options struct {
+	Source Servers
+	// Folder is for a snapshot of the etcd, and for what it has sent and is not applied yet.
+	Folder  string
+	Free    follow.FreeBytes
+	Member  follow.Member
+	Records *follow.Records
+	Log     *slog.Logger
+}
+
+// servers returns where the etcd is.
+func (o *Options) servers(now *state.FollowedEtcd) Servers {
+	servers := o.Source
+	servers.URLs = o.Records.Servers(now.Servers)
+	return servers
+}
+
+// followed returns what the cluster follows.
+func (o *Options) followed() *state.FollowedEtcd {
+	var now state.FollowedEtcd
+	o.Member.Read(func(v state.View) { now = v.FollowedEtcd() })
+	return &now
+}
+
+// Follower keeps the plain keys of a cluster equal to those of a running etcd, while its member leads. It watches
+// all keys of the etcd, and proposes each revision as a command.ReplayKeys. The revision of the copy is in the state: a
+// new leader continues there.
+type Follower struct {
+	// Cutover takes over from the etcd, and gives the keys back.
+	Cutover *follow.Cutover
+
+	o Options
+	// copyAgain says that the etcd does not have all changes since the revision of the copy any more.
+	copyAgain bool
+	// snapshots is for copies of the keys, and usersSnapshots for those of the users.
+	snapshots, usersSnapshots follow.SnapshotPause
+	// checkedAt is when checkReplaced last looked.
+	checkedAt time.Time
+	// renewer renews the leases of a replaced etcd.
+	renewer leaseRenewer
+	// renewedAtCutover passes the leases from finish to renewer. To ask for all again can outlast the short ones.
+	renewedAtCutover atomic.Pointer[map[int64]renewedLease]
+
+	// updatingUsers has a value while updateUsers runs.
+	updatingUsers chan struct{}
+
+	mu     sync.Mutex
+	status Status
+	// disconnect ends the present connection.
+	disconnect context.CancelFunc
+}
+
+// Status says how far a Follower is.
+type Status struct {
+	// Server is the server that sends the changes; empty while there is no connection.
+	Server string
+	// Sent was the newest revision of the etcd at the time At.
+	Sent int64
+	At   time.Time
+	// Problem is why there is no connection, or why the etcd takes no writes.
+	Problem string
+	// ReplacedRuns says that the cluster has replaced the etcd, and that clients write there again.
+	ReplacedRuns bool
+}
+
+// New returns a Follower.
+func New(o Options) *Follower {
+	f := &Follower{o: o, disconnect: func() {}, updatingUsers: make(chan struct{}, 1)}
+	f.Cutover = follow.NewCutover(o.Records, follow.Steps{Finish: f.finish, Undo: f.undo, Settle: f.settle, Phase: f.phase}, o.Log)
+	return f
+}
+
+// Status returns how far the Follower is.
+func (f *Follower) Status() Status {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.status
+}
+
+func (f *Follower) setStatus(change func(*Status)) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	change(&f.status)
+}
+
+var (
+	errOtherEtcd     = errors.New("this is not the etcd that okapi has copied: it was restored from a backup, or it is another one. " + follow.AdviceRejected)
+	errEtcdCompacted = errors.New("the etcd has compacted changes that okapi does not have yet: okapi copies the keys again")
+	errTakenOver     = errors.New("the cluster has taken over")
+	errKeysDiffer    = errors.New("some keys here are not those of the etcd")
+	errEtcdOpen      = errors.New("the alarm that stops its writes is gone, and okapi does not get what clients write there: stop the etcd")
+	errEtcdRunsAgain = errors.New("clients write to the etcd that this cluster has replaced: give them the addresses of okapi")
+)
+
+// Run follows until ctx ends.
+func (f *Follower) Run(ctx context.Context) error {
+	defer f.renewer.disconnect()
+	var cutover sync.WaitGroup
+	defer cutover.Wait()
+	cutover.Go(func() { f.Cutover.Run(ctx) })
+	for ctx.Err() == nil {
+		err := follow.InTurn(func() error { return f.o.Records.Publish(ctx) }, func() error { return f.runConnection(ctx) })
+		if errors.Is(err, errOtherEtcd) {
+			f.o.Records.Reject(ctx, err)
+		}
+		if err != nil && ctx.Err() == nil {
+			f.distrustUsers(ctx)
+			f.report(err)
+		}
+		pause := follow.RetryInterval + f.snapshots.Left()
+		if errors.Is(err, follow.ErrKeysInTree) || errors.Is(err, follow.ErrOwnRevisions) {
+			pause = follow.HopelessInterval
+		}
+		wait.Sleep(ctx, pause)
+	}
+	return nil
+}
+
+// report logs a problem once.
+func (f *Follower) report(err error) {
+	f.setStatus(func(s *Status) {
+		switch {
+		case s.Problem == err.Error():
+		case errors.Is(err, errEtcdRunsAgain):
+			f.o.Log.Error("two versions of the data may come about", "reason", err)
+		default:
+			f.o.Log.Warn("okapi does not get the changes of the etcd that it follows: it tries again", "reason", err)
+		}
+		*s = Status{Problem: err.Error(), ReplacedRuns: errors.Is(err, errEtcdRunsAgain), Sent: s.Sent, At: s.At}
+	})
+}
+
+// runConnection makes one connection if this member leads, and follows until it ends.
+func (f *Follower) runConnection(ctx context.Context) error {
+	var now state.FollowedEtcd
+	var term uint64
+	var able bool
+	leases := map[int64]int64{}
+	f.o.Member.Read(func(v state.View) {
+		now, term, able = v.FollowedEtcd(), follow.TermOf(v), v.MayFollowEtcd()
+		for _, id := range v.GrantedLeases() {
+			leases[id] = now.Revision
+		}
+	})
+	servers := f.o.servers(&now)
+	if !f.o.Member.Leads() || len(servers.URLs) == 0 {
+		f.setStatus(func(s *Status) { *s = Status{} })
+		return nil
+	}
+	if !able || now.IsGivingBack() {
+		return f.maintainReplaced(ctx, &now)
+	}
+	if err := f.o.Records.Rejection(); err != nil {
+		return err
+	}
+	f.renewer.disconnect()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	f.mu.Lock()
+	f.disconnect = stop
+	f.mu.Unlock()
+	source, revision, err := connectEtcd(ctx, &servers)
+	if err != nil {
+		return err
+	}
+	defer source.close()
+	if err := f.checkPast(ctx, source, revision, &now); err != nil {
+		return err
+	}
+	waiting, err := follow.NewSpool(f.o.Folder, follow.SpoolBytes)
+	if err != nil {
+		return err
+	}
+	defer waiting.Close()
+	f.setStatus(func(s *Status) { *s = Status{Server: source.server, Sent: revision} })
+	w := &writer{f: f, servers: servers.URLs, source: source, proposer: follow.NewProposer(f.o.Member), waiting: waiting, term: term, position: now.Revision, leases: leases}
+	from := now.Revision // Not the next one: an etcd that was compacted there may leave out its deletions.
+	if now.Phase != command.Following || f.copyAgain {
+		// The watch begins before the snapshot. So nothing is missing between them, even if the etcd compacts
+		// meanwhile.
+		from, w.needsCopy, w.watchedAfter = revision, true, revision
+	}
+	f.o.Log.Info("okapi follows an etcd", "server", source.server, "revision", revision, "copies", w.needsCopy)
+	var reading sync.WaitGroup
+	reading.Go(func() { waiting.End(readWatch(ctx, source, from, waiting)) })
+	reading.Go(func() { waiting.End(pollEtcd(ctx, source, waiting)) })
+	reading.Go(func() { f.runChecks(ctx, source) })
+	defer reading.Wait()
+	defer stop()
+	err = w.run(ctx)
+	if ctx.Err() != nil || errors.Is(err, errTakenOver) {
+		f.setStatus(func(s *Status) { *s = Status{} })
+		return nil
+	}
+	if unsettled := w.proposer.Settle(ctx); unsettled != nil && !errors.Is(unsettled, context.Canceled) {
+		err = unsettled
+	}
+	f.copyAgain = f.copyAgain || errors.Is(err, errEtcdCompacted)
+	return err
+}
+
+// checksInterval is the time between two looks at the alarms, users and roles. A watch does not tell of them.
+const checksInterval = 2 * time.Second
+
+// runChecks follows the alarms, users and roles of the etcd until ctx ends. The etcd logs each question about
+// them, so an idle one is not asked again.
+func (f *Follower) runChecks(ctx context.Context, source *etcdSource) {
+	var checked uint64 // the Raft index up to which the users are known
+	for logged := ""; ctx.Err() == nil; wait.Sleep(ctx, checksInterval) {
+		before, err := source.status(ctx)
+		if err != nil || len(before.Errors) > 0 || f.Status().Problem != "" {
+			err = f.checkFence(ctx, source)
+		}
+		if index := before.GetRaftIndex(); index == 0 || index != checked || f.o.Records.Load().UsersDiffer {
+			err = errors.Join(err, f.checkUsers(ctx, source), f.noteIndex(ctx, index))
+			if after, _ := source.status(ctx); err == nil && after.GetRaftIndex() <= index+1 {
+				checked = after.GetRaftIndex()
+			}
+		}
+		if err != nil && ctx.Err() == nil && err.Error() != logged {
+			logged = err.Error()
+			f.o.Log.Warn("okapi cannot read the alarms, users or roles of the etcd: it tries again", "reason", err)
+		}
+	}
+}
+
+// checkReplaced returns an error if clients write, or can write, to an etcd that this cluster has replaced.
+func (f *Follower) checkReplaced(ctx context.Context) error {
+	before := f.o.Records.Load().Cutover
+	if time.Since(f.checkedAt) < follow.ReplacedInterval || before.Running {
+		return nil
+	}
+	f.checkedAt = time.Now()
+	if source, revision, err := f.connect(ctx); err == nil {
+		defer source.close()
+		alarms, err := source.alarm(ctx, pb.AlarmRequest_GET, 0)
+		switch now := f.o.followed(); {
+		case now.Phase != command.NotFollowing || f.o.Records.Load().Cutover.Number != before.Number:
+		case revision > now.Revision:
+			f.o.Records.Reject(ctx, fmt.Errorf("clients have written to the etcd since revision %d. %s", now.Revision, follow.AdviceDiverged))
+			return fmt.Errorf("%s: %w", source.server, errEtcdRunsAgain)
+		case err == nil && len(alarms) == 0:
+			return errEtcdOpen
+		case source.isUnguarded(ctx):
+			return errUnguarded
+		}
+	}
+	f.setStatus(func(s *Status) { *s = Status{} })
+	return nil
+}
+
+// requireSpace returns an error unless a snapshot of the etcd fits on the disk. The first copy needs room for the keys
+// too. It deletes the file of that name first, which a crash may have left.
+func (f *Follower) requireSpace(ctx context.Context, source *etcdSource, name string) error {
+	_ = os.Remove(name) // Usually there is none.
+	status, err := source.status(ctx)
+	bytes := status.GetDbSize()
+	if !f.o.followed().IsCopy() {
+		bytes += status.GetDbSizeInUse()
+	}
+	return cmp.Or(err, f.o.Free.Require(bytes))
+}
+
+// snapshotName returns the file for a snapshot of the etcd. A crash can leave it there until the next one.
+func (f *Follower) snapshotName() string { return filepath.Join(f.o.Folder, "followed-etcd.db") }
+
+func (f *Follower) removeSnapshot() {
+	if err := os.Remove(f.snapshotName()); err != nil && !errors.Is(err, os.ErrNotExist) {
+		f.o.Log.Warn("the copied snapshot of the etcd could not be deleted", "reason", err)
+	}
+}

@@ -1,0 +1,359 @@
+package etcdfollow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/etcdclient"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/support/wait"
+)
+
+// Forwarder sends what clients write here to the etcd that the cluster follows, and their reads wait for what the
+// etcd has. So clients can move to this cluster before it takes over.
+type Forwarder struct {
+	o Options
+
+	mu sync.Mutex
+	// source is the present connection; nil if there is none.
+	source *etcdSource
+	// revision is that of the copy here. moved is closed when it changes.
+	revision int64
+	moved    chan struct{}
+}
+
+// NewForwarder returns a Forwarder.
+func NewForwarder(o Options) *Forwarder {
+	return &Forwarder{o: o, moved: make(chan struct{})}
+}
+
+// Run notes the revision of the copy, until ctx ends.
+func (f *Forwarder) Run(ctx context.Context) error {
+	changed := make(chan struct{}, 1)
+	defer f.o.Member.Follow(func() { wait.Signal(changed) })()
+	for {
+		f.note()
+		select {
+		case <-ctx.Done():
+			f.disconnect()
+			return nil
+		case <-changed:
+		}
+	}
+}
+
+// note wakes the requests that wait for a revision.
+func (f *Forwarder) note() {
+	var now int64
+	f.o.Member.Read(func(v state.View) { now = v.Revision() })
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if now != f.revision {
+		f.revision = now
+		close(f.moved)
+		f.moved = make(chan struct{})
+	}
+}
+
+// waitFor waits until the copy here has a revision.
+func (f *Forwarder) waitFor(ctx context.Context, revision int64) error {
+	for {
+		f.mu.Lock()
+		now, moved := f.revision, f.moved
+		f.mu.Unlock()
+		if now >= revision {
+			return nil
+		}
+		select {
+		case <-moved:
+		case <-ctx.Done():
+			return command.TimedOut
+		}
+	}
+}
+
+// connect returns a connection to the etcd. While clients need no login here, it has none either. So the etcd refuses
+// them from the moment of its auth enable.
+func (f *Forwarder) connect(ctx context.Context) (*etcdSource, error) {
+	if err := f.awaitAccepted(ctx); err != nil {
+		return nil, err
+	}
+	user := ""
+	if usersOf(f.o.Member).Enabled {
+		user = f.o.Source.User
+	}
+	f.mu.Lock()
+	source := f.source
+	f.mu.Unlock()
+	if source != nil && source.servers.User == user {
+		return source, nil
+	}
+	if source != nil {
+		f.failed(context.WithoutCancel(ctx), source)
+	}
+	now := f.o.followed()
+	servers := f.o.servers(now)
+	servers.User = user
+	source, revision, err := connectEtcd(ctx, &servers)
+	if err == nil && (source.cluster != now.Cluster || revision < now.Revision) {
+		source.close()
+		err = errOtherEtcd
+	}
+	if err != nil {
+		return nil, command.NoLeader
+	}
+	return f.connected(source), nil
+}
+
+// awaitUsers waits while the users here may not be those of the etcd. Renewals do not wait: locks would be lost.
+func (f *Forwarder) awaitUsers(ctx context.Context) error {
+	for r := f.o.Records.Load(); r.UsersDiffer && r.Rejected == "" && f.o.followed().IsCopy(); r = f.o.Records.Load() {
+		if !wait.Sleep(ctx, follow.CutoverPoll) {
+			return command.NoLeader
+		}
+	}
+	return nil
+}
+
+// awaitAccepted waits while the keys of a restored etcd are compared. It returns an error if the etcd is rejected.
+func (f *Forwarder) awaitAccepted(ctx context.Context) error {
+	for r := f.o.Records.Load(); r.Restored || r.Rejected != ""; r = f.o.Records.Load() {
+		if r.Rejected != "" || !wait.Sleep(ctx, follow.CutoverPoll) {
+			return command.NoLeader
+		}
+	}
+	return nil
+}
+
+// connected notes a new connection, and returns the one to use: another request may have made one meanwhile.
+func (f *Forwarder) connected(source *etcdSource) *etcdSource {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.source != nil {
+		source.close()
+		return f.source
+	}
+	f.source = source
+	return source
+}
+
+// disconnect ends the connection.
+func (f *Forwarder) disconnect() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.source != nil {
+		f.source.close()
+	}
+	f.source = nil
+}
+
+// failed notes that a request had no answer. The next one makes another connection. Other clients still wait for
+// answers on this one, so it closes when their time is over too.
+func (f *Forwarder) failed(ctx context.Context, source *etcdSource) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.source == source && !errors.Is(ctx.Err(), context.Canceled) { // Otherwise the client has given up.
+		f.source = nil
+		time.AfterFunc(etcdclient.RequestTimeout, source.close)
+	}
+}
+
+// Propose sends a command, and returns when its outcome is known and shown here.
+func (f *Forwarder) Propose(ctx context.Context, caller command.Caller, c command.Command) (state.Result, error) {
+	return f.forward(ctx, &caller, c, c)
+}
+
+// forward sends c, which stands for the request of a client. The etcd sees only okapi's user, and permissions can
+// change while a request waits. So they are checked last.
+func (f *Forwarder) forward(ctx context.Context, caller *command.Caller, request, c command.Command) (r state.Result, err error) {
+	var source *etcdSource
+	copied := f.o.followed().Revision
+	for pause := follow.CutoverPoll; ; {
+		if source, err = f.connectWithUsers(ctx); err != nil {
+			return r, err
+		}
+		f.o.Member.Read(func(v state.View) { r = state.Result{Code: v.Authorize(caller, request)} })
+		if r.Code != state.OK {
+			return r, nil
+		}
+		if r, err = source.do(ctx, c); !errors.Is(err, errWritesStopped) {
+			break
+		}
+		if !f.o.Records.Load().Cutover.Running { // Another cluster may have stopped the etcd, which logs each try.
+			pause = min(2*pause, follow.RetryInterval)
+		}
+		if !wait.Sleep(ctx, pause) {
+			return r, command.NotDone
+		}
+	}
+	if err == nil && r.Code == state.OK && r.Revision < copied {
+		err = fmt.Errorf("%w: %w", command.Unknown, errOtherEtcd)
+	}
+	if err != nil {
+		if !errors.Is(err, command.TooLarge) { // That is an answer.
+			f.failed(ctx, source)
+		}
+		return r, err
+	}
+	if r.Code == state.OK {
+		err = f.waitFor(ctx, r.Revision)
+	}
+	if err == nil && r.Code == state.OK {
+		if granted, is := r.Body.(*state.LeaseResult); is {
+			c = &command.LeaseGrant{ID: granted.ID, TTL: granted.TTL} // The etcd may have raised the TTL.
+		}
+		f.noteLease(c)
+	}
+	return r, err
+}
+
+// noteLease grants or ends a lease here as the etcd has. Otherwise this would only happen after a while.
+func (f *Forwarder) noteLease(c command.Command) {
+	switch c.(type) {
+	case *command.LeaseGrant, *command.LeaseRevoke:
+		done := make(chan struct{})
+		if f.o.Member.Submit(command.Caller{}, c, func(state.Result, error) { close(done) }) == nil {
+			<-done
+		}
+	}
+}
+
+// connectWithUsers is connectToWrite, and returns at a moment when the users here are those of the etcd.
+func (f *Forwarder) connectWithUsers(ctx context.Context) (*etcdSource, error) {
+	for {
+		if err := f.awaitUsers(ctx); err != nil {
+			return nil, err
+		}
+		if source, err := f.connectToWrite(ctx); err != nil || !f.o.Records.Load().UsersDiffer {
+			return source, err
+		}
+	}
+}
+
+// connectToWrite waits while the cluster gives the keys back, and returns a connection to the etcd. The error is
+// command.NotDone if the cluster does not follow the etcd any more.
+func (f *Forwarder) connectToWrite(ctx context.Context) (*etcdSource, error) {
+	for {
+		switch now := f.o.followed(); {
+		case now.IsCopy() && f.o.Records.Flags().ReadOnly:
+			return nil, follow.ErrTrial
+		case now.IsCopy() && !now.IsGivingBack():
+			return f.connect(ctx)
+		case !now.IsCopy() || !wait.Sleep(ctx, follow.CutoverPoll):
+			return nil, command.NotDone
+		}
+	}
+}
+
+// Sync returns when this member shows everything that the etcd had before the call.
+func (f *Forwarder) Sync(ctx context.Context) error {
+	if err := f.awaitUsers(ctx); err != nil {
+		return err
+	}
+	source, err := f.connect(ctx)
+	if err != nil {
+		return err
+	}
+	var copied int64
+	f.o.Member.Read(func(v state.View) {
+		if now := v.FollowedEtcd(); now.IsCopy() {
+			copied = now.Revision
+		}
+	})
+	revision, err := source.revision(ctx)
+	if err != nil || revision < copied { // An etcd that was restored from a backup has other keys.
+		f.failed(ctx, source)
+		return command.NoLeader
+	}
+	return f.waitFor(ctx, revision)
+}
+
+// KeepAlive renews leases at the etcd. kept[i] tells whether there is a lease ids[i].
+func (f *Forwarder) KeepAlive(ctx context.Context, caller command.Caller, ids []int64) (kept []bool, err error) {
+	source, err := f.connectToWrite(ctx)
+	if errors.Is(err, follow.ErrTrial) {
+		return nil, err
+	}
+	if err != nil {
+		return nil, command.NoLeader
+	}
+	code := state.OK
+	f.o.Member.Read(func(v state.View) { code = v.MayRenewLeases(&caller, ids...) })
+	if code != state.OK {
+		return nil, command.Denied
+	}
+	ttls, err := source.keepAlive(ctx, ids)
+	if err != nil {
+		f.failed(ctx, source)
+		return nil, command.NoLeader
+	}
+	kept = make([]bool, len(ids))
+	for i, ttl := range ttls {
+		if kept[i] = ttl > 0; !kept[i] {
+			continue
+		}
+		var here state.Lease
+		f.o.Member.Read(func(v state.View) { here, _ = v.Lease(ids[i]) })
+		if here.TTLMS != ttl*1000 { // The client gets this TTL, and the etcd may have a new lease with the same id.
+			f.noteLease(&command.LeaseGrant{ID: ids[i], TTL: ttl})
+		}
+	}
+	return kept, nil
+}
+
+// TimesLeft returns how many milliseconds are left until each lease may end; -1 for an unknown one.
+func (f *Forwarder) TimesLeft(ctx context.Context, ids []int64) ([]int64, error) {
+	source, err := f.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	left := make([]int64, len(ids))
+	for i, id := range ids {
+		seconds, _, err := source.lease(ctx, id)
+		if err != nil {
+			f.failed(ctx, source)
+			return nil, command.NoLeader
+		}
+		if left[i] = seconds * 1000; seconds < 0 {
+			left[i] = -1
+		}
+	}
+	return left, nil
+}
+
+// errWritesStopped says that the etcd takes no writes any more, because the cluster takes over.
+var errWritesStopped = errors.New("the etcd takes no writes")
+
+// refusals are the errors of an etcd for which the state machine has a code.
+var refusals = map[error]state.Code{
+	rpctypes.ErrGRPCKeyNotFound: state.KeyNotFound, rpctypes.ErrGRPCLeaseNotFound: state.LeaseNotFound, rpctypes.ErrGRPCLeaseExist: state.LeaseExists,
+	rpctypes.ErrGRPCCompacted: state.Compacted, rpctypes.ErrGRPCFutureRev: state.FutureRevision, rpctypes.ErrGRPCNoSpace: state.NoSpace,
+	rpctypes.ErrGRPCPermissionDenied: state.PermissionDenied, rpctypes.ErrGRPCUserEmpty: state.PermissionDenied,
+}
+
+// outcomeOf returns the code of a refusal, or an error if there is no answer.
+func outcomeOf(err error) (state.Code, error) {
+	text := rpctypes.ErrorDesc(err)
+	for known, code := range refusals { // in any order: at most one fits
+		if rpctypes.ErrorDesc(known) == text {
+			return code, nil
+		}
+	}
+	switch text {
+	case rpctypes.ErrorDesc(rpctypes.ErrGRPCCorrupt):
+		return state.OK, errWritesStopped
+	case rpctypes.ErrorDesc(rpctypes.ErrGRPCRequestTooLarge), rpctypes.ErrorDesc(rpctypes.ErrGRPCTooManyOps):
+		return state.OK, command.TooLarge
+	}
+	if isOldToken(err) {
+		return state.OK, command.NotDone // The next connection logs in again.
+	}
+	return state.OK, fmt.Errorf("%w: %w", command.Unknown, shorten(err))
+}

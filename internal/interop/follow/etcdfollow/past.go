@@ -1,0 +1,133 @@
+package etcdfollow
+
+import (
+	"context"
+	"hash/maphash"
+	"slices"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+)
+
+// An etcd that was restored from a backup often has the same cluster id, and soon gets revisions above those of the
+// copy here. Only its keys show that it is not as it was.
+
+// pastRevisions is how many of the last revisions checkPast looks at, and pastKeys how many keys at most.
+const pastRevisions, pastKeys = 10, 100
+
+// checkPast returns errOtherEtcd if an etcd with a revision does not have the last changes of the copy here.
+func (f *Follower) checkPast(ctx context.Context, source *etcdSource, revision int64, now *state.FollowedEtcd) error {
+	switch {
+	case !now.IsCopy():
+		return nil
+	case source.cluster != now.Cluster || revision < now.Revision:
+		return errOtherEtcd
+	}
+	status, err := source.status(ctx)
+	if err != nil {
+		return err
+	}
+	// etcdutl snapshot restore begins a new Raft log. With --bump-revision, there are more revisions than entries.
+	isBumped := now.Phase == command.Following && revision-now.Revision > int64(status.RaftIndex)
+	err = f.o.Records.Set(ctx, func(r *follow.Record) { r.Restored = r.Restored || isBumped || status.RaftIndex < r.RaftIndex })
+	if f.copyAgain = f.copyAgain || f.o.Records.Load().Restored; err != nil || f.copyAgain || now.Phase != command.Following {
+		return err // The snapshot shows the rest.
+	}
+	return follow.InTurn(func() error { return f.compareLast(ctx, source, now) }, func() error { return f.noteIndex(ctx, status.RaftIndex) })
+}
+
+// compareLast returns errOtherEtcd unless the etcd has the last changes, and their keys are the same now.
+func (f *Follower) compareLast(ctx context.Context, source *etcdSource, now *state.FollowedEtcd) error {
+	var reads []command.Range
+	f.o.Member.Read(func(v state.View) {
+		log := v.Log(false)
+		log.Each(max(log.Floor(), now.Revision-pastRevisions+1), func(c *state.Change) bool {
+			reads = append(reads, command.Range{Key: c.Key, Revision: now.Revision}, command.Range{Key: c.Key, Revision: c.Revision})
+			return len(reads) < 2*pastKeys
+		})
+	})
+	for _, read := range reads {
+		here, code := state.RangeResult{}, state.OK
+		f.o.Member.Read(func(v state.View) { code = v.Range(&command.Caller{}, &read, &here) })
+		there, err := source.keys(ctx, []byte(read.Key), []byte(read.Key+"\x00"), read.Revision)
+		switch isCompacted := err != nil && rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrGRPCCompacted); {
+		case isCompacted && read.Revision == now.Revision:
+			f.copyAgain = true
+			return errEtcdCompacted
+		case isCompacted, code != state.OK:
+		case err != nil:
+			return shorten(err)
+		case !slices.EqualFunc(here.KVs, there, isSameKey):
+			return errOtherEtcd
+		}
+	}
+	return nil
+}
+
+// noteIndex records how far the Raft log of the etcd has come. A rough figure is enough, and saves entries here.
+func (f *Follower) noteIndex(ctx context.Context, index uint64) error {
+	return f.o.Records.Set(ctx, func(r *follow.Record) {
+		if index > r.RaftIndex+r.RaftIndex/4 {
+			r.RaftIndex = index
+		}
+	})
+}
+
+// acceptRestore forgets the former Raft log of an etcd that was restored with all its keys.
+func (f *Follower) acceptRestore(ctx context.Context) error {
+	return f.o.Records.Set(ctx, func(r *follow.Record) {
+		if r.Restored {
+			r.Restored, r.RaftIndex = false, 0
+		}
+	})
+}
+
+// checkPast returns errOtherEtcd if a key in the snapshot is older than the last copy, and is not as it is here. After
+// a compaction, a lost key looks like a deleted one. So a restored etcd must have each key, or a later version.
+func (w *writer) checkPast(k etcdfile.Keys) error {
+	if w.position == 0 {
+		return nil // There is no copy.
+	}
+	type version struct {
+		revision int64
+		sum      uint64 // of the value
+	}
+	seed, there := maphash.MakeSeed(), map[string]version{}
+	later, needsAll := map[string]state.KeyValue{}, w.f.o.Records.Load().Restored || k.Compacted() <= w.position
+	describe := func(kv *state.KeyValue) version { return version{kv.ModRevision, maphash.Bytes(seed, kv.Value)} }
+	err := k.EachVersion(func(kv *state.KeyValue, deleted bool) error {
+		switch {
+		case kv.ModRevision > w.position:
+			if needsAll && !deleted && kv.CreateRevision <= w.position {
+				later[kv.Key] = state.KeyValue{CreateRevision: kv.CreateRevision, Version: kv.Version}
+			}
+		case deleted:
+			delete(there, kv.Key)
+		default:
+			there[kv.Key] = describe(kv)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	err = eachKey(w.f.o.Member, &command.Range{}, func(kvs []state.KeyValue) error {
+		for i := range kvs {
+			next := later[kvs[i].Key]
+			goesOn := next.CreateRevision == kvs[i].CreateRevision && next.Version > kvs[i].Version
+			if one, is := there[kvs[i].Key]; (is || needsAll && !goesOn) && one != describe(&kvs[i]) {
+				return errOtherEtcd
+			}
+			delete(there, kvs[i].Key)
+		}
+		return nil
+	})
+	if err == nil && len(there) > 0 {
+		err = errOtherEtcd
+	}
+	return err
+}

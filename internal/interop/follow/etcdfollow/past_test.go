@@ -1,0 +1,108 @@
+package etcdfollow
+
+import (
+	"crypto/sha256"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/testkit/followtest"
+)
+
+// written returns a member with one revision for each text: a key and its value, or a key that is deleted.
+func written(texts ...string) *followtest.Member {
+	a := followtest.NewMember()
+	for _, text := range texts {
+		if len(text) == 1 {
+			a.Must(&command.DeleteRange{Key: text})
+		} else {
+			a.Must(&command.Put{Key: text[:1], Value: []byte(text[1:])})
+		}
+	}
+	return a
+}
+
+// copied returns a member that follows an etcd with the keys of another member.
+func copied(from *followtest.Member) *followtest.Member {
+	a, versions, revision := followtest.NewMember(), []command.KeyVersion{}, int64(0)
+	from.Read(func(v state.View) {
+		revision = v.Revision()
+		v.Log(false).Each(1, func(c *state.Change) bool {
+			kv := c.KeyValue()
+			versions = append(versions, command.KeyVersion{
+				Key: c.Key, Value: kv.Value, Deleted: c.Deleted, Revision: c.Revision, Created: kv.CreateRevision, Version: kv.Version,
+			})
+			return true
+		})
+	})
+	a.Must(&command.FollowEtcd{Phase: command.Copying, Term: 1, Cluster: 77})
+	a.Must(&command.ReplayKeys{Revision: revision, Term: 1, Versions: versions})
+	a.Must(&command.FollowEtcd{Phase: command.Following, Term: 1, Cluster: 77})
+	return a
+}
+
+// snapshot writes a snapshot as an etcd sends it, and returns its name.
+func snapshot(t *testing.T, a *followtest.Member) string {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "snapshot.db")
+	var content *etcdfile.Content
+	a.Read(func(v state.View) { content = etcdfile.Collect(v) })
+	from, err := content.Write(t.Context(), etcdfile.Place{Folder: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer from.Close()
+	to, err := os.Create(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer to.Close()
+	sum := sha256.New()
+	if _, err = from.WriteTo(io.MultiWriter(to, sum)); err == nil {
+		_, err = to.Write(sum.Sum(nil))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return name
+}
+
+// TestRestoredEtcd: okapi does not follow an etcd that was restored from a backup, even if that has a higher revision
+// by then.
+func TestRestoredEtcd(t *testing.T) {
+	for _, c := range []struct {
+		what        string
+		here, there []string
+		want        error
+	}{
+		{"nothing new", []string{"a1", "b1", "a2"}, []string{"a1", "b1", "a2"}, nil},
+		{"it goes on", []string{"a1", "b1", "a"}, []string{"a1", "b1", "a", "b", "a1", "c1"}, nil},
+		{"it lacks changes", []string{"a1", "b1", "a2"}, []string{"a1", "b1"}, errOtherEtcd},
+		{"it has another change at a revision", []string{"a1", "b1", "a2"}, []string{"a1", "b1", "c1", "c2", "c3"}, errOtherEtcd},
+		{"it has another value at a revision", []string{"a1", "b1", "a2"}, []string{"a1", "b1", "a3", "c2", "c3"}, errOtherEtcd},
+		{"it lacks a deletion", []string{"a1", "b1", "a"}, []string{"a1", "b1", "b2", "c2", "c3"}, errOtherEtcd},
+	} {
+		here, there := copied(written(c.here...)), written(c.there...)
+		f := New(Options{Member: here, Records: follow.NewRecords(here, command.SourceEtcd, 1, follow.Flags{})})
+		source, revision, err := connectEtcd(t.Context(), &Servers{URLs: []string{(&playedEtcd{keys: there}).serve(t)}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer source.close()
+		var now state.FollowedEtcd
+		here.Read(func(v state.View) { now = v.FollowedEtcd() })
+		if err := f.checkPast(t.Context(), source, revision, &now); !errors.Is(err, c.want) {
+			t.Errorf("%s: the answers say %v, want %v", c.what, err, c.want)
+		}
+		w := &writer{f: f, position: now.Revision}
+		if err := etcdfile.ReadKeys(snapshot(t, there), w.checkPast); !errors.Is(err, c.want) {
+			t.Errorf("%s: the snapshot says %v, want %v", c.what, err, c.want)
+		}
+	}
+}

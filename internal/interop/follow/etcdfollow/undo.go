@@ -1,0 +1,252 @@
+package etcdfollow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/support/wait"
+)
+
+var (
+	errNoReplacedEtcd  = errors.New("the cluster has replaced no etcd")
+	errForeignWrites   = errors.New("a client has written to the etcd since this cluster has replaced it. Only the etcd has these writes: copy them to okapi first. " + useSnapshot)
+	errForgottenClient = errors.New("a client still sends requests to the etcd, and could write there while okapi gives the keys back: stop it, or give it the addresses of okapi. Another okapi that follows the etcd counts too")
+	errHistoryGone     = errors.New("this cluster has compacted changes that the etcd lacks")
+)
+
+// useSnapshot is the way back if undo cannot help.
+const useSnapshot = "Run etcdctl snapshot save at okapi, and make the etcd again from that with etcdutl snapshot restore"
+
+// etcdUndo gives the keys of this cluster back to an etcd.
+type etcdUndo struct {
+	f      *Follower
+	source *etcdSource
+	*follow.ActiveAttempt
+	// reached is the revision up to which the etcd has every change.
+	reached int64
+	// leases has the TTL in seconds of each lease at the etcd.
+	leases map[int64]int64
+	// databaseBytes is the size of its database at the beginning.
+	databaseBytes int64
+}
+
+// undo gives the keys back to the etcd that the cluster has replaced, and follows it again.
+//
+// The etcd gets each change with the revision that it has here. Clients write here until it has almost all, and all
+// keys were compared. Then they wait, and write at the etcd from then on.
+func (f *Follower) undo(ctx context.Context, a *follow.ActiveAttempt) (paused time.Duration, err error) {
+	switch now := f.o.followed(); {
+	case now.IsCopy():
+		return 0, errors.New("the cluster follows the etcd already")
+	case len(now.Servers) == 0:
+		return 0, errNoReplacedEtcd
+	}
+	u := &etcdUndo{f: f, ActiveAttempt: a, leases: map[int64]int64{}}
+	if u.source, u.reached, err = f.connectLeader(ctx); err != nil {
+		return 0, fmt.Errorf("the replaced etcd must run, with its data: %w", err)
+	}
+	defer u.source.close()
+	if err := u.check(ctx); err != nil {
+		return 0, err
+	}
+	if paused, err = u.run(ctx); err != nil {
+		return 0, err
+	}
+	f.setStatus(func(s *Status) { s.Problem = "" }) // It was about the replaced etcd.
+	f.o.Log.Info("the etcd has its keys again, and this cluster follows it", "revision", u.reached, "paused", paused)
+	return paused, nil
+}
+
+// check returns an error unless the etcd is as this cluster has left it, has room, and has no writers.
+func (u *etcdUndo) check(ctx context.Context) error {
+	if u.reached > u.f.o.followed().Revision {
+		return errForeignWrites
+	}
+	if err := u.source.refuseAlarms(ctx, func(alarm follow.Fence) bool { return !u.mayEnd(alarm) }); err != nil {
+		return err
+	}
+	renewer := leaseRenewer{source: u.source}
+	if ranOut, err := renewer.renew(ctx); err != nil || ranOut > 0 {
+		return cmp.Or(err, errLeasesRanOut)
+	}
+	for id, l := range renewer.leases { // in any order: they are a set
+		u.leases[id] = int64(l.ttl / time.Second)
+	}
+	status, err := u.source.status(ctx)
+	if err != nil {
+		return err
+	}
+	if strings.Contains(strings.Join(status.Errors, ""), "NOSPACE") {
+		return errors.New("the etcd has the alarm NOSPACE: close it to clients, raise its quota, and run etcdctl alarm disarm there")
+	}
+	var size int64
+	u.f.o.Member.Read(func(v state.View) { size = v.Sizes().Plain })
+	if u.databaseBytes = status.DbSizeInUse; status.DbSizeQuota > 0 && size > status.DbSizeQuota {
+		return errors.New("the keys and their history do not fit the quota of the etcd: run etcdctl compact at okapi, or raise --quota-backend-bytes there")
+	}
+	return follow.InTurn(
+		func() error { return u.awaitSilence(ctx) },
+		func() error { return u.checkUsers(ctx, status.Version) },
+		u.Records.Rejection,
+	)
+}
+
+// checkUsers is for an etcd whose users anybody can change. Its snapshots take long, so a client may have come since.
+func (u *etcdUndo) checkUsers(ctx context.Context, version string) error {
+	if !isBefore36(version) {
+		return nil
+	}
+	return follow.InTurn(func() error { return u.f.checkReplacedUsers(ctx, u.source) }, func() error { return u.awaitSilence(ctx) })
+}
+
+// mayEnd reports whether an alarm is one with which this cluster may have replaced the etcd.
+func (u *etcdUndo) mayEnd(alarm follow.Fence) bool { return u.Fence.Covers(alarm) || !alarm.IsMarked() }
+
+// awaitSilence returns errForgottenClient unless the Raft log of the etcd stays at its index for a while. An etcd logs
+// refused writes too. It cannot take the writes of okapi and refuse those of others.
+func (u *etcdUndo) awaitSilence(ctx context.Context) error {
+	const rounds, silence = 2, 3 * time.Second // The first round may have a last request of this cluster.
+	status, err := u.source.status(ctx)
+	for round := 0; round < rounds && err == nil; round++ {
+		index := status.RaftIndex
+		wait.Sleep(ctx, silence)
+		if status, err = u.source.status(ctx); status.GetRaftIndex() == index {
+			return err
+		}
+	}
+	return cmp.Or(err, errForgottenClient)
+}
+
+// fewRevisions is how many changes the etcd may lack when the writes stop.
+const fewRevisions = 100
+
+// run brings the etcd to the revision of this cluster, and makes the cluster follow it.
+func (u *etcdUndo) run(ctx context.Context) (paused time.Duration, err error) {
+	var stopped time.Time
+	open := func() error { _, err := u.source.allowWrites(ctx, u.mayEnd); return err }
+	catchUp := func() error { return u.catchUp(ctx) }
+	stop := func() error { return u.source.stopWrites(ctx, u.Fence) }
+	err = u.InTurn(
+		func() error { return u.Begin(ctx) },
+		func() error { return u.Records.Set(ctx, func(r *follow.Record) { r.UsersRevision = 0 }) }, // They may have changed here.
+		func() error { return u.f.setPhase(ctx, u.ActiveAttempt, command.GivingBack) },
+		open, catchUp, stop,
+		func() error { return u.f.compare(ctx, u.source, u.reached) },
+		open, catchUp,
+		func() error { stopped = time.Now(); return u.f.setPhase(ctx, u.ActiveAttempt, command.GivenBack) },
+		func() error { _, err := u.send(ctx); return err },
+		func() error { return u.sendLeases(ctx) },
+		stop,
+		func() error { return u.checkRevision(ctx) },
+		func() error { return u.f.setPhase(ctx, u.ActiveAttempt, command.Following) },
+	)
+	return time.Since(stopped), err
+}
+
+func (u *etcdUndo) checkRevision(ctx context.Context) error {
+	revision, err := u.source.revision(ctx)
+	if err == nil && revision != u.reached {
+		return errForeignWrites
+	}
+	return shorten(err)
+}
+
+// catchUp sends changes until the etcd lacks few.
+func (u *etcdUndo) catchUp(ctx context.Context) error {
+	for round := 0; ; round++ {
+		sent, err := u.send(ctx)
+		if err == nil && round == 0 {
+			err = u.alignLeases(ctx)
+		}
+		if err != nil || sent <= fewRevisions && round > 0 {
+			return err
+		}
+	}
+}
+
+// cancelUndo lets clients go on here, and stops the writes at the etcd again. It records how far the etcd has come.
+func (f *Follower) cancelUndo(ctx context.Context, a *follow.ActiveAttempt) error {
+	now := f.o.followed()
+	if now.Phase == command.GivenBack {
+		if err := f.setPhase(ctx, a, command.GivingBack); err != nil {
+			return fmt.Errorf("let clients write here: %w", err)
+		}
+	}
+	end := &command.FollowEtcd{Revision: now.Revision, Term: a.Term}
+	source, _, err := f.connect(ctx)
+	if errors.Is(err, errOtherEtcd) {
+		return follow.Propose(ctx, f.o.Member, end) // It is not for this cluster to stop.
+	}
+	if err != nil {
+		return fmt.Errorf("stop the writes at the etcd: %w", err)
+	}
+	defer source.close()
+	if err := source.stopWrites(ctx, a.Fence); err != nil {
+		return err
+	}
+	revision, err := source.revision(ctx)
+	if err != nil {
+		return fmt.Errorf("read the revision of the etcd: %w", shorten(err))
+	}
+	foreign, err := f.hasForeignWrites(ctx, source, revision, a.Rebuilt)
+	if err != nil {
+		return fmt.Errorf("compare the keys of the etcd: %w", err)
+	}
+	if !foreign && a.Failure != errForeignWrites.Error() { // Otherwise status and the next attempt must find these writes.
+		end.Revision = revision
+	}
+	return follow.Propose(ctx, f.o.Member, end)
+}
+
+// hasForeignWrites reports whether the keys of an etcd are not those that this cluster has sent.
+func (f *Follower) hasForeignWrites(ctx context.Context, source *etcdSource, revision, rebuilt int64) (bool, error) {
+	var floor, newest int64
+	f.o.Member.Read(func(v state.View) { floor, newest = v.Log(false).Floor(), v.Revision() })
+	switch sent := f.o.followed().Revision; {
+	case revision == sent || revision > newest:
+		return revision > newest, nil
+	case revision < floor && floor != rebuilt:
+		return false, nil // A compaction has removed what was sent.
+	case revision < floor:
+		return f.hasForeignKeys(ctx, source, sent, floor)
+	}
+	err := f.compare(ctx, source, revision)
+	if errors.Is(err, errKeysDiffer) {
+		return true, nil
+	}
+	return false, err
+}
+
+// hasForeignKeys is hasForeignWrites in the middle of a rebuild. After the revision sent, that writes only keys which
+// this cluster had at its compaction, and none beyond its last write.
+func (f *Follower) hasForeignKeys(ctx context.Context, source *etcdSource, sent, compacted int64) (bool, error) {
+	for from := []byte{0}; ; {
+		var page *pb.RangeResponse
+		err := source.Request(ctx, func(ctx context.Context) (err error) {
+			page, err = pb.NewKVClient(source).Range(ctx, &pb.RangeRequest{Key: from, RangeEnd: []byte{0}, Limit: pageKeys, KeysOnly: true})
+			return err
+		})
+		if err != nil || len(page.Kvs) == 0 {
+			return false, shorten(err)
+		}
+		for _, kv := range page.Kvs {
+			var here state.RangeResult
+			f.o.Member.Read(func(v state.View) {
+				v.Range(&command.Caller{}, &command.Range{Key: string(kv.Key), Revision: compacted}, &here)
+			})
+			if kv.ModRevision > sent && (len(here.KVs) == 0 || here.KVs[0].CreateRevision != kv.CreateRevision || here.KVs[0].ModRevision < kv.ModRevision) {
+				return true, nil
+			}
+			from = append(kv.Key, 0)
+		}
+	}
+}

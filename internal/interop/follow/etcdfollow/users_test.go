@@ -1,0 +1,74 @@
+package etcdfollow
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/followtest"
+)
+
+// describeUsers returns everything that userChanges copies.
+func describeUsers(a *state.Auth) string {
+	text := fmt.Sprintln("on:", a.Enabled)
+	for _, r := range a.Roles {
+		text += fmt.Sprintln("role", r.Name, r.Permissions)
+	}
+	for _, u := range a.Users {
+		text += fmt.Sprintln("user", u.Name, u.PasswordHash, u.NoPassword, u.Roles)
+	}
+	return text
+}
+
+// changeUsersAtRandom makes changes of users and roles. Many are refused. The user root keeps its kind of login, as an
+// etcd with authentication wants it.
+func changeUsersAtRandom(a *followtest.Member, r *rand.Rand) {
+	a.Must(&command.ChangeUser{Action: command.AddUser, Name: "root", PasswordHash: "hash"})
+	name := func(of string) string { return fmt.Sprint(of, r.IntN(3)) }
+	for range r.IntN(60) {
+		user := &command.ChangeUser{Action: command.UserAction(r.IntN(5)), Name: name("user"), PasswordHash: name("hash"), NoPassword: r.IntN(3) == 0, Role: name("role")}
+		if r.IntN(4) == 0 {
+			user = &command.ChangeUser{Action: command.GrantRole, Name: "root", Role: []string{"root", "role1"}[r.IntN(2)]}
+		}
+		a.Apply(command.Caller{}, user)
+		a.Apply(command.Caller{}, &command.ChangeRole{Action: command.RoleAction(r.IntN(4)), Name: name("role"), Key: name("a"), End: name("b"), Use: command.KeyUse(r.IntN(3))})
+		a.Apply(command.Caller{}, &command.SetAuth{Enabled: r.IntN(3) > 0})
+	}
+}
+
+// TestUserChanges makes the users of one cluster those of another one. No change may be refused.
+func TestUserChanges(t *testing.T) {
+	for seed := range effort.Seeds(500, 2000) {
+		r, here, there := rand.New(rand.NewPCG(seed, 0)), followtest.NewMember(), followtest.NewMember()
+		changeUsersAtRandom(here, r)
+		changeUsersAtRandom(there, r)
+		users := func(a *followtest.Member) (now *state.Auth) {
+			a.Read(func(v state.View) { now = v.Auth() })
+			return now
+		}
+		before, want := describeUsers(users(here)), describeUsers(users(there))
+		for _, c := range userChanges(users(here), users(there)) {
+			if result := here.Apply(command.Caller{}, c); result.Code != state.OK {
+				t.Errorf("seed %d: %+v: %v", seed, c, result.Code)
+			}
+		}
+		if got := describeUsers(users(here)); got != want {
+			t.Fatalf("seed %d: the users and roles were\n%s\nand are\n%s\nwant\n%s", seed, before, got, want)
+		}
+	}
+}
+
+// TestEtcdWantsUser: if the etcd refuses okapi for lack of a user, the error names the flag.
+func TestEtcdWantsUser(t *testing.T) {
+	for _, err := range []error{rpctypes.ErrGRPCUserEmpty, rpctypes.ErrGRPCPermissionDenied, rpctypes.ErrGRPCAuthFailed} {
+		if text := shorten(err).Error(); !strings.Contains(text, "--follow-etcd-user") {
+			t.Errorf("%v: %s", err, text)
+		}
+	}
+}

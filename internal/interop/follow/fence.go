@@ -1,0 +1,37 @@
+package follow
+
+import "math/rand/v2"
+
+// Fence stops all writes at an etcd, by its alarm CORRUPT. Reads and watches go on. An alarm has a member id, which
+// etcd does not check. okapi puts three numbers there: a mark, a random number of its cluster, and a counter.
+//
+// So a cluster tells its own alarm from that of another okapi, and from real corruption. And a late request of a former
+// leader cannot end the alarm of a later Attempt.
+type Fence uint64
+
+const (
+	fenceMark       = 0x6f6b // "ok"
+	fenceMarkShift  = 48
+	fenceOwnerShift = 20
+)
+
+func (f Fence) next() Fence {
+	if f == 0 {
+		f = fenceMark<<fenceMarkShift | rand.N[Fence](1<<(fenceMarkShift-fenceOwnerShift))<<fenceOwnerShift
+	}
+	return f + 1
+}
+
+// unmarked returns a fence that an undo can end without a Record, like that of an earlier release.
+func (f Fence) unmarked() Fence { return f &^ (fenceMark << fenceMarkShift) }
+
+// IsForeign reports whether another cluster, an earlier release or the etcd itself has raised an alarm.
+func (f Fence) IsForeign(alarm Fence) bool {
+	return f == 0 || alarm>>fenceOwnerShift != f>>fenceOwnerShift
+}
+
+// Covers reports whether an alarm is this fence, or an earlier one of this cluster.
+func (f Fence) Covers(alarm Fence) bool { return !f.IsForeign(alarm) && alarm <= f }
+
+// IsMarked reports whether some okapi has raised this alarm. Earlier releases use the id of a member of the etcd.
+func (f Fence) IsMarked() bool { return f>>fenceMarkShift == fenceMark }

@@ -1,0 +1,31 @@
+package follow
+
+import (
+	"errors"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+)
+
+// Member is what a Follower needs of its member.
+type Member interface {
+	// Leads reports whether the member leads the cluster.
+	Leads() bool
+	// Read calls fn with the newest view.
+	Read(fn func(v state.View))
+	// Submit proposes a command, and calls done with the outcome.
+	Submit(caller command.Caller, cmd command.Command, done func(state.Result, error)) error
+	// Follow calls wake after each applied entry, until cancel is called. wake must not block.
+	Follow(wake func()) (cancel func())
+	// Published returns the position up to which clients have their events. The newest view may be ahead of it.
+	Published() state.Publication
+}
+
+// TermOf returns the Raft term of a view.
+func TermOf(v state.View) uint64 {
+	_, term := v.Index()
+	return term
+}
+
+// ErrNotLeading ends what only the leader may do.
+var ErrNotLeading = errors.New("another member of okapi leads now, and follows the ZooKeeper")

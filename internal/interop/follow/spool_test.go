@@ -1,0 +1,31 @@
+package follow
+
+import (
+	"errors"
+	"io"
+	"testing"
+)
+
+// TestSpool: events come out as they went in, and its file does not grow while they are taken out.
+func TestSpool(t *testing.T) {
+	s, err := NewSpool(t.TempDir(), 1000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.file.Close()
+	for i := range int64(500) {
+		if err := s.Add(SpoolEvent{Type: 8, Position: i, Data: []byte("abc")}); err != nil {
+			t.Fatal(err)
+		}
+		if e, err := s.next(t.Context()); err != nil || e.Position != i || string(e.Data) != "abc" {
+			t.Fatalf("event %d: %+v, %v", i, e, err)
+		}
+	}
+	if err := s.Add(SpoolEvent{Data: make([]byte, 1000)}); !errors.Is(err, errSpoolFull) {
+		t.Errorf("more than the limit: %v", err)
+	}
+	s.End(io.EOF)
+	if _, err := s.next(t.Context()); !errors.Is(err, io.EOF) {
+		t.Errorf("behind the last event: %v", err)
+	}
+}

@@ -1,0 +1,124 @@
+package zkfollow
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/support/wait"
+)
+
+// answerMax is how long a server may take to answer where clients connect.
+const answerMax = time.Second
+
+// ask returns what a server says of itself where its clients connect; nothing if it does not. The error is for the
+// connection.
+func (f *Follower) ask(ctx context.Context, address string) (answer string, err error) {
+	return f.askWord(ctx, address, "srvr")
+}
+
+func (f *Follower) askWord(ctx context.Context, address, word string) (answer string, err error) {
+	conn, err := f.o.Dial(ctx, address)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	// A server that gets no answer logs a warning. Errors do not matter: the connection shows that it listens.
+	_ = conn.SetDeadline(time.Now().Add(answerMax))
+	_, _ = io.WriteString(conn, word)
+	var b bytes.Buffer
+	_, _ = io.Copy(&b, io.LimitReader(conn, 1<<20))
+	return b.String(), nil
+}
+
+// CountClients returns how many clients are connected to the ZooKeeper. The error says why that is unknown.
+func (f *Follower) CountClients(ctx context.Context) (n int, err error) {
+	if where := foldersOf(f.o.servers(f.o.following())); where != nil {
+		return f.countAt(ctx, where.clients)
+	}
+	return f.countListed(ctx, f.o.listed())
+}
+
+func (f *Follower) countListed(ctx context.Context, servers []listedServer) (n int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, follow.AskTimeout)
+	defer cancel()
+	if len(servers) == 0 {
+		return 0, errors.New("its version does not say where its clients connect")
+	}
+	for _, s := range servers {
+		one, err := f.countAt(ctx, s.clientAddress())
+		if err != nil && (!isGone(err) || f.listens(ctx, s.elections)) { // One that has stopped has none.
+			return 0, fmt.Errorf("okapi cannot count its clients at %s: %w", s.clientAddress(), err)
+		}
+		n += one
+	}
+	return n, nil
+}
+
+// countAt returns how many clients a server has.
+func (f *Follower) countAt(ctx context.Context, server string) (n int, err error) {
+	answer, err := f.ask(ctx, server)
+	if err != nil {
+		return 0, err
+	}
+	_, after, _ := strings.Cut(answer, "\nConnections: ")
+	_, err = fmt.Sscan(after, &n)
+	return max(0, n-1), err // One is that of ask.
+}
+
+// checkUnused returns an error if the ZooKeeper has clients of its own, or if a server that runs does not say how many.
+// A health check or okapi status counts as a client for a moment, so it looks again.
+func (f *Follower) checkUnused(ctx context.Context) error {
+	const looks, pause = 3, 100 * time.Millisecond
+	n, err := f.CountClients(ctx)
+	for look := 1; look < looks && n > 0 && wait.Sleep(ctx, pause); look++ {
+		n, err = f.CountClients(ctx)
+	}
+	return refuseClients(n, err)
+}
+
+func refuseClients(n int, err error) error {
+	if n > 0 {
+		return fmt.Errorf("clients are connected to it: %d", n)
+	}
+	return err
+}
+
+// listens reports whether a server can be reached at one of these addresses.
+func (f *Follower) listens(ctx context.Context, addresses []string) bool {
+	for _, address := range addresses {
+		conn, err := f.o.Dial(ctx, address)
+		if err == nil {
+			_ = conn.Close() // The connection only shows that it listens.
+			return true
+		}
+	}
+	return false
+}
+
+// zxidIn returns the last zxid in a server's answer to srvr.
+func zxidIn(answer string) (zxid int64, known bool) {
+	_, after, _ := strings.Cut(answer, "\nZxid: ")
+	_, err := fmt.Sscanf(after, "0x%x", &zxid)
+	return zxid, err == nil
+}
+
+// hasGoneOn reports whether a server serves after the end that this member has seen, or has later transactions. Then a
+// firewall has ended the connection, and not the ZooKeeper.
+func (f *Follower) hasGoneOn(ctx context.Context, copied int64) bool {
+	f.mu.Lock()
+	sawEnd, stopping := f.sawEnd, time.Since(f.endedAt) < answerMax
+	f.mu.Unlock()
+	return sawEnd && slices.ContainsFunc(f.o.listed(), func(s listedServer) bool {
+		answer, _ := f.ask(ctx, s.clientAddress()) // Usually it has stopped.
+		zxid, _ := zxidIn(answer)
+		isOther := !hasPeers(answer) || strings.Contains(answer, "okapi") // It has the port now.
+		return !isOther && (zxid > copied && uint32(zxid) != 0 || !stopping && strings.Contains(answer, "\nMode: leader"))
+	})
+}

@@ -1,0 +1,338 @@
+package zkfollow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/interop/zkfile"
+	"github.com/okapi-kv/okapi/internal/zk/quorum"
+)
+
+// A ZooKeeper of one server has no port for other servers. okapi reads its files instead: the newest snapshot, and then
+// the logs as they grow. They have all that a leader would send. What is in the log counts as committed, because the
+// server applies it when it starts again.
+//
+// Clients can only read here then: no server takes requests for other servers.
+
+// folders say where the files of a ZooKeeper of one server are.
+type folders struct {
+	zkfile.Files
+	// clients is where clients connect to the server.
+	clients string
+}
+
+// foldersOf returns the folders among the servers, or nil if there are none. The first one is the dataDir, and the
+// second one the dataLogDir. An address beside them is that for clients.
+func foldersOf(servers []string) *folders {
+	var f folders
+	for _, one := range servers {
+		switch {
+		case !strings.Contains(one, "/"):
+			f.clients = one
+		case f.DataDir == "":
+			f.DataDir = one
+		default:
+			f.LogDir = one
+		}
+	}
+	if f.DataDir == "" {
+		return nil
+	}
+	if f.clients == "" {
+		f.clients = net.JoinHostPort("localhost", clientPort)
+	}
+	return &f
+}
+
+// ReadsFiles reports whether these Servers of Options are the folders of a single server. Clients can only read here
+// then.
+func ReadsFiles(servers []string) bool { return foldersOf(servers) != nil }
+
+const (
+	// fileInterval is the time between two looks at the log while nothing is written.
+	fileInterval = 50 * time.Millisecond
+	// filePingInterval is the longest time between two pings.
+	filePingInterval = time.Second
+	// reachInterval is the time between two questions to the server itself, until it has answered.
+	reachInterval = 10 * time.Second
+	// fileDelayMax is how long it may take until a transaction of the server shows in its files. Network file systems
+	// need some seconds.
+	fileDelayMax = 10 * time.Second
+)
+
+// fileSource gives the events of a ZooKeeper of one server, as quorum.Observer does for an ensemble.
+type fileSource struct {
+	tail *zkfile.Tail
+	// snapshot comes first, if there is one. announced says that Next has returned its event.
+	snapshot  []byte
+	announced bool
+	// unread is a transaction that was read from tail already.
+	unread []byte
+	// zxid is that of the last event. The last ping came at pinged, and zxidPinged says that it had this zxid.
+	zxid       int64
+	pinged     time.Time
+	zxidPinged bool
+	// whileIdle is called between two looks at the log. An error ends the source.
+	whileIdle func(*fileSource) error
+
+	// ending says that the server has stopped: the source ends behind the last transaction.
+	ending atomic.Bool
+	closed chan struct{}
+
+	// mu is held while the log is read or closed.
+	mu       sync.Mutex
+	isClosed bool
+}
+
+// Next implements eventSource.
+func (s *fileSource) Next() (quorum.Event, error) {
+	if s.snapshot != nil && !s.announced {
+		s.announced = true
+		return quorum.Event{Type: quorum.TypeSnapshot, Zxid: s.zxid}, nil
+	}
+	for {
+		ending := s.ending.Load() // before the last look at the log
+		transaction, err := s.read()
+		switch {
+		case err != nil:
+			return quorum.Event{}, err
+		case transaction != nil:
+			s.zxid, s.zxidPinged = s.tail.Zxid(), false
+			return quorum.Event{Type: quorum.TypeInform, Zxid: s.zxid, Data: transaction}, nil
+		case ending:
+			return quorum.Event{}, errStopped
+		case !s.zxidPinged || time.Since(s.pinged) > filePingInterval:
+			s.zxidPinged, s.pinged = true, time.Now()
+			return quorum.Event{Type: quorum.TypePing, Zxid: s.zxid}, nil
+		}
+		if err := s.whileIdle(s); err != nil {
+			return quorum.Event{}, err
+		}
+		select {
+		case <-time.After(fileInterval):
+		case <-s.closed:
+		}
+	}
+}
+
+// errOtherFolder says that the server writes elsewhere.
+var errOtherFolder = errors.New("the ZooKeeper has newer transactions than these files: also name its dataLogDir, if it has one, and the address where its clients connect")
+
+// errStopped says that everything is read.
+var errStopped = fmt.Errorf("the ZooKeeper has stopped: %w", io.EOF)
+
+// read returns the next transaction, or nil if there is none yet.
+func (s *fileSource) read() (transaction []byte, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.isClosed {
+		return nil, net.ErrClosed
+	}
+	if transaction, s.unread = s.unread, nil; transaction != nil {
+		return transaction, nil
+	}
+	return s.tail.Next()
+}
+
+// ReadSnapshot implements eventSource.
+func (s *fileSource) ReadSnapshot(to io.Writer) error {
+	_, err := to.Write(s.snapshot)
+	s.snapshot = nil
+	return err
+}
+
+// AnswerPing implements eventSource.
+func (s *fileSource) AnswerPing(int64, []quorum.ActiveSession) error { return nil }
+
+// Close implements eventSource.
+func (s *fileSource) Close() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.isClosed {
+		return nil
+	}
+	s.isClosed = true
+	close(s.closed)
+	return s.tail.Close()
+}
+
+// openFiles begins behind the transaction with a zxid. It begins with a snapshot if that is 0, or if the logs do not go
+// back so far.
+func (f *Follower) openFiles(ctx context.Context, where *folders, after int64) (_ *fileSource, err error) {
+	s := &fileSource{zxid: after, closed: make(chan struct{}), whileIdle: func(s *fileSource) error { return f.compareWithServer(ctx, where, s) }}
+	if err = zkfile.ErrPurged; after != 0 {
+		if s.tail, err = zkfile.OpenTail(where.Files, after); err == nil {
+			err = f.checkHistory(s, after)
+		}
+	}
+	if errors.Is(err, zkfile.ErrPurged) {
+		if s.snapshot, s.zxid, err = zkfile.Snapshot(where.Files); err == nil {
+			s.tail, err = zkfile.OpenTail(where.Files, s.zxid)
+		}
+	}
+	if err != nil && s.tail != nil {
+		_ = s.tail.Close() // It was only read.
+	}
+	if errors.Is(err, zkfile.ErrReplaced) {
+		err = errOtherHistory
+	}
+	if errors.Is(err, errOtherHistory) { // After an undo, the server may have yet to write its last transactions.
+		if answer, _ := f.ask(ctx, where.clients); strings.Contains(answer, "\nMode: observer") {
+			err = errors.New("the server still follows okapi: start it with its old zoo.cfg")
+		}
+	}
+	return s, err
+}
+
+// checkHistory reads the transactions up to the last one that this cluster has. It returns errOtherHistory if they are
+// not those that the cluster has applied, because the server was started with older files.
+func (f *Follower) checkHistory(s *fileSource, last int64) (verdict error) {
+	for {
+		transaction, err := s.tail.Next()
+		if err != nil {
+			return err
+		}
+		if transaction == nil && max(s.tail.Zxid(), s.tail.Stored()) < last {
+			return errOtherHistory
+		}
+		if transaction == nil || s.tail.Zxid() > last {
+			if s.unread = transaction; s.tail.Stored() == last { // The log lacks it, so okapi has sent this snapshot.
+				return nil
+			}
+			return verdict
+		}
+		x, err := zkfile.DecodeTransaction(transaction)
+		if err != nil {
+			return fmt.Errorf("%w: %w", errUnreadable, err)
+		}
+		same := true
+		f.o.Member.Read(func(v state.View) { same = hasApplied(v, x) })
+		if !same {
+			verdict = errOtherHistory
+		}
+		if x.Zxid == last {
+			return verdict
+		}
+	}
+}
+
+// hasApplied reports whether a cluster with a complete copy seems to have applied a transaction.
+func hasApplied(v state.View, x *command.Replay) bool {
+	now := v.Following()
+	if now.DiffersSince != 0 {
+		return true // It is known that the copy is wrong.
+	}
+	if x.Zxid == v.Zxid() && x.HasDigest && x.Digest != now.Checksum() {
+		return false
+	}
+	for i := range x.Changes {
+		one := &x.Changes[i]
+		if one.Kind != command.ChangeCreate && one.Kind != command.ChangeData || strings.HasPrefix(one.Path, "/zookeeper/") {
+			continue
+		}
+		z, is := v.ZnodeAt(one.Path)
+		if is && (z.Mzxid < x.Zxid || z.Mzxid == x.Zxid && z.Mtime != x.Time) {
+			return false
+		}
+	}
+	return true
+}
+
+// compareWithServer asks the server itself how far it is, until it answers and has a log. So it is clear that these are
+// its files and its address, and finish can tell by the port whether it has stopped.
+func (f *Follower) compareWithServer(ctx context.Context, where *folders, s *fileSource) error {
+	f.mu.Lock()
+	isSure := f.reached && !f.hasPeers && s.tail.HasLog()
+	f.mu.Unlock()
+	if !isSure && time.Since(f.triedAt) > reachInterval {
+		answer, err := f.ask(ctx, where.clients)
+		f.triedAt = time.Now()
+		zxid, known := zxidIn(answer)
+		if known && f.toldZxid <= s.zxid { // Otherwise okapi still waits for that one.
+			f.toldZxid, f.toldAt = zxid, f.triedAt
+		}
+		f.setStatus(func(now *Status) {
+			if err == nil {
+				f.hasPeers = hasPeers(answer) || !known && where.hasEpoch()
+				now.NotServing = strings.Contains(answer, "not currently serving")
+			}
+			f.reached = f.reached || err == nil && (!known || zxid > s.zxid-follow.PendingMax) // Its last transactions may not be applied yet.
+			if now.Unreached = where.clients; f.reached {
+				now.Unreached = ""
+			}
+		})
+	}
+	if f.toldZxid > s.zxid && time.Since(f.toldAt) > fileDelayMax {
+		return errOtherFolder
+	}
+	return nil
+}
+
+var errHasPeers = errors.New("these files are of one server of an ensemble, whose other servers may go on: to take over, start okapi " +
+	"with all servers and the first port of their server lines, such as zk1:2888,zk2:2888,zk3:2888. If it runs alone, let it answer srvr without TLS")
+
+// hasPeers reports whether an answer to srvr is from a server of an ensemble.
+func hasPeers(answer string) bool {
+	return strings.Contains(answer, "not currently serving") || strings.Contains(answer, "\nMode: ") && !strings.Contains(answer, "\nMode: standalone")
+}
+
+// hasEpoch reports whether the server has been in an ensemble. Nothing else tells that if it answers only with TLS.
+func (w *folders) hasEpoch() bool {
+	_, err := os.Stat(filepath.Join(w.DataDir, "version-2", "currentEpoch"))
+	return err == nil
+}
+
+// checkStopped returns an error if the server may still run. It closes its port for clients before it stops, so nobody
+// gets an answer for what it writes after that.
+func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
+	f.mu.Lock()
+	reached, hasPeers := f.reached, f.hasPeers
+	f.mu.Unlock()
+	_, err := f.ask(ctx, w.clients)
+	open := zkfile.OpenForWriting(w.DataDir, w.LogDir)
+	switch {
+	case hasPeers:
+		return errHasPeers
+	case err == nil:
+		return fmt.Errorf("the ZooKeeper still runs at %s: stop it, and make sure that nothing starts it again", w.clients)
+	case open != "":
+		return fmt.Errorf("the ZooKeeper still runs, and writes to %s: stop it, and make sure that nothing starts it again", open)
+	case !errors.Is(err, syscall.ECONNREFUSED):
+		return fmt.Errorf("okapi cannot tell whether the ZooKeeper still runs: %w", err)
+	case !reached:
+		return fmt.Errorf("okapi cannot tell whether the ZooKeeper has stopped, because it has not seen it run at %s: start the ZooKeeper again until okapi follow status says equal. "+
+			"If its clients connect elsewhere, name that address when you start okapi, such as %s,localhost:2182", w.clients, w.DataDir)
+	}
+	return nil
+}
+
+// runsAgain is Follower.findReplaced for a single server. okapi may have its address now, with higher zxids.
+func (w *folders) runsAgain(ctx context.Context, f *Follower) (server string, since int64) {
+	answer, err := f.ask(ctx, w.clients) // Usually it does not run.
+	if strings.Contains(answer, "not in the whitelist") || err == nil && answer == "" && zkfile.OpenForWriting(w.DataDir, w.LogDir) != "" {
+		if f.o.HasObservers != nil && f.o.HasObservers() { // It cannot tell its mode.
+			return "", 0
+		}
+		return w.clients, 0 // okapi always answers.
+	}
+	zxid, known := zxidIn(answer)
+	own := int64(0)
+	f.o.Member.Read(func(v state.View) { own = v.Zxid() })
+	if !known || strings.Contains(answer, "\nMode: observer") || strings.Contains(answer, "okapi") || zxid>>32 >= own>>32 && hasPeers(answer) {
+		return "", 0
+	}
+	return w.clients, zxid
+}

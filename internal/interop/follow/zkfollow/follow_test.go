@@ -1,0 +1,418 @@
+package zkfollow
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/testkit/followtest"
+	"github.com/okapi-kv/okapi/internal/zk/jute"
+	"github.com/okapi-kv/okapi/internal/zk/quorum"
+)
+
+// source is the leader of a ZooKeeper that a test plays, one connection after the other.
+type source struct {
+	t     *testing.T
+	conns chan net.Conn
+}
+
+func (s *source) dial(context.Context, string) (net.Conn, error) {
+	here, there := net.Pipe()
+	select {
+	case s.conns <- there:
+		return here, nil
+	default:
+		return nil, syscall.ECONNREFUSED
+	}
+}
+
+// noNames finds no host.
+func noNames(context.Context, string) ([]string, error) { return nil, errors.New("no such host") }
+
+// sourceConn is one connection.
+type sourceConn struct {
+	t *testing.T
+	net.Conn
+	in *bufio.Reader
+}
+
+// accept waits for a connection, and checks what the observer already has.
+func (s *source) accept(last int64) *sourceConn {
+	conn := <-s.conns
+	l := &sourceConn{s.t, conn, bufio.NewReader(conn)}
+	l.skip(4 + 8 + 4 + 20 + 4)
+	l.send(quorum.TypeLeaderInfo, 1<<32, nil)
+	head := l.skip(4 + 8 + 4 + 4 + 4)
+	r := &jute.Reader{}
+	r.Reset(head[4:])
+	if got := r.Int64(); got != last {
+		s.t.Errorf("the observer has everything up to %#x, want %#x", got, last)
+	}
+	return l
+}
+
+func (l *sourceConn) skip(n int) []byte {
+	b := make([]byte, n)
+	if _, err := io.ReadFull(l.in, b); err != nil {
+		l.t.Errorf("read %d bytes: %v", n, err)
+	}
+	return b
+}
+
+func (l *sourceConn) send(kind quorum.PacketType, zxid int64, data []byte) {
+	if _, err := l.Write((&quorum.Packet{Type: kind, Zxid: zxid, Data: data}).Append(nil)); err != nil {
+		l.t.Errorf("send type %d: %v", kind, err)
+	}
+}
+
+// join ends the handshake, and pings.
+func (l *sourceConn) join(zxid int64) {
+	l.send(quorum.TypeNewLeader, 1<<32, nil)
+	l.skip(4 + 8 + 4 + 4)
+	l.ping(zxid)
+}
+
+func (l *sourceConn) ping(zxid int64) {
+	l.send(quorum.TypePing, zxid, nil)
+	l.skip(4 + 8 + 4 + 4)
+}
+
+// snapshot sends the nodes, whose numbers are all 0.
+func (l *sourceConn) snapshot(zxid int64, paths ...string) {
+	l.send(quorum.TypeSnapshot, zxid, nil)
+	b := jute.AppendInt32(jute.AppendInt32(nil, 0), 0)
+	for _, path := range append([]string{"", "/zookeeper", "/zookeeper/quota"}, paths...) {
+		const openList = -1
+		b = jute.AppendInt64(jute.AppendBytes(jute.AppendString(b, path), []byte("old")), openList)
+		b = append(b, make([]byte, 4*8+3*4+2*8)...)
+	}
+	if _, err := l.Write(jute.AppendString(jute.AppendString(b, "/"), "BenWasHere")); err != nil {
+		l.t.Error(err)
+	}
+}
+
+// created is the transaction that creates a node.
+func created(zxid int64, path string) []byte {
+	b := jute.AppendInt32(jute.AppendInt64(jute.AppendInt64(jute.AppendInt32(jute.AppendInt64(nil, 7), 1), zxid), 1000), int32(jute.OpCreate))
+	b = jute.AppendInt32(jute.AppendBytes(jute.AppendString(b, path), []byte("new")), -1)
+	return jute.AppendInt32(jute.AppendBool(b, false), -1)
+}
+
+func withRecords(o Options) Options {
+	o.Member = cmp.Or(o.Member, follow.Member(followtest.NewMember()))
+	o.Records = follow.NewRecords(o.Member, command.SourceZooKeeper, 1, follow.Flags{Servers: o.Servers})
+	o.Etcd = follow.NewRecords(o.Member, command.SourceEtcd, 1, follow.Flags{})
+	return o
+}
+
+// following runs a Follower beside a source that a test plays.
+func following(t *testing.T, play func(t *testing.T, a *followtest.Member, f *Follower, s *source)) {
+	synctest.Test(t, func(t *testing.T) {
+		s, a := &source{t, make(chan net.Conn, 1)}, followtest.NewMember()
+		f := New(withRecords(Options{Servers: []string{"zk1:2888"}, Folder: t.TempDir(), Member: a, Log: slog.New(slog.DiscardHandler), Dial: s.dial, LookUp: noNames}))
+		ctx, stop := context.WithCancel(t.Context())
+		ended := make(chan error)
+		go func() { ended <- f.Run(ctx) }()
+		play(t, a, f, s)
+		stop()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// TestFollower: the tree here is that of the ZooKeeper, from a snapshot and the transactions of its time on. After
+// another connection it goes on with the next one.
+func TestFollower(t *testing.T) {
+	following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
+		l := s.accept(0)
+		l.snapshot(1<<32+5, "/a", "/seen")
+		l.send(quorum.TypeInform, 1<<32+6, created(1<<32+6, "/seen")) // The snapshot already has it.
+		a.Want(t, "before the snapshot is complete", "at 0x100000000")
+		l.join(1<<32 + 7)
+		l.send(quorum.TypeInform, 1<<32+7, created(1<<32+7, "/b"))
+		a.Want(t, "after the snapshot", "/a=old /b=new /seen=old at 0x100000007")
+		l.send(quorum.TypeInform, 1<<32+8, created(1<<32+8, "/c"))
+		l.ping(1<<32 + 8)
+		a.Want(t, "after a transaction", "/a=old /b=new /c=new /seen=old at 0x100000008")
+		if at := f.Status(); at.Server != "zk1:2888" || at.Sent != 1<<32+8 {
+			t.Errorf("the status is %+v", at)
+		}
+		if err := f.Cutover.Do(t.Context(), follow.Finish, nil); err == nil || !strings.Contains(err.Error(), "still runs") {
+			t.Errorf("the copy was taken over while the ZooKeeper ran: %v", err)
+		}
+		<-s.conns // that of Finish
+		_ = l.Close()
+
+		l = s.accept(1<<32 + 8)
+		l.send(quorum.TypeDiff, 2<<32, nil)
+		l.send(quorum.TypeProposal, 2<<32+1, created(2<<32+1, "/d"))
+		l.send(quorum.TypeCommit, 2<<32+1, nil)
+		l.join(2<<32 + 1)
+		a.Want(t, "after another connection", "/a=old /b=new /c=new /d=new /seen=old at 0x200000001")
+		_ = l.Close()
+
+		l = s.accept(2<<32 + 1)
+		l.send(quorum.TypeTruncate, 1<<32+3, nil)
+		synctest.Wait()
+		if at := f.Status(); !strings.Contains(at.Problem, "restored from a backup") {
+			t.Errorf("the ZooKeeper lacks transactions, and the status is %+v", at)
+		}
+		a.Want(t, "the ZooKeeper lacks transactions", "/a=old /b=new /c=new /d=new /seen=old at 0x200000001")
+	})
+}
+
+// TestFinish: the copy is taken over when the ZooKeeper is gone, unless okapi did not see its end.
+func TestFinish(t *testing.T) {
+	following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
+		l := s.accept(0)
+		l.snapshot(1<<32+5, "/a")
+		l.join(1<<32 + 5)
+		synctest.Wait()
+		s.conns <- nil             // no more connections
+		time.Sleep(2 * silenceMax) // The network is cut.
+		synctest.Wait()
+		if err := f.Cutover.Do(t.Context(), follow.Finish, nil); err == nil || !strings.Contains(err.Error(), "was not connected when the ZooKeeper stopped") {
+			t.Errorf("okapi takes over though it may lack changes: %v", err)
+		}
+		<-s.conns
+		l = s.accept(1<<32 + 5)
+		l.join(1<<32 + 5)
+		synctest.Wait()
+		_ = l.Close()
+		s.conns <- nil
+		time.Sleep(time.Second)
+		if err := f.Cutover.Do(t.Context(), follow.Finish, nil); err != nil || f.o.Records.Load().Cutover.PausedMS != 6000 { // Like 3.4, it has listed no servers.
+			t.Errorf("%v, and clients could not write for %v ms", err, f.o.Records.Load().Cutover.PausedMS)
+		}
+		a.Must(&command.Edit{Items: []command.EditItem{{Node: true, Name: "/mine"}}})
+		a.Want(t, "after the takeover", "/a=old /mine= at 0x1000100000001")
+		<-s.conns
+		l = s.accept(newestZxid)
+		synctest.Wait()
+		if at := f.Status(); !at.ReplacedRuns || !strings.Contains(at.Problem, "runs: ") {
+			t.Errorf("the ZooKeeper that was replaced runs again, and the status is %+v", at)
+		}
+		_ = l.Close()
+	})
+}
+
+// TestKeepTree: if a leader of an earlier release has ended while it gave the znodes back, the next one lets clients
+// write here again.
+func TestKeepTree(t *testing.T) {
+	a := followtest.NewMember()
+	f := New(withRecords(Options{Member: a, Log: slog.New(slog.DiscardHandler)}))
+	a.Must(&command.Follow{Phase: command.GivenBack, Servers: []string{"zk1:2888"}, Term: 1})
+	if err, now := f.Cutover.Drive(t.Context()), f.o.following(); err != nil || now.IsCopy() || len(now.Servers) != 1 {
+		t.Errorf("%+v, %v", now, err)
+	}
+}
+
+// TestFinishFull: okapi does not take over znodes that fill the quota here, because clients could not create any then.
+func TestFinishFull(t *testing.T) {
+	following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
+		a.Lock()
+		a.Machine, a.Index = state.New(1), 0
+		a.Unlock()
+		a.Must(&command.Bootstrap{Settings: command.Settings{TreeQuotaBytes: 1}})
+		a.Must(&command.SetLevel{Level: command.LevelNewest})
+		l := s.accept(0)
+		l.snapshot(1<<32+5, "/a")
+		l.join(1<<32 + 5)
+		synctest.Wait()
+		_ = l.Close()
+		s.conns <- nil // no more connections
+		synctest.Wait()
+		if err := f.Cutover.Do(t.Context(), follow.Finish, nil); err == nil || !strings.Contains(err.Error(), "--tree-quota-bytes") {
+			t.Errorf("okapi takes over, and clients cannot create znodes: %v", err)
+		}
+	})
+}
+
+// TestReplacedWithoutZnodes: a ZooKeeper that had no znodes is not followed again when it was replaced.
+func TestReplacedWithoutZnodes(t *testing.T) {
+	following(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
+		l := s.accept(0)
+		l.snapshot(1<<32 + 5)
+		l.join(1<<32 + 5)
+		synctest.Wait()
+		_ = l.Close()
+		s.conns <- nil // no more connections
+		synctest.Wait()
+		if err := f.Cutover.Do(t.Context(), follow.Finish, nil); err != nil {
+			t.Fatal(err)
+		}
+		<-s.conns
+		l = s.accept(newestZxid)
+		synctest.Wait()
+		if at := f.Status(); !at.ReplacedRuns {
+			t.Errorf("the ZooKeeper that was replaced runs again, and the status is %+v", at)
+		}
+		_ = l.Close()
+	})
+}
+
+// Each snapshot that okapi cannot store doubles the time until it asks for the next one.
+func TestLostSnapshotsSlowDown(t *testing.T) {
+	following(t, func(t *testing.T, _ *followtest.Member, _ *Follower, s *source) {
+		began := time.Now()
+		for range 6 {
+			l := s.accept(0)
+			l.snapshot(1<<32+5, "/a")
+			_ = l.Close()
+		}
+		if took := time.Since(began); took < time.Minute {
+			t.Errorf("six snapshots within %v", took)
+		}
+	})
+}
+
+// TestLostBeforeEpoch: the first transaction of an epoch is not applied if the last one of the epoch before was lost.
+// The state cannot notice that.
+func TestLostBeforeEpoch(t *testing.T) {
+	for range 10 { // The writer may notice the loss at the next transaction by chance.
+		following(t, func(t *testing.T, a *followtest.Member, _ *Follower, s *source) {
+			l := s.accept(0)
+			l.snapshot(1<<32+5, "/a")
+			l.join(1<<32 + 5)
+			synctest.Wait()
+			a.Lock()
+			a.Refuse = command.NotDone
+			a.Unlock()
+			l.send(quorum.TypeInform, 1<<32+6, created(1<<32+6, "/b"))
+			l.send(quorum.TypeInform, 2<<32+1, created(2<<32+1, "/c"))
+			a.Want(t, "after the loss", "/a=old at 0x100000005")
+			_ = l.Close()
+		})
+	}
+}
+
+// TestLostTransaction: a transaction that this cluster has not applied is fetched again. Until then, the copy is not
+// taken over.
+func TestLostTransaction(t *testing.T) {
+	for _, why := range []error{command.DiskFull, command.NotDone} {
+		following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
+			l := s.accept(0)
+			l.snapshot(1<<32+5, "/a")
+			l.join(1<<32 + 5)
+			synctest.Wait()
+			a.Lock()
+			a.Refuse = why
+			a.Unlock()
+			l.send(quorum.TypeInform, 1<<32+6, created(1<<32+6, "/b"))
+			synctest.Wait()
+			_ = l.Close()
+			synctest.Wait()
+			s.conns <- nil // no more connections
+			if err := f.Cutover.Do(t.Context(), follow.Finish, nil); err == nil {
+				t.Errorf("%v: okapi takes over without a transaction", why)
+			}
+			<-s.conns
+			l = s.accept(1<<32 + 5)
+			l.send(quorum.TypeInform, 1<<32+6, created(1<<32+6, "/b"))
+			l.join(1<<32 + 6)
+			a.Want(t, why.Error(), "/a=old /b=new at 0x100000006")
+			_ = l.Close()
+		})
+	}
+}
+
+// TestOlderSnapshot: a copy that differs is made again, but not from a ZooKeeper that was restored from a backup.
+func TestOlderSnapshot(t *testing.T) {
+	following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
+		l := s.accept(0)
+		l.snapshot(1<<32+5, "/a")
+		l.join(1<<32 + 5)
+		l.send(quorum.TypeInform, 1<<32+6, created(1<<32+6, "/a")) // It exists, so the copy was wrong.
+		synctest.Wait()
+		_ = l.Close()
+		l = s.accept(0)
+		l.snapshot(1<<32+3, "/older")
+		l.join(1<<32 + 3)
+		synctest.Wait()
+		if at := f.Status(); !strings.Contains(at.Problem, "restored from a backup") {
+			t.Errorf("the ZooKeeper lacks transactions, and the status is %+v", at)
+		}
+		a.Want(t, "an older snapshot", "/a=old at 0x100000005")
+	})
+}
+
+// TestNotEqualWhileCatchingUp: what the last connection has said does not count for a new one.
+func TestNotEqualWhileCatchingUp(t *testing.T) {
+	following(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
+		l := s.accept(0)
+		l.snapshot(1<<32+5, "/a")
+		l.join(1<<32 + 5)
+		synctest.Wait()
+		_ = l.Close()
+		l = s.accept(1<<32 + 5)
+		l.snapshot(2<<32+900, "/a", "/b")
+		l.join(2<<32 + 1000)
+		if synctest.Wait(); !f.Status().At.IsZero() {
+			t.Errorf("100 transactions are missing, and the status is %+v", f.Status())
+		}
+	})
+}
+
+// TestEpochWithoutTransaction: an epoch without a write leaves no trace. The next leader is not rejected.
+func TestEpochWithoutTransaction(t *testing.T) {
+	following(t, func(t *testing.T, a *followtest.Member, _ *Follower, s *source) {
+		l := s.accept(0)
+		l.snapshot(2<<32, "/a")
+		l.join(2 << 32)
+		synctest.Wait()
+		_ = l.Close()
+		l = s.accept(2 << 32)
+		l.snapshot(1<<32+5, "/a")
+		l.join(3 << 32)
+		l.send(quorum.TypeInform, 3<<32+1, created(3<<32+1, "/b"))
+		a.Want(t, "with the next leader", "/a=old /b=new at 0x300000001")
+	})
+}
+
+// TestElectionAddresses: every server of a ZooKeeper listens for elections, so these addresses show whether it runs.
+func TestElectionAddresses(t *testing.T) {
+	got := electionAddresses(parseServers("server.1=zk1:2888:3888:participant;0.0.0.0:2181\nserver.2=10.0.0.2:2888:3889:observer;2181\nserver.3=[::1]:2888:3888|zk3:2889:3890:participant\nserver.4=bad\nversion=100000000"))
+	want := []string{"zk1:3888", "10.0.0.2:3889", "[::1]:3888", "zk3:3890"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// A refused connection is no end of the ZooKeeper if a server has later transactions.
+func TestFirewallIsNoEnd(t *testing.T) {
+	f := New(withRecords(Options{Dial: func(_ context.Context, address string) (net.Conn, error) {
+		if address != "zk1:2181" {
+			return nil, syscall.ECONNREFUSED
+		}
+		here, there := net.Pipe()
+		go func() {
+			defer there.Close()
+			_, _ = there.Read(make([]byte, len("srvr")))
+			_, _ = io.WriteString(there, "Zookeeper version: 3.9\nZxid: 0x100000009\nMode: follower\n")
+		}()
+		return here, nil
+	}}))
+	if err := f.o.Records.Set(t.Context(), func(r *follow.Record) { r.Ensemble = "server.1=zk1:2888:3888" }); err != nil {
+		t.Fatal(err)
+	}
+	for copied, want := range map[int64]bool{1<<32 + 9: true, 1<<32 + 8: false} {
+		f.setEnd(true)
+		if err := f.followFrom(t.Context(), []string{"zk1:2888"}, &writer{last: copied}); f.sawEnd != want {
+			t.Errorf("at %#x, okapi has seen the end: %t (%v)", copied, f.sawEnd, err)
+		}
+	}
+}

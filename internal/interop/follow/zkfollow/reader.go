@@ -1,0 +1,121 @@
+package zkfollow
+
+import (
+	"errors"
+	"io"
+	"os"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/zk/quorum"
+)
+
+// eventSource is a connection to the leader of a ZooKeeper, or the files of a single server. See quorum.Observer.
+type eventSource interface {
+	Next() (quorum.Event, error)
+	ReadSnapshot(to io.Writer) error
+	AnswerPing(zxid int64, active []quorum.ActiveSession) error
+	Close() error
+}
+
+// reader reads everything that the ZooKeeper's leader sends, at once.
+type reader struct {
+	source  eventSource
+	waiting *follow.Spool
+	folder  string
+	// askedAt is when the last barrier was sent, or the connection was made. All that the leader had committed at
+	// completeAt has come.
+	askedAt, completeAt time.Time
+	gotSnapshot         bool
+
+	// pinged is the zxid of the last ping. It can be that of a proposal.
+	pinged int64
+
+	mu sync.Mutex
+	// snapshot is the last snapshot that was sent.
+	snapshot *os.File
+}
+
+// run reads until the connection ends, and returns why. It closes the connection, because the leader keeps what nobody
+// reads.
+func (r *reader) run() error {
+	defer r.source.Close()
+	for {
+		e, err := r.source.Next()
+		if err == nil && e.Type == quorum.TypeSnapshot {
+			r.gotSnapshot, err = true, r.keepSnapshot()
+		}
+		if err == nil && r.passBarrier(e.Type) {
+			continue
+		}
+		if err == nil && e.Type == quorum.TypePing {
+			r.pinged = e.Zxid
+			err = r.source.AnswerPing(e.Zxid, nil)
+		}
+		if err == nil {
+			err = r.waiting.Add(follow.SpoolEvent{Type: int32(e.Type), Position: e.Zxid, Data: e.Data})
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// barrierInterval is the time between two barriers. The last one before an end may be barrierAgeMax old.
+const barrierInterval, barrierAgeMax = 250 * time.Millisecond, 2 * time.Second
+
+// passBarrier notes how far the stream is behind, and reports whether an event has no other use. A barrier asks for a
+// session that does not exist. The answer comes behind all committed transactions. A sync would need a majority.
+func (r *reader) passBarrier(event quorum.PacketType) bool {
+	if event == quorum.TypePing && r.completeAt.IsZero() {
+		r.completeAt = r.askedAt
+	}
+	leader, is := r.source.(*quorum.Observer)
+	if is && (event == quorum.TypeRevalidate || event == quorum.TypeUpToDate) {
+		r.completeAt, r.askedAt = r.askedAt, time.Now().Add(barrierInterval)
+		time.AfterFunc(barrierInterval, func() { _ = leader.Send(revalidatePacket(0, 0)) }) // Next gets the error too.
+	}
+	return event == quorum.TypeRevalidate
+}
+
+// isWhole reports whether the stream has just ended with all that the leader had. A leader that stops, or that drops a
+// slow observer, discards what it has not sent yet (LearnerHandler.shutdown).
+func (r *reader) isWhole(end error) bool {
+	_, isLeader := r.source.(*quorum.Observer)
+	return isClosed(end) && (!isLeader || time.Since(r.completeAt) < barrierAgeMax)
+}
+
+func isClosed(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) }
+
+// keepSnapshot writes a snapshot to a file.
+func (r *reader) keepSnapshot() error {
+	file, err := follow.UnnamedFile(r.folder)
+	if err != nil {
+		return err
+	}
+	if err := r.source.ReadSnapshot(file); err != nil {
+		_ = file.Close() // It has no name, so nothing is left.
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.snapshot = file
+	return nil
+}
+
+// takeSnapshot returns the content of the last snapshot, and closes its file.
+func (r *reader) takeSnapshot() ([]byte, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	file := r.snapshot
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return nil, err
+	}
+	b := make([]byte, info.Size())
+	_, err = file.ReadAt(b, 0)
+	return b, err
+}

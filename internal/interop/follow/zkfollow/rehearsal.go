@@ -1,0 +1,73 @@
+package zkfollow
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"strings"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+)
+
+// namedClientsMax is how many clients of each server a rehearsal names.
+const namedClientsMax = 5
+
+// What the four-letter words conf, mntr and cons tell. A ZooKeeper answers them only if its whitelist has them.
+var (
+	securePort    = regexp.MustCompile(`(?m)^secureClientPort=[1-9]`)
+	localSessions = regexp.MustCompile(`(?m)^zk_local_sessions\s+[1-9]`)
+	clientSession = regexp.MustCompile(`/([\da-f.:\[\]]+)\[\d+\]\(.*?sid=(0x[\da-f]+)`)
+)
+
+// Rehearse makes the checks of a cutover that change nothing. The error says why a cutover would be refused.
+func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error) {
+	now := f.o.following()
+	if err := cmp.Or(f.o.Records.Rejection(), f.checkCopy(now)); err != nil {
+		return r, err
+	}
+	r = f.rehearse(ctx, f.o.listed())
+	counts := f.Status().Server != "" && !ReadsFiles(now.Servers) && !now.TakesOver
+	f.o.Member.Read(func(v state.View) { counts = counts && v.Level() >= command.LevelCopies })
+	if counts {
+		elsewhere := f.countSessions(ctx)
+		r.Warn(elsewhere != nil, "A cutover is refused while the ZooKeeper runs, because %v.", elsewhere)
+	}
+	r.Warn(len(f.o.listed()) == 0 && !ReadsFiles(now.Servers), "This ZooKeeper does not list its servers, so okapi sees only its leader: stop all of them before the cutover.")
+	f.mu.Lock()
+	r.Warn(f.hasPeers, "A cutover is refused, because %v.", errHasPeers)
+	f.mu.Unlock()
+	r.Warn(now.DiffersSince != 0, "Some znodes differ from those of the ZooKeeper, since zxid %#x.", now.DiffersSince)
+	return r, nil
+}
+
+// rehearse asks the servers of an ensemble. It needs no copy.
+func (f *Follower) rehearse(ctx context.Context, listed []listedServer) follow.Rehearsal {
+	r := follow.Rehearsal{Voters: len(voters(listed)), ClientAddresses: clientAddresses(listed, nil), PeersUseTLS: f.o.StartTLS != nil}
+	inUse := refuseClients(f.countListed(ctx, listed))
+	r.Warn(inUse != nil && len(listed) > 0, "A cutover is refused while the ZooKeeper runs, because %v.", inUse)
+	ctx, cancel := context.WithTimeout(ctx, follow.AskTimeout)
+	defer cancel()
+	for _, s := range listed {
+		conf, err := f.askWord(ctx, s.clientAddress(), "conf")
+		if err != nil {
+			continue // It has stopped, or inUse names it.
+		}
+		metrics, _ := f.askWord(ctx, s.clientAddress(), "mntr")
+		connections, _ := f.askWord(ctx, s.clientAddress(), "cons")
+		var clients []string
+		for _, found := range clientSession.FindAllStringSubmatch(connections, namedClientsMax) {
+			clients = append(clients, found[1]+" (session "+found[2]+")")
+		}
+		if strings.Contains(conf, "tickTime=") {
+			r.Conf = conf
+		}
+		r.UsesTLS = r.UsesTLS || securePort.MatchString(conf)
+		r.Warn(len(clients) > 0, "The clients of server.%d include %s.", s.number, strings.Join(clients, ", "))
+		r.Warn(localSessions.MatchString(metrics), "The ZooKeeper has local sessions. They expire when their clients move.")
+		r.Warn(!f.listens(ctx, s.elections), "okapi cannot reach the election port %s, which a rollback needs.", s.elections[0])
+	}
+	r.Warn(r.PeersUseTLS || f.o.Login != nil, "For a rollback, the old servers must follow okapi without TLS and SASL.")
+	return r
+}

@@ -1,0 +1,198 @@
+package zkfollow
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/interop/zkfile"
+	"github.com/okapi-kv/okapi/internal/zk/quorum"
+)
+
+// A ZooKeeper has no fence, so clients can write there after a cutover. okapi observes it as long as it runs, and
+// stores the first such write as a verdict.
+
+const (
+	// notLeaderInterval is added to it if a server there closes the connection.
+	notLeaderInterval = 10 * time.Minute
+)
+
+var errRanAlone = errors.New("the ZooKeeper has run alone without okapi follow undo, and may have taken writes. " + follow.AdviceDiverged)
+
+var errOlderData = errors.New("the ZooKeeper runs with older data than it had, and may have taken writes. " + follow.AdviceDiverged)
+
+var errRunsAgain = errors.New("the ZooKeeper that this cluster has replaced runs: clients that write there write to old data, so stop it")
+
+// checkReplaced reports a replaced ZooKeeper that runs, and observes it until the next check.
+func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
+	if len(now.Servers) > 0 && time.Since(f.checkedAt) < follow.ReplacedInterval {
+		return
+	}
+	server, since := f.findReplaced(ctx, now)
+	switch {
+	case server == "":
+		if time.Since(f.closedAt) < electionMax && !f.checkedAt.After(time.Now()) {
+			f.checkedAt = time.Time{} // The other servers may elect a leader.
+		}
+		f.setStatus(func(s *Status) { *s = Status{} })
+		return
+	case !ReadsFiles(now.Servers) && f.checkUnused(ctx) == nil:
+		f.setStatus(func(s *Status) { *s = Status{Unstopped: true} })
+	default:
+		f.report(fmt.Errorf("%w (%s)", errRunsAgain, server))
+	}
+	if f.hasReplaced() && f.o.Records.Rejection() == nil && f.replacedSnapshots.Left() <= 0 {
+		f.observeReplaced(ctx, now, since)
+	}
+}
+
+// observation says how far a replaced ZooKeeper has shown no write of a client.
+type observation struct {
+	zxid, sessions int64 // as Record.Observed and Record.Sessions
+	// hasGap says that it has sent a snapshot in place of transactions. That shows neither deletions nor new ACLs.
+	hasGap bool
+}
+
+// storeObserved stores f.observed. epoch is that of a leader which has sent everything, or 0.
+func (f *Follower) storeObserved(ctx context.Context, epoch int64) error {
+	return f.o.Records.Set(ctx, func(r *follow.Record) {
+		if o := f.observed; !o.hasGap {
+			r.Observed, r.Sessions, r.Checked = o.zxid, o.sessions, max(r.Checked, max(o.zxid, epoch<<32)+o.sessions)
+		}
+	})
+}
+
+// observeReplaced stores a write at the replaced ZooKeeper, or up to which zxid there is none.
+func (f *Follower) observeReplaced(ctx context.Context, now *state.Following, since int64) {
+	record := f.o.Records.Load()
+	cutover := state.Following{ReplacedAt: cmp.Or(record.ReplacedAt, now.ReplacedAt)}
+	if from := max(record.Observed, cutover.ReplacedAt); f.observed.zxid < from {
+		f.observed = observation{zxid: from, sessions: record.Sessions}
+	}
+	if since>>32 >= cutover.FirstOwnEpoch() { // Its servers have followed okapi, so their own zxids look like okapi's.
+		f.o.Records.Reject(ctx, errRanAlone)
+		return
+	}
+	path, err := f.awaitWrite(ctx, now.Servers)
+	if path != "" && f.hasReplaced() {
+		f.o.Records.Reject(ctx, fmt.Errorf("clients have written to the ZooKeeper since the cutover, such as to %s. %s", path, follow.AdviceDiverged))
+	}
+	if isClosed(err) {
+		f.checkedAt, f.closedAt = time.Time{}, time.Now() // It may have stopped.
+	}
+	if errors.Is(err, errOlderData) && f.hasReplaced() {
+		f.o.Records.Reject(ctx, err)
+	}
+	f.observesOn = err == nil && path == ""
+	err = errors.Join(err, f.storeObserved(ctx, 0))
+	f.o.Log.Debug("okapi has observed the replaced ZooKeeper", "written", path, "end", err)
+}
+
+// findReplaced returns the server that leads a replaced ZooKeeper, or "". All after the zxid since is its own.
+func (f *Follower) findReplaced(ctx context.Context, now *state.Following) (server string, since int64) {
+	if len(now.Servers) == 0 {
+		return "", 0
+	}
+	f.checkedAt = time.Now()
+	if where := foldersOf(now.Servers); where != nil {
+		return where.runsAgain(ctx, f)
+	}
+	for _, server := range candidates(now.Servers, f.o.listed()) {
+		if slices.Contains(f.reused, server) {
+			continue
+		}
+		switch _, source, err := findLeader(ctx, f.o.open, []string{server}, observerID, newestZxid); {
+		case err == nil:
+			_ = source.Close() // The connection only shows that a server leads.
+			f.checkedAt = time.Now()
+			return server, source.Epoch << 32
+		case errors.Is(err, quorum.ErrPacket):
+			f.reused = append(f.reused, server)
+		case errors.Is(err, quorum.ErrNotLeader) && !f.listens(ctx, electionAddresses(f.o.listed())):
+			f.checkedAt = time.Now().Add(notLeaderInterval) // Another program should not be disturbed all the time.
+		}
+	}
+	return "", 0
+}
+
+// awaitWrite returns a znode that a client has changed after f.observed. It gives up at the next check.
+func (f *Follower) awaitWrite(ctx context.Context, servers []string) (path string, err error) {
+	from := f.observed.zxid
+	_, source, err := f.connect(ctx, servers, from)
+	if err != nil {
+		return "", err
+	}
+	defer source.Close()
+	defer context.AfterFunc(ctx, func() { _ = source.Close() })() // Next returns the error.
+	for {
+		e, err := source.Next()
+		switch {
+		case err != nil:
+		case e.Type == quorum.TypeTruncate && !ReadsFiles(servers):
+			return "", errOlderData
+		case e.Type == quorum.TypeSnapshot:
+			f.observed.sessions = 0 // Record.Checked has them already.
+			f.observed.hasGap = f.observed.hasGap || e.Zxid > max(f.observed.zxid, f.o.Records.Load().Checked)
+			if path, err = writeInSnapshot(source, e.Zxid, f.observed.zxid); err != nil {
+				f.replacedSnapshots.Extend(follow.SnapshotPauseMax)
+			}
+		case e.Type == quorum.TypeInform && e.Zxid > f.observed.zxid:
+			f.observed.sessions = max(f.observed.sessions-1, 0)
+			path, err = writeInTransaction(e.Data)
+		case e.Type != quorum.TypePing:
+			continue
+		case e.Zxid < from && !ReadsFiles(servers):
+			return "", errOlderData
+		case time.Since(f.checkedAt) >= follow.ReplacedInterval || !f.hasReplaced() || !f.o.Member.Leads():
+			return "", nil
+		default:
+			err = source.AnswerPing(e.Zxid, nil)
+		}
+		if path != "" || err != nil {
+			return path, err
+		}
+		if e.Type != quorum.TypePing { // A ping can have the zxid of a proposal.
+			f.observed.zxid = max(f.observed.zxid, e.Zxid)
+		} else if err := f.storeObserved(ctx, e.Zxid>>32); err != nil {
+			return "", err
+		}
+	}
+}
+
+// writeInTransaction leaves out what a ZooKeeper does by itself: it ends sessions, and deletes containers.
+func writeInTransaction(transaction []byte) (path string, err error) {
+	c, err := zkfile.DecodeTransaction(transaction)
+	if err != nil || c.Session == 0 || len(c.Changes) == 0 || c.Changes[0].Path == "/zookeeper/config" {
+		return "", err
+	}
+	return c.Changes[0].Path, nil
+}
+
+// writeInSnapshot cannot find deletions: they look like the ends of sessions.
+func writeInSnapshot(source eventSource, zxid, since int64) (path string, err error) {
+	var snapshot bytes.Buffer
+	if err := source.ReadSnapshot(&snapshot); err != nil {
+		return "", err
+	}
+	stream, err := zkfile.NewStream(snapshot.Bytes(), zxid)
+	if err != nil {
+		return "", err
+	}
+	return cmp.Or(slices.DeleteFunc(stream.WrittenAfter(since), isSystem)...), nil
+}
+
+// isSystem reports whether a znode is /zookeeper or below it.
+func isSystem(path string) bool { return strings.HasPrefix(path+"/", "/zookeeper/") }
+
+// hasReplaced reports whether this cluster has replaced the ZooKeeper.
+func (f *Follower) hasReplaced() bool {
+	now := f.o.following()
+	return !now.IsCopy() && len(now.Servers) > 0
+}

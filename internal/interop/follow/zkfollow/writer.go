@@ -1,0 +1,179 @@
+package zkfollow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/interop/zkfile"
+	"github.com/okapi-kv/okapi/internal/zk/quorum"
+)
+
+// writer proposes what the ZooKeeper's leader has sent on one connection.
+type writer struct {
+	f       *Follower
+	servers []string
+	waiting *follow.Spool
+	reader  *reader
+	// term is that of this member as the leader.
+	term uint64
+	// last is the zxid of the last transaction that was proposed here, or that the state had before. copied is that of
+	// the state if it was a complete copy.
+	last, copied int64
+	// copying has a snapshot whose transactions have not all come yet; nil if there is none. It is complete at the zxid
+	// complete, if that is known.
+	copying           *zkfile.Stream
+	complete          int64
+	pinged, hasCopied bool
+	proposer          *follow.Proposer
+}
+
+// runUntilEnd runs the reader and the writer until the connection ends, and returns why.
+func (w *writer) runUntilEnd(ctx context.Context) error {
+	ctx, stop := context.WithCancel(ctx)
+	var reading sync.WaitGroup
+	var isWhole atomic.Bool
+	reading.Go(func() {
+		err := w.reader.run()
+		w.f.proposed.Store(w.reader.pinged)
+		isWhole.Store(w.reader.isWhole(err))
+		w.waiting.End(err)
+	})
+	defer reading.Wait()
+	defer w.reader.source.Close()
+	defer stop()
+	err := w.waiting.Each(ctx, func(ctx context.Context, e *follow.SpoolEvent) error {
+		return w.handle(ctx, &quorum.Event{Type: quorum.PacketType(e.Type), Zxid: e.Position, Data: e.Data})
+	})
+	if unsettled := w.proposer.Settle(ctx); unsettled != nil {
+		return unsettled
+	}
+	w.f.setEnd(isClosed(err) && isWhole.Load() && w.copying == nil)
+	return err
+}
+
+// errNoSnapshotSent ends a connection from before the first epoch, when the leader has zxid 0 too.
+var errNoSnapshotSent = errors.New("the ZooKeeper was starting, and has sent no snapshot")
+
+// handle handles one event.
+func (w *writer) handle(ctx context.Context, e *quorum.Event) error {
+	switch e.Type {
+	case quorum.TypeSnapshot:
+		snapshot, err := w.reader.takeSnapshot()
+		if err := cmp.Or(err, w.f.o.Free.Require(int64(len(snapshot)))); err != nil {
+			return err
+		}
+		if w.copying, err = zkfile.NewStream(snapshot, e.Zxid); err != nil {
+			return fmt.Errorf("%w: %w", errUnreadable, err)
+		}
+		return nil
+	case quorum.TypeTruncate:
+		return errOtherHistory
+	case quorum.TypeInform:
+		if w.copying == nil {
+			return w.replay(ctx, e.Data)
+		}
+		if err := w.copying.Add(e.Data); err != nil {
+			return fmt.Errorf("%w: %w", errUnreadable, err)
+		}
+	case quorum.TypeNewLeader:
+		return w.noteEnsemble(ctx, e.Data)
+	case quorum.TypeUpToDate:
+		if w.last == 0 && w.copying == nil && !w.hasCopied {
+			return errNoSnapshotSent
+		}
+		w.f.setLive(w.reader.source)
+	case quorum.TypeSync:
+		return w.synced(ctx)
+	case quorum.TypePing:
+		if err := w.proposer.Problem(); err != nil {
+			return err
+		}
+		if !w.pinged {
+			if err := w.proposer.Settle(ctx); err != nil { // Zxids of two epochs do not tell how many are missing.
+				return err
+			}
+			w.complete, w.pinged = e.Zxid, true
+		}
+		if !w.f.o.Member.Leads() {
+			return follow.ErrNotLeading
+		}
+		w.f.names.refresh(ctx, w.f.allServers(w.servers))
+		if w.copying == nil {
+			w.f.setStatus(func(s *Status) { s.Sent, s.At = e.Zxid, time.Now() })
+			return w.compare()
+		}
+	}
+	if w.copying == nil {
+		return nil
+	}
+	// The snapshot was sent before the first ping. So it has no transaction behind that one. In a new epoch, the zxid
+	// of the ping can be that of no transaction.
+	if !w.pinged || w.copying.Zxid() < w.complete && uint32(w.complete) != 0 {
+		return nil
+	}
+	return w.copy(ctx)
+}
+
+// noteEnsemble records the servers that the leader names. It ends a Census that a former leader of okapi has left.
+func (w *writer) noteEnsemble(ctx context.Context, lines []byte) error {
+	return w.f.o.Records.Set(ctx, func(r *follow.Record) { r.Ensemble, r.Census = string(lines), nil })
+}
+
+// compare returns errDiffers if the copy is wrong. Then it is made again. It does so at most once in copyAgainInterval.
+func (w *writer) compare() error {
+	now := w.f.o.following()
+	if now.DiffersSince == 0 || time.Since(w.f.copiedAgain) < copyAgainInterval {
+		return nil
+	}
+	return fmt.Errorf("%w since zxid %#x: okapi copies them again", errDiffers, now.DiffersSince)
+}
+
+// replay proposes a transaction.
+func (w *writer) replay(ctx context.Context, transaction []byte) error {
+	c, err := zkfile.DecodeTransaction(transaction)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errUnreadable, err)
+	}
+	if c.Zxid <= w.last {
+		return nil
+	}
+	if c.Zxid>>32 != w.last>>32 { // The first one of an epoch is applied even if one before it is missing.
+		if err := w.proposer.Settle(ctx); err != nil {
+			return err
+		}
+	}
+	if len(c.Changes) == 1 && c.Changes[0].Kind == command.ChangeData && c.Changes[0].Path == "/zookeeper/config" {
+		if err := w.noteEnsemble(ctx, c.Changes[0].Data); err != nil {
+			return err
+		}
+	}
+	w.last = c.Zxid
+	return w.submit(ctx, c)
+}
+
+// submit proposes a command, and does not wait for it.
+func (w *writer) submit(ctx context.Context, c command.Command) error {
+	switch c := c.(type) {
+	case *command.Replay:
+		c.Term = w.term
+	case *command.Follow:
+		c.Term = w.term
+	}
+	return w.proposer.Submit(ctx, c, func(code state.Code) error {
+		switch code {
+		case state.OK:
+			return nil
+		case state.Stale: // Another member leads, or a transaction before it was not done.
+			return fmt.Errorf("%v was refused: %v", c.Kind(), code)
+		}
+		return fmt.Errorf("%w: %v was refused: %v", errDiffers, c.Kind(), code)
+	})
+}

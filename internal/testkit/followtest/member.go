@@ -1,0 +1,124 @@
+// Package followtest has a member for the tests of followers.
+package followtest
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/invariant"
+)
+
+// Member is a member that applies each command at once.
+type Member struct {
+	sync.Mutex
+	Machine *state.Machine
+	Index   uint64
+	wake    func()
+	// Behind, if not nil, is the position up to which clients have their events.
+	Behind *state.Publication
+	// Refuse, if not nil, ends the next submitted command instead of applying it.
+	Refuse error
+}
+
+// NewMember returns the member of a new cluster at the newest feature level.
+func NewMember() *Member {
+	m := &Member{Machine: state.New(1)}
+	m.Must(&command.Bootstrap{})
+	m.Must(&command.SetLevel{Level: command.LevelNewest})
+	return m
+}
+
+// Apply applies a command.
+func (m *Member) Apply(caller command.Caller, c command.Command) state.Result {
+	m.Lock()
+	defer m.Unlock()
+	m.Index++
+	var out state.Output
+	m.Machine.Apply(&state.Entry{Index: m.Index, Term: 1, Batch: command.Batch{Time: 1000, Proposals: []command.Proposal{{Caller: caller, Command: c}}}}, &out, nil)
+	if m.wake != nil {
+		m.wake()
+	}
+	return out.Results[0]
+}
+
+// Must applies a command that has to succeed.
+func (m *Member) Must(c command.Command) {
+	r := m.Apply(command.Caller{}, c)
+	invariant.Assert(r.Code == state.OK, "the command of a test succeeds", c.Kind(), r.Code)
+}
+
+// Leads implements follow.Member.
+func (m *Member) Leads() bool { return true }
+
+// Published implements follow.Member.
+func (m *Member) Published() state.Publication {
+	m.Lock()
+	defer m.Unlock()
+	if m.Behind != nil {
+		return *m.Behind
+	}
+	v := m.Machine.View()
+	return state.Publication{Seq: v.Seq(), Zxid: v.Zxid(), Revision: v.Revision()}
+}
+
+// Read implements follow.Member.
+func (m *Member) Read(fn func(v state.View)) {
+	m.Lock()
+	defer m.Unlock()
+	fn(m.Machine.View())
+}
+
+// Submit implements follow.Member.
+func (m *Member) Submit(caller command.Caller, c command.Command, done func(state.Result, error)) error {
+	m.Lock()
+	refuse := m.Refuse
+	m.Refuse = nil
+	m.Unlock()
+	if errors.Is(refuse, command.DiskFull) {
+		return refuse
+	}
+	if refuse != nil {
+		done(state.Result{}, refuse)
+		return nil
+	}
+	r := m.Apply(caller, c)
+	done(r, nil)
+	return nil
+}
+
+// Follow implements follow.Member.
+func (m *Member) Follow(wake func()) (cancel func()) {
+	m.Lock()
+	defer m.Unlock()
+	m.wake = wake
+	return func() {}
+}
+
+// Tree returns the paths and data of all znodes but those of ZooKeeper itself, and the zxid.
+func (m *Member) Tree() string {
+	var b strings.Builder
+	m.Read(func(v state.View) {
+		v.Znodes(func(path string, z *state.Znode) {
+			if len(path) > 1 && !strings.HasPrefix(path, "/zookeeper") {
+				fmt.Fprintf(&b, "%s=%s ", path, z.Data)
+			}
+		})
+		fmt.Fprintf(&b, "at %#x", v.Zxid())
+	})
+	return b.String()
+}
+
+// Want compares the result of Tree.
+func (m *Member) Want(t *testing.T, what, want string) {
+	t.Helper()
+	synctest.Wait()
+	if got := m.Tree(); got != want {
+		t.Errorf("%s: got %s, want %s", what, got, want)
+	}
+}
