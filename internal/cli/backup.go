@@ -115,7 +115,7 @@ func printSeries(out io.Writer, all []backup.Listing) (err error) {
 		if !l.Verified.IsZero() {
 			tested = "last tested at " + l.Verified.Format(time.RFC3339)
 		}
-		_, err = fmt.Fprintf(out, "  snapshots: %d, files: %d, encrypted: %d, size: %s; %s\n", l.Snapshots, l.Files, l.Encrypted, megabytes(l.Bytes), tested)
+		_, err = fmt.Fprintf(out, "  snapshots: %d, files: %d, encrypted: %d, size: %s; %s\n", l.Snapshots, l.Files, l.Encrypted, tool.Megabytes(l.Bytes), tested)
 	}
 	return err
 }

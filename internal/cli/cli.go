@@ -111,12 +111,12 @@ func Command(p Program, errs io.Writer) *cobra.Command {
 	root.SetHelpCommand(helpCommand())
 	root.AddGroup(tool.Groups()...)
 	root.AddCommand(tool.Commands()...)
+	grouped(root, tool.ClusterGroup, tool.MemberCommand(errs), snapshotCommand(p), backupCommand())
 	for _, c := range root.Commands() {
 		if !c.Runnable() { // it only has other commands below it
 			c.RunE = chooseCommand
 		}
 	}
-	grouped(root, tool.ClusterGroup, memberCommand(errs), snapshotCommand(p), backupCommand())
 	root.AddGroup(&cobra.Group{ID: serverGroup, Title: "Servers:"})
 	grouped(root, serverGroup, serveCommand(p, errs), followCommand(p, errs), etcdCommand(p, errs), zooKeeperCommand(p, errs), containerCommand(p, root), gatewayCommand(errs), proxyCommand(errs), healthCommand(), repairCommand(p), bootstrapCommand(p))
 	root.AddCommand(completionCommand(), versionCommand(p.Build), zkServerCommand())

@@ -1,20 +1,16 @@
 package cli
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/tool"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 const followLong = `follow runs a server beside a ZooKeeper or an etcd, and keeps its data equal to the data there. Following changes
@@ -49,10 +45,8 @@ single one.
 
 func followCommand(p Program, errs io.Writer) *cobra.Command {
 	root := &cobra.Command{Use: "follow", Short: "Follow a ZooKeeper or an etcd that you run today, and take over from it", Long: followLong, RunE: chooseCommand}
-	root.AddCommand(
-		followCheckCommand(p), followZooKeeperCommand(p, errs), followEtcdCommand(p, errs),
-		followStatusCommand(errs), followFinishCommand(errs), followBackCommand(errs), followUndoCommand(errs), followForgetCommand(errs), followResumeCommand(errs),
-	)
+	root.AddCommand(followCheckCommand(p), followZooKeeperCommand(p, errs), followEtcdCommand(p, errs))
+	root.AddCommand(tool.FollowCommands(errs)...)
 	return root
 }
 
@@ -96,45 +90,6 @@ const (
 	followEtcdFlag = "follow-etcd"
 )
 
-func followStatusCommand(errs io.Writer) *cobra.Command {
-	t := &memberTool{errs: errs}
-	cmd := t.command("status", "Say which ZooKeeper and which etcd the cluster follows, and how far it is", 0, func(ctx context.Context, _ []string) error {
-		now, err := t.following(ctx, http.MethodGet, nil)
-		if err != nil {
-			return err
-		}
-		return t.printFollowing(&now)
-	})
-	t.addFlags(cmd.Flags())
-	return cmd
-}
-
-func followResumeCommand(errs io.Writer) *cobra.Command {
-	resume := func(use, short, source string) *cobra.Command {
-		t := &memberTool{errs: errs}
-		cmd := t.command(use, short, 0, func(ctx context.Context, _ []string) error {
-			now, err := t.following(ctx, http.MethodPost, api.FollowChange{Action: "resume", Source: source})
-			if err != nil {
-				return err
-			}
-			return t.printAnswer(&now, "okapi compares the source with its own data again: see okapi follow status.")
-		})
-		t.addFlags(cmd.Flags())
-		return cmd
-	}
-	cmd := resume("resume", "Clear the verdict about a source that was restored, or that was written to after a cutover", "")
-	cmd.AddCommand(resume("zookeeper", "Clear the verdict about the ZooKeeper", sourceZooKeeper), resume("etcd", "Clear the verdict about the etcd", sourceEtcd))
-	return cmd
-}
-
-// printAnswer prints a line for people, or the answer itself in another format.
-func (t *memberTool) printAnswer(now *api.Following, line string) error {
-	return t.output.Print(t.out, now, func(out io.Writer) error {
-		_, err := fmt.Fprintln(out, line)
-		return err
-	})
-}
-
 var errNoServers = errors.New("name the servers of the ZooKeeper, such as zk1:2888,zk2:2888,zk3:2888, or the dataDir of a single one, such as /var/lib/zookeeper")
 
 // followZooKeeperCommand runs a member, as serve does.
@@ -151,76 +106,30 @@ func followZooKeeperCommand(p Program, errs io.Writer) *cobra.Command {
 	return cmd
 }
 
-// following sends a request to the leader, which follows the ZooKeeper.
-func (t *memberTool) following(ctx context.Context, method string, body any) (now api.Following, err error) {
-	err = t.askLeader(ctx, method, "follow", body, &now)
-	return now, err
+// followEtcdCommand runs a member, as serve does.
+func followEtcdCommand(p Program, errs io.Writer) *cobra.Command {
+	cmd := serveCommand(p, errs)
+	cmd.Use, cmd.SuggestFor = "etcd URL,URL…", nil
+	cmd.Short = "Run a server that copies the keys of an etcd, and follows its changes"
+	cmd.Long = "This command runs a member, with the flags of okapi serve. Name the client URLs of the etcd, such as https://10.0.0.1:2379.\n" +
+		"--follow-etcd-cacert, --follow-etcd-cert and --follow-etcd-key are the files that etcdctl gets with --cacert, --cert and --key."
+	runWithFollowed(cmd, followEtcdFlag, errors.New("name the client URLs of the etcd, such as https://10.0.0.1:2379"))
+	return cmd
 }
 
-// printFollowing prints a line for each source.
-func (t *memberTool) printFollowing(now *api.Following) error {
-	return t.output.Print(t.out, now, func(out io.Writer) error {
-		_, err := io.WriteString(out, followingLines(now))
-		return err
-	})
-}
-
-func followingLines(now *api.Following) string {
-	var text strings.Builder
-	if now.Etcd != nil {
-		fmt.Fprintln(&text, followingEtcdText(now.Etcd)+cutoverText(now.Etcd.Cutover))
+// runWithFollowed makes the arguments of a command the value of a flag.
+func runWithFollowed(cmd *cobra.Command, flag string, missing error) {
+	cmd.Args = func(_ *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return missing
+		}
+		return nil
 	}
-	if now.Etcd == nil || now.Phase+now.Problem != "" || now.NotEmpty || len(now.Servers) > 0 {
-		fmt.Fprintln(&text, followingText(now)+cutoverText(now.Cutover))
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := cmd.Flags().Set(flag, strings.Join(args, ",")); err != nil {
+			return err
+		}
+		return run(cmd, nil)
 	}
-	text.WriteString(observersText(now.Observers))
-	text.WriteString(refusedText(now.Refused))
-	return text.String()
-}
-
-func followingText(now *api.Following) string {
-	from, problem, server := telemetry.Line(strings.Join(now.Servers, ",")), telemetry.Line(now.Problem), telemetry.Line(now.Server)
-	switch {
-	case now.Unstopped && !now.Rejected:
-		return "has replaced the ZooKeeper of " + from + ", which still runs, without clients: stop it"
-	case now.Phase == "giving back":
-		return "gives its znodes back to the ZooKeeper of " + from
-	case now.Phase == "" && from != "" && server == "":
-		return strings.TrimSuffix("has replaced the ZooKeeper of "+from+": "+problem, ": ")
-	case now.Phase != "following" && server != "":
-		return "copies the znodes of " + server
-	case now.Phase == "copying" && problem != "":
-		return "has only a part of the znodes, and does not follow yet: " + problem
-	case now.Phase != "following" && problem != "":
-		return "does not follow yet: " + problem
-	case now.Phase == "starting":
-		return "is about to follow the ZooKeeper of " + from
-	case now.NotEmpty:
-		return "follows no ZooKeeper, because clients have written znodes here: only a cluster without znodes can begin to follow. Start one with another --data-dir"
-	case now.Phase == "":
-		return "follows no ZooKeeper"
-	case server == "" && problem == "":
-		return fmt.Sprintf("has the znodes of %s up to zxid %s, and is about to connect again", from, now.Zxid)
-	case server == "" || problem != "":
-		return fmt.Sprintf("has the znodes of %s up to zxid %s, but gets nothing new: %s", from, now.Zxid, problem)
-	case now.CatchingUp:
-		return fmt.Sprintf("catches up with %s, from zxid %s on", server, now.Zxid)
-	case now.BehindMS >= api.SourceSilenceMS:
-		return fmt.Sprintf("follows %s, which has been silent for %d s", server, now.BehindMS/1000)
-	case now.Differs != "":
-		return fmt.Sprintf("follows %s, but some znodes differ since zxid %s", server, now.Differs)
-	case now.Missing > 0:
-		return fmt.Sprintf("follows %s, %d transactions behind", server, now.Missing)
-	}
-	text := fmt.Sprintf("follows %s, equal at zxid %s, %.1f s ago", server, now.Zxid, float64(now.BehindMS)/1000)
-	if now.ReadOnly {
-		text += "; clients can only read here"
-	}
-	if now.Unreached != "" {
-		text += "; no such ZooKeeper answers at " + telemetry.Line(now.Unreached) + ": name the address where its clients connect, or okapi cannot take over"
-	}
-	if now.Clients != nil {
-		text += fmt.Sprintf("; clients at the ZooKeeper itself: %d", *now.Clients)
-	}
-	return text
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/tool"
 	"github.com/okapi-kv/okapi/internal/config"
 )
 
@@ -34,7 +35,7 @@ func modeOf(s *api.Status) (string, error) {
 	case s.Member.WaitsFor != "":
 		return "", errors.New(s.Member.WaitsFor)
 	case s.Cluster.Leader == 0:
-		return "", errors.New(noLeader)
+		return "", errors.New(tool.NoLeader)
 	case len(s.Cluster.Members) == 1:
 		return "standalone", nil
 	case s.Cluster.Leader == s.Member.ID:

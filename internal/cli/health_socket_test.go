@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/tool"
 	"github.com/okapi-kv/okapi/internal/config"
 )
 
@@ -76,7 +77,7 @@ func TestHealthAtSocket(t *testing.T) {
 		{func() { status.Cluster.Leader = 2 }, "follower"},
 		{func() { status.Cluster.Members[0].Role = "observer" }, "observer"},
 		{func() { status.Member.WaitsFor = "it is catching up" }, "it is catching up"},
-		{func() { status.Member.WaitsFor, status.Cluster.Leader = "", 0 }, noLeader},
+		{func() { status.Member.WaitsFor, status.Cluster.Leader = "", 0 }, tool.NoLeader},
 		{func() { cfg.ZooKeeperReadOnlyMode = true }, "read-only"},
 		{func() { status.Cluster.Leader, status.Cluster.Members = 1, status.Cluster.Members[:1] }, "standalone"},
 	} {

@@ -60,7 +60,7 @@ func serverProcesses() (all []serverProcess) {
 // runsServer reports whether a command runs a server.
 func runsServer(args []string) bool {
 	if len(args) > 1 && args[0] == "follow" {
-		return args[1] == sourceZooKeeper || args[1] == sourceEtcd
+		return args[1] == "zookeeper" || args[1] == "etcd"
 	}
 	return len(args) > 0 && slices.Contains([]string{"container", "etcd", "serve", "zookeeper"}, args[0])
 }

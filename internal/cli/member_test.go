@@ -13,6 +13,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/tool"
 )
 
 // fakeMember is a member for "okapi member". It records the requests.
@@ -156,19 +157,6 @@ func TestMemberOutput(t *testing.T) {
 	}
 	if status, _, errs := member(follower.URL, "list", "-o", "xml"); status != 1 || errs != "okapi: --output \"xml\": want table, json, jsonl or yaml\n" {
 		t.Errorf("status %d, %q", status, errs)
-	}
-}
-
-func TestMemberStates(t *testing.T) {
-	for _, c := range []struct {
-		missing uint64
-		present bool
-		want    string
-	}{{0, true, "has everything"}, {3, true, "lacks 3 entries"}, {3, false, "not heard of"}} {
-		got := stateOf(api.Members{Leader: 1}, api.Member{ID: 2, Missing: new(c.missing), Present: new(c.present)})
-		if got != c.want {
-			t.Errorf("%+v: %q", c, got)
-		}
 	}
 }
 
@@ -413,7 +401,7 @@ func TestMemberHelp(t *testing.T) {
 func TestMemberWithoutLeader(t *testing.T) {
 	follower, leader := threeMembers(t)
 	follower.members.Leader, leader.members.Leader = 0, 0
-	if status, out, errs := member(follower.URL, "list"); status != 0 || strings.Contains(out, "leads") || errs != noLeader+"\n" {
+	if status, out, errs := member(follower.URL, "list"); status != 0 || strings.Contains(out, "leads") || errs != tool.NoLeader+"\n" {
 		t.Errorf("list: status %d, %s, errs %q", status, out, errs)
 	}
 	for _, c := range []struct {
@@ -421,7 +409,7 @@ func TestMemberWithoutLeader(t *testing.T) {
 		status int
 		want   string
 	}{
-		{"timeout", 5, "no answer: " + noLeader}, {"unknown-outcome", 6, "no answer: see okapi member list"},
+		{"timeout", 5, "no answer: " + tool.NoLeader}, {"unknown-outcome", 6, "no answer: see okapi member list"},
 	} {
 		follower.problems = []admin.Problem{{Error: "no answer", Code: c.code}}
 		if status, _, errs := member(follower.URL, "remove", "n1"); status != c.status || errs != "okapi: "+c.want+"\n" {

@@ -20,7 +20,7 @@ func snapshotCommand(p Program) *cobra.Command {
 		Short: "Back up a cluster, restore a backup, or move data to ZooKeeper",
 		RunE:  chooseCommand,
 	}
-	root.AddCommand(saveCommand(), restoreCommand(p), backupStatusCommand(), exportCommand(p))
+	root.AddCommand(tool.SaveCommand(), restoreCommand(p), backupStatusCommand(), exportCommand(p))
 	return root
 }
 

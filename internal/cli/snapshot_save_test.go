@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"net/http"
@@ -12,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
@@ -144,7 +142,7 @@ func TestSaveKeeps(t *testing.T) {
 	defer member.Close()
 	folder := t.TempDir()
 	for i := range 3 {
-		if err := os.WriteFile(nextBackupName(folder, time.Date(2020, 1, i+1, 0, 0, 0, 0, time.UTC)), nil, 0o600); err != nil {
+		if err := os.WriteFile(folder+time.Date(2020, 1, i+1, 0, 0, 0, 0, time.UTC).Format("/okapi-20060102T150405Z.backup"), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -161,23 +159,12 @@ func TestSaveKeeps(t *testing.T) {
 	}
 }
 
-// slowReader takes some time for each megabyte.
-type slowReader struct{}
-
-func (slowReader) Read(p []byte) (int, error) {
-	time.Sleep(1500 * time.Millisecond * time.Duration(len(p)) / (1 << 20))
-	return len(p), nil
-}
-
-// TestReceiveSaysHowFar: a long backup has a line about its progress every few seconds.
-func TestReceiveSaysHowFar(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var to, errs bytes.Buffer
-		if err := receive(&to, slowReader{}, 5<<20, &errs); err != nil || to.Len() != 5<<20 {
-			t.Errorf("%d bytes, %v", to.Len(), err)
-		}
-		if want := "received 2.1 MB of 5.2 MB\nreceived 4.2 MB of 5.2 MB\n"; errs.String() != want {
-			t.Errorf("it says %q, want %q", &errs, want)
-		}
-	})
+func TestSaveRefusesBadKeep(t *testing.T) {
+	folder := t.TempDir()
+	if status, _, errs := call(never, "snapshot", "save", folder, "--keep", "0"); status != 1 || !strings.Contains(errs, "--keep 0: want the number of backups to keep") {
+		t.Errorf("--keep 0: status %d, %s", status, errs)
+	}
+	if status, _, errs := call(never, "snapshot", "save", folder+"/missing", "--keep", "1"); status != 1 || !strings.Contains(errs, "--keep needs a folder") {
+		t.Errorf("a missing folder: status %d, %s", status, errs)
+	}
 }

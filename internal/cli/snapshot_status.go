@@ -87,6 +87,6 @@ func (s backupStatus) print(out io.Writer) error {
 	if !s.Changed.IsZero() {
 		last += " at " + s.Changed.Local().Format(time.DateTime)
 	}
-	_, err := fmt.Fprintf(out, "%d keys and %d znodes with %s of values%s\n", s.Keys, s.Znodes, megabytes(s.Bytes), last)
+	_, err := fmt.Fprintf(out, "%d keys and %d znodes with %s of values%s\n", s.Keys, s.Znodes, tool.Megabytes(s.Bytes), last)
 	return err
 }

@@ -27,11 +27,11 @@ func (c *Client) ask(ctx context.Context, method, path string, request, answer a
 	if err != nil {
 		return err
 	}
-	return readAnswer(response, answer)
+	return ReadAnswer(response, answer)
 }
 
-// readAnswer reads the answer to a request.
-func readAnswer(response *http.Response, answer any) error {
+// ReadAnswer decodes the answer to a request, and closes its body.
+func ReadAnswer(response *http.Response, answer any) error {
 	defer response.Body.Close()
 	if err := json.NewDecoder(response.Body).Decode(answer); err != nil {
 		return fmt.Errorf("read answer of %s: %w", response.Request.URL.Host, err)

@@ -38,7 +38,7 @@ func (c *Client) ChangeEtcdAt(ctx context.Context, endpoints []string, path stri
 	if err != nil {
 		return err
 	}
-	return readAnswer(response, answer)
+	return ReadAnswer(response, answer)
 }
 
 // logIn gets a token for the user, if there is one and authentication is on.

@@ -69,7 +69,7 @@ func alarmListCommand() *cobra.Command {
 
 func alarmDisarmCommand() *cobra.Command {
 	c := &cobra.Command{Use: "disarm", Short: "End all alarms", Long: "disarm ends all alarms, so that clients can write again. First remove the cause: delete keys and run okapi compact, or raise the quota."}
-	consent := NewConfirmation(c)
+	consent := newConfirmation(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, _ []string) error {
 		all, err := s.alarms(ctx)
 		if err != nil {

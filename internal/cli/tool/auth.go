@@ -25,7 +25,7 @@ func authCommand() *cobra.Command {
 
 func authEnableCommand() *cobra.Command {
 	c := &cobra.Command{Use: "enable", Short: "Refuse clients that do not log in", Long: "enable refuses etcd clients that do not log in. There must be a user root, who gets the role root."}
-	consent := NewConfirmation(c)
+	consent := newConfirmation(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, _ []string) error {
 		if err := consent.ask(ctx, "refuse all etcd clients that do not log in, from now on, in "+s.Cluster()); err != nil {
 			return err
@@ -47,7 +47,7 @@ func authEnableCommand() *cobra.Command {
 
 func authDisableCommand() *cobra.Command {
 	c := &cobra.Command{Use: "disable", Short: "Let all clients do everything", Long: "disable lets all etcd clients read and write everything without a login. Users and roles stay, for the next okapi auth enable."}
-	consent := NewConfirmation(c)
+	consent := newConfirmation(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, _ []string) error {
 		if err := consent.ask(ctx, "let everybody who reaches the port read and write everything, in "+s.Cluster()); err != nil {
 			return err

@@ -16,12 +16,12 @@ import (
 // changeFlags are the flags of the commands that change many items. Each makes a plan, shows it, asks, applies exactly
 // that plan, and prints its undo.
 type changeFlags struct {
-	confirm *Confirmation
+	confirm *confirmation
 	dryRun  bool
 }
 
 func newChangeFlags(c *cobra.Command) *changeFlags {
-	f := &changeFlags{confirm: newConfirmation(c)}
+	f := &changeFlags{confirm: newNamedConfirmation(c)}
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "Print what would change, and change nothing.")
 	return f
 }

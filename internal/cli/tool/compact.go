@@ -19,7 +19,7 @@ func compactCommand() *cobra.Command {
 			"okapi status shows the newest revision.",
 		Example: "  okapi compact 4711",
 	}
-	consent, physical := NewConfirmation(c), false
+	consent, physical := newConfirmation(c), false
 	compact := etcdCommand(c, func() {
 		c.Flags().BoolVar(&physical, "physical", false, "Wait until the space is free.")
 	}, func(ctx context.Context, s *session, args []string) error {

@@ -16,9 +16,9 @@ import (
 	"github.com/okapi-kv/okapi/internal/cli/terminal"
 )
 
-// Confirmation lets a user confirm a command that destroys something. At a terminal the command asks. Elsewhere the
+// confirmation lets a user confirm a command that destroys something. At a terminal the command asks. Elsewhere the
 // flag --yes is needed.
-type Confirmation struct {
+type confirmation struct {
 	cmd   *cobra.Command
 	given string // yesAlone, or the name after --yes=; empty without the flag
 }
@@ -29,23 +29,23 @@ const yesAlone = "true"
 // errDeclined is the error when the user has answered no.
 var errDeclined = errors.New("nothing was changed")
 
-// NewConfirmation adds --yes to a command.
-func NewConfirmation(cmd *cobra.Command) *Confirmation {
-	c := &Confirmation{cmd: cmd}
+// newConfirmation adds --yes to a command.
+func newConfirmation(cmd *cobra.Command) *confirmation {
+	c := &confirmation{cmd: cmd}
 	cmd.Flags().VarP(c, "yes", "y", "Do it without a question.")
 	cmd.Flags().Lookup("yes").NoOptDefVal = yesAlone
 	return c
 }
 
-// newConfirmation adds --yes to a command that may remove everything.
-func newConfirmation(cmd *cobra.Command) *Confirmation {
-	c := NewConfirmation(cmd)
+// newNamedConfirmation adds --yes to a command that may remove everything.
+func newNamedConfirmation(cmd *cobra.Command) *confirmation {
+	c := newConfirmation(cmd)
 	cmd.Flags().Lookup("yes").Usage += " Where everything would go, write the name too: --yes=/."
 	return c
 }
 
 // Set implements pflag.Value.
-func (c *Confirmation) Set(text string) error {
+func (c *confirmation) Set(text string) error {
 	if c.given = text; text == "false" {
 		c.given = ""
 	}
@@ -53,14 +53,14 @@ func (c *Confirmation) Set(text string) error {
 }
 
 // String implements pflag.Value.
-func (c *Confirmation) String() string { return c.given }
+func (c *confirmation) String() string { return c.given }
 
 // Type implements pflag.Value. With this type, the help shows no value for the flag.
-func (c *Confirmation) Type() string { return "bool" }
+func (c *confirmation) Type() string { return "bool" }
 
 // AskOrWarn returns nil if the user confirms an action that has a risk. Where nobody can be asked, it prints the risk
 // and returns nil, for commands that scripts use without --yes. risk is a sentence.
-func (c *Confirmation) AskOrWarn(ctx context.Context, risk, what string) error {
+func (c *confirmation) AskOrWarn(ctx context.Context, risk, what string) error {
 	switch {
 	case c.given != "":
 	case c.asks():
@@ -73,12 +73,12 @@ func (c *Confirmation) AskOrWarn(ctx context.Context, risk, what string) error {
 }
 
 // asks reports whether a user would be asked.
-func (c *Confirmation) asks() bool {
+func (c *confirmation) asks() bool {
 	return c.given == "" && terminal.Is(c.cmd.InOrStdin()) && terminal.Is(c.cmd.ErrOrStderr())
 }
 
 // ask returns nil if the user confirms an action, such as "remove /app and 3 znodes below it, in the cluster prod".
-func (c *Confirmation) ask(ctx context.Context, what string) error {
+func (c *confirmation) ask(ctx context.Context, what string) error {
 	switch c.given {
 	case yesAlone:
 		return nil
@@ -93,7 +93,7 @@ func (c *Confirmation) ask(ctx context.Context, what string) error {
 }
 
 // askByName is ask for actions that nobody should confirm by mistake. The user has to type the name.
-func (c *Confirmation) askByName(ctx context.Context, what, name string) error {
+func (c *confirmation) askByName(ctx context.Context, what, name string) error {
 	switch c.given {
 	case name:
 		return nil
@@ -108,7 +108,7 @@ func (c *Confirmation) askByName(ctx context.Context, what, name string) error {
 }
 
 // question asks a question and returns the answer. flag is the flag that a script would use instead.
-func (c *Confirmation) question(ctx context.Context, what, text, flag string) (string, error) {
+func (c *confirmation) question(ctx context.Context, what, text, flag string) (string, error) {
 	in, out := c.cmd.InOrStdin(), c.cmd.ErrOrStderr()
 	if !terminal.Is(in) || !terminal.Is(out) {
 		return "", fmt.Errorf("this will %s: add %s, as nobody can be asked here", what, flag)

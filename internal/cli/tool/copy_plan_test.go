@@ -209,7 +209,7 @@ func TestCarryAmongOthers(t *testing.T) {
 		}
 		var out, errs bytes.Buffer
 		c := copier{session: &session{format: formatTable, out: &out, errs: &errs}, into: p.client(), exact: true}
-		err := (&changeFlags{confirm: &Confirmation{given: yesAlone}}).copyItems(t.Context(), &c, func(_ context.Context, fn func(*api.Item) error) error {
+		err := (&changeFlags{confirm: &confirmation{given: yesAlone}}).copyItems(t.Context(), &c, func(_ context.Context, fn func(*api.Item) error) error {
 			err := fn(&api.Item{Name: api.Name{}, Kind: api.Folder})
 			for i := 1000; i < 3000 && err == nil; i++ {
 				it := api.Item{Name: api.Name{Key: fmt.Sprintf("k%d", i)}, Kind: api.Key, Value: api.ValueOf([]byte("new"))}
@@ -222,7 +222,7 @@ func TestCarryAmongOthers(t *testing.T) {
 			}
 			return err
 		})
-		if want := "1999 created, 1 removed\n"; WithStatus(err) != err || !errors.As(err, new(exitError)) || out.String() != want || len(p.keys) != 2002 || largest > 300 {
+		if want := "1999 created, 1 removed\n"; withStatus(err) != err || !errors.As(err, new(exitError)) || out.String() != want || len(p.keys) != 2002 || largest > 300 {
 			t.Errorf("%v, %q, want %q; there are %d keys; the largest edit has %d items", err, out.String(), want, len(p.keys), largest)
 		}
 		for _, key := range others {

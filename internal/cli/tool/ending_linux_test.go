@@ -82,7 +82,7 @@ func TestExitStatuses(t *testing.T) {
 			err = fmt.Errorf("did: %w", err)
 		}
 		status, own := 0, exitError{}
-		if got := WithStatus(err); errors.As(got, &own) {
+		if got := withStatus(err); errors.As(got, &own) {
 			status = own.status
 		} else if got != nil {
 			status = 1

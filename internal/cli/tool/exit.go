@@ -55,9 +55,9 @@ func (e overdueError) Error() string {
 // Unwrap returns the error.
 func (e overdueError) Unwrap() error { return e.error }
 
-// WithStatus adds the exit status to an error. It returns nil if the program that reads the output has ended, because
+// withStatus adds the exit status to an error. It returns nil if the program that reads the output has ended, because
 // that is not an error.
-func WithStatus(err error) error {
+func withStatus(err error) error {
 	var own exitError
 	switch {
 	case err == nil, errors.As(err, &own):
@@ -100,7 +100,7 @@ func afterChanges(err error, some bool) error {
 		return err
 	}
 	err = stepError{err}
-	if own := (exitError{}); errors.As(WithStatus(err), &own) && (own.status == statusNotFound || own.status == statusChanged || own.status == statusNoAnswer) {
+	if own := (exitError{}); errors.As(withStatus(err), &own) && (own.status == statusNotFound || own.status == statusChanged || own.status == statusNoAnswer) {
 		return exitError{err, 1}
 	}
 	return err

@@ -24,11 +24,11 @@ func forgetCommand() *cobra.Command {
 			"Existing backups keep the value until they are deleted.",
 		Example: "  okapi rm /app/password && okapi forget /app/password\n  okapi forget -r key:app/",
 	}
-	request, consent := api.Forget{}, (*Confirmation)(nil)
+	request, consent := api.Forget{}, (*confirmation)(nil)
 	return command(groupHistory, c, func(*session) {
 		c.Flags().BoolVarP(&request.Recursive, "recursive", "r", false, "Forget the earlier values of all that is below, too.")
 		c.Flags().BoolVar(&request.DryRun, "dry-run", false, "Say what would be lost, and change nothing.")
-		consent = NewConfirmation(c)
+		consent = newConfirmation(c)
 	}, func(ctx context.Context, s *session, args []string) (err error) {
 		if request.Name, err = oneName(c, args, ""); err != nil {
 			return err
@@ -38,7 +38,7 @@ func forgetCommand() *cobra.Command {
 }
 
 // forget says what would be lost, asks for confirmation, and lets the cluster forget it.
-func (s *session) forget(ctx context.Context, request api.Forget, consent *Confirmation) error {
+func (s *session) forget(ctx context.Context, request api.Forget, consent *confirmation) error {
 	var plan, done api.Forgotten
 	if err := s.Post(ctx, "forget", api.Forget{Name: request.Name, Recursive: request.Recursive, DryRun: true}, &plan); err != nil {
 		return err

@@ -57,8 +57,7 @@ func (s *session) connect(cmd *cobra.Command) error {
 		return err
 	}
 	if from := cmd.Flags().Lookup("from"); !slices.Contains(backupCommands[:], cmd.Name()) || !from.Changed {
-		s.Local, s.OpenForeign = ProgramOf(cmd).Local, ProgramOf(cmd).OpenForeign
-		return s.Open()
+		return connectClient(cmd, &s.Client)
 	}
 	members, err := s.openBackup(cmd, s.from)
 	if err == nil {

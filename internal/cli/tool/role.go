@@ -36,7 +36,7 @@ func roleAddCommand() *cobra.Command {
 
 func roleDeleteCommand() *cobra.Command {
 	c := &cobra.Command{Use: "delete ROLE", Aliases: []string{"rm", "remove"}, Short: "Remove a role, also from all its users"}
-	consent := NewConfirmation(c)
+	consent := newConfirmation(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, args []string) error {
 		if err := consent.ask(ctx, fmt.Sprintf("remove the role %s, also from all its users, in %s", quoted(args[0]), s.Cluster())); err != nil {
 			return err
@@ -226,7 +226,7 @@ func rolePermitCommand() *cobra.Command {
 func roleForbidCommand() *cobra.Command {
 	c := &cobra.Command{Use: "revoke-permission ROLE KEY [END]", Short: "Take a permission from a role"}
 	var keys keyRange
-	consent := NewConfirmation(c)
+	consent := newConfirmation(c)
 	return etcdCommand(c, func() { keys.add(c) }, func(ctx context.Context, s *session, args []string) error {
 		key, end, err := keys.of(args[1:])
 		if err != nil {

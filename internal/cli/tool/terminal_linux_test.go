@@ -49,7 +49,7 @@ func TestConsent(t *testing.T) {
 	} {
 		for _, all := range []bool{false, true} {
 			cmd := &cobra.Command{}
-			asked := newConfirmation(cmd)
+			asked := newNamedConfirmation(cmd)
 			if err := cmd.ParseFlags(strings.Fields(c.flag)); err != nil {
 				t.Fatal(err)
 			}
@@ -84,7 +84,7 @@ func TestRiskIsConfirmed(t *testing.T) {
 		{"", "", "warning: It is used.\n", ""},
 	} {
 		cmd, errs := &cobra.Command{}, new(bytes.Buffer)
-		consent := NewConfirmation(cmd)
+		consent := newConfirmation(cmd)
 		if err := cmd.ParseFlags(strings.Fields(c.flag)); err != nil {
 			t.Fatal(err)
 		}
@@ -115,7 +115,7 @@ func TestConsentIsInterrupted(t *testing.T) {
 	cmd.SetErr(program)
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
-	if err := newConfirmation(cmd).ask(ctx, "remove /app"); !errors.Is(err, context.Canceled) {
+	if err := newNamedConfirmation(cmd).ask(ctx, "remove /app"); !errors.Is(err, context.Canceled) {
 		t.Errorf("interrupted: %v", err)
 	}
 }

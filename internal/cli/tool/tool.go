@@ -1,6 +1,6 @@
-// Package tool has okapi's commands that read and change the data of a running cluster. Each command is in its own
-// file, with its flags, its requests through package client, and its output. The members do the work; the commands only
-// decide how to show it.
+// Package tool has okapi's commands that ask a cluster. Those that run a server or work on its files are in package
+// cli. Each command is in its own file, with its flags, its requests through package client, and its output. The
+// members do the work; the commands only decide how to show it.
 package tool
 
 import (
@@ -116,7 +116,7 @@ func command(group string, c *cobra.Command, setUp func(s *session), run func(ct
 		s.out, s.errs, s.AskPassword = cmd.OutOrStdout(), cmd.ErrOrStderr(), AskPassword
 		s.Progress = newProgress(s.errs, "read").items
 		if err := s.connect(cmd); err != nil {
-			return WithStatus(err)
+			return withStatus(err)
 		}
 		defer s.Close()
 		told, stop := signal.NotifyContext(cmd.Context(), endSignals()...)
@@ -131,9 +131,16 @@ func command(group string, c *cobra.Command, setUp func(s *session), run func(ct
 		if err != nil && s.timeout > 0 && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			err = overdueError{err, s.timeout}
 		}
-		return WithStatus(s.finish(err))
+		return withStatus(s.finish(err))
 	}
 	return c
+}
+
+// connectClient opens the client of a command. Set AskPassword first, unless the command must not prompt.
+func connectClient(cmd *cobra.Command, c *client.Client) error {
+	p := ProgramOf(cmd)
+	c.Local, c.OpenForeign = p.Local, p.OpenForeign
+	return c.Open()
 }
 
 // endSignals are the signals that end a command after it has cleaned up: those of Ctrl-C, kill and timeout, and of a

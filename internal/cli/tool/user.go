@@ -52,7 +52,7 @@ func userAddCommand() *cobra.Command {
 
 func userDeleteCommand() *cobra.Command {
 	c := &cobra.Command{Use: "delete USER", Aliases: []string{"rm", "remove"}, Short: "Remove a user"}
-	consent := NewConfirmation(c)
+	consent := newConfirmation(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, args []string) error {
 		if err := consent.ask(ctx, fmt.Sprintf("remove the user %s, who cannot log in any more, in %s", quoted(args[0]), s.Cluster())); err != nil {
 			return err
@@ -128,7 +128,7 @@ func userGrantCommand() *cobra.Command {
 
 func userRevokeCommand() *cobra.Command {
 	c := &cobra.Command{Use: "revoke-role USER ROLE", Short: "Take a role from a user"}
-	consent := NewConfirmation(c)
+	consent := newConfirmation(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, args []string) error {
 		if err := consent.ask(ctx, fmt.Sprintf("take the role %s from the user %s, in %s", quoted(args[1]), quoted(args[0]), s.Cluster())); err != nil {
 			return err

@@ -1,45 +1,13 @@
-package cli
+package tool
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
-
-	"github.com/spf13/cobra"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
-
-// followEtcdCommand runs a member, as serve does.
-func followEtcdCommand(p Program, errs io.Writer) *cobra.Command {
-	cmd := serveCommand(p, errs)
-	cmd.Use, cmd.SuggestFor = "etcd URL,URL…", nil
-	cmd.Short = "Run a server that copies the keys of an etcd, and follows its changes"
-	cmd.Long = "This command runs a member, with the flags of okapi serve. Name the client URLs of the etcd, such as https://10.0.0.1:2379.\n" +
-		"--follow-etcd-cacert, --follow-etcd-cert and --follow-etcd-key are the files that etcdctl gets with --cacert, --cert and --key."
-	runWithFollowed(cmd, followEtcdFlag, errors.New("name the client URLs of the etcd, such as https://10.0.0.1:2379"))
-	return cmd
-}
-
-// runWithFollowed makes the arguments of a command the value of a flag.
-func runWithFollowed(cmd *cobra.Command, flag string, missing error) {
-	cmd.Args = func(_ *cobra.Command, args []string) error {
-		if len(args) == 0 {
-			return missing
-		}
-		return nil
-	}
-	run := cmd.RunE
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := cmd.Flags().Set(flag, strings.Join(args, ",")); err != nil {
-			return err
-		}
-		return run(cmd, nil)
-	}
-}
 
 // finishedEtcdText says that the cluster has taken over from an etcd.
 func finishedEtcdText(now *api.FollowingEtcd) string {

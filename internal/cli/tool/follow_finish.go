@@ -1,4 +1,4 @@
-package cli
+package tool
 
 import (
 	"cmp"
@@ -14,14 +14,13 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/client"
-	"github.com/okapi-kv/okapi/internal/cli/tool"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 func followFinishCommand(errs io.Writer) *cobra.Command {
 	finish := func(use, short string, source string) *cobra.Command {
 		t := &memberTool{errs: errs}
-		var consent *tool.Confirmation
+		var consent *confirmation
 		dryRun := false
 		cmd := t.command(use, short, 0, func(ctx context.Context, _ []string) error {
 			source, err := t.sourceToFinish(ctx, source)
@@ -33,7 +32,7 @@ func followFinishCommand(errs io.Writer) *cobra.Command {
 			}
 			return t.finish(ctx, source, consent)
 		})
-		consent = tool.NewConfirmation(cmd)
+		consent = newConfirmation(cmd)
 		cmd.Flags().BoolVar(&dryRun, "dry-run", false, "List the risks of the cutover, and change nothing.")
 		t.addFlags(cmd.Flags())
 		return cmd
@@ -83,7 +82,7 @@ func warningLines(now *api.Following) string {
 }
 
 // finish shows the risks, and takes over from a source.
-func (t *memberTool) finish(ctx context.Context, source string, consent *tool.Confirmation) error {
+func (t *memberTool) finish(ctx context.Context, source string, consent *confirmation) error {
 	// The cutover reports an error itself, and an earlier release has no rehearsal.
 	if found, _ := t.following(ctx, http.MethodPost, api.FollowChange{Action: "rehearse", Source: source}); len(found.Warnings) > 0 {
 		if err := consent.AskOrWarn(ctx, warningLines(&found), "take over, in "+t.Cluster()); err != nil {

@@ -1,4 +1,4 @@
-package cli
+package tool
 
 import (
 	"errors"
@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 )
@@ -60,11 +59,5 @@ func TestPruneAfterWrongClock(t *testing.T) {
 	}
 	if left, err := filepath.Glob(folder + "/*.part"); err != nil || len(left) != 3 {
 		t.Errorf("unfinished are %v, %v; want all but the one from before", left, err)
-	}
-	if status, _, errs := call(never, "snapshot", "save", folder, "--keep", "0"); status != 1 || !strings.Contains(errs, "--keep 0: want the number of backups to keep") {
-		t.Errorf("--keep 0: status %d, %s", status, errs)
-	}
-	if status, _, errs := call(never, "snapshot", "save", folder+"/missing", "--keep", "1"); status != 1 || !strings.Contains(errs, "--keep needs a folder") {
-		t.Errorf("a missing folder: status %d, %s", status, errs)
 	}
 }

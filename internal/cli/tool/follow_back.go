@@ -1,4 +1,4 @@
-package cli
+package tool
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/client"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
@@ -61,7 +62,7 @@ func (t *memberTool) serverLines(ctx context.Context) (lines []string, err error
 		limited, cancel := context.WithTimeout(ctx, 5*time.Second) // A silent member must leave time for the others.
 		response, err := t.First(limited, m.ClientURLs, http.MethodGet, "status", nil)
 		if err == nil {
-			err = readAnswer(response, &status)
+			err = client.ReadAnswer(response, &status)
 		}
 		switch cancel(); {
 		case err != nil:

@@ -1,4 +1,4 @@
-package cli
+package tool
 
 import (
 	"context"
@@ -14,13 +14,12 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/cli/client"
-	"github.com/okapi-kv/okapi/internal/cli/tool"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
-// saveCommand is "okapi snapshot save".
-func saveCommand() *cobra.Command {
+// SaveCommand is "okapi snapshot save".
+func SaveCommand() *cobra.Command {
 	var from client.Client
 	var timeout time.Duration
 	var keep int
@@ -43,10 +42,10 @@ func saveCommand() *cobra.Command {
 			if info, err := os.Stat(args[0]); keep > 0 && (os.IsNotExist(err) || err == nil && !info.IsDir()) {
 				return fmt.Errorf("--keep needs a folder, and %s is none: create or mount it", args[0])
 			}
-			from.Local, from.OpenForeign, from.AskPassword = tool.ProgramOf(cmd).Local, tool.ProgramOf(cmd).OpenForeign, tool.AskPassword
+			from.AskPassword = AskPassword
 			defer from.Close()
-			if err := from.Open(); err != nil {
-				return tool.WithStatus(err)
+			if err := connectClient(cmd, &from); err != nil {
+				return withStatus(err)
 			}
 			// After a signal, the incomplete backup is removed.
 			told, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM, syscall.SIGINT)
@@ -89,7 +88,7 @@ func save(ctx context.Context, from *client.Client, name string, out, errs io.Wr
 		if ctx.Err() != nil {
 			return err // It names the signal or the time limit.
 		}
-		return tool.WithStatus(err)
+		return withStatus(err)
 	}
 	if have.Header.Get(admin.AloneHeader) != "" {
 		fmt.Fprintln(errs, "warning: the member has no leader, so the backup may lack the latest writes")
@@ -98,7 +97,7 @@ func save(ctx context.Context, from *client.Client, name string, out, errs io.Wr
 	if from.IsForeign() {
 		start += ", or etcdutl snapshot restore. To look into it: okapi ls key: --from " + telemetry.ShellWord(name)
 	}
-	fmt.Fprintf(out, "saved the whole cluster to %s (%s); to start a cluster from it: %s\n", name, megabytes(have.ContentLength), start)
+	fmt.Fprintf(out, "saved the whole cluster to %s (%s); to start a cluster from it: %s\n", name, Megabytes(have.ContentLength), start)
 	return nil
 }
 
@@ -135,18 +134,18 @@ func receive(to io.Writer, from io.Reader, size int64, errs io.Writer) error {
 		n, err := io.CopyN(to, from, min(1<<20, size-have))
 		have += n
 		if err != nil {
-			return fmt.Errorf("received only %s of %s: %w", megabytes(have), megabytes(size), err)
+			return fmt.Errorf("received only %s of %s: %w", Megabytes(have), Megabytes(size), err)
 		}
 		if time.Since(told) >= progressTime {
 			told = time.Now()
-			fmt.Fprintf(errs, "received %s of %s\n", megabytes(have), megabytes(size))
+			fmt.Fprintf(errs, "received %s of %s\n", Megabytes(have), Megabytes(size))
 		}
 	}
 	return nil
 }
 
-// megabytes formats a size. Small sizes are in kB, because they would be 0.0 MB.
-func megabytes(n int64) string {
+// Megabytes formats a size. Small sizes are in kB, because they would be 0.0 MB.
+func Megabytes(n int64) string {
 	if n < 1e5 {
 		return fmt.Sprintf("%.1f kB", float64(n)/1e3)
 	}

@@ -1,9 +1,8 @@
-package cli
+package tool
 
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -20,7 +19,6 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/client"
 	"github.com/okapi-kv/okapi/internal/cli/terminal"
-	"github.com/okapi-kv/okapi/internal/cli/tool"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/support/netaddr"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
@@ -32,13 +30,13 @@ type memberTool struct {
 	client.Client
 	timeout time.Duration
 	json    bool // the flag that was there before --output
-	output  tool.OutputFlag
+	output  OutputFlag
 	out     io.Writer
 	errs    io.Writer
 }
 
-// memberCommand is "okapi member".
-func memberCommand(errs io.Writer) *cobra.Command {
+// MemberCommand is "okapi member".
+func MemberCommand(errs io.Writer) *cobra.Command {
 	t := &memberTool{errs: errs}
 	root := &cobra.Command{
 		Use:   "member",
@@ -48,7 +46,6 @@ func memberCommand(errs io.Writer) *cobra.Command {
 			"1. Run okapi member replace LOST NEW --peer-urls URL. It prints the command that starts the new member.\n" +
 			"2. Run that command on the machine of the new member.\n" +
 			"3. Run okapi member promote NEW. It gives the new member a vote.",
-		RunE: chooseCommand,
 	}
 	t.addFlags(root.PersistentFlags())
 	root.AddCommand(
@@ -79,15 +76,15 @@ func (t *memberTool) command(use, short string, args int, run func(ctx context.C
 		if err = t.output.Check(); err != nil {
 			return err
 		}
-		t.Local, t.OpenForeign, t.AskPassword = tool.ProgramOf(cmd).Local, tool.ProgramOf(cmd).OpenForeign, tool.AskPassword
-		if err = t.Open(); err != nil {
-			return tool.WithStatus(err)
+		t.AskPassword = AskPassword
+		if err = connectClient(cmd, &t.Client); err != nil {
+			return withStatus(err)
 		}
 		defer t.Close()
 		t.out = cmd.OutOrStdout()
 		ctx, cancel := client.Within(cmd.Context(), t.timeout)
 		defer cancel()
-		return tool.WithStatus(run(ctx, given))
+		return withStatus(run(ctx, given))
 	}}
 }
 
@@ -157,32 +154,32 @@ func (t *memberTool) promote() *cobra.Command {
 }
 
 func (t *memberTool) demote() *cobra.Command {
-	var consent *tool.Confirmation
+	var consent *confirmation
 	cmd := t.command("demote MEMBER", "Make a voter an observer", 1, func(ctx context.Context, args []string) error {
 		if err := t.confirmLostVote(ctx, consent, "demote", args[0]); err != nil {
 			return err
 		}
 		return t.changeAndPrint(ctx, args[0], api.MemberChange{Action: "role", Role: "observer"})
 	})
-	consent = tool.NewConfirmation(cmd)
+	consent = newConfirmation(cmd)
 	return cmd
 }
 
 func (t *memberTool) remove() *cobra.Command {
-	var consent *tool.Confirmation
+	var consent *confirmation
 	cmd := t.command("remove MEMBER", "Remove a member for good", 1, func(ctx context.Context, args []string) error {
 		if err := t.confirmLostVote(ctx, consent, "remove", args[0]); err != nil {
 			return err
 		}
 		return t.changeAndPrint(ctx, args[0], api.MemberChange{Action: "remove"})
 	})
-	consent = tool.NewConfirmation(cmd)
+	consent = newConfirmation(cmd)
 	return cmd
 }
 
 func (t *memberTool) replace() *cobra.Command {
 	var urls []string
-	var consent *tool.Confirmation
+	var consent *confirmation
 	cmd := t.command("replace LOST NAME", "Replace a lost member by a new learner, in one change", 2, func(ctx context.Context, args []string) error {
 		lost, err := t.find(ctx, args[0])
 		if err != nil {
@@ -202,7 +199,7 @@ func (t *memberTool) replace() *cobra.Command {
 		return t.printAdded(members, args[1], urls)
 	})
 	cmd.Flags().StringSliceVar(&urls, "peer-urls", nil, "URLs at which other members reach the new member.")
-	consent = tool.NewConfirmation(cmd)
+	consent = newConfirmation(cmd)
 	return cmd
 }
 
@@ -267,13 +264,13 @@ func (t *memberTool) explain(ctx context.Context, err error) error {
 		return fmt.Errorf("%w: see okapi member list", err)
 	}
 	if members, askErr := t.ask(ctx, http.MethodGet, "members", nil); askErr == nil && members.Leader == 0 {
-		return fmt.Errorf("%w: %s", err, noLeader)
+		return fmt.Errorf("%w: %s", err, NoLeader)
 	}
 	return err
 }
 
-// noLeader is the reason why nothing can be changed.
-const noLeader = "there is no leader: start the other members; a majority of the voters must run and reach each other"
+// NoLeader is the reason why nothing can be changed.
+const NoLeader = "there is no leader: start the other members; a majority of the voters must run and reach each other"
 
 // errNotStarted is the error for an unknown name. It may belong to a member that was added and has not started yet,
 // because the cluster learns the name at its start.
@@ -385,7 +382,7 @@ func (t *memberTool) askLeader(ctx context.Context, method, path string, body, o
 	for _, endpoint := range append(t.Responding(leaderURLs(members)), t.Addresses()...) {
 		response, err := t.First(ctx, []string{endpoint}, method, path, body)
 		if err == nil {
-			err = readAnswer(response, out)
+			err = client.ReadAnswer(response, out)
 		}
 		var p client.Problem
 		switch {
@@ -418,18 +415,9 @@ func leaderURLs(members api.Members) []string {
 func (t *memberTool) askOne(ctx context.Context, endpoints []string, method, path string, body any) (members api.Members, err error) {
 	response, err := t.First(ctx, endpoints, method, path, body)
 	if err == nil {
-		err = readAnswer(response, &members)
+		err = client.ReadAnswer(response, &members)
 	}
 	return members, err
-}
-
-// readAnswer decodes an answer into out, and closes its body.
-func readAnswer(response *http.Response, out any) error {
-	defer response.Body.Close()
-	if err := json.NewDecoder(response.Body).Decode(out); err != nil {
-		return fmt.Errorf("read answer of %s: %w", response.Request.URL, err)
-	}
-	return nil
 }
 
 // print prints the members.
@@ -452,7 +440,7 @@ func (t *memberTool) printTable(out io.Writer, members api.Members) error {
 	}
 	// The servers of a ZooKeeper do not say who leads. But if one is connected to the leader, there is one.
 	if members.Leader == 0 && !(t.IsForeign() && slices.ContainsFunc(members.Members, func(m api.Member) bool { return m.Present != nil && *m.Present })) {
-		fmt.Fprintln(t.errs, noLeader)
+		fmt.Fprintln(t.errs, NoLeader)
 	}
 	return nil
 }

@@ -1,18 +1,17 @@
-package cli
+package tool
 
 import (
 	"context"
 	"fmt"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
-	"github.com/okapi-kv/okapi/internal/cli/tool"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // confirmLostVote lets the user confirm a change that takes the vote of a running member, if the cluster then survives
 // fewer failures. Where nobody can be asked, it warns: scripts change members without --yes. verb is what the command
 // does with the member.
-func (t *memberTool) confirmLostVote(ctx context.Context, consent *tool.Confirmation, verb, nameOrID string) error {
+func (t *memberTool) confirmLostVote(ctx context.Context, consent *confirmation, verb, nameOrID string) error {
 	members, err := t.members(ctx)
 	if err != nil {
 		return err
