@@ -85,3 +85,14 @@ func (n *Name) UnmarshalText(text []byte) (err error) {
 	*n, err = ParseName(string(text))
 	return err
 }
+
+// Plain returns the path or the key, as the store sorts it.
+func (n Name) Plain() string { return n.Path + n.Key }
+
+// WithPlain returns another name of the same kind: of a znode, or of a key.
+func (n Name) WithPlain(text string) Name {
+	if n.Node() {
+		return Name{Path: text}
+	}
+	return Name{Key: text}
+}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/cli/client"
 	"github.com/okapi-kv/okapi/internal/cli/load"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // cleanTime limits the time for removing what a workload has written.
@@ -65,7 +66,7 @@ func (b *benchRun) run(ctx context.Context, all []measurement) error {
 func (b *benchRun) reach(ctx context.Context, p *load.Plan) error {
 	lost, err := p.DropUnreachable(ctx)
 	for _, why := range lost {
-		fmt.Fprintf(b.errs, "A server is left out, and the others get its requests: %s\n", quoted(why.Error()))
+		fmt.Fprintf(b.errs, "A server is left out, and the others get its requests: %s\n", telemetry.Quoted(why.Error()))
 	}
 	if dial := new(net.OpError); errors.Is(err, load.ErrNoAnswer) || errors.As(err, &dial) && dial.Op == "dial" {
 		flag := "--endpoints"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/cli/load"
 	"github.com/okapi-kv/okapi/internal/cli/terminal"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // benchFigures are the results of a workload.
@@ -71,7 +72,7 @@ func (b *benchRun) show(out *list, m *measurement, r *load.Result) error {
 	}
 	out.print("%s\n", text)
 	if failed > 0 {
-		out.print("  %s\n", quoted(why))
+		out.print("  %s\n", telemetry.Quoted(why))
 	}
 	out.note(out.out.Flush())
 	return out.err

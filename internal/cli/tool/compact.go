@@ -6,6 +6,8 @@ import (
 	"strconv"
 
 	"github.com/spf13/cobra"
+
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // compactCommand forgets the history of keys, as etcdctl's does.
@@ -25,7 +27,7 @@ func compactCommand() *cobra.Command {
 	}, func(ctx context.Context, s *session, args []string) error {
 		revision, err := strconv.ParseInt(args[0], 10, 64)
 		if err != nil || revision < 1 {
-			return fmt.Errorf("%s: want a revision, which is a number: see okapi status", quoted(args[0]))
+			return fmt.Errorf("%s: want a revision, which is a number: see okapi status", telemetry.Quoted(args[0]))
 		}
 		var status struct {
 			Header struct {

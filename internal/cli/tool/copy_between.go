@@ -9,6 +9,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/client"
+	"github.com/okapi-kv/okapi/internal/cli/transfer"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
@@ -110,7 +111,7 @@ func (p clusterItem) overlaps(q clusterItem) bool {
 
 // unlessItHolds returns a source that fails if its first item is in this cluster too, with the same creation. Other
 // addresses, a proxy or a follower can lead to the same data.
-func (p clusterItem) unlessItHolds(from itemSource) itemSource {
+func (p clusterItem) unlessItHolds(from transfer.Source) transfer.Source {
 	return func(ctx context.Context, fn func(*api.Item) error) error {
 		checked := false
 		return from(ctx, func(it *api.Item) error {
@@ -139,7 +140,7 @@ func hasSameCreation(a, b *api.Item) bool {
 
 // completeSource returns a source that ends with an error if something may be missing in it. Otherwise a mirror would
 // lose that.
-func completeSource(from itemSource, place string) itemSource {
+func completeSource(from transfer.Source, place string) transfer.Source {
 	return func(ctx context.Context, fn func(*api.Item) error) error {
 		found := false
 		err := from(ctx, func(it *api.Item) error {

@@ -10,10 +10,12 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/plan"
+	"github.com/okapi-kv/okapi/internal/cli/transfer"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // copyItems copies items into a cluster. It asks before it changes existing items.
-func (p *changeFlags) copyItems(ctx context.Context, c *copier, from itemSource) error {
+func (p *changeFlags) copyItems(ctx context.Context, c *copier, from transfer.Source) error {
 	if p.dryRun {
 		return c.printPlan(ctx, from)
 	}
@@ -46,7 +48,7 @@ func (p *changeFlags) copyItems(ctx context.Context, c *copier, from itemSource)
 }
 
 // printKept compares again after a copy, and names what others have written while the question waited.
-func (c *copier) printKept(ctx context.Context, from itemSource, done *outcome) {
+func (c *copier) printKept(ctx context.Context, from transfer.Source, done *outcome) {
 	var rest plan.Report
 	_ = c.compare(ctx, from, func(d *api.Difference) error { // The command has succeeded anyway.
 		if d.What != api.Set || !d.Was.HasValueOf(d.Is) { // A ZooKeeper shows no kinds.
@@ -70,16 +72,18 @@ func (p *changeFlags) ask(ctx context.Context, c *copier) error {
 		c.session.printSkipped(&c.planned)
 	}
 	what := fmt.Sprintf("%s at %s, in %s", verbsOf(&c.planned.Progress), shown(c.top), c.into.Cluster())
-	if strings.Trim(plain(c.top), "/") == "" && !c.hasContent && c.planned.Removed > 0 {
+	if strings.Trim(c.top.Plain(), "/") == "" && !c.hasContent && c.planned.Removed > 0 {
 		return p.confirm.askByName(ctx, what+", because the source is empty", c.top.String())
 	}
 	return p.confirm.ask(ctx, what)
 }
 
 // printPlan prints what would change.
-func (c *copier) printPlan(ctx context.Context, from itemSource) error {
+func (c *copier) printPlan(ctx context.Context, from transfer.Source) error {
 	changes := c.session.list("CHANGE", "NAME")
-	err := c.compare(ctx, from, func(d *api.Difference) error { return changes.row(d, changeWord(d.What), quoted(d.Name.String())) })
+	err := c.compare(ctx, from, func(d *api.Difference) error {
+		return changes.row(d, changeWord(d.What), telemetry.Quoted(d.Name.String()))
+	})
 	defer c.plan.Close()
 	if err = cmp.Or(err, changes.end()); err != nil {
 		return err

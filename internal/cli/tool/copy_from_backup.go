@@ -10,6 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/client"
+	"github.com/okapi-kv/okapi/internal/cli/transfer"
 )
 
 // restoreBackup restores an item from a backup, or from a moment in the history of the backup. If everything below it
@@ -40,7 +41,7 @@ func isBackup(text string) bool {
 
 // compareBackup calls take for each difference between a backup and the cluster. Items that belong to clients do not
 // count.
-func (c *copier) compareBackup(ctx context.Context, from itemSource, take func(*api.Difference) error) error {
+func (c *copier) compareBackup(ctx context.Context, from transfer.Source, take func(*api.Difference) error) error {
 	err := c.compare(ctx, from, func(d *api.Difference) error { // The plan is to go back, so the direction is reversed here.
 		d.Was, d.Is = d.Is, d.Was
 		switch d.What {
@@ -68,7 +69,7 @@ func (s *session) backupClient(cmd *cobra.Command, backup string) (*client.Clien
 
 // backupSource returns the items of a backup. If it has none with this name, that is an error, and no reason to remove
 // the item.
-func backupSource(from *client.Client, backup string, request *api.Job) itemSource {
+func backupSource(from *client.Client, backup string, request *api.Job) transfer.Source {
 	return func(ctx context.Context, fn func(*api.Item) error) error {
 		any := false
 		err := clusterSource(from, request.Name, readingAt(request.Moment), request.Recursive)(ctx, func(it *api.Item) error {

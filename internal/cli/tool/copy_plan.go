@@ -9,6 +9,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/plan"
 	"github.com/okapi-kv/okapi/internal/cli/client"
+	"github.com/okapi-kv/okapi/internal/cli/transfer"
 )
 
 // copier compares the items of a source with those of a cluster, and gives both to a plan.
@@ -60,7 +61,7 @@ type copier struct {
 }
 
 // compare makes the plan, and calls take for each of its changes. The caller closes the plan, also after an error.
-func (c *copier) compare(ctx context.Context, from itemSource, take func(*api.Difference) error) error {
+func (c *copier) compare(ctx context.Context, from transfer.Source, take func(*api.Difference) error) error {
 	c.plan = plan.New(func(line *api.JobLine) error {
 		if c.planned.Add(line); line.Change == nil {
 			return nil
@@ -192,11 +193,11 @@ func (c *copier) find(ctx context.Context, name api.Name) (*api.Item, error) {
 	if !c.exact {
 		return c.existing.find(ctx, name)
 	}
-	text := plain(name)
+	text := name.Plain()
 	switch {
 	case !c.top.Contains(name):
 		return nil, fmt.Errorf("%s is not below %s, which comes first: to remove what is missing, the names have to be as okapi export writes them", shown(name), shown(c.top))
-	case text <= plain(c.last):
+	case text <= c.last.Plain():
 		return nil, fmt.Errorf("%s comes behind %s: to remove what is missing, the names have to come in order", shown(name), shown(c.last))
 	}
 	return c.removeUpTo(ctx, name)

@@ -18,7 +18,7 @@ func (c *copier) removeUpTo(ctx context.Context, next api.Name) (*api.Item, erro
 			return nil, err
 		}
 	}
-	return c.existing.upTo(ctx, plain(next), func(it *api.Item) error { return c.remove(ctx, it, next) })
+	return c.existing.upTo(ctx, next.Plain(), func(it *api.Item) error { return c.remove(ctx, it, next) })
 }
 
 // remove plans to remove an item that the source does not have. A parent of its items only loses its value.

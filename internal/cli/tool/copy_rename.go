@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/transfer"
 )
 
 // renamer renames items. Items below the name from get names below the name to. One may be a znode and the other one a
@@ -17,7 +18,7 @@ func (r renamer) name(n api.Name) (api.Name, error) {
 	if r.from == r.to {
 		return n, nil
 	}
-	below, is := strings.CutPrefix(plain(n), plain(r.from))
+	below, is := strings.CutPrefix(n.Plain(), r.from.Plain())
 	if r.from.Node() && r.from.Path != "/" {
 		is = is && (below == "" || below[0] == '/')
 	}
@@ -26,7 +27,7 @@ func (r renamer) name(n api.Name) (api.Name, error) {
 	}
 	// Otherwise it is only the common beginning of several keys.
 	folder := r.from.Node() || r.from.Key == "" || strings.HasSuffix(r.from.Key, "/")
-	to := plain(r.to)
+	to := r.to.Plain()
 	if r.from.Node() || r.to.Node() || strings.HasSuffix(to, "/") && !folder {
 		folder = folder || strings.HasPrefix(below, "/")
 		below = strings.TrimPrefix(below, "/")
@@ -34,12 +35,12 @@ func (r renamer) name(n api.Name) (api.Name, error) {
 	if folder && below != "" && to != "" && !strings.HasSuffix(to, "/") {
 		to += "/"
 	}
-	return likeName(r.to, to+below), nil
+	return r.to.WithPlain(to + below), nil
 }
 
 // renamedSource returns a source whose items are below another name. The first item must be above all others. Fields
 // that the other kind of item does not have are removed.
-func renamedSource(from itemSource, to api.Name) itemSource {
+func renamedSource(from transfer.Source, to api.Name) transfer.Source {
 	return func(ctx context.Context, fn func(*api.Item) error) error {
 		r, begun := renamer{to: to}, false
 		return from(ctx, func(it *api.Item) (err error) {
@@ -78,15 +79,4 @@ func pathProblem(path string) string {
 		}
 	}
 	return ""
-}
-
-// plain returns a name in the form in which the store sorts it.
-func plain(n api.Name) string { return n.Path + n.Key }
-
-// likeName returns a name of the same kind as n: of a znode, or of a key.
-func likeName(n api.Name, text string) api.Name {
-	if n.Node() {
-		return api.Name{Path: text}
-	}
-	return api.Name{Key: text}
 }

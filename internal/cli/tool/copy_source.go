@@ -6,15 +6,12 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/client"
+	"github.com/okapi-kv/okapi/internal/cli/transfer"
 )
-
-// itemSource calls fn for each item of a backup, a file, a folder or another cluster, in the order of their names. It
-// ends with the first error of fn.
-type itemSource func(ctx context.Context, fn func(*api.Item) error) error
 
 // clusterSource returns a source for an item of a cluster and, if deep, for everything below it. For keys, the first
 // item is a Folder for their common prefix.
-func clusterSource(from *client.Client, name api.Name, r readFlags, deep bool) itemSource {
+func clusterSource(from *client.Client, name api.Name, r readFlags, deep bool) transfer.Source {
 	return func(ctx context.Context, fn func(*api.Item) error) error {
 		if !deep {
 			it := new(api.Item)

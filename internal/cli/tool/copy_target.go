@@ -42,10 +42,10 @@ func newTargetReader(c *client.Client, top api.Name) *targetReader {
 
 // find returns the item with this name, or nil if there is none.
 func (p *targetReader) find(ctx context.Context, name api.Name) (*api.Item, error) {
-	text := plain(name)
+	text := name.Plain()
 	for try := 0; p.top.Contains(name) && text > p.after && (try == 0 || p.reaches(text)); try++ {
 		if p.reaches(text) {
-			i, found := slices.BinarySearchFunc(p.page, text, func(it api.Item, text string) int { return cmp.Compare(plain(it.Name), text) })
+			i, found := slices.BinarySearchFunc(p.page, text, func(it api.Item, text string) int { return cmp.Compare(it.Name.Plain(), text) })
 			if !found && slices.ContainsFunc(ancestors(name), func(above api.Name) bool { return p.denied[above] }) {
 				break
 			}
@@ -77,7 +77,7 @@ func findItem(ctx context.Context, from *client.Client, name api.Name, query url
 
 // reaches reports whether the page covers a name after p.after.
 func (p *targetReader) reaches(text string) bool {
-	return p.ended || len(p.page) > 0 && text <= plain(p.page[len(p.page)-1].Name)
+	return p.ended || len(p.page) > 0 && text <= p.page[len(p.page)-1].Name.Plain()
 }
 
 // errPage ends the reading of a page that is full.
@@ -87,10 +87,10 @@ var errPage = errors.New("the page is full")
 func (p *targetReader) turn(ctx context.Context) error {
 	query := p.reads.query(p.top, "self", "true", "limit", number(p.size))
 	if n := len(p.page); n > 0 {
-		p.after = plain(p.page[n-1].Name)
+		p.after = p.page[n-1].Name.Plain()
 	}
 	if p.after != "" {
-		query.Set("after", likeName(p.top, p.after).String())
+		query.Set("after", p.top.WithPlain(p.after).String())
 	} else if p.syncs {
 		query.Set("sync", "true")
 	}
@@ -135,11 +135,11 @@ func (p *targetReader) upTo(ctx context.Context, text string, passed func(*api.I
 	for {
 		it, err := p.peek(ctx)
 		switch {
-		case err != nil, it == nil, text != "" && plain(it.Name) > text:
+		case err != nil, it == nil, text != "" && it.Name.Plain() > text:
 			return nil, err
 		}
 		p.pass()
-		if plain(it.Name) == text {
+		if it.Name.Plain() == text {
 			return it, nil
 		}
 		if err := passed(it); err != nil {
@@ -150,5 +150,5 @@ func (p *targetReader) upTo(ctx context.Context, text string, passed func(*api.I
 
 // pass passes the item that peek returns.
 func (p *targetReader) pass() {
-	p.after, p.page = plain(p.page[0].Name), p.page[1:]
+	p.after, p.page = p.page[0].Name.Plain(), p.page[1:]
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // defragCommand frees the space that an etcd no longer uses, as etcdctl's does.
@@ -35,7 +37,7 @@ func defragCommand() *cobra.Command {
 				failed = errors.Join(failed, fmt.Errorf("defragment %s: %w", m.Name, err))
 				continue
 			}
-			if err := table.row(m, quoted(m.Name), size(m.Before), size(m.After)); err != nil {
+			if err := table.row(m, telemetry.Quoted(m.Name), size(m.Before), size(m.After)); err != nil {
 				return err
 			}
 		}

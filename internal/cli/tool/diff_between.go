@@ -70,7 +70,7 @@ func (c *itemComparison) run(ctx context.Context, r readFlags) error {
 		if was.Kind == api.Folder || place == (api.Name{}) {
 			return nil
 		}
-		is, err := there.upTo(ctx, plain(place), added)
+		is, err := there.upTo(ctx, place.Plain(), added)
 		if was.Name = name; err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/transfer"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
@@ -70,7 +71,7 @@ func (x *exportRun) run(ctx context.Context, s *session, name api.Name) error {
 	switch info, none := os.Stat(x.to); {
 	case x.to == "" && s.format != formatTable && s.format != formatLines:
 		rows := s.list()
-		err = cmp.Or(x.print(ctx, from, &exportWriter{print: func(it any) error { return rows.row(it) }}), rows.end())
+		err = cmp.Or(x.print(ctx, from, &transfer.Writer{Print: func(it any) error { return rows.row(it) }}), rows.end())
 	case x.to == "":
 		err = x.write(ctx, from, s.out)
 	case strings.HasSuffix(x.to, "/") || none == nil && info.IsDir():
@@ -100,51 +101,51 @@ func (x *exportRun) run(ctx context.Context, s *session, name api.Name) error {
 }
 
 // write writes JSON Lines.
-func (x *exportRun) write(ctx context.Context, from itemSource, to io.Writer) error {
+func (x *exportRun) write(ctx context.Context, from transfer.Source, to io.Writer) error {
 	out := bufio.NewWriterSize(to, sendBytes)
-	return cmp.Or(x.print(ctx, from, newLineWriter(out)), out.Flush())
+	return cmp.Or(x.print(ctx, from, transfer.NewLineWriter(out)), out.Flush())
 }
 
-func (x *exportRun) print(ctx context.Context, from itemSource, to *exportWriter) error {
-	err := from(ctx, x.only(to.write))
-	return cmp.Or(err, to.end(err == nil && x.isWhole()))
+func (x *exportRun) print(ctx context.Context, from transfer.Source, to *transfer.Writer) error {
+	err := from(ctx, x.only(to.Write))
+	return cmp.Or(err, to.End(err == nil && x.isWhole()))
 }
 
 // isWhole reports whether the export has everything that is below the first item.
 func (x *exportRun) isWhole() bool { return x.denied == 0 && x.below == 0 && !x.alone }
 
 // files writes a folder.
-func (x *exportRun) files(ctx context.Context, from itemSource, name api.Name) error {
-	to, err := openFolderTarget(x.to, name)
+func (x *exportRun) files(ctx context.Context, from transfer.Source, name api.Name) error {
+	to, err := transfer.OpenFolderTarget(x.to, name)
 	if err != nil {
 		return err
 	}
-	defer to.close()
-	folder, err := newFolderWriter(to.stage(), name)
+	defer to.Close()
+	folder, err := transfer.NewFolderWriter(to.Stage(), name)
 	if err == nil {
-		write := x.only(folder.write)
+		write := x.only(folder.Write)
 		err = from(ctx, func(it *api.Item) error {
 			if it.Denied || !x.deep {
-				to.noteUnread(it.Name)
+				to.NoteUnread(it.Name)
 			}
 			return write(it)
 		})
 	}
 	if err == nil {
-		err = folder.end(x.isWhole())
+		err = folder.End(x.isWhole())
 	}
-	for _, file := range to.made {
-		if err == nil && (x.below == 0 || name.Path == "/") && !x.hasItems && to.isItem(file) {
+	for _, file := range to.Made {
+		if err == nil && (x.below == 0 || name.Path == "/") && !x.hasItems && to.IsItem(file) {
 			err = errEmptyExport
 		}
-		if err == nil && filepath.Base(file) == notesFile {
+		if err == nil && filepath.Base(file) == transfer.NotesFile {
 			err = x.keepsHashes(filepath.Join(x.to, file))
 		}
 	}
 	if err != nil {
 		return err
 	}
-	return to.finish()
+	return to.Finish()
 }
 
 // only leaves out items that cannot be imported.

@@ -10,6 +10,7 @@ import (
 	"regexp"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/transfer"
 )
 
 // passwordHash matches an ACL entry in an export that has its hash. A hidden one is "x".
@@ -32,7 +33,7 @@ func (x *exportRun) keepsItems(ctx context.Context, earlier string) error {
 		return nil
 	}
 	return refuseIf(earlier, errEmptyExport, func(text io.Reader) bool {
-		return readLines(earlier, text, false)(ctx, func(it *api.Item) error {
+		return transfer.ReadLines(earlier, text, false)(ctx, func(it *api.Item) error {
 			if isContent(it) {
 				return errEmptyExport
 			}

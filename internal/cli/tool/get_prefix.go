@@ -10,6 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/client"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // getOptions are the flags of etcdctl get and of get in zkCli.sh. The help does not show them, because okapi has
@@ -84,7 +85,7 @@ func (o *getOptions) listInto(ctx context.Context, out *list, r *readFlags, name
 // print prints an item as etcdctl does: the name and the value, each with a line end.
 func (o *getOptions) print(out io.Writer, it *api.Item) error {
 	if !o.values {
-		fmt.Fprintln(out, quoted(it.Name.String()))
+		fmt.Fprintln(out, telemetry.Quoted(it.Name.String()))
 	}
 	if o.names {
 		return nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/client"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // grepRun is one run of grep.
@@ -78,7 +79,7 @@ func (g *grepRun) run(ctx context.Context, s *session, pattern string, name api.
 
 // print prints a match as text.
 func (g *grepRun) print(out *list, m *api.Match) error {
-	name := quoted(m.Name.String())
+	name := telemetry.Quoted(m.Name.String())
 	switch {
 	case g.names:
 		return out.row(nil, m.Name.String())
@@ -92,7 +93,7 @@ func (g *grepRun) print(out *list, m *api.Match) error {
 		if g.numbers {
 			before += strconv.Itoa(line.Number) + ":"
 		}
-		if err := out.row(nil, before+quoted(strings.ReplaceAll(line.Text, "\t", "    "))); err != nil {
+		if err := out.row(nil, before+telemetry.Quoted(strings.ReplaceAll(line.Text, "\t", "    "))); err != nil {
 			return err
 		}
 	}

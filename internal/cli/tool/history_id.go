@@ -8,6 +8,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/client"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // The number of a change means another change at another cluster, and after a restore or a takeover. So each printed
@@ -49,5 +50,5 @@ func (j *job) checkHistory(err error) error {
 	}
 	return fmt.Errorf("nothing was changed: this command is for the history %s, but the cluster has %s. "+
 		"It is another cluster, or was restored or taken over since: check the endpoints, or find the change with okapi log",
-		quoted(j.historyID), quoted(j.HistoryID()))
+		telemetry.Quoted(j.historyID), telemetry.Quoted(j.HistoryID()))
 }

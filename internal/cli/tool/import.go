@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/transfer"
 )
 
 func importCommand() *cobra.Command {
@@ -69,8 +70,8 @@ func (in *importRun) run(ctx context.Context, s *session, name string, standard 
 	info, err := os.Stat(name)
 	c := copier{session: s, into: &s.Client, keep: in.keep, exact: in.remove, parentOf: emptyParent, readsOnce: err != nil || !info.IsDir() && !info.Mode().IsRegular()}
 	c.readsFiles = err == nil && info.IsDir()
-	if to != nil && !to.Node() && folderPrefix(*to) == to.Key && hasValue(name) {
-		if _, isExport, _ := exportedTop(name); !isExport {
+	if to != nil && !to.Node() && transfer.FolderPrefix(*to) == to.Key && transfer.HasValue(name) {
+		if _, isExport, _ := transfer.ExportedTop(name); !isExport {
 			fmt.Fprintln(s.errs, "warning: the value of the folder itself is left out: for that, --to must name a key without a last slash")
 		}
 	}
@@ -81,9 +82,9 @@ func (in *importRun) run(ctx context.Context, s *session, name string, standard 
 		}
 		defer from.Close()
 		if to != nil && !from.isRenamed {
-			from.itemSource = renamedSource(from.itemSource, *to)
+			from.Source = renamedSource(from.Source, *to)
 		}
-		return from.itemSource(ctx, fn)
+		return from.Source(ctx, fn)
 	})
 	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
 		return ctx.Err() // The error is only that reading was stopped.
@@ -93,7 +94,7 @@ func (in *importRun) run(ctx context.Context, s *session, name string, standard 
 
 // opened is an export that is open for reading. The caller of openExport closes it.
 type opened struct {
-	itemSource
+	transfer.Source
 	io.Closer
 	isRenamed bool // The items have the names of the destination.
 }
@@ -115,27 +116,27 @@ func openExport(name string, standard io.Reader, to *api.Name, mustBeWhole bool)
 		}
 		return openLines(name, file, mustBeWhole)
 	}
-	top, known, err := exportedTop(name)
+	top, known, err := transfer.ExportedTop(name)
 	switch {
 	case err != nil:
 		return from, err
 	case !known && to == nil:
 		return from, fmt.Errorf("%s does not say where it is from: say with --to where it goes", name)
 	case !known:
-		if top = *to; top.Key != "" && !strings.HasSuffix(top.Key, "/") && !hasValue(name) {
+		if top = *to; top.Key != "" && !strings.HasSuffix(top.Key, "/") && !transfer.HasValue(name) {
 			top.Key += "/" // The files become keys below the name.
 		}
 	}
-	from = opened{readFolder(name, top, mustBeWhole), io.NopCloser(nil), !known}
-	if _, below := enclosingExport(name); !known && below == nil {
-		from.itemSource = plainFolderSource(from.itemSource)
+	from = opened{transfer.ReadFolder(name, top, mustBeWhole), io.NopCloser(nil), !known}
+	if _, below := transfer.EnclosingExport(name); !known && below == nil {
+		from.Source = plainFolderSource(from.Source)
 	}
 	return from, nil
 }
 
 // plainFolderSource is the source for a folder that okapi export has not written. Its folders must not become znodes
 // that are deleted with their last child.
-func plainFolderSource(from itemSource) itemSource {
+func plainFolderSource(from transfer.Source) transfer.Source {
 	return func(ctx context.Context, fn func(*api.Item) error) error {
 		return from(ctx, func(it *api.Item) error {
 			if it.Kind == api.Implicit && !it.IsClosed() && it.Sequence == 0 {
@@ -149,7 +150,7 @@ func plainFolderSource(from itemSource) itemSource {
 // openLines opens JSON Lines, which may be compressed with gzip.
 func openLines(name string, file io.ReadCloser, mustBeWhole bool) (opened, error) {
 	text, err := unpack(name, file)
-	return opened{readLines(name, text, mustBeWhole), file, false}, err
+	return opened{transfer.ReadLines(name, text, mustBeWhole), file, false}, err
 }
 
 // unpack returns the text of a file that may be compressed with gzip.

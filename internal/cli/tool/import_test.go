@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/okapi-kv/okapi/internal/cli/transfer"
 )
 
 // TestImport copies data between clusters with both formats of exports, to znodes and to keys. Exporting them there
@@ -127,7 +129,7 @@ func TestImportOfOtherFolders(t *testing.T) {
 	write("a.jsonl.gz", packed.String())
 	write("half.jsonl.gz", packed.String()[:len(packed.String())-8])
 	write("bad.jsonl.gz", "\x1f\x8b is no gzip")
-	if err := errors.Join(os.Symlink("target", dir+"/linked/link"), os.Truncate(dir+"/large/a", valueBytesMax+1), os.Symlink("nowhere", dir+"/percent/%41")); err != nil {
+	if err := errors.Join(os.Symlink("target", dir+"/linked/link"), os.Truncate(dir+"/large/a", transfer.ValueBytesMax+1), os.Symlink("nowhere", dir+"/percent/%41")); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ line, want string }{

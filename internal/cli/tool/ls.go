@@ -12,6 +12,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/client"
 	"github.com/okapi-kv/okapi/internal/cli/terminal"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // listRun is one run of ls.
@@ -85,7 +86,7 @@ func (l *listRun) run(ctx context.Context, s *session, name api.Name) error {
 		}
 		last = it.Name
 		if width > 0 {
-			if names = append(names, quoted(relative(it.Name, name))); len(names) == tableRows {
+			if names = append(names, telemetry.Quoted(relative(it.Name, name))); len(names) == tableRows {
 				out.print("%s", inColumns(names, width))
 				names = names[:0]
 			}
@@ -103,7 +104,7 @@ func (l *listRun) run(ctx context.Context, s *session, name api.Name) error {
 		err = cmp.Or(err, out.end())
 	}
 	if err == nil && n == more && n > 0 {
-		fmt.Fprintf(s.errs, "There is more: go on with --after %s\n", quoted(last.String()))
+		fmt.Fprintf(s.errs, "There is more: go on with --after %s\n", telemetry.Quoted(last.String()))
 	}
 	return err
 }

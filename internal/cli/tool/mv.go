@@ -121,7 +121,7 @@ func (j *job) findUnfinished(ctx context.Context, request *api.Job) (there *api.
 // destinationIn returns the name of an item after it was copied or moved into another one. An item without a last part,
 // such as the root, gets the name of the other one.
 func destinationIn(to, from api.Name) api.Name {
-	if base := path.Base(plain(from)); base != "/" && base != "." {
+	if base := path.Base(from.Plain()); base != "/" && base != "." {
 		return within(to, base)
 	}
 	return to

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -144,7 +143,7 @@ func (l *list) end() error {
 func (l *list) line(cells []string) {
 	safe := make([]string, len(cells))
 	for i, cell := range cells {
-		safe[i] = quoted(cell)
+		safe[i] = telemetry.Quoted(cell)
 	}
 	if l.table != nil {
 		l.table.Row(safe...)
@@ -178,14 +177,6 @@ func inColumns(names []string, width int) string {
 		b.WriteByte('\n')
 	}
 	return b.String()
-}
-
-// quoted quotes a text as in Go if it would control the terminal or look like several lines.
-func quoted(text string) string {
-	if utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) }) {
-		return text
-	}
-	return strconv.Quote(text)
 }
 
 // shown returns a name in a form that is safe for messages. Another user may have chosen it in order to control the

@@ -10,6 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/terminal"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 func rightsCommand() *cobra.Command {
@@ -48,7 +49,7 @@ It changes nothing. With authentication on, only the role root may ask about oth
 func printRights(out io.Writer, rights *api.Rights) error {
 	table := terminal.NewTable(out, out, "ACTION", "ALLOWED", "WHY")
 	for _, a := range rights.Actions {
-		table.Row(quoted(a.Action), yesOrNo(a.Allowed), quoted(reasonOf(&a)))
+		table.Row(telemetry.Quoted(a.Action), yesOrNo(a.Allowed), telemetry.Quoted(reasonOf(&a)))
 	}
 	if err := table.Flush(); err != nil || len(rights.Roles) == 0 {
 		return err
@@ -58,7 +59,7 @@ func printRights(out io.Writer, rights *api.Rights) error {
 	}
 	table = terminal.NewTable(out, out, "ROLE", "READ", "WRITE", "USERS")
 	for _, r := range rights.Roles {
-		table.Row(quoted(r.Role), yesOrNo(r.Read), yesOrNo(r.Write), quoted(strings.Join(r.Users, ", ")))
+		table.Row(telemetry.Quoted(r.Role), yesOrNo(r.Read), yesOrNo(r.Write), telemetry.Quoted(strings.Join(r.Users, ", ")))
 	}
 	return table.Flush()
 }

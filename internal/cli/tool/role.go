@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // roleCommand has the commands about the roles of users, as etcdctl has them.
@@ -30,7 +31,7 @@ func roleCommand() *cobra.Command {
 
 func roleAddCommand() *cobra.Command {
 	return etcdCommand(&cobra.Command{Use: "add ROLE", Short: "Add a role, which permits nothing yet"}, nil, func(ctx context.Context, s *session, args []string) error {
-		return s.change(ctx, "auth/role/add", map[string]string{"name": args[0]}, "added the role "+quoted(args[0]))
+		return s.change(ctx, "auth/role/add", map[string]string{"name": args[0]}, "added the role "+telemetry.Quoted(args[0]))
 	})
 }
 
@@ -38,10 +39,10 @@ func roleDeleteCommand() *cobra.Command {
 	c := &cobra.Command{Use: "delete ROLE", Aliases: []string{"rm", "remove"}, Short: "Remove a role, also from all its users"}
 	consent := newConfirmation(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, args []string) error {
-		if err := consent.ask(ctx, fmt.Sprintf("remove the role %s, also from all its users, in %s", quoted(args[0]), s.Cluster())); err != nil {
+		if err := consent.ask(ctx, fmt.Sprintf("remove the role %s, also from all its users, in %s", telemetry.Quoted(args[0]), s.Cluster())); err != nil {
 			return err
 		}
-		return s.change(ctx, "auth/role/delete", map[string]string{"role": args[0]}, "removed the role "+quoted(args[0]))
+		return s.change(ctx, "auth/role/delete", map[string]string{"role": args[0]}, "removed the role "+telemetry.Quoted(args[0]))
 	})
 }
 
@@ -219,7 +220,7 @@ func rolePermitCommand() *cobra.Command {
 			return err
 		}
 		request := map[string]any{"name": args[0], "perm": map[string]any{"permType": strings.ToUpper(may), "key": key, "range_end": end}}
-		return s.change(ctx, "auth/role/grant", request, fmt.Sprintf("the role %s has the permission now", quoted(args[0])))
+		return s.change(ctx, "auth/role/grant", request, fmt.Sprintf("the role %s has the permission now", telemetry.Quoted(args[0])))
 	})
 }
 
@@ -232,9 +233,9 @@ func roleForbidCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := consent.ask(ctx, fmt.Sprintf("take a permission from all users with the role %s, in %s", quoted(args[0]), s.Cluster())); err != nil {
+		if err := consent.ask(ctx, fmt.Sprintf("take a permission from all users with the role %s, in %s", telemetry.Quoted(args[0]), s.Cluster())); err != nil {
 			return err
 		}
-		return s.change(ctx, "auth/role/revoke", map[string]any{"role": args[0], "key": key, "range_end": end}, fmt.Sprintf("the role %s does not have the permission any more", quoted(args[0])))
+		return s.change(ctx, "auth/role/revoke", map[string]any{"role": args[0], "key": key, "range_end": end}, fmt.Sprintf("the role %s does not have the permission any more", telemetry.Quoted(args[0])))
 	})
 }

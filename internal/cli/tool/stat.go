@@ -10,6 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/terminal"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 func statCommand() *cobra.Command {
@@ -39,9 +40,9 @@ func printStat(out io.Writer, it *api.Item) error {
 		switch {
 		case line[1] == "":
 		case line[2] == "":
-			table.Row(line[0], quoted(line[1]))
+			table.Row(line[0], telemetry.Quoted(line[1]))
 		default:
-			table.Row(line[0], quoted(line[1]), line[2])
+			table.Row(line[0], telemetry.Quoted(line[1]), line[2])
 		}
 	}
 	return table.Flush()

@@ -175,9 +175,9 @@ func (s *session) printFindings(out io.Writer, found []health.Finding) error {
 		head := s.paint(colours[f.Severity], fmt.Sprintf("%-8s", f.Severity))
 		help := ""
 		if f.Do != "" {
-			help = "          " + quoted(f.Do) + "\n"
+			help = "          " + telemetry.Quoted(f.Do) + "\n"
 		}
-		if _, err := fmt.Fprintf(out, "%s  %s\n%s", head, quoted(f.What), help); err != nil {
+		if _, err := fmt.Fprintf(out, "%s  %s\n%s", head, telemetry.Quoted(f.What), help); err != nil {
 			return err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/terminal"
 	"github.com/okapi-kv/okapi/internal/support/parallel"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 func topCommand() *cobra.Command {
@@ -119,7 +120,7 @@ func printTraffic(out io.Writer, t *api.Traffic, rows int) error {
 		}
 		table := terminal.NewTable(out, out, part.head, "DOOR", "PER SECOND", "MEAN", "LONGEST")
 		for _, one := range part.all {
-			table.Row(quoted(one.Name), one.Protocol, fmt.Sprintf("%.1f", float64(one.Count)/t.Seconds), took(one.TotalMS/float64(one.Count)), took(one.LongestMS))
+			table.Row(telemetry.Quoted(one.Name), one.Protocol, fmt.Sprintf("%.1f", float64(one.Count)/t.Seconds), took(one.TotalMS/float64(one.Count)), took(one.LongestMS))
 		}
 		if err := table.Flush(); err != nil {
 			return err
@@ -131,7 +132,7 @@ func printTraffic(out io.Writer, t *api.Traffic, rows int) error {
 	fmt.Fprintln(out)
 	table := terminal.NewTable(out, out, "SLOWEST", "DOOR", "TOOK", "CLIENT", "ZNODE OR KEY")
 	for _, r := range t.Slowest[:min(len(t.Slowest), rows)] {
-		table.Row(r.Kind, r.Protocol, fmt.Sprintf("%.1fms", r.TookMS), r.Client, quoted(r.Name))
+		table.Row(r.Kind, r.Protocol, fmt.Sprintf("%.1fms", r.TookMS), r.Client, telemetry.Quoted(r.Name))
 	}
 	return table.Flush()
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/client"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 func treeCommand() *cobra.Command {
@@ -81,7 +82,7 @@ func (p *treeDrawing) draw(s *session) error {
 		above.below, way = append(above.below, b), append(way, b)
 	}
 	out := s.list()
-	if err := out.row(whole.Usage, quoted(whole.Name.String())+whole.note()); err != nil {
+	if err := out.row(whole.Usage, telemetry.Quoted(whole.Name.String())+whole.note()); err != nil {
 		return err
 	}
 	if err := whole.drawBelow(out, ""); err != nil {
@@ -115,7 +116,7 @@ func (b *branch) drawBelow(out *list, margin string) error {
 		if one.Name.Node() {
 			name = strings.TrimPrefix(name, "/")
 		}
-		if err := out.row(one.Usage, margin+tie+quoted(name)+one.note()); err != nil {
+		if err := out.row(one.Usage, margin+tie+telemetry.Quoted(name)+one.note()); err != nil {
 			return err
 		}
 		if err := one.drawBelow(out, margin+bar); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/client"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // undoPrinter prints the command that takes back a change.
@@ -85,7 +86,7 @@ func parseUndo(before, through uint64, except []string) ([]api.Span, error) {
 		var gap api.Span
 		last := &spans[len(spans)-1]
 		if _, err := fmt.Sscanf(text+"\n", "%d-%d\n", &gap.First, &gap.Last); err != nil || gap.First <= last.First || gap.Last < gap.First || gap.Last >= through {
-			return nil, fmt.Errorf("--except %s: want ascending ranges between --before and --through, such as 12-15,20-20", quoted(text))
+			return nil, fmt.Errorf("--except %s: want ascending ranges between --before and --through, such as 12-15,20-20", telemetry.Quoted(text))
 		}
 		last.Last = gap.First - 1
 		spans = append(spans, api.Span{First: gap.Last + 1, Last: through})

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // userCommand has the commands about the users of etcd clients, as etcdctl has them.
@@ -41,12 +43,12 @@ func userAddCommand() *cobra.Command {
 		name, secret, given := strings.Cut(args[0], ":")
 		if !given && !without {
 			var err error
-			if secret, err = newPassword(c, "Password of "+quoted(name)); err != nil {
+			if secret, err = newPassword(c, "Password of "+telemetry.Quoted(name)); err != nil {
 				return err
 			}
 		}
 		request := map[string]any{"name": name, "password": secret, "options": map[string]bool{"no_password": without}}
-		return s.change(ctx, "auth/user/add", request, "added the user "+quoted(name))
+		return s.change(ctx, "auth/user/add", request, "added the user "+telemetry.Quoted(name))
 	})
 }
 
@@ -54,10 +56,10 @@ func userDeleteCommand() *cobra.Command {
 	c := &cobra.Command{Use: "delete USER", Aliases: []string{"rm", "remove"}, Short: "Remove a user"}
 	consent := newConfirmation(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, args []string) error {
-		if err := consent.ask(ctx, fmt.Sprintf("remove the user %s, who cannot log in any more, in %s", quoted(args[0]), s.Cluster())); err != nil {
+		if err := consent.ask(ctx, fmt.Sprintf("remove the user %s, who cannot log in any more, in %s", telemetry.Quoted(args[0]), s.Cluster())); err != nil {
 			return err
 		}
-		return s.change(ctx, "auth/user/delete", map[string]string{"name": args[0]}, "removed the user "+quoted(args[0]))
+		return s.change(ctx, "auth/user/delete", map[string]string{"name": args[0]}, "removed the user "+telemetry.Quoted(args[0]))
 	})
 }
 
@@ -70,7 +72,7 @@ func userGetCommand() *cobra.Command {
 		}
 		return s.one(one, func(out io.Writer) error {
 			for _, role := range one.Roles {
-				if _, err := fmt.Fprintln(out, quoted(role)); err != nil {
+				if _, err := fmt.Fprintln(out, telemetry.Quoted(role)); err != nil {
 					return err
 				}
 			}
@@ -112,17 +114,17 @@ func userPasswordCommand() *cobra.Command {
 	c := &cobra.Command{Use: "passwd USER", Aliases: []string{"password"}, Short: "Set a new password", Long: "passwd sets a new password. Whoever uses the old one has to log in again."}
 	addInteractiveFlag(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, args []string) error {
-		secret, err := newPassword(c, "New password of "+quoted(args[0]))
+		secret, err := newPassword(c, "New password of "+telemetry.Quoted(args[0]))
 		if err != nil {
 			return err
 		}
-		return s.change(ctx, "auth/user/changepw", map[string]string{"name": args[0], "password": secret}, "changed the password of "+quoted(args[0]))
+		return s.change(ctx, "auth/user/changepw", map[string]string{"name": args[0], "password": secret}, "changed the password of "+telemetry.Quoted(args[0]))
 	})
 }
 
 func userGrantCommand() *cobra.Command {
 	return etcdCommand(&cobra.Command{Use: "grant-role USER ROLE", Short: "Give a role to a user"}, nil, func(ctx context.Context, s *session, args []string) error {
-		return s.change(ctx, "auth/user/grant", map[string]string{"user": args[0], "role": args[1]}, fmt.Sprintf("the user %s has the role %s now", quoted(args[0]), quoted(args[1])))
+		return s.change(ctx, "auth/user/grant", map[string]string{"user": args[0], "role": args[1]}, fmt.Sprintf("the user %s has the role %s now", telemetry.Quoted(args[0]), telemetry.Quoted(args[1])))
 	})
 }
 
@@ -130,9 +132,9 @@ func userRevokeCommand() *cobra.Command {
 	c := &cobra.Command{Use: "revoke-role USER ROLE", Short: "Take a role from a user"}
 	consent := newConfirmation(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, args []string) error {
-		if err := consent.ask(ctx, fmt.Sprintf("take the role %s from the user %s, in %s", quoted(args[1]), quoted(args[0]), s.Cluster())); err != nil {
+		if err := consent.ask(ctx, fmt.Sprintf("take the role %s from the user %s, in %s", telemetry.Quoted(args[1]), telemetry.Quoted(args[0]), s.Cluster())); err != nil {
 			return err
 		}
-		return s.change(ctx, "auth/user/revoke", map[string]string{"name": args[0], "role": args[1]}, fmt.Sprintf("the user %s does not have the role %s any more", quoted(args[0]), quoted(args[1])))
+		return s.change(ctx, "auth/user/revoke", map[string]string{"name": args[0], "role": args[1]}, fmt.Sprintf("the user %s does not have the role %s any more", telemetry.Quoted(args[0]), telemetry.Quoted(args[1])))
 	})
 }

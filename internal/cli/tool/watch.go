@@ -120,9 +120,9 @@ func (w *watchRun) tell(ctx context.Context, c *api.Change) error {
 	if w.command != "" {
 		return w.execute(ctx, c, value)
 	}
-	text := fmt.Sprintf("%-19s  %-6s  %s", moment(c.Time), c.What, quoted(c.Name.String()))
+	text := fmt.Sprintf("%-19s  %-6s  %s", moment(c.Time), c.What, telemetry.Quoted(c.Name.String()))
 	if c.By != "" {
-		text += "  by " + quoted(c.By)
+		text += "  by " + telemetry.Quoted(c.By)
 	}
 	if len(value) > 0 && c.What != api.Access {
 		line := string(value)
@@ -143,7 +143,7 @@ func (w *watchRun) execute(ctx context.Context, c *api.Change, value []byte) err
 	shell.Stdin, shell.Stdout, shell.Stderr = bytes.NewReader(value), terminal.Raw(w.session.out), terminal.Raw(w.session.errs)
 	shell.Env = append(os.Environ(), "OKAPI_NAME="+c.Name.String(), "OKAPI_WHAT="+c.What, "OKAPI_REVISION="+strconv.FormatInt(c.Revision, 10), "OKAPI_BY="+c.By)
 	if err := shell.Run(); err != nil && ctx.Err() == nil {
-		fmt.Fprintf(w.session.errs, "The command has failed for change %d of %s: %v\n", c.Number, quoted(c.Name.String()), err)
+		fmt.Fprintf(w.session.errs, "The command has failed for change %d of %s: %v\n", c.Number, telemetry.Quoted(c.Name.String()), err)
 	}
 	return nil
 }

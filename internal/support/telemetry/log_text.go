@@ -15,8 +15,10 @@ const (
 
 // Line makes a text from a user safe for a line of the log or a terminal. Text that is not printable is quoted as in
 // Go, so that it cannot start a new line or control the terminal. Long text is shortened.
-func Line(text string) string {
-	text = Short(text)
+func Line(text string) string { return Quoted(Short(text)) }
+
+// Quoted quotes a text as in Go if it would control the terminal or look like several lines.
+func Quoted(text string) string {
 	if utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) }) {
 		return text
 	}

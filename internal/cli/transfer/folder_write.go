@@ -1,4 +1,4 @@
-package tool
+package transfer
 
 import (
 	"cmp"
@@ -60,25 +60,25 @@ type parent struct {
 	acl        []api.ACL
 }
 
-// newFolderWriter begins to write a folder, which must not be there yet.
-func newFolderWriter(path string, top api.Name) (*folderWriter, error) {
+// NewFolderWriter begins to write a folder, which must not be there yet.
+func NewFolderWriter(path string, top api.Name) (*folderWriter, error) {
 	if err := os.Mkdir(path, 0o700); err != nil {
 		return nil, err
 	}
-	return &folderWriter{top: top, levels: []level{{prefix: folderPrefix(top), path: path}}}, os.WriteFile(filepath.Join(path, unfinishedFile), nil, 0o600)
+	return &folderWriter{top: top, levels: []level{{prefix: FolderPrefix(top), path: path}}}, os.WriteFile(filepath.Join(path, UnfinishedFile), nil, 0o600)
 }
 
-// folderPrefix returns the common beginning of the names of all items in an exported folder, up to a slash.
-func folderPrefix(top api.Name) string {
+// FolderPrefix returns the common beginning of the names of all items in an exported folder, up to a slash.
+func FolderPrefix(top api.Name) string {
 	if top.Node() {
 		return strings.TrimSuffix(top.Path, "/") + "/"
 	}
 	return top.Key[:strings.LastIndexByte(top.Key, '/')+1]
 }
 
-// write writes the next item.
-func (w *folderWriter) write(it *api.Item) error {
-	name := plain(it.Name)
+// Write writes the next item.
+func (w *folderWriter) Write(it *api.Item) error {
+	name := it.Name.Plain()
 	for len(w.parents) > 0 && !strings.HasPrefix(name, w.parents[len(w.parents)-1].name) {
 		w.parents = w.parents[:len(w.parents)-1]
 	}
@@ -134,7 +134,7 @@ func (w *folderWriter) begin(it *api.Item, n fileNote) error {
 	if n.Top = &w.top; it.Kind == api.Folder {
 		return in.note(&fileNote{Top: &w.top})
 	}
-	w.parents = append(w.parents, parent{name: plain(w.top), path: in.path, folder: true, acl: it.ACL})
+	w.parents = append(w.parents, parent{name: w.top.Plain(), path: in.path, folder: true, acl: it.ACL})
 	if it.Kind == api.Implicit {
 		n.Kind, n.Null = "", false
 		return in.note(&n)
@@ -258,7 +258,7 @@ func (l *level) flush() error {
 	if len(l.notes) == 0 {
 		return nil
 	}
-	f, err := os.OpenFile(filepath.Join(l.path, notesFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	f, err := os.OpenFile(filepath.Join(l.path, NotesFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}
@@ -267,14 +267,14 @@ func (l *level) flush() error {
 	return cmp.Or(err, f.Close())
 }
 
-// end finishes the folder. whole says that it has everything below its top item.
-func (w *folderWriter) end(whole bool) error {
+// End finishes the folder. whole says that it has everything below its top item.
+func (w *folderWriter) End(whole bool) error {
 	for i := range slices.Backward(w.levels) {
 		if err := w.levels[i].flush(); err != nil {
 			return err
 		}
 	}
-	mark := filepath.Join(w.levels[0].path, unfinishedFile)
+	mark := filepath.Join(w.levels[0].path, UnfinishedFile)
 	if !whole {
 		return os.Rename(mark, filepath.Join(w.levels[0].path, partialFile))
 	}

@@ -1,4 +1,4 @@
-package tool
+package transfer
 
 import (
 	"fmt"
@@ -12,7 +12,7 @@ import (
 // read returns the items of a text, each as "name=value", and the error.
 func read(t *testing.T, text string) (got string) {
 	t.Helper()
-	err := readLines("x", strings.NewReader(text), false)(t.Context(), func(it *api.Item) error {
+	err := ReadLines("x", strings.NewReader(text), false)(t.Context(), func(it *api.Item) error {
 		value, err := it.Bytes()
 		got += fmt.Sprintf("%v=%s ", it.Name, value)
 		return err

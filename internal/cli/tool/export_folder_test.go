@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/transfer"
 )
 
 // filesIn returns the files below a folder with their contents, except links and the list of the files that the export
@@ -18,7 +19,7 @@ func filesIn(t *testing.T, dir string) string {
 	t.Helper()
 	var all []string
 	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
-		if err != nil || !e.Type().IsRegular() || e.Name() == madeFile || e.Name() == notesFile {
+		if err != nil || !e.Type().IsRegular() || e.Name() == transfer.MadeFile || e.Name() == transfer.NotesFile {
 			return err
 		}
 		text, err := os.ReadFile(path)
@@ -121,8 +122,8 @@ func TestExportInterrupted(t *testing.T) {
 	if got := filesIn(t, dir); got != was {
 		t.Errorf("an export that was cut off leaves\n%s, want\n%s", got, was)
 	}
-	writeFile(t, dir+"/"+unfinishedFile, "")
-	writeFile(t, dir+"/"+stageFolder+"/a", "3")
+	writeFile(t, dir+"/"+transfer.UnfinishedFile, "")
+	writeFile(t, dir+"/"+transfer.StageFolder+"/a", "3")
 	if err := export(node("/app", "persistent", ""), node("/app/a", "persistent", "2")); err != nil {
 		t.Fatal(err)
 	}
@@ -174,7 +175,7 @@ func TestExportStaysInFolder(t *testing.T) {
 	putKeys(t, endpoint, "/zk/app/a=1")
 	writeFile(t, dir+"/other", "1")
 	writeFile(t, dir+"/app/.git/config", "1")
-	writeFile(t, dir+"/app/"+madeFile, "/app\n../other\n"+dir+"/other\n.git/config\na/../../other\n")
+	writeFile(t, dir+"/app/"+transfer.MadeFile, "/app\n../other\n"+dir+"/other\n.git/config\na/../../other\n")
 	if _, err := okapi(t, endpoint, "export", "/app", "-r", "--to", dir+"/app"); err != nil {
 		t.Fatal(err)
 	}

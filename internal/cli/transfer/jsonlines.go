@@ -1,4 +1,4 @@
-package tool
+package transfer
 
 import (
 	"bufio"
@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // exported is an api.Item without the fields that depend on the cluster. So two exports of the same data are equal. The
@@ -28,37 +29,37 @@ type exported struct {
 	Last bool `json:"last,omitempty"`
 }
 
-// exportWriter prints the items of an export. It prints each when the next one comes, because the last one is marked.
-type exportWriter struct {
-	print func(any) error
+// Writer prints the items of an export. It prints each when the next one comes, because the last one is marked.
+type Writer struct {
+	Print func(any) error
 	next  any // nil before the first item
 }
 
-// newLineWriter returns an exportWriter for JSON Lines.
-func newLineWriter(out io.Writer) *exportWriter {
+// NewLineWriter returns an Writer for JSON Lines.
+func NewLineWriter(out io.Writer) *Writer {
 	lines := json.NewEncoder(out)
 	lines.SetEscapeHTML(false) // This is easier to read.
-	return &exportWriter{print: lines.Encode}
+	return &Writer{Print: lines.Encode}
 }
 
-// write takes the next item.
-func (w *exportWriter) write(it *api.Item) error {
+// Write takes the next item.
+func (w *Writer) Write(it *api.Item) error {
 	before := w.next
 	if w.next = exportedOf(it); before == nil {
 		return nil
 	}
-	return w.print(before)
+	return w.Print(before)
 }
 
-// end prints the last item. whole says that none is missing.
-func (w *exportWriter) end(whole bool) error {
+// End prints the last item. whole says that none is missing.
+func (w *Writer) End(whole bool) error {
 	switch last := w.next.(type) {
 	case exportedFolder:
 		last.Last = whole
-		return w.print(last)
+		return w.Print(last)
 	case exported:
 		last.Last = whole
-		return w.print(last)
+		return w.Print(last)
 	}
 	return nil // There is no item.
 }
@@ -86,10 +87,10 @@ type importedItem struct {
 	Last bool `json:"last"`
 }
 
-// readLines returns the items of JSON Lines. It accepts all fields of an api.Item, and ignores those that an export
+// ReadLines returns the items of JSON Lines. It accepts all fields of an api.Item, and ignores those that an export
 // does not need. name is the name of the file, for errors. If the file must be whole, the source ends with an error if
 // it is not.
-func readLines(name string, file io.Reader, mustBeWhole bool) itemSource {
+func ReadLines(name string, file io.Reader, mustBeWhole bool) Source {
 	return func(_ context.Context, fn func(*api.Item) error) error {
 		whole := false
 		err := eachLine(name, file, func(it *importedItem) error { return checkComplete(&it.Item) }, func(it *importedItem) error {
@@ -164,10 +165,10 @@ func checkComplete(it *api.Item) error {
 		return errors.New("the item has no name")
 	}
 	if it.Value == (api.Value{}) && it.Size > 0 {
-		return fmt.Errorf("%s: the value is missing: okapi export writes it", shown(it.Name))
+		return fmt.Errorf("%s: the value is missing: okapi export writes it", telemetry.Line(it.Name.String()))
 	}
 	if _, err := it.Bytes(); err != nil {
-		return fmt.Errorf("%s: value_base64 is no Base64", shown(it.Name))
+		return fmt.Errorf("%s: value_base64 is no Base64", telemetry.Line(it.Name.String()))
 	}
 	return nil
 }

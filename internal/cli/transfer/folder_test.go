@@ -1,4 +1,4 @@
-package tool
+package transfer
 
 import (
 	"bytes"
@@ -94,7 +94,7 @@ func sorted(have map[string]api.Item) (all []api.Item) {
 	for _, it := range have {
 		all = append(all, it)
 	}
-	slices.SortFunc(all, func(a, b api.Item) int { return cmp.Compare(plain(a.Name), plain(b.Name)) })
+	slices.SortFunc(all, func(a, b api.Item) int { return cmp.Compare(a.Name.Plain(), b.Name.Plain()) })
 	return all
 }
 
@@ -109,25 +109,25 @@ func TestExportsAreWhole(t *testing.T) {
 				if err != nil {
 					r.Fatal(err)
 				}
-				w, err := newFolderWriter(filepath.Join(dir, "x"), want[0].Name)
+				w, err := NewFolderWriter(filepath.Join(dir, "x"), want[0].Name)
 				if err != nil {
 					r.Fatal(err)
 				}
 				var text bytes.Buffer
-				lines := newLineWriter(&text)
+				lines := NewLineWriter(&text)
 				for i := range want {
-					if err := cmp.Or(w.write(&want[i]), lines.write(&want[i])); err != nil {
+					if err := cmp.Or(w.Write(&want[i]), lines.Write(&want[i])); err != nil {
 						r.Fatalf("write %v: %v", want[i].Name, err)
 					}
 				}
-				if err := cmp.Or(w.end(true), lines.end(true)); err != nil {
+				if err := cmp.Or(w.End(true), lines.End(true)); err != nil {
 					r.Fatal(err)
 				}
-				top, known, err := exportedTop(filepath.Join(dir, "x"))
+				top, known, err := ExportedTop(filepath.Join(dir, "x"))
 				if err != nil || !known || top != want[0].Name {
 					r.Fatalf("the top is %v, want %v (%v)", top, want[0].Name, err)
 				}
-				for from, read := range map[string]itemSource{"folder": readFolder(filepath.Join(dir, "x"), top, true), "lines": readLines("x", &text, false)} {
+				for from, read := range map[string]Source{"folder": ReadFolder(filepath.Join(dir, "x"), top, true), "lines": ReadLines("x", &text, false)} {
 					var got []api.Item
 					err := read(t.Context(), func(it *api.Item) error {
 						if from == "lines" || it.Kind != api.Folder || len(got) == 0 { // Folders of keys are not items.

@@ -1,4 +1,4 @@
-package tool
+package transfer
 
 import (
 	"cmp"
@@ -16,8 +16,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 )
 
-// valueBytesMax is more than the size of any value. A larger file must be a mistake.
-const valueBytesMax = 1 << 30
+// ValueBytesMax is more than the size of any value. A larger file must be a mistake.
+const ValueBytesMax = 1 << 30
 
 // folderReader reads a folder that okapi export has written, or any other folder. Files are values, and folders are
 // items with others below them. It ignores hidden files.
@@ -27,8 +27,8 @@ type folderReader struct {
 	mustBeWhole bool
 }
 
-// exportedTop returns the name of the item that was exported to a folder, if the folder has it.
-func exportedTop(path string) (top api.Name, known bool, err error) {
+// ExportedTop returns the name of the item that was exported to a folder, if the folder has it.
+func ExportedTop(path string) (top api.Name, known bool, err error) {
 	notes, err := readNotes(path)
 	if own := notes[""]; err == nil && own != nil && own.Top != nil {
 		return *own.Top, true, nil
@@ -36,10 +36,10 @@ func exportedTop(path string) (top api.Name, known bool, err error) {
 	return top, false, err
 }
 
-// enclosingExport returns the export that has made a subfolder, and the names that lead to it. For any other folder, it
+// EnclosingExport returns the export that has made a subfolder, and the names that lead to it. For any other folder, it
 // returns that one.
-func enclosingExport(path string) (export string, below []string) {
-	if _, isExport, _ := exportedTop(path); isExport { // Reading the items reports the error.
+func EnclosingExport(path string) (export string, below []string) {
+	if _, isExport, _ := ExportedTop(path); isExport { // Reading the items reports the error.
 		return path, nil
 	}
 	dir, err := filepath.Abs(path)
@@ -48,7 +48,7 @@ func enclosingExport(path string) (export string, below []string) {
 	}
 	for err == nil && dir != filepath.Dir(dir) {
 		dir, below = filepath.Dir(dir), slices.Insert(below, 0, filepath.Base(dir))
-		made, _ := os.ReadFile(filepath.Join(dir, madeFile)) // Most folders have none.
+		made, _ := os.ReadFile(filepath.Join(dir, MadeFile)) // Most folders have none.
 		if strings.Contains(string(made), "\n"+strings.Join(below, "/")+"/") {
 			return dir, below
 		}
@@ -75,19 +75,19 @@ func topNote(dir string, below []string) (*fileNote, error) {
 	return own, err
 }
 
-// hasValue reports whether a folder is an item itself.
-func hasValue(path string) bool {
+// HasValue reports whether a folder is an item itself.
+func HasValue(path string) bool {
 	_, err := os.Stat(filepath.Join(path, valueFile))
 	return err == nil
 }
 
-// readFolder reads the items of a folder in the order of their names. top is the name of the top item. If the folder
+// ReadFolder reads the items of a folder in the order of their names. top is the name of the top item. If the folder
 // must be whole, and items below that are missing, it returns an error.
-func readFolder(path string, top api.Name, mustBeWhole bool) itemSource {
+func ReadFolder(path string, top api.Name, mustBeWhole bool) Source {
 	return func(ctx context.Context, fn func(*api.Item) error) error {
 		r := folderReader{top, func(it *api.Item) error { return cmp.Or(ctx.Err(), fn(it)) }, mustBeWhole}
-		export, below := enclosingExport(path)
-		before, noList := os.Stat(filepath.Join(export, madeFile))
+		export, below := EnclosingExport(path)
+		before, noList := os.Stat(filepath.Join(export, MadeFile))
 		if err := r.checkMarks(export); err != nil {
 			return err
 		}
@@ -98,7 +98,7 @@ func readFolder(path string, top api.Name, mustBeWhole bool) itemSource {
 		if err != nil || noList != nil {
 			return err
 		}
-		if after, err := os.Stat(filepath.Join(export, madeFile)); err != nil || !after.ModTime().Equal(before.ModTime()) {
+		if after, err := os.Stat(filepath.Join(export, MadeFile)); err != nil || !after.ModTime().Equal(before.ModTime()) {
 			return fmt.Errorf("an export has changed %s meanwhile: try again", path)
 		}
 		return r.checkMarks(export)
@@ -107,7 +107,7 @@ func readFolder(path string, top api.Name, mustBeWhole bool) itemSource {
 
 // checkMarks returns an error if a folder is an export that lacks items.
 func (r *folderReader) checkMarks(path string) error {
-	if _, err := os.Stat(filepath.Join(path, unfinishedFile)); err == nil {
+	if _, err := os.Stat(filepath.Join(path, UnfinishedFile)); err == nil {
 		return fmt.Errorf("%s is incomplete: an export to it was interrupted, or goes on", path)
 	}
 	if _, err := os.Stat(filepath.Join(path, partialFile)); err == nil && r.mustBeWhole {
@@ -118,17 +118,17 @@ func (r *folderReader) checkMarks(path string) error {
 
 // read reads the top item, and those below it.
 func (r *folderReader) read(path string, own *fileNote) error {
-	prefix := folderPrefix(r.top)
+	prefix := FolderPrefix(r.top)
 	if !r.top.Node() {
 		if err := r.fn(&api.Item{Name: r.top, Kind: api.Folder}); err != nil {
 			return err
 		}
-		if prefix == r.top.Key || !hasValue(path) {
+		if prefix == r.top.Key || !HasValue(path) {
 			return r.folder(path, prefix, nil)
 		}
 		prefix = r.top.Key + "/"
 	}
-	it, err := r.item(path, plain(r.top), own)
+	it, err := r.item(path, r.top.Plain(), own)
 	if err == nil {
 		err = r.fn(it)
 	}
@@ -201,7 +201,7 @@ func nestedNote(path string, outer *fileNote) (*fileNote, error) {
 
 // item reads the item of a file or folder. n has the rest of its data.
 func (r *folderReader) item(path, name string, n *fileNote) (*api.Item, error) {
-	it := &api.Item{Name: likeName(r.top, name), Kind: api.Key}
+	it := &api.Item{Name: r.top.WithPlain(name), Kind: api.Key}
 	value, err := readValue(path)
 	switch alone := errors.Is(err, errNoValue); {
 	case alone && r.top.Node():
@@ -237,7 +237,7 @@ func readValue(path string) ([]byte, error) {
 		return nil, err
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("%s is no file", path)
-	case info.Size() > valueBytesMax:
+	case info.Size() > ValueBytesMax:
 		return nil, fmt.Errorf("%s is larger than any value may be", path)
 	}
 	return os.ReadFile(path)
@@ -255,7 +255,7 @@ func listFolder(path string, notes map[string]*fileNote) ([]entry, error) {
 		some, err := f.ReadDir(1000)
 		for _, one := range some {
 			file := one.Name()
-			if strings.HasPrefix(file, ".") || file == valueFile || file == notesFile || file == partialFile {
+			if strings.HasPrefix(file, ".") || file == valueFile || file == NotesFile || file == partialFile {
 				continue
 			}
 			name := file
@@ -289,7 +289,7 @@ func anyLine(*fileNote) error { return nil }
 
 // readNotes reads the notes of a folder, by file. The note with an empty name is about the folder itself.
 func readNotes(path string) (map[string]*fileNote, error) {
-	path = filepath.Join(path, notesFile)
+	path = filepath.Join(path, NotesFile)
 	file, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

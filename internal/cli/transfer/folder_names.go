@@ -1,4 +1,4 @@
-package tool
+package transfer
 
 import (
 	"fmt"
@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // The files of an exported folder that are not items. Names of items cannot conflict with them, because a percent sign
@@ -13,10 +15,10 @@ import (
 const (
 	// valueFile has the value of the item that is the folder itself.
 	valueFile = "%value"
-	// notesFile has data about the items in the folder that files cannot have: see fileNote.
-	notesFile = "%notes.jsonl"
-	// unfinishedFile exists while the folder is being written.
-	unfinishedFile = "%unfinished"
+	// NotesFile has data about the items in the folder that files cannot have: see fileNote.
+	NotesFile = "%notes.jsonl"
+	// UnfinishedFile exists while the folder is being written.
+	UnfinishedFile = "%unfinished"
 	// partialFile exists if the folder does not have everything below its top item.
 	partialFile = "%partial"
 	// emptyFile stands for an empty part of a name, as in key:/a//b.
@@ -84,7 +86,7 @@ func partOf(file string) (string, error) {
 		}
 		code, err := strconv.ParseUint(after[:min(2, len(after))], 16, 8)
 		if err != nil || len(after) < 2 {
-			return "", fmt.Errorf("%s: write %%25 for a percent sign in a name", quoted(file))
+			return "", fmt.Errorf("%s: write %%25 for a percent sign in a name", telemetry.Quoted(file))
 		}
 		out.WriteByte(byte(code))
 		rest = after[2:]

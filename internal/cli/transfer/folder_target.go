@@ -1,4 +1,4 @@
-package tool
+package transfer
 
 import (
 	"bytes"
@@ -13,15 +13,16 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 const (
-	// madeFile lists the files that an export has made in a folder, after the name of the item that was exported. It is
+	// MadeFile lists the files that an export has made in a folder, after the name of the item that was exported. It is
 	// hidden, so that it is no item.
-	madeFile = ".okapi-export"
-	// stageFolder has the files of an export that is not complete yet.
-	stageFolder = ".okapi-unfinished"
+	MadeFile = ".okapi-export"
+	// StageFolder has the files of an export that is not complete yet.
+	StageFolder = ".okapi-unfinished"
 )
 
 // folderTarget is the folder that an export goes to: a new one, or one that has an earlier export of the same item.
@@ -30,17 +31,17 @@ const (
 // ones. So an export that fails leaves the folder as it was. Files that no export has made stay.
 type folderTarget struct {
 	path string
-	root *os.Root // Nothing outside of the folder can be changed, whatever madeFile says.
+	root *os.Root // Nothing outside of the folder can be changed, whatever MadeFile says.
 	lock io.Closer
 	top  api.Name
-	made []string // the files of the last export, sorted; those of folders end with a slash
+	Made []string // the files of the last export, sorted; those of folders end with a slash
 	// unread has the files of items below which the export has not looked. The top item is ".".
 	unread map[string]bool
 	isNew  bool // This export has created the folder.
 }
 
-// openFolderTarget opens a folder for an export of top.
-func openFolderTarget(path string, top api.Name) (*folderTarget, error) {
+// OpenFolderTarget opens a folder for an export of top.
+func OpenFolderTarget(path string, top api.Name) (*folderTarget, error) {
 	_, missing := os.Lstat(filepath.Clean(path))
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, err
@@ -56,7 +57,7 @@ func openFolderTarget(path string, top api.Name) (*folderTarget, error) {
 	} else if err != nil { // Not every file system can lock a directory.
 		t.lock = io.NopCloser(nil)
 	}
-	list, err := root.ReadFile(madeFile)
+	list, err := root.ReadFile(MadeFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if err = t.checkEmpty(); err == nil {
@@ -65,8 +66,8 @@ func openFolderTarget(path string, top api.Name) (*folderTarget, error) {
 	case err == nil:
 		err = t.readList(string(list))
 	}
-	if err = cmp.Or(err, root.RemoveAll(stageFolder)); err != nil {
-		t.close()
+	if err = cmp.Or(err, root.RemoveAll(StageFolder)); err != nil {
+		t.Close()
 		return nil, err
 	}
 	return t, nil
@@ -76,63 +77,63 @@ func openFolderTarget(path string, top api.Name) (*folderTarget, error) {
 // interrupted.
 func (t *folderTarget) checkEmpty() error {
 	have, err := os.ReadDir(t.path)
-	if i := slices.IndexFunc(have, func(e fs.DirEntry) bool { return !strings.HasPrefix(e.Name(), ".") && e.Name() != unfinishedFile }); i >= 0 {
-		return fmt.Errorf("%s is not empty, it has %s: name a new folder, or empty this one", t.path, quoted(have[i].Name()))
+	if i := slices.IndexFunc(have, func(e fs.DirEntry) bool { return !strings.HasPrefix(e.Name(), ".") && e.Name() != UnfinishedFile }); i >= 0 {
+		return fmt.Errorf("%s is not empty, it has %s: name a new folder, or empty this one", t.path, telemetry.Quoted(have[i].Name()))
 	}
 	return err
 }
 
 // mark says that the folder is incomplete, so that nobody imports it.
-func (t *folderTarget) mark() error { return t.root.WriteFile(unfinishedFile, nil, 0o600) }
+func (t *folderTarget) mark() error { return t.root.WriteFile(UnfinishedFile, nil, 0o600) }
 
-// readList reads madeFile.
+// readList reads MadeFile.
 func (t *folderTarget) readList(text string) error {
 	top, files, _ := strings.Cut(text, "\n")
 	if top != t.top.String() {
-		return fmt.Errorf("%s has an export of %s: name another folder", t.path, quoted(top))
+		return fmt.Errorf("%s has an export of %s: name another folder", t.path, telemetry.Quoted(top))
 	}
 	for name := range strings.Lines(files) {
 		if name = strings.TrimSuffix(name, "\n"); fs.ValidPath(strings.TrimSuffix(name, "/")) && !strings.HasPrefix(name, ".") && !strings.Contains(name, "/.") {
-			t.made = append(t.made, name)
+			t.Made = append(t.Made, name)
 		}
 	}
-	slices.Sort(t.made)
+	slices.Sort(t.Made)
 	return nil
 }
 
-// writeList writes madeFile. If that fails, the old one stays.
+// writeList writes MadeFile. If that fails, the old one stays.
 func (t *folderTarget) writeList(made []string) error {
 	slices.Sort(made)
 	text := t.top.String() + "\n" + strings.Join(slices.Compact(made), "\n") + "\n"
-	staged := stageFolder + "/" + madeFile
+	staged := StageFolder + "/" + MadeFile
 	if err := t.root.WriteFile(staged, []byte(text), 0o600); err != nil {
 		return err
 	}
-	return t.root.Rename(staged, madeFile)
+	return t.root.Rename(staged, MadeFile)
 }
 
-// stage returns the folder to which the export is written first.
-func (t *folderTarget) stage() string { return filepath.Join(t.path, stageFolder) }
+// Stage returns the folder to which the export is written first.
+func (t *folderTarget) Stage() string { return filepath.Join(t.path, StageFolder) }
 
-// close removes what is left of the export.
-func (t *folderTarget) close() {
+// Close removes what is left of the export.
+func (t *folderTarget) Close() {
 	defer t.lock.Close()
 	defer t.root.Close()
-	_ = t.root.RemoveAll(stageFolder) // The next export removes it.
-	if _, err := t.root.Lstat(madeFile); t.isNew && errors.Is(err, fs.ErrNotExist) {
-		_ = cmp.Or(t.root.Remove(unfinishedFile), os.Remove(t.path)) // It stays if somebody has put files there.
+	_ = t.root.RemoveAll(StageFolder) // The next export removes it.
+	if _, err := t.root.Lstat(MadeFile); t.isNew && errors.Is(err, fs.ErrNotExist) {
+		_ = cmp.Or(t.root.Remove(UnfinishedFile), os.Remove(t.path)) // It stays if somebody has put files there.
 	}
 }
 
-// finish puts the files of the export in the place of the last one.
-func (t *folderTarget) finish() error {
+// Finish puts the files of the export in the place of the last one.
+func (t *folderTarget) Finish() error {
 	made, err := t.staged()
 	if err != nil {
 		return err
 	}
-	t.made = slices.DeleteFunc(t.made, t.isReplaced)
-	gone := without(t.made, made)
-	if err := cmp.Or(t.checkNested(slices.Concat(made, gone)), t.checkGone(made, gone), t.checkNew(without(made, t.made))); err != nil {
+	t.Made = slices.DeleteFunc(t.Made, t.isReplaced)
+	gone := without(t.Made, made)
+	if err := cmp.Or(t.checkNested(slices.Concat(made, gone)), t.checkGone(made, gone), t.checkNew(without(made, t.Made))); err != nil {
 		return err
 	}
 	// If this is interrupted, the next export knows all files that may be there. On a full disk, the list fails first.
@@ -152,7 +153,7 @@ func (t *folderTarget) finish() error {
 			return err
 		}
 	}
-	return cmp.Or(t.writeList(made), t.root.Remove(unfinishedFile))
+	return cmp.Or(t.writeList(made), t.root.Remove(UnfinishedFile))
 }
 
 // isReplaced reports whether a file or folder of the last export is gone, or somebody has put something else in its
@@ -171,11 +172,11 @@ func (t *folderTarget) isReplaced(name string) bool {
 
 // staged lists the files of the new export, sorted.
 func (t *folderTarget) staged() (made []string, err error) {
-	err = filepath.WalkDir(t.stage(), func(path string, e fs.DirEntry, err error) error {
-		if err != nil || path == t.stage() {
+	err = filepath.WalkDir(t.Stage(), func(path string, e fs.DirEntry, err error) error {
+		if err != nil || path == t.Stage() {
 			return err
 		}
-		name := filepath.ToSlash(path[len(t.stage())+1:])
+		name := filepath.ToSlash(path[len(t.Stage())+1:])
 		if e.IsDir() {
 			name += "/"
 		}
@@ -196,20 +197,20 @@ func without(names, others []string) (rest []string) {
 	return rest
 }
 
-// isItem reports whether a file of the last export is an item, other than a top item without a value.
-func (t *folderTarget) isItem(file string) bool {
+// IsItem reports whether a file of the last export is an item, other than a top item without a value.
+func (t *folderTarget) IsItem(file string) bool {
 	if file == valueFile {
 		info, err := t.root.Stat(file)
 		return err == nil && info.Size() > 0
 	}
-	return filepath.Base(file) != notesFile && file != partialFile && !strings.HasSuffix(file, "/")
+	return filepath.Base(file) != NotesFile && file != partialFile && !strings.HasSuffix(file, "/")
 }
 
-// noteUnread notes an item that the export lacks, or whose children it lacks.
-func (t *folderTarget) noteUnread(name api.Name) {
+// NoteUnread notes an item that the export lacks, or whose children it lacks.
+func (t *folderTarget) NoteUnread(name api.Name) {
 	file := "."
 	if name != t.top {
-		for part := range strings.SplitSeq(strings.TrimPrefix(plain(name), folderPrefix(t.top)), "/") {
+		for part := range strings.SplitSeq(strings.TrimPrefix(name.Plain(), FolderPrefix(t.top)), "/") {
 			file = filepath.Join(file, fileName(part))
 		}
 	}
@@ -229,7 +230,7 @@ func (t *folderTarget) isUnread(file string) bool {
 // checkNested returns an error if one of the names is the folder of another export. Their files would mix.
 func (t *folderTarget) checkNested(names []string) error {
 	for _, name := range names {
-		if _, err := os.Lstat(filepath.Join(t.path, name, madeFile)); err == nil {
+		if _, err := os.Lstat(filepath.Join(t.path, name, MadeFile)); err == nil {
 			return fmt.Errorf("%s has another export: move it away", filepath.Join(t.path, name))
 		}
 	}
@@ -238,12 +239,12 @@ func (t *folderTarget) checkNested(names []string) error {
 
 // checkGone returns an error if the export may lack something that the folder has.
 func (t *folderTarget) checkGone(made, gone []string) error {
-	wasWhole := !slices.Contains(t.made, partialFile)
+	wasWhole := !slices.Contains(t.Made, partialFile)
 	i := slices.IndexFunc(gone, func(file string) bool { return wasWhole || t.isUnread(file) })
 	if !slices.Contains(made, partialFile) || i < 0 {
 		return nil
 	}
-	return fmt.Errorf("%s has more than this export, such as %s, and stays as it is: export with -r, as somebody who may read everything", t.path, quoted(gone[i]))
+	return fmt.Errorf("%s has more than this export, such as %s, and stays as it is: export with -r, as somebody who may read everything", t.path, telemetry.Quoted(gone[i]))
 }
 
 // checkNew returns an error if a new file would take the place of one that no export has made, unless they are equal.
@@ -254,7 +255,7 @@ func (t *folderTarget) checkNew(names []string) error {
 			name += "/" + valueFile
 			there, err = t.root.Lstat(name)
 		}
-		_, old := slices.BinarySearch(t.made, strings.TrimSuffix(name, "/"))
+		_, old := slices.BinarySearch(t.Made, strings.TrimSuffix(name, "/"))
 		if err != nil || there.IsDir() || old || !strings.HasSuffix(name, "/") && t.isSame(name) {
 			continue
 		}
@@ -266,7 +267,7 @@ func (t *folderTarget) checkNew(names []string) error {
 // isSame reports whether a file of the new export is equal to the one in its place.
 func (t *folderTarget) isSame(name string) bool {
 	was, err := t.root.ReadFile(name)
-	is, other := t.root.ReadFile(stageFolder + "/" + name)
+	is, other := t.root.ReadFile(StageFolder + "/" + name)
 	return err == nil && other == nil && bytes.Equal(was, is)
 }
 
@@ -279,7 +280,7 @@ func (t *folderTarget) place(name string) (string, error) {
 		}
 		return name, nil
 	}
-	staged, to := stageFolder+"/"+name, name
+	staged, to := StageFolder+"/"+name, name
 	there, err := t.root.Lstat(name)
 	switch {
 	case err != nil:
