@@ -258,7 +258,7 @@ func begin(w http.ResponseWriter) {
 
 // answerBadRequest answers a request that has an error.
 func answerBadRequest(w http.ResponseWriter, err error) {
-	answer(w, http.StatusBadRequest, Problem{Error: err.Error(), Code: "bad-request"})
+	answer(w, http.StatusBadRequest, Problem{Error: err.Error(), Code: api.CodeBadRequest})
 }
 
 // answer writes an answer with a body.

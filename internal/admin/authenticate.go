@@ -54,7 +54,7 @@ func (d handlers) admitted(may func(caller command.Caller) state.Code, inside se
 			return
 		case code == state.PermissionDenied:
 			d.noteRefusal(r, caller, errors.New(code.String()))
-			answer(w, http.StatusForbidden, Problem{Error: "only a user with the role root may do this", Code: "permission-denied"})
+			answer(w, http.StatusForbidden, Problem{Error: "only a user with the role root may do this", Code: api.CodePermissionDenied})
 			return
 		default:
 			refusal = errors.New("authentication is on")
@@ -70,12 +70,12 @@ func answerUnauthenticated(w http.ResponseWriter, r *http.Request, text string) 
 	if len(r.Header.Values("X-Requested-With")) == 0 {
 		w.Header().Set("WWW-Authenticate", `Basic realm="okapi"`)
 	}
-	answer(w, http.StatusUnauthorized, Problem{Error: text, Code: "unauthenticated"})
+	answer(w, http.StatusUnauthorized, Problem{Error: text, Code: api.CodeUnauthenticated})
 }
 
 // uncheckedUser returns the problem for a password or token that could not be checked.
 func uncheckedUser(err error) Problem {
-	return Problem{Error: "the user could not be checked in time (" + err.Error() + "): try again", Code: "timeout"}
+	return Problem{Error: "the user could not be checked in time (" + err.Error() + "): try again", Code: api.CodeTimeout}
 }
 
 // noteRefusal records a refused change in the audit log. Its operation is the name of the request, or one of

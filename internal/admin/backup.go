@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 )
 
@@ -48,7 +49,7 @@ func (d handlers) backup(w http.ResponseWriter, r *http.Request, caller command.
 	more := func() { _ = control.SetWriteDeadline(time.Now().Add(chunkTime)) }
 	more() // A backup takes longer than other answers may take.
 	if errors.Is(err, ErrCopy) {
-		answer(w, http.StatusForbidden, Problem{Error: err.Error(), Code: "permission-denied"})
+		answer(w, http.StatusForbidden, Problem{Error: err.Error(), Code: api.CodePermissionDenied})
 		return
 	}
 	if err != nil {

@@ -142,13 +142,13 @@ func refusedChange(r state.Result) Problem {
 func changeWithoutResult(err error) Problem {
 	switch o := command.OutcomeOf(err); {
 	case o == command.NotDone:
-		return Problem{Error: "nothing was changed: the leader has just changed; try again", Code: "not-done"}
+		return Problem{Error: "nothing was changed: the leader has just changed; try again", Code: api.CodeNotDone}
 	case o == command.TimedOut:
-		return Problem{Error: "no answer in time, perhaps because there is no leader. The change may still happen: check okapi member list before you try again", Code: "timeout"}
+		return Problem{Error: "no answer in time, perhaps because there is no leader. The change may still happen: check okapi member list before you try again", Code: api.CodeTimeout}
 	case o.MayHaveTakenEffect():
-		return Problem{Error: fmt.Sprintf("the change may or may not have happened (%v): check okapi member list before you try again", err), Code: "unknown-outcome"}
+		return Problem{Error: fmt.Sprintf("the change may or may not have happened (%v): check okapi member list before you try again", err), Code: api.CodeUnknownOutcome}
 	}
-	return Problem{Error: fmt.Sprintf("nothing was changed: %v; try again, or ask another member", err), Code: "not-done"}
+	return Problem{Error: fmt.Sprintf("nothing was changed: %v; try again, or ask another member", err), Code: api.CodeNotDone}
 }
 
 // cannotLead says why a member cannot be the leader. It is empty if it can.
@@ -167,7 +167,7 @@ func cannotLead(m api.Members, to api.ID) string {
 
 // notLeader returns the problem for a request that only the leader can carry out. It says where the leader is.
 func notLeader(m api.Members) Problem {
-	p := Problem{Code: "not-leader", Error: "this member is not the leader and does not know one: try again"}
+	p := Problem{Code: api.CodeNotLeader, Error: "this member is not the leader and does not know one: try again"}
 	for _, one := range m.Members {
 		if one.ID == m.Leader {
 			p.Error = fmt.Sprintf("this member is not the leader: ask member %x (%s) at %s", uint64(one.ID), one.Name, strings.Join(one.ClientURLs, ","))
@@ -232,17 +232,17 @@ func refusedEdit(r state.Result, c *command.Edit) *problemError {
 func editWithoutResult(err error) *problemError {
 	switch o := command.OutcomeOf(err); {
 	case o == command.TooLarge && error(command.TooLarge) != err: // This error names the limit.
-		return &problemError{http.StatusRequestEntityTooLarge, Problem{Code: "too-large", Error: "nothing was changed: " + err.Error()}}
+		return &problemError{http.StatusRequestEntityTooLarge, Problem{Code: api.CodeTooLarge, Error: "nothing was changed: " + err.Error()}}
 	case o == command.TooLarge:
-		return &problemError{http.StatusRequestEntityTooLarge, Problem{Code: "too-large", Error: "the edit is larger than a request may be (--max-request-bytes): do it in several"}}
+		return &problemError{http.StatusRequestEntityTooLarge, Problem{Code: api.CodeTooLarge, Error: "the edit is larger than a request may be (--max-request-bytes): do it in several"}}
 	case o == command.Denied && error(command.Denied) != err: // This error says why.
 		return &problemError{http.StatusConflict, Problem{Code: "read-only", Error: "nothing was changed: " + err.Error()}}
 	case o == command.DiskFull:
 		return &problemError{http.StatusInsufficientStorage, Problem{Code: "disk-full", Error: "nothing was changed: the disks of the cluster are full"}}
 	case o.MayHaveTakenEffect():
-		return &problemError{http.StatusServiceUnavailable, Problem{Code: "unknown-outcome", Error: "the edit may or may not have been made (" + err.Error() + "): look before you try again"}}
+		return &problemError{http.StatusServiceUnavailable, Problem{Code: api.CodeUnknownOutcome, Error: "the edit may or may not have been made (" + err.Error() + "): look before you try again"}}
 	}
-	return &problemError{http.StatusServiceUnavailable, Problem{Code: "not-done", Error: fmt.Sprintf("nothing was changed: %v; try again", err)}}
+	return &problemError{http.StatusServiceUnavailable, Problem{Code: api.CodeNotDone, Error: fmt.Sprintf("nothing was changed: %v; try again", err)}}
 }
 
 // unread is the problem when there is no memory for an answer, because clients have left others unread.

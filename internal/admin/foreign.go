@@ -88,8 +88,8 @@ func Refuse(status int, code, text string) error {
 // code may say that nothing was changed.
 func PartlyDone(text string, why error) error {
 	code := "partly-done"
-	if isCode(why, "unknown-outcome") {
-		code = "unknown-outcome"
+	if isCode(why, api.CodeUnknownOutcome) {
+		code = api.CodeUnknownOutcome
 	}
 	return Refuse(http.StatusConflict, code, text)
 }

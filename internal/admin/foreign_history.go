@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
@@ -182,7 +183,7 @@ func (h foreignHandlers) log(w http.ResponseWriter, r *http.Request, _ command.C
 	switch err = ErrNoHistory; {
 	case h.History == nil:
 	case r.URL.Query().Has("per_parent"):
-		err = Refuse(http.StatusNotImplemented, "not-okapi", "only an okapi server can limit the changes for each parent")
+		err = Refuse(http.StatusNotImplemented, api.CodeNotOkapi, "only an okapi server can limit the changes for each parent")
 	case only != changeFilter{selection: only.selection}:
 		err = errNoTimes
 	default:

@@ -46,7 +46,7 @@ func (h *foreignJobs) handler(kind job.Kind) serve {
 			return
 		}
 		if asked.AsOf > 0 {
-			answer(w, http.StatusNotImplemented, Problem{Code: "not-okapi", Error: "only an okapi server knows as_of"})
+			answer(w, http.StatusNotImplemented, Problem{Code: api.CodeNotOkapi, Error: "only an okapi server knows as_of"})
 			return
 		}
 		ctx, done := h.running.add(r.Context(), asked.ID)
@@ -140,7 +140,7 @@ type foreignServer struct{ Foreign }
 func (f foreignServer) Edit(ctx context.Context, e *api.Edit) (done api.EditResult, _ Problem, _ error) {
 	c, err := editCommand(e)
 	if err != nil {
-		return done, Problem{}, Refuse(http.StatusBadRequest, "bad-request", err.Error())
+		return done, Problem{}, Refuse(http.StatusBadRequest, api.CodeBadRequest, err.Error())
 	}
 	if done.Revision, err = f.Foreign.Edit(ctx, c); err != nil {
 		return done, foreignProblem(err).problem, err

@@ -55,7 +55,7 @@ func (j *foreignJob) makePlan(ctx context.Context) error {
 // chooseRevision finds out which revision the job reads.
 func (j *foreignJob) chooseRevision(ctx context.Context) (err error) {
 	if j.History != nil && !j.asked.Name.Node() { // A linearizable read makes a member catch up, also if it is denied.
-		if _, err := j.Item(ctx, api.Name{Key: "\x00"}, 0); err != nil && !isCode(err, "key-not-found", "permission-denied") {
+		if _, err := j.Item(ctx, api.Name{Key: "\x00"}, 0); err != nil && !isCode(err, "key-not-found", api.CodePermissionDenied) {
 			return err
 		}
 	}

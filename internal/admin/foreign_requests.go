@@ -45,10 +45,10 @@ func NewForeign(f Foreign) http.Handler {
 		})
 	}
 	mux.HandleFunc("/v3/", func(w http.ResponseWriter, _ *http.Request) { // An etcd gets these requests itself.
-		answer(w, http.StatusNotImplemented, Problem{Code: "not-okapi", Error: "this works with an okapi or an etcd, and not with a ZooKeeper"})
+		answer(w, http.StatusNotImplemented, Problem{Code: api.CodeNotOkapi, Error: "this works with an okapi or an etcd, and not with a ZooKeeper"})
 	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusNotImplemented, Problem{Code: "not-okapi", Error: "only an okapi server can do this: use the tools of this server, such as etcdctl or zkCli.sh"})
+		answer(w, http.StatusNotImplemented, Problem{Code: api.CodeNotOkapi, Error: "only an okapi server can do this: use the tools of this server, such as etcdctl or zkCli.sh"})
 	})
 	return mux
 }

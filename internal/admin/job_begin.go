@@ -81,7 +81,7 @@ func (e *jobRun) beginIn(v state.View, asked *api.Job) (state.Code, *problemErro
 	}
 	if asOf := e.asOf.seq; asOf > now.Seq() || e.job.Kind == job.Restore && asOf > 0 && asOf < source.Seq() {
 		text := fmt.Sprintf("as_of %d: want a change that has been made, and that is not before the moment to restore", asOf)
-		return state.OK, &problemError{http.StatusBadRequest, Problem{Code: "bad-request", Error: text}}
+		return state.OK, &problemError{http.StatusBadRequest, Problem{Code: api.CodeBadRequest, Error: text}}
 	}
 	begin, code := planned.browse(now, e.job.Subtree.Node)
 	if code != state.OK {
@@ -170,7 +170,7 @@ func (e *jobRun) target(v state.View, asked *api.Job) *problemError {
 	settings, _ := v.Settings()
 	switch tree := settings.TreePrefix; {
 	case !there.Node && tree != "" && strings.HasPrefix(there.Name, tree):
-		return &problemError{http.StatusBadRequest, Problem{Code: "bad-request", Error: fmt.Sprintf("%v is that of a znode: give the path instead", asked.To)}}
+		return &problemError{http.StatusBadRequest, Problem{Code: api.CodeBadRequest, Error: fmt.Sprintf("%v is that of a znode: give the path instead", asked.To)}}
 	case code != state.OK && code != state.KeyNotFound:
 		status, p := unreadable(code, asked.To)
 		return &problemError{status, p}

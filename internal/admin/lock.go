@@ -68,9 +68,9 @@ func (h leaseHandlers) queue(w http.ResponseWriter, r *http.Request, caller comm
 	}
 	var p problemError
 	if o := command.OutcomeOf(err); o == command.TooMany || o == command.TooLarge {
-		p = problemError{http.StatusConflict, Problem{Error: fmt.Sprintf("%v cannot be locked: %v", t.Name, err), Code: map[command.Outcome]string{command.TooMany: "too-many", command.TooLarge: "too-large"}[o]}}
+		p = problemError{http.StatusConflict, Problem{Error: fmt.Sprintf("%v cannot be locked: %v", t.Name, err), Code: map[command.Outcome]string{command.TooMany: "too-many", command.TooLarge: api.CodeTooLarge}[o]}}
 	} else if !errors.As(err, &p) {
-		p = problemError{http.StatusServiceUnavailable, Problem{Error: "the cluster does not answer now: " + err.Error(), Code: "timeout"}}
+		p = problemError{http.StatusServiceUnavailable, Problem{Error: "the cluster does not answer now: " + err.Error(), Code: api.CodeTimeout}}
 	}
 	answer(w, p.status, p.problem)
 }
@@ -174,11 +174,11 @@ func (t *lockRequest) concerns(p *state.Publication) bool {
 func (t *lockRequest) admit() (err error) {
 	t.data.Read(func(v state.View) {
 		if settings, _ := v.Settings(); !t.Name.Node() && settings.TreePrefix != "" && strings.HasPrefix(t.Name.Key+"/", settings.TreePrefix+"/") {
-			err = refuse("bad-request", "%v is the znode %s: lock it by that name", t.Name, cmp.Or(strings.TrimPrefix(t.Name.Key, settings.TreePrefix), "/"))
+			err = refuse(api.CodeBadRequest, "%v is the znode %s: lock it by that name", t.Name, cmp.Or(strings.TrimPrefix(t.Name.Key, settings.TreePrefix), "/"))
 			return
 		}
 		if code := v.MayLock(&t.caller, t.Name.Path+t.Name.Key, t.Name.Node()); code != state.OK {
-			err = problemError{http.StatusForbidden, Problem{Error: fmt.Sprintf("you may not read and write below %v", t.Name), Code: "permission-denied"}}
+			err = problemError{http.StatusForbidden, Problem{Error: fmt.Sprintf("you may not read and write below %v", t.Name), Code: api.CodePermissionDenied}}
 			return
 		}
 		one, found := v.Lease(t.id)
@@ -187,7 +187,7 @@ func (t *lockRequest) admit() (err error) {
 			err = refuse("owner-taken", "the owner %s is somebody else's: draw another number", t.Owner)
 		}
 		if !t.Name.Node() && v.MayRenewLeases(&t.caller, t.id) != state.OK { // A lease has no password.
-			err = problemError{http.StatusForbidden, Problem{Error: fmt.Sprintf("you may not keep the lease %s: draw another number", t.Owner), Code: "permission-denied"}}
+			err = problemError{http.StatusForbidden, Problem{Error: fmt.Sprintf("you may not keep the lease %s: draw another number", t.Owner), Code: api.CodePermissionDenied}}
 		}
 	})
 	return err
@@ -370,7 +370,7 @@ func (t *lockRequest) newLayout() (text, like string, err error) {
 	case t.Name.Node() && like == api.Curator:
 		return "lock-", like, nil
 	}
-	return "", "", refuse("bad-request", "nobody locks %v like %q: znodes are locked like curator or kazoo, and keys like etcd", t.Name, t.Like)
+	return "", "", refuse(api.CodeBadRequest, "nobody locks %v like %q: znodes are locked like curator or kazoo, and keys like etcd", t.Name, t.Like)
 }
 
 // take creates a place. Another request may have created it already.
@@ -381,7 +381,7 @@ func (t *lockRequest) take(ctx context.Context, mark, like string) error {
 	}
 	if p, ok := placeOf(state.Owned{Owner: t.id, Name: name + numberOf(t.Name.Node()), Node: t.Name.Node()}); !ok || p.lock != t.Name {
 		// This lock would not find its own place either.
-		return refuse("bad-request", "%v is no name for a lock: libraries take what is below it for something else", t.Name)
+		return refuse(api.CodeBadRequest, "%v is no name for a lock: libraries take what is below it for something else", t.Name)
 	}
 	if !t.Name.Node() {
 		result, err := t.data.Propose(ctx, t.caller, &command.Put{Key: name, Value: []byte(t.Label), Lease: t.id})

@@ -57,9 +57,9 @@ var ErrNoSource = errors.New("okapi cannot confirm that its copy of the followed
 // notCurrent returns the problem for an error of Data.ReadIndex.
 func notCurrent(err error) Problem {
 	if errors.Is(err, ErrNoSource) {
-		return Problem{Error: ErrNoSource.Error(), Code: "timeout"}
+		return Problem{Error: ErrNoSource.Error(), Code: api.CodeTimeout}
 	}
-	return Problem{Error: "there is no leader: start the other members", Code: "timeout"}
+	return Problem{Error: "there is no leader: start the other members", Code: api.CodeTimeout}
 }
 
 // caughtUp implements itemReader.

@@ -31,7 +31,7 @@ func (d handlers) rights(w http.ResponseWriter, r *http.Request, caller command.
 	}
 	manages := d.cluster.MayManage(caller) == state.OK
 	if about != nil && !manages {
-		answer(w, http.StatusForbidden, Problem{Error: "only a user with the role root may ask about others", Code: "permission-denied"})
+		answer(w, http.StatusForbidden, Problem{Error: "only a user with the role root may ask about others", Code: api.CodePermissionDenied})
 		return
 	}
 	var out api.Rights

@@ -87,7 +87,7 @@ func (s *instanceStream) serve(w http.ResponseWriter, r *http.Request) {
 		}
 		users, code := s.login()
 		if code != state.OK {
-			out.fail(http.StatusUnauthorized, Problem{Error: "the login is not valid any more: log in again", Code: "unauthenticated"})
+			out.fail(http.StatusUnauthorized, Problem{Error: "the login is not valid any more: log in again", Code: api.CodeUnauthenticated})
 			return
 		}
 		pause, began := streamPoll, time.Now()

@@ -223,7 +223,7 @@ func (g *registration) put(ctx context.Context) (e services.Entry, err error) {
 	}
 	record, err := old.Apply(&g.change, g.callerIP)
 	if err != nil {
-		return e, problemError{http.StatusBadRequest, Problem{Error: err.Error(), Code: "bad-request"}}
+		return e, problemError{http.StatusBadRequest, Problem{Error: err.Error(), Code: api.CodeBadRequest}}
 	}
 	e = services.Entry{Name: g.name, Value: record.Encode(), Owner: it.Owner, Since: stamp(it.CreatedMS)}
 	keepsOwner := g.ttl == 0
@@ -368,11 +368,11 @@ func (g *registration) problem(err error) problemError {
 	}
 	switch o := command.OutcomeOf(err); {
 	case err == error(command.Denied):
-		return problemError{http.StatusForbidden, Problem{Code: "permission-denied", Name: &g.name, Error: fmt.Sprintf("you may not read and change %v", g.name)}}
+		return problemError{http.StatusForbidden, Problem{Code: api.CodePermissionDenied, Name: &g.name, Error: fmt.Sprintf("you may not read and change %v", g.name)}}
 	case o == command.TooMany:
 		return problemError{http.StatusConflict, Problem{Code: "too-many", Error: fmt.Sprintf("%v cannot be registered: %v", g.name, err)}}
 	case o.MayHaveTakenEffect() || errors.Is(err, errEntryChanged):
-		return problemError{http.StatusServiceUnavailable, Problem{Code: "unknown-outcome", Error: fmt.Sprintf("%v may or may not have been changed (%v): send the request again", g.name, err)}}
+		return problemError{http.StatusServiceUnavailable, Problem{Code: api.CodeUnknownOutcome, Error: fmt.Sprintf("%v may or may not have been changed (%v): send the request again", g.name, err)}}
 	}
 	return *editWithoutResult(err)
 }

@@ -4,8 +4,8 @@ package api
 type Problem struct {
 	// Error is the text for people, with what to do.
 	Error string `json:"error"`
-	// Code is for programs. It is a result code of the state machine, with dashes instead of blanks, or one of
-	// "bad-request", "unauthenticated", "not-leader", "not-done", "unknown-outcome", "timeout".
+	// Code is for programs. It is a result code of the state machine, with dashes instead of blanks, or a code of
+	// the API, such as CodeNotDone.
 	Code string `json:"code"`
 	// Name is the item with the problem, if there is one.
 	Name *Name `json:"name,omitempty"`
@@ -29,4 +29,17 @@ const (
 const (
 	SearchMemory = "memory"
 	SearchAll    = "all"
+)
+
+// The codes that any request can have.
+const (
+	CodeBadRequest       = "bad-request"       // the request is malformed
+	CodeUnauthenticated  = "unauthenticated"   // a login is missing or wrong
+	CodePermissionDenied = "permission-denied" // the caller lacks a permission
+	CodeTooLarge         = "too-large"         // the request or its answer is above a limit
+	CodeNotLeader        = "not-leader"        // only the leader answers this
+	CodeNotOkapi         = "not-okapi"         // a ZooKeeper or etcd cannot do this
+	CodeNotDone          = "not-done"          // nothing was changed, so the request can be repeated
+	CodeUnknownOutcome   = "unknown-outcome"   // the change may or may not have been made
+	CodeTimeout          = "timeout"           // there was no answer in time
 )

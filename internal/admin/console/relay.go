@@ -79,7 +79,7 @@ func (l Relay) passOn(w http.ResponseWriter, r *http.Request) {
 	}
 	sent, err := io.ReadAll(http.MaxBytesReader(w, r.Body, bodyBytesMax))
 	if err != nil {
-		answer(w, http.StatusBadRequest, api.Problem{Code: "bad-request", Error: "the request cannot be read: " + err.Error()})
+		answer(w, http.StatusBadRequest, api.Problem{Code: api.CodeBadRequest, Error: "the request cannot be read: " + err.Error()})
 		return
 	}
 	body, contentType, refused := l.Cluster.Send(r.Context(), Request{

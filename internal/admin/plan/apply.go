@@ -286,9 +286,9 @@ func (a *applier) send(ctx context.Context, e *api.Edit) (done api.EditResult, r
 	late, cancel := WithGrace(ctx)
 	defer cancel()
 	e.Continues = a.plan.Undo.With(a.plan.Undo.Changes[max(len(a.plan.Undo.Changes)-1, 0):])
-	repeated := []string{"not-done"}
+	repeated := []string{api.CodeNotDone}
 	if len(e.Items) == 1 && e.Items[0].Sequence > 0 && !e.Items[0].Remove { // It may be done twice.
-		repeated = append(repeated, "unknown-outcome")
+		repeated = append(repeated, api.CodeUnknownOutcome)
 	}
 	for began := time.Now(); ctx.Err() == nil; {
 		if done, refused, err = a.server.Edit(late, e); !slices.Contains(repeated, refused.Code) || time.Since(began) > retryTime {
@@ -305,7 +305,7 @@ func (a *applier) send(ctx context.Context, e *api.Edit) (done api.EditResult, r
 // itemProblems are the codes that concern one item, so that the others can be sent without it.
 var itemProblems = map[string]job.SkipReason{
 	"changed": job.Changed, "key-not-found": job.Changed, "not-empty": job.HasChildren, "no-node": job.NoParent, "no-children-for-ephemerals": job.NoParent,
-	"permission-denied": job.Forbidden, "no-auth": job.Forbidden, "too-large": job.Oversized,
+	api.CodePermissionDenied: job.Forbidden, "no-auth": job.Forbidden, api.CodeTooLarge: job.Oversized,
 	"invalid-path": job.Refused, "invalid-acl": job.Refused, "bad-arguments": job.Refused, "tree-conflict": job.Refused, "unimplemented": job.Refused,
 }
 
@@ -314,8 +314,8 @@ const refusalsMax = 8
 
 // shrink makes the next step smaller than a refused one. It returns err if that cannot help.
 func (a *applier) shrink(ctx context.Context, step []change, refused api.Problem, err error) error {
-	if refused.Code == "bad-request" && strings.Contains(refused.Error, "request body too large") {
-		refused.Code = "too-large"
+	if refused.Code == api.CodeBadRequest && strings.Contains(refused.Error, "request body too large") {
+		refused.Code = api.CodeTooLarge
 	}
 	why, i := itemProblems[refused.Code], culpritOf(step, refused)
 	if a.refusals++; a.refusals > refusalsMax && step[0].Item.Name.Node() {
@@ -360,7 +360,7 @@ func (a *applier) shrink(ctx context.Context, step []change, refused api.Problem
 // culpritOf returns the index of the change that is the reason for a refusal, or -1.
 func culpritOf(step []change, refused api.Problem) int {
 	switch why := itemProblems[refused.Code]; {
-	case refused.Code == "bad-request" && strings.Contains(refused.Error, `unknown field "sequence"`): // of an earlier release
+	case refused.Code == api.CodeBadRequest && strings.Contains(refused.Error, `unknown field "sequence"`): // of an earlier release
 		return slices.IndexFunc(step, func(c change) bool { return c.isRaise() })
 	case why == job.Oversized:
 		return 0

@@ -129,7 +129,7 @@ func (e *explorer) follow(s *changeStream) tea.Cmd {
 func (e *explorer) connect(s *changeStream) tea.Cmd {
 	return request(e.ctx, func(ctx context.Context) (struct{}, error) { return struct{}{}, s.read(ctx, e.Cluster) },
 		func(_ struct{}, err error) tea.Cmd {
-			if code := client.CodeOf(err); code != "" && code != "timeout" && code != "no-answer" {
+			if code := client.CodeOf(err); code != "" && code != api.CodeTimeout && code != "no-answer" {
 				return nil // This cluster shows no changes, or not to this user.
 			}
 			e.offline = true
@@ -141,7 +141,7 @@ func (e *explorer) reconnect(s *changeStream) tea.Cmd {
 	return requestAfter(e.ctx, retryTime, func(ctx context.Context) ([]json.RawMessage, error) {
 		return ask[json.RawMessage](ctx, e.Cluster, "members", nil)
 	}, func(_ []json.RawMessage, err error) tea.Cmd {
-		if err != nil && client.CodeOf(err) != "permission-denied" {
+		if err != nil && client.CodeOf(err) != api.CodePermissionDenied {
 			return e.reconnect(s)
 		}
 		e.offline = false

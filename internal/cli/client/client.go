@@ -269,6 +269,6 @@ func refusal(method, endpoint string, response *http.Response) error {
 
 // unknownOutcome returns the Problem for a change that was sent and whose outcome is unknown.
 func unknownOutcome(endpoint, why string) Problem {
-	return Problem{api.Problem{Code: "unknown-outcome", Error: fmt.Sprintf(
+	return Problem{api.Problem{Code: api.CodeUnknownOutcome, Error: fmt.Sprintf(
 		"%s has not answered (%s). The change may or may not have happened: look before you try again", endpoint, telemetry.Line(why))}}
 }

@@ -109,7 +109,7 @@ func (p *LockPlace) ask(ctx context.Context, wait time.Duration) (err error) {
 			return nil
 		}
 		var problem Problem
-		if errors.As(err, &problem) && problem.Code != "timeout" && problem.Code != "unknown-outcome" || ctx.Err() != nil {
+		if errors.As(err, &problem) && problem.Code != api.CodeTimeout && problem.Code != api.CodeUnknownOutcome || ctx.Err() != nil {
 			return err
 		}
 		wait = 0 // keeping the place comes first

@@ -35,7 +35,7 @@ func browseCommand() *cobra.Command {
 			return errors.New("browse needs a terminal: okapi tree prints what is there")
 		}
 		// This says at once if there is no cluster, and finds out which of the endpoints answer.
-		if err := s.Get(ctx, "members", nil, new(json.RawMessage)); err != nil && codeOf(err) != "permission-denied" {
+		if err := s.Get(ctx, "members", nil, new(json.RawMessage)); err != nil && codeOf(err) != api.CodePermissionDenied {
 			return err
 		}
 		if len(args) == 0 && s.IsForeign() && isMissing(s.Get(ctx, "item", url.Values{"name": {"/"}}, new(json.RawMessage))) {

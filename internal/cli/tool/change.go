@@ -48,7 +48,7 @@ func (s *session) applyPlan(did string, rows *list, apply func(plan.Reporter) er
 	})
 	shows.end()
 	code := codeOf(err)
-	done.isUncertain = begun && err != nil && !errors.Is(err, plan.ErrStopped) && (code == "" || code == "unknown-outcome" || code == "timeout" || code == "partly-done")
+	done.isUncertain = begun && err != nil && !errors.Is(err, plan.ErrStopped) && (code == "" || code == api.CodeUnknownOutcome || code == api.CodeTimeout || code == "partly-done")
 	if err = afterChanges(err, done.Changes() > 0); errors.Is(err, client.ErrCutOff) && !errors.Is(err, context.Canceled) {
 		err = exitError{err, statusUnknown}
 	}

@@ -112,7 +112,7 @@ func foreignKind(ctx context.Context, s *session) (string, error) {
 	if isMissing(err) {
 		kind, err = "etcd", read("key:okapi")
 	}
-	if codeOf(err) == "unauthenticated" {
+	if codeOf(err) == api.CodeUnauthenticated {
 		return "", err
 	}
 	return kind, nil

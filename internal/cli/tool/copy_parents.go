@@ -11,7 +11,7 @@ import (
 // pass tells the plan of a znode that the source does not list, and reports whether it may exist.
 func (c *copier) pass(ctx context.Context, name api.Name) (exists bool, err error) {
 	have, err := editor{c.into}.Find(ctx, name)
-	if codeOf(err) == "permission-denied" {
+	if codeOf(err) == api.CodePermissionDenied {
 		have, err = &api.Item{Name: name}, nil
 	}
 	if err != nil || have == nil {

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/client"
 )
 
@@ -74,9 +75,9 @@ func withStatus(err error) error {
 	switch codeOf(err) {
 	case "changed":
 		return exitError{err, statusChanged}
-	case "timeout", "not-done":
+	case api.CodeTimeout, api.CodeNotDone:
 		return exitError{err, statusNoAnswer}
-	case "unknown-outcome":
+	case api.CodeUnknownOutcome:
 		return exitError{err, statusUnknown}
 	}
 	return err

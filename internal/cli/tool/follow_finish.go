@@ -110,7 +110,7 @@ func problemLine(problem string) string {
 // cutOver asks for a finish or an undo, and waits for its result.
 func (t *memberTool) cutOver(ctx context.Context, c api.FollowChange) (api.Following, error) {
 	now, err := t.following(ctx, http.MethodPost, c)
-	if p, is := errors.AsType[client.Problem](err); is && p.Code == "unknown-outcome" {
+	if p, is := errors.AsType[client.Problem](err); is && p.Code == api.CodeUnknownOutcome {
 		err = fmt.Errorf("%w. The leader ends the %s without this command: see okapi follow status", err, c.Action)
 	}
 	return now, err

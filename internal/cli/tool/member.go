@@ -260,7 +260,7 @@ func (t *memberTool) explain(ctx context.Context, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.As(err, &p) && p.Code == "unknown-outcome":
+	case errors.As(err, &p) && p.Code == api.CodeUnknownOutcome:
 		return fmt.Errorf("%w: see okapi member list", err)
 	}
 	if members, askErr := t.ask(ctx, http.MethodGet, "members", nil); askErr == nil && members.Leader == 0 {
@@ -389,7 +389,7 @@ func (t *memberTool) askLeader(ctx context.Context, method, path string, body, o
 		case err == nil:
 			return nil
 		case !errors.As(err, &p): // The endpoint did not answer.
-		case p.Code != "not-leader":
+		case p.Code != api.CodeNotLeader:
 			return err
 		default:
 			refused = err

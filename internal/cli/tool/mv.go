@@ -93,7 +93,7 @@ func (j *job) route(ctx context.Context, request *api.Job, args []string) (there
 // sets j.resumes and the moment at which that began. It returns the destination only if the copy goes on by comparing.
 func (j *job) findUnfinished(ctx context.Context, request *api.Job) (there *api.Item, err error) {
 	it, err := j.find(ctx, api.UnfinishedCopyName(request.To))
-	if code := codeOf(err); code != "" && code != "timeout" {
+	if code := codeOf(err); code != "" && code != api.CodeTimeout {
 		return nil, nil // What the user may not read is no copy by this user.
 	}
 	if it == nil || err != nil {
@@ -249,7 +249,7 @@ func (j *job) replace(ctx context.Context, verb string, request *api.Job, there 
 		}
 	}
 	done, err := j.edit(ctx, api.Edit{Items: items})
-	if codeOf(err) == "too-large" && len(items) > 1 && !items[1].Remove {
+	if codeOf(err) == api.CodeTooLarge && len(items) > 1 && !items[1].Remove {
 		return fmt.Errorf("nothing was changed: the value and the sequence counter of %s do not fit one request: remove %s first",
 			shown(request.Name), shown(request.To))
 	}

@@ -147,7 +147,7 @@ func (s *session) owned(ctx context.Context, all []api.Name) (owned []api.Name, 
 	for _, name := range all {
 		it := new(api.Item)
 		err := s.Get(ctx, "item", url.Values{"name": {name.String()}, "values": {"false"}}, it)
-		if code := codeOf(err); err != nil && (code == "" || code == "timeout") {
+		if code := codeOf(err); err != nil && (code == "" || code == api.CodeTimeout) {
 			return nil, nil, err
 		}
 		if tags = append(tags, it.Tag); it.IsOwned() {

@@ -80,7 +80,7 @@ func (w *watchRun) run(ctx context.Context, name api.Name) error {
 			return ctx.Err()
 		case errors.As(err, &printed):
 			return printed.error
-		case errors.As(err, &p) && p.Code != "timeout", errors.Is(err, client.ErrNoAnswer) && w.last == 0:
+		case errors.As(err, &p) && p.Code != api.CodeTimeout, errors.Is(err, client.ErrNoAnswer) && w.last == 0:
 			return err
 		}
 		if w.last == 0 {

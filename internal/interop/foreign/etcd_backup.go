@@ -42,7 +42,7 @@ func (e *etcd) backup(ctx context.Context, to io.Writer, begin func(bytes int64,
 		}
 	}
 	if isError(err, rpctypes.ErrGRPCPermissionDenied) {
-		return admin.Refuse(http.StatusForbidden, "permission-denied", "only a user with the role root may do this: give --user name:password")
+		return admin.Refuse(http.StatusForbidden, api.CodePermissionDenied, "only a user with the role root may do this: give --user name:password")
 	}
 	return apiError(err, api.Name{})
 }

@@ -35,17 +35,17 @@ func apiError(err error, name api.Name) error {
 	case isError(err, rpctypes.ErrGRPCPermissionDenied):
 		return admin.Unreadable(state.PermissionDenied, name)
 	case isError(err, rpctypes.ErrGRPCUserEmpty):
-		return admin.Refuse(http.StatusUnauthorized, "unauthenticated", "this etcd requires a login: give --user name:password")
+		return admin.Refuse(http.StatusUnauthorized, api.CodeUnauthenticated, "this etcd requires a login: give --user name:password")
 	case isError(err, rpctypes.ErrGRPCAuthFailed):
-		return admin.Refuse(http.StatusUnauthorized, "unauthenticated", "the etcd does not accept this user and password: check --user")
+		return admin.Refuse(http.StatusUnauthorized, api.CodeUnauthenticated, "the etcd does not accept this user and password: check --user")
 	case isError(err, rpctypes.ErrGRPCCompacted):
 		return admin.Refuse(http.StatusGone, "compacted", "the etcd has compacted this revision, and no longer has what was there")
 	case isError(err, rpctypes.ErrGRPCFutureRev):
 		return admin.Unreadable(state.FutureRevision, name)
 	case isError(err, rpctypes.ErrGRPCNoLeader, rpctypes.ErrGRPCTimeout, rpctypes.ErrGRPCTimeoutDueToLeaderFail, rpctypes.ErrGRPCTimeoutDueToConnectionLost, rpctypes.ErrGRPCLeaderChanged):
-		return admin.Refuse(http.StatusServiceUnavailable, "timeout", "the etcd has no leader: start its other members")
+		return admin.Refuse(http.StatusServiceUnavailable, api.CodeTimeout, "the etcd has no leader: start its other members")
 	case status.Code(err) == codes.DeadlineExceeded, errors.Is(err, context.DeadlineExceeded):
-		return admin.Refuse(http.StatusServiceUnavailable, "timeout", "the etcd has not answered in time: it may have no leader")
+		return admin.Refuse(http.StatusServiceUnavailable, api.CodeTimeout, "the etcd has not answered in time: it may have no leader")
 	}
 	return errors.New(strings.TrimPrefix(rpctypes.ErrorDesc(err), "etcdserver: "))
 }

@@ -74,5 +74,5 @@ func (p *pager) walkPermitted(ctx context.Context, scope state.Scope, keys keyRa
 	if len(parts) == 0 {
 		return admin.Unreadable(state.PermissionDenied, name)
 	}
-	return admin.Refuse(http.StatusForbidden, "permission-denied", fmt.Sprintf("below %v, you may read only %s", name, strings.Join(parts, ", ")))
+	return admin.Refuse(http.StatusForbidden, api.CodePermissionDenied, fmt.Sprintf("below %v, you may read only %s", name, strings.Join(parts, ", ")))
 }

@@ -73,7 +73,7 @@ func (w *etcdWatch) take(r *pb.WatchResponse) (more bool, err error) {
 	case r.Canceled && strings.Contains(r.CancelReason, rpctypes.ErrorDesc(rpctypes.ErrGRPCPermissionDenied)):
 		return true, rpctypes.ErrGRPCPermissionDenied
 	case r.Canceled:
-		return true, admin.Refuse(http.StatusServiceUnavailable, "timeout", "the etcd has ended the watch: "+r.CancelReason)
+		return true, admin.Refuse(http.StatusServiceUnavailable, api.CodeTimeout, "the etcd has ended the watch: "+r.CancelReason)
 	case r.Created:
 		w.next = max(w.next, r.Header.Revision+1)
 		w.ready()

@@ -9,6 +9,7 @@ import (
 	"net/http"
 
 	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 )
 
 // Server is the address of a server where clients connect.
@@ -41,18 +42,18 @@ func (o *Options) server(address string) Server {
 
 // notDone returns the error for a change that was certainly not made.
 func notDone(why string) error {
-	return admin.Refuse(http.StatusServiceUnavailable, "not-done", "nothing was changed: "+why+"; try again")
+	return admin.Refuse(http.StatusServiceUnavailable, api.CodeNotDone, "nothing was changed: "+why+"; try again")
 }
 
 // unknownOutcome returns the error for a change without an answer.
 func unknownOutcome(why string) error {
-	return admin.Refuse(http.StatusServiceUnavailable, "unknown-outcome",
+	return admin.Refuse(http.StatusServiceUnavailable, api.CodeUnknownOutcome,
 		"the server has not answered ("+why+"): the change may or may not have been made; look before you try again")
 }
 
 // tooLarge returns the error for a change that is larger than the settings of a server allow.
 func tooLarge(settings string) error {
-	return admin.Refuse(http.StatusRequestEntityTooLarge, "too-large", "the change is larger than this server allows ("+settings+"): do it in several")
+	return admin.Refuse(http.StatusRequestEntityTooLarge, api.CodeTooLarge, "the change is larger than this server allows ("+settings+"): do it in several")
 }
 
 // Cluster is a connection to a ZooKeeper or an etcd.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -69,7 +70,7 @@ func (z *zooKeeper) exchange(ctx context.Context) (*zkExchange, error) {
 	case admin.IsStale(ctx):
 	case x.conn.readOnly:
 		x.end()
-		return nil, admin.Refuse(http.StatusServiceUnavailable, "timeout", x.conn.server.Address+" has no connection to a majority of the servers, so its data may be old")
+		return nil, admin.Refuse(http.StatusServiceUnavailable, api.CodeTimeout, x.conn.server.Address+" has no connection to a majority of the servers, so its data may be old")
 	default:
 		x.send(&zkRequest{op: jute.OpSync, path: "/"})
 	}

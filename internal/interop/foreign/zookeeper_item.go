@@ -37,7 +37,7 @@ func (z *zooKeeper) Item(ctx context.Context, name api.Name, revision int64) (st
 func wantsZnode(node bool, revision int64) error {
 	switch {
 	case !node:
-		return admin.Refuse(http.StatusBadRequest, "bad-request", "a ZooKeeper has znodes and no keys of etcd clients: write a path, such as /app")
+		return admin.Refuse(http.StatusBadRequest, api.CodeBadRequest, "a ZooKeeper has znodes and no keys of etcd clients: write a path, such as /app")
 	case revision != 0:
 		return admin.ErrNoHistory
 	}

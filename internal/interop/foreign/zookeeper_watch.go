@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
@@ -51,7 +52,7 @@ func (z *zooKeeper) Watch(ctx context.Context, what state.Subtree, revision int6
 	}
 	if lost := (zkLostError{}); errors.As(err, &lost) && ctx.Err() == nil {
 		// With this code, the command watches at another server.
-		return admin.Refuse(http.StatusServiceUnavailable, "timeout", fmt.Sprintf("%s has closed the connection: %v", c.server.Address, lost.error))
+		return admin.Refuse(http.StatusServiceUnavailable, api.CodeTimeout, fmt.Sprintf("%s has closed the connection: %v", c.server.Address, lost.error))
 	}
 	return err
 }
