@@ -19,7 +19,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/cli/tool"
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/zk"
+	"github.com/okapi-kv/okapi/internal/interop/zkclient"
 )
 
 // healthTimeout is how long a server may take to answer. Health checks of containers usually have a longer timeout.
@@ -247,7 +247,7 @@ func adminMode(commands string) (string, error) {
 
 // zooKeeperMode asks for the mode with the four-letter word srvr, which every server answers.
 func zooKeeperMode(address string) (string, error) {
-	answer, err := zk.AskWord(address, "srvr", time.Now().Add(healthTimeout))
+	answer, err := zkclient.AskWord(address, "srvr", time.Now().Add(healthTimeout))
 	if err != nil {
 		return "", err
 	}

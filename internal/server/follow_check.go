@@ -15,8 +15,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/interop/follow/zkfollow"
+	"github.com/okapi-kv/okapi/internal/interop/zkclient"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
-	"github.com/okapi-kv/okapi/internal/zk"
 )
 
 // checkZooKeeper prints whether okapi can follow a ZooKeeper, and with which flags. It connects to each server once,
@@ -53,7 +53,7 @@ func checkPort(ctx context.Context, address string) error {
 	if url := etcdURL(ctx, address); url != "" {
 		return fmt.Errorf("%s is an etcd, and no ZooKeeper: name it as %s", address, url)
 	}
-	answer, _ := zk.AskWord(address, "srvr", time.Now().Add(zooKeeperTimeout)) // The caller has found the error.
+	answer, _ := zkclient.AskWord(address, "srvr", time.Now().Add(zooKeeperTimeout)) // The caller has found the error.
 	switch {
 	case strings.Contains(answer, "Mode: standalone"):
 		return fmt.Errorf("%s is the port for clients of a ZooKeeper of one server, which okapi follows by its files: name its dataDir, such as /var/lib/zookeeper", address)
@@ -161,7 +161,7 @@ func rehearsalText(found *follow.Rehearsal) string {
 // describeZooKeeper writes the version of a ZooKeeper, and the flags with which okapi treats clients as it does.
 func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf string) {
 	for _, address := range clientAddresses {
-		answer, err := zk.AskWord(address, "srvr", time.Now().Add(zooKeeperTimeout))
+		answer, err := zkclient.AskWord(address, "srvr", time.Now().Add(zooKeeperTimeout))
 		version, is := strings.CutPrefix(answer, "Zookeeper version: ")
 		if err != nil || !is {
 			continue
@@ -173,7 +173,7 @@ func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf str
 			text.WriteString("This version counts okapi as a voter while it elects a leader: upgrade it first\n")
 		}
 		if conf == "" {
-			conf, _ = zk.AskWord(address, "conf", time.Now().Add(zooKeeperTimeout)) // An error has no settings.
+			conf, _ = zkclient.AskWord(address, "conf", time.Now().Add(zooKeeperTimeout)) // An error has no settings.
 		}
 		switch flags := config.FlagsLike(conf); {
 		case !strings.Contains(conf, "tickTime="):

@@ -5,10 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"strings"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/interop/zkclient"
 )
 
 const (
@@ -29,12 +30,7 @@ func askWord(ctx context.Context, s Server, word string) (string, error) {
 	defer socket.Close()
 	patient := &patientSocket{Conn: socket, silence: zkWordTimeout}
 	defer patient.endWith(ctx)()
-	if _, err := io.WriteString(patient, word); err != nil {
-		return "", err
-	}
-	var answer strings.Builder
-	_, err = io.Copy(&answer, patient)
-	return answer.String(), err
+	return zkclient.Word(patient, word, zkclient.NoLimit)
 }
 
 // zkNotServing begins the answer to most words of a server without a majority.

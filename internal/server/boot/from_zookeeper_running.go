@@ -3,7 +3,6 @@ package boot
 import (
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/interop/zkclient"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
 	"github.com/okapi-kv/okapi/internal/server/listen"
 	"github.com/okapi-kv/okapi/internal/support/netaddr"
@@ -102,11 +102,8 @@ func clientAddress(cfg *config.Config, other config.Member, number uint64) strin
 
 // isZooKeeper reports whether a port for clients belongs to a ZooKeeper that serves. okapi names itself in its version.
 func isZooKeeper(conn net.Conn) bool {
-	if _, err := io.WriteString(conn, "srvr"); err != nil {
-		return false
-	}
-	answer, _ := io.ReadAll(io.LimitReader(conn, 1<<10)) // A part of the answer is enough.
-	version, _, _ := strings.Cut(string(answer), "\n")
+	answer, _ := zkclient.Word(conn, "srvr", 1<<10) // A part of the answer is enough.
+	version, _, _ := strings.Cut(answer, "\n")
 	return strings.HasPrefix(version, "Zookeeper version: ") && !strings.Contains(version, "okapi")
 }
 

@@ -1,16 +1,15 @@
 package zkfollow
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/interop/zkclient"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
@@ -31,10 +30,8 @@ func (f *Follower) askWord(ctx context.Context, address, word string) (answer st
 	defer conn.Close()
 	// A server that gets no answer logs a warning. Errors do not matter: the connection shows that it listens.
 	_ = conn.SetDeadline(time.Now().Add(answerMax))
-	_, _ = io.WriteString(conn, word)
-	var b bytes.Buffer
-	_, _ = io.Copy(&b, io.LimitReader(conn, 1<<20))
-	return b.String(), nil
+	answer, _ = zkclient.Word(conn, word, 1<<20)
+	return answer, nil
 }
 
 // CountClients returns how many clients are connected to the ZooKeeper. The error says why that is unknown.
