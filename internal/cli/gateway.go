@@ -9,7 +9,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"os"
 	"os/signal"
 	"strings"
 	"syscall"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/cli/gateway"
 	"github.com/okapi-kv/okapi/internal/server/discovery"
+	"github.com/okapi-kv/okapi/internal/support/keystore"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
@@ -134,7 +134,7 @@ func (o *gatewayOptions) find(ctx context.Context, r discovery.Resolver, log *sl
 
 // findInDNS returns the members that the SRV records name.
 func (o *gatewayOptions) findInDNS(ctx context.Context, r discovery.Resolver, log *slog.Logger) (all []gateway.Endpoint, err error) {
-	authorities, err := o.readAuthorities()
+	authorities, err := keystore.ReadCAs(o.authoritiesFlag, o.authorities)
 	if err != nil {
 		return nil, err
 	}
@@ -161,22 +161,6 @@ func (o *gatewayOptions) findInDNS(ctx context.Context, r discovery.Resolver, lo
 		return nil, fmt.Errorf("--discovery-srv %s finds no member: add the records, or name the members with --endpoints. Members without TLS need --insecure-discovery: %w", o.srv, reason)
 	}
 	return all, nil
-}
-
-// readAuthorities returns the authorities that may sign certificates of members. nil stands for those of this machine.
-func (o *gatewayOptions) readAuthorities() (*x509.CertPool, error) {
-	if o.authorities == "" {
-		return nil, nil
-	}
-	text, err := os.ReadFile(o.authorities)
-	if err != nil {
-		return nil, fmt.Errorf("--%s: %w", o.authoritiesFlag, err)
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("--%s %s holds no certificate in PEM form", o.authoritiesFlag, o.authorities)
-	}
-	return pool, nil
 }
 
 // certificateTimeout is how long to wait for the certificate of a member.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/cli/gateway"
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/support/keystore"
 )
 
 // proxyOptions are the flags of etcd's gRPC proxy that okapi supports. Flags for the connections to members have the
@@ -110,20 +111,15 @@ func (o *proxyOptions) forMembers() (*tls.Config, error) {
 	if !secure && !o.skipVerify && o.authorities+o.cert == "" {
 		return nil, nil
 	}
-	authorities, err := o.readAuthorities()
+	c, err := keystore.ClientFiles{CA: o.authorities, Cert: o.cert, Key: o.key}.Config()
 	if err != nil {
 		return nil, err
 	}
-	c := &tls.Config{RootCAs: authorities, InsecureSkipVerify: o.skipVerify, MinVersion: tls.VersionTLS12}
-	if o.cert != "" {
-		pair, err := tls.LoadX509KeyPair(o.cert, o.key)
-		if err != nil {
-			return nil, fmt.Errorf("--cert %s and --key %s cannot be used: %w", o.cert, o.key, err)
-		}
+	c.InsecureSkipVerify = o.skipVerify
+	for _, pair := range c.Certificates {
 		if name := pair.Leaf.Subject.CommonName; name != "" { // The text begins like etcd's.
 			return nil, fmt.Errorf("cert has non empty Common Name (%s): members with --client-cert-auth would take all clients of this proxy for that user; give --cert %s a certificate without one", name, o.cert)
 		}
-		c.Certificates = []tls.Certificate{pair}
 	}
 	return c, nil
 }
@@ -150,7 +146,7 @@ func (o *proxyOptions) forClients() (*tls.Config, error) {
 	}
 	c.GetCertificate = read
 	if o.clientAuthorities != "" {
-		authorities, err := (&gatewayOptions{authorities: o.clientAuthorities, authoritiesFlag: "trusted-ca-file"}).readAuthorities()
+		authorities, err := keystore.ReadCAs("trusted-ca-file", o.clientAuthorities)
 		if err != nil {
 			return nil, err
 		}

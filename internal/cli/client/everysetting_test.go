@@ -157,7 +157,7 @@ func TestTrust(t *testing.T) {
 		"no certificate":        {Settings{Authorities: nothing}, "holds no certificate in PEM form"},
 		"a key alone":           {Settings{Key: key}, "belong together"},
 		"a certificate alone":   {Settings{Cert: cert}, "belong together"},
-		"a key that is no key":  {Settings{Cert: cert, Key: nothing}, "--cert and --key cannot be used"},
+		"a key that is no key":  {Settings{Cert: cert, Key: nothing}, "--key " + nothing + " cannot be used"},
 		"a certificate and key": {Settings{TrustAll: true, Cert: cert, Key: key}, ""},
 	} {
 		asked = 0
