@@ -14,5 +14,16 @@ import (
 
 func main() {
 	runProfile()
-	os.Exit(cli.Main(cli.Arguments(os.Args), os.Stdout, os.Stderr, cli.Program{Build: version.Build(), Serve: serve, Restore: boot.Restore, Export: boot.Export, ExportEtcd: boot.ExportEtcd, OpenBackup: server.OpenBackup, Repair: boot.Repair, Bootstrap: join.Bootstrap, Check: boot.Check, CheckFollowed: server.CheckFollowed}))
+	os.Exit(cli.Main(cli.Arguments(os.Args), os.Stdout, os.Stderr, cli.Program{
+		Build:         version.Build(),
+		Serve:         serve,
+		Restore:       boot.Restore,
+		Export:        boot.Export,
+		ExportEtcd:    boot.ExportEtcd,
+		OpenBackup:    server.OpenBackup,
+		Repair:        boot.Repair,
+		Bootstrap:     join.Bootstrap,
+		Check:         boot.Check,
+		CheckFollowed: server.CheckFollowed,
+	}))
 }

@@ -92,8 +92,12 @@ var (
 // processSteps run okapi as processes, with real clients and beside the real etcd and ZooKeeper.
 var processSteps = []step{
 	process("./conformance", step{
-		name: "conformance", seconds: 840, needs: withClients, except: slices.Concat(followingTests, oldEtcdTests, cutoverTests, zkClientTests, commandTests, applicationTests),
-		flags: []string{"-three.whole"}, paths: []string{"test/conformance/", "test/scenarios/", "test/java/"},
+		name:    "conformance",
+		seconds: 840,
+		needs:   withClients,
+		except:  slices.Concat(followingTests, oldEtcdTests, cutoverTests, zkClientTests, commandTests, applicationTests),
+		flags:   []string{"-three.whole"},
+		paths:   []string{"test/conformance/", "test/scenarios/", "test/java/"},
 	}),
 	process("./upgrade", step{
 		name: "upgrade", seconds: 540, needs: withEtcd, flags: []string{"-releases.all"}, paths: []string{"test/upgrade/"},
@@ -113,10 +117,19 @@ var processSteps = []step{
 		paths: []string{"internal/interop/follow/", "internal/interop/learners/", "internal/interop/remote/"},
 	}),
 	process("./conformance", step{
-		name: "old-etcd", seconds: 80, needs: []need{programs, etcd, oldEtcd}, tests: oldEtcdTests, paths: []string{"internal/interop/follow/etcdfollow/fence_users.go"},
+		name:    "old-etcd",
+		seconds: 80,
+		needs:   []need{programs, etcd, oldEtcd},
+		tests:   oldEtcdTests,
+		paths:   []string{"internal/interop/follow/etcdfollow/fence_users.go"},
 	}),
 	process("./conformance", step{
-		name: "commands", seconds: 170, seedsJoinGate: true, needs: withClients, tests: commandTests, paths: []string{"internal/admin/plan/", "internal/core/job/"},
+		name:          "commands",
+		seconds:       170,
+		seedsJoinGate: true,
+		needs:         withClients,
+		tests:         commandTests,
+		paths:         []string{"internal/admin/plan/", "internal/core/job/"},
 	}),
 	process("./conformance", step{
 		name: "applications", seconds: 60, needs: withClients, tests: applicationTests,

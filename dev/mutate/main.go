@@ -30,7 +30,8 @@ type options struct {
 
 func main() {
 	var o options
-	flag.StringVar(&o.dir, "dir", filepath.Join(os.TempDir(), "okapi-mutate"), "folder for the changed source and the compiled tests; a second run uses them again")
+	flag.StringVar(&o.dir, "dir", filepath.Join(os.TempDir(), "okapi-mutate"),
+		"folder for the changed source and the compiled tests; a second run uses them again")
 	flag.StringVar(&o.only, "only", "internal/", "beginning of the names of files that get defects")
 	flag.Uint64Var(&o.seed, "seed", rand.Uint64N(1e6), "seed for the places")
 	flag.IntVar(&o.count, "count", 40, "number of defects")

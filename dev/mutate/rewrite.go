@@ -44,7 +44,8 @@ const switchPackage = "github.com/okapi-kv/okapi/internal/mutant"
 
 // notProduct has the packages that only tests and generated code use.
 var notProduct = []string{
-	"internal/testkit/model/", "internal/testkit/sim/", "internal/testkit/certtest/", "internal/testkit/goldenfile/", "internal/testkit/tidy/", "internal/testkit/mutants/",
+	"internal/testkit/model/", "internal/testkit/sim/", "internal/testkit/certtest/",
+	"internal/testkit/goldenfile/", "internal/testkit/tidy/", "internal/testkit/mutants/",
 	"internal/testkit/effort/", "internal/etcd/recipepb/", "internal/support/invariant/", "internal/testkit/pagetest/", "internal/testkit/proptest/",
 	"internal/testkit/waittest/", "internal/testkit/testcache/", "internal/testkit/memnet/",
 }
@@ -113,7 +114,11 @@ func rewrite(name string, source []byte, first int) (changed []byte, defects []d
 	if len(r.edits) == 0 {
 		return source, nil, nil
 	}
-	r.edits = append(r.edits, edit{from: r.file.Offset(parsed.Name.End()), to: r.file.Offset(parsed.Name.End()), before: "; import mutant_ \"" + switchPackage + "\""})
+	r.edits = append(r.edits, edit{
+		from:   r.file.Offset(parsed.Name.End()),
+		to:     r.file.Offset(parsed.Name.End()),
+		before: "; import mutant_ \"" + switchPackage + "\"",
+	})
 	return r.apply(), r.defects, nil
 }
 

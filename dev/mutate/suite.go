@@ -102,7 +102,9 @@ func (s *suite) packages() (all []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if !slices.Contains([]string{"internal/testkit/tidy", "internal/testkit/mutants", "internal/testkit/effort", "internal/testkit/sim", "internal/testkit/model"}, pkg) {
+		if !slices.Contains([]string{
+			"internal/testkit/tidy", "internal/testkit/mutants", "internal/testkit/effort", "internal/testkit/sim", "internal/testkit/model",
+		}, pkg) {
 			all = append(all, pkg)
 		}
 	}

@@ -143,7 +143,19 @@ type Options struct {
 
 // New returns the handler of all paths under /okapi/v1/.
 func New(o Options) http.Handler {
-	d := handlers{cluster: o.Cluster, follower: o.Follower, data: o.Data, past: o.Past, excerpts: o.Excerpts, authenticator: o.Authenticator, digests: o.Digests, implied: o.Implied, open: o.Open, draining: o.Draining, backupTurn: make(chan struct{}, 1)}
+	d := handlers{
+		cluster:       o.Cluster,
+		follower:      o.Follower,
+		data:          o.Data,
+		past:          o.Past,
+		excerpts:      o.Excerpts,
+		authenticator: o.Authenticator,
+		digests:       o.Digests,
+		implied:       o.Implied,
+		open:          o.Open,
+		draining:      o.Draining,
+		backupTurn:    make(chan struct{}, 1),
+	}
 	if d.audit = o.Audit; d.audit == nil {
 		d.audit = func(command.Caller, error, ...string) {}
 	}

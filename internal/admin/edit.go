@@ -53,7 +53,10 @@ func (d handlers) carryOut(ctx context.Context, caller command.Caller, c *comman
 		return 0, old
 	}
 	if i := slices.IndexFunc(c.Items, func(it command.EditItem) bool { return it.Counter != 0 }); i >= 0 && !supportsLevel(d.data, command.LevelCounters) {
-		return 0, refusedEdit(state.Result{Code: state.BadArguments, Detail: fmt.Sprintf("%d sequence counters need feature level %d: upgrade all members", i, command.LevelCounters)}, c)
+		return 0, refusedEdit(state.Result{
+			Code:   state.BadArguments,
+			Detail: fmt.Sprintf("%d sequence counters need feature level %d: upgrade all members", i, command.LevelCounters),
+		}, c)
 	}
 	result, err := d.proposeEdit(ctx, caller, c)
 	switch {
@@ -82,7 +85,10 @@ func oldMembers(ctx context.Context, data Data, level uint64) *problemError {
 		select {
 		case <-poll.C:
 		case <-ctx.Done():
-			return &problemError{http.StatusConflict, Problem{Code: "old-members", Error: "it is not known yet whether all members run a release that can do this: start the members that are down, and upgrade the old ones"}}
+			return &problemError{http.StatusConflict, Problem{
+				Code:  "old-members",
+				Error: "it is not known yet whether all members run a release that can do this: start the members that are down, and upgrade the old ones",
+			}}
 		}
 	}
 	return nil
@@ -144,7 +150,13 @@ func editCommand(e *api.Edit) (*command.Edit, error) {
 
 func editItem(it *api.EditItem) (out command.EditItem, err error) {
 	out = command.EditItem{
-		Node: it.Name.Node(), Name: it.Name.Path + it.Name.Key, Remove: it.Remove, KeepData: it.KeepValue, TTL: it.TTLMS, DropLease: it.DropLease, Counter: it.Sequence,
+		Node:      it.Name.Node(),
+		Name:      it.Name.Path + it.Name.Key,
+		Remove:    it.Remove,
+		KeepData:  it.KeepValue,
+		TTL:       it.TTLMS,
+		DropLease: it.DropLease,
+		Counter:   it.Sequence,
 	}
 	if it.Sequence < 0 || it.Sequence > 0 && !out.Node || out.IsRaise() && (it.Value != api.Value{} || it.If+it.Kind != "" || len(it.ACL) > 0) {
 		return out, errors.New("sequence: want a positive number, in an item of its own for a znode")

@@ -21,7 +21,8 @@ type problemError struct {
 }
 
 // ErrCopy refuses a backup, because the access list of a znode does not allow the caller to read everything.
-var ErrCopy = errors.New("a backup has all znodes, and the access lists of some do not allow you to have it: log in with --zookeeper-user as a user that all of them allow, " +
+var ErrCopy = errors.New("a backup has all znodes, and the access lists of some do not allow you to have it: " +
+	"log in with --zookeeper-user as a user that all of them allow, " +
 	"or run the command as the user of the server, with the socket okapi.sock of its data directory as --endpoints")
 
 // Error implements error.
@@ -144,9 +145,15 @@ func changeWithoutResult(err error) Problem {
 	case o == command.NotDone:
 		return Problem{Error: "nothing was changed: the leader has just changed; try again", Code: api.CodeNotDone}
 	case o == command.TimedOut:
-		return Problem{Error: "no answer in time, perhaps because there is no leader. The change may still happen: check okapi member list before you try again", Code: api.CodeTimeout}
+		return Problem{
+			Error: "no answer in time, perhaps because there is no leader. The change may still happen: check okapi member list before you try again",
+			Code:  api.CodeTimeout,
+		}
 	case o.MayHaveTakenEffect():
-		return Problem{Error: fmt.Sprintf("the change may or may not have happened (%v): check okapi member list before you try again", err), Code: api.CodeUnknownOutcome}
+		return Problem{
+			Error: fmt.Sprintf("the change may or may not have happened (%v): check okapi member list before you try again", err),
+			Code:  api.CodeUnknownOutcome,
+		}
 	}
 	return Problem{Error: fmt.Sprintf("nothing was changed: %v; try again, or ask another member", err), Code: api.CodeNotDone}
 }
@@ -216,7 +223,8 @@ func refusedEdit(r state.Result, c *command.Edit) *problemError {
 	case state.Unimplemented:
 		p.Error = name + " cannot be a TTL node: the cluster has none"
 	case state.FollowsZooKeeper:
-		p.Error = name + " cannot be edited: " + cmp.Or(telemetry.Line(reason), "the followed ZooKeeper takes no writes from okapi now: see okapi follow status")
+		p.Error = name + " cannot be edited: " + cmp.Or(telemetry.Line(reason),
+			"the followed ZooKeeper takes no writes from okapi now: see okapi follow status")
 	case state.InvalidPath, state.BadArguments, state.TreeConflict:
 		p.Error = name + " cannot be edited: " + telemetry.Line(reason)
 	default:
@@ -234,13 +242,19 @@ func editWithoutResult(err error) *problemError {
 	case o == command.TooLarge && error(command.TooLarge) != err: // This error names the limit.
 		return &problemError{http.StatusRequestEntityTooLarge, Problem{Code: api.CodeTooLarge, Error: "nothing was changed: " + err.Error()}}
 	case o == command.TooLarge:
-		return &problemError{http.StatusRequestEntityTooLarge, Problem{Code: api.CodeTooLarge, Error: "the edit is larger than a request may be (--max-request-bytes): do it in several"}}
+		return &problemError{http.StatusRequestEntityTooLarge, Problem{
+			Code:  api.CodeTooLarge,
+			Error: "the edit is larger than a request may be (--max-request-bytes): do it in several",
+		}}
 	case o == command.Denied && error(command.Denied) != err: // This error says why.
 		return &problemError{http.StatusConflict, Problem{Code: "read-only", Error: "nothing was changed: " + err.Error()}}
 	case o == command.DiskFull:
 		return &problemError{http.StatusInsufficientStorage, Problem{Code: "disk-full", Error: "nothing was changed: the disks of the cluster are full"}}
 	case o.MayHaveTakenEffect():
-		return &problemError{http.StatusServiceUnavailable, Problem{Code: api.CodeUnknownOutcome, Error: "the edit may or may not have been made (" + err.Error() + "): look before you try again"}}
+		return &problemError{http.StatusServiceUnavailable, Problem{
+			Code:  api.CodeUnknownOutcome,
+			Error: "the edit may or may not have been made (" + err.Error() + "): look before you try again",
+		}}
 	}
 	return &problemError{http.StatusServiceUnavailable, Problem{Code: api.CodeNotDone, Error: fmt.Sprintf("nothing was changed: %v; try again", err)}}
 }

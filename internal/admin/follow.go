@@ -23,7 +23,13 @@ type Follower interface {
 }
 
 // followOperations has the names of the actions in the audit log. A rehearsal changes nothing, and has none.
-var followOperations = map[string]string{"finish": "finishFollowing", "undo": "undoFollowing", "forget": "forgetFollowed", "resume": "resumeFollowing", "rehearse": ""}
+var followOperations = map[string]string{
+	"finish":   "finishFollowing",
+	"undo":     "undoFollowing",
+	"forget":   "forgetFollowed",
+	"resume":   "resumeFollowing",
+	"rehearse": "",
+}
 
 func (d handlers) following(w http.ResponseWriter, r *http.Request, _ command.Caller) {
 	if d.requireLeader(w) {
@@ -42,7 +48,8 @@ func (d handlers) changeFollowing(w http.ResponseWriter, r *http.Request, caller
 	switch {
 	case c.Action == "forget":
 	case !known || c.Source != "" && c.Source != "zookeeper" && c.Source != "etcd":
-		answerBadRequest(w, fmt.Errorf("action %q with source %q: want forget, or finish, undo, rehearse or resume with zookeeper or etcd", telemetry.Short(c.Action), telemetry.Short(c.Source)))
+		answerBadRequest(w, fmt.Errorf("action %q with source %q: want forget, or finish, undo, rehearse or resume with zookeeper or etcd",
+			telemetry.Short(c.Action), telemetry.Short(c.Source)))
 		return
 	case c.Source == "etcd":
 		operation += "Etcd"

@@ -17,7 +17,10 @@ type ForeignBackup func(ctx context.Context, to io.Writer, begin func(bytes int6
 // backup answers with a backup.
 func (h foreignHandlers) backup(w http.ResponseWriter, r *http.Request, _ command.Caller) {
 	if h.Backup == nil {
-		answer(w, http.StatusNotImplemented, Problem{Code: api.CodeNotOkapi, Error: "a ZooKeeper sends no backup: copy the dataDir of a server, or save the znodes with okapi export / -r --to FILE"})
+		answer(w, http.StatusNotImplemented, Problem{
+			Code:  api.CodeNotOkapi,
+			Error: "a ZooKeeper sends no backup: copy the dataDir of a server, or save the znodes with okapi export / -r --to FILE",
+		})
 		return
 	}
 	begun := false

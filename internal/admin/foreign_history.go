@@ -58,7 +58,8 @@ func (f Foreign) revisionOf(m moment) (int64, error) {
 
 // errNoTimes refuses a request about a time or an author.
 var errNoTimes = Refuse(http.StatusNotImplemented, "no-history",
-	"this server does not know when its data were written, nor by whom: name a revision with --rev, or let an okapi follow it, which does not change it, and ask that one (see okapi follow --help)")
+	"this server does not know when its data were written, nor by whom: "+
+		"name a revision with --rev, or let an okapi follow it, which does not change it, and ask that one (see okapi follow --help)")
 
 // itemsAt are the items of a subtree at a revision.
 type itemsAt struct {

@@ -73,7 +73,8 @@ func (h *foreignJobs) run(ctx context.Context, j *foreignJob, report plan.Report
 		err = j.makePlan(ctx)
 	default:
 		if j.plan = h.take(j.asked.Plan, &j.job); j.plan == nil {
-			return Refuse(http.StatusConflict, "changed", "nothing was changed, because this plan was applied, is too old, or is for another job: make a new one")
+			return Refuse(http.StatusConflict, "changed",
+				"nothing was changed, because this plan was applied, is too old, or is for another job: make a new one")
 		}
 	}
 	defer j.plan.Close()

@@ -99,7 +99,8 @@ func IsAbsent(err error) bool { return isCode(err, "no-node", "key-not-found") }
 func (j *foreignJob) checkTarget(ctx context.Context, asked *api.Job) error {
 	source := api.UnfinishedCopyName(asked.Name)
 	if _, err := j.Item(ctx, source, 0); err == nil {
-		return Refuse(http.StatusConflict, "unfinished-copy", fmt.Sprintf("%v is an unfinished copy: give the command that makes it again, or remove %v to take it as it is", asked.Name, source))
+		return Refuse(http.StatusConflict, "unfinished-copy",
+			fmt.Sprintf("%v is an unfinished copy: give the command that makes it again, or remove %v to take it as it is", asked.Name, source))
 	}
 	taken := false
 	err := j.Items(ctx, Walk{Scope: state.Scope{Node: asked.To.Node(), Below: j.job.To, Self: true}}, func(*state.Item) bool {
@@ -108,7 +109,11 @@ func (j *foreignJob) checkTarget(ctx context.Context, asked *api.Job) error {
 	})
 	switch parent := j.job.To[:strings.LastIndexByte(j.job.To, '/')+1]; {
 	case taken:
-		return problemError{http.StatusConflict, Problem{Code: "node-exists", Name: &asked.To, Error: fmt.Sprintf("%v exists already: name a place that is free", asked.To)}}
+		return problemError{http.StatusConflict, Problem{
+			Code:  "node-exists",
+			Name:  &asked.To,
+			Error: fmt.Sprintf("%v exists already: name a place that is free", asked.To),
+		}}
 	case err != nil && !IsAbsent(err):
 		return err
 	case asked.To.Node() && parent != "/":

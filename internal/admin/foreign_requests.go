@@ -24,18 +24,35 @@ func NewForeign(f Foreign) http.Handler {
 	mux, h, items := http.NewServeMux(), foreignHandlers{f}, itemHandlers{foreignItems{f}}
 	jobs := &foreignJobs{Foreign: f}
 	for route, handle := range map[string]serve{
-		"GET item": items.item, "GET items": h.items, "GET usage": items.usage, "GET grep": items.grep, "GET search": items.search,
-		"GET watch": h.watch, "GET locks": h.locks, "POST edit": h.edit, "GET log": h.log, "GET diff": h.diff,
-		"POST remove": jobs.handler(job.Remove), "POST copy": jobs.handler(job.Copy), "POST move": jobs.handler(job.Move), "POST restore": jobs.handler(job.Restore),
-		"POST stop": jobs.running.stop, "GET sessions": h.sessions, "GET leases": h.leases, "GET services": h.services,
-		"GET members": func(w http.ResponseWriter, r *http.Request, _ command.Caller) { answerForeign(w, r, f.Members) },
+		"GET item":     items.item,
+		"GET items":    h.items,
+		"GET usage":    items.usage,
+		"GET grep":     items.grep,
+		"GET search":   items.search,
+		"GET watch":    h.watch,
+		"GET locks":    h.locks,
+		"POST edit":    h.edit,
+		"GET log":      h.log,
+		"GET diff":     h.diff,
+		"POST remove":  jobs.handler(job.Remove),
+		"POST copy":    jobs.handler(job.Copy),
+		"POST move":    jobs.handler(job.Move),
+		"POST restore": jobs.handler(job.Restore),
+		"POST stop":    jobs.running.stop,
+		"GET sessions": h.sessions,
+		"GET leases":   h.leases,
+		"GET services": h.services,
+		"GET members":  func(w http.ResponseWriter, r *http.Request, _ command.Caller) { answerForeign(w, r, f.Members) },
 		"GET status": func(w http.ResponseWriter, r *http.Request, _ command.Caller) {
 			answerForeign(w, r, func(ctx context.Context) (api.Status, error) { return f.Status(ctx, r.Host) })
 		},
 		"GET caller": func(w http.ResponseWriter, _ *http.Request, _ command.Caller) {
 			answer(w, http.StatusOK, api.Caller{Manages: true})
 		},
-		"POST findings": findingsOf(true), "GET traffic": h.traffic, "GET rates": ratesOf(nil), "GET snapshot": h.backup,
+		"POST findings": findingsOf(true),
+		"GET traffic":   h.traffic,
+		"GET rates":     ratesOf(nil),
+		"GET snapshot":  h.backup,
 	} {
 		mux.HandleFunc(strings.Replace(route, " ", " /okapi/v1/", 1), func(w http.ResponseWriter, r *http.Request) {
 			if isStale(r) {
@@ -48,7 +65,10 @@ func NewForeign(f Foreign) http.Handler {
 		answer(w, http.StatusNotImplemented, Problem{Code: api.CodeNotOkapi, Error: "this works with an okapi or an etcd, and not with a ZooKeeper"})
 	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusNotImplemented, Problem{Code: api.CodeNotOkapi, Error: "only an okapi server can do this: use the tools of this server, such as etcdctl or zkCli.sh"})
+		answer(w, http.StatusNotImplemented, Problem{
+			Code:  api.CodeNotOkapi,
+			Error: "only an okapi server can do this: use the tools of this server, such as etcdctl or zkCli.sh",
+		})
 	})
 	return mux
 }
@@ -84,7 +104,8 @@ func (h foreignHandlers) edit(w http.ResponseWriter, r *http.Request, _ command.
 }
 
 // errNoOwners refuses a watch with ephemeral=false at a plain ZooKeeper.
-var errNoOwners = Refuse(http.StatusNotImplemented, "unimplemented", "a ZooKeeper does not say whether a deleted znode was ephemeral: watch without ephemeral=false")
+var errNoOwners = Refuse(http.StatusNotImplemented, "unimplemented",
+	"a ZooKeeper does not say whether a deleted znode was ephemeral: watch without ephemeral=false")
 
 func (h foreignHandlers) watch(w http.ResponseWriter, r *http.Request, _ command.Caller) {
 	var q query

@@ -66,7 +66,10 @@ func (d handlers) proposeForget(ctx context.Context, caller command.Caller, c *c
 	result, err := d.data.Propose(ctx, caller, c)
 	switch {
 	case err != nil && command.OutcomeOf(err).MayHaveTakenEffect():
-		return 0, &problemError{http.StatusServiceUnavailable, Problem{Code: api.CodeUnknownOutcome, Error: fmt.Sprintf("the history may or may not be forgotten (%v): try again", err)}}
+		return 0, &problemError{http.StatusServiceUnavailable, Problem{
+			Code:  api.CodeUnknownOutcome,
+			Error: fmt.Sprintf("the history may or may not be forgotten (%v): try again", err),
+		}}
 	case err != nil:
 		return 0, &problemError{http.StatusServiceUnavailable, Problem{Code: api.CodeNotDone, Error: "nothing was forgotten: " + err.Error()}}
 	case result.Code != state.OK:

@@ -109,7 +109,11 @@ func (h itemHandlers) items(w http.ResponseWriter, r *http.Request, caller comma
 
 // one implements itemReader.
 func (d handlers) one(ctx context.Context, q *query, caller *command.Caller) (it state.Item, _ *problemError) {
-	code, refused := d.atMoments(ctx, reach{caller: caller, subtree: state.Subtree{Name: q.text, Node: q.name.Node()}, isOneName: true}, func() (code state.Code) {
+	code, refused := d.atMoments(ctx, reach{
+		caller:    caller,
+		subtree:   state.Subtree{Name: q.text, Node: q.name.Node()},
+		isOneName: true,
+	}, func() (code state.Code) {
 		d.data.Read(func(v state.View) {
 			var b state.Browser
 			if b, code = q.browse(v, caller); code == state.OK {

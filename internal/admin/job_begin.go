@@ -170,12 +170,19 @@ func (e *jobRun) target(v state.View, asked *api.Job) *problemError {
 	settings, _ := v.Settings()
 	switch tree := settings.TreePrefix; {
 	case !there.Node && tree != "" && strings.HasPrefix(there.Name, tree):
-		return &problemError{http.StatusBadRequest, Problem{Code: api.CodeBadRequest, Error: fmt.Sprintf("%v is that of a znode: give the path instead", asked.To)}}
+		return &problemError{http.StatusBadRequest, Problem{
+			Code:  api.CodeBadRequest,
+			Error: fmt.Sprintf("%v is that of a znode: give the path instead", asked.To),
+		}}
 	case code != state.OK && code != state.KeyNotFound:
 		status, p := unreadable(code, asked.To)
 		return &problemError{status, p}
 	case code == state.OK && asked.Moment == api.Moment{}:
-		return &problemError{http.StatusConflict, Problem{Code: "node-exists", Name: &asked.To, Error: fmt.Sprintf("%v exists already: name a place that is free", asked.To)}}
+		return &problemError{http.StatusConflict, Problem{
+			Code:  "node-exists",
+			Name:  &asked.To,
+			Error: fmt.Sprintf("%v exists already: name a place that is free", asked.To),
+		}}
 	case there.Node && parent != "/":
 		parent = strings.TrimSuffix(parent, "/")
 		if _, code := now.Item(parent, true); code != state.OK {

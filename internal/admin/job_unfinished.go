@@ -29,7 +29,11 @@ func (e *jobRun) prepareUnfinished(b state.Browser, asked *api.Job) *problemErro
 	}
 	node, source := e.job.Subtree.Node, api.UnfinishedCopyName(asked.Name)
 	if _, code := b.Item(source.Path+source.Key, node); code == state.OK {
-		return &problemError{http.StatusConflict, Problem{Code: "unfinished-copy", Name: &source, Error: fmt.Sprintf("%v is an unfinished copy: give the command that makes it again, or remove %v to take it as it is", asked.Name, source)}}
+		return &problemError{http.StatusConflict, Problem{
+			Code:  "unfinished-copy",
+			Name:  &source,
+			Error: fmt.Sprintf("%v is an unfinished copy: give the command that makes it again, or remove %v to take it as it is", asked.Name, source),
+		}}
 	}
 	name := api.UnfinishedCopyName(asked.To)
 	value := api.UnfinishedCopy{From: asked.Name, To: asked.To, Before: e.job.SourceSeq + 1, HistoryID: e.historyID}.Value()

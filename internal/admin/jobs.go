@@ -119,7 +119,10 @@ func (e *jobRun) catchUp(ctx context.Context) *problemError {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if err := e.data.ReadIndex(ctx); err != nil {
-		return &problemError{http.StatusServiceUnavailable, Problem{Code: api.CodeTimeout, Error: notCurrent(err).Error + ", then ask again, and it goes on where it was"}}
+		return &problemError{http.StatusServiceUnavailable, Problem{
+			Code:  api.CodeTimeout,
+			Error: notCurrent(err).Error + ", then ask again, and it goes on where it was",
+		}}
 	}
 	if e.job.Subtree.Node {
 		if refused := e.awaitFollowed(ctx, e.caller, e.job.Subtree.Name); refused != nil {

@@ -68,7 +68,10 @@ func (h leaseHandlers) queue(w http.ResponseWriter, r *http.Request, caller comm
 	}
 	var p problemError
 	if o := command.OutcomeOf(err); o == command.TooMany || o == command.TooLarge {
-		p = problemError{http.StatusConflict, Problem{Error: fmt.Sprintf("%v cannot be locked: %v", t.Name, err), Code: map[command.Outcome]string{command.TooMany: "too-many", command.TooLarge: api.CodeTooLarge}[o]}}
+		p = problemError{http.StatusConflict, Problem{
+			Error: fmt.Sprintf("%v cannot be locked: %v", t.Name, err),
+			Code:  map[command.Outcome]string{command.TooMany: "too-many", command.TooLarge: api.CodeTooLarge}[o],
+		}}
 	} else if !errors.As(err, &p) {
 		p = problemError{http.StatusServiceUnavailable, Problem{Error: "the cluster does not answer now: " + err.Error(), Code: api.CodeTimeout}}
 	}
@@ -174,7 +177,8 @@ func (t *lockRequest) concerns(p *state.Publication) bool {
 func (t *lockRequest) admit() (err error) {
 	t.data.Read(func(v state.View) {
 		if settings, _ := v.Settings(); !t.Name.Node() && settings.TreePrefix != "" && strings.HasPrefix(t.Name.Key+"/", settings.TreePrefix+"/") {
-			err = refuse(api.CodeBadRequest, "%v is the znode %s: lock it by that name", t.Name, cmp.Or(strings.TrimPrefix(t.Name.Key, settings.TreePrefix), "/"))
+			err = refuse(api.CodeBadRequest, "%v is the znode %s: lock it by that name",
+				t.Name, cmp.Or(strings.TrimPrefix(t.Name.Key, settings.TreePrefix), "/"))
 			return
 		}
 		if code := v.MayLock(&t.caller, t.Name.Path+t.Name.Key, t.Name.Node()); code != state.OK {
@@ -187,7 +191,10 @@ func (t *lockRequest) admit() (err error) {
 			err = refuse("owner-taken", "the owner %s is somebody else's: draw another number", t.Owner)
 		}
 		if !t.Name.Node() && v.MayRenewLeases(&t.caller, t.id) != state.OK { // A lease has no password.
-			err = problemError{http.StatusForbidden, Problem{Error: fmt.Sprintf("you may not keep the lease %s: draw another number", t.Owner), Code: api.CodePermissionDenied}}
+			err = problemError{http.StatusForbidden, Problem{
+				Error: fmt.Sprintf("you may not keep the lease %s: draw another number", t.Owner),
+				Code:  api.CodePermissionDenied,
+			}}
 		}
 	})
 	return err
@@ -347,12 +354,14 @@ func (t *lockRequest) layout(all []contender) (text, like string, err error) {
 		case c.kind == api.Semaphore || !ok:
 			return "", "", refuse("semaphore", "%v is a %s of %s: okapi lock cannot take a place there", t.Name, c.kind, c.like)
 		case i > 0 && (own != text || c.like != like):
-			return "", "", refuse("mixed", "those who contend for %v do it in several ways, and do not see each other: let all use the same kind of lock of one library", t.Name)
+			return "", "", refuse("mixed",
+				"those who contend for %v do it in several ways, and do not see each other: let all use the same kind of lock of one library", t.Name)
 		}
 		text, like = own, c.like
 	}
 	if t.Like != "" && t.Like != like {
-		return "", "", refuse("mixed", "others contend for %v like %s, and would not see who does it like %s: leave out --like, or take another name", t.Name, like, t.Like)
+		return "", "", refuse("mixed", "others contend for %v like %s, and would not see who does it like %s: leave out --like, or take another name",
+			t.Name, like, t.Like)
 	}
 	return text, like, nil
 }

@@ -85,5 +85,6 @@ func kubernetesElection(it *state.Item) *api.Lock {
 // give those the label k8s.io/component.
 func (l *kubernetesLease) isElection() bool {
 	labels := l.Metadata.Labels
-	return l.Kind == "Lease" && l.Spec.HolderIdentity != "" && labels["apiserver.kubernetes.io/identity"] == "" && labels["k8s.io/component"] != "kube-apiserver"
+	return l.Kind == "Lease" && l.Spec.HolderIdentity != "" &&
+		labels["apiserver.kubernetes.io/identity"] == "" && labels["k8s.io/component"] != "kube-apiserver"
 }

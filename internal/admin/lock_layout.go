@@ -119,7 +119,12 @@ func commonPlaceOf(o state.Owned) (p lockPlace, ok bool) {
 		p.lockPrefix = lockPrefix{like: api.Etcd, kind: api.Mutex}
 	case !o.Node && etcdReadWrite.MatchString(o.Name):
 		parent, side := path.Split(parent)
-		p.lock, p.lockPrefix = ownedName(strings.TrimSuffix(parent, "/"), false), lockPrefix{text: side + "/", like: api.Etcd, kind: api.ReadWrite, shares: side == "read"}
+		p.lock, p.lockPrefix = ownedName(strings.TrimSuffix(parent, "/"), false), lockPrefix{
+			text:   side + "/",
+			like:   api.Etcd,
+			kind:   api.ReadWrite,
+			shares: side == "read",
+		}
 		return p, true
 	case child == "leader":
 		p.lock, p.lockPrefix = ownedName(o.Name, o.Node), lockPrefix{kind: api.LeaderKey}

@@ -56,7 +56,14 @@ func otherPlaceOf(o state.Owned) (lockPlace, bool) {
 		if match == nil {
 			continue
 		}
-		p := lockPlace{lock: ownedName(o.Name, o.Node), lockPrefix: lockPrefix{like: l.like, kind: l.kind}, name: o.Name, node: o.Node, owner: o.Owner, other: new(l)}
+		p := lockPlace{
+			lock:       ownedName(o.Name, o.Node),
+			lockPrefix: lockPrefix{like: l.like, kind: l.kind},
+			name:       o.Name,
+			node:       o.Node,
+			owner:      o.Owner,
+			other:      new(l),
+		}
 		if len(match) > 1 {
 			p.lock.Path = path.Dir(o.Name)
 			p.number, _ = strconv.ParseInt(match[1], 10, 64) // The pattern allows only numbers.

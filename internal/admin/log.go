@@ -159,7 +159,15 @@ func (l *logRun) send(ctx context.Context, p *state.ItemChange) {
 
 // wireChange converts a change to JSON's type.
 func wireChange(p *state.ItemChange, values bool) api.Change {
-	out := api.Change{Number: p.Seq, Name: wireName(p.Name, p.Node), Revision: p.Revision, Time: stamp(p.ChangedMS), By: wireAuthor(p.By), Command: p.Command, Ephemeral: p.IsEphemeral()}
+	out := api.Change{
+		Number:    p.Seq,
+		Name:      wireName(p.Name, p.Node),
+		Revision:  p.Revision,
+		Time:      stamp(p.ChangedMS),
+		By:        wireAuthor(p.By),
+		Command:   p.Command,
+		Ephemeral: p.IsEphemeral(),
+	}
 	switch p.Kind {
 	case state.Removed:
 		out.What = api.Delete

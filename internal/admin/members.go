@@ -60,7 +60,8 @@ func (d handlers) transfer(w http.ResponseWriter, r *http.Request, caller comman
 	d.audit(caller, err, "operation", "moveLeader", "member", fmt.Sprintf("%x", uint64(t.To)))
 	if err != nil {
 		answer(w, http.StatusServiceUnavailable, Problem{
-			Error: fmt.Sprintf("member %x has not taken the leadership: it cannot be reached or has not caught up (%v)", uint64(t.To), err), Code: api.CodeTimeout,
+			Error: fmt.Sprintf("member %x has not taken the leadership: it cannot be reached or has not caught up (%v)", uint64(t.To), err),
+			Code:  api.CodeTimeout,
 		})
 		return
 	}

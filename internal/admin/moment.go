@@ -109,7 +109,8 @@ func historyStart(b state.Browser, n api.Name) string {
 	text := fmt.Sprintf("the history of %v goes back to %s", n, timeText(b.Since(n.Node())))
 	if copied := b.CopiedAt(n.Node()); copied > 0 && copied >= b.LastForgotten(n.Node()) {
 		const roundUp = 999 // ms, so that the time can be pasted
-		return fmt.Sprintf("the history of %v begins at %s, when okapi had copied its source: it has never known earlier data", n, timeText(b.Since(n.Node())+roundUp))
+		return fmt.Sprintf("the history of %v begins at %s, when okapi had copied its source: it has never known earlier data",
+			n, timeText(b.Since(n.Node())+roundUp))
 	}
 	if b.IsPast() {
 		return text + ": --history says how long the disk has all changes, and a backup may have what is older"
@@ -134,7 +135,8 @@ func (d handlers) ambiguous(moments ...*moment) *problemError {
 			}
 			var choices []string
 			for _, seq := range seqs[:min(len(seqs), choicesMax)] {
-				choices = append(choices, cmp.Or(map[uint64]string{0: "a moment before the history", v.Seq(): "the present"}[seq], fmt.Sprint("--before ", seq+1)))
+				choices = append(choices, cmp.Or(map[uint64]string{0: "a moment before the history", v.Seq(): "the present"}[seq],
+					fmt.Sprint("--before ", seq+1)))
 			}
 			text += fmt.Sprintf(": for %s, choose %s", timeText(m.at), strings.Join(choices, " or "))
 		}

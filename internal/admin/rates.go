@@ -11,7 +11,10 @@ import (
 func ratesOf(rates func() api.Rates) serve {
 	return func(w http.ResponseWriter, _ *http.Request, _ command.Caller) {
 		if rates == nil {
-			answer(w, http.StatusNotImplemented, Problem{Code: "no-rates", Error: "only a running okapi records its load: a ZooKeeper, an etcd or a backup has no rates"})
+			answer(w, http.StatusNotImplemented, Problem{
+				Code:  "no-rates",
+				Error: "only a running okapi records its load: a ZooKeeper, an etcd or a backup has no rates",
+			})
 			return
 		}
 		answer(w, http.StatusOK, rates())

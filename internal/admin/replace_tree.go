@@ -32,7 +32,12 @@ const examplesMax = 20
 func Replace(ctx context.Context, data Data, caller command.Caller, from state.View) (done ReplaceResult, err error) {
 	top := api.Name{Path: "/"}
 	e := jobRun{handlers: handlers{data: data}, caller: caller, query: query{name: top, text: top.Path}}
-	e.job = job.Job{Kind: job.Restore, Subtree: state.Subtree{Name: top.Path, Node: true, Deep: true}, StepBytes: jobStepBytes, Source: func(now state.Browser) state.Browser { return now.OfMachine(from) }}
+	e.job = job.Job{
+		Kind:      job.Restore,
+		Subtree:   state.Subtree{Name: top.Path, Node: true, Deep: true},
+		StepBytes: jobStepBytes,
+		Source:    func(now state.Browser) state.Browser { return now.OfMachine(from) },
+	}
 	e.onStep = func(_ *job.Plan, step *job.Step) bool {
 		for _, l := range step.Skipped {
 			if len(done.Examples) < examplesMax {
@@ -45,7 +50,8 @@ func Replace(ctx context.Context, data Data, caller command.Caller, from state.V
 		return done, fmt.Errorf("nothing was changed: %s", refused.problem.Error)
 	}
 	if path := inaccessibleZnode(data, &caller, from); path != "" {
-		return done, fmt.Errorf("nothing was changed: the access list that %s is to have forbids you something, so you could not fill it or take it back; a superuser can", telemetry.Line(path))
+		return done, fmt.Errorf("nothing was changed: "+
+			"the access list that %s is to have forbids you something, so you could not fill it or take it back; a superuser can", telemetry.Line(path))
 	}
 	release := e.beginAt()
 	defer release()
@@ -60,7 +66,8 @@ func Replace(ctx context.Context, data Data, caller command.Caller, from state.V
 	if why := errors.New(refused.problem.Error); p.Steps == 0 {
 		return done, fmt.Errorf("nothing was changed: %w", why)
 	} else if failed := e.rollBack(ctx, before); failed != nil {
-		return done, fmt.Errorf(`some znodes were changed (%w), and could not be brought back (%s): "okapi restore -r / --before %d" tries it again`, why, failed.problem.Error, before+1)
+		return done, fmt.Errorf(`some znodes were changed (%w), and could not be brought back (%s): "okapi restore -r / --before %d" tries it again`,
+			why, failed.problem.Error, before+1)
 	} else {
 		return done, fmt.Errorf("all znodes are what they were before: %w", why)
 	}

@@ -80,7 +80,13 @@ func stamp(ms int64) time.Time {
 func wireNode(it *state.Item, out *api.Item) {
 	s := &it.Stat
 	out.Children, out.Sequence, out.TTLMS = int(s.NumChildren), s.Counter(), it.TTLMS
-	out.Zxids = &api.Zxids{Created: strconv.FormatInt(s.Czxid, 16), Modified: strconv.FormatInt(s.Mzxid, 16), Children: strconv.FormatInt(s.Pzxid, 16), ChildVersion: s.Cversion, ACLVersion: s.Aversion}
+	out.Zxids = &api.Zxids{
+		Created:      strconv.FormatInt(s.Czxid, 16),
+		Modified:     strconv.FormatInt(s.Mzxid, 16),
+		Children:     strconv.FormatInt(s.Pzxid, 16),
+		ChildVersion: s.Cversion,
+		ACLVersion:   s.Aversion,
+	}
 	for _, e := range it.ACL {
 		out.ACL = append(out.ACL, wireACL(e))
 	}

@@ -13,14 +13,42 @@ import (
 // Requests are the requests of /okapi/v1, by method and name.
 func Requests() map[string]auth.Request {
 	one, walk := auth.Request{Who: auth.PerItem, Cost: auth.Found, Budget: auth.Answers}, auth.Request{Who: auth.PerItem, Cost: auth.Found, Budget: auth.Buffer}
-	wait, job := auth.Request{Who: auth.PerItem, Cost: auth.Waits, Budget: auth.Buffer}, auth.Request{Who: auth.PerItem, Cost: auth.Writes, Budget: auth.Commands}
-	look, manage := auth.Request{Who: auth.Managers, Cost: auth.Little, Budget: auth.Unbounded}, auth.Request{Who: auth.Managers, Cost: auth.Write, Budget: auth.Commands}
+	wait, job := auth.Request{Who: auth.PerItem, Cost: auth.Waits, Budget: auth.Buffer},
+		auth.Request{Who: auth.PerItem, Cost: auth.Writes, Budget: auth.Commands}
+	look, manage := auth.Request{
+		Who:    auth.Managers,
+		Cost:   auth.Little,
+		Budget: auth.Unbounded,
+	}, auth.Request{Who: auth.Managers, Cost: auth.Write, Budget: auth.Commands}
 	return map[string]auth.Request{
-		"GET item": one, "GET items": walk, "GET usage": walk, "GET diff": walk, "GET grep": walk, "GET search": walk, "GET log": walk, "GET watch": wait,
-		"POST edit": {Who: auth.PerItem, Cost: auth.Write, Budget: auth.Commands}, "POST restore": job, "POST remove": job, "POST copy": job, "POST move": job,
-		"GET sessions": {Who: auth.Managers, Cost: auth.Found, Budget: auth.Buffer}, "GET leases": walk, "GET locks": walk, "POST lock": {Who: auth.PerItem, Cost: auth.Write, Budget: auth.Leases},
-		"GET members": look, "POST members": manage, "POST leader": look, "GET status": look, "POST findings": look, "GET traffic": look, "GET rates": look, "GET follow": look, "POST follow": manage,
-		"GET services": walk, "GET services/{name}": wait,
+		"GET item":                              one,
+		"GET items":                             walk,
+		"GET usage":                             walk,
+		"GET diff":                              walk,
+		"GET grep":                              walk,
+		"GET search":                            walk,
+		"GET log":                               walk,
+		"GET watch":                             wait,
+		"POST edit":                             {Who: auth.PerItem, Cost: auth.Write, Budget: auth.Commands},
+		"POST restore":                          job,
+		"POST remove":                           job,
+		"POST copy":                             job,
+		"POST move":                             job,
+		"GET sessions":                          {Who: auth.Managers, Cost: auth.Found, Budget: auth.Buffer},
+		"GET leases":                            walk,
+		"GET locks":                             walk,
+		"POST lock":                             {Who: auth.PerItem, Cost: auth.Write, Budget: auth.Leases},
+		"GET members":                           look,
+		"POST members":                          manage,
+		"POST leader":                           look,
+		"GET status":                            look,
+		"POST findings":                         look,
+		"GET traffic":                           look,
+		"GET rates":                             look,
+		"GET follow":                            look,
+		"POST follow":                           manage,
+		"GET services":                          walk,
+		"GET services/{name}":                   wait,
 		"PUT services/{name}/instances/{id}":    {Who: auth.PerItem, Cost: auth.Writes, Budget: auth.Leases},
 		"DELETE services/{name}/instances/{id}": job,
 

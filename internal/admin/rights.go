@@ -46,7 +46,10 @@ func (d handlers) rights(w http.ResponseWriter, r *http.Request, caller command.
 	case state.OK:
 		answer(w, http.StatusOK, out)
 	case state.UserNotFound:
-		answer(w, http.StatusNotFound, Problem{Error: fmt.Sprintf("there is no user %q: see okapi user list", r.URL.Query().Get("user")), Code: "user-not-found"})
+		answer(w, http.StatusNotFound, Problem{
+			Error: fmt.Sprintf("there is no user %q: see okapi user list", r.URL.Query().Get("user")),
+			Code:  "user-not-found",
+		})
 	default:
 		status, p := d.refusal(code, &q, &caller)
 		answer(w, status, p)
@@ -91,7 +94,13 @@ func wireRights(v state.View, asker *command.Caller, q state.RightsQuestion) (ou
 		}
 	}
 	decisions, code := v.Explain(asker, q)
-	actions := [...]string{state.ActionRead: "read", state.ActionWrite: "write", state.ActionDelete: "delete", state.ActionCreate: "create", state.ActionAdmin: "admin"}
+	actions := [...]string{
+		state.ActionRead:   "read",
+		state.ActionWrite:  "write",
+		state.ActionDelete: "delete",
+		state.ActionCreate: "create",
+		state.ActionAdmin:  "admin",
+	}
 	refusers := [...]string{state.ByRoles: "roles", state.ByAccessList: "access list", state.ByReservation: "reserved"}
 	for _, d := range decisions {
 		one := api.Right{Action: actions[d.Action], Allowed: d.Refused == state.ByNothing, Role: d.Role, RefusedBy: refusers[d.Refused]}

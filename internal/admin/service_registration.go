@@ -215,7 +215,11 @@ func (g *registration) put(ctx context.Context) (e services.Entry, err error) {
 	case err != nil:
 		return e, err
 	case old == nil && g.ttl == 0:
-		return e, problemError{http.StatusNotFound, Problem{Code: "instance-not-found", Name: &g.name, Error: fmt.Sprintf("%v is not registered: give a ttl to register it", g.name)}}
+		return e, problemError{http.StatusNotFound, Problem{
+			Code:  "instance-not-found",
+			Name:  &g.name,
+			Error: fmt.Sprintf("%v is not registered: give a ttl to register it", g.name),
+		}}
 	case old == nil && g.removed != nil:
 		old = g.removed
 	case old == nil:
@@ -368,11 +372,18 @@ func (g *registration) problem(err error) problemError {
 	}
 	switch o := command.OutcomeOf(err); {
 	case err == error(command.Denied):
-		return problemError{http.StatusForbidden, Problem{Code: api.CodePermissionDenied, Name: &g.name, Error: fmt.Sprintf("you may not read and change %v", g.name)}}
+		return problemError{http.StatusForbidden, Problem{
+			Code:  api.CodePermissionDenied,
+			Name:  &g.name,
+			Error: fmt.Sprintf("you may not read and change %v", g.name),
+		}}
 	case o == command.TooMany:
 		return problemError{http.StatusConflict, Problem{Code: "too-many", Error: fmt.Sprintf("%v cannot be registered: %v", g.name, err)}}
 	case o.MayHaveTakenEffect() || errors.Is(err, errEntryChanged):
-		return problemError{http.StatusServiceUnavailable, Problem{Code: api.CodeUnknownOutcome, Error: fmt.Sprintf("%v may or may not have been changed (%v): send the request again", g.name, err)}}
+		return problemError{http.StatusServiceUnavailable, Problem{
+			Code:  api.CodeUnknownOutcome,
+			Error: fmt.Sprintf("%v may or may not have been changed (%v): send the request again", g.name, err),
+		}}
 	}
 	return *editWithoutResult(err)
 }

@@ -48,7 +48,13 @@ func wireTraffic(l *telemetry.TrafficSample, took time.Duration) api.Traffic {
 		out.Names[i].Name = apiName(out.Names[i].Protocol, out.Names[i].Name)
 	}
 	for _, r := range l.Slowest {
-		out.Slowest = append(out.Slowest, api.Request{Protocol: r.Protocol, Kind: r.Kind, Name: apiName(r.Protocol, r.Name), Client: r.Client, TookMS: milliseconds(r.Took)})
+		out.Slowest = append(out.Slowest, api.Request{
+			Protocol: r.Protocol,
+			Kind:     r.Kind,
+			Name:     apiName(r.Protocol, r.Name),
+			Client:   r.Client,
+			TookMS:   milliseconds(r.Took),
+		})
 	}
 	return out
 }
@@ -64,7 +70,13 @@ func apiName(door, name string) string {
 // busiest returns the groups with the most requests.
 func busiest(all map[telemetry.TallyKey]*telemetry.Tally) (most []api.Tally) {
 	for key, t := range all { // The order does not matter: they are sorted below.
-		most = append(most, api.Tally{Protocol: key.Protocol, Name: telemetry.Short(key.Name), Count: t.Count, TotalMS: milliseconds(t.Total), LongestMS: milliseconds(t.Longest)})
+		most = append(most, api.Tally{
+			Protocol:  key.Protocol,
+			Name:      telemetry.Short(key.Name),
+			Count:     t.Count,
+			TotalMS:   milliseconds(t.Total),
+			LongestMS: milliseconds(t.Longest),
+		})
 	}
 	slices.SortFunc(most, func(a, b api.Tally) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Protocol, b.Protocol), cmp.Compare(a.Name, b.Name))

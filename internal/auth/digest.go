@@ -31,10 +31,20 @@ const DigestsOff = "none"
 
 // algorithms are the hashes that every Java has, by their names without dashes.
 var algorithms = map[string]func() hash.Hash{
-	"": sha1.New, "SHA": sha1.New, "SHA1": sha1.New, "MD5": md5.New,
-	"SHA224": sha256.New224, "SHA256": sha256.New, "SHA384": sha512.New384, "SHA512": sha512.New, "SHA512/224": sha512.New512_224, "SHA512/256": sha512.New512_256,
-	"SHA3224": func() hash.Hash { return sha3.New224() }, "SHA3256": func() hash.Hash { return sha3.New256() },
-	"SHA3384": func() hash.Hash { return sha3.New384() }, "SHA3512": func() hash.Hash { return sha3.New512() },
+	"":           sha1.New,
+	"SHA":        sha1.New,
+	"SHA1":       sha1.New,
+	"MD5":        md5.New,
+	"SHA224":     sha256.New224,
+	"SHA256":     sha256.New,
+	"SHA384":     sha512.New384,
+	"SHA512":     sha512.New,
+	"SHA512/224": sha512.New512_224,
+	"SHA512/256": sha512.New512_256,
+	"SHA3224":    func() hash.Hash { return sha3.New224() },
+	"SHA3256":    func() hash.Hash { return sha3.New256() },
+	"SHA3384":    func() hash.Hash { return sha3.New384() },
+	"SHA3512":    func() hash.Hash { return sha3.New512() },
 }
 
 // sum returns the hash of the algorithm; nil if there is none.

@@ -34,7 +34,8 @@ func backupCommand() *cobra.Command {
 func openPlace(cmd *cobra.Command, args []string, keyFile string) (backup.Place, error) {
 	location := cmp.Or(append(args, os.Getenv("OKAPI_BACKUP_TO"))...)
 	if location == "" || len(args) > 1 {
-		return backup.Place{}, fmt.Errorf("%s takes 1 place, such as s3://BUCKET/PREFIX or a folder, but got %d: see %[1]s --help", cmd.CommandPath(), len(args))
+		return backup.Place{}, fmt.Errorf("%s takes 1 place, such as s3://BUCKET/PREFIX or a folder, but got %d: see %[1]s --help",
+			cmd.CommandPath(), len(args))
 	}
 	return backup.Open(location, keyFile)
 }
@@ -84,7 +85,15 @@ func backupListCommand() *cobra.Command {
 			}
 			reports := make([]seriesReport, len(all))
 			for i, l := range all {
-				reports[i] = seriesReport{Place: l.String(), Snapshots: l.Snapshots, Files: l.Files, Encrypted: l.Encrypted, Unusable: l.Unusable, Bytes: l.Bytes, Verified: l.Verified}
+				reports[i] = seriesReport{
+					Place:     l.String(),
+					Snapshots: l.Snapshots,
+					Files:     l.Files,
+					Encrypted: l.Encrypted,
+					Unusable:  l.Unusable,
+					Bytes:     l.Bytes,
+					Verified:  l.Verified,
+				}
 				for _, r := range l.Ranges {
 					reports[i].Ranges = append(reports[i].Ranges, rangeReport{reportMoment(r.From), reportMoment(r.To)})
 				}
@@ -115,7 +124,8 @@ func printSeries(out io.Writer, all []backup.Listing) (err error) {
 		if !l.Verified.IsZero() {
 			tested = "last tested at " + l.Verified.Format(time.RFC3339)
 		}
-		_, err = fmt.Fprintf(out, "  snapshots: %d, files: %d, encrypted: %d, size: %s; %s\n", l.Snapshots, l.Files, l.Encrypted, tool.Megabytes(l.Bytes), tested)
+		_, err = fmt.Fprintf(out, "  snapshots: %d, files: %d, encrypted: %d, size: %s; %s\n",
+			l.Snapshots, l.Files, l.Encrypted, tool.Megabytes(l.Bytes), tested)
 	}
 	return err
 }
@@ -125,7 +135,8 @@ func backupVerifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify PLACE",
 		Short: "Restore the newest backup in memory, and compare its digests",
-		Long: "verify loads the newest snapshot and applies the log after it. After each file, the data must have the digest that the cluster had. It writes nothing.\n" +
+		Long: "verify loads the newest snapshot and applies the log after it. " +
+			"After each file, the data must have the digest that the cluster had. It writes nothing.\n" +
 			"If PLACE has the backups of several clusters, it tests the newest ones. The leader does the same once a day.",
 		Example: "  okapi backup verify s3://backups/okapi --backup-key-file backup.key",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -182,15 +193,17 @@ func verify(ctx context.Context, place backup.Place, out io.Writer) error {
 	if doubt := newest.Doubt(ctx); doubt != "" {
 		fmt.Fprintln(out, doubt)
 	}
-	_, err = fmt.Fprintf(out, "%s is right up to %s: the newest snapshot and the log after it gave the digests that the cluster had (files: %d). Older files were not read: --all reads them\n", newest.Series, backup.Describe(r.Point), r.Files)
+	_, err = fmt.Fprintf(out, "%s is right up to %s: the newest snapshot and the log after it gave the digests that the cluster had (files: "+
+		"%d). Older files were not read: --all reads them\n", newest.Series, backup.Describe(r.Point), r.Files)
 	return err
 }
 
 func backupKeyCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:     "key",
-		Short:   "Print a new key for --backup-key-file",
-		Long:    "key prints a new key in the format of age. Give the same file to all members. Keep a copy elsewhere: without it, nobody can restore the backups.",
+		Use:   "key",
+		Short: "Print a new key for --backup-key-file",
+		Long: "key prints a new key in the format of age. Give the same file to all members. " +
+			"Keep a copy elsewhere: without it, nobody can restore the backups.",
 		Example: "  (umask 077; okapi backup key > backup.key)",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

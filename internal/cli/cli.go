@@ -66,7 +66,12 @@ func Main(args []string, out, errs io.Writer, p Program) int {
 	root.SetArgs(args)
 	root.SetOut(out)
 	root.SetErr(errs)
-	cmd, err := root.ExecuteContextC(tool.Context(context.Background(), tool.Program{Local: func() ([]string, error) { return localServer(errs, serverProcesses()) }, OpenBackup: p.openBackup, OpenForeign: openForeign, Check: p.checkLine}))
+	cmd, err := root.ExecuteContextC(tool.Context(context.Background(), tool.Program{
+		Local:       func() ([]string, error) { return localServer(errs, serverProcesses()) },
+		OpenBackup:  p.openBackup,
+		OpenForeign: openForeign,
+		Check:       p.checkLine,
+	}))
 	if err == nil {
 		return 0
 	}
@@ -118,7 +123,8 @@ func Command(p Program, errs io.Writer) *cobra.Command {
 		}
 	}
 	root.AddGroup(&cobra.Group{ID: serverGroup, Title: "Servers:"})
-	grouped(root, serverGroup, serveCommand(p, errs), followCommand(p, errs), etcdCommand(p, errs), zooKeeperCommand(p, errs), containerCommand(p, root), gatewayCommand(errs), proxyCommand(errs), healthCommand(), repairCommand(p), bootstrapCommand(p))
+	grouped(root, serverGroup, serveCommand(p, errs), followCommand(p, errs), etcdCommand(p, errs), zooKeeperCommand(p, errs),
+		containerCommand(p, root), gatewayCommand(errs), proxyCommand(errs), healthCommand(), repairCommand(p), bootstrapCommand(p))
 	root.AddCommand(completionCommand(), versionCommand(p.Build), zkServerCommand())
 	addOtherNames(root)
 	completeFlags(root)

@@ -94,8 +94,10 @@ func requireImport(cfg config.Config, left config.Backup) error {
 	if left.Path == "" || len(cfg.InitialCluster) < 2 {
 		return nil
 	}
-	return &config.OldDataError{Reason: left.Path + " has data of ZooKeeper (version-2): to import it, stop all servers, run each container once with the argument --import " +
-		"(docker compose run --rm SERVICE --import), then start them; to start empty, use another volume"}
+	return &config.OldDataError{
+		Reason: left.Path + " has data of ZooKeeper (version-2): to import it, stop all servers, run each container once with the argument --import " +
+			"(docker compose run --rm SERVICE --import), then start them; to start empty, use another volume",
+	}
 }
 
 // errNoServer is the error for a command that does not run a server with the variables of the container.
@@ -231,7 +233,8 @@ func prepareDataDir(cfg config.Config) error {
 			}
 		}
 		// The container may have taken the right to change the user from root. Then the server continues as root.
-		if err := errors.Join(syscall.Setgroups([]int{containerUser}), syscall.Setgid(containerUser), syscall.Setuid(containerUser)); err != nil && !errors.Is(err, syscall.EPERM) {
+		if err := errors.Join(syscall.Setgroups([]int{containerUser}), syscall.Setgid(containerUser), syscall.Setuid(containerUser)); err != nil &&
+			!errors.Is(err, syscall.EPERM) {
 			return fmt.Errorf("change to user %d: %w", containerUser, err)
 		}
 	}

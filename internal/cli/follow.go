@@ -44,7 +44,12 @@ single one.
 `
 
 func followCommand(p Program, errs io.Writer) *cobra.Command {
-	root := &cobra.Command{Use: "follow", Short: "Follow a ZooKeeper or an etcd that you run today, and take over from it", Long: followLong, RunE: chooseCommand}
+	root := &cobra.Command{
+		Use:   "follow",
+		Short: "Follow a ZooKeeper or an etcd that you run today, and take over from it",
+		Long:  followLong,
+		RunE:  chooseCommand,
+	}
 	root.AddCommand(followCheckCommand(p), followZooKeeperCommand(p, errs), followEtcdCommand(p, errs))
 	root.AddCommand(tool.FollowCommands(errs)...)
 	return root
@@ -61,7 +66,8 @@ func followCheckCommand(p Program) *cobra.Command {
 			servers := strings.Join(args, ",")
 			switch {
 			case servers == "":
-				return errors.New("name the servers of the ZooKeeper, such as zk1:2888,zk2:2888,zk3:2888, or the client URLs of the etcd, such as https://10.0.0.1:2379")
+				return errors.New("name the servers of the ZooKeeper, such as zk1:2888,zk2:2888,zk3:2888, " +
+					"or the client URLs of the etcd, such as https://10.0.0.1:2379")
 			case strings.Contains(servers, "://"):
 				flags[followEtcdFlag] = servers
 			default:
@@ -90,7 +96,8 @@ const (
 	followEtcdFlag = "follow-etcd"
 )
 
-var errNoServers = errors.New("name the servers of the ZooKeeper, such as zk1:2888,zk2:2888,zk3:2888, or the dataDir of a single one, such as /var/lib/zookeeper")
+var errNoServers = errors.New(
+	"name the servers of the ZooKeeper, such as zk1:2888,zk2:2888,zk3:2888, or the dataDir of a single one, such as /var/lib/zookeeper")
 
 // followZooKeeperCommand runs a member, as serve does.
 func followZooKeeperCommand(p Program, errs io.Writer) *cobra.Command {

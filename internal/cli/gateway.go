@@ -50,7 +50,8 @@ func gatewayCommand(errs io.Writer) *cobra.Command {
 		},
 	}
 	o.add(cmd)
-	cmd.Flags().StringVar(&o.authorities, o.authoritiesFlag, "", "Authorities (PEM) that must have signed the certificates of members that --discovery-srv finds. Default: those of this machine.")
+	cmd.Flags().StringVar(&o.authorities, o.authoritiesFlag, "",
+		"Authorities (PEM) that must have signed the certificates of members that --discovery-srv finds. Default: those of this machine.")
 	cmd.Flags().DurationVar(&o.retry, "retry-delay", time.Minute, "How long a member that cannot be reached gets no clients.")
 	return cmd
 }
@@ -69,7 +70,8 @@ func (o *gatewayOptions) add(cmd *cobra.Command) {
 	flags.SortFlags = false
 	flags.StringVar(&o.listen, "listen-addr", "127.0.0.1:23790", "Address for clients.")
 	flags.StringSliceVar(&o.endpoints, "endpoints", []string{"127.0.0.1:2379"}, "Client addresses or URLs of the members.")
-	flags.StringVar(&o.srv, "discovery-srv", "", "Domain whose SRV records name the members, in place of --endpoints: _etcd-client-ssl._tcp, and with --insecure-discovery _etcd-client._tcp.")
+	flags.StringVar(&o.srv, "discovery-srv", "",
+		"Domain whose SRV records name the members, in place of --endpoints: _etcd-client-ssl._tcp, and with --insecure-discovery _etcd-client._tcp.")
 	flags.StringVar(&o.srvName, "discovery-srv-name", "", "Word at the end of the names of these records, if a domain has several clusters.")
 	flags.BoolVar(&o.insecure, "insecure-discovery", false, "Use members that --discovery-srv finds without TLS or with any certificate too.")
 }
@@ -158,7 +160,8 @@ func (o *gatewayOptions) findInDNS(ctx context.Context, r discovery.Resolver, lo
 		reason = errors.Join(reason, err)
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("--discovery-srv %s finds no member: add the records, or name the members with --endpoints. Members without TLS need --insecure-discovery: %w", o.srv, reason)
+		return nil, fmt.Errorf("--discovery-srv %s finds no member: add the records, or name the members with --endpoints. "+
+			"Members without TLS need --insecure-discovery: %w", o.srv, reason)
 	}
 	return all, nil
 }

@@ -220,7 +220,8 @@ func zooKeeperHealth(cfg config.Config) (mode string, err error) {
 	case err != nil:
 		return "", err
 	}
-	return "", fmt.Errorf("the server has no port for health checks, and does not answer at its socket: set OKAPI_LISTEN_METRICS_URLS, or run this command as the user of the server: %w", socketErr)
+	return "", fmt.Errorf("the server has no port for health checks, and does not answer at its socket: "+
+		"set OKAPI_LISTEN_METRICS_URLS, or run this command as the user of the server: %w", socketErr)
 }
 
 // adminMode asks for the mode with a command of ZooKeeper's AdminServer.

@@ -36,8 +36,10 @@ const suitesFlag = "listen-cipher-suites"
 
 // ignoredFlags are flags of etcd's proxy that make no difference here.
 var ignoredFlags = []string{
-	"advertise-client-url", "data-dir", "debug", "dial-keepalive-time", "dial-keepalive-timeout", "grpc-keepalive-interval", "grpc-keepalive-min-time", "grpc-keepalive-timeout",
-	"enable-pprof", "experimental-enable-grpc-logging", "experimental-leasing-prefix", "max-concurrent-streams", "max-recv-bytes", "max-send-bytes", "permit-without-stream", "resolver-ttl", "self-signed-cert-validity",
+	"advertise-client-url", "data-dir", "debug", "dial-keepalive-time", "dial-keepalive-timeout",
+	"grpc-keepalive-interval", "grpc-keepalive-min-time", "grpc-keepalive-timeout",
+	"enable-pprof", "experimental-enable-grpc-logging", "experimental-leasing-prefix", "max-concurrent-streams",
+	"max-recv-bytes", "max-send-bytes", "permit-without-stream", "resolver-ttl", "self-signed-cert-validity",
 }
 
 // unsupportedFlags are flags of etcd's proxy that okapi does not support although they change what clients get. The
@@ -66,7 +68,8 @@ func proxyCommand(errs io.Writer) *cobra.Command {
 	o.add(cmd)
 	flags := cmd.Flags()
 	flags.DurationVar(&o.sync, "endpoints-auto-sync-interval", 0, "How often to ask the cluster for its members; 0 keeps to --endpoints.")
-	flags.StringVar(&o.authorities, o.authoritiesFlag, "", "Authorities (PEM) that must have signed the certificates of members. Default: those of this machine.")
+	flags.StringVar(&o.authorities, o.authoritiesFlag, "",
+		"Authorities (PEM) that must have signed the certificates of members. Default: those of this machine.")
 	flags.StringVar(&o.cert, "cert", "", "Certificate (PEM) that members are shown.")
 	flags.StringVar(&o.key, "key", "", "Key (PEM) of --cert.")
 	flags.BoolVar(&o.skipVerify, "insecure-skip-tls-verify", false, "Accept any certificate from members. For tests.")
@@ -84,7 +87,9 @@ func proxyCommand(errs io.Writer) *cobra.Command {
 		flags.Func(name, "", func(string) error { return errors.New("okapi's proxy does not have this flag: " + instead) })
 		flags.Lookup(name).Hidden = true
 	}
-	for _, name := range []string{"auto-tls", "debug", "enable-pprof", "experimental-enable-grpc-logging", "experimental-serializable-ordering", "permit-without-stream"} {
+	for _, name := range []string{
+		"auto-tls", "debug", "enable-pprof", "experimental-enable-grpc-logging", "experimental-serializable-ordering", "permit-without-stream",
+	} {
 		flags.Lookup(name).NoOptDefVal = "true"
 	}
 	return cmd
@@ -118,7 +123,8 @@ func (o *proxyOptions) forMembers() (*tls.Config, error) {
 	c.InsecureSkipVerify = o.skipVerify
 	for _, pair := range c.Certificates {
 		if name := pair.Leaf.Subject.CommonName; name != "" { // The text begins like etcd's.
-			return nil, fmt.Errorf("cert has non empty Common Name (%s): members with --client-cert-auth would take all clients of this proxy for that user; give --cert %s a certificate without one", name, o.cert)
+			return nil, fmt.Errorf("cert has non empty Common Name (%s): "+
+				"members with --client-cert-auth would take all clients of this proxy for that user; give --cert %s a certificate without one", name, o.cert)
 		}
 	}
 	return c, nil

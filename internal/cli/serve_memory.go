@@ -24,7 +24,8 @@ const testFlag = "test"
 
 // addTest adds testFlag to a command.
 func addTest(cmd *cobra.Command) *bool {
-	return cmd.Flags().Bool(testFlag, false, "Run a member for tests: in memory, on free ports, without the settings in the environment. It prints its addresses as one line of JSON when it is ready. If standard input is a pipe, it stops when that is closed.")
+	return cmd.Flags().Bool(testFlag, false, "Run a member for tests: in memory, on free ports, without the settings in the environment. "+
+		"It prints its addresses as one line of JSON when it is ready. If standard input is a pipe, it stops when that is closed.")
 }
 
 // runInMemory runs "okapi serve --test".

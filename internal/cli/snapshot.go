@@ -31,12 +31,14 @@ func exportCommand(p Program) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export BACKUP DATADIR",
 		Short: "Make a dataDir for ZooKeeper, or a snapshot for etcd, from a backup",
-		Long: "export makes a new dataDir for ZooKeeper 3.5 to 3.9. It has all znodes with their data, access lists and Stat, but not the keys of etcd clients.\n" +
+		Long: "export makes a new dataDir for ZooKeeper 3.5 to 3.9. " +
+			"It has all znodes with their data, access lists and Stat, but not the keys of etcd clients.\n" +
 			"With --etcd it writes a file for etcdutl snapshot restore instead, with the keys and without znodes.\n\n" +
 			"BACKUP is a file from \"okapi snapshot save\", the place that members have as --backup-to, or the data directory of a stopped member.",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if len(args) != 2 {
-				return fmt.Errorf("%s takes 2 arguments, a backup and a new directory, but got %d: see %s --help", cmd.CommandPath(), len(args), cmd.CommandPath())
+				return fmt.Errorf("%s takes 2 arguments, a backup and a new directory, but got %d: see %s --help",
+					cmd.CommandPath(), len(args), cmd.CommandPath())
 			}
 			if from.Target, err = moment.target(time.Now()); err != nil {
 				return err
@@ -55,7 +57,9 @@ func exportCommand(p Program) *cobra.Command {
 
 // restoreFlags are the flags that the help of the command shows: they identify the member. The command accepts all
 // other flags of a member too, so that its whole command line can be used.
-var restoreFlags = [...]string{"name", "data-dir", "initial-cluster", "initial-observers", "initial-cluster-token", "initial-advertise-peer-urls", "tree-prefix", "backup-key-file"}
+var restoreFlags = [...]string{
+	"name", "data-dir", "initial-cluster", "initial-observers", "initial-cluster-token", "initial-advertise-peer-urls", "tree-prefix", "backup-key-file",
+}
 
 func restoreCommand(p Program) *cobra.Command {
 	var from config.Backup
@@ -96,7 +100,8 @@ func restoreCommand(p Program) *cobra.Command {
 	moment.add(flags)
 	flags.StringVar(&from.ZooKeeperLogDir, "zookeeper-log-dir", "", "ZooKeeper's dataLogDir, if it has one.")
 	flags.BoolVar(&from.SkipHashCheck, "skip-hash-check", false, "Accept a file without a hash, such as a copy of member/snap/db from etcd's data directory.")
-	flags.Int64Var(&from.BumpRevision, "bump-revision", 0, "Add this to the revision, so that clients never see an old revision again with other data. Needs --mark-compacted.")
+	flags.Int64Var(&from.BumpRevision, "bump-revision", 0,
+		"Add this to the revision, so that clients never see an old revision again with other data. Needs --mark-compacted.")
 	flags.BoolVar(&compacted, "mark-compacted", false, "Compact all history, so that old watches end. Needs --bump-revision.")
 	return cmd
 }

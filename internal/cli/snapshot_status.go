@@ -33,7 +33,8 @@ func backupStatusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status BACKUP",
 		Short: "Say how much is in a backup, and from when it is",
-		Long:  "status reads a whole backup, which may be all that okapi snapshot restore takes. It fails if the backup is damaged. To look into it, use --from BACKUP with commands such as okapi ls.",
+		Long: "status reads a whole backup, which may be all that okapi snapshot restore takes. " +
+			"It fails if the backup is damaged. To look into it, use --from BACKUP with commands such as okapi ls.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return fmt.Errorf("%s takes 1 backup, but got %d: see %[1]s --help", cmd.CommandPath(), len(args))
@@ -67,12 +68,13 @@ func readBackupStatus(ctx context.Context, from *client.Client) (s backupStatus,
 		var whole api.Usage // The last line is the sum of all.
 		usage := client.Lines(ctx, from, "usage?"+url.Values{"name": {name}, "depth": {"1"}}.Encode(), nil, func(u *api.Usage) error { whole = *u; return nil })
 		*count, s.Bytes = whole.Items, s.Bytes+whole.Bytes
-		log := client.Lines(ctx, from, "log?"+url.Values{"name": {name}, "recursive": {"true"}, "limit": {"1"}, "values": {"false"}}.Encode(), nil, func(c *api.Change) error {
-			if c.Revision > s.Revision {
-				s.Revision, s.Changed = c.Revision, c.Time
-			}
-			return nil
-		})
+		log := client.Lines(ctx, from, "log?"+url.Values{"name": {name}, "recursive": {"true"}, "limit": {"1"}, "values": {"false"}}.Encode(),
+			nil, func(c *api.Change) error {
+				if c.Revision > s.Revision {
+					s.Revision, s.Changed = c.Revision, c.Time
+				}
+				return nil
+			})
 		err = cmp.Or(err, usage, log)
 	}
 	return s, err

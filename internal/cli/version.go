@@ -28,7 +28,8 @@ func versionCommand(build telemetry.Build) *cobra.Command {
 
 // printVersion prints the release, the commit, and the newest feature level that the program supports.
 func printVersion(out io.Writer, build telemetry.Build) error {
-	text := fmt.Sprintf("okapi %s\nrevision %s\nfeature level %d\n%s %s/%s\n%s\n", build.Version, build.Revision, command.LevelNewest, runtime.Version(), runtime.GOOS, runtime.GOARCH, Compatible)
+	text := fmt.Sprintf("okapi %s\nrevision %s\nfeature level %d\n%s %s/%s\n%s\n",
+		build.Version, build.Revision, command.LevelNewest, runtime.Version(), runtime.GOOS, runtime.GOARCH, Compatible)
 	_, err := io.WriteString(out, text)
 	return err
 }

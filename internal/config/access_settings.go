@@ -16,7 +16,18 @@ var accessSettingName = regexp.MustCompile(`(?i:auth|^acl|[^r]acl|ssl|tls|sasl|p
 var insecureName = regexp.MustCompile(`(?i)insecure|skip`)
 
 // switchValues has the values that turn a setting on or off.
-var switchValues = map[string]bool{"true": true, "yes": true, "on": true, "1": true, "false": false, "no": false, "off": false, "0": false, "none": false, "": false}
+var switchValues = map[string]bool{
+	"true":  true,
+	"yes":   true,
+	"on":    true,
+	"1":     true,
+	"false": false,
+	"no":    false,
+	"off":   false,
+	"0":     false,
+	"none":  false,
+	"":      false,
+}
 
 // isOff reports whether a value turns a setting off.
 func isOff(value string) bool {
@@ -30,7 +41,8 @@ const misspeltMax = 2
 // unknownAccessSetting returns the error for an unknown setting that would limit access. meant is the suggestion for
 // its name, or "".
 func unknownAccessSetting(meant string) string {
-	return "is no known setting" + meant + ", but seems to limit access, so this server does not start: correct its name, or remove it; if it is for another program, give it an empty value"
+	return "is no known setting" + meant + ", but seems to limit access, so this server does not start: " +
+		"correct its name, or remove it; if it is for another program, give it an empty value"
 }
 
 // isAccessSetting reports whether an unknown setting would limit access, judged by its name, or by the known name that

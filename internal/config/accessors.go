@@ -60,7 +60,10 @@ func (c *Config) ZooKeeperDigests() auth.Digests {
 // ZooKeeperJAAS returns where the users for logins by SASL are.
 func (c *Config) ZooKeeperJAAS() auth.JAAS {
 	return auth.JAAS{Passwords: c.saslUsers, File: c.ZooKeeperJAASFile, Section: c.ZooKeeperJAASSection, Naming: kerberos.Naming{
-		ConfFile: c.ZooKeeperKrb5Conf, Rules: c.ZooKeeperKerberosRules, WithoutHost: c.ZooKeeperKerberosWithoutHost, WithoutRealm: c.ZooKeeperKerberosWithoutRealm,
+		ConfFile:     c.ZooKeeperKrb5Conf,
+		Rules:        c.ZooKeeperKerberosRules,
+		WithoutHost:  c.ZooKeeperKerberosWithoutHost,
+		WithoutRealm: c.ZooKeeperKerberosWithoutRealm,
 	}}
 }
 

@@ -14,10 +14,14 @@ const groupBackups = "Backups"
 
 func (c *Config) backupRows() []row {
 	return []row{
-		{"backup-to", groupBackups, "Where the leader writes snapshots and, every few seconds, the log: s3://BUCKET/PREFIX, or a folder that all members share. Give it to all members.", "no backups", text{&c.BackupTo}},
-		{"backup-every", groupBackups, "Time between two snapshots in --backup-to. A restore applies the log since the last one.", "", duration{&c.BackupEvery}},
-		{"backup-keep", groupBackups, "How many hourly, daily and weekly snapshots are kept. The log is kept from the oldest hourly one on, so every moment since then can be restored.", "", text{&c.BackupKeep}},
-		{"backup-key-file", groupBackups, "File with the key that encrypts the backups; okapi backup key makes one. More keys in later lines only decrypt.", "not encrypted", text{&c.BackupKeyFile}},
+		{"backup-to", groupBackups, "Where the leader writes snapshots and, every few seconds, the log: " +
+			"s3://BUCKET/PREFIX, or a folder that all members share. Give it to all members.", "no backups", text{&c.BackupTo}},
+		{"backup-every", groupBackups, "Time between two snapshots in --backup-to. A restore applies the log since the last one.",
+			"", duration{&c.BackupEvery}},
+		{"backup-keep", groupBackups, "How many hourly, daily and weekly snapshots are kept. " +
+			"The log is kept from the oldest hourly one on, so every moment since then can be restored.", "", text{&c.BackupKeep}},
+		{"backup-key-file", groupBackups, "File with the key that encrypts the backups; okapi backup key makes one. More keys in later lines only decrypt.",
+			"not encrypted", text{&c.BackupKeyFile}},
 		{"backup-rate", groupBackups, "Limit, in bytes a second, for sending a snapshot to --backup-to; 0 is no limit.", "", size{&c.BackupRate}},
 	}
 }
@@ -38,7 +42,8 @@ func (v *validator) backups() {
 	err = bucket.CheckLocation(c.BackupTo)
 	v.problem(err == nil, "backup-to", "%v", err)
 	v.warn(c.History > 0, "history", "with 0, a busy member may drop log before it is backed up, and the backups get gaps: set 1h or more")
-	v.warn(bucket.IsS3(c.BackupTo) || !isInside(c.BackupTo, c.DataDir), "backup-to", "%s is in the data directory, and would be lost with it: name a folder on another machine", c.BackupTo)
+	v.warn(bucket.IsS3(c.BackupTo) || !isInside(c.BackupTo, c.DataDir), "backup-to",
+		"%s is in the data directory, and would be lost with it: name a folder on another machine", c.BackupTo)
 }
 
 // isInside reports whether a path is a folder, or in it.

@@ -567,7 +567,14 @@ func Default() Config {
 		ZooKeeperWatches:            zk.DefaultMaxWatches,
 		ZooKeeperSessions:           zk.DefaultMaxSessions,
 		ZooKeeperFrameBytes:         zk.DefaultMaxFrameBytes,
-		AdminServer:                 AdminServer{Path: "/commands", IdleTimeout: 30 * time.Second, RateInterval: 5 * time.Minute, Snapshots: true, Restores: true, TLS: AdminClear},
+		AdminServer: AdminServer{
+			Path:         "/commands",
+			IdleTimeout:  30 * time.Second,
+			RateInterval: 5 * time.Minute,
+			Snapshots:    true,
+			Restores:     true,
+			TLS:          AdminClear,
+		},
 	}
 	c.derive()
 	return c

@@ -48,13 +48,19 @@ func LoadContainer(in Container) (cfg Config, left Backup, err error) {
 	case slices.ContainsFunc(given, setsZooKeeper):
 		cfg, left, err = in.loadZooKeeper(variables, filepath.Dir(files[0]), readFile)
 		if err == nil && slices.ContainsFunc(given, setsEtcd) {
-			cfg.notes = append(cfg.notes, Note{Setting: "ETCD_…", Reason: "is not used beside ZOO_… and ZOOKEEPER_…: to serve etcd clients too, set OKAPI_LISTEN_CLIENT_URLS", Warning: true})
+			cfg.notes = append(cfg.notes, Note{
+				Setting: "ETCD_…",
+				Reason:  "is not used beside ZOO_… and ZOOKEEPER_…: to serve etcd clients too, set OKAPI_LISTEN_CLIENT_URLS",
+				Warning: true,
+			})
 		}
 		return cfg, left, err
 	case slices.ContainsFunc(given, setsEtcd):
 		listen := cmp.Or(variables["ETCD_LISTEN_CLIENT_URLS"], variables["OKAPI_LISTEN_CLIENT_URLS"], containerClientURL(variables, "ETCD_"))
 		cfg, err = LoadEtcd(nil, withDefaults(variables, map[string]string{
-			"ETCD_LISTEN_CLIENT_URLS": listen, "ETCD_ADVERTISE_CLIENT_URLS": in.advertise(listen), "ETCD_LISTEN_PEER_URLS": cmp.Or(variables["OKAPI_LISTEN_PEER_URLS"], anyPeerURL),
+			"ETCD_LISTEN_CLIENT_URLS":    listen,
+			"ETCD_ADVERTISE_CLIENT_URLS": in.advertise(listen),
+			"ETCD_LISTEN_PEER_URLS":      cmp.Or(variables["OKAPI_LISTEN_PEER_URLS"], anyPeerURL),
 		}), in.ReadFile)
 	default:
 		cfg, err = in.load(variables)

@@ -39,7 +39,8 @@ func ContainerVariables(environment []string, readFile func(string) ([]byte, err
 		problems = append(problems, "ETCD_ROOT_PASSWORD: is empty, so clients would need no password: set it, or allow that with "+openEtcd+"=yes")
 	}
 	if variables[openZooKeeper] != "" && isOff(bare(variables[openZooKeeper])) && isOff(bare(variables["ZOO_ENABLE_AUTH"])) {
-		problems = append(problems, openZooKeeper+": clients would need no login: set ZOO_ENABLE_AUTH=yes, ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS, or allow that with "+openZooKeeper+"=yes")
+		problems = append(problems, openZooKeeper+": clients would need no login: "+
+			"set ZOO_ENABLE_AUTH=yes, ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS, or allow that with "+openZooKeeper+"=yes")
 	}
 	if problems != nil {
 		return nil, problems

@@ -6,9 +6,11 @@ const groupDNS = "DNS for services"
 
 func (c *Config) dnsRows() []row {
 	return []row{
-		{"listen-dns", groupDNS, "Addresses to listen on for DNS queries about registered services, with UDP and TCP. DNS has no login.", "no DNS", list{&c.ListenDNS, "addresses"}},
+		{"listen-dns", groupDNS, "Addresses to listen on for DNS queries about registered services, with UDP and TCP. DNS has no login.",
+			"no DNS", list{&c.ListenDNS, "addresses"}},
 		{"dns-domain", groupDNS, "Domain of the names in DNS. The service web is web.svc.DOMAIN.", "", text{&c.DNSDomain}},
-		{"dns-user", groupDNS, "etcd user whose rights DNS has. Everybody who reaches --listen-dns sees the instances that this user may read.", "the rights of a caller without credentials", text{&c.DNSUser}},
+		{"dns-user", groupDNS, "etcd user whose rights DNS has. Everybody who reaches --listen-dns sees the instances that this user may read.",
+			"the rights of a caller without credentials", text{&c.DNSUser}},
 	}
 }
 
@@ -21,5 +23,6 @@ var dnsDomain = regexp.MustCompile(`^([A-Za-z0-9-]{1,63}\.)*[A-Za-z0-9-]{1,63}\.
 func (v *validator) dns() {
 	c := v.config
 	v.addresses("listen-dns", "8600", c.ListenDNS)
-	v.problem(dnsDomain.MatchString(c.DNSDomain) && len(c.DNSDomain) <= dnsDomainBytesMax, "dns-domain", "%q: want a domain of at most %d bytes, such as okapi.internal", c.DNSDomain, dnsDomainBytesMax)
+	v.problem(dnsDomain.MatchString(c.DNSDomain) && len(c.DNSDomain) <= dnsDomainBytesMax, "dns-domain",
+		"%q: want a domain of at most %d bytes, such as okapi.internal", c.DNSDomain, dnsDomainBytesMax)
 }

@@ -161,7 +161,8 @@ func (r *etcdReader) rename() {
 func (r *etcdReader) peerCertificates() {
 	const flag = "peer-client-cert-auth"
 	if !isOff(r.given[flag]) && r.flags["peer-trusted-ca-file"] == "" && slices.ContainsFunc(split(r.flags["listen-peer-urls"]), IsSecure) {
-		r.problems = append(r.problems, cmp.Or(r.flagNames[flag], "--"+flag)+": needs --peer-trusted-ca-file: without it, members do not check certificates, and anyone who reaches the peer port can pose as a member")
+		r.problems = append(r.problems, cmp.Or(r.flagNames[flag], "--"+flag)+": needs --peer-trusted-ca-file: "+
+			"without it, members do not check certificates, and anyone who reaches the peer port can pose as a member")
 	}
 }
 

@@ -23,7 +23,8 @@ var etcdOnly = []unsupported{
 	{"snapshot-count", false, ignored, nil, "the size of the log decides when to take a snapshot (OKAPI_SNAPSHOT_BYTES)"},
 	{"initial-election-tick-advance", true, ignored, nil, "elections do not need it"},
 	{"listen-client-http-urls", false, ignored, nil, "HTTP is served at these URLs alone, as in etcd, except for health checks and the commands of okapi"},
-	{"max-snapshots", false, noted, nil, "okapi removes old snapshots by itself; with etcd, --max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8"},
+	{"max-snapshots", false, noted, nil,
+		"okapi removes old snapshots by itself; with etcd, --max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8"},
 	{"max-wals", false, ignored, nil, "okapi removes old parts of the log by itself"},
 	{"memory-mlock", true, warned, nil, "okapi does not lock its memory: turn swap off instead (systemd: MemorySwapMax=0)"},
 	{"backend-bbolt-freelist-type", false, ignored, nil, noDatabase},
@@ -41,7 +42,8 @@ var etcdOnly = []unsupported{
 	{"discovery-fallback", false, ignored, nil, noDiscovery},
 	{"discovery-proxy", false, ignored, nil, noDiscovery},
 	{"pre-vote", true, ignored, nil, "pre-vote is always on"},
-	{"v2-deprecation", false, noted, nil, "okapi has no v2 store; with etcd, --v2-deprecation is deprecated and scheduled for removal in v3.8. The default value is enforced, ignoring user input"},
+	{"v2-deprecation", false, noted, nil, "okapi has no v2 store; " +
+		"with etcd, --v2-deprecation is deprecated and scheduled for removal in v3.8. The default value is enforced, ignoring user input"},
 
 	{"client-cert-file", false, ignored, nil, "okapi does not connect to its own client port"},
 	{"client-key-file", false, ignored, nil, "okapi does not connect to its own client port"},
@@ -110,7 +112,8 @@ func EtcdHelp() string {
 	for _, f := range etcdOnly {
 		by[f.verdict] += fmt.Sprintf("  --%s\n    %s%s\n", f.name, harmlessText(f), f.reason)
 	}
-	return "Flags that work:\n" + taken + "\nFlags that have no effect:\n" + by[ignored] + by[noted] + "\nFlags that okapi ignores with a warning:\n" + by[warned] +
+	return "Flags that work:\n" + taken + "\nFlags that have no effect:\n" + by[ignored] +
+		by[noted] + "\nFlags that okapi ignores with a warning:\n" + by[warned] +
 		"\nFlags that okapi refuses at the first start, and ignores once it has data:\n" + by[refusedAtFirst] + "\nFlags that okapi refuses:\n" + by[refused]
 }
 

@@ -24,7 +24,8 @@ func (v *validator) followZooKeeper() {
 	_, err := parseFollowed(v.config.FollowZooKeeper)
 	v.problem(err == nil, "follow-zookeeper", "%v", err)
 	a := &v.config.Follow
-	v.problem((a.KeyStore == "") == (a.TrustStore == ""), "follow-zookeeper-ssl-keystore-location", "also needs --follow-zookeeper-ssl-truststore-location, and the other way round")
+	v.problem((a.KeyStore == "") == (a.TrustStore == ""), "follow-zookeeper-ssl-keystore-location",
+		"also needs --follow-zookeeper-ssl-truststore-location, and the other way round")
 	v.readable("follow-zookeeper-ssl-keystore-location", "follow-zookeeper-ssl-truststore-location", "follow-zookeeper-jaas-file")
 }
 
@@ -51,7 +52,8 @@ func parseFollowed(raw []string) (all []string, err error) {
 		}
 	}
 	if folders > 2 || folders > 0 && len(raw) > folders+1 {
-		return nil, errors.New("want the dataDir of a ZooKeeper, its dataLogDir if it has one, and the address where its clients connect if that is not localhost:2181")
+		return nil, errors.New("want the dataDir of a ZooKeeper, its dataLogDir if it has one, " +
+			"and the address where its clients connect if that is not localhost:2181")
 	}
 	for _, one := range raw {
 		address, port := one, "2181"
@@ -65,7 +67,8 @@ func parseFollowed(raw []string) (all []string, err error) {
 			address, is = withPort(address, port)
 		}
 		if err != nil || !is {
-			return nil, fmt.Errorf("%q: want a server and the first port of its server line, such as zk1:2888, or the dataDir of a ZooKeeper of one server, such as /var/lib/zookeeper", one)
+			return nil, fmt.Errorf("%q: want a server and the first port of its server line, such as zk1:2888, "+
+				"or the dataDir of a ZooKeeper of one server, such as /var/lib/zookeeper", one)
 		}
 		all = append(all, address)
 	}

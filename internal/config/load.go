@@ -59,7 +59,11 @@ func Load(in Inputs) (Config, error) {
 		case source == FromDefault:
 			raw = standard
 		case source == FromEnv && raw == "" && standard != "":
-			c.notes = append(c.notes, Note{Setting: envName(r.flag), Reason: "is set to an empty value: unset it to get the default, " + standard, Warning: true})
+			c.notes = append(c.notes, Note{
+				Setting: envName(r.flag),
+				Reason:  "is set to an empty value: unset it to get the default, " + standard,
+				Warning: true,
+			})
 		}
 		if _, hidden := r.value.(secret); !hidden && !isPath(r.flag) {
 			raw = bare(raw)
@@ -141,7 +145,10 @@ func origin(flag string, source Source) string {
 var serviceVariable = regexp.MustCompile(`_SERVICE_(HOST|PORT)|_PORT(_\d+_.*)?$|_ENV_`)
 
 // toolVariables are for the commands that talk to a running cluster (package client).
-var toolVariables = [...]string{"OKAPI_ENDPOINTS", "OKAPI_CACERT", "OKAPI_CERT", "OKAPI_KEY", "OKAPI_INSECURE_SKIP_TLS_VERIFY", "OKAPI_USER", "OKAPI_PASSWORD", "OKAPI_ZOOKEEPER_USER", "OKAPI_CONTEXT"}
+var toolVariables = [...]string{
+	"OKAPI_ENDPOINTS", "OKAPI_CACERT", "OKAPI_CERT", "OKAPI_KEY", "OKAPI_INSECURE_SKIP_TLS_VERIFY",
+	"OKAPI_USER", "OKAPI_PASSWORD", "OKAPI_ZOOKEEPER_USER", "OKAPI_CONTEXT",
+}
 
 // misspeltVariables returns notes about variables whose names are similar to settings. Those that would limit access
 // are problems.
@@ -199,7 +206,8 @@ func readFile(in Inputs) (map[string]string, Problems) {
 			return nil, Problems{fmt.Sprintf("%s has %s and so seems to be etcd's: start it with okapi etcd --config-file %s", name, key, name)}
 		}
 		if !known[key] {
-			problems = append(problems, fmt.Sprintf("%s: unknown setting %q: remove it or correct its name%s", name, key, suggestion(key, known, func(flag string) string { return flag })))
+			problems = append(problems, fmt.Sprintf("%s: unknown setting %q: remove it or correct its name%s",
+				name, key, suggestion(key, known, func(flag string) string { return flag })))
 			continue
 		}
 		if string(raw[key]) == "null" { // A key without a value counts as a missing key.

@@ -25,5 +25,6 @@ func (v *validator) observers() {
 	}
 	_, _, ok := ObserverAddresses(c)
 	v.problem(ok, "listen-zookeeper-observers", "%q: want an address of this machine and two ports, such as 0.0.0.0:2888:3888", c.ListenZooKeeperObservers)
-	v.problem(!c.ZooKeeperLocalSessions, "listen-zookeeper-observers", "cannot be combined with --zookeeper-local-sessions: observers have to know all sessions")
+	v.problem(!c.ZooKeeperLocalSessions, "listen-zookeeper-observers",
+		"cannot be combined with --zookeeper-local-sessions: observers have to know all sessions")
 }

@@ -51,7 +51,8 @@ func (e *OldDataError) Error() string { return e.Reason }
 // these data. That start also checks whether they are complete, because the etcd may have been killed.
 func OldZooKeeperData(folder string, cfg Config) (left Backup, err error) {
 	if exists(filepath.Join(folder, "member")) && !exists(cfg.DataDir) {
-		return left, &OldDataError{fmt.Sprintf("%s has data of etcd (member): to go on with them, set OKAPI_DATA_DIR=%s; to start empty, use another volume", folder, folder)}
+		return left, &OldDataError{fmt.Sprintf("%s has data of etcd (member): to go on with them, set OKAPI_DATA_DIR=%s; to start empty, use another volume",
+			folder, folder)}
 	}
 	if len(cfg.ListenZooKeeper)+len(cfg.ListenSecureZooKeeper) == 0 {
 		return left, nil
@@ -78,7 +79,8 @@ func CheckVolumes(cfg Config) error {
 	for _, folder := range []string{"data", "datalog", "log"} {
 		other := filepath.Join(parent, folder, name)
 		if _, err := (cluster.Directory{FS: vfs.OS(), Path: other}).Load(); err == nil && !hasOkapiData(cfg.DataDir) {
-			return Problems{fmt.Sprintf("okapi's data are in %s, and the settings now say %s: set ZOO_DATA_LOG_DIR as it was, or move the folder; to start empty, remove it", other, cfg.DataDir)}
+			return Problems{fmt.Sprintf("okapi's data are in %s, and the settings now say %s: "+
+				"set ZOO_DATA_LOG_DIR as it was, or move the folder; to start empty, remove it", other, cfg.DataDir)}
 		}
 	}
 	return nil

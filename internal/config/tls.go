@@ -81,7 +81,8 @@ func (v *validator) tls() {
 	if c.PeerTLS() {
 		v.peerTLS()
 	} else if c.PeerCertFile != "" || c.PeerAutoTLS {
-		v.warn(false, pick(c.PeerCertFile != "", "peer-cert-file", "peer-auto-tls"), "is not used, because --listen-peer-urls has no https URL: connections between members are not encrypted")
+		v.warn(false, pick(c.PeerCertFile != "", "peer-cert-file", "peer-auto-tls"),
+			"is not used, because --listen-peer-urls has no https URL: connections between members are not encrypted")
 	}
 	secure := slices.ContainsFunc(slices.Concat(c.ListenClientURLs, c.ListenMetricsURLs), IsSecure)
 	if secure || len(c.ListenSecureZooKeeper) > 0 && (c.ZooKeeperKeyStore == "" || c.ZooKeeperTrustStore == "") {
@@ -116,7 +117,8 @@ func (v *validator) checksNeedTLS() {
 		{len(c.PeerCertHostnames) > 0, "peer-cert-allowed-hostname", "listen-peer-urls", c.ListenPeerURLs},
 	} {
 		if open := slices.IndexFunc(check.listen, isReachable); check.set && open >= 0 && !slices.ContainsFunc(check.listen, IsSecure) {
-			v.problem(false, check.flag, "certificates are not checked at %s, which has no TLS: write https in --%s, or remove this setting", check.listen[open], check.urls)
+			v.problem(false, check.flag, "certificates are not checked at %s, which has no TLS: write https in --%s, or remove this setting",
+				check.listen[open], check.urls)
 		}
 	}
 }
@@ -139,7 +141,8 @@ func (v *validator) versions() {
 		_, known := cipherSuite(name)
 		v.problem(known, "cipher-suites", "%q: want Go's names, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", name)
 	}
-	v.problem(len(c.CipherSuites) == 0 || least < tls.VersionTLS13, "cipher-suites", "applies only to TLS 1.2, which --tls-min-version does not allow: remove one of the two")
+	v.problem(len(c.CipherSuites) == 0 || least < tls.VersionTLS13, "cipher-suites",
+		"applies only to TLS 1.2, which --tls-min-version does not allow: remove one of the two")
 }
 
 func pick(first bool, a, b string) string {
@@ -167,7 +170,8 @@ func (v *validator) peerTLS() {
 	v.warn(!EitherScheme(c.ListenPeerURLs), "listen-peer-urls", "members may still connect without TLS: remove the http URL when all members use https")
 	v.problem(c.PeerCertFile != "" || c.PeerAutoTLS, "listen-peer-urls", "https needs --peer-cert-file and --peer-key-file, or --peer-auto-tls")
 	v.problem((c.PeerCertFile == "") == (c.PeerKeyFile == ""), "peer-cert-file", "goes together with --peer-key-file: set both or none")
-	v.problem((c.PeerClientCertFile == "") == (c.PeerClientKeyFile == ""), "peer-client-cert-file", "goes together with --peer-client-key-file: set both or none")
+	v.problem((c.PeerClientCertFile == "") == (c.PeerClientKeyFile == ""),
+		"peer-client-cert-file", "goes together with --peer-client-key-file: set both or none")
 	const unproven = "members do not check each other's certificates, so anyone who reaches the peer port can pose as a member: "
 	v.warn(c.PeerCertFile == "" || c.PeerTrustedCAFile != "", "peer-cert-file", "%sset --peer-trusted-ca-file", unproven)
 	v.warn(!c.PeerAutoTLS || c.PeerCertFile != "", "peer-auto-tls", "%sset --peer-cert-file, --peer-key-file and --peer-trusted-ca-file", unproven)
@@ -176,7 +180,9 @@ func (v *validator) peerTLS() {
 		flag string
 		set  bool
 	}{
-		{"peer-cert-allowed-cn", len(c.PeerCertNames) > 0}, {"peer-cert-allowed-hostname", len(c.PeerCertHostnames) > 0}, {"peer-crl-file", c.PeerCRLFile != ""},
+		{"peer-cert-allowed-cn", len(c.PeerCertNames) > 0},
+		{"peer-cert-allowed-hostname", len(c.PeerCertHostnames) > 0},
+		{"peer-crl-file", c.PeerCRLFile != ""},
 	} {
 		v.problem(!check.set || c.PeerTrustedCAFile != "", check.flag, "needs --peer-trusted-ca-file: without it, members do not check certificates")
 	}
@@ -208,9 +214,11 @@ func (v *validator) zooKeeperTLS() {
 	if len(c.ListenSecureZooKeeper) == 0 {
 		return
 	}
-	v.problem(c.ZooKeeperKeyStore != "" || c.CertFile != "", "listen-zookeeper-secure", "needs --zookeeper-ssl-keystore-location, or --cert-file and --key-file")
+	v.problem(c.ZooKeeperKeyStore != "" || c.CertFile != "", "listen-zookeeper-secure",
+		"needs --zookeeper-ssl-keystore-location, or --cert-file and --key-file")
 	v.warn(auth == tls.NoClientCert || c.ZooKeeperTrustStore != "" || c.TrustedCAFile != "", "listen-zookeeper-secure",
-		"any client certificate of an authority that this machine trusts is accepted: to accept only those of your own authority, set --zookeeper-ssl-truststore-location or --trusted-ca-file")
+		"any client certificate of an authority that this machine trusts is accepted: "+
+			"to accept only those of your own authority, set --zookeeper-ssl-truststore-location or --trusted-ca-file")
 	v.readable("zookeeper-ssl-keystore-location", "zookeeper-ssl-truststore-location")
 }
 
@@ -222,6 +230,7 @@ func (v *validator) clientTLS() {
 	v.problem(asks || c.ClientCRLFile == "", "client-crl-file", unasked)
 	v.problem(asks || len(c.ClientCertHostnames) == 0, "client-cert-allowed-hostname", unasked)
 	v.problem(asks || len(c.ClientCertNames) == 0, "client-cert-allowed-cn", unasked)
-	v.warn(!c.ClientCertAuth || c.TrustedCAFile != "", "client-cert-auth", "any client certificate of an authority that this machine trusts is accepted: to accept only those of your own authority, set --trusted-ca-file")
+	v.warn(!c.ClientCertAuth || c.TrustedCAFile != "", "client-cert-auth",
+		"any client certificate of an authority that this machine trusts is accepted: to accept only those of your own authority, set --trusted-ca-file")
 	v.readable("cert-file", "key-file", "trusted-ca-file", "client-crl-file")
 }

@@ -76,7 +76,15 @@ func (t *translation) handleUnsupported(f unsupported, name, value string) {
 // load loads the translated settings. The others come from okapi's own variables in the environment. The error has all
 // problems.
 func (t *translation) load(environment, defaults map[string]string, readFile func(string) ([]byte, error)) (Config, error) {
-	cfg, err := Load(Inputs{Flags: t.flags, Defaults: defaults, ReadFile: readFile, Environment: environment, FlagNames: t.flagNames, ByName: t.byName, SASLUsers: t.saslUsers})
+	cfg, err := Load(Inputs{
+		Flags:       t.flags,
+		Defaults:    defaults,
+		ReadFile:    readFile,
+		Environment: environment,
+		FlagNames:   t.flagNames,
+		ByName:      t.byName,
+		SASLUsers:   t.saslUsers,
+	})
 	var more Problems
 	if errors.As(err, &more) {
 		t.problems = append(t.problems, more...)

@@ -44,7 +44,8 @@ func (v *validator) paths() {
 		}
 		v.warn(!strings.HasPrefix(*path.to, "~"), r.flag, "%s: ~ is not replaced by the home directory here: write the full path", *path.to)
 		v.warn(!strings.Contains(*path.to, "$"), r.flag, "%s: variables are not replaced here: write what they stand for", *path.to)
-		v.warn(!windowsPath.MatchString(*path.to), r.flag, "%s: this is a path of Windows, and here the name of a file in the current folder: write a path of this system", *path.to)
+		v.warn(!windowsPath.MatchString(*path.to), r.flag,
+			"%s: this is a path of Windows, and here the name of a file in the current folder: write a path of this system", *path.to)
 		v.warn(strings.Trim(*path.to, `"'`) == *path.to, r.flag, "%s: the quotes are part of the name: remove them", *path.to)
 		v.warn(strings.TrimSpace(*path.to) == *path.to, r.flag, "%q: the blanks and line ends are part of the name: remove them", *path.to)
 	}
@@ -127,7 +128,11 @@ func (v *validator) problem(ok bool, flag, format string, args ...any) {
 // warn notes something about the setting that the operator should know, unless ok.
 func (v *validator) warn(ok bool, flag, format string, args ...any) {
 	if !ok {
-		v.config.notes = append(v.config.notes, Note{Setting: v.config.RenameFlags(v.written(flag)), Reason: v.config.RenameFlags(fmt.Sprintf(format, args...)), Warning: true})
+		v.config.notes = append(v.config.notes, Note{
+			Setting: v.config.RenameFlags(v.written(flag)),
+			Reason:  v.config.RenameFlags(fmt.Sprintf(format, args...)),
+			Warning: true,
+		})
 	}
 }
 
@@ -164,14 +169,16 @@ func (v *validator) member() {
 	v.problem(err == nil, "log-level", "%q: want one of %s", c.LogLevel, telemetry.Levels)
 	v.problem(c.LogFormat == "text" || c.LogFormat == "json" || c.LogFormat == "console", "log-format", "%q: want text or json", c.LogFormat)
 	v.problem(len(c.LogOutputs) > 0, "log-outputs", "is empty: name stderr, stdout or a file")
-	v.problem(slices.Contains([]string{AuditZooKeeper, AuditJSON}, c.AuditFormat), "audit-format", "%q: want %s or %s", c.AuditFormat, AuditZooKeeper, AuditJSON)
+	v.problem(slices.Contains([]string{AuditZooKeeper, AuditJSON}, c.AuditFormat),
+		"audit-format", "%q: want %s or %s", c.AuditFormat, AuditZooKeeper, AuditJSON)
 	_, err = telemetry.ParseRotation(c.LogRotation)
 	v.problem(err == nil || !c.LogRotates, "log-rotation-config-json", "%v", err)
 }
 
 func (v *validator) clients() {
 	c := v.config
-	v.problem(len(c.ListenClientURLs)+len(c.ListenZooKeeper)+len(c.ListenSecureZooKeeper) > 0, "listen-zookeeper", "no client could connect: set this or --listen-client-urls")
+	v.problem(len(c.ListenClientURLs)+len(c.ListenZooKeeper)+len(c.ListenSecureZooKeeper) > 0,
+		"listen-zookeeper", "no client could connect: set this or --listen-client-urls")
 	for i, raw := range c.ListenClientURLs {
 		if slices.Contains(c.ListenClientURLs[:i], OtherScheme(raw)) {
 			continue // As in etcd, one port may accept both.
@@ -201,14 +208,16 @@ func (v *validator) clients() {
 		v.problem(raw == "*" || isOrigin(raw), "cors", "%q: want * or the scheme, host and port of a page, such as http://console.example:8080", raw)
 	}
 	v.addresses("listen-zookeeper", "2181", c.ListenZooKeeper)
-	v.addresses("listen-zookeeper-secure", "2181", slices.DeleteFunc(slices.Clone(c.ListenSecureZooKeeper), func(address string) bool { return slices.Contains(c.ListenZooKeeper, address) }))
+	v.addresses("listen-zookeeper-secure", "2181",
+		slices.DeleteFunc(slices.Clone(c.ListenSecureZooKeeper), func(address string) bool { return slices.Contains(c.ListenZooKeeper, address) }))
 	v.adminServer()
 	v.observers()
 	v.dns()
 	v.problem(len(c.RootPassword) <= passwordMax, "root-password", "is longer than %d bytes: choose a shorter one", passwordMax)
 	if c.AdvertiseZooKeeper != "" {
 		host, port, err := net.SplitHostPort(c.AdvertiseZooKeeper)
-		v.problem(err == nil && validPort(port) && host != "" && !strings.ContainsAny(host, ";|=, \n\x00"), "advertise-zookeeper", "%q: want a host and a port, such as 10.0.0.1:2181", c.AdvertiseZooKeeper)
+		v.problem(err == nil && validPort(port) && host != "" && !strings.ContainsAny(host, ";|=, \n\x00"),
+			"advertise-zookeeper", "%q: want a host and a port, such as 10.0.0.1:2181", c.AdvertiseZooKeeper)
 	}
 }
 
@@ -219,11 +228,14 @@ func (v *validator) adminServer() {
 		return
 	}
 	_, port, err := net.SplitHostPort(c.ListenZooKeeperAdmin)
-	v.problem(err == nil && validPort(port), "listen-zookeeper-admin", "%q: want an address of this machine and a port, such as 127.0.0.1:8080", c.ListenZooKeeperAdmin)
+	v.problem(err == nil && validPort(port), "listen-zookeeper-admin", "%q: want an address of this machine and a port, such as 127.0.0.1:8080",
+		c.ListenZooKeeperAdmin)
 	v.problem(isURLPath(a.Path), "zookeeper-admin-url", "%q: want a path such as /commands", a.Path)
 	v.problem(slices.Contains([]string{AdminClear, AdminEither, AdminTLS}, a.TLS), "zookeeper-admin-tls", "%q: want off, either or only", a.TLS)
-	v.problem(a.TLS == AdminClear || a.KeyStore+c.CertFile != "", "zookeeper-admin-tls", "needs --zookeeper-admin-keystore-location, or --cert-file and --key-file")
-	v.problem(!a.ClientAuth || a.TrustStore+c.TrustedCAFile != "", "zookeeper-admin-client-auth", "needs --zookeeper-admin-truststore-location or --trusted-ca-file")
+	v.problem(a.TLS == AdminClear || a.KeyStore+c.CertFile != "", "zookeeper-admin-tls",
+		"needs --zookeeper-admin-keystore-location, or --cert-file and --key-file")
+	v.problem(!a.ClientAuth || a.TrustStore+c.TrustedCAFile != "", "zookeeper-admin-client-auth",
+		"needs --zookeeper-admin-truststore-location or --trusted-ca-file")
 }
 
 // isURLPath reports whether a path can be the prefix of commands.
@@ -242,7 +254,8 @@ func isOrigin(raw string) bool {
 func (v *validator) addresses(flag, examplePort string, all []string) {
 	for _, address := range all {
 		host, port, err := net.SplitHostPort(address)
-		v.problem(err == nil && validPort(port) && !strings.ContainsAny(host, " /"), flag, "%q: want an address of this machine and a port, such as 127.0.0.1:%s", address, examplePort)
+		v.problem(err == nil && validPort(port) && !strings.ContainsAny(host, " /"), flag,
+			"%q: want an address of this machine and a port, such as 127.0.0.1:%s", address, examplePort)
 		v.listener(flag, address)
 	}
 }
@@ -261,9 +274,11 @@ func (v *validator) zooKeeper() {
 	if c.ZooKeeperSuperDigest != "" && !digests.SuperIsValid() {
 		c.ZooKeeperSuperDigest = ""
 		v.warn(false, "zookeeper-super-digest",
-			"is ignored, because it is not of the form user:HASH, with a hash of --zookeeper-digest-algorithm. To make HASH: printf user:password | openssl dgst -sha1 -binary | base64")
+			"is ignored, because it is not of the form user:HASH, with a hash of --zookeeper-digest-algorithm. "+
+				"To make HASH: printf user:password | openssl dgst -sha1 -binary | base64")
 	}
-	v.warn(!c.ZooKeeperLocalSessions || c.ZooKeeperLocalEphemerals, "zookeeper-local-sessions", "clients cannot create ephemeral nodes: to allow them, set --zookeeper-local-sessions-upgrading=true")
+	v.warn(!c.ZooKeeperLocalSessions || c.ZooKeeperLocalEphemerals, "zookeeper-local-sessions",
+		"clients cannot create ephemeral nodes: to allow them, set --zookeeper-local-sessions-upgrading=true")
 	v.zooKeeperLogin()
 	v.sessionTimeouts()
 	v.within("zookeeper-max-client-cnxns", &c.ZooKeeperAddressConnections, 0, ConnectionsMax)
@@ -285,8 +300,10 @@ func (v *validator) zooKeeperLogin() {
 		v.problem(false, "zookeeper-jaas-file", "%v", err)
 		return
 	}
-	v.warn(c.ZooKeeperJAASFile == "" || accounts != nil, "zookeeper-jaas-file", "%s has no section %s, so no client can log in by SASL", c.ZooKeeperJAASFile, c.ZooKeeperJAASSection)
-	v.problem(accounts != nil || !slices.Contains(c.ZooKeeperRequiredSchemes, "sasl"), "zookeeper-enforce-auth-schemes", "needs --zookeeper-jaas-file with users: without them, no client can log in by SASL")
+	v.warn(c.ZooKeeperJAASFile == "" || accounts != nil, "zookeeper-jaas-file", "%s has no section %s, so no client can log in by SASL",
+		c.ZooKeeperJAASFile, c.ZooKeeperJAASSection)
+	v.problem(accounts != nil || !slices.Contains(c.ZooKeeperRequiredSchemes, "sasl"), "zookeeper-enforce-auth-schemes",
+		"needs --zookeeper-jaas-file with users: without them, no client can log in by SASL")
 	for _, user := range c.ZooKeeperSuperUsers {
 		v.warn(accounts != nil && accounts.Has(user), "zookeeper-super-user", "%q cannot log in: add user_%s to --zookeeper-jaas-file", user, user)
 	}
@@ -332,11 +349,13 @@ func (v *validator) cluster() {
 			"initial-observers", "%s is not in --initial-cluster: add it there, or leave it out here", name)
 	}
 	v.atFirst = false
-	v.problem(c.InitialClusterState == StateNew || c.InitialClusterState == StateExisting, "initial-cluster-state", "%q: want %s or %s", c.InitialClusterState, StateNew, StateExisting)
+	v.problem(c.InitialClusterState == StateNew || c.InitialClusterState == StateExisting,
+		"initial-cluster-state", "%q: want %s or %s", c.InitialClusterState, StateNew, StateExisting)
 	v.within("heartbeat-interval", &c.HeartbeatIntervalMS, minHeartbeatMS, maxElectionMS)
 	v.withinDuration("initial-cluster-wait", &c.InitialClusterWait, time.Second)
 	v.within("election-timeout", &c.ElectionTimeoutMS, minHeartbeats*minHeartbeatMS, math.MaxInt64)
-	v.problem(c.ElectionTimeoutMS >= minHeartbeats*c.HeartbeatIntervalMS || v.unparsed["heartbeat-interval"], "election-timeout", "%d ms: want at least %d times --heartbeat-interval (%d ms)", c.ElectionTimeoutMS, minHeartbeats, c.HeartbeatIntervalMS)
+	v.problem(c.ElectionTimeoutMS >= minHeartbeats*c.HeartbeatIntervalMS || v.unparsed["heartbeat-interval"], "election-timeout",
+		"%d ms: want at least %d times --heartbeat-interval (%d ms)", c.ElectionTimeoutMS, minHeartbeats, c.HeartbeatIntervalMS)
 	v.problem(c.ElectionTimeoutMS <= maxElectionMS, "election-timeout", "%d ms: want at most %d", c.ElectionTimeoutMS, maxElectionMS)
 	v.within("max-learners", &c.MaxLearners, 1, countMax)
 }
@@ -350,9 +369,11 @@ func (v *validator) checkPod() {
 	}
 	ordinal, is := strings.CutPrefix(c.Name, c.StatefulSet+"-")
 	_, err := strconv.ParseUint(ordinal, 10, 31)
-	v.problem(is && err == nil, "statefulset", "this member is not one of its pods: set --name to the name of the pod, such as %s-0, not %s", c.StatefulSet, c.Name)
+	v.problem(is && err == nil, "statefulset", "this member is not one of its pods: set --name to the name of the pod, such as %s-0, not %s",
+		c.StatefulSet, c.Name)
 	for _, raw := range c.InitialAdvertisePeerURLs {
-		v.problem(strings.Contains(raw, "://"+c.Name+"."), "initial-advertise-peer-urls", "%s: with --statefulset, the host must begin with the name of the pod, such as %s.okapi-headless", raw, c.Name)
+		v.problem(strings.Contains(raw, "://"+c.Name+"."), "initial-advertise-peer-urls",
+			"%s: with --statefulset, the host must begin with the name of the pod, such as %s.okapi-headless", raw, c.Name)
 	}
 	v.warn(c.isDefault("initial-cluster"), "initial-cluster", "is not used: the members are the pods of --statefulset %s", c.StatefulSet)
 }
@@ -386,7 +407,8 @@ func (v *validator) limits() {
 	if c.AuthToken == "" {
 		c.AuthToken = "simple"
 	}
-	v.problem(c.AuthToken == "simple" || c.AuthToken == "jwt" || strings.HasPrefix(c.AuthToken, "jwt,"), "auth-token", "%q: want simple, or jwt with its options", c.AuthToken)
+	v.problem(c.AuthToken == "simple" || c.AuthToken == "jwt" || strings.HasPrefix(c.AuthToken, "jwt,"),
+		"auth-token", "%q: want simple, or jwt with its options", c.AuthToken)
 	v.within("auth-token-ttl", &c.AuthTokenTTL, 1, countMax)
 	v.within("bcrypt-cost", &c.BcryptCost, minBcryptCost, maxBcryptCost)
 	v.within("max-watches-per-stream", &c.MaxWatchesPerStream, 1, countMax)
@@ -394,7 +416,8 @@ func (v *validator) limits() {
 	v.withinDuration("corrupt-check-time", &c.CorruptCheckTime, 0)
 	v.withinDuration("warning-unary-request-duration", &c.SlowRequest, 0)
 	v.withinDuration("warning-apply-duration", &c.SlowApply, 0)
-	v.problem(c.AutoCompactionMode == CompactPeriodic || c.AutoCompactionMode == CompactRevision, "auto-compaction-mode", "%q: want %s or %s", c.AutoCompactionMode, CompactPeriodic, CompactRevision)
+	v.problem(c.AutoCompactionMode == CompactPeriodic || c.AutoCompactionMode == CompactRevision,
+		"auto-compaction-mode", "%q: want %s or %s", c.AutoCompactionMode, CompactPeriodic, CompactRevision)
 	_, _, err := c.AutoCompaction()
 	v.problem(err == nil, "auto-compaction-retention", "%q: %v", c.AutoCompactionRetention, err)
 	v.problem(c.QuotaBackendBytes >= -1, "quota-backend-bytes", "%d: want a size, 0 to derive it from the memory, or -1 for no limit", c.QuotaBackendBytes)

@@ -36,6 +36,7 @@ func (v *validator) initialCluster() {
 	if hasHostName(c.InitialCluster[i].PeerURLs) || hasHostName(c.InitialAdvertisePeerURLs) {
 		return // A host name and an address may be the same host. Package cluster looks them up.
 	}
-	v.problem(netaddr.SameURLs(c.InitialCluster[i].PeerURLs, c.InitialAdvertisePeerURLs), flag, "has %s for this member, but --initial-advertise-peer-urls has %s: make them equal",
+	v.problem(netaddr.SameURLs(c.InitialCluster[i].PeerURLs, c.InitialAdvertisePeerURLs), flag,
+		"has %s for this member, but --initial-advertise-peer-urls has %s: make them equal",
 		strings.Join(c.InitialCluster[i].PeerURLs, ","), strings.Join(c.InitialAdvertisePeerURLs, ","))
 }

@@ -30,7 +30,9 @@ func LoadZooKeeper(file string, environment []string, readFile func(string) ([]b
 	if left.Path == "" {
 		return cfg, err
 	}
-	oldData := &OldDataError{fmt.Sprintf(`%s has data of ZooKeeper (version-2): to import it, run "okapi zookeeper --import %s" on each server, then start them; to start empty, move version-2 away`, left.Path, file)}
+	oldData := &OldDataError{fmt.Sprintf(
+		`%s has data of ZooKeeper (version-2): to import it, run "okapi zookeeper --import %s" on each server, then start them; to start empty, move version-2 away`,
+		left.Path, file)}
 	if others := (Problems{}); errors.As(err, &others) {
 		return Config{}, append(Problems{oldData.Reason}, others...)
 	}
@@ -45,7 +47,8 @@ func ImportZooKeeper(file, from string, environment []string, readFile func(stri
 	case from != "dataDir":
 		left = Backup{Path: from, TrustZooKeeperLogs: left.TrustZooKeeperLogs}
 	case err == nil && left.Path == "" && hasOkapiData(cfg.DataDir):
-		err = Problems{fmt.Sprintf("%s: okapi has data of its own in %s: start it with them. To import again, rename this folder first: it has all that clients have written to okapi", file, cfg.DataDir)}
+		err = Problems{fmt.Sprintf("%s: okapi has data of its own in %s: start it with them. "+
+			"To import again, rename this folder first: it has all that clients have written to okapi", file, cfg.DataDir)}
 	case err == nil && left.Path == "":
 		err = Problems{fmt.Sprintf("%s: there is nothing to import: dataDir has no data of ZooKeeper (version-2)", file)}
 	}
@@ -92,7 +95,11 @@ func (r *zooReader) loadGiven(folder string, environment []string) (Config, erro
 		return again.loadGiven(folder, environment)
 	}
 	if err == nil && r.saslBy != "" && cfg.ZooKeeperJAASFile == "" {
-		cfg.notes = append(cfg.notes, Note{Setting: r.saslBy, Reason: "no client can log in by SASL: name the server's JAAS file with -Djava.security.auth.login.config in JVMFLAGS", Warning: true})
+		cfg.notes = append(cfg.notes, Note{
+			Setting: r.saslBy,
+			Reason:  "no client can log in by SASL: name the server's JAAS file with -Djava.security.auth.login.config in JVMFLAGS",
+			Warning: true,
+		})
 	}
 	return cfg, err
 }
@@ -103,7 +110,8 @@ func (r *zooReader) otherAddresses(variables map[string]string) {
 	for _, flag := range slices.Sorted(maps.Keys(r.flags)) {
 		variable, inFile := variables[envName(flag)], r.flags[flag]
 		if strings.HasPrefix(flag, "listen-") && variable != "" && inFile != "" && bare(variable) != inFile {
-			r.problem(envName(flag), "does not count, because %s has the address to listen on, %s: remove one of them", cmp.Or(r.flagNames[flag], "the file"), inFile)
+			r.problem(envName(flag), "does not count, because %s has the address to listen on, %s: remove one of them",
+				cmp.Or(r.flagNames[flag], "the file"), inFile)
 		}
 	}
 }
@@ -331,7 +339,8 @@ func (r *zooReader) logins() {
 		}
 	}
 	r.ensembleNames()
-	if name, enabled := r.name("DigestAuthenticationProvider.enabled"), r.take("DigestAuthenticationProvider.enabled"); enabled != "" && !strings.EqualFold(enabled, "true") {
+	if name, enabled := r.name("DigestAuthenticationProvider.enabled"), r.take("DigestAuthenticationProvider.enabled"); enabled != "" &&
+		!strings.EqualFold(enabled, "true") {
 		r.take("DigestAuthenticationProvider.superDigest")
 		r.take("DigestAuthenticationProvider.digestAlg")
 		r.set("zookeeper-digest-algorithm", auth.DigestsOff, name)

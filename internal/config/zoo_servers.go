@@ -173,7 +173,8 @@ func (r *zooReader) dynamicFile() {
 		}
 		name, value := r.name(key), r.take(key)
 		if dynamic != nil && value != dynamic[key].value {
-			r.problem(name, "%q differs from the dynamicConfigFile %s, which has all servers: remove this line, and if it was right, write it there", value, file)
+			r.problem(name, "%q differs from the dynamicConfigFile %s, which has all servers: remove this line, and if it was right, write it there",
+				value, file)
 		}
 	}
 	maps.Copy(r.given, dynamic)

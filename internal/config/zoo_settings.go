@@ -53,8 +53,10 @@ var takenSettings = []string{
 	"ssl.quorum.trustStore.location", "ssl.quorum.trustStore.password", "ssl.quorum.trustStore.passwordPath", "ssl.quorum.trustStore.type",
 	"ssl.quorum.hostnameVerification", "ssl.quorum.clientHostnameVerification",
 	"admin.enableServer", "admin.serverPort", "admin.serverAddress", "admin.forceHttps", "admin.portUnification", "admin.needClientAuth",
-	"enforce.auth.enabled", "enforce.auth.schemes", "sessionRequireClientSASLAuth", "superUser", "DigestAuthenticationProvider.enabled", "4lw.commands.whitelist",
-	"localSessionsEnabled", "localSessionsUpgradingEnabled", "audit.enable", "auditlog.dir", "auditlog.file", "metricsProvider.className", "metricsProvider.httpPort", "metricsProvider.httpHost",
+	"enforce.auth.enabled", "enforce.auth.schemes", "sessionRequireClientSASLAuth",
+	"superUser", "DigestAuthenticationProvider.enabled", "4lw.commands.whitelist",
+	"localSessionsEnabled", "localSessionsUpgradingEnabled", "audit.enable", "auditlog.dir",
+	"auditlog.file", "metricsProvider.className", "metricsProvider.httpPort", "metricsProvider.httpHost",
 }
 
 // zooKeys returns the names of all settings that okapi has or handles. A name that ends with a dot stands for all names
@@ -82,14 +84,27 @@ var zooFlagNames = func() map[string]string {
 		words[r.flag] = envName(r.flag)
 	}
 	maps.Copy(words, map[string]string{
-		"listen-client-urls": "OKAPI_LISTEN_CLIENT_URLS", "listen-zookeeper": "clientPort", "listen-zookeeper-secure": "secureClientPort", "listen-zookeeper-admin": "admin.serverPort", "zookeeper-4lw-whitelist": "4lw.commands.whitelist",
-		"zookeeper-ssl-keystore-location": "ssl.keyStore.location", "zookeeper-ssl-keystore-password": "ssl.keyStore.password",
-		"zookeeper-ssl-truststore-location": "ssl.trustStore.location", "zookeeper-ssl-truststore-password": "ssl.trustStore.password",
-		"peer-cert-file": "ssl.quorum.keyStore.location", "peer-key-file": "ssl.quorum.keyStore.location", "peer-trusted-ca-file": "ssl.quorum.trustStore.location",
-		"peer-key-password": "ssl.quorum.keyStore.password", "peer-trusted-ca-password": "ssl.quorum.trustStore.password",
-		"peer-skip-hostname-verification": "ssl.quorum.hostnameVerification=false",
-		"zookeeper-super-user":            "superUser", "zookeeper-enforce-auth-schemes": "enforce.auth.schemes", "zookeeper-skip-acl": "skipACL", "zookeeper-enforce-quota": "enforceQuota",
-		"zookeeper-local-sessions": "localSessionsEnabled", "zookeeper-local-sessions-upgrading": "localSessionsUpgradingEnabled",
+		"listen-client-urls":                 "OKAPI_LISTEN_CLIENT_URLS",
+		"listen-zookeeper":                   "clientPort",
+		"listen-zookeeper-secure":            "secureClientPort",
+		"listen-zookeeper-admin":             "admin.serverPort",
+		"zookeeper-4lw-whitelist":            "4lw.commands.whitelist",
+		"zookeeper-ssl-keystore-location":    "ssl.keyStore.location",
+		"zookeeper-ssl-keystore-password":    "ssl.keyStore.password",
+		"zookeeper-ssl-truststore-location":  "ssl.trustStore.location",
+		"zookeeper-ssl-truststore-password":  "ssl.trustStore.password",
+		"peer-cert-file":                     "ssl.quorum.keyStore.location",
+		"peer-key-file":                      "ssl.quorum.keyStore.location",
+		"peer-trusted-ca-file":               "ssl.quorum.trustStore.location",
+		"peer-key-password":                  "ssl.quorum.keyStore.password",
+		"peer-trusted-ca-password":           "ssl.quorum.trustStore.password",
+		"peer-skip-hostname-verification":    "ssl.quorum.hostnameVerification=false",
+		"zookeeper-super-user":               "superUser",
+		"zookeeper-enforce-auth-schemes":     "enforce.auth.schemes",
+		"zookeeper-skip-acl":                 "skipACL",
+		"zookeeper-enforce-quota":            "enforceQuota",
+		"zookeeper-local-sessions":           "localSessionsEnabled",
+		"zookeeper-local-sessions-upgrading": "localSessionsUpgradingEnabled",
 	})
 	for key, flag := range zooSettings {
 		words[flag] = key
@@ -109,6 +124,7 @@ var javaSettings = []string{
 // fileSettings are the settings that ZooKeeper reads only from its file
 // (org.apache.zookeeper.server.quorum.QuorumPeerConfig).
 var fileSettings = []string{
-	"dataDir", "dataLogDir", "clientPort", "clientPortAddress", "secureClientPort", "secureClientPortAddress", "tickTime", "maxClientCnxns", "minSessionTimeout", "maxSessionTimeout",
+	"dataDir", "dataLogDir", "clientPort", "clientPortAddress", "secureClientPort",
+	"secureClientPortAddress", "tickTime", "maxClientCnxns", "minSessionTimeout", "maxSessionTimeout",
 	"initLimit", "syncLimit", "quorumListenOnAllIPs", "peerType", "dynamicConfigFile", "standaloneEnabled", "reconfigEnabled", "sslQuorum", "portUnification",
 }

@@ -47,7 +47,8 @@ func (r *zooReader) unify() {
 	name, port := r.name("client.portUnification"), r.flags["listen-zookeeper"]
 	switch on := r.takeOn("client.portUnification"); {
 	case !on && samePort(port, r.flags["listen-zookeeper-secure"]):
-		r.problem(r.flagNames["listen-zookeeper-secure"], "is also the port for clients without TLS, from %s: give one of the two another port, remove one, or allow both with client.portUnification=true",
+		r.problem(r.flagNames["listen-zookeeper-secure"],
+			"is also the port for clients without TLS, from %s: give one of the two another port, remove one, or allow both with client.portUnification=true",
 			r.flagNames["listen-zookeeper"])
 	case !on || port == "":
 	case r.given["ssl.keyStore.location"].value == "":
@@ -96,7 +97,8 @@ func (r *zooReader) secureAdmin() (possible bool) {
 func (r *zooReader) hostnames() {
 	off := func(key string) bool { return strings.EqualFold(r.take(key), "false") }
 	client, any, callers := r.name("ssl.clientHostnameVerification"), r.name("ssl.quorum.hostnameVerification"), r.name("ssl.quorum.clientHostnameVerification")
-	if on, anyOff := r.takeAccessSetting("ssl.clientHostnameVerification"), off("ssl.hostnameVerification"); on && !anyOff && r.flags["listen-zookeeper-secure"] != "" {
+	if on, anyOff := r.takeAccessSetting("ssl.clientHostnameVerification"), off("ssl.hostnameVerification"); on &&
+		!anyOff && r.flags["listen-zookeeper-secure"] != "" {
 		r.set("zookeeper-ssl-client-hostname-verification", "true", client)
 	}
 	switch allOff, callersOff := off("ssl.quorum.hostnameVerification"), off("ssl.quorum.clientHostnameVerification"); {

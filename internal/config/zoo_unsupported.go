@@ -4,10 +4,11 @@ const (
 	saslProvider = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider"
 
 	noOCSP    = "okapi does not look up revoked certificates online: name a file with a revocation list in OKAPI_CLIENT_CRL_FILE, and remove this setting"
-	noPeerCRL = "okapi does not check whether certificates of servers are revoked: remove this setting. If a key is stolen, remove its server or change the trust store"
-	peerTLS   = "members speak TLS 1.3 with each other, and each proves who it is"
-	ownWork   = "okapi works differently inside"
-	asClient  = "it is for clients"
+	noPeerCRL = "okapi does not check whether certificates of servers are revoked: " +
+		"remove this setting. If a key is stolen, remove its server or change the trust store"
+	peerTLS  = "members speak TLS 1.3 with each other, and each proves who it is"
+	ownWork  = "okapi works differently inside"
+	asClient = "it is for clients"
 )
 
 // zooOnly are the settings of ZooKeeper 3.4 to 3.9 that okapi does not have. A name that ends with a dot stands for all
@@ -33,7 +34,8 @@ var zooOnly = []unsupported{
 	{"group.", false, warned, []string{""}, "okapi has no groups: a majority of all voting servers decides"},
 	{"weight.", false, warned, []string{"", "0", "1"}, "in okapi, every voting server has one vote"},
 	{"oraclePath", false, warned, []string{""}, "okapi has no oracle: of two servers, both must run"},
-	{"quorum.auth.enableSasl", true, refused, nil, "okapi's servers cannot use SASL with each other, only certificates: set sslQuorum and ssl.quorum.…, and remove this setting"},
+	{"quorum.auth.enableSasl", true, refused, nil,
+		"okapi's servers cannot use SASL with each other, only certificates: set sslQuorum and ssl.quorum.…, and remove this setting"},
 	{"quorum.", false, ignored, nil, "it goes with quorum.auth.enableSasl"},
 	{"metricsProvider.httpsPort", false, warned, []string{""}, "okapi serves metrics only without TLS: set metricsProvider.httpPort"},
 	{"metricsProvider.", false, ignored, nil, "the metrics are always the same"},
@@ -45,9 +47,11 @@ var zooOnly = []unsupported{
 		saslProvider, "org.apache.zookeeper.server.auth.X509AuthenticationProvider",
 		"org.apache.zookeeper.server.auth.DigestAuthenticationProvider", "org.apache.zookeeper.server.auth.IPAuthenticationProvider",
 	}, "okapi does not support this login: clients can log in by digest, by certificate, or by SASL with a password or Kerberos"},
-	{"requireClientAuthScheme", false, warned, []string{""}, "no ZooKeeper reads it, so clients need no login: to require one, set sessionRequireClientSASLAuth=true"},
+	{"requireClientAuthScheme", false, warned, []string{""},
+		"no ZooKeeper reads it, so clients need no login: to require one, set sessionRequireClientSASLAuth=true"},
 	{"jaasLoginRenew", false, ignored, nil, "no ZooKeeper reads it"},
-	{"ensembleAuthName", false, warned, []string{""}, "it needs authProvider.1=org.apache.zookeeper.server.auth.EnsembleAuthenticationProvider, as in ZooKeeper"},
+	{"ensembleAuthName", false, warned, []string{""},
+		"it needs authProvider.1=org.apache.zookeeper.server.auth.EnsembleAuthenticationProvider, as in ZooKeeper"},
 	{"SASLAuthenticationProvider.superPassword", false, warned, []string{""}, "name a user of the JAAS file in superUser instead"},
 	{"DigestAuthenticationProvider.", false, ignored, nil, "digests are always taken"},
 	{"IPAuthenticationProvider.", false, ignored, nil, "it is for the AdminServer of a ZooKeeper"},
@@ -64,8 +68,10 @@ var zooOnly = []unsupported{
 	{"ssl.quorum.crl", true, refused, nil, noPeerCRL},
 	{"ssl.quorum.ocsp", true, refused, nil, noPeerCRL},
 	{"ssl.authProvider", false, refused, []string{"", "x509"}, "okapi checks certificates only against the trust store: remove this setting"},
-	{"ssl.context.supplier.class", false, refused, []string{""}, "okapi does not run Java classes: name the stores in ssl.keyStore.location and ssl.trustStore.location, and remove this setting"},
-	{"ssl.quorum.context.supplier.class", false, refused, []string{""}, "okapi does not run Java classes: name the stores in ssl.quorum.…, and remove this setting"},
+	{"ssl.context.supplier.class", false, refused, []string{""},
+		"okapi does not run Java classes: name the stores in ssl.keyStore.location and ssl.trustStore.location, and remove this setting"},
+	{"ssl.quorum.context.supplier.class", false, refused, []string{""},
+		"okapi does not run Java classes: name the stores in ssl.quorum.…, and remove this setting"},
 	{"ssl.quorum.protocol", false, ignored, nil, peerTLS},
 	{"ssl.quorum.enabledProtocols", false, ignored, nil, peerTLS},
 	{"ssl.quorum.ciphersuites", false, ignored, nil, peerTLS},
@@ -103,10 +109,15 @@ var zooOnly = []unsupported{
 // zooInternals are the beginnings of names of settings that nobody needs here. They tune parts that work differently in
 // okapi, or turn on what okapi always does.
 var zooInternals = []string{
-	"snap", "forceSnap", "txn", "preAllocSize", "forceSync", "fsync", "digest.enabled", "db.autocreate", "serializeLastProcessedZxid", "serverCnxnFactory", "nio.", "netty.", "commitProcessor.", "commitLogCount",
-	"flushDelay", "maxWriteQueuePollTime", "maxBatchSize", "intBufferStartingSizeBytes", "globalOutstandingLimit", "largeRequest", "request_", "connection_throttle_", "throttled_op_wait_time",
-	"maxResponseCacheSize", "maxGetChildrenResponseCacheSize", "bitHashCacheSize", "watchManagerName", "watcherClean", "maxInProcessingDeadWatchers", "pathStats.", "messageTracker.", "response_",
-	"leader", "learner", "follower", "forward_learner_requests", "skip_learner_request", "fastleader.", "observer", "cnxTimeout", "quorumCnxnTimeoutMs", "electionPortBindRetry", "maxTimeToWaitForEpoch",
-	"tcpKeepAlive", "clientTcpKeepAlive", "closeSessionTxn.", "superUserDigest", "disableAutoWatchReset", "request.timeout", "jute.maxbuffer.extrasize", "earlyDropSecureConnectionHandshakes",
+	"snap", "forceSnap", "txn", "preAllocSize", "forceSync", "fsync", "digest.enabled", "db.autocreate",
+	"serializeLastProcessedZxid", "serverCnxnFactory", "nio.", "netty.", "commitProcessor.", "commitLogCount",
+	"flushDelay", "maxWriteQueuePollTime", "maxBatchSize", "intBufferStartingSizeBytes",
+	"globalOutstandingLimit", "largeRequest", "request_", "connection_throttle_", "throttled_op_wait_time",
+	"maxResponseCacheSize", "maxGetChildrenResponseCacheSize", "bitHashCacheSize", "watchManagerName",
+	"watcherClean", "maxInProcessingDeadWatchers", "pathStats.", "messageTracker.", "response_",
+	"leader", "learner", "follower", "forward_learner_requests", "skip_learner_request", "fastleader.",
+	"observer", "cnxTimeout", "quorumCnxnTimeoutMs", "electionPortBindRetry", "maxTimeToWaitForEpoch",
+	"tcpKeepAlive", "clientTcpKeepAlive", "closeSessionTxn.", "superUserDigest", "disableAutoWatchReset",
+	"request.timeout", "jute.maxbuffer.extrasize", "earlyDropSecureConnectionHandshakes",
 	"ipReachableTimeout", "DatadirCleanup", "outstandingHandshake", "maxConcurrent", "ackLoggingFrequency", "testingonly.",
 }

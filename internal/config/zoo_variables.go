@@ -25,7 +25,8 @@ func zooVariable(name string) bool {
 func setsZooKeeper(name string) bool {
 	short, is := cutZoo(name)
 	_, known := zooNames[short]
-	return is && (known || strings.HasPrefix(short, fileVariable) || slices.Contains(numberVariables, name) || slices.Contains(serverVariables, name) || indexUnsupported(short) >= 0 || settingOf(short) != "")
+	return is && (known || strings.HasPrefix(short, fileVariable) || slices.Contains(numberVariables, name) ||
+		slices.Contains(serverVariables, name) || indexUnsupported(short) >= 0 || settingOf(short) != "")
 }
 
 // indexUnsupported returns the index of the variable in zooOnlyVariables, or -1.

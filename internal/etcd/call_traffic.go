@@ -22,7 +22,13 @@ func noteTraffic(ctx context.Context, t *telemetry.Traffic, method string, e req
 	}
 	_, kind := splitMethod(method)
 	r := telemetry.Request{
-		Protocol: telemetry.ProtocolEtcd, Kind: kind, Name: keyOf(e.request), Client: client, Took: took, Bytes: sizeOf(e.request), AnswerBytes: sizeOf(e.answer),
+		Protocol:    telemetry.ProtocolEtcd,
+		Kind:        kind,
+		Name:        keyOf(e.request),
+		Client:      client,
+		Took:        took,
+		Bytes:       sizeOf(e.request),
+		AnswerBytes: sizeOf(e.answer),
 	}
 	if ranged, is := e.request.(interface{ GetRangeEnd() []byte }); is {
 		r.End = string(ranged.GetRangeEnd())

@@ -42,10 +42,19 @@ type access struct {
 }
 
 func newAccess(o *Options, refusals *telemetry.Refusals, next http.Handler) *access {
-	return &access{web: o.Web, hasConsole: o.Console != nil, origins: o.Origins, hosts: o.Hosts, refusals: refusals, next: next, proxies: o.Proxies, members: func() (all []state.Member) {
-		o.Replica.Read(func(v state.View) { all = v.Members().Members })
-		return all
-	}}
+	return &access{
+		web:        o.Web,
+		hasConsole: o.Console != nil,
+		origins:    o.Origins,
+		hosts:      o.Hosts,
+		refusals:   refusals,
+		next:       next,
+		proxies:    o.Proxies,
+		members: func() (all []state.Member) {
+			o.Replica.Read(func(v state.View) { all = v.Members().Members })
+			return all
+		},
+	}
 }
 
 // ServeHTTP implements http.Handler.
@@ -57,13 +66,15 @@ func (a *access) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if host := hostname(r.Host); !isSecure(r.Context()) && !allows(a.hosts, host) {
 		a.refusals.Happened(r.RemoteAddr, telemetry.NotWhitelisted, fmt.Sprintf("%q is not in --host-whitelist", telemetry.Short(host)))
-		http.Error(w, fmt.Sprintf("okapi: the host name %q is not in --host-whitelist: add it there, or use https", telemetry.Short(host)), http.StatusMisdirectedRequest)
+		http.Error(w, fmt.Sprintf("okapi: the host name %q is not in --host-whitelist: add it there, or use https", telemetry.Short(host)),
+			http.StatusMisdirectedRequest)
 		return
 	}
 	if isOwnPath(r.URL.Path) && a.isRebound(r) {
 		host := telemetry.Short(hostname(r.Host))
 		a.refusals.Happened(r.RemoteAddr, telemetry.NotWhitelisted, fmt.Sprintf("a web page has used the unknown host name %q", host))
-		http.Error(w, fmt.Sprintf("okapi: web pages may not use the unknown host name %q here: ask by the address in numbers, or add the name to --host-whitelist", host), http.StatusMisdirectedRequest)
+		http.Error(w, fmt.Sprintf("okapi: web pages may not use the unknown host name %q here: "+
+			"ask by the address in numbers, or add the name to --host-whitelist", host), http.StatusMisdirectedRequest)
 		return
 	}
 	check := a.checkOtherPaths

@@ -224,13 +224,31 @@ func New(o Options) *Server {
 	serving := newServingWait(&o)
 	// the message is etcd's
 	refusals := telemetry.NewRefusals(o.Logger, "rejected connection on client endpoint", o.Clock.Now, o.Metrics.EtcdRefused)
-	counted := &calls{guard: &callGuard{replica: o.Replica, authn: o.Authenticator, leader: leader, serving: serving, metrics: o.Metrics, requests: Requests(), audit: o.Audit}, clock: o.Clock}
+	counted := &calls{
+		guard: &callGuard{
+			replica:  o.Replica,
+			authn:    o.Authenticator,
+			leader:   leader,
+			serving:  serving,
+			metrics:  o.Metrics,
+			requests: Requests(),
+			audit:    o.Audit,
+		},
+		clock: o.Clock,
+	}
 	draining := make(chan struct{})
 	var addr net.Addr
 	if all := slices.Concat(o.Listeners, o.Secure, o.Probes); len(all) > 0 {
 		addr = all[0].Addr()
 	}
-	server, pages := newGRPC(o, counted, serving.ready), &probes{kv: kv, admin: o.Admin, console: o.Console, metrics: o.Metrics, log: o.Logger, profiles: o.Profiles}
+	server, pages := newGRPC(o, counted, serving.ready), &probes{
+		kv:       kv,
+		admin:    o.Admin,
+		console:  o.Console,
+		metrics:  o.Metrics,
+		log:      o.Logger,
+		profiles: o.Profiles,
+	}
 	if o.Gateway {
 		pages.gateway = newGateway(o, server.Local(), serving)
 	}

@@ -22,7 +22,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/etcd/v2"
+	v2 "github.com/okapi-kv/okapi/internal/etcd/v2"
 	"github.com/okapi-kv/okapi/internal/support/budget"
 	"github.com/okapi-kv/okapi/internal/support/clock"
 )
@@ -97,7 +97,8 @@ func (s *v2Server) handler() http.Handler {
 // named in the origins. "*" is only for pages that need no credentials.
 func (s *v2Server) isForged(r *http.Request) bool {
 	_, _, password := r.BasicAuth()
-	return s.kv.authn.On() && (password || httpCommonName(r.Context()) != "") && !slices.Contains(s.origins, r.Header.Get("Origin")) && s.crossOrigin.Check(r) != nil
+	return s.kv.authn.On() && (password || httpCommonName(r.Context()) != "") &&
+		!slices.Contains(s.origins, r.Header.Get("Origin")) && s.crossOrigin.Check(r) != nil
 }
 
 // serveKeys answers a request for /v2/keys.
@@ -222,7 +223,8 @@ func v2Error(err error, index int64) *v2.Error {
 	}
 	text, code := status.Convert(err).Message(), v2.RaftInternal
 	switch clientErr := rpctypes.Error(err); {
-	case isOneOf(clientErr, rpctypes.ErrPermissionDenied, rpctypes.ErrUserEmpty, rpctypes.ErrUserNotFound, rpctypes.ErrInvalidAuthToken, rpctypes.ErrAuthFailed), errors.Is(err, errNoPassword):
+	case isOneOf(clientErr, rpctypes.ErrPermissionDenied, rpctypes.ErrUserEmpty, rpctypes.ErrUserNotFound,
+		rpctypes.ErrInvalidAuthToken, rpctypes.ErrAuthFailed), errors.Is(err, errNoPassword):
 		return v2.NewError(v2.Unauthorized, "Insufficient credentials", 0)
 	case isOneOf(clientErr, rpctypes.ErrNoLeader, rpctypes.ErrLeaderChanged):
 		code = v2.LeaderElect

@@ -14,7 +14,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/status"
 
-	"github.com/okapi-kv/okapi/internal/etcd/v2"
+	v2 "github.com/okapi-kv/okapi/internal/etcd/v2"
 )
 
 // v2Member is a member as this API shows it (etcdserver/etcdhttp/httptypes/member.go).
@@ -28,7 +28,12 @@ type v2Member struct {
 func memberID(id uint64) string { return strconv.FormatUint(id, 16) }
 
 func v2MemberOf(m *pb.Member) v2Member {
-	return v2Member{ID: memberID(m.GetID()), Name: m.GetName(), PeerURLs: append([]string{}, m.GetPeerURLs()...), ClientURLs: append([]string{}, m.GetClientURLs()...)}
+	return v2Member{
+		ID:         memberID(m.GetID()),
+		Name:       m.GetName(),
+		PeerURLs:   append([]string{}, m.GetPeerURLs()...),
+		ClientURLs: append([]string{}, m.GetClientURLs()...),
+	}
 }
 
 // serveMembers answers a request for /v2/members.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/etcd/v2"
+	v2 "github.com/okapi-kv/okapi/internal/etcd/v2"
 )
 
 // ttlMark is the name of the hidden child that gives a directory its TTL.
@@ -92,7 +92,9 @@ func viewAt(v state.View, who *command.Caller, name string) (s v2View, refused *
 	settings, _ := v.Settings()
 	s.index, s.prefix = v.Revision(), settings.TreePrefix
 	if s.prefix == "" {
-		return s, v2.NewError(v2.RaftInternal, `okapi: this cluster was founded without --enable-v2, or with --tree-prefix "", and has no place for files: the log of the member says what to do`, s.index)
+		return s, v2.NewError(v2.RaftInternal,
+			`okapi: this cluster was founded without --enable-v2, or with --tree-prefix "", and has no place for files: the log of the member says what to do`,
+			s.index)
 	}
 	b := state.Browse(v, who)
 	it, code := b.Item(name, true)

@@ -17,7 +17,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/etcd/v2"
+	v2 "github.com/okapi-kv/okapi/internal/etcd/v2"
 )
 
 // execute carries out a request that does not wait for events. It returns the index of the store afterwards.
@@ -209,7 +209,8 @@ func (w *v2Write) putOps(f *v2File) *pb.TxnRequest {
 	s, key := &w.view, w.view.prefix+w.path
 	t := &pb.TxnRequest{Compare: []*pb.Compare{w.unchanged()}}
 	put := func(key, value string, lease int64) {
-		t.Success = append(t.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte(key), Value: []byte(value), Lease: lease}}})
+		t.Success = append(t.Success,
+			&pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte(key), Value: []byte(value), Lease: lease}}})
 	}
 	if s.node != nil && f.recreate {
 		t.Success = append(t.Success, deleteOp(key))
@@ -370,7 +371,8 @@ func (w *v2Write) delete(ctx context.Context) (*v2.Event, int64, error) {
 func (w *v2Write) leaseFor(ctx context.Context, had int64, dir bool) (int64, error) {
 	switch foreign := had != 0 && !isFileLease(had) && !isDirLease(had); {
 	case foreign && dir:
-		return 0, v2.NewError(v2.NodeExist, w.path+": okapi: the znode ends with the session or lease of another client, and cannot become a directory", w.view.index)
+		return 0, v2.NewError(v2.NodeExist,
+			w.path+": okapi: the znode ends with the session or lease of another client, and cannot become a directory", w.view.index)
 	case foreign:
 		return had, nil // a service that has registered itself must still disappear when it ends
 	case !w.request.Expires:

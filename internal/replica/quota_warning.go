@@ -8,10 +8,12 @@ import (
 // logSizes logs that the keys or the znodes have almost reached their quota, before writes are refused.
 func (s *clusterEvents) logSizes(sizes state.Sizes, bounds *command.Settings) {
 	if isNearLimit(&s.keysNearQuota, sizes.Plain, bounds.QuotaBytes) {
-		s.log.Warn("the keys have almost reached --quota-backend-bytes, where writes are refused: delete some, then compact", "bytes", sizes.Plain, "quota", bounds.QuotaBytes)
+		s.log.Warn("the keys have almost reached --quota-backend-bytes, where writes are refused: delete some, then compact",
+			"bytes", sizes.Plain, "quota", bounds.QuotaBytes)
 	}
 	if isNearLimit(&s.treeNearQuota, sizes.Tree, bounds.TreeQuotaBytes) {
-		s.log.Warn("the znodes have almost reached --tree-quota-bytes, where writes are refused: delete some", "bytes", sizes.Tree, "quota", bounds.TreeQuotaBytes)
+		s.log.Warn("the znodes have almost reached --tree-quota-bytes, where writes are refused: delete some",
+			"bytes", sizes.Tree, "quota", bounds.TreeQuotaBytes)
 	}
 }
 

@@ -154,12 +154,24 @@ func New(o Options) (*Replica, error) {
 		o.GivenUp = func() string { return "" }
 	}
 	r := &Replica{
-		opts: o, store: o.Disk.NewStore(), waiters: apply.NewWaiters(consensus.FirstCommand(o.Incarnation)),
-		applyWait: newApplyWait(o.Disk.Boot.SnapshotIndex), budget: semaphore.NewWeighted(o.BudgetBytes),
+		opts:      o,
+		store:     o.Disk.NewStore(),
+		waiters:   apply.NewWaiters(consensus.FirstCommand(o.Incarnation)),
+		applyWait: newApplyWait(o.Disk.Boot.SnapshotIndex),
+		budget:    semaphore.NewWeighted(o.BudgetBytes),
 		persister: NewPersister(o.Disk.Log, o.Disk.Hard),
-		inbox:     newMailbox[consensus.Input](), proposals: newMailbox[consensus.EncodedCommand](), appends: newMailbox[writerJob](), applies: newMailbox[applierJob](),
+		inbox:     newMailbox[consensus.Input](),
+		proposals: newMailbox[consensus.EncodedCommand](),
+		appends:   newMailbox[writerJob](),
+		applies:   newMailbox[applierJob](),
 
-		started: o.Clock.Now(), touched: touches{ids: make(map[int64]struct{})}, ready: make(chan struct{}), serving: make(chan struct{}), leaderChanged: make(chan struct{}, 1), stopped: make(chan struct{}), expelled: make(chan error, 1),
+		started:       o.Clock.Now(),
+		touched:       touches{ids: make(map[int64]struct{})},
+		ready:         make(chan struct{}),
+		serving:       make(chan struct{}),
+		leaderChanged: make(chan struct{}, 1),
+		stopped:       make(chan struct{}),
+		expelled:      make(chan error, 1),
 	}
 	r.snapshots, r.Leases, r.diskSpace = newSnapshotter(r), newLeases(r), newDiskMonitor(r)
 	r.stateGuard, r.eraser, r.deletions = newStateGuard(r), newEraser(r), newDeletions(r)

@@ -41,7 +41,8 @@ func (t *stateGuard) compared(was, now *consensus.Comparison) {
 		close(t.wrong)
 		t.r.halt()
 	case consensus.Divided:
-		log.Error("the data of the members differ, and no majority agrees: if this goes on, okapi raises the CORRUPT alarm and refuses writes", "members", t.r.Names.list(now.With))
+		log.Error("the data of the members differ, and no majority agrees: if this goes on, okapi raises the CORRUPT alarm and refuses writes",
+			"members", t.r.Names.list(now.With))
 	}
 	if now.Verdict != consensus.Undecided {
 		t.isJudged.Do(func() { close(t.judged) })

@@ -27,7 +27,8 @@ func (m *member) runSocket(ctx context.Context, opened <-chan struct{}) error {
 		return nil
 	}
 	if err != nil {
-		m.Log.Warn("okapi's commands cannot reach this member: set OKAPI_LISTEN_CLIENT_URLS, or use a data directory with a shorter path on a local disk", "reason", err)
+		m.Log.Warn("okapi's commands cannot reach this member: set OKAPI_LISTEN_CLIENT_URLS, or use a data directory with a shorter path on a local disk",
+			"reason", err)
 		return nil
 	}
 	o := m.adminOptions()

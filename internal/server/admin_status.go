@@ -38,13 +38,28 @@ func (m *member) describeToClient() api.Status {
 // describeSelf returns what the member knows about itself.
 func (m *member) describeSelf(r *telemetry.Reading) api.MemberStatus {
 	out := api.MemberStatus{
-		ID: api.ID(r.MemberID), Name: m.Config.Name, Version: version.Build().Version, Started: m.started.UTC(), Understands: command.LevelNewest,
-		Committed: r.Committed, Applied: r.Applied, Reloads: len(m.reloads),
+		ID:          api.ID(r.MemberID),
+		Name:        m.Config.Name,
+		Version:     version.Build().Version,
+		Started:     m.started.UTC(),
+		Understands: command.LevelNewest,
+		Committed:   r.Committed,
+		Applied:     r.Applied,
+		Reloads:     len(m.reloads),
 		Disk: api.DiskStatus{
-			Free: r.DiskFree, Reserve: r.DiskReserve, Low: r.DiskLow, Syncs: m.metrics.LogSyncs.Count(), SlowestMS: m.metrics.LogSyncs.Quantile(0.99).Milliseconds(),
-			LatestMS: m.metrics.LatestSyncs.Median().Milliseconds(), SlowAt: m.metrics.LatestSyncs.LastSlow().UTC(),
+			Free:      r.DiskFree,
+			Reserve:   r.DiskReserve,
+			Low:       r.DiskLow,
+			Syncs:     m.metrics.LogSyncs.Count(),
+			SlowestMS: m.metrics.LogSyncs.Quantile(0.99).Milliseconds(),
+			LatestMS:  m.metrics.LatestSyncs.Median().Milliseconds(),
+			SlowAt:    m.metrics.LatestSyncs.LastSlow().UTC(),
 		},
-		Memory: host.MemoryStatus(), ServerLine: m.serverLine(), Listeners: listen.ServedPorts(&m.Config), Settings: upkeep.CommonSettings(&m.Config), Backup: m.describeBackups(),
+		Memory:     host.MemoryStatus(),
+		ServerLine: m.serverLine(),
+		Listeners:  listen.ServedPorts(&m.Config),
+		Settings:   upkeep.CommonSettings(&m.Config),
+		Backup:     m.describeBackups(),
 	}
 	out.Disk.Forgets, out.Disk.Former = m.replica.IsErasing(), m.formerData()
 	out.Disk.DamagedLog = m.replica.HasDamagedLog()
@@ -83,8 +98,19 @@ func (m *member) describeSelf(r *telemetry.Reading) api.MemberStatus {
 func (m *member) describeCluster(r *telemetry.Reading) api.ClusterStatus {
 	known := m.clusterAdmin().Describe()
 	out := api.ClusterStatus{
-		ID: known.Cluster, Leader: known.Leader, Members: known.Members, Level: known.Level, DiskFull: r.DiskFull, Keys: r.Keys, Nodes: r.Nodes, Sessions: r.Sessions, Leases: r.Leases,
-		Revision: r.Revision, Compacted: r.CompactRevision, Authentication: m.replica.Store().Users().Enabled, Disputes: m.upkeep.Disputes(),
+		ID:             known.Cluster,
+		Leader:         known.Leader,
+		Members:        known.Members,
+		Level:          known.Level,
+		DiskFull:       r.DiskFull,
+		Keys:           r.Keys,
+		Nodes:          r.Nodes,
+		Sessions:       r.Sessions,
+		Leases:         r.Leases,
+		Revision:       r.Revision,
+		Compacted:      r.CompactRevision,
+		Authentication: m.replica.Store().Users().Enabled,
+		Disputes:       m.upkeep.Disputes(),
 	}
 	for _, a := range r.Alarms {
 		out.Alarms = append(out.Alarms, api.Alarm{Member: api.ID(a.Member), Type: a.Type})

@@ -74,7 +74,15 @@ func (m *member) describeBackups() *api.BackupStatus {
 		setup = err.Error()
 	}
 	return &api.BackupStatus{
-		To: m.Config.BackupTo, Encrypts: m.Config.BackupKeyFile != "", SetupProblem: setup, Active: s.Active, Series: s.Series, LagMS: s.Lag.Milliseconds(), Verified: s.Verified.UTC(), Problem: s.Problem, VerifyProblem: s.VerifyProblem,
-		PruneProblem: s.PruneProblem,
+		To:            m.Config.BackupTo,
+		Encrypts:      m.Config.BackupKeyFile != "",
+		SetupProblem:  setup,
+		Active:        s.Active,
+		Series:        s.Series,
+		LagMS:         s.Lag.Milliseconds(),
+		Verified:      s.Verified.UTC(),
+		Problem:       s.Problem,
+		VerifyProblem: s.VerifyProblem,
+		PruneProblem:  s.PruneProblem,
 	}
 }

@@ -61,7 +61,15 @@ func (r etcdReplica) Users() *state.Auth { return r.Store().Users() }
 // Status implements etcd.Replica.
 func (r etcdReplica) Status() etcd.Status {
 	s := r.Replica.Status()
-	return etcd.Status{ClusterID: r.cluster, MemberID: r.member, LeaderID: s.Leader, Term: s.Term, CommitIndex: s.Commit, AppliedIndex: s.Applied, DiskFull: s.DiskFull}
+	return etcd.Status{
+		ClusterID:    r.cluster,
+		MemberID:     r.member,
+		LeaderID:     s.Leader,
+		Term:         s.Term,
+		CommitIndex:  s.Commit,
+		AppliedIndex: s.Applied,
+		DiskFull:     s.DiskFull,
+	}
 }
 
 // MoveLeader implements etcd.Maintenance. It requests the transfer once, and returns an error if that has not succeeded

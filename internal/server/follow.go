@@ -39,7 +39,8 @@ func (m *member) makeFollower() {
 	if dial := m.Network.Dial; dial != nil {
 		o.Dial = func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) }
 	}
-	m.zooKeeperRecords = follow.NewRecords(o.Member, command.SourceZooKeeper, m.Identity.MemberID, follow.Flags{Servers: o.Servers, ReadOnly: m.Config.FollowReadOnly})
+	m.zooKeeperRecords = follow.NewRecords(o.Member, command.SourceZooKeeper,
+		m.Identity.MemberID, follow.Flags{Servers: o.Servers, ReadOnly: m.Config.FollowReadOnly})
 	o.Records, o.GiveBack, o.RequestBytesMax = m.zooKeeperRecords, m.giveBack, int(m.Config.ZooKeeperFrameBytes)
 	o.HasObservers = func() bool { return m.learners != nil && len(m.learners.Status()) > 0 }
 	o.Connected = m.connectedSessions
@@ -101,7 +102,15 @@ type followerAdmin struct{ m *member }
 // Describe implements admin.Follower.
 func (a followerAdmin) Describe() api.Following {
 	status, record, flags := a.m.follower.Status(), a.m.zooKeeperRecords.Load(), a.m.zooKeeperRecords.Flags()
-	out := api.Following{Etcd: a.describeEtcd(), Server: status.Server, Problem: cmp.Or(record.Rejected, status.Problem), ReplacedRuns: status.ReplacedRuns, Unstopped: status.Unstopped, Unreached: status.Unreached, PausedMS: record.Cutover.PausedMS}
+	out := api.Following{
+		Etcd:         a.describeEtcd(),
+		Server:       status.Server,
+		Problem:      cmp.Or(record.Rejected, status.Problem),
+		ReplacedRuns: status.ReplacedRuns,
+		Unstopped:    status.Unstopped,
+		Unreached:    status.Unreached,
+		PausedMS:     record.Cutover.PausedMS,
+	}
 	out.CatchingUp, out.Rejected, out.Cutover = status.Server != "" && status.At.IsZero(), record.Rejected != "", describeCutover(&record.Cutover)
 	isNew := false
 	a.m.replica.Store().Read(func(v state.View) {
@@ -158,4 +167,10 @@ func followLag(server string, at time.Time) float64 {
 const phaseStarting = "starting"
 
 // phaseNames are the names of the phases in the HTTP API.
-var phaseNames = [...]string{command.NotFollowing: "", command.Copying: "copying", command.Following: "following", command.GivenBack: "giving back", command.GivingBack: "giving back"}
+var phaseNames = [...]string{
+	command.NotFollowing: "",
+	command.Copying:      "copying",
+	command.Following:    "following",
+	command.GivenBack:    "giving back",
+	command.GivingBack:   "giving back",
+}

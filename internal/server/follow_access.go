@@ -16,7 +16,10 @@ func etcdAccessWarnings(cfg *config.Config) []string {
 	if cfg.FollowEtcdCertFile == "" || user != "" || !isOpen {
 		return nil
 	}
-	return []string{"okapi shows the etcd a client certificate, and serves its keys to clients without one, unless the etcd has users: use only https, with --trusted-ca-file."}
+	return []string{
+		"okapi shows the etcd a client certificate, and serves its keys to clients without one, unless the etcd has users: " +
+			"use only https, with --trusted-ca-file.",
+	}
 }
 
 // zooKeeperAccessWarnings compares who may do what here with the zoo.cfg of the followed ZooKeeper, if that is named.
@@ -24,10 +27,12 @@ func zooKeeperAccessWarnings(cfg *config.Config) []string {
 	set, found := config.FollowedZooFile(cfg), follow.Rehearsal{}
 	isOn := func(key string) bool { return strings.EqualFold(set[key], "true") }
 	needsLogin := isOn("sessionRequireClientSASLAuth") || isOn("enforce.auth.enabled")
-	found.Warn(needsLogin && len(cfg.ZooKeeperRequiredSchemes) == 0, "The ZooKeeper requires a login, and okapi serves its znodes without one: set --zookeeper-enforce-auth-schemes.")
+	found.Warn(needsLogin && len(cfg.ZooKeeperRequiredSchemes) == 0,
+		"The ZooKeeper requires a login, and okapi serves its znodes without one: set --zookeeper-enforce-auth-schemes.")
 	needsCertificate := set["secureClientPort"] != "" && set["clientPort"] == "" && strings.EqualFold(cmp.Or(set["ssl.clientAuth"], "need"), "need")
 	takesAnybody := len(cfg.ListenZooKeeper) > 0 || cfg.ZooKeeperClientAuth != "need" || !cfg.ClientCertAuth
-	found.Warn(needsCertificate && takesAnybody, "The ZooKeeper requires client certificates, and okapi serves its znodes without one: require them at both client ports.")
+	found.Warn(needsCertificate && takesAnybody,
+		"The ZooKeeper requires client certificates, and okapi serves its znodes without one: require them at both client ports.")
 	found.Warn(set["skipACL"] == "yes" && !cfg.ZooKeeperSkipACL, "The ZooKeeper ignores ACLs, and okapi checks them: set --zookeeper-skip-acl.")
 	found.Warn(isOn("enforceQuota") && !cfg.ZooKeeperEnforceQuota, "The ZooKeeper enforces quotas: set --zookeeper-enforce-quota.")
 	hash := cmp.Or(set["DigestAuthenticationProvider.digestAlg"], cfg.ZooKeeperDigestAlgorithm)

@@ -56,7 +56,8 @@ func checkPort(ctx context.Context, address string) error {
 	answer, _ := zkclient.AskWord(address, "srvr", time.Now().Add(zooKeeperTimeout)) // The caller has found the error.
 	switch {
 	case strings.Contains(answer, "Mode: standalone"):
-		return fmt.Errorf("%s is the port for clients of a ZooKeeper of one server, which okapi follows by its files: name its dataDir, such as /var/lib/zookeeper", address)
+		return fmt.Errorf("%s is the port for clients of a ZooKeeper of one server, which okapi follows by its files: "+
+			"name its dataDir, such as /var/lib/zookeeper", address)
 	case strings.HasPrefix(answer, "Zookeeper version: "), strings.HasPrefix(answer, "srvr is not executed"):
 		return fmt.Errorf("%s is the port for clients: name all servers with the first port of their server lines, such as zk1:2888", address)
 	}
@@ -111,7 +112,8 @@ func printZooKeeperCheck(out io.Writer, servers []string, found *zkfollow.Check)
 		text.WriteString("The servers log in to each other by SASL: give okapi their JAAS file with --follow-zookeeper-jaas-file\n")
 	}
 	if found.WantsTLS {
-		text.WriteString("The servers use TLS among themselves: give okapi a certificate with --follow-zookeeper-ssl-keystore-location, and their authority with --follow-zookeeper-ssl-truststore-location\n")
+		text.WriteString("The servers use TLS among themselves: " +
+			"give okapi a certificate with --follow-zookeeper-ssl-keystore-location, and their authority with --follow-zookeeper-ssl-truststore-location\n")
 	}
 	if found.Leader != "" {
 		describeZooKeeper(&text, found.ClientAddresses, found.Conf)
@@ -124,7 +126,8 @@ func printZooKeeperCheck(out io.Writer, servers []string, found *zkfollow.Check)
 	case found.WantsTLS || found.WantsLogin:
 		return errors.New("okapi cannot follow yet: give it these files first")
 	case found.Leader == "":
-		return errors.New("okapi finds no leader there: name all servers with the first port of their server lines, such as zk1:2888. A ZooKeeper of one server has no such port: name its dataDir instead, such as /var/lib/zookeeper")
+		return errors.New("okapi finds no leader there: name all servers with the first port of their server lines, such as zk1:2888. " +
+			"A ZooKeeper of one server has no such port: name its dataDir instead, such as /var/lib/zookeeper")
 	case len(found.TakenNumbers) > 0:
 		return errors.New("okapi cannot follow this ZooKeeper yet: change these numbers first")
 	case len(found.Problems) > 0:
@@ -186,7 +189,8 @@ func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf str
 		text.WriteString("If it requires logins or certificates of clients, let okapi require them too: it does not by itself\n")
 		return
 	}
-	text.WriteString("No server answers at the port for clients, so its version and settings are not known. If it requires certificates of clients, let okapi require them too\n")
+	text.WriteString("No server answers at the port for clients, so its version and settings are not known. " +
+		"If it requires certificates of clients, let okapi require them too\n")
 }
 
 // hasEtcdVersion reports whether a server without TLS answers /version as an etcd does.

@@ -25,7 +25,8 @@ func CheckFollowed(ctx context.Context, cfg *config.Config, out io.Writer) error
 	found, err := etcdfollow.CheckServers(ctx, &servers, cfg.TreePrefix)
 	if err != nil {
 		for _, named := range servers.URLs {
-			if url := etcdURL(ctx, config.HostPort(named)); url != "" && !strings.Contains(err.Error(), "x509:") && config.IsSecure(url) != config.IsSecure(named) {
+			if url := etcdURL(ctx, config.HostPort(named)); url != "" &&
+				!strings.Contains(err.Error(), "x509:") && config.IsSecure(url) != config.IsSecure(named) {
 				return fmt.Errorf("okapi cannot follow this etcd: it listens at %s, and not at %s", url, telemetry.Line(named))
 			}
 		}
@@ -42,7 +43,8 @@ func printEtcdCheck(out io.Writer, cfg *config.Config, found *etcdfollow.Check) 
 	if found.InTree > 0 {
 		flags = append(flags, "--tree-prefix="+cfg.TreePrefix+"-znodes")
 	}
-	text := fmt.Sprintf("%s is etcd %s, at revision %d, with a database of %d MB\n", telemetry.Line(found.Server), telemetry.Line(found.Version), found.Revision, found.Bytes>>20)
+	text := fmt.Sprintf("%s is etcd %s, at revision %d, with a database of %d MB\n",
+		telemetry.Line(found.Server), telemetry.Line(found.Version), found.Revision, found.Bytes>>20)
 	if found.InTree > 0 {
 		text += fmt.Sprintf("%d keys begin with %s/, where etcd clients would see okapi's znodes\n", found.InTree, cfg.TreePrefix)
 	}

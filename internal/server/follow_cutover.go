@@ -72,9 +72,12 @@ func (a followerAdmin) Rehearse(ctx context.Context, source string) (warnings []
 	for _, p := range m.transport.Status() {
 		warn(!p.Linked, "The member %s does not answer.", m.replica.Names.Find(p.ID))
 	}
-	warn(found.UsesTLS && slices.ContainsFunc(ports, func(l api.Listener) bool { return !l.TLS }), "The %s uses TLS, and %s serves its clients without it.", name, m.Config.Name)
-	warn(found.PeersUseTLS && voters > 1 && !slices.ContainsFunc(m.upkeep.Self().PeerURLs, config.IsSecure), "The servers of the %s use TLS among themselves, and the members of okapi do not.", name)
-	warn(slices.ContainsFunc(found.ClientAddresses, isRemote) && !slices.ContainsFunc(ports, isOnNetwork), "Clients on other machines reach the %s, but not %s.", name, m.Config.Name)
+	warn(found.UsesTLS && slices.ContainsFunc(ports, func(l api.Listener) bool { return !l.TLS }), "The %s uses TLS, and %s serves its clients without it.",
+		name, m.Config.Name)
+	warn(found.PeersUseTLS && voters > 1 && !slices.ContainsFunc(m.upkeep.Self().PeerURLs, config.IsSecure),
+		"The servers of the %s use TLS among themselves, and the members of okapi do not.", name)
+	warn(slices.ContainsFunc(found.ClientAddresses, isRemote) && !slices.ContainsFunc(ports, isOnNetwork),
+		"Clients on other machines reach the %s, but not %s.", name, m.Config.Name)
 	warn(m.describeBackups() == nil, "%s makes no backups: set --backup-to.", m.Config.Name)
 	if source == "etcd" {
 		return append(found.Warnings, etcdAccessWarnings(&m.Config)...), nil
@@ -89,7 +92,8 @@ func (m *member) rehearseRollback(found *follow.Rehearsal) {
 	_, line, listens := strings.Cut(m.serverLine(), "=")
 	found.Warn(!listens, "The old servers cannot follow okapi for a rollback: set --listen-zookeeper-observers.")
 	isLocal := listens && !isRemote(line[:strings.LastIndexByte(line, ':')])
-	found.Warn(isLocal && slices.ContainsFunc(found.ClientAddresses, isRemote), "The old servers cannot reach %s for a rollback: change --listen-zookeeper-observers.", line)
+	found.Warn(isLocal && slices.ContainsFunc(found.ClientAddresses, isRemote),
+		"The old servers cannot reach %s for a rollback: change --listen-zookeeper-observers.", line)
 }
 
 // rehearseZooFile adds the settings that only the zoo.cfg tells, if the operator has named that file.
@@ -98,7 +102,8 @@ func rehearseZooFile(found *follow.Rehearsal, cfg *config.Config) {
 	found.UsesTLS = found.UsesTLS || set["secureClientPort"] != ""
 	found.Conf = cmp.Or(found.Conf, config.ConfOf(set))
 	found.Warnings = append(found.Warnings, zooKeeperAccessWarnings(cfg)...)
-	found.Warn(strings.EqualFold(set["syncEnabled"], "false"), "Remove syncEnabled=false before a rollback: with it, an observer does not write changes to its disk.")
+	found.Warn(strings.EqualFold(set["syncEnabled"], "false"),
+		"Remove syncEnabled=false before a rollback: with it, an observer does not write changes to its disk.")
 }
 
 // isRemote reports whether an address or URL is meant for other machines.

@@ -37,7 +37,12 @@ func (m *member) makeEtcdFollower() error {
 // describeEtcd returns which etcd the cluster follows or has replaced; nil if there is none.
 func (a followerAdmin) describeEtcd() *api.FollowingEtcd {
 	status, record, flags := a.m.etcdFollower.Status(), a.m.etcdRecords.Load(), a.m.etcdRecords.Flags()
-	out := api.FollowingEtcd{Server: status.Server, Problem: cmp.Or(record.Rejected, status.Problem), ReplacedRuns: status.ReplacedRuns, PausedMS: record.Cutover.PausedMS}
+	out := api.FollowingEtcd{
+		Server:       status.Server,
+		Problem:      cmp.Or(record.Rejected, status.Problem),
+		ReplacedRuns: status.ReplacedRuns,
+		PausedMS:     record.Cutover.PausedMS,
+	}
 	out.CatchingUp, out.Rejected, out.Cutover = status.Server != "" && status.At.IsZero(), record.Rejected != "", describeCutover(&record.Cutover)
 	a.m.replica.Store().Read(func(v state.View) {
 		now := v.FollowedEtcd()

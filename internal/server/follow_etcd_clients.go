@@ -35,7 +35,10 @@ func (c clusterAdmin) isForEtcd(caller *command.Caller, cmd command.Command) (is
 		}
 		if is = keys && usesEtcd; !is {
 			if usesEtcd && v.ComparesZnodeRevisions(cmd) {
-				refused = state.Result{Code: state.FollowsEtcd, Detail: "znodes have no revisions of their own until the cutover: compare their versions instead"}
+				refused = state.Result{
+					Code:   state.FollowsEtcd,
+					Detail: "znodes have no revisions of their own until the cutover: compare their versions instead",
+				}
 			}
 			return
 		}

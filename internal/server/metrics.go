@@ -99,7 +99,8 @@ func (u *usage) read(cfg *config.Config, r *telemetry.Reading) {
 	}
 	if u.etcd != nil {
 		now := u.etcd()
-		r.Watches, r.WatchesBehind, r.WatchStreams, r.WatchEvents, r.WatchSends = now.Watches, now.WatchesBehind, now.WatchStreams, now.WatchEvents, now.WatchSends
+		r.Watches, r.WatchesBehind, r.WatchStreams, r.WatchEvents, r.WatchSends =
+			now.Watches, now.WatchesBehind, now.WatchStreams, now.WatchEvents, now.WatchSends
 		limit("max-client-connections", now.Connections, cfg.MaxClientConnections)
 		limit("max-leases", r.Leases, cfg.MaxLeases)
 	}

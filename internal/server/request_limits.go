@@ -110,7 +110,8 @@ func (a admission) admitSize(cmd command.Command) error {
 			bytes += int64(len(it.Name) + len(it.Data))
 		}
 		if bytes > a.cfg.MaxRequestBytes {
-			return limitError{command.TooLarge, fmt.Sprintf("the request has %d bytes, and the limit is %d (%s)", bytes, a.cfg.MaxRequestBytes, a.cfg.RenameFlags("--max-request-bytes"))}
+			return limitError{command.TooLarge,
+				fmt.Sprintf("the request has %d bytes, and the limit is %d (%s)", bytes, a.cfg.MaxRequestBytes, a.cfg.RenameFlags("--max-request-bytes"))}
 		}
 	}
 	return nil

@@ -93,13 +93,25 @@ func (m *member) transportOptions() transport.Options {
 		advertise = []string{join.NameURL(m.Config.Name, advertise)}
 	}
 	return transport.Options{
-		Identity: transport.Identity{ClusterID: m.Identity.ClusterID, MemberID: m.Identity.MemberID},
-		Listener: m.Ports.Peer, Dial: m.Network.Dial,
-		AdvertiseURLs: advertise, TLS: m.TLS.Peers, AllowClearText: config.EitherScheme(m.Config.ListenPeerURLs), Handler: m.replica, Logger: m.Log, NameOf: m.replica.Names.Find, VerifyPeer: certs.VerifyPeers(&m.Config),
-		Directory: m.Identity.Directory, Starts: m.Starts, Feature: command.LevelNewest,
-		KnowsDirectory: m.PeerDirectories.LastConnectedWith, OnRefused: m.replica.Refused,
-		SnapshotBytesPerSecond: int(m.Config.SnapshotRate), HandshakesMax: handshakesFor(host.MaxFiles()),
-		Metrics: m.metrics, ResolveURLs: func(urls []string) []string { return join.ResolveNames(&m.Config, urls) },
+		Identity:               transport.Identity{ClusterID: m.Identity.ClusterID, MemberID: m.Identity.MemberID},
+		Listener:               m.Ports.Peer,
+		Dial:                   m.Network.Dial,
+		AdvertiseURLs:          advertise,
+		TLS:                    m.TLS.Peers,
+		AllowClearText:         config.EitherScheme(m.Config.ListenPeerURLs),
+		Handler:                m.replica,
+		Logger:                 m.Log,
+		NameOf:                 m.replica.Names.Find,
+		VerifyPeer:             certs.VerifyPeers(&m.Config),
+		Directory:              m.Identity.Directory,
+		Starts:                 m.Starts,
+		Feature:                command.LevelNewest,
+		KnowsDirectory:         m.PeerDirectories.LastConnectedWith,
+		OnRefused:              m.replica.Refused,
+		SnapshotBytesPerSecond: int(m.Config.SnapshotRate),
+		HandshakesMax:          handshakesFor(host.MaxFiles()),
+		Metrics:                m.metrics,
+		ResolveURLs:            func(urls []string) []string { return join.ResolveNames(&m.Config, urls) },
 	}
 }
 

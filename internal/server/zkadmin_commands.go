@@ -27,7 +27,8 @@ func (m *member) listenForCommands() net.Listener {
 	}
 	l, err := m.Network.ListenTCP(address)
 	if err != nil {
-		m.Log.Warn("the port of ZooKeeper's AdminServer cannot be opened: choose another port, or turn the AdminServer off", "setting", m.Config.RenameFlags("--listen-zookeeper-admin"), "error", err)
+		m.Log.Warn("the port of ZooKeeper's AdminServer cannot be opened: choose another port, or turn the AdminServer off",
+			"setting", m.Config.RenameFlags("--listen-zookeeper-admin"), "error", err)
 		return nil
 	}
 	return l
@@ -49,13 +50,24 @@ func (m *member) runCommands(ctx context.Context, l net.Listener, server *zk.Ser
 func (m *member) commandOptions(server *zk.Server, tree znodes, secured *tls.Config) zkadmin.Options {
 	c := m.Config.AdminServer
 	return zkadmin.Options{
-		TLS: secured, Clear: c.TLS == config.AdminEither,
+		TLS:   secured,
+		Clear: c.TLS == config.AdminEither,
 		Certified: func(shown []*x509.Certificate) []command.Identity {
 			return zk.Certified(shown, m.Config.ZooKeeperSuperSubject)
 		},
-		Member: commandMember{server, m}, Tree: tree, NoSnapshots: !c.Snapshots, NoRestores: !c.Restores, Digests: m.Config.ZooKeeperDigests(), Path: c.Path, AllowRemote: c.Everywhere,
-		Hosts: m.Config.HostWhitelist, IdleTimeout: c.IdleTimeout, RateInterval: c.RateInterval, Config: m.Config.ZooKeeperFile(),
-		Memory: m.budget.Memory, Audit: m.noteAudit,
+		Member:       commandMember{server, m},
+		Tree:         tree,
+		NoSnapshots:  !c.Snapshots,
+		NoRestores:   !c.Restores,
+		Digests:      m.Config.ZooKeeperDigests(),
+		Path:         c.Path,
+		AllowRemote:  c.Everywhere,
+		Hosts:        m.Config.HostWhitelist,
+		IdleTimeout:  c.IdleTimeout,
+		RateInterval: c.RateInterval,
+		Config:       m.Config.ZooKeeperFile(),
+		Memory:       m.budget.Memory,
+		Audit:        m.noteAudit,
 	}
 }
 

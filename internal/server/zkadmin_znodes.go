@@ -108,9 +108,15 @@ func (z znodes) Restore(ctx context.Context, who command.Caller, from io.Reader)
 		return nil, err
 	}
 	out := &zkadmin.Restored{
-		Created: done.Created, Changed: done.Changed, Removed: done.Removed, Left: done.Skipped, Examples: done.Examples, Undo: fmt.Sprintf("okapi restore -r / --before %d", done.Before),
+		Created:  done.Created,
+		Changed:  done.Changed,
+		Removed:  done.Removed,
+		Left:     done.Skipped,
+		Examples: done.Examples,
+		Undo:     fmt.Sprintf("okapi restore -r / --before %d", done.Before),
 	}
 	z.member.Read(func(v state.View) { out.Zxid = v.Zxid() })
-	z.log.Info("all znodes were replaced by those of a snapshot, which the AdminServer was given", "created", done.Created, "changed", done.Changed, "removed", done.Removed, "undo", out.Undo)
+	z.log.Info("all znodes were replaced by those of a snapshot, which the AdminServer was given",
+		"created", done.Created, "changed", done.Changed, "removed", done.Removed, "undo", out.Undo)
 	return out, nil
 }

@@ -102,7 +102,14 @@ type socketConn struct {
 
 // newSocketConn returns the socketConn of a socket that has just been accepted.
 func newSocketConn(srv *services, socket net.Conn) *socketConn {
-	l := &socketConn{srv: srv, socket: socket, input: input{shared: srv.inputs, received: &srv.stats.bytes}, acceptedAt: srv.clock.Now(), more: make(chan struct{}, 1), closed: make(chan struct{})}
+	l := &socketConn{
+		srv:        srv,
+		socket:     socket,
+		input:      input{shared: srv.inputs, received: &srv.stats.bytes},
+		acceptedAt: srv.clock.Now(),
+		more:       make(chan struct{}, 1),
+		closed:     make(chan struct{}),
+	}
 	remote, _ := netip.ParseAddrPort(socket.RemoteAddr().String()) // A pipe has no address.
 	l.conn = newConn(srv, remote, l)
 	l.changed.L = &l.conn.mu

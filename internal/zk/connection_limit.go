@@ -38,7 +38,8 @@ func (s *Server) admit(l *socketConn) error {
 	if limit > 0 && ip.IsValid() && s.perIP[ip] >= limit || !l.place.Admit() {
 		s.srv.stats.rejected.Add(1)
 		s.srv.refuse(l.conn, telemetry.TooManyClients, fmt.Sprintf(
-			"the limit of connections is reached: there are %d, %d of them from this address (--zookeeper-max-cnxns, --zookeeper-max-client-cnxns, and the limit of open files)", len(s.conns), s.perIP[ip]))
+			"the limit of connections is reached: there are %d, %d of them from this address (--zookeeper-max-cnxns, "+
+				"--zookeeper-max-client-cnxns, and the limit of open files)", len(s.conns), s.perIP[ip]))
 		return errTooManyClients
 	}
 	l.admitted = true

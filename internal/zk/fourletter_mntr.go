@@ -148,7 +148,12 @@ func (m monitor) watches() {
 	for _, kind := range []struct {
 		name string
 		typ  jute.EventType
-	}{{"node_created", jute.EventNodeCreated}, {"node_deleted", jute.EventNodeDeleted}, {"node_changed", jute.EventNodeDataChanged}, {"node_children", jute.EventNodeChildrenChanged}} {
+	}{
+		{"node_created", jute.EventNodeCreated},
+		{"node_deleted", jute.EventNodeDeleted},
+		{"node_changed", jute.EventNodeDataChanged},
+		{"node_children", jute.EventNodeChildrenChanged},
+	} {
 		m.number("cnt_"+kind.name+"_watch_count", all[kind.typ].notices)
 		m.number("sum_"+kind.name+"_watch_count", all[kind.typ].connections)
 	}

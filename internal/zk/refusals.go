@@ -15,10 +15,20 @@ var causes = []struct {
 	reason error
 	cause  telemetry.Cause
 }{
-	{errNoTLS, telemetry.TLSFailed}, {errClearText, telemetry.ClearText}, {errTLS, telemetry.UnexpectedTLS},
-	{errAuthFailed, telemetry.NotIdentified}, {errOtherEnsemble, telemetry.NotIdentified}, {errAuthRequired, telemetry.NotIdentified},
-	{errFrameLength, telemetry.TooLarge}, {errInputFull, telemetry.TooLarge}, {errTooManySessions, telemetry.TooManySessions},
-	{errOtherProtocol, telemetry.Malformed}, {errGarbledConnect, telemetry.Malformed}, {errGarbledHeader, telemetry.Malformed}, {errGarbledAuth, telemetry.Malformed}, {errUnknownOp, telemetry.Malformed},
+	{errNoTLS, telemetry.TLSFailed},
+	{errClearText, telemetry.ClearText},
+	{errTLS, telemetry.UnexpectedTLS},
+	{errAuthFailed, telemetry.NotIdentified},
+	{errOtherEnsemble, telemetry.NotIdentified},
+	{errAuthRequired, telemetry.NotIdentified},
+	{errFrameLength, telemetry.TooLarge},
+	{errInputFull, telemetry.TooLarge},
+	{errTooManySessions, telemetry.TooManySessions},
+	{errOtherProtocol, telemetry.Malformed},
+	{errGarbledConnect, telemetry.Malformed},
+	{errGarbledHeader, telemetry.Malformed},
+	{errGarbledAuth, telemetry.Malformed},
+	{errUnknownOp, telemetry.Malformed},
 }
 
 // report logs that a connection has ended, and records it if its client was refused.

@@ -13,7 +13,15 @@ func reportTraffic(c *conn, it *item, took time.Duration, answerBytes int) {
 	if c.remote.IsValid() {
 		client = c.remote.Addr().Unmap().String()
 	}
-	c.srv.traffic.Note(telemetry.Request{Protocol: telemetry.ProtocolZooKeeper, Kind: kindOf(it.op), Name: it.path, Client: client, Took: took, Bytes: it.bytes, AnswerBytes: answerBytes})
+	c.srv.traffic.Note(telemetry.Request{
+		Protocol:    telemetry.ProtocolZooKeeper,
+		Kind:        kindOf(it.op),
+		Name:        it.path,
+		Client:      client,
+		Took:        took,
+		Bytes:       it.bytes,
+		AnswerBytes: answerBytes,
+	})
 }
 
 // kindOf returns the name that ZooKeeper's clients have for an operation.

@@ -120,7 +120,8 @@ func translateCheck(op jute.OpCode, r *jute.Reader) *command.Check {
 	m.Decode(r)
 	s := &m.Stat
 	return &command.Check{Path: m.Path, Version: m.Version, Stat: &command.StatNumbers{
-		s.Czxid, s.Mzxid, s.Ctime, s.Mtime, int64(s.Version), int64(s.Cversion), int64(s.Aversion), s.EphemeralOwner, int64(s.DataLength), int64(s.NumChildren), s.Pzxid,
+		s.Czxid, s.Mzxid, s.Ctime, s.Mtime, int64(s.Version), int64(s.Cversion),
+		int64(s.Aversion), s.EphemeralOwner, int64(s.DataLength), int64(s.NumChildren), s.Pzxid,
 	}}
 }
 

@@ -72,7 +72,8 @@ func ParseName(text string) (Name, error) {
 		return Name{}, errors.New("the name is empty: perhaps a shell variable is not set")
 	}
 	if cluster, name, is := strings.Cut(text, ":"); is && (strings.HasPrefix(name, "/") || strings.HasPrefix(name, keyScheme)) {
-		return Name{}, fmt.Errorf("%s: write %s --context %s: only okapi cp and okapi diff take the name of a cluster before that of an item", text, name, cluster)
+		return Name{}, fmt.Errorf("%s: write %s --context %s: only okapi cp and okapi diff take the name of a cluster before that of an item",
+			text, name, cluster)
 	}
 	return Name{}, fmt.Errorf("%s: write /%[1]s for a znode, or key:%[1]s for a key of etcd clients", text)
 }

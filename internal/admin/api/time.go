@@ -48,7 +48,8 @@ func checkLocal(text string, at, now time.Time) (time.Time, error) {
 	}
 	first, second := occurrences(at)
 	if !first.Equal(second) && !second.After(now) {
-		return time.Time{}, fmt.Errorf("time %q is ambiguous, because clocks were set back: write %s or %s", text, first.Format(time.RFC3339), second.Format(time.RFC3339))
+		return time.Time{}, fmt.Errorf("time %q is ambiguous, because clocks were set back: write %s or %s",
+			text, first.Format(time.RFC3339), second.Format(time.RFC3339))
 	}
 	return first, nil
 }

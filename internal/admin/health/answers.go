@@ -48,7 +48,8 @@ func (all Answers) best() (best []Answer) {
 	}
 	slices.SortFunc(best, func(a, b Answer) int {
 		leads := func(a Answer) int { return btoi(a.Status.Cluster.Leader == a.Status.Member.ID) }
-		return cmp.Or(leads(b)-leads(a), cmp.Compare(b.Status.Member.Applied, a.Status.Member.Applied), cmp.Compare(a.Status.Member.ID, b.Status.Member.ID), cmp.Compare(a.URL, b.URL))
+		return cmp.Or(leads(b)-leads(a), cmp.Compare(b.Status.Member.Applied, a.Status.Member.Applied),
+			cmp.Compare(a.Status.Member.ID, b.Status.Member.ID), cmp.Compare(a.URL, b.URL))
 	})
 	return slices.CompactFunc(best, func(a, b Answer) bool { return a.Status.Member.ID == b.Status.Member.ID })
 }

@@ -37,7 +37,10 @@ func checkBackupPlaces(r *Report) []Finding {
 	}
 	const help = "Give all members the same --backup-to, and restart those that have another one or none, one by one."
 	if leader := r.answeringLeader(); leader != nil && leader.Status.Backup == nil {
-		return []Finding{newFinding(api.Warning, "OkapiBackupFailing", fmt.Sprintf("No backups are made, because %s leads and has no --backup-to: %s.", leader.Label(), grouped(by)), help)}
+		return []Finding{
+			newFinding(api.Warning, "OkapiBackupFailing",
+				fmt.Sprintf("No backups are made, because %s leads and has no --backup-to: %s.", leader.Label(), grouped(by)), help),
+		}
 	}
 	return []Finding{newFinding(api.Warning, "", "--backup-to differs: "+grouped(by)+". When another member leads, the backups stop or go elsewhere.", help)}
 }
@@ -54,11 +57,13 @@ func checkBackupKeys(r *Report) (found []Finding) {
 			without = append(without, m.Label())
 		}
 		if s.Backup != nil && s.Backup.SetupProblem != "" {
-			found = append(found, newFinding(api.Warning, "", m.Label()+" cannot make backups when it leads: "+s.Backup.SetupProblem, "Correct that file or setting."))
+			found = append(found, newFinding(api.Warning, "",
+				m.Label()+" cannot make backups when it leads: "+s.Backup.SetupProblem, "Correct that file or setting."))
 		}
 	})
 	if len(with) > 0 && len(without) > 0 {
-		found = append(found, newFinding(api.Warning, "", "Not all members encrypt backups: --backup-key-file is missing at "+Listed(without)+".", "Give all members the same --backup-key-file, and restart these one by one."))
+		found = append(found, newFinding(api.Warning, "", "Not all members encrypt backups: --backup-key-file is missing at "+Listed(without)+".",
+			"Give all members the same --backup-key-file, and restart these one by one."))
 	}
 	return found
 }
@@ -71,10 +76,12 @@ func checkBackupWrites(r *Report) []Finding {
 	switch b, lag := leader.Status.Backup, r.backupLag(leader); {
 	case b.Problem != "":
 		return []Finding{newFinding(api.Warning, "OkapiBackupFailing", fmt.Sprintf("The backups to %s fail, and are %s behind: %s", b.To, Span(lag), b.Problem),
-			"Check that "+leader.Label()+" reaches the place, may write and delete there, and that it has space. okapi tries again by itself: docs/operating/alerts.md#okapibackupfailing")}
+			"Check that "+leader.Label()+" reaches the place, may write and delete there, and that it has space. "+
+				"okapi tries again by itself: docs/operating/alerts.md#okapibackupfailing")}
 	case lag > backupLagMax:
 		return []Finding{newFinding(api.Warning, "OkapiBackupFailing", fmt.Sprintf("The backups to %s are %s behind.", b.To, Span(lag)),
-			"A first snapshot needs time, and --backup-rate limits it: look again soon. If they stay behind, check the place, and the network from "+leader.Label()+" to it.")}
+			"A first snapshot needs time, and --backup-rate limits it: look again soon. "+
+				"If they stay behind, check the place, and the network from "+leader.Label()+" to it.")}
 	case b.PruneProblem != "":
 		return []Finding{newFinding(api.Note, "", "Old backups cannot be removed: "+b.PruneProblem,
 			"New backups work. If the bucket locks its objects, okapi removes them when the lock ends. Otherwise allow it to delete there.")}
@@ -98,7 +105,10 @@ func checkBackupTest(r *Report) []Finding {
 			"See the log of "+leader.Label()+", and test them by hand: "+verify, verify)}
 	case b.Verified.IsZero() && b.Problem == "" && r.At.Sub(leader.Status.Started) > backupTestMax:
 		// It is only a note, because a new leader does not know the time of the last test at once.
-		return []Finding{newFinding(api.Note, "OkapiBackupTestLate", leader.Label()+" knows of no test of the backups.", "If it has just become the leader, look again soon. Otherwise test them by hand: "+verify, verify)}
+		return []Finding{
+			newFinding(api.Note, "OkapiBackupTestLate", leader.Label()+" knows of no test of the backups.",
+				"If it has just become the leader, look again soon. Otherwise test them by hand: "+verify, verify),
+		}
 	}
 	return nil
 }

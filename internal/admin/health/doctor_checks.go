@@ -50,8 +50,13 @@ func checkClocks(r *Report) []Finding {
 	if ahead == nil || ahead.Answer.AheadLeast-behind.Answer.AheadAtMost <= clocksMax {
 		return nil
 	}
-	return []Finding{newFinding(api.Warning, "", fmt.Sprintf("The clock of %s is %v or more ahead of that of %s. Times in the history jump when another member leads, and certificates and tokens may be refused.",
-		ahead.Label(), (ahead.Answer.AheadLeast-behind.Answer.AheadAtMost).Truncate(time.Second/10), behind.Label()), "Have all machines follow the same time servers: timedatectl; chronyc tracking", "timedatectl", "chronyc tracking")}
+	return []Finding{
+		newFinding(api.Warning, "",
+			fmt.Sprintf("The clock of %s is %v or more ahead of that of %s. "+
+				"Times in the history jump when another member leads, and certificates and tokens may be refused.",
+				ahead.Label(), (ahead.Answer.AheadLeast-behind.Answer.AheadAtMost).Truncate(time.Second/10), behind.Label()),
+			"Have all machines follow the same time servers: timedatectl; chronyc tracking", "timedatectl", "chronyc tracking"),
+	}
 }
 
 func checkLinks(r *Report) (found []Finding) {
@@ -65,7 +70,8 @@ func checkLinks(r *Report) (found []Finding) {
 			other := &r.Members[i]
 			if !l.Up {
 				found = append(found, newFinding(api.Warning, "", fmt.Sprintf("%s is not connected to %s, though both run.", m.Label(), other.Label()),
-					fmt.Sprintf("Check the network and firewall from %s to %s, and the log of %[1]s: it says why.", m.Label(), strings.Join(other.PeerURLs, ","))))
+					fmt.Sprintf("Check the network and firewall from %s to %s, and the log of %[1]s: it says why.",
+						m.Label(), strings.Join(other.PeerURLs, ","))))
 			}
 			pair := [2]string{min(m.Label(), other.Label()), max(m.Label(), other.Label())}
 			if known, is := trips[pair]; l.RoundTripMS > 0 && (!is || l.RoundTripMS < known) {
@@ -82,7 +88,9 @@ func checkLinks(r *Report) (found []Finding) {
 	}
 	if heartbeat := r.setting("heartbeat-interval"); heartbeat > 0 && longest > heartbeat {
 		fits := 10 * int(longest*1.2/10+1)
-		found = append(found, newFinding(api.Warning, "", fmt.Sprintf("A round trip between %s and %s takes %.0fms, longer than --heartbeat-interval (%.0fms). The leader may change without need.", between[0], between[1], longest, heartbeat),
+		found = append(found, newFinding(api.Warning, "",
+			fmt.Sprintf("A round trip between %s and %s takes %.0fms, longer than --heartbeat-interval (%.0fms). The leader may change without need.",
+				between[0], between[1], longest, heartbeat),
 			fmt.Sprintf("On all members: --heartbeat-interval %d --election-timeout %d", fits, 10*fits)))
 	}
 	return found
@@ -110,12 +118,15 @@ func checkAddresses(r *Report, isLocal func(url string) bool) (found []Finding) 
 			a := r.answers[u]
 			switch {
 			case isLocal(u) && slices.ContainsFunc(m.PeerURLs, func(peer string) bool { return !isLocal(peer) }):
-				found = append(found, newFinding(api.Warning, "", fmt.Sprintf("%s tells clients to connect to %s, which is their own machine.", m.Label(), u), fmt.Sprintf(help, m.Label())))
+				found = append(found, newFinding(api.Warning, "",
+					fmt.Sprintf("%s tells clients to connect to %s, which is their own machine.", m.Label(), u), fmt.Sprintf(help, m.Label())))
 			case m.Status == nil: // checkMembers reports it.
 			case a.Err != nil:
-				found = append(found, newFinding(api.Warning, "", fmt.Sprintf("%s does not answer here at %s, where clients are told to connect: %v.", m.Label(), u, a.Err), fmt.Sprintf(help, m.Label())))
+				found = append(found, newFinding(api.Warning, "",
+					fmt.Sprintf("%s does not answer here at %s, where clients are told to connect: %v.", m.Label(), u, a.Err), fmt.Sprintf(help, m.Label())))
 			case a.Status.Member.ID != m.ID:
-				found = append(found, newFinding(api.Warning, "", fmt.Sprintf("%s tells clients to connect to %s, where %s answers.", m.Label(), u, a.Status.Member.Name), fmt.Sprintf(help, m.Label())))
+				found = append(found, newFinding(api.Warning, "",
+					fmt.Sprintf("%s tells clients to connect to %s, where %s answers.", m.Label(), u, a.Status.Member.Name), fmt.Sprintf(help, m.Label())))
 			}
 		}
 	}
@@ -128,7 +139,10 @@ func checkVersions(r *Report) []Finding {
 	if len(by) < 2 {
 		return nil
 	}
-	return []Finding{newFinding(api.Note, "", "Members run different versions: "+grouped(by)+". What is new waits until all have it.", "Upgrade the others too, one by one: docs/operating/members.md")}
+	return []Finding{
+		newFinding(api.Note, "", "Members run different versions: "+grouped(by)+". What is new waits until all have it.",
+			"Upgrade the others too, one by one: docs/operating/members.md"),
+	}
 }
 
 func checkSettings(r *Report) (found []Finding) {
@@ -143,7 +157,8 @@ func checkSettings(r *Report) (found []Finding) {
 	})
 	for _, flag := range slices.Sorted(maps.Keys(by)) {
 		if len(by[flag]) > 1 {
-			found = append(found, newFinding(api.Warning, "", fmt.Sprintf("--%s differs: %s. Clients meet another behaviour after each change of the member or the leader.", flag, grouped(by[flag])),
+			found = append(found, newFinding(api.Warning, "",
+				fmt.Sprintf("--%s differs: %s. Clients meet another behaviour after each change of the member or the leader.", flag, grouped(by[flag])),
 				"Set it to the same on all members, and restart those that have another value, one by one."))
 		}
 	}
@@ -152,7 +167,8 @@ func checkSettings(r *Report) (found []Finding) {
 		for _, name := range slices.Sorted(maps.Keys(d.Named)) {
 			wants[d.Named[name]] = append(wants[d.Named[name]], name)
 		}
-		found = append(found, newFinding(api.Warning, "", fmt.Sprintf("The cluster keeps --%s %s, because its voters do not agree: %s.", d.Flag, d.Value, grouped(wants)), "Give all voters the same --"+d.Flag+", and restart them one by one."))
+		found = append(found, newFinding(api.Warning, "", fmt.Sprintf("The cluster keeps --%s %s, because its voters do not agree: %s.",
+			d.Flag, d.Value, grouped(wants)), "Give all voters the same --"+d.Flag+", and restart them one by one."))
 	}
 	return found
 }
@@ -161,10 +177,12 @@ func checkVoters(r *Report) (found []Finding) {
 	all, _ := r.voters()
 	switch n := len(all); {
 	case n == 1 && len(r.Members) == 1:
-		found = append(found, newFinding(api.Note, "", "The cluster has one member. While it is down nobody is served, and if its disk is lost, so is all that is in no backup.", "For work that matters, run three: docs/operating/three-machines.md"))
+		found = append(found, newFinding(api.Note, "", "The cluster has one member. While it is down nobody is served, "+
+			"and if its disk is lost, so is all that is in no backup.", "For work that matters, run three: docs/operating/three-machines.md"))
 	case n%2 == 0:
 		add, demote := r.command("member add NAME --peer-urls URL"), r.command("member demote MEMBER")
-		found = append(found, newFinding(api.Warning, "", fmt.Sprintf("The cluster has %d voters, which bear no more failures than %d.", n, n-1), "Add one: "+add+". Or take a vote away: "+demote, add, demote))
+		found = append(found, newFinding(api.Warning, "", fmt.Sprintf("The cluster has %d voters, which bear no more failures than %d.", n, n-1),
+			"Add one: "+add+". Or take a vote away: "+demote, add, demote))
 	}
 	for i := range r.Members {
 		if m := &r.Members[i]; m.Role == "learner" && m.Name != "" && m.Missing != nil && *m.Missing < lagMax && m.Present != nil && *m.Present {
@@ -180,8 +198,11 @@ func checkNoBackup(r *Report) []Finding {
 	if !last.IsZero() || since.IsZero() || r.At.Sub(since) <= backupMax || len(r.backupPlaces()) > 0 {
 		return nil
 	}
-	return []Finding{newFinding(api.Warning, "", "No backup was made since the members started, "+Span(r.At.Sub(since))+" ago. If the disks are copied instead, all is well.",
-		backupAdvice+" To make one now: "+r.command(saveBackup), r.command(saveBackup))}
+	return []Finding{
+		newFinding(api.Warning, "",
+			"No backup was made since the members started, "+Span(r.At.Sub(since))+" ago. If the disks are copied instead, all is well.",
+			backupAdvice+" To make one now: "+r.command(saveBackup), r.command(saveBackup)),
+	}
 }
 
 const (
@@ -200,7 +221,9 @@ func checkGrowth(r *Report) (found []Finding) {
 		// The limit avoids an overflow. Beyond some weeks, the exact time does not matter.
 		left := time.Duration(float64(took) * min(float64(q.Max-q.Used)/float64(q.Used-q.Before), 1e3))
 		if left < quotaSoon {
-			found = append(found, newFinding(api.Warning, "", fmt.Sprintf("The %s will fill their quota of %s in %s, if they go on growing as in the last %s (%s).", q.For, Size(q.Max), Span(left), Span(took), Size(q.Used-q.Before)),
+			found = append(found, newFinding(api.Warning, "",
+				fmt.Sprintf("The %s will fill their quota of %s in %s, if they go on growing as in the last %s (%s).",
+					q.For, Size(q.Max), Span(left), Span(took), Size(q.Used-q.Before)),
 				"See what grows, with okapi du. Or raise --"+q.Flag+" on all members.", "okapi du"))
 		}
 	}
@@ -218,16 +241,19 @@ const limitHugePages = "echo madvise > /sys/kernel/mm/transparent_hugepage/enabl
 func checkSystem(r *Report) (found []Finding) {
 	r.answering(func(m *Member, s *api.MemberStatus) {
 		if s.Memory.Swapped > swappedMax {
-			found = append(found, newFinding(api.Warning, "", fmt.Sprintf("%s of the memory of %s are on a disk, so requests wait for that.", Size(s.Memory.Swapped), m.Label()),
+			found = append(found, newFinding(api.Warning, "",
+				fmt.Sprintf("%s of the memory of %s are on a disk, so requests wait for that.", Size(s.Memory.Swapped), m.Label()),
 				"Turn swapping off: swapoff -a, or MemorySwapMax=0 for the service.", "swapoff -a"))
 		}
 		if s.Memory.Returned > returnedMax && s.Memory.Returned > s.Memory.Used/4 {
-			found = append(found, newFinding(api.Note, "", fmt.Sprintf("%s holds %s that it has given back, because the system joins its memory to huge pages.", m.Label(), Size(s.Memory.Returned)),
+			found = append(found, newFinding(api.Note, "",
+				fmt.Sprintf("%s holds %s that it has given back, because the system joins its memory to huge pages.", m.Label(), Size(s.Memory.Returned)),
 				limitHugePages, limitHugePages))
 		}
 		for _, l := range s.Limits {
 			if l.Flag == api.OpenFiles && l.Max < filesMin {
-				found = append(found, newFinding(api.Warning, "", fmt.Sprintf("%s may only open %d files, and each client takes one.", m.Label(), l.Max), "Set LimitNOFILE=1048576 for the service, or ulimit -n, and restart it."))
+				found = append(found, newFinding(api.Warning, "", fmt.Sprintf("%s may only open %d files, and each client takes one.", m.Label(), l.Max),
+					"Set LimitNOFILE=1048576 for the service, or ulimit -n, and restart it."))
 			}
 		}
 	})
@@ -256,10 +282,14 @@ func checkProtection(r *Report) (found []Finding) {
 		where    map[string]bool
 		what, do string
 	}{
-		{api.Warning, open, "Whoever reaches %s can read, change and delete everything: neither a password nor a certificate is asked for.", "Turn authentication on: docs/operating/users.md. Or let in only clients with a certificate: --trusted-ca-file"},
-		{api.Warning, clear, "Passwords and data of clients go over the network in clear text: %s.", "Use https in --listen-client-urls: docs/operating/tls.md"},
-		{api.Warning, peers, "Whoever reaches %s can pass for a member: members ask each other for no certificate.", "Let only members reach these ports, or set --peer-cert-file, --peer-key-file and --peer-trusted-ca-file: docs/operating/tls.md"},
-		{api.Note, trees, "ZooKeeper clients need no password at %s, so only access lists protect the znodes.", "Let in only those who log in: --zookeeper-enforce-auth-schemes. Or only those with a certificate: --listen-zookeeper-secure"},
+		{api.Warning, open, "Whoever reaches %s can read, change and delete everything: neither a password nor a certificate is asked for.",
+			"Turn authentication on: docs/operating/users.md. Or let in only clients with a certificate: --trusted-ca-file"},
+		{api.Warning, clear, "Passwords and data of clients go over the network in clear text: %s.",
+			"Use https in --listen-client-urls: docs/operating/tls.md"},
+		{api.Warning, peers, "Whoever reaches %s can pass for a member: members ask each other for no certificate.",
+			"Let only members reach these ports, or set --peer-cert-file, --peer-key-file and --peer-trusted-ca-file: docs/operating/tls.md"},
+		{api.Note, trees, "ZooKeeper clients need no password at %s, so only access lists protect the znodes.",
+			"Let in only those who log in: --zookeeper-enforce-auth-schemes. Or only those with a certificate: --listen-zookeeper-secure"},
 	} {
 		maps.DeleteFunc(kind.where, func(_ string, so bool) bool { return !so })
 		if len(kind.where) > 0 {

@@ -18,13 +18,15 @@ func checkFollowing(r *Report) (found []Finding) {
 		}
 		switch {
 		case now.ReplacedRuns:
-			found = append(found, newFinding(api.Critical, "OkapiReplacedZooKeeperRuns", "The ZooKeeper that this cluster has replaced runs, and may have clients. Clients that write there write to old data.",
+			found = append(found, newFinding(api.Critical, "OkapiReplacedZooKeeperRuns",
+				"The ZooKeeper that this cluster has replaced runs, and may have clients. Clients that write there write to old data.",
 				"Stop it, and make sure that nothing starts it again."))
 		case now.Cutover != nil: // It explains the rest.
 		case now.Rejected:
 			found = append(found, rejectedFinding("OkapiReplacedZooKeeperRuns", now.Phase, now.Problem))
 		case now.Unstopped:
-			found = append(found, newFinding(api.Warning, "", "The ZooKeeper that this cluster has replaced still runs. okapi does not get what is written there.",
+			found = append(found, newFinding(api.Warning, "",
+				"The ZooKeeper that this cluster has replaced still runs. okapi does not get what is written there.",
 				"Stop it, and make sure that nothing starts it again."))
 		case now.Problem != "":
 			found = append(found, newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the ZooKeeper that it follows: "+now.Problem,
@@ -37,7 +39,8 @@ func checkFollowing(r *Report) (found []Finding) {
 				"Remove the flag, or follow with a new data directory."))
 		}
 		if now.Differs != "" {
-			found = append(found, newFinding(api.Warning, "OkapiFollowDiffers", "Some znodes are not as they are in the ZooKeeper that okapi follows, since zxid "+now.Differs+".",
+			found = append(found, newFinding(api.Warning, "OkapiFollowDiffers",
+				"Some znodes are not as they are in the ZooKeeper that okapi follows, since zxid "+now.Differs+".",
 				"Do not take over before okapi follow status says equal.", "okapi follow status"))
 		}
 		if now.Etcd != nil {
@@ -50,8 +53,10 @@ func checkFollowing(r *Report) (found []Finding) {
 func checkFollowedEtcd(now *api.FollowingEtcd) []Finding {
 	switch {
 	case now.ReplacedRuns:
-		return []Finding{newFinding(api.Critical, "OkapiReplacedEtcdRuns", "Clients write to the etcd that this cluster has replaced. okapi does not get these changes.",
-			"Give these clients the addresses of okapi, and stop the etcd.")}
+		return []Finding{
+			newFinding(api.Critical, "OkapiReplacedEtcdRuns", "Clients write to the etcd that this cluster has replaced. okapi does not get these changes.",
+				"Give these clients the addresses of okapi, and stop the etcd."),
+		}
 	case now.Cutover != nil:
 		return []Finding{cutoverFinding("etcd", now.Cutover)}
 	case now.Rejected:
@@ -70,7 +75,10 @@ func checkFollowed(source, phase string, connected bool, behindMS int64) []Findi
 	if phase == "" || phase == "following" && connected && behindMS < api.SourceSilenceMS {
 		return nil
 	}
-	return []Finding{newFinding(api.Warning, "OkapiFollowBehind", "okapi may lack changes of the "+source+" that it follows.", "Wait until okapi follow status says equal.", "okapi follow status")}
+	return []Finding{
+		newFinding(api.Warning, "OkapiFollowBehind", "okapi may lack changes of the "+source+" that it follows.",
+			"Wait until okapi follow status says equal.", "okapi follow status"),
+	}
 }
 
 func cutoverFinding(source string, c *api.Cutover) Finding {
@@ -86,5 +94,6 @@ func rejectedFinding(replacedAlert, phase, problem string) Finding {
 		return newFinding(api.Critical, replacedAlert, "Clients have written to the replaced source, and okapi lacks these writes.",
 			"See docs/moving.md#writes-at-a-replaced-source.")
 	}
-	return newFinding(api.Critical, "OkapiFollowBehind", "okapi has stopped following, and forwards no writes: "+problem, "See docs/moving.md#a-source-that-was-restored.")
+	return newFinding(api.Critical, "OkapiFollowBehind",
+		"okapi has stopped following, and forwards no writes: "+problem, "See docs/moving.md#a-source-that-was-restored.")
 }

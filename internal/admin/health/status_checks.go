@@ -57,17 +57,32 @@ func checkLeader(r *Report) []Finding {
 	case r.Foreign && r.Cluster.Leader == 0 && slices.ContainsFunc(r.Members, func(m Member) bool { return m.Present != nil && *m.Present }):
 		// It has heard from a member, but does not answer here, and a ZooKeeper's servers do not say which it is.
 	case r.Cluster.Leader == 0 && len(absent) > len(all)-majority:
-		return []Finding{newFinding(api.Critical, "OkapiNoLeader", fmt.Sprintf("There is no leader: %d of %d voters are needed, and %s cannot be reached. Writes wait, and so do reads that must be current.", majority, len(all), Listed(absent)),
-			"Start "+Listed(absent)+". If a majority is lost for good, restore a new cluster from the data directory of the member that has most: okapi snapshot restore --help", "okapi snapshot restore --help").withState("no leader: writes wait")}
+		return []Finding{
+			newFinding(api.Critical, "OkapiNoLeader",
+				fmt.Sprintf("There is no leader: %d of %d voters are needed, and %s cannot be reached. Writes wait, and so do reads that must be current.",
+					majority, len(all), Listed(absent)),
+				"Start "+Listed(absent)+". If a majority is lost for good, restore a new cluster from the data directory of the member that has most: "+
+					"okapi snapshot restore --help", "okapi snapshot restore --help").withState("no leader: writes wait"),
+		}
 	case r.Cluster.Leader == 0:
-		return []Finding{newFinding(api.Critical, "OkapiNoLeader", "There is no leader, although enough voters run. Writes wait, and so do reads that must be current.",
-			"Wait for some seconds. If none is elected, check the network between the peer ports of the members, and their logs: "+showLog, showLog).withState("no leader: writes wait")}
+		return []Finding{
+			newFinding(api.Critical, "OkapiNoLeader", "There is no leader, although enough voters run. Writes wait, and so do reads that must be current.",
+				"Wait for some seconds. If none is elected, check the network between the peer ports of the members, and their logs: "+showLog,
+				showLog).withState("no leader: writes wait"),
+		}
 	case len(all)-len(absent) < majority:
-		return []Finding{newFinding(api.Critical, "OkapiNoLeader", fmt.Sprintf("Too few voters are there: %d of %d, and %d are needed. Writes wait, and so do reads that must be current.", len(all)-len(absent), len(all), majority),
-			"Start "+Listed(absent)+".").withState("too few voters: writes wait")}
+		return []Finding{
+			newFinding(api.Critical, "OkapiNoLeader",
+				fmt.Sprintf("Too few voters are there: %d of %d, and %d are needed. Writes wait, and so do reads that must be current.",
+					len(all)-len(absent), len(all), majority),
+				"Start "+Listed(absent)+".").withState("too few voters: writes wait"),
+		}
 	case len(absent) > 0 && len(all)-len(absent) <= majority && len(all) > 2:
-		return []Finding{newFinding(api.Critical, "OkapiQuorumAtRisk", fmt.Sprintf("One more failure stops the cluster: %d of %d voters are there, and %d are needed.", len(all)-len(absent), len(all), majority),
-			"Start "+Listed(absent)+", and do not restart or upgrade the others until then.").withState("works, but one more failure would stop it")}
+		return []Finding{
+			newFinding(api.Critical, "OkapiQuorumAtRisk",
+				fmt.Sprintf("One more failure stops the cluster: %d of %d voters are there, and %d are needed.", len(all)-len(absent), len(all), majority),
+				"Start "+Listed(absent)+", and do not restart or upgrade the others until then.").withState("works, but one more failure would stop it"),
+		}
 	}
 	return nil
 }
@@ -78,7 +93,8 @@ func checkMembers(r *Report) (found []Finding) {
 		name := m.Label()
 		switch {
 		case m.Status != nil && m.Status.WaitsFor != "" && r.Cluster.Leader != 0:
-			found = append(found, newFinding(api.Warning, "OkapiMemberWaits", name+" serves no clients: "+m.Status.WaitsFor+".", "If it stays so, see its log: "+showLog, showLog))
+			found = append(found, newFinding(api.Warning, "OkapiMemberWaits",
+				name+" serves no clients: "+m.Status.WaitsFor+".", "If it stays so, see its log: "+showLog, showLog))
 		case m.Status != nil:
 		case m.Name == "" && r.Cluster.Leader == 0: // checkLeader reports it.
 		case m.Name == "":
@@ -90,17 +106,20 @@ func checkMembers(r *Report) (found []Finding) {
 		case m.Error == ErrOlder.Error():
 			found = append(found, newFinding(api.Note, "", name+" runs an older version, which cannot say how it is.", "Upgrade it: docs/operating/members.md"))
 		case m.Present != nil && *m.Present:
-			found = append(found, newFinding(api.Warning, "", fmt.Sprintf("%s runs, but does not answer here at %s: %s.", name, strings.Join(m.ClientURLs, ","), m.Error),
+			found = append(found, newFinding(api.Warning, "",
+				fmt.Sprintf("%s runs, but does not answer here at %s: %s.", name, strings.Join(m.ClientURLs, ","), m.Error),
 				"Check its --advertise-client-urls, and the firewall and certificates between here and there. Clients may have the same trouble."))
 		case m.Present == nil && r.Cluster.Leader != 0:
-			text := fmt.Sprintf("%s does not answer here at %s: %s. Only the leader knows whether it runs, and that does not answer here either.", name, strings.Join(m.ClientURLs, ","), m.Error)
+			text := fmt.Sprintf("%s does not answer here at %s: %s. Only the leader knows whether it runs, and that does not answer here either.",
+				name, strings.Join(m.ClientURLs, ","), m.Error)
 			if r.Foreign && m.ID != r.Cluster.Leader { // Its leader may have answered.
 				text = fmt.Sprintf("%s does not answer here at %s: %s. It hangs, or its network does.", name, strings.Join(m.ClientURLs, ","), m.Error)
 			}
 			if m.ID == r.Cluster.Leader {
 				text = fmt.Sprintf("%s leads, as other members say, but does not answer here at %s: %s.", name, strings.Join(m.ClientURLs, ","), m.Error)
 			}
-			found = append(found, newFinding(api.Warning, "", text, "If it runs, check its --advertise-client-urls, and the firewall between here and there. If members want certificates and a proxy does not, give --cert and --key all the same."))
+			found = append(found, newFinding(api.Warning, "", text, "If it runs, check its --advertise-client-urls, and the firewall between here and there. "+
+				"If members want certificates and a proxy does not, give --cert and --key all the same."))
 		default:
 			found = append(found, r.memberDown(m))
 		}
@@ -121,7 +140,8 @@ func (r *Report) memberDown(m *Member) Finding {
 		replace := r.command("member replace %s NEW --peer-urls URL", m.Label())
 		lost, commands = "If the machine is lost: "+replace, append(commands, m.pasteable(replace)...)
 	}
-	return newFinding(api.Warning, "OkapiMemberDown", m.Label()+" is down or cannot be reached.", "On its machine: "+showService+"; "+showLog+". "+lost, commands...)
+	return newFinding(api.Warning, "OkapiMemberDown", m.Label()+" is down or cannot be reached.",
+		"On its machine: "+showService+"; "+showLog+". "+lost, commands...)
 }
 
 // checkEndpoints finds members of other clusters among those that answer. Servers become such clusters if each was
@@ -134,8 +154,11 @@ func checkEndpoints(r *Report) []Finding {
 	if len(others) == 0 {
 		return nil
 	}
-	return []Finding{newFinding(api.Critical, "", "Not all endpoints belong to this cluster: "+Listed(others)+". Clients that have these addresses too see other data.",
-		"Keep the data of each cluster: okapi snapshot save. To have a member join this one, start it with a new --data-dir: its log says what to do.", "okapi snapshot save")}
+	return []Finding{
+		newFinding(api.Critical, "", "Not all endpoints belong to this cluster: "+Listed(others)+". Clients that have these addresses too see other data.",
+			"Keep the data of each cluster: okapi snapshot save. To have a member join this one, start it with a new --data-dir: its log says what to do.",
+			"okapi snapshot save"),
+	}
 }
 
 // lagMax is how many entries a member may lack. A busy cluster writes some thousands of entries a second, each with
@@ -146,7 +169,8 @@ func checkLag(r *Report) (found []Finding) {
 	for i := range r.Members {
 		m := &r.Members[i]
 		if lacks, known := r.Behind(m); known && lacks > lagMax && m.Status != nil && m.Status.WaitsFor == "" {
-			found = append(found, newFinding(api.Warning, "OkapiMemberBehind", fmt.Sprintf("%s lacks %d log entries. Its clients wait, or read old data.", m.Label(), lacks),
+			found = append(found, newFinding(api.Warning, "OkapiMemberBehind",
+				fmt.Sprintf("%s lacks %d log entries. Its clients wait, or read old data.", m.Label(), lacks),
 				"A member that was away needs time to catch up: look again soon. If it does not, look at its disk, processor and network."))
 		}
 	}
@@ -163,7 +187,8 @@ const slowSyncAge = time.Hour
 func checkDisks(r *Report) (found []Finding) {
 	if r.Cluster.DiskFull {
 		found = append(found, newFinding(api.Critical, "OkapiDiskFull", "Too few members have free disk space, so writes that need space are refused.",
-			"Free space on the members below, or enlarge their disks. Nothing has to be restarted.").withState("refuses writes that need space: disks are full"))
+			"Free space on the members below, or enlarge their disks. Nothing has to be restarted.").withState(
+			"refuses writes that need space: disks are full"))
 	}
 	for i := range r.Members {
 		m := &r.Members[i]
@@ -172,7 +197,8 @@ func checkDisks(r *Report) (found []Finding) {
 		}
 		d := &m.Status.Disk
 		if d.Low {
-			found = append(found, newFinding(api.Warning, "OkapiDiskLow", fmt.Sprintf("The disk of %s is nearly full: %s are free, and --disk-reserve is %s.", m.Label(), Size(d.Free), Size(d.Reserve)),
+			found = append(found, newFinding(api.Warning, "OkapiDiskLow",
+				fmt.Sprintf("The disk of %s is nearly full: %s are free, and --disk-reserve is %s.", m.Label(), Size(d.Free), Size(d.Reserve)),
 				"Free space, or enlarge the disk. To see what takes the space: du -xsh DATA-DIR/* | sort -h", "du -xsh DATA-DIR/* | sort -h"))
 		}
 		if len(d.Former) > 0 {
@@ -180,10 +206,12 @@ func checkDisks(r *Report) (found []Finding) {
 				"They take space, and may have writes that the cluster lacks. Move them to another disk: see docs/operating/disks.md#former-data"))
 		}
 		if d.DamagedLog {
-			found = append(found, newFinding(api.Critical, "", "The log of "+m.Label()+" is damaged.", "Do not restart it until it has replaced the log. That needs free space: see docs/operating/damage.md"))
+			found = append(found, newFinding(api.Critical, "", "The log of "+m.Label()+" is damaged.",
+				"Do not restart it until it has replaced the log. That needs free space: see docs/operating/damage.md"))
 		}
 		if d.Hangs {
-			found = append(found, newFinding(api.Critical, "", "The disk of "+m.Label()+" does not answer.", "Check the disk and its cable, controller or network: dmesg | tail -n 50", "dmesg | tail -n 50"))
+			found = append(found, newFinding(api.Critical, "", "The disk of "+m.Label()+" does not answer.",
+				"Check the disk and its cable, controller or network: dmesg | tail -n 50", "dmesg | tail -n 50"))
 		}
 		if what := slowDisk(d, m.Answer.Status.Time); what != "" {
 			found = append(found, newFinding(api.Warning, "OkapiDiskSlow", fmt.Sprintf("The disk of %s is slow: %s.", m.Label(), what),
@@ -201,7 +229,8 @@ func slowDisk(d *api.DiskStatus, now time.Time) string {
 	case latest > slowSync:
 		return fmt.Sprintf("each write to the log takes about %v at present, and clients wait for that time", latest)
 	case slowest > slowSync && now.Sub(d.SlowAt) <= slowSyncAge:
-		return fmt.Sprintf("one in a hundred writes to the log took %v or more since the start, and the last slow one was %s ago", slowest, Span(now.Sub(d.SlowAt)))
+		return fmt.Sprintf("one in a hundred writes to the log took %v or more since the start, and the last slow one was %s ago",
+			slowest, Span(now.Sub(d.SlowAt)))
 	}
 	return ""
 }
@@ -220,10 +249,12 @@ func checkQuotas(r *Report) (found []Finding) {
 		}
 		switch {
 		case reached:
-			found = append(found, newFinding(api.Critical, "OkapiQuotaReached", fmt.Sprintf("The %s have reached their quota (%s), so writes that need space are refused.", q.For, Size(q.Max)),
+			found = append(found, newFinding(api.Critical, "OkapiQuotaReached",
+				fmt.Sprintf("The %s have reached their quota (%s), so writes that need space are refused.", q.For, Size(q.Max)),
 				help, commands...).withState("refuses writes that need space for "+q.For))
 		case q.Max > 0 && float64(q.Used) > 0.9*float64(q.Max):
-			found = append(found, newFinding(api.Warning, "OkapiQuotaNear", fmt.Sprintf("The %s take %s of their quota of %s.", q.For, percent(q.Used, q.Max), Size(q.Max)), help, commands...))
+			found = append(found, newFinding(api.Warning, "OkapiQuotaNear",
+				fmt.Sprintf("The %s take %s of their quota of %s.", q.For, percent(q.Used, q.Max), Size(q.Max)), help, commands...))
 		}
 	}
 	return found
@@ -232,8 +263,10 @@ func checkQuotas(r *Report) (found []Finding) {
 func checkData(r *Report) (found []Finding) {
 	for _, a := range r.Cluster.Alarms {
 		if a.Type == "CORRUPT" {
-			found = append(found, newFinding(api.Critical, "OkapiDataDiffers", "Members have different data, and no version has a majority. Writes of etcd clients are refused.",
-				"Choose the right version: docs/operating/damage.md#a-state-that-differs").withState("refuses writes of etcd clients: members have different data"))
+			found = append(found, newFinding(api.Critical, "OkapiDataDiffers",
+				"Members have different data, and no version has a majority. Writes of etcd clients are refused.",
+				"Choose the right version: docs/operating/damage.md#a-state-that-differs").withState(
+				"refuses writes of etcd clients: members have different data"))
 			break
 		}
 	}
@@ -260,7 +293,8 @@ func checkLimits(r *Report) (found []Finding) {
 			if !isFlag(l.Flag) {
 				help = "Or raise LimitNOFILE of the service and restart it."
 			}
-			found = append(found, newFinding(api.Warning, "OkapiLimitNear", fmt.Sprintf("%s has used %d of %d (%s). Above that, clients are refused.", m.Label(), l.Used, l.Max, l.Flag),
+			found = append(found, newFinding(api.Warning, "OkapiLimitNear",
+				fmt.Sprintf("%s has used %d of %d (%s). Above that, clients are refused.", m.Label(), l.Used, l.Max, l.Flag),
 				"Look for a client that opens them and never closes them. "+help))
 		}
 	}
@@ -285,7 +319,8 @@ func checkCertificates(r *Report) (found []Finding) {
 			case left <= 0:
 				found = append(found, newFinding(api.Critical, "OkapiCertificateExpired", whose+" has expired: nobody who checks it connects.", help))
 			case left < 24*time.Hour:
-				found = append(found, newFinding(api.Critical, "OkapiCertificateExpired", whose+" expires in "+Span(left)+". Then nobody who checks it connects.", help))
+				found = append(found, newFinding(api.Critical, "OkapiCertificateExpired",
+					whose+" expires in "+Span(left)+". Then nobody who checks it connects.", help))
 			case left < certificateSoon:
 				found = append(found, newFinding(api.Warning, "OkapiCertificateExpires", whose+" expires in "+Span(left)+".", help))
 			}

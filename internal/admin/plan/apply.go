@@ -69,7 +69,15 @@ type applier struct {
 
 // Apply makes the planned changes, and reports the progress. If they fit into one step, readers see all or none.
 func (p *Plan) Apply(ctx context.Context, server Server, report Reporter) error {
-	a := applier{plan: p, server: server, report: report, itemsMax: stepItems, failed: map[api.Name]bool{}, deleted: map[api.Name]bool{}, hasMarker: p.Resumes && p.Marker != nil}
+	a := applier{
+		plan:      p,
+		server:    server,
+		report:    report,
+		itemsMax:  stepItems,
+		failed:    map[api.Name]bool{},
+		deleted:   map[api.Name]bool{},
+		hasMarker: p.Resumes && p.Marker != nil,
+	}
 	a.unclosed, a.unguarded = map[api.Name]bool{}, map[api.Name]bool{}
 	a.done = api.Progress{Total: p.Sums.Changes(), From: p.Sums.From}
 	err := a.tell(nil) // With this line, a command that is cut off later can go on.
@@ -125,7 +133,8 @@ func (a *applier) next() (n int, err error) {
 			err = a.skip(n, left)
 			continue
 		}
-		if bytes += c.size(); n == a.itemsMax || n > 0 && bytes > stepBytes || n == stepItems-1 && a.queue[0].Needs != nil && c.creates() { // It may get the marker too.
+		if bytes += c.size(); n == a.itemsMax || n > 0 && bytes > stepBytes ||
+			n == stepItems-1 && a.queue[0].Needs != nil && c.creates() { // It may get the marker too.
 			break
 		}
 		n++

@@ -56,7 +56,8 @@ func (s *Service) readKeys() ([]types.EncryptionKey, error) {
 	case len(others) == 0:
 		return nil, fmt.Errorf("%s has no keys: make a new one with ktadd in kadmin", s.keytab)
 	}
-	return nil, fmt.Errorf("%s has no key for %s, but for %s: correct the principal, or add the key with ktadd in kadmin", s.keytab, s.self, strings.Join(slices.Compact(others), ", "))
+	return nil, fmt.Errorf("%s has no key for %s, but for %s: correct the principal, or add the key with ktadd in kadmin",
+		s.keytab, s.self, strings.Join(slices.Compact(others), ", "))
 }
 
 // isAES reports whether keys of a kind are accepted (RFC 3962 and RFC 8009). Older kinds are insecure, and sign

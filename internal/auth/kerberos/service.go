@@ -91,7 +91,8 @@ func (p principal) equal(other principal) bool {
 // isPlain reports whether no other principal has the same text. Access lists have only the text.
 func (p principal) isPlain() bool {
 	const most = 2 // as in ZooKeeper's access lists
-	return len(p.parts) > 0 && len(p.parts) <= most && !strings.ContainsAny(p.realm, "/@") && !slices.ContainsFunc(p.parts, func(part string) bool { return part == "" || strings.ContainsAny(part, "/@") })
+	return len(p.parts) > 0 && len(p.parts) <= most && !strings.ContainsAny(p.realm, "/@") &&
+		!slices.ContainsFunc(p.parts, func(part string) bool { return part == "" || strings.ContainsAny(part, "/@") })
 }
 
 // Errors of an Exchange. They are for the log. The client sees only that its login has failed.

@@ -79,5 +79,6 @@ const historyItems = 50
 // readLog reads the last changes of an item, or of all at and below it, the newest first and without values. It
 // leaves out what only the disk has: each move of the cursor would make the member load old states.
 func readLog(ctx context.Context, c Cluster, name api.Name, recursive bool, limit int) ([]api.Change, error) {
-	return ask[api.Change](ctx, c, "log?"+query(name, "values", "false", "limit", strconv.Itoa(limit), "recursive", strconv.FormatBool(recursive), "search", api.SearchMemory), nil)
+	return ask[api.Change](ctx, c,
+		"log?"+query(name, "values", "false", "limit", strconv.Itoa(limit), "recursive", strconv.FormatBool(recursive), "search", api.SearchMemory), nil)
 }

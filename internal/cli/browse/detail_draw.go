@@ -157,7 +157,8 @@ func (d *detail) valueLines() []string {
 // indented makes JSON readable that stands in one line. It returns other values as they are.
 func indented(value []byte) []byte {
 	var out bytes.Buffer
-	if len(value) > valueMax || value[0] != '{' && value[0] != '[' || bytes.ContainsRune(bytes.TrimSpace(value), '\n') || json.Indent(&out, value, "", "  ") != nil {
+	if len(value) > valueMax || value[0] != '{' && value[0] != '[' ||
+		bytes.ContainsRune(bytes.TrimSpace(value), '\n') || json.Indent(&out, value, "", "  ") != nil {
 		return value
 	}
 	return out.Bytes()

@@ -63,7 +63,8 @@ func (e *explorer) find(text string) tea.Cmd {
 	}
 	return requestAfter(ctx, typingTime, func(ctx context.Context) (all []api.Item, err error) {
 		for _, root := range e.tree.roots {
-			found, err := ask[api.Item](ctx, e.Cluster, "items?"+query(root.Name, "match", patternOf(text), "brief", "true", "limit", strconv.Itoa(foundMax)), nil)
+			found, err := ask[api.Item](ctx, e.Cluster,
+				"items?"+query(root.Name, "match", patternOf(text), "brief", "true", "limit", strconv.Itoa(foundMax)), nil)
 			if err != nil {
 				return all, err
 			}

@@ -111,7 +111,9 @@ const logItems = 500
 func (b *browser) showLog() tea.Cmd {
 	name := b.explorer.detail.name
 	return b.openTable(&table{
-		title: "Changes at and below " + safe(name.String()), columns: []string{"TIME", "WHAT", "NAME", "BY"}, empty: "Nothing has changed, as far as is remembered.",
+		title:   "Changes at and below " + safe(name.String()),
+		columns: []string{"TIME", "WHAT", "NAME", "BY"},
+		empty:   "Nothing has changed, as far as is remembered.",
 		load: func(ctx context.Context) (rows []tableRow, err error) {
 			all, err := readLog(ctx, b.Cluster, name, true, logItems)
 			for i := range all {

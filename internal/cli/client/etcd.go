@@ -85,25 +85,37 @@ const (
 
 // etcdProblems are errors of etcd's API that need other words for users of okapi's commands.
 var etcdProblems = map[string]api.Problem{
-	"authentication is not enabled":                      {Code: AuthOff, Error: "authentication is off"},
-	"root user does not exist":                           {Code: NoRootUser, Error: "there is no user root"},
-	"root user does not have root role":                  {Code: NoRootRole, Error: "the user root does not have the role root"},
-	"user name already exists":                           {Code: "user-exists", Error: "there is a user with this name already"},
-	"user name not found":                                {Code: "user-not-found", Error: "there is no user with this name: okapi user list shows all"},
-	"role name already exists":                           {Code: "role-exists", Error: "there is a role with this name already"},
-	"role name not found":                                {Code: "role-not-found", Error: "there is no role with this name: okapi role list shows all"},
-	"role is not granted to the user":                    {Code: "role-not-granted", Error: "the user does not have this role"},
-	"permission is not granted to the role":              {Code: "permission-not-granted", Error: "the role has no permission for exactly these keys: okapi role get shows its permissions"},
-	"invalid auth management":                            {Code: "invalid-auth-change", Error: "while authentication is on, the user root and its role root must stay"},
-	"user name is empty":                                 {Code: api.CodeUnauthenticated, Error: "authentication is on: give --user name:password"},
-	"invalid auth token":                                 {Code: api.CodeUnauthenticated, Error: "authentication is on: give --user name:password"},
+	"authentication is not enabled":     {Code: AuthOff, Error: "authentication is off"},
+	"root user does not exist":          {Code: NoRootUser, Error: "there is no user root"},
+	"root user does not have root role": {Code: NoRootRole, Error: "the user root does not have the role root"},
+	"user name already exists":          {Code: "user-exists", Error: "there is a user with this name already"},
+	"user name not found":               {Code: "user-not-found", Error: "there is no user with this name: okapi user list shows all"},
+	"role name already exists":          {Code: "role-exists", Error: "there is a role with this name already"},
+	"role name not found":               {Code: "role-not-found", Error: "there is no role with this name: okapi role list shows all"},
+	"role is not granted to the user":   {Code: "role-not-granted", Error: "the user does not have this role"},
+	"permission is not granted to the role": {
+		Code:  "permission-not-granted",
+		Error: "the role has no permission for exactly these keys: okapi role get shows its permissions",
+	},
+	"invalid auth management": {
+		Code:  "invalid-auth-change",
+		Error: "while authentication is on, the user root and its role root must stay",
+	},
+	"user name is empty": {Code: api.CodeUnauthenticated, Error: "authentication is on: give --user name:password"},
+	"invalid auth token": {Code: api.CodeUnauthenticated, Error: "authentication is on: give --user name:password"},
 	"authentication failed, invalid user ID or password": {Code: api.CodeUnauthenticated, Error: "the name or the password in --user is wrong"},
-	"permission denied":                                  {Code: api.CodePermissionDenied, Error: "only a user with the role root may do this: give --user name:password"},
-	"mvcc: required revision has been compacted":         {Code: "compacted", Error: "this revision was compacted already"},
-	"mvcc: required revision is a future revision":       {Code: "future-revision", Error: "this revision has not been reached yet"},
-	"not capable":                                        {Code: "not-capable", Error: "not all members know users and roles yet: start those that are down, and upgrade the old ones"},
-	"no leader":                                          {Code: timeoutCode, Error: "there is no leader: see okapi status"},
-	"leader changed":                                     {Code: api.CodeNotDone, Error: "the leader has changed, and nothing was done: try again"},
+	"permission denied": {
+		Code:  api.CodePermissionDenied,
+		Error: "only a user with the role root may do this: give --user name:password",
+	},
+	"mvcc: required revision has been compacted":   {Code: "compacted", Error: "this revision was compacted already"},
+	"mvcc: required revision is a future revision": {Code: "future-revision", Error: "this revision has not been reached yet"},
+	"not capable": {
+		Code:  "not-capable",
+		Error: "not all members know users and roles yet: start those that are down, and upgrade the old ones",
+	},
+	"no leader":      {Code: timeoutCode, Error: "there is no leader: see okapi status"},
+	"leader changed": {Code: api.CodeNotDone, Error: "the leader has changed, and nothing was done: try again"},
 }
 
 // noCertificate begins the answer of an etcd to a client with a certificate, if authentication is on.
@@ -117,7 +129,11 @@ func etcdProblem(endpoint string, text []byte) error {
 		Error   string `json:"error"` // the message of etcd 3.4
 	}
 	if bytes.HasPrefix(text, []byte(noCertificate)) {
-		return Problem{api.Problem{Code: api.CodePermissionDenied, Error: "authentication is on, and certificates do not count for this command: give --user name:password. An etcd also refuses a certificate with a common name: give another one, or none"}}
+		return Problem{api.Problem{
+			Code: api.CodePermissionDenied,
+			Error: "authentication is on, and certificates do not count for this command: give --user name:password. " +
+				"An etcd also refuses a certificate with a common name: give another one, or none",
+		}}
 	}
 	if json.Unmarshal(text, &refused) != nil || refused.Code == 0 {
 		return nil

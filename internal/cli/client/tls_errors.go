@@ -68,12 +68,14 @@ func wrongName(err x509.HostnameError) error {
 		names = append(names, ip.String())
 	}
 	if len(names) == 0 { // That of --auto-tls has none.
-		return tlsError{"its certificate has no names", "use --insecure-skip-tls-verify if the member runs with --auto-tls, or else give it a certificate with the name " + err.Host}
+		return tlsError{"its certificate has no names",
+			"use --insecure-skip-tls-verify if the member runs with --auto-tls, or else give it a certificate with the name " + err.Host}
 	}
 	if more := len(names) - namesMax; more > 0 {
 		names = append(names[:namesMax], fmt.Sprintf("%d more", more))
 	}
-	return tlsError{fmt.Sprintf("its certificate is for %s, not for %s", strings.Join(names, ", "), err.Host), "in --endpoints, use a name or an address that the member's certificate has"}
+	return tlsError{fmt.Sprintf("its certificate is for %s, not for %s", strings.Join(names, ", "), err.Host),
+		"in --endpoints, use a name or an address that the member's certificate has"}
 }
 
 // validity says from when or until when a certificate is valid.

@@ -49,8 +49,12 @@ func (p *Proxy) Run(ctx context.Context) error {
 		// There is no FlushInterval. ReverseProxy sends each part of an answer at once if the length is unknown, as for
 		// gRPC. With a FlushInterval, it would also send the headers of an error before it ends the stream. Such an
 		// error has only headers, and a gRPC client looks for the status in headers only if the stream ends with them.
-		Handler:   &httputil.ReverseProxy{Rewrite: p.rewrite, Transport: onward, ErrorLog: quiet, ErrorHandler: refuse},
-		TLSConfig: p.Server, Protocols: protocols(true), HTTP2: &http.HTTP2Config{MaxConcurrentStreams: math.MaxInt32}, ReadHeaderTimeout: syncTimeout, ErrorLog: quiet,
+		Handler:           &httputil.ReverseProxy{Rewrite: p.rewrite, Transport: onward, ErrorLog: quiet, ErrorHandler: refuse},
+		TLSConfig:         p.Server,
+		Protocols:         protocols(true),
+		HTTP2:             &http.HTTP2Config{MaxConcurrentStreams: math.MaxInt32},
+		ReadHeaderTimeout: syncTimeout,
+		ErrorLog:          quiet,
 	}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })() // Serve returns the error.
 	if p.SyncInterval > 0 {

@@ -124,13 +124,19 @@ func stockTxn(r *Request) *etcdserverpb.TxnRequest {
 	t := new(etcdserverpb.TxnRequest)
 	switch r.If {
 	case Exists:
-		t.Compare = []*etcdserverpb.Compare{{Result: etcdserverpb.Compare_GREATER, Target: etcdserverpb.Compare_VERSION, Key: r.Key, TargetUnion: &etcdserverpb.Compare_Version{}}}
+		t.Compare = []*etcdserverpb.Compare{{
+			Result:      etcdserverpb.Compare_GREATER,
+			Target:      etcdserverpb.Compare_VERSION,
+			Key:         r.Key,
+			TargetUnion: &etcdserverpb.Compare_Version{},
+		}}
 	case Missing:
 		t.Compare = []*etcdserverpb.Compare{{Target: etcdserverpb.Compare_MOD, Key: r.Key, TargetUnion: &etcdserverpb.Compare_ModRevision{}}}
 		t.Failure = []*etcdserverpb.RequestOp{{Request: &etcdserverpb.RequestOp_RequestRange{RequestRange: &etcdserverpb.RangeRequest{Key: r.Key}}}}
 	}
 	for _, w := range r.Batch {
-		t.Success = append(t.Success, &etcdserverpb.RequestOp{Request: &etcdserverpb.RequestOp_RequestPut{RequestPut: &etcdserverpb.PutRequest{Key: w.Key, Value: w.Value}}})
+		t.Success = append(t.Success,
+			&etcdserverpb.RequestOp{Request: &etcdserverpb.RequestOp_RequestPut{RequestPut: &etcdserverpb.PutRequest{Key: w.Key, Value: w.Value}}})
 	}
 	return t
 }

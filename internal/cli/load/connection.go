@@ -131,7 +131,8 @@ func handshakeError(err error, zooKeeper bool) error {
 	case !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET):
 		return err
 	case zooKeeper:
-		return fmt.Errorf("the server has closed the connection: it may want TLS, or take no more from one address (60, if maxClientCnxns or --zookeeper-max-client-cnxns does not say more) (%w)", err)
+		return fmt.Errorf("the server has closed the connection: "+
+			"it may want TLS, or take no more from one address (60, if maxClientCnxns or --zookeeper-max-client-cnxns does not say more) (%w)", err)
 	}
 	return fmt.Errorf("the server has closed the connection: does it speak etcd's API here, and without TLS? (%w)", err)
 }

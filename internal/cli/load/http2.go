@@ -179,7 +179,10 @@ func (c *grpcWire) take(in *inbox, to answerHandler) error {
 			return nil
 		}
 		f := http2.FrameHeader{
-			Length: uint32(b[0])<<16 | uint32(b[1])<<8 | uint32(b[2]), Type: http2.FrameType(b[3]), Flags: http2.Flags(b[4]), StreamID: binary.BigEndian.Uint32(b[5:]) &^ (1 << 31),
+			Length:   uint32(b[0])<<16 | uint32(b[1])<<8 | uint32(b[2]),
+			Type:     http2.FrameType(b[3]),
+			Flags:    http2.Flags(b[4]),
+			StreamID: binary.BigEndian.Uint32(b[5:]) &^ (1 << 31),
 		}
 		if f.Length > frameMost {
 			return errors.New("what listens there does not speak HTTP/2")

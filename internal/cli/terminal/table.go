@@ -83,7 +83,10 @@ func (t *Table) write(out *bytes.Buffer, row []string, widths []int) {
 }
 
 // cutFirst has the columns that may be cut, those first that say least.
-var cutFirst = []string{"CLIENTS' NAME", "IDENTITY", "VALUE", "PEER URLS", "ROLES", "BY", "CLIENT URLS", "ENDPOINTS", "CLIENT", "WHO", "USER", "KIND", "KEYS", "WHAT", "LOCK", "ZNODE OR KEY", "NAME"}
+var cutFirst = []string{
+	"CLIENTS' NAME", "IDENTITY", "VALUE", "PEER URLS", "ROLES", "BY", "CLIENT URLS", "ENDPOINTS",
+	"CLIENT", "WHO", "USER", "KIND", "KEYS", "WHAT", "LOCK", "ZNODE OR KEY", "NAME",
+}
 
 // widths returns the widths of the columns. If a line would be too long for the terminal, long cells are cut first,
 // then heads, then short cells.

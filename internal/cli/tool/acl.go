@@ -35,7 +35,8 @@ func parseACLEntry(text string) (api.ACL, error) {
 	a := api.ACL{Perms: rest[last+1:], Scheme: scheme, ID: rest[:last]}
 	if user, secret, _ := strings.Cut(a.ID, ":"); scheme == "digest" && !isHash(secret) {
 		sum := sha1.Sum([]byte(a.ID))
-		return a, fmt.Errorf("access list: nobody could log in as %s, because digest takes a hash in place of the password %s: if that is the password, write digest:%[1]s:%[3]s:%[4]s",
+		return a, fmt.Errorf("access list: nobody could log in as %s, because digest takes a hash in place of the password %s: "+
+			"if that is the password, write digest:%[1]s:%[3]s:%[4]s",
 			user, secret, base64.StdEncoding.EncodeToString(sum[:]), a.Perms)
 	}
 	return a, nil

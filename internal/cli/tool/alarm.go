@@ -15,9 +15,10 @@ import (
 // alarmCommand has the commands about alarms, as etcdctl has them.
 func alarmCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "alarm",
-		Short:   "List the alarms that refuse writes, and end them",
-		Long:    "alarm is about the alarms of the cluster. NOSPACE refuses writes that need space, because the keys have reached their quota. CORRUPT refuses writes, because members have different data.",
+		Use:   "alarm",
+		Short: "List the alarms that refuse writes, and end them",
+		Long: "alarm is about the alarms of the cluster. NOSPACE refuses writes that need space, because the keys have reached their quota. " +
+			"CORRUPT refuses writes, because members have different data.",
 		GroupID: ClusterGroup,
 	}
 	c.AddCommand(alarmListCommand(), alarmDisarmCommand())
@@ -52,23 +53,28 @@ func (s *session) alarms(ctx context.Context) (all []api.Alarm, err error) {
 }
 
 func alarmListCommand() *cobra.Command {
-	return etcdCommand(&cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the alarms"}, nil, func(ctx context.Context, s *session, _ []string) error {
-		all, err := s.alarms(ctx)
-		if err != nil {
-			return err
-		}
-		table := s.list("MEMBER", "ALARM")
-		for _, a := range all {
-			if err := table.row(a, a.Member.String(), a.Type); err != nil {
+	return etcdCommand(&cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the alarms"},
+		nil, func(ctx context.Context, s *session, _ []string) error {
+			all, err := s.alarms(ctx)
+			if err != nil {
 				return err
 			}
-		}
-		return table.end()
-	})
+			table := s.list("MEMBER", "ALARM")
+			for _, a := range all {
+				if err := table.row(a, a.Member.String(), a.Type); err != nil {
+					return err
+				}
+			}
+			return table.end()
+		})
 }
 
 func alarmDisarmCommand() *cobra.Command {
-	c := &cobra.Command{Use: "disarm", Short: "End all alarms", Long: "disarm ends all alarms, so that clients can write again. First remove the cause: delete keys and run okapi compact, or raise the quota."}
+	c := &cobra.Command{
+		Use:   "disarm",
+		Short: "End all alarms",
+		Long:  "disarm ends all alarms, so that clients can write again. First remove the cause: delete keys and run okapi compact, or raise the quota.",
+	}
 	consent := newConfirmation(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, _ []string) error {
 		all, err := s.alarms(ctx)

@@ -13,9 +13,10 @@ import (
 // authCommand has the commands about authentication, as etcdctl has them.
 func authCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "auth",
-		Short:   "Turn the authentication of etcd clients on or off",
-		Long:    "auth is about authentication. While it is on, etcd clients and okapi's commands have to log in, and may do what the roles of their users permit.",
+		Use:   "auth",
+		Short: "Turn the authentication of etcd clients on or off",
+		Long: "auth is about authentication. " +
+			"While it is on, etcd clients and okapi's commands have to log in, and may do what the roles of their users permit.",
 		Example: "  okapi user add root\n  okapi auth enable",
 		GroupID: ClusterGroup,
 	}
@@ -24,7 +25,11 @@ func authCommand() *cobra.Command {
 }
 
 func authEnableCommand() *cobra.Command {
-	c := &cobra.Command{Use: "enable", Short: "Refuse clients that do not log in", Long: "enable refuses etcd clients that do not log in. There must be a user root, who gets the role root."}
+	c := &cobra.Command{
+		Use:   "enable",
+		Short: "Refuse clients that do not log in",
+		Long:  "enable refuses etcd clients that do not log in. There must be a user root, who gets the role root.",
+	}
 	consent := newConfirmation(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, _ []string) error {
 		if err := consent.ask(ctx, "refuse all etcd clients that do not log in, from now on, in "+s.Cluster()); err != nil {
@@ -46,7 +51,11 @@ func authEnableCommand() *cobra.Command {
 }
 
 func authDisableCommand() *cobra.Command {
-	c := &cobra.Command{Use: "disable", Short: "Let all clients do everything", Long: "disable lets all etcd clients read and write everything without a login. Users and roles stay, for the next okapi auth enable."}
+	c := &cobra.Command{
+		Use:   "disable",
+		Short: "Let all clients do everything",
+		Long:  "disable lets all etcd clients read and write everything without a login. Users and roles stay, for the next okapi auth enable.",
+	}
 	consent := newConfirmation(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, _ []string) error {
 		if err := consent.ask(ctx, "let everybody who reaches the port read and write everything, in "+s.Cluster()); err != nil {
@@ -57,21 +66,22 @@ func authDisableCommand() *cobra.Command {
 }
 
 func authStatusCommand() *cobra.Command {
-	return etcdCommand(&cobra.Command{Use: "status", Short: "Show whether clients have to log in"}, nil, func(ctx context.Context, s *session, _ []string) error {
-		var status struct {
-			Enabled  bool  `json:"enabled"`
-			Revision int64 `json:"authRevision,string"`
-		}
-		if err := s.AskEtcd(ctx, "auth/status", struct{}{}, &status); err != nil {
-			return err
-		}
-		return s.one(map[string]bool{"enabled": status.Enabled}, func(out io.Writer) error {
-			text := "off: all etcd clients may do everything"
-			if status.Enabled {
-				text = "on: etcd clients have to log in"
+	return etcdCommand(&cobra.Command{Use: "status", Short: "Show whether clients have to log in"},
+		nil, func(ctx context.Context, s *session, _ []string) error {
+			var status struct {
+				Enabled  bool  `json:"enabled"`
+				Revision int64 `json:"authRevision,string"`
 			}
-			_, err := fmt.Fprintln(out, text)
-			return err
+			if err := s.AskEtcd(ctx, "auth/status", struct{}{}, &status); err != nil {
+				return err
+			}
+			return s.one(map[string]bool{"enabled": status.Enabled}, func(out io.Writer) error {
+				text := "off: all etcd clients may do everything"
+				if status.Enabled {
+					text = "on: etcd clients have to log in"
+				}
+				_, err := fmt.Fprintln(out, text)
+				return err
+			})
 		})
-	})
 }

@@ -60,7 +60,8 @@ func benchCommand() *cobra.Command {
 // benchLong returns the long help, with all workloads.
 func benchLong() string {
 	text := strings.Builder{}
-	text.WriteString("bench makes many requests, and shows how many are answered in a second and how long that takes. The servers may be those of okapi, etcd or ZooKeeper. It writes below\n" +
+	text.WriteString("bench makes many requests, and shows how many are answered in a second and how long that takes. " +
+		"The servers may be those of okapi, etcd or ZooKeeper. It writes below\n" +
 		"okapi-bench, and removes that at the end. Without a workload it gives a short overview.\n")
 	for _, protocol := range []struct {
 		head      string
@@ -104,7 +105,8 @@ const (
 // add adds the flags.
 func (b *benchRun) add(flags *pflag.FlagSet) {
 	l, d := &b.plan.Load, &b.plan.Data
-	flags.StringVar(&b.zooKeeper, "zookeeper", "", "Where ZooKeeper's protocol is spoken, as host:port or tls://host:port, separated by commas. Default: port 2181 of the hosts of --endpoints.")
+	flags.StringVar(&b.zooKeeper, "zookeeper", "",
+		"Where ZooKeeper's protocol is spoken, as host:port or tls://host:port, separated by commas. Default: port 2181 of the hosts of --endpoints.")
 	flags.StringVar(&b.mix, "mix", "", "Mix several workloads, such as get=90,put=10.")
 	flags.IntVar(&l.Callers, "callers", 100, "How many callers there are. Each makes one request at a time. For sessions, 20 are the default.")
 	flags.IntVar(&l.Connections, "connections", 10, "How many connections the callers share.")
@@ -131,8 +133,14 @@ func (b *benchRun) check(c *cobra.Command) error {
 		name               string
 		value, least, most int
 	}{
-		{"callers", l.Callers, 1, 1e6}, {"connections", l.Connections, 1, 1e6}, {"keys", d.Keys, 1, 1e9}, {"page", d.Page, 1, 1e9}, {"watches", b.watches, 1, 1e9},
-		{"key-size", d.KeyBytes, 0, 1e8}, {"value-size", d.ValueBytes, 0, 1e8}, {"requests", int(l.Requests), 0, math.MaxInt},
+		{"callers", l.Callers, 1, 1e6},
+		{"connections", l.Connections, 1, 1e6},
+		{"keys", d.Keys, 1, 1e9},
+		{"page", d.Page, 1, 1e9},
+		{"watches", b.watches, 1, 1e9},
+		{"key-size", d.KeyBytes, 0, 1e8},
+		{"value-size", d.ValueBytes, 0, 1e8},
+		{"requests", int(l.Requests), 0, math.MaxInt},
 	} {
 		if f.value < f.least {
 			return fmt.Errorf("--%s %d: want at least %d", f.name, f.value, f.least)

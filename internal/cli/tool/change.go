@@ -48,7 +48,8 @@ func (s *session) applyPlan(did string, rows *list, apply func(plan.Reporter) er
 	})
 	shows.end()
 	code := codeOf(err)
-	done.isUncertain = begun && err != nil && !errors.Is(err, plan.ErrStopped) && (code == "" || code == api.CodeUnknownOutcome || code == api.CodeTimeout || code == "partly-done")
+	done.isUncertain = begun && err != nil && !errors.Is(err, plan.ErrStopped) &&
+		(code == "" || code == api.CodeUnknownOutcome || code == api.CodeTimeout || code == "partly-done")
 	if err = afterChanges(err, done.Changes() > 0); errors.Is(err, client.ErrCutOff) && !errors.Is(err, context.Canceled) {
 		err = exitError{err, statusUnknown}
 	}
@@ -119,7 +120,8 @@ func (s *session) printKept(rest *plan.Report, done *outcome) {
 func (s *session) printNotes(p *plan.Report) {
 	const manyRaises = 10_000
 	if p.Raises > manyRaises {
-		fmt.Fprintf(s.errs, "note: sequence counters rise by %d. A ZooKeeper needs a create and a delete for each number, and gets at most a million for one znode\n", p.Raises)
+		fmt.Fprintf(s.errs, "note: sequence counters rise by %d. "+
+			"A ZooKeeper needs a create and a delete for each number, and gets at most a million for one znode\n", p.Raises)
 	}
 	if p.HasQueues {
 		fmt.Fprintln(s.errs, "note: stop the clients that create sequential znodes there. They could take the names of these")

@@ -16,8 +16,10 @@ func compactCommand() *cobra.Command {
 		Use:     "compact REVISION",
 		Aliases: []string{"compaction"},
 		Short:   "Forget the history of keys before a revision",
-		Long: "compact forgets what keys were before a revision, to free space. Their present values stay, and so does the history of znodes, which forgets by itself.\n" +
-			"Clients cannot read or watch behind the revision any more. okapi's commands can, while the history on disk has it: okapi forget erases a value.\n" +
+		Long: "compact forgets what keys were before a revision, to free space. " +
+			"Their present values stay, and so does the history of znodes, which forgets by itself.\n" +
+			"Clients cannot read or watch behind the revision any more. " +
+			"okapi's commands can, while the history on disk has it: okapi forget erases a value.\n" +
 			"okapi status shows the newest revision.",
 		Example: "  okapi compact 4711",
 	}
@@ -41,10 +43,12 @@ func compactCommand() *cobra.Command {
 			return fmt.Errorf("revision %d has not been reached yet: the newest is %d", revision, newest)
 		}
 		const effect = "clients cannot read that any more, and at an etcd no undo can, but backups and an okapi's history on disk keep it"
-		if err := consent.ask(ctx, fmt.Sprintf("forget all that keys were before revision %d (the newest is %d): %s, in %s", revision, status.Header.Revision, effect, s.Cluster())); err != nil {
+		if err := consent.ask(ctx, fmt.Sprintf("forget all that keys were before revision %d (the newest is %d): %s, in %s",
+			revision, status.Header.Revision, effect, s.Cluster())); err != nil {
 			return err
 		}
-		return s.change(ctx, "kv/compaction", map[string]any{"revision": strconv.FormatInt(revision, 10), "physical": physical}, fmt.Sprintf("forgot the history of keys before revision %d", revision))
+		return s.change(ctx, "kv/compaction", map[string]any{"revision": strconv.FormatInt(revision, 10), "physical": physical},
+			fmt.Sprintf("forgot the history of keys before revision %d", revision))
 	})
 	compact.GroupID = ClusterGroup
 	return compact

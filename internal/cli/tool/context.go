@@ -19,7 +19,8 @@ func contextCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "context",
 		Short: "List the clusters that you work with, and choose one",
-		Long: "A context has a name, and the endpoints, TLS files and user of a cluster. okapi uses the current one if neither a flag nor a variable of the environment says\n" +
+		Long: "A context has a name, and the endpoints, TLS files and user of a cluster. " +
+			"okapi uses the current one if neither a flag nor a variable of the environment says\n" +
 			"which cluster you mean. --context NAME uses another one for one command.",
 		GroupID: ClusterGroup,
 		Args:    NoArguments,

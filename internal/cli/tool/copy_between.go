@@ -145,13 +145,15 @@ func completeSource(from transfer.Source, place string) transfer.Source {
 		found := false
 		err := from(ctx, func(it *api.Item) error {
 			if it.Denied {
-				return fmt.Errorf("you may not read %s, and --delete would remove what you cannot see there: copy as somebody who may read everything", shown(it.Name))
+				return fmt.Errorf("you may not read %s, and --delete would remove what you cannot see there: copy as somebody who may read everything",
+					shown(it.Name))
 			}
 			found = found || it.Kind != api.Folder && it.Name.Path != "/" && !it.Name.IsReserved()
 			return fn(it)
 		})
 		if err == nil && !found {
-			err = fmt.Errorf("there is nothing at %s, and --delete would remove everything at the other place: look whether the name is right", telemetry.Line(place))
+			err = fmt.Errorf("there is nothing at %s, and --delete would remove everything at the other place: look whether the name is right",
+				telemetry.Line(place))
 		}
 		return err
 	}

@@ -119,7 +119,8 @@ func (c *copier) begin(ctx context.Context, first *api.Item) error {
 		// The parent's ACL may keep the user from creating the item, unless the item's children need it too.
 		if !c.restores && (parent.IsClosed() || first.IsClosed()) && (first.Children == 0 || !slices.Equal(parent.ACL, first.ACL)) {
 			parent.ACL = nil
-			fmt.Fprintf(c.session.errs, "warning: the new parent %s gets the ACL of the znode above, which decides who may replace %s\n", shown(name), shown(top))
+			fmt.Fprintf(c.session.errs, "warning: the new parent %s gets the ACL of the znode above, which decides who may replace %s\n",
+				shown(name), shown(top))
 		}
 		if err := p.Make(parent, nil); err != nil {
 			return err
@@ -196,7 +197,8 @@ func (c *copier) find(ctx context.Context, name api.Name) (*api.Item, error) {
 	text := name.Plain()
 	switch {
 	case !c.top.Contains(name):
-		return nil, fmt.Errorf("%s is not below %s, which comes first: to remove what is missing, the names have to be as okapi export writes them", shown(name), shown(c.top))
+		return nil, fmt.Errorf("%s is not below %s, which comes first: to remove what is missing, the names have to be as okapi export writes them",
+			shown(name), shown(c.top))
 	case text <= c.last.Plain():
 		return nil, fmt.Errorf("%s comes behind %s: to remove what is missing, the names have to come in order", shown(name), shown(c.last))
 	}

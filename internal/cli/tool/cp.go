@@ -15,11 +15,13 @@ func copyCommand() *cobra.Command {
 		Use:        "cp FROM TO",
 		SuggestFor: []string{"copy"},
 		Short:      "Copy a znode or key",
-		Long: "cp copies a znode or key, and with -r all that is below it, also between znodes and keys. If TO ends with a slash, or has something below it, cp copies\n" +
+		Long: "cp copies a znode or key, and with -r all that is below it, also between znodes and keys. " +
+			"If TO ends with a slash, or has something below it, cp copies\n" +
 			"into it, as it does with files. It asks before it writes over what is there.\n" +
 			"staging:/app is /app in another cluster, which okapi context calls staging.\n" +
 			"With --delete, TO becomes a mirror of FROM: what is only at TO is removed, after a question.",
-		Example: "  okapi cp /app/config /app/config.old\n  okapi cp -r /app key:/app\n  okapi cp -r prod:/app staging:/app\n  okapi cp -r --delete prod:/app staging:/app --dry-run",
+		Example: "  okapi cp /app/config /app/config.old\n  okapi cp -r /app key:/app\n" +
+			"  okapi cp -r prod:/app staging:/app\n  okapi cp -r --delete prod:/app staging:/app --dry-run",
 	}
 	j, request, mirror := job{path: "copy", did: "copied"}, api.Job{}, false
 	return command(groupData, c, func(s *session) {
@@ -48,7 +50,13 @@ func copyCommand() *cobra.Command {
 			return j.copyOrMove(ctx, "copy", request)
 		case below:
 			from := clusterSource(&s.Client, request.Name, readFlags{}, true)
-			c := copier{session: s, into: &s.Client, resumes: j.resumes, unfinished: &api.UnfinishedCopy{From: request.Name, To: request.To}, parentOf: emptyParent}
+			c := copier{
+				session:    s,
+				into:       &s.Client,
+				resumes:    j.resumes,
+				unfinished: &api.UnfinishedCopy{From: request.Name, To: request.To},
+				parentOf:   emptyParent,
+			}
 			return j.copyItems(ctx, &c, renamedSource(from, request.To))
 		}
 		return j.replace(ctx, "copy", &request, there)

@@ -18,9 +18,11 @@ func diffCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "diff [NAME] [OTHER]",
 		Short: "Show what differs between two moments, or two places",
-		Long: "diff shows how a znode or key differs between two moments, as diff -u does: values that are text line by line, objects of Kubernetes as YAML, and others by their sizes.\n" +
+		Long: "diff shows how a znode or key differs between two moments, as diff -u does: " +
+			"values that are text line by line, objects of Kubernetes as YAML, and others by their sizes.\n" +
 			"Without a name, it compares all znodes.\n" +
-			"With two names it compares the places, and all that is below them: also of two clusters, or a znode with a key. staging:/app is /app in another\n" +
+			"With two names it compares the places, and all that is below them: " +
+			"also of two clusters, or a znode with a key. staging:/app is /app in another\n" +
 			"cluster, which okapi context calls staging.\n" +
 			"The status is 0 if there is no difference, 1 if there is one, and more if something went wrong.",
 		Example: "  okapi diff /app/config --from 10m\n  okapi diff -r / --from \"monday 9:30\" --to 5m\n  okapi diff --names prod:/app staging:/app",
@@ -28,7 +30,8 @@ func diffCommand() *cobra.Command {
 	var d diffRun
 	command(groupHistory, c, func(s *session) {
 		d.session, d.cmd = s, c
-		c.Flags().StringVar(&d.from, "from", "", "The earlier moment: a time such as 10m or \"yesterday 14:00\", a revision, or before: and the number of a change. Or a backup, such as monday.snap.")
+		c.Flags().StringVar(&d.from, "from", "", "The earlier moment: a time such as 10m or \"yesterday 14:00\", a revision, or before: "+
+			"and the number of a change. Or a backup, such as monday.snap.")
 		c.Flags().Uint64Var(&d.before, "before", 0, "The earlier moment is right before this change; okapi log shows the numbers.")
 		c.Flags().StringVar(&d.to, "to", "", "The later moment; without it, now.")
 		c.Flags().BoolVarP(&d.recursive, "recursive", "r", false, "Look at all that is below, too.")
@@ -86,7 +89,8 @@ func (d *diffRun) compare(ctx context.Context, args []string) error {
 	d.recursive = d.recursive || len(args) == 0
 	name, err := oneName(d.cmd, args, "/")
 	if err == nil && (d.from == "") == (d.before == 0) {
-		err = errors.New("want one earlier moment: --from 10m, --from REVISION, --before CHANGE, or a backup, --from FILE; okapi log shows what has changed when")
+		err = errors.New("want one earlier moment: " +
+			"--from 10m, --from REVISION, --before CHANGE, or a backup, --from FILE; okapi log shows what has changed when")
 	}
 	if err != nil {
 		return err
@@ -109,7 +113,14 @@ func (d *diffRun) compareBackup(ctx context.Context, name api.Name) error {
 		return err
 	}
 	source := backupSource(from, d.from, &api.Job{Name: name, Recursive: d.recursive})
-	return (&copier{session: d.session, into: &d.session.Client, reads: d.readFlags, exact: d.recursive, restores: true, isDiff: true}).compareBackup(ctx, source, d.take)
+	return (&copier{
+		session:  d.session,
+		into:     &d.session.Client,
+		reads:    d.readFlags,
+		exact:    d.recursive,
+		restores: true,
+		isDiff:   true,
+	}).compareBackup(ctx, source, d.take)
 }
 
 // compareMoments lets a member compare two moments.

@@ -16,9 +16,11 @@ func doctorCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "doctor [-- COMMAND]",
 		Short: "Look for what is wrong with a cluster, or could be",
-		Long: "doctor asks all members how they are, and looks deeper than status: at clocks, networks, disks, versions, settings, addresses and protection. It tells what it finds, the worst\n" +
+		Long: "doctor asks all members how they are, and looks deeper than status: " +
+			"at clocks, networks, disks, versions, settings, addresses and protection. It tells what it finds, the worst\n" +
 			"first, with the reason and with what helps, and changes nothing. The exit status is that of okapi status; notes do not count.\n\n" +
-			"With the command that is to start a server behind --, it looks whether that could start: at flags, files, ports, disk, certificates, names and the other members. Nothing is started\n" +
+			"With the command that is to start a server behind --, it looks whether that could start: " +
+			"at flags, files, ports, disk, certificates, names and the other members. Nothing is started\n" +
 			"or written. okapi serve --check does the same.\n\n" +
 			"  okapi doctor -- serve --name n1 --data-dir /var/lib/okapi\n" +
 			"  okapi doctor -- etcd --config-file etcd.yaml\n" +

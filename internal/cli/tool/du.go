@@ -24,7 +24,8 @@ func usageCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "du [NAME]",
 		Short: "Say how many items there are below a name, and how large their values are",
-		Long: "du adds up what is below a znode or a folder of keys, for each that has something below it. The whole is the last line, or the first one with --sort.\n" +
+		Long: "du adds up what is below a znode or a folder of keys, for each that has something below it. " +
+			"The whole is the last line, or the first one with --sort.\n" +
 			"What you may not read is not counted.",
 		Example: "  okapi du / --sort\n  okapi du /app -d 2 -a",
 	}

@@ -27,7 +27,8 @@ func editCommand() *cobra.Command {
 		Use:        "edit NAME",
 		SuggestFor: []string{"vi", "vim"},
 		Short:      "Change a value or an access list in your editor",
-		Long: "edit opens a value in $VISUAL, $EDITOR or vi, and writes it when the editor ends. If somebody else has changed it meanwhile, nothing is written:\n" +
+		Long: "edit opens a value in $VISUAL, $EDITOR or vi, and writes it when the editor ends. " +
+			"If somebody else has changed it meanwhile, nothing is written:\n" +
 			"your text stays in a file, and you see what the other has changed. A znode or key that does not exist is created, with its missing parents.",
 	}
 	e := editRun{cmd: c}
@@ -190,7 +191,8 @@ func (e *editRun) save(ctx context.Context, text string) error {
 	if now.Tag != "" {
 		again = append(again, "--if-tag", now.Tag)
 	}
-	return e.kept(exitError{fmt.Errorf("somebody else has changed %s meanwhile, so nothing was written. To write your text over theirs: %s", shown(item.Name), commandText(e.cmd, again...)), statusChanged})
+	return e.kept(exitError{fmt.Errorf("somebody else has changed %s meanwhile, so nothing was written. To write your text over theirs: %s",
+		shown(item.Name), commandText(e.cmd, again...)), statusChanged})
 }
 
 // kept adds to an error where the text is.

@@ -21,8 +21,10 @@ func exportCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export NAME",
 		Short: "Write znodes or keys to a file or a folder",
-		Long: "export writes a znode or key, or all below it, as JSON Lines: an item in each line, with its value, kind and access list. If --to is a folder, which\n" +
-			"ends with a slash or is there, each value becomes a file. An export to the folder of an earlier one brings that up to date. okapi import reads both.",
+		Long: "export writes a znode or key, or all below it, as JSON Lines: " +
+			"an item in each line, with its value, kind and access list. If --to is a folder, which\n" +
+			"ends with a slash or is there, each value becomes a file. " +
+			"An export to the folder of an earlier one brings that up to date. okapi import reads both.",
 		Example: "  okapi export /app -r --to app.jsonl\n  okapi export /app -r --to app/\n  okapi export key:/registry/ -r | gzip > registry.jsonl.gz",
 	}
 	var x exportRun
@@ -187,7 +189,8 @@ func (x *exportRun) tell(name api.Name) error {
 		fmt.Fprintf(errs, "exported %s alone: -r takes what is below it too\n", shown(name))
 	}
 	if x.hidden > 0 {
-		fmt.Fprintf(errs, "warning: %s with an access list whose passwords you may not see, which no import can bring back: export with --zookeeper-user as a user who may change the list\n", count(x.hidden, "item"))
+		fmt.Fprintf(errs, "warning: %s with an access list whose passwords you may not see, which no import can bring back: "+
+			"export with --zookeeper-user as a user who may change the list\n", count(x.hidden, "item"))
 	}
 	if x.denied > 0 {
 		return fmt.Errorf("the export lacks %s that you may not read, such as %s", count(x.denied, "znode"), shown(x.first))

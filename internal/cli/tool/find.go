@@ -18,7 +18,8 @@ func findCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "find [NAME]",
 		Short: "Find znodes and keys by name, kind, size, time or owner",
-		Long:  "find prints the names of a znode and all znodes below it, or of all keys that begin with a name, if they have everything that is asked for. The member looks for them.",
+		Long: "find prints the names of a znode and all znodes below it, or of all keys that begin with a name, " +
+			"if they have everything that is asked for. The member looks for them.",
 		Example: "  okapi find / --name '*.json' --larger 10k\n  okapi find / --kind ephemeral --owner 0x1000a3b\n" +
 			"  okapi find key:/registry/ --changed-within 1h",
 	}
@@ -46,7 +47,8 @@ func findCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		query := r.query(name, "self", "true", "values", "false", "match", pattern, "kind", kinds, "larger", bytes, "changed_within", within, "owner", owner, "limit", number(limit), "brief", s.brief())
+		query := r.query(name, "self", "true", "values", "false", "match", pattern, "kind", kinds, "larger",
+			bytes, "changed_within", within, "owner", owner, "limit", number(limit), "brief", s.brief())
 		return s.printNames(ctx, "items?"+query.Encode())
 	})
 }

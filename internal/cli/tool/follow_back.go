@@ -69,7 +69,8 @@ func (t *memberTool) serverLines(ctx context.Context) (lines []string, err error
 			fmt.Fprintf(t.errs, "warning: the line of %s is missing, so repeat this when it answers again: %v\n", telemetry.Line(m.Name), err)
 			continue
 		case status.Member.ServerLine == "":
-			return nil, fmt.Errorf("no ZooKeeper can follow %s: start each member with --listen-zookeeper-observers, such as 0.0.0.0:2888:3888", telemetry.Line(m.Name))
+			return nil, fmt.Errorf("no ZooKeeper can follow %s: start each member with --listen-zookeeper-observers, such as 0.0.0.0:2888:3888",
+				telemetry.Line(m.Name))
 		}
 		lines = append(lines, telemetry.Line(status.Member.ServerLine))
 	}
@@ -96,7 +97,8 @@ func followUndoCommand(errs io.Writer) *cobra.Command {
 		t.addFlags(cmd.Flags())
 		if source != sourceEtcd {
 			cmd.Long = followUndoLong
-			cmd.Flags().StringSliceVar(&servers, "servers", nil, "Servers of the ZooKeeper, such as zk1:2888,zk2:2888, if this cluster has never followed it, or if one is missing.")
+			cmd.Flags().StringSliceVar(&servers, "servers", nil,
+				"Servers of the ZooKeeper, such as zk1:2888,zk2:2888, if this cluster has never followed it, or if one is missing.")
 		}
 		return cmd
 	}
@@ -116,7 +118,8 @@ func (t *memberTool) undo(ctx context.Context, source string, servers []string) 
 			return err
 		}
 		source = sourceZooKeeper
-		if now.Etcd != nil && (now.Etcd.Phase == "" || now.Etcd.Cutover != nil || len(now.Servers)+len(now.Observers) == 0) && len(now.Etcd.Servers) > 0 && len(servers) == 0 {
+		if now.Etcd != nil && (now.Etcd.Phase == "" || now.Etcd.Cutover != nil || len(now.Servers)+len(now.Observers) == 0) &&
+			len(now.Etcd.Servers) > 0 && len(servers) == 0 {
 			if source = sourceEtcd; now.Phase == "" && len(now.Servers)+len(now.Observers) > 0 {
 				return errors.New("the cluster has replaced a ZooKeeper and an etcd: run okapi follow undo zookeeper, or okapi follow undo etcd")
 			}
@@ -154,7 +157,8 @@ func followForgetCommand(errs io.Writer) *cobra.Command {
 		case !t.output.Table():
 			return t.printFollowing(&now)
 		}
-		_, err = fmt.Fprintln(t.out, "This cluster no longer looks whether the old ZooKeeper runs. Restart its members without --listen-zookeeper-observers, so that no server can follow them.")
+		_, err = fmt.Fprintln(t.out, "This cluster no longer looks whether the old ZooKeeper runs. "+
+			"Restart its members without --listen-zookeeper-observers, so that no server can follow them.")
 		return err
 	})
 	t.addFlags(cmd.Flags())

@@ -131,9 +131,11 @@ func finishedText(now *api.Following) string {
 	pause := time.Duration(now.PausedMS) * time.Millisecond
 	switch {
 	case now.Unstopped:
-		return fmt.Sprintf("The znodes belong to this cluster now. Clients stayed connected, and their writes waited for %v. Stop the ZooKeeper, and make sure that nothing starts it again.", pause)
+		return fmt.Sprintf("The znodes belong to this cluster now. Clients stayed connected, and their writes waited for %v. "+
+			"Stop the ZooKeeper, and make sure that nothing starts it again.", pause)
 	case pause > 0:
-		return fmt.Sprintf("The znodes belong to this cluster now. Clients could not write for %.1f s. Make sure that nothing starts the ZooKeeper again.", pause.Seconds())
+		return fmt.Sprintf("The znodes belong to this cluster now. Clients could not write for %.1f s. Make sure that nothing starts the ZooKeeper again.",
+			pause.Seconds())
 	}
 	return "The znodes belong to this cluster now. Make sure that nothing starts the ZooKeeper again."
 }

@@ -48,7 +48,8 @@ func followResumeCommand(errs io.Writer) *cobra.Command {
 		return cmd
 	}
 	cmd := resume("resume", "Clear the verdict about a source that was restored, or that was written to after a cutover", "")
-	cmd.AddCommand(resume("zookeeper", "Clear the verdict about the ZooKeeper", sourceZooKeeper), resume("etcd", "Clear the verdict about the etcd", sourceEtcd))
+	cmd.AddCommand(resume("zookeeper", "Clear the verdict about the ZooKeeper", sourceZooKeeper),
+		resume("etcd", "Clear the verdict about the etcd", sourceEtcd))
 	return cmd
 }
 
@@ -105,7 +106,8 @@ func followingText(now *api.Following) string {
 	case now.Phase == "starting":
 		return "is about to follow the ZooKeeper of " + from
 	case now.NotEmpty:
-		return "follows no ZooKeeper, because clients have written znodes here: only a cluster without znodes can begin to follow. Start one with another --data-dir"
+		return "follows no ZooKeeper, because clients have written znodes here: " +
+			"only a cluster without znodes can begin to follow. Start one with another --data-dir"
 	case now.Phase == "":
 		return "follows no ZooKeeper"
 	case server == "" && problem == "":

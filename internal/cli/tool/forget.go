@@ -19,7 +19,8 @@ func forgetCommand() *cobra.Command {
 		Use:        "forget NAME",
 		SuggestFor: []string{"purge", "erase", "shred"},
 		Short:      "Remove earlier values from the history for good",
-		Long: "forget removes the earlier values of a znode or key from the memory and the files of all members, such as a password that was written by mistake.\n" +
+		Long: "forget removes the earlier values of a znode or key from the memory and the files of all members, " +
+			"such as a password that was written by mistake.\n" +
 			"Replace or remove the value first: the present one stays. Other znodes and keys lose history too. forget says first which, and asks.\n" +
 			"Existing backups keep the value until they are deleted.",
 		Example: "  okapi rm /app/password && okapi forget /app/password\n  okapi forget -r key:app/",

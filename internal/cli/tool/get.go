@@ -18,7 +18,8 @@ func getCommand() *cobra.Command {
 		Use:        "get NAME",
 		SuggestFor: []string{"cat", "read", "show"},
 		Short:      "Print the value of a znode or key",
-		Long: "get prints the value of a znode (/app/config) or of a key (key:foo), byte for byte. Only at a terminal a line end follows if the value has none.\n" +
+		Long: "get prints the value of a znode (/app/config) or of a key (key:foo), byte for byte. " +
+			"Only at a terminal a line end follows if the value has none.\n" +
 			"At a terminal, objects of Kubernetes are shown as YAML. With --decode they are in a file or pipe too.",
 		Example: "  okapi get /app/config > config.json\n  okapi get /app/config --at 10m",
 	}

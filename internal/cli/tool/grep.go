@@ -25,7 +25,8 @@ func grepCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "grep PATTERN [NAME]",
 		Short: "Find text in the values of znodes and keys",
-		Long: "grep prints the lines that fit a regular expression, in the values of a znode or key and of all that is below it. The member looks for them: values do not travel.\n" +
+		Long: "grep prints the lines that fit a regular expression, in the values of a znode or key and of all that is below it. " +
+			"The member looks for them: values do not travel.\n" +
 			"Expressions are those of RE2 (https://github.com/google/re2/wiki/Syntax).",
 		Example: "  okapi grep -i 'timeout: *[0-9]+' /app\n  okapi grep -l password /",
 	}

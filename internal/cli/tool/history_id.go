@@ -23,7 +23,8 @@ func withHistoryID(words []string, at *client.Client) []string {
 }
 
 func (j *job) addHistoryID() {
-	j.confirm.cmd.Flags().StringVar(&j.historyID, "history-id", "", "With --before: refuse if the cluster has another history, as after a restore from a backup.")
+	j.confirm.cmd.Flags().StringVar(&j.historyID, "history-id", "",
+		"With --before: refuse if the cluster has another history, as after a restore from a backup.")
 }
 
 var errNoHistoryID = errors.New("nothing was changed: this server is too old to confirm the history id: " +

@@ -21,7 +21,8 @@ func importCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Read znodes or keys from a file or a folder",
-		Long: "import brings what okapi export has written into a cluster: to where it was, or to --to. It also takes any other folder of files: then --to says where\n" +
+		Long: "import brings what okapi export has written into a cluster: to where it was, or to --to. " +
+			"It also takes any other folder of files: then --to says where\n" +
 			"they go. It compares first, and asks before it changes what is there. After an interruption, the same command goes on.",
 		Example: "  okapi import app.jsonl\n  okapi import app/ --to key:/app/\n  okapi import conf.d/ --to /app/conf --dry-run",
 	}
@@ -68,7 +69,14 @@ func (in *importRun) run(ctx context.Context, s *session, name string, standard 
 		}
 	}
 	info, err := os.Stat(name)
-	c := copier{session: s, into: &s.Client, keep: in.keep, exact: in.remove, parentOf: emptyParent, readsOnce: err != nil || !info.IsDir() && !info.Mode().IsRegular()}
+	c := copier{
+		session:   s,
+		into:      &s.Client,
+		keep:      in.keep,
+		exact:     in.remove,
+		parentOf:  emptyParent,
+		readsOnce: err != nil || !info.IsDir() && !info.Mode().IsRegular(),
+	}
 	c.readsFiles = err == nil && info.IsDir()
 	if to != nil && !to.Node() && transfer.FolderPrefix(*to) == to.Key && transfer.HasValue(name) {
 		if _, isExport, _ := transfer.ExportedTop(name); !isExport {

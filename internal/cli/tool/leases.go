@@ -15,7 +15,8 @@ func leasesCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "leases [ID]",
 		Short: "List the leases of etcd clients, or what ends with one",
-		Long:  "leases lists the leases of etcd clients. LEFT is how long one lives at least if nobody renews it; only the leader knows that. With the ID of a lease it lists the keys and znodes that end with it.",
+		Long: "leases lists the leases of etcd clients. LEFT is how long one lives at least if nobody renews it; " +
+			"only the leader knows that. With the ID of a lease it lists the keys and znodes that end with it.",
 	}
 	var r readFlags
 	return command(ClusterGroup, c, func(*session) { r.addStale(c.Flags()) }, func(ctx context.Context, s *session, args []string) error {

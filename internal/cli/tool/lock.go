@@ -62,7 +62,8 @@ type lockFlags struct {
 func (h *lockFlags) add(c *cobra.Command) {
 	flags := c.Flags()
 	flags.Lookup("timeout").Usage = "How long to wait for the lock; 0 is no limit."
-	flags.StringVar(&h.like, "like", "", "Library that others use for the same lock, if nobody contends for it yet: curator or kazoo for a znode, etcd for a key. Default: curator, and etcd for a key.")
+	flags.StringVar(&h.like, "like", "", "Library that others use for the same lock, if nobody contends for it yet: "+
+		"curator or kazoo for a znode, etcd for a key. Default: curator, and etcd for a key.")
 	flags.StringVar(&h.as, "as", ownName(), "What others see of this contender.")
 	flags.DurationVar(&h.ttl, "ttl", defaultLockTTL, "How long a holder that no longer answers keeps the lock.")
 	flags.DurationVar(&h.grace, "grace", 0, "How long the command has to end by itself when the lock is lost; 0 is a third of --ttl, which is the most.")
@@ -88,7 +89,8 @@ func (h *lockFlags) read(c *cobra.Command, args []string) (err error) {
 		h.grace = h.ttl / 3
 	}
 	if h.grace > h.ttl/3 {
-		return fmt.Errorf("--grace %v is too long for --ttl %v: the command must have ended before somebody else gets the lock. Give a --ttl of %v or more", h.grace, h.ttl, 3*h.grace)
+		return fmt.Errorf("--grace %v is too long for --ttl %v: the command must have ended before somebody else gets the lock. Give a --ttl of %v or more",
+			h.grace, h.ttl, 3*h.grace)
 	}
 	h.name, err = oneName(c, args, "")
 	return err

@@ -19,8 +19,10 @@ func logCommand() *cobra.Command {
 		Use:        "log [NAME]",
 		SuggestFor: []string{"history"},
 		Short:      "Show who has changed what, and when",
-		Long: "log lists the changes of a znode or key, the newest first; without a name, those of all znodes. What one command has changed at once is one line.\n" +
-			"In what only the disk has, it searches back to the creation of the item, or until it finds nothing for ten seconds. With --since or --limit 0 it searches on.\n" +
+		Long: "log lists the changes of a znode or key, the newest first; " +
+			"without a name, those of all znodes. What one command has changed at once is one line.\n" +
+			"In what only the disk has, it searches back to the creation of the item, or until it finds nothing for ten seconds. " +
+			"With --since or --limit 0 it searches on.\n" +
 			"The numbers in the column CHANGE are for --before of okapi diff and okapi restore.",
 		Example: "  okapi log /app/config --values\n  okapi log -r /app --since \"yesterday 14:00\" --by ann",
 	}
@@ -45,7 +47,8 @@ func logCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		query := r.query(name, "recursive", strconv.FormatBool(recursive), "values", strconv.FormatBool(values), "since", string(since), "until", string(until), "by", by)
+		query := r.query(name, "recursive", strconv.FormatBool(recursive), "values",
+			strconv.FormatBool(values), "since", string(since), "until", string(until), "by", by)
 		if query.Set("end", "true"); most > 0 {
 			query.Set("commands", strconv.Itoa(most))
 		} else {

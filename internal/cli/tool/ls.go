@@ -29,7 +29,8 @@ func listCommand() *cobra.Command {
 		Use:        "ls [NAME]",
 		SuggestFor: []string{"list", "dir", "keys"},
 		Short:      "List what is below a znode or a folder of keys",
-		Long: "ls lists the children of a znode (/app), or the keys and folders below a folder of keys (key:/registry/). Without a name it lists the top of the tree.\n" +
+		Long: "ls lists the children of a znode (/app), or the keys and folders below a folder of keys (key:/registry/). " +
+			"Without a name it lists the top of the tree.\n" +
 			"Names are relative, and one stands on each line if the output is no terminal. With -o json they are whole.",
 		Example: "  okapi ls /app -l\n  okapi ls key:/registry/ -r --limit 100",
 	}

@@ -510,7 +510,8 @@ func (t *memberTool) printAdded(members api.Members, name string, urls []string)
 		"    --initial-cluster %s\n",
 		telemetry.ShellWord(name), own, listen, telemetry.ShellWord(strings.Join(initial, ",")))
 	if role == "learner" {
-		fmt.Fprintf(t.out, "\nThen make it a voter; this waits until it has caught up:\n\n  okapi member promote %s --endpoints %s%s\n", telemetry.ShellWord(name), telemetry.ShellWord(t.Endpoints), t.Flags())
+		fmt.Fprintf(t.out, "\nThen make it a voter; this waits until it has caught up:\n\n  okapi member promote %s --endpoints %s%s\n",
+			telemetry.ShellWord(name), telemetry.ShellWord(t.Endpoints), t.Flags())
 	}
 	return nil
 }

@@ -46,7 +46,8 @@ func riskWithoutVote(members []api.Member, without api.Member) string {
 	case then == 0:
 		return fmt.Sprintf("%s runs and has a vote. Without this vote, the next failure of a voter stops the cluster.", telemetry.Line(without.Name))
 	}
-	return fmt.Sprintf("%s runs and has a vote. Without this vote, the cluster survives the failure of %d instead of %d voters.", telemetry.Line(without.Name), then, now)
+	return fmt.Sprintf("%s runs and has a vote. Without this vote, the cluster survives the failure of %d instead of %d voters.",
+		telemetry.Line(without.Name), then, now)
 }
 
 // runs reports whether a member runs, as far as it is known.

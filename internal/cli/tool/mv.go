@@ -22,7 +22,8 @@ func moveCommand() *cobra.Command {
 		Use:        "mv FROM TO",
 		SuggestFor: []string{"move", "rename"},
 		Short:      "Move or rename a znode or key",
-		Long: "mv moves a znode or key with all that is below it, after a question. If TO ends with a slash, or has something below it, mv moves into it, as it does\n" +
+		Long: "mv moves a znode or key with all that is below it, after a question. " +
+			"If TO ends with a slash, or has something below it, mv moves into it, as it does\n" +
 			"with files.",
 		Example: "  okapi mv /app /old/app\n  okapi mv /app/config.new /app/config",
 	}
@@ -41,7 +42,8 @@ func moveCommand() *cobra.Command {
 		}
 		if !j.isMemberJob(&request, there) {
 			if below, err := j.hasBelow(ctx, request.Name); below || err != nil {
-				return cmp.Or(err, fmt.Errorf("%s cannot take the place of %s with all that is below it: copy it there with okapi cp -r, then remove it", shown(request.Name), shown(request.To)))
+				return cmp.Or(err, fmt.Errorf("%s cannot take the place of %s with all that is below it: copy it there with okapi cp -r, then remove it",
+					shown(request.Name), shown(request.To)))
 			}
 			return j.replace(ctx, "move", &request, there)
 		}

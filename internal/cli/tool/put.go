@@ -28,7 +28,8 @@ func putCommand() *cobra.Command {
 	w, tag := writeFlags{cmd: c}, ""
 	return command(groupData, c, func(*session) {
 		w.add()
-		c.Flags().StringVar(&tag, "if-tag", "", "Write only if the item still has this tag. okapi get -o json shows the tag, and every change of the item changes it.")
+		c.Flags().StringVar(&tag, "if-tag", "",
+			"Write only if the item still has this tag. okapi get -o json shows the tag, and every change of the item changes it.")
 	}, func(ctx context.Context, s *session, args []string) error {
 		item, err := w.item(args)
 		if err != nil {
@@ -63,7 +64,8 @@ type writeFlags struct {
 func (w *writeFlags) add() {
 	flags := w.cmd.Flags()
 	flags.StringVar(&w.file, "file", "", "Read the value from this file.")
-	flags.StringVar(&w.acl, "acl", "", "Access list of a znode, as zkCli.sh has it: scheme:id:permissions, separated by commas. The permissions are some of cdrwa.")
+	flags.StringVar(&w.acl, "acl", "",
+		"Access list of a znode, as zkCli.sh has it: scheme:id:permissions, separated by commas. The permissions are some of cdrwa.")
 	flags.BoolVarP(&w.quiet, "quiet", "q", false, "Print nothing.")
 }
 

@@ -19,7 +19,8 @@ func restoreCommand() *cobra.Command {
 		Use:        "restore NAME",
 		SuggestFor: []string{"undo", "revert", "rollback"},
 		Short:      "Bring back what was there at an earlier moment",
-		Long: "restore makes a znode or key what it was at an earlier moment: its value, its access list and its kind; what was not there then goes. It says first\n" +
+		Long: "restore makes a znode or key what it was at an earlier moment: " +
+			"its value, its access list and its kind; what was not there then goes. It says first\n" +
 			"what it will change. Ephemeral znodes stay as they are, as they belong to clients. It is a change like others, so it can be undone too.",
 		Example: "  okapi restore /app/config --at 10m\n  okapi restore -r /app --before 4711\n  okapi restore -r /app --from monday.snap",
 	}
@@ -35,7 +36,8 @@ func restoreCommand() *cobra.Command {
 		c.Flags().StringSliceVar(&except, "except", nil, "With --through: keep these changes too, such as 12-15,20-20.")
 		c.Flags().BoolVar(&j.undoesMove, "moved", false, "With --through: the first name was moved to the second one, which stays unless all is back.")
 		c.Flags().BoolVarP(&request.Recursive, "recursive", "r", false, "Restore all that is below, too.")
-		c.Flags().StringVar(&backup, "from", "", "Bring back what is in this backup: a file of okapi or etcdctl snapshot save, a place of --backup-to, or the data of a stopped member or ZooKeeper.")
+		c.Flags().StringVar(&backup, "from", "", "Bring back what is in this backup: "+
+			"a file of okapi or etcdctl snapshot save, a place of --backup-to, or the data of a stopped member or ZooKeeper.")
 	}, func(ctx context.Context, s *session, args []string) (err error) {
 		if c.Flags().Changed("through") || len(except) > 0 || j.undoesMove {
 			if backup != "" || request.Moment != (api.Moment{Before: request.Before}) {

@@ -28,7 +28,8 @@ It changes nothing. With authentication on, only the role root may ask about oth
 	var identities []string
 	return command(groupData, c, func(*session) {
 		c.Flags().StringVar(&user, "as", "", "Ask about this etcd user.")
-		c.Flags().StringArrayVar(&identities, "identity", nil, "Ask about a ZooKeeper client with this identity: digest:NAME, sasl:NAME, ip:ADDRESS or x509:SUBJECT. You can give several.")
+		c.Flags().StringArrayVar(&identities, "identity", nil,
+			"Ask about a ZooKeeper client with this identity: digest:NAME, sasl:NAME, ip:ADDRESS or x509:SUBJECT. You can give several.")
 		r.addStale(c.Flags())
 	}, func(ctx context.Context, s *session, args []string) error {
 		name, err := oneName(c, args, "")

@@ -22,7 +22,8 @@ func rmCommand() *cobra.Command {
 		Use:        "rm NAME...",
 		SuggestFor: []string{"remove", "unlink"},
 		Short:      "Remove znodes and keys",
-		Long: "rm removes znodes and keys: all that are named, or none. With -r it removes what is below them too, says first how much that is, and asks. It\n" +
+		Long: "rm removes znodes and keys: all that are named, or none. " +
+			"With -r it removes what is below them too, says first how much that is, and asks. It\n" +
 			"prints the command that brings it all back. Nothing brings back what ends with a session or lease, such as a lock: rm asks first.",
 		Example: "  okapi rm /app/config key:foo\n  okapi rm -r /app --dry-run",
 	}
@@ -237,7 +238,8 @@ func (j *job) printRemoved(ctx context.Context, p *jobPlan, done *outcome) {
 		return
 	}
 	if p.Plan == "" && len(done.Undo.Changes) == 0 { // A member of an earlier release knows only the beginning.
-		fmt.Fprintln(j.out, "to undo this: "+commandText(j.confirm.cmd, "restore", "-r", p.request.Name.String(), "--before", strconv.FormatUint(done.From, 10)))
+		fmt.Fprintln(j.out, "to undo this: "+commandText(j.confirm.cmd, "restore", "-r",
+			p.request.Name.String(), "--before", strconv.FormatUint(done.From, 10)))
 		return
 	}
 	if j.printUndo(ctx, j.out, done); p.Hidden > 0 && len(done.Undo.Changes) > 0 {

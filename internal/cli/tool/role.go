@@ -20,7 +20,8 @@ func roleCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "role",
 		Short: "List, add and change the roles of users, which say what keys they may use",
-		Long: "role is about roles. A role permits to read or write keys, and a user may do what its roles permit together. The role root permits everything.\n" +
+		Long: "role is about roles. A role permits to read or write keys, and a user may do what its roles permit together. " +
+			"The role root permits everything.\n" +
 			"KEY is the name of a key, as etcdctl has it (/registry/) or with key: before it. END is the first key after the last one that is meant.",
 		Example: "  okapi role add app\n  okapi role grant-permission app readwrite /app/ --prefix\n  okapi user grant-role ann app",
 		GroupID: ClusterGroup,
@@ -30,9 +31,10 @@ func roleCommand() *cobra.Command {
 }
 
 func roleAddCommand() *cobra.Command {
-	return etcdCommand(&cobra.Command{Use: "add ROLE", Short: "Add a role, which permits nothing yet"}, nil, func(ctx context.Context, s *session, args []string) error {
-		return s.change(ctx, "auth/role/add", map[string]string{"name": args[0]}, "added the role "+telemetry.Quoted(args[0]))
-	})
+	return etcdCommand(&cobra.Command{Use: "add ROLE", Short: "Add a role, which permits nothing yet"},
+		nil, func(ctx context.Context, s *session, args []string) error {
+			return s.change(ctx, "auth/role/add", map[string]string{"name": args[0]}, "added the role "+telemetry.Quoted(args[0]))
+		})
 }
 
 func roleDeleteCommand() *cobra.Command {
@@ -96,32 +98,33 @@ func roleGetCommand() *cobra.Command {
 }
 
 func roleListCommand() *cobra.Command {
-	return etcdCommand(&cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the roles and what they permit"}, nil, func(ctx context.Context, s *session, _ []string) error {
-		var all struct {
-			Roles []string `json:"roles"`
-		}
-		if err := s.AskEtcd(ctx, "auth/role/list", struct{}{}, &all); err != nil {
-			return err
-		}
-		table := s.list("ROLE", "MAY", "KEYS")
-		for _, name := range all.Roles {
-			one, err := s.role(ctx, name)
-			if err != nil {
+	return etcdCommand(&cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the roles and what they permit"},
+		nil, func(ctx context.Context, s *session, _ []string) error {
+			var all struct {
+				Roles []string `json:"roles"`
+			}
+			if err := s.AskEtcd(ctx, "auth/role/list", struct{}{}, &all); err != nil {
 				return err
 			}
-			if s.format != formatTable || len(one.Permissions) == 0 {
-				err = table.row(one, name, "-", "-")
-			} else {
-				for i := range one.Permissions {
-					err = cmp.Or(err, table.row(one, name, one.Permissions[i].May, one.Permissions[i].keys()))
+			table := s.list("ROLE", "MAY", "KEYS")
+			for _, name := range all.Roles {
+				one, err := s.role(ctx, name)
+				if err != nil {
+					return err
+				}
+				if s.format != formatTable || len(one.Permissions) == 0 {
+					err = table.row(one, name, "-", "-")
+				} else {
+					for i := range one.Permissions {
+						err = cmp.Or(err, table.row(one, name, one.Permissions[i].May, one.Permissions[i].keys()))
+					}
+				}
+				if err != nil {
+					return err
 				}
 			}
-			if err != nil {
-				return err
-			}
-		}
-		return table.end()
-	})
+			return table.end()
+		})
 }
 
 // role returns a role with its permissions.
@@ -208,7 +211,11 @@ func (r *keyRange) of(args []string) (key, end []byte, err error) {
 }
 
 func rolePermitCommand() *cobra.Command {
-	c := &cobra.Command{Use: "grant-permission ROLE read|write|readwrite KEY [END]", Short: "Let a role read or write keys", Example: "  okapi role grant-permission app readwrite /app/ --prefix"}
+	c := &cobra.Command{
+		Use:     "grant-permission ROLE read|write|readwrite KEY [END]",
+		Short:   "Let a role read or write keys",
+		Example: "  okapi role grant-permission app readwrite /app/ --prefix",
+	}
 	var keys keyRange
 	return etcdCommand(c, func() { keys.add(c) }, func(ctx context.Context, s *session, args []string) error {
 		may := strings.ToLower(args[1])
@@ -233,9 +240,11 @@ func roleForbidCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := consent.ask(ctx, fmt.Sprintf("take a permission from all users with the role %s, in %s", telemetry.Quoted(args[0]), s.Cluster())); err != nil {
+		if err := consent.ask(ctx, fmt.Sprintf("take a permission from all users with the role %s, in %s",
+			telemetry.Quoted(args[0]), s.Cluster())); err != nil {
 			return err
 		}
-		return s.change(ctx, "auth/role/revoke", map[string]any{"role": args[0], "key": key, "range_end": end}, fmt.Sprintf("the role %s does not have the permission any more", telemetry.Quoted(args[0])))
+		return s.change(ctx, "auth/role/revoke", map[string]any{"role": args[0], "key": key, "range_end": end},
+			fmt.Sprintf("the role %s does not have the permission any more", telemetry.Quoted(args[0])))
 	})
 }

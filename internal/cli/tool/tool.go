@@ -68,7 +68,8 @@ func ProgramOf(cmd *cobra.Command) Program {
 // Commands returns all commands.
 func Commands() []*cobra.Command {
 	return []*cobra.Command{
-		getCommand(), listCommand(), treeCommand(), browseCommand(), findCommand(), grepCommand(), usageCommand(), statCommand(), rightsCommand(), watchCommand(),
+		getCommand(), listCommand(), treeCommand(), browseCommand(), findCommand(),
+		grepCommand(), usageCommand(), statCommand(), rightsCommand(), watchCommand(),
 		putCommand(), createCommand(), editCommand(), rmCommand(), moveCommand(), copyCommand(), exportCommand(), importCommand(),
 		logCommand(), diffCommand(), restoreCommand(), forgetCommand(),
 		statusCommand(), consoleCommand(), doctorCommand(), topCommand(), benchCommand(), contextCommand(),

@@ -22,7 +22,8 @@ func topCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "top",
 		Short: "Show what clients ask for: how much, how fast, about what, and who",
-		Long: "top looks at the requests of all clients of all members, and shows rates and latencies by kind, the busiest znodes, keys and clients, and the slowest requests. Members count\n" +
+		Long: "top looks at the requests of all clients of all members, and shows rates and latencies by kind, " +
+			"the busiest znodes, keys and clients, and the slowest requests. Members count\n" +
 			"this only while somebody looks. Streams, such as watches, are not counted. With authentication on, it is for users with the role root.",
 	}
 	interval, looks, rows := time.Duration(0), 0, 0
@@ -120,7 +121,8 @@ func printTraffic(out io.Writer, t *api.Traffic, rows int) error {
 		}
 		table := terminal.NewTable(out, out, part.head, "DOOR", "PER SECOND", "MEAN", "LONGEST")
 		for _, one := range part.all {
-			table.Row(telemetry.Quoted(one.Name), one.Protocol, fmt.Sprintf("%.1f", float64(one.Count)/t.Seconds), took(one.TotalMS/float64(one.Count)), took(one.LongestMS))
+			table.Row(telemetry.Quoted(one.Name), one.Protocol, fmt.Sprintf("%.1f", float64(one.Count)/t.Seconds),
+				took(one.TotalMS/float64(one.Count)), took(one.LongestMS))
 		}
 		if err := table.Flush(); err != nil {
 			return err

@@ -17,7 +17,8 @@ func treeCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "tree [NAME]",
 		Short: "Draw what is below a znode or a folder of keys",
-		Long: "tree draws the znodes below one, or the keys below a folder as if the slashes in them made a tree. It says how many items there are below what it does not draw.\n" +
+		Long: "tree draws the znodes below one, or the keys below a folder as if the slashes in them made a tree. " +
+			"It says how many items there are below what it does not draw.\n" +
 			"It draws as many whole levels as fit into --limit lines.",
 		Example: "  okapi tree -L 2\n  okapi tree key:/registry/",
 	}

@@ -85,7 +85,8 @@ func parseUndo(before, through uint64, except []string) ([]api.Span, error) {
 	for _, text := range except {
 		var gap api.Span
 		last := &spans[len(spans)-1]
-		if _, err := fmt.Sscanf(text+"\n", "%d-%d\n", &gap.First, &gap.Last); err != nil || gap.First <= last.First || gap.Last < gap.First || gap.Last >= through {
+		if _, err := fmt.Sscanf(text+"\n", "%d-%d\n", &gap.First, &gap.Last); err != nil ||
+			gap.First <= last.First || gap.Last < gap.First || gap.Last >= through {
 			return nil, fmt.Errorf("--except %s: want ascending ranges between --before and --through, such as 12-15,20-20", telemetry.Quoted(text))
 		}
 		last.Last = gap.First - 1

@@ -42,7 +42,8 @@ func (j *job) leaveCopy(ctx context.Context, original api.Name, copied *jobPlan)
 		return nil
 	}
 	alone := commandText(j.confirm.cmd, undoWords(&api.Undo{Names: []api.Name{r.Name}, Recursive: r.Recursive, Changes: r.Undo}, &j.Client)...)
-	return fmt.Errorf("%s stays, because it may have the only copy of these values, ACLs or counters: okapi diff with both names lists all. When you have saved them, go on with: %s", shown(r.Name), alone)
+	return fmt.Errorf("%s stays, because it may have the only copy of these values, ACLs or counters: "+
+		"okapi diff with both names lists all. When you have saved them, go on with: %s", shown(r.Name), alone)
 }
 
 // hadCounter reports whether it is known that a copy has given no sequence number since the move.

@@ -16,7 +16,8 @@ func userCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "user",
 		Short: "List, add and change the users of etcd clients",
-		Long: "user is about the users that etcd clients and okapi's commands log in as, once okapi auth enable has run. What a user may do is decided by its roles: see okapi role.\n" +
+		Long: "user is about the users that etcd clients and okapi's commands log in as, once okapi auth enable has run. " +
+			"What a user may do is decided by its roles: see okapi role.\n" +
 			"Passwords are asked at the terminal, or read from standard input.",
 		Example: "  okapi user add ann\n  okapi user grant-role ann app",
 		GroupID: ClusterGroup,
@@ -34,7 +35,11 @@ type user struct {
 }
 
 func userAddCommand() *cobra.Command {
-	c := &cobra.Command{Use: "add USER", Short: "Add a user", Long: "add adds a user. USER may be name:password, but then others see the password in the list of processes."}
+	c := &cobra.Command{
+		Use:   "add USER",
+		Short: "Add a user",
+		Long:  "add adds a user. USER may be name:password, but then others see the password in the list of processes.",
+	}
 	without := false
 	addInteractiveFlag(c)
 	return etcdCommand(c, func() {
@@ -111,7 +116,12 @@ func (s *session) user(ctx context.Context, name string) (user, error) {
 }
 
 func userPasswordCommand() *cobra.Command {
-	c := &cobra.Command{Use: "passwd USER", Aliases: []string{"password"}, Short: "Set a new password", Long: "passwd sets a new password. Whoever uses the old one has to log in again."}
+	c := &cobra.Command{
+		Use:     "passwd USER",
+		Aliases: []string{"password"},
+		Short:   "Set a new password",
+		Long:    "passwd sets a new password. Whoever uses the old one has to log in again.",
+	}
 	addInteractiveFlag(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, args []string) error {
 		secret, err := newPassword(c, "New password of "+telemetry.Quoted(args[0]))
@@ -123,18 +133,22 @@ func userPasswordCommand() *cobra.Command {
 }
 
 func userGrantCommand() *cobra.Command {
-	return etcdCommand(&cobra.Command{Use: "grant-role USER ROLE", Short: "Give a role to a user"}, nil, func(ctx context.Context, s *session, args []string) error {
-		return s.change(ctx, "auth/user/grant", map[string]string{"user": args[0], "role": args[1]}, fmt.Sprintf("the user %s has the role %s now", telemetry.Quoted(args[0]), telemetry.Quoted(args[1])))
-	})
+	return etcdCommand(&cobra.Command{Use: "grant-role USER ROLE", Short: "Give a role to a user"},
+		nil, func(ctx context.Context, s *session, args []string) error {
+			return s.change(ctx, "auth/user/grant", map[string]string{"user": args[0], "role": args[1]},
+				fmt.Sprintf("the user %s has the role %s now", telemetry.Quoted(args[0]), telemetry.Quoted(args[1])))
+		})
 }
 
 func userRevokeCommand() *cobra.Command {
 	c := &cobra.Command{Use: "revoke-role USER ROLE", Short: "Take a role from a user"}
 	consent := newConfirmation(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, args []string) error {
-		if err := consent.ask(ctx, fmt.Sprintf("take the role %s from the user %s, in %s", telemetry.Quoted(args[1]), telemetry.Quoted(args[0]), s.Cluster())); err != nil {
+		if err := consent.ask(ctx, fmt.Sprintf("take the role %s from the user %s, in %s",
+			telemetry.Quoted(args[1]), telemetry.Quoted(args[0]), s.Cluster())); err != nil {
 			return err
 		}
-		return s.change(ctx, "auth/user/revoke", map[string]string{"name": args[0], "role": args[1]}, fmt.Sprintf("the user %s does not have the role %s any more", telemetry.Quoted(args[0]), telemetry.Quoted(args[1])))
+		return s.change(ctx, "auth/user/revoke", map[string]string{"name": args[0], "role": args[1]},
+			fmt.Sprintf("the user %s does not have the role %s any more", telemetry.Quoted(args[0]), telemetry.Quoted(args[1])))
 	})
 }

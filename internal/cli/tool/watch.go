@@ -36,8 +36,10 @@ func watchCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "watch NAME",
 		Short: "Print changes as they come",
-		Long: "watch prints a line for each change of a znode or key: when, what, which, by whom, and the new value. It goes on until it is interrupted, at another member if one goes away.\n" +
-			"With --exec it runs a command for each change. That has the new value as its input, and OKAPI_NAME, OKAPI_WHAT, OKAPI_REVISION and OKAPI_BY in its environment.",
+		Long: "watch prints a line for each change of a znode or key: when, what, which, by whom, and the new value. " +
+			"It goes on until it is interrupted, at another member if one goes away.\n" +
+			"With --exec it runs a command for each change. " +
+			"That has the new value as its input, and OKAPI_NAME, OKAPI_WHAT, OKAPI_REVISION and OKAPI_BY in its environment.",
 		Example: "  okapi watch /app -r\n  okapi watch key:config --exec 'cat > config.json && systemctl reload app'",
 	}
 	var w watchRun

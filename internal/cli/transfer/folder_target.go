@@ -93,7 +93,8 @@ func (t *folderTarget) readList(text string) error {
 		return fmt.Errorf("%s has an export of %s: name another folder", t.path, telemetry.Quoted(top))
 	}
 	for name := range strings.Lines(files) {
-		if name = strings.TrimSuffix(name, "\n"); fs.ValidPath(strings.TrimSuffix(name, "/")) && !strings.HasPrefix(name, ".") && !strings.Contains(name, "/.") {
+		if name = strings.TrimSuffix(name, "\n"); fs.ValidPath(strings.TrimSuffix(name, "/")) &&
+			!strings.HasPrefix(name, ".") && !strings.Contains(name, "/.") {
 			t.Made = append(t.Made, name)
 		}
 	}
@@ -244,7 +245,8 @@ func (t *folderTarget) checkGone(made, gone []string) error {
 	if !slices.Contains(made, partialFile) || i < 0 {
 		return nil
 	}
-	return fmt.Errorf("%s has more than this export, such as %s, and stays as it is: export with -r, as somebody who may read everything", t.path, telemetry.Quoted(gone[i]))
+	return fmt.Errorf("%s has more than this export, such as %s, and stays as it is: export with -r, as somebody who may read everything",
+		t.path, telemetry.Quoted(gone[i]))
 }
 
 // checkNew returns an error if a new file would take the place of one that no export has made, unless they are equal.

@@ -152,7 +152,8 @@ func unread(err error) error {
 	case errors.As(err, &syntax):
 		return fmt.Errorf("want an item as okapi export writes it, in JSON: %v; okapi put NAME --file FILE writes a file as a value", syntax)
 	case errors.As(err, &kind):
-		return fmt.Errorf("want an item as okapi export writes it: %s is no %v", strings.TrimPrefix(strings.TrimPrefix(kind.Field, "Item."), "Value."), kind.Type)
+		return fmt.Errorf("want an item as okapi export writes it: %s is no %v",
+			strings.TrimPrefix(strings.TrimPrefix(kind.Field, "Item."), "Value."), kind.Type)
 	case err == nil:
 		return errors.New("there is something behind the items")
 	}

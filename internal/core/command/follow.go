@@ -170,7 +170,12 @@ func (d *decoder) follow() Command {
 func (d *decoder) replay() Command {
 	flags := d.flags("replay flags", replayBits)
 	c := &Replay{
-		Zxid: d.varint("zxid"), Time: d.varint("time"), Session: int64(d.id("session")), Request: d.int32("request"), Error: d.int32("error"), Term: d.uvarint("term"),
+		Zxid:      d.varint("zxid"),
+		Time:      d.varint("time"),
+		Session:   int64(d.id("session")),
+		Request:   d.int32("request"),
+		Error:     d.int32("error"),
+		Term:      d.uvarint("term"),
 		HasDigest: flags&replayDigest != 0,
 	}
 	if c.HasDigest {

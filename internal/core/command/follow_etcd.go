@@ -87,7 +87,13 @@ func (c *ReplayKeys) maxSize() int {
 }
 
 func (d *decoder) followEtcd() Command {
-	return &FollowEtcd{Phase: FollowPhase(d.byte("phase")), Servers: d.stringList("servers"), Cluster: d.id("cluster"), Revision: d.varint("revision"), Term: d.uvarint("term")}
+	return &FollowEtcd{
+		Phase:    FollowPhase(d.byte("phase")),
+		Servers:  d.stringList("servers"),
+		Cluster:  d.id("cluster"),
+		Revision: d.varint("revision"),
+		Term:     d.uvarint("term"),
+	}
 }
 
 func (d *decoder) replayKeys() Command {

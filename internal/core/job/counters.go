@@ -49,7 +49,8 @@ func (c *Counters) LacksCounter(path string) bool {
 func (c *Counters) Cover(path string) {
 	n, isSequential := state.SequenceNumber(path)
 	for i := range c.open {
-		if r := &c.open[i]; isSequential && r.Name == state.ParentOf(path) && (n-max(r.source, r.From) < coverMax || r.source == 0 && (n < coverUnknownMax || n-r.To < coverMax)) {
+		if r := &c.open[i]; isSequential && r.Name == state.ParentOf(path) &&
+			(n-max(r.source, r.From) < coverMax || r.source == 0 && (n < coverUnknownMax || n-r.To < coverMax)) {
 			r.To = max(r.To, n+1)
 		}
 	}

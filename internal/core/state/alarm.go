@@ -83,7 +83,8 @@ func (m *Machine) alarm(c *command.Alarm) (Code, any) {
 	res := &AlarmResult{}
 	switch {
 	case c.Action == command.AlarmActivate && a.Type != command.AlarmNone:
-		if _, on := m.alarms.find(a); !on && len(m.alarms.list) >= alarmsMax && m.level >= command.LevelCommandBounds && m.cmd.caller.Protocol != command.Internal {
+		if _, on := m.alarms.find(a); !on && len(m.alarms.list) >= alarmsMax &&
+			m.level >= command.LevelCommandBounds && m.cmd.caller.Protocol != command.Internal {
 			return TooManyAlarms, nil
 		}
 		m.alarms.raise(a)

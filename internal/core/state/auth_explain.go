@@ -114,7 +114,13 @@ func (e *explanation) byAccessList(a Action) (Refuser, *command.ACL) {
 		path = ParentOf(path)
 	}
 	acl := e.m.node(path).acl
-	perm := [...]command.Permission{ActionRead: command.PermRead, ActionWrite: command.PermWrite, ActionDelete: command.PermDelete, ActionCreate: command.PermCreate, ActionAdmin: command.PermAdmin}[a]
+	perm := [...]command.Permission{
+		ActionRead:   command.PermRead,
+		ActionWrite:  command.PermWrite,
+		ActionDelete: command.PermDelete,
+		ActionCreate: command.PermCreate,
+		ActionAdmin:  command.PermAdmin,
+	}[a]
 	c := e.caller
 	if c != e.asker {
 		c = withPasswords(c, acl.entries)
@@ -162,7 +168,8 @@ type RoleAccess struct {
 func (v View) RolesOf(name string, node bool) (all []RoleAccess) {
 	p := v.stepper()
 	for _, role := range v.m.auth.Roles {
-		if one := (RoleAccess{role.Name, v.m.roleAllows(role.Name, ActionRead, name, node), v.m.roleAllows(role.Name, ActionWrite, name, node)}); one.Read || one.Write {
+		if one := (RoleAccess{role.Name, v.m.roleAllows(role.Name, ActionRead, name, node), v.m.roleAllows(role.Name, ActionWrite, name, node)}); one.Read ||
+			one.Write {
 			all = append(all, one)
 		}
 		p.step(0)

@@ -150,7 +150,8 @@ func keyChangeKind(k *plainVersion) ChangeKind {
 // reportNode reports a change of a znode.
 func (w *changeWalk) reportNode(k, before *treeVersion) bool {
 	path := k.Key()
-	if w.change.Kind = changeKindOf(k, before); w.change.Kind == unchanged || inSystem(path) && !inSystem(w.query.Name) || !w.mayRead(k) || !w.mayList(w.query.Name, path, k.Seq()) {
+	if w.change.Kind = changeKindOf(k, before); w.change.Kind == unchanged ||
+		inSystem(path) && !inSystem(w.query.Name) || !w.mayRead(k) || !w.mayList(w.query.Name, path, k.Seq()) {
 		return true
 	}
 	if w.change.Item = (Item{Name: path, Node: true, Seq: k.Seq(), By: w.view.m.authors.name(k.Author()), Revision: k.Rev}); w.change.Kind != Removed {

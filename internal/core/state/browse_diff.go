@@ -237,7 +237,8 @@ func (d *Difference) isEmpty(p *stepper) bool {
 // equals says whether two items of one name are equal, except for their Stats and counters. If only metadata has
 // changed, both versions share their data, which need not be compared.
 func (it *Item) equals(other *Item, p *stepper) bool {
-	if it.Owner != other.Owner || it.Container != other.Container || it.Implicit != other.Implicit || it.TTLMS != other.TTLMS || (it.Data == nil) != (other.Data == nil) {
+	if it.Owner != other.Owner || it.Container != other.Container || it.Implicit != other.Implicit ||
+		it.TTLMS != other.TTLMS || (it.Data == nil) != (other.Data == nil) {
 		return false
 	}
 	if it.list != other.list && !slices.Equal(it.list.entries, other.list.entries) {

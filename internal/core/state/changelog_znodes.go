@@ -53,7 +53,10 @@ func appendZnodeChanges(changes []ZnodeChange, tree *mvcc.Space[znode], k *treeV
 	}
 	switch {
 	case k.Deleted():
-		return append(changes, ZnodeChange{Change: command.Change{Kind: command.ChangeDelete, Path: path}, WasImplicit: before != nil && before.Record.kind == implicit})
+		return append(changes, ZnodeChange{
+			Change:      command.Change{Kind: command.ChangeDelete, Path: path},
+			WasImplicit: before != nil && before.Record.kind == implicit,
+		})
 	case before == nil:
 		made, exported := change(command.ChangeCreate), z.export()
 		made.Owner = exported.OwnerMark()

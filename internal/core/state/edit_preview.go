@@ -8,7 +8,12 @@ import (
 )
 
 // kindsOfEdit has the kinds of an Edit, by those of znodes.
-var kindsOfEdit = [...]command.NodeKind{persistent: command.NodePersistent, container: command.NodeContainer, ttlNode: command.NodeTTL, implicit: command.NodeImplicit}
+var kindsOfEdit = [...]command.NodeKind{
+	persistent: command.NodePersistent,
+	container:  command.NodeContainer,
+	ttlNode:    command.NodeTTL,
+	implicit:   command.NodeImplicit,
+}
 
 // EditItem returns the item of an Edit that would bring an item to this state. It has the stored access list, which the
 // caller may not be allowed to see.

@@ -30,7 +30,8 @@ func (v View) MatchesServers(list []command.Server) bool { return isFulfilled(v.
 func (v View) PlannedReplacement(member uint64) (number uint64) {
 	m, _ := v.m.members.ByID(member)
 	for _, s := range v.m.plan {
-		if _, known := v.m.members.byNumber(s.Number); !known && slices.ContainsFunc(s.PeerURLs, func(u string) bool { return slices.Contains(m.PeerURLs, u) }) {
+		if _, known := v.m.members.byNumber(s.Number); !known &&
+			slices.ContainsFunc(s.PeerURLs, func(u string) bool { return slices.Contains(m.PeerURLs, u) }) {
 			return s.Number
 		}
 	}

@@ -88,7 +88,8 @@ func checkNode(z *znode, c *command.Check) Code {
 func statFits(z *znode, want *command.StatNumbers) bool {
 	s := z.stat()
 	have := command.StatNumbers{
-		s.Czxid, s.Mzxid, s.Ctime, s.Mtime, int64(s.Version), int64(s.Cversion), int64(s.Aversion), s.EphemeralOwner, int64(s.DataLength), int64(s.NumChildren), s.Pzxid,
+		s.Czxid, s.Mzxid, s.Ctime, s.Mtime, int64(s.Version), int64(s.Cversion),
+		int64(s.Aversion), s.EphemeralOwner, int64(s.DataLength), int64(s.NumChildren), s.Pzxid,
 	}
 	for i, n := range want {
 		if n != command.AnyNumber && n != have[i] {

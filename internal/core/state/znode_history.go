@@ -120,7 +120,8 @@ func (m *Machine) moveTreeFloor() {
 		h.noteSize(live)
 	}
 	h.forget(now-m.settings.TreeHistory, limit)
-	if !m.followedEtcd.IsCopy() && m.level >= command.LevelCommandBounds && stamp == h.floor && h.bytes() > 0 && (h.bytes() > markBytes || m.checkTreeQuota(markBytes) != OK) {
+	if !m.followedEtcd.IsCopy() && m.level >= command.LevelCommandBounds && stamp == h.floor &&
+		h.bytes() > 0 && (h.bytes() > markBytes || m.checkTreeQuota(markBytes) != OK) {
 		m.revision++
 	}
 	m.tree.SetFloor(h.floor)

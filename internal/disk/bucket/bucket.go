@@ -44,10 +44,12 @@ func IsS3(location string) bool { return strings.HasPrefix(location, s3Scheme) }
 
 // CheckLocation returns an error if a location is neither s3://BUCKET/PREFIX nor a folder.
 func CheckLocation(location string) error {
-	if name, _ := splitS3(location); IsS3(location) && s3utils.CheckValidBucketName(name) == nil && !strings.ContainsAny(location, "?@") && !strings.Contains(name, ":") {
+	if name, _ := splitS3(location); IsS3(location) && s3utils.CheckValidBucketName(name) == nil &&
+		!strings.ContainsAny(location, "?@") && !strings.Contains(name, ":") {
 		return nil
 	}
-	if first, _, _ := strings.Cut(location, "/"); strings.Contains(location, "://") || strings.HasSuffix(first, ":") || strings.HasPrefix(strings.ToLower(first), "s3:") { // also host:/folder
+	if first, _, _ := strings.Cut(location, "/"); strings.Contains(location, "://") ||
+		strings.HasSuffix(first, ":") || strings.HasPrefix(strings.ToLower(first), "s3:") { // also host:/folder
 		return fmt.Errorf("%s: want s3://BUCKET/PREFIX or a folder; for another server than AWS, also set AWS_ENDPOINT_URL", withoutSecrets(location))
 	}
 	return nil

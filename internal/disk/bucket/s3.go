@@ -95,7 +95,8 @@ func (u *upload) sendPiece() (err error) {
 func (u *upload) finish() (err error) {
 	if u.id == "" {
 		md5Sum, sha256Sum := checksums(u.piece)
-		_, err = u.s3.client.PutObject(u.ctx, u.s3.bucket, u.key, bytes.NewReader(u.piece), int64(len(u.piece)), md5Sum, sha256Sum, minio.PutObjectOptions{DisableContentSha256: true, ServerSideEncryption: u.s3.encryption})
+		_, err = u.s3.client.PutObject(u.ctx, u.s3.bucket, u.key, bytes.NewReader(u.piece), int64(len(u.piece)),
+			md5Sum, sha256Sum, minio.PutObjectOptions{DisableContentSha256: true, ServerSideEncryption: u.s3.encryption})
 		return err
 	}
 	if err = u.sendPiece(); err == nil {
@@ -239,7 +240,8 @@ func (s s3) explain(err error) error {
 	case "NoSuchBucket":
 		advice = "; create the bucket " + s.bucket
 	case "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch":
-		advice = "; check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the profile or role, and its rights for the bucket " + s.bucket + s.credentials.explain()
+		advice = "; check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the profile or role, and its rights for the bucket " +
+			s.bucket + s.credentials.explain()
 	}
 	return fmt.Errorf("S3 server %s: %w%s", s.client.EndpointURL().Host, err, advice)
 }

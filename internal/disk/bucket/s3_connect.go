@@ -76,7 +76,13 @@ func newTransport() (*http.Transport, error) {
 		}
 		return watchedConn{conn}, nil
 	}
-	return &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dial, TLSClientConfig: secure, DisableCompression: true, IdleConnTimeout: silenceMax / 2}, nil
+	return &http.Transport{
+		Proxy:              http.ProxyFromEnvironment,
+		DialContext:        dial,
+		TLSClientConfig:    secure,
+		DisableCompression: true,
+		IdleConnTimeout:    silenceMax / 2,
+	}, nil
 }
 
 // watchedConn is a connection that fails after silenceMax without a byte. So a lost answer delays a file, and does not

@@ -22,7 +22,8 @@ type credentialChain struct {
 // newCredentialChain tries in turn: variables, the files in ~/.aws, and the role of the pod, container or machine.
 func newCredentialChain() *credentialChain {
 	sources := []credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}
-	hasRole := os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE")+os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")+os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != ""
+	hasRole := os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE")+os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")+
+		os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != ""
 	if hasRole || !strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true") {
 		sources = append(sources, &credentials.IAM{})
 	}

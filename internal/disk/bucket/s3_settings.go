@@ -30,7 +30,8 @@ func readS3Settings(host string) (s s3Settings, err error) {
 	case style != "auto":
 		return s, fmt.Errorf("AWS_S3_ADDRESSING_STYLE or addressing_style %q: want auto, path or virtual", style)
 	}
-	s.isDualStack = strings.Contains(host, ".dualstack.") || strings.EqualFold(cmp.Or(os.Getenv("AWS_USE_DUALSTACK_ENDPOINT"), profile["use_dualstack_endpoint"]), "true")
+	s.isDualStack = strings.Contains(host, ".dualstack.") ||
+		strings.EqualFold(cmp.Or(os.Getenv("AWS_USE_DUALSTACK_ENDPOINT"), profile["use_dualstack_endpoint"]), "true")
 	switch kind, key := os.Getenv("AWS_SERVER_SIDE_ENCRYPTION"), os.Getenv("AWS_SSE_KMS_KEY_ID"); {
 	case kind == "aws:kms", kind == "" && key != "":
 		s.encryption, err = encrypt.NewSSEKMS(key, nil)
@@ -45,7 +46,8 @@ func readS3Settings(host string) (s s3Settings, err error) {
 // readProfile returns the settings of the profile, with those that are nested below s3. It is nil without such a file.
 func readProfile() map[string]string {
 	home, _ := os.UserHomeDir() // A service may have none.
-	file, err := ini.LoadSources(ini.LoadOptions{SkipUnrecognizableLines: true}, cmp.Or(os.Getenv("AWS_CONFIG_FILE"), filepath.Join("/", home, ".aws", "config")))
+	file, err := ini.LoadSources(ini.LoadOptions{SkipUnrecognizableLines: true},
+		cmp.Or(os.Getenv("AWS_CONFIG_FILE"), filepath.Join("/", home, ".aws", "config")))
 	if err != nil {
 		return nil
 	}

@@ -75,7 +75,9 @@ func (r *recovery) checkNoted() error {
 	if r.torn != nil {
 		s = r.torn.segment
 	}
-	return s.corrupt(r.end.offset, fmt.Sprintf("the log ends at batch %d, but it had batch %d when the member last started or stopped, so its end is missing: synced data is gone, or the file is an older copy", r.end.sequence-1, r.noted.sequence-1))
+	return s.corrupt(r.end.offset,
+		fmt.Sprintf("the log ends at batch %d, but it had batch %d when the member last started or stopped, so its end is missing: "+
+			"synced data is gone, or the file is an older copy", r.end.sequence-1, r.noted.sequence-1))
 }
 
 // readSector reads a file that has a single sector. sector is nil if the file has another size or does not exist; size

@@ -27,7 +27,8 @@ type CorruptError struct {
 
 // Error returns the file, the offset, what was found and what to do.
 func (e *CorruptError) Error() string {
-	return fmt.Sprintf("log %s is damaged at offset %d: %s; replace this member by a new one (okapi member replace); if this is the only member, restore a backup", e.File, e.Offset, e.Reason)
+	return fmt.Sprintf("log %s is damaged at offset %d: %s; replace this member by a new one (okapi member replace); "+
+		"if this is the only member, restore a backup", e.File, e.Offset, e.Reason)
 }
 
 // Unwrap returns the cause.
@@ -43,7 +44,8 @@ type IdentityError struct {
 
 // Error returns both identities and what to do.
 func (e *IdentityError) Error() string {
-	return fmt.Sprintf("log %s belongs to member %x of cluster %x, not to member %x of cluster %x: give each member its own --data-dir", e.File, e.Found.MemberID, e.Found.ClusterID, e.Want.MemberID, e.Want.ClusterID)
+	return fmt.Sprintf("log %s belongs to member %x of cluster %x, not to member %x of cluster %x: give each member its own --data-dir",
+		e.File, e.Found.MemberID, e.Found.ClusterID, e.Want.MemberID, e.Want.ClusterID)
 }
 
 // VersionError says that the log was written by a newer release.

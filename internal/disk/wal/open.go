@@ -131,7 +131,10 @@ func (r *recovery) run() (*Log, *Recovered, error) {
 		return nil, nil, err
 	}
 	if r.noted.cut && r.cut == nil {
-		return nil, nil, &CorruptError{File: path.Join(r.dir, cutName), Reason: "the file is missing, though the other members have not yet confirmed the cut-off end of the log"}
+		return nil, nil, &CorruptError{
+			File:   path.Join(r.dir, cutName),
+			Reason: "the file is missing, though the other members have not yet confirmed the cut-off end of the log",
+		}
 	}
 	if len(numbers) == 0 {
 		return r.createFirst()

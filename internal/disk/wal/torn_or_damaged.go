@@ -95,7 +95,8 @@ func (r *recovery) checkLater(i int, tail tailScan) error {
 		if ahead.end != 0 || len(r.segments) > i+2 || later.header.firstSequence > r.end.sequence+1 {
 			found := "damaged, and segment %d was written after it"
 			if tail.end == 0 {
-				found = "missing, and segment %d was written after it, as if older files were copied over newer ones: to use a copy, move the present data directory away first"
+				found = "missing, and segment %d was written after it, as if older files were copied over newer ones: " +
+					"to use a copy, move the present data directory away first"
 			}
 			return s.corrupt(tail.flaw(r.end.offset), fmt.Sprintf("batch %d is "+found, r.end.sequence, later.header.number))
 		}

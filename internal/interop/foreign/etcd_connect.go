@@ -112,7 +112,8 @@ func (e *etcd) read(ctx context.Context, fn func(ctx context.Context, conn *etcd
 
 // isLost reports whether an error says that another connection is needed. The next request makes it.
 func (e *etcd) isLost(conn *etcdclient.Conn, err error) bool {
-	if !isError(err, rpctypes.ErrGRPCInvalidAuthToken, rpctypes.ErrGRPCAuthOldRevision, rpctypes.ErrGRPCNoLeader, rpctypes.ErrGRPCStopped) && !isUnreachable(err) {
+	if !isError(err, rpctypes.ErrGRPCInvalidAuthToken, rpctypes.ErrGRPCAuthOldRevision, rpctypes.ErrGRPCNoLeader, rpctypes.ErrGRPCStopped) &&
+		!isUnreachable(err) {
 		return false
 	}
 	e.mu.Lock()

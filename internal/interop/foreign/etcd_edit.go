@@ -96,11 +96,13 @@ func (e *etcd) editError(ctx context.Context, err error, c *command.Edit) error 
 			return !slices.ContainsFunc(allowed, func(r keyRange) bool { return r.from <= it.Name && (r.end == toLast || it.Name < r.end) })
 		})
 		return refuseItem(c, max(item, 0), state.PermissionDenied)
-	case isError(err, rpctypes.ErrGRPCTooManyOps, rpctypes.ErrGRPCRequestTooLarge), status.Code(err) == codes.ResourceExhausted && !isError(err, rpctypes.ErrGRPCRequestTooManyRequests):
+	case isError(err, rpctypes.ErrGRPCTooManyOps, rpctypes.ErrGRPCRequestTooLarge),
+		status.Code(err) == codes.ResourceExhausted && !isError(err, rpctypes.ErrGRPCRequestTooManyRequests):
 		return tooLarge("--max-request-bytes, --max-txn-ops")
 	case isError(err, rpctypes.ErrGRPCNoLeader, rpctypes.ErrGRPCRequestTooManyRequests), isUnreachable(err) && isUndone(err):
 		return notDone(fmt.Sprintf("the etcd says %q", text))
-	case status.Code(err) == codes.Unavailable, status.Code(err) == codes.DeadlineExceeded, errors.Is(err, context.DeadlineExceeded), status.Code(err) == codes.Canceled:
+	case status.Code(err) == codes.Unavailable, status.Code(err) == codes.DeadlineExceeded,
+		errors.Is(err, context.DeadlineExceeded), status.Code(err) == codes.Canceled:
 		return unknownOutcome(text)
 	}
 	return apiError(err, api.Name{})

@@ -42,7 +42,8 @@ func apiError(err error, name api.Name) error {
 		return admin.Refuse(http.StatusGone, "compacted", "the etcd has compacted this revision, and no longer has what was there")
 	case isError(err, rpctypes.ErrGRPCFutureRev):
 		return admin.Unreadable(state.FutureRevision, name)
-	case isError(err, rpctypes.ErrGRPCNoLeader, rpctypes.ErrGRPCTimeout, rpctypes.ErrGRPCTimeoutDueToLeaderFail, rpctypes.ErrGRPCTimeoutDueToConnectionLost, rpctypes.ErrGRPCLeaderChanged):
+	case isError(err, rpctypes.ErrGRPCNoLeader, rpctypes.ErrGRPCTimeout, rpctypes.ErrGRPCTimeoutDueToLeaderFail,
+		rpctypes.ErrGRPCTimeoutDueToConnectionLost, rpctypes.ErrGRPCLeaderChanged):
 		return admin.Refuse(http.StatusServiceUnavailable, api.CodeTimeout, "the etcd has no leader: start its other members")
 	case status.Code(err) == codes.DeadlineExceeded, errors.Is(err, context.DeadlineExceeded):
 		return admin.Refuse(http.StatusServiceUnavailable, api.CodeTimeout, "the etcd has not answered in time: it may have no leader")

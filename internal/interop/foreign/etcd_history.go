@@ -107,7 +107,12 @@ func (s *historySearch) run(ctx context.Context, e *etcd) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	keys := subtreeKeys(s.what)
-	stream, err := conn.Watch(ctx, &pb.WatchCreateRequest{Key: firstKey(keys.from), RangeEnd: []byte(keys.end), StartRevision: s.from, PrevKv: admin.WantsOwners(ctx)})
+	stream, err := conn.Watch(ctx, &pb.WatchCreateRequest{
+		Key:           firstKey(keys.from),
+		RangeEnd:      []byte(keys.end),
+		StartRevision: s.from,
+		PrevKv:        admin.WantsOwners(ctx),
+	})
 	if err != nil {
 		return err
 	}

@@ -31,7 +31,8 @@ func (e *etcd) eachLease(ctx context.Context, id int64, fn func(*pb.LeaseTimeToL
 			return apiError(err, api.Name{})
 		}
 		if ids = ids[:0]; len(list.Leases) > leasesMax {
-			return admin.Refuse(http.StatusConflict, "too-many", fmt.Sprintf("this etcd has %d leases, and each needs a request: name one lease, or the keys that you mean", len(list.Leases)))
+			return admin.Refuse(http.StatusConflict, "too-many",
+				fmt.Sprintf("this etcd has %d leases, and each needs a request: name one lease, or the keys that you mean", len(list.Leases)))
 		}
 		for _, one := range list.Leases {
 			ids = append(ids, one.ID)

@@ -51,7 +51,8 @@ func (e *etcd) Traffic(ctx context.Context, server string, length time.Duration)
 	at, began := e.options.server(server), time.Now()
 	before, err := readMetrics(ctx, at)
 	if err != nil {
-		return t, admin.Refuse(http.StatusNotImplemented, "no-metrics", "an etcd says only in its metrics what clients ask for, and they cannot be read here: "+err.Error())
+		return t, admin.Refuse(http.StatusNotImplemented, "no-metrics",
+			"an etcd says only in its metrics what clients ask for, and they cannot be read here: "+err.Error())
 	}
 	if !wait.Sleep(ctx, length) {
 		return t, ctx.Err()

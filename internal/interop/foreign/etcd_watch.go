@@ -69,7 +69,8 @@ type etcdWatch struct {
 func (w *etcdWatch) take(r *pb.WatchResponse) (more bool, err error) {
 	switch {
 	case r.CompactRevision != 0:
-		return true, admin.Refuse(http.StatusGone, "compacted", fmt.Sprintf("the etcd has compacted its history: the oldest changes that it has are those after revision %d", r.CompactRevision))
+		return true, admin.Refuse(http.StatusGone, "compacted",
+			fmt.Sprintf("the etcd has compacted its history: the oldest changes that it has are those after revision %d", r.CompactRevision))
 	case r.Canceled && strings.Contains(r.CancelReason, rpctypes.ErrorDesc(rpctypes.ErrGRPCPermissionDenied)):
 		return true, rpctypes.ErrGRPCPermissionDenied
 	case r.Canceled:

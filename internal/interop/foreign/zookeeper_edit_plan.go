@@ -88,7 +88,14 @@ func (p *zkEditPlan) build() (r state.Result) {
 	p.plan, r = remote.PlanMulti(p.Edit, func(path string) remote.Znode {
 		n := p.known[path]
 		s := n.stat()
-		z := remote.Znode{Exists: n.exists(), Denied: n.isDenied(), Mzxid: s.Mzxid, Version: s.Version, Aversion: s.Aversion, Counter: (*state.Stat)(&s).Counter()}
+		z := remote.Znode{
+			Exists:   n.exists(),
+			Denied:   n.isDenied(),
+			Mzxid:    s.Mzxid,
+			Version:  s.Version,
+			Aversion: s.Aversion,
+			Counter:  (*state.Stat)(&s).Counter(),
+		}
 		if acl, ok := n.acl(); ok {
 			z.ACL = acl
 		}

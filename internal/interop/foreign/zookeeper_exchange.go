@@ -70,7 +70,8 @@ func (z *zooKeeper) exchange(ctx context.Context) (*zkExchange, error) {
 	case admin.IsStale(ctx):
 	case x.conn.readOnly:
 		x.end()
-		return nil, admin.Refuse(http.StatusServiceUnavailable, api.CodeTimeout, x.conn.server.Address+" has no connection to a majority of the servers, so its data may be old")
+		return nil, admin.Refuse(http.StatusServiceUnavailable, api.CodeTimeout,
+			x.conn.server.Address+" has no connection to a majority of the servers, so its data may be old")
 	default:
 		x.send(&zkRequest{op: jute.OpSync, path: "/"})
 	}

@@ -188,7 +188,10 @@ func (z *zooKeeper) addClients(ctx context.Context, all map[int64]*api.Session, 
 	clients, err := z.clients(ctx, s)
 	for _, one := range clients {
 		if one.Session != 0 { // Otherwise it has only sent a word.
-			all[one.Session] = &api.Session{TimeoutMS: one.TimeoutMS, Connection: &api.Connection{Member: m.Name, Address: one.Address, Since: time.UnixMilli(one.Since)}}
+			all[one.Session] = &api.Session{
+				TimeoutMS:  one.TimeoutMS,
+				Connection: &api.Connection{Member: m.Name, Address: one.Address, Since: time.UnixMilli(one.Since)},
+			}
 		}
 	}
 	if errors.Is(err, errNotPermitted) {

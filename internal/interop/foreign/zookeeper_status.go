@@ -46,7 +46,11 @@ func (z *zooKeeper) Status(ctx context.Context, server string) (api.Status, erro
 		out.Member.Incomplete = hidden.Error()
 	} else {
 		out.Member.Started = out.Time.Add(-time.Duration(counters.number("uptime")) * time.Millisecond)
-		out.Member.Limits = []api.Limit{{Flag: api.OpenFiles, Used: counters.number("open_file_descriptor_count"), Max: counters.number("max_file_descriptor_count")}}
+		out.Member.Limits = []api.Limit{{
+			Flag: api.OpenFiles,
+			Used: counters.number("open_file_descriptor_count"),
+			Max:  counters.number("max_file_descriptor_count"),
+		}}
 		out.Cluster.Quotas = []api.Quota{{For: "znodes", Used: counters.number("approximate_data_size"), Max: -1}}
 		out.Cluster.Sessions = max(0, int(counters.number("global_sessions"))-sessions)
 	}

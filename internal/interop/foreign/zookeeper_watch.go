@@ -75,7 +75,8 @@ func (w *zkWatch) begin() error {
 	case a.Err != jute.CodeUnimplemented:
 		return fmt.Errorf("watch %s: %s", w.Name, inWords(a.Err))
 	case w.Deep:
-		return admin.Refuse(http.StatusNotImplemented, "unimplemented", "this ZooKeeper is older than 3.6, and cannot watch what is below a znode: watch single ones, without -r")
+		return admin.Refuse(http.StatusNotImplemented, "unimplemented",
+			"this ZooKeeper is older than 3.6, and cannot watch what is below a znode: watch single ones, without -r")
 	}
 	w.once = true
 	_, err = w.watchOnce()

@@ -15,7 +15,8 @@ import (
 // electionInterval is the time between two looks at who leads, while a server waits for the answer.
 const electionInterval = 100 * time.Millisecond
 
-var errNoCallBack = errors.New("okapi cannot reach its port for elections at the address from which it connects: open that port, or set quorumListenOnAllIPs=true")
+var errNoCallBack = errors.New("okapi cannot reach its port for elections at the address from which it connects: " +
+	"open that port, or set quorumListenOnAllIPs=true")
 
 // serveElections tells a server that looks for its leader which member leads.
 func (s *Server) serveElections(ctx context.Context, conn net.Conn) {

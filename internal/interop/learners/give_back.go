@@ -45,7 +45,8 @@ func (s *Server) GiveBack(ctx context.Context, term uint64, servers []string, vo
 		return nil, fmt.Errorf("%d of the %d servers follow this cluster, and another one would later serve wrong data: let it follow. "+
 			"Or move version-2 out of its dataDir and dataLogDir before it starts again, and add --servers %s", connected, total, strings.Join(servers, ","))
 	case connected < needed:
-		return nil, fmt.Errorf("%d of the %d servers follow this cluster, and %d have to: see okapi follow status, and the logs of all members. After a change of members, repeat okapi follow back", connected, total, needed)
+		return nil, fmt.Errorf("%d of the %d servers follow this cluster, and %d have to: see okapi follow status, and the logs of all members. "+
+			"After a change of members, repeat okapi follow back", connected, total, needed)
 	}
 	if err := s.refuseOrphans(); err != nil {
 		return nil, err
@@ -65,7 +66,8 @@ func (s *Server) refuseOrphans() (err error) {
 	hasOld := slices.ContainsFunc(s.Status(), func(o Status) bool { return o.IsOld })
 	s.o.Member.Read(func(v state.View) {
 		if path := v.AnyContainerOrTTL(); hasOld && path != "" {
-			err = fmt.Errorf("%s is a container or TTL node, which ZooKeeper 3.4 would delete with its children: make all such znodes persistent, or upgrade the old servers", path)
+			err = fmt.Errorf("%s is a container or TTL node, which ZooKeeper 3.4 would delete with its children: "+
+				"make all such znodes persistent, or upgrade the old servers", path)
 		}
 		for _, one := range v.AllOwned() {
 			_, isSession := v.Session(one.Owner)

@@ -84,7 +84,14 @@ var (
 
 // serveLearner leads one observer until its connection ends.
 func (s *Server) serveLearner(ctx context.Context, conn net.Conn) {
-	l := &learner{s: s, address: conn.RemoteAddr().String(), wake: make(chan struct{}, 1), asked: make(chan struct{}, 1), sessions: map[int64]*session{}, ended: map[int64]time.Time{}}
+	l := &learner{
+		s:        s,
+		address:  conn.RemoteAddr().String(),
+		wake:     make(chan struct{}, 1),
+		asked:    make(chan struct{}, 1),
+		sessions: map[int64]*session{},
+		ended:    map[int64]time.Time{},
+	}
 	l.pending.less.L = &l.pending.mu
 	err := l.run(ctx, conn)
 	for id, one := range l.sessions {

@@ -92,7 +92,13 @@ type Server struct {
 
 // New returns a Server.
 func New(o Options) *Server {
-	return &Server{o: o, requests: requests{waiting: map[requestKey]*request{}}, learners: map[*learner]struct{}{}, refused: map[int64]Refused{}, confirmed: map[int64]int64{}}
+	return &Server{
+		o:         o,
+		requests:  requests{waiting: map[requestKey]*request{}},
+		learners:  map[*learner]struct{}{},
+		refused:   map[int64]Refused{},
+		confirmed: map[int64]int64{},
+	}
 }
 
 // connectionsMax limits the connections of each port.

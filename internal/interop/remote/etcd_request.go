@@ -30,7 +30,12 @@ func TxnRequest(c *command.Txn) *pb.TxnRequest {
 	r := &pb.TxnRequest{Success: requestOps(c.Success), Failure: requestOps(c.Failure)}
 	for i := range c.Compares {
 		one := &c.Compares[i]
-		p := &pb.Compare{Key: []byte(one.Key), RangeEnd: []byte(one.End), Target: pb.Compare_CompareTarget(one.Target), Result: pb.Compare_CompareResult(one.Result)}
+		p := &pb.Compare{
+			Key:      []byte(one.Key),
+			RangeEnd: []byte(one.End),
+			Target:   pb.Compare_CompareTarget(one.Target),
+			Result:   pb.Compare_CompareResult(one.Result),
+		}
 		switch one.Target {
 		case command.CompareVersion:
 			p.TargetUnion = &pb.Compare_Version{Version: one.Number}

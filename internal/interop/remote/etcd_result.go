@@ -8,7 +8,14 @@ import (
 )
 
 func keyValue(kv *mvccpb.KeyValue) state.KeyValue {
-	return state.KeyValue{Key: string(kv.Key), Value: kv.Value, CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version, Lease: kv.Lease}
+	return state.KeyValue{
+		Key:            string(kv.Key),
+		Value:          kv.Value,
+		CreateRevision: kv.CreateRevision,
+		ModRevision:    kv.ModRevision,
+		Version:        kv.Version,
+		Lease:          kv.Lease,
+	}
 }
 
 func keyValues(kvs []*mvccpb.KeyValue) (all []state.KeyValue) {

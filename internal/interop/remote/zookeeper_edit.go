@@ -106,7 +106,8 @@ func (p *MultiPlan) add(i int) (code state.Code, reason string) {
 		return p.raise(i, z)
 	case it.Counter > 0 && z.Counter >= it.Counter:
 		return state.Changed, ""
-	case it.If == command.IfAbsent && z.Exists, it.If == command.IfUnchanged && (!z.Exists || p.parents[it.Name] != nil || z.Mzxid != it.Changed || z.Aversion != it.Aversion):
+	case it.If == command.IfAbsent && z.Exists,
+		it.If == command.IfUnchanged && (!z.Exists || p.parents[it.Name] != nil || z.Mzxid != it.Changed || z.Aversion != it.Aversion):
 		return state.Changed, ""
 	case needsItem(it) && !z.Exists:
 		return state.NoNode, ""

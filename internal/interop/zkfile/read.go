@@ -158,7 +158,8 @@ func (p *replayer) apply(x *txn) error {
 		return nil
 	}
 	if !state.FollowsZxid(p.at, x.Zxid) {
-		return fmt.Errorf("transactions are missing between zxid %#x and %#x: check that all of the dataLogDir is there, or use the files of another server", p.at, x.Zxid)
+		return fmt.Errorf("transactions are missing between zxid %#x and %#x: check that all of the dataLogDir is there, or use the files of another server",
+			p.at, x.Zxid)
 	}
 	p.tree.replay(x)
 	p.at = x.Zxid

@@ -81,7 +81,13 @@ type Store struct {
 // replace it; see state.New.
 func NewStore(m *state.Machine, conf *raftpb.ConfState, seed uint64) *Store {
 	s := &Store{
-		machine: m, head: m.View(), conf: conf, seed: seed, pins: make(map[uint64]int), viewPins: make(map[*viewPin]struct{}), publisher: publisher{last: at(m.View())},
+		machine:   m,
+		head:      m.View(),
+		conf:      conf,
+		seed:      seed,
+		pins:      make(map[uint64]int),
+		viewPins:  make(map[*viewPin]struct{}),
+		publisher: publisher{last: at(m.View())},
 	}
 	s.noteHead()
 	s.saved.Store(new(PointOf(m)))

@@ -48,7 +48,8 @@ func WritePart(to io.Writer, s Span, entries Pages) error {
 		edits = 1
 	}
 	for _, n := range [headerNumbers]uint64{
-		s.From.Index, s.From.Term, uint64(s.From.TimeMS), uint64(s.To.TimeMS), uint64(s.To.Revision), s.To.Change, uint64(s.To.Zxid), s.To.Digest, edits, s.Cluster,
+		s.From.Index, s.From.Term, uint64(s.From.TimeMS), uint64(s.To.TimeMS),
+		uint64(s.To.Revision), s.To.Change, uint64(s.To.Zxid), s.To.Digest, edits, s.Cluster,
 	} {
 		header = binary.LittleEndian.AppendUint64(header, n)
 	}

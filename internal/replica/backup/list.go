@@ -93,7 +93,8 @@ func (s Series) Doubt(ctx context.Context) string {
 	if !hasTwin {
 		return warning
 	}
-	return strings.TrimPrefix(warning+"\n", "\n") + "warning: this cluster has several series. If a copy of a data directory has run with this --backup-to, one has the data of the copy: " +
+	return strings.TrimPrefix(warning+"\n", "\n") + "warning: this cluster has several series. " +
+		"If a copy of a data directory has run with this --backup-to, one has the data of the copy: " +
 		"the leader names its own in its log and in okapi status -o json"
 }
 

@@ -119,7 +119,8 @@ func (s Series) checkEnd(end File, target Target, logs, snapshots []File) error 
 	case next >= 0:
 		return fmt.Errorf("%s has no log for %s: the nearest moments that it has are %s and %s", s, target, AtFlag(end.Point), AtFlag(snapshots[next].Point))
 	case slices.ContainsFunc(logs, isLater):
-		return fmt.Errorf("%s lacks the log after entry %d, so its later files cannot be used: the newest moment that it has is %s", s, end.Index, AtFlag(end.Point))
+		return fmt.Errorf("%s lacks the log after entry %d, so its later files cannot be used: the newest moment that it has is %s",
+			s, end.Index, AtFlag(end.Point))
 	case target.Revision != 0 || target.Zxid != 0:
 		return fmt.Errorf("%s does not have %s: it ends at %s", s, target, Describe(end.Point))
 	}

@@ -95,14 +95,16 @@ func NewWriter(ctx context.Context, place Place, o Options) (*Writer, error) {
 	begun := o.Clock.Now().Truncate(time.Second)
 	w := &Writer{opts: o, foundAtStart: foldersOf(all, o.Cluster)}
 	if len(all) > 0 && !slices.ContainsFunc(all, func(s Series) bool { return s.Cluster == o.Cluster }) {
-		o.Logger.Warn("--backup-to has the backups of another cluster, and they stay: if this cluster should have those data, see okapi backup list", "other", all[len(all)-1].String())
+		o.Logger.Warn("--backup-to has the backups of another cluster, and they stay: if this cluster should have those data, see okapi backup list",
+			"other", all[len(all)-1].String())
 	}
 	if all = slices.DeleteFunc(all, func(s Series) bool { return s.Cluster != o.Cluster }); len(all) > 0 {
 		w.Series = all[len(all)-1]
 		if err := w.resume(ctx); !errors.Is(err, errOtherHistory) {
 			return w, err
 		}
-		o.Logger.Warn("the backups have entries that this member does not have, so the cluster begins another series, and the old one stays: check that no copy of a data directory runs with this --backup-to", "old", w.Series.String())
+		o.Logger.Warn("the backups have entries that this member does not have, so the cluster begins another series, and the old one stays: check that no copy of a data directory runs with this --backup-to",
+			"old", w.Series.String())
 		if !begun.After(w.Series.Begun) {
 			begun = w.Series.Begun.Add(time.Second)
 		}
@@ -134,7 +136,8 @@ func (w *Writer) resume(ctx context.Context) error {
 	}
 	w.hasSnapshot.Store(len(snapshots) > 0)
 	if w.Series.Keys == nil && slices.ContainsFunc(newest, File.isEncrypted) {
-		return fmt.Errorf("%s is encrypted, and this member has no --backup-key-file: give it the key; for backups without encryption, choose another --backup-to", w.Series)
+		return fmt.Errorf("%s is encrypted, and this member has no --backup-key-file: "+
+			"give it the key; for backups without encryption, choose another --backup-to", w.Series)
 	}
 	if slices.ContainsFunc(newest, func(f File) bool { return w.Series.lacksKey(ctx, f) }) {
 		snapshots = nil // New files must not depend on a key that may be lost.
@@ -153,7 +156,8 @@ func (w *Writer) resume(ctx context.Context) error {
 }
 
 func (w *Writer) warnOfGap() {
-	w.opts.Logger.Warn("the backups will have a gap, because the next log entries are no longer available: this member sends a snapshot instead", "after", w.sent.Load(), "series", w.Series.String())
+	w.opts.Logger.Warn("the backups will have a gap, because the next log entries are no longer available: this member sends a snapshot instead",
+		"after", w.sent.Load(), "series", w.Series.String())
 }
 
 // skipToHead lets the log begin at the present state, and makes a snapshot due.
@@ -207,7 +211,8 @@ func (w *Writer) IsSnapshotDue(ctx context.Context) (bool, error) {
 	}
 	if len(snapshots) == 0 {
 		if w.IsRestorable() {
-			w.opts.Logger.Warn("all snapshots of the backups are missing, so the backups may have a gap: check the mount, and okapi backup list", "series", w.Series.String())
+			w.opts.Logger.Warn("all snapshots of the backups are missing, so the backups may have a gap: check the mount, and okapi backup list",
+				"series", w.Series.String())
 		}
 		w.base.Store(0)
 		return true, nil
@@ -215,7 +220,8 @@ func (w *Writer) IsSnapshotDue(ctx context.Context) (bool, error) {
 	newest := snapshots[len(snapshots)-1]
 	if end := endOf(newest, logs); end.Index < sent {
 		if w.IsRestorable() {
-			w.opts.Logger.Warn("files of the backups are missing, so the backups have a gap: this member sends a snapshot", "after", end.Name, "series", w.Series.String())
+			w.opts.Logger.Warn("files of the backups are missing, so the backups have a gap: this member sends a snapshot",
+				"after", end.Name, "series", w.Series.String())
 		}
 		w.base.Store(0)
 		return true, nil
@@ -254,7 +260,8 @@ func (w *Writer) copySlowly(ctx context.Context, to io.Writer, from io.Reader) e
 		} else if err != nil {
 			return err
 		}
-		if rate := w.opts.BytesPerSecond; rate > 0 && !wait.SleepOn(ctx, w.opts.Clock, time.Duration(copyBytes*int64(time.Second)/rate)-w.opts.Clock.Now().Sub(began)) {
+		if rate := w.opts.BytesPerSecond; rate > 0 &&
+			!wait.SleepOn(ctx, w.opts.Clock, time.Duration(copyBytes*int64(time.Second)/rate)-w.opts.Clock.Now().Sub(began)) {
 			return ctx.Err()
 		}
 	}

@@ -94,12 +94,15 @@ func (e *OccupiedError) Error() string {
 	case path.Base(e.Path) == "member" && (e.Found == "snap" || e.Found == "wal"):
 		return fmt.Sprintf("data directory %s seems to be a part of etcd's: set --data-dir to the folder that it is in, as for etcd", e.Path)
 	case e.Found == "snap" || e.Found == "wal":
-		return fmt.Sprintf("data directory %s holds %q and has lost its %s: put the file back, or replace this member by a new one (okapi member replace); if this is the "+
+		return fmt.Sprintf("data directory %s holds %q and has lost its %s: "+
+			"put the file back, or replace this member by a new one (okapi member replace); if this is the "+
 			"only member, copy its data to a new directory (okapi snapshot restore %s --data-dir NEW)", e.Path, e.Found, IdentityFile, e.Path)
 	case e.Found == "member":
-		return fmt.Sprintf("data directory %s seems to be etcd's: it has %q; choose a new --data-dir, or import the data: see okapi snapshot restore --help", e.Path, e.Found)
+		return fmt.Sprintf("data directory %s seems to be etcd's: it has %q; choose a new --data-dir, or import the data: see okapi snapshot restore --help",
+			e.Path, e.Found)
 	case e.Found == "version-2":
-		return fmt.Sprintf("data directory %s seems to be ZooKeeper's: it has %q; choose a new --data-dir, or import the data: see okapi snapshot restore --help", e.Path, e.Found)
+		return fmt.Sprintf("data directory %s seems to be ZooKeeper's: it has %q; "+
+			"choose a new --data-dir, or import the data: see okapi snapshot restore --help", e.Path, e.Found)
 	}
 	return fmt.Sprintf("data directory %s has files that are not okapi's, such as %q: choose a new --data-dir", e.Path, e.Found)
 }

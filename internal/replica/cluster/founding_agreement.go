@@ -264,7 +264,8 @@ func (a Acceptor) Encode() []byte {
 	if a.Agreed {
 		agreed = 1
 	}
-	return fields{a.Derived, a.Self.Member, a.Self.Directory, a.Promised.Round, a.Promised.Member, a.Accepted.Round, a.Accepted.Member, agreed}.addValue(a.Value).encode()
+	return fields{a.Derived, a.Self.Member, a.Self.Directory, a.Promised.Round,
+		a.Promised.Member, a.Accepted.Round, a.Accepted.Member, agreed}.addValue(a.Value).encode()
 }
 
 // DecodeAcceptor reads what Encode has written.

@@ -7,11 +7,13 @@ import (
 )
 
 // ErrLostEntries stops a member that came back without what it had acknowledged.
-var ErrLostEntries = errors.New("this member has lost log entries that it had confirmed to the leader: its data directory was lost, replaced or rolled back, or its disk does not " +
+var ErrLostEntries = errors.New("this member has lost log entries that it had confirmed to the leader: " +
+	"its data directory was lost, replaced or rolled back, or its disk does not " +
 	"keep synced data; if you have the latest directory, put it back; if not, " + AdviceReplace)
 
 // ErrLeaderLacksEntries stops a member that has committed entries which its leader has not.
-var ErrLeaderLacksEntries = errors.New("this member has committed entries that the leader lacks: the cluster was founded again without this member, or the other members have lost " +
+var ErrLeaderLacksEntries = errors.New("this member has committed entries that the leader lacks: " +
+	"the cluster was founded again without this member, or the other members have lost " +
 	"acknowledged writes because their disks do not keep synced data; keep a copy of this data directory, which has these entries, and " + AdviceReplace)
 
 // AdviceReplace says how to replace a member whose data directory cannot be used.

@@ -152,7 +152,8 @@ func (m *Node) proposeChange() bool {
 // mayChange tells whether a change may be proposed now. The leader must have applied everything from before its term,
 // so that it knows the members. No other change may be open.
 func (m *Node) mayChange() bool {
-	return m.leads() && !m.hung() && !m.isWrong() && m.bootstrapped && m.appliedTerm == m.term() && m.applied >= m.changes.proposed && !isJoint(m.changes.conf) &&
+	return m.leads() && !m.hung() && !m.isWrong() && m.bootstrapped &&
+		m.appliedTerm == m.term() && m.applied >= m.changes.proposed && !isJoint(m.changes.conf) &&
 		m.raft.BasicStatus().LeadTransferee == 0
 }
 

@@ -115,7 +115,12 @@ type comparison struct {
 const absentMS = 20_000
 
 func newComparison(b *Boot) comparison {
-	c := comparison{recent: new(recentDigests), asked: make(map[uint64]uint64), digests: make(map[uint64]uint64), stateRepair: stateRepair{sending: make(map[uint64]bool)}}
+	c := comparison{
+		recent:      new(recentDigests),
+		asked:       make(map[uint64]uint64),
+		digests:     make(map[uint64]uint64),
+		stateRepair: stateRepair{sending: make(map[uint64]bool)},
+	}
 	c.recent.add(b.SnapshotIndex, b.Digest)
 	return c
 }

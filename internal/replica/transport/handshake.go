@@ -85,8 +85,10 @@ func (r refusal) String() string {
 	case refusedVersion:
 		return "no protocol version in common: upgrade the older member"
 	case refusedCluster:
-		return "the data of the two members do not belong together, because the caller is in another cluster: check the peer URLs and --initial-cluster-token; if both have client data, " +
-			"each may have writes that the other lacks: keep both data directories, choose one cluster, and start the members of the other with a new --data-dir"
+		return "the data of the two members do not belong together, because the caller is in another cluster: " +
+			"check the peer URLs and --initial-cluster-token; if both have client data, " +
+			"each may have writes that the other lacks: " +
+			"keep both data directories, choose one cluster, and start the members of the other with a new --data-dir"
 	case refusedTarget:
 		return errTarget.Error()
 	case refusedSelf:
@@ -130,8 +132,10 @@ var (
 	ErrFeature = errors.New("the member is too old for the cluster: upgrade it")
 	// ErrConflict is ErrOldDirectory from a member that has no leader to confirm it. This member may be the one that is
 	// wrong, so the caller does not stop.
-	ErrConflict = errors.New("the data of the two members do not belong together: one has lost its data directory or runs on an old copy, or the cluster was founded again " +
-		"without the other; keep all data directories, because the majority may have the older data; if no cluster serves, start a new cluster with the data of one (okapi snapshot restore)")
+	ErrConflict = errors.New("the data of the two members do not belong together: " +
+		"one has lost its data directory or runs on an old copy, or the cluster was founded again " +
+		"without the other; keep all data directories, because the majority may have the older data; " +
+		"if no cluster serves, start a new cluster with the data of one (okapi snapshot restore)")
 )
 
 // verdictOf returns the verdict for an error of Admit.

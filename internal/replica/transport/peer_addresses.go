@@ -47,7 +47,8 @@ func UsableURLs(urls, known []string) []string {
 func isLoopback(host string) bool {
 	host = strings.ToLower(host)
 	ip := net.ParseIP(host)
-	return ip != nil && ip.IsLoopback() || host == "ip6-loopback" || host == "ip6-localhost" || host == "localhost" || strings.HasPrefix(host, "localhost.") || strings.HasSuffix(host, ".localhost")
+	return ip != nil && ip.IsLoopback() || host == "ip6-loopback" || host == "ip6-localhost" ||
+		host == "localhost" || strings.HasPrefix(host, "localhost.") || strings.HasSuffix(host, ".localhost")
 }
 
 // isPlaceholder reports whether a host is neither an IP address nor a possible name in DNS, because its last part is a

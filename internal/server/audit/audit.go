@@ -152,6 +152,7 @@ func (l *Log) flush() {
 		l.log.Error("the audit log lacks changes, because its disk is too slow", "changes", lost)
 	}
 	if _, err := l.to.Write(lines); err != nil {
-		l.log.Error("the audit log lacks changes, because its file cannot be written: look at its disk", "changes", bytes.Count(lines, []byte("\n")), "error", err)
+		l.log.Error("the audit log lacks changes, because its file cannot be written: look at its disk",
+			"changes", bytes.Count(lines, []byte("\n")), "error", err)
 	}
 }

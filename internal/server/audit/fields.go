@@ -192,7 +192,11 @@ func fieldsOf(p command.Protocol, cmd command.Command) []field {
 
 var (
 	userActions = map[command.UserAction]string{
-		command.AddUser: "addUser", command.DeleteUser: "deleteUser", command.SetPassword: "changePassword", command.GrantRole: "grantRole", command.RevokeRole: "revokeRole",
+		command.AddUser:     "addUser",
+		command.DeleteUser:  "deleteUser",
+		command.SetPassword: "changePassword",
+		command.GrantRole:   "grantRole",
+		command.RevokeRole:  "revokeRole",
 	}
 	roleActions = map[command.RoleAction]string{
 		command.AddRole: "addRole", command.DeleteRole: "deleteRole", command.GrantPermission: "grantPermission", command.RevokePermission: "revokePermission",
@@ -203,7 +207,8 @@ var (
 )
 
 func ofMember(c *command.MemberChange) []field {
-	return append([]field{{"operation", memberActions[c.Action]}, {"member", fmt.Sprintf("%x", c.ID)}}, filled(field{"peer_urls", strings.Join(c.PeerURLs, ",")})...)
+	return append([]field{{"operation", memberActions[c.Action]}, {"member", fmt.Sprintf("%x", c.ID)}},
+		filled(field{"peer_urls", strings.Join(c.PeerURLs, ",")})...)
 }
 
 // ofItem describes what an Edit does to a znode or key. It returns nil for an item that is only a condition.
@@ -239,8 +244,13 @@ func filled(all ...field) (out []field) {
 // kindOf returns the name that ZooKeeper's audit log has for a kind of znode.
 func kindOf(flags int32) string {
 	names := map[int32]string{
-		command.FlagPersistent: "persistent", command.FlagEphemeral: "ephemeral", command.FlagSequential: "persistent_sequential", command.FlagEphemeralSequential: "ephemeral_sequential",
-		command.FlagContainer: "container", command.FlagTTL: "persistent_with_ttl", command.FlagPersistentSequentialTTL: "persistent_sequential_with_ttl",
+		command.FlagPersistent:              "persistent",
+		command.FlagEphemeral:               "ephemeral",
+		command.FlagSequential:              "persistent_sequential",
+		command.FlagEphemeralSequential:     "ephemeral_sequential",
+		command.FlagContainer:               "container",
+		command.FlagTTL:                     "persistent_with_ttl",
+		command.FlagPersistentSequentialTTL: "persistent_sequential_with_ttl",
 	}
 	if name, known := names[flags]; known {
 		return name

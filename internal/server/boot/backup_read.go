@@ -95,7 +95,8 @@ func unpackerOf(name string) string {
 func readEtcd(name string) (*state.Machine, []string, error) {
 	d, err := etcdfile.ReadDirectory(name, "", cluster.RandomID())
 	if errors.Is(err, etcdfile.ErrNoLog) {
-		return nil, nil, fmt.Errorf("%w: to do without it, restore %s with --skip-hash-check; if that etcd was killed, its last writes are missing then", err, etcdfile.Database(name))
+		return nil, nil, fmt.Errorf("%w: to do without it, restore %s with --skip-hash-check; if that etcd was killed, its last writes are missing then",
+			err, etcdfile.Database(name))
 	}
 	if err != nil {
 		return nil, nil, err
@@ -130,7 +131,8 @@ func foreign(found *cluster.OccupiedError) error {
 	case "snap", "wal":
 		return found // the directory of a member that has lost some files
 	case "member":
-		return fmt.Errorf("%s is the data directory of an etcd, but has no %s: save a snapshot with etcdctl and restore that", found.Path, etcdfile.Database(""))
+		return fmt.Errorf("%s is the data directory of an etcd, but has no %s: save a snapshot with etcdctl and restore that",
+			found.Path, etcdfile.Database(""))
 	}
 	return fmt.Errorf("%s is not the data directory of a member: it has %q, but no %s", found.Path, found.Found, cluster.IdentityFile)
 }
@@ -139,7 +141,8 @@ func foreign(found *cluster.OccupiedError) error {
 func lacksIdentity(err error) bool {
 	var damaged *cluster.CorruptError
 	var occupied *cluster.OccupiedError
-	return errors.As(err, &damaged) || errors.As(err, &occupied) && !occupied.Unfinished && (occupied.Found == cluster.LogFolder || occupied.Found == cluster.SnapshotFolder)
+	return errors.As(err, &damaged) ||
+		errors.As(err, &occupied) && !occupied.Unfinished && (occupied.Found == cluster.LogFolder || occupied.Found == cluster.SnapshotFolder)
 }
 
 // openByLog takes the identity of this member from its log, and locks the directory. That is enough to read the data.

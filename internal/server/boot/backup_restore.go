@@ -134,7 +134,8 @@ func CheckPrefix(v state.View, prefix string) error {
 		return nil
 	}
 	if key, found := v.KeyInTree(prefix); found {
-		return fmt.Errorf("okapi keeps znodes as keys that begin with --tree-prefix %s, and so does the key %q in the backup: choose another prefix, the same for all members", prefix, key)
+		return fmt.Errorf("okapi keeps znodes as keys that begin with --tree-prefix %s, and so does the key %q in the backup: "+
+			"choose another prefix, the same for all members", prefix, key)
 	}
 	return nil
 }

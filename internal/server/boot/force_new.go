@@ -48,7 +48,8 @@ func (m *startingMember) forceNew() error {
 		return nil
 	}
 	if _, settled := machine.View().Settings(); !settled && !known {
-		return fmt.Errorf("--force-new-cluster: the data in %s are empty, because this member has never got the data of its cluster: start another member with the flag", m.Directory.Path)
+		return fmt.Errorf("--force-new-cluster: the data in %s are empty, because this member has never got the data of its cluster: "+
+			"start another member with the flag", m.Directory.Path)
 	}
 	if !known { // it was removed
 		self = state.Member{ID: m.Identity.MemberID, Number: 1, Name: m.Config.Name, PeerURLs: m.Config.InitialAdvertisePeerURLs}
@@ -90,7 +91,8 @@ func (m *startingMember) refuseUnfinishedForce() error {
 	if first, err := m.Directory.IsUnfinished(); err != nil || !first || origin.Kind != cluster.OriginForced {
 		return err
 	}
-	return errors.New("a start with --force-new-cluster has failed after it had replaced the data. To go on with this member alone, stop all others and repeat " +
+	return errors.New("a start with --force-new-cluster has failed after it had replaced the data. " +
+		"To go on with this member alone, stop all others and repeat " +
 		"the flag. If the former cluster serves, keep this directory and replace the member (okapi member replace)")
 }
 
@@ -101,7 +103,8 @@ func (m *startingMember) requireOwnLog() error {
 	if own, _ := filepath.Abs(m.Config.WALDir); linked == "" || m.Config.WALDir == "" || own == linked {
 		return nil
 	}
-	return fmt.Errorf("--force-new-cluster: the log of these data is in %s, and not in --wal-dir: correct the flag. If the directory is a copy, make it again with cp -aL", linked)
+	return fmt.Errorf("--force-new-cluster: the log of these data is in %s, and not in --wal-dir: "+
+		"correct the flag. If the directory is a copy, make it again with cp -aL", linked)
 }
 
 // requireLostMajority returns an error if a majority of the voters is up, counting this member. Otherwise, a flag that
@@ -138,7 +141,8 @@ func (m *startingMember) requireLostMajority(members *state.Membership) (err err
 	if err := RefuseStale(m.Directory); err != nil {
 		return fmt.Errorf("--force-new-cluster: other members run, and this one lacks their writes: %w", err)
 	}
-	return fmt.Errorf("--force-new-cluster: the cluster of this member has not lost its majority, because other members run (%s): start this member without the flag; to go on with its data alone, stop the others first",
+	return fmt.Errorf("--force-new-cluster: the cluster of this member has not lost its majority, because other members run (%s): "+
+		"start this member without the flag; to go on with its data alone, stop the others first",
 		strings.Join(slices.Sorted(maps.Keys(up)), ", "))
 }
 

@@ -20,7 +20,8 @@ import (
 // mayTakeOver reports whether a data directory has the data of an etcd, and no files of okapi.
 func mayTakeOver(d cluster.Directory) bool {
 	// A member that has lost its identity must not start again with the old data of the etcd.
-	return etcdfile.IsDirectory(config.DataDirOf(d.Path)) && !exists(filepath.Join(d.Path, cluster.IdentityFile)) && d.IsEmpty(cluster.SnapshotFolder) && d.IsEmpty(cluster.LogFolder)
+	return etcdfile.IsDirectory(config.DataDirOf(d.Path)) && !exists(filepath.Join(d.Path, cluster.IdentityFile)) &&
+		d.IsEmpty(cluster.SnapshotFolder) && d.IsEmpty(cluster.LogFolder)
 }
 
 // takeOver converts the data of the etcd in this data directory. The member gets the id that the etcd had, and the
@@ -93,7 +94,8 @@ func readEtcdOf(cfg *config.Config, dir string) (*etcdfile.Directory, error) {
 	database := etcdfile.Database(dir)
 	machine, readErr := etcdfile.Read(database, cluster.RandomID(), etcdfile.IsUnused(database))
 	if errors.Is(readErr, etcdfile.ErrNoHash) {
-		return nil, fmt.Errorf("%w, and the last writes may be only there: put it back, or name the folder where it is with --wal-dir, as for etcd; if it is lost, make a new data directory: "+
+		return nil, fmt.Errorf("%w, and the last writes may be only there: "+
+			"put it back, or name the folder where it is with --wal-dir, as for etcd; if it is lost, make a new data directory: "+
 			"etcdutl snapshot restore %s --skip-hash-check --data-dir NEW", err, database)
 	}
 	if readErr != nil {

@@ -26,7 +26,8 @@ import (
 // ports of its own.
 func requireStopped(cfg config.Config, from config.Backup) error {
 	if name := zkfile.OpenForWriting(from.Path, from.ZooKeeperLogDir); name != "" {
-		return fmt.Errorf("the ZooKeeper seems to run, because a process has %s open to write to it: stop all servers of the ensemble, then import their data", name)
+		return fmt.Errorf("the ZooKeeper seems to run, because a process has %s open to write to it: "+
+			"stop all servers of the ensemble, then import their data", name)
 	}
 	open, err := listen.Network{}.OpenAddresses("listen-zookeeper", slices.Concat(cfg.ListenZooKeeper, cfg.ListenSecureZooKeeper))
 	for _, l := range open {
@@ -36,7 +37,8 @@ func requireStopped(cfg config.Config, from config.Backup) error {
 		return fmt.Errorf("the ZooKeeper seems to run: stop all servers of the ensemble, then import their data: %w", err)
 	}
 	if running := runningZooKeepers(&cfg); len(running) > 0 {
-		return fmt.Errorf("a ZooKeeper still answers at %s, so later writes of its clients would be missing: stop all servers of the ensemble first, then import their data", strings.Join(running, " and "))
+		return fmt.Errorf("a ZooKeeper still answers at %s, so later writes of its clients would be missing: "+
+			"stop all servers of the ensemble first, then import their data", strings.Join(running, " and "))
 	}
 	return nil
 }

@@ -197,10 +197,12 @@ func (m *startingMember) refuseSwapped() error {
 	case i < 0:
 		return nil
 	case m.Config.ByName():
-		return fmt.Errorf("data directory %s belongs to %s, but the file myid says that this is %s: correct myid, or swap the disks back. Only if the directory is a copy, start with a new --data-dir",
+		return fmt.Errorf("data directory %s belongs to %s, but the file myid says that this is %s: "+
+			"correct myid, or swap the disks back. Only if the directory is a copy, start with a new --data-dir",
 			m.Directory.Path, m.Identity.Name, m.Config.Name)
 	}
-	return fmt.Errorf("data directory %s belongs to member %x (%q), not to member %x (%q) of the same cluster: give each member its own --data-dir. If disks were swapped, swap them back",
+	return fmt.Errorf("data directory %s belongs to member %x (%q), not to member %x (%q) of the same cluster: "+
+		"give each member its own --data-dir. If disks were swapped, swap them back",
 		m.Directory.Path, m.Identity.MemberID, m.Identity.Name, members.Members[i].ID, m.Config.Name)
 }
 
@@ -247,7 +249,8 @@ func (m *startingMember) refuseAlone(members state.Membership) error {
 		restore = `"okapi zookeeper --import=BACKUP FILE"`
 	}
 	if dir := config.DataDirOf(m.Directory.Path); etcdfile.IsDirectory(dir) {
-		return fmt.Errorf("the etcd whose data are in %s was alone, but %s names %d: to go on alone, name only this server; for several, restore a snapshot of that etcd on each with %s",
+		return fmt.Errorf("the etcd whose data are in %s was alone, but %s names %d: "+
+			"to go on alone, name only this server; for several, restore a snapshot of that etcd on each with %s",
 			dir, m.Config.RenameFlags("--initial-cluster"), len(m.Config.InitialCluster), restore)
 	}
 	return fmt.Errorf("the data in %s were restored for a server that is alone, but %s names %d: restore the backup on each server to a new folder, with %s; "+

@@ -28,7 +28,8 @@ func requireHistory(d cluster.Directory) error {
 			return fmt.Errorf("read data directory: %w: give this user read and write access to all of it", err)
 		}
 		if !slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, part.suffix) }) {
-			return fmt.Errorf("data directory %s has lost its %s (no file in %s): restore the whole directory, or replace this member by a new one (okapi member replace)",
+			return fmt.Errorf("data directory %s has lost its %s (no file in %s): "+
+				"restore the whole directory, or replace this member by a new one (okapi member replace)",
 				d.Path, part.what, folder)
 		}
 	}

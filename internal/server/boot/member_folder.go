@@ -38,7 +38,8 @@ func (m *startingMember) moveIntoMemberFolder() error {
 	inMember, besideMember := exists(filepath.Join(m.Directory.Path, cluster.IdentityFile)), config.CurrentFolder(m.Directory.Path) == dir
 	switch {
 	case inMember && besideMember:
-		return fmt.Errorf("okapi has data in %s and in %s: leave the data that you want to use, and move the others to another place. Keep those until nothing is missing", dir, m.Directory.Path)
+		return fmt.Errorf("okapi has data in %s and in %s: leave the data that you want to use, and move the others to another place. "+
+			"Keep those until nothing is missing", dir, m.Directory.Path)
 	case inMember:
 		return m.moveReplacedFiles(outer)
 	case !besideMember:
@@ -64,7 +65,8 @@ func (m *startingMember) moveIntoMemberFolder() error {
 	if back := m.Directory.MoveTo(outer, m.Directory.OwnNames()); back != nil {
 		return fmt.Errorf("move the data from %s to %s: %w", dir, m.Directory.Path, errors.Join(err, back))
 	}
-	m.Log.Warn("the data of this member cannot be moved into the folder member, and stay beside it: to restore or remove them, change the files in data_dir too", "data_dir", dir, "reason", err)
+	m.Log.Warn("the data of this member cannot be moved into the folder member, and stay beside it: to restore or remove them, change the files in data_dir too",
+		"data_dir", dir, "reason", err)
 	m.Directory.Path = dir
 	return nil
 }

@@ -47,7 +47,8 @@ func (m *startingMember) openDisk() error {
 		m.Log.Warn("the last write before the stop was incomplete and was removed", "index", disk.Cut.Index, "term", disk.Cut.Term)
 	}
 	if d := disk.Dropped; d != nil {
-		m.Log.Warn("an old part of the log is damaged and was removed: check the disk; nothing is lost, because the newest snapshot has it all", "file", d.File, "offset", d.Offset, "reason", d.Reason)
+		m.Log.Warn("an old part of the log is damaged and was removed: check the disk; nothing is lost, because the newest snapshot has it all",
+			"file", d.File, "offset", d.Offset, "reason", d.Reason)
 	}
 	if m.PeerDirectories, err = m.Directory.OpenPeerDirectories(); err != nil {
 		return err

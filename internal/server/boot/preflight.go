@@ -100,13 +100,16 @@ func (c *preflight) settings() {
 		c.add(severity, n.Setting+": "+n.Reason, "")
 	}
 	if n := len(c.cfg.InitialCluster) - len(c.cfg.InitialObservers); n > 1 && n%2 == 0 {
-		c.add(api.Warning, fmt.Sprintf("--initial-cluster has %d voters, which bear no more failures than %d.", n, n-1), "Add one, or make one an observer: --initial-observers")
+		c.add(api.Warning, fmt.Sprintf("--initial-cluster has %d voters, which bear no more failures than %d.", n, n-1),
+			"Add one, or make one an observer: --initial-observers")
 	}
 	if most := host.MaxFiles(); most > 0 && most < filesMin {
-		c.add(api.Warning, fmt.Sprintf("The system lets this user open only %d files, and each client takes one.", most), "Set LimitNOFILE=1048576 for the service, or ulimit -n.")
+		c.add(api.Warning, fmt.Sprintf("The system lets this user open only %d files, and each client takes one.", most),
+			"Set LimitNOFILE=1048576 for the service, or ulimit -n.")
 	}
 	if quotas, all := host.Quota(c.cfg.QuotaBackendBytes)+host.Quota(c.cfg.TreeQuotaBytes), host.UsableMemory(); all > 0 && quotas > all {
-		c.add(api.Warning, fmt.Sprintf("Keys and znodes may take %s together, but there are only %s of memory.", config.Bytes(quotas), config.Bytes(all)), "Lower --quota-backend-bytes and --tree-quota-bytes.")
+		c.add(api.Warning, fmt.Sprintf("Keys and znodes may take %s together, but there are only %s of memory.", config.Bytes(quotas), config.Bytes(all)),
+			"Lower --quota-backend-bytes and --tree-quota-bytes.")
 	}
 }
 
@@ -137,7 +140,8 @@ func (c *preflight) directory() {
 		c.refuse(m.requireZooKeeperUnchanged())
 		c.refuse(m.requireEtcdUnchanged())
 		if have.Name != c.cfg.Name {
-			c.add(api.Note, fmt.Sprintf("The data in %s are of a member that was called %q.", c.cfg.DataDir, have.Name), "If it is another one, give this member its own --data-dir.")
+			c.add(api.Note, fmt.Sprintf("The data in %s are of a member that was called %q.", c.cfg.DataDir, have.Name),
+				"If it is another one, give this member its own --data-dir.")
 		}
 	}
 	for _, folder := range []string{c.cfg.DataDir, c.cfg.WALDir} {
@@ -145,7 +149,8 @@ func (c *preflight) directory() {
 			continue
 		}
 		if there := nearestFolder(folder); !vfs.CanWrite(there) {
-			c.add(api.Critical, fmt.Sprintf("The server would not start: this user cannot write to %s.", there), "Give this user read and write access, or choose another folder than "+folder+".")
+			c.add(api.Critical, fmt.Sprintf("The server would not start: this user cannot write to %s.", there),
+				"Give this user read and write access, or choose another folder than "+folder+".")
 		}
 	}
 }
@@ -158,7 +163,8 @@ func (c *preflight) disk() {
 	}
 	folder := nearestFolder(cfg.DataDir)
 	if free, err := vfs.Free(vfs.OS(), folder); err == nil && free < cfg.DiskReserveBytes {
-		c.add(api.Warning, fmt.Sprintf("The disk of %s has %s free, less than --disk-reserve. Writes are refused if too few members have room.", folder, config.Bytes(free>>20<<20)), "Free space, or enlarge the disk.")
+		c.add(api.Warning, fmt.Sprintf("The disk of %s has %s free, less than --disk-reserve. Writes are refused if too few members have room.",
+			folder, config.Bytes(free>>20<<20)), "Free space, or enlarge the disk.")
 	}
 }
 
@@ -227,11 +233,14 @@ func (c *preflight) certificate(port string, leaf *x509.Certificate) {
 	now := time.Now()
 	switch {
 	case now.After(leaf.NotAfter):
-		c.add(api.Warning, fmt.Sprintf("The certificate for %s has expired on %s: nobody who checks it connects.", port, leaf.NotAfter.Format(time.DateOnly)), "Replace the file.")
+		c.add(api.Warning, fmt.Sprintf("The certificate for %s has expired on %s: nobody who checks it connects.",
+			port, leaf.NotAfter.Format(time.DateOnly)), "Replace the file.")
 	case now.Before(leaf.NotBefore):
-		c.add(api.Warning, fmt.Sprintf("The certificate for %s is valid only from %s on.", port, leaf.NotBefore.Format(time.DateTime)), "Check the clock of this machine: timedatectl")
+		c.add(api.Warning, fmt.Sprintf("The certificate for %s is valid only from %s on.", port, leaf.NotBefore.Format(time.DateTime)),
+			"Check the clock of this machine: timedatectl")
 	case leaf.NotAfter.Sub(now) < 7*24*time.Hour:
-		c.add(api.Warning, fmt.Sprintf("The certificate for %s expires on %s.", port, leaf.NotAfter.Format(time.DateOnly)), "Replace the file. A server that runs reads it again.")
+		c.add(api.Warning, fmt.Sprintf("The certificate for %s expires on %s.", port, leaf.NotAfter.Format(time.DateOnly)),
+			"Replace the file. A server that runs reads it again.")
 	}
 	urls := map[string][]string{"etcd": c.cfg.AdvertiseClientURLs, "peers": c.cfg.InitialAdvertisePeerURLs}[port]
 	do := "Have one made that names this host (subjectAltName)."
@@ -271,7 +280,8 @@ func (c *preflight) names() {
 			if _, err := c.lookUp(ctx, host); err != nil {
 				mu.Lock()
 				defer mu.Unlock()
-				c.add(api.Warning, fmt.Sprintf("The host %s in --%s has no address: %v.", host, flag, err), "Check the name and DNS. The server waits for names that it needs.")
+				c.add(api.Warning, fmt.Sprintf("The host %s in --%s has no address: %v.", host, flag, err),
+					"Check the name and DNS. The server waits for names that it needs.")
 			}
 			return nil
 		})
@@ -312,7 +322,8 @@ func (c *preflight) unreached(name, address string, err error) {
 	case errors.Is(err, syscall.ECONNREFUSED) && !joins:
 		c.add(api.Note, fmt.Sprintf("%s does not run yet: nobody listens at %s.", name, address), "Start it too. A majority of the members must run.")
 	case errors.Is(err, syscall.ECONNREFUSED):
-		c.add(api.Warning, fmt.Sprintf("%s does not run: nobody listens at %s. This server joins a cluster that runs.", name, address), "Start it, or correct --initial-cluster.")
+		c.add(api.Warning, fmt.Sprintf("%s does not run: nobody listens at %s. This server joins a cluster that runs.", name, address),
+			"Start it, or correct --initial-cluster.")
 	default:
 		c.add(api.Warning, fmt.Sprintf("%s cannot be reached at %s: %v.", name, address, err), "Check the address, and the firewall between both machines.")
 	}
@@ -347,7 +358,8 @@ func (c *preflight) protection() {
 			if c.first && c.cfg.RootPassword != "" {
 				continue // Authentication is on before the first client.
 			}
-			c.add(api.Note, "Whoever reaches "+d.Address+" can read, change and delete everything until authentication is turned on.", "See docs/operating/users.md. Or let in only clients with a certificate: --trusted-ca-file")
+			c.add(api.Note, "Whoever reaches "+d.Address+" can read, change and delete everything until authentication is turned on.",
+				"See docs/operating/users.md. Or let in only clients with a certificate: --trusted-ca-file")
 		case "zookeeper":
 			c.add(api.Note, "ZooKeeper clients need no password at "+d.Address+", so only access lists protect the znodes.", c.adviseLogin())
 		case "peers":
@@ -372,7 +384,8 @@ func (c *preflight) backups() {
 	parent := filepath.Dir(filepath.Clean(c.cfg.BackupTo))
 	switch _, noParent := os.Stat(parent); {
 	case noParent != nil:
-		c.add(api.Warning, "The folder above --backup-to "+c.cfg.BackupTo+" does not exist. The server would make it on this machine.", "Check the name, and whether the shared folder is mounted.")
+		c.add(api.Warning, "The folder above --backup-to "+c.cfg.BackupTo+" does not exist. The server would make it on this machine.",
+			"Check the name, and whether the shared folder is mounted.")
 	case !exists(c.cfg.BackupTo) && (!isFolder(parent) || !vfs.CanWrite(parent)):
 		c.add(api.Warning, "The server would make no backups: this user cannot create --backup-to "+c.cfg.BackupTo+".", "")
 	case exists(c.cfg.BackupTo) && !(isFolder(c.cfg.BackupTo) && vfs.CanWrite(c.cfg.BackupTo)):

@@ -125,9 +125,10 @@ func (m *startingMember) clusterHasOldLog() bool {
 	for first, index := disk.Log.Bounds(); index >= first && last.Hash == 0 && err == nil; index-- {
 		last, err = EntryID(disk.Log, index)
 	}
-	return last.Hash != 0 && slices.ContainsFunc(m.AskWithoutJoining(context.Background(), m.Earlier.refused.others, last.Question()), func(a join.Answer) bool {
-		return a.Cluster == m.Earlier.refused.former.ClusterID && a.Report().HasEntry
-	})
+	return last.Hash != 0 && slices.ContainsFunc(m.AskWithoutJoining(context.Background(), m.Earlier.refused.others, last.Question()),
+		func(a join.Answer) bool {
+			return a.Cluster == m.Earlier.refused.former.ClusterID && a.Report().HasEntry
+		})
 }
 
 // create makes a data directory of this member.

@@ -20,7 +20,8 @@ func Stalef(format string, args ...any) error { return staleError(fmt.Sprintf(fo
 
 // Error adds how to overrule the proof.
 func (e staleError) Error() string {
-	return string(e) + ". To go on with this member's data instead, without the writes that it lacks, stop all others, keep theirs, and start it with --force-new-cluster"
+	return string(e) + ". To go on with this member's data instead, without the writes that it lacks, " +
+		"stop all others, keep theirs, and start it with --force-new-cluster"
 }
 
 // Is matches replica.ErrDirectoryRefused by the text, because only that is recorded.

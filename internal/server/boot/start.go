@@ -89,7 +89,8 @@ const slowStart = 10 * time.Second
 // logSlowStart logs once that the start takes long. Call started as soon as it has ended.
 func logSlowStart(log *slog.Logger, dir string) (started func()) {
 	timer := time.AfterFunc(slowStart, func() {
-		log.Info("this member is still starting: it has much data to read, its disk is slow, or it waits for other members", "data_dir", dir, "waited", slowStart)
+		log.Info("this member is still starting: it has much data to read, its disk is slow, or it waits for other members",
+			"data_dir", dir, "waited", slowStart)
 	})
 	return func() { timer.Stop() }
 }

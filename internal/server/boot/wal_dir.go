@@ -31,7 +31,8 @@ func (m *startingMember) placeLog() error {
 		return nil
 	case err == nil:
 		if place, err := filepath.EvalSymlinks(link); err == nil && place != own {
-			m.Log.Warn("--wal-dir is ignored: it only has an effect at the first start, and the log stays where it is", "log", place, "wal_dir", m.Config.WALDir)
+			m.Log.Warn("--wal-dir is ignored: it only has an effect at the first start, and the log stays where it is",
+				"log", place, "wal_dir", m.Config.WALDir)
 		}
 		return nil
 	case !errors.Is(err, fs.ErrNotExist):
@@ -42,7 +43,8 @@ func (m *startingMember) placeLog() error {
 	}
 	if names, err := os.ReadDir(own); err != nil || len(names) > 0 {
 		return fmt.Errorf("--wal-dir: %s holds the log of another member: give each member its own folder, or mount "+
-			"the --data-dir that belongs to this log. If that member is gone, keep its data whole: remove the link wal in its directory, and move this folder there as wal", own)
+			"the --data-dir that belongs to this log. If that member is gone, keep its data whole: "+
+			"remove the link wal in its directory, and move this folder there as wal", own)
 	}
 	if err := os.Symlink(own, link); err != nil {
 		return fmt.Errorf("--wal-dir: %w", err)

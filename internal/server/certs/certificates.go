@@ -150,7 +150,8 @@ func (c *certificates) pair(cert, key []byte) (tls.Certificate, error) {
 		if c.key != c.cert {
 			from += " and " + c.key.String()
 		}
-		return pair, fmt.Errorf("%s cannot be used: %w: give a certificate and its key in PEM form without a password, or a store (JKS or PKCS12) with its password", from, err)
+		return pair, fmt.Errorf("%s cannot be used: %w: "+
+			"give a certificate and its key in PEM form without a password, or a store (JKS or PKCS12) with its password", from, err)
 	}
 	return pair, nil
 }
@@ -168,7 +169,11 @@ func fromAuthority(authorities *x509.CertPool, next func(tls.ConnectionState) er
 		for _, c := range s.PeerCertificates[1:] {
 			others.AddCert(c)
 		}
-		if _, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: authorities, Intermediates: others, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}); err != nil {
+		if _, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{
+			Roots:         authorities,
+			Intermediates: others,
+			KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+		}); err != nil {
 			return err
 		}
 		if next == nil {

@@ -64,5 +64,6 @@ func checkClientHost(ctx context.Context, certificate *x509.Certificate, address
 			return nil
 		}
 	}
-	return fmt.Errorf("certificate of %v is not for %s, where the client connects from (see --zookeeper-ssl-client-hostname-verification)", certificate.Subject, address)
+	return fmt.Errorf("certificate of %v is not for %s, where the client connects from (see --zookeeper-ssl-client-hostname-verification)",
+		certificate.Subject, address)
 }

@@ -29,7 +29,10 @@ func ForPeers(cfg config.Config, log *slog.Logger) (func() *tls.Config, error) {
 	}
 	if cfg.PeerClientCertFile != "" {
 		c.caller = &certificates{
-			cert: namedFile{flag: "peer-client-cert-file", name: cfg.PeerClientCertFile}, key: namedFile{flag: "peer-client-key-file", name: cfg.PeerClientKeyFile}, base: &tls.Config{}, log: log,
+			cert: namedFile{flag: "peer-client-cert-file", name: cfg.PeerClientCertFile},
+			key:  namedFile{flag: "peer-client-key-file", name: cfg.PeerClientKeyFile},
+			base: &tls.Config{},
+			log:  log,
 		}
 		if err := c.caller.load(); err != nil {
 			return nil, err

@@ -97,7 +97,8 @@ func (r *Registry) open() error {
 		if scheme == "https" || scheme == "" && r.TLS != nil {
 			creds = credentials.NewTLS(r.TLS)
 		}
-		conn, err := grpc.NewClient("passthrough:///"+strings.TrimSuffix(address, "/"), grpc.WithTransportCredentials(creds), grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: r.DialTimeout}))
+		conn, err := grpc.NewClient("passthrough:///"+strings.TrimSuffix(address, "/"), grpc.WithTransportCredentials(creds),
+			grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: r.DialTimeout}))
 		if err != nil {
 			return fmt.Errorf("connect to %s: %w", endpoint, err)
 		}
@@ -142,7 +143,8 @@ func (r *Registry) check(ctx context.Context, id uint64, self string) (all []str
 	}
 	switch {
 	case self != "" && !present && len(all) == size:
-		return nil, fmt.Errorf("%w (%d): start this member with another --discovery-token, or add it with okapi member add and start it with --initial-cluster-state existing", ErrFull, size)
+		return nil, fmt.Errorf("%w (%d): start this member with another --discovery-token, "+
+			"or add it with okapi member add and start it with --initial-cluster-state existing", ErrFull, size)
 	case self != "" && !present:
 		err := r.ask(ctx, func(ctx context.Context, conn *grpc.ClientConn) error {
 			_, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte(own), Value: []byte(self)})

@@ -209,7 +209,8 @@ func (j *joiner) found(ctx context.Context, others []config.Member, all []Answer
 	default:
 		done, err = j.runRound(ctx, others, all)
 		if !done && err == nil && time.Since(j.agreeingSince) > agreementLogDelay {
-			waits := "it founds a new cluster as soon as a majority of --initial-cluster has agreed on that, or joins the one that others have founded; start the other members"
+			waits := "it founds a new cluster as soon as a majority of --initial-cluster has agreed on that, " +
+				"or joins the one that others have founded; start the other members"
 			if j.restored {
 				waits = restoredWaits
 			}

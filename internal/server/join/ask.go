@@ -25,8 +25,14 @@ type Answer struct {
 // j.leavingPods that do not exist any more.
 func (j *joiner) ask(ctx context.Context, others []config.Member, p cluster.Proposal) []Answer {
 	in := transport.JoinRequest{
-		Founding: p.Encode(), Dial: j.network.Dial,
-		Name: j.cfg.Name, URLs: j.cfg.InitialAdvertisePeerURLs, TLS: j.tls, AllowClearText: config.EitherScheme(j.cfg.ListenPeerURLs), DialTimeout: joinDialTimeout, Timeout: joinTimeout,
+		Founding:       p.Encode(),
+		Dial:           j.network.Dial,
+		Name:           j.cfg.Name,
+		URLs:           j.cfg.InitialAdvertisePeerURLs,
+		TLS:            j.tls,
+		AllowClearText: config.EitherScheme(j.cfg.ListenPeerURLs),
+		DialTimeout:    joinDialTimeout,
+		Timeout:        joinTimeout,
 	}
 	var all []Answer
 	for _, other := range slices.Concat(others, j.leavingPods) {

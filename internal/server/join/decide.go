@@ -37,13 +37,16 @@ func (j *joiner) decide(all []Answer) decision {
 		next.waitsFor = "another member accepts connections but does not answer yet, perhaps because it still reads its data"
 		next.details = []any{"reason", next.unanswered}
 	case j.former.ClusterID != 0:
-		next.waitsFor = "the cluster refused its old data, and does not answer now; start the other members. This member keeps its data until they accept it as a new one. " +
+		next.waitsFor = "the cluster refused its old data, and does not answer now; " +
+			"start the other members. This member keeps its data until they accept it as a new one. " +
 			"If they are a new cluster now, start this member with a new --data-dir, and keep the old one"
 		next.details = []any{"reason", next.unanswered}
 	case j.sawData:
-		next.waitsFor = "a cluster with data answered before, but does not any more; start its members again. If their data are lost for good, restart all members that wait"
+		next.waitsFor = "a cluster with data answered before, but does not any more; " +
+			"start its members again. If their data are lost for good, restart all members that wait"
 	case j.cfg.InitialClusterState == config.StateExisting:
-		next.waitsFor = "it has to join a cluster, but no member of --initial-cluster has data; start those members, or, to found a new cluster, set --initial-cluster-state new"
+		next.waitsFor = "it has to join a cluster, but no member of --initial-cluster has data; " +
+			"start those members, or, to found a new cluster, set --initial-cluster-state new"
 		next.details = []any{"reason", next.unanswered}
 	case !errors.Is(next.unanswered, errNoData):
 		j.explainMissing(&next, all, missing)
@@ -62,7 +65,8 @@ func (j *joiner) rejectWrongAnswers(all []Answer) {
 			answer.Err = errOtherCluster
 		case j.former.ClusterID != 0 && answer.Status == transport.JoinExpected && answer.Member == j.former.MemberID:
 			answer.Err = errJoinedLater
-		case founding && (answer.Member == j.directoryID || slices.ContainsFunc(all[:i], func(o Answer) bool { return o.Err == nil && o.Member == answer.Member && o.From != answer.From })):
+		case founding && (answer.Member == j.directoryID ||
+			slices.ContainsFunc(all[:i], func(o Answer) bool { return o.Err == nil && o.Member == answer.Member && o.From != answer.From })):
 			answer.Err = errOtherMember
 		}
 	}
@@ -103,25 +107,49 @@ func (j *joiner) evaluate(all []Answer) decision {
 	}
 	if answer := find(transport.JoinTaken, anyAnswer); answer != nil {
 		if j.cfg.ByName() {
-			return decision{lostData: true, waitsFor: "the cluster has this server with other data; start it with those. If they are lost, wait: this server gets the data from the others, once a " +
-				"majority of the servers is up. If a majority has lost its data, stop all servers and start a new cluster with what is left " + restore, details: []any{"server", j.cfg.Name, "asked", answer.Address}}
+			return decision{
+				lostData: true,
+				waitsFor: "the cluster has this server with other data; start it with those. " +
+					"If they are lost, wait: this server gets the data from the others, once a " +
+					"majority of the servers is up. If a majority has lost its data, stop all servers and start a new cluster with what is left " + restore,
+				details: []any{"server", j.cfg.Name, "asked", answer.Address},
+			}
 		}
-		return decision{lostData: true, waitsFor: "the cluster has this member with another data directory; start it with that one. If that one is lost, run the command where a member serves, to replace it. If a " +
-			"majority of the members has lost its data, stop all members and start a new cluster with what is left (okapi snapshot restore)",
-			details: []any{"member", answer.Text, "asked", answer.Address, "command", fmt.Sprintf("okapi member replace %s %s --peer-urls %s", telemetry.ShellWord(cmp.Or(answer.Text, strconv.FormatUint(answer.Member, 16))), telemetry.ShellWord(j.cfg.Name), telemetry.ShellWord(urls))}}
+		return decision{
+			lostData: true,
+			waitsFor: "the cluster has this member with another data directory; start it with that one. " +
+				"If that one is lost, run the command where a member serves, to replace it. If a " +
+				"majority of the members has lost its data, stop all members and start a new cluster with what is left (okapi snapshot restore)",
+			details: []any{
+				"member",
+				answer.Text,
+				"asked",
+				answer.Address,
+				"command",
+				fmt.Sprintf("okapi member replace %s %s --peer-urls %s", telemetry.ShellWord(cmp.Or(answer.Text, strconv.FormatUint(answer.Member, 16))),
+					telemetry.ShellWord(j.cfg.Name), telemetry.ShellWord(urls)),
+			},
+		}
 	}
 	if answer := find(transport.JoinUnknown, anyAnswer); answer != nil {
 		if j.cfg.ByName() {
-			return decision{waitsFor: "the cluster does not have this server yet; give the other servers the new list of servers too, and restart them one by one. If they have had " +
-				"that list before, add this server with reconfig, or run the command where one of them serves",
-				details: []any{"server", j.cfg.Name, "asked", answer.Address, "command", add}}
+			return decision{
+				waitsFor: "the cluster does not have this server yet; " +
+					"give the other servers the new list of servers too, and restart them one by one. If they have had " +
+					"that list before, add this server with reconfig, or run the command where one of them serves",
+				details: []any{"server", j.cfg.Name, "asked", answer.Address, "command", add},
+			}
 		}
 		return decision{waitsFor: "the cluster does not have this member yet; run the command where one of its members serves, to add it",
 			details: []any{"asked", answer.Address, "command", add}}
 	}
 	if answer := find(transport.JoinUnsure, ofOtherCluster); answer != nil {
-		return decision{waitsFor: "the cluster has data but does not serve; start its other members. If these are lost for good, stop all members and start a new cluster with what is left " +
-			restore, details: []any{"asked", answer.Address}}
+		return decision{
+			waitsFor: "the cluster has data but does not serve; start its other members. " +
+				"If these are lost for good, stop all members and start a new cluster with what is left " +
+				restore,
+			details: []any{"asked", answer.Address},
+		}
 	}
 	next := decision{unanswered: errNoData}
 	answered := func(name string) bool {

@@ -48,7 +48,14 @@ func discoverByToken(ctx context.Context, cfg *config.Config, log *slog.Logger) 
 	if cfg.InitialClusterState == config.StateExisting {
 		self = "" // This member only has to know the others.
 	}
-	r := discovery.Registry{Endpoints: cfg.DiscoveryEndpoints, Token: cfg.DiscoveryToken, TLS: secured, DialTimeout: cfg.DiscoveryDialTimeout, RequestTimeout: cfg.DiscoveryRequestTimeout, Log: log}
+	r := discovery.Registry{
+		Endpoints:      cfg.DiscoveryEndpoints,
+		Token:          cfg.DiscoveryToken,
+		TLS:            secured,
+		DialTimeout:    cfg.DiscoveryDialTimeout,
+		RequestTimeout: cfg.DiscoveryRequestTimeout,
+		Log:            log,
+	}
 	r.User, r.Password = cfg.DiscoveryLogin()
 	found, err := r.Join(ctx, alone.Self.ID, self)
 	if err != nil {

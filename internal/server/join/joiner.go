@@ -208,8 +208,13 @@ func (j *joiner) serveQuestions(ctx context.Context) (stop func(), err error) {
 		return nil, err
 	}
 	t := transport.New(transport.Options{
-		Identity: transport.Identity{ClusterID: noID, MemberID: noID},
-		Listener: listener, Dial: j.network.Dial, TLS: j.tls, AllowClearText: config.EitherScheme(j.cfg.ListenPeerURLs), Handler: noLinks{}, Logger: slog.New(slog.DiscardHandler),
+		Identity:         transport.Identity{ClusterID: noID, MemberID: noID},
+		Listener:         listener,
+		Dial:             j.network.Dial,
+		TLS:              j.tls,
+		AllowClearText:   config.EitherScheme(j.cfg.ListenPeerURLs),
+		Handler:          noLinks{},
+		Logger:           slog.New(slog.DiscardHandler),
 		JoinRequestsOnly: true,
 		Join: func(string, []string) transport.JoinResponse {
 			if j.former.ClusterID != 0 || j.restored {
@@ -217,7 +222,8 @@ func (j *joiner) serveQuestions(ctx context.Context) (stop func(), err error) {
 			}
 			return transport.JoinResponse{Status: j.founder.status(), Member: j.directoryID}
 		},
-		Founding: j.founder.receive, Expected: j.founder.expected,
+		Founding: j.founder.receive,
+		Expected: j.founder.expected,
 	})
 	ctx, cancel := context.WithCancel(ctx)
 	var running errgroup.Group

@@ -68,7 +68,8 @@ func Bootstrap(directory string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(out, "the member founds its cluster without waiting for %s; it serves clients as soon as a majority of the members runs\n", strings.TrimSpace(string(missing)))
+	_, err = fmt.Fprintf(out, "the member founds its cluster without waiting for %s; it serves clients as soon as a majority of the members runs\n",
+		strings.TrimSpace(string(missing)))
 	return err
 }
 
@@ -142,7 +143,8 @@ func (j *joiner) explainMissing(next *decision, all []Answer, missing []string) 
 	if j.restored {
 		next.waitsFor += ". To begin without the missing ones, run the command"
 	} else {
-		next.waitsFor += ". A missing one may have the data of this cluster: start it. If none of them has data, and you want to begin without them, run the command"
+		next.waitsFor += ". A missing one may have the data of this cluster: start it. " +
+			"If none of them has data, and you want to begin without them, run the command"
 	}
 	next.details = append(next.details, "missing", strings.Join(missing, ","), "command", "okapi bootstrap "+telemetry.ShellWord(j.cfg.DataDir))
 	switch {

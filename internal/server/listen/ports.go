@@ -187,7 +187,8 @@ func (n Network) OpenPort(flag, address string) (net.Listener, error) {
 
 // Close closes all ports. The running parts may have closed theirs already.
 func (p *Ports) Close() {
-	for _, l := range slices.Concat([]net.Listener{p.Peer, p.Observers, p.Elections}, p.Clients, p.SecureClients, p.Probes, p.ZooKeeper, p.SecureZooKeeper, p.DNSOverTCP) {
+	for _, l := range slices.Concat([]net.Listener{p.Peer, p.Observers, p.Elections},
+		p.Clients, p.SecureClients, p.Probes, p.ZooKeeper, p.SecureZooKeeper, p.DNSOverTCP) {
 		if l != nil {
 			_ = l.Close()
 		}

@@ -149,5 +149,11 @@ func readPods(in io.Reader) (Pods, error) {
 		return Pods{}, fmt.Errorf("the Kubernetes API has not answered with a StatefulSet: %w", cmp.Or(err, errors.New("it has no spec.replicas")))
 	}
 	first := set.Spec.Ordinals.Start
-	return Pods{First: first, End: first + *set.Spec.Replicas, Running: set.Status.Replicas, Ready: set.Status.ReadyReplicas, Deleted: set.Metadata.DeletionTimestamp != ""}, nil
+	return Pods{
+		First:   first,
+		End:     first + *set.Spec.Replicas,
+		Running: set.Status.Replicas,
+		Ready:   set.Status.ReadyReplicas,
+		Deleted: set.Metadata.DeletionTimestamp != "",
+	}, nil
 }

@@ -74,7 +74,8 @@ func (m *Member) followAddresses(ctx context.Context, ticks <-chan time.Time) er
 			}
 			why := m.readdress(ctx, p)
 			if why != "" && why != refused[p.ID] {
-				m.Log.Warn("a member has a new address, but the cluster cannot accept it yet", "member", one.Name, "address", strings.Join(p.Moved, ","), "reason", why)
+				m.Log.Warn("a member has a new address, but the cluster cannot accept it yet",
+					"member", one.Name, "address", strings.Join(p.Moved, ","), "reason", why)
 			}
 			refused[p.ID] = why
 		}

@@ -38,7 +38,17 @@ type Options struct {
 func New(o Options) (*Member, *transport.Transport) {
 	m := &Member{Member: o.Started, replica: o.Replica, isEmbedded: o.IsEmbedded}
 	m.surveyor = newSurveyor(m)
-	gate := &peerAdmission{surveyor: m.surveyor, agreed: m.Agreed, self: m.Identity.MemberID, replica: m.replica, peerDirectories: m.PeerDirectories, level: m.Level, joins: &automaticJoins{m: m, requests: map[uint64]joinRequest{}}, founds: len(m.Founders()) > 0, imported: m.ImportedData().Zxid}
+	gate := &peerAdmission{
+		surveyor:        m.surveyor,
+		agreed:          m.Agreed,
+		self:            m.Identity.MemberID,
+		replica:         m.replica,
+		peerDirectories: m.PeerDirectories,
+		level:           m.Level,
+		joins:           &automaticJoins{m: m, requests: map[uint64]joinRequest{}},
+		founds:          len(m.Founders()) > 0,
+		imported:        m.ImportedData().Zxid,
+	}
 	links := o.Links
 	links.Admit, links.Join, links.Founding = gate.vetAndAdmit, gate.answerJoin, gate.answerFounding
 	links.OnOtherCluster, links.BackoffMax = m.surveyor.noteCaller, redialMax

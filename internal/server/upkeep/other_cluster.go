@@ -32,23 +32,29 @@ func (m *Member) warnOtherCluster(members state.Membership, ask func(others []co
 		return // The others join as soon as they start: see runPlan.
 	}
 	advice, details := adviseOtherCluster(others, answers)
-	m.Log.Warn("this member has data, and the others in --initial-cluster are not in its cluster: "+advice, append(details, "cluster", strconv.FormatUint(m.Identity.ClusterID, 16))...)
+	m.Log.Warn("this member has data, and the others in --initial-cluster are not in its cluster: "+advice,
+		append(details, "cluster", strconv.FormatUint(m.Identity.ClusterID, 16))...)
 }
 
 // adviseOtherCluster returns the advice for a member with data whose flags name only members of another cluster, or of
 // none. The answers say whether these have data, because this member may have the only data.
 func adviseOtherCluster(others []config.Member, answers []join.Answer) (advice string, details []any) {
 	if i := slices.IndexFunc(answers, join.HasOtherData); i >= 0 {
-		return "they have data too, of another cluster. Keep both. To join theirs, save the data of this member first (okapi snapshot save), then start it with a new --data-dir",
+		return "they have data too, of another cluster. Keep both. " +
+				"To join theirs, save the data of this member first (okapi snapshot save), then start it with a new --data-dir",
 			[]any{"member", answers[i].From, "data", strings.TrimPrefix(answers[i].Text, join.DataPrefix)}
 	}
 	var silent []string
 	for _, other := range others {
 		if slices.ContainsFunc(answers, func(answer join.Answer) bool { return answer.Err == nil && answer.From == other.Name }) {
 			return "they have no data. Keep those of this member, and add the others to its cluster, one after the other",
-				[]any{"command", fmt.Sprintf("okapi member add %s --peer-urls %s", telemetry.ShellWord(other.Name), telemetry.ShellWord(strings.Join(other.PeerURLs, ",")))}
+				[]any{
+					"command",
+					fmt.Sprintf("okapi member add %s --peer-urls %s", telemetry.ShellWord(other.Name), telemetry.ShellWord(strings.Join(other.PeerURLs, ","))),
+				}
 		}
 		silent = append(silent, other.Name)
 	}
-	return "they do not answer, so its data may be the only ones. Keep them. If the others are new, add them (okapi member add)", []any{"missing", strings.Join(silent, ",")}
+	return "they do not answer, so its data may be the only ones. Keep them. If the others are new, add them (okapi member add)",
+		[]any{"missing", strings.Join(silent, ",")}
 }

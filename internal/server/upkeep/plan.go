@@ -121,7 +121,8 @@ func (m *Member) addressInUse(c *command.MemberChange) string {
 	if c.Action != command.RemoveMember || replacement == 0 || away {
 		return ""
 	}
-	return fmt.Sprintf("%s to stop, because server.%d is to start without data at its address; a server that has data keeps its number", m.replica.Names.Of(c.ID), replacement)
+	return fmt.Sprintf("%s to stop, because server.%d is to start without data at its address; a server that has data keeps its number",
+		m.replica.Names.Of(c.ID), replacement)
 }
 
 // waitsFor returns what a refused change waits for, as text for operators.

@@ -140,7 +140,8 @@ func (f *declaredFiles) open(m *Member) {
 	case len(f.declared.Servers) == 1 && len(self.PeerURLs) > 0:
 		f.declared.Servers = []command.Server{{Number: self.Number, PeerURLs: self.PeerURLs}}
 	case len(f.declared.Servers) > 1 && number != strconv.FormatUint(self.Number, 10):
-		m.Log.Warn("the server.N lines of this member's file are ignored: the cluster knows this server by another number", "here", number, "cluster", self.Number)
+		m.Log.Warn("the server.N lines of this member's file are ignored: the cluster knows this server by another number",
+			"here", number, "cluster", self.Number)
 		f.declared.Servers, f.foreign = nil, self.Number != 0
 	}
 	mixed := false
@@ -158,7 +159,8 @@ func (f *declaredFiles) open(m *Member) {
 	}
 	f.edited = !f.foreign && m.isEdited()
 	if prefix := f.settings.TreePrefix; config.IsSet(&m.Config, "tree-prefix") && m.Config.TreePrefix != prefix {
-		m.Log.Warn("this member's --tree-prefix is ignored: the prefix cannot change after the cluster is founded", "here", shown(m.Config.TreePrefix), "cluster", shown(prefix))
+		m.Log.Warn("this member's --tree-prefix is ignored: the prefix cannot change after the cluster is founded",
+			"here", shown(m.Config.TreePrefix), "cluster", shown(prefix))
 	}
 }
 
@@ -170,7 +172,8 @@ func (f *declaredFiles) logSettings(m *Member) {
 	for _, s := range sharedSettings() {
 		was, is := s.setting.Value(&f.settings), s.setting.Value(&now)
 		if was != is {
-			m.Log.Info("a setting of the cluster has changed: all voters that set it have the same value now", "setting", m.Config.RenameFlags("--"+s.flag), "value", s.show(is), "former", s.show(was))
+			m.Log.Info("a setting of the cluster has changed: all voters that set it have the same value now",
+				"setting", m.Config.RenameFlags("--"+s.flag), "value", s.show(is), "former", s.show(was))
 		}
 		own := state.Declaration{Settings: f.declared.Settings}
 		here, names := own.Value(s.setting)

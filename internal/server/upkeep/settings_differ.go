@@ -33,9 +33,12 @@ func (m *Member) Disputes() (all []api.Dispute) {
 // commonFlags are settings that each member has for itself, but that should be equal on all members. If they differ,
 // clients or other members see a difference between the members.
 var commonFlags = []string{
-	"heartbeat-interval", "election-timeout", "auto-compaction-mode", "auto-compaction-retention", "max-request-bytes", "max-txn-ops", "max-leases", "enable-grpc-gateway", "client-cert-auth",
-	"zookeeper-tick-time", "zookeeper-min-session-timeout", "zookeeper-max-session-timeout", "zookeeper-jute-maxbuffer", "zookeeper-max-sessions", "zookeeper-enforce-auth-schemes",
-	"zookeeper-allow-sasl-failed-clients", "zookeeper-let-any-sasl-user-do", "zookeeper-auth-to-local", "zookeeper-kerberos-remove-host", "zookeeper-kerberos-remove-realm", "auto-join",
+	"heartbeat-interval", "election-timeout", "auto-compaction-mode", "auto-compaction-retention",
+	"max-request-bytes", "max-txn-ops", "max-leases", "enable-grpc-gateway", "client-cert-auth",
+	"zookeeper-tick-time", "zookeeper-min-session-timeout", "zookeeper-max-session-timeout",
+	"zookeeper-jute-maxbuffer", "zookeeper-max-sessions", "zookeeper-enforce-auth-schemes",
+	"zookeeper-allow-sasl-failed-clients", "zookeeper-let-any-sasl-user-do", "zookeeper-auth-to-local",
+	"zookeeper-kerberos-remove-host", "zookeeper-kerberos-remove-realm", "auto-join",
 }
 
 // CommonSettings returns those settings of a member.

@@ -78,7 +78,8 @@ func (m *Member) RunDelayedStop(core, stopRequest context.Context, stop context.
 	for logged := false; m.isNeeded(core); wait.Sleep(core, pods.PollInterval) {
 		if !logged {
 			logged = true
-			m.Log.Warn("this member was told to stop, and goes on until another pod is ready: without this one, the cluster has no majority", "statefulset", m.Config.StatefulSet)
+			m.Log.Warn("this member was told to stop, and goes on until another pod is ready: without this one, the cluster has no majority",
+				"statefulset", m.Config.StatefulSet)
 		}
 	}
 	stop()

@@ -23,7 +23,8 @@ func (m *Member) verdictError(s *cluster.Survey, verdict cluster.Verdict, a *clu
 		}
 		return r
 	case cluster.RolledBack:
-		return boot.Stalef("%s: it was lost, replaced or rolled back. Put the latest one back, or replace this member by a new one (okapi member replace). Without "+
+		return boot.Stalef("%s: it was lost, replaced or rolled back. "+
+			"Put the latest one back, or replace this member by a new one (okapi member replace). Without "+
 			"a majority, start a new cluster with the data of one (okapi snapshot restore), or start %s with --force-new-cluster. Keep both "+
 			"directories: %[2]s has the later history, but if this copy has served, it may have writes of its own", boot.RolledBack, a.From)
 	case cluster.Forked:

@@ -49,7 +49,8 @@ const (
 )
 
 // ErrNoMemory is the error for a handler whose answer is refused because there is no memory for it.
-var ErrNoMemory = errors.New("okapi: this answer is not sent, because clients have left too many answers unread: try again later. If the request was a write, it may have been carried out")
+var ErrNoMemory = errors.New("okapi: this answer is not sent, because clients have left too many answers unread: " +
+	"try again later. If the request was a write, it may have been carried out")
 
 // sentBytesKey is the key, in the context of an HTTP connection, for the number of bytes that were sent over it
 // (*atomic.Int64).

@@ -228,7 +228,8 @@ func decrypt(algorithm pkix.AlgorithmIdentifier, encrypted []byte, password stri
 		digest = hashes[last(d.Function.Algorithm)]
 	}
 	keyBytes := aesKeys[last(scheme.Encryption.Algorithm)]
-	if digest == nil || keyBytes == 0 || len(begin) != aes.BlockSize || len(encrypted) == 0 || len(encrypted)%aes.BlockSize != 0 || d.Iterations < 1 || d.Iterations > iterationsMax {
+	if digest == nil || keyBytes == 0 || len(begin) != aes.BlockSize || len(encrypted) == 0 ||
+		len(encrypted)%aes.BlockSize != 0 || d.Iterations < 1 || d.Iterations > iterationsMax {
 		return nil, errOtherCipher
 	}
 	key, err := pbkdf2.Key(digest, password, d.Salt, d.Iterations, keyBytes)

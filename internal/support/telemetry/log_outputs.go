@@ -22,7 +22,8 @@ type LogOptions struct {
 // StandardOutput reports whether an output is a stream of the process and not a file. out says that it is standard
 // output, and not standard error. Systemd and containers store both.
 func StandardOutput(name string) (standard, out bool) {
-	return slices.Contains([]string{"stderr", "stdout", "default", "systemd/journal", "/dev/stderr", "/dev/stdout"}, name), name == "stdout" || name == "/dev/stdout"
+	return slices.Contains([]string{"stderr", "stdout", "default", "systemd/journal", "/dev/stderr", "/dev/stdout"}, name), name == "stdout" ||
+		name == "/dev/stdout"
 }
 
 // outputs writes each line to several writers. If one fails, such as a file on a full disk, the others still get the

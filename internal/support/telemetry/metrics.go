@@ -87,7 +87,8 @@ type Labels struct {
 // NewMetrics returns the metrics of a member. Nothing is global, so two members in one process have separate metrics.
 func NewMetrics(a Labels) *Metrics {
 	f := factory{prometheus.NewRegistry()}
-	ranges := f.histogramVec("etcd_server_range_duration_seconds", "Time to read a range from the state of this member, without the wait until that is fresh.", 0.0001, 20, "success")
+	ranges := f.histogramVec("etcd_server_range_duration_seconds",
+		"Time to read a range from the state of this member, without the wait until that is fresh.", 0.0001, 20, "success")
 	m := &Metrics{
 		registry: f.registry, appliedMetrics: newAppliedMetrics(f), diskMetrics: newDiskMetrics(f),
 		LeaderChanges:     f.counter("etcd_server_leader_changes_seen_total", "The number of leader changes seen."),
@@ -114,10 +115,12 @@ func NewMetrics(a Labels) *Metrics {
 			"How often this process has started again with the state of another member, because its own was wrong."),
 		CommandsUndone: f.counter("okapi_commands_undone_total",
 			"Commands that all members have undone and refused, because they met a defect of okapi. The log has each: please report it."),
-		refusals:   newRefusalVec(f),
-		dnsQueries: f.counterVec("okapi_dns_queries_total", "DNS queries, by transport (udp or tcp), type of record and result.", "transport", "type", "result"),
+		refusals: newRefusalVec(f),
+		dnsQueries: f.counterVec("okapi_dns_queries_total", "DNS queries, by transport (udp or tcp), type of record and result.",
+			"transport", "type", "result"),
 		comparisons: f.counterVec("okapi_state_comparisons_total",
-			"Comparisons of this member's state with that of the voters, by result: alike, outvoted (this member is wrong), divided (no majority) or undecided.", "result"),
+			"Comparisons of this member's state with that of the voters, by result: "+
+				"alike, outvoted (this member is wrong), divided (no majority) or undecided.", "result"),
 		snapshots: newSnapshotVecs(f),
 		calls:     newCallVecs(f),
 		clients:   newClientVec(f),
@@ -128,7 +131,8 @@ func NewMetrics(a Labels) *Metrics {
 	for _, fact := range []struct{ name, help, label, value string }{
 		{"etcd_server_id", "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.", "server_id", memberLabel(a.MemberID)},
 		{"etcd_server_version", "Which version is running. 1 for 'server_version' label with current version.", "server_version", a.EtcdVersion},
-		{"etcd_server_go_version", "Which Go version server is running with. 1 for 'server_go_version' label with current version.", "server_go_version", runtime.Version()},
+		{"etcd_server_go_version", "Which Go version server is running with. 1 for 'server_go_version' label with current version.",
+			"server_go_version", runtime.Version()},
 		{"etcd_cluster_version", "Which version is running. 1 for 'cluster_version' label with current cluster version", "cluster_version", a.ClusterVersion},
 		{"okapi_version", "Which release of okapi is running: 1 for the label 'version'.", "version", a.Version},
 	} {

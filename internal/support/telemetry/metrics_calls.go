@@ -169,7 +169,10 @@ type clientVec struct {
 type client struct{ kind, version string }
 
 func newClientVec(f factory) *clientVec {
-	v := &clientVec{all: f.counterVec("etcd_server_client_requests_total", "Requests of etcd clients, by the version of the API that they name.", "type", "client_api_version")}
+	v := &clientVec{
+		all: f.counterVec("etcd_server_client_requests_total",
+			"Requests of etcd clients, by the version of the API that they name.", "type", "client_api_version"),
+	}
 	v.known.Store(&map[client]prometheus.Counter{})
 	return v
 }

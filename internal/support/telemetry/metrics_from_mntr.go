@@ -49,7 +49,8 @@ func (ask mntrCollector) Collect(to chan<- prometheus.Metric) {
 					quantiles[q.share] = at
 				}
 			}
-			to <- prometheus.MustNewConstSummary(prometheus.NewDesc(of, "Times in milliseconds, as mntr has them.", nil, nil), uint64(count), all["sum_"+of], quantiles)
+			to <- prometheus.MustNewConstSummary(prometheus.NewDesc(of, "Times in milliseconds, as mntr has them.", nil, nil),
+				uint64(count), all["sum_"+of], quantiles)
 		case !summed:
 			to <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, "zk_"+name+" of mntr.", nil, nil), prometheus.UntypedValue, value)
 		}

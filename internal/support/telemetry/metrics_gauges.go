@@ -135,7 +135,8 @@ var figures = []figure{
 		func(r *Reading) float64 { return oneIf(r.Serves) }},
 	{"okapi_voters", "Voters in the cluster.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.Voters) }},
-	{"okapi_voters_present", "Voters that the leader has heard from within an election timeout, itself included; 0 if this member does not lead.", prometheus.GaugeValue,
+	{"okapi_voters_present", "Voters that the leader has heard from within an election timeout, itself included; 0 if this member does not lead.",
+		prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.VotersPresent) }},
 	{"etcd_server_proposals_committed_total", "The total number of consensus proposals committed.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.Committed) }},
@@ -157,7 +158,8 @@ var figures = []figure{
 		func(r *Reading) float64 { return float64(r.Revision) }},
 	{"etcd_debugging_mvcc_compact_revision", "The revision of the last compaction in store.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.CompactRevision) }},
-	{"etcd_debugging_mvcc_db_compaction_keys_total", "Revisions whose history compactions have dropped. The keys in them are not counted.", prometheus.CounterValue,
+	{"etcd_debugging_mvcc_db_compaction_keys_total",
+		"Revisions whose history compactions have dropped. The keys in them are not counted.", prometheus.CounterValue,
 		func(r *Reading) float64 { return float64(max(0, r.CompactRevision)) }},
 	{"etcd_debugging_auth_revision", "The revision of users and roles.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.AuthRevision) }},
@@ -183,7 +185,8 @@ var figures = []figure{
 		func(r *Reading) float64 { return oneIf(r.DiskLow) }},
 	{"okapi_disk_full", "1 if too few members have free disk space, so that writes that need space are refused, 0 otherwise.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return oneIf(r.DiskFull) }},
-	{"okapi_follow_lag_seconds", "Seconds since the followed ZooKeeper or etcd last said that it has sent everything; -1 on members without a connection to one.", prometheus.GaugeValue,
+	{"okapi_follow_lag_seconds",
+		"Seconds since the followed ZooKeeper or etcd last said that it has sent everything; -1 on members without a connection to one.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return r.FollowLag }},
 	{"okapi_follow_problem", "1 if this member should get the changes of the followed ZooKeeper or etcd and does not, 0 otherwise.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return oneIf(r.FollowProblem) }},
@@ -193,9 +196,11 @@ var figures = []figure{
 		func(r *Reading) float64 { return oneIf(r.ReplacedEtcdRuns) }},
 	{"okapi_follow_differs", "1 if some znodes are not as they are in the followed ZooKeeper, 0 otherwise.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return oneIf(r.FollowDiffers) }},
-	{"okapi_state_compared_index", "The entry of the log after which this member last compared its state with that of the voters; 0 if it has not yet.", prometheus.GaugeValue,
+	{"okapi_state_compared_index",
+		"The entry of the log after which this member last compared its state with that of the voters; 0 if it has not yet.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.ComparedIndex) }},
-	{"okapi_last_backup_timestamp_seconds", "When this process last gave a whole backup to a client, or had everything in --backup-to, in seconds since 1970; 0 for never.", prometheus.GaugeValue,
+	{"okapi_last_backup_timestamp_seconds",
+		"When this process last gave a whole backup to a client, or had everything in --backup-to, in seconds since 1970; 0 for never.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.LastBackup) }},
 	{"okapi_backup_enabled", "1 if this member has --backup-to, 0 otherwise.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return oneIf(r.BackupWanted) }},
@@ -205,7 +210,8 @@ var figures = []figure{
 		func(r *Reading) float64 { return oneIf(r.BackupProblem) }},
 	{"okapi_backup_prune_failed", "1 if this member cannot remove old files in --backup-to, 0 otherwise.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return oneIf(r.BackupUnpruned) }},
-	{"okapi_backup_verified_timestamp_seconds", "When the newest backup was last restored and found right, in seconds since 1970; 0 for never, and on members that do not make the backups.", prometheus.GaugeValue,
+	{"okapi_backup_verified_timestamp_seconds", "When the newest backup was last restored and found right, in seconds since 1970; " +
+		"0 for never, and on members that do not make the backups.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.BackupVerified) }},
 	{"okapi_backup_verify_failed", "1 if the last test of the newest backup has failed, 0 otherwise.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return oneIf(r.BackupWrong) }},
@@ -238,7 +244,8 @@ func (m *Metrics) CollectFrom(read func() Reading) {
 		return prometheus.NewDesc(name, help, labels, nil)
 	}
 	w.alarms = desc("etcd_debugging_server_alarms",
-		"Alarms for every member in cluster. 1 for 'server_id' label with current ID. 2 for 'alarm_type' label with type of this alarm", "server_id", "alarm_type")
+		"Alarms for every member in cluster. 1 for 'server_id' label with current ID. 2 for 'alarm_type' label with type of this alarm",
+		"server_id", "alarm_type")
 	w.active = desc("etcd_network_active_peers", "The current number of active peer connections.", "Local", "Remote")
 	w.known = desc("etcd_network_known_peers", "The current number of known peers.", "Local", "Remote")
 	w.lost = desc("etcd_network_disconnected_peers_total", "The total number of disconnected peers.", "Local", "Remote")
@@ -248,7 +255,8 @@ func (m *Metrics) CollectFrom(read func() Reading) {
 	w.receiveFailures = desc("etcd_network_peer_received_failures_total", "The total number of receive failures from peers.", "From")
 	w.used = desc("okapi_limit_used", "How much of the limit that the flag sets is in use.", "flag")
 	w.most = desc("okapi_limit_max", "The limit that the flag sets.", "flag")
-	w.ends = desc("okapi_certificate_expiry_timestamp_seconds", "When the certificate of a port (etcd, zookeeper or peers) expires, in seconds since 1970.", "port")
+	w.ends = desc("okapi_certificate_expiry_timestamp_seconds",
+		"When the certificate of a port (etcd, zookeeper or peers) expires, in seconds since 1970.", "port")
 	for i, s := range []struct{ what, help string }{
 		{"watch_stream_duration", "Time to send events to a watch, or to several that are told the same. Not all are measured."},
 		{"watch_stream_duration_per_event", "The same for each event."},
@@ -257,7 +265,8 @@ func (m *Metrics) CollectFrom(read func() Reading) {
 	} {
 		w.sends[i] = desc("etcd_debugging_server_watch_send_loop_"+s.what+"_seconds", s.help)
 	}
-	w.took = desc("okapi_zookeeper_request_duration_seconds", "Time from the receipt of a request of a ZooKeeper client to its answer, by kind: read or write.", "kind")
+	w.took = desc("okapi_zookeeper_request_duration_seconds",
+		"Time from the receipt of a request of a ZooKeeper client to its answer, by kind: read or write.", "kind")
 	m.registry.MustRegister(w)
 }
 
@@ -277,7 +286,8 @@ func (w *readingCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range w.figures {
 		to <- d
 	}
-	for _, d := range append(w.sends[:], w.alarms, w.active, w.known, w.lost, w.sent, w.received, w.sendFailures, w.receiveFailures, w.used, w.most, w.ends, w.took) {
+	for _, d := range append(w.sends[:], w.alarms, w.active, w.known, w.lost, w.sent,
+		w.received, w.sendFailures, w.receiveFailures, w.used, w.most, w.ends, w.took) {
 		to <- d
 	}
 }

@@ -44,6 +44,7 @@ func (runtimeAsJVM) Collect(to chan<- prometheus.Metric) {
 	show("jvm_classes_loaded", 0)
 	var gc debug.GCStats
 	debug.ReadGCStats(&gc)
-	to <- prometheus.MustNewConstSummary(prometheus.NewDesc("jvm_gc_collection_seconds", help, []string{"gc"}, nil), uint64(gc.NumGC), gc.PauseTotal.Seconds(), nil, "go")
+	to <- prometheus.MustNewConstSummary(prometheus.NewDesc("jvm_gc_collection_seconds", help, []string{"gc"}, nil),
+		uint64(gc.NumGC), gc.PauseTotal.Seconds(), nil, "go")
 	to <- prometheus.MustNewConstSummary(prometheus.NewDesc("jvm_pause_time_ms", help, nil, nil), uint64(gc.NumGC), gc.PauseTotal.Seconds()*1000, nil)
 }

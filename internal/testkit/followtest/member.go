@@ -40,7 +40,11 @@ func (m *Member) Apply(caller command.Caller, c command.Command) state.Result {
 	defer m.Unlock()
 	m.Index++
 	var out state.Output
-	m.Machine.Apply(&state.Entry{Index: m.Index, Term: 1, Batch: command.Batch{Time: 1000, Proposals: []command.Proposal{{Caller: caller, Command: c}}}}, &out, nil)
+	m.Machine.Apply(&state.Entry{
+		Index: m.Index,
+		Term:  1,
+		Batch: command.Batch{Time: 1000, Proposals: []command.Proposal{{Caller: caller, Command: c}}},
+	}, &out, nil)
 	if m.wake != nil {
 		m.wake()
 	}

@@ -65,7 +65,8 @@ func (m *Model) verdict(path string, n *node, op *command.Check) state.Code {
 	}
 	st, want := m.stat(path, n), *op.Stat
 	is := func(i int, have int64) bool { return want[i] == -1 || want[i] == have }
-	if is(0, st.Czxid) && is(1, st.Mzxid) && is(2, st.Ctime) && is(3, st.Mtime) && is(4, int64(st.Version)) && is(5, int64(st.Cversion)) && is(6, int64(st.Aversion)) &&
+	if is(0, st.Czxid) && is(1, st.Mzxid) && is(2, st.Ctime) && is(3, st.Mtime) &&
+		is(4, int64(st.Version)) && is(5, int64(st.Cversion)) && is(6, int64(st.Aversion)) &&
 		is(7, st.EphemeralOwner) && is(8, int64(st.DataLength)) && is(9, int64(st.NumChildren)) && is(10, st.Pzxid) {
 		return state.OK
 	}

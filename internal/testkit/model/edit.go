@@ -196,7 +196,8 @@ func (m *Model) raiseCounter(c *command.Caller, it command.EditItem, old *node) 
 // raiseSequence makes sure that the next sequence number of the parent is above that of a new child.
 func (m *Model) raiseSequence(path string) {
 	p := *m.nodes.live[parentOf(path)]
-	if m.membership.level < command.LevelClickHouse || !sequence.MatchString(path) || m.membership.level >= command.LevelCounters && strings.Contains("0123456789", path[len(path)-11:][:1]) {
+	if m.membership.level < command.LevelClickHouse || !sequence.MatchString(path) ||
+		m.membership.level >= command.LevelCounters && strings.Contains("0123456789", path[len(path)-11:][:1]) {
 		return
 	}
 	if number, _ := strconv.Atoi(path[len(path)-9:]); int(p.creates) <= number {

@@ -109,7 +109,8 @@ func (m *Model) changeMembers(caller *command.Caller, c *command.ChangeMembers) 
 	default:
 		return state.BadMemberChange
 	}
-	next := membership{maps.Clone(m.membership.members), maps.Clone(m.membership.removed), m.membership.level, maps.Clone(m.membership.declaration), m.membership.plan}
+	next := membership{maps.Clone(m.membership.members), maps.Clone(m.membership.removed),
+		m.membership.level, maps.Clone(m.membership.declaration), m.membership.plan}
 	for _, change := range c.Changes {
 		if code := next.change(change); code != state.OK {
 			return code

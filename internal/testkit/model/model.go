@@ -221,7 +221,9 @@ func (m *Model) checkCaller(p *command.Proposal) state.Code {
 func numbered(c command.Command) bool {
 	switch c.Kind() {
 	case command.KindBootstrap, command.KindAttachSession, command.KindLeaseGrant,
-		command.KindCompact, command.KindAlarm, command.KindSetAuth, command.KindChangeUser, command.KindChangeRole, command.KindPublishMember, command.KindRenumber, command.KindChangeMembers, command.KindSetLevel, command.KindDeclare, command.KindFollow, command.KindFollowEtcd, command.KindNoteSource, command.KindForget:
+		command.KindCompact, command.KindAlarm, command.KindSetAuth, command.KindChangeUser, command.KindChangeRole, command.KindPublishMember,
+		command.KindRenumber, command.KindChangeMembers, command.KindSetLevel, command.KindDeclare,
+		command.KindFollow, command.KindFollowEtcd, command.KindNoteSource, command.KindForget:
 		return false
 	default:
 		return true

@@ -186,7 +186,8 @@ func (m *Model) event(t state.EventType, path string, acl, parentACL []command.A
 //
 // A tree that follows a ZooKeeper takes nothing else, nor do keys that follow an etcd.
 func (m *Model) finish(c command.Command) state.Code {
-	if c.Kind() != command.KindReplay && m.follows() && slices.ContainsFunc(slices.Collect(maps.Keys(m.nodes.before)), func(path string) bool { return path != configPath }) {
+	if c.Kind() != command.KindReplay && m.follows() &&
+		slices.ContainsFunc(slices.Collect(maps.Keys(m.nodes.before)), func(path string) bool { return path != configPath }) {
 		return state.FollowsZooKeeper
 	}
 	if m.followsEtcd() && len(m.keys.before) > 0 {

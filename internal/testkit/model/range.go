@@ -56,7 +56,8 @@ func (m *Model) keyValues(c *command.Caller, from, end string, revision int64) (
 		if now := m.nodes.live[path]; m.membership.level >= command.LevelLastACL && (now == nil || now.czxid != n.czxid) {
 			guards = append(guards, m.latestACL(lifeOf(path, n)))
 		}
-		if !m.Allowed(c, n.acl, command.PermRead) || slices.ContainsFunc(guards, func(acl []command.ACL) bool { return acl != nil && !m.Allowed(c, acl, command.PermRead) }) {
+		if !m.Allowed(c, n.acl, command.PermRead) ||
+			slices.ContainsFunc(guards, func(acl []command.ACL) bool { return acl != nil && !m.Allowed(c, acl, command.PermRead) }) {
 			hidden = true
 			continue
 		}

@@ -36,7 +36,8 @@ func (b *StartData) restore(w *World) error {
 		return nil
 	}
 	member := state.Member{ID: 9, Number: 1, PeerURLs: []string{peerURL(9)}}
-	machine, known, batch := state.NewCluster(1, []state.Member{member}), model.New(member), oldCommands(rand.New(rand.NewPCG(w.cfg.Seed, 0x6f6c64)), b.Commands)
+	machine, known, batch := state.NewCluster(1, []state.Member{member}), model.New(member),
+		oldCommands(rand.New(rand.NewPCG(w.cfg.Seed, 0x6f6c64)), b.Commands)
 	machine.Apply(&state.Entry{Index: 1, Term: 1, Batch: batch}, new(state.Output), nil)
 	known.Apply(1, 1, batch.Time, batch.Proposals)
 	machine, err := b.From.Take(machine)

@@ -127,7 +127,14 @@ func (b *backups) begin() {
 // of this run is one whose disks were set back to its founding.
 func (b *backups) writeOldSeries() {
 	old := newWorld(Config{
-		Seed: b.rng.Uint64(), Members: 1, Backups: true, FaultTime: 60 * second, SnapshotBytes: 64 << 10, SegmentBytes: 64 << 10, SyncLo: 50, SyncHi: millisecond,
+		Seed:          b.rng.Uint64(),
+		Members:       1,
+		Backups:       true,
+		FaultTime:     60 * second,
+		SnapshotBytes: 64 << 10,
+		SegmentBytes:  64 << 10,
+		SyncLo:        50,
+		SyncHi:        millisecond,
 	})
 	old.backups.place, old.backups.failure = b.place, 0
 	n := newNode(old, 1)

@@ -88,7 +88,8 @@ func (p *authCheck) loggedIn(n *node, floor uint64, name, password string, err e
 		return
 	}
 	if !errors.Is(err, want) || n.applied < floor {
-		p.world.fail("member %d, at entry %d, answers %s with %q by %v; that must be by %v at entry %d at least", n.id, n.applied, name, password, err, want, floor)
+		p.world.fail("member %d, at entry %d, answers %s with %q by %v; that must be by %v at entry %d at least",
+			n.id, n.applied, name, password, err, want, floor)
 	}
 }
 

@@ -44,7 +44,8 @@ func (p *progress) stepped(n *node) {
 func (p *progress) published(n *node, shown state.Publication) {
 	r := p.by(n)
 	if shown.Seq < r.seq || shown.Zxid < r.zxid || shown.Revision < r.revision {
-		p.world.fail("member %d goes back from position %d, zxid %d, revision %d to %d, %d, %d", n.id, r.seq, r.zxid, r.revision, shown.Seq, shown.Zxid, shown.Revision)
+		p.world.fail("member %d goes back from position %d, zxid %d, revision %d to %d, %d, %d",
+			n.id, r.seq, r.zxid, r.revision, shown.Seq, shown.Zxid, shown.Revision)
 	}
 	r.seq, r.zxid, r.revision = shown.Seq, shown.Zxid, shown.Revision
 }

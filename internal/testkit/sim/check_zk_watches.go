@@ -190,7 +190,8 @@ func (e *watchEvents) caughtUp(c *zkClient, m *jute.SetWatches, zxid int64) {
 				continue
 			}
 			if len(t.caughtUp) == 0 || t.caughtUp[0].typ != typ || t.caughtUp[0].path != path {
-				c.fail("sets its watches again at zxid %#x, after %#x, and must be told of event %d of %s, not of %+v", zxid, m.RelativeZxid, typ, path, t.caughtUp)
+				c.fail("sets its watches again at zxid %#x, after %#x, and must be told of event %d of %s, not of %+v",
+					zxid, m.RelativeZxid, typ, path, t.caughtUp)
 				return
 			}
 			t.caughtUp = t.caughtUp[1:]

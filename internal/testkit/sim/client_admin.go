@@ -147,7 +147,11 @@ func (a *administrator) any() command.Command {
 	case 7:
 		at := a.rng.IntN(5)
 		return &command.ChangeRole{
-			Action: command.GrantPermission, Name: role.Name, Key: fmt.Sprintf("k%d", at), End: fmt.Sprintf("k%d", at+1+a.rng.IntN(3)), Use: command.KeyUse(a.rng.IntN(3)),
+			Action: command.GrantPermission,
+			Name:   role.Name,
+			Key:    fmt.Sprintf("k%d", at),
+			End:    fmt.Sprintf("k%d", at+1+a.rng.IntN(3)),
+			Use:    command.KeyUse(a.rng.IntN(3)),
 		}
 	default:
 		if a.rng.IntN(2) == 0 {

@@ -69,7 +69,10 @@ func (e *editor) item(b state.Browser, value string) command.EditItem {
 		it.If, it.KeepData = command.IfAbsent, false
 	}
 	if e.rng.IntN(4) == 0 {
-		it.ACL = []command.ACL{{Perms: command.PermAll, Scheme: "world", ID: "anyone"}, {Perms: command.PermRead, Scheme: "ip", ID: "10.0.0.1"}}[:1+e.rng.IntN(2)]
+		it.ACL = []command.ACL{
+			{Perms: command.PermAll, Scheme: "world", ID: "anyone"},
+			{Perms: command.PermRead, Scheme: "ip", ID: "10.0.0.1"},
+		}[:1+e.rng.IntN(2)]
 	}
 	if e.rng.IntN(4) == 0 {
 		it.Kind, it.TTL = command.NodeTTL, 2000
@@ -86,7 +89,8 @@ func (h *history) editsAreWhole() {
 		}
 		whole := i+1 == len(h.plain) || h.plain[i+1].Revision > ev.Revision
 		if a, b := latest[pairedKeys[0]], latest[pairedKeys[1]]; whole && (a.Revision != b.Revision || a.Value != b.Value) {
-			h.world.fail("at revision %d key %s is %q and key %s is %q, which are always written at once", ev.Revision, pairedKeys[0], a.Value, pairedKeys[1], b.Value)
+			h.world.fail("at revision %d key %s is %q and key %s is %q, which are always written at once",
+				ev.Revision, pairedKeys[0], a.Value, pairedKeys[1], b.Value)
 			return
 		}
 	}

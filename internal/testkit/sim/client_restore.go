@@ -73,7 +73,11 @@ func (r *restorer) write() {
 	case 0, 1:
 		c = &command.DeleteRange{Key: settings().TreePrefix + path, End: settings().TreePrefix + path + "0"}
 	case 2:
-		c = &command.SetACL{Path: path, Version: command.AnyVersion, ACL: []command.ACL{{Perms: command.PermAll, Scheme: "digest", ID: fmt.Sprintf("ann:%d", r.count)}}}
+		c = &command.SetACL{
+			Path:    path,
+			Version: command.AnyVersion,
+			ACL:     []command.ACL{{Perms: command.PermAll, Scheme: "digest", ID: fmt.Sprintf("ann:%d", r.count)}},
+		}
 	}
 	n.propose(command.Caller{}, c, func(state.Result, error) {})
 }
@@ -113,7 +117,11 @@ func (r *restorer) restore(then historyPoint) {
 		e.then, e.release = then, n.store.PinView(min(then.seq, e.begun.seq), nil)
 		e.who = w.check.restores.began(then, e.begun)
 		e.plan = job.New(job.Job{
-			Kind: job.Restore, Subtree: state.Subtree{Name: restoredPath, Node: true, Deep: true}, BeginSeq: e.begun.seq, SourceSeq: min(then.seq, e.begun.seq), StepBytes: 1 + r.rng.IntN(60),
+			Kind:      job.Restore,
+			Subtree:   state.Subtree{Name: restoredPath, Node: true, Deep: true},
+			BeginSeq:  e.begun.seq,
+			SourceSeq: min(then.seq, e.begun.seq),
+			StepBytes: 1 + r.rng.IntN(60),
 		})
 		e.step()
 	})

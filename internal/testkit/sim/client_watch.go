@@ -46,7 +46,13 @@ type watchEvent struct {
 }
 
 func newWatcher(w *World, name int) *watcher {
-	c := &watcher{login: newLogin(w, etcdUsers[name/2%len(etcdUsers)]), world: w, name: name, rng: rand.New(rand.NewPCG(w.cfg.Seed, 0x7761746368<<8|uint64(name))), since: 1}
+	c := &watcher{
+		login: newLogin(w, etcdUsers[name/2%len(etcdUsers)]),
+		world: w,
+		name:  name,
+		rng:   rand.New(rand.NewPCG(w.cfg.Seed, 0x7761746368<<8|uint64(name))),
+		since: 1,
+	}
 	c.span = watch.Span{Key: "k", End: "o"}
 	if name%2 == 1 {
 		c.span = watch.Span{Key: fmt.Sprintf("k%d", c.rng.IntN(5))}

@@ -206,7 +206,8 @@ func makeYoung(rng *rand.Rand, cfg *Config) {
 	cfg.Members, cfg.EarlyMembers, cfg.Changes, cfg.ElectionCrash = 2+rng.IntN(2), 1+rng.IntN(3), 0.3+0.6*rng.Float64(), 0.2*rng.Float64()
 	cfg.ParallelPuts = 5 + rng.IntN(20)
 	for _, p := range []*float64{
-		&cfg.Crash, &cfg.CrashAll, &cfg.CrashPoint, &cfg.VoteCrash, &cfg.Partition, &cfg.OneWay, &cfg.Pause, &cfg.Stall, &cfg.FailIO, &cfg.Fill, &cfg.DataDamage,
+		&cfg.Crash, &cfg.CrashAll, &cfg.CrashPoint, &cfg.VoteCrash, &cfg.Partition,
+		&cfg.OneWay, &cfg.Pause, &cfg.Stall, &cfg.FailIO, &cfg.Fill, &cfg.DataDamage,
 	} {
 		*p /= 10
 	}

@@ -33,7 +33,11 @@ var zkPaths = []string{"/a", "/a/x", "/a/x/1", "/a/y", "/b", "/b/x", "/c", "/c/x
 // must not go back when it begins to follow.
 func newSimZooKeeper(f *following) *simZooKeeper {
 	z := &simZooKeeper{
-		f: f, zxid: 1000 << 32, nodes: map[string]state.Znode{"/": {ACL: anyone(), Creates: 1}, "/zookeeper": {ACL: anyone()}}, sessions: map[int64]int32{}, tellings: map[int64]string{},
+		f:        f,
+		zxid:     1000 << 32,
+		nodes:    map[string]state.Znode{"/": {ACL: anyone(), Creates: 1}, "/zookeeper": {ACL: anyone()}},
+		sessions: map[int64]int32{},
+		tellings: map[int64]string{},
 	}
 	for range 1 + f.rng.IntN(100) { // the snapshot has them
 		z.commit()

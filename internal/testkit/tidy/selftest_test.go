@@ -156,7 +156,13 @@ var bites = map[string][]example{
 		bad(kvFile, body("m := map[int]int{}\n// Go over all.\nfor k := range m { _ = k }")),
 		good(kvFile, body("for i := range []int{1} { _ = i }")),
 	},
+	"line-width": {
+		bad("internal/zk/x.go", body("f("+strings.Repeat("a,", maxColumns/2)+")")),
+		good("internal/zk/x.go", body(`f("`+strings.Repeat("a", maxColumns)+`")`)),
+	},
 	"function-length": {
+		good("internal/zk/x.go", body("_ = t{\n"+strings.Repeat("a: 1,\n", maxFunctionLines)+"}")),
+		bad("internal/zk/x.go", body("_ = t{a: func() {\n"+strings.Repeat("f()\n", maxFunctionLines)+"}}")),
 		bad("internal/zk/x.go", body(strings.Repeat("f()\n", 70))),
 		bad("internal/zk/x.go", body("switch {\ncase true:\n"+strings.Repeat("f()\n", 70)+"}")),
 		good("internal/zk/x.go", body(strings.Repeat("f()\n", 67))),

@@ -9,11 +9,14 @@ import (
 	"go/token"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // The limits.
 const (
 	maxFunctionLines    = 70
+	maxColumns          = 160
+	maxStringColumns    = 80
 	maxFileLines        = 800
 	maxParameters       = 5
 	maxInterface        = 5
@@ -21,7 +24,7 @@ const (
 )
 
 // checkFunctionLength counts the lines from "func" to the closing brace. A switch whose cases all are one call, return
-// or assignment is a table, and counts as one line.
+// or assignment is a table, and counts as one line. So does a composite literal without a function of several lines.
 func checkFunctionLength(t *tree) []finding {
 	var out []finding
 	funcs(t.code(), func(f *file, fn *ast.FuncDecl) {
@@ -30,7 +33,7 @@ func checkFunctionLength(t *tree) []finding {
 			return
 		}
 		ast.Inspect(fn, func(n ast.Node) bool {
-			if !isTable(n) {
+			if !isTable(n) && !t.isPlainLiteral(n) {
 				return true
 			}
 			length -= t.lines(n.Pos(), n.End()) - 1
@@ -43,6 +46,45 @@ func checkFunctionLength(t *tree) []finding {
 			})
 		}
 	})
+	return out
+}
+
+func (t *tree) isPlainLiteral(n ast.Node) bool {
+	if _, is := n.(*ast.CompositeLit); !is {
+		return false
+	}
+	for inner := range ast.Preorder(n) {
+		if _, is := inner.(*ast.FuncLit); is && t.lines(inner.Pos(), inner.End()) > 1 {
+			return false
+		}
+	}
+	return true
+}
+
+// checkLineWidth counts a tab as four columns. A string counts for at most maxStringColumns of a line, so that a
+// message can stay whole for those who search for it.
+func checkLineWidth(t *tree) []finding {
+	var out []finding
+	for _, f := range t.code() {
+		if f.nested {
+			continue
+		}
+		excused := map[int]int{}
+		for n := range ast.Preorder(f.syntax) {
+			if text, is := n.(*ast.BasicLit); is && len(text.Value) > maxStringColumns {
+				for i, part := range strings.Split(text.Value, "\n") {
+					excused[t.fset.Position(text.Pos()).Line+i] += max(0, len(part)-maxStringColumns)
+				}
+			}
+		}
+		for i, line := range strings.Split(string(f.source), "\n") {
+			if width := utf8.RuneCountInString(line) + 3*strings.Count(line, "\t"); width-excused[i+1] > maxColumns {
+				out = append(out, finding{
+					subject: f.path, where: fmt.Sprintf("%s:%d", f.path, i+1), text: fmt.Sprintf("%d columns, more than %d", width, maxColumns),
+				})
+			}
+		}
+	}
 	return out
 }
 

@@ -29,6 +29,7 @@ var rules = []rule{
 	{"purity", "the core must be a function of its state and its entries, on every member, on every run, on replay.", checkPurity},
 	{"map-order", "Go ranges over maps in random order; in the core that makes members differ.", checkMapOrder},
 	{"function-length", "what does not fit on a screen is not read as a whole.", checkFunctionLength},
+	{"line-width", "a wide line hides its end. Give a literal one field a line: it counts as one line of its function.", checkLineWidth},
 	{"file-length", "one main noun per file.", checkFileLength},
 	{"parameters", "more than five parameters are a type that has not been named.", checkParameters},
 	{"interface-size", "a large interface has one implementation and many liars.", checkInterfaceSize},

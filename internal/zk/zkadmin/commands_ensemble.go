@@ -113,7 +113,8 @@ func (q *request) zabState() {
 		phase = "election"
 	}
 	q.add(
-		field{"myid", e.Self}, field{"is_leader", e.Self == e.Leader}, field{"quorum_address", addresses(self.Addresses)}, field{"election_address", addresses(self.Addresses)},
+		field{"myid", e.Self}, field{"is_leader", e.Self == e.Leader},
+		field{"quorum_address", addresses(self.Addresses)}, field{"election_address", addresses(self.Addresses)},
 		field{"client_address", self.Client}, field{"voting", self.Votes}, field{"last_zxid", fmt.Sprintf("0x%x", uint64(e.Zxid))},
 		field{"zab_epoch", e.Zxid >> 32}, field{"zab_counter", e.Zxid & (1<<32 - 1)}, field{"zabstate", phase},
 	)
@@ -129,6 +130,11 @@ func addresses(all []string) fields {
 		hosts, ports, any = append(hosts, host), append(ports, number), append(any, "0.0.0.0:"+port)
 	}
 	return fields{
-		{"empty", len(all) == 0}, {"all_addresses", all}, {"wildcard_addresses", any}, {"all_ports", list(slices.Values(ports))}, {"all_host_strings", hosts}, {"one", first(all)},
+		{"empty", len(all) == 0},
+		{"all_addresses", all},
+		{"wildcard_addresses", any},
+		{"all_ports", list(slices.Values(ports))},
+		{"all_host_strings", hosts},
+		{"one", first(all)},
 	}
 }

@@ -110,13 +110,20 @@ func (q *request) serverStats() {
 		return fields{{"last_buffer_size", all.get("last_" + name)}, {"min_buffer_size", all.get("min_" + name)}, {"max_buffer_size", all.get("max_" + name)}}
 	}
 	stats := fields{
-		{"client_response_stats", sizes("client_response_size")}, {"provider_null", false}, {"data_dir_size", dirs.get("datadir_size")}, {"log_dir_size", dirs.get("logdir_size")},
-		{"last_processed_zxid", q.server.Member.Ensemble().Zxid}, {"num_alive_client_connections", all.get("num_alive_connections")},
+		{"client_response_stats", sizes("client_response_size")},
+		{"provider_null", false},
+		{"data_dir_size", dirs.get("datadir_size")},
+		{"log_dir_size", dirs.get("logdir_size")},
+		{"last_processed_zxid", q.server.Member.Ensemble().Zxid},
+		{"num_alive_client_connections", all.get("num_alive_connections")},
 	}
-	for _, name := range []string{"packets_sent", "packets_received", "server_state", "outstanding_requests", "min_latency", "avg_latency", "max_latency", "uptime", "auth_failed_count"} {
+	for _, name := range []string{
+		"packets_sent", "packets_received", "server_state", "outstanding_requests", "min_latency", "avg_latency", "max_latency", "uptime", "auth_failed_count",
+	} {
 		stats = append(stats, field{name, all.get(name)})
 	}
-	q.add(field{"version", all.get("version")}, field{"read_only", q.readOnly()}, field{"server_stats", stats}, field{"client_response", sizes("client_response_size")})
+	q.add(field{"version", all.get("version")}, field{"read_only", q.readOnly()},
+		field{"server_stats", stats}, field{"client_response", sizes("client_response_size")})
 	if all.get("server_state") == "leader" {
 		q.put("proposal_stats", sizes("proposal_size"))
 	}

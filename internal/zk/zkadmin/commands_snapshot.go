@@ -135,7 +135,8 @@ func (q *request) allowedByAll(allowed func(v state.View, caller *command.Caller
 		})
 	})
 	if refused != "" {
-		q.refuse(http.StatusForbidden, "Not authorized: the access list of "+telemetry.Line(refused)+" forbids it, and this command is about all znodes; a superuser may")
+		q.refuse(http.StatusForbidden,
+			"Not authorized: the access list of "+telemetry.Line(refused)+" forbids it, and this command is about all znodes; a superuser may")
 	}
 	return refused == ""
 }

@@ -42,7 +42,8 @@ func (s *etcdSource) eachServer(ctx context.Context, fn func(*etcdSource) error)
 		limited, cancel := context.WithTimeout(ctx, follow.AskTimeout)
 		one, failed := s.servers.connect(limited, server)
 		if cancel(); failed != nil {
-			err = cmp.Or(err, fmt.Errorf("check the users of %s: %w. Start it, or run etcdctl member remove for it and take it out of --follow-etcd", server, failed))
+			err = cmp.Or(err, fmt.Errorf("check the users of %s: %w. Start it, or run etcdctl member remove for it and take it out of --follow-etcd",
+				server, failed))
 			continue
 		}
 		err = cmp.Or(fn(one.source), err)

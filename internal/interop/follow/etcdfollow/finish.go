@@ -39,7 +39,8 @@ func (f *Follower) finish(ctx context.Context, a *follow.ActiveAttempt) (paused 
 		func() error { return f.setPhase(ctx, a, command.NotFollowing) },
 	)
 	if errors.Is(err, errKeysDiffer) {
-		err = fmt.Errorf("%w: nothing was taken over. okapi may have the only copy of some, so keep its data directory. To copy them again, follow the etcd with a new one", err)
+		err = fmt.Errorf("%w: nothing was taken over. okapi may have the only copy of some, so keep its data directory. "+
+			"To copy them again, follow the etcd with a new one", err)
 	}
 	if err != nil {
 		return 0, err
@@ -223,7 +224,8 @@ func (f *Follower) waitFor(ctx context.Context, revision int64) error {
 		select {
 		case <-changed:
 		case <-limit.C:
-			return fmt.Errorf("okapi has the changes up to revision %d, and the etcd has revision %d: try again when okapi follow status says equal", now.Revision, revision)
+			return fmt.Errorf("okapi has the changes up to revision %d, and the etcd has revision %d: try again when okapi follow status says equal",
+				now.Revision, revision)
 		case <-ctx.Done():
 			return ctx.Err()
 		}

@@ -200,7 +200,16 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	}
 	defer waiting.Close()
 	f.setStatus(func(s *Status) { *s = Status{Server: source.server, Sent: revision} })
-	w := &writer{f: f, servers: servers.URLs, source: source, proposer: follow.NewProposer(f.o.Member), waiting: waiting, term: term, position: now.Revision, leases: leases}
+	w := &writer{
+		f:        f,
+		servers:  servers.URLs,
+		source:   source,
+		proposer: follow.NewProposer(f.o.Member),
+		waiting:  waiting,
+		term:     term,
+		position: now.Revision,
+		leases:   leases,
+	}
 	from := now.Revision // Not the next one: an etcd that was compacted there may leave out its deletions.
 	if now.Phase != command.Following || f.copyAgain {
 		// The watch begins before the snapshot. So nothing is missing between them, even if the etcd compacts

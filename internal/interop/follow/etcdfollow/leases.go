@@ -231,4 +231,5 @@ func leaseTTLs(m follow.Member) map[int64]int64 {
 }
 
 // errLeasesRanOut says that undo cannot begin.
-var errLeasesRanOut = errors.New("some leases have run out at the etcd, and would delete their keys there: run etcdctl move-leader or restart the leader of the etcd, so that they have their whole time again. Then try again")
+var errLeasesRanOut = errors.New("some leases have run out at the etcd, and would delete their keys there: " +
+	"run etcdctl move-leader or restart the leader of the etcd, so that they have their whole time again. Then try again")

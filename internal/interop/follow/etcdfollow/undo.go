@@ -17,10 +17,12 @@ import (
 )
 
 var (
-	errNoReplacedEtcd  = errors.New("the cluster has replaced no etcd")
-	errForeignWrites   = errors.New("a client has written to the etcd since this cluster has replaced it. Only the etcd has these writes: copy them to okapi first. " + useSnapshot)
-	errForgottenClient = errors.New("a client still sends requests to the etcd, and could write there while okapi gives the keys back: stop it, or give it the addresses of okapi. Another okapi that follows the etcd counts too")
-	errHistoryGone     = errors.New("this cluster has compacted changes that the etcd lacks")
+	errNoReplacedEtcd = errors.New("the cluster has replaced no etcd")
+	errForeignWrites  = errors.New("a client has written to the etcd since this cluster has replaced it. " +
+		"Only the etcd has these writes: copy them to okapi first. " + useSnapshot)
+	errForgottenClient = errors.New("a client still sends requests to the etcd, and could write there while okapi gives the keys back: " +
+		"stop it, or give it the addresses of okapi. Another okapi that follows the etcd counts too")
+	errHistoryGone = errors.New("this cluster has compacted changes that the etcd lacks")
 )
 
 // useSnapshot is the way back if undo cannot help.

@@ -284,5 +284,13 @@ func (c *keyChange) request() *pb.RequestOp {
 	if c.deleted {
 		return &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: []byte(c.key), RangeEnd: []byte(c.end)}}}
 	}
-	return &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte(c.key), Value: c.value, Lease: c.lease, IgnoreValue: c.unchanged, IgnoreLease: c.unchanged}}}
+	return &pb.RequestOp{
+		Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{
+			Key:         []byte(c.key),
+			Value:       c.value,
+			Lease:       c.lease,
+			IgnoreValue: c.unchanged,
+			IgnoreLease: c.unchanged,
+		}},
+	}
 }

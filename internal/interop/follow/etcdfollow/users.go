@@ -69,7 +69,8 @@ func (s *etcdSource) wantsLogins(ctx context.Context) bool {
 // hasUsers reports whether the users and roles here are those of an etcd with this status.
 func (f *Follower) hasUsers(revision int64, enabled bool) bool {
 	copied := max(f.o.Records.Load().UsersRevision, follow.UsersRevisionFirst)
-	return f.hasOwnLogins() && !enabled && revision != usersRevisionUnknown || revision == copied && (copied == follow.UsersRevisionFirst || enabled == usersOf(f.o.Member).Enabled)
+	return f.hasOwnLogins() && !enabled && revision != usersRevisionUnknown ||
+		revision == copied && (copied == follow.UsersRevisionFirst || enabled == usersOf(f.o.Member).Enabled)
 }
 
 // hasOwnLogins reports whether an operator has enabled authentication at okapi. An etcd without it must not end that.
@@ -93,7 +94,8 @@ func (f *Follower) updateUsers(ctx context.Context, source *etcdSource) error {
 	if err != nil || f.hasUsers(revision, enabled) {
 		return err
 	}
-	if copied, here := f.o.Records.Load().UsersRevision, usersOf(f.o.Member); (copied > follow.UsersRevisionFirst || len(here.Users)+len(here.Roles) == 0) && revision != usersRevisionUnknown {
+	if copied, here := f.o.Records.Load().UsersRevision, usersOf(f.o.Member); (copied > follow.UsersRevisionFirst || len(here.Users)+len(here.Roles) == 0) &&
+		revision != usersRevisionUnknown {
 		if there, err := source.listUsers(ctx, here); err == nil && keepsPasswords(userChanges(here, there), int64(there.Revision)-copied) {
 			return f.setUsers(ctx, there)
 		}

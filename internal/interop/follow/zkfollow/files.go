@@ -129,7 +129,8 @@ func (s *fileSource) Next() (quorum.Event, error) {
 }
 
 // errOtherFolder says that the server writes elsewhere.
-var errOtherFolder = errors.New("the ZooKeeper has newer transactions than these files: also name its dataLogDir, if it has one, and the address where its clients connect")
+var errOtherFolder = errors.New("the ZooKeeper has newer transactions than these files: " +
+	"also name its dataLogDir, if it has one, and the address where its clients connect")
 
 // errStopped says that everything is read.
 var errStopped = fmt.Errorf("the ZooKeeper has stopped: %w", io.EOF)
@@ -313,7 +314,8 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 	case !errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("okapi cannot tell whether the ZooKeeper still runs: %w", err)
 	case !reached:
-		return fmt.Errorf("okapi cannot tell whether the ZooKeeper has stopped, because it has not seen it run at %s: start the ZooKeeper again until okapi follow status says equal. "+
+		return fmt.Errorf("okapi cannot tell whether the ZooKeeper has stopped, because it has not seen it run at %s: "+
+			"start the ZooKeeper again until okapi follow status says equal. "+
 			"If its clients connect elsewhere, name that address when you start okapi, such as %s,localhost:2182", w.clients, w.DataDir)
 	}
 	return nil

@@ -81,7 +81,8 @@ func (f *Follower) replaceStopped(ctx context.Context, a *follow.ActiveAttempt) 
 	case byFiles:
 		return 0, errors.New("okapi has not read all that the ZooKeeper has written: see okapi follow status, and try again")
 	default:
-		return 0, errors.New("okapi was not connected when the ZooKeeper stopped, or was behind, so changes may be missing here: start the ZooKeeper again until okapi follow status says equal, and then stop it")
+		return 0, errors.New("okapi was not connected when the ZooKeeper stopped, or was behind, so changes may be missing here: " +
+			"start the ZooKeeper again until okapi follow status says equal, and then stop it")
 	}
 	if checked := f.epoch.Load() << 32; !byFiles {
 		if len(voters(f.o.listed())) != 1 { // They may have logged proposals that were never committed.
@@ -106,7 +107,8 @@ func (f *Follower) replaceStopped(ctx context.Context, a *follow.ActiveAttempt) 
 func (f *Follower) checkRoom() (err error) {
 	f.o.Member.Read(func(v state.View) {
 		if settings, _ := v.Settings(); settings.TreeQuotaBytes > 0 && v.Sizes().Tree >= settings.TreeQuotaBytes {
-			err = errors.New("clients could not create znodes here, because those of the ZooKeeper fill the quota: restart okapi with a higher --tree-quota-bytes")
+			err = errors.New("clients could not create znodes here, because those of the ZooKeeper fill the quota: " +
+				"restart okapi with a higher --tree-quota-bytes")
 		}
 	})
 	return err
@@ -117,7 +119,8 @@ func (f *Follower) takeOver(ctx context.Context, a *follow.ActiveAttempt) error 
 	if err := f.setPhase(ctx, a, command.NotFollowing); err != nil {
 		return err
 	}
-	f.o.Log.Info("this cluster has taken over the znodes of the ZooKeeper: never start that ZooKeeper with these clients again", "zxid", fmt.Sprintf("%#x", f.o.following().ReplacedAt))
+	f.o.Log.Info("this cluster has taken over the znodes of the ZooKeeper: never start that ZooKeeper with these clients again",
+		"zxid", fmt.Sprintf("%#x", f.o.following().ReplacedAt))
 	return nil
 }
 

@@ -188,10 +188,11 @@ const (
 )
 
 var (
-	errOtherHistory = errors.New("the ZooKeeper does not have the last transactions that okapi has: it was restored from a backup, or it is another one. " + follow.AdviceRejected)
-	errKeysFirst    = errors.New("the keys of the etcd are copied first")
-	errUnreadable   = errors.New("okapi cannot read what the ZooKeeper sends")
-	errDiffers      = errors.New("the znodes here are not those of the ZooKeeper")
+	errOtherHistory = errors.New("the ZooKeeper does not have the last transactions that okapi has: " +
+		"it was restored from a backup, or it is another one. " + follow.AdviceRejected)
+	errKeysFirst  = errors.New("the keys of the etcd are copied first")
+	errUnreadable = errors.New("okapi cannot read what the ZooKeeper sends")
+	errDiffers    = errors.New("the znodes here are not those of the ZooKeeper")
 )
 
 // Run follows until ctx ends.
@@ -375,7 +376,9 @@ func (o *Options) servers(now *state.Following) []string { return o.Records.Serv
 func (o *Options) listed() []listedServer { return parseServers(o.Records.Load().Ensemble) }
 
 // findLeader connects to the leader of a ZooKeeper. Only the leader accepts connections at these addresses.
-func findLeader(ctx context.Context, dial func(context.Context, string) (net.Conn, error), servers []string, id, zxid int64) (server string, source *quorum.Observer, err error) {
+func findLeader(
+	ctx context.Context, dial func(context.Context, string) (net.Conn, error), servers []string, id, zxid int64,
+) (server string, source *quorum.Observer, err error) {
 	observe := func(ctx context.Context, server string) (source *quorum.Observer, err error) {
 		conn, err := dial(ctx, server)
 		if err == nil {

@@ -54,7 +54,12 @@ type request struct {
 
 // NewForwarder returns a Forwarder. number is that of this member in its cluster: each has a connection of its own.
 func NewForwarder(o Options, number uint64) *Forwarder {
-	return &Forwarder{o: o, id: observerID - 1 - int64(number%forwarderNumbers), wanted: make(chan struct{}, 1), cutOff: foldersOf(o.Servers) != nil || o.Records.Own.ReadOnly}
+	return &Forwarder{
+		o:      o,
+		id:     observerID - 1 - int64(number%forwarderNumbers),
+		wanted: make(chan struct{}, 1),
+		cutOff: foldersOf(o.Servers) != nil || o.Records.Own.ReadOnly,
+	}
 }
 
 const (

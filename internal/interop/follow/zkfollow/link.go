@@ -72,8 +72,15 @@ type answer struct {
 
 func newLink(m follow.Member, source *quorum.Observer) *link {
 	return &link{
-		member: m, source: source, answered: make(chan struct{}, 1), sessions: map[int64]numbering{}, active: map[int64]int32{}, pending: map[int32]*request{}, usedAt: time.Now(), liveUntil: map[int64]time.Time{},
-		last: rand.Int32N(1 << 30), // A client may come from another server while a request of its own is pending there.
+		member:    m,
+		source:    source,
+		answered:  make(chan struct{}, 1),
+		sessions:  map[int64]numbering{},
+		active:    map[int64]int32{},
+		pending:   map[int32]*request{},
+		usedAt:    time.Now(),
+		liveUntil: map[int64]time.Time{},
+		last:      rand.Int32N(1 << 30), // A client may come from another server while a request of its own is pending there.
 	}
 }
 

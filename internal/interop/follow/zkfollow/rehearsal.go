@@ -34,7 +34,8 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 		elsewhere := f.countSessions(ctx)
 		r.Warn(elsewhere != nil, "A cutover is refused while the ZooKeeper runs, because %v.", elsewhere)
 	}
-	r.Warn(len(f.o.listed()) == 0 && !ReadsFiles(now.Servers), "This ZooKeeper does not list its servers, so okapi sees only its leader: stop all of them before the cutover.")
+	r.Warn(len(f.o.listed()) == 0 && !ReadsFiles(now.Servers),
+		"This ZooKeeper does not list its servers, so okapi sees only its leader: stop all of them before the cutover.")
 	f.mu.Lock()
 	r.Warn(f.hasPeers, "A cutover is refused, because %v.", errHasPeers)
 	f.mu.Unlock()

@@ -19,10 +19,18 @@ func identitiesOf(c *command.Caller) (ids []quorum.Identity) {
 
 // codes has the codes of refused requests by their numbers in ZooKeeper's protocol.
 var codes = map[int32]state.Code{
-	int32(jute.CodeNoNode): state.NoNode, int32(jute.CodeNodeExists): state.NodeExists, int32(jute.CodeNotEmpty): state.NotEmpty, int32(jute.CodeBadVersion): state.BadVersion,
-	int32(jute.CodeNoAuth): state.NoAuth, int32(jute.CodeInvalidACL): state.InvalidACL, int32(jute.CodeUnimplemented): state.Unimplemented,
-	int32(jute.CodeNoChildrenForEphemerals): state.NoChildrenForEphemerals, int32(jute.CodeQuotaExceeded): state.QuotaExceeded,
-	int32(jute.CodeSessionExpired): state.SessionExpired, int32(jute.CodeSessionMoved): state.SessionMoved, int32(jute.CodeRuntimeInconsistency): state.RuntimeInconsistency,
+	int32(jute.CodeNoNode):                  state.NoNode,
+	int32(jute.CodeNodeExists):              state.NodeExists,
+	int32(jute.CodeNotEmpty):                state.NotEmpty,
+	int32(jute.CodeBadVersion):              state.BadVersion,
+	int32(jute.CodeNoAuth):                  state.NoAuth,
+	int32(jute.CodeInvalidACL):              state.InvalidACL,
+	int32(jute.CodeUnimplemented):           state.Unimplemented,
+	int32(jute.CodeNoChildrenForEphemerals): state.NoChildrenForEphemerals,
+	int32(jute.CodeQuotaExceeded):           state.QuotaExceeded,
+	int32(jute.CodeSessionExpired):          state.SessionExpired,
+	int32(jute.CodeSessionMoved):            state.SessionMoved,
+	int32(jute.CodeRuntimeInconsistency):    state.RuntimeInconsistency,
 }
 
 func codeOf(number int32) state.Code {
@@ -103,7 +111,10 @@ func (a *answer) body(v state.View, op command.Command, next *int) any {
 		owner := state.Znode{}
 		owner.SetOwnerMark(change.Owner)
 		zxid, at := a.outcome.Zxid, a.outcome.Time
-		return &state.CreateResult{Path: change.Path, Stat: state.Stat{Czxid: zxid, Mzxid: zxid, Pzxid: zxid, Ctime: at, Mtime: at, EphemeralOwner: owner.Owner, DataLength: int32(len(change.Data))}}
+		return &state.CreateResult{
+			Path: change.Path,
+			Stat: state.Stat{Czxid: zxid, Mzxid: zxid, Pzxid: zxid, Ctime: at, Mtime: at, EphemeralOwner: owner.Owner, DataLength: int32(len(change.Data))},
+		}
 	case *command.SetData:
 		stat.Version, stat.Mzxid, stat.Mtime, stat.DataLength = number, a.outcome.Zxid, a.outcome.Time, int32(len(change.Data))
 		return &stat

@@ -31,8 +31,12 @@ func build() error {
 		},
 		Loader: map[string]esbuild.Loader{".html": esbuild.LoaderCopy, ".svg": esbuild.LoaderCopy},
 		// These are the first releases with the CSS function light-dark.
-		Engines: []esbuild.Engine{{Name: esbuild.EngineChrome, Version: "123"}, {Name: esbuild.EngineFirefox, Version: "120"}, {Name: esbuild.EngineSafari, Version: "17.5"}},
-		Bundle:  true, Format: esbuild.FormatESModule, Charset: esbuild.CharsetUTF8, LegalComments: esbuild.LegalCommentsNone,
+		Engines: []esbuild.Engine{
+			{Name: esbuild.EngineChrome, Version: "123"},
+			{Name: esbuild.EngineFirefox, Version: "120"},
+			{Name: esbuild.EngineSafari, Version: "17.5"},
+		},
+		Bundle: true, Format: esbuild.FormatESModule, Charset: esbuild.CharsetUTF8, LegalComments: esbuild.LegalCommentsNone,
 		MinifyWhitespace: true, MinifySyntax: true, MinifyIdentifiers: true,
 		Outdir: dist, Write: true, Metafile: true, LogLevel: esbuild.LogLevelWarning,
 	})
