@@ -17,6 +17,22 @@
 //
 // Every error is a Problem, with a status that says whether the request or the cluster caused it. Ids are hexadecimal,
 // as in etcdctl.
+//
+// # Idea
+//
+// Members do the work, and clients only show it. So the command line and the console give the same answers. A member,
+// a backup and a Foreign server all answer this one API.
+//
+// # Invariants
+//
+//   - Each request has a row in requests.go, with its permissions and its limits. Without one, it is not served.
+//   - The state decides what a caller may read and change, as for the other two protocols.
+//   - A change of data is a command. Nothing here writes to the state.
+//
+// # Why not simpler
+//
+// The commands could be ordinary clients of the two protocols. But neither has the history of znodes, and a search
+// would send all data over the network.
 package admin
 
 import (

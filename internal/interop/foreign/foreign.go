@@ -1,7 +1,20 @@
 // Package foreign reads and changes the data of a ZooKeeper or an etcd that is none of okapi, as one of its clients.
 // So okapi's commands work there: package admin serves okapi's API from what this package answers.
 //
-// It is gentle: it has few requests under way at a time, and reads long lists in pages.
+// # Idea
+//
+// Each protocol implements admin.Foreign: a few reads, a watch, and one atomic edit. Searches, copies and all other
+// requests of the API are built from these, once for both.
+//
+// # Invariants
+//
+//   - The server may be in production. So few requests are under way at a time, and long lists are read in pages.
+//   - An edit that was sent and has no answer is reported as unknown, never as not done.
+//   - The server checks the permissions, with the login of the user.
+//
+// # Why not simpler
+//
+// With a case for each kind of server in each command, the commands would soon differ between the three.
 package foreign
 
 import (

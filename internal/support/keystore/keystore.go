@@ -1,5 +1,5 @@
 // Package keystore reads the keys and certificates of Java programs such as ZooKeeper, from stores in the formats JKS
-// and PKCS12. It returns them in PEM form.
+// and PKCS12. It returns them in PEM form. It also reads the PEM files of a TLS client.
 package keystore
 
 import (

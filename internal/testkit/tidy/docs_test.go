@@ -17,6 +17,7 @@ import (
 var thorough = []string{
 	"internal/core/command", "internal/core/mvcc", "internal/core/state", "internal/core/watch",
 	"internal/replica", "internal/replica/apply", "internal/replica/consensus", "internal/disk/wal", "internal/zk", "internal/etcd",
+	"internal/admin", "internal/interop/follow", "internal/interop/foreign", "internal/server/boot",
 }
 
 // minSentences is how many, at least.

@@ -261,7 +261,7 @@ var bites = map[string][]example{
 		bad("internal/admin/x.go", "package admin\n"),
 		bad("internal/admin/x.go", "// This is the admin.\npackage admin\n"),
 		bad("internal/zk/x.go", "// Package zk is one sentence.\npackage zk\n"),
-		good("internal/admin/x.go", "// Package admin is one sentence.\npackage admin\n"),
+		good("internal/config/x.go", "// Package config is one sentence.\npackage config\n"),
 		good("internal/zk/x.go", "// Package zk is one. It has\n// two. And three.\npackage zk\n"),
 		good("cmd/okapi/main.go", "// Command okapi runs.\npackage main\n"),
 	},
