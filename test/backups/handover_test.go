@@ -52,8 +52,12 @@ func TestLateMountKeepsTheSeries(t *testing.T) {
 	s := newSingle(t, "--backup-to", to).start()
 	s.put("key:config", "first")
 	awaitText(t, "first", "get key:config --from", to)
-	for _, value := range []string{"second", "third"} { // The second time, the bare mount point has a series.
+	for _, value := range []string{"empty", "other-series", "same-series"} { // what the bare mount point has
 		s.Terminate()
+		if value == "same-series" {
+			bare = t.TempDir()
+			must(t, os.CopyFS(bare, os.DirFS(shared)))
+		}
 		mount(bare)
 		rev := s.start().put("key:config", value)
 		awaitText(t, "last tested", "backup list", to)

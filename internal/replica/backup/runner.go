@@ -203,7 +203,9 @@ func (r *Runner) runSnapshots(ctx context.Context, w *Writer) {
 		}
 		r.isForked = r.isForked && !w.IsRestorable()
 		if err == nil && !r.Clock.Now().Before(verifyAt) {
-			verifyAt, err = r.verifyIfDue(ctx, w)
+			if verifyAt, err = r.verifyIfDue(ctx, w); errors.Is(err, errMounted) {
+				return
+			}
 		}
 		if prunes = prunes || due; prunes { // also after an error: if Keep was lowered, it makes room in a full bucket
 			prunes = !r.prune(ctx, w)
@@ -263,6 +265,8 @@ func (r *Runner) verifyIfDue(ctx context.Context, w *Writer) (next time.Time, er
 		r.Logger.Info("the newest backup was restored in memory, and is right", "series", w.Series.String())
 		r.change(func() { r.status.Verified, r.status.VerifyProblem = now, "" })
 		return now.Add(verifyInterval), nil
+	case errors.Is(w.checkMount(ctx), errMounted):
+		return next, errMounted
 	}
 	r.Logger.Error("the test of the newest backup has failed: okapi backup verify repeats it", "series", w.Series.String(), "error", failed)
 	r.change(func() { r.status.VerifyProblem = failed.Error() })

@@ -62,7 +62,8 @@ type Writer struct {
 	Series Series
 
 	opts Options
-	// foundAtStart and hasWritten are for checkMount.
+	// directory, foundAtStart and hasWritten are for checkMount.
+	directory    directory
 	foundAtStart []string
 	hasWritten   atomic.Bool
 	// sent is the entry up to which the series has the log. Only WriteLog changes it.
@@ -85,6 +86,10 @@ type Writer struct {
 // NewWriter finds out where the series of the cluster ends, so that the Writer continues there. It begins another
 // series if there is none, or if the newest one may have another history.
 func NewWriter(ctx context.Context, place Place, o Options) (*Writer, error) {
+	w := &Writer{opts: o}
+	if o.mayBeUnmounted {
+		w.directory = nearestDirectory(place.Location) // before the listing, which a mount may precede
+	}
 	all, err := place.Series(ctx)
 	if err != nil {
 		return nil, err
@@ -93,7 +98,7 @@ func NewWriter(ctx context.Context, place Place, o Options) (*Writer, error) {
 		return nil, fmt.Errorf("%s is the series of one cluster: set --backup-to to the folder that it is in", place.Location)
 	}
 	begun := o.Clock.Now().Truncate(time.Second)
-	w := &Writer{opts: o, foundAtStart: foldersOf(all, o.Cluster)}
+	w.foundAtStart = foldersOf(all, o.Cluster)
 	if len(all) > 0 && !slices.ContainsFunc(all, func(s Series) bool { return s.Cluster == o.Cluster }) {
 		o.Logger.Warn("--backup-to has the backups of another cluster, and they stay: if this cluster should have those data, see okapi backup list",
 			"other", all[len(all)-1].String())

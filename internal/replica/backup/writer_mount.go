@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
 )
 
-// errMounted says that a folder has other series of the cluster in place of the writer's: a mount has come or gone.
+// errMounted says that a folder is not the one in which the writer has chosen its series: a mount has come or gone.
 var errMounted = errors.New("the folder with the backups has been mounted or unmounted")
 
 // put stores a file, unless that would carry the series into another folder that has its own.
@@ -22,8 +25,8 @@ func (w *Writer) put(ctx context.Context, name string, fill func(io.Writer) erro
 	return err
 }
 
-// checkMount returns errMounted if the place has series of the cluster, but not that of the writer. That is expected
-// only before the first file of a new series, beside those that NewWriter has seen.
+// checkMount returns errMounted if the place has series of the cluster, and is another directory or lacks the series of
+// the writer. A new series is missing until its first file. Without any series, the writer keeps its position.
 func (w *Writer) checkMount(ctx context.Context) error {
 	if !w.opts.mayBeUnmounted {
 		return nil
@@ -34,10 +37,31 @@ func (w *Writer) checkMount(ctx context.Context) error {
 		return err
 	}
 	now := foldersOf(all, w.opts.Cluster)
-	if len(now) == 0 || slices.Contains(now, w.Series.Folder) || isNew && slices.Equal(now, w.foundAtStart) {
+	isExpected := slices.Contains(now, w.Series.Folder) || isNew && slices.Equal(now, w.foundAtStart)
+	if len(now) == 0 || isExpected && !w.directory.isReplaced() {
 		return nil
 	}
 	return errMounted
+}
+
+// directory identifies a local directory. The series above and below a mount can have the same names.
+type directory struct {
+	path string
+	info fs.FileInfo // nil if it is unknown
+}
+
+// nearestDirectory returns the directory at a path, or the nearest one above it that exists.
+func nearestDirectory(path string) directory {
+	info, err := os.Stat(path)
+	if parent := filepath.Dir(path); err != nil && parent != path {
+		return nearestDirectory(parent)
+	}
+	return directory{path, info}
+}
+
+func (d directory) isReplaced() bool {
+	now, err := os.Stat(d.path)
+	return err == nil && d.info != nil && !os.SameFile(d.info, now)
 }
 
 // foldersOf returns the folders of one cluster's series.
