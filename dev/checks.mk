@@ -173,7 +173,7 @@ failing-disks: ## disks that are full, hang and fail: what clients see, and that
 	dev/run-tests 'TestFullDisks|TestDiskErrorsStopTheMember' ./internal/replica
 
 damaged-files: ## each region of each kind of file damaged: recovered, or refused with file and offset
-	dev/run-tests TestDamagedDirectory ./internal/testkit/sim ./internal/server
+	dev/run-tests TestDamagedDirectory ./internal/testkit/sim ./internal/server/boot
 	cd test && ../dev/run-tests TestDamagedDirectory ./robustness
 
 crash-points: ## log and snapshots: each failing operation, crash point and flipped bit

@@ -67,7 +67,7 @@ func TestCheck(t *testing.T) {
 	if _, err := read("internal/testkit/sim TestSeeds\n"); err == nil {
 		t.Error("a skip without a reason passes")
 	}
-	expected, err := read("# comment\n\ninternal/sim TestPlantedBugs/.+ # too few seeds\n")
+	expected, err := read("# comment\n\ninternal/testkit/sim TestPlantedBugs/.+ # too few seeds\n")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -43,12 +43,7 @@ var switchSource string
 const switchPackage = "github.com/okapi-kv/okapi/internal/mutant"
 
 // notProduct has the packages that only tests and generated code use.
-var notProduct = []string{
-	"internal/testkit/model/", "internal/testkit/sim/", "internal/testkit/certtest/",
-	"internal/testkit/goldenfile/", "internal/testkit/tidy/", "internal/testkit/mutants/",
-	"internal/testkit/effort/", "internal/etcd/recipepb/", "internal/support/invariant/", "internal/testkit/pagetest/", "internal/testkit/proptest/",
-	"internal/testkit/waittest/", "internal/testkit/testcache/", "internal/testkit/memnet/",
-}
+var notProduct = []string{"internal/testkit/", "internal/etcd/recipepb/", "internal/support/invariant/"}
 
 // rewriteTree puts the defects into the source below tree.
 func rewriteTree(tree string) (all []defect, err error) {

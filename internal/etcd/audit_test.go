@@ -18,7 +18,7 @@ import (
 )
 
 // TestFieldsOfRefusedChanges: the audit line of a refused change has the same fields as that of an accepted one. See
-// fieldsOf in internal/server/audit/change.go. A refused read has no line.
+// fieldsOf in internal/server/audit/fields.go. A refused read has no line.
 func TestFieldsOfRefusedChanges(t *testing.T) {
 	for _, c := range []struct {
 		request proto.Message

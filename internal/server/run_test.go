@@ -15,8 +15,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
-// TestNextStart: a member starts again for each of the restarts, also if another part has failed too. A refusal counts
-// only for the next start, and the times at which data were replaced for all later ones.
+// TestNextStart: a member starts again for each of the restarts, also if another part has failed too.
 func TestNextStart(t *testing.T) {
 	var past earlierRuns
 	for _, c := range []struct {

@@ -35,7 +35,7 @@ type Writer struct {
 	next  any // nil before the first item
 }
 
-// NewLineWriter returns an Writer for JSON Lines.
+// NewLineWriter returns a Writer for JSON Lines.
 func NewLineWriter(out io.Writer) *Writer {
 	lines := json.NewEncoder(out)
 	lines.SetEscapeHTML(false) // This is easier to read.

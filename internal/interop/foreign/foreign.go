@@ -3,7 +3,7 @@
 //
 // # Idea
 //
-// Each protocol implements admin.Foreign: a few reads, a watch, and one atomic edit. Searches, copies and all other
+// Each protocol implements admin.Foreign: a few reads, a watch, and one edit. Searches, copies and all other
 // requests of the API are built from these, once for both.
 //
 // # Invariants

@@ -158,7 +158,7 @@ func (f *refounding) boot(id uint64) {
 	f.note("%d starts with restored data: %+v", id, a)
 }
 
-// restore gives a member the data of the backup; see createRestored of internal/server.
+// restore gives a member the data of the backup; see createRestored of server/boot.
 func (f *refounding) restore(id uint64) {
 	in := state.NewImport(1)
 	f.must(in.Row(&state.KeyValue{Key: "restored", CreateRevision: 2, ModRevision: 2, Version: 1}, false))
@@ -209,7 +209,7 @@ func (f *refounding) create(id uint64, a identity.Acceptor) {
 	f.run(who)
 }
 
-// abandon has a member give up its cluster if that has never served, and never can; see runLost of internal/server.
+// abandon has a member give up its cluster if that has never served, and never can; see upkeep/founding_check.go.
 func (f *refounding) abandon(id uint64) {
 	m, a := f.members[id], f.agreed[id]
 	if _, last := m.disk.Log.Bounds(); last > 1 || a.Derived != derivedID || !a.Value.Names(a.Self) {
@@ -320,7 +320,7 @@ func (f *refounding) send(id uint64, p identity.Proposal) (known []identity.Acce
 	return known, heard, join
 }
 
-// look has a member without data take its next step; see joiner.askUntilDecided of internal/server.
+// look has a member without data take its next step; see joiner.askUntilDecided of server/join.
 func (f *refounding) look(id uint64) {
 	b := f.blank[id]
 	if b.proposal != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/support/clock"
 )
 
-// Member is a member that has started and does not run yet. Its data directory is locked, and its ports are open.
+// Member is a member whose start is complete. Its data directory is locked, and its ports are open.
 type Member struct {
 	// Config is complete: the list of members may be from discovery, a StatefulSet or the data.
 	Config  config.Config

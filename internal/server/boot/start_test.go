@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/replica"
 )
 
 // TestStartStopsAtTheFirstError: no step runs after one that has failed, or after the member was told to stop.
@@ -43,4 +45,16 @@ func TestSlowStartIsLogged(t *testing.T) {
 			t.Errorf("a slow start: %q", &out)
 		}
 	})
+}
+
+// A refusal lets a start replace the data, so it must count only for the next one.
+func TestRefusalCountsOnce(t *testing.T) {
+	var e Earlier
+	refusal := &rejoinReason{error: replica.ErrRemoved}
+	if e.Add(refusal); e.refused != refusal || !errors.Is(refusal, ErrRefused) {
+		t.Errorf("after a refusal: %+v", e)
+	}
+	if e.Add(ErrSeemsUnused); e.refused != nil {
+		t.Errorf("after another end: %+v", e)
+	}
 }

@@ -54,7 +54,7 @@ func (j *joiner) ask(ctx context.Context, others []config.Member, p cluster.Prop
 	})
 }
 
-// DataPrefix begins the text of the answer to AskWithoutJoining if clients have written. Report.Data follows. Earlier
+// DataPrefix begins the text of the answer to Ask if clients have written. Report.Data follows. Earlier
 // releases have no report, and send and read only this text.
 const DataPrefix = "data: "
 

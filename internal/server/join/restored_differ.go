@@ -28,7 +28,7 @@ const (
 // ImportedData are the data that a member has imported from the ZooKeeper that it replaces.
 type ImportedData struct {
 	Zxid    string   // that of the last write, as text; empty if nothing was imported
-	Folders []string // see DataFolders
+	Folders []string // see boot.Member.DataFolders
 }
 
 // otherData are the restored data of another founder that differ from those of this member.

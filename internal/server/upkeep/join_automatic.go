@@ -16,7 +16,7 @@ import (
 //
 // A member that has lost its data must not come back under its old id, because it has forgotten its votes and entries.
 // So a new member takes its place, with its number and role. Each such change needs a majority, as any other: see
-// upkeep/join_replace_lost.go.
+// join_replace_lost.go.
 //
 // With --auto-join, a member that the cluster does not have becomes a learner, and asks for its vote itself: see
 // runRole.

@@ -27,7 +27,7 @@ type peerAdmission struct {
 	surveyor        *surveyor
 	// founds says that this member has founded its cluster with others, and without restored data.
 	founds bool
-	// imported is ImportedData.zxid of this member.
+	// imported is join.ImportedData.Zxid of this member.
 	imported string
 }
 

@@ -18,3 +18,10 @@ func TestQuotaByDefault(t *testing.T) {
 		}
 	}
 }
+
+func TestCommonFlagsExist(t *testing.T) {
+	cfg := load(t)
+	if got := CommonSettings(&cfg); len(got) != len(commonFlags) {
+		t.Errorf("got the settings %v, want one for each of %q", got, commonFlags)
+	}
+}

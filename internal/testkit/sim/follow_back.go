@@ -12,7 +12,7 @@ import (
 // mayGiveBack reports whether an operator gives the data back to a source that the cluster has replaced.
 func (c *connection) mayGiveBack() bool { return c.world.now < c.lastBack() && c.rng.IntN(5) == 0 }
 
-// giveBack gives the keys back to the etcd that the cluster has replaced, as follow.EtcdFollower does. The etcd gets
+// giveBack gives the keys back to the etcd that the cluster has replaced, as etcdfollow.Follower does. The etcd gets
 // the changes since the takeover, first while clients write here, and then the last ones. If an attempt ends half way,
 // the next connection gives it up.
 func (w *etcdConnection) giveBack(now *state.FollowedEtcd) {
