@@ -98,9 +98,10 @@ func TestPortForBoth(t *testing.T) {
 	p, err := Network{}.OpenPorts(config.Config{
 		ListenZooKeeper: []string{address}, ListenSecureZooKeeper: []string{address, "127.0.0.1:0"}, ListenPeerURLs: []string{"http://127.0.0.1:0", "https://127.0.0.1:0"},
 	}, nil)
+	servertest.Must(t, err)
 	defer p.Close()
-	if err != nil || len(p.SecureZooKeeper) != 2 || p.SecureZooKeeper[1] != p.ZooKeeper[0] {
-		t.Errorf("%v: the ports are %v in clear text and %v with TLS", err, p.ZooKeeper, p.SecureZooKeeper)
+	if len(p.SecureZooKeeper) != 2 || p.SecureZooKeeper[1] != p.ZooKeeper[0] {
+		t.Errorf("the ports are %v in clear text and %v with TLS", p.ZooKeeper, p.SecureZooKeeper)
 	}
 }
 

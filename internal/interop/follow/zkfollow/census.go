@@ -37,7 +37,7 @@ func (f *Forwarder) ownSessions(l *link) []int64 {
 func (f *Forwarder) reportSessions(ctx context.Context, sessions []int64) {
 	_ = f.o.Records.Set(ctx, func(r *follow.Record) {
 		if r.Census != nil {
-			r.Census = &follow.Census{union(r.Census.Sessions, sessions)}
+			r.Census = &follow.Census{Sessions: union(r.Census.Sessions, sessions)}
 		}
 	})
 }
