@@ -62,10 +62,9 @@ type Writer struct {
 	Series Series
 
 	opts Options
-	// directory, foundAtStart and hasWritten are for checkMount.
-	directory    directory
+	// directory and foundAtStart are for checkMount.
+	directory    atomic.Pointer[directory]
 	foundAtStart []string
-	hasWritten   atomic.Bool
 	// sent is the entry up to which the series has the log. Only WriteLog changes it.
 	sent atomic.Uint64
 	// gapEnd is the entry after which the log has no gap. The series needs a snapshot that is not older.
@@ -88,7 +87,7 @@ type Writer struct {
 func NewWriter(ctx context.Context, place Place, o Options) (*Writer, error) {
 	w := &Writer{opts: o}
 	if o.mayBeUnmounted {
-		w.directory = nearestDirectory(place.Location) // before the listing, which a mount may precede
+		w.directory.Store(new(nearestDirectory(place.Location))) // before the listing, which a mount may precede
 	}
 	all, err := place.Series(ctx)
 	if err != nil {

@@ -6,8 +6,12 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
+	"strings"
+
+	"github.com/okapi-kv/okapi/internal/disk/bucket"
 )
 
 // errMounted says that a folder is not the one in which the writer has chosen its series: a mount has come or gone.
@@ -15,12 +19,17 @@ var errMounted = errors.New("the folder with the backups has been mounted or unm
 
 // put stores a file, unless that would carry the series into another folder that has its own.
 func (w *Writer) put(ctx context.Context, name string, fill func(io.Writer) error) error {
+	if !w.opts.mayBeUnmounted {
+		return w.Series.put(ctx, name, fill)
+	}
+	in := nearestDirectory(w.Series.Location)
 	if err := w.checkMount(ctx); err != nil {
 		return err
 	}
 	err := w.Series.put(ctx, name, fill)
 	if err == nil {
-		w.hasWritten.Store(true)
+		in.lastFile = path.Join(w.Series.Folder, name)
+		w.directory.Store(&in)
 	}
 	return err
 }
@@ -31,23 +40,34 @@ func (w *Writer) checkMount(ctx context.Context) error {
 	if !w.opts.mayBeUnmounted {
 		return nil
 	}
-	isNew := !w.hasWritten.Load() // before the listing: the other goroutine may write meanwhile
+	last := w.directory.Load() // before the listing: the other goroutine may write meanwhile
 	all, err := w.Series.Series(ctx)
 	if err != nil {
 		return err
 	}
 	now := foldersOf(all, w.opts.Cluster)
-	isExpected := slices.Contains(now, w.Series.Folder) || isNew && slices.Equal(now, w.foundAtStart)
-	if len(now) == 0 || isExpected && !w.directory.isReplaced() {
+	isExpected := slices.Contains(now, w.Series.Folder) || last.lastFile == "" && slices.Equal(now, w.foundAtStart)
+	if len(now) == 0 || isExpected && (!last.isReplaced() || w.hasFile(ctx, last.lastFile)) {
 		return nil
 	}
 	return errMounted
+}
+
+// hasFile reports whether the place has a file, encrypted or not.
+func (w *Writer) hasFile(ctx context.Context, name string) bool {
+	if name == "" {
+		return false
+	}
+	files, err := w.Series.Bucket.List(ctx, path.Dir(name), "")
+	return err == nil && slices.ContainsFunc(files, func(f bucket.File) bool { return strings.HasPrefix(f.Name, path.Base(name)) })
 }
 
 // directory identifies a local directory. The series above and below a mount can have the same names.
 type directory struct {
 	path string
 	info fs.FileInfo // nil if it is unknown
+	// lastFile is what the writer has stored last, if anything. It identifies a share whose device number has changed.
+	lastFile string
 }
 
 // nearestDirectory returns the directory at a path, or the nearest one above it that exists.
@@ -56,7 +76,7 @@ func nearestDirectory(path string) directory {
 	if parent := filepath.Dir(path); err != nil && parent != path {
 		return nearestDirectory(parent)
 	}
-	return directory{path, info}
+	return directory{path: path, info: info}
 }
 
 func (d directory) isReplaced() bool {
