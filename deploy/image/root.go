@@ -15,8 +15,8 @@ import (
 const user = 1000
 
 // capability lets the server use files of other users, such as keys of root, if the container allows that. The server
-// turns it on only when it needs it (internal/support/vfs/capability_linux.go). A container without CAP_DAC_OVERRIDE starts
-// too, because the capability is only permitted, not effective. The value is a struct vfs_cap_data.
+// turns it on only when it needs it (internal/support/vfs/capability_linux.go). A container without CAP_DAC_OVERRIDE
+// starts too, because the capability is only permitted, not effective. The value is a struct vfs_cap_data.
 const capability = "\x00\x00\x00\x02" + "\x02\x00\x00\x00" + "\x00\x00\x00\x00" + "\x00\x00\x00\x00" + "\x00\x00\x00\x00"
 
 // dataFolders are the folders of ZooKeeper and etcd images for data, configuration and logs. If Docker makes a volume

@@ -13,8 +13,8 @@ import (
 	"sync"
 )
 
-// coreImports are the packages that the core may import, with its own packages and internal/support/invariant. All are pure
-// functions over values. Everything else is forbidden, above all time, os, net, context, sync, rand, log, runtime,
+// coreImports are the packages that the core may import, with its own packages and internal/support/invariant. All are
+// pure functions over values. Everything else is forbidden, above all time, os, net, context, sync, rand, log, runtime,
 // reflect, unsafe and hash/maphash.
 var coreImports = []string{
 	"bytes", "cmp", "container/heap", "crypto/sha256", "encoding/binary", "errors", "fmt", "hash", "hash/crc32",

@@ -1,5 +1,5 @@
-// Program released runs the state machine of the commit in which it is built. TestReleased of internal/testkit/model builds it
-// with the sources of released commits, sends it steps, and reads the results.
+// Program released runs the state machine of the commit in which it is built. TestReleased of internal/testkit/model
+// builds it with the sources of released commits, sends it steps, and reads the results.
 package main
 
 import (
