@@ -32,7 +32,7 @@ func (c *Config) AutoCompaction() (period time.Duration, revisions int64, err er
 	if _, err := strconv.Atoi(text); err == nil {
 		text += "h" // as in etcd
 	}
-	period, err = time.ParseDuration(text)
+	period, err = ParseDuration(text)
 	if err != nil || period < 0 || (period > 0 && period < compactionPeriodMin) {
 		return 0, 0, errors.New("want a duration, such as 10m or 8h, a number of hours, or 0 to keep everything")
 	}

@@ -561,7 +561,19 @@ OKAPI_LISTEN_ZOOKEEPER those clients are not served, unless nobody would be, and
 variable that is nearly one of these a warning.
 
 Lists are separated by commas; in the file they may be YAML lists. Numbers of bytes may have a unit: KiB, MiB
-or GiB, or KB, MB or GB for powers of ten.
+or GiB, or KB, MB or GB for powers of ten. Durations have the units ms, s, m, h, d (24 hours) and w, as in 7d or 1h30m.
+
+A path may begin with ~/ for $HOME, except in a zoo.cfg. Text in a YAML file stays as typed: 007, 1.50 and yes need no quotes.
+Text needs quotes if it is null, begins with one of YAML's signs such as #, ! or &, or has a # after a blank.
+
+Earlier releases read 007 as 7, and ~ as the name of a directory. If you have started a cluster with such a value:
+
+| setting | what counts |
+|---|---|
+| a path | the earlier reading, if that path exists |
+| name | the earlier reading, if initial-cluster has only that. Otherwise the member gets the name as typed |
+| initial-cluster-token | the text as typed. Write the value that the log names before you replace a member |
+| root-password | the password that the cluster has stored, such as 7, until you change it |
 
 ` + "```yaml" + `
 # okapi serve --config-file okapi.yaml

@@ -44,7 +44,7 @@ func LoadEtcd(args, environment []string, readFile func(string) ([]byte, error))
 		prefix = Default().TreePrefix // The files of the version 2 API are znodes, and need keys too.
 	}
 	cfg, err := r.load(r.environment, map[string]string{
-		"data-dir": cmp.Or(r.flags["name"], "default") + ".etcd", "initial-cluster-token": "etcd-cluster",
+		"data-dir": r.defaultDataDir(), "initial-cluster-token": "etcd-cluster",
 		"listen-client-urls": defaultClientURL, "listen-peer-urls": "http://localhost:2380", "initial-advertise-peer-urls": "http://localhost:2380",
 		"listen-zookeeper": "", "tree-prefix": prefix, "log-format": "json", "strict-reconfig-check": "true",
 	}, readFile)
@@ -61,6 +61,7 @@ type etcdReader struct {
 	settings    map[string]string // the kinds of okapi's own settings, by flag
 	environment map[string]string
 	given       map[string]string
+	texts       fileTexts
 	translation
 }
 
@@ -169,7 +170,7 @@ func (r *etcdReader) peerCertificates() {
 // inDigits writes a number in the form that okapi reads. etcd also accepts the forms of Go's source, such as 0x10 and
 // 10_000.
 func (r *etcdReader) inDigits(name, value string) string {
-	if kind := r.settings[name]; kind == (text{}).kind() || kind == (duration{}).kind() || kind == KindToggle {
+	if kind := r.settings[name]; takesText(name) || kind == (text{}).kind() || kind == (duration{}).kind() || kind == KindToggle {
 		return value
 	}
 	if n, err := strconv.ParseInt(value, 0, 64); err == nil {

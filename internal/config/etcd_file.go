@@ -2,7 +2,6 @@ package config
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -58,34 +57,45 @@ func (r *etcdReader) refuseLostChecks(dropped map[string]string) {
 
 // readFile reads the configuration file.
 func (r *etcdReader) readFile(name string, readFile func(string) ([]byte, error)) {
-	content, err := readFile(name)
+	content, err := readFile(ExpandHome(name, r.environment["HOME"]))
 	if err != nil {
 		r.problems = append(r.problems, fmt.Sprintf("--config-file: %v: name a file that this user can read", err))
 		return
 	}
-	var top map[string]json.RawMessage
-	if err := yaml.Unmarshal(content, &top); err != nil {
+	top, err := yamlFields(yamlValue{content, QuoteScalars(content)}, yaml.Unmarshal)
+	if err != nil {
 		r.problems = append(r.problems, fmt.Sprintf("--config-file: %s is not a valid configuration of etcd: %s", name, oneLine(err)))
 		return
 	}
 	r.take(name, "", top, func(key string) string { return key })
+	if r.texts.formerName != "" {
+		r.given["name"] = r.texts.name(r.given["name"], r.given["initial-cluster"])
+	}
+	r.notes = append(r.notes, r.texts.notes...)
+}
+
+// defaultDataDir returns etcd's default, which has the name of the member.
+func (r *etcdReader) defaultDataDir() string {
+	if former := r.texts.formerName; former != "" && exists(former+".etcd") {
+		return former + ".etcd"
+	}
+	return cmp.Or(r.flags["name"], "default") + ".etcd"
 }
 
 // take reads one level of the file. above is the beginning of its keys, and flagOf returns the flag for a key.
-func (r *etcdReader) take(file, above string, level map[string]json.RawMessage, flagOf func(key string) string) {
+func (r *etcdReader) take(file, above string, level map[string]yamlValue, flagOf func(key string) string) {
 	for _, key := range slices.Sorted(maps.Keys(level)) {
-		var below map[string]json.RawMessage
-		if section := sections[key]; section != nil && json.Unmarshal(level[key], &below) == nil {
-			r.take(file, key+".", below, section)
+		if below, err := yamlFields(level[key], yaml.Unmarshal); err == nil && sections[key] != nil {
+			r.take(file, key+".", below, sections[key])
 			continue
 		}
 		name, known := r.known(flagOf(key))
-		value, err := fileValue(level[key])
+		value, err := r.texts.read(name, level[key])
 		word := above + key + " in " + file
 		switch {
-		case string(level[key]) == "null":
+		case level[key].isNull():
 		case !known:
-			r.handleUnknown(word, name, cmp.Or(value, string(level[key])), func(flag string) string { return flag })
+			r.handleUnknown(word, name, cmp.Or(value, string(level[key].resolved)), func(flag string) string { return flag })
 		case err != nil:
 			r.problems = append(r.problems, fmt.Sprintf("%s: %v", word, err))
 		default:

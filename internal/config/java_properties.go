@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strconv"
 	"strings"
+	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -13,7 +14,25 @@ type property struct {
 	line       int // the first line of the setting, from 1
 }
 
-// parseProperties reads the format of java.util.Properties.load:
+// Properties returns the values of a file in the form of java.util.Properties. The last value of a key counts.
+func Properties(content []byte) map[string]string {
+	values := map[string]string{}
+	for _, p := range scanProperties(content) {
+		values[p.key] = p.value
+	}
+	return values
+}
+
+// parseProperties returns the settings of a file without blanks around their values, as ZooKeeper reads them.
+func parseProperties(content []byte) []property {
+	all := scanProperties(content)
+	for i := range all {
+		all[i].value = strings.TrimSpace(all[i].value)
+	}
+	return all
+}
+
+// scanProperties reads the format of java.util.Properties.load:
 //
 //   - Each line has a key, then "=", ":" or blanks, and a value.
 //   - Lines that begin with "#" or "!" are comments.
@@ -21,7 +40,7 @@ type property struct {
 //
 // A byte order mark at the beginning is ignored, because Windows may have written the file. There are two differences
 // from Java: the text is UTF-8, and \u without four hexadecimal digits stands for a u.
-func parseProperties(content []byte) (all []property) {
+func scanProperties(content []byte) (all []property) {
 	text := string(bytes.TrimPrefix(content, []byte("\ufeff")))
 	for number := 1; text != ""; {
 		first := number
@@ -43,7 +62,7 @@ func parseProperties(content []byte) (all []property) {
 			continue
 		}
 		key, value := cutProperty(line)
-		all = append(all, property{unescape(key), strings.TrimSpace(unescape(value)), first})
+		all = append(all, property{unescape(key), unescape(value), first})
 	}
 	return all
 }
@@ -100,6 +119,12 @@ func unescape(text string) string {
 		} else if after[0] == 'u' && len(after) >= 5 {
 			if n, err := strconv.ParseUint(after[1:5], 16, 16); err == nil {
 				meant, size = rune(n), 5
+			}
+		}
+		if low, is := strings.CutPrefix(after[size:], `\u`); is && utf16.IsSurrogate(meant) && len(low) >= 4 {
+			n, _ := strconv.ParseUint(low[:4], 16, 16)
+			if both := utf16.DecodeRune(meant, rune(n)); both != utf8.RuneError {
+				meant, size = both, size+6
 			}
 		}
 		out.WriteRune(meant)

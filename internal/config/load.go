@@ -45,7 +45,9 @@ func Load(in Inputs) (Config, error) {
 	c.sources, c.flagNames, c.byName, c.saslUsers = map[string]Source{}, in.FlagNames, in.ByName, in.SASLUsers
 	c.AdvertiseClientURLs, c.InitialAdvertisePeerURLs, c.InitialCluster = nil, nil, nil
 
-	file, problems := readFile(in)
+	var texts fileTexts
+	file, problems := texts.readFile(in)
+	c.notes = texts.notes
 	unread := map[string]bool{}
 	for _, r := range c.rows() {
 		raw, source := lookup(in, file, r.flag)
@@ -81,6 +83,7 @@ func Load(in Inputs) (Config, error) {
 		in.Environment = set
 		return Load(in) // A member without clients is useless. The empty variables come from a container file.
 	}
+	c.expandHome(in.Environment["HOME"])
 	c.derive()
 	notes, accessProblems := misspeltVariables(in.Environment)
 	c.notes, problems = append(c.notes, notes...), append(problems, accessProblems...)
@@ -176,18 +179,18 @@ func misspeltVariables(environment map[string]string) (notes []Note, problems Pr
 }
 
 // readFile reads the configuration file, if there is one, and returns the values by flag.
-func readFile(in Inputs) (map[string]string, Problems) {
+func (f *fileTexts) readFile(in Inputs) (map[string]string, Problems) {
 	const flag = "config-file"
 	name, source := lookup(in, nil, flag)
 	if name == "" {
 		return nil, nil
 	}
-	content, err := in.ReadFile(name)
+	content, err := in.ReadFile(ExpandHome(name, in.Environment["HOME"]))
 	if err != nil {
 		return nil, Problems{fmt.Sprintf("%s: %v: name a file that this user can read", origin(flag, source), err)}
 	}
-	var raw map[string]json.RawMessage
-	if err := yaml.UnmarshalStrict(content, &raw); err != nil {
+	raw, err := yamlFields(yamlValue{content, QuoteScalars(content)}, yaml.UnmarshalStrict)
+	if err != nil {
 		return nil, Problems{fmt.Sprintf(`%s: %s is not a YAML file of the form "setting: value": %s`, origin(flag, source), name, oneLine(err))}
 	}
 	var c Config
@@ -210,15 +213,21 @@ func readFile(in Inputs) (map[string]string, Problems) {
 				name, key, suggestion(key, known, func(flag string) string { return flag })))
 			continue
 		}
-		if string(raw[key]) == "null" { // A key without a value counts as a missing key.
+		text, err := f.read(key, raw[key])
+		if _, source := lookup(in, nil, key); key == "root-password" && text == "" && source == FromDefault {
+			f.warn(key, "is empty, and does not turn authentication on: a password needs quotes if it is null or begins with #, ! or &")
+		}
+		if raw[key].isNull() {
 			continue
 		}
-		text, err := fileValue(raw[key])
 		if err != nil {
 			problems = append(problems, fmt.Sprintf("%s: %s: %v", name, key, err))
 			continue
 		}
 		out[key] = text
+	}
+	if cluster, _ := lookup(in, out, "initial-cluster"); f.formerName != "" {
+		out["name"] = f.name(out["name"], cluster)
 	}
 	return out, problems
 }

@@ -25,8 +25,8 @@ const RequestBytesMax = 64 << 20
 // ConnectionsMax is the largest value of the flags that limit connections.
 const ConnectionsMax = 1 << 20
 
-// isPath reports whether a setting is a file or a folder. Such a value is used exactly as written, because there may be
-// data under this name.
+// isPath reports whether a setting is a file or a folder. Such a value keeps its quotes and blanks, because there may
+// be data under this name.
 func isPath(flag string) bool {
 	return strings.HasSuffix(flag, "-dir") || strings.HasSuffix(flag, "-file") || strings.HasSuffix(flag, "-location") || flag == "backup-to"
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -142,7 +143,7 @@ func (v size) String() string {
 type duration struct{ to *time.Duration }
 
 func (v duration) parse(s string) error {
-	d, err := time.ParseDuration(s)
+	d, err := ParseDuration(s)
 	if err != nil {
 		return fmt.Errorf("want a duration, such as 90s, 10m or 1h30m")
 	}
@@ -227,4 +228,21 @@ func Bytes(n int64) string { return size{&n}.String() }
 func ParseBytes(text string) (n int64, err error) {
 	err = size{&n}.parse(text)
 	return n, err
+}
+
+// daysOrWeeks matches the parts of a duration that time.ParseDuration does not know.
+var daysOrWeeks = regexp.MustCompile(`[0-9.]+[dw]`)
+
+// ParseDuration is time.ParseDuration with two more units: d is 24 hours, and w is 7 days.
+func ParseDuration(text string) (time.Duration, error) {
+	return time.ParseDuration(daysOrWeeks.ReplaceAllStringFunc(text, func(part string) string {
+		n, err := strconv.ParseFloat(part[:len(part)-1], 64)
+		if err != nil {
+			return part
+		}
+		if strings.HasSuffix(part, "w") {
+			n *= 7
+		}
+		return strconv.FormatFloat(24*n, 'f', -1, 64) + "h"
+	}))
 }

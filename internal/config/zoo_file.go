@@ -83,7 +83,9 @@ func (r *zooReader) loadGiven(folder string, environment []string) (Config, erro
 	r.limits()
 	r.translate()
 	r.otherAddresses(Variables(environment))
-	cfg, err := r.load(Variables(environment), map[string]string{
+	variables := Variables(environment)
+	delete(variables, "HOME") // To ZooKeeper, ~ is the name of a directory, and its data may be there.
+	cfg, err := r.load(variables, map[string]string{
 		"listen-client-urls": "", "listen-zookeeper": "", "listen-zookeeper-admin": "0.0.0.0:8080", "zookeeper-tick-time": "3000", "reap-interval": "1m",
 		// A server that is alone has a peer address for its identity, but does not listen on it.
 		"listen-peer-urls": "http://127.0.0.1:0", "initial-advertise-peer-urls": "http://127.0.0.1:2888",
