@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,6 +12,8 @@ import (
 	"strings"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/okapi-kv/okapi/internal/config"
 )
 
 // Contexts are the clusters that the user works with, by name. They are stored in a file of the user.
@@ -45,7 +48,8 @@ func LoadContexts() (c Contexts, err error) {
 	if err != nil {
 		return c, fmt.Errorf("read contexts: %w", err)
 	}
-	if err := yaml.UnmarshalStrict(text, &c); err != nil {
+	if err := yaml.UnmarshalStrict(config.QuoteScalars(text, skipVerifySetting), &c); err != nil {
+		err = cmp.Or(yaml.UnmarshalStrict(text, new(Contexts)), err) // This one has the line numbers of the file.
 		return c, fmt.Errorf("%s cannot be read: correct it, or remove it: %s", name, strings.Join(strings.Fields(err.Error()), " "))
 	}
 	return c, nil

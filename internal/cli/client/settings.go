@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"github.com/okapi-kv/okapi/internal/config"
 )
 
 // Settings are the endpoints and credentials for members. Each setting is a flag, an environment variable and a line of
@@ -151,7 +154,40 @@ func (s *Settings) source() source {
 	}
 }
 
-// Changed returns settings after the flags of the command line have replaced some of them.
+// Changed returns settings after the flags of the command line have replaced some of them. The paths of these flags
+// become absolute, because a context is used from any directory.
 func Changed(s Settings, flags *pflag.FlagSet) (Settings, error) {
-	return settingsOf(flagSource(flags), s.source())
+	given, err := settingsOf(flagSource(flags))
+	given.mapPaths(func(path string) string {
+		absolute, failed := filepath.Abs(ExpandHome(path))
+		err = cmp.Or(err, failed)
+		return absolute
+	})
+	if err != nil {
+		return s, err
+	}
+	return settingsOf(given.source(), flagSource(flags), s.source())
+}
+
+// ExpandHome is config.ExpandHome for the user of the command.
+func ExpandHome(path string) string {
+	home, _ := os.UserHomeDir() // Without one, the path stays.
+	return config.ExpandHome(path, home)
+}
+
+// mapPaths replaces the paths of files and sockets.
+func (s *Settings) mapPaths(replace func(path string) string) {
+	for _, path := range []*string{&s.Authorities, &s.Cert, &s.Key} {
+		if *path != "" {
+			*path = replace(*path)
+		}
+	}
+	endpoints := strings.Split(s.Endpoints, ",")
+	for i, endpoint := range endpoints {
+		endpoint = strings.TrimSpace(endpoint)
+		if path, is := config.SocketPath(socketURL(endpoint)); is && strings.HasSuffix(endpoint, path) && !strings.HasPrefix(path, "@") {
+			endpoints[i] = strings.TrimSuffix(endpoint, path) + replace(path)
+		}
+	}
+	s.Endpoints = strings.Join(endpoints, ",")
 }
