@@ -50,6 +50,7 @@ type Client struct {
 	progressed  atomic.Bool // Progress got a number since then
 	isDefault   bool        // the user has not named the endpoints
 	token       string      // for etcd's API; empty without a login
+	speaksHTTP  sync.Map    // has the endpoints that have passed the probe
 
 	mu sync.Mutex
 	// unanswered are the endpoints that have not answered. They are tried last.
@@ -146,6 +147,7 @@ func VariableAsFlag(flags *pflag.FlagSet) string {
 
 // use prepares the client from settings.
 func (c *Client) use(s Settings) (err error) {
+	s.mapPaths(ExpandHome)
 	if c.Settings = s; s.Endpoints == "" {
 		c.Endpoints, c.isDefault = DefaultEndpoint, true
 	}
@@ -199,6 +201,9 @@ func Within(ctx context.Context, timeout time.Duration) (context.Context, contex
 func (c *Client) send(ctx context.Context, method, endpoint, path string, body any) (*http.Response, error) {
 	if err := c.mayAsk(endpoint); err != nil {
 		return nil, err
+	}
+	if err := c.probe(ctx, endpoint); err != nil {
+		return nil, fmt.Errorf("ask: %w", err)
 	}
 	var in io.Reader
 	if body != nil {

@@ -129,7 +129,10 @@ func (c *Client) checkAlive(ctx context.Context, endpoint string, timeout time.D
 	if err != nil {
 		return fmt.Errorf("make request: %w", err)
 	}
-	response, err := client.Do(request)
+	var response *http.Response
+	if err = c.probe(limited, endpoint); err == nil {
+		response, err = client.Do(request)
+	}
 	if err == nil {
 		response.Body.Close() // its content does not matter
 		return nil

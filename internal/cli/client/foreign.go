@@ -22,10 +22,13 @@ type Foreign struct {
 var errNotOkapi = errors.New("it does not seem to be an okapi server")
 
 // isZooKeeper reports whether an error is that of a request to a port of ZooKeeper clients. Such a server hangs up
-// when it gets HTTP.
+// when it gets HTTP, or answers the probe with plain text.
 func isZooKeeper(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || err != nil && strings.Contains(err.Error(), "malformed HTTP response")
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || isNotHTTP(err)
 }
+
+// isNotHTTP reports whether a server has answered in another protocol.
+func isNotHTTP(err error) bool { return err != nil && strings.Contains(err.Error(), "malformed HTTP") }
 
 // looksForeign reports whether an error may come from a ZooKeeper or an etcd.
 func looksForeign(err error) bool { return isZooKeeper(err) || errors.Is(err, errNotOkapi) }

@@ -36,6 +36,7 @@ func (s *session) openItem(text string) (clusterItem, error) {
 	if p.client = &s.Client; err == nil && p.context != "" {
 		if p.client, err = client.OpenContext(p.context, s.AskPassword); err == nil {
 			p.client.OpenForeign = s.OpenForeign
+			s.others = append(s.others, p.client)
 		}
 	}
 	return p, err

@@ -81,6 +81,7 @@ func Commands() []*cobra.Command {
 // session is one run of a command: its connection to a cluster, and its output.
 type session struct {
 	client.Client
+	others        []*client.Client // of the contexts in the arguments
 	from, keyFile string
 
 	timeout time.Duration
@@ -119,7 +120,7 @@ func command(group string, c *cobra.Command, setUp func(s *session), run func(ct
 		if err := s.connect(cmd); err != nil {
 			return withStatus(err)
 		}
-		defer s.Close()
+		defer s.closeAll()
 		told, stop := signal.NotifyContext(cmd.Context(), endSignals()...)
 		defer stop()
 		ctx, cancel := client.Within(told, s.timeout)
@@ -135,6 +136,13 @@ func command(group string, c *cobra.Command, setUp func(s *session), run func(ct
 		return withStatus(s.finish(err))
 	}
 	return c
+}
+
+// closeAll ends the sessions at all clusters. A ZooKeeper logs a stack trace for a client that just goes away.
+func (s *session) closeAll() {
+	for _, c := range append(s.others, &s.Client) {
+		c.Close()
+	}
 }
 
 // connectClient opens the client of a command. Set AskPassword first, unless the command must not prompt.
