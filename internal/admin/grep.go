@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"context"
 	"math/big"
 	"net/http"
 	"unicode/utf8"
@@ -10,6 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/support/budget"
+	"github.com/okapi-kv/okapi/internal/support/charset"
 )
 
 // grep lists the items at and below a name whose values match a pattern. The answer has the matching lines, and not the
@@ -29,13 +31,14 @@ func (h itemHandlers) grep(w http.ResponseWriter, r *http.Request, caller comman
 	q.stop = out.stop
 	var full error
 	refused := h.each(r.Context(), &q, &caller, func(it *state.Item) bool {
-		m, list := matches(pattern, it.Data)
+		text := searchedText(r.Context(), it.Data)
+		m, list := matches(pattern, text)
 		if m.Name = nameOf(it); m.Count == 0 {
 			return true
 		}
 		if lines && !m.Binary {
 			const lineCost = 50 // bytes beside the text
-			if full = budget.Prepare(r.Context(), min(len(it.Data), m.Count*lineBytes)+m.Count*lineCost); full != nil {
+			if full = budget.Prepare(r.Context(), min(len(text), m.Count*lineBytes)+m.Count*lineCost); full != nil {
 				return false
 			}
 			m.Lines = list()
@@ -48,6 +51,18 @@ func (h itemHandlers) grep(w http.ResponseWriter, r *http.Request, caller comman
 	} else if full != nil {
 		out.fail(http.StatusServiceUnavailable, unread(full))
 	}
+}
+
+// searchedText returns a value as UTF-8 if it is text in any form, and otherwise as it is.
+func searchedText(ctx context.Context, value []byte) []byte {
+	if charset.IsGzip(value) { // A small value can be much work.
+		defer budget.TakeTurn(ctx)()
+		if ctx.Err() != nil {
+			return value
+		}
+	}
+	text, _, _ := charset.Decode(value, charset.Guess)
+	return text
 }
 
 // matches counts the lines of a value that have a pattern. If the value is not text, it is searched as a whole. list

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"fmt"
 	"net/http"
@@ -29,7 +30,7 @@ func (h itemHandlers) search(w http.ResponseWriter, r *http.Request, caller comm
 		answerBadRequest(w, fmt.Errorf("text: want 1 to %d bytes", patternBytesMax))
 		return
 	}
-	s := searchRun{out: newLines(w), text: []byte(text), values: q.values, left: q.limit, reported: time.Now()}
+	s := searchRun{ctx: r.Context(), out: newLines(w), text: []byte(text), values: q.values, left: q.limit, reported: time.Now()}
 	foldCase(s.text)
 	// The limit counts hits. The walk would use it as its page size.
 	q.scope.Self, q.limit, q.stop, q.want = true, noLimit, s.out.stop, WantStats
@@ -44,8 +45,9 @@ func (h itemHandlers) search(w http.ResponseWriter, r *http.Request, caller comm
 	s.send(api.SearchLine{Progress: &s.progress})
 }
 
-// searchRun is one request for a search. It allocates nothing for an item without the text.
+// searchRun is one request for a search. It allocates nothing for a plain item without the text.
 type searchRun struct {
+	ctx    context.Context
 	out    *lines
 	text   []byte // after foldCase
 	values bool
@@ -77,19 +79,23 @@ func (s *searchRun) visit(it *state.Item) bool {
 // find returns the hit of an item, or nil.
 func (s *searchRun) find(it *state.Item) *api.SearchHit {
 	s.folded = append(s.folded[:0], it.Name...)
+	if plain := api.Unescape(it.Name); plain != it.Name {
+		s.folded = append(append(s.folded, 0), plain...)
+	}
 	if foldCase(s.folded); bytes.Contains(s.folded, s.text) {
 		return &api.SearchHit{Name: nameOf(it), Kind: kindOf(it), InName: true}
 	}
-	if !s.values || it.Denied || len(it.Data) < len(s.text) {
+	if !s.values || it.Denied {
 		return nil
 	}
-	s.folded = append(s.folded[:0], it.Data...)
+	value := searchedText(s.ctx, it.Data)
+	s.folded = append(s.folded[:0], value...)
 	foldCase(s.folded)
 	at := bytes.Index(s.folded, s.text)
 	if at < 0 {
 		return nil
 	}
-	return &api.SearchHit{Name: nameOf(it), Kind: kindOf(it), Line: lineAt(it.Data, at, len(s.text))}
+	return &api.SearchHit{Name: nameOf(it), Kind: kindOf(it), Line: lineAt(value, at, len(s.text))}
 }
 
 func (s *searchRun) send(line api.SearchLine) bool {

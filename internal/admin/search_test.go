@@ -63,6 +63,18 @@ func TestSearch(t *testing.T) {
 	})
 }
 
+func TestSearchFindsPlainText(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := withAllKinds(t)
+		s.must(t, itself, &command.Put{Key: "d/dubbo%3A%2F%2Fh%3A1", Value: []byte("caf\xe9")})
+		for text, want := range map[string]string{"//h:1": "%3A1 true", "h%253A1": "%3A1 true", "CAF%C3%89": "{1 café}"} {
+			if _, body := s.get(t, "search?name=key:&text="+text); !strings.Contains(searchText(t, body), want) {
+				t.Errorf("%s: %s, want %s", text, searchText(t, body), want)
+			}
+		}
+	})
+}
+
 func TestFoldCase(t *testing.T) {
 	var ascii []byte
 	for b := range byte(128) {

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net/url"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -96,4 +97,21 @@ func (n Name) WithPlain(text string) Name {
 		return Name{Path: text}
 	}
 	return Name{Key: text}
+}
+
+// Unescape returns a name in which the parts that are escaped URLs are plain text. Dubbo names its znodes like that.
+func Unescape(name string) string {
+	isURL := func(text string) bool {
+		return strings.Contains(text, "%3A%2F%2F") || strings.Contains(text, "%3a%2f%2f")
+	}
+	if !isURL(name) {
+		return name
+	}
+	parts := strings.Split(name, "/")
+	for i, part := range parts {
+		if plain, err := url.PathUnescape(part); err == nil && isURL(part) {
+			parts[i] = plain
+		}
+	}
+	return strings.Join(parts, "/")
 }

@@ -47,7 +47,7 @@ func (n *node) label() string {
 	case n.parent == nil:
 		return "keys"
 	case n.Name.Node():
-		return safe(strings.TrimPrefix(strings.TrimPrefix(n.Name.Path, n.parent.Name.Path), "/"))
+		return safe(api.Unescape(strings.TrimPrefix(strings.TrimPrefix(n.Name.Path, n.parent.Name.Path), "/")))
 	}
 	return safe(strings.TrimPrefix(n.Name.Key, n.parent.Name.Key))
 }

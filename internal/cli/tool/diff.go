@@ -12,6 +12,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/client"
 	"github.com/okapi-kv/okapi/internal/cli/terminal"
+	"github.com/okapi-kv/okapi/internal/support/charset"
 )
 
 func diffCommand() *cobra.Command {
@@ -38,6 +39,7 @@ func diffCommand() *cobra.Command {
 		c.Flags().BoolVar(&d.names, "names", false, "Print only the names, with A for added, M for changed and D for removed.")
 		c.Flags().BoolVar(&d.stat, "stat", false, "Print only the names, and how many lines and bytes differ.")
 		d.objects.add(c.Flags())
+		addEncoding(c, &d.encoding)
 		c.MarkFlagsMutuallyExclusive("names", "stat")
 		d.addStale(c.Flags())
 	}, func(ctx context.Context, _ *session, args []string) error {
@@ -68,6 +70,7 @@ type diffRun struct {
 	names     bool
 	stat      bool
 	objects   objectView
+	encoding  charset.Encoding
 
 	// places are put before the names of both sides, such as "staging:". They are empty if there is one cluster.
 	places  [2]string

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/support/charset"
 )
 
 // diffStat says how much of an item differs.
@@ -20,7 +21,8 @@ type diffStat struct {
 }
 
 func statOf(d *api.Difference) diffStat {
-	was, is := orNothing(d.Was), orNothing(d.Is)
+	was, _ := asText(orNothing(d.Was), charset.Guess)
+	is, _ := asText(orNothing(d.Is), charset.Guess)
 	s := diffStat{Name: d.Name, What: d.What, Size: is.Size, OldSize: was.Size}
 	if was.Binary != nil || is.Binary != nil {
 		return s

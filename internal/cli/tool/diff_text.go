@@ -15,8 +15,9 @@ import (
 // print prints a difference. Users can read it, and patch can apply it.
 func (d *diffRun) print(out io.Writer, one *api.Difference) error {
 	before, after, what := d.objects.pair(one.Was, one.Is)
-	name, was, is := shown(one.Name), orNothing(before), orNothing(after)
-	text := ""
+	was, oldForm := asText(orNothing(before), d.encoding)
+	is, form := asText(orNothing(after), d.encoding)
+	name, text := shown(one.Name), ""
 	switch {
 	case was.Denied || is.Denied:
 		text = name + " cannot be compared: you may not read it\n"
@@ -31,6 +32,11 @@ func (d *diffRun) print(out io.Writer, one *api.Difference) error {
 	}
 	switch {
 	case was.Binary == nil && is.Binary == nil:
+		if one.Was != nil && one.Is != nil && oldForm.String() != form.String() {
+			text += fmt.Sprintf("%s was %v and is %v\n", name, oldForm, form)
+		} else if stored := cmp.Or(form, oldForm); !stored.IsPlain() {
+			text += fmt.Sprintf("%s is read as %v\n", name, stored)
+		}
 		text += d.session.paintDiff(unified(sideOf(d.places[0], one.Was), sideOf(d.places[1], one.Is), textOf(was), textOf(is)))
 	case was.Binary == nil || is.Binary == nil || *was.Binary != *is.Binary:
 		text += fmt.Sprintf("%s is %s: it had %s and has %s\n", name, cmp.Or(what, "no text"), count(was.Size, "byte"), count(is.Size, "byte"))

@@ -20,6 +20,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/kubernetes"
 	"github.com/okapi-kv/okapi/internal/cli/terminal"
+	"github.com/okapi-kv/okapi/internal/support/charset"
 )
 
 func editCommand() *cobra.Command {
@@ -35,6 +36,7 @@ func editCommand() *cobra.Command {
 	return command(groupData, c, func(*session) {
 		c.Flags().BoolVar(&e.access, "acl", false, "Change the access list of a znode, one entry in each line, and not its value.")
 		e.objects.add(c.Flags())
+		addEncoding(c, &e.encoding)
 	}, func(ctx context.Context, s *session, args []string) (err error) {
 		name, err := oneName(c, args, "")
 		if err != nil {
@@ -57,6 +59,8 @@ type editRun struct {
 	file     string
 	objects  objectView
 	object   *kubernetes.Object // the value, if Kubernetes has stored it as protobuf; the user edits YAML
+	encoding charset.Encoding
+	form     charset.Form // in which the value is stored; the user edits UTF-8
 }
 
 func (e *editRun) run(ctx context.Context, name api.Name) error {
@@ -72,6 +76,9 @@ func (e *editRun) run(ctx context.Context, name api.Name) error {
 	if !e.access {
 		if e.object, err = e.editable(); err != nil {
 			return err
+		}
+		if _, e.form = asText(e.item, e.encoding); !e.form.IsPlain() {
+			fmt.Fprintf(e.messages, "%s is read and written as %v\n", shown(name), e.form)
 		}
 	}
 	folder, err := os.MkdirTemp("", "okapi-edit-") // Only its owner can read it.
@@ -119,7 +126,7 @@ func (e *editRun) text(it *api.Item) (string, error) {
 	} else if what != "" {
 		return "", fmt.Errorf("%s is %s", shown(it.Name), what)
 	}
-	if it.Binary != nil {
+	if it, _ = asText(it, e.encoding); it.Binary != nil {
 		word := it.Name.String()
 		return "", fmt.Errorf("%s is no text: write it to a file (%s > FILE), change that, and put it back (%s --file FILE)",
 			shown(it.Name), commandText(e.cmd, "get", word), commandText(e.cmd, "put", word))
@@ -163,6 +170,12 @@ func (e *editRun) save(ctx context.Context, text string) error {
 			var err error
 			if value, err = e.object.Encode(text); err != nil {
 				return e.kept(fmt.Errorf("this would not be an object of Kubernetes: %w", err))
+			}
+			file += ".value"
+		} else if !e.form.IsPlain() {
+			var err error
+			if value, err = e.form.Encode(value); err != nil {
+				return e.kept(err)
 			}
 			file += ".value"
 		}
@@ -219,7 +232,7 @@ func editedName(n api.Name) string {
 			return r
 		}
 		return '_'
-	}, path.Base(n.Path+n.Key))
+	}, strings.TrimSuffix(path.Base(n.Path+n.Key), ".gz")) // An editor would compress the file itself.
 	if plain = plain[max(0, len(plain)-editedNameMax):]; strings.Trim(plain, "._") == "" {
 		return "value"
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/terminal"
+	"github.com/okapi-kv/okapi/internal/support/charset"
 )
 
 // getCommand prints a value unchanged, so that "okapi get /app/config > file" makes a copy.
@@ -48,7 +49,11 @@ func getCommand() *cobra.Command {
 			if o.names {
 				return o.print(out, &it)
 			}
-			value, err := o.value(&it)
+			printed := &it
+			if o.decode && terminal.Is(out) {
+				printed, _ = asText(printed, charset.Guess)
+			}
+			value, err := o.value(printed)
 			if err != nil {
 				return err
 			}

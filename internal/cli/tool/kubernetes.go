@@ -7,6 +7,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/kubernetes"
+	"github.com/okapi-kv/okapi/internal/support/charset"
 )
 
 // objectView says how objects of Kubernetes are shown. They are YAML, because that is what their users know.
@@ -79,6 +80,7 @@ func (v *objectView) pair(was, is *api.Item) (before, after *api.Item, what stri
 
 // line returns the value of an item for a column of a table.
 func (v *objectView) line(it *api.Item) string {
+	it, _ = asText(it, charset.Guess)
 	o, what := objectOf(it)
 	switch {
 	case what != "":

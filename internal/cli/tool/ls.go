@@ -22,6 +22,7 @@ type listRun struct {
 	long, recursive, stat bool
 	limit                 int
 	after                 string
+	decode                func(name string) string
 }
 
 func listCommand() *cobra.Command {
@@ -43,6 +44,7 @@ func listCommand() *cobra.Command {
 		flags.StringVar(&l.after, "after", "", "Go on behind this name, which was the last one of a list with a limit.")
 		addStat(flags, &l.stat)
 		l.add(flags)
+		l.decode = addNameDecoding(c)
 	}, func(ctx context.Context, s *session, args []string) error {
 		name, err := oneName(c, args, "/")
 		if err != nil {
@@ -86,17 +88,18 @@ func (l *listRun) run(ctx context.Context, s *session, name api.Name) error {
 			return nil
 		}
 		last = it.Name
+		label := l.decode(relative(it.Name, name))
 		if width > 0 {
-			if names = append(names, telemetry.Quoted(relative(it.Name, name))); len(names) == tableRows {
+			if names = append(names, telemetry.Quoted(label)); len(names) == tableRows {
 				out.print("%s", inColumns(names, width))
 				names = names[:0]
 			}
 			return out.err
 		}
 		if !l.long {
-			return out.row(it, relative(it.Name, name))
+			return out.row(it, label)
 		}
-		return out.row(it, it.Kind, strconv.Itoa(it.Size), strconv.Itoa(it.Children), moment(it.ChangedAt), it.By, relative(it.Name, name))
+		return out.row(it, it.Kind, strconv.Itoa(it.Size), strconv.Itoa(it.Children), moment(it.ChangedAt), it.By, label)
 	})
 	if len(names) > 0 {
 		out.print("%s", inColumns(names, width))

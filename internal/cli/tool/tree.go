@@ -24,6 +24,7 @@ func treeCommand() *cobra.Command {
 	}
 	var r readFlags
 	var levels, limit int
+	decode := addNameDecoding(c)
 	return command(groupData, c, func(*session) {
 		c.Flags().IntVarP(&levels, "levels", "L", 0, "How many levels are drawn; 0 for all.")
 		c.Flags().IntVar(&limit, "limit", 1000, "Draw at most about so many lines; 0 is no limit.")
@@ -33,7 +34,7 @@ func treeCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		p := treeDrawing{above: folderOf(name)}
+		p := treeDrawing{above: folderOf(name), decode: decode}
 		query := r.query(name, "depth", number(levels), "limit", number(limit))
 		if err := client.Lines(ctx, &s.Client, "usage?"+query.Encode(), nil, p.add); err != nil {
 			return err
@@ -44,8 +45,9 @@ func treeCommand() *cobra.Command {
 
 // treeDrawing has the subtrees to draw.
 type treeDrawing struct {
-	above string // the common beginning of all names below the whole
-	all   []*branch
+	above  string // the common beginning of all names below the whole
+	all    []*branch
+	decode func(name string) string
 }
 
 // branch is a subtree. place has its position in the order: it comes right after the subtree that it is in. For this,
@@ -61,7 +63,7 @@ type branch struct {
 // add adds a subtree. A subtree may come before the one that it is in. The whole comes last.
 func (p *treeDrawing) add(u *api.Usage) error {
 	text := strings.TrimPrefix(u.Name.Path+u.Name.Key, p.above)
-	p.all = append(p.all, &branch{Usage: u, text: text, place: strings.ReplaceAll(strings.TrimLeft(text, "/"), "/", "\x00")})
+	p.all = append(p.all, &branch{Usage: u, text: p.decode(text), place: strings.ReplaceAll(strings.TrimLeft(text, "/"), "/", "\x00")})
 	return nil
 }
 
