@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -23,7 +24,9 @@ func importCommand() *cobra.Command {
 		Short: "Read znodes or keys from a file or a folder",
 		Long: "import brings what okapi export has written into a cluster: to where it was, or to --to. " +
 			"It also takes any other folder of files: then --to says where\n" +
-			"they go. It compares first, and asks before it changes what is there. After an interruption, the same command goes on.",
+			"they go. It compares first, and asks before it changes what is there. After an interruption, the same command goes on.\n\n" +
+			"It also reads the output of etcdctl get -w json, flat JSON and YAML, Java properties, and the exports of zk-shell and zkui. " +
+			"--to is put in front of the names in such a file.",
 		Example: "  okapi import app.jsonl\n  okapi import app/ --to key:/app/\n  okapi import conf.d/ --to /app/conf --dry-run",
 	}
 	var in importRun
@@ -33,6 +36,8 @@ func importCommand() *cobra.Command {
 		flags.StringVar(&in.to, "to", "", "Bring it below this name. It may be of the other kind: a znode or a key.")
 		flags.BoolVar(&in.keep, "keep-existing", false, "Leave everything that is there as it is, and only add. Sequence counters may rise.")
 		flags.BoolVar(&in.remove, "delete", false, "Remove what is below the name in the cluster, but not in the file.")
+		flags.StringVar(&in.file.Format, "format", "", "Format of the file: "+transfer.Formats+". Without it, okapi detects it.")
+		addEncoding(c, &in.file.Encoding)
 	}, func(ctx context.Context, s *session, args []string) error {
 		if len(args) != 1 {
 			return fmt.Errorf("%s takes one file or folder, but got %d: see %[1]s --help", c.CommandPath(), len(args))
@@ -49,6 +54,7 @@ type importRun struct {
 	*changeFlags
 	to           string
 	keep, remove bool
+	file         transfer.File
 }
 
 func (in *importRun) run(ctx context.Context, s *session, name string, standard io.Reader) error {
@@ -83,12 +89,17 @@ func (in *importRun) run(ctx context.Context, s *session, name string, standard 
 			fmt.Fprintln(s.errs, "warning: the value of the folder itself is left out: for that, --to must name a key without a last slash")
 		}
 	}
+	in.file.Name, in.file.To, in.file.MustBeWhole = name, to, in.remove
+	var told sync.Once
 	err = in.copyItems(ctx, &c, func(ctx context.Context, fn func(*api.Item) error) error {
-		from, err := openExport(name, standard, to, in.remove)
+		from, err := openExport(in.file, standard)
 		if err != nil {
 			return cmp.Or(ctx.Err(), err)
 		}
 		defer from.Close()
+		if from.readAs != "" {
+			told.Do(func() { fmt.Fprintln(s.errs, "reading the file as "+from.readAs) })
+		}
 		if to != nil && !from.isRenamed {
 			from.Source = renamedSource(from.Source, *to)
 		}
@@ -104,14 +115,17 @@ func (in *importRun) run(ctx context.Context, s *session, name string, standard 
 type opened struct {
 	transfer.Source
 	io.Closer
-	isRenamed bool // The items have the names of the destination.
+	isRenamed bool   // The items have the names of the destination.
+	readAs    string // the format, if it is that of another tool
 }
 
-// openExport opens a file or folder. to is the destination for a folder that does not say where it came from. If the
+// openExport opens a file or folder. f.To is the destination for a folder that does not say where it came from. If the
 // export must be whole, the source ends with an error if something may be missing.
-func openExport(name string, standard io.Reader, to *api.Name, mustBeWhole bool) (from opened, err error) {
+func openExport(f transfer.File, standard io.Reader) (from opened, err error) {
+	name, to := f.Name, f.To
 	if name == "-" {
-		return openLines("standard input", io.NopCloser(standard), mustBeWhole)
+		f.Name = "standard input"
+		return openFile(f, io.NopCloser(standard))
 	}
 	info, err := os.Stat(name)
 	if err != nil {
@@ -122,7 +136,7 @@ func openExport(name string, standard io.Reader, to *api.Name, mustBeWhole bool)
 		if err != nil {
 			return from, err
 		}
-		return openLines(name, file, mustBeWhole)
+		return openFile(f, file)
 	}
 	top, known, err := transfer.ExportedTop(name)
 	switch {
@@ -135,7 +149,7 @@ func openExport(name string, standard io.Reader, to *api.Name, mustBeWhole bool)
 			top.Key += "/" // The files become keys below the name.
 		}
 	}
-	from = opened{transfer.ReadFolder(name, top, mustBeWhole), io.NopCloser(nil), !known}
+	from = opened{Source: transfer.ReadFolder(name, top, f.MustBeWhole), Closer: io.NopCloser(nil), isRenamed: !known}
 	if _, below := transfer.EnclosingExport(name); !known && below == nil {
 		from.Source = plainFolderSource(from.Source)
 	}
@@ -155,10 +169,17 @@ func plainFolderSource(from transfer.Source) transfer.Source {
 	}
 }
 
-// openLines opens JSON Lines, which may be compressed with gzip.
-func openLines(name string, file io.ReadCloser, mustBeWhole bool) (opened, error) {
-	text, err := unpack(name, file)
-	return opened{transfer.ReadLines(name, text, mustBeWhole), file, false}, err
+// openFile opens a file, which may be compressed with gzip.
+func openFile(f transfer.File, file io.ReadCloser) (from opened, err error) {
+	text, err := unpack(f.Name, file)
+	if err == nil {
+		from.Source, from.readAs, err = f.Open(text)
+	}
+	if err != nil {
+		return from, errors.Join(err, file.Close())
+	}
+	from.Closer, from.isRenamed = file, from.readAs != ""
+	return from, nil
 }
 
 // unpack returns the text of a file that may be compressed with gzip.
