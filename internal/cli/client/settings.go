@@ -159,6 +159,9 @@ func (s *Settings) source() source {
 func Changed(s Settings, flags *pflag.FlagSet) (Settings, error) {
 	given, err := settingsOf(flagSource(flags))
 	given.mapPaths(func(path string) string {
+		if filepath.IsAbs(path) {
+			return path
+		}
 		absolute, failed := filepath.Abs(ExpandHome(path))
 		err = cmp.Or(err, failed)
 		return absolute
