@@ -62,6 +62,7 @@ func TestMemberOutlivesTheReaderOfItsLog(t *testing.T) {
 
 // TestLogHasNotes: the log of a member begins with the notes about its settings, each with its level.
 func TestLogHasNotes(t *testing.T) {
+	t.Setenv("HOME", "") // Then ~ stays.
 	serve := func(context.Context, config.Config, *slog.Logger, io.Writer) error { return nil }
 	for line, want := range map[string]string{
 		"serve --wal-dir=~/x": `level=warn msg="a setting may not do what you want" setting=--wal-dir reason="~/x: ~ is not replaced`,

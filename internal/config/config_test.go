@@ -572,7 +572,7 @@ Earlier releases read 007 as 7, and ~ as the name of a directory. If you have st
 |---|---|
 | a path | the earlier reading, if that path exists |
 | name | the earlier reading, if initial-cluster has only that. Otherwise the member gets the name as typed |
-| initial-cluster-token | the text as typed. Write the value that the log names before you replace a member |
+| initial-cluster-token | the text as typed. Members with data start as before, and the log names the earlier value |
 | root-password | the password that the cluster has stored, such as 7, until you change it |
 
 ` + "```yaml" + `
