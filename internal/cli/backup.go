@@ -18,15 +18,16 @@ import (
 )
 
 // backupCommand is "okapi backup".
-func backupCommand() *cobra.Command {
+func backupCommand(p Program) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "backup",
-		Short: "List and test the backups that members make by themselves",
-		Long: "Members with --backup-to write snapshots and the log to S3 or to a folder. These commands read that place, and need no cluster.\n\n" +
-			"To restore a moment: okapi snapshot restore PLACE --at TIME. To save one backup now: okapi snapshot save FILE.",
+		Short: "Save, list, test and restore backups",
+		Long: "Members with --backup-to write snapshots and the log to S3 or to a folder. list and verify read that place, and need no cluster.\n\n" +
+			"To restore a moment: okapi backup restore PLACE --at TIME. To save one backup now: okapi backup save FILE.",
 		RunE: chooseCommand,
 	}
-	root.AddCommand(backupListCommand(), backupVerifyCommand(), backupKeyCommand())
+	root.AddCommand(backupListCommand(), tool.WithReport(backupVerifyCommand()), backupKeyCommand())
+	root.AddCommand(snapshotCommands(p)...)
 	return root
 }
 
@@ -75,6 +76,7 @@ func backupListCommand() *cobra.Command {
 		Short:   "Show which moments can be restored",
 		Example: "  okapi backup list s3://backups/okapi",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			defer tool.ShowElapsed(cmd)()
 			place, err := openPlace(cmd, args, "")
 			if err = cmp.Or(err, output.Check()); err != nil {
 				return err
@@ -199,19 +201,15 @@ func verify(ctx context.Context, place backup.Place, out io.Writer) error {
 }
 
 func backupKeyCommand() *cobra.Command {
-	return &cobra.Command{
+	return tool.WithResult(&cobra.Command{
 		Use:   "key",
 		Short: "Print a new key for --backup-key-file",
 		Long: "key prints a new key in the format of age. Give the same file to all members. " +
 			"Keep a copy elsewhere: without it, nobody can restore the backups.",
 		Example: "  (umask 077; okapi backup key > backup.key)",
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			text, err := bucket.NewKey()
-			if err == nil {
-				_, err = io.WriteString(cmd.OutOrStdout(), text)
-			}
-			return err
-		},
-	}
+	}, func() (any, string, error) {
+		text, err := bucket.NewKey()
+		return map[string]string{"key": text}, text, err
+	})
 }

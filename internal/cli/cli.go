@@ -99,7 +99,8 @@ func Command(p Program, errs io.Writer) *cobra.Command {
 	root.Args = cobra.ArbitraryArgs // Then chooseCommand reports an unknown command.
 	root.RunE = func(cmd *cobra.Command, args []string) error {
 		if *version {
-			return printVersion(cmd.OutOrStdout(), p.Build)
+			_, err := io.WriteString(cmd.OutOrStdout(), versionText(p.Build))
+			return err
 		}
 		return chooseCommand(cmd, args)
 	}
@@ -114,24 +115,29 @@ func Command(p Program, errs io.Writer) *cobra.Command {
 		return fmt.Errorf("%w%s: see %s --help", err, suggestFlag(cmd, err), cmd.CommandPath())
 	})
 	root.SetHelpCommand(helpCommand())
+	root.SetHelpFunc(printHelp)
 	root.AddGroup(tool.Groups()...)
 	root.AddCommand(tool.Commands()...)
-	grouped(root, tool.ClusterGroup, tool.MemberCommand(errs), snapshotCommand(p), backupCommand())
+	grouped(root, tool.MaintenanceGroup, tool.MemberCommand(errs), tool.WithReport(repairCommand(p)), tool.WithReport(bootstrapCommand(p)))
+	grouped(root, tool.BackupGroup, snapshotCommand(p), backupCommand(p), followCommand(p, errs))
+	grouped(root, tool.ClusterGroup, healthCommand())
 	for _, c := range root.Commands() {
 		if !c.Runnable() { // it only has other commands below it
 			c.RunE = chooseCommand
 		}
 	}
-	root.AddGroup(&cobra.Group{ID: serverGroup, Title: "Servers:"})
-	grouped(root, serverGroup, serveCommand(p, errs), followCommand(p, errs), etcdCommand(p, errs), zooKeeperCommand(p, errs),
-		containerCommand(p, root), gatewayCommand(errs), proxyCommand(errs), healthCommand(), repairCommand(p), bootstrapCommand(p))
+	root.AddGroup(&cobra.Group{ID: serverGroup, Title: "Run a server or a proxy:"})
+	grouped(root, serverGroup, serveCommand(p, errs), etcdCommand(p, errs), zooKeeperCommand(p, errs),
+		containerCommand(p, root), gatewayCommand(errs), proxyCommand(errs))
 	root.AddCommand(completionCommand(), versionCommand(p.Build), zkServerCommand())
+	root.AddCommand(helpTopics()...)
+	unifyFlagValues(root)
 	addOtherNames(root)
 	completeFlags(root)
 	return root
 }
 
-// serverGroup has the commands that run a server or work on its files.
+// serverGroup has the commands that run a server.
 const serverGroup = "servers"
 
 // grouped adds commands that are shown together in the help.

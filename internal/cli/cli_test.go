@@ -125,7 +125,7 @@ func TestHelp(t *testing.T) {
 	_, out, _ := call(never, "serve", "--help")
 	standard, before := config.Default(), 0
 	for _, s := range standard.Settings() {
-		at := strings.Index(out, "\n      --"+s.Flag+" ")
+		at := max(strings.Index(out, "\n      --"+s.Flag+" "), strings.Index(out, "\n      --"+s.Flag+"\n"))
 		if at < before {
 			t.Errorf("help of serve has no --%s, or not in the order of the settings", s.Flag)
 		}

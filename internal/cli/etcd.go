@@ -64,7 +64,7 @@ func etcdCommand(p Program, errs io.Writer) *cobra.Command {
 			cfg, err := config.LoadEtcd(args, os.Environ(), os.ReadFile)
 			switch {
 			case errors.Is(err, flag.ErrHelp):
-				_, err = io.WriteString(out, etcdLong+config.EtcdHelp())
+				_, err = io.WriteString(out, wrapText(etcdLong+config.EtcdHelp()))
 				return err
 			case errors.Is(err, config.ErrVersion):
 				// Scripts read the first line.

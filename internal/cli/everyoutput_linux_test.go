@@ -37,7 +37,7 @@ import (
 const hostile = "evil\x1b]0;title\x07\x1b[35m\r\x1b[9A\u202e\u009b2J\x7f"
 
 // ownCodes are the codes that okapi itself sends: colours, and those for progress and for a new screen.
-var ownCodes = regexp.MustCompile("\x1b\\[(0|1|31|32|33|90)m|\r?\x1b\\[K|\x1b\\[H\x1b\\[2J|\r\n")
+var ownCodes = regexp.MustCompile("\x1b\\[(0|1|31|32|33|90)m|\rworking for|\r?\x1b\\[K|\x1b\\[H\x1b\\[2J|\r\n")
 
 // everyLine has a command line for each command. Empty ones are not run: they need no cluster, run a server, or take
 // the whole screen.
@@ -57,6 +57,7 @@ var everyLine = map[string]string{
 	"health": "health", "follow finish zookeeper": "follow finish zookeeper --timeout 1s", "follow finish etcd": "follow finish etcd --timeout 1s", "follow undo zookeeper": "follow undo zookeeper --timeout 1s",
 	"follow undo etcd": "follow undo etcd --timeout 1s", "follow resume etcd": "follow resume etcd", "follow resume zookeeper": "follow resume zookeeper",
 	"browse": "", "bootstrap": "", "completion": "", "container": "", "etcd": "", "follow check": "", "follow etcd": "", "follow zookeeper": "", "gateway": "", "grpc-proxy": "", "repair": "", "serve": "",
+	"context list": "context list", "backup save": "backup save FILE.other", "backup status": "backup status FILE", "backup export": "", "backup restore": "",
 	"backup key": "", "backup list": "", "backup verify": "", "snapshot export": "", "snapshot restore": "", "version": "", "zkServer.sh": "", "zookeeper": "",
 }
 
@@ -114,7 +115,7 @@ func TestEveryOutputIsSafe(t *testing.T) {
 // eachCommand calls fn with the names of each command that does something by itself.
 func eachCommand(root *cobra.Command, fn func(path string)) {
 	for _, c := range root.Commands() {
-		if c.Hidden { // It only says which command of okapi does the same.
+		if c.Hidden || !c.Runnable() { // It only says which command of okapi does the same, or is a topic of the help.
 			continue
 		}
 		if _, path, _ := strings.Cut(c.CommandPath(), " "); !c.HasSubCommands() || path == "context" {

@@ -19,24 +19,36 @@ ready, this cluster takes over.
 
 A ZooKeeper:
 
-1. okapi follow check zk1:2888,zk2:2888,zk3:2888       says whether okapi can follow it, and with which flags.
-2. okapi follow zookeeper zk1:2888,zk2:2888,zk3:2888   copies the znodes, and follows all changes.
-3. okapi follow status                                 says how far the copy is.
-4. okapi follow finish zookeeper                       takes over, when its clients have moved to okapi or you have stopped it.
+1. okapi follow check zk1:2888,zk2:2888,zk3:2888
+     says whether okapi can follow it, and with which flags.
+2. okapi follow zookeeper zk1:2888,zk2:2888,zk3:2888
+     copies the znodes, and follows all changes.
+3. okapi follow status
+     says how far the copy is.
+4. okapi follow finish zookeeper
+     takes over, when its clients have moved to okapi or you have stopped it.
 
 To be able to go back to the ZooKeeper, let its old servers follow okapi:
 
-5. okapi follow back                                   prints what they need in their zoo.cfg.
-6. okapi follow undo zookeeper                         gives the znodes back to them.
-   okapi follow forget                                 ends the way back, after you have stopped them.
+5. okapi follow back
+     prints what they need in their zoo.cfg.
+6. okapi follow undo zookeeper
+     gives the znodes back to them.
+   okapi follow forget
+     ends the way back, after you have stopped them.
 
 An etcd:
 
-1. okapi follow check https://10.0.0.1:2379            says whether okapi can follow it, and with which flags.
-2. okapi follow etcd https://10.0.0.1:2379             copies the keys, and follows all changes.
-3. okapi follow status                                 says how far the copy is.
-4. okapi follow finish etcd                            stops the writes at the etcd, and takes over.
-5. okapi follow undo etcd                              gives the keys back to the etcd, if you want to go back.
+1. okapi follow check https://10.0.0.1:2379
+     says whether okapi can follow it, and with which flags.
+2. okapi follow etcd https://10.0.0.1:2379
+     copies the keys, and follows all changes.
+3. okapi follow status
+     says how far the copy is.
+4. okapi follow finish etcd
+     stops the writes at the etcd, and takes over.
+5. okapi follow undo etcd
+     gives the keys back to the etcd, if you want to go back.
 
 A ZooKeeper of one server has no port for other servers. Name its dataDir instead, such as /var/lib/zookeeper: okapi
 reads the files there. On the machine of a server, its zoo.cfg is enough: it names the servers, or the folders of a
@@ -50,7 +62,7 @@ func followCommand(p Program, errs io.Writer) *cobra.Command {
 		Long:  followLong,
 		RunE:  chooseCommand,
 	}
-	root.AddCommand(followCheckCommand(p), followZooKeeperCommand(p, errs), followEtcdCommand(p, errs))
+	root.AddCommand(tool.WithReport(followCheckCommand(p)), followZooKeeperCommand(p, errs), followEtcdCommand(p, errs))
 	root.AddCommand(tool.FollowCommands(errs)...)
 	return root
 }

@@ -33,21 +33,16 @@ func healthCommand() *cobra.Command {
 		Long: "health asks the server that runs on this machine, or in this container, at its own ports. It fails if the server does not serve clients.\n\n" +
 			"If several servers run on the machine, name one with --endpoints. With this flag, the command also fails if only other servers run.",
 		Args: tool.NoArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			cfg, err := runningConfig(url)
-			if err != nil {
-				return err
-			}
-			mode, err := health(cfg)
-			if err != nil {
-				return err
-			}
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), mode)
-			return err
-		},
 	}
 	cmd.Flags().StringVar(&url, "endpoints", "", "URL of the server, as its clients on this machine use it.")
-	return cmd
+	return tool.WithResult(cmd, func() (any, string, error) {
+		cfg, err := runningConfig(url)
+		if err != nil {
+			return nil, "", err
+		}
+		mode, err := health(cfg)
+		return map[string]string{"state": mode}, mode + "\n", err
+	})
 }
 
 // zkServerCommand answers like zkServer.sh, because the program also has this name. Health checks use its command

@@ -31,7 +31,7 @@ var otherCommands = [...]otherCommand{
 	{"lease timetolive", "leases", ""},
 	{"make-mirror", "", "okapi cp -r copies from one cluster to another, and okapi follow etcd follows an etcd"},
 	{"move-leader", "member move-leader", ""},
-	{"options", "", "okapi get --help lists the flags that all commands have"},
+	{"options", "", "okapi help connection lists the flags that all commands have"},
 	{"txn", "", "etcdctl txn works here too, and okapi put --if-tag writes only what nobody has changed"},
 
 	{"addWatch", "watch -r", ""},
@@ -88,7 +88,6 @@ var otherFlags = [...]otherFlag{
 	{"ls", "R", "R", "recursive"},
 	{"put", "ignore-lease", "", unused},
 	{"create", "c", "c", "container"},
-	{"watch", "rev", "", "from"},
 	{"leases", "keys", "", unused},
 	{"status", "cluster", "", unused},
 	{"defrag", "cluster", "", unused},

@@ -20,8 +20,13 @@ func snapshotCommand(p Program) *cobra.Command {
 		Short: "Back up a cluster, restore a backup, or move data to ZooKeeper",
 		RunE:  chooseCommand,
 	}
-	root.AddCommand(tool.SaveCommand(), restoreCommand(p), backupStatusCommand(), exportCommand(p))
+	root.AddCommand(snapshotCommands(p)...)
 	return root
+}
+
+// snapshotCommands are below both okapi snapshot, where users of etcdctl look for them, and okapi backup.
+func snapshotCommands(p Program) []*cobra.Command {
+	return []*cobra.Command{tool.SaveCommand(), tool.WithReport(restoreCommand(p)), backupStatusCommand(), tool.WithReport(exportCommand(p))}
 }
 
 func exportCommand(p Program) *cobra.Command {
@@ -71,8 +76,8 @@ func restoreCommand(p Program) *cobra.Command {
 		Long: "restore makes a data directory for a member of a new cluster. BACKUP is one of these:\n\n" +
 			"- the place that members have as --backup-to, such as s3://BUCKET/PREFIX: everything, at any moment (--at, --rev, --zxid);\n" +
 			"- a file from \"okapi snapshot save\": everything;\n" +
-			"- a file from \"etcdctl snapshot save\", of etcd 3.5 to 3.7 or okapi: keys with their revisions and history, leases, users\n" +
-			"  and roles, but no znodes and sessions;\n" +
+			"- a file from \"etcdctl snapshot save\", of etcd 3.5 to 3.7 or okapi: keys with their revisions and history, leases, users " +
+			"and roles, but no znodes and sessions;\n" +
 			"- the data directory of a stopped member, or a copy of it: everything;\n" +
 			"- the dataDir of ZooKeeper 3.4 to 3.9, or a copy of it: znodes and sessions.\n\n" +
 			"Run it for each member, with the same backup and with the flags with which you will start the member.",

@@ -42,6 +42,7 @@ func backupStatusCommand() *cobra.Command {
 			if err := output.Check(); err != nil {
 				return err
 			}
+			defer tool.ShowElapsed(cmd)()
 			members, notes, err := tool.ProgramOf(cmd).OpenBackup(tool.Backup{Name: args[0], KeyFile: keyFile})
 			if err != nil {
 				return err

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"io"
 	"runtime"
 
 	"github.com/spf13/cobra"
@@ -16,20 +15,16 @@ import (
 const Compatible = "ZooKeeper 3.9 / etcd 3.7 compatible"
 
 func versionCommand(build telemetry.Build) *cobra.Command {
-	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version",
-		Args:  tool.NoArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printVersion(cmd.OutOrStdout(), build)
-		},
-	}
+	return tool.WithResult(&cobra.Command{Use: "version", Short: "Print the version", Args: tool.NoArguments}, func() (any, string, error) {
+		return map[string]any{
+			"version": build.Version, "revision": build.Revision, "feature_level": command.LevelNewest,
+			"go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH,
+		}, versionText(build), nil
+	})
 }
 
-// printVersion prints the release, the commit, and the newest feature level that the program supports.
-func printVersion(out io.Writer, build telemetry.Build) error {
-	text := fmt.Sprintf("okapi %s\nrevision %s\nfeature level %d\n%s %s/%s\n%s\n",
+// versionText has the release, the commit, and the newest feature level that the program supports.
+func versionText(build telemetry.Build) string {
+	return fmt.Sprintf("okapi %s\nrevision %s\nfeature level %d\n%s %s/%s\n%s\n",
 		build.Version, build.Revision, command.LevelNewest, runtime.Version(), runtime.GOOS, runtime.GOARCH, Compatible)
-	_, err := io.WriteString(out, text)
-	return err
 }

@@ -19,7 +19,7 @@ func alarmCommand() *cobra.Command {
 		Short: "List the alarms that refuse writes, and end them",
 		Long: "alarm is about the alarms of the cluster. NOSPACE refuses writes that need space, because the keys have reached their quota. " +
 			"CORRUPT refuses writes, because members have different data.",
-		GroupID: ClusterGroup,
+		GroupID: MaintenanceGroup,
 	}
 	c.AddCommand(alarmListCommand(), alarmDisarmCommand())
 	return c

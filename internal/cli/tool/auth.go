@@ -18,7 +18,7 @@ func authCommand() *cobra.Command {
 		Long: "auth is about authentication. " +
 			"While it is on, etcd clients and okapi's commands have to log in, and may do what the roles of their users permit.",
 		Example: "  okapi user add root\n  okapi auth enable",
-		GroupID: ClusterGroup,
+		GroupID: groupAccess,
 	}
 	c.AddCommand(authEnableCommand(), authDisableCommand(), authStatusCommand())
 	return c

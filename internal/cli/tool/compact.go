@@ -50,6 +50,6 @@ func compactCommand() *cobra.Command {
 		return s.change(ctx, "kv/compaction", map[string]any{"revision": strconv.FormatInt(revision, 10), "physical": physical},
 			fmt.Sprintf("forgot the history of keys before revision %d", revision))
 	})
-	compact.GroupID = ClusterGroup
+	compact.GroupID = MaintenanceGroup
 	return compact
 }

@@ -1,6 +1,7 @@
 package tool
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -22,35 +23,49 @@ func contextCommand() *cobra.Command {
 		Long: "A context has a name, and the endpoints, TLS files and user of a cluster. " +
 			"okapi uses the current one if neither a flag nor a variable of the environment says\n" +
 			"which cluster you mean. --context NAME uses another one for one command.",
-		GroupID: ClusterGroup,
-		Args:    NoArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			all, err := client.LoadContexts()
-			if err != nil {
-				return err
-			}
-			if len(all.Contexts) == 0 {
-				_, err := fmt.Fprintln(cmd.OutOrStdout(), "There is no context yet. To add one: okapi context set NAME --endpoints URL")
-				return err
-			}
-			s := &session{format: formatTable, out: cmd.OutOrStdout()}
-			table := s.list("", "NAME", "ENDPOINTS", "USER")
-			for _, name := range slices.Sorted(maps.Keys(all.Contexts)) {
-				mark, one := "", all.Contexts[name]
-				if name == all.Current {
-					mark = "*"
-				}
-				user, _, _ := strings.Cut(one.User, ":")
-				if err := table.row(nil, mark, name, telemetry.Line(one.Endpoints), telemetry.Line(user)); err != nil {
-					return err
-				}
-			}
-			warnOverridden(cmd)
-			return table.end()
-		},
+		GroupID: groupAccess,
 	}
-	c.AddCommand(useCommand(), setCommand(), removeCommand())
+	list := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the contexts"}
+	for _, one := range []*cobra.Command{c, list} {
+		var output OutputFlag
+		output.Add(one.Flags())
+		one.Args, one.RunE = NoArguments, func(cmd *cobra.Command, _ []string) error { return listContexts(cmd, output) }
+	}
+	c.AddCommand(list, useCommand(), setCommand(), removeCommand())
 	return c
+}
+
+// contextReport is a context without its passwords.
+type contextReport struct {
+	Name      string `json:"name"`
+	Current   bool   `json:"current"`
+	Endpoints string `json:"endpoints"`
+	User      string `json:"user,omitempty"`
+}
+
+func listContexts(cmd *cobra.Command, output OutputFlag) error {
+	all, err := client.LoadContexts()
+	if err = cmp.Or(err, output.Check()); err != nil {
+		return err
+	}
+	if len(all.Contexts) == 0 && output.Table() {
+		_, err := fmt.Fprintln(cmd.OutOrStdout(), "There is no context yet. To add one: okapi context set NAME --endpoints URL")
+		return err
+	}
+	s := &session{format: output.format, out: cmd.OutOrStdout()}
+	table := s.list("", "NAME", "ENDPOINTS", "USER")
+	for _, name := range slices.Sorted(maps.Keys(all.Contexts)) {
+		user, _, _ := strings.Cut(all.Contexts[name].User, ":")
+		mark, one := "", contextReport{name, name == all.Current, all.Contexts[name].Endpoints, user}
+		if one.Current {
+			mark = "*"
+		}
+		if err := table.row(one, mark, name, telemetry.Line(one.Endpoints), telemetry.Line(user)); err != nil {
+			return err
+		}
+	}
+	warnOverridden(cmd)
+	return table.end()
 }
 
 func useCommand() *cobra.Command {

@@ -24,7 +24,7 @@ func copyCommand() *cobra.Command {
 			"  okapi cp -r prod:/app staging:/app\n  okapi cp -r --delete prod:/app staging:/app --dry-run",
 	}
 	j, request, mirror := job{path: "copy", did: "copied"}, api.Job{}, false
-	return command(groupData, c, func(s *session) {
+	return command(groupWrite, c, func(s *session) {
 		j.session, j.changeFlags = s, newChangeFlags(c)
 		c.Flags().BoolVarP(&request.Recursive, "recursive", "r", false, "Copy all that is below, too.")
 		c.Flags().BoolVar(&mirror, "delete", false, "With -r: remove what is below TO, but not below FROM.")

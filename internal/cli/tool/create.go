@@ -26,7 +26,7 @@ func createCommand() *cobra.Command {
 			"  okapi create --acl world:anyone:r,digest:ann:hDcxPoyUkVk/k4rGk1bN1mTPB3w=:cdrwa /app/public",
 	}
 	w, parents, container, sequential, ttl := writeFlags{cmd: c}, false, false, false, time.Duration(0)
-	return command(groupData, c, func(*session) {
+	return command(groupWrite, c, func(*session) {
 		w.add()
 		c.Flags().BoolVarP(&parents, "parents", "p", false, "Make the parents that are missing.")
 		c.Flags().BoolVar(&container, "container", false, "Make a container: a znode that goes after its last child.")

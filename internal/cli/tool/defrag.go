@@ -44,7 +44,7 @@ func defragCommand() *cobra.Command {
 		}
 		return errors.Join(table.end(), failed)
 	})
-	defrag.GroupID = ClusterGroup
+	defrag.GroupID = MaintenanceGroup
 	return defrag
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -33,8 +34,12 @@ func diffCommand() *cobra.Command {
 		d.session, d.cmd = s, c
 		c.Flags().StringVar(&d.from, "from", "", "The earlier moment: a time such as 10m or \"yesterday 14:00\", a revision, or before: "+
 			"and the number of a change. Or a backup, such as monday.snap.")
+		c.Flags().Var((*timeFlag)(&d.from), "since", "The earlier moment is this time.")
+		c.Flags().Var((*timeFlag)(&d.from), "at", "The same as --since.")
+		c.Flags().StringVar(&d.from, "rev", "", "The earlier moment is right after this revision.")
 		c.Flags().Uint64Var(&d.before, "before", 0, "The earlier moment is right before this change; okapi log shows the numbers.")
 		c.Flags().StringVar(&d.to, "to", "", "The later moment; without it, now.")
+		c.Flags().Var((*timeFlag)(&d.to), "until", "The later moment is this time.")
 		c.Flags().BoolVarP(&d.recursive, "recursive", "r", false, "Look at all that is below, too.")
 		c.Flags().BoolVar(&d.names, "names", false, "Print only the names, with A for added, M for changed and D for removed.")
 		c.Flags().BoolVar(&d.stat, "stat", false, "Print only the names, and how many lines and bytes differ.")
@@ -91,7 +96,8 @@ func (d *diffRun) compare(ctx context.Context, args []string) error {
 	}
 	d.recursive = d.recursive || len(args) == 0
 	name, err := oneName(d.cmd, args, "/")
-	if err == nil && (d.from == "") == (d.before == 0) {
+	given := slices.DeleteFunc([]string{"from", "since", "at", "rev"}, func(flag string) bool { return !d.cmd.Flags().Changed(flag) })
+	if err == nil && (len(given) > 1 || (d.from == "") == (d.before == 0)) {
 		err = errors.New("want one earlier moment: " +
 			"--from 10m, --from REVISION, --before CHANGE, or a backup, --from FILE; okapi log shows what has changed when")
 	}
@@ -128,6 +134,8 @@ func (d *diffRun) compareBackup(ctx context.Context, name api.Name) error {
 
 // compareMoments lets a member compare two moments.
 func (d *diffRun) compareMoments(ctx context.Context, name api.Name) error {
+	noteRevision(d.cmd, "from")
+	noteRevision(d.cmd, "to")
 	from := d.from
 	if d.before != 0 {
 		from = "before:" + strconv.FormatUint(d.before, 10)

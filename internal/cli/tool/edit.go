@@ -33,7 +33,7 @@ func editCommand() *cobra.Command {
 			"your text stays in a file, and you see what the other has changed. A znode or key that does not exist is created, with its missing parents.",
 	}
 	e := editRun{cmd: c}
-	return command(groupData, c, func(*session) {
+	return command(groupWrite, c, func(*session) {
 		c.Flags().BoolVar(&e.access, "acl", false, "Change the access list of a znode, one entry in each line, and not its value.")
 		e.objects.add(c.Flags())
 		addEncoding(c, &e.encoding)

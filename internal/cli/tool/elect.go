@@ -19,7 +19,7 @@ func electCommand() *cobra.Command {
 
 The election is a znode (/app/leader) or a key (key:app/leader), and may be shared with clients of Curator (LeaderLatch, LeaderSelector), kazoo and etcd's package concurrency.`,
 	}
-	command(ClusterGroup, c, nil, func(ctx context.Context, s *session, args []string) error {
+	command(groupLocks, c, nil, func(ctx context.Context, s *session, args []string) error {
 		if err := h.read(c, args); err != nil {
 			return err
 		}

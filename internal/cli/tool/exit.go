@@ -22,6 +22,25 @@ const (
 	statusInterrupted = 130 // Shells return this after Ctrl-C.
 )
 
+// ExitCodes is the help about exit statuses. New commands use only those of its first list.
+const ExitCodes = `All commands use these exit codes:
+
+  0    done
+  1    an error, or something was left out, which the output lists
+  3    the znode or key does not exist
+  4    somebody else has changed it meanwhile, and nothing was done
+  5    no member answers, or there is no leader; nothing was done
+  6    the answer was lost: the change may or may not have been made
+  7    the cluster works, and something needs attention
+  130  interrupted
+
+These commands differ:
+
+  diff   1 if there are differences, and 2 instead of 1 for an error
+  grep   1 if nothing matches
+  lock   the code of its command; 7 if the lock was not free, 8 if it was lost, 127 if the command cannot be run
+  elect  as lock`
+
 // exitError is an error with its own exit status. If the error is nil, the command prints no error.
 type exitError struct {
 	error

@@ -28,7 +28,7 @@ func exportCommand() *cobra.Command {
 		Example: "  okapi export /app -r --to app.jsonl\n  okapi export /app -r --to app/\n  okapi export key:/registry/ -r | gzip > registry.jsonl.gz",
 	}
 	var x exportRun
-	return command(groupData, c, func(*session) {
+	return command(BackupGroup, c, func(*session) {
 		flags := c.Flags()
 		flags.BoolVarP(&x.deep, "recursive", "r", false, "Write all below it too.")
 		flags.StringVar(&x.to, "to", "", "Write to this file, or this folder. Without it, the items are printed.")

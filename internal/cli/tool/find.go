@@ -32,6 +32,7 @@ func findCommand() *cobra.Command {
 		flags.StringVar(&kinds, "kind", "", "It is persistent, ephemeral, container, ttl, implicit or key; or one of several, separated by commas.")
 		flags.StringVar(&larger, "larger", "", "The value is larger than this size, such as 10k or 1MiB.")
 		flags.StringVar(&within, "changed-within", "", "The value was written within the last time span, such as 1h, or since a time such as monday.")
+		flags.StringVar(&within, "since", "", "The same as --changed-within.")
 		flags.StringVar(&owner, "owner", "", "It ends with this session or lease.")
 		flags.IntVar(&limit, "limit", 0, "Print at most so many names; 0 is no limit.")
 		r.add(flags)

@@ -40,7 +40,7 @@ func TestHistory(t *testing.T) {
 		{"diff /app/config --from 0s", "", 0},
 		{"diff /none --from 0s", "", statusNotFound},
 		{"diff /app/config --from tomorrow", "", statusTrouble},
-		{"diff /app/config --at 10m", "", statusTrouble},
+		{"diff /app/config --ago 10m", "", statusTrouble},
 	} {
 		out, err := okapi(t, endpoint, strings.Fields(c.line)...)
 		status, own := 0, exitError{}

@@ -30,7 +30,7 @@ func importCommand() *cobra.Command {
 		Example: "  okapi import app.jsonl\n  okapi import app/ --to key:/app/\n  okapi import conf.d/ --to /app/conf --dry-run",
 	}
 	var in importRun
-	return command(groupData, c, func(*session) {
+	return command(BackupGroup, c, func(*session) {
 		in.changeFlags = newChangeFlags(c)
 		flags := c.Flags()
 		flags.StringVar(&in.to, "to", "", "Bring it below this name. It may be of the other kind: a znode or a key.")

@@ -19,7 +19,7 @@ func leasesCommand() *cobra.Command {
 			"only the leader knows that. With the ID of a lease it lists the keys and znodes that end with it.",
 	}
 	var r readFlags
-	return command(ClusterGroup, c, func(*session) { r.addStale(c.Flags()) }, func(ctx context.Context, s *session, args []string) error {
+	return command(groupLocks, c, func(*session) { r.addStale(c.Flags()) }, func(ctx context.Context, s *session, args []string) error {
 		query, err := r.ownerQuery(c, args)
 		if err != nil {
 			return err

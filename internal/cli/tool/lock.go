@@ -26,7 +26,7 @@ are there. The command finds a number in OKAPI_FENCING_TOKEN that grows from hol
 
 If the lock is lost, or no member answers for so long that it may be, the command gets SIGTERM, and after --grace SIGKILL, before somebody else gets the lock.`,
 	}
-	command(ClusterGroup, c, nil, func(ctx context.Context, s *session, args []string) error {
+	command(groupLocks, c, nil, func(ctx context.Context, s *session, args []string) error {
 		if err := h.read(c, args); err != nil {
 			return err
 		}

@@ -21,7 +21,7 @@ func locksCommand() *cobra.Command {
 It knows them by the layouts of Curator, kazoo and etcd's package concurrency. TOKEN grows from holder to holder.`,
 	}
 	var r readFlags
-	return command(ClusterGroup, c, func(*session) { r.addStale(c.Flags()) }, func(ctx context.Context, s *session, args []string) error {
+	return command(groupLocks, c, func(*session) { r.addStale(c.Flags()) }, func(ctx context.Context, s *session, args []string) error {
 		query, err := r.ownersAt(c, args)
 		if err != nil {
 			return err

@@ -76,7 +76,9 @@ func (t *memberTool) command(use, short string, args int, run func(ctx context.C
 		if err = t.output.Check(); err != nil {
 			return err
 		}
-		t.AskPassword = AskPassword
+		stopProgress := ShowElapsed(cmd)
+		defer stopProgress()
+		t.AskPassword, t.errs = askPasswordAfter(stopProgress), terminal.BeforeWrite(t.errs, stopProgress)
 		if err = connectClient(cmd, &t.Client); err != nil {
 			return withStatus(err)
 		}
@@ -89,7 +91,7 @@ func (t *memberTool) command(use, short string, args int, run func(ctx context.C
 }
 
 func (t *memberTool) list() *cobra.Command {
-	return t.command("list", "List the members", 0, func(ctx context.Context, _ []string) error {
+	cmd := t.command("list", "List the members", 0, func(ctx context.Context, _ []string) error {
 		members, err := t.members(ctx)
 		if err != nil {
 			return err
@@ -100,6 +102,8 @@ func (t *memberTool) list() *cobra.Command {
 		fmt.Fprint(t.errs, missingStates(members))
 		return nil
 	})
+	cmd.Aliases = []string{"ls"}
+	return cmd
 }
 
 func (t *memberTool) newMember() *cobra.Command {

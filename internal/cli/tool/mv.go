@@ -29,7 +29,7 @@ func moveCommand() *cobra.Command {
 	}
 	j := job{path: "move", did: "moved"}
 	request := api.Job{Recursive: true}
-	return command(groupData, c, func(s *session) {
+	return command(groupWrite, c, func(s *session) {
 		j.session, j.changeFlags = s, newChangeFlags(c)
 		j.addMoment(&request)
 	}, func(ctx context.Context, _ *session, args []string) error {

@@ -26,7 +26,7 @@ func putCommand() *cobra.Command {
 		return cmd.Parent().FlagErrorFunc()(cmd, fmt.Errorf("%w (a value that begins with a dash stands behind --)", err))
 	})
 	w, tag := writeFlags{cmd: c}, ""
-	return command(groupData, c, func(*session) {
+	return command(groupWrite, c, func(*session) {
 		w.add()
 		c.Flags().StringVar(&tag, "if-tag", "",
 			"Write only if the item still has this tag. okapi get -o json shows the tag, and every change of the item changes it.")

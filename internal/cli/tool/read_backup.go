@@ -26,7 +26,7 @@ type Backup struct {
 	// At or Revision is the moment that the command will read, if one is set. Backups with a log are opened there.
 	At       time.Time
 	Revision int64
-	// RestoresChange says that the command restores by the number of a change.
+	// RestoresChange says that the command reads or restores by the number of a change.
 	RestoresChange bool
 }
 
@@ -72,7 +72,7 @@ func (s *session) openBackup(cmd *cobra.Command, name string) (members http.Hand
 	if name == "" {
 		return nil, errors.New("--from is empty: perhaps a shell variable is not set")
 	}
-	from := Backup{Name: name, KeyFile: s.keyFile, RestoresChange: cmd.Name() == "restore" && cmd.Flags().Changed("before")}
+	from := Backup{Name: name, KeyFile: s.keyFile, RestoresChange: cmd.Flags().Changed("before")}
 	from.Revision, _ = cmd.Flags().GetInt64("rev") // Not all commands have these flags.
 	if at, _ := cmd.Flags().GetString("at"); at != "" {
 		from.At, _ = api.ParseTime(at, time.Now()) // The flag has checked it.

@@ -28,6 +28,7 @@ func readingAt(m api.Moment) readFlags {
 func (r *readFlags) add(flags *pflag.FlagSet) {
 	flags.Var((*timeFlag)(&r.at), "at", "Read what was there at a time, such as 10m for ten minutes ago, or \"yesterday 14:00\".")
 	flags.Int64Var(&r.revision, "rev", 0, "Read what was there right after a revision.")
+	flags.Uint64Var(&r.before, "before", 0, "Read what was there right before this change; okapi log shows the numbers.")
 	r.addStale(flags)
 }
 

@@ -26,7 +26,7 @@ It changes nothing. With authentication on, only the role root may ask about oth
 	var r readFlags
 	var user string
 	var identities []string
-	return command(groupData, c, func(*session) {
+	return command(groupAccess, c, func(*session) {
 		c.Flags().StringVar(&user, "as", "", "Ask about this etcd user.")
 		c.Flags().StringArrayVar(&identities, "identity", nil,
 			"Ask about a ZooKeeper client with this identity: digest:NAME, sasl:NAME, ip:ADDRESS or x509:SUBJECT. You can give several.")

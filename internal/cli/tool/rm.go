@@ -28,7 +28,7 @@ func rmCommand() *cobra.Command {
 		Example: "  okapi rm /app/config key:foo\n  okapi rm -r /app --dry-run",
 	}
 	j, tag, recursive := job{path: "remove", did: "removed"}, "", false
-	return command(groupData, c, func(s *session) {
+	return command(groupWrite, c, func(s *session) {
 		j.session, j.changeFlags = s, newChangeFlags(c)
 		c.Flags().BoolVarP(&recursive, "recursive", "r", false, "Remove all that is below, too.")
 		addPrefix(c.Flags(), &recursive)

@@ -24,7 +24,7 @@ func roleCommand() *cobra.Command {
 			"The role root permits everything.\n" +
 			"KEY is the name of a key, as etcdctl has it (/registry/) or with key: before it. END is the first key after the last one that is meant.",
 		Example: "  okapi role add app\n  okapi role grant-permission app readwrite /app/ --prefix\n  okapi user grant-role ann app",
-		GroupID: ClusterGroup,
+		GroupID: groupAccess,
 	}
 	c.AddCommand(roleAddCommand(), roleDeleteCommand(), roleGetCommand(), roleListCommand(), rolePermitCommand(), roleForbidCommand())
 	return c

@@ -20,7 +20,7 @@ func servicesCommand() *cobra.Command {
 It knows the layouts of Dubbo, Curator, Spring Cloud, gRPC, CoreDNS, Kafka, Patroni and others. With -o json you also get the entry, weight, zone, version and tags of each instance.`,
 	}
 	var r readFlags
-	return command(ClusterGroup, c, func(*session) { r.addStale(c.Flags()) }, func(ctx context.Context, s *session, args []string) error {
+	return command(groupLocks, c, func(*session) { r.addStale(c.Flags()) }, func(ctx context.Context, s *session, args []string) error {
 		query, err := r.ownersAt(c, args)
 		if err != nil {
 			return err

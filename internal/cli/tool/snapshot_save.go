@@ -1,6 +1,7 @@
 package tool
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -23,6 +24,7 @@ func SaveCommand() *cobra.Command {
 	var from client.Client
 	var timeout time.Duration
 	var keep int
+	var output OutputFlag
 	cmd := &cobra.Command{
 		Use:   "save FILE",
 		Short: "Back up a running cluster",
@@ -33,7 +35,7 @@ func SaveCommand() *cobra.Command {
 			if len(args) != 1 {
 				return fmt.Errorf("%s takes 1 file to write, but got %d: see %s --help", cmd.CommandPath(), len(args), cmd.CommandPath())
 			}
-			if err := vfs.RequireLocal(args[0]); err != nil {
+			if err := cmp.Or(output.Check(), vfs.RequireLocal(args[0])); err != nil {
 				return err
 			}
 			if cmd.Flags().Changed("keep") && keep < 1 {
@@ -42,7 +44,9 @@ func SaveCommand() *cobra.Command {
 			if info, err := os.Stat(args[0]); keep > 0 && (os.IsNotExist(err) || err == nil && !info.IsDir()) {
 				return fmt.Errorf("--keep needs a folder, and %s is none: create or mount it", args[0])
 			}
-			from.AskPassword = AskPassword
+			stopProgress := ShowElapsed(cmd)
+			defer stopProgress()
+			from.AskPassword = askPasswordAfter(stopProgress)
 			defer from.Close()
 			if err := connectClient(cmd, &from); err != nil {
 				return withStatus(err)
@@ -53,14 +57,18 @@ func SaveCommand() *cobra.Command {
 			ctx, cancel := client.Within(told, timeout)
 			defer cancel()
 			if keep == 0 {
-				return save(ctx, &from, args[0], cmd.OutOrStdout(), cmd.ErrOrStderr())
+				return save(ctx, &from, args[0], cmd, output)
 			}
-			if err := save(ctx, &from, nextBackupName(args[0], time.Now()), cmd.OutOrStdout(), cmd.ErrOrStderr()); err != nil {
+			if err := save(ctx, &from, nextBackupName(args[0], time.Now()), cmd, output); err != nil {
 				return err
+			}
+			if !output.Table() {
+				cmd.SetOut(cmd.ErrOrStderr())
 			}
 			return prune(args[0], keep, time.Now(), cmd.OutOrStdout())
 		},
 	}
+	output.Add(cmd.Flags())
 	from.Add(cmd.Flags())
 	cmd.Flags().IntVar(&keep, "keep", 0, "Save into the folder FILE, under the time as name, and keep only this many backups there.")
 	cmd.Flags().DurationVar(&timeout, "timeout", 0, "How long the command may take; 0 is no limit.")
@@ -68,7 +76,8 @@ func SaveCommand() *cobra.Command {
 }
 
 // save writes a backup of the cluster to a file.
-func save(ctx context.Context, from *client.Client, name string, out, errs io.Writer) error {
+func save(ctx context.Context, from *client.Client, name string, cmd *cobra.Command, output OutputFlag) error {
+	out, errs := cmd.OutOrStdout(), cmd.ErrOrStderr()
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
 		return fmt.Errorf("%s is a folder: add the name of a file", name)
 	}
@@ -97,8 +106,10 @@ func save(ctx context.Context, from *client.Client, name string, out, errs io.Wr
 	if from.IsForeign() {
 		start += ", or etcdutl snapshot restore. To look into it: okapi ls key: --from " + telemetry.ShellWord(name)
 	}
-	fmt.Fprintf(out, "saved the whole cluster to %s (%s); to start a cluster from it: %s\n", name, Megabytes(have.ContentLength), start)
-	return nil
+	return output.Print(out, map[string]any{"file": name, "bytes": have.ContentLength}, func(out io.Writer) error {
+		fmt.Fprintf(out, "saved the whole cluster to %s (%s); to start a cluster from it: %s\n", name, Megabytes(have.ContentLength), start)
+		return nil
+	})
 }
 
 // requestBackup requests a backup from the first member that answers.

@@ -1,9 +1,12 @@
 package tool
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 )
@@ -47,4 +50,13 @@ func sentMoment(text string, now time.Time) (string, error) {
 		return text, nil
 	}
 	return sentTime(text, now)
+}
+
+// noteRevision says how a bare number in a flag is read, because okapi log shows other numbers.
+func noteRevision(cmd *cobra.Command, flag string) {
+	f := cmd.Flag(flag)
+	if n, err := strconv.ParseUint(f.Value.String(), 10, 63); err == nil && f.Changed {
+		change := map[string]string{"from": "--before ", "to": "--to before:"}[flag]
+		fmt.Fprintf(cmd.ErrOrStderr(), "--%s %d is read as a revision. For a number from okapi log, write %s%[2]d\n", flag, n, change)
+	}
 }

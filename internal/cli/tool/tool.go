@@ -28,14 +28,28 @@ import (
 const (
 	groupData    = "data"
 	groupHistory = "history"
-	// ClusterGroup has the commands about the cluster as a whole.
+	groupWrite   = "write"
+	groupLocks   = "locks"
+	groupAccess  = "access"
+	// ClusterGroup has the commands that show how the cluster is.
 	ClusterGroup = "cluster"
+	// BackupGroup has the commands that take data out of a cluster, or bring them in.
+	BackupGroup = "backup"
+	// MaintenanceGroup has the commands that change members and their storage.
+	MaintenanceGroup = "maintenance"
 )
 
 // Groups returns the groups of the commands, in the order of the help.
 func Groups() []*cobra.Group {
 	return []*cobra.Group{
-		{ID: groupData, Title: "Znodes and keys:"}, {ID: groupHistory, Title: "History:"}, {ID: ClusterGroup, Title: "A running cluster:"},
+		{ID: groupData, Title: "Read znodes and keys:"},
+		{ID: groupWrite, Title: "Change znodes and keys:"},
+		{ID: groupHistory, Title: "See and undo changes:"},
+		{ID: ClusterGroup, Title: "Check health, and find a cause:"},
+		{ID: groupLocks, Title: "Work with locks, leases and services:"},
+		{ID: groupAccess, Title: "Connect, and control access:"},
+		{ID: BackupGroup, Title: "Back up, restore and migrate:"},
+		{ID: MaintenanceGroup, Title: "Maintain a cluster:"},
 	}
 }
 
@@ -115,7 +129,9 @@ func command(group string, c *cobra.Command, setUp func(s *session), run func(ct
 			return err
 		}
 		s.format = output.format
-		s.out, s.errs, s.AskPassword = cmd.OutOrStdout(), cmd.ErrOrStderr(), AskPassword
+		stopProgress := ShowElapsed(cmd)
+		defer stopProgress()
+		s.out, s.errs, s.AskPassword = cmd.OutOrStdout(), cmd.ErrOrStderr(), askPasswordAfter(stopProgress)
 		s.Progress = newProgress(s.errs, "read").items
 		if err := s.connect(cmd); err != nil {
 			return withStatus(err)

@@ -20,7 +20,7 @@ func userCommand() *cobra.Command {
 			"What a user may do is decided by its roles: see okapi role.\n" +
 			"Passwords are asked at the terminal, or read from standard input.",
 		Example: "  okapi user add ann\n  okapi user grant-role ann app",
-		GroupID: ClusterGroup,
+		GroupID: groupAccess,
 	}
 	c.AddCommand(
 		userAddCommand(), userDeleteCommand(), userGetCommand(), userListCommand(), userPasswordCommand(), userGrantCommand(), userRevokeCommand(),

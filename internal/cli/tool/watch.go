@@ -24,6 +24,7 @@ import (
 type watchRun struct {
 	recursive bool
 	from      string
+	before    uint64
 	command   string
 	objects   objectView
 
@@ -48,6 +49,11 @@ func watchCommand() *cobra.Command {
 		flags.BoolVarP(&w.recursive, "recursive", "r", false, "Watch all that is below the name too.")
 		addPrefix(flags, &w.recursive)
 		flags.StringVar(&w.from, "from", "", "Begin with the changes since a revision, or since a time such as 10m or \"yesterday 14:00\".")
+		flags.Var((*timeFlag)(&w.from), "since", "Begin with the changes since a time.")
+		flags.StringVar(&w.from, "rev", "", "Begin with the changes of this revision.")
+		flags.Uint64Var(&w.before, "before", 0, "Begin right before this change; okapi log shows the numbers.")
+		c.MarkFlagsMutuallyExclusive("from", "since", "before")
+		c.MarkFlagsMutuallyExclusive("rev", "since", "before")
 		flags.StringVar(&w.command, "exec", "", "Run this command in a shell for each change, one after the other.")
 		w.objects.add(flags)
 	}, func(ctx context.Context, s *session, args []string) error {
@@ -61,8 +67,12 @@ func watchCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		noteRevision(c, "from")
 		w.session, w.out = s, s.list()
-		return w.run(ctx, name)
+		if err = w.run(ctx, name); ctx.Err() != nil {
+			_ = w.out.end() // It closes the array of -o json. err says why the command ends.
+		}
+		return err
 	})
 }
 
@@ -98,7 +108,7 @@ func (w *watchRun) run(ctx context.Context, name api.Name) error {
 type outputError struct{ error }
 
 func (w *watchRun) query(name api.Name) string {
-	var r readFlags
+	r := readFlags{before: w.before}
 	if rev, err := strconv.ParseInt(w.from, 10, 64); err == nil {
 		r.revision = max(rev-1, 1) // The change that made the revision is wanted too.
 	} else {
