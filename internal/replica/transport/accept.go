@@ -62,6 +62,8 @@ func (a *acceptor) serveListener(ctx context.Context) error {
 type inboundKey struct {
 	from uint64
 	kind linkKind
+	// attempt tells links of the kind linkAPI apart, because a member may have several. It is 0 for the others.
+	attempt uint64
 }
 
 // inbound is an accepted connection that has a place.
@@ -98,8 +100,8 @@ func (a *acceptor) release(key inboundKey, in *inbound) {
 func (a *acceptor) endPeer(from uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, kind := range []linkKind{linkFrames, linkQuick, linkSnapshot} {
-		if in := a.inbound[inboundKey{from, kind}]; in != nil {
+	for key, in := range a.inbound {
+		if key.from == from {
 			in.end()
 		}
 	}
@@ -109,7 +111,7 @@ func (a *acceptor) endPeer(from uint64) {
 func (a *acceptor) receiving(from uint64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.inbound[inboundKey{from, linkFrames}] != nil
+	return a.inbound[inboundKey{from: from, kind: linkFrames}] != nil
 }
 
 // supersede ends before, and waits until it will pass nothing more to the handler.
@@ -138,7 +140,10 @@ func (a *acceptor) serveConn(ctx context.Context, raw net.Conn) {
 		a.serveJoin(conn, &h)
 		return
 	}
-	key := inboundKey{h.from, h.kind}
+	key := inboundKey{from: h.from, kind: h.kind}
+	if h.kind == linkAPI {
+		key.attempt = h.attempt
+	}
 	in := &inbound{incarnation: h.incarnation, attempt: h.attempt, end: end, ended: make(chan struct{})}
 	before, ok := a.claim(key, in)
 	if !ok {
@@ -162,6 +167,10 @@ func (a *acceptor) serveConn(ctx context.Context, raw net.Conn) {
 		return
 	}
 	if err := conn.SetDeadline(time.Time{}); err != nil {
+		return
+	}
+	if h.kind == linkAPI {
+		a.serveAPI(ctx, apiConn{conn, end}, h.from)
 		return
 	}
 	if p := a.t.peer(h.from); p != nil {

@@ -47,6 +47,11 @@ func (t *Transport) dial(ctx context.Context, p *peer, kind linkKind) (*outbound
 	if address == "" {
 		return nil, errNoAddress
 	}
+	return t.dialAt(ctx, p, address, kind)
+}
+
+// dialAt is dial for a given address.
+func (t *Transport) dialAt(ctx context.Context, p *peer, address string, kind linkKind) (*outbound, error) {
 	to, err := t.parseUsable(address)
 	if err != nil {
 		return nil, err

@@ -35,10 +35,12 @@ const (
 	//   - Version 2 added linkQuick, and frames larger than FrameBytesMaxV1.
 	//   - Version 3 (versionNames) added the name of a member that asks to join, and more answers to it.
 	//   - Version 4 (versionFounding) added the agreement of the founders.
+	//   - Version 5 (versionAPI) added linkAPI.
 	versionOldest   = 1
 	versionNames    = 3
 	versionFounding = 4
-	versionNewest   = 4
+	versionAPI      = 5
+	versionNewest   = 5
 
 	helloBytes  = 84
 	answerBytes = 48
@@ -56,6 +58,8 @@ const (
 	linkJoin linkKind = 3
 	// linkQuick is for urgent frames, which must not wait behind those of linkFrames.
 	linkQuick linkKind = 4
+	// linkAPI is a stream of bytes for the HTTP API. See api_link.go.
+	linkAPI linkKind = 5
 )
 
 // refusal is the verdict in an answer. Numbers are never reused.
@@ -269,7 +273,7 @@ func readHello(r io.Reader) (h hello, verdict refusal, err error) {
 	rest := b[12+8*len(fields):]
 	h.kind = linkKind(rest[0])
 	h.urlBytes = binary.BigEndian.Uint16(rest[2:])
-	if h.versionOldest > h.versionNewest || h.urlBytes > helloURLBytesMax || h.kind < linkFrames || h.kind > linkQuick {
+	if h.versionOldest > h.versionNewest || h.urlBytes > helloURLBytesMax || h.kind < linkFrames || h.kind > linkAPI {
 		return h, refusedMalformed, nil
 	}
 	return h, accepted, nil

@@ -87,7 +87,8 @@ func TestHelloJudgesVersionBeforeTheRest(t *testing.T) {
 		{2, 9, accepted},
 		{3, 9, accepted},
 		{4, 9, accepted},
-		{5, 9, refusedVersion},
+		{5, 9, accepted},
+		{6, 9, refusedVersion},
 		{0, 0, refusedVersion},
 	} {
 		h := sampleHello
@@ -105,7 +106,7 @@ func TestHelloJudgesVersionBeforeTheRest(t *testing.T) {
 func TestHelloFieldsOutOfRange(t *testing.T) {
 	for name, change := range map[string]func(*hello){
 		"kind 0":            func(h *hello) { h.kind = 0 },
-		"kind 5":            func(h *hello) { h.kind = 5 },
+		"kind 6":            func(h *hello) { h.kind = 6 },
 		"versions reversed": func(h *hello) { h.versionOldest, h.versionNewest = 1, 0 },
 	} {
 		h := sampleHello

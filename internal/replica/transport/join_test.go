@@ -118,11 +118,11 @@ func TestJoinResponsesOfAllVersions(t *testing.T) {
 	} {
 		for version := uint16(versionOldest); version <= versionNewest; version++ {
 			b := c.r.encode(version)
-			if got := hex.EncodeToString(b); got != c.bytes[version] {
-				t.Errorf("%+v in version %d is %s, want %s", c.r, version, got, c.bytes[version])
+			if got := hex.EncodeToString(b); got != c.bytes[min(version, versionFounding)] {
+				t.Errorf("%+v in version %d is %s, want %s", c.r, version, got, c.bytes[min(version, versionFounding)])
 			}
-			if got, err := decodeJoinResponse(b, version); err != nil || got.Status != c.reads[version] {
-				t.Errorf("%+v in version %d is read as %+v, %v, want status %d", c.r, version, got, err, c.reads[version])
+			if got, err := decodeJoinResponse(b, version); err != nil || got.Status != c.reads[min(version, versionFounding)] {
+				t.Errorf("%+v in version %d is read as %+v, %v, want status %d", c.r, version, got, err, c.reads[min(version, versionFounding)])
 			}
 		}
 	}

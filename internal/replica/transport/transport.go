@@ -37,6 +37,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"runtime/pprof"
 	"slices"
 	"strconv"
@@ -112,9 +113,10 @@ type Transport struct {
 	// sendSlots holds one token for each snapshot that is being sent.
 	sendSlots chan struct{}
 	// changed wakes Run when a peer was added.
-	changed chan struct{}
-	moves   chan struct{} // see Moves
-	running sync.WaitGroup
+	changed  chan struct{}
+	moves    chan struct{} // see Moves
+	apiLinks chan net.Conn // see ListenAPI
+	running  sync.WaitGroup
 
 	// mu guards the fields below. Lock order: Transport.mu, then peer.mu or acceptor.mu.
 	mu      sync.RWMutex
@@ -140,6 +142,7 @@ func New(options Options) *Transport {
 		sendSlots:   make(chan struct{}, options.SnapshotsMax),
 		changed:     make(chan struct{}, 1),
 		moves:       make(chan struct{}, 1),
+		apiLinks:    make(chan net.Conn),
 		peers:       make(map[uint64]*peer),
 	}
 	if options.TLS != nil {
