@@ -295,6 +295,18 @@ func (v View) MayManage(c *command.Caller) Code {
 	return r.needsRoot()
 }
 
+// MonitorRole is the role whose users may see the health of the cluster. It needs no permissions.
+const MonitorRole = "okapi-monitor"
+
+// MayMonitor says whether the caller may see the health of the cluster.
+func (v View) MayMonitor(c *command.Caller) Code {
+	r, code := v.rightsAt(c)
+	if code != OK || r.root || r.user.Has(MonitorRole) {
+		return code
+	}
+	return r.needsRoot()
+}
+
 // MayReadLeases says whether the caller may learn the keys of leases.
 func (v View) MayReadLeases(c *command.Caller, ids ...int64) Code {
 	return v.mayUseLeases(c, accessRead, ids)
