@@ -279,9 +279,12 @@ console: ## the web console in Chromium, with a million znodes: each function by
 
 ## Files that a check writes
 
+idle-cost: ## CPU and memory of an idle cluster with a day's timeline, beside the binary BASELINE=...
+	$(GO) -C test/console test -run '^$$' -bench Idle -benchtime 1x . -console.baseline=$(abspath $(BASELINE))
+
 console-pictures: ## save pictures of each view of the console, light and dark, desktop and phone, in the folder TO=...
 	dev/console --check
-	cd test/console && ../../dev/run-tests 'TestViews|TestTakeOverFromEtcd' . -- -console.pictures=$(abspath $(TO))
+	cd test/console && ../../dev/run-tests 'TestViews|TestOneAddress|TestIncidents|TestTakeOverFromEtcd' . -- -console.pictures=$(abspath $(TO))
 
 pgo: ## measure the profile again that the compiler optimises by (cmd/okapi/cpu.pgo)
 	OKAPI_BENCH=1 dev/run-tests TestProfile ./bench -- -profile.file=$(abspath cmd/okapi/cpu.pgo)

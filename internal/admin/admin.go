@@ -13,7 +13,7 @@
 //
 // If etcd's authentication is on, a client sends its name and password as HTTP basic authentication, or a token of
 // etcd's API as a bearer token. Requests about znodes and keys need the same rights as in the protocols of ZooKeeper
-// and etcd. Requests about the whole cluster need the role root.
+// and etcd. Requests about the whole cluster need the role root. The role okapi-monitor may see its health.
 //
 // Every error is a Problem, with a status that says whether the request or the cluster caused it. Ids are hexadecimal,
 // as in etcdctl.
@@ -47,6 +47,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/timeline"
 	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/job"
@@ -88,12 +89,15 @@ type handlers struct {
 	follower      Follower
 	data          Data
 	historyID     string
+	clusterName   string
 	past          Past
 	excerpts      Excerpts
 	authenticator *auth.Authenticator
 	digests       auth.Digests
 	implied       func(command.Identity) []command.Identity
 	open          bool
+	peers         *Peers // nil if requests are not forwarded
+	servesPeers   bool
 	audit         func(caller command.Caller, err error, fields ...string)
 	backupTurn    chan struct{} // holds one token while a backup is being written
 
@@ -113,6 +117,8 @@ type Options struct {
 	Data    Data
 	// HistoryID is the api.HistoryID of Data.
 	HistoryID string
+	// ClusterName is the name of the cluster for people. It may be empty.
+	ClusterName string
 	// Past has older states than Data. It may be nil.
 	Past Past
 	// Excerpts may be nil.
@@ -141,6 +147,9 @@ type Options struct {
 	Traffic *telemetry.Traffic
 	// Rates returns the load of the member in the last hour. It is nil if there is no member.
 	Rates func() api.Rates
+	// Timeline has the events of the cluster, and Peers reaches the other members. They are nil if there is no member.
+	Timeline *timeline.Timeline
+	Peers    *Peers
 	// Follower follows a ZooKeeper. It is nil if there is no member.
 	Follower Follower
 	// Leases has data about sessions and leases that are not in the state.
@@ -157,8 +166,7 @@ type Options struct {
 	Audit func(caller command.Caller, err error, fields ...string)
 }
 
-// New returns the handler of all paths under /okapi/v1/.
-func New(o Options) http.Handler {
+func newHandlers(o Options) handlers {
 	d := handlers{
 		cluster:       o.Cluster,
 		follower:      o.Follower,
@@ -169,6 +177,7 @@ func New(o Options) http.Handler {
 		digests:       o.Digests,
 		implied:       o.Implied,
 		open:          o.Open,
+		peers:         o.Peers,
 		draining:      o.Draining,
 		backupTurn:    make(chan struct{}, 1),
 	}
@@ -176,9 +185,15 @@ func New(o Options) http.Handler {
 		d.audit = func(command.Caller, error, ...string) {}
 	}
 	d.catalog, d.sinceConfirmed, d.minLeaseTTL = newCatalog(o.Data), o.SinceConfirmed, o.MinLeaseTTL
-	d.historyID = o.HistoryID
+	d.historyID, d.clusterName = o.HistoryID, o.ClusterName
 	d.staleAfter = staleElections * max(o.ElectionTimeout, time.Second)
 	d.editBytesMax = 2*cmp.Or(o.RequestBytesMax, 3<<19) + bodyBytesMax // An edit is larger as Base64 and JSON.
+	return d
+}
+
+// New returns the handler of all paths under /okapi/v1/.
+func New(o Options) http.Handler {
+	d := newHandlers(o)
 	mux, items, running := http.NewServeMux(), itemHandlers{d}, new(runningJobs)
 	d.handle(mux, "GET caller", d.caller)
 	d.handle(mux, "POST login", d.login)
@@ -196,22 +211,12 @@ func New(o Options) http.Handler {
 	d.handle(mux, "GET grep", items.grep)
 	d.handle(mux, "GET search", items.search)
 	d.handle(mux, "GET log", d.log)
-	d.handle(mux, "GET members", d.list)
 	d.handle(mux, "POST edit", d.edit)
 	d.handle(mux, "POST forget", d.forget)
 	d.handle(mux, "POST members", d.change)
-	d.handle(mux, "POST leader", d.transfer)
-	if o.Status != nil {
-		d.handle(mux, "GET status", statusOf(o.Status))
-		d.handle(mux, "GET traffic", trafficOf(o.Traffic))
-	}
-	if o.Follower != nil {
-		d.handle(mux, "GET follow", d.following)
-		d.handle(mux, "POST follow", d.changeFollowing)
-	}
 	d.handle(mux, "POST findings", findingsOf(false))
-	d.handle(mux, "GET rates", ratesOf(o.Rates))
 	d.handle(mux, "GET snapshot", d.backup)
+	d.serveCluster(mux, o)
 	leaseHandlers{d, o.Leases}.serve(mux)
 	return mux
 }

@@ -18,7 +18,12 @@ type serve func(w http.ResponseWriter, r *http.Request, caller command.Caller)
 
 // forManagers lets only callers use a handler that may manage the cluster.
 func (d handlers) forManagers(inside serve) http.HandlerFunc {
-	return d.admitted(d.cluster.MayManage, inside)
+	return d.admitted(d.cluster.MayManage, "root", inside)
+}
+
+// forMonitors lets only callers use a handler that may see the health of the cluster.
+func (d handlers) forMonitors(inside serve) http.HandlerFunc {
+	return d.admitted(d.mayMonitor, "root or "+state.MonitorRole, inside)
 }
 
 // forAnyCaller lets all callers use a handler that have logged in, if authentication is on. The handler checks what
@@ -27,7 +32,7 @@ func (d handlers) forAnyCaller(inside serve) http.HandlerFunc {
 	return d.admitted(func(caller command.Caller) (code state.Code) {
 		d.data.Read(func(v state.View) { code = v.IsLoggedIn(&caller) })
 		return code
-	}, inside)
+	}, "", inside)
 }
 
 // forEverybody lets all callers use a handler, and does not identify them.
@@ -35,7 +40,8 @@ func forEverybody(inside serve) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) { inside(w, r, command.Caller{Protocol: command.Etcd}) }
 }
 
-func (d handlers) admitted(may func(caller command.Caller) state.Code, inside serve) http.HandlerFunc {
+// admitted lets the callers use a handler that may allows. Others are told which role they need.
+func (d handlers) admitted(may func(caller command.Caller) state.Code, role string, inside serve) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		caller, err := d.identify(r)
 		var refusal error
@@ -54,7 +60,7 @@ func (d handlers) admitted(may func(caller command.Caller) state.Code, inside se
 			return
 		case code == state.PermissionDenied:
 			d.noteRefusal(r, caller, errors.New(code.String()))
-			answer(w, http.StatusForbidden, Problem{Error: "only a user with the role root may do this", Code: api.CodePermissionDenied})
+			answer(w, http.StatusForbidden, Problem{Error: "only a user with the role " + role + " may do this", Code: api.CodePermissionDenied})
 			return
 		default:
 			refusal = errors.New("authentication is on")
@@ -98,6 +104,9 @@ func (d handlers) noteRefusal(r *http.Request, caller command.Caller, why error)
 // identify returns the caller of a request: the user, if authentication is on, and the identities for the access lists
 // of znodes.
 func (d handlers) identify(r *http.Request) (command.Caller, error) {
+	if d.servesPeers {
+		return forwardedCaller(r)
+	}
 	if d.open {
 		return socketCaller(r), nil
 	}

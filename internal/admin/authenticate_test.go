@@ -23,7 +23,7 @@ func deskOf(c *fakeCluster) *auth.Authenticator {
 
 func doorOf(c *fakeCluster) http.Handler { return New(Options{Cluster: c, Authenticator: deskOf(c)}) }
 
-// TestGuard: with authentication on, every path needs the role root. The cluster gets the caller of a change.
+// TestGuard: with authentication on, every change of the cluster needs the role root. The cluster gets the caller of a change.
 func TestGuard(t *testing.T) {
 	c := &fakeCluster{members: someMembers()}
 	desk := deskOf(c)
@@ -53,7 +53,7 @@ func TestGuard(t *testing.T) {
 		{"wrong token", func(r *http.Request) { r.Header.Set("Authorization", "Bearer x") }, state.OK, http.StatusUnauthorized, command.Caller{}},
 	} {
 		for _, path := range []struct{ method, path, body string }{
-			{"GET", "members", ""}, {"POST", "members", `{"changes":[{"action":"remove","id":"b"}]}`}, {"POST", "leader", `{"to":"b"}`},
+			{"POST", "members", `{"changes":[{"action":"remove","id":"b"}]}`}, {"POST", "leader", `{"to":"b"}`},
 		} {
 			c.callers, c.changes, c.moved, c.code = nil, nil, nil, tt.code
 			r := httptest.NewRequestWithContext(t.Context(), path.method, "/okapi/v1/"+path.path, strings.NewReader(path.body))
@@ -105,7 +105,7 @@ func TestAuditOfRequests(t *testing.T) {
 		{"POST", "leader", `{"to":"b"}`, state.OK, command.TimedOut, `192.0.2.1 ["operation" "moveLeader" "member" "b"]: ` + command.TimedOut.Error()},
 		{"POST", "leader", `{"to":"b"}`, state.PermissionDenied, nil, `192.0.2.1 ["operation" "moveLeader"]: ` + state.PermissionDenied.String()},
 		{"POST", "members", `{}`, state.UserEmpty, nil, `192.0.2.1 ["operation" "members"]: authentication is on`},
-		{"GET", "members", "", state.PermissionDenied, nil, ""},
+		{"GET", "snapshot", "", state.PermissionDenied, nil, ""},
 		{"GET", "members", "", state.UserEmpty, nil, ""},
 		{"GET", "members", "", state.OK, nil, ""},
 	} {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/auth"
@@ -13,8 +14,11 @@ import (
 
 // caller answers with the user that has sent the request. It needs no leader.
 func (d handlers) caller(w http.ResponseWriter, _ *http.Request, caller command.Caller) {
-	out := api.Caller{Manages: d.cluster.MayManage(caller) == state.OK}
+	out := api.Caller{ClusterName: d.clusterName, Manages: d.cluster.MayManage(caller) == state.OK, Monitors: d.mayMonitor(caller) == state.OK}
 	d.data.Read(func(v state.View) {
+		b := state.Browse(v, &caller)
+		out.Readable = slices.Concat(readableNames(b, state.Scope{}), readableNames(b, state.Scope{Node: true, Below: "/"}))
+		out.Limited = !b.MayWalk(state.Scope{})
 		users := v.Auth()
 		out.Authentication = users.Enabled && !d.open
 		if u := users.User(caller.User); u != nil && out.Authentication {
@@ -37,7 +41,11 @@ func (d handlers) login(w http.ResponseWriter, r *http.Request, _ command.Caller
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
 	token, err := "", auth.ErrOff
-	if !d.open {
+	switch {
+	case d.open:
+	case d.cluster.Describe().Leader == 0: // The console is needed most now.
+		token, err = d.authenticator.AuthenticateLocally(ctx, l.Name, l.Password)
+	default:
 		token, err = d.authenticator.Authenticate(ctx, l.Name, l.Password)
 	}
 	switch {

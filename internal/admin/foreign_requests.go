@@ -47,7 +47,7 @@ func NewForeign(f Foreign) http.Handler {
 			answerForeign(w, r, func(ctx context.Context) (api.Status, error) { return f.Status(ctx, r.Host) })
 		},
 		"GET caller": func(w http.ResponseWriter, _ *http.Request, _ command.Caller) {
-			answer(w, http.StatusOK, api.Caller{Manages: true})
+			answer(w, http.StatusOK, api.Caller{Manages: true, Monitors: true})
 		},
 		"POST findings": findingsOf(true),
 		"GET traffic":   h.traffic,

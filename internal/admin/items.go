@@ -2,7 +2,9 @@ package admin
 
 import (
 	"context"
+	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
@@ -141,7 +143,39 @@ func (d handlers) refused(code state.Code, q *query, caller *command.Caller) *pr
 const pageItems = 1000
 
 // each implements itemReader. The store is not locked during the calls of fn, so fn may block.
+//
+// A caller that may read only a part gets that part, and then an error. So no copy takes it for the whole.
 func (d handlers) each(ctx context.Context, q *query, caller *command.Caller, fn func(it *state.Item) bool) *problemError {
+	var readable []string
+	d.data.Read(func(v state.View) {
+		if b := state.Browse(v, caller); !b.MayWalk(q.scope) {
+			for _, name := range readableNames(b, q.scope) {
+				readable = append(readable, name.String())
+			}
+		}
+	})
+	q.isPartial = len(readable) > 0
+	if refused := d.eachAtMoment(ctx, q, caller, fn); refused != nil || !q.isPartial {
+		return refused
+	}
+	return &problemError{http.StatusForbidden, Problem{
+		Error: fmt.Sprintf("below %v, you may read only %s", q.name, strings.Join(readable, ", ")),
+		Code:  api.CodePermissionDenied,
+	}}
+}
+
+// readableNames returns the result of state.Browser.Readable as names.
+func readableNames(b state.Browser, s state.Scope) (names []api.Name) {
+	for _, text := range b.Readable(s) {
+		if s.Node && text != "/" {
+			text = strings.TrimSuffix(text, "/")
+		}
+		names = append(names, ownedName(text, s.Node))
+	}
+	return slices.Compact(names)
+}
+
+func (d handlers) eachAtMoment(ctx context.Context, q *query, caller *command.Caller, fn func(it *state.Item) bool) *problemError {
 	code, below := state.OK, state.Subtree{Name: q.text, Node: q.name.Node(), Deep: true}
 	_, refused := d.atMoments(ctx, reach{caller: caller, subtree: below, depth: q.scope.Depth}, func() state.Code {
 		if code = d.walk(ctx, q, caller, fn); q.seq > 0 {
@@ -180,7 +214,11 @@ func (d handlers) walk(ctx context.Context, q *query, caller *command.Caller, fn
 					release = d.data.PinView(q.seq, q.stop)
 				}
 			}
-			code = b.Continuing(began).Items(scope, func(it *state.Item) bool {
+			items := b.Continuing(began).Items
+			if q.isPartial {
+				items = b.Continuing(began).ReadableItems
+			}
+			code = items(scope, func(it *state.Item) bool {
 				page = append(page, *it)
 				room.Add(len(it.Data))
 				return hasRoom()

@@ -15,7 +15,9 @@ import (
 )
 
 func (d handlers) list(w http.ResponseWriter, _ *http.Request, _ command.Caller) {
-	answer(w, http.StatusOK, d.cluster.Describe())
+	out := d.cluster.Describe()
+	out.Forwards = d.peers != nil || d.servesPeers
+	answer(w, http.StatusOK, out)
 }
 
 func (d handlers) change(w http.ResponseWriter, r *http.Request, caller command.Caller) {

@@ -34,6 +34,8 @@ type query struct {
 	decode bool // see decodeItems
 	brief  bool // only names and kinds
 	want   Want
+	// isPartial says that the roles of the caller allow only a part of the scope.
+	isPartial bool
 }
 
 // query reads the parameters of a request about the member's own items: see readQuery.

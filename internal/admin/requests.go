@@ -15,11 +15,8 @@ func Requests() map[string]auth.Request {
 	one, walk := auth.Request{Who: auth.PerItem, Cost: auth.Found, Budget: auth.Answers}, auth.Request{Who: auth.PerItem, Cost: auth.Found, Budget: auth.Buffer}
 	wait, job := auth.Request{Who: auth.PerItem, Cost: auth.Waits, Budget: auth.Buffer},
 		auth.Request{Who: auth.PerItem, Cost: auth.Writes, Budget: auth.Commands}
-	look, manage := auth.Request{
-		Who:    auth.Managers,
-		Cost:   auth.Little,
-		Budget: auth.Unbounded,
-	}, auth.Request{Who: auth.Managers, Cost: auth.Write, Budget: auth.Commands}
+	look := auth.Request{Who: auth.Monitors, Cost: auth.Little, Budget: auth.Unbounded}
+	manage := auth.Request{Who: auth.Managers, Cost: auth.Write, Budget: auth.Commands}
 	return map[string]auth.Request{
 		"GET item":                              one,
 		"GET items":                             walk,
@@ -34,13 +31,14 @@ func Requests() map[string]auth.Request {
 		"POST remove":                           job,
 		"POST copy":                             job,
 		"POST move":                             job,
-		"GET sessions":                          {Who: auth.Managers, Cost: auth.Found, Budget: auth.Buffer},
+		"GET timeline":                          look,
+		"GET sessions":                          {Who: auth.Monitors, Cost: auth.Found, Budget: auth.Buffer},
 		"GET leases":                            walk,
 		"GET locks":                             walk,
 		"POST lock":                             {Who: auth.PerItem, Cost: auth.Write, Budget: auth.Leases},
 		"GET members":                           look,
 		"POST members":                          manage,
-		"POST leader":                           look,
+		"POST leader":                           {Who: auth.Managers, Cost: auth.Little, Budget: auth.Unbounded},
 		"GET status":                            look,
 		"POST findings":                         look,
 		"GET traffic":                           look,
@@ -71,6 +69,8 @@ func (d handlers) handle(mux *http.ServeMux, name string, inside serve) {
 		guard = forEverybody
 	case auth.PerItem, auth.AnyUser, auth.Own:
 		guard = d.forAnyCaller
+	case auth.Monitors:
+		guard = d.forMonitors
 	default:
 	}
 	mux.HandleFunc(strings.Replace(name, " ", " /okapi/v1/", 1), guard(func(w http.ResponseWriter, r *http.Request, c command.Caller) {

@@ -41,7 +41,6 @@ type leaseHandlers struct {
 }
 
 func (h leaseHandlers) serve(mux *http.ServeMux) {
-	h.handle(mux, "GET sessions", h.sessions)
 	h.handle(mux, "GET leases", h.leases)
 	h.handle(mux, "GET locks", h.locks)
 	h.handle(mux, "GET services", h.services)

@@ -15,12 +15,7 @@ import (
 // opened is closed, it only answers requests for the status, and says that the member does not serve clients yet.
 func RunSocket(ctx context.Context, l net.Listener, opened <-chan struct{}, o Options) error {
 	inside := newSocketMux(o)
-	s := &http.Server{ReadHeaderTimeout: requestTimeout, ConnContext: withLocalUser, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		defer func() {
-			if p := recover(); p != nil {
-				invariant.ExitWithPanic(p)
-			}
-		}()
+	return runServer(ctx, l, &http.Server{ConnContext: withLocalUser, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		select {
 		case <-opened:
 			inside.ServeHTTP(w, r)
@@ -33,7 +28,21 @@ func RunSocket(ctx context.Context, l net.Listener, opened <-chan struct{}, o Op
 			// An error means that the client has gone.
 			_, _ = io.WriteString(w, "[-]serving failed: the members have not found each other yet")
 		}
-	})}
+	})})
+}
+
+// runServer serves a listener until ctx ends. A panic ends the process.
+func runServer(ctx context.Context, l net.Listener, s *http.Server) error {
+	inside := s.Handler
+	s.ReadHeaderTimeout = requestTimeout
+	s.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer func() {
+			if p := recover(); p != nil {
+				invariant.ExitWithPanic(p)
+			}
+		}()
+		inside.ServeHTTP(w, r)
+	})
 	defer context.AfterFunc(ctx, func() { _ = s.Close() })() // Serve returns the error.
 	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err

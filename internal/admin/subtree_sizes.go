@@ -26,11 +26,12 @@ func (h itemHandlers) usage(w http.ResponseWriter, r *http.Request, caller comma
 		t.most = q.limit
 	}
 	q.scope.Depth, q.scope.Self, q.limit, q.stop, q.want = 0, true, noLimit, out.stop, WantStats
-	if refused := h.each(r.Context(), &q, &caller, t.add); refused != nil {
-		out.fail(refused.status, refused.problem)
-		return
+	refused := h.each(r.Context(), &q, &caller, t.add)
+	hasSums := refused == nil || q.isPartial && refused.problem.Code == api.CodePermissionDenied
+	for hasSums && len(t.open) > 0 && t.end() {
 	}
-	for len(t.open) > 0 && t.end() {
+	if refused != nil {
+		out.fail(refused.status, refused.problem)
 	}
 }
 

@@ -25,7 +25,7 @@ func TestTraffic(t *testing.T) {
 		w, done := httptest.NewRecorder(), make(chan struct{})
 		go func() {
 			defer close(done)
-			trafficOf(&traffic)(w, httptest.NewRequest("GET", "/okapi/v1/traffic?for=3s", nil), nobody)
+			handlers{cluster: new(slowCluster)}.trafficOf(&traffic)(w, httptest.NewRequest("GET", "/okapi/v1/traffic?for=3s", nil), nobody)
 		}()
 		synctest.Wait()
 		note(telemetry.ProtocolZooKeeper, "getData", "/a", "10.0.0.2", 1500*time.Microsecond)
@@ -53,7 +53,7 @@ func TestTimeOfTraffic(t *testing.T) {
 	for span, want := range map[string]time.Duration{"": 2 * time.Second, "1ms": time.Millisecond, "1m": time.Minute, "x": 0, "0s": 0, "-1s": 0, "60001ms": 0} {
 		synctest.Test(t, func(t *testing.T) {
 			w, began := httptest.NewRecorder(), time.Now()
-			trafficOf(new(telemetry.Traffic))(w, httptest.NewRequest("GET", "/okapi/v1/traffic?for="+span, nil), nobody)
+			handlers{cluster: new(slowCluster)}.trafficOf(new(telemetry.Traffic))(w, httptest.NewRequest("GET", "/okapi/v1/traffic?for="+span, nil), nobody)
 			if took := time.Since(began); took != want {
 				t.Errorf("for %q: it took %v, want %v", span, took, want)
 			}
@@ -65,7 +65,7 @@ func TestTimeOfTraffic(t *testing.T) {
 	gone, leave := context.WithCancel(t.Context())
 	leave()
 	w := httptest.NewRecorder()
-	trafficOf(new(telemetry.Traffic))(w, httptest.NewRequestWithContext(gone, "GET", "/okapi/v1/traffic?for=1m", nil), nobody)
+	handlers{cluster: new(slowCluster)}.trafficOf(new(telemetry.Traffic))(w, httptest.NewRequestWithContext(gone, "GET", "/okapi/v1/traffic?for=1m", nil), nobody)
 	if w.Code != http.StatusOK {
 		t.Errorf("status %d for a client that has gone", w.Code)
 	}
@@ -76,7 +76,7 @@ func TestNamesOfTraffic(t *testing.T) {
 	for name, want := range map[[2]string]string{
 		{telemetry.ProtocolEtcd, "a"}: "key:a", {telemetry.ProtocolEtcd, ""}: "", {telemetry.ProtocolEtcd, telemetry.Others}: telemetry.Others, {telemetry.ProtocolZooKeeper, "/a"}: "/a",
 	} {
-		if got := apiName(name[0], name[1]); got != want {
+		if got := ItemName(name[0], name[1]); got != want {
 			t.Errorf("%q is %q, want %q", name, got, want)
 		}
 	}

@@ -128,6 +128,12 @@ func (d *Authenticator) Authenticate(ctx context.Context, name, password string)
 	if err := d.options.Replica.ReadIndex(ctx); err != nil {
 		return "", err
 	}
+	return d.AuthenticateLocally(ctx, name, password)
+}
+
+// AuthenticateLocally is Authenticate by the users that this member knows. If the password was changed elsewhere, the
+// token ends when the member learns of that.
+func (d *Authenticator) AuthenticateLocally(ctx context.Context, name, password string) (token string, err error) {
 	c, users, err := d.check(ctx, name, password)
 	if err != nil {
 		return "", err

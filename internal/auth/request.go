@@ -21,6 +21,8 @@ const (
 	Own Right = "users about themselves and their own roles, and the role `root`"
 	// Managers have the role root.
 	Managers Right = "the role `root`"
+	// Monitors may see the health of the cluster.
+	Monitors Right = "the roles `root` and `okapi-monitor`"
 	// Copiers may read everything: see state.MayBackUp.
 	Copiers Right = "the role `root`, if the access lists of all znodes allow the caller"
 	// Listed is for requests that an operator has to turn on.

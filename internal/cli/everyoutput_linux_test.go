@@ -46,7 +46,7 @@ var everyLine = map[string]string{
 	"put": "put /a 1", "create": "create /a 1", "edit": "edit /a", "rm": "rm -r /a", "mv": "mv /a /b", "cp": "cp -r /a /b", "export": "export /a -r", "import": "import FILE",
 	"log": "log / --values", "diff": "diff / --from 5", "restore": "restore /a --before 5", "forget": "forget /a --timeout 2s", "status": "status", "doctor": "doctor", "top": "top -n 1 --interval 1ms", "bench": "bench put --time 1ms --warm-up 1ms --requests 1 --timeout 1s",
 	"context": "context", "context use": "context use x\x1b[35m", "context set": "context set x\x1b[35m", "context remove": "context remove x\x1b[35m",
-	"sessions": "sessions", "leases": "leases", "locks": "locks", "services": "services", "console": "console --no-browser --timeout 1s", "lock": "lock /a --timeout 1s -- true", "elect": "elect /a --timeout 1s -- true",
+	"events": "events", "sessions": "sessions", "leases": "leases", "locks": "locks", "services": "services", "console": "console --no-browser --timeout 1s", "lock": "lock /a --timeout 1s -- true", "elect": "elect /a --timeout 1s -- true",
 	"user add": "user add x\x1b[35m:y", "user delete": "user delete x\x1b[35m", "user get": "user get x", "user list": "user list", "user passwd": "user passwd x\x1b[35m",
 	"user grant-role": "user grant-role x\x1b[35m y", "user revoke-role": "user revoke-role x\x1b[35m y",
 	"role add": "role add x\x1b[35m", "role delete": "role delete x\x1b[35m", "role get": "role get x", "role list": "role list", "role grant-permission": "role grant-permission x\x1b[35m read y",
@@ -210,6 +210,7 @@ func hostileMember(mode int) http.HandlerFunc {
 		"item": {api.Item{}}, "items": {api.Item{}}, "usage": {api.Usage{}}, "grep": {api.Match{}}, "log": {api.Change{}}, "watch": {api.Change{}}, "diff": {api.Difference{}},
 		"sessions": {api.Session{}}, "leases": {api.Lease{}}, "locks": {api.Lock{}}, "services": {api.Service{}}, "members": {api.Members{}}, "status": {api.Status{}}, "traffic": {api.Traffic{}}, "edit": {api.EditResult{}},
 		"restore": {api.JobLine{}}, "remove": {api.JobLine{}}, "copy": {api.JobLine{}}, "move": {api.JobLine{}}, "lock": {api.LockPosition{}}, "follow": {api.Following{}},
+		"timeline": {api.Timeline{}},
 	}
 	return func(w http.ResponseWriter, r *http.Request) {
 		path := strings.TrimPrefix(r.URL.Path, "/okapi/v1/")
@@ -224,6 +225,10 @@ func hostileMember(mode int) http.HandlerFunc {
 			for _, one := range all {
 				value := reflect.New(reflect.TypeOf(one)).Elem()
 				fill(value, mode == 2)
+				if r.FormValue("member") == api.AllMembers {
+					text, _ := json.Marshal(value.Interface())
+					value = reflect.ValueOf([]api.MemberAnswer{{Name: hostile, Values: []json.RawMessage{text}}, {Name: hostile, Error: hostile}})
+				}
 				_ = out.Encode(value.Interface())
 			}
 		default: // etcd's API, or a request of a newer okapi

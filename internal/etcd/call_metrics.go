@@ -84,7 +84,7 @@ func (one *counted) countEnd(ctx context.Context, c *calls, e requestAnswer, err
 	now = c.clock.Now()
 	took := now.Sub(one.began)
 	one.counters.Took(took, err == nil)
-	if c.traffic.Wants(took) {
+	if c.traffic.Wants(took) || telemetry.IsLarge(valueBytes(e.request), valueBytes(e.answer)) {
 		noteTraffic(ctx, c.traffic, one.path, e, took)
 	}
 	return now

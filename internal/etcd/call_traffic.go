@@ -53,6 +53,23 @@ func sizeOf(message any) int {
 	return 0
 }
 
+// valueBytes returns about how many bytes of values a message has. Unlike sizeOf, it is cheap enough for every call.
+func valueBytes(message any) (n int) {
+	switch m := message.(type) {
+	case *pb.PutRequest:
+		return len(m.GetValue())
+	case *pb.TxnRequest:
+		for _, op := range m.GetSuccess() {
+			n += len(op.GetRequestPut().GetValue())
+		}
+	case *rangeMessage:
+		if m != nil {
+			return m.size
+		}
+	}
+	return n
+}
+
 // keyOf returns the key of a request, or the start of its range. For a txn it is that of the first operation or
 // condition.
 func keyOf(req any) string {

@@ -96,7 +96,7 @@ func (o *servingWait) await(ctx context.Context, method string) error {
 }
 
 // statusPaths are the paths of the admin API that are needed to show the status of a member, and what it waits for.
-var statusPaths = []string{"/okapi/v1/status", "/okapi/v1/findings", "/okapi/v1/caller", "/okapi/v1/login"}
+var statusPaths = []string{"/okapi/v1/status", "/okapi/v1/findings", "/okapi/v1/caller", "/okapi/v1/login", "/okapi/v1/timeline"}
 
 // untilServing answers HTTP requests before the member serves clients. A restart would not help, so /livez answers as
 // always. So do /metrics, /version, the console and the status for operators. The gateway refuses requests itself, in

@@ -1,12 +1,12 @@
 package etcd
 
 import (
+	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
-	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
 // consolePath is where Options.Console is served.
@@ -17,43 +17,28 @@ func consoleOff(w http.ResponseWriter, _ *http.Request) {
 	http.Error(w, "okapi: the web console is off at this member: start it with --console, or run okapi console on your machine", http.StatusNotFound)
 }
 
-// isMemberOrigin reports whether an origin is a client URL of a member. The console of each member may use the API of
-// the others: it asks them all for their status, and goes to another one when its own fails.
-func (a *access) isMemberOrigin(origin string) bool {
-	if !a.hasConsole || origin == "" {
+// checkOwnPaths lets only pages of the same origin use okapi's API, whatever --cors says. It reports whether it has
+// answered the request.
+func (a *access) checkOwnPaths(w http.ResponseWriter, r *http.Request) (answered bool) {
+	if strings.HasPrefix(r.URL.Path, consolePath) {
+		return false // These files are public. No other origin may read or frame them.
+	}
+	// Without TLS, a browser sends no Sec-Fetch-Site, and behind a proxy its Origin may differ from Host. But only the
+	// same origin can send X-Requested-With, because no preflight is allowed.
+	origin, err := url.Parse(r.Header.Get("Origin"))
+	if err != nil || origin.Host == "" || origin.Host == r.Host || r.Header.Get("Sec-Fetch-Site") != "" || r.Header.Get("X-Requested-With") == "" {
+		return a.refuseOtherSite(w, asChange(r))
+	}
+	if a.isKnownHost(origin.Hostname()) {
 		return false
 	}
-	page := comparableOrigin(origin)
-	return page != "" && slices.ContainsFunc(a.members(), func(m state.Member) bool {
-		return slices.ContainsFunc(m.ClientURLs, func(raw string) bool { return comparableOrigin(raw) == page })
-	})
+	http.Error(w, fmt.Sprintf("okapi: the console is behind a proxy with an unknown host name: use https there, or add %q and %q to --host-whitelist",
+		telemetry.Short(origin.Hostname()), telemetry.Short(hostname(r.Host))), http.StatusForbidden)
+	return true
 }
 
-// comparableOrigin returns the scheme, host and port of a URL in one spelling, or "" if it is none for HTTP.
-func comparableOrigin(raw string) string {
-	u, err := url.Parse(raw)
-	if err != nil {
-		return ""
-	}
-	usualPort, isHTTP := map[string]string{"http": "80", "https": "443"}[u.Scheme]
-	if !isHTTP {
-		return ""
-	}
-	host, port := strings.ToLower(u.Hostname()), u.Port()
-	if host == "127.0.0.1" || host == "::1" {
-		host = "localhost"
-	}
-	if port == "" {
-		port = usualPort
-	}
-	return u.Scheme + " " + host + " " + port
-}
-
-// allowConsole lets the console of a member send its requests, and read the answers.
-func allowConsole(answer http.Header, origin string) {
-	answer.Set("Access-Control-Allow-Origin", origin)
-	answer.Set("Access-Control-Allow-Credentials", "true") // These are client certificates. There are no cookies.
-	answer.Set("Access-Control-Allow-Headers", "authorization, okapi-zookeeper-auth, x-requested-with")
-	answer.Set("Access-Control-Max-Age", "600")
-	answer.Add("Vary", "Origin")
+// toConsole redirects to the console. The location is relative, because a proxy may add to the path.
+func toConsole(w http.ResponseWriter) {
+	w.Header().Set("Location", consolePath[1:])
+	w.WriteHeader(http.StatusTemporaryRedirect)
 }

@@ -30,46 +30,32 @@ func askFromPage(a *access, method, url, site, origin string) *httptest.Response
 	return w
 }
 
-// TestConsoleOrigins: only the pages of members may use okapi's own paths, and only if the console is on. --cors has no
-// effect there.
+// TestConsoleOrigins: no page of another origin may use the API, not even that of a member, whatever --cors says.
 func TestConsoleOrigins(t *testing.T) {
-	console := http.HandlerFunc(answerTeapot)
-	for origin, isMember := range map[string]bool{
-		"http://n1:2379": true, "https://n2.example": true, "https://n2.example:443": true,
-		"http://127.0.0.1:22379": true, "http://localhost:22379": true, "http://[::1]:22379": true,
-		"https://n1:2379": false, "http://n1:2380": false, "http://n1": false, "http://n2.example": false, "http://n1.page.example:2379": false,
-		"http://localhost:3000": false, "http://127.0.0.2:22379": false, "unix://n4:2379": false, "http://n4:2379": false, "null": false, "": false,
-	} {
-		for _, c := range []struct {
-			name    string
-			access  *access
-			allowed bool
-		}{
-			{"on", consoleAccess(console), isMember}, {"on, with --cors", consoleAccess(console, origin), isMember},
-			{"off", consoleAccess(nil), false}, {"off, with --cors", consoleAccess(nil, "*", origin), false},
-		} {
-			for _, request := range []string{"GET /okapi/v1/status", "POST /okapi/v1/edit", "OPTIONS /okapi/v1/edit", "GET /console/settings.json"} {
-				method, path, _ := strings.Cut(request, " ")
-				status, shared := http.StatusForbidden, ""
-				if c.allowed {
-					status, shared = map[bool]int{false: http.StatusTeapot, true: http.StatusOK}[method == http.MethodOptions], origin
-				}
-				w := askFromPage(c.access, method, "http://10.0.0.3:2379"+path, "cross-site", origin)
-				if got := w.Header().Get("Access-Control-Allow-Origin"); w.Code != status || got != shared {
-					t.Errorf("console %s, %s from %q: %d, shared with %q; want %d, shared with %q", c.name, request, origin, w.Code, got, status, shared)
+	for _, origin := range []string{"http://n1:2379", "http://localhost:3000", "null"} {
+		for _, method := range []string{"GET", "POST", "OPTIONS"} {
+			for _, site := range []string{"cross-site", ""} {
+				w := askFromPage(consoleAccess(http.HandlerFunc(answerTeapot), "*", origin), method, "http://10.0.0.3:2379/okapi/v1/edit", site, origin)
+				if got := w.Header().Get("Access-Control-Allow-Origin"); w.Code != http.StatusForbidden || got != "" {
+					t.Errorf("%s from %q (%q): %d, shared with %q", method, origin, site, w.Code, got)
 				}
 			}
 		}
 	}
 }
 
-func TestConsolePreflight(t *testing.T) {
-	w := askFromPage(consoleAccess(http.HandlerFunc(answerTeapot)), http.MethodOptions, "http://10.0.0.3:2379/okapi/v1/status", "cross-site", "http://n1:2379")
-	for name, want := range map[string]string{
-		"Access-Control-Allow-Headers": "authorization, okapi-zookeeper-auth, x-requested-with", "Access-Control-Allow-Credentials": "true", "Vary": "Origin",
-	} {
-		if got := w.Header().Get(name); got != want {
-			t.Errorf("%s is %q, want %q", name, got, want)
+// TestConsoleBehindProxy: the proxy has no TLS, and sends the member's address as Host.
+func TestConsoleBehindProxy(t *testing.T) {
+	a := consoleAccess(http.HandlerFunc(answerTeapot))
+	a.hosts = []string{"*", "tools.example"}
+	for origin, isKnown := range map[string]bool{"http://tools.example:8080": true, "http://10.0.0.9": true, "http://rebound.example": false} {
+		if w := askFromPage(a, "GET", "http://10.0.0.3:2379/console/console.js", "", origin); w.Code != http.StatusTeapot {
+			t.Errorf("the script for %s: status %d", origin, w.Code)
+		}
+		r, w := httptest.NewRequest("POST", "http://10.0.0.3:2379/okapi/v1/edit", nil), httptest.NewRecorder()
+		r.Header = http.Header{"Origin": {origin}, "X-Requested-With": {"console"}}
+		if a.ServeHTTP(w, r); (w.Code == http.StatusTeapot) != isKnown || strings.Contains(w.Body.String(), "--host-whitelist") == isKnown {
+			t.Errorf("a change from %s: %d %s", origin, w.Code, w.Body)
 		}
 	}
 }
@@ -80,7 +66,6 @@ func TestConsoleLinksAndHostNames(t *testing.T) {
 		want                    int
 	}{
 		{"a link from another site", "http://n1:2379/console/", "cross-site", "", http.StatusTeapot},
-		{"the script for another site", "http://n1:2379/console/console.js", "cross-site", "", http.StatusForbidden},
 		{"the script for the page", "http://n1:2379/console/console.js", "same-origin", "", http.StatusTeapot},
 		{"DNS rebinding: the page", "http://page.example:2379/console/", "same-origin", "", http.StatusMisdirectedRequest},
 		{"DNS rebinding: the settings", "http://page.example:2379/console/settings.json", "same-origin", "", http.StatusMisdirectedRequest},
@@ -104,7 +89,7 @@ func TestConsoleBeforeServing(t *testing.T) {
 		o.Serving, o.NotServingReason = make(chan struct{}), func() string { return "there is no leader" }
 		o.Console, o.Admin = http.HandlerFunc(answerTeapot), http.HandlerFunc(answerTeapot)
 	})
-	for _, path := range []string{"/console/", "/console/settings.json", "/okapi/v1/status", "/okapi/v1/findings", "/okapi/v1/caller", "/okapi/v1/login"} {
+	for _, path := range []string{"/console/", "/console/settings.json", "/okapi/v1/status", "/okapi/v1/findings", "/okapi/v1/caller", "/okapi/v1/login", "/okapi/v1/timeline"} {
 		if status, _, body := s.fetch(t, "GET", path); status != http.StatusTeapot {
 			t.Errorf("%s is not served: %d %s", path, status, body)
 		}

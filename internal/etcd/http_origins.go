@@ -37,19 +37,16 @@ type access struct {
 	proxies auth.Proxies
 	// members returns the members of the cluster. Nobody else can have their host names.
 	members func() []state.Member
-	// hasConsole says that the web console is on.
-	hasConsole bool
 }
 
 func newAccess(o *Options, refusals *telemetry.Refusals, next http.Handler) *access {
 	return &access{
-		web:        o.Web,
-		hasConsole: o.Console != nil,
-		origins:    o.Origins,
-		hosts:      o.Hosts,
-		refusals:   refusals,
-		next:       next,
-		proxies:    o.Proxies,
+		web:      o.Web,
+		origins:  o.Origins,
+		hosts:    o.Hosts,
+		refusals: refusals,
+		next:     next,
+		proxies:  o.Proxies,
 		members: func() (all []state.Member) {
 			o.Replica.Read(func(v state.View) { all = v.Members().Members })
 			return all
@@ -77,6 +74,10 @@ func (a *access) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			"ask by the address in numbers, or add the name to --host-whitelist", host), http.StatusMisdirectedRequest)
 		return
 	}
+	if r.URL.Path+"/" == consolePath {
+		toConsole(w)
+		return
+	}
 	check := a.checkOtherPaths
 	if isOwnPath(r.URL.Path) {
 		check = a.checkOwnPaths
@@ -89,17 +90,6 @@ func (a *access) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // isOwnPath reports whether a path is okapi's own, and none of etcd's.
 func isOwnPath(path string) bool {
 	return strings.HasPrefix(path, "/okapi/") || strings.HasPrefix(path, consolePath)
-}
-
-// checkOwnPaths lets only the console use okapi's API from a page, whatever --cors says. It reports whether it has
-// answered the request.
-func (a *access) checkOwnPaths(w http.ResponseWriter, r *http.Request) (answered bool) {
-	if origin := r.Header.Get("Origin"); a.isMemberOrigin(origin) {
-		allowConsole(w.Header(), origin)
-		return isPreflight(r)
-	}
-	// Any page may have a link to the console.
-	return a.refuseOtherSite(w, asChange(r, r.URL.Path != consolePath))
 }
 
 // checkOtherPaths lets the pages of --cors use etcd's paths. It reports whether it has answered the request.
@@ -150,15 +140,19 @@ func (a *access) withClient(r *http.Request) *http.Request {
 }
 
 // isRebound reports whether a web page may have sent the request by DNS rebinding. In this attack, the host name of the
-// page resolves to the address of this server, so the browser takes both for one site. IP addresses, localhost, the
-// whitelist and the members' own host names are safe. With TLS the certificate would not match.
+// page resolves to the address of this server, so the browser takes both for one site. With TLS the certificate would
+// not match.
 func (a *access) isRebound(r *http.Request) bool {
-	host := hostname(r.Host)
-	_, noAddress := netip.ParseAddr(strings.Trim(host, "[]"))
-	if noAddress == nil || strings.EqualFold(host, "localhost") || isSecure(r.Context()) || !fromPage(r.Header) || slices.Contains(a.hosts, host) {
-		return false
+	return !isSecure(r.Context()) && fromPage(r.Header) && !a.isKnownHost(hostname(r.Host))
+}
+
+// isKnownHost reports whether no stranger can own a host name: it is an IP address, localhost, in the whitelist, or
+// that of a member.
+func (a *access) isKnownHost(host string) bool {
+	if _, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil || strings.EqualFold(host, "localhost") || slices.Contains(a.hosts, host) {
+		return true
 	}
-	return !slices.ContainsFunc(a.members(), func(m state.Member) bool {
+	return slices.ContainsFunc(a.members(), func(m state.Member) bool {
 		return slices.ContainsFunc(m.ClientURLs, func(raw string) bool {
 			u, err := url.Parse(raw)
 			return err == nil && strings.EqualFold(u.Hostname(), host)
@@ -176,12 +170,9 @@ func fromPage(h http.Header) bool {
 		slices.ContainsFunc([]string{"Accept-Language", "Origin", "Referer"}, func(name string) bool { return len(h.Values(name)) > 0 })
 }
 
-// asChange returns the request as a POST if all is set, so that the check treats it as a change. A page that makes a
-// browser fetch a backup cannot read it. But the member makes the backup, and counts it.
-func asChange(r *http.Request, all bool) *http.Request {
-	if !all {
-		return r
-	}
+// asChange returns the request as a POST, so that the check treats it as a change. A page that makes a browser fetch a
+// backup cannot read it. But the member makes the backup, and counts it.
+func asChange(r *http.Request) *http.Request {
 	change := *r
 	change.Method = http.MethodPost
 	return &change

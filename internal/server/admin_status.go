@@ -17,7 +17,7 @@ import (
 // describeMember returns the status of this member, and that of the cluster as far as this member knows it.
 func (m *member) describeMember() api.Status {
 	r, s := m.reading(), m.replica.Status()
-	out := api.Status{Time: m.Clock.Now().UTC(), Member: m.describeSelf(&r), Cluster: m.describeCluster(&r)}
+	out := api.Status{Time: m.Clock.Now().UTC(), Member: m.describeSelf(&r), Cluster: m.describeCluster(&r), Forwards: true}
 	out.Member.Disk.Hangs = s.DiskHangs
 	if s.Compared.Number > 0 {
 		out.Member.Compared = s.Compared.Verdict.String()

@@ -102,7 +102,8 @@ func TestWholeStatus(t *testing.T) {
 	m.replica.Store().Read(func(v state.View) { sizes = v.Sizes() })
 	since := time.Unix(1_690_000_000, 0).UTC()
 	want := api.Status{
-		Time: time.Unix(1_700_000_000, 0).UTC(),
+		Forwards: true,
+		Time:     time.Unix(1_700_000_000, 0).UTC(),
 		Member: api.MemberStatus{
 			ID: api.ID(ids[0]), Name: "n1", Version: version.Version, Started: time.Unix(1_600_000_000, 0).UTC(), Understands: command.LevelNewest, Committed: 1, Applied: 1, Reloads: 2,
 			WaitsFor: "there is no leader: start the other members; a majority of the voters must run and reach each other",

@@ -30,6 +30,9 @@ func (m *member) openAudit(o *replica.Options) {
 
 // noteAudit is the option Audit of the packages etcd, admin and zkadmin.
 func (m *member) noteAudit(who command.Caller, err error, fields ...string) {
+	if err == nil {
+		m.clientEvents.NoteOperation(&who, fields...)
+	}
 	if m.audit != nil {
 		m.audit.Note(who, err, fields...)
 	}

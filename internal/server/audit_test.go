@@ -12,6 +12,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
+	"github.com/okapi-kv/okapi/internal/admin/timeline"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/server/boot"
@@ -52,6 +53,7 @@ func TestAuditLog(t *testing.T) {
 func TestAuditIsWhole(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "audit.log")
 	m := &member{Member: &boot.Member{Config: load(t), Log: slog.New(slog.DiscardHandler), Clock: clock.NewManual(time.Unix(1_700_000_000, 0))}}
+	m.clientEvents.Timeline = timeline.New("n1", m.Clock.Now)
 	who := command.Caller{Protocol: command.ZooKeeper, Remote: "10.0.0.1", Session: 5, Identities: []command.Identity{{Scheme: "digest", ID: "ann"}}}
 	for _, m.Config.AuditLog = range []string{"", file} {
 		var o replica.Options

@@ -40,7 +40,10 @@ func newEtcdReplica(m *member) etcdReplica {
 		Replica: m.replica, cluster: m.Agreed.Derived, member: m.Identity.MemberID, freeing: &m.freeing,
 		backups: backups,
 		files:   m.budget.Files,
-		saved:   func() { m.backedUp.Store(m.Clock.Now().Unix()) },
+		saved: func() {
+			m.backedUp.Store(m.Clock.Now().Unix())
+			m.Log.Info("a client has saved a backup")
+		},
 	}
 }
 

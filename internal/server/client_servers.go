@@ -72,7 +72,10 @@ func (m *member) serveClients(ctx, core context.Context) error {
 		servers.run(func() error { return server.Run(ctx) })
 	}
 	servers.run(func() error { return m.runSocket(ctx, opened) })
+	servers.run(func() error { return admin.RunPeers(ctx, m.transport.ListenAPI(), m.adminOptions()) })
 	if m.awaitServing(ctx, core) {
+		_, unsubscribe := m.replica.Store().Subscribe(m.clientEvents.NoteCommand) // Earlier commands are replayed.
+		defer unsubscribe()
 		close(opened) // before anything says that this member is ready
 		m.printReady(m.upkeep.TreePrefix())
 		if err := notifyReady(m.systemdSocket()); err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/interop/follow/zkfollow"
 	"github.com/okapi-kv/okapi/internal/interop/zkclient"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/version"
 )
 
 // checkZooKeeper prints whether okapi can follow a ZooKeeper, and with which flags. It connects to each server once,
@@ -165,14 +166,14 @@ func rehearsalText(found *follow.Rehearsal) string {
 func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf string) {
 	for _, address := range clientAddresses {
 		answer, err := zkclient.AskWord(address, "srvr", time.Now().Add(zooKeeperTimeout))
-		version, is := strings.CutPrefix(answer, "Zookeeper version: ")
+		release, is := strings.CutPrefix(answer, "Zookeeper version: ")
 		if err != nil || !is {
 			continue
 		}
-		version, _, _ = strings.Cut(version, "-")
-		fmt.Fprintf(text, "%s is ZooKeeper %s\n", address, telemetry.Short(version))
+		release, _, _ = strings.Cut(release, "-")
+		fmt.Fprintf(text, "%s is ZooKeeper %s\n", address, telemetry.Short(release))
 		var minor, patch int
-		if n, _ := fmt.Sscanf(version, "3.%d.%d", &minor, &patch); n == 2 && (minor < 4 || minor == 4 && patch <= 12 || minor == 5 && patch <= 3) {
+		if n, _ := fmt.Sscanf(release, "3.%d.%d", &minor, &patch); n == 2 && (minor < 4 || minor == 4 && patch <= 12 || minor == 5 && patch <= 3) {
 			text.WriteString("This version counts okapi as a voter while it elects a leader: upgrade it first\n")
 		}
 		if conf == "" {
@@ -180,7 +181,8 @@ func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf str
 		}
 		switch flags := config.FlagsLike(conf); {
 		case !strings.Contains(conf, "tickTime="):
-			text.WriteString("It does not tell its settings: compare maxClientCnxns and the session timeouts in its zoo.cfg with docs/operating/config.md\n")
+			text.WriteString("It does not tell its settings: compare maxClientCnxns and the session timeouts in its zoo.cfg with " +
+				version.Docs + "operating/config.md\n")
 		case len(flags) > 0:
 			fmt.Fprintf(text, "Give okapi these flags, for the same timeouts and connection limit: %s\n", strings.Join(flags, " "))
 		default:

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/admin/timeline"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
@@ -27,10 +28,12 @@ const (
 
 // runSampling records the load of the member every ten seconds, and the sizes of the data every hour.
 func (m *member) runSampling(ctx context.Context) error {
-	timer := m.Clock.NewTimer(ratesInterval)
+	timer := m.Clock.NewTimer(timeline.SampleInterval)
 	defer timer.Stop()
 	counts := m.countLoad()
+	var alarms []string
 	for due := counts.time; ; counts = m.sampleRates(counts) {
+		alarms = m.noteAlarms(alarms)
 		if !counts.time.Before(due) {
 			var now state.Sizes
 			m.replica.Store().Read(func(v state.View) { now = v.Sizes() })
@@ -41,7 +44,7 @@ func (m *member) runSampling(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-timer.C():
-			timer.Reset(ratesInterval)
+			timer.Reset(timeline.SampleInterval)
 		}
 	}
 }

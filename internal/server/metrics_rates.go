@@ -2,8 +2,6 @@ package server
 
 import (
 	"context"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
@@ -13,22 +11,6 @@ import (
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
-
-const (
-	ratesInterval   = 10 * time.Second
-	ratesSamplesMax = int(time.Hour / ratesInterval)
-)
-
-// rates has the load of the member in the last hour. Samples come from the counters of the metrics, so the requests of
-// ZooKeeper and etcd clients are not measured twice.
-type rates struct {
-	// apiWrites has the times of the commands of the HTTP API. Its reads are not counted: most come from those who
-	// look at the rates.
-	apiWrites telemetry.Summary
-
-	mu      sync.Mutex
-	samples []api.RateSample // oldest first
-}
 
 // loadCounts are the counters of a member at one moment.
 type loadCounts struct {
@@ -40,11 +22,11 @@ type loadCounts struct {
 	clients                         int
 }
 
-// countLoad reads the counters.
+// countLoad reads the counters of the metrics. Reads of the HTTP API do not count: most come from the console.
 func (m *member) countLoad() *loadCounts {
 	c := &loadCounts{time: m.Clock.Now()}
 	m.metrics.AddCalls(&c.reads, &c.writes)
-	c.writes.Add(&m.rates.apiWrites)
+	c.writes.Add(&m.apiWrites)
 	c.syncs.Add(m.metrics.LogSyncs)
 	if m.usage.etcd != nil {
 		c.clients += m.usage.etcd().Connections
@@ -73,7 +55,8 @@ func (m *member) sampleRates(earlier *loadCounts) *loadCounts {
 			s.BehindMS = max(s.BehindMS, now.time.Sub(at).Milliseconds())
 		}
 	}
-	m.rates.note(s)
+	m.timeline.Sample(s)
+	m.noteSyncs(&earlier.syncs, &now.syncs)
 	return now
 }
 
@@ -92,22 +75,6 @@ func (c *loadCounts) since(earlier *loadCounts) api.RateSample {
 		Time: c.time.UTC().Truncate(time.Millisecond), Reads: perSecond(max(reads.Count-(c.pings-earlier.pings), 0)), Writes: perSecond(writes.Count),
 		WriteP50MS: ms(writes.Quantile(0.5)), WriteP99MS: ms(writes.Quantile(0.99)), SyncMS: ms(syncs.Mean()), Clients: c.clients,
 	}
-}
-
-func (r *rates) note(s api.RateSample) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.samples) == ratesSamplesMax {
-		r.samples = slices.Delete(r.samples, 0, 1)
-	}
-	r.samples = append(r.samples, s)
-}
-
-// describe returns a copy of all samples.
-func (r *rates) describe() api.Rates {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return api.Rates{StepMS: ratesInterval.Milliseconds(), Samples: append([]api.RateSample{}, r.samples...)}
 }
 
 // timedData measures the commands of the HTTP API.

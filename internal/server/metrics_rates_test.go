@@ -12,6 +12,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/timeline"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/etcd"
 	"github.com/okapi-kv/okapi/internal/support/clock"
@@ -35,7 +36,7 @@ func TestRates(t *testing.T) {
 		defer stop()
 		go func() { _ = m.runSampling(ctx) }()
 		step := func() {
-			m.Clock.(*clock.Manual).Advance(ratesInterval)
+			m.Clock.(*clock.Manual).Advance(timeline.SampleInterval)
 			synctest.Wait()
 		}
 		synctest.Wait()
@@ -52,8 +53,8 @@ func TestRates(t *testing.T) {
 		step()
 		idle := api.RateSample{Time: time.Unix(1_700_000_020, 0).UTC(), Clients: 11, Unlinked: []api.ID{api.ID(ids[1])}}
 		busy := idle
-		busy.Time, busy.Reads, busy.Writes, busy.WriteP50MS, busy.WriteP99MS, busy.SyncMS = idle.Time.Add(-ratesInterval), 0.3, 0.4, 1, 2.98, 250
-		if diff := cmp.Diff(api.Rates{StepMS: 10_000, Samples: []api.RateSample{busy, idle}}, m.rates.describe()); diff != "" {
+		busy.Time, busy.Reads, busy.Writes, busy.WriteP50MS, busy.WriteP99MS, busy.SyncMS = idle.Time.Add(-timeline.SampleInterval), 0.3, 0.4, 1, 2.98, 250
+		if diff := cmp.Diff(api.Rates{StepMS: 10_000, Samples: []api.RateSample{busy, idle}}, m.timeline.OwnRates()); diff != "" {
 			t.Errorf("(-want +got)\n%s", diff)
 		}
 		o.Open = true
@@ -61,10 +62,10 @@ func TestRates(t *testing.T) {
 		if admin.New(o).ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", "/okapi/v1/rates", nil)); !strings.Contains(w.Body.String(), `"sync_ms":250`) {
 			t.Errorf("the API answers %s", w.Body)
 		}
-		for range ratesSamplesMax - 1 {
+		for range 360 - 1 {
 			step()
 		}
-		if all := m.rates.describe().Samples; len(all) != 360 || !all[0].Time.Equal(idle.Time) {
+		if all := m.timeline.OwnRates().Samples; len(all) != 360 || !all[0].Time.Equal(idle.Time) {
 			t.Errorf("after an hour: %d samples from %v on", len(all), all[0].Time)
 		}
 	})

@@ -153,12 +153,14 @@ func (m *member) run(stopRequest context.Context) error {
 	core, stopCore := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stopCore(nil)
 	defer m.runAudit()()
+	defer m.peers.Close()
 	parts := newGroup(stopCore)
 	for _, loop := range m.upkeep.Loops() {
 		parts.run(func() error { return loop(core) })
 	}
 	parts.run(func() error { return m.upkeep.RunDelayedStop(core, stopRequest, stop) })
 	parts.run(func() error { return m.upkeep.WhenCleared(core, m.follower.Run) })
+	parts.run(func() error { return m.upkeep.WhenCleared(core, m.recorder.Run) })
 	parts.run(func() error { return m.forwarder.Run(core) })
 	parts.run(func() error { return m.runLearners(core) })
 	parts.run(func() error { return m.upkeep.WhenCleared(core, m.etcdFollower.Run) })

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/admin/timeline"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
@@ -24,6 +26,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/server/host"
 	"github.com/okapi-kv/okapi/internal/server/join"
 	"github.com/okapi-kv/okapi/internal/server/listen"
+	"github.com/okapi-kv/okapi/internal/server/recorder"
 	"github.com/okapi-kv/okapi/internal/server/upkeep"
 	"github.com/okapi-kv/okapi/internal/support/budget"
 	"github.com/okapi-kv/okapi/internal/support/clock"
@@ -43,7 +46,11 @@ type member struct {
 	started                       time.Time
 	backedUp                      atomic.Int64 // when a client last got a whole backup, in Unix seconds; 0 for never
 	growth                        growth
-	rates                         rates
+	apiWrites                     telemetry.Summary // the times of the commands of the HTTP API
+	timeline                      *timeline.Timeline
+	recorder                      *recorder.Recorder
+	clientEvents                  recorder.Clients
+	peers                         *admin.Peers
 	replica                       *replica.Replica
 	backups                       *backup.Runner
 	transport                     *transport.Transport
@@ -62,6 +69,7 @@ type member struct {
 
 // build creates the parts.
 func (m *member) build() (err error) {
+	m.makeTimeline()
 	m.makeBudget()
 	m.makeMetrics()
 	o := m.replicaOptions()
@@ -81,6 +89,7 @@ func (m *member) build() (err error) {
 	m.makeFollower()
 	m.backups = m.makeBackups()
 	m.makeLearners()
+	m.metrics.Traffic.OnNotable = m.clientEvents.NoteRequest
 	m.metrics.CollectFrom(m.reading)
 	m.metrics.Traffic.LogSlow(m.Config.SlowRequest, m.Log, m.Clock.Now)
 	return nil

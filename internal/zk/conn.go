@@ -10,6 +10,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/watch"
 	"github.com/okapi-kv/okapi/internal/support/budget"
 	"github.com/okapi-kv/okapi/internal/support/invariant"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -491,7 +492,7 @@ func (c *conn) count(it *item, answerBytes int) {
 			c.srv.stats.pings.Add(1)
 		}
 		c.srv.stats.replies.note(answerBytes - jute.FrameHeaderBytes)
-		if took := time.Duration(c.nowNS - it.atNS); c.srv.traffic.Wants(took) {
+		if took := time.Duration(c.nowNS - it.atNS); c.srv.traffic.Wants(took) || telemetry.IsLarge(it.bytes, answerBytes) {
 			reportTraffic(c, it, took, answerBytes)
 		}
 	}

@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// TestMemberFails kills and stops members while a text is being edited. The page says so, goes to another member, and
-// keeps the text, also while no member answers.
+// TestMemberFails: while its member hangs, the page says so, names the others, and keeps a text that is being edited.
 func TestMemberFails(t *testing.T) {
 	c := startCluster(t, 3)
 	c.addApp("/app")
@@ -15,24 +14,15 @@ func TestMemberFails(t *testing.T) {
 	p.fill("Your text", "typed before the failure")
 
 	n1.Signal(syscall.SIGSTOP) // It hangs: its connections stay open.
-	p.see("n1 does not answer", "This page now reads from n")
-	n1.Kill()
-	p.use("Cluster")
-	p.see("One more failure stops the cluster", "n1 is down or cannot be reached")
-	p.seeIn(".inline-command", "systemctl status okapi")
-
+	p.see("No member answers at this address.", "Try another member: n")
 	n2.Kill()
-	p.see("There is no leader, so nothing can be written.", "You see what n3 has")
+	n3.Kill()
+	n1.Signal(syscall.SIGCONT)
+	p.see("There is no leader, so nothing can be written.", "You see what n1 has")
 	p.visit("#/data/app/flags")
 	p.seeIn(".value", "checkout")
 	p.visit("#/data/app/config?tab=edit")
-	n3.Kill()
-	p.see("No member answers.")
-
-	n2.Start()
-	n3.Start()
-	n3.WaitReady()
-	p.seeNo("", "No member answers.")
+	c.Start()
 	p.seeNo("", "There is no leader")
 	p.seeIn("textarea", "typed before the failure")
 	p.save()

@@ -413,8 +413,7 @@ func TestBackup(t *testing.T) {
 	c := startCluster(t, 1)
 	for _, d := range []device{mouse, keyboard} {
 		p := openPage(t, d, addressOf(c.via, ""))
-		p.use("Actions for n1")
-		p.use("Save a backup from it…")
+		p.use("Save a backup…")
 		p.use("Save the backup")
 		p.see("The backup has ")
 		p.awaitScript("probe.saved?.length > 100")

@@ -4,6 +4,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/chromedp/chromedp"
 )
 
 // okapi runs a command of okapi as the user root.
@@ -59,13 +61,15 @@ func TestLogin(t *testing.T) {
 	p.see("This name and password do not match.")
 	p.logIn("ann", "secret")
 	p.seeIn(".value", "red")
-	if kept := evaluate[string](p, "document.cookie + JSON.stringify([localStorage, sessionStorage])"); kept != "[{},{}]" {
-		t.Errorf("the browser has stored %s, want nothing", kept)
+	if kept := evaluate[string](p, "document.cookie + JSON.stringify(localStorage)"); kept != "{}" {
+		t.Errorf("the browser has stored %s for other tabs, want nothing", kept)
 	}
+	p.do(chromedp.Reload())
+	p.seeIn(".value", "red")
 	p.open("key:vault/key")
 	p.seeIn(".item", "You may not read this.", "You are ann.")
 	p.useOr("Cluster", "1")
-	p.see("Only the role root may see this.", "okapi user grant-role ann root")
+	p.see("You need the role okapi-monitor to see this.", "okapi user grant-role ann okapi-monitor")
 
 	p.open("key:shop/colour")
 	p.useOr("Edit", "e")
@@ -84,5 +88,46 @@ func TestLogin(t *testing.T) {
 	root.fill("Check for another user", "nobody")
 	root.seeIn(".access [role=alert]", "nobody")
 	root.use("Cluster")
-	root.see("All is well.") // The token holds at the other members too.
+	root.see("All is well.")
+	root.use("root")
+	root.use("Log out")
+	root.see("Log in to prod-eu")
+}
+
+// TestUserWithPrefixes: the page and the commands start at what a user may read, and show nothing else.
+func TestUserWithPrefixes(t *testing.T) {
+	c := startCluster(t, 1, "--bcrypt-cost=4")
+	for _, name := range []string{"key:shop/colour", "key:shop/a/b", "key:shop0", "key:vault/key", "key:x/1", "key:x/2vault", "key:x/3", "/teams/shop/size", "/teams/vault"} {
+		c.put("", name, "red")
+	}
+	c.enableAuthentication()
+	for _, keys := range []string{"key:x/1", "key:x/3", "key:/zk/teams/shop/ --prefix"} {
+		c.okapi("role grant-permission developers read " + keys)
+	}
+	for words, want := range map[string]string{
+		"ls key:":       "shop/ x/",
+		"ls -r key:":    "shop/a/b shop/colour x/1 x/3",
+		"ls -r /":       "teams/shop/size",
+		"tree key:":     "colour",
+		"grep red key:": "key:shop/colour",
+		"export key:":   "shop/colour",
+	} {
+		got := tools.RunOkapi(t, append(strings.Fields(words), "--endpoints", c.via.Client, "--user", "ann:secret")...)
+		out := strings.Join(strings.Fields(got.Out), " ")
+		if !strings.Contains(out, want) || strings.Contains(out, "vault") || !strings.Contains(got.Messages, "you may read only") || !got.Failed() {
+			t.Errorf("okapi %s: %v, want %q and the note that it is a part", words, got, want)
+		}
+	}
+	p := openPage(t, mouse, addressOf(c.via, ""))
+	p.logIn("ann", "secret")
+	p.seeIn(".item", "colour")
+	p.seeIn(".tree", "shop/", "x/")
+	p.savePictures("prefixes")
+	p.visit("#/data/teams/shop/size")
+	p.seeIn(".tree", "teams", "shop", "size")
+	p.fill("Search or go to a name", "red")
+	p.seeIn(".hits", "shop/colour", "/teams/shop/size")
+	p.seeNo("", "vault")
+	p.visit("#/changes")
+	p.seeIn(".rows", "shop/colour")
 }

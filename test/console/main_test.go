@@ -21,7 +21,7 @@ var (
 
 func TestMain(m *testing.M) {
 	os.Exit(harness.Run(m, func(dir string, shared *harness.SharedServers) (err error) {
-		if tools, err = harness.PrepareOracle(dir); err != nil {
+		if tools, err = harness.Prepare(dir); err != nil {
 			return err
 		}
 		return startBrowser(shared)
@@ -40,6 +40,7 @@ func startBrowser(shared *harness.SharedServers) error {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(program), chromedp.DisableGPU,
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("lang", "en-US"),
 		chromedp.Flag("no-sandbox", os.Geteuid() == 0), // Chromium does not start as root with its sandbox.
+		chromedp.IgnoreCertErrors,                      // Each test has its own CA.
 		// The browser itself asks no host, and every name of a test leads to this machine.
 		chromedp.Flag("host-resolver-rules", "MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"))
 	allocator, endProcess := chromedp.NewExecAllocator(context.Background(), options...)

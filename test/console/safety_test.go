@@ -1,6 +1,8 @@
 package console
 
 import (
+	"bytes"
+	"compress/gzip"
 	"fmt"
 	"net"
 	"net/http"
@@ -147,5 +149,26 @@ func checkAccessibility(p *page, what string) {
 		for _, violation := range found {
 			p.t.Errorf("%s, %+v: %s", what, look, violation)
 		}
+	}
+}
+
+// TestGzipBomb: the page unpacks only the beginning of a value that has 500 MiB.
+func TestGzipBomb(t *testing.T) {
+	var packed bytes.Buffer
+	out, line := gzip.NewWriter(&packed), bytes.Repeat([]byte("a"), 1<<20)
+	for range 500 {
+		_, _ = out.Write(line) // A buffer takes everything.
+	}
+	_ = out.Close()
+	c := startCluster(t, 1)
+	c.put("", "/bomb", packed.String())
+	p := openPage(t, mouse, addressOf(c.via, "#/data"))
+	p.run(`{ const Real = DecompressionStream; probe.packed = 0; window.DecompressionStream = function (format) {
+		const counter = new TransformStream({ transform: (piece, to) => (probe.packed += piece.length, to.enqueue(piece)) });
+		return { writable: counter.writable, readable: counter.readable.pipeThrough(new Real(format)) } } }`)
+	p.open("/bomb")
+	p.seeIn(".value", "aaaa")
+	if n := evaluate[int](p, "probe.packed"); n == 0 || n > 32<<10 {
+		t.Errorf("%d of %d bytes were unpacked", n, packed.Len())
 	}
 }

@@ -59,14 +59,15 @@ func TestViews(t *testing.T) {
 		}
 		p.see(v.text)
 		checkAccessibility(p, v.name)
-		if *pictures != "" {
-			p.savePictures(v.name)
-		}
+		p.savePictures(v.name)
 		p.press(kb.Escape)
 	}
 }
 
 func (p *page) savePictures(name string) {
+	if *pictures == "" {
+		return
+	}
 	defer p.setLook("light", false)
 	for _, colours := range []string{"light", "dark"} {
 		for size, phone := range map[string]bool{"desktop": false, "phone": true} {

@@ -66,7 +66,7 @@ func (a *Authority) sign(template *x509.Certificate) (*ecdsa.PrivateKey, *x509.C
 		a.t.Fatal(err)
 	}
 	a.last++
-	template.SerialNumber, template.NotBefore, template.NotAfter = big.NewInt(a.last), time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
+	template.SerialNumber, template.NotBefore, template.NotAfter = big.NewInt(a.last), time.Now().Add(-time.Hour), time.Now().AddDate(1, 0, 0)
 	parent, by := a.cert, a.key
 	if parent == nil {
 		parent, by = template, key

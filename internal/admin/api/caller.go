@@ -13,6 +13,8 @@ type Token struct {
 
 // Caller is the user that a member has authenticated for a request.
 type Caller struct {
+	// ClusterName is the member's --console-name.
+	ClusterName string `json:"cluster_name,omitempty"`
 	// Authentication says that callers must log in.
 	Authentication bool `json:"authentication"`
 	// User is the name of the user, and Roles are its roles. They are empty without authentication.
@@ -20,6 +22,12 @@ type Caller struct {
 	Roles []string `json:"roles,omitempty"`
 	// Manages says that the caller may make requests about the whole cluster.
 	Manages bool `json:"manages"`
+	// Monitors says that the caller may see the health of the cluster.
+	Monitors bool `json:"monitors"`
+	// Limited says that roles keep the caller from some items. Readable then has the first name of each range that it
+	// may read.
+	Limited  bool   `json:"limited,omitempty"`
+	Readable []Name `json:"readable,omitempty"`
 }
 
 // Rights says what a user or an identity may do with an item, and which roles cover it.

@@ -9,7 +9,9 @@ type StatusAnswers struct {
 
 // StatusAnswer is the answer at one client URL. Status is nil if there was none. Then Error says why.
 type StatusAnswer struct {
-	URL    string  `json:"url"`
+	URL string `json:"url"`
+	// Member is the member that was asked, if another one has forwarded the request.
+	Member ID      `json:"member,omitzero"`
 	Status *Status `json:"status,omitempty"`
 	Error  string  `json:"error,omitempty"`
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"encoding/json"
 	"fmt"
 	"strconv"
 )
@@ -36,6 +37,20 @@ type Members struct {
 	// none yet.
 	Compared *Comparison `json:"compared,omitempty"`
 	Members  []Member    `json:"members"`
+	// Forwards says that the answering member understands the parameter member.
+	Forwards bool `json:"forwards,omitempty"`
+}
+
+// AllMembers is the value of the parameter member that asks each member. The answer is a list of MemberAnswer.
+const AllMembers = "all"
+
+// MemberAnswer is one member's answer to a request for AllMembers.
+type MemberAnswer struct {
+	ID   ID     `json:"id"`
+	Name string `json:"name"`
+	// Values has the answer: one value, or the lines of a list. It is empty if there is an Error.
+	Values []json.RawMessage `json:"values,omitempty"`
+	Error  string            `json:"error,omitempty"`
 }
 
 // Comparison is the result of comparing the states of members after one entry of the log.

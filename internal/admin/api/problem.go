@@ -42,4 +42,6 @@ const (
 	CodeNotDone          = "not-done"          // nothing was changed, so the request can be repeated
 	CodeUnknownOutcome   = "unknown-outcome"   // the change may or may not have been made
 	CodeTimeout          = "timeout"           // there was no answer in time
+	// CodeUnreachable says that a request was for another member, which has not answered.
+	CodeUnreachable = "member-unreachable"
 )

@@ -8,6 +8,8 @@ type Status struct {
 	Time    time.Time     `json:"time"`
 	Member  MemberStatus  `json:"member"`
 	Cluster ClusterStatus `json:"cluster"`
+	// Forwards is as in Members.
+	Forwards bool `json:"forwards,omitempty"`
 }
 
 // MemberStatus is what a member knows about itself.

@@ -19,6 +19,8 @@ type Tally struct {
 	Count     int64   `json:"count"`
 	TotalMS   float64 `json:"total_ms"`
 	LongestMS float64 `json:"longest_ms"`
+	// Bytes is the size of the requests and their answers. It is 0 if it is not known.
+	Bytes int64 `json:"bytes,omitempty"`
 }
 
 // Request is a request that was answered.

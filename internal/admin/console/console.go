@@ -7,9 +7,6 @@ package console
 import (
 	"encoding/json"
 	"net/http"
-	"net/url"
-	"regexp"
-	"strings"
 )
 
 // Path is where the console is served.
@@ -23,9 +20,7 @@ func New(describe func() Settings) http.Handler {
 		answer(w, http.StatusOK, describe())
 	})
 	mux.HandleFunc("GET "+Path+"{$}", func(w http.ResponseWriter, r *http.Request) {
-		// The policy names the members, so a stored copy of this page would be out of date after they change.
 		w.Header().Set("Cache-Control", "no-store")
-		w.Header().Set("Content-Security-Policy", policy(describe().Members))
 		bundle.serve(w, r, "index.html")
 	})
 	mux.HandleFunc("GET "+Path+"index.html", func(w http.ResponseWriter, _ *http.Request) {
@@ -44,26 +39,14 @@ func New(describe func() Settings) http.Handler {
 
 // protect sets the headers that keep other sites from framing an answer, and browsers from running it as a script.
 func protect(h http.Header) {
-	h.Set("Content-Security-Policy", policy(nil))
+	h.Set("Content-Security-Policy", policy)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 }
 
-// policyHost matches the hosts that a Content-Security-Policy can name. An IPv6 address is not one of them.
-var policyHost = regexp.MustCompile(`^[A-Za-z0-9._-]+(:[0-9]+)?$`)
-
-// policy returns the Content-Security-Policy. The page may load its own files, and send requests to its own server and
-// to the members. No text can become markup or a script.
-func policy(members []Member) string {
-	connect := []string{"'self'"}
-	for _, m := range members {
-		if u, err := url.Parse(m.URL); err == nil && (u.Scheme == "http" || u.Scheme == "https") && policyHost.MatchString(u.Host) {
-			connect = append(connect, u.Scheme+"://"+u.Host)
-		}
-	}
-	return "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src " + strings.Join(connect, " ") +
-		"; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
-}
+// policy is the Content-Security-Policy. The page may use only its own server. No text can become markup or a script.
+const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
 // answer writes a JSON answer.
 func answer(w http.ResponseWriter, status int, body any) {

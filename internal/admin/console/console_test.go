@@ -24,30 +24,9 @@ func consoleOf(members ...Member) http.Handler {
 	return New(func() Settings { return Settings{Name: "prod", Members: members} })
 }
 
-// TestPolicy: the page may connect to the members and to nothing else, whatever URL a member has published.
 func TestPolicy(t *testing.T) {
-	for url, added := range map[string]string{
-		"http://10.0.0.1:2379":        " http://10.0.0.1:2379",
-		"https://n1.example":          " https://n1.example",
-		"https://ann:pw@n1/a;b c?d#e": " https://n1",
-		"":                            "",
-		"http://[fd00::1]:2379":       "",
-		"unix://n1:2379":              "",
-		"ws://n1":                     "",
-		"data:":                       "",
-		"http://":                     "",
-		"http://*":                    "",
-		"http://*.example":            "",
-		"http://n1;script-src":        "",
-		"http://n1,n2":                "",
-		"http://n1 'unsafe-inline'":   "",
-		"http://n1\r\nSet-Cookie: a":  "",
-	} {
-		want := "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'" + added +
-			"; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
-		if got := get(consoleOf(Member{URL: url}), Path).Header().Get("Content-Security-Policy"); got != want {
-			t.Errorf("for a member at %q the policy is\n%s, want\n%s", url, got, want)
-		}
+	if got := get(consoleOf(Member{URL: "http://n1"}), Path).Header().Get("Content-Security-Policy"); !strings.Contains(got, "connect-src 'self';") {
+		t.Errorf("the policy is %s, want no other origin", got)
 	}
 }
 
@@ -72,7 +51,7 @@ func TestHeaders(t *testing.T) {
 			t.Errorf("%q: status %d, want %d", c.file, w.Code, c.status)
 		}
 		for name, want := range map[string]string{
-			"Content-Type": c.contentType, "Cache-Control": c.cache, "Content-Security-Policy": policy(nil),
+			"Content-Type": c.contentType, "Cache-Control": c.cache, "Content-Security-Policy": policy,
 			"X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer", "Set-Cookie": "",
 		} {
 			if got := w.Header().Get(name); got != want {
@@ -82,7 +61,7 @@ func TestHeaders(t *testing.T) {
 	}
 }
 
-// TestPageHasOneAddress: the script finds the API from the address of the page, and only Path has the members' policy.
+// TestPageHasOneAddress: the script finds the API from the address of the page.
 func TestPageHasOneAddress(t *testing.T) {
 	if w := get(consoleOf(), Path+"index.html"); w.Code != http.StatusFound || w.Header().Get("Location") != "./" {
 		t.Errorf("status %d, headers %v, want a redirection to ./", w.Code, w.Header())

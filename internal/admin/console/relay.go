@@ -29,9 +29,6 @@ type Cluster interface {
 
 // Request is a request of the page.
 type Request struct {
-	// Member is the client URL of the member to ask. It is empty for any member. The page chooses it, so it may be any
-	// text.
-	Member string
 	// Path is the part behind /okapi/v1/, with the query.
 	Method, Path string
 	Body         []byte
@@ -39,8 +36,6 @@ type Request struct {
 
 const (
 	apiPath = "/okapi/v1/"
-	// memberHeader has Request.Member.
-	memberHeader = "Okapi-Member"
 	// bodyBytesMax limits the body of a request. The cluster has its own, lower limit.
 	bodyBytesMax = 64 << 20
 )
@@ -83,7 +78,7 @@ func (l Relay) passOn(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	body, contentType, refused := l.Cluster.Send(r.Context(), Request{
-		Member: r.Header.Get(memberHeader), Method: r.Method, Path: strings.TrimPrefix(r.URL.RequestURI(), apiPath), Body: sent,
+		Method: r.Method, Path: strings.TrimPrefix(r.URL.RequestURI(), apiPath), Body: sent,
 	})
 	if refused != nil {
 		answer(w, http.StatusBadGateway, refused) // The page looks only at the code.

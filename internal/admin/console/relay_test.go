@@ -59,9 +59,9 @@ func TestRelayChecksHost(t *testing.T) {
 func TestRelayPassesOn(t *testing.T) {
 	c := &fakeCluster{body: io.NopCloser(strings.NewReader("answer"))}
 	r, w := httptest.NewRequest(http.MethodPost, "http://localhost/okapi/v1/edit?name=%2Fa+b", strings.NewReader("{}")), httptest.NewRecorder()
-	r.Header = http.Header{"Authorization": {"Bearer secret"}, memberHeader: {"http://n2"}}
+	r.Header = http.Header{"Authorization": {"Bearer secret"}}
 	relayTo(c).ServeHTTP(w, r)
-	if diff := cmp.Diff([]Request{{Member: "http://n2", Method: "POST", Path: "edit?name=%2Fa+b", Body: []byte("{}")}}, c.got); diff != "" {
+	if diff := cmp.Diff([]Request{{Method: "POST", Path: "edit?name=%2Fa+b", Body: []byte("{}")}}, c.got); diff != "" {
 		t.Errorf("the cluster gets (-want +got):\n%s", diff)
 	}
 	if h := w.Header(); w.Body.String() != "answer" || h.Get("Content-Type") != "application/jsonl" || h.Get("Cache-Control") != "no-store" || h.Get("X-Content-Type-Options") != "nosniff" {

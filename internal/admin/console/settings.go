@@ -12,7 +12,7 @@ type Settings struct {
 	// Self is the member that answers. HasLeader says that it knows a leader.
 	Self      api.ID `json:"self"`
 	HasLeader bool   `json:"has_leader"`
-	// Members are the members to which the page may send requests.
+	// Members are those with client URLs, and the one that answers.
 	Members []Member `json:"members,omitempty"`
 	// Relay says that a Relay answers, and not a member. The page then sends all requests there.
 	Relay bool `json:"relay,omitempty"`

@@ -91,6 +91,9 @@ func typeOf(typ ast.Expr, renamed map[string]string) string {
 	case *ast.MapType:
 		return "Record<string, " + typeOf(typ.Value, renamed) + ">"
 	case *ast.SelectorExpr:
+		if typ.Sel.Name == "RawMessage" {
+			return "unknown"
+		}
 		return typ.Sel.Name
 	case *ast.Ident:
 		switch name := typ.Name; {

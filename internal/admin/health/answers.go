@@ -10,17 +10,27 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 )
 
-// Answers has the answer of each URL that was asked for a status.
+// Answers has the answer to each request for a status, by Answer.Key.
 type Answers map[string]Answer
 
 // Answer is the answer of one URL.
 type Answer struct {
 	URL string
+	// Member is the member for which the one at URL has forwarded the request. It is 0 if that has answered for itself.
+	Member api.ID
 	// Status is valid only if Err is nil.
 	Status api.Status
 	Err    error
 	// The difference between the member's clock and that of the caller is between AheadLeast and AheadAtMost.
 	AheadLeast, AheadAtMost time.Duration
+}
+
+// Key returns the key of an answer in Answers.
+func (a Answer) Key() string {
+	if a.Member != 0 {
+		return "member " + a.Member.String()
+	}
+	return a.URL
 }
 
 // ErrOlder is the Err of a member whose version has no request for its status.
@@ -31,11 +41,11 @@ var (
 	errNotAsked = errors.New("it was not asked")
 )
 
-// Complete reports whether all members have answered that serve etcd clients.
+// Complete reports whether all members have answered.
 func (all Answers) Complete() bool {
 	best := all.best()
 	return len(best) > 0 && !slices.ContainsFunc(best[0].Status.Cluster.Members, func(m api.Member) bool {
-		return len(m.ClientURLs) > 0 && !slices.ContainsFunc(best, func(a Answer) bool { return a.Status.Member.ID == m.ID })
+		return !slices.ContainsFunc(best, func(a Answer) bool { return a.Status.Member.ID == m.ID })
 	})
 }
 
@@ -49,7 +59,7 @@ func (all Answers) best() (best []Answer) {
 	slices.SortFunc(best, func(a, b Answer) int {
 		leads := func(a Answer) int { return btoi(a.Status.Cluster.Leader == a.Status.Member.ID) }
 		return cmp.Or(leads(b)-leads(a), cmp.Compare(b.Status.Member.Applied, a.Status.Member.Applied),
-			cmp.Compare(a.Status.Member.ID, b.Status.Member.ID), cmp.Compare(a.URL, b.URL))
+			cmp.Compare(a.Status.Member.ID, b.Status.Member.ID), cmp.Compare(a.Key(), b.Key()))
 	})
 	return slices.CompactFunc(best, func(a, b Answer) bool { return a.Status.Member.ID == b.Status.Member.ID })
 }
@@ -66,9 +76,10 @@ func (all Answers) fewestClients(id api.ID) int {
 	return least
 }
 
-// noAnswerReason says why a member has not answered at its client URLs. It is nil if the member has none.
-func (all Answers) noAnswerReason(urls []string) (err error) {
-	for _, u := range urls {
+// noAnswerReason says why a member has not answered. It is nil if it has no client URL, and was not asked otherwise.
+func (all Answers) noAnswerReason(m *api.Member) (err error) {
+	err = all[Answer{Member: m.ID}.Key()].Err
+	for _, u := range m.ClientURLs {
 		switch a, asked := all[u]; {
 		case !asked:
 			err = cmp.Or(err, errNotAsked)

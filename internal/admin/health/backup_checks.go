@@ -9,6 +9,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/version"
 )
 
 const backupsWell = "No backup is overdue."
@@ -26,7 +27,7 @@ const (
 const saveBackup = "snapshot save everything.backup"
 
 // backupAdvice says how to get backups.
-const backupAdvice = "Give all members --backup-to, and they back up by themselves: docs/operating/automatic-backups.md."
+const backupAdvice = "Give all members --backup-to, and they back up by themselves: " + version.Docs + "operating/automatic-backups.md."
 
 // checkBackupPlaces finds members whose --backup-to differs.
 func checkBackupPlaces(r *Report) []Finding {
@@ -77,7 +78,7 @@ func checkBackupWrites(r *Report) []Finding {
 	case b.Problem != "":
 		return []Finding{newFinding(api.Warning, "OkapiBackupFailing", fmt.Sprintf("The backups to %s fail, and are %s behind: %s", b.To, Span(lag), b.Problem),
 			"Check that "+leader.Label()+" reaches the place, may write and delete there, and that it has space. "+
-				"okapi tries again by itself: docs/operating/alerts.md#okapibackupfailing")}
+				"okapi tries again by itself: "+version.Docs+"operating/alerts.md#okapibackupfailing")}
 	case lag > backupLagMax:
 		return []Finding{newFinding(api.Warning, "OkapiBackupFailing", fmt.Sprintf("The backups to %s are %s behind.", b.To, Span(lag)),
 			"A first snapshot needs time, and --backup-rate limits it: look again soon. "+

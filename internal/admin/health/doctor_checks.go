@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/support/version"
 )
 
 const (
@@ -112,6 +113,11 @@ func addressCheck(isLocal func(url string) bool) check {
 
 func checkAddresses(r *Report, isLocal func(url string) bool) (found []Finding) {
 	const help = "Set --advertise-client-urls of %s to an address that clients reach, and restart it."
+	isTunnel := r.isBehindTunnel()
+	if isTunnel {
+		found = append(found, newFinding(api.Note, "", "The client URLs of the members are not checked: none of them answers here.",
+			"That is normal behind a tunnel or a proxy. Otherwise check --advertise-client-urls."))
+	}
 	for i := range r.Members {
 		m := &r.Members[i]
 		for _, u := range m.ClientURLs {
@@ -121,6 +127,7 @@ func checkAddresses(r *Report, isLocal func(url string) bool) (found []Finding) 
 				found = append(found, newFinding(api.Warning, "",
 					fmt.Sprintf("%s tells clients to connect to %s, which is their own machine.", m.Label(), u), fmt.Sprintf(help, m.Label())))
 			case m.Status == nil: // checkMembers reports it.
+			case isTunnel:
 			case a.Err != nil:
 				found = append(found, newFinding(api.Warning, "",
 					fmt.Sprintf("%s does not answer here at %s, where clients are told to connect: %v.", m.Label(), u, a.Err), fmt.Sprintf(help, m.Label())))
@@ -133,6 +140,15 @@ func checkAddresses(r *Report, isLocal func(url string) bool) (found []Finding) 
 	return found
 }
 
+// isBehindTunnel reports whether the members have client URLs, and none of these has answered.
+func (r *Report) isBehindTunnel() bool {
+	var urls []string
+	for i := range r.Members {
+		urls = append(urls, r.Members[i].ClientURLs...)
+	}
+	return len(urls) > 0 && !slices.ContainsFunc(urls, func(u string) bool { return r.answers[u].Err == nil })
+}
+
 func checkVersions(r *Report) []Finding {
 	by := map[string][]string{}
 	r.answering(func(m *Member, s *api.MemberStatus) { by[s.Version] = append(by[s.Version], m.Label()) })
@@ -141,7 +157,7 @@ func checkVersions(r *Report) []Finding {
 	}
 	return []Finding{
 		newFinding(api.Note, "", "Members run different versions: "+grouped(by)+". What is new waits until all have it.",
-			"Upgrade the others too, one by one: docs/operating/members.md"),
+			"Upgrade the others too, one by one: "+version.Docs+"operating/members.md"),
 	}
 }
 
@@ -178,7 +194,7 @@ func checkVoters(r *Report) (found []Finding) {
 	switch n := len(all); {
 	case n == 1 && len(r.Members) == 1:
 		found = append(found, newFinding(api.Note, "", "The cluster has one member. While it is down nobody is served, "+
-			"and if its disk is lost, so is all that is in no backup.", "For work that matters, run three: docs/operating/three-machines.md"))
+			"and if its disk is lost, so is all that is in no backup.", "For work that matters, run three: "+version.Docs+"operating/three-machines.md"))
 	case n%2 == 0:
 		add, demote := r.command("member add NAME --peer-urls URL"), r.command("member demote MEMBER")
 		found = append(found, newFinding(api.Warning, "", fmt.Sprintf("The cluster has %d voters, which bear no more failures than %d.", n, n-1),
@@ -283,11 +299,11 @@ func checkProtection(r *Report) (found []Finding) {
 		what, do string
 	}{
 		{api.Warning, open, "Whoever reaches %s can read, change and delete everything: neither a password nor a certificate is asked for.",
-			"Turn authentication on: docs/operating/users.md. Or let in only clients with a certificate: --trusted-ca-file"},
+			"Turn authentication on: " + version.Docs + "operating/users.md. Or let in only clients with a certificate: --trusted-ca-file"},
 		{api.Warning, clear, "Passwords and data of clients go over the network in clear text: %s.",
-			"Use https in --listen-client-urls: docs/operating/tls.md"},
+			"Use https in --listen-client-urls: " + version.Docs + "operating/tls.md"},
 		{api.Warning, peers, "Whoever reaches %s can pass for a member: members ask each other for no certificate.",
-			"Let only members reach these ports, or set --peer-cert-file, --peer-key-file and --peer-trusted-ca-file: docs/operating/tls.md"},
+			"Let only members reach these ports, or set --peer-cert-file, --peer-key-file and --peer-trusted-ca-file: " + version.Docs + "operating/tls.md"},
 		{api.Note, trees, "ZooKeeper clients need no password at %s, so only access lists protect the znodes.",
 			"Let in only those who log in: --zookeeper-enforce-auth-schemes. Or only those with a certificate: --listen-zookeeper-secure"},
 	} {

@@ -76,6 +76,10 @@ var ills = []scenario{
 	{"one of two down", func(r *Report) { r.Members = r.Members[:2]; silence(r, 1, false) }},
 	{"one cannot be reached from here", func(r *Report) { silence(r, 2, true) }},
 	{"one has not started", func(r *Report) { silence(r, 2, false); r.Members[2].Name = "" }},
+	{"one does not answer over its link", func(r *Report) {
+		silence(r, 2, true)
+		r.answers[Answer{Member: r.Members[2].ID}.Key()] = Answer{Err: errNotAsked}
+	}},
 	{"one is older", func(r *Report) { silence(r, 2, true); r.Members[2].Error = ErrOlder.Error() }},
 	{"a member of another cluster", func(r *Report) {
 		r.answers["http://b:2379"] = Answer{URL: "http://b:2379", Status: api.Status{Member: api.MemberStatus{ID: 9, Name: "b"}, Cluster: api.ClusterStatus{Members: []api.Member{{ID: 9}}}}}

@@ -55,17 +55,18 @@ func accept(answers []api.StatusAnswer) (Answers, error) {
 	}
 	byURL := Answers{}
 	for i, a := range answers {
-		if known, is := byURL[a.URL]; is && known.Err == nil {
+		one := Answer{URL: a.URL, Member: a.Member}
+		if known, is := byURL[one.Key()]; is && known.Err == nil {
 			continue
 		}
 		if a.Status == nil {
-			byURL[a.URL] = Answer{URL: a.URL, Err: errors.New(cmp.Or(telemetry.Short(a.Error), "no answer"))}
-			continue
-		}
-		if err := validate(a.Status); err != nil {
+			one.Err = errors.New(cmp.Or(telemetry.Short(a.Error), "no answer"))
+		} else if err := validate(a.Status); err != nil {
 			return nil, fmt.Errorf("answer %d: %w", i+1, err)
+		} else {
+			one.Status = *a.Status
 		}
-		byURL[a.URL] = Answer{URL: a.URL, Status: *a.Status}
+		byURL[one.Key()] = one
 	}
 	return byURL, nil
 }

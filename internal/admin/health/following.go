@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/support/version"
 )
 
 func checkFollowing(r *Report) (found []Finding) {
@@ -30,7 +31,7 @@ func checkFollowing(r *Report) (found []Finding) {
 				"Stop it, and make sure that nothing starts it again."))
 		case now.Problem != "":
 			found = append(found, newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the ZooKeeper that it follows: "+now.Problem,
-				"It tries again by itself. See docs/moving.md for what it needs."))
+				"It tries again by itself. See "+version.Docs+"moving.md for what it needs."))
 		default:
 			found = append(found, checkFollowed("ZooKeeper", now.Phase, now.Server != "" && !now.CatchingUp, now.BehindMS)...)
 		}
@@ -62,10 +63,10 @@ func checkFollowedEtcd(now *api.FollowingEtcd) []Finding {
 	case now.Rejected:
 		return []Finding{rejectedFinding("OkapiReplacedEtcdRuns", now.Phase, now.Problem)}
 	case now.Problem != "" && now.Phase == "":
-		return []Finding{newFinding(api.Warning, "", "This cluster has replaced an etcd, but "+now.Problem+".", "See docs/moving.md.")}
+		return []Finding{newFinding(api.Warning, "", "This cluster has replaced an etcd, but "+now.Problem+".", "See "+version.Docs+"moving.md.")}
 	case now.Problem != "":
 		return []Finding{newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the etcd that it follows: "+now.Problem,
-			"It tries again by itself. See docs/moving.md for what it needs.")}
+			"It tries again by itself. See "+version.Docs+"moving.md for what it needs.")}
 	}
 	return checkFollowed("etcd", now.Phase, now.Server != "" && !now.CatchingUp, now.BehindMS)
 }
@@ -92,8 +93,8 @@ func cutoverFinding(source string, c *api.Cutover) Finding {
 func rejectedFinding(replacedAlert, phase, problem string) Finding {
 	if phase == "" {
 		return newFinding(api.Critical, replacedAlert, "Clients have written to the replaced source, and okapi lacks these writes.",
-			"See docs/moving.md#writes-at-a-replaced-source.")
+			"See "+version.Docs+"moving.md#writes-at-a-replaced-source.")
 	}
 	return newFinding(api.Critical, "OkapiFollowBehind",
-		"okapi has stopped following, and forwards no writes: "+problem, "See docs/moving.md#a-source-that-was-restored.")
+		"okapi has stopped following, and forwards no writes: "+problem, "See "+version.Docs+"moving.md#a-source-that-was-restored.")
 }

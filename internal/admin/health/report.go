@@ -51,9 +51,10 @@ func NewReport(answers Answers, foreign bool, at time.Time) *Report {
 		if i := slices.IndexFunc(best, func(a Answer) bool { return a.Status.Member.ID == m.ID }); i >= 0 {
 			one.Answer, one.Status = best[i], &best[i].Status.Member
 			one.Status.EtcdClients = answers.fewestClients(m.ID)
-		} else if err := answers.noAnswerReason(m.ClientURLs); err != nil {
+		} else if err := answers.noAnswerReason(&m); err != nil {
 			one.Error = err.Error()
-		} else if one.Present == nil {
+		}
+		if _, isForwarded := answers[Answer{Member: m.ID}.Key()]; one.Status == nil && one.Present == nil && (isForwarded || one.Error == "") {
 			one.Present = linked(best, m.ID)
 		}
 		r.Members = append(r.Members, one)
@@ -113,10 +114,7 @@ func (r *Report) foreignMembers() []Answer {
 }
 
 // linked reports whether a member has a connection to one of the members that have answered. It is nil if none of them
-// knows.
-//
-// This is for members without etcd clients, such as the servers of a zoo.cfg, which cannot be asked. The leader may be
-// one of them.
+// knows. It is needed when the leader has not answered.
 func linked(best []Answer, id api.ID) (up *bool) {
 	for _, a := range best {
 		for _, l := range a.Status.Member.Links {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/support/version"
 )
 
 // statusChecks are the checks of okapi status: problems that stop the cluster, or soon will. They find the same
@@ -101,10 +102,14 @@ func checkMembers(r *Report) (found []Finding) {
 			remove := r.command("member remove %s", m.ID)
 			found = append(found, newFinding(api.Warning, "", "The member at "+name+" was added and has not started yet.",
 				"Start it, or take it out again: "+remove, remove))
-		case m.Present != nil && *m.Present && len(m.ClientURLs) == 0:
-			// It serves no etcd clients, so it cannot be asked.
-		case m.Error == ErrOlder.Error():
-			found = append(found, newFinding(api.Note, "", name+" runs an older version, which cannot say how it is.", "Upgrade it: docs/operating/members.md"))
+		case m.Present != nil && *m.Present && m.Error == "":
+			// It serves no etcd clients, and the member that answers is too old to ask it.
+		case strings.HasSuffix(m.Error, ErrOlder.Error()):
+			found = append(found, newFinding(api.Note, "", name+" runs an older version, which cannot say how it is.",
+				"Upgrade it: "+version.Docs+"operating/members.md"))
+		case m.Present != nil && *m.Present && r.answers[Answer{Member: m.ID}.Key()].Err != nil:
+			found = append(found, newFinding(api.Warning, "", fmt.Sprintf("The state of %s is unknown: %s.", name, m.Error),
+				"Look again in a few seconds. If it stays so, check the network between the peer ports of the members."))
 		case m.Present != nil && *m.Present:
 			found = append(found, newFinding(api.Warning, "",
 				fmt.Sprintf("%s runs, but does not answer here at %s: %s.", name, strings.Join(m.ClientURLs, ","), m.Error),
@@ -203,11 +208,11 @@ func checkDisks(r *Report) (found []Finding) {
 		}
 		if len(d.Former) > 0 {
 			found = append(found, newFinding(api.Note, "", fmt.Sprintf("%s keeps former data: %s.", m.Label(), strings.Join(d.Former, ", ")),
-				"They take space, and may have writes that the cluster lacks. Move them to another disk: see docs/operating/disks.md#former-data"))
+				"They take space, and may have writes that the cluster lacks. Move them to another disk: see "+version.Docs+"operating/disks.md#former-data"))
 		}
 		if d.DamagedLog {
 			found = append(found, newFinding(api.Critical, "", "The log of "+m.Label()+" is damaged.",
-				"Do not restart it until it has replaced the log. That needs free space: see docs/operating/damage.md"))
+				"Do not restart it until it has replaced the log. That needs free space: see "+version.Docs+"operating/damage.md"))
 		}
 		if d.Hangs {
 			found = append(found, newFinding(api.Critical, "", "The disk of "+m.Label()+" does not answer.",
@@ -265,7 +270,7 @@ func checkData(r *Report) (found []Finding) {
 		if a.Type == "CORRUPT" {
 			found = append(found, newFinding(api.Critical, "OkapiDataDiffers",
 				"Members have different data, and no version has a majority. Writes of etcd clients are refused.",
-				"Choose the right version: docs/operating/damage.md#a-state-that-differs").withState(
+				"Choose the right version: "+version.Docs+"operating/damage.md#a-state-that-differs").withState(
 				"refuses writes of etcd clients: members have different data"))
 			break
 		}

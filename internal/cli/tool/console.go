@@ -1,6 +1,8 @@
 package tool
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -15,7 +17,6 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -80,11 +81,12 @@ func consoleSettings(ctx context.Context, s *session) (console.Settings, error) 
 			return open(ctx, c, zooKeeper)
 		}
 	}
-	err := s.Get(ctx, "caller", nil, new(api.Caller))
+	var caller api.Caller
+	err := s.Get(ctx, "caller", nil, &caller)
 	if errors.Is(err, errTooOldForConsole) {
 		err = errTooOldForConsole // The client has added that no member answers.
 	}
-	settings := console.Settings{Name: s.ClusterName()}
+	settings := console.Settings{Name: cmp.Or(caller.ClusterName, s.ClusterName())}
 	if err == nil && s.IsForeign() {
 		settings.Foreign, err = foreignKind(ctx, s)
 	}
@@ -153,50 +155,36 @@ func openBrowser(address string) (cleanUp func()) {
 }
 
 // relayedCluster implements console.Cluster.
-type relayedCluster struct {
-	client *client.Client
-
-	mu sync.Mutex
-	// memberURLs are the client URLs of the members, when they were last read.
-	memberURLs []string
-}
+type relayedCluster struct{ client *client.Client }
 
 // Send implements console.Cluster.
 func (c *relayedCluster) Send(ctx context.Context, r console.Request) (io.ReadCloser, string, *api.Problem) {
-	response, err := c.send(ctx, r)
+	body, contentType, err := c.send(ctx, r)
 	if refused, is := errors.AsType[client.Problem](err); is {
 		return nil, "", &refused.Problem
 	}
 	if err != nil {
 		return nil, "", &api.Problem{Code: "no-answer", Error: err.Error()}
 	}
-	return response.Body, response.Header.Get("Content-Type"), nil
+	return body, contentType, nil
 }
 
-func (c *relayedCluster) send(ctx context.Context, r console.Request) (*http.Response, error) {
+func (c *relayedCluster) send(ctx context.Context, r console.Request) (io.ReadCloser, string, error) {
+	if u, err := url.Parse(r.Path); err == nil && r.Method == http.MethodGet && u.Query().Get("member") == api.AllMembers {
+		all, err := gather(ctx, c.client, u.Path, u.Query())
+		if err != nil {
+			return nil, "", err
+		}
+		text, err := json.Marshal(all)
+		return io.NopCloser(bytes.NewReader(text)), "application/json", err
+	}
 	var body any
 	if len(r.Body) > 0 {
 		body = json.RawMessage(r.Body)
 	}
-	switch {
-	case r.Member == "":
-		return c.client.First(ctx, c.client.Addresses(), r.Method, r.Path, body)
-	case c.isMember(ctx, r.Member):
-		return c.client.SendTo(ctx, r.Member, r.Method, r.Path, body)
+	response, err := c.client.First(ctx, c.client.Addresses(), r.Method, r.Path, body)
+	if err != nil {
+		return nil, "", err
 	}
-	return nil, errors.New("no member has this client URL")
-}
-
-// isMember reports whether a URL is that of a member. The user's password is sent nowhere else.
-func (c *relayedCluster) isMember(ctx context.Context, clientURL string) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	var known api.Members
-	if !slices.Contains(c.memberURLs, clientURL) && c.client.Get(ctx, "members", nil, &known) == nil {
-		c.memberURLs = nil
-		for _, m := range known.Members {
-			c.memberURLs = append(c.memberURLs, m.ClientURLs...)
-		}
-	}
-	return slices.Contains(c.memberURLs, clientURL)
+	return response.Body, response.Header.Get("Content-Type"), nil
 }

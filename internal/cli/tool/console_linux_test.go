@@ -17,7 +17,7 @@ func TestConsoleFileForBrowser(t *testing.T) {
 	t.Setenv("PATH", t.TempDir()) // No real browser is started.
 	person, program := terminaltest.Open(t)
 	c := startConsole(t.Context(), t, program, person, []string{endpoint})
-	c.get(t, "/console/", "") // It answers after it has written the file.
+	c.get(t, "/console/") // It answers after it has written the file.
 	files, _ := filepath.Glob(temporary + "/*")
 	if len(files) != 1 {
 		t.Fatalf("the temporary files are %v, want one", files)

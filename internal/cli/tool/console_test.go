@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
@@ -56,11 +55,11 @@ func pipedConsole(ctx context.Context, t *testing.T, args ...string) runningCons
 	return startConsole(ctx, t, out, printed, args)
 }
 
-// get returns the answer to a request of the page. member may be empty.
-func (c runningConsole) get(t *testing.T, path, member string) string {
+// get returns the answer to a request of the page.
+func (c runningConsole) get(t *testing.T, path string) string {
 	t.Helper()
 	r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, c.base+path, nil)
-	r.Header, r.Close = http.Header{"Authorization": {"Bearer " + c.key}, "Okapi-Member": {member}}, true
+	r.Header, r.Close = http.Header{"Authorization": {"Bearer " + c.key}}, true
 	response, err := http.DefaultClient.Do(r)
 	if err != nil {
 		t.Fatal(err)
@@ -76,26 +75,21 @@ func (c runningConsole) get(t *testing.T, path, member string) string {
 func TestConsole(t *testing.T) {
 	t.Parallel()
 	endpoint := "http://" + servertest.FreeAddress(t)
-	serveMember(t, "listen-client-urls="+endpoint, "root-password=secret", "bcrypt-cost=4")
+	serveMember(t, "listen-client-urls="+endpoint, "root-password=secret", "bcrypt-cost=4", "console-name=prod-eu")
 	for user, want := range map[string]string{"": "--user", "root:wrong": "password"} {
 		if err := failingConsole(t.Context(), endpoint, "--user="+user); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("as %q it ends with %v, want an error with %q", user, err, want)
 		}
 	}
 	c := pipedConsole(t.Context(), t, endpoint, "--user=root:secret")
-	for _, member := range []string{"", endpoint} {
-		if got := c.get(t, "/okapi/v1/caller", member); !strings.Contains(got, `"user":"root"`) {
-			t.Errorf("the member %q answers %s, want the user root", member, got)
-		}
+	if got := c.get(t, "/okapi/v1/caller"); !strings.Contains(got, `"user":"root"`) {
+		t.Errorf("the member answers %s, want the user root", got)
 	}
-	if got := c.get(t, "/console/settings.json", ""); strings.Contains(got, "secret") || strings.Contains(got, "foreign") || !strings.Contains(got, "--endpoints=") {
+	if got := c.get(t, "/console/settings.json"); strings.Contains(got, "secret") || strings.Contains(got, "foreign") || !strings.Contains(got, "--endpoints=") {
 		t.Errorf("the settings are %s", got)
 	}
-	var asked atomic.Bool
-	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { asked.Store(true) }))
-	defer other.Close()
-	if got := c.get(t, "/okapi/v1/caller", other.URL); asked.Load() || !strings.Contains(got, "no member has this client URL") {
-		t.Errorf("a server that is no member was asked: %v; the page gets %s", asked.Load(), got)
+	if got := c.get(t, "/console/settings.json"); !strings.Contains(got, `"name":"prod-eu"`) {
+		t.Errorf("the settings are %s, want the members' --console-name", got)
 	}
 	if err := c.stop(); err != nil {
 		t.Errorf("Ctrl-C ends it with %v", err)
@@ -141,7 +135,7 @@ func TestConsoleAtForeignServers(t *testing.T) {
 	for _, c := range []struct{ znodeCode, keyCode, want string }{
 		{"", "", "zookeeper"}, {"permission-denied", "", "zookeeper"}, {"no-node", "key-not-found", "etcd"}, {"no-node", "permission-denied", "etcd"},
 	} {
-		got := pipedConsole(withForeign(t, c.znodeCode, c.keyCode), t, server.URL).get(t, "/console/settings.json", "")
+		got := pipedConsole(withForeign(t, c.znodeCode, c.keyCode), t, server.URL).get(t, "/console/settings.json")
 		if !strings.Contains(got, `"foreign":"`+c.want+`"`) {
 			t.Errorf("%+v: the settings are %s", c, got)
 		}

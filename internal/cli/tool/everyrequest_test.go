@@ -331,10 +331,10 @@ func TestEveryRequest(t *testing.T) {
 			out.WriteString(member.run(t, one.line, one.answers))
 		}
 	}
-	// Each member is asked for its own clients, at its own address.
-	members := api.Members{Members: []api.Member{{Name: "n1", ClientURLs: []string{member.URL}}, {Name: "n2", ClientURLs: []string{member.URL}}, {Name: "n3"}}}
 	one := api.Session{ID: "0x51", TimeoutMS: 4000, Connection: &api.Connection{Member: "n1", Address: "10.0.0.7:5"}}
-	out.WriteString(member.run(t, "sessions", []any{members, lines{one}, api.Problem{Error: "it is busy", Code: "timeout"}, lines{api.Session{ID: "0x51"}, api.Session{ID: "0x52"}}}))
+	encoded, _ := json.Marshal(one)
+	all := []api.MemberAnswer{{Name: "n1", Values: []json.RawMessage{encoded}}, {Name: "n2", Error: "it is busy"}}
+	out.WriteString(member.run(t, "sessions", []any{api.Members{Forwards: true}, all, lines{api.Session{ID: "0x51"}, api.Session{ID: "0x52"}}}))
 	text := strings.ReplaceAll(out.String(), file, "FILE")
 	text = strings.ReplaceAll(text, time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC).Local().Format(time.DateTime), "2026-01-31 12:00:00")
 	goldenfile.Compare(t, "testdata/requests.txt", text, "Read it as a user who has typed the command.")

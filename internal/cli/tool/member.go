@@ -363,6 +363,11 @@ func (t *memberTool) members(ctx context.Context) (api.Members, error) {
 	if err != nil || members.Leader == members.AnsweredBy {
 		return members, err
 	}
+	if members.Forwards && members.Leader != 0 {
+		if better, err := t.ask(ctx, http.MethodGet, forMember("members", members.Leader), nil); err == nil {
+			return better, nil
+		}
+	}
 	if better, err := t.askOne(ctx, t.Responding(leaderURLs(members)), http.MethodGet, "members", nil); err == nil {
 		return better, nil
 	}
@@ -375,15 +380,19 @@ func (t *memberTool) transfer(ctx context.Context, to api.Transfer) (members api
 	return members, err
 }
 
-// askLeader sends a request that only the leader can answer: first to the leader's client URLs, and then to all
-// endpoints. It decodes the answer into out.
+// askLeader sends a request that only the leader can answer, and decodes the answer into out. It tries the endpoints and
+// the leader's client URLs. These come first if members do not forward requests.
 func (t *memberTool) askLeader(ctx context.Context, method, path string, body, out any) error {
 	members, err := t.members(ctx)
 	if err != nil {
 		return err
 	}
 	var refused error
-	for _, endpoint := range append(t.Responding(leaderURLs(members)), t.Addresses()...) {
+	endpoints := append(t.Responding(leaderURLs(members)), t.Addresses()...)
+	if members.Forwards && members.Leader != 0 {
+		endpoints, path = t.Responding(append(t.Addresses(), leaderURLs(members)...)), forMember(path, members.Leader)
+	}
+	for _, endpoint := range endpoints {
 		response, err := t.First(ctx, []string{endpoint}, method, path, body)
 		if err == nil {
 			err = client.ReadAnswer(response, out)
@@ -392,7 +401,7 @@ func (t *memberTool) askLeader(ctx context.Context, method, path string, body, o
 		switch {
 		case err == nil:
 			return nil
-		case !errors.As(err, &p): // The endpoint did not answer.
+		case !errors.As(err, &p), p.Code == api.CodeUnreachable: // The endpoint or the leader did not answer.
 		case p.Code != api.CodeNotLeader:
 			return err
 		default:

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/health"
 	"github.com/okapi-kv/okapi/internal/cli/client"
 )
@@ -24,30 +25,35 @@ func runReport(ctx context.Context, s *session, thorough bool) (*health.Report, 
 	return combine(runStatusRequests(ctx, s, thorough), s.IsForeign(), at)
 }
 
-// runStatusRequests asks the endpoints, and then all members that they name. It ends when all members have answered.
-// With thorough, all their client URLs must have answered. It also ends when the time is over.
+// runStatusRequests asks the endpoints, and through them all members. It asks a member at its client URLs if that
+// fails, and always with thorough. It ends when it has all answers, or when the time is over.
 func runStatusRequests(ctx context.Context, s *session, thorough bool) health.Answers {
 	ctx, cancel := client.Within(ctx, cmp.Or(s.timeout, reportTimeout))
 	defer cancel()
-	all, answers, open := health.Answers{}, make(chan health.Answer), 0
-	ask := func(urls []string) {
+	all, answers, open, clientURLs := health.Answers{}, make(chan health.Answer), 0, map[api.ID][]string{}
+	ask := func(member api.ID, urls ...string) {
 		for _, u := range urls {
-			if _, asked := all[u]; asked {
-				continue
+			a := health.Answer{URL: u, Member: member, Err: errNoReply}
+			if _, asked := all[a.Key()]; !asked {
+				all[a.Key()] = a
+				open++
+				go func() { answers <- askStatus(ctx, s, a) }()
 			}
-			all[u] = health.Answer{URL: u, Err: errNoReply}
-			open++
-			go func() { answers <- askStatus(ctx, s, u) }()
 		}
 	}
-	for ask(s.Addresses()); open > 0; open-- {
+	for ask(0, s.Addresses()...); open > 0; open-- {
 		a := <-answers
-		all[a.URL] = a
-		if a.Err != nil {
+		if all[a.Key()] = a; a.Err != nil {
+			ask(0, clientURLs[a.Member]...)
 			continue
 		}
 		for _, m := range a.Status.Cluster.Members {
-			ask(m.ClientURLs)
+			if clientURLs[m.ID] = m.ClientURLs; a.Status.Forwards && m.ID != a.Status.Member.ID {
+				ask(m.ID, a.URL)
+			}
+			if thorough || !a.Status.Forwards {
+				ask(0, m.ClientURLs...)
+			}
 		}
 		if !thorough && all.Complete() && allAnswered(all, s.Addresses()) {
 			cancel()
@@ -56,15 +62,21 @@ func runStatusRequests(ctx context.Context, s *session, thorough bool) health.An
 	return all
 }
 
-// askStatus asks one URL for the status of its member.
-func askStatus(ctx context.Context, s *session, url string) health.Answer {
-	a, sent := health.Answer{URL: url}, time.Now()
-	a.Err = s.GetFrom(ctx, url, "status", &a.Status)
+// askStatus completes an answer that has its URL and member.
+func askStatus(ctx context.Context, s *session, a health.Answer) health.Answer {
+	path, sent := "status", time.Now()
+	if a.Member != 0 {
+		path = forMember(path, a.Member)
+	}
+	a.Err = s.GetFrom(ctx, a.URL, path, &a.Status)
+	if a.Err == nil && a.Member != 0 && a.Member != a.Status.Member.ID {
+		a.Err = health.ErrOlder // A load balancer has chosen a member that does not forward.
+	}
 	refused := client.Problem{}
 	switch {
 	case errors.Is(a.Err, context.DeadlineExceeded), errors.Is(a.Err, context.Canceled):
 		a.Err = errNoReply
-	case a.Err != nil && !errors.As(a.Err, &refused) && s.GetFrom(ctx, url, "members", new(struct{})) == nil:
+	case a.Err != nil && !errors.As(a.Err, &refused) && s.GetFrom(ctx, a.URL, "members", new(struct{})) == nil:
 		a.Err = health.ErrOlder
 	}
 	a.AheadLeast, a.AheadAtMost = time.Until(a.Status.Time), a.Status.Time.Sub(sent)

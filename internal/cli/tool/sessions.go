@@ -3,11 +3,8 @@ package tool
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -99,52 +96,10 @@ func milliseconds(ms int64) string { return (time.Duration(ms) * time.Millisecon
 // members that do not answer.
 func (s *session) connections(ctx context.Context, errs io.Writer) map[string]*api.Connection {
 	found := map[string]*api.Connection{}
-	var cluster struct {
-		Members []struct {
-			Name       string   `json:"name"`
-			ClientURLs []string `json:"client_urls"`
-		} `json:"members"`
-	}
-	if s.Get(ctx, "members", nil, &cluster) != nil {
-		return found // The request for the list will return the same error.
-	}
-	var reasons []string             // in the order of the members
-	unknown := map[string][]string{} // the members by the reason
-	for _, m := range cluster.Members {
-		if len(m.ClientURLs) == 0 || len(cluster.Members) == 1 && !s.IsForeign() {
-			continue
-		}
-		if err := s.clientsOf(ctx, m.ClientURLs, found); err != nil {
-			if unknown[err.Error()] == nil {
-				reasons = append(reasons, err.Error())
-			}
-			unknown[err.Error()] = append(unknown[err.Error()], m.Name)
-		}
-	}
-	for _, reason := range reasons {
-		fmt.Fprintf(errs, "the clients of %s are not known: %s\n", listed(unknown[reason]), reason)
-	}
-	return found
-}
-
-// memberTimeout is how long a member may take to list its clients.
-const memberTimeout = 5 * time.Second
-
-func (s *session) clientsOf(ctx context.Context, urls []string, found map[string]*api.Connection) error {
-	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
-	defer cancel()
-	response, err := s.First(ctx, urls, http.MethodGet, "sessions?here=true&stale=true", nil)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	for in := json.NewDecoder(response.Body); ; {
-		one := api.Session{}
-		if err := in.Decode(&one); errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
-			return fmt.Errorf("read answer: %w", err)
-		}
+	// After an error, the request for the list will return the same one.
+	answers, _ := gather(ctx, &s.Client, "sessions", url.Values{"here": {"true"}, "stale": {"true"}})
+	for _, one := range valuesOf[api.Session](answers, "clients", errs) {
 		found[one.ID] = one.Connection
 	}
+	return found
 }

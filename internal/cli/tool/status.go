@@ -27,7 +27,7 @@ func statusCommand() *cobra.Command {
 		Long: "status asks all members at once how they are, and shows the cluster at a glance: " +
 			"its members, its data, and what needs attention, with the command that helps.\n\n" +
 			"It exits with 0 if the cluster is healthy, 7 if it works and something needs attention, and 5 if there is no leader or no member answers.\n" +
-			"Members have 1.5 seconds to answer, or --timeout. With authentication on, it is for users with the role root.",
+			"Members have 1.5 seconds to answer, or --timeout. With authentication on, it needs the role root or okapi-monitor.",
 	}
 	watch := time.Duration(0)
 	return command(ClusterGroup, c, func(*session) {

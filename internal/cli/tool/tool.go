@@ -86,7 +86,7 @@ func Commands() []*cobra.Command {
 		grepCommand(), usageCommand(), statCommand(), rightsCommand(), watchCommand(),
 		putCommand(), createCommand(), editCommand(), rmCommand(), moveCommand(), copyCommand(), exportCommand(), importCommand(),
 		logCommand(), diffCommand(), restoreCommand(), forgetCommand(),
-		statusCommand(), consoleCommand(), doctorCommand(), topCommand(), benchCommand(), contextCommand(),
+		statusCommand(), consoleCommand(), doctorCommand(), topCommand(), eventsCommand(), benchCommand(), contextCommand(),
 		sessionsCommand(), leasesCommand(), locksCommand(), lockCommand(), electCommand(), servicesCommand(),
 		userCommand(), roleCommand(), authCommand(), alarmCommand(), compactCommand(), defragCommand(),
 	}

@@ -3,18 +3,18 @@ package tool
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/terminal"
-	"github.com/okapi-kv/okapi/internal/support/parallel"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
@@ -24,58 +24,63 @@ func topCommand() *cobra.Command {
 		Short: "Show what clients ask for: how much, how fast, about what, and who",
 		Long: "top looks at the requests of all clients of all members, and shows rates and latencies by kind, " +
 			"the busiest znodes, keys and clients, and the slowest requests. Members count\n" +
-			"this only while somebody looks. Streams, such as watches, are not counted. With authentication on, it is for users with the role root.",
+			"this only while somebody looks. Streams, such as watches, are not counted. With authentication on, it needs the role root or okapi-monitor.",
 	}
-	interval, looks, rows := time.Duration(0), 0, 0
+	interval, looks, rows, byBytes := time.Duration(0), 0, 0, false
 	return command(ClusterGroup, c, func(*session) {
 		c.Flags().DurationVar(&interval, "interval", 2*time.Second, "How long to look each time; at most 1m.")
 		c.Flags().IntVarP(&looks, "number", "n", 0, "How many times to look; 0 is until Ctrl-C.")
 		c.Flags().IntVar(&rows, "rows", 10, "How many znodes, keys and clients to show.")
+		c.Flags().BoolVar(&byBytes, "bytes", false, "Sort by bytes, and not by requests.")
 	}, func(ctx context.Context, s *session, args []string) error {
 		if len(args) > 0 {
 			return fmt.Errorf("%s takes no arguments, but got %q: see %[1]s --help", c.CommandPath(), args[0])
 		}
 		for n := 0; n < looks || looks <= 0; n++ {
-			all, why, err := lookAtTraffic(ctx, s, interval)
+			var notes strings.Builder
+			all, err := lookAtTraffic(ctx, s, interval, &notes)
 			if err != nil {
 				return err
+			}
+			if byBytes {
+				sortByBytes(all)
 			}
 			s.beginScreen()
 			if err := s.one(all, func(out io.Writer) error { return printTraffic(out, all, rows) }); err != nil {
 				return err
 			}
-			if why != "" {
-				fmt.Fprintln(s.errs, "\nNot everything is known: "+why)
-			}
+			fmt.Fprint(s.errs, &notes)
 		}
 		return nil
 	})
 }
 
-// lookAtTraffic records the requests of all members that answer, at the same time. incomplete says why a ZooKeeper does
-// not count more.
-func lookAtTraffic(ctx context.Context, s *session, interval time.Duration) (sum *api.Traffic, incomplete string, err error) {
-	v, err := look(ctx, s, false)
-	if err != nil {
-		return nil, "", err
+// lookAtTraffic records the requests of all members at the same time. notes gets what is not known.
+func lookAtTraffic(ctx context.Context, s *session, interval time.Duration, notes io.Writer) (*api.Traffic, error) {
+	answers, err := gather(ctx, &s.Client, "traffic", url.Values{"for": {interval.String()}})
+	if err := cmp.Or(ctx.Err(), err); err != nil {
+		return nil, err
 	}
-	var members []string
-	for _, m := range v.Members {
-		if m.Status != nil {
-			members = append(members, m.Answer.URL)
+	all := valuesOf[api.Traffic](answers, "requests", notes)
+	if len(all) == 0 { // This request returns the error with its code.
+		all = make([]api.Traffic, 1)
+		if err := s.Get(ctx, "traffic", url.Values{"for": {interval.String()}}, &all[0]); err != nil {
+			return nil, err
 		}
 	}
-	all, errs := make([]api.Traffic, len(members)), make([]error, len(members))
-	parallel.Run(len(members), func(i int) {
-		errs[i] = s.GetFrom(ctx, members[i], "traffic?"+url.Values{"for": {interval.String()}}.Encode(), &all[i])
-	})
-	if err := ctx.Err(); err != nil {
-		return nil, "", err
+	if s.IsForeign() {
+		if v, err := look(ctx, s, false); err == nil && v.Incomplete() != "" {
+			fmt.Fprintln(notes, "\nNot everything is known: "+v.Incomplete())
+		}
 	}
-	if i := slices.Index(errs, nil); i < 0 {
-		return nil, "", errors.Join(errs...)
+	return merged(all), nil
+}
+
+// sortByBytes puts the groups with the most bytes first.
+func sortByBytes(t *api.Traffic) {
+	for _, all := range [][]api.Tally{t.Requests, t.Names, t.Clients} {
+		slices.SortStableFunc(all, func(a, b api.Tally) int { return cmp.Compare(b.Bytes, a.Bytes) })
 	}
-	return merged(all), v.Incomplete(), nil
 }
 
 // merged adds up the requests of several members.
@@ -98,6 +103,7 @@ func mergedTallies(sum, more []api.Tally) []api.Tally {
 			continue
 		}
 		sum[i].Count += t.Count
+		sum[i].Bytes += t.Bytes
 		sum[i].TotalMS += t.TotalMS
 		sum[i].LongestMS = max(sum[i].LongestMS, t.LongestMS)
 	}
@@ -119,10 +125,10 @@ func printTraffic(out io.Writer, t *api.Traffic, rows int) error {
 			part.all = part.all[:min(len(part.all), rows)]
 			fmt.Fprintln(out)
 		}
-		table := terminal.NewTable(out, out, part.head, "DOOR", "PER SECOND", "MEAN", "LONGEST")
+		table := terminal.NewTable(out, out, part.head, "DOOR", "PER SECOND", "MEAN", "LONGEST", "BYTES/S")
 		for _, one := range part.all {
 			table.Row(telemetry.Quoted(one.Name), one.Protocol, fmt.Sprintf("%.1f", float64(one.Count)/t.Seconds),
-				took(one.TotalMS/float64(one.Count)), took(one.LongestMS))
+				took(one.TotalMS/float64(one.Count)), took(one.LongestMS), size(cmp.Or(int64(math.Ceil(float64(one.Bytes)/t.Seconds)), -1)))
 		}
 		if err := table.Flush(); err != nil {
 			return err

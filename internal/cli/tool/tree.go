@@ -1,6 +1,7 @@
 package tool
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -36,10 +37,11 @@ func treeCommand() *cobra.Command {
 		}
 		p := treeDrawing{above: folderOf(name), decode: decode}
 		query := r.query(name, "depth", number(levels), "limit", number(limit))
-		if err := client.Lines(ctx, &s.Client, "usage?"+query.Encode(), nil, p.add); err != nil {
+		err = client.Lines(ctx, &s.Client, "usage?"+query.Encode(), nil, p.add)
+		if err != nil && (len(p.all) == 0 || p.all[len(p.all)-1].Name != name) {
 			return err
 		}
-		return p.draw(s)
+		return cmp.Or(p.draw(s), err) // The error says that the user may read only this part.
 	})
 }
 

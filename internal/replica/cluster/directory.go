@@ -21,6 +21,8 @@ const (
 	IdentityFile = "okapi.identity"
 	// ImportedFile says which data of a ZooKeeper were imported. It is written before the data.
 	ImportedFile = "okapi.imported"
+	// TimelineFile has the events of the last day. Older releases ignore a name that begins with a dot.
+	TimelineFile = ".okapi.timeline"
 	// lockFile is the file that a running member locks. A directory with nothing else in it counts as empty.
 	lockFile = "okapi.lock"
 

@@ -98,6 +98,18 @@ func (c *change) outcome(r *state.Result, err error) (fields []field, there bool
 
 func failure(reason string) []field { return []field{{"result", "failure"}, {"reason", reason}} }
 
+// Describe returns the fields of each change that a command may make: names and values in turn.
+func Describe(p command.Protocol, cmd command.Command) (all [][]string) {
+	for _, c := range changesOf(p, cmd) {
+		var pairs []string
+		for _, f := range c.fields {
+			pairs = append(pairs, f.name, f.value)
+		}
+		all = append(all, pairs)
+	}
+	return all
+}
+
 // changesOf returns the changes that a command may make. A command that only reads or opens a session has none.
 func changesOf(p command.Protocol, cmd command.Command) []change {
 	switch cmd := cmd.(type) {

@@ -26,6 +26,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/server/certs"
 	"github.com/okapi-kv/okapi/internal/server/host"
 	"github.com/okapi-kv/okapi/internal/server/listen"
+	"github.com/okapi-kv/okapi/internal/support/version"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
@@ -359,7 +360,7 @@ func (c *preflight) protection() {
 				continue // Authentication is on before the first client.
 			}
 			c.add(api.Note, "Whoever reaches "+d.Address+" can read, change and delete everything until authentication is turned on.",
-				"See docs/operating/users.md. Or let in only clients with a certificate: --trusted-ca-file")
+				"See "+version.Docs+"operating/users.md. Or let in only clients with a certificate: --trusted-ca-file")
 		case "zookeeper":
 			c.add(api.Note, "ZooKeeper clients need no password at "+d.Address+", so only access lists protect the znodes.", c.adviseLogin())
 		case "peers":

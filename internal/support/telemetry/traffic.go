@@ -13,7 +13,9 @@ import (
 // one read of a pointer. The zero value is ready, and logs nothing.
 type Traffic struct {
 	slow *slowRequests // set before clients are served
-	mu   sync.Mutex    // for Begin and End
+	// OnNotable is called with each slow or large request. It may be nil. Set it before clients are served.
+	OnNotable func(r Request)
+	mu        sync.Mutex // for Begin and End
 	// samples are the open samples, or nil if there are none. The list is replaced as a whole, and never changed.
 	samples atomic.Pointer[[]*TrafficSample]
 }
@@ -36,6 +38,17 @@ type Request struct {
 	Bytes, AnswerBytes int
 }
 
+// The sizes from which a request or its answer is large.
+const (
+	largeRequestBytes = 100_000
+	largeAnswerBytes  = 4 << 20
+)
+
+// IsLarge reports whether a request with these sizes should be passed to Note, however fast it was.
+func IsLarge(bytes, answerBytes int) bool {
+	return bytes >= largeRequestBytes || answerBytes >= largeAnswerBytes
+}
+
 // Wants reports whether a request with this duration should be passed to Note. If not, the caller need not find out its
 // details.
 func (t *Traffic) Wants(took time.Duration) bool {
@@ -44,8 +57,15 @@ func (t *Traffic) Wants(took time.Duration) bool {
 
 // Note adds a request to all open samples, and logs it if it was slow.
 func (t *Traffic) Note(r Request) {
-	if t.slow != nil && r.Took > t.slow.over {
+	if t == nil {
+		return
+	}
+	isSlow := t.slow != nil && r.Took > t.slow.over
+	if isSlow {
 		t.slow.log(&r)
+	}
+	if t.OnNotable != nil && (isSlow || IsLarge(r.Bytes, r.AnswerBytes)) {
+		t.OnNotable(r)
 	}
 	looks := t.samples.Load()
 	if looks == nil {
@@ -97,9 +117,9 @@ type TrafficSample struct {
 	Slowest []Request
 }
 
-// Tally has the number of requests of a group, and the sum and maximum of their durations.
+// Tally has the number and size of the requests of a group, and the sum and maximum of their durations.
 type Tally struct {
-	Count          int64
+	Count, Bytes   int64
 	Total, Longest time.Duration
 }
 
@@ -122,10 +142,10 @@ func (l *TrafficSample) note(r *Request) {
 	if l.ended {
 		return
 	}
-	l.Kinds.add(r.Protocol, r.Kind, r.Took)
-	l.Clients.add(r.Protocol, r.Client, r.Took)
+	l.Kinds.add(r.Kind, r)
+	l.Clients.add(r.Client, r)
 	if r.Name != "" {
-		l.Names.add(r.Protocol, r.Name, r.Took)
+		l.Names.add(r.Name, r)
 	}
 	if len(l.Slowest) == slowestMax && r.Took <= l.Slowest[slowestMax-1].Took {
 		return
@@ -136,19 +156,20 @@ func (l *TrafficSample) note(r *Request) {
 	l.Slowest = slices.Insert(l.Slowest, at, slow)[:min(len(l.Slowest)+1, slowestMax)]
 }
 
-func (t tallies) add(door, name string, took time.Duration) {
-	one := t[TallyKey{door, name}]
+func (t tallies) add(name string, r *Request) {
+	one := t[TallyKey{r.Protocol, name}]
 	if one == nil {
 		if len(t) >= talliesMax {
 			name = Others
 		}
-		key := TallyKey{door, strings.Clone(name)}
+		key := TallyKey{r.Protocol, strings.Clone(name)}
 		if one = t[key]; one == nil {
 			one = &Tally{}
 			t[key] = one
 		}
 	}
 	one.Count++
-	one.Total += took
-	one.Longest = max(one.Longest, took)
+	one.Bytes += int64(r.Bytes + r.AnswerBytes)
+	one.Total += r.Took
+	one.Longest = max(one.Longest, r.Took)
 }

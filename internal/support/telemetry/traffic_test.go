@@ -29,7 +29,7 @@ func TestTraffic(t *testing.T) {
 	if traffic.Wants(time.Hour) {
 		t.Error("it is watched after all have gone")
 	}
-	if x := first.Names[TallyKey{"etcd", "x"}]; *x != (Tally{2, 8, 5}) || len(first.Names) != 21 || first.Kinds[TallyKey{"etcd", "Range"}].Count != 22 || first.Clients[TallyKey{"etcd", "a"}].Longest != 29 {
+	if x := first.Names[TallyKey{"etcd", "x"}]; *x != (Tally{Count: 2, Total: 8, Longest: 5}) || len(first.Names) != 21 || first.Kinds[TallyKey{"etcd", "Range"}].Count != 22 || first.Clients[TallyKey{"etcd", "a"}].Longest != 29 {
 		t.Errorf("the first one sees %+v of x, and %d names", x, len(first.Names))
 	}
 	if x := second.Names[TallyKey{"etcd", "x"}]; x.Count != 1 || second.Names[TallyKey{"etcd", "late"}] == nil {

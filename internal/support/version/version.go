@@ -8,3 +8,6 @@ const Version = "0.1.0"
 
 // Build returns the release and the commit of this program.
 func Build() telemetry.Build { return telemetry.ReadBuild(Version, nil) }
+
+// Docs is the URL of the manual, for messages. A user may have only the binary.
+const Docs = "https://github.com/okapi-kv/okapi/blob/main/docs/"

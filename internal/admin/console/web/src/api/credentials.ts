@@ -1,12 +1,15 @@
-// Who the user is. Tokens and passwords stay in the memory of this tab: there is no cookie.
+// Who the user is. The token stays in this tab, and passwords in its memory. There is no cookie.
 import { signal } from "@preact/signals";
 import { stored } from "../lib/preferences";
 import type { Caller } from "./types";
 
-export const token = signal("");
+/** token has the path in its name, because a proxy may serve several clusters. */
+export const token = stored<string>("token" + location.pathname, "", "sessionStorage");
 /** zooKeeperUser is name:password for access lists, as with addauth. It may be empty. */
 export const zooKeeperUser = signal("");
 export const caller = signal<Caller>();
+/** mayMonitor reports whether the user may see the health of the cluster. Older members send only manages. */
+export const mayMonitor = (): boolean => !!(caller.value?.monitors || caller.value?.manages);
 /** needsLogin says that a member has refused the token, or the lack of one. */
 export const needsLogin = signal(false);
 

@@ -19,7 +19,7 @@ export class Failure extends Error {
 
   /** isTransient says that the same request may succeed in a moment. */
   get isTransient(): boolean {
-    return ["no-answer", "timeout", "not-done"].includes(this.code);
+    return ["no-answer", "timeout", "not-done", "member-unreachable"].includes(this.code);
   }
 
   /** isUnknownOutcome says that a change may or may not have been made. */

@@ -1,9 +1,11 @@
 // Reading and changing items.
 import { momentFields } from "../lib/moment";
+import { prefixOf, topOf } from "../lib/names";
 import { sleep } from "../lib/timing";
 import { loadAgain, settings } from "./connection";
+import { caller } from "./credentials";
 import { asFailure, orMissing } from "./failure";
-import { ask, list, stream } from "./request";
+import { ask, stream } from "./request";
 import type {
   Change,
   Difference,
@@ -24,7 +26,36 @@ import type {
 /** tops returns the names below which all items are. A ZooKeeper has no keys, and an etcd no znodes. */
 export function tops(): Name[] {
   const foreign = settings.value?.foreign;
+  if (readableNames().length > 0) return [...new Set(readableNames().map(topOf))];
   return foreign === "zookeeper" ? ["/"] : foreign === "etcd" ? ["key:"] : ["/", "key:"];
+}
+
+/** readableNames returns where the ranges begin that the user may read, unless the user may read everything. */
+export function readableNames(): Name[] {
+  return (caller.value?.limited && caller.value.readable) || [];
+}
+
+/** startNames returns the names at which the user begins. */
+export function startNames(): Name[] {
+  return readableNames().length > 0 ? readableNames() : tops();
+}
+
+/** isPartlyReadable reports whether a name is at or above one of readableNames. */
+export function isPartlyReadable(name: Name): boolean {
+  return readableNames().some((one) => one === name || one.startsWith(prefixOf(name)));
+}
+
+/** readablePart yields a list of items. It drops the last line that says that the user may read only these. */
+async function* readablePart<T>(name: Name, batches: AsyncGenerator<T[]>): AsyncGenerator<T[]> {
+  let hasAny = false;
+  try {
+    for await (const batch of batches) {
+      hasAny ||= batch.length > 0;
+      yield batch;
+    }
+  } catch (error) {
+    if (asFailure(error).code !== "permission-denied" || !(hasAny || isPartlyReadable(name))) throw error;
+  }
 }
 
 export function hasHistory(): boolean {
@@ -37,10 +68,18 @@ export function readItem(name: Name, moment?: string, stop?: AbortSignal): Promi
 }
 
 /** listItems returns items below a name, without their values. */
-export function listItems(name: Name, moment: string | undefined, query: object, stop?: AbortSignal): Promise<Item[]> {
-  return list<Item>({ path: "items", query: { name, values: false, ...momentFields(moment), ...query }, stop }).catch(
-    (error: unknown) => orMissing(error) ?? [],
-  );
+export async function listItems(
+  name: Name,
+  moment: string | undefined,
+  query: object,
+  stop?: AbortSignal,
+): Promise<Item[]> {
+  const batches = stream<Item>({
+    path: "items",
+    query: { name, values: false, ...momentFields(moment), ...query },
+    stop,
+  });
+  return (await Array.fromAsync(readablePart(name, batches)).catch(orMissing))?.flat() ?? [];
 }
 
 export interface Log {
@@ -88,7 +127,10 @@ export async function search(
   let found: Found = { hits: [], items: 0, denied: 0, done: true, isOver: false };
   for (const name of names) {
     const before = found;
-    for await (const batch of stream<SearchLine>({ path: "search", query: { name, ...query }, stop })) {
+    for await (const batch of readablePart(
+      name,
+      stream<SearchLine>({ path: "search", query: { name, ...query }, stop }),
+    )) {
       const hits = [...found.hits, ...batch.flatMap((line) => line.hit ?? [])];
       const last = batch.findLast((line) => line.progress)?.progress;
       found = last

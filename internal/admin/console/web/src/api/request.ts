@@ -1,9 +1,9 @@
 // Requests of the HTTP API. docs/api.md describes them.
 import { t } from "../texts/texts";
-import { checkConnection, connection, hasLeader, isOfCluster, serverOf, settings } from "./connection";
+import { checkConnection, hasLeader, home, roundTripMS, settings } from "./connection";
 import { credentialHeaders, needsLogin } from "./credentials";
 import { Failure } from "./failure";
-import type { Member, Problem } from "./types";
+import type { Problem } from "./types";
 
 export type Query = Record<string, string | number | boolean | undefined>;
 
@@ -13,8 +13,8 @@ export interface Request {
   query?: object;
   /** body makes it a POST. */
   body?: object;
-  /** member is the member to ask. Without it, the page asks the one that it uses. */
-  member?: Member;
+  /** member is the id of the member to which the request is forwarded, or "all". */
+  member?: string;
   /** accept is the wanted type of the answer. */
   accept?: string;
   stop?: AbortSignal;
@@ -26,7 +26,7 @@ function isChange({ path, body }: Request): boolean {
 
 /** noAnswer returns the failure of a request whose answer is missing or cut off. */
 function noAnswer(request: Request): Failure {
-  if (!request.member && !request.stop?.aborted) void checkConnection();
+  if (!request.stop?.aborted) void checkConnection();
   if (isChange(request)) {
     return new Failure({
       code: "unknown-outcome",
@@ -36,38 +36,31 @@ function noAnswer(request: Request): Failure {
   return new Failure({ code: "no-answer", error: t("The member does not answer.") });
 }
 
-/** baseOf returns the beginning of the URL of a request, and adds to the headers what a relay needs. */
-async function baseOf({ member }: Request, headers: Headers): Promise<string> {
-  if (!member) return connection.value.server.base;
-  if (settings.value?.relay) {
-    headers.set("Okapi-Member", member.client_urls?.[0] ?? "none");
-    return connection.value.server.base;
-  }
-  const known = settings.value?.members?.find((one) => one.id === member.id);
-  if (known && (await isOfCluster(serverOf(known)))) return serverOf(known).base;
-  throw new Failure({ code: "no-answer", error: t("The member does not answer.") });
-}
-
 function queryText(request: Request): string {
   // Without a leader, a read that must be current would wait in vain.
-  const query: Query = { stale: hasLeader.value || request.body ? undefined : true, ...request.query };
+  const query: Query = {
+    stale: hasLeader.value || request.body ? undefined : true,
+    member: request.member,
+    ...request.query,
+  };
   const given = Object.entries(query).filter(([, value]) => value !== undefined);
   return given.length > 0 ? "?" + new URLSearchParams(given.map(([name, value]) => [name, String(value)])) : "";
 }
 
 /** send sends a request. It returns only a successful answer. */
 export async function send(request: Request): Promise<Response> {
+  // The address may lead to another cluster when it answers again.
+  if (roundTripMS.value === undefined)
+    throw new Failure({ code: "no-answer", error: t("The member does not answer.") });
   const headers = credentialHeaders(!!settings.value?.relay);
   if (request.accept) headers.set("Accept", request.accept);
-  const url = `${await baseOf(request, headers)}/okapi/v1/${request.path}${queryText(request)}`;
-  const stops = [request.stop, request.member ? undefined : connection.value.stop.signal];
+  const url = `${home}/okapi/v1/${request.path}${queryText(request)}`;
   const response = await fetch(url, {
     method: request.body ? "POST" : "GET",
     body: request.body && JSON.stringify(request.body),
     headers,
     cache: "no-store",
-    credentials: "include", // A member may want a client certificate.
-    signal: AbortSignal.any(stops.filter((stop) => !!stop)),
+    signal: request.stop,
   }).catch(() => Promise.reject(noAnswer(request)));
   if (response.ok) return response;
   const text = await response.text().catch(() => "");
@@ -75,7 +68,7 @@ export async function send(request: Request): Promise<Response> {
     throw response.status < 500 ? new Failure({ code: "refused", error: text }) : noAnswer(request);
   }
   const problem = JSON.parse(text) as Problem;
-  if (problem.code === "unauthenticated" && !request.member && !settings.value?.relay) needsLogin.value = true;
+  if (problem.code === "unauthenticated" && !settings.value?.relay) needsLogin.value = true;
   throw new Failure(problem);
 }
 

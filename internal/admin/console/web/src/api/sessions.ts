@@ -1,6 +1,5 @@
 // Sessions of ZooKeeper clients, and the locks that they hold.
-import { within } from "../lib/timing";
-import { listEach } from "./cluster";
+import { askEach } from "./cluster";
 import { settings } from "./connection";
 import { list } from "./request";
 import type { Lock, Session } from "./types";
@@ -9,9 +8,7 @@ import type { Lock, Session } from "./types";
 export async function loadSessions(stop: AbortSignal): Promise<Session[]> {
   const [all, connected] = await Promise.all([
     list<Session>({ path: "sessions", query: { names: 3 }, stop }),
-    settings.value?.foreign
-      ? []
-      : listEach<Session>({ path: "sessions", query: { here: true }, stop: within(3000, stop) }),
+    settings.value?.foreign ? [] : askEach<Session>({ path: "sessions", query: { here: true }, stop }),
   ]);
   const connections = new Map(connected.map((session) => [session.id, session.connection]));
   return all.map((session) => ({ ...session, connection: connections.get(session.id) ?? session.connection }));

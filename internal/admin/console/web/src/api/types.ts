@@ -14,10 +14,14 @@ export interface Token {
 }
 
 export interface Caller {
+  cluster_name?: string;
   authentication: boolean;
   user?: string;
   roles?: string[];
   manages: boolean;
+  monitors: boolean;
+  limited?: boolean;
+  readable?: Name[];
 }
 
 export interface Rights {
@@ -175,6 +179,7 @@ export interface StatusAnswers {
 
 export interface StatusAnswer {
   url: string;
+  member?: ID;
   status?: Status;
   error?: string;
 }
@@ -336,6 +341,14 @@ export interface Members {
   level: number;
   compared?: Comparison;
   members: Member[] | null;
+  forwards?: boolean;
+}
+
+export interface MemberAnswer {
+  id: ID;
+  name: string;
+  values?: unknown[];
+  error?: string;
 }
 
 export interface Comparison {
@@ -487,6 +500,7 @@ export interface Status {
   time: Time;
   member: MemberStatus;
   cluster: ClusterStatus;
+  forwards?: boolean;
 }
 
 export interface MemberStatus {
@@ -616,6 +630,21 @@ export interface Dispute {
   named: Record<string, string> | null;
 }
 
+export interface Timeline {
+  events?: Event[];
+  rates?: Record<string, RateSample[]>;
+  unreachable?: string[];
+}
+
+export interface Event {
+  time: Time;
+  member: string;
+  severity: string;
+  text: string;
+  count: number;
+  details?: Record<string, string>;
+}
+
 export interface Traffic {
   seconds: number;
   requests: Tally[] | null;
@@ -630,6 +659,7 @@ export interface Tally {
   count: number;
   total_ms: number;
   longest_ms: number;
+  bytes?: number;
 }
 
 export interface Request {

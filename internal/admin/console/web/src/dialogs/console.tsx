@@ -150,7 +150,7 @@ export function SettingsDialog(): JSX.Element {
         </button>
         <ZooKeeperUserButton />
         {(token.value || zooKeeperUser.value) && (
-          <button type="button" class="button" onClick={() => location.reload()}>
+          <button type="button" class="button" onClick={() => ((token.value = ""), location.reload())}>
             {t("Log out")}
           </button>
         )}

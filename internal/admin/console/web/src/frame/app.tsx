@@ -1,17 +1,17 @@
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { loadReport, report } from "../api/cluster";
-import { checkConnection, clusterName, roundTripMS, servers, settings } from "../api/connection";
-import { caller, needsLogin } from "../api/credentials";
+import { checkConnection, clusterName, isOtherCluster, roundTripMS, settings } from "../api/connection";
+import { caller, mayMonitor, needsLogin } from "../api/credentials";
 import type { Failure } from "../api/failure";
 import { ask } from "../api/request";
 import type { Caller } from "../api/types";
 import { useLoad } from "../lib/load";
 import { visible } from "../lib/names";
-import { route } from "../lib/route";
+import { goInPlace, link, route } from "../lib/route";
 import { CommandBox, okapi } from "../parts/command";
 import { OpenDialog } from "../parts/dialog";
-import { OnlyRoot, Pending, State } from "../parts/states";
+import { OnlyMonitors, Pending, State } from "../parts/states";
 import { Toast } from "../parts/toast";
 import { t } from "../texts/texts";
 import { ChangesView } from "../views/changes";
@@ -32,21 +32,39 @@ function useCallerAndReport(): { callerFailure?: Failure; reportFailure?: Failur
     everyMS: 60_000,
   });
   const everyMS = route.value.view === "cluster" ? 2000 : 10_000;
-  const status = useLoad(mayAsk && caller.value?.manages ? "report" : undefined, loadReport, { everyMS });
+  const status = useLoad(mayAsk && mayMonitor() ? "report" : undefined, loadReport, { everyMS });
   useLayoutEffect(() => void (who.data && (caller.value = who.data)), [who.data]);
   useLayoutEffect(() => void (status.data && (report.value = status.data)), [status.data]);
+  useLayoutEffect(() => {
+    if (who.data && !mayMonitor() && /^(#\/cluster)?$/.test(location.hash)) goInPlace(link("data"));
+  }, [who.data?.user]);
   return { callerFailure: who.failure, reportFailure: status.failure };
 }
 
 function NoMember(): JSX.Element {
-  const names = servers().map((server) => server.name);
+  const others = settings.value?.members?.filter((member) => member.url && member.id !== settings.value?.self) ?? [];
+  if (isOtherCluster.value)
+    return <State title={t("This address leads to another cluster now. Reload the page to use it.")} />;
   return (
     <State
       title={
-        <span role="alert">{settings.value?.relay ? t("okapi console has ended.") : t("No member answers.")}</span>
+        <span role="alert">
+          {settings.value?.relay ? t("okapi console has ended.") : t("No member answers at this address.")}
+        </span>
       }
     >
-      <p>{t("The page tries {names} every few seconds. What you typed is kept.", { names: names.join(", ") })}</p>
+      <p>{t("The page tries {names} every few seconds. What you typed is kept.", { names: location.host })}</p>
+      {others.length > 0 && (
+        <p>
+          {t("The cluster may still work. Try another member:")}
+          {others.map(({ name, url }) => [
+            " ",
+            <a class="link" href={url + "/console/" + location.hash}>
+              {visible(name)}
+            </a>,
+          ])}
+        </p>
+      )}
       <button class="button" onClick={checkConnection}>
         {t("Try now")}
       </button>
@@ -58,8 +76,12 @@ function NoMember(): JSX.Element {
 function CurrentView({ reportFailure }: { reportFailure?: Failure }): JSX.Element {
   switch (route.value.view) {
     case "cluster":
-      if (!caller.value?.manages) return <OnlyRoot />;
-      return report.value ? <ClusterView report={report.value} /> : <Pending failure={reportFailure} />;
+      if (!mayMonitor()) return <OnlyMonitors />;
+      return report.value ? (
+        <ClusterView report={report.value} failure={reportFailure} />
+      ) : (
+        <Pending failure={reportFailure} />
+      );
     case "data":
       return <DataView />;
     case "changes":

@@ -1,7 +1,6 @@
 // Lines with stripes above the view. Stripes mean that what you see is not the live state of this cluster.
 import type { ComponentChildren, JSX } from "preact";
-import { report } from "../api/cluster";
-import { hasLeader, lost, memberName, roundTripMS, settings } from "../api/connection";
+import { hasLeader, memberName, roundTripMS } from "../api/connection";
 import { ago } from "../lib/format";
 import { useShortcuts } from "../lib/shortcuts";
 import { momentText, timeOf } from "../lib/moment";
@@ -46,38 +45,17 @@ function PastBanner({ at }: { at: string }): JSX.Element {
   );
 }
 
-/** hasNewMembers reports whether the cluster has members that the page may not ask, because it was loaded earlier. */
-function hasNewMembers(): boolean {
-  const known = settings.value?.members;
-  return !!known && !!report.value?.members.some((m) => m.client_urls?.length && !known.some(({ id }) => id === m.id));
-}
-
 export function Banners(): JSX.Element {
   const isConnected = roundTripMS.value !== undefined;
   const source = followed.value.find((one) => one.phase);
   return (
     <section aria-label={t("Notices")}>
       {moment.value && <PastBanner at={moment.value} />}
-      {isConnected && lost.value && (
-        <Banner tone="bad">
-          <span class="grow">
-            <b>{t("{member} does not answer, or has no leader.", { member: memberName(lost.value) })}</b>{" "}
-            {t("This page now reads from {member}. What you typed is still here.", { member: memberName() })}
-          </span>
-        </Banner>
-      )}
       {isConnected && !hasLeader.value && (
         <Banner tone="bad">
           <span class="grow">
             <b>{t("There is no leader, so nothing can be written.")}</b>{" "}
-            {t("You see what {member} has, which may be old.", { member: memberName() })}
-          </span>
-        </Banner>
-      )}
-      {hasNewMembers() && (
-        <Banner tone="warn">
-          <span class="grow">
-            {t("The cluster has a new member. Load the page again, so that it can ask that one too.")}
+            {t("You see what {member} has, which may be old.", { member: memberName.value })}
           </span>
         </Banner>
       )}

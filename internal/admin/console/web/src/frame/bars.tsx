@@ -87,7 +87,7 @@ function RoundTrip(): JSX.Element | null {
   const ms = roundTripMS.value;
   if (ms === undefined) return <span class="bad">{t("no member answers")}</span>;
   if (!settings.value || settings.value.relay) return null;
-  return <span class="only-middle">{t("{member} answers in {n} ms", { member: memberName(), n: count(ms) })}</span>;
+  return <span class="only-middle">{t("{member} answers in {n} ms", { member: memberName.value, n: count(ms) })}</span>;
 }
 
 export function StatusLine(): JSX.Element {

@@ -20,6 +20,11 @@ export function parentOf(name: Name): Name {
   return name.slice(0, name.lastIndexOf("/", name.length - 2) + 1) || "key:";
 }
 
+/** branchesAbove is ancestorsOf for a list by levels. There, slashes at the beginning of a level are part of its name. */
+export function branchesAbove(name: Name): Name[] {
+  return ancestorsOf(name).filter((one) => !/^key:(.*\/)?\/$/s.test(one));
+}
+
 /** ancestorsOf returns the names above a name, the top first. */
 export function ancestorsOf(name: Name): Name[] {
   const all: Name[] = [];

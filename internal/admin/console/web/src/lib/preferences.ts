@@ -1,12 +1,17 @@
 // What the user has chosen. The browser keeps it for the next visit.
 import { effect, signal, type Signal } from "@preact/signals";
 
-/** stored returns a signal whose value is kept in the browser, if that allows it. */
-export function stored<T extends string>(name: string, initial: T): Signal<T> {
+/** stored returns a signal whose value is kept in the browser, if that allows it. sessionStorage is for one tab. */
+export function stored<T extends string>(
+  name: string,
+  initial: T,
+  where: "localStorage" | "sessionStorage" = "localStorage",
+): Signal<T> {
   const key = "okapi." + name;
   try {
-    const value = signal((localStorage.getItem(key) as T | null) ?? initial);
-    effect(() => (value.value === initial ? localStorage.removeItem(key) : localStorage.setItem(key, value.value)));
+    const storage = window[where];
+    const value = signal((storage.getItem(key) as T | null) ?? initial);
+    effect(() => (value.value === initial ? storage.removeItem(key) : storage.setItem(key, value.value)));
     return value;
   } catch {
     return signal(initial);

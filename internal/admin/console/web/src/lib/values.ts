@@ -86,7 +86,16 @@ const unpackedBytesMax = 8 << 20;
 
 /** unpack returns the contents of a gzip value. isCut says that there is more. */
 export async function unpack(value: Value): Promise<{ bytes: Uint8Array; isCut: boolean }> {
-  const reader = new Blob([bytesOf(value)]).stream().pipeThrough(new DecompressionStream("gzip")).getReader();
+  // The browser unpacks each piece as a whole, so the pieces must be small.
+  let rest = bytesOf(value);
+  const pieces = new ReadableStream<BufferSource>({
+    pull(control): void {
+      if (rest.length === 0) return control.close();
+      control.enqueue(rest.subarray(0, 1024));
+      rest = rest.subarray(1024);
+    },
+  });
+  const reader = pieces.pipeThrough(new DecompressionStream("gzip")).getReader();
   const parts: Uint8Array<ArrayBuffer>[] = [];
   let length = 0;
   while (length <= unpackedBytesMax) {

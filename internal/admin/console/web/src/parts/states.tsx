@@ -27,12 +27,13 @@ export function Loading(): JSX.Element {
   );
 }
 
-export function OnlyRoot(): JSX.Element {
+export function OnlyMonitors(): JSX.Element {
   const user = caller.value?.user ?? "";
   return (
-    <State title={t("Only the role root may see this.")}>
+    <State title={t("You need the role okapi-monitor to see this.")}>
       <p>{t("You are {user}. Somebody with the role root can give it to you:", { user })}</p>
-      <CommandBox command={okapi(`user grant-role ${shellWord(user)} root`)} />
+      <CommandBox command={okapi("role add okapi-monitor")} />
+      <CommandBox command={okapi(`user grant-role ${shellWord(user)} okapi-monitor`)} />
     </State>
   );
 }

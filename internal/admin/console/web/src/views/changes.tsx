@@ -4,7 +4,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { settings } from "../api/connection";
 import { token, zooKeeperUser } from "../api/credentials";
 import { asFailure, type Failure } from "../api/failure";
-import { hasHistory, readLog, tops, upTo, watch, type Log } from "../api/items";
+import { hasHistory, readLog, readableNames, startNames, upTo, watch, type Log } from "../api/items";
 import type { Change, Name } from "../api/types";
 import { RestoreDialog } from "../dialogs/restore";
 import { count, dateTime, when } from "../lib/format";
@@ -88,6 +88,11 @@ class Feed {
   }
 }
 
+/** isOptional reports whether a list goes on without one of several names: a user may lack the items below it. */
+function isOptional(names: Name[], error: unknown): boolean {
+  return names.length > 1 && readableNames().length > 0 && asFailure(error).isDenied;
+}
+
 interface Live {
   feed?: Feed;
   /** begun grows whenever a watch begins without knowing what came before. */
@@ -104,7 +109,7 @@ function useLive(names: Name[], listed: Name, ephemeral: false | undefined): Liv
     const begin = (): void => setLive(({ begun }) => ({ feed, begun: begun + (feed.isFlooded ? 0 : 1) }));
     for (const name of names) {
       watch(name, { recursive: true, ephemeral }, control.signal, begin, (changes) => feed.take(changes)).catch(
-        (error: unknown) => (feed.failure = asFailure(error)),
+        (error: unknown) => isOptional(names, error) || (feed.failure = asFailure(error)),
       );
     }
     let ticks = 0;
@@ -135,7 +140,11 @@ async function loadEarlier(
   show: (first: Entry[]) => void,
 ): Promise<Entry[]> {
   async function read(limit: number, more: object): Promise<Entry[]> {
-    const logs = names.map((name) => readLog(name, { recursive: true, values: false, limit, ...query, ...more }, stop));
+    const logs = names.map((name) =>
+      readLog(name, { recursive: true, values: false, limit, ...query, ...more }, stop).catch((error: unknown) =>
+        isOptional(names, error) ? { changes: [] } : Promise.reject(error),
+      ),
+    );
     return entriesOfLogs(await Promise.all(logs), limit);
   }
   // The newest come at once. To find others behind a busy parent, the member may go through all of its history.
@@ -280,7 +289,7 @@ export function ChangesView(): JSX.Element {
   const { name, parameters } = route.value;
   const [at, names, ephemeral] = [
     moment.value,
-    name ? [name] : tops(),
+    name ? [name] : startNames(),
     parameters.quiet && hasHistory() ? (false as const) : undefined,
   ];
   const { feed, begun } = useLive(names, name, ephemeral);

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answeringKey } from "../api/cluster";
 import { settings } from "../api/connection";
-import { caller } from "../api/credentials";
+import { mayMonitor } from "../api/credentials";
 import { readItem, readLog } from "../api/items";
 import { hostOf, isSilent, leftOf, loadLocks, loadSessions, ownerOf } from "../api/sessions";
 import type { Contender, Lock, Session } from "../api/types";
@@ -37,7 +37,7 @@ function ownerText({ name, owner }: Contender): string {
 
 async function loadQueues(stop: AbortSignal): Promise<Queue[]> {
   const locks = await loadLocks(stop);
-  const wantsSessions = caller.value?.manages && locks.some((lock) => isZnode(lock.name));
+  const wantsSessions = mayMonitor() && locks.some((lock) => isZnode(lock.name));
   const sessions = new Map(
     (wantsSessions ? await loadSessions(stop).catch(() => []) : []).map((session) => [ownerOf(session.id), session]),
   );

@@ -3,7 +3,7 @@ import type { ComponentChild, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answeringKey, report } from "../api/cluster";
 import { settings } from "../api/connection";
-import { caller } from "../api/credentials";
+import { mayMonitor } from "../api/credentials";
 import { list } from "../api/request";
 import { hostOf, isSilent, leftOf, loadLocks, loadSessions, ownerOf } from "../api/sessions";
 import type { Lease, Lock, Name, Session } from "../api/types";
@@ -14,7 +14,7 @@ import { go, link, route } from "../lib/route";
 import { CommandBox, useCommand } from "../parts/command";
 import { Choice, Counted, Facts, Filter, hasText, Split } from "../parts/controls";
 import { NameLink, ShortName } from "../parts/name";
-import { OnlyRoot, Pending, State } from "../parts/states";
+import { OnlyMonitors, Pending, State } from "../parts/states";
 import { Table, type Column } from "../parts/table";
 import { t } from "../texts/texts";
 
@@ -203,7 +203,7 @@ export function SessionsView(): JSX.Element {
   const { kind, id } = route.value.parameters;
   const foreign = settings.value?.foreign;
   const isLeases = foreign === "etcd" || kind === "leases";
-  const isAllowed = isLeases || !!caller.value?.manages;
+  const isAllowed = isLeases || mayMonitor();
   const [filter, setFilter] = useState("");
   const { data, failure } = useLoad(isAllowed ? `${isLeases}` : undefined, (stop) => loadOwners(isLeases, stop), {
     everyMS: 3000,
@@ -232,7 +232,7 @@ export function SessionsView(): JSX.Element {
     ],
   ];
   function content(): JSX.Element {
-    if (!isAllowed) return <OnlyRoot />;
+    if (!isAllowed) return <OnlyMonitors />;
     if (!data) return <Pending failure={failure} />;
     if (data.length === 0) return <NoOwners isLeases={isLeases} />;
     const columns = isLeases ? leaseColumns() : sessionColumns();

@@ -1,19 +1,20 @@
 // The view of the cluster: first what is wrong and what helps, then the members and the last hour.
 import type { ComponentChild, JSX } from "preact";
-import { answeringKey, askEach, leader, type ClusterReport } from "../../api/cluster";
+import { leader, type ClusterReport } from "../../api/cluster";
 import { settings } from "../../api/connection";
-import type { Finding, Traffic } from "../../api/types";
-import { count, measure, msOf, size, when } from "../../lib/format";
-import { useLoad } from "../../lib/load";
-import { isName, visible } from "../../lib/names";
-import { within } from "../../lib/timing";
+import { caller } from "../../api/credentials";
+import type { Failure } from "../../api/failure";
+import type { Finding } from "../../api/types";
+import { count, msOf, size, when } from "../../lib/format";
+import { visible } from "../../lib/names";
 import { copy, useCommand } from "../../parts/command";
 import { Facts, Section } from "../../parts/controls";
-import { NameLink } from "../../parts/name";
+import { openDialog } from "../../parts/dialog";
 import { findingText, t, tx } from "../../texts/texts";
+import { Busiest } from "./busiest";
 import { followed, FollowHeadline, FollowSections } from "./follow";
-import { Members } from "./members";
-import { Plots } from "./plots";
+import { BackupDialog, Members } from "./members";
+import { TimelineSections } from "./timeline";
 
 /** advice shows what to do about a finding. A click copies a command in it. */
 function advice(finding: Finding): ComponentChild[] {
@@ -41,7 +42,7 @@ function Healthy({ report }: { report: ClusterReport }): JSX.Element {
     spare: Math.floor((voters - 1) / 2),
   };
   return (
-    <div class="headline">
+    <div class="headline healthy">
       <h2>{t("All is well.")}</h2>
       <p>
         {values.n === 1
@@ -85,40 +86,6 @@ function Findings({ report }: { report: ClusterReport }): JSX.Element {
   );
 }
 
-/** loadBusiest returns the names with the most requests a second, at all members together. */
-async function loadBusiest(stop: AbortSignal): Promise<[string, number][]> {
-  const rates = new Map<string, number>();
-  for (const { names, seconds } of await askEach<Traffic>({
-    path: "traffic",
-    query: { for: "1s" },
-    stop: within(4000, stop),
-  })) {
-    for (const { name, count } of names ?? [])
-      if (isName(name)) rates.set(name, (rates.get(name) ?? 0) + count / seconds);
-  }
-  return [...rates].sort((a, b) => b[1] - a[1]).slice(0, 4);
-}
-
-function Busiest(): JSX.Element {
-  const { data } = useLoad("busiest", loadBusiest, { everyMS: 2000, version: answeringKey.value });
-  return (
-    <Section title={t("Busiest now")}>
-      <ul class="lines busiest">
-        {data?.map(([name, rate]) => (
-          <li key={name}>
-            <NameLink name={name} />
-            <span>
-              {measure(rate)}
-              <span class="dim">/s</span>
-            </span>
-          </li>
-        ))}
-        {data?.length === 0 && <li class="dim">{t("No client has asked for an item in the last second.")}</li>}
-      </ul>
-    </Section>
-  );
-}
-
 function Storage({ report: { cluster, members } }: { report: ClusterReport }): JSX.Element {
   const foreign = settings.value?.foreign;
   const statuses = members.flatMap((member) => member.status ?? []);
@@ -127,41 +94,64 @@ function Storage({ report: { cluster, members } }: { report: ClusterReport }): J
     latest(statuses.map((s) => s.disk.history_since)),
     latest(statuses.map((s) => s.last_backup)),
   ];
+  const isComplete = members.every((member) => member.status && !member.status.incomplete);
+  const sessions = foreign && !isComplete ? t("unknown") : count(cluster.sessions);
   function amount(items: number, kind: string): string {
     const quota = cluster.quotas?.find((one) => one.for === kind);
     const bytes =
       quota &&
       (quota.max > 0 ? t("{used} of {max}", { used: size(quota.used), max: size(quota.max) }) : size(quota.used));
-    return [items >= 0 && count(items), bytes].filter((text) => text).join(" · ");
+    return [items >= 0 && count(items), bytes].filter((text) => text).join(" · ") || t("unknown");
   }
   return (
     <Section title={t("Storage")}>
       <Facts
         facts={[
-          [t("Znodes"), foreign !== "etcd" && amount(cluster.znodes, "znodes")],
+          [t("Znodes"), foreign !== "etcd" && amount(cluster.znodes || -1, "znodes")],
           [t("Keys"), foreign !== "zookeeper" && amount(cluster.keys, "keys")],
-          [t("Sessions, leases"), `${count(cluster.sessions)}, ${count(cluster.leases)}`],
+          [t("Sessions"), foreign !== "etcd" && sessions],
+          [t("etcd leases"), foreign !== "zookeeper" && count(cluster.leases)],
           [t("History goes back to"), since > 0 && when(since)],
-          [t("Last backup"), !foreign && (backup > 0 ? when(backup) : t("none since the start"))],
+          [
+            t("Last backup"),
+            !foreign && (backup > 0 ? when(backup) : isComplete ? t("none since the start") : t("unknown")),
+          ],
         ]}
       />
+      {!foreign && caller.value?.manages && (
+        <button class="button save-backup" onClick={() => openDialog(<BackupDialog />)}>
+          {t("Save a backup…")}
+        </button>
+      )}
     </Section>
   );
 }
 
-export function ClusterView({ report }: { report: ClusterReport }): JSX.Element {
+function Unknown({ failure }: { failure: Failure }): JSX.Element {
+  return (
+    <div class="headline">
+      <h2>{t("The state of the cluster is unknown.")}</h2>
+      <p>
+        {failure.message} {t("The figures below are old.")}
+      </p>
+    </div>
+  );
+}
+
+/** ClusterView shows the last report. failure says why there is no newer one. */
+export function ClusterView({ report, failure }: { report: ClusterReport; failure?: Failure }): JSX.Element {
   const isFollowing = followed.value.some((source) => source.phase);
   useCommand(isFollowing ? "follow status" : "status --watch");
   const isOkapi = !settings.value?.foreign;
   return (
     <div class="page">
-      <Findings report={report} />
+      {failure ? <Unknown failure={failure} /> : <Findings report={report} />}
       {isOkapi && <FollowSections />}
       <Members report={report} />
       <div class="columns">
         <div>
           {isOkapi ? (
-            <Plots report={report} />
+            <TimelineSections report={report} />
           ) : (
             <Section title={t("The last hour")}>
               <p class="dim">

@@ -93,7 +93,7 @@ function checksOf({ kind, phase, state }: Source): Check[] {
 }
 
 async function changeFollowing(action: "finish" | "undo", source: Source, done: string): Promise<void> {
-  await ask({ path: "follow", body: { action, source: source.kind }, member: leader.value }).finally(loadAgain);
+  await ask({ path: "follow", body: { action, source: source.kind }, member: leader.value?.id }).finally(loadAgain);
   toast(done);
 }
 
@@ -221,7 +221,7 @@ function Replaced({ source }: { source: Source }): JSX.Element {
 export function FollowSections(): JSX.Element {
   // Only this request counts the clients of the ZooKeeper, and names one that was replaced.
   const asked = leader.value?.status && leader.value;
-  const load = (stop: AbortSignal): Promise<Following> => ask({ path: "follow", member: asked, stop });
+  const load = (stop: AbortSignal): Promise<Following> => ask({ path: "follow", member: asked?.id, stop });
   const { data } = useLoad(asked && "follow", load, { everyMS: 3000 });
   const sources = data ? sourcesOf(data) : followed.value;
   return <>{sources.map((source) => (source.phase ? <Followed source={source} /> : <Replaced source={source} />))}</>;

@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { leader, type ClusterReport, type MemberReport } from "../../api/cluster";
 import { clusterName, loadAgain, settings } from "../../api/connection";
+import { caller } from "../../api/credentials";
 import { ask, send } from "../../api/request";
 import type { MemberStatus } from "../../api/types";
 import { count, dateTime, msOf, size, span } from "../../lib/format";
@@ -23,7 +24,7 @@ function isRunning(member: MemberReport): boolean {
 
 function stateOf(member: MemberReport): JSX.Element {
   if (member.status)
-    return member.status.waits_for ? <span class="warn">{t("waiting")}</span> : <span class="mid">{t("ok")}</span>;
+    return member.status.waits_for ? <span class="warn">{t("waiting")}</span> : <span class="good">{t("ok")}</span>;
   if (member.present) return <span class="mid">{t("running")}</span>;
   return <span class="bad">{member.name ? t("no answer") : t("not started")}</span>;
 }
@@ -47,7 +48,7 @@ function clientsOf({ zookeeper_clients, etcd_clients }: MemberStatus): string {
 function LeaderDialog({ member }: { member: MemberReport }): JSX.Element {
   const name = nameOf(member);
   async function transfer(): Promise<void> {
-    await ask({ path: "leader", body: { to: member.id }, member: leader.value }).finally(loadAgain);
+    await ask({ path: "leader", body: { to: member.id }, member: leader.value?.id }).finally(loadAgain);
     toast(t("{member} leads now.", { member: name }));
   }
   return (
@@ -62,19 +63,14 @@ function LeaderDialog({ member }: { member: MemberReport }): JSX.Element {
   );
 }
 
-function BackupDialog({ member }: { member: MemberReport }): JSX.Element {
+export function BackupDialog(): JSX.Element {
   async function save(): Promise<void> {
-    const contents = await (await send({ path: "snapshot", member })).blob();
+    const contents = await (await send({ path: "snapshot" })).blob();
     download(`okapi-${dateTime(Date.now()).replace(/\W/g, "")}.snap`, contents);
     toast(t("The backup has {size}.", { size: size(contents.size) }));
   }
   return (
-    <Dialog
-      title={t("Save a backup from {member}?", { member: nameOf(member) })}
-      command="snapshot save FILE"
-      button={t("Save the backup")}
-      act={save}
-    >
+    <Dialog title={t("Save a backup?")} command="snapshot save FILE" button={t("Save the backup")} act={save}>
       <p class="mid">{t("The file has all data of the cluster, also its secrets.")}</p>
     </Dialog>
   );
@@ -127,11 +123,6 @@ function MemberMenu({ member, report }: { member: MemberReport; report: ClusterR
             run: () => openDialog(<LeaderDialog member={member} />),
           },
         {
-          text: t("Save a backup from it…"),
-          whyNot: noAnswer,
-          run: () => openDialog(<BackupDialog member={member} />),
-        },
-        {
           text: t("Remove it from the cluster…"),
           whyNot: isNeeded,
           isDanger: true,
@@ -167,7 +158,7 @@ function MemberRow({ member, report }: { member: MemberReport; report: ClusterRe
       <td data-label={t("Clients")}>{status ? clientsOf(status) : "–"}</td>
       <td class="mid only-middle">{visible(status?.version ?? "–")}</td>
       <td class="actions">
-        {!settings.value?.foreign && (
+        {!settings.value?.foreign && caller.value?.manages && (
           <button
             class="button bare"
             aria-label={t("Actions for {member}", { member: nameOf(member) })}

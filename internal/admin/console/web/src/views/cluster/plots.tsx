@@ -1,9 +1,9 @@
-// Plots of the last hour, on one time axis. Each member keeps its own samples, and the page adds them up.
+// Plots of the load, on one time axis. The page adds up the samples of the members.
 import type { JSX } from "preact";
-import { useRef, useState } from "preact/hooks";
-import { answeringKey, askEach, type ClusterReport } from "../../api/cluster";
-import { readLog, tops } from "../../api/items";
-import type { Change, Rates, RateSample } from "../../api/types";
+import { useMemo, useRef, useState } from "preact/hooks";
+import type { ClusterReport } from "../../api/cluster";
+import { readLog, startNames } from "../../api/items";
+import type { Change, RateSample, Timeline } from "../../api/types";
 import { clock, dateTime, measure, msOf, ticksBetween } from "../../lib/format";
 import { onKeys } from "../../lib/shortcuts";
 import { useLoad } from "../../lib/load";
@@ -11,33 +11,49 @@ import { momentAt } from "../../lib/moment";
 import { authorOf, parentOf, visible } from "../../lib/names";
 import { isPhone } from "../../lib/preferences";
 import { go, link } from "../../lib/route";
-import { within } from "../../lib/timing";
 import { entriesOf } from "../../parts/change";
-import { Section } from "../../parts/controls";
 import { whatText } from "../../parts/difference";
 import { t } from "../../texts/texts";
 import { followed } from "./follow";
 
-/** Point has the samples of all members for one step. */
+interface Sample extends RateSample {
+  member: string;
+  ms: number;
+}
+
+/** Point has one sample of each member that ran in a step. */
 interface Point {
   ms: number;
-  samples: RateSample[];
+  samples: Sample[];
 }
 
-/** pointsOf puts the samples on one axis. Members take them at different moments, so each gives its latest one. */
-function pointsOf(all: Rates[]): Point[] {
-  const series = all.map((rates) => (rates.samples ?? []).map((sample) => ({ sample, ms: msOf(sample.time) })));
+const figures = ["reads", "writes", "clients", "write_p50_ms", "write_p99_ms", "sync_ms", "behind_ms"] as const;
+
+/** sampleAt returns the peaks of one member in the step that ends at a time. It removes newer samples. */
+function sampleAt(samples: Sample[], ms: number, step: number): Sample | undefined {
+  while (samples.length > 0 && samples.at(-1)!.ms > ms + step / 10) samples.pop();
+  const latest = samples.at(-1);
+  if (!latest || latest.ms <= ms - 1.5 * step) return undefined;
+  const inStep = [latest, ...samples.slice(samples.findLastIndex((one) => one.ms <= ms - 0.9 * step) + 1)];
+  return {
+    ...latest,
+    ...Object.fromEntries(figures.map((name) => [name, Math.max(...inStep.map((one) => one[name] ?? 0))])),
+  };
+}
+
+/** pointsOf puts the samples on one axis. Members take them at different moments. */
+function pointsOf(rates: Timeline["rates"], step: number): Point[] {
+  const series = Object.entries(rates ?? {}).map(([member, all]) =>
+    all.map((sample): Sample => ({ ...sample, member, ms: msOf(sample.time) })),
+  );
   const times = series.flat().map(({ ms }) => ms);
-  const [step, end] = [all[0]?.step_ms ?? 0, Math.max(...times)];
-  const points: Point[] = [];
-  for (let ms = end; step > 0 && ms >= Math.max(end - 3_600_000, Math.min(...times)); ms -= step) {
-    const latest = series.flatMap((one) => one.findLast((taken) => taken.ms <= ms + step / 10) ?? []);
-    points.unshift({ ms, samples: latest.filter((taken) => taken.ms > ms - 1.5 * step).map(({ sample }) => sample) });
-  }
-  return points;
+  const [begin, points] = [Math.min(...times), [] as Point[]];
+  for (let ms = Math.max(...times); ms >= begin; ms -= step)
+    points.push({ ms, samples: series.flatMap((one) => sampleAt(one, ms, step) ?? []) });
+  return points.reverse();
 }
 
-type Reading = (samples: RateSample[]) => number;
+type Reading = (samples: Sample[]) => number;
 
 interface Plot {
   title: string;
@@ -104,7 +120,7 @@ async function loadRareChanges(stop: AbortSignal): Promise<Change[]> {
     per_parent: rareChangesMax,
     limit: 300,
   };
-  const logs = await Promise.all(tops().map((name) => readLog(name, query, stop)));
+  const logs = await Promise.all(startNames().map((name) => readLog(name, query, stop)));
   const parents = Map.groupBy(
     logs.flatMap((log) => log.changes),
     (change) => parentOf(change.name),
@@ -138,37 +154,59 @@ function roundUp(n: number): number {
   return (Math.ceil((2 * Math.max(1, n)) / power) / 2) * power;
 }
 
-function PlotRow({
-  plot,
-  points,
-  shown,
-  placeOf,
-}: {
+/** Line is one line of a plot. It has no value where no sample is known. */
+interface Line {
+  style: string;
+  valueAt: (point: Point | undefined) => number | undefined;
+}
+
+/** memberStyle returns the class with the colour of a member. */
+const memberStyle = (i: number): string => `member-${i % 5}`;
+
+function linesOf(plot: Plot, members: string[]): Line[] {
+  const line = (style: string, read: Reading, member?: string): Line => ({
+    style,
+    valueAt(point): number | undefined {
+      const samples = point?.samples.filter((sample) => member === undefined || sample.member === member);
+      return samples?.length ? read(samples) : undefined;
+    },
+  });
+  if (members.length > 0) return members.map((member, i) => line(memberStyle(i), plot.lines[0]!, member));
+  return plot.lines.map((read, i) => line(i === 0 ? "main" : "other", read));
+}
+
+interface PlotRowProps {
   plot: Plot;
+  /** members get a line each. Without any, the lines are for all together. */
+  members: string[];
   points: Point[];
   shown?: Point;
   placeOf: (ms: number) => number;
-}): JSX.Element {
-  const top = roundUp(Math.max(0, ...points.map((point) => plot.lines[0]!(point.samples))));
-  const xOf = (point: Point | undefined): string => (1000 * placeOf(point?.ms ?? 0)).toFixed(1);
-  const pathOf = (read: Reading): string =>
-    "M" + points.map((point) => `${xOf(point)} ${(53 - (42 * read(point.samples)) / top).toFixed(1)}`).join("L");
-  const [main, other] = points.length > 0 ? plot.lines.map(pathOf) : [];
+}
+
+function PlotRow({ plot, members, points, shown, placeOf }: PlotRowProps): JSX.Element {
+  const lines = linesOf(plot, members);
+  const values = lines.map((line) => points.map(line.valueAt));
+  const top = roundUp(Math.max(0, ...values.flat().map((value) => value ?? 0)));
+  const placeAt = (i: number, value: number): string =>
+    `${(1000 * placeOf(points[i]!.ms)).toFixed(1)} ${(53 - (42 * value) / top).toFixed(1)}`;
+  const pathOf = (all: (number | undefined)[]): string =>
+    all
+      .map((value, i) => (value === undefined ? "" : (all[i - 1] === undefined ? "M" : "L") + placeAt(i, value)))
+      .join("");
+  const textOf = (value: number | undefined): string => (value === undefined ? "–" : measure(value));
   return (
     <>
       <div class="plot-label">
-        <span class="mid">{plot.title}</span> <span class="dim not-phone">{plot.note}</span>
+        <span class="mid">{plot.title}</span> <span class="dim not-phone">{members.length === 0 && plot.note}</span>
         <b>
-          {shown
-            ? plot.lines.map((read, i) => measure(read(shown.samples)) + (i === 0 ? plot.unit : "")).join(", ")
-            : "–"}
+          {lines.map((line, i) => [i > 0 && ", ", <span class={line.style}>{textOf(line.valueAt(shown))}</span>])}
+          {shown && plot.unit}
         </b>
       </div>
       <div class="plot">
         <svg viewBox="0 0 1000 54" preserveAspectRatio="none" aria-hidden="true">
-          {main && <path class="area" d={`${main}V54H${xOf(points[0])}z`} />}
-          {other && <path class="other" d={other} />}
-          {main && <path class="main" d={main} />}
+          {lines.map((line, i) => <path class={line.style} d={pathOf(values[i]!)} />).reverse()}
         </svg>
         <span>{measure(top) + plot.unit}</span>
       </div>
@@ -176,10 +214,16 @@ function PlotRow({
   );
 }
 
-export function Plots({ report }: { report: ClusterReport }): JSX.Element {
-  const loadPoints = async (stop: AbortSignal): Promise<Point[]> =>
-    pointsOf(await askEach<Rates>({ path: "rates", stop: within(3000, stop) }));
-  const { data: points = [] } = useLoad("rates", loadPoints, { everyMS: 5000, version: answeringKey.value });
+interface PlotsProps {
+  report: ClusterReport;
+  rates: Timeline["rates"];
+  stepMS: number;
+  byMember: boolean;
+}
+
+export function Plots({ report, rates, stepMS, byMember }: PlotsProps): JSX.Element {
+  const points = useMemo(() => pointsOf(rates, stepMS), [rates, stepMS]);
+  const members = byMember ? Object.keys(rates ?? {}) : [];
   const { data: changes = [] } = useLoad("rare changes", loadRareChanges, { everyMS: 60_000 });
   const [pointedAt, setPointedAt] = useState<number>();
   const area = useRef<HTMLDivElement>(null);
@@ -208,14 +252,7 @@ export function Plots({ report }: { report: ClusterReport }): JSX.Element {
   const showChanges = (ms: number | undefined): void => void (ms && go(link("changes", "", { at: momentAt(ms) })));
   const left = (ms: number): { left: string } => ({ left: `${placeOf(ms) * 100}%` });
   return (
-    <Section
-      title={t("The last hour")}
-      note={
-        points.length > 1
-          ? t("Point at a moment to read it, and click to see what changed then.")
-          : t("The members take a sample every ten seconds.")
-      }
-    >
+    <>
       <div
         class="plots"
         tabindex={0}
@@ -232,7 +269,7 @@ export function Plots({ report }: { report: ClusterReport }): JSX.Element {
         }
       >
         {plotsOf().map((plot) => (
-          <PlotRow plot={plot} points={points} shown={pointed ?? points.at(-1)} placeOf={placeOf} />
+          <PlotRow members={members} plot={plot} points={points} shown={pointed ?? points.at(-1)} placeOf={placeOf} />
         ))}
         <span class="pointed-time" role="status">
           {pointed && dateTime(pointed.ms).slice(11)}
@@ -256,6 +293,11 @@ export function Plots({ report }: { report: ClusterReport }): JSX.Element {
           {pointed && <i class="pointer" style={left(pointed.ms)} />}
         </div>
       </div>
-    </Section>
+      <p class="row wrap">
+        {members.map((member, i) => (
+          <span class={memberStyle(i)}>━ {visible(member)}</span>
+        ))}
+      </p>
+    </>
   );
 }

@@ -1,10 +1,10 @@
-// The part of the tree that the page has loaded. All keys are one branch, below "key:".
+// The part of the tree that the page has loaded. Keys are in folders, as if slashes made them.
 import { signal } from "@preact/signals";
 import { onNewUser } from "../../api/credentials";
 import { asFailure, type Failure } from "../../api/failure";
-import { listItems, readLog } from "../../api/items";
+import { isPartlyReadable, listItems, readableNames, readLog } from "../../api/items";
 import type { Item, Name } from "../../api/types";
-import { ancestorsOf, isZnode } from "../../lib/names";
+import { branchesAbove, isZnode } from "../../lib/names";
 import { moment } from "../../lib/route";
 
 export interface Branch {
@@ -22,7 +22,7 @@ const reloadedItemsMax = 2000;
 
 const branches = signal({ moment: moment.peek(), byName: new Map<Name, Branch>() });
 const loading = new Map<Name, AbortController>();
-export const openNames = signal(new Set<Name>(["/"]));
+export const openNames = signal(new Set<Name>(["/", "key:"]));
 
 onNewUser(() => (endLoads(), (branches.value = { moment: moment.value, byName: new Map() })));
 
@@ -55,7 +55,7 @@ async function load(name: Name, kept: Item[], limit: number): Promise<void> {
   loading.get(name)?.abort();
   loading.set(name, control);
   try {
-    const query = { depth: isZnode(name) ? 1 : undefined, limit, after: kept.at(-1)?.name };
+    const query = { depth: 1, limit, after: kept.at(-1)?.name };
     const page = await listItems(name, at, query, control.signal);
     const branch = { items: kept.concat(page), isComplete: page.length < limit, removed: old?.removed };
     const namesOf = (items: Item[] | undefined): string | undefined => items?.map((item) => item.name).join("\n");
@@ -89,7 +89,7 @@ export function loadMore(name: Name): void {
 export function reload(onlySmall: boolean): void {
   if (branches.value.moment !== moment.value) return;
   for (const [name, branch] of branches.value.byName) {
-    const isShown = name === "key:" || [...ancestorsOf(name), name].every((one) => openNames.value.has(one));
+    const isShown = [...branchesAbove(name), name].every((one) => openNames.value.has(one));
     const isSmall = !!branch.failure || (branch.isComplete && branch.items.length < reloadedItemsMax - pageItems);
     if (!isShown) update(name, undefined);
     else if (!onlySmall || (isSmall && !loading.has(name)))
@@ -124,6 +124,12 @@ export interface Row {
 function rowsBelow(rows: Row[], name: Name, depth: number, path: Name[]): void {
   const branch = branchOf(name);
   const items = new Map<Name, Item | undefined>(branch?.items.map((item) => [item.name, item]));
+  items.delete(name); // The key a/ is in the folder a/, whose row stands for it.
+  for (const readable of readableNames().filter(isZnode)) {
+    const way = [...branchesAbove(readable), readable];
+    const next = way.includes(name) && way[way.indexOf(name) + 1];
+    if (next && !items.has(next)) items.set(next, undefined); // The user may not list the znodes on the way.
+  }
   const removed = (branch?.removed ?? []).filter((one) => !items.has(one));
   const names = removed.length > 0 ? [...items.keys(), ...removed].sort() : [...items.keys()];
   // The selected item may be far behind those that are loaded. Then it comes first.
@@ -132,7 +138,9 @@ function rowsBelow(rows: Row[], name: Name, depth: number, path: Name[]): void {
     names.unshift(wanted);
   for (const one of names) {
     const item = items.get(one);
-    const hasChildren = item ? !!item.children : one !== path.at(-1) && path.includes(one);
+    const hasChildren = item
+      ? !!item.children || item.kind === "folder"
+      : isPartlyReadable(one) || (one !== path.at(-1) && path.includes(one));
     const isOpen = hasChildren ? openNames.value.has(one) : undefined;
     rows.push({ name: one, depth, type: removed.includes(one) ? "removed" : "item", item, isOpen });
     if (isOpen) rowsBelow(rows, one, depth + 1, path);
@@ -143,13 +151,13 @@ function rowsBelow(rows: Row[], name: Name, depth: number, path: Name[]): void {
 /** rowsOf returns the rows of all znodes or of all keys, as far as they are loaded and open. */
 export function rowsOf(top: Name, selected: Name): Row[] {
   const rows: Row[] = [];
+  const path = selected ? [...branchesAbove(selected), selected] : [];
   if (!isZnode(top)) {
-    const isKey = !isZnode(selected) && selected !== top && selected !== "" && !selected.endsWith("/");
-    rowsBelow(rows, top, 0, isKey ? [top, selected] : []);
+    rowsBelow(rows, top, 0, path);
     return rows;
   }
   const isOpen = openNames.value.has(top);
   rows.push({ name: top, depth: 0, type: "item", isOpen });
-  if (isOpen) rowsBelow(rows, top, 1, isZnode(selected) ? [...ancestorsOf(selected), selected] : []);
+  if (isOpen) rowsBelow(rows, top, 1, path);
   return rows;
 }

@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useLayoutEffect } from "preact/hooks";
-import { tops } from "../../api/items";
+import { startNames } from "../../api/items";
 import { onKeys } from "../../lib/shortcuts";
 import { isPhone, stored } from "../../lib/preferences";
 import { route } from "../../lib/route";
@@ -42,7 +42,7 @@ function Divider(): JSX.Element {
 
 export function DataView(): JSX.Element {
   const chosen = route.value.name;
-  const name = chosen || (isPhone.value ? "" : tops()[0]!);
+  const name = chosen || (isPhone.value ? "" : startNames()[0]!);
   useLayoutEffect(() => void (lastName.value = chosen), [chosen]);
   return (
     <div

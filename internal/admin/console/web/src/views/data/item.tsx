@@ -3,7 +3,8 @@ import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { settings } from "../../api/connection";
 import { token, zooKeeperUser } from "../../api/credentials";
-import { hasHistory, listItems, readItem, watch } from "../../api/items";
+import { asFailure } from "../../api/failure";
+import { hasHistory, isPartlyReadable, listItems, readItem, watch } from "../../api/items";
 import type { Item, Name } from "../../api/types";
 import { MoveDialog } from "../../dialogs/move";
 import { RemoveDialog } from "../../dialogs/remove";
@@ -34,10 +35,14 @@ import { ValueTab } from "./value";
 
 /** loadItem returns an item, or null if there is none. A name with keys below it counts as a folder. */
 async function loadItem(name: Name, at: string | undefined, stop: AbortSignal): Promise<Item | null> {
-  const item = name === "key:" ? undefined : await readItem(name, at, stop);
+  const folder: Item = { name, kind: "folder", value: null, size: 0, version: 0 };
+  if (name === "key:") return folder;
+  const item = await readItem(name, at, stop).catch((error: unknown) =>
+    asFailure(error).code === "permission-denied" && isPartlyReadable(name) ? folder : Promise.reject(error),
+  );
   if (item || isZnode(name)) return item ?? null;
   const below = await listItems(prefixOf(name), at, { limit: 1 }, stop);
-  return below.length > 0 || name === "key:" ? { name, kind: "folder", value: null, size: 0, version: 0 } : null;
+  return below.length > 0 ? folder : null;
 }
 
 /** useChanges returns a number that grows when an item changes, at most once a second. */

@@ -1,4 +1,4 @@
-// The list on the left: znodes as a tree, keys as a list, or what a search has found.
+// The list on the left: znodes or keys as a tree, or what a search has found.
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { report } from "../../api/cluster";
@@ -11,7 +11,7 @@ import { count } from "../../lib/format";
 import { onKeys, useShortcuts } from "../../lib/shortcuts";
 import { useLoad, useDebounced } from "../../lib/load";
 import { momentFields } from "../../lib/moment";
-import { ancestorsOf, isZnode, lastPartOf, parentOf, prefixOf, topOf, visible } from "../../lib/names";
+import { branchesAbove, parentOf, prefixOf, relativeTo, topOf, visible } from "../../lib/names";
 import { isPhone } from "../../lib/preferences";
 import { go, goInPlace, link, moment } from "../../lib/route";
 import { isVisible } from "../../lib/timing";
@@ -54,7 +54,7 @@ function RowText({ row, above, isTree }: { row: Row; above?: Row; isTree: boolea
   return (
     <>
       {isTree ? (
-        <ShortName name={lastPartOf(name)} />
+        <ShortName name={row.depth === 0 ? plain(name) : relativeTo(branchesAbove(name).at(-1)!, name)} />
       ) : (
         <ShortName name={plain(name)} dimmed={sharedFolder(plain(name), plain(above?.name))} />
       )}
@@ -91,7 +91,8 @@ function Rows({ label, rows, selected, isTree }: RowsProps): JSX.Element {
     ArrowDown: () => move(1),
     ArrowUp: () => move(-1),
     ArrowRight: isTree && (() => (current?.isOpen === false ? setOpen([selected], true) : current?.isOpen && move(1))),
-    ArrowLeft: isTree && (() => (current?.isOpen ? setOpen([selected], false) : select(parentOf(selected)))),
+    ArrowLeft:
+      isTree && (() => (current?.isOpen ? setOpen([selected], false) : select(branchesAbove(selected).at(-1)))),
   };
   useShortcuts({ ...arrows, j: arrows.ArrowDown, k: arrows.ArrowUp });
 
@@ -164,9 +165,9 @@ function Rows({ label, rows, selected, isTree }: RowsProps): JSX.Element {
 function useBranches(selected: Name): void {
   useLayoutEffect(() => endLoads, [moment.value]);
   useLayoutEffect(() => {
-    if (!isZnode(selected)) return;
-    setOpen(ancestorsOf(selected), true);
-    for (const name of ancestorsOf(selected)) if (!branchOf(name)) loadMore(name);
+    if (!selected) return;
+    setOpen(branchesAbove(selected), true);
+    for (const name of branchesAbove(selected)) if (!branchOf(name)) loadMore(name);
   }, [selected, moment.value]);
   useEffect(() => reload(false), [generation.value]);
   useEffect(() => {
@@ -235,7 +236,7 @@ export function Tree({ selected }: { selected: Name }): JSX.Element {
         label={isZnodes ? znodes : keys}
         rows={rows}
         selected={selected}
-        isTree={isZnodes && !query.text}
+        isTree={!query.text}
       />
       {query.text && (
         <p class="searched" role="status">
