@@ -66,6 +66,23 @@ service:
   headless:
     annotations: {}
 
+# -- The web console, at the port for etcd clients.
+console:
+  enabled: false
+  # -- The name of the cluster on each page.
+  name: ""
+  # -- It also turns the console on. Turn authentication on first: without it, every visitor may change all data.
+  ingress:
+    enabled: false
+    className: ""
+    host: ""
+    # -- For a sub-path, set it here, and let an annotation of your controller remove it.
+    paths: [/console, /okapi]
+    pathType: Prefix
+    annotations: {}
+    # -- A secret with tls.crt and tls.key for the host.
+    tlsSecret: ""
+
 tls:
   # -- Both kinds of clients, on the same ports.
   client:

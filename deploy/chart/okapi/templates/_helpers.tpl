@@ -99,6 +99,11 @@ securityContext: {{- toYaml (omit . "enabled") | nindent 2 }}
 {{- $_ := set $config $flag (ternary (lower (toString $value)) $value (eq $name "logLevel")) -}}
 {{- end -}}
 {{- end -}}
+{{- with .Values.console -}}
+{{- if or .enabled (.ingress).enabled }}{{ $_ := set $config "console" true }}{{ end -}}
+{{- with .name }}{{ $_ := set $config "console-name" . }}{{ end -}}
+{{- if (.ingress).enabled }}{{ $_ := set $config "host-whitelist" (printf "*,%s" .ingress.host) }}{{ end -}}
+{{- end -}}
 {{- with merge (deepCopy .Values.config) $config }}{{ toYaml . }}{{ end -}}
 {{- end -}}
 
