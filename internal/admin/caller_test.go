@@ -25,10 +25,10 @@ func askHandler(t *testing.T, h http.Handler, path string, headers ...string) *h
 func TestCaller(t *testing.T) {
 	g := newGuardedDoor(t)
 	_, off := newStore(t).get(t, "caller")
-	const open = `{"authentication":false,"manages":true}`
+	const open = `{"authentication":false,"manages":true,"monitors":true}`
 	for _, c := range []struct{ name, got, want string }{
-		{"ann", g.ask("GET caller", "caller", g.token("ann", "old")).Body.String(), `{"authentication":true,"user":"ann","roles":["part"],"manages":false}`},
-		{"root", g.ask("GET caller", "caller", g.token("root", "pw")).Body.String(), `{"authentication":true,"user":"root","roles":["root"],"manages":true}`},
+		{"ann", g.ask("GET caller", "caller", g.token("ann", "old")).Body.String(), `{"authentication":true,"user":"ann","roles":["part"],"manages":false,"monitors":false,"limited":true,"readable":["key:open/","/one/single","/open","/services/open","/services/seen"]}`},
+		{"root", g.ask("GET caller", "caller", g.token("root", "pw")).Body.String(), `{"authentication":true,"user":"root","roles":["root"],"manages":true,"monitors":true}`},
 		{"without authentication", off, open},
 		{"a backup with users", askHandler(t, New(Options{Cluster: g.cluster, Data: g.store, Open: true}), "caller").Body.String(), open},
 		{"another server", askHandler(t, NewForeign(Foreign{}), "caller").Body.String(), open},

@@ -52,6 +52,7 @@ func NewForeign(f Foreign) http.Handler {
 		"POST findings": findingsOf(true),
 		"GET traffic":   h.traffic,
 		"GET rates":     ratesOf(nil),
+		"GET timeline":  timelineHandlers{}.read,
 		"GET snapshot":  h.backup,
 	} {
 		mux.HandleFunc(strings.Replace(route, " ", " /okapi/v1/", 1), func(w http.ResponseWriter, r *http.Request) {

@@ -28,7 +28,7 @@ func (d handlers) serveCluster(mux *http.ServeMux, o Options) {
 	handle("POST leader", d.transfer)
 	handle("GET rates", ratesOf(o.Rates))
 	handle("GET sessions", leaseHandlers{d, o.Leases}.sessions)
-	d.handle(mux, "GET timeline", timelineHandlers{d, o.Timeline}.read)
+	d.handle(mux, "GET timeline", timelineHandlers{d, o.Timeline, o.Status}.read)
 	if o.Status != nil {
 		handle("GET status", statusOf(o.Status))
 		handle("GET traffic", d.trafficOf(o.Traffic))

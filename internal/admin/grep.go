@@ -30,9 +30,17 @@ func (h itemHandlers) grep(w http.ResponseWriter, r *http.Request, caller comman
 	out, left, lines := newLines(w), q.limit, r.URL.Query().Get("lines") != "false"
 	q.stop = out.stop
 	var full error
+	var readings [][]byte
 	refused := h.each(r.Context(), &q, &caller, func(it *state.Item) bool {
-		text := searchedText(r.Context(), it.Data)
-		m, list := matches(pattern, text)
+		var text []byte
+		var m api.Match
+		var list func() []api.MatchLine
+		readings = appendReadings(r.Context(), readings[:0], it.Data)
+		for _, text = range readings {
+			if m, list = matches(pattern, text); m.Count > 0 {
+				break
+			}
+		}
 		if m.Name = nameOf(it); m.Count == 0 {
 			return true
 		}
@@ -53,16 +61,15 @@ func (h itemHandlers) grep(w http.ResponseWriter, r *http.Request, caller comman
 	}
 }
 
-// searchedText returns a value as UTF-8 if it is text in any form, and otherwise as it is.
-func searchedText(ctx context.Context, value []byte) []byte {
+// appendReadings is charset.Readings within the budget of CPUs.
+func appendReadings(ctx context.Context, into [][]byte, value []byte) [][]byte {
 	if charset.IsGzip(value) { // A small value can be much work.
 		defer budget.TakeTurn(ctx)()
 		if ctx.Err() != nil {
-			return value
+			return into
 		}
 	}
-	text, _, _ := charset.Decode(value, charset.Guess)
-	return text
+	return charset.Readings(value, into)
 }
 
 // matches counts the lines of a value that have a pattern. If the value is not text, it is searched as a whole. list

@@ -109,7 +109,7 @@ func RunPeers(ctx context.Context, l net.Listener, o Options) error {
 	d, mux := newHandlers(o), http.NewServeMux()
 	d.servesPeers, d.peers = true, nil
 	d.serveCluster(mux, o)
-	mux.HandleFunc("POST /okapi/v1/timeline", timelineHandlers{d, o.Timeline}.merge)
+	mux.HandleFunc("POST /okapi/v1/timeline", timelineHandlers{d, o.Timeline, o.Status}.merge)
 	return runServer(ctx, l, &http.Server{Handler: mux})
 }
 

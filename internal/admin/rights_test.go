@@ -130,6 +130,7 @@ var routeRights = []routeRight{
 	{route: "GET status", others: []string{"status"}},
 	{route: "POST findings", others: []string{`findings {"answers":[{"url":"","status":{}}]}`}},
 	{route: "GET traffic", others: []string{"traffic?for=1ms"}},
+	{route: "GET timeline", others: []string{"timeline"}},
 	{route: "GET rates", others: []string{"rates"}},
 	{route: "GET follow", others: []string{"follow"}},
 	{route: "POST follow", others: []string{`follow {"action":"finish"}`}},
@@ -302,6 +303,9 @@ func TestRightsOfRoutes(t *testing.T) {
 				for _, request := range requests {
 					request := strings.ReplaceAll(request, "WHO", caller.name)
 					w := g.ask(row.route, request, caller.sign)
+					if strings.Contains(w.Body.String(), "you may read only") { // The refusal follows the permitted part.
+						w.Code = 403
+					}
 					if want := caller.want[kind]; w.Code != want && want != any || want == any && (w.Code == 401 || w.Code == 403) {
 						t.Errorf("%s: %s: status %d, want %d: %s", caller.name, request, w.Code, want, w.Body)
 					}
@@ -350,5 +354,28 @@ func TestAccessHeader(t *testing.T) {
 	}
 	if caller, err := (handlers{authenticator: deskOf(c)}).identify(r); err != nil || len(caller.Identities) != auth.IdentitiesMax {
 		t.Errorf("%d identities (%v), want %d", len(caller.Identities), err, auth.IdentitiesMax)
+	}
+}
+
+// TestMonitor: the role adds the requests about the health, and no others. It shows no hidden item.
+func TestMonitor(t *testing.T) {
+	g := newGuardedDoor(t)
+	g.store.must(t, itself, &command.ChangeRole{Name: state.MonitorRole})
+	g.store.must(t, itself, &command.ChangeUser{Action: command.GrantRole, Name: "ann", Role: state.MonitorRole})
+	var allowed []string
+	for _, row := range routeRights {
+		for _, request := range row.others {
+			w := g.ask(row.route, request, g.token("ann", "old"))
+			if w.Code != 403 && !strings.Contains(w.Body.String(), api.CodePermissionDenied) {
+				allowed = append(allowed, row.route)
+			}
+			if strings.Contains(w.Body.String(), hidden) {
+				t.Errorf("%s: %s", request, w.Body)
+			}
+		}
+	}
+	want := []string{"GET sessions", "GET members", "GET status", "POST findings", "GET traffic", "GET timeline", "GET rates", "GET follow"}
+	if diff := cmp.Diff(want, slices.Compact(allowed)); diff != "" {
+		t.Error(diff)
 	}
 }

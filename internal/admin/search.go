@@ -54,6 +54,7 @@ type searchRun struct {
 	left   int // how many more hits are wanted
 
 	folded   []byte // the name or value that is being searched
+	readings [][]byte
 	progress api.SearchProgress
 	reported time.Time // when progress was last sent
 }
@@ -88,14 +89,15 @@ func (s *searchRun) find(it *state.Item) *api.SearchHit {
 	if !s.values || it.Denied {
 		return nil
 	}
-	value := searchedText(s.ctx, it.Data)
-	s.folded = append(s.folded[:0], value...)
-	foldCase(s.folded)
-	at := bytes.Index(s.folded, s.text)
-	if at < 0 {
-		return nil
+	s.readings = appendReadings(s.ctx, s.readings[:0], it.Data)
+	for _, value := range s.readings {
+		s.folded = append(s.folded[:0], value...)
+		foldCase(s.folded)
+		if at := bytes.Index(s.folded, s.text); at >= 0 {
+			return &api.SearchHit{Name: nameOf(it), Kind: kindOf(it), Line: lineAt(value, at, len(s.text))}
+		}
 	}
-	return &api.SearchHit{Name: nameOf(it), Kind: kindOf(it), Line: lineAt(value, at, len(s.text))}
+	return nil
 }
 
 func (s *searchRun) send(line api.SearchLine) bool {

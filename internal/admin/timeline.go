@@ -20,12 +20,13 @@ const unsentPath = "timeline?since=3m"
 type timelineHandlers struct {
 	handlers
 	timeline *timeline.Timeline
+	status   func() api.Status
 }
 
 // read answers with the events and the load of all members. It needs no leader.
 func (h timelineHandlers) read(w http.ResponseWriter, r *http.Request, caller command.Caller) {
 	if h.timeline == nil {
-		answer(w, http.StatusNotImplemented, Problem{Code: api.CodeNotOkapi, Error: "only a running okapi records events"})
+		answer(w, http.StatusNotImplemented, Problem{Code: api.CodeNotOkapi, Error: "this server records no events: it is a ZooKeeper, an etcd, a backup or an older release of okapi"})
 		return
 	}
 	var since, until time.Time
@@ -44,6 +45,11 @@ func (h timelineHandlers) read(w http.ResponseWriter, r *http.Request, caller co
 	out, _ := h.timeline.Read(timeline.Filter{Since: since, Until: until})
 	if out.Unreachable = unreachable; query.Get("rates") == "false" {
 		out.Rates = nil
+	}
+	if caller.Protocol == command.Etcd && caller.User == "" && h.status().Member.WaitsFor != "" {
+		for i := range out.Events { // A member that is catching up may not know yet that authentication is on.
+			out.Events[i].Details = nil
+		}
 	}
 	h.redactEvents(out.Events, &caller)
 	answer(w, http.StatusOK, out)

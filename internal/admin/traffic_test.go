@@ -82,9 +82,9 @@ func TestNamesOfTraffic(t *testing.T) {
 	}
 	many := map[telemetry.TallyKey]*telemetry.Tally{}
 	for i := range 2 * trafficNames {
-		many[telemetry.TallyKey{Protocol: telemetry.ProtocolEtcd, Name: fmt.Sprint(i)}] = &telemetry.Tally{Count: int64(i)}
+		many[telemetry.TallyKey{Protocol: telemetry.ProtocolEtcd, Name: fmt.Sprint(i)}] = &telemetry.Tally{Count: int64(i), Bytes: int64(1000 - i)}
 	}
-	if got := busiest(many); len(got) != trafficNames || got[0].Count != 2*trafficNames-1 || got[trafficNames-1].Count != trafficNames {
+	if got := busiest(many); len(got) != trafficNames+trafficLargest || got[trafficNames].Bytes != 1000 || got[0].Count != 2*trafficNames-1 || got[trafficNames-1].Count != trafficNames {
 		t.Errorf("of %d names, it lists %+v", len(many), got)
 	}
 }

@@ -178,7 +178,7 @@ func TestNotes(t *testing.T) {
 		{`data-dir="/d"`, "", []string{`--data-dir: "/d": the quotes are part of the name: remove them`}},
 		{"data-dir=${DATA}/d", "", []string{"--data-dir: ${DATA}/d: variables are not replaced here: write what they stand for"}},
 		{`data-dir=C:\okapi`, "", []string{`--data-dir: C:\okapi: this is a path of Windows, and here the name of a file in the current folder: write a path of this system`}},
-		{"", "OKAPI_DATA_DIR=~/d", []string{"OKAPI_DATA_DIR: ~/d: ~ is not replaced by the home directory here: write the full path"}},
+		{"", "OKAPI_WAL_DIR=~/d", []string{"OKAPI_WAL_DIR: ~/d: ~ is not replaced by the home directory here: write the full path"}},
 	} {
 		cfg, err := Load(inputs(strings.Fields(c.flags), strings.Fields(c.environment), ""))
 		var got []string
@@ -192,6 +192,12 @@ func TestNotes(t *testing.T) {
 	cfg, err := Load(inputs(nil, []string{"OKAPI_TREE_PREFIX=", "OKAPI_LISTEN_ZOOKEEPER="}, ""))
 	if err != nil || cfg.TreePrefix != "" || len(cfg.ListenZooKeeper) != 0 || len(cfg.Notes()) != 2 {
 		t.Errorf("%v: the prefix is %q, ZooKeeper clients are served at %v, and the notes are %v", err, cfg.TreePrefix, cfg.ListenZooKeeper, cfg.Notes())
+	}
+}
+
+func TestDataDirNeedsHome(t *testing.T) {
+	if _, err := Load(inputs([]string{"data-dir=~/d"}, nil, "")); err == nil || !strings.Contains(err.Error(), "HOME is not set") {
+		t.Errorf("got %v, want a refusal", err)
 	}
 }
 
@@ -563,7 +569,8 @@ variable that is nearly one of these a warning.
 Lists are separated by commas; in the file they may be YAML lists. Numbers of bytes may have a unit: KiB, MiB
 or GiB, or KB, MB or GB for powers of ten. Durations have the units ms, s, m, h, d (24 hours) and w, as in 7d or 1h30m.
 
-A path may begin with ~/ for $HOME, except in a zoo.cfg. Text in a YAML file stays as typed: 007, 1.50 and yes need no quotes.
+A path may begin with ~/ for $HOME, except in a zoo.cfg. Without $HOME, such a data-dir is refused.
+Text in a YAML file stays as typed: 007, 1.50 and yes need no quotes.
 Text needs quotes if it is null, begins with one of YAML's signs such as #, ! or &, or has a # after a blank.
 
 Earlier releases read 007 as 7, and ~ as the name of a directory. If you have started a cluster with such a value:

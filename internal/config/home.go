@@ -17,8 +17,12 @@ func ExpandHome(path, home string) string {
 // otherPaths matches the settings that name a file, and for which isPath is false.
 var otherPaths = regexp.MustCompile(`-(cacert|cert|key|conf|log)$`)
 
-// expandHome applies ExpandHome to the settings that name files.
-func (c *Config) expandHome(home string) {
+// expandHome applies ExpandHome to the settings that name files. Without a home directory, it refuses to make a data
+// directory named ~, because the data may be in the home directory of an earlier start.
+func (c *Config) expandHome(home string) Problems {
+	if home == "" && ExpandHome(c.DataDir, "/") != c.DataDir {
+		return Problems{"--data-dir: " + c.DataDir + ": HOME is not set: write the full path"}
+	}
 	for _, r := range c.rows() {
 		if path, is := r.value.(text); is && (isPath(r.flag) || otherPaths.MatchString(r.flag)) {
 			*path.to = ExpandHome(*path.to, home)
@@ -29,4 +33,5 @@ func (c *Config) expandHome(home string) {
 			paths[i] = ExpandHome(paths[i], home)
 		}
 	}
+	return nil
 }

@@ -83,7 +83,7 @@ func Load(in Inputs) (Config, error) {
 		in.Environment = set
 		return Load(in) // A member without clients is useless. The empty variables come from a container file.
 	}
-	c.expandHome(in.Environment["HOME"])
+	problems = append(problems, c.expandHome(in.Environment["HOME"])...)
 	c.derive()
 	notes, accessProblems := misspeltVariables(in.Environment)
 	c.notes, problems = append(c.notes, notes...), append(problems, accessProblems...)

@@ -84,7 +84,7 @@ func (r *zooReader) loadGiven(folder string, environment []string) (Config, erro
 	r.translate()
 	r.otherAddresses(Variables(environment))
 	variables := Variables(environment)
-	delete(variables, "HOME") // To ZooKeeper, ~ is the name of a directory, and its data may be there.
+	variables["HOME"] = "~" // To ZooKeeper, ~ is the name of a directory, and its data may be there.
 	cfg, err := r.load(variables, map[string]string{
 		"listen-client-urls": "", "listen-zookeeper": "", "listen-zookeeper-admin": "0.0.0.0:8080", "zookeeper-tick-time": "3000", "reap-interval": "1m",
 		// A server that is alone has a peer address for its identity, but does not listen on it.

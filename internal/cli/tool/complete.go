@@ -30,6 +30,7 @@ func (s *session) completeNames(cmd *cobra.Command, _ []string, typed string) ([
 	if err != nil || s.connect(cmd) != nil {
 		return nil, directive
 	}
+	defer s.closeAll()
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionTime)
 	defer cancel()
 	var names []string

@@ -32,6 +32,8 @@ type targetReader struct {
 	page  []api.Item
 	after string
 	ended bool
+	// isRefused says that the user may not read all below top. Then find asks for each name.
+	isRefused bool
 	// denied has the znodes that the pages do not enter.
 	denied map[api.Name]bool
 }
@@ -43,7 +45,7 @@ func newTargetReader(c *client.Client, top api.Name) *targetReader {
 // find returns the item with this name, or nil if there is none.
 func (p *targetReader) find(ctx context.Context, name api.Name) (*api.Item, error) {
 	text := name.Plain()
-	for try := 0; p.top.Contains(name) && text > p.after && (try == 0 || p.reaches(text)); try++ {
+	for try := 0; !p.isRefused && p.top.Contains(name) && text > p.after && (try == 0 || p.reaches(text)); try++ {
 		if p.reaches(text) {
 			i, found := slices.BinarySearchFunc(p.page, text, func(it api.Item, text string) int { return cmp.Compare(it.Name.Plain(), text) })
 			if !found && slices.ContainsFunc(ancestors(name), func(above api.Name) bool { return p.denied[above] }) {
@@ -54,7 +56,8 @@ func (p *targetReader) find(ctx context.Context, name api.Name) (*api.Item, erro
 			}
 			return &p.page[i], nil
 		}
-		if err := p.turn(ctx); err != nil {
+		err := p.turn(ctx)
+		if p.isRefused = codeOf(err) == api.CodePermissionDenied; err != nil && !p.isRefused {
 			return nil, err
 		}
 	}

@@ -46,6 +46,9 @@ func TestValuesInOtherForms(t *testing.T) {
 	prints("diff key:old key:new", "was UTF-8 and is Latin-1")
 	prints("edit key:new", "a character that Latin-1 lacks")
 	prints("edit key:guess --encoding gbk", "changed key:guess")
+	putKeys(t, endpoint, "mixed=Müller caf\xe9", "gbk=10\xcd\xf2qps")
+	prints("grep Müller key:", "key:mixed")
+	prints("grep 万 key:", "10万qps")
 	prints("edit key:huge", "is no text")
 }
 

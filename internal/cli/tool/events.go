@@ -72,7 +72,7 @@ func eventsQuery(since, until, at timeFlag) (url.Values, error) {
 
 func (s *session) printEvents(all *api.Timeline) error {
 	if len(all.Unreachable) > 0 {
-		defer fmt.Fprintf(s.errs, "the latest events of %s may be missing: no answer\n", telemetry.Quoted(listed(all.Unreachable)))
+		defer fmt.Fprintf(s.errs, "the latest events of %s may be missing: no answer, or an older release\n", telemetry.Quoted(listed(all.Unreachable)))
 	}
 	table := s.list("TIME", "MEMBER", "SEVERITY", "EVENT")
 	for _, e := range all.Events {

@@ -380,8 +380,8 @@ func (t *memberTool) transfer(ctx context.Context, to api.Transfer) (members api
 	return members, err
 }
 
-// askLeader sends a request that only the leader can answer, and decodes the answer into out. It tries the endpoints and
-// the leader's client URLs. These come first if members do not forward requests.
+// askLeader sends a request that only the leader can answer, and decodes the answer into out. It tries the endpoints
+// and the leader's client URLs. These come first if members do not forward requests.
 func (t *memberTool) askLeader(ctx context.Context, method, path string, body, out any) error {
 	members, err := t.members(ctx)
 	if err != nil {

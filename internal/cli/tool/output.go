@@ -78,19 +78,24 @@ type list struct {
 // list begins a list with the heads of its columns. Without columns, the format table has one text a line.
 func (s *session) list(columns ...string) *list {
 	l := &list{session: s, out: bufio.NewWriterSize(s.out, sendBytes)}
-	s.unsent = l.out
+	s.unended = l
 	if len(columns) > 0 {
 		l.table = terminal.NewTable(l.out, s.out, columns...)
 	}
 	return l
 }
 
-// finish prints what is still buffered when a command ends with err.
+// finish prints what is still buffered when a command ends with err. A list ends well if it has all that the user may
+// read.
 func (s *session) finish(err error) error {
-	if s.unsent == nil {
+	switch l := s.unended; {
+	case l == nil:
 		return err
+	case l.rows > 0 && codeOf(err) == api.CodePermissionDenied:
+		return cmp.Or(err, l.end())
+	default:
+		return cmp.Or(err, l.out.Flush())
 	}
-	return cmp.Or(err, s.unsent.Flush())
 }
 
 // row prints a value. cells are its columns in a table. Text that would control the terminal is quoted.
@@ -126,6 +131,7 @@ func (l *list) row(value any, cells ...string) error {
 
 // end finishes the list.
 func (l *list) end() error {
+	l.session.unended = nil
 	switch {
 	case l.session.format == formatTable && l.table != nil:
 		l.note(l.table.Flush())

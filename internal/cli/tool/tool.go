@@ -4,7 +4,6 @@
 package tool
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -102,7 +101,7 @@ type session struct {
 	format  string
 	out     io.Writer
 	errs    io.Writer
-	unsent  *bufio.Writer // the buffer of the last list
+	unended *list // the last list, until its end
 }
 
 // command completes a command with the flags and the error handling that all commands share. setUp adds its own flags,

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -45,7 +46,7 @@ func parseEtcdctl(text []byte) (all []record, err error) {
 	case answer.More:
 		return nil, errors.New("it has only some of the keys: run etcdctl get without --limit")
 	case len(all) > 0 && valueBytes == 0:
-		return nil, errors.New("it has no values: run etcdctl get without --keys-only")
+		return nil, errors.New("it has no values: run etcdctl get without --keys-only. If all values are empty, use okapi export")
 	}
 	return all, nil
 }
@@ -103,27 +104,40 @@ func parseJSON(text []byte) (all []record, err error) {
 // parseYAML reads maps of names and values. Values stay as they are typed.
 func parseYAML(text []byte) (all []record, err error) {
 	for documents := yaml.NewDecoder(bytes.NewReader(text)); ; {
-		var values map[string]yaml.Node
-		if err := documents.Decode(&values); errors.Is(err, io.EOF) {
+		var document yaml.Node // Decoding into a map takes quadratic time.
+		if err := documents.Decode(&document); errors.Is(err, io.EOF) {
 			return all, nil
 		} else if err != nil {
 			return nil, fmt.Errorf(`want lines of the form "name: value": %s`, strings.Join(strings.Fields(err.Error()), " "))
 		}
-		for name, node := range values {
-			var value *string
-			if node.Decode(&value) != nil {
-				return nil, nestedError(node.Line, name)
-			}
-			if !strings.HasPrefix(node.ShortTag(), "!!") {
-				return nil, fmt.Errorf("line %d: the value of %q begins with a YAML tag: put it in quotes", node.Line, name)
-			}
-			e := record{name: name}
-			if value != nil {
-				e.Value = api.ValueOf([]byte(*value))
+		top := document.Content[0]
+		if top.Kind != yaml.MappingNode && top.ShortTag() != "!!null" {
+			return nil, fmt.Errorf(`line %d has a list or a single value: want lines of the form "name: value"`, top.Line)
+		}
+		for pair := range slices.Chunk(top.Content, 2) {
+			e, err := yamlRecord(pair[0], pair[1])
+			if err != nil {
+				return nil, err
 			}
 			all = append(all, e)
 		}
 	}
+}
+
+func yamlRecord(key, node *yaml.Node) (record, error) {
+	e := record{name: key.Value}
+	var value *string
+	switch {
+	case key.Kind != yaml.ScalarNode, node.Decode(&value) != nil:
+		return e, nestedError(node.Line, e.name)
+	case !strings.HasPrefix(node.ShortTag(), "!!"):
+		return e, fmt.Errorf("line %d: the value of %q begins with a YAML tag: put it in quotes", node.Line, e.name)
+	case value != nil:
+		e.Value = api.ValueOf([]byte(*value))
+	case node.Value == "" && node.Anchor+key.LineComment+node.LineComment != "":
+		return e, fmt.Errorf("line %d: the value of %q begins with & or #: put it in quotes, or write null", key.Line, e.name)
+	}
+	return e, nil
 }
 
 func parseProperties(text []byte) (all []record, err error) {

@@ -98,6 +98,21 @@ func Decode(value []byte, e Encoding) (text []byte, form Form, isText bool) {
 	return value, Form{}, false
 }
 
+// Readings appends the forms of a value that a search has to try, the likeliest first. Plain UTF-8 has one.
+func Readings(value []byte, into [][]byte) [][]byte {
+	raw, _ := unpack(value)
+	text, form, isText := Decode(raw, Guess)
+	if into = append(into, text); !isText || form.encoding == Guess {
+		return into
+	}
+	for _, e := range [...]Encoding{GBK, Latin1} {
+		if other, _, fits := Decode(raw, e); fits && e != form.encoding {
+			into = append(into, other)
+		}
+	}
+	return append(into, raw)
+}
+
 // Encode returns a text in this form.
 func (f Form) Encode(text []byte) ([]byte, error) {
 	raw, err := f.encoding.codec().NewEncoder().Bytes(text)
