@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/auth"
@@ -17,7 +16,7 @@ func (d handlers) caller(w http.ResponseWriter, _ *http.Request, caller command.
 	out := api.Caller{ClusterName: d.clusterName, Manages: d.cluster.MayManage(caller) == state.OK, Monitors: d.mayMonitor(caller) == state.OK}
 	d.data.Read(func(v state.View) {
 		b := state.Browse(v, &caller)
-		out.Readable = slices.Concat(readableNames(b, state.Scope{}), readableNames(b, state.Scope{Node: true, Below: "/"}))
+		out.Readable = allReadable(b)
 		out.Limited = !b.MayWalk(state.Scope{})
 		users := v.Auth()
 		out.Authentication = users.Enabled && !d.open

@@ -56,6 +56,13 @@ func unreadable(code state.Code, n api.Name) (status int, p Problem) {
 // reverse, the problem says so.
 func (d handlers) refusal(code state.Code, q *query, caller *command.Caller) (status int, p Problem) {
 	status, p = unreadable(code, q.name)
+	if code == state.PermissionDenied {
+		d.data.Read(func(v state.View) {
+			if all := allReadable(state.Browse(v, caller)); len(all) > 0 {
+				p.Error += ": your roles allow " + joinNames(all)
+			}
+		})
+	}
 	if code == state.Compacted {
 		d.data.Read(func(v state.View) { p.Error = historyStart(q.moment.of(state.Browse(v, caller)), q.name) })
 		p.Error += d.otherMembers()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
@@ -146,12 +145,10 @@ const pageItems = 1000
 //
 // A caller that may read only a part gets that part, and then an error. So no copy takes it for the whole.
 func (d handlers) each(ctx context.Context, q *query, caller *command.Caller, fn func(it *state.Item) bool) *problemError {
-	var readable []string
+	var readable []api.Name
 	d.data.Read(func(v state.View) {
 		if b := state.Browse(v, caller); !b.MayWalk(q.scope) {
-			for _, name := range readableNames(b, q.scope) {
-				readable = append(readable, name.String())
-			}
+			readable = readableNames(b, q.scope)
 		}
 	})
 	q.isPartial = len(readable) > 0
@@ -159,20 +156,9 @@ func (d handlers) each(ctx context.Context, q *query, caller *command.Caller, fn
 		return refused
 	}
 	return &problemError{http.StatusForbidden, Problem{
-		Error: fmt.Sprintf("below %v, you may read only %s", q.name, strings.Join(readable, ", ")),
+		Error: fmt.Sprintf("below %v, you may read only %s", q.name, joinNames(readable)),
 		Code:  api.CodePermissionDenied,
 	}}
-}
-
-// readableNames returns the result of state.Browser.Readable as names.
-func readableNames(b state.Browser, s state.Scope) (names []api.Name) {
-	for _, text := range b.Readable(s) {
-		if s.Node && text != "/" {
-			text = strings.TrimSuffix(text, "/")
-		}
-		names = append(names, ownedName(text, s.Node))
-	}
-	return slices.Compact(names)
 }
 
 func (d handlers) eachAtMoment(ctx context.Context, q *query, caller *command.Caller, fn func(it *state.Item) bool) *problemError {

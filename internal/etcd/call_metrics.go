@@ -85,7 +85,9 @@ func (one *counted) countEnd(ctx context.Context, c *calls, e requestAnswer, err
 	took := now.Sub(one.began)
 	one.counters.Took(took, err == nil)
 	if c.traffic.Wants(took) || telemetry.IsLarge(valueBytes(e.request), valueBytes(e.answer)) {
-		noteTraffic(ctx, c.traffic, one.path, e, took)
+		r := describeCall(ctx, one.path, e, took)
+		r.User = c.guard.knownUser(ctx)
+		c.traffic.Note(r)
 	}
 	return now
 }

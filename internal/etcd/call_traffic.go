@@ -12,8 +12,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
-// noteTraffic reports an answered call to the traffic view and the log.
-func noteTraffic(ctx context.Context, t *telemetry.Traffic, method string, e requestAnswer, took time.Duration) {
+// describeCall describes an answered call for the traffic view and the log.
+func describeCall(ctx context.Context, method string, e requestAnswer, took time.Duration) telemetry.Request {
 	client := ""
 	if origin := originOf(ctx); len(origin) > 0 {
 		client = origin[0].ID
@@ -33,7 +33,18 @@ func noteTraffic(ctx context.Context, t *telemetry.Traffic, method string, e req
 	if ranged, is := e.request.(interface{ GetRangeEnd() []byte }); is {
 		r.End = string(ranged.GetRangeEnd())
 	}
-	t.Note(r)
+	return r
+}
+
+// knownUser returns the user of a call, if that is known without waiting.
+func (g *callGuard) knownUser(ctx context.Context) string {
+	if !g.authn.On() {
+		return ""
+	}
+	if who, known := g.authn.CallerNow(tokenOf(ctx)); known {
+		return who.User
+	}
+	return g.authn.Certified(commonName(ctx)).User
 }
 
 // sizeOf returns the encoded size of a message. For the large answer to a command, it returns a slightly larger

@@ -134,7 +134,7 @@ func TestTrafficOfACall(t *testing.T) {
 	} {
 		var traffic telemetry.Traffic
 		sample := traffic.Begin()
-		noteTraffic(c.ctx, &traffic, pb.KV_Range_FullMethodName, requestAnswer{c.request, &pb.PutResponse{Header: at(2)}}, time.Second)
+		traffic.Note(describeCall(c.ctx, pb.KV_Range_FullMethodName, requestAnswer{c.request, &pb.PutResponse{Header: at(2)}}, time.Second))
 		traffic.End(sample)
 		c.want.Protocol, c.want.Kind, c.want.Took, c.want.AnswerBytes = telemetry.ProtocolEtcd, "Range", time.Second, proto.Size(&pb.PutResponse{Header: at(2)})
 		if diff := cmp.Diff([]telemetry.Request{c.want}, sample.Slowest); diff != "" {

@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -32,8 +31,8 @@ func (a *access) checkOwnPaths(w http.ResponseWriter, r *http.Request) (answered
 	if a.isKnownHost(origin.Hostname()) {
 		return false
 	}
-	http.Error(w, fmt.Sprintf("okapi: the console is behind a proxy with an unknown host name: use https there, or add %q and %q to --host-whitelist",
-		telemetry.Short(origin.Hostname()), telemetry.Short(hostname(r.Host))), http.StatusForbidden)
+	http.Error(w, "okapi: the console is behind a proxy with an unknown host name: use https there, or set "+
+		a.whitelistWith(telemetry.Short(origin.Hostname())), http.StatusForbidden)
 	return true
 }
 

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/http"
@@ -71,7 +72,7 @@ func (a *access) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		host := telemetry.Short(hostname(r.Host))
 		a.refusals.Happened(r.RemoteAddr, telemetry.NotWhitelisted, fmt.Sprintf("a web page has used the unknown host name %q", host))
 		http.Error(w, fmt.Sprintf("okapi: web pages may not use the unknown host name %q here: "+
-			"ask by the address in numbers, or add the name to --host-whitelist", host), http.StatusMisdirectedRequest)
+			"ask by the address in numbers, or set %s. Behind a proxy, also add the name in your address bar", host, a.whitelistWith(host)), http.StatusMisdirectedRequest)
 		return
 	}
 	if r.URL.Path+"/" == consolePath {
@@ -158,6 +159,11 @@ func (a *access) isKnownHost(host string) bool {
 			return err == nil && strings.EqualFold(u.Hostname(), host)
 		})
 	})
+}
+
+// whitelistWith returns the flag that allows a host name, and all that are allowed now.
+func (a *access) whitelistWith(host string) string {
+	return "--host-whitelist " + telemetry.ShellWord(cmp.Or(strings.Join(a.hosts, ","), "*")+","+host)
 }
 
 // fromPage reports whether a browser has sent a request for a web page. Pages cannot keep their browsers from sending

@@ -17,6 +17,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/server/host"
 	"github.com/okapi-kv/okapi/internal/server/join"
 	"github.com/okapi-kv/okapi/internal/server/listen"
+	"github.com/okapi-kv/okapi/internal/server/recorder"
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/version"
 )
@@ -141,7 +142,7 @@ func (m *member) runOnce(ctx context.Context, o boot.Options) (err error) {
 		return err
 	}
 	m.embedded.noteListening(m)
-	m.Log.Info("this member starts", "name", m.Config.Name, "version", version.Build().Version, slog.GroupAttrs("settings", m.Config.Given()...))
+	m.Log.Info(recorder.Starts, "name", m.Config.Name, "version", version.Build().Version, slog.GroupAttrs("settings", m.Config.Given()...))
 	return m.run(ctx)
 }
 
@@ -149,7 +150,7 @@ func (m *member) runOnce(ctx context.Context, o boot.Options) (err error) {
 func (m *member) run(stopRequest context.Context) error {
 	ctx, stop := context.WithCancel(context.WithoutCancel(stopRequest))
 	defer stop()
-	defer context.AfterFunc(ctx, func() { m.Log.Info("this member was told to stop: it answers the current requests first") })()
+	defer context.AfterFunc(ctx, func() { m.Log.Info(recorder.Stops) })()
 	core, stopCore := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stopCore(nil)
 	defer m.runAudit()()

@@ -20,8 +20,11 @@ import (
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
-// slowSync is the time from which a sync of the Raft log is an event.
-const slowSync = 100 * time.Millisecond
+// A disk is slow from this mean or this p99 of its syncs on.
+const (
+	slowSyncMean = 50 * time.Millisecond
+	slowSyncP99  = 250 * time.Millisecond
+)
 
 // makeTimeline loads the timeline, and adds the server log to it from now on.
 func (m *member) makeTimeline() {
@@ -50,6 +53,7 @@ func (m *member) makeTimeline() {
 	if err := m.recorder.File.Load(m.timeline); err != nil {
 		m.Log.Info("a part of the timeline cannot be read: only the other members may have those events", "error", err)
 	}
+	recorder.NoteUncleanStop(m.timeline)
 }
 
 func (m *member) dialPeer(ctx context.Context, to api.ID) (net.Conn, error) {
@@ -64,7 +68,7 @@ func (m *member) dialPeer(ctx context.Context, to api.ID) (net.Conn, error) {
 func (m *member) noteSyncs(earlier, now *telemetry.Counts) {
 	var syncs telemetry.Counts
 	syncs.AddSince(earlier, now)
-	if p99 := syncs.Quantile(0.99).Round(time.Millisecond); p99 >= slowSync {
+	if p99 := syncs.Quantile(0.99).Round(time.Millisecond); p99 >= slowSyncP99 || syncs.Mean() >= slowSyncMean {
 		m.timeline.Note(timeline.Case{Severity: api.Warning, Text: "the disk is slow", Weight: int64(p99), Details: []string{"p99", p99.String()}})
 	}
 }

@@ -63,7 +63,9 @@ func browse(v visit) {
 	v.useOr("Copy this view as a command", "c")
 	v.awaitScript(script("probe.copied === %s", "okapi get "+v.top+"/gateway/routes/api --endpoints=http://"+v.c.Members[0].Client))
 	v.useOr("Keys*", "z")
-	v.pick("/service/pg/leader")
+	for _, row := range []string{"/service/", "pg/", "leader"} {
+		v.pick(row)
+	}
 	v.seeIn(".item", "pg-main-1", "has a lease")
 	v.fill("Find keys by name", "job-0000012")
 	v.seeIn(".names", "items were searched")

@@ -90,7 +90,9 @@ func TestLogin(t *testing.T) {
 	root.use("Cluster")
 	root.see("All is well.")
 	root.use("root")
+	root.run("void (navigation.onnavigate = (event) => event.preventDefault())") // The page would go away under the click.
 	root.use("Log out")
+	root.do(chromedp.Reload())
 	root.see("Log in to prod-eu")
 }
 
@@ -105,12 +107,13 @@ func TestUserWithPrefixes(t *testing.T) {
 		c.okapi("role grant-permission developers read " + keys)
 	}
 	for words, want := range map[string]string{
-		"ls key:":       "shop/ x/",
-		"ls -r key:":    "shop/a/b shop/colour x/1 x/3",
-		"ls -r /":       "teams/shop/size",
-		"tree key:":     "colour",
-		"grep red key:": "key:shop/colour",
-		"export key:":   "shop/colour",
+		"ls key:":           "shop/ x/",
+		"ls -r key:":        "shop/a/b shop/colour x/1 x/3",
+		"ls -r /":           "teams/shop/size",
+		"tree key:":         "colour",
+		"grep red key:":     "key:shop/colour",
+		"find key: -o json": "} ]",
+		"export -r key:":    "shop/colour",
 	} {
 		got := tools.RunOkapi(t, append(strings.Fields(words), "--endpoints", c.via.Client, "--user", "ann:secret")...)
 		out := strings.Join(strings.Fields(got.Out), " ")

@@ -125,6 +125,7 @@ func TestOneAddress(t *testing.T) {
 			startClients(t, third)
 			c.await(at, "status", "^Healthy", `(?s)(\sok\s.*){3}`, `Last backup\s+\d`)
 			c.await(at, "doctor", "ok +All members answer", "note +The client URLs")
+			c.await(at, "compact latest --yes --user root:secret", "forgot the history")
 			c.await(at, "sessions", third.Name)
 			c.await(at, "member move-leader "+third.Name, "only a user with the role root")
 			c.await(at, "member move-leader --user root:secret "+third.Name, third.Name+".*lead")
@@ -143,6 +144,7 @@ func TestOneAddress(t *testing.T) {
 			wantDown(third, "-dead-follower")
 			c.await(at, "top -n 1 --interval 100ms", "the requests of "+third.Name+" are not known")
 			third.Start()
+			c.await(at, "events --warnings", third.Name+" .*no record of a clean stop")
 			p.see("All is well.")
 			wantDown(leader, "-dead-leader")
 
@@ -186,12 +188,12 @@ func TestIncidents(t *testing.T) {
 
 	out := c.await(at, "events",
 		leader.Name+" .*the disk is slow",
-		`large requests .*client=127.0.0.1 +item=\(hidden\).*size=900`,
+		`large requests .*client=127.0.0.1 +item=\(hidden\).*size=900.*user=root`,
 		`a client opened many sessions or leases \(6\d times\) +client=127.0.0.1`,
 		"the quota is full.*user=root", "an alarm is active +alarm=NOSPACE",
 		"former="+leader.Name, "operation=grantRole", "the latest events of .* may be missing")
-	if t.Log(out); strings.Contains(out, "vault") {
-		t.Error("ann sees the name of a key without the permission")
+	if t.Log(out); strings.Contains(out, "vault") || strings.Contains(out, "clean stop") {
+		t.Error("ann sees the name of a key without the permission, or a clean stop is taken for a crash")
 	}
 	c.await(at, "events --user root:secret --at 1m --warnings", "item=key:vault/large")
 	p := c.logIn(at, "ann")

@@ -13,7 +13,7 @@ const (
 	// windowTime is how long repeats of an event are counted as one.
 	windowTime = time.Minute
 	// windowEventsMax is how many events with one text a window has. The last one counts all further cases.
-	windowEventsMax = 10
+	windowEventsMax = 30
 	// subjectsMax limits the subjects that a window counts apart.
 	subjectsMax = 1000
 	detailsMax  = 8

@@ -97,7 +97,7 @@ func TestNoteCounts(t *testing.T) {
 	for _, e := range readAll(line).Events[windowEventsMax-2:] {
 		got = append(got, fmt.Sprint(e.Text, " ", e.Count, e.Details))
 	}
-	if diff := cmp.Diff([]string{"slow 1 map[]", "slow 91 map[sources:several]", "storm 100 map[worst:69]"}, got); diff != "" {
+	if diff := cmp.Diff([]string{"slow 1 map[]", "slow 71 map[sources:several]", "storm 100 map[worst:69]"}, got); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -223,7 +223,7 @@ func (c *Client) send(ctx context.Context, method, endpoint, path string, body a
 	if err != nil {
 		return nil, fmt.Errorf("make request: %w", err)
 	}
-	c.addCredentials(request)
+	c.addCredentials(request, path)
 	response, err := client.Do(request)
 	if err != nil && sent && method != http.MethodGet {
 		return nil, unknownOutcome(endpoint, err.Error())
@@ -259,6 +259,8 @@ func refusal(method, endpoint string, response *http.Response) error {
 		return fmt.Errorf("%s answers %s: %w", endpoint, response.Status, errBadRequest)
 	case response.StatusCode == http.StatusServiceUnavailable && strings.HasPrefix(reason, "there are too many client connections"):
 		return fmt.Errorf("%s takes no more clients: %s", endpoint, telemetry.Line(reason))
+	case response.StatusCode == http.StatusMisdirectedRequest && strings.HasPrefix(reason, "okapi: "):
+		return fmt.Errorf("%s refuses: %s", endpoint, telemetry.Line(strings.TrimPrefix(reason, "okapi: ")))
 	case opening:
 		return fmt.Errorf("%s does not serve yet: %s", endpoint, reason)
 	case method != http.MethodGet && response.StatusCode >= http.StatusInternalServerError:

@@ -58,9 +58,9 @@ func (c *Client) logIn(ctx context.Context) error {
 	return err
 }
 
-// addCredentials adds the user to a request. The path is that of the request.
-func (c *Client) addCredentials(request *http.Request) {
-	if strings.HasPrefix(request.URL.Path, etcdPath) {
+// addCredentials adds the user to a request. path lacks the sub-path of a proxy.
+func (c *Client) addCredentials(request *http.Request, path string) {
+	if strings.HasPrefix(path, etcdPath) {
 		if c.token != "" {
 			request.Header.Set("Authorization", c.token)
 		}

@@ -1,6 +1,7 @@
 package tool
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -20,7 +21,7 @@ func compactCommand() *cobra.Command {
 			"Their present values stay, and so does the history of znodes, which forgets by itself.\n" +
 			"Clients cannot read or watch behind the revision any more. " +
 			"okapi's commands can, while the history on disk has it: okapi forget erases a value.\n" +
-			"okapi status shows the newest revision.",
+			"REVISION is a number, or latest.",
 		Example: "  okapi compact 4711",
 	}
 	consent, physical := newConfirmation(c), false
@@ -28,7 +29,7 @@ func compactCommand() *cobra.Command {
 		c.Flags().BoolVar(&physical, "physical", false, "Wait until the space is free.")
 	}, func(ctx context.Context, s *session, args []string) error {
 		revision, err := strconv.ParseInt(args[0], 10, 64)
-		if err != nil || revision < 1 {
+		if (err != nil || revision < 1) && args[0] != "latest" {
 			return fmt.Errorf("%s: want a revision, which is a number: see okapi status", telemetry.Quoted(args[0]))
 		}
 		var status struct {
@@ -39,6 +40,7 @@ func compactCommand() *cobra.Command {
 		if err := s.AskEtcd(ctx, "maintenance/status", struct{}{}, &status); err != nil {
 			return err
 		}
+		revision = cmp.Or(revision, status.Header.Revision)
 		if newest := status.Header.Revision; revision > newest {
 			return fmt.Errorf("revision %d has not been reached yet: the newest is %d", revision, newest)
 		}

@@ -35,8 +35,9 @@ func (c Clients) NoteRequest(r telemetry.Request) {
 	if telemetry.IsLarge(r.Bytes, r.AnswerBytes) {
 		text, weight = "large requests", int64(r.Bytes+r.AnswerBytes)
 	}
-	c.Timeline.Note(timeline.Case{Severity: api.Warning, Text: text, Subject: r.Client, Weight: weight, Details: []string{
+	c.Timeline.Note(timeline.Case{Severity: api.Warning, Text: text, Subject: r.Client + " " + r.User, Weight: weight, Details: []string{
 		"client", r.Client,
+		"user", r.User,
 		"request", r.Kind,
 		"item", admin.ItemName(r.Protocol, r.Name),
 		"size", health.Size(int64(r.Bytes + r.AnswerBytes)),

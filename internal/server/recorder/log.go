@@ -27,6 +27,24 @@ func Tee(log *slog.Logger, to *timeline.Timeline) *slog.Logger {
 	return slog.New(slog.NewMultiHandler(log.Handler(), &logHandler{timeline: to}))
 }
 
+// The lines of the server log that begin a run and its clean stop.
+const (
+	Starts = "this member starts"
+	Stops  = "this member was told to stop: it answers the current requests first"
+)
+
+// NoteUncleanStop records that the last run of this member has no Stops. Call it before Starts is logged.
+func NoteUncleanStop(t *timeline.Timeline) {
+	own, _ := t.Read(timeline.Filter{Own: true})
+	runs := len(own.Rates) > 0 // It may have started more than a day ago.
+	for _, e := range own.Events {
+		runs = e.Text == Starts || runs && e.Text != Stops
+	}
+	if runs {
+		t.Note(timeline.Case{Severity: api.Warning, Text: "this member is back, with no record of a clean stop: it may have been killed, or have failed"})
+	}
+}
+
 type logHandler struct {
 	timeline *timeline.Timeline
 	attrs    []slog.Attr

@@ -31,6 +31,8 @@ type Request struct {
 	// Protocol is ProtocolEtcd or ProtocolZooKeeper. Kind is the name of the request in the protocol. Name is its znode
 	// or key, if it has one. Client is the address of the client.
 	Protocol, Kind, Name, Client string
+	// User is the etcd user, if there is one.
+	User string
 	// End is the end of the range, if the request has one. Then Name is its beginning.
 	End  string
 	Took time.Duration

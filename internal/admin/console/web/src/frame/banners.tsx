@@ -1,6 +1,8 @@
 // Lines with stripes above the view. Stripes mean that what you see is not the live state of this cluster.
 import type { ComponentChildren, JSX } from "preact";
 import { hasLeader, memberName, roundTripMS } from "../api/connection";
+import { readableNames } from "../api/items";
+import { visible } from "../lib/names";
 import { ago } from "../lib/format";
 import { useShortcuts } from "../lib/shortcuts";
 import { momentText, timeOf } from "../lib/moment";
@@ -56,6 +58,13 @@ export function Banners(): JSX.Element {
           <span class="grow">
             <b>{t("There is no leader, so nothing can be written.")}</b>{" "}
             {t("You see what {member} has, which may be old.", { member: memberName.value })}
+          </span>
+        </Banner>
+      )}
+      {route.value.view === "changes" && readableNames().length > 0 && (
+        <Banner tone="follow">
+          <span class="grow">
+            {t("Your roles allow only {names}.", { names: visible(readableNames().join(", ")) })}
           </span>
         </Banner>
       )}

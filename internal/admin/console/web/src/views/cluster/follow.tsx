@@ -222,7 +222,7 @@ export function FollowSections(): JSX.Element {
   // Only this request counts the clients of the ZooKeeper, and names one that was replaced.
   const asked = leader.value?.status && leader.value;
   const load = (stop: AbortSignal): Promise<Following> => ask({ path: "follow", member: asked?.id, stop });
-  const { data } = useLoad(asked && "follow", load, { everyMS: 3000 });
+  const { data } = useLoad(asked && "follow", load, { everyMS: 3000, version: asked?.id });
   const sources = data ? sourcesOf(data) : followed.value;
   return <>{sources.map((source) => (source.phase ? <Followed source={source} /> : <Replaced source={source} />))}</>;
 }

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { settings } from "../../api/connection";
 import { caller } from "../../api/credentials";
-import { hasHistory, readLog, upTo } from "../../api/items";
+import { hasHistory, readableNames, readLog, upTo } from "../../api/items";
 import type { Change, Name } from "../../api/types";
 import { ZooKeeperUserButton } from "../../dialogs/console";
 import { RestoreDialog } from "../../dialogs/restore";
@@ -11,7 +11,7 @@ import { CreateDialog } from "../../dialogs/write";
 import { ago, when } from "../../lib/format";
 import { useShortcuts } from "../../lib/shortcuts";
 import { useLoad } from "../../lib/load";
-import { isZnode, parentOf, shellWord } from "../../lib/names";
+import { isZnode, parentOf, shellWord, visible } from "../../lib/names";
 import { link, moment } from "../../lib/route";
 import { authorText } from "../../parts/change";
 import { useCommand } from "../../parts/command";
@@ -27,6 +27,9 @@ export function Denied({ name }: { name: Name }): JSX.Element {
   return (
     <State title={t("You may not read this.")}>
       {user && <p>{t("You are {user}. A user with the role root can grant you read access.", { user })}</p>}
+      {readableNames().length > 0 && (
+        <p>{t("Your roles allow only {names}.", { names: visible(readableNames().join(", ")) })}</p>
+      )}
       {isZnode(name) && (
         <p>
           {settings.value?.relay
