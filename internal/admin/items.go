@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"strings"
 
@@ -152,13 +151,15 @@ func (d handlers) each(ctx context.Context, q *query, caller *command.Caller, fn
 		}
 	})
 	q.isPartial = len(readable) > 0
-	if refused := d.eachAtMoment(ctx, q, caller, fn); refused != nil || !q.isPartial {
+	switch refused := d.eachAtMoment(ctx, q, caller, fn); {
+	case refused != nil:
 		return refused
+	case q.isPartial:
+		return onlyPart("below %v, you may read only %s", q.name, joinNames(readable))
+	case q.hidesTop:
+		return onlyPart("you may read only what is below %v, and not %[1]v itself: ask for that permission, or name what is below it", q.name)
 	}
-	return &problemError{http.StatusForbidden, Problem{
-		Error: fmt.Sprintf("below %v, you may read only %s", q.name, joinNames(readable)),
-		Code:  api.CodePermissionDenied,
-	}}
+	return nil
 }
 
 func (d handlers) eachAtMoment(ctx context.Context, q *query, caller *command.Caller, fn func(it *state.Item) bool) *problemError {
@@ -200,6 +201,7 @@ func (d handlers) walk(ctx context.Context, q *query, caller *command.Caller, fn
 					release = d.data.PinView(q.seq, q.stop)
 				}
 			}
+			q.hidesTop = q.whole && b.HidesTop(scope)
 			items := b.Continuing(began).Items
 			if q.isPartial {
 				items = b.Continuing(began).ReadableItems

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -13,8 +14,14 @@ const redacted = "(hidden)"
 
 // publicDetails are the details of events that cannot have names or values of items. Others, such as errors, can.
 var publicDetails = [...]string{
-	"address", "addresses", "alarm", "answer", "cause", "client", "former", "free", "id", "index", "leader", "level", "member", "name", "operation", "p99",
-	"protocol", "quota", "refused", "remote", "request", "role", "size", "sources", "term", "took", "used", "user", "version",
+	"address", "addresses", "alarm", "cause", "client", "former", "id", "leader", "member", "members", "name", "operation",
+	"p99", "protocol", "remote", "request", "role", "setting", "size", "sources", "took", "user", "version",
+}
+
+// isPublic reports whether a monitor may see a detail. Numbers are public, unless they are names of items.
+func isPublic(name, value string) bool {
+	_, err := strconv.ParseFloat(value, 64)
+	return slices.Contains(publicDetails[:], name) || err == nil && name != "key" && name != "range_end"
 }
 
 // mayMonitor says whether a caller may see the health of the cluster.
@@ -50,7 +57,7 @@ func (d handlers) redactEvents(events []api.Event, caller *command.Caller) {
 		for name, value := range events[i].Details {
 			if name == "item" {
 				shown[name] = d.visibleName(value, caller)
-			} else if slices.Contains(publicDetails[:], name) {
+			} else if isPublic(name, value) {
 				shown[name] = value
 			}
 		}

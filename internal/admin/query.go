@@ -36,6 +36,8 @@ type query struct {
 	want   Want
 	// isPartial says that the roles of the caller allow only a part of the scope.
 	isPartial bool
+	// whole makes it an error if the roles hide the item itself. hidesTop says that they do.
+	whole, hidesTop bool
 }
 
 // query reads the parameters of a request about the member's own items: see readQuery.
@@ -97,6 +99,7 @@ func (q *query) read(values url.Values) (err error) {
 	}
 	q.text, q.limit, q.values = q.name.Path+q.name.Key, noLimit, values.Get("values") != "false"
 	q.brief, q.decode = values.Get("brief") == "true", values.Get("decode") == "true"
+	q.whole = values.Get("whole") == "true"
 	q.subtree = state.Subtree{Name: q.text, Node: q.name.Node(), Deep: values.Get("recursive") == "true"}
 	q.scope = state.Scope{Node: q.name.Node(), Below: q.text, Self: values.Get("self") == "true"}
 	for _, n := range []struct {

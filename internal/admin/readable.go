@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -30,4 +32,9 @@ func joinNames(names []api.Name) string {
 		texts[i] = name.String()
 	}
 	return strings.Join(texts, ", ")
+}
+
+// onlyPart returns the last line of a list of which the caller may read only a part.
+func onlyPart(format string, args ...any) *problemError {
+	return &problemError{http.StatusForbidden, Problem{Error: fmt.Sprintf(format, args...), Code: api.CodePermissionDenied}}
 }

@@ -27,7 +27,7 @@ func (h itemHandlers) usage(w http.ResponseWriter, r *http.Request, caller comma
 	}
 	q.scope.Depth, q.scope.Self, q.limit, q.stop, q.want = 0, true, noLimit, out.stop, WantStats
 	refused := h.each(r.Context(), &q, &caller, t.add)
-	hasSums := refused == nil || q.isPartial && refused.problem.Code == api.CodePermissionDenied
+	hasSums := refused == nil || refused.problem.Code == api.CodePermissionDenied && (len(t.open) > 1 || t.open[0].Items > 0)
 	for hasSums && len(t.open) > 0 && t.end() {
 	}
 	if refused != nil {

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -26,7 +27,10 @@ type timelineHandlers struct {
 // read answers with the events and the load of all members. It needs no leader.
 func (h timelineHandlers) read(w http.ResponseWriter, r *http.Request, caller command.Caller) {
 	if h.timeline == nil {
-		answer(w, http.StatusNotImplemented, Problem{Code: api.CodeNotOkapi, Error: "this server records no events: it is a ZooKeeper, an etcd, a backup or an older release of okapi"})
+		answer(w, http.StatusNotImplemented, Problem{
+			Code:  api.CodeNotOkapi,
+			Error: "this server records no events: it is a ZooKeeper, an etcd, a backup or an older release of okapi",
+		})
 		return
 	}
 	var since, until time.Time
@@ -40,6 +44,10 @@ func (h timelineHandlers) read(w http.ResponseWriter, r *http.Request, caller co
 			answerBadRequest(w, fmt.Errorf("%s: %w", name, err))
 			return
 		}
+	}
+	if !until.IsZero() && until.Before(since) {
+		answerBadRequest(w, errors.New("until is before since"))
+		return
 	}
 	unreachable := h.refresh(r)
 	out, _ := h.timeline.Read(timeline.Filter{Since: since, Until: until})

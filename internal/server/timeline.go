@@ -34,7 +34,7 @@ func (m *member) makeTimeline() {
 	m.recorder = &recorder.Recorder{
 		Timeline: m.timeline,
 		File: timeline.File{
-			FS:      vfs.WithReserve(m.Directory.FS, m.Config.DiskReserveBytes),
+			FS:      vfs.WithReserve(m.Directory.FS, m.Config.DiskReserveBytes/4), // A full disk is an event too.
 			Name:    filepath.Join(m.Directory.Path, cluster.TimelineFile),
 			Cluster: api.ID(m.Identity.ClusterID),
 		},

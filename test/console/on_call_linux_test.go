@@ -191,7 +191,7 @@ func TestIncidents(t *testing.T) {
 		`large requests .*client=127.0.0.1 +item=\(hidden\).*size=900.*user=root`,
 		`a client opened many sessions or leases \(6\d times\) +client=127.0.0.1`,
 		"the quota is full.*user=root", "an alarm is active +alarm=NOSPACE",
-		"former="+leader.Name, "operation=grantRole", "the latest events of .* may be missing")
+		"former="+leader.Name, "the cluster: grantRole", "the latest events of .* may be missing")
 	if t.Log(out); strings.Contains(out, "vault") || strings.Contains(out, "clean stop") {
 		t.Error("ann sees the name of a key without the permission, or a clean stop is taken for a crash")
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
@@ -78,7 +79,9 @@ func (all Answers) fewestClients(id api.ID) int {
 
 // noAnswerReason says why a member has not answered. It is nil if it has no client URL, and was not asked otherwise.
 func (all Answers) noAnswerReason(m *api.Member) (err error) {
-	err = all[Answer{Member: m.ID}.Key()].Err
+	if err = all[Answer{Member: m.ID}.Key()].Err; err != nil && strings.HasSuffix(err.Error(), ErrOlder.Error()) {
+		return ErrOlder // The text has come through another member.
+	}
 	for _, u := range m.ClientURLs {
 		switch a, asked := all[u]; {
 		case !asked:

@@ -55,8 +55,10 @@ func (r *Report) diagnose(checks []check) Diagnosis {
 		ill[c.well] = ill[c.well] || len(some) > 0
 		found = append(found, some...)
 	}
-	for _, c := range checks {
-		if !ill[c.well] && !slices.Contains(well, c.well) {
+	answers := 0
+	r.answering(func(*Member, *api.MemberStatus) { answers++ })
+	for _, c := range checks { // A minority proves nothing about the cluster.
+		if 2*answers > len(r.Members) && !ill[c.well] && !slices.Contains(well, c.well) {
 			well = append(well, c.well)
 		}
 	}
@@ -65,6 +67,8 @@ func (r *Report) diagnose(checks []check) Diagnosis {
 		for i, text := range well {
 			if about, is := strings.CutPrefix(text, "All members "); is {
 				well[i] = "The members that answer " + about
+			} else if text != leaderWell && text != votersWell {
+				well[i] = "Known only for the members that answer: " + text
 			}
 		}
 	}

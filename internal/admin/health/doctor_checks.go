@@ -15,6 +15,7 @@ import (
 
 const (
 	versionsWell = "All members run the same version."
+	leaderWell   = "The cluster has a leader."
 	votersWell   = "The number of voters is right."
 )
 

@@ -12,7 +12,7 @@ import (
 // has those that okapi doctor adds.
 func foreignChecks(more ...check) []check {
 	all := []check{
-		{"The cluster has a leader.", checkLeader},
+		{leaderWell, checkLeader},
 		{"All members answer.", checkMembers},
 		{"All endpoints belong to one cluster.", checkEndpoints},
 		{"All members have the newest data.", checkLag},

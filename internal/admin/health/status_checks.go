@@ -14,7 +14,7 @@ import (
 // problems as the rules of deploy/monitoring, as far as this is possible at one moment.
 func statusChecks() []check {
 	return []check{
-		{"The cluster has a leader.", checkLeader},
+		{leaderWell, checkLeader},
 		{"All members answer.", checkMembers},
 		{"All endpoints belong to one cluster.", checkEndpoints},
 		{"All members have the newest data.", checkLag},
@@ -104,7 +104,7 @@ func checkMembers(r *Report) (found []Finding) {
 				"Start it, or take it out again: "+remove, remove))
 		case m.Present != nil && *m.Present && m.Error == "":
 			// It serves no etcd clients, and the member that answers is too old to ask it.
-		case strings.HasSuffix(m.Error, ErrOlder.Error()):
+		case m.Error == ErrOlder.Error():
 			found = append(found, newFinding(api.Note, "", name+" runs an older version, which cannot say how it is.",
 				"Upgrade it: "+version.Docs+"operating/members.md"))
 		case m.Present != nil && *m.Present && r.answers[Answer{Member: m.ID}.Key()].Err != nil:

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/client"
 )
 
 // removeUpTo plans to remove the items before the next one of the source, and returns the existing one of that name.
@@ -58,7 +59,7 @@ func (c *copier) remove(ctx context.Context, it *api.Item, next api.Name) error 
 // findOccupied sets c.occupied. It reads ahead, because a parent is planned before its children.
 func (c *copier) findOccupied(ctx context.Context) error {
 	c.occupied = map[api.Name]bool{}
-	return clusterSource(c.into, c.top, c.reads, true)(ctx, func(it *api.Item) error {
+	return client.Lines(ctx, c.into, "items?"+c.reads.query(c.top, "self", "true").Encode(), nil, func(it *api.Item) error {
 		if it.IsOwned() {
 			for _, above := range ancestors(it.Name) {
 				c.occupied[above] = true

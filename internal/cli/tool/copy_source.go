@@ -25,7 +25,16 @@ func clusterSource(from *client.Client, name api.Name, r readFlags, deep bool) t
 				return err
 			}
 		}
-		return client.Lines(ctx, from, "items?"+r.query(name, "self", "true").Encode(), nil, fn)
+		hasTop := !name.Node()
+		return client.Lines(ctx, from, "items?"+r.query(name, "self", "true", "whole", "true").Encode(), nil, func(it *api.Item) error {
+			if !hasTop && it.Name != name { // The roles hide it. No child may be taken for the top.
+				if err := fn(&api.Item{Name: name, Kind: api.Folder}); err != nil {
+					return err
+				}
+			}
+			hasTop = true
+			return fn(it)
+		})
 	}
 }
 

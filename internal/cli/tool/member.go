@@ -401,7 +401,9 @@ func (t *memberTool) askLeader(ctx context.Context, method, path string, body, o
 		switch {
 		case err == nil:
 			return nil
-		case !errors.As(err, &p), p.Code == api.CodeUnreachable: // The endpoint or the leader did not answer.
+		case !errors.As(err, &p): // The endpoint did not answer.
+		case p.Code == api.CodeUnreachable:
+			refused = fmt.Errorf("%w for the leader: %v", client.ErrNoAnswer, err)
 		case p.Code != api.CodeNotLeader:
 			return err
 		default:

@@ -127,7 +127,7 @@ func TestStatus(t *testing.T) {
 		{"one down", func(c *crew) { c.stop(2) }, 7, "Works, but one more failure would stop it", []string{"2 of 3 voters are there", "Start n3", "n3 is down", "okapi member replace n3 NEW --peer-urls URL --endpoints="}},
 		{"two down", func(c *crew) { c.stop(1); c.stop(2); c.told[0].Cluster.Leader = 0 }, 5, "No leader: writes wait", []string{"2 of 3 voters are needed, and n2 and n3 cannot be reached"}},
 		{"disk low", func(c *crew) { c.told[1].Member.Disk.Low = true }, 7, "Works, and one thing needs attention", []string{"The disk of n2 is nearly full: 10GiB are free, and --disk-reserve is 1.0GiB"}},
-		{"alarm", func(c *crew) { c.told[0].Cluster.Alarms = []api.Alarm{{Member: 0xa, Type: "NOSPACE"}} }, 7, "Refuses writes that need space for keys", []string{"okapi compact 7"}},
+		{"alarm", func(c *crew) { c.told[0].Cluster.Alarms = []api.Alarm{{Member: 0xa, Type: "NOSPACE"}} }, 7, "Refuses writes that need space for keys", []string{"okapi compact latest"}},
 		{"expired certificate", func(c *crew) {
 			c.told[2].Member.Certificates = []api.Certificate{{Port: "etcd", Ends: time.Now().Add(-time.Hour)}}
 		}, 7, "Works, and one thing needs attention", []string{"The certificate that n3 shows to etcd clients has expired"}},

@@ -27,6 +27,11 @@ func (b Browser) Readable(s Scope) (names []string) {
 func (b Browser) ReadableItems(s Scope, fn func(*Item) bool) Code {
 	v, spans, walk := b.view, b.readableSpans(s), b.walk(fn)
 	walk.below = s.Below
+	if s.Self && s.From == "" && s.hasTop() {
+		if top, code := b.Item(s.Below, s.Node); code == OK && !fn(&top) {
+			return OK
+		}
+	}
 	if !s.Node {
 		walkSpans(v.m.plain, s.prefixWalk(), spans, &walk.steps, walk.visitKey)
 		return checkHistory(v.m.plain, v.seq, 0)
@@ -34,6 +39,17 @@ func (b Browser) ReadableItems(s Scope, fn func(*Item) bool) Code {
 	walkSpans(v.m.tree, s.prefixWalk(), spans, &walk.steps, walk.visitNode)
 	return cmp.Or(walk.cut, checkHistory(v.m.tree, v.seq, 0))
 }
+
+// HidesTop reports whether the item Below exists, and the roles of the caller keep it out of a walk.
+func (b Browser) HidesTop(s Scope) bool {
+	if !s.hasTop() || b.view.mayBrowse(b.caller, s.Below, "", s.Node) == OK {
+		return false
+	}
+	return s.Node || keyAt(b.view.m.plain, s.Below, b.view.seq, new(b.view.stepper())) != nil
+}
+
+// hasTop reports whether Below names an item that is not among those below it.
+func (s Scope) hasTop() bool { return s.Node || s.prefixWalk().prefix != s.Below }
 
 // readableSpans returns the ranges of Readable, in order.
 func (b Browser) readableSpans(s Scope) (out []span) {

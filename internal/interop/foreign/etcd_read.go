@@ -60,6 +60,9 @@ func (e *etcd) Items(ctx context.Context, w admin.Walk, fn func(*state.Item) boo
 		prefix += "/"
 		if w.Self && w.From == "" {
 			r, err := p.read(ctx, w.Below, "")
+			if isError(err, rpctypes.ErrGRPCPermissionDenied) {
+				return p.walkPermitted(ctx, w.Scope, keyRange{prefix, prefixEnd(prefix)}, fn)
+			}
 			if err != nil {
 				return apiError(err, name)
 			}

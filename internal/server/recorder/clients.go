@@ -81,29 +81,41 @@ func (c Clients) NoteCommand(p state.Publication) {
 	}
 }
 
-// noteEdit records an edit by its first item. okapi log has the others.
+// noteEdit records an edit by its shortest name, which is the top of a subtree. okapi log has the others.
 func (c Clients) noteEdit(caller *command.Caller, edit *command.Edit) {
 	if len(edit.Items) == 0 {
 		return
 	}
-	name, bytes := api.Name{Key: edit.Items[0].Name}, 0
-	if edit.Items[0].Node {
-		name = api.Name{Path: edit.Items[0].Name}
-	}
+	text, top, bytes := "an operator changed data", &edit.Items[0], 0
 	for i := range edit.Items {
-		bytes += len(edit.Items[i].Data)
+		it := &edit.Items[i]
+		if bytes += len(it.Data); it.Remove && !top.Remove || it.Remove == top.Remove && len(it.Name) < len(top.Name) {
+			top = it
+		}
+	}
+	if top.Remove {
+		text = "an operator removed data"
+	}
+	name := api.Name{Key: top.Name}
+	if top.Node {
+		name = api.Name{Path: top.Name}
 	}
 	c.noteBy(caller, timeline.Case{
 		Severity: api.Note,
-		Text:     "an operator changed data",
-		Weight:   int64(bytes),
+		Text:     text,
+		Weight:   int64(bytes + len(edit.Items)),
 		Details:  []string{"item", name.String(), "size", health.Size(int64(bytes))},
 	})
 }
 
-// NoteOperation records a change of the cluster. fields are those of the audit log.
+// NoteOperation records a change of the cluster. fields are those of the audit log, the operation first.
 func (c Clients) NoteOperation(caller *command.Caller, fields ...string) {
-	c.noteBy(caller, timeline.Case{Severity: api.Note, Text: "an operator changed the cluster", Subject: strings.Join(fields, " "), Details: fields})
+	c.noteBy(caller, timeline.Case{
+		Severity: api.Note,
+		Text:     "an operator changed the cluster: " + fields[1],
+		Subject:  strings.Join(fields, " "),
+		Details:  fields[2:],
+	})
 }
 
 // noteBy records a case with its caller.

@@ -35,12 +35,13 @@ export function useLoad<T>(key: string | undefined, load: Loader<T>, options: Lo
       setState((old) => (stop.aborted || (old.key === key && old.isWhole) ? old : { key, data }));
     void (async () => {
       do {
-        const began = Date.now();
+        let began = Date.now();
         try {
           const data = await load(stop, showPart);
           if (!stop.aborted) setState({ key, data, isWhole: true });
         } catch (error) {
           const failure = asFailure(error);
+          if (failure.code === "no-answer") began = Date.now(); // A timeout is no slow answer.
           const kept = (old: typeof state): T | undefined =>
             old.key === key && failure.isTransient ? old.data : undefined;
           if (!stop.aborted) setState((old) => ({ key, failure, data: kept(old) }));
