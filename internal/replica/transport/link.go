@@ -2,10 +2,12 @@ package transport
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -77,7 +79,8 @@ func (t *Transport) runLink(ctx context.Context, p *peer) (lived time.Duration, 
 	if p.reportedDown {
 		p.reportedDown, level = false, slog.LevelInfo
 	}
-	t.log.Log(ctx, level, "connected to a member", t.named(p.id), slog.String("address", l.bulk.RemoteAddr().String()))
+	name := cmp.Or(t.options.NameOf(p.id), strings.Join(p.status().Addresses, ","), l.bulk.address) // p may have been removed.
+	t.log.Log(ctx, level, "connected to a member", slog.String("member", name), slog.String("address", l.bulk.RemoteAddr().String()))
 	quickEnded := make(chan struct{})
 	if l.quick == nil {
 		close(quickEnded)
