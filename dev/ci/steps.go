@@ -189,7 +189,7 @@ var processSteps = []step{
 		name: "etcd-suites", seconds: 100, lintSeconds: 30, needs: withEtcd, module: "test/etcdsuites", packages: everyPackage,
 	},
 	{
-		name: "console", seconds: 210, needs: []need{programs, etcd, zooKeeper, kazoo, npm, chromium, onCall}, module: "test/console", packages: everyPackage,
+		name: "console", seconds: 330, needs: []need{programs, etcd, zooKeeper, kazoo, npm, chromium, onCall}, module: "test/console", packages: everyPackage,
 		paths: []string{"internal/admin/console/", "internal/admin/timeline/", "internal/server/recorder/", "test/console/"},
 	},
 }

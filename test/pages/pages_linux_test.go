@@ -67,6 +67,9 @@ var scenes = map[string]map[string]string{
 	"docs/operating/monitoring.md": {
 		"endpoint-status": `three`,
 	},
+	"docs/operating/on-call.md": {
+		"monitor": `okapi serve; okapi user add ann:secret`,
+	},
 	"docs/operating/three-machines.md": {
 		"serve": `three; stop`,
 		"list":  `unset ETCDCTL_ENDPOINTS`,
