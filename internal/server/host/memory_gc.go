@@ -53,6 +53,12 @@ const (
 	smallHeapBytes     = 32 << 20
 )
 
+// A member whose collections are rareCollections apart saves no CPU by more headroom than gcPercentIdle.
+const (
+	rareCollections = 20 * time.Second
+	gcPercentIdle   = 100
+)
+
 // TuneMemory sets the garbage collector and the page size for a process that runs one member. Call it once, at the
 // start, with the folders of the member's snapshots and log. The environment variables GOGC and GOMEMLIMIT take
 // precedence.
@@ -70,7 +76,11 @@ func TuneMemory(log *slog.Logger, folders ...string) {
 	debug.FreeOSMemory() // Marking large pages has used some heap.
 	percent, given, last := 0, os.Getenv("GOGC") != "", time.Now()
 	followHeap(func(live uint64) {
-		if p := gcPercent(live); p != percent && !given {
+		p := gcPercent(live)
+		if time.Since(last) > rareCollections {
+			p = min(p, gcPercentIdle)
+		}
+		if p != percent && !given {
 			percent = p
 			debug.SetGCPercent(p)
 		}

@@ -116,7 +116,7 @@ func forced() uint64 {
 	return sample[0].Value.Uint64()
 }
 
-// TestTrimOncePerWork: RunTrimmer returns memory once after a period of work, and nothing while nothing is applied.
+// TestTrimOncePerWork: RunTrimmer returns memory once after the start and after each period of work.
 func TestTrimOncePerWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
@@ -128,7 +128,7 @@ func TestTrimOncePerWork(t *testing.T) {
 			}
 		})
 		synctest.Wait()
-		for i, c := range []struct{ entries, want uint64 }{{0, 0}, {trimEntriesMin + 1, 1}, {0, 0}} {
+		for i, c := range []struct{ entries, want uint64 }{{0, 1}, {0, 0}, {trimEntriesMin + 1, 1}, {0, 0}} {
 			before := forced()
 			applied.Add(c.entries)
 			time.Sleep(4 * idleInterval)

@@ -23,7 +23,7 @@ const trimEntriesMin = 1000
 func RunTrimmer(ctx context.Context, applied func() uint64) error {
 	ticker := time.NewTicker(idleInterval)
 	defer ticker.Stop()
-	t := trimmer{applied: applied(), allocated: allocatedBytes()}
+	t := trimmer{applied: applied(), allocated: allocatedBytes(), isFresh: true}
 	for {
 		select {
 		case <-ctx.Done():
@@ -40,6 +40,7 @@ func RunTrimmer(ctx context.Context, applied func() uint64) error {
 type trimmer struct {
 	applied, allocated uint64 // at the last call of due
 	trimmed            uint64 // applied at the last trim
+	isFresh            bool   // the garbage of the start is still there
 }
 
 // due reports whether it is time for a trim. Call it after each idleInterval, with the entries applied and the bytes
@@ -47,10 +48,10 @@ type trimmer struct {
 func (t *trimmer) due(applied, allocated uint64) bool {
 	idle := applied == t.applied && allocated-t.allocated < idleBytes
 	t.applied, t.allocated = applied, allocated
-	if !idle || applied <= t.trimmed+trimEntriesMin {
+	if !idle || !t.isFresh && applied <= t.trimmed+trimEntriesMin {
 		return false
 	}
-	t.trimmed = applied
+	t.trimmed, t.isFresh = applied, false
 	return true
 }
 
