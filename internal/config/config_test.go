@@ -2,6 +2,7 @@ package config
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -195,9 +196,17 @@ func TestNotes(t *testing.T) {
 	}
 }
 
-func TestDataDirNeedsHome(t *testing.T) {
-	if _, err := Load(inputs([]string{"data-dir=~/d"}, nil, "")); err == nil || !strings.Contains(err.Error(), "HOME is not set") {
-		t.Errorf("got %v, want a refusal", err)
+func TestAmbiguousHome(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := errors.Join(os.MkdirAll("~/both", 0o700), os.MkdirAll("home/both/member", 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	for _, flag := range []string{"data-dir", "backup-to"} {
+		for _, c := range [][3]string{{"~/d", "", "HOME is not set"}, {"~/both", "home", "keep both"}} {
+			if _, err := Load(inputs([]string{flag + "=" + c[0]}, []string{"HOME=" + c[1]}, "")); err == nil || !strings.Contains(err.Error(), c[2]) {
+				t.Errorf("%s %q: %v", flag, c, err)
+			}
+		}
 	}
 }
 
@@ -569,7 +578,7 @@ variable that is nearly one of these a warning.
 Lists are separated by commas; in the file they may be YAML lists. Numbers of bytes may have a unit: KiB, MiB
 or GiB, or KB, MB or GB for powers of ten. Durations have the units ms, s, m, h, d (24 hours) and w, as in 7d or 1h30m.
 
-A path may begin with ~/ for $HOME, except in a zoo.cfg. Without $HOME, such a data-dir is refused.
+A path may begin with ~/ for $HOME, except in a zoo.cfg. Without $HOME, such a data-dir or backup-to is refused.
 Text in a YAML file stays as typed: 007, 1.50 and yes need no quotes.
 Text needs quotes if it is null, begins with one of YAML's signs such as #, ! or &, or has a # after a blank.
 
@@ -577,7 +586,7 @@ Earlier releases read 007 as 7, and ~ as the name of a directory. If you have st
 
 | setting | what counts |
 |---|---|
-| a path | the earlier reading, if that path exists |
+| a path | the earlier reading, if that path exists. A data-dir or backup-to with ~ is refused if the home directory has files there too |
 | name | the earlier reading, if initial-cluster has only that. Otherwise the member gets the name as typed |
 | initial-cluster-token | the text as typed. Members with data start as before, and the log names the earlier value |
 | root-password | the password that the cluster has stored, such as 7, until you change it |

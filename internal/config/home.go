@@ -1,6 +1,9 @@
 package config
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 )
@@ -17,11 +20,18 @@ func ExpandHome(path, home string) string {
 // otherPaths matches the settings that name a file, and for which isPath is false.
 var otherPaths = regexp.MustCompile(`-(cacert|cert|key|conf|log)$`)
 
-// expandHome applies ExpandHome to the settings that name files. Without a home directory, it refuses to make a data
-// directory named ~, because the data may be in the home directory of an earlier start.
-func (c *Config) expandHome(home string) Problems {
-	if home == "" && ExpandHome(c.DataDir, "/") != c.DataDir {
-		return Problems{"--data-dir: " + c.DataDir + ": HOME is not set: write the full path"}
+// expandHome applies ExpandHome to the settings that name files. For data and backups, it refuses a path that an
+// earlier start may have read differently.
+func (c *Config) expandHome(home string) (problems Problems) {
+	for _, s := range [...]struct{ flag, path string }{{"data-dir", c.DataDir}, {"backup-to", c.BackupTo}} {
+		rest, is := strings.CutPrefix(s.path+"/", "~/")
+		switch {
+		case !is, home == "~":
+		case home == "" && !exists(s.path):
+			problems = append(problems, fmt.Sprintf("--%s: %s: HOME is not set: write the full path", s.flag, s.path))
+		case home != "" && areTwoPlaces(s.path, filepath.Join(home, rest)):
+			problems = append(problems, fmt.Sprintf("--%s: both ./%s and %s exist: keep both, and name one", s.flag, s.path, filepath.Join(home, rest)))
+		}
 	}
 	for _, r := range c.rows() {
 		if path, is := r.value.(text); is && (isPath(r.flag) || otherPaths.MatchString(r.flag)) {
@@ -33,5 +43,13 @@ func (c *Config) expandHome(home string) Problems {
 			paths[i] = ExpandHome(paths[i], home)
 		}
 	}
-	return nil
+	return problems
+}
+
+// areTwoPlaces reports whether a path exists, and another one is a different directory with files.
+func areTwoPlaces(path, other string) bool {
+	one, err := os.Stat(path)
+	two, otherErr := os.Stat(other)
+	files, _ := os.ReadDir(other)
+	return err == nil && otherErr == nil && !os.SameFile(one, two) && len(files) > 0
 }
