@@ -59,7 +59,7 @@ func (d handlers) refusal(code state.Code, q *query, caller *command.Caller) (st
 	if code == state.PermissionDenied {
 		d.data.Read(func(v state.View) {
 			if all := allReadable(state.Browse(v, caller)); len(all) > 0 {
-				p.Error += ": your roles allow " + joinNames(all)
+				p.Error += ": your roles allow only ranges that begin at or below " + joinNames(all)
 			}
 		})
 	}

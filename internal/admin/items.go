@@ -201,7 +201,7 @@ func (d handlers) walk(ctx context.Context, q *query, caller *command.Caller, fn
 					release = d.data.PinView(q.seq, q.stop)
 				}
 			}
-			q.hidesTop = q.whole && b.HidesTop(scope)
+			q.hidesTop = q.hidesTop || q.whole && b.HidesTop(scope)
 			items := b.Continuing(began).Items
 			if q.isPartial {
 				items = b.Continuing(began).ReadableItems

@@ -20,22 +20,37 @@ func clusterSource(from *client.Client, name api.Name, r readFlags, deep bool) t
 			}
 			return fn(it)
 		}
-		if !name.Node() {
-			if err := fn(&api.Item{Name: name, Kind: api.Folder}); err != nil {
+		hasTop, begun := false, !name.Node()
+		folder := func() error { return fn(&api.Item{Name: name, Kind: api.Folder}) }
+		if begun {
+			if err := folder(); err != nil {
 				return err
 			}
 		}
-		hasTop := !name.Node()
-		return client.Lines(ctx, from, "items?"+r.query(name, "self", "true", "whole", "true").Encode(), nil, func(it *api.Item) error {
-			if !hasTop && it.Name != name { // The roles hide it. No child may be taken for the top.
-				if err := fn(&api.Item{Name: name, Kind: api.Folder}); err != nil {
+		err := client.Lines(ctx, from, "items?"+r.query(name, "self", "true", "whole", "true").Encode(), nil, func(it *api.Item) error {
+			if hasTop = hasTop || it.Name == name; !hasTop && !begun { // The roles hide the top. No child may be taken for it.
+				if err := folder(); err != nil {
 					return err
 				}
 			}
-			hasTop = true
+			begun = true
 			return fn(it)
 		})
+		if err != nil || hasTop || from.User == "" || from.IsForeign() || !name.Node() && transfer.FolderPrefix(name) == name.Key {
+			return err
+		}
+		return checkTop(ctx, from, name, r)
 	}
+}
+
+// checkTop returns an error if a member of an older release may have left out the top of a list. It ignores whole.
+func checkTop(ctx context.Context, from *client.Client, name api.Name, r readFlags) error {
+	var caller api.Caller
+	if from.Get(ctx, "caller", nil, &caller) == nil && caller.Limited && !name.Node() {
+		return nil // Older releases do not send Limited.
+	}
+	_, err := findItem(ctx, from, name, r.query(name))
+	return err
 }
 
 // requireKeys returns the server's error for a missing item if there is no key at or below a name. Listing such a name

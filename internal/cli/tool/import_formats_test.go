@@ -41,6 +41,7 @@ func TestImportOfOtherTools(t *testing.T) {
 		{"f.yml", "/a: &secret", "", "put it in quotes"},
 		{"f.yml", "/a: #ff0000", "", "put it in quotes"},
 		{"f.yml --to /n", "null: x", "get /n/null", "x"},
+		{"f", "/a: !!Secret1", "", "put it in quotes"},
 		{"f", "/a: !secret", "", "put it in quotes"},
 		{"f", "{\n\"/a\":1,}", "", "read as json: line 2"},
 		{"f", "name,value\n", "", "looks like CSV"},

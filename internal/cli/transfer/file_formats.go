@@ -130,7 +130,7 @@ func yamlRecord(key, node *yaml.Node) (record, error) {
 	switch {
 	case key.Kind != yaml.ScalarNode, node.Decode(&value) != nil:
 		return e, nestedError(node.Line, e.name)
-	case !strings.HasPrefix(node.ShortTag(), "!!"):
+	case node.Style&yaml.TaggedStyle != 0 && node.ShortTag() != "!!str" && node.ShortTag() != "!!binary":
 		return e, fmt.Errorf("line %d: the value of %q begins with a YAML tag: put it in quotes", node.Line, e.name)
 	case value != nil:
 		e.Value = api.ValueOf([]byte(*value))
