@@ -303,11 +303,12 @@ func TestPromoteWaits(t *testing.T) {
 // TestMoveLeader: the request goes to the leader, at its own address or at an endpoint.
 func TestMoveLeader(t *testing.T) {
 	follower, leader := threeMembers(t)
+	follower.problems = []admin.Problem{{Error: "it does not lead", Code: "not-leader"}}
 	if status, _, errs := member(follower.URL, "move-leader", "n1"); status != 0 || errs != "" {
 		t.Errorf("status %d, errs %q", status, errs)
 	}
 	want := []string{`/okapi/v1/leader {"to":"a"}`}
-	if got, also := leader.asked(), follower.asked(); !slices.Equal(got, want) || also != nil {
+	if got, also := leader.asked(), follower.asked(); !slices.Equal(got, want) || !slices.Equal(also, want) {
 		t.Errorf("the leader was asked %q, the follower %q", got, also)
 	}
 	// The address that the leader advertises cannot be reached from here.

@@ -36,7 +36,7 @@ func clusterSource(from *client.Client, name api.Name, r readFlags, deep bool) t
 			begun = true
 			return fn(it)
 		})
-		if err != nil || hasTop || from.User == "" || from.IsForeign() || !name.Node() && transfer.FolderPrefix(name) == name.Key {
+		if err != nil || hasTop || from.IsForeign() || !name.Node() && transfer.FolderPrefix(name) == name.Key {
 			return err
 		}
 		return checkTop(ctx, from, name, r)
@@ -45,11 +45,11 @@ func clusterSource(from *client.Client, name api.Name, r readFlags, deep bool) t
 
 // checkTop returns an error if a member of an older release may have left out the top of a list. It ignores whole.
 func checkTop(ctx context.Context, from *client.Client, name api.Name, r readFlags) error {
+	_, err := findItem(ctx, from, name, r.query(name))
 	var caller api.Caller
-	if from.Get(ctx, "caller", nil, &caller) == nil && caller.Limited && !name.Node() {
+	if codeOf(err) == api.CodePermissionDenied && !name.Node() && from.Get(ctx, "caller", nil, &caller) == nil && caller.Limited {
 		return nil // Older releases do not send Limited.
 	}
-	_, err := findItem(ctx, from, name, r.query(name))
 	return err
 }
 

@@ -32,7 +32,7 @@ func defragCommand() *cobra.Command {
 			m := &members[i]
 			err := s.ChangeEtcdAt(ctx, m.urls, "maintenance/defragment", struct{}{}, new(struct{}))
 			if err == nil {
-				m.After, _, err = s.database(ctx, m.urls)
+				m.After, _, err = s.database(ctx, m.id, m.urls)
 			}
 			if err != nil {
 				failed = errors.Join(failed, fmt.Errorf("defragment %s: %w", m.Name, err))
@@ -54,6 +54,7 @@ type database struct {
 	Before int64  `json:"before"`
 	After  int64  `json:"after"`
 
+	id   string
 	urls []string
 }
 
@@ -71,8 +72,11 @@ func (s *session) databases(ctx context.Context) (all []database, silent error) 
 	}
 	var leaders []database
 	for _, m := range list.Members {
-		bytes, leader, err := s.database(ctx, m.URLs)
-		switch one := (database{Name: m.Name, Before: bytes, urls: m.URLs}); {
+		if len(list.Members) == 1 {
+			m.URLs = s.Addresses()
+		}
+		bytes, leader, err := s.database(ctx, m.ID, m.URLs)
+		switch one := (database{Name: m.Name, Before: bytes, id: m.ID, urls: m.URLs}); {
 		case err != nil:
 			silent = errors.Join(silent, fmt.Errorf("%s was left out: %w", m.Name, err))
 		case leader == m.ID:
@@ -85,11 +89,17 @@ func (s *session) databases(ctx context.Context) (all []database, silent error) 
 }
 
 // database returns the size of a member's file, and the id of the leader.
-func (s *session) database(ctx context.Context, urls []string) (bytes int64, leader string, err error) {
+func (s *session) database(ctx context.Context, id string, urls []string) (bytes int64, leader string, err error) {
 	var status struct {
+		Header struct {
+			Member string `json:"member_id"`
+		} `json:"header"`
 		Size   int64  `json:"dbSize,string"`
 		Leader string `json:"leader"`
 	}
 	err = s.ChangeEtcdAt(ctx, urls, "maintenance/status", struct{}{}, &status)
+	if err == nil && status.Header.Member != id {
+		err = errors.New("another server answers here at its client URL")
+	}
 	return status.Size, status.Leader, err
 }

@@ -46,7 +46,7 @@ func gather(ctx context.Context, c *client.Client, path string, query url.Values
 	query.Del("member")
 	request := &url.URL{Path: path, RawQuery: query.Encode()}
 	return append(all, admin.Gather(ctx, request, others, func(ctx context.Context, m api.Member) ([]byte, error) {
-		if len(known.Members) == 1 && !c.IsForeign() {
+		if len(known.Members) == 1 {
 			m.ClientURLs = c.Addresses()
 		}
 		return getFromAny(ctx, c, m.ClientURLs, request.String())

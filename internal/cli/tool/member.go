@@ -368,10 +368,24 @@ func (t *memberTool) members(ctx context.Context) (api.Members, error) {
 			return better, nil
 		}
 	}
-	if better, err := t.askOne(ctx, t.Responding(leaderURLs(members)), http.MethodGet, "members", nil); err == nil {
+	if better, url := t.findLeader(ctx, members); url != "" {
 		return better, nil
 	}
 	return members, nil
+}
+
+// findLeader returns a client URL at which the leader answers, with its answer; "" if there is none. Behind a tunnel,
+// such a URL may lead to another cluster.
+func (t *memberTool) findLeader(ctx context.Context, members api.Members) (api.Members, string) {
+	history := t.HistoryID()
+	for _, url := range t.Responding(leaderURLs(members)) {
+		there, err := t.askOne(ctx, []string{url}, http.MethodGet, "members", nil)
+		isOther := history != "" && t.HistoryID() != "" && t.HistoryID() != history
+		if err == nil && there.Cluster == members.Cluster && !isOther {
+			return there, url
+		}
+	}
+	return api.Members{}, ""
 }
 
 // transfer makes another voter the leader.
@@ -380,40 +394,39 @@ func (t *memberTool) transfer(ctx context.Context, to api.Transfer) (members api
 	return members, err
 }
 
-// askLeader sends a request that only the leader can answer, and decodes the answer into out. It tries the endpoints
-// and the leader's client URLs. These come first if members do not forward requests.
+// askLeader sends a request that only the leader can answer, and decodes the answer into out. It tries the endpoints,
+// and then the leader's own address.
 func (t *memberTool) askLeader(ctx context.Context, method, path string, body, out any) error {
-	members, err := t.members(ctx)
+	members, err := t.ask(ctx, http.MethodGet, "members", nil)
 	if err != nil {
 		return err
 	}
-	var refused error
-	endpoints := append(t.Responding(leaderURLs(members)), t.Addresses()...)
 	if members.Forwards && members.Leader != 0 {
-		endpoints, path = t.Responding(append(t.Addresses(), leaderURLs(members)...)), forMember(path, members.Leader)
+		path = forMember(path, members.Leader)
 	}
-	for _, endpoint := range endpoints {
+	last := fmt.Errorf("%w at %s: check --endpoints", client.ErrNoAnswer, t.Endpoints)
+	isFinal := func(endpoint string) bool {
 		response, err := t.First(ctx, []string{endpoint}, method, path, body)
 		if err == nil {
 			err = client.ReadAnswer(response, out)
 		}
-		var p client.Problem
-		switch {
-		case err == nil:
-			return nil
-		case !errors.As(err, &p): // The endpoint did not answer.
+		switch p, isAnswer := errors.AsType[client.Problem](err); {
+		case err != nil && !isAnswer:
+			return false
 		case p.Code == api.CodeUnreachable:
-			refused = fmt.Errorf("%w for the leader: %v", client.ErrNoAnswer, err)
-		case p.Code != api.CodeNotLeader:
-			return err
+			last = fmt.Errorf("%w for the leader: %v", client.ErrNoAnswer, err)
+			return false
 		default:
-			refused = err
+			last = err
+			return p.Code != api.CodeNotLeader
 		}
 	}
-	if refused == nil {
-		refused = fmt.Errorf("%w at %s: check --endpoints", client.ErrNoAnswer, t.Endpoints)
+	if !slices.ContainsFunc(t.Responding(t.Addresses()), isFinal) {
+		if _, url := t.findLeader(ctx, members); url != "" {
+			isFinal(url)
+		}
 	}
-	return refused
+	return last
 }
 
 // leaderURLs returns the client URLs of the leader.
