@@ -202,7 +202,7 @@ func TestAmbiguousHome(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, flag := range []string{"data-dir", "backup-to"} {
-		for _, c := range [][3]string{{"~/d", "", "HOME is not set"}, {"~/both", "home", "keep both"}} {
+		for _, c := range [][3]string{{"~/d", "", "HOME is not set"}, {"~/both", "", "HOME is not set"}, {"~/both", "home", "keep both"}} {
 			if _, err := Load(inputs([]string{flag + "=" + c[0]}, []string{"HOME=" + c[1]}, "")); err == nil || !strings.Contains(err.Error(), c[2]) {
 				t.Errorf("%s %q: %v", flag, c, err)
 			}
@@ -578,7 +578,7 @@ variable that is nearly one of these a warning.
 Lists are separated by commas; in the file they may be YAML lists. Numbers of bytes may have a unit: KiB, MiB
 or GiB, or KB, MB or GB for powers of ten. Durations have the units ms, s, m, h, d (24 hours) and w, as in 7d or 1h30m.
 
-A path may begin with ~/ for $HOME, except in a zoo.cfg. Without $HOME, such a data-dir or backup-to is refused.
+A path may begin with ~/ for $HOME, except in a zoo.cfg. Without $HOME, such a data-dir or backup-to is refused, unless a directory named ~ has its files.
 Text in a YAML file stays as typed: 007, 1.50 and yes need no quotes.
 Text needs quotes if it is null, begins with one of YAML's signs such as #, ! or &, or has a # after a blank.
 

@@ -27,7 +27,7 @@ func (c *Config) expandHome(home string) (problems Problems) {
 		rest, is := strings.CutPrefix(s.path+"/", "~/")
 		switch {
 		case !is, home == "~":
-		case home == "" && !exists(s.path):
+		case home == "" && !hasFiles(s.path):
 			problems = append(problems, fmt.Sprintf("--%s: %s: HOME is not set: write the full path", s.flag, s.path))
 		case home != "" && areTwoPlaces(s.path, filepath.Join(home, rest)):
 			problems = append(problems, fmt.Sprintf("--%s: both ./%s and %s exist: keep both, and name one", s.flag, s.path, filepath.Join(home, rest)))
@@ -50,6 +50,10 @@ func (c *Config) expandHome(home string) (problems Problems) {
 func areTwoPlaces(path, other string) bool {
 	one, err := os.Stat(path)
 	two, otherErr := os.Stat(other)
-	files, _ := os.ReadDir(other)
-	return err == nil && otherErr == nil && !os.SameFile(one, two) && len(files) > 0
+	return err == nil && otherErr == nil && !os.SameFile(one, two) && hasFiles(other)
+}
+
+func hasFiles(dir string) bool {
+	files, _ := os.ReadDir(dir) // A member cannot use a directory that it cannot read.
+	return len(files) > 0
 }
