@@ -58,7 +58,9 @@ func (all Answers) best() (best []Answer) {
 		}
 	}
 	slices.SortFunc(best, func(a, b Answer) int {
-		leads := func(a Answer) int { return btoi(a.Status.Cluster.Leader == a.Status.Member.ID) }
+		leads := func(a Answer) int {
+			return btoi(a.Status.Cluster.Leader == a.Status.Member.ID) + btoi(a.Status.Cluster.Leader != 0)
+		}
 		return cmp.Or(leads(b)-leads(a), cmp.Compare(b.Status.Member.Applied, a.Status.Member.Applied),
 			cmp.Compare(a.Status.Member.ID, b.Status.Member.ID), cmp.Compare(a.Key(), b.Key()))
 	})

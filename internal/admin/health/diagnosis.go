@@ -58,7 +58,7 @@ func (r *Report) diagnose(checks []check) Diagnosis {
 	answers := 0
 	r.answering(func(*Member, *api.MemberStatus) { answers++ })
 	for _, c := range checks { // A minority proves nothing about the cluster.
-		if 2*answers > len(r.Members) && !ill[c.well] && !slices.Contains(well, c.well) {
+		if 2*answers > len(r.Members) && c.well != "" && !ill[c.well] && !slices.Contains(well, c.well) {
 			well = append(well, c.well)
 		}
 	}

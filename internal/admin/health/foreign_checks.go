@@ -9,16 +9,16 @@ import (
 )
 
 // foreignChecks are the checks of okapi status for a ZooKeeper or an etcd: those for which its servers say enough. more
-// has those that okapi doctor adds.
+// has those that okapi doctor adds. Checks without a text can find a problem, but lack the figures to rule one out.
 func foreignChecks(more ...check) []check {
 	all := []check{
 		{leaderWell, checkLeader},
 		{"All members answer.", checkMembers},
 		{"All endpoints belong to one cluster.", checkEndpoints},
 		{"All members have the newest data.", checkLag},
-		{"The data fit their quotas.", checkQuotas},
-		{"The members have the same data.", checkData},
-		{"No limit is near.", checkLimits},
+		{"", checkQuotas},
+		{"", checkData},
+		{"", checkLimits},
 	}
 	all = append(all, more...)
 	for i, one := range all {

@@ -13,8 +13,8 @@ import (
 // Report has the answers of all members, which are asked at the same time. Each member knows most about itself. The
 // leader knows which members are running.
 type Report struct {
-	// Cluster is the status from the member that knows the most: the leader, or the one that has applied the most
-	// entries.
+	// Cluster is the status from the member that knows the most: the leader, or else one that knows a leader, or
+	// else the one that has applied the most entries.
 	Cluster api.ClusterStatus `json:"cluster"`
 	Members []Member          `json:"members"`
 

@@ -62,7 +62,8 @@ func checkLeader(r *Report) []Finding {
 			newFinding(api.Critical, "OkapiNoLeader",
 				fmt.Sprintf("There is no leader: %d of %d voters are needed, and %s cannot be reached. Writes wait, and so do reads that must be current.",
 					majority, len(all), Listed(absent)),
-				"Start "+Listed(absent)+". If a majority is lost for good, restore a new cluster from the data directory of the member that has most: "+
+				"Start "+Listed(absent)+". If they run, ask there: the member that answers may be cut off. "+
+					"If a majority is lost for good, restore a new cluster from the data directory of the member that has most: "+
 					"okapi snapshot restore --help", "okapi snapshot restore --help").withState("no leader: writes wait"),
 		}
 	case r.Cluster.Leader == 0:
