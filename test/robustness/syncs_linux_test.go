@@ -190,6 +190,7 @@ func (j *syncChecker) end(c systemCall) {
 		names = append(names, m[1])
 	}
 	switch {
+	case strings.Contains(c.args, timelineFile):
 	case c.name == "fsync" || c.name == "fdatasync":
 		j.markSynced(filePattern.FindStringSubmatch(c.args)[1], c.number)
 	case len(names) == 0 || !strings.HasPrefix(names[0], j.root):
@@ -210,8 +211,11 @@ func (j *syncChecker) end(c systemCall) {
 
 // isTemporary reports whether a file is not needed after a crash.
 func isTemporary(name string) bool {
-	return slices.Contains([]string{".tmp", ".part", ".lock", ".sock"}, path.Ext(name)) || path.Base(name) == "lock"
+	return slices.Contains([]string{".tmp", ".part", ".lock", ".sock"}, path.Ext(name)) || path.Base(name) == "lock" || path.Base(name) == timelineFile
 }
+
+// timelineFile is never synced, and no start depends on it.
+const timelineFile = ".okapi.timeline"
 
 // addName records a new name in a folder. The name before it must have been synced.
 func (j *syncChecker) addName(addName string, number int) {
