@@ -189,10 +189,16 @@ var processSteps = []step{
 		name: "etcd-suites", seconds: 100, lintSeconds: 30, needs: withEtcd, module: "test/etcdsuites", packages: everyPackage,
 	},
 	{
-		name: "console", seconds: 330, needs: []need{programs, etcd, zooKeeper, kazoo, npm, chromium, onCall}, module: "test/console", packages: everyPackage,
-		paths: []string{"internal/admin/console/", "internal/admin/timeline/", "internal/server/recorder/", "test/console/"},
+		name: "console", seconds: 230, needs: []need{programs, etcd, zooKeeper, kazoo, npm, chromium}, module: "test/console", packages: everyPackage,
+		except: onCallTests, paths: []string{"internal/admin/console/", "test/console/"},
+	},
+	{
+		name: "on-call", seconds: 110, needs: []need{programs, etcd, kazoo, chromium, onCall}, module: "test/console", packages: everyPackage,
+		tests: onCallTests, paths: []string{"internal/admin/forward.go", "internal/admin/timeline", "internal/server/recorder/"},
 	},
 }
+
+var onCallTests = []string{"TestOneAddress", "TestIncidents"}
 
 // raceSteps run the packages that use several goroutines under the race detector.
 var raceSteps = []step{
