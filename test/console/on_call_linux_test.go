@@ -30,6 +30,7 @@ func startOnCall(t *testing.T, flags ...string) *onCall {
 	t.Helper()
 	require(t, browser != nil, "no Chromium: apt-get install chromium")
 	ca := harness.NewAuthority(t)
+	ca.Lifetime = 30 * 24 * time.Hour // Otherwise the status warns.
 	own := ca.Issue(pkix.Name{CommonName: "member"})
 	flags = append(flags, "--console", "--bcrypt-cost=4", "--log-level=error", "--cert-file", own.Cert, "--key-file", own.Key)
 	c := &cluster{Cluster: harness.NewCluster(t, tools, 3, flags...), t: t}

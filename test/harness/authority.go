@@ -21,6 +21,8 @@ import (
 type Authority struct {
 	// Cert is the file (PEM) with its own certificate.
 	Cert string
+	// Lifetime is how long the next certificates are valid: an hour at first.
+	Lifetime time.Duration
 
 	t    testing.TB
 	dir  string
@@ -35,7 +37,7 @@ type Credentials struct{ Cert, Key string }
 // NewAuthority makes an authority.
 func NewAuthority(t testing.TB) *Authority {
 	t.Helper()
-	a := &Authority{t: t, dir: t.TempDir()}
+	a := &Authority{Lifetime: time.Hour, t: t, dir: t.TempDir()}
 	a.key, a.cert = a.sign(&x509.Certificate{
 		Subject: pkix.Name{CommonName: "authority"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature,
 	})
@@ -66,7 +68,7 @@ func (a *Authority) sign(template *x509.Certificate) (*ecdsa.PrivateKey, *x509.C
 		a.t.Fatal(err)
 	}
 	a.last++
-	template.SerialNumber, template.NotBefore, template.NotAfter = big.NewInt(a.last), time.Now().Add(-time.Hour), time.Now().AddDate(1, 0, 0)
+	template.SerialNumber, template.NotBefore, template.NotAfter = big.NewInt(a.last), time.Now().Add(-time.Hour), time.Now().Add(a.Lifetime)
 	parent, by := a.cert, a.key
 	if parent == nil {
 		parent, by = template, key
