@@ -5,11 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"slices"
 	"strings"
-
-	"go.yaml.in/yaml/v3"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/config"
@@ -99,45 +95,6 @@ func parseJSON(text []byte) (all []record, err error) {
 		all = append(all, e)
 	}
 	return all, nil
-}
-
-// parseYAML reads maps of names and values. Values stay as they are typed.
-func parseYAML(text []byte) (all []record, err error) {
-	for documents := yaml.NewDecoder(bytes.NewReader(text)); ; {
-		var document yaml.Node // Decoding into a map takes quadratic time.
-		if err := documents.Decode(&document); errors.Is(err, io.EOF) {
-			return all, nil
-		} else if err != nil {
-			return nil, fmt.Errorf(`want lines of the form "name: value": %s`, strings.Join(strings.Fields(err.Error()), " "))
-		}
-		top := document.Content[0]
-		if top.Kind != yaml.MappingNode && top.ShortTag() != "!!null" {
-			return nil, fmt.Errorf(`line %d has a list or a single value: want lines of the form "name: value"`, top.Line)
-		}
-		for pair := range slices.Chunk(top.Content, 2) {
-			e, err := yamlRecord(pair[0], pair[1])
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, e)
-		}
-	}
-}
-
-func yamlRecord(key, node *yaml.Node) (record, error) {
-	e := record{name: key.Value}
-	var value *string
-	switch {
-	case key.Kind != yaml.ScalarNode, node.Decode(&value) != nil:
-		return e, nestedError(node.Line, e.name)
-	case node.Style&yaml.TaggedStyle != 0 && node.ShortTag() != "!!str" && node.ShortTag() != "!!binary":
-		return e, fmt.Errorf("line %d: the value of %q begins with a YAML tag: put it in quotes", node.Line, e.name)
-	case value != nil:
-		e.Value = api.ValueOf([]byte(*value))
-	case node.Value == "" && node.Anchor+key.LineComment+node.LineComment != "":
-		return e, fmt.Errorf("line %d: the value of %q begins with & or #: put it in quotes, or write null", key.Line, e.name)
-	}
-	return e, nil
 }
 
 func parseProperties(text []byte) (all []record, err error) {
