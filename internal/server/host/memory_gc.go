@@ -75,17 +75,24 @@ func TuneMemory(log *slog.Logger, folders ...string) {
 	large.mark(marked)
 	debug.FreeOSMemory() // Marking large pages has used some heap.
 	percent, given, last := 0, os.Getenv("GOGC") != "", time.Now()
+	trims := forcedCollections()
 	followHeap(func(live uint64) {
-		p := gcPercent(live)
-		if time.Since(last) > rareCollections {
+		p, since := gcPercent(live), time.Since(last)
+		if now := forcedCollections(); now != trims { // RunTrimmer has found the member idle.
+			trims, since = now, rareCollections
+		}
+		if since >= rareCollections {
 			p = min(p, gcPercentIdle)
 		}
 		if p != percent && !given {
 			percent = p
 			debug.SetGCPercent(p)
 		}
-		large.follow(live, time.Since(last))
+		large.follow(live, since)
 		last = time.Now()
 	})
 	limitMemory(log)
 }
+
+// forcedCollections returns how many collections the process has asked for.
+func forcedCollections() int64 { return heapBytes("/gc/cycles/forced:gc-cycles") }

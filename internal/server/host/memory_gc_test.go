@@ -16,6 +16,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // TestGCPercent: the garbage that may gather grows with the square root of the live heap, within its limits.
@@ -109,13 +111,6 @@ func TestTrimmer(t *testing.T) {
 	}
 }
 
-// forced returns how many collections this process has asked for.
-func forced() uint64 {
-	sample := []metrics.Sample{{Name: "/gc/cycles/forced:gc-cycles"}}
-	metrics.Read(sample)
-	return sample[0].Value.Uint64()
-}
-
 // TestTrimOncePerWork: RunTrimmer returns memory once after the start and after each period of work.
 func TestTrimOncePerWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -129,11 +124,11 @@ func TestTrimOncePerWork(t *testing.T) {
 		})
 		synctest.Wait()
 		for i, c := range []struct{ entries, want uint64 }{{0, 1}, {0, 0}, {trimEntriesMin + 1, 1}, {0, 0}} {
-			before := forced()
+			before := forcedCollections()
 			applied.Add(c.entries)
 			time.Sleep(4 * idleInterval)
 			synctest.Wait()
-			if got := forced() - before; got != c.want {
+			if got := uint64(forcedCollections() - before); got != c.want {
 				t.Errorf("period %d: memory was returned %d times, want %d", i, got, c.want)
 			}
 		}
@@ -145,10 +140,10 @@ func TestTrimOncePerWork(t *testing.T) {
 // TestFreeMemoryOnce: a call of FreeMemory that finds another one running waits for it and does not begin again.
 func TestFreeMemoryOnce(t *testing.T) {
 	var freeing sync.Mutex
-	before := forced()
+	before := forcedCollections()
 	FreeMemory(&freeing)
-	if forced() != before+1 {
-		t.Errorf("%d collections, want 1", forced()-before)
+	if forcedCollections() != before+1 {
+		t.Errorf("%d collections, want 1", forcedCollections()-before)
 	}
 	if !freeing.TryLock() {
 		t.Fatal("the work is over, and still under way")
@@ -224,4 +219,23 @@ func TestFollowHeap(t *testing.T) {
 	}
 	runtime.KeepAlive(beside)
 	runtime.KeepAlive(ballast)
+}
+
+// TestIdleAfterTrim: a small heap has little headroom right after a trim. TuneMemory cannot be undone, so the test uses
+// a child process.
+func TestIdleAfterTrim(t *testing.T) {
+	const variable = "OKAPI_TEST_TRIM"
+	if os.Getenv(variable) == "" {
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestIdleAfterTrim$")
+		child.Env = append(os.Environ(), variable+"=1", "GOGC=")
+		if out, err := child.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return
+	}
+	TuneMemory(slog.New(slog.DiscardHandler))
+	waittest.Until(t, "the collector has the idle setting", func() bool {
+		debug.FreeOSMemory()
+		return gogc() == gcPercentIdle
+	})
 }
