@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/okapi-kv/okapi/internal/cli/client"
 	"github.com/okapi-kv/okapi/internal/cli/tool"
 	"github.com/okapi-kv/okapi/internal/disk/bucket"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
@@ -38,7 +39,7 @@ func openPlace(cmd *cobra.Command, args []string, keyFile string) (backup.Place,
 		return backup.Place{}, fmt.Errorf("%s takes 1 place, such as s3://BUCKET/PREFIX or a folder, but got %d: see %[1]s --help",
 			cmd.CommandPath(), len(args))
 	}
-	return backup.Open(location, keyFile)
+	return backup.Open(client.ExpandHome(location), keyFile)
 }
 
 // seriesReport is what "okapi backup list" says of the backups of one cluster.

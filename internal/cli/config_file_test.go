@@ -26,16 +26,19 @@ func TestConfigFileAsTyped(t *testing.T) {
 		{"serve", "name: 007", "", "\nname=007 "},
 		{"serve", "name: 007\ninitial-cluster: 7=http://127.0.0.1:2380", "", "\nname=7 "},
 		{"serve", "data-dir: 007", "", "data-dir=007 "},
-		{"serve", "data-dir: 007", "7", "data-dir=7 "},
+		{"serve", "data-dir: 007", "7/member", "data-dir=7 "},
+		{"serve", "data-dir: 007", "7", "it can mean ./7 or 007"},
 		{"serve", "data-dir: ~/d", "", "data-dir=/home/ann/d "},
-		{"serve", "data-dir: ~/d", "~/d", "data-dir=~/d "},
+		{"serve", "data-dir: ~/d", "~/d/member", "data-dir=~/d "},
 		{"serve", "audit-log: ~/a", "", "audit-log=/home/ann/a "},
 		{"serve", "max-txn-ops: 1_000\nenable-v2: y", "", "max-txn-ops=1000 "},
 		{"serve", "max-txn-ops: 0100", "", "0100 is an octal number in YAML, and means 64"},
 		{"serve", "auto-compaction-retention: 1e3", "", "auto-compaction-retention=1000 "},
 		{"serve", "history: 1w1.5d\nauto-compaction-retention: 7d", "", "\nhistory=204h0m0s "},
 		{"etcd", "name: 007", "", "data-dir=007.etcd "},
-		{"etcd", "name: 007", "7.etcd", "data-dir=7.etcd "},
+		{"etcd", "name: 007", "7.etcd/member", "data-dir=7.etcd "},
+		{"etcd", "name: 007", "7.etcd", "it can mean ./7.etcd or 007.etcd"},
+		{"etcd", "name: 007\ndata-dir: d", "7.etcd", "data-dir=d "},
 	} {
 		t.Chdir(t.TempDir())
 		if err := os.MkdirAll("./"+c.existing, 0o700); err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/okapi-kv/okapi/internal/cli/client"
 	"github.com/okapi-kv/okapi/internal/cli/tool"
 	"github.com/okapi-kv/okapi/internal/config"
 )
@@ -48,7 +49,7 @@ func exportCommand(p Program) *cobra.Command {
 			if from.Target, err = moment.target(time.Now()); err != nil {
 				return err
 			}
-			if from.Path = args[0]; forEtcd {
+			if from.Path = client.ExpandHome(args[0]); forEtcd {
 				return p.ExportEtcd(from, args[1], cmd.OutOrStdout())
 			}
 			return p.Export(from, args[1], cmd.OutOrStdout())
@@ -95,7 +96,7 @@ func restoreCommand(p Program) *cobra.Command {
 			if from.Target, err = moment.target(time.Now()); err != nil {
 				return err
 			}
-			from.Path = args[0]
+			from.Path = client.ExpandHome(args[0])
 			return p.Restore(cfg, from, cmd.OutOrStdout())
 		},
 	}

@@ -198,11 +198,11 @@ func TestNotes(t *testing.T) {
 
 func TestAmbiguousHome(t *testing.T) {
 	t.Chdir(t.TempDir())
-	if err := errors.Join(os.MkdirAll("~/both", 0o700), os.MkdirAll("home/both/member", 0o700)); err != nil {
+	if err := errors.Join(os.MkdirAll("~/both", 0o700), os.MkdirAll("home/both/member", 0o700), os.Symlink("none", "~/unmounted")); err != nil {
 		t.Fatal(err)
 	}
 	for _, flag := range []string{"data-dir", "backup-to"} {
-		for _, c := range [][3]string{{"~/d", "", "HOME is not set"}, {"~/both", "", "HOME is not set"}, {"~/both", "home", "keep both"}} {
+		for _, c := range [][3]string{{"~/d", "", "HOME is not set"}, {"~/both", "", "HOME is not set"}, {"~/both", "home", "keep both"}, {"~/unmounted", "home", "write the full path"}} {
 			if _, err := Load(inputs([]string{flag + "=" + c[0]}, []string{"HOME=" + c[1]}, "")); err == nil || !strings.Contains(err.Error(), c[2]) {
 				t.Errorf("%s %q: %v", flag, c, err)
 			}

@@ -76,7 +76,10 @@ func (r *etcdReader) readFile(name string, readFile func(string) ([]byte, error)
 
 // defaultDataDir returns etcd's default, which has the name of the member.
 func (r *etcdReader) defaultDataDir() string {
-	if former := r.texts.formerName; former != "" && exists(former+".etcd") {
+	if former := r.texts.formerName; former != "" && !isMissing(former+".etcd") {
+		if err := checkFormerPath(former+".etcd", r.flags["name"]+".etcd"); err != nil && r.flags["data-dir"] == "" {
+			r.problems = append(r.problems, "the default of --data-dir: "+err.Error())
+		}
 		return former + ".etcd"
 	}
 	return cmp.Or(r.flags["name"], "default") + ".etcd"

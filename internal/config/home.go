@@ -1,7 +1,10 @@
 package config
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -29,8 +32,10 @@ func (c *Config) expandHome(home string) (problems Problems) {
 		case !is, home == "~":
 		case home == "" && !hasFiles(s.path):
 			problems = append(problems, fmt.Sprintf("--%s: %s: HOME is not set: write the full path", s.flag, s.path))
-		case home != "" && areTwoPlaces(s.path, filepath.Join(home, rest)):
-			problems = append(problems, fmt.Sprintf("--%s: both ./%s and %s exist: keep both, and name one", s.flag, s.path, filepath.Join(home, rest)))
+		case !isMissing("~"):
+			if err := checkFormerPath(s.path, filepath.Join(cmp.Or(home, "~"), rest)); err != nil {
+				problems = append(problems, fmt.Sprintf("--%s: %v", s.flag, err))
+			}
 		}
 	}
 	for _, r := range c.rows() {
@@ -46,11 +51,25 @@ func (c *Config) expandHome(home string) (problems Problems) {
 	return problems
 }
 
-// areTwoPlaces reports whether a path exists, and another one is a different directory with files.
-func areTwoPlaces(path, other string) bool {
-	one, err := os.Stat(path)
-	two, otherErr := os.Stat(other)
-	return err == nil && otherErr == nil && !os.SameFile(one, two) && hasFiles(other)
+// checkFormerPath returns an error unless the data is certainly at the path where an earlier release has put it, and
+// not at the one that the same setting names today. An empty or unreadable directory may be a volume that is not
+// mounted yet.
+func checkFormerPath(former, today string) error {
+	one, err := os.Stat(former)
+	two, todayErr := os.Stat(today)
+	switch {
+	case err == nil && todayErr == nil && !os.SameFile(one, two) && hasFiles(today):
+		return fmt.Errorf("both ./%s and %s exist: keep both, and write the full path of one", former, today)
+	case !hasFiles(former):
+		return fmt.Errorf("it can mean ./%s or %s: write the full path", former, today)
+	}
+	return nil
+}
+
+// isMissing reports whether a name is known not to exist. A link without a target exists.
+func isMissing(name string) bool {
+	_, err := os.Lstat(name)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 func hasFiles(dir string) bool {

@@ -81,7 +81,10 @@ func (f *fileTexts) read(flag string, v yamlValue) (string, error) {
 			f.warn(flag, "%s is an octal number in YAML, and means %s: remove the leading zeros", typed, resolved)
 		}
 		return resolved, err
-	case isPath(flag) && exists(resolved):
+	case isPath(flag) && !isMissing(resolved):
+		if err := checkFormerPath(resolved, typed); err != nil && (flag == "data-dir" || flag == "backup-to") {
+			return "", err
+		}
 		f.warn(flag, "%s is read as %s, as in earlier releases, because that path exists: write %[2]q", typed, resolved)
 		return resolved, nil
 	case flag == "root-password":
