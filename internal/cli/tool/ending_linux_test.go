@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/signal"
 	"syscall"
@@ -74,7 +75,8 @@ func TestExitStatuses(t *testing.T) {
 		err  error
 		want int
 	}{
-		{nil, 0}, {syscall.EPIPE, 0}, {errors.New("odd"), 1}, {exitError{status: 9}, 9}, {context.Canceled, 130}, {client.ErrNoAnswer, 5}, {fmt.Errorf("%w: %w", client.ErrNoAnswer, syscall.EPIPE), 5}, {client.Problem{Problem: missing}, 3}, {client.Problem{Problem: api.Problem{Code: "key-not-found"}}, 3},
+		{nil, 0}, {syscall.EPIPE, 0}, {&net.OpError{Err: syscall.EPIPE}, 1},
+		{errors.New("odd"), 1}, {exitError{status: 9}, 9}, {context.Canceled, 130}, {client.ErrNoAnswer, 5}, {fmt.Errorf("%w: %w", client.ErrNoAnswer, syscall.EPIPE), 5}, {client.Problem{Problem: missing}, 3}, {client.Problem{Problem: api.Problem{Code: "key-not-found"}}, 3},
 		{client.Problem{Problem: changed}, 4}, {client.Problem{Problem: api.Problem{Code: "timeout"}}, 5}, {client.Problem{Problem: api.Problem{Code: "not-done"}}, 5}, {client.Problem{Problem: api.Problem{Code: "unknown-outcome"}}, 6}, {client.Problem{Problem: api.Problem{Code: "no-auth"}}, 1},
 	} {
 		err := c.err
@@ -90,5 +92,25 @@ func TestExitStatuses(t *testing.T) {
 		if status != c.want {
 			t.Errorf("%v has status %d, want %d", c.err, status, c.want)
 		}
+	}
+}
+
+// TestClosedPipe: a command cleans up when the reader of its output has gone, and does not claim success.
+func TestClosedPipe(t *testing.T) {
+	in, out, err := os.Pipe()
+	if err := errors.Join(err, in.Close()); err != nil {
+		t.Fatal(err)
+	}
+	defer out.Close()
+	c := command(groupData, &cobra.Command{SilenceErrors: true, SilenceUsage: true}, nil, func(ctx context.Context, s *session, _ []string) error {
+		if fmt.Fprintln(s.out, "x"); ctx.Err() == nil {
+			t.Error("the command goes on")
+		}
+		return nil
+	})
+	c.SetOut(out)
+	c.SetArgs([]string{"--endpoints", "unix://" + t.TempDir() + "/nobody"})
+	if own, _ := errors.AsType[exitError](c.Execute()); own.status != statusBrokenPipe {
+		t.Errorf("status %d, want %d", own.status, statusBrokenPipe)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"syscall"
 	"time"
@@ -20,6 +21,7 @@ const (
 	statusUnknown     = 6   // the change may or may not have been made
 	statusAttention   = 7   // the cluster works, and something needs attention
 	statusInterrupted = 130 // Shells return this after Ctrl-C.
+	statusBrokenPipe  = 141 // Shells return this after SIGPIPE.
 )
 
 // ExitCodes is the help about exit statuses. New commands use only those of its first list.
@@ -86,7 +88,7 @@ func withStatus(err error) error {
 		return exitError{status: statusInterrupted}
 	case errors.Is(err, client.ErrNoAnswer): // The reason may be EPIPE too, at the connection to a member.
 		return exitError{err, statusNoAnswer}
-	case errors.Is(err, syscall.EPIPE):
+	case errors.Is(err, syscall.EPIPE) && !errors.As(err, new(*net.OpError)):
 		return nil
 	case isMissing(err):
 		return exitError{err, statusNotFound}

@@ -128,6 +128,8 @@ func command(group string, c *cobra.Command, setUp func(s *session), run func(ct
 			return err
 		}
 		s.format = output.format
+		piped, stopPipe := watchPipe(cmd)
+		defer stopPipe()
 		stopProgress := ShowElapsed(cmd)
 		defer stopProgress()
 		s.out, s.errs, s.AskPassword = cmd.OutOrStdout(), cmd.ErrOrStderr(), askPasswordAfter(stopProgress)
@@ -136,7 +138,7 @@ func command(group string, c *cobra.Command, setUp func(s *session), run func(ct
 			return withStatus(err)
 		}
 		defer s.closeAll()
-		told, stop := signal.NotifyContext(cmd.Context(), endSignals()...)
+		told, stop := signal.NotifyContext(piped, endSignals()...)
 		defer stop()
 		ctx, cancel := client.Within(told, s.timeout)
 		defer cancel()
@@ -148,7 +150,10 @@ func command(group string, c *cobra.Command, setUp func(s *session), run func(ct
 		if err != nil && s.timeout > 0 && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			err = overdueError{err, s.timeout}
 		}
-		return withStatus(s.finish(err))
+		if err = s.finish(err); errors.Is(context.Cause(piped), syscall.EPIPE) {
+			return exitError{status: statusBrokenPipe}
+		}
+		return withStatus(err)
 	}
 	return c
 }
