@@ -76,6 +76,9 @@ func (h itemHandlers) items(w http.ResponseWriter, r *http.Request, caller comma
 		answerBadRequest(w, err)
 		return
 	}
+	if q.whole {
+		w.Header().Set(api.WholeHeader, "true")
+	}
 	out, left := newLines(w), q.limit
 	q.stop = out.stop
 	switch {

@@ -130,6 +130,9 @@ type ACL struct {
 // zkCli.sh. A request may have several.
 const AccessHeader = "Okapi-Zookeeper-Auth"
 
+// WholeHeader is the HTTP header with which a list confirms the parameter whole. Earlier releases ignore that.
+const WholeHeader = "Okapi-Whole"
+
 // Zxids has a part of a znode's Stat. Created, Modified and Children are the zxids of its creation, of the last change
 // of its data and of the last change of its children, in hexadecimal.
 type Zxids struct {

@@ -10,6 +10,8 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
 )
 
 // Get reads a value into answer. path is the part behind /okapi/v1/.
@@ -53,6 +55,21 @@ func Lines[T any](ctx context.Context, c *Client, path string, request any, take
 	if err != nil {
 		return unlessInterrupted(ctx, err)
 	}
+	return readLines(ctx, response, take)
+}
+
+// WholeItems is Lines for the list items, with its top. isConfirmed says that the member would have reported a top that
+// the caller may not read. Only this response can tell: behind a load balancer, the next one is from another member.
+func (c *Client) WholeItems(ctx context.Context, query url.Values, take func(*api.Item) error) (isConfirmed bool, err error) {
+	response, err := c.First(ctx, c.Addresses(), http.MethodGet, "items?"+query.Encode()+"&self=true&whole=true", nil)
+	if err != nil {
+		return false, unlessInterrupted(ctx, err)
+	}
+	return response.Header.Get(api.WholeHeader) != "", readLines(ctx, response, take)
+}
+
+// readLines does the work of Lines, and closes the body.
+func readLines[T any](ctx context.Context, response *http.Response, take func(*T) error) error {
 	defer response.Body.Close()
 	in, host := bufio.NewReaderSize(response.Body, 64<<10), response.Request.URL.Host
 	for {

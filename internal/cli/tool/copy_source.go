@@ -27,7 +27,7 @@ func clusterSource(from *client.Client, name api.Name, r readFlags, deep bool) t
 				return err
 			}
 		}
-		err := client.Lines(ctx, from, "items?"+r.query(name, "self", "true", "whole", "true").Encode(), nil, func(it *api.Item) error {
+		isWhole, err := from.WholeItems(ctx, r.query(name), func(it *api.Item) error {
 			if hasTop = hasTop || it.Name == name; !hasTop && !begun { // The roles hide the top. No child may be taken for it.
 				if err := folder(); err != nil {
 					return err
@@ -36,21 +36,12 @@ func clusterSource(from *client.Client, name api.Name, r readFlags, deep bool) t
 			begun = true
 			return fn(it)
 		})
-		if err != nil || hasTop || from.IsForeign() || !name.Node() && transfer.FolderPrefix(name) == name.Key {
+		if err != nil || hasTop || from.IsForeign() || !name.Node() && (isWhole || transfer.FolderPrefix(name) == name.Key) {
 			return err
 		}
-		return checkTop(ctx, from, name, r)
+		_, err = findItem(ctx, from, name, r.query(name)) // It fails if the top is hidden.
+		return err
 	}
-}
-
-// checkTop returns an error if a member of an older release may have left out the top of a list. It ignores whole.
-func checkTop(ctx context.Context, from *client.Client, name api.Name, r readFlags) error {
-	_, err := findItem(ctx, from, name, r.query(name))
-	var caller api.Caller
-	if codeOf(err) == api.CodePermissionDenied && !name.Node() && from.Get(ctx, "caller", nil, &caller) == nil && caller.Limited {
-		return nil // Older releases do not send Limited.
-	}
-	return err
 }
 
 // requireKeys returns the server's error for a missing item if there is no key at or below a name. Listing such a name

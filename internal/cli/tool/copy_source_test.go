@@ -1,6 +1,12 @@
 package tool
 
 import (
+	"context"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -27,7 +33,7 @@ func TestHiddenTop(t *testing.T) {
 			t.Fatalf("%s: %v", line, err)
 		}
 	}
-	for _, line := range []string{"export -r /app", "export -r key:app", "export -r /app --to DIR/a/"} {
+	for _, line := range []string{"export -r /app", "export -r key:app", "export -r /app --to DIR/a/", "diff key:bare key:app"} {
 		if out, err := run("ann", line); err == nil || !strings.Contains(err.Error(), "only what is below") || strings.HasPrefix(out, `{"name":"/app/`) {
 			t.Errorf("%s: %s, %v", line, out, err)
 		}
@@ -36,5 +42,17 @@ func TestHiddenTop(t *testing.T) {
 		if _, err := run("ann", line); err != nil {
 			t.Errorf("%s: %v", line, err)
 		}
+	}
+	// Behind this proxy, an earlier release seems to answer the list, and this one all else.
+	socket := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+		return net.Dial("unix", strings.TrimPrefix(endpoint, "unix://"))
+	}}
+	proxy := httptest.NewServer(&httputil.ReverseProxy{Transport: socket, Rewrite: func(r *httputil.ProxyRequest) {
+		r.SetURL(&url.URL{Scheme: "http", Host: "localhost"})
+		r.Out.URL.RawQuery = strings.ReplaceAll(r.Out.URL.RawQuery, "whole=true", "")
+	}})
+	defer proxy.Close()
+	if out, err := okapi(t, proxy.URL, "export", "-r", "key:app", "--user=ann:pw"); err == nil || !strings.Contains(out, "key:app/x") {
+		t.Errorf("want the keys below the top, and an error: %s, %v", out, err)
 	}
 }

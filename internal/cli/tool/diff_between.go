@@ -39,10 +39,14 @@ func (d *diffRun) compareItems(ctx context.Context, args []string) error {
 			d.places[i] = side.context + ":"
 		}
 	}
-	if c.is.name.Node() { // A name that is wrong must not look like an empty place.
-		if err := c.is.client.Get(ctx, "item", d.query(c.is.name, "values", "false"), new(api.Item)); err != nil {
-			return fmt.Errorf("%s%w", d.places[1], err)
-		}
+	var err error // A name that is wrong or hidden must not look like an empty place.
+	if c.is.name.Node() {
+		err = c.is.client.Get(ctx, "item", d.query(c.is.name, "values", "false"), new(api.Item))
+	} else {
+		_, err = c.is.client.WholeItems(ctx, d.query(c.is.name, "values", "false", "limit", "1"), func(*api.Item) error { return nil })
+	}
+	if err != nil {
+		return fmt.Errorf("%s%w", d.places[1], err)
 	}
 	if err := c.run(ctx, d.readFlags); err != nil {
 		return err
