@@ -166,7 +166,7 @@ type ClusterStatus struct {
 	// Authentication says that etcd clients must log in.
 	Authentication bool `json:"authentication"`
 
-	// Keys is -1 if an etcd does not say it.
+	// Keys is -1 if an etcd does not say it, and Sessions if a ZooKeeper does not.
 	Keys     int `json:"keys"`
 	Nodes    int `json:"znodes"`
 	Sessions int `json:"sessions"`

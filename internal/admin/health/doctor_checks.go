@@ -16,6 +16,7 @@ import (
 const (
 	versionsWell = "All members run the same version."
 	leaderWell   = "The cluster has a leader."
+	quotasWell   = "The data fit their quotas."
 	votersWell   = "The number of voters is right."
 )
 
@@ -30,7 +31,7 @@ func doctorChecks(isLocal func(url string) bool) []check {
 		{"All members have the same settings.", checkSettings},
 		{votersWell, checkVoters},
 		{backupsWell, checkNoBackup},
-		{"The data will fit their quotas for weeks.", checkGrowth},
+		{quotasWell, checkGrowth},
 		{"Memory and open files suffice.", checkSystem},
 		{"Nobody from the network can use the cluster without a password or a certificate.", checkProtection},
 	}

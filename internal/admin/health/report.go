@@ -39,6 +39,9 @@ type Member struct {
 	Answer Answer `json:"-"`
 }
 
+// cutOff describes a member that answers, but neither hears the leader nor is heard by it.
+const cutOff = "it has no connection to the leader: check the network between their peer ports"
+
 // NewReport combines the answers that were asked for at a time. The result is nil if no answer has a status.
 func NewReport(answers Answers, foreign bool, at time.Time) *Report {
 	best := answers.best()
@@ -51,6 +54,9 @@ func NewReport(answers Answers, foreign bool, at time.Time) *Report {
 		if i := slices.IndexFunc(best, func(a Answer) bool { return a.Status.Member.ID == m.ID }); i >= 0 {
 			one.Answer, one.Status = best[i], &best[i].Status.Member
 			one.Status.EtcdClients = answers.fewestClients(m.ID)
+			if isAbsent := m.Present != nil && !*m.Present; isAbsent && !foreign && r.Cluster.Leader != 0 && best[i].Status.Cluster.Leader == 0 {
+				one.Status.WaitsFor = cmp.Or(one.Status.WaitsFor, cutOff)
+			}
 		} else if err := answers.noAnswerReason(&m); err != nil {
 			one.Error = err.Error()
 		}

@@ -43,3 +43,16 @@ func TestLabel(t *testing.T) {
 		}
 	}
 }
+
+// TestPartialPartition: a member that only a follower reaches is not shown as ok.
+func TestPartialPartition(t *testing.T) {
+	answers, members := Answers{}, []api.Member{{ID: 1, Present: new(true)}, {ID: 2, Present: new(true)}, {ID: 3, Present: new(false)}}
+	for id, leader := range map[api.ID]api.ID{1: 1, 2: 1, 3: 0} {
+		answers[id.String()] = Answer{Status: api.Status{Member: api.MemberStatus{ID: id}, Cluster: api.ClusterStatus{Leader: leader, Members: members}}}
+	}
+	for _, m := range NewReport(answers, false, time.Time{}).Members {
+		if (m.Status.WaitsFor == cutOff) != (m.ID == 3) {
+			t.Errorf("member %v waits for %q", m.ID, m.Status.WaitsFor)
+		}
+	}
+}

@@ -19,7 +19,7 @@ func statusChecks() []check {
 		{"All endpoints belong to one cluster.", checkEndpoints},
 		{"All members have the newest data.", checkLag},
 		{"The disks have room, and write fast.", checkDisks},
-		{"The data fit their quotas.", checkQuotas},
+		{quotasWell, checkQuotas},
 		{"The members have the same data.", checkData},
 		{"A ZooKeeper or etcd that okapi follows sends its changes, and nobody writes to one that it has replaced.", checkFollowing},
 		{backupsWell, checkBackupPlaces},

@@ -139,6 +139,7 @@ func wordings() (all []scenario) {
 		"the data of this member differ from those of the majority, and it waits for a correct copy: see its log",
 		"there is no leader: start the other members; a majority of the voters must run and reach each other",
 		"it has no connection to a majority of the servers, and serves reads only",
+		cutOff,
 	} {
 		all = append(all, scenario{why, func(r *Report) { r.Members[1].Status.WaitsFor = why }})
 	}

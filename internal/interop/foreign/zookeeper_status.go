@@ -43,7 +43,7 @@ func (z *zooKeeper) Status(ctx context.Context, server string) (api.Status, erro
 		out.Member.WaitsFor = "it has no connection to a majority of the servers, and serves reads only"
 	}
 	if hidden != nil {
-		out.Member.Incomplete = hidden.Error()
+		out.Member.Incomplete, out.Cluster.Sessions = hidden.Error(), -1
 	} else {
 		out.Member.Started = out.Time.Add(-time.Duration(counters.number("uptime")) * time.Millisecond)
 		out.Member.Limits = []api.Limit{{

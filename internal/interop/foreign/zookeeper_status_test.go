@@ -92,7 +92,7 @@ func TestStatusAndTraffic(t *testing.T) {
 		if err != nil || s.Cluster.Leader != s.Member.ID || s.Cluster.Nodes < 4 || s.Member.Version == "" || s.Member.ZooKeeperClients != 0 {
 			t.Errorf("%s: %+v, %v", words, s, err)
 		}
-		if s.Member.Incomplete != "" != wantIncomplete || s.Member.Started.IsZero() != wantIncomplete {
+		if s.Member.Incomplete != "" != wantIncomplete || s.Member.Started.IsZero() != wantIncomplete || s.Cluster.Sessions < 0 != wantIncomplete {
 			t.Errorf("%s: %+v", words, s.Member)
 		}
 		ctx, stop := context.WithCancel(t.Context())

@@ -220,7 +220,13 @@ export function SessionsView(): JSX.Element {
       false,
       <Counted
         text={t("ZooKeeper sessions")}
-        count={!isLeases && data ? count(data.length) : cluster && count(cluster.sessions)}
+        count={
+          !isLeases && data
+            ? count(data.length)
+            : cluster && cluster.sessions >= 0
+              ? count(cluster.sessions)
+              : undefined
+        }
       />,
     ],
     [
