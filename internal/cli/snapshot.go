@@ -50,9 +50,9 @@ func exportCommand(p Program) *cobra.Command {
 				return err
 			}
 			if from.Path = client.ExpandHome(args[0]); forEtcd {
-				return p.ExportEtcd(from, args[1], cmd.OutOrStdout())
+				return p.ExportEtcd(from, client.ExpandHome(args[1]), cmd.OutOrStdout())
 			}
-			return p.Export(from, args[1], cmd.OutOrStdout())
+			return p.Export(from, client.ExpandHome(args[1]), cmd.OutOrStdout())
 		},
 	}
 	moment.add(cmd.Flags())

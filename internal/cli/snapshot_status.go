@@ -43,7 +43,7 @@ func backupStatusCommand() *cobra.Command {
 				return err
 			}
 			defer tool.ShowElapsed(cmd)()
-			members, notes, err := tool.ProgramOf(cmd).OpenBackup(tool.Backup{Name: args[0], KeyFile: keyFile})
+			members, notes, err := tool.ProgramOf(cmd).OpenBackup(tool.Backup{Name: client.ExpandHome(args[0]), KeyFile: keyFile})
 			if err != nil {
 				return err
 			}

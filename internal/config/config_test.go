@@ -198,11 +198,15 @@ func TestNotes(t *testing.T) {
 
 func TestAmbiguousHome(t *testing.T) {
 	t.Chdir(t.TempDir())
-	if err := errors.Join(os.MkdirAll("~/both", 0o700), os.MkdirAll("home/both/member", 0o700), os.Symlink("none", "~/unmounted")); err != nil {
+	if err := errors.Join(os.MkdirAll("~/both", 0o700), os.MkdirAll("home/both/member", 0o700), os.Symlink("none", "~/unmounted"),
+		os.MkdirAll("~/stray/member", 0o700), os.Symlink("none", "home/stray"), os.MkdirAll("home/only/member", 0o700)); err != nil {
 		t.Fatal(err)
 	}
+	if cfg, err := Load(inputs([]string{"data-dir=~/only"}, []string{"HOME=home"}, "")); err != nil || cfg.DataDir != "home/only" {
+		t.Errorf("beside an unrelated ~: %s, %v", cfg.DataDir, err)
+	}
 	for _, flag := range []string{"data-dir", "backup-to"} {
-		for _, c := range [][3]string{{"~/d", "", "HOME is not set"}, {"~/both", "", "HOME is not set"}, {"~/both", "home", "keep both"}, {"~/unmounted", "home", "write the full path"}} {
+		for _, c := range [][3]string{{"~/d", "", "HOME is not set"}, {"~/both", "", "HOME is not set"}, {"~/both", "home", "keep both"}, {"~/stray", "home", "keep both"}, {"~/unmounted", "home", "write the full path"}} {
 			if _, err := Load(inputs([]string{flag + "=" + c[0]}, []string{"HOME=" + c[1]}, "")); err == nil || !strings.Contains(err.Error(), c[2]) {
 				t.Errorf("%s %q: %v", flag, c, err)
 			}

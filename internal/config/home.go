@@ -32,7 +32,7 @@ func (c *Config) expandHome(home string) (problems Problems) {
 		case !is, home == "~":
 		case home == "" && !hasFiles(s.path):
 			problems = append(problems, fmt.Sprintf("--%s: %s: HOME is not set: write the full path", s.flag, s.path))
-		case !isMissing("~"):
+		case !isMissing("~") && (isPresent(s.path) || !hasFiles(filepath.Join(home, rest))):
 			if err := checkFormerPath(s.path, filepath.Join(cmp.Or(home, "~"), rest)); err != nil {
 				problems = append(problems, fmt.Sprintf("--%s: %v", s.flag, err))
 			}
@@ -55,10 +55,10 @@ func (c *Config) expandHome(home string) (problems Problems) {
 // not at the one that the same setting names today. An empty or unreadable directory may be a volume that is not
 // mounted yet.
 func checkFormerPath(former, today string) error {
-	one, err := os.Stat(former)
-	two, todayErr := os.Stat(today)
+	one, _ := os.Stat(former) // After an error, they are not the same.
+	two, _ := os.Stat(today)
 	switch {
-	case err == nil && todayErr == nil && !os.SameFile(one, two) && hasFiles(today):
+	case isPresent(former) && isPresent(today) && !os.SameFile(one, two):
 		return fmt.Errorf("both ./%s and %s exist: keep both, and write the full path of one", former, today)
 	case !hasFiles(former):
 		return fmt.Errorf("it can mean ./%s or %s: write the full path", former, today)
@@ -66,7 +66,13 @@ func checkFormerPath(former, today string) error {
 	return nil
 }
 
-// isMissing reports whether a name is known not to exist. A link without a target exists.
+// isPresent reports whether a name is known to exist. A link without a target does.
+func isPresent(name string) bool {
+	_, err := os.Lstat(name)
+	return err == nil
+}
+
+// isMissing reports whether a name is known not to exist.
 func isMissing(name string) bool {
 	_, err := os.Lstat(name)
 	return errors.Is(err, fs.ErrNotExist)

@@ -35,6 +35,7 @@ func SaveCommand() *cobra.Command {
 			if len(args) != 1 {
 				return fmt.Errorf("%s takes 1 file to write, but got %d: see %s --help", cmd.CommandPath(), len(args), cmd.CommandPath())
 			}
+			args[0] = client.ExpandHome(args[0])
 			if err := cmp.Or(output.Check(), vfs.RequireLocal(args[0])); err != nil {
 				return err
 			}
