@@ -113,4 +113,13 @@ func TestClosedPipe(t *testing.T) {
 	if own, _ := errors.AsType[exitError](c.Execute()); own.status != statusBrokenPipe {
 		t.Errorf("status %d, want %d", own.status, statusBrokenPipe)
 	}
+	// With any other writer, os/exec would wait for the daemons that the hook starts.
+	watch := watchCommand()
+	watch.SetOut(out)
+	watch.SetContext(t.Context())
+	err = watch.Flags().Set("exec", "true")
+	_, stop := watchPipe(watch)
+	if stop(); err != nil || watch.OutOrStdout() != out {
+		t.Errorf("the hook of watch does not get the pipe itself: %v", err)
+	}
 }

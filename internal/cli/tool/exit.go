@@ -35,6 +35,7 @@ const ExitCodes = `All commands use these exit codes:
   6    the answer was lost: the change may or may not have been made
   7    the cluster works, and something needs attention
   130  interrupted
+  141  the reader of the output has gone, so the command has stopped early
 
 These commands differ:
 

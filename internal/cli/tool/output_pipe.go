@@ -11,14 +11,16 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// commandsWithChild pass their output on to another process, which needs the file itself.
-var commandsWithChild = [...]string{"browse", "edit", "lock", "elect"}
+// hasChild reports whether a command passes its output on to another process, which needs the file itself.
+func hasChild(cmd *cobra.Command) bool {
+	return cmd.Flags().Changed("exec") || slices.Contains([]string{"browse", "edit", "lock", "elect"}, cmd.Name())
+}
 
 // watchPipe returns a context that ends with the cause EPIPE when the reader of a command's output has gone, as in
 // "okapi ls | head". SIGPIPE would kill the command before it has closed its sessions.
 func watchPipe(cmd *cobra.Command) (_ context.Context, stop func()) {
 	file, _ := cmd.OutOrStdout().(*os.File)
-	if info, err := file.Stat(); err != nil || info.Mode()&os.ModeNamedPipe == 0 || slices.Contains(commandsWithChild[:], cmd.Name()) {
+	if info, err := file.Stat(); err != nil || info.Mode()&os.ModeNamedPipe == 0 || hasChild(cmd) {
 		return cmd.Context(), func() {}
 	}
 	ctx, cancel := context.WithCancelCause(cmd.Context())
