@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,63 +25,16 @@ var prelude string
 // pageTimeout is the time limit for the commands of one page.
 const pageTimeout = 5 * time.Minute
 
-// scenes are bash commands that run before a block of a page, by the name in the block's mark. They do what the page
-// describes in words. Blocks that need no scene need no mark.
-var scenes = map[string]map[string]string{
-	"README.md": {
-		"install":      `git clone --quiet "$root" okapi; cd okapi`,
-		"first-minute": `until grep -q "feature level raised" server.log; do sleep 0.1; done`, // It is a change, too.
-	},
-	"docs/operating/alerts.md": {
-		"endpoint-status": `three; unset ETCDCTL_ENDPOINTS`,
-	},
-	"docs/operating/automatic-backups.md": {
-		"backup-to": `mount -t tmpfs none /mnt`,
-		"list":      `okapi put /app/config 8080; until okapi get /app/config --from /mnt/backups/okapi; do sleep 0.5; done`,
-	},
-	"docs/operating/backup.md": {
-		"save":           `okapi serve; etcdctl put a 1; zkCli.sh create /b 2; okapi put /app/config 8080`,
-		"admin-server":   `okapi serve --listen-zookeeper-admin 127.0.0.1:8080 --zookeeper-super-digest "super:$(printf super:secret | openssl dgst -sha1 -binary | base64)"`,
-		"restore-member": `mkdir n1; cp everything.backup n1; cd n1`,
-		"from-etcd": `cd "$home"; stop; machine 4; mkdir -p /var/lib/zookeeper; echo "10.0.0.4 old-etcd" >>/etc/hosts; etcd --listen-client-urls http://10.0.0.4:2379 --advertise-client-urls http://10.0.0.4:2379
-			etcdctl put a 1; rm -rf restored.data; unset ETCDCTL_ENDPOINTS`,
-		"from-zookeeper": `stop; cp -r "$root/internal/interop/zkfile/testdata/version-2" /var/lib/zookeeper/`,
-		"to-zookeeper":   `stop; rm -r okapi.data; okapi serve`, // Access lists protect some of the znodes before.
-		"to-etcd":        `stop; okapi serve; etcdctl snapshot save backup.db; stop`,
-	},
-	"docs/operating/four-letter-words.md": {
-		"srvr": `okapi serve`,
-	},
-	"docs/operating/in-place.md": {
-		"link":            `cp "$okapi" /usr/local/bin/okapi; PATH=/usr/local/bin:$PATH`,
-		"etcdutl-restore": `etcdctl snapshot save backup.db`,
-		"zookeeper":       `stop; printf 'dataDir=%s/zookeeper\nclientPort=2181\n' "$home" >/etc/zookeeper/conf/zoo.cfg`,
-	},
-	"docs/operating/members.md": {
-		"list": `export OKAPI_ZOOKEEPER_SUPER_DIGEST=super:$(printf super:secret | openssl dgst -sha1 -binary | base64)
-			three; okapi member move-leader n1; (machine 3; stop); until okapi member list | grep 'not heard of'; do sleep 0.2; done`,
-		"add":                 `machine 3; okapi serve --config-file okapi.yaml; machine 1`,
-		"promote":             `asPrinted 4`,
-		"replace":             `machine 3; stop; rm -rf /var/lib/okapi3; machine 1`,
-		"promote-replacement": `asPrinted 3`,
-	},
-	"docs/operating/monitoring.md": {
-		"endpoint-status": `three`,
-	},
-	"docs/operating/on-call.md": {
-		"monitor": `okapi serve; okapi user add ann:secret`,
-	},
-	"docs/operating/three-machines.md": {
-		"serve": `three; stop`,
-		"list":  `unset ETCDCTL_ENDPOINTS`,
-	},
-	"docs/operating/tls.md": {},
-	"docs/operating/users.md": {
-		"add-root": `okapi serve`,
-	},
-	"docs/v2.md": {
-		"keys": `okapi serve --enable-v2`,
-	},
+// sceneTable has bash commands that run before a block, by the page and the name in the block's mark. They do what the
+// page describes in words. Blocks that need no scene need no mark.
+type sceneTable map[string]map[string]string
+
+func allScenes() sceneTable {
+	all := sceneTable{}
+	for _, part := range []sceneTable{startScenes, installScenes, operateScenes, migrateScenes, useScenes} {
+		maps.Copy(all, part)
+	}
+	return all
 }
 
 // elsewhere are the pages whose commands need more than one machine, for example Kubernetes, with the tests that run
@@ -101,7 +55,11 @@ func TestPages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, page := range append(pages, filepath.Join(root, "docs/v2.md"), filepath.Join(root, "README.md")) {
+	for name := range allScenes() {
+		pages = append(pages, filepath.Join(root, name))
+	}
+	slices.Sort(pages)
+	for _, page := range slices.Compact(pages) {
 		name, err := filepath.Rel(root, page)
 		if err != nil {
 			t.Fatal(err)
@@ -114,7 +72,7 @@ func TestPages(t *testing.T) {
 
 // TestScenesHaveBlocks fails for a scene that would never run, because its page lacks the mark.
 func TestScenesHaveBlocks(t *testing.T) {
-	for page, scene := range scenes {
+	for page, scene := range allScenes() {
 		blocks := commandBlocks(t, filepath.Join("../..", page))
 		for name := range scene {
 			if !slices.ContainsFunc(blocks, func(b pagetest.Block) bool { return b.Name == name }) {
@@ -153,7 +111,7 @@ func run(t *testing.T, root, page string, blocks []pagetest.Block) {
 	harness.RequireNamespaces(t)
 	harness.RequireClients(t, tools)
 	harness.RequireEtcd(t, tools)
-	scene, known := scenes[page]
+	scene, known := allScenes()[page]
 	if !known {
 		t.Fatalf("%s has commands, and nothing says here what they need", page)
 	}
