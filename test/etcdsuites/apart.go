@@ -26,6 +26,5 @@ var known = map[string]string{
 	"TestHTTPLivezReadyzHandler": "one of its parts " + damagesFiles + "; the others pass",
 	"TestEtcdPeerNameAuth":       "the log has other words: it says which certificate has none of the hosts in `--peer-cert-allowed-hostname`",
 	"TestCtlV3SnapshotVersion":   "snapshots have the storage version 3.6.0, because an etcd 3.6 does not start from a newer one",
-	"TestCtlV3GetFormat":         "expects a small raft term; that of okapi begins with the time at which the cluster was founded, so that one that is founded again with the same flags does not mix with the former one",
 	"TestV2DeprecationNotYet":    "okapi starts with `--v2-deprecation=not-yet`, the default of etcd 3.5, because the flag makes no difference",
 }
