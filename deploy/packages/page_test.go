@@ -11,13 +11,13 @@ import (
 	"github.com/okapi-kv/okapi/internal/testkit/pagetest"
 )
 
-// takeOver follows docs/operating/install.md: it replaces Debian's etcd by okapi, and then a ZooKeeper, with their
+// takeOver follows the migration guides: it replaces Debian's etcd by okapi, and then a ZooKeeper, with their
 // configuration and data.
 func (m *machine) takeOver(t *testing.T, file string) {
 	m.t = t
-	const page = "../../docs/operating/install.md"
 	follow := func(server string) {
 		t.Helper()
+		page := "../../docs/moving-" + server + ".md"
 		commands, unit := pagetest.Named(t, page, server+"-commands"), pagetest.Named(t, page, server+"-unit")
 		m.do("sh", "-ec", "cd /root\n"+commands)
 		m.do("sh", "-ec", "mkdir -p /etc/systemd/system/okapi.service.d; printf %s \"$0\" >/etc/systemd/system/okapi.service.d/override.conf; systemctl daemon-reload; systemctl restart okapi", unit)
