@@ -67,7 +67,7 @@ released-states: ## the state machine gives the same results as those of release
 ## etcd
 
 etcd-suites: ## etcd's own tests, with okapi in etcd's place; TESTS='^TestCtlV3' for some
-	cd test/etcdsuites && ../../dev/run-tests TestSuites . -- $(if $(TESTS),-suites.tests='$(TESTS)',-suites.markdown=$(abspath docs/compat/etcd-suites.md)) $(if $(LOGS),-suites.logs=$(abspath $(LOGS)))
+	cd test/etcdsuites && ../../dev/run-tests TestSuites . -- $(if $(TESTS),-suites.tests='$(TESTS)') $(if $(MARKDOWN),-suites.markdown=$(abspath $(MARKDOWN))) $(if $(LOGS),-suites.logs=$(abspath $(LOGS)))
 
 etcd-clients: ## etcd's clients, JSON gateway clients and etcdctl get the same from okapi and from etcd
 	cd test && OKAPI_REQUIRE_CLIENTS=1 ../dev/run-tests 'TestClient3.|TestGateway.*|TestEtcdctl.*|TestSecureEtcdctl|TestLeases|TestMaintenance|TestWatch.*' ./conformance
@@ -86,10 +86,10 @@ bad-input-etcd: ## bad and too much input on the etcd port: memory is bounded, o
 ## ZooKeeper
 
 kazoo-suite: ## kazoo's own tests, with okapi in ZooKeeper's place
-	cd test && ../dev/run-tests TestKazoo ./zksuites -- -suites.markdown=$(abspath docs/compat/kazoo-suite.md)
+	cd test && ../dev/run-tests TestKazoo ./zksuites -- $(if $(MARKDOWN),-suites.markdown=$(abspath $(MARKDOWN)))
 
 go-zookeeper-suite: ## go-zookeeper's own tests, with okapi in ZooKeeper's place
-	cd test && ../dev/run-tests TestGoZooKeeper ./zksuites -- -suites.markdown=$(abspath docs/compat/go-zookeeper-suite.md)
+	cd test && ../dev/run-tests TestGoZooKeeper ./zksuites -- $(if $(MARKDOWN),-suites.markdown=$(abspath $(MARKDOWN)))
 
 zookeeper-clients: ## go-zookeeper, kazoo, the C client, Curator, ClickHouse and zkCli.sh get the same from both servers
 	cd test && OKAPI_REQUIRE_CLIENTS=1 ../dev/run-tests 'TestZKClient.*' ./conformance
