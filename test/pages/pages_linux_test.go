@@ -29,6 +29,12 @@ const pageTimeout = 5 * time.Minute
 // page describes in words. Blocks that need no scene need no mark.
 type sceneTable map[string]map[string]string
 
+// afterPage names the scene that runs after the last block of a page, to check what its commands have done.
+const afterPage = "after the page"
+
+// oldReleases are the pages that need an earlier binary, with its commit. Their scenes find it in $released.
+var oldReleases = map[string]string{"docs/operating/upgrading.md": harness.EighthLevel}
+
 func allScenes() sceneTable {
 	all := sceneTable{}
 	for _, part := range []sceneTable{startScenes, installScenes, operateScenes, migrateScenes, useScenes} {
@@ -75,7 +81,7 @@ func TestScenesHaveBlocks(t *testing.T) {
 	for page, scene := range allScenes() {
 		blocks := commandBlocks(t, filepath.Join("../..", page))
 		for name := range scene {
-			if !slices.ContainsFunc(blocks, func(b pagetest.Block) bool { return b.Name == name }) {
+			if name != afterPage && !slices.ContainsFunc(blocks, func(b pagetest.Block) bool { return b.Name == name }) {
 				t.Errorf("%s has no commands with the mark <!--block %s-->", page, name)
 			}
 		}
@@ -94,17 +100,21 @@ func commandBlocks(t *testing.T, file string) []pagetest.Block {
 func commands(block pagetest.Block) string {
 	var script strings.Builder
 	end := ""
+	indent := strings.TrimSuffix(block.Text, strings.TrimLeft(block.Text, " ")) // of a block in a list
 	for line := range strings.Lines(block.Text) {
+		line = strings.TrimPrefix(line, indent)
 		command, isCommand := strings.CutPrefix(line, "$ ")
 		if block.Language != "console" || !isCommand {
 			script.WriteString(line)
 			continue
 		}
-		fmt.Fprintf(&script, "%sprinted '%s' <<'SHOWN'\n", end, strings.ReplaceAll(strings.TrimSpace(command), "'", `'\''`))
+		fmt.Fprintf(&script, "%sprinted %s <<'SHOWN'\n", end, shellQuote(strings.TrimSpace(command)))
 		end = "SHOWN\n"
 	}
 	return script.String() + end
 }
+
+func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
 // run runs the commands of a page with their own network and mounts.
 func run(t *testing.T, root, page string, blocks []pagetest.Block) {
@@ -118,9 +128,16 @@ func run(t *testing.T, root, page string, blocks []pagetest.Block) {
 	home := t.TempDir()
 	var script strings.Builder
 	fmt.Fprintf(&script, "root=%s home=%s okapi=%s\n%s\n", root, home, tools.Okapi, prelude)
+	if commit := oldReleases[page]; commit != "" {
+		fmt.Fprintf(&script, "released=%s\n", harness.ReleasedProgram(t, commit))
+	}
 	for i, block := range blocks {
+		if block.Name != "" {
+			fmt.Fprintf(&script, "blocks[%s]=%s\n", block.Name, shellQuote(commands(block)))
+		}
 		fmt.Fprintf(&script, "%s\necho '>>> block %d'\nset -v\n%s\nset +v\n", scene[block.Name], i+1, commands(block))
 	}
+	fmt.Fprintln(&script, scene[afterPage])
 	file := filepath.Join(t.TempDir(), "page.sh")
 	if err := os.WriteFile(file, []byte(script.String()), 0o600); err != nil {
 		t.Fatal(err)

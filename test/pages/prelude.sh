@@ -1,7 +1,7 @@
 # Prepares the shell for the commands of a page, which has its own network and mounts, and the programs. Each folder is
 # a machine, and its server runs in the background.
 set -eE -o pipefail
-declare -A servers
+declare -A servers blocks
 
 fail() {
 	echo "FAILED: $*"
@@ -96,12 +96,17 @@ machine() {
 	export ETCDCTL_ENDPOINTS=http://10.0.0.$1:2379
 }
 
+# configOf N: print the config file that docs/operating/three-machines.md has for a machine.
+configOf() {
+	sed -n '/^<!--block config-file-->$/,/^```$/p' "$root/docs/operating/three-machines.md" | sed "1,2d;\$d;s/^name: n1/name: n$1/;/^initial-cluster/!s/10.0.0.1/10.0.0.$1/"
+}
+
 # three: start a cluster as docs/operating/three-machines.md says.
 three() {
 	local n
 	for n in 1 2 3; do
 		machine "$n"
-		sed -n '/^<!--block config-file-->$/,/^```$/p' "$root/docs/operating/three-machines.md" | sed "1,2d;\$d;s/^name: n1/name: n$n/;s#/var/lib/okapi#/var/lib/okapi$n#;/^initial-cluster/!s/10.0.0.1/10.0.0.$n/" >okapi.yaml
+		configOf "$n" | sed "s#/var/lib/okapi#&$n#" >okapi.yaml
 		together=yes
 		okapi serve --config-file okapi.yaml
 		together=
@@ -111,6 +116,90 @@ three() {
 		await
 	done
 	machine 1
+}
+
+# again NAME [SCRIPT]: run an earlier block of the page again, as changed by a sed script.
+again() { eval "$(sed "${2:-}" <<<"${blocks[$1]:?}")"; }
+
+# eventually COMMAND: repeat a command until it succeeds.
+eventually() {
+	for _ in $(seq 300); do
+		if eval "$1"; then return 0; fi
+		sleep 0.2
+	done
+	fail "never succeeded: $1"
+}
+
+# packaged BINARY: start a new cluster on three machines that have the paths of the Linux packages. Use "on" to go to
+# one. A function stands in for systemctl; deploy/packages tests the real unit.
+packaged() {
+	local n
+	disks=$(mktemp -d -p "$layers")
+	if [ ! -e "$layers/bin" ]; then
+		mkdir -p "$layers/bin" /etc/okapi
+		mount --bind /usr/bin "$layers/bin"
+		echo 'okapi:x:0:0::/:/bin/false' >>/etc/passwd
+	fi
+	okapi=/usr/bin/okapi
+	systemctl() {
+		local server=(unshare --mount "$okapi" serve --config-file /etc/okapi/okapi.yaml) # It keeps its machine's mounts.
+		case "$*" in
+		"stop okapi") stop ;;
+		"start okapi" | "restart okapi") begin "${server[@]}" ;;
+		"start --no-block okapi") together=yes begin "${server[@]}" ;;
+		*) fail "unknown: systemctl $*" ;;
+		esac
+	}
+	for n in 1 2 3; do
+		mkdir -p "$disks/$n"/{bin,upper,work,etc,lib}
+		mount -t overlay overlay -o "lowerdir=$layers/bin,upperdir=$disks/$n/upper,workdir=$disks/$n/work" "$disks/$n/bin"
+		on "$n"
+		install "$1" "$okapi"
+		configOf "$n" >/etc/okapi/okapi.yaml
+		systemctl start --no-block okapi
+	done
+	onEach await
+}
+
+# on N: go to a machine of "packaged".
+on() {
+	machine "$1"
+	unset ETCDCTL_ENDPOINTS
+	mount --bind "$disks/$1/bin" /usr/bin
+	mount --bind "$disks/$1/etc" /etc/okapi
+	mount --bind "$disks/$1/lib" /var/lib
+}
+
+# onEach COMMAND: run a command on each machine of "packaged", whose number is $n. It ends on the first one.
+onEach() {
+	local n
+	for n in 3 2 1; do
+		on "$n"
+		eval "$1"
+	done
+}
+
+# loseDisk: kill the server of this machine of "packaged", and empty its data directory.
+loseDisk() {
+	kill -KILL "${servers[$PWD]}"
+	stop
+	rm -r /var/lib/okapi/*
+}
+
+# store VALUE: write a value to a key and to a znode.
+store() {
+	etcdctl --endpoints http://10.0.0.1:2379 put key "$1"
+	okapi put /app/config "$1" --endpoints http://10.0.0.1:2379
+}
+
+# allHave VALUE: check that there are three voters, and that each has what "store" wrote.
+allHave() {
+	local url
+	for url in http://10.0.0.{1,2,3}:2379; do
+		[ "$(etcdctl --endpoints "$url" get key --print-value-only)" = "$1" ] || fail "the key at $url is not $1"
+		[ "$(okapi get /app/config --endpoints "$url")" = "$1" ] || fail "the znode at $url is not $1"
+		[ "$(okapi member list --endpoints "$url" | grep -c ' voter ')" = 3 ] || fail "$url does not list three voters"
+	done
 }
 
 ip link set lo up
