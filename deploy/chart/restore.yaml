@@ -28,7 +28,7 @@ spec:
       securityContext: {runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: restore
-          image: okapi:0.1.0
+          image: okapi:0.2.0
           command: [/usr/local/bin/okapi, snapshot, restore]
           # The place, such as s3://backups/okapi, and the moment. Without --at, it is the newest one.
           # A file of the chart's CronJob, a snapshot of etcd or a copy of a ZooKeeper's dataDir takes no --at.

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/support/version"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
@@ -135,7 +136,7 @@ func wrongDirectories() []attempt {
 		{name: "ZooKeeper's", prepare: only("version-2"), want: []string{`DIR seems to be ZooKeeper's: it has "version-2"; choose`}},
 		{name: "somebody's", prepare: only("photos"), want: []string{`DIR has files that are not okapi's, such as "photos": choose`}},
 		{
-			name: "newer format", prepare: edit("okapi.identity", "format 1\nmade-by 0.1.0", "format 2\nmade-by 7.8.9"),
+			name: "newer format", prepare: edit("okapi.identity", "format 1\nmade-by "+version.Version, "format 2\nmade-by 7.8.9"),
 			want: []string{"a newer okapi made the data directory DIR (format 2, ... use okapi 7.8.9 or later"},
 		},
 		{

@@ -3,8 +3,8 @@ package version
 
 import "github.com/okapi-kv/okapi/internal/support/telemetry"
 
-// Version is the newest release of these sources. dev/release sets it.
-const Version = "0.1.0"
+// Version names one feature level and one set of formats, which docs/operating/upgrading.md lists. dev/release sets it.
+const Version = "0.2.0"
 
 // Build returns the release and the commit of this program.
 func Build() telemetry.Build { return telemetry.ReadBuild(Version, nil) }

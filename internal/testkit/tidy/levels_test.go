@@ -29,6 +29,7 @@ func TestFeatureLevelIsComplete(t *testing.T) {
 		{"internal/replica/old_releases_test.go", `level: ` + last + `,`, "a data directory of the level before, which opens unchanged"},
 		{"internal/testkit/model/released_test.go", `\t\{` + last + `, "[0-9a-f]{40}"\},\n`, "the state machine of the level before, which gives the same results"},
 		{"test/upgrade/upgrade_test.go", `"level ` + last + `": harness\.`, "an upgrade from the level before, under load"},
+		{versionsPage, `(?m)^\| [\d.]+ \| ` + now + ` \|`, "the version that brings the level"},
 		{"CHANGELOG.md", `level ` + now + `\b`, "what users notice of the level"},
 	} {
 		if !regexp.MustCompile(place.pattern).MatchString(read(place.file)) {
