@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -75,6 +76,9 @@ func TestRelease(t *testing.T) {
 	refused("9.8.7", "no entries")
 	write(changelog)
 	do("commit", "--quiet", "--all", "--message", "an entry")
+	refused("9.8.7", "needs a row for 9.8.7")
+	addVersionRow(t, dir, "9.8.7")
+	do("commit", "--quiet", "--all", "--message", "a row")
 	refused("9.8.7", "make ci-full")
 	if err := os.WriteFile(filepath.Join(dir, ".ci/base"), []byte(do("rev-parse", "HEAD")+"\n"), 0o644); err != nil {
 		t.Fatal(err)
@@ -85,6 +89,14 @@ func TestRelease(t *testing.T) {
 	do("config", "tag.gpgSign", "true")
 	refused("9.8.7", "nothing is changed")
 	do("config", "tag.gpgSign", "false")
+	for tag, want := range map[string]string{
+		"recipes/v9.8.7":         "recipes/v9.8.7 exists",
+		"recipes/v9.8.7/blocked": "nothing is changed", // Git refuses the second tag, after it has made the first.
+	} {
+		do("tag", tag)
+		refused("9.8.7", want)
+		do("tag", "--delete", tag)
+	}
 
 	out, err := cut("9.8.7")
 	if err != nil {
@@ -93,6 +105,9 @@ func TestRelease(t *testing.T) {
 	refused("9.8.7", "v9.8.7 exists")
 	if state := do("status", "--porcelain"); state != "" || do("rev-parse", "v9.8.7^{commit}") != do("rev-parse", "main") {
 		t.Errorf("after the release: %q, or its tag is elsewhere", state)
+	}
+	if do("rev-parse", "recipes/v9.8.7^{commit}") != do("rev-parse", "main") || !strings.Contains(out, "git push origin main v9.8.7 recipes/v9.8.7\n") {
+		t.Errorf("the tag of recipes is elsewhere, or would not be pushed:\n%s", out)
 	}
 	if text := do("show", "HEAD:CHANGELOG.md"); !strings.Contains(text, "\n## 9.8.7, "+time.Now().UTC().Format(time.DateOnly)+"\n") {
 		t.Errorf("the changelog has no date:\n%s", text)
@@ -103,5 +118,19 @@ func TestRelease(t *testing.T) {
 	}
 	if _, err := os.Stat(filepath.Join(dir, "dist", "okapi_9.8.7_"+runtime.GOARCH+".deb")); err != nil {
 		t.Error(err)
+	}
+}
+
+// addVersionRow gives a version the formats of the newest one in the manual's table.
+func addVersionRow(t *testing.T, dir, version string) {
+	t.Helper()
+	name := filepath.Join(dir, "docs/operating/upgrading.md")
+	page, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	firstRow := regexp.MustCompile(`<!--block versions-->\n.*\n.*\n\| \S+ (.*\n)`)
+	if err := os.WriteFile(name, firstRow.ReplaceAll(page, []byte("${0}| "+version+" ${1}")), 0o644); err != nil {
+		t.Fatal(err)
 	}
 }
