@@ -1,7 +1,7 @@
 // Package admin is the HTTP API for operators and tools, under /okapi/v1/ on the port for etcd clients. It is JSON.
 // okapi's commands use it.
 //
-// docs/api.md describes the requests about znodes and keys. The others are for operators:
+// docs/api.md describes the API, and docs/routes.md lists all routes. Those for operators have these types:
 //
 //	GET  /okapi/v1/members          an api.Members
 //	POST /okapi/v1/members          an api.MemberChanges; the answer is the api.Members after it

@@ -16,7 +16,7 @@ const (
 	Everybody Right = "everybody"
 	AnyUser   Right = "any user"
 	// PerItem is checked for each key and znode, where the request is carried out.
-	PerItem Right = "callers that the roles and access lists of its keys and znodes allow"
+	PerItem Right = "callers that roles and ACLs allow"
 	// Own is for users' questions about themselves. Like PerItem, it is checked where the request is carried out.
 	Own Right = "users about themselves and their own roles, and the role `root`"
 	// Managers have the role root.
@@ -24,13 +24,13 @@ const (
 	// Monitors may see the health of the cluster.
 	Monitors Right = "the roles `root` and `okapi-monitor`"
 	// Copiers may read everything: see state.MayBackUp.
-	Copiers Right = "the role `root`, if the access lists of all znodes allow the caller"
+	Copiers Right = "the role `root`, if the ACLs of all znodes allow the caller"
 	// Listed is for requests that an operator has to turn on.
 	Listed Right = "everybody, if `--zookeeper-4lw-whitelist` has the word"
 	// Local is for programs on the machine of the server.
-	Local Right = "programs on the server's machine; others with `--zookeeper-admin-everywhere`"
+	Local Right = "clients on the server's machine; others with `--zookeeper-admin-everywhere`"
 	// Owners have all permissions on the root znode, and on each other znode the one that the request needs.
-	Owners Right = "programs on the server's machine (others with `--zookeeper-admin-everywhere`), if the access lists of all znodes allow the caller"
+	Owners Right = "clients on the server's machine (others with `--zookeeper-admin-everywhere`), if the ACLs of all znodes allow the caller"
 )
 
 // Cost is the text for the highest cost of a request.
@@ -40,8 +40,8 @@ type Cost string
 const (
 	Little Cost = "little"
 	Found  Cost = "grows with the result"
-	Hash   Cost = "50 ms of a processor, at the first use of a password"
-	Write  Cost = "a write to the disks of a majority"
+	Hash   Cost = "50 ms of CPU time, at the first use of a password"
+	Write  Cost = "a write to the disks of a quorum"
 	Writes Cost = "many writes, one after the other"
 	Whole  Cost = "grows with all data of the member"
 	Waits  Cost = "grows with the changes while it is open"
@@ -55,17 +55,17 @@ const (
 	// Unbounded is for requests that cost little.
 	Unbounded Budget = "—"
 	// Commands is replica.Options.BudgetBytes.
-	Commands Budget = "256 MiB of commands under way"
+	Commands Budget = "256 MiB of commands in flight"
 	// Answers is for answers that clients have not read.
-	Answers Budget = "256 MiB of unread answers"
+	Answers Budget = "256 MiB of unread responses"
 	// Processors is for checking passwords.
-	Processors Budget = "half of the processors"
+	Processors Budget = "half of the CPU cores"
 	// Turn is for requests that are served one at a time.
 	Turn Budget = "one at a time"
 	// Copies is for backups that are sent to clients: see budget.Files.
 	Copies Budget = "4 backups at a time"
 	// Frames is for pending requests of ZooKeeper clients.
-	Frames Budget = "256 MiB of ZooKeeper requests under way"
+	Frames Budget = "256 MiB of ZooKeeper requests in flight"
 	// Buffer is the buffer of an HTTP connection. The answer is made only as fast as the client reads it.
 	Buffer Budget = "one buffer for each connection"
 	Places Budget = "`--max-watches-per-stream`"

@@ -23,8 +23,9 @@ func backupCommand(p Program) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "backup",
 		Short: "Save, list, test and restore backups",
-		Long: "Members with --backup-to write snapshots and the log to S3 or to a folder. list and verify read that place, and need no cluster.\n\n" +
-			"To restore a moment: okapi backup restore PLACE --at TIME. To save one backup now: okapi backup save FILE.",
+		Long: "Members with --backup-to write snapshots and the Raft log to S3 or to a directory. list and verify read that destination (PLACE), and " +
+			"need no cluster.\n\n" +
+			"To restore to a point in time: okapi backup restore PLACE --at TIME. To save one backup now: okapi backup save FILE.",
 		RunE: chooseCommand,
 	}
 	root.AddCommand(backupListCommand(), tool.WithReport(backupVerifyCommand()), backupKeyCommand())
@@ -74,7 +75,7 @@ func backupListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "list PLACE",
 		Aliases: []string{"ls"},
-		Short:   "Show which moments can be restored",
+		Short:   "Show which points in time can be restored",
 		Example: "  okapi backup list s3://backups/okapi",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			defer tool.ShowElapsed(cmd)()
@@ -138,9 +139,8 @@ func backupVerifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify PLACE",
 		Short: "Restore the newest backup in memory, and compare its digests",
-		Long: "verify loads the newest snapshot and applies the log after it. " +
-			"After each file, the data must have the digest that the cluster had. It writes nothing.\n" +
-			"If PLACE has the backups of several clusters, it tests the newest ones. The leader does the same once a day.",
+		Long: "verify loads the newest snapshot and applies the Raft log after it. After each file, the data must have the digest that the cluster " +
+			"had. It writes nothing. If PLACE has the backups of several clusters, it tests the newest ones. The leader does the same once a day.",
 		Example: "  okapi backup verify s3://backups/okapi --backup-key-file backup.key",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			place, err := openPlace(cmd, args, keyFile)

@@ -19,8 +19,8 @@ const checkFlag = "check"
 
 // addCheck adds checkFlag to a command.
 func addCheck(cmd *cobra.Command) *bool {
-	return cmd.Flags().Bool(checkFlag, false, "Only look whether a server could start like this: "+
-		"at flags, files, ports, disk, certificates, names and the other members. Nothing is started or written.")
+	return cmd.Flags().Bool(checkFlag, false, "Only check whether the server could start: its flags, files, ports, disk, certificates, names and the "+
+		"other members. Nothing is started or written.")
 }
 
 // check checks whether a server could start with a configuration, and prints the result to out. failed is the error

@@ -41,12 +41,12 @@ func Arguments(line []string) []string {
 }
 
 const etcdLong = `This command runs a member with the flags, environment variables (ETCD_DATA_DIR) or --config-file of etcd 3.7.
-So okapi can replace etcd in a systemd unit or a Kubernetes manifest. The program may have the name "etcd".
+So okapi can replace etcd in a systemd unit or a Kubernetes manifest. The binary may have the name "etcd".
 
 It serves only etcd clients. To serve ZooKeeper clients too, add okapi's --listen-zookeeper or
 OKAPI_LISTEN_ZOOKEEPER. If okapi cannot do what a flag asks for, it says so and what to do instead.
 
-With --check, it only looks whether a server could start with the other flags.
+With --check, it only checks whether a server could start with the other flags.
 
 `
 

@@ -14,8 +14,7 @@ import (
 )
 
 const followLong = `follow runs a server beside a ZooKeeper or an etcd, and keeps its data equal to the data there. Following changes
-nothing there, and needs no restart. With --follow-read-only, clients of okapi cannot write there either. When you are
-ready, this cluster takes over.
+nothing there, and needs no restart. With --follow-read-only, clients of okapi cannot write there either. When you are ready, you cut over to this cluster.
 
 A ZooKeeper:
 
@@ -24,18 +23,18 @@ A ZooKeeper:
 2. okapi follow zookeeper zk1:2888,zk2:2888,zk3:2888
      copies the znodes, and follows all changes.
 3. okapi follow status
-     says how far the copy is.
+     shows the progress of the copy.
 4. okapi follow finish zookeeper
-     takes over, when its clients have moved to okapi or you have stopped it.
+     cuts over, when its clients have moved to okapi or you have stopped it.
 
-To be able to go back to the ZooKeeper, let its old servers follow okapi:
+To be able to roll back to the ZooKeeper, let its old servers follow okapi:
 
 5. okapi follow back
      prints what they need in their zoo.cfg.
 6. okapi follow undo zookeeper
      gives the znodes back to them.
    okapi follow forget
-     ends the way back, after you have stopped them.
+     gives up the rollback, after you have stopped them.
 
 An etcd:
 
@@ -44,21 +43,21 @@ An etcd:
 2. okapi follow etcd https://10.0.0.1:2379
      copies the keys, and follows all changes.
 3. okapi follow status
-     says how far the copy is.
+     shows the progress of the copy.
 4. okapi follow finish etcd
-     stops the writes at the etcd, and takes over.
+     stops the writes at the etcd, and cuts over.
 5. okapi follow undo etcd
-     gives the keys back to the etcd, if you want to go back.
+     gives the keys back to the etcd, if you want to roll back.
 
 A ZooKeeper of one server has no port for other servers. Name its dataDir instead, such as /var/lib/zookeeper: okapi
-reads the files there. On the machine of a server, its zoo.cfg is enough: it names the servers, or the folders of a
+reads the files there. On the machine of a server, its zoo.cfg is enough: it names the servers, or the directories of a
 single one.
 `
 
 func followCommand(p Program, errs io.Writer) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "follow",
-		Short: "Follow a ZooKeeper or an etcd that you run today, and take over from it",
+		Short: "Migrate from a running ZooKeeper or etcd",
 		Long:  followLong,
 		RunE:  chooseCommand,
 	}
@@ -69,7 +68,7 @@ func followCommand(p Program, errs io.Writer) *cobra.Command {
 
 func followCheckCommand(p Program) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "check SERVER,SERVER…", Short: "Say whether okapi can follow a ZooKeeper or an etcd, and with which flags",
+		Use: "check SERVER,SERVER…", Short: "Check whether okapi can follow a ZooKeeper or an etcd, and with which flags",
 		Long: "check connects to each server once, and changes nothing there. Name the servers of a ZooKeeper with the first port of\n" +
 			"their server lines, such as zk1:2888. For a ZooKeeper of one server, name its dataDir, such as /var/lib/zookeeper. For an\n" +
 			"etcd, name its client URLs, such as https://10.0.0.1:2379.",
@@ -120,7 +119,7 @@ func followZooKeeperCommand(p Program, errs io.Writer) *cobra.Command {
 		"server lines, such as zk1:2888. Clients can read and write here: okapi sends their writes to the ZooKeeper.\n\n" +
 		"For a ZooKeeper of one server, name its dataDir instead, such as /var/lib/zookeeper, and its dataLogDir if it has one. Also\n" +
 		"name the address where clients connect to it, if that is not localhost:2181. okapi only reads the files there, and clients\n" +
-		"can only read here until it takes over."
+		"can only read here until the cutover."
 	runWithFollowed(cmd, followFlag, errNoServers)
 	return cmd
 }

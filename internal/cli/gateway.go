@@ -39,8 +39,8 @@ func gatewayCommand(errs io.Writer) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "gateway",
 		Short: "Give clients one address for all members",
-		Long: "gateway hands each connection on to one of the members, as it is. If a member cannot be reached, another one gets its clients.\n" +
-			"A program with the name \"etcd\" takes the command too: etcd gateway start.",
+		Long: "gateway is a TCP proxy: it forwards each connection to one of the members. If a member cannot be reached, another one gets its " +
+			"clients. A binary named \"etcd\" accepts the command too: etcd gateway start.",
 		Example: "  okapi gateway --listen-addr 127.0.0.1:23790 --endpoints 10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379",
 		Args:    acceptStart,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -51,7 +51,7 @@ func gatewayCommand(errs io.Writer) *cobra.Command {
 	}
 	o.add(cmd)
 	cmd.Flags().StringVar(&o.authorities, o.authoritiesFlag, "",
-		"Authorities (PEM) that must have signed the certificates of members that --discovery-srv finds. Default: those of this machine.")
+		"CAs (PEM) that must have signed the certificates of members that --discovery-srv finds. Default: those of this machine.")
 	cmd.Flags().DurationVar(&o.retry, "retry-delay", time.Minute, "How long a member that cannot be reached gets no clients.")
 	return cmd
 }
@@ -72,7 +72,7 @@ func (o *gatewayOptions) add(cmd *cobra.Command) {
 	flags.StringSliceVar(&o.endpoints, "endpoints", []string{"127.0.0.1:2379"}, "Client addresses or URLs of the members.")
 	flags.StringVar(&o.srv, "discovery-srv", "",
 		"Domain whose SRV records name the members, in place of --endpoints: _etcd-client-ssl._tcp, and with --insecure-discovery _etcd-client._tcp.")
-	flags.StringVar(&o.srvName, "discovery-srv-name", "", "Word at the end of the names of these records, if a domain has several clusters.")
+	flags.StringVar(&o.srvName, "discovery-srv-name", "", "Suffix of the SRV record names, if a domain has several clusters.")
 	flags.BoolVar(&o.insecure, "insecure-discovery", false, "Use members that --discovery-srv finds without TLS or with any certificate too.")
 }
 

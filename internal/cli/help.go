@@ -15,6 +15,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/cli/tool"
 )
 
+//go:generate go test -run TestCommandsPage . -update
+
 // helpWidth is the number of columns that all help fits into.
 const helpWidth = 80
 
@@ -23,7 +25,7 @@ func helpTopics() []*cobra.Command {
 	connection := &cobra.Command{
 		Use:   "connection",
 		Short: "Flags that select the cluster, the user and TLS",
-		Long: "All commands that ask a cluster have these flags. Each is also a variable, such as OKAPI_ENDPOINTS or ETCDCTL_ENDPOINTS. " +
+		Long: "All commands that ask a cluster have these flags. Each is also an environment variable, such as OKAPI_ENDPOINTS or ETCDCTL_ENDPOINTS. " +
 			"okapi context saves them under a name.",
 	}
 	new(client.Client).Add(connection.Flags())
@@ -86,17 +88,8 @@ func listFlags(flags, except *pflag.FlagSet) (text string) {
 		if f.Hidden || f.Name == "help" || except.Lookup(f.Name) != nil {
 			return
 		}
-		head := "      --" + f.Name
-		if f.Shorthand != "" {
-			head = "  -" + f.Shorthand + ", --" + f.Name
-		}
-		kind, usage := pflag.UnquoteUsage(f)
-		if kind != "" && f.NoOptDefVal != "" {
-			head += "[=" + kind + "]"
-		} else if kind != "" {
-			head += " " + kind
-		}
-		if !slices.Contains([]string{"", "0", "0s", "false", "[]"}, f.DefValue) {
+		head, usage := flagHead(f)
+		if hasDefault(f) {
 			usage += " (default " + f.DefValue + ")"
 		}
 		if len(head) > column-2 {
@@ -105,6 +98,26 @@ func listFlags(flags, except *pflag.FlagSet) (text string) {
 		text += wrap(fmt.Sprintf("%-*s", column, head), column, usage)
 	})
 	return text
+}
+
+// flagHead returns the names of a flag with the type of its value, and its description.
+func flagHead(f *pflag.Flag) (head, usage string) {
+	head = "      --" + f.Name
+	if f.Shorthand != "" {
+		head = "  -" + f.Shorthand + ", --" + f.Name
+	}
+	kind, usage := pflag.UnquoteUsage(f)
+	if kind != "" && f.NoOptDefVal != "" {
+		head += "[=" + kind + "]"
+	} else if kind != "" {
+		head += " " + kind
+	}
+	return head, usage
+}
+
+// hasDefault reports whether the default of a flag is worth showing.
+func hasDefault(f *pflag.Flag) bool {
+	return !slices.Contains([]string{"", "0", "0s", "false", "[]"}, f.DefValue)
 }
 
 var (

@@ -59,8 +59,8 @@ func proxyCommand(errs io.Writer) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "grpc-proxy",
 		Short: "Give etcd clients one address, with a certificate of its own",
-		Long: "grpc-proxy hands the calls of etcd clients on to the members. All clients share its connections. Unlike a gateway, it can have other\n" +
-			"certificates than the members. A program with the name \"etcd\" takes the command too: etcd grpc-proxy start.",
+		Long: "grpc-proxy forwards the calls of etcd clients to the members. All clients share its connections. Unlike a gateway, it can have other " +
+			"certificates than the members. A binary named \"etcd\" accepts the command too: etcd grpc-proxy start.",
 		Example: "  okapi grpc-proxy --listen-addr 10.0.0.9:2379 --cert-file proxy.pem --key-file proxy-key.pem --endpoints 10.0.0.1:2379,10.0.0.2:2379",
 		Args:    acceptStart,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context(), errs) },
@@ -69,13 +69,13 @@ func proxyCommand(errs io.Writer) *cobra.Command {
 	flags := cmd.Flags()
 	flags.DurationVar(&o.sync, "endpoints-auto-sync-interval", 0, "How often to ask the cluster for its members; 0 keeps to --endpoints.")
 	flags.StringVar(&o.authorities, o.authoritiesFlag, "",
-		"Authorities (PEM) that must have signed the certificates of members. Default: those of this machine.")
-	flags.StringVar(&o.cert, "cert", "", "Certificate (PEM) that members are shown.")
+		"CAs (PEM) that must have signed the certificates of members. Default: those of this machine.")
+	flags.StringVar(&o.cert, "cert", "", "Certificate (PEM) to present to members.")
 	flags.StringVar(&o.key, "key", "", "Key (PEM) of --cert.")
 	flags.BoolVar(&o.skipVerify, "insecure-skip-tls-verify", false, "Accept any certificate from members. For tests.")
-	flags.StringVar(&o.certFile, "cert-file", "", "Certificate (PEM) that clients are shown. Turns TLS on for them.")
+	flags.StringVar(&o.certFile, "cert-file", "", "Certificate (PEM) to present to clients. Turns TLS on for them.")
 	flags.StringVar(&o.keyFile, "key-file", "", "Key (PEM) of --cert-file.")
-	flags.StringVar(&o.clientAuthorities, "trusted-ca-file", "", "Authorities (PEM) that may sign certificates of clients. With this file, clients need one.")
+	flags.StringVar(&o.clientAuthorities, "trusted-ca-file", "", "CAs (PEM) that may sign certificates of clients. With this file, clients need one.")
 	flags.StringVar(&o.minimum, "tls-min-version", "TLS1.2", "Oldest TLS version for clients: TLS1.2 or TLS1.3.")
 	flags.StringVar(&o.maximum, "tls-max-version", "", "Newest TLS version for clients; empty is no limit.")
 	flags.StringSliceVar(&o.suites, suitesFlag, nil, "Cipher suites for clients with TLS 1.2, by Go's names; empty leaves that to Go.")

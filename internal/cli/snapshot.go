@@ -37,10 +37,9 @@ func exportCommand(p Program) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export BACKUP DATADIR",
 		Short: "Make a dataDir for ZooKeeper, or a snapshot for etcd, from a backup",
-		Long: "export makes a new dataDir for ZooKeeper 3.5 to 3.9. " +
-			"It has all znodes with their data, access lists and Stat, but not the keys of etcd clients.\n" +
-			"With --etcd it writes a file for etcdutl snapshot restore instead, with the keys and without znodes.\n\n" +
-			"BACKUP is a file from \"okapi snapshot save\", the place that members have as --backup-to, or the data directory of a stopped member.",
+		Long: "export makes a new dataDir for ZooKeeper 3.5 to 3.9. It has all znodes with their data, ACLs and Stat, but not the keys of etcd " +
+			"clients. With --etcd it writes a file for etcdutl snapshot restore instead, with the keys and without znodes.\n\n" +
+			"BACKUP is a file from \"okapi snapshot save\", the destination of --backup-to, or the data directory of a stopped member.",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if len(args) != 2 {
 				return fmt.Errorf("%s takes 2 arguments, a backup and a new directory, but got %d: see %s --help",
@@ -75,10 +74,10 @@ func restoreCommand(p Program) *cobra.Command {
 		Use:   "restore BACKUP",
 		Short: "Make a data directory from a backup",
 		Long: "restore makes a data directory for a member of a new cluster. BACKUP is one of these:\n\n" +
-			"- the place that members have as --backup-to, such as s3://BUCKET/PREFIX: everything, at any moment (--at, --rev, --zxid);\n" +
+			"- the destination of --backup-to, such as s3://BUCKET/PREFIX: everything, at any point in time (--at, --rev, --zxid);\n" +
 			"- a file from \"okapi snapshot save\": everything;\n" +
-			"- a file from \"etcdctl snapshot save\", of etcd 3.5 to 3.7 or okapi: keys with their revisions and history, leases, users " +
-			"and roles, but no znodes and sessions;\n" +
+			"- a file from \"etcdctl snapshot save\", of etcd 3.5 to 3.7 or okapi: keys with their revisions and history, leases, users and roles, " +
+			"but no znodes and sessions;\n" +
 			"- the data directory of a stopped member, or a copy of it: everything;\n" +
 			"- the dataDir of ZooKeeper 3.4 to 3.9, or a copy of it: znodes and sessions.\n\n" +
 			"Run it for each member, with the same backup and with the flags with which you will start the member.",

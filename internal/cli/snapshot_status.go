@@ -32,9 +32,9 @@ func backupStatusCommand() *cobra.Command {
 	keyFile := ""
 	cmd := &cobra.Command{
 		Use:   "status BACKUP",
-		Short: "Say how much is in a backup, and from when it is",
-		Long: "status reads a whole backup, which may be all that okapi snapshot restore takes. " +
-			"It fails if the backup is damaged. To look into it, use --from BACKUP with commands such as okapi ls.",
+		Short: "Check a backup, and show its size and time",
+		Long: "status reads a whole backup, of any kind that okapi snapshot restore accepts. It fails if the backup is damaged. To look into it, use " +
+			"--from BACKUP with commands such as okapi ls.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return fmt.Errorf("%s takes 1 backup, but got %d: see %[1]s --help", cmd.CommandPath(), len(args))

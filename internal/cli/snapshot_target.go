@@ -21,7 +21,8 @@ type targetFlags struct {
 
 func (t *targetFlags) add(flags *pflag.FlagSet) {
 	t.flags = flags
-	flags.StringVar(&t.at, "at", "", "Take the data of this time, such as \"2026-12-23 14:05\" or 10m for ten minutes ago. The default is the newest moment.")
+	flags.StringVar(&t.at, "at", "", "Take the data of this time, such as \"2026-12-23 14:05\" or 10m for ten minutes ago. The default is the latest "+
+		"point in time.")
 	flags.Int64Var(&t.revision, "rev", 0, "Take the data as they were at this revision.")
 	flags.Int64Var(&t.zxid, "zxid", 0, "Take the data as they were at this zxid, such as 0x20000001a.")
 }

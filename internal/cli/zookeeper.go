@@ -16,8 +16,8 @@ func zooKeeperCommand(p Program, errs io.Writer) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "zookeeper FILE",
 		Short: "Run a server with ZooKeeper's zoo.cfg",
-		Long: "This command runs one server of an ensemble with the files of ZooKeeper 3.9: zoo.cfg, myid and the dynamicConfigFile. It keeps its data in\n" +
-			"the folder \"okapi\" in dataLogDir, or in dataDir if there is no dataLogDir, and does not touch ZooKeeper's own data.\n\n" +
+		Long: "This command runs one server of an ensemble with the files of ZooKeeper 3.9: zoo.cfg, myid and the dynamicConfigFile. It keeps its " +
+			"data in the directory \"okapi\" in dataLogDir, or in dataDir if there is no dataLogDir, and does not touch ZooKeeper's own data.\n\n" +
 			"To serve etcd clients too, set OKAPI_LISTEN_CLIENT_URLS.",
 		Args: func(_ *cobra.Command, args []string) error {
 			switch {

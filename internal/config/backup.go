@@ -14,12 +14,12 @@ const groupBackups = "Backups"
 
 func (c *Config) backupRows() []row {
 	return []row{
-		{"backup-to", groupBackups, "Where the leader writes snapshots and, every few seconds, the log: " +
-			"s3://BUCKET/PREFIX, or a folder that all members share. Give it to all members.", "no backups", text{&c.BackupTo}},
-		{"backup-every", groupBackups, "Time between two snapshots in --backup-to. A restore applies the log since the last one.",
+		{"backup-to", groupBackups, "Where the leader writes snapshots and, every few seconds, the Raft log: s3://BUCKET/PREFIX, or a directory that " +
+			"all members share. Give it to all members.", "no backups", text{&c.BackupTo}},
+		{"backup-every", groupBackups, "Time between two snapshots in --backup-to. A restore applies the Raft log since the last one.",
 			"", duration{&c.BackupEvery}},
-		{"backup-keep", groupBackups, "How many hourly, daily and weekly snapshots are kept. " +
-			"The log is kept from the oldest hourly one on, so every moment since then can be restored.", "", text{&c.BackupKeep}},
+		{"backup-keep", groupBackups, "How many hourly, daily and weekly snapshots are kept. The Raft log is kept from the oldest hourly one on, so " +
+			"every point in time since then can be restored.", "", text{&c.BackupKeep}},
 		{"backup-key-file", groupBackups, "File with the key that encrypts the backups; okapi backup key makes one. More keys in later lines only decrypt.",
 			"not encrypted", text{&c.BackupKeyFile}},
 		{"backup-rate", groupBackups, "Limit, in bytes a second, for sending a snapshot to --backup-to; 0 is no limit.", "", size{&c.BackupRate}},

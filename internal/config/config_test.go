@@ -571,13 +571,13 @@ const documentHead = `# Configuration
 
 <!-- Made from the table of settings in internal/config by "go generate ./internal/config". -->
 
-Every setting of ` + "`okapi serve`" + ` has a flag, a name in the environment, and a key in a YAML file, which is the
-name of the flag without dashes in front. A flag is stronger than the environment, the environment than the
-file, the file than the default. All problems are reported at once, before anything is started or touched.
+Every setting of ` + "`okapi serve`" + ` has a flag, an environment variable, and a key in a YAML file, which is the
+name of the flag without dashes in front. A flag overrides the environment, and the environment overrides
+the file. All problems are reported at once, before anything is started or touched.
 
-An empty variable counts as unset. There are three exceptions, of which the log warns: with an empty OKAPI_LISTEN_CLIENT_URLS or
-OKAPI_LISTEN_ZOOKEEPER those clients are not served, unless nobody would be, and OKAPI_TREE_PREFIX may be empty. An unknown key in the file is an error, an unknown
-variable that is nearly one of these a warning.
+An empty environment variable is treated as unset, with three exceptions, about which the server log warns. An empty OKAPI_LISTEN_CLIENT_URLS or
+OKAPI_LISTEN_ZOOKEEPER closes that port, unless no client port would remain. OKAPI_TREE_PREFIX may be empty.
+An unknown key in the file is an error. An environment variable that looks like a misspelled setting causes a warning.
 
 Lists are separated by commas; in the file they may be YAML lists. Numbers of bytes may have a unit: KiB, MiB
 or GiB, or KB, MB or GB for powers of ten. Durations have the units ms, s, m, h, d (24 hours) and w, as in 7d or 1h30m.
@@ -586,9 +586,9 @@ A path may begin with ~/ for $HOME, except in a zoo.cfg. Without $HOME, such a d
 Text in a YAML file stays as typed: 007, 1.50 and yes need no quotes.
 Text needs quotes if it is null, begins with one of YAML's signs such as #, ! or &, or has a # after a blank.
 
-Earlier releases read 007 as 7, and ~ as the name of a directory. If you have started a cluster with such a value:
+Some 0.1.0 builds read 007 as 7, and ~ as the name of a directory. If you have started a cluster with such a value:
 
-| setting | what counts |
+| setting | what applies |
 |---|---|
 | a path | the earlier reading, if that path exists. A data-dir or backup-to with ~ is refused if the home directory has files there too |
 | name | the earlier reading, if initial-cluster has only that. Otherwise the member gets the name as typed |
@@ -607,14 +607,13 @@ tree-history: 30m
 ## Settings that all members have in common
 
 ` + "`--quota-backend-bytes`, `--tree-quota-bytes`, `--tree-history`, `--zookeeper-enforce-quota` and `--zookeeper-skip-acl`" + ` belong to the cluster. To change one, write the new value into the files or flags of all
-members and restart them one after the other, in any order. It changes as soon as all voters that name a value name the same, and the log of each member says so. Until
-then a member that names another one has a warning in its log, with who names what. A member that leaves the setting open agrees with any value, and what learners
-and observers name does not count.
+members, and restart them one at a time, in any order. The value takes effect once all voters that set it agree, and each member logs that.
+Until then, a member with another value logs a warning that lists each voter's value. Members that do not set it, learners and observers have no say.
 
-- A raised quota ends the NOSPACE alarm, if there is room then. One that is lowered below what there is refuses what grows.
-- With a shorter history, what is older is forgotten at once; a longer one grows from then on.
-- The last two cannot be left open: a member without them wants them off. Access lists are checked as soon as one voter wants that.
-- ` + "`--tree-prefix`" + ` stays what it was when the cluster was founded.
+- Raising the quota clears the NOSPACE alarm if the keys then fit. A quota below the current size refuses writes that need space.
+- Shortening the history drops older changes from memory at once. A longer history builds up from then on.
+- For the last two settings, unset means off. ACLs are checked as soon as one voter does not skip them.
+- ` + "`--tree-prefix`" + ` stays what it was when the cluster was bootstrapped.
 `
 
 func document() string {
@@ -625,7 +624,7 @@ func document() string {
 	for _, s := range c.Settings() {
 		if s.Group != group {
 			group = s.Group
-			fmt.Fprintf(&out, "\n## %s\n\n| flag | environment | written as | default | |\n|---|---|---|---|---|\n", group)
+			fmt.Fprintf(&out, "\n## %s\n\n| flag | environment | type | default | meaning |\n|---|---|---|---|---|\n", group)
 		}
 		shown := s.DefaultNote
 		if shown == "" && s.Default != "" {

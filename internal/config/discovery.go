@@ -34,9 +34,9 @@ func (c *Config) discoveryRows() []row {
 		{"discovery-request-timeout", groupDiscovery, "How long one of --discovery-endpoints may take to answer.", "", duration{&c.DiscoveryRequestTimeout}},
 		{"discovery-user", groupDiscovery, "User at --discovery-endpoints, as name or name:password.", "", secret{&c.DiscoveryUser}},
 		{"discovery-password", groupDiscovery, "Password of --discovery-user.", "", secret{&c.DiscoveryPassword}},
-		{"discovery-cacert", groupDiscovery, "Authorities (PEM) that may sign the certificates of --discovery-endpoints.",
+		{"discovery-cacert", groupDiscovery, "CAs (PEM) that may sign the certificates of --discovery-endpoints.",
 			"those of this machine", text{&c.DiscoveryCAFile}},
-		{"discovery-cert", groupDiscovery, "Certificate (PEM) that this member shows to --discovery-endpoints.", "", text{&c.DiscoveryCertFile}},
+		{"discovery-cert", groupDiscovery, "Certificate (PEM) that this member presents to --discovery-endpoints.", "", text{&c.DiscoveryCertFile}},
 		{"discovery-key", groupDiscovery, "Key (PEM) of --discovery-cert.", "", text{&c.DiscoveryKeyFile}},
 		{"discovery-insecure-transport", groupDiscovery,
 			"Use no TLS for --discovery-endpoints without http or https, unless a certificate is set.", "", toggle{&c.DiscoveryInsecureTransport}},
@@ -45,7 +45,7 @@ func (c *Config) discoveryRows() []row {
 		{"discovery-srv", groupDiscovery,
 			"Domain whose SRV records name the members of a new cluster. For the first start, in place of --initial-cluster.", "", text{&c.DiscoverySRV}},
 		{"discovery-srv-name", groupDiscovery,
-			"Word at the end of the names of these records, if a domain has several clusters.", "", text{&c.DiscoverySRVName}},
+			"Suffix of the SRV record names, if a domain has several clusters.", "", text{&c.DiscoverySRVName}},
 	}
 }
 

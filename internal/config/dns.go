@@ -9,8 +9,9 @@ func (c *Config) dnsRows() []row {
 		{"listen-dns", groupDNS, "Addresses to listen on for DNS queries about registered services, with UDP and TCP. DNS has no login.",
 			"no DNS", list{&c.ListenDNS, "addresses"}},
 		{"dns-domain", groupDNS, "Domain of the names in DNS. The service web is web.svc.DOMAIN.", "", text{&c.DNSDomain}},
-		{"dns-user", groupDNS, "etcd user whose rights DNS has. Everybody who reaches --listen-dns sees the instances that this user may read.",
-			"the rights of a caller without credentials", text{&c.DNSUser}},
+		{"dns-user", groupDNS, "etcd user whose permissions apply to DNS queries. Everybody who reaches --listen-dns sees the instances that this " +
+			"user may read.",
+			"the permissions of a caller without credentials", text{&c.DNSUser}},
 	}
 }
 

@@ -61,27 +61,28 @@ func (c *Config) memberRows() []row {
 	return []row{
 		{"config-file", groupMember, "YAML file with settings. Its keys are the names of the flags.", "", text{&c.ConfigFile}},
 		{"name", groupMember, "Name of this member, as in --initial-cluster.", "", text{&c.Name}},
-		{"data-dir", groupMember, "Folder for this member's data. No other member may use it.", "", text{&c.DataDir}},
-		{"wal-dir", groupMember, "Folder for the log, if it has a disk of its own. Counts at the first start.", "a folder in --data-dir", text{&c.WALDir}},
-		{"history", groupMember, "How long the disk keeps all changes, so that okapi's commands can show and restore what the memory has forgotten. " +
-			"0 keeps none.", "", duration{&c.History}},
+		{"data-dir", groupMember, "Directory for this member's data. No other member may use it.", "", text{&c.DataDir}},
+		{"wal-dir", groupMember, "Directory for the Raft log (WAL), if it has a disk of its own. " +
+			"Takes effect at the first start.", "a directory in --data-dir", text{&c.WALDir}},
+		{"history", groupMember, "Retention of the history on disk, which okapi log, diff and restore use. 0 keeps none.", "", duration{&c.History}},
 		{"history-bytes", groupMember,
-			"How much space that may take. The oldest changes go earlier. 0 is a tenth of the free disk space.", "", size{&c.HistoryBytes}},
-		{"snapshot-bytes", groupMember, "Take a snapshot when the log has grown by this much, or by half the size of the data if that is more. " +
-			"A busy member waits for twice as much. On a small disk, it can come earlier.", "", size{&c.SnapshotBytes}},
+			"Maximum size of the history on disk. At the limit, the oldest changes are dropped. " +
+				"0 is a tenth of the free disk space.", "", size{&c.HistoryBytes}},
+		{"snapshot-bytes", groupMember, "Take a Raft snapshot when the Raft log has grown by this much, or by half the size of the data if that is " +
+			"more. A busy member waits for twice as much. On a small disk, it can come earlier.", "", size{&c.SnapshotBytes}},
 		{"snapshot-rate", groupMember, "Limit, in bytes a second, for sending a snapshot to a member that lags; 0 is no limit.", "", size{&c.SnapshotRate}},
 		{"disk-reserve", groupMember, "How much disk space to keep free. If too few members have this much left, " +
 			"writes that need space are refused until there is room. 0 turns the check off.", "", size{&c.DiskReserveBytes}},
 		{"log-level", groupMember, "Lowest level to log: debug, info, warn or error.", "", level{&c.LogLevel}},
-		{"log-format", groupMember, "Format of the log: text (key=value) or json, with etcd's keys.", "", text{&c.LogFormat}},
+		{"log-format", groupMember, "Format of the server log: text (key=value) or json, with etcd's keys.", "", text{&c.LogFormat}},
 		{"warning-unary-request-duration", groupMember, "Log requests of clients that take longer than this, those of ZooKeeper clients too. " +
 			"The log gets five lines a second at most.", "", duration{&c.SlowRequest}},
 		{"warning-apply-duration", groupMember,
 			"Log writes that take longer than this to apply, after a majority has them on disk.", "", duration{&c.SlowApply}},
-		{"log-outputs", groupMember, "Where the log goes: stderr, stdout or names of files.", "", list{&c.LogOutputs, "files"}},
+		{"log-outputs", groupMember, "Where the server log goes: stderr, stdout or names of files.", "", list{&c.LogOutputs, "files"}},
 		{"enable-log-rotation", groupMember, "Rotate log files and the audit log, as --log-rotation-config-json says.", "", toggle{&c.LogRotates}},
-		{"audit-log", groupMember, "Where to log each change that a client has asked this member for: " +
-			"a file, stderr or stdout. A line says who, from where, what, and how it ended.", "", text{&c.AuditLog}},
+		{"audit-log", groupMember, "Where to write the audit log: a file, stderr or stdout. It has the user, address and result of each change that " +
+			"clients request at this member.", "", text{&c.AuditLog}},
 		{"audit-format", groupMember, "Form of the lines in --audit-log: zookeeper, as in ZooKeeper's audit log, or json.", "", text{&c.AuditFormat}},
 		{"log-rotation-config-json", groupMember, "When to rotate log files (maxsize, in megabytes) and which old ones to keep: " +
 			"maxage, in days, and maxbackups; 0 keeps all.", "", text{&c.LogRotation}},
@@ -101,16 +102,16 @@ func (c *Config) memberRows() []row {
 			"", list{&c.CORS, "origins"}},
 		{"host-whitelist", groupClients, "Host names that HTTP clients without TLS may use for this server; " +
 			"* allows all. A list protects against DNS rebinding by web pages.", "", list{&c.HostWhitelist, "hosts"}},
-		{"trusted-proxies", groupClients, "Addresses or networks of proxies in front of the client URLs, such as 10.0.0.5,10.1.0.0/16. " +
-			"Only their X-Forwarded-For headers count.", "", list{&c.TrustedProxies, "addresses"}},
+		{"trusted-proxies", groupClients, "Addresses or networks of proxies in front of the client URLs, such as 10.0.0.5,10.1.0.0/16. Only their " +
+			"X-Forwarded-For headers are trusted.", "", list{&c.TrustedProxies, "addresses"}},
 		{"listen-zookeeper", groupClients, "Addresses to listen on for ZooKeeper clients; empty for none.", "", list{&c.ListenZooKeeper, "addresses"}},
 		{"advertise-zookeeper", groupClients, "Address (host:port) that /zookeeper/config gives to ZooKeeper clients; " +
 			"empty for none. Without it, the one from a reconfig stays.", "", text{&c.AdvertiseZooKeeper}},
 		{"listen-zookeeper-admin", groupClients,
 			"Address for the HTTP commands of ZooKeeper's AdminServer, such as /commands/monitor; empty for none.", "", text{&c.ListenZooKeeperAdmin}},
 		{"listen-zookeeper-observers", groupClients,
-			"Address and two ports, such as 0.0.0.0:2888:3888, where the servers of a ZooKeeper can follow this cluster as observers. " +
-				"Whoever reaches them can read and change all znodes, so open them only to these servers.", "", text{&c.ListenZooKeeperObservers}},
+			"Address and two ports, such as 0.0.0.0:2888:3888, where the servers of a ZooKeeper can follow this cluster as observers. Anyone who " +
+				"reaches them can read and change all znodes, so open them only to these servers.", "", text{&c.ListenZooKeeperObservers}},
 		{"listen-zookeeper-secure", groupClients, "Addresses to listen on for ZooKeeper clients with TLS. " +
 			"An address that you also give to --listen-zookeeper takes both.", "", list{&c.ListenSecureZooKeeper, "addresses"}},
 	}
@@ -125,31 +126,31 @@ func (c *Config) zooKeeperRows() []row {
 		{"zookeeper-admin-url", groupZK, "Path of the commands of --listen-zookeeper-admin.", "", text{&c.AdminServer.Path}},
 		{"zookeeper-admin-idle-timeout", groupZK, "Close a connection to --listen-zookeeper-admin that has been silent for this long.",
 			"", duration{&c.AdminServer.IdleTimeout}},
-		{"zookeeper-admin-rate-interval", groupZK, "Time after /commands/restore in which it is refused. " +
-			"For /commands/snapshot, it is a thousandth of this.", "", duration{&c.AdminServer.RateInterval}},
+		{"zookeeper-admin-rate-interval", groupZK, "Minimum time between two calls of /commands/restore. For /commands/snapshot, it is a thousandth " +
+			"of this.", "", duration{&c.AdminServer.RateInterval}},
 		{"zookeeper-admin-snapshots", groupZK, "Answer /commands/snapshot.", "", toggle{&c.AdminServer.Snapshots}},
 		{"zookeeper-admin-restores", groupZK, "Answer /commands/restore.", "", toggle{&c.AdminServer.Restores}},
-		{"zookeeper-admin-tls", groupZK, "TLS at --listen-zookeeper-admin: off, only, or either, which takes clear text too.", "", text{&c.AdminServer.TLS}},
+		{"zookeeper-admin-tls", groupZK, "TLS at --listen-zookeeper-admin: off, only, or either, which takes plaintext too.", "", text{&c.AdminServer.TLS}},
 		{"zookeeper-admin-keystore-location", groupZK, "File (PEM, JKS or PKCS12) with the certificate and key for --listen-zookeeper-admin.",
 			"those of --cert-file and --key-file", text{&c.AdminServer.KeyStore}},
 		{"zookeeper-admin-keystore-password", groupZK,
 			"Password of a JKS or PKCS12 file in --zookeeper-admin-keystore-location.", "", secret{&c.AdminServer.KeyPassword}},
 		{"zookeeper-admin-truststore-location", groupZK,
-			"File (PEM, JKS or PKCS12) with the authorities that may sign certificates of clients at --listen-zookeeper-admin.",
+			"File (PEM, JKS or PKCS12) with the CAs that may sign certificates of clients at --listen-zookeeper-admin.",
 			"those of --trusted-ca-file", text{&c.AdminServer.TrustStore}},
 		{"zookeeper-admin-truststore-password", groupZK,
 			"Password of a JKS or PKCS12 file in --zookeeper-admin-truststore-location.", "", secret{&c.AdminServer.TrustPassword}},
 		{"zookeeper-admin-client-auth", groupZK, "Require a certificate of each client that uses TLS at --listen-zookeeper-admin.",
 			"", toggle{&c.AdminServer.ClientAuth}},
-		{"zookeeper-digest-algorithm", groupZK, "Hash in access lists for clients that log in by digest: " +
-			"SHA1, SHA-256 and so on, the same on all members. With none, nobody can log in by digest.", "", text{&c.ZooKeeperDigestAlgorithm}},
+		{"zookeeper-digest-algorithm", groupZK, "Hash in ACLs for clients that log in by digest: SHA1, SHA-256 and so on, the same on all members. " +
+			"With none, nobody can log in by digest.", "", text{&c.ZooKeeperDigestAlgorithm}},
 		{"zookeeper-super-digest", groupZK, "The superuser, which passes every check, as user:HASH, where HASH is the output of: " +
 			"printf user:password | openssl dgst -sha1 -binary | base64. Empty for none.", "", secret{&c.ZooKeeperSuperDigest}},
 		{"zookeeper-ssl-keystore-location", groupZK, "File (PEM, JKS or PKCS12) with the server's certificate and key for ZooKeeper clients.",
 			"those of --cert-file and --key-file", text{&c.ZooKeeperKeyStore}},
 		{"zookeeper-ssl-keystore-password", groupZK,
 			"Password of a JKS or PKCS12 file in --zookeeper-ssl-keystore-location.", "", secret{&c.ZooKeeperKeyPassword}},
-		{"zookeeper-ssl-truststore-location", groupZK, "File (PEM, JKS or PKCS12) with the authorities that may sign certificates of ZooKeeper clients.",
+		{"zookeeper-ssl-truststore-location", groupZK, "File (PEM, JKS or PKCS12) with the CAs that may sign certificates of ZooKeeper clients.",
 			"those of --trusted-ca-file", text{&c.ZooKeeperTrustStore}},
 		{"zookeeper-ssl-truststore-password", groupZK,
 			"Password of a JKS or PKCS12 file in --zookeeper-ssl-truststore-location.", "", secret{&c.ZooKeeperTrustPassword}},
@@ -162,7 +163,7 @@ func (c *Config) zooKeeperRows() []row {
 		{"zookeeper-jaas-file", groupZK, "JAAS file of a ZooKeeper server, with the users for SASL logins (DIGEST-MD5), or with a keytab for Kerberos.",
 			"", text{&c.ZooKeeperJAASFile}},
 		{"zookeeper-jaas-section", groupZK, "Section of --zookeeper-jaas-file with the users.", "", text{&c.ZooKeeperJAASSection}},
-		{"zookeeper-auth-to-local", groupZK, "Rules that shorten the names of Kerberos users in access lists, as ZooKeeper's security.auth_to_local.",
+		{"zookeeper-auth-to-local", groupZK, "Rules that shorten the names of Kerberos users in ACLs, as ZooKeeper's security.auth_to_local.",
 			"DEFAULT", text{&c.ZooKeeperKerberosRules}},
 		{"zookeeper-kerberos-remove-host", groupZK, "Leave the host out of the names of Kerberos users.", "", toggle{&c.ZooKeeperKerberosWithoutHost}},
 		{"zookeeper-kerberos-remove-realm", groupZK, "Leave the realm out of the names of Kerberos users.", "", toggle{&c.ZooKeeperKerberosWithoutRealm}},
@@ -177,11 +178,11 @@ func (c *Config) zooKeeperRows() []row {
 			"", list{&c.ZooKeeperRequiredSchemes, "schemes"}},
 		{"zookeeper-ensemble-names", groupZK, "Names by which clients may ask for this ensemble (addauth ensemble NAME); " +
 			"* is any. Clients that ask for another one are disconnected.", "", list{&c.ZooKeeperEnsembleNames, "names"}},
-		{"zookeeper-skip-acl", groupZK, "Ignore access lists: every ZooKeeper client may do everything. The same for all members.",
+		{"zookeeper-skip-acl", groupZK, "Ignore ACLs: every ZooKeeper client may do everything. The same for all members.",
 			"", toggle{&c.ZooKeeperSkipACL}},
 		{"zookeeper-enforce-quota", groupZK, "Refuse writes that exceed a hard quota under /zookeeper/quota. The same for all members.",
 			"", toggle{&c.ZooKeeperEnforceQuota}},
-		{"zookeeper-readonly-mode", groupZK, "Without a majority of the members, serve reads to clients that allow it (canBeReadOnly).",
+		{"zookeeper-readonly-mode", groupZK, "Without a quorum, serve reads to clients that allow it (canBeReadOnly).",
 			"", toggle{&c.ZooKeeperReadOnlyMode}},
 		{"zookeeper-local-sessions", groupZK, "Keep a ZooKeeper session in this member alone until it writes. " +
 			"Sessions that only read then cost no writes, but end with this member.", "", toggle{&c.ZooKeeperLocalSessions}},
@@ -215,19 +216,19 @@ func (c *Config) clusterRows() []row {
 			"this member alone", members{&c.InitialCluster}},
 		{"initial-observers", groupCluster, "Names in --initial-cluster of members that serve clients but do not vote. The same on all members.",
 			"", list{&c.InitialObservers, "names"}},
-		{"initial-cluster-state", groupCluster, "new founds a cluster, existing joins one.", "", text{&c.InitialClusterState}},
+		{"initial-cluster-state", groupCluster, "new bootstraps a cluster, existing joins one.", "", text{&c.InitialClusterState}},
 		{"initial-cluster-wait", groupCluster,
 			"How long the members of a new cluster wait for missing members of --initial-cluster, one of which may have the data. " +
 				"The time starts when a majority is there. With --auto-join there is no limit.", "", duration{&c.InitialClusterWait}},
 		{"initial-cluster-token", groupCluster, "Keeps clusters with the same addresses apart. The same on all members.", "", text{&c.InitialClusterToken}},
-		{"force-new-cluster", groupCluster, "Go on without the other members, if their majority is lost for good. " +
-			"Counts once, and again after a start without it.", "", toggle{&c.ForceNewCluster}},
+		{"force-new-cluster", groupCluster, "Continue without the other members, after a permanent loss of quorum. Takes effect once, and again " +
+			"after a start without it.", "", toggle{&c.ForceNewCluster}},
 		{"auto-join", groupCluster, "Let members join without okapi member add, and replace one that has lost its data. Set it on all members.",
 			"", toggle{&c.AutoJoin}},
 		{"statefulset", groupCluster, "Kubernetes StatefulSet that runs the members. Its pods are --initial-cluster. " +
 			"A pod that is scaled away leaves the cluster.", "", text{&c.StatefulSet}},
-		{"follow-read-only", groupCluster, "Send no write to the ZooKeeper or etcd that this cluster follows, and refuse a cutover. " +
-			"The flag on one member counts for all.", "", toggle{&c.FollowReadOnly}},
+		{"follow-read-only", groupCluster, "Send no write to the ZooKeeper or etcd that this cluster follows, and refuse a cutover. The flag on one " +
+			"member applies to all.", "", toggle{&c.FollowReadOnly}},
 		{"follow-zookeeper", groupCluster,
 			"Servers of a running ZooKeeper whose znodes this cluster copies and follows, such as zk1:2888,zk2:2888: the first port of each server line. " +
 				"For a ZooKeeper of one server, its dataDir, such as /var/lib/zookeeper. Or the zoo.cfg of a server. " +
@@ -237,7 +238,7 @@ func (c *Config) clusterRows() []row {
 		{"follow-zookeeper-ssl-keystore-password", groupCluster,
 			"Password of a JKS or PKCS12 file in --follow-zookeeper-ssl-keystore-location.", "", secret{&c.Follow.KeyPassword}},
 		{"follow-zookeeper-ssl-truststore-location", groupCluster,
-			"File (PEM, JKS or PKCS12) with the authorities that sign the certificates of these servers.", "", text{&c.Follow.TrustStore}},
+			"File (PEM, JKS or PKCS12) with the CAs that sign the certificates of these servers.", "", text{&c.Follow.TrustStore}},
 		{"follow-zookeeper-ssl-truststore-password", groupCluster,
 			"Password of a JKS or PKCS12 file in --follow-zookeeper-ssl-truststore-location.", "", secret{&c.Follow.TrustPassword}},
 		{"follow-zookeeper-jaas-file", groupCluster, "JAAS file of these servers, if they log in to each other by SASL (DIGEST-MD5). " +
@@ -254,10 +255,10 @@ func (c *Config) clusterRows() []row {
 
 func (c *Config) limitRows() []row {
 	return []row{
-		{"tree-prefix", groupTree, "Key prefix under which etcd clients see the znodes; " +
-			"empty keeps znodes and keys apart. Fixed when the cluster is founded.", "", text{&c.TreePrefix}},
-		{"tree-history", groupTree, "How long old versions of znodes can be read and restored; " +
-			"the oldest go earlier if all take more than 64 MiB and a quarter of the tree. The same for all members.", "", duration{&c.TreeHistory}},
+		{"tree-prefix", groupTree, "Key prefix under which etcd clients see the znodes; empty keeps znodes and keys apart. Fixed when the cluster is " +
+			"bootstrapped.", "", text{&c.TreePrefix}},
+		{"tree-history", groupTree, "Retention of the znodes' history in memory. The oldest is dropped earlier if it takes more than 64 MiB and a " +
+			"quarter of the tree. The same for all members.", "", duration{&c.TreeHistory}},
 		{"reap-interval", groupTree, "How often to look for empty containers and expired TTL nodes.", "", duration{&c.ReapInterval}},
 		{"auto-compaction-mode", groupTree, "What --auto-compaction-retention counts: periodic for time, revision for revisions.",
 			"", text{&c.AutoCompactionMode}},
@@ -287,7 +288,7 @@ func (c *Config) limitRows() []row {
 		{"root-password", groupTree, "Password of the etcd user root. " +
 			"If authentication was never on, it is turned on before clients are served. Empty leaves it as it is.", "", secret{&c.RootPassword}},
 		{"auth-token-ttl", groupTree, "Seconds after which an unused token of an etcd user expires.", "", number{&c.AuthTokenTTL, "seconds"}},
-		{"bcrypt-cost", groupTree, "How costly it is to check a password of an etcd user: one more doubles the work. Counts for new passwords.",
+		{"bcrypt-cost", groupTree, "bcrypt cost of etcd users' passwords: one more doubles the CPU time. Applies to new passwords.",
 			"", number{&c.BcryptCost, "power of two"}},
 		{"watch-progress-notify-interval", groupTree,
 			"How often an idle etcd watch gets the current revision, if it asked for that; at least 100ms.", "", duration{&c.WatchProgressInterval}},
@@ -299,16 +300,17 @@ func (c *Config) tlsRows() []row {
 		{"cert-file", groupClientTLS, "Certificate (PEM) of this server for etcd clients. https in --listen-client-urls needs it.", "", text{&c.CertFile}},
 		{"key-file", groupClientTLS, "Key (PEM) of --cert-file.", "", text{&c.KeyFile}},
 		{"trusted-ca-file", groupClientTLS,
-			"Authorities (PEM) that may sign certificates of etcd clients. With this file, clients need a certificate.", "", text{&c.TrustedCAFile}},
+			"CAs (PEM) that may sign certificates of etcd clients. With this file, clients need a certificate.", "", text{&c.TrustedCAFile}},
 		{"client-cert-auth", groupClientTLS, "Require certificates of etcd clients; needs --trusted-ca-file. " +
 			"With authentication on, the common name is the user.", "", toggle{&c.ClientCertAuth}},
-		{"client-crl-file", groupClientTLS, "Revoked certificates of etcd clients (PEM or DER).", "", text{&c.ClientCRLFile}},
+		{"client-crl-file", groupClientTLS, "CRL with the revoked certificates of etcd clients (PEM or DER).", "", text{&c.ClientCRLFile}},
 		{"client-cert-allowed-hostname", groupClientTLS,
 			"Accept only etcd clients whose certificate has one of these host names or addresses.", "", list{&c.ClientCertHostnames, "hosts"}},
 		{"client-cert-allowed-cn", groupClientTLS,
 			"Accept only etcd clients whose certificate has one of these common names.", "", list{&c.ClientCertNames, "names"}},
 		{"auto-tls", groupClientTLS,
-			"Make a certificate at each start if there is no --cert-file. This encrypts, but clients cannot verify the server.", "", toggle{&c.AutoTLS}},
+			"Generate a self-signed certificate at each start if there is no --cert-file. " +
+				"This encrypts, but clients cannot verify the server.", "", toggle{&c.AutoTLS}},
 		{"tls-min-version", groupClientTLS, "Oldest TLS version for clients: TLS1.2 or TLS1.3.", "", text{&c.TLSMinVersion}},
 		{"tls-max-version", groupClientTLS, "Newest TLS version for clients: TLS1.2 or TLS1.3; empty is no limit.", "", text{&c.TLSMaxVersion}},
 		{"cipher-suites", groupClientTLS, "Cipher suites allowed with TLS 1.2, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256; " +
@@ -318,11 +320,11 @@ func (c *Config) tlsRows() []row {
 		{"peer-key-file", groupTLS, "Key (PEM) of --peer-cert-file.", "", text{&c.PeerKeyFile}},
 		{"peer-key-password", groupTLS, "Password of --peer-cert-file and --peer-key-file, if they are one JKS or PKCS12 file.",
 			"", secret{&c.PeerKeyPassword}},
-		{"peer-trusted-ca-file", groupTLS, "Authorities (PEM) that may sign certificates of members.", "", text{&c.PeerTrustedCAFile}},
+		{"peer-trusted-ca-file", groupTLS, "CAs (PEM) that may sign certificates of members.", "", text{&c.PeerTrustedCAFile}},
 		{"peer-client-cert-file", groupTLS, "Certificate (PEM) of this member when it connects to others.",
 			"that of --peer-cert-file", text{&c.PeerClientCertFile}},
 		{"peer-client-key-file", groupTLS, "Key (PEM) of --peer-client-cert-file.", "", text{&c.PeerClientKeyFile}},
-		{"peer-crl-file", groupTLS, "Revoked certificates of members (PEM or DER).", "", text{&c.PeerCRLFile}},
+		{"peer-crl-file", groupTLS, "CRL with the revoked certificates of members (PEM or DER).", "", text{&c.PeerCRLFile}},
 		{"peer-cert-allowed-cn", groupTLS, "Accept only members whose certificate has one of these common names.", "", list{&c.PeerCertNames, "names"}},
 		{"peer-cert-allowed-hostname", groupTLS, "Accept only members whose certificate has one of these host names or addresses.",
 			"", list{&c.PeerCertHostnames, "hosts"}},
@@ -330,7 +332,8 @@ func (c *Config) tlsRows() []row {
 			"Accept members whose certificate does not name the host of their peer URL.", "", toggle{&c.PeerSkipClientSAN}},
 		{"peer-skip-hostname-verification", groupTLS,
 			"Accept any certificate of --peer-trusted-ca-file from any member, in both directions.", "", toggle{&c.PeerSkipHostnames}},
-		{"peer-auto-tls", groupTLS, "Make a certificate at each start if there is no --peer-cert-file. This encrypts, but members cannot verify each other.",
+		{"peer-auto-tls", groupTLS, "Generate a self-signed certificate at each start if there is no --peer-cert-file. This encrypts, but members " +
+			"cannot verify each other.",
 			"", toggle{&c.PeerAutoTLS}},
 		{"peer-trusted-ca-password", groupTLS, "Password of a JKS or PKCS12 file in --peer-trusted-ca-file.", "", secret{&c.PeerTrustedCAPassword}},
 	}

@@ -8,9 +8,9 @@ func (c *Config) followEtcdRows() []row {
 			"Only a cluster without keys begins to follow.", "", list{&c.FollowEtcd, "URLs"}},
 		{"follow-etcd-user", groupFollowEtcd, "User at --follow-etcd, as name or name:password. It needs the role root.", "", secret{&c.FollowEtcdUser}},
 		{"follow-etcd-password", groupFollowEtcd, "Password of --follow-etcd-user.", "", secret{&c.FollowEtcdPassword}},
-		{"follow-etcd-cacert", groupFollowEtcd, "Authorities (PEM) that may sign the certificates of --follow-etcd.",
+		{"follow-etcd-cacert", groupFollowEtcd, "CAs (PEM) that may sign the certificates of --follow-etcd.",
 			"those of this machine", text{&c.FollowEtcdCAFile}},
-		{"follow-etcd-cert", groupFollowEtcd, "Certificate (PEM) that this member shows to --follow-etcd.", "", text{&c.FollowEtcdCertFile}},
+		{"follow-etcd-cert", groupFollowEtcd, "Certificate (PEM) that this member presents to --follow-etcd.", "", text{&c.FollowEtcdCertFile}},
 		{"follow-etcd-key", groupFollowEtcd, "Key (PEM) of --follow-etcd-cert.", "", text{&c.FollowEtcdKeyFile}},
 	}
 }

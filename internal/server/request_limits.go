@@ -15,6 +15,7 @@ import (
 )
 
 //go:generate go test -run TestRequestsPage . -update
+//go:generate go test -run TestRoutesPage . -update
 
 // This file checks the limits that all protocol servers share, and the right to renew a lease. The replica calls admit
 // for each command, so no request can miss the limits. Rights to keys and znodes are checked when the cluster applies

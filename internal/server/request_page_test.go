@@ -21,19 +21,19 @@ const requestsHead = `# Requests
 
 <!-- Made from the rows with which the protocol servers serve requests, by "go generate ./internal/server". -->
 
-Each request that a member serves has a row here. The columns say:
+Each request that a member serves is listed here, grouped by who may make it. Roles apply while [authentication](users.md) is on.
+ACLs apply with or without it. Any user may list alarms with ` + "`Maintenance/Alarm`, but only the role `root`" + ` may raise or disarm one.
 
-- **who may**: the callers whose request is carried out. The others get an error. The roles of etcd's users count while [authentication](users.md) is on. Access lists always count.
 - **costs**: the most that one request takes.
 - **bounded by**: the limit for all requests of its kind together, at one member. “—” stands for no such limit, because the request costs little.
 
 | bounded by | what has the limit | at the limit |
 |---|---|---|
-| 256 MiB<!--const replica.DefaultBudgetBytes--> of commands under way | writes of etcd clients and of ` + "`okapi`" + ` that have no result yet | the next one waits |
-| 256 MiB of ZooKeeper requests under way | requests of ZooKeeper clients that have no answer yet | the next one waits, except pings and small requests |
-| 256 MiB<!--const budget.defaultMemoryBytes--> of unread answers | answers of more than 64 KiB that clients have not read, in all protocols | the next one waits. Over HTTP it is refused (503) |
-| one buffer for each connection | the answer: it is made in pieces, as fast as the client reads | the request waits for its client |
-| half of the processors | checks of passwords | the next one waits |
+| 256 MiB<!--const replica.DefaultBudgetBytes--> of commands in flight | writes of etcd clients and of ` + "`okapi`" + ` that have no result yet | the next one waits |
+| 256 MiB of ZooKeeper requests in flight | requests of ZooKeeper clients that have no response yet | the next one waits, except pings and small requests |
+| 256 MiB<!--const budget.defaultMemoryBytes--> of unread responses | responses of more than 64 KiB that clients have not read, in all protocols | the next one waits. Over HTTP it is refused (503) |
+| one buffer for each connection | the response: it is produced in pieces, as fast as the client reads | the request waits for its client |
+| half of the CPU cores | checks of passwords | the next one waits |
 | one at a time | requests of this kind | the next one waits |
 | 4<!--const budget.filesMax--> backups at a time | files on the disk that clients are reading | the next one waits for a minute<!--const budget.filesWait-->, and is refused then |
 | a flag | the number that the flag allows | the next one is refused |
@@ -63,10 +63,14 @@ func requestsPage() string {
 	var out strings.Builder
 	out.WriteString(requestsHead)
 	for _, part := range requestsParts() {
-		fmt.Fprintf(&out, "\n## %s\n\n| request | who may | costs | bounded by |\n|---|---|---|---|\n", part.title)
+		fmt.Fprintf(&out, "\n## %s\n", part.title)
+		tables := map[auth.Right]string{}
 		for _, name := range slices.Sorted(maps.Keys(part.rows)) {
 			r := part.rows[name]
-			fmt.Fprintf(&out, "| `%s` | %s | %s | %s |\n", strings.TrimPrefix(name, "/etcdserverpb."), r.Who, r.Cost, r.Budget)
+			tables[r.Who] += fmt.Sprintf("| `%s` | %s | %s |\n", strings.TrimPrefix(name, "/etcdserverpb."), r.Cost, r.Budget)
+		}
+		for _, who := range slices.Sorted(maps.Keys(tables)) {
+			fmt.Fprintf(&out, "\n**Who may:** %s.\n\n| request | costs | bounded by |\n|---|---|---|\n%s", who, tables[who])
 		}
 	}
 	return out.String()
@@ -88,7 +92,7 @@ func isExplained(r auth.Request) bool {
 // TestRequestsPage compares the page with the rows. Each row is whole, and its words are explained.
 func TestRequestsPage(t *testing.T) {
 	name, want := filepath.Join("..", "..", "docs", "operating", "requests.md"), requestsPage()
-	if strings.Contains(want, "|  |") {
+	if strings.Contains(want, "|  |") || strings.Contains(want, "**Who may:** .") {
 		t.Errorf("a row lacks who may make the request, what it costs or what bounds it:\n%s", want)
 	}
 	for _, part := range requestsParts() {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/testkit/goldenfile"
 )
 
 // monitoringTools has the figures that each tool reads by name, from mntr or from the AdminServer's command monitor,
@@ -25,6 +26,21 @@ var monitoringTools = map[string]string{
 		packets_received packets_sent proposal_count revalidate_count server_state sessionless_connections_expired snap_count uptime watch_count znode_count`,
 	"Telegraf": `avg_latency max_latency min_latency packets_received packets_sent outstanding_requests znode_count watch_count ephemerals_count approximate_data_size
 		open_file_descriptor_count max_file_descriptor_count followers synced_followers pending_syncs version`,
+}
+
+// TestMntrNames keeps the list of all names of mntr, from which docs/operating/metrics.md is made.
+func TestMntrNames(t *testing.T) {
+	options, empty := everyWord(), &telemetry.Summary{}
+	options.Elections, options.Snapshots, options.LogSyncs, options.Loads = empty, empty, empty, empty
+	var names strings.Builder
+	inside(t, options, func(d *testServer) {
+		d.setRole(RoleLeader)
+		d.server.srv.stats.leadsSinceNS.Store(1)
+		for line := range strings.Lines(d.word("mntr")) {
+			names.WriteString(strings.Fields(line)[0] + "\n")
+		}
+	})
+	goldenfile.Compare(t, "testdata/mntr_names.txt", names.String(), `"go generate ./internal/support/telemetry" writes it, and the page.`)
 }
 
 // TestMonitoringTools: a leader has all figures that monitoring tools read by name. A name that is missing makes an

@@ -46,15 +46,15 @@ const DefaultEndpoint = "http://127.0.0.1:2379"
 func AddSettings(flags *pflag.FlagSet) {
 	flags.String(endpointsSetting, "",
 		"Client URLs of members, or host:port, separated by commas. They are tried in turn. Default: "+DefaultEndpoint+", or the server on this machine.")
-	flags.String(cacertSetting, "", "Authorities (PEM) that sign the certificates of members. Without it, the authorities that this machine trusts.")
+	flags.String(cacertSetting, "", "CA certificates (PEM) for verifying members. Default: the CAs that this machine trusts.")
 	flags.String(certSetting, "", "Client certificate (PEM), for members that require one.")
 	flags.String(keySetting, "", "Key (PEM) of --cert.")
 	flags.Bool(skipVerifySetting, false, "Do not check the certificates of members: for --auto-tls and tests.")
-	flags.String(userSetting, "", "User, as name:password; needed when authentication is on. Without the password, the command asks for it. "+
-		"Scripts better have both in "+variable(userSetting)+", which others on this machine cannot see.")
+	flags.String(userSetting, "", "User, as name:password; needed when authentication is on. Without the password, the command asks for it. In "+
+		"scripts, put both in "+variable(userSetting)+", which others on this machine cannot see.")
 	flags.String(passwordSetting, "", "Password of --user, as in etcdctl.")
 	flags.Lookup(passwordSetting).Hidden = true
-	flags.String(zooKeeperUserSetting, "", "User that access lists of znodes know, as name:password; what zkCli.sh proves by addauth digest.")
+	flags.String(zooKeeperUserSetting, "", "Digest user for znode ACLs, as name:password, like addauth digest in zkCli.sh.")
 }
 
 // source returns a setting from one place, or "" if it is not set there.

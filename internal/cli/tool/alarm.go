@@ -16,8 +16,8 @@ import (
 func alarmCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "alarm",
-		Short: "List the alarms that refuse writes, and end them",
-		Long: "alarm is about the alarms of the cluster. NOSPACE refuses writes that need space, because the keys have reached their quota. " +
+		Short: "List and disarm the alarms that block writes",
+		Long: "alarm lists and disarms the alarms of the cluster. NOSPACE refuses writes that need space, because the keys have reached their quota. " +
 			"CORRUPT refuses writes, because members have different data.",
 		GroupID: MaintenanceGroup,
 	}
@@ -72,7 +72,7 @@ func alarmListCommand() *cobra.Command {
 func alarmDisarmCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "disarm",
-		Short: "End all alarms",
+		Short: "Disarm all alarms",
 		Long:  "disarm ends all alarms, so that clients can write again. First remove the cause: delete keys and run okapi compact, or raise the quota.",
 	}
 	consent := newConfirmation(c)

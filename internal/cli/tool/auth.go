@@ -15,8 +15,8 @@ func authCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "auth",
 		Short: "Turn the authentication of etcd clients on or off",
-		Long: "auth is about authentication. " +
-			"While it is on, etcd clients and okapi's commands have to log in, and may do what the roles of their users permit.",
+		Long: "auth turns authentication on or off. While it is on, etcd clients and okapi's commands have to log in, and may do what the roles of " +
+			"their users permit.",
 		Example: "  okapi user add root\n  okapi auth enable",
 		GroupID: groupAccess,
 	}

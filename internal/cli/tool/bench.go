@@ -38,7 +38,7 @@ func benchCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:               "bench [WORKLOAD...]",
 		SuggestFor:        []string{"benchmark", "perf"},
-		Short:             "Make many requests, and show how fast they are answered",
+		Short:             "Measure the throughput and latency of a cluster",
 		Long:              benchLong(),
 		ValidArgsFunction: completeWorkloads,
 	}
@@ -60,9 +60,14 @@ func benchCommand() *cobra.Command {
 // benchLong returns the long help, with all workloads.
 func benchLong() string {
 	text := strings.Builder{}
-	text.WriteString("bench makes many requests, and shows how many are answered in a second and how long that takes. " +
-		"The servers may be those of okapi, etcd or ZooKeeper. It writes below\n" +
-		"okapi-bench, and removes that at the end. Without a workload it gives a short overview.\n")
+	text.WriteString("bench measures the throughput and latency of okapi, etcd or ZooKeeper. Without a workload, it gives a short overview. It " +
+		"checks the responses, and fails if there are errors.\n\n" +
+		"The load affects all clients, so begin with a low --rate on a cluster in use. Old revisions stay until the next compaction. They can fill " +
+		"the quota within minutes, which blocks writes.\n\n" +
+		"Without --rate, each caller waits for its response, so a slow server gets fewer requests. To compare latencies, give both servers the same " +
+		"--rate.\n\n" +
+		"bench writes below okapi-bench, and removes its items at the end, also after Ctrl-C. The leases of an interrupted run expire after ten " +
+		"minutes.\n")
 	for _, protocol := range []struct {
 		head      string
 		zooKeeper bool
@@ -106,11 +111,12 @@ const (
 func (b *benchRun) add(flags *pflag.FlagSet) {
 	l, d := &b.plan.Load, &b.plan.Data
 	flags.StringVar(&b.zooKeeper, "zookeeper", "",
-		"Where ZooKeeper's protocol is spoken, as host:port or tls://host:port, separated by commas. Default: port 2181 of the hosts of --endpoints.")
+		"Addresses for ZooKeeper's protocol, as host:port or tls://host:port, separated by commas. Default: port 2181 of the hosts of --endpoints.")
 	flags.StringVar(&b.mix, "mix", "", "Mix several workloads, such as get=90,put=10.")
 	flags.IntVar(&l.Callers, "callers", 100, "How many callers there are. Each makes one request at a time. For sessions, 20 are the default.")
 	flags.IntVar(&l.Connections, "connections", 10, "How many connections the callers share.")
-	flags.Float64Var(&l.Rate, "rate", 0, "Make this many requests a second, however fast they are answered. Times then begin when a request was due.")
+	flags.Float64Var(&l.Rate, "rate", 0, "Make this many requests a second, however fast they are answered. Latency is then measured from when a "+
+		"request was due.")
 	flags.DurationVar(&l.Time, "time", 5*time.Second, "How long to measure each workload.")
 	flags.DurationVar(&l.WarmUp, "warm-up", time.Second, "How long to make requests before that.")
 	flags.Int64Var(&l.Requests, "requests", 0, "End a workload after this many requests; 0: when --time is over.")
@@ -120,8 +126,8 @@ func (b *benchRun) add(flags *pflag.FlagSet) {
 	flags.IntVar(&d.ValueBytes, "value-size", 256, "How large values are, in bytes.")
 	flags.IntVar(&d.Page, "page", 100, "How many keys range and list read at once, and how many children a znode has.")
 	flags.IntVar(&b.watches, "watches", 1000, "How many watches there are. With ZooKeeper's protocol each has a session of its own, and 50 are the default.")
-	flags.BoolVar(&d.Stale, "stale", false, "Let etcd's reads answer from what a member has, without asking the leader.")
-	flags.StringVar(&b.client, "client", clientLean, "Client for etcd's API: lean takes little processor time, stock is grpc-go with etcd's messages.")
+	flags.BoolVar(&d.Stale, "stale", false, "Use serializable etcd reads, which do not ask the leader.")
+	flags.StringVar(&b.client, "client", clientLean, "Client for etcd's API: lean takes little CPU time, stock is grpc-go with etcd's messages.")
 	flags.BoolVar(&b.keep, "keep", false, "Do not remove what was written.")
 }
 

@@ -16,12 +16,11 @@ func compactCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "compact REVISION",
 		Aliases: []string{"compaction"},
-		Short:   "Forget the history of keys before a revision",
-		Long: "compact forgets what keys were before a revision, to free space. " +
-			"Their present values stay, and so does the history of znodes, which forgets by itself.\n" +
-			"Clients cannot read or watch behind the revision any more. " +
-			"okapi's commands can, while the history on disk has it: okapi forget erases a value.\n" +
-			"REVISION is a number, or latest.",
+		Short:   "Compact the history of keys before a revision",
+		Long: "compact discards the revisions of keys before REVISION, to free space. REVISION is a number, or latest. Current values stay, and so " +
+			"does the history of znodes, which expires automatically.\n\n" +
+			"Clients can no longer read or watch from an earlier revision. okapi's commands can still read and restore it from the history on disk. " +
+			"To erase a value, use okapi forget.",
 		Example: "  okapi compact 4711",
 	}
 	consent, physical := newConfirmation(c), false

@@ -32,7 +32,7 @@ var errDeclined = errors.New("nothing was changed")
 // newConfirmation adds --yes to a command.
 func newConfirmation(cmd *cobra.Command) *confirmation {
 	c := &confirmation{cmd: cmd}
-	cmd.Flags().VarP(c, "yes", "y", "Do it without a question.")
+	cmd.Flags().VarP(c, "yes", "y", "Do not ask for confirmation.")
 	cmd.Flags().Lookup("yes").NoOptDefVal = yesAlone
 	return c
 }
@@ -40,7 +40,7 @@ func newConfirmation(cmd *cobra.Command) *confirmation {
 // newNamedConfirmation adds --yes to a command that may remove everything.
 func newNamedConfirmation(cmd *cobra.Command) *confirmation {
 	c := newConfirmation(cmd)
-	cmd.Flags().Lookup("yes").Usage += " Where everything would go, write the name too: --yes=/."
+	cmd.Flags().Lookup("yes").Usage += " To remove everything, also give the name: --yes=/."
 	return c
 }
 

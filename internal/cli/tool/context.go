@@ -20,9 +20,8 @@ func contextCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "context",
 		Short: "List the clusters that you work with, and choose one",
-		Long: "A context has a name, and the endpoints, TLS files and user of a cluster. " +
-			"okapi uses the current one if neither a flag nor a variable of the environment says\n" +
-			"which cluster you mean. --context NAME uses another one for one command.",
+		Long: "A context has a name, and the endpoints, TLS files and user of a cluster. okapi uses the current one if neither a flag nor an " +
+			"environment variable says which cluster you mean. --context NAME uses another one for one command.",
 		GroupID: groupAccess,
 	}
 	list := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the contexts"}
@@ -86,7 +85,7 @@ func warnOverridden(cmd *cobra.Command) {
 }
 
 func setCommand() *cobra.Command {
-	c := contextChange("set NAME", "Make a context, or change what you name of it", func(all *client.Contexts, name string, cmd *cobra.Command) error {
+	c := contextChange("set NAME", "Create a context, or change its settings", func(all *client.Contexts, name string, cmd *cobra.Command) error {
 		if err := config.CheckName(name); err != nil {
 			return err
 		}
@@ -112,7 +111,7 @@ func setCommand() *cobra.Command {
 }
 
 func removeCommand() *cobra.Command {
-	c := contextChange("remove NAME", "Forget a context", func(all *client.Contexts, name string, _ *cobra.Command) error {
+	c := contextChange("remove NAME", "Remove a context", func(all *client.Contexts, name string, _ *cobra.Command) error {
 		_, err := all.Named(name)
 		if delete(all.Contexts, name); all.Current == name {
 			all.Current = ""

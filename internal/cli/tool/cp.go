@@ -15,18 +15,23 @@ func copyCommand() *cobra.Command {
 		Use:        "cp FROM TO",
 		SuggestFor: []string{"copy"},
 		Short:      "Copy a znode or key",
-		Long: "cp copies a znode or key, and with -r all that is below it, also between znodes and keys. " +
-			"If TO ends with a slash, or has something below it, cp copies\n" +
-			"into it, as it does with files. It asks before it writes over what is there.\n" +
-			"staging:/app is /app in another cluster, which okapi context calls staging.\n" +
-			"With --delete, TO becomes a mirror of FROM: what is only at TO is removed, after a question.",
+		Long: "cp copies a znode or key, and with -r its subtree. It asks before it overwrites anything. staging:/app is /app in the cluster of the " +
+			"context staging.\n\n" +
+			"- If TO ends with a slash, the copy goes below it. Within a cluster, it also does if TO has children, and the parent of TO must exist.\n" +
+			"- A single item can replace another one, whose ACL stays.\n" +
+			"- Between znodes and keys, only values are copied.\n" +
+			"- Ephemeral znodes and keys with a lease are neither copied nor overwritten.\n\n" +
+			"--delete makes TO a mirror of FROM. It keeps the parents of ephemeral znodes. It removes nothing if FROM is missing, is an empty " +
+			"cluster, is below TO, or has items that you may not read.\n\n" +
+			"A large copy takes several transactions. Until it ends, TO has a child named okapi-unfinished-copy. After an interruption, run the same " +
+			"command again.",
 		Example: "  okapi cp /app/config /app/config.old\n  okapi cp -r /app key:/app\n" +
 			"  okapi cp -r prod:/app staging:/app\n  okapi cp -r --delete prod:/app staging:/app --dry-run",
 	}
 	j, request, mirror := job{path: "copy", did: "copied"}, api.Job{}, false
 	return command(groupWrite, c, func(s *session) {
 		j.session, j.changeFlags = s, newChangeFlags(c)
-		c.Flags().BoolVarP(&request.Recursive, "recursive", "r", false, "Copy all that is below, too.")
+		c.Flags().BoolVarP(&request.Recursive, "recursive", "r", false, "Copy the whole subtree.")
 		c.Flags().BoolVar(&mirror, "delete", false, "With -r: remove what is below TO, but not below FROM.")
 		j.addMoment(&request)
 	}, func(ctx context.Context, s *session, args []string) error {

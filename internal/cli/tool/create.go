@@ -18,9 +18,9 @@ func createCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "create NAME [VALUE]",
 		SuggestFor: []string{"mkdir", "touch", "new", "add"},
-		Short:      "Make a znode or key that is not there yet",
-		Long: "create makes a znode or key, and fails if it is there. Its value is given as with okapi put; without one, that of a znode is null, and that\n" +
-			"of a key is empty.",
+		Short:      "Create a znode or key that does not exist yet",
+		Long: "create creates a znode or key, and fails if it exists. Give the value as for okapi put. Without one, a znode's value is null, and a " +
+			"key's is empty.",
 		Example: "  okapi create -p /app/workers/one\n" +
 			"  okapi create --ttl 10m /app/notice \"back at noon\"\n" +
 			"  okapi create --acl world:anyone:r,digest:ann:hDcxPoyUkVk/k4rGk1bN1mTPB3w=:cdrwa /app/public",
@@ -28,10 +28,10 @@ func createCommand() *cobra.Command {
 	w, parents, container, sequential, ttl := writeFlags{cmd: c}, false, false, false, time.Duration(0)
 	return command(groupWrite, c, func(*session) {
 		w.add()
-		c.Flags().BoolVarP(&parents, "parents", "p", false, "Make the parents that are missing.")
-		c.Flags().BoolVar(&container, "container", false, "Make a container: a znode that goes after its last child.")
+		c.Flags().BoolVarP(&parents, "parents", "p", false, "Create missing parents.")
+		c.Flags().BoolVar(&container, "container", false, "Create a container: a znode that is deleted after its last child.")
 		c.Flags().BoolVarP(&sequential, "sequential", "s", false, "Add a number to the name of a znode, higher than those of its siblings.")
-		c.Flags().DurationVar(&ttl, "ttl", 0, "Make a TTL node: a znode that goes when it has had no children and no change for so long.")
+		c.Flags().DurationVar(&ttl, "ttl", 0, "Create a TTL node: a znode that expires if it has no children and has not changed for this long.")
 	}, func(ctx context.Context, s *session, args []string) error {
 		item, err := w.item(args)
 		if err != nil {

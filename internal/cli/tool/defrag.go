@@ -16,9 +16,9 @@ func defragCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "defrag",
 		Short: "Free the space that an etcd no longer uses",
-		Long: "defrag makes the files of an etcd smaller. An etcd keeps the space of what was compacted, and that counts for the quota too.\n" +
-			"One member after the other is defragmented, the leader last, because a member answers nobody meanwhile. " +
-			"This takes some seconds for each GiB.\n\n" +
+		Long: "defrag makes the files of an etcd smaller. An etcd keeps the space of what was compacted, and that counts toward the quota too. One " +
+			"member after the other is defragmented, the leader last, because a member serves no requests meanwhile. This takes some seconds for " +
+			"each GiB.\n\n" +
 			"Members of okapi have nothing to defragment. They return free memory to the system.",
 		Example: "  okapi compact 4711 && okapi defrag && okapi alarm disarm",
 	}

@@ -19,28 +19,26 @@ import (
 func diffCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "diff [NAME] [OTHER]",
-		Short: "Show what differs between two moments, or two places",
-		Long: "diff shows how a znode or key differs between two moments, as diff -u does: " +
-			"values that are text line by line, objects of Kubernetes as YAML, and others by their sizes.\n" +
-			"Without a name, it compares all znodes.\n" +
-			"With two names it compares the places, and all that is below them: " +
-			"also of two clusters, or a znode with a key. staging:/app is /app in another\n" +
-			"cluster, which okapi context calls staging.\n" +
-			"The status is 0 if there is no difference, 1 if there is one, and more if something went wrong.",
+		Short: "Compare two points in time, or two subtrees",
+		Long: "diff compares a znode or key at two points in time, in the format of diff -u. Text is compared by line, Kubernetes objects as YAML, " +
+			"and for other values it prints the sizes. Without a name, it compares all znodes.\n\n" +
+			"With two names, it compares two subtrees, except for ephemeral znodes and keys with a lease. Between znodes and keys, it compares only " +
+			"values. staging:/app is /app in the cluster of the context staging. Concurrent writes may be missing.\n\n" +
+			"The exit code is 0 without differences, 1 with differences, and higher after an error.",
 		Example: "  okapi diff /app/config --from 10m\n  okapi diff -r / --from \"monday 9:30\" --to 5m\n  okapi diff --names prod:/app staging:/app",
 	}
 	var d diffRun
 	command(groupHistory, c, func(s *session) {
 		d.session, d.cmd = s, c
-		c.Flags().StringVar(&d.from, "from", "", "The earlier moment: a time such as 10m or \"yesterday 14:00\", a revision, or before: "+
-			"and the number of a change. Or a backup, such as monday.snap.")
-		c.Flags().Var((*timeFlag)(&d.from), "since", "The earlier moment is this time.")
+		c.Flags().StringVar(&d.from, "from", "", "The earlier point: a time such as 10m or \"yesterday 14:00\", a revision, or before: and the "+
+			"number of a change. Or a backup, such as monday.snap.")
+		c.Flags().Var((*timeFlag)(&d.from), "since", "The earlier point is this time.")
 		c.Flags().Var((*timeFlag)(&d.from), "at", "The same as --since.")
-		c.Flags().StringVar(&d.from, "rev", "", "The earlier moment is right after this revision.")
-		c.Flags().Uint64Var(&d.before, "before", 0, "The earlier moment is right before this change; okapi log shows the numbers.")
-		c.Flags().StringVar(&d.to, "to", "", "The later moment; without it, now.")
-		c.Flags().Var((*timeFlag)(&d.to), "until", "The later moment is this time.")
-		c.Flags().BoolVarP(&d.recursive, "recursive", "r", false, "Look at all that is below, too.")
+		c.Flags().StringVar(&d.from, "rev", "", "The earlier point is right after this revision.")
+		c.Flags().Uint64Var(&d.before, "before", 0, "The earlier point is right before this change; okapi log shows the numbers.")
+		c.Flags().StringVar(&d.to, "to", "", "The later point; without it, now.")
+		c.Flags().Var((*timeFlag)(&d.to), "until", "The later point is this time.")
+		c.Flags().BoolVarP(&d.recursive, "recursive", "r", false, "Compare the whole subtree.")
 		c.Flags().BoolVar(&d.names, "names", false, "Print only the names, with A for added, M for changed and D for removed.")
 		c.Flags().BoolVar(&d.stat, "stat", false, "Print only the names, and how many lines and bytes differ.")
 		d.objects.add(c.Flags())

@@ -15,13 +15,13 @@ import (
 func doctorCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "doctor [-- COMMAND]",
-		Short: "Look for what is wrong with a cluster, or could be",
-		Long: "doctor asks all members how they are, and looks deeper than status: " +
-			"at clocks, networks, disks, versions, settings, addresses and protection. It tells what it finds, the worst\n" +
-			"first, with the reason and with what helps, and changes nothing. The exit status is that of okapi status; notes do not count.\n\n" +
-			"With the command that is to start a server behind --, it looks whether that could start: " +
-			"at flags, files, ports, disk, certificates, names and the other members. Nothing is started\n" +
-			"or written. okapi serve --check does the same.\n\n" +
+		Short: "Check a cluster for problems and risks",
+		Long: "doctor checks more than status: clocks, peer links, disks, client URLs, versions, settings, swap, open files, backups, unprotected " +
+			"ports, and quotas that will be full within two weeks. It lists the problems, worst first, each with its cause and fix. It changes " +
+			"nothing. The exit code is that of okapi status; notes do not count.\n\n" +
+			"With a server's command line after --, it checks whether that server could start: its flags, files, ports, disk, certificates, names " +
+			"and the other members. Nothing is started or written. okapi serve --check does the same. The exit code is 0 if the server can start, 7 " +
+			"if something also needs attention, and 1 if it cannot start.\n\n" +
 			"  okapi doctor -- serve --name n1 --data-dir /var/lib/okapi\n" +
 			"  okapi doctor -- etcd --config-file etcd.yaml\n" +
 			"  okapi doctor -- zookeeper zoo.cfg",

@@ -23,20 +23,19 @@ type usageRun struct {
 func usageCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "du [NAME]",
-		Short: "Say how many items there are below a name, and how large their values are",
-		Long: "du adds up what is below a znode or a folder of keys, for each that has something below it. " +
-			"The whole is the last line, or the first one with --sort.\n" +
-			"What you may not read is not counted.",
+		Short: "Show the number and size of the items below a name",
+		Long: "du counts the items and the bytes of their values in each subtree below a znode or key prefix. The total is the last line, or the " +
+			"first one with --sort. Values that you may not read are not counted.",
 		Example: "  okapi du / --sort\n  okapi du /app -d 2 -a",
 	}
 	var w usageRun
 	return command(groupData, c, func(*session) {
 		flags := c.Flags()
-		flags.IntVarP(&w.depth, "depth", "d", 1, "How many levels are told; 0 for all.")
-		flags.BoolVarP(&w.summary, "summary", "s", false, "Print the whole alone.")
-		flags.BoolVarP(&w.all, "all", "a", false, "Tell items too that have nothing below them.")
+		flags.IntVarP(&w.depth, "depth", "d", 1, "How many levels to print; 0 for all.")
+		flags.BoolVarP(&w.summary, "summary", "s", false, "Print only the total.")
+		flags.BoolVarP(&w.all, "all", "a", false, "Also print items without children.")
 		flags.BoolVar(&w.sorted, "sort", false, "Print the largest first.")
-		flags.IntVar(&w.limit, "limit", 0, "Print at most so many lines; 0 is no limit.")
+		flags.IntVar(&w.limit, "limit", 0, "Print at most this many lines; 0 is no limit.")
 		w.add(flags)
 	}, func(ctx context.Context, s *session, args []string) error {
 		name, err := oneName(c, args, "/")

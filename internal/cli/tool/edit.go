@@ -27,14 +27,16 @@ func editCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "edit NAME",
 		SuggestFor: []string{"vi", "vim"},
-		Short:      "Change a value or an access list in your editor",
-		Long: "edit opens a value in $VISUAL, $EDITOR or vi, and writes it when the editor ends. " +
-			"If somebody else has changed it meanwhile, nothing is written:\n" +
-			"your text stays in a file, and you see what the other has changed. A znode or key that does not exist is created, with its missing parents.",
+		Short:      "Change a value or an ACL in your editor",
+		Long: "edit opens a value in $VISUAL, $EDITOR or vi, and writes it when the editor exits. If somebody has changed the item meanwhile, edit " +
+			"writes nothing, shows that change, and keeps your text in a file. A missing item is created, with its parents.\n\n" +
+			"The value keeps its encoding and its gzip compression. A character that the encoding lacks is refused. The encoding is a guess, which " +
+			"can be wrong for a short text.\n\n" +
+			"Kubernetes objects open as YAML, and custom resources as JSON. edit refuses an object that it cannot write back without loss.",
 	}
 	e := editRun{cmd: c}
 	return command(groupWrite, c, func(*session) {
-		c.Flags().BoolVar(&e.access, "acl", false, "Change the access list of a znode, one entry in each line, and not its value.")
+		c.Flags().BoolVar(&e.access, "acl", false, "Change the ACL of a znode, one entry in each line, and not its value.")
 		e.objects.add(c.Flags())
 		addEncoding(c, &e.encoding)
 	}, func(ctx context.Context, s *session, args []string) (err error) {

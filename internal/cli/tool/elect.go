@@ -14,10 +14,11 @@ func electCommand() *cobra.Command {
 	h := &lockFlags{elects: true}
 	c := &cobra.Command{
 		Use:   "elect NAME [-- COMMAND [ARGS]]",
-		Short: "Take part in an election, and say who leads",
-		Long: `elect takes part in an election, and prints who leads whenever that changes. With a command it runs that once it leads, and ends with it, as okapi lock does.
-
-The election is a znode (/app/leader) or a key (key:app/leader), and may be shared with clients of Curator (LeaderLatch, LeaderSelector), kazoo and etcd's package concurrency.`,
+		Short: "Join an election, and print the leader",
+		Long: "elect joins an election, and prints each new leader. With a command, it runs the command once it leads, and exits with it, as okapi " +
+			"lock does.\n\n" +
+			"The election is a znode (/app/leader) or a key (key:app/leader), and may be shared with clients of Curator (LeaderLatch, " +
+			"LeaderSelector), kazoo and etcd's package concurrency.",
 	}
 	command(groupLocks, c, nil, func(ctx context.Context, s *session, args []string) error {
 		if err := h.read(c, args); err != nil {

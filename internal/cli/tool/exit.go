@@ -32,7 +32,7 @@ const ExitCodes = `All commands use these exit codes:
   3    the znode or key does not exist
   4    somebody else has changed it meanwhile, and nothing was done
   5    no member answers, or there is no leader; nothing was done
-  6    the answer was lost: the change may or may not have been made
+  6    the response was lost: the change may or may not have been made
   7    the cluster works, and something needs attention
   130  interrupted
   141  the reader of the output has gone, so the command has stopped early

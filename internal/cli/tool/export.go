@@ -20,18 +20,22 @@ import (
 func exportCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export NAME",
-		Short: "Write znodes or keys to a file or a folder",
-		Long: "export writes a znode or key, or all below it, as JSON Lines: " +
-			"an item in each line, with its value, kind and access list. If --to is a folder, which\n" +
-			"ends with a slash or is there, each value becomes a file. " +
-			"An export to the folder of an earlier one brings that up to date. okapi import reads both.",
+		Short: "Write znodes or keys to a file or a directory",
+		Long: "export writes a znode or key, or with -r its subtree, as JSON Lines with values, kinds and ACLs. If --to ends with a slash or is a " +
+			"directory, each value becomes a file. okapi import reads both.\n\n" +
+			"Ephemeral znodes, keys with a lease and /zookeeper are left out. An item that you may not read makes the export fail. If an ACL's " +
+			"password hashes are hidden from you, export warns, and an import skips that znode. Export as a user with the admin permission.\n\n" +
+			"The directory must be new, empty, or an earlier export of the same name. export then updates it, overwrites files that you have edited, " +
+			"and deletes the files of items that no longer exist. Other files stay, such as .git. Keep .okapi-export, which lists the export's " +
+			"files.\n\n" +
+			"An empty export does not replace one with data. Any other does, even a much smaller one, so keep earlier versions.",
 		Example: "  okapi export /app -r --to app.jsonl\n  okapi export /app -r --to app/\n  okapi export key:/registry/ -r | gzip > registry.jsonl.gz",
 	}
 	var x exportRun
 	return command(BackupGroup, c, func(*session) {
 		flags := c.Flags()
-		flags.BoolVarP(&x.deep, "recursive", "r", false, "Write all below it too.")
-		flags.StringVar(&x.to, "to", "", "Write to this file, or this folder. Without it, the items are printed.")
+		flags.BoolVarP(&x.deep, "recursive", "r", false, "Write the whole subtree.")
+		flags.StringVar(&x.to, "to", "", "Write to this file, or this directory. Without it, the items are printed.")
 		x.add(flags)
 	}, func(ctx context.Context, s *session, args []string) error {
 		name, err := oneName(c, args, "")

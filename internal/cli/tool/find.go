@@ -18,8 +18,7 @@ func findCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "find [NAME]",
 		Short: "Find znodes and keys by name, kind, size, time or owner",
-		Long: "find prints the names of a znode and all znodes below it, or of all keys that begin with a name, " +
-			"if they have everything that is asked for. The member looks for them.",
+		Long:  "find prints the znodes at and below a path, or the keys below a prefix, that match all given filters. The search runs on the member.",
 		Example: "  okapi find / --name '*.json' --larger 10k\n  okapi find / --kind ephemeral --owner 0x1000a3b\n" +
 			"  okapi find key:/registry/ --changed-within 1h",
 	}
@@ -28,13 +27,13 @@ func findCommand() *cobra.Command {
 	var limit int
 	return command(groupData, c, func(*session) {
 		flags := c.Flags()
-		flags.StringVar(&pattern, "name", "", "The last part of the name fits a pattern, such as *.json or lock-?.")
+		flags.StringVar(&pattern, "name", "", "The last part of the name matches this pattern, such as *.json or lock-?.")
 		flags.StringVar(&kinds, "kind", "", "It is persistent, ephemeral, container, ttl, implicit or key; or one of several, separated by commas.")
 		flags.StringVar(&larger, "larger", "", "The value is larger than this size, such as 10k or 1MiB.")
 		flags.StringVar(&within, "changed-within", "", "The value was written within the last time span, such as 1h, or since a time such as monday.")
 		flags.StringVar(&within, "since", "", "The same as --changed-within.")
-		flags.StringVar(&owner, "owner", "", "It ends with this session or lease.")
-		flags.IntVar(&limit, "limit", 0, "Print at most so many names; 0 is no limit.")
+		flags.StringVar(&owner, "owner", "", "The item belongs to this session or lease.")
+		flags.IntVar(&limit, "limit", 0, "Print at most this many names; 0 is no limit.")
 		r.add(flags)
 	}, func(ctx context.Context, s *session, args []string) error {
 		name, err := oneName(c, args, "/")

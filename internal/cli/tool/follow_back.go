@@ -19,14 +19,15 @@ import (
 
 const followBackLong = `back prints what the servers of your old ZooKeeper need in their zoo.cfg, so that they follow this cluster as its
 observers. They then copy its znodes, serve clients, and send writes here. As long as they follow, okapi follow undo
-lets them go on alone.
+lets them continue alone.
 
 Each member of okapi needs --listen-zookeeper-observers, such as 0.0.0.0:2888:3888.
 `
 
 func followBackCommand(errs io.Writer) *cobra.Command {
 	t := &memberTool{errs: errs}
-	cmd := t.command("back", "Print how the old ZooKeeper can follow this cluster, so that you can go back", 0, func(ctx context.Context, _ []string) error {
+	cmd := t.command("back", "Print how the old ZooKeeper can follow this cluster, "+
+		"so that you can roll back", 0, func(ctx context.Context, _ []string) error {
 		lines, err := t.serverLines(ctx)
 		if err != nil {
 			return err
@@ -102,11 +103,11 @@ func followUndoCommand(errs io.Writer) *cobra.Command {
 		}
 		return cmd
 	}
-	cmd := undo("undo", "Give the data back to the ZooKeeper or the etcd that this cluster has replaced", "")
+	cmd := undo("undo", "Roll back to the ZooKeeper or the etcd that this cluster has replaced", "")
 	cmd.Long = cmd.Short + ". It does not ask first.\nSee okapi follow undo zookeeper --help, and okapi follow undo etcd --help."
-	etcd := undo("etcd", "Give the keys back to the etcd that this cluster has replaced, and follow it again", sourceEtcd)
+	etcd := undo("etcd", "Roll back to the etcd that this cluster has replaced, and follow it again", sourceEtcd)
 	etcd.Long = followUndoEtcdLong
-	cmd.AddCommand(undo("zookeeper", "Give the znodes back to the ZooKeeper that follows this cluster", sourceZooKeeper), etcd)
+	cmd.AddCommand(undo("zookeeper", "Roll back to the ZooKeeper that follows this cluster", sourceZooKeeper), etcd)
 	return cmd
 }
 

@@ -7,11 +7,11 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 )
 
-const followUndoEtcdLong = `The etcd that this cluster has replaced gets all changes since the takeover, with their revisions and leases. It must
+const followUndoEtcdLong = `The etcd that this cluster has replaced gets all changes since the cutover, with their revisions and leases. It must
 still run, and no client may have written there since.
 
 Clients write here until the etcd has almost everything. Then they wait a moment, and this cluster follows the etcd
-again. If a step fails, clients go on here, and the error says why.
+again. If a step fails, clients continue here, and the error says why.
 
 Users and roles are not given back, and those of the etcd replace okapi's. Note your changes first, and repeat them there.
 `

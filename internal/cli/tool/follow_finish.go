@@ -37,10 +37,10 @@ func followFinishCommand(errs io.Writer) *cobra.Command {
 		t.addFlags(cmd.Flags())
 		return cmd
 	}
-	cmd := finish("finish", "Take over from the ZooKeeper or the etcd that this cluster follows", "")
+	cmd := finish("finish", "Cut over from the ZooKeeper or the etcd that this cluster follows", "")
 	cmd.AddCommand(
-		finish("zookeeper", "Take over from the ZooKeeper, when its clients have moved or you have stopped it", sourceZooKeeper),
-		finish("etcd", "Stop the writes at the etcd, and take over from it", sourceEtcd),
+		finish("zookeeper", "Cut over from the ZooKeeper, when its clients have moved or you have stopped it", sourceZooKeeper),
+		finish("etcd", "Stop the writes at the etcd, and cut over to this cluster", sourceEtcd),
 	)
 	return cmd
 }

@@ -23,7 +23,7 @@ func FollowCommands(errs io.Writer) []*cobra.Command {
 
 func followStatusCommand(errs io.Writer) *cobra.Command {
 	t := &memberTool{errs: errs}
-	cmd := t.command("status", "Say which ZooKeeper and which etcd the cluster follows, and how far it is", 0, func(ctx context.Context, _ []string) error {
+	cmd := t.command("status", "Show which ZooKeeper and etcd the cluster follows, and its progress", 0, func(ctx context.Context, _ []string) error {
 		now, err := t.following(ctx, http.MethodGet, nil)
 		if err != nil {
 			return err

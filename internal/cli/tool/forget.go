@@ -18,16 +18,19 @@ func forgetCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "forget NAME",
 		SuggestFor: []string{"purge", "erase", "shred"},
-		Short:      "Remove earlier values from the history for good",
-		Long: "forget removes the earlier values of a znode or key from the memory and the files of all members, " +
-			"such as a password that was written by mistake.\n" +
-			"Replace or remove the value first: the present one stays. Other znodes and keys lose history too. forget says first which, and asks.\n" +
-			"Existing backups keep the value until they are deleted.",
+		Short:      "Erase earlier values from the history permanently",
+		Long: "forget erases the earlier values of a znode or key from the memory and the files of all members. Replace or remove the value first: " +
+			"the current one stays. Existing backups keep the value until they are deleted.\n\n" +
+			"Other znodes and keys lose history too. forget says which, and asks. For a key this is a compaction, which ends watches that lag behind " +
+			"it.\n\n" +
+			"Each member writes a Raft snapshot and deletes its older files. forget waits up to two minutes for that. Until a member is done, okapi " +
+			"status -o json shows \"forgets\": true for it. Automatic backups continue with a new snapshot, after a gap of some seconds.\n\n" +
+			"forget needs feature level 8, and the role root if authentication is on. A cluster that follows a ZooKeeper or an etcd refuses it.",
 		Example: "  okapi rm /app/password && okapi forget /app/password\n  okapi forget -r key:app/",
 	}
 	request, consent := api.Forget{}, (*confirmation)(nil)
 	return command(groupHistory, c, func(*session) {
-		c.Flags().BoolVarP(&request.Recursive, "recursive", "r", false, "Forget the earlier values of all that is below, too.")
+		c.Flags().BoolVarP(&request.Recursive, "recursive", "r", false, "Forget the earlier values of the whole subtree.")
 		c.Flags().BoolVar(&request.DryRun, "dry-run", false, "Say what would be lost, and change nothing.")
 		consent = newConfirmation(c)
 	}, func(ctx context.Context, s *session, args []string) (err error) {

@@ -19,9 +19,12 @@ func getCommand() *cobra.Command {
 		Use:        "get NAME",
 		SuggestFor: []string{"cat", "read", "show"},
 		Short:      "Print the value of a znode or key",
-		Long: "get prints the value of a znode (/app/config) or of a key (key:foo), byte for byte. " +
-			"Only at a terminal a line end follows if the value has none.\n" +
-			"At a terminal, objects of Kubernetes are shown as YAML. With --decode they are in a file or pipe too.",
+		Long: "get prints the value of a znode (/app/config) or key (key:foo). A file or pipe gets the stored bytes.\n\n" +
+			"A terminal gets a readable form:\n\n" +
+			"- Kubernetes objects appear as YAML. The data of Secrets is hidden without --show-secrets. For a value that Kubernetes has encrypted, " +
+			"get names the encryption key.\n" +
+			"- Latin-1, GBK, and UTF-16 with a byte order mark are converted to UTF-8.\n" +
+			"- gzip is decompressed, up to 4 MiB.",
 		Example: "  okapi get /app/config > config.json\n  okapi get /app/config --at 10m",
 	}
 	var r readFlags

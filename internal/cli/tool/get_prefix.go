@@ -28,7 +28,7 @@ func (o *getOptions) add(flags *pflag.FlagSet) {
 	flags.BoolVar(&o.prefix, prefixFlag, false, "Print all names that begin with this one, and their values.")
 	flags.BoolVar(&o.names, "keys-only", false, "Print names without values.")
 	flags.BoolVar(&o.values, "print-value-only", false, "Print values without names.")
-	flags.IntVar(&o.limit, "limit", 0, "Print at most so many items; 0 is no limit.")
+	flags.IntVar(&o.limit, "limit", 0, "Print at most this many items; 0 is no limit.")
 	for _, name := range []string{prefixFlag, "keys-only", "print-value-only", "limit"} {
 		flags.Lookup(name).Hidden = true
 	}

@@ -25,21 +25,20 @@ func grepCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "grep PATTERN [NAME]",
 		Short: "Find text in the values of znodes and keys",
-		Long: "grep prints the lines that fit a regular expression, in the values of a znode or key and of all that is below it. " +
-			"The member looks for them: values do not travel.\n" +
-			"Expressions are those of RE2 (https://github.com/google/re2/wiki/Syntax).",
+		Long: "grep prints the lines that match a regular expression, in the values at and below a name. The search runs on the member. The syntax " +
+			"is RE2 (https://github.com/google/re2/wiki/Syntax).",
 		Example: "  okapi grep -i 'timeout: *[0-9]+' /app\n  okapi grep -l password /",
 	}
 	var g grepRun
 	return command(groupData, c, func(*session) {
 		flags := c.Flags()
-		flags.BoolVarP(&g.anyCase, "ignore-case", "i", false, "Small and capital letters are alike.")
+		flags.BoolVarP(&g.anyCase, "ignore-case", "i", false, "Ignore case.")
 		flags.BoolP("recursive", "r", true, "It always is: this is for fingers that are used to it.")
 		_ = flags.MarkHidden("recursive")
-		flags.BoolVarP(&g.names, "names", "l", false, "Print the names alone.")
-		flags.BoolVarP(&g.count, "count", "c", false, "Print the names, and how many lines fit.")
+		flags.BoolVarP(&g.names, "names", "l", false, "Print only the names.")
+		flags.BoolVarP(&g.count, "count", "c", false, "Print the names, and the number of matching lines.")
 		flags.BoolVarP(&g.numbers, "line-number", "n", false, "Print the numbers of the lines.")
-		flags.IntVar(&g.limit, "limit", 0, "Print at most so many items; 0 is no limit.")
+		flags.IntVar(&g.limit, "limit", 0, "Print at most this many items; 0 is no limit.")
 		g.add(flags)
 	}, func(ctx context.Context, s *session, args []string) error {
 		if len(args) == 0 {

@@ -21,19 +21,26 @@ import (
 func importCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Read znodes or keys from a file or a folder",
-		Long: "import brings what okapi export has written into a cluster: to where it was, or to --to. " +
-			"It also takes any other folder of files: then --to says where\n" +
-			"they go. It compares first, and asks before it changes what is there. After an interruption, the same command goes on.\n\n" +
-			"It also reads the output of etcdctl get -w json, flat JSON and YAML, Java properties, and the exports of zk-shell and zkui. " +
-			"--to is put in front of the names in such a file.",
+		Short: "Read znodes or keys from a file or a directory",
+		Long: "import writes an export into a cluster, at its original name or below --to. With --to, it also takes any other directory, except for " +
+			"files whose names begin with a dot. To import a part of an export, name its subdirectory, and leave that inside the export.\n\n" +
+			"import compares first, and asks before it overwrites anything. It keeps what others write meanwhile, and lists it. After an " +
+			"interruption, run the same command again. --delete needs a complete export.\n\n" +
+			"It also detects these formats:\n\n" +
+			"  etcdctl     etcdctl get -w json; keys with a lease are left out\n" +
+			"  json, yaml  flat names and values, such as db/port: 5432\n" +
+			"  properties  Java properties; dots stay in the name\n" +
+			"  zk-shell    what its cp and mirror write to json://, with ACLs\n" +
+			"  zkui        its export; needs --format without the first comment line\n\n" +
+			"--to is put in front of each name in such a file. Without --to, names must be paths or begin with key:, except those of etcdctl. These " +
+			"files are read into memory, up to 1 GiB, and --delete refuses them.",
 		Example: "  okapi import app.jsonl\n  okapi import app/ --to key:/app/\n  okapi import conf.d/ --to /app/conf --dry-run",
 	}
 	var in importRun
 	return command(BackupGroup, c, func(*session) {
 		in.changeFlags = newChangeFlags(c)
 		flags := c.Flags()
-		flags.StringVar(&in.to, "to", "", "Bring it below this name. It may be of the other kind: a znode or a key.")
+		flags.StringVar(&in.to, "to", "", "Import below this name, which may be a znode or a key.")
 		flags.BoolVar(&in.keep, "keep-existing", false, "Leave everything that is there as it is, and only add. Sequence counters may rise.")
 		flags.BoolVar(&in.remove, "delete", false, "Remove what is below the name in the cluster, but not in the file.")
 		flags.StringVar(&in.file.Format, "format", "", "Format of the file: "+transfer.Formats+". Without it, okapi detects it.")

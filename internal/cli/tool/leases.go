@@ -14,9 +14,9 @@ import (
 func leasesCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "leases [ID]",
-		Short: "List the leases of etcd clients, or what ends with one",
-		Long: "leases lists the leases of etcd clients. LEFT is how long one lives at least if nobody renews it; " +
-			"only the leader knows that. With the ID of a lease it lists the keys and znodes that end with it.",
+		Short: "List etcd leases, or the keys attached to one",
+		Long: "leases lists the leases of etcd clients. LEFT is the minimum time until a lease expires; only the leader knows it. With an ID, leases " +
+			"lists the keys and znodes that are attached to that lease.",
 	}
 	var r readFlags
 	return command(groupLocks, c, func(*session) { r.addStale(c.Flags()) }, func(ctx context.Context, s *session, args []string) error {

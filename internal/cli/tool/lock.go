@@ -19,12 +19,19 @@ func lockCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "lock NAME -- COMMAND [ARGS]",
 		Short: "Run a command while holding a lock",
-		Long: `lock waits for a lock, runs a command while it holds it, and lets go of it. It exits as the command does.
-
-The lock is a znode (/app/lock) or a key (key:app/lock), and may be shared with clients of Curator, kazoo and etcd's package concurrency: lock queues as those do that
-are there. The command finds a number in OKAPI_FENCING_TOKEN that grows from holder to holder: what it writes to can refuse who comes with a lower one.
-
-If the lock is lost, or no member answers for so long that it may be, the command gets SIGTERM, and after --grace SIGKILL, before somebody else gets the lock.`,
+		Long: "lock waits for a lock, runs a command, and releases the lock. It exits with the command's exit code, or with 128 plus the number of " +
+			"the signal that ended it.\n\n" +
+			"The lock is a znode (/app/lock) or a key (key:app/lock). Clients of Curator, kazoo and etcd's package concurrency can share it: lock " +
+			"joins the queue that they use. It refuses a name that is in use with any other layout, or with several at once, because the holders " +
+			"would not exclude each other.\n\n" +
+			"The command gets these environment variables:\n\n" +
+			"  OKAPI_FENCING_TOKEN  a number that is higher for each new holder\n" +
+			"  OKAPI_LOCK           the name of the lock\n" +
+			"  OKAPI_LOCK_PLACE     this holder's znode or key in the queue\n\n" +
+			"If the lock is lost, the command gets SIGTERM, and SIGKILL after --grace. If no member responds, that happens before the lock can " +
+			"expire. Time in which the machine sleeps counts toward --ttl.\n\n" +
+			"lock forwards signals to the command, and on Linux without a terminal also to its child processes. On Linux, the command is killed if " +
+			"lock is killed.",
 	}
 	command(groupLocks, c, nil, func(ctx context.Context, s *session, args []string) error {
 		if err := h.read(c, args); err != nil {
@@ -64,9 +71,9 @@ func (h *lockFlags) add(c *cobra.Command) {
 	flags.Lookup("timeout").Usage = "How long to wait for the lock; 0 is no limit."
 	flags.StringVar(&h.like, "like", "", "Library that others use for the same lock, if nobody contends for it yet: "+
 		"curator or kazoo for a znode, etcd for a key. Default: curator, and etcd for a key.")
-	flags.StringVar(&h.as, "as", ownName(), "What others see of this contender.")
+	flags.StringVar(&h.as, "as", ownName(), "Name that others see for this contender.")
 	flags.DurationVar(&h.ttl, "ttl", defaultLockTTL, "How long a holder that no longer answers keeps the lock.")
-	flags.DurationVar(&h.grace, "grace", 0, "How long the command has to end by itself when the lock is lost; 0 is a third of --ttl, which is the most.")
+	flags.DurationVar(&h.grace, "grace", 0, "Time between SIGTERM and SIGKILL when the lock is lost; 0 is a third of --ttl, which is the maximum.")
 }
 
 // ownName is the default name that other users see for this process.

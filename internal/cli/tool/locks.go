@@ -17,8 +17,13 @@ func locksCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "locks [NAME]",
 		Short: "Show who holds locks, and who waits",
-		Long: `locks shows the locks and elections at and below a znode (/app) or keys that begin alike (key:app/), or all that there are: who holds each, and who waits for it, in their order.
-It knows them by the layouts of Curator, kazoo and etcd's package concurrency. TOKEN grows from holder to holder.`,
+		Long: "locks shows the holders and waiters of the locks and elections below a znode (/app) or key prefix (key:app/), or of all. TOKEN is the " +
+			"fencing token. You see the locks that you may read.\n\n" +
+			"It recognizes these layouts:\n\n" +
+			"- the locks, semaphores and elections of Curator, kazoo and etcd's package concurrency;\n" +
+			"- ZooKeeper's recipes, Solr, Kafka, HBase, Hadoop, Helix, ElasticJob, python-etcd3 and tooz;\n" +
+			"- ephemeral znodes and keys with a lease that are named leader, such as Patroni's;\n" +
+			"- Kubernetes Leases, except those of nodes and API servers. One request reads at most 2000 of them. They count as expired by your clock.",
 	}
 	var r readFlags
 	return command(groupLocks, c, func(*session) { r.addStale(c.Flags()) }, func(ctx context.Context, s *session, args []string) error {

@@ -19,11 +19,11 @@ func logCommand() *cobra.Command {
 		Use:        "log [NAME]",
 		SuggestFor: []string{"history"},
 		Short:      "Show who has changed what, and when",
-		Long: "log lists the changes of a znode or key, the newest first; " +
-			"without a name, those of all znodes. What one command has changed at once is one line.\n" +
-			"In what only the disk has, it searches back to the creation of the item, or until it finds nothing for ten seconds. " +
-			"With --since or --limit 0 it searches on.\n" +
-			"The numbers in the column CHANGE are for --before of okapi diff and okapi restore.",
+		Long: "log lists the changes of a znode or key, newest first. Without a name, it lists those of all znodes. Each transaction is one line. " +
+			"The numbers in the column CHANGE are for --before of okapi diff and okapi restore.\n\n" +
+			"In the history on disk, log stops at the creation of the item, or when it has found nothing for ten seconds. With --since or --limit 0, " +
+			"it keeps searching, and also finds earlier items of the same name.\n\n" +
+			"The author \"okapi or a local user\" is okapi itself, a command at okapi.sock, or the etcd user okapi at a unix socket.",
 		Example: "  okapi log /app/config --values\n  okapi log -r /app --since \"yesterday 14:00\" --by ann",
 	}
 	recursive, values, most, by := false, false, 0, ""
@@ -31,7 +31,7 @@ func logCommand() *cobra.Command {
 	var r readFlags
 	var objects objectView
 	return command(groupHistory, c, func(*session) {
-		c.Flags().BoolVarP(&recursive, "recursive", "r", false, "Show the changes of all that is below, too.")
+		c.Flags().BoolVarP(&recursive, "recursive", "r", false, "Show the changes of the whole subtree.")
 		c.Flags().BoolVar(&values, "values", false, "Show what was written.")
 		c.Flags().Var(&since, "since", "Only changes since a time, such as 10m, \"2 hours ago\" or \"yesterday 14:00\".")
 		c.Flags().Var(&until, "until", "Only changes up to a time.")

@@ -29,10 +29,11 @@ func listCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "ls [NAME]",
 		SuggestFor: []string{"list", "dir", "keys"},
-		Short:      "List what is below a znode or a folder of keys",
-		Long: "ls lists the children of a znode (/app), or the keys and folders below a folder of keys (key:/registry/). " +
-			"Without a name it lists the top of the tree.\n" +
-			"Names are relative, and one stands on each line if the output is no terminal. With -o json they are whole.",
+		Short:      "List the children of a znode or key prefix",
+		Long: "ls lists the children of a znode (/app) or key prefix (key:/registry/). Without a name, it lists /. Names are relative, except with " +
+			"-o json. A file or pipe gets one name a line.\n\n" +
+			"The kind implicit is a parent that an etcd client's put has created. It is removed with its last child.\n\n" +
+			"At a terminal, escaped URLs in names are decoded. Other commands need the stored name, which --decode=false prints.",
 		Example: "  okapi ls /app -l\n  okapi ls key:/registry/ -r --limit 100",
 	}
 	var l listRun
@@ -40,8 +41,8 @@ func listCommand() *cobra.Command {
 		flags := c.Flags()
 		flags.BoolVarP(&l.long, "long", "l", false, "Print kind, size, number of children, and when and by whom the value was changed.")
 		flags.BoolVarP(&l.recursive, "recursive", "r", false, "List all levels.")
-		flags.IntVar(&l.limit, "limit", 0, "Print at most so many items; 0 is no limit.")
-		flags.StringVar(&l.after, "after", "", "Go on behind this name, which was the last one of a list with a limit.")
+		flags.IntVar(&l.limit, "limit", 0, "Print at most this many items; 0 is no limit.")
+		flags.StringVar(&l.after, "after", "", "Continue after this name, the last one of a list that --limit cut off.")
 		addStat(flags, &l.stat)
 		l.add(flags)
 		l.decode = addNameDecoding(c)

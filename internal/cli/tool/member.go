@@ -171,7 +171,7 @@ func (t *memberTool) demote() *cobra.Command {
 
 func (t *memberTool) remove() *cobra.Command {
 	var consent *confirmation
-	cmd := t.command("remove MEMBER", "Remove a member for good", 1, func(ctx context.Context, args []string) error {
+	cmd := t.command("remove MEMBER", "Remove a member permanently", 1, func(ctx context.Context, args []string) error {
 		if err := t.confirmLostVote(ctx, consent, "remove", args[0]); err != nil {
 			return err
 		}

@@ -22,9 +22,14 @@ func moveCommand() *cobra.Command {
 		Use:        "mv FROM TO",
 		SuggestFor: []string{"move", "rename"},
 		Short:      "Move or rename a znode or key",
-		Long: "mv moves a znode or key with all that is below it, after a question. " +
-			"If TO ends with a slash, or has something below it, mv moves into it, as it does\n" +
-			"with files.",
+		Long: "mv moves a znode or key with its subtree, after confirmation. If TO ends with a slash or has children, the item goes below it.\n\n" +
+			"An original is removed only if its copy exists and nobody has changed it. Otherwise mv lists it and exits with 1. Move such items by " +
+			"name: the same command would now move them below TO.\n\n" +
+			"A large move takes several transactions. Until it ends, TO has a child named okapi-unfinished-copy. After an interruption, run the same " +
+			"command again. Keep TO: some items may exist only there.\n\n" +
+			"Stop the consumers of a queue first: an item that they delete between two transactions keeps its copy.\n\n" +
+			"Before you undo a move, stop the clients of TO. The undo also brings back the items that they have deleted there. If TO was removed, " +
+			"its sequence numbers can repeat.",
 		Example: "  okapi mv /app /old/app\n  okapi mv /app/config.new /app/config",
 	}
 	j := job{path: "move", did: "moved"}
@@ -53,7 +58,7 @@ func moveCommand() *cobra.Command {
 
 // addMoment adds the flag to continue a copy or move.
 func (j *job) addMoment(request *api.Job) {
-	j.confirm.cmd.Flags().Uint64Var(&request.Before, "before", 0, "Take what was there right before this change; to go on after an interruption.")
+	j.confirm.cmd.Flags().Uint64Var(&request.Before, "before", 0, "Use the data from right before this change, to continue after an interruption.")
 	j.addHistoryID()
 }
 

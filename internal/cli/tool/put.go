@@ -18,8 +18,9 @@ func putCommand() *cobra.Command {
 		Use:        "put NAME [VALUE]",
 		SuggestFor: []string{"write"},
 		Short:      "Write the value of a znode or key",
-		Long: "put writes a value, byte for byte. A znode or key that does not exist is created, with its missing parents. The value comes after the name;\n" +
-			"a - there reads it from standard input. With --acl and no value, only the access list changes.",
+		Long: "put writes a value, byte for byte. A znode or key that does not exist is created, with its missing parents. The value comes after the " +
+			"name; a - there reads it from standard input. With --acl and no value, only the ACL changes. Without --acl, a new znode inherits the " +
+			"ACL of its parent.",
 		Example: "  okapi put /app/port 8080\n  okapi put /app/offset -- -1\n  okapi put key:limits --file limits.json",
 	}
 	c.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
@@ -65,7 +66,8 @@ func (w *writeFlags) add() {
 	flags := w.cmd.Flags()
 	flags.StringVar(&w.file, "file", "", "Read the value from this file.")
 	flags.StringVar(&w.acl, "acl", "",
-		"Access list of a znode, as zkCli.sh has it: scheme:id:permissions, separated by commas. The permissions are some of cdrwa.")
+		"ACL of a znode, as in zkCli.sh: scheme:id:permissions, separated by commas. Permissions are letters of cdrwa. A digest entry takes the "+
+			"hash, not the password.")
 	flags.BoolVarP(&w.quiet, "quiet", "q", false, "Print nothing.")
 }
 

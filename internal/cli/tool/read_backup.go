@@ -40,8 +40,8 @@ func AddKeyFlag(flags *pflag.FlagSet, keyFile *string) {
 // flag for their keys.
 func (s *session) addSource(c *cobra.Command) {
 	if slices.Contains(backupCommands[:], c.Name()) {
-		c.Flags().StringVar(&s.from, "from", "", "Look into this backup instead of the cluster: "+
-			"a file of okapi or etcdctl snapshot save, a place of --backup-to, or the data of a stopped member or ZooKeeper.")
+		c.Flags().StringVar(&s.from, "from", "", "Read this backup instead of the cluster: a file of okapi or etcdctl snapshot save, a destination "+
+			"of --backup-to, or the data of a stopped member or ZooKeeper.")
 	}
 	if slices.Contains(backupCommands[:], c.Name()) || c.Name() == "restore" || c.Name() == "diff" {
 		AddKeyFlag(c.Flags(), &s.keyFile)

@@ -26,9 +26,9 @@ func readingAt(m api.Moment) readFlags {
 
 // add adds the flags.
 func (r *readFlags) add(flags *pflag.FlagSet) {
-	flags.Var((*timeFlag)(&r.at), "at", "Read what was there at a time, such as 10m for ten minutes ago, or \"yesterday 14:00\".")
-	flags.Int64Var(&r.revision, "rev", 0, "Read what was there right after a revision.")
-	flags.Uint64Var(&r.before, "before", 0, "Read what was there right before this change; okapi log shows the numbers.")
+	flags.Var((*timeFlag)(&r.at), "at", "Read the data as of a time, such as 10m for ten minutes ago, or \"yesterday 14:00\".")
+	flags.Int64Var(&r.revision, "rev", 0, "Read the data from right after a revision.")
+	flags.Uint64Var(&r.before, "before", 0, "Read the data from right before this change; okapi log shows the numbers.")
 	r.addStale(flags)
 }
 
@@ -37,7 +37,7 @@ const staleFlag = "stale"
 
 // addStale adds the flag --stale alone, for commands that do not read a moment.
 func (r *readFlags) addStale(flags *pflag.FlagSet) {
-	flags.BoolVar(&r.stale, staleFlag, false, "Read what the member has, without asking the leader: it may lack the last changes.")
+	flags.BoolVar(&r.stale, staleFlag, false, "Read from the member without asking the leader. The result may lack the latest changes.")
 }
 
 // suggestStale adds the flag --stale to the error of a command that has found no leader, if the command has this flag.

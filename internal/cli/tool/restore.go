@@ -18,10 +18,21 @@ func restoreCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "restore NAME",
 		SuggestFor: []string{"undo", "revert", "rollback"},
-		Short:      "Bring back what was there at an earlier moment",
-		Long: "restore makes a znode or key what it was at an earlier moment: " +
-			"its value, its access list and its kind; what was not there then goes. It says first\n" +
-			"what it will change. Ephemeral znodes stay as they are, as they belong to clients. It is a change like others, so it can be undone too.",
+		Short:      "Restore znodes or keys to an earlier point in time",
+		Long: "restore returns a znode or key to its value, ACL and kind at an earlier point in time. It removes items that did not exist then, and " +
+			"creates missing parents as they were. It shows its plan and asks first. A restore can be undone.\n\n" +
+			"It skips ephemeral znodes, keys with a lease, /zookeeper, and items that change after the plan. It does not remove their parents. ACL " +
+			"changes have no revision, so --rev takes the last ACL before the next revision. --before is exact.\n\n" +
+			"With --through, restore undoes one command. An undo has these limits:\n\n" +
+			"- An item that a later command has changed stays, even if that command was undone. To roll back over several commands, run the first " +
+			"undo without --through, --except and --moved, for each name in order. That also reverts other clients' writes.\n" +
+			"- Each run of an interrupted command has its own undo. Begin with the last one.\n" +
+			"- After a lost connection or --timeout, the undo may lack the last transaction. The command says so.\n" +
+			"- Running an undo twice recreates what others have deleted in between.\n" +
+			"- You need read permission for all keys below the name. Otherwise, run it for each prefix that you may read.\n" +
+			"- A parent that was removed later comes back with the ACL that it had at the command.\n" +
+			"- If a parent's ACL does not let you create children, they may not come back. Run the undo as a superuser, or at okapi.sock.\n" +
+			"- A container can be deleted again before its children are back. The undo then exits with 1: run it again.",
 		Example: "  okapi restore /app/config --at 10m\n  okapi restore -r /app --before 4711\n  okapi restore -r /app --from monday.snap",
 	}
 	j, request, backup := job{path: "restore", did: "restored"}, api.Job{}, ""
@@ -29,15 +40,15 @@ func restoreCommand() *cobra.Command {
 	return command(groupHistory, c, func(s *session) {
 		j.session, j.changeFlags = s, newChangeFlags(c)
 		j.addHistoryID()
-		c.Flags().Var((*timeFlag)(&request.At), "at", "The moment is a time, such as 10m for ten minutes ago, or \"yesterday 14:00\".")
-		c.Flags().Int64Var(&request.Revision, "rev", 0, "The moment is right after this revision.")
-		c.Flags().Uint64Var(&request.Before, "before", 0, "The moment is right before this change; okapi log shows the numbers.")
+		c.Flags().Var((*timeFlag)(&request.At), "at", "Restore to this time, such as 10m for ten minutes ago, or \"yesterday 14:00\".")
+		c.Flags().Int64Var(&request.Revision, "rev", 0, "Restore to right after this revision.")
+		c.Flags().Uint64Var(&request.Before, "before", 0, "Restore to right before this change; okapi log shows the numbers.")
 		c.Flags().Uint64Var(&through, "through", 0, "Undo only the changes from --before to this one, at one or more names. Later ones stay.")
 		c.Flags().StringSliceVar(&except, "except", nil, "With --through: keep these changes too, such as 12-15,20-20.")
 		c.Flags().BoolVar(&j.undoesMove, "moved", false, "With --through: the first name was moved to the second one, which stays unless all is back.")
-		c.Flags().BoolVarP(&request.Recursive, "recursive", "r", false, "Restore all that is below, too.")
-		c.Flags().StringVar(&backup, "from", "", "Bring back what is in this backup: "+
-			"a file of okapi or etcdctl snapshot save, a place of --backup-to, or the data of a stopped member or ZooKeeper.")
+		c.Flags().BoolVarP(&request.Recursive, "recursive", "r", false, "Restore the whole subtree.")
+		c.Flags().StringVar(&backup, "from", "", "Restore from this backup: a file of okapi or etcdctl snapshot save, a destination of --backup-to, "+
+			"or the data of a stopped member or ZooKeeper.")
 	}, func(ctx context.Context, s *session, args []string) (err error) {
 		if c.Flags().Changed("through") || len(except) > 0 || j.undoesMove {
 			if backup != "" || request.Moment != (api.Moment{Before: request.Before}) {

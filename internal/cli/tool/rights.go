@@ -16,9 +16,9 @@ import (
 func rightsCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "rights NAME",
-		Short: "Print what you or somebody else may do with a znode or key, and why",
-		Long: `rights prints what you may do with a znode or key, and which role or entry of an access list decides that.
-It changes nothing. With authentication on, only the role root may ask about others.`,
+		Short: "Explain a user's permissions on a znode or key",
+		Long: "This command prints your permissions on a znode or key, and the role or ACL entry that decides each. The action create is about " +
+			"children, and admin about the ACL. With authentication on, only the role root may ask about others.",
 		Example: `  okapi rights /app/config
   okapi rights key:/registry/secrets/a --as ann
   okapi rights /app/config --identity digest:ann --identity ip:10.0.0.7`,

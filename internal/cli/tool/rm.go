@@ -22,15 +22,17 @@ func rmCommand() *cobra.Command {
 		Use:        "rm NAME...",
 		SuggestFor: []string{"remove", "unlink"},
 		Short:      "Remove znodes and keys",
-		Long: "rm removes znodes and keys: all that are named, or none. " +
-			"With -r it removes what is below them too, says first how much that is, and asks. It\n" +
-			"prints the command that brings it all back. Nothing brings back what ends with a session or lease, such as a lock: rm asks first.",
+		Long: "rm removes all the named znodes and keys, or none of them. With -r, it removes their subtrees after confirmation, and prints an undo " +
+			"command for each name. It keeps items that somebody creates or changes while it asks.\n\n" +
+			"Ephemeral znodes and keys with a lease cannot be restored, and may be locks. At a terminal, rm asks before it removes one. In a script, " +
+			"it only warns.\n\n" +
+			"A plain ZooKeeper has no undo. There, a znode that you may not read is removed even if it has changed meanwhile.",
 		Example: "  okapi rm /app/config key:foo\n  okapi rm -r /app --dry-run",
 	}
 	j, tag, recursive := job{path: "remove", did: "removed"}, "", false
 	return command(groupWrite, c, func(s *session) {
 		j.session, j.changeFlags = s, newChangeFlags(c)
-		c.Flags().BoolVarP(&recursive, "recursive", "r", false, "Remove all that is below, too.")
+		c.Flags().BoolVarP(&recursive, "recursive", "r", false, "Remove the whole subtree.")
 		addPrefix(c.Flags(), &recursive)
 		c.Flags().StringVar(&tag, "if-tag", "", "Remove only if the item still has this tag, which okapi get -o json shows: nobody has changed it since.")
 	}, func(ctx context.Context, _ *session, args []string) error {

@@ -19,10 +19,9 @@ import (
 func roleCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "role",
-		Short: "List, add and change the roles of users, which say what keys they may use",
-		Long: "role is about roles. A role permits to read or write keys, and a user may do what its roles permit together. " +
-			"The role root permits everything.\n" +
-			"KEY is the name of a key, as etcdctl has it (/registry/) or with key: before it. END is the first key after the last one that is meant.",
+		Short: "List, add and change roles and their permissions",
+		Long: "A role has permissions to read or write keys. A user has the permissions of all its roles. The role root permits everything. KEY is " +
+			"the name of a key, as etcdctl has it (/registry/) or with key: before it. END is the exclusive end of a range.",
 		Example: "  okapi role add app\n  okapi role grant-permission app readwrite /app/ --prefix\n  okapi user grant-role ann app",
 		GroupID: groupAccess,
 	}
@@ -232,7 +231,7 @@ func rolePermitCommand() *cobra.Command {
 }
 
 func roleForbidCommand() *cobra.Command {
-	c := &cobra.Command{Use: "revoke-permission ROLE KEY [END]", Short: "Take a permission from a role"}
+	c := &cobra.Command{Use: "revoke-permission ROLE KEY [END]", Short: "Revoke a permission from a role"}
 	var keys keyRange
 	consent := newConfirmation(c)
 	return etcdCommand(c, func() { keys.add(c) }, func(ctx context.Context, s *session, args []string) error {

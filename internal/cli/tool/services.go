@@ -16,8 +16,12 @@ func servicesCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "services [NAME]",
 		Short: "Show registered services and their instances",
-		Long: `services shows the instances of the services that are registered at and below a znode (/dubbo) or in keys that begin alike (key:svc/), or of all services.
-It knows the layouts of Dubbo, Curator, Spring Cloud, gRPC, CoreDNS, Kafka, Patroni and others. With -o json you also get the entry, weight, zone, version and tags of each instance.`,
+		Long: "services shows the instances that are registered below a znode (/dubbo) or key prefix (key:svc/), or all that you may read. STATUS is " +
+			"what the entry says: okapi does not connect to the instance. -o json adds the entry, weight, zone, version and tags.\n\n" +
+			"It recognizes these layouts: okapi, dubbo, dubbo-application, curator, spring-cloud, serverset, nerve, grpc, go-zero, go-kit, kratos, " +
+			"go-micro, kitex, kafka, solr, hbase, bookkeeper, clickhouse, patroni, and skydns, which CoreDNS uses too.\n\n" +
+			"Entries with a session or lease are found anywhere. Others are found only below key:/skydns/, key:/micro/registry/, /skydns and " +
+			"/services (two levels deep), up to 10000 in each. Give a longer name to see the rest.",
 	}
 	var r readFlags
 	return command(groupLocks, c, func(*session) { r.addStale(c.Flags()) }, func(ctx context.Context, s *session, args []string) error {

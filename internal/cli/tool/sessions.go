@@ -19,10 +19,10 @@ import (
 func sessionsCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "sessions [ID]",
-		Short: "List the sessions of ZooKeeper clients, or what ends with one",
-		Long: `sessions lists the sessions of ZooKeeper clients. CLIENT and WATCHES are known to the member to which a client is connected: all members are asked. HEARD is
-when the client last gave a sign of life. A session ends when that is longer ago than its timeout.
-With the ID of a session it lists the znodes that end with it.`,
+		Short: "List ZooKeeper sessions, or the ephemeral znodes of one",
+		Long: "sessions lists the sessions of ZooKeeper clients on all members. HEARD is the time since the client's last request or ping. A session " +
+			"expires when that exceeds its timeout. With an ID, sessions lists the ephemeral znodes of that session.\n\n" +
+			"With authentication on, it needs the role root or okapi-monitor.",
 	}
 	var r readFlags
 	return command(ClusterGroup, c, func(*session) { r.addStale(c.Flags()) }, func(ctx context.Context, s *session, args []string) error {

@@ -16,8 +16,8 @@ import (
 func statCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "stat NAME",
-		Short: "Print what is known of a znode or key, except its value",
-		Long:  "stat prints what is known of a znode or key, except its value. The last column has the names that ZooKeeper and etcd clients have for it.",
+		Short: "Print the metadata of a znode or key",
+		Long:  "stat prints the metadata of a znode or key. The last column has the field names that ZooKeeper and etcd use.",
 	}
 	var r readFlags
 	return command(groupData, c, func(*session) { r.add(c.Flags()) }, func(ctx context.Context, s *session, args []string) error {

@@ -21,15 +21,15 @@ import (
 func topCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "top",
-		Short: "Show what clients ask for: how much, how fast, about what, and who",
-		Long: "top looks at the requests of all clients of all members, and shows rates and latencies by kind, " +
-			"the busiest znodes, keys and clients, and the slowest requests. Members count\n" +
-			"this only while somebody looks. Streams, such as watches, are not counted. With authentication on, it needs the role root or okapi-monitor.",
+		Short: "Show request rates, latencies, and the busiest items and clients",
+		Long: "top shows, for all members, request rates and latencies by kind, the busiest znodes, keys and clients, and the slowest requests. " +
+			"Members count this only while top runs. Watches, other streams and okapi's own commands are not counted. With authentication on, it " +
+			"needs the role root or okapi-monitor.",
 	}
 	interval, looks, rows, byBytes := time.Duration(0), 0, 0, false
 	return command(ClusterGroup, c, func(*session) {
-		c.Flags().DurationVar(&interval, "interval", 2*time.Second, "How long to look each time; at most 1m.")
-		c.Flags().IntVarP(&looks, "number", "n", 0, "How many times to look; 0 is until Ctrl-C.")
+		c.Flags().DurationVar(&interval, "interval", 2*time.Second, "Length of each sample; at most 1m.")
+		c.Flags().IntVarP(&looks, "number", "n", 0, "Number of samples; 0 is until Ctrl-C.")
 		c.Flags().IntVar(&rows, "rows", 10, "How many znodes, keys and clients to show.")
 		c.Flags().BoolVar(&byBytes, "bytes", false, "Sort by bytes, and not by requests.")
 	}, func(ctx context.Context, s *session, args []string) error {

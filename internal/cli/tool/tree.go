@@ -17,18 +17,17 @@ import (
 func treeCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "tree [NAME]",
-		Short: "Draw what is below a znode or a folder of keys",
-		Long: "tree draws the znodes below one, or the keys below a folder as if the slashes in them made a tree. " +
-			"It says how many items there are below what it does not draw.\n" +
-			"It draws as many whole levels as fit into --limit lines.",
+		Short: "Print the tree below a znode or key prefix",
+		Long: "tree prints the znodes below a path, or the keys below a prefix, split at their slashes. It prints as many whole levels as fit into " +
+			"--limit lines, and counts the items below them.",
 		Example: "  okapi tree -L 2\n  okapi tree key:/registry/",
 	}
 	var r readFlags
 	var levels, limit int
 	decode := addNameDecoding(c)
 	return command(groupData, c, func(*session) {
-		c.Flags().IntVarP(&levels, "levels", "L", 0, "How many levels are drawn; 0 for all.")
-		c.Flags().IntVar(&limit, "limit", 1000, "Draw at most about so many lines; 0 is no limit.")
+		c.Flags().IntVarP(&levels, "levels", "L", 0, "How many levels to print; 0 for all.")
+		c.Flags().IntVar(&limit, "limit", 1000, "Print at most about this many lines; 0 is no limit.")
 		r.add(c.Flags())
 	}, func(ctx context.Context, s *session, args []string) error {
 		name, err := oneName(c, args, "/")

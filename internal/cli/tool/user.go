@@ -16,9 +16,8 @@ func userCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "user",
 		Short: "List, add and change the users of etcd clients",
-		Long: "user is about the users that etcd clients and okapi's commands log in as, once okapi auth enable has run. " +
-			"What a user may do is decided by its roles: see okapi role.\n" +
-			"Passwords are asked at the terminal, or read from standard input.",
+		Long: "user manages the users that etcd clients and okapi's commands log in as, once okapi auth enable has run. What a user may do is " +
+			"decided by its roles: see okapi role. Passwords are asked at the terminal, or read from standard input.",
 		Example: "  okapi user add ann\n  okapi user grant-role ann app",
 		GroupID: groupAccess,
 	}
@@ -120,7 +119,7 @@ func userPasswordCommand() *cobra.Command {
 		Use:     "passwd USER",
 		Aliases: []string{"password"},
 		Short:   "Set a new password",
-		Long:    "passwd sets a new password. Whoever uses the old one has to log in again.",
+		Long:    "passwd sets a new password. Clients that use the old one have to log in again.",
 	}
 	addInteractiveFlag(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, args []string) error {
@@ -141,7 +140,7 @@ func userGrantCommand() *cobra.Command {
 }
 
 func userRevokeCommand() *cobra.Command {
-	c := &cobra.Command{Use: "revoke-role USER ROLE", Short: "Take a role from a user"}
+	c := &cobra.Command{Use: "revoke-role USER ROLE", Short: "Revoke a role from a user"}
 	consent := newConfirmation(c)
 	return etcdCommand(c, nil, func(ctx context.Context, s *session, args []string) error {
 		if err := consent.ask(ctx, fmt.Sprintf("take the role %s from the user %s, in %s",

@@ -36,17 +36,17 @@ type watchRun struct {
 func watchCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "watch NAME",
-		Short: "Print changes as they come",
-		Long: "watch prints a line for each change of a znode or key: when, what, which, by whom, and the new value. " +
-			"It goes on until it is interrupted, at another member if one goes away.\n" +
-			"With --exec it runs a command for each change. " +
-			"That has the new value as its input, and OKAPI_NAME, OKAPI_WHAT, OKAPI_REVISION and OKAPI_BY in its environment.",
+		Short: "Print changes as they happen",
+		Long: "watch prints the time, type, name, author and new value of each change. It runs until you interrupt it, and reconnects to another " +
+			"member if one fails.\n\n" +
+			"--exec runs a command for each change. The command gets the new value on standard input, and OKAPI_NAME, OKAPI_WHAT, OKAPI_REVISION and " +
+			"OKAPI_BY in its environment.",
 		Example: "  okapi watch /app -r\n  okapi watch key:config --exec 'cat > config.json && systemctl reload app'",
 	}
 	var w watchRun
 	return command(groupData, c, func(*session) {
 		flags := c.Flags()
-		flags.BoolVarP(&w.recursive, "recursive", "r", false, "Watch all that is below the name too.")
+		flags.BoolVarP(&w.recursive, "recursive", "r", false, "Watch the whole subtree.")
 		addPrefix(flags, &w.recursive)
 		flags.StringVar(&w.from, "from", "", "Begin with the changes since a revision, or since a time such as 10m or \"yesterday 14:00\".")
 		flags.Var((*timeFlag)(&w.from), "since", "Begin with the changes since a time.")

@@ -91,10 +91,11 @@ func NewMetrics(a Labels) *Metrics {
 		"Time to read a range from the state of this member, without the wait until that is fresh.", 0.0001, 20, "success")
 	m := &Metrics{
 		registry: f.registry, appliedMetrics: newAppliedMetrics(f), diskMetrics: newDiskMetrics(f),
-		LeaderChanges:     f.counter("etcd_server_leader_changes_seen_total", "The number of leader changes seen."),
-		ProposalsFailed:   f.counter("etcd_server_proposals_failed_total", "The total number of failed proposals seen."),
-		ProposalsPending:  f.gauge("etcd_server_proposals_pending", "The current number of pending proposals to commit."),
-		ReadIndexesFailed: f.counter("etcd_server_read_indexes_failed_total", "The total number of failed read indexes seen."),
+		LeaderChanges: f.counter("etcd_server_leader_changes_seen_total", "How often this member has found a leader: the first, another one, or "+
+			"the same after it knew none."),
+		ProposalsFailed:   f.counter("etcd_server_proposals_failed_total", "Writes of etcd clients that ended at this member without a result."),
+		ProposalsPending:  f.gauge("etcd_server_proposals_pending", "Writes of all clients that wait for their result at this member."),
+		ReadIndexesFailed: f.counter("etcd_server_read_indexes_failed_total", "Linearizable reads that failed."),
 		SlowReadIndexes:   f.counter("etcd_server_slow_read_indexes_total", "Linearizable reads for which no quorum answered in time."),
 		HeartbeatsLate: f.counter("etcd_server_heartbeat_send_failures_total",
 			"Heartbeats of this member as the leader that went out more than an interval late, because the machine was busy."),
@@ -109,14 +110,15 @@ func NewMetrics(a Labels) *Metrics {
 		HashKV:          f.histogram("etcd_mvcc_hash_rev_duration_seconds", "The latency distribution of storage hash by revision operation.", 0.01, 15),
 		BytesReceived:   f.counter("etcd_network_client_grpc_received_bytes_total", "The total number of bytes received from grpc clients."),
 		BytesSent:       f.counter("etcd_network_client_grpc_sent_bytes_total", "The total number of bytes sent to grpc clients."),
-		HealthSuccesses: f.counter("etcd_server_health_success", "The total number of successful health checks"),
-		HealthFailures:  f.counter("etcd_server_health_failures", "The total number of failed health checks"),
+		HealthSuccesses: f.counter("etcd_server_health_success", "Successful checks of /health."),
+		HealthFailures:  f.counter("etcd_server_health_failures", "Failed checks of /health."),
 		StateReloads: f.counter("okapi_state_reloads_total",
 			"How often this process has started again with the state of another member, because its own was wrong."),
 		CommandsUndone: f.counter("okapi_commands_undone_total",
-			"Commands that all members have undone and refused, because they met a defect of okapi. The log has each: please report it."),
+			"Commands that all members have undone and refused, because they hit a bug in okapi. The server log has each: please report it."),
 		refusals: newRefusalVec(f),
-		dnsQueries: f.counterVec("okapi_dns_queries_total", "DNS queries, by transport (udp or tcp), type of record and result.",
+		dnsQueries: f.counterVec("okapi_dns_queries_total", "DNS queries, by transport, record type and result: ok, last_list, truncated, empty, "+
+			"nxdomain, refused, servfail, invalid or dropped.",
 			"transport", "type", "result"),
 		comparisons: f.counterVec("okapi_state_comparisons_total",
 			"Comparisons of this member's state with that of the voters, by result: "+
@@ -126,7 +128,7 @@ func NewMetrics(a Labels) *Metrics {
 		clients:   newClientVec(f),
 		checks:    newCheckVecs(f),
 		roundTrips: f.histogramVec("etcd_network_peer_round_trip_time_seconds",
-			"Round-Trip-Time histogram between peers", 0.0001, 16, "To"),
+			"Round-trip time of pings to a peer, including the time in queues.", 0.0001, 16, "To"),
 	}
 	for _, fact := range []struct{ name, help, label, value string }{
 		{"etcd_server_id", "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.", "server_id", memberLabel(a.MemberID)},

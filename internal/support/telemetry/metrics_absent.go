@@ -11,7 +11,7 @@ import (
 const (
 	noDatabase = "Always empty: okapi has no database file."
 	noPause    = "Always empty: a compaction does not hold up requests."
-	noProxy    = "Always 0: a member of okapi is no gRPC proxy."
+	noProxy    = "Always 0: a member of okapi is not a gRPC proxy."
 )
 
 // absentInZooKeeper has the metrics of ZooKeeper for parts that okapi does not have, by the reason. The names of
@@ -36,13 +36,13 @@ var absentInZooKeeper = map[string][]string{
 	},
 	"Always 0: okapi has no watchers without a connection.": {"dead_watchers_cleared",
 		"dead_watchers_queued", "dead_watchers_cleaner_latency:", "add_dead_watcher_stall_time"},
-	"Always 0: okapi drops no connections by chance.": {"connection_drop_probability", "connection_token_deficit:"},
+	"Always 0: okapi does not drop connections at random.": {"connection_drop_probability", "connection_token_deficit:"},
 	"Always 0: okapi has no such logins and limits.": {"ensemble_auth_fail",
 		"ensemble_auth_success", "ensemble_auth_skip", "tls_handshake_exceeded", "outstanding_tls_handshake"},
-	"Always 0: in okapi, observers follow the leader.":                        {"om_commit_process_time_ms:", "om_proposal_process_time_ms:"},
-	"Always 0: okapi replays its log as it takes what others send.":           {"startup_txns_loaded:"},
-	"Always 0: a member of okapi that meets such an error stops.":             {"unrecoverable_error_count"},
-	"Always 0: a leader of okapi that is not followed any more finds it out.": {"quit_leading_due_to_disloyal_voter"},
+	"Always 0: in okapi, observers follow the leader.":                   {"om_commit_process_time_ms:", "om_proposal_process_time_ms:"},
+	"Always 0: okapi replays its Raft log like entries from the leader.": {"startup_txns_loaded:"},
+	"Always 0: a member of okapi that meets such an error stops.":        {"unrecoverable_error_count"},
+	"Always 0: a leader steps down when it loses its quorum.":            {"quit_leading_due_to_disloyal_voter"},
 }
 
 // showAbsentInZooKeeper registers the metrics of absentInZooKeeper.

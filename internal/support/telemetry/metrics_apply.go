@@ -29,17 +29,20 @@ type appliedMetrics struct {
 
 func newAppliedMetrics(f factory) appliedMetrics {
 	return appliedMetrics{
-		Puts:     f.counterTwice("etcd_mvcc_put_total", "etcd_debugging_mvcc_put_total", "Total number of puts seen by this member."),
-		Deletes:  f.counterTwice("etcd_mvcc_delete_total", "etcd_debugging_mvcc_delete_total", "Total number of deletes seen by this member."),
-		Ranges:   f.counterTwice("etcd_mvcc_range_total", "etcd_debugging_mvcc_range_total", "Total number of ranges seen by this member."),
-		Txns:     f.counterTwice("etcd_mvcc_txn_total", "etcd_debugging_mvcc_txn_total", "Total number of txns seen by this member."),
+		Puts: f.counterTwice("etcd_mvcc_put_total", "etcd_debugging_mvcc_put_total", "Puts of etcd clients that this member has applied, "+
+			"including those in txns."),
+		Deletes: f.counterTwice("etcd_mvcc_delete_total", "etcd_debugging_mvcc_delete_total", "Deletes of etcd clients that this member has "+
+			"applied, including those in txns. Expiry is not counted."),
+		Ranges: f.counterTwice("etcd_mvcc_range_total", "etcd_debugging_mvcc_range_total", "Ranges that this member has served, and those in txns "+
+			"that it has applied."),
+		Txns:     f.counterTwice("etcd_mvcc_txn_total", "etcd_debugging_mvcc_txn_total", "Txns with more than one operation."),
 		PutBytes: f.gauge("etcd_debugging_mvcc_total_put_size_in_bytes", "Size of the keys and values of all puts that this member has applied."),
 		Apply: f.histogramVec("etcd_server_apply_duration_seconds",
-			"Time to apply an entry of the log with all its commands (op batch), once a majority has it.",
+			"Time to apply a Raft log entry with all its commands (op batch), once it is committed.",
 			0.0001, 20, "version", "op", "success").WithLabelValues("v3", "batch", "true"),
-		SlowApplies: f.counter("etcd_server_slow_apply_total", "Entries of the log that took longer than --warning-apply-duration to apply."),
+		SlowApplies: f.counter("etcd_server_slow_apply_total", "Raft log entries that took longer than --warning-apply-duration to apply."),
 		Compaction: f.histogram("etcd_debugging_mvcc_db_compaction_total_duration_milliseconds",
-			"Time to apply an entry of the log with a compaction. What it lets go is freed later, bit by bit.", 100, 14),
+			"Time to apply a Raft log entry with a compaction. Memory is freed later.", 100, 14),
 		CompactedAt: f.gauge("etcd_debugging_mvcc_db_compaction_last",
 			"When this member last applied a compaction, in seconds since 1970; 0 if it has not since its start."),
 		LeasesGranted: f.counter("etcd_debugging_lease_granted_total", "Leases that were granted."),
@@ -47,7 +50,7 @@ func newAppliedMetrics(f factory) appliedMetrics {
 		LeasesExpired: f.counterTwice("etcd_debugging_server_lease_expired_total",
 			"etcd_server_lease_expired_total", "Leases, and sessions of ZooKeeper clients, that have expired."),
 		LeaseTTLs:        f.histogram("etcd_debugging_lease_ttl_total", "TTLs of the leases that were granted, in seconds.", 1, 24),
-		LearnersPromoted: f.counter("etcd_server_learner_promote_successes", "Members that were given a vote."),
-		Expirations:      f.counter("etcd_debugging_store_expires_total", "Leases, sessions, containers and TTL nodes that ended because their time was over."),
+		LearnersPromoted: f.counter("etcd_server_learner_promote_successes", "Promotions to voter, including automatic ones. Every member counts them."),
+		Expirations:      f.counter("etcd_debugging_store_expires_total", "Leases, sessions, containers and TTL nodes that have expired."),
 	}
 }

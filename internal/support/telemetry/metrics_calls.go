@@ -171,7 +171,8 @@ type client struct{ kind, version string }
 func newClientVec(f factory) *clientVec {
 	v := &clientVec{
 		all: f.counterVec("etcd_server_client_requests_total",
-			"Requests of etcd clients, by the version of the API that they name.", "type", "client_api_version"),
+			"Requests of etcd clients, by the version of the API that they name. "+
+				"From the 65th version on, the label is other.", "type", "client_api_version"),
 	}
 	v.known.Store(&map[client]prometheus.Counter{})
 	return v

@@ -30,16 +30,17 @@ func newDiskMetrics(f factory) diskMetrics {
 	syncs, latest, snapshots := &Summary{}, &Latest{}, &Summary{}
 	return diskMetrics{
 		LogWrite: f.histogram("etcd_disk_wal_write_duration_seconds",
-			"Time to put a batch of the log together in memory. The disk gets it with the sync.", 0.001, 14),
+			"Time to encode a batch of the Raft log in memory. The disk gets it with the sync.", 0.001, 14),
 		LogSync: observers{
-			f.histogram("etcd_disk_wal_fsync_duration_seconds", "The latency distributions of fsync called by WAL, the write before it included.", 0.001, 14),
+			f.histogram("etcd_disk_wal_fsync_duration_seconds", "Time to write and fsync a batch of the Raft log.", 0.001, 14),
 			syncs, latest,
 		},
 		LogSyncs: syncs, LatestSyncs: latest, Snapshots: snapshots,
 		Durable: f.histogram("etcd_disk_backend_commit_duration_seconds",
-			"Time until a write is durable on this member: from when its log gets it until the disk has it, the wait for earlier writes included.", 0.001, 14),
+			"Time until a write is durable in this member's Raft log, including the wait for earlier writes. "+
+				"Unlike etcd, okapi has no database file.", 0.001, 14),
 		SnapshotWritten: observers{
-			f.histogram("etcd_debugging_snap_save_total_duration_seconds", "Time until a snapshot of the state is on the disk.", 0.001, 14),
+			f.histogram("etcd_debugging_snap_save_total_duration_seconds", "Time until a Raft snapshot is on the disk.", 0.001, 14),
 			f.histogram("etcd_snap_fsync_duration_seconds",
 				"The same as etcd_debugging_snap_save_total_duration_seconds: its sync is measured with the writing.", 0.001, 14),
 			snapshots,
@@ -50,9 +51,9 @@ func newDiskMetrics(f factory) diskMetrics {
 				"The same as etcd_snap_db_save_total_duration_seconds: its sync is measured with the writing.", 0.001, 14),
 		},
 		Installing: f.gauge("etcd_server_snapshot_apply_in_progress_total",
-			"1 while the snapshot of another member takes the place of this one's state, 0 otherwise."),
+			"1 while the snapshot of another member replaces this one's state, 0 otherwise."),
 		Backup:        f.histogram("etcd_disk_backend_snapshot_duration_seconds", "Time to write a backup for an etcd client and to send it.", 0.01, 17),
 		Defragment:    f.histogram("etcd_disk_backend_defrag_duration_seconds", "Time of Defragment, which gives free memory back to the system.", 0.1, 13),
-		Defragmenting: f.gauge("etcd_disk_defrag_inflight", "Calls of Defragment that are under way."),
+		Defragmenting: f.gauge("etcd_disk_defrag_inflight", "Calls of Defragment that are in progress."),
 	}
 }

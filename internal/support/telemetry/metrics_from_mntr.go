@@ -49,10 +49,10 @@ func (ask mntrCollector) Collect(to chan<- prometheus.Metric) {
 					quantiles[q.share] = at
 				}
 			}
-			to <- prometheus.MustNewConstSummary(prometheus.NewDesc(of, "Times in milliseconds, as mntr has them.", nil, nil),
+			to <- prometheus.MustNewConstSummary(prometheus.NewDesc(of, mntrHelp(of)+" From mntr.", nil, nil),
 				uint64(count), all["sum_"+of], quantiles)
 		case !summed:
-			to <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, "zk_"+name+" of mntr.", nil, nil), prometheus.UntypedValue, value)
+			to <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, mntrHelp(name)+" From mntr.", nil, nil), prometheus.UntypedValue, value)
 		}
 	}
 }

@@ -131,16 +131,18 @@ var figures = []figure{
 		func(r *Reading) float64 { return oneIf(r.LeaderID == r.MemberID) }},
 	{"etcd_server_is_learner", "Whether or not this member is a learner. 1 if is, 0 otherwise.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return oneIf(r.Learner) }},
-	{"okapi_serves_clients", "1 if this member lets clients in, 0 while it waits for something or has been given up: its log says why.", prometheus.GaugeValue,
+	{"okapi_serves_clients", "1 if this member serves clients. " +
+		"0 while it waits, or after its data differed too often: the server log says why.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return oneIf(r.Serves) }},
 	{"okapi_voters", "Voters in the cluster.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.Voters) }},
 	{"okapi_voters_present", "Voters that the leader has heard from within an election timeout, itself included; 0 if this member does not lead.",
 		prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.VotersPresent) }},
-	{"etcd_server_proposals_committed_total", "The total number of consensus proposals committed.", prometheus.GaugeValue,
+	{"etcd_server_proposals_committed_total", "Index of the last committed Raft log entry. One entry can have many writes.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.Committed) }},
-	{"etcd_server_proposals_applied_total", "The total number of consensus proposals applied.", prometheus.GaugeValue,
+	{"etcd_server_proposals_applied_total", "Index of the last Raft log entry that this member has applied. " +
+		"One entry can have many writes.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.Applied) }},
 	{"etcd_server_quota_backend_bytes", "Limit for the logical size of the plain keys; -1 for none.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.KeyQuota) }},
@@ -148,7 +150,7 @@ var figures = []figure{
 		func(r *Reading) float64 { return float64(r.LogBytes) }},
 	{"etcd_mvcc_db_total_size_in_bytes", "Logical size of the plain keys with their history, which the quota limits.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.KeyBytes) }},
-	{"etcd_debugging_mvcc_db_total_size_in_bytes", "The same, under the name that etcd 3.4 has.", prometheus.GaugeValue,
+	{"etcd_debugging_mvcc_db_total_size_in_bytes", "The same as etcd_mvcc_db_total_size_in_bytes, under etcd 3.4's name.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.KeyBytes) }},
 	{"etcd_mvcc_db_total_size_in_use_in_bytes", "The same as etcd_mvcc_db_total_size_in_bytes: there is nothing to defragment.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.KeyBytes) }},
@@ -156,16 +158,16 @@ var figures = []figure{
 		func(r *Reading) float64 { return float64(r.Keys) }},
 	{"etcd_debugging_mvcc_current_revision", "The current revision of store.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.Revision) }},
-	{"etcd_debugging_mvcc_compact_revision", "The revision of the last compaction in store.", prometheus.GaugeValue,
+	{"etcd_debugging_mvcc_compact_revision", "Revision of the last compaction; -1 if there was none.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.CompactRevision) }},
 	{"etcd_debugging_mvcc_db_compaction_keys_total",
-		"Revisions whose history compactions have dropped. The keys in them are not counted.", prometheus.CounterValue,
+		"Revisions that compactions have dropped. Unlike etcd, okapi does not count the keys in them.", prometheus.CounterValue,
 		func(r *Reading) float64 { return float64(max(0, r.CompactRevision)) }},
 	{"etcd_debugging_auth_revision", "The revision of users and roles.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.AuthRevision) }},
-	{"etcd_mvcc_db_open_read_transactions", "Old states that are held for those who read them: long reads, backups and watches.", prometheus.GaugeValue,
+	{"etcd_mvcc_db_open_read_transactions", "Old states that are kept for long reads, backups and watches.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.PinnedViews) }},
-	{"os_fd_used", "Files and connections that the process has open; -1 if the system does not tell.", prometheus.GaugeValue,
+	{"os_fd_used", "Files and connections that the process has open; -1 if unknown.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.FilesOpen) }},
 	{"os_fd_limit", "How many files and connections the process may have open; -1 if there is no limit, or the system does not tell.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.FilesMax) }},
@@ -177,7 +179,7 @@ var figures = []figure{
 		func(r *Reading) float64 { return float64(r.WatchStreams) }},
 	{"etcd_debugging_mvcc_events_total", "Events that this member has sent to watches of etcd clients.", prometheus.CounterValue,
 		func(r *Reading) float64 { return float64(r.WatchEvents) }},
-	{"okapi_disk_free_bytes", "Bytes that are free on the disk of the data directory; -1 if the system does not tell.", prometheus.GaugeValue,
+	{"okapi_disk_free_bytes", "Bytes that are free on the disk of the data directory; -1 if unknown.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.DiskFree) }},
 	{"okapi_disk_reserve_bytes", "Free bytes below which the disk of this member is low; 0 turns that off.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.DiskReserve) }},
@@ -197,21 +199,23 @@ var figures = []figure{
 	{"okapi_follow_differs", "1 if some znodes are not as they are in the followed ZooKeeper, 0 otherwise.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return oneIf(r.FollowDiffers) }},
 	{"okapi_state_compared_index",
-		"The entry of the log after which this member last compared its state with that of the voters; 0 if it has not yet.", prometheus.GaugeValue,
+		"The Raft log entry after which this member last compared its state with that of the voters; 0 if it has not yet.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.ComparedIndex) }},
 	{"okapi_last_backup_timestamp_seconds",
-		"When this process last gave a whole backup to a client, or had everything in --backup-to, in seconds since 1970; 0 for never.", prometheus.GaugeValue,
+		"When this process last sent a complete backup to a client, or brought --backup-to up to " +
+			"date, in seconds since 1970; 0 for never.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.LastBackup) }},
 	{"okapi_backup_enabled", "1 if this member has --backup-to, 0 otherwise.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return oneIf(r.BackupWanted) }},
-	{"okapi_backup_lag_seconds", "Seconds since --backup-to last had everything; -1 on members that do not make the backups.", prometheus.GaugeValue,
+	{"okapi_backup_lag_seconds", "Seconds since --backup-to was last up to date; -1 on members that do not make the backups.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return r.BackupLag }},
 	{"okapi_backup_problem", "1 if this member cannot write files in --backup-to, 0 otherwise.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return oneIf(r.BackupProblem) }},
-	{"okapi_backup_prune_failed", "1 if this member cannot remove old files in --backup-to, 0 otherwise.", prometheus.GaugeValue,
+	{"okapi_backup_prune_failed", "1 if this member cannot remove old files in --backup-to, 0 otherwise. " +
+		"That is normal with object locks.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return oneIf(r.BackupUnpruned) }},
-	{"okapi_backup_verified_timestamp_seconds", "When the newest backup was last restored and found right, in seconds since 1970; " +
-		"0 for never, and on members that do not make the backups.", prometheus.GaugeValue,
+	{"okapi_backup_verified_timestamp_seconds", "When the newest backup was last verified by a test restore, in seconds since 1970; 0 for never, and " +
+		"on members that do not make the backups.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return float64(r.BackupVerified) }},
 	{"okapi_backup_verify_failed", "1 if the last test of the newest backup has failed, 0 otherwise.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return oneIf(r.BackupWrong) }},
@@ -244,29 +248,30 @@ func (m *Metrics) CollectFrom(read func() Reading) {
 		return prometheus.NewDesc(name, help, labels, nil)
 	}
 	w.alarms = desc("etcd_debugging_server_alarms",
-		"Alarms for every member in cluster. 1 for 'server_id' label with current ID. 2 for 'alarm_type' label with type of this alarm",
+		"1 for each active alarm, by member and type.",
 		"server_id", "alarm_type")
-	w.active = desc("etcd_network_active_peers", "The current number of active peer connections.", "Local", "Remote")
-	w.known = desc("etcd_network_known_peers", "The current number of known peers.", "Local", "Remote")
+	w.active = desc("etcd_network_active_peers", "1 for each peer that this member is connected to.", "Local", "Remote")
+	w.known = desc("etcd_network_known_peers", "1 for each member of the cluster.", "Local", "Remote")
 	w.lost = desc("etcd_network_disconnected_peers_total", "The total number of disconnected peers.", "Local", "Remote")
-	w.sent = desc("etcd_network_peer_sent_bytes_total", "The total number of bytes sent to peers.", "To")
-	w.received = desc("etcd_network_peer_received_bytes_total", "The total number of bytes received from peers.", "From")
-	w.sendFailures = desc("etcd_network_peer_sent_failures_total", "The total number of send failures from peers.", "To")
-	w.receiveFailures = desc("etcd_network_peer_received_failures_total", "The total number of receive failures from peers.", "From")
-	w.used = desc("okapi_limit_used", "How much of the limit that the flag sets is in use.", "flag")
+	w.sent = desc("etcd_network_peer_sent_bytes_total", "Bytes sent to a peer, without Raft snapshots.", "To")
+	w.received = desc("etcd_network_peer_received_bytes_total", "Bytes received from a peer, without Raft snapshots.", "From")
+	w.sendFailures = desc("etcd_network_peer_sent_failures_total", "Messages to a peer that were dropped.", "To")
+	w.receiveFailures = desc("etcd_network_peer_received_failures_total", "Connections from a peer that broke.", "From")
+	w.used = desc("okapi_limit_used", "Connections, sessions, leases or watches in use, by the flag that limits them. A watch with a long path "+
+		"counts as several.", "flag")
 	w.most = desc("okapi_limit_max", "The limit that the flag sets.", "flag")
 	w.ends = desc("okapi_certificate_expiry_timestamp_seconds",
 		"When the certificate of a port (etcd, zookeeper or peers) expires, in seconds since 1970.", "port")
 	for i, s := range []struct{ what, help string }{
-		{"watch_stream_duration", "Time to send events to a watch, or to several that are told the same. Not all are measured."},
-		{"watch_stream_duration_per_event", "The same for each event."},
-		{"control_stream_duration", "Time to send the answer to a request for a watch. Not all are measured."},
-		{"progress_duration", "Time to tell how far a stream of watches is. Not all are measured."},
+		{"watch_stream_duration", "Time to send events to a watch, or to several that get the same events. Sampled."},
+		{"watch_stream_duration_per_event", "Time to send events to watches, per event. Sampled."},
+		{"control_stream_duration", "Time to send the response to a watch request. Sampled."},
+		{"progress_duration", "Time to send a progress notification. Sampled."},
 	} {
 		w.sends[i] = desc("etcd_debugging_server_watch_send_loop_"+s.what+"_seconds", s.help)
 	}
 	w.took = desc("okapi_zookeeper_request_duration_seconds",
-		"Time from the receipt of a request of a ZooKeeper client to its answer, by kind: read or write.", "kind")
+		"Latency of ZooKeeper requests, by kind: read or write. The four-letter word srst resets it.", "kind")
 	m.registry.MustRegister(w)
 }
 

@@ -18,7 +18,7 @@ func (runtimeAsJVM) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
 func (runtimeAsJVM) Collect(to chan<- prometheus.Metric) {
-	const help = "Of the runtime of Go, under the name that Java's has."
+	const help = "The Go runtime's value, under the name of the JVM's metric."
 	show := func(name string, value float64, label ...string) { // label has a name and a value, or is empty
 		var names, values []string
 		if len(label) > 0 {

@@ -16,7 +16,7 @@ func newRefusalVec(f factory) refusalVec {
 		tooMany: f.counter("okapi_client_connections_refused_total",
 			"Connections of etcd clients that were closed when accepted, because there were --max-client-connections."),
 		unsecured: f.counter("okapi_client_handshakes_failed_total",
-			"Connections of etcd clients whose TLS handshake failed, or that speak clear text where TLS is, or the reverse."),
+			"Connections of etcd clients whose TLS handshake failed, or that use plaintext at a TLS port, or the reverse."),
 	}
 }
 

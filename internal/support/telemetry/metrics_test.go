@@ -2,8 +2,6 @@ package telemetry
 
 import (
 	"net/http/httptest"
-	"os"
-	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -209,9 +207,8 @@ func TestMetricsAreDescribed(t *testing.T) {
 	}
 }
 
-// everyName returns the names of all metrics that etcd's clients and other members make.
-func everyName(t *testing.T) map[string]bool {
-	t.Helper()
+// usedMetrics returns metrics in which each vector has a series, so that the registry lists it.
+func usedMetrics() *Metrics {
 	m := NewMetrics(Labels{})
 	m.CollectFrom(everything)
 	m.Call("etcdserverpb.KV", "Put", "unary", []string{"OK"}).Took(time.Second, true)
@@ -227,7 +224,13 @@ func everyName(t *testing.T) map[string]bool {
 		m.Checked("livez", "x", ok)
 	}
 	m.RoundTrip(1).Observe(1)
-	families, err := m.Registry().Gather()
+	return m
+}
+
+// everyName returns the names of all metrics that etcd's clients and other members make.
+func everyName(t *testing.T) map[string]bool {
+	t.Helper()
+	families, err := usedMetrics().Registry().Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -236,27 +239,4 @@ func everyName(t *testing.T) map[string]bool {
 		there[f.GetName()] = true
 	}
 	return there
-}
-
-// TestEveryMetricIsDocumented: the page for operators lists all metrics, and no others.
-func TestEveryMetricIsDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/operating/monitoring.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	written := map[string]bool{}
-	for _, name := range regexp.MustCompile("`((?:etcd|okapi|grpc|os)_[a-z_]+)`").FindAllStringSubmatch(string(page), -1) {
-		written[name[1]] = true
-	}
-	there := everyName(t)
-	for name := range there {
-		if !written[name] && !strings.HasPrefix(name, "go_") && !strings.HasPrefix(name, "process_") {
-			t.Errorf("%s is not in the page", name)
-		}
-	}
-	for name := range written {
-		if !there[name] {
-			t.Errorf("the page has %s, which there is not", name)
-		}
-	}
 }
