@@ -1,6 +1,18 @@
 package pages
 
 var useScenes = sceneTable{
+	"docs/api.md": {
+		"first-requests": `okapi serve`,
+	},
+	"docs/history.md": {
+		"log":    `okapi serve; okapi put /app/config good; okapi put /app/config bad`,
+		"diff":   `CHANGE=$(okapi log /app/config | awk 'NR == 2 { print $3 }')`,
+		"forget": `[ "$(okapi get /app/config)" = good ] || fail "not restored"; okapi put /app/password secret`,
+	},
+	"docs/tool.md": {
+		"contexts": `three; export XDG_CONFIG_HOME=$home; unset ETCDCTL_ENDPOINTS`,
+		"tag":      `type jq || jq() { sed -n 's/.*"tag": *"\([^"]*\)".*/\1/p'; }`, // Not every machine has jq.
+	},
 	"docs/operating/four-letter-words.md": {
 		"srvr": `okapi serve`,
 	},
