@@ -281,6 +281,24 @@ var bites = map[string][]example{
 		good("README.md", "# One `thing`, done\n[x](#one-thing-done) [y](https://example.org) `[z](none)`\n```\n[z](none)\n```\n"),
 		{true, map[string]string{"docs/a.md": "[b](../README.md#b)\n", "README.md": "## B\n"}},
 	},
+	"named-in-pages": {
+		bad("docs/a.md", "`TestGone`\n"),
+		bad("docs/a.md", "`dev/gone`\n"),
+		{true, map[string]string{"docs/a.md": "`TestHere` in `internal/zk`\n", "internal/zk/x_test.go": "package zk\n\nfunc TestHere() {}\n"}},
+	},
+	"cited-pages": {
+		bad("internal/zk/x.go", "package p\n\nconst x = version.Docs + \"a.md\"\n"),
+		{false, map[string]string{"deploy/a.yaml": "url: docs/a.md#c\n", "docs/a.md": "## B\n"}},
+		{true, map[string]string{"deploy/a.yaml": "url: docs/a.md#b\n", "docs/a.md": "## B\n"}},
+	},
+	"manual": {
+		bad("docs/a.md", "An access list\n"),
+		bad("docs/a.md", "Run `dev/show`\n"),
+		bad("docs/a.md", strings.Repeat("a ", manualWordsMax+1)),
+		bad("README.md", strings.Repeat("a ", frontWordsMax+1)),
+		good("docs/a.md", "# A\n<!-- Made from b -->\n"+strings.Repeat("a ", manualWordsMax)),
+		good("docs/internals/a.md", "Run `dev/show`\n"),
+	},
 	"stands-alone": {
 		bad("README.md", "see .."+"/shared/x.md\n"),
 		bad("internal/zk/x.go", "package p\n// see /work"+"/main\n"),
