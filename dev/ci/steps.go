@@ -145,8 +145,8 @@ var processSteps = []step{
 		name: "operators", seconds: 190, needs: withFaults, tests: []string{"TestOperatorsHour"}, flags: []string{"-hour.minutes=3"},
 	}),
 	process("./pages", step{
-		name: "pages", seconds: 175, needs: []need{programs, etcd, zooKeeper, namespaces},
-		paths: []string{"README.md", "docs/operating/", "docs/v2.md", "test/pages/"},
+		name: "pages", seconds: 420, needs: []need{programs, etcd, zooKeeper, namespaces},
+		paths: []string{"README.md", "docs/", "test/pages/"},
 	}),
 	process("./differential", step{
 		name: "differential", seconds: 100, seedsJoinGate: true, needs: withEtcd, flags: []string{"-ops=5000"},

@@ -67,8 +67,8 @@ func TestReplayCommand(t *testing.T) {
 	}
 }
 
-// corpus has the seeds that once found a defect, of the product or of a checker; docs/reliability.md lists them. A seed
-// draws other events after each change to the simulator, so each defect of the product also has a test of its own.
+// corpus has the seeds that once found a defect, of the product or of a checker. A seed draws other events after each
+// change to the simulator, so each defect of the product also has a test of its own.
 var corpus = []uint64{
 	45, 305, 380, 386, 427, 434, 568, 1118, 1366, 1950, 2067, 2340, 2957, 3045, 3340, 3836, 4026, 4467, 4620, 4792, 6158, 6335, 6488, 6528, 7091, 7094, 7255, 7711, 8519, 9538, 11839, 14615, 24752, 26721, 28462,
 }

@@ -23,20 +23,13 @@ var (
 
 // allowed has the texts that may say so: a part of each text, and the reason.
 var allowed = map[string]string{
-	"Now start the member with an empty --data-dir":           "a new member, which a cluster with data has just added",
-	"Run that on its machine, with an empty `--data-dir`":     "the same, in the documentation",
-	"Start the new member as the command says, with an empty": "the same, for one that replaces a lost member",
-	"Start the new member with an empty `--data-dir`, and":    "the same, with --auto-join",
-	"A member with an empty `--data-dir` asks the others":     "it says what happens, and not what to do",
-	"if this is the only member, delete the file":             "okapi.starts and okapi.peers have no data of clients",
-	"delete this file and start the server again":             "the same, in the documentation",
-	"delete the directory and restore again":                  "a restore was interrupted, and the backup has all",
-	"delete them if nothing is missing":                       "it names the check",
-	"If nothing is missing, delete":                           "it names the check",
-	"Delete them when all is well":                            "it names the check",
-	"free space, or delete data":                              "data that clients no longer need",
-	"stop the cluster and delete the volumes of its members":  "the sentences before name the check of the backup",
-	"only an empty directory can get a TTL":                   "a directory of etcd's version 2 API",
+	"Now start the member with an empty --data-dir":          "a new member, which a cluster with data has just added",
+	"if this is the only member, delete the file":            "okapi.starts and okapi.peers have no data of clients",
+	"delete the directory and restore again":                 "a restore was interrupted, and the backup has all",
+	"delete them if nothing is missing":                      "it names the check",
+	"If nothing is missing, delete":                          "it names the check",
+	"stop the cluster and delete the volumes of its members": "the sentences before name the check of the backup",
+	"only an empty directory can get a TTL":                  "a directory of etcd's version 2 API",
 }
 
 // withoutCommentLines returns Go source without the lines that are only a comment.
@@ -76,9 +69,9 @@ func dangerousAdvice(text string) (found []string) {
 // TestAdviceKeepsData checks all texts of okapi and its documentation that operators read.
 func TestAdviceKeepsData(t *testing.T) {
 	root, used := os.DirFS("../../.."), map[string]bool{}
-	for _, folder := range []string{"internal", "deploy", "docs/operating", "README.md"} {
+	for _, folder := range []string{"internal", "deploy", "docs", "README.md"} {
 		err := fs.WalkDir(root, folder, func(name string, entry fs.DirEntry, err error) error {
-			if err == nil && entry.Name() == "node_modules" {
+			if err == nil && slices.Contains([]string{"node_modules", "adr", "internals"}, entry.Name()) {
 				return fs.SkipDir
 			}
 			texts := []string{".go", ".md", ".yaml", ".txt", ".tpl", ".service"}

@@ -59,7 +59,7 @@ func checkManual(t *tree) (out []finding) {
 			out = append(out, finding{subject: name, where: name, text: "dev/show is for developers"})
 		}
 		for number, line := range withoutFences(text) {
-			if word := paraphrase.FindString(line); word != "" {
+			if word := paraphrase.FindString(link.ReplaceAllString(line, "")); word != "" {
 				out = append(out, finding{subject: name, where: fmt.Sprintf("%s:%d", name, number+1), text: word + ": use the field's term"})
 			}
 		}
