@@ -41,16 +41,16 @@ spec:
             - {name: OKAPI_INITIAL_ADVERTISE_PEER_URLS, value: "http://okapi-0.okapi-headless.default.svc:2380"}
             #- {name: AWS_ENDPOINT_URL, value: "https://s3.example.com:9000"} # S3, except at AWS
             #- {name: AWS_REGION, value: eu-central-1} # S3
-            #- {name: AWS_CA_BUNDLE, value: /ca/ca.crt} # S3 with a private authority
+            #- {name: AWS_CA_BUNDLE, value: /ca/ca.crt} # S3 with a private CA
             #- {name: OKAPI_BACKUP_KEY_FILE, value: /key/backup.key} # key
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: backup, mountPath: /backup, readOnly: true} # claim
-            #- {name: ca, mountPath: /ca, readOnly: true} # S3 with a private authority
+            #- {name: ca, mountPath: /ca, readOnly: true} # S3 with a private CA
             #- {name: key, mountPath: /key, readOnly: true} # key
       volumes:
         - {name: data, persistentVolumeClaim: {claimName: data-okapi-0}}
         - {name: backup, persistentVolumeClaim: {claimName: okapi-backup}} # claim
-        #- {name: ca, secret: {secretName: okapi-s3-ca}} # S3 with a private authority
+        #- {name: ca, secret: {secretName: okapi-s3-ca}} # S3 with a private CA
         #- {name: key, secret: {secretName: okapi-backup-key}} # key

@@ -169,7 +169,7 @@ func editItem(it *api.EditItem) (out command.EditItem, err error) {
 	}
 	if !out.Node {
 		if it.Kind != "" && it.Kind != api.Key || it.TTLMS != 0 || len(it.ACL) > 0 {
-			return out, errors.New("a key has no kind, TTL or access list")
+			return out, errors.New("a key has no kind, TTL or ACL")
 		}
 		return out, nil
 	}

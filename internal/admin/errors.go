@@ -21,7 +21,7 @@ type problemError struct {
 }
 
 // ErrCopy refuses a backup, because the access list of a znode does not allow the caller to read everything.
-var ErrCopy = errors.New("a backup has all znodes, and the access lists of some do not allow you to have it: " +
+var ErrCopy = errors.New("a backup has all znodes, and the ACLs of some do not allow you to have it: " +
 	"log in with --zookeeper-user as a user that all of them allow, " +
 	"or run the command as the user of the server, with the socket okapi.sock of its data directory as --endpoints")
 
@@ -226,7 +226,7 @@ func refusedEdit(r state.Result, c *command.Edit) *problemError {
 	case state.Incomplete:
 		status, p.Error = http.StatusConflict, "nothing was changed, because the copy of the followed server is incomplete: see okapi follow status"
 	case state.InvalidACL:
-		p.Error = "the access list of " + name + " is not valid"
+		p.Error = "the ACL of " + name + " is not valid"
 	case state.Unimplemented:
 		p.Error = name + " cannot be a TTL node: the cluster has none"
 	case state.FollowsZooKeeper:

@@ -44,7 +44,7 @@ func newMatcher(ctx context.Context, text string) (*matcher, error) {
 		return nil, err
 	}
 	if len(program.Inst) > patternStepsMax {
-		return nil, errors.New("the pattern repeats too much: write * or + in the place of large numbers")
+		return nil, errors.New("the pattern repeats too much: write * or + instead of large numbers")
 	}
 	pattern, err := regexp.Compile(text)
 	return &matcher{ctx: ctx, pattern: pattern, steps: len(program.Inst), isLiteral: tree.Op == syntax.OpLiteral}, err

@@ -51,7 +51,7 @@ func Replace(ctx context.Context, data Data, caller command.Caller, from state.V
 	}
 	if path := inaccessibleZnode(data, &caller, from); path != "" {
 		return done, fmt.Errorf("nothing was changed: "+
-			"the access list that %s is to have forbids you something, so you could not fill it or take it back; a superuser can", telemetry.Line(path))
+			"the ACL that %s is to have forbids you something, so you could not fill it or take it back; a superuser can", telemetry.Line(path))
 	}
 	release := e.beginAt()
 	defer release()

@@ -92,7 +92,7 @@ func TestReplaceByWhoMayNot(t *testing.T) {
 		other.must(t, isAnn, &command.Create{Path: fmt.Sprintf("/ann/%d", i), ACL: []command.ACL{{Perms: command.PermAll, Scheme: "world", ID: "anyone"}}, TTL: command.NoTTL})
 	}
 	before := one.nodes()
-	if _, err := Replace(t.Context(), one, command.Caller{Protocol: command.ZooKeeper}, other.machine.View()); err == nil || !strings.HasPrefix(err.Error(), "nothing was changed: the access list that /ann is to have") {
+	if _, err := Replace(t.Context(), one, command.Caller{Protocol: command.ZooKeeper}, other.machine.View()); err == nil || !strings.HasPrefix(err.Error(), "nothing was changed: the ACL that /ann is to have") {
 		t.Errorf("somebody: %v", err)
 	}
 	if diff := cmp.Diff(before, one.nodes()); diff != "" {

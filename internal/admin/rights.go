@@ -23,7 +23,7 @@ func (d handlers) rights(w http.ResponseWriter, r *http.Request, caller command.
 	}
 	about, err := d.readOtherCaller(r.URL.Query(), q.name)
 	if q.moment != (moment{}) {
-		err = errors.New("only the present rights are known: leave out rev, at and before")
+		err = errors.New("only the present permissions are known: leave out rev, at and before")
 	}
 	if err != nil {
 		answerBadRequest(w, err)

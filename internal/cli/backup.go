@@ -37,7 +37,7 @@ func backupCommand(p Program) *cobra.Command {
 func openPlace(cmd *cobra.Command, args []string, keyFile string) (backup.Place, error) {
 	location := cmp.Or(append(args, os.Getenv("OKAPI_BACKUP_TO"))...)
 	if location == "" || len(args) > 1 {
-		return backup.Place{}, fmt.Errorf("%s takes 1 place, such as s3://BUCKET/PREFIX or a folder, but got %d: see %[1]s --help",
+		return backup.Place{}, fmt.Errorf("%s takes 1 destination, such as s3://BUCKET/PREFIX or a directory, but got %d: see %[1]s --help",
 			cmd.CommandPath(), len(args))
 	}
 	return backup.Open(client.ExpandHome(location), keyFile)
@@ -167,7 +167,7 @@ func verifyAll(ctx context.Context, place backup.Place, out io.Writer) error {
 			failed = errors.Join(failed, fmt.Errorf("%s lacks the log after %s", all[i].Series, backup.Describe(all[i].End().Point)))
 		}
 		if err = errors.Join(err, failed); failed == nil {
-			fmt.Fprintf(out, "%s is right at every moment that okapi backup list shows\n", all[i].Series)
+			fmt.Fprintf(out, "%s is intact at every moment that okapi backup list shows\n", all[i].Series)
 		}
 		if doubt := all[i].Doubt(ctx); doubt != "" {
 			fmt.Fprintln(out, doubt)
@@ -196,7 +196,7 @@ func verify(ctx context.Context, place backup.Place, out io.Writer) error {
 	if doubt := newest.Doubt(ctx); doubt != "" {
 		fmt.Fprintln(out, doubt)
 	}
-	_, err = fmt.Fprintf(out, "%s is right up to %s: the newest snapshot and the log after it gave the digests that the cluster had (files: "+
+	_, err = fmt.Fprintf(out, "%s is intact up to %s: the newest snapshot and the log after it gave the digests that the cluster had (files: "+
 		"%d). Older files were not read: --all reads them\n", newest.Series, backup.Describe(r.Point), r.Files)
 	return err
 }

@@ -22,7 +22,7 @@ func TestCommandsOnKeptBackups(t *testing.T) {
 		{"backup list PLACE", "to " + fifth + "\n  snapshots: 1, files: 4", ""},
 		{"backup list PLACE -o json", `"revision": 5`, ""},
 		{"backup list DIR", "", "has no backups"},
-		{"backup verify PLACE", "is right up to " + fifth, ""},
+		{"backup verify PLACE", "is intact up to " + fifth, ""},
 		{"get /app/config --from PLACE", "two", fifth},
 		{"get /app/config --from PLACE --at " + between, "one", third},
 		{"get key:a --from PLACE/20261225T192338Z-419374901b4ecb63/ --rev 4", "1", "(revision 4,"},

@@ -144,7 +144,7 @@ func codeBlock(text string) string {
 
 var (
 	markdownSign = regexp.MustCompile(`[*<|$~\\]|\b_`)
-	flagInText   = regexp.MustCompile(`\B--[a-z][a-z0-9-]*`)
+	flagInText   = regexp.MustCompile(`\B--[a-z][a-z0-9-]*(=[\w/]+)?`)
 )
 
 // asMarkdown escapes plain text, and sets its flags as code.

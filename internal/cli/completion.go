@@ -15,9 +15,9 @@ func completionCommand() *cobra.Command {
 		Short: "Print a script that completes okapi's commands in your shell",
 		Long: "completion prints a script that completes okapi's commands and flags in your shell. The packages install it.\n" +
 			"To load it only into the shell that you are using:\n\n" +
-			"\tsource <(okapi completion bash)\n" +
-			"\tsource <(okapi completion zsh)\n" +
-			"\tokapi completion fish | source",
+			"  source <(okapi completion bash)\n" +
+			"  source <(okapi completion zsh)\n" +
+			"  okapi completion fish | source",
 		ValidArgs: shells, DisableFlagsInUseLine: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			root, out := cmd.Root(), cmd.OutOrStdout()

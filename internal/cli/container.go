@@ -278,7 +278,7 @@ func writable(folder string) error {
 		there = filepath.Dir(there)
 	}
 	if !vfs.CanWrite(there) {
-		return fmt.Errorf(`%s: user %d cannot write there: run "chown -R %d:%d" on the folder of the host that is mounted, or start the container as root (user: `+
+		return fmt.Errorf(`%s: user %d cannot write there: run "chown -R %d:%d" on the directory of the host that is mounted, or start the container as root (user: `+
 			"root), which does that itself and then changes to user %d",
 			there, os.Getuid(), os.Getuid(), os.Getgid(), containerUser)
 	}

@@ -20,7 +20,7 @@ func nameFlags(cmd *cobra.Command, text string) string {
 			names[s.Flag] = "--" + s.Flag + " of okapi serve"
 		}
 	}
-	for flag, word := range map[string]string{"data-dir": "data directory", "wal-dir": "folder for the log"} {
+	for flag, word := range map[string]string{"data-dir": "data directory", "wal-dir": "directory for the log"} {
 		if names[flag] != "" && !strings.HasPrefix(text, "unknown flag") {
 			names[flag] = word
 		}

@@ -80,7 +80,7 @@ func checkInstead(t *testing.T, root *cobra.Command, text, others string) {
 func TestOtherNamesRun(t *testing.T) {
 	for line, want := range map[string]string{
 		"txn":                    "okapi: okapi has no txn: etcdctl txn works here too",
-		"getAcl /app":            "okapi: okapi has no getAcl: okapi stat NAME shows the access list",
+		"getAcl /app":            "okapi: okapi has no getAcl: okapi stat NAME shows the ACL",
 		"get /app --count-only":  "okapi: okapi get has no --count-only: okapi du -s NAME counts",
 		"put -v 3 /app x":        "okapi: okapi put has no -v: --if-tag TAG writes",
 		"-server zk1:2181 ls /":  "okapi: okapi has no -server: --endpoints HOST:PORT names the members",

@@ -100,7 +100,7 @@ func TestSaveInVain(t *testing.T) {
 	}))
 	defer member.Close()
 	folder := t.TempDir()
-	for name, want := range map[string]string{filepath.Join(folder, "backup"): "terminated signal received", folder: "is a folder", folder + "/none/backup": "no such file"} {
+	for name, want := range map[string]string{filepath.Join(folder, "backup"): "terminated signal received", folder: "is a directory", folder + "/none/backup": "no such file"} {
 		if status, _, errs := call(never, "snapshot", "save", name, "--endpoints", member.URL); status != 1 || !strings.Contains(errs, want) {
 			t.Errorf("status %d, %q, want %q", status, errs, want)
 		}
@@ -164,7 +164,7 @@ func TestSaveRefusesBadKeep(t *testing.T) {
 	if status, _, errs := call(never, "snapshot", "save", folder, "--keep", "0"); status != 1 || !strings.Contains(errs, "--keep 0: want the number of backups to keep") {
 		t.Errorf("--keep 0: status %d, %s", status, errs)
 	}
-	if status, _, errs := call(never, "snapshot", "save", folder+"/missing", "--keep", "1"); status != 1 || !strings.Contains(errs, "--keep needs a folder") {
+	if status, _, errs := call(never, "snapshot", "save", folder+"/missing", "--keep", "1"); status != 1 || !strings.Contains(errs, "--keep needs a directory") {
 		t.Errorf("a missing folder: status %d, %s", status, errs)
 	}
 }

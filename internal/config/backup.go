@@ -43,7 +43,7 @@ func (v *validator) backups() {
 	v.problem(err == nil, "backup-to", "%v", err)
 	v.warn(c.History > 0, "history", "with 0, a busy member may drop log before it is backed up, and the backups get gaps: set 1h or more")
 	v.warn(bucket.IsS3(c.BackupTo) || !isInside(c.BackupTo, c.DataDir), "backup-to",
-		"%s is in the data directory, and would be lost with it: name a folder on another machine", c.BackupTo)
+		"%s is in the data directory, and would be lost with it: name a directory on another machine", c.BackupTo)
 }
 
 // isInside reports whether a path is a folder, or in it.

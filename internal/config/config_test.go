@@ -174,11 +174,11 @@ func TestNotes(t *testing.T) {
 			"--peer-cert-file: members do not check each other's certificates, so anyone who reaches the peer port can pose as a member: set --peer-trusted-ca-file",
 		}},
 		{"listen-zookeeper-secure=127.0.0.1:1 zookeeper-ssl-keystore-location=config_test.go", "", []string{
-			"--listen-zookeeper-secure: any client certificate of an authority that this machine trusts is accepted: to accept only those of your own authority, set --zookeeper-ssl-truststore-location or --trusted-ca-file",
+			"--listen-zookeeper-secure: any client certificate of a CA that this machine trusts is accepted: to accept only those of your own CA, set --zookeeper-ssl-truststore-location or --trusted-ca-file",
 		}},
 		{`data-dir="/d"`, "", []string{`--data-dir: "/d": the quotes are part of the name: remove them`}},
 		{"data-dir=${DATA}/d", "", []string{"--data-dir: ${DATA}/d: variables are not replaced here: write what they stand for"}},
-		{`data-dir=C:\okapi`, "", []string{`--data-dir: C:\okapi: this is a path of Windows, and here the name of a file in the current folder: write a path of this system`}},
+		{`data-dir=C:\okapi`, "", []string{`--data-dir: C:\okapi: this is a path of Windows, and here the name of a file in the current directory: write a path of this system`}},
 		{"", "OKAPI_WAL_DIR=~/d", []string{"OKAPI_WAL_DIR: ~/d: ~ is not replaced by the home directory here: write the full path"}},
 	} {
 		cfg, err := Load(inputs(strings.Fields(c.flags), strings.Fields(c.environment), ""))

@@ -13,7 +13,7 @@ const (
 	noTracing        = "okapi sends no traces"
 	noGates          = "okapi has no optional features to turn on or off"
 	noProxy          = "okapi cannot run as a proxy: let clients connect to the members"
-	ownTimeouts      = "members notice dead connections by themselves"
+	ownTimeouts      = "members notice dead connections automatically"
 	oldFlag          = "etcd ignores it too"
 )
 
@@ -24,8 +24,8 @@ var etcdOnly = []unsupported{
 	{"initial-election-tick-advance", true, ignored, nil, "elections do not need it"},
 	{"listen-client-http-urls", false, ignored, nil, "HTTP is served at these URLs alone, as in etcd, except for health checks and the commands of okapi"},
 	{"max-snapshots", false, noted, nil,
-		"okapi removes old snapshots by itself; with etcd, --max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8"},
-	{"max-wals", false, ignored, nil, "okapi removes old parts of the log by itself"},
+		"okapi removes old snapshots automatically; with etcd, --max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8"},
+	{"max-wals", false, ignored, nil, "okapi removes old parts of the log automatically"},
 	{"memory-mlock", true, warned, nil, "okapi does not lock its memory: turn swap off instead (systemd: MemorySwapMax=0)"},
 	{"backend-bbolt-freelist-type", false, ignored, nil, noDatabase},
 	{"backend-batch-interval", false, ignored, nil, noDatabase},

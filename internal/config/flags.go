@@ -301,7 +301,7 @@ func (c *Config) tlsRows() []row {
 		{"key-file", groupClientTLS, "Key (PEM) of --cert-file.", "", text{&c.KeyFile}},
 		{"trusted-ca-file", groupClientTLS,
 			"CAs (PEM) that may sign certificates of etcd clients. With this file, clients need a certificate.", "", text{&c.TrustedCAFile}},
-		{"client-cert-auth", groupClientTLS, "Require certificates of etcd clients; needs --trusted-ca-file. " +
+		{"client-cert-auth", groupClientTLS, "Require certificates of etcd clients. Without --trusted-ca-file, any CA of the system may sign them. " +
 			"With authentication on, the common name is the user.", "", toggle{&c.ClientCertAuth}},
 		{"client-crl-file", groupClientTLS, "CRL with the revoked certificates of etcd clients (PEM or DER).", "", text{&c.ClientCRLFile}},
 		{"client-cert-allowed-hostname", groupClientTLS,

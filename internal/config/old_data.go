@@ -80,7 +80,7 @@ func CheckVolumes(cfg Config) error {
 		other := filepath.Join(parent, folder, name)
 		if _, err := (cluster.Directory{FS: vfs.OS(), Path: other}).Load(); err == nil && !hasOkapiData(cfg.DataDir) {
 			return Problems{fmt.Sprintf("okapi's data are in %s, and the settings now say %s: "+
-				"set ZOO_DATA_LOG_DIR as it was, or move the folder; to start empty, remove it", other, cfg.DataDir)}
+				"set ZOO_DATA_LOG_DIR as it was, or move the directory; to start empty, remove it", other, cfg.DataDir)}
 		}
 	}
 	return nil

@@ -217,8 +217,8 @@ func (v *validator) zooKeeperTLS() {
 	v.problem(c.ZooKeeperKeyStore != "" || c.CertFile != "", "listen-zookeeper-secure",
 		"needs --zookeeper-ssl-keystore-location, or --cert-file and --key-file")
 	v.warn(auth == tls.NoClientCert || c.ZooKeeperTrustStore != "" || c.TrustedCAFile != "", "listen-zookeeper-secure",
-		"any client certificate of an authority that this machine trusts is accepted: "+
-			"to accept only those of your own authority, set --zookeeper-ssl-truststore-location or --trusted-ca-file")
+		"any client certificate of a CA that this machine trusts is accepted: "+
+			"to accept only those of your own CA, set --zookeeper-ssl-truststore-location or --trusted-ca-file")
 	v.readable("zookeeper-ssl-keystore-location", "zookeeper-ssl-truststore-location")
 }
 
@@ -231,6 +231,6 @@ func (v *validator) clientTLS() {
 	v.problem(asks || len(c.ClientCertHostnames) == 0, "client-cert-allowed-hostname", unasked)
 	v.problem(asks || len(c.ClientCertNames) == 0, "client-cert-allowed-cn", unasked)
 	v.warn(!c.ClientCertAuth || c.TrustedCAFile != "", "client-cert-auth",
-		"any client certificate of an authority that this machine trusts is accepted: to accept only those of your own authority, set --trusted-ca-file")
+		"any client certificate of a CA that this machine trusts is accepted: to accept only those of your own CA, set --trusted-ca-file")
 	v.readable("cert-file", "key-file", "trusted-ca-file", "client-crl-file")
 }

@@ -45,7 +45,7 @@ func (v *validator) paths() {
 		v.warn(!strings.HasPrefix(*path.to, "~"), r.flag, "%s: ~ is not replaced by the home directory here: write the full path", *path.to)
 		v.warn(!strings.Contains(*path.to, "$"), r.flag, "%s: variables are not replaced here: write what they stand for", *path.to)
 		v.warn(!windowsPath.MatchString(*path.to), r.flag,
-			"%s: this is a path of Windows, and here the name of a file in the current folder: write a path of this system", *path.to)
+			"%s: this is a path of Windows, and here the name of a file in the current directory: write a path of this system", *path.to)
 		v.warn(strings.Trim(*path.to, `"'`) == *path.to, r.flag, "%s: the quotes are part of the name: remove them", *path.to)
 		v.warn(strings.TrimSpace(*path.to) == *path.to, r.flag, "%q: the blanks and line ends are part of the name: remove them", *path.to)
 	}
@@ -157,7 +157,7 @@ func (v *validator) member() {
 	c := v.config
 	err := CheckName(c.Name)
 	v.problem(err == nil, "name", "%v", err)
-	v.problem(c.DataDir != "", "data-dir", "is empty: name a folder")
+	v.problem(c.DataDir != "", "data-dir", "is empty: name a directory")
 	v.paths()
 	v.backups()
 	v.within("snapshot-rate", &c.SnapshotRate, 0, math.MaxInt64)

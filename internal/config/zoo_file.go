@@ -48,7 +48,7 @@ func ImportZooKeeper(file, from string, environment []string, readFile func(stri
 		left = Backup{Path: from, TrustZooKeeperLogs: left.TrustZooKeeperLogs}
 	case err == nil && left.Path == "" && hasOkapiData(cfg.DataDir):
 		err = Problems{fmt.Sprintf("%s: okapi has data of its own in %s: start it with them. "+
-			"To import again, rename this folder first: it has all that clients have written to okapi", file, cfg.DataDir)}
+			"To import again, rename this directory first: it has all that clients have written to okapi", file, cfg.DataDir)}
 	case err == nil && left.Path == "":
 		err = Problems{fmt.Sprintf("%s: there is nothing to import: dataDir has no data of ZooKeeper (version-2)", file)}
 	}
@@ -250,7 +250,7 @@ func (r *zooReader) clients() {
 	r.httpPorts()
 	name, dir := r.name("dataDir"), r.given["dataDir"].value
 	if dir == "" {
-		r.problem(name, "is missing: name a folder")
+		r.problem(name, "is missing: name a directory")
 		return
 	}
 	if strings.EqualFold(r.take("datadir.autocreate"), "false") && !exists(dir) {
@@ -259,11 +259,11 @@ func (r *zooReader) clients() {
 	logName := r.name("dataLogDir")
 	logDir := r.take("dataLogDir")
 	own := filepath.Join(cmp.Or(logDir, dir), "okapi")
-	r.set("data-dir", own, "folder okapi of "+name)
+	r.set("data-dir", own, "directory okapi of "+name)
 	if logDir != "" {
-		r.flagNames["data-dir"] = "folder okapi of " + logName
+		r.flagNames["data-dir"] = "directory okapi of " + logName
 		if former := filepath.Join(dir, "okapi"); hasOkapiData(former) && !hasOkapiData(own) {
-			r.problem(logName, "okapi's data are in %s: move this folder to %s, or remove the setting", former, own)
+			r.problem(logName, "okapi's data are in %s: move this directory to %s, or remove the setting", former, own)
 		}
 	}
 	r.replaced = Backup{Path: dir, ZooKeeperLogDir: cmp.Or(logDir, r.defaultLogDir), InPlace: true}

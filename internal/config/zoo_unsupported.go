@@ -41,7 +41,7 @@ var zooOnly = []unsupported{
 	{"metricsProvider.", false, ignored, nil, "the metrics are always the same"},
 
 	// Logins and permissions.
-	{"skipACL", false, warned, []string{"", "no", "false"}, "access lists are still checked: only the word yes turns that off, as in ZooKeeper"},
+	{"skipACL", false, warned, []string{"", "no", "false"}, "ACLs are still checked: only the word yes turns that off, as in ZooKeeper"},
 	{"enforceQuota", false, ignored, nil, "it is off"},
 	{"authProvider.", false, warned, []string{
 		saslProvider, "org.apache.zookeeper.server.auth.X509AuthenticationProvider",

@@ -93,7 +93,7 @@ func viewAt(v state.View, who *command.Caller, name string) (s v2View, refused *
 	s.index, s.prefix = v.Revision(), settings.TreePrefix
 	if s.prefix == "" {
 		return s, v2.NewError(v2.RaftInternal,
-			`okapi: this cluster was founded without --enable-v2, or with --tree-prefix "", and has no place for files: the log of the member says what to do`,
+			`okapi: this cluster was bootstrapped without --enable-v2, or with --tree-prefix "", and has no place for files: the log of the member says what to do`,
 			s.index)
 	}
 	b := state.Browse(v, who)

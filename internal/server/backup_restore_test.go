@@ -129,7 +129,7 @@ func TestRestore(t *testing.T) {
 	several := load(t, "data-dir="+dir, "listen-client-urls=http://"+freeAddress(t), "listen-zookeeper=", "listen-peer-urls="+own, "initial-cluster=default="+own+",other=http://127.0.0.2:2380")
 	ctx, stop := context.WithTimeout(t.Context(), waittest.Deadline) // A member that is not refused serves until then.
 	defer stop()
-	if err := RunOn(ctx, networkOf(t), several, slog.New(slog.DiscardHandler), io.Discard); err == nil || !strings.Contains(err.Error(), `--initial-cluster names 2: restore the backup on each server to a new folder, with "okapi snapshot restore"`) {
+	if err := RunOn(ctx, networkOf(t), several, slog.New(slog.DiscardHandler), io.Discard); err == nil || !strings.Contains(err.Error(), `--initial-cluster names 2: restore the backup on each server to a new directory, with "okapi snapshot restore"`) {
 		t.Errorf("one of two members, with data for one that is alone: %v", err)
 	}
 

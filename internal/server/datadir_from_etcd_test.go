@@ -121,7 +121,7 @@ func TestTakeOverRefused(t *testing.T) {
 	if err := os.Rename(logs, logs+".moved"); err != nil {
 		t.Fatal(err)
 	}
-	wantRefused(t, "name the folder where it is with --wal-dir", flags...)
+	wantRefused(t, "name the directory where it is with --wal-dir", flags...)
 	if found, _ := boot.Check(load(t, flags...)); !strings.Contains(fmt.Sprint(found), "there is no log of etcd") {
 		t.Errorf("the check of a start finds %v", found)
 	}

@@ -114,7 +114,7 @@ func printZooKeeperCheck(out io.Writer, servers []string, found *zkfollow.Check)
 	}
 	if found.WantsTLS {
 		text.WriteString("The servers use TLS among themselves: " +
-			"give okapi a certificate with --follow-zookeeper-ssl-keystore-location, and their authority with --follow-zookeeper-ssl-truststore-location\n")
+			"give okapi a certificate with --follow-zookeeper-ssl-keystore-location, and their CA with --follow-zookeeper-ssl-truststore-location\n")
 	}
 	if found.Leader != "" {
 		describeZooKeeper(&text, found.ClientAddresses, found.Conf)
@@ -188,7 +188,7 @@ func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf str
 		default:
 			text.WriteString("okapi has the same timeouts and connection limit without other flags\n")
 		}
-		text.WriteString("If it requires logins or certificates of clients, let okapi require them too: it does not by itself\n")
+		text.WriteString("If it requires logins or certificates of clients, let okapi require them too: it does not by default\n")
 		return
 	}
 	text.WriteString("No server answers at the port for clients, so its version and settings are not known. " +

@@ -97,7 +97,7 @@ server.70 has a number that okapi needs: give it one below 66 first
 ` + address + ` is ZooKeeper 3.4.12
 This version counts okapi as a voter while it elects a leader: upgrade it first
 Give okapi these flags, for the same timeouts and connection limit: --zookeeper-min-session-timeout=6000
-If it requires logins or certificates of clients, let okapi require them too: it does not by itself
+If it requires logins or certificates of clients, let okapi require them too: it does not by default
 `
 	if diff := cmp.Diff(want, out.String()); diff != "" {
 		t.Error(diff)

@@ -49,7 +49,7 @@ func TestServersWithDifferentImports(t *testing.T) {
 				t.Errorf("server %d does not say %s: %s", i+1, want, log)
 			}
 		}
-		if strings.Contains(log, "founds a new cluster without") {
+		if strings.Contains(log, "bootstraps a new cluster without") {
 			t.Errorf("server %d claims to found a cluster: %s", i+1, log)
 		}
 	}

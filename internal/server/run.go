@@ -99,7 +99,7 @@ var restarts = [...]struct {
 }{
 	{boot.ErrRefused, "the cluster refuses this member with its old data: it joins again as a new member"},
 	{join.ErrDataAppeared, "the data directory has other data than at the start: this member starts again with them"},
-	{boot.ErrCannotServe, "this member founds its cluster again with the other members: it has no data, and the cluster has never served"},
+	{boot.ErrCannotServe, "this member bootstraps its cluster again with the other members: it has no data, and the cluster has never served"},
 	{boot.ErrSeemsUnused, ""}, // The next start reads the data, and ends with ErrIsUnused if no client has written any.
 	{boot.ErrIsUnused, "this member leaves its empty cluster, to be in one with the others: no client has ever written to it"},
 	{replica.ErrReload, "this member restarts with the data of another member"}, // It had a wrong state.

@@ -335,7 +335,7 @@ func (s *operatorSearch) lose(m *machine) string {
 	return "lost disk"
 }
 
-// rollBack puts back a copy. A late witness cannot always tell a live copy: see docs/operating/members.md.
+// rollBack puts back a copy. A late witness cannot always tell a live copy: see docs/internals/membership.md.
 func (s *operatorSearch) rollBack(m *machine) string {
 	copies := slices.DeleteFunc(slices.Clone(s.copies[m]), func(c diskCopy) bool { return c.live && s.late })
 	i := s.rng.IntN(len(copies))

@@ -25,7 +25,7 @@ func TestGarbledMultiSpendsAZxid(t *testing.T) {
 			"unknown element":    {many{op(99), get("/")}, 1},
 			"a read":             {many{op(jute.OpGetData), get("/")}, 1},
 			"no create mode":     {many{op(jute.OpCreate), flags, &end}, 1},
-			"no access list":     {many{op(jute.OpCreate2), noList, &end}, 0},
+			"no ACL":             {many{op(jute.OpCreate2), noList, &end}, 0},
 			"a read and no list": {many{op(jute.OpGetData), get("/"), op(jute.OpCreate), noList, &end}, 0},
 			"a list and a read":  {many{op(jute.OpCreate), create("/x", ""), op(jute.OpGetData), get("/"), op(jute.OpCreate), noList, &end}, 1},
 			"reads alone":        {many{op(jute.OpGetData), get("/"), op(jute.OpGetChildren), get("/"), &end}, 1},

@@ -12,7 +12,7 @@ import (
 var (
 	errNotInMulti  = errors.New("operation is not allowed in a multi")
 	errCreateFlags = errors.New("create flags are not allowed in a multi")
-	errNullACL     = errors.New("the access list of a create in a multi is null")
+	errNullACL     = errors.New("the ACL of a create in a multi is null")
 )
 
 // multiCreateReply returns the type of the response to a create inside a multi. It depends on the opcode and on the

@@ -289,12 +289,12 @@ func removeAndRestore(v visit) {
 func accessList(v visit) {
 	v.open(v.top + "/flags")
 	v.use("Access")
-	v.use("Change the access list…")
+	v.use("Change the ACL…")
 	v.fill("One entry in each line*", "ip:127.0.0.1:cdrwa\nip:10.0.0.0/8:r")
 	v.use("Save to prod-eu")
 	v.seeIn(".access", "10.0.0.0/8 read")
 	v.fill("Check for a ZooKeeper identity", "ip:10.0.0.7")
-	v.seeIn(".access", "read yes the entry ip:10.0.0.0/8", "write no The access list does not allow it.")
+	v.seeIn(".access", "read yes the entry ip:10.0.0.0/8", "write no The ACL does not allow it.")
 
 	v.c.edit("ann", object{"name": v.top + "/secret", "value": "opened", "acl": []object{{"scheme": "auth", "id": "", "perms": "cdrwa"}}})
 	v.open(v.top + "/secret")

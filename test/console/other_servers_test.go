@@ -183,5 +183,5 @@ func TestTakeOverFromZooKeeper(t *testing.T) {
 		return evaluate[bool](p, `probe.text().includes("The data belong to prod-eu now.")`)
 	})
 	c.put("", "/colour", "violet")
-	p.see("The way back")
+	p.see("Rollback")
 }

@@ -93,7 +93,7 @@ func TestAutoJoinFoundsNoSecondCluster(t *testing.T) {
 		m.Start()
 	}
 	for _, m := range []*harness.Member{second, third} {
-		waitLogged(t, m, "it founds a new cluster as soon as all members of --initial-cluster have started and none of them has data")
+		waitLogged(t, m, "it bootstraps a new cluster as soon as all members of --initial-cluster have started and none of them has data")
 		files := fingerprint(t, m.DataDir)
 		delete(files, m.DataDir)
 		delete(files, filepath.Join(m.DataDir, ".okapi.missing")) // for okapi bootstrap

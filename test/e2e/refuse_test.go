@@ -131,7 +131,7 @@ func wrongDirectories() []attempt {
 		}
 	}
 	return []attempt{
-		{name: "a file", prepare: asFile, want: []string{"DIR ... not a directory ... set --data-dir to a folder"}},
+		{name: "a file", prepare: asFile, want: []string{"DIR ... not a directory ... set --data-dir to a directory"}},
 		{name: "etcd's", prepare: only("member"), want: []string{`DIR seems to be etcd's: it has "member"; choose a new --data-dir`}},
 		{name: "ZooKeeper's", prepare: only("version-2"), want: []string{`DIR seems to be ZooKeeper's: it has "version-2"; choose`}},
 		{name: "somebody's", prepare: only("photos"), want: []string{`DIR has files that are not okapi's, such as "photos": choose`}},
@@ -172,7 +172,7 @@ func wrongRights() []attempt {
 	}
 	return []attempt{
 		{name: "unreadable", uid: nobody, want: []string{"DIR belongs to the user root, and this server runs as nobody: run this as root, then start it again: chown -R nobody: DIR"}},
-		{name: "unwritable", uid: nobody, flags: []string{"--data-dir=/okapi-e2e"}, want: []string{"make data directory: ... permission denied: set --data-dir to a folder"}},
+		{name: "unwritable", uid: nobody, flags: []string{"--data-dir=/okapi-e2e"}, want: []string{"make data directory: ... permission denied: set --data-dir to a directory"}},
 	}
 }
 

@@ -108,7 +108,7 @@ func (tools Tools) Bootstrap(t testing.TB, m *Member) {
 			return "its log ends with " + m.LogTail()
 		}
 		command, _, _ = strings.Cut(command, `"`)
-		if answer := tools.RunOkapi(t, strings.Fields(command)...); answer.Failed() && m.Logged("this member founds a new cluster without") == "" {
+		if answer := tools.RunOkapi(t, strings.Fields(command)...); answer.Failed() && m.Logged("a new cluster without those") == "" {
 			return answer.String()
 		}
 		return ""

@@ -111,7 +111,7 @@ func TestRefusedReleaseIsRepeated(t *testing.T) {
 	conn := s.zooKeeper()
 	defer conn.Close()
 	must(conn.SetACL(s.prefix+"/lock", zk.WorldACL(zk.PermAll&^zk.PermDelete), -1))
-	wantText(t, h.Release(s.ctx), "access list")
+	wantText(t, h.Release(s.ctx), "ACL")
 	must(conn.SetACL(s.prefix+"/lock", zk.WorldACL(zk.PermAll), -1))
 	_, err := s.client().Mutex("/lock").Lock(s.ctx)
 	ok(t, err)

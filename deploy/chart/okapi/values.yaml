@@ -1,6 +1,6 @@
 # Names that other charts for etcd and ZooKeeper have mean the same here.
 
-# -- How many members there are: 1, 3 or 5. They join and leave by themselves. 0 stops all. If it is empty, there are 3
+# -- How many members there are: 1, 3 or 5. They join and leave automatically. 0 stops all. If it is empty, there are 3
 # at first, and an upgrade keeps the number that kubectl scale or an autoscaler has set.
 replicas: ""
 # -- Upgrade also if the cluster loses its majority while a pod restarts, because others are down.
@@ -207,7 +207,7 @@ metrics:
 
 # -- The leader writes snapshots and the log to S3 or to a shared volume, so that each moment can be restored. Set to or existingClaim.
 automaticBackups:
-  # -- s3://BUCKET/PREFIX, or a folder in one of extraVolumeMounts.
+  # -- s3://BUCKET/PREFIX, or a directory in one of extraVolumeMounts.
   to: ""
   # -- A claim that all members can mount (ReadWriteMany). The backups go into /backup/NAME, by the name of the StatefulSet.
   existingClaim: ""
@@ -225,7 +225,7 @@ automaticBackups:
     region: ""
     # -- A secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For a role, use serviceAccount.annotations instead.
     existingSecret: ""
-    # -- A secret with ca.crt, if a private authority has signed the certificate of the endpoint.
+    # -- A secret with ca.crt, if a private CA has signed the certificate of the endpoint.
     caSecret: ""
 
 # -- A CronJob that saves single files to a volume. With automaticBackups, it is not needed.
@@ -239,6 +239,6 @@ backup:
   size: 8Gi
   storageClass: ""
   # -- A secret whose keys are environment variables, such as OKAPI_USER (root:password) where authentication is on,
-  # and OKAPI_ZOOKEEPER_USER (super:secret) where access lists close some znodes.
+  # and OKAPI_ZOOKEEPER_USER (super:secret) where ACLs close some znodes.
   extraEnvVarsSecret: ""
   resources: {}

@@ -27,7 +27,7 @@ const (
 const saveBackup = "snapshot save everything.backup"
 
 // backupAdvice says how to get backups.
-const backupAdvice = "Give all members --backup-to, and they back up by themselves: " + version.Docs + "operating/automatic-backups.md."
+const backupAdvice = "Give all members --backup-to, and they back up automatically: " + version.Docs + "operating/automatic-backups.md."
 
 // checkBackupPlaces finds members whose --backup-to differs.
 func checkBackupPlaces(r *Report) []Finding {
@@ -77,12 +77,12 @@ func checkBackupWrites(r *Report) []Finding {
 	switch b, lag := leader.Status.Backup, r.backupLag(leader); {
 	case b.Problem != "":
 		return []Finding{newFinding(api.Warning, "OkapiBackupFailing", fmt.Sprintf("The backups to %s fail, and are %s behind: %s", b.To, Span(lag), b.Problem),
-			"Check that "+leader.Label()+" reaches the place, may write and delete there, and that it has space. "+
-				"okapi tries again by itself: "+version.Docs+"operating/alerts.md#okapibackupfailing")}
+			"Check that "+leader.Label()+" reaches the destination, may write and delete there, and that it has space. "+
+				"okapi tries again automatically: "+version.Docs+"operating/alerts.md#okapibackupfailing")}
 	case lag > backupLagMax:
 		return []Finding{newFinding(api.Warning, "OkapiBackupFailing", fmt.Sprintf("The backups to %s are %s behind.", b.To, Span(lag)),
 			"A first snapshot needs time, and --backup-rate limits it: look again soon. "+
-				"If they stay behind, check the place, and the network from "+leader.Label()+" to it.")}
+				"If they stay behind, check the destination, and the network from "+leader.Label()+" to it.")}
 	case b.PruneProblem != "":
 		return []Finding{newFinding(api.Note, "", "Old backups cannot be removed: "+b.PruneProblem,
 			"New backups work. If the bucket locks its objects, okapi removes them when the lock ends. Otherwise allow it to delete there.")}

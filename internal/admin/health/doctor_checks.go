@@ -159,7 +159,7 @@ func checkVersions(r *Report) []Finding {
 	}
 	return []Finding{
 		newFinding(api.Note, "", "Members run different versions: "+grouped(by)+". What is new waits until all have it.",
-			"Upgrade the others too, one by one: "+version.Docs+"operating/members.md"),
+			"Upgrade the others too, one by one: "+version.Docs+"operating/upgrading.md"),
 	}
 }
 
@@ -306,7 +306,7 @@ func checkProtection(r *Report) (found []Finding) {
 			"Use https in --listen-client-urls: " + version.Docs + "operating/tls.md"},
 		{api.Warning, peers, "Whoever reaches %s can pass for a member: members ask each other for no certificate.",
 			"Let only members reach these ports, or set --peer-cert-file, --peer-key-file and --peer-trusted-ca-file: " + version.Docs + "operating/tls.md"},
-		{api.Note, trees, "ZooKeeper clients need no password at %s, so only access lists protect the znodes.",
+		{api.Note, trees, "ZooKeeper clients need no password at %s, so only ACLs protect the znodes.",
 			"Let in only those who log in: --zookeeper-enforce-auth-schemes. Or only those with a certificate: --listen-zookeeper-secure"},
 	} {
 		maps.DeleteFunc(kind.where, func(_ string, so bool) bool { return !so })

@@ -31,7 +31,7 @@ func checkFollowing(r *Report) (found []Finding) {
 				"Stop it, and make sure that nothing starts it again."))
 		case now.Problem != "":
 			found = append(found, newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the ZooKeeper that it follows: "+now.Problem,
-				"It tries again by itself. See "+version.Docs+"moving.md for what it needs."))
+				"It tries again automatically. See "+version.Docs+"moving.md for what it needs."))
 		default:
 			found = append(found, checkFollowed("ZooKeeper", now.Phase, now.Server != "" && !now.CatchingUp, now.BehindMS)...)
 		}
@@ -66,7 +66,7 @@ func checkFollowedEtcd(now *api.FollowingEtcd) []Finding {
 		return []Finding{newFinding(api.Warning, "", "This cluster has replaced an etcd, but "+now.Problem+".", "See "+version.Docs+"moving.md.")}
 	case now.Problem != "":
 		return []Finding{newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the etcd that it follows: "+now.Problem,
-			"It tries again by itself. See "+version.Docs+"moving.md for what it needs.")}
+			"It tries again automatically. See "+version.Docs+"moving.md for what it needs.")}
 	}
 	return checkFollowed("etcd", now.Phase, now.Server != "" && !now.CatchingUp, now.BehindMS)
 }
@@ -85,7 +85,7 @@ func checkFollowed(source, phase string, connected bool, behindMS int64) []Findi
 func cutoverFinding(source string, c *api.Cutover) Finding {
 	what := fmt.Sprintf("okapi follow %s has not ended for the %s", c.Action, source)
 	if c.Problem == "" {
-		return newFinding(api.Warning, "", what+", so writes may wait.", "The leader ends it by itself.")
+		return newFinding(api.Warning, "", what+", so writes may wait.", "The leader ends it automatically.")
 	}
 	return newFinding(api.Critical, "", what+": okapi cannot "+c.Problem, "Fix that. The leader tries again each second.")
 }

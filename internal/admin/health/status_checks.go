@@ -63,8 +63,8 @@ func checkLeader(r *Report) []Finding {
 				fmt.Sprintf("There is no leader: %d of %d voters are needed, and %s cannot be reached. Writes wait, and so do reads that must be current.",
 					majority, len(all), Listed(absent)),
 				"Start "+Listed(absent)+". If they run, ask there: the member that answers may be cut off. "+
-					"If a majority is lost for good, restore a new cluster from the data directory of the member that has most: "+
-					"okapi snapshot restore --help", "okapi snapshot restore --help").withState("no leader: writes wait"),
+					"If a majority is lost for good, keep all data directories, and see "+
+					version.Docs+"operating/recovery.md#a-lost-majority").withState("no leader: writes wait"),
 		}
 	case r.Cluster.Leader == 0:
 		return []Finding{
@@ -107,7 +107,7 @@ func checkMembers(r *Report) (found []Finding) {
 			// It serves no etcd clients, and the member that answers is too old to ask it.
 		case m.Error == ErrOlder.Error():
 			found = append(found, newFinding(api.Note, "", name+" runs an older version, which cannot say how it is.",
-				"Upgrade it: "+version.Docs+"operating/members.md"))
+				"Upgrade it: "+version.Docs+"operating/upgrading.md"))
 		case m.Present != nil && *m.Present && r.answers[Answer{Member: m.ID}.Key()].Err != nil:
 			found = append(found, newFinding(api.Warning, "", fmt.Sprintf("The state of %s is unknown: %s.", name, m.Error),
 				"Look again in a few seconds. If it stays so, check the network between the peer ports of the members."))
@@ -177,7 +177,7 @@ func checkLag(r *Report) (found []Finding) {
 		if lacks, known := r.Behind(m); known && lacks > lagMax && m.Status != nil && m.Status.WaitsFor == "" {
 			found = append(found, newFinding(api.Warning, "OkapiMemberBehind",
 				fmt.Sprintf("%s lacks %d log entries. Its clients wait, or read old data.", m.Label(), lacks),
-				"A member that was away needs time to catch up: look again soon. If it does not, look at its disk, processor and network."))
+				"A member that was away needs time to catch up: look again soon. If it does not, look at its disk, CPU and network."))
 		}
 	}
 	return found
@@ -319,7 +319,7 @@ func checkCertificates(r *Report) (found []Finding) {
 			continue
 		}
 		for _, c := range m.Status.Certificates {
-			const help = "Replace the file; no restart is needed. If something renews it by itself, see why it has not."
+			const help = "Replace the file; no restart is needed. If something renews it automatically, see why it has not."
 			whose := fmt.Sprintf("The certificate that %s shows to %s", m.Label(), toWhom(c.Port))
 			switch left := c.Ends.Sub(r.At); {
 			case left <= 0:

@@ -107,6 +107,6 @@ var (
 	errSkew    = errors.New("the clocks of the client and this server differ by more than 5 minutes")
 	errReplay  = errors.New("the client's proof was used before")
 	errTooMany = errors.New("too many logins by Kerberos in a short time")
-	errName    = errors.New("the client's name has characters that access lists cannot tell apart")
+	errName    = errors.New("the client's name has characters that ACLs cannot tell apart")
 	errLayer   = errors.New("the client wants its messages encrypted by SASL: use TLS")
 )

@@ -149,7 +149,7 @@ func TestTrust(t *testing.T) {
 		settings Settings
 		want     string
 	}{
-		"no authority":          {Settings{}, "unknown authority): name the authority of the member's certificate with --cacert"},
+		"no authority":          {Settings{}, "unknown authority): name the CA of the member's certificate with --cacert"},
 		"another name":          {Settings{Authorities: cert, Endpoints: strings.Replace(member.URL, "127.0.0.1", "localhost", 1)}, "in --endpoints, use a name or an address that the member's certificate has"},
 		"its authority":         {Settings{Authorities: cert}, ""},
 		"nobody is checked":     {Settings{TrustAll: true}, ""},

@@ -53,7 +53,7 @@ func (c *Client) unknownAuthority(cert *x509.Certificate) error {
 	if c.Authorities != "" {
 		cause += ", which is not in " + telemetry.Line(c.Authorities)
 	}
-	return tlsError{cause, "name the authority of the member's certificate with --cacert"}
+	return tlsError{cause, "name the CA of the member's certificate with --cacert"}
 }
 
 // namesMax is how many names of a certificate an error lists.
@@ -96,7 +96,7 @@ func (c *Client) refusedCertificate(alert error) error {
 	if own, err := tls.LoadX509KeyPair(c.Cert, c.Key); err == nil && (time.Now().After(own.Leaf.NotAfter) || time.Now().Before(own.Leaf.NotBefore)) {
 		return tlsError{cause, "it " + validity(own.Leaf) + ": name another one with --cert and --key"}
 	}
-	return tlsError{cause, "name one with --cert and --key that an authority in the member's --trusted-ca-file has signed"}
+	return tlsError{cause, "name one with --cert and --key that a CA in the member's --trusted-ca-file has signed"}
 }
 
 // tlsCheckTime is how long a server may take to show that it requires TLS.

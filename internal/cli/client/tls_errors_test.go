@@ -60,8 +60,8 @@ func TestTLSErrorsNameTheFlag(t *testing.T) {
 		want     string
 	}{
 		{"all is well", good, asks, "https://", Settings{Authorities: ca, Cert: cert, Key: key}, ""},
-		{"an unknown authority", good, nil, "https://", Settings{}, "(its certificate is signed by an unknown authority, CN=our CA): name the authority of the member's certificate with --cacert"},
-		{"another authority", good, nil, "https://", Settings{Authorities: otherCA}, "(its certificate is signed by an unknown authority, CN=our CA, which is not in " + otherCA + "): name the authority"},
+		{"an unknown authority", good, nil, "https://", Settings{}, "(its certificate is signed by an unknown authority, CN=our CA): name the CA of the member's certificate with --cacert"},
+		{"another authority", good, nil, "https://", Settings{Authorities: otherCA}, "(its certificate is signed by an unknown authority, CN=our CA, which is not in " + otherCA + "): name the CA"},
 		{"other names", sign(x509.Certificate{DNSNames: []string{"n1.example", "n2.example"}, IPAddresses: []net.IP{net.IPv4(10, 0, 0, 1)}}), nil, "https://", Settings{Authorities: ca},
 			"(its certificate is for n1.example, n2.example, 10.0.0.1, not for 127.0.0.1): in --endpoints, use a name or an address that the member's certificate has"},
 		{"many names", sign(x509.Certificate{DNSNames: strings.Fields(strings.Repeat("n.example ", 12))}), nil, "https://", Settings{Authorities: ca}, "n.example, 2 more, not for 127.0.0.1"},
@@ -70,7 +70,7 @@ func TestTLSErrorsNameTheFlag(t *testing.T) {
 		{"a certificate of tomorrow", sign(x509.Certificate{IPAddresses: here, NotBefore: time.Now().Add(time.Hour)}), nil, "https://", Settings{Authorities: ca}, "(its certificate is valid only from "},
 		{"no certificate of the client", good, asks, "https://", Settings{Authorities: ca}, "(it requires a client certificate: tls: certificate required): name yours with --cert and --key"},
 		{"the same with TLS 1.2", good, asksOldTLS, "https://", Settings{Authorities: ca}, "): name yours with --cert and --key"},
-		{"a client that the server does not know", good, asks, "https://", Settings{Authorities: ca, Cert: strangeCert, Key: strangeKey}, "(it refuses the certificate " + strangeCert + ": tls: certificate required): name one with --cert and --key that an authority in the member's --trusted-ca-file has signed"},
+		{"a client that the server does not know", good, asks, "https://", Settings{Authorities: ca, Cert: strangeCert, Key: strangeKey}, "(it refuses the certificate " + strangeCert + ": tls: certificate required): name one with --cert and --key that a CA in the member's --trusted-ca-file has signed"},
 		{"an expired client", good, asks, "https://", Settings{Authorities: ca, Cert: oldCert, Key: oldKey}, "): it has expired on "},
 		{"https without TLS", tls.Certificate{}, nil, "https://", Settings{}, "(it answers without TLS): write http://ADDRESS in --endpoints"},
 		{"a file for TLS without TLS", tls.Certificate{}, nil, "", Settings{Authorities: ca}, "(it answers without TLS): write http://ADDRESS in --endpoints"},

@@ -237,7 +237,7 @@ func inWords(code jute.ErrorCode) string {
 	case jute.CodeNodeExists:
 		return "the znode is there already"
 	case jute.CodeNoAuth:
-		return "the access list does not let this user in"
+		return "the ACL does not let this user in"
 	case jute.CodeQuotaExceeded:
 		return "the quota is full"
 	case jute.CodeUnimplemented:

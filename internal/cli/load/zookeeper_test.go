@@ -171,7 +171,7 @@ func TestZooKeeperChecks(t *testing.T) {
 		{Request{Kind: Delete, Lenient: true}, jute.CodeNoNode, nil, ""},
 		{Request{Kind: Delete, Lenient: true}, jute.CodeNotEmpty, nil, ""},
 		{Request{Kind: Create, Lenient: true}, jute.CodeNodeExists, nil, ""},
-		{Request{Kind: Create, Lenient: true}, jute.CodeNoAuth, nil, "the access list does not let this user in"},
+		{Request{Kind: Create, Lenient: true}, jute.CodeNoAuth, nil, "the ACL does not let this user in"},
 		{Request{Kind: Create}, jute.CodeNodeExists, nil, "the znode is there already"},
 		{Request{Kind: Create}, jute.CodeQuotaExceeded, nil, "the quota is full"},
 		{Request{Kind: AddWatch}, jute.CodeUnimplemented, nil, "the server does not know such requests"},

@@ -30,12 +30,12 @@ func parseACLEntry(text string) (api.ACL, error) {
 	scheme, rest, _ := strings.Cut(text, ":")
 	last := strings.LastIndexByte(rest, ':')
 	if scheme == "" || last < 0 || strings.Trim(rest[last+1:], "cdrwa") != "" {
-		return api.ACL{}, fmt.Errorf("access list: %q: want scheme:id:permissions, such as world:anyone:r; the permissions are some of cdrwa", text)
+		return api.ACL{}, fmt.Errorf("ACL: %q: want scheme:id:permissions, such as world:anyone:r; the permissions are some of cdrwa", text)
 	}
 	a := api.ACL{Perms: rest[last+1:], Scheme: scheme, ID: rest[:last]}
 	if user, secret, _ := strings.Cut(a.ID, ":"); scheme == "digest" && !isHash(secret) {
 		sum := sha1.Sum([]byte(a.ID))
-		return a, fmt.Errorf("access list: nobody could log in as %s, because digest takes a hash in place of the password %s: "+
+		return a, fmt.Errorf("ACL: nobody could log in as %s, because digest takes a hash in place of the password %s: "+
 			"if that is the password, write digest:%[1]s:%[3]s:%[4]s",
 			user, secret, base64.StdEncoding.EncodeToString(sum[:]), a.Perms)
 	}

@@ -17,7 +17,8 @@ func copyCommand() *cobra.Command {
 		Short:      "Copy a znode or key",
 		Long: "cp copies a znode or key, and with -r its subtree. It asks before it overwrites anything. staging:/app is /app in the cluster of the " +
 			"context staging.\n\n" +
-			"- If TO ends with a slash, the copy goes below it. Within a cluster, it also does if TO has children, and the parent of TO must exist.\n" +
+			"- If TO ends with a slash, the copy goes below it. Within a cluster, it also does if TO has children, unless you give --delete. " +
+			"The parent of TO must exist there.\n" +
 			"- A single item can replace another one, whose ACL stays.\n" +
 			"- Between znodes and keys, only values are copied.\n" +
 			"- Ephemeral znodes and keys with a lease are neither copied nor overwritten.\n\n" +

@@ -42,7 +42,7 @@ func (d *diffRun) print(out io.Writer, one *api.Difference) error {
 		text += fmt.Sprintf("%s is %s: it had %s and has %s\n", name, cmp.Or(what, "no text"), count(was.Size, "byte"), count(is.Size, "byte"))
 	}
 	if one.Was != nil && one.Is != nil {
-		text += d.session.paintDiff(unified(name+" (access list)", name+" (access list)", aclText(was.ACL), aclText(is.ACL)))
+		text += d.session.paintDiff(unified(name+" (ACL)", name+" (ACL)", aclText(was.ACL), aclText(is.ACL)))
 	}
 	if text == "" {
 		text = name + " has changed in something that is no text: see -o json\n"

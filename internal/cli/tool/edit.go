@@ -119,7 +119,7 @@ func (e *editRun) run(ctx context.Context, name api.Name) error {
 func (e *editRun) text(it *api.Item) (string, error) {
 	if e.access {
 		if !it.Name.Node() {
-			return "", fmt.Errorf("%s is a key, which has no access list: the roles of users decide about keys", shown(it.Name))
+			return "", fmt.Errorf("%s is a key, which has no ACL: the roles of users decide about keys", shown(it.Name))
 		}
 		return aclText(it.ACL), nil
 	}
@@ -163,7 +163,7 @@ func (e *editRun) save(ctx context.Context, text string) error {
 			return e.kept(err)
 		}
 		if item.KeepValue = true; len(item.ACL) == 0 {
-			return e.kept(errors.New("the access list is empty, and then nobody could use the znode"))
+			return e.kept(errors.New("the ACL is empty, and then nobody could use the znode"))
 		}
 		again = append(again, "--acl", acl)
 	} else {

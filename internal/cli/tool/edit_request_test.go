@@ -59,7 +59,7 @@ func TestWrites(t *testing.T) {
 		{"put /new/seen x", "error: you may not change /new/seen"},
 		{"put /new/seen --acl world:anyone:rw", "changed /new/seen\n"},
 		{"put /new/seen x", "changed /new/seen\n"},
-		{"put /new/seen --acl world:anyone:x", `error: access list: "world:anyone:x": want scheme:id:permissions`},
+		{"put /new/seen --acl world:anyone:x", `error: ACL: "world:anyone:x": want scheme:id:permissions`},
 		{"rm /new", "error: /new has children: remove them too: add -r"},
 		{"rm /new/*", "error: /new/* does not exist: names have no wildcards here"},
 		{"rm /new/one /new/none", "error: /new/none does not exist"},
@@ -148,12 +148,12 @@ func TestEditKeepsText(t *testing.T) {
 		{"edit /a", "echo mine", []any{missing, changed, node("/a", api.Persistent, "theirs")}, "somebody else has changed /a meanwhile, so nothing was written. To write your text over theirs: okapi put /a --file FILE --if-tag t/a --endpoints=URL\n", "+theirs\n", "mine"},
 		{"edit /a", "echo mine", []any{node("/a", api.Persistent, "old"), changed, node("/a", api.Persistent, "\xff")}, "somebody else has changed /a", "/a is no text", "mine"},
 		{"edit /a", "echo mine", []any{node("/a", api.Persistent, "old"), changed, refused}, "you may not change it\nyour text is in ", "", "mine"},
-		{"edit --acl /a", "true", []any{node("/a", api.Persistent, "old")}, "the access list is empty, and then nobody could use the znode\nyour text is in ", "", ""},
-		{"edit --acl /a", "echo world:anyone", []any{node("/a", api.Persistent, "old")}, `access list: "world:anyone": want scheme:id:permissions`, "", "world:anyone\n"},
+		{"edit --acl /a", "true", []any{node("/a", api.Persistent, "old")}, "the ACL is empty, and then nobody could use the znode\nyour text is in ", "", ""},
+		{"edit --acl /a", "echo world:anyone", []any{node("/a", api.Persistent, "old")}, `ACL: "world:anyone": want scheme:id:permissions`, "", "world:anyone\n"},
 		{"edit --acl /a", "echo world:anyone:r; echo ip:::1:w", []any{node("/a", api.Persistent, "old"), changed, with(node("/a", api.Persistent, ""), func(it *api.Item) { it.ACL = it.ACL[:0] })},
 			"somebody else has changed /a meanwhile, so nothing was written. To write your text over theirs: okapi put /a --acl world:anyone:r,ip:::1:w --if-tag t/a --endpoints=URL\n", "-world:anyone:cdrwa\n", "world:anyone:r\nip:::1:w\n"},
 		{"edit --acl /a", "true", []any{missing}, "it does not exist", "", "none"},
-		{"edit --acl key:a", "true", []any{key("a", "")}, "key:a is a key, which has no access list", "", "none"},
+		{"edit --acl key:a", "true", []any{key("a", "")}, "key:a is a key, which has no ACL", "", "none"},
 	} {
 		editWith(t, "{ "+c.editor+`; } > "$1"`)
 		member.answers = c.answers

@@ -30,7 +30,7 @@ const ExitCodes = `All commands use these exit codes:
   0    done
   1    an error, or something was left out, which the output lists
   3    the znode or key does not exist
-  4    somebody else has changed it meanwhile, and nothing was done
+  4    somebody else has changed the item meanwhile, so it was not written
   5    no member answers, or there is no leader; nothing was done
   6    the response was lost: the change may or may not have been made
   7    the cluster works, and something needs attention

@@ -193,7 +193,7 @@ func (x *exportRun) tell(name api.Name) error {
 		fmt.Fprintf(errs, "exported %s alone: -r takes what is below it too\n", shown(name))
 	}
 	if x.hidden > 0 {
-		fmt.Fprintf(errs, "warning: %s with an access list whose passwords you may not see, which no import can bring back: "+
+		fmt.Fprintf(errs, "warning: %s with an ACL whose passwords you may not see, which no import can bring back: "+
 			"export with --zookeeper-user as a user who may change the list\n", count(x.hidden, "item"))
 	}
 	if x.denied > 0 {

@@ -86,7 +86,7 @@ func TestExportAgain(t *testing.T) {
 	export("has more than this export, such as file/, and stays as it is: export with -r")
 	putKeys(t, endpoint, "/zk/app/README=3")
 	export("README is not from an export", "-r")
-	if _, err := okapi(t, endpoint, "export", "/app/file", "-r", "--to", dir); err == nil || !strings.Contains(err.Error(), "has an export of /app: name another folder") {
+	if _, err := okapi(t, endpoint, "export", "/app/file", "-r", "--to", dir); err == nil || !strings.Contains(err.Error(), "has an export of /app: name another directory") {
 		t.Errorf("an export of another znode: %v", err)
 	}
 	if got := filesIn(t, dir); got != want {

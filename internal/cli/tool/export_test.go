@@ -57,7 +57,7 @@ func TestExportWithHiddenPasswords(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := x.tell(api.Name{Path: "/"}); err != nil || !strings.HasPrefix(errs.String(), "warning: 1 item with an access list whose passwords you may not see") || !strings.Contains(errs.String(), "--zookeeper-user") {
+	if err := x.tell(api.Name{Path: "/"}); err != nil || !strings.HasPrefix(errs.String(), "warning: 1 item with an ACL whose passwords you may not see") || !strings.Contains(errs.String(), "--zookeeper-user") {
 		t.Errorf("%v, %q", err, errs.String())
 	}
 }

@@ -22,13 +22,13 @@ func importCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Read znodes or keys from a file or a directory",
-		Long: "import writes an export into a cluster, at its original name or below --to. With --to, it also takes any other directory, except for " +
+		Long: "import writes an export into a cluster, at its original name or as --to. With --to, it also takes any other directory, except for " +
 			"files whose names begin with a dot. To import a part of an export, name its subdirectory, and leave that inside the export.\n\n" +
 			"import compares first, and asks before it overwrites anything. It keeps what others write meanwhile, and lists it. After an " +
 			"interruption, run the same command again. --delete needs a complete export.\n\n" +
 			"It also detects these formats:\n\n" +
 			"  etcdctl     etcdctl get -w json; keys with a lease are left out\n" +
-			"  json, yaml  flat names and values, such as db/port: 5432\n" +
+			"  json/yaml   flat names and values, such as db/port: 5432\n" +
 			"  properties  Java properties; dots stay in the name\n" +
 			"  zk-shell    what its cp and mirror write to json://, with ACLs\n" +
 			"  zkui        its export; needs --format without the first comment line\n\n" +
@@ -40,14 +40,14 @@ func importCommand() *cobra.Command {
 	return command(BackupGroup, c, func(*session) {
 		in.changeFlags = newChangeFlags(c)
 		flags := c.Flags()
-		flags.StringVar(&in.to, "to", "", "Import below this name, which may be a znode or a key.")
+		flags.StringVar(&in.to, "to", "", "The znode or key that becomes the top of the imported items.")
 		flags.BoolVar(&in.keep, "keep-existing", false, "Leave everything that is there as it is, and only add. Sequence counters may rise.")
 		flags.BoolVar(&in.remove, "delete", false, "Remove what is below the name in the cluster, but not in the file.")
 		flags.StringVar(&in.file.Format, "format", "", "Format of the file: "+transfer.Formats+". Without it, okapi detects it.")
 		addEncoding(c, &in.file.Encoding)
 	}, func(ctx context.Context, s *session, args []string) error {
 		if len(args) != 1 {
-			return fmt.Errorf("%s takes one file or folder, but got %d: see %[1]s --help", c.CommandPath(), len(args))
+			return fmt.Errorf("%s takes one file or directory, but got %d: see %[1]s --help", c.CommandPath(), len(args))
 		}
 		if in.keep && in.remove {
 			return errors.New("--keep-existing leaves everything that is there, and --delete removes some of it: choose one")

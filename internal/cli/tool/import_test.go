@@ -63,7 +63,7 @@ func TestImportOverData(t *testing.T) {
 		}
 	}
 	for _, c := range []struct{ line, want string }{
-		{"import", "error: okapi import takes one file or folder, but got 0"},
+		{"import", "error: okapi import takes one file or directory, but got 0"},
 		{"import /dev/null", "error: there is nothing to bring"},
 		{"import " + dir, "error: " + dir + " does not say where it is from: say with --to where it goes"},
 		{"import " + dir + " --to /app", "error: this will create 1 and change 1 at /app, in the cluster at "},
@@ -187,7 +187,7 @@ func TestDeleteNeedsWholeExport(t *testing.T) {
 	lines := strings.SplitAfter(whole, "\n")
 	array := export("key:app/", "-r", "-o", "json")
 	for what, text := range map[string]string{
-		"the end is missing": strings.Join(lines[:2], ""), "only the folder": lines[0], "one znode of several": export("/n"), "one key": export("key:app/a"),
+		"the end is missing": strings.Join(lines[:2], ""), "only the directory": lines[0], "one znode of several": export("/n"), "one key": export("key:app/a"),
 		"a list without the end": strings.Replace(array, `"last": true`, `"last": false`, 1),
 	} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

@@ -154,7 +154,7 @@ func pastTense(what string) string {
 	case api.Delete:
 		return "removed"
 	case api.Access:
-		return "changed the access list of"
+		return "changed the ACL of"
 	}
 	return "set"
 }

@@ -20,7 +20,7 @@ func restoreCommand() *cobra.Command {
 		SuggestFor: []string{"undo", "revert", "rollback"},
 		Short:      "Restore znodes or keys to an earlier point in time",
 		Long: "restore returns a znode or key to its value, ACL and kind at an earlier point in time. It removes items that did not exist then, and " +
-			"creates missing parents as they were. It shows its plan and asks first. A restore can be undone.\n\n" +
+			"creates missing parents as they were. It shows its plan and asks first. It prints an undo command, unless it is an undo itself.\n\n" +
 			"It skips ephemeral znodes, keys with a lease, /zookeeper, and items that change after the plan. It does not remove their parents. ACL " +
 			"changes have no revision, so --rev takes the last ACL before the next revision. --before is exact.\n\n" +
 			"With --through, restore undoes one command. An undo has these limits:\n\n" +

@@ -71,9 +71,9 @@ func reasonOf(a *api.Right) string {
 	case a.RefusedBy == "roles":
 		return "no role allows it"
 	case a.RefusedBy == "access list" && a.Action == "delete":
-		return "the access list of the parent does not allow it"
+		return "the ACL of the parent does not allow it"
 	case a.RefusedBy == "access list":
-		return "the access list does not allow it"
+		return "the ACL does not allow it"
 	case !a.Allowed:
 		return a.RefusedBy
 	}

@@ -13,7 +13,7 @@ func TestRights(t *testing.T) {
 	if _, err := okapi(t, endpoint, "create", "/a", "1", "--acl", "world:anyone:r,ip:10.0.0.0/8:w"); err != nil {
 		t.Fatal(err)
 	}
-	for address, want := range map[string]string{"10.0.0.7": "write yes entry ip:10.0.0.0/8:w", "11.0.0.7": "write no the access list does not allow it"} {
+	for address, want := range map[string]string{"10.0.0.7": "write yes entry ip:10.0.0.0/8:w", "11.0.0.7": "write no the ACL does not allow it"} {
 		if out, err := okapi(t, endpoint, "rights", "/a", "--identity", "sasl:ann", "--identity", "ip:"+address); err != nil || !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
 			t.Errorf("%s: %v\n%swant %q", address, err, out, want)
 		}

@@ -43,7 +43,7 @@ func SaveCommand() *cobra.Command {
 				return fmt.Errorf("--keep %d: want the number of backups to keep, 1 or more", keep)
 			}
 			if info, err := os.Stat(args[0]); keep > 0 && (os.IsNotExist(err) || err == nil && !info.IsDir()) {
-				return fmt.Errorf("--keep needs a folder, and %s is none: create or mount it", args[0])
+				return fmt.Errorf("--keep needs a directory, and %s is none: create or mount it", args[0])
 			}
 			stopProgress := ShowElapsed(cmd)
 			defer stopProgress()
@@ -80,7 +80,7 @@ func SaveCommand() *cobra.Command {
 func save(ctx context.Context, from *client.Client, name string, cmd *cobra.Command, output OutputFlag) error {
 	out, errs := cmd.OutOrStdout(), cmd.ErrOrStderr()
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
-		return fmt.Errorf("%s is a folder: add the name of a file", name)
+		return fmt.Errorf("%s is a directory: add the name of a file", name)
 	}
 	var have *http.Response
 	if !vfs.IsReplaced(name) { // It may be the standard output.

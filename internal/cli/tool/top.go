@@ -125,7 +125,7 @@ func printTraffic(out io.Writer, t *api.Traffic, rows int) error {
 			part.all = part.all[:min(len(part.all), rows)]
 			fmt.Fprintln(out)
 		}
-		table := terminal.NewTable(out, out, part.head, "DOOR", "PER SECOND", "MEAN", "LONGEST", "BYTES/S")
+		table := terminal.NewTable(out, out, part.head, "PROTOCOL", "PER SECOND", "MEAN", "LONGEST", "BYTES/S")
 		for _, one := range part.all {
 			table.Row(telemetry.Quoted(one.Name), one.Protocol, fmt.Sprintf("%.1f", float64(one.Count)/t.Seconds),
 				took(one.TotalMS/float64(one.Count)), took(one.LongestMS), size(cmp.Or(int64(math.Ceil(float64(one.Bytes)/t.Seconds)), -1)))
@@ -138,7 +138,7 @@ func printTraffic(out io.Writer, t *api.Traffic, rows int) error {
 		return nil
 	}
 	fmt.Fprintln(out)
-	table := terminal.NewTable(out, out, "SLOWEST", "DOOR", "TOOK", "CLIENT", "ZNODE OR KEY")
+	table := terminal.NewTable(out, out, "SLOWEST", "PROTOCOL", "TOOK", "CLIENT", "ZNODE OR KEY")
 	for _, r := range t.Slowest[:min(len(t.Slowest), rows)] {
 		table.Row(r.Kind, r.Protocol, fmt.Sprintf("%.1fms", r.TookMS), r.Client, telemetry.Quoted(r.Name))
 	}

@@ -78,7 +78,7 @@ func OpenFolderTarget(path string, top api.Name) (*folderTarget, error) {
 func (t *folderTarget) checkEmpty() error {
 	have, err := os.ReadDir(t.path)
 	if i := slices.IndexFunc(have, func(e fs.DirEntry) bool { return !strings.HasPrefix(e.Name(), ".") && e.Name() != UnfinishedFile }); i >= 0 {
-		return fmt.Errorf("%s is not empty, it has %s: name a new folder, or empty this one", t.path, telemetry.Quoted(have[i].Name()))
+		return fmt.Errorf("%s is not empty, it has %s: name a new directory, or empty this one", t.path, telemetry.Quoted(have[i].Name()))
 	}
 	return err
 }
@@ -90,7 +90,7 @@ func (t *folderTarget) mark() error { return t.root.WriteFile(UnfinishedFile, ni
 func (t *folderTarget) readList(text string) error {
 	top, files, _ := strings.Cut(text, "\n")
 	if top != t.top.String() {
-		return fmt.Errorf("%s has an export of %s: name another folder", t.path, telemetry.Quoted(top))
+		return fmt.Errorf("%s has an export of %s: name another directory", t.path, telemetry.Quoted(top))
 	}
 	for name := range strings.Lines(files) {
 		if name = strings.TrimSuffix(name, "\n"); fs.ValidPath(strings.TrimSuffix(name, "/")) &&

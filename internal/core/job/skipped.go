@@ -73,7 +73,7 @@ func (l Skipped) Text() string {
 	case Hidden:
 		return "you may not read it"
 	case HiddenList:
-		return "its access list has a password that you may not see: use a user who may change the list"
+		return "its ACL has a password that you may not see: use a user who may change the list"
 	case Forbidden:
 		return "you may not change it"
 	case NotCopied:

@@ -127,7 +127,7 @@ func TestCompareItem(t *testing.T) {
 		{"a container", node("x", command.FlagContainer), node("x", 0), false},
 		{"another TTL", node("x", command.FlagTTL), minute, false},
 		{"with an owner", node("x", command.FlagEphemeral), node("x", 0), false},
-		{"another access list", node("x", 0, acl(1, schemeIP, "::1")), node("x", 0), false},
+		{"another ACL", node("x", 0, acl(1, schemeIP, "::1")), node("x", 0), false},
 	} {
 		path := fmt.Sprintf("/n%d", i)
 		c.was.Path, c.is.Path = path, path

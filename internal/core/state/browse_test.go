@@ -142,7 +142,7 @@ func TestFolderOfGoneKeys(t *testing.T) {
 		{"the first keys of a/ and all of c/ are deleted", now, Scope{Depth: 1}, "a/ b/ d"},
 		{"the same, with their items", now, Scope{Depth: 2}, "a/3 b/1 b/2 d"},
 		{"the first key of b/ is younger", now.At(past), Scope{Depth: 1}, "a/ b/ c/ d"},
-		{"behind a folder", now.At(past), Scope{Depth: 1, From: Scope{Depth: 1}.NextFrom("a/1")}, "b/ c/ d"},
+		{"behind a directory", now.At(past), Scope{Depth: 1, From: Scope{Depth: 1}.NextFrom("a/1")}, "b/ c/ d"},
 	} {
 		if got := itemsText(c.b, c.scope); got != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)

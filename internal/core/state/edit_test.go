@@ -110,7 +110,7 @@ func TestEditKeeps(t *testing.T) {
 	s.want(OK, withFlags("/e", command.FlagEphemeral))
 
 	s.ok(editOf(setKey("k", "2"), setNode("/a", "2"), setNode("/a/b", ""), setNode("/e", "2")))
-	same(t, "access list of a new node", s.m.node("/a/b").acl.entries, mine)
+	same(t, "ACL of a new node", s.m.node("/a/b").acl.entries, mine)
 	a, e := s.m.node("/a"), s.m.node("/e")
 	if kv, _ := s.kv("k"); kv.Lease != 7 || a.kind != ttlNode || a.ttl != 5000 || a.version != 1 || a.aversion != 0 || e.owner != 1 {
 		t.Errorf("key %+v, nodes %+v, %+v", kv, a, e)

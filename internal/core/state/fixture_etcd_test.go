@@ -157,7 +157,7 @@ func auditMachine(t failer, m *Machine) {
 		}
 		return true
 	})
-	same(t, "size of all access lists", m.aclExcess, lists)
+	same(t, "size of all ACLs", m.aclExcess, lists)
 	scan(m.tree, span{}, m.seq, &stepper{}, func(v *treeVersion) bool {
 		if v.Record.children != children[v.Key()] {
 			t.Fatalf("%s: children %d, want %d", v.Key(), v.Record.children, children[v.Key()])

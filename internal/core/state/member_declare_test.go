@@ -71,10 +71,10 @@ func TestAccessListsAreCheckedIfOneWants(t *testing.T) {
 	}
 	for id, want := range []bool{false, false, true} {
 		s.names(uint64(id+1), skip(1))
-		same(t, "access lists are skipped", s.m.settings.SkipACL, want)
+		same(t, "ACLs are skipped", s.m.settings.SkipACL, want)
 	}
 	s.names(2, skip(0))
-	same(t, "access lists are skipped when one wants them", s.m.settings.SkipACL, false)
+	same(t, "ACLs are skipped when one wants them", s.m.settings.SkipACL, false)
 }
 
 // TestSettingsFollowMembers: only the declarations of voters count, and not those of former members.

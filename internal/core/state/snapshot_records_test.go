@@ -70,7 +70,7 @@ func TestRecordsAreChecked(t *testing.T) {
 		{"a lease of no kind", func(e *encoder) { e.lease(&lease{id: 1, kind: leaseSession + 1}) }, readLease, false},
 		{"a znode", node(znode{kind: implicit}, 0), readNode(0), true},
 		{"a znode of no kind", node(znode{kind: implicit + 1}, 0), readNode(0), false},
-		{"a znode with the access list of none", node(znode{}, versionSharesACL), readNode(versionSharesACL), false},
+		{"a znode with the ACL of none", node(znode{}, versionSharesACL), readNode(versionSharesACL), false},
 	} {
 		var e encoder
 		c.write(&e)

@@ -118,9 +118,9 @@ func TestHistoryCountsAllThatItKeeps(t *testing.T) {
 	big := long(10_000)
 	stats := quotaPath + "/a/" + statsName
 	for name, write := range map[string]func(w *world){
-		"access list of a long path": func(w *world) { w.want(OK, &command.SetACL{Path: "/" + big, ACL: openList(), Version: -1}) },
-		"child of a long path":       func(w *world) { w.want(OK, withFlags("/"+big+"/", command.FlagSequential)) },
-		"data":                       func(w *world) { w.want(OK, &command.SetData{Path: "/a", Data: []byte(big), Version: -1}) },
+		"ACL of a long path":   func(w *world) { w.want(OK, &command.SetACL{Path: "/" + big, ACL: openList(), Version: -1}) },
+		"child of a long path": func(w *world) { w.want(OK, withFlags("/"+big+"/", command.FlagSequential)) },
+		"data":                 func(w *world) { w.want(OK, &command.SetData{Path: "/a", Data: []byte(big), Version: -1}) },
 		"data of statistics": func(w *world) {
 			w.want(OK, &command.SetData{Path: stats, Data: []byte(big), Version: -1})
 			w.want(OK, withFlags("/a/", command.FlagSequential))

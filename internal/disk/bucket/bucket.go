@@ -50,7 +50,7 @@ func CheckLocation(location string) error {
 	}
 	if first, _, _ := strings.Cut(location, "/"); strings.Contains(location, "://") ||
 		strings.HasSuffix(first, ":") || strings.HasPrefix(strings.ToLower(first), "s3:") { // also host:/folder
-		return fmt.Errorf("%s: want s3://BUCKET/PREFIX or a folder; for another server than AWS, also set AWS_ENDPOINT_URL", withoutSecrets(location))
+		return fmt.Errorf("%s: want s3://BUCKET/PREFIX or a directory; for another server than AWS, also set AWS_ENDPOINT_URL", withoutSecrets(location))
 	}
 	return nil
 }

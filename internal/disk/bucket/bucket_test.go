@@ -16,7 +16,7 @@ import (
 // TestContract checks what Bucket promises, for a folder and for S3.
 func TestContract(t *testing.T) {
 	for name, check := range map[string]func(*testing.T, Bucket){"files": checkFiles, "listings": checkListings, "large files": checkLargeFiles} {
-		t.Run(name+" in a folder", func(t *testing.T) { check(t, open(t, filepath.Join(t.TempDir(), "new"))) })
+		t.Run(name+" in a directory", func(t *testing.T) { check(t, open(t, filepath.Join(t.TempDir(), "new"))) })
 		t.Run(name+" at S3", func(t *testing.T) {
 			startS3(t)
 			check(t, open(t, "s3://backups/okapi"))

@@ -225,7 +225,7 @@ func (s s3) explain(err error) error {
 	}
 	advice := ""
 	if _, is := errors.AsType[x509.UnknownAuthorityError](err); is {
-		advice = "; name the file with the server's authority in AWS_CA_BUNDLE"
+		advice = "; name the file with the server's CA in AWS_CA_BUNDLE"
 	}
 	answer := minio.ToErrorResponse(err)
 	if answer.Code != "" {
@@ -240,7 +240,7 @@ func (s s3) explain(err error) error {
 	case "NoSuchBucket":
 		advice = "; create the bucket " + s.bucket
 	case "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch":
-		advice = "; check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the profile or role, and its rights for the bucket " +
+		advice = "; check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the profile or role, and its permissions for the bucket " +
 			s.bucket + s.credentials.explain()
 	}
 	return fmt.Errorf("S3 server %s: %w%s", s.client.EndpointURL().Host, err, advice)

@@ -58,7 +58,7 @@ func makeDurable(fsys vfs.FS, dir, name string) error {
 		return fmt.Errorf("sync snapshot: %w", err)
 	}
 	if err := fsys.SyncDir(dir); err != nil {
-		return fmt.Errorf("sync snapshot folder: %w", err)
+		return fmt.Errorf("sync snapshot directory: %w", err)
 	}
 	return nil
 }
@@ -102,7 +102,7 @@ func parseName(name string) (i Info, ok bool) {
 // receive the same entry twice at once.
 func Receive(fsys vfs.FS, dir string, index, term uint64, body io.Reader) error {
 	if err := vfs.MakeFolder(fsys, dir); err != nil {
-		return fmt.Errorf("create snapshot folder: %w", err)
+		return fmt.Errorf("create snapshot directory: %w", err)
 	}
 	name := Name(dir, index, term)
 	file, err := fsys.Create(name + receiveTemp)

@@ -28,7 +28,7 @@ func PurgeExcept(fsys vfs.FS, dir string, index uint64, keep int, isNeeded func(
 	}
 	// The folder may not have been synced since the newest snapshot was written. Its name must be durable first.
 	if err := fsys.SyncDir(dir); err != nil {
-		return fmt.Errorf("sync snapshot folder: %w", err)
+		return fmt.Errorf("sync snapshot directory: %w", err)
 	}
 	for _, i := range all[:len(all)-keep] {
 		if isNeeded(i.Index) {
@@ -39,7 +39,7 @@ func PurgeExcept(fsys vfs.FS, dir string, index uint64, keep int, isNeeded func(
 		}
 	}
 	if err := fsys.SyncDir(dir); err != nil {
-		return fmt.Errorf("sync snapshot folder: %w", err)
+		return fmt.Errorf("sync snapshot directory: %w", err)
 	}
 	return nil
 }

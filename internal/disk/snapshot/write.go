@@ -20,7 +20,7 @@ type Writer struct {
 // entry at once.
 func Create(fs vfs.FS, dir string, meta Meta) (*Writer, error) {
 	if err := vfs.MakeFolder(fs, dir); err != nil {
-		return nil, fmt.Errorf("create snapshot folder: %w", err)
+		return nil, fmt.Errorf("create snapshot directory: %w", err)
 	}
 	name := Name(dir, meta.Index, meta.Term)
 	file, err := fs.Create(name + writeTemp)
@@ -68,7 +68,7 @@ func (w *Writer) publish() error {
 		return fmt.Errorf("rename snapshot %s: %w", w.name, err)
 	}
 	if err := w.fs.SyncDir(w.dir); err != nil {
-		return fmt.Errorf("sync snapshot folder: %w", err)
+		return fmt.Errorf("sync snapshot directory: %w", err)
 	}
 	return nil
 }

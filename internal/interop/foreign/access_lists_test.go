@@ -25,7 +25,7 @@ func TestMoveKeepsPasswords(t *testing.T) {
 	}
 	for _, kind := range []string{"copy", "move"} {
 		_, left := runJob(t, admin.Foreign{ForeignData: z}, kind, api.Job{Name: api.Name{Path: "/a"}, To: api.Name{Path: "/" + kind}, Recursive: true})
-		if !strings.Contains(left, "/a/ann: its access list has a password that you may not see") {
+		if !strings.Contains(left, "/a/ann: its ACL has a password that you may not see") {
 			t.Errorf("the %s leaves %q", kind, left)
 		}
 	}
@@ -47,7 +47,7 @@ func TestValueWithoutAccessList(t *testing.T) {
 	answer := httptest.NewRecorder()
 	admin.NewForeign(admin.Foreign{ForeignData: z}).ServeHTTP(answer, httptest.NewRequestWithContext(t.Context(), "POST", "/okapi/v1/edit", strings.NewReader(body)))
 	it, err := z.Item(t.Context(), api.Name{Path: "/a"}, 0)
-	if got := answer.Body.String(); err != nil || string(it.Data) != "new" || !strings.Contains(got, "the values are written, and the access list of /a is not") || !strings.Contains(got, `"partly-done"`) {
+	if got := answer.Body.String(); err != nil || string(it.Data) != "new" || !strings.Contains(got, "the values are written, and the ACL of /a is not") || !strings.Contains(got, `"partly-done"`) {
 		t.Errorf("the value is %q, %v, and the answer %s", it.Data, err, got)
 	}
 }

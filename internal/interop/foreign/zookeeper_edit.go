@@ -101,7 +101,7 @@ func (p *zkEditPlan) changeACLs(ctx context.Context, x *zkExchange) error {
 			err = admin.RefuseEdit(r, p.Edit)
 		}
 		if err != nil && len(p.plan.Items) > 0 {
-			return admin.PartlyDone(fmt.Sprintf("the values are written, and the access list of %s is not: %v", it.Name, err), err)
+			return admin.PartlyDone(fmt.Sprintf("the values are written, and the ACL of %s is not: %v", it.Name, err), err)
 		}
 		if err != nil {
 			return err

@@ -53,7 +53,7 @@ func TestRefusedEditChangesNothing(t *testing.T) {
 		"/x does not exist":                 {Node: true, Name: "/x", If: command.IfPresent, Remove: true},
 		"/a has children":                   {Node: true, Name: "/a", Remove: true},
 		"jute.maxbuffer":                    {Node: true, Name: "/c", Data: make([]byte, 1<<20)},
-		"access list of /l is not valid":    {Node: true, Name: "/l", ACL: []command.ACL{{Perms: 31, Scheme: "none"}}},
+		"ACL of /l is not valid":            {Node: true, Name: "/l", ACL: []command.ACL{{Perms: 31, Scheme: "none"}}},
 		"no keys of etcd clients":           {Name: "k"},
 	} {
 		_, err := z.Edit(t.Context(), &command.Edit{Items: []command.EditItem{{Node: true, Name: "/new"}, it}})

@@ -149,7 +149,7 @@ func (p *MultiPlan) create(i int, it *command.EditItem) (code state.Code, reason
 	case len(missing) > 0 && p.edit.Parents == command.NodeKeep:
 		return state.NoNode, "parent does not exist"
 	case acl == nil && (len(it.ACL) == 0 || len(missing) > 0):
-		return state.BadArguments, "you may not see the access list of " + above + ", which it would get: name one with --acl"
+		return state.BadArguments, "you may not see the ACL of " + above + ", which it would get: name one with --acl"
 	}
 	for _, path := range slices.Backward(missing) {
 		p.after[path] = Znode{Exists: true, ACL: acl}

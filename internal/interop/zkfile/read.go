@@ -185,7 +185,7 @@ func (p *replayer) machine(seed uint64) (*state.Machine, error) {
 		n := p.tree.nodes[name]
 		delete(p.tree.nodes, name) // frees memory for the machine
 		if n.acl == nil {
-			return nil, fmt.Errorf("znode %q: its access list is missing in the snapshot", name)
+			return nil, fmt.Errorf("znode %q: its ACL is missing in the snapshot", name)
 		}
 		if err := in.Znode(name, n.znode()); err != nil {
 			return nil, err

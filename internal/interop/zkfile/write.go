@@ -30,7 +30,7 @@ const unfinishedFolder = folder + ".unfinished"
 // The directory may exist, but must not have files of a ZooKeeper. After an error or a crash it has none of them.
 func Write(dataDir string, v state.View) (name string, notes []string, err error) {
 	if IsDataDir(dataDir) {
-		return "", nil, fmt.Errorf("%s already has files of ZooKeeper: name another folder", dataDir)
+		return "", nil, fmt.Errorf("%s already has files of ZooKeeper: name another directory", dataDir)
 	}
 	fsys, temporary, final := vfs.OS(), filepath.Join(dataDir, unfinishedFolder), filepath.Join(dataDir, folder)
 	if err := os.RemoveAll(temporary); err != nil { // left by an attempt that was killed

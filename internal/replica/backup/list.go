@@ -48,7 +48,7 @@ func (p Place) List(ctx context.Context) (all []Listing, err error) {
 }
 
 func (p Place) errEmpty() error {
-	return fmt.Errorf("%s has no backups: name the place that the members have as --backup-to", p.Location)
+	return fmt.Errorf("%s has no backups: name the destination that the members have as --backup-to", p.Location)
 }
 
 func (s Series) listing(ctx context.Context) (l Listing, err error) {

@@ -94,7 +94,7 @@ func NewWriter(ctx context.Context, place Place, o Options) (*Writer, error) {
 		return nil, err
 	}
 	if len(all) > 0 && all[0].Folder == "" {
-		return nil, fmt.Errorf("%s is the series of one cluster: set --backup-to to the folder that it is in", place.Location)
+		return nil, fmt.Errorf("%s is the series of one cluster: set --backup-to to the directory that it is in", place.Location)
 	}
 	begun := o.Clock.Now().Truncate(time.Second)
 	w.foundAtStart = foldersOf(all, o.Cluster)

@@ -15,7 +15,7 @@ import (
 )
 
 // errMounted says that a folder is not the one in which the writer has chosen its series: a mount has come or gone.
-var errMounted = errors.New("the folder with the backups has been mounted or unmounted")
+var errMounted = errors.New("the directory with the backups has been mounted or unmounted")
 
 // put stores a file, unless that would carry the series into another folder that has its own.
 func (w *Writer) put(ctx context.Context, name string, fill func(io.Writer) error) error {

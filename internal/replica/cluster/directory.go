@@ -94,7 +94,7 @@ func (e *OccupiedError) Error() string {
 	case e.Unfinished:
 		return fmt.Sprintf("a restore into the data directory %s was interrupted (found %q): delete the directory and restore again", e.Path, e.Found)
 	case path.Base(e.Path) == "member" && (e.Found == "snap" || e.Found == "wal"):
-		return fmt.Sprintf("data directory %s seems to be a part of etcd's: set --data-dir to the folder that it is in, as for etcd", e.Path)
+		return fmt.Sprintf("data directory %s seems to be a part of etcd's: set --data-dir to the directory that it is in, as for etcd", e.Path)
 	case e.Found == "snap" || e.Found == "wal":
 		return fmt.Sprintf("data directory %s holds %q and has lost its %s: "+
 			"put the file back, or replace this member by a new one (okapi member replace); if this is the "+
@@ -116,7 +116,7 @@ var (
 )
 
 // adviceFolder ends the errors about a folder that cannot be used.
-const adviceFolder = "set --data-dir to a folder that this user can read and write"
+const adviceFolder = "set --data-dir to a directory that this user can read and write"
 
 // Directory is a data directory. Hold its lock while you change it.
 type Directory struct {

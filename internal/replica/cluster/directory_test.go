@@ -178,7 +178,7 @@ func TestRefusalsTouchNothing(t *testing.T) {
 // A --data-dir that is the folder of etcd's own files is one level too deep.
 func TestFolderOfEtcd(t *testing.T) {
 	err := &OccupiedError{Path: "/var/lib/etcd/member", Found: "snap"}
-	if want := "set --data-dir to the folder that it is in"; !strings.Contains(err.Error(), want) {
+	if want := "set --data-dir to the directory that it is in"; !strings.Contains(err.Error(), want) {
 		t.Errorf("it says %v, want %s", err, want)
 	}
 }

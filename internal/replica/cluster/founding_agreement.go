@@ -194,7 +194,7 @@ func majority(voters []uint64, answers []Acceptor) bool {
 	return countAnswered(voters, answers) > len(voters)/2
 }
 
-var errMalformedAgreement = errors.New("message about the founding of a cluster has the wrong form")
+var errMalformedAgreement = errors.New("message about the bootstrap of a cluster has the wrong form")
 
 // fields is a message as a list of numbers, of 8 bytes each in big endian.
 type fields []uint64

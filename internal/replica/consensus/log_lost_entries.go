@@ -13,7 +13,7 @@ var ErrLostEntries = errors.New("this member has lost log entries that it had co
 
 // ErrLeaderLacksEntries stops a member that has committed entries which its leader has not.
 var ErrLeaderLacksEntries = errors.New("this member has committed entries that the leader lacks: " +
-	"the cluster was founded again without this member, or the other members have lost " +
+	"the cluster was bootstrapped again without this member, or the other members have lost " +
 	"acknowledged writes because their disks do not keep synced data; keep a copy of this data directory, which has these entries, and " + AdviceReplace)
 
 // AdviceReplace says how to replace a member whose data directory cannot be used.

@@ -137,7 +137,7 @@ var (
 	// ErrConflict is ErrOldDirectory from a member that has no leader to confirm it. This member may be the one that is
 	// wrong, so the caller does not stop.
 	ErrConflict = errors.New("the data of the two members do not belong together: " +
-		"one has lost its data directory or runs on an old copy, or the cluster was founded again " +
+		"one has lost its data directory or runs on an old copy, or the cluster was bootstrapped again " +
 		"without the other; keep all data directories, because the majority may have the older data; " +
 		"if no cluster serves, start a new cluster with the data of one (okapi snapshot restore)")
 )

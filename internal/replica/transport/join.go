@@ -92,7 +92,7 @@ func AskToJoin(ctx context.Context, address string, in JoinRequest) (r JoinRespo
 		}
 		if a.version >= versionFounding {
 			if err := writeFrameNow(conn, append([]byte{0}, in.Founding...)); err != nil {
-				return wrap("send the founding", err)
+				return wrap("send the bootstrap", err)
 			}
 		}
 		reader := bufio.NewReader(conn)
@@ -120,7 +120,7 @@ const (
 func readFounding(r *bufio.Reader, bytesMax int) ([]byte, error) {
 	frame, err := readFrame(r, 1+bytesMax)
 	if err != nil {
-		return nil, wrap("read the founding", err)
+		return nil, wrap("read the bootstrap", err)
 	}
 	if len(frame) == 0 {
 		return nil, errHelloFields

@@ -93,7 +93,7 @@ func readOwnBackup(from config.Backup) (m *state.Machine, notes []string, err er
 		m, err = apply.ReadBackup(vfs.ReadOnly(), from.Path, cluster.RandomID())
 	default:
 		err = fmt.Errorf("%s is not a backup of okapi: "+
-			"name a file from okapi snapshot save, the place of --backup-to, or the data directory of a stopped member", from.Path)
+			"name a file from okapi snapshot save, the destination of --backup-to, or the data directory of a stopped member", from.Path)
 	}
 	return m, warnIncomplete(m), err
 }

@@ -56,5 +56,5 @@ func checkTarget(from config.Backup) error {
 	if from.Target.IsNewest() || HasSeries(from.Path) {
 		return nil
 	}
-	return fmt.Errorf("%s has only one moment: --at, --rev and --zxid are for the place that members have as --backup-to", from.Path)
+	return fmt.Errorf("%s has only one moment: --at, --rev and --zxid are for the destination that members have as --backup-to", from.Path)
 }

@@ -70,7 +70,7 @@ func (m *startingMember) takeOver() error {
 		return err
 	}
 	if former != "" {
-		m.Log.Warn("the folder member has restored data of an etcd: this member serves them, and keeps its former data", "former_data", former)
+		m.Log.Warn("the directory member has restored data of an etcd: this member serves them, and keeps its former data", "former_data", former)
 	}
 	m.Log.Warn("this member has taken over the data of an etcd: do not start that etcd again, because it does not get later writes",
 		"data_dir", dir, "members", len(from.Members), "data", Describe(from.Machine.View()))
@@ -95,7 +95,7 @@ func readEtcdOf(cfg *config.Config, dir string) (*etcdfile.Directory, error) {
 	machine, readErr := etcdfile.Read(database, cluster.RandomID(), etcdfile.IsUnused(database))
 	if errors.Is(readErr, etcdfile.ErrNoHash) {
 		return nil, fmt.Errorf("%w, and the last writes may be only there: "+
-			"put it back, or name the folder where it is with --wal-dir, as for etcd; if it is lost, make a new data directory: "+
+			"put it back, or name the directory where it is with --wal-dir, as for etcd; if it is lost, make a new data directory: "+
 			"etcdutl snapshot restore %s --skip-hash-check --data-dir NEW", err, database)
 	}
 	if readErr != nil {

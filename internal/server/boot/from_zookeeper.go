@@ -77,6 +77,6 @@ func (m *startingMember) requireZooKeeperUnchanged() error {
 		return nil
 	}
 	return fmt.Errorf("the ZooKeeper in %s has run again since okapi took its place, so there are two versions of the data (see %s): "+
-		"to go on with those of okapi, move ZooKeeper's folder %s to another place; "+
+		"to go on with those of okapi, move ZooKeeper's directory %s to another place; "+
 		"to go on with those of the ZooKeeper, move %s to another place and import again", from.DataDir, newer, filepath.Dir(newer), m.Directory.Path)
 }

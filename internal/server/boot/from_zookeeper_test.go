@@ -50,7 +50,7 @@ func TestZooKeeperRunsAgain(t *testing.T) {
 		{"nothing has changed", filepath.Join(dir, "other"), nil, ""},
 		{"a start without writes", election, old, ""},
 		{"a log that was only begun", newLog, old[:16], ""},
-		{"a new log", newLog, old, "to go on with those of okapi, move ZooKeeper's folder " + logs + "/version-2 to another place; to go on with those of the ZooKeeper, move " + logs + "/okapi"},
+		{"a new log", newLog, old, "to go on with those of okapi, move ZooKeeper's directory " + logs + "/version-2 to another place; to go on with those of the ZooKeeper, move " + logs + "/okapi"},
 	} {
 		if err := os.WriteFile(c.file, c.content, 0o600); err != nil {
 			t.Fatal(err)

@@ -253,6 +253,6 @@ func (m *startingMember) refuseAlone(members state.Membership) error {
 			"to go on alone, name only this server; for several, restore a snapshot of that etcd on each with %s",
 			dir, m.Config.RenameFlags("--initial-cluster"), len(m.Config.InitialCluster), restore)
 	}
-	return fmt.Errorf("the data in %s were restored for a server that is alone, but %s names %d: restore the backup on each server to a new folder, with %s; "+
+	return fmt.Errorf("the data in %s were restored for a server that is alone, but %s names %d: restore the backup on each server to a new directory, with %s; "+
 		"to go on alone, name only this server", m.Directory.Path, m.Config.RenameFlags("--initial-cluster"), len(m.Config.InitialCluster), restore)
 }

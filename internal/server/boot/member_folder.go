@@ -59,13 +59,13 @@ func (m *startingMember) moveIntoMemberFolder() error {
 	if err = outer.MoveTo(m.Directory, outer.OwnNames()); err == nil {
 		m.linkInto(dir, cluster.IdentityFile)
 		m.linkForEarlierRelease() // The rest of this start may be refused.
-		m.Log.Warn("the data of this member have moved into the folder member, where an etcd has its own: do not delete that folder", "data", m.Directory.Path)
+		m.Log.Warn("the data of this member have moved into the directory member, where an etcd has its own: do not delete that directory", "data", m.Directory.Path)
 		return nil
 	}
 	if back := m.Directory.MoveTo(outer, m.Directory.OwnNames()); back != nil {
 		return fmt.Errorf("move the data from %s to %s: %w", dir, m.Directory.Path, errors.Join(err, back))
 	}
-	m.Log.Warn("the data of this member cannot be moved into the folder member, and stay beside it: to restore or remove them, change the files in data_dir too",
+	m.Log.Warn("the data of this member cannot be moved into the directory member, and stay beside it: to restore or remove them, change the files in data_dir too",
 		"data_dir", dir, "reason", err)
 	m.Directory.Path = dir
 	return nil

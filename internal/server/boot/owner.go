@@ -30,7 +30,7 @@ func ExplainOwner(err error, cfg *config.Config, user int) error {
 		if owner < 0 || owner == user || !isWithin(name, folder) { // The folder does not exist, or is this user's own.
 			return err
 		}
-		advice := "start it as that user, or choose another folder"
+		advice := "start it as that user, or choose another directory"
 		if owner == 0 { // The files of another program must stay as they are.
 			advice = fmt.Sprintf("run this as root, then start it again: chown -R %s: %s", userName(user), folder)
 		}

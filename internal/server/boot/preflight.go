@@ -151,7 +151,7 @@ func (c *preflight) directory() {
 		}
 		if there := nearestFolder(folder); !vfs.CanWrite(there) {
 			c.add(api.Critical, fmt.Sprintf("The server would not start: this user cannot write to %s.", there),
-				"Give this user read and write access, or choose another folder than "+folder+".")
+				"Give this user read and write access, or choose another directory than "+folder+".")
 		}
 	}
 }
@@ -362,7 +362,7 @@ func (c *preflight) protection() {
 			c.add(api.Note, "Whoever reaches "+d.Address+" can read, change and delete everything until authentication is turned on.",
 				"See "+version.Docs+"operating/users.md. Or let in only clients with a certificate: --trusted-ca-file")
 		case "zookeeper":
-			c.add(api.Note, "ZooKeeper clients need no password at "+d.Address+", so only access lists protect the znodes.", c.adviseLogin())
+			c.add(api.Note, "ZooKeeper clients need no password at "+d.Address+", so only ACLs protect the znodes.", c.adviseLogin())
 		case "peers":
 			if len(c.cfg.InitialCluster) > 1 {
 				c.add(api.Note, "Whoever reaches "+d.Address+" can pass for a member: members ask each other for no certificate.", c.adviseCertificates())
@@ -385,11 +385,11 @@ func (c *preflight) backups() {
 	parent := filepath.Dir(filepath.Clean(c.cfg.BackupTo))
 	switch _, noParent := os.Stat(parent); {
 	case noParent != nil:
-		c.add(api.Warning, "The folder above --backup-to "+c.cfg.BackupTo+" does not exist. The server would make it on this machine.",
-			"Check the name, and whether the shared folder is mounted.")
+		c.add(api.Warning, "The directory above --backup-to "+c.cfg.BackupTo+" does not exist. The server would make it on this machine.",
+			"Check the name, and whether the shared directory is mounted.")
 	case !exists(c.cfg.BackupTo) && (!isFolder(parent) || !vfs.CanWrite(parent)):
 		c.add(api.Warning, "The server would make no backups: this user cannot create --backup-to "+c.cfg.BackupTo+".", "")
 	case exists(c.cfg.BackupTo) && !(isFolder(c.cfg.BackupTo) && vfs.CanWrite(c.cfg.BackupTo)):
-		c.add(api.Warning, "The server would make no backups: --backup-to "+c.cfg.BackupTo+" is not a folder that this user may write to.", "")
+		c.add(api.Warning, "The server would make no backups: --backup-to "+c.cfg.BackupTo+" is not a directory that this user may write to.", "")
 	}
 }

@@ -50,7 +50,7 @@ func TestCheck(t *testing.T) {
 		{"somebody else's data", []string{"data-dir=" + filepath.Dir(filepath.Dir(writeIn(t, "member/snap")))}, api.Critical, "seems to be etcd's"},
 		{"others are down", []string{"name=n1", "listen-peer-urls=http://" + free, "initial-cluster=n1=http://" + free + ",n2=http://" + freeAddress(t) + ",n3=http://" + taken.Addr().String()}, api.Note, "n2 does not run yet"},
 		{"name without address", []string{"name=n1", "listen-peer-urls=http://" + free, "initial-advertise-peer-urls=http://n1.example:2380", "initial-cluster=n1=http://n1.example:2380"}, api.Warning, "The host n1.example in --initial-advertise-peer-urls has no address"},
-		{"znodes open to all", []string{"listen-zookeeper=0.0.0.0:0"}, api.Note, "ZooKeeper clients need no password at 0.0.0.0:0, so only access lists protect the znodes"},
+		{"znodes open to all", []string{"listen-zookeeper=0.0.0.0:0"}, api.Note, "ZooKeeper clients need no password at 0.0.0.0:0, so only ACLs protect the znodes"},
 		{"open to users alone", []string{"listen-client-urls=http://0.0.0.0:0", "advertise-client-urls=http://127.0.0.1:2379", "root-password=secret"}, "", ""},
 		{"open to all", []string{"listen-client-urls=http://0.0.0.0:0", "advertise-client-urls=http://127.0.0.1:2379"}, api.Note, "Whoever reaches 0.0.0.0:0 can read, change and delete everything"},
 	} {
@@ -246,7 +246,7 @@ func TestCheckOfBackups(t *testing.T) {
 	for want, flags := range map[string][]string{
 		"":                   {"backup-to=" + dir + "/new"},
 		"--backup-key-file:": {"backup-to=" + dir, "backup-key-file=" + dir + "/none"},
-		"is not a folder":    {"backup-to=" + dir + "/file"},
+		"is not a directory": {"backup-to=" + dir + "/file"},
 		"cannot create":      {"backup-to=" + dir + "/file/okapi"},
 		"does not exist":     {"backup-to=" + dir + "/mount/okapi"},
 	} {

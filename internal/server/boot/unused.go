@@ -62,4 +62,4 @@ func (r *Retirement) Unwrap() error { return ErrSeemsUnused }
 func (r *Retirement) Error() string { return ErrSeemsUnused.Error() }
 
 // ErrCannotServe says that this member gives up its data directory, because its cluster can never serve.
-var ErrCannotServe = errors.New("the cluster of this member has never served, and too many of its founders have lost their data directories")
+var ErrCannotServe = errors.New("the cluster of this member has never served, and too many of its initial members have lost their data directories")

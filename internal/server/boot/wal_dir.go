@@ -39,12 +39,12 @@ func (m *startingMember) placeLog() error {
 		return fmt.Errorf("--wal-dir: %w", err)
 	}
 	if err := vfs.MakeFolder(m.Directory.FS, own); err != nil {
-		return fmt.Errorf("--wal-dir: %w: name a folder where this user can write", err)
+		return fmt.Errorf("--wal-dir: %w: name a directory where this user can write", err)
 	}
 	if names, err := os.ReadDir(own); err != nil || len(names) > 0 {
-		return fmt.Errorf("--wal-dir: %s holds the log of another member: give each member its own folder, or mount "+
+		return fmt.Errorf("--wal-dir: %s holds the log of another member: give each member its own directory, or mount "+
 			"the --data-dir that belongs to this log. If that member is gone, keep its data whole: "+
-			"remove the link wal in its directory, and move this folder there as wal", own)
+			"remove the link wal in its directory, and move this directory there as wal", own)
 	}
 	if err := os.Symlink(own, link); err != nil {
 		return fmt.Errorf("--wal-dir: %w", err)

@@ -95,7 +95,7 @@ func (f *founder) answer(p cluster.Proposal) (cluster.Acceptor, error) {
 		f.lock = lock
 	}
 	if err := f.directory.SaveAcceptor(next); err != nil {
-		return f.state, fmt.Errorf("agree with the other founders: %w", err)
+		return f.state, fmt.Errorf("agree with the other initial members: %w", err)
 	}
 	f.state = next
 	return next, nil
@@ -109,7 +109,7 @@ func (f *founder) receive(message []byte) []byte {
 	}
 	state, err := f.answer(p)
 	if err != nil {
-		f.log.Warn("this member cannot take part in the founding of the cluster", "error", err)
+		f.log.Warn("this member cannot take part in the bootstrap of the cluster", "error", err)
 		return nil
 	}
 	if state.Agreed {
@@ -209,8 +209,8 @@ func (j *joiner) found(ctx context.Context, others []config.Member, all []Answer
 	default:
 		done, err = j.runRound(ctx, others, all)
 		if !done && err == nil && time.Since(j.agreeingSince) > agreementLogDelay {
-			waits := "it founds a new cluster as soon as a majority of --initial-cluster has agreed on that, " +
-				"or joins the one that others have founded; start the other members"
+			waits := "it bootstraps a new cluster as soon as a majority of --initial-cluster has agreed on that, " +
+				"or joins the one that others have bootstrapped; start the other members"
 			if j.restored {
 				waits = restoredWaits
 			}

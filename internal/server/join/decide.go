@@ -46,7 +46,7 @@ func (j *joiner) decide(all []Answer) decision {
 			"start its members again. If their data are lost for good, restart all members that wait"
 	case j.cfg.InitialClusterState == config.StateExisting:
 		next.waitsFor = "it has to join a cluster, but no member of --initial-cluster has data; " +
-			"start those members, or, to found a new cluster, set --initial-cluster-state new"
+			"start those members, or, to bootstrap a new cluster, set --initial-cluster-state new"
 		next.details = []any{"reason", next.unanswered}
 	case !errors.Is(next.unanswered, errNoData):
 		j.explainMissing(&next, all, missing)

@@ -174,8 +174,8 @@ func TestWaitsHaveReasons(t *testing.T) {
 func TestWaitForMissingIsExplained(t *testing.T) {
 	three := cluster.Founding{ClusterID: 9, Members: []state.Member{{Name: "n1"}, {Name: "n2"}, {Name: "n3"}}}
 	const (
-		empty    = "it founds a new cluster as soon as all members of --initial-cluster have started and none of them has data. A missing one may have the data of this cluster: start it. If none of them has data, and you want to begin without them, run the command"
-		restored = "it founds a new cluster as soon as all members have started. To begin without the missing ones, run the command"
+		empty    = "it bootstraps a new cluster as soon as all members of --initial-cluster have started and none of them has data. A missing one may have the data of this cluster: start it. If none of them has data, and you want to begin without them, run the command"
+		restored = "it bootstraps a new cluster as soon as all members have started. To begin without the missing ones, run the command"
 		majority = ". The cluster serves clients as soon as a majority has started"
 		limit    = ". Without the command, this member begins when it has waited for them for as long as waits_for says"
 	)
@@ -191,7 +191,7 @@ func TestWaitForMissingIsExplained(t *testing.T) {
 		{"one, with --auto-join", []string{"n3"}, false, "true", empty, "reason ask n3 missing n3 command okapi bootstrap '/a b'"},
 		{"two", []string{"n2", "n3"}, false, "false", empty + majority, "reason ask n3 missing n2,n3 command okapi bootstrap '/a b'"},
 		{"one, with restored data", []string{"n3"}, true, "false", restored + limit, "reason ask n3 missing n3 command okapi bootstrap '/a b' waits_for 7s"},
-		{"none", nil, true, "false", "it founds a new cluster as soon as all members have started", "reason ask n3"},
+		{"none", nil, true, "false", "it bootstraps a new cluster as soon as all members have started", "reason ask n3"},
 	} {
 		j := joiner{cfg: load(t, "name=n1", "data-dir=/a b", "initial-cluster-wait=7s", "auto-join="+c.autoJoin), founding: three, restored: c.restored}
 		next := decision{unanswered: errors.New("ask n3")}

@@ -60,7 +60,7 @@ func Bootstrap(directory string, out io.Writer) error {
 	name := filepath.Join(directory, missingFile)
 	missing, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("no member waits for others to found a cluster in %s: start it first; its log says whether it waits, and has this command", directory)
+		return fmt.Errorf("no member waits for others to bootstrap a cluster in %s: start it first; its log says whether it waits, and has this command", directory)
 	}
 	if err == nil {
 		err = os.Rename(name, filepath.Join(directory, bootstrapFile))
@@ -68,7 +68,7 @@ func Bootstrap(directory string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(out, "the member founds its cluster without waiting for %s; it serves clients as soon as a majority of the members runs\n",
+	_, err = fmt.Fprintf(out, "the member bootstraps its cluster without waiting for %s; it serves clients as soon as a majority of the members runs\n",
 		strings.TrimSpace(string(missing)))
 	return err
 }
@@ -125,17 +125,17 @@ func (j *joiner) seesDerivedData(all []Answer) bool {
 // endWait lets this member found its cluster without the missing founders.
 func (j *joiner) endWait(missing []string) {
 	j.ignoresMissing = true
-	j.log.Warn(j.cfg.RenameFlags("this member founds a new cluster without those of --initial-cluster that do not answer"),
+	j.log.Warn(j.cfg.RenameFlags("this member bootstraps a new cluster without those of --initial-cluster that do not answer"),
 		"missing", strings.Join(missing, ","), "waited", j.cfg.InitialClusterWait)
 }
 
 // explainMissing sets the log line about the wait for missing founders: how it ends, and the command that ends it.
 func (j *joiner) explainMissing(next *decision, all []Answer, missing []string) {
 	next.missing = missing
-	next.waitsFor = j.cfg.RenameFlags("it founds a new cluster as soon as all members of --initial-cluster have started and none of them has data")
+	next.waitsFor = j.cfg.RenameFlags("it bootstraps a new cluster as soon as all members of --initial-cluster have started and none of them has data")
 	next.details = []any{"reason", next.unanswered.Error()}
 	if j.restored {
-		next.waitsFor = "it founds a new cluster as soon as all members have started"
+		next.waitsFor = "it bootstraps a new cluster as soon as all members have started"
 	}
 	if len(missing) == 0 || j.explainDifferent(next) {
 		return

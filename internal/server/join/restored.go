@@ -23,7 +23,7 @@ import (
 // begin with these data, and the cluster of the other member has another id.
 
 // restoredWaits says what a member with restored data waits for while the others do not agree with it.
-const restoredWaits = "it founds a new cluster as soon as a majority of the members has started with the same data; " +
+const restoredWaits = "it bootstraps a new cluster as soon as a majority of the members has started with the same data; " +
 	"start them. If the others have other data and serve, start this member " +
 	"with a new --data-dir: it then gets the data from them"
 

@@ -15,12 +15,12 @@ import (
 
 // mostDiffer and noneAgree say what a member with imported data waits for while others have other data.
 const (
-	mostDiffer = "most servers have other data than this one. To use theirs, stop this server, move the folders to another place and start it again: " +
+	mostDiffer = "most servers have other data than this one. To use theirs, stop this server, move the directories to another place and start it again: " +
 		"it gets the data from the others. Also move version-2, " +
 		"which has the data of the old ZooKeeper: otherwise they have to be imported again"
-	noneAgree = "the servers have different data, and only a majority with the same data founds a cluster. " +
+	noneAgree = "the servers have different data, and only a majority with the same data bootstraps a cluster. " +
 		"Choose the server whose data you want to keep, usually the one with the highest zxid. Stop each " +
-		"server with other data, and move its folders to another place, also version-2, which has the data of the old ZooKeeper. " +
+		"server with other data, and move its directories to another place, also version-2, which has the data of the old ZooKeeper. " +
 		"Then copy version-2 from the chosen server, import it with okapi zookeeper " +
 		"--import, and start the server again"
 )

@@ -148,7 +148,7 @@ func OpenSocket(path string) (net.Listener, error) {
 	}
 	l, err := net.Listen("unix", path)
 	if err != nil {
-		return nil, fmt.Errorf("%s cannot be opened: name a file in a folder where this user can write: %w", path, err)
+		return nil, fmt.Errorf("%s cannot be opened: name a file in a directory where this user can write: %w", path, err)
 	}
 	return l, nil
 }

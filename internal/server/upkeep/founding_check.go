@@ -44,7 +44,7 @@ func (m *Member) runFoundingCheck(core context.Context) error {
 			return boot.ErrCannotServe
 		case time.Since(logged) > join.ReminderInterval:
 			logged = time.Now()
-			m.Log.Warn(m.Config.RenameFlags("this member cannot found its cluster again by itself, because its flags have changed: start it with a new --data-dir, "+
+			m.Log.Warn(m.Config.RenameFlags("this member cannot bootstrap its cluster again automatically, because its flags have changed: start it with a new --data-dir, "+
 				"--initial-cluster-state new, and the same --initial-cluster as the others"), "reason", boot.ErrCannotServe)
 		}
 	}

@@ -159,7 +159,7 @@ func (f *declaredFiles) open(m *Member) {
 	}
 	f.edited = !f.foreign && m.isEdited()
 	if prefix := f.settings.TreePrefix; config.IsSet(&m.Config, "tree-prefix") && m.Config.TreePrefix != prefix {
-		m.Log.Warn("this member's --tree-prefix is ignored: the prefix cannot change after the cluster is founded",
+		m.Log.Warn("this member's --tree-prefix is ignored: the prefix cannot change after the cluster is bootstrapped",
 			"here", shown(m.Config.TreePrefix), "cluster", shown(prefix))
 	}
 }

@@ -31,7 +31,7 @@ func TestDisputedSettingIsLoggedOnce(t *testing.T) {
 	}
 	m.files.settings.TreeHistory = 60_000
 	m.files.logSettings(m)
-	want := `level=WARN msg="this member's --tree-prefix is ignored: the prefix cannot change after the cluster is founded" here=/x cluster=/zk
+	want := `level=WARN msg="this member's --tree-prefix is ignored: the prefix cannot change after the cluster is bootstrapped" here=/x cluster=/zk
 level=WARN msg="this member's value of a setting is not used yet: the cluster keeps its value until all voters that set it have the same one" setting=--quota-backend-bytes here=3GiB cluster=1GiB named="n1: unknown yet, n2: 2GiB, n3: not set"
 level=INFO msg="a setting of the cluster has changed: all voters that set it have the same value now" setting=--tree-history value=1h0m0s former=1m0s
 `

@@ -18,7 +18,7 @@ func (runtimeAsJVM) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
 func (runtimeAsJVM) Collect(to chan<- prometheus.Metric) {
-	const help = "The Go runtime's value, under the name of the JVM's metric."
+	const help = "The nearest value of the Go runtime, for JVM dashboards; 0 if Go has none."
 	show := func(name string, value float64, label ...string) { // label has a name and a value, or is empty
 		var names, values []string
 		if len(label) > 0 {

@@ -13,7 +13,7 @@ func MakeFolder(fsys FS, name string) error {
 	if _, err := fsys.Stat(name); err == nil {
 		return nil
 	} else if !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("make folder: %w", err)
+		return fmt.Errorf("make directory: %w", err)
 	}
 	parent := path.Dir(name)
 	if parent != name {
@@ -22,10 +22,10 @@ func MakeFolder(fsys FS, name string) error {
 		}
 	}
 	if err := fsys.MkdirAll(name); err != nil {
-		return fmt.Errorf("make folder: %w", err)
+		return fmt.Errorf("make directory: %w", err)
 	}
 	if err := fsys.SyncDir(parent); err != nil {
-		return fmt.Errorf("make folder %s durable: %w", name, err)
+		return fmt.Errorf("make directory %s durable: %w", name, err)
 	}
 	return nil
 }

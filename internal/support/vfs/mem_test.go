@@ -146,11 +146,11 @@ var operations = []operation{
 	{"remove", true, false, func(m *vfs.Mem, _ vfs.File) error { return m.Remove("f") }},
 	{"rename", true, false, func(m *vfs.Mem, _ vfs.File) error { return m.Rename("f", "g") }},
 	{"move", true, false, func(m *vfs.Mem, _ vfs.File) error { return m.Rename("f", "d/f") }},
-	{"make a folder", true, false, func(m *vfs.Mem, _ vfs.File) error { return m.MkdirAll("n/m") }},
+	{"make a directory", true, false, func(m *vfs.Mem, _ vfs.File) error { return m.MkdirAll("n/m") }},
 	{"write", true, false, func(_ *vfs.Mem, f vfs.File) error { _, err := f.WriteAt([]byte("new"), 1); return err }},
 	{"truncate", true, false, func(_ *vfs.Mem, f vfs.File) error { return f.Truncate(1) }},
 	{"sync", true, true, func(_ *vfs.Mem, f vfs.File) error { return f.Sync() }},
-	{"sync a folder", true, true, func(m *vfs.Mem, _ vfs.File) error { return m.SyncDir("/") }},
+	{"sync a directory", true, true, func(m *vfs.Mem, _ vfs.File) error { return m.SyncDir("/") }},
 	{"read", false, false, func(_ *vfs.Mem, f vfs.File) error { _, err := f.ReadAt(make([]byte, 1), 0); return err }},
 	{"open", false, false, func(m *vfs.Mem, _ vfs.File) error { _, err := m.Open("f"); return err }},
 }

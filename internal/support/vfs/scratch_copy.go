@@ -49,7 +49,7 @@ func copied(from FS, folder string) (FS, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read folder %s: %w", folder, err)
+		return nil, fmt.Errorf("read directory %s: %w", folder, err)
 	}
 	return to, nil
 }

@@ -28,7 +28,7 @@ func TestWriteAtomic(t *testing.T) {
 		{"no write", vfs.OpWrite, fs.ErrPermission, nil, fs.ErrPermission},
 		{"no sync", vfs.OpSync, fs.ErrPermission, nil, fs.ErrPermission},
 		{"no rename", vfs.OpRename, fs.ErrPermission, nil, fs.ErrPermission},
-		{"no sync of the folder", vfs.OpSyncDir, fs.ErrPermission, nil, fs.ErrPermission},
+		{"no sync of the directory", vfs.OpSyncDir, fs.ErrPermission, nil, fs.ErrPermission},
 		{"folders cannot be synced", vfs.OpSyncDir, syscall.EINVAL, nil, nil},
 		{"folders are not supported", vfs.OpSyncDir, errors.ErrUnsupported, nil, nil},
 	} {

@@ -17,7 +17,7 @@ import (
 //
 // Only as many members are damaged at a time as the cluster can lose. Until they are repaired or replaced, the other
 // members may crash but lose no data: if one of three members is lost and another one's log is cut, there is no
-// service, as docs/operating/members.md says.
+// service, as docs/operating/recovery.md says.
 type dataDamage struct {
 	world      *World
 	rng        *rand.Rand

@@ -14,7 +14,7 @@ import (
 // No text may tell an operator to delete or replace data that may be the last copy. "A new --data-dir" keeps the old
 // one.
 var (
-	dangerous = regexp.MustCompile("(?i)(?:empty `?--data-dir|empty data director|rm -rf|\\b(?:delete|remove|empty) (?:(?:it|them|the|this|its|their|all) )(?:former |old )?(?:data|volumes?|folder|directory|copy|file)\\b|delete (?:it|them)\\b|restart this member to found)")
+	dangerous = regexp.MustCompile("(?i)(?:empty `?--data-dir|empty data director|rm -rf|\\b(?:delete|remove|empty) (?:(?:it|them|the|this|its|their|all) )(?:former |old )?(?:data|volumes?|folder|directory|copy|file)\\b|delete (?:it|them)\\b|restart this member to bootstrap)")
 	// dangerousWords has a word of each alternative of dangerous.
 	dangerousWords = []string{"empty ", "rm -rf", "delete ", "remove ", "restart "}
 	// lineJoin removes the places where a string constant continues, as gofmt writes them.

@@ -34,7 +34,7 @@ var ErrVoter = errors.New("its zoo.cfg makes it a voter: add peerType=observer t
 
 // ErrNewer says that a server has transactions, or an epoch, that this cluster does not know.
 var ErrNewer = errors.New("it has run without this cluster, and may have writes that okapi lacks: " +
-	"copy what you need, move the folder version-2 out of its dataDir and dataLogDir, and start it again")
+	"copy what you need, move the directory version-2 out of its dataDir and dataLogDir, and start it again")
 
 // Accept begins to lead the observer at the other end of a connection. epoch is the high half of the zxids to come.
 // silence is the longest time without a packet from the observer. refuse gets the last epoch that the server has

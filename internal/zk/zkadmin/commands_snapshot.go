@@ -136,7 +136,7 @@ func (q *request) allowedByAll(allowed func(v state.View, caller *command.Caller
 	})
 	if refused != "" {
 		q.refuse(http.StatusForbidden,
-			"Not authorized: the access list of "+telemetry.Line(refused)+" forbids it, and this command is about all znodes; a superuser may")
+			"Not authorized: the ACL of "+telemetry.Line(refused)+" forbids it, and this command is about all znodes; a superuser may")
 	}
 	return refused == ""
 }

@@ -77,7 +77,7 @@ var codeTexts = map[code]string{
 	codeUnimplemented:   "the server does not know the request: it takes ZooKeeper 3.6 or later",
 	codeBadArguments:    "the server does not accept the name or the value",
 	codeNoNode:          "the znode does not exist",
-	codeNoAuth:          "an access list does not allow it",
+	codeNoAuth:          "an ACL does not allow it",
 	codeEphemeralParent: "the parent is an ephemeral znode",
 	codeNotEmpty:        "the znode has children",
 	codeSessionExpired:  "the session has expired",

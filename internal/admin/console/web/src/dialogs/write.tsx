@@ -58,9 +58,7 @@ export function CreateDialog({ initial }: { initial: Name }): JSX.Element {
       {hasTTL && (
         <Field label={t("Seconds without a write, after which it is removed")} value={seconds} onInput={setSeconds} />
       )}
-      {isZnode(name) && (
-        <p class="dim">{t("It gets the access list of its parent. Missing parents are created too.")}</p>
-      )}
+      {isZnode(name) && <p class="dim">{t("It gets the ACL of its parent. Missing parents are created too.")}</p>}
     </Dialog>
   );
 }
@@ -98,7 +96,7 @@ export function AccessDialog({ item }: { item: Item }): JSX.Element {
   }
   return (
     <Dialog
-      title={tx("Change the access list of {name}", { name: <FullName name={item.name} /> })}
+      title={tx("Change the ACL of {name}", { name: <FullName name={item.name} /> })}
       button={t("Save to {cluster}", { cluster })}
       disabled={!differs}
       act={save}

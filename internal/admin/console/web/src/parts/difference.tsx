@@ -129,7 +129,7 @@ function ItemDifference({ was, is, isStacked }: { was?: Item; is?: Item; isStack
       )}
       {was && is && accessText(was.acl) !== accessText(is.acl) && (
         <>
-          <div class="fold">{t("Access list")}</div>
+          <div class="fold">{t("ACL")}</div>
           <TextDifference was={accessText(was.acl)} is={accessText(is.acl)} isStacked={isStacked} />
         </>
       )}

@@ -223,7 +223,7 @@ export function LocksView(): JSX.Element {
       <State title={t("Nobody holds or waits for a lock.")}>
         <p>
           {t(
-            "Locks and elections of Curator, kazoo, etcd and others appear here by themselves. This command takes one:",
+            "Locks and elections of Curator, kazoo, etcd and others appear here automatically. This command takes one:",
           )}
         </p>
         <CommandBox command={`${okapi("lock /app/migration")} -- sleep 60`} />

@@ -115,7 +115,7 @@ export function ServicesView(): JSX.Element {
       <State title={t("No service is registered.")}>
         <p>
           {t(
-            "Instances that register with Dubbo, Curator, Spring Cloud, gRPC, go-zero, Patroni and others appear here by themselves.",
+            "Instances that register with Dubbo, Curator, Spring Cloud, gRPC, go-zero, Patroni and others appear here automatically.",
           )}
         </p>
       </State>

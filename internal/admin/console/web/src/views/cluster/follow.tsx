@@ -192,7 +192,7 @@ function Replaced({ source }: { source: Source }): JSX.Element {
   const observers = source.state.observers ?? [];
   const isReady = source.kind === "etcd" || observers.length > 0;
   return (
-    <Section title={t("The way back")}>
+    <Section title={t("Rollback")}>
       <p class="mid">
         {t("This cluster has replaced the {kind} of {servers}.", { kind: source.title, servers: source.servers })}
       </p>

@@ -33,8 +33,8 @@ export function Denied({ name }: { name: Name }): JSX.Element {
       {isZnode(name) && (
         <p>
           {settings.value?.relay
-            ? t("If you know a user of its access list, start okapi console with --zookeeper-user.")
-            : t("If you know a user of its access list, use that one.")}
+            ? t("If you know a user of its ACL, start okapi console with --zookeeper-user.")
+            : t("If you know a user of its ACL, use that one.")}
         </p>
       )}
       {isZnode(name) && <ZooKeeperUserButton />}

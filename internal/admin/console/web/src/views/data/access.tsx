@@ -41,7 +41,7 @@ function PlainTable({ titles, rows }: { titles: string[]; rows: (string | JSX.El
 
 function reasonOf({ allowed, role, entry, refused_by }: Right): string {
   if (refused_by === "reserved") return "";
-  if (!allowed) return refused_by === "roles" ? t("No role allows it.") : t("The access list does not allow it.");
+  if (!allowed) return refused_by === "roles" ? t("No role allows it.") : t("The ACL does not allow it.");
   const reasons = [
     role && t("the role {role}", { role }),
     entry &&
@@ -121,7 +121,7 @@ export function AccessTab({ item }: { item: Item }): JSX.Element {
   return (
     <div class="access" tabindex={0} role="group" aria-label={t("Access")}>
       {item.acl && (
-        <Section title={t("Access list")}>
+        <Section title={t("ACL")}>
           <PlainTable
             titles={[t("Who"), t("May"), t("As ZooKeeper writes it")]}
             rows={item.acl.map((entry) => [
@@ -132,7 +132,7 @@ export function AccessTab({ item }: { item: Item }): JSX.Element {
           />
           {!moment.value && (
             <button class="button" onClick={() => openDialog(<AccessDialog item={item} />)}>
-              {t("Change the access list…")}
+              {t("Change the ACL…")}
             </button>
           )}
         </Section>
