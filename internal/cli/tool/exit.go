@@ -28,7 +28,7 @@ const (
 const ExitCodes = `All commands use these exit codes:
 
   0    done
-  1    an error, or something was left out, which the output lists
+  1    an error, also if only some items failed; the output lists them
   3    the znode or key does not exist
   4    somebody else has changed the item meanwhile, so it was not written
   5    no member answers, or there is no leader; nothing was done
