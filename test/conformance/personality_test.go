@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -52,9 +53,9 @@ func TestInPlaceOfEtcd(t *testing.T) {
 				m.Program = program
 				m.Start()
 				m.WaitReady()
-				if m.Logged(`"msg":"ready to serve client requests"`) == "" {
-					t.Errorf("tests in containers wait for a line that is not in the log:\n%s", m.LogTail())
-				}
+				waittest.Until(t, "the log has the line that tests in containers wait for", func() bool { // The port answers first.
+					return m.Logged(`"msg":"ready to serve client requests"`) != ""
+				})
 				if answer := tools.RunEtcdctl(t, m, "\nput a 1\nput b 2\n\n\n", "txn"); answer.Failed() {
 					t.Errorf("two puts: %v", answer)
 				}
