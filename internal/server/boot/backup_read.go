@@ -1,6 +1,7 @@
 package boot
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -31,7 +32,7 @@ func ReadBackup(from config.Backup) (m *state.Machine, notes []string, err error
 		from.Path = dir // The user named the folder of the files, which is in the dataDir.
 	}
 	if zkfile.IsDataDir(from.Path) || from.InPlace { // In place, the dataDir may have been replaced by an empty one.
-		return zkfile.Read(zkfile.Files{DataDir: from.Path, LogDir: from.ZooKeeperLogDir, TrustLogs: from.TrustZooKeeperLogs}, cluster.RandomID())
+		return readZooKeeper(from)
 	}
 	if from.ZooKeeperLogDir != "" {
 		return nil, nil, fmt.Errorf("--zookeeper-log-dir needs ZooKeeper's dataDir as the backup, and %s is not one", from.Path)
@@ -89,6 +90,15 @@ func unpackerOf(name string) string {
 		}
 	}
 	return ""
+}
+
+// readZooKeeper reads the files of a ZooKeeper. If okapi has run in its place, either may have the later writes.
+func readZooKeeper(from config.Backup) (*state.Machine, []string, error) {
+	m, notes, err := zkfile.Read(zkfile.Files{DataDir: from.Path, LogDir: from.ZooKeeperLogDir, TrustLogs: from.TrustZooKeeperLogs}, cluster.RandomID())
+	if own := filepath.Join(cmp.Or(from.ZooKeeperLogDir, from.Path), "okapi"); !from.InPlace && exists(filepath.Join(own, cluster.IdentityFile)) {
+		notes = append(notes, "warning: this is ZooKeeper's data, without what clients have written to okapi: for that, name "+own)
+	}
+	return m, notes, err
 }
 
 // readEtcd reads the data directory of an etcd that does not run.

@@ -104,3 +104,20 @@ func TestDamagedBackup(t *testing.T) {
 		}
 	}
 }
+
+// TestZooKeeperFilesBesideOkapi: reading a dataDir names the data that okapi has in it.
+func TestZooKeeperFilesBesideOkapi(t *testing.T) {
+	dir := t.TempDir()
+	if err := errors.Join(os.CopyFS(dir, os.DirFS("../../interop/zkfile/testdata")), os.Mkdir(dir+"/okapi", 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []bool{false, true} {
+		_, notes, err := ReadBackup(config.Backup{Path: dir})
+		if err != nil || strings.Contains(strings.Join(notes, " "), dir+"/okapi") != want {
+			t.Errorf("with okapi's data %t: %q, %v", want, notes, err)
+		}
+		if err := os.WriteFile(filepath.Join(dir, "okapi", cluster.IdentityFile), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
