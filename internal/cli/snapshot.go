@@ -27,7 +27,7 @@ func snapshotCommand(p Program) *cobra.Command {
 
 // snapshotCommands are below both okapi snapshot, where users of etcdctl look for them, and okapi backup.
 func snapshotCommands(p Program) []*cobra.Command {
-	return []*cobra.Command{tool.SaveCommand(), tool.WithReport(restoreCommand(p)), backupStatusCommand(), tool.WithReport(exportCommand(p))}
+	return []*cobra.Command{tool.SaveCommand(), tool.WithReport(restoreCommand(p)), backupStatusCommand(p), tool.WithReport(exportCommand(p))}
 }
 
 func exportCommand(p Program) *cobra.Command {

@@ -10,9 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/client"
 	"github.com/okapi-kv/okapi/internal/cli/tool"
+	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
 // backupStatus says what a backup has.
@@ -21,13 +23,17 @@ type backupStatus struct {
 	Znodes int64 `json:"znodes"`
 	// Bytes is the size of all values.
 	Bytes int64 `json:"bytes"`
-	// Revision is that of the last change, and Changed its time. They are zero if the backup does not know them.
+	// Revision is that of the store. Changed is the time of the last change, or zero if the backup does not know it.
 	Revision int64     `json:"revision"`
 	Changed  time.Time `json:"changed,omitzero"`
+	// Term and Index are those of the last Raft entry. Only they order the members of a cluster: a former leader can
+	// have a higher revision from writes that were never committed.
+	Term  uint64 `json:"term,omitempty"`
+	Index uint64 `json:"index,omitempty"`
 }
 
 // backupStatusCommand is "okapi snapshot status".
-func backupStatusCommand() *cobra.Command {
+func backupStatusCommand(p Program) *cobra.Command {
 	var output tool.OutputFlag
 	keyFile := ""
 	cmd := &cobra.Command{
@@ -43,7 +49,7 @@ func backupStatusCommand() *cobra.Command {
 				return err
 			}
 			defer tool.ShowElapsed(cmd)()
-			members, notes, err := tool.ProgramOf(cmd).OpenBackup(tool.Backup{Name: client.ExpandHome(args[0]), KeyFile: keyFile})
+			opened, notes, err := p.OpenBackup(backupSource(tool.Backup{Name: client.ExpandHome(args[0]), KeyFile: keyFile}))
 			if err != nil {
 				return err
 			}
@@ -51,11 +57,15 @@ func backupStatusCommand() *cobra.Command {
 				fmt.Fprintln(cmd.ErrOrStderr(), note)
 			}
 			var from client.Client
-			from.UseHandler(members)
+			from.UseHandler(admin.New(opened))
 			status, err := readBackupStatus(cmd.Context(), &from)
 			if err != nil {
 				return err
 			}
+			opened.Data.Read(func(v state.View) {
+				status.Revision = v.Revision()
+				status.Index, status.Term = v.Index()
+			})
 			return output.Print(cmd.OutOrStdout(), status, status.print)
 		},
 	}
@@ -71,8 +81,8 @@ func readBackupStatus(ctx context.Context, from *client.Client) (s backupStatus,
 		*count, s.Bytes = whole.Items, s.Bytes+whole.Bytes
 		log := client.Lines(ctx, from, "log?"+url.Values{"name": {name}, "recursive": {"true"}, "limit": {"1"}, "values": {"false"}}.Encode(),
 			nil, func(c *api.Change) error {
-				if c.Revision > s.Revision {
-					s.Revision, s.Changed = c.Revision, c.Time
+				if c.Time.After(s.Changed) {
+					s.Changed = c.Time
 				}
 				return nil
 			})
@@ -89,6 +99,9 @@ func (s backupStatus) print(out io.Writer) error {
 	}
 	if !s.Changed.IsZero() {
 		last += " at " + s.Changed.Local().Format(time.DateTime)
+	}
+	if s.Index > 0 {
+		last += fmt.Sprintf("\nlast Raft entry: term %d, index %d", s.Term, s.Index)
 	}
 	_, err := fmt.Fprintf(out, "%d keys and %d znodes with %s of values%s\n", s.Keys, s.Znodes, tool.Megabytes(s.Bytes), last)
 	return err
