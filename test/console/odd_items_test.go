@@ -80,6 +80,7 @@ func TestNameWithManySlashes(t *testing.T) {
 	c.put("", name, "deep")
 	p := openPage(t, mouse, addressOf(c.via, "#/data/"+name))
 	p.seeIn(".value", "deep")
+	p.awaitScript(`!!document.querySelector('.tree [aria-level="20"][aria-expanded="false"]')`) // Each open level is a request.
 	if n := evaluate[int](p, `document.querySelector(".item-name").innerHTML.length`); n > 100*len(name) {
 		t.Errorf("the heading for a name of %d bytes has %d", len(name), n)
 	}

@@ -161,13 +161,17 @@ function Rows({ label, rows, selected, isTree }: RowsProps): JSX.Element {
   );
 }
 
+/** openedLevelsMax limits the levels that open by themselves. Each takes a request, and browsers refuse too many. */
+const openedLevelsMax = 20;
+
 /** useBranches keeps the loaded branches up to date, and opens the way to the selected name. */
 function useBranches(selected: Name): void {
   useLayoutEffect(() => endLoads, [moment.value]);
   useLayoutEffect(() => {
     if (!selected) return;
-    setOpen(branchesAbove(selected), true);
-    for (const name of branchesAbove(selected)) if (!branchOf(name)) loadMore(name);
+    const above = branchesAbove(selected).slice(0, openedLevelsMax);
+    setOpen(above, true);
+    for (const name of above) if (!branchOf(name)) loadMore(name);
   }, [selected, moment.value]);
   useEffect(() => reload(false), [generation.value]);
   useEffect(() => {
