@@ -51,7 +51,8 @@ func TestBrowse(t *testing.T) {
 		{"browse", "error: browse needs a terminal: okapi tree prints what is there"},
 	})
 	browseAt(t, endpoint, "/app/config", []browseStep{
-		{"History", "d"}, {"+two", "q"}, {"History", "u"}, {"[y/N]", "y"}, {"restored /app/config: 1 changed", "e"},
+		{"set", "d"}, // The root is shown first, and has a history too, but without this change.
+		{"+two", "q"}, {"History", "u"}, {"[y/N]", "y"}, {"restored /app/config: 1 changed", "e"},
 		{"changed /app/config", "q"},
 	})
 	tell(t, endpoint, []story{{"get /app/config", "port: 9999"}})
