@@ -111,6 +111,9 @@ func TestChangesOfEtcdClients(t *testing.T) {
 		ending{cmd: &command.ChangeUser{Action: command.GrantRole, Name: "ann", Role: "root", PasswordHash: "secret"}},
 		ending{cmd: &command.ChangeMembers{Changes: []command.MemberChange{{Action: command.AddMember, ID: 10, PeerURLs: []string{"http://a:1"}}}}},
 		ending{cmd: &command.Edit{Items: []command.EditItem{{Node: true, Name: "/n", KeepData: true}, {Name: "k", Data: []byte{}}, {Node: true, Name: "/m", Remove: true}}}},
+		ending{cmd: &command.Edit{Items: []command.EditItem{
+			{Name: "l", KeepData: true, DropLease: true}, {Node: true, Name: "/t", KeepData: true, TTL: 5},
+		}}},
 		ending{cmd: &command.Forget{Name: "k"}}, ending{cmd: &command.Forget{Node: true, Name: "/n", Deep: true}},
 	)
 	const who, done = `"user":"bob","ip":"10.0.0.2","operation":`, `,"result":"success"}`
@@ -126,6 +129,8 @@ func TestChangesOfEtcdClients(t *testing.T) {
 		who + `"addMember","member":"a","peer_urls":"http://a:1"` + done,
 		who + `"set","key":"k"` + done,
 		who + `"delete","znode":"/m"` + done,
+		who + `"set","key":"l"` + done,
+		who + `"set","znode":"/t"` + done,
 		who + `"forget","key":"k"` + done,
 		who + `"forgetTree","znode":"/n"` + done,
 	}

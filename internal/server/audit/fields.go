@@ -232,7 +232,7 @@ func ofItem(i *command.EditItem) []field {
 	switch {
 	case i.Remove:
 		operation = "delete"
-	case i.KeepData && i.ACL == nil && i.Kind == command.NodeKeep:
+	case i.KeepData && i.ACL == nil && i.Kind == command.NodeKeep && i.TTL == 0 && !i.DropLease:
 		return nil
 	}
 	return []field{{"operation", operation}, {name, i.Name}}
