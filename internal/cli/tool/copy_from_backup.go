@@ -53,7 +53,15 @@ func (c *copier) compareBackup(ctx context.Context, from transfer.Source, take f
 		return take(d)
 	})
 	c.plan.Close()
-	return err
+	if err != nil {
+		return err
+	}
+	for _, left := range c.planned.Skipped {
+		if left.Refused {
+			fmt.Fprintf(c.session.errs, "skipped %s: %s\n", shown(left.Name), left.Why)
+		}
+	}
+	return incomplete(c.planned.Refused, "compared")
 }
 
 // backupClient returns a client that reads a backup.

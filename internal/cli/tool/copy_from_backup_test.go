@@ -104,3 +104,18 @@ func TestIsBackup(t *testing.T) {
 		}
 	}
 }
+
+// Exit code 0 would claim that the unreadable znode has not changed.
+func TestDiffWithBackupReportsUnreadable(t *testing.T) {
+	t.Parallel()
+	endpoint, file := serveMember(t), filepath.Join(t.TempDir(), "monday.snap")
+	putKeys(t, endpoint, "/zk/app/a=old")
+	saveBackup(t, endpoint, file)
+	if _, err := okapi(t, endpoint, "put", "/app/a", "new", "--acl", "digest:ann:7RJfAeIvrl4zdj6sS2fXrQHDvHM=:cdrwa"); err != nil {
+		t.Fatal(err)
+	}
+	err := streams{out: io.Discard}.okapi(withBackups(t), endpoint, "diff", "-r", "/app", "--from", file)
+	if exit, _ := errors.AsType[exitError](err); exit.status != statusTrouble || !strings.Contains(exit.Error(), "1 item could not be compared") {
+		t.Errorf("got %v with exit code %d, want an error about one item", err, exit.status)
+	}
+}
