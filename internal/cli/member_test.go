@@ -410,7 +410,8 @@ func TestMemberWithoutLeader(t *testing.T) {
 		status int
 		want   string
 	}{
-		{"timeout", 5, "no answer: " + tool.NoLeader}, {"unknown-outcome", 6, "no answer: see okapi member list"},
+		{"timeout", 6, "no answer: " + tool.NoLeader}, {"not-done", 5, "no answer: " + tool.NoLeader},
+		{"unknown-outcome", 6, "no answer: see okapi member list"},
 	} {
 		follower.problems = []admin.Problem{{Error: "no answer", Code: c.code}}
 		if status, _, errs := member(follower.URL, "remove", "n1"); status != c.status || errs != "okapi: "+c.want+"\n" {

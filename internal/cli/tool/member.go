@@ -255,7 +255,10 @@ func (t *memberTool) change(ctx context.Context, changes ...api.MemberChange) (a
 		return api.Members{}, errors.New("--peer-urls is missing: give the URL at which other members reach this one, such as --peer-urls http://10.0.0.4:2380")
 	}
 	members, err := t.ask(ctx, http.MethodPost, "members", api.MemberChanges{Changes: changes})
-	return members, t.explain(ctx, err)
+	if err = t.explain(ctx, err); codeOf(err) == api.CodeTimeout { // The next leader may still commit the change.
+		return members, exitError{err, statusUnknown}
+	}
+	return members, err
 }
 
 // explain adds to an error that there is no leader, if this is the reason.
