@@ -11,6 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/version"
 )
 
 // decision is what a member without data does next. If member is not 0, it joins that cluster under that id. If
@@ -98,10 +99,8 @@ func (j *joiner) evaluate(all []Answer) decision {
 	// and need not wait until they serve.
 	ofOtherCluster := func(answer Answer) bool { return answer.Cluster != j.founding.ClusterID }
 	urls := strings.Join(j.cfg.InitialAdvertisePeerURLs, ",")
-	add, restore := fmt.Sprintf("okapi member add %s --peer-urls %s", telemetry.ShellWord(j.cfg.Name), telemetry.ShellWord(urls)), "(okapi snapshot restore)"
-	if j.cfg.ByName() {
-		restore = "(okapi zookeeper --import=DIR on each server)"
-	}
+	add := fmt.Sprintf("okapi member add %s --peer-urls %s", telemetry.ShellWord(j.cfg.Name), telemetry.ShellWord(urls))
+	const recovery = "follow " + version.Docs + "operating/recovery.md#a-lost-majority"
 	if answer := find(transport.JoinExpected, notTaken); answer != nil {
 		return decision{cluster: answer.Cluster, member: answer.Member}
 	}
@@ -111,7 +110,7 @@ func (j *joiner) evaluate(all []Answer) decision {
 				lostData: true,
 				waitsFor: "the cluster has this server with other data; start it with those. " +
 					"If they are lost, wait: this server gets the data from the others, once a " +
-					"majority of the servers is up. If a majority has lost its data, stop all servers and start a new cluster with what is left " + restore,
+					"majority of the servers is up. If a majority has lost its data, " + recovery,
 				details: []any{"server", j.cfg.Name, "asked", answer.Address},
 			}
 		}
@@ -119,7 +118,7 @@ func (j *joiner) evaluate(all []Answer) decision {
 			lostData: true,
 			waitsFor: "the cluster has this member with another data directory; start it with that one. " +
 				"If that one is lost, run the command where a member serves, to replace it. If a " +
-				"majority of the members has lost its data, stop all members and start a new cluster with what is left (okapi snapshot restore)",
+				"majority of the members has lost its data, " + recovery,
 			details: []any{
 				"member",
 				answer.Text,
@@ -146,8 +145,7 @@ func (j *joiner) evaluate(all []Answer) decision {
 	if answer := find(transport.JoinUnsure, ofOtherCluster); answer != nil {
 		return decision{
 			waitsFor: "the cluster has data but does not serve; start its other members. " +
-				"If these are lost for good, stop all members and start a new cluster with what is left " +
-				restore,
+				"If these are lost for good, " + recovery,
 			details: []any{"asked", answer.Address},
 		}
 	}
