@@ -46,7 +46,7 @@ func printEtcdCheck(out io.Writer, cfg *config.Config, found *etcdfollow.Check) 
 	text := fmt.Sprintf("%s is etcd %s, at revision %d, with a database of %d MB\n",
 		telemetry.Line(found.Server), telemetry.Line(found.Version), found.Revision, found.Bytes>>20)
 	if found.InTree > 0 {
-		text += fmt.Sprintf("%d keys begin with %s/, where etcd clients would see okapi's znodes\n", found.InTree, cfg.TreePrefix)
+		text += fmt.Sprintf("%d keys begin with %s, where etcd clients would see okapi's znodes\n", found.InTree, cfg.TreePrefix)
 	}
 	if len(flags) > 0 {
 		text += "Give okapi these flags: " + strings.Join(flags, " ") + "\n"

@@ -300,3 +300,20 @@ func TestFollowEtcdEndsSilentSnapshot(t *testing.T) {
 	link.bytesMax.Store(0)
 	o.await("equal at", "follow status")
 }
+
+// The tree covers every key that begins with its prefix, also without a slash.
+func TestFollowEtcdCheckFindsKeysInTree(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	etcd := harness.NewEtcd(t, tools)
+	etcd.Start()
+	etcd.WaitReady()
+	client := etcdAt(t, etcd.Client)
+	for _, key := range []string{"/z", "/zk", "/zk/a", "/zkfoo", "/zl"} {
+		if _, err := client.Put(t.Context(), key, ""); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if answer := tools.RunOkapi(t, "follow", "check", "http://"+etcd.Client); !strings.Contains(answer.Out, "3 keys begin with /zk,") {
+		t.Error(answer)
+	}
+}

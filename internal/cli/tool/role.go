@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/interop/etcdclient"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
@@ -140,36 +141,20 @@ func (s *session) role(ctx context.Context, name string) (role, error) {
 		return one, err
 	}
 	for _, p := range answer.Permissions {
-		if string(p.Key) == toLast { // the first key that etcd can have
+		if string(p.Key) == etcdclient.ToLast { // the first key that etcd can have
 			p.Key = nil
 		}
 		may := strings.ToLower(strings.Trim(cmp.Or(string(p.Type), "read"), `"`)) // etcd leaves out the first value.
 		made := permission{May: may, Key: api.Name{Key: string(p.Key)}}
 		switch end := string(p.End); {
-		case end == toLast:
+		case end == etcdclient.ToLast:
 			made.ToLast = true
 		case end != "":
-			made.Prefix, made.End = end == prefixEnd(string(p.Key)), &api.Name{Key: end}
+			made.Prefix, made.End = end == etcdclient.PrefixEnd(string(p.Key)), &api.Name{Key: end}
 		}
 		one.Permissions = append(one.Permissions, made)
 	}
 	return one, nil
-}
-
-// toLast is the end of a range without an end.
-const toLast = "\x00"
-
-// prefixEnd returns the first key after all those that begin with a prefix.
-func prefixEnd(prefix string) string {
-	end := []byte(prefix)
-	for len(end) > 0 && end[len(end)-1] == 0xff {
-		end = end[:len(end)-1]
-	}
-	if len(end) == 0 {
-		return toLast
-	}
-	end[len(end)-1]++
-	return string(end)
 }
 
 // keyRange are the arguments and flags that say which keys a permission is about.
@@ -199,12 +184,12 @@ func (r *keyRange) of(args []string) (key, end []byte, err error) {
 	case first == "" && last == "" && !r.prefix && !r.fromKey:
 		return nil, nil, errors.New("the key is empty: if you mean all keys, add --prefix")
 	case r.prefix:
-		last = prefixEnd(first)
+		last = etcdclient.PrefixEnd(first)
 	case r.fromKey:
-		last = toLast
+		last = etcdclient.ToLast
 	}
 	if first == "" { // etcd has no empty key
-		first = toLast
+		first = etcdclient.ToLast
 	}
 	return []byte(first), []byte(last), nil
 }

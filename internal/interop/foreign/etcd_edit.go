@@ -93,7 +93,7 @@ func (e *etcd) editError(ctx context.Context, err error, c *command.Edit) error 
 	case isError(err, rpctypes.ErrGRPCPermissionDenied):
 		allowed, _ := e.permitted(ctx, authpb.WRITE) // Without an answer, the first item is named.
 		item := slices.IndexFunc(c.Items, func(it command.EditItem) bool {
-			return !slices.ContainsFunc(allowed, func(r keyRange) bool { return r.from <= it.Name && (r.end == toLast || it.Name < r.end) })
+			return !slices.ContainsFunc(allowed, func(r keyRange) bool { return r.from <= it.Name && (r.end == etcdclient.ToLast || it.Name < r.end) })
 		})
 		return refuseItem(c, max(item, 0), state.PermissionDenied)
 	case isError(err, rpctypes.ErrGRPCTooManyOps, rpctypes.ErrGRPCRequestTooLarge),

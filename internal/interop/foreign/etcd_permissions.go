@@ -45,10 +45,10 @@ func (e *etcd) permitted(ctx context.Context, access authpb.Permission_Type) (al
 // intersect returns the keys that are in both ranges. It returns false if there are none.
 func (r keyRange) intersect(other keyRange) (both keyRange, ok bool) {
 	both = keyRange{max(r.from, other.from), r.end}
-	if r.end == toLast || other.end != toLast && other.end < r.end {
+	if r.end == etcdclient.ToLast || other.end != etcdclient.ToLast && other.end < r.end {
 		both.end = other.end
 	}
-	return both, both.end == toLast || both.from < both.end
+	return both, both.end == etcdclient.ToLast || both.from < both.end
 }
 
 // walkPermitted calls fn for the items of a scope that the user may read, after the whole range was refused. Then it

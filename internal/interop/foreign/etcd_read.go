@@ -61,7 +61,7 @@ func (e *etcd) Items(ctx context.Context, w admin.Walk, fn func(*state.Item) boo
 		if w.Self && w.From == "" {
 			r, err := p.read(ctx, w.Below, "")
 			if isError(err, rpctypes.ErrGRPCPermissionDenied) {
-				return p.walkPermitted(ctx, w.Scope, keyRange{prefix, prefixEnd(prefix)}, fn)
+				return p.walkPermitted(ctx, w.Scope, keyRange{prefix, etcdclient.PrefixEnd(prefix)}, fn)
 			}
 			if err != nil {
 				return apiError(err, name)
@@ -73,7 +73,7 @@ func (e *etcd) Items(ctx context.Context, w admin.Walk, fn func(*state.Item) boo
 			}
 		}
 	}
-	keys := keyRange{max(w.From, prefix), prefixEnd(prefix)}
+	keys := keyRange{max(w.From, prefix), etcdclient.PrefixEnd(prefix)}
 	_, _, err := p.walk(ctx, w.Scope, keys, fn)
 	if isError(err, rpctypes.ErrGRPCPermissionDenied) {
 		return p.walkPermitted(ctx, w.Scope, keys, fn)
@@ -83,19 +83,6 @@ func (e *etcd) Items(ctx context.Context, w admin.Walk, fn func(*state.Item) boo
 
 // keyRange is the keys from one to another, without the last.
 type keyRange struct{ from, end string }
-
-// toLast is the end of a keyRange with all keys from the first on.
-const toLast = "\x00"
-
-// prefixEnd returns the end of the range of the keys with a prefix.
-func prefixEnd(prefix string) string {
-	for i := len(prefix) - 1; i >= 0; i-- {
-		if prefix[i] < math.MaxUint8 {
-			return prefix[:i] + string([]byte{prefix[i] + 1})
-		}
-	}
-	return toLast
-}
 
 // The limits of a page.
 const (
@@ -171,7 +158,7 @@ func (p *pager) walk(ctx context.Context, scope state.Scope, keys keyRange, fn f
 				return "", false, nil
 			}
 		}
-		if !r.More || keys.end != toLast && keys.from >= keys.end {
+		if !r.More || keys.end != etcdclient.ToLast && keys.from >= keys.end {
 			return keys.from, true, nil
 		}
 		p.adapt(r, keys.from)

@@ -13,6 +13,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/etcdclient"
 )
 
 // Watch implements admin.ForeignData. If the server is lost, it goes on at another one, and misses nothing.
@@ -52,9 +53,9 @@ func subtreeKeys(what state.Subtree) keyRange {
 	case !what.Deep:
 		return keyRange{what.Name, ""}
 	case what.Name == "" || strings.HasSuffix(what.Name, "/"):
-		return keyRange{what.Name, prefixEnd(what.Name)}
+		return keyRange{what.Name, etcdclient.PrefixEnd(what.Name)}
 	}
-	return keyRange{what.Name, prefixEnd(what.Name + "/")}
+	return keyRange{what.Name, etcdclient.PrefixEnd(what.Name + "/")}
 }
 
 // etcdWatch is one watch, which may need several connections in turn.

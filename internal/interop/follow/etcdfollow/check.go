@@ -5,6 +5,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/okapi-kv/okapi/internal/interop/etcdclient"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 )
 
@@ -12,7 +13,7 @@ import (
 type Check struct {
 	Server, Version string
 	Revision        int64
-	// Bytes is the size of the database, and InTree how many keys are below the prefix of okapi's znodes.
+	// Bytes is the size of the database, and InTree how many keys begin with the prefix of okapi's znodes.
 	Bytes, InTree int64
 	// HasUsers says that clients must log in.
 	HasUsers bool
@@ -34,7 +35,7 @@ func CheckServers(ctx context.Context, servers *Servers, treePrefix string) (fou
 		}
 		found.Version, found.Bytes = status.Version, status.DbSize
 		if treePrefix != "" {
-			from, to := treePrefix+"/", treePrefix+"0" // '0' follows '/'
+			from, to := treePrefix, etcdclient.PrefixEnd(treePrefix)
 			r, err := pb.NewKVClient(source).Range(ctx, &pb.RangeRequest{Key: []byte(from), RangeEnd: []byte(to), CountOnly: true, Serializable: true})
 			if err != nil {
 				return err
