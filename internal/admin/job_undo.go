@@ -80,9 +80,12 @@ func coverParents(u *api.Undo, now state.Browser) {
 	}
 }
 
-// pinSeen pins the state that the plan of an undo has seen. If there is none in memory, it takes the present one: the
-// spans still limit what changes.
-func (e *jobRun) pinSeen() (release func()) {
+// pinUndo makes the job an undo of changes, and pins the state that its plan has seen. If that is not in memory, it
+// takes the present one: the spans still limit what changes.
+func (e *jobRun) pinUndo(changes []api.Span) (release func()) {
+	for _, s := range changes {
+		e.job.Spans = append(e.job.Spans, state.Span(s))
+	}
 	e.data.Read(func(v state.View) {
 		e.job.SeenSeq = v.Seq()
 		if seen, code := state.Browse(v, &e.caller).After(e.asOf.seq, e.job.Subtree.Node); e.asOf.seq > 0 && code == state.OK {

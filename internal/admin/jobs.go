@@ -155,10 +155,7 @@ func (d handlers) awaitFollowed(ctx context.Context, caller command.Caller, path
 // runParts runs the job. An undo is a restore for each of its spans, from the last to the first.
 func (e *jobRun) runParts(ctx context.Context, asked *api.Job) (refused *problemError) {
 	if len(asked.Undo) > 0 {
-		for _, s := range asked.Undo {
-			e.job.Spans = append(e.job.Spans, state.Span(s))
-		}
-		defer e.pinSeen()()
+		defer e.pinUndo(asked.Undo)()
 	}
 	if refused = e.checkPlan(ctx, asked); refused != nil {
 		return refused

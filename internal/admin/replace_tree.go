@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
@@ -16,8 +17,8 @@ import (
 // ReplaceResult is the result of Replace.
 type ReplaceResult struct {
 	job.Sums
-	// Before is the number of the first change that Replace may have made. Right before it, the znodes were as before.
-	Before uint64
+	// Undo has the changes that Replace has made and not rolled back. It is valid after an error too.
+	Undo api.Undo
 	// Examples are some znodes that were left as they are, with the reasons.
 	Examples []string
 }
@@ -28,7 +29,7 @@ const examplesMax = 20
 // Replace changes all znodes to those of another machine, for a caller: their values, access lists and kinds. It leaves
 // ephemeral znodes, and znodes that others change at the same time.
 //
-// If it cannot finish, it changes the znodes back. The error says whether this has worked.
+// If it cannot finish, it reverts its own changes. The error says whether this has worked.
 func Replace(ctx context.Context, data Data, caller command.Caller, from state.View) (done ReplaceResult, err error) {
 	top := api.Name{Path: "/"}
 	e := jobRun{handlers: handlers{data: data}, caller: caller, query: query{name: top, text: top.Path}}
@@ -38,6 +39,7 @@ func Replace(ctx context.Context, data Data, caller command.Caller, from state.V
 		StepBytes: jobStepBytes,
 		Source:    func(now state.Browser) state.Browser { return now.OfMachine(from) },
 	}
+	e.undo = undoOf(&e.job, &api.Job{Name: top})
 	e.onStep = func(_ *job.Plan, step *job.Step) bool {
 		for _, l := range step.Skipped {
 			if len(done.Examples) < examplesMax {
@@ -55,22 +57,24 @@ func Replace(ctx context.Context, data Data, caller command.Caller, from state.V
 	}
 	release := e.beginAt()
 	defer release()
-	before := e.job.BeginSeq
 	// The job continues even if the caller has gone, because a half of it would be the worst result.
 	ctx = context.WithoutCancel(ctx)
 	p := job.New(e.job)
 	refused := e.steps(ctx, p, true)
-	if done.Sums, done.Before = p.Sums, before+1; refused == nil {
+	if done.Sums, done.Undo = p.Sums, e.undo; refused == nil {
 		return done, nil
 	}
-	if why := errors.New(refused.problem.Error); p.Steps == 0 {
+	why := errors.New(refused.problem.Error)
+	switch code := refused.problem.Code; {
+	case code == api.CodeTimeout, code == api.CodeUnknownOutcome: // The last step may still be committed.
+		return done, fmt.Errorf("the outcome of the last step is unknown, so send the snapshot again: %w", why)
+	case p.Steps == 0 && len(done.Undo.Changes) == 0:
 		return done, fmt.Errorf("nothing was changed: %w", why)
-	} else if failed := e.rollBack(ctx, before); failed != nil {
-		return done, fmt.Errorf(`some znodes were changed (%w), and could not be brought back (%s): "okapi restore -r / --before %d" tries it again`,
-			why, failed.problem.Error, before+1)
-	} else {
-		return done, fmt.Errorf("all znodes are what they were before: %w", why)
 	}
+	if failed := e.rollBack(ctx); failed != nil {
+		return done, fmt.Errorf("some znodes were changed (%w), and the rollback has failed (%s)", why, failed.problem.Error)
+	}
+	return ReplaceResult{}, fmt.Errorf("the restore was rolled back, except for znodes that others have changed: %w", why)
 }
 
 // inaccessibleZnode returns a znode of another machine whose access list does not let the caller do everything, or ""
@@ -97,9 +101,15 @@ func (e *jobRun) beginAt() (release func()) {
 	return release
 }
 
-// rollBack changes the items back to a sequence number, which must be pinned.
-func (e *jobRun) rollBack(ctx context.Context, then uint64) *problemError {
-	defer e.beginAt()()
-	e.job.SourceSeq, e.job.Source = then, nil
-	return e.steps(ctx, job.New(e.job), false)
+// rollBack undoes the changes of the job, whose beginning must be pinned. It keeps what others have written.
+func (e *jobRun) rollBack(ctx context.Context) *problemError {
+	defer e.pinUndo(e.undo.Changes)()
+	e.undo.Changes, e.job.Source, e.job.Parents = nil, nil, map[string]bool{}
+	for _, s := range slices.Backward(e.job.Spans) {
+		e.job.SourceSeq, e.job.BeginSeq = s.First-1, s.Last
+		if refused := e.steps(ctx, job.New(e.job), false); refused != nil {
+			return refused
+		}
+	}
+	return nil
 }

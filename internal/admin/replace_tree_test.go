@@ -59,7 +59,7 @@ func TestReplace(t *testing.T) {
 	}
 	one.must(t, command.Caller{}, &command.Put{Key: "/zk/b", Value: []byte("changed")})
 	before, from := one.nodes(), other.machine.View()
-	for room, want := range map[int]string{0: "nothing was changed: ", 2: "all znodes are what they were before: "} {
+	for room, want := range map[int]string{0: "nothing was changed: ", 2: "the restore was rolled back"} {
 		_, err := Replace(t.Context(), &full{one, room}, command.Caller{Protocol: command.ZooKeeper}, from)
 		if err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("with room for %d edits: %v, want %s…", room, err, want)
@@ -76,7 +76,7 @@ func TestReplace(t *testing.T) {
 	if diff := cmp.Diff(other.nodes(), one.nodes()); diff != "" {
 		t.Errorf("(-there +here)\n%.2000s", diff)
 	}
-	if diff := cmp.Diff(job.Sums{Created: 3001, Changed: 1, Removed: 3001}, done.Sums); diff != "" || done.Before == 0 {
+	if diff := cmp.Diff(job.Sums{Created: 3001, Changed: 1, Removed: 3001}, done.Sums); diff != "" || len(done.Undo.Changes) == 0 {
 		t.Errorf("%+v: %s", done, diff)
 	}
 }
@@ -122,5 +122,36 @@ func TestReplaceLeavesEphemerals(t *testing.T) {
 	}
 	if diff := cmp.Diff(before, one.nodes()); diff != "" {
 		t.Errorf("znodes have changed:\n%.2000s", diff)
+	}
+}
+
+// contended is a store in which another client writes before each edit.
+type contended struct {
+	Data
+	write func()
+}
+
+func (c contended) Propose(ctx context.Context, caller command.Caller, edit command.Command) (state.Result, error) {
+	c.write()
+	return c.Data.Propose(ctx, caller, edit)
+}
+
+func TestRollbackKeepsOtherWrites(t *testing.T) {
+	one, other := withEdits(t), withEdits(t)
+	for i := range 3000 {
+		one.must(t, command.Caller{}, &command.Put{Key: fmt.Sprintf("/zk/here/%d", i)})
+		other.must(t, command.Caller{}, &command.Put{Key: fmt.Sprintf("/zk/there/%d", i), Value: []byte("v")})
+	}
+	want := one.nodes()
+	write := func() {
+		path := fmt.Sprint("/new", len(want))
+		one.must(t, command.Caller{}, &command.Put{Key: "/zk" + path, Value: []byte("acknowledged")})
+		want[path] = "acknowledged"
+	}
+	if _, err := Replace(t.Context(), contended{&full{one, 2}, write}, command.Caller{Protocol: command.ZooKeeper}, other.machine.View()); err == nil {
+		t.Error("the restore has passed the quota")
+	}
+	if diff := cmp.Diff(want, one.nodes()); diff != "" {
+		t.Errorf("(-want +got)\n%.2000s", diff)
 	}
 }

@@ -40,7 +40,7 @@ func (m *member) runSocket(ctx context.Context, opened <-chan struct{}) error {
 func (m *member) adminOptions() admin.Options {
 	r := m.clusterAdmin()
 	return admin.Options{
-		HistoryID: api.HistoryID("okapi", m.Identity.ClusterID),
+		HistoryID: m.historyID(),
 		Cluster:   r, Data: timedData{r, m.Clock, &m.apiWrites}, Past: m.replica.Past, Excerpts: m.replica.Excerpt, Implied: m.impliedIdentities,
 		Leases: clientLeases{leases{m.replica.Leases, m.replica.Store(), m.etcdForwarder, m.replica.ReadIndex}, m}, MinLeaseTTL: minLeaseTTL(m.Config),
 		Status: m.describeMember, Traffic: &m.metrics.Traffic, Rates: m.timeline.OwnRates, Audit: m.noteAudit,
@@ -61,3 +61,5 @@ func openOwnSocket(name string) (net.Listener, error) {
 	}
 	return l, nil
 }
+
+func (m *member) historyID() string { return api.HistoryID("okapi", m.Identity.ClusterID) }

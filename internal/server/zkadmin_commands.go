@@ -41,7 +41,7 @@ func (m *member) runCommands(ctx context.Context, l net.Listener, server *zk.Ser
 		m.Log.Warn("ZooKeeper's AdminServer is off: its certificates cannot be used", "error", m.Config.RenameFlags(err.Error()))
 		return l.Close()
 	}
-	tree := znodes{m.clusterAdmin(), m.Log, make(chan struct{}, 1)}
+	tree := znodes{m.clusterAdmin(), m.Log, m.historyID(), make(chan struct{}, 1)}
 	defer tree.end()
 	return zkadmin.New(m.commandOptions(server, tree, secured)).Run(ctx, m.budget.Connections.Port(0).Listener(l))
 }

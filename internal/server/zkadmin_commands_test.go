@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -137,6 +138,9 @@ func TestSnapshotAndRestoreByCommand(t *testing.T) {
 			status, text := adminCommand(t, "POST", "http://"+commands+"/commands/restore", strings.NewReader(snapshot))
 			if status != http.StatusOK || !strings.Contains(text, "\"created\" : 1,\n  \"changed\" : 1,\n  \"removed\" : 1,\n  \"left\" : 0") {
 				t.Errorf("status %d, %s", status, text)
+			}
+			if !regexp.MustCompile(`"okapi restore -r / --before \d+ --through \d+ --history-id \w+"`).MatchString(text) {
+				t.Errorf("the undo is not limited to the changes of the restore: %s", text)
 			}
 			for name, want := range map[string]string{"/app/a": `"value":"1"`, "/app/b": `"value":"2"`, "/new": `"code":"no-node"`} {
 				if _, text := adminCommand(t, "GET", "http://"+etcd+"/okapi/v1/item?name="+name, nil); !strings.Contains(text, want) {

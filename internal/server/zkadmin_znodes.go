@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
@@ -20,8 +22,9 @@ import (
 
 // znodes are all znodes of the cluster, in the format of ZooKeeper's snapshots. It implements zkadmin.Tree.
 type znodes struct {
-	member clusterAdmin
-	log    *slog.Logger
+	member    clusterAdmin
+	log       *slog.Logger
+	historyID string
 	// changing holds a token while a caller replaces all znodes.
 	changing chan struct{}
 }
@@ -104,6 +107,10 @@ func (z znodes) Restore(ctx context.Context, who command.Caller, from io.Reader)
 		return nil, fmt.Errorf("nothing was changed: the body is not a whole snapshot of a ZooKeeper: %w", err)
 	}
 	done, err := admin.Replace(ctx, z.member, who, m.View())
+	undo := z.undoCommand(&done.Undo)
+	if err != nil && undo != "" {
+		return nil, fmt.Errorf("%w; to undo the finished steps: %s", err, undo)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -113,10 +120,18 @@ func (z znodes) Restore(ctx context.Context, who command.Caller, from io.Reader)
 		Removed:  done.Removed,
 		Left:     done.Skipped,
 		Examples: done.Examples,
-		Undo:     fmt.Sprintf("okapi restore -r / --before %d", done.Before),
+		Undo:     undo,
 	}
 	z.member.Read(func(v state.View) { out.Zxid = v.Zxid() })
 	z.log.Info("all znodes were replaced by those of a snapshot, which the AdminServer was given",
 		"created", done.Created, "changed", done.Changed, "removed", done.Removed, "undo", out.Undo)
 	return out, nil
+}
+
+// undoCommand returns the command that reverts a restore, or "" if that has changed nothing.
+func (z znodes) undoCommand(u *api.Undo) string {
+	if len(u.Changes) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("okapi %s --history-id %s", strings.Join(u.Args(), " "), z.historyID)
 }

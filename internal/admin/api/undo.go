@@ -1,5 +1,11 @@
 package api
 
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
 // Span is the changes with the numbers from First to Last.
 type Span struct {
 	First uint64 `json:"first"`
@@ -48,4 +54,27 @@ func (u *Undo) OfMarker(removal []Span) []Span {
 		return removal
 	}
 	return nil
+}
+
+// Args returns the arguments of the okapi command that reverts the changes. There must be at least one change.
+func (u *Undo) Args() []string {
+	words := []string{"restore"}
+	if u.Recursive {
+		words = append(words, "-r")
+	}
+	for _, name := range u.Names {
+		words = append(words, name.String())
+	}
+	var gaps []string
+	for i, s := range u.Changes[1:] {
+		gaps = append(gaps, fmt.Sprintf("%d-%d", u.Changes[i].Last+1, s.First-1))
+	}
+	words = append(words, "--before", strconv.FormatUint(u.Changes[0].First, 10), "--through", strconv.FormatUint(u.Changes[len(gaps)].Last, 10))
+	if len(gaps) > 0 {
+		words = append(words, "--except", strings.Join(gaps, ","))
+	}
+	if u.Moved {
+		words = append(words, "--moved")
+	}
+	return words
 }

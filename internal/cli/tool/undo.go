@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -53,28 +52,8 @@ func (p undoPrinter) print(ctx context.Context, done *outcome) {
 	}
 }
 
-// undoWords returns the arguments of an undo.
-func undoWords(u *api.Undo, at *client.Client) []string {
-	words := []string{"restore"}
-	if u.Recursive {
-		words = append(words, "-r")
-	}
-	for _, name := range u.Names {
-		words = append(words, name.String())
-	}
-	var gaps []string
-	for i, s := range u.Changes[1:] {
-		gaps = append(gaps, fmt.Sprintf("%d-%d", u.Changes[i].Last+1, s.First-1))
-	}
-	words = append(words, "--before", strconv.FormatUint(u.Changes[0].First, 10), "--through", strconv.FormatUint(u.Changes[len(gaps)].Last, 10))
-	if len(gaps) > 0 {
-		words = append(words, "--except", strings.Join(gaps, ","))
-	}
-	if u.Moved {
-		words = append(words, "--moved")
-	}
-	return withHistoryID(words, at)
-}
+// undoWords returns the arguments of an undo at a cluster.
+func undoWords(u *api.Undo, at *client.Client) []string { return withHistoryID(u.Args(), at) }
 
 // parseUndo returns the changes that the flags of undoWords name.
 func parseUndo(before, through uint64, except []string) ([]api.Span, error) {
