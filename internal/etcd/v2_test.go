@@ -185,6 +185,8 @@ var v2Scripts = map[string][]v2Line{
 		{"DELETE", "/keys/dir?recursive=true", "", 200, `{action:delete,node:{createdIndex:2,dir:true,key:/dir,modifiedIndex:5},prevNode:{createdIndex:2,dir:true,key:/dir,modifiedIndex:2,ttl:30}}`},
 		{"PUT", "/keys/late", "dir=true", 201, `{action:set,node:{createdIndex:6,dir:true,key:/late,modifiedIndex:6}}`},
 		{"PUT", "/keys/late", "dir=true ttl=30 prevExist=true", 200, `{action:update,node:{createdIndex:7,dir:true,key:/late,modifiedIndex:7,ttl:30},prevNode:{createdIndex:6,dir:true,key:/late,modifiedIndex:6}}`},
+		{"PUT", "/keys/late", "dir=true ttl=31 prevExist=true", 400, fixedTTL},
+		{"PUT", "/keys/late", "dir=true ttl= prevExist=true", 400, fixedTTL},
 		{"DELETE", "/keys/late?dir=true", "", 200, `{action:delete,node:{createdIndex:7,dir:true,key:/late,modifiedIndex:8},prevNode:{createdIndex:7,dir:true,key:/late,modifiedIndex:7,ttl:30}}`},
 		{"GET", "/keys", "", 200, `{action:get,node:{dir:true}}`},
 	},
@@ -544,3 +546,5 @@ func TestV2LeaseIDsThatAreTaken(t *testing.T) {
 		}
 	})
 }
+
+const fixedTTL = `{cause:/late: okapi: the TTL of a directory cannot be raised or removed,errorCode:209,index:7,message:Invalid field}`

@@ -338,8 +338,13 @@ func (w *v2Write) updateDir(ctx context.Context) (*v2.Event, int64, error) {
 		}
 		w.unusedLease = 0
 		return w.event(ctx, &v2.Node{Key: w.path, Dir: true, Modified: index, Created: index, Lease: lease}), index, nil
-	case w.request.Expires:
+	case w.request.Expires && w.request.TTL <= s.ttl:
 		return w.refresh(ctx, s.shown.Lease)
+	case s.shown.Lease != 0: // It would expire earlier than the client expects. The request still counts as a heartbeat.
+		if err := w.keepAlive(ctx, s.shown.Lease); err != nil {
+			return nil, 0, err
+		}
+		return nil, 0, v2.NewError(v2.InvalidField, w.path+": okapi: the TTL of a directory cannot be raised or removed", s.index)
 	}
 	node := *s.shown
 	return w.event(ctx, &node), s.index, nil
