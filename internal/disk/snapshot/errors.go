@@ -12,6 +12,9 @@ var ErrFormat = errors.New("snapshot is of a newer format")
 // ErrNotFound says that the snapshot does not exist.
 var ErrNotFound = errors.New("no snapshot")
 
+// ArchiveSuffix ends the names of the files of the history archive, which have the format of a snapshot.
+const ArchiveSuffix = ".log"
+
 // CorruptError says that a file is damaged or cannot be read.
 type CorruptError struct {
 	File   string
@@ -29,6 +32,8 @@ func (e *CorruptError) Error() string {
 	switch {
 	case e.Backup:
 		kind, advice = "backup", "use another backup"
+	case strings.HasSuffix(e.File, ArchiveSuffix):
+		kind, advice = "archive file", "it holds only history: read that from another member or a backup"
 	case strings.HasSuffix(e.File, receiveTemp):
 		advice = "it was just received, and will be sent again" // the file has been removed
 	}

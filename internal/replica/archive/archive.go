@@ -89,7 +89,7 @@ type part struct {
 	baseBytes int64
 }
 
-const partSuffix = ".log"
+const partSuffix = snapshot.ArchiveSuffix
 
 var partName = regexp.MustCompile(`^[0-9a-f]{16}\.log(\..*part)?$`)
 

@@ -190,6 +190,9 @@ func TestDamagedPart(t *testing.T) {
 	if m.start(t, 30); m.has() != "1-10 20-30 " || !strings.Contains(m.logged.String(), "a part of the archive cannot be read") {
 		t.Errorf("the archive has %q, and says %s", m.has(), &m.logged)
 	}
+	if strings.Contains(m.logged.String(), "restore a backup") {
+		t.Errorf("the advice would lose the writes since the last backup: %s", &m.logged)
+	}
 }
 
 // TestFindPart: each moment has the part in which it is, whatever names it. After all parts comes the log of the
