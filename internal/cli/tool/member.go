@@ -137,7 +137,7 @@ func (t *memberTool) promote() *cobra.Command {
 			why := ""
 			switch {
 			case err != nil && waits != nil && ctx.Err() != nil:
-				return fmt.Errorf("%s has not become a voter within %v: %w", args[0], t.timeout, waits)
+				return fmt.Errorf("%s has not become a voter within %v: %w; the last attempt may still succeed", args[0], t.timeout, waits)
 			case errors.Is(err, errNotStarted):
 				why = "is unknown or has not started yet: start it, or give its id"
 			case errors.As(err, &p) && p.Code == "not-caught-up":
