@@ -28,6 +28,9 @@ type scriptReader struct {
 	folder string // the folder of the zoo.cfg
 	// set has the variables that the scripts have set so far. environment has the others.
 	set, environment map[string]string
+	// quote is the quotation mark that the last line has left open, or 0. forClient says whose flags it encloses.
+	quote     byte
+	forClient bool
 }
 
 // variable returns the value for what a script has between ${ and }.
@@ -48,18 +51,39 @@ func (s *scriptReader) expand(value string) string {
 	return os.Expand(strings.Trim(value, `"'`), s.variable)
 }
 
-// line records the variable that a line sets, and reports whether the line can have flags for the server. The scripts
-// of some distributions also have flags for zkCli.sh.
-func (s *scriptReader) line(text string) bool {
+// line records the variable that a line sets, and returns the part that can have flags for the server. The scripts of
+// some distributions also have flags for zkCli.sh.
+func (s *scriptReader) line(text string) string {
 	if strings.HasPrefix(strings.TrimSpace(text), "#") {
-		return false
+		return ""
 	}
-	is := scriptVariable.FindStringSubmatch(text)
-	if is == nil {
-		return true
+	s.forClient = s.forClient && s.quote != 0
+	text = s.cutComment(text)
+	if is := scriptVariable.FindStringSubmatch(text); is != nil {
+		s.set[is[1]], s.forClient = s.expand(is[2]), is[1] == "CLIENT_JVMFLAGS"
 	}
-	s.set[is[1]] = s.expand(is[2])
-	return is[1] != "CLIENT_JVMFLAGS"
+	if s.forClient {
+		return ""
+	}
+	return text
+}
+
+// cutComment returns a line without its comment, and keeps track of quotation marks.
+func (s *scriptReader) cutComment(line string) string {
+	for i := 0; i < len(line); i++ {
+		switch c := line[i]; {
+		case c == '\\' && s.quote != '\'':
+			i++
+		case c == s.quote:
+			s.quote = 0
+		case s.quote != 0:
+		case c == '"', c == '\'':
+			s.quote = c
+		case c == '#' && i > 0 && strings.IndexByte(" \t;", line[i-1]) >= 0:
+			return line[:i]
+		}
+	}
+	return line
 }
 
 // javaProperties adds the properties that the JVM would get from the environment, and from the scripts next to the
@@ -81,11 +105,10 @@ func (r *zooReader) javaProperties(folder string, environment map[string]string)
 			r.warn(name, "%v: settings in this file are ignored", err)
 		}
 		number := 0
+		reader.quote = 0
 		for line := range strings.Lines(string(content)) {
-			if number++; !reader.line(line) {
-				continue
-			}
-			for _, flag := range scriptFlag.FindAllStringSubmatch(line, -1) {
+			number++
+			for _, flag := range scriptFlag.FindAllStringSubmatch(reader.line(line), -1) {
 				r.javaProperty(flag[1], reader.expand(flag[2]), fmt.Sprintf("%s, line %d", name, number))
 			}
 		}
