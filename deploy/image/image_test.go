@@ -98,6 +98,7 @@ func TestImage(t *testing.T) {
 	})
 	t.Run("a script around the server", func(t *testing.T) { testScript(t, e.of(t)) })
 	t.Run("the volume of a ZooKeeper", func(t *testing.T) { testTakeOver(t, e.of(t)) })
+	t.Run("the volume of an etcd", func(t *testing.T) { testEtcdVolume(t, e.of(t)) })
 	t.Run("compose.three.yaml", func(t *testing.T) { testAddress(t, e.of(t)) })
 }
 
@@ -284,6 +285,19 @@ func testTakeOver(t *testing.T, e *engine) {
 		if data, _, err := session(t, c).Get("/1/data"); err != nil || string(data) != "newer" {
 			t.Errorf("%s: %q, %v; its log says:\n%s", c.name, data, err, &c.log)
 		}
+	}
+}
+
+// testEtcdVolume starts a server with the volume of a stopped etcd.
+func testEtcdVolume(t *testing.T, e *engine) {
+	const from = "../../internal/interop/etcdfile/testdata/stopped/member/"
+	c := e.start(service{name: "etcd", environment: []string{"ETCD_DATA_DIR=/data"}, files: map[string][]string{
+		"/data/member/snap": {from + "snap/db"},
+		"/data/member/wal":  {from + "wal/0000000000000000-0000000000000000.wal"},
+	}})
+	c.healthy()
+	if c.stop(); !strings.Contains(c.log.String(), "has taken over the data of an etcd") {
+		t.Errorf("its log says:\n%s", &c.log)
 	}
 }
 

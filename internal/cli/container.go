@@ -220,7 +220,7 @@ const containerUser = 1000
 // prepareDataDir makes sure that the server can write its data. If it runs as root, it gives the data to the user of
 // the image and continues as this user, as ZooKeeper's image does.
 func prepareDataDir(cfg config.Config) error {
-	if err := refuseForeignData(cfg.DataDir); err != nil {
+	if err := refuseForeignData(cfg.DataDir, os.Getuid()); err != nil {
 		return errors.New(cfg.RenameFlags(err.Error()))
 	}
 	if os.Getuid() == 0 {
@@ -242,16 +242,17 @@ func prepareDataDir(cfg config.Config) error {
 }
 
 // refuseForeignData refuses a folder with data of another program, such as an etcd that runs as another user. That
-// program must still be able to read them.
-func refuseForeignData(folder string) error {
+// program must still be able to read them. Only root would change their owner, so another user may take over an etcd.
+func refuseForeignData(folder string, uid int) error {
 	if _, err := (cluster.Directory{FS: vfs.OS(), Path: config.FindDataFolder(folder)}).Load(); err == nil {
 		return nil // A member has taken over the data of the etcd.
 	}
 	_, err := cluster.Directory{FS: vfs.OS(), Path: folder}.Load()
-	if found := (*cluster.OccupiedError)(nil); errors.As(err, &found) && !found.Unfinished && found.Found != "snap" && found.Found != "wal" {
-		return err
+	found, is := errors.AsType[*cluster.OccupiedError](err)
+	if !is || found.Unfinished || found.Found == "snap" || found.Found == "wal" || found.Found == "member" && uid != 0 {
+		return nil
 	}
-	return nil
+	return err
 }
 
 // chownToImageUser gives a folder and everything in it to the user of the image. The folder above it may be new too,

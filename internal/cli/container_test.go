@@ -222,8 +222,11 @@ func TestKeepOthers(t *testing.T) {
 		if err := os.MkdirAll(filepath.Join(folder, inside), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		if err := refuseForeignData(folder); (err != nil) != refused {
+		if err := refuseForeignData(folder, 0); (err != nil) != refused {
 			t.Errorf("with %s in it: %v", inside, err)
+		}
+		if err := refuseForeignData(folder, containerUser); (err != nil) != (inside == "version-2/log.1") {
+			t.Errorf("with %s in it, and without root: %v", inside, err)
 		}
 	}
 }
