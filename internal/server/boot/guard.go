@@ -15,6 +15,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/version"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
@@ -67,8 +68,8 @@ func (m *Member) RunGuard(core context.Context, running *replica.Replica) error 
 			return fmt.Errorf("%w, and its files are deleted, so the member stops: replace it (okapi member replace)", err)
 		}
 		m.guard.deleted.Store(true)
-		m.Log.Error("files of this member were deleted, and its memory has the only copy of the data: do not stop it before you have copied them (okapi export)",
-			"reason", err)
+		m.Log.Error("files of this member were deleted, and its memory has the only copy of the data: do not stop it before you have copied them",
+			"reason", err, "procedure", version.Docs+"operating/disks.md")
 		break
 	}
 	return nil
