@@ -17,7 +17,7 @@ func copyCommand() *cobra.Command {
 		Short:      "Copy a znode or key",
 		Long: "cp copies a znode or key, and with -r its subtree. It asks before it overwrites anything. staging:/app is /app in the cluster of the " +
 			"context staging.\n\n" +
-			"- If TO ends with a slash, the copy goes below it. Within a cluster, it also does if TO has children, unless you give --delete. " +
+			"- If TO ends with a slash, the copy goes below it. It also does if TO has children, unless you give --delete or a name has a context. " +
 			"The parent of TO must exist there.\n" +
 			"- A single item can replace another one, whose ACL stays.\n" +
 			"- Between znodes and keys, only values are copied.\n" +
