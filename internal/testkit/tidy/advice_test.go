@@ -23,14 +23,13 @@ var (
 
 // allowed has the texts that may say so: a part of each text, and the reason.
 var allowed = map[string]string{
-	"Now start the member with an empty --data-dir":      "a new member, which a cluster with data has just added",
-	"if this is the only member, delete the file":        "okapi.starts and okapi.peers have no data of clients",
-	"delete the directory and restore again":             "a restore was interrupted, and the backup has all",
-	"delete them if nothing is missing":                  "it names the check",
-	"If nothing is missing, delete":                      "it names the check",
-	"stop the cluster and delete the volumes of all its": "the sentences before name the check of the backup",
-	"rejoins [may delete its data instead]":              "it warns of what okapi does",
-	"only an empty directory can get a TTL":              "a directory of etcd's version 2 API",
+	"Now start the member with an empty --data-dir": "a new member, which a cluster with data has just added",
+	"if this is the only member, delete the file":   "okapi.starts and okapi.peers have no data of clients",
+	"delete the directory and restore again":        "a restore was interrupted, and the backup has all",
+	"delete them if nothing is missing":             "it names the check",
+	"If nothing is missing, delete":                 "it names the check",
+	"rejoins [may delete its data instead]":         "it warns of what okapi does",
+	"only an empty directory can get a TTL":         "a directory of etcd's version 2 API",
 }
 
 // withoutCommentLines returns Go source without the lines that are only a comment.
