@@ -23,14 +23,14 @@ var scriptFlag = regexp.MustCompile(`(?:^|[\s"'=])-D([\w.-]+)=("[^"]*"|'[^']*'|[
 // scriptVariable matches a variable that a line of a script sets.
 var scriptVariable = regexp.MustCompile(`^\s*(?:export\s+)?(\w+)=("[^"]*"|'[^']*'|\S*)`)
 
+// scriptToken matches a comment or a word of a script. A word can span lines.
+var scriptToken = regexp.MustCompile(`(?s)#[^\n]*|(?:[^\s;"'\\]|\\.|"(?:[^"\\]|\\.)*"|'[^']*')+`)
+
 // scriptReader finds the settings in the scripts next to a zoo.cfg, without running them.
 type scriptReader struct {
 	folder string // the folder of the zoo.cfg
 	// set has the variables that the scripts have set so far. environment has the others.
 	set, environment map[string]string
-	// quote is the quotation mark that the last line has left open, or 0. forClient says whose flags it encloses.
-	quote     byte
-	forClient bool
 }
 
 // variable returns the value for what a script has between ${ and }.
@@ -51,39 +51,28 @@ func (s *scriptReader) expand(value string) string {
 	return os.Expand(strings.Trim(value, `"'`), s.variable)
 }
 
-// line records the variable that a line sets, and returns the part that can have flags for the server. The scripts of
-// some distributions also have flags for zkCli.sh.
-func (s *scriptReader) line(text string) string {
-	if strings.HasPrefix(strings.TrimSpace(text), "#") {
-		return ""
-	}
-	s.forClient = s.forClient && s.quote != 0
-	text = s.cutComment(text)
+// line records the variable that a line sets, and reports whether the line can have flags.
+func (s *scriptReader) line(text string) bool {
 	if is := scriptVariable.FindStringSubmatch(text); is != nil {
-		s.set[is[1]], s.forClient = s.expand(is[2]), is[1] == "CLIENT_JVMFLAGS"
+		s.set[is[1]] = s.expand(is[2])
 	}
-	if s.forClient {
-		return ""
-	}
-	return text
+	return !strings.HasPrefix(strings.TrimSpace(text), "#")
 }
 
-// cutComment returns a line without its comment, and keeps track of quotation marks.
-func (s *scriptReader) cutComment(line string) string {
-	for i := 0; i < len(line); i++ {
-		switch c := line[i]; {
-		case c == '\\' && s.quote != '\'':
-			i++
-		case c == s.quote:
-			s.quote = 0
-		case s.quote != 0:
-		case c == '"', c == '\'':
-			s.quote = c
-		case c == '#' && i > 0 && strings.IndexByte(" \t;", line[i-1]) >= 0:
-			return line[:i]
+// serverPart returns a script without its comments, and without the flags for zkCli.sh unless another variable uses
+// them. Line numbers stay.
+func serverPart(script string) string {
+	const client = "CLIENT_JVMFLAGS"
+	shared := slices.ContainsFunc(scriptToken.FindAllString(script, -1), func(token string) bool {
+		name, value, _ := strings.Cut(token, "=")
+		return token[0] != '#' && !strings.HasPrefix(name, client) && strings.Contains(value, client)
+	})
+	return scriptToken.ReplaceAllStringFunc(script, func(token string) string {
+		if token[0] == '#' || !shared && strings.HasPrefix(token, client) {
+			return strings.Repeat("\n", strings.Count(token, "\n"))
 		}
-	}
-	return line
+		return token
+	})
 }
 
 // javaProperties adds the properties that the JVM would get from the environment, and from the scripts next to the
@@ -105,10 +94,11 @@ func (r *zooReader) javaProperties(folder string, environment map[string]string)
 			r.warn(name, "%v: settings in this file are ignored", err)
 		}
 		number := 0
-		reader.quote = 0
-		for line := range strings.Lines(string(content)) {
-			number++
-			for _, flag := range scriptFlag.FindAllStringSubmatch(reader.line(line), -1) {
+		for line := range strings.Lines(serverPart(string(content))) {
+			if number++; !reader.line(line) {
+				continue
+			}
+			for _, flag := range scriptFlag.FindAllStringSubmatch(line, -1) {
 				r.javaProperty(flag[1], reader.expand(flag[2]), fmt.Sprintf("%s, line %d", name, number))
 			}
 		}
