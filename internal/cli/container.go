@@ -121,7 +121,7 @@ func containerConfig(args, environ []string) (cfg config.Config, left config.Bac
 		name = filepath.Base(args[0])
 	}
 	switch {
-	case strings.HasPrefix(name, "-"):
+	case len(args) > 0 && strings.HasPrefix(args[0], "-"):
 		return etcdConfig(folder, args, environ)
 	case name == "etcd":
 		return etcdConfig(folder, args[1:], environ)
@@ -143,7 +143,7 @@ func containerConfig(args, environ []string) (cfg config.Config, left config.Bac
 
 // startsServer reports whether the command of a container starts a server.
 func startsServer(args []string) bool {
-	if len(args) == 0 || strings.HasPrefix(filepath.Base(args[0]), "-") {
+	if len(args) == 0 || strings.HasPrefix(args[0], "-") {
 		return true
 	}
 	name := filepath.Base(args[0])

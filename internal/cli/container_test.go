@@ -255,3 +255,10 @@ func TestGiveAway(t *testing.T) {
 		t.Errorf("a file in it belongs to user %d, want %d", owner, containerUser)
 	}
 }
+
+func TestContainerFlagWithPath(t *testing.T) {
+	dir := t.TempDir()
+	if cfg, _, err := containerConfig([]string{"--data-dir=" + dir}, nil); err != nil || cfg.DataDir != dir {
+		t.Errorf("the data directory is %q (%v), want %q", cfg.DataDir, err, dir)
+	}
+}
