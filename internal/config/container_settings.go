@@ -40,7 +40,8 @@ func LoadContainer(in Container) (cfg Config, left Backup, err error) {
 	readFile := in.withNumber(variables)
 	for _, file := range files {
 		if _, err := in.ReadFile(file); !errors.Is(err, fs.ErrNotExist) {
-			return loadFile(file, in.Environment, readFile)
+			cfg, left, err = loadFile(file, in.Environment, readFile)
+			return cfg, left, cmp.Or(err, refuseEtcdVolume(in.Folder, cfg))
 		}
 	}
 	given := imageVariables(variables)
@@ -54,7 +55,7 @@ func LoadContainer(in Container) (cfg Config, left Backup, err error) {
 				Warning: true,
 			})
 		}
-		return cfg, left, err
+		return cfg, left, cmp.Or(err, refuseEtcdVolume(in.Folder, cfg))
 	case slices.ContainsFunc(given, setsEtcd):
 		listen := cmp.Or(variables["ETCD_LISTEN_CLIENT_URLS"], variables["OKAPI_LISTEN_CLIENT_URLS"], containerClientURL(variables, "ETCD_"))
 		cfg, err = LoadEtcd(nil, withDefaults(variables, map[string]string{

@@ -224,6 +224,9 @@ func TestContainerWithOldData(t *testing.T) {
 	if _, err := load("ETCD_NAME=n1", "OKAPI_DATA_DIR="+folder); err != nil {
 		t.Errorf("told to go on with them: %v", err)
 	}
+	if _, err := load("ZOO_MY_ID=1", "OKAPI_DATA_DIR="+folder); err == nil || !strings.Contains(err.Error(), "has data of etcd") {
+		t.Errorf("with ZooKeeper's settings: %v", err)
+	}
 	make(folder + "/okapi")
 	if _, err := load("ETCD_NAME=n1", "OKAPI_DATA_DIR="+folder+"/okapi"); err != nil {
 		t.Error(err)

@@ -60,6 +60,15 @@ func OldZooKeeperData(folder string, cfg Config) (left Backup, err error) {
 	return oldZooKeeperData(folder, logsBeside(folder), cfg.DataDir), nil
 }
 
+// refuseEtcdVolume keeps a server with ZooKeeper's settings from starting empty beside the data of an etcd.
+func refuseEtcdVolume(folder string, cfg Config) error {
+	if !exists(filepath.Join(folder, "member")) || exists(cfg.DataDir) {
+		return nil
+	}
+	return &OldDataError{folder + " has data of etcd (member): to go on with them, remove zoo.cfg and the ZOO_… variables, and set " +
+		"OKAPI_LISTEN_ZOOKEEPER for ZooKeeper clients; to start empty, use another volume"}
+}
+
 // logsBeside returns the folder with the log of a ZooKeeper, if it has one next to its data, as in the official image
 // and Confluent's.
 func logsBeside(folder string) string {
