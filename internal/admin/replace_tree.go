@@ -40,7 +40,9 @@ func Replace(ctx context.Context, data Data, caller command.Caller, from state.V
 		Source:    func(now state.Browser) state.Browser { return now.OfMachine(from) },
 	}
 	e.undo = undoOf(&e.job, &api.Job{Name: top})
+	var steps []api.Span
 	e.onStep = func(_ *job.Plan, step *job.Step) bool {
+		steps, e.untold = append(steps, e.untold...), nil
 		for _, l := range step.Skipped {
 			if len(done.Examples) < examplesMax {
 				done.Examples = append(done.Examples, telemetry.Line(l.Name)+": "+l.Text())
@@ -71,7 +73,7 @@ func Replace(ctx context.Context, data Data, caller command.Caller, from state.V
 	case p.Steps == 0 && len(done.Undo.Changes) == 0:
 		return done, fmt.Errorf("nothing was changed: %w", why)
 	}
-	if failed := e.rollBack(ctx); failed != nil {
+	if failed := e.rollBack(ctx, steps); failed != nil {
 		return done, fmt.Errorf("some znodes were changed (%w), and the rollback has failed (%s)", why, failed.problem.Error)
 	}
 	return ReplaceResult{}, fmt.Errorf("the restore was rolled back, except for znodes that others have changed: %w", why)
@@ -101,9 +103,10 @@ func (e *jobRun) beginAt() (release func()) {
 	return release
 }
 
-// rollBack undoes the changes of the job, whose beginning must be pinned. It keeps what others have written.
-func (e *jobRun) rollBack(ctx context.Context) *problemError {
-	defer e.pinUndo(e.undo.Changes)()
+// rollBack undoes the steps of the job, whose beginning must be pinned. It keeps what others have written. It takes
+// the last step first, because the old and the new values may not fit into the quota together.
+func (e *jobRun) rollBack(ctx context.Context, steps []api.Span) *problemError {
+	defer e.pinUndo(steps)()
 	e.undo.Changes, e.job.Source, e.job.Parents = nil, nil, map[string]bool{}
 	for _, s := range slices.Backward(e.job.Spans) {
 		e.job.SourceSeq, e.job.BeginSeq = s.First-1, s.Last

@@ -3,6 +3,8 @@ package admin
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -153,5 +155,38 @@ func TestRollbackKeepsOtherWrites(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, one.nodes()); diff != "" {
 		t.Errorf("(-want +got)\n%.2000s", diff)
+	}
+}
+
+// limited is a store that refuses to write values once it holds more than a quota.
+type limited struct {
+	*store
+	quota int
+}
+
+func (l limited) Propose(ctx context.Context, caller command.Caller, c command.Command) (state.Result, error) {
+	size := 0
+	for _, value := range l.nodes() {
+		size += len(value)
+	}
+	if e, is := c.(*command.Edit); is && size > l.quota && slices.ContainsFunc(e.Items, func(it command.EditItem) bool { return len(it.Data) > 0 }) {
+		return state.Result{Code: state.QuotaExceeded, Detail: "0"}, nil
+	}
+	return l.store.Propose(ctx, caller, c)
+}
+
+func TestRollbackFitsQuota(t *testing.T) {
+	one, other, large := withEdits(t), withEdits(t), make([]byte, 200_000)
+	for i := range 10 {
+		one.must(t, command.Caller{}, &command.Put{Key: fmt.Sprint("/zk/a/", i), Value: large})
+		other.must(t, command.Caller{}, &command.Put{Key: fmt.Sprint("/zk/a/", i)})
+	}
+	for i := range 30 {
+		other.must(t, command.Caller{}, &command.Put{Key: fmt.Sprint("/zk/b/", i), Value: large})
+	}
+	want := one.nodes()
+	_, err := Replace(t.Context(), limited{one, 15 * len(large)}, command.Caller{Protocol: command.ZooKeeper}, other.machine.View())
+	if !maps.Equal(want, one.nodes()) {
+		t.Errorf("the znodes differ after: %v", err)
 	}
 }
