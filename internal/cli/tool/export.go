@@ -28,7 +28,7 @@ func exportCommand() *cobra.Command {
 			"The directory must be new, empty, or an earlier export of the same name. export then updates it, overwrites files that you have edited, " +
 			"and deletes the files of items that no longer exist. Other files stay, such as .git. Keep .okapi-export, which lists the export's " +
 			"files.\n\n" +
-			"An empty export does not replace one with data. Any other does, even a much smaller one, so keep earlier versions.",
+			"An empty export does not replace one with data. A much smaller one does, so keep earlier versions.",
 		Example: "  okapi export /app -r --to app.jsonl\n  okapi export /app -r --to app/\n  okapi export key:/registry/ -r | gzip > registry.jsonl.gz",
 	}
 	var x exportRun
