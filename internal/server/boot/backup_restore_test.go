@@ -75,13 +75,20 @@ func TestReadWithoutIdentity(t *testing.T) {
 
 // TestEtcdWithoutLog: the data directory of an etcd that has lost its log is refused, with the way to do without.
 func TestEtcdWithoutLog(t *testing.T) {
-	dir := t.TempDir()
-	if err := errors.Join(os.CopyFS(dir, os.DirFS("../../interop/etcdfile/testdata/stopped")), os.RemoveAll(dir+"/member/wal")); err != nil {
+	dir, wal := t.TempDir(), t.TempDir()+"/wal"
+	if err := errors.Join(os.CopyFS(dir, os.DirFS("../../interop/etcdfile/testdata/stopped")), os.Rename(dir+"/member/wal", wal)); err != nil {
 		t.Fatal(err)
 	}
-	want := ": to do without it, restore " + etcdfile.Database(dir) + " with --skip-hash-check; if that etcd was killed, its last writes are missing then"
+	want := dir + "/member/wal with a symbolic link to that directory. If the log is lost, restore " + etcdfile.Database(dir) +
+		" with --skip-hash-check; if that etcd was killed, its last writes are missing then"
 	if _, _, err := ReadBackup(config.Backup{Path: dir}); !errors.Is(err, etcdfile.ErrNoLog) || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("%v, want …%s", err, want)
+	}
+	if err := os.Symlink(wal, dir+"/member/wal"); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := ReadBackup(config.Backup{Path: dir}); err != nil {
+		t.Errorf("with the link: %v", err)
 	}
 }
 
