@@ -50,7 +50,8 @@ func (s *session) applyPlan(did string, rows *list, apply func(plan.Reporter) er
 	code := codeOf(err)
 	done.isUncertain = begun && err != nil && !errors.Is(err, plan.ErrStopped) &&
 		(code == "" || code == api.CodeUnknownOutcome || code == api.CodeTimeout || code == "partly-done")
-	if err = afterChanges(err, done.Changes() > 0); errors.Is(err, client.ErrCutOff) && !errors.Is(err, context.Canceled) {
+	isUnknown := begun && code == api.CodeTimeout && done.Changes() == 0 || errors.Is(err, client.ErrCutOff)
+	if err = afterChanges(err, done.Changes() > 0); isUnknown && !errors.Is(err, context.Canceled) {
 		err = exitError{err, statusUnknown}
 	}
 	if rows != nil {
