@@ -40,7 +40,7 @@ func newConfirmation(cmd *cobra.Command) *confirmation {
 // newNamedConfirmation adds --yes to a command that may remove everything.
 func newNamedConfirmation(cmd *cobra.Command) *confirmation {
 	c := newConfirmation(cmd)
-	cmd.Flags().Lookup("yes").Usage += " To remove everything, also give the name: --yes=/."
+	cmd.Flags().Lookup("yes").Usage += " Removing everything can require the name: --yes=/."
 	return c
 }
 
