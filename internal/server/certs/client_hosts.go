@@ -25,8 +25,8 @@ const (
 func requireClientHost(port *tls.Config, lookUp func(context.Context, string) ([]string, error)) *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		base, err := port.GetConfigForClient(hello)
-		if err != nil {
-			return nil, err
+		if err != nil || hello == nil { // Set.EachShown asks without a client.
+			return base, err
 		}
 		address, _, err := net.SplitHostPort(hello.Conn.RemoteAddr().String())
 		if err != nil {

@@ -24,7 +24,7 @@ func TestCertificateEndsByPort(t *testing.T) {
 	peers, third := shown(3)
 	set := Set{
 		Etcd: clients, Peers: func() *tls.Config { return peers },
-		ZooKeeper: &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return zooKeeper, nil }},
+		ZooKeeper: requireClientHost(&tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return zooKeeper, nil }}, nil),
 	}
 	want := []telemetry.Certificate{{Port: "etcd", Ends: first}, {Port: "zookeeper", Ends: second}, {Port: "peers", Ends: third}}
 	if diff := cmp.Diff(want, set.Ends()); diff != "" {
