@@ -16,6 +16,12 @@ type cachedToken struct {
 	fixed bool
 }
 
+func (u *cachedToken) renew(now, ttl int64) {
+	if !u.fixed {
+		u.ends = max(u.ends, now+ttl)
+	}
+}
+
 // read returns the claim of a token that is still valid.
 func (d *Authenticator) read(token string, users *state.Auth) (claim, bool) {
 	now, ttl := d.options.Clock.Now(), int64(d.options.TokenTTL/time.Second)
@@ -31,6 +37,7 @@ func (d *Authenticator) read(token string, users *state.Auth) (claim, bool) {
 	if !ok || now.Unix() > u.ends {
 		return claim{}, false
 	}
+	u.renew(now.Unix(), ttl)
 	d.cache(token, &users.TokenKey, &u, now.Unix())
 	return u.claim, true
 }
@@ -47,9 +54,7 @@ func (d *Authenticator) cached(token string, key *[command.TokenKeySize]byte, no
 	if u == nil || now > u.ends {
 		return claim{}, false
 	}
-	if !u.fixed {
-		u.ends = max(u.ends, now+ttl)
-	}
+	u.renew(now, ttl)
 	return u.claim, true
 }
 
