@@ -252,7 +252,7 @@ func hideSecrets(text string) string {
 	return secret.ReplaceAllString(text, "${1}***")
 }
 
-var secret = regexp.MustCompile(`(?im)^([\s#!]*[^#!=:\s]*(?:password|superdigest|secret)[ \t]*[=: \t][ \t]*)\S.*$`)
+var secret = regexp.MustCompile(`(?im)^([\s#!]*[^#!=:\s]*(?:password|superdigest|secret)[ \t]*[=: \t][ \t]*)(?:\\\r?\n|\\.|\S)(?:\\\r?\n|\\.|.)*`)
 
 // dump lists when sessions expire, and their ephemeral znodes.
 func (q *request) dump() {

@@ -8,3 +8,10 @@ func TestSecretsInComments(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestSecretsOnContinuationLines(t *testing.T) {
+	got := hideSecrets("a.password=\\\n one\nb.password=t\\\r\n w\\\n o\nc.password=x\\\\\nport=1\n")
+	if want := "a.password=***\nb.password=***\nc.password=***\nport=1\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
