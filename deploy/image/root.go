@@ -23,7 +23,7 @@ const capability = "\x00\x00\x00\x02" + "\x02\x00\x00\x00" + "\x00\x00\x00\x00" 
 // for one, the volume gets its owner, so the server can write there.
 var dataFolders = []string{
 	"data", "datalog", "logs", "conf",
-	"etcd", "etcd-data", "var/lib/etcd", "var/etcd",
+	"default.etcd", "etcd", "etcd-data", "var/lib/etcd", "var/etcd",
 	"bitnami", "bitnami/zookeeper", "bitnami/zookeeper/data", "bitnami/etcd", "bitnami/etcd/data",
 	"var/lib/zookeeper", "var/lib/zookeeper/data", "var/lib/zookeeper/log",
 }

@@ -179,7 +179,9 @@ func runCommand(root *cobra.Command, args []string) error {
 const imageDataFolder = "/data"
 
 // dataFolders are the folders for data in images of ZooKeeper and etcd. The last one is always a volume.
-var dataFolders = []string{"/bitnami/zookeeper/data", "/bitnami/etcd/data", "/var/lib/zookeeper/data", "/var/lib/etcd", "/etcd-data", "/etcd", imageDataFolder}
+var dataFolders = []string{
+	"/bitnami/zookeeper/data", "/bitnami/etcd/data", "/var/lib/zookeeper/data", "/var/lib/etcd", "/etcd-data", "/etcd", "/default.etcd", imageDataFolder,
+}
 
 // dataFolder returns the folder for data that is on a volume. A user who replaces another image by okapi's keeps the
 // volume where it was. If there are several, it prefers the one with okapi's data, and then one that is not empty.

@@ -111,6 +111,7 @@ func TestDataFolder(t *testing.T) {
 		"/data /bitnami":                         "/bitnami/zookeeper/data",
 		"/data /bitnami/etcd":                    "/bitnami/etcd/data",
 		"/data /var/lib/zookeeper/data":          "/var/lib/zookeeper/data",
+		"/data /default.etcd":                    "/default.etcd",
 		"/data /etcd-data":                       "/etcd-data",
 		"/data /etc":                             "/data",
 		"/data /bitnami used:/bitnami/etcd/data": "/bitnami/etcd/data",
