@@ -307,7 +307,7 @@ func checkProtection(r *Report) (found []Finding) {
 		{api.Warning, peers, "Whoever reaches %s can pass for a member: members ask each other for no certificate.",
 			"Let only members reach these ports, or set --peer-cert-file, --peer-key-file and --peer-trusted-ca-file: " + version.Docs + "operating/tls.md"},
 		{api.Note, trees, "ZooKeeper clients need no password at %s, so only ACLs protect the znodes.",
-			"Let in only those who log in: --zookeeper-enforce-auth-schemes. Or only those with a certificate: --listen-zookeeper-secure"},
+			"Let in only those who log in: --zookeeper-enforce-auth-schemes sasl. Or only those with a certificate: --listen-zookeeper-secure"},
 	} {
 		maps.DeleteFunc(kind.where, func(_ string, so bool) bool { return !so })
 		if len(kind.where) > 0 {

@@ -22,11 +22,14 @@ func ServedPorts(cfg *config.Config) (all []api.Listener) {
 	}
 	add("etcd", cfg.TrustedCAFile != "" || cfg.ClientCertAuth, cfg.ListenClientURLs...)
 	add("peers", cfg.PeerTrustedCAFile != "", cfg.ListenPeerURLs...)
+	// Any client has an address, and the digest scheme accepts any password.
+	schemes := cfg.ZooKeeperRequiredSchemes
+	login := len(schemes) > 0 && !slices.Contains(schemes, "digest") && !slices.Contains(schemes, "ip")
 	for _, a := range cfg.ListenZooKeeper {
-		all = append(all, api.Listener{For: "zookeeper", Address: a, Identified: len(cfg.ZooKeeperRequiredSchemes) > 0})
+		all = append(all, api.Listener{For: "zookeeper", Address: a, Identified: login})
 	}
 	for _, a := range cfg.ListenSecureZooKeeper {
-		needs := len(cfg.ZooKeeperRequiredSchemes) > 0 || cmp.Or(cfg.ZooKeeperClientAuth, "need") == "need"
+		needs := login || cmp.Or(cfg.ZooKeeperClientAuth, "need") == "need"
 		all = append(all, api.Listener{For: "zookeeper", Address: a, TLS: true, Identified: needs})
 	}
 	return slices.DeleteFunc(all, func(d api.Listener) bool { _, _, err := net.SplitHostPort(d.Address); return err != nil })
