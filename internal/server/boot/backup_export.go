@@ -88,7 +88,7 @@ func readOwnBackup(from config.Backup) (m *state.Machine, notes []string, err er
 	case HasSeries(from.Path):
 		return readSeries(from)
 	case missing != nil || info.IsDir():
-		m, err = readMember(config.FindDataFolder(from.Path))
+		return readMember(from.Path)
 	case snapshot.Is(vfs.ReadOnly(), from.Path):
 		m, err = apply.ReadBackup(vfs.ReadOnly(), from.Path, cluster.RandomID())
 	default:

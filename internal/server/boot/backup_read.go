@@ -42,8 +42,7 @@ func ReadBackup(from config.Backup) (m *state.Machine, notes []string, err error
 		if mayTakeOver(cluster.Directory{FS: vfs.ReadOnly(), Path: folder}) {
 			return readEtcd(config.DataDirOf(folder))
 		}
-		m, err := readMember(folder)
-		return m, warnIncomplete(m), err
+		return readMember(from.Path)
 	}
 	if snapshot.Is(vfs.ReadOnly(), from.Path) {
 		m, err := apply.ReadBackup(vfs.ReadOnly(), from.Path, cluster.RandomID())
@@ -66,6 +65,9 @@ func ReadBackup(from config.Backup) (m *state.Machine, notes []string, err error
 	notes = []string{"etcd's snapshots have no znodes and no sessions"}
 	if from.SkipHashCheck {
 		notes = append(notes, "if the file is from the data directory of an etcd that was killed, the last writes are missing: they were only in etcd's log")
+	}
+	if dir := filepath.Join(from.Path, "../../.."); etcdfile.Database(dir) == filepath.Clean(from.Path) {
+		notes = append(notes, warnTakenOver(dir)...)
 	}
 	return m, notes, nil
 }
@@ -112,18 +114,24 @@ func readEtcd(name string) (*state.Machine, []string, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return d.Machine, nil, nil
+	return d.Machine, warnTakenOver(name), nil
 }
 
 // readMember reads the whole state from the data directory of a member, as the member would at its start. The member
 // must not run. Nothing in the directory changes: the repairs of a start are made to a copy of the log in memory.
-func readMember(name string) (*state.Machine, error) {
-	source, err := openMember(name, unchanged(name))
+func readMember(name string) (*state.Machine, []string, error) {
+	folder := config.FindDataFolder(name)
+	source, err := openMember(folder, unchanged(folder))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer source.close()
-	return source.Disk.Replay()
+	notes, err := checkRolledBack(name, folder)
+	if err != nil {
+		return nil, nil, err
+	}
+	m, err := source.Disk.Replay()
+	return m, append(notes, warnIncomplete(m)...), err
 }
 
 // unchanged returns a file system with which a data directory can be read as at a start, without any change to it.

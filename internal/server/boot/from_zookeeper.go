@@ -52,15 +52,15 @@ func noteImport(d cluster.Directory, from config.Backup, zxid int64) error {
 }
 
 // importedFrom reads cluster.ImportedFile. It returns false if there is none.
-func (m *Member) importedFrom() (from zkfile.Files, zxid int64, imported bool) {
-	text, err := os.ReadFile(filepath.Join(m.Directory.Path, cluster.ImportedFile))
+func importedFrom(folder string) (from zkfile.Files, zxid int64, imported bool) {
+	text, err := os.ReadFile(filepath.Join(folder, cluster.ImportedFile))
 	lines := strings.Split(string(text), "\n")
 	if _, scanErr := fmt.Sscan(lines[0], &zxid); errors.Join(err, scanErr) != nil || len(lines) < 3 {
 		return from, 0, false
 	}
-	from.DataDir = filepath.Join(m.Directory.Path, lines[1])
+	from.DataDir = filepath.Join(folder, lines[1])
 	if lines[2] != "" {
-		from.LogDir = filepath.Join(m.Directory.Path, lines[2])
+		from.LogDir = filepath.Join(folder, lines[2])
 	}
 	return from, zxid, true
 }
@@ -68,7 +68,7 @@ func (m *Member) importedFrom() (from zkfile.Files, zxid int64, imported bool) {
 // requireZooKeeperUnchanged returns an error if the ZooKeeper has run again since its data were imported. Then there
 // are two versions of the data, and clients would miss the writes of one of them.
 func (m *startingMember) requireZooKeeperUnchanged() error {
-	from, zxid, imported := m.importedFrom()
+	from, zxid, imported := importedFrom(m.Directory.Path)
 	if !imported {
 		return nil
 	}

@@ -35,7 +35,7 @@ func (m *startingMember) replaceData(machine *state.Machine, id cluster.Identity
 
 // ImportedData returns what this member has imported.
 func (m *Member) ImportedData() (d join.ImportedData) {
-	if _, zxid, imported := m.importedFrom(); imported {
+	if _, zxid, imported := importedFrom(m.Directory.Path); imported {
 		d = join.ImportedData{Zxid: fmt.Sprintf("zxid %#x", zxid), Folders: m.DataFolders()}
 	}
 	return d
@@ -48,7 +48,7 @@ func (m *Member) DataFolders() []string {
 	if dir := config.EtcdDir(m.Directory.Path); dir != "" && etcdfile.IsDirectory(dir) {
 		all[0] = filepath.Join(dir, "member")
 	}
-	from, _, _ := m.importedFrom()
+	from, _, _ := importedFrom(m.Directory.Path)
 	for _, dir := range []string{from.DataDir, from.LogDir} {
 		if old := filepath.Join(dir, "version-2"); dir != "" && exists(old) && !slices.Contains(all, old) {
 			all = append(all, old)
