@@ -12,7 +12,9 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/server/boot"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // wantRestoreSays checks the output and error of a restore. An empty want means success without a warning.
@@ -39,6 +41,8 @@ func TestRestoreBesideEtcd(t *testing.T) {
 	aside := filepath.Join(t.TempDir(), "aside")
 	must(t, os.Rename(own, aside))
 	wantRestoreSays(t, dir, "warning: this is etcd's data")
+	must(t, os.Truncate(filepath.Join(dir, takenMark), 0))
+	wantRestoreSays(t, dir, "warning: this is etcd's data")
 
 	// The etcd runs again, so it has more entries than were taken over.
 	must(t, os.WriteFile(filepath.Join(dir, takenMark), fmt.Appendln(nil, 12, etcdfile.MetaChecksum(dir)), 0o600))
@@ -46,6 +50,8 @@ func TestRestoreBesideEtcd(t *testing.T) {
 	must(t, os.Rename(aside, own))
 	wantRestoreSays(t, dir, "error: the files of the etcd")
 	wantRestoreSays(t, own, "warning: this is okapi's data")
+	must(t, cluster.Directory{FS: vfs.OS(), Path: own}.MarkStale("rolled back"))
+	wantRestoreSays(t, own, "marked as stale")
 }
 
 func TestRestoreBesideZooKeeper(t *testing.T) {

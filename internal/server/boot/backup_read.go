@@ -9,6 +9,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -66,7 +67,7 @@ func ReadBackup(from config.Backup) (m *state.Machine, notes []string, err error
 	if from.SkipHashCheck {
 		notes = append(notes, "if the file is from the data directory of an etcd that was killed, the last writes are missing: they were only in etcd's log")
 	}
-	if dir := filepath.Join(from.Path, "../../.."); etcdfile.Database(dir) == filepath.Clean(from.Path) {
+	if dir := filepath.Join(absolute(from.Path), "../../.."); etcdfile.Database(dir) == absolute(from.Path) {
 		notes = append(notes, warnTakenOver(dir)...)
 	}
 	return m, notes, nil
@@ -131,7 +132,7 @@ func readMember(name string) (*state.Machine, []string, error) {
 		return nil, nil, err
 	}
 	m, err := source.Disk.Replay()
-	return m, append(notes, warnIncomplete(m)...), err
+	return m, slices.Concat(notes, warnStale(folder), warnIncomplete(m)), err
 }
 
 // unchanged returns a file system with which a data directory can be read as at a start, without any change to it.

@@ -1,6 +1,8 @@
 package boot
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"path/filepath"
 
@@ -8,6 +10,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // After a migration in place, one directory has the data of okapi and of the replaced server. Either may be the newer.
@@ -16,14 +19,15 @@ import (
 // if the user's path does not choose between them.
 func checkRolledBack(path, folder string) (notes []string, err error) {
 	const warning = "warning: this is okapi's data, without later writes to the %s in %s, which has run again"
+	path, folder = absolute(path), absolute(folder)
 	if from, zxid, imported := importedFrom(folder); imported && zkfile.WrittenSince(from, zxid) != "" {
 		return []string{fmt.Sprintf(warning, "ZooKeeper", from.DataDir)}, nil
 	}
 	dir := config.DataDirOf(folder)
-	if !etcdfile.IsDirectory(dir) || isTakenOver(dir) {
+	if note, err := readTaken(dir); !etcdfile.IsDirectory(dir) || err == nil && note.matches(dir, "") {
 		return nil, nil
 	}
-	if filepath.Clean(path) == filepath.Clean(folder) {
+	if path == folder {
 		return []string{fmt.Sprintf(warning, "etcd", dir)}, nil
 	}
 	return nil, fmt.Errorf("%w. To read okapi's data where it is, name %s", etcdChanged(cluster.Directory{Path: folder}), folder)
@@ -31,14 +35,22 @@ func checkRolledBack(path, folder string) (notes []string, err error) {
 
 // warnTakenOver returns a warning if okapi has run after the etcd in dir.
 func warnTakenOver(dir string) []string {
-	if !isTakenOver(dir) {
+	if !isTakenOver(dir, "") {
 		return nil
 	}
 	return []string{"warning: this is etcd's data, without what clients have written since okapi took it over"}
 }
 
-// isTakenOver reports whether the etcd in dir still has the data that okapi took over.
-func isTakenOver(dir string) bool {
-	note, err := readTaken(dir)
-	return err == nil && note.matches(dir, "")
+// warnStale returns a warning if the member has found that the data in folder are not those of its cluster.
+func warnStale(folder string) []string {
+	if _, stale := errors.AsType[staleError](RefuseStale(cluster.Directory{FS: vfs.ReadOnly(), Path: folder})); stale {
+		return []string{"warning: this data directory is marked as stale, so it may lack later writes: compare it with other copies"}
+	}
+	return nil
+}
+
+// absolute returns a path with the names of its parents, unless the working directory is unknown.
+func absolute(path string) string {
+	full, _ := filepath.Abs(path)
+	return cmp.Or(full, path)
 }

@@ -59,11 +59,19 @@ func (n takenNote) matches(dir, walDir string) bool {
 
 // refuseSecondTakeover returns an error if okapi has taken over these data before, and has lost its own since.
 func (m *startingMember) refuseSecondTakeover(dir string) error {
-	note, err := readTaken(dir)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && (note.unfinished || !note.matches(dir, m.Config.WALDir)) {
+	if !isTakenOver(dir, m.Config.WALDir) {
 		return nil
 	}
 	return fmt.Errorf("okapi has taken over the data of the etcd in %s before, but its own data in %s are gone, with all later writes: put them back. "+
 		"If they are lost and other members have the data, move %s to another place and replace this member (okapi member replace). "+
 		"To go on with the older data of the etcd, delete %s", dir, m.Directory.Path, filepath.Join(dir, "member"), filepath.Join(dir, takenFile))
+}
+
+// isTakenOver reports whether okapi may have served the data that the etcd in dir has now. A damaged note counts.
+func isTakenOver(dir, walDir string) bool {
+	note, err := readTaken(dir)
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	return !note.unfinished && note.matches(dir, walDir)
 }
