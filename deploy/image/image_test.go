@@ -288,13 +288,23 @@ func testTakeOver(t *testing.T, e *engine) {
 	}
 }
 
-// testEtcdVolume starts a server with the volume of a stopped etcd.
+// testEtcdVolume starts a server with the volume of a stopped etcd, which ran as root.
 func testEtcdVolume(t *testing.T, e *engine) {
 	const from = "../../internal/interop/etcdfile/testdata/stopped/member/"
 	c := e.start(service{name: "etcd", environment: []string{"ETCD_DATA_DIR=/data"}, files: map[string][]string{
 		"/data/member/snap": {from + "snap/db"},
 		"/data/member/wal":  {from + "wal/0000000000000000-0000000000000000.wal"},
 	}})
+	select {
+	case <-c.ended:
+	case <-time.After(2 * time.Minute):
+		t.Fatal("it runs with a directory of root")
+	}
+	if c.stop(); !strings.Contains(c.log.String(), "chown -R") {
+		t.Errorf("its log has no fix:\n%s", &c.log)
+	}
+	e.run("chown", "-R", "1000:1000", c.root+"/data")
+	e.launch(c)
 	c.healthy()
 	if c.stop(); !strings.Contains(c.log.String(), "has taken over the data of an etcd") {
 		t.Errorf("its log says:\n%s", &c.log)
