@@ -85,7 +85,7 @@ func (m *member) describeSelf(r *telemetry.Reading) api.MemberStatus {
 	if r.LastBackup > 0 {
 		out.LastBackup = time.Unix(r.LastBackup, 0).UTC()
 	}
-	if now := (followerAdmin{m}).Describe(); now.Phase != "" || now.Problem != "" || now.Etcd != nil || now.Cutover != nil || now.Unstopped {
+	if now := (followerAdmin{m}).Describe(); now.Phase != "" || now.Problem != "" || now.Etcd != nil || now.Cutover != nil || now.Unstopped || now.NotEmpty {
 		out.Following = &now
 	}
 	for _, p := range m.transport.Status() {

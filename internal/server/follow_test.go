@@ -24,4 +24,8 @@ func TestDescribeBeforeFollowing(t *testing.T) {
 	if now.Phase != "" || !now.NotEmpty || now.Etcd == nil || now.Etcd.Phase != "" || !now.Etcd.NotEmpty {
 		t.Errorf("with data of its own: %+v, %+v", now, now.Etcd)
 	}
+	cfg = load(t, "follow-zookeeper=zk1:2888", "data-dir="+t.TempDir())
+	if got := assembled(t, cfg, used).describeMember().Member.Following; got == nil || !got.NotEmpty {
+		t.Errorf("the status has %+v", got)
+	}
 }
