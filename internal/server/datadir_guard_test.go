@@ -71,3 +71,20 @@ func TestDirectoryDeleted(t *testing.T) {
 		}
 	})
 }
+
+func TestLogSegmentDeleted(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		dir := filepath.Join(t.TempDir(), "data")
+		r := &restoredMembers{t: t, members: [3]*seeker{seek(t, "n1", "127.0.0.1", "data-dir="+dir)}}
+		r.members[0].start(t)
+		r.serve(1)
+		r.put(1, "a")
+		segments, err := filepath.Glob(filepath.Join(dir, cluster.LogFolder, "*.wal"))
+		must(t, err, os.Remove(segments[0]))
+		r.members[0].log.Wait(t, "a file of the Raft log was deleted")
+		if !r.has(1, "a") {
+			t.Error("the data cannot be read")
+		}
+	})
+}
