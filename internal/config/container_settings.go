@@ -41,7 +41,7 @@ func LoadContainer(in Container) (cfg Config, left Backup, err error) {
 	for _, file := range files {
 		if _, err := in.ReadFile(file); !errors.Is(err, fs.ErrNotExist) {
 			cfg, left, err = loadFile(file, in.Environment, readFile)
-			return cfg, left, cmp.Or(err, refuseEtcdVolume(in.Folder, cfg))
+			return cfg, left, cmp.Or(err, refuseEtcdVolume(in.Folder, cfg), refuseOpenZooFile(variables, cfg))
 		}
 	}
 	given := imageVariables(variables)

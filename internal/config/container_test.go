@@ -232,3 +232,13 @@ func TestContainerWithOldData(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestZooFileMustRequireLogin(t *testing.T) {
+	for setting, want := range map[string]bool{"": true, "sessionRequireClientSASLAuth=true": false} {
+		_, err := inContainer(t, map[string]string{"/conf/zoo.cfg": "dataDir=/d\nclientPort=2181\n" + setting},
+			"ZOO_ENABLE_AUTH=yes", "ALLOW_ANONYMOUS_LOGIN=no", "JVMFLAGS=-Djava.security.auth.login.config=testdata/jaas.conf")
+		if refused := err != nil; refused != want || refused && !strings.Contains(err.Error(), "clients would need no login") {
+			t.Errorf("%q: %v", setting, err)
+		}
+	}
+}

@@ -8,6 +8,9 @@ import (
 	"strings"
 )
 
+// These variables of Bitnami's images say whether clients may do without a login.
+const openEtcd, openZooKeeper = "ALLOW_NONE_AUTHENTICATION", "ALLOW_ANONYMOUS_LOGIN"
+
 // misspeltListen matches variables that say where to listen, unless they are settings.
 var misspeltListen = regexp.MustCompile(`^(ETCD|OKAPI)_LISTEN_`)
 
@@ -33,12 +36,11 @@ func ContainerVariables(environment []string, readFile func(string) ([]byte, err
 			environment = append(environment, short+"="+variables[short], name+"=")
 		}
 	}
-	const openEtcd, openZooKeeper = "ALLOW_NONE_AUTHENTICATION", "ALLOW_ANONYMOUS_LOGIN"
 	password, named := variables["ETCD_ROOT_PASSWORD"]
 	if isOff(bare(variables[openEtcd])) && password+variables["OKAPI_ROOT_PASSWORD"] == "" && (named || variables[openEtcd] != "") {
 		problems = append(problems, "ETCD_ROOT_PASSWORD: is empty, so clients would need no password: set it, or allow that with "+openEtcd+"=yes")
 	}
-	if variables[openZooKeeper] != "" && isOff(bare(variables[openZooKeeper])) && isOff(bare(variables["ZOO_ENABLE_AUTH"])) {
+	if forbidsAnonymous(variables) && isOff(bare(variables["ZOO_ENABLE_AUTH"])) {
 		problems = append(problems, openZooKeeper+": clients would need no login: "+
 			"set ZOO_ENABLE_AUTH=yes, ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS, or allow that with "+openZooKeeper+"=yes")
 	}
@@ -46,6 +48,19 @@ func ContainerVariables(environment []string, readFile func(string) ([]byte, err
 		return nil, problems
 	}
 	return environment, nil
+}
+
+func forbidsAnonymous(variables map[string]string) bool {
+	return variables[openZooKeeper] != "" && isOff(bare(variables[openZooKeeper]))
+}
+
+// refuseOpenZooFile returns Problems if the variables require a login, and the zoo.cfg that overrides them does not.
+func refuseOpenZooFile(variables map[string]string, cfg Config) error {
+	if !forbidsAnonymous(variables) || len(cfg.ZooKeeperRequiredSchemes) > 0 {
+		return nil
+	}
+	return Problems{openZooKeeper + ": clients would need no login, because zoo.cfg overrides ZOO_ENABLE_AUTH: " +
+		"set sessionRequireClientSASLAuth=true there and name a JAAS file, or allow that with " + openZooKeeper + "=yes"}
 }
 
 // isSetting reports whether a variable is a setting of okapi, or of the images of ZooKeeper and etcd.
