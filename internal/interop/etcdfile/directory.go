@@ -31,6 +31,8 @@ type Directory struct {
 	Applied uint64
 	// HasV2Files says that clients of etcd's version 2 API have stored files. Machine does not have them.
 	HasV2Files bool
+	// HasOldLog says that the log ends before Applied. It may be a leftover, which cannot show that Machine is complete.
+	HasOldLog bool
 }
 
 var (
@@ -81,7 +83,7 @@ func ReadDirectory(name, walDir string, seed uint64) (*Directory, error) {
 		if len(log.beyond) > 0 {
 			return fmt.Errorf("%w (entry %d, and the database ends at %d)", errBehind, slices.Max(log.beyond), d.Applied)
 		}
-		d.ClusterID, d.MemberID = log.cluster, log.member
+		d.ClusterID, d.MemberID, d.HasOldLog = log.cluster, log.member, log.end <= d.Applied
 		if d.Members, err = readMembers(tx); err != nil {
 			return err
 		}
@@ -144,11 +146,15 @@ func IsAt(name, walDir string, applied uint64) bool {
 	return stored == applied && errors.Is(err, ErrNoLog) || stored >= applied && err == nil && len(log.beyond) == 0
 }
 
-// findLog reads the log of an etcd, from its data directory or from walDir.
+// findLog reads the log of an etcd. As in etcd, walDir comes before the data directory. But a restore may have left
+// the former log in walDir.
 func findLog(name, walDir string, applied uint64) (*etcdLog, error) {
 	log, err := readLog(filepath.Join(name, "member", "wal"), applied)
-	if errors.Is(err, ErrNoLog) && walDir != "" {
-		return readLog(walDir, applied)
+	if walDir == "" || err == nil && log.term == restoredTerm && log.end > applied {
+		return log, err
+	}
+	if other, otherErr := readLog(walDir, applied); !errors.Is(otherErr, ErrNoLog) || errors.Is(err, ErrNoLog) {
+		return other, otherErr
 	}
 	return log, err
 }

@@ -347,3 +347,21 @@ func TestIsRestored(t *testing.T) {
 		t.Error("databases do not differ by their heads")
 	}
 }
+
+func TestLeftoverLog(t *testing.T) {
+	const restored, walDir = "testdata/restored", stopped + "/member/wal"
+	directory, log := copied(t)
+	put(t, log, content(t, strings.Replace(log, directory, restored, 1)))
+	for name, want := range map[string]bool{directory: true, stopped: false, restored: false} {
+		if d, err := ReadDirectory(name, "", 1); err != nil || d.HasOldLog != want {
+			t.Errorf("%s: %+v, %v; want an old log: %v", name, d, err, want)
+		}
+	}
+	put(t, Database(directory), content(t, olderDatabase))
+	if _, err := ReadDirectory(directory, walDir, 1); !errors.Is(err, errBehind) {
+		t.Errorf("with later writes in --wal-dir: %v", err)
+	}
+	if _, err := ReadDirectory(restored, walDir, 1); err != nil {
+		t.Errorf("restored beside the former log: %v", err)
+	}
+}

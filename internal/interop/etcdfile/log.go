@@ -27,6 +27,8 @@ type etcdLog struct {
 	v2 bool
 	// term is the last term of Raft, and snapshot the last entry in a snapshot.
 	term, snapshot uint64
+	// end is the index after the highest one that the log has reached.
+	end uint64
 }
 
 // The kinds of records.
@@ -50,6 +52,7 @@ func readLog(folder string, applied uint64) (*etcdLog, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
+	l := &etcdLog{}
 	var names []string // in the order of their numbers
 	for _, f := range files {
 		var number, begins uint64
@@ -57,14 +60,13 @@ func readLog(folder string, applied uint64) (*etcdLog, error) {
 			continue // for example a prepared file
 		}
 		if begins <= applied+1 {
-			names = nil
+			names, l.end = nil, begins
 		}
 		names = append(names, filepath.Join(folder, f.Name()))
 	}
 	if len(names) == 0 {
 		return nil, fmt.Errorf("%w in %s", ErrNoLog, folder)
 	}
-	l := &etcdLog{}
 	for _, name := range names {
 		if err := l.readFile(name, applied); err != nil {
 			return nil, err
@@ -144,12 +146,13 @@ func (l *etcdLog) take(record *fields, applied uint64) error {
 	case recordMetadata:
 		l.member, l.cluster = content.number[1], content.number[2]
 	case recordSnapshot: // the database may not have a snapshot from the leader yet
-		l.snapshot = content.number[1]
+		l.snapshot, l.end = content.number[1], max(l.end, content.number[1]+1)
 		if index := content.number[1]; index > applied && (len(l.beyond) == 0 || index > l.beyond[len(l.beyond)-1]) {
 			l.beyond = append(l.beyond, index)
 		}
 	case recordEntry:
 		index := content.number[3]
+		l.end = max(l.end, index+1)
 		for len(l.beyond) > 0 && l.beyond[len(l.beyond)-1] >= index {
 			l.beyond = l.beyond[:len(l.beyond)-1]
 		}

@@ -115,7 +115,12 @@ func readEtcd(name string) (*state.Machine, []string, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return d.Machine, warnTakenOver(name), nil
+	notes := warnTakenOver(name)
+	if d.HasOldLog {
+		notes = append(notes, "warning: member/wal is older than etcd's database, so the last writes may be missing: "+
+			"if etcd had --wal-dir, replace member/wal with a symbolic link to that directory, and try again")
+	}
+	return d.Machine, notes, nil
 }
 
 // readMember reads the whole state from the data directory of a member, as the member would at its start. The member
