@@ -31,7 +31,7 @@ type Directory struct {
 	Applied uint64
 	// HasV2Files says that clients of etcd's version 2 API have stored files. Machine does not have them.
 	HasV2Files bool
-	// HasOldLog says that the log ends before Applied. It may be a leftover, which cannot show that Machine is complete.
+	// HasOldLog says that the log ends before Applied. Such a leftover cannot show that Machine is complete.
 	HasOldLog bool
 }
 
