@@ -446,3 +446,34 @@ func TestZooKeeperTLS(t *testing.T) {
 		}
 	}
 }
+
+// TestAdminServerRevocation: the CRL applies as on the ports for ZooKeeper clients.
+func TestAdminServerRevocation(t *testing.T) {
+	i, until := certtest.NewIssuer(t), time.Now().Add(time.Hour)
+	cert, key := i.Issue(t, "member", until)
+	own, err := tls.LoadX509KeyPair(i.Issue(t, "caller", until))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ca, store := "trusted-ca-file="+filepath.Join(i.Dir, "ca.pem"), "zookeeper-admin-truststore-location="+filepath.Join(i.Dir, "ca.pem")
+	empty := "client-crl-file=" + servertest.WriteFile(t, filepath.Join(i.Dir, "empty"), crlOf(t, i))
+	revoked := "client-crl-file=" + servertest.WriteFile(t, filepath.Join(i.Dir, "crl"), crlOf(t, i, own.Leaf.SerialNumber))
+	base := []string{"cert-file=" + cert, "key-file=" + key, "listen-zookeeper-admin=127.0.0.1:2", "zookeeper-admin-tls=only", "zookeeper-admin-client-auth=true"}
+	for _, c := range []struct {
+		flags []string
+		want  error
+	}{
+		{[]string{ca, empty}, nil},
+		{[]string{ca, revoked}, errRevoked},
+		{[]string{store, revoked, "client-cert-auth=true"}, errRevoked},
+		{[]string{ca, store, revoked}, nil},
+	} {
+		server, err := ForAdminServer(servertest.Load(t, slices.Concat(base, c.flags)...), slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := shake(t, server, &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{own}}); !errors.Is(err, c.want) {
+			t.Errorf("with %q: error %v, want %v", c.flags, err, c.want)
+		}
+	}
+}

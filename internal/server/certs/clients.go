@@ -84,6 +84,9 @@ func ForAdminServer(cfg config.Config, log *slog.Logger) (*tls.Config, error) {
 		if a.TrustStore != "" {
 			c.authorities = namedFile{"zookeeper-admin-truststore-location", a.TrustStore, a.TrustPassword}
 		}
+		if a.TrustStore == "" || cfg.TrustedCAFile == "" { // With both, the list is for the CAs in --trusted-ca-file.
+			c.revoked = namedFile{flag: "client-crl-file", name: cfg.ClientCRLFile}
+		}
 	}
 	return c.forClients(), c.load()
 }
