@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -128,7 +129,7 @@ func containerConfig(args, environ []string) (cfg config.Config, left config.Bac
 	case name == "zkServer.sh":
 		if last := args[len(args)-1]; filepath.Ext(last) == ".cfg" {
 			cfg, err = config.LoadZooKeeper(last, environ, os.ReadFile)
-			return cfg, left, err
+			return cfg, left, cmp.Or(err, config.RefuseOpenEtcd(variables, cfg))
 		}
 		if i := slices.Index(args, "--config"); i >= 0 && i+1 < len(args) {
 			environ = append(environ, "ZOO_CONF_DIR="+args[i+1])
@@ -138,7 +139,8 @@ func containerConfig(args, environ []string) (cfg config.Config, left config.Bac
 	if err != nil {
 		return cfg, left, err
 	}
-	return config.LoadContainer(config.Container{Environment: environ, Host: host, Folder: folder, ReadFile: os.ReadFile})
+	cfg, left, err = config.LoadContainer(config.Container{Environment: environ, Host: host, Folder: folder, ReadFile: os.ReadFile})
+	return cfg, left, cmp.Or(err, config.RefuseOpenEtcd(variables, cfg))
 }
 
 // startsServer reports whether the command of a container starts a server.

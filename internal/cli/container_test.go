@@ -263,3 +263,25 @@ func TestContainerFlagWithPath(t *testing.T) {
 		t.Errorf("the data directory is %q (%v), want %q", cfg.DataDir, err, dir)
 	}
 }
+
+// TestContainerIgnoredPassword: only a password that the server uses satisfies ALLOW_NONE_AUTHENTICATION=no.
+func TestContainerIgnoredPassword(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(dir+"/zoo.cfg", []byte("dataDir="+dir+"\nclientPort=2183\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const listen = " OKAPI_LISTEN_CLIENT_URLS=http://127.0.0.1:1"
+	for _, args := range []string{"", "zkServer.sh start-foreground " + dir + "/zoo.cfg", "zkServer.sh --config " + dir + " start-foreground"} {
+		for variables, refused := range map[string]bool{
+			"ALLOW_NONE_AUTHENTICATION=no" + listen:                       true,
+			"ALLOW_NONE_AUTHENTICATION=no OKAPI_ROOT_PASSWORD=b" + listen: false,
+			"ALLOW_NONE_AUTHENTICATION=yes" + listen:                      false,
+			"ALLOW_NONE_AUTHENTICATION=no":                                false,
+		} {
+			_, _, err := containerConfig(strings.Fields(args), strings.Fields("ZOO_MY_ID=1 ETCD_ROOT_PASSWORD=a "+variables))
+			if (err != nil) != refused || refused && !strings.Contains(err.Error(), "set OKAPI_ROOT_PASSWORD") {
+				t.Errorf("%s %s: error %v, want a refusal: %v", variables, args, err, refused)
+			}
+		}
+	}
+}
