@@ -18,7 +18,7 @@ func (m *member) printReady(treePrefix string) {
 	build := version.Build()
 	m.Log.Info("ready to serve client requests", "version", build.Version, "revision", build.Revision)
 	if m.Config.EnableV2 && treePrefix == "" {
-		m.Log.Warn("--enable-v2 comes too late for /v2/keys, because this cluster was bootstrapped without it, or with --tree-prefix \"\": to have both, save a snapshot with etcdctl, restore it with etcdutl, and start with --enable-v2 from that")
+		m.Log.Warn("--enable-v2 comes too late for /v2/keys, because this cluster was bootstrapped without it, or with --tree-prefix \"\": to have both, save a snapshot with etcdctl, restore it with etcdutl, and start with --enable-v2 from that; the snapshot omits znodes, so first save them with okapi export -r / --to FILE, and import that file afterwards")
 	}
 	if m.Config.Log().JSON {
 		for _, l := range m.Ports.Clients {

@@ -99,7 +99,7 @@ func TestGreeting(t *testing.T) {
 		if m.Config.EnableV2 = true; strings.Contains(log.String(), "--enable-v2") {
 			t.Errorf("without --enable-v2 the log says\n%s", &log)
 		}
-		if m.printReady(""); !strings.Contains(log.String(), "--enable-v2 comes too late") {
+		if m.printReady(""); !strings.Contains(log.String(), "--enable-v2 comes too late") || !strings.Contains(log.String(), "omits znodes") {
 			t.Errorf("in a cluster without keys for it the log says\n%s", &log)
 		}
 		for _, clients := range [][]net.Listener{{everywhere}, nil} { // Without etcd clients, keys are not mentioned.
