@@ -17,6 +17,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
@@ -121,6 +122,25 @@ func TestExport(t *testing.T) {
 	} {
 		if err == nil {
 			t.Errorf("%s: no error", what)
+		}
+	}
+}
+
+// TestExportLeasedZnodes: the count is that of the file, and a note says what is missing.
+func TestExportLeasedZnodes(t *testing.T) {
+	m := machineOf(t, &command.LeaseGrant{ID: 1, TTL: 9}, &command.Put{Key: "/zk/kept"},
+		&command.Put{Key: "/zk/a", Lease: 1}, &command.Put{Key: "/zk/b", Lease: 1}, &command.Put{Key: "plain", Lease: 1})
+	var file, out bytes.Buffer
+	must(t, apply.WriteBackup(&file, apply.NewStore(m, nil, 1)))
+	backup := t.TempDir() + "/everything.backup"
+	must(t, os.WriteFile(backup, file.Bytes(), 0o600))
+	must(t, boot.Export(config.Backup{Path: backup}, t.TempDir(), &out))
+	name, _, _ := strings.Cut(out.String(), " has ")
+	exported, _, err := boot.ReadBackup(config.Backup{Path: name})
+	must(t, err)
+	for _, want := range []string{fmt.Sprintf(" has %d znodes ", exported.View().Count().Nodes), "omits 2 znodes with an etcd lease"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("it prints\n%swant %q", &out, want)
 		}
 	}
 }

@@ -32,13 +32,26 @@ func Export(from config.Backup, dataDir string, out io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("write ZooKeeper's files: %w", err)
 	}
-	n := m.View().Count()
-	fmt.Fprintf(out, "%s has %d znodes and %d sessions\n", name, n.Nodes, n.Sessions)
+	n, leased := m.View().Count(), countLeasedZnodes(m.View())
+	if leased > 0 {
+		notes = append(notes, fmt.Sprintf("the export omits %d znodes with an etcd lease, because ZooKeeper has no leases", leased))
+	}
+	fmt.Fprintf(out, "%s has %d znodes and %d sessions\n", name, n.Nodes-leased, n.Sessions)
 	fmt.Fprintf(out, "start ZooKeeper with dataDir=%s, or give each server of an ensemble a copy; it has znodes only, not the keys of etcd clients\n", dataDir)
 	for _, note := range append(notes, read...) {
 		fmt.Fprintln(out, note)
 	}
 	return nil
+}
+
+// countLeasedZnodes counts the znodes that zkfile.Write omits.
+func countLeasedZnodes(v state.View) (n int) {
+	v.Znodes(func(_ string, z *state.Znode) {
+		if _, isSession := v.Session(z.Owner); z.Owner != 0 && !isSession {
+			n++
+		}
+	})
+	return n
 }
 
 // ExportEtcd writes the keys, leases and users of a backup to a file, as etcdctl snapshot save would. It implements
