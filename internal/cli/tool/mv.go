@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/plan"
 	"github.com/okapi-kv/okapi/internal/cli/client"
 )
 
@@ -194,6 +195,9 @@ func (j *job) copyOrMove(ctx context.Context, verb string, request api.Job) erro
 	if j.dryRun || j.confirm.given == "" && verb == "move" {
 		j.printSkipped(&p.Report)
 		what := fmt.Sprintf("%s %s to %s", verb, extent(request.Name, itself, max(p.Created, p.Removed)), shown(request.To))
+		if j.copiesNothing(&p.Report) {
+			what = "copy nothing"
+		}
 		if j.dryRun {
 			_, err = fmt.Fprintln(j.out, "would "+what)
 			return err
@@ -203,11 +207,20 @@ func (j *job) copyOrMove(ctx context.Context, verb string, request api.Job) erro
 		}
 	}
 	return j.carryOut(ctx, func(_ *jobPlan, done *outcome) {
-		if done.Done && done.Refused == 0 && (verb == "copy" || done.SkippedCount == 0) {
+		switch {
+		case !done.Done || done.Refused > 0:
+		case j.copiesNothing(&done.Report):
+			fmt.Fprintln(j.out, "nothing was copied")
+		case verb == "copy" || done.SkippedCount == 0:
 			fmt.Fprintf(j.out, "%s %s to %s\n", j.did, extent(request.Name, itself, max(done.Created, done.Removed)), shown(request.To))
 		}
 		j.printUndo(ctx, j.errs, done)
 	}, p)
+}
+
+// copiesNothing reports whether the job is a copy that skips all its items.
+func (j *job) copiesNothing(r *plan.Report) bool {
+	return j.path == "copy" && !j.resumes && r.Changes() == 0 && r.SkippedCount > 0
 }
 
 // replace copies or moves one item in one step, to a place that is taken or that is for the other kind of items. verb

@@ -3,6 +3,10 @@ package tool
 import (
 	"strings"
 	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
 )
 
 // undo returns the words of the command that was printed after a removal.
@@ -67,6 +71,32 @@ func TestMoveAndCopy(t *testing.T) {
 		{"mv /d/x /b --yes", "moved /d/x to /b\n"}, {"get /b", "1"}, {"get /d/x", "error: "},
 		{"mv /b /c --yes", "moved /b to /c/b\n"},
 		{"mv /c /c/y --yes", "error: /c cannot be moved to a place below itself"},
+	})
+}
+
+// TestCopyOfSkippedItem: cp does not claim to have copied an ephemeral znode or a key with a lease.
+func TestCopyOfSkippedItem(t *testing.T) {
+	t.Parallel()
+	endpoint := serveMember(t)
+	conn, err := grpc.NewClient(endpoint, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	lease, err := pb.NewLeaseClient(conn).LeaseGrant(t.Context(), &pb.LeaseGrantRequest{TTL: 3600})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, key := range []string{"/zk/app/live", "live"} {
+		if _, err := pb.NewKVClient(conn).Put(t.Context(), &pb.PutRequest{Key: []byte(key), Lease: lease.ID}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	tell(t, endpoint, []story{
+		{"cp /app/live /b --dry-run", "would copy nothing\n"},
+		{"cp /app/live /b", "nothing was copied\n"}, {"get /b", "error: /b does not exist"},
+		{"cp key:live key:b", "nothing was copied\n"}, {"get key:b", "error: key:b does not exist"},
+		{"put /app x", "changed /app\n"}, {"cp -r /app /c", "copied /app to /c\n"},
 	})
 }
 
