@@ -86,6 +86,8 @@ func (m *Machine) editKey(it *command.EditItem) Code {
 	switch {
 	case it.Name == "":
 		return m.refuseWith(BadArguments, "key is empty")
+	case m.inTree(it.Name) && !strings.HasPrefix(it.Name[len(m.mount.prefix):], "/"):
+		return m.refuseWith(BadArguments, "keys that begin with "+shortened(m.mount.prefix)+" are reserved for znodes: choose another key")
 	case m.inTree(it.Name):
 		return m.refuseWith(BadArguments, "key is that of the znode "+shortened(it.Name[len(m.mount.prefix):]))
 	}

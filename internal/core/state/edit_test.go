@@ -56,6 +56,8 @@ func TestEditIsOne(t *testing.T) {
 		{BadArguments, "2 node is reserved", setNode("/zookeeper/config", "")},
 		{BadArguments, "2 node is reserved", removal("/")},
 		{BadArguments, "2 key is that of the znode /c", setKey("/zk/c", "")},
+		{BadArguments, "2 keys that begin with /zk are reserved for znodes: choose another key", setKey("/zk", "")},
+		{BadArguments, "2 keys that begin with /zk are reserved for znodes: choose another key", setKey("/zkx", "")},
 		{BadArguments, "2 key is empty", setKey("", "")},
 		{BadArguments, "2 kind is not possible", command.EditItem{Node: true, Name: "/x", Kind: command.NodeImplicit + 1}},
 		{BadArguments, "2 TTL is not possible", command.EditItem{Node: true, Name: "/x", Kind: command.NodeTTL}},
