@@ -262,8 +262,9 @@ func (f *Follower) compareWithServer(ctx context.Context, where *folders, s *fil
 		answer, err := f.ask(ctx, where.clients)
 		f.triedAt = time.Now()
 		zxid, known := zxidIn(answer)
-		if known && f.toldZxid <= s.zxid { // Otherwise okapi still waits for that one.
-			f.toldZxid, f.toldAt = zxid, f.triedAt
+		if known && f.toldZxid.Load() <= s.zxid { // Otherwise okapi still waits for that one.
+			f.toldZxid.Store(zxid)
+			f.toldAt = f.triedAt
 		}
 		f.setStatus(func(now *Status) {
 			if err == nil {
@@ -276,7 +277,7 @@ func (f *Follower) compareWithServer(ctx context.Context, where *folders, s *fil
 			}
 		})
 	}
-	if f.toldZxid > s.zxid && time.Since(f.toldAt) > fileDelayMax {
+	if f.toldZxid.Load() > s.zxid && time.Since(f.toldAt) > fileDelayMax {
 		return errOtherFolder
 	}
 	return nil
@@ -317,6 +318,8 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 		return fmt.Errorf("okapi cannot tell whether the ZooKeeper has stopped, because it has not seen it run at %s: "+
 			"start the ZooKeeper again until okapi follow status says equal. "+
 			"If its clients connect elsewhere, name that address when you start okapi, such as %s,localhost:2182", w.clients, w.DataDir)
+	case f.toldZxid.Load() > zkfile.LastZxid(w.Files):
+		return errOtherFolder
 	}
 	return nil
 }

@@ -327,3 +327,20 @@ func TestCheckFiles(t *testing.T) {
 		})
 	}
 }
+
+// A cutover right after the start must not take files that lack what the server has reported.
+func TestCutoverNeedsTheReportedZxid(t *testing.T) {
+	for answer, want := range map[string]error{"\nZxid: 0x5\n": nil, "\nZxid: 0x6\n": errOtherFolder} {
+		playSingle(t, func(_ *followtest.Member, s *single) {
+			f, where := &Follower{o: Options{Dial: s.dial}}, foldersOf([]string{s.folder})
+			s.answer.Store(answer)
+			if err := f.compareWithServer(s.t.Context(), where, &fileSource{zxid: 5}); err != nil {
+				s.t.Fatal(err)
+			}
+			s.answer.Store("")
+			if err := where.checkStopped(s.t.Context(), f); !errors.Is(err, want) {
+				t.Errorf("the server said %q: %v, want %v", answer, err, want)
+			}
+		})
+	}
+}

@@ -120,7 +120,7 @@ type Follower struct {
 	proposed atomic.Int64
 	// triedAt is when okapi last asked a single server how far it is. At toldAt, it had the transaction toldZxid.
 	triedAt, toldAt time.Time
-	toldZxid        int64
+	toldZxid        atomic.Int64
 	// reused are addresses of that ZooKeeper where something else answers now, such as okapi.
 	reused []string
 
