@@ -262,9 +262,13 @@ func (r *zooReader) clients() {
 	r.set("data-dir", own, "directory okapi of "+name)
 	if logDir != "" {
 		r.flagNames["data-dir"] = "directory okapi of " + logName
-		if former := filepath.Join(dir, "okapi"); hasOkapiData(former) && !hasOkapiData(own) {
-			r.problem(logName, "okapi's data are in %s: move this directory to %s, or remove the setting", former, own)
-		}
+	}
+	switch inDataDir, last := filepath.Join(dir, "okapi"), lastLocation(dir); {
+	case hasOkapiData(own):
+	case last != inDataDir && hasOkapiData(last):
+		r.problem(logName, "okapi's data are in %s: move this directory to %s, or set dataLogDir=%s again", last, own, filepath.Dir(last))
+	case hasOkapiData(inDataDir):
+		r.problem(logName, "okapi's data are in %s: move this directory to %s, or remove the setting", inDataDir, own)
 	}
 	r.replaced = Backup{Path: dir, ZooKeeperLogDir: cmp.Or(logDir, r.defaultLogDir), InPlace: true}
 	r.oldData = oldZooKeeperData(dir, r.replaced.ZooKeeperLogDir, own)

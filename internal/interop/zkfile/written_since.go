@@ -2,6 +2,7 @@ package zkfile
 
 import (
 	"errors"
+	"io/fs"
 	"slices"
 )
 
@@ -47,4 +48,10 @@ func hasTxn(name string) bool {
 	errFound := errors.New("found")
 	_, err := replayLog(name, func(*txn) error { return errFound })
 	return errors.Is(err, errFound)
+}
+
+// HasLog reports whether a ZooKeeper may have a log. Read reports misplaced logs and unreadable directories.
+func HasLog(from Files) bool {
+	_, logs, err := from.list()
+	return len(logs) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist)
 }

@@ -1,6 +1,7 @@
 package boot
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,16 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
+
+// requireLog returns an error if the ZooKeeper to replace has no log. Its snapshot may lack any number of writes.
+func requireLog(from config.Backup) error {
+	if zkfile.HasLog(zkfile.Files{DataDir: from.Path, LogDir: from.ZooKeeperLogDir}) {
+		return nil
+	}
+	return fmt.Errorf("%s has no transaction log of ZooKeeper, so the latest writes would be missing: "+
+		"set its dataLogDir, and mount that disk or volume (/datalog in the zookeeper image). "+
+		"If this ZooKeeper has not written a log yet, start it and connect a client once", cmp.Or(from.ZooKeeperLogDir, from.Path))
+}
 
 // noteReplaced records the last zxid of the ZooKeeper that this member replaces, if there is one. imported is the last
 // zxid of the data with which the member begins. These may be older, from a backup. It is 0 if there are none.

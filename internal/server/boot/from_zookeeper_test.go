@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -148,5 +149,41 @@ func TestImportWithoutNote(t *testing.T) {
 	}
 	if err := Restore(cfg, from, io.Discard); err != nil {
 		t.Errorf("the import cannot be repeated: %v", err)
+	}
+}
+
+// ZooKeeper's old files must not be served because its dataLogDir is not mounted, or has changed after the import.
+func TestChangedDataLogDir(t *testing.T) {
+	t.Parallel()
+	dir, logs := t.TempDir(), t.TempDir()
+	err := errors.Join(os.CopyFS(dir, os.DirFS("../../interop/zkfile/testdata")), os.Mkdir(logs+"/version-2", 0o700),
+		os.Rename(dir+"/version-2/log.1", logs+"/version-2/log.1"), os.Rename(dir+"/version-2/log.1a", logs+"/version-2/log.1a"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ logDir, want string }{
+		{"", "has no transaction log"}, {t.TempDir(), "has no transaction log"},
+		{logs, "<nil>"},
+		{"", "okapi's data are in " + logs}, {t.TempDir(), "okapi's data are in " + logs},
+	} {
+		cfg, from, err := config.ImportZooKeeper("zoo.cfg", "dataDir", nil, func(name string) ([]byte, error) {
+			if name != "zoo.cfg" {
+				return nil, os.ErrNotExist
+			}
+			return []byte("dataDir=" + dir + "\nclientPort=2181\ndataLogDir=" + c.logDir + "\n"), nil
+		})
+		if cfg.ListenZooKeeper = []string{freeAddress(t)}; err == nil {
+			err = Restore(cfg, from, io.Discard)
+		}
+		if err == nil {
+			m := startingMember{Member: Member{Config: cfg, Directory: cluster.Directory{FS: vfs.OS(), Path: cfg.DataDir}}}
+			m.Log = slog.New(slog.DiscardHandler)
+			if err = m.prepareDirectory(); err == nil {
+				err = m.lock.Close()
+			}
+		}
+		if !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("dataLogDir=%s: %v, want %q", c.logDir, err, c.want)
+		}
 	}
 }

@@ -28,6 +28,9 @@ func (m *startingMember) prepareDirectory() (err error) {
 	if err := m.Directory.RefuseSharedLog(); err != nil {
 		return err
 	}
+	if err := config.NoteLocation(&m.Config); err != nil {
+		m.Log.Warn("dataDir is not writable, so okapi cannot notice a changed dataLogDir: if you change it, move the directory okapi along", "error", err)
+	}
 	if err := m.moveIntoMemberFolder(); err != nil {
 		return err
 	}
