@@ -44,6 +44,7 @@ func LoadZooKeeper(file string, environment []string, readFile func(string) ([]b
 func ImportZooKeeper(file, from string, environment []string, readFile func(string) ([]byte, error)) (Config, Backup, error) {
 	cfg, left, err := loadFile(file, environment, readFile)
 	switch {
+	case isSameDirectory(from, left.Path): // Its dataLogDir counts too.
 	case from != "dataDir":
 		left = Backup{Path: from, TrustZooKeeperLogs: left.TrustZooKeeperLogs}
 	case err == nil && left.Path == "" && hasOkapiData(cfg.DataDir):
@@ -263,13 +264,7 @@ func (r *zooReader) clients() {
 	if logDir != "" {
 		r.flagNames["data-dir"] = "directory okapi of " + logName
 	}
-	switch inDataDir, last := filepath.Join(dir, "okapi"), lastLocation(dir); {
-	case hasOkapiData(own):
-	case last != inDataDir && hasOkapiData(last):
-		r.problem(logName, "okapi's data are in %s: move this directory to %s, or set dataLogDir=%s again", last, own, filepath.Dir(last))
-	case hasOkapiData(inDataDir):
-		r.problem(logName, "okapi's data are in %s: move this directory to %s, or remove the setting", inDataDir, own)
-	}
+	r.checkLocation(logName, dir, own)
 	r.replaced = Backup{Path: dir, ZooKeeperLogDir: cmp.Or(logDir, r.defaultLogDir), InPlace: true}
 	r.oldData = oldZooKeeperData(dir, r.replaced.ZooKeeperLogDir, own)
 }

@@ -36,3 +36,28 @@ func lastLocation(dataDir string) string {
 	}
 	return filepath.Join(dataDir, "okapi")
 }
+
+// checkLocation refuses to use the directory own if the server's newest data may be elsewhere.
+func (r *zooReader) checkLocation(setting, dataDir, own string) {
+	inDataDir, last := filepath.Join(dataDir, "okapi"), lastLocation(dataDir)
+	note := filepath.Join(dataDir, locationFile)
+	full, _ := filepath.Abs(own) // Without a working directory, it counts as moved.
+	hasMoved := last != inDataDir && last != full && !isSameDirectory(last, own)
+	switch {
+	case hasMoved && hasOkapiData(own) && hasOkapiData(last):
+		r.problem(setting, "okapi last ran in %s, so %s may be an old copy: set dataLogDir=%s again. If the copy is current, delete %s",
+			last, own, filepath.Dir(last), note)
+	case hasOkapiData(own):
+	case hasMoved:
+		r.problem(setting, "okapi's data are in %s: move this directory to %s, or set dataLogDir=%s again. "+
+			"If it is missing, mount its disk. To go on without these data, delete %s", last, own, filepath.Dir(last), note)
+	case hasOkapiData(inDataDir):
+		r.problem(setting, "okapi's data are in %s: move this directory to %s, or remove the setting", inDataDir, own)
+	}
+}
+
+func isSameDirectory(a, b string) bool {
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(first, second)
+}

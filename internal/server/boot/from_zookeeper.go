@@ -22,7 +22,8 @@ func requireLog(from config.Backup) error {
 	}
 	return fmt.Errorf("%s has no transaction log of ZooKeeper, so the latest writes would be missing: "+
 		"set its dataLogDir, and mount that disk or volume (/datalog in the zookeeper image). "+
-		"If this ZooKeeper has not written a log yet, start it and connect a client once", cmp.Or(from.ZooKeeperLogDir, from.Path))
+		"Or copy the version-2 directories of another server. Only if this ZooKeeper has never had a client, start it and connect one",
+		cmp.Or(from.ZooKeeperLogDir, from.Path))
 }
 
 // noteReplaced records the last zxid of the ZooKeeper that this member replaces, if there is one. imported is the last
@@ -40,15 +41,16 @@ func noteReplaced(d cluster.Directory, cfg config.Config, from config.Backup, im
 
 // noteImport writes cluster.ImportedFile. It has the last zxid that was imported from the ZooKeeper that this member
 // replaces. Then it has the dataDir and the dataLogDir of that ZooKeeper, as paths from the data directory: all of them
-// may move together.
+// may move together. Last, it has their absolute paths, in case the data directory moves alone.
 func noteImport(d cluster.Directory, from config.Backup, zxid int64) error {
 	own, err := filepath.Abs(d.Path)
 	lines := []string{fmt.Sprint(zxid)}
+	var absolute []string
 	for _, folder := range []string{from.Path, from.ZooKeeperLogDir} {
 		if folder != "" && err == nil {
 			folder, err = filepath.Abs(folder)
 		}
-		if folder != "" && err == nil {
+		if absolute = append(absolute, folder); folder != "" && err == nil {
 			folder, err = filepath.Rel(own, folder)
 		}
 		lines = append(lines, folder)
@@ -57,7 +59,7 @@ func noteImport(d cluster.Directory, from config.Backup, zxid int64) error {
 		return err
 	}
 	return vfs.WriteAtomic(d.FS, filepath.Join(d.Path, cluster.ImportedFile), func(to io.Writer) error {
-		_, err := fmt.Fprintln(to, strings.Join(lines, "\n"))
+		_, err := fmt.Fprintln(to, strings.Join(append(lines, absolute...), "\n"))
 		return err
 	})
 }
@@ -76,6 +78,18 @@ func importedFrom(folder string) (from zkfile.Files, zxid int64, imported bool) 
 	return from, zxid, true
 }
 
+// originalFiles returns the absolute paths in cluster.ImportedFile. They count only while zoo.cfg has the same dataDir.
+// Otherwise this member is a copy, and the ZooKeeper there may run.
+func (m *startingMember) originalFiles() (from zkfile.Files, found bool) {
+	text, errRead := os.ReadFile(filepath.Join(m.Directory.Path, cluster.ImportedFile))
+	dataDir, errDir := filepath.Abs(m.Config.ReplacedZooKeeper().Path)
+	lines := strings.Split(string(text), "\n")
+	if errRead != nil || errDir != nil || len(lines) < 5 || lines[3] != dataDir {
+		return from, false
+	}
+	return zkfile.Files{DataDir: dataDir, LogDir: lines[4]}, true
+}
+
 // requireZooKeeperUnchanged returns an error if the ZooKeeper has run again since its data were imported. Then there
 // are two versions of the data, and clients would miss the writes of one of them.
 func (m *startingMember) requireZooKeeperUnchanged() error {
@@ -84,6 +98,9 @@ func (m *startingMember) requireZooKeeperUnchanged() error {
 		return nil
 	}
 	newer := zkfile.WrittenSince(from, zxid)
+	if original, found := m.originalFiles(); newer == "" && found {
+		from, newer = original, zkfile.WrittenSince(original, zxid)
+	}
 	if newer == "" {
 		return nil
 	}

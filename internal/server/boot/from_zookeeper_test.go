@@ -13,6 +13,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/testkit/servertest"
 )
 
 // TestZooKeeperRunsAgain: a member whose data were imported does not start if the ZooKeeper has written since. The
@@ -161,29 +162,38 @@ func TestChangedDataLogDir(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []struct{ logDir, want string }{
-		{"", "has no transaction log"}, {t.TempDir(), "has no transaction log"},
-		{logs, "<nil>"},
-		{"", "okapi's data are in " + logs}, {t.TempDir(), "okapi's data are in " + logs},
-	} {
-		cfg, from, err := config.ImportZooKeeper("zoo.cfg", "dataDir", nil, func(name string) ([]byte, error) {
+	start := func(logDir, want string) {
+		t.Helper()
+		cfg, from, err := config.ImportZooKeeper("zoo.cfg", dir, nil, func(name string) ([]byte, error) {
 			if name != "zoo.cfg" {
 				return nil, os.ErrNotExist
 			}
-			return []byte("dataDir=" + dir + "\nclientPort=2181\ndataLogDir=" + c.logDir + "\n"), nil
+			return []byte("dataDir=" + dir + "\nclientPort=2181\ndataLogDir=" + logDir + "\n"), nil
 		})
-		if cfg.ListenZooKeeper = []string{freeAddress(t)}; err == nil {
+		if cfg.ListenZooKeeper = []string{freeAddress(t)}; err == nil && from.InPlace {
 			err = Restore(cfg, from, io.Discard)
 		}
-		if err == nil {
-			m := startingMember{Member: Member{Config: cfg, Directory: cluster.Directory{FS: vfs.OS(), Path: cfg.DataDir}}}
-			m.Log = slog.New(slog.DiscardHandler)
-			if err = m.prepareDirectory(); err == nil {
-				err = m.lock.Close()
-			}
+		m := startingMember{Member: Member{Config: cfg, Directory: cluster.Directory{FS: vfs.OS(), Path: cfg.DataDir}}}
+		if m.Log = slog.New(slog.DiscardHandler); err == nil {
+			err = m.prepareDirectory()
 		}
-		if !strings.Contains(fmt.Sprint(err), c.want) {
-			t.Errorf("dataLogDir=%s: %v, want %q", c.logDir, err, c.want)
+		if m.lock != nil {
+			err = errors.Join(err, m.lock.Close())
+		}
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Fatalf("dataLogDir=%s: %v, want %q", logDir, err, want)
 		}
 	}
+	other := t.TempDir()
+	start("", "has no transaction log")
+	start(other, "has no transaction log")
+	start(logs, "<nil>")
+	start("", "okapi's data are in "+logs)
+	servertest.Must(t, os.CopyFS(other+"/okapi", os.DirFS(logs+"/okapi")))
+	start(other, "may be an old copy")
+	servertest.Must(t, os.RemoveAll(logs+"/okapi"))
+	start("", "mount its disk")
+	start(other, "<nil>")
+	servertest.Must(t, os.Link(logs+"/version-2/log.1a", logs+"/version-2/log.35"))
+	start(other, "has run again")
 }

@@ -320,9 +320,14 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 			"If its clients connect elsewhere, name that address when you start okapi, such as %s,localhost:2182", w.clients, w.DataDir)
 	case f.toldZxid.Load() > zkfile.LastZxid(w.Files):
 		return errOtherFolder
+	case !zkfile.HasLog(w.Files):
+		return errNoLog
 	}
 	return nil
 }
+
+var errNoLog = errors.New("these files have no transaction log, so the latest writes may be missing: also name the ZooKeeper's dataLogDir. " +
+	"Only if it has never had a client, start it and connect one")
 
 // runsAgain is Follower.findReplaced for a single server. okapi may have its address now, with higher zxids.
 func (w *folders) runsAgain(ctx context.Context, f *Follower) (server string, since int64) {

@@ -341,6 +341,10 @@ func TestCutoverNeedsTheReportedZxid(t *testing.T) {
 			if err := where.checkStopped(s.t.Context(), f); !errors.Is(err, want) {
 				t.Errorf("the server said %q: %v, want %v", answer, err, want)
 			}
+			f.toldZxid.Store(0)
+			if err := foldersOf([]string{s.t.TempDir()}).checkStopped(s.t.Context(), f); !errors.Is(err, errNoLog) {
+				t.Errorf("without a log: %v", err)
+			}
 		})
 	}
 }
