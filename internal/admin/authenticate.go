@@ -112,6 +112,7 @@ func (d handlers) identify(r *http.Request) (command.Caller, error) {
 	}
 	caller, err := d.user(r)
 	caller = d.authenticator.WithOrigin(auth.Origin(r.RemoteAddr), caller)
+	caller.Connection = r.RemoteAddr
 	for _, line := range r.Header.Values(api.AccessHeader) {
 		if proof, is := strings.CutPrefix(line, "digest "); is {
 			// Identities beyond the limit do not count.

@@ -122,6 +122,8 @@ func wantsLeader(ctx context.Context) bool {
 type client struct {
 	credentials.AuthInfo
 	origin []command.Identity
+	// connection is command.Caller.Connection.
+	connection string
 	// remote is the address of a connection from a trusted proxy, and proxies are the trusted ones. proxies is nil for
 	// all other connections.
 	remote  string
@@ -163,7 +165,7 @@ func (g connCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.A
 	if begun, ok := conn.(*ports.PrefixedConn); ok {
 		info = clientInfo(begun.Conn, info)
 	}
-	c := &client{AuthInfo: info, origin: auth.Origin(conn.RemoteAddr().String())}
+	c := &client{AuthInfo: info, origin: auth.Origin(conn.RemoteAddr().String()), connection: conn.RemoteAddr().String()}
 	if remote := conn.RemoteAddr().String(); g.proxies.Has(remote) {
 		c.remote, c.proxies = remote, g.proxies
 	}
@@ -175,6 +177,7 @@ func (g connCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.A
 // AuthInfoFromTLS).
 func identify(ctx context.Context, authn *auth.Authenticator) (command.Caller, error) {
 	who, err := identifyUser(ctx, authn)
+	who.Connection = clientOf(ctx).connection
 	return authn.WithOrigin(originOf(ctx), who), err
 }
 

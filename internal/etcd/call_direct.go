@@ -88,10 +88,10 @@ func (d *direct) serve(s *rpc.Server) {
 
 // callMeta is what the metadata of a call says about the client. Calls with the same metadata share it.
 type callMeta struct {
-	requests             prometheus.Counter // counts the calls with this API version
-	invalid, wantsLeader bool
-	token, name          string
-	origin               []command.Identity
+	requests                prometheus.Counter // counts the calls with this API version
+	invalid, wantsLeader    bool
+	token, name, connection string
+	origin                  []command.Identity
 }
 
 // readMeta reads the metadata of a call.
@@ -99,6 +99,7 @@ func (c *calls) readMeta(ctx context.Context) any {
 	version, valid := apiVersion(ctx)
 	g := &callMeta{
 		invalid: !valid, wantsLeader: wantsLeader(ctx), token: tokenOf(ctx), name: commonName(ctx), origin: originOf(ctx),
+		connection: clientOf(ctx).connection,
 	}
 	if valid {
 		g.requests = c.guard.metrics.Client("unary", version)
@@ -123,6 +124,7 @@ func (d *direct) admits(e *directCall) bool {
 		}
 	}
 	e.who = d.kv.authn.WithOrigin(g.origin, e.who)
+	e.who.Connection = g.connection
 	return true
 }
 

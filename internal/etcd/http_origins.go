@@ -135,7 +135,8 @@ func (a *access) servesWeb(r *http.Request) bool {
 // the context, for calls that the request leads to.
 func (a *access) withClient(r *http.Request) *http.Request {
 	remote := a.proxies.Client(r.RemoteAddr, r.Header.Values("X-Forwarded-For"))
-	r = r.WithContext(peer.NewContext(r.Context(), &peer.Peer{AuthInfo: &client{AuthInfo: clientOf(r.Context()).AuthInfo, origin: auth.Origin(remote)}}))
+	from := &client{AuthInfo: clientOf(r.Context()).AuthInfo, origin: auth.Origin(remote), connection: remote}
+	r = r.WithContext(peer.NewContext(r.Context(), &peer.Peer{AuthInfo: from}))
 	r.RemoteAddr = remote
 	return r
 }

@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
@@ -19,6 +17,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
 	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/fair"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
@@ -108,7 +107,7 @@ type Replica struct {
 	store     *apply.Store
 	waiters   *apply.Waiters
 	applyWait *applyWait
-	budget    *semaphore.Weighted
+	budget    *fair.Semaphore
 	transport Transport
 
 	inbox *mailbox[consensus.Input]
@@ -158,7 +157,7 @@ func New(o Options) (*Replica, error) {
 		store:     o.Disk.NewStore(),
 		waiters:   apply.NewWaiters(consensus.FirstCommand(o.Incarnation)),
 		applyWait: newApplyWait(o.Disk.Boot.SnapshotIndex),
-		budget:    semaphore.NewWeighted(o.BudgetBytes),
+		budget:    fair.NewSemaphore(o.BudgetBytes),
 		persister: NewPersister(o.Disk.Log, o.Disk.Hard),
 		inbox:     newMailbox[consensus.Input](),
 		proposals: newMailbox[consensus.EncodedCommand](),

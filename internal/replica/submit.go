@@ -30,8 +30,7 @@ func (r *Replica) Submit(caller command.Caller, cmd command.Command, done func(s
 			return r.refuse(caller, cmd, err)
 		}
 	}
-	grows := command.Grows(cmd)
-	if grows && r.Status().DiskFull {
+	if command.Grows(cmd) && r.Status().DiskFull {
 		return r.refuse(caller, cmd, command.DiskFull)
 	}
 	if r.opts.OnSubmit != nil {
@@ -47,10 +46,7 @@ func (r *Replica) Submit(caller command.Caller, cmd command.Command, done func(s
 		return nil
 	default:
 	}
-	r.proposals.put(consensus.EncodedCommand{
-		Number: p.ID.Number, Encoded: command.AppendProposal(make([]byte, 0, size), &p),
-		Grows: grows, Change: cmd.Kind() == command.KindChangeMembers,
-	})
+	r.proposals.put(consensus.Encode(&p, size))
 	return nil
 }
 
@@ -101,7 +97,7 @@ func (r *Replica) Propose(ctx context.Context, caller command.Caller, cmd comman
 		err    error
 	}
 	size := r.cost(caller, cmd)
-	if err := r.budget.Acquire(ctx, size); err != nil {
+	if err := r.budget.Acquire(ctx, consensus.FlowOf(&caller), size); err != nil {
 		r.opts.Metrics.ProposalsFailed.Inc()
 		return state.Result{}, command.Overloaded
 	}

@@ -117,6 +117,9 @@ type Caller struct {
 	// Remote is where the request came from: an IP address or a word. It is only for this member's audit log, and is
 	// not stored in entries.
 	Remote string
+	// Connection names the client's connection to this member. It is not stored in entries either. Commands without one
+	// never wait for a turn.
+	Connection string
 }
 
 // Opening is the data of a session that only one member knows so far. The session's first command, with Sequence 1,

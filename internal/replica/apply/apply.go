@@ -127,7 +127,7 @@ func (a *Applier) wanted() []bool {
 	a.heard = a.heard[:0]
 	for i := range a.batch.Proposals {
 		p := &a.batch.Proposals[i]
-		a.heard = append(a.heard, p.Command.Kind() != command.KindTxn || p.ID.Member == a.member && a.waiters.has(p.ID.Number))
+		a.heard = append(a.heard, p.Command.Kind() != command.KindTxn || p.ID.Member == a.member && a.waiters.Has(p.ID.Number))
 	}
 	return a.heard
 }

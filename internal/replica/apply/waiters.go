@@ -60,8 +60,8 @@ func (w *Waiters) Count() int {
 	return len(w.byNumber)
 }
 
-// has tells whether a caller waits for a command.
-func (w *Waiters) has(number uint64) bool {
+// Has tells whether a caller waits for a command.
+func (w *Waiters) Has(number uint64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.byNumber[number] != nil

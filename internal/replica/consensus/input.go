@@ -4,6 +4,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/fair"
 )
 
 // Input is what can happen to a Node. The set is closed.
@@ -36,6 +37,9 @@ type EncodedCommand struct {
 	Change bool
 	// forwarded commands came from another member.
 	forwarded bool
+	// flow is the client, and urgent says that the command need not wait for its turn: see Node.submit.
+	urgent bool
+	flow   fair.Flow
 }
 
 // A run of a member numbers its commands from Incarnation << commandBits on, and its read rounds and reports from

@@ -18,6 +18,7 @@ type Limits struct {
 	ApplyBytes                uint64
 	ForwardWindow             int
 	ForwardedBytes            int
+	WindowBytes               int64
 	Questions                 int
 	Expiries                  int
 	CaughtUpEntries           uint64
@@ -38,6 +39,7 @@ func (s Limits) withDefaults() Limits {
 		ApplyBytes:       cmp.Or(s.ApplyBytes, applyBytes),
 		ForwardWindow:    cmp.Or(s.ForwardWindow, forwardWindow),
 		ForwardedBytes:   cmp.Or(s.ForwardedBytes, forwardedBytes),
+		WindowBytes:      cmp.Or(s.WindowBytes, windowBytes),
 		Questions:        cmp.Or(s.Questions, questionsMax),
 		Expiries:         cmp.Or(s.Expiries, expiriesMax),
 		CaughtUpEntries:  cmp.Or(s.CaughtUpEntries, caughtUpEntries),

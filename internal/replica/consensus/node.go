@@ -11,6 +11,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/fair"
 )
 
 // Time is the time of an input. A Node has no clock: it gets the time with every input.
@@ -85,7 +86,9 @@ type Node struct {
 	store   *storage
 	waiters PendingCommands
 
-	queue commandQueue // commands that have not yet gone to the log or to the leader
+	turns  fair.Queue[EncodedCommand] // commands of clients that wait for room in the window
+	window window
+	queue  commandQueue // commands that have not yet gone to the log or to the leader
 	// stillSinceMS is the MonotonicMS since which commands have waited in queue without any of them going to a leader.
 	stillSinceMS int64
 	proposals    proposals
@@ -155,6 +158,7 @@ func NewNode(o Options) (_ *Node, err error) {
 		bootstrapped: b.Bootstrapped,
 	}
 	m.queue.sizes = &m.opts.Limits
+	m.window = window{bytesMin: o.Limits.WindowBytes, bytes: o.Limits.WindowBytes, timeoutMS: int64(o.ElectionTicks) * o.TickMS}
 	if b.Hard != nil {
 		m.store.hard.Term, m.store.hard.Vote = new(b.Hard.GetTerm()), new(b.Hard.GetVote())
 		m.store.hard.Commit = new(b.Hard.GetCommit())
@@ -191,7 +195,7 @@ func (m *Node) Step(now Time, in Input, fx *Effects) {
 	case Frame:
 		m.receive(in)
 	case Propose:
-		m.enqueue(in.Commands)
+		m.submit(in.Commands)
 	case Read:
 		m.reads.add(in.ID)
 	case CancelRead:
@@ -250,6 +254,7 @@ func (m *Node) flush() {
 		m.beginComparison() // the first one, just before this member serves
 	}
 	for m.drain(); ; m.drain() {
+		m.takeTurns()
 		for len(m.changes.queue) > 0 && m.proposeChange() || m.proposeBatch() {
 			m.drain()
 		}

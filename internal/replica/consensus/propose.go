@@ -4,6 +4,8 @@ package consensus
 type PendingCommands interface {
 	// Sent notes that commands were handed to the leader of a term.
 	Sent(term uint64, numbers []uint64)
+	// Has tells whether a command still waits for its outcome.
+	Has(number uint64) bool
 	// All returns all numbers, in order.
 	All() []uint64
 }

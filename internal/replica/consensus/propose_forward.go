@@ -184,13 +184,11 @@ func (r *forwardReceiver) refuse(seq uint64, places []uint64) {
 // forwardQueue sends the waiting commands to the leader, which is another member. A removed member gets no more
 // entries, so it would never learn their results. Its commands are not done, and clients can send them elsewhere.
 func (m *Node) forwardQueue() {
-	waiting := m.queue.waiting()
-	if len(waiting) == 0 {
+	if len(m.queue.waiting()) == 0 {
 		return
 	}
 	if m.changes.members.WasRemoved(m.id) {
-		m.notDone(ownNumbers(waiting))
-		m.queue.drop(len(waiting))
+		m.dropQueue()
 		return
 	}
 	term := m.term()

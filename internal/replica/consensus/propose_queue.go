@@ -108,6 +108,7 @@ func (b *commandQueue) keep(fn func(EncodedCommand) bool) {
 
 // tickQueue lets one tick pass for the queue.
 func (m *Node) tickQueue() {
+	m.settleWindow()
 	if !m.leads() {
 		m.expireQueue()
 	}
@@ -128,11 +129,17 @@ const queueTimeoutElections = 10
 // not cancel its commands, and sends new ones. So without a leader, or with one that does not answer, they would fill
 // the memory.
 func (m *Node) expireQueue() {
-	waiting := m.queue.waiting()
-	if len(waiting) > 0 && m.now.MonotonicMS-m.stillSinceMS > queueTimeoutElections*int64(m.opts.ElectionTicks)*m.opts.TickMS {
-		m.notDone(ownNumbers(waiting))
-		m.queue.drop(len(waiting))
+	if len(m.queue.waiting()) > 0 && m.now.MonotonicMS-m.stillSinceMS > queueTimeoutElections*int64(m.opts.ElectionTicks)*m.opts.TickMS {
+		m.dropQueue()
 	}
+}
+
+// dropQueue ends all waiting commands as not done.
+func (m *Node) dropQueue() {
+	m.endTurns()
+	waiting := m.queue.waiting()
+	m.notDone(ownNumbers(waiting))
+	m.queue.drop(len(waiting))
 }
 
 // enqueue adds commands to the queue.
@@ -160,6 +167,7 @@ func (m *Node) enqueue(commands []EncodedCommand) {
 // refuseGrowing removes the commands that need space from the queue, because the cluster is full. Commands from other
 // members were accepted already, and stay.
 func (m *Node) refuseGrowing() {
+	m.endTurns()
 	m.queue.keep(func(p EncodedCommand) bool {
 		if p.Grows && !p.forwarded {
 			m.fx.Refused = append(m.fx.Refused, p.Number)

@@ -169,6 +169,10 @@ func (m *Node) wasApplied(in Applied) {
 	entries := in.Apply.Entries
 	last := entries[len(entries)-1]
 	m.applied, m.appliedTerm = last.GetIndex(), last.GetTerm()
+	for _, e := range entries {
+		m.window.round.logged += int64(len(e.GetData()))
+	}
+	m.settleWindow()
 	m.changes.closed(m.applied)
 	m.bootstrapped = m.bootstrapped || in.Bootstrapped
 	if len(in.Leases) > 0 {

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"strconv"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -118,6 +119,7 @@ func (c *client) write(op int, n *node, cmd command.Command, key, value string) 
 			c.answered(op)
 			return
 		}
+		who.Connection = strconv.Itoa(c.name)
 		n.propose(who, cmd, func(r state.Result, err error) {
 			if err == nil {
 				record(value, r.Code == state.OK)

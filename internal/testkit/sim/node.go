@@ -678,9 +678,7 @@ func (n *node) pend(caller command.Caller, cmd command.Command, done func(state.
 	})
 	id = command.ID{Member: n.id, Number: number}
 	p := command.Proposal{ID: id, Caller: caller, Command: cmd}
-	return consensus.EncodedCommand{
-		Number: number, Encoded: command.AppendProposal(nil, &p), Grows: command.Grows(cmd), Change: cmd.Kind() == command.KindChangeMembers,
-	}
+	return consensus.Encode(&p, command.Size(&p))
 }
 
 // propose gives a command to this member. done is called when its outcome is known.

@@ -28,6 +28,7 @@ func drawSizes(rng *rand.Rand, cfg *Config) {
 		ApplyBytes: uint64(little(100, 8000)), ForwardWindow: little(1, 8) + trips/2, ForwardedBytes: little(500, 20_000),
 		Questions: little(1, 20), Expiries: little(1, 10), CaughtUpEntries: uint64(little(5, 1000)),
 	}
+	cfg.Sizes.WindowBytes = int64(cfg.Sizes.BatchBytes)
 	cfg.Steps = state.Bounds{StepKeys: little(1, 100), StepBytes: little(100, 10_000), RecordBytes: little(100, 10_000), LargeKeys: 1}
 	cfg.SegmentBytes = int64(little(32<<10, 128<<10))
 	cfg.SnapshotBytes = uint64(little(1500, 60_000))

@@ -37,7 +37,7 @@ var layers = []layer{
 
 // stricter has the packages that may import less than their layer.
 var stricter = []layer{
-	{"replica/consensus", "support/invariant core/command core/state replica/lessor"}, // no clock, disk or network
+	{"replica/consensus", "support/invariant support/fair core/command core/state replica/lessor"}, // no clock, disk or network
 	{"zk/jute", "support/invariant"},
 	{"etcd/rpc", "support"},
 	{"admin/api", ""},

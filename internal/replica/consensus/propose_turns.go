@@ -1,0 +1,71 @@
+package consensus
+
+import (
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/support/fair"
+)
+
+// The log is first come, first served. So a member lets only a window of its clients' commands be under way. The others
+// wait in Node.turns, where their order can still be chosen. See docs/adr/0043.
+
+// commandBytesMin is the least that a command counts, because small ones take time too.
+const commandBytesMin = 256
+
+// Encode prepares a proposal of this member for Propose. size is its command.Size.
+func Encode(p *command.Proposal, size int) EncodedCommand {
+	kind := p.Command.Kind()
+	return EncodedCommand{
+		Number: p.ID.Number, Encoded: command.AppendProposal(make([]byte, 0, size), p),
+		Grows: command.Grows(p.Command), Change: kind == command.KindChangeMembers, flow: FlowOf(&p.Caller), urgent: kind == command.KindCloseSession,
+	}
+}
+
+// FlowOf returns whose share a command uses. The user of a ZooKeeper client is its first login.
+func FlowOf(c *command.Caller) fair.Flow {
+	f := fair.Flow{User: c.User, Connection: c.Connection}
+	for _, id := range c.Identities {
+		if f.User == "" && id.Scheme != "ip" {
+			f.User = id.ID
+		}
+	}
+	return f
+}
+
+// submit takes commands of this member. Those without a connection never wait for a turn: okapi's own, and those that
+// open sessions. The end of a session waits only behind the other commands of its connection.
+func (m *Node) submit(commands []EncodedCommand) {
+	for i := range commands {
+		c := &commands[i]
+		cost := int64(max(len(c.Encoded), commandBytesMin))
+		switch {
+		case c.flow.Connection == "", c.urgent && !m.turns.Has(c.flow):
+			m.enqueue(commands[i : i+1])
+		case m.turns.Len() == 0 && m.window.admit(c.Number, cost, m.now.MonotonicMS):
+			m.enqueue(commands[i : i+1])
+		default:
+			m.turns.Push(c.flow, cost, *c)
+		}
+	}
+}
+
+// takeTurns moves waiting commands to the queue while the window has room.
+func (m *Node) takeTurns() {
+	for m.turns.Len() > 0 {
+		if c, cost := m.turns.Peek(); !m.window.admit(c.Number, cost, m.now.MonotonicMS) {
+			return
+		}
+		m.enqueue([]EncodedCommand{m.turns.Pop()})
+	}
+}
+
+// endTurns moves all waiting commands to the queue, which is about to refuse them.
+func (m *Node) endTurns() {
+	for m.turns.Len() > 0 {
+		m.enqueue([]EncodedCommand{m.turns.Pop()})
+	}
+}
+
+// settleWindow frees the room of commands that have an outcome.
+func (m *Node) settleWindow() {
+	m.window.settle(m.waiters, len(m.changes.members.Members), m.now.MonotonicMS)
+}

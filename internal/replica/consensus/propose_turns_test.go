@@ -1,0 +1,60 @@
+package consensus
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+)
+
+func sentBy(connection string, number uint64, c command.Command) EncodedCommand {
+	p := &command.Proposal{ID: command.ID{Number: number}, Caller: command.Caller{Connection: connection}, Command: c}
+	return Encode(p, command.Size(p))
+}
+
+// flooded returns a node without a leader. Commands 1 and 2 fill its window, and 3 to 9 wait.
+func flooded(t *testing.T) *Node {
+	m, _ := oneOfThree(t, nil)
+	for n := range uint64(9) {
+		m.Step(Time{}, Propose{Commands: []EncodedCommand{sentBy("loud", n+1, &command.Put{Value: make([]byte, windowBytes-100)})}}, new(Effects))
+	}
+	return m
+}
+
+func TestWhoWaitsForATurn(t *testing.T) {
+	m := flooded(t)
+	m.Step(Time{}, Propose{Commands: []EncodedCommand{
+		sentBy("loud", 10, &command.CloseSession{}), sentBy("quiet", 11, &command.Put{}),
+		sentBy("leaving", 12, &command.CloseSession{}), sentBy("", 13, &command.Compact{}),
+	}}, new(Effects))
+	for range 10 {
+		m.Step(Time{}, Tick{}, new(Effects)) // No caller waits, so each tick frees the window.
+	}
+	if got, want := ownNumbers(m.queue.waiting()), []uint64{1, 2, 12, 13, 11, 3, 4, 5, 6, 7, 8, 9, 10}; !slices.Equal(got, want) {
+		t.Errorf("commands go to the log as %v, want %v", got, want)
+	}
+}
+
+func TestWaitingCommandsAreRefusedWithTheQueue(t *testing.T) {
+	var fx Effects
+	flooded(t).Step(Time{MonotonicMS: 1_000_000}, Tick{}, &fx)
+	full := flooded(t)
+	full.fx = &fx
+	full.setDiskFull(true)
+	if want := []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9}; !slices.Equal(fx.NotDone, want) || !slices.Equal(fx.Refused, want) {
+		t.Errorf("without a leader %v are not done, and with full disks %v are refused; want %v", fx.NotDone, fx.Refused, want)
+	}
+}
+
+func TestFlowOf(t *testing.T) {
+	ip := command.Identity{Scheme: "ip", ID: "10.0.0.1"}
+	for want, c := range map[string]command.Caller{
+		"":      {Identities: []command.Identity{ip}},
+		"shop":  {User: "shop", Identities: []command.Identity{ip}},
+		"kafka": {Identities: []command.Identity{ip, {Scheme: "sasl", ID: "kafka"}, {Scheme: "digest", ID: "later"}}},
+	} {
+		if got := FlowOf(&c).User; got != want {
+			t.Errorf("the user of %+v is %q, want %q", c, got, want)
+		}
+	}
+}

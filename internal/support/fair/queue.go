@@ -1,0 +1,159 @@
+// Package fair decides whose turn it is when clients wait for the same resource.
+package fair
+
+import "container/heap"
+
+// Flow is a client. Users get equal shares, and the connections of a user divide its share equally. A connection
+// without a user counts as a user of its own.
+type Flow struct{ User, Connection string }
+
+// Queue is a fair queue: flows that wait are served equal costs. The zero value is empty. It is deterministic, and not
+// safe for concurrent use.
+//
+// # Idea
+//
+// Imagine that all flows were served at once, at equal rates. The next item is the one that would be finished first.
+// So a small item of an idle flow overtakes all large ones. Round robin would make it wait for one item of each flow.
+//
+// # Invariants
+//
+//   - The items of a connection leave in order. A connection keeps its user while any of its items waits.
+//   - Each item that leaves advances the virtual time, so no item waits forever.
+//   - A flow without items takes no memory.
+type Queue[T any] struct {
+	root               share[T]
+	users, connections map[string]*share[T]
+	length             int
+}
+
+// share is a connection with its items, a user with its connections, or the root.
+type share[T any] struct {
+	name   string
+	parent *share[T]
+	// start and finish are the virtual times of the next item, by the parent's clock.
+	start, finish int64
+	index         int // in the parent's children
+
+	items    []item[T]
+	children byFinish[T]
+	// now is the virtual time: the cost that each child could have been served. It assumes childrenMax children. A
+	// child that was served early and has left must still count, or the time would overtake those that wait.
+	now, childrenMax int64
+}
+
+type item[T any] struct {
+	value T
+	cost  int64
+}
+
+// Len returns the number of items.
+func (q *Queue[T]) Len() int { return q.length }
+
+// Has reports whether an item of the flow's connection waits.
+func (q *Queue[T]) Has(f Flow) bool { return q.connections[f.Connection] != nil }
+
+// Push adds an item. Its cost must be positive.
+func (q *Queue[T]) Push(f Flow, cost int64, value T) {
+	if q.length++; q.length == 1 {
+		q.users, q.connections = make(map[string]*share[T]), make(map[string]*share[T])
+	}
+	if c := q.connections[f.Connection]; c != nil {
+		c.items = append(c.items, item[T]{value, cost})
+		return
+	}
+	c := &share[T]{name: f.Connection, items: []item[T]{{value, cost}}}
+	q.connections[f.Connection] = c
+	switch user := q.users[f.User]; {
+	case f.User == "":
+		q.root.add(c)
+	case user == nil:
+		user = &share[T]{name: f.User}
+		q.users[f.User] = user
+		user.add(c)
+		q.root.add(user)
+	default:
+		user.add(c)
+		user.reorder()
+	}
+}
+
+// Peek returns the next item and its cost. The queue must not be empty.
+func (q *Queue[T]) Peek() (value T, cost int64) {
+	next := q.root.next().items[0]
+	return next.value, next.cost
+}
+
+// Pop removes the next item, and returns it. The queue must not be empty.
+func (q *Queue[T]) Pop() T {
+	c := q.root.next()
+	next := c.items[0]
+	c.items[0], c.items = item[T]{}, c.items[1:]
+	if !c.charge(next.cost) {
+		delete(q.connections, c.name)
+	}
+	if user := c.parent; user != &q.root && !user.charge(next.cost) {
+		delete(q.users, user.name)
+	}
+	if q.length--; q.length == 0 {
+		*q = Queue[T]{}
+	}
+	return next.value
+}
+
+// next returns the connection whose turn it is.
+func (s *share[T]) next() *share[T] {
+	for len(s.children) > 0 {
+		s = s.children[0]
+	}
+	return s
+}
+
+// add adds a child that was idle.
+func (s *share[T]) add(child *share[T]) {
+	child.parent, child.start, child.finish = s, s.now, s.now+child.next().items[0].cost
+	heap.Push(&s.children, child)
+	s.childrenMax = max(s.childrenMax, int64(len(s.children)))
+}
+
+// charge counts an item that has left. If it was the last, the share leaves its parent, and charge returns false.
+func (s *share[T]) charge(cost int64) bool {
+	p := s.parent
+	p.now = max(p.now+max(1, cost/p.childrenMax), s.start)
+	if len(s.items)+len(s.children) == 0 {
+		heap.Remove(&p.children, s.index)
+		return false
+	}
+	s.start += cost
+	s.reorder()
+	return true
+}
+
+// reorder moves the share to its place after its next item has changed.
+func (s *share[T]) reorder() {
+	s.finish = s.start + s.next().items[0].cost
+	heap.Fix(&s.parent.children, s.index)
+}
+
+// byFinish is a heap of shares.
+type byFinish[T any] []*share[T]
+
+func (h *byFinish[T]) Len() int           { return len(*h) }
+func (h *byFinish[T]) Less(i, j int) bool { return (*h)[i].finish < (*h)[j].finish }
+
+func (h *byFinish[T]) Swap(i, j int) {
+	all := *h
+	all[i], all[j] = all[j], all[i]
+	all[i].index, all[j].index = i, j
+}
+
+func (h *byFinish[T]) Push(x any) {
+	s := x.(*share[T])
+	s.index, *h = len(*h), append(*h, s)
+}
+
+func (h *byFinish[T]) Pop() any {
+	last := len(*h) - 1
+	s := (*h)[last]
+	(*h)[last], *h = nil, (*h)[:last]
+	return s
+}
