@@ -107,7 +107,26 @@ func (l *Log) prepareAhead(end, batchBytes int64) error {
 		return nil
 	}
 	step := max(l.opts.PrepareBytes, 4*batchBytes)
-	return l.fillTo(min(l.end.preparedBytes+step, l.opts.SegmentBytes))
+	size := roundUp(min(l.end.preparedBytes+step, l.opts.SegmentBytes))
+	if batchBytes >= allocateBytesMin && l.allocateTo(size) {
+		return nil
+	}
+	return l.fillTo(size)
+}
+
+// allocateBytesMin is the batch size from which space is allocated and not filled. Zeros double the bytes that the disk
+// writes. They save each sync an update of the file's metadata, which matters only for small batches.
+const allocateBytesMin = 64 << 10
+
+// allocateTo extends the file to size without writing to it, and reports whether it did. Space that the file had
+// before Open is always filled: after a failed sync, its zeros may not be on the disk.
+func (l *Log) allocateTo(size int64) bool {
+	file := l.tail().file
+	if end, err := file.Size(); err != nil || end != l.end.preparedBytes || !vfs.Allocate(file, end, size-end) {
+		return false
+	}
+	l.end.preparedBytes = size
+	return true
 }
 
 // fillTo writes zeros up to size.
