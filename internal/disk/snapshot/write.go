@@ -35,16 +35,22 @@ func Create(fs vfs.FS, dir string, meta Meta) (*Writer, error) {
 	return w, nil
 }
 
+// unsyncedBytesMax is how much of a snapshot is written between two syncs. Syncs of the log wait behind these bytes, so
+// one sync at the end would stall all writers for as long as the disk needs for the whole file.
+const unsyncedBytesMax = 2 << 20
+
 // fileEnd appends to a file.
 type fileEnd struct {
 	vfs.File
-	at int64
+	at, synced int64
 }
 
 // Write implements io.Writer.
 func (f *fileEnd) Write(b []byte) (int, error) {
 	n, err := f.WriteAt(b, f.at)
-	f.at += int64(n)
+	if f.at += int64(n); err == nil && f.at-f.synced >= unsyncedBytesMax {
+		f.synced, err = f.at, f.Sync()
+	}
 	return n, err
 }
 
