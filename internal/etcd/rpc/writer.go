@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/support/ports"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
@@ -27,7 +28,7 @@ func (c *conn) runWriter() {
 			if next.bytes > 0 {
 				*b = next.appendTo(*b)
 			}
-			_, err := c.raw.Write(*b)
+			_, err := ports.WriteRecords(c.raw, *b)
 			if cap(*b) <= bufferBytesMax {
 				*b = (*b)[:0]
 				c.server.buffers.Put(b)

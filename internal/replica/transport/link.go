@@ -103,7 +103,7 @@ func (t *Transport) runLink(ctx context.Context, p *peer) (lived time.Duration, 
 
 // run sends the frames of q over one of the connections, until the link ends.
 func (l *link) run(ctx context.Context, conn *outbound, q *queue) {
-	timed := &timedConn{Conn: conn, idle: l.t.options.LinkTimeout, writesProveLife: true}
+	timed := &timedConn{Conn: conn.Conn, idle: l.t.options.LinkTimeout, writesProveLife: true}
 	pongs := &pongReader{conn: timed, peer: l.peer, ended: make(chan struct{})}
 	l.t.runGo(ctx, "transport.pongs", func(context.Context) {
 		l.end(pongs.run())

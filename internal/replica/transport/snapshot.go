@@ -175,7 +175,7 @@ func (t *Transport) sendSnapshot(ctx context.Context, p *peer, job *snapshotJob)
 		return 0, err
 	}
 	s := &snapshotSender{
-		conn:           &timedConn{Conn: conn, idle: t.options.SnapshotTimeout},
+		conn:           &timedConn{Conn: conn.Conn, idle: t.options.SnapshotTimeout},
 		bytesPerSecond: t.options.SnapshotBytesPerSecond,
 		verdict:        make(chan error, 1),
 	}

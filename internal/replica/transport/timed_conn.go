@@ -3,6 +3,8 @@ package transport
 import (
 	"net"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/support/ports"
 )
 
 // timedConn sets a new deadline for every read and for every chunk of a write. So only progress counts: a large frame
@@ -33,7 +35,7 @@ func (c *timedConn) Write(b []byte) (int, error) {
 		if err := c.SetWriteDeadline(time.Now().Add(c.idle)); err != nil {
 			return written, err
 		}
-		n, err := c.Conn.Write(chunk)
+		n, err := ports.WriteRecords(c.Conn, chunk)
 		written += n
 		if err != nil {
 			return written, err
