@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"math"
+	"slices"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -41,7 +42,7 @@ type Recomputable interface {
 	Recompute() error
 }
 
-// Request is the encoded message of the client. The server does not use it again, so it may be kept.
+// Request is the encoded message of the client. It is valid until Begin returns.
 func (c Call) Request() []byte { return c.st.in[prefixBytes:] }
 
 // Context has the metadata and the peer of the call. It does not end with the call, and calls with the same metadata
@@ -161,6 +162,9 @@ func (c *conn) beginDirect(st *stream) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	st.direct, st.due = false, 0
+	if len(st.in) <= frameBytesMax { // It may be the memory of the frame.
+		st.in = slices.Clone(st.in)
+	}
 	if !st.closed && !st.ending {
 		st.openContext()
 		st.workLocked()

@@ -8,6 +8,7 @@ import (
 	"math"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -404,4 +405,19 @@ func TestDueTimerStandsStill(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A request that goes to the handler must outlive the frame that brought it.
+func TestDeclinedRequestsKeepTheirBytes(t *testing.T) {
+	c := startWith(t, func(s *Server) { s.Direct("/Echo/Same", func(Call) bool { return false }) }).dial(t)
+	var calls sync.WaitGroup
+	for i := range 200 {
+		calls.Go(func() {
+			in, out := bytes.Repeat([]byte{byte(i)}, 1000), new(wrapperspb.BytesValue)
+			if err := c.Invoke(soon(t), "/Echo/Same", bytesOf(in), out); err != nil || !bytes.Equal(in, out.Value) {
+				t.Errorf("call %d got other bytes: %v", i, err)
+			}
+		})
+	}
+	calls.Wait()
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
-	"slices"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/encoding"
@@ -191,10 +190,20 @@ func (s *Server) tooLarge(size uint32) *status.Status {
 // sizeOf returns the size of the message whose prefix b begins with.
 func sizeOf(b []byte) uint32 { return binary.BigEndian.Uint32(b[1:prefixBytes]) }
 
-// appendExact appends data to b. If b is nil, it allocates exactly as much as data needs.
-func appendExact(b, data []byte) []byte {
-	if b == nil {
-		return slices.Clone(data)
+// receivedGrowth limits the memory of an incomplete message to this many times the bytes that have arrived.
+const receivedGrowth = 8
+
+// appendReceived appends the data of a frame to b, which begins with a message. It makes room for the rest of that
+// message, so that a large one is not copied again with each frame.
+func appendReceived(b, data []byte) []byte {
+	head, n := b, len(b)+len(data)
+	if len(b) == 0 {
+		head = data
+	}
+	if n > cap(b) && len(head) >= prefixBytes {
+		if want := min(prefixBytes+int64(sizeOf(head)), receivedGrowth*int64(n)); want > int64(n) {
+			b = append(make([]byte, 0, want), b...)
+		}
 	}
 	return append(b, data...)
 }

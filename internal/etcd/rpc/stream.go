@@ -202,8 +202,12 @@ func (st *stream) takeLocked(f *http2.DataFrame) error {
 	if st.allowed < 0 {
 		return http2.StreamError{StreamID: st.id, Code: http2.ErrCodeFlowControl}
 	}
-	if data := f.Data(); len(data) > 0 {
-		st.in = appendExact(st.in, data)
+	if data := f.Data(); st.in == nil && st.direct && !st.begun && f.StreamEnded() {
+		st.in = data // valid until the next frame is read: see beginDirect
+	} else if st.exchange == nil {
+		st.in = appendReceived(st.in, data)
+	} else {
+		st.in = append(st.in, data...)
 	}
 	if len(st.in) >= prefixBytes && st.exchange == nil {
 		size := sizeOf(st.in)
