@@ -3,6 +3,10 @@
 // began and ended, in nanoseconds since 1970.
 //
 //	stockclient etcd|zookeeper CLIENTS HOST:PORT...
+//
+// It also makes the loads of the production benchmarks. Package bench/stock describes the job and the output.
+//
+//	stockclient load JOB
 package main
 
 import (
@@ -30,9 +34,13 @@ const (
 )
 
 func main() {
+	if len(os.Args) == 3 && os.Args[1] == "load" {
+		runLoad(os.Args[2])
+		return
+	}
 	const least = 4
 	if len(os.Args) < least {
-		log.Fatal("usage: stockclient etcd|zookeeper CLIENTS HOST:PORT...")
+		log.Fatal("usage: stockclient etcd|zookeeper CLIENTS HOST:PORT..., or stockclient load JOB")
 	}
 	clients, err := strconv.Atoi(os.Args[2])
 	if err != nil {
