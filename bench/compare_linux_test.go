@@ -74,6 +74,7 @@ type contestant struct {
 	// How a cluster differs from the others of the same kind; 0 for the values of the row.
 	keys, connections int
 	about             string // version and settings of a peer
+	stockClient       string // the program test/stockclient, if the rows need it
 }
 
 // pair is okapi and a peer, or okapi twice with different settings.

@@ -27,6 +27,8 @@ type kind struct {
 var (
 	perSecond   = kind{"a second", true}
 	median      = kind{"p50, ms", false}
+	p99         = kind{"p99, ms", false}
+	loneMedian  = kind{"lone write, p50, ms", false}
 	tail        = kind{"p99.9, ms", false}
 	serverCPU   = kind{"server us each", false}        // processor time of all members together
 	systemCalls = kind{"reads and writes each", false} // system calls of all members together
@@ -160,7 +162,7 @@ func (c *comparison) show() {
 	for _, s := range c.peers {
 		fmt.Fprintln(&table, "\n"+s)
 	}
-	table.WriteString(targetTable(targets(), c.rows))
+	table.WriteString(targetTable(targets(), bounds(), c.rows))
 	c.t.Logf("compare: the least is %s, %s: %.2f times as good\n%s", worst.Row, worst.Figure, worst.Better, &table)
 	for name, text := range map[string][]byte{*compareJSON: lines.Bytes(), *compareMarkdown: table.Bytes(), *comparePlot: plot(c.rows)} {
 		if name == "" {

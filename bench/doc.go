@@ -26,6 +26,9 @@
 // internal/cli/load makes the requests, as for okapi bench, so a row can be repeated at any cluster. Only the rows
 // about faults, and those that say so, use the clients of most programs.
 //
+// TestProduction and TestSize have more pairs, under production conditions. clientv3 and go-zookeeper make their
+// requests, in one process for each load (package stock). A failed request fails the test.
+//
 // The comparison is in this module, and not in that of the other tests with peers, because it needs the members and the
 // measurement of processor time here. From the other module it needs a build of etcd (test/etcdserver), programs with
 // common clients (test/stockclient), and the folder of Java libraries (dev/jars).

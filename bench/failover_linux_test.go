@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 )
 
 // stockClients is how many clients write during a fault. They are spread over the members.
@@ -83,10 +81,7 @@ func (who *contestant) leader() int {
 
 // leads returns whether the member leads, by etcd's API.
 func (m *member) leads() bool {
-	c, err := grpc.NewClient("passthrough:///"+m.client, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		m.t.Fatal(err)
-	}
+	c := m.dial()
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

@@ -26,6 +26,12 @@ type member struct {
 	dir                     string // of its data
 	client, zooKeeper, peer string
 	health                  string // address for HTTP, if it is not client
+
+	// An environment sets these before the start.
+	tls       *tlsFiles
+	secure    string // address for the measured clients, with TLS
+	proxy     string // address that forwards to peer with a delay
+	syncDelay time.Duration
 }
 
 const (
@@ -74,23 +80,20 @@ func newMembers(t testing.TB, n int) (members []*member, initial string) {
 	t.Helper()
 	ports := freePorts(t, 3*n)
 	dir := t.TempDir()
-	var names []string
 	for i := range n {
 		m := &member{t: t, dir: filepath.Join(dir, strconv.Itoa(i)), client: ports[3*i], zooKeeper: ports[3*i+1], peer: ports[3*i+2]}
 		members = append(members, m)
-		names = append(names, fmt.Sprintf("n%d=http://%s", i, m.peer))
 	}
-	return members, strings.Join(names, ",")
+	return members, initialCluster(members)
 }
 
 // etcdFlags returns the flags that etcd and okapi have in common.
 func (m *member) etcdFlags(name, initial string) []string {
-	return []string{
+	return append(m.peerFlags(),
 		"--name", name, "--data-dir", m.dir, "--log-level", "warn",
-		"--listen-client-urls", "http://" + m.client, "--advertise-client-urls", "http://" + m.client,
-		"--listen-peer-urls", "http://" + m.peer, "--initial-advertise-peer-urls", "http://" + m.peer,
-		"--initial-cluster", initial,
-	}
+		"--listen-client-urls", "http://"+m.client, "--advertise-client-urls", "http://"+m.client,
+		"--initial-advertise-peer-urls", m.peerURL(), "--initial-cluster", initial,
+	)
 }
 
 func freePorts(t testing.TB, n int) []string {
@@ -113,7 +116,11 @@ func (m *member) start(program string, args ...string) {
 	m.cmd.Stdout, m.cmd.Stderr = io.Discard, os.Stderr
 	// It must end with the test, even if that is killed.
 	m.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := m.cmd.Start(); err != nil {
+	start := m.cmd.Start
+	if m.syncDelay > 0 {
+		start = m.startWithSlowSyncs
+	}
+	if err := start(); err != nil {
 		m.t.Fatalf("start %s: %v", program, err)
 	}
 	m.t.Cleanup(m.stop)
@@ -145,8 +152,17 @@ func (m *member) waitReady() {
 		if why = m.ready(); why == nil {
 			return
 		}
+		m.checkRunning()
 	}
 	m.t.Fatalf("%s does not serve within %v: %v", m.cmd, readyTimeout, why)
+}
+
+// checkRunning fails the test if the process has ended by itself.
+func (m *member) checkRunning() {
+	m.t.Helper()
+	if status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", m.cmd.Process.Pid)); bytes.Contains(status, []byte("(zombie)")) && m.sumOf("status", "Threads") == 1 {
+		m.t.Fatalf("%s has ended: %v", m.cmd, m.cmd.Wait())
+	}
 }
 
 // ready returns an error unless the member serves all its protocols. For ZooKeeper, a session must be opened, kept

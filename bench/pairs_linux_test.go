@@ -54,7 +54,7 @@ func startPeer(t *testing.T, server string, settings ...string) *contestant {
 	t.Helper()
 	return &contestant{
 		name: "etcd", members: startEtcd(t, server, compareMembers, settings...),
-		about: "etcd " + moduleVersion(t, server, "go.etcd.io/etcd/server/v3") + " has " + listed(settings),
+		about: aboutEtcd(t, server, settings),
 	}
 }
 
@@ -69,8 +69,16 @@ func startEnsemble(t *testing.T, settings ...string) *contestant {
 	jars := zooKeeperJars(t)
 	return &contestant{
 		name: "ZooKeeper", zooKeeper: true, members: startZooKeeper(t, jars, compareMembers, settings...),
-		about: "ZooKeeper " + zooKeeperVersion(t, jars) + " has " + listed(settings),
+		about: aboutZooKeeper(t, jars, settings),
 	}
+}
+
+func aboutEtcd(t *testing.T, server string, settings []string) string {
+	return "etcd " + moduleVersion(t, server, "go.etcd.io/etcd/server/v3") + " has " + listed(settings)
+}
+
+func aboutZooKeeper(t *testing.T, jars string, settings []string) string {
+	return "ZooKeeper " + zooKeeperVersion(t, jars) + " has " + listed(settings)
 }
 
 // listed lists settings.

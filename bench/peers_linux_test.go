@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bytes"
+	"cmp"
 	"debug/buildinfo"
 	"fmt"
 	"net"
@@ -14,8 +15,8 @@ import (
 	"testing"
 )
 
-// The peers run as released, with the settings of a careful operator: no TLS, little logging, every write synced, and a
-// heap of fixed size.
+// The peers run as released, with the settings of a careful operator: little logging, every write synced, and a heap of
+// fixed size. They use TLS only if their environment has it.
 
 // buildEtcd builds the etcd that test/etcdserver pins. If OKAPI_ETCD names another binary, it returns that.
 func buildEtcd(t testing.TB) string {
@@ -44,8 +45,14 @@ func moduleVersion(t testing.TB, binary, module string) string {
 // startEtcd starts n members of the real etcd. settings are flags, or environment variables as NAME=value.
 func startEtcd(t testing.TB, binary string, n int, settings ...string) []*member {
 	t.Helper()
-	members, initial := newMembers(t, n)
-	apart := freePorts(t, n)
+	members, _ := newMembers(t, n)
+	startEtcdMembers(t, binary, members, settings...)
+	return members
+}
+
+func startEtcdMembers(t testing.TB, binary string, members []*member, settings ...string) {
+	t.Helper()
+	initial, apart := initialCluster(members), freePorts(t, len(members))
 	for i, m := range members {
 		m.zooKeeper = ""
 		// etcd logs some errors at every start. Errors that end it have a higher level.
@@ -62,10 +69,9 @@ func startEtcd(t testing.TB, binary string, n int, settings ...string) []*member
 				environment = append(environment, s)
 			}
 		}
-		m.start("env", slices.Concat(environment, []string{binary}, flags)...)
+		m.start("env", slices.Concat(environment, []string{binary}, flags, m.etcdTLSFlags())...)
 	}
 	waitReady(members)
-	return members
 }
 
 // httpApart is a setting of etcd that needs another port for each member. Then gRPC has its own port, and etcd need not
@@ -99,7 +105,13 @@ func zooKeeperVersion(t testing.TB, jars string) string {
 func startZooKeeper(t testing.TB, jars string, n int, settings ...string) []*member {
 	t.Helper()
 	members, _ := newMembers(t, n)
-	electionPorts := freePorts(t, n)
+	startZooKeeperMembers(t, jars, members, settings...)
+	return members
+}
+
+func startZooKeeperMembers(t testing.TB, jars string, members []*member, settings ...string) {
+	t.Helper()
+	electionPorts := freePorts(t, len(members))
 	var lines strings.Builder
 	java := []string{"-Dzookeeper.forceSync=yes", "-Dslf4j.internal.verbosity=ERROR", "-cp", filepath.Join(jars, "*")}
 	for _, s := range settings {
@@ -110,7 +122,7 @@ func startZooKeeper(t testing.TB, jars string, n int, settings ...string) []*mem
 		}
 	}
 	for i, m := range members {
-		fmt.Fprintf(&lines, "server.%d=%s:%s\n", i+1, m.peer, portOf(t, electionPorts[i]))
+		fmt.Fprintf(&lines, "server.%d=%s:%s\n", i+1, cmp.Or(m.proxy, m.peer), portOf(t, electionPorts[i]))
 		m.client = ""
 	}
 	for i, m := range members {
@@ -125,12 +137,13 @@ func startZooKeeper(t testing.TB, jars string, n int, settings ...string) []*mem
 			t.Fatal(err)
 		}
 		write("myid", fmt.Sprint(i+1))
+		// A member listens on the address in its own line, so that must not be the proxy.
+		own := strings.Replace(lines.String(), "="+m.proxy+":", "="+m.peer+":", 1) + m.zooKeeperTLSConfig()
 		config := write("zoo.cfg", fmt.Sprintf("dataDir=%s\nclientPortAddress=127.0.0.1\nclientPort=%s\nmaxClientCnxns=0\n"+
-			"tickTime=2000\ninitLimit=10\nadmin.enableServer=false\n4lw.commands.whitelist=*\n%s", m.dir, portOf(t, m.zooKeeper), &lines))
+			"tickTime=2000\ninitLimit=10\nadmin.enableServer=false\n4lw.commands.whitelist=*\n%s", m.dir, portOf(t, m.zooKeeper), own))
 		m.start("java", slices.Concat(java, []string{"org.apache.zookeeper.server.quorum.QuorumPeerMain", config})...)
 	}
 	waitReady(members)
-	return members
 }
 
 func portOf(t testing.TB, address string) string {

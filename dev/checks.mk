@@ -24,6 +24,7 @@ RATE ?= 50
 	same-as-etcd watches bad-input-etcd kazoo-suite go-zookeeper-suite zookeeper-clients \
 	same-as-zookeeper follow-zookeeper follow-size admin-server session-order bad-input-zookeeper robustness faults operators-hour \
 	member-changes catching-up cut-off-member failing-disks damaged-files crash-points model refounding \
+	bench-production bench-size bench-baseline \
 	bench-compare targets speed cores core-speed nobody-waits unread-answers many-watches many-sessions bench-leases \
 	tool tool-on-zookeeper peer-settings packages image chart alerts pgo dashboard-picture finished-level list simulation mutants \
 	hour-of-faults small-defects gate-protects no-needless-waits history-undo history-day history-cost quiet-month lone-writes recipes contention registry-outage registry-storm services embed
@@ -205,6 +206,11 @@ COMPARE = -compare.rounds=$(ROUNDS) -compare.large=$(LARGE_ROUNDS) -compare.rows
 
 bench-compare: ## the same requests to okapi, etcd and ZooKeeper, ROUNDS times in turn; ROWS='^etcd: put' for some
 	OKAPI_BENCH=1 dev/run-tests TestCompare ./bench -- $(COMPARE)
+
+bench-production: ROUNDS = 3
+bench-production: LENGTH = 4s
+bench-production: ## beside etcd and ZooKeeper: loud clients, mutual TLS, distant members, slow syncs, Kubernetes' load; ROWS='TLS: put' for some
+	OKAPI_BENCH=1 dev/run-tests TestProduction ./bench -- $(COMPARE) -production.time=$(LENGTH)
 
 targets: ## the rows of bench-compare that have a target, and whether each is met; a missed target is no failure
 	OKAPI_BENCH=1 dev/run-tests TestTargets ./bench -- $(COMPARE)
