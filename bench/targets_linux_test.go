@@ -47,11 +47,13 @@ func productionTargets() (all []target) {
 	for _, row := range loudWriterNames() {
 		all = append(all, target{row, quietP99, 0.2})
 	}
+	const size = "etcd, size: pods with history"
 	return append(all, []target{
 		{"etcd, TLS: put of 8 KiB", perSecond, 3}, {"etcd, TLS: put of 8 KiB", serverCPU, 0.3},
 		{"etcd, TLS, 10 ms RTT: put of 8 KiB", perSecond, 2.2},
 		{"etcd, Kubernetes: highest rate", perSecond, 3},
 		{"etcd, Kubernetes: fixed rate", p99, 0.5}, {"etcd, Kubernetes: fixed rate", eventP99, 0.5},
+		{size, restartTime, 1}, {size, joinTime, 1}, {size, saveTail, 0.5}, {size, joinTail, 0.5},
 	}...)
 }
 
@@ -134,6 +136,7 @@ func TestTargetTable(t *testing.T) {
 func TestTargetsHaveRows(t *testing.T) {
 	var names []string
 	all := append(pairs(t), productionPairs(t)...)
+	all = append(all, sizePair())
 	for _, p := range all {
 		for _, r := range p.rows {
 			names = append(names, p.name+": "+r.name)

@@ -212,6 +212,11 @@ bench-production: LENGTH = 4s
 bench-production: ## beside etcd and ZooKeeper: loud clients, mutual TLS, distant members, slow syncs, Kubernetes' load; ROWS='TLS: put' for some
 	OKAPI_BENCH=1 dev/run-tests TestProduction ./bench -- $(COMPARE) -production.time=$(LENGTH)
 
+bench-size: ROUNDS = 3
+bench-size: GB = 6
+bench-size: ## GB (6) of pods with history, beside etcd: memory, restart, a new member, and writers during a snapshot
+	OKAPI_BENCH=1 dev/run-tests TestSize ./bench -- $(COMPARE) -size.gigabytes=$(GB)
+
 targets: ## the rows of bench-compare that have a target, and whether each is met; a missed target is no failure
 	OKAPI_BENCH=1 dev/run-tests TestTargets ./bench -- $(COMPARE)
 
