@@ -29,6 +29,7 @@ func targets() (all []target) {
 		all = append(all, target{"etcd: " + row, perSecond, 3}, target{"etcd: " + row, serverCPU, 0.25})
 	}
 	all = append(all, productionTargets()...)
+	all = append(all, baselineTargets()...)
 	const znodes = "ZooKeeper with a million znodes: restart"
 	return append(all, []target{
 		{echo + "etcd get" + manySuffix, serverCPU, 3}, {echo + "etcd get" + manySuffix + stock, serverCPU, 3},
@@ -137,6 +138,7 @@ func TestTargetsHaveRows(t *testing.T) {
 	var names []string
 	all := append(pairs(t), productionPairs(t)...)
 	all = append(all, sizePair())
+	all = append(all, baselinePairs()...)
 	for _, p := range all {
 		for _, r := range p.rows {
 			names = append(names, p.name+": "+r.name)

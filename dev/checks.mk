@@ -217,6 +217,9 @@ bench-size: GB = 6
 bench-size: ## GB (6) of pods with history, beside etcd: memory, restart, a new member, and writers during a snapshot
 	OKAPI_BENCH=1 dev/run-tests TestSize ./bench -- $(COMPARE) -size.gigabytes=$(GB)
 
+bench-baseline: ## the request rows of bench-compare beside an earlier okapi, BASELINE=...; the target is at most 3 % worse
+	OKAPI_BENCH=1 dev/run-tests TestBaseline ./bench -- $(COMPARE) -baseline.binary=$(abspath $(BASELINE))
+
 targets: ## the rows of bench-compare that have a target, and whether each is met; a missed target is no failure
 	OKAPI_BENCH=1 dev/run-tests TestTargets ./bench -- $(COMPARE)
 
