@@ -28,7 +28,7 @@ const stampBytes = 19
 // readPod returns a pod whose versions have 10 to 20 KB.
 func readPod(dir string) *object {
 	o := readObject(filepath.Join(dir, "pod.value"))
-	o.bytesMin, o.bytesMax = 9_550, 19_450
+	o.bytesMin, o.bytesMax = 9_600, 19_450
 	return o
 }
 
