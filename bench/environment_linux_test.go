@@ -34,8 +34,8 @@ const (
 	zooKeeperLogLimit = "-Dzookeeper.snapSizeLimitInKb=1048576"
 )
 
-func (e environment) besideEtcd(client func() string, settings ...string) func(t *testing.T) [2]*contestant {
-	settings = slices.Concat(etcdBest(), patientEtcd(), []string{productionQuota}, settings)
+func (e environment) besideEtcd(client func() string) func(t *testing.T) [2]*contestant {
+	settings := slices.Concat(etcdBest(), patientEtcd(), []string{productionQuota})
 	return func(t *testing.T) [2]*contestant {
 		own, server := e.startOkapi(t, &contestant{stockClient: client()}), buildEtcd(t)
 		members := e.newMembers(t)

@@ -45,8 +45,6 @@ func productionPairs(t *testing.T) []pair {
 			pair{name: "ZooKeeper, " + e.name, start: e.besideZooKeeper(client), rows: []row{{"set of 8 KiB", e.largeWrites}}})
 	}
 	return append(all,
-		// With TLS, etcd serves gRPC through net/http unless HTTP has another port.
-		pair{name: "etcd, TLS, gRPC-only port", start: secure.besideEtcd(client, httpApart), rows: []row{{"put of 8 KiB", secure.largeWrites}}},
 		pair{name: "etcd, Kubernetes", start: secure.besideEtcd(client), rows: kubernetesRows()},
 	)
 }
