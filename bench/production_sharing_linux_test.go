@@ -34,11 +34,18 @@ func besideLoudWriter(afterLeader int) func(*testing.T, *contestant, int) sample
 		leader := who.leader()
 		at, length := who.members[(leader+afterLeader)%len(who.members)], who.loadTime(round)
 		loud := stock.Job{Workload: stock.Write, Prefix: "/loud", Connections: 4, Callers: 400, Keys: 100, ValueBytes: 100_000, Fill: round == 0}
-		_, alone := who.besideLoud(t, at, length, loud)
+		// The first load after a pause tends to be slower, so the order alternates.
+		var alone outcome
+		if round%2 == 0 {
+			_, alone = who.besideLoud(t, at, length, loud)
+		}
 		if round == 0 {
 			return sample{}
 		}
 		quiet, o := who.besideLoud(t, at, length, loud, stock.Write)
+		if round%2 == 1 {
+			_, alone = who.besideLoud(t, at, length, loud)
+		}
 		if who.leader() != leader {
 			t.Errorf("the leader of %s has changed under load", who.name)
 		}
