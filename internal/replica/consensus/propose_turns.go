@@ -67,5 +67,5 @@ func (m *Node) endTurns() {
 
 // settleWindow frees the room of commands that have an outcome.
 func (m *Node) settleWindow() {
-	m.window.settle(m.waiters, len(m.changes.members.Members), m.now.MonotonicMS)
+	m.window.settle(m.waiters, len(m.changes.members.Members), m.now)
 }

@@ -1,14 +1,16 @@
 package consensus
 
 const (
-	// windowBytes is the smallest window. A thousand writers of small values fit into it.
-	windowBytes = 512 << 10
+	// windowBytes is the smallest window. It holds one full batch.
+	windowBytes = 256 << 10
 	// windowGrowthMax times the smallest window is the largest.
-	windowGrowthMax = 32
+	windowGrowthMax = 64
 	// queueingMS is how much the window may add to the commit time. A slow cluster may add half of its commit time.
-	queueingMS = 10
+	queueingMS = 5
 	// roundMS is the shortest time between two changes of the window.
 	roundMS = 20
+	// probeMS is how often the window is halved.
+	probeMS = 2000
 	// flightsMin is the least number of flights in a full window, so that room is freed in small steps.
 	flightsMin = 16
 )
@@ -25,6 +27,9 @@ const (
 // The fastest commit ever seen would be wrong once a disk slows down or the leader moves away. The fastest recent one
 // would rise without end under load, because it includes queueing. So baseMS rises only while no member can have a
 // long queue: this window is at its smallest, and still gets its part of the log.
+//
+// A full window hides that the cluster has become faster. So it is halved now and then, which lets baseMS fall. Members
+// do that together, by their wall clocks.
 type window struct {
 	bytesMin int64
 	// timeoutMS is how long a command counts at most. So one that never gets an outcome cannot block the others.
@@ -32,6 +37,7 @@ type window struct {
 
 	bytes, used int64
 	baseMS      int64    // the commit time without queueing; 0 until it is measured
+	probe       int64    // WallMS of the last halving, in units of probeMS
 	flights     []flight // oldest first
 	round       windowRound
 }
@@ -70,8 +76,8 @@ func (w *window) admit(number uint64, cost, nowMS int64) bool {
 }
 
 // settle frees the room of commands that have an outcome. A round ends with a command that was admitted during it.
-func (w *window) settle(pending PendingCommands, members int, nowMS int64) {
-	ended := false
+func (w *window) settle(pending PendingCommands, members int, now Time) {
+	ended, nowMS := false, now.MonotonicMS
 	for len(w.flights) > 0 {
 		f := w.flights[0]
 		if nowMS-f.atMS < w.timeoutMS && pending.Has(f.last) {
@@ -83,7 +89,9 @@ func (w *window) settle(pending PendingCommands, members int, nowMS int64) {
 		ended = f.atMS >= w.round.beganMS
 	}
 	if ended && nowMS-w.round.beganMS >= roundMS {
-		w.resize(int64(members))
+		if w.resize(int64(members)); w.probe != now.WallMS/probeMS {
+			w.probe, w.bytes = now.WallMS/probeMS, max(w.bytes/2, w.bytesMin)
+		}
 		w.round = windowRound{beganMS: nowMS, usedMax: w.used}
 	}
 }

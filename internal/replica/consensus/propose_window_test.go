@@ -34,7 +34,7 @@ func (p *pipeline) run(bytesPerMS, delayMS int64) (percent, tookMS int64) {
 		for i := range p.windows {
 			w := &p.windows[i]
 			w.round.logged += logged
-			for w.settle(p, 3, p.nowMS); w.admit(uint64(len(p.submitted)), p.cost, p.nowMS); {
+			for w.settle(p, 3, Time{WallMS: p.nowMS + 5*int64(i), MonotonicMS: p.nowMS}); w.admit(uint64(len(p.submitted)), p.cost, p.nowMS); {
 				p.submitted = append(p.submitted, p.nowMS)
 			}
 		}
@@ -67,7 +67,7 @@ func TestCommandWithoutOutcomeLeavesTheWindow(t *testing.T) {
 	w := window{bytesMin: 100, bytes: 100, timeoutMS: 1000}
 	w.admit(1, 500, 0)
 	for _, nowMS := range []int64{999, 1000} {
-		if w.settle(new(pipeline), 1, nowMS); w.admit(2, 500, nowMS) != (nowMS == 1000) {
+		if w.settle(new(pipeline), 1, Time{MonotonicMS: nowMS}); w.admit(2, 500, nowMS) != (nowMS == 1000) {
 			t.Errorf("at %d ms, %d bytes are under way", nowMS, w.used)
 		}
 	}
