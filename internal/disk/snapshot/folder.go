@@ -109,7 +109,7 @@ func Receive(fsys vfs.FS, dir string, index, term uint64, body io.Reader) error 
 	if err != nil {
 		return fmt.Errorf("create snapshot: %w", err)
 	}
-	w := &Writer{fs: fsys, dir: dir, name: name, temp: name + receiveTemp, file: &fileEnd{File: file}}
+	w := &Writer{fs: fsys, dir: dir, name: name, temp: name + receiveTemp, file: &vfs.Appender{File: file}}
 	if err := w.receive(body, index, term); err != nil {
 		w.Abort()
 		return err

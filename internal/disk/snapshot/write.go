@@ -13,7 +13,7 @@ type Writer struct {
 	dir  string
 	name string // the final name
 	temp string // the name until Commit
-	file *fileEnd
+	file *vfs.Appender
 }
 
 // Create begins a snapshot in dir. Its final name appears only with Commit. Do not write two snapshots of the same
@@ -27,31 +27,12 @@ func Create(fs vfs.FS, dir string, meta Meta) (*Writer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create snapshot: %w", err)
 	}
-	w := &Writer{fs: fs, dir: dir, name: name, temp: name + writeTemp, file: &fileEnd{File: file}}
+	w := &Writer{fs: fs, dir: dir, name: name, temp: name + writeTemp, file: &vfs.Appender{File: file}}
 	if w.Encoder, err = NewEncoder(w.file, meta); err != nil {
 		w.Abort()
 		return nil, err
 	}
 	return w, nil
-}
-
-// unsyncedBytesMax is how much of a snapshot is written between two syncs. Syncs of the log wait behind these bytes, so
-// one sync at the end would stall all writers for as long as the disk needs for the whole file.
-const unsyncedBytesMax = 2 << 20
-
-// fileEnd appends to a file.
-type fileEnd struct {
-	vfs.File
-	at, synced int64
-}
-
-// Write implements io.Writer.
-func (f *fileEnd) Write(b []byte) (int, error) {
-	n, err := f.WriteAt(b, f.at)
-	if f.at += int64(n); err == nil && f.at-f.synced >= unsyncedBytesMax {
-		f.synced, err = f.at, f.Sync()
-	}
-	return n, err
 }
 
 // Commit finishes the snapshot. If it returns nil, the file is durable under its final name.

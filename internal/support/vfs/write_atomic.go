@@ -19,7 +19,7 @@ func WriteAtomic(disk FS, name string, fill func(to io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	if err = fill(io.NewOffsetWriter(file, 0)); err == nil {
+	if err = fill(&Appender{File: file}); err == nil {
 		err = file.Sync()
 	}
 	if err = errors.Join(err, file.Close()); err == nil {

@@ -1,16 +1,14 @@
-package snapshot
+package vfs
 
 import (
 	"errors"
 	"syscall"
 	"testing"
-
-	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // thirdSyncFails is a file that discards its data.
 type thirdSyncFails struct {
-	vfs.File
+	File
 	syncs int
 }
 
@@ -23,9 +21,9 @@ func (f *thirdSyncFails) Sync() error {
 	return nil
 }
 
-// A failed sync must end the snapshot, because a later one can succeed without the data.
+// A failed sync must fail the write, because a later one can succeed without the data.
 func TestLargeFileIsSyncedInSteps(t *testing.T) {
-	f := &fileEnd{File: new(thirdSyncFails)}
+	f := &Appender{File: new(thirdSyncFails)}
 	for i := range 6 {
 		if _, err := f.Write(make([]byte, unsyncedBytesMax/2)); errors.Is(err, syscall.EIO) != (i == 5) {
 			t.Fatalf("write %d: %v, want only the last one to fail", i, err)
