@@ -27,7 +27,7 @@ func kubernetesRows() []row {
 			}
 			s := who.kubernetes(t, round, fixed)
 			if got := s.figures[0].value; got < 0.9*fixed {
-				t.Logf("compare: %s has NOT SUSTAINED the fixed rate in round %d: %.0f of %.0f a second", who.name, round, got, fixed)
+				t.Errorf("%s has not sustained the fixed rate in round %d: %.0f of %.0f a second", who.name, round, got, fixed)
 			}
 			return s
 		}},
