@@ -66,6 +66,8 @@ func TestMoveIsTakenAtOnce(t *testing.T) {
 	if !m.tryChanges(t.Context(), command.MemberChange{Action: command.AddMember, ID: 9, Role: command.Learner, PeerURLs: []string{"http://" + freeAddress(t)}}) {
 		t.Fatal("there is no second member")
 	}
+	// A member that calls before the transport has its old address is only found by a tick.
+	waittest.Until(t, "the transport knows the member", func() bool { return len(m.transport.Status()) == 1 })
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
