@@ -35,6 +35,7 @@ type front struct {
 	// clients counts the connections.
 	clients *budget.Port
 	tls     *tls.Config
+	records sync.Pool // for ports.RecordConn
 
 	// refusals counts and logs refused clients.
 	refusals *telemetry.Refusals

@@ -53,7 +53,7 @@ func (f *front) handshakeTLS(conn net.Conn) (*ports.PrefixedConn, bool, error) {
 	if err := conn.SetDeadline(f.clock.Now().Add(f.handshake)); err != nil {
 		return nil, false, fmt.Errorf("limit the TLS handshake: %w", err)
 	}
-	secured := tls.Server(&ports.RecordConn{Conn: conn}, f.tls)
+	secured := tls.Server(&ports.RecordConn{Conn: conn, Buffers: &f.records}, f.tls)
 	switch err := secured.Handshake(); {
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
 		// Clients that only check whether the port is open do this.

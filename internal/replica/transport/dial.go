@@ -110,7 +110,7 @@ func (t *Transport) introduce(ctx context.Context, raw net.Conn, to introduction
 		if config.ServerName == "" {
 			config.ServerName = to.host
 		}
-		secure := tls.Client(&ports.RecordConn{Conn: raw}, config)
+		secure := tls.Client(&ports.RecordConn{Conn: raw, Buffers: &t.records}, config)
 		if err := secure.HandshakeContext(ctx); err != nil {
 			return nil, err
 		}

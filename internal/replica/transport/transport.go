@@ -117,6 +117,7 @@ type Transport struct {
 	moves    chan struct{} // see Moves
 	apiLinks chan net.Conn // see ListenAPI
 	running  sync.WaitGroup
+	records  sync.Pool // for ports.RecordConn
 
 	// mu guards the fields below. Lock order: Transport.mu, then peer.mu or acceptor.mu.
 	mu      sync.RWMutex

@@ -14,9 +14,6 @@ const (
 	gatherBytesMax = 128 << 10
 )
 
-// recordBuffers has a *[]byte for each large write under way, so that idle connections keep none.
-var recordBuffers = sync.Pool{New: func() any { return new([]byte) }}
-
 // RecordConn is the connection below a tls.Conn. It sends the records of one WriteRecords together. Package tls would
 // make a system call, and wake the receiver, for each 16 KiB.
 //
@@ -24,6 +21,9 @@ var recordBuffers = sync.Pool{New: func() any { return new([]byte) }}
 // a write, and deadlines and Close work as without it.
 type RecordConn struct {
 	net.Conn
+	// Buffers is shared with other connections, so that idle ones keep no memory.
+	Buffers *sync.Pool
+
 	expected atomic.Int64
 	held     *[]byte // guarded by the lock with which tls.Conn writes
 }
@@ -50,14 +50,16 @@ func (c *RecordConn) Write(record []byte) (int, error) {
 		return c.Conn.Write(record)
 	}
 	if c.held == nil {
-		c.held = recordBuffers.Get().(*[]byte)
+		if c.held, _ = c.Buffers.Get().(*[]byte); c.held == nil {
+			c.held = new([]byte)
+		}
 	}
 	if *c.held = append(*c.held, record...); more && len(*c.held) < gatherBytesMax {
 		return len(record), nil
 	}
 	_, err := c.Conn.Write(*c.held)
 	*c.held = (*c.held)[:0]
-	recordBuffers.Put(c.held)
+	c.Buffers.Put(c.held)
 	if c.held = nil; err != nil {
 		return 0, err
 	}

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"io"
 	"net"
+	"sync"
 	"testing"
 	"testing/synctest"
 
@@ -28,7 +29,7 @@ func TestRecordsLeaveTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := net.Pipe()
 		cert, socket := certtest.Sign(t, &x509.Certificate{DNSNames: []string{"member"}}, nil), &countedWrites{Conn: a}
-		sender := &PrefixedConn{Conn: tls.Client(&RecordConn{Conn: socket}, &tls.Config{ServerName: "member", RootCAs: certtest.Pool(cert)})}
+		sender := &PrefixedConn{Conn: tls.Client(&RecordConn{Conn: socket, Buffers: new(sync.Pool)}, &tls.Config{ServerName: "member", RootCAs: certtest.Pool(cert)})}
 		receiver := tls.Server(b, &tls.Config{Certificates: []tls.Certificate{cert}, SessionTicketsDisabled: true})
 		for _, c := range []struct{ size, writesMax int }{{1, 9}, {64 << 10, 1}, {1 << 20, 8}, {recordBytesMax + 1, 2}, {5, 1}, {64 << 10, 1}} {
 			sent, got, read := make([]byte, c.size), make([]byte, c.size), make(chan error)
