@@ -1,7 +1,10 @@
 // Package fair decides whose turn it is when clients wait for the same resource.
 package fair
 
-import "container/heap"
+import (
+	"container/heap"
+	"container/list"
+)
 
 // Flow is a client. Users get equal shares, and the connections of a user divide its share equally. A connection
 // without a user counts as a user of its own.
@@ -15,16 +18,26 @@ type Flow struct{ User, Connection string }
 // Imagine that all flows were served at once, at equal rates. The next item is the one that would be finished first.
 // So a small item of an idle flow overtakes all large ones. Round robin would make it wait for one item of each flow.
 //
+// A large item would then wait until each of a thousand other flows has been served as much, and its client would time
+// out. So up to a quarter of the cost goes to the connection that has waited longest. That counts toward its share.
+//
 // # Invariants
 //
 //   - The items of a connection leave in order. A connection keeps its user while any of its items waits.
-//   - Each item that leaves advances the virtual time, so no item waits forever.
+//   - The longest waiting item leaves when creditFactor times its cost has left before it.
 //   - A flow without items takes no memory.
 type Queue[T any] struct {
 	root               share[T]
 	users, connections map[string]*share[T]
 	length             int
+	// byAge has the connections, those first whose next item has been next for longest.
+	byAge list.List
+	// credit is the cost that was served by virtual time, and has not yet paid for an item by age.
+	credit int64
 }
+
+// creditFactor is how much credit an item needs for each unit of its cost.
+const creditFactor = 3
 
 // share is a connection with its items, a user with its connections, or the root.
 type share[T any] struct {
@@ -34,6 +47,7 @@ type share[T any] struct {
 	start, finish int64
 	index         int // in the parent's children
 
+	age      *list.Element
 	items    []item[T]
 	children byFinish[T]
 	// now is the virtual time: the cost that each child could have been served. It assumes childrenMax children. A
@@ -62,7 +76,7 @@ func (q *Queue[T]) Push(f Flow, cost int64, value T) {
 		return
 	}
 	c := &share[T]{name: f.Connection, items: []item[T]{{value, cost}}}
-	q.connections[f.Connection] = c
+	q.connections[f.Connection], c.age = c, q.byAge.PushBack(c)
 	switch user := q.users[f.User]; {
 	case f.User == "":
 		q.root.add(c)
@@ -79,16 +93,18 @@ func (q *Queue[T]) Push(f Flow, cost int64, value T) {
 
 // Peek returns the next item and its cost. The queue must not be empty.
 func (q *Queue[T]) Peek() (value T, cost int64) {
-	next := q.root.next().items[0]
-	return next.value, next.cost
+	c, _ := q.choose()
+	return c.items[0].value, c.items[0].cost
 }
 
 // Pop removes the next item, and returns it. The queue must not be empty.
 func (q *Queue[T]) Pop() T {
-	c := q.root.next()
+	c, credit := q.choose()
 	next := c.items[0]
+	q.credit = credit
 	c.items[0], c.items = item[T]{}, c.items[1:]
-	if !c.charge(next.cost) {
+	if q.byAge.MoveToBack(c.age); !c.charge(next.cost) {
+		q.byAge.Remove(c.age)
 		delete(q.connections, c.name)
 	}
 	if user := c.parent; user != &q.root && !user.charge(next.cost) {
@@ -100,7 +116,17 @@ func (q *Queue[T]) Pop() T {
 	return next.value
 }
 
-// next returns the connection whose turn it is.
+// choose returns the connection whose turn it is, and the credit after that turn.
+func (q *Queue[T]) choose() (c *share[T], credit int64) {
+	c = q.byAge.Front().Value.(*share[T])
+	if credit = q.credit - creditFactor*c.items[0].cost; credit >= 0 {
+		return c, credit
+	}
+	c = q.root.next()
+	return c, q.credit + c.items[0].cost
+}
+
+// next returns the connection that is first by virtual time.
 func (s *share[T]) next() *share[T] {
 	for len(s.children) > 0 {
 		s = s.children[0]
@@ -118,7 +144,7 @@ func (s *share[T]) add(child *share[T]) {
 // charge counts an item that has left. If it was the last, the share leaves its parent, and charge returns false.
 func (s *share[T]) charge(cost int64) bool {
 	p := s.parent
-	p.now = max(p.now+max(1, cost/p.childrenMax), s.start)
+	p.now = max(p.now+max(1, cost/p.childrenMax), p.children[0].start)
 	if len(s.items)+len(s.children) == 0 {
 		heap.Remove(&p.children, s.index)
 		return false

@@ -76,8 +76,8 @@ func TestSmallItemOvertakesABurst(t *testing.T) {
 		}
 		for q.Len() > 50 {
 			q.Pop()
-			if q.Push(Flow{user, "quiet"}, 256, "quiet"); q.Pop() != "quiet" {
-				t.Fatalf("user %q: the small item waits with %d large ones left", user, q.Len())
+			if q.Push(Flow{user, "quiet"}, 256, "quiet"); q.Pop() != "quiet" && q.Pop() != "quiet" {
+				t.Fatalf("user %q: the small item waits for two large ones with %d left", user, q.Len())
 			}
 		}
 	}
@@ -92,4 +92,22 @@ func TestNewConnectionsDoNotStarveALargeItem(t *testing.T) {
 		}
 	}
 	t.Fatal("the large item still waits after twice its cost was served")
+}
+
+func TestLargeItemAmongManyBusyConnections(t *testing.T) {
+	var q Queue[Flow]
+	for i := range 600 {
+		f := Flow{Connection: strconv.Itoa(i % 300)}
+		q.Push(f, 4000, f)
+	}
+	large := Flow{Connection: "large"}
+	q.Push(large, 900_000, large)
+	for served := 0; served < 6*900_000; served += 4000 {
+		f := q.Pop()
+		if f == large {
+			return
+		}
+		q.Push(f, 4000, f)
+	}
+	t.Fatal("the large item still waits after six times its cost was served")
 }
