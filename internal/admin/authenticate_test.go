@@ -67,7 +67,7 @@ func TestGuard(t *testing.T) {
 				t.Errorf("%s: %s %s was carried out", tt.name, path.method, path.path)
 			}
 			for _, caller := range c.callers {
-				tt.caller.Remote = "192.0.2.1" // the address in httptest
+				tt.caller.Remote, tt.caller.Connection = "192.0.2.1", r.RemoteAddr // the address in httptest
 				if diff := cmp.Diff(tt.caller, caller); diff != "" && tt.caller.Protocol != 0 {
 					t.Errorf("%s: %s %s: caller (-want +got)\n%s", tt.name, path.method, path.path, diff)
 				}

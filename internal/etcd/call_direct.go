@@ -203,7 +203,7 @@ func (e *directCall) propose(cmd command.Command) bool {
 		return e.refused(err)
 	}
 	e.cmd = cmd
-	err := e.server.kv.replica.TrySubmit(e.who, cmd, e.done)
+	err := e.server.kv.replica.TrySubmit(e.who, cmd, e.call, e.done)
 	if errors.Is(err, command.Overloaded) {
 		return false
 	}
@@ -229,7 +229,7 @@ func (e *directCall) done(r state.Result, err error) {
 // changed, it is proposed again, as long as the client waits.
 func (e *directCall) notDone(r *state.Result, err error) {
 	if e.attempts++; mayRetry(err, e.attempts) && !e.call.Done() {
-		if err = e.server.kv.replica.TrySubmit(e.who, e.cmd, e.done); err == nil {
+		if err = e.server.kv.replica.TrySubmit(e.who, e.cmd, e.call, e.done); err == nil {
 			return
 		}
 	}

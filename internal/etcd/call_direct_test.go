@@ -20,7 +20,7 @@ type reluctant struct {
 	err error
 }
 
-func (r *reluctant) TrySubmit(command.Caller, command.Command, func(state.Result, error)) error {
+func (r *reluctant) TrySubmit(command.Caller, command.Command, command.Call, func(state.Result, error)) error {
 	return r.err
 }
 

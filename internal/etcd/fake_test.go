@@ -205,7 +205,7 @@ func (f *fakeReplica) waitHeld(ctx context.Context) error {
 	}
 }
 
-func (f *fakeReplica) TrySubmit(c command.Caller, cmd command.Command, done func(state.Result, error)) error {
+func (f *fakeReplica) TrySubmit(c command.Caller, cmd command.Command, _ command.Call, done func(state.Result, error)) error {
 	go func() { done(f.Propose(f.life, c, cmd)) }()
 	return nil
 }

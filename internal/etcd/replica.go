@@ -17,7 +17,7 @@ type Replica interface {
 	// TrySubmit is Propose without waiting. If it returns nil, done is called once, with the results of Propose.
 	// Otherwise nothing was done. The error is command.Overloaded if Propose would have to wait: too many
 	// commands are pending, or cmd deletes many keys. done must not block.
-	TrySubmit(c command.Caller, cmd command.Command, done func(state.Result, error)) error
+	TrySubmit(c command.Caller, cmd command.Command, call command.Call, done func(state.Result, error)) error
 	// ReadIndex returns once the local state contains everything that was acknowledged anywhere before the call. Its
 	// errors are those of Propose.
 	ReadIndex(ctx context.Context) error

@@ -229,7 +229,7 @@ func TestCancelledDeletionIsNotProposed(t *testing.T) {
 	defer stop()
 	d.fill(largeKeys, 1000)
 	m, all := d.member(2), &command.DeleteRange{Key: "k", End: "l"}
-	if err := m.TrySubmit(etcdClient, all, func(state.Result, error) {}); err != command.Overloaded {
+	if err := m.TrySubmit(etcdClient, all, nil, func(state.Result, error) {}); err != command.Overloaded {
 		t.Fatalf("a large deletion that cannot wait returns %v, want %v", err, command.Overloaded)
 	}
 	ctx, cancel := context.WithCancel(t.Context())

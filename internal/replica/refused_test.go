@@ -71,10 +71,10 @@ func TestFullBudget(t *testing.T) {
 	c.start(1) // alone of three: nothing is carried out
 	defer c.stop(1)
 	m, put, ended := c.member(1), &command.Put{Key: "k", Value: make([]byte, 900<<10)}, func(state.Result, error) {}
-	if err := m.TrySubmit(command.Caller{}, put, ended); err != nil {
+	if err := m.TrySubmit(command.Caller{}, put, nil, ended); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.TrySubmit(command.Caller{}, put, ended); !errors.Is(err, command.Overloaded) {
+	if err := m.TrySubmit(command.Caller{}, put, nil, ended); !errors.Is(err, command.Overloaded) {
 		t.Errorf("a command beyond the budget: %v, want %v", err, command.Overloaded)
 	}
 	gone, leave := context.WithCancel(t.Context())

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"errors"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -20,6 +21,11 @@ const DefaultBudgetBytes = 256 << 20
 //
 // The caller limits how many commands it has pending.
 func (r *Replica) Submit(caller command.Caller, cmd command.Command, done func(state.Result, error)) error {
+	return r.submit(caller, cmd, nil, done)
+}
+
+// submit is Submit for a command that is not done if its call ends before its turn. call may be nil.
+func (r *Replica) submit(caller command.Caller, cmd command.Command, call command.Call, done func(state.Result, error)) error {
 	p := command.Proposal{ID: command.ID{Member: r.opts.ID}, Caller: caller, Command: cmd}
 	size := command.Size(&p) // an upper limit
 	if limit := r.maxBytes(cmd); !r.accepts(size, limit) && !r.accepts(len(command.AppendProposal(nil, &p)), limit) {
@@ -46,7 +52,9 @@ func (r *Replica) Submit(caller command.Caller, cmd command.Command, done func(s
 		return nil
 	default:
 	}
-	r.proposals.put(consensus.Encode(&p, size))
+	encoded := consensus.Encode(&p, size)
+	encoded.Call = call
+	r.proposals.put(encoded)
 	return nil
 }
 
@@ -60,12 +68,12 @@ func (r *Replica) refuse(caller command.Caller, cmd command.Command, why error) 
 
 // TrySubmit is Submit within the budget of pending commands. It returns command.Overloaded for a command that has to
 // wait, and so needs Propose: while the budget is used up, or if the command deletes many keys.
-func (r *Replica) TrySubmit(caller command.Caller, cmd command.Command, done func(state.Result, error)) error {
+func (r *Replica) TrySubmit(caller command.Caller, cmd command.Command, call command.Call, done func(state.Result, error)) error {
 	size := r.cost(caller, cmd)
 	if r.deletions.mayBeLarge(caller.Protocol, cmd) || !r.budget.TryAcquire(size) {
 		return command.Overloaded
 	}
-	return r.submitPaid(caller, cmd, size, done)
+	return r.submitPaid(caller, cmd, call, size, done)
 }
 
 // cost is how much of the budget a command takes.
@@ -74,8 +82,8 @@ func (r *Replica) cost(caller command.Caller, cmd command.Command) int64 {
 }
 
 // submitPaid is Submit for a command that has its part of the budget. It returns that part at the end.
-func (r *Replica) submitPaid(caller command.Caller, cmd command.Command, size int64, done func(state.Result, error)) error {
-	err := r.Submit(caller, cmd, func(res state.Result, err error) {
+func (r *Replica) submitPaid(caller command.Caller, cmd command.Command, call command.Call, size int64, done func(state.Result, error)) error {
+	err := r.submit(caller, cmd, call, func(res state.Result, err error) {
 		r.budget.Release(size)
 		if err != nil {
 			r.opts.Metrics.ProposalsFailed.Inc()
@@ -112,14 +120,23 @@ func (r *Replica) Propose(ctx context.Context, caller command.Caller, cmd comman
 		}
 	}
 	done := make(chan outcome, 1)
-	if err := r.submitPaid(caller, cmd, size, func(res state.Result, err error) { done <- outcome{res, err} }); err != nil {
+	if err := r.submitPaid(caller, cmd, contextCall(ctx.Err), size, func(res state.Result, err error) { done <- outcome{res, err} }); err != nil {
 		return state.Result{}, err
 	}
 	select {
 	case o := <-done:
+		if errors.Is(o.err, command.NotDone) && ctx.Err() != nil {
+			o.err = command.TimedOut
+		}
 		return o.result, o.err
 	case <-ctx.Done():
 		r.opts.Metrics.ProposalsFailed.Inc()
 		return state.Result{}, command.TimedOut
 	}
 }
+
+// contextCall is the Err method of a call's context.
+type contextCall func() error
+
+// Done implements command.Call.
+func (err contextCall) Done() bool { return err() != nil }

@@ -102,5 +102,31 @@ func TestQuietWriterBesideLoud(t *testing.T) {
 				t.Errorf("%s: the quiet write took %v, and the rest of the flood %v; want less than a fifth", protocol, took, time.Since(began))
 			}
 		}
+		checkAbandonedWrite(t, at["etcd"])
 	})
+}
+
+// checkAbandonedWrite checks that a write which timed out before its turn does not overwrite a later one.
+func checkAbandonedWrite(t *testing.T, address string) {
+	first, second, key := dialEtcd(t, address), dialEtcd(t, address), []byte("mine")
+	defer first.Close()
+	defer second.Close()
+	var flood sync.WaitGroup
+	for range 4 {
+		loud := writeAtOnce(t, "etcd", address)
+		flood.Go(func() { loud(25, 100_000) })
+	}
+	time.Sleep(10 * time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	defer cancel()
+	if _, err := pb.NewKVClient(first).Put(ctx, &pb.PutRequest{Key: key, Value: make([]byte, 900_000)}); err == nil {
+		t.Error("the large write did not time out")
+	}
+	_, err := pb.NewKVClient(second).Put(t.Context(), &pb.PutRequest{Key: key, Value: []byte("new")})
+	must(t, err)
+	flood.Wait()
+	got, err := pb.NewKVClient(second).Range(t.Context(), &pb.RangeRequest{Key: key})
+	if must(t, err); string(got.Kvs[0].Value) != "new" {
+		t.Error("the abandoned write has overwritten the later one")
+	}
 }

@@ -79,7 +79,7 @@ func (c clusterAdmin) Propose(ctx context.Context, caller command.Caller, cmd co
 }
 
 // TrySubmit implements etcd.Replica. A caller that cannot wait has to use Propose for what the followed etcd does.
-func (c clusterAdmin) TrySubmit(caller command.Caller, cmd command.Command, done func(state.Result, error)) error {
+func (c clusterAdmin) TrySubmit(caller command.Caller, cmd command.Command, call command.Call, done func(state.Result, error)) error {
 	switch is, refused := c.isForEtcd(&caller, cmd); {
 	case refused.Code != state.OK:
 		done(refused, nil)
@@ -87,7 +87,7 @@ func (c clusterAdmin) TrySubmit(caller command.Caller, cmd command.Command, done
 	case is, c.Store().GivesKeysBack(): // Propose can turn to the etcd if the phase changes before the command is done.
 		return command.Overloaded
 	}
-	return c.Replica.TrySubmit(caller, cmd, done)
+	return c.Replica.TrySubmit(caller, cmd, call, done)
 }
 
 // ReadIndex implements etcd.Replica.

@@ -70,3 +70,9 @@ func OutcomeOf(err error) Outcome {
 	}
 	return Unknown
 }
+
+// Call is a request that waits for the outcome of a command.
+type Call interface {
+	// Done reports whether the client has given up. It does not block.
+	Done() bool
+}

@@ -3,6 +3,7 @@ package consensus
 import (
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/support/fair"
 )
@@ -29,6 +30,8 @@ type Propose struct{ Commands []EncodedCommand }
 type EncodedCommand struct {
 	Number  uint64
 	Encoded []byte
+	// Call is nil if the client cannot give up.
+	Call command.Call
 	// LeaderOnly commands (expiry and the like) are not done if this member is not the leader.
 	LeaderOnly bool
 	// Grows says that the command is refused while the disks of the cluster are full; see command.Grows.

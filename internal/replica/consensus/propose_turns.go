@@ -16,7 +16,8 @@ func Encode(p *command.Proposal, size int) EncodedCommand {
 	kind := p.Command.Kind()
 	return EncodedCommand{
 		Number: p.ID.Number, Encoded: command.AppendProposal(make([]byte, 0, size), p),
-		Grows: command.Grows(p.Command), Change: kind == command.KindChangeMembers, flow: FlowOf(&p.Caller), urgent: kind == command.KindCloseSession,
+		Grows: command.Grows(p.Command), Change: kind == command.KindChangeMembers, flow: FlowOf(&p.Caller),
+		urgent: kind == command.KindCloseSession || p.Caller.Opening != nil, // An attach must not overtake the opening.
 	}
 }
 
@@ -48,13 +49,18 @@ func (m *Node) submit(commands []EncodedCommand) {
 	}
 }
 
-// takeTurns moves waiting commands to the queue while the window has room.
+// takeTurns moves waiting commands to the queue while the window has room. It drops those whose clients have given
+// up: they could overwrite what the client has written since, over another connection.
 func (m *Node) takeTurns() {
 	for m.turns.Len() > 0 {
-		if c, cost := m.turns.Peek(); !m.window.admit(c.Number, cost, m.now.MonotonicMS) {
+		switch c, cost := m.turns.Peek(); {
+		case c.Call != nil && c.Call.Done():
+			m.notDone([]uint64{m.turns.Pop().Number})
+		case m.window.admit(c.Number, cost, m.now.MonotonicMS):
+			m.enqueue([]EncodedCommand{m.turns.Pop()})
+		default:
 			return
 		}
-		m.enqueue([]EncodedCommand{m.turns.Pop()})
 	}
 }
 

@@ -58,3 +58,12 @@ func TestFlowOf(t *testing.T) {
 		}
 	}
 }
+
+// The attach of a client that reconnects never waits, so the write that opens its local session must not either.
+func TestOpeningWriteDoesNotWait(t *testing.T) {
+	m := flooded(t)
+	p := &command.Proposal{Caller: command.Caller{Connection: "new", Opening: new(command.Opening)}, Command: &command.Create{Data: make([]byte, 20_000)}}
+	if m.Step(Time{}, Propose{Commands: []EncodedCommand{Encode(p, 0)}}, new(Effects)); len(m.queue.waiting()) != 3 {
+		t.Error("the opening write waits for a turn")
+	}
+}
