@@ -1,10 +1,10 @@
 package consensus
 
 const (
-	// windowBytes is the smallest window. It holds one full batch.
-	windowBytes = 256 << 10
+	// windowBytes is the smallest window. It holds two full batches.
+	windowBytes = 512 << 10
 	// windowGrowthMax times the smallest window is the largest.
-	windowGrowthMax = 64
+	windowGrowthMax = 32
 	// queueingMS is how much the window may add to the commit time. A slow cluster may add half of its commit time.
 	queueingMS = 5
 	// roundMS is the shortest time between two changes of the window.
@@ -59,10 +59,10 @@ type windowRound struct {
 }
 
 // admit takes room for a command, or returns false. The window may be exceeded by the largest recent command. So any
-// command fits at last, and small ones fit beside large ones.
+// command fits at last, and small ones fit beside large ones. Two of any size fit, so that their stages overlap.
 func (w *window) admit(number uint64, cost, nowMS int64) bool {
 	w.round.costMax = max(w.round.costMax, cost)
-	if w.used+cost > w.bytes+w.round.costMax {
+	if w.used+cost > max(w.bytes, w.round.costMax+w.bytesMin/flightsMin)+w.round.costMax {
 		return false
 	}
 	w.used += cost

@@ -53,7 +53,7 @@ func TestWindowFollowsTheCluster(t *testing.T) {
 			}
 			for _, c := range [][2]int64{{100_000, 1}, {100_000, 50}, {500_000, 10}, {50_000, 2}, {100_000, 1}} {
 				rate, delayMS := c[0], c[1]
-				limitMS := 2*max(delayMS, 4*(windowBytes+cost)/rate) + queueingMS
+				limitMS := 2*max(delayMS, 4*(windowBytes+2*cost)/rate) + queueingMS
 				if percent, tookMS := p.run(rate, delayMS); percent < 90 || tookMS > limitMS {
 					t.Errorf("%d members, commands of %d, %d bytes/ms, %d ms: %d%% of the rate in %d ms, want 90%% in %d ms",
 						loud, cost, rate, delayMS, percent, tookMS, limitMS)
@@ -65,6 +65,7 @@ func TestWindowFollowsTheCluster(t *testing.T) {
 
 func TestCommandWithoutOutcomeLeavesTheWindow(t *testing.T) {
 	w := window{bytesMin: 100, bytes: 100, timeoutMS: 1000}
+	w.admit(0, 500, 0)
 	w.admit(1, 500, 0)
 	for _, nowMS := range []int64{999, 1000} {
 		if w.settle(new(pipeline), 1, Time{MonotonicMS: nowMS}); w.admit(2, 500, nowMS) != (nowMS == 1000) {
