@@ -76,7 +76,10 @@ func TestSmallItemOvertakesABurst(t *testing.T) {
 		}
 		for q.Len() > 50 {
 			q.Pop()
-			if q.Push(Flow{user, "quiet"}, 256, "quiet"); q.Pop() != "quiet" && q.Pop() != "quiet" {
+			if q.Push(Flow{user, "quiet"}, 256, "quiet"); q.Pop() == "quiet" {
+				continue
+			}
+			if q.Pop() != "quiet" {
 				t.Fatalf("user %q: the small item waits for two large ones with %d left", user, q.Len())
 			}
 		}
