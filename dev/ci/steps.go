@@ -174,7 +174,7 @@ var processSteps = []step{
 		name: "services", seconds: 20, needs: withPeers, paths: []string{"internal/admin/dns/", "internal/admin/services/", "test/services/"},
 	}),
 	{
-		name: "harness", seconds: 5, waits: true, module: "test", packages: []string{"./harness", "./robustness/check"},
+		name: "harness", seconds: 5, waits: true, module: "test", packages: []string{"./harness", "./robustness/check", "./stockclient"},
 		paths: []string{"test/harness/", "test/robustness/check/"},
 	},
 	{
