@@ -30,18 +30,24 @@ type location struct {
 }
 
 // NoteLocation updates the directory in locationFile, if the server needs one.
-func NoteLocation(c *Config) error { return NoteStart(c, lastLocation(c.replaced.Path).start) }
+func NoteLocation(c *Config) error {
+	if c.replaced.Path == "" && HasRunIn(c.NoteDir()) {
+		return nil // It has no locationFile, and the count must stay.
+	}
+	return NoteStart(c, lastLocation(c.replaced.Path).start)
+}
 
 // NoteStart is NoteLocation, and also records the count of a start. 0 says that the server gives up its data.
 func NoteStart(c *Config, start uint64) error {
 	dir := c.NoteDir()
 	dataDir, errDir := filepath.Abs(dir)
 	own, errOwn := filepath.Abs(c.DataDir)
-	if err := cmp.Or(errDir, errOwn); err != nil || !exists(dir) || lastLocation(dataDir) == (location{own, start}) {
+	last := lastLocation(dataDir)
+	if err := cmp.Or(errDir, errOwn); err != nil || !exists(dir) || last == (location{own, start}) {
 		return err
 	}
 	// The count is first, so that a new locationFile never revives the count of a deleted one.
-	if err := writeNote(filepath.Join(dir, startFile), fmt.Sprintln(start)); err != nil || c.replaced.Path == "" {
+	if err := writeNote(filepath.Join(dir, startFile), fmt.Sprintln(start)); err != nil || c.replaced.Path == "" || last.folder == own {
 		return err
 	}
 	return writeNote(filepath.Join(dir, locationFile), dataDir+"\n"+own+"\n")
