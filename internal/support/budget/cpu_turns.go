@@ -12,7 +12,7 @@ const turnCost = 1 << 20
 
 func turnsMax() int64 { return int64(max(1, runtime.GOMAXPROCS(0)/2)) }
 
-// Turns lets half of the CPUs do one kind of large work, in fair turns. The others are left to small requests.
+// Turns lets half of the CPUs do one kind of large work, in fair turns. Two kinds together can take all CPUs.
 type Turns struct{ free *fair.Semaphore }
 
 func newTurns() Turns { return Turns{fair.NewSemaphore(turnCost * turnsMax())} }
