@@ -47,6 +47,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/catalog"
 	"github.com/okapi-kv/okapi/internal/admin/timeline"
 	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -101,7 +102,7 @@ type handlers struct {
 	audit         func(caller command.Caller, err error, fields ...string)
 	backupTurn    chan struct{} // holds one token while a backup is being written
 
-	catalog        *catalog
+	catalog        *catalog.Catalog
 	sinceConfirmed func() time.Duration
 	staleAfter     time.Duration
 	minLeaseTTL    int64
@@ -156,6 +157,8 @@ type Options struct {
 	Leases Leases
 	// MinLeaseTTL is the shortest TTL of a lease, in seconds.
 	MinLeaseTTL int64
+	// Catalog has the services of Data. It may be nil if Data does not change.
+	Catalog *catalog.Catalog
 	// SinceConfirmed returns the time since a leader with a quorum last answered this member. If it is nil, lists of
 	// instances need a leader, as other lists do.
 	SinceConfirmed func() time.Duration
@@ -184,9 +187,12 @@ func newHandlers(o Options) handlers {
 	if d.audit = o.Audit; d.audit == nil {
 		d.audit = func(command.Caller, error, ...string) {}
 	}
-	d.catalog, d.sinceConfirmed, d.minLeaseTTL = newCatalog(o.Data), o.SinceConfirmed, o.MinLeaseTTL
+	d.catalog, d.sinceConfirmed, d.minLeaseTTL = o.Catalog, o.SinceConfirmed, o.MinLeaseTTL
+	if d.catalog == nil {
+		d.catalog = catalog.New(catalog.Options{Store: o.Data})
+	}
 	d.historyID, d.clusterName = o.HistoryID, o.ClusterName
-	d.staleAfter = staleElections * max(o.ElectionTimeout, time.Second)
+	d.staleAfter = StaleAfter(o.ElectionTimeout)
 	d.editBytesMax = 2*cmp.Or(o.RequestBytesMax, 3<<19) + bodyBytesMax // An edit is larger as Base64 and JSON.
 	return d
 }

@@ -72,7 +72,7 @@ func (f Foreign) readItems(ctx context.Context, from itemsAt, fn func(*state.Ite
 	if from.what.Deep {
 		return f.Items(ctx, Walk{Scope: state.Scope{Node: from.what.Node, Below: from.what.Name, Self: true}, Want: WantAll, Revision: from.revision}, fn)
 	}
-	it, err := f.Item(ctx, wireName(from.what.Name, from.what.Node), from.revision)
+	it, err := f.Item(ctx, api.NameOf(from.what.Name, from.what.Node), from.revision)
 	if err == nil {
 		fn(&it)
 	}

@@ -162,10 +162,10 @@ func (j *foreignJob) copy(ctx context.Context) error {
 	present, stop := j.presentNames(ctx)
 	defer stop()
 	return j.eachPair(ctx, to, func(it, have *api.Item) error {
-		if it == nil || it.Name.IsReserved() || wireName(to.Name, to.Node).Contains(it.Name) { // It belongs to the copy itself.
+		if it == nil || it.Name.IsReserved() || api.NameOf(to.Name, to.Node).Contains(it.Name) { // It belongs to the copy itself.
 			return nil
 		}
-		name := wireName(j.job.Target(it.Name.Path+it.Name.Key), to.Node)
+		name := api.NameOf(j.job.Target(it.Name.Path+it.Name.Key), to.Node)
 		if j.job.Kind == job.Copy {
 			return j.plan.Copy(it, name, have)
 		}

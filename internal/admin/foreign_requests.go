@@ -168,7 +168,7 @@ func (h foreignHandlers) locks(w http.ResponseWriter, r *http.Request, _ command
 		}
 		all := make([]contender, 0, len(places))
 		for _, p := range places {
-			it := items[ownedName(p.name, p.node)]
+			it := items[api.NameOf(p.name, p.node)]
 			if it.Create == 0 && it.Stat.Czxid == 0 {
 				whole, err := h.Item(r.Context(), nameOf(it), 0)
 				if err != nil || whole.Owner != p.owner {

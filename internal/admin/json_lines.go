@@ -95,13 +95,18 @@ func (l *lines) prepare(ctx context.Context, items ...*state.Item) bool {
 	return err == nil
 }
 
+// encodedLine is JSON with its line break. Unlike json.RawMessage, it is sent without being parsed.
+type encodedLine []byte
+
 // send sends one line. It returns false if the client does not read it.
 func (l *lines) send(value any) bool {
 	l.begin()
 	if l.stopped.Load() && l.err == nil {
 		l.err = errStopped
 	}
-	if l.err == nil {
+	if line, is := value.(encodedLine); is && l.err == nil {
+		_, l.err = l.Write(line)
+	} else if l.err == nil {
 		l.err = l.json.Encode(value)
 	}
 	return l.err == nil

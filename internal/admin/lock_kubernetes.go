@@ -73,10 +73,10 @@ func kubernetesElection(it *state.Item) *api.Lock {
 	spec := &lease.Spec
 	holder := api.Contender{Name: nameOf(it), Holds: true, Label: shownLabel(spec.HolderIdentity), Token: int64(spec.LeaseTransitions)}
 	if !spec.AcquireTime.IsZero() {
-		holder.Since = stamp(spec.AcquireTime.UnixMilli())
+		holder.Since = api.Stamp(spec.AcquireTime.UnixMilli())
 	}
 	if !spec.RenewTime.IsZero() {
-		holder.Expires = stamp(spec.RenewTime.UnixMilli() + 1000*int64(spec.LeaseDurationSeconds))
+		holder.Expires = api.Stamp(spec.RenewTime.UnixMilli() + 1000*int64(spec.LeaseDurationSeconds))
 	}
 	return &api.Lock{Name: holder.Name, Kind: api.Election, Library: api.Kubernetes, Contenders: []api.Contender{holder}}
 }

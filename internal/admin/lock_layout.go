@@ -119,7 +119,7 @@ func commonPlaceOf(o state.Owned) (p lockPlace, ok bool) {
 		p.lockPrefix = lockPrefix{like: api.Etcd, kind: api.Mutex}
 	case !o.Node && etcdReadWrite.MatchString(o.Name):
 		parent, side := path.Split(parent)
-		p.lock, p.lockPrefix = ownedName(strings.TrimSuffix(parent, "/"), false), lockPrefix{
+		p.lock, p.lockPrefix = api.NameOf(strings.TrimSuffix(parent, "/"), false), lockPrefix{
 			text:   side + "/",
 			like:   api.Etcd,
 			kind:   api.ReadWrite,
@@ -127,7 +127,7 @@ func commonPlaceOf(o state.Owned) (p lockPlace, ok bool) {
 		}
 		return p, true
 	case child == "leader":
-		p.lock, p.lockPrefix = ownedName(o.Name, o.Node), lockPrefix{kind: api.LeaderKey}
+		p.lock, p.lockPrefix = api.NameOf(o.Name, o.Node), lockPrefix{kind: api.LeaderKey}
 		return p, true
 	case !o.Node || parent == "":
 		return p, false
@@ -145,6 +145,6 @@ func commonPlaceOf(o state.Owned) (p lockPlace, ok bool) {
 	case p.kind == api.Semaphore:
 		parent = strings.TrimSuffix(parent, curatorLeases)
 	}
-	p.lock = ownedName(parent, o.Node)
+	p.lock = api.NameOf(parent, o.Node)
 	return p, true
 }

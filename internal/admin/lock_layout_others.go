@@ -57,7 +57,7 @@ func otherPlaceOf(o state.Owned) (lockPlace, bool) {
 			continue
 		}
 		p := lockPlace{
-			lock:       ownedName(o.Name, o.Node),
+			lock:       api.NameOf(o.Name, o.Node),
 			lockPrefix: lockPrefix{like: l.like, kind: l.kind},
 			name:       o.Name,
 			node:       o.Node,
@@ -74,7 +74,7 @@ func otherPlaceOf(o state.Owned) (lockPlace, bool) {
 }
 
 // isWholeLock reports whether the place is a lock of one znode or key, which has no queue.
-func (p *lockPlace) isWholeLock() bool { return p.lock == ownedName(p.name, p.node) }
+func (p *lockPlace) isWholeLock() bool { return p.lock == api.NameOf(p.name, p.node) }
 
 // otherContender returns the contender of an item that has one of otherLayouts; nil for any other item.
 func otherContender(it *state.Item) *contender {

@@ -74,7 +74,7 @@ func placesByLock(all []state.Owned, within *api.Name) (locks [][]lockPlace) {
 	found := map[api.Name][]lockPlace{}
 	for _, one := range all {
 		switch p, ok := placeOf(one); {
-		case !ok || within != nil && !isWithin(p.lock, *within):
+		case !ok || within != nil && !p.lock.IsWithin(*within):
 		case p.isWholeLock(): // Its holder does not see the contenders below the same name.
 			locks = append(locks, []lockPlace{p})
 		default:
@@ -122,18 +122,6 @@ func isBarrier(from itemSource, places []lockPlace) bool {
 
 func isSemaphore(places []lockPlace) bool {
 	return len(places) > 0 && places[0].like == api.Curator && places[0].kind == api.Semaphore
-}
-
-// isWithin reports whether a lock is at or below a name. All keys are below the empty key, and all znodes are below the
-// root.
-func isWithin(lock, name api.Name) bool {
-	if lock == name {
-		return true
-	}
-	if name.Node() {
-		return strings.HasPrefix(lock.Path, strings.TrimSuffix(name.Path, "/")+"/")
-	}
-	return !lock.Node() && strings.HasPrefix(lock.Key, name.Key)
 }
 
 // contender is a holder of a lock, or a client that waits for it: its place, and the contents of its znode or key.

@@ -155,8 +155,8 @@ func TestHoldingSince(t *testing.T) {
 	want := func(path string, ms int64) {
 		t.Helper()
 		_, body := s.get(t, "locks?name="+path)
-		if first := decoded[api.Lock](t, body)[0].Contenders[0]; !first.Holds || first.Since != stamp(ms) {
-			t.Errorf("%s is held since %v, want %v", path, first.Since, stamp(ms))
+		if first := decoded[api.Lock](t, body)[0].Contenders[0]; !first.Holds || first.Since != api.Stamp(ms) {
+			t.Errorf("%s is held since %v, want %v", path, first.Since, api.Stamp(ms))
 		}
 	}
 	want("/m", began)

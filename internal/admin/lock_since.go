@@ -40,11 +40,11 @@ func (h leaseHandlers) findSince(waited map[api.Name][]queued) {
 		b := state.Browse(v, &command.Caller{Protocol: command.Internal})
 		for _, all := range [...]state.Subtree{{Name: "/", Node: true, Deep: true}, {Deep: true}} {
 			b.Changes(state.ChangeQuery{Subtree: all}, func(c *state.ItemChange) bool {
-				lock := wireName(strings.TrimSuffix(path.Dir(c.Name), "/"), c.Node)
+				lock := api.NameOf(strings.TrimSuffix(path.Dir(c.Name), "/"), c.Node)
 				holders := slices.DeleteFunc(waited[lock], func(q queued) bool {
-					at := stamp(c.ChangedMS)
+					at := api.Stamp(c.ChangedMS)
 					switch {
-					case c.Kind == state.Created && wireName(c.Name, c.Node) == q.Name:
+					case c.Kind == state.Created && api.NameOf(c.Name, c.Node) == q.Name:
 						return true // It has held the lock from the beginning.
 					case c.Kind != state.Removed || !wasBefore(b, c, q.number):
 						return false

@@ -52,7 +52,7 @@ func (m memberItems) walk(scope state.Scope, fn func(*state.Item) bool) error {
 // commonPrefix returns the prefix of the keys that are in a folder and also within a name; nil stands for all names. ok
 // is false if there are no such keys.
 func commonPrefix(folder string, within *api.Name) (prefix string, ok bool) {
-	if within == nil || isWithin(api.Name{Key: folder}, *within) {
+	if within == nil || (api.Name{Key: folder}).IsWithin(*within) {
 		return folder, true
 	}
 	return within.Key, strings.HasPrefix(within.Key, folder)

@@ -161,9 +161,9 @@ func (l *logRun) send(ctx context.Context, p *state.ItemChange) {
 func wireChange(p *state.ItemChange, values bool) api.Change {
 	out := api.Change{
 		Number:    p.Seq,
-		Name:      wireName(p.Name, p.Node),
+		Name:      api.NameOf(p.Name, p.Node),
 		Revision:  p.Revision,
-		Time:      stamp(p.ChangedMS),
+		Time:      api.Stamp(p.ChangedMS),
 		By:        wireAuthor(p.By),
 		Command:   p.Command,
 		Ephemeral: p.IsEphemeral(),
@@ -182,14 +182,6 @@ func wireChange(p *state.ItemChange, values bool) api.Change {
 	it := wireItem(&p.Item, values)
 	out.Item = &it
 	return out
-}
-
-// wireName converts the name of an item to JSON's type.
-func wireName(name string, node bool) api.Name {
-	if node {
-		return api.Name{Path: name}
-	}
-	return api.Name{Key: name}
 }
 
 // wireAuthor returns the author of a change as people see it. The history has the name okapi for three authors: okapi

@@ -70,7 +70,7 @@ func readSelection(values url.Values, q *query) (s state.ChangeSelection, err er
 
 // has reports whether a change has the time, revision and author that are wanted. One without a time counts as old.
 func (f *changeFilter) has(c *state.ItemChange) bool {
-	second := stamp(c.ChangedMS).Unix()
+	second := api.Stamp(c.ChangedMS).Unix()
 	return (f.since == 0 || second >= f.since) && (f.until == 0 || second <= f.until) && (f.revision == 0 || c.Revision <= f.revision) &&
 		(f.by == "" || isBy(wireAuthor(c.By), f.by))
 }

@@ -16,7 +16,7 @@ func readableNames(b state.Browser, s state.Scope) (names []api.Name) {
 		if s.Node && text != "/" {
 			text = strings.TrimSuffix(text, "/")
 		}
-		names = append(names, ownedName(text, s.Node))
+		names = append(names, api.NameOf(text, s.Node))
 	}
 	return slices.Compact(names)
 }

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"strconv"
-	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -48,7 +47,7 @@ func wireItem(it *state.Item, values bool) api.Item {
 			out.Text = new("") // A key has no null.
 		}
 	}
-	out.By, out.ChangedAt, out.CreatedAt = wireAuthor(it.By), stamp(it.ChangedMS), stamp(it.CreatedMS)
+	out.By, out.ChangedAt, out.CreatedAt = wireAuthor(it.By), api.Stamp(it.ChangedMS), api.Stamp(it.CreatedMS)
 	if !it.Denied {
 		out.Tag = tagOf(it)
 	}
@@ -64,16 +63,6 @@ func wireItem(it *state.Item, values bool) api.Item {
 // sizeOf returns the size of an item's value in bytes. A znode that another server has described may lack the value.
 func sizeOf(it *state.Item) int {
 	return max(len(it.Data), int(it.Stat.DataLength))
-}
-
-// stamp converts a time to JSON's type. 0 stands for no time. So does a year that JSON does not allow: a snapshot of
-// ZooKeeper may have any time, and encoding it would end the list.
-func stamp(ms int64) time.Time {
-	t := time.UnixMilli(ms).UTC()
-	if ms == 0 || t.Year() < 1 || t.Year() > 9999 {
-		return time.Time{}
-	}
-	return t
 }
 
 // wireNode adds the fields that only znodes have.

@@ -1,51 +1,57 @@
 package admin
 
 import (
+	"bytes"
 	"context"
+	"fmt"
 	"net/http"
-	"reflect"
-	"slices"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
-	"github.com/okapi-kv/okapi/internal/admin/services"
+	"github.com/okapi-kv/okapi/internal/admin/catalog"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 const (
 	// staleElections is for how many election timeouts a member may be without contact to a quorum before its lists are
 	// stale. A list waits for the leader at most that long. A change of leader takes less.
 	staleElections = 3
-	// streamPoll is how often a stream looks for changes. With subscriptions, each write would wake each stream.
-	streamPoll = 250 * time.Millisecond
-	// streamPauseMin is the shortest time between two lists of a stream. The changes in that time are collected.
-	streamPauseMin = time.Second
+	// A stream pauses after each list, and the changes in that time are collected. The pause is pausePerByte for each
+	// byte of the list, within these limits.
+	streamPauseMin = 100 * time.Millisecond
+	streamPauseMax = time.Second
+	pausePerByte   = time.Microsecond
 	// staleRepeat is how often a stream repeats a stale list with its new age.
 	staleRepeat = 30 * time.Second
 )
 
-// instances answers with the instances of all services with one name: once, or as a stream of whole lists.
+// StaleAfter returns how long a member may be without a quorum before its lists of instances are stale.
+func StaleAfter(electionTimeout time.Duration) time.Duration {
+	return staleElections * max(electionTimeout, time.Second)
+}
+
+// instances answers with the instances of a service: once, or as a stream of whole lists.
 func (h leaseHandlers) instances(w http.ResponseWriter, r *http.Request, caller command.Caller) {
+	root, err := api.ParseName(r.URL.Query().Get("root"))
+	if err != nil && r.URL.Query().Has("root") {
+		answerBadRequest(w, fmt.Errorf("root: %w", err))
+		return
+	}
 	if h.sinceConfirmed == nil && !h.caughtUp(w, r) {
 		return
 	}
-	confirmed := h.sinceConfirmed == nil || h.tryCatchUp(r)
-	allowLongWork(w)
-	s := instanceStream{handlers: h.handlers, name: r.PathValue("name"), caller: &caller}
+	q, confirmed := catalog.Named(r.PathValue("name"), root), h.sinceConfirmed == nil || h.tryCatchUp(r)
 	if acceptsEvents(r) || r.URL.Query().Get("watch") == "true" {
-		s.serve(w, r)
+		h.streamInstances(w, r, q, &caller)
 		return
 	}
-	index, err := h.catalog.current(r.Context())
-	if err != nil {
-		return // The client has gone.
+	out := newLines(w)
+	out.contentType = "application/json"
+	if list := h.listInstances(q, &caller, out.fail); list != nil {
+		out.send(h.wireList(list, !confirmed))
 	}
-	list := s.list(index)
-	if !confirmed {
-		list.Stale, list.AgeMS = true, h.sinceConfirmed().Milliseconds()
-	}
-	answer(w, http.StatusOK, list)
 }
 
 // tryCatchUp is caughtUp for a request that goes on without a leader. It returns false if the list is stale.
@@ -62,45 +68,34 @@ func (d handlers) isCutOff() bool {
 	return d.sinceConfirmed != nil && d.sinceConfirmed() > d.staleAfter
 }
 
-// instanceStream makes the lists of one request.
-type instanceStream struct {
-	handlers
-	name   string
-	caller *command.Caller
-
-	// entries and users are those from which the last list was made.
-	entries *serviceEntries
-	users   *state.Auth
-	// sent is the last list that was sent, without its age; nil before the first.
-	sent   *api.InstanceList
-	sentAt time.Time
-}
-
-// serve sends a list, and another one when it has changed. Nothing is queued, so a slow client gets fewer lists.
-func (s *instanceStream) serve(w http.ResponseWriter, r *http.Request) {
+// streamInstances sends a list, and another one when it has changed. Nothing is queued: a slow client gets fewer lists.
+func (d handlers) streamInstances(w http.ResponseWriter, r *http.Request, q catalog.Query, caller *command.Caller) {
 	out := newWatchAnswer(w, r)
 	defer out.close()
+	changed, stop := d.catalog.Watch(q)
+	defer stop()
+	var sent []byte
+	var repeat <-chan time.Time // nil unless the last list was stale
 	for {
-		index, err := s.catalog.current(r.Context())
-		if err != nil {
+		list, isStale := d.listInstances(q, caller, out.fail), d.isCutOff()
+		if list == nil {
 			return
 		}
-		users, code := s.login()
-		if code != state.OK {
-			out.fail(http.StatusUnauthorized, Problem{Error: "the login is not valid any more: log in again", Code: api.CodeUnauthenticated})
-			return
-		}
-		pause, began := streamPoll, time.Now()
-		if list, due := s.next(index, users); due {
-			if !out.sendValue(0, list) {
+		if !bytes.Equal(list.JSON(), sent) || isStale != (repeat != nil) { // The caller may not see what has changed.
+			if !out.sendValue(0, d.wireList(list, isStale)) {
 				return
 			}
 			out.flush()
-			pause = streamPauseMin
+			if sent, repeat = list.JSON(), nil; isStale {
+				repeat = time.After(staleRepeat)
+			}
 		}
+		wait.Sleep(r.Context(), min(max(time.Duration(len(sent))*pausePerByte, streamPauseMin), streamPauseMax))
 		select {
-		case <-time.After(max(pause, min(pauseFactor*time.Since(began), staleRepeat))):
-		case <-s.draining:
+		case <-changed:
+		case <-repeat:
+			sent = nil
+		case <-d.draining:
 			return
 		case <-r.Context().Done():
 			return
@@ -108,33 +103,27 @@ func (s *instanceStream) serve(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// login returns the current users, and whether the caller is still logged in.
-func (s *instanceStream) login() (users *state.Auth, code state.Code) {
-	s.data.Read(func(v state.View) { users, code = v.Auth(), v.IsLoggedIn(s.caller) })
-	return users, code
+// listInstances returns a list, or calls fail and returns nil.
+func (d handlers) listInstances(q catalog.Query, caller *command.Caller, fail func(int, Problem)) *catalog.List {
+	switch list, login := d.catalog.List(q, caller); {
+	case login != state.OK:
+		fail(http.StatusUnauthorized, Problem{Error: "the login is not valid any more: log in again", Code: api.CodeUnauthenticated})
+	case list.IsAmbiguous:
+		fail(http.StatusConflict, Problem{Code: api.CodeAmbiguous, Error: fmt.Sprintf(
+			"%d roots have a service %q, such as %s and %s: choose one with the parameter root, or set --service-roots",
+			len(list.OtherRoots), list.Name, list.OtherRoots[0], list.OtherRoots[1])})
+	default:
+		return list
+	}
+	return nil
 }
 
-// next returns the list of an index, and whether it must be sent.
-func (s *instanceStream) next(index *serviceIndex, users *state.Auth) (list api.InstanceList, due bool) {
-	if due = s.sent == nil; due || index.byService[s.name] != s.entries || users != s.users {
-		s.entries, s.users, list = index.byService[s.name], users, s.list(index)
-		due = due || !reflect.DeepEqual(list.Instances, s.sent.Instances) // The caller may not see what has changed.
-	} else {
-		list = *s.sent
+// wireList returns what lines.send needs for a list.
+func (d handlers) wireList(list *catalog.List, isStale bool) any {
+	if !isStale {
+		return encodedLine(list.JSON())
 	}
-	list.Stale = s.isCutOff()
-	if !due && list.Stale == s.sent.Stale && (!list.Stale || time.Since(s.sentAt) < staleRepeat) {
-		return list, false
-	}
-	s.sent, s.sentAt = new(list), time.Now()
-	if list.Stale {
-		list.AgeMS = s.sinceConfirmed().Milliseconds()
-	}
-	return list, true
-}
-
-func (s *instanceStream) list(index *serviceIndex) api.InstanceList {
-	all := index.byService[s.name].instances(memberItems{s.data, s.caller})
-	partial := len(index.partial) > 0 && (len(all) == 0 || slices.ContainsFunc(all, func(in api.Instance) bool { return isWithinAny(in.Name, index.partial) }))
-	return api.InstanceList{Name: s.name, DNSLabel: services.DNSLabel(s.name), Instances: all, Partial: partial}
+	aged := list.InstanceList
+	aged.Stale, aged.AgeMS = true, d.sinceConfirmed().Milliseconds()
+	return aged
 }

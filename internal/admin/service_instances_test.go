@@ -14,34 +14,35 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/catalog"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
-// member is a store whose quorum can be lost. It counts reads.
+// member is a store whose quorum can be lost.
 type member struct {
 	*live
 	http.Handler
-	reads    atomic.Int64
+	catalog  *catalog.Catalog
 	lostAt   atomic.Pointer[time.Time]
 	draining chan struct{}
 }
 
 func newMember(t *testing.T) *member {
 	m, c := &member{live: &live{store: newStore(t)}, draining: make(chan struct{})}, &fakeCluster{}
-	m.Handler = New(Options{Cluster: c, Data: m, Authenticator: deskOf(c), Leases: m, Draining: m.draining, SinceConfirmed: func() time.Duration {
+	sinceConfirmed := func() time.Duration {
 		if at := m.lostAt.Load(); at != nil {
 			return time.Since(*at)
 		}
 		return 0
-	}})
+	}
+	m.catalog = catalog.New(catalog.Options{Store: m})
+	m.Handler = New(Options{Cluster: c, Data: m, Authenticator: deskOf(c), Leases: m, Draining: m.draining, SinceConfirmed: sinceConfirmed, Catalog: m.catalog})
+	var running sync.WaitGroup
+	running.Go(func() { _ = m.catalog.Run(t.Context(), func() bool { return sinceConfirmed() > StaleAfter(0) }) })
+	t.Cleanup(running.Wait)
 	m.apply(t, &command.LeaseGrant{ID: 7, TTL: 10})
 	return m
-}
-
-func (m *member) Read(fn func(v state.View)) {
-	m.reads.Add(1)
-	m.live.Read(fn)
 }
 
 func (m *member) ReadIndex(ctx context.Context) error {
@@ -162,12 +163,9 @@ func TestInstanceStream(t *testing.T) {
 		s.want(t, 0, "0")
 		for i := range 1000 {
 			m.put(t, fmt.Sprint("web/", i), "up")
-			time.Sleep(1500 * time.Microsecond)
-			if i == 600 {
-				s.want(t, 0, "")
-			}
+			time.Sleep(130 * time.Microsecond)
 		}
-		s.want(t, time.Second, "667 1000")
+		s.want(t, 250*time.Millisecond, "770 1000")
 		m.put(t, "other/a", "up")
 		m.put(t, "web/1", "up")
 		s.want(t, 16*time.Second, ":")
@@ -215,52 +213,19 @@ func TestInstanceStreamFollowsRights(t *testing.T) {
 	})
 }
 
-// TestCatalogWalksRarely counts the reads of the state. A walk has one for each item with a lease.
-func TestCatalogWalksRarely(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const items = 2000
-		m := newMember(t)
-		for i := range items {
-			m.apply(t, &command.Put{Key: fmt.Sprint("lock/", i), Lease: 7})
-		}
-		m.list(t, "web")
-		m.reads.Store(0)
-		for range 50 {
-			time.Sleep(time.Second)
-			m.list(t, "web")
-		}
-		if walks := m.reads.Swap(0) / items; walks != 0 {
-			t.Errorf("%d walks without a change, want none", walks)
-		}
-		var all sync.WaitGroup
-		for i := range 50 {
-			m.put(t, fmt.Sprint("web/", i), "up")
-			all.Go(func() {
-				if got := len(m.list(t, "web").Instances); got <= i {
-					t.Errorf("%d instances after %d were registered", got, i+1)
-				}
-			})
-			time.Sleep(time.Millisecond)
-		}
-		if all.Wait(); m.reads.Load()/items > 3 { // The lists have reads of their own.
-			t.Errorf("%d walks for 50 changes in 50 ms, want 2", m.reads.Load()/items)
-		}
-	})
-}
-
 func TestServiceReaderRights(t *testing.T) {
 	m := newMember(t)
 	m.put(t, "web/a", "up")
 	m.put(t, "pay/a", "up")
-	anonymous, user := NewServiceReader(m, ""), NewServiceReader(m, "dns")
-	want := func(r *ServiceReader, want string) {
+	anonymous, user := m.catalog.NewReader(""), m.catalog.NewReader("dns")
+	want := func(r *catalog.Reader, want string) {
 		t.Helper()
 		counts := map[string]int{}
 		for name, all := range r.Changes() {
 			counts[name] = len(all)
 		}
 		if got := fmt.Sprint(counts); got != want {
-			t.Errorf("user %q: %s, want %s", r.user, got, want)
+			t.Errorf("%s, want %s", got, want)
 		}
 	}
 	want(anonymous, "map[pay:1 web:1]")
@@ -283,7 +248,7 @@ func TestServiceReaderRights(t *testing.T) {
 // TestVanished: the last word of an instance counts, also if nobody has read it.
 func TestVanished(t *testing.T) {
 	m := newMember(t)
-	r := NewServiceReader(m, "")
+	r := m.catalog.NewReader("")
 	for _, id := range []string{"silent", "draining", "deregistered"} {
 		m.put(t, "web/"+id, "up")
 	}

@@ -229,7 +229,7 @@ func (g *registration) put(ctx context.Context) (e services.Entry, err error) {
 	if err != nil {
 		return e, problemError{http.StatusBadRequest, Problem{Error: err.Error(), Code: api.CodeBadRequest}}
 	}
-	e = services.Entry{Name: g.name, Value: record.Encode(), Owner: it.Owner, Since: stamp(it.CreatedMS)}
+	e = services.Entry{Name: g.name, Value: record.Encode(), Owner: it.Owner, Since: api.Stamp(it.CreatedMS)}
 	keepsOwner := g.ttl == 0
 	if !keepsOwner {
 		if keepsOwner, err = g.renew(ctx, it.Owner); err != nil {
@@ -304,7 +304,7 @@ func (g *registration) create(ctx context.Context, old *state.Item, record *serv
 		}
 	}
 	it, _, _ := g.read() // It is empty if the entry has gone already.
-	return lease, stamp(it.CreatedMS), err
+	return lease, api.Stamp(it.CreatedMS), err
 }
 
 // remove is one attempt to deregister. The instance first says that it is down. Otherwise DNS would take the end of the

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -11,12 +12,6 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
-// persistentEntriesMax is how many items without a session or lease one request reads in each well-known folder.
-const persistentEntriesMax = 10_000
-
-// kubernetesEvents have leases, and there are many. They are no entries, so they are not read.
-const kubernetesEvents = "/registry/events/"
-
 // services lists the services at and below a name, or all services. It reads the items with a session or lease, and a
 // limited number of others. So its cost does not depend on the size of the store.
 func (h leaseHandlers) services(w http.ResponseWriter, r *http.Request, caller command.Caller) {
@@ -24,11 +19,12 @@ func (h leaseHandlers) services(w http.ResponseWriter, r *http.Request, caller c
 	if !ok || !h.caughtUp(w, r) {
 		return
 	}
-	out, search := newLines(w), serviceSearch{from: memberItems{h.data, &caller}, within: within}
+	out, search := newLines(w), serviceSearch{from: memberItems{h.data, &caller}, within: within, roots: h.catalog.Roots()}
+	search.inputs = memberItems{h.data, &command.Caller{Protocol: command.Internal}}
 	var owned []state.Owned
 	h.data.Read(func(v state.View) { owned = v.AllOwned() })
 	for _, one := range owned {
-		if r.Context().Err() != nil || out.failForeign(search.readOwned(ownedName(one.Name, one.Node))) {
+		if r.Context().Err() != nil || out.failForeign(search.readOwned(api.NameOf(one.Name, one.Node))) {
 			return
 		}
 	}
@@ -42,6 +38,7 @@ func (h foreignHandlers) services(w http.ResponseWriter, r *http.Request, _ comm
 		return
 	}
 	out, search := newLines(w), serviceSearch{from: foreignSource{r.Context(), h.ForeignData}, within: within}
+	search.inputs = search.from
 	owned, err := h.Owned(r.Context(), within)
 	for i := 0; i < len(owned) && err == nil; i++ {
 		if it := &owned[i]; it.Create == 0 && it.Stat.Czxid == 0 {
@@ -57,16 +54,20 @@ func (h foreignHandlers) services(w http.ResponseWriter, r *http.Request, _ comm
 
 // serviceSearch collects the items that may be entries of services.
 type serviceSearch struct {
-	from    itemSource
+	from itemSource
+	// inputs has the items on which instances depend. A rule applies even if the caller may not read it.
+	inputs  itemSource
+	err     error // the first error while decoding
+	roots   services.Roots
 	within  *api.Name // nil for all
 	entries []services.Entry
-	// partial are the folders with more than persistentEntriesMax items.
+	// partial are the folders with more than services.PersistentEntriesMax items.
 	partial []api.Name
 }
 
 // readOwned reads and adds an item that has a session or lease. It leaves out one that has lost it in the meantime.
 func (s *serviceSearch) readOwned(name api.Name) error {
-	if s.within != nil && !isWithin(name, *s.within) || strings.HasPrefix(name.Key, kubernetesEvents) {
+	if s.within != nil && !name.IsWithin(*s.within) || !s.roots.Contain(name) {
 		return nil
 	}
 	it, found, err := s.from.item(name)
@@ -77,38 +78,29 @@ func (s *serviceSearch) readOwned(name api.Name) error {
 }
 
 func (s *serviceSearch) add(it *state.Item) {
-	s.entries = append(s.entries, entryOf(it))
-}
-
-func entryOf(it *state.Item) services.Entry {
-	return services.Entry{Name: nameOf(it), Value: it.Data, Owner: it.Owner, Since: stamp(it.CreatedMS), Seq: it.Seq}
+	s.entries = append(s.entries, services.EntryOf(it))
 }
 
 // answer reads what is missing after the items with a session or lease, and sends the services.
 func (s *serviceSearch) answer(out *lines) {
-	if out.failForeign(s.readRest()) {
+	for _, folder := range services.PersistentFolders() {
+		if out.failForeign(s.readPersistent(folder)) {
+			return
+		}
+	}
+	decoder, decoded := services.NewDecoder(s), make([]*services.Decoded, len(s.entries))
+	for i := 0; i < len(decoded) && s.err == nil; i++ {
+		decoded[i] = decoder.Decode(s.entries[i]).VisibleWith(s.mayRead)
+	}
+	if out.failForeign(s.err) {
 		return
 	}
-	for _, one := range services.Find(s.entries) {
-		one.Partial = isWithinAny(one.At, s.partial)
+	for _, one := range services.Group(decoded) {
+		one.Partial = slices.ContainsFunc(s.partial, one.At.IsWithin)
 		if !out.send(&one) {
 			return
 		}
 	}
-}
-
-func isWithinAny(name api.Name, folders []api.Name) bool {
-	return slices.ContainsFunc(folders, func(folder api.Name) bool { return isWithin(name, folder) })
-}
-
-// readRest reads what is missing after the items with a session or lease.
-func (s *serviceSearch) readRest() error {
-	for _, folder := range services.PersistentFolders() {
-		if err := s.readPersistent(folder); err != nil {
-			return err
-		}
-	}
-	return s.readCompanions()
 }
 
 // readPersistent adds the items of a folder that have no session or lease.
@@ -117,12 +109,12 @@ func (s *serviceSearch) readPersistent(folder services.Folder) error {
 	if !ok {
 		return nil
 	}
-	left := persistentEntriesMax
+	left := services.PersistentEntriesMax
 	return s.from.walk(scope, func(it *state.Item) bool {
 		switch {
 		case !strings.HasPrefix(it.Name, scope.From):
 			return false
-		case it.Owner != 0:
+		case it.Owner != 0, !s.roots.Contain(nameOf(it)):
 			return true
 		case left == 0:
 			s.partial = append(s.partial, folder.Name)
@@ -143,23 +135,30 @@ func (s *serviceSearch) scopeOf(folder services.Folder) (_ state.Scope, ok bool)
 		return state.Scope{Below: folder.Name.Key, From: prefix, Depth: folder.Depth}, ok
 	}
 	top := folder.Name
-	if s.within != nil && !isWithin(top, *s.within) {
+	if s.within != nil && !top.IsWithin(*s.within) {
 		top = *s.within
 	}
-	return state.Scope{Node: true, Below: top.Path, Self: true, Depth: folder.Depth}, isWithin(top, folder.Name)
+	return state.Scope{Node: true, Below: top.Path, Self: true, Depth: folder.Depth}, top.IsWithin(folder.Name)
 }
 
-func (s *serviceSearch) readCompanions() error {
-	for i := range s.entries {
-		name, has := services.CompanionOf(s.entries[i].Name)
-		if !has {
-			continue
-		}
-		it, _, err := s.from.item(name)
-		if err != nil {
-			return err
-		}
-		s.entries[i].Companion = it.Data
-	}
-	return nil
+func (s *serviceSearch) mayRead(name api.Name) bool {
+	_, found, err := s.from.item(name)
+	s.err = cmp.Or(s.err, err)
+	return found
+}
+
+// Value implements services.Source.
+func (s *serviceSearch) Value(name api.Name) []byte {
+	it, _, err := s.inputs.item(name)
+	s.err = cmp.Or(s.err, err)
+	return it.Data
+}
+
+// Children implements services.Source.
+func (s *serviceSearch) Children(folder api.Name, limit int) (all []api.Name) {
+	s.err = cmp.Or(s.err, s.inputs.walk(state.Scope{Node: folder.Node(), Below: folder.Path + folder.Key, Depth: 1}, func(it *state.Item) bool {
+		all = append(all, nameOf(it))
+		return len(all) < limit
+	}))
+	return all
 }

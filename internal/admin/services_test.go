@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
@@ -79,7 +80,7 @@ func TestServicesLeaveOutWhatIsHidden(t *testing.T) {
 
 func TestServicesAreBounded(t *testing.T) {
 	s := storeWithServices(t)
-	for i := range persistentEntriesMax {
+	for i := range services.PersistentEntriesMax {
 		s.must(t, command.Caller{Protocol: command.Etcd}, &command.Put{Key: fmt.Sprint("/skydns/local/many/", i), Value: []byte(`{"host":"h"}`)})
 	}
 	_, body := s.get(t, "services?name=key:")
@@ -87,7 +88,7 @@ func TestServicesAreBounded(t *testing.T) {
 	for _, one := range decoded[api.Service](t, body) {
 		got = append(got, fmt.Sprint(one.Name, " ", len(one.Instances), " ", one.Partial))
 	}
-	if want := fmt.Sprintf("[api 1 false many.local %d true pay.local 1 true]", persistentEntriesMax); fmt.Sprint(got) != want {
+	if want := fmt.Sprintf("[api 1 false many.local %d true pay.local 1 true]", services.PersistentEntriesMax); fmt.Sprint(got) != want {
 		t.Errorf("%v, want %s", got, want)
 	}
 	if _, body := s.get(t, "services?name=key:/skydns/local/zoo/"); serviceLine(t, body) != "zoo.local [b]" {
@@ -123,7 +124,7 @@ func (f storeAsForeign) Item(_ context.Context, name api.Name, _ int64) (state.I
 
 func (f storeAsForeign) Items(_ context.Context, w Walk, fn func(*state.Item) bool) error {
 	if code := state.Browse(f.s.machine.View(), &itself).Items(w.Scope, fn); code != state.OK {
-		return Unreadable(code, wireName(w.Below, w.Node))
+		return Unreadable(code, api.NameOf(w.Below, w.Node))
 	}
 	return f.err
 }

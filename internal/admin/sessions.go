@@ -157,7 +157,7 @@ func (h leaseHandlers) ownedBy(id int64, caller *command.Caller) (names []api.Na
 		b := state.Browse(v, caller)
 		for _, one := range v.OwnedBy(id) {
 			if _, code := b.Item(one.Name, one.Node); code == state.OK {
-				names = append(names, ownedName(one.Name, one.Node))
+				names = append(names, api.NameOf(one.Name, one.Node))
 			}
 		}
 	})
@@ -173,7 +173,7 @@ func (h leaseHandlers) firstOwnedBy(id int64, caller *command.Caller, n int) (na
 	for page := range slices.Chunk(all, pageItems) {
 		h.data.Read(func(v state.View) {
 			for _, one := range page {
-				name := ownedName(one.Name, one.Node)
+				name := api.NameOf(one.Name, one.Node)
 				at, known := slices.BinarySearchFunc(names, name, compareOwned)
 				if at == n || known {
 					continue
@@ -185,14 +185,6 @@ func (h leaseHandlers) firstOwnedBy(id int64, caller *command.Caller, n int) (na
 		})
 	}
 	return names
-}
-
-// ownedName returns the name of a znode or a key.
-func ownedName(text string, node bool) api.Name {
-	if node {
-		return api.Name{Path: text}
-	}
-	return api.Name{Key: text}
 }
 
 // compareOwned puts znodes before keys.

@@ -64,6 +64,8 @@ type Config struct {
 	AdvertiseClientURLs []string
 	// ListenMetricsURLs are the URLs to listen on for metrics and health checks only.
 	ListenMetricsURLs []string
+	// ServiceRoots are the znodes and key prefixes in which entries of services count. If empty, they count anywhere.
+	ServiceRoots []string
 	// ListenDNS are the addresses (host:port) to listen on for DNS queries about services, with UDP and TCP.
 	ListenDNS []string
 	// DNSDomain is the domain of the names in DNS.

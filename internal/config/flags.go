@@ -41,6 +41,7 @@ func (c *Config) rows() []row {
 	rows = append(rows, c.discoveryRows()...)
 	rows = append(rows, c.followEtcdRows()...)
 	rows = append(rows, c.backupRows()...)
+	rows = append(rows, c.serviceRows()...)
 	rows = append(rows, c.dnsRows()...)
 	rows = append(rows, c.limitRows()...)
 	return append(rows, c.tlsRows()...)

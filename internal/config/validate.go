@@ -212,6 +212,7 @@ func (v *validator) clients() {
 		slices.DeleteFunc(slices.Clone(c.ListenSecureZooKeeper), func(address string) bool { return slices.Contains(c.ListenZooKeeper, address) }))
 	v.adminServer()
 	v.observers()
+	v.services()
 	v.dns()
 	v.problem(len(c.RootPassword) <= passwordMax, "root-password", "is longer than %d bytes: choose a shorter one", passwordMax)
 	if c.AdvertiseZooKeeper != "" {

@@ -13,11 +13,13 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // servingWait handles the time before a member serves clients. Its ports are open already. HTTP requests get the reason
 // at once. Calls wait, and get the reason when their time ends.
 type servingWait struct {
+	listing          <-chan struct{} // see Options.Listing
 	replica          Replica
 	opened           <-chan struct{}
 	notServingReason func() string
@@ -32,7 +34,8 @@ type servingWait struct {
 func newServingWait(o *Options) *servingWait {
 	return &servingWait{
 		replica: o.Replica, opened: o.Serving, notServingReason: o.NotServingReason, requestTimeout: o.RequestTimeout, electionTimeout: o.ElectionTimeout,
-		clock: o.Clock, ready: make(chan struct{}),
+		listing: o.Listing,
+		clock:   o.Clock, ready: make(chan struct{}),
 	}
 }
 
@@ -108,7 +111,8 @@ type untilServing struct {
 
 // ServeHTTP implements http.Handler.
 func (o untilServing) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if o.isServing() || slices.Contains(statusPaths, r.URL.Path) || r.URL.RequestURI() == "/okapi/v1/snapshot?alone=true" {
+	listsServices := r.Method == http.MethodGet && strings.HasPrefix(r.URL.Path, "/okapi/v1/services") && wait.IsClosed(o.listing)
+	if o.isServing() || listsServices || slices.Contains(statusPaths, r.URL.Path) || r.URL.RequestURI() == "/okapi/v1/snapshot?alone=true" {
 		o.next.ServeHTTP(w, r)
 		return
 	}

@@ -43,6 +43,8 @@ type Options struct {
 	Web []net.Listener
 	// TLS is the configuration of the ports in Secure. Its NextProtos must be ApplicationProtocols.
 	TLS *tls.Config
+	// Listing is closed when the member lists services. That can be before it serves. It may be nil.
+	Listing <-chan struct{}
 	// Serving is closed when the member starts to serve clients; nil if it serves from the start. Until then calls
 	// wait, and HTTP requests about the member's health get the reason from NotServingReason.
 	Serving          <-chan struct{}

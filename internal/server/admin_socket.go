@@ -44,7 +44,7 @@ func (m *member) adminOptions() admin.Options {
 		Cluster:   r, Data: timedData{r, m.Clock, &m.apiWrites}, Past: m.replica.Past, Excerpts: m.replica.Excerpt, Implied: m.impliedIdentities,
 		Leases: clientLeases{leases{m.replica.Leases, m.replica.Store(), m.etcdForwarder, m.replica.ReadIndex}, m}, MinLeaseTTL: minLeaseTTL(m.Config),
 		Status: m.describeMember, Traffic: &m.metrics.Traffic, Rates: m.timeline.OwnRates, Audit: m.noteAudit,
-		SinceConfirmed: m.replica.SinceConfirmed, ElectionTimeout: time.Duration(m.Config.ElectionTimeoutMS) * time.Millisecond,
+		Catalog: m.catalog, SinceConfirmed: m.sinceConfirmed, ElectionTimeout: time.Duration(m.Config.ElectionTimeoutMS) * time.Millisecond,
 		Follower: followerAdmin{m}, Draining: m.draining, RequestBytesMax: m.Config.MaxRequestBytes,
 		Timeline: m.timeline, Peers: m.peers, ClusterName: m.Config.ConsoleName,
 	}

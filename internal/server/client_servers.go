@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
@@ -53,6 +54,9 @@ func (m *member) serveClients(ctx, core context.Context) error {
 	servers := newGroup(func(error) { cancel() })
 	opened := make(chan struct{})
 	m.usage, m.draining = usage{opened: opened}, ctx.Done()
+	m.catalog, m.listing = m.newCatalog(), make(chan struct{})
+	startListing := sync.OnceFunc(func() { close(m.listing) })
+	servers.run(func() error { return m.runCatalog(ctx, startListing) })
 	if len(m.Ports.ZooKeeper)+len(m.Ports.SecureZooKeeper) > 0 {
 		server := zk.New(m.zooKeeper(opened))
 		m.usage.zooKeeper, m.usage.connections = server.Usage, server.Connections
@@ -63,7 +67,7 @@ func (m *member) serveClients(ctx, core context.Context) error {
 		}
 	}
 	if len(m.Ports.DNSOverTCP) > 0 {
-		servers.run(func() error { return m.runDNS(ctx, opened) })
+		servers.run(func() error { return m.runDNS(ctx, m.listing) })
 	}
 	// The etcd server starts last, because from then on there may be requests for metrics.
 	if len(m.Ports.Clients)+len(m.Ports.SecureClients)+len(m.Ports.Probes) > 0 {
@@ -76,6 +80,7 @@ func (m *member) serveClients(ctx, core context.Context) error {
 	if m.awaitServing(ctx, core) {
 		_, unsubscribe := m.replica.Store().Subscribe(m.clientEvents.NoteCommand) // Earlier commands are replayed.
 		defer unsubscribe()
+		startListing()
 		close(opened) // before anything says that this member is ready
 		m.printReady(m.upkeep.TreePrefix())
 		if err := notifyReady(m.systemdSocket()); err != nil {
@@ -114,6 +119,7 @@ func (m *member) etcd(opened <-chan struct{}) etcd.Options {
 		Web:                   m.Ports.Web,
 		TLS:                   m.TLS.Etcd,
 		Serving:               opened,
+		Listing:               m.listing,
 		NotServingReason:      func() string { return replica.NotServingReason(m.replica.Status()) },
 		Replica:               r,
 		Leases:                leases{m.replica.Leases, m.replica.Store(), m.etcdForwarder, m.replica.ReadIndex},

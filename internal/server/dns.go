@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 
-	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/admin/dns"
 )
 
@@ -14,6 +13,6 @@ func (m *member) runDNS(ctx context.Context, opened <-chan struct{}) error {
 	}
 	return dns.New(dns.Options{
 		TCP: m.Ports.DNSOverTCP, UDP: m.Ports.DNSOverUDP, Domain: m.Config.DNSDomain, Serving: opened, Metrics: m.metrics,
-		Source: admin.NewServiceReader(m.clusterAdmin(), m.Config.DNSUser),
+		Source: m.catalog.NewReader(m.Config.DNSUser),
 	}).Run(ctx)
 }

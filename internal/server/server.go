@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/admin/catalog"
 	"github.com/okapi-kv/okapi/internal/admin/timeline"
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -43,6 +44,8 @@ type member struct {
 	metrics                       *telemetry.Metrics
 	usage                         usage
 	draining                      <-chan struct{} // closed when the protocol servers begin to stop
+	catalog                       *catalog.Catalog
+	listing                       chan struct{} // closed when the member lists services, which needs no quorum
 	started                       time.Time
 	backedUp                      atomic.Int64 // when a client last got a whole backup, in Unix seconds; 0 for never
 	growth                        growth

@@ -115,3 +115,20 @@ func Unescape(name string) string {
 	}
 	return strings.Join(parts, "/")
 }
+
+// IsWithin reports whether a znode is at or below top, or a key begins with it.
+func (n Name) IsWithin(top Name) bool {
+	if !top.Node() {
+		return !n.Node() && strings.HasPrefix(n.Key, top.Key)
+	}
+	rest, is := strings.CutPrefix(n.Path, strings.TrimSuffix(top.Path, "/"))
+	return n.Node() && is && (rest == "" || rest[0] == '/')
+}
+
+// NameOf returns the name of a znode, or else of a key.
+func NameOf(text string, node bool) Name {
+	if node {
+		return Name{Path: text}
+	}
+	return Name{Key: text}
+}

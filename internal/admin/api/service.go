@@ -5,6 +5,11 @@ import "time"
 // Service is a service whose instances have registered themselves in znodes or keys.
 type Service struct {
 	Name string `json:"name"`
+	// Root is the znode or key prefix of its registry, such as a chroot. It is empty for the default root of the layout.
+	// Services with different roots are different services.
+	Root string `json:"root,omitempty"`
+	// DNSLabel stands for the name and root in DNS: LABEL.svc.DOMAIN.
+	DNSLabel string `json:"dns_label"`
 	// Layout is the library or program whose layout the entries have: one of the Layout constants.
 	Layout string `json:"layout"`
 	// At is the znode, or the prefix of the keys, below which the entries are.
@@ -45,6 +50,8 @@ type Instance struct {
 	Name Name `json:"name"`
 	// Layout is the layout of its entry. It is empty within a Service, which has it for all instances.
 	Layout string `json:"layout,omitempty"`
+	// Alias is a second service name under which the instance is found, such as main/primary for Patroni.
+	Alias string `json:"alias,omitempty"`
 	// Endpoints are its addresses, each a URL, a host and port, or a host. It is empty if the entry has none.
 	Endpoints []string `json:"endpoints"`
 	// Status is InstanceUp, unless the entry says something else.
@@ -69,9 +76,15 @@ const (
 	InstanceUnreadable = "unreadable"
 )
 
-// InstanceList has the instances of all services with one name, whatever their layouts.
+// CodeAmbiguous is the code of the Problem if several roots have a service of the requested name.
+const CodeAmbiguous = "ambiguous-service"
+
+// InstanceList has the instances of all services with one name and root, whatever their layouts.
 type InstanceList struct {
 	Name string `json:"name"`
+	// Root is as in Service. OtherRoots are the roots of other services with this name.
+	Root       string   `json:"root,omitempty"`
+	OtherRoots []string `json:"other_roots,omitempty"`
 	// DNSLabel stands for the name in DNS: LABEL.svc.DOMAIN.
 	DNSLabel  string     `json:"dns_label"`
 	Instances []Instance `json:"instances"`

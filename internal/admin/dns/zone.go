@@ -42,7 +42,7 @@ type table struct {
 const (
 	// The pause between two tables is at least pauseMin, and pauseFactor times as long as it took to make the last one.
 	// So this takes at most a tenth of a processor.
-	pauseMin    = 250 * time.Millisecond
+	pauseMin    = 100 * time.Millisecond
 	pauseFactor = 9
 	// staleTime is how long a service keeps its last list.
 	staleTime = 5 * time.Minute

@@ -81,8 +81,8 @@ func TestSourceIsAskedRarely(t *testing.T) {
 			want(t, s, web, typeA, "10.0.0.0")
 			time.Sleep(time.Millisecond)
 		}
-		if time.Sleep(time.Hour); source.calls != 4 {
-			t.Errorf("%d calls for a second of queries and an idle hour, want 4", source.calls)
+		if time.Sleep(time.Hour); source.calls != 10 {
+			t.Errorf("%d calls for a second of queries and an idle hour, want 10", source.calls)
 		}
 	})
 }

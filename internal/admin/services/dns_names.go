@@ -35,6 +35,14 @@ func DNSLabel(service string) string {
 	return strings.TrimPrefix(label[:min(len(label), labelBytesMax-len(suffix))]+suffix, "-")
 }
 
+// DNSLabelIn returns the label of a service with a root: kafka in /live is kafka--live. root is as in api.Service.
+func DNSLabelIn(service, root string) string {
+	if root == "" {
+		return DNSLabel(service)
+	}
+	return DNSLabel(DNSLabel(service) + "--" + DNSLabel(strings.TrimPrefix(root, "key:")))
+}
+
 // IsHostName reports whether a text is a host name that DNS can carry. It may have underscores, as names of containers
 // do, and a dot at its end. An IP address is no host name.
 func IsHostName(text string) bool {

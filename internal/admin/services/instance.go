@@ -26,6 +26,7 @@ const (
 type instance struct {
 	// service is the name of the service, if the content has a better one than the place.
 	service string
+	alias   string // see api.Instance
 	// endpoints may have empty texts, for addresses that are missing or invalid.
 	endpoints     []string
 	status        string // empty for up
@@ -62,7 +63,7 @@ func (in instance) withMetadata(metadata map[string]any) instance {
 func (in instance) bounded(e *entry) api.Instance {
 	out := api.Instance{
 		Name: e.Name, Endpoints: []string{}, Status: cmp.Or(in.status, api.InstanceUp), Weight: max(in.weight, 0),
-		Zone: clip(in.zone), Version: clip(in.version), Since: e.Since, Owner: ownerText(e.Owner),
+		Alias: clip(in.alias), Zone: clip(in.zone), Version: clip(in.version), Since: e.Since, Owner: ownerText(e.Owner),
 	}
 	for _, one := range in.endpoints {
 		out.Endpoints = addEndpoint(out.Endpoints, clip(one))

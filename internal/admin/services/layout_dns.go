@@ -9,7 +9,7 @@ import (
 
 // skyDNSRoot has the records of SkyDNS, of CoreDNS's plugin etcd, and of external-dns. The labels of a name are in
 // reverse order: /skydns/local/acme/pay/x1 is x1.pay.acme.local. A query for pay.acme.local returns all records below
-// it, so that is the service.
+// it, so that is the service. The whole name is the alias of the record.
 const skyDNSRoot = "/skydns"
 
 type skyDNSValue struct {
@@ -25,7 +25,7 @@ func skyDNSPlace(e *entry) (place, bool) {
 	}
 	var v skyDNSValue
 	onlyText := len(e.Value) <= valueBytesMax && e.decodeJSON(`"text"`, &v) && v.Host == ""
-	return place{e.folder, domainOf(below), true}, !onlyText
+	return place{e.folder, domainOf(below), skyDNSRoot, true}, !onlyText
 }
 
 func skyDNSRecord(e *entry) (instance, bool) {
@@ -36,7 +36,7 @@ func skyDNSRecord(e *entry) (instance, bool) {
 	name := e.base + "." + domainOf(strings.TrimPrefix(e.folder, skyDNSRoot+"/"))
 	return instance{
 		endpoints: []string{cmp.Or(hostPort(v.Host, v.Port), v.Host)}, weight: weightOf(string(v.Weight)),
-		tags: map[string]string{"name": name, "group": v.Group},
+		alias: name, tags: map[string]string{"name": name, "group": v.Group},
 	}, true
 }
 

@@ -21,7 +21,7 @@ func dubboPlace(e *entry) (place, bool) {
 	above, category := split(e.folder)
 	root, name := split(above)
 	certain := baseOf(root) == "dubbo" || strings.Contains(e.base, "%3A%2F%2F")
-	return place{e.folder, name, certain}, category == "providers" && name != "" && len(e.base) <= valueBytesMax
+	return place{e.folder, name, root, certain}, category == "providers" && name != "" && len(e.base) <= valueBytesMax
 }
 
 // dubboProvider decodes an entry by interface. The service has Dubbo's name for it: GROUP/INTERFACE:VERSION.

@@ -87,7 +87,7 @@ func kratosInstance(e *entry) (instance, bool) {
 }
 
 func goMicroPlace(e *entry) (place, bool) {
-	return place{e.folder, baseOf(e.folder), true}, strings.HasPrefix(e.folder, goMicroRoot+"/")
+	return place{e.folder, baseOf(e.folder), parentOf(e.folder), true}, strings.HasPrefix(e.folder, goMicroRoot+"/")
 }
 
 // goMicroNode decodes a service with one node: each node has a key of its own.
@@ -108,7 +108,7 @@ func goMicroNode(e *entry) (instance, bool) {
 
 func kitexPlace(e *entry) (place, bool) {
 	name, is := strings.CutPrefix(e.folder, kitexRoot+"/")
-	return place{e.folder, name, true}, is
+	return place{e.folder, name, kitexRoot, true}, is
 }
 
 func kitexInstance(e *entry) (instance, bool) {

@@ -18,7 +18,8 @@ import (
 //	Patroni     /service/SCOPE/members/NAME, on etcd too
 
 func kafkaPlace(e *entry) (place, bool) {
-	return place{e.folder, "kafka", true}, e.Name.Node() && strings.HasSuffix(e.folder, "/brokers/ids") && isDigits(e.base)
+	root, is := strings.CutSuffix(e.folder, "/brokers/ids")
+	return place{e.folder, "kafka", root, true}, e.Name.Node() && is && isDigits(e.base)
 }
 
 // kafkaBroker takes the listeners as they are: their names, such as SASL_SSL, are no valid schemes of URLs.
@@ -38,7 +39,7 @@ func kafkaBroker(e *entry) (instance, bool) {
 }
 
 func solrPlace(e *entry) (place, bool) {
-	return place{folder: e.folder, service: "solr"}, e.Name.Node() && baseOf(e.folder) == "live_nodes"
+	return place{folder: e.folder, service: "solr", root: parentOf(e.folder)}, e.Name.Node() && baseOf(e.folder) == "live_nodes"
 }
 
 // solrNode looks for the underscore after the port, because a host name may have one too.
@@ -53,7 +54,7 @@ func solrNode(e *entry) (instance, bool) {
 
 func hbasePlace(e *entry) (place, bool) {
 	above, base := split(e.folder)
-	return place{e.folder, "hbase", strings.HasPrefix(baseOf(above), "hbase")}, e.Name.Node() && base == "rs"
+	return place{e.folder, "hbase", above, strings.HasPrefix(baseOf(above), "hbase")}, e.Name.Node() && base == "rs"
 }
 
 func hbaseRegionServer(e *entry) (instance, bool) {
@@ -66,7 +67,7 @@ func hbaseRegionServer(e *entry) (instance, bool) {
 
 func bookKeeperPlace(e *entry) (place, bool) {
 	folder := strings.TrimSuffix(e.folder, "/readonly")
-	return place{folder, "bookkeeper", true}, e.Name.Node() && e.Owner != 0 && strings.HasSuffix(folder, "ledgers/available")
+	return place{folder, "bookkeeper", parentOf(folder), true}, e.Name.Node() && e.Owner != 0 && strings.HasSuffix(folder, "ledgers/available")
 }
 
 // bookie decodes only the name. A bookie whose operator has given it an id has no address there, and gets no endpoint.
@@ -81,26 +82,18 @@ func bookie(e *entry) (instance, bool) {
 	return in, true
 }
 
-// CompanionOf returns the item that has the rest of an entry, if there is one. Its value belongs in Entry.Companion.
-func CompanionOf(name api.Name) (api.Name, bool) {
-	e := newEntry(&Entry{Name: name})
-	if _, is := clickHousePlace(e); !is {
-		return api.Name{}, false
-	}
-	return api.Name{Path: e.folder + "/host"}, true
-}
-
 // clickHousePlace names a service by the path of its table, without the usual beginning.
 func clickHousePlace(e *entry) (place, bool) {
 	replicas, _ := split(e.folder)
 	table, base := split(replicas)
 	name := strings.TrimPrefix(strings.TrimPrefix(table, "/clickhouse/tables/"), "/")
-	return place{replicas, name, strings.Contains(table, "clickhouse")}, e.Name.Node() && e.base == "is_active" && base == "replicas" && name != ""
+	return place{replicas, name, "", strings.Contains(table, "clickhouse")}, e.Name.Node() && e.base == "is_active" && base == "replicas" && name != ""
 }
 
 func clickHouseReplica(e *entry) (instance, bool) {
 	fields := map[string]string{}
-	for line := range strings.Lines(string(e.Companion)) {
+	e.companion = &api.Name{Path: e.folder + "/host"}
+	for line := range strings.Lines(string(e.read(*e.companion))) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
 		fields[name] = value
 	}
@@ -113,9 +106,9 @@ func patroniPlace(e *entry) (place, bool) {
 	above, base := split(e.folder)
 	namespace, scope := split(above)
 	if isDigits(scope) && baseOf(namespace) != "service" {
-		scope = baseOf(namespace) + "/" + scope
+		namespace, scope = parentOf(namespace), baseOf(namespace)+"/"+scope
 	}
-	return place{folder: e.folder, service: scope}, base == "members" && scope != ""
+	return place{folder: e.folder, service: scope, root: namespace}, base == "members" && scope != ""
 }
 
 func patroniMember(e *entry) (instance, bool) {
@@ -124,12 +117,23 @@ func patroniMember(e *entry) (instance, bool) {
 		API                  string `json:"api_url"`
 		State, Role, Version string
 		Timeline             json.Number
+		Tags                 struct{ NoLoadBalance any }
 	}
 	if !e.decodeJSON(`_url"`, &v) || cmp.Or(v.Role, v.State, v.Database) == "" {
 		return instance{}, false
 	}
+	p, _ := patroniPlace(e)
+	alias := ""
+	switch leader := api.NameOf(parentOf(e.folder)+"/leader", e.Name.Node()); { // as Patroni's /primary and /replica
+	case isPatroniPrimary(v.Role) && string(e.read(leader)) == e.base:
+		alias = p.service + "/primary"
+	case v.Role == "replica" && (v.Tags.NoLoadBalance == nil || v.Tags.NoLoadBalance == false):
+		alias = p.service + "/replica"
+	}
 	return instance{
-		endpoints: []string{endpointOf(v.Database), endpointOf(v.API)}, status: statusOf(v.State), version: v.Version,
+		alias: alias, endpoints: []string{endpointOf(v.Database), endpointOf(v.API)}, status: statusOf(v.State), version: v.Version,
 		tags: map[string]string{"role": v.Role, "state": v.State, "timeline": string(v.Timeline)},
 	}.ifHasEndpoint()
 }
+
+func isPatroniPrimary(role string) bool { return role == "primary" || role == "master" }

@@ -70,7 +70,7 @@ func springInstance(e *entry) (instance, bool) {
 // serverSetPlace names a service by its whole path, because Aurora has the role and the environment there.
 func serverSetPlace(e *entry) (place, bool) {
 	p, is := anyZnode(e)
-	p.service = strings.TrimPrefix(e.folder, "/")
+	p.service, p.root = strings.TrimPrefix(e.folder, "/"), ""
 	return p, is && strings.Contains(e.base, "member_")
 }
 
@@ -100,7 +100,7 @@ func serverSetMember(e *entry) (instance, bool) {
 func nervePlace(e *entry) (place, bool) {
 	p, is := anyZnode(e)
 	if above, base := split(e.folder); base == "services" && above != "" {
-		p.service = baseOf(above)
+		p.root, p.service = split(above)
 	}
 	at := strings.LastIndexByte(e.base, '_')
 	return p, is && at >= 0 && isSequence(e.base[at+1:])

@@ -2,7 +2,9 @@ package services
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
@@ -11,6 +13,8 @@ import (
 // layout is how one library or program stores its instances.
 type layout struct {
 	name string
+	// defaultRoot is the place.root unless the library is configured otherwise.
+	defaultRoot string
 	// place reports whether an entry is where the layout has its entries.
 	place func(e *entry) (place, bool)
 	// decode returns the instance of an entry at such a place. It returns false if the content is not of the layout.
@@ -22,6 +26,8 @@ type place struct {
 	// folder is the beginning of the names of all entries of the service, without a slash at its end.
 	folder  string
 	service string
+	// root is the beginning of folder that the user has configured. It is empty if the service name contains it.
+	root string
 	// certain says that nothing else is stored at such a place. Then even a service without a readable entry is shown.
 	certain bool
 }
@@ -29,44 +35,35 @@ type place struct {
 // layouts are tried in this order. Those with a place of their own come before those that may be anywhere. But okapi's
 // own is the first: its services may have any name, and its values are also those of Curator and gRPC.
 var layouts = []layout{
-	{api.LayoutOkapi, anyFolder, okapiInstance},
-	{api.LayoutDubbo, dubboPlace, dubboProvider},
-	{api.LayoutKafka, kafkaPlace, kafkaBroker},
-	{api.LayoutSolr, solrPlace, solrNode},
-	{api.LayoutHBase, hbasePlace, hbaseRegionServer},
-	{api.LayoutBookKeeper, bookKeeperPlace, bookie},
-	{api.LayoutClickHouse, clickHousePlace, clickHouseReplica},
-	{api.LayoutPatroni, patroniPlace, patroniMember},
-	{api.LayoutSkyDNS, skyDNSPlace, skyDNSRecord},
-	{api.LayoutGoMicro, goMicroPlace, goMicroNode},
-	{api.LayoutKitex, kitexPlace, kitexInstance},
-	{api.LayoutServerSet, serverSetPlace, serverSetMember},
-	{api.LayoutNerve, nervePlace, nerveInstance},
-	{api.LayoutDubboApplication, anyFolder, dubboApplication},
-	{api.LayoutSpringCloud, anyZnode, springInstance},
-	{api.LayoutCurator, anyZnode, curatorInstance},
-	{api.LayoutKratos, anyFolder, kratosInstance},
-	{api.LayoutGRPC, grpcPlace, grpcEndpoint},
-	{api.LayoutGoZero, goZeroPlace, goZeroInstance},
-	{api.LayoutGoKit, anyFolder, goKitInstance},
+	{api.LayoutOkapi, Root, anyFolder, okapiInstance},
+	{api.LayoutDubbo, "/dubbo", dubboPlace, dubboProvider},
+	{api.LayoutKafka, "", kafkaPlace, kafkaBroker},
+	{api.LayoutSolr, "", solrPlace, solrNode},
+	{api.LayoutHBase, "/hbase", hbasePlace, hbaseRegionServer},
+	{api.LayoutBookKeeper, "/ledgers", bookKeeperPlace, bookie},
+	{api.LayoutClickHouse, "", clickHousePlace, clickHouseReplica},
+	{api.LayoutPatroni, "/service", patroniPlace, patroniMember},
+	{api.LayoutSkyDNS, skyDNSRoot, skyDNSPlace, skyDNSRecord},
+	{api.LayoutGoMicro, goMicroRoot, goMicroPlace, goMicroNode},
+	{api.LayoutKitex, kitexRoot, kitexPlace, kitexInstance},
+	{api.LayoutServerSet, "", serverSetPlace, serverSetMember},
+	{api.LayoutNerve, "/nerve/services", nervePlace, nerveInstance},
+	{api.LayoutDubboApplication, Root, anyFolder, dubboApplication},
+	{api.LayoutSpringCloud, Root, anyZnode, springInstance},
+	{api.LayoutCurator, Root, anyZnode, curatorInstance},
+	{api.LayoutKratos, "/microservices", anyFolder, kratosInstance},
+	{api.LayoutGRPC, "", grpcPlace, grpcEndpoint},
+	{api.LayoutGoZero, "", goZeroPlace, goZeroInstance},
+	{api.LayoutGoKit, Root, anyFolder, goKitInstance},
 }
 
-// Folder is a well-known place whose entries may have no session or lease.
-type Folder struct {
-	Name api.Name
-	// Depth is the number of levels below the folder that may have entries; 0 for all.
-	Depth int
-}
-
-// PersistentFolders returns the places to search for entries that do not expire. SkyDNS is also among the znodes,
-// because okapi stores the keys of etcd's version 2 API there.
-func PersistentFolders() []Folder {
-	return []Folder{
-		{Name: api.Name{Key: skyDNSRoot + "/"}},
-		{Name: api.Name{Key: goMicroRoot + "/"}},
-		{Name: api.Name{Path: skyDNSRoot}},
-		{Name: api.Name{Path: Root}, Depth: 2},
+// serviceAt returns the service at a place. The default roots of all layouts count as one root.
+func (l layout) serviceAt(e *entry, p place) serviceKey {
+	key := serviceKey{layout: l.name, at: e.nameAt(p.folder), name: clip(p.service)}
+	if p.root != l.defaultRoot && p.root != Root {
+		key.root = e.nameAt(p.root).String()
 	}
+	return key
 }
 
 // entry is an Entry with the parts of its name.
@@ -74,21 +71,44 @@ type entry struct {
 	*Entry
 	// folder and base are the name before and after its last slash.
 	folder, base string
+
+	decoder   *Decoder   // nil after decoding
+	inputs    []api.Name // see Decoded.Inputs
+	companion *api.Name  // the input whose content the instance shows; nil if there is none
 }
 
 func newEntry(e *Entry) *entry {
 	name := e.Name.Path + e.Name.Key
 	head, _, _ := strings.Cut(name, "://") // A key may end with a URL, whose slashes make no folders.
 	folder, _ := split(head)
-	return &entry{e, folder, strings.TrimPrefix(name[len(folder):], "/")}
+	return &entry{Entry: e, folder: folder, base: strings.TrimPrefix(name[len(folder):], "/")}
 }
 
 // nameAt returns the znode or the key prefix for a folder of the entry.
 func (e *entry) nameAt(folder string) api.Name {
 	if e.Name.Node() {
-		return api.Name{Path: folder}
+		return api.Name{Path: cmp.Or(folder, "/")}
 	}
 	return api.Name{Key: folder + "/"}
+}
+
+// read returns the value of another item; nil if it is missing or too large.
+func (e *entry) read(item api.Name) []byte {
+	e.inputs = append(e.inputs, item)
+	if value := e.decoder.source.Value(item); len(value) <= valueBytesMax {
+		return value
+	}
+	return nil
+}
+
+func (e *entry) isFolder() bool { return e.Owner == 0 && len(e.Value) == 0 }
+
+// isPlacedLike reports whether the entry is where a layout has its entries.
+func (e *entry) isPlacedLike(name string) (is bool) {
+	if at := slices.IndexFunc(layouts, func(l layout) bool { return l.name == name }); at >= 0 && !e.isFolder() {
+		_, is = layouts[at].place(e)
+	}
+	return is
 }
 
 // decodeJSON decodes the value, which must be a JSON object. mark is a text that all values of the layout contain. It
@@ -103,6 +123,11 @@ func split(name string) (folder, base string) {
 	return name[:max(at, 0)], name[at+1:]
 }
 
+func parentOf(name string) string {
+	folder, _ := split(name)
+	return folder
+}
+
 func baseOf(name string) string {
 	_, base := split(name)
 	return base
@@ -110,7 +135,7 @@ func baseOf(name string) string {
 
 // anyFolder is the place of a layout whose users choose the folder. The service has the name of the folder.
 func anyFolder(e *entry) (place, bool) {
-	return place{folder: e.folder, service: baseOf(e.folder)}, e.folder != ""
+	return place{folder: e.folder, service: baseOf(e.folder), root: parentOf(e.folder)}, e.folder != ""
 }
 
 // anyZnode is anyFolder for a layout that only ZooKeeper has.

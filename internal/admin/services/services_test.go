@@ -3,6 +3,7 @@ package services
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -20,7 +21,31 @@ const owner = 0xdeadbeef
 
 func entryAt(name, value string) Entry {
 	parsed, _ := api.ParseName(name) // An invalid name becomes the empty key.
-	return Entry{Name: parsed, Value: []byte(value), Owner: owner, Companion: []byte("host: ch1\nport: 9009\ntcp_port: 9000\ndatabase: db\ntable: hits\n")}
+	return Entry{Name: parsed, Value: []byte(value), Owner: owner}
+}
+
+// items is a Source.
+type items map[string]string
+
+func (s items) Value(item api.Name) []byte { return []byte(s[item.String()]) }
+
+func (s items) Children(folder api.Name, limit int) (all []api.Name) {
+	for _, name := range slices.Sorted(maps.Keys(s)) {
+		if parentOf(name) == strings.TrimSuffix(folder.String(), "/") && len(all) < limit {
+			all = append(all, entryAt(name, "").Name)
+		}
+	}
+	return all
+}
+
+func (s items) find(entries []Entry) []api.Service {
+	return Group(NewDecoder(s).DecodeAll(entries))
+}
+
+const clickHouseHost = "/clickhouse/tables/01/hits/replicas/r1/host"
+
+func find(entries []Entry) []api.Service {
+	return items{clickHouseHost: "host: ch1\nport: 9009\ntcp_port: 9000\ndatabase: db\ntable: hits\n"}.find(entries)
 }
 
 // describe returns a line for each instance.
@@ -102,7 +127,7 @@ var examples = []struct{ name, value, want string }{
 func TestLayouts(t *testing.T) {
 	seen := map[string]bool{}
 	for _, c := range examples {
-		if got := strings.Join(describe(Find([]Entry{entryAt(c.name, c.value)})), "\n"); got != c.want {
+		if got := strings.Join(describe(find([]Entry{entryAt(c.name, c.value)})), "\n"); got != c.want {
 			t.Errorf("%s:\n got %s\nwant %s", c.name, got, c.want)
 		}
 		seen[strings.Split(c.want, " ")[0]] = true
@@ -116,7 +141,7 @@ func TestLayouts(t *testing.T) {
 
 // TestUnreadableEntries: a damaged entry is shown in its service, and hides no other. A folder is no entry.
 func TestUnreadableEntries(t *testing.T) {
-	got := describe(Find([]Entry{
+	got := describe(find([]Entry{
 		entryAt("/s/web/b", curatorJSON(`"payload":null`)),
 		entryAt("/s/web/a", "{"),
 		entryAt("/s/web/c", curatorJSON(`"payload":"`+strings.Repeat("x", valueBytesMax)+`"`)),
@@ -146,7 +171,7 @@ func TestDubboCountsAnAddressOnce(t *testing.T) {
 		"dubbo org.Pay at /dubbo/org.Pay/providers: up [dubbo://10.0.0.6:8080]",
 		"dubbo-application pay at /services/pay: up [10.0.0.5:8080]",
 	}
-	if diff := cmp.Diff(want, describe(Find(entries))); diff != "" {
+	if diff := cmp.Diff(want, describe(find(entries))); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
 	}
 }
@@ -162,7 +187,7 @@ func TestInstancesAreBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, s := range Find([]Entry{entryAt("/brokers/ids/1", string(value)), entryAt("key:/m/pay/7", string(value))}) {
+	for _, s := range find([]Entry{entryAt("/brokers/ids/1", string(value)), entryAt("key:/m/pay/7", string(value))}) {
 		if in := s.Instances[0]; len(in.Endpoints) != endpointsMax || s.Layout == api.LayoutKratos && len(in.Tags) != tagsMax {
 			t.Errorf("%s has %d endpoints and %d tags, want as many as are allowed", s.Layout, len(in.Endpoints), len(in.Tags))
 		}
@@ -191,9 +216,7 @@ func FuzzFind(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, name, value string) {
 		e, good := entryAt(name, value), entryAt("key:good/1", "h:1")
-		e.Companion = e.Value
-		CompanionOf(e.Name)
-		found := Find([]Entry{e, good})
+		found := items{clickHouseHost: value}.find([]Entry{e, good})
 		for i := range found {
 			checkBounds(t, &found[i])
 		}

@@ -17,7 +17,8 @@ func servicesCommand() *cobra.Command {
 		Use:   "services [NAME]",
 		Short: "Show registered services and their instances",
 		Long: "services shows the instances that are registered below a znode (/dubbo) or key prefix (key:svc/), or all that you may read. STATUS is " +
-			"what the entry says: okapi does not connect to the instance. -o json adds the entry, weight, zone, version and tags.\n\n" +
+			"what the entry says: okapi does not connect to the instance. ROOT tells services of one name apart, and ALIAS is a second name. " +
+			"-o json adds the DNS label, entry, weight, zone, version and tags.\n\n" +
 			"It recognizes these layouts: okapi, dubbo, dubbo-application, curator, spring-cloud, serverset, nerve, grpc, go-zero, go-kit, kratos, " +
 			"go-micro, kitex, kafka, solr, hbase, bookkeeper, clickhouse, patroni, and skydns, which CoreDNS uses too.\n\n" +
 			"Entries with a session or lease are found anywhere. Others are found only below key:/skydns/, key:/micro/registry/, /skydns and " +
@@ -29,7 +30,7 @@ func servicesCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		table, partial := s.list("SERVICE", "LAYOUT", "STATUS", "ENDPOINTS", "SINCE"), false
+		table, partial := s.list("SERVICE", "LAYOUT", "STATUS", "ENDPOINTS", "SINCE", "ROOT", "ALIAS"), false
 		err = client.Lines(ctx, &s.Client, "services?"+query.Encode(), nil, func(service *api.Service) error {
 			partial = partial || service.Partial
 			return serviceRows(table, service)
@@ -60,7 +61,7 @@ func serviceRows(table *list, service *api.Service) error {
 		}
 		// Without an endpoint, the name of the entry says where to look.
 		endpoints := cmp.Or(strings.Join(in.Endpoints, " "), in.Name.String())
-		if err := table.row(service, service.Name, service.Layout, status, endpoints, since); err != nil {
+		if err := table.row(service, service.Name, service.Layout, status, endpoints, since, cmp.Or(service.Root, "-"), cmp.Or(in.Alias, "-")); err != nil {
 			return err
 		}
 	}

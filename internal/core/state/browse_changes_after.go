@@ -22,6 +22,16 @@ func (b Browser) ChangesAfter(e Subtree, number uint64, fn func(*ItemChange) boo
 	return walkLog(&w, v.m.plain, number, w.reportKey)
 }
 
+// EachChanged calls fn for each version of a znode or plain key after a sequence number, with the session or lease of
+// that version. It checks no permissions, reads no values, and calls Yield between steps. It returns false if versions
+// may be missing.
+func (v View) EachChanged(after uint64, fn func(name string, node bool, owner int64)) (complete bool) {
+	w := changeWalk{browseWalk: browseWalk{view: v, steps: v.stepper()}, query: ChangeQuery{Subtree: Subtree{Deep: true}}}
+	_, znodes := walkLog(&w, v.m.tree, after, func(k, _ *treeVersion) bool { fn(k.Key(), true, k.Record.owner); return true })
+	_, keys := walkLog(&w, v.m.plain, after, func(k, _ *plainVersion) bool { fn(k.Key(), false, k.Record.lease); return true })
+	return znodes == OK && keys == OK
+}
+
 // walkLog goes through the change log, oldest first, up to the view.
 func walkLog[R any](w *changeWalk, sp *mvcc.Space[R], at uint64, tell func(k, before *mvcc.Version[R]) bool) (reached uint64, code Code) {
 	below := w.query.prefix()

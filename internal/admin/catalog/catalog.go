@@ -1,0 +1,165 @@
+// Package catalog keeps the instances of all services of a member up to date, for lists, streams and DNS.
+//
+// # Idea
+//
+// Entries may be anywhere, so the first request walks over everything that has a session or lease. From then on the
+// catalog reads the change log, and decodes only what has changed. It walks again only if the log is gone.
+//
+// # Invariants
+//
+//   - A list shows one state, which has everything that the member had applied before the request.
+//   - The index has the entries of all users. A list has only those that its caller may read in that state.
+//   - Lock order: the catalog, then the store.
+//
+// # Why not simpler
+//
+// An index in the state machine would make each write pay for decoding, also in clusters without services.
+package catalog
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/admin/services"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/wait"
+)
+
+// Catalog is safe for concurrent use.
+type Catalog struct {
+	options Options
+
+	mu       sync.Mutex
+	index    *index // nil while nobody uses the catalog
+	usedAt   time.Time
+	watchers sets[string, chan struct{}] // by label
+	readers  []*Reader
+	// users and isStale are those of the last update. Their changes concern all lists.
+	users   *state.Auth
+	isStale bool
+}
+
+// Store is the state of a member. admin.Data describes the methods.
+type Store interface {
+	Read(fn func(v state.View))
+	PinView(seq uint64, stop func() bool) (release func())
+}
+
+// Options are what New needs.
+type Options struct {
+	Store Store
+	Roots services.Roots
+}
+
+const (
+	// pollInterval is how often Run reads the change log. With a subscription, each write would wake it.
+	pollInterval = 50 * time.Millisecond
+	// idleTime is how long the index is kept after the last request.
+	idleTime = 10 * time.Minute
+)
+
+// New returns a catalog. Lists work at once. Watches need Run.
+func New(o Options) *Catalog {
+	return &Catalog{options: o, watchers: sets[string, chan struct{}]{}}
+}
+
+// Roots returns where entries count.
+func (c *Catalog) Roots() services.Roots { return c.options.Roots }
+
+// Run follows the changes while the catalog is in use, until ctx ends. It wakes all watchers when the result of isStale
+// changes.
+func (c *Catalog) Run(ctx context.Context, isStale func() bool) error {
+	release := func() {}
+	for wait.Sleep(ctx, pollInterval) {
+		next := c.poll(isStale())
+		release()
+		release = next
+	}
+	release()
+	return nil
+}
+
+// poll updates or drops the index. It pins the log from there on, so that a compaction causes no walk.
+func (c *Catalog) poll(isStale bool) (release func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.index == nil || len(c.watchers)+len(c.readers) == 0 && time.Since(c.usedAt) > idleTime {
+		c.index = nil
+		return func() {}
+	}
+	if c.isStale != isStale {
+		c.isStale = isStale
+		c.wakeAllLocked()
+	}
+	c.options.Store.Read(func(v state.View) {
+		c.updateLocked(v)
+		release = c.options.Store.PinView(v.Seq(), nil)
+	})
+	return release
+}
+
+// Watch returns a channel that gets a token when the list of a query may have changed. Call it before List.
+func (c *Catalog) Watch(q Query) (changed <-chan struct{}, stop func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	wake := make(chan struct{}, 1)
+	c.watchers.add(q.label, wake)
+	return wake, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.watchers.remove(q.label, wake)
+		c.usedAt = time.Now()
+	}
+}
+
+// read brings the index to the newest view. It calls locked with the lock, and then unlocked in the same view.
+func (c *Catalog) read(locked, unlocked func(v state.View)) {
+	c.mu.Lock()
+	if c.usedAt = time.Now(); c.index == nil {
+		c.index = newIndex(c.options.Roots)
+		c.options.Store.Read(c.updateLocked) // A walk may miss what changes meanwhile. The next update finds it.
+	}
+	c.options.Store.Read(func(v state.View) {
+		c.updateLocked(v)
+		locked(v)
+		c.mu.Unlock()
+		unlocked(v)
+	})
+}
+
+func (c *Catalog) updateLocked(v state.View) {
+	wasPartial := c.index.partialFolders()
+	for label := range c.index.update(v) {
+		c.wakeLocked(label)
+	}
+	if c.users != v.Auth() || !slices.Equal(wasPartial, c.index.partialFolders()) {
+		c.users = v.Auth()
+		c.wakeAllLocked()
+	}
+}
+
+func (c *Catalog) wakeAllLocked() {
+	for label := range c.watchers {
+		c.wakeLocked(label)
+	}
+	for label := range c.index.byLabel {
+		c.wakeLocked(label)
+	}
+}
+
+func (c *Catalog) wakeLocked(label string) {
+	if g := c.index.byLabel[label]; g != nil {
+		g.listing = nil
+	}
+	for _, r := range c.readers {
+		r.noteLocked(label)
+	}
+	for wake := range c.watchers[label] {
+		select {
+		case wake <- struct{}{}:
+		default: // It has not looked since the last token.
+		}
+	}
+}

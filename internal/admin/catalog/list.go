@@ -1,0 +1,148 @@
+package catalog
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/services"
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+)
+
+// Query selects a service.
+type Query struct {
+	label string
+	name  string   // empty for all names with the label
+	root  api.Name // zero for the root that the name stands for
+}
+
+// Named returns the query for a service name. Without a root, the name stands for the service in the default root, or
+// else for the only one.
+func Named(name string, root api.Name) Query {
+	if root.Key != "" {
+		root.Key = strings.TrimSuffix(root.Key, "/") + "/"
+	}
+	return Query{services.DNSLabel(name), name, root}
+}
+
+// List is the result of a query. Callers share it: do not change it.
+type List struct {
+	api.InstanceList
+	// IsAmbiguous says that the name stands for none of OtherRoots. There are no instances then.
+	IsAmbiguous bool
+	// JSON returns the InstanceList as a line of JSON.
+	JSON func() []byte
+}
+
+// List returns the instances that a caller may read. The code says whether its login is still valid.
+func (c *Catalog) List(q Query, caller *command.Caller) (_ *List, login state.Code) {
+	var l *listing
+	var visible []*services.Decoded
+	c.read(func(state.View) { l = c.index.listingOf(q.label) }, func(v state.View) {
+		visible, login = l.visibleTo(&stepper{view: v}, caller), v.IsLoggedIn(caller)
+	})
+	return l.list(q, visible), login
+}
+
+// listing has the entries of a label between two changes, and the lists that were made of them.
+type listing struct {
+	entries     []*services.Decoded
+	hasLostHome bool // see group.home
+	partial     []api.Name
+
+	mu    sync.Mutex
+	cache []cachedList // oldest first
+}
+
+// cachedList is shared by the callers that may read the same entries.
+type cachedList struct {
+	query   Query
+	visible []*services.Decoded
+	list    *List
+}
+
+const cachedListsMax = 4
+
+func (x *index) listingOf(label string) *listing {
+	g := cmp.Or(x.byLabel[label], &group{})
+	if g.listing != nil {
+		return g.listing
+	}
+	l := &listing{hasLostHome: g.home != nil && g.byRoot[*g.home] == nil, partial: x.partialFolders()}
+	folders := map[api.Name]bool{}
+	for _, members := range g.byRoot {
+		for d := range members {
+			l.entries, folders[d.Folder()] = append(l.entries, d), true
+		}
+	}
+	for folder := range folders {
+		l.entries = slices.AppendSeq(l.entries, maps.Keys(x.strays[folder]))
+	}
+	g.listing = l
+	return l
+}
+
+func (l *listing) visibleTo(steps *stepper, caller *command.Caller) []*services.Decoded {
+	b := browser{state.Browse(steps.view, caller)}
+	visible := make([]*services.Decoded, 0, len(l.entries))
+	for _, d := range l.entries {
+		if steps.step(0); b.mayRead(d.Name) {
+			visible = append(visible, d.VisibleWith(b.mayRead))
+		}
+	}
+	return visible
+}
+
+// list is build with a cache.
+func (l *listing) list(q Query, visible []*services.Decoded) *List {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, c := range l.cache {
+		if c.query == q && slices.Equal(c.visible, visible) {
+			return c.list
+		}
+	}
+	if len(l.cache) == cachedListsMax {
+		l.cache = slices.Delete(l.cache, 0, 1)
+	}
+	l.cache = append(l.cache, cachedList{q, visible, l.build(q, visible)})
+	return l.cache[len(l.cache)-1].list
+}
+
+func (l *listing) build(q Query, visible []*services.Decoded) *List {
+	byRoot := map[string][]api.Instance{}
+	for _, s := range services.Group(visible) {
+		for _, in := range s.Instances {
+			if in.Layout = s.Layout; q.name == "" || q.name == s.Name || q.name == in.Alias {
+				byRoot[s.Root] = append(byRoot[s.Root], in)
+			}
+		}
+	}
+	out := &List{InstanceList: api.InstanceList{Name: q.name, DNSLabel: q.label, Instances: []api.Instance{}}}
+	roots := slices.Sorted(maps.Keys(byRoot))
+	switch hasRoot := q.root != (api.Name{}); {
+	case hasRoot && byRoot[q.root.String()] != nil:
+		out.Root, out.DNSLabel = q.root.String(), services.DNSLabelIn(q.name, q.root.String())
+	case hasRoot: // It may be the default root of a layout.
+		byRoot[""] = slices.DeleteFunc(byRoot[""], func(in api.Instance) bool { return !in.Name.IsWithin(q.root) })
+	case byRoot[""] != nil || l.hasLostHome:
+	case len(roots) == 1:
+		out.Root = roots[0]
+	default:
+		out.IsAmbiguous = len(roots) > 1
+	}
+	out.Instances = append(out.Instances, byRoot[out.Root]...)
+	out.OtherRoots = slices.DeleteFunc(roots, func(root string) bool { return root == out.Root || root == "" })
+	out.Partial = len(l.partial) > 0 && len(out.Instances) == 0 ||
+		slices.ContainsFunc(out.Instances, func(in api.Instance) bool { return slices.ContainsFunc(l.partial, in.Name.IsWithin) })
+	out.JSON = sync.OnceValue(func() []byte {
+		text, _ := json.Marshal(out.InstanceList) // Texts, numbers and the times of api.Stamp always have a JSON form.
+		return append(text, '\n')
+	})
+	return out
+}

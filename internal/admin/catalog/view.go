@@ -1,0 +1,60 @@
+package catalog
+
+import (
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+)
+
+// browser reads the items of a view. It implements services.Source.
+type browser struct{ state.Browser }
+
+// browseAll returns a browser with all permissions.
+func browseAll(v state.View) browser {
+	return browser{state.Browse(v, &command.Caller{Protocol: command.Internal})}
+}
+
+func (b browser) item(name api.Name) (state.Item, bool) {
+	it, code := b.Item(name.Path+name.Key, name.Node())
+	return it, code == state.OK
+}
+
+func (b browser) mayRead(name api.Name) bool {
+	_, found := b.item(name)
+	return found
+}
+
+// Value implements services.Source.
+func (b browser) Value(name api.Name) []byte {
+	it, _ := b.item(name)
+	return it.Data
+}
+
+// Children implements services.Source.
+func (b browser) Children(folder api.Name, limit int) (all []api.Name) {
+	b.Items(state.Scope{Node: folder.Node(), Below: folder.Path + folder.Key, Depth: 1}, func(it *state.Item) bool {
+		all = append(all, api.NameOf(it.Name, it.Node))
+		return len(all) < limit
+	})
+	return all
+}
+
+// stepper lets the member apply entries during long work in a view.
+type stepper struct {
+	view  state.View
+	bytes int
+}
+
+// The cost of work, as bytes of a value to decode.
+const (
+	stepBytes   = 32 << 10
+	lookupBytes = 128
+	decodeBytes = 1 << 10
+)
+
+func (s *stepper) step(bytes int) {
+	if s.bytes += lookupBytes + bytes; s.bytes >= stepBytes && s.view.Yield != nil {
+		s.bytes = 0
+		s.view.Yield()
+	}
+}
