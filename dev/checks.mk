@@ -24,7 +24,7 @@ RATE ?= 50
 	same-as-etcd watches bad-input-etcd kazoo-suite go-zookeeper-suite zookeeper-clients \
 	same-as-zookeeper follow-zookeeper follow-size admin-server session-order bad-input-zookeeper robustness faults operators-hour \
 	member-changes catching-up cut-off-member failing-disks damaged-files crash-points model refounding \
-	bench-production bench-size bench-baseline \
+	bench-production bench-size bench-baseline bench-catalog \
 	bench-compare targets speed cores core-speed nobody-waits unread-answers many-watches many-sessions bench-leases \
 	tool tool-on-zookeeper peer-settings packages image chart alerts pgo dashboard-picture finished-level list simulation mutants \
 	hour-of-faults small-defects gate-protects no-needless-waits history-undo history-day history-cost quiet-month lone-writes recipes contention registry-outage registry-storm services embed
@@ -136,6 +136,9 @@ registry-storm: ## INSTANCES (10,000) restart at once, beside Curator's discover
 services: ## Dubbo, Spring Cloud and Curator are found by DNS; 10,000 instances register over HTTP
 	cd test && OKAPI_REQUIRE_CLIENTS=1 ../dev/run-tests TestProviders ./services -- -jvm
 	cd test && ../dev/run-tests TestManyInstances ./services -- -instances 10000
+
+bench-catalog: ## the cost of a list and of a change, beside 1,000 and 70,000 instances and 10,000 waiting streams
+	cd test && go test ./services -run '^$$' -bench Catalog -benchtime 200x -timeout 30m
 
 embed: ## 100 tests with a member each take under 10 s, a start under 50 ms; etcd's embed API and the examples of docs/testing.md work
 	cd test/embed && ../../dev/run-tests TestHundredMembers .

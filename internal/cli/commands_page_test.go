@@ -32,7 +32,7 @@ var helpMarks = map[string]string{
 	"Members have 1.5 seconds":      "tool.reportTimeout",
 	"full within two weeks":         "health.quotaSoon",
 	"reads at most 2000":            "admin.kubernetesLeasesMax",
-	"deep), up to 10000":            "admin.persistentEntriesMax",
+	"deep), up to 10000":            "services.PersistentEntriesMax",
 	"into memory, up to 1 GiB":      "transfer.otherFileBytesMax",
 }
 

@@ -46,7 +46,7 @@ func serviceURL(m *harness.Member, path string) string {
 var client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}
 
 // call sends a request below /okapi/v1/services/. The problem is empty for the status 200.
-func call(t *testing.T, m *harness.Member, method, path string) (body []byte, problem string) {
+func call(t testing.TB, m *harness.Member, method, path string) (body []byte, problem string) {
 	request, err := http.NewRequestWithContext(t.Context(), method, serviceURL(m, path), nil)
 	if err != nil {
 		return nil, err.Error()

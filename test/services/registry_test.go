@@ -39,7 +39,7 @@ type stream struct {
 	lists int
 }
 
-func watch(t *testing.T, m *harness.Member, name string) *stream {
+func watch(t testing.TB, m *harness.Member, name string) *stream {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	t.Cleanup(cancel)
@@ -53,7 +53,7 @@ func watch(t *testing.T, m *harness.Member, name string) *stream {
 }
 
 // await reads until a list has a number of instances, and is stale or not.
-func (s *stream) await(t *testing.T, instances int, stale bool) {
+func (s *stream) await(t testing.TB, instances int, stale bool) {
 	t.Helper()
 	for {
 		var l list
@@ -74,7 +74,7 @@ func dialEtcd(t *testing.T, m *harness.Member) *clientv3.Client {
 	return c
 }
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -112,7 +112,8 @@ func TestLifeOfInstances(t *testing.T) {
 	})
 }
 
-// TestWithoutQuorum: a member that is alone goes on with lists, streams and DNS. Its stream ends when it stops.
+// TestWithoutQuorum: a member that is alone goes on with lists, streams and DNS, also after a restart. Its stream ends
+// when it stops.
 func TestWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
@@ -126,6 +127,12 @@ func TestWithoutQuorum(t *testing.T) {
 	if body, problem := call(t, m, "GET", "web"); json.Unmarshal(body, &l) != nil || !l.Stale || l.AgeMS < 3000 || len(l.Instances) != 1 {
 		t.Errorf("%s%s, want one instance, stale for 3 s or more", body, problem)
 	}
+	awaitDNS(t, resolverOf(t, m), "web", "192.0.2.1:80*100 192.0.2.1")
+	m.Terminate()
+	m.Start()
+	send(t, m, "GET", "web")
+	s = watch(t, m, "web")
+	s.await(t, 1, true)
 	awaitDNS(t, resolverOf(t, m), "web", "192.0.2.1:80*100 192.0.2.1")
 	c.Members[1].Start()
 	s.await(t, 1, false)

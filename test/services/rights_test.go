@@ -37,22 +37,15 @@ func logIn(t *testing.T, m *harness.Member, user string) *clientv3.Client {
 	return c
 }
 
-// An entry counts in any folder. So a user of DNS that reads only the registry's folder keeps other writers out.
-func TestUserOfDNSChoosesTheFolders(t *testing.T) {
+// A service that the user of DNS may not read does not make a name ambiguous.
+func TestUserOfDNSChoosesTheRoot(t *testing.T) {
 	t.Parallel()
-	m, root, _ := startWithUser(t, "/zk/services/", clientv3.PermissionType(clientv3.PermRead))
-	send(t, root, "PUT", "pay/instances/a?ttl=1h&address=192.0.2.1")
-	etcd := logIn(t, m, "root")
-	lease, err := etcd.Grant(t.Context(), 3600)
-	must(t, err)
-	_, err = etcd.Put(t.Context(), "other/pay/x", `{"address":"192.0.2.66","Addr":"192.0.2.66","status":"up"}`, clientv3.WithLease(lease.ID))
-	must(t, err)
-	if body, _ := call(t, root, "GET", "pay"); !strings.Contains(string(body), "192.0.2.66") {
-		t.Errorf("root's list is %s, want both instances", body)
-	}
-	if problem := differs(lookUp(t, resolverOf(t, m), "pay"), "192.0.2.1"); problem != "" {
-		t.Error("DNS has", problem)
-	}
+	m, root, _ := startWithUser(t, "/zk/live/", clientv3.PermissionType(clientv3.PermRead))
+	put := leasedPut(t, logIn(t, m, "root"))
+	put("/zk/live/brokers/ids/1", broker("192.0.2.1"))
+	put("/zk/test/brokers/ids/1", broker("192.0.2.2"))
+	wantBody(t, root, "kafka", "409")
+	awaitDNS(t, resolverOf(t, m), "kafka", "192.0.2.1:9092*100 192.0.2.1")
 }
 
 // TestReaderCannotRenew: a heartbeat needs the right to write.

@@ -16,6 +16,7 @@ import { t, word } from "../texts/texts";
 import { ownerLink } from "./sessions";
 
 const keyOf = (service: Service): string => `${service.at} ${service.layout} ${service.name}`;
+const fullName = ({ name, root }: Service): string => (root ? `${name} (${root})` : name);
 const serviceLink = (service: Service): string => link("services", "", { id: keyOf(service) });
 const endpointsOf = (service: Service): string[] =>
   (service.instances ?? []).flatMap((instance) => instance.endpoints ?? []);
@@ -36,7 +37,7 @@ function columns(): Column<Service>[] {
       class: "lead",
       cell: (service) => (
         <a class="name-link" href={serviceLink(service)}>
-          <ShortName name={service.name} />
+          <ShortName name={fullName(service)} />
         </a>
       ),
     },
@@ -91,7 +92,7 @@ function Details({ service }: { service: Service }): JSX.Element {
   return (
     <>
       <h2>
-        <bdi>{visible(service.name)}</bdi>
+        <bdi>{visible(fullName(service))}</bdi>
       </h2>
       {instances.slice(0, instancesMax).map((instance) => (
         <InstanceFacts instance={instance} />
@@ -121,7 +122,7 @@ export function ServicesView(): JSX.Element {
       </State>
     );
   }
-  const rows = data.filter((service) => hasText(filter, service.name, service.layout, ...endpointsOf(service)));
+  const rows = data.filter((service) => hasText(filter, fullName(service), service.layout, ...endpointsOf(service)));
   const selected = id ? data.find((service) => keyOf(service) === id) : rows[0];
   return (
     <Split
