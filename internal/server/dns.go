@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"net"
 
 	"github.com/okapi-kv/okapi/internal/admin/dns"
 )
@@ -13,6 +14,7 @@ func (m *member) runDNS(ctx context.Context, opened <-chan struct{}) error {
 	}
 	return dns.New(dns.Options{
 		TCP: m.Ports.DNSOverTCP, UDP: m.Ports.DNSOverUDP, Domain: m.Config.DNSDomain, Serving: opened, Metrics: m.metrics,
-		Source: m.catalog.NewReader(m.Config.DNSUser),
+		Source:   m.catalog.NewReader(m.Config.DNSUser),
+		Resolver: &net.Resolver{PreferGo: true}, Log: m.Log,
 	}).Run(ctx)
 }

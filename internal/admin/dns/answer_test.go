@@ -18,6 +18,13 @@ const (
 	suffix                   = ".svc.okapi.test."
 )
 
+// public is the route of a client with a public address.
+var public = from("192.0.2.1")
+
+func from(client string) route {
+	return route{over: udp, client: netip.MustParseAddr(client), local: netip.MustParseAddr("10.9.9.9")}
+}
+
 // fakeSource returns its changes once.
 type fakeSource struct {
 	changes map[string][]api.Instance
@@ -59,7 +66,7 @@ func many(n int) (all []api.Instance) {
 
 // query returns a query. It has EDNS unless ednsBytes is 0.
 func query(name string, kind dnsmessage.Type, ednsBytes int) dnsmessage.Message {
-	m := dnsmessage.Message{Header: dnsmessage.Header{ID: 77, RecursionDesired: true}, Questions: []dnsmessage.Question{{Name: nameOf(name), Type: kind, Class: dnsmessage.ClassINET}}}
+	m := dnsmessage.Message{Header: dnsmessage.Header{ID: 77, RecursionDesired: true}, Questions: []dnsmessage.Question{{Name: dnsmessage.MustNewName(name), Type: kind, Class: dnsmessage.ClassINET}}}
 	if ednsBytes > 0 {
 		m.Additionals = []dnsmessage.Resource{{Body: &dnsmessage.OPTResource{}}}
 		_ = m.Additionals[0].Header.SetEDNS0(ednsBytes, 0, false)
@@ -67,13 +74,13 @@ func query(name string, kind dnsmessage.Type, ednsBytes int) dnsmessage.Message 
 	return m
 }
 
-func send(t *testing.T, s *Server, q dnsmessage.Message, over transport) (m dnsmessage.Message, size int) {
+func send(t *testing.T, s *Server, q dnsmessage.Message, via route) (m dnsmessage.Message, size int) {
 	t.Helper()
 	packed, err := q.Pack()
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer := s.answer(packed, over)
+	answer := s.answer(s.prepare(packed, via))
 	if err := m.Unpack(answer); err != nil || m.ID != q.ID || !m.Response || m.RecursionAvailable {
 		t.Fatalf("%v: %+v (%v), want an answer without recursion", q.Questions, m.Header, err)
 	}
@@ -83,7 +90,7 @@ func send(t *testing.T, s *Server, q dnsmessage.Message, over transport) (m dnsm
 // want compares the code and the sorted records of an answer. Additional records begin with +.
 func want(t *testing.T, s *Server, name string, kind dnsmessage.Type, want string) {
 	t.Helper()
-	m, _ := send(t, s, query(name, kind, 0), udp)
+	m, _ := send(t, s, query(name, kind, 0), public)
 	var got []string
 	for i, r := range slices.Concat(m.Answers, m.Authorities, m.Additionals) {
 		text := ""
@@ -96,6 +103,8 @@ func want(t *testing.T, s *Server, name string, kind dnsmessage.Type, want strin
 			text = fmt.Sprintf("%s:%d*%d", strings.TrimSuffix(b.Target.String(), suffix), b.Port, b.Weight)
 		case *dnsmessage.CNAMEResource:
 			text = "alias:" + b.CNAME.String()
+		case *dnsmessage.NSResource:
+			text = "ns:" + b.NS.String()
 		case *dnsmessage.SOAResource:
 			text = fmt.Sprint("soa:", r.Header.TTL)
 		}
@@ -157,6 +166,9 @@ func TestRecords(t *testing.T) {
 		want(t, s, c.name+suffix, c.kind, c.want)
 	}
 	want(t, s, "okapi.test.", dnsmessage.TypeSOA, "soa:5")
+	want(t, s, "okapi.test.", dnsmessage.TypeNS, "+ns.okapi.test.=10.9.9.9 ns:ns.okapi.test.")
+	want(t, s, "ns.okapi.test.", typeA, "10.9.9.9")
+	want(t, s, "ns.okapi.test.", typeAAAA, noRecords)
 	want(t, s, "okapi.test.", dnsmessage.TypeAXFR, "Refused")
 	for name, result := range map[string]string{"svc.okapi.test.": noRecords, "web.okapi.test.": noName, "web.svc.notokapi.test.": "Refused", ".": "Refused"} {
 		want(t, s, name, typeA, result)
@@ -177,7 +189,7 @@ func TestAnswerSizes(t *testing.T) {
 		{"ten", udp, 700, 700, 10}, {"web", tcp, 0, 65535, 500}, {"huge", tcp, 1232, 65535, 0},
 	} {
 		for _, kind := range []dnsmessage.Type{typeA, typeSRV} {
-			m, size := send(t, s, query(strings.ToUpper(c.name+suffix), kind, c.edns), c.over)
+			m, size := send(t, s, query(strings.ToUpper(c.name+suffix), kind, c.edns), route{over: c.over, client: public.client})
 			full := m.Truncated && size > c.bytesMax-100
 			if size > c.bytesMax || c.instancesOrZero == 0 && !full || c.instancesOrZero > 0 && (m.Truncated || len(m.Answers) != c.instancesOrZero) {
 				t.Errorf("%+v %v: %d records in %d bytes, truncated: %v", c, kind, len(m.Answers), size, m.Truncated)
@@ -189,12 +201,88 @@ func TestAnswerSizes(t *testing.T) {
 	}
 }
 
+func TestLargeDatagramsStayPrivate(t *testing.T) {
+	s, _ := newServer(map[string][]api.Instance{"web": many(1000)})
+	for client, limit := range map[string]int{
+		"127.0.0.1": 8192, "10.1.2.3": 8192, "100.64.0.1": 8192, "fd00::1": 8192, "192.0.2.1": 1232, "2001:db8::1": 1232,
+	} {
+		if _, size := send(t, s, query(web, typeA, 65535), from(client)); size > limit || size < limit-16 {
+			t.Errorf("%s gets %d bytes, want nearly %d", client, size, limit)
+		}
+	}
+}
+
+// TestCompressedTargets: 200 targets fit into 8192 bytes, also with long names. No other answer has compressed targets.
+func TestCompressedTargets(t *testing.T) {
+	long := strings.Repeat("x", 63)
+	all := map[string][]api.Instance{"few": many(30)}
+	for i := range 200 {
+		all[long] = append(all[long], up(fmt.Sprintf("192.168.%d.%d:80", 100+i/100, 100+i%100)))
+		all["named"] = append(all["named"], up(fmt.Sprintf("app-%d.eu-west-1.corp.example:80", i)))
+	}
+	s, _ := newServer(all)
+	for _, c := range []struct {
+		name          string
+		over          transport
+		edns, records int
+		compressed    bool
+	}{
+		{long, udp, 8192, 200, true}, {"named", udp, 8192, 200, true},
+		{long, tcp, 8192, 200, false}, {long, udp, 1232, 9, false}, {"few", udp, 8192, 30, false},
+	} {
+		m, _ := send(t, s, query("_http._tcp."+c.name+suffix, typeSRV, c.edns), route{over: c.over, client: netip.IPv6Loopback()})
+		last := m.Answers[len(m.Answers)-1]
+		name := last.Body.(*dnsmessage.SRVResource).Target.String()
+		if compressed := int(last.Header.Length) < 6+len(name); len(m.Answers) != c.records || compressed != c.compressed {
+			t.Errorf("%+v: %d records, compressed: %v", c, len(m.Answers), compressed)
+		}
+		if !strings.HasSuffix(name, "."+c.name+suffix) && !strings.HasSuffix(name, ".eu-west-1.corp.example.") {
+			t.Errorf("%+v: the target is %s", c, name)
+		}
+	}
+}
+
+func TestTruncatedTargetsAreStable(t *testing.T) {
+	targets := func(all []api.Instance, client string) (names []string) {
+		s, _ := newServer(map[string][]api.Instance{"web": slices.Collect(shuffled(all))})
+		m, _ := send(t, s, query(web, typeSRV, 1232), from(client))
+		for _, r := range m.Answers {
+			names = append(names, r.Body.(*dnsmessage.SRVResource).Target.String())
+		}
+		return names
+	}
+	first := targets(many(500), "10.1.0.1")
+	added := func(names []string) int {
+		return len(slices.DeleteFunc(names, func(name string) bool { return slices.Contains(first, name) }))
+	}
+	if n := added(targets(many(500), "10.1.0.1")); n > 0 {
+		t.Errorf("another member has %d other targets, want none", n)
+	}
+	if n := added(targets(many(501), "10.1.0.1")); n > 1 {
+		t.Errorf("a new instance brings %d other targets, want at most 1", n)
+	}
+	if added(targets(many(500), "10.1.0.2")) == 0 {
+		t.Error("another client has the same targets")
+	}
+}
+
+func TestDOBitIsRepeated(t *testing.T) {
+	s, _ := newServer(nil)
+	for flags, want := range map[uint32]uint32{0: 0, 0x8000: 0x8000, 0xffff: 0x8000} {
+		q := query(web, typeA, 1232)
+		q.Additionals[0].Header.TTL = flags
+		if m, _ := send(t, s, q, public); m.Additionals[0].Header.TTL != want {
+			t.Errorf("EDNS flags %#x: %#x in the answer, want %#x", flags, m.Additionals[0].Header.TTL, want)
+		}
+	}
+}
+
 // TestOrderIsRandom: each answer has each address once, and each address comes first at some time.
 func TestOrderIsRandom(t *testing.T) {
 	s, _ := newServer(map[string][]api.Instance{"web": many(5)})
 	first := map[string]bool{}
 	for range 500 {
-		m, _ := send(t, s, query("web"+suffix, typeA, 0), udp)
+		m, _ := send(t, s, query("web"+suffix, typeA, 0), public)
 		first[m.Answers[0].Body.GoString()] = true
 		want(t, s, "web"+suffix, typeA, "10.0.0.0 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4")
 	}
@@ -213,7 +301,7 @@ func TestUnusualQueries(t *testing.T) {
 	} {
 		q := query("web"+suffix, typeA, 1232)
 		change(&q)
-		m, _ := send(t, s, q, udp)
+		m, _ := send(t, s, q, public)
 		if len(m.Additionals) > 0 {
 			m.RCode = m.Additionals[0].Header.ExtendedRCode(m.RCode)
 		}
@@ -237,11 +325,11 @@ func FuzzAnswer(f *testing.F) {
 	f.Fuzz(func(t *testing.T, packed []byte, endpoint string) {
 		s.zone = newZone(&fakeSource{changes: map[string][]api.Instance{"web": {up(endpoint)}, endpoint: many(1)}})
 		var m dnsmessage.Message
-		answer := s.answer(packed, udp)
+		answer := s.answer(s.prepare(packed, public))
 		if answer == nil {
 			return
 		}
-		if err := m.Unpack(answer); err != nil || len(answer) > ednsBytesMax || m.RCode == dnsmessage.RCodeServerFailure || s.answer(answer, udp) != nil {
+		if err := m.Unpack(answer); err != nil || len(answer) > ednsBytesMax || m.RCode == dnsmessage.RCodeServerFailure || s.answer(s.prepare(answer, public)) != nil {
 			t.Errorf("%x: %v, %v", answer, m.RCode, err)
 		}
 	})

@@ -1,13 +1,18 @@
 // Package dns answers DNS queries for the instances of registered services, over UDP and TCP. It is the authority for
-// one domain, and never asks another server. docs/services.md describes the names and records.
+// one domain, and refuses all other questions. It asks other servers only for the host names of registered instances.
+// docs/services.md describes the names and records.
 package dns
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"io"
+	"log/slog"
 	"net"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -21,6 +26,8 @@ import (
 type Server struct {
 	options Options
 	zone    *zone
+	hosts   *hostCache
+	waiting chan struct{} // has an element for each UDP query that waits for host names
 
 	mu          sync.Mutex
 	connections map[net.Conn]time.Time // with the time of their last query
@@ -37,6 +44,9 @@ type Options struct {
 	// Serving is closed when the member has caught up after its start. Until then, queries get SERVFAIL.
 	Serving <-chan struct{}
 	Metrics *telemetry.Metrics
+	// Resolver resolves the host names of instances. If it is nil, they have no addresses.
+	Resolver Resolver
+	Log      *slog.Logger
 }
 
 // Source has the services that DNS may show. The server makes one call at a time.
@@ -52,6 +62,8 @@ const (
 	// udpReaders is how many goroutines answer at each UDP port. Queries wait in the buffer of the socket. The system
 	// drops those that do not fit.
 	udpReaders = 4
+	// waitingMax limits the UDP queries that wait for host names. One more gets the addresses that are known.
+	waitingMax = 256
 	// connectionsMax limits the TCP connections. One more closes the one that has been idle for the longest time.
 	connectionsMax = 256
 	// connectionTimeout limits the wait for a query over TCP, together with the sending of its answer.
@@ -64,19 +76,23 @@ const (
 
 // New returns a server.
 func New(o Options) *Server {
-	return &Server{options: o, zone: newZone(o.Source), connections: map[net.Conn]time.Time{}}
+	return &Server{
+		options: o, zone: newZone(o.Source), hosts: newHostCache(o.Resolver, o.Log),
+		waiting: make(chan struct{}, waitingMax), connections: map[net.Conn]time.Time{},
+	}
 }
 
 // Run serves until ctx ends.
 func (s *Server) Run(ctx context.Context) error {
 	var all sync.WaitGroup
+	all.Go(func() { s.hosts.serve(ctx) })
 	for _, l := range s.options.TCP {
 		all.Go(func() { s.serveTCP(ctx, l, &all) })
 	}
 	for _, conn := range s.options.UDP {
 		reportDestinations(conn)
 		for range udpReaders {
-			all.Go(func() { s.serveUDP(conn) })
+			all.Go(func() { s.serveUDP(ctx, conn, &all) })
 		}
 	}
 	<-ctx.Done()
@@ -90,7 +106,8 @@ func (s *Server) Run(ctx context.Context) error {
 	return nil
 }
 
-func (s *Server) serveUDP(conn *net.UDPConn) {
+func (s *Server) serveUDP(ctx context.Context, conn *net.UDPConn, all *sync.WaitGroup) {
+	bound := ipOf(conn.LocalAddr())
 	query, control := make([]byte, queryBytesMax), make([]byte, controlBytesMax)
 	for {
 		n, controlBytes, _, client, err := conn.ReadMsgUDPAddrPort(query, control)
@@ -101,9 +118,33 @@ func (s *Server) serveUDP(conn *net.UDPConn) {
 			time.Sleep(errorPause)
 			continue
 		}
-		if answer := s.answer(query[:n], udp); answer != nil {
-			_, _, _ = conn.WriteMsgUDPAddrPort(answer, sourceFor(control[:controlBytes]), client) // The client asks again.
-		}
+		destination := destinationOf(control[:controlBytes])
+		via := route{over: udp, client: client.Addr().Unmap(), local: cmp.Or(destination, bound)}
+		s.serveDatagram(ctx, query[:n], via, all, func(r *reply) {
+			if answer := s.answer(r); answer != nil {
+				_, _, _ = conn.WriteMsgUDPAddrPort(answer, controlFor(destination), client) // The client asks again.
+			}
+		})
+	}
+}
+
+// serveDatagram sends the reply to a query. One that waits for host names gets a goroutine, so that it delays no other.
+func (s *Server) serveDatagram(ctx context.Context, query []byte, via route, all *sync.WaitGroup, send func(*reply)) {
+	r := s.prepare(query, via)
+	if len(r.pending) == 0 {
+		send(r)
+		return
+	}
+	select {
+	case s.waiting <- struct{}{}:
+		kept := bytes.Clone(query)
+		all.Go(func() {
+			awaitLookups(ctx, r.pending)
+			send(s.prepare(kept, via))
+			<-s.waiting
+		})
+	default:
+		send(r)
 	}
 }
 
@@ -117,14 +158,14 @@ func (s *Server) serveTCP(ctx context.Context, l net.Listener, all *sync.WaitGro
 		all.Go(func() {
 			defer s.remove(conn)
 			defer context.AfterFunc(ctx, func() { s.remove(conn) })()
-			for s.exchange(conn) {
+			for s.exchange(ctx, conn) {
 			}
 		})
 	}
 }
 
 // exchange answers one query. It returns false if the connection must end. Each message begins with its length.
-func (s *Server) exchange(conn net.Conn) bool {
+func (s *Server) exchange(ctx context.Context, conn net.Conn) bool {
 	var length uint16
 	if conn.SetDeadline(time.Now().Add(connectionTimeout)) != nil || binary.Read(conn, binary.BigEndian, &length) != nil || length > queryBytesMax {
 		return false
@@ -134,7 +175,12 @@ func (s *Server) exchange(conn net.Conn) bool {
 		return false
 	}
 	s.touch(conn)
-	answer := s.answer(query, tcp)
+	r := s.prepare(query, route{over: tcp, client: ipOf(conn.RemoteAddr()), local: ipOf(conn.LocalAddr())})
+	if len(r.pending) > 0 {
+		awaitLookups(ctx, r.pending)
+		r = s.prepare(query, r.route)
+	}
+	answer := s.answer(r)
 	if answer == nil {
 		return false
 	}
@@ -173,4 +219,13 @@ func (s *Server) remove(conn net.Conn) {
 	defer s.mu.Unlock()
 	delete(s.connections, conn)
 	_ = conn.Close() // It may be closed already.
+}
+
+// ipOf returns the IP address of one end of a socket. It is not valid for a socket that listens on all addresses.
+func ipOf(end net.Addr) netip.Addr {
+	address, err := netip.ParseAddrPort(end.String())
+	if err != nil || address.Addr().IsUnspecified() {
+		return netip.Addr{}
+	}
+	return address.Addr().Unmap()
 }

@@ -27,8 +27,8 @@ type service struct {
 	byLabel map[string]netip.Addr
 	// targets has the first endpoint with a port of each instance. byScheme has all endpoints with a port. Its key is
 	// empty for those without a scheme.
-	targets  []target
-	byScheme map[string][]target
+	targets  ring
+	byScheme map[string]ring
 }
 
 // target is an endpoint that DNS can carry.
@@ -38,16 +38,18 @@ type target struct {
 	host   string // with a dot at its end; empty if there is an IP address
 	port   uint16 // 0 for none
 	weight uint16
+	hash   uint64 // the position in a ring
 }
 
 // newService takes the instances that are up, and have an endpoint that DNS can carry.
 func newService(all []api.Instance) *service {
-	s := &service{byLabel: map[string]netip.Addr{}, byScheme: map[string][]target{}}
+	s := &service{byLabel: map[string]netip.Addr{}, byScheme: map[string]ring{}}
 	for _, in := range all {
 		var targets []target
 		for _, endpoint := range in.Endpoints {
 			if t, ok := parseTarget(endpoint); ok {
 				t.weight = uint16(min(cmp.Or(in.Weight, services.WeightNormal), math.MaxUint16))
+				t.hash = hashOf(t.ip, t.host, t.port)
 				targets = append(targets, t)
 			}
 		}
@@ -57,9 +59,9 @@ func newService(all []api.Instance) *service {
 		}
 	}
 	slices.Sort(s.hosts)
-	s.hosts, s.targets = slices.Compact(s.hosts), distinct(s.targets)
+	s.hosts, s.targets = slices.Compact(s.hosts), newRing(s.targets)
 	for scheme, targets := range s.byScheme {
-		s.byScheme[scheme] = distinct(targets)
+		s.byScheme[scheme] = newRing(targets)
 	}
 	return s
 }
@@ -100,7 +102,7 @@ func (s *service) only(keep func(api.Instance) bool) *service {
 }
 
 // targetsOf returns the endpoints with a scheme. If there are none, it returns those without a scheme.
-func (s *service) targetsOf(scheme string) []target {
+func (s *service) targetsOf(scheme string) ring {
 	// gRPC's resolvers look for load balancers under this name, and would take the instances for those.
 	if all := s.byScheme[scheme]; len(all) > 0 || scheme == "grpclb" {
 		return all
@@ -130,15 +132,12 @@ func parseTarget(endpoint string) (t target, ok bool) {
 	return t, services.IsHostName(host)
 }
 
-// distinct keeps one target for each host and port. An instance may be registered in two layouts.
-func distinct(all []target) []target {
-	seen := make(map[target]bool, len(all))
-	return slices.DeleteFunc(all, func(t target) bool {
-		t.scheme, t.weight = "", 0
-		was := seen[t]
-		seen[t] = true
-		return was
-	})
+// name returns the name of the target in an SRV record. That of an IP address is its label followed by parent.
+func (t target) name(parent string) string {
+	if t.host != "" {
+		return t.host
+	}
+	return labelOf(t.ip) + parent
 }
 
 // labelOf returns the label of an IP address: 10-0-0-5, or 32 hexadecimal digits.

@@ -2,6 +2,7 @@ package dns
 
 import (
 	"net"
+	"net/netip"
 
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
@@ -23,18 +24,25 @@ func reportDestinations(conn *net.UDPConn) {
 	_ = ipv6.NewPacketConn(conn).SetControlMessage(ipv6.FlagDst, true) // See above.
 }
 
-// sourceFor returns the control message of an answer, for the control messages of its query.
-func sourceFor(control []byte) []byte {
+// destinationOf returns the address to which a query was sent, if its control messages have it.
+func destinationOf(control []byte) (ip netip.Addr) {
 	var v4 ipv4.ControlMessage
 	var v6 ipv6.ControlMessage
-	if v6.Parse(control) == nil && v6.Dst != nil && v6.Dst.To4() == nil {
-		return (&ipv6.ControlMessage{Src: v6.Dst}).Marshal()
+	if v4.Parse(control) == nil && v4.Dst != nil {
+		ip, _ = netip.AddrFromSlice(v4.Dst)
+	} else if v6.Parse(control) == nil {
+		ip, _ = netip.AddrFromSlice(v6.Dst)
 	}
-	if v4.Parse(control) != nil || v4.Dst == nil {
-		v4.Dst = v6.Dst
+	return ip.Unmap()
+}
+
+// controlFor returns the control message that sets the source of an answer; nil without a source.
+func controlFor(source netip.Addr) []byte {
+	switch {
+	case source.Is4():
+		return (&ipv4.ControlMessage{Src: source.AsSlice()}).Marshal()
+	case source.Is6():
+		return (&ipv6.ControlMessage{Src: source.AsSlice()}).Marshal()
 	}
-	if v4.Dst == nil {
-		return nil
-	}
-	return (&ipv4.ControlMessage{Src: v4.Dst}).Marshal()
+	return nil
 }
