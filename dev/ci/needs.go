@@ -53,6 +53,10 @@ var (
 		},
 		download: "dev/jars jetcd; dev/jars hadoop; dev/jars applications; go -C test run ./install",
 	}
+	resolvers = need{
+		name:     "HAProxy, dnsmasq and dig",
+		packages: map[string]string{"haproxy": "command -v haproxy", "dnsmasq-base": "command -v dnsmasq", "bind9-dnsutils": "command -v dig"},
+	}
 	compiler = need{
 		name:      "a C compiler",
 		packages:  map[string]string{"gcc": "command -v gcc", "libc6-dev": "echo '#include <stdlib.h>' | gcc -E -"},

@@ -171,7 +171,8 @@ var processSteps = []step{
 		paths: []string{"recipes/", "test/recipes/"},
 	}),
 	process("./services", step{
-		name: "services", seconds: 20, needs: withPeers, paths: []string{"internal/admin/dns/", "internal/admin/services/", "test/services/"},
+		name: "services", seconds: 35, needs: []need{programs, etcd, zooKeeper, namespaces, resolvers},
+		paths: []string{"internal/admin/dns/", "internal/admin/services/", "test/services/"},
 	}),
 	{
 		name: "harness", seconds: 5, waits: true, module: "test", packages: []string{"./harness", "./robustness/check", "./stockclient"},
