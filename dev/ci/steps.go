@@ -172,7 +172,7 @@ var processSteps = []step{
 	}),
 	process("./services", step{
 		name: "services", seconds: 35, needs: []need{programs, etcd, zooKeeper, namespaces, resolvers},
-		paths: []string{"internal/admin/dns/", "internal/admin/services/", "test/services/"},
+		paths: []string{"internal/admin/catalog/", "internal/admin/dns/", "internal/admin/services/", "test/services/"},
 	}),
 	{
 		name: "harness", seconds: 5, waits: true, module: "test", packages: []string{"./harness", "./robustness/check", "./stockclient"},

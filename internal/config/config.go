@@ -72,6 +72,8 @@ type Config struct {
 	DNSDomain string
 	// DNSUser is the etcd user whose rights DNS has. Empty for those of a caller without credentials.
 	DNSUser string
+	// DNSResolver is the name server (IP:port) for the host names of instances, or none. Empty for those of the system.
+	DNSResolver string
 	// ListenZooKeeper are the addresses (host:port) to listen on for ZooKeeper clients. Without any, there is no port
 	// for them.
 	ListenZooKeeper []string

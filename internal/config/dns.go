@@ -1,6 +1,9 @@
 package config
 
-import "regexp"
+import (
+	"net/netip"
+	"regexp"
+)
 
 const groupDNS = "DNS for services"
 
@@ -12,6 +15,8 @@ func (c *Config) dnsRows() []row {
 		{"dns-user", groupDNS, "etcd user whose permissions apply to DNS queries. Everybody who reaches --listen-dns sees the instances that this " +
 			"user may read.",
 			"the permissions of a caller without credentials", text{&c.DNSUser}},
+		{"dns-resolver", groupDNS, "Name server that resolves the host names of instances, as IP:PORT. With none, okapi looks up no host names.",
+			"those of /etc/resolv.conf", text{&c.DNSResolver}},
 	}
 }
 
@@ -24,6 +29,8 @@ var dnsDomain = regexp.MustCompile(`^([A-Za-z0-9-]{1,63}\.)*[A-Za-z0-9-]{1,63}\.
 func (v *validator) dns() {
 	c := v.config
 	v.addresses("listen-dns", "8600", c.ListenDNS)
+	_, err := netip.ParseAddrPort(c.DNSResolver)
+	v.problem(err == nil || c.DNSResolver == "" || c.DNSResolver == "none", "dns-resolver", "%q: want an address such as 10.0.0.2:53, or none", c.DNSResolver)
 	v.problem(dnsDomain.MatchString(c.DNSDomain) && len(c.DNSDomain) <= dnsDomainBytesMax, "dns-domain",
 		"%q: want a domain of at most %d bytes, such as okapi.internal", c.DNSDomain, dnsDomainBytesMax)
 }

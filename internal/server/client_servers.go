@@ -67,7 +67,7 @@ func (m *member) serveClients(ctx, core context.Context) error {
 		}
 	}
 	if len(m.Ports.DNSOverTCP) > 0 {
-		servers.run(func() error { return m.runDNS(ctx, m.listing) })
+		servers.run(func() error { return m.runDNS(ctx) })
 	}
 	// The etcd server starts last, because from then on there may be requests for metrics.
 	if len(m.Ports.Clients)+len(m.Ports.SecureClients)+len(m.Ports.Probes) > 0 {

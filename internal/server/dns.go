@@ -8,13 +8,26 @@ import (
 )
 
 // runDNS answers DNS queries until ctx ends.
-func (m *member) runDNS(ctx context.Context, opened <-chan struct{}) error {
+func (m *member) runDNS(ctx context.Context) error {
 	for _, l := range m.Ports.DNSOverTCP {
 		m.Log.Info("listening for DNS queries", "address", l.Addr().String(), "domain", m.Config.DNSDomain)
 	}
 	return dns.New(dns.Options{
-		TCP: m.Ports.DNSOverTCP, UDP: m.Ports.DNSOverUDP, Domain: m.Config.DNSDomain, Serving: opened, Metrics: m.metrics,
+		TCP: m.Ports.DNSOverTCP, UDP: m.Ports.DNSOverUDP, Domain: m.Config.DNSDomain, Serving: m.listing, Metrics: m.metrics,
 		Source:   m.catalog.NewReader(m.Config.DNSUser),
-		Resolver: &net.Resolver{PreferGo: true}, Log: m.Log,
+		Resolver: hostResolver(m.Config.DNSResolver), Log: m.Log,
 	}).Run(ctx)
+}
+
+// hostResolver returns the resolver that --dns-resolver names; nil for none.
+func hostResolver(server string) dns.Resolver {
+	switch server {
+	case "none":
+		return nil
+	case "":
+		return &net.Resolver{PreferGo: true}
+	}
+	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, server)
+	}}
 }

@@ -127,13 +127,24 @@ func TestBehindDnsmasq(t *testing.T) {
 	m.awaitDig("127.0.0.1", dnsmasqPort, "ns.okapi.internal")
 }
 
-// TestAliasHidesNoHost: if the member reaches no name server, its CNAME does not make dnsmasq deny the host's address.
+func TestNamedResolver(t *testing.T) {
+	if !harness.InMounts(t, tools, "dnsmasq", "dig") {
+		return
+	}
+	const port = "5353" // resolv.conf leads nowhere.
+	m := startMachine(t, "--dns-resolver", "127.0.0.1:"+companyPort)
+	m.startNameServers(port)
+	m.register("web", "app1.corp.test")
+	m.awaitDig("192.0.2.1", port, "web"+domain)
+}
+
+// TestAliasHidesNoHost: if the member resolves no host names, its CNAME does not make dnsmasq deny the host's address.
 func TestAliasHidesNoHost(t *testing.T) {
 	if !harness.InMounts(t, tools, "dnsmasq", "dig") {
 		return
 	}
-	const port = "5353"
-	m := startMachine(t)
+	const port = dnsmasqPort
+	m := startMachine(t, "--dns-resolver", "none")
 	m.startNameServers(port)
 	m.register("web", "app1.corp.test")
 	m.awaitDig("app1.corp.test.", port, "web"+domain)

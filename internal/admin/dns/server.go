@@ -41,7 +41,7 @@ type Options struct {
 	// Domain is the domain of all names, such as okapi.internal.
 	Domain string
 	Source Source
-	// Serving is closed when the member has caught up after its start. Until then, queries get SERVFAIL.
+	// Serving is closed when the member may list services. Until then, queries get SERVFAIL.
 	Serving <-chan struct{}
 	Metrics *telemetry.Metrics
 	// Resolver resolves the host names of instances. If it is nil, they have no addresses.
