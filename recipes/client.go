@@ -1,6 +1,7 @@
 package recipes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,6 +45,7 @@ type Client struct {
 //	zk://a,b,c/myapp                the default port, and a prefix for all names
 //
 // Open only checks its arguments. The client connects in the background, so it can be opened while no server is up.
+// [Client.Ready] waits for the connection. The addresses of a host name are tried in turn.
 func Open(url string, options ...Option) (*Client, error) {
 	s, err := newSettings(options)
 	if err != nil {
@@ -53,20 +55,38 @@ func Open(url string, options ...Option) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("recipes: %w", err)
 	}
-	s.Servers = servers
+	s.Servers, s.Prefix = servers, prefix
 	slices.Sort(servers)
 	c := &Client{settings: s, url: scheme + "://" + strings.Join(servers, ",") + prefix, prefix: prefix}
 	c.ctx, c.stop = context.WithCancelCause(context.Background())
 	c.close = sync.OnceValue(c.shutDown)
 	switch {
 	case scheme == "etcd":
-		c.store, c.layout = etcd.New(s.Config), etcdLayout()
+		c.layout = etcdLayout()
+		if c.store, err = etcd.New(s.Config); err != nil {
+			return nil, fmt.Errorf("recipes: %w", err)
+		}
 	case s.layout == Kazoo:
 		c.store, c.layout = zk.New(s.Config), kazooLayout()
 	default:
 		c.store, c.layout = zk.New(s.Config), curatorLayout()
 	}
 	return c, nil
+}
+
+// Ready waits until the cluster has accepted the client and answered a read. Call it at the start of a program, with a
+// deadline. It returns a refused login or a TLS mismatch at once. For servers that are down it waits until ctx ends,
+// and then names the cause.
+//
+// It does not check permissions for any name. So it cannot find a wrong digest password: see [WithLogin].
+func (c *Client) Ready(ctx context.Context) error {
+	return recipe{client: c, name: c.url}.do(ctx, "connect to", func(ctx context.Context) error {
+		_, _, err := c.store.Get(ctx, cmp.Or(c.prefix, "/"))
+		if errors.Is(err, ErrPermission) && !store.IsMisconfigured(err) {
+			return nil
+		}
+		return err
+	})
 }
 
 // String returns the client's URL, with default ports filled in and the servers sorted.

@@ -1,7 +1,6 @@
 package recipes
 
 import (
-	"cmp"
 	"context"
 	"encoding"
 	"encoding/json"
@@ -92,7 +91,7 @@ func (c *Config[T]) runCallbacks(ctx context.Context, f func(T), first chan<- er
 			}
 		}
 		if !started {
-			first <- c.recipe.wrap("get", cmp.Or(ctx.Err(), ErrClosed))
+			first <- c.recipe.do(ctx, "get", context.Context.Err)
 		}
 	}()
 }

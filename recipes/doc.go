@@ -14,6 +14,9 @@
 // A call waits for the servers, and repeats what is safe to repeat, until its context ends. Give it a deadline if it
 // must not wait for ever. A write that is not safe to repeat returns [ErrUnknownOutcome] when its answer is lost.
 //
+// A call does not wait if the servers refuse the login, or if TLS fails at each of them. It returns the cause, and the
+// client logs it. The client keeps trying, so later calls work once the servers accept it.
+//
 // A lock can be lost at any time, for example when the network fails. So locking returns a [Hold], whose context ends
 // before another client can get the lock. Do the work under that context.
 //

@@ -49,6 +49,8 @@ func WithTLS(config *tls.Config) Option { return func(s *settings) { s.TLS = con
 
 // WithLogin makes the client log in: as a user of etcd, or with ZooKeeper's scheme digest. The znodes that the client
 // creates are open to everybody who can connect.
+//
+// ZooKeeper accepts any digest password, as another identity. A wrong one shows only when an ACL refuses a call.
 func WithLogin(user, password string) Option {
 	return func(s *settings) { s.User, s.Password = user, password }
 }

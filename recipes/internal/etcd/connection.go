@@ -4,15 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/status"
 
@@ -29,15 +32,18 @@ const (
 	windowBytes = 4 << 20
 )
 
-// connect sets the client, and keeps it connected. Only a login needs a server before the client is set.
-func (s *Store) connect() {
+// loginTimeMax limits a login.
+const loginTimeMax = time.Minute
+
+// newClient returns a client that is not connected yet.
+func (s *Store) newClient() (*clientv3.Client, error) {
 	reconnect := grpc.ConnectParams{
 		// Servers that start again give each lease its whole TTL. Several attempts fit into that.
 		Backoff:           backoff.Config{BaseDelay: s.config.TTL / 100, Multiplier: 2, Jitter: 0.8, MaxDelay: s.config.TTL / 6},
 		MinConnectTimeout: s.config.TTL,
 	}
 	config := clientv3.Config{
-		Context: s.ctx, Endpoints: s.config.Servers, TLS: s.config.TLS, Username: s.config.User, Password: s.config.Password,
+		Context: s.ctx, Endpoints: []string{s.config.Servers[s.server]}, TLS: s.config.TLS,
 		DialKeepAliveTime: pingInterval, DialKeepAliveTimeout: s.config.TTL / 2,
 		DialOptions: []grpc.DialOption{
 			grpc.WithConnectParams(reconnect), grpc.WithReadBufferSize(bufferBytes), grpc.WithWriteBufferSize(bufferBytes),
@@ -46,56 +52,111 @@ func (s *Store) connect() {
 		// The retries of repeat take the place of the client's, which do not slow down.
 		MaxUnaryRetries: 2, Logger: zap.NewNop(),
 	}
-	for pause := (store.Backoff{Max: s.config.TTL}); ; {
-		client, err := clientv3.New(config)
-		if err == nil {
-			s.client = client
-			s.leaveServer(time.Time{})
-			close(s.connected)
-			s.keepConnected()
-			return
-		}
-		s.mu.Lock()
-		s.loginErr = fmt.Errorf("log in as %s: %w", s.config.User, err)
-		s.mu.Unlock()
-		if pause.Wait(s.ctx) != nil {
-			return
-		}
+	if !slices.ContainsFunc(s.config.Servers, hasProxy) {
+		config.DialOptions = append(config.DialOptions, grpc.WithContextDialer(func(ctx context.Context, server string) (net.Conn, error) {
+			return s.contact.Dial(ctx, server, s.config.TTL/3)
+		}))
 	}
+	return clientv3.New(config)
 }
 
-// keepConnected goes on to the next server whenever the current one cannot be reached.
+// hasProxy reports whether HTTPS_PROXY applies to a server. Only gRPC's own dialer uses a proxy.
+func hasProxy(server string) bool {
+	proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: server}}) // nil after an error
+	return proxy != nil
+}
+
+// keepConnected makes one link after the other. It goes on to the next server whenever the current one fails.
 //
 // The client knows one server at a time. With all of them it would keep a connection to each, and send each third call
 // to a server that hangs.
 func (s *Store) keepConnected() {
-	conn := s.client.ActiveConnection()
-	hasWarned := false
-	for pause := (store.Backoff{Max: s.config.TTL / 4}); s.ctx.Err() == nil; {
+	token, loginTime := "", s.config.TTL/3
+	pause, refusedPause := store.Backoff{Max: s.config.TTL / 4}, store.Backoff{Max: s.config.TTL}
+	for conn := s.client.ActiveConnection(); ; {
 		began := time.Now()
-		connecting, cancel := context.WithTimeout(s.ctx, s.config.TTL/3)
-		state := conn.GetState()
-		for ; state != connectivity.Ready && state != connectivity.TransientFailure; state = conn.GetState() {
-			if conn.Connect(); !conn.WaitForStateChange(connecting, state) {
-				break
-			}
+		err := s.connect(conn)
+		isConnected := err == nil
+		if isConnected {
+			ctx, cancel := context.WithTimeout(s.ctx, loginTime)
+			token, err = s.logIn(ctx, token)
+			cancel()
 		}
-		cancel()
-		if state == connectivity.Ready {
-			if hasWarned {
-				s.config.Logger.Info("contact with the servers is back")
-			}
-			hasWarned = false
+		if errors.Is(err, context.DeadlineExceeded) { // Checking a password may take longer than a short TTL.
+			loginTime = min(2*loginTime, loginTimeMax)
+		}
+		switch {
+		case s.ctx.Err() != nil:
+			return
+		case err == nil:
 			pause.Reset()
-			conn.WaitForStateChange(s.ctx, state)
-		} else if pause.Wait(s.ctx) == nil && conn.GetState() != connectivity.Ready {
-			if !hasWarned {
-				s.config.Logger.Warn("no contact with the servers", "error", "no etcd answers at "+s.client.Endpoints()[0])
+			l := newLink(s.ctx, token)
+			s.contact.Connected(l.ctx, l)
+			l.serve(conn)
+		case errors.Is(err, store.ErrPermission):
+			s.contact.Refused(err)
+			_ = refusedPause.Wait(s.ctx) // The next round sees if the context has ended.
+		default:
+			s.contact.Failed(fmt.Errorf("etcd at %s: %w", s.currentServer(), err))
+			if isConnected {
+				_ = pause.Wait(s.ctx)
+			} else if awaitReconnect(s.ctx, conn, pause.Next()) {
+				continue
 			}
-			hasWarned = true
 			s.leaveServer(began)
 		}
 	}
+}
+
+// connect waits for the result of gRPC's attempt at the current server.
+func (s *Store) connect(conn *grpc.ClientConn) error {
+	ctx, cancel := context.WithTimeout(s.ctx, s.config.TTL/3)
+	defer cancel()
+	for {
+		s.mu.Lock() // leaveServer passes through a failed state.
+		state := conn.GetState()
+		s.mu.Unlock()
+		if state == connectivity.Ready {
+			return nil
+		}
+		if state == connectivity.TransientFailure {
+			return connectError(ctx, conn)
+		}
+		if conn.Connect(); !conn.WaitForStateChange(ctx, state) {
+			return errors.New("the server does not answer")
+		}
+	}
+}
+
+// connectError returns why a connection has failed. gRPC tells that only to a call that does not wait for one.
+func connectError(ctx context.Context, conn *grpc.ClientConn) error {
+	_, err := etcdserverpb.NewLeaseClient(conn).LeaseKeepAlive(ctx, grpc.WaitForReady(false))
+	if err == nil {
+		return nil
+	}
+	text := strings.Trim(strings.TrimPrefix(status.Convert(err).Message(), "connection error: desc = "), `"`)
+	if strings.Contains(text, "server preface") && !strings.Contains(text, "tls:") {
+		text += " (is it a port for etcd clients, and does it need WithTLS?)"
+	}
+	return errors.New(text)
+}
+
+// awaitReconnect reports whether one of gRPC's own attempts at the current server succeeds within a time.
+func awaitReconnect(ctx context.Context, conn *grpc.ClientConn, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for state := conn.GetState(); state != connectivity.Ready; state = conn.GetState() {
+		if !conn.WaitForStateChange(ctx, state) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *Store) currentServer() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.config.Servers[s.server]
 }
 
 // leaveServer goes on to the next server, unless that has happened since a time.
@@ -104,111 +165,46 @@ func (s *Store) leaveServer(since time.Time) {
 	defer s.mu.Unlock()
 	if !s.switched.After(since) {
 		s.server = (s.server + 1) % len(s.config.Servers)
+		s.client.SetEndpoints() // So gRPC dials again even if the name is the same. It may have another address.
 		s.client.SetEndpoints(s.config.Servers[s.server])
 		s.switched = time.Now()
 	}
 }
 
-// noteFailure leaves a server at which a call has failed for a fifth of the TTL. It may hang, or be cut off from the
-// others. An election takes less time, so that it does not make all clients connect again.
-func (s *Store) noteFailure(began time.Time) {
-	if before := time.Now().Add(-s.config.TTL / 5); !began.After(before) {
+// noteFailure ends a link whose token is no longer valid. It leaves a server at which a call has failed for a fifth of
+// the TTL. That may hang, or be cut off from the others. An election takes less time, so that it does not make all
+// clients connect again.
+func (s *Store) noteFailure(l *link, began time.Time, err error) {
+	if isTokenError(err) {
+		l.end()
+	} else if before := time.Now().Add(-s.config.TTL / 5); !began.After(before) {
 		s.leaveServer(before)
 	}
 }
 
-// awaitConnection waits until there is a connection to a server. It fails at once if the login is refused.
-func (s *Store) awaitConnection(ctx context.Context) error {
-	if err := s.awaitClient(ctx); err != nil {
-		return err
-	}
-	conn := s.client.ActiveConnection()
-	for state := conn.GetState(); state != connectivity.Ready; state = conn.GetState() {
-		if !conn.WaitForStateChange(ctx, state) {
-			return ctx.Err()
-		}
-	}
-	return ctx.Err()
-}
-
-// awaitClient waits until the client is set, or its login is refused.
-func (s *Store) awaitClient(ctx context.Context) error {
-	for !s.hasClient() {
-		select {
-		case <-s.connected:
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(s.config.TTL / 100):
-			s.mu.Lock()
-			err := s.loginErr
-			s.mu.Unlock()
-			if isRefusal(err) {
-				return markPermission(err)
-			}
-		}
-	}
-	return nil
-}
-
-func (s *Store) hasClient() bool {
-	select {
-	case <-s.connected:
-		return true
-	default:
-		return false
-	}
-}
-
 // ContactError implements store.Store.
-func (s *Store) ContactError() error {
-	if s.hasClient() && s.client.ActiveConnection().GetState() == connectivity.Ready {
-		return nil
-	}
-	return fmt.Errorf("no etcd answers at %s", strings.Join(s.config.Servers, ", "))
-}
+func (s *Store) ContactError() error { return s.contact.Err() }
 
 // repeat makes a call that is safe to repeat, until a server has answered it. The first attempts have little time,
 // because the next one goes to another server.
-func (s *Store) repeat(ctx context.Context, call func(context.Context) error) error {
+func (s *Store) repeat(ctx context.Context, call func(context.Context, *link) error) error {
 	began, pause := time.Now(), store.Backoff{Max: s.config.TTL / 4}
 	for limit := s.config.TTL / 5; ; limit = min(limit+limit/2, time.Minute) {
-		if err := s.awaitConnection(ctx); err != nil {
+		l, err := s.contact.Await(ctx)
+		if err != nil {
 			return err
 		}
-		attempt, cancel := context.WithTimeout(clientv3.WithRequireLeader(ctx), limit)
-		err := call(attempt)
+		attempt, cancel := context.WithTimeout(l.callContext(ctx), limit)
+		err = call(attempt, l)
 		cancel()
 		if err == nil || isRefusal(err) {
 			return markPermission(err)
 		}
-		if s.noteFailure(began); pause.Wait(ctx) != nil {
+		if s.noteFailure(l, began, err); pause.Wait(ctx) != nil {
 			if errors.Is(err, ctx.Err()) {
 				return err
 			}
 			return fmt.Errorf("%w: %v", ctx.Err(), err)
 		}
 	}
-}
-
-// isRefusal reports whether a server has answered that it does not do a request.
-func isRefusal(err error) bool {
-	code := status.Code(err)
-	if known, is := errors.AsType[rpctypes.EtcdError](err); is {
-		code = known.Code()
-	}
-	switch code {
-	case codes.OK, codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.Unknown, codes.Internal:
-		return false
-	}
-	return !errors.Is(err, rpctypes.ErrTooManyRequests)
-}
-
-// markPermission makes a refusal wrap store.ErrPermission if it is about a login or a right.
-func markPermission(err error) error {
-	for _, cause := range []error{rpctypes.ErrPermissionDenied, rpctypes.ErrAuthFailed, rpctypes.ErrUserEmpty, rpctypes.ErrInvalidAuthToken} {
-		if errors.Is(err, cause) {
-			return fmt.Errorf("%w: %w", store.ErrPermission, err)
-		}
-	}
-	return err
 }

@@ -36,7 +36,7 @@ type lease struct {
 // NewLease implements store.Store.
 func (s *Store) NewLease(ctx context.Context) (store.Lease, error) {
 	l := &lease{store: s}
-	err := s.repeat(ctx, func(ctx context.Context) error {
+	err := s.repeat(ctx, func(ctx context.Context, _ *link) error {
 		l.renewed = time.Now()
 		granted, err := s.client.Grant(ctx, int64(math.Ceil(s.config.TTL.Seconds())))
 		if err == nil {
@@ -85,9 +85,9 @@ func (l *lease) keepAlive() {
 }
 
 func (l *lease) renew(ctx context.Context) error {
-	return l.store.repeat(ctx, func(ctx context.Context) error {
+	return l.store.repeat(ctx, func(ctx context.Context, over *link) error {
 		sent := time.Now()
-		_, err := l.store.client.KeepAliveOnce(ctx, l.id)
+		err := over.renew(ctx, l.id)
 		if errors.Is(err, rpctypes.ErrLeaseNotFound) {
 			l.end(store.ErrExpired)
 			return nil
@@ -121,7 +121,7 @@ func (l *lease) Confirm(ctx context.Context) (time.Time, error) {
 // Close implements store.Lease.
 func (l *lease) Close(ctx context.Context) error {
 	l.end(nil)
-	err := l.store.repeat(ctx, func(ctx context.Context) error {
+	err := l.store.repeat(ctx, func(ctx context.Context, _ *link) error {
 		_, err := l.store.client.Revoke(ctx, l.id)
 		return err
 	})

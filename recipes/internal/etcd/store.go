@@ -24,24 +24,26 @@ type Store struct {
 	ctx     context.Context
 	stop    context.CancelFunc
 	running sync.WaitGroup
-	// connected is closed when client is set.
-	connected chan struct{}
-	client    *clientv3.Client
+	client  *clientv3.Client
+	contact *store.Contact[*link]
 
-	mu       sync.Mutex
-	loginErr error // why client is not set yet
-	leases   map[*lease]bool
+	mu     sync.Mutex
+	leases map[*lease]bool
 	// server is the index of the current server, and switched says since when.
 	server   int
 	switched time.Time
 }
 
 // New returns a store, which connects in the background.
-func New(config store.Config) *Store {
-	s := &Store{config: config, connected: make(chan struct{}), leases: map[*lease]bool{}, server: rand.N(len(config.Servers))}
+func New(config store.Config) (_ *Store, err error) {
+	s := &Store{config: config, contact: store.NewContact[*link](config), leases: map[*lease]bool{}, server: rand.N(len(config.Servers))}
 	s.ctx, s.stop = context.WithCancel(context.Background())
-	s.run(s.connect)
-	return s
+	if s.client, err = s.newClient(); err != nil {
+		s.stop()
+		return nil, err
+	}
+	s.run(s.keepConnected)
+	return s, nil
 }
 
 // run calls f in a goroutine that Close waits for.
@@ -56,7 +58,7 @@ func (s *Store) Get(ctx context.Context, key string) (entry store.Entry, _ store
 	if len(got.Kvs) > 0 {
 		entry = entryOf(got.Kvs[0], path.Base(key))
 	}
-	return entry, s.waiter(key, clientv3.WithRev(got.Header.Revision+1)), nil
+	return entry, s.waiter(key, got.Header.Revision), nil
 }
 
 // List implements store.Store.
@@ -72,11 +74,11 @@ func (s *Store) List(ctx context.Context, folder string) ([]store.Entry, store.W
 			entries = append(entries, store.Entry{Name: name, Created: kv.CreateRevision})
 		}
 	}
-	return entries, s.waiter(prefix, clientv3.WithPrefix(), clientv3.WithRev(got.Header.Revision+1)), nil
+	return entries, s.waiter(prefix, got.Header.Revision, clientv3.WithPrefix()), nil
 }
 
 func (s *Store) get(ctx context.Context, key string, options ...clientv3.OpOption) (got *clientv3.GetResponse, err error) {
-	err = s.repeat(ctx, func(ctx context.Context) (err error) {
+	err = s.repeat(ctx, func(ctx context.Context, _ *link) (err error) {
 		got, err = s.client.Get(ctx, key, options...)
 		return err
 	})
@@ -99,14 +101,15 @@ func (s *Store) commit(ctx context.Context, ops []store.Op, lease clientv3.Lease
 	began, backoff := time.Now(), store.Backoff{Max: s.config.TTL / 4}
 	for {
 		// Without a connection, the call would wait and then fail as if it had been sent.
-		if err := s.awaitConnection(ctx); err != nil {
+		l, err := s.contact.Await(ctx)
+		if err != nil {
 			return 0, err
 		}
-		attempt, cancel := context.WithTimeout(clientv3.WithRequireLeader(ctx), s.config.TTL/2)
+		attempt, cancel := context.WithTimeout(l.callContext(ctx), s.config.TTL/2)
 		done, err := s.client.Txn(attempt).If(conditions...).Then(writes...).Commit()
 		cancel()
 		if err != nil && !isRefusal(err) {
-			s.noteFailure(began)
+			s.noteFailure(l, began, err)
 		}
 		switch {
 		case err == nil && done.Succeeded:
@@ -115,7 +118,7 @@ func (s *Store) commit(ctx context.Context, ops []store.Op, lease clientv3.Lease
 			return 0, store.ErrConflict
 		case errors.Is(err, rpctypes.ErrLeaseNotFound):
 			return 0, store.ErrExpired
-		case errors.Is(err, rpctypes.ErrNoLeader), errors.Is(err, rpctypes.ErrTooManyRequests):
+		case errors.Is(err, rpctypes.ErrNoLeader), errors.Is(err, rpctypes.ErrTooManyRequests), isTokenError(err):
 			if backoff.Wait(ctx) != nil {
 				return 0, fmt.Errorf("%w: %v", ctx.Err(), err)
 			}
@@ -151,8 +154,6 @@ func (s *Store) Close(ctx context.Context) error {
 	err := s.runRevokes(ctx)
 	s.stop()
 	s.running.Wait()
-	if s.client != nil {
-		_ = s.client.Close() // It returns the error of the context that has just ended.
-	}
+	_ = s.client.Close() // It returns the error of the context that has just ended.
 	return err
 }

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/connectivity"
 
 	"github.com/okapi-kv/okapi/recipes/internal/store"
 )
@@ -19,15 +21,40 @@ import (
 // restored to an older revision.
 const waitMin = time.Minute
 
-// waiter waits for the first event of a watch.
-func (s *Store) waiter(key string, options ...clientv3.OpOption) store.Waiter {
+// waiter waits for the first event after a revision.
+func (s *Store) waiter(key string, after int64, options ...clientv3.OpOption) store.Waiter {
 	return func(ctx context.Context) error {
-		watching, cancel := context.WithTimeout(clientv3.WithRequireLeader(ctx), waitMin+rand.N(waitMin))
+		watching, cancel := context.WithTimeout(ctx, waitMin+rand.N(waitMin))
 		defer cancel()
-		if first := <-s.client.Watch(watching, key, options...); len(first.Events) == 0 {
+		if s.follow(watching, key, after, func([]*clientv3.Event) bool { return false }, options...) != nil {
 			return store.SleepUpTo(ctx, s.config.TTL/10) // If the server refuses the watch, the caller polls.
 		}
 		return ctx.Err()
+	}
+}
+
+// follow passes the events after a revision to yield, until that returns false or the watch fails. If the token has
+// expired, it resumes with a new one. The caller must end ctx afterwards.
+func (s *Store) follow(ctx context.Context, key string, after int64, yield func([]*clientv3.Event) bool, options ...clientv3.OpOption) error {
+	for pause := (store.Backoff{Max: s.config.TTL / 10}); ; {
+		l, err := s.contact.Await(ctx)
+		if err != nil {
+			return err
+		}
+		for response := range s.client.Watch(l.callContext(ctx), key, append(slices.Clip(options), clientv3.WithRev(after+1))...) {
+			if err = response.Err(); err != nil || len(response.Events) == 0 {
+				continue // After an error, the channel is closed.
+			}
+			if after = response.Events[len(response.Events)-1].Kv.ModRevision; !yield(response.Events) {
+				return nil
+			}
+		}
+		if !isTokenError(err) {
+			return cmp.Or(markPermission(err), errors.New("the watch has ended"))
+		}
+		if l.end(); pause.Wait(ctx) != nil {
+			return ctx.Err()
+		}
 	}
 }
 
@@ -37,14 +64,15 @@ func (s *Store) Watch(ctx context.Context, folder string, apply func(store.Chang
 	if isRefusal(err) {
 		return err
 	}
-	return fmt.Errorf("%w: %v", store.ErrNoContact, err)
+	return fmt.Errorf("%w: %v", store.ErrNoContact, cmp.Or(s.ContactError(), err))
 }
 
 func (s *Store) watch(ctx context.Context, prefix string, apply func(store.Change)) error {
 	connecting, stop := context.WithTimeout(ctx, store.ConnectWait)
 	defer stop()
-	if err := s.awaitConnection(connecting); err != nil && !isRefusal(err) {
-		return cmp.Or(s.ContactError(), err)
+	// With a connection, a login is under way. The probe waits for its result.
+	if _, err := s.contact.Await(connecting); err != nil && !isRefusal(err) && s.client.ActiveConnection().GetState() != connectivity.Ready {
+		return err
 	}
 	first, err := s.probe(ctx, prefix)
 	if err != nil {
@@ -64,14 +92,11 @@ func (s *Store) watch(ctx context.Context, prefix string, apply func(store.Chang
 	whole := changeOf(prefix, events)
 	whole.Whole = true
 	apply(whole)
-	after := clientv3.WithRev(got.Header.Revision + 1)
-	for response := range s.client.Watch(clientv3.WithRequireLeader(ctx), prefix, clientv3.WithPrefix(), after) {
-		if err = response.Err(); err != nil {
-			break
-		}
-		apply(changeOf(prefix, response.Events))
-	}
-	return cmp.Or(context.Cause(ctx), err, errors.New("the watch has ended"))
+	err = s.follow(ctx, prefix, got.Header.Revision, func(events []*clientv3.Event) bool {
+		apply(changeOf(prefix, events))
+		return true
+	}, clientv3.WithPrefix())
+	return cmp.Or(context.Cause(ctx), err)
 }
 
 // probeUntilFault returns when the cluster does not answer, or has other data. etcd's client hides both from a watch.

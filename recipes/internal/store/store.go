@@ -32,6 +32,8 @@ const ConnectWait = time.Second
 type Config struct {
 	// Servers are hosts with ports.
 	Servers []string
+	// Prefix is the folder of all entries, or empty.
+	Prefix string
 	// TTL is how long a lease outlives its client. The servers may choose another time.
 	TTL            time.Duration
 	TLS            *tls.Config // nil for clear text

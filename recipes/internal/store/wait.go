@@ -17,9 +17,12 @@ type Backoff struct {
 }
 
 // Wait waits once. Its only error is that of ctx.
-func (b *Backoff) Wait(ctx context.Context) error {
+func (b *Backoff) Wait(ctx context.Context) error { return Sleep(ctx, b.Next()) }
+
+// Next returns the length of the next wait, for a caller that waits in its own way.
+func (b *Backoff) Next() time.Duration {
 	b.bound = min(max(2*b.bound, backoffFirst), b.Max)
-	return SleepUpTo(ctx, b.bound)
+	return rand.N(b.bound + 1)
 }
 
 // Reset makes the next wait short again.

@@ -42,7 +42,7 @@ const (
 
 // NewLease implements store.Store.
 func (s *Store) NewLease(ctx context.Context) (store.Lease, error) {
-	c, err := s.connection(ctx)
+	c, err := s.contact.Await(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -1,14 +1,16 @@
 package zk
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
-	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/okapi-kv/okapi/recipes/internal/store"
@@ -63,8 +65,9 @@ func (s *Store) runSessions(ctx context.Context) {
 			s.config.Logger.Warn("the session has expired: a new one begins", "session", fmt.Sprintf("%#x", current.id))
 			current.expire(store.ErrExpired)
 			current = newSession()
+		} else if !s.closing.Load() {
+			s.contact.Failed(fmt.Errorf("ZooKeeper at %s: %w", server, err))
 		}
-		s.setConn(nil, fmt.Errorf("ZooKeeper at %s: %w", server, err))
 		if backoff.Wait(ctx) != nil {
 			return
 		}
@@ -74,34 +77,39 @@ func (s *Store) runSessions(ctx context.Context) {
 // serveConn offers a connection to callers until it ends, and returns the reason.
 func (s *Store) serveConn(ctx context.Context, c *conn) error {
 	var login sync.WaitGroup
-	defer login.Wait()
+	var refusal error
 	login.Go(func() {
-		if s.config.User != "" {
-			request := record(nil).int32(0).text("digest").text(s.config.User + ":" + s.config.Password)
-			if _, err := c.call(ctx, opAuth, request); err != nil {
-				c.end(err)
-				return
-			}
+		if err := c.logIn(ctx, s.config); err != nil {
+			c.end(err)
+			refusal = unless(err, errDisconnected)
+			return
 		}
-		s.setConn(c, nil)
+		s.hadSession.Store(true)
+		s.contact.Connected(c.ctx, c)
 	})
-	return c.run(ctx)
+	err := c.run(ctx)
+	login.Wait()
+	return cmp.Or(refusal, err) // A server closes the connection after a refusal, and run may see that first.
 }
 
 // dial connects to a server, and begins or continues the session there.
 func (s *Store) dial(ctx context.Context, server string, current *session, limit time.Duration) (*conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, min(limit, dialTimeMax))
 	defer cancel()
-	dial := new(net.Dialer).DialContext
-	if s.config.TLS != nil {
-		dial = (&tls.Dialer{Config: s.config.TLS}).DialContext
-	}
-	socket, err := dial(ctx, "tcp", server)
+	socket, err := s.contact.Dial(ctx, server, min(limit, dialTimeMax))
 	if err != nil {
 		return nil, err
 	}
+	if config := s.config.TLS.Clone(); config != nil {
+		host, _, _ := net.SplitHostPort(server) // Dial has checked it.
+		config.ServerName = cmp.Or(config.ServerName, host)
+		socket = tls.Client(socket, config)
+	}
 	stop := context.AfterFunc(ctx, func() { _ = socket.Close() })
 	timeout, err := current.handshake(socket, s.config.TTL)
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+		err = fmt.Errorf("%w (the server has no quorum or too many connections, or the port needs another protocol or other TLS settings)", err)
+	}
 	if !stop() {
 		err = errors.New("the server does not answer the handshake")
 	}
@@ -139,53 +147,13 @@ func (s *session) handshake(socket net.Conn, ttl time.Duration) (time.Duration, 
 	return timeout, nil
 }
 
-// setConn sets the current connection, or nil and the reason why there is none.
-func (s *Store) setConn(c *conn, reason error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case s.closing:
-	case c == nil && (s.conn != nil || s.reason == nil):
-		s.config.Logger.Warn("no contact with the servers", "error", reason)
-	case c != nil && s.reason != nil:
-		s.config.Logger.Info("contact with the servers is back")
-	}
-	s.conn, s.reason, s.hadSession = c, reason, s.hadSession || c != nil
-	close(s.changed)
-	s.changed = make(chan struct{})
-}
-
 // ContactError implements store.Store.
-func (s *Store) ContactError() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.conn == nil && s.reason == nil {
-		return fmt.Errorf("no ZooKeeper has answered at %s", strings.Join(s.config.Servers, ", "))
-	}
-	return s.reason
-}
-
-// connection waits for a connection.
-func (s *Store) connection(ctx context.Context) (*conn, error) {
-	for ctx.Err() == nil {
-		s.mu.Lock()
-		c, changed := s.conn, s.changed
-		s.mu.Unlock()
-		if c != nil && c.ctx.Err() == nil {
-			return c, nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
-	}
-	return nil, ctx.Err()
-}
+func (s *Store) ContactError() error { return s.contact.Err() }
 
 // repeat calls attempt with one connection after the other, until its error is not errDisconnected.
 func (s *Store) repeat(ctx context.Context, attempt func(*conn) error) error {
 	for {
-		c, err := s.connection(ctx)
+		c, err := s.contact.Await(ctx)
 		if err != nil {
 			return err
 		}

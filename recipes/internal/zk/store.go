@@ -6,6 +6,7 @@ import (
 	"errors"
 	"path"
 	"sync"
+	"sync/atomic"
 
 	"github.com/okapi-kv/okapi/recipes/internal/store"
 )
@@ -15,20 +16,16 @@ type Store struct {
 	config  store.Config
 	stop    context.CancelFunc
 	running sync.WaitGroup
+	contact *store.Contact[*conn]
 
-	mu         sync.Mutex
-	conn       *conn // nil if there is none
-	reason     error // why there is none; nil before the first attempt
-	hadSession bool
+	hadSession atomic.Bool
 	// closing says that Close was called. The server then ends the connection, which is not logged as lost contact.
-	closing bool
-	// changed is closed when conn or reason is set.
-	changed chan struct{}
+	closing atomic.Bool
 }
 
 // New returns a store, which connects in the background.
 func New(config store.Config) *Store {
-	s := &Store{config: config, changed: make(chan struct{})}
+	s := &Store{config: config, contact: store.NewContact[*conn](config)}
 	s.run()
 	return s
 }
@@ -104,11 +101,7 @@ func (s *Store) Commit(ctx context.Context, ops ...store.Op) error {
 func (s *Store) Close(ctx context.Context) error {
 	defer s.running.Wait()
 	defer s.stop()
-	s.mu.Lock()
-	hadSession := s.hadSession
-	s.closing = true
-	s.mu.Unlock()
-	if !hadSession {
+	if s.closing.Store(true); !s.hadSession.Load() {
 		return nil
 	}
 	return s.repeat(ctx, func(c *conn) error {

@@ -73,7 +73,10 @@ type subscription struct {
 func (s *Store) Watch(ctx context.Context, folder string, apply func(store.Change)) error {
 	connecting, cancel := context.WithTimeout(ctx, store.ConnectWait)
 	defer cancel()
-	c, err := s.connection(connecting)
+	c, err := s.contact.Await(connecting)
+	if store.IsMisconfigured(err) {
+		return err
+	}
 	if err != nil {
 		return fmt.Errorf("%w: %v", store.ErrNoContact, cmp.Or(s.ContactError(), err))
 	}

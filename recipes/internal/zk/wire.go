@@ -77,12 +77,12 @@ var codeTexts = map[code]string{
 	codeUnimplemented:   "the server does not know the request: it takes ZooKeeper 3.6 or later",
 	codeBadArguments:    "the server does not accept the name or the value",
 	codeNoNode:          "the znode does not exist",
-	codeNoAuth:          "an ACL does not allow it",
+	codeNoAuth:          "an ACL does not allow it: check the user, the password and the znode's ACL",
 	codeEphemeralParent: "the parent is an ephemeral znode",
 	codeNotEmpty:        "the znode has children",
 	codeSessionExpired:  "the session has expired",
 	codeAuthFailed:      "the login has failed",
-	codeLoginRequired:   "the server requires another kind of login",
+	codeLoginRequired:   "the server requires a login that the client lacks: use WithLogin, WithSASL or a client certificate",
 	codeQuotaExceeded:   "a quota is exceeded",
 }
 
@@ -191,7 +191,7 @@ func readFrame(from io.Reader) (*reader, error) {
 	}
 	size := binary.BigEndian.Uint32(head[:])
 	if size > replyBytesMax {
-		return nil, errors.New("the server does not speak ZooKeeper's protocol")
+		return nil, errors.New("the server does not speak ZooKeeper's protocol: check the port, and whether it needs WithTLS")
 	}
 	frame := make([]byte, size)
 	_, err := io.ReadFull(from, frame)

@@ -1,0 +1,21 @@
+package zk
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/okapi-kv/okapi/recipes/internal/store"
+)
+
+// logIn proves the client's identity, and checks that the server is content with it.
+func (c *conn) logIn(ctx context.Context, config store.Config) (err error) {
+	if config.User != "" {
+		_, err = c.call(ctx, opAuth, record(nil).int32(0).text("digest").text(config.User+":"+config.Password))
+	}
+	if err != nil {
+		return fmt.Errorf("log in as %s: %w", config.User, err)
+	}
+	// A server that requires a login refuses only the first request, and closes the connection.
+	_, err = c.call(ctx, opPing, nil)
+	return err
+}
