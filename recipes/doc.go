@@ -9,6 +9,10 @@
 // A name is a path, such as /locks/billing. Missing parents are made. Use a name for one recipe only, and put no recipe
 // below the name of another. On etcd without a prefix, a name may also be any other key.
 //
+// With the layout [Curator], the parents that locks, elections, barriers and groups make below the URL's prefix are
+// containers: the servers remove them when they are empty. Create a parent yourself if it must keep an ACL or a value.
+// Queues and the layout [Kazoo] keep their znodes, because their counterparts fail without them.
+//
 // # Faults
 //
 // A call waits for the servers, and repeats what is safe to repeat, until its context ends. Give it a deadline if it

@@ -154,7 +154,7 @@ func (q *Queue) claim(ctx context.Context, lease store.Lease, name string, item 
 	if err != nil || !entry.Exists() {
 		return leasedEntry{}, cmp.Or(err, store.ErrConflict)
 	}
-	item.Value, item.done = entry.Value, store.Op{Kind: store.Delete, Path: path, Was: entry}
+	item.Value, item.done = entry.Value, store.Op{Kind: store.Delete, Path: path, Was: entry, NameRecurs: true}
 	if values := unframeItems(entry.Value); c.layout.framesItems && len(values) > 0 {
 		if item.Value = values[0]; len(values) > 1 {
 			item.done.Kind, item.done.Value = store.Update, frameItems(values[1:])

@@ -33,8 +33,9 @@ func (it *Item) Context() context.Context { return it.claim.Context() }
 
 // Done deletes the item from the queue. It may be called more than once.
 //
-// It returns [ErrLost] if the claim was lost, so that another consumer gets the item. If an answer is lost, Done tries
-// again. It returns [ErrUnknownOutcome] if ctx or the claim ends first. After an error, call Done again, or Release.
+// It returns [ErrLost] if the claim was lost, so that another consumer gets the item, or if the item was deleted. If
+// an answer is lost, Done tries again. It returns [ErrUnknownOutcome] if ctx or the claim ends first. After an error,
+// call Done again, or Release.
 func (it *Item) Done(ctx context.Context) error {
 	it.mu.Lock()
 	defer it.mu.Unlock()
@@ -53,7 +54,7 @@ func (it *Item) Done(ctx context.Context) error {
 // claim and no item, the first one has deleted the item.
 func (it *Item) commit(ctx context.Context) error {
 	h := it.claim
-	claimed := store.Op{Kind: store.Check, Path: h.entry.path, Was: h.entry.Entry}
+	claimed := store.Op{Kind: store.Check, Path: h.entry.path, Was: h.entry.Entry, NameRecurs: true}
 	held, cancel := store.MergeCancel(ctx, h.Context())
 	defer cancel()
 	for backoff := h.recipe.client.backoff(); ; {

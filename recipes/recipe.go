@@ -96,6 +96,9 @@ func (r recipe) update(ctx context.Context, change func(store.Entry) ([]byte, er
 		if op.Value, err = change(was); err != nil {
 			return err
 		}
+		if err := r.keepFolder(ctx, was); err != nil {
+			return err
+		}
 		if err := r.client.commitOnce(ctx, op); !errors.Is(err, store.ErrConflict) {
 			return err
 		}
@@ -103,6 +106,21 @@ func (r recipe) update(ctx context.Context, change func(store.Entry) ([]byte, er
 			return err
 		}
 	}
+}
+
+// keepName is the child that keeps the servers from removing a folder with a value.
+const keepName = "keep-value"
+
+// keepFolder protects the first value of a znode that was made as the parent of another recipe. It may be a container,
+// which no client can see or change. A folder in which this client may not create znodes is an operator's.
+func (r recipe) keepFolder(ctx context.Context, entry store.Entry) error {
+	if !entry.IsFolder || entry.Version > 0 || len(entry.Value) > 0 || !r.client.layout.containers {
+		return nil
+	}
+	if err := r.client.ensure(ctx, r.path+"/"+keepName); !errors.Is(err, ErrPermission) {
+		return err
+	}
+	return nil
 }
 
 // commitOnce commits an operation that makes its own condition false. So it is safe to send it again when an answer is
@@ -121,7 +139,7 @@ func (c *Client) commitOnce(ctx context.Context, op store.Op) error {
 // ensure creates an entry unless it exists. It does not try again after a lost answer, because another client may have
 // deleted the entry since.
 func (c *Client) ensure(ctx context.Context, path string) error {
-	err := c.store.Commit(ctx, store.Op{Kind: store.Create, Path: path})
+	err := c.store.Commit(ctx, store.Op{Kind: store.Create, Path: path, Container: c.layout.containers})
 	if errors.Is(err, ErrUnknownOutcome) {
 		if entry, _, _ := c.store.Get(ctx, path); entry.Exists() { // After an error it does not.
 			return nil

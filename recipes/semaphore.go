@@ -91,7 +91,7 @@ func (s *Semaphore) checkLayout(ctx context.Context) error {
 	entries, _, err := c.store.List(ctx, s.recipe.path)
 	for _, entry := range entries {
 		first, _, _ := strings.Cut(entry.Name, "/")
-		if hasFolders := c.layout.permitFolder != ""; hasFolders != isSemaphoreFolder(first) {
+		if hasFolders := c.layout.permitFolder != ""; hasFolders != isSemaphoreFolder(first) && first != keepName {
 			return fmt.Errorf("%w: %s is no part of this client's semaphore", ErrMixedLayouts, entry.Name)
 		}
 	}

@@ -92,6 +92,8 @@ type Entry struct {
 	Version int32
 	// Ephemeral is true if it ends with a session or lease.
 	Ephemeral bool
+	// IsFolder is true for a znode that has or had children.
+	IsFolder bool
 }
 
 // Exists reports whether the entry is not the zero Entry.
@@ -125,7 +127,9 @@ type Op struct {
 	Was Entry
 	// Sequential makes ZooKeeper append a number to the path of a new entry.
 	Sequential bool
-	// Container makes ZooKeeper remove the folder of a new entry when it is empty, if the commit has to make the
-	// folder.
+	// Container makes ZooKeeper remove the folders that the commit has to make when they are empty, up to the prefix.
 	Container bool
+	// NameRecurs says that another entry may have replaced Was. ZooKeeper compares only versions, which start at 0
+	// for each znode. So the store compares Created just before it sends the commit.
+	NameRecurs bool
 }

@@ -1,6 +1,7 @@
 package zk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,9 @@ func (c *conn) commit(ctx context.Context, ops []store.Op, flags int32) (created
 		return "", fmt.Errorf("the request has %d bytes, and ZooKeeper takes at most %d", len(request), requestBytesMax)
 	}
 	for {
+		if err := c.checkCreation(ctx, ops); err != nil {
+			return "", err
+		}
 		if err := ctx.Err(); err != nil {
 			return "", err
 		}
@@ -47,6 +51,30 @@ func (c *conn) commit(ctx context.Context, ops []store.Op, flags int32) (created
 	}
 }
 
+// checkCreation returns store.ErrConflict if the znode of an operation with NameRecurs is gone or was replaced.
+func (c *conn) checkCreation(ctx context.Context, ops []store.Op) error {
+	reads := map[int]*call{}
+	for i, op := range ops {
+		if !op.NameRecurs {
+			continue
+		}
+		if len(reads) == 0 {
+			c.send(opSync, pathRecord(op.Path))
+		}
+		reads[i] = c.send(opExists, pathRecord(op.Path).bool(false))
+	}
+	for i, read := range reads {
+		r, err := c.await(ctx, read)
+		if err != nil {
+			return cmp.Or(unless(err, codeNoNode), store.ErrConflict)
+		}
+		if now, _ := r.stat(""); now.Created != ops[i].Was.Created {
+			return store.ErrConflict
+		}
+	}
+	return nil
+}
+
 // unknownOutcome returns store.ErrUnknownOutcome, together with the error of ctx if that has ended.
 func unknownOutcome(ctx context.Context) error {
 	if ctx.Err() != nil {
@@ -55,11 +83,11 @@ func unknownOutcome(ctx context.Context) error {
 	return store.ErrUnknownOutcome
 }
 
-// makeFolder makes a znode and its parents, unless they exist. The parents are never containers: they may get a value
-// later, which would go with them.
+// makeFolder makes a znode and its parents, unless they exist. The client's prefix is never a container: operators give
+// it an ACL or a quota, and other clients use it as their chroot.
 func (c *conn) makeFolder(ctx context.Context, folder string, container bool) error {
 	op, flags := int32(opCreate), int32(0)
-	if container {
+	if container && len(folder) > len(c.config.Prefix) {
 		op, flags = opCreateContainer, flagContainer
 	}
 	for {
@@ -67,7 +95,7 @@ func (c *conn) makeFolder(ctx context.Context, folder string, container bool) er
 		if !errors.Is(err, codeNoNode) || path.Dir(folder) == "/" {
 			return unless(err, codeNodeExists)
 		}
-		if err := c.makeFolder(ctx, path.Dir(folder), false); err != nil {
+		if err := c.makeFolder(ctx, path.Dir(folder), container); err != nil {
 			return err
 		}
 	}

@@ -18,6 +18,7 @@ var errDisconnected = errors.New("the connection has ended")
 
 // conn is one connection of a session. Its watches end with it: their waiters wake up, and read again.
 type conn struct {
+	config    *store.Config
 	socket    net.Conn
 	session   *session
 	sessionID int64
@@ -49,9 +50,9 @@ type call struct {
 	reply   *reader
 }
 
-func newConn(socket net.Conn, s *session, timeout time.Duration) *conn {
+func newConn(config *store.Config, socket net.Conn, s *session, timeout time.Duration) *conn {
 	c := &conn{
-		socket: socket, session: s, sessionID: s.id, timeout: timeout, wake: make(chan struct{}, 1),
+		config: config, socket: socket, session: s, sessionID: s.id, timeout: timeout, wake: make(chan struct{}, 1),
 		watches: map[string]chan struct{}{}, subscriptions: map[string][]*subscription{},
 	}
 	c.ctx, c.end = context.WithCancelCause(context.Background())

@@ -3,12 +3,11 @@ package zk
 import (
 	"context"
 	"fmt"
-
-	"github.com/okapi-kv/okapi/recipes/internal/store"
 )
 
 // logIn proves the client's identity, and checks that the server is content with it.
-func (c *conn) logIn(ctx context.Context, config store.Config) (err error) {
+func (c *conn) logIn(ctx context.Context) (err error) {
+	config := c.config
 	if config.User != "" {
 		_, err = c.call(ctx, opAuth, record(nil).int32(0).text("digest").text(config.User+":"+config.Password))
 	}

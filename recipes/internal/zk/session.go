@@ -79,7 +79,7 @@ func (s *Store) serveConn(ctx context.Context, c *conn) error {
 	var login sync.WaitGroup
 	var refusal error
 	login.Go(func() {
-		if err := c.logIn(ctx, s.config); err != nil {
+		if err := c.logIn(ctx); err != nil {
 			c.end(err)
 			refusal = unless(err, errDisconnected)
 			return
@@ -117,7 +117,7 @@ func (s *Store) dial(ctx context.Context, server string, current *session, limit
 		_ = socket.Close() // Nothing is left to send.
 		return nil, err
 	}
-	return newConn(socket, current, timeout), nil
+	return newConn(&s.config, socket, current, timeout), nil
 }
 
 // handshake returns the timeout that the server grants.

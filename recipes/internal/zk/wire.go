@@ -180,6 +180,7 @@ func (r *reader) stat(name string) (e store.Entry, s stat) {
 	s.owner = r.int64()
 	r.take(8) // dataLength, numChildren
 	e.Ephemeral, s.children = s.owner != 0, r.int64()
+	e.IsFolder = s.children > e.Created
 	return e, s
 }
 
