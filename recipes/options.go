@@ -27,6 +27,7 @@ type settings struct {
 	store.Config
 	layout   Layout
 	identity string
+	acl      []string
 }
 
 // WithTTL sets how long locks, claims and memberships outlive a client that has crashed or is cut off. The default is
@@ -48,11 +49,18 @@ func WithIdentity(identity string) Option { return func(s *settings) { s.identit
 func WithTLS(config *tls.Config) Option { return func(s *settings) { s.TLS = config } }
 
 // WithLogin makes the client log in: as a user of etcd, or with ZooKeeper's scheme digest. The znodes that the client
-// creates are open to everybody who can connect.
+// creates are open to everybody who can connect, unless you use [WithACL].
 //
 // ZooKeeper accepts any digest password, as another identity. A wrong one shows only when an ACL refuses a call.
 func WithLogin(user, password string) Option {
-	return func(s *settings) { s.User, s.Password = user, password }
+	return func(s *settings) { s.User, s.Password, s.SASL = user, password, false }
+}
+
+// WithSASL makes the client log in to ZooKeeper with SASL DIGEST-MD5, as a user of the servers' JAAS file. A wrong
+// password is [ErrPermission]. The mechanism encrypts nothing, so use [WithTLS] too. On etcd it is the same as
+// [WithLogin]. If you give both, the last one counts.
+func WithSASL(user, password string) Option {
+	return func(s *settings) { s.User, s.Password, s.SASL = user, password, true }
 }
 
 // WithLogger sets the logger for faults that no call returns, such as a lost connection. By default nothing is logged.
@@ -61,7 +69,7 @@ func WithLogger(logger *slog.Logger) Option { return func(s *settings) { s.Logge
 func newSettings(options []Option) (settings, error) {
 	host, _ := os.Hostname() // Without it, the identity is the process id.
 	s := settings{identity: fmt.Sprintf("process %d on %s", os.Getpid(), host)}
-	s.TTL = ttlDefault
+	s.TTL, s.acl = ttlDefault, []string{aclOpen}
 	for _, option := range options {
 		option(&s)
 	}
@@ -73,6 +81,13 @@ func newSettings(options []Option) (settings, error) {
 	}
 	if s.layout != Curator && s.layout != Kazoo {
 		return s, fmt.Errorf("%v is neither Curator nor Kazoo", s.layout)
+	}
+	for i, entry := range s.acl {
+		acl, err := parseACL(entry)
+		if err != nil {
+			return s, fmt.Errorf("entry %d of WithACL: %w", i+1, err)
+		}
+		s.ACL = append(s.ACL, acl)
 	}
 	return s, nil
 }

@@ -38,7 +38,17 @@ type Config struct {
 	TTL            time.Duration
 	TLS            *tls.Config // nil for clear text
 	User, Password string
-	Logger         *slog.Logger
+	// SASL makes ZooKeeper check the password, instead of taking it as a digest.
+	SASL bool
+	// ACL is for each new znode.
+	ACL    []ACL
+	Logger *slog.Logger
+}
+
+// ACL is one entry of a znode's ACL.
+type ACL struct {
+	Scheme, ID  string
+	Permissions int32 // the bits of ZooDefs.Perms
 }
 
 // Store has entries, which are znodes or keys. A read sees all writes that had ended when it began.

@@ -13,7 +13,7 @@ import (
 // commit sends the operations as one multi, and returns the path that it has created, if any. flags are for each
 // create. It makes missing folders. After errDisconnected, the operations were certainly not done.
 func (c *conn) commit(ctx context.Context, ops []store.Op, flags int32) (created string, err error) {
-	request := encodeMulti(ops, flags)
+	request := encodeMulti(ops, c.config.ACL, flags)
 	if len(request) > requestBytesMax {
 		return "", fmt.Errorf("the request has %d bytes, and ZooKeeper takes at most %d", len(request), requestBytesMax)
 	}
@@ -91,7 +91,7 @@ func (c *conn) makeFolder(ctx context.Context, folder string, container bool) er
 		op, flags = opCreateContainer, flagContainer
 	}
 	for {
-		_, err := c.call(ctx, op, record(nil).create(folder, nil, flags))
+		_, err := c.call(ctx, op, record(nil).create(folder, nil, c.config.ACL, flags))
 		if !errors.Is(err, codeNoNode) || path.Dir(folder) == "/" {
 			return unless(err, codeNodeExists)
 		}
@@ -101,7 +101,7 @@ func (c *conn) makeFolder(ctx context.Context, folder string, container bool) er
 	}
 }
 
-func encodeMulti(ops []store.Op, flags int32) record {
+func encodeMulti(ops []store.Op, acl []store.ACL, flags int32) record {
 	var r record
 	for _, op := range ops {
 		switch op.Kind {
@@ -109,7 +109,7 @@ func encodeMulti(ops []store.Op, flags int32) record {
 			if op.Sequential {
 				flags |= flagSequential
 			}
-			r = r.multiHeader(opCreate).create(op.Path, op.Value, flags)
+			r = r.multiHeader(opCreate).create(op.Path, op.Value, acl, flags)
 			flags &^= flagSequential
 		case store.Update:
 			r = r.multiHeader(opSetData).text(op.Path).bytes(op.Value).int32(op.Was.Version)

@@ -8,7 +8,9 @@ import (
 // logIn proves the client's identity, and checks that the server is content with it.
 func (c *conn) logIn(ctx context.Context) (err error) {
 	config := c.config
-	if config.User != "" {
+	if config.SASL {
+		err = c.logInSASL(ctx)
+	} else if config.User != "" {
 		_, err = c.call(ctx, opAuth, record(nil).int32(0).text("digest").text(config.User+":"+config.Password))
 	}
 	if err != nil {

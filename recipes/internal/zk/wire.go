@@ -24,6 +24,7 @@ const (
 	opRemoveWatches   = 18
 	opCreateContainer = 19
 	opAuth            = 100
+	opSASL            = 102
 	opAddWatch        = 106
 	opCloseSession    = -11
 	opError           = -1
@@ -66,6 +67,7 @@ const (
 	codeNodeExists       code = -110
 	codeNotEmpty         code = -111
 	codeSessionExpired   code = -112
+	codeInvalidACL       code = -114
 	codeAuthFailed       code = -115
 	codeSessionMoved     code = -118
 	codeLoginRequired    code = -124
@@ -81,6 +83,7 @@ var codeTexts = map[code]string{
 	codeEphemeralParent: "the parent is an ephemeral znode",
 	codeNotEmpty:        "the znode has children",
 	codeSessionExpired:  "the session has expired",
+	codeInvalidACL:      "the server does not accept the entries of WithACL: check their ids, and log in to use the scheme auth",
 	codeAuthFailed:      "the login has failed",
 	codeLoginRequired:   "the server requires a login that the client lacks: use WithLogin, WithSASL or a client certificate",
 	codeQuotaExceeded:   "a quota is exceeded",
@@ -123,10 +126,13 @@ func (r record) bool(b bool) record {
 	return append(r, 0)
 }
 
-// create appends a CreateRequest whose access list allows everything to everybody.
-func (r record) create(path string, value []byte, flags int32) record {
-	const allPermissions = 31
-	return r.text(path).bytes(value).int32(1).int32(allPermissions).text("world").text("anyone").int32(flags)
+// create appends a CreateRequest.
+func (r record) create(path string, value []byte, acl []store.ACL, flags int32) record {
+	r = r.text(path).bytes(value).int32(int32(len(acl)))
+	for _, entry := range acl {
+		r = r.int32(entry.Permissions).text(entry.Scheme).text(entry.ID)
+	}
+	return r.int32(flags)
 }
 
 // multiHeader appends the header of one operation of a multi. That of opError ends the multi.
