@@ -18,10 +18,31 @@ import (
 //   - a [time.Duration] as text such as 1m30s;
 //   - as text, if *T is both an [encoding.TextMarshaler] and an [encoding.TextUnmarshaler];
 //   - any other type as JSON.
-type Config[T any] struct{ recipe recipe }
+type Config[T any] struct {
+	recipe recipe
+	// fallback is the encoded default, or nil. Each read decodes it, so that callers share no maps or slices.
+	fallback *string
+}
 
 // NewConfig returns the configuration value with a name. It does no I/O.
-func NewConfig[T any](c *Client, name string) *Config[T] { return &Config[T]{c.recipe(name)} }
+func NewConfig[T any](c *Client, name string) *Config[T] { return &Config[T]{recipe: c.recipe(name)} }
+
+// WithDefault returns the same configuration, which reads as value while its znode or key is missing, instead of as
+// [ErrNotFound]. The default is not stored, and hides no other error.
+func (c *Config[T]) WithDefault(value T) *Config[T] {
+	r := c.recipe
+	encoded, err := encodeValue(value)
+	if err != nil {
+		r.invalid = fmt.Errorf("encode the default of %s: %w", r.name, err)
+	}
+	return &Config[T]{r, new(string(encoded))}
+}
+
+// Guarded returns the same configuration, with writes that succeed only while a hold of the same client lasts. See the
+// package's section on guarded writes.
+func (c *Config[T]) Guarded(hold *Hold) *Config[T] {
+	return &Config[T]{c.recipe.guarded(hold), c.fallback}
+}
 
 // Get returns the current value, or [ErrNotFound].
 func (c *Config[T]) Get(ctx context.Context) (T, error) {
@@ -31,20 +52,20 @@ func (c *Config[T]) Get(ctx context.Context) (T, error) {
 
 // Set stores a value, whatever the old one is. After [ErrUnknownOutcome], the value may have been stored.
 func (c *Config[T]) Set(ctx context.Context, value T) error {
-	return c.recipe.do(ctx, "set", func(ctx context.Context) error {
+	return c.recipe.write(ctx, "set", func(ctx context.Context) error {
 		return c.recipe.update(ctx, func(store.Entry) ([]byte, error) { return encodeValue(value) })
 	})
 }
 
-// Update stores the result of change, which gets the current value, or the zero value if there is none. If another
-// client writes in the meantime, Update calls change again. If change returns an error, nothing is stored. change must
-// not close the client.
+// Update stores the result of change, which gets the current value, or else the default or the zero value. If
+// another client writes in the meantime, Update calls change again. If change returns an error, nothing is stored.
+// change must not close the client.
 func (c *Config[T]) Update(ctx context.Context, change func(T) (T, error)) error {
-	return c.recipe.do(ctx, "update", func(ctx context.Context) error {
+	return c.recipe.write(ctx, "update", func(ctx context.Context) error {
 		return c.recipe.update(ctx, func(entry store.Entry) (_ []byte, err error) {
 			var value T
-			if len(entry.Value) > 0 {
-				if value, err = decodeValue[T](entry.Value); err != nil {
+			if encoded, _ := c.encoded(entry); len(encoded) > 0 {
+				if value, err = decodeValue[T](encoded); err != nil {
 					return nil, err
 				}
 			}
@@ -102,13 +123,22 @@ func (c *Config[T]) read(ctx context.Context) (value T, seen observation) {
 		if err != nil {
 			return err
 		}
-		if seen.revision, seen.wait = entry.Revision, wait; !entry.Exists() {
+		encoded, found := c.encoded(entry)
+		if seen.revision, seen.wait = entry.Revision, wait; !found {
 			return ErrNotFound
 		}
-		value, err = decodeValue[T](entry.Value)
+		value, err = decodeValue[T](encoded)
 		return err
 	})
 	return value, seen
+}
+
+// encoded returns the value of an entry, or the default if the entry is missing.
+func (c *Config[T]) encoded(entry store.Entry) (_ []byte, found bool) {
+	if !entry.Exists() && c.fallback != nil {
+		return []byte(*c.fallback), true
+	}
+	return entry.Value, entry.Exists()
 }
 
 func encodeValue[T any](value T) ([]byte, error) {

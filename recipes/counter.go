@@ -16,6 +16,10 @@ type Counter struct{ recipe recipe }
 // Counter returns the counter with a name. It does no I/O.
 func (c *Client) Counter(name string) *Counter { return &Counter{c.recipe(name)} }
 
+// Guarded returns the same counter, with writes that succeed only while a hold of the same client lasts. See the
+// package's section on guarded writes.
+func (c *Counter) Guarded(hold *Hold) *Counter { return &Counter{c.recipe.guarded(hold)} }
+
 // Get returns the current value.
 func (c *Counter) Get(ctx context.Context) (value int64, _ error) {
 	err := c.recipe.do(ctx, "get", func(ctx context.Context) error {
@@ -31,7 +35,7 @@ func (c *Counter) Get(ctx context.Context) (value int64, _ error) {
 // Add adds delta, which may be negative, and returns the new value. After [ErrUnknownOutcome], delta may have been
 // added.
 func (c *Counter) Add(ctx context.Context, delta int64) (sum int64, _ error) {
-	err := c.recipe.do(ctx, "add to", func(ctx context.Context) error {
+	err := c.recipe.write(ctx, "add to", func(ctx context.Context) error {
 		return c.recipe.update(ctx, func(entry store.Entry) ([]byte, error) {
 			old, err := c.parse(entry)
 			if err != nil {

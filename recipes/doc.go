@@ -11,6 +11,7 @@
 //
 // With the layout [Curator], the parents that locks, elections, barriers and groups make below the URL's prefix are
 // containers: the servers remove them when they are empty. Create a parent yourself if it must keep an ACL or a value.
+// A parent to which this package writes a value gets the child keep-value, so that it stays.
 // Queues and the layout [Kazoo] keep their znodes, because their counterparts fail without them.
 //
 // # Faults
@@ -23,6 +24,13 @@
 //
 // A lock can be lost at any time, for example when the network fails. So locking returns a [Hold], whose context ends
 // before another client can get the lock. Do the work under that context.
+//
+// # Guarded writes
+//
+// A holder may pause between its look at the context and its write. The method Guarded of [Config], [Counter], [Queue]
+// and [PriorityQueue] closes that gap: the servers check the hold in the same transaction as each write. If the hold
+// has ended, nothing is written, and the error wraps [ErrLost] or [ErrReleased]. If an error wraps [ErrUnknownOutcome],
+// the write may have happened, but only while the servers had the hold. Reads are not guarded.
 //
 // # Watches
 //

@@ -32,6 +32,24 @@ func (e *Election) Campaign(ctx context.Context, value string) (*Hold, error) {
 	return e.recipe.lock(ctx, "campaign in", attempt)
 }
 
+// Run campaigns, and calls lead whenever the caller becomes the leader. The context of lead ends with ctx or with the
+// hold, and lead must return then. If the hold was lost, Run logs that and campaigns again. Otherwise it resigns after
+// lead has returned, and returns the result of lead. It also returns the error of a campaign, such as that of ctx.
+func (e *Election) Run(ctx context.Context, value string, lead func(context.Context, *Hold) error) error {
+	for {
+		hold, err := e.Campaign(ctx, value)
+		if err != nil {
+			return err
+		}
+		err = hold.during(ctx, lead)
+		cause := context.Cause(hold.ctx)
+		if !errors.Is(cause, ErrLost) {
+			return err
+		}
+		e.recipe.client.settings.Logger.Warn("the leadership is lost: a new campaign begins", "error", cause, "result", err)
+	}
+}
+
 // Leader returns the current leader, or [ErrNotFound]. To know whether this process leads, use the context of its hold.
 func (e *Election) Leader(ctx context.Context) (Leader, error) {
 	leader, _, err := e.read(ctx)

@@ -8,8 +8,11 @@ import (
 
 // Calls wrap these errors. Test for them with [errors.Is].
 var (
-	// ErrLocked means that TryLock has found another holder, or a contender that came first.
+	// ErrLocked means that TryLock has found another holder, or a contender that came first, or that TryAcquire
+	// has found no free permit.
 	ErrLocked = errors.New("locked by another holder")
+	// ErrEmpty means that TryTake has found no item that it can claim now.
+	ErrEmpty = errors.New("no item is ready")
 	// ErrLost means that a hold has ended without Release. Another client may have the lock or the item now.
 	ErrLost = errors.New("the hold is lost")
 	// ErrMixedLayouts means that another client uses the name with another [Layout], or for another recipe. It would

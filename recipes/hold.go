@@ -172,6 +172,10 @@ func (h *Hold) Context() context.Context { return holdContext{h.ctx, h} }
 // It is 0 for a read lock and for a semaphore, because they have several holders.
 func (h *Hold) Token() int64 { return h.token }
 
+// Path returns the znode or key of the hold, with the prefix of the client's URL. No other hold ever has this path. So
+// another library can guard a transaction by checking that it exists.
+func (h *Hold) Path() string { return h.entry.path }
+
 // Release ends the context of the hold, and then lets the next contender in. It may be called more than once. If ctx
 // ends before the servers answer, the release goes on in the background.
 //
@@ -200,6 +204,14 @@ func (h *Hold) Release(ctx context.Context) error {
 	default:
 		return h.recipe.wrap("release", ctx.Err())
 	}
+}
+
+// during calls work with a context that ends with ctx or the hold. It releases the hold only after work has returned.
+func (h *Hold) during(ctx context.Context, work func(context.Context, *Hold) error) error {
+	defer func() { _ = h.Release(h.ctx) }() // A release that fails goes on in the background.
+	working, cancel := store.MergeCancel(h.ctx, ctx)
+	defer cancel()
+	return work(holdContext{working, h}, h)
 }
 
 // holdContext looks at the clock whenever it is asked. After a pause of the process, a timer may fire too late.

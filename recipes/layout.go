@@ -49,6 +49,8 @@ type layout struct {
 
 	// A queue has its items in itemFolder. An entry of the same name in claimFolder claims an item.
 	itemFolder, claimFolder string
+	// keyFolder has the keys of PutOnce.
+	keyFolder string
 	// itemName returns the name of a new item. Its priority may be noPriority.
 	itemName func(priority int) string
 	// itemPriority returns a text by which items sort before their age counts. ok is false if the entry is no item.
@@ -76,7 +78,7 @@ func curatorLayout() *layout {
 		isZooKeeper: true, containers: true,
 		mutex: curatorMutex, candidate: curatorLatch, reader: curatorReader, writer: curatorWriter,
 		permitFolder: "/leases", permitQueue: "/locks", permitName: "_c_%s-lease-", permitNumbered: true,
-		claimFolder: "-locks", itemPriority: numberedItem("queue-"), framesItems: true,
+		claimFolder: "-locks", keyFolder: "-keys", itemPriority: numberedItem("queue-"), framesItems: true,
 		itemName: func(priority int) string {
 			if priority == noPriority {
 				return "queue-"
@@ -99,7 +101,7 @@ func kazooLayout() *layout {
 		isZooKeeper: true,
 		mutex:       kazooLock, candidate: kazooLock, reader: kazooReader, writer: kazooLock,
 		permitQueue: "-__lock__", permitName: "%s", storesLimit: true,
-		itemFolder: "/entries", claimFolder: "/taken", itemPriority: numberedItem("entry-"),
+		itemFolder: "/entries", claimFolder: "/taken", keyFolder: "/keys", itemPriority: numberedItem("entry-"),
 		itemName: func(priority int) string {
 			if priority == noPriority {
 				priority = defaultPriority
@@ -115,7 +117,7 @@ func etcdLayout() *layout {
 	return &layout{
 		mutex: etcdLock, candidate: etcdLock, reader: etcdReader, writer: etcdWriter,
 		permitFolder: "/leases", permitQueue: "/locks", permitName: "%s",
-		claimFolder: "-locks",
+		claimFolder: "-locks", keyFolder: "-keys",
 		itemName: func(priority int) string {
 			if priority == noPriority {
 				return strconv.FormatInt(time.Now().UnixNano(), 10)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 
@@ -24,15 +23,42 @@ type Queue struct{ recipe recipe }
 // Queue returns the queue with a name. It does no I/O.
 func (c *Client) Queue(name string) *Queue { return &Queue{c.recipe(name)} }
 
-// Put adds an item. After [ErrUnknownOutcome], the item may be in the queue.
-func (q *Queue) Put(ctx context.Context, value []byte) error { return q.put(ctx, value, noPriority) }
+// Guarded returns the same queue, with writes that succeed only while a hold of the same client lasts. See the
+// package's section on guarded writes. The guard also covers Take, and Done and ReleaseAfter of its items.
+func (q *Queue) Guarded(hold *Hold) *Queue { return &Queue{q.recipe.guarded(hold)} }
+
+// Len returns the number of items that are not done, including claimed and delayed ones. It reads the names of all. A
+// batch from Curator's putMulti counts as one.
+func (q *Queue) Len(ctx context.Context) (n int, _ error) {
+	c := q.recipe.client
+	err := q.recipe.do(ctx, "count the items of", func(ctx context.Context) error {
+		entries, _, err := c.store.List(ctx, q.recipe.path+c.layout.itemFolder)
+		for _, entry := range entries {
+			if _, isItem := c.layout.itemPriority(entry.Name); isItem {
+				n++
+			}
+		}
+		return err
+	})
+	return n, err
+}
 
 // Take waits for the first item that nobody has claimed, and claims it. ctx limits only the wait. The caller must call
 // Done or Release of the item.
-func (q *Queue) Take(ctx context.Context) (*Item, error) {
+func (q *Queue) Take(ctx context.Context) (*Item, error) { return q.take(ctx, runUntilFirst) }
+
+// TryTake is like Take, but returns [ErrEmpty] instead of waiting for an item. It still waits for the servers.
+func (q *Queue) TryTake(ctx context.Context) (*Item, error) {
+	return q.take(ctx, func(context.Context, []store.Waiter) error { return ErrEmpty })
+}
+
+// idleFunc is what a consumer does if no item is ready. The waiters return when one may be.
+type idleFunc func(context.Context, []store.Waiter) error
+
+func (q *Queue) take(ctx context.Context, idle idleFunc) (*Item, error) {
 	item := &Item{}
 	h, err := q.recipe.acquire(ctx, "take from", func(ctx context.Context, lease store.Lease) (leasedEntry, error) {
-		return q.claimNext(ctx, lease, item)
+		return q.claimNext(ctx, lease, item, idle)
 	})
 	if err != nil {
 		return nil, err
@@ -41,58 +67,20 @@ func (q *Queue) Take(ctx context.Context) (*Item, error) {
 	return item, nil
 }
 
-// PriorityQueue is like a [Queue], but hands out items with a lower priority number first.
-//
-// Its counterparts are kazoo's LockingQueue, Curator's DistributedPriorityQueue, and the producers of etcd's
-// recipes.PriorityQueue.
-type PriorityQueue struct{ queue Queue }
-
-// priorityMax is the highest number that all layouts can store.
-const priorityMax = 999
-
-// PriorityQueue returns the priority queue with a name. It does no I/O.
-func (c *Client) PriorityQueue(name string) *PriorityQueue {
-	return &PriorityQueue{Queue{c.recipe(name)}}
-}
-
-// Put adds an item with a priority from 0 to 999. After [ErrUnknownOutcome], the item may be in the queue.
-func (q *PriorityQueue) Put(ctx context.Context, value []byte, priority int) error {
-	if priority < 0 || priority > priorityMax {
-		return q.queue.recipe.wrap("put into", fmt.Errorf("the priority is %d: it must be from 0 to %d", priority, priorityMax))
-	}
-	return q.queue.put(ctx, value, priority)
-}
-
-// Take is like [Queue.Take].
-func (q *PriorityQueue) Take(ctx context.Context) (*Item, error) { return q.queue.Take(ctx) }
-
-func (q *Queue) put(ctx context.Context, value []byte, priority int) error {
-	c := q.recipe.client
-	if c.layout.framesItems {
-		value = frameItems([][]byte{value})
-	}
-	return q.recipe.do(ctx, "put into", func(ctx context.Context) error {
-		for {
-			path := q.recipe.path + c.layout.itemFolder + "/" + c.layout.itemName(priority)
-			err := c.store.Commit(ctx, store.Op{Kind: store.Create, Path: path, Value: value, Sequential: c.layout.isZooKeeper})
-			// On etcd, another producer may have chosen the same name.
-			if c.layout.isZooKeeper || !errors.Is(err, store.ErrConflict) {
-				return err
-			}
-		}
-	})
-}
-
 // claimNext waits until it has claimed an item, which it describes in item.
-func (q *Queue) claimNext(ctx context.Context, lease store.Lease, item *Item) (leasedEntry, error) {
+func (q *Queue) claimNext(ctx context.Context, lease store.Lease, item *Item, idle idleFunc) (leasedEntry, error) {
 	c := q.recipe.client
 	for backoff := c.backoff(); ; {
 		names, waiters, err := q.unclaimed(ctx)
-		if err != nil {
+		if err := cmp.Or(err, q.recipe.guardErr()); err != nil {
 			return leasedEntry{}, err
 		}
 		for _, name := range names[:min(len(names), claimAttemptsMax)] {
-			if claim, err := q.claim(ctx, lease, name, item); !errors.Is(err, store.ErrConflict) {
+			claim, err := q.claim(ctx, lease, name, item)
+			if err == nil {
+				return claim, q.checkDelay(ctx, name)
+			}
+			if !errors.Is(err, store.ErrConflict) {
 				return claim, err
 			}
 		}
@@ -100,7 +88,7 @@ func (q *Queue) claimNext(ctx context.Context, lease store.Lease, item *Item) (l
 			err = backoff.Wait(ctx) // Other consumers were faster.
 		} else {
 			backoff.Reset()
-			err = runUntilFirst(ctx, waiters)
+			err = idle(ctx, waiters)
 		}
 		if err != nil {
 			return leasedEntry{}, err
@@ -118,13 +106,9 @@ func (q *Queue) unclaimed(ctx context.Context) ([]string, []store.Waiter, error)
 	if err != nil {
 		return nil, nil, err
 	}
-	claims, claimsWaiter, err := c.store.List(ctx, q.recipe.path+c.layout.claimFolder)
+	claimed, claimsWaiter, err := q.claimed(ctx)
 	if err != nil {
 		return nil, nil, err
-	}
-	claimed := make(map[string]bool, len(claims))
-	for _, claim := range claims {
-		claimed[claim.Name] = true
 	}
 	type candidate struct {
 		store.Entry
@@ -146,6 +130,36 @@ func (q *Queue) unclaimed(ctx context.Context) ([]string, []store.Waiter, error)
 	return names, []store.Waiter{itemsWaiter, claimsWaiter}, nil
 }
 
+// claimed returns the names of the items that are claimed or delayed. The waiter also returns when a delay is over.
+func (q *Queue) claimed(ctx context.Context) (map[string]bool, store.Waiter, error) {
+	c, folder := q.recipe.client, q.recipe.path+q.recipe.client.layout.claimFolder
+	claims, wait, err := c.store.List(ctx, folder)
+	if err != nil {
+		return nil, nil, err
+	}
+	names := make(map[string]bool, len(claims))
+	for _, claim := range claims {
+		names[claim.Name] = true
+	}
+	delays, over := findMarkers(claims)
+	for _, delay := range over[:min(len(over), sweepMax)] {
+		_ = c.sweep(ctx, folder, delay) // Another consumer was faster, or the next one tries again.
+	}
+	if len(delays) == 0 {
+		return names, wait, nil
+	}
+	for _, delay := range delays {
+		names[delay.subject] = true
+	}
+	first := slices.MinFunc(delays, func(a, b marker) int { return a.until.Compare(b.until) })
+	return names, func(ctx context.Context) error {
+		waiting, cancel := context.WithDeadline(ctx, first.until)
+		defer cancel()
+		_ = wait(waiting) // The error is that of the context.
+		return ctx.Err()
+	}, nil
+}
+
 // claim claims one item. It returns store.ErrConflict if the item is claimed or gone.
 func (q *Queue) claim(ctx context.Context, lease store.Lease, name string, item *Item) (leasedEntry, error) {
 	c := q.recipe.client
@@ -161,7 +175,18 @@ func (q *Queue) claim(ctx context.Context, lease store.Lease, name string, item 
 		}
 	}
 	claim := store.Op{Path: q.recipe.path + c.layout.claimFolder + "/" + name, Value: []byte(c.settings.identity)}
-	return c.create(ctx, lease, claim, store.Op{Kind: store.Check, Path: path, Was: entry})
+	own, err := c.create(ctx, lease, claim, q.recipe.withGuard(store.Op{Kind: store.Check, Path: path, Was: entry})...)
+	return own, q.recipe.blameGuard(ctx, err)
+}
+
+// checkDelay returns store.ErrConflict if another consumer has taken and delayed an item between this one's list and
+// its claim.
+func (q *Queue) checkDelay(ctx context.Context, name string) error {
+	claims, _, err := q.recipe.client.store.List(ctx, q.recipe.path+q.recipe.client.layout.claimFolder)
+	if delays, _ := findMarkers(claims); slices.ContainsFunc(delays, func(m marker) bool { return m.subject == name }) {
+		return store.ErrConflict
+	}
+	return err
 }
 
 // runUntilFirst waits until one of the waiters returns.

@@ -1,11 +1,14 @@
 package recipes
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/okapi-kv/okapi/recipes/internal/store"
 )
@@ -27,6 +30,10 @@ type Item struct {
 	// maybeDone is true after a commit whose outcome is unknown.
 	maybeDone bool
 }
+
+// ID identifies the item within its queue. It is the same at each delivery, so a consumer can recognize work that was
+// done before. It has a revision, so like a fencing token it may recur in a new or restored cluster.
+func (it *Item) ID() string { return fmt.Sprintf("%s.%d", it.done.Was.Name, it.done.Was.Revision) }
 
 // Context returns a context that ends before another consumer can get the item. It is like [Hold.Context].
 func (it *Item) Context() context.Context { return it.claim.Context() }
@@ -50,20 +57,25 @@ func (it *Item) Done(ctx context.Context) error {
 	return err
 }
 
+// checkClaim returns the operation that checks that the claim exists.
+func (it *Item) checkClaim() store.Op {
+	return store.Op{Kind: store.Check, Path: it.claim.entry.path, Was: it.claim.entry.Entry, NameRecurs: true}
+}
+
 // commit deletes the item while the claim exists. The claim stays until its release. So if a second attempt finds the
 // claim and no item, the first one has deleted the item.
 func (it *Item) commit(ctx context.Context) error {
 	h := it.claim
-	claimed := store.Op{Kind: store.Check, Path: h.entry.path, Was: h.entry.Entry, NameRecurs: true}
+	claimed := h.recipe.withGuard(it.checkClaim())
 	held, cancel := store.MergeCancel(ctx, h.Context())
 	defer cancel()
 	for backoff := h.recipe.client.backoff(); ; {
-		err := held.Err()
+		err := cmp.Or(held.Err(), h.recipe.guardErr())
 		if err == nil {
-			_, err = h.lease.Commit(held, claimed, it.done)
+			_, err = h.lease.Commit(held, append(claimed, it.done)...)
 		}
 		if it.maybeDone && errors.Is(err, store.ErrConflict) {
-			_, err = h.lease.Commit(held, claimed)
+			_, err = h.lease.Commit(held, claimed...)
 		}
 		if !errors.Is(err, ErrUnknownOutcome) && errors.Is(err, context.Canceled) && h.ctx.Err() != nil {
 			err = context.Cause(h.ctx)
@@ -93,6 +105,30 @@ func (it *Item) Release(ctx context.Context) error {
 		return nil
 	}
 	return it.claim.Release(ctx)
+}
+
+// ReleaseAfter is like Release, but no consumer gets the item until a delay is over. Use it after a failure, so that
+// the item does not block those behind it. It does not wait for the delay, which outlasts this client. It gives up the
+// claim even if it returns an error. Then the item may come back at once.
+//
+// The consumers' clocks must agree. Consumers that use Curator, kazoo or a version of this package without ReleaseAfter
+// ignore the delay. It is stored among the claims, so delete those too when you purge a queue.
+func (it *Item) ReleaseAfter(ctx context.Context, delay time.Duration) error {
+	if it.isDone.Load() {
+		return nil
+	}
+	h, checkItem := it.claim, it.done
+	checkItem.Kind = store.Check
+	held, cancel := store.MergeCancel(ctx, h.Context())
+	defer cancel()
+	err := h.recipe.write(held, "delay an item of", func(ctx context.Context) error {
+		err := h.recipe.commit(ctx, it.checkClaim(), checkItem, createMarker(h.entry.path, delay))
+		if errors.Is(err, store.ErrConflict) {
+			return ErrLost
+		}
+		return err
+	})
+	return cmp.Or(err, it.Release(ctx))
 }
 
 // The frame of Curator's ItemSerializer is a version, each value after a mark and its length, and a last mark.

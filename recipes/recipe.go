@@ -19,6 +19,8 @@ type recipe struct {
 	path   string // with the client's prefix
 	// invalid is the error of each call if an argument of the constructor is wrong.
 	invalid error
+	// guard is the hold on which writes depend, or nil.
+	guard *Hold
 }
 
 func (c *Client) recipe(name string) recipe {
@@ -99,7 +101,7 @@ func (r recipe) update(ctx context.Context, change func(store.Entry) ([]byte, er
 		if err := r.keepFolder(ctx, was); err != nil {
 			return err
 		}
-		if err := r.client.commitOnce(ctx, op); !errors.Is(err, store.ErrConflict) {
+		if err := r.commitOnce(ctx, op); !errors.Is(err, store.ErrConflict) {
 			return err
 		}
 		if err := backoff.Wait(ctx); err != nil {
@@ -125,13 +127,16 @@ func (r recipe) keepFolder(ctx context.Context, entry store.Entry) error {
 
 // commitOnce commits an operation that makes its own condition false. So it is safe to send it again when an answer is
 // lost. If the condition is false then, the cause may be the first attempt, and the outcome stays unknown.
-func (c *Client) commitOnce(ctx context.Context, op store.Op) error {
-	first := c.store.Commit(ctx, op)
+func (r recipe) commitOnce(ctx context.Context, op store.Op) error {
+	first := r.commit(ctx, op)
 	if !errors.Is(first, ErrUnknownOutcome) {
 		return first
 	}
-	if c.store.Commit(ctx, op) == nil {
+	if r.commit(ctx, op) == nil {
 		return nil
+	}
+	if ended := r.guardErr(); ended != nil {
+		return fmt.Errorf("%w: %w", first, ended)
 	}
 	return first
 }

@@ -1,6 +1,7 @@
 package recipes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -28,36 +29,93 @@ func (c *Client) Semaphore(name string, limit int) *Semaphore {
 
 // Acquire waits until it holds a permit. ctx limits only the wait. The caller must release the hold.
 func (s *Semaphore) Acquire(ctx context.Context) (*Hold, error) {
-	return s.recipe.acquire(ctx, "acquire", s.takePermit)
+	return s.recipe.acquire(ctx, "acquire", func(ctx context.Context, lease store.Lease) (lock leasedEntry, err error) {
+		if lock, err = s.lock(ctx, lease); err != nil {
+			return lock, err
+		}
+		if err := s.awaitPermits(ctx, func(taken int) bool { return taken < s.limit }); err != nil {
+			return lock, err
+		}
+		return s.takePermit(ctx, lease, lock)
+	})
 }
 
-// takePermit takes the semaphore's lock, waits for a free permit, and exchanges the lock for it.
-func (s *Semaphore) takePermit(ctx context.Context, lease store.Lease) (leasedEntry, error) {
-	c, folder := s.recipe.client, s.recipe.path+s.recipe.client.layout.permitFolder
+// TryAcquire is like Acquire, but returns [ErrLocked] instead of waiting when all permits are taken. It still waits for
+// the servers, and for earlier contenders to take a permit that is free.
+func (s *Semaphore) TryAcquire(ctx context.Context) (*Hold, error) {
+	return s.recipe.acquire(ctx, "acquire", func(ctx context.Context, lease store.Lease) (lock leasedEntry, err error) {
+		if err := s.checkFree(ctx); err != nil {
+			return lock, err
+		}
+		if lock, err = s.lockUnlessFull(ctx, lease); err != nil {
+			return lock, err
+		}
+		if err := s.checkFree(ctx); err != nil {
+			return lock, err
+		}
+		return s.takePermit(ctx, lease, lock)
+	})
+}
+
+// lock takes the semaphore's lock, whose holder gets the next permit.
+func (s *Semaphore) lock(ctx context.Context, lease store.Lease) (leasedEntry, error) {
 	if err := s.checkLimit(ctx); err != nil {
 		return leasedEntry{}, err
 	}
-	queue := s.recipe.lockAttempt(c.layout.mutex)
-	queue.folder += c.layout.permitQueue
+	queue := s.recipe.lockAttempt(s.recipe.client.layout.mutex)
+	queue.folder += s.recipe.client.layout.permitQueue
 	lock, err := queue.acquire(ctx, lease)
 	if err != nil {
 		return leasedEntry{}, err
 	}
-	if err := s.checkLayout(ctx); err != nil {
-		return leasedEntry{}, err
+	return lock, s.checkLayout(ctx)
+}
+
+// lockUnlessFull is like lock, but gives up with ErrLocked when all permits are taken. A try at the lock would not do:
+// each contender holds it for a moment, also when many permits are free.
+func (s *Semaphore) lockUnlessFull(ctx context.Context, lease store.Lease) (lock leasedEntry, _ error) {
+	results := make(chan error, 2)
+	_ = runUntilFirst(ctx, []store.Waiter{ // The first result has the error of ctx.
+		func(ctx context.Context) (err error) {
+			lock, err = s.lock(ctx, lease)
+			results <- err
+			return nil
+		},
+		func(ctx context.Context) error {
+			results <- cmp.Or(s.awaitPermits(ctx, func(taken int) bool { return taken >= s.limit }), ErrLocked)
+			return nil
+		},
+	})
+	return lock, <-results
+}
+
+// checkFree returns ErrLocked if all permits are taken.
+func (s *Semaphore) checkFree(ctx context.Context) error {
+	permits, _, err := s.recipe.client.store.List(ctx, s.folder())
+	if len(permits) >= s.limit {
+		return ErrLocked
 	}
+	return err
+}
+
+// awaitPermits waits until the number of permits that are taken meets a condition.
+func (s *Semaphore) awaitPermits(ctx context.Context, condition func(taken int) bool) error {
 	for {
-		permits, wait, err := c.store.List(ctx, folder)
-		if err != nil {
-			return leasedEntry{}, err
-		}
-		if len(permits) < s.limit {
-			break
+		permits, wait, err := s.recipe.client.store.List(ctx, s.folder())
+		if err != nil || condition(len(permits)) {
+			return err
 		}
 		if err := wait(ctx); err != nil {
-			return leasedEntry{}, err
+			return err
 		}
 	}
+}
+
+func (s *Semaphore) folder() string { return s.recipe.path + s.recipe.client.layout.permitFolder }
+
+// takePermit exchanges the semaphore's lock for a permit.
+func (s *Semaphore) takePermit(ctx context.Context, lease store.Lease, lock leasedEntry) (leasedEntry, error) {
+	c, folder := s.recipe.client, s.folder()
 	permit := store.Op{
 		Path: folder + "/" + c.layout.entryName(c.layout.permitName, lease), Value: []byte(c.settings.identity),
 		Sequential: c.layout.permitNumbered, Container: c.layout.containers,
