@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"strings"
 	"sync"
@@ -336,4 +337,60 @@ func TestLogin(t *testing.T) {
 	wantError(t, err, recipes.ErrPermission)
 	_, err = s.client().Group("/group").Members(s.ctx)
 	wantError(t, err, recipes.ErrPermission)
+}
+
+func TestElectionRun(t *testing.T) {
+	everywhere(t, func(t *testing.T, s site) {
+		election, terms := s.client().Election("/leader"), 0
+		running, stop := context.WithCancel(s.ctx)
+		defer stop()
+		wantError(t, election.Run(running, "a", func(ctx context.Context, hold *recipes.Hold) error {
+			if terms++; terms == 1 {
+				s.deleteEntries("/leader/")
+			} else {
+				stop()
+			}
+			await(s, ctx.Done())
+			equal(t, hold.Context().Err() == nil, terms == 2) // A leader that shuts down leads until it returns.
+			return ctx.Err()
+		}), context.Canceled)
+		equal(t, terms, 2)
+		wantError(t, election.Run(s.ctx, "b", func(context.Context, *recipes.Hold) error { return io.EOF }), io.EOF)
+	})
+}
+
+func TestTryAcquireGivesOutAllPermits(t *testing.T) {
+	everywhere(t, func(t *testing.T, s site) {
+		semaphore, granted := s.client().Semaphore("/permits", 3), 0
+		var tries []<-chan result[*recipes.Hold]
+		for range 6 {
+			tries = append(tries, later(func() (*recipes.Hold, error) { return semaphore.TryAcquire(s.ctx) }))
+		}
+		for _, try := range tries {
+			if err := await(s, try).err; !errors.Is(err, recipes.ErrLocked) {
+				ok(t, err)
+				granted++
+			}
+		}
+		equal(t, granted, 3)
+	})
+}
+
+func TestIdleNamesLeaveNoZnodes(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"okapi,Curator", "ZooKeeper,Curator"} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, name)
+			c := s.client()
+			hold, value := must(c.Mutex("/valued/lock").Lock(s.ctx)), recipes.NewConfig[int](c, "/valued")
+			ok(t, errors.Join(value.Set(s.ctx, 7), hold.Release(s.ctx)))
+			ok(t, must(c.RWMutex("/files/a/b/lock").RLock(s.ctx)).Release(s.ctx))
+			ok(t, must(c.Semaphore("/permits", 2).Acquire(s.ctx)).Release(s.ctx))
+			ok(t, must(c.Group("/teams/a").Join(s.ctx, "ann", nil)).Leave(s.ctx))
+			ok(t, must(c.DoubleBarrier("/rounds/1", 1).Enter(s.ctx)).Leave(s.ctx))
+			ok(t, errors.Join(c.Barrier("/gates/1").Set(s.ctx), c.Barrier("/gates/1").Remove(s.ctx)))
+			waittest.Eventually(t, "only the value is left", func() string { return s.wantEntries("/", 1) })
+			equal(t, must(value.Get(s.ctx)), 7)
+		})
+	}
 }

@@ -24,14 +24,15 @@ var (
 	shared *harness.SharedServers
 
 	okapi = sync.OnceValue(func() *harness.Member {
-		c := harness.NewCluster(shared, tools, 1, "--zookeeper-tick-time", "500", "--zookeeper-max-session-timeout", "60000", "--zookeeper-max-client-cnxns", "0")
+		c := harness.NewCluster(shared, tools, 1, "--zookeeper-tick-time", "500", "--zookeeper-max-session-timeout", "60000", "--zookeeper-max-client-cnxns", "0",
+			"--reap-interval", "200ms")
 		c.Start()
 		return c.Members[0]
 	})
 	realEtcd      = sync.OnceValue(func() *harness.Member { return started(harness.NewEtcd(shared, tools)) })
 	realZooKeeper = sync.OnceValue(func() *harness.Member {
 		jars, _ := harness.Jars() // RequireJars has checked them.
-		m := harness.NewZooKeeper(shared, jars)
+		m := harness.NewZooKeeper(shared, jars, "-Dznode.container.checkIntervalMs=200")
 		harness.Configure(m, "tickTime=500", "maxClientCnxns=0", "maxSessionTimeout=60000")
 		return started(m)
 	})

@@ -23,8 +23,10 @@ type proxy struct {
 	lost    chan struct{}
 }
 
-func newProxy(t *testing.T, server string) *proxy {
-	p := &proxy{listener: must(net.Listen("tcp", "127.0.0.1:0")), server: server}
+func newProxy(t *testing.T, server string) *proxy { return newProxyAt(t, "127.0.0.1:0", server) }
+
+func newProxyAt(t *testing.T, address, server string) *proxy {
+	p := &proxy{listener: must(net.Listen("tcp", address)), server: server}
 	t.Cleanup(func() {
 		p.listener.Close()
 		p.heal()

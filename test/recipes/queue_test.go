@@ -2,10 +2,14 @@ package recipes_test
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"sync"
 	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/okapi-kv/okapi/recipes"
 )
@@ -108,8 +112,8 @@ func TestQueueWithLostAnswers(t *testing.T) {
 		q := c.Queue("/jobs")
 		ok(t, q.Put(s.ctx, []byte("first")))
 		item := must(q.Take(s.ctx))
-		// Of the requests that may come now, only Done has the name of the item.
-		lost := p.loseAnswer(map[bool]string{true: "/jobs/entries/", false: "/jobs/"}[s.layout == recipes.Kazoo])
+		// Of the requests that may come now, only Done has a delete in a multi, or the key of the item.
+		lost := p.loseAnswer(map[string]string{"zk": "\x00\x00\x00\x02\x00\xff\xff\xff\xff", "etcd": "/jobs/"}[s.scheme])
 		ok(t, item.Done(s.ctx))
 		await(s, lost)
 
@@ -123,5 +127,68 @@ func TestQueueWithLostAnswers(t *testing.T) {
 			item = must(q.Take(s.ctx))
 		}
 		equal(t, string(item.Value), "last")
+	})
+}
+
+// ZooKeeper numbers the items of a new folder from 0 again.
+func TestDoneSparesTheItemsOfANewQueue(t *testing.T) {
+	t.Parallel()
+	for name, folder := range map[string]string{"okapi,Curator": "/jobs", "okapi,Kazoo": "/jobs/entries", "ZooKeeper,Curator": "/jobs"} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, name)
+			c := s.client()
+			q := c.Queue("/jobs")
+			ok(t, q.Put(s.ctx, nil))
+			purged := must(q.Take(s.ctx))
+			s.deleteEntries(folder + "/")
+			ok(t, c.Barrier(folder).Remove(s.ctx))
+			ok(t, q.Put(s.ctx, nil))
+			wantError(t, purged.Done(s.ctx), recipes.ErrLost)
+			equal(t, must(q.Take(s.ctx)).ID() == purged.ID(), false)
+		})
+	}
+}
+
+func TestDelayOutlastsItsConsumer(t *testing.T) {
+	everywhere(t, func(t *testing.T, s site) {
+		consumer, q := s.client(), s.client().PriorityQueue("/jobs")
+		var id string
+		for _, delay := range []time.Duration{time.Hour, 300 * time.Millisecond} {
+			ok(t, q.Put(s.ctx, nil, 1))
+			item := must(consumer.PriorityQueue("/jobs").TryTake(s.ctx))
+			ok(t, item.ReleaseAfter(s.ctx, delay))
+			id = item.ID()
+		}
+		ok(t, consumer.Close())
+		equal(t, must(q.Take(s.ctx)).ID(), id)
+		wantError(t, errorOf(q.TryTake(s.ctx)), recipes.ErrEmpty)
+		equal(t, must(q.Len(s.ctx)), 2)
+	})
+}
+
+func TestPutOnce(t *testing.T) {
+	everywhere(t, func(t *testing.T, s site) {
+		c, p := s.proxied()
+		q := s.client().Queue("/jobs")
+		// The key was used long ago. It expires, and leaves the folders that the first attempt needs.
+		ok(t, q.Put(s.ctx, []byte("first")))
+		hash := sha256.Sum256([]byte("order/1"))
+		entry := fmt.Sprintf("%s/%x/%x", map[bool]string{true: "/jobs/keys", false: "/jobs-keys"}[s.layout == recipes.Kazoo], hash[:1], hash[:16])
+		if s.scheme == "zk" {
+			ok(t, errors.Join(c.Barrier(entry).Set(s.ctx), c.Barrier(entry+"@1").Set(s.ctx)))
+		} else {
+			raw := s.etcd()
+			defer raw.Close()
+			must(raw.Txn(s.ctx).Then(clientv3.OpPut(s.prefix+entry, ""), clientv3.OpPut(s.prefix+entry+"@1", "")).Commit())
+		}
+
+		lost := p.loseAnswer("second")
+		ok(t, c.Queue("/jobs").PutOnce(s.ctx, "order/1", []byte("second")))
+		await(s, lost)
+		finish(s, q, "first")
+		finish(s, q, "second")
+		ok(t, q.PutOnce(s.ctx, "order/1", nil))
+		equal(t, must(q.Len(s.ctx)), 0)
+		wantText(t, q.PutOnce(s.ctx, "", nil), "key is empty")
 	})
 }

@@ -89,3 +89,19 @@ func TestConfig(t *testing.T) {
 		equal(t, goesOn, false)
 	})
 }
+
+func TestConfigDefault(t *testing.T) {
+	everywhere(t, func(t *testing.T, s site) {
+		c := s.client()
+		config, seen := recipes.NewConfig[map[string]int](c, "/limits").WithDefault(map[string]int{"a": 1}), make(chan int, 3)
+		ok(t, config.OnChange(s.ctx, func(limits map[string]int) { seen <- limits["a"] }))
+		equal(t, await(s, seen), 1)
+		ok(t, config.Update(s.ctx, func(limits map[string]int) (map[string]int, error) {
+			limits["a"]++
+			return limits, nil
+		}))
+		equal(t, await(s, seen), 2)
+		ok(t, c.Barrier("/limits").Remove(s.ctx)) // It deletes the entry.
+		equal(t, await(s, seen), 1)
+	})
+}
