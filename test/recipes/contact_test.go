@@ -76,6 +76,9 @@ func TestSecuredServers(t *testing.T) {
 			wantError(t, wantRefusal(s, "password", secure, recipes.WithSASL(user, "wrong")), recipes.ErrPermission)
 			wantError(t, wantRefusal(s, "WithLogin", secure), recipes.ErrPermission)
 			wantText(t, wantRefusal(s, "unknown authority", login, recipes.WithTLS(&tls.Config{RootCAs: x509.NewCertPool()})), "WithTLS")
+			otherName := must(harness.TrustingTLS(security.CA))
+			otherName.ServerName = "other.test"
+			wantText(t, s.client(login, recipes.WithTLS(otherName)).Ready(s.ctx), "not other.test")
 
 			run := exec.CommandContext(s.ctx, examples, "-test.run=Example", "-test.v")
 			run.Env = append(os.Environ(), "RECIPES_URL="+s.scheme+"://"+s.address+s.prefix, "RECIPES_PASSWORD="+password)

@@ -52,6 +52,9 @@ func (s *Store) newClient() (*clientv3.Client, error) {
 		// The retries of repeat take the place of the client's, which do not slow down.
 		MaxUnaryRetries: 2, Logger: zap.NewNop(),
 	}
+	if tls := s.config.TLS; tls != nil && tls.ServerName != "" { // etcd's client would check the address instead.
+		config.DialOptions = append(config.DialOptions, grpc.WithAuthority(tls.ServerName))
+	}
 	if !slices.ContainsFunc(s.config.Servers, hasProxy) {
 		config.DialOptions = append(config.DialOptions, grpc.WithContextDialer(func(ctx context.Context, server string) (net.Conn, error) {
 			return s.contact.Dial(ctx, server, s.config.TTL/3)
