@@ -27,7 +27,7 @@ RATE ?= 50
 	bench-production bench-size bench-baseline bench-catalog \
 	bench-compare targets speed cores core-speed nobody-waits unread-answers many-watches many-sessions bench-leases \
 	tool tool-on-zookeeper peer-settings packages image chart alerts pgo dashboard-picture finished-level list simulation mutants \
-	hour-of-faults small-defects gate-protects no-needless-waits history-undo history-day history-cost quiet-month lone-writes recipes contention registry-outage registry-storm services embed
+	hour-of-faults small-defects gate-protects no-needless-waits history-undo history-day history-cost quiet-month lone-writes recipes contention contention-secure registry-outage registry-storm services embed
 
 list:
 	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*## / { printf "  %-20s %s\n", $$1, $$2 }' dev/checks.mk
@@ -125,6 +125,11 @@ recipes: ## the recipes at okapi, ZooKeeper and etcd, with the race detector; "g
 contention: HANDOVERS = 10000
 contention: ## each recipe beside Curator, kazoo or etcd's client, HANDOVERS (10,000) times, while processes and networks fail
 	cd test && OKAPI_REQUIRE_CLIENTS=1 ../dev/run-tests TestContention ./contention -- -contention.handovers=$(HANDOVERS) $(if $(SEED),-contention.seed=$(SEED))
+
+contention-secure: HANDOVERS = 1000
+contention-secure: ## the same with logins and TLS, HANDOVERS (1,000) times: at okapi, then at ZooKeeper and etcd
+	cd test && OKAPI_REQUIRE_CLIENTS=1 ../dev/run-tests TestContention ./contention -- -contention.handovers=$(HANDOVERS) -contention.secure
+	cd test && OKAPI_REQUIRE_CLIENTS=1 ../dev/run-tests TestContention ./contention -- -contention.handovers=$(HANDOVERS) -contention.secure -contention.real
 
 registry-outage: ## all servers are gone for MINUTES while HTTP and gRPC calls go on
 	cd test && OKAPI_REQUIRE_CLIENTS=1 ../dev/run-tests TestOutage ./registry -- -outage.time=$(MINUTES)m

@@ -4,14 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 	recipe "go.etcd.io/etcd/client/v3/experimental/recipes"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
 )
 
 // etcdUser uses a recipe of etcd's client. It has its own client, because only closing that ends some of the calls.
@@ -24,9 +27,15 @@ type etcdUser struct {
 }
 
 func newEtcdUser(endpoints, name, path string) user {
-	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(endpoints, ","), Logger: zap.NewNop()})
-	if err != nil {
-		panic(err) // It does not connect yet, so only the addresses can be wrong.
+	config := clientv3.Config{Endpoints: strings.Split(endpoints, ","), TLS: agentTLS(), Logger: zap.NewNop()}
+	if config.TLS != nil {
+		config.Username, config.Password, config.DialTimeout = loginUser, loginPassword, ttl
+		config.DialOptions = []grpc.DialOption{grpc.WithAuthority(config.TLS.ServerName)}
+	}
+	client, err := clientv3.New(config)
+	for ; err != nil; client, err = clientv3.New(config) { // A login fails during a fault.
+		log.Print(err)
+		time.Sleep(short)
 	}
 	return &etcdUser{recipe: name, path: path, client: client}
 }

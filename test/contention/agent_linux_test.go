@@ -3,11 +3,14 @@ package contention
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"os"
 	"strings"
 	"sync"
+
+	"github.com/okapi-kv/okapi/test/harness"
 )
 
 // user is an actor inside an agent that is written in Go.
@@ -54,6 +57,18 @@ func runAgent(kind, zooKeepers, etcds string) {
 			fmt.Println(id, "closed")
 		}()
 	}
+}
+
+// agentTLS returns nil if the run has no logins and no TLS.
+func agentTLS() *tls.Config {
+	if os.Getenv(envCA) == "" {
+		return nil
+	}
+	config, err := harness.TrustingTLS(os.Getenv(envCA))
+	if err != nil {
+		panic(err)
+	}
+	return config
 }
 
 func formatReply(result any, err error) string {

@@ -20,6 +20,7 @@ type ourUser struct {
 	recipe, path string
 
 	hold        *recipes.Hold
+	endWrite    func() (string, error)
 	item        *recipes.Item
 	ids         *recipes.IDGenerator
 	participant *recipes.Participant
@@ -44,6 +45,9 @@ func ourUsers(name, zooKeepers, etcds string) func(family, recipe, path string) 
 				options = append(options, recipes.WithLayout(recipes.Kazoo))
 			case etcd:
 				url = "etcd://" + etcds
+			}
+			if config := agentTLS(); config != nil {
+				options = append(options, recipes.WithTLS(config), recipes.WithSASL(loginUser, loginPassword))
 			}
 			client, err := recipes.Open(url, options...)
 			if err != nil {
@@ -78,6 +82,10 @@ func (u *ourUser) perform(ctx context.Context, operation string, args []string) 
 	case "poll-done":
 		done := u.hold.Context().Done()
 		return u.poll(200, doneLag, func() bool { return isOpen(done) })
+	case "begin-write":
+		err = u.beginWrite(ctx)
+	case "end-write":
+		return u.endWrite()
 	case "unlock":
 		err = u.hold.Release(ctx)
 	case "put":

@@ -29,6 +29,7 @@
 //	lock, rlock, unlock        take and release a lock, a place of a semaphore, or the leadership
 //	confirm                    fails if the hold is lost; returns its token, and ours also the time
 //	poll-err, poll-done        ours only: watch the hold's context for a moment; return the last time when it was live
+//	begin-write, end-write     ours only: begin a write that the hold guards; send it, and return whether it was refused
 //	put VALUE PRIORITY         adds an item to a queue
 //	take, done                 return an item's value, and finish that item; ours returns refused if it is lost
 //	add                        adds 1 to a counter or a configuration, or draws an id; returns the number

@@ -94,13 +94,16 @@ func (r *referee) pauseClients(victims []*agent) {
 			}
 		}
 	}
-	trap := r.setTrap(victims, "poll-err")
+	trap := r.setTrap(victims, pollInPause)
 	defer trap.end()
 	each(syscall.SIGSTOP)
 	defer each(syscall.SIGCONT)
 	time.Sleep(long)
 	r.awaitTakeovers(trap)
 }
+
+// pollInPause is the poll of a trap whose victims are paused.
+const pollInPause = "poll-err"
 
 // trap makes the victims of a fault keep what they hold until the fault is over.
 type trap struct {
@@ -151,8 +154,9 @@ func isOpen(channel <-chan struct{}) bool {
 }
 
 // catch returns the trap in which the actor must keep what it holds, or nil. A trap catches one actor at each place.
-func (a *actor) catch() *trap {
-	tr := a.place.trap.Load()
+func (a *actor) catch() *trap { return a.catchIn(a.place.trap.Load()) }
+
+func (a *actor) catchIn(tr *trap) *trap {
 	if tr == nil || tr.isOver() || !slices.Contains(tr.victims, a.agent) {
 		return nil
 	}

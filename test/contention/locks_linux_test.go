@@ -49,8 +49,16 @@ func holdOnce(a *actor) (hold check.Hold, ok bool) {
 		return hold, false
 	}
 	a.count()
-	if tr := a.catch(); tr != nil {
+	tr := a.place.trap.Load()
+	isWriting := beginWrite(a, tr)
+	isCaught := a.catchIn(tr) != nil
+	if isCaught {
 		keep(a, tr, &hold)
+	}
+	if isWriting && isCaught {
+		endStaleWrite(a)
+	} else if isWriting {
+		a.call("end-write")
 	}
 	return hold, true
 }

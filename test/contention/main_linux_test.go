@@ -18,6 +18,7 @@ var (
 	handOvers   = flag.Int("contention.handovers", 100, "hand-overs at each place, at least")
 	seedFlag    = harness.SeedFlag("contention.seed", "the seed of the faults")
 	realServers = flag.Bool("contention.real", false, "run against three real ZooKeepers and three real etcds")
+	secure      = flag.Bool("contention.secure", false, "our clients and etcd's use logins and TLS")
 	only        = flag.String("contention.only", "", "a pattern for the places to use, such as curator/mutex")
 )
 
@@ -28,6 +29,9 @@ const (
 	patience = 60 * time.Second
 	// envAgent makes the test binary run as an agent.
 	envAgent = "OKAPI_CONTENTION_AGENT"
+	// envCA makes an agent log in, and use TLS with the CA in this file.
+	envCA                    = "OKAPI_CONTENTION_CA"
+	loginUser, loginPassword = "worker", "secret"
 )
 
 // tools has the servers; TestMain sets it once.
@@ -103,14 +107,14 @@ func report(t *testing.T, r *referee) {
 	r.abort()
 	var text strings.Builder
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "recipe\tfamily\tcounterpart\tours\tforeign\tfaults\tour holds lost\tforeign actors replaced\tviolations")
+	fmt.Fprintln(table, "recipe\tfamily\tcounterpart\tours\tforeign\tfaults\tour holds lost\tstale writes refused\tforeign actors replaced\tviolations")
 	for _, p := range r.places {
 		counterpart := p.counterpart
 		if counterpart == "" {
 			counterpart = "(ours)"
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d\n", p.recipe, p.family, counterpart, p.count[ours].Load(),
-			p.count[foreign].Load(), len(r.injected), p.lost.Load(), p.replaced.Load(), len(p.violations))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\n", p.recipe, p.family, counterpart, p.count[ours].Load(),
+			p.count[foreign].Load(), len(r.injected), p.lost.Load(), p.refused.Load(), p.replaced.Load(), len(p.violations))
 		for _, violation := range p.violations[:min(3, len(p.violations))] {
 			t.Errorf("%s: %s", p.path, violation)
 		}

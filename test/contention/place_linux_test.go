@@ -33,7 +33,9 @@ type place struct {
 	countAtCatch atomic.Int64
 	// lost counts our holds that ended during a fault, and replaced the foreign actors that failed.
 	lost, replaced atomic.Int64
-	finished       atomic.Bool
+	// refused counts the guarded writes of our paused holders that the servers have refused.
+	refused  atomic.Int64
+	finished atomic.Bool
 
 	// records guards the fields below, and the history that work keeps.
 	records    sync.Mutex

@@ -71,6 +71,11 @@ func newReferee(t *testing.T, seed uint64) *referee {
 	r.changed = sync.NewCond(&r.mu)
 	r.ctx, r.cancel = context.WithCancel(t.Context())
 	t.Setenv("GOGC", "400") // All processes have small heaps, and too little processor time.
+	if *secure {
+		security := harness.NewSecurity(t, loginUser, loginPassword)
+		t.Setenv(envCA, security.CA)
+		r.servers.startSecure(security)
+	}
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

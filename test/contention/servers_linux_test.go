@@ -16,7 +16,7 @@ type servers struct {
 
 // newServers makes the servers, and does not start them.
 func newServers(t *testing.T, jars string) *servers {
-	flags := []string{"--log-level", "info", "--heartbeat-interval", "50", "--election-timeout", "500"}
+	flags := []string{"--log-level", "info", "--heartbeat-interval", "50", "--election-timeout", "500", "--bcrypt-cost", "4"}
 	if !*realServers {
 		network, cluster := harness.NewNetwork(t, tools, 3, append(flags, "--zookeeper-tick-time", "250")...)
 		for _, m := range cluster.Members {
@@ -41,6 +41,17 @@ func (s *servers) addresses() (zooKeeper, etcd string) {
 		zooKeepers, etcds = append(zooKeepers, s.clusters[len(s.clusters)-1].Members[i].ZooKeeper), append(etcds, m.Client)
 	}
 	return strings.Join(zooKeepers, ","), strings.Join(etcds, ",")
+}
+
+// startSecure is the first start, with logins and TLS. Curator and kazoo may still connect without them.
+func (s *servers) startSecure(security *harness.Security) {
+	for _, c := range s.clusters {
+		for _, m := range c.Members {
+			security.Configure(m)
+		}
+	}
+	s.start()
+	security.EnableEtcdAuth(s.clusters[0].Members[0])
 }
 
 // start starts the servers that are stopped, and waits until all serve.
