@@ -11,7 +11,7 @@ import (
 )
 
 // marker is an empty entry named SUBJECT@MILLISECONDS, which counts until that Unix time. It outlives its client, and
-// whoever finds it later deletes it. ZooKeeper's TTL nodes would be simpler, but are off by default.
+// a client that finds it later deletes it. ZooKeeper's TTL nodes would be simpler, but are off by default.
 type marker struct {
 	entry   store.Entry
 	subject string

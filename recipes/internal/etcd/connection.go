@@ -74,16 +74,19 @@ func hasProxy(server string) bool {
 // The client knows one server at a time. With all of them it would keep a connection to each, and send each third call
 // to a server that hangs.
 func (s *Store) keepConnected() {
-	token, loginTime := "", s.config.TTL/3
+	token, connectTime, loginTime := "", s.config.TTL/3, s.config.TTL/3
 	pause, refusedPause := store.Backoff{Max: s.config.TTL / 4}, store.Backoff{Max: s.config.TTL}
 	for conn := s.client.ActiveConnection(); ; {
 		began := time.Now()
-		err := s.connect(conn)
+		err := s.connect(conn, connectTime)
 		isConnected := err == nil
 		if isConnected {
 			ctx, cancel := context.WithTimeout(s.ctx, loginTime)
 			token, err = s.logIn(ctx, token)
 			cancel()
+			connectTime = s.config.TTL / 3
+		} else if len(s.config.Servers) == 1 { // The only server may just be slow.
+			connectTime = min(connectTime+connectTime/2, s.config.TTL)
 		}
 		if errors.Is(err, context.DeadlineExceeded) { // Checking a password may take longer than a short TTL.
 			loginTime = min(2*loginTime, loginTimeMax)
@@ -112,8 +115,8 @@ func (s *Store) keepConnected() {
 }
 
 // connect waits for the result of gRPC's attempt at the current server.
-func (s *Store) connect(conn *grpc.ClientConn) error {
-	ctx, cancel := context.WithTimeout(s.ctx, s.config.TTL/3)
+func (s *Store) connect(conn *grpc.ClientConn, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(s.ctx, limit)
 	defer cancel()
 	for {
 		s.mu.Lock() // leaveServer passes through a failed state.
