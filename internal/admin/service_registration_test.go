@@ -92,6 +92,17 @@ func TestRegistrationAddresses(t *testing.T) {
 	}
 }
 
+func TestRegistrationKeepsOmittedFields(t *testing.T) {
+	for fields, want := range map[string]string{
+		"?address=10.0.0.6": "10.0.0.6:80", "?address=fd00::6": "[fd00::6]:80", "?address=h:81": "h:81",
+		"?port=81": "10.0.0.5:81", ` {"port":81}`: "10.0.0.5:81", "?ttl=20s": "10.0.0.5:80",
+	} {
+		r := newRegistry(t)
+		r.want(t, "PUT "+instanceA+"?ttl=10s&address=10.0.0.5:80&status=down&weight=7&zone=z&metadata.k=v", 200, "")
+		r.want(t, "PUT "+instanceA+fields, 200, `["`+want+`"],"status":"down","weight":7,"zone":"z","tags":{"k":"v"}`)
+	}
+}
+
 func TestRegistrationRefusesBadInput(t *testing.T) {
 	r := newRegistry(t)
 	index, many := r.index, ""

@@ -73,7 +73,7 @@ func CheckName(text string) error {
 // none. The error is a text for the client.
 func (r Record) Apply(c *api.Registration, callerIP string) (_ Record, err error) {
 	if c.Address != "" || c.Port != nil || r.Host == "" {
-		if r.Host, r.Port, err = addressOfRegistration(c, callerIP); err != nil {
+		if r.Host, r.Port, err = r.addressAfter(c, callerIP); err != nil {
 			return r, err
 		}
 		r.Addr = cmp.Or(hostPort(r.Host, strconv.Itoa(r.Port)), r.Host)
@@ -103,8 +103,9 @@ func (r Record) Encode() []byte {
 	return value
 }
 
-func addressOfRegistration(c *api.Registration, callerIP string) (host string, port int, err error) {
-	host = cmp.Or(c.Address, callerIP)
+// addressAfter returns the address after a registration. A host or port that is not given keeps its value.
+func (r Record) addressAfter(c *api.Registration, callerIP string) (host string, port int, err error) {
+	host, port = cmp.Or(c.Address, r.Host, callerIP), r.Port
 	if host == "" {
 		return "", 0, errors.New("the caller has no IP address: give an address")
 	}
