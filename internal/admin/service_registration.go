@@ -48,8 +48,6 @@ type registration struct {
 	key  string
 	// spare is a lease that this request has granted, and that has no entry; 0 for none.
 	spare int64
-	// removed is the record of an entry that this request has deleted to give it another lease.
-	removed *services.Record
 }
 
 const (
@@ -220,8 +218,6 @@ func (g *registration) put(ctx context.Context) (e services.Entry, err error) {
 			Name:  &g.name,
 			Error: fmt.Sprintf("%v is not registered: give a ttl to register it", g.name),
 		}}
-	case old == nil && g.removed != nil:
-		old = g.removed
 	case old == nil:
 		old = new(services.NewRecord(g.service, g.id, time.Now()))
 	}
@@ -238,7 +234,7 @@ func (g *registration) put(ctx context.Context) (e services.Entry, err error) {
 	}
 	switch {
 	case !keepsOwner:
-		e.Owner, e.Since, err = g.create(ctx, &it, &record)
+		e.Owner, e.Since, err = g.create(ctx, &it, e.Value)
 	case !bytes.Equal(e.Value, old.Encode()):
 		err = g.commit(ctx, &it, &command.Put{Key: g.key, Value: e.Value, IgnoreLease: true})
 	}
@@ -263,13 +259,15 @@ func (g *registration) read() (it state.Item, _ *services.Record, _ error) {
 	return it, &record, nil
 }
 
-// renew renews a lease if it is the entry's own one and has the TTL of the request. It reports whether it has done so.
+// renew renews a lease if it is the entry's own one, and reports whether the entry can keep it. A lease with another
+// TTL is renewed too, because its replacement may be refused at each heartbeat.
 func (g *registration) renew(ctx context.Context, id int64) (bool, error) {
-	if lease, own := g.ownLease(id); !own || lease.TTL != g.ttl {
+	lease, own := g.ownLease(id)
+	if !own {
 		return false, nil
 	}
 	kept, err := g.Leases.KeepAlive(ctx, g.caller, []int64{id})
-	return err == nil && kept[0], err
+	return err == nil && kept[0] && lease.TTL == g.ttl, err
 }
 
 // ownLease returns a lease, and whether a registration has granted it for this entry.
@@ -280,8 +278,8 @@ func (g *registration) ownLease(id int64) (lease state.Lease, own bool) {
 
 func (g *registration) leasePrefix() int64 { return int64(crc32.ChecksumIEEE([]byte(g.key))) }
 
-// create writes the entry with a new lease. A znode cannot change its owner, so an old entry is deleted first.
-func (g *registration) create(ctx context.Context, old *state.Item, record *services.Record) (lease int64, since time.Time, err error) {
+// create writes the entry with a new lease. A znode cannot change its owner, so the same txn deletes an old one.
+func (g *registration) create(ctx context.Context, old *state.Item, value []byte) (lease int64, since time.Time, err error) {
 	if g.spare == 0 {
 		id := g.leasePrefix()<<leaseRandomBits | rand.Int64N(1<<leaseRandomBits) | 1
 		if _, err := g.propose(ctx, &command.LeaseGrant{ID: id, TTL: g.ttl}); err != nil {
@@ -289,15 +287,13 @@ func (g *registration) create(ctx context.Context, old *state.Item, record *serv
 		}
 		g.spare = id
 	}
-	if old.Name != "" {
-		if err := g.commit(ctx, old, &command.DeleteRange{Key: g.key}); err != nil {
-			return 0, since, err
-		}
-		g.removed = record
-		defer g.revoke(ctx, old.Owner)
+	defer g.revoke(ctx, old.Owner)
+	var ops []command.Command
+	if old.Node {
+		ops = append(ops, &command.DeleteRange{Key: g.key})
 	}
 	lease = g.spare
-	err = g.commit(ctx, &state.Item{}, &command.Put{Key: g.key, Value: record.Encode(), Lease: lease})
+	err = g.commit(ctx, old, append(ops, &command.Put{Key: g.key, Value: value, Lease: lease})...)
 	if _, refused := errors.AsType[problemError](err); !refused && !errors.Is(err, errEntryChanged) {
 		if err == nil || command.OutcomeOf(err).MayHaveTakenEffect() {
 			g.spare = 0
@@ -335,13 +331,13 @@ func (g *registration) revoke(ctx context.Context, id int64) {
 	}
 }
 
-// commit carries out an operation if the entry is still as it was read. The empty item stands for no entry.
-func (g *registration) commit(ctx context.Context, read *state.Item, op command.Command) error {
+// commit carries out operations if the entry is still as it was read. The empty item stands for no entry.
+func (g *registration) commit(ctx context.Context, read *state.Item, ops ...command.Command) error {
 	unchanged := command.Compare{Key: g.key, Target: command.CompareMod, Number: read.Revision}
 	if read.Name == "" {
 		unchanged.Target = command.CompareVersion
 	}
-	result, err := g.propose(ctx, &command.Txn{Compares: []command.Compare{unchanged}, Success: []command.Command{op}})
+	result, err := g.propose(ctx, &command.Txn{Compares: []command.Compare{unchanged}, Success: ops})
 	if done, is := result.Body.(*state.TxnResult); err == nil && is && !done.Succeeded {
 		return errEntryChanged
 	}

@@ -160,7 +160,7 @@ func TestRegistrationRaces(t *testing.T) {
 	}{
 		{"", "?ttl=10s&zone=z", "?ttl=10s&status=down", 2},
 		{"?ttl=10s", "?ttl=10s&zone=z", "?status=down", 1},
-		{"?ttl=10s", "?ttl=20s&zone=z", "?ttl=10s&status=down", 3},
+		{"?ttl=10s", "?ttl=20s&zone=z", "?ttl=10s&status=down", 2},
 	} {
 		for at := range c.commands {
 			r, left := newRegistry(t), at
@@ -200,6 +200,26 @@ func TestRegistrationFails(t *testing.T) {
 	r.want(t, "PUT "+instanceA+"?ttl=10s", 409, "too-many")
 }
 
+// TestRegistrationOutlivesANewTTL: the commands of a request fail from each one on. The instance stays, and is renewed.
+func TestRegistrationOutlivesANewTTL(t *testing.T) {
+	for _, failure := range []command.Outcome{command.NotDone, command.TimedOut, command.DiskFull, command.TooMany} {
+		for at := range 4 {
+			r, left := newRegistry(t), at
+			r.want(t, "PUT "+instanceA+"?ttl=10s", 200, "")
+			r.before = func(command.Command) error {
+				if left--; left < 0 {
+					return failure
+				}
+				return nil
+			}
+			status, _ := sendTo(t, r, "PUT", instanceA+"?ttl=20s", "")
+			if lease, lives := r.machine.View().Lease(r.entry().Owner); !lives || r.renewals != 1 || (status == 200) != (lease.TTL == 20) {
+				t.Errorf("%v from command %d on: status %d, a TTL of %d and %d renewals, want a renewed instance", failure, at, status, lease.TTL, r.renewals)
+			}
+		}
+	}
+}
+
 // TestRegistrationBesideLibraries: requests leave alone the leases and sessions of clients, and other layouts.
 func TestRegistrationBesideLibraries(t *testing.T) {
 	r := newRegistry(t)
@@ -223,6 +243,7 @@ func TestRegistrationWithoutTreePrefix(t *testing.T) {
 	r := &registry{store: &store{machine: state.New(1)}}
 	r.must(t, command.Caller{}, &command.Bootstrap{})
 	r.want(t, "PUT "+instanceA+"?ttl=10s", 200, `"name":"key:/services/web/a"`)
+	r.want(t, "PUT "+instanceA+"?ttl=20s", 200, "")
 	r.want(t, "GET services/web", 200, `"name":"key:/services/web/a","layout":"okapi"`)
 	r.want(t, "DELETE "+instanceA, 200, "")
 	r.wantLeases(t, 0)
