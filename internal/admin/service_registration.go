@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -34,6 +33,12 @@ import (
 //
 // The id of the lease begins with a checksum of the key. A client library may have written the entry, with a lease
 // that also holds its locks. A request never renews or revokes such a lease.
+//
+// # While plain keys are full
+//
+// The NOSPACE alarm refuses all puts and new leases, although the tree has a quota of its own. So znodes are then
+// written with edits. An instance that needs a new lease becomes a TTL node, which each heartbeat writes again. The
+// first heartbeat after the alarm gives it a lease.
 type registration struct {
 	leaseHandlers
 	caller      command.Caller
@@ -43,9 +48,10 @@ type registration struct {
 	change api.Registration
 	ttl    int64 // in seconds; 0 if the request does not renew
 
-	// name is the entry, and key is how commands name it. If the tree has no keys, the entry is a plain key.
-	name api.Name
-	key  string
+	// location is that of the entry.
+	location
+	// keysFull says that the NOSPACE alarm is on, and that edits can write the entry all the same.
+	keysFull bool
 	// spare is a lease that this request has granted, and that has no entry; 0 for none.
 	spare int64
 }
@@ -180,7 +186,8 @@ func (g *registration) run(w http.ResponseWriter, r *http.Request, attempt func(
 		answer(w, http.StatusServiceUnavailable, notCurrent(err))
 		return false
 	}
-	g.locate()
+	g.location = g.locate(services.Root + "/" + g.service + "/" + g.id)
+	g.keysFull = g.needsEdits()
 	for err = attempt(ctx); errors.Is(err, errEntryChanged) && ctx.Err() == nil; {
 		err = attempt(ctx)
 	}
@@ -194,16 +201,6 @@ func (g *registration) run(w http.ResponseWriter, r *http.Request, attempt func(
 	}
 	answer(w, p.status, p.problem)
 	return false
-}
-
-func (g *registration) locate() {
-	path := services.Root + "/" + g.service + "/" + g.id
-	g.data.Read(func(v state.View) {
-		settings, _ := v.Settings()
-		if g.name, g.key = (api.Name{Path: path}), settings.TreePrefix+path; settings.TreePrefix == "" {
-			g.name = api.Name{Key: path}
-		}
-	})
 }
 
 // put is one attempt to register. It returns the entry after it.
@@ -234,23 +231,20 @@ func (g *registration) put(ctx context.Context) (e services.Entry, err error) {
 	}
 	switch {
 	case !keepsOwner:
-		e.Owner, e.Since, err = g.create(ctx, &it, e.Value)
+		e.Owner, err = g.create(ctx, &it, e.Value)
+		created, _ := g.item(g.location) // It is empty if the entry has gone already.
+		e.Since = api.Stamp(created.CreatedMS)
 	case !bytes.Equal(e.Value, old.Encode()):
-		err = g.commit(ctx, &it, &command.Put{Key: g.key, Value: e.Value, IgnoreLease: true})
+		err = g.write(ctx, g.location, &it, e.Value)
 	}
 	return e, err
 }
 
 // read returns the entry and its record. The record is nil if there is no entry.
-func (g *registration) read() (it state.Item, _ *services.Record, _ error) {
-	var code state.Code
-	g.data.Read(func(v state.View) { it, code = state.Browse(v, &g.caller).Item(g.name.Path+g.name.Key, g.name.Node()) })
-	switch code {
-	case state.NoNode, state.KeyNotFound:
-		return state.Item{}, nil, nil
-	case state.OK:
-	default:
-		return it, nil, command.Denied
+func (g *registration) read() (state.Item, *services.Record, error) {
+	it, err := g.item(g.location)
+	if err != nil || it.Name == "" {
+		return it, nil, err
 	}
 	record, ok := services.ParseRecord(it.Data)
 	if !ok || len(services.Find([]services.Entry{{Name: g.name, Value: it.Data}})) == 0 {
@@ -278,31 +272,6 @@ func (g *registration) ownLease(id int64) (lease state.Lease, own bool) {
 
 func (g *registration) leasePrefix() int64 { return int64(crc32.ChecksumIEEE([]byte(g.key))) }
 
-// create writes the entry with a new lease. A znode cannot change its owner, so the same txn deletes an old one.
-func (g *registration) create(ctx context.Context, old *state.Item, value []byte) (lease int64, since time.Time, err error) {
-	if g.spare == 0 {
-		id := g.leasePrefix()<<leaseRandomBits | rand.Int64N(1<<leaseRandomBits) | 1
-		if _, err := g.propose(ctx, &command.LeaseGrant{ID: id, TTL: g.ttl}); err != nil {
-			return 0, since, err
-		}
-		g.spare = id
-	}
-	defer g.revoke(ctx, old.Owner)
-	var ops []command.Command
-	if old.Node {
-		ops = append(ops, &command.DeleteRange{Key: g.key})
-	}
-	lease = g.spare
-	err = g.commit(ctx, old, append(ops, &command.Put{Key: g.key, Value: value, Lease: lease})...)
-	if _, refused := errors.AsType[problemError](err); !refused && !errors.Is(err, errEntryChanged) {
-		if err == nil || command.OutcomeOf(err).MayHaveTakenEffect() {
-			g.spare = 0
-		}
-	}
-	it, _, _ := g.read() // It is empty if the entry has gone already.
-	return lease, api.Stamp(it.CreatedMS), err
-}
-
 // remove is one attempt to deregister. The instance first says that it is down. Otherwise DNS would take the end of the
 // last instance for a fault, and keep its address.
 func (g *registration) remove(ctx context.Context) error {
@@ -312,12 +281,15 @@ func (g *registration) remove(ctx context.Context) error {
 	}
 	if record.Status == api.InstanceUp {
 		record.Status, record.Enabled = api.InstanceDown, false
-		if err := g.commit(ctx, &it, &command.Put{Key: g.key, Value: record.Encode(), IgnoreLease: true}); err != nil {
+		err := g.write(ctx, g.location, &it, record.Encode())
+		if err == nil {
+			return errEntryChanged
+		}
+		if g.problem(err).status != http.StatusInsufficientStorage { // The deletion needs no space.
 			return err
 		}
-		return errEntryChanged
 	}
-	if err := g.commit(ctx, &it, &command.DeleteRange{Key: g.key}); err != nil {
+	if err := g.commit(ctx, g.location, &it, &command.DeleteRange{Key: g.key}); err != nil {
 		return err
 	}
 	g.revoke(ctx, it.Owner)
@@ -329,36 +301,6 @@ func (g *registration) revoke(ctx context.Context, id int64) {
 	if lease, own := g.ownLease(id); own && lease.Keys+lease.Ephemerals == 0 {
 		_, _ = g.propose(ctx, &command.LeaseRevoke{ID: id}) // After an error, the lease ends with its TTL.
 	}
-}
-
-// commit carries out operations if the entry is still as it was read. The empty item stands for no entry.
-func (g *registration) commit(ctx context.Context, read *state.Item, ops ...command.Command) error {
-	unchanged := command.Compare{Key: g.key, Target: command.CompareMod, Number: read.Revision}
-	if read.Name == "" {
-		unchanged.Target = command.CompareVersion
-	}
-	result, err := g.propose(ctx, &command.Txn{Compares: []command.Compare{unchanged}, Success: ops})
-	if done, is := result.Body.(*state.TxnResult); err == nil && is && !done.Succeeded {
-		return errEntryChanged
-	}
-	return err
-}
-
-// propose proposes a command. A refusal is a problemError.
-func (g *registration) propose(ctx context.Context, c command.Command) (state.Result, error) {
-	result, err := g.data.Propose(ctx, g.caller, c)
-	if err != nil || result.Code == state.OK {
-		return result, err
-	}
-	p := Problem{Code: strings.ReplaceAll(result.Code.String(), " ", "-"), Name: &g.name}
-	p.Error = strings.TrimSpace(fmt.Sprintf("%v cannot be changed: %v %s", g.name, result.Code, result.Detail))
-	switch result.Code {
-	case state.PermissionDenied, state.NoAuth:
-		return result, g.problem(command.Denied)
-	case state.NoSpace, state.QuotaExceeded:
-		return result, problemError{http.StatusInsufficientStorage, p}
-	}
-	return result, problemError{http.StatusConflict, p}
 }
 
 // problem returns the answer for an error of an attempt.

@@ -220,6 +220,28 @@ func TestRegistrationOutlivesANewTTL(t *testing.T) {
 	}
 }
 
+// TestRegistrationMeetsTheAlarm: the alarm comes before each command in turn. The instance gets its lease afterwards.
+func TestRegistrationMeetsTheAlarm(t *testing.T) {
+	for at := range 2 {
+		r, left := newRegistry(t), at
+		r.must(t, command.Caller{}, &command.SetLevel{Level: command.LevelEdits})
+		r.before = func(command.Command) error {
+			if left--; left == -1 {
+				r.must(t, itself, &command.Alarm{Action: command.AlarmActivate, Alarm: command.AlarmNoSpace})
+			}
+			return nil
+		}
+		r.want(t, "PUT "+instanceA+"?ttl=10s&zone=z", 200, "")
+		r.want(t, "GET services/web", 200, `"zone":"z"`)
+		r.wantLeases(t, 0)
+		r.must(t, itself, &command.Alarm{Action: command.AlarmDeactivate, Alarm: command.AlarmNoSpace})
+		r.want(t, "PUT "+instanceA+"?ttl=10s", 200, `"zone":"z"`)
+		if it := r.entry(); it.Owner == 0 || it.TTLMS != 0 {
+			t.Errorf("the entry has the owner %x and a TTL of %d ms, want only an owner", it.Owner, it.TTLMS)
+		}
+	}
+}
+
 // TestRegistrationBesideLibraries: requests leave alone the leases and sessions of clients, and other layouts.
 func TestRegistrationBesideLibraries(t *testing.T) {
 	r := newRegistry(t)

@@ -1,0 +1,145 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+)
+
+// location is an item that a registration reads and writes. If the tree has no keys, it is a plain key.
+type location struct {
+	name api.Name
+	// key is how a txn names the item.
+	key string
+}
+
+func (g *registration) locate(path string) location {
+	var settings command.Settings
+	g.data.Read(func(v state.View) { settings, _ = v.Settings() })
+	if settings.TreePrefix == "" {
+		return location{api.Name{Key: path}, path}
+	}
+	return location{api.Name{Path: path}, settings.TreePrefix + path}
+}
+
+// needsEdits returns the current value for keysFull.
+func (g *registration) needsEdits() (needs bool) {
+	g.data.Read(func(v state.View) {
+		alarmed := slices.ContainsFunc(v.Alarms(), func(a state.Alarm) bool { return a.Type == command.AlarmNoSpace })
+		needs = alarmed && g.name.Node() && v.Level() >= command.LevelEdits
+	})
+	return needs
+}
+
+// item reads an item. The empty item stands for none.
+func (g *registration) item(at location) (it state.Item, _ error) {
+	var code state.Code
+	g.data.Read(func(v state.View) {
+		it, code = state.Browse(v, &g.caller).Item(at.name.Path+at.name.Key, at.name.Node())
+	})
+	switch code {
+	case state.OK:
+		return it, nil
+	case state.NoNode, state.KeyNotFound:
+		return state.Item{}, nil
+	}
+	return state.Item{}, command.Denied
+}
+
+// write gives an item a value, if it is still as it was read. The item keeps its owner.
+func (g *registration) write(ctx context.Context, at location, read *state.Item, value []byte) error {
+	if g.keysFull {
+		return g.commitEdit(ctx, read, command.EditItem{Node: true, Name: at.name.Path, Data: value})
+	}
+	return g.commit(ctx, at, read, &command.Put{Key: at.key, Value: value, IgnoreLease: read.Name != ""})
+}
+
+// create writes the entry with the TTL of the request, and returns its new lease, if any. A znode cannot change its
+// owner, so the same command deletes an old one.
+func (g *registration) create(ctx context.Context, old *state.Item, value []byte) (lease int64, err error) {
+	defer g.revoke(ctx, old.Owner)
+	if g.keysFull {
+		return 0, g.createTTLNode(ctx, old, value)
+	}
+	if g.spare == 0 {
+		id := g.leasePrefix()<<leaseRandomBits | rand.Int64N(1<<leaseRandomBits) | 1
+		if _, err := g.propose(ctx, &command.LeaseGrant{ID: id, TTL: g.ttl}); err != nil {
+			return 0, err
+		}
+		g.spare = id
+	}
+	var ops []command.Command
+	if old.Node {
+		ops = append(ops, &command.DeleteRange{Key: g.key})
+	}
+	lease = g.spare
+	err = g.commit(ctx, g.location, old, append(ops, &command.Put{Key: g.key, Value: value, Lease: lease})...)
+	if _, refused := errors.AsType[problemError](err); !refused && !errors.Is(err, errEntryChanged) {
+		if err == nil || command.OutcomeOf(err).MayHaveTakenEffect() {
+			g.spare = 0
+		}
+	}
+	return lease, err
+}
+
+func (g *registration) createTTLNode(ctx context.Context, old *state.Item, value []byte) error {
+	node := command.EditItem{Node: true, Name: g.name.Path, Data: value, Kind: command.NodeTTL, TTL: g.ttl * 1000}
+	if old.Owner == 0 {
+		return g.commitEdit(ctx, old, node)
+	}
+	return g.commitEdit(ctx, old, command.EditItem{Node: true, Name: g.name.Path, Remove: true}, node)
+}
+
+// commit carries out operations on an item, if it is still as it was read.
+func (g *registration) commit(ctx context.Context, at location, read *state.Item, ops ...command.Command) error {
+	unchanged := command.Compare{Key: at.key, Target: command.CompareMod, Number: read.Revision}
+	if read.Name == "" {
+		unchanged.Target = command.CompareVersion
+	}
+	result, err := g.propose(ctx, &command.Txn{Compares: []command.Compare{unchanged}, Success: ops})
+	if done, is := result.Body.(*state.TxnResult); err == nil && is && !done.Succeeded {
+		return errEntryChanged
+	}
+	return err
+}
+
+// commitEdit is commit for edits of one znode.
+func (g *registration) commitEdit(ctx context.Context, read *state.Item, items ...command.EditItem) error {
+	items[0].If = command.IfAbsent
+	if read.Name != "" {
+		items[0].If, items[0].Changed, items[0].Aversion = command.IfUnchanged, read.Stat.Mzxid, read.Stat.Aversion
+	}
+	_, err := g.propose(ctx, &command.Edit{Parents: command.NodeImplicit, Items: items})
+	return err
+}
+
+// propose proposes a command. A refusal is a problemError.
+func (g *registration) propose(ctx context.Context, c command.Command) (state.Result, error) {
+	result, err := g.data.Propose(ctx, g.caller, c)
+	if err != nil || result.Code == state.OK {
+		return result, err
+	}
+	if result.Code == state.NoSpace && !g.keysFull && g.needsEdits() { // The alarm is newer than the request.
+		g.keysFull = true
+		return result, errEntryChanged
+	}
+	p := Problem{Code: strings.ReplaceAll(result.Code.String(), " ", "-"), Name: &g.name}
+	p.Error = strings.TrimSpace(fmt.Sprintf("%v cannot be changed: %v %s", g.name, result.Code, result.Detail))
+	switch result.Code {
+	case state.Changed:
+		return result, errEntryChanged
+	case state.PermissionDenied, state.NoAuth:
+		return result, g.problem(command.Denied)
+	case state.NoSpace, state.QuotaExceeded:
+		return result, problemError{http.StatusInsufficientStorage, p}
+	}
+	return result, problemError{http.StatusConflict, p}
+}
