@@ -61,8 +61,9 @@ func (g *Group) Members(ctx context.Context) (members []Member, _ error) {
 // Watch yields the current members, sorted by ID, and then the whole list again after each change. Changes that come
 // fast are collected into one list.
 //
-// If the servers cannot be reached or refuse the watch, it yields one error, and a list again when they answer. An
-// error does not end it: see the package's section on watches.
+// If the servers cannot be reached or refuse the watch, it yields one error, and a list again when they answer. It
+// yields another error if one of these two causes replaces the other. An error does not end it: see the package's
+// section on watches.
 func (g *Group) Watch(ctx context.Context) iter.Seq2[[]Member, error] {
 	return func(yield func([]Member, error) bool) {
 		watching, cancel := store.MergeCancel(ctx, g.recipe.client.ctx)
@@ -146,11 +147,11 @@ func (v *groupView) apply(change store.Change) {
 	store.Signal(v.changed)
 }
 
-// fail reports the first error after a list.
+// fail reports the first error after a list, and each change between a refusal and a lack of contact.
 func (v *groupView) fail(err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.err == nil {
+	if v.err == nil || errors.Is(v.err, store.ErrNoContact) != errors.Is(err, store.ErrNoContact) {
 		v.err = err
 		store.Signal(v.changed)
 	}

@@ -104,7 +104,7 @@ func (b *Balancer) refresh(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := v.next(ctx, nil); err != nil {
+	if _, err := v.latest(ctx); err != nil {
 		return err
 	}
 	b.mu.Lock()

@@ -2,7 +2,6 @@ package registry
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"maps"
 	"slices"
@@ -13,9 +12,10 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/recipes"
+	"github.com/okapi-kv/okapi/recipes/internal/store"
 )
 
-var errGone = errors.New("the servers are gone")
+var errGone = store.ErrNoContact
 
 // fakeGroup is one group in memory, for tests in fake time. The tests with real servers are in test/registry.
 type fakeGroup struct {
@@ -23,11 +23,13 @@ type fakeGroup struct {
 	members  map[string]recipes.Member
 	revision int64
 	gone     bool
-	changed  chan struct{}
+	// cause is the error of Watch while gone is true. Set it before the first watch.
+	cause   error
+	changed chan struct{}
 }
 
 func newFakeGroup() *fakeGroup {
-	return &fakeGroup{members: map[string]recipes.Member{}, changed: make(chan struct{})}
+	return &fakeGroup{members: map[string]recipes.Member{}, cause: errGone, changed: make(chan struct{})}
 }
 
 // registry returns a Registry in which g is every service.
@@ -109,7 +111,7 @@ func (g *fakeGroup) Watch(ctx context.Context) iter.Seq2[[]recipes.Member, error
 	return func(yield func([]recipes.Member, error) bool) {
 		for ctx.Err() == nil {
 			members, gone, changed := g.state()
-			if gone && !yield(nil, errGone) || !gone && !yield(members, nil) {
+			if gone && !yield(nil, g.cause) || !gone && !yield(members, nil) {
 				return
 			}
 			select {

@@ -16,7 +16,8 @@ type List struct {
 	Source Source
 	// Age is the time since the client last knew the list to be current. It is zero if Source is FromServers.
 	Age time.Duration
-	// Err says why Source is FromMemory, for example [recipes.ErrPermission]. It is nil for the other sources.
+	// Err says why Source is not FromServers, for example [recipes.ErrPermission]. For FromFile it is nil until the
+	// first attempt has failed.
 	Err error
 }
 
@@ -39,7 +40,7 @@ const (
 	FromServers Source = "servers"
 	// FromMemory marks the last list that the servers sent before the client lost contact.
 	FromMemory Source = "memory"
-	// FromFile marks a list from the cache file. The servers have not answered since the start.
+	// FromFile marks a list from the cache file. The servers have sent no list since the start.
 	FromFile Source = "file"
 )
 
@@ -48,23 +49,27 @@ const (
 // The first use of a service starts a watch, which runs until Close, and waits for the first list. That list comes from
 // the cache file if the servers do not answer within a second. From then on Lookup answers from memory, also while no
 // server can be reached.
+//
+// If the servers refuse the client, for example with [recipes.ErrPermission], Lookup does not wait. It returns the
+// error, or a list from memory or the file with [List.Err]. The watch keeps trying.
 func (r *Registry) Lookup(ctx context.Context, service string) (List, error) {
 	v, err := r.view(service)
 	if err != nil {
 		return List{}, fmt.Errorf("registry: look up %q: %w", service, err)
 	}
-	s, err := v.next(ctx, nil)
+	s, err := v.latest(ctx)
 	if err != nil {
 		return List{}, fmt.Errorf("registry: look up %q: %w", service, err)
 	}
 	return s.list(), nil
 }
 
-// Watch yields the list of a service as Lookup returns it, and again after each change of its instances or its source.
+// Watch yields the list of a service as Lookup returns it, and again after each change of its instances, source or Err.
 // A slow loop skips lists, and always gets the newest.
 //
 // A fault of the servers is no error: it only changes the source. An error is the last thing that Watch yields. It
-// means that the name is invalid, ctx has ended, or the Registry or its client is closed.
+// means that the name is invalid, ctx has ended, or the Registry or its client is closed. Unlike Lookup, Watch
+// waits for its first list also while the servers refuse the client.
 func (r *Registry) Watch(ctx context.Context, service string) iter.Seq2[List, error] {
 	return func(yield func(List, error) bool) {
 		v, err := r.view(service)

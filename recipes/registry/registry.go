@@ -69,8 +69,8 @@ type Options struct {
 	// CacheDir is a directory for the last list of each service. It is created if needed, and the processes of one
 	// user may share it. If it is empty, a process that starts while the servers are gone has no lists.
 	CacheDir string
-	// Logger gets warnings about lost contact, vanished instances, failed checks, and unreadable entries and files. If
-	// it is nil, nothing is logged.
+	// Logger gets warnings about refusals, lost contact, vanished instances, failed checks, and unreadable entries and
+	// files. If it is nil, nothing is logged.
 	Logger *slog.Logger
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/recipes"
+	"github.com/okapi-kv/okapi/recipes/internal/store"
 )
 
 const (
@@ -40,7 +41,7 @@ type view struct {
 	mu sync.Mutex
 	// current is nil until there is a first list.
 	current *snapshot
-	// changed is closed and replaced when current changes or the view ends.
+	// changed is closed and replaced when current or lastErr changes, or the view ends.
 	changed chan struct{}
 	// lastErr is why the servers do not answer.
 	lastErr error
@@ -54,7 +55,7 @@ type snapshot struct {
 	source    Source
 	// staleSince is zero if source is FromServers.
 	staleSince time.Time
-	// err is why the source is FromMemory.
+	// err is why the source is not FromServers, if that is known.
 	err error
 }
 
@@ -115,14 +116,13 @@ func (v *view) follow(ctx context.Context, answers <-chan answer) {
 			case a.err == nil:
 				v.accept(v.decode(a.members))
 			case ctx.Err() == nil:
+				if isRefusal(a.err) {
+					v.fallBack(cached, a.err)
+				}
 				v.loseContact(a.err)
 			}
 		case <-firstAnswer:
-			if s, _ := v.peek(); s == nil && cached != nil {
-				v.log.Warn("the servers do not answer; using the list in the cache file", "age", time.Since(cached.staleSince))
-				v.doubt.restore(cached.instances, time.Now())
-				v.publish(cached)
-			}
+			v.fallBack(cached, v.lastErr) // Only this goroutine writes lastErr.
 			cached = nil
 		case <-tick:
 			v.expireDoubt()
@@ -143,6 +143,17 @@ func (v *view) load() *snapshot {
 		return nil
 	}
 	return &snapshot{instances: instances, source: FromFile, staleSince: current}
+}
+
+// fallBack publishes the list of the cache file, which may be nil, unless there is a list already.
+func (v *view) fallBack(cached *snapshot, err error) {
+	if s, _ := v.peek(); s != nil || cached == nil {
+		return
+	}
+	v.log.Warn("the servers send no list; using the one in the cache file", "age", time.Since(cached.staleSince))
+	v.doubt.restore(cached.instances, time.Now())
+	cached.err = err
+	v.publish(cached)
 }
 
 // decode returns the instances of the valid entries. It decodes only those that have changed.
@@ -181,15 +192,29 @@ func (v *view) accept(listed []Instance) {
 	v.publish(&snapshot{instances: instances, source: FromServers})
 }
 
+// loseContact notes why the servers send no list. A list that the view has stays in use.
 func (v *view) loseContact(err error) {
-	v.mu.Lock()
-	v.lastErr = err
-	last := v.current
-	v.mu.Unlock()
-	if last != nil && last.source == FromServers {
-		v.log.Warn("the servers send no list; using the last one", "error", err)
-		v.publish(&snapshot{instances: last.instances, source: FromMemory, staleSince: time.Now(), err: err})
+	if isRefusal(err) {
+		v.log.Warn("the servers refuse to send the list", "error", err)
+	} else {
+		v.log.Warn("the servers send no list", "error", err)
 	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.lastErr = err
+	if v.current != nil {
+		stale := *v.current
+		if stale.err = err; stale.source == FromServers {
+			stale.source, stale.staleSince = FromMemory, time.Now()
+		}
+		v.current = &stale
+	}
+	v.wakeLocked()
+}
+
+// isRefusal reports whether waiting does not help against an error, such as that of a wrong password.
+func isRefusal(err error) bool {
+	return err != nil && !errors.Is(err, store.ErrNoContact) && !errors.Is(err, context.DeadlineExceeded)
 }
 
 // expireDoubt drops the instances whose doubt has ended. A list that is not current stays as it is.
@@ -207,8 +232,7 @@ func (v *view) publish(s *snapshot) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.current = s
-	close(v.changed)
-	v.changed = make(chan struct{})
+	v.wakeLocked()
 }
 
 // whyEnded keeps the error of a watch that ended before its first list, for example because the folder is invalid.
@@ -225,6 +249,10 @@ func (v *view) end(err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.ended = err
+	v.wakeLocked()
+}
+
+func (v *view) wakeLocked() {
 	close(v.changed)
 	v.changed = make(chan struct{})
 }
@@ -236,8 +264,15 @@ func (v *view) peek() (*snapshot, <-chan struct{}) {
 	return v.current, v.changed
 }
 
-// next waits for a snapshot other than last.
+// latest returns the snapshot. It waits for the first one, unless the servers refuse the client.
+func (v *view) latest(ctx context.Context) (*snapshot, error) { return v.await(ctx, nil, isRefusal) }
+
+// next waits for a snapshot other than last, whatever the servers answer.
 func (v *view) next(ctx context.Context, last *snapshot) (*snapshot, error) {
+	return v.await(ctx, last, func(error) bool { return false })
+}
+
+func (v *view) await(ctx context.Context, last *snapshot, endsWait func(error) bool) (*snapshot, error) {
 	for {
 		v.mu.Lock()
 		s, changed, ended, lastErr := v.current, v.changed, v.ended, v.lastErr
@@ -251,6 +286,8 @@ func (v *view) next(ctx context.Context, last *snapshot) (*snapshot, error) {
 			return nil, ctx.Err()
 		case s != last:
 			return s, nil
+		case endsWait(lastErr):
+			return nil, lastErr
 		}
 		select {
 		case <-changed:
@@ -263,14 +300,14 @@ func (v *view) next(ctx context.Context, last *snapshot) (*snapshot, error) {
 // another process may have a newer one.
 func (v *view) keepFile(stop <-chan struct{}) {
 	v.file.removeLeftovers()
-	var saved *snapshot
+	var savedStale time.Time
 	failing := false
 	for stopped := false; ; {
 		s, changed := v.peek()
-		if s != nil && (s.source == FromServers || s.source == FromMemory && s != saved) {
+		if s != nil && (s.source == FromServers || s.source == FromMemory && !s.staleSince.Equal(savedStale)) {
 			err := v.file.save(s.instances, time.Now().Add(-s.list().Age))
 			if err == nil {
-				saved = s
+				savedStale = s.staleSince
 			} else if !failing {
 				v.log.Warn("cannot write the cache file", "file", v.file.path, "error", err)
 			}

@@ -120,6 +120,19 @@ func TestNoServersAndNoFile(t *testing.T) {
 	})
 }
 
+func TestRefusedClientUsesItsFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		opts := &Options{CacheDir: t.TempDir()}
+		g, first := watched(t, opts, "a")
+		first.Close()
+		g.cause = recipes.ErrPermission
+		g.setGone(true)
+		if list := wantList(t, g.registry(t, opts), "a", FromFile); !errors.Is(list.Err, recipes.ErrPermission) || list.Age != 0 {
+			t.Errorf("error %v after %v, want the refusal at once", list.Err, list.Age)
+		}
+	})
+}
+
 func TestCacheThatCannotBeWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "file")

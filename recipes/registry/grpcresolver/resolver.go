@@ -76,6 +76,9 @@ type watcher struct {
 func (w *watcher) run(ctx context.Context, service string) {
 	config := w.cc.ParseServiceConfig(fmt.Sprintf(`{"loadBalancingConfig":[{%q:{}}]}`, w.balancer))
 	w.wg.Go(func() {
+		if _, err := w.registry.Lookup(ctx, service); err != nil && ctx.Err() == nil {
+			w.cc.ReportError(err) // Calls fail with the refusal until Watch has a list.
+		}
 		for list, err := range w.registry.Watch(ctx, service) {
 			if err != nil {
 				if ctx.Err() == nil {
