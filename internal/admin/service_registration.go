@@ -54,6 +54,8 @@ type registration struct {
 	keysFull bool
 	// spare is a lease that this request has granted, and that has no entry; 0 for none.
 	spare int64
+	// hasWaited says that awaitNotice has run.
+	hasWaited bool
 }
 
 const (
@@ -271,30 +273,6 @@ func (g *registration) ownLease(id int64) (lease state.Lease, own bool) {
 }
 
 func (g *registration) leasePrefix() int64 { return int64(crc32.ChecksumIEEE([]byte(g.key))) }
-
-// remove is one attempt to deregister. The instance first says that it is down. Otherwise DNS would take the end of the
-// last instance for a fault, and keep its address.
-func (g *registration) remove(ctx context.Context) error {
-	it, record, err := g.read()
-	if record == nil {
-		return err
-	}
-	if record.Status == api.InstanceUp {
-		record.Status, record.Enabled = api.InstanceDown, false
-		err := g.write(ctx, g.location, &it, record.Encode())
-		if err == nil {
-			return errEntryChanged
-		}
-		if g.problem(err).status != http.StatusInsufficientStorage { // The deletion needs no space.
-			return err
-		}
-	}
-	if err := g.commit(ctx, g.location, &it, &command.DeleteRange{Key: g.key}); err != nil {
-		return err
-	}
-	g.revoke(ctx, it.Owner)
-	return nil
-}
 
 // revoke ends a lease of the entry if nothing is attached to it.
 func (g *registration) revoke(ctx context.Context, id int64) {

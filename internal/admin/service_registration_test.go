@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -79,6 +80,35 @@ func TestRegistrationValue(t *testing.T) {
 			if lease, _ := r.machine.View().Lease(r.entry().Owner); string(r.entry().Data) != want || lease.TTL != 10 {
 				t.Errorf("%s: %s with a TTL of %d, want %s and 10", fields, r.entry().Data, lease.TTL, want)
 			}
+		}
+	})
+}
+
+// TestRegistrationRemovalFormat: client libraries write the same mark. A full shard drops its oldest one.
+func TestRegistrationRemovalFormat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const path = "/services.removed/b5"
+		r, others := newRegistry(t), strings.Repeat("other\n", 31)
+		r.must(t, itself, &command.Put{Key: "/zk" + path, Value: []byte("oldest\n" + others)})
+		r.want(t, "PUT "+instanceA+"?ttl=10s", 200, "")
+		r.want(t, "DELETE "+instanceA, 200, "")
+		shard, _ := state.Browse(r.machine.View(), &itself).Item(path, true)
+		if want := others + "b594e37dc8095846"; string(shard.Data) != want {
+			t.Errorf("%q, want %q", shard.Data, want)
+		}
+	})
+}
+
+// TestRegistrationRemovalUnrecorded: a caller needs no permission for the removals. Clients then get time to see down.
+func TestRegistrationRemovalUnrecorded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, began := newRegistry(t), time.Now()
+		readOnly := []command.ACL{{Perms: command.PermRead, Scheme: "world", ID: "anyone"}}
+		r.must(t, itself, &command.Create{Path: "/services.removed", ACL: readOnly, TTL: command.NoTTL})
+		r.want(t, "PUT "+instanceA+"?ttl=10s", 200, "")
+		r.want(t, "DELETE "+instanceA, 200, "")
+		if r.entry().Name != "" || time.Since(began) != 250*time.Millisecond {
+			t.Errorf("the entry is %q after %v, want none after 250ms", r.entry().Data, time.Since(began))
 		}
 	})
 }

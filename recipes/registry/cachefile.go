@@ -34,8 +34,9 @@ type cacheFile struct {
 type cachedList struct {
 	Origin string `json:"origin"`
 	// Time is when the list was last known to be current.
-	Time      time.Time        `json:"time"`
-	Instances []cachedInstance `json:"instances"`
+	Time      time.Time         `json:"time"`
+	Instances []cachedInstance  `json:"instances"`
+	Marks     map[string]string `json:"marks,omitempty"`
 }
 
 type cachedInstance struct {
@@ -54,28 +55,28 @@ func newCacheFile(dir, service, origin string) *cacheFile {
 }
 
 // load returns the list, and when it was last known to be current.
-func (f *cacheFile) load() ([]Instance, time.Time, error) {
+func (f *cacheFile) load() (*snapshot, error) {
 	stat, err := os.Stat(f.path)
 	if err != nil {
-		return nil, time.Time{}, err
+		return nil, err
 	}
 	if !stat.Mode().IsRegular() || stat.Size() > cacheBytesMax {
-		return nil, time.Time{}, errors.New("not a regular file, or too large")
+		return nil, errors.New("not a regular file, or too large")
 	}
 	content, err := os.ReadFile(f.path)
 	if err != nil {
-		return nil, time.Time{}, err
+		return nil, err
 	}
 	header, body, _ := bytes.Cut(content, []byte("\n"))
 	if string(header) != cacheHeader(body) {
-		return nil, time.Time{}, errors.New("damaged, or of another format")
+		return nil, errors.New("damaged, or of another format")
 	}
 	var list cachedList
 	if err := json.Unmarshal(body, &list); err != nil {
-		return nil, time.Time{}, err
+		return nil, err
 	}
 	if list.Origin != f.origin {
-		return nil, time.Time{}, fmt.Errorf("list of %.200q", list.Origin)
+		return nil, fmt.Errorf("list of %.200q", list.Origin)
 	}
 	instances := make([]Instance, len(list.Instances))
 	for i, cached := range list.Instances {
@@ -85,15 +86,15 @@ func (f *cacheFile) load() ([]Instance, time.Time, error) {
 			in.Status = Up
 		}
 		if err := in.validate(); err != nil {
-			return nil, time.Time{}, err
+			return nil, err
 		}
 	}
-	return instances, list.Time, nil
+	return &snapshot{instances: instances, marks: list.Marks, source: FromFile, staleSince: list.Time}, nil
 }
 
-func (f *cacheFile) save(instances []Instance, current time.Time) error {
-	list := cachedList{Origin: f.origin, Time: current.UTC(), Instances: make([]cachedInstance, len(instances))}
-	for i, in := range instances {
+func (f *cacheFile) save(s *snapshot, current time.Time) error {
+	list := cachedList{Origin: f.origin, Time: current.UTC(), Instances: make([]cachedInstance, len(s.instances)), Marks: s.marks}
+	for i, in := range s.instances {
 		list.Instances[i] = cachedInstance(in)
 	}
 	body, err := json.Marshal(list)

@@ -18,14 +18,14 @@ func TestCacheFileFormat(t *testing.T) {
 	f := newCacheFile(filepath.Join(t.TempDir(), "new"), "web", "o")
 	want := []Instance{{ID: "a", Address: "a:80", Weight: 7, Zone: "z", Metadata: map[string]string{"k": "v"}, Status: Doubtful}}
 	when := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	if err := f.save(want, when); err != nil {
+	if err := f.save(&snapshot{instances: want}, when); err != nil {
 		t.Fatal(err)
 	}
 	if content, _ := os.ReadFile(f.path); string(content) != goldenCache {
 		t.Errorf("file %q, want %q", content, goldenCache)
 	}
-	if got, current, err := f.load(); err != nil || !reflect.DeepEqual(got, want) || !current.Equal(when) {
-		t.Errorf("loaded %+v of %v (%v), want %+v of %v", got, current, err, want, when)
+	if got, err := f.load(); err != nil || !reflect.DeepEqual(got.instances, want) || !got.staleSince.Equal(when) {
+		t.Errorf("loaded %+v (%v), want %+v of %v", got, err, want, when)
 	}
 }
 
@@ -36,7 +36,7 @@ func TestBadCacheFilesAreRefused(t *testing.T) {
 		if err := os.WriteFile(f.path, content, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, _, err := f.load(); err == nil {
+		if got, err := f.load(); err == nil {
 			t.Fatalf("%q: loaded %+v, want an error", content, got)
 		}
 	}
@@ -58,12 +58,14 @@ func TestConcurrentWritersDoNotMix(t *testing.T) {
 		wg.Go(func() {
 			f := newCacheFile(dir, "web", "o")
 			for range 10 {
-				if err := f.save(slices.Repeat(named(strconv.Itoa(writer)), 300*writer), time.Now()); err != nil {
+				if err := f.save(&snapshot{instances: slices.Repeat(named(strconv.Itoa(writer)), 300*writer)}, time.Now()); err != nil {
 					t.Error(err)
 				}
-				got, _, err := f.load()
-				if err != nil || got[0].ID != strconv.Itoa(len(got)/300) || got[len(got)-1].ID != got[0].ID {
-					t.Errorf("loaded %d instances (%v), want the list of one writer", len(got), err)
+				s, err := f.load()
+				if err != nil {
+					t.Error(err)
+				} else if got := s.instances; got[0].ID != strconv.Itoa(len(got)/300) || got[len(got)-1].ID != got[0].ID {
+					t.Errorf("loaded %d instances, want the list of one writer", len(got))
 				}
 			}
 		})

@@ -116,3 +116,12 @@ func stringsOf(value any) map[string]string {
 	}
 	return out
 }
+
+// registeredMS returns the time of registration in an entry, or 0.
+func registeredMS(value []byte) int64 {
+	var e struct {
+		TimeMS int64 `json:"registrationTimeUTC"`
+	}
+	_ = json.Unmarshal(value, &e) // An entry with a time of another type is still valid.
+	return e.TimeMS
+}

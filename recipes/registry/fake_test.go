@@ -19,8 +19,11 @@ var errGone = store.ErrNoContact
 
 // fakeGroup is one group in memory, for tests in fake time. The tests with real servers are in test/registry.
 type fakeGroup struct {
-	mu       sync.Mutex
-	members  map[string]recipes.Member
+	mu      sync.Mutex
+	members map[string]recipes.Member
+	shards  map[string]string
+	// shardErr is the error of each use of a shard.
+	shardErr error
 	revision int64
 	gone     bool
 	// cause is the error of Watch while gone is true. Set it before the first watch.
@@ -29,12 +32,12 @@ type fakeGroup struct {
 }
 
 func newFakeGroup() *fakeGroup {
-	return &fakeGroup{members: map[string]recipes.Member{}, cause: errGone, changed: make(chan struct{})}
+	return &fakeGroup{members: map[string]recipes.Member{}, shards: map[string]string{}, cause: errGone, changed: make(chan struct{})}
 }
 
 // registry returns a Registry in which g is every service.
 func (g *fakeGroup) registry(t *testing.T, opts *Options) *Registry {
-	r := newRegistry("fake", func(string) group { return g }, opts)
+	r := newRegistry("fake", func(string) group { return g }, func(path string) shard { return fakeShard{g, path} }, opts)
 	t.Cleanup(func() { r.Close() })
 	return r
 }
@@ -135,6 +138,37 @@ func (m fakeMembership) Set(ctx context.Context, value []byte) error {
 func (m fakeMembership) Leave(ctx context.Context) error {
 	m.group.remove(m.id)
 	return m.group.confirm(ctx)
+}
+
+type fakeShard struct {
+	group *fakeGroup
+	path  string
+}
+
+func (s fakeShard) Get(context.Context) (string, error) {
+	s.group.mu.Lock()
+	defer s.group.mu.Unlock()
+	if s.group.shardErr != nil {
+		return "", s.group.shardErr
+	}
+	return s.group.shards[s.path], nil
+}
+
+func (s fakeShard) Update(_ context.Context, change func(string) (string, error)) (err error) {
+	s.group.mu.Lock()
+	defer s.group.mu.Unlock()
+	if s.group.shardErr != nil {
+		return s.group.shardErr
+	}
+	s.group.shards[s.path], err = change(s.group.shards[s.path])
+	return err
+}
+
+// failShards sets the error of the shards, and wakes no watch.
+func (g *fakeGroup) failShards(err error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.shardErr = err
 }
 
 func named(ids ...string) []Instance {

@@ -38,7 +38,7 @@ type RegisterOptions struct {
 	// the instance is Starting, the pause is at most a second.
 	CheckInterval time.Duration
 	// Grace is how long Leave keeps the instance as Draining, so that clients stop calling it. If it is zero, it is 3
-	// seconds. If it is negative, Leave does not wait.
+	// seconds. If it is negative, Leave does not wait. It is at least 250 ms if the removal cannot be recorded.
 	Grace time.Duration
 }
 
@@ -192,7 +192,8 @@ func (reg *Registration) apply(change func(*Instance)) error {
 // entry. Keep serving until it returns. A second call does nothing.
 //
 // Leave takes no context, because that of a program that stops has mostly ended. If the servers do not answer within
-// two seconds, it returns an error, and the entry is removed later.
+// two seconds, it returns an error, and the entry is removed later. If they have no space for the status, it removes
+// the entry at once.
 func (reg *Registration) Leave() error {
 	reg.mu.Lock()
 	again := reg.leaving
@@ -206,13 +207,17 @@ func (reg *Registration) Leave() error {
 	return reg.remove(reg.grace, reg.registry.ctx.Done())
 }
 
-// remove writes the status Draining, waits for grace or until interrupt is closed, and deletes the entry. Clients would
-// take an instance that vanishes while it is up for a fault.
+// remove writes the status Draining, waits for grace or until interrupt is closed, and deletes the entry.
 func (reg *Registration) remove(grace time.Duration, interrupt <-chan struct{}) error {
 	reg.mu.Lock()
 	reg.leaving = true
+	id := reg.instance.ID
 	reg.mu.Unlock()
-	if reg.writeWithin(context.Background(), closeWait) == nil {
+	drainErr := reg.writeWithin(context.Background(), closeWait)
+	if answered := drainErr == nil || isRefusal(drainErr); answered && !reg.recordRemoval(id) {
+		grace = max(grace, closeGrace) // The status is the only sign then, so clients need time to see it.
+	}
+	if drainErr == nil {
 		select {
 		case <-time.After(grace):
 		case <-interrupt:
@@ -224,6 +229,17 @@ func (reg *Registration) remove(grace time.Duration, interrupt <-chan struct{}) 
 		return fmt.Errorf("registry: remove %s: %w", reg.name, err)
 	}
 	return nil
+}
+
+// recordRemoval reports whether the servers have stored that the instance leaves on purpose.
+func (reg *Registration) recordRemoval(id string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), removalsWait)
+	defer cancel()
+	err := reg.registry.removals.add(ctx, markOf(reg.service, id, reg.registered.UnixMilli()))
+	if err != nil {
+		reg.log.Warn("cannot record the removal; clients may keep the instance as doubtful", "error", err)
+	}
+	return err == nil
 }
 
 // keepHealth runs the check until ctx ends.

@@ -11,8 +11,9 @@
 // list for as long as the servers are gone. An instance writes its entry again by itself whenever the entry is lost.
 //
 // If most instances vanish within 30 seconds, a client keeps them with the status [Doubtful] for five minutes, and
-// longer while no instance is up. It drops instances that were not Up when they vanished, such as those that were
-// Draining.
+// longer while no instance is up. It drops instances that were not Up when they vanished, and those that were removed
+// on purpose. Such removals are recorded below /services.removed, so clients need permission to read there, and
+// instances to read and write.
 //
 // # Entries
 //
@@ -37,8 +38,10 @@ import (
 )
 
 const (
-	// closeWait is how long Leave and Close wait for the servers, for each of their two writes.
+	// closeWait is how long Leave and Close wait for the servers, to change an entry and to delete it.
 	closeWait = time.Second
+	// removalsWait is how long a read or write of the removals may take.
+	removalsWait = 3 * time.Second
 	// closeGrace is the grace period of the instances that Close removes.
 	closeGrace = 250 * time.Millisecond
 )
@@ -46,6 +49,7 @@ const (
 // Registry registers instances and watches services. It is safe for concurrent use. One for each process is enough.
 type Registry struct {
 	group    func(name string) group
+	removals removals
 	servers  string
 	folder   string
 	cacheDir string
@@ -95,14 +99,17 @@ func (g recipesGroup) Join(ctx context.Context, id string, value []byte) (member
 //
 // The entry of a crashed instance stays for the TTL of the client: see [recipes.WithTTL].
 func New(client *recipes.Client, opts *Options) *Registry {
-	return newRegistry(client.String(), func(name string) group { return recipesGroup{client.Group(name)} }, opts)
+	groups := func(name string) group { return recipesGroup{client.Group(name)} }
+	shards := func(path string) shard { return recipes.NewConfig[string](client, path) }
+	return newRegistry(client.String(), groups, shards, opts)
 }
 
-func newRegistry(servers string, groups func(name string) group, opts *Options) *Registry {
+func newRegistry(servers string, groups func(name string) group, shards func(path string) shard, opts *Options) *Registry {
 	opts = cmp.Or(opts, &Options{})
 	ctx, cancel := context.WithCancel(context.Background())
+	folder := path.Join("/", cmp.Or(opts.BasePath, "/services"))
 	return &Registry{
-		group: groups, servers: servers, folder: path.Join("/", cmp.Or(opts.BasePath, "/services")), cacheDir: opts.CacheDir,
+		group: groups, servers: servers, folder: folder, removals: removals{folder + removalsSuffix, shards}, cacheDir: opts.CacheDir,
 		log: cmp.Or(opts.Logger, slog.New(slog.DiscardHandler)), ctx: ctx, cancel: cancel,
 		views: map[string]*view{}, registrations: map[string]*Registration{},
 	}
@@ -127,13 +134,13 @@ func (r *Registry) Close() error {
 // runRemovals removes instances at the same time. A nil stands for one that Register has not finished.
 func runRemovals(registrations []*Registration) error {
 	errs := make([]error, len(registrations))
-	var removals sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, reg := range registrations {
 		if reg != nil {
-			removals.Go(func() { errs[i] = reg.remove(min(reg.grace, closeGrace), nil) })
+			wg.Go(func() { errs[i] = reg.remove(min(reg.grace, closeGrace), nil) })
 		}
 	}
-	removals.Wait()
+	wg.Wait()
 	return errors.Join(errs...)
 }
 
@@ -151,7 +158,7 @@ func (r *Registry) view(service string) (*view, error) {
 		return v, nil
 	}
 	name := path.Join(r.folder, service)
-	v := &view{group: r.group(name), log: r.log.With("service", service), changed: make(chan struct{})}
+	v := &view{service: service, group: r.group(name), removals: r.removals, log: r.log.With("service", service), changed: make(chan struct{})}
 	if r.cacheDir != "" {
 		v.file = newCacheFile(r.cacheDir, service, r.servers+" "+name)
 	}

@@ -29,7 +29,9 @@ const (
 // view keeps the list of one service. One goroutine receives the answers of the servers, one turns them into
 // snapshots, and one saves those. So a slow disk does not delay a change.
 type view struct {
-	group group
+	service  string
+	group    group
+	removals removals
 	// file is nil if there is no cache.
 	file *cacheFile
 	log  *slog.Logger
@@ -52,7 +54,9 @@ type view struct {
 // snapshot is a list that does not change.
 type snapshot struct {
 	instances []Instance
-	source    Source
+	// marks name the registrations of the instances in the removals, by ID.
+	marks  map[string]string
+	source Source
 	// staleSince is zero if source is FromServers.
 	staleSince time.Time
 	// err is why the source is not FromServers, if that is known.
@@ -70,6 +74,7 @@ func (s *snapshot) list() List {
 type decodedEntry struct {
 	member   recipes.Member
 	instance Instance
+	mark     string
 	valid    bool
 }
 
@@ -105,7 +110,7 @@ func (v *view) follow(ctx context.Context, answers <-chan answer) {
 	cached := v.load()
 	if cached != nil && time.Since(cached.staleSince) < doubtTime {
 		// The first answer is compared with a recent file. The addresses in an old one may have other owners by now.
-		v.doubt.restore(cached.instances, time.Now())
+		v.doubt.restore(cached, time.Now())
 	}
 	for {
 		select {
@@ -114,7 +119,7 @@ func (v *view) follow(ctx context.Context, answers <-chan answer) {
 			case !ok:
 				return
 			case a.err == nil:
-				v.accept(v.decode(a.members))
+				v.accept(ctx, a.members)
 			case ctx.Err() == nil:
 				if isRefusal(a.err) {
 					v.fallBack(cached, a.err)
@@ -125,7 +130,7 @@ func (v *view) follow(ctx context.Context, answers <-chan answer) {
 			v.fallBack(cached, v.lastErr) // Only this goroutine writes lastErr.
 			cached = nil
 		case <-tick:
-			v.expireDoubt()
+			v.expireDoubt(ctx)
 		}
 	}
 }
@@ -135,14 +140,11 @@ func (v *view) load() *snapshot {
 	if v.file == nil {
 		return nil
 	}
-	instances, current, err := v.file.load()
-	if err != nil {
-		if !errors.Is(err, fs.ErrNotExist) {
-			v.log.Warn("ignoring the cache file", "file", v.file.path, "error", err)
-		}
-		return nil
+	cached, err := v.file.load()
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		v.log.Warn("ignoring the cache file", "file", v.file.path, "error", err)
 	}
-	return &snapshot{instances: instances, source: FromFile, staleSince: current}
+	return cached
 }
 
 // fallBack publishes the list of the cache file, which may be nil, unless there is a list already.
@@ -151,15 +153,16 @@ func (v *view) fallBack(cached *snapshot, err error) {
 		return
 	}
 	v.log.Warn("the servers send no list; using the one in the cache file", "age", time.Since(cached.staleSince))
-	v.doubt.restore(cached.instances, time.Now())
+	v.doubt.restore(cached, time.Now())
 	cached.err = err
 	v.publish(cached)
 }
 
-// decode returns the instances of the valid entries. It decodes only those that have changed.
-func (v *view) decode(members []recipes.Member) []Instance {
+// decode returns the instances of the valid entries, and their marks. It decodes only those that have changed.
+func (v *view) decode(members []recipes.Member) ([]Instance, map[string]string) {
 	decoded := make(map[string]decodedEntry, len(members))
 	instances := make([]Instance, 0, len(members))
+	marks := make(map[string]string, len(members))
 	for _, m := range members {
 		d, ok := v.decoded[m.ID]
 		// Servers that have lost their data use the same revisions again, so the value is compared too.
@@ -168,28 +171,49 @@ func (v *view) decode(members []recipes.Member) []Instance {
 			if err != nil {
 				v.log.Warn("ignoring an entry", "id", m.ID, "error", err)
 			}
-			d = decodedEntry{member: m, instance: in, valid: err == nil}
+			d = decodedEntry{member: m, instance: in, mark: markOf(v.service, m.ID, registeredMS(m.Value)), valid: err == nil}
 		}
 		decoded[m.ID] = d
 		if d.valid {
-			instances = append(instances, d.instance)
+			instances, marks[m.ID] = append(instances, d.instance), d.mark
 		}
 	}
 	v.decoded = decoded
-	return instances
+	return instances, marks
 }
 
-func (v *view) accept(listed []Instance) {
+func (v *view) accept(ctx context.Context, members []recipes.Member) {
 	last, _ := v.peek()
 	if last != nil && last.source != FromServers {
 		v.log.Info("the list is current again", "age", time.Since(last.staleSince))
 	}
-	instances := v.doubt.update(listed, time.Now())
+	listed, marks := v.decode(members)
+	v.doubt.update(listed, marks, time.Now())
+	instances := v.withDoubtful(ctx)
 	isDoubtful := func(in Instance) bool { return in.Status == Doubtful }
 	if len(instances) > len(listed) && (last == nil || !slices.ContainsFunc(last.instances, isDoubtful)) {
 		v.log.Warn("most instances have vanished; keeping them as doubtful", "listed", len(listed), "doubtful", len(instances)-len(listed))
 	}
-	v.publish(&snapshot{instances: instances, source: FromServers})
+	v.publish(&snapshot{instances: instances, marks: v.doubt.marks, source: FromServers})
+}
+
+// withDoubtful returns the listed and the doubtful instances. It reads the removals first, so that a removed instance
+// is not doubtful even for a moment. If the servers do not answer, the next call reads again.
+func (v *view) withDoubtful(ctx context.Context) []Instance {
+	now := time.Now()
+	v.doubt.expire(now)
+	reading, cancel := context.WithTimeout(ctx, removalsWait)
+	defer cancel()
+	marks := v.doubt.unchecked(now)
+	removed, err := v.removals.runReads(reading, marks)
+	if err != nil && ctx.Err() == nil {
+		v.log.Warn("cannot read the removals; a removed instance may stay as doubtful", "error", err)
+	}
+	if err == nil || isRefusal(err) {
+		v.doubt.setChecked(marks)
+	}
+	v.doubt.forget(removed)
+	return v.doubt.list(now)
 }
 
 // loseContact notes why the servers send no list. A list that the view has stays in use.
@@ -218,13 +242,13 @@ func isRefusal(err error) bool {
 }
 
 // expireDoubt drops the instances whose doubt has ended. A list that is not current stays as it is.
-func (v *view) expireDoubt() {
+func (v *view) expireDoubt(ctx context.Context) {
 	last, _ := v.peek()
 	if last == nil || last.source != FromServers || len(v.doubt.missing) == 0 {
 		return
 	}
-	if instances := v.doubt.update(v.doubt.listed, time.Now()); len(instances) != len(last.instances) {
-		v.publish(&snapshot{instances: instances, source: FromServers})
+	if instances := v.withDoubtful(ctx); len(instances) != len(last.instances) {
+		v.publish(&snapshot{instances: instances, marks: v.doubt.marks, source: FromServers})
 	}
 }
 
@@ -305,7 +329,7 @@ func (v *view) keepFile(stop <-chan struct{}) {
 	for stopped := false; ; {
 		s, changed := v.peek()
 		if s != nil && (s.source == FromServers || s.source == FromMemory && !s.staleSince.Equal(savedStale)) {
-			err := v.file.save(s.instances, time.Now().Add(-s.list().Age))
+			err := v.file.save(s, time.Now().Add(-s.list().Age))
 			if err == nil {
 				savedStale = s.staleSince
 			} else if !failing {

@@ -31,7 +31,7 @@ func TestEntries(t *testing.T) {
 	for _, b := range backends {
 		for name, test := range map[string]func(*testing.T, backend){
 			"deleted by hand": deletedByHand, "quick restart": quickRestart, "check and leave": checkAndLeave, "other writers": otherWriters,
-			"replaced at once": replacedAtOnce,
+			"replaced at once": replacedAtOnce, "left unseen": leftUnseen,
 		} {
 			wg.Go(func() { t.Run(b.name+"/"+name, func(t *testing.T) { test(t, b) }) })
 		}

@@ -1,0 +1,86 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/services"
+	"github.com/okapi-kv/okapi/internal/core/command"
+)
+
+// The format of the removals is that of recipes/registry/removals.go, which explains it.
+const (
+	removalsFolder     = services.Root + ".removed"
+	removalShardDigits = 2
+	removalMarksMax    = 32
+)
+
+// downNoticeTime is how long an instance stays as down if its removal cannot be recorded.
+const downNoticeTime = 250 * time.Millisecond
+
+// remove is one attempt to deregister. Readers would take the end of the last instances for a fault, and keep their
+// addresses. So the instance first says that it is down, for DNS. Then its removal is recorded, for Go clients that
+// miss that status. Without space for these two writes, the entry is still deleted.
+func (g *registration) remove(ctx context.Context) error {
+	it, record, err := g.read()
+	if record == nil {
+		return err
+	}
+	if record.Status == api.InstanceUp {
+		record.Status, record.Enabled = api.InstanceDown, false
+		if err := g.write(ctx, g.location, &it, record.Encode()); !g.lacksSpace(err) {
+			return cmp.Or(err, errEntryChanged)
+		}
+	}
+	switch err := g.recordRemoval(ctx, record); {
+	case err == nil, g.lacksSpace(err):
+	case g.problem(err).status == http.StatusServiceUnavailable: // It may pass at the next attempt or request.
+		return err
+	default:
+		g.awaitNotice(ctx)
+	}
+	if err := g.commit(ctx, g.location, &it, &command.DeleteRange{Key: g.key}); err != nil {
+		return err
+	}
+	g.revoke(ctx, it.Owner)
+	return nil
+}
+
+func (g *registration) lacksSpace(err error) bool {
+	return err != nil && g.problem(err).status == http.StatusInsufficientStorage
+}
+
+// recordRemoval adds the mark of a registration to its shard, with the permissions of the caller.
+func (g *registration) recordRemoval(ctx context.Context, record *services.Record) error {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%s/%d", g.service, g.id, record.RegisteredMS))
+	mark := hex.EncodeToString(sum[:8])
+	at := g.locate(removalsFolder + "/" + mark[:removalShardDigits])
+	shard, err := g.item(at)
+	marks := strings.Fields(string(shard.Data))
+	if err != nil || slices.Contains(marks, mark) {
+		return err
+	}
+	marks = append(marks, mark)
+	return g.write(ctx, at, &shard, []byte(strings.Join(marks[max(len(marks)-removalMarksMax, 0):], "\n")))
+}
+
+// awaitNotice gives clients time to see the status. It waits once in a request: otherwise frequent writes to the entry
+// could make each attempt fail.
+func (g *registration) awaitNotice(ctx context.Context) {
+	if g.hasWaited {
+		return
+	}
+	g.hasWaited = true
+	select {
+	case <-time.After(downNoticeTime):
+	case <-ctx.Done():
+	}
+}
