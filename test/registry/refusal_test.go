@@ -2,6 +2,8 @@ package registry_test
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -88,4 +90,14 @@ func TestRefusalsReachTheCaller(t *testing.T) {
 			return ""
 		})
 	}
+}
+
+func TestWrongCAReachesTheCaller(t *testing.T) {
+	t.Parallel()
+	cluster := harness.NewCluster(t, tools, 1)
+	harness.NewAuthority(t).SecureClients(cluster.Members[0])
+	cluster.Start()
+	r, waitForLog := openLogged(t, etcdURL(cluster.Members...), recipes.WithTLS(&tls.Config{RootCAs: x509.NewCertPool()}))
+	wantRefusal(t, r, "unknown authority")
+	waitForLog("unknown authority")
 }
