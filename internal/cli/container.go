@@ -6,7 +6,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -41,8 +40,10 @@ func containerCommand(p Program, root *cobra.Command) *cobra.Command {
 			if len(args) == 1 && (args[0] == "--help" || args[0] == "-h") {
 				return cmd.Help()
 			}
-			name, backup, hasValue := strings.Cut(strings.Join(args, " "), "=")
-			imports := len(args) == 1 && name == "--import" && hasValue == (backup != "")
+			backup, imports, err := parseImport(args)
+			if err != nil {
+				return err
+			}
 			if imports {
 				args = nil
 			}
@@ -65,10 +66,15 @@ func containerCommand(p Program, root *cobra.Command) *cobra.Command {
 			if err := prepareDataDir(cfg); err != nil {
 				return err
 			}
-			if imports && hasValue && filepath.Clean(backup) != filepath.Clean(left.Path) {
-				left = config.Backup{Path: backup}
+			if imports {
+				left, err = config.ChooseImport(cfg, left, backup)
+			} else {
+				err = requireImport(cfg, left)
 			}
-			if err := importOldData(p, cfg, left, imports, cmd.OutOrStdout()); err != nil || imports {
+			if err == nil && left.Path != "" {
+				err = p.Restore(cfg, left, cmd.OutOrStdout())
+			}
+			if err != nil || imports {
 				return err
 			}
 			return run(p.Serve, cfg, cmd.OutOrStdout(), cmd.ErrOrStderr())
@@ -76,28 +82,30 @@ func containerCommand(p Program, root *cobra.Command) *cobra.Command {
 	}
 }
 
-// importOldData imports the data that a ZooKeeper has left in the volume of this container.
-//
-// A server that is alone does this automatically, once. In an ensemble, all servers must have stopped before the first
-// one imports its data. Otherwise they would start with different data. So the user must run the import.
-func importOldData(p Program, cfg config.Config, left config.Backup, imports bool, out io.Writer) error {
-	switch {
-	case left.Path == "" && imports:
-		return errors.New("there is nothing to import: the volume has no data of ZooKeeper (version-2), or okapi has data of its own there")
-	case left.Path == "":
-		return nil
-	case !imports:
-		if err := requireImport(cfg, left); err != nil {
-			return err
-		}
+// parseImport reports whether the command of a container is --import, and returns the backup that it names, if any.
+func parseImport(args []string) (backup string, imports bool, err error) {
+	if len(args) == 0 {
+		return "", false, nil
 	}
-	return p.Restore(cfg, left, out)
+	name, backup, hasValue := strings.Cut(args[0], "=")
+	switch {
+	case name != "--import":
+		return "", false, nil
+	case len(args) == 2 && !hasValue && !strings.HasPrefix(args[1], "-"):
+		return "", false, fmt.Errorf("to import a backup, write --import=%s", args[1])
+	case len(args) > 1 || hasValue && backup == "":
+		return "", false, errors.New("write --import or --import=BACKUP as the only argument, and give the settings as variables")
+	}
+	return backup, true, nil
 }
 
 // requireImport returns an error if the user must run the import of these data before the server can start.
+//
+// A server that is alone imports automatically, once. In an ensemble, all servers must have stopped before the first
+// one imports its data. Otherwise they would start with different data.
 func requireImport(cfg config.Config, left config.Backup) error {
-	if config.HasRunIn(left.Path) {
-		return config.SecondImportError(left.Path, "the container once with the argument --import=BACKUP")
+	if err := config.RefuseOutdated(left, "the container once with the argument --import=BACKUP"); err != nil {
+		return err
 	}
 	if left.Path == "" || len(cfg.InitialCluster) < 2 {
 		return nil
@@ -163,7 +171,7 @@ func startsServer(args []string) bool {
 // left in the volume.
 func etcdConfig(folder string, args, environ []string) (cfg config.Config, left config.Backup, err error) {
 	if cfg, err = config.LoadEtcd(args, environ, os.ReadFile); err == nil {
-		left, err = config.OldZooKeeperData(folder, cfg)
+		left, err = config.UseVolume(folder, &cfg)
 	}
 	return cfg, left, err
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -77,28 +78,33 @@ func TestContainerCommand(t *testing.T) {
 // TestTakeOver: a server that is alone imports the data of the ZooKeeper before it. In an ensemble, it does so only
 // with --import.
 func TestTakeOver(t *testing.T) {
-	left := config.Backup{Path: "/data", ZooKeeperLogDir: "/datalog"}
-	three := config.Config{InitialCluster: make([]config.Member, 3)}
+	empty, dir := t.TempDir(), t.TempDir()
+	if err := os.MkdirAll(dir+"/version-2/log.1", 0o700); err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct {
-		cfg       config.Config
-		left      config.Backup
-		imports   bool
-		want      string
-		wantBegun bool
+		servers int
+		left    config.Backup
+		want    string
 	}{
-		{cfg: config.Config{}},
-		{cfg: config.Config{}, left: left, wantBegun: true},
-		{cfg: three, left: left, want: "to import it, stop all servers"},
-		{cfg: three, left: left, imports: true, wantBegun: true},
-		{cfg: three, imports: true, want: "there is nothing to import"},
+		{3, config.Backup{}, "<nil>"},
+		{1, config.Backup{Path: dir}, "<nil>"},
+		{3, config.Backup{Path: dir}, "to import it, stop all servers"},
+		{1, config.Backup{Path: empty, ZooKeeperLogDir: dir}, "Mount its disk"},
 	} {
-		begun := false
-		err := importOldData(Program{Restore: func(_ config.Config, from config.Backup, _ io.Writer) error {
-			begun = from == left
-			return nil
-		}}, c.cfg, c.left, c.imports, io.Discard)
-		if begun != c.wantBegun || (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%d servers, left %+v, imports %t: begun %t, %v", len(c.cfg.InitialCluster), c.left, c.imports, begun, err)
+		if err := requireImport(config.Config{InitialCluster: make([]config.Member, c.servers)}, c.left); !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%d servers, left %+v: %v, want %q", c.servers, c.left, err, c.want)
+		}
+	}
+}
+
+func TestParseImport(t *testing.T) {
+	for args, want := range map[string]string{
+		"": " false <nil>", "--name=a": " false <nil>", "--import": " true <nil>", "--import=a=b": "a=b true <nil>",
+		"--import b": "write --import=b", "--import=": "the only argument", "--import --name=a": "the only argument",
+	} {
+		if got := fmt.Sprintln(parseImport(strings.Fields(args))); !strings.Contains(got, want) {
+			t.Errorf("%q: %s, want %s", args, got, want)
 		}
 	}
 }

@@ -11,6 +11,7 @@
 package config
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -394,8 +395,8 @@ type Config struct {
 	webURLs []string
 	// zooFile is the text of the zoo.cfg.
 	zooFile string
-	// replaced is what ReplacedZooKeeper returns.
-	replaced Backup
+	// replaced is from a zoo.cfg, and volumes from a container without one: see ReplacedZooKeeper.
+	replaced, volumes Backup
 	// clientAddresses is what ZooKeeperClientAddresses returns.
 	clientAddresses map[uint64]string
 	// elections has the results of ElectionPort.
@@ -468,9 +469,9 @@ const (
 // ZooKeeperFile returns the text of the zoo.cfg that started the server. It is empty if there was none.
 func (c *Config) ZooKeeperFile() string { return c.zooFile }
 
-// ReplacedZooKeeper returns the folders of the ZooKeeper whose zoo.cfg started the server. They may have no data. It is
-// empty if there was no zoo.cfg.
-func (c *Config) ReplacedZooKeeper() Backup { return c.replaced }
+// ReplacedZooKeeper returns the folders of the ZooKeeper whose zoo.cfg started the server, or else those in the volumes
+// of a container that serves ZooKeeper clients. They may have no data. It is empty for other servers.
+func (c *Config) ReplacedZooKeeper() Backup { return cmp.Or(c.replaced, c.volumes) }
 
 // AdminServer has the settings of ZooKeeper's AdminServer.
 type AdminServer struct {

@@ -77,7 +77,7 @@ func LoadContainer(in Container) (cfg Config, left Backup, err error) {
 		}
 	}
 	if err == nil {
-		left, err = OldZooKeeperData(in.Folder, cfg)
+		left, err = UseVolume(in.Folder, &cfg)
 	}
 	return cfg, left, err
 }

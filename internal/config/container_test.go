@@ -200,7 +200,7 @@ func TestContainerWithOldData(t *testing.T) {
 		"etcd's port":             {Config{ListenClientURLs: ports}, Backup{}},
 	} {
 		c.cfg.DataDir = folder + "/okapi"
-		if left, err := OldZooKeeperData(folder, c.cfg); err != nil || left != c.want {
+		if left, err := UseVolume(folder, &c.cfg); err != nil || left != c.want {
 			t.Errorf("with %s alone: %+v, %v, want %+v", name, left, err, c.want)
 		}
 	}

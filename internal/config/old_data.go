@@ -44,20 +44,46 @@ type OldDataError struct {
 // Error implements error.
 func (e *OldDataError) Error() string { return e.Reason }
 
-// SecondImportError is for ZooKeeper's data in a dataDir for which HasRunIn is true. restore says what to run with a
-// backup.
-func SecondImportError(dataDir, restore string) *OldDataError {
-	return &OldDataError{dataDir + " has data of ZooKeeper (version-2), which may lack later writes: okapi has run here, and its data are missing. " +
-		"Mount their disk, or run " + restore + ". To rejoin a running cluster, move version-2 away. " +
-		"Only if ZooKeeper has the newest data, as after a rollback, use --import without a backup"}
+// RefuseOutdated returns an error if the data that a ZooKeeper has left may be older than missing data of okapi. Only
+// the user can decide to import them. restore says what to run with a backup.
+func RefuseOutdated(left Backup, restore string) error {
+	switch {
+	case HasRunIn(left.Path):
+		return &OldDataError{left.Path + " has data of ZooKeeper (version-2), which may lack later writes: okapi has run here, and its data are missing. " +
+			"Mount their disk, or run " + restore + ". To rejoin a running cluster, move version-2 away. " +
+			"Only if ZooKeeper has the newest data, as after a rollback, use --import without a backup"}
+	case left.Path != "" && !hasZooKeeperData(left.Path): // The files that HasRunIn looks for may be gone too.
+		return &OldDataError{left.ZooKeeperLogDir + " has data of ZooKeeper (version-2), but " + left.Path + " has none, and may have had newer data. " +
+			"Mount its disk, or run " + restore + ". To rejoin a running cluster, move version-2 away. " +
+			"Only if the log has the newest data, as when ZooKeeper 3.4 has taken no snapshot, use --import without a backup"}
+	}
+	return nil
 }
 
-// OldZooKeeperData returns the data that a ZooKeeper has left in a folder. It returns nothing if the server has data of
-// its own, or does not serve ZooKeeper clients.
+// ChooseImport returns the data for --import=from. left are those of the replaced ZooKeeper, if okapi has none. They
+// are read as a whole if from is empty, or names any of their directories.
+func ChooseImport(cfg Config, left Backup, from string) (Backup, error) {
+	isNamed := func(dir string) bool {
+		return dir != "" && (isSameDirectory(from, dir) || isSameDirectory(from, filepath.Join(dir, "version-2")))
+	}
+	switch {
+	case from != "" && !isNamed(left.Path) && !isNamed(left.ZooKeeperLogDir):
+		return Backup{Path: from, TrustZooKeeperLogs: left.TrustZooKeeperLogs}, nil
+	case left.Path != "":
+		return left, nil
+	case hasOkapiData(cfg.DataDir):
+		return left, fmt.Errorf("okapi has data of its own in %s: start it with them. "+
+			"To import again, as after a rollback, rename this directory first: it has all that clients have written to okapi", cfg.DataDir)
+	}
+	return left, errors.New("there is nothing to import: dataDir has no data of ZooKeeper (version-2)")
+}
+
+// UseVolume puts a container without ZooKeeper's settings in the place of the ZooKeeper in a folder, if it serves
+// ZooKeeper clients. It returns the data of that ZooKeeper, unless the server has data of its own.
 //
 // If the folder has data of an etcd, the error says how to take them over: by starting the server in the folder of
 // these data. That start also checks whether they are complete, because the etcd may have been killed.
-func OldZooKeeperData(folder string, cfg Config) (left Backup, err error) {
+func UseVolume(folder string, cfg *Config) (left Backup, err error) {
 	if exists(filepath.Join(folder, "member")) && !exists(cfg.DataDir) {
 		return left, &OldDataError{fmt.Sprintf("%s has data of etcd (member): to go on with them, set OKAPI_DATA_DIR=%s; to start empty, use another volume",
 			folder, folder)}
@@ -65,7 +91,8 @@ func OldZooKeeperData(folder string, cfg Config) (left Backup, err error) {
 	if len(cfg.ListenZooKeeper)+len(cfg.ListenSecureZooKeeper) == 0 {
 		return left, nil
 	}
-	return oldZooKeeperData(folder, logsBeside(folder), cfg.DataDir), nil
+	cfg.volumes = Backup{Path: folder, ZooKeeperLogDir: logsBeside(folder), InPlace: true}
+	return oldZooKeeperData(folder, cfg.volumes.ZooKeeperLogDir, cfg.DataDir), nil
 }
 
 // refuseEtcdVolume keeps a server with ZooKeeper's settings from starting empty beside the data of an etcd.

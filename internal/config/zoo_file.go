@@ -30,14 +30,13 @@ func LoadZooKeeper(file string, environment []string, readFile func(string) ([]b
 	if left.Path == "" {
 		return cfg, err
 	}
-	oldData := &OldDataError{fmt.Sprintf(
-		`%s has data of ZooKeeper (version-2): to import it, run "okapi zookeeper --import %s" on each server, then start them; to start empty, move version-2 away`,
-		left.Path, file)}
-	if HasRunIn(left.Path) {
-		oldData = SecondImportError(left.Path, `"okapi zookeeper --import=BACKUP `+file+`"`)
+	oldData := RefuseOutdated(left, `"okapi zookeeper --import=BACKUP `+file+`"`)
+	if oldData == nil {
+		oldData = &OldDataError{fmt.Sprintf(`%s has data of ZooKeeper (version-2): to import it, run "okapi zookeeper --import %s" on each server, `+
+			"then start them; to start empty, move version-2 away", left.Path, file)}
 	}
 	if others := (Problems{}); errors.As(err, &others) {
-		return Config{}, append(Problems{oldData.Reason}, others...)
+		return Config{}, append(Problems{oldData.Error()}, others...)
 	}
 	return cfg, oldData
 }
@@ -46,15 +45,11 @@ func LoadZooKeeper(file string, environment []string, readFile func(string) ([]b
 // for the data of the ZooKeeper that this server replaces.
 func ImportZooKeeper(file, from string, environment []string, readFile func(string) ([]byte, error)) (Config, Backup, error) {
 	cfg, left, err := loadFile(file, environment, readFile)
-	switch {
-	case isSameDirectory(from, left.Path): // Its dataLogDir counts too.
-	case from != "dataDir":
-		left = Backup{Path: from, TrustZooKeeperLogs: left.TrustZooKeeperLogs}
-	case err == nil && left.Path == "" && hasOkapiData(cfg.DataDir):
-		err = Problems{fmt.Sprintf("%s: okapi has data of its own in %s: start it with them. "+
-			"To import again, rename this directory first: it has all that clients have written to okapi", file, cfg.DataDir)}
-	case err == nil && left.Path == "":
-		err = Problems{fmt.Sprintf("%s: there is nothing to import: dataDir has no data of ZooKeeper (version-2)", file)}
+	if err != nil {
+		return cfg, left, err
+	}
+	if left, err = ChooseImport(cfg, left, pick(from == "dataDir", "", from)); err != nil {
+		err = Problems{file + ": " + err.Error()}
 	}
 	return cfg, left, err
 }

@@ -19,7 +19,7 @@ const (
 	// locationFile has two lines: the dataDir and okapi's directory. So okapi finds its data if dataLogDir is set,
 	// changed or removed. In a copy of the dataDir, the first line does not match. Earlier releases misread a third.
 	locationFile = "okapi.location"
-	// startFile has the count of the last start.
+	// startFile has the count of the last start, or what NoteRestore puts in its place.
 	startFile = "okapi.last-start"
 )
 
@@ -51,6 +51,18 @@ func NoteStart(c *Config, start uint64) error {
 		return err
 	}
 	return writeNote(filepath.Join(dir, locationFile), dataDir+"\n"+own+"\n")
+}
+
+// NoteRestore records that restored data replace those with which okapi has run in a dataDir. They have no start yet,
+// so the number of their directory stands for it.
+func NoteRestore(c *Config, id cluster.Identity) error {
+	if dir := filepath.Dir(filepath.Clean(c.DataDir)); c.replaced.Path == "" && isSameDirectory(lastLocation(dir).folder, c.DataDir) {
+		return writeNote(filepath.Join(dir, startFile), fmt.Sprintln(id.Directory)) // snapshot restore has no zoo.cfg.
+	}
+	if !HasRunIn(c.NoteDir()) {
+		return nil
+	}
+	return NoteStart(c, id.Directory)
 }
 
 // NoteDir returns the dataDir in which NoteStart writes, or "". A container can be in one without ZooKeeper's settings.
@@ -124,8 +136,10 @@ func (l location) mayBeNewerThan(other string) bool {
 }
 
 func lacksStart(folder string, start uint64) bool {
-	starts, _, err := cluster.Directory{FS: vfs.ReadOnly(), Path: folder}.LoadStarts() // A start reports the error.
-	return err == nil && start != 0 && !slices.Contains(starts, start)
+	d := cluster.Directory{FS: vfs.ReadOnly(), Path: folder}
+	id, _ := d.Load() // A start reports the errors.
+	starts, _, err := d.LoadStarts()
+	return err == nil && start != 0 && start != id.Directory && !slices.Contains(starts, start)
 }
 
 // checkLocation refuses to use the directory own if the server's newest data may be elsewhere.

@@ -12,7 +12,7 @@ func WrittenSince(from Files, zxid int64) (name string) {
 	snapshots, _ := list(from.DataDir, snapshotPrefix) // The ZooKeeper's files may have been removed.
 	logs, _ := list(from.logDir(), logPrefix)
 	for _, f := range slices.Backward(logs) {
-		if f.zxid > zxid && hasTxn(f.name) {
+		if f.zxid > zxid && readFirstTxn(f.name) != nil {
 			return f.name
 		}
 	}
@@ -43,11 +43,13 @@ func LastZxid(from Files) (last int64) {
 	return last
 }
 
-// hasTxn reports whether a log has a complete transaction.
-func hasTxn(name string) bool {
-	errFound := errors.New("found")
-	_, err := replayLog(name, func(*txn) error { return errFound })
-	return errors.Is(err, errFound)
+// readFirstTxn returns the first transaction of a log, or nil if it has no complete one.
+func readFirstTxn(name string) (first *txn) {
+	_, _ = replayLog(name, func(t *txn) error {
+		first = t
+		return errors.New("found")
+	})
+	return first
 }
 
 // HasLog reports whether a ZooKeeper may have a log. Read reports misplaced logs and unreadable directories.

@@ -85,7 +85,7 @@ func Restore(cfg config.Config, from config.Backup, out io.Writer) error {
 		return err
 	}
 	fmt.Fprintf(out, "member %s (%x) of the new cluster %x is ready in %s: %s\n", cfg.Name, id.MemberID, id.ClusterID, directory.Path, Describe(m.View()))
-	for _, note := range append(notes, noteRestored(&cfg)...) {
+	for _, note := range append(notes, noteRestored(&cfg, id)...) {
 		fmt.Fprintln(out, note)
 	}
 	switch n := len(founding.Members); {
@@ -99,12 +99,9 @@ func Restore(cfg config.Config, from config.Backup, out io.Writer) error {
 	return nil
 }
 
-// noteRestored keeps the next start from taking the data in a new dataLogDir for an old copy. It may return a warning.
-func noteRestored(cfg *config.Config) []string {
-	if !config.HasRunIn(cfg.ReplacedZooKeeper().Path) {
-		return nil
-	}
-	if err := config.NoteLocation(cfg); err != nil {
+// noteRestored keeps restored data from being taken for an old copy. It may return a warning.
+func noteRestored(cfg *config.Config, id cluster.Identity) []string {
+	if err := config.NoteRestore(cfg, id); err != nil {
 		return []string{"warning: okapi.location is out of date: " + err.Error()}
 	}
 	return nil

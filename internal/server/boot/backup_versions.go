@@ -10,7 +10,6 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
-	"github.com/okapi-kv/okapi/internal/interop/zkfile"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
@@ -22,8 +21,9 @@ import (
 func checkRolledBack(path, folder string) (notes []string, err error) {
 	const warning = "warning: this is okapi's data, without later writes to the %s in %s, which has run again"
 	path, folder = absolute(path), absolute(folder)
-	if note, imported := readImportNote(folder); imported && zkfile.WrittenSince(note.files, note.replacedZxid) != "" {
-		return []string{fmt.Sprintf(warning, "ZooKeeper", note.files.DataDir)}, nil
+	imported, _ := readImportNote(folder)
+	if dirs := imported.dirs(folder, config.Backup{}); imported.isBehind(dirs) {
+		return []string{fmt.Sprintf(warning, "ZooKeeper", dirs[0])}, nil
 	}
 	dir := config.DataDirOf(folder)
 	if note, err := readTaken(dir); !etcdfile.IsDirectory(dir) || err == nil && note.matches(dir, "") {

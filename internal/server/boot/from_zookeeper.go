@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/config"
@@ -16,12 +17,20 @@ import (
 )
 
 // importNote is the content of cluster.ImportedFile.
+//
+// Each member in the place of a ZooKeeper has one, whatever its data began with. One rule holds at each start: that
+// ZooKeeper's files must not be ahead of the note. Otherwise there are two versions of the data, and clients would miss
+// the writes of one of them.
 type importNote struct {
-	replacedZxid int64        // the last one in the files of the replaced ZooKeeper
-	importedZxid int64        // the last one of the data with which this member began
-	files        zkfile.Files // of that ZooKeeper, if they have moved together with the data directory
-	original     zkfile.Files // where they were at the import; empty in the note of an earlier release
+	replacedZxid int64            // the last one in the files of the replaced ZooKeeper
+	importedZxid int64            // the last one of the data with which this member began, or unknownZxid
+	relative     zkfile.Files     // that ZooKeeper's directories, from the data directory: they may move together
+	original     zkfile.Files     // their absolute paths; empty in the note of an earlier release
+	progress     *zkfile.Progress // nil in the note of an earlier release
 }
+
+// unknownZxid is the importedZxid of data that are older than their note.
+const unknownZxid = -1
 
 // requireLog returns an error if the ZooKeeper to replace has no log. Its snapshot may lack any number of writes.
 func requireLog(from config.Backup) error {
@@ -34,39 +43,36 @@ func requireLog(from config.Backup) error {
 		cmp.Or(from.ZooKeeperLogDir, from.Path))
 }
 
-// noteReplaced records the last zxid of the ZooKeeper that this member replaces, if there is one. imported is the last
-// zxid of the data with which the member begins. A backup may be older or newer. It is 0 if there are none.
+// noteReplaced writes a new note, if this member replaces a ZooKeeper. imported is the last zxid of the data with which
+// the member begins. A backup may be older or newer than that ZooKeeper. It is 0 if there are no data.
 func noteReplaced(d cluster.Directory, cfg config.Config, from config.Backup, imported int64) error {
-	switch replaced := cfg.ReplacedZooKeeper(); {
-	case from.InPlace:
-		return noteImport(d, from, imported, imported)
-	case replaced.Path != "":
-		last := zkfile.LastZxid(zkfile.Files{DataDir: replaced.Path, LogDir: replaced.ZooKeeperLogDir})
-		return noteImport(d, replaced, last, cmp.Or(imported, last))
-	}
-	return nil
-}
-
-// noteImport writes cluster.ImportedFile. Its lines are replacedZxid, ZooKeeper's dataDir and dataLogDir as paths from
-// the data directory, their absolute paths, and importedZxid.
-func noteImport(d cluster.Directory, from config.Backup, replacedZxid, importedZxid int64) error {
-	own, err := filepath.Abs(d.Path)
-	lines := []string{fmt.Sprint(replacedZxid)}
-	var absolute []string
-	for _, folder := range []string{from.Path, from.ZooKeeperLogDir} {
-		if folder != "" && err == nil {
-			folder, err = filepath.Abs(folder)
+	last := imported
+	isBeside := cfg.NoteDir() != "" && absolute(cfg.NoteDir()) == absolute(from.Path) // snapshot restore has no zoo.cfg.
+	if from.Path == "" || !from.InPlace && !isBeside {
+		if from = cfg.ReplacedZooKeeper(); from.Path == "" {
+			return nil
 		}
-		if absolute = append(absolute, folder); folder != "" && err == nil {
-			folder, err = filepath.Rel(own, folder)
-		}
-		lines = append(lines, folder)
+		last = max(zkfile.LastZxid(zkfile.Files{DataDir: from.Path}), zkfile.LastZxid(zkfile.Files{DataDir: from.Path, LogDir: from.ZooKeeperLogDir}))
 	}
-	if err != nil {
+	note := importNote{replacedZxid: last, importedZxid: cmp.Or(imported, last)}
+	var errData, errLog error
+	note.original.DataDir = absolute(from.Path)
+	note.relative.DataDir, errData = filepath.Rel(absolute(d.Path), note.original.DataDir)
+	if from.ZooKeeperLogDir != "" {
+		note.original.LogDir = absolute(from.ZooKeeperLogDir)
+		note.relative.LogDir, errLog = filepath.Rel(absolute(d.Path), note.original.LogDir)
+	}
+	if err := cmp.Or(errData, errLog); err != nil {
 		return err
 	}
+	return note.write(d, zkfile.Progress{}.Raise(note.dirs(d.Path, from)...))
+}
+
+// write writes cluster.ImportedFile. Earlier releases read its first lines, so new ones go to the end.
+func (n importNote) write(d cluster.Directory, p zkfile.Progress) error {
 	return vfs.WriteAtomic(d.FS, filepath.Join(d.Path, cluster.ImportedFile), func(to io.Writer) error {
-		_, err := fmt.Fprintf(to, "%s\n%d\n", strings.Join(append(lines, absolute...), "\n"), importedZxid)
+		_, err := fmt.Fprintf(to, "%d\n%s\n%s\n%s\n%s\n%d\n%d %d %d\n", n.replacedZxid, n.relative.DataDir, n.relative.LogDir,
+			n.original.DataDir, n.original.LogDir, n.importedZxid, p.LogTimeMS, p.SnapshotZxid, p.Epoch)
 		return err
 	})
 }
@@ -78,34 +84,71 @@ func readImportNote(folder string) (note importNote, found bool) {
 	if _, scanErr := fmt.Sscan(lines[0], &note.replacedZxid); errors.Join(err, scanErr) != nil || len(lines) < 3 {
 		return importNote{}, false
 	}
-	lines = append(lines, "", "", "") // Earlier releases wrote fewer.
-	note.files.DataDir = filepath.Join(folder, lines[1])
-	if lines[2] != "" {
-		note.files.LogDir = filepath.Join(folder, lines[2])
-	}
+	lines = append(lines, "", "", "", "") // Earlier releases wrote fewer.
+	note.relative = zkfile.Files{DataDir: lines[1], LogDir: lines[2]}
 	note.original = zkfile.Files{DataDir: lines[3], LogDir: lines[4]}
 	if _, err := fmt.Sscan(lines[5], &note.importedZxid); err != nil {
 		note.importedZxid = note.replacedZxid
 	}
+	var p zkfile.Progress
+	if _, err := fmt.Sscan(lines[6], &p.LogTimeMS, &p.SnapshotZxid, &p.Epoch); err == nil {
+		note.progress = &p
+	}
 	return note, true
 }
 
-// requireZooKeeperUnchanged returns an error if the ZooKeeper has run again since its data were imported. Then there
-// are two versions of the data, and clients would miss the writes of one of them.
-func (m *startingMember) requireZooKeeperUnchanged() error {
-	note, imported := readImportNote(m.Directory.Path)
-	if !imported {
-		return nil
+// dirs returns the directories that have a version-2, among those in the settings and in the note of a folder.
+func (n importNote) dirs(folder string, configured config.Backup) (dirs []string) {
+	all := []string{configured.Path, configured.ZooKeeperLogDir}
+	for _, dir := range []string{n.relative.DataDir, n.relative.LogDir} {
+		if dir != "" {
+			all = append(all, filepath.Join(folder, dir))
+		}
 	}
-	from, newer := note.files, zkfile.WrittenSince(note.files, note.replacedZxid)
 	// With another dataDir in zoo.cfg, this member is a copy, and the original ZooKeeper may run.
-	if newer == "" && note.original.DataDir == absolute(m.Config.ReplacedZooKeeper().Path) {
-		from, newer = note.original, zkfile.WrittenSince(note.original, note.replacedZxid)
+	if n.original.DataDir == absolute(configured.Path) {
+		all = append(all, n.original.LogDir)
 	}
-	if newer == "" {
+	for _, dir := range all {
+		if dir != "" && zkfile.IsDataDir(dir) && !slices.Contains(dirs, absolute(dir)) {
+			dirs = append(dirs, absolute(dir))
+		}
+	}
+	return dirs
+}
+
+// isBehind reports whether the ZooKeeper in the directories may have written since the note.
+func (n importNote) isBehind(dirs []string) bool {
+	return n.progress != nil && zkfile.Progress{}.Raise(dirs...).MayHaveWrittenSince(*n.progress) ||
+		slices.ContainsFunc(dirs, func(dir string) bool { return zkfile.WrittenSince(zkfile.Files{DataDir: dir}, n.replacedZxid) != "" })
+}
+
+// requireZooKeeperUnchanged returns an error if the replaced ZooKeeper is ahead of the note.
+func (m *startingMember) requireZooKeeperUnchanged() error {
+	note, found := readImportNote(m.Directory.Path)
+	dirs := note.dirs(m.Directory.Path, m.Config.ReplacedZooKeeper())
+	if !found || !note.isBehind(dirs) {
 		return nil
 	}
-	return fmt.Errorf("the ZooKeeper in %s has run again since okapi took its place, so there are two versions of the data (see %s): "+
-		"to go on with those of okapi, move ZooKeeper's directory %s to another place; "+
-		"to go on with those of the ZooKeeper, move %s to another place and import again", from.DataDir, newer, filepath.Dir(newer), m.Directory.Path)
+	return fmt.Errorf("the ZooKeeper in %s has run again since okapi took its place, so there may be two versions of the data: "+
+		"to go on with those of okapi, move version-2 out of %s; "+
+		"to go on with those of the ZooKeeper, move %s to another place and import again", dirs[0], strings.Join(dirs, " and "), m.Directory.Path)
+}
+
+// updateImportNote records the files that requireZooKeeperUnchanged has accepted. Data that were restored or moved
+// here, or are of an earlier release, may get their first note.
+func (m *startingMember) updateImportNote() error {
+	note, found := readImportNote(m.Directory.Path)
+	switch {
+	case len(m.Config.FollowZooKeeper) > 0 || m.Config.ListenZooKeeperObservers != "":
+		return nil // The ZooKeeper is meant to run.
+	case !found:
+		return noteReplaced(m.Directory, m.Config, config.Backup{}, unknownZxid)
+	}
+	before := *cmp.Or(note.progress, &zkfile.Progress{})
+	now := before.Raise(note.dirs(m.Directory.Path, m.Config.ReplacedZooKeeper())...)
+	if now == before || now.LogTimeMS == 0 { // Logs that are only unmounted must not count as new later.
+		return nil
+	}
+	return note.write(m.Directory, now)
 }

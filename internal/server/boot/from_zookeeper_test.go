@@ -52,7 +52,7 @@ func TestZooKeeperRunsAgain(t *testing.T) {
 		{"nothing has changed", filepath.Join(dir, "other"), nil, ""},
 		{"a start without writes", election, old, ""},
 		{"a log that was only begun", newLog, old[:16], ""},
-		{"a new log", newLog, old, "to go on with those of okapi, move ZooKeeper's directory " + logs + "/version-2 to another place; to go on with those of the ZooKeeper, move " + logs + "/okapi"},
+		{"a new log", newLog, old, "to go on with those of okapi, move version-2 out of " + dir + " and " + logs + "; to go on with those of the ZooKeeper, move " + logs + "/okapi"},
 	} {
 		if err := os.WriteFile(c.file, c.content, 0o600); err != nil {
 			t.Fatal(err)
@@ -65,7 +65,7 @@ func TestZooKeeperRunsAgain(t *testing.T) {
 	if check.directory(); !strings.Contains(fmt.Sprint(check.found), "has run again") {
 		t.Errorf("the check of a start finds %v", check.found)
 	}
-	if err := os.RemoveAll(logs + "/version-2"); err != nil {
+	if err := errors.Join(os.RemoveAll(logs+"/version-2"), os.RemoveAll(dir+"/version-2")); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.requireZooKeeperUnchanged(); err != nil {

@@ -52,6 +52,9 @@ func (m *startingMember) prepareDirectory() (err error) {
 	if err := errors.Join(m.requireEtcdUnchanged(), m.requireZooKeeperUnchanged()); err != nil {
 		return err
 	}
+	if err := m.updateImportNote(); err != nil { // A member must start on a full disk.
+		m.Log.Warn("okapi.imported is out of date, so okapi may not notice that ZooKeeper has run again: free disk space, and restart", "error", err)
+	}
 	if m.Origin, err = m.loadOrigin(); err == nil && m.Config.ForceNewCluster {
 		err = m.forceNew()
 	} else if err == nil {

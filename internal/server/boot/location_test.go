@@ -81,6 +81,27 @@ func TestRestoreIntoNewDataLogDir(t *testing.T) {
 	}
 }
 
+func TestRestoredDataAreNoOldCopy(t *testing.T) {
+	t.Parallel()
+	for _, hasZooFile := range []bool{true, false} {
+		dir, logs, old := t.TempDir(), t.TempDir(), t.TempDir()
+		must(t, runZoo(dir, "", nil), os.Rename(dir+"/okapi", old+"/okapi"))
+		cfg, err := loadZoo(dir, "")
+		if !hasZooFile {
+			cfg = load(t, "data-dir="+dir+"/okapi")
+		}
+		must(t, err, Restore(cfg, config.Backup{Path: old + "/okapi"}, io.Discard))
+		if _, notes, err := ReadBackup(config.Backup{Path: dir}); err != nil || len(notes) > 0 {
+			t.Errorf("%q, %v, want no warning", notes, err)
+		}
+		must(t, os.Rename(dir+"/okapi", logs+"/okapi"))
+		if _, err := loadZoo(dir, old); !strings.Contains(fmt.Sprint(err), "old copy") {
+			t.Errorf("%v, want a refusal of the data from before the restore", err)
+		}
+		must(t, runZoo(dir, logs, nil))
+	}
+}
+
 func TestOldCopyInRenamedDataDir(t *testing.T) {
 	t.Parallel()
 	for logs, want := range map[string]bool{"": false, t.TempDir(): true} {
@@ -115,10 +136,14 @@ func runZoo(dir, logDir string, reason error) error {
 	if err != nil {
 		return err
 	}
+	return runConfig(cfg, reason)
+}
+
+func runConfig(cfg config.Config, reason error) error {
 	m := startingMember{Member: Member{Config: cfg, Log: slog.New(slog.DiscardHandler), Clock: clock.Real{}}}
 	m.Directory = cluster.Directory{FS: vfs.OS(), Path: cfg.DataDir}
 	ctx := context.Background()
-	err = runSteps(ctx, dir, m.prepareDirectory, func() error { return m.findIdentity(ctx) }, m.makeDirectory, m.openDisk, func() error { return reason })
+	err := runSteps(ctx, cfg.DataDir, m.prepareDirectory, func() error { return m.findIdentity(ctx) }, m.makeDirectory, m.openDisk, func() error { return reason })
 	return m.End(err)
 }
 

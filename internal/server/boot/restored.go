@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -35,7 +34,7 @@ func (m *startingMember) replaceData(machine *state.Machine, id cluster.Identity
 
 // ImportedData returns what this member has imported.
 func (m *Member) ImportedData() (d join.ImportedData) {
-	if note, imported := readImportNote(m.Directory.Path); imported {
+	if note, imported := readImportNote(m.Directory.Path); imported && note.importedZxid != unknownZxid {
 		d = join.ImportedData{Zxid: fmt.Sprintf("zxid %#x", note.importedZxid), Folders: m.DataFolders()}
 	}
 	return d
@@ -49,10 +48,8 @@ func (m *Member) DataFolders() []string {
 		all[0] = filepath.Join(dir, "member")
 	}
 	note, _ := readImportNote(m.Directory.Path)
-	for _, dir := range []string{note.files.DataDir, note.files.LogDir} {
-		if old := filepath.Join(dir, "version-2"); dir != "" && exists(old) && !slices.Contains(all, old) {
-			all = append(all, old)
-		}
+	for _, dir := range note.dirs(m.Directory.Path, m.Config.ReplacedZooKeeper()) {
+		all = append(all, filepath.Join(dir, "version-2"))
 	}
 	return all
 }
