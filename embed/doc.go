@@ -12,6 +12,16 @@
 // A member starts in milliseconds, so each test can have its own, and tests can run in parallel. It ignores the
 // variables OKAPI_… and ETCD_… of the environment, and changes no setting of the process.
 //
+// # What the import changes
+//
+// Go raises shared libraries to okapi's versions, and etcd's client to 3.7. Code that uses the fields of clientv3.Cmp,
+// or other types that 3.7 has changed, needs an update. To keep your versions, put the tests into a module of their
+// own. etcd's server before 3.7 cannot be in the same program.
+//
+// Two libraries register on [net/http.DefaultServeMux] in every program that has them. Prometheus' client adds
+// /debug/vars, which shows the command line. gRPC adds /debug/requests and /debug/events, unless you build with the tag
+// grpcnotrace. If you import this package outside of tests, serve a mux of your own.
+//
 // # Time
 //
 // The clock of a member runs like any other. [Member.Advance] moves it forward, so that a test need not wait for the

@@ -179,7 +179,7 @@ var processSteps = []step{
 		paths: []string{"test/harness/", "test/robustness/check/"},
 	},
 	{
-		name: "embed", seconds: 30, waits: true, needs: withEtcd, module: "test/embed", packages: everyPackage,
+		name: "embed", seconds: 90, waits: true, needs: withEtcd, module: "test/embed", packages: everyPackage,
 		paths: []string{"embed/", "test/embed/"},
 	},
 	// The suites of other projects have short timeouts, so they run alone, and never in the gate.

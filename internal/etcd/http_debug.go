@@ -4,8 +4,10 @@ import (
 	"expvar"
 	"fmt"
 	"net/http"
-	"net/http/pprof"
 	"os"
+	"runtime/pprof"
+	"runtime/trace"
+	"time"
 )
 
 // debug routes the paths for developers. Profiles cost the member time, so they need --enable-pprof.
@@ -15,11 +17,11 @@ import (
 func debug(mux *http.ServeMux, profiles bool) {
 	handle(mux, "/debug/vars", serveVars)
 	if profiles {
-		handle(mux, "/debug/pprof/", pprof.Index)
+		handle(mux, "/debug/pprof/", serveProfile)
 		handle(mux, "/debug/pprof/cmdline", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, os.Args[0]) })
-		handle(mux, "/debug/pprof/profile", pprof.Profile)
-		handle(mux, "/debug/pprof/symbol", pprof.Symbol)
-		handle(mux, "/debug/pprof/trace", pprof.Trace)
+		handle(mux, "/debug/pprof/profile", serveRecording(pprof.StartCPUProfile, pprof.StopCPUProfile, 30*time.Second))
+		handle(mux, "/debug/pprof/symbol", serveSymbols)
+		handle(mux, "/debug/pprof/trace", serveRecording(trace.Start, trace.Stop, time.Second))
 	}
 }
 

@@ -37,7 +37,11 @@ func TestDebugHidesFlags(t *testing.T) {
 			t.Errorf("%s: %d %.200q", path, status, body)
 		}
 	}
-	for path, want := range map[string]string{"cmdline": os.Args[0], "symbol": "num_symbols: 1\n", "trace?seconds=0.001": "go 1."} {
+	address := fmt.Sprintf("%p", strings.Fields)
+	for path, want := range map[string]string{
+		"cmdline": os.Args[0], "symbol?" + address: "num_symbols: 1\n" + address + " strings.Fields\n",
+		"trace?seconds=0.001": "go 1.", "profile?seconds=0.001": "\x1f\x8b", "heap?gc=1&debug=1": "heap profile",
+	} {
 		if status, _, body := s.fetch(t, "GET", "/debug/pprof/"+path); status != 200 || !strings.HasPrefix(body, want) {
 			t.Errorf("%s: %d %.200q, want %q", path, status, body, want)
 		}

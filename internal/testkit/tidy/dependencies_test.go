@@ -29,6 +29,8 @@ var dependencies = []dependency{
 	{"google.golang.org/genproto", "etcd", true},
 	{"google.golang.org/protobuf", "admin/kubernetes interop/foreign cli/load interop/follow/etcdfollow etcd etcd/rpc etcd/recipepb interop/etcdfile replica/consensus replica/apply replica/archive replica/transport disk/wal testkit/sim", true},
 	{"github.com/prometheus/client_golang", "support/telemetry etcd", true},
+	{"github.com/google/pprof", "etcd", false},
+	{"go.etcd.io/etcd/client/v3", "", true},
 	{"github.com/klauspost/compress", "disk/snapshot interop/zkfile", true},
 	{"gopkg.in/ini.v1", "disk/bucket", false},
 	{"github.com/minio/minio-go/v7", "disk/bucket", false},
