@@ -1,7 +1,6 @@
 package services
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
@@ -51,12 +50,11 @@ func (dec *Decoder) Decode(from Entry) *Decoded {
 		p, is := l.place(d.entry)
 		if is && len(d.Value) <= valueBytesMax {
 			if in, ok := l.decode(d.entry); ok {
-				p.service = cmp.Or(in.service, p.service)
-				d.service, d.instance = l.serviceAt(d.entry, p), new(in.bounded(d.entry))
+				d.service, d.instance = l.serviceAt(d.entry, p.named(in.service)), new(in.bounded(d.entry))
 				break
 			}
 		}
-		if is && p.certain && d.IsStray() && !d.isFolder() {
+		if is && p.certain && d.IsStray() && d.mayBeDamaged() {
 			d.service = l.serviceAt(d.entry, p)
 		}
 	}

@@ -33,6 +33,7 @@ const PersistentEntriesMax = 10_000
 func PersistentFolders() []Folder {
 	return []Folder{
 		{Name: api.Name{Key: skyDNSRoot + "/"}},
+		{Name: api.Name{Key: "/coredns/"}},
 		{Name: api.Name{Key: goMicroRoot + "/"}},
 		{Name: api.Name{Path: skyDNSRoot}},
 		{Name: api.Name{Path: Root}, Depth: 2},

@@ -169,13 +169,21 @@ func downIf(off bool) string {
 	return api.InstanceUp
 }
 
-// statusOf translates the states of Spring Cloud, serversets and Patroni. A missing state means up.
-func statusOf(state string) string {
-	switch strings.ToLower(state) {
-	case "", "up", "alive", "warning", "running", "streaming", "in archive recovery":
-		return api.InstanceUp
-	case "starting", "restarting", "creating replica", "initializing new cluster", "running custom bootstrap script":
+// drainedAt returns the instance as draining if it is up, and the weight is 0 or less. It is for frameworks that send no
+// calls then. For others, 0 stands for the default.
+func (in instance) drainedAt(weight string) instance {
+	if n, err := strconv.Atoi(weight); err == nil && n <= 0 && cmp.Or(in.status, api.InstanceUp) == api.InstanceUp {
+		in.status = api.InstanceDraining
+	}
+	return in
+}
+
+// statusOf translates a state of Spring Cloud, serversets or Patroni. up are the states in which the framework calls an
+// instance. A missing state means up.
+func statusOf(state string, up ...string) string {
+	switch state = strings.ToLower(state); state {
+	case "starting", "restarting", "creating replica", "initializing new cluster", "running custom bootstrap script", "starting after custom bootstrap":
 		return api.InstanceStarting
 	}
-	return api.InstanceDown
+	return downIf(state != "" && !slices.Contains(up, state))
 }

@@ -1,8 +1,8 @@
 package services
 
 import (
+	"cmp"
 	"encoding/json"
-	"strconv"
 	"strings"
 )
 
@@ -15,10 +15,14 @@ import (
 //	kratos    /microservices/SERVICE/ID            JSON, on ZooKeeper too
 //	go-micro  /micro/registry/SERVICE/ID           JSON
 //	kitex     kitex/registry-etcd/SERVICE/ADDRESS  JSON
+//
+// Each may have another prefix. There the value must agree with the name of the entry, or be an address.
 
 const (
 	goMicroRoot = "/micro/registry"
 	kitexRoot   = "kitex/registry-etcd"
+	// kitexWeight is what the resolver of kitex uses in place of a weight of 0 or less.
+	kitexWeight = 10
 )
 
 // grpcPlace names a service by its whole target, which is what clients dial.
@@ -40,15 +44,19 @@ func grpcEndpoint(e *entry) (instance, bool) {
 	return instance{endpoints: []string{v.Addr}, status: downIf(v.Op != 0)}.withMetadata(metadata).ifHasEndpoint()
 }
 
-// goZeroPlace also accepts a number that the user has chosen. The lease in hexadecimal belongs to an election.
+// goZeroPlace also accepts a number that the user has chosen. It is never certain: locks are named by their leases too.
 func goZeroPlace(e *entry) (place, bool) {
-	p, is := grpcPlace(e)
-	p.certain = e.base == strconv.FormatInt(e.Owner, 10) && len(e.Value) > 0
-	return p, is && e.Owner != 0 && isDigits(e.base) && e.base != ownerText(e.Owner)
+	p, is := anyFolder(e)
+	return p, is && !e.Name.Node() && e.Owner != 0 && isDigits(e.base) && !e.isNamedLikeLock()
 }
 
+// goZeroInstance has the name with its prefix as the alias, because clients are configured with that.
 func goZeroInstance(e *entry) (instance, bool) {
-	return instance{endpoints: []string{plainEndpoint(e)}}.ifHasEndpoint()
+	in := instance{endpoints: []string{plainEndpoint(e)}}
+	if strings.Contains(e.folder, "/") {
+		in.alias = e.folder
+	}
+	return in.ifHasEndpoint()
 }
 
 // goKitInstance needs the address in the name too, or go-kit's name for a znode. Otherwise each lock whose holder
@@ -83,32 +91,39 @@ func kratosInstance(e *entry) (instance, bool) {
 	for _, one := range v.Endpoints[:min(len(v.Endpoints), endpointsMax)] {
 		in.endpoints = append(in.endpoints, endpointOf(one))
 	}
-	return in.withMetadata(v.Metadata).ifHasEndpoint()
+	return in.withMetadata(v.Metadata).drainedAt(scalarText(v.Metadata["weight"])).ifHasEndpoint()
 }
 
 func goMicroPlace(e *entry) (place, bool) {
-	return place{e.folder, baseOf(e.folder), parentOf(e.folder), true}, strings.HasPrefix(e.folder, goMicroRoot+"/")
+	p, is := anyFolder(e)
+	p.certain = strings.HasPrefix(e.folder, goMicroRoot+"/")
+	return p, is
 }
 
-// goMicroNode decodes a service with one node: each node has a key of its own.
+// goMicroNode decodes a service with one node: each node has a key of its own. The name in the value must be that of the
+// folder. Otherwise a client that may write to one service could add an address to another.
 func goMicroNode(e *entry) (instance, bool) {
 	var v struct {
 		Name, Version string
 		Nodes         [1]struct {
 			Address  string
+			Port     json.Number // only in old versions
 			Metadata map[string]any
 		}
 	}
-	if !e.decodeJSON(`"nodes"`, &v) {
+	if !e.decodeJSON(`"nodes"`, &v) || strings.ReplaceAll(v.Name, "/", "-") != baseOf(e.folder) {
 		return instance{}, false
 	}
-	in := instance{service: v.Name, version: v.Version, endpoints: []string{endpointOf(v.Nodes[0].Address)}}
-	return in.withMetadata(v.Nodes[0].Metadata).ifHasEndpoint()
+	node := v.Nodes[0]
+	in := instance{service: v.Name, version: v.Version, endpoints: []string{cmp.Or(endpointOf(node.Address), hostPort(node.Address, node.Port))}}
+	return in.withMetadata(node.Metadata).ifHasEndpoint()
 }
 
 func kitexPlace(e *entry) (place, bool) {
-	name, is := strings.CutPrefix(e.folder, kitexRoot+"/")
-	return place{e.folder, name, kitexRoot, true}, is
+	if name, is := strings.CutPrefix(e.folder, kitexRoot+"/"); is {
+		return place{e.folder, name, kitexRoot, true}, true
+	}
+	return anyFolder(e)
 }
 
 func kitexInstance(e *entry) (instance, bool) {
@@ -117,8 +132,14 @@ func kitexInstance(e *entry) (instance, bool) {
 		Weight  json.Number
 		Tags    map[string]any
 	}
-	if !e.decodeJSON(`"address"`, &v) {
+	p, _ := kitexPlace(e)
+	mark := `"network"`
+	if p.certain {
+		mark = `"address"`
+	}
+	if !e.decodeJSON(mark, &v) || !p.certain && (v.Address != e.base || v.Weight == "") {
 		return instance{}, false
 	}
-	return instance{endpoints: []string{endpointOf(v.Address)}, weight: weightOf(string(v.Weight))}.withMetadata(v.Tags).ifHasEndpoint()
+	in := instance{endpoints: []string{endpointOf(v.Address)}, weight: cmp.Or(max(weightOf(string(v.Weight)), 0), kitexWeight)}
+	return in.withMetadata(v.Tags).ifHasEndpoint()
 }

@@ -67,11 +67,17 @@ func hbaseRegionServer(e *entry) (instance, bool) {
 
 func bookKeeperPlace(e *entry) (place, bool) {
 	folder := strings.TrimSuffix(e.folder, "/readonly")
-	return place{folder, "bookkeeper", parentOf(folder), true}, e.Name.Node() && e.Owner != 0 && strings.HasSuffix(folder, "ledgers/available")
+	root, base := split(folder)
+	is := e.Name.Node() && e.Owner != 0 && base == "available" && !e.isNamedLikeLock()
+	return place{folder, "bookkeeper", root, strings.Contains(baseOf(root), "ledgers")}, is
 }
 
 // bookie decodes only the name. A bookie whose operator has given it an id has no address there, and gets no endpoint.
+// A root with an unusual name needs BookKeeper's default port, or its znode LAYOUT.
 func bookie(e *entry) (instance, bool) {
+	if p, _ := bookKeeperPlace(e); !p.certain && !strings.HasSuffix(e.base, ":3181") && len(e.read(api.Name{Path: p.root + "/LAYOUT"})) == 0 {
+		return instance{}, false
+	}
 	in := instance{endpoints: []string{endpointOf(e.base)}, tags: map[string]string{}}
 	if in.endpoints[0] == "" {
 		in.tags["id"] = e.base
@@ -131,8 +137,9 @@ func patroniMember(e *entry) (instance, bool) {
 		alias = p.service + "/replica"
 	}
 	return instance{
-		alias: alias, endpoints: []string{endpointOf(v.Database), endpointOf(v.API)}, status: statusOf(v.State), version: v.Version,
-		tags: map[string]string{"role": v.Role, "state": v.State, "timeline": string(v.Timeline)},
+		alias: alias, endpoints: []string{endpointOf(v.Database), endpointOf(v.API)}, version: v.Version,
+		status: statusOf(v.State, "running", "streaming", "in archive recovery"),
+		tags:   map[string]string{"role": v.Role, "state": v.State, "timeline": string(v.Timeline)},
 	}.ifHasEndpoint()
 }
 

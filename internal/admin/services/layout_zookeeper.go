@@ -60,7 +60,7 @@ func springInstance(e *entry) (instance, bool) {
 	class, metadata := v.payload()
 	in := v.instance()
 	if v.Enabled == nil || *v.Enabled {
-		in.status = statusOf(scalarText(metadata["instance_status"]))
+		in.status = statusOf(scalarText(metadata["instance_status"]), "up")
 	}
 	delete(metadata, "instance_status")
 	in, ok := in.withMetadata(metadata).ifHasEndpoint()
@@ -88,7 +88,7 @@ func serverSetMember(e *entry) (instance, bool) {
 	if !e.decodeJSON(`"serviceEndpoint"`, &v) {
 		return instance{}, false
 	}
-	in := instance{endpoints: []string{hostPort(v.ServiceEndpoint.Host, v.ServiceEndpoint.Port)}, status: statusOf(v.Status)}
+	in := instance{endpoints: []string{hostPort(v.ServiceEndpoint.Host, v.ServiceEndpoint.Port)}, status: statusOf(v.Status, "alive")}
 	in.tags = map[string]string{"shard": string(v.Shard)}
 	for _, name := range slices.Sorted(maps.Keys(v.AdditionalEndpoints)) {
 		in.tags[name] = cmp.Or(in.tags[name], hostPort(v.AdditionalEndpoints[name].Host, v.AdditionalEndpoints[name].Port))
@@ -106,6 +106,7 @@ func nervePlace(e *entry) (place, bool) {
 	return p, is && at >= 0 && isSequence(e.base[at+1:])
 }
 
+// nerveInstance drains at the weight 0, because Synapse passes the weight to HAProxy.
 func nerveInstance(e *entry) (instance, bool) {
 	var v struct {
 		Host, Name   string
@@ -116,8 +117,10 @@ func nerveInstance(e *entry) (instance, bool) {
 		return instance{}, false
 	}
 	in := instance{endpoints: []string{hostPort(v.Host, v.Port)}, weight: weightOf(string(v.Weight)), tags: map[string]string{"name": v.Name}}
-	return in.withMetadata(v.Labels).ifHasEndpoint()
+	return in.withMetadata(v.Labels).drainedAt(string(v.Weight)).ifHasEndpoint()
 }
 
+const sequenceDigits = 10
+
 // isSequence reports whether a text is the number of a sequential znode.
-func isSequence(text string) bool { return len(text) == 10 && isDigits(text) }
+func isSequence(text string) bool { return len(text) == sequenceDigits && isDigits(text) }

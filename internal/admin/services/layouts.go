@@ -32,6 +32,19 @@ type place struct {
 	certain bool
 }
 
+// named returns the place with the service name from the entry's content, if there is one. A name with slashes may
+// span several folders.
+func (p place) named(service string) place {
+	if service == "" {
+		return p
+	}
+	if root, is := strings.CutSuffix(p.folder, "/"+service); is {
+		p.root = root
+	}
+	p.service = service
+	return p
+}
+
 // layouts are tried in this order. Those with a place of their own come before those that may be anywhere. But okapi's
 // own is the first: its services may have any name, and its values are also those of Curator and gRPC.
 var layouts = []layout{
@@ -101,11 +114,14 @@ func (e *entry) read(item api.Name) []byte {
 	return nil
 }
 
-func (e *entry) isFolder() bool { return e.Owner == 0 && len(e.Value) == 0 }
+// mayBeDamaged reports whether an entry that no layout decodes may still be an instance. A folder or a lock is none.
+func (e *entry) mayBeDamaged() bool {
+	return (e.Owner != 0 || len(e.Value) > 0) && !e.isNamedLikeLock()
+}
 
 // isPlacedLike reports whether the entry is where a layout has its entries.
 func (e *entry) isPlacedLike(name string) (is bool) {
-	if at := slices.IndexFunc(layouts, func(l layout) bool { return l.name == name }); at >= 0 && !e.isFolder() {
+	if at := slices.IndexFunc(layouts, func(l layout) bool { return l.name == name }); at >= 0 && e.mayBeDamaged() {
 		_, is = layouts[at].place(e)
 	}
 	return is
@@ -138,10 +154,10 @@ func anyFolder(e *entry) (place, bool) {
 	return place{folder: e.folder, service: baseOf(e.folder), root: parentOf(e.folder)}, e.folder != ""
 }
 
-// anyZnode is anyFolder for a layout that only ZooKeeper has.
+// anyZnode is anyFolder for a layout that only ZooKeeper has. It leaves out locks.
 func anyZnode(e *entry) (place, bool) {
 	p, is := anyFolder(e)
-	return p, is && e.Name.Node()
+	return p, is && e.Name.Node() && !e.isNamedLikeLock()
 }
 
 func isDigits(text string) bool { return text != "" && strings.Trim(text, "0123456789") == "" }
