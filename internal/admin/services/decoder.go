@@ -31,10 +31,15 @@ type Source interface {
 }
 
 // Decoder decodes the entries of one state. It is not safe for concurrent use.
-type Decoder struct{ source Source }
+type Decoder struct {
+	source Source
+	rules  map[api.Name]*dubboRules
+}
 
 // NewDecoder returns a decoder. It may cache what it reads from source, so make a new one for a new state.
-func NewDecoder(source Source) *Decoder { return &Decoder{source: source} }
+func NewDecoder(source Source) *Decoder {
+	return &Decoder{source: source, rules: map[api.Name]*dubboRules{}}
+}
 
 // valueBytesMax is the size of the largest value that is decoded. A larger one is unreadable. go-micro has the largest
 // values: they describe each method of the service.
@@ -51,6 +56,7 @@ func (dec *Decoder) Decode(from Entry) *Decoded {
 		if is && len(d.Value) <= valueBytesMax {
 			if in, ok := l.decode(d.entry); ok {
 				d.service, d.instance = l.serviceAt(d.entry, p.named(in.service)), new(in.bounded(d.entry))
+				d.avoidedBy = in.avoidedBy
 				break
 			}
 		}
@@ -74,8 +80,9 @@ func (dec *Decoder) DecodeAll(entries []Entry) []*Decoded {
 // stay the same.
 type Decoded struct {
 	*entry
-	service  serviceKey    // zero for a stray
-	instance *api.Instance // nil if no layout decodes the entry
+	service   serviceKey    // zero for a stray
+	instance  *api.Instance // nil if no layout decodes the entry
+	avoidedBy []string      // see instance
 }
 
 // IsStray reports whether the entry names no service. Group shows it as unreadable if its folder has a service.
@@ -113,5 +120,9 @@ func (d *Decoded) VisibleWith(mayRead func(api.Name) bool) *Decoded {
 // MayOutliveEntry reports whether the instance may still take calls after this entry has expired. Patroni demotes a
 // primary that loses its entry.
 func (d *Decoded) MayOutliveEntry() bool {
-	return d.instance == nil || d.instance.Status == api.InstanceUp && !(d.service.layout == api.LayoutPatroni && isPatroniPrimary(d.instance.Tags["role"]))
+	if d.instance == nil {
+		return true
+	}
+	isPrimary := d.service.layout == api.LayoutPatroni && isPatroniPrimary(d.instance.Tags["role"])
+	return d.instance.Status == api.InstanceUp && len(d.avoidedBy) == 0 && !isPrimary
 }

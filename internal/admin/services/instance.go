@@ -33,6 +33,8 @@ type instance struct {
 	weight        int
 	zone, version string
 	tags          map[string]string // Those with an empty value are left out.
+	// avoidedBy are the routes that take the instance out of service, if they leave another one.
+	avoidedBy []string
 }
 
 // ifHasEndpoint returns the instance, and whether it has an endpoint.
@@ -169,7 +171,7 @@ func downIf(off bool) string {
 	return api.InstanceUp
 }
 
-// drainedAt returns the instance as draining if it is up, and the weight is 0 or less. It is for frameworks that send no
+// drainedAt returns the instance as draining if it is up with a weight of 0 or less. It is for frameworks that send no
 // calls then. For others, 0 stands for the default.
 func (in instance) drainedAt(weight string) instance {
 	if n, err := strconv.Atoi(weight); err == nil && n <= 0 && cmp.Or(in.status, api.InstanceUp) == api.InstanceUp {

@@ -26,25 +26,45 @@ func dubboPlace(e *entry) (place, bool) {
 
 // dubboProvider decodes an entry by interface. The service has Dubbo's name for it: GROUP/INTERFACE:VERSION.
 func dubboProvider(e *entry) (instance, bool) {
-	text, _ := url.QueryUnescape(e.base) // After an error it is empty.
-	u, err := url.Parse(text)
-	if err != nil || u.Scheme == "" || text == e.base {
+	q := parseDubboURL(e.base)
+	if q["address"] == "" {
 		return instance{}, false
 	}
-	q := u.Query()
 	p, _ := dubboPlace(e)
-	if group := q.Get("group"); group != "" {
-		p.service = group + "/" + p.service
+	in := instance{
+		service: p.service, endpoints: []string{withScheme(q["protocol"], q["address"])}, zone: q["zone"], version: q["version"],
+		tags: map[string]string{"application": q["application"], "tag": q["dubbo.tag"]},
 	}
-	if version := q.Get("version"); version != "" {
-		p.service += ":" + version
+	if q["group"] != "" {
+		in.service = q["group"] + "/" + in.service
 	}
-	return instance{
-		service: p.service, endpoints: []string{withScheme(u.Scheme, hostPort(u.Hostname(), u.Port()))},
-		status: downIf(q.Get("disabled") == "true" || q.Get("enabled") == "false"),
-		weight: weightOf(q.Get("weight")), zone: q.Get("zone"), version: q.Get("version"),
-		tags: map[string]string{"application": q.Get("application"), "tag": q.Get("dubbo.tag")},
-	}.ifHasEndpoint()
+	if q["version"] != "" {
+		in.service += ":" + q["version"]
+	}
+	q[serviceKeyParameter] = in.service
+	var rules []*dubboRules
+	for _, category := range [...]string{"/configurators", "/routers"} {
+		rules = append(rules, e.rulesAt(e.nameAt(parentOf(e.folder)+category), (*dubboRules).loadFolder))
+	}
+	rules = slices.Concat(rules, e.documentsFor(p.root, q["application"]), e.documentsFor(p.root, p.service+":"+q["version"]+":"+q["group"]))
+	return in.governedBy(rules, q), true
+}
+
+// parseDubboURL decodes the name of a provider or a rule; nil if it is none. Dubbo 2.6 writes the settings that all
+// services of a provider share as default.NAME.
+func parseDubboURL(escaped string) dubboParameters {
+	text, _ := url.QueryUnescape(escaped) // After an error it is empty.
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme == "" || text == escaped {
+		return nil
+	}
+	p, query := dubboParameters{}, u.Query()
+	for name, values := range query {
+		name = strings.TrimPrefix(name, "default.")
+		p[name] = cmp.Or(query.Get(name), p[name], values[0])
+	}
+	p["protocol"], p["host"], p["port"], p["address"] = u.Scheme, u.Hostname(), u.Port(), hostPort(u.Hostname(), u.Port())
+	return p
 }
 
 // dubboApplication decodes an entry by application. On ZooKeeper it is an instance of Curator. On etcd it has fields
@@ -74,7 +94,19 @@ func dubboApplication(e *entry) (instance, bool) {
 		in.endpoints = []string{hostPort(host, v.Port)}
 	}
 	in, ok := in.withMetadata(metadata).ifHasEndpoint()
-	return in, ok && isDubbo && !strings.Contains(class, springPackage)
+	if !ok || !isDubbo || strings.Contains(class, springPackage) {
+		return instance{}, false
+	}
+	root, application := split(e.folder)
+	if chroot, is := strings.CutSuffix(root, Root); is { // Otherwise the root is the registry's group.
+		root = chroot + "/dubbo"
+	}
+	q := dubboParameters{}
+	for name, value := range metadata {
+		q[name] = scalarText(value)
+	}
+	q["application"], q["host"], q["port"], q["address"] = application, host, string(v.Port), hostPort(host, v.Port)
+	return in.governedBy(e.documentsFor(root, application), q), true
 }
 
 // dubboEndpoints returns an endpoint for each protocol that an application serves.

@@ -100,7 +100,7 @@ func goMicroPlace(e *entry) (place, bool) {
 	return p, is
 }
 
-// goMicroNode decodes a service with one node: each node has a key of its own. The name in the value must be that of the
+// goMicroNode decodes a service with one node: each node has a key of its own. The value must have the name of its
 // folder. Otherwise a client that may write to one service could add an address to another.
 func goMicroNode(e *entry) (instance, bool) {
 	var v struct {

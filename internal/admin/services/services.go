@@ -41,13 +41,22 @@ func Group(all []*Decoded) []api.Service {
 			first[d.Folder()] = d.service
 		}
 	}
-	instances := map[serviceKey][]api.Instance{}
+	instances, avoided := map[serviceKey][]api.Instance{}, map[serviceKey]avoidance{}
 	for _, d := range all {
+		for _, route := range d.avoidedBy {
+			if avoided[d.service] == nil {
+				avoided[d.service] = avoidance{}
+			}
+			avoided[d.service][route] = append(avoided[d.service][route], len(instances[d.service]))
+		}
 		if d.instance != nil {
 			instances[d.service] = append(instances[d.service], *d.instance)
 		} else if key := cmp.Or(d.service, first[d.Folder()]); d.isPlacedLike(key.layout) {
 			instances[key] = append(instances[key], instance{status: api.InstanceUnreadable}.bounded(d.entry))
 		}
+	}
+	for key, a := range avoided {
+		a.apply(instances[key])
 	}
 	return sortedServices(instances)
 }

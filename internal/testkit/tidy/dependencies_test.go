@@ -41,7 +41,7 @@ var dependencies = []dependency{
 	{"github.com/spf13/cobra", "cli cli/tool", false},
 	{"github.com/spf13/pflag", "cli cli/client cli/tool", false},
 	{"sigs.k8s.io/yaml", "admin/kubernetes config cli/client cli/tool", true},
-	{"go.yaml.in/yaml/v3", "config cli/transfer", false},
+	{"go.yaml.in/yaml/v3", "admin/services config cli/transfer", false},
 	{"golang.org/x/text", "support/charset", false},
 	{"golang.org/x/sync/semaphore", "replica support/budget", true},
 	{"golang.org/x/sync/errgroup", "server server/boot server/join server/upkeep", true},
