@@ -207,6 +207,11 @@ func (g *registration) run(w http.ResponseWriter, r *http.Request, attempt func(
 
 // put is one attempt to register. It returns the entry after it.
 func (g *registration) put(ctx context.Context) (e services.Entry, err error) {
+	if !g.catalog.Roots().Contain(g.name) {
+		return e, problemError{http.StatusForbidden, Problem{
+			Code: api.CodePermissionDenied, Name: &g.name, Error: fmt.Sprintf("no list would show %v: add its root to --service-roots", g.name),
+		}}
+	}
 	it, old, err := g.read()
 	switch {
 	case err != nil:

@@ -57,6 +57,7 @@ func TestRootsAreSeparateServices(t *testing.T) {
 	_, err := etcd.Delete(t.Context(), "/zk/live/brokers/ids/1")
 	must(t, err)
 	wantBody(t, m, "kafka", `"other_roots":["/test"],"dns_label":"kafka","instances":[]`)
+	awaitDNS(t, dns, "kafka--live", "") // It was removed on purpose, so DNS keeps no last list.
 
 	put("/zk/brokers/ids/1", broker("192.0.2.3"))
 	awaitDNS(t, dns, "kafka", "192.0.2.3:9092*100 192.0.2.3")
@@ -73,6 +74,9 @@ func TestOnlyListedRootsCount(t *testing.T) {
 	put("/zk/live/brokers/ids/1", broker("192.0.2.1"))
 	put("svc/users/x", `{"Op":0,"Addr":"192.0.2.2:1"}`)
 	awaitDNS(t, resolverOf(t, m), "kafka", "192.0.2.1:9092*100 192.0.2.1")
+	if _, problem := call(t, m, "PUT", "web/instances/a?ttl=1h"); !strings.Contains(problem, "--service-roots") {
+		t.Errorf("a registration that no list would show: %q, want a refusal", problem)
+	}
 	if table := servicesTable(t, m); strings.Contains(table, "192.0.2.66") || !strings.Contains(table, "svc/users") {
 		t.Errorf("%s\nwant only the services in the listed roots", table)
 	}

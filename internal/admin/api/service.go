@@ -103,7 +103,7 @@ type Registration struct {
 	TTL string `json:"ttl,omitempty"`
 	// Address is a host, with or without a port. A new instance without one gets the IP address of the caller.
 	Address string `json:"address,omitempty"`
-	// Port without an Address stands for this port at the IP address of the caller.
+	// Port replaces the port, and keeps the host.
 	Port   *int    `json:"port,omitempty"`
 	Status string  `json:"status,omitempty"`
 	Weight *int    `json:"weight,omitempty"`

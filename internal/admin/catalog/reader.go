@@ -71,8 +71,8 @@ func (r *Reader) Changes() map[string][]api.Instance {
 	return changes
 }
 
-// Vanished reports whether an entry was deleted without notice: the user may still read it, and it was up to the end.
-// If the history does not have its last value, that counts as no notice.
+// Vanished reports whether an entry has ended without notice: no client deleted it, and it was up to the end. What the
+// history does not have counts as no notice. The user must still be allowed to read the entry.
 func (r *Reader) Vanished(name api.Name) (vanished bool) {
 	r.catalog.options.Store.Read(func(v state.View) {
 		b, item := state.Browse(v, r.caller(v)), state.Subtree{Name: name.Path + name.Key, Node: name.Node()}
@@ -80,13 +80,16 @@ func (r *Reader) Vanished(name api.Name) (vanished bool) {
 			return
 		}
 		var last *services.Entry
+		isOnPurpose := false
 		code := b.Changes(state.ChangeQuery{Subtree: item}, func(c *state.ItemChange) bool {
-			if c.Kind != state.Removed {
+			if c.Kind == state.Removed {
+				isOnPurpose = c.IsByClient()
+			} else {
 				last = new(services.EntryOf(&c.Item))
 			}
 			return last == nil
 		})
-		vanished = code == state.OK && (last == nil || services.NewDecoder(browseAll(v)).Decode(*last).MayOutliveEntry())
+		vanished = code == state.OK && !isOnPurpose && (last == nil || services.NewDecoder(browseAll(v)).Decode(*last).MayOutliveEntry())
 	})
 	return vanished
 }

@@ -73,7 +73,7 @@ var layouts = []layout{
 // serviceAt returns the service at a place. The default roots of all layouts count as one root.
 func (l layout) serviceAt(e *entry, p place) serviceKey {
 	key := serviceKey{layout: l.name, at: e.nameAt(p.folder), name: clip(p.service)}
-	if p.root != l.defaultRoot && p.root != Root {
+	if p.root != l.defaultRoot {
 		key.root = e.nameAt(p.root).String()
 	}
 	return key

@@ -79,21 +79,39 @@ func printable(r rune) rune {
 	return r
 }
 
+// The authors of okapi's own commands.
+const (
+	byExpiry            = "a session or lease that ended"
+	byFollowedSession   = "ZooKeeper session 0x"
+	byFollowedZooKeeper = "copied from the ZooKeeper"
+	byFollowedEtcd      = "a client of the followed etcd"
+	byOkapi             = "okapi"
+)
+
+// IsByClient reports whether a client of this cluster is known to have made the last change.
+func (it *Item) IsByClient() bool {
+	switch it.By {
+	case "", byExpiry, byFollowedZooKeeper, byFollowedEtcd, byOkapi:
+		return false
+	}
+	return !strings.HasPrefix(it.By, byFollowedSession)
+}
+
 // appendAuthor appends a text for a caller: its names, and the address from which it calls. Names have their scheme,
 // except those of etcd's users. Secrets such as the hash of a password are left out.
 func appendAuthor(b []byte, c *command.Caller, kind command.Kind) []byte {
 	switch {
 	case c.Protocol != command.Internal:
 	case kind == command.KindExpire:
-		return append(b, "a session or lease that ended"...)
+		return append(b, byExpiry...)
 	case kind == command.KindReplay && c.Session != 0:
-		return strconv.AppendUint(append(b, "ZooKeeper session 0x"...), uint64(c.Session), 16)
+		return strconv.AppendUint(append(b, byFollowedSession...), uint64(c.Session), 16)
 	case kind == command.KindReplay:
-		return append(b, "copied from the ZooKeeper"...)
+		return append(b, byFollowedZooKeeper...)
 	case kind == command.KindReplayKeys:
-		return append(b, "a client of the followed etcd"...)
+		return append(b, byFollowedEtcd...)
 	default:
-		return append(b, "okapi"...)
+		return append(b, byOkapi...)
 	}
 	begin, origin := len(b), ""
 	b = append(b, c.User...)
