@@ -433,6 +433,8 @@ export interface SearchProgress {
 
 export interface Service {
   name: string;
+  root?: string;
+  dns_label: string;
   layout: string;
   at: Name;
   instances: Instance[] | null;
@@ -442,6 +444,7 @@ export interface Service {
 export interface Instance {
   name: Name;
   layout?: string;
+  alias?: string;
   endpoints: string[] | null;
   status: string;
   weight?: number;
@@ -454,6 +457,8 @@ export interface Instance {
 
 export interface InstanceList {
   name: string;
+  root?: string;
+  other_roots?: string[];
   dns_label: string;
   instances: Instance[] | null;
   partial?: boolean;
