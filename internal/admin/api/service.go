@@ -5,7 +5,7 @@ import "time"
 // Service is a service whose instances have registered themselves in znodes or keys.
 type Service struct {
 	Name string `json:"name"`
-	// Root is the znode or key prefix of its registry, such as a chroot. It is empty for the default root of the layout.
+	// Root is the znode or key prefix of its registry, such as a chroot. It is empty for the layout's default root.
 	// Services with different roots are different services.
 	Root string `json:"root,omitempty"`
 	// DNSLabel stands for the name and root in DNS: LABEL.svc.DOMAIN.

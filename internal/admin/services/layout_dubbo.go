@@ -32,14 +32,12 @@ func dubboProvider(e *entry) (instance, bool) {
 	}
 	p, _ := dubboPlace(e)
 	in := instance{
-		service: p.service, endpoints: []string{withScheme(q["protocol"], q["address"])}, zone: q["zone"], version: q["version"],
+		endpoints: []string{withScheme(q["protocol"], q["address"])}, zone: q["zone"], version: q["version"],
 		tags: map[string]string{"application": q["application"], "tag": q["dubbo.tag"]},
 	}
-	if q["group"] != "" {
-		in.service = q["group"] + "/" + in.service
-	}
-	if q["version"] != "" {
-		in.service += ":" + q["version"]
+	in.service = dubboName(q["group"], p.service, q["version"])
+	if own := dubboName(q[ownPrefix+"group"], p.service, q[ownPrefix+"version"]); own != in.service {
+		in.alias = own // Programs use this name, which omits a default group and version.
 	}
 	q[serviceKeyParameter] = in.service
 	var rules []*dubboRules
@@ -49,6 +47,13 @@ func dubboProvider(e *entry) (instance, bool) {
 	rules = slices.Concat(rules, e.documentsFor(p.root, q["application"]), e.documentsFor(p.root, p.service+":"+q["version"]+":"+q["group"]))
 	return in.governedBy(rules, q), true
 }
+
+func dubboName(group, name, version string) string {
+	return strings.TrimSuffix(strings.TrimPrefix(group+"/"+name+":"+version, "/"), ":")
+}
+
+// ownPrefix names a parameter without its default.
+const ownPrefix = "own "
 
 // parseDubboURL decodes the name of a provider or a rule; nil if it is none. Dubbo 2.6 writes the settings that all
 // services of a provider share as default.NAME.
@@ -63,6 +68,7 @@ func parseDubboURL(escaped string) dubboParameters {
 		name = strings.TrimPrefix(name, "default.")
 		p[name] = cmp.Or(query.Get(name), p[name], values[0])
 	}
+	p[ownPrefix+"group"], p[ownPrefix+"version"] = query.Get("group"), query.Get("version")
 	p["protocol"], p["host"], p["port"], p["address"] = u.Scheme, u.Hostname(), u.Port(), hostPort(u.Hostname(), u.Port())
 	return p
 }

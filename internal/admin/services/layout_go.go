@@ -46,17 +46,12 @@ func grpcEndpoint(e *entry) (instance, bool) {
 
 // goZeroPlace also accepts a number that the user has chosen. It is never certain: locks are named by their leases too.
 func goZeroPlace(e *entry) (place, bool) {
-	p, is := anyFolder(e)
-	return p, is && !e.Name.Node() && e.Owner != 0 && isDigits(e.base) && !e.isNamedLikeLock()
+	p, is := grpcPlace(e)
+	return p, is && e.Owner != 0 && isDigits(e.base) && !e.isNamedLikeLock()
 }
 
-// goZeroInstance has the name with its prefix as the alias, because clients are configured with that.
 func goZeroInstance(e *entry) (instance, bool) {
-	in := instance{endpoints: []string{plainEndpoint(e)}}
-	if strings.Contains(e.folder, "/") {
-		in.alias = e.folder
-	}
-	return in.ifHasEndpoint()
+	return instance{endpoints: []string{plainEndpoint(e)}}.ifHasEndpoint()
 }
 
 // goKitInstance needs the address in the name too, or go-kit's name for a znode. Otherwise each lock whose holder

@@ -2,6 +2,7 @@ package services
 
 import (
 	"fmt"
+	"net/url"
 	"strings"
 	"testing"
 )
@@ -55,7 +56,8 @@ func TestCustomPrefixIsTheRoot(t *testing.T) {
 		{"key:eu/pay/owner", `{"network":"tcp","address":"h:1","weight":5}`, ""},
 		{"key:/eu/a/pay/7", `{"id":"7","name":"a/pay","endpoints":["h:1"]}`, "kratos a-pay--eu up 0"},
 		{"key:/microservices/a/pay/7", `{"id":"7","name":"a/pay","endpoints":["h:1"]}`, "kratos a-pay up 0"},
-		{"key:eu/pay/7", "h:1", "go-zero pay--eu up 0 eu/pay"},
+		{"key:eu/pay/7", "h:1", "go-zero eu-pay up 0"},
+		{providers + url.QueryEscape("dubbo://h:1/org.Pay?default.version=2"), "", "dubbo org-pay-2 up 0 org.Pay"},
 		{"key:/eu/coredns/local/pay/a", `{"host":"h"}`, "skydns pay-local--eu-coredns up 0 a.pay.local"},
 		{"key:/eu/local/pay/a", `{"host":"h"}`, ""},
 		{"/eu/available/h:1", "", "bookkeeper bookkeeper--eu up 0"},
