@@ -17,7 +17,11 @@ import (
 //	sasl:billing:cdrw   a SASL user
 //	world:anyone:r      everybody
 //
-// It has no effect with etcd://, where the user's roles protect keys. That includes okapi's keys below /zk.
+// auth admits each identity by itself, including the TLS certificate. If programs share a certificate, name the user.
+// On okapi, etcd clients do not see what the ACL hides from them: admit one with etcd:USER:cdrw.
+//
+// WithACL has no effect with etcd://. Roles protect keys only from etcd clients. okapi's keys below /zk inherit the ACL
+// of their parent, which is open by default. So keep secrets outside /zk, or protect the parent first.
 func WithACL(entry string, more ...string) Option {
 	return func(s *settings) { s.acl = append([]string{entry}, more...) }
 }

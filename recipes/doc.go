@@ -14,6 +14,15 @@
 // A parent to which this package writes a value gets the child keep-value, so that it stays.
 // Queues and the layout [Kazoo] keep their znodes, because their counterparts fail without them.
 //
+// # Logins
+//
+// These options work with both schemes. Call [Client.Ready] afterwards, with a deadline.
+//
+//	recipes.Open(url, recipes.WithTLS(config), recipes.WithSASL("ann", password), recipes.WithACL("sasl:ann:cdrwa"))
+//
+// The user is an etcd user for etcd://, and a user of the JAAS file for zk://. A queue also uses keys beside its name,
+// so grant an etcd role the prefix /jobs without a final slash.
+//
 // # Faults
 //
 // A call waits for the servers, and repeats what is safe to repeat, until its context ends. Give it a deadline if it

@@ -21,8 +21,10 @@ func servicesCommand() *cobra.Command {
 			"-o json adds the DNS label, entry, weight, zone, version and tags.\n\n" +
 			"It recognizes these layouts: okapi, dubbo, dubbo-application, curator, spring-cloud, serverset, nerve, grpc, go-zero, go-kit, kratos, " +
 			"go-micro, kitex, kafka, solr, hbase, bookkeeper, clickhouse, patroni, and skydns, which CoreDNS uses too.\n\n" +
-			"Entries with a session or lease are found anywhere. Others are found only below key:/skydns/, key:/micro/registry/, /skydns and " +
-			"/services (two levels deep), up to 10000 in each. Give a longer name to see the rest.",
+			"A weight of 0 means draining for Dubbo, kratos and nerve. Dubbo's overrides and condition routes apply if they hold for all consumers. " +
+			"Tag routes, scripts and regular expressions do not. Invalid or oversized rules give an instance the tag rules=incomplete.\n\n" +
+			"Entries with a session or lease are found anywhere. Others are found only below key:/skydns/, key:/coredns/, key:/micro/registry/, " +
+			"/skydns and /services (two levels deep), up to 10000 in each. Give a longer name to see the rest.",
 	}
 	var r readFlags
 	return command(groupLocks, c, func(*session) { r.addStale(c.Flags()) }, func(ctx context.Context, s *session, args []string) error {

@@ -4,6 +4,9 @@
 // as "registry:///web". The client connects to the instances that are up or doubtful. If there are none, it connects to
 // those that are down or draining. Calls in flight go on when their instance leaves the list.
 //
+// With TLS, an instance's certificate must name the service, unless you set tls.Config.ServerName. If no server of the
+// registry answers, calls wait, and gRPC reports only the deadline. [registry.Registry.Lookup] names the cause.
+//
 // By default gRPC's round_robin spreads the calls evenly over the instances that are connected. Weights, zones, the
 // other policies and ejection need the balancer of this package. gRPC finds balancers only in a global table, so the
 // program must call [RegisterBalancer], and use [NewBalancingBuilder].
