@@ -59,8 +59,8 @@ func NoteRestore(c *Config, id cluster.Identity) error {
 	if dir := filepath.Dir(filepath.Clean(c.DataDir)); c.replaced.Path == "" && isSameDirectory(lastLocation(dir).folder, c.DataDir) {
 		return writeNote(filepath.Join(dir, startFile), fmt.Sprintln(id.Directory)) // snapshot restore has no zoo.cfg.
 	}
-	if !HasRunIn(c.NoteDir()) {
-		return nil
+	if !HasRunIn(c.NoteDir()) || c.replaced.Path == "" && lastLocation(c.NoteDir()).folder != "" {
+		return nil // No server has run here, or it uses another directory.
 	}
 	return NoteStart(c, id.Directory)
 }

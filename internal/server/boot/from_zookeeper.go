@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
@@ -46,13 +48,15 @@ func requireLog(from config.Backup) error {
 // noteReplaced writes a new note, if this member replaces a ZooKeeper. imported is the last zxid of the data with which
 // the member begins. A backup may be older or newer than that ZooKeeper. It is 0 if there are no data.
 func noteReplaced(d cluster.Directory, cfg config.Config, from config.Backup, imported int64) error {
-	last := imported
+	last, lacksLog := imported, false
 	isBeside := cfg.NoteDir() != "" && absolute(cfg.NoteDir()) == absolute(from.Path) // snapshot restore has no zoo.cfg.
 	if from.Path == "" || !from.InPlace && !isBeside {
-		if from = cfg.ReplacedZooKeeper(); from.Path == "" {
+		if from = cfg.ReplacedZooKeeper(); from.Path == "" || imported <= 0 && runsBesideZooKeeper(&cfg) {
 			return nil
 		}
-		last = max(zkfile.LastZxid(zkfile.Files{DataDir: from.Path}), zkfile.LastZxid(zkfile.Files{DataDir: from.Path, LogDir: from.ZooKeeperLogDir}))
+		files := zkfile.Files{DataDir: from.Path, LogDir: from.ZooKeeperLogDir}
+		last = max(zkfile.LastZxid(zkfile.Files{DataDir: from.Path}), zkfile.LastZxid(files))
+		lacksLog = zkfile.IsDataDir(from.Path) && !zkfile.HasLog(files)
 	}
 	note := importNote{replacedZxid: last, importedZxid: cmp.Or(imported, last)}
 	var errData, errLog error
@@ -65,7 +69,16 @@ func noteReplaced(d cluster.Directory, cfg config.Config, from config.Backup, im
 	if err := cmp.Or(errData, errLog); err != nil {
 		return err
 	}
-	return note.write(d, zkfile.Progress{}.Raise(note.dirs(d.Path, from)...))
+	progress := zkfile.Progress{}.Raise(note.dirs(d.Path, from)...)
+	if lacksLog { // It may be mounted later. Its zxids are unknown, so only a log that begins from now on counts.
+		note.replacedZxid, progress.LogTimeMS = math.MaxInt64, time.Now().UnixMilli()
+	}
+	return note.write(d, progress)
+}
+
+// runsBesideZooKeeper reports whether a ZooKeeper is meant to run, as the source or as an observer of this cluster.
+func runsBesideZooKeeper(cfg *config.Config) bool {
+	return len(cfg.FollowZooKeeper) > 0 || cfg.ListenZooKeeperObservers != ""
 }
 
 // write writes cluster.ImportedFile. Earlier releases read its first lines, so new ones go to the end.
@@ -126,6 +139,9 @@ func (n importNote) isBehind(dirs []string) bool {
 // requireZooKeeperUnchanged returns an error if the replaced ZooKeeper is ahead of the note.
 func (m *startingMember) requireZooKeeperUnchanged() error {
 	note, found := readImportNote(m.Directory.Path)
+	if found && note.importedZxid <= 0 && runsBesideZooKeeper(&m.Config) {
+		return os.Remove(filepath.Join(m.Directory.Path, cluster.ImportedFile)) // A start without it writes a new note.
+	}
 	dirs := note.dirs(m.Directory.Path, m.Config.ReplacedZooKeeper())
 	if !found || !note.isBehind(dirs) {
 		return nil
@@ -140,9 +156,13 @@ func (m *startingMember) requireZooKeeperUnchanged() error {
 func (m *startingMember) updateImportNote() error {
 	note, found := readImportNote(m.Directory.Path)
 	switch {
-	case len(m.Config.FollowZooKeeper) > 0 || m.Config.ListenZooKeeperObservers != "":
-		return nil // The ZooKeeper is meant to run.
+	case runsBesideZooKeeper(&m.Config):
+		return nil
 	case !found:
+		if dirs := note.dirs(m.Directory.Path, m.Config.ReplacedZooKeeper()); len(dirs) > 0 {
+			m.Log.Warn("okapi has no record of these ZooKeeper files, and serves its own data: if you have rolled back to that ZooKeeper, stop okapi and import again",
+				"directory", dirs[0])
+		}
 		return noteReplaced(m.Directory, m.Config, config.Backup{}, unknownZxid)
 	}
 	before := *cmp.Or(note.progress, &zkfile.Progress{})

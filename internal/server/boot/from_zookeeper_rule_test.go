@@ -147,3 +147,24 @@ func TestZooKeeperRunsBeforeFirstStart(t *testing.T) {
 	v.write(v.logs, "log.35", readFile(t, zooKeeperFiles+"/version-2/log.1a"))
 	v.wantStart("a write", "has run again")
 }
+
+func TestLogIsMountedAfterTheFirstNote(t *testing.T) {
+	t.Parallel()
+	v := newVolumes(t, "")
+	v.remove(v.logs)
+	must(t, v.importFrom(zooKeeperFiles))
+	v.copyIn()
+	v.wantStart("mounting the old log", "<nil>")
+}
+
+func TestObserverMayWriteBesideOkapi(t *testing.T) {
+	t.Parallel()
+	v := newVolumes(t, "")
+	v.remove(v.data, v.logs)
+	v.wantStart("nothing", "<nil>")
+	v.copyIn()
+	cfg, _ := v.load()
+	cfg.ListenZooKeeperObservers = "127.0.0.1:0"
+	must(t, runConfig(cfg, nil))
+	v.wantStart("the end of the observer", "<nil>")
+}
