@@ -19,6 +19,7 @@ import (
 //
 // auth admits each identity by itself, including the TLS certificate. If programs share a certificate, name the user.
 // On okapi, etcd clients do not see what the ACL hides from them: admit one with etcd:USER:cdrw.
+// All clients of one registry need a common ACL, because they share the znodes under /services.removed.
 //
 // WithACL has no effect with etcd://. Roles protect keys only from etcd clients. okapi's keys below /zk inherit the ACL
 // of their parent, which is open by default. So keep secrets outside /zk, or protect the parent first.

@@ -11,7 +11,8 @@
 //
 // With the layout [Curator], the parents that locks, elections, barriers and groups make below the URL's prefix are
 // containers: the servers remove them when they are empty. Create a parent yourself if it must keep an ACL or a value.
-// A parent to which this package writes a value gets the child keep-value, so that it stays.
+// A parent to which this version writes a value through zk:// gets the child okapi.keep-value, so that it stays. Any
+// other value or barrier at a parent goes with it. With [WithACL], the first level below the prefix is persistent.
 // Queues and the layout [Kazoo] keep their znodes, because their counterparts fail without them.
 //
 // # Logins
@@ -29,7 +30,8 @@
 // must not wait for ever. A write that is not safe to repeat returns [ErrUnknownOutcome] when its answer is lost.
 //
 // A call does not wait if the servers refuse the login, or if TLS fails at each of them. It returns the cause, and the
-// client logs it. The client keeps trying, so later calls work once the servers accept it.
+// client logs it. A client that was connected may first wait for one TTL.
+// The client keeps trying, so later calls work once the servers accept it.
 //
 // A lock can be lost at any time, for example when the network fails. So locking returns a [Hold], whose context ends
 // before another client can get the lock. Do the work under that context.

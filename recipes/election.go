@@ -43,6 +43,9 @@ func (e *Election) Run(ctx context.Context, value string, lead func(context.Cont
 		}
 		err = hold.during(ctx, lead)
 		cause := context.Cause(hold.ctx)
+		if errors.Is(err, context.Canceled) && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			return ctx.Err()
+		}
 		if !errors.Is(cause, ErrLost) {
 			return err
 		}

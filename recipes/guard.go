@@ -35,6 +35,20 @@ func (r recipe) guardErr() error {
 	return context.Cause(r.guard.ctx)
 }
 
+// guardWaiters returns a waiter for the end of the guard, if there is one.
+func (r recipe) guardWaiters() []store.Waiter {
+	if r.guard == nil {
+		return nil
+	}
+	return []store.Waiter{func(ctx context.Context) error {
+		select {
+		case <-r.guard.ctx.Done():
+		case <-ctx.Done():
+		}
+		return ctx.Err()
+	}}
+}
+
 // commit does the operations if the servers still have the guard's entry.
 func (r recipe) commit(ctx context.Context, ops ...store.Op) error {
 	return r.blameGuard(ctx, r.client.store.Commit(ctx, r.withGuard(ops...)...))

@@ -103,8 +103,11 @@ func (h *Hold) start(values context.Context) {
 // confirmLease extends the hold for as long as the servers confirm the lease.
 func (h *Hold) confirmLease() {
 	for until := h.until; store.Sleep(h.ctx, store.Remaining(until)/5) == nil; {
-		var err error
-		if until, err = h.lease.Confirm(h.ctx); err != nil {
+		confirmed, err := h.lease.Confirm(h.ctx)
+		if store.IsMisconfigured(err) {
+			continue // The refusal may pass. Otherwise the timer ends the hold.
+		}
+		if until = confirmed; err != nil {
 			h.lose(err)
 			return
 		}

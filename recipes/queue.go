@@ -88,7 +88,7 @@ func (q *Queue) claimNext(ctx context.Context, lease store.Lease, item *Item, id
 			err = backoff.Wait(ctx) // Other consumers were faster.
 		} else {
 			backoff.Reset()
-			err = idle(ctx, waiters)
+			err = idle(ctx, append(waiters, q.recipe.guardWaiters()...))
 		}
 		if err != nil {
 			return leasedEntry{}, err

@@ -114,8 +114,8 @@ func (it *Item) Release(ctx context.Context) error {
 // The consumers' clocks must agree. Consumers that use Curator, kazoo or a version of this package without ReleaseAfter
 // ignore the delay. It is stored among the claims, so delete those too when you purge a queue.
 func (it *Item) ReleaseAfter(ctx context.Context, delay time.Duration) error {
-	if it.isDone.Load() {
-		return nil
+	if it.isDone.Load() || errors.Is(context.Cause(it.claim.ctx), ErrReleased) {
+		return it.Release(ctx)
 	}
 	h, checkItem := it.claim, it.done
 	checkItem.Kind = store.Check

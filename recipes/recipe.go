@@ -110,16 +110,13 @@ func (r recipe) update(ctx context.Context, change func(store.Entry) ([]byte, er
 	}
 }
 
-// keepName is the child that keeps the servers from removing a folder with a value.
-const keepName = "keep-value"
-
 // keepFolder protects the first value of a znode that was made as the parent of another recipe. It may be a container,
 // which no client can see or change. A folder in which this client may not create znodes is an operator's.
 func (r recipe) keepFolder(ctx context.Context, entry store.Entry) error {
-	if !entry.IsFolder || entry.Version > 0 || len(entry.Value) > 0 || !r.client.layout.containers {
+	if !entry.IsFolder || entry.Version > 0 || len(entry.Value) > 0 {
 		return nil
 	}
-	if err := r.client.ensure(ctx, r.path+"/"+keepName); !errors.Is(err, ErrPermission) {
+	if err := r.client.ensure(ctx, r.path+"/"+store.KeepName); !errors.Is(err, ErrPermission) {
 		return err
 	}
 	return nil

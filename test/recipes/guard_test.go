@@ -51,3 +51,16 @@ func TestEachWriteCarriesTheGuard(t *testing.T) {
 		}
 	})
 }
+
+func TestTakeEndsWithItsGuard(t *testing.T) {
+	everywhere(t, func(t *testing.T, s site) {
+		c := s.client()
+		hold := must(c.Mutex("/lock").Lock(s.ctx))
+		take := later(func() (*recipes.Item, error) { return c.Queue("/jobs").Guarded(hold).Take(s.ctx) })
+		for range 5 { // The Take is idle after these round trips.
+			wantError(t, errorOf(c.Queue("/jobs").TryTake(s.ctx)), recipes.ErrEmpty)
+		}
+		ok(t, hold.Release(s.ctx))
+		wantError(t, await(s, take).err, recipes.ErrReleased)
+	})
+}

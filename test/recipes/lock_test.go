@@ -389,7 +389,9 @@ func TestIdleNamesLeaveNoZnodes(t *testing.T) {
 			ok(t, must(c.Group("/teams/a").Join(s.ctx, "ann", nil)).Leave(s.ctx))
 			ok(t, must(c.DoubleBarrier("/rounds/1", 1).Enter(s.ctx)).Leave(s.ctx))
 			ok(t, errors.Join(c.Barrier("/gates/1").Set(s.ctx), c.Barrier("/gates/1").Remove(s.ctx)))
-			waittest.Eventually(t, "only the value is left", func() string { return s.wantEntries("/", 1) })
+			ok(t, must(s.client(recipes.WithACL("ip:127.0.0.0/8:cdrwa")).Mutex("/protected/lock").Lock(s.ctx)).Release(s.ctx))
+			waittest.Eventually(t, "the value and the ACL are left", func() string { return s.wantEntries("/protected/", 0) + s.wantEntries("/", 2) })
+			equal(t, len(must(c.Group("/valued").Members(s.ctx))), 0)
 			equal(t, must(value.Get(s.ctx)), 7)
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 )
 
 // Contact has a store's current connection, of type C, or the reason why there is none. One goroutine connects, and
@@ -18,7 +19,7 @@ import (
 //
 // Why not simpler: one server with a bad certificate must not fail calls that another would serve. So a refusal counts
 // only after each address has failed. A client that was connected before has the right settings for some server, so
-// each address must have refused it.
+// each address must have refused it. It also waits for one TTL: a proxy may fail for a moment, and its holds last.
 type Contact[C any] struct {
 	Dialer
 	config Config
@@ -29,6 +30,7 @@ type Contact[C any] struct {
 	alive context.Context
 	// failures has the last round of attempts since the last connection, newest first.
 	failures []error
+	failedAt time.Time // of the first of these attempts
 	// refusal is the error of all calls, or nil if they wait.
 	refusal error
 	// changed is closed after each report.
@@ -59,12 +61,13 @@ func (c *Contact[C]) Failed(err error) {
 		err = fmt.Errorf("%w: check the port, and the CA, server name and client certificate given to WithTLS", err)
 	}
 	if len(c.failures) == 0 {
+		c.failedAt = time.Now()
 		c.config.Logger.Warn("no contact with the servers", "error", err)
 	}
 	round := len(c.config.Servers) * c.round()
 	c.failures = slices.Insert(c.failures[:min(len(c.failures), round-1)], 0, err)
 	refusals := c.refusalsLocked()
-	if len(refusals) == round || len(refusals) > 0 && len(c.failures) == round && c.alive == nil {
+	if len(refusals) == round && time.Since(c.failedAt) >= c.config.TTL || len(refusals) > 0 && len(c.failures) == round && c.alive == nil {
 		c.publishLocked(refusals[0])
 		return
 	}

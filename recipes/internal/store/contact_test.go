@@ -21,14 +21,15 @@ func TestWhenARefusalFailsCalls(t *testing.T) {
 		"none has ever accepted":         {[]error{down, refused, down}, refused},
 		"the good ones hold an election": {[]error{nil, down, refused, down}, context.DeadlineExceeded},
 		"all refuse now":                 {[]error{nil, down, refused, refused, refused}, refused},
+		"all refuse for a moment":        {[]error{nil, refused, refused, refused}, context.DeadlineExceeded},
 		"one has accepted since":         {[]error{refused, refused, refused, nil}, context.DeadlineExceeded},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			contact := NewContact[int](Config{Servers: []string{"a", "b", "c"}, Logger: slog.New(slog.DiscardHandler)})
+			contact := NewContact[int](Config{Servers: []string{"a", "b", "c"}, TTL: 3 * time.Second, Logger: slog.New(slog.DiscardHandler)})
 			ended, end := context.WithCancel(t.Context())
 			end()
 			for _, err := range c.attempts {
-				if err == nil {
+				if time.Sleep(time.Second); err == nil {
 					contact.Connected(ended, 1)
 				} else {
 					contact.Failed(err)

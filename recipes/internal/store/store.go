@@ -143,3 +143,6 @@ type Op struct {
 	// for each znode. So the store compares Created just before it sends the commit.
 	NameRecurs bool
 }
+
+// KeepName is the child that keeps ZooKeeper from removing a container with a value. Lists omit it.
+const KeepName = "okapi.keep-value"

@@ -84,10 +84,12 @@ func unknownOutcome(ctx context.Context) error {
 }
 
 // makeFolder makes a znode and its parents, unless they exist. The client's prefix is never a container: operators give
-// it an ACL or a quota, and other clients use it as their chroot.
+// it an ACL or a quota, and other clients use it as their chroot. With an ACL, the level below it stays too, so that
+// nobody else can create it.
 func (c *conn) makeFolder(ctx context.Context, folder string, container bool) error {
 	op, flags := int32(opCreate), int32(0)
-	if container && len(folder) > len(c.config.Prefix) {
+	isOpen := len(c.config.ACL) == 1 && c.config.ACL[0].Scheme == "world"
+	if container && len(folder) > len(c.config.Prefix) && (isOpen || path.Dir(folder) != cmp.Or(c.config.Prefix, "/")) {
 		op, flags = opCreateContainer, flagContainer
 	}
 	for {

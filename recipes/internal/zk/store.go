@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"path"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -84,7 +85,7 @@ func (c *conn) children(ctx context.Context, folder string, watch bool) ([]strin
 	if err != nil {
 		return nil, 0, err
 	}
-	names := r.texts()
+	names := slices.DeleteFunc(r.texts(), func(name string) bool { return name == store.KeepName })
 	_, stat := r.stat("")
 	return names, stat.children, r.err
 }
