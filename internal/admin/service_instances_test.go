@@ -256,11 +256,7 @@ func TestVanished(t *testing.T) {
 	r.Changes()
 	m.put(t, "web/draining", "draining")
 	sendTo(t, m, "DELETE", "services/web/instances/deregistered", "")
-	m.apply(t, &command.Put{Key: "/service/main/members/a", Value: []byte(`{"conn_url":"postgres://h:1","role":"primary"}`), Lease: 7})
 	m.apply(t, &command.LeaseRevoke{ID: 7})
-	if r.Vanished(api.Name{Key: "/service/main/members/a"}) {
-		t.Error("a primary of Patroni outlives its entry")
-	}
 	for id, want := range map[string]bool{"silent": true, "draining": false, "deregistered": false, "there": false} {
 		if got := r.Vanished(api.Name{Path: "/services/web/" + id}); got != want {
 			t.Errorf("%s: %v, want %v", id, got, want)

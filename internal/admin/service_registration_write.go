@@ -100,11 +100,13 @@ func (g *registration) createTTLNode(ctx context.Context, old *state.Item, value
 
 // commit carries out operations on an item, if it is still as it was read.
 func (g *registration) commit(ctx context.Context, at location, read *state.Item, ops ...command.Command) error {
-	unchanged := command.Compare{Key: at.key, Target: command.CompareMod, Number: read.Revision}
-	if read.Name == "" {
-		unchanged.Target = command.CompareVersion
+	unchanged := []command.Compare{{Key: at.key, Target: command.CompareVersion}}
+	if read.Name != "" { // Revisions would not do: znodes have none while the cluster follows an etcd.
+		unchanged = []command.Compare{
+			{Key: at.key, Target: command.CompareValue, Value: read.Data}, {Key: at.key, Target: command.CompareLease, Number: read.Owner},
+		}
 	}
-	result, err := g.propose(ctx, &command.Txn{Compares: []command.Compare{unchanged}, Success: ops})
+	result, err := g.propose(ctx, &command.Txn{Compares: unchanged, Success: ops})
 	if done, is := result.Body.(*state.TxnResult); err == nil && is && !done.Succeeded {
 		return errEntryChanged
 	}

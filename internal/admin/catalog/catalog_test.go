@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/services"
@@ -200,5 +202,49 @@ func TestNothingIsLeft(t *testing.T) {
 	c.poll(false)
 	if x := c.index; len(x.entries)+len(x.byLabel)+len(x.members)+len(x.strays)+len(x.dependents)+len(c.watchers)+len(r.changed) > 0 {
 		t.Errorf("left: %+v %v %v", x, c.watchers, r.changed)
+	}
+}
+
+// In a script, +ROOT adds an instance, -ROOT removes it, and =ROOT says whose instance the name alone must have.
+func TestNameStaysAtHome(t *testing.T) {
+	for _, script := range []string{
+		"+live +test = -test =live",
+		"+live +services =services -services =live",
+		"+live -live +test = +live -test =live",
+		"+live +test -live = wait =test",
+		"+test +services wait -services =",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStore()
+			c := New(Options{Store: s})
+			for step := range strings.FieldsSeq(script) {
+				switch key := "/zk/" + step[1:] + "/web/a"; step[0] {
+				case '+':
+					s.put(key, record(step[1:]))
+				case '-':
+					s.remove(key)
+				case 'w':
+					time.Sleep(homeHold)
+				}
+				got := "="
+				for _, in := range listOf(c, Named("web", api.Name{})).Instances {
+					got += in.Endpoints[0]
+				}
+				if step[0] == '=' && got != step {
+					t.Errorf("%s: got %s, want %s", script, got, step)
+				}
+			}
+		})
+	}
+}
+
+func TestLargeInputsLetWritesIn(t *testing.T) {
+	s := newStore()
+	for i := range 10 {
+		s.put(fmt.Sprint("/zk/clickhouse/t/replicas/", i, "/is_active"), "")
+		s.apply(&command.Put{Key: fmt.Sprint("/zk/clickhouse/t/replicas/", i, "/host"), Value: make([]byte, stepBytes)})
+	}
+	if listOf(New(Options{Store: s}), Named("web", api.Name{})); s.yields < 10 {
+		t.Errorf("%d steps for 10 large inputs, want one for each", s.yields)
 	}
 }

@@ -1,8 +1,10 @@
 package catalog
 
 import (
+	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/services"
@@ -17,6 +19,7 @@ type index struct {
 
 	entries map[api.Name]*services.Decoded
 	byLabel map[string]*group
+	homes   homes
 	// members and strays are by folder. A list has the strays in the folders of its members.
 	members, strays sets[api.Name, *services.Decoded]
 	dependents      sets[api.Name, api.Name] // the entries that have an input
@@ -25,10 +28,7 @@ type index struct {
 
 // group has the entries with one DNS label.
 type group struct {
-	byRoot sets[string, *services.Decoded]
-	// home is the root that the label has stood for; nil if it has always been ambiguous. If production loses all its
-	// instances, its name must not lead to those of a test.
-	home    *string
+	byRoot  sets[string, *services.Decoded]
 	listing *listing // nil until it is needed
 }
 
@@ -42,6 +42,7 @@ type persistentFolder struct {
 func newIndex(roots services.Roots) *index {
 	x := &index{
 		roots: roots, entries: map[api.Name]*services.Decoded{}, byLabel: map[string]*group{},
+		homes:   homes{rootOf: map[string]string{}, awaySince: map[string]time.Time{}},
 		members: sets[api.Name, *services.Decoded]{}, strays: sets[api.Name, *services.Decoded]{}, dependents: sets[api.Name, api.Name]{},
 	}
 	for _, f := range services.PersistentFolders() {
@@ -52,22 +53,22 @@ func newIndex(roots services.Roots) *index {
 
 // update brings the index to a view, and returns the labels whose lists may have changed.
 func (x *index) update(v state.View) (labels map[string]bool) {
-	history := v.Log(false).History()
-	if history == x.history && v.Seq() == x.seq {
-		return nil
-	}
 	labels = map[string]bool{}
-	isComplete := history == x.history && x.readLog(v, labels)
-	if !isComplete || slices.ContainsFunc(x.persistent, persistentFolder.hasRoomAgain) {
-		x.walk(v, labels)
-	}
-	x.history, x.seq = history, v.Seq()
-	for label := range labels {
-		if g := x.byLabel[label]; len(g.byRoot) == 0 {
-			delete(x.byLabel, label)
-		} else {
-			g.noteHome()
+	if history := v.Log(false).History(); history != x.history || v.Seq() != x.seq {
+		isComplete := history == x.history && x.readLog(v, labels)
+		if !isComplete || slices.ContainsFunc(x.persistent, persistentFolder.hasRoomAgain) {
+			x.walk(v, labels)
 		}
+		x.history, x.seq = history, v.Seq()
+	}
+	x.homes.maybeExpire(labels)
+	steps := stepper{view: v}
+	for label := range labels {
+		g := cmp.Or(x.byLabel[label], &group{})
+		if x.homes.note(label, g); len(g.byRoot) == 0 {
+			delete(x.byLabel, label)
+		}
+		steps.step(0)
 	}
 	return labels
 }
@@ -131,7 +132,7 @@ func (x *index) reload(v state.View, names map[api.Name]bool, labels map[string]
 		}
 		steps.step(0)
 	}
-	decoder := services.NewDecoder(all)
+	decoder := services.NewDecoder(source{&steps})
 	for name := range names {
 		it, found := all.item(name)
 		if found && x.admits(name, &it) {
@@ -225,14 +226,13 @@ func (f persistentFolder) hasRoomAgain() bool {
 	return f.isPartial && f.count <= services.PersistentEntriesMax*9/10
 }
 
-func (g *group) noteHome() {
-	if g.byRoot[""] != nil {
-		g.home = new("")
-	} else if g.home == nil && len(g.byRoot) == 1 {
-		for root := range g.byRoot {
-			g.home = &root
+// plainRoot returns the default root if it has entries, or else the only root. It returns false if there is neither.
+func (g *group) plainRoot() (root string, isClear bool) {
+	if len(g.byRoot) == 1 {
+		for root = range g.byRoot {
 		}
 	}
+	return root, g.byRoot[root] != nil
 }
 
 // labelsOf returns the DNS labels of an entry: each of its names alone, and with its root.

@@ -52,7 +52,7 @@ func (c *Catalog) List(q Query, caller *command.Caller) (_ *List, login state.Co
 // listing has the entries of a label between two changes, and the lists that were made of them.
 type listing struct {
 	entries     []*services.Decoded
-	hasLostHome bool // see group.home
+	hasLostHome bool // see homes
 	partial     []api.Name
 
 	mu    sync.Mutex
@@ -73,7 +73,7 @@ func (x *index) listingOf(label string) *listing {
 	if g.listing != nil {
 		return g.listing
 	}
-	l := &listing{hasLostHome: g.home != nil && g.byRoot[*g.home] == nil, partial: x.partialFolders()}
+	l := &listing{hasLostHome: x.homes.isEmpty(label, g), partial: x.partialFolders()}
 	folders := map[api.Name]bool{}
 	for _, members := range g.byRoot {
 		for d := range members {

@@ -89,7 +89,7 @@ func (r *Reader) Vanished(name api.Name) (vanished bool) {
 			}
 			return last == nil
 		})
-		vanished = code == state.OK && !isOnPurpose && (last == nil || services.NewDecoder(browseAll(v)).Decode(*last).MayOutliveEntry())
+		vanished = code == state.OK && !isOnPurpose && (last == nil || !services.NewDecoder(source{&stepper{view: v}}).Decode(*last).IsOff())
 	})
 	return vanished
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
-// browser reads the items of a view. It implements services.Source.
+// browser reads the items of a view.
 type browser struct{ state.Browser }
 
 // browseAll returns a browser with all permissions.
@@ -24,16 +24,21 @@ func (b browser) mayRead(name api.Name) bool {
 	return found
 }
 
+// source is the services.Source of a view. What it returns will be parsed, so that counts as work.
+type source struct{ *stepper }
+
 // Value implements services.Source.
-func (b browser) Value(name api.Name) []byte {
-	it, _ := b.item(name)
+func (s source) Value(name api.Name) []byte {
+	it, _ := browseAll(s.view).item(name)
+	s.step(len(it.Data))
 	return it.Data
 }
 
 // Children implements services.Source.
-func (b browser) Children(folder api.Name, limit int) (all []api.Name) {
-	b.Items(state.Scope{Node: folder.Node(), Below: folder.Path + folder.Key, Depth: 1}, func(it *state.Item) bool {
+func (s source) Children(folder api.Name, limit int) (all []api.Name) {
+	browseAll(s.view).Items(state.Scope{Node: folder.Node(), Below: folder.Path + folder.Key, Depth: 1}, func(it *state.Item) bool {
 		all = append(all, api.NameOf(it.Name, it.Node))
+		s.step(len(it.Name))
 		return len(all) < limit
 	})
 	return all

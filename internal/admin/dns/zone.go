@@ -126,7 +126,7 @@ func (z *zone) serviceLocked(label string, old *table) *service {
 		}
 	}
 	s = newService(slices.DeleteFunc(slices.Clone(last.instances), func(in api.Instance) bool {
-		return slices.ContainsFunc(in.Endpoints, func(endpoint string) bool { return off[endpoint] })
+		return services.EndsWithEntry(in) || slices.ContainsFunc(in.Endpoints, func(endpoint string) bool { return off[endpoint] })
 	}))
 	if s.staleUntil = last.staleUntil; s.staleUntil.IsZero() {
 		s.staleUntil = old.seen.Add(staleTime)

@@ -86,3 +86,14 @@ func TestSourceIsAskedRarely(t *testing.T) {
 		}
 	})
 }
+
+func TestNoLastListOfAPrimary(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		primary := up("10.0.0.1:5432")
+		primary.Layout, primary.Tags = api.LayoutPatroni, map[string]string{"role": "primary"}
+		s, source := newServer(map[string][]api.Instance{"web": {primary}})
+		want(t, s, web, typeA, "10.0.0.1")
+		source.set()
+		want(t, s, web, typeA, noName)
+	})
+}

@@ -117,12 +117,5 @@ func (d *Decoded) VisibleWith(mayRead func(api.Name) bool) *Decoded {
 	return &Decoded{entry: d.entry, service: d.service}
 }
 
-// MayOutliveEntry reports whether the instance may still take calls after this entry has expired. Patroni demotes a
-// primary that loses its entry.
-func (d *Decoded) MayOutliveEntry() bool {
-	if d.instance == nil {
-		return true
-	}
-	isPrimary := d.service.layout == api.LayoutPatroni && isPatroniPrimary(d.instance.Tags["role"])
-	return d.instance.Status == api.InstanceUp && len(d.avoidedBy) == 0 && !isPrimary
-}
+// IsOff reports whether the entry is an instance that is not up.
+func (d *Decoded) IsOff() bool { return d.instance != nil && d.instance.Status != api.InstanceUp }

@@ -144,3 +144,9 @@ func patroniMember(e *entry) (instance, bool) {
 }
 
 func isPatroniPrimary(role string) bool { return role == "primary" || role == "master" }
+
+// EndsWithEntry reports whether an instance must get no calls once its entry has expired. Patroni demotes such a
+// primary.
+func EndsWithEntry(in api.Instance) bool {
+	return in.Layout == api.LayoutPatroni && isPatroniPrimary(in.Tags["role"])
+}
