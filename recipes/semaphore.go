@@ -149,7 +149,7 @@ func (s *Semaphore) checkLayout(ctx context.Context) error {
 	entries, _, err := c.store.List(ctx, s.recipe.path)
 	for _, entry := range entries {
 		first, _, _ := strings.Cut(entry.Name, "/")
-		if hasFolders := c.layout.permitFolder != ""; hasFolders != isSemaphoreFolder(first) && first != keepName {
+		if hasFolders := c.layout.permitFolder != ""; hasFolders != isSemaphoreFolder(first) {
 			return fmt.Errorf("%w: %s is no part of this client's semaphore", ErrMixedLayouts, entry.Name)
 		}
 	}
