@@ -139,9 +139,6 @@ func (n importNote) isBehind(dirs []string) bool {
 // requireZooKeeperUnchanged returns an error if the replaced ZooKeeper is ahead of the note.
 func (m *startingMember) requireZooKeeperUnchanged() error {
 	note, found := readImportNote(m.Directory.Path)
-	if found && note.importedZxid <= 0 && runsBesideZooKeeper(&m.Config) {
-		return os.Remove(filepath.Join(m.Directory.Path, cluster.ImportedFile)) // A start without it writes a new note.
-	}
 	dirs := note.dirs(m.Directory.Path, m.Config.ReplacedZooKeeper())
 	if !found || !note.isBehind(dirs) {
 		return nil
@@ -154,19 +151,24 @@ func (m *startingMember) requireZooKeeperUnchanged() error {
 // updateImportNote records the files that requireZooKeeperUnchanged has accepted. Data that were restored or moved
 // here, or are of an earlier release, may get their first note.
 func (m *startingMember) updateImportNote() error {
+	replaced := m.Config.ReplacedZooKeeper()
 	note, found := readImportNote(m.Directory.Path)
 	switch {
+	case runsBesideZooKeeper(&m.Config) && found && note.importedZxid <= 0:
+		return os.Remove(filepath.Join(m.Directory.Path, cluster.ImportedFile)) // A start without it writes a new note.
 	case runsBesideZooKeeper(&m.Config):
 		return nil
+	case note.replacedZxid == math.MaxInt64 && zkfile.HasLog(zkfile.Files{DataDir: replaced.Path, LogDir: replaced.ZooKeeperLogDir}):
+		return noteReplaced(m.Directory, m.Config, config.Backup{}, note.importedZxid)
 	case !found:
-		if dirs := note.dirs(m.Directory.Path, m.Config.ReplacedZooKeeper()); len(dirs) > 0 {
+		if dirs := note.dirs(m.Directory.Path, replaced); len(dirs) > 0 {
 			m.Log.Warn("okapi has no record of these ZooKeeper files, and serves its own data: if you have rolled back to that ZooKeeper, stop okapi and import again",
 				"directory", dirs[0])
 		}
 		return noteReplaced(m.Directory, m.Config, config.Backup{}, unknownZxid)
 	}
 	before := *cmp.Or(note.progress, &zkfile.Progress{})
-	now := before.Raise(note.dirs(m.Directory.Path, m.Config.ReplacedZooKeeper())...)
+	now := before.Raise(note.dirs(m.Directory.Path, replaced)...)
 	if now == before || now.LogTimeMS == 0 { // Logs that are only unmounted must not count as new later.
 		return nil
 	}

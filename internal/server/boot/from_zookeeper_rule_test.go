@@ -155,6 +155,8 @@ func TestLogIsMountedAfterTheFirstNote(t *testing.T) {
 	must(t, v.importFrom(zooKeeperFiles))
 	v.copyIn()
 	v.wantStart("mounting the old log", "<nil>")
+	v.write(v.data, "snapshot.34", nil)
+	v.wantStart("a run without a write", "<nil>")
 }
 
 func TestObserverMayWriteBesideOkapi(t *testing.T) {
@@ -165,6 +167,12 @@ func TestObserverMayWriteBesideOkapi(t *testing.T) {
 	v.copyIn()
 	cfg, _ := v.load()
 	cfg.ListenZooKeeperObservers = "127.0.0.1:0"
+	if err := runConfig(cfg, nil); !strings.Contains(fmt.Sprint(err), "has run again") {
+		t.Errorf("writes from before the observer: %v, want a refusal", err)
+	}
+	v.remove(v.data, v.logs)
+	must(t, runConfig(cfg, nil))
+	v.copyIn()
 	must(t, runConfig(cfg, nil))
 	v.wantStart("the end of the observer", "<nil>")
 }
