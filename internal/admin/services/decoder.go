@@ -117,5 +117,7 @@ func (d *Decoded) VisibleWith(mayRead func(api.Name) bool) *Decoded {
 	return &Decoded{entry: d.entry, service: d.service}
 }
 
-// IsOff reports whether the entry is an instance that is not up.
-func (d *Decoded) IsOff() bool { return d.instance != nil && d.instance.Status != api.InstanceUp }
+// IsOff reports whether the entry is an instance that is not up, or that a route avoids.
+func (d *Decoded) IsOff() bool {
+	return d.instance != nil && (d.instance.Status != api.InstanceUp || len(d.avoidedBy) > 0)
+}
