@@ -48,6 +48,7 @@ func (s *servers) startSecure(security *harness.Security) {
 	for _, c := range s.clusters {
 		for _, m := range c.Members {
 			security.Configure(m)
+			security.SignTokens(m)
 		}
 	}
 	s.start()

@@ -61,6 +61,14 @@ func (s *Security) Configure(m *Member) {
 	}
 }
 
+// SignTokens gives a real etcd JWTs. In a cluster, a member may refuse a simple token of another one, and the recipes of
+// etcd's client take the cancelled watch for the event that they wait for.
+func (s *Security) SignTokens(m *Member) {
+	if m.Program != "java" && m.ZooKeeper == "" {
+		m.args = append(m.args, "--auth-token", "jwt,sign-method=HS256,ttl=24h,priv-key="+s.server.Key)
+	}
+}
+
 // EnableEtcdAuth makes the cluster of a running member require a login from etcd clients. The user may read and write
 // all keys. root gets the same password.
 func (s *Security) EnableEtcdAuth(m *Member) {
