@@ -30,6 +30,7 @@ import (
 // Catalog is safe for concurrent use.
 type Catalog struct {
 	options Options
+	started chan struct{} // gets a token with each new index; Run takes it before it can drop that
 
 	mu       sync.Mutex
 	index    *index // nil while nobody uses the catalog
@@ -62,7 +63,7 @@ const (
 
 // New returns a catalog. Lists work at once. Watches need Run.
 func New(o Options) *Catalog {
-	return &Catalog{options: o, watchers: sets[string, chan struct{}]{}}
+	return &Catalog{options: o, started: make(chan struct{}, 1), watchers: sets[string, chan struct{}]{}}
 }
 
 // Roots returns where entries count.
@@ -71,23 +72,36 @@ func (c *Catalog) Roots() services.Roots { return c.options.Roots }
 // Run follows the changes while the catalog is in use, until ctx ends. It wakes all watchers when the result of isStale
 // changes.
 func (c *Catalog) Run(ctx context.Context, isStale func() bool) error {
-	release := func() {}
-	for wait.Sleep(ctx, pollInterval) {
-		next := c.poll(isStale())
+	for {
+		select {
+		case <-c.started:
+			c.follow(ctx, isStale)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// follow polls until the index is dropped, or ctx ends.
+func (c *Catalog) follow(ctx context.Context, isStale func() bool) {
+	for release := func() {}; release != nil; {
+		var next func()
+		if wait.Sleep(ctx, pollInterval) {
+			next = c.poll(isStale())
+		}
 		release()
 		release = next
 	}
-	release()
-	return nil
 }
 
-// poll updates or drops the index. It pins the log from there on, so that a compaction causes no walk.
+// poll updates the index, and pins the log from there on, so that a compaction causes no walk. It returns nil if it has
+// dropped the index.
 func (c *Catalog) poll(isStale bool) (release func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.index == nil || len(c.watchers)+len(c.readers) == 0 && time.Since(c.usedAt) > idleTime {
+	if len(c.watchers)+len(c.readers) == 0 && time.Since(c.usedAt) > idleTime {
 		c.index = nil
-		return func() {}
+		return nil
 	}
 	if c.isStale != isStale {
 		c.isStale = isStale
@@ -119,6 +133,7 @@ func (c *Catalog) read(locked, unlocked func(v state.View)) {
 	c.mu.Lock()
 	if c.usedAt = time.Now(); c.index == nil {
 		c.index = newIndex(c.options.Roots)
+		c.started <- struct{}{}
 		c.options.Store.Read(c.updateLocked) // A walk may miss what changes meanwhile. The next update finds it.
 	}
 	c.options.Store.Read(func(v state.View) {

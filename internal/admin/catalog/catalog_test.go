@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -64,7 +65,7 @@ func record(host string) string {
 
 // randomCommand changes an entry or an input of the services in TestFollowingEqualsWalking. It may be refused.
 func randomCommand(rng *rand.Rand) command.Command {
-	n := rng.IntN(3)
+	n, dubbo := rng.IntN(3), [...]string{"/zk/dubbo", "/dubbo"}[rng.IntN(2)]
 	items := [][2]string{
 		{fmt.Sprint("/zk/services/web/", n), record(fmt.Sprint("h", rng.IntN(3)))},
 		{fmt.Sprint("/zk/test/web/", n), record("test")},
@@ -74,8 +75,8 @@ func randomCommand(rng *rand.Rand) command.Command {
 		{"/zk/clickhouse/tables/hits/replicas/r/host", fmt.Sprint("host: h\ntcp_port: ", n)},
 		{fmt.Sprint("/service/main/members/", n), `{"conn_url":"postgres://h:1","role":"primary"}`},
 		{"/service/main/leader", fmt.Sprint(n)},
-		{"/zk/dubbo/Pay/providers/" + url.QueryEscape(fmt.Sprint("dubbo://h:", n+1, "/Pay")), ""},
-		{"/zk/dubbo/Pay/configurators/" + url.QueryEscape(fmt.Sprint("override://h:", n+1, "/Pay?category=configurators&disabled=true")), ""},
+		{dubbo + "/Pay/providers/" + url.QueryEscape(fmt.Sprint("dubbo://h:", n+1, "/Pay")), ""},
+		{dubbo + "/Pay/configurators/" + url.QueryEscape(fmt.Sprint("override://h:", n+1, "/Pay?category=configurators&disabled=true")), ""},
 	}
 	item, owner := items[rng.IntN(len(items))], int64(rng.IntN(3))
 	switch rng.IntN(16) {
@@ -136,6 +137,7 @@ func TestFollowingEqualsWalking(t *testing.T) {
 
 func (s *store) compact() {
 	s.apply(&command.Compact{Revision: s.machine.View().Revision()})
+	s.machine.SkipCompactedHashes() // They would keep the log.
 	for s.machine.Reclaim(1000, math.MaxUint64) {
 	}
 }
@@ -246,5 +248,30 @@ func TestLargeInputsLetWritesIn(t *testing.T) {
 	}
 	if listOf(New(Options{Store: s}), Named("web", api.Name{})); s.yields < 10 {
 		t.Errorf("%d steps for 10 large inputs, want one for each", s.yields)
+	}
+}
+
+func TestIdleCatalogDoesNotPoll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var polls atomic.Int64
+		c := New(Options{Store: newStore()})
+		go func() { _ = c.Run(t.Context(), func() bool { polls.Add(1); return false }) }()
+		for range 3 {
+			time.Sleep(time.Hour)
+			listOf(c, Named("web", api.Name{}))
+		}
+		if got, want := polls.Load(), 2*int64(idleTime/pollInterval+1); got != want {
+			t.Errorf("%d polls, want %d", got, want)
+		}
+	})
+}
+
+func TestNamesWithOneLabelAreMergedInDNS(t *testing.T) {
+	s := newStore()
+	s.put("/zk/services/org.Pay/a", record("a"))
+	s.put("/zk/services/org-pay/b", record("b"))
+	c := New(Options{Store: s})
+	if byLabel, byName := c.NewReader("").Changes()["org-pay"], listOf(c, Named("org.Pay", api.Name{})).Instances; len(byLabel) != 2 || len(byName) != 1 {
+		t.Errorf("%d instances by label and %d by name, want 2 and 1", len(byLabel), len(byName))
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
 
@@ -129,8 +130,7 @@ func TestRecords(t *testing.T) {
 	s, _ := newServer(map[string][]api.Instance{
 		"web":          {up("10.0.0.1:80"), up("10.0.0.1:80"), heavy, up("10.0.0.2"), withStatus(up("10.0.0.3:80"), api.InstanceDraining), up("web-4.example:80")},
 		"six":          {up("[fd00::1]:80")},
-		"org.acme.Pay": {up("dubbo://10.0.1.1:20880", "tri://10.0.1.1:50051")},
-		"org-acme-pay": {up("https://10.0.1.2/pay")},
+		"org-acme-pay": {up("dubbo://10.0.1.1:20880", "tri://10.0.1.1:50051"), up("https://10.0.1.2/pay")},
 		"named":        {up("Pay-1.example:80"), up("named.svc.okapi.test:80")},
 		"off":          {withStatus(up("10.0.0.1:80"), api.InstanceDown)},
 		"hostile":      {up("a\nb:80"), up("10.0.0.1:70000"), up("a..b:80"), up(strings.Repeat("a", 64) + ":80"), up("0.0.0.0:80"), up("ü:80"), up("[fe80::1%eth0]:80"), up(""), up("10.0.2.1:80")},
@@ -323,7 +323,7 @@ func FuzzAnswer(f *testing.F) {
 	}
 	s, _ := newServer(nil)
 	f.Fuzz(func(t *testing.T, packed []byte, endpoint string) {
-		s.zone = newZone(&fakeSource{changes: map[string][]api.Instance{"web": {up(endpoint)}, endpoint: many(1)}})
+		s.zone = newZone(&fakeSource{changes: map[string][]api.Instance{"web": {up(endpoint)}, services.DNSLabel(endpoint): many(1)}})
 		var m dnsmessage.Message
 		answer := s.answer(s.prepare(packed, public))
 		if answer == nil {

@@ -51,7 +51,7 @@ type Options struct {
 
 // Source has the services that DNS may show. The server makes one call at a time.
 type Source interface {
-	// Changes returns the instances of each service that may have changed since the last call. A service that has gone
+	// Changes returns the instances of each label that may have changed since the last call. A label that has gone
 	// has none. The result is nil if nothing at all has changed, so that Vanished has the same results as before.
 	Changes() map[string][]api.Instance
 	// Vanished reports whether the entry of an instance was deleted without notice, and may still be shown.

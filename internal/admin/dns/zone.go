@@ -25,8 +25,8 @@ type zone struct {
 
 	mu     sync.Mutex // held while the next table is made
 	source Source
-	// instances are those of the source, by label and name. Several names may have one label.
-	instances map[string]map[string][]api.Instance
+	// instances are those of the source, by label.
+	instances map[string][]api.Instance
 }
 
 // table is the state of a zone at one time.
@@ -52,7 +52,7 @@ const (
 )
 
 func newZone(source Source) *zone {
-	z := &zone{source: source, instances: map[string]map[string][]api.Instance{}}
+	z := &zone{source: source, instances: map[string][]api.Instance{}}
 	z.table.Store(&table{byLabel: map[string]*service{}})
 	return z
 }
@@ -79,7 +79,10 @@ func (z *zone) nextLocked(old *table) *table {
 	changes := z.source.Changes()
 	if len(changes) > 0 || old.stale > 0 {
 		t.byLabel = maps.Clone(old.byLabel)
-		for label := range z.applyLocked(changes) {
+		for label, instances := range changes {
+			if z.instances[label] = instances; len(instances) == 0 {
+				delete(z.instances, label)
+			}
 			t.byLabel[label] = z.serviceLocked(label, old)
 		}
 		z.pruneLocked(t, changes != nil)
@@ -93,28 +96,9 @@ func (z *zone) nextLocked(old *table) *table {
 	return t
 }
 
-// applyLocked stores the changes of the source, and returns their labels.
-func (z *zone) applyLocked(changes map[string][]api.Instance) map[string]bool {
-	labels := map[string]bool{}
-	for name, instances := range changes {
-		label := services.DNSLabel(name)
-		labels[label] = true
-		if z.instances[label] == nil {
-			z.instances[label] = map[string][]api.Instance{}
-		}
-		if z.instances[label][name] = instances; len(instances) == 0 {
-			delete(z.instances[label], name)
-		}
-		if len(z.instances[label]) == 0 {
-			delete(z.instances, label)
-		}
-	}
-	return labels
-}
-
 // serviceLocked returns the service of a label that has changed. Without a healthy instance, it has the last list.
 func (z *zone) serviceLocked(label string, old *table) *service {
-	all := slices.Concat(slices.Collect(maps.Values(z.instances[label]))...)
+	all := z.instances[label]
 	s, last := newService(all), old.byLabel[label]
 	if len(s.instances) > 0 || last == nil {
 		return s
