@@ -8,6 +8,7 @@ import (
 	"log"
 	"os"
 	"path"
+	"strings"
 	"testing"
 	"time"
 
@@ -22,7 +23,7 @@ import (
 func TestMain(m *testing.M) {
 	url := os.Getenv("RECIPES_URL")
 	if url == "" {
-		check(flag.Set("test.skip", "^Example"))
+		skip("^Example")
 		m.Run()
 		return
 	}
@@ -30,13 +31,19 @@ func TestMain(m *testing.M) {
 	if password := os.Getenv("RECIPES_PASSWORD"); password != "" {
 		options = append(options, recipes.WithSASL("billing", password))
 	} else {
-		check(flag.Set("test.skip", "^ExampleWith"))
+		skip("^ExampleWith")
 	}
 	var err error
 	client, err = recipes.Open(url, options...)
 	check(err)
 	m.Run()
 	check(client.Close())
+}
+
+// skip adds a pattern to the flag -skip.
+func skip(pattern string) {
+	flag.Parse()
+	check(flag.Set("test.skip", strings.TrimSuffix(pattern+"|"+flag.Lookup("test.skip").Value.String(), "|")))
 }
 
 func check(err error) {
