@@ -263,7 +263,8 @@ func TestPastFitsTheMemory(t *testing.T) {
 	var revs []int64
 	for i := range 12 {
 		revs = append(revs, s.put("key:config", fmt.Sprint("value", i)))
-		s.do("bench put --keys 10 --value-size 10000 --callers 10 --requests 4000 --time 10m --warm-up 0s --keep")
+		// Smaller values would be packed in memory.
+		s.do("bench put --keys 10 --value-size 80000 --callers 10 --requests 500 --time 10m --warm-up 0s --keep")
 		s.do("compact --yes", s.put("key:config", "between"))
 	}
 	s.ForgetPeak()
