@@ -35,6 +35,10 @@ func startCluster(t *testing.T, members int) *harness.Cluster {
 	t.Helper()
 	c := harness.NewCluster(t, tools, members, "--listen-dns", "127.0.0.1:0", "--log-level", "info")
 	c.Start()
+	// Only from then on, the history says who has removed an instance.
+	waittest.Until(t, "the feature level is raised", func() bool {
+		return slices.ContainsFunc(c.Members, func(m *harness.Member) bool { return m.Logged("feature level raised") != "" })
+	})
 	return c
 }
 
