@@ -9,12 +9,7 @@ import (
 )
 
 // nameOf returns the name of an item in JSON's type.
-func nameOf(it *state.Item) api.Name {
-	if it.Node {
-		return api.Name{Path: it.Name}
-	}
-	return api.Name{Key: it.Name}
-}
+func nameOf(it *state.Item) api.Name { return api.NameOf(it.Name, it.Node) }
 
 // kindOf returns the kind of an item. An item that the caller may not read is shown as persistent.
 func kindOf(it *state.Item) string {

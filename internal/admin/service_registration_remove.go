@@ -14,6 +14,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // The format of the removals is that of recipes/registry/removals.go, which explains it.
@@ -27,7 +28,7 @@ const (
 const downNoticeTime = 250 * time.Millisecond
 
 // remove is one attempt to deregister. Readers would take the end of the last instances for a fault, and keep their
-// addresses. So the instance first says that it is down, for DNS. Then its removal is recorded, for Go clients that
+// addresses. So the instance first says that it is down. Then its removal is recorded, for Go clients that
 // miss that status. Without space for these two writes, the entry is still deleted.
 func (g *registration) remove(ctx context.Context) error {
 	it, record, err := g.read()
@@ -75,12 +76,8 @@ func (g *registration) recordRemoval(ctx context.Context, record *services.Recor
 // awaitNotice gives clients time to see the status. It waits once in a request: otherwise frequent writes to the entry
 // could make each attempt fail.
 func (g *registration) awaitNotice(ctx context.Context) {
-	if g.hasWaited {
-		return
-	}
-	g.hasWaited = true
-	select {
-	case <-time.After(downNoticeTime):
-	case <-ctx.Done():
+	if !g.hasWaited {
+		g.hasWaited = true
+		wait.Sleep(ctx, downNoticeTime)
 	}
 }

@@ -94,7 +94,7 @@ func (m machine) awaitDig(want, port string, question ...string) {
 	waittest.Eventually(m.t, fmt.Sprint("dig ", question), func() string { return differs(m.dig(port, question...), want) })
 }
 
-// startNameServers starts a company's name server, where appN.corp.test is 192.0.2.N. A dnsmasq at the given port forwards
+// startNameServers starts a name server, where appN.corp.test is 192.0.2.N. A dnsmasq at the given port forwards
 // to it and to okapi.
 func (m machine) startNameServers(port string) {
 	var hosts strings.Builder

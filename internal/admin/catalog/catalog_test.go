@@ -94,7 +94,7 @@ func randomCommand(rng *rand.Rand) command.Command {
 	return &command.Put{Key: item[0], Value: []byte(item[1]), Lease: owner}
 }
 
-// TestFollowingEqualsWalking: whatever has happened, a catalog has the lists of a new one, and has announced each change.
+// TestFollowingEqualsWalking: a catalog always has the lists of a new one, and has announced each change.
 func TestFollowingEqualsWalking(t *testing.T) {
 	queries := []Query{Named("web", api.Name{Path: "/services"}), Named("web", api.Name{Path: "/test"}), Named("web", api.Name{Key: "web"})}
 	for _, name := range []string{"local", "x1.local", "hits", "main", "main/primary", "Pay"} {
