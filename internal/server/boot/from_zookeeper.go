@@ -34,6 +34,9 @@ type importNote struct {
 // unknownZxid is the importedZxid of data that are older than their note.
 const unknownZxid = -1
 
+// unmountedZxid is the replacedZxid of a ZooKeeper whose log was missing. No zxid is ahead of it.
+const unmountedZxid = math.MaxInt64
+
 // requireLog returns an error if the ZooKeeper to replace has no log. Its snapshot may lack any number of writes.
 func requireLog(from config.Backup) error {
 	if zkfile.HasLog(zkfile.Files{DataDir: from.Path, LogDir: from.ZooKeeperLogDir}) {
@@ -71,7 +74,7 @@ func noteReplaced(d cluster.Directory, cfg config.Config, from config.Backup, im
 	}
 	progress := zkfile.Progress{}.Raise(note.dirs(d.Path, from)...)
 	if lacksLog { // It may be mounted later. Its zxids are unknown, so only a log that begins from now on counts.
-		note.replacedZxid, progress.LogTimeMS = math.MaxInt64, time.Now().UnixMilli()
+		note.replacedZxid, progress.LogTimeMS = unmountedZxid, time.Now().UnixMilli()
 	}
 	return note.write(d, progress)
 }
@@ -158,7 +161,7 @@ func (m *startingMember) updateImportNote() error {
 		return os.Remove(filepath.Join(m.Directory.Path, cluster.ImportedFile)) // A start without it writes a new note.
 	case runsBesideZooKeeper(&m.Config):
 		return nil
-	case note.replacedZxid == math.MaxInt64 && zkfile.HasLog(zkfile.Files{DataDir: replaced.Path, LogDir: replaced.ZooKeeperLogDir}):
+	case note.replacedZxid == unmountedZxid && zkfile.HasLog(zkfile.Files{DataDir: replaced.Path, LogDir: replaced.ZooKeeperLogDir}):
 		return noteReplaced(m.Directory, m.Config, config.Backup{}, note.importedZxid)
 	case !found:
 		if dirs := note.dirs(m.Directory.Path, replaced); len(dirs) > 0 {
