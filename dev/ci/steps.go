@@ -214,7 +214,7 @@ var raceSteps = []step{
 		packages: []string{
 			"./embed/...", "./internal/support/clock", "./internal/support/vfs", "./internal/disk/snapshot", "./internal/disk/wal",
 			"./internal/replica/...", "./internal/zk/...", "./internal/etcd/...", "./internal/admin", "./internal/admin/dns",
-			"./internal/server/...", "./internal/cli", "./internal/testkit/memnet",
+			"./internal/admin/catalog", "./internal/server/...", "./internal/cli", "./internal/testkit/memnet",
 		},
 	},
 	{name: "race-of-recipes", seconds: 35, needs: []need{compiler}, module: "recipes", packages: everyPackage, flags: []string{"-race"}},
