@@ -38,7 +38,7 @@ long: ## run the tests at full length: all that "make test" takes a slice of
 	OKAPI_LONG=1 $(GO) test -timeout 30m ./...
 
 race: ## run the tests of the concurrent packages under the race detector
-	$(GO) run ./dev/ci run race race-of-recipes
+	$(GO) run ./dev/ci run race race-of-members race-of-recipes
 
 lint: ## run vet and staticcheck on what has changed since the last full run
 	dev/lint

@@ -209,13 +209,19 @@ var raceSteps = []step{
 		paths:    []string{"internal/replica/", "internal/replica/transport/", "internal/etcd/", "internal/zk/"},
 	},
 	{
-		name: "race", seconds: 360, needs: []need{compiler}, flags: []string{"-race"},
+		name: "race", seconds: 300, needs: []need{compiler}, flags: []string{"-race"},
 		except: []string{matrices, "TestUseFiles"}, // It cannot run in a program with cgo.
 		packages: []string{
 			"./embed/...", "./internal/support/clock", "./internal/support/vfs", "./internal/disk/snapshot", "./internal/disk/wal",
 			"./internal/replica/...", "./internal/zk/...", "./internal/etcd/...", "./internal/admin", "./internal/admin/dns",
-			"./internal/admin/catalog", "./internal/server/...", "./internal/cli", "./internal/testkit/memnet",
+			"./internal/admin/catalog", "./internal/cli", "./internal/testkit/memnet",
 		},
+	},
+	// The timers of a synctest bubble share one race context. If two CPUs run them at once, the detector can crash
+	// (go.dev/issue/78156). Whole members have the most timers.
+	{
+		name: "race-of-members", seconds: 120, needs: []need{compiler}, flags: []string{"-race", "-cpu=1"},
+		except: []string{matrices}, packages: []string{"./internal/server/..."},
 	},
 	{name: "race-of-recipes", seconds: 35, needs: []need{compiler}, module: "recipes", packages: everyPackage, flags: []string{"-race"}},
 }
