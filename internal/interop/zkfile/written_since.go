@@ -3,6 +3,7 @@ package zkfile
 import (
 	"errors"
 	"io/fs"
+	"os"
 	"slices"
 )
 
@@ -12,9 +13,13 @@ func WrittenSince(from Files, zxid int64) (name string) {
 	snapshots, _ := list(from.DataDir, snapshotPrefix) // The ZooKeeper's files may have been removed.
 	logs, _ := list(from.logDir(), logPrefix)
 	for _, f := range slices.Backward(logs) {
-		if f.zxid > zxid && readFirstTxn(f.name) != nil {
+		if readFirstTxn(f.name) == nil {
+			continue
+		}
+		if f.zxid > zxid || readLastZxid(f.name) > zxid {
 			return f.name
 		}
+		break
 	}
 	for _, f := range slices.Backward(snapshots) {
 		if f.zxid > zxid && uint32(f.zxid) > 0 {
@@ -35,12 +40,31 @@ func LastZxid(from Files) (last int64) {
 		last = max(last, f.zxid)
 	}
 	if len(logs) > 0 {
-		_, _ = replayLog(logs[len(logs)-1].name, func(t *txn) error {
-			last = max(last, t.Zxid)
-			return nil
-		})
+		last = max(last, readLastZxid(logs[len(logs)-1].name))
 	}
 	return last
+}
+
+// readLastZxid returns the last zxid of a log before any damage, or 0 if there is none.
+func readLastZxid(name string) (last int64) {
+	_, _ = replayLog(name, func(t *txn) error {
+		last = max(last, t.Zxid)
+		return nil
+	})
+	return last
+}
+
+// CheckReadable returns an error if the logs of a directory cannot be listed, or the newest one cannot be opened.
+func CheckReadable(dir string) error {
+	logs, err := list(dir, logPrefix)
+	if len(logs) == 0 {
+		return err
+	}
+	f, err := os.Open(logs[len(logs)-1].name)
+	if err != nil {
+		return err
+	}
+	return f.Close()
 }
 
 // readFirstTxn returns the first transaction of a log, or nil if it has no complete one.

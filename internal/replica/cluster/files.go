@@ -55,6 +55,9 @@ func (d Directory) FormerNames() (former []string) {
 // small files of an interrupted start, and what volumes have in their roots.
 func foreignName(name string) bool {
 	own := slices.Concat(dataFiles[:], localFiles[:], []string{socketFile})
+	if target, isPart := strings.CutSuffix(name, vfs.PartSuffix); isPart {
+		name = strings.TrimSuffix(target, path.Ext(target)) // vfs.WriteAtomic adds a random text.
+	}
 	return !slices.Contains(own, strings.TrimSuffix(name, temporarySuffix)) && name != "lost+found" && !strings.HasPrefix(name, ".")
 }
 

@@ -156,8 +156,14 @@ func (m *startingMember) requireZooKeeperUnchanged() error {
 func (m *startingMember) updateImportNote() error {
 	replaced := m.Config.ReplacedZooKeeper()
 	note, found := readImportNote(m.Directory.Path)
+	for _, dir := range note.dirs(m.Directory.Path, replaced) {
+		if err := zkfile.CheckReadable(dir); err != nil {
+			m.Log.Warn("okapi cannot read these ZooKeeper files, which may have newer writes than its own data: make them readable, and restart", "error", err)
+		}
+	}
 	switch {
 	case runsBesideZooKeeper(&m.Config) && found && note.importedZxid <= 0:
+		m.Log.Warn("a ZooKeeper may run beside this member, so okapi no longer checks its files: after a rollback to it, import again")
 		return os.Remove(filepath.Join(m.Directory.Path, cluster.ImportedFile)) // A start without it writes a new note.
 	case runsBesideZooKeeper(&m.Config):
 		return nil

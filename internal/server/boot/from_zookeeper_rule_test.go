@@ -176,3 +176,25 @@ func TestObserverMayWriteBesideOkapi(t *testing.T) {
 	must(t, runConfig(cfg, nil))
 	v.wantStart("the end of the observer", "<nil>")
 }
+
+// A running ZooKeeper appends to the log of which a rehearsal has imported a copy.
+func TestZooKeeperAppendsToImportedLog(t *testing.T) {
+	t.Parallel()
+	v := newVolumes(t, "")
+	whole := strings.TrimRight(string(readFile(t, zooKeeperFiles+"/version-2/log.1a")), "\x00")
+	v.write(v.logs, "log.1a", []byte(whole[:len(whole)/2]))
+	must(t, v.importFrom(""))
+	v.wantStart("the rehearsal", "<nil>")
+	v.copyIn()
+	v.wantStart("copying the final log", "has run again")
+	v.write(v.logs, "log.35", nil)
+	v.wantStart("a further, empty log", "has run again")
+}
+
+func TestImportAfterKillDuringTheNote(t *testing.T) {
+	t.Parallel()
+	v := newVolumes(t, "")
+	must(t, os.Mkdir(v.data+"/okapi", 0o700), os.WriteFile(v.data+"/okapi/"+cluster.ImportedFile+".ABC.part", []byte("5"), 0o600))
+	must(t, v.importFrom(""))
+	v.wantStart("the second import", "<nil>")
+}
