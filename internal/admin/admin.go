@@ -234,8 +234,8 @@ func decode(w http.ResponseWriter, r *http.Request, into any) bool {
 
 func decodeUpTo(w http.ResponseWriter, r *http.Request, most int64, into any) bool {
 	text, err := io.ReadAll(http.MaxBytesReader(w, r.Body, most))
-	if err == nil && parts(text) > partsMax {
-		err = fmt.Errorf("it has more than %d parts: do it in several", partsMax)
+	if err == nil {
+		err = CheckParts(text)
 	}
 	if err != nil {
 		answerBadRequest(w, fmt.Errorf("the request cannot be read: %w", err))
@@ -258,6 +258,14 @@ func decodeUpTo(w http.ResponseWriter, r *http.Request, most int64, into any) bo
 
 // partsMax is how many parts a request may have. A part of two bytes may take a hundred times as much memory.
 const partsMax = 100 * EditItemsMax
+
+// CheckParts returns an error if decoding a JSON text would take too much memory.
+func CheckParts(text []byte) error {
+	if parts(text) > partsMax {
+		return fmt.Errorf("it has more than %d parts: do it in several", partsMax)
+	}
+	return nil
+}
 
 // parts counts the commas between the values and fields of a JSON text.
 func parts(text []byte) int {

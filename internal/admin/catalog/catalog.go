@@ -35,7 +35,7 @@ type Catalog struct {
 	mu       sync.Mutex
 	index    *index // nil while nobody uses the catalog
 	usedAt   time.Time
-	watchers sets[string, chan struct{}] // by label
+	watchers sets[string, *func()] // by label
 	readers  []*Reader
 	// users and isStale are those of the last update. Their changes concern all lists.
 	users   *state.Auth
@@ -63,7 +63,7 @@ const (
 
 // New returns a catalog. Lists work at once. Watches need Run.
 func New(o Options) *Catalog {
-	return &Catalog{options: o, started: make(chan struct{}, 1), watchers: sets[string, chan struct{}]{}}
+	return &Catalog{options: o, started: make(chan struct{}, 1), watchers: sets[string, *func()]{}}
 }
 
 // Roots returns where entries count.
@@ -116,14 +116,19 @@ func (c *Catalog) poll(isStale bool) (release func()) {
 
 // Watch returns a channel that gets a token when the list of a query may have changed. Call it before List.
 func (c *Catalog) Watch(q Query) (changed <-chan struct{}, stop func()) {
+	wake := make(chan struct{}, 1)
+	return wake, c.OnChange(q, func() { wait.Signal(wake) })
+}
+
+// OnChange is Watch for a caller with many queries. wake must neither block nor call the catalog.
+func (c *Catalog) OnChange(q Query, wake func()) (stop func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	wake := make(chan struct{}, 1)
-	c.watchers.add(q.label, wake)
-	return wake, func() {
+	c.watchers.add(q.label, &wake)
+	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.watchers.remove(q.label, wake)
+		c.watchers.remove(q.label, &wake)
 		c.usedAt = time.Now()
 	}
 }
@@ -172,9 +177,6 @@ func (c *Catalog) wakeLocked(label string) {
 		r.noteLocked(label)
 	}
 	for wake := range c.watchers[label] {
-		select {
-		case wake <- struct{}{}:
-		default: // It has not looked since the last token.
-		}
+		(*wake)()
 	}
 }

@@ -37,6 +37,37 @@ type List struct {
 	IsAmbiguous bool
 	// JSON returns the InstanceList as a line of JSON.
 	JSON func() []byte
+
+	entries []*services.Decoded
+	derived sync.Map // see Derive
+}
+
+// Derive returns another form of a list, which is built once for each type. build gets the values of the entries.
+func Derive[T any](l *List, build func(values map[api.Name][]byte) T) T {
+	stored, _ := l.derived.LoadOrStore((*T)(nil), sync.OnceValue(func() T {
+		values := make(map[api.Name][]byte, len(l.entries))
+		for _, d := range l.entries {
+			values[d.Name] = d.Value
+		}
+		return build(values)
+	}))
+	once, _ := stored.(func() T)
+	return once()
+}
+
+// Names returns the sorted names of the services that have an entry that a caller may read.
+func (c *Catalog) Names(caller *command.Caller) []string {
+	var all []*services.Decoded
+	names := map[string]bool{}
+	c.read(func(state.View) { all = slices.Collect(maps.Values(c.index.entries)) }, func(v state.View) {
+		b, steps := browser{state.Browse(v, caller)}, stepper{view: v}
+		for _, d := range all {
+			if steps.step(0); !d.IsStray() && !names[d.Names()[0]] && b.mayRead(d.Name) {
+				names[d.Names()[0]] = true
+			}
+		}
+	})
+	return slices.Sorted(maps.Keys(names))
 }
 
 // List returns the instances that a caller may read. The code says whether its login is still valid.
@@ -123,7 +154,7 @@ func (l *listing) build(q Query, visible []*services.Decoded) *List {
 			}
 		}
 	}
-	out := &List{InstanceList: api.InstanceList{Name: q.name, DNSLabel: q.label, Instances: []api.Instance{}}}
+	out := &List{entries: visible, InstanceList: api.InstanceList{Name: q.name, DNSLabel: q.label, Instances: []api.Instance{}}}
 	roots := slices.Sorted(maps.Keys(byRoot))
 	switch hasRoot := q.root != (api.Name{}); {
 	case hasRoot && byRoot[q.root.String()] != nil:

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"encoding/hex"
 	"math"
-	"net"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -112,24 +110,16 @@ func (s *service) targetsOf(scheme string) ring {
 
 // parseTarget parses an endpoint of an api.Instance.
 func parseTarget(endpoint string) (t target, ok bool) {
-	if scheme, rest, is := strings.Cut(endpoint, "://"); is {
-		t.scheme = strings.ToLower(scheme)
-		endpoint, _, _ = strings.Cut(rest, "/")
-	}
-	host, port, err := net.SplitHostPort(endpoint)
-	if err != nil {
-		host, port = strings.TrimSuffix(strings.TrimPrefix(endpoint, "["), "]"), map[string]string{"http": "80", "https": "443"}[t.scheme]
-	}
-	n, err := strconv.ParseUint(cmp.Or(port, "0"), 10, 16)
-	if t.port = uint16(n); err != nil {
+	e, ok := services.ParseEndpoint(endpoint)
+	if t.scheme, t.port = e.Scheme, e.Port; !ok {
 		return t, false
 	}
-	if ip, err := netip.ParseAddr(host); err == nil {
+	if ip, err := netip.ParseAddr(e.Host); err == nil {
 		t.ip = ip.Unmap()
 		return t, !t.ip.IsUnspecified() && ip.Zone() == ""
 	}
-	t.host = strings.ToLower(strings.TrimSuffix(host, ".")) + "."
-	return t, services.IsHostName(host)
+	t.host = strings.ToLower(strings.TrimSuffix(e.Host, ".")) + "."
+	return t, services.IsHostName(e.Host)
 }
 
 // name returns the name of the target in an SRV record. That of an IP address is its label followed by parent.

@@ -67,15 +67,6 @@ func (dec *Decoder) Decode(from Entry) *Decoded {
 	return d
 }
 
-// DecodeAll calls Decode for each entry.
-func (dec *Decoder) DecodeAll(entries []Entry) []*Decoded {
-	all := make([]*Decoded, len(entries))
-	for i := range entries {
-		all[i] = dec.Decode(entries[i])
-	}
-	return all
-}
-
 // Decoded is an entry with the result of decoding it. It never changes. It is valid as long as the entry and its Inputs
 // stay the same.
 type Decoded struct {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,6 +47,8 @@ type Record struct {
 	Status string `json:"status"`
 	Weight int    `json:"weight"`
 	Zone   string `json:"zone,omitempty"`
+
+	Nacos *Nacos `json:"nacos,omitempty"`
 }
 
 // NewRecord returns the record of a new instance. It has no address until Apply gives it one.
@@ -95,6 +98,14 @@ func (r Record) Apply(c *api.Registration, callerIP string) (_ Record, err error
 	}
 	r.Metadata, err = mergeMetadata(r.Metadata, c.Metadata)
 	return r, err
+}
+
+// Retire marks an instance that is being removed.
+func (r *Record) Retire() {
+	r.Status, r.Enabled = api.InstanceDown, false
+	if r.Nacos != nil { // Otherwise a new registration would keep the status, as that of an operator.
+		r.Nacos.Healthy, r.Nacos.Enabled = false, false
+	}
 }
 
 // Encode returns the value of the entry. Equal records have equal values.
@@ -173,6 +184,9 @@ func okapiInstance(e *entry) (instance, bool) {
 	}
 	if !isStatus(r.Status) {
 		in.status = api.InstanceDown
+	}
+	if url.PathEscape(r.Name) == baseOf(e.folder) {
+		in.service = r.Name
 	}
 	in.tags, in.version = r.Metadata, r.Metadata["version"]
 	return in.ifHasEndpoint()

@@ -20,8 +20,15 @@ type serviceKey struct {
 	name, root string
 }
 
-// Find decodes and groups entries as if there were no other items.
-func Find(entries []Entry) []api.Service { return Group(NewDecoder(noItems{}).DecodeAll(entries)) }
+// InstanceOf decodes an entry as if there were no other items. It returns false if no layout decodes it.
+func InstanceOf(e Entry) (in api.Instance, is bool) {
+	d := NewDecoder(noItems{}).Decode(e)
+	if is = d.instance != nil; is {
+		in = *d.instance
+		in.Layout = d.service.layout
+	}
+	return in, is
+}
 
 type noItems struct{}
 

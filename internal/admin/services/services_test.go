@@ -225,3 +225,12 @@ func FuzzFind(f *testing.F) {
 		}
 	})
 }
+
+// DecodeAll calls Decode for each entry.
+func (dec *Decoder) DecodeAll(entries []Entry) []*Decoded {
+	all := make([]*Decoded, len(entries))
+	for i := range entries {
+		all[i] = dec.Decode(entries[i])
+	}
+	return all
+}

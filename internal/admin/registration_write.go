@@ -43,7 +43,7 @@ func (g *registration) needsEdits() (needs bool) {
 func (g *registration) item(at location) (it state.Item, _ error) {
 	var code state.Code
 	g.data.Read(func(v state.View) {
-		it, code = state.Browse(v, &g.caller).Item(at.name.Path+at.name.Key, at.name.Node())
+		it, code = state.Browse(v, &g.Caller).Item(at.name.Path+at.name.Key, at.name.Node())
 	})
 	switch code {
 	case state.OK:
@@ -125,7 +125,7 @@ func (g *registration) commitEdit(ctx context.Context, read *state.Item, items .
 
 // propose proposes a command. A refusal is a problemError.
 func (g *registration) propose(ctx context.Context, c command.Command) (state.Result, error) {
-	result, err := g.data.Propose(ctx, g.caller, c)
+	result, err := g.data.Propose(ctx, g.Caller, c)
 	if err != nil || result.Code == state.OK {
 		return result, err
 	}

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -30,13 +31,13 @@ const downNoticeTime = 250 * time.Millisecond
 // remove is one attempt to deregister. Readers would take the end of the last instances for a fault, and keep their
 // addresses. So the instance first says that it is down. Then its removal is recorded, for Go clients that
 // miss that status. Without space for these two writes, the entry is still deleted.
-func (g *registration) remove(ctx context.Context) error {
+func (g *registration) remove(ctx context.Context, isMeant func(*services.Record) bool) error {
 	it, record, err := g.read()
-	if record == nil {
+	if record == nil || !isMeant(record) {
 		return err
 	}
 	if record.Status == api.InstanceUp {
-		record.Status, record.Enabled = api.InstanceDown, false
+		record.Retire()
 		if err := g.write(ctx, g.location, &it, record.Encode()); !g.lacksSpace(err) {
 			return cmp.Or(err, errEntryChanged)
 		}
@@ -61,7 +62,7 @@ func (g *registration) lacksSpace(err error) bool {
 
 // recordRemoval adds the mark of a registration to its shard, with the permissions of the caller.
 func (g *registration) recordRemoval(ctx context.Context, record *services.Record) error {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%s/%d", g.service, g.id, record.RegisteredMS))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%s/%d", url.PathEscape(g.Service), url.PathEscape(g.ID), record.RegisteredMS))
 	mark := hex.EncodeToString(sum[:8])
 	at := g.locate(removalsFolder + "/" + mark[:removalShardDigits])
 	shard, err := g.item(at)

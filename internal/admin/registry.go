@@ -1,0 +1,88 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/admin/services"
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+)
+
+// Registry writes instances and configuration for all registry protocols. It is safe for concurrent use. Its errors
+// are texts for clients, and StatusOf tells their kind.
+type Registry struct{ h leaseHandlers }
+
+// Registrant names an instance, and the caller that writes it.
+type Registrant struct {
+	Caller      command.Caller
+	Service, ID string
+}
+
+// RecordChange returns the next record of an instance. old is nil if there is none, and must stay as it is. It may be
+// called several times. Make its errors with Refuse.
+type RecordChange func(old *services.Record) (services.Record, error)
+
+// NewRegistry returns the registry of a member.
+func NewRegistry(o Options) Registry { return Registry{leaseHandlers{newHandlers(o), o.Leases}} }
+
+// Put registers, renews or changes an instance, and returns its entry. Without a TTL, an instance keeps its lease and
+// is not renewed, and a new one never expires.
+func (r Registry) Put(ctx context.Context, who Registrant, ttl time.Duration, change RecordChange) (written services.Entry, _ error) {
+	g := &registration{leaseHandlers: r.h, Registrant: who}
+	if ttl > 0 {
+		g.ttl = max(int64((ttl+time.Second-1)/time.Second), g.minLeaseTTL)
+	}
+	err := g.run(ctx, "register", func(ctx context.Context) (err error) { written, err = g.put(ctx, change); return err })
+	return written, err
+}
+
+// Renew renews entries that Put has returned, in one round trip. It returns the indexes of those that need another Put.
+func (r Registry) Renew(ctx context.Context, caller command.Caller, entries []services.Entry) (lost []int, err error) {
+	var leases []int64
+	r.h.data.Read(func(v state.View) {
+		for i, e := range entries {
+			if it, _ := state.Browse(v, &caller).Item(e.Name.Path+e.Name.Key, e.Name.Node()); it.Owner == 0 || it.Owner != e.Owner {
+				lost = append(lost, i)
+			} else {
+				leases = append(leases, e.Owner)
+			}
+		}
+	})
+	if len(leases) > 0 {
+		_, err = r.h.Leases.KeepAlive(ctx, caller, leases) // The next call finds one that has just expired.
+	}
+	return lost, err
+}
+
+// Remove removes an instance and its lease, if there is one whose record isMeant accepts.
+func (r Registry) Remove(ctx context.Context, who Registrant, isMeant func(*services.Record) bool) error {
+	g := &registration{leaseHandlers: r.h, Registrant: who}
+	return g.run(ctx, "deregister", func(ctx context.Context) error { return g.remove(ctx, isMeant) })
+}
+
+// Edit changes a znode, and creates its parents.
+func (r Registry) Edit(ctx context.Context, caller command.Caller, item command.EditItem) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if _, refused := r.h.carryOut(ctx, caller, &command.Edit{Parents: command.NodePersistent, Items: []command.EditItem{item}}); refused != nil {
+		return *refused
+	}
+	return nil
+}
+
+// IsCutOff reports whether the member has had no contact with a quorum for longer than an election takes.
+func (r Registry) IsCutOff() bool { return r.h.isCutOff() }
+
+// StatusOf returns the HTTP status for the error of a Registry or of Refuse. Any other error counts as temporary.
+func StatusOf(err error) int {
+	if err == nil {
+		return http.StatusOK
+	}
+	if p, is := errors.AsType[problemError](err); is {
+		return p.status
+	}
+	return http.StatusServiceUnavailable
+}
