@@ -67,6 +67,8 @@ type Config struct {
 	ListenMetricsURLs []string
 	// ServiceRoots are the znodes and key prefixes in which entries of services count. If empty, they count anywhere.
 	ServiceRoots []string
+	// ListenNacos are the addresses (host:port) to listen on for HTTP requests of Nacos clients. See NacosGRPC.
+	ListenNacos []string
 	// ListenDNS are the addresses (host:port) to listen on for DNS queries about services, with UDP and TCP.
 	ListenDNS []string
 	// DNSDomain is the domain of the names in DNS.

@@ -214,6 +214,7 @@ func (v *validator) clients() {
 	v.observers()
 	v.services()
 	v.dns()
+	v.nacos()
 	v.problem(len(c.RootPassword) <= passwordMax, "root-password", "is longer than %d bytes: choose a shorter one", passwordMax)
 	if c.AdvertiseZooKeeper != "" {
 		host, port, err := net.SplitHostPort(c.AdvertiseZooKeeper)

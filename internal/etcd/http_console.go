@@ -19,7 +19,7 @@ func consoleOff(w http.ResponseWriter, _ *http.Request) {
 // checkOwnPaths lets only pages of the same origin use okapi's API, whatever --cors says. It reports whether it has
 // answered the request.
 func (a *access) checkOwnPaths(w http.ResponseWriter, r *http.Request) (answered bool) {
-	if strings.HasPrefix(r.URL.Path, consolePath) {
+	if !a.isAllOwn && strings.HasPrefix(r.URL.Path, consolePath) {
 		return false // These files are public. No other origin may read or frame them.
 	}
 	// Without TLS, a browser sends no Sec-Fetch-Site, and behind a proxy its Origin may differ from Host. But only the

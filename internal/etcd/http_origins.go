@@ -38,6 +38,8 @@ type access struct {
 	proxies auth.Proxies
 	// members returns the members of the cluster. Nobody else can have their host names.
 	members func() []state.Member
+	// isAllOwn protects all paths like okapi's own.
+	isAllOwn bool
 }
 
 func newAccess(o *Options, refusals *telemetry.Refusals, next http.Handler) *access {
@@ -55,6 +57,14 @@ func newAccess(o *Options, refusals *telemetry.Refusals, next http.Handler) *acc
 	}
 }
 
+// NewWebServer returns a server for another port, with the limits and the protection that /okapi/ has.
+func (o Options) NewWebServer(next http.Handler) *http.Server {
+	o = o.withDefaults()
+	a := newAccess(&o, telemetry.NewRefusals(o.Logger, "refused an HTTP request", o.Clock.Now, nil), next)
+	a.web, a.isAllOwn = nil, true
+	return newHTTP(o, a)
+}
+
 // ServeHTTP implements http.Handler.
 func (a *access) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	r = a.withClient(r)
@@ -68,7 +78,8 @@ func (a *access) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			http.StatusMisdirectedRequest)
 		return
 	}
-	if isOwnPath(r.URL.Path) && a.isRebound(r) {
+	isOwn := a.isAllOwn || isOwnPath(r.URL.Path)
+	if isOwn && a.isRebound(r) {
 		host := telemetry.Short(hostname(r.Host))
 		a.refusals.Happened(r.RemoteAddr, telemetry.NotWhitelisted, fmt.Sprintf("a web page has used the unknown host name %q", host))
 		http.Error(w, fmt.Sprintf("okapi: web pages may not use the unknown host name %q here: "+
@@ -80,7 +91,7 @@ func (a *access) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	check := a.checkOtherPaths
-	if isOwnPath(r.URL.Path) {
+	if isOwn {
 		check = a.checkOwnPaths
 	}
 	if answered := check(w, r); !answered {

@@ -69,9 +69,14 @@ func (m *member) serveClients(ctx, core context.Context) error {
 	if len(m.Ports.DNSOverTCP) > 0 {
 		servers.run(func() error { return m.runDNS(ctx) })
 	}
+	etcdOptions := m.etcd(opened)
+	if m.Ports.NacosHTTP != nil {
+		server := m.newNacos(etcdOptions)
+		servers.run(func() error { return server.Run(ctx) })
+	}
 	// The etcd server starts last, because from then on there may be requests for metrics.
 	if len(m.Ports.Clients)+len(m.Ports.SecureClients)+len(m.Ports.Probes) > 0 {
-		server := etcd.New(m.etcd(opened))
+		server := etcd.New(etcdOptions)
 		m.usage.etcd = server.Usage
 		servers.run(func() error { return server.Run(ctx) })
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/etcd"
+	"github.com/okapi-kv/okapi/internal/nacos"
 	"github.com/okapi-kv/okapi/internal/testkit/goldenfile"
 	"github.com/okapi-kv/okapi/internal/testkit/pagetest"
 	"github.com/okapi-kv/okapi/internal/zk"
@@ -31,7 +32,7 @@ ACLs apply with or without it. Any user may list alarms with ` + "`Maintenance/A
 |---|---|---|
 | 256 MiB<!--const replica.DefaultBudgetBytes--> of commands in flight | writes of etcd clients and of ` + "`okapi`" + ` that have no result yet | the next one waits |
 | 256 MiB of ZooKeeper requests in flight | requests of ZooKeeper clients that have no response yet | the next one waits, except pings and small requests |
-| 256 MiB<!--const budget.defaultMemoryBytes--> of unread responses | responses of more than 64 KiB that clients have not read, in all protocols | the next one waits. Over HTTP it is refused (503) |
+| 256 MiB<!--const budget.defaultMemoryBytes--> of unread responses | responses of more than 64 KiB that clients have not read, in all protocols; subscriptions, listeners and instances of Nacos connections | the next response waits. Over HTTP it is refused (503), and so is a new subscription |
 | one buffer for each connection | the response: it is produced in pieces, as fast as the client reads | the request waits for its client |
 | half of the CPU cores | checks of passwords | the next one waits |
 | one at a time | requests of this kind | the next one waits |
@@ -55,6 +56,7 @@ func requestsParts() []requestsPart {
 	return []requestsPart{
 		{"etcd: gRPC and `/v3`", etcd.Requests()}, {"HTTP at the port of etcd clients", etcd.Routes()}, {"`/okapi/v1`", admin.Requests()},
 		{"ZooKeeper: requests", zk.Requests()}, {"ZooKeeper: four-letter words", zk.Words()}, {"ZooKeeper: AdminServer", zkadmin.Requests()},
+		{"Nacos", nacos.Requests()},
 	}
 }
 

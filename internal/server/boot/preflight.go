@@ -206,6 +206,11 @@ func (c *preflight) ports() {
 	try(miss, "listen-metrics-urls", listen.HostPorts(c.cfg.ListenMetricsURLs)...)
 	try(c.refuse, "listen-zookeeper", c.cfg.ListenZooKeeper...)
 	try(c.refuse, "listen-zookeeper-secure", c.cfg.ListenSecureZooKeeper...)
+	for _, address := range c.cfg.ListenNacos {
+		if grpc, ok := config.NacosGRPC(address); ok {
+			try(c.refuse, "listen-nacos", address, grpc)
+		}
+	}
 	if c.cfg.ListenZooKeeperAdmin != "" {
 		try(miss, "listen-zookeeper-admin", c.cfg.ListenZooKeeperAdmin)
 	}

@@ -24,6 +24,8 @@ type Ports struct {
 	DNSOverTCP []net.Listener
 	DNSOverUDP []*net.UDPConn
 
+	NacosHTTP, NacosGRPC net.Listener // nil without --listen-nacos
+
 	Peer net.Listener
 	// Observers and elections are for the servers of a ZooKeeper that follow this cluster; nil if none can.
 	Observers, Elections net.Listener
@@ -69,7 +71,10 @@ func (n Network) OpenPorts(cfg config.Config, secure *tls.Config) (p Ports, err 
 	if err := p.openObservers(n, &cfg); err != nil {
 		return p, err
 	}
-	if err := p.openDNS(cfg.ListenDNS); err != nil {
+	if err := openPairs(cfg.ListenNacos, func(address string) error { return p.openNacos(n, address) }); err != nil {
+		return p, err
+	}
+	if err := openPairs(cfg.ListenDNS, p.openDNS); err != nil {
 		return p, err
 	}
 	p.Peer, err = n.OpenPeerPort(cfg.ListenPeerURLs)
@@ -187,7 +192,7 @@ func (n Network) OpenPort(flag, address string) (net.Listener, error) {
 
 // Close closes all ports. The running parts may have closed theirs already.
 func (p *Ports) Close() {
-	for _, l := range slices.Concat([]net.Listener{p.Peer, p.Observers, p.Elections},
+	for _, l := range slices.Concat([]net.Listener{p.Peer, p.Observers, p.Elections, p.NacosHTTP, p.NacosGRPC},
 		p.Clients, p.SecureClients, p.Probes, p.ZooKeeper, p.SecureZooKeeper, p.DNSOverTCP) {
 		if l != nil {
 			_ = l.Close()

@@ -66,6 +66,7 @@ type Metrics struct {
 
 	refusals    refusalVec
 	dnsQueries  *prometheus.CounterVec
+	registries  *prometheus.CounterVec
 	comparisons *prometheus.CounterVec
 	mismatches  atomic.Int64                  // the comparisons that found a difference
 	monitor     atomic.Pointer[func() string] // see ShowMntr
@@ -120,6 +121,7 @@ func NewMetrics(a Labels) *Metrics {
 		dnsQueries: f.counterVec("okapi_dns_queries_total", "DNS queries, by transport, record type and result: ok, last_list, truncated, empty, "+
 			"nxdomain, refused, servfail, invalid or dropped.",
 			"transport", "type", "result"),
+		registries: f.counterVec("okapi_registry_requests_total", "Requests of Nacos clients, by protocol, request and HTTP status.", "protocol", "request", "code"),
 		comparisons: f.counterVec("okapi_state_comparisons_total",
 			"Comparisons of this member's state with that of the voters, by result: "+
 				"alike, outvoted (this member is wrong), divided (no majority) or undecided.", "result"),
@@ -169,6 +171,11 @@ func (m *Metrics) V2Request(action string) {
 // DNSQuery counts a DNS query. Each label must have few values.
 func (m *Metrics) DNSQuery(transport, recordType, result string) {
 	m.dnsQueries.WithLabelValues(transport, recordType, result).Inc()
+}
+
+// RegistryRequest counts a request in the protocol of another registry. Each label must have few values.
+func (m *Metrics) RegistryRequest(protocol, request, code string) {
+	m.registries.WithLabelValues(protocol, request, code).Inc()
 }
 
 // RoundTrip returns the observer for the seconds between a ping to another member and its answer.

@@ -217,6 +217,7 @@ func usedMetrics() *Metrics {
 	m.EtcdRefused(TooManyClients)
 	m.V2Request("get")
 	m.V2Request("set")
+	m.RegistryRequest("nacos", "InstanceRequest", "200")
 	m.DNSQuery("udp", "A", "ok")
 	for _, ok := range []bool{true, false} {
 		m.SnapshotSent(1, ok)

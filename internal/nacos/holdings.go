@@ -1,0 +1,174 @@
+package nacos
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/admin/services"
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/support/budget"
+	"github.com/okapi-kv/okapi/internal/support/parallel"
+)
+
+// holdings keeps the instances of one session registered. It is safe for concurrent use.
+//
+// # Idea
+//
+// It has what the client wants, and writes until the registry agrees. So an instance comes back if it has expired, or
+// if another session has taken and removed it.
+//
+// # Why not simpler
+//
+// A failed write could be left to the client. But Go's client registers only once after a reconnect, and when a leader
+// has died, that is during the election.
+type holdings struct {
+	server  *Server
+	session string
+
+	mu        sync.Mutex                     // held during writes, which keeps their order
+	byService map[string]map[string]*holding // by id; nil after close
+	caller    command.Caller                 // of the last request
+	memory    budget.Account
+}
+
+type holding struct {
+	record   services.Record
+	bytes    int64
+	isWanted bool
+	entry    services.Entry // zero until the record is written
+	err      error          // of the last write
+}
+
+// writersMax is how many instances of a session are written at a time.
+const writersMax = 16
+
+// replace sets the instances of a service. After a temporary error, renew goes on with that.
+func (h *holdings) replace(ctx context.Context, caller command.Caller, service string, records []services.Record) error {
+	next, bytes := map[string]*holding{}, int64(0)
+	for _, r := range records {
+		next[r.ID] = &holding{record: r, bytes: 2 * int64(len(r.Encode())), isWanted: true}
+		bytes += next[r.ID].bytes
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.byService == nil {
+		return errNoSession
+	}
+	if bytes > 0 && !h.memory.FitsShare(bytes) {
+		return errNoMemory
+	}
+	added := slices.Collect(maps.Values(next))
+	for _, one := range added {
+		h.memory.Add(one.bytes)
+	}
+	var dropped []*holding
+	for id, old := range h.byService[service] {
+		if next[id] != nil {
+			h.memory.Add(-old.bytes)
+		} else {
+			old.isWanted, next[id], dropped = false, old, append(dropped, old)
+		}
+	}
+	if h.caller = caller; len(next) > 0 {
+		h.byService[service] = next
+	}
+	err := cmp.Or(h.writeLocked(ctx, added), h.writeLocked(ctx, dropped)) // In this order, the list is never empty.
+	for _, one := range added {
+		if one.err != nil && isFinal(one.err) {
+			h.forgetLocked(one)
+		}
+	}
+	return err
+}
+
+// renew renews all leases, and writes what the registry lacks.
+func (h *holdings) renew(ctx context.Context) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, tickTime)
+	defer cancel()
+	all := h.allLocked()
+	entries := make([]services.Entry, len(all))
+	for i, one := range all {
+		if one.isWanted {
+			entries[i] = one.entry
+		}
+	}
+	if len(all) > 0 && !h.server.isLoggedIn(&h.caller) {
+		return errLoginEnded
+	}
+	lost, err := h.server.registry.Renew(ctx, h.caller, entries)
+	if errors.Is(err, command.Denied) { // Each write renews its own lease, so one refusal does not end the others.
+		return h.writeLocked(ctx, all)
+	}
+	due := make([]*holding, len(lost))
+	for i := range lost {
+		due[i] = all[lost[i]]
+	}
+	return cmp.Or(err, h.writeLocked(ctx, due))
+}
+
+// removeAll removes the instances. After an error, they end with their leases.
+func (h *holdings) removeAll(ctx context.Context) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	all := h.allLocked()
+	for _, one := range all {
+		one.isWanted = false
+	}
+	_ = h.writeLocked(ctx, all)
+}
+
+func (h *holdings) close() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.byService = nil
+	h.memory.Add(-h.memory.Used())
+}
+
+func (h *holdings) allLocked() (all []*holding) {
+	for _, byID := range h.byService {
+		all = slices.AppendSeq(all, maps.Values(byID))
+	}
+	return all
+}
+
+// writeLocked registers or removes each instance, and returns the first error. It stops after tickTime, so that the
+// leases of the others are renewed in time.
+func (h *holdings) writeLocked(ctx context.Context, all []*holding) (first error) {
+	ctx, cancel := context.WithTimeout(ctx, tickTime)
+	defer cancel()
+	for some := range slices.Chunk(all, writersMax) {
+		if err := cmp.Or(h.server.requireQuorum(), ctx.Err()); err != nil {
+			return err
+		}
+		parallel.Run(len(some), func(i int) { h.writeOneLocked(ctx, some[i]) })
+		for _, one := range some {
+			if first = cmp.Or(first, one.err); !one.isWanted && isFinal(one.err) {
+				h.forgetLocked(one)
+			}
+		}
+	}
+	return first
+}
+
+func (h *holdings) writeOneLocked(ctx context.Context, one *holding) {
+	who := admin.Registrant{Caller: h.caller, Service: one.record.Name, ID: one.record.ID}
+	if !one.isWanted {
+		one.err = h.server.registry.Remove(ctx, who, func(r *services.Record) bool { return connectionOf(r) == h.session })
+	} else if one.entry, one.err = h.server.registry.Put(ctx, who, sessionTTL, replaceWith(one.record)); one.err != nil {
+		one.entry = services.Entry{}
+	}
+}
+
+func (h *holdings) forgetLocked(one *holding) {
+	h.memory.Add(-one.bytes)
+	if delete(h.byService[one.record.Name], one.record.ID); len(h.byService[one.record.Name]) == 0 {
+		delete(h.byService, one.record.Name)
+	}
+}

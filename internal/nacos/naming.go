@@ -1,0 +1,193 @@
+package nacos
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/catalog"
+	"github.com/okapi-kv/okapi/internal/admin/services"
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+)
+
+// The values of parameters.Type.
+const (
+	typeRegister   = "registerInstance"
+	typeDeregister = "deregisterInstance"
+	typeBatch      = "batchRegisterInstance"
+)
+
+const (
+	// beatTTL is how long an instance of the HTTP API lives without a beat.
+	beatTTL = 15 * time.Second
+	// pollMS is how often clients of the HTTP API ask for a list. They get no UDP push.
+	pollMS = 10_000
+)
+
+// changeInstances replaces what the session has registered for a service, as Nacos does.
+func (c *call) changeInstances(ctx context.Context) (object, error) {
+	var wanted []instance
+	switch c.Type {
+	case typeRegister:
+		wanted = []instance{c.Instance}
+	case typeBatch:
+		wanted = c.Instances
+	case typeDeregister:
+	default:
+		return nil, unsupported("the type " + c.Type)
+	}
+	records := make([]services.Record, len(wanted))
+	for i := range wanted {
+		var err error
+		wanted[i].Ephemeral = true
+		if records[i], err = wanted[i].record(c.serviceName, c.session.id); err != nil {
+			return nil, err
+		}
+	}
+	return object{"type": c.Type}, c.session.held.replace(ctx, c.caller, c.inCatalog(), records)
+}
+
+func (c *call) changePersistent(ctx context.Context) (object, error) {
+	switch c.Instance.Ephemeral = false; c.Type {
+	case typeRegister:
+		return object{"type": c.Type}, c.register(ctx)
+	case typeDeregister:
+		return object{"type": c.Type}, c.deregister(ctx)
+	}
+	return nil, unsupported("the type " + c.Type)
+}
+
+// register registers an instance that belongs to no session.
+func (c *call) register(ctx context.Context) error {
+	record, err := c.Instance.record(c.serviceName, "")
+	switch {
+	case err != nil:
+		return err
+	case c.Instance.Ephemeral:
+		return c.put(ctx, beatTTL, replaceWith(record))
+	}
+	return c.put(ctx, 0, replaceWith(record))
+}
+
+func (c *call) put(ctx context.Context, ttl time.Duration, change admin.RecordChange) error {
+	who, err := c.registrant()
+	if err == nil {
+		_, err = c.registry.Put(ctx, who, ttl, change)
+	}
+	return err
+}
+
+// deregister removes an instance that belongs to no session.
+func (c *call) deregister(ctx context.Context) error {
+	who, err := c.registrant()
+	if err != nil {
+		return err
+	}
+	var refusal error
+	err = c.registry.Remove(ctx, who, func(r *services.Record) bool {
+		if connectionOf(r) != "" {
+			refusal = invalid("%s ends with the connection of its client: stop that, or PUT enabled=false", r.ID)
+		}
+		return refusal == nil
+	})
+	return cmp.Or(err, refusal)
+}
+
+func connectionOf(r *services.Record) string { return cmp.Or(r.Nacos, &services.Nacos{}).Connection }
+
+// registrant returns the instance that the call writes, if it can be written now.
+func (c *call) registrant() (admin.Registrant, error) {
+	return admin.Registrant{Caller: c.caller, Service: c.inCatalog(), ID: c.Instance.id()},
+		cmp.Or(c.check(), checkName("ip", c.Instance.IP), checkName("clusterName", c.Instance.cluster()), c.requireQuorum())
+}
+
+func (c *call) subscribe(ctx context.Context) (object, error) {
+	sub := subscription{c.serviceName, c.Clusters}
+	if err := cmp.Or(c.check(), checkName("clusters", cmp.Or(c.Clusters, defaultCluster))); err != nil {
+		return nil, err
+	}
+	c.Cluster = c.Clusters
+	if !c.Subscribe {
+		c.session.watches.remove(sub)
+	} else if err := c.session.watches.add(sub, c.caller); err != nil {
+		return nil, err
+	}
+	return c.queryService(ctx)
+}
+
+func (c *call) queryService(ctx context.Context) (object, error) {
+	info, err := c.currentList(ctx)
+	return object{"serviceInfo": info}, err
+}
+
+func (c *call) currentList(ctx context.Context) (object, error) {
+	if err := c.check(); err != nil {
+		return nil, err
+	}
+	c.catchUp(ctx)
+	return c.serviceInfo(subscription{c.serviceName, c.Cluster}, &c.caller, func(h *host) bool { return h.healthy || !c.HealthyOnly })
+}
+
+// host is an encoded instance. All clients with the same permissions share it.
+type host struct {
+	cluster string
+	healthy bool
+	json    []byte
+}
+
+// serviceInfo returns the enabled instances of a service that keep accepts.
+func (s *Server) serviceInfo(of subscription, caller *command.Caller, keep func(*host) bool) (object, error) {
+	refTime := time.Now().UnixMilli() // Before the list: a change after this leads to a push with a later time.
+	list, login := s.Member.Catalog.List(of.query(), caller)
+	if login != state.OK {
+		return nil, refuse(http.StatusForbidden, "the login is not valid any more: log in again")
+	}
+	all := catalog.Derive(list, func(values map[api.Name][]byte) []host { return encodeHosts(of.serviceName, list.Instances, values) })
+	hosts, clusters := make(encodedArray, 0, len(all)), strings.Split(of.clusters, ",")
+	for i := range all {
+		if keep(&all[i]) && (of.clusters == "" || slices.Contains(clusters, all[i].cluster)) {
+			hosts = append(hosts, all[i].json)
+		}
+	}
+	return object{
+		"name": of.ServiceName, "groupName": of.group(), "clusters": of.clusters, "hosts": hosts, "lastRefTime": refTime,
+		"cacheMillis": pollMS, "checksum": "", "allIPs": false, "reachProtectionThreshold": false, "valid": true,
+	}, nil
+}
+
+func encodeHosts(of serviceName, instances []api.Instance, values map[api.Name][]byte) (all []host) {
+	for i := range instances {
+		if in, ok := instanceOf(&instances[i], values[instances[i].Name]); ok && in.Enabled {
+			in.ServiceName = of.grouped()
+			in.InstanceID = cmp.Or(in.InstanceID, fmt.Sprintf("%s#%d#%s#%s", in.IP, in.Port, in.ClusterName, in.ServiceName))
+			all = append(all, host{in.ClusterName, in.Healthy, appendJSON(nil, in)})
+		}
+	}
+	return all
+}
+
+func (c *call) listServices(ctx context.Context) (object, error) {
+	if c.Selector != "" {
+		return nil, unsupported("a selector")
+	}
+	if c.PageSize < 1 {
+		return nil, invalid("pageSize: want a positive number")
+	}
+	c.catchUp(ctx)
+	names, suffix := []string{}, c.suffix()
+	for _, name := range c.Member.Catalog.Names(&c.caller) {
+		if name, is := strings.CutSuffix(name, suffix); is && !strings.Contains(name, separator) {
+			names = append(names, name)
+		}
+	}
+	size := min(c.PageSize, len(names))
+	rest := names[min(min(max(c.PageNo, 1)-1, len(names))*size, len(names)):]
+	return object{"count": len(names), "serviceNames": rest[:min(size, len(rest))]}, nil
+}

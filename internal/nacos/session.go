@@ -1,0 +1,164 @@
+package nacos
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/okapi-kv/okapi/internal/etcd/rpc"
+	"github.com/okapi-kv/okapi/internal/support/wait"
+)
+
+// session is the stream of a gRPC client, with what ends together with it. Nacos calls it a connection.
+type session struct {
+	server  *Server
+	id      string
+	stream  grpc.ServerStream
+	held    *holdings
+	watches *watches
+	// negotiates gets a token if the client waits for the server's abilities.
+	negotiates chan struct{}
+	// silentTicks counts ticks instead of time, so a member that was paused does not take its clients for dead.
+	silentTicks atomic.Int32
+	// isSentAway says that the client has been told to reconnect. It then closes this session before it registers
+	// again, so its instances must stay.
+	isSentAway atomic.Bool
+	pushes     int
+}
+
+const (
+	// sessionTTL is how long instances outlive a silent client or a dead member.
+	sessionTTL = 20 * time.Second
+	// tickTime is how often leases are renewed. It is also how often idle clients call.
+	tickTime = 5 * time.Second
+	// pushDelay collects changes. It also gives each list a later lastRefTime than the one before: clients drop others.
+	pushDelay = 50 * time.Millisecond
+)
+
+var (
+	errNoSession  = errors.New("the connection is not set up: connect again")
+	errLoginEnded = errors.New("the login is not valid any more")
+)
+
+// serveSession serves a stream until it ends.
+func (s *Server) serveSession(_ any, stream grpc.ServerStream) error {
+	l, id := linkOf(stream.Context()), rand.Text()
+	if !l.admit() {
+		return status.Error(codes.ResourceExhausted, errTooManyClients.Error())
+	}
+	c := &session{
+		server: s, id: id, stream: stream, watches: s.newWatches(), negotiates: make(chan struct{}, 1),
+		held: &holdings{server: s, session: id, byService: map[string]map[string]*holding{}, memory: s.Budget.Memory.CallAccount()},
+	}
+	defer c.held.close()
+	defer c.watches.close()
+	ctx, cancel := context.WithCancel(stream.Context())
+	var parts sync.WaitGroup
+	parts.Go(func() { c.runPushes(ctx) })
+	parts.Go(func() { c.runRenewals(ctx) })
+	l.session.Store(c)
+	c.receive()
+	l.session.CompareAndSwap(c, nil)
+	cancel()
+	c.end()
+	parts.Wait()
+	if !c.isSentAway.Load() && !wait.IsClosed(s.Member.Draining) {
+		c.held.removeAll(context.WithoutCancel(ctx))
+	}
+	return nil
+}
+
+// end ends the stream, also if a push waits for the client.
+func (c *session) end() { rpc.ResetUnread(c.stream.Context()) }
+
+// receive reads the stream to its end. Responses to pushes only show that the client is alive.
+func (c *session) receive() {
+	for p := new(payload); c.stream.RecvMsg(p) == nil; {
+		c.silentTicks.Store(0)
+		var setup struct{ AbilityTable *struct{} }
+		if p.kind == "ConnectionSetupRequest" && json.Unmarshal(p.body, &setup) == nil && setup.AbilityTable != nil {
+			wait.Signal(c.negotiates)
+		}
+	}
+}
+
+func (c *session) runRenewals(ctx context.Context) {
+	for hasFailed := false; wait.Sleep(ctx, tickTime); {
+		if time.Duration(c.silentTicks.Add(1))*tickTime >= sessionTTL {
+			c.end()
+			return
+		}
+		if c.server.registry.IsCutOff() {
+			continue
+		}
+		err := c.held.renew(ctx)
+		if err != nil && !hasFailed && ctx.Err() == nil {
+			c.server.Log.Warn("cannot renew the instances of a Nacos client", "remote", linkOf(ctx).RemoteAddr().String(), "error", err)
+		}
+		if hasFailed = err != nil; errors.Is(err, errLoginEnded) {
+			c.end() // The client registers again, with its newest token.
+		}
+	}
+}
+
+// runPushes sends all requests of the server.
+func (c *session) runPushes(ctx context.Context) {
+	ticks, draining := time.Tick(tickTime), c.server.Member.Draining
+	skewOver := time.After(tickTime) // The client may have dropped lists, if the clock of its last member was ahead.
+	for {
+		select {
+		case <-c.negotiates:
+			c.push(message{"SetupAckRequest", object{"abilityTable": object{"supportPersistentInstanceByGrpc": true}}})
+		case <-c.watches.changed:
+			c.pushChanges(ctx)
+		case <-skewOver:
+			c.watches.repeatLists()
+		case <-ticks:
+			if c.server.registry.IsCutOff() { // The others may have a quorum, and would let its instances expire.
+				c.sendAway()
+			} else if c.silentTicks.Load() > 1 {
+				c.push(message{"ClientDetectionRequest", object{}})
+			}
+		case <-draining:
+			draining = nil
+			c.sendAway()
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (c *session) pushChanges(ctx context.Context) {
+	due := c.watches.takeDue()
+	wait.Sleep(ctx, pushDelay)
+	for t, caller := range due {
+		if m, err := t.notice(c.server, &caller); err == nil {
+			c.push(m)
+		} else if !c.server.isLoggedIn(&caller) {
+			c.sendAway() // The client subscribes again, with its newest token.
+			return
+		}
+	}
+}
+
+func (c *session) sendAway() {
+	c.isSentAway.Store(true)
+	c.push(message{"ConnectResetRequest", object{}})
+}
+
+func (c *session) push(m message) {
+	c.pushes++
+	m.body["requestId"], m.body["headers"] = strconv.Itoa(c.pushes), object{}
+	if c.stream.SendMsg(m.encode()) != nil {
+		c.end()
+	}
+}
