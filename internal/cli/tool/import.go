@@ -29,12 +29,14 @@ func importCommand() *cobra.Command {
 			"It also detects these formats:\n\n" +
 			"  etcdctl     etcdctl get -w json; keys with a lease are left out\n" +
 			"  json/yaml   flat names and values, such as db/port: 5432\n" +
+			"  nacos       its zip of configurations; needs --to /nacos/NAMESPACE\n" +
 			"  properties  Java properties; dots stay in the name\n" +
 			"  zk-shell    what its cp and mirror write to json://, with ACLs\n" +
 			"  zkui        its export; needs --format without the first comment line\n\n" +
 			"--to is put in front of each name in such a file. Without --to, names must be paths or begin with key:, except those of etcdctl. These " +
 			"files are read into memory, up to 1 GiB, and --delete refuses them.",
-		Example: "  okapi import app.jsonl\n  okapi import app/ --to key:/app/\n  okapi import conf.d/ --to /app/conf --dry-run",
+		Example: "  okapi import app.jsonl\n  okapi import app/ --to key:/app/\n  okapi import conf.d/ --to /app/conf --dry-run\n" +
+			"  okapi import nacos_config_export.zip --to /nacos/dev",
 	}
 	var in importRun
 	return command(BackupGroup, c, func(*session) {

@@ -30,7 +30,7 @@ type File struct {
 // OwnFormat is the format of okapi export. Formats lists all.
 const (
 	OwnFormat = "okapi"
-	Formats   = "okapi, etcdctl, json, yaml, properties, zk-shell or zkui"
+	Formats   = "okapi, etcdctl, json, yaml, nacos, properties, zk-shell or zkui"
 )
 
 // record is an item of another tool's file. name is the name in the file. The item has a name only if the format says
@@ -66,6 +66,8 @@ func (f File) Open(in io.Reader) (items Source, readAs string, err error) {
 		return nil, "", fmt.Errorf("%s looks like %s: import reads the formats %s (--format). %s", f.Name, format, Formats, putAdvice)
 	case f.MustBeWhole:
 		return nil, "", fmt.Errorf("%s has the format %s, which does not say whether it is complete: --delete needs an export of okapi", f.Name, format)
+	case format == nacosFormat && (f.To == nil || f.To.Path == "/nacos"):
+		return nil, "", fmt.Errorf("%s, read as a Nacos export, names no namespace: say where it goes, such as --to /nacos/public", f.Name)
 	}
 	records, err := parse(text)
 	if err == nil {
@@ -79,16 +81,19 @@ func (f File) Open(in io.Reader) (items Source, readAs string, err error) {
 
 const putAdvice = "okapi put NAME --file FILE writes a file as a value"
 
-// readText returns the file as UTF-8 without a byte order mark.
+// readText returns the file as UTF-8 without a byte order mark. A zip for parseNacos stays as it is.
 func (f File) readText(in io.Reader) (text []byte, form charset.Form, err error) {
 	content, err := io.ReadAll(io.LimitReader(in, otherFileBytesMax+1))
-	if err != nil {
+	switch {
+	case err != nil:
 		return nil, form, err
+	case len(content) > otherFileBytesMax:
+		return nil, form, errors.New("it has more than 1 GiB, and is not an export of okapi: split it")
+	case f.Format == nacosFormat, f.Format == "" && isZip(content):
+		return content, form, nil
 	}
 	text, form, isText := charset.Decode(content, f.Encoding)
 	switch {
-	case len(content) > otherFileBytesMax:
-		err = errors.New("it has more than 1 GiB, and is not an export of okapi: split it")
 	case !isText && f.Encoding != charset.Guess:
 		err = fmt.Errorf("it is not text in %s: check --encoding", f.Encoding)
 	case !isText:

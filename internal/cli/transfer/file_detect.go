@@ -50,6 +50,8 @@ var (
 func formatOf(name string, text []byte) string {
 	first := bytes.TrimSpace(contentLine.Find(text))
 	switch ext := extension(name); {
+	case isZip(text):
+		return nacosFormat
 	case isExport(bytes.NewReader(text)):
 		return OwnFormat
 	case bytes.HasPrefix(bytes.TrimSpace(text), []byte("#App Config Dashboard")):

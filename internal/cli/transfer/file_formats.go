@@ -15,6 +15,7 @@ import (
 func parserOf(format string) func(text []byte) ([]record, error) {
 	return map[string]func([]byte) ([]record, error){
 		"etcdctl": parseEtcdctl, "json": parseJSON, "yaml": parseYAML, "properties": parseProperties, "zk-shell": parseZKShell, "zkui": parseZKUI,
+		nacosFormat: parseNacos,
 	}[format]
 }
 
