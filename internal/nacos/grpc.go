@@ -110,6 +110,8 @@ func (s *Server) respond(ctx context.Context, p *payload) message {
 		return c.failure(r.response, codeNoConfig, err)
 	case code == http.StatusForbidden, code == http.StatusConflict:
 		return c.failure(r.response, code, err)
+	case r.Cost == auth.Writes && s.registry.IsCutOff(): // After an ErrorResponse, Go's client would register ten times a second.
+		return c.failure(r.response, code, err)
 	default:
 		return c.failure("ErrorResponse", code, err)
 	}
@@ -129,7 +131,8 @@ func (c *call) serveGRPC(ctx context.Context, r route, p *payload) (object, erro
 	if p.kind != serverCheck {
 		setup, cancel := context.WithTimeout(ctx, setupWait)
 		defer cancel()
-		if wait.Until(setup, func() bool { c.session = l.session.Load(); return c.session != nil }) != nil {
+		_ = wait.Until(setup, l.hadSession.Load) // A timeout leaves no session.
+		if c.session = l.session.Load(); c.session == nil {
 			return nil, errNoSession
 		}
 		c.session.silentTicks.Store(0)

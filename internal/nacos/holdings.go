@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/admin/services"
@@ -33,6 +34,7 @@ type holdings struct {
 	mu        sync.Mutex                     // held during writes, which keeps their order
 	byService map[string]map[string]*holding // by id; nil after close
 	caller    command.Caller                 // of the last request
+	ttl       time.Duration
 	memory    budget.Account
 }
 
@@ -46,6 +48,13 @@ type holding struct {
 
 // writersMax is how many instances of a session are written at a time.
 const writersMax = 16
+
+// setTTL sets the lease of later registrations.
+func (h *holdings) setTTL(ttl time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.ttl = ttl
+}
 
 // replace sets the instances of a service. After a temporary error, renew goes on with that.
 func (h *holdings) replace(ctx context.Context, caller command.Caller, service string, records []services.Record) error {
@@ -161,7 +170,7 @@ func (h *holdings) writeOneLocked(ctx context.Context, one *holding) {
 	who := admin.Registrant{Caller: h.caller, Service: one.record.Name, ID: one.record.ID}
 	if !one.isWanted {
 		one.err = h.server.registry.Remove(ctx, who, func(r *services.Record) bool { return connectionOf(r) == h.session })
-	} else if one.entry, one.err = h.server.registry.Put(ctx, who, sessionTTL, replaceWith(one.record)); one.err != nil {
+	} else if one.entry, one.err = h.server.registry.Put(ctx, who, h.ttl, replaceWith(one.record)); one.err != nil {
 		one.entry = services.Entry{}
 	}
 }

@@ -136,6 +136,9 @@ type link struct {
 	net.Conn
 	admit   func() bool
 	session atomic.Pointer[session]
+	// hadSession keeps calls from waiting for a session that has ended. If Python's client reconnects while a call
+	// waits, its listeners stop for good.
+	hadSession atomic.Bool
 }
 
 // AuthType implements credentials.AuthInfo, which is how gRPC calls get their link.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,12 +33,18 @@ type session struct {
 	// isSentAway says that the client has been told to reconnect. It then closes this session before it registers
 	// again, so its instances must stay.
 	isSentAway atomic.Bool
-	pushes     int
+	// ignoresReset is set for all clients but Java's. Python's cannot parse the request to move, and Go's stays if a
+	// health check succeeds. Both move when their stream breaks.
+	ignoresReset atomic.Bool
+	pushes       int
 }
 
 const (
 	// sessionTTL is how long instances outlive a silent client or a dead member.
 	sessionTTL = 20 * time.Second
+	// pythonTTL is the lease for Python's client. After a reconnect it registers again only on a timer of 30 s, and
+	// skips a turn that finds it disconnected.
+	pythonTTL = 90 * time.Second
 	// tickTime is how often leases are renewed. It is also how often idle clients call.
 	tickTime = 5 * time.Second
 	// pushDelay collects changes. It also gives each list a later lastRefTime than the one before: clients drop others.
@@ -57,7 +64,7 @@ func (s *Server) serveSession(_ any, stream grpc.ServerStream) error {
 	}
 	c := &session{
 		server: s, id: id, stream: stream, watches: s.newWatches(), negotiates: make(chan struct{}, 1),
-		held: &holdings{server: s, session: id, byService: map[string]map[string]*holding{}, memory: s.Budget.Memory.CallAccount()},
+		held: &holdings{server: s, session: id, ttl: sessionTTL, byService: map[string]map[string]*holding{}, memory: s.Budget.Memory.CallAccount()},
 	}
 	defer c.held.close()
 	defer c.watches.close()
@@ -66,6 +73,7 @@ func (s *Server) serveSession(_ any, stream grpc.ServerStream) error {
 	parts.Go(func() { c.runPushes(ctx) })
 	parts.Go(func() { c.runRenewals(ctx) })
 	l.session.Store(c)
+	l.hadSession.Store(true)
 	c.receive()
 	l.session.CompareAndSwap(c, nil)
 	cancel()
@@ -84,8 +92,18 @@ func (c *session) end() { rpc.ResetUnread(c.stream.Context()) }
 func (c *session) receive() {
 	for p := new(payload); c.stream.RecvMsg(p) == nil; {
 		c.silentTicks.Store(0)
-		var setup struct{ AbilityTable *struct{} }
-		if p.kind == "ConnectionSetupRequest" && json.Unmarshal(p.body, &setup) == nil && setup.AbilityTable != nil {
+		var setup struct {
+			ClientVersion string
+			AbilityTable  *struct{}
+		}
+		if p.kind != "ConnectionSetupRequest" || json.Unmarshal(p.body, &setup) != nil {
+			continue
+		}
+		if strings.HasPrefix(setup.ClientVersion, "Nacos-Python-Client") {
+			c.held.setTTL(pythonTTL)
+		}
+		c.ignoresReset.Store(!strings.HasPrefix(setup.ClientVersion, "Nacos-Java-Client"))
+		if setup.AbilityTable != nil {
 			wait.Signal(c.negotiates)
 		}
 	}
@@ -152,6 +170,10 @@ func (c *session) pushChanges(ctx context.Context) {
 
 func (c *session) sendAway() {
 	c.isSentAway.Store(true)
+	if c.ignoresReset.Load() {
+		c.end()
+		return
+	}
 	c.push(message{"ConnectResetRequest", object{}})
 }
 
