@@ -6,12 +6,12 @@ import org.apache.dubbo.config.RegistryConfig;
 import org.apache.dubbo.config.ServiceConfig;
 import org.apache.dubbo.config.bootstrap.DubboBootstrap;
 
-/** DubboProvider registers by interface and by application. The arguments are the ZooKeeper and its own port. */
+/** DubboProvider registers by interface and by application. The arguments are the registry's URL and its own port. */
 public class DubboProvider {
     public static void main(String[] args) {
         ApplicationConfig application = new ApplicationConfig("pay");
         application.setQosEnable(false);
-        RegistryConfig registry = new RegistryConfig("zookeeper://" + args[0]);
+        RegistryConfig registry = new RegistryConfig(args[0]);
         registry.setTimeout(120_000);
         ServiceConfig<Pay> service = new ServiceConfig<>();
         service.setInterface(Pay.class);
