@@ -53,6 +53,13 @@ var (
 		},
 		download: "dev/jars jetcd; dev/jars hadoop; dev/jars applications; go -C test run ./install",
 	}
+	nacosClients = need{
+		name:      "Nacos clients",
+		packages:  map[string]string{"python3-pip": "python3 -m pip --version", "curl": "command -v curl"},
+		download:  "dev/jars nacos-1; dev/jars nacos-2; dev/jars nacos-3; dev/jars nacos-dubbo; go -C test run ./install nacos",
+		build:     `go -C test/nacos/godriver build -o "$PROGRAMS/nacos-driver" .`,
+		variables: []string{"OKAPI_NACOS_DRIVER=$PROGRAMS/nacos-driver"},
+	}
 	resolvers = need{
 		name:     "HAProxy, dnsmasq and dig",
 		packages: map[string]string{"haproxy": "command -v haproxy", "dnsmasq-base": "command -v dnsmasq", "bind9-dnsutils": "command -v dig"},

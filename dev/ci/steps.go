@@ -174,6 +174,9 @@ var processSteps = []step{
 		name: "services", seconds: 35, needs: []need{programs, etcd, zooKeeper, namespaces, resolvers},
 		paths: []string{"internal/admin/catalog/", "internal/admin/dns/", "internal/admin/services/", "test/services/"},
 	}),
+	process("./nacos", step{
+		name: "nacos", seconds: 420, needs: []need{programs, zooKeeper, namespaces, nacosClients},
+	}),
 	{
 		name: "harness", seconds: 5, waits: true, module: "test", packages: []string{"./harness", "./robustness/check", "./stockclient"},
 		paths: []string{"test/harness/", "test/robustness/check/"},

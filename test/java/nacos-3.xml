@@ -1,0 +1,12 @@
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <!-- The Java client of Nacos 3.x. -->
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>okapi</groupId>
+  <artifactId>nacos-3-libraries</artifactId>
+  <version>1</version>
+  <dependencies>
+    <dependency><groupId>com.alibaba.nacos</groupId><artifactId>nacos-client</artifactId><version>3.2.1</version></dependency>
+    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId><version>2.0.17</version></dependency>
+    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>2.0.17</version></dependency>
+  </dependencies>
+</project>
