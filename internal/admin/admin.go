@@ -235,7 +235,7 @@ func decode(w http.ResponseWriter, r *http.Request, into any) bool {
 func decodeUpTo(w http.ResponseWriter, r *http.Request, most int64, into any) bool {
 	text, err := io.ReadAll(http.MaxBytesReader(w, r.Body, most))
 	if err == nil {
-		err = CheckParts(text)
+		err = CheckParts(text, partsMax)
 	}
 	if err != nil {
 		answerBadRequest(w, fmt.Errorf("the request cannot be read: %w", err))
@@ -259,10 +259,10 @@ func decodeUpTo(w http.ResponseWriter, r *http.Request, most int64, into any) bo
 // partsMax is how many parts a request may have. A part of two bytes may take a hundred times as much memory.
 const partsMax = 100 * EditItemsMax
 
-// CheckParts returns an error if decoding a JSON text would take too much memory.
-func CheckParts(text []byte) error {
-	if parts(text) > partsMax {
-		return fmt.Errorf("it has more than %d parts: do it in several", partsMax)
+// CheckParts returns an error if a JSON text has too many values to decode.
+func CheckParts(text []byte, most int) error {
+	if parts(text) > most {
+		return fmt.Errorf("it has more than %d parts: do it in several", most)
 	}
 	return nil
 }

@@ -97,6 +97,9 @@ func (g *registration) put(ctx context.Context, change RecordChange) (e services
 	if err != nil {
 		return e, err
 	}
+	if old == nil && g.ttl == 0 && !g.name.Node() {
+		return e, refuse("no-tree-prefix", "no list would show %v: with an empty --tree-prefix, an instance must be ephemeral", g.name)
+	}
 	e = services.Entry{Name: g.name, Value: record.Encode(), Owner: it.Owner, Since: api.Stamp(it.CreatedMS)}
 	keepsOwner := g.ttl == 0
 	if !keepsOwner {

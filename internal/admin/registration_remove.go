@@ -37,8 +37,7 @@ func (g *registration) remove(ctx context.Context, isMeant func(*services.Record
 		return err
 	}
 	if record.Status == api.InstanceUp {
-		record.Retire()
-		if err := g.write(ctx, g.location, &it, record.Encode()); !g.lacksSpace(err) {
+		if err := g.write(ctx, g.location, &it, record.Retired().Encode()); !g.lacksSpace(err) {
 			return cmp.Or(err, errEntryChanged)
 		}
 	}

@@ -41,20 +41,30 @@ type parameters struct {
 	ConfigListenContexts []knownConfig
 }
 
+// login has the credentials of a request. Node's client has no token, and always sends its password.
+type login struct{ token, user, password string }
+
+func isWrongLogin(err error) bool {
+	return errors.Is(err, auth.ErrToken) || errors.Is(err, auth.ErrPassword) || errors.Is(err, auth.ErrNoPassword)
+}
+
 // identify finds the caller, and checks that it may make a request.
-func (c *call) identify(ctx context.Context, name string, row auth.Request, remote, token string) error {
+func (c *call) identify(ctx context.Context, name string, row auth.Request, remote string, by login) error {
 	if row.Who == auth.Everybody {
 		return nil
 	}
-	caller, err := c.Member.Authenticator.Caller(ctx, token)
-	if err != nil && !errors.Is(err, auth.ErrToken) {
-		return fmt.Errorf("the token could not be checked in time (%w): try again", err)
+	caller, err := c.Member.Authenticator.Caller(ctx, by.token)
+	if by.token == "" && by.user != "" {
+		caller, err = c.Member.Authenticator.Login(ctx, by.user, by.password)
+	}
+	if err != nil && !isWrongLogin(err) {
+		return fmt.Errorf("the login could not be checked in time (%w): try again", err)
 	}
 	c.caller = c.Member.Authenticator.WithOrigin(auth.Origin(remote), caller)
 	if c.caller.Connection = remote; err == nil && c.isLoggedIn(&c.caller) {
 		return nil
 	}
-	err = refuse(http.StatusForbidden, "authentication is on, and the request has no valid token: set username and password to those of an etcd user")
+	err = refuse(http.StatusForbidden, "authentication is on, and the request has no valid login: set username and password to those of an etcd user")
 	if row.Cost == auth.Writes {
 		c.Member.Audit(c.caller, err, "operation", name)
 	}
@@ -84,6 +94,9 @@ func unsupported(what string) error {
 }
 
 // isFinal reports whether repeating an attempt would give the same result.
-func isFinal(err error) bool { return admin.StatusOf(err) < http.StatusInternalServerError }
+func isFinal(err error) bool {
+	status := admin.StatusOf(err)
+	return status < http.StatusInternalServerError && status != http.StatusConflict // A conflict ends, as with a cutover.
+}
 
 var errNoMemory = errors.New("this member has no memory for more subscriptions, listeners and instances: use fewer, or another member")

@@ -65,7 +65,8 @@ func (c *call) currentConfig(ctx context.Context) (config, error) {
 	c.catchUp(ctx)
 	found, err := c.readConfig(c.configName, &c.caller)
 	if err == nil && len(found.content) == 0 {
-		err = refuse(http.StatusNotFound, "the configuration %s does not exist in the group %s", c.DataID, c.Group)
+		// A member that is cut off cannot know that, and the client would delete its own copy.
+		err = cmp.Or(c.requireQuorum(), refuse(http.StatusNotFound, "the configuration %s does not exist in the group %s", c.DataID, c.Group))
 	}
 	return found, err
 }
@@ -159,11 +160,11 @@ func (c *call) watchConfigs(ctx context.Context, w *watches) error {
 }
 
 // changedConfigs returns the configurations whose content the client does not have. One that it may not read counts as
-// unchanged, so that its other listeners go on.
+// unchanged, so that its other listeners go on. A member that is cut off replaces no content, which may be newer.
 func (c *call) changedConfigs(ctx context.Context) ([]configName, error) {
-	changed, seen := []configName{}, map[configName]bool{}
+	changed, seen, isCutOff := []configName{}, map[configName]bool{}, c.registry.IsCutOff()
 	for _, known := range c.ConfigListenContexts {
-		if seen[known.configName] || ctx.Err() != nil {
+		if seen[known.configName] || ctx.Err() != nil || isCutOff && known.MD5 != "" {
 			continue
 		}
 		seen[known.configName] = true

@@ -29,6 +29,9 @@ const (
 	codeNoHandler = 302
 )
 
+// partsMax limits the JSON values of a request. Clients send up to 3000 listeners in one, each with four.
+const partsMax = 30_000
+
 // setupWait is how long a call waits for the stream of its connection. Older clients do not wait for the setup.
 const setupWait = time.Second
 
@@ -104,13 +107,12 @@ func (s *Server) respond(ctx context.Context, p *payload) message {
 	case err == nil:
 		body["resultCode"], body["errorCode"], body["success"], body["requestId"] = http.StatusOK, 0, true, c.RequestID
 		return message{r.response, body}
-	case errors.Is(err, errNoSession):
+	case errors.Is(err, errNoSession) && r.Who != auth.Everybody: // Go and Python would take this code for a passed health check.
 		return c.failure("ErrorResponse", codeNoSession, err)
 	case code == http.StatusNotFound:
 		return c.failure(r.response, codeNoConfig, err)
-	case code == http.StatusForbidden, code == http.StatusConflict:
-		return c.failure(r.response, code, err)
-	case r.Cost == auth.Writes && s.registry.IsCutOff(): // After an ErrorResponse, Go's client would register ten times a second.
+	case code == http.StatusForbidden, code == http.StatusConflict,
+		r.Cost == auth.Writes && s.registry.IsCutOff(): // After an ErrorResponse, Go's client would register in a loop.
 		return c.failure(r.response, code, err)
 	default:
 		return c.failure("ErrorResponse", code, err)
@@ -137,10 +139,10 @@ func (c *call) serveGRPC(ctx context.Context, r route, p *payload) (object, erro
 		}
 		c.session.silentTicks.Store(0)
 	}
-	if err := c.identify(ctx, p.kind, r.Request, l.RemoteAddr().String(), p.token); err != nil {
+	if err := c.identify(ctx, p.kind, r.Request, l.RemoteAddr().String(), login{token: p.token}); err != nil {
 		return nil, err
 	}
-	if err := admin.CheckParts(p.body); err != nil {
+	if err := admin.CheckParts(p.body, partsMax); err != nil {
 		return nil, invalid("the request cannot be read: %v", err)
 	}
 	if r.Who != auth.Everybody { // These have no parameters, so a stranger cannot make the member decode any.

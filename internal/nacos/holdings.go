@@ -80,19 +80,28 @@ func (h *holdings) replace(ctx context.Context, caller command.Caller, service s
 		if next[id] != nil {
 			h.memory.Add(-old.bytes)
 		} else {
-			old.isWanted, next[id], dropped = false, old, append(dropped, old)
+			next[id], dropped = old, append(dropped, old)
 		}
 	}
 	if h.caller = caller; len(next) > 0 {
 		h.byService[service] = next
 	}
-	err := cmp.Or(h.writeLocked(ctx, added), h.writeLocked(ctx, dropped)) // In this order, the list is never empty.
+	err := h.writeLocked(ctx, added) // These come first, so that the list is never empty.
 	for _, one := range added {
 		if one.err != nil && isFinal(one.err) {
 			h.forgetLocked(one)
 		}
 	}
-	return err
+	if err != nil && isFinal(err) {
+		return err
+	}
+	return cmp.Or(err, h.removeLocked(ctx, dropped))
+}
+
+func (h *holdings) has(service string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.byService[service] != nil
 }
 
 // renew renews all leases, and writes what the registry lacks.
@@ -126,11 +135,14 @@ func (h *holdings) renew(ctx context.Context) error {
 func (h *holdings) removeAll(ctx context.Context) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	all := h.allLocked()
+	_ = h.removeLocked(ctx, h.allLocked())
+}
+
+func (h *holdings) removeLocked(ctx context.Context, all []*holding) error {
 	for _, one := range all {
 		one.isWanted = false
 	}
-	_ = h.writeLocked(ctx, all)
+	return h.writeLocked(ctx, all)
 }
 
 func (h *holdings) close() {

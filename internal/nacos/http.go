@@ -57,7 +57,7 @@ func (c *httpCall) serve(ctx context.Context, name string, route httpRoute) erro
 		return invalid("the request cannot be read: %.200v", err)
 	}
 	token := cmp.Or(c.value("accessToken"), strings.TrimPrefix(c.r.Header.Get("Authorization"), "Bearer "))
-	if err := c.identify(ctx, name, route.Request, c.r.RemoteAddr, token); err != nil {
+	if err := c.identify(ctx, name, route.Request, c.r.RemoteAddr, login{token, c.r.Form.Get("username"), c.r.Form.Get("password")}); err != nil {
 		return err
 	}
 	if err := c.readParameters(); err != nil {
@@ -101,7 +101,7 @@ func (c *httpCall) readParameters() error {
 	c.AdditionMap.BetaIPs, c.AdditionMap.EncryptedDataKey = c.value("betaIps"), get("encryptedDataKey")
 	return cmp.Or(c.scalar("port", &in.Port), c.scalar("weight", &in.Weight), c.scalar("healthy", &in.Healthy), c.scalar("enable", &in.Enabled),
 		c.scalar("enabled", &in.Enabled), c.scalar("ephemeral", &in.Ephemeral), c.scalar("healthyOnly", &c.HealthyOnly),
-		c.scalar("pageNo", &c.PageNo), c.scalar("pageSize", &c.PageSize), decodeParameter("metadata", get("metadata"), &in.Metadata))
+		c.scalar("pageNo", &c.PageNo), c.scalar("pageSize", &c.PageSize), in.Metadata.parse(get("metadata")))
 }
 
 // scalar reads a number or a boolean. Python writes True.
@@ -127,7 +127,7 @@ func (c *httpCall) login(ctx context.Context) (any, error) {
 	switch {
 	case errors.Is(err, auth.ErrOff):
 		token, err = "authentication-is-off", nil
-	case errors.Is(err, auth.ErrPassword), errors.Is(err, auth.ErrNoPassword):
+	case isWrongLogin(err):
 		err = refuse(http.StatusForbidden, "%v", auth.ErrPassword)
 	}
 	// Clients log in again only shortly before the end, and look every 5 s.

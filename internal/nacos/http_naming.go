@@ -3,11 +3,12 @@ package nacos
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"maps"
 	"net/http"
+	"strconv"
 
 	"github.com/okapi-kv/okapi/internal/admin"
-	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/services"
 )
 
@@ -17,40 +18,58 @@ const (
 	beatRegisterAgain = 20404
 )
 
-func (c *httpCall) postInstance(ctx context.Context) (any, error) {
+func (c *httpCall) postInstance(ctx context.Context) (any, error) { return c.withPort(ctx, c.register) }
+
+func (c *httpCall) deleteInstance(ctx context.Context) (any, error) {
+	return c.withPort(ctx, c.deregister)
+}
+
+func (c *httpCall) withPort(ctx context.Context, write func(context.Context) error) (any, error) {
 	if c.r.Form.Get("port") == "" {
 		return nil, invalid("an instance needs a port")
 	}
-	return text("ok"), c.register(ctx)
-}
-
-func (c *httpCall) deleteInstance(ctx context.Context) (any, error) {
-	return text("ok"), c.deregister(ctx)
+	return text("ok"), write(ctx)
 }
 
 // putInstance changes an instance as an operator, also one of a session. Omitted fields keep their values.
 func (c *httpCall) putInstance(ctx context.Context) (any, error) {
-	var change api.Registration
 	in, has := &c.Instance, c.r.Form.Has
-	if has("enabled") || has("enable") || has("healthy") || has("weight") {
-		change.Status = (&services.Nacos{Weight: in.Weight, Healthy: in.Healthy, Enabled: in.Enabled}).Status()
-	}
-	if in.Weight < 0 || in.Weight > services.WeightNormal {
-		return nil, invalid("weight %v: an update takes 0 to %d", in.Weight, services.WeightNormal)
-	}
-	if has("weight") && in.Weight > 0 {
-		change.Weight = new((&services.Nacos{Weight: in.Weight}).CommonWeight())
-	}
 	return text("ok"), c.put(ctx, 0, func(old *services.Record) (services.Record, error) {
 		if old == nil {
 			return services.Record{}, c.notRegistered()
 		}
-		r, err := old.Apply(&change, "")
+		r, next := *old, old.NacosFields()
+		if has("enabled") || has("enable") {
+			r.Status = next.Status() // This replaces a status from okapi's own API.
+			next.Override.Enabled = &in.Enabled
+		}
+		if has("weight") {
+			next.Override.Weight = &in.Weight
+			r.Weight = next.CommonWeight()
+		}
+		if has("healthy") {
+			next.Healthy = in.Healthy
+		}
 		r.Metadata = map[string]string{}
 		maps.Copy(r.Metadata, old.Metadata)
 		maps.Copy(r.Metadata, in.Metadata)
-		return r, cmp.Or(err, checkSize(&r))
+		return r.WithNacos(next), cmp.Or(in.checkWeight(), checkSize(&r))
 	})
+}
+
+// getInstance returns an instance, also if it is not enabled.
+func (c *httpCall) getInstance(ctx context.Context) (any, error) {
+	if err := c.check(); err != nil {
+		return nil, err
+	}
+	c.catchUp(ctx)
+	list, _ := c.Member.Catalog.List(c.query(), &c.caller) // Without a valid login, it is empty.
+	for _, h := range hostsOf(c.serviceName, list) {
+		if h.IP == c.Instance.IP && h.Port == c.Instance.Port {
+			return json.RawMessage(h.json), nil
+		}
+	}
+	return nil, c.notRegistered()
 }
 
 func (c *httpCall) notRegistered() error {
@@ -62,11 +81,14 @@ func (c *httpCall) beat(ctx context.Context) (any, error) {
 	in, described := &c.Instance, c.r.Form.Get("beat")
 	fields := struct {
 		IP, Cluster *string
-		Port        *int
+		Port        json.Number // Node sends a text if its user has given one.
 		Weight      *float64
-		Metadata    *map[string]string
-	}{&in.IP, &in.ClusterName, &in.Port, &in.Weight, &in.Metadata}
+		Metadata    *metadata
+	}{&in.IP, &in.ClusterName, json.Number(strconv.Itoa(in.Port)), &in.Weight, &in.Metadata}
 	if err := decodeParameter("beat", described, &fields); err != nil {
+		return nil, err
+	}
+	if err := decodeParameter("port", fields.Port.String(), &in.Port); err != nil {
 		return nil, err
 	}
 	in.Ephemeral = true
@@ -79,7 +101,9 @@ func (c *httpCall) beat(ctx context.Context) (any, error) {
 		case old.ServiceType == permanent || connectionOf(old) != "":
 			return *old, refuse(http.StatusNotModified, "it needs no beats")
 		}
-		return *old, nil
+		next := old.NacosFields()
+		next.Healthy = true
+		return old.WithNacos(next), nil
 	})
 	response := object{"code": beatAccepted, "clientBeatInterval": tickTime.Milliseconds(), "lightBeatEnabled": true}
 	switch admin.StatusOf(err) {

@@ -3,6 +3,7 @@ package nacos
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net"
 	"strconv"
@@ -15,16 +16,16 @@ import (
 
 // instance is an instance as clients send and get it.
 type instance struct {
-	InstanceID  string            `json:"instanceId"`
-	IP          string            `json:"ip"`
-	Port        int               `json:"port"`
-	Weight      float64           `json:"weight"`
-	Healthy     bool              `json:"healthy"`
-	Enabled     bool              `json:"enabled"`
-	Ephemeral   bool              `json:"ephemeral"`
-	ClusterName string            `json:"clusterName"`
-	ServiceName string            `json:"serviceName"`
-	Metadata    map[string]string `json:"metadata"`
+	InstanceID  string   `json:"instanceId"`
+	IP          string   `json:"ip"`
+	Port        int      `json:"port"`
+	Weight      float64  `json:"weight"`
+	Healthy     bool     `json:"healthy"`
+	Enabled     bool     `json:"enabled"`
+	Ephemeral   bool     `json:"ephemeral"`
+	ClusterName string   `json:"clusterName"`
+	ServiceName string   `json:"serviceName"`
+	Metadata    metadata `json:"metadata"`
 }
 
 const (
@@ -48,22 +49,22 @@ func (in *instance) UnmarshalJSON(text []byte) error {
 
 func (in *instance) cluster() string { return cmp.Or(in.ClusterName, defaultCluster) }
 
-// id returns the name of the entry.
+// id returns the name of the entry. It lacks the cluster, which some clients send only when they register.
 func (in *instance) id() string {
-	return net.JoinHostPort(in.IP, strconv.Itoa(in.Port)) + "@" + in.cluster()
+	return net.JoinHostPort(in.IP, strconv.Itoa(in.Port)) + "@nacos"
 }
 
 // record checks a registration, and returns its record.
 func (in *instance) record(of serviceName, connection string) (services.Record, error) {
 	r := services.NewRecord(of.inCatalog(), in.id(), time.Now())
-	if in.IP == "" || !(in.Weight >= 0 && in.Weight <= weightMax) {
-		return r, invalid("an instance needs an ip, and a weight from 0 to %d", weightMax)
+	if err := cmp.Or(of.check(), checkName("ip", in.IP), in.checkWeight()); err != nil {
+		return r, err
 	}
-	r.Nacos = &services.Nacos{InstanceID: in.InstanceID, IP: in.IP, Weight: in.Weight, Healthy: in.Healthy, Enabled: in.Enabled, Connection: connection}
-	if r.Weight, r.Metadata = r.Nacos.CommonWeight(), in.Metadata; !in.Ephemeral {
+	r = r.WithNacos(services.Nacos{InstanceID: in.InstanceID, IP: in.IP, Weight: in.Weight, Healthy: in.Healthy, Enabled: in.Enabled, Connection: connection})
+	if r.Metadata = in.Metadata; !in.Ephemeral {
 		r.ServiceType = permanent
 	}
-	change := api.Registration{Address: in.IP, Status: r.Nacos.Status()}
+	change := api.Registration{Address: in.IP}
 	if in.Port != 0 { // Dubbo's consumers have none.
 		change.Port = &in.Port
 	}
@@ -74,7 +75,14 @@ func (in *instance) record(of serviceName, connection string) (services.Record, 
 	if err != nil {
 		return r, invalid("%v", err)
 	}
-	return r, cmp.Or(of.check(), checkSize(&r))
+	return r, checkSize(&r)
+}
+
+func (in *instance) checkWeight() error {
+	if in.Weight < 0 || in.Weight > weightMax {
+		return invalid("weight %v: want 0 to %d", in.Weight, weightMax)
+	}
+	return nil
 }
 
 func checkSize(r *services.Record) error {
@@ -84,8 +92,7 @@ func checkSize(r *services.Record) error {
 	return nil
 }
 
-// replaceWith returns the change for a registration. Clients repeat theirs at each reconnect, and that must not undo
-// an operator's status or weight. So these change only if the client has changed its own.
+// replaceWith returns the change for a registration. It keeps what an operator has set.
 func replaceWith(record services.Record) admin.RecordChange {
 	return func(old *services.Record) (services.Record, error) {
 		r := record
@@ -96,14 +103,13 @@ func replaceWith(record services.Record) admin.RecordChange {
 		if old.ServiceType != r.ServiceType {
 			return r, invalid("%s is registered with ephemeral=%t: deregister it first", r.ID, old.ServiceType != permanent)
 		}
-		r.RegisteredMS = old.RegisteredMS
-		if old.Nacos == nil || old.Nacos.Status() == r.Status {
-			r.Status, r.Enabled = old.Status, old.Enabled
+		next := r.NacosFields()
+		if next.Connection == "" && connectionOf(old) != "" {
+			return r, refuseHeld(old)
 		}
-		if old.Nacos == nil || old.Nacos.CommonWeight() == r.Weight {
-			r.Weight = old.Weight
-		}
-		return r, nil
+		next.Override = old.NacosFields().Override
+		r.RegisteredMS, r.Status, r.Weight, r.Nacos = old.RegisteredMS, old.Status, old.Weight, old.Nacos
+		return r.WithNacos(next), nil
 	}
 }
 
@@ -143,9 +149,15 @@ func (in *instance) addRecord(r *services.Record) {
 	}
 	in.InstanceID, in.IP = r.Nacos.InstanceID, cmp.Or(r.Nacos.IP, r.Host)
 	if r.Nacos.Status() == r.Status {
-		in.Healthy, in.Enabled = r.Nacos.Healthy, r.Nacos.Enabled
+		in.Healthy, in.Enabled = r.Nacos.Healthy, r.Nacos.IsEnabled()
 	}
 	if r.Nacos.CommonWeight() == r.Weight {
-		in.Weight = r.Nacos.Weight
+		in.Weight = r.Nacos.ShownWeight()
 	}
+}
+
+// nameAfter sets the fields that follow from the service.
+func (in *instance) nameAfter(of serviceName) {
+	in.ServiceName = of.grouped()
+	in.InstanceID = cmp.Or(in.InstanceID, fmt.Sprintf("%s#%d#%s#%s", in.IP, in.Port, in.ClusterName, in.ServiceName))
 }

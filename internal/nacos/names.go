@@ -29,14 +29,15 @@ func (n serviceName) group() string { return cmp.Or(n.GroupName, defaultGroup) }
 func (n serviceName) grouped() string { return n.group() + separator + n.ServiceName }
 
 // inCatalog returns the name for all other protocols.
-func (n serviceName) inCatalog() string { return n.ServiceName + n.suffix() }
+func (n serviceName) inCatalog() string { return n.prefix() + n.ServiceName }
 
-func (n serviceName) suffix() string {
+// prefix begins with the namespace, so that one permission can cover it.
+func (n serviceName) prefix() string {
 	namespace := cmp.Or(n.Namespace, defaultNamespace)
 	if namespace == defaultNamespace && n.group() == defaultGroup {
 		return ""
 	}
-	return separator + n.group() + separator + namespace
+	return namespace + separator + n.group() + separator
 }
 
 func (n serviceName) query() catalog.Query { return catalog.Named(n.inCatalog(), api.Name{}) }

@@ -3,7 +3,6 @@ package nacos
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -40,18 +39,31 @@ func (c *call) changeInstances(ctx context.Context) (object, error) {
 	case typeBatch:
 		wanted = c.Instances
 	case typeDeregister:
+		if !c.session.held.has(c.inCatalog()) {
+			return object{"type": c.Type}, c.deregisterMoved(ctx)
+		}
 	default:
 		return nil, unsupported("the type " + c.Type)
 	}
-	records := make([]services.Record, len(wanted))
-	for i := range wanted {
-		var err error
-		wanted[i].Ephemeral = true
-		if records[i], err = wanted[i].record(c.serviceName, c.session.id); err != nil {
+	var records []services.Record
+	for _, in := range wanted {
+		in.Ephemeral = true
+		r, err := in.record(c.serviceName, c.session.id)
+		if err != nil {
 			return nil, err
 		}
+		records = append(records, r)
 	}
 	return object{"type": c.Type}, c.session.held.replace(ctx, c.caller, c.inCatalog(), records)
+}
+
+// deregisterMoved removes an instance that the client has registered in its previous session.
+func (c *call) deregisterMoved(ctx context.Context) error {
+	who, err := c.registrant()
+	if err != nil {
+		return err
+	}
+	return c.registry.Remove(ctx, who, func(r *services.Record) bool { return connectionOf(r) != "" })
 }
 
 func (c *call) changePersistent(ctx context.Context) (object, error) {
@@ -93,19 +105,23 @@ func (c *call) deregister(ctx context.Context) error {
 	var refusal error
 	err = c.registry.Remove(ctx, who, func(r *services.Record) bool {
 		if connectionOf(r) != "" {
-			refusal = invalid("%s ends with the connection of its client: stop that, or PUT enabled=false", r.ID)
+			refusal = refuseHeld(r)
 		}
 		return refusal == nil
 	})
 	return cmp.Or(err, refusal)
 }
 
-func connectionOf(r *services.Record) string { return cmp.Or(r.Nacos, &services.Nacos{}).Connection }
+func connectionOf(r *services.Record) string { return r.NacosFields().Connection }
+
+func refuseHeld(r *services.Record) error {
+	return invalid("%s belongs to the connection of its client: stop that, or change the instance with PUT", r.ID)
+}
 
 // registrant returns the instance that the call writes, if it can be written now.
 func (c *call) registrant() (admin.Registrant, error) {
 	return admin.Registrant{Caller: c.caller, Service: c.inCatalog(), ID: c.Instance.id()},
-		cmp.Or(c.check(), checkName("ip", c.Instance.IP), checkName("clusterName", c.Instance.cluster()), c.requireQuorum())
+		cmp.Or(c.check(), checkName("ip", c.Instance.IP), c.requireQuorum())
 }
 
 func (c *call) subscribe(ctx context.Context) (object, error) {
@@ -132,14 +148,13 @@ func (c *call) currentList(ctx context.Context) (object, error) {
 		return nil, err
 	}
 	c.catchUp(ctx)
-	return c.serviceInfo(subscription{c.serviceName, c.Cluster}, &c.caller, func(h *host) bool { return h.healthy || !c.HealthyOnly })
+	return c.serviceInfo(subscription{c.serviceName, c.Cluster}, &c.caller, func(h *host) bool { return h.Healthy || !c.HealthyOnly })
 }
 
 // host is an encoded instance. All clients with the same permissions share it.
 type host struct {
-	cluster string
-	healthy bool
-	json    []byte
+	instance
+	json []byte
 }
 
 // serviceInfo returns the enabled instances of a service that keep accepts.
@@ -149,10 +164,10 @@ func (s *Server) serviceInfo(of subscription, caller *command.Caller, keep func(
 	if login != state.OK {
 		return nil, refuse(http.StatusForbidden, "the login is not valid any more: log in again")
 	}
-	all := catalog.Derive(list, func(values map[api.Name][]byte) []host { return encodeHosts(of.serviceName, list.Instances, values) })
+	all := hostsOf(of.serviceName, list)
 	hosts, clusters := make(encodedArray, 0, len(all)), strings.Split(of.clusters, ",")
 	for i := range all {
-		if keep(&all[i]) && (of.clusters == "" || slices.Contains(clusters, all[i].cluster)) {
+		if all[i].Enabled && keep(&all[i]) && (of.clusters == "" || slices.Contains(clusters, all[i].ClusterName)) {
 			hosts = append(hosts, all[i].json)
 		}
 	}
@@ -162,15 +177,18 @@ func (s *Server) serviceInfo(of subscription, caller *command.Caller, keep func(
 	}, nil
 }
 
-func encodeHosts(of serviceName, instances []api.Instance, values map[api.Name][]byte) (all []host) {
-	for i := range instances {
-		if in, ok := instanceOf(&instances[i], values[instances[i].Name]); ok && in.Enabled {
-			in.ServiceName = of.grouped()
-			in.InstanceID = cmp.Or(in.InstanceID, fmt.Sprintf("%s#%d#%s#%s", in.IP, in.Port, in.ClusterName, in.ServiceName))
-			all = append(all, host{in.ClusterName, in.Healthy, appendJSON(nil, in)})
+func hostsOf(of serviceName, list *catalog.List) []host {
+	return catalog.Derive(list, func(values map[api.Name][]byte) (all []host) {
+		for i := range list.Instances {
+			if in, ok := instanceOf(&list.Instances[i], values[list.Instances[i].Name]); ok {
+				in.nameAfter(of)
+				encoded := appendJSON(nil, in)
+				in.Metadata = nil // The JSON has them.
+				all = append(all, host{in, encoded})
+			}
 		}
-	}
-	return all
+		return all
+	})
 }
 
 func (c *call) listServices(ctx context.Context) (object, error) {
@@ -181,9 +199,9 @@ func (c *call) listServices(ctx context.Context) (object, error) {
 		return nil, invalid("pageSize: want a positive number")
 	}
 	c.catchUp(ctx)
-	names, suffix := []string{}, c.suffix()
+	names, prefix := []string{}, c.prefix()
 	for _, name := range c.Member.Catalog.Names(&c.caller) {
-		if name, is := strings.CutSuffix(name, suffix); is && !strings.Contains(name, separator) {
+		if name, is := strings.CutPrefix(name, prefix); is && !strings.Contains(name, separator) {
 			names = append(names, name)
 		}
 	}

@@ -67,6 +67,7 @@ func httpRoutes() map[string]httpRoute {
 		"PUT /nacos/v1/ns/instance":          {writes(), (*httpCall).putInstance},
 		"DELETE /nacos/v1/ns/instance":       {writes(), (*httpCall).deleteInstance},
 		"PUT /nacos/v1/ns/instance/beat":     {writes(), (*httpCall).beat},
+		"GET /nacos/v1/ns/instance":          {reads(), (*httpCall).getInstance},
 		"GET /nacos/v1/ns/instance/list":     {reads(), (*httpCall).getInstances},
 		"GET /nacos/v1/ns/service/list":      {reads(), (*httpCall).getServices},
 		"GET /nacos/v1/cs/configs":           {reads(), (*httpCall).getConfig},

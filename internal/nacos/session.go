@@ -131,15 +131,16 @@ func (c *session) runRenewals(ctx context.Context) {
 // runPushes sends all requests of the server.
 func (c *session) runPushes(ctx context.Context) {
 	ticks, draining := time.Tick(tickTime), c.server.Member.Draining
-	skewOver := time.After(tickTime) // The client may have dropped lists, if the clock of its last member was ahead.
+	// The client drops lists if the clock of its last member was ahead, and misses changes if this member was cut off.
+	settled := time.After(tickTime)
 	for {
 		select {
 		case <-c.negotiates:
 			c.push(message{"SetupAckRequest", object{"abilityTable": object{"supportPersistentInstanceByGrpc": true}}})
 		case <-c.watches.changed:
 			c.pushChanges(ctx)
-		case <-skewOver:
-			c.watches.repeatLists()
+		case <-settled:
+			c.watches.wakeAll()
 		case <-ticks:
 			if c.server.registry.IsCutOff() { // The others may have a quorum, and would let its instances expire.
 				c.sendAway()

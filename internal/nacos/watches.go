@@ -1,6 +1,7 @@
 package nacos
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 
@@ -66,14 +67,12 @@ func (w *watches) wake(one *watch) {
 	wait.Signal(w.changed)
 }
 
-// repeatLists makes all subscriptions due.
-func (w *watches) repeatLists() {
+// wakeAll makes all topics due.
+func (w *watches) wakeAll() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for t, one := range w.all {
-		if _, is := t.(subscription); is {
-			w.wake(one)
-		}
+	for _, one := range w.all {
+		w.wake(one)
 	}
 }
 
@@ -132,5 +131,6 @@ func (n configName) onChange(s *Server, wake func()) (stop func()) {
 
 func (n configName) notice(s *Server, caller *command.Caller) (message, error) {
 	_, err := s.readConfig(n, caller)
+	err = cmp.Or(err, s.requireQuorum())
 	return message{"ConfigChangeNotifyRequest", object{"tenant": n.Tenant, "group": n.Group, "dataId": n.DataID, "module": "config"}}, err
 }

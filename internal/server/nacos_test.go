@@ -40,7 +40,7 @@ func TestNacosInstancesEndWithTheirConnection(t *testing.T) {
 		close(m.dialNacos().register(2).paused)
 		time.Sleep(26 * time.Second)
 		m.wantPorts("beside a paused client", "[1]")
-		m.wantNacos("DELETE /okapi/v1/services/web/instances/10.0.0.1:1@DEFAULT", "200")
+		m.wantNacos("DELETE /okapi/v1/services/web/instances/10.0.0.1:1@nacos", "200")
 		reader.wantPush(`"hosts":[]`)
 		time.Sleep(5 * time.Second)
 		reader.wantPush(`"port":1,`)
@@ -54,10 +54,20 @@ func TestNacosDrainOutlastsAReconnect(t *testing.T) {
 		m.dialNacos().register(1)
 		m.wantNacos("PUT ns/instance"+webInstance+"&enabled=false", "200 ok")
 		m.dialNacos().register(1)
+		m.wantNacos("PUT ns/instance"+webInstance+"&weight=2&healthy=false", "200 ok")
+		m.wantPorts("after another update", "[]")
+		m.dialNacos().register(1)
+		m.wantNacos("GET ns/instance"+webInstance, `"weight":2,"healthy":true,"enabled":false`)
 		m.wantPorts("after a drain", "[]")
 		m.wantNacos("GET /okapi/v1/services/web", `"status":"draining"`)
 		m.wantNacos("PUT ns/instance"+webInstance+"&enabled=true&weight=0.5", "200 ok")
 		m.wantNacos("GET ns/instance/list?serviceName=web", `"weight":0.5,"healthy":true`)
+		m.wantNacos("PUT /okapi/v1/services/web/instances/10.0.0.1:1@nacos?status=draining", "200")
+		m.dialNacos().register(1)
+		m.wantPorts("after a drain through okapi's API", "[]")
+		m.wantNacos("POST ns/instance"+webInstance, "400")
+		m.dialNacos().want("InstanceRequest", `{"serviceName":"web","type":"deregisterInstance","instance":{"ip":"10.0.0.1","port":1}}`, nacosSuccess)
+		m.wantNacos("GET ns/instance"+webInstance, "404")
 	})
 }
 
@@ -99,6 +109,8 @@ func TestNacosWithoutAQuorum(t *testing.T) {
 		c.wantPush("ConnectResetRequest")
 		c.want("HealthCheckRequest", "{}", nacosSuccess)
 		m.wantNacos("GET "+appConfig, "200 one")
+		m.wantNacos("GET "+appConfig+".new", "503")
+		c.want("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"group":"g","dataId":"a.yml","md5":"newer"}]}`, `"changedConfigs":[]`)
 		m.wantNacos("POST "+appConfig+" content=two", "503")
 		m.wantNacos("PUT ns/instance/beat?serviceName=other&ip=10.0.0.1&port=1", "503")
 	})
@@ -107,8 +119,10 @@ func TestNacosWithoutAQuorum(t *testing.T) {
 func TestNacosBeats(t *testing.T) {
 	withNacos(t, 1, func(_ *site, m *machine) {
 		m.wantNacos("PUT ns/instance/beat"+webInstance, `"code":20404`)
-		m.wantNacos(`PUT ns/instance/beat?serviceName=DEFAULT_GROUP@@web beat={"ip":"10.0.0.1","port":1}`, `"code":10200`)
-		m.wantNacos("POST ns/instance"+webInstance+"0&ephemeral=False", "200 ok")
+		m.wantNacos(`PUT ns/instance/beat?serviceName=DEFAULT_GROUP@@web beat={"ip":"10.0.0.1","port":"1","metadata":{"v":2}}`, `"code":10200`)
+		m.wantNacos("GET ns/instance"+webInstance, `"metadata":{"v":"2"}`)
+		m.wantNacos("POST ns/instance"+webInstance+"0&ephemeral=False&clusterName=None&metadata=a=b,c=d", "200 ok")
+		m.wantNacos("GET ns/instance"+webInstance+"0", `"metadata":{"a":"b","c":"d"}`)
 		m.wantNacos("POST ns/instance"+webInstance+"0", "400")
 		for range 3 {
 			time.Sleep(10 * time.Second)
@@ -129,7 +143,7 @@ func TestNacosNames(t *testing.T) {
 		m.wantNacos("GET ns/instance/list?"+service, `"weight":250.5,"healthy":true,"enabled":true,"ephemeral":true,"clusterName":"eu","serviceName":"g@@a/b*","metadata":{"k":""}`)
 		m.wantNacos("GET ns/instance/list?clusters=us&"+service, `"hosts":[]`)
 		m.wantNacos("GET ns/instance/list?serviceName=a/b*&groupName=g", `"hosts":[]`)
-		m.wantNacos("GET /okapi/v1/services/a%2Fb*@@g@@dev", `"zone":"eu"`)
+		m.wantNacos("GET /okapi/v1/services/dev@@g@@a%2Fb*", `"zone":"eu"`)
 		m.wantNacos("PUT /okapi/v1/services/web/instances/a?ttl=1m&address=h:7", "200")
 		m.wantPorts("beside okapi's API", "[7]")
 		m.wantNacos("GET ns/service/list?pageSize=9&"+service, `{"count":1,"doms":["a/b*"]}`)
@@ -199,6 +213,8 @@ func TestNacosPermissions(t *testing.T) {
 		for _, request := range writes {
 			m.wantNacos(request+"&accessToken="+root, "200")
 		}
+		m.wantNacos("GET "+appConfig+"&username=root&password=pw", "200 secret")
+		m.wantNacos("GET "+appConfig+"&username=root&password=wrong", "403")
 		reader := login("reader")
 		for _, request := range append(writes, "GET "+appConfig, "DELETE "+appConfig, "DELETE ns/instance"+webInstance, "PUT ns/instance/beat"+webInstance) {
 			for _, token := range []string{"", "wrong", reader} {

@@ -164,7 +164,7 @@ func (s scenario) namespace(t *testing.T, d *driver) {
 	d.do(t, "subscribe", "pay")
 	d.awaitList(t, "pay", instance(0, 1))
 	d.expect(t, "pay", "services", "-")
-	if table, want := s.okapi(t, "services"), "pay@@"+group+"@@dev"; !strings.Contains(table, want) {
+	if table, want := s.okapi(t, "services"), "dev@@"+group+"@@pay"; !strings.Contains(table, want) {
 		t.Errorf("%s\nwant the service %s", table, want)
 	}
 	request(t, m, "PUT", "ns/instance?serviceName=pay&ip=10.1.0.1&port=8080&clusterName=eu-1&weight=3&namespaceId=dev&groupName="+group, http.StatusOK)

@@ -100,12 +100,14 @@ func (r Record) Apply(c *api.Registration, callerIP string) (_ Record, err error
 	return r, err
 }
 
-// Retire marks an instance that is being removed.
-func (r *Record) Retire() {
-	r.Status, r.Enabled = api.InstanceDown, false
-	if r.Nacos != nil { // Otherwise a new registration would keep the status, as that of an operator.
-		r.Nacos.Healthy, r.Nacos.Enabled = false, false
+// Retired returns the record of an instance that is being removed.
+func (r Record) Retired() Record {
+	if n := r.NacosFields(); r.Nacos != nil { // Otherwise a new registration would keep the status.
+		n.Healthy, n.Enabled = false, false
+		r.Nacos = &n
 	}
+	r.Status, r.Enabled = api.InstanceDown, false
+	return r
 }
 
 // Encode returns the value of the entry. Equal records have equal values.
