@@ -39,7 +39,8 @@ func (r Registry) Put(ctx context.Context, who Registrant, ttl time.Duration, ch
 	return written, err
 }
 
-// Renew renews entries that Put has returned, in one round trip. It returns the indexes of those that need another Put.
+// Renew renews entries that Put has returned, in one round trip, and updates their values. It returns the indexes of
+// those that need another Put.
 func (r Registry) Renew(ctx context.Context, caller command.Caller, entries []services.Entry) (lost []int, err error) {
 	var leases []int64
 	r.h.data.Read(func(v state.View) {
@@ -47,7 +48,7 @@ func (r Registry) Renew(ctx context.Context, caller command.Caller, entries []se
 			if it, _ := state.Browse(v, &caller).Item(e.Name.Path+e.Name.Key, e.Name.Node()); it.Owner == 0 || it.Owner != e.Owner {
 				lost = append(lost, i)
 			} else {
-				leases = append(leases, e.Owner)
+				leases, entries[i].Value = append(leases, e.Owner), it.Data
 			}
 		}
 	})

@@ -45,12 +45,17 @@ func (w *configWatches) onChange(znode string, wake func()) (stop func()) {
 	}
 }
 
-// run follows the log until ctx ends. If a part of it is gone or the users have changed, it wakes all listeners.
-func (w *configWatches) run(ctx context.Context) {
+// run follows the log until ctx ends. It wakes all listeners if a part of the log is gone, or the users have changed.
+// It also does when a quorum is back, because listeners get no notice without one.
+func (w *configWatches) run(ctx context.Context, isCutOff func() bool) {
 	var seq uint64
 	var history state.History
 	var users *state.Auth
 	for wait.Sleep(ctx, configPoll) {
+		if isCutOff() {
+			users = nil
+			continue
+		}
 		changed, isComplete := map[string]bool{}, false
 		w.data.Read(func(v state.View) {
 			isComplete = history == v.Log(false).History() && users == v.Auth() && v.EachChanged(seq, func(name string, node bool, _ int64) {

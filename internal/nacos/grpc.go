@@ -111,7 +111,7 @@ func (s *Server) respond(ctx context.Context, p *payload) message {
 		return c.failure("ErrorResponse", codeNoSession, err)
 	case code == http.StatusNotFound:
 		return c.failure(r.response, codeNoConfig, err)
-	case code == http.StatusForbidden, code == http.StatusConflict,
+	case code == http.StatusForbidden, code == http.StatusConflict, code == http.StatusInsufficientStorage,
 		r.Cost == auth.Writes && s.registry.IsCutOff(): // After an ErrorResponse, Go's client would register in a loop.
 		return c.failure(r.response, code, err)
 	default:

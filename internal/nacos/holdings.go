@@ -30,6 +30,7 @@ import (
 type holdings struct {
 	server  *Server
 	session string
+	began   time.Time
 
 	mu        sync.Mutex                     // held during writes, which keeps their order
 	byService map[string]map[string]*holding // by id; nil after close
@@ -42,7 +43,7 @@ type holding struct {
 	record   services.Record
 	bytes    int64
 	isWanted bool
-	entry    services.Entry // zero until the record is written
+	entry    services.Entry // as last seen; zero until the record is written
 	err      error          // of the last write
 }
 
@@ -98,10 +99,16 @@ func (h *holdings) replace(ctx context.Context, caller command.Caller, service s
 	return cmp.Or(err, h.removeLocked(ctx, dropped))
 }
 
-func (h *holdings) has(service string) bool {
+// mayAwaitTakeover reports whether the instances of a service may still belong to the client's previous session.
+func (h *holdings) mayAwaitTakeover(service string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.byService[service] != nil
+	for _, one := range h.byService[service] {
+		if one.entry.Value != nil {
+			return false
+		}
+	}
+	return time.Since(h.began) < h.ttl
 }
 
 // renew renews all leases, and writes what the registry lacks.
@@ -121,6 +128,9 @@ func (h *holdings) renew(ctx context.Context) error {
 		return errLoginEnded
 	}
 	lost, err := h.server.registry.Renew(ctx, h.caller, entries)
+	for i, one := range all {
+		one.entry = entries[i]
+	}
 	if errors.Is(err, command.Denied) { // Each write renews its own lease, so one refusal does not end the others.
 		return h.writeLocked(ctx, all)
 	}
@@ -182,8 +192,16 @@ func (h *holdings) writeOneLocked(ctx context.Context, one *holding) {
 	who := admin.Registrant{Caller: h.caller, Service: one.record.Name, ID: one.record.ID}
 	if !one.isWanted {
 		one.err = h.server.registry.Remove(ctx, who, func(r *services.Record) bool { return connectionOf(r) == h.session })
-	} else if one.entry, one.err = h.server.registry.Put(ctx, who, h.ttl, replaceWith(one.record)); one.err != nil {
-		one.entry = services.Entry{}
+		return
+	}
+	written, err := h.server.registry.Put(ctx, who, h.ttl, func(old *services.Record) (services.Record, error) {
+		if last, was := services.ParseRecord(one.entry.Value); was && old == nil { // It comes back with its drain.
+			last.RegisteredMS, old = time.Now().UnixMilli(), &last
+		}
+		return replaceWith(one.record)(old)
+	})
+	if one.err = err; err == nil {
+		one.entry = written
 	}
 }
 

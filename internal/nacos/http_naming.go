@@ -34,6 +34,11 @@ func (c *httpCall) withPort(ctx context.Context, write func(context.Context) err
 // putInstance changes an instance as an operator, also one of a session. Omitted fields keep their values.
 func (c *httpCall) putInstance(ctx context.Context) (any, error) {
 	in, has := &c.Instance, c.r.Form.Has
+	for _, name := range []string{"enabled", "enable", "weight", "healthy"} {
+		if has(name) && c.r.Form.Get(name) == "" { // In a script, this is mostly a variable that is not set.
+			return nil, invalid("the parameter %s has no value", name)
+		}
+	}
 	return text("ok"), c.put(ctx, 0, func(old *services.Record) (services.Record, error) {
 		if old == nil {
 			return services.Record{}, c.notRegistered()
@@ -41,7 +46,7 @@ func (c *httpCall) putInstance(ctx context.Context) (any, error) {
 		r, next := *old, old.NacosFields()
 		if has("enabled") || has("enable") {
 			r.Status = next.Status() // This replaces a status from okapi's own API.
-			next.Override.Enabled = &in.Enabled
+			next.OverrideEnabled(in.Enabled)
 		}
 		if has("weight") {
 			next.Override.Weight = &in.Weight
@@ -73,7 +78,7 @@ func (c *httpCall) getInstance(ctx context.Context) (any, error) {
 }
 
 func (c *httpCall) notRegistered() error {
-	return refuse(http.StatusNotFound, "%s is not registered in %s", c.Instance.id(), c.grouped())
+	return refuse(http.StatusNotFound, "no Nacos client has registered %s in %s", c.Instance.id(), c.grouped())
 }
 
 // beat renews an instance. A beat that describes the instance also registers it.

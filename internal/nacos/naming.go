@@ -39,8 +39,8 @@ func (c *call) changeInstances(ctx context.Context) (object, error) {
 	case typeBatch:
 		wanted = c.Instances
 	case typeDeregister:
-		if !c.session.held.has(c.inCatalog()) {
-			return object{"type": c.Type}, c.deregisterMoved(ctx)
+		if c.session.held.mayAwaitTakeover(c.inCatalog()) {
+			return object{"type": c.Type}, cmp.Or(c.session.held.replace(ctx, c.caller, c.inCatalog(), nil), c.deregisterMoved(ctx))
 		}
 	default:
 		return nil, unsupported("the type " + c.Type)
@@ -106,6 +106,8 @@ func (c *call) deregister(ctx context.Context) error {
 	err = c.registry.Remove(ctx, who, func(r *services.Record) bool {
 		if connectionOf(r) != "" {
 			refusal = refuseHeld(r)
+		} else if r.ServiceType == permanent && c.Instance.Ephemeral {
+			refusal = invalid("%s is persistent: deregister it with ephemeral=false", r.ID)
 		}
 		return refusal == nil
 	})

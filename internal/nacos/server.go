@@ -81,7 +81,7 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 	parts.Go(func() error { return serve(web.Serve, s.HTTP) })
 	parts.Go(func() error { return serve(calls.Serve, s.GRPC) })
-	s.configs.run(ctx)
+	s.configs.run(ctx, s.registry.IsCutOff)
 
 	drain, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTime)
 	defer cancel()

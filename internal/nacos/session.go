@@ -64,7 +64,10 @@ func (s *Server) serveSession(_ any, stream grpc.ServerStream) error {
 	}
 	c := &session{
 		server: s, id: id, stream: stream, watches: s.newWatches(), negotiates: make(chan struct{}, 1),
-		held: &holdings{server: s, session: id, ttl: sessionTTL, byService: map[string]map[string]*holding{}, memory: s.Budget.Memory.CallAccount()},
+		held: &holdings{
+			server: s, session: id, began: time.Now(), ttl: sessionTTL,
+			byService: map[string]map[string]*holding{}, memory: s.Budget.Memory.CallAccount(),
+		},
 	}
 	defer c.held.close()
 	defer c.watches.close()

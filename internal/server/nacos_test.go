@@ -55,10 +55,15 @@ func TestNacosDrainOutlastsAReconnect(t *testing.T) {
 		m.wantNacos("PUT ns/instance"+webInstance+"&enabled=false", "200 ok")
 		m.dialNacos().register(1)
 		m.wantNacos("PUT ns/instance"+webInstance+"&weight=2&healthy=false", "200 ok")
+		m.wantNacos("PUT ns/instance"+webInstance+"&enabled=", "400")
 		m.wantPorts("after another update", "[]")
 		m.dialNacos().register(1)
 		m.wantNacos("GET ns/instance"+webInstance, `"weight":2,"healthy":true,"enabled":false`)
 		m.wantPorts("after a drain", "[]")
+		m.wantNacos("GET /okapi/v1/services/web", `"status":"draining"`)
+		time.Sleep(6 * time.Second)
+		m.dialNacos().register(1).close()
+		time.Sleep(6 * time.Second)
 		m.wantNacos("GET /okapi/v1/services/web", `"status":"draining"`)
 		m.wantNacos("PUT ns/instance"+webInstance+"&enabled=true&weight=0.5", "200 ok")
 		m.wantNacos("GET ns/instance/list?serviceName=web", `"weight":0.5,"healthy":true`)
@@ -113,6 +118,8 @@ func TestNacosWithoutAQuorum(t *testing.T) {
 		c.want("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"group":"g","dataId":"a.yml","md5":"newer"}]}`, `"changedConfigs":[]`)
 		m.wantNacos("POST "+appConfig+" content=two", "503")
 		m.wantNacos("PUT ns/instance/beat?serviceName=other&ip=10.0.0.1&port=1", "503")
+		s.serveNacos(s.machines[1:]...)
+		c.wantPush("ConfigChangeNotifyRequest")
 	})
 }
 
@@ -130,6 +137,7 @@ func TestNacosBeats(t *testing.T) {
 			m.wantNacos("PUT ns/instance/beat"+webInstance+"0", `"code":10200`)
 		}
 		time.Sleep(35 * time.Second)
+		m.wantNacos("DELETE ns/instance"+webInstance+"0", "400")
 		m.wantPorts("without beats", "[10]")
 		m.wantNacos("DELETE ns/instance"+webInstance+"0&ephemeral=false", "200 ok")
 		m.wantPorts("after deregistering", "[]")

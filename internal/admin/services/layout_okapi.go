@@ -84,6 +84,10 @@ func (r Record) Apply(c *api.Registration, callerIP string) (_ Record, err error
 	if c.Status != "" && !isStatus(c.Status) {
 		return r, fmt.Errorf("status %.40q: want up, starting, draining or down", c.Status)
 	}
+	if n := r.NacosFields(); r.Nacos != nil && (c.Status == api.InstanceUp || c.Status == api.InstanceDraining) {
+		n.OverrideEnabled(c.Status == api.InstanceUp)
+		r.Nacos = &n
+	}
 	r.Status = cmp.Or(c.Status, r.Status)
 	r.Enabled = r.Status == api.InstanceUp
 	if c.Weight != nil {

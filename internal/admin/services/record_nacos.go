@@ -15,13 +15,20 @@ type Nacos struct {
 	Weight     float64 `json:"weight"`
 	Healthy    bool    `json:"healthy"`
 	Enabled    bool    `json:"enabled"`
-	// Override has what an operator has set through Nacos's API.
+	// Override has what an operator has set.
 	Override struct {
 		Weight  *float64 `json:"weight,omitempty"`
 		Enabled *bool    `json:"enabled,omitempty"`
 	} `json:"override,omitzero"`
 	// Connection is the gRPC connection with which the instance ends; empty for none.
 	Connection string `json:"connection,omitempty"`
+}
+
+// OverrideEnabled drains an instance, or enables it. After a drain has ended, the client decides again.
+func (n *Nacos) OverrideEnabled(enabled bool) {
+	if n.Override.Enabled = &enabled; enabled && n.Enabled {
+		n.Override.Enabled = nil
+	}
 }
 
 // IsEnabled returns Enabled, or its override.
@@ -49,10 +56,10 @@ func (r Record) NacosFields() Nacos {
 }
 
 // WithNacos returns the record with new Nacos fields. Clients repeat theirs at each reconnect, so the status and weight
-// follow only a change. A drain through okapi's own API outlasts that too.
+// follow only a change.
 func (r Record) WithNacos(next Nacos) Record {
 	old := r.NacosFields()
-	if isDrained := r.Status == api.InstanceDraining && old.Status() != r.Status; !isDrained && next.Status() != old.Status() {
+	if next.Status() != old.Status() {
 		r.Status = next.Status()
 	}
 	if next.CommonWeight() != old.CommonWeight() {
