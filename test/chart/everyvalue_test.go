@@ -42,6 +42,7 @@ var someValues = []string{
 	"{automaticBackups: {to: 's3://b', s3: null}, serviceAccount: {annotations: {role: r}}}", "{automaticBackups: {existingClaim: c}, etcd: {enabled: false}}",
 	"{automaticBackups: {to: /nfs/okapi}, extraVolumes: [{name: nfs, nfs: {server: s, path: /}}], extraVolumeMounts: [{name: nfs, mountPath: /nfs/}]}",
 	"automaticBackups: {keySecret: k, s3: {existingSecret: s}}", "automaticBackups: null",
+	"nacos: {enabled: true}", "nacos: null",
 	"console: null", "console: {enabled: true, name: prod}", "console: {ingress: {enabled: true}}",
 	"console: {ingress: {enabled: true, host: okapi.example, className: c, tlsSecret: s, annotations: {a: b}}}",
 }

@@ -52,6 +52,9 @@ etcd:
 # -- Clients of ZooKeeper.
 zookeeper:
   enabled: true
+# -- Clients of Nacos, at the ports 8848 and 9848. These have no TLS, whatever tls.client says.
+nacos:
+  enabled: false
 
 service:
   # -- Also clusterIP, externalIPs, externalTrafficPolicy, loadBalancerIP, loadBalancerClass, loadBalancerSourceRanges, sessionAffinity.

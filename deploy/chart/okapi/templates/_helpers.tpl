@@ -178,6 +178,10 @@ $(OKAPI_NAME).{{ include "okapi.fullname" . }}-headless.{{ include "okapi.domain
   value: {{ include "okapi.clientScheme" . }}://{{ include "okapi.podHost" . }}:2379
 - name: OKAPI_LISTEN_METRICS_URLS
   value: http://0.0.0.0:8080
+{{- if (.Values.nacos).enabled }}
+- name: OKAPI_LISTEN_NACOS
+  value: 0.0.0.0:8848
+{{- end }}
 {{- if .Values.zookeeper.enabled }}
 {{- if or (not $t.client.enabled) $t.client.plaintext }}
 - name: OKAPI_LISTEN_ZOOKEEPER

@@ -85,6 +85,10 @@ spec:
         {{- if .Values.etcd.enabled }}
         - {name: etcd, containerPort: 2379}
         {{- end }}
+        {{- if (.Values.nacos).enabled }}
+        - {name: nacos, containerPort: 8848}
+        - {name: nacos-grpc, containerPort: 9848}
+        {{- end }}
         {{- if .Values.zookeeper.enabled }}
         - {name: zookeeper, containerPort: 2181}
         {{- end }}

@@ -15,6 +15,10 @@ spec:
         {{- if .Values.etcd.enabled }}
         - {port: etcd}
         {{- end }}
+        {{- if (.Values.nacos).enabled }}
+        - {port: nacos}
+        - {port: nacos-grpc}
+        {{- end }}
         {{- if .Values.zookeeper.enabled }}
         - {port: zookeeper}
         {{- end }}

@@ -24,6 +24,10 @@ spec:
     {{- if .Values.zookeeper.enabled }}
     - {name: zookeeper, port: 2181, targetPort: zookeeper}
     {{- end }}
+    {{- if (.Values.nacos).enabled }}
+    - {name: nacos, port: 8848, targetPort: nacos}
+    - {name: nacos-grpc, port: 9848, targetPort: nacos-grpc}
+    {{- end }}
 ---
 apiVersion: v1
 kind: Service
@@ -52,4 +56,8 @@ spec:
       nodePort: {{ . }}
       {{- end }}
     {{- end }}
+    {{- end }}
+    {{- if (.Values.nacos).enabled }}
+    - {name: nacos, port: 8848, targetPort: nacos}
+    - {name: nacos-grpc, port: 9848, targetPort: nacos-grpc}
     {{- end }}
