@@ -76,6 +76,7 @@ var uses = []use{
 	{command: "defrag", lines: []string{"defrag"}, wants: "BEFORE", zooKeeper: noUsers},
 	{command: "snapshot save", lines: []string{"snapshot save FOLDER/backup"}, wants: "saved", zooKeeper: "copy the dataDir"},
 	{command: "lock", lines: []string{"lock ITEMS/job -- echo done"}, wants: "done", zooKeeper: okapiAlone, etcd: okapiAlone},
+	{command: "elect", lines: []string{"elect ITEMS/leader -- echo done"}, wants: "done", zooKeeper: okapiAlone, etcd: okapiAlone},
 	{command: "events", lines: []string{"events"}, wants: "EVENT", zooKeeper: "records no events", etcd: "records no events"},
 	{command: "forget", lines: []string{"forget ITEMS/config/web --dry-run"}, wants: "would forget", zooKeeper: okapiAlone, etcd: okapiAlone},
 	{command: "rights", lines: []string{"rights ITEMS/config/web"}, wants: "ALLOWED", zooKeeper: okapiAlone, etcd: okapiAlone},
