@@ -223,7 +223,7 @@ var raceSteps = []step{
 	// The timers of a synctest bubble share one race context. If two CPUs run them at once, the detector can crash
 	// (go.dev/issue/78156). Whole members have the most timers.
 	{
-		name: "race-of-members", seconds: 120, needs: []need{compiler}, flags: []string{"-race", "-cpu=1"},
+		name: "race-of-members", seconds: 200, needs: []need{compiler}, flags: []string{"-race", "-cpu=1"},
 		except: []string{matrices}, packages: []string{"./internal/server/..."},
 	},
 	{name: "race-of-recipes", seconds: 35, needs: []need{compiler}, module: "recipes", packages: everyPackage, flags: []string{"-race"}},

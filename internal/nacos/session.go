@@ -40,7 +40,7 @@ type session struct {
 }
 
 const (
-	// sessionTTL is how long instances outlive a silent client or a dead member.
+	// sessionTTL is how long a client may be silent, and the lease of its instances.
 	sessionTTL = 20 * time.Second
 	// pythonTTL is the lease for Python's client. After a reconnect it registers again only on a timer of 30 s, and
 	// skips a turn that finds it disconnected.

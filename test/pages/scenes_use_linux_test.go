@@ -9,6 +9,9 @@ var useScenes = sceneTable{
 		"diff":   `CHANGE=$(okapi log /app/config | awk 'NR == 2 { print $3 }')`,
 		"forget": `[ "$(okapi get /app/config)" = good ] || fail "not restored"; okapi put /app/password secret`,
 	},
+	"docs/nacos.md": {
+		afterPage: `okapi services -o json | grep draining || fail "not drained"`,
+	},
 	"docs/tool.md": {
 		"contexts": `three; export XDG_CONFIG_HOME=$home; unset ETCDCTL_ENDPOINTS`,
 		"tag":      `type jq || jq() { sed -n 's/.*"tag": *"\([^"]*\)".*/\1/p'; }`, // Not every machine has jq.
