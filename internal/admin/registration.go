@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"net/http"
-	"net/url"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/services"
@@ -66,7 +65,7 @@ func (g *registration) run(ctx context.Context, operation string, attempt func(c
 	if err != nil {
 		return problemError{http.StatusServiceUnavailable, notCurrent(err)}
 	}
-	g.location = g.locate(services.Root + "/" + url.PathEscape(g.Service) + "/" + url.PathEscape(g.ID))
+	g.location = g.locate(g.Path())
 	g.keysFull = g.needsEdits()
 	for err = attempt(ctx); errors.Is(err, errEntryChanged) && ctx.Err() == nil; {
 		err = attempt(ctx)

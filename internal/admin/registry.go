@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/services"
@@ -19,6 +20,11 @@ type Registry struct{ h leaseHandlers }
 type Registrant struct {
 	Caller      command.Caller
 	Service, ID string
+}
+
+// Path returns the znode of the instance, or its key if the tree has no prefix.
+func (who Registrant) Path() string {
+	return services.Root + "/" + url.PathEscape(who.Service) + "/" + url.PathEscape(who.ID)
 }
 
 // RecordChange returns the next record of an instance. old is nil if there is none, and must stay as it is. It may be
@@ -62,6 +68,30 @@ func (r Registry) Renew(ctx context.Context, caller command.Caller, entries []se
 func (r Registry) Remove(ctx context.Context, who Registrant, isMeant func(*services.Record) bool) error {
 	g := &registration{leaseHandlers: r.h, Registrant: who}
 	return g.run(ctx, "deregister", func(ctx context.Context) error { return g.remove(ctx, isMeant) })
+}
+
+// MayPut returns the error that Put would have for a lack of permissions by roles.
+func (r Registry) MayPut(who Registrant) error {
+	g := &registration{leaseHandlers: r.h, Registrant: who}
+	g.location = g.locate(who.Path())
+	var code state.Code
+	r.h.data.Read(func(v state.View) { code = v.Authorize(&who.Caller, &command.Put{Key: g.key, PrevKV: true}) })
+	if code == state.OK {
+		return nil
+	}
+	g.audit(g.Caller, errors.New(state.PermissionDenied.String()), "operation", "register")
+	return g.problem(command.Denied)
+}
+
+// Propose proposes a command. The error is for one without a result.
+func (r Registry) Propose(ctx context.Context, caller command.Caller, c command.Command) (state.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	result, err := r.h.data.Propose(ctx, caller, c)
+	if err != nil {
+		return result, *editWithoutResult(err)
+	}
+	return result, nil
 }
 
 // Edit changes a znode, and creates its parents.

@@ -70,10 +70,7 @@ func (m *member) serveClients(ctx, core context.Context) error {
 		servers.run(func() error { return m.runDNS(ctx) })
 	}
 	etcdOptions := m.etcd(opened)
-	if m.Ports.NacosHTTP != nil {
-		server := m.newNacos(etcdOptions)
-		servers.run(func() error { return server.Run(ctx) })
-	}
+	m.runRegistries(ctx, servers, etcdOptions)
 	// The etcd server starts last, because from then on there may be requests for metrics.
 	if len(m.Ports.Clients)+len(m.Ports.SecureClients)+len(m.Ports.Probes) > 0 {
 		server := etcd.New(etcdOptions)

@@ -11,7 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/etcd"
-	"github.com/okapi-kv/okapi/internal/nacos"
+	"github.com/okapi-kv/okapi/internal/registry/nacos"
 	"github.com/okapi-kv/okapi/internal/testkit/goldenfile"
 	"github.com/okapi-kv/okapi/internal/testkit/pagetest"
 	"github.com/okapi-kv/okapi/internal/zk"

@@ -61,6 +61,8 @@ type Instance struct {
 	Version string `json:"version,omitempty"`
 	// Tags are other things that the entry says, such as the role of a database server.
 	Tags map[string]string `json:"tags,omitempty"`
+	// DNSTags are the tags that a Consul client has registered.
+	DNSTags []string `json:"-"`
 	// Since is when the entry was created. It is zero if it is not known.
 	Since time.Time `json:"since,omitzero"`
 	// Owner is the session or lease of the entry, in hexadecimal. It is empty if the entry does not expire.

@@ -20,23 +20,29 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // Catalog is safe for concurrent use.
 type Catalog struct {
-	options Options
-	started chan struct{} // gets a token with each new index; Run takes it before it can drop that
+	options      Options
+	started      chan struct{} // gets a token with each new index; Run takes it before it can drop that
+	watcherCount atomic.Int64
 
-	mu       sync.Mutex
-	index    *index // nil while nobody uses the catalog
-	usedAt   time.Time
-	watchers sets[string, *func()] // by label
-	readers  []*Reader
+	mu        sync.Mutex
+	index     *index // nil while nobody uses the catalog
+	usedAt    time.Time
+	watchers  sets[string, *func()] // by label
+	items     itemWatchers
+	overviews map[string]*overviewSlot // by Overview.Viewer
+	readers   []*Reader
 	// users and isStale are those of the last update. Their changes concern all lists.
 	users   *state.Auth
 	isStale bool
@@ -46,6 +52,7 @@ type Catalog struct {
 type Store interface {
 	Read(fn func(v state.View))
 	PinView(seq uint64, stop func() bool) (release func())
+	Follow(wake func()) (cancel func())
 }
 
 // Options are what New needs.
@@ -55,15 +62,22 @@ type Options struct {
 }
 
 const (
-	// pollInterval is how often Run reads the change log. With a subscription, each write would wake it.
+	// pollInterval is how often Run reads the change log, at least.
 	pollInterval = 50 * time.Millisecond
+	// While there are watchers, a write ends that wait. Run then pauses for pauseMin, or pauseFactor times as long as
+	// it has worked, so that a busy cluster does not keep it busy too.
+	pauseMin    = 500 * time.Microsecond
+	pauseFactor = 4
 	// idleTime is how long the index is kept after the last request.
 	idleTime = 10 * time.Minute
 )
 
 // New returns a catalog. Lists work at once. Watches need Run.
 func New(o Options) *Catalog {
-	return &Catalog{options: o, started: make(chan struct{}, 1), watchers: sets[string, *func()]{}}
+	return &Catalog{
+		options: o, started: make(chan struct{}, 1), watchers: sets[string, *func()]{}, overviews: map[string]*overviewSlot{},
+		items: itemWatchers{byPrefix: sets[api.Name, *itemWatcher]{}, lengths: map[int]int{}},
+	}
 }
 
 // Roots returns where entries count.
@@ -84,10 +98,18 @@ func (c *Catalog) Run(ctx context.Context, isStale func() bool) error {
 
 // follow polls until the index is dropped, or ctx ends.
 func (c *Catalog) follow(ctx context.Context, isStale func() bool) {
+	applied, pause := make(chan struct{}, 1), pauseMin
+	defer c.options.Store.Follow(func() {
+		if c.watcherCount.Load() > 0 {
+			wait.Signal(applied)
+		}
+	})()
 	for release := func() {}; release != nil; {
 		var next func()
-		if wait.Sleep(ctx, pollInterval) {
+		if wait.Sleep(ctx, pause) && wait.SleepOrWake(ctx, clock.Real{}, pollInterval-pause, applied) {
+			began := time.Now()
 			next = c.poll(isStale())
+			pause = min(max(pauseFactor*time.Since(began), pauseMin), pollInterval)
 		}
 		release()
 		release = next
@@ -99,8 +121,9 @@ func (c *Catalog) follow(ctx context.Context, isStale func() bool) {
 func (c *Catalog) poll(isStale bool) (release func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.watchers)+len(c.readers) == 0 && time.Since(c.usedAt) > idleTime {
+	if c.watcherCount.Load() == 0 && len(c.readers) == 0 && time.Since(c.usedAt) > idleTime {
 		c.index = nil
+		clear(c.overviews)
 		return nil
 	}
 	if c.isStale != isStale {
@@ -122,25 +145,38 @@ func (c *Catalog) Watch(q Query) (changed <-chan struct{}, stop func()) {
 
 // OnChange is Watch for a caller with many queries. wake must neither block nor call the catalog.
 func (c *Catalog) OnChange(q Query, wake func()) (stop func()) {
+	return c.addWatcher(func() { c.watchers.add(q.label, &wake) }, func() { c.watchers.remove(q.label, &wake) })
+}
+
+// addWatcher calls add, and later remove, with the lock.
+func (c *Catalog) addWatcher(add, remove func()) (stop func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.watchers.add(q.label, &wake)
-	return func() {
+	c.useLocked()
+	add()
+	c.watcherCount.Add(1)
+	return sync.OnceFunc(func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.watchers.remove(q.label, &wake)
+		remove()
+		c.watcherCount.Add(-1)
 		c.usedAt = time.Now()
+	})
+}
+
+// useLocked builds the index if there is none.
+func (c *Catalog) useLocked() {
+	if c.usedAt = time.Now(); c.index == nil {
+		c.index = newIndex(c.options.Roots, &c.items)
+		c.started <- struct{}{}
+		c.options.Store.Read(c.updateLocked) // A walk may miss what changes meanwhile. The next update finds it.
 	}
 }
 
 // read brings the index to the newest view. It calls locked with the lock, and then unlocked in the same view.
 func (c *Catalog) read(locked, unlocked func(v state.View)) {
 	c.mu.Lock()
-	if c.usedAt = time.Now(); c.index == nil {
-		c.index = newIndex(c.options.Roots)
-		c.started <- struct{}{}
-		c.options.Store.Read(c.updateLocked) // A walk may miss what changes meanwhile. The next update finds it.
-	}
+	c.useLocked()
 	c.options.Store.Read(func(v state.View) {
 		c.updateLocked(v)
 		locked(v)
@@ -151,8 +187,12 @@ func (c *Catalog) read(locked, unlocked func(v state.View)) {
 
 func (c *Catalog) updateLocked(v state.View) {
 	wasPartial := c.index.partialFolders()
-	for label := range c.index.update(v) {
+	labels := c.index.update(v)
+	for label := range labels {
 		c.wakeLocked(label)
+	}
+	if len(labels) > 0 {
+		c.wakeLocked(anyLabel)
 	}
 	if c.users != v.Auth() || !slices.Equal(wasPartial, c.index.partialFolders()) {
 		c.users = v.Auth()
@@ -161,6 +201,8 @@ func (c *Catalog) updateLocked(v state.View) {
 }
 
 func (c *Catalog) wakeAllLocked() {
+	c.items.wakeAll()
+	c.wakeLocked(anyLabel)
 	for label := range c.watchers {
 		c.wakeLocked(label)
 	}
@@ -170,9 +212,7 @@ func (c *Catalog) wakeAllLocked() {
 }
 
 func (c *Catalog) wakeLocked(label string) {
-	if g := c.index.byLabel[label]; g != nil {
-		g.listing = nil
-	}
+	c.index.invalidate(label)
 	for _, r := range c.readers {
 		r.noteLocked(label)
 	}

@@ -52,6 +52,8 @@ func (s *store) Read(fn func(state.View)) {
 	fn(v)
 }
 
+func (*store) Follow(func()) func() { return func() {} }
+
 func (*store) PinView(uint64, func() bool) func() { return func() {} }
 
 func listOf(c *Catalog, q Query) *List {

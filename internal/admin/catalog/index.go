@@ -16,10 +16,18 @@ type index struct {
 	roots   services.Roots
 	history state.History
 	seq     uint64
+	items   *itemWatchers
+	// changedSeq is seq at the last change of any label, and goneSeq that for the labels without entries.
+	changedSeq, goneSeq uint64
+	// changes counts the calls of invalidate.
+	changes uint64
+	// hasAddressACL says that an entry or input has had an ACL that depends on the caller's address.
+	hasAddressACL bool
 
-	entries map[api.Name]*services.Decoded
-	byLabel map[string]*group
-	homes   homes
+	entries  map[api.Name]*services.Decoded
+	byLabel  map[string]*group
+	byHandle sets[string, *services.Decoded]
+	homes    homes
 	// members and strays are by folder. A list has the strays in the folders of its members.
 	members, strays sets[api.Name, *services.Decoded]
 	dependents      sets[api.Name, api.Name] // the entries that have an input
@@ -30,6 +38,7 @@ type index struct {
 type group struct {
 	byRoot  sets[string, *services.Decoded]
 	listing *listing // nil until it is needed
+	seq     uint64   // of the index at the last change
 }
 
 // persistentFolder limits the entries that do not expire.
@@ -39,9 +48,10 @@ type persistentFolder struct {
 	isPartial bool // an entry has been left out
 }
 
-func newIndex(roots services.Roots) *index {
+func newIndex(roots services.Roots, items *itemWatchers) *index {
 	x := &index{
-		roots: roots, entries: map[api.Name]*services.Decoded{}, byLabel: map[string]*group{},
+		roots: roots, items: items, byHandle: sets[string, *services.Decoded]{},
+		entries: map[api.Name]*services.Decoded{}, byLabel: map[string]*group{},
 		homes:   homes{rootOf: map[string]string{}, awaySince: map[string]time.Time{}},
 		members: sets[api.Name, *services.Decoded]{}, strays: sets[api.Name, *services.Decoded]{}, dependents: sets[api.Name, api.Name]{},
 	}
@@ -56,6 +66,10 @@ func (x *index) update(v state.View) (labels map[string]bool) {
 	labels = map[string]bool{}
 	if history := v.Log(false).History(); history != x.history || v.Seq() != x.seq {
 		isComplete := history == x.history && x.readLog(v, labels)
+		if !isComplete {
+			x.goneSeq, x.changedSeq = v.Seq(), v.Seq()
+			x.items.wakeAll()
+		}
 		if !isComplete || slices.ContainsFunc(x.persistent, persistentFolder.hasRoomAgain) {
 			x.walk(v, labels)
 		}
@@ -73,11 +87,22 @@ func (x *index) update(v state.View) (labels map[string]bool) {
 	return labels
 }
 
+// invalidate records that the lists of a label may have changed.
+func (x *index) invalidate(label string) {
+	x.changes, x.changedSeq = x.changes+1, x.seq
+	if g := x.byLabel[label]; g != nil {
+		g.listing, g.seq = nil, x.seq
+	} else if label != anyLabel {
+		x.goneSeq = x.seq
+	}
+}
+
 // readLog reloads the entries that the change log names, or whose inputs it names. It returns false if the log is gone.
 func (x *index) readLog(v state.View, labels map[string]bool) bool {
 	names, inputs := map[api.Name]bool{}, map[api.Name]bool{}
 	isComplete := v.EachChanged(x.seq, func(text string, node bool, owner int64) {
 		name := api.NameOf(text, node)
+		x.items.wake(text, node)
 		if x.roots.Contain(name) && (owner != 0 || x.entries[name] != nil || x.folderOf(name) != nil) {
 			names[name] = true
 		}
@@ -137,7 +162,9 @@ func (x *index) reload(v state.View, names map[api.Name]bool, labels map[string]
 		it, found := all.item(name)
 		if found && x.admits(name, &it) {
 			it.Name = strings.Clone(it.Name) // As a key of a map, a part of it can outlive the value that it is stored with.
-			x.add(decoder.Decode(services.EntryOf(&it)), labels, strayFolders)
+			d := decoder.Decode(services.EntryOf(&it))
+			x.add(d, labels, strayFolders)
+			x.hasAddressACL = x.hasAddressACL || all.hasAddressACL(name) || slices.ContainsFunc(d.Inputs(), all.hasAddressACL)
 		}
 		steps.step(decodeBytes + len(it.Data))
 	}
@@ -175,6 +202,9 @@ func (x *index) add(d *services.Decoded, labels map[string]bool, strayFolders ma
 		return
 	}
 	x.members.add(d.Folder(), d)
+	for _, handle := range d.Handles() {
+		x.byHandle.add(handle, d)
+	}
 	for _, label := range labelsOf(d) {
 		if labels[label] = true; x.byLabel[label] == nil {
 			x.byLabel[label] = &group{byRoot: sets[string, *services.Decoded]{}}
@@ -196,6 +226,9 @@ func (x *index) remove(d *services.Decoded, labels map[string]bool, strayFolders
 		return
 	}
 	x.members.remove(d.Folder(), d)
+	for _, handle := range d.Handles() {
+		x.byHandle.remove(handle, d)
+	}
 	for _, label := range labelsOf(d) {
 		labels[label] = true
 		x.byLabel[label].byRoot.remove(d.Root(), d)

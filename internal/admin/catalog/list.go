@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"encoding/json"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -16,9 +17,10 @@ import (
 
 // Query selects a service.
 type Query struct {
-	label string
-	name  string   // empty for all names with the label
-	root  api.Name // zero for the root that the name stands for
+	label   string
+	name    string   // empty for all names with the label
+	root    api.Name // zero for the root that the name stands for
+	anyCase bool
 }
 
 // Named returns the query for a service name. Without a root, the name stands for the service in the default root, or
@@ -27,7 +29,16 @@ func Named(name string, root api.Name) Query {
 	if root.Key != "" {
 		root.Key = strings.TrimSuffix(root.Key, "/") + "/"
 	}
-	return Query{services.DNSLabel(name), name, root}
+	return Query{label: services.DNSLabel(name), name: name, root: root}
+}
+
+// AnyCase is Named without a root, for all spellings of a name that share a DNS label. The list has it in lower case.
+func AnyCase(name string) Query {
+	return Query{label: services.DNSLabel(name), name: strings.ToLower(name), anyCase: true}
+}
+
+func (q Query) matches(name string) bool {
+	return q.name == "" || q.name == name || q.anyCase && strings.EqualFold(q.name, name)
 }
 
 // List is the result of a query. Callers share it: do not change it.
@@ -35,39 +46,28 @@ type List struct {
 	api.InstanceList
 	// IsAmbiguous says that the name stands for none of OtherRoots. There are no instances then.
 	IsAmbiguous bool
+	// Seq is a sequence number since which the list has not changed, except by permissions. It differs among members.
+	Seq uint64
 	// JSON returns the InstanceList as a line of JSON.
 	JSON func() []byte
 
 	entries []*services.Decoded
-	derived sync.Map // see Derive
+	memo
 }
 
-// Derive returns another form of a list, which is built once for each type. build gets the values of the entries.
-func Derive[T any](l *List, build func(values map[api.Name][]byte) T) T {
-	stored, _ := l.derived.LoadOrStore((*T)(nil), sync.OnceValue(func() T {
-		values := make(map[api.Name][]byte, len(l.entries))
+// All returns the instances with their entries.
+func (l *List) All() iter.Seq2[*api.Instance, *services.Decoded] {
+	return func(yield func(*api.Instance, *services.Decoded) bool) {
+		byName := make(map[api.Name]*services.Decoded, len(l.entries))
 		for _, d := range l.entries {
-			values[d.Name] = d.Value
+			byName[d.Name] = d
 		}
-		return build(values)
-	}))
-	once, _ := stored.(func() T)
-	return once()
-}
-
-// Names returns the sorted names of the services that have an entry that a caller may read.
-func (c *Catalog) Names(caller *command.Caller) []string {
-	var all []*services.Decoded
-	names := map[string]bool{}
-	c.read(func(state.View) { all = slices.Collect(maps.Values(c.index.entries)) }, func(v state.View) {
-		b, steps := browser{state.Browse(v, caller)}, stepper{view: v}
-		for _, d := range all {
-			if steps.step(0); !d.IsStray() && !names[d.Names()[0]] && b.mayRead(d.Name) {
-				names[d.Names()[0]] = true
+		for i := range l.Instances {
+			if !yield(&l.Instances[i], byName[l.Instances[i].Name]) {
+				return
 			}
 		}
-	})
-	return slices.Sorted(maps.Keys(names))
+	}
 }
 
 // List returns the instances that a caller may read. The code says whether its login is still valid.
@@ -85,6 +85,7 @@ type listing struct {
 	entries     []*services.Decoded
 	hasLostHome bool // see homes
 	partial     []api.Name
+	seq         uint64
 
 	mu    sync.Mutex
 	cache []cachedList // oldest first
@@ -100,11 +101,11 @@ type cachedList struct {
 const cachedListsMax = 4
 
 func (x *index) listingOf(label string) *listing {
-	g := cmp.Or(x.byLabel[label], &group{})
+	g := cmp.Or(x.byLabel[label], &group{seq: x.goneSeq})
 	if g.listing != nil {
 		return g.listing
 	}
-	l := &listing{hasLostHome: x.homes.isEmpty(label, g), partial: x.partialFolders()}
+	l := &listing{hasLostHome: x.homes.isEmpty(label, g), partial: x.partialFolders(), seq: g.seq}
 	folders := map[api.Name]bool{}
 	for _, members := range g.byRoot {
 		for d := range members {
@@ -149,12 +150,12 @@ func (l *listing) build(q Query, visible []*services.Decoded) *List {
 	byRoot := map[string][]api.Instance{}
 	for _, s := range services.Group(visible) {
 		for _, in := range s.Instances {
-			if in.Layout = s.Layout; q.name == "" || q.name == s.Name || q.name == in.Alias {
+			if in.Layout = s.Layout; q.matches(s.Name) || q.matches(in.Alias) {
 				byRoot[s.Root] = append(byRoot[s.Root], in)
 			}
 		}
 	}
-	out := &List{entries: visible, InstanceList: api.InstanceList{Name: q.name, DNSLabel: q.label, Instances: []api.Instance{}}}
+	out := &List{Seq: l.seq, entries: visible, InstanceList: api.InstanceList{Name: q.name, DNSLabel: q.label, Instances: []api.Instance{}}}
 	roots := slices.Sorted(maps.Keys(byRoot))
 	switch hasRoot := q.root != (api.Name{}); {
 	case hasRoot && byRoot[q.root.String()] != nil:

@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"slices"
+
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -22,6 +24,11 @@ func (b browser) item(name api.Name) (state.Item, bool) {
 func (b browser) mayRead(name api.Name) bool {
 	_, found := b.item(name)
 	return found
+}
+
+func (b browser) hasAddressACL(name api.Name) bool {
+	it, _ := b.item(name)
+	return slices.ContainsFunc(it.ACL, func(e command.ACL) bool { return e.Scheme == "ip" })
 }
 
 // source is the services.Source of a view. What it returns will be parsed, so that counts as work.

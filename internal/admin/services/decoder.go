@@ -15,11 +15,16 @@ type Entry struct {
 	Owner int64
 	// Since is when the entry was created; zero if it is not known.
 	Since time.Time
+	// CreateRevision and ModRevision are etcd's counters; 0 if the entry has none.
+	CreateRevision, ModRevision int64
 }
 
 // EntryOf returns an item as an Entry.
 func EntryOf(it *state.Item) Entry {
-	return Entry{Name: api.NameOf(it.Name, it.Node), Value: it.Data, Owner: it.Owner, Since: api.Stamp(it.CreatedMS)}
+	return Entry{
+		Name: api.NameOf(it.Name, it.Node), Value: it.Data, Owner: it.Owner, Since: api.Stamp(it.CreatedMS),
+		CreateRevision: it.Create, ModRevision: it.Revision,
+	}
 }
 
 // Source reads other items on which an instance depends, such as the rules that disable it.
@@ -56,7 +61,7 @@ func (dec *Decoder) Decode(from Entry) *Decoded {
 		if is && len(d.Value) <= valueBytesMax {
 			if in, ok := l.decode(d.entry); ok {
 				d.service, d.instance = l.serviceAt(d.entry, p.named(in.service)), new(in.bounded(d.entry))
-				d.avoidedBy = in.avoidedBy
+				d.avoidedBy, d.handles = in.avoidedBy, in.handles
 				break
 			}
 		}
@@ -71,9 +76,9 @@ func (dec *Decoder) Decode(from Entry) *Decoded {
 // stay the same.
 type Decoded struct {
 	*entry
-	service   serviceKey    // zero for a stray
-	instance  *api.Instance // nil if no layout decodes the entry
-	avoidedBy []string      // see instance
+	service            serviceKey    // zero for a stray
+	instance           *api.Instance // nil if no layout decodes the entry
+	avoidedBy, handles []string      // see instance
 }
 
 // IsStray reports whether the entry names no service. Group shows it as unreadable if its folder has a service.
@@ -95,6 +100,9 @@ func (d *Decoded) Names() []string {
 	}
 	return []string{d.service.name}
 }
+
+// Handles returns the Handles of the entry's Record.
+func (d *Decoded) Handles() []string { return d.handles }
 
 // Inputs returns the items and folders that decoding has asked the Source for. They need not exist.
 func (d *Decoded) Inputs() []api.Name { return d.inputs }

@@ -35,6 +35,8 @@ type instance struct {
 	tags          map[string]string // Those with an empty value are left out.
 	// avoidedBy are the routes that take the instance out of service, if they leave another one.
 	avoidedBy []string
+	// dnsTags and handles are the Tags and Handles of a Record.
+	dnsTags, handles []string
 }
 
 // ifHasEndpoint returns the instance, and whether it has an endpoint.
@@ -65,7 +67,7 @@ func (in instance) withMetadata(metadata map[string]any) instance {
 func (in instance) bounded(e *entry) api.Instance {
 	out := api.Instance{
 		Name: e.Name, Endpoints: []string{}, Status: cmp.Or(in.status, api.InstanceUp), Weight: max(in.weight, 0),
-		Alias: clip(in.alias), Zone: clip(in.zone), Version: clip(in.version), Since: e.Since, Owner: ownerText(e.Owner),
+		Alias: clip(in.alias), Zone: clip(in.zone), Version: clip(in.version), Since: e.Since, Owner: ownerText(e.Owner), DNSTags: in.dnsTags,
 	}
 	for _, one := range in.endpoints {
 		out.Endpoints = addEndpoint(out.Endpoints, clip(one))

@@ -21,12 +21,16 @@ import (
 // Root is the folder of okapi's own registry. The instance a of the service web is Root/web/a.
 const Root = "/services"
 
+// Permanent is Curator's ServiceType for an instance that never expires.
+const Permanent = "PERMANENT"
+
 // The limits of okapi's own layout.
 const (
 	nameBytesMax = 200
 	// WeightNormal is the weight of an instance that names none.
 	WeightNormal = 100
 	weightMax    = 10_000
+	handlesMax   = 32
 )
 
 // Record is the value of an entry in okapi's own layout. Curator's discovery reads it as a ServiceInstance, and etcd's
@@ -48,7 +52,18 @@ type Record struct {
 	Weight int    `json:"weight"`
 	Zone   string `json:"zone,omitempty"`
 
-	Nacos *Nacos `json:"nacos,omitempty"`
+	// Reported is the status by the client or its checks, and Override that by an operator: see WithStatus.
+	Reported string `json:"reported,omitempty"`
+	Override string `json:"override,omitempty"`
+	// Tags select instances in Consul's lists and DNS names.
+	Tags []string `json:"tags,omitempty"`
+	// Handles find the entry in the catalog, for requests that do not name its service.
+	Handles []string `json:"handles,omitempty"`
+
+	// One of these has what only the protocol of the registration knows.
+	Nacos  *Nacos          `json:"nacos,omitempty"`
+	Consul json.RawMessage `json:"consul,omitempty"`
+	Eureka json.RawMessage `json:"eureka,omitempty"`
 }
 
 // NewRecord returns the record of a new instance. It has no address until Apply gives it one.
@@ -90,6 +105,11 @@ func (r Record) Apply(c *api.Registration, callerIP string) (_ Record, err error
 	}
 	r.Status = cmp.Or(c.Status, r.Status)
 	r.Enabled = r.Status == api.InstanceUp
+	if r.Reported != "" && c.Status == api.InstanceUp {
+		r = r.WithStatus(r.Reported, "")
+	} else if r.Reported != "" {
+		r = r.WithStatus(r.Reported, cmp.Or(c.Status, r.Override))
+	}
 	if c.Weight != nil {
 		if r.Weight = *c.Weight; r.Weight < 1 || r.Weight > weightMax {
 			return r, fmt.Errorf("weight %d: want 1 to %d", r.Weight, weightMax)
@@ -102,6 +122,17 @@ func (r Record) Apply(c *api.Registration, callerIP string) (_ Record, err error
 	}
 	r.Metadata, err = mergeMetadata(r.Metadata, c.Metadata)
 	return r, err
+}
+
+// WithStatus returns the record with a reported status, and with that of an operator, if any. The operator's counts,
+// unless the instance is down or starting.
+func (r Record) WithStatus(reported, override string) Record {
+	r.Reported, r.Override, r.Status = reported, override, cmp.Or(override, reported)
+	if reported == api.InstanceDown || reported == api.InstanceStarting {
+		r.Status = reported
+	}
+	r.Enabled = r.Status == api.InstanceUp
+	return r
 }
 
 // Retired returns the record of an instance that is being removed.
@@ -195,5 +226,6 @@ func okapiInstance(e *entry) (instance, bool) {
 		in.service = r.Name
 	}
 	in.tags, in.version = r.Metadata, r.Metadata["version"]
+	in.dnsTags, in.handles = r.Tags, r.Handles[:min(len(r.Handles), handlesMax)]
 	return in.ifHasEndpoint()
 }

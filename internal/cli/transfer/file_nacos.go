@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
-	"github.com/okapi-kv/okapi/internal/nacos"
+	"github.com/okapi-kv/okapi/internal/registry/nacos"
 )
 
 const (

@@ -16,7 +16,7 @@ type layer struct{ folder, may string }
 const views = "core/command core/state core/watch core/job"
 
 // belowServer is all that a member is made of.
-const belowServer = "support core disk replica auth zk etcd admin nacos interop config"
+const belowServer = "support core disk replica auth zk etcd admin registry interop config"
 
 // layers has a row for each entry of internal. It may import itself, and some of the rows above it.
 var layers = []layer{
@@ -28,7 +28,7 @@ var layers = []layer{
 	{"zk", "support auth " + views},
 	{"etcd", "support auth " + views},
 	{"admin", "support auth " + views},
-	{"nacos", "support auth etcd/rpc admin " + views},
+	{"registry", "support auth etcd/rpc admin " + views},
 	{"interop", "support zk/jute zk/quorum admin " + views},
 	{"config", "support disk replica auth zk"},
 	{"server", belowServer},

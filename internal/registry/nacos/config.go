@@ -13,6 +13,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/registry"
 )
 
 // config is the content of a configuration. It is empty if there is none: clients cannot tell these apart.
@@ -47,9 +48,9 @@ func (s *Server) readConfig(name configName, caller *command.Caller) (config, er
 	switch code {
 	case state.OK, state.NoNode:
 	case state.InvalidPath, state.BadArguments:
-		return config{}, invalid("%q cannot be a znode: choose another name", znode)
+		return config{}, registry.Invalid("%q cannot be a znode: choose another name", znode)
 	default:
-		return config{}, refuse(http.StatusForbidden, "you may not read %s", znode)
+		return config{}, registry.Refuse(http.StatusForbidden, "you may not read %s", znode)
 	}
 	if !utf8.Valid(it.Data) { // JSON cannot carry it, and a client with another MD5 would ask again for ever.
 		it.Data = bytes.ToValidUTF8(it.Data, []byte("\uFFFD"))
@@ -62,13 +63,15 @@ func (c *call) currentConfig(ctx context.Context) (config, error) {
 	if err := c.checkPlain(); err != nil {
 		return config{}, err
 	}
-	c.catchUp(ctx)
+	isCurrent := c.CatchUp(ctx)
 	found, err := c.readConfig(c.configName, &c.caller)
-	if err == nil && len(found.content) == 0 {
-		// A member that is cut off cannot know that, and the client would delete its own copy.
-		err = cmp.Or(c.requireQuorum(), refuse(http.StatusNotFound, "the configuration %s does not exist in the group %s", c.DataID, c.Group))
+	switch {
+	case err != nil, len(found.content) > 0 && (isCurrent || c.Registry.IsCutOff()):
+		return found, err
+	case !isCurrent: // The client would replace or delete its own copy, which may be newer.
+		return found, registry.ErrNoQuorum
 	}
-	return found, err
+	return found, registry.Refuse(http.StatusNotFound, "the configuration %s does not exist in the group %s", c.DataID, c.Group)
 }
 
 func (c *call) queryConfig(ctx context.Context) (object, error) {
@@ -99,20 +102,22 @@ func (c *call) publishConfig(ctx context.Context) (object, error) {
 	case c.AdditionMap.EncryptedDataKey != "" || strings.HasPrefix(c.DataID, "cipher-"):
 		return nil, unsupported("encrypted configuration")
 	case strings.TrimSpace(c.Content) == "" || !utf8.ValidString(c.Content):
-		return nil, invalid("content: want UTF-8 that is not blank")
+		return nil, registry.Invalid("content: want UTF-8 that is not blank")
 	}
 	item := command.EditItem{Data: []byte(c.Content)}
 	if c.CasMD5 == "" {
 		return object{}, c.editConfig(ctx, item)
 	}
-	c.catchUp(ctx)
+	if !c.CatchUp(ctx) {
+		return nil, registry.ErrNoQuorum
+	}
 	switch old, err := c.readConfig(c.configName, &c.caller); {
 	case err != nil:
 		return nil, err
 	case !old.exists: // Any casMd5 creates it. Dubbo relies on that.
 		item.If = command.IfAbsent
 	case len(old.content) > 0 && old.md5() != c.CasMD5:
-		return nil, refuse(http.StatusConflict, "the content of %s does not have this casMd5: read it again", c.DataID)
+		return nil, registry.Refuse(http.StatusConflict, "the content of %s does not have this casMd5: read it again", c.DataID)
 	default:
 		item.If, item.Changed, item.Aversion = command.IfUnchanged, old.stat.Mzxid, old.stat.Aversion
 	}
@@ -125,11 +130,11 @@ func (c *call) removeConfig(ctx context.Context) (object, error) {
 
 func (c *call) editConfig(ctx context.Context, item command.EditItem) error {
 	znode, err := c.path()
-	if err := cmp.Or(err, c.checkPlain(), c.requireQuorum()); err != nil {
+	if err := cmp.Or(err, c.checkPlain(), c.RequireQuorum()); err != nil {
 		return err
 	}
 	item.Node, item.Name = true, znode
-	return c.registry.Edit(ctx, c.caller, item)
+	return c.Registry.Edit(ctx, c.caller, item)
 }
 
 func (c *call) listen(ctx context.Context) (object, error) {
@@ -155,14 +160,14 @@ func (c *call) watchConfigs(ctx context.Context, w *watches) error {
 			return err
 		}
 	}
-	c.catchUp(ctx)
+	c.CatchUp(ctx)
 	return nil
 }
 
 // changedConfigs returns the configurations whose content the client does not have. One that it may not read counts as
 // unchanged, so that its other listeners go on. A member that is cut off replaces no content, which may be newer.
 func (c *call) changedConfigs(ctx context.Context) ([]configName, error) {
-	changed, seen, isCutOff := []configName{}, map[configName]bool{}, c.registry.IsCutOff()
+	changed, seen, isCutOff := []configName{}, map[configName]bool{}, c.Registry.IsCutOff()
 	for _, known := range c.ConfigListenContexts {
 		if seen[known.configName] || ctx.Err() != nil || isCutOff && known.MD5 != "" {
 			continue

@@ -3,17 +3,16 @@ package nacos
 import (
 	"cmp"
 	"context"
-	"net/http"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
-	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/catalog"
 	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/registry"
 )
 
 // The values of parameters.Type.
@@ -63,7 +62,7 @@ func (c *call) deregisterMoved(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.registry.Remove(ctx, who, func(r *services.Record) bool { return connectionOf(r) != "" })
+	return c.Registry.Remove(ctx, who, func(r *services.Record) bool { return connectionOf(r) != "" })
 }
 
 func (c *call) changePersistent(ctx context.Context) (object, error) {
@@ -91,7 +90,7 @@ func (c *call) register(ctx context.Context) error {
 func (c *call) put(ctx context.Context, ttl time.Duration, change admin.RecordChange) error {
 	who, err := c.registrant()
 	if err == nil {
-		_, err = c.registry.Put(ctx, who, ttl, change)
+		_, err = c.Registry.Put(ctx, who, ttl, change)
 	}
 	return err
 }
@@ -103,11 +102,11 @@ func (c *call) deregister(ctx context.Context) error {
 		return err
 	}
 	var refusal error
-	err = c.registry.Remove(ctx, who, func(r *services.Record) bool {
+	err = c.Registry.Remove(ctx, who, func(r *services.Record) bool {
 		if connectionOf(r) != "" {
 			refusal = refuseHeld(r)
-		} else if r.ServiceType == permanent && c.Instance.Ephemeral {
-			refusal = invalid("%s is persistent: deregister it with ephemeral=false", r.ID)
+		} else if r.ServiceType == services.Permanent && c.Instance.Ephemeral {
+			refusal = registry.Invalid("%s is persistent: deregister it with ephemeral=false", r.ID)
 		}
 		return refusal == nil
 	})
@@ -117,18 +116,18 @@ func (c *call) deregister(ctx context.Context) error {
 func connectionOf(r *services.Record) string { return r.NacosFields().Connection }
 
 func refuseHeld(r *services.Record) error {
-	return invalid("%s belongs to the connection of its client: stop that, or change the instance with PUT", r.ID)
+	return registry.Invalid("%s belongs to the connection of its client: stop that, or change the instance with PUT", r.ID)
 }
 
 // registrant returns the instance that the call writes, if it can be written now.
 func (c *call) registrant() (admin.Registrant, error) {
 	return admin.Registrant{Caller: c.caller, Service: c.inCatalog(), ID: c.Instance.id()},
-		cmp.Or(c.check(), checkName("ip", c.Instance.IP), c.requireQuorum())
+		cmp.Or(c.check(), registry.CheckName("ip", c.Instance.IP), c.RequireQuorum())
 }
 
 func (c *call) subscribe(ctx context.Context) (object, error) {
 	sub := subscription{c.serviceName, c.Clusters}
-	if err := cmp.Or(c.check(), checkName("clusters", cmp.Or(c.Clusters, defaultCluster))); err != nil {
+	if err := cmp.Or(c.check(), registry.CheckName("clusters", cmp.Or(c.Clusters, defaultCluster))); err != nil {
 		return nil, err
 	}
 	c.Cluster = c.Clusters
@@ -149,7 +148,7 @@ func (c *call) currentList(ctx context.Context) (object, error) {
 	if err := c.check(); err != nil {
 		return nil, err
 	}
-	c.catchUp(ctx)
+	c.CatchUp(ctx)
 	return c.serviceInfo(subscription{c.serviceName, c.Cluster}, &c.caller, func(h *host) bool { return h.Healthy || !c.HealthyOnly })
 }
 
@@ -163,11 +162,11 @@ type host struct {
 func (s *Server) serviceInfo(of subscription, caller *command.Caller, keep func(*host) bool) (object, error) {
 	refTime := time.Now().UnixMilli() // Before the list: a change after this leads to a push with a later time.
 	list, login := s.Member.Catalog.List(of.query(), caller)
-	if login != state.OK {
-		return nil, refuse(http.StatusForbidden, "the login is not valid any more: log in again")
+	if err := registry.LoginError(login); err != nil {
+		return nil, err
 	}
 	all := hostsOf(of.serviceName, list)
-	hosts, clusters := make(encodedArray, 0, len(all)), strings.Split(of.clusters, ",")
+	hosts, clusters := make(registry.EncodedArray, 0, len(all)), strings.Split(of.clusters, ",")
 	for i := range all {
 		if all[i].Enabled && keep(&all[i]) && (of.clusters == "" || slices.Contains(clusters, all[i].ClusterName)) {
 			hosts = append(hosts, all[i].json)
@@ -180,11 +179,12 @@ func (s *Server) serviceInfo(of subscription, caller *command.Caller, keep func(
 }
 
 func hostsOf(of serviceName, list *catalog.List) []host {
-	return catalog.Derive(list, func(values map[api.Name][]byte) (all []host) {
-		for i := range list.Instances {
-			if in, ok := instanceOf(&list.Instances[i], values[list.Instances[i].Name]); ok {
+	return catalog.Derive(list, func() (all []host) {
+		for listed, entry := range list.All() {
+			if r := entry.AsRecord(listed); r.Port != 0 || r.Nacos != nil {
+				in := instanceOf(&r)
 				in.nameAfter(of)
-				encoded := appendJSON(nil, in)
+				encoded := registry.AppendJSON(nil, in)
 				in.Metadata = nil // The JSON has them.
 				all = append(all, host{in, encoded})
 			}
@@ -198,11 +198,15 @@ func (c *call) listServices(ctx context.Context) (object, error) {
 		return nil, unsupported("a selector")
 	}
 	if c.PageSize < 1 {
-		return nil, invalid("pageSize: want a positive number")
+		return nil, registry.Invalid("pageSize: want a positive number")
 	}
-	c.catchUp(ctx)
+	c.CatchUp(ctx)
+	all, login := c.Member.Catalog.Overview(&c.caller)
+	if err := registry.LoginError(login); err != nil {
+		return nil, err
+	}
 	names, prefix := []string{}, c.prefix()
-	for _, name := range c.Member.Catalog.Names(&c.caller) {
+	for _, name := range namesOf(all) {
 		if name, is := strings.CutPrefix(name, prefix); is && !strings.Contains(name, separator) {
 			names = append(names, name)
 		}
@@ -210,4 +214,21 @@ func (c *call) listServices(ctx context.Context) (object, error) {
 	size := min(c.PageSize, len(names))
 	rest := names[min(min(max(c.PageNo, 1)-1, len(names))*size, len(names)):]
 	return object{"count": len(names), "serviceNames": rest[:min(size, len(rest))]}, nil
+}
+
+// serviceNames are sorted, and spelled as they were registered.
+type serviceNames []string
+
+func namesOf(all *catalog.Overview) serviceNames {
+	return catalog.Derive(all, func() serviceNames {
+		names := map[string]bool{}
+		for _, list := range all.Lists {
+			for _, entry := range list.All() {
+				if !entry.IsStray() {
+					names[entry.Names()[0]] = true
+				}
+			}
+		}
+		return slices.Sorted(maps.Keys(names))
+	})
 }

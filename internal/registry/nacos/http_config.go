@@ -1,14 +1,14 @@
 package nacos
 
 import (
-	"cmp"
 	"context"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/registry"
 )
 
 // The separators in Listening-Configs.
@@ -53,8 +53,7 @@ func (c *httpCall) pollConfigs(ctx context.Context) (_ any, err error) {
 		return nil, err
 	}
 	end := time.Now().Add(c.pollTime())
-	deadlines := http.NewResponseController(c.w)
-	if err := cmp.Or(deadlines.SetReadDeadline(end.Add(sessionTTL)), deadlines.SetWriteDeadline(end.Add(sessionTTL))); err != nil {
+	if err := registry.AllowWait(c.w, end); err != nil {
 		return nil, err
 	}
 	w := c.newWatches()
@@ -73,7 +72,7 @@ func (c *httpCall) pollConfigs(ctx context.Context) (_ any, err error) {
 		case <-c.Member.Draining:
 		case <-ctx.Done():
 		}
-		return text(""), c.requireQuorum() // Otherwise a client would stay with a member that learns of no change.
+		return text(""), c.RequireQuorum() // Otherwise a client would stay with a member that learns of no change.
 	}
 }
 
@@ -89,7 +88,7 @@ func parseListening(list string) (all []knownConfig, _ error) {
 	for one := range strings.SplitSeq(strings.TrimSuffix(list, endOfConfig), endOfConfig) {
 		fields := append(strings.SplitN(one, endOfField, 4), "")
 		if len(fields) < 4 || len(all) == polledMax {
-			return nil, invalid("Listening-Configs: want 1 to %d of dataId%%02group%%02md5[%%02tenant]%%01", polledMax)
+			return nil, registry.Invalid("Listening-Configs: want 1 to %d of dataId%%02group%%02md5[%%02tenant]%%01", polledMax)
 		}
 		all = append(all, knownConfig{configName{DataID: fields[0], Group: fields[1], Tenant: fields[3]}, fields[2]})
 	}

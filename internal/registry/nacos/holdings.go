@@ -50,11 +50,14 @@ type holding struct {
 // writersMax is how many instances of a session are written at a time.
 const writersMax = 16
 
-// setTTL sets the lease of later registrations.
+// setTTL sets the lease. A registration that has overtaken the setup gets it at the next renewal.
 func (h *holdings) setTTL(ttl time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.ttl = ttl
+	for _, one := range h.allLocked() {
+		one.entry.Owner = 0
+	}
 }
 
 // replace sets the instances of a service. After a temporary error, renew goes on with that.
@@ -124,10 +127,10 @@ func (h *holdings) renew(ctx context.Context) error {
 			entries[i] = one.entry
 		}
 	}
-	if len(all) > 0 && !h.server.isLoggedIn(&h.caller) {
+	if len(all) > 0 && !h.server.IsLoggedIn(&h.caller) {
 		return errLoginEnded
 	}
-	lost, err := h.server.registry.Renew(ctx, h.caller, entries)
+	lost, err := h.server.Registry.Renew(ctx, h.caller, entries)
 	for i, one := range all {
 		one.entry = entries[i]
 	}
@@ -175,7 +178,7 @@ func (h *holdings) writeLocked(ctx context.Context, all []*holding) (first error
 	ctx, cancel := context.WithTimeout(ctx, tickTime)
 	defer cancel()
 	for some := range slices.Chunk(all, writersMax) {
-		if err := cmp.Or(h.server.requireQuorum(), ctx.Err()); err != nil {
+		if err := cmp.Or(h.server.RequireQuorum(), ctx.Err()); err != nil {
 			return err
 		}
 		parallel.Run(len(some), func(i int) { h.writeOneLocked(ctx, some[i]) })
@@ -191,10 +194,10 @@ func (h *holdings) writeLocked(ctx context.Context, all []*holding) (first error
 func (h *holdings) writeOneLocked(ctx context.Context, one *holding) {
 	who := admin.Registrant{Caller: h.caller, Service: one.record.Name, ID: one.record.ID}
 	if !one.isWanted {
-		one.err = h.server.registry.Remove(ctx, who, func(r *services.Record) bool { return connectionOf(r) == h.session })
+		one.err = h.server.Registry.Remove(ctx, who, func(r *services.Record) bool { return connectionOf(r) == h.session })
 		return
 	}
-	written, err := h.server.registry.Put(ctx, who, h.ttl, func(old *services.Record) (services.Record, error) {
+	written, err := h.server.Registry.Put(ctx, who, h.ttl, func(old *services.Record) (services.Record, error) {
 		if last, was := services.ParseRecord(one.entry.Value); was && old == nil { // It comes back with its drain.
 			last.RegisteredMS, old = time.Now().UnixMilli(), &last
 		}

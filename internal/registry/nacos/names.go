@@ -3,11 +3,10 @@ package nacos
 import (
 	"cmp"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/catalog"
+	"github.com/okapi-kv/okapi/internal/registry"
 )
 
 const (
@@ -15,9 +14,7 @@ const (
 	defaultGroup     = "DEFAULT_GROUP"
 	defaultCluster   = "DEFAULT"
 	separator        = "@@"
-	// nameBytesMax is how much the catalog keeps of a service name, and Nacos's limit for a dataId.
-	nameBytesMax = 256
-	configRoot   = "/nacos"
+	configRoot       = "/nacos"
 )
 
 // serviceName names a service, in the spelling of a client.
@@ -44,9 +41,9 @@ func (n serviceName) query() catalog.Query { return catalog.Named(n.inCatalog(),
 
 func (n serviceName) check() error {
 	if strings.Contains(n.ServiceName, separator) || strings.Contains(n.GroupName+n.Namespace, "@") {
-		return invalid("%.80q: a serviceName cannot contain @@, and a group or namespace cannot contain @", n.grouped())
+		return registry.Invalid("%.80q: a serviceName cannot contain @@, and a group or namespace cannot contain @", n.grouped())
 	}
-	return cmp.Or(checkName("serviceName", n.ServiceName), checkName("serviceName with group and namespace", n.inCatalog()))
+	return cmp.Or(registry.CheckName("serviceName", n.ServiceName), registry.CheckName("serviceName with group and namespace", n.inCatalog()))
 }
 
 // configName names a configuration, in the spelling of a client. Go's client ignores a notice in another spelling.
@@ -61,14 +58,7 @@ func ConfigPath(namespace, group, dataID string) (string, error) {
 	namespace = cmp.Or(namespace, defaultNamespace)
 	escape := func(name string) string { return strings.ReplaceAll(strings.ReplaceAll(name, "%", "%25"), "/", "%2F") }
 	return configRoot + "/" + escape(namespace) + "/" + escape(group) + "/" + escape(dataID),
-		cmp.Or(checkName("namespace", namespace), checkName("group", group), checkName("dataId", dataID))
+		cmp.Or(registry.CheckName("namespace", namespace), registry.CheckName("group", group), registry.CheckName("dataId", dataID))
 }
 
 func (n configName) path() (string, error) { return ConfigPath(n.Tenant, n.Group, n.DataID) }
-
-func checkName(field, text string) error {
-	if text == "" || text == "." || text == ".." || len(text) > nameBytesMax || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
-		return invalid("%s %.80q: want 1 to %d bytes of printable UTF-8, other than . and ..", field, text, nameBytesMax)
-	}
-	return nil
-}

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/support/budget"
 	"github.com/okapi-kv/okapi/internal/support/wait"
@@ -67,6 +68,15 @@ func (w *watches) wake(one *watch) {
 	wait.Signal(w.changed)
 }
 
+// putBack makes a topic due again after takeDue, without a token.
+func (w *watches) putBack(t topic) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if one := w.all[t]; one != nil {
+		one.isDue.Store(true)
+	}
+}
+
 // wakeAll makes all topics due.
 func (w *watches) wakeAll() {
 	w.mu.Lock()
@@ -126,11 +136,11 @@ func (sub subscription) notice(s *Server, caller *command.Caller) (message, erro
 
 func (n configName) onChange(s *Server, wake func()) (stop func()) {
 	znode, _ := n.path() // It was checked.
-	return s.configs.onChange(znode, wake)
+	return s.Member.Catalog.OnItemChange(api.Name{Path: znode}, func(rest string) bool { return rest == "" }, wake)
 }
 
 func (n configName) notice(s *Server, caller *command.Caller) (message, error) {
 	_, err := s.readConfig(n, caller)
-	err = cmp.Or(err, s.requireQuorum())
+	err = cmp.Or(err, s.RequireQuorum())
 	return message{"ConfigChangeNotifyRequest", object{"tenant": n.Tenant, "group": n.Group, "dataId": n.DataID, "module": "config"}}, err
 }

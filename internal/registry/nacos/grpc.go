@@ -18,6 +18,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/etcd/rpc"
+	"github.com/okapi-kv/okapi/internal/registry"
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
@@ -59,7 +60,7 @@ func (s *Server) newGRPC() *rpc.Server {
 			return nil, err
 		}
 		m := s.respond(ctx, &p)
-		if err := rpc.Reserve(ctx, sizeOf(m.body)); err != nil {
+		if err := rpc.Reserve(ctx, registry.SizeOf(m.body)); err != nil {
 			return nil, err
 		}
 		return m.encode(), nil
@@ -72,7 +73,7 @@ func (s *Server) newGRPC() *rpc.Server {
 }
 
 // bodyBytesMax limits a request. Escaping can triple the size of a content.
-func (s *Server) bodyBytesMax() int64 { return 3*s.Member.RequestBytesMax + recordBytesMax }
+func (s *Server) bodyBytesMax() int64 { return 3*s.Member.RequestBytesMax + registry.RecordBytesMax }
 
 // linkCredentials puts the link into the context of its calls.
 type linkCredentials struct {
@@ -81,8 +82,8 @@ type linkCredentials struct {
 
 // ServerHandshake implements credentials.TransportCredentials.
 func (linkCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	l, _ := conn.(*link)
-	return conn, l, nil
+	accepted, _ := conn.(*registry.Conn)
+	return conn, &link{Conn: accepted}, nil
 }
 
 func linkOf(ctx context.Context) *link {
@@ -98,11 +99,11 @@ func (s *Server) respond(ctx context.Context, p *payload) message {
 	r, isKnown := s.calls[p.kind]
 	if !isKnown {
 		err := unsupported(p.kind)
-		s.count(unknownRequest, err)
+		s.Count(registry.UnknownRequest, err)
 		return c.failure("ErrorResponse", codeNoHandler, err)
 	}
 	body, err := c.serveGRPC(ctx, r, p)
-	s.count(p.kind, err)
+	s.Count(p.kind, err)
 	switch code := admin.StatusOf(err); {
 	case err == nil:
 		body["resultCode"], body["errorCode"], body["success"], body["requestId"] = http.StatusOK, 0, true, c.RequestID
@@ -112,7 +113,7 @@ func (s *Server) respond(ctx context.Context, p *payload) message {
 	case code == http.StatusNotFound:
 		return c.failure(r.response, codeNoConfig, err)
 	case code == http.StatusForbidden, code == http.StatusConflict, code == http.StatusInsufficientStorage,
-		r.Cost == auth.Writes && s.registry.IsCutOff(): // After an ErrorResponse, Go's client would register in a loop.
+		r.Cost == auth.Writes && s.Registry.IsCutOff(): // After an ErrorResponse, Go's client would register in a loop.
 		return c.failure(r.response, code, err)
 	default:
 		return c.failure("ErrorResponse", code, err)
@@ -127,8 +128,8 @@ func (c *call) failure(kind string, code int, err error) message {
 
 func (c *call) serveGRPC(ctx context.Context, r route, p *payload) (object, error) {
 	l := linkOf(ctx)
-	if !l.admit() {
-		return nil, errTooManyClients
+	if !l.Admit() {
+		return nil, registry.ErrTooManyClients
 	}
 	if p.kind != serverCheck {
 		setup, cancel := context.WithTimeout(ctx, setupWait)
@@ -139,15 +140,15 @@ func (c *call) serveGRPC(ctx context.Context, r route, p *payload) (object, erro
 		}
 		c.session.silentTicks.Store(0)
 	}
-	if err := c.identify(ctx, p.kind, r.Request, l.RemoteAddr().String(), login{token: p.token}); err != nil {
+	if err := c.identify(ctx, p.kind, r.Request, l.RemoteAddr().String(), registry.Login{Token: p.token}); err != nil {
 		return nil, err
 	}
 	if err := admin.CheckParts(p.body, partsMax); err != nil {
-		return nil, invalid("the request cannot be read: %v", err)
+		return nil, registry.Invalid("the request cannot be read: %v", err)
 	}
 	if r.Who != auth.Everybody { // These have no parameters, so a stranger cannot make the member decode any.
 		if err := json.Unmarshal(p.body, &c.parameters); err != nil {
-			return nil, invalid("the request cannot be read: %.200v", err)
+			return nil, registry.Invalid("the request cannot be read: %.200v", err)
 		}
 	}
 	return r.serve(c, ctx)

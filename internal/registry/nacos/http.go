@@ -5,15 +5,14 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"net"
+	"fmt"
 	"net/http"
 	"path"
 	"strings"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/auth"
-	"github.com/okapi-kv/okapi/internal/support/budget"
+	"github.com/okapi-kv/okapi/internal/registry"
 )
 
 // httpCall is a request of the HTTP API.
@@ -23,66 +22,38 @@ type httpCall struct {
 	r *http.Request
 }
 
-type linkKey struct{}
-
-func (s *Server) newHTTP() *http.Server {
-	routes := httpRoutes()
-	web := s.NewWebServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		name := r.Method + " " + path.Clean(r.URL.Path)
-		var err error
-		if route, isKnown := routes[name]; isKnown {
-			err = (&httpCall{call{Server: s}, w, r}).serve(r.Context(), name, route)
-		} else {
-			name, err = unknownRequest, unsupported(name)
-		}
-		if s.count(name, err); err != nil {
-			http.Error(w, "okapi: "+err.Error(), admin.StatusOf(err))
-		}
-	}))
-	contextOf := web.ConnContext
-	web.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
-		return context.WithValue(contextOf(ctx, conn), linkKey{}, conn)
+func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) (name string, err error) {
+	name = r.Method + " " + path.Clean(r.URL.Path)
+	if route, isKnown := s.routes[name]; isKnown {
+		err = (&httpCall{call{Server: s}, w, r}).serve(r.Context(), name, route)
+	} else {
+		name, err = registry.UnknownRequest, unsupported(name)
 	}
-	return web
+	if err != nil {
+		err = fmt.Errorf("okapi: %w", err)
+	}
+	return name, err
 }
 
 // serve sends the response, unless it returns an error.
 func (c *httpCall) serve(ctx context.Context, name string, route httpRoute) error {
-	if l, _ := ctx.Value(linkKey{}).(*link); !l.admit() {
-		c.w.Header().Set("Connection", "close")
-		return errTooManyClients
-	}
 	c.r.Body = http.MaxBytesReader(c.w, c.r.Body, c.bodyBytesMax())
 	if err := c.r.ParseForm(); err != nil {
-		return invalid("the request cannot be read: %.200v", err)
+		return registry.Invalid("the request cannot be read: %.200v", err)
 	}
 	token := cmp.Or(c.value("accessToken"), strings.TrimPrefix(c.r.Header.Get("Authorization"), "Bearer "))
-	if err := c.identify(ctx, name, route.Request, c.r.RemoteAddr, login{token, c.r.Form.Get("username"), c.r.Form.Get("password")}); err != nil {
+	login := registry.Login{Token: token, User: c.r.Form.Get("username"), Password: c.r.Form.Get("password")} // Node's client has no token.
+	if err := c.identify(ctx, name, route.Request, c.r.RemoteAddr, login); err != nil {
 		return err
 	}
 	if err := c.readParameters(); err != nil {
 		return err
 	}
 	result, err := route.serve(c, ctx)
-	if err == nil {
-		err = budget.Prepare(ctx, sizeOf(result))
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		c.send(result)
-	}
-	return err
-}
-
-func (c *httpCall) send(result any) {
-	body, isText := result.(text)
-	contentType := "text/plain;charset=UTF-8"
-	if !isText {
-		body, contentType = appendJSON(nil, result), "application/json;charset=UTF-8"
-	}
-	c.w.Header().Set("Content-Type", contentType)
-	c.w.Header().Set("X-Content-Type-Options", "nosniff")
-	c.w.Header().Set("Cache-Control", "no-store")
-	_, _ = c.w.Write(body) // An error means that the client has gone.
+	return registry.Send(ctx, c.w, result)
 }
 
 // value returns a parameter that clients may also send as a header.
@@ -110,28 +81,28 @@ func (c *httpCall) scalar(name string, into any) error {
 }
 
 func decodeParameter(name, value string, into any) error {
-	if len(value) > recordBytesMax {
-		return invalid("%s has %d bytes: want at most %d", name, len(value), recordBytesMax)
+	if len(value) > registry.RecordBytesMax {
+		return registry.Invalid("%s has %d bytes: want at most %d", name, len(value), registry.RecordBytesMax)
 	}
 	if err := json.Unmarshal([]byte(cmp.Or(value, "null")), into); err != nil {
-		return invalid("%s %.40q cannot be read: %.200v", name, value, err)
+		return registry.Invalid("%s %.40q cannot be read: %.200v", name, value, err)
 	}
 	return nil
 }
 
 // login returns an etcd token. It needs no quorum, because lists must go on without one.
 func (c *httpCall) login(ctx context.Context) (any, error) {
-	c.catchUp(ctx)
+	c.CatchUp(ctx)
 	user := c.r.Form.Get("username")
 	token, err := c.Member.Authenticator.AuthenticateLocally(ctx, user, c.r.Form.Get("password"))
 	switch {
 	case errors.Is(err, auth.ErrOff):
 		token, err = "authentication-is-off", nil
-	case isWrongLogin(err):
-		err = refuse(http.StatusForbidden, "%v", auth.ErrPassword)
+	case registry.IsWrongLogin(err):
+		err = registry.Refuse(http.StatusForbidden, "%v", auth.ErrPassword)
 	}
 	// Clients log in again only shortly before the end, and look every 5 s.
-	return object{"accessToken": token, "tokenTtl": max(c.TokenTTL/2/time.Second, 1), "globalAdmin": false, "username": user}, err
+	return object{"accessToken": token, "tokenTtl": max(c.options.TokenTTL/2/time.Second, 1), "globalAdmin": false, "username": user}, err
 }
 
 func (*httpCall) getStatus(context.Context) (any, error) { return object{"status": "UP"}, nil }

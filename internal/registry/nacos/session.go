@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/okapi-kv/okapi/internal/etcd/rpc"
+	"github.com/okapi-kv/okapi/internal/registry"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
@@ -59,8 +60,8 @@ var (
 // serveSession serves a stream until it ends.
 func (s *Server) serveSession(_ any, stream grpc.ServerStream) error {
 	l, id := linkOf(stream.Context()), rand.Text()
-	if !l.admit() {
-		return status.Error(codes.ResourceExhausted, errTooManyClients.Error())
+	if !l.Admit() {
+		return status.Error(codes.ResourceExhausted, registry.ErrTooManyClients.Error())
 	}
 	c := &session{
 		server: s, id: id, stream: stream, watches: s.newWatches(), negotiates: make(chan struct{}, 1),
@@ -118,7 +119,7 @@ func (c *session) runRenewals(ctx context.Context) {
 			c.end()
 			return
 		}
-		if c.server.registry.IsCutOff() {
+		if c.server.Registry.IsCutOff() {
 			continue
 		}
 		err := c.held.renew(ctx)
@@ -145,7 +146,8 @@ func (c *session) runPushes(ctx context.Context) {
 		case <-settled:
 			c.watches.wakeAll()
 		case <-ticks:
-			if c.server.registry.IsCutOff() { // The others may have a quorum, and would let its instances expire.
+			wait.Signal(c.watches.changed)    // for notices that have failed
+			if c.server.Registry.IsCutOff() { // The others may have a quorum, and would let its instances expire.
 				c.sendAway()
 			} else if c.silentTicks.Load() > 1 {
 				c.push(message{"ClientDetectionRequest", object{}})
@@ -165,7 +167,9 @@ func (c *session) pushChanges(ctx context.Context) {
 	for t, caller := range due {
 		if m, err := t.notice(c.server, &caller); err == nil {
 			c.push(m)
-		} else if !c.server.isLoggedIn(&caller) {
+		} else if !isFinal(err) {
+			c.watches.putBack(t)
+		} else if !c.server.IsLoggedIn(&caller) {
 			c.sendAway() // The client subscribes again, with its newest token.
 			return
 		}

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/okapi-kv/okapi/internal/registry"
 )
 
 // payload is a gRPC message of a client. Its body is JSON.
@@ -35,7 +37,7 @@ func (m message) encode() encoded {
 	begin := func(b []byte, field protowire.Number, size int) []byte {
 		return protowire.AppendVarint(protowire.AppendTag(b, field, protowire.BytesType), uint64(size))
 	}
-	body := appendJSON(make([]byte, 0, sizeOf(m.body)), m.body)
+	body := registry.AppendJSON(make([]byte, 0, registry.SizeOf(m.body)), m.body)
 	metadata, inner := append(begin(nil, fieldType, len(m.kind)), m.kind...), begin(nil, fieldJSON, len(body))
 	return encoded{slices.Concat(begin(nil, fieldMetadata, len(metadata)), metadata, begin(nil, fieldBody, len(inner)+len(body)), inner), body}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/services"
+	"github.com/okapi-kv/okapi/internal/registry"
 )
 
 // instance is an instance as clients send and get it.
@@ -28,13 +29,8 @@ type instance struct {
 	Metadata    metadata `json:"metadata"`
 }
 
-const (
-	// weightMax is the limit of Nacos.
-	weightMax      = 10_000
-	recordBytesMax = 64 << 10
-	// permanent is Curator's serviceType for an instance that never expires.
-	permanent = "PERMANENT"
-)
+// weightMax is the limit of Nacos.
+const weightMax = 10_000
 
 func newInstance() instance {
 	return instance{Weight: 1, Healthy: true, Enabled: true, Ephemeral: true}
@@ -57,37 +53,23 @@ func (in *instance) id() string {
 // record checks a registration, and returns its record.
 func (in *instance) record(of serviceName, connection string) (services.Record, error) {
 	r := services.NewRecord(of.inCatalog(), in.id(), time.Now())
-	if err := cmp.Or(of.check(), checkName("ip", in.IP), in.checkWeight()); err != nil {
+	if err := cmp.Or(of.check(), registry.CheckName("ip", in.IP), in.checkWeight()); err != nil {
 		return r, err
 	}
 	r = r.WithNacos(services.Nacos{InstanceID: in.InstanceID, IP: in.IP, Weight: in.Weight, Healthy: in.Healthy, Enabled: in.Enabled, Connection: connection})
 	if r.Metadata = in.Metadata; !in.Ephemeral {
-		r.ServiceType = permanent
-	}
-	change := api.Registration{Address: in.IP}
-	if in.Port != 0 { // Dubbo's consumers have none.
-		change.Port = &in.Port
+		r.ServiceType = services.Permanent
 	}
 	if in.cluster() != defaultCluster {
-		change.Zone = &in.ClusterName
+		r.Zone = in.ClusterName
 	}
-	r, err := r.Apply(&change, "")
-	if err != nil {
-		return r, invalid("%v", err)
-	}
-	return r, checkSize(&r)
+	r, err := registry.WithAddress(r, in.IP, in.Port, r.Zone) // Dubbo's consumers have no port.
+	return r, cmp.Or(err, registry.CheckSize(&r))
 }
 
 func (in *instance) checkWeight() error {
 	if in.Weight < 0 || in.Weight > weightMax {
-		return invalid("weight %v: want 0 to %d", in.Weight, weightMax)
-	}
-	return nil
-}
-
-func checkSize(r *services.Record) error {
-	if n := len(r.Encode()); n > recordBytesMax {
-		return invalid("the instance has %d bytes with its metadata: want at most %d", n, recordBytesMax)
+		return registry.Invalid("weight %v: want 0 to %d", in.Weight, weightMax)
 	}
 	return nil
 }
@@ -101,7 +83,7 @@ func replaceWith(record services.Record) admin.RecordChange {
 			return r, nil
 		}
 		if old.ServiceType != r.ServiceType {
-			return r, invalid("%s is registered with ephemeral=%t: deregister it first", r.ID, old.ServiceType != permanent)
+			return r, registry.Invalid("%s is registered with ephemeral=%t: deregister it first", r.ID, old.ServiceType != services.Permanent)
 		}
 		next := r.NacosFields()
 		if next.Connection == "" && connectionOf(old) != "" {
@@ -113,39 +95,15 @@ func replaceWith(record services.Record) admin.RecordChange {
 	}
 }
 
-// instanceOf translates an instance of any layout. value is that of its entry. It returns false if there is no port.
-func instanceOf(from *api.Instance, value []byte) (in instance, ok bool) {
-	in = instance{
-		Weight:      float64(cmp.Or(from.Weight, services.WeightNormal)) / services.WeightNormal,
-		Healthy:     from.Status == api.InstanceUp,
-		Enabled:     from.Status != api.InstanceDraining,
-		Ephemeral:   from.Owner != "",
-		ClusterName: cmp.Or(from.Zone, defaultCluster),
-		Metadata:    map[string]string{},
+// instanceOf returns exactly what a client of Nacos has registered, except for what an operator has changed.
+func instanceOf(r *services.Record) instance {
+	in := instance{
+		IP: r.Host, Port: r.Port, Weight: float64(r.Weight) / services.WeightNormal,
+		Healthy: r.Status == api.InstanceUp, Enabled: r.Status != api.InstanceDraining, Ephemeral: r.ServiceType != services.Permanent,
+		ClusterName: cmp.Or(r.Zone, defaultCluster), Metadata: map[string]string{},
 	}
-	if r, is := services.ParseRecord(value); is {
-		in.addRecord(&r)
-		return in, r.Port != 0 || r.Nacos != nil
-	}
-	if maps.Copy(in.Metadata, from.Tags); from.Version != "" {
-		in.Metadata["version"] = from.Version
-	}
-	for _, text := range from.Endpoints {
-		if e, ok := services.ParseEndpoint(text); ok && e.Port != 0 {
-			if in.IP, in.Port = e.Host, int(e.Port); e.Scheme != "" {
-				in.Metadata["scheme"], in.Metadata["secure"] = e.Scheme, strconv.FormatBool(e.Scheme == "https")
-			}
-			return in, true
-		}
-	}
-	return in, false
-}
-
-// addRecord sets the fields to exactly what was registered, except those that an operator has changed.
-func (in *instance) addRecord(r *services.Record) {
-	in.IP, in.Port, in.Ephemeral = r.Host, r.Port, r.ServiceType != permanent
 	if maps.Copy(in.Metadata, r.Metadata); r.Nacos == nil {
-		return
+		return in
 	}
 	in.InstanceID, in.IP = r.Nacos.InstanceID, cmp.Or(r.Nacos.IP, r.Host)
 	if r.Nacos.Status() == r.Status {
@@ -154,6 +112,7 @@ func (in *instance) addRecord(r *services.Record) {
 	if r.Nacos.CommonWeight() == r.Weight {
 		in.Weight = r.Nacos.ShownWeight()
 	}
+	return in
 }
 
 // nameAfter sets the fields that follow from the service.

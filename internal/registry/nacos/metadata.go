@@ -3,6 +3,8 @@ package nacos
 import (
 	"encoding/json"
 	"strings"
+
+	"github.com/okapi-kv/okapi/internal/registry"
 )
 
 // metadata are the metadata of an instance.
@@ -27,7 +29,7 @@ func (m *metadata) UnmarshalJSON(text []byte) error {
 
 // parse reads a parameter, which is JSON or K=V,K=V.
 func (m *metadata) parse(text string) error {
-	if !strings.Contains(text, "=") || strings.HasPrefix(strings.TrimSpace(text), "{") || len(text) > recordBytesMax {
+	if !strings.Contains(text, "=") || strings.HasPrefix(strings.TrimSpace(text), "{") || len(text) > registry.RecordBytesMax {
 		return decodeParameter("metadata", text, m)
 	}
 	*m = metadata{}

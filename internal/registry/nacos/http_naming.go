@@ -10,6 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/admin/services"
+	"github.com/okapi-kv/okapi/internal/registry"
 )
 
 // The codes in the response to a beat.
@@ -26,7 +27,7 @@ func (c *httpCall) deleteInstance(ctx context.Context) (any, error) {
 
 func (c *httpCall) withPort(ctx context.Context, write func(context.Context) error) (any, error) {
 	if c.r.Form.Get("port") == "" {
-		return nil, invalid("an instance needs a port")
+		return nil, registry.Invalid("an instance needs a port")
 	}
 	return text("ok"), write(ctx)
 }
@@ -36,7 +37,7 @@ func (c *httpCall) putInstance(ctx context.Context) (any, error) {
 	in, has := &c.Instance, c.r.Form.Has
 	for _, name := range []string{"enabled", "enable", "weight", "healthy"} {
 		if has(name) && c.r.Form.Get(name) == "" { // In a script, this is mostly a variable that is not set.
-			return nil, invalid("the parameter %s has no value", name)
+			return nil, registry.Invalid("the parameter %s has no value", name)
 		}
 	}
 	return text("ok"), c.put(ctx, 0, func(old *services.Record) (services.Record, error) {
@@ -58,7 +59,7 @@ func (c *httpCall) putInstance(ctx context.Context) (any, error) {
 		r.Metadata = map[string]string{}
 		maps.Copy(r.Metadata, old.Metadata)
 		maps.Copy(r.Metadata, in.Metadata)
-		return r.WithNacos(next), cmp.Or(in.checkWeight(), checkSize(&r))
+		return r.WithNacos(next), cmp.Or(in.checkWeight(), registry.CheckSize(&r))
 	})
 }
 
@@ -67,7 +68,7 @@ func (c *httpCall) getInstance(ctx context.Context) (any, error) {
 	if err := c.check(); err != nil {
 		return nil, err
 	}
-	c.catchUp(ctx)
+	c.CatchUp(ctx)
 	list, _ := c.Member.Catalog.List(c.query(), &c.caller) // Without a valid login, it is empty.
 	for _, h := range hostsOf(c.serviceName, list) {
 		if h.IP == c.Instance.IP && h.Port == c.Instance.Port {
@@ -78,7 +79,7 @@ func (c *httpCall) getInstance(ctx context.Context) (any, error) {
 }
 
 func (c *httpCall) notRegistered() error {
-	return refuse(http.StatusNotFound, "no Nacos client has registered %s in %s", c.Instance.id(), c.grouped())
+	return registry.Refuse(http.StatusNotFound, "no Nacos client has registered %s in %s", c.Instance.id(), c.grouped())
 }
 
 // beat renews an instance. A beat that describes the instance also registers it.
@@ -103,8 +104,8 @@ func (c *httpCall) beat(ctx context.Context) (any, error) {
 			return services.Record{}, c.notRegistered()
 		case old == nil:
 			return in.record(c.serviceName, "")
-		case old.ServiceType == permanent || connectionOf(old) != "":
-			return *old, refuse(http.StatusNotModified, "it needs no beats")
+		case old.ServiceType == services.Permanent || connectionOf(old) != "":
+			return *old, registry.Refuse(http.StatusNotModified, "it needs no beats")
 		}
 		next := old.NacosFields()
 		next.Healthy = true

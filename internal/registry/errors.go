@@ -1,0 +1,37 @@
+package registry
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/core/state"
+)
+
+// These errors are temporary.
+var (
+	ErrNoQuorum       = errors.New("this member has no contact with a quorum: try again, or use another member")
+	ErrTooManyClients = errors.New("there are too many client connections: see --max-client-connections, and the limit of open files")
+)
+
+// Refuse returns an error with an HTTP status, which admin.StatusOf finds.
+func Refuse(status int, text string, args ...any) error {
+	return admin.Refuse(status, "", fmt.Sprintf(text, args...))
+}
+
+// Invalid returns the error for a malformed request.
+func Invalid(text string, args ...any) error { return Refuse(http.StatusBadRequest, text, args...) }
+
+// Unsupported returns the error for a part of a protocol that okapi leaves out.
+func Unsupported(protocol, what string) error {
+	return Refuse(http.StatusNotImplemented, "%.100s is not supported: see docs/%s.md", what, protocol)
+}
+
+// LoginError returns the error for the login code of a list.
+func LoginError(code state.Code) error {
+	if code != state.OK {
+		return Refuse(http.StatusForbidden, "the login is not valid any more: log in again")
+	}
+	return nil
+}

@@ -1,0 +1,89 @@
+package registry
+
+import (
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/catalog"
+	"github.com/okapi-kv/okapi/internal/admin/services"
+)
+
+const (
+	// NameBytesMax is how much the catalog keeps of a service name, and Nacos's limit for a dataId.
+	NameBytesMax = 256
+	// RecordBytesMax limits an instance with its metadata.
+	RecordBytesMax = 64 << 10
+)
+
+// CheckName returns an error if a text cannot be a part of an entry's name.
+func CheckName(field, text string) error {
+	if text == "" || text == "." || text == ".." || len(text) > NameBytesMax || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
+		return Invalid("%s %.80q: want 1 to %d bytes of printable UTF-8, other than . and ..", field, text, NameBytesMax)
+	}
+	return nil
+}
+
+// CheckSize returns an error if a record is too large.
+func CheckSize(r *services.Record) error {
+	if n := len(r.Encode()); n > RecordBytesMax {
+		return Invalid("the instance has %d bytes with its metadata: want at most %d", n, RecordBytesMax)
+	}
+	return nil
+}
+
+// WithAddress returns the record with an address and a zone. A port of 0 stands for none.
+func WithAddress(r services.Record, host string, port int, zone string) (services.Record, error) {
+	change := api.Registration{Address: host, Zone: &zone}
+	if port != 0 {
+		change.Port = &port
+	}
+	r, err := r.Apply(&change, "")
+	if err != nil {
+		return r, Invalid("%v", err)
+	}
+	return r, nil
+}
+
+// Listed is an instance in a list of Consul or Eureka.
+type Listed struct {
+	services.Record
+	Entry *services.Decoded
+}
+
+// Records returns the instances of a list. One that isOwn does not accept is foreign: it needs a port, has the ID
+// SERVICE:HOST:PORT, and has its zone in the metadata. An address is listed as foreign at most once, and not beside an
+// own instance, because a program may register through several protocols.
+func Records(list *catalog.List, isOwn func(*services.Record) bool) (own, foreign []Listed) {
+	byID, ownIDs := map[string]Listed{}, map[string]bool{}
+	for in, entry := range list.All() {
+		r := entry.AsRecord(in)
+		id := list.Name + ":" + net.JoinHostPort(r.Host, strconv.Itoa(r.Port))
+		if isOwn(&r) {
+			own, ownIDs[id] = append(own, Listed{r, entry}), ownIDs[id] || r.Status != api.InstanceDown
+		} else if r.Port != 0 && byID[id].Status != api.InstanceUp {
+			r.ID, r.Metadata = id, withZone(r.Metadata, r.Zone)
+			byID[id] = Listed{r, entry}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(byID)) {
+		if !ownIDs[id] {
+			foreign = append(foreign, byID[id])
+		}
+	}
+	return own, foreign
+}
+
+func withZone(metadata map[string]string, zone string) map[string]string {
+	all := map[string]string{}
+	if zone != "" {
+		all["zone"] = zone
+	}
+	maps.Copy(all, metadata)
+	return all
+}

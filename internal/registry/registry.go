@@ -1,0 +1,90 @@
+// Package registry has what the servers for clients of Nacos, Consul and Eureka share: logins, ports, errors, and the
+// rules for a member without a quorum. Each server is a package below it.
+//
+// # Idea
+//
+// A server translates. It reads the catalog, and writes through admin.Registry. So an instance that is registered
+// through one protocol is seen through all, and any member can take any request.
+//
+// # Invariants
+//
+//   - Each request has a row of permissions and costs, and is checked with its own login.
+//   - Without a quorum, lists go on and writes fail with an error that clients retry. Nothing is reported as missing.
+//   - A protocol changes only the instances that it has registered.
+package registry
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/support/budget"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
+)
+
+// Server is the common part of a protocol server.
+type Server struct {
+	Options
+	Registry admin.Registry
+
+	protocol string
+	places   *budget.Port
+}
+
+// Options are what New needs. All must be set.
+type Options struct {
+	// Member has the state, the catalog and the logins.
+	Member admin.Options
+	// Serving is closed when the member lists services. Until then, connections are closed.
+	Serving <-chan struct{}
+	// NewWebServer returns a server with the limits of okapi's HTTP API, and its protection against other web pages.
+	NewWebServer   func(http.Handler) *http.Server
+	Budget         *budget.Budget
+	ConnectionsMax int
+	Metrics        *telemetry.Metrics
+	Log            *slog.Logger
+}
+
+// leaderWait is how long a list waits for the leader. Nacos's clients give up after 3 s.
+const leaderWait = time.Second
+
+// New returns the common part for a protocol, whose name is in lower case.
+func New(protocol string, o Options) *Server {
+	return &Server{Options: o, Registry: admin.NewRegistry(o.Member), protocol: protocol, places: o.Budget.Connections.Port(o.ConnectionsMax)}
+}
+
+// CatchUp waits briefly for what the cluster has acknowledged, and reports whether the member has it.
+func (s *Server) CatchUp(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, leaderWait)
+	defer cancel()
+	return s.RequireCurrent(ctx) == nil
+}
+
+// RequireCurrent waits for what the cluster has acknowledged, also through an election.
+func (s *Server) RequireCurrent(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, admin.StaleAfter(s.Member.ElectionTimeout))
+	defer cancel()
+	if s.Registry.IsCutOff() || s.Member.Data.ReadIndex(ctx) != nil {
+		return ErrNoQuorum
+	}
+	return nil
+}
+
+// RequireQuorum lets a write fail at once, so that its client has time to try another member.
+func (s *Server) RequireQuorum() error {
+	if s.Registry.IsCutOff() {
+		return ErrNoQuorum
+	}
+	return nil
+}
+
+// UnknownRequest is the name of all requests that a server does not know.
+const UnknownRequest = "unknown"
+
+// Count counts a request. name is that of a route, or UnknownRequest.
+func (s *Server) Count(name string, err error) {
+	s.Metrics.RegistryRequest(s.protocol, name, strconv.Itoa(admin.StatusOf(err)))
+}
