@@ -1,0 +1,103 @@
+package probe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/admin/dns"
+)
+
+// Reach decides where probes may connect, and makes all their connections.
+type Reach struct {
+	// Networks may be probed by any caller.
+	Networks []netip.Prefix
+	// Resolver is nil if host names must not be resolved.
+	Resolver dns.Resolver
+	// Dial replaces the network of the operating system, if it is set. It gets only IP addresses.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// ErrOutOfReach says that a probe names no address that it may connect to.
+var ErrOutOfReach = errors.New("a check may reach only the caller's own address, and no loopback or link-local one: " +
+	"add the network to --consul-check-networks, or use a TTL check")
+
+// resolveTime is how long Check waits for a name server.
+const resolveTime = 2 * time.Second
+
+// Check returns an error if a probe is malformed or out of reach. A host name without an address passes, because the
+// name server may be down. Each connection is checked again.
+func (r Reach) Check(ctx context.Context, p *Probe) error {
+	host, err := p.host()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, resolveTime)
+	defer cancel()
+	_, err = r.addresses(ctx, host, p.Owner)
+	if _, isLookup := errors.AsType[*net.DNSError](err); isLookup {
+		return nil
+	}
+	return err
+}
+
+// dial resolves a name once, and connects to an address that it has checked.
+func (r Reach) dial(ctx context.Context, address string, owner netip.Addr) (conn net.Conn, _ error) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	if r.Dial == nil {
+		r.Dial = new(net.Dialer).DialContext
+	}
+	ips, err := r.addresses(ctx, host, owner)
+	for _, ip := range ips {
+		if conn, err = r.Dial(ctx, "tcp", net.JoinHostPort(ip.String(), port)); err == nil {
+			break
+		}
+	}
+	return conn, err
+}
+
+// addresses returns the allowed addresses of a host. There is one, or an error.
+func (r Reach) addresses(ctx context.Context, host string, owner netip.Addr) (allowed []netip.Addr, _ error) {
+	ips, err := r.resolve(ctx, host, owner)
+	for _, ip := range ips {
+		if r.allows(ip.Unmap(), owner) {
+			allowed = append(allowed, ip.Unmap())
+		}
+	}
+	if err == nil && allowed == nil {
+		err = fmt.Errorf("%.100q is out of reach for the caller %v: %w", host, owner, ErrOutOfReach)
+	}
+	return allowed, err
+}
+
+// resolve takes localhost for the owner's host: the check was written for an agent there.
+func (r Reach) resolve(ctx context.Context, host string, owner netip.Addr) ([]netip.Addr, error) {
+	switch ip, err := netip.ParseAddr(host); {
+	case host == "", strings.EqualFold(host, "localhost"), ip.IsUnspecified(), ip.IsLoopback() && !owner.IsLoopback():
+		return []netip.Addr{owner}, nil
+	case err == nil:
+		return []netip.Addr{ip}, nil
+	case r.Resolver == nil:
+		return nil, fmt.Errorf("%.100q is a host name, and --dns-resolver is none: use an IP address", host)
+	}
+	return r.Resolver.LookupNetIP(ctx, "ip", host)
+}
+
+// allows needs a network of their own kind for loopback and link-local addresses. So 0.0.0.0/0 opens neither the
+// member's local ports nor a cloud's metadata service at 169.254.169.254.
+func (r Reach) allows(ip, owner netip.Addr) bool {
+	if isLocal(ip) {
+		return slices.ContainsFunc(r.Networks, func(n netip.Prefix) bool { return n.Contains(ip) && isLocal(n.Addr()) })
+	}
+	return ip.IsGlobalUnicast() && (ip == owner || slices.ContainsFunc(r.Networks, func(n netip.Prefix) bool { return n.Contains(ip) }))
+}
+
+func isLocal(ip netip.Addr) bool { return ip.IsLoopback() || ip.IsLinkLocalUnicast() }
