@@ -67,7 +67,8 @@ const (
 	// Frames is for pending requests of ZooKeeper clients.
 	Frames Budget = "256 MiB of ZooKeeper requests in flight"
 	// Buffer is the buffer of an HTTP connection. The answer is made only as fast as the client reads it.
-	Buffer Budget = "one buffer for each connection"
-	Places Budget = "`--max-watches-per-stream`"
-	Leases Budget = "`--max-leases`, `--zookeeper-max-sessions`"
+	Buffer      Budget = "one buffer for each connection"
+	Connections Budget = "`--max-client-connections`"
+	Places      Budget = "`--max-watches-per-stream`"
+	Leases      Budget = "`--max-leases`, `--zookeeper-max-sessions`"
 )

@@ -13,13 +13,15 @@ type reply struct {
 	dnsmessage.Header
 	message
 	route
-	question  dnsmessage.Question
-	name      string // of the question, in lower case
-	domain    string // in lower case, with a dot at its end
-	edns      bool
-	ednsFlags uint16
-	stale     bool // the records are from a last list
-	hosts     *hostCache
+	question dnsmessage.Question
+	name     string // of the question, in lower case
+	domain   string // in lower case, with a dot at its end
+	// ownDomain and datacenter are those of the options. domain is ownDomain or consulDomain.
+	ownDomain, datacenter string
+	edns                  bool
+	ednsFlags             uint16
+	stale                 bool // the records are from a last list
+	hosts                 *hostCache
 	// pending are the lookups of host names that the reply should wait for. It must then be made again.
 	pending []<-chan struct{}
 }
@@ -56,6 +58,7 @@ const (
 // not marked as a response.
 func (s *Server) prepare(query []byte, via route) *reply {
 	r := &reply{route: via, domain: strings.ToLower(strings.TrimSuffix(s.options.Domain, ".")) + ".", hosts: s.hosts}
+	r.ownDomain, r.datacenter, r.ttl = r.domain, s.options.Datacenter, ttlSeconds
 	var p dnsmessage.Parser
 	h, err := p.Start(query)
 	if err != nil || h.Response {
@@ -130,6 +133,11 @@ func (r route) limit(acceptedBytes int) int {
 func (s *Server) resolve(r *reply) dnsmessage.RCode {
 	q := &r.question
 	below, inside := strings.CutSuffix("."+r.name, "."+r.domain)
+	addRecords := r.addRecords
+	if !inside && r.datacenter != "" {
+		below, inside = strings.CutSuffix("."+r.name, "."+consulDomain)
+		r.domain, r.ttl, addRecords = consulDomain, 0, r.addConsulRecords
+	}
 	if !inside || q.Class != dnsmessage.ClassINET || q.Type == dnsmessage.TypeAXFR || q.Type == typeIXFR {
 		return dnsmessage.RCodeRefused
 	}
@@ -140,7 +148,7 @@ func (s *Server) resolve(r *reply) dnsmessage.RCode {
 	}
 	t := s.zone.current()
 	r.Authoritative = true
-	exists := r.addRecords(t, strings.Split(below, ".")[1:])
+	exists := addRecords(t, strings.Split(below, ".")[1:])
 	if r.counts[answers] == 0 {
 		r.addSOA(authorities, t, negativeTTLSeconds)
 	}

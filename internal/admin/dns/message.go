@@ -14,6 +14,7 @@ import (
 // dnsmessage.Builder cannot do this: it does not tell its size, cannot take a record back, and can neither compress the
 // target of an SRV record nor point to it.
 type message struct {
+	ttl      uint32 // of addresses and SRV records, in seconds
 	bytes    []byte
 	bytesMax int // without the OPT record
 	counts   [additionals + 1]uint16
@@ -42,7 +43,7 @@ const (
 
 // begin empties the message, and adds its question.
 func (m *message) begin(q *dnsmessage.Question) {
-	*m = message{bytes: m.bytes[:headerBytes], bytesMax: m.bytesMax, offsets: map[string]int{}}
+	*m = message{ttl: m.ttl, bytes: m.bytes[:headerBytes], bytesMax: m.bytesMax, offsets: map[string]int{}}
 	m.putName(q.Name.String())
 	m.put16(uint16(q.Type), uint16(q.Class))
 	m.counts[questions] = 1
@@ -50,7 +51,7 @@ func (m *message) begin(q *dnsmessage.Question) {
 
 // addAddress adds an A or AAAA record, and reports whether it fits.
 func (m *message) addAddress(to section, name string, ip netip.Addr) bool {
-	return m.add(to, name, typeOf(ip), ttlSeconds, func() { m.bytes = append(m.bytes, ip.AsSlice()...) })
+	return m.add(to, name, typeOf(ip), m.ttl, func() { m.bytes = append(m.bytes, ip.AsSlice()...) })
 }
 
 // add adds a record, and reports whether it fits.

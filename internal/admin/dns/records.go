@@ -40,16 +40,17 @@ func (r *reply) addRecords(t *table, labels []string) (exists bool) {
 		return false
 	}
 	r.stale = s.isStale()
+	nameOf := func(ip netip.Addr) string { return labelOf(ip) + "." + label + "." + servicesLabel + "." + r.domain }
 	switch first := labels[0]; {
 	case n == 2 && r.question.Type == dnsmessage.TypeSRV:
-		r.addTargets(s.targets, label)
+		r.addTargets(s.targets, nameOf)
 	case n == 2:
 		r.addHosts(s)
 	case n == 3 && s.byLabel[first].IsValid():
 		r.addIfAsked(s.byLabel[first])
 	case n == 4 && labels[1] == "_tcp" && strings.HasPrefix(first, "_"):
 		if r.question.Type == dnsmessage.TypeSRV {
-			r.addTargets(s.targetsOf(first[1:]), label)
+			r.addTargets(s.targetsOf(first[1:]), nameOf)
 		}
 	default:
 		return n == 3 && first == "_tcp"
@@ -137,7 +138,9 @@ func (r *reply) resolveHost(host string) (ips []netip.Addr, pending <-chan struc
 }
 
 // inDomain reports whether a host name is one of this server. A lookup of it, or an alias, could make a loop.
-func (r *reply) inDomain(host string) bool { return strings.HasSuffix("."+host, "."+r.domain) }
+func (r *reply) inDomain(host string) bool {
+	return strings.HasSuffix("."+host, "."+r.ownDomain) || r.datacenter != "" && strings.HasSuffix("."+host, "."+consulDomain)
+}
 
 // addAlias adds a CNAME that must not be cached. dnsmasq takes a CNAME without an address as proof that the host has
 // none, and would say so to all its clients until the TTL ends.
@@ -162,21 +165,21 @@ func (r *reply) addAddresses(all []netip.Addr) {
 //
 // RFC 2782 forbids compressed targets, though RFC 3597, 4 asks clients to accept them. They are the only way to get 200
 // records into the 8192 bytes of HAProxy. So they are used only in a large datagram that is full without them.
-func (r *reply) addTargets(all ring, label string) {
-	parent, stable := "."+label+"."+servicesLabel+"."+r.domain, all.from(r.client)
+func (r *reply) addTargets(all ring, nameOf func(netip.Addr) string) {
+	stable := all.from(r.client)
 	fill := func(order iter.Seq[target], putTarget func(string)) {
 		r.begin(&r.question)
 		for t := range order {
 			putBody := func() {
 				const priority = 1
 				r.put16(priority, t.weight, t.port)
-				putTarget(t.name(parent))
+				putTarget(t.name(nameOf))
 			}
-			if !r.add(answers, r.name, dnsmessage.TypeSRV, ttlSeconds, putBody) {
+			if !r.add(answers, r.name, dnsmessage.TypeSRV, r.ttl, putBody) {
 				return
 			}
 		}
-		r.addTargetAddresses(stable, parent)
+		r.addTargetAddresses(stable, nameOf)
 	}
 	switch fill(shuffled(all), r.putName); {
 	case r.full && r.over == udp && r.bytesMax > ednsBytesMax:
@@ -187,10 +190,10 @@ func (r *reply) addTargets(all ring, label string) {
 }
 
 // addTargetAddresses adds additional records, as far as there is room. They are optional, so no lookup is waited for.
-func (r *reply) addTargetAddresses(targets iter.Seq[target], parent string) {
+func (r *reply) addTargetAddresses(targets iter.Seq[target], nameOf func(netip.Addr) string) {
 	seen := map[string]bool{}
 	for t := range targets {
-		name, ips := t.name(parent), []netip.Addr{t.ip}
+		name, ips := t.name(nameOf), []netip.Addr{t.ip}
 		if seen[name] || t.host != "" && len(seen) >= queryHostsMax {
 			continue
 		}

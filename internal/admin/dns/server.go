@@ -40,7 +40,9 @@ type Options struct {
 	UDP []*net.UDPConn
 	// Domain is the domain of all names, such as okapi.internal.
 	Domain string
-	Source Source
+	// Datacenter turns on the names of Consul, unless it is empty.
+	Datacenter string
+	Source     Source
 	// Serving is closed when the member may list services. Until then, queries get SERVFAIL.
 	Serving <-chan struct{}
 	Metrics *telemetry.Metrics

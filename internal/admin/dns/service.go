@@ -122,12 +122,12 @@ func parseTarget(endpoint string) (t target, ok bool) {
 	return t, services.IsHostName(e.Host)
 }
 
-// name returns the name of the target in an SRV record. That of an IP address is its label followed by parent.
-func (t target) name(parent string) string {
+// name returns the name of the target in an SRV record.
+func (t target) name(nameOf func(netip.Addr) string) string {
 	if t.host != "" {
 		return t.host
 	}
-	return labelOf(t.ip) + parent
+	return nameOf(t.ip)
 }
 
 // labelOf returns the label of an IP address: 10-0-0-5, or 32 hexadecimal digits.

@@ -1,0 +1,226 @@
+package consul
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/services"
+	"github.com/okapi-kv/okapi/internal/registry"
+)
+
+// serviceDefinition is a service as clients send it. The catalog API has the name in Service.
+type serviceDefinition struct {
+	ID, Name, Service, Address string
+	Port                       int
+	Tags                       []string
+	Meta                       map[string]string
+	Weights                    weights
+	TaggedAddresses            map[string]taggedAddress
+	EnableTagOverride          bool
+	checkDefinitions
+
+	// These are refused.
+	Kind, Namespace, Partition, SocketPath string
+	Connect                                struct {
+		Native         bool
+		SidecarService *struct{}
+		Sidecar        *struct{} `json:"sidecar_service"`
+	}
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (d *serviceDefinition) UnmarshalJSON(raw []byte) error {
+	type plain serviceDefinition
+	return decodeFields(raw, (*plain)(d))
+}
+
+// on returns the service on a node, without checks.
+func (d *serviceDefinition) on(node registration) (in *instance, err error) {
+	in = &instance{registration: node}
+	in.ServiceID, in.Weights = cmp.Or(d.ID, d.Name), cmp.Or(d.Weights, weights{1, 1})
+	in.UsesNodeAddress, in.TaggedAddresses, in.EnableTagOverride = d.Address == "", d.TaggedAddresses, d.EnableTagOverride
+	switch w := in.Weights; {
+	case d.Kind != "" || d.Connect.Native || cmp.Or(d.Connect.SidecarService, d.Connect.Sidecar) != nil || d.SocketPath != "":
+		return nil, unsupported("the service mesh")
+	case cmp.Or(d.Namespace, "default") != "default" || cmp.Or(d.Partition, "default") != "default":
+		return nil, unsupported("a namespace or partition")
+	case w.Passing < 1 || w.Warning < 0 || max(w.Passing, w.Warning) > math.MaxUint16:
+		return nil, registry.Invalid("Weights: want 1 to 65535 for Passing, and 0 to 65535 for Warning")
+	}
+	r := services.NewRecord(d.Name, in.as(itself()).ID, time.Now())
+	r.Tags, r.Metadata, r.Weight = d.Tags, d.Meta, in.Weights.common()
+	in.Record, err = registry.WithAddress(r, cmp.Or(d.Address, in.NodeAddress, in.Node), d.Port, d.Meta["zone"])
+	return in, cmp.Or(registry.CheckName("Name", d.Name), registry.CheckName("ID", in.ServiceID), err)
+}
+
+func (c *call) registerService(ctx context.Context) (any, error) {
+	var d serviceDefinition
+	if err := c.decode(&d); err != nil {
+		return nil, err
+	}
+	in, err := d.on(registration{Node: c.node})
+	if err != nil {
+		return nil, err
+	}
+	checks := d.all()
+	if len(checks) > checksMax {
+		return nil, errTooManyChecks
+	}
+	if err := c.Registry.MayPut(in.as(c.caller)); err != nil { // The keys of checks are written first, and as okapi.
+		return nil, err
+	}
+	for i, one := range checks {
+		id := "service:" + in.ServiceID
+		if len(checks) > 1 {
+			id += ":" + strconv.Itoa(i+1)
+		}
+		one.CheckID, one.Name = cmp.Or(one.CheckID, id), cmp.Or(one.Name, "Service '"+d.Name+"' check")
+		if err := c.prepare(ctx, one); err != nil {
+			return nil, err
+		}
+	}
+	return nil, c.register(ctx, in, checks)
+}
+
+// register writes an instance. Then it removes the entry that has the same ID under another name, if there is one.
+func (c *call) register(ctx context.Context, in *instance, checks []*checkDefinition) error {
+	renamed := func() []*instance {
+		return slices.DeleteFunc(c.find(serviceHandle(in.Node, in.ServiceID)), func(other *instance) bool { return other.Name == in.Name })
+	}
+	var others []*instance
+	_, err := c.Registry.Put(ctx, in.as(c.caller), forever, func(stored *services.Record) (services.Record, error) {
+		next, old := *in, instanceOf(stored)
+		if others = renamed(); old == nil && len(others) > 0 {
+			old = others[0]
+		}
+		if old != nil {
+			c.inherit(&next, old, checks)
+		}
+		err := c.addChecks(ctx, &next, checks)
+		return next.record(), err
+	})
+	if err != nil {
+		return err
+	}
+	return c.removeAll(ctx, others)
+}
+
+// inherit keeps the checks of the last registration, and what an operator has set.
+func (c *call) inherit(next, old *instance, defined []*checkDefinition) {
+	if old.Host != next.Host && next.NodeAddress == "" {
+		c.Log.Info("a Consul client has given a service another address: hosts behind one NAT or proxy need distinct IDs",
+			"node", next.Node, "id", next.ServiceID, "old", old.Host, "new", next.Host)
+	}
+	if next.RegisteredMS, next.Override, next.Reason = old.RegisteredMS, old.Override, old.Reason; old.Weights == next.Weights {
+		next.Weight = old.Weight
+	}
+	if next.Checks = old.Checks; c.flag("replace-existing-checks") || old.Name != next.Name { // Keys belong to one entry.
+		next.Checks = slices.DeleteFunc(old.Checks, func(k check) bool {
+			return !slices.ContainsFunc(defined, func(d *checkDefinition) bool { return d.CheckID == k.ID })
+		})
+	}
+}
+
+func (c *call) deregisterService(ctx context.Context) (any, error) {
+	return nil, c.deregister(ctx, serviceHandle(c.node, c.subject))
+}
+
+func (c *call) deregister(ctx context.Context, handle string) error {
+	if err := c.RequireCurrent(ctx); err != nil {
+		return err
+	}
+	found := c.find(handle)
+	if found == nil && len(c.Member.Catalog.Find(handle, new(itself()))) > len(c.Member.Catalog.Find(handle, &c.caller)) {
+		return registry.Refuse(http.StatusForbidden, "Permission denied: you may not read and change this service")
+	}
+	return c.removeAll(ctx, found)
+}
+
+func (c *call) removeAll(ctx context.Context, all []*instance) error {
+	for _, in := range all {
+		if err := c.Registry.Remove(ctx, in.as(c.caller), isOwn); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *call) setMaintenance(ctx context.Context) (any, error) {
+	enable, err := strconv.ParseBool(c.query.Get("enable"))
+	if err != nil || len(c.query.Get("reason")) > outputBytesMax {
+		return nil, registry.Invalid("want enable=true or enable=false, and a reason of at most %d bytes", outputBytesMax)
+	}
+	return nil, c.updateAll(ctx, serviceHandle(c.node, c.subject), unknownService(c.subject), func(in *instance) error {
+		if !enable {
+			in.Override, in.Reason = "", ""
+		} else if in.Override == "" {
+			in.Override, in.Reason = api.InstanceDraining, c.query.Get("reason")
+		}
+		return nil
+	})
+}
+
+func unknownService(id string) string { return fmt.Sprintf("Unknown service ID %.256q", id) }
+
+// catalogChange is the body of both writes of the catalog API, which can name any node.
+type catalogChange struct {
+	Datacenter, Node, Address string
+	NodeMeta                  map[string]string
+	Service                   *serviceDefinition
+	checkDefinitions
+
+	ServiceID, CheckID string
+}
+
+func (c *call) decodeCatalogChange() (d catalogChange, _ error) {
+	if err := c.decode(&d); err != nil {
+		return d, err
+	}
+	if strings.ContainsAny(d.Node, "@ ") { // They separate the parts of IDs and handles.
+		return d, registry.Invalid("Node %.80q: want a name without @ and blanks", d.Node)
+	}
+	return d, cmp.Or(c.checkDatacenter(d.Datacenter), registry.CheckName("Node", d.Node))
+}
+
+// registerExternal registers a service that nothing probes, and that never expires.
+func (c *call) registerExternal(ctx context.Context) (any, error) {
+	d, err := c.decodeCatalogChange()
+	if err := cmp.Or(err, registry.CheckName("Address", d.Address)); err != nil {
+		return nil, err
+	}
+	if d.Service == nil {
+		return nil, unsupported("a catalog registration without a Service")
+	}
+	d.Service.Name = d.Service.Service
+	in, err := d.Service.on(registration{Node: d.Node, NodeAddress: d.Address, NodeMeta: d.NodeMeta})
+	if err != nil {
+		return nil, err
+	}
+	for _, one := range d.all() {
+		if one.CheckID = cmp.Or(one.CheckID, one.Name); one.ServiceID != in.ServiceID {
+			return nil, unsupported("a check without the ServiceID of its registration")
+		}
+	}
+	return true, c.register(ctx, in, d.all())
+}
+
+func (c *call) deregisterExternal(ctx context.Context) (any, error) {
+	switch d, err := c.decodeCatalogChange(); {
+	case err != nil:
+		return nil, err
+	case d.ServiceID != "":
+		return true, c.deregister(ctx, serviceHandle(d.Node, d.ServiceID))
+	case d.CheckID != "":
+		return true, c.removeCheck(ctx, d.Node, d.CheckID)
+	default:
+		return true, c.deregister(ctx, nodeHandle(d.Node))
+	}
+}

@@ -1,0 +1,118 @@
+package consul
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/catalog"
+	"github.com/okapi-kv/okapi/internal/admin/services"
+	"github.com/okapi-kv/okapi/internal/registry"
+	"github.com/okapi-kv/okapi/internal/registry/probe"
+)
+
+// The objects of responses.
+type (
+	wireNode struct {
+		ID, Node, Address, Datacenter string
+		TaggedAddresses, Meta         map[string]string
+		indexes
+	}
+	wireService struct {
+		ID, Service, Address string
+		Port                 int
+		Tags                 []string
+		Meta                 map[string]string
+		Weights              weights
+		TaggedAddresses      map[string]taggedAddress `json:",omitempty"`
+		EnableTagOverride    bool
+		indexes
+	}
+	wireCheck struct {
+		Node, CheckID, Name, Status, Notes, Output, ServiceID, ServiceName, Type string
+		ServiceTags                                                              []string
+		indexes
+	}
+	wireHealth struct {
+		Node    wireNode
+		Service wireService
+		Checks  []wireCheck
+	}
+)
+
+// instancesOf translates a list. A foreign instance is on the node of its host. It is left out unless it is up,
+// because Spring also calls critical ones.
+func instancesOf(list *catalog.List) (all []*instance) {
+	own, foreign := registry.Records(list, isOwn)
+	for i, one := range append(own, foreign...) {
+		in := instanceOf(&one.Record)
+		if i >= len(own) && one.Status == api.InstanceUp {
+			in = &instance{Record: one.Record, registration: registration{Node: one.Host, ServiceID: one.ID, Weights: weights{1, 1}}}
+		}
+		if in != nil {
+			in.indexes = indexes{one.Entry.CreateRevision, one.Entry.ModRevision}
+			all = append(all, in)
+		}
+	}
+	return all
+}
+
+func (in *instance) wireNode(datacenter string) wireNode {
+	return wireNode{
+		Node: in.Node, Address: cmp.Or(in.NodeAddress, in.Node), Datacenter: datacenter,
+		TaggedAddresses: map[string]string{}, Meta: orEmpty(in.NodeMeta), indexes: in.indexes,
+	}
+}
+
+func (in *instance) wireService() wireService {
+	s := wireService{
+		ID: in.ServiceID, Service: in.Name, Address: in.Host, Port: in.Port, Tags: append([]string{}, in.Tags...), Meta: orEmpty(in.Metadata),
+		Weights: in.Weights, TaggedAddresses: in.TaggedAddresses, EnableTagOverride: in.EnableTagOverride, indexes: in.indexes,
+	}
+	if in.UsesNodeAddress && in.Host == cmp.Or(in.NodeAddress, in.Node) {
+		s.Address = ""
+	}
+	if in.Weight != in.Weights.common() {
+		s.Weights.Passing = max(in.Weight/services.WeightNormal, 1)
+	}
+	return s
+}
+
+// wireFlat returns the node and the service as one object.
+func (in *instance) wireFlat(datacenter string) registry.Object {
+	n, s := in.wireNode(datacenter), in.wireService()
+	return registry.Object{
+		"ID": n.ID, "Node": n.Node, "Address": n.Address, "Datacenter": n.Datacenter, "TaggedAddresses": n.TaggedAddresses, "NodeMeta": n.Meta,
+		"ServiceKind": "", "ServiceID": s.ID, "ServiceName": s.Service, "ServiceAddress": s.Address, "ServicePort": s.Port,
+		"ServiceTags": s.Tags, "ServiceMeta": s.Meta, "ServiceWeights": s.Weights, "ServiceTaggedAddresses": s.TaggedAddresses,
+		"ServiceEnableTagOverride": s.EnableTagOverride, "CreateIndex": s.CreateIndex, "ModifyIndex": s.ModifyIndex,
+	}
+}
+
+// shownChecks adds the checks that follow from the record. Fabio routes only to instances that have one.
+func (in *instance) shownChecks() []check {
+	switch {
+	case !isOwn(&in.Record):
+		return []check{{ID: "service:" + in.ServiceID, Name: "Registered and up", Status: probe.Passing}}
+	case in.Override != "":
+		return append(slices.Clip(in.Checks), check{
+			ID: "_service_maintenance:" + in.ServiceID, Name: "Service Maintenance Mode", Status: probe.Critical, Notes: in.Reason, Type: "maintenance",
+		})
+	}
+	return in.Checks
+}
+
+func (in *instance) wireChecks() []wireCheck {
+	all := []wireCheck{}
+	for _, k := range in.shownChecks() {
+		all = append(all, wireCheck{in.Node, k.ID, k.Name, k.Status, k.Notes, k.Output, in.ServiceID, in.Name, k.Type, append([]string{}, in.Tags...), in.indexes})
+	}
+	return all
+}
+
+func orEmpty(m map[string]string) map[string]string {
+	if m == nil {
+		return map[string]string{}
+	}
+	return m
+}
