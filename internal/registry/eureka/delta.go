@@ -1,0 +1,166 @@
+package eureka
+
+import (
+	"bytes"
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/admin/catalog"
+	"github.com/okapi-kv/okapi/internal/registry"
+)
+
+// delta has the instances that have changed lately, for callers with the same permissions.
+//
+// # Idea
+//
+// Each request compares the catalog with that of the last request. A change is noticed after it has happened, and
+// stays for deltaTime from then on. So a delta has all changes of the last deltaTime, if the first request is that old.
+// Until then it is refused, and clients fetch everything.
+//
+// An instance that has come and gone between two requests is missing. A client that has it from another member counts
+// one too many, and fetches everything.
+//
+// # Why not simpler
+//
+// An empty delta with the right hash code would make a client fetch everything after most changes. But the hash code
+// only counts, so it hides an instance that has replaced another.
+type delta struct {
+	usedAt time.Time // guarded by the lock of deltas
+
+	mu   sync.Mutex
+	last *catalog.Overview
+	// since is the time from which on changes has everything that has not expired.
+	since   time.Time
+	changes map[[2]string]change // by application and ID
+	// document is good until the catalog changes, or until staleAt.
+	document *document
+	staleAt  time.Time
+}
+
+type change struct {
+	*listed
+	at time.Time
+}
+
+// The values of instance.Action.
+const (
+	actionAdded    = "ADDED"
+	actionModified = "MODIFIED"
+	actionDeleted  = "DELETED"
+)
+
+const (
+	// deltaTime is Eureka's. Clients ask every 30 s.
+	deltaTime = 3 * time.Minute
+	// Beyond these limits, clients fetch everything.
+	viewersMax = 32
+	changesMax = 10_000
+)
+
+var errNoDelta = registry.Refuse(http.StatusForbidden, "this member does not have the changes of the last %v yet: fetch all applications", deltaTime)
+
+// deltas is safe for concurrent use.
+type deltas struct {
+	mu       sync.Mutex
+	byViewer map[string]*delta
+}
+
+// of returns nil if there are too many.
+func (all *deltas) of(viewer string) *delta {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	maps.DeleteFunc(all.byViewer, func(_ string, d *delta) bool { return time.Since(d.usedAt) > 2*deltaTime })
+	if all.byViewer[viewer] == nil {
+		if len(all.byViewer) == viewersMax {
+			return nil
+		}
+		all.byViewer[viewer] = &delta{}
+	}
+	all.byViewer[viewer].usedAt = time.Now()
+	return all.byViewer[viewer]
+}
+
+func (c *call) getDelta(ctx context.Context) error {
+	if _, err := c.prepareRead(ctx); err != nil {
+		return err
+	}
+	all, err := c.overview()
+	if err != nil {
+		return err
+	}
+	d := c.deltas.of(all.Viewer)
+	if d == nil {
+		return errNoDelta
+	}
+	changed := d.advance(all)
+	if changed == nil {
+		return errNoDelta
+	}
+	return c.send(ctx, changed)
+}
+
+// advance returns the delta up to an overview, or up to a newer one that has overtaken it; nil if it is incomplete.
+func (d *delta) advance(next *catalog.Overview) *document {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	now := time.Now()
+	if d.last != nil && next != d.last && next.Seq >= d.last.Seq {
+		d.compareLocked(next, now)
+		d.last, d.staleAt = next, now
+	}
+	if d.last == nil || len(d.changes) > changesMax {
+		d.last, d.since, d.changes = next, now, map[[2]string]change{}
+	}
+	if now.Sub(d.since) < deltaTime {
+		return nil
+	}
+	if !now.Before(d.staleAt) {
+		maps.DeleteFunc(d.changes, func(_ [2]string, c change) bool { return now.Sub(c.at) > deltaTime })
+		d.document, d.staleAt = &document{hash: hashOf(d.last)}, now.Add(renewalSecondsDefault*time.Second)
+		for _, key := range slices.SortedFunc(maps.Keys(d.changes), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
+			d.document.instances = append(d.document.instances, d.changes[key].listed)
+		}
+	}
+	return d.document
+}
+
+func (d *delta) compareLocked(next *catalog.Overview, now time.Time) {
+	note := func(key [2]string, in instance, action string) {
+		in.Action = action
+		d.changes[key] = change{newListed(&in, 0), now}
+	}
+	before, after := onlyIn(d.last, next), onlyIn(next, d.last)
+	for key, old := range before {
+		if after[key] == nil {
+			note(key, *old.instance, actionDeleted)
+		}
+	}
+	for key, one := range after {
+		if old := before[key]; old == nil {
+			note(key, *one.instance, actionAdded)
+		} else if old.revision != one.revision || !bytes.Equal(old.encoded[formatJSON](), one.encoded[formatJSON]()) {
+			note(key, *one.instance, actionModified)
+		}
+	}
+}
+
+// onlyIn returns the instances of the lists that the other overview does not share.
+func onlyIn(all, other *catalog.Overview) map[[2]string]*listed {
+	isShared, found := map[*catalog.List]bool{}, map[[2]string]*listed{}
+	for _, list := range other.Lists {
+		isShared[list] = true
+	}
+	for _, list := range all.Lists {
+		if isShared[list] {
+			continue
+		}
+		for _, one := range applicationOf(list).instances {
+			found[[2]string{one.App, one.id()}] = one
+		}
+	}
+	return found
+}

@@ -1,0 +1,155 @@
+package eureka
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/okapi-kv/okapi/internal/admin/catalog"
+	"github.com/okapi-kv/okapi/internal/registry"
+)
+
+// application has the instances of a list. Callers with the same permissions share it, so it never changes.
+type application struct {
+	instances []*listed
+	counts    map[string]int // by status
+}
+
+func applicationOf(list *catalog.List) *application {
+	return catalog.Derive(list, func() *application {
+		a, seen := &application{counts: map[string]int{}}, map[string]bool{}
+		add := func(in *instance, from *registry.Listed) {
+			if in != nil && !seen[in.id()] { // A client keeps each ID once, and the hash code must count alike.
+				in.complete(&from.Record)
+				a.instances, seen[in.id()] = append(a.instances, newListed(in, from.Entry.ModRevision)), true
+				a.counts[in.Status]++
+			}
+		}
+		own, others := registry.Records(list, isOwn)
+		for i := range own {
+			add(registered(&own[i].Record), &own[i])
+		}
+		for i := range others {
+			add(foreign(&others[i].Record), &others[i])
+		}
+		return a
+	})
+}
+
+// hashCode is Applications.getReconcileHashCode: it only counts the statuses.
+type hashCode string
+
+func hashOfCounts(counts map[string]int) hashCode {
+	var b []byte
+	for _, status := range slices.Sorted(maps.Keys(counts)) {
+		b = fmt.Appendf(b, "%s_%d_", status, counts[status])
+	}
+	return hashCode(b)
+}
+
+func hashOf(all *catalog.Overview) hashCode {
+	counts := map[string]int{}
+	for _, list := range all.Lists {
+		for status, n := range applicationOf(list).counts {
+			counts[status] += n
+		}
+	}
+	return hashOfCounts(counts)
+}
+
+func fullList(all *catalog.Overview) *document {
+	return catalog.Derive(all, func() *document {
+		d := &document{hash: hashOf(all)}
+		for _, list := range all.Lists {
+			d.instances = append(d.instances, applicationOf(list).instances...)
+		}
+		return d
+	})
+}
+
+// prepareRead returns the error for something that is missing.
+func (c *call) prepareRead(ctx context.Context) (missing, _ error) {
+	if c.r.URL.Query().Get("regions") != "" {
+		return nil, registry.Unsupported(protocol, "the parameter regions")
+	}
+	if !c.CatchUp(ctx) {
+		return registry.ErrNoQuorum, nil
+	}
+	return registry.Refuse(http.StatusNotFound, "there is no such instance"), nil
+}
+
+func (c *call) overview() (*catalog.Overview, error) {
+	all, login := c.Member.Catalog.Overview(&c.caller)
+	return all, registry.LoginError(login)
+}
+
+// withAll answers from the full list.
+func (c *call) withAll(ctx context.Context, answer func(all *document, missing error) error) error {
+	missing, err := c.prepareRead(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := c.overview()
+	if err != nil {
+		return err
+	}
+	return answer(fullList(all), missing)
+}
+
+func (c *call) getAll(ctx context.Context) error {
+	return c.withAll(ctx, func(all *document, _ error) error { return c.send(ctx, all) })
+}
+
+func getVirtual(names func(*instance) string) func(*call, context.Context) error {
+	return func(c *call, ctx context.Context) error {
+		return c.withAll(ctx, func(all *document, _ error) error {
+			d, counts := &document{}, map[string]int{}
+			for _, one := range all.instances {
+				if strings.Contains(","+names(one.instance)+",", ","+c.name+",") {
+					d.instances = append(d.instances, one)
+					counts[one.Status]++
+				}
+			}
+			d.hash = hashOfCounts(counts)
+			return c.send(ctx, d)
+		})
+	}
+}
+
+func (c *call) findInstance(ctx context.Context) error {
+	return c.withAll(ctx, func(all *document, missing error) error { return c.sendInstance(ctx, all.instances, c.name, missing) })
+}
+
+// withApplication answers from the instances of one application, if there are any.
+func (c *call) withApplication(ctx context.Context, answer func(all []*listed, missing error) error) error {
+	missing, err := c.prepareRead(ctx)
+	list, login := c.Member.Catalog.List(catalog.AnyCase(c.name), &c.caller)
+	if err := cmp.Or(err, registry.LoginError(login)); err != nil {
+		return err
+	}
+	if all := applicationOf(list).instances; all != nil {
+		return answer(all, missing)
+	}
+	return missing
+}
+
+func (c *call) getApplication(ctx context.Context) error {
+	return c.withApplication(ctx, func(all []*listed, _ error) error {
+		return c.send(ctx, &document{root: oneApplication, instances: all})
+	})
+}
+
+func (c *call) getInstance(ctx context.Context) error {
+	return c.withApplication(ctx, func(all []*listed, missing error) error { return c.sendInstance(ctx, all, c.id, missing) })
+}
+
+func (c *call) sendInstance(ctx context.Context, all []*listed, id string, missing error) error {
+	if i := slices.IndexFunc(all, func(one *listed) bool { return one.id() == id }); i >= 0 {
+		return c.send(ctx, &document{root: oneInstance, instances: all[i : i+1]})
+	}
+	return missing
+}
