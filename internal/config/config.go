@@ -69,6 +69,12 @@ type Config struct {
 	ServiceRoots []string
 	// ListenNacos are the addresses (host:port) to listen on for HTTP requests of Nacos clients. See NacosGRPC.
 	ListenNacos []string
+	// ListenConsul and ListenEureka are the addresses (host:port) to listen on for their clients.
+	ListenConsul, ListenEureka []string
+	// ConsulDatacenter is the name of the datacenter for Consul clients.
+	ConsulDatacenter string
+	// ConsulCheckNetworks are the addresses and networks that checks may reach, beside the caller's own address.
+	ConsulCheckNetworks []string
 	// ListenDNS are the addresses (host:port) to listen on for DNS queries about services, with UDP and TCP.
 	ListenDNS []string
 	// DNSDomain is the domain of the names in DNS.
@@ -511,7 +517,7 @@ const (
 // clients of this machine.
 func Default() Config {
 	c := Config{
-		Name: "default", DataDir: "./okapi.data", DNSDomain: "okapi.internal",
+		Name: "default", DataDir: "./okapi.data", DNSDomain: "okapi.internal", ConsulDatacenter: "dc1",
 		History:       24 * time.Hour,
 		SnapshotBytes: 128 << 20, SnapshotRate: 64 << 20,
 		BackupEvery: time.Hour, BackupKeep: "hourly=24,daily=7,weekly=4", BackupRate: 32 << 20,

@@ -42,6 +42,7 @@ func (c *Config) rows() []row {
 	rows = append(rows, c.followEtcdRows()...)
 	rows = append(rows, c.backupRows()...)
 	rows = append(rows, c.serviceRows()...)
+	rows = append(rows, c.registryRows()...)
 	rows = append(rows, c.dnsRows()...)
 	rows = append(rows, c.limitRows()...)
 	return append(rows, c.tlsRows()...)
@@ -105,8 +106,6 @@ func (c *Config) memberRows() []row {
 			"* allows all. A list protects against DNS rebinding by web pages.", "", list{&c.HostWhitelist, "hosts"}},
 		{"trusted-proxies", groupClients, "Addresses or networks of proxies in front of the client URLs, such as 10.0.0.5,10.1.0.0/16. Only their " +
 			"X-Forwarded-For headers are trusted.", "", list{&c.TrustedProxies, "addresses"}},
-		{"listen-nacos", groupClients, "Addresses to listen on for Nacos clients, without TLS. Each also opens its port plus 1000, for gRPC.",
-			"none", list{&c.ListenNacos, "addresses"}},
 		{"listen-zookeeper", groupClients, "Addresses to listen on for ZooKeeper clients; empty for none.", "", list{&c.ListenZooKeeper, "addresses"}},
 		{"advertise-zookeeper", groupClients, "Address (host:port) that /zookeeper/config gives to ZooKeeper clients; " +
 			"empty for none. Without it, the one from a reconfig stays.", "", text{&c.AdvertiseZooKeeper}},
@@ -274,7 +273,7 @@ func (c *Config) limitRows() []row {
 			"With 0, the limit of a new cluster is a quarter of the memory. The same for all members.", "", size{&c.TreeQuotaBytes}},
 		{"max-request-bytes", groupTree, "Largest request of an etcd client.", "", size{&c.MaxRequestBytes}},
 		{"max-txn-ops", groupTree, "Maximum operations in one etcd transaction.", "", number{&c.MaxTxnOps, "operations"}},
-		{"max-client-connections", groupTree, "Maximum connections of etcd clients to this member, and separately of Nacos clients. Further ones are closed.",
+		{"max-client-connections", groupTree, "Maximum connections of etcd clients to this member, and separately of each registry. Further ones are closed.",
 			"", number{&c.MaxClientConnections, "connections"}},
 		{"grpc-keepalive-min-time", groupTree, "Shortest time between two pings of an etcd client without TLS. " +
 			"A client that pings more often is disconnected.", "", duration{&c.KeepaliveMinTime}},

@@ -3,8 +3,17 @@ package config
 import "net/netip"
 
 // Proxies returns the TrustedProxies of a Config that was validated.
-func (c *Config) Proxies() (all []netip.Prefix) {
-	for _, raw := range c.TrustedProxies {
+func (c *Config) Proxies() []netip.Prefix { return networks(c.TrustedProxies) }
+
+func (v *validator) networks(flag string, texts []string) {
+	for _, raw := range texts {
+		_, err := network(raw)
+		v.problem(err == nil, flag, "%s: want an address or a network, such as 10.0.0.5 or 10.1.0.0/16", raw)
+	}
+}
+
+func networks(texts []string) (all []netip.Prefix) {
+	for _, raw := range texts {
 		if n, err := network(raw); err == nil {
 			all = append(all, n)
 		}

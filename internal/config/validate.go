@@ -198,10 +198,7 @@ func (v *validator) clients() {
 	for _, raw := range c.AdvertiseClientURLs {
 		v.advertise("advertise-client-urls", raw)
 	}
-	for _, raw := range c.TrustedProxies {
-		_, err := network(raw)
-		v.problem(err == nil, "trusted-proxies", "%s: want an address or a network, such as 10.0.0.5 or 10.1.0.0/16", raw)
-	}
+	v.networks("trusted-proxies", c.TrustedProxies)
 	v.followZooKeeper()
 	v.followEtcd()
 	for _, raw := range c.CORS {
@@ -214,7 +211,7 @@ func (v *validator) clients() {
 	v.observers()
 	v.services()
 	v.dns()
-	v.nacos()
+	v.registries()
 	v.problem(len(c.RootPassword) <= passwordMax, "root-password", "is longer than %d bytes: choose a shorter one", passwordMax)
 	if c.AdvertiseZooKeeper != "" {
 		host, port, err := net.SplitHostPort(c.AdvertiseZooKeeper)

@@ -12,9 +12,13 @@ func (m *member) runDNS(ctx context.Context) error {
 	for _, l := range m.Ports.DNSOverTCP {
 		m.Log.Info("listening for DNS queries", "address", l.Addr().String(), "domain", m.Config.DNSDomain)
 	}
+	var datacenter string
+	if m.Ports.Consul != nil {
+		datacenter = m.Config.ConsulDatacenter
+	}
 	return dns.New(dns.Options{
 		TCP: m.Ports.DNSOverTCP, UDP: m.Ports.DNSOverUDP, Domain: m.Config.DNSDomain, Serving: m.listing, Metrics: m.metrics,
-		Source:   m.catalog.NewReader(m.Config.DNSUser),
+		Source: m.catalog.NewReader(m.Config.DNSUser), Datacenter: datacenter,
 		Resolver: hostResolver(m.Config.DNSResolver), Log: m.Log,
 	}).Run(ctx)
 }

@@ -6,7 +6,10 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/etcd"
 	"github.com/okapi-kv/okapi/internal/registry"
+	"github.com/okapi-kv/okapi/internal/registry/consul"
+	"github.com/okapi-kv/okapi/internal/registry/eureka"
 	"github.com/okapi-kv/okapi/internal/registry/nacos"
+	"github.com/okapi-kv/okapi/internal/registry/probe"
 )
 
 // runRegistries starts the servers for clients of Nacos, Consul and Eureka. They share the logins and the HTTP limits
@@ -20,6 +23,19 @@ func (m *member) runRegistries(ctx context.Context, servers *group, shared etcd.
 	if port := m.Ports.NacosHTTP; port != nil {
 		m.Log.Info("listening for Nacos clients", "address", port.Addr().String(), "grpc", m.Ports.NacosGRPC.Addr().String())
 		server := nacos.New(nacos.Options{Options: o, HTTP: port, GRPC: m.Ports.NacosGRPC, TokenTTL: time.Duration(m.Config.AuthTokenTTL) * time.Second})
+		servers.run(func() error { return server.Run(ctx) })
+	}
+	if port := m.Ports.Consul; port != nil {
+		m.Log.Info("listening for Consul clients", "address", port.Addr().String())
+		server := consul.New(consul.Options{
+			Options: o, Port: port, Datacenter: m.Config.ConsulDatacenter,
+			Reach: probe.Reach{Networks: m.Config.CheckNetworks(), Resolver: hostResolver(m.Config.DNSResolver), Dial: m.Network.Dial},
+		})
+		servers.run(func() error { return server.Run(ctx) })
+	}
+	if port := m.Ports.Eureka; port != nil {
+		m.Log.Info("listening for Eureka clients", "address", port.Addr().String())
+		server := eureka.New(port, o)
 		servers.run(func() error { return server.Run(ctx) })
 	}
 }

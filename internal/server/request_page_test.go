@@ -11,6 +11,8 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/etcd"
+	"github.com/okapi-kv/okapi/internal/registry/consul"
+	"github.com/okapi-kv/okapi/internal/registry/eureka"
 	"github.com/okapi-kv/okapi/internal/registry/nacos"
 	"github.com/okapi-kv/okapi/internal/testkit/goldenfile"
 	"github.com/okapi-kv/okapi/internal/testkit/pagetest"
@@ -56,7 +58,7 @@ func requestsParts() []requestsPart {
 	return []requestsPart{
 		{"etcd: gRPC and `/v3`", etcd.Requests()}, {"HTTP at the port of etcd clients", etcd.Routes()}, {"`/okapi/v1`", admin.Requests()},
 		{"ZooKeeper: requests", zk.Requests()}, {"ZooKeeper: four-letter words", zk.Words()}, {"ZooKeeper: AdminServer", zkadmin.Requests()},
-		{"Nacos", nacos.Requests()},
+		{"Nacos", nacos.Requests()}, {"Consul", consul.Requests()}, {"Eureka", eureka.Requests()},
 	}
 }
 

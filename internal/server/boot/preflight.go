@@ -206,6 +206,8 @@ func (c *preflight) ports() {
 	try(miss, "listen-metrics-urls", listen.HostPorts(c.cfg.ListenMetricsURLs)...)
 	try(c.refuse, "listen-zookeeper", c.cfg.ListenZooKeeper...)
 	try(c.refuse, "listen-zookeeper-secure", c.cfg.ListenSecureZooKeeper...)
+	try(c.refuse, "listen-consul", c.cfg.ListenConsul...)
+	try(c.refuse, "listen-eureka", c.cfg.ListenEureka...)
 	for _, address := range c.cfg.ListenNacos {
 		if grpc, ok := config.NacosGRPC(address); ok {
 			try(c.refuse, "listen-nacos", address, grpc)

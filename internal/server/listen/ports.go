@@ -2,6 +2,7 @@
 package listen
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -25,6 +26,7 @@ type Ports struct {
 	DNSOverUDP []*net.UDPConn
 
 	NacosHTTP, NacosGRPC net.Listener // nil without --listen-nacos
+	Consul, Eureka       net.Listener // nil without their flags
 
 	Peer net.Listener
 	// Observers and elections are for the servers of a ZooKeeper that follow this cluster; nil if none can.
@@ -71,7 +73,7 @@ func (n Network) OpenPorts(cfg config.Config, secure *tls.Config) (p Ports, err 
 	if err := p.openObservers(n, &cfg); err != nil {
 		return p, err
 	}
-	if err := openPairs(cfg.ListenNacos, func(address string) error { return p.openNacos(n, address) }); err != nil {
+	if err := p.openRegistries(n, &cfg); err != nil {
 		return p, err
 	}
 	if err := openPairs(cfg.ListenDNS, p.openDNS); err != nil {
@@ -79,6 +81,18 @@ func (n Network) OpenPorts(cfg config.Config, secure *tls.Config) (p Ports, err 
 	}
 	p.Peer, err = n.OpenPeerPort(cfg.ListenPeerURLs)
 	return p, err
+}
+
+func (p *Ports) openRegistries(n Network, cfg *config.Config) error {
+	open := func(into *net.Listener, flag string, addresses []string) error {
+		all, err := n.OpenAddresses(flag, addresses)
+		for _, l := range all {
+			*into = joinListeners(*into, l)
+		}
+		return err
+	}
+	return cmp.Or(open(&p.Consul, "listen-consul", cfg.ListenConsul), open(&p.Eureka, "listen-eureka", cfg.ListenEureka),
+		openPairs(cfg.ListenNacos, func(address string) error { return p.openNacos(n, address) }))
 }
 
 // OpenPeerPort opens the ports for other members. If one fails, it returns the open ones together with the error.
@@ -192,7 +206,7 @@ func (n Network) OpenPort(flag, address string) (net.Listener, error) {
 
 // Close closes all ports. The running parts may have closed theirs already.
 func (p *Ports) Close() {
-	for _, l := range slices.Concat([]net.Listener{p.Peer, p.Observers, p.Elections, p.NacosHTTP, p.NacosGRPC},
+	for _, l := range slices.Concat([]net.Listener{p.Peer, p.Observers, p.Elections, p.NacosHTTP, p.NacosGRPC, p.Consul, p.Eureka},
 		p.Clients, p.SecureClients, p.Probes, p.ZooKeeper, p.SecureZooKeeper, p.DNSOverTCP) {
 		if l != nil {
 			_ = l.Close()

@@ -121,7 +121,7 @@ func NewMetrics(a Labels) *Metrics {
 		dnsQueries: f.counterVec("okapi_dns_queries_total", "DNS queries, by transport, record type and result: ok, last_list, truncated, empty, "+
 			"nxdomain, refused, servfail, invalid or dropped.",
 			"transport", "type", "result"),
-		registries: f.counterVec("okapi_registry_requests_total", "Requests of Nacos clients, by protocol, request and HTTP status.",
+		registries: f.counterVec("okapi_registry_requests_total", "Requests of Nacos, Consul and Eureka clients, by protocol, request and HTTP status.",
 			"protocol", "request", "code"),
 		comparisons: f.counterVec("okapi_state_comparisons_total",
 			"Comparisons of this member's state with that of the voters, by result: "+
