@@ -24,7 +24,7 @@ const (
 	EnvEtcdctl = "OKAPI_ETCDCTL"
 	// EnvEtcdutl names an etcdutl; otherwise the one pinned in etcdserver/go.mod is built.
 	EnvEtcdutl = "OKAPI_ETCDUTL"
-	// EnvNacosDriver names a built nacos/godriver; otherwise it is built from the sources.
+	// EnvNacosDriver names a built registries/godriver; otherwise it is built from the sources.
 	EnvNacosDriver = "OKAPI_NACOS_DRIVER"
 	// EnvZKCli names a zkCli.sh; otherwise it is searched in PATH and in Debian's folder.
 	EnvZKCli = "OKAPI_ZKCLI"
@@ -104,7 +104,7 @@ func Etcdutl(dir string) (string, error) {
 
 // NacosDriver puts the driver for the Go client of Nacos into the folder dir.
 func NacosDriver(dir string) (string, error) {
-	return provide(filepath.Join(dir, "nacos-driver"), EnvNacosDriver, "test/nacos/godriver", ".")
+	return provide(filepath.Join(dir, "nacos-driver"), EnvNacosDriver, "test/registries/godriver", ".")
 }
 
 // etcd provides the real etcd. It is pinned in a module of its own, to keep its dependencies out of this one.

@@ -15,7 +15,7 @@ import java.util.Objects;
 import java.util.Properties;
 import java.util.Scanner;
 
-/** Driver lets test/nacos use the Java client of Nacos. driver_test.go describes its input and output. */
+/** Driver lets test/registries use the Java client of Nacos. driver_test.go describes its input and output. */
 public class Driver {
     private Properties settings;
     private String group;

@@ -1,4 +1,4 @@
-"""Lets test/nacos use the Python client of Nacos. driver_test.go describes the input and output."""
+"""Lets test/registries use the Python client of Nacos. driver_test.go describes the input and output."""
 
 import asyncio
 import logging

@@ -1,10 +1,10 @@
 //go:build linux
 
-// Package nacos tests okapi with the real clients of Nacos.
+// Package registries tests okapi with the real clients of Nacos, Consul and Eureka, and beside real servers.
 //
 // Members and clients run in network namespaces. There the default ports are free, and clients have an address that is
 // not loopback, which Python's client and Dubbo need.
-package nacos
+package registries
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-// Command godriver lets test/nacos use the Go client of Nacos. ../driver_test.go describes its input and output.
+// Command godriver lets test/registries use the Go client of Nacos. ../driver_test.go describes its input and output.
 package main
 
 import (

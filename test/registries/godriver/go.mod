@@ -1,5 +1,5 @@
 // gRPC and the other common libraries have the versions of test/go.mod, so that they are compiled only once.
-module github.com/okapi-kv/okapi/test/nacos/godriver
+module github.com/okapi-kv/okapi/test/registries/godriver
 
 go 1.26.0
 
