@@ -145,7 +145,7 @@ var processSteps = []step{
 		name: "operators", seconds: 190, needs: withFaults, tests: []string{"TestOperatorsHour"}, flags: []string{"-hour.minutes=3"},
 	}),
 	process("./pages", step{
-		name: "pages", seconds: 420, needs: []need{programs, etcd, zooKeeper, namespaces},
+		name: "pages", seconds: 420, needs: []need{programs, etcd, zooKeeper, namespaces, resolvers},
 		paths: []string{"README.md", "docs/", "test/pages/"},
 	}),
 	process("./differential", step{
@@ -217,7 +217,7 @@ var raceSteps = []step{
 		packages: []string{
 			"./embed/...", "./internal/support/clock", "./internal/support/vfs", "./internal/disk/snapshot", "./internal/disk/wal",
 			"./internal/replica/...", "./internal/zk/...", "./internal/etcd/...", "./internal/admin", "./internal/admin/dns",
-			"./internal/admin/catalog", "./internal/cli", "./internal/testkit/memnet",
+			"./internal/admin/catalog", "./internal/registry/probe", "./internal/cli", "./internal/testkit/memnet",
 		},
 	},
 	// The timers of a synctest bubble share one race context. If two CPUs run them at once, the detector can crash

@@ -114,7 +114,8 @@ func TestCommandLineOfAMember(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := Config{
-		Name: "n2", DataDir: "/var/lib/okapi", DNSDomain: "okapi.internal", History: 24 * time.Hour, SnapshotBytes: 8 << 20, SnapshotRate: 1 << 20, DiskReserveBytes: 1 << 30,
+		Name: "n2", DataDir: "/var/lib/okapi", ConsulDatacenter: "dc1",
+		DNSDomain: "okapi.internal", History: 24 * time.Hour, SnapshotBytes: 8 << 20, SnapshotRate: 1 << 20, DiskReserveBytes: 1 << 30,
 		BackupEvery: time.Hour, BackupKeep: "hourly=24,daily=7,weekly=4", BackupRate: 32 << 20,
 		ListenClientURLs: []string{"http://10.0.0.2:2379"}, AdvertiseClientURLs: []string{"http://two.example:2379"},
 		ListenZooKeeper: []string{"10.0.0.2:2181"}, AdvertiseZooKeeper: "two.example:2181", ListenPeerURLs: []string{"http://10.0.0.2:2380"}, ListenMetricsURLs: []string{"http://10.0.0.2:2381"}, ListenZooKeeperAdmin: ":8080",

@@ -54,6 +54,8 @@ type Addresses struct {
 	ZooKeeper []net.Addr
 	// Peer is that of the first of --listen-peer-urls.
 	Peer net.Addr
+	// Nacos, NacosGRPC, Consul and Eureka are nil without their flags.
+	Nacos, NacosGRPC, Consul, Eureka net.Addr
 }
 
 // Embed starts a member, and returns at once. The caller must call Stop.
@@ -124,6 +126,15 @@ func (e *Embedded) noteListening(m *member) {
 		return
 	}
 	a := &Addresses{Peer: m.Ports.Peer.Addr()}
+	if m.Ports.NacosHTTP != nil {
+		a.Nacos, a.NacosGRPC = m.Ports.NacosHTTP.Addr(), m.Ports.NacosGRPC.Addr()
+	}
+	if m.Ports.Consul != nil {
+		a.Consul = m.Ports.Consul.Addr()
+	}
+	if m.Ports.Eureka != nil {
+		a.Eureka = m.Ports.Eureka.Addr()
+	}
 	for _, l := range m.Ports.ZooKeeper {
 		a.ZooKeeper = append(a.ZooKeeper, l.Addr())
 	}

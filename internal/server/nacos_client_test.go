@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,65 +12,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/types/known/emptypb"
-
-	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
-// withNacos runs a test on members with --listen-nacos. The tests with real clients are in test/nacos.
-func withNacos(t *testing.T, size int, test func(s *site, first *machine), env ...string) {
-	t.Parallel()
-	simulate(t, func(t *testing.T) {
-		s := newSite(t, "serve", size)
-		s.env = env
-		s.serveNacos(s.machines...)
-		time.Sleep(3 * time.Second) // for the feature level
-		test(s, s.machines[0])
-	})
-}
-
-func (s *site) serveNacos(machines ...*machine) {
-	for _, m := range machines {
-		m.up("OKAPI_LISTEN_NACOS=" + m.nacos(0))
-	}
-	for _, m := range machines {
-		waittest.Until(s.t, m.String()+" serves Nacos clients", func() bool {
-			time.Sleep(200 * time.Millisecond)
-			return strings.HasPrefix(m.askNacos("GET ns/operator/metrics"), "200")
-		})
-	}
-}
-
-func (m *machine) nacos(offset int) string { return fmt.Sprintf("127.0.0.1:%d", 8848+m.number+offset) }
-
-// askNacos sends "METHOD PATH [BODY]", and returns the status and the body. A path that begins with a slash is for the
-// etcd port. headers are names and values in turn.
-func (m *machine) askNacos(request string, headers ...string) string {
-	t, parts := m.site.t, append(strings.SplitN(request, " ", 3), "")
-	url := "http://" + m.nacos(0) + "/nacos/v1/" + parts[1]
-	if parts[1][0] == '/' {
-		url = "http://" + m.client + parts[1]
-	}
-	r, err := http.NewRequestWithContext(t.Context(), parts[0], url, strings.NewReader(parts[2]))
-	must(t, err)
-	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	for i := 0; i < len(headers); i += 2 {
-		r.Header.Set(headers[i], headers[i+1])
-	}
-	response, err := httpClient(t).Do(r)
-	if err != nil {
-		return err.Error()
-	}
-	defer response.Body.Close()
-	body, _ := io.ReadAll(response.Body)
-	return fmt.Sprintf("%d %s", response.StatusCode, body)
-}
-
-func (m *machine) wantNacos(request, want string, headers ...string) {
-	m.site.t.Helper()
-	if got := m.askNacos(request, headers...); !strings.Contains(got, want) {
-		m.site.t.Fatalf("%.200s at %v: %s, want %s", request, m, got, want)
-	}
-}
+func (m *machine) nacos(offset int) string { return m.port(nacosPort + offset) }
 
 // nacosClient is a gRPC connection that answers pushes, and does nothing else.
 type nacosClient struct {
@@ -145,7 +87,7 @@ func (c *nacosClient) close() { _ = c.conn.Close() }
 func (m *machine) wantPorts(when, want string) {
 	m.site.t.Helper()
 	var list struct{ Hosts []struct{ Port int } }
-	response, ports := m.askNacos("GET ns/instance/list?serviceName=web"), []int{}
+	response, ports := m.ask("GET ns/instance/list?serviceName=web"), []int{}
 	err := json.Unmarshal([]byte(strings.TrimPrefix(response, "200")), &list)
 	for _, h := range list.Hosts {
 		ports = append(ports, h.Port)

@@ -61,6 +61,32 @@ func listOf(c *Catalog, q Query) *List {
 	return list
 }
 
+// overviewOf leaves out web, whose root depends on the past.
+func overviewOf(c *Catalog) string {
+	var text []byte
+	all, _ := c.Overview(&command.Caller{Protocol: command.Etcd})
+	for _, list := range all.Lists {
+		if list.Name != "web" {
+			text = append(text, list.JSON()...)
+		}
+	}
+	return string(text)
+}
+
+func TestOverviewObeysAddressACLs(t *testing.T) {
+	s := newStore()
+	s.apply(&command.SetLevel{Level: command.LevelNewest})
+	s.put("/zk/services/web/a", record("h"))
+	s.apply(&command.SetACL{Path: "/services/web/a", Version: -1, ACL: []command.ACL{{Perms: command.PermAll, Scheme: "ip", ID: "10.0.0.1"}}})
+	c := New(Options{Store: s})
+	for want, ip := range []string{"10.0.0.2", "10.0.0.1"} {
+		all, _ := c.Overview(&command.Caller{Protocol: command.Etcd, Remote: ip, Identities: []command.Identity{{Scheme: "ip", ID: ip}}})
+		if len(all.Lists) != want {
+			t.Errorf("%s sees %d services, want %d", ip, len(all.Lists), want)
+		}
+	}
+}
+
 func record(host string) string {
 	return fmt.Sprintf(`{"address":%q,"Addr":%[1]q,"status":"up"}`, host)
 }
@@ -119,6 +145,9 @@ func TestFollowingEqualsWalking(t *testing.T) {
 			}
 			c.poll(false)
 			fresh := New(Options{Store: s})
+			if got, want := overviewOf(c), overviewOf(fresh); got != want {
+				t.Fatalf("seed %d, step %d, the overview:\n got %swant %s", seed, step, got, want)
+			}
 			for _, q := range queries {
 				woken := wait.IsClosed(watches[q]) // It takes the token.
 				got, want := string(listOf(c, q).JSON()), string(listOf(fresh, q).JSON())

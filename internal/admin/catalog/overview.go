@@ -137,7 +137,7 @@ func queriesOf(label string, entries []*services.Decoded) map[Query]bool {
 	return queries
 }
 
-// Find returns the entries with a handle that a caller may read. An entry that has not changed mostly keeps its address.
+// Find returns the entries with a handle that a caller may read. An unchanged entry mostly keeps its address.
 func (c *Catalog) Find(handle string, caller *command.Caller) (found []*services.Decoded) {
 	var l listing
 	c.read(func(state.View) { l.entries = slices.Collect(maps.Keys(c.index.byHandle[handle])) }, func(v state.View) {

@@ -70,7 +70,7 @@ const (
 	// removeAfterDefault is how long Consul keeps the services of a dead agent.
 	removeAfterDefault = 72 * time.Hour
 	// sweepInterval is how often unused keys are deleted, and their least age: a key is written before its entry.
-	sweepInterval = 10 * time.Minute
+	sweepInterval = 5 * time.Minute
 )
 
 // runChecks runs a checker whenever there are checks and no other member does, until ctx ends.

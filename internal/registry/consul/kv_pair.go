@@ -68,13 +68,17 @@ const (
 
 func suffixes() [3]string { return [3]string{"", metaSuffix, holderSuffix} }
 
-// KeysOf returns the plain keys that store a pair without a lock, with their values.
-func KeysOf(key string, flags uint64, value []byte) (map[string][]byte, error) {
-	keys := map[string][]byte{kvPrefix + key: value}
-	if flags != 0 {
-		keys[kvPrefix+key+metaSuffix] = registry.AppendJSON(nil, meta{Flags: flags})
-	}
-	return keys, keyRange{kvPrefix + key, false}.check()
+// KeysOf returns the plain keys that store the value and the flags of a pair.
+func KeysOf(key string) (value, flags string, err error) {
+	return kvPrefix + key, kvPrefix + key + metaSuffix, keyRange{kvPrefix + key, false}.check()
+}
+
+// WithFlags returns the next value of the key for flags. stored is its present value, or nil. LockIndex stays.
+func WithFlags(stored []byte, flags uint64) []byte {
+	var m meta
+	_ = json.Unmarshal(stored, &m) // A damaged side key counts as missing.
+	m.Flags = flags
+	return registry.AppendJSON(nil, m)
 }
 
 // pairsOf joins sorted keys.

@@ -70,7 +70,7 @@ func (c *call) awaitKeys(ctx context.Context, r keyRange, answer func([]*pair) a
 // indexOf returns a revision at which a range had the keys that it has now. It is at most known if it had them then.
 //
 // A deletion leaves no revision behind. But if no key is newer than a revision, and there were as many then, they are
-// the same. That holds at any member, whoever has deleted.
+// the same. That holds at any member, and for deletions by any client.
 func (s *Server) indexOf(v state.View, r keyRange, kvs []state.KeyValue, known int64) int64 {
 	var newest int64
 	for i := range kvs {

@@ -3,7 +3,7 @@
 // # Idea
 //
 // There are no agents. The node of a request is the caller's IP address, so each member answers alike. A service is an
-// entry of okapi's registry that has the statuses of its checks, and one member at a time keeps these true (checker.go).
+// entry of okapi's registry that has the statuses of its checks. One member at a time keeps these true (checker.go).
 // A KV pair is a plain key, and a session is a lease (kv_pair.go). ADR 0049 has the reasons.
 //
 // # Invariants

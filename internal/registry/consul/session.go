@@ -74,7 +74,8 @@ func (c *call) createSession(ctx context.Context) (any, error) {
 		delay *= time.Second
 	}
 	s := session{
-		ID: newUUID(), Name: d.Name, Node: cmp.Or(d.Node, c.node), Behavior: cmp.Or(d.Behavior, behaviorRelease), TTL: d.TTL, LockDelay: min(delay, lockDelayMax),
+		ID: newUUID(), Name: d.Name, Node: cmp.Or(d.Node, c.node), Behavior: cmp.Or(d.Behavior, behaviorRelease),
+		TTL: d.TTL, LockDelay: min(delay, lockDelayMax),
 	}
 	_, err = c.create(ctx, c.caller, &command.Put{Key: sessionPrefix + s.ID, Value: registry.AppendJSON(nil, s)}, ttl)
 	return registry.Object{"ID": s.ID}, err

@@ -103,9 +103,9 @@ func (in *instance) shownChecks() []check {
 }
 
 func (in *instance) wireChecks() []wireCheck {
-	all := []wireCheck{}
+	all, tags := []wireCheck{}, append([]string{}, in.Tags...)
 	for _, k := range in.shownChecks() {
-		all = append(all, wireCheck{in.Node, k.ID, k.Name, k.Status, k.Notes, k.Output, in.ServiceID, in.Name, k.Type, append([]string{}, in.Tags...), in.indexes})
+		all = append(all, wireCheck{in.Node, k.ID, k.Name, k.Status, k.Notes, k.Output, in.ServiceID, in.Name, k.Type, tags, in.indexes})
 	}
 	return all
 }

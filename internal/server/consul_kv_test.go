@@ -1,0 +1,152 @@
+package server
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/support/parallel"
+	"github.com/okapi-kv/okapi/internal/support/wait"
+)
+
+func (m *machine) indexed(request string) (string, int) {
+	text, header := m.exchange(request)
+	index, _ := strconv.Atoi(header.Get("X-Consul-Index"))
+	return text, index
+}
+
+func (m *machine) createSession(body string, headers ...string) string {
+	return regexp.MustCompile(`[0-9a-f-]{36}`).FindString(m.ask("PUT /v1/session/create "+body, headers...))
+}
+
+func (m *machine) compactAll() {
+	m.write()
+	_, revision := m.indexed("GET /v1/kv/missing")
+	m.want(fmt.Sprintf(`POST /v3/kv/compaction {"revision":%d,"physical":true}`, revision), "200")
+}
+
+// TestConsulWatchersMissNothing makes seeded changes. Watchers move among the members, and like Prometheus drop a
+// response whose index has not risen. After each change, each has what a new client would get, and is waiting.
+func TestConsulWatchersMissNothing(t *testing.T) {
+	withRegistries(t, 3, func(s *site, m *machine) {
+		queries := []string{"kv/a?recurse", "kv/a1?", "kv/?keys", "session/list?", "health/service/web?", "catalog/services?", "health/state/any?"}
+		var seen sync.Map
+		var requests atomic.Int32
+		for _, query := range queries {
+			go func() {
+				for turn, known := 0, 0; s.t.Context().Err() == nil; turn++ {
+					if text, index := s.machines[turn%3].indexed(fmt.Sprintf("GET /v1/%s&index=%d", query, known)); index > known {
+						seen.Store(query, text)
+						known = index
+					}
+					requests.Add(1)
+					wait.Sleep(s.t.Context(), time.Millisecond)
+				}
+			}()
+		}
+		random, session := rand.New(rand.NewPCG(58, 2)), ""
+		for step := range 80 {
+			n := random.IntN(2) + 1
+			key := fmt.Sprint("/v1/kv/a", n)
+			changes := []string{
+				fmt.Sprint("PUT ", key, " ", step), "PUT " + key + "?flags=7", "PUT " + key + "?acquire=" + session, "PUT " + key + "?release=" + session, "DELETE " + key,
+				fmt.Sprintf(`POST /v3/kv/deleterange {"key":%q}`, b64(fmt.Sprint("consul/a", n))), "PUT /v1/kv/a1?acquire=" + session,
+				consulService(n, ""), fmt.Sprint("PUT /v1/agent/service/deregister/", n), eurekaInstance(3, ""), "DELETE /eureka/apps/WEB/3",
+			}
+			change := changes[random.IntN(len(changes))]
+			if m.ask(change); step%5 == 0 {
+				m.ask("PUT /v1/session/destroy/" + session)
+				session = m.createSession(fmt.Sprintf(`{"LockDelay":0,"Behavior":%q}`, []string{"release", "delete"}[n-1]))
+			} else if step%7 == 0 {
+				m.compactAll()
+			}
+			time.Sleep(300 * time.Millisecond)
+			for _, query := range queries {
+				if got, _ := seen.Load(query); got != m.ask("GET /v1/"+query) {
+					s.t.Fatalf("step %d, %s: the watcher of %s has %s, want %s", step, change, query, got, m.ask("GET /v1/"+query))
+				}
+			}
+			if n := requests.Swap(0); n > 30 {
+				s.t.Fatalf("step %d, %s: the watchers have sent %d requests", step, change, n)
+			}
+		}
+	})
+}
+
+func TestConsulIndexOutlastsACompaction(t *testing.T) {
+	withRegistries(t, 1, func(s *site, m *machine) {
+		m.want("PUT /v1/kv/config/a 1", "200 true")
+		_, before := m.indexed("GET /v1/kv/config/?recurse")
+		m.want("PUT /v1/kv/config/a 1", "200 true")
+		m.compactAll()
+		if text, after := m.indexed(fmt.Sprint("GET /v1/kv/config/?recurse&wait=55s&index=", before)); after != before {
+			s.t.Errorf("the index has moved from %d to %d: %s", before, after, text)
+		}
+		if _, index := m.indexed("GET /v1/kv/config/?recurse&index=999999"); index != before {
+			s.t.Errorf("after an index of another cluster: %d, want %d", index, before)
+		}
+	})
+}
+
+func TestConsulLocks(t *testing.T) {
+	withRegistries(t, 3, func(s *site, m *machine) {
+		const lock = "PUT /v1/kv/lock?flags=3304740253564472344&acquire="
+		first, second := m.createSession(`{"TTL":"10s"}`), m.createSession(`{"Behavior":"delete"}`)
+		m.want(lock+second, "200 true")
+		m.want("PUT /v1/kv/lock?release="+first, "200 false")
+		m.want("PUT /v1/kv/lock?release="+second, "200 true")
+		m.want(lock+first, "200 true")
+		m.want("GET /v1/kv/lock", `"Flags":3304740253564472344,"Key":"lock","LockIndex":2`)
+		m.want("PUT /v1/kv/lock plain", "200 true")
+		time.Sleep(19 * time.Second)
+		m.want("GET /v1/kv/lock", first)
+		m.want(lock+second, "200 false")
+		time.Sleep(10 * time.Second)
+		m.want("PUT /v1/session/renew/"+first, "404")
+		m.want(lock+first, "500 invalid session")
+		m.want("GET /v1/kv/lock?raw", "200 plain")
+		s.machines[1].want(lock+second, "200 false")
+		time.Sleep(8 * time.Second)
+		m.want(lock+second, "200 true")
+		m.want("PUT /v1/session/destroy/"+second, "200 true")
+		m.want("GET /v1/kv/lock", "404")
+		_, index := m.indexed("GET /v1/kv/lock")
+		waiting := make(chan string, 1)
+		go func() { waiting <- m.ask(fmt.Sprint("GET /v1/kv/lock?index=", index)) }()
+		time.Sleep(time.Second)
+		s.down(s.machines[1:]...)
+		if time.Sleep(6 * time.Second); len(waiting) == 0 || !strings.HasPrefix(<-waiting, "500") {
+			s.t.Error("a waiting read has not learned that the quorum is gone")
+		}
+		m.want("GET /v1/kv/lock", "500")
+		m.want("GET /v1/kv/lock?stale", "404")
+	})
+}
+
+// TestConsulConditionsHaveOneWinner sends each write to all members at once.
+func TestConsulConditionsHaveOneWinner(t *testing.T) {
+	withRegistries(t, 3, func(s *site, m *machine) {
+		sessions := []string{m.createSession(""), m.createSession(""), m.createSession("")}
+		for round := range 10 {
+			for _, request := range []string{"PUT /v1/kv/l%d?acquire=%s", "PUT /v1/kv/c%d?cas=0 %s",
+				`PUT /v1/txn [{"KV":{"Verb":"check-not-exists","Key":"t%d"}},{"KV":{"Verb":"set","Key":"%s"}},{"KV":{"Verb":"set","Key":"t%[1]d"}}]`,
+			} {
+				var winners atomic.Int32
+				parallel.Run(3, func(i int) {
+					if got := s.machines[i].ask(fmt.Sprintf(request, round, sessions[i])); strings.HasPrefix(got, "200") && got != "200 false" {
+						winners.Add(1)
+					}
+				})
+				if winners.Load() != 1 {
+					s.t.Fatalf("%s has %d winners, want 1", request, winners.Load())
+				}
+			}
+		}
+	})
+}
