@@ -41,6 +41,8 @@ type copier struct {
 
 	existing *targetReader
 	last     api.Name // of the last item
+	// keepsLast says that the last item exists, and is not overwritten.
+	keepsLast bool
 	// inherited has the znodes above new ones that have no ACL of their own.
 	inherited map[api.Name]bool
 	kept      map[api.Name]keptACL
@@ -147,6 +149,8 @@ func (c *copier) take(ctx context.Context, it *api.Item) error {
 		return refuse("a key has a name")
 	case it.Name == c.last:
 		return refuse("two items of the source get this name, such as a key with and without a slash at its end; the first one counts")
+	case it.Kind == transfer.ConsulFlags:
+		return c.takeConsulFlags(ctx, it)
 	case it.Kind == api.Implicit:
 		c.plan.Parents = api.Implicit
 	}
@@ -162,6 +166,7 @@ func (c *copier) take(ctx context.Context, it *api.Item) error {
 		return err
 	}
 	c.hasContent = c.hasContent || it.Name.Path != "/"
+	c.keepsLast = have != nil && (c.keep || have.IsOwned())
 	c.noteContainer(it, have)
 	conflicts, own := c.noteKept(it, have), c.inherit(it, have)
 	if conflicts || own == nil {
@@ -184,6 +189,18 @@ func (c *copier) take(ctx context.Context, it *api.Item) error {
 		if err := c.passNearest(ctx, it.Name); err != nil {
 			return err
 		}
+	}
+	return c.plan.Make(it, have)
+}
+
+// takeConsulFlags plans the flags of the last item. A value that is kept also keeps its flags.
+func (c *copier) takeConsulFlags(ctx context.Context, it *api.Item) error {
+	have, err := c.find(ctx, it.Name)
+	if err != nil || c.keepsLast {
+		return err
+	}
+	if it, err = transfer.MergeConsulFlags(it, have); err != nil || it == nil {
+		return err
 	}
 	return c.plan.Make(it, have)
 }

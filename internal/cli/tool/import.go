@@ -27,13 +27,14 @@ func importCommand() *cobra.Command {
 			"import compares first, and asks before it overwrites anything. It keeps what others write meanwhile, and lists it. After an " +
 			"interruption, run the same command again. --delete needs a complete export.\n\n" +
 			"It also detects these formats:\n\n" +
+			"  consul      consul kv export, with flags; goes below key:consul/\n" +
 			"  etcdctl     etcdctl get -w json; keys with a lease are left out\n" +
 			"  json/yaml   flat names and values, such as db/port: 5432\n" +
 			"  nacos       its zip of configurations; needs --to /nacos/NAMESPACE\n" +
 			"  properties  Java properties; dots stay in the name\n" +
 			"  zk-shell    what its cp and mirror write to json://, with ACLs\n" +
 			"  zkui        its export; needs --format without the first comment line\n\n" +
-			"--to is put in front of each name in such a file. Without --to, names must be paths or begin with key:, except those of etcdctl. These " +
+			"--to is put in front of each name in such a file. Without --to, names must be paths or begin with key:, except those of consul and etcdctl. These " +
 			"files are read into memory, up to 1 GiB, and --delete refuses them.",
 		Example: "  okapi import app.jsonl\n  okapi import app/ --to key:/app/\n  okapi import conf.d/ --to /app/conf --dry-run\n" +
 			"  okapi import nacos_config_export.zip --to /nacos/dev",

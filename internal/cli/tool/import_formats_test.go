@@ -49,7 +49,7 @@ func TestImportOfOtherTools(t *testing.T) {
 		{"f", "name,value\n", "", "looks like CSV"},
 		{"f", "<a/>", "", "looks like XML"},
 		{"f", "a=1\n[db]\n", "", "looks like INI"},
-		{"f", `[{"key":"a","flags":0,"value":""}]`, "", "consul"},
+		{"f", `[{"key":"a","value":""}]`, "", "a JSON list"},
 		{"f", "ZKSN\x00", "", "it is binary"},
 		{"f --format csv", "a", "", `--format "csv": want`},
 	} {

@@ -30,7 +30,7 @@ type File struct {
 // OwnFormat is the format of okapi export. Formats lists all.
 const (
 	OwnFormat = "okapi"
-	Formats   = "okapi, etcdctl, json, yaml, nacos, properties, zk-shell or zkui"
+	Formats   = "okapi, consul, etcdctl, json, yaml, nacos, properties, zk-shell or zkui"
 )
 
 // record is an item of another tool's file. name is the name in the file. The item has a name only if the format says
@@ -56,7 +56,7 @@ func (f File) Open(in io.Reader) (items Source, readAs string, err error) {
 		return nil, "", fmt.Errorf("%s: %w", f.Name, err)
 	}
 	format := cmp.Or(f.Format, formatOf(f.Name, text))
-	parse := parserOf(format)
+	parse := f.parserOf(format)
 	switch {
 	case format == OwnFormat:
 		return ReadLines(f.Name, bytes.NewReader(text), f.MustBeWhole), "", nil
@@ -70,6 +70,9 @@ func (f File) Open(in io.Reader) (items Source, readAs string, err error) {
 		return nil, "", fmt.Errorf("%s, read as a Nacos export, names no namespace: say where it goes, such as --to /nacos/public", f.Name)
 	}
 	records, err := parse(text)
+	if format == consulFormat {
+		f.To = nil // The names have it already.
+	}
 	if err == nil {
 		err = f.name(records)
 	}

@@ -68,8 +68,10 @@ func formatOf(name string, text []byte) string {
 		return "INI or TOML"
 	case ext == ".env", bytes.HasPrefix(first, []byte("export ")):
 		return "shell variables"
+	case isConsul(text):
+		return consulFormat
 	case bytes.HasPrefix(first, []byte("[")):
-		return "a JSON list of another tool, such as consul kv export"
+		return "a JSON list of another tool"
 	case zkuiLine.Match(first):
 		return "either zkui or properties"
 	case yamlLine.Match(first):

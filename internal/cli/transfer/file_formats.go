@@ -12,10 +12,10 @@ import (
 )
 
 // parserOf returns the parser of another tool's format, or nil.
-func parserOf(format string) func(text []byte) ([]record, error) {
+func (f File) parserOf(format string) func(text []byte) ([]record, error) {
 	return map[string]func([]byte) ([]record, error){
 		"etcdctl": parseEtcdctl, "json": parseJSON, "yaml": parseYAML, "properties": parseProperties, "zk-shell": parseZKShell, "zkui": parseZKUI,
-		nacosFormat: parseNacos,
+		nacosFormat: parseNacos, consulFormat: f.parseConsul,
 	}[format]
 }
 
