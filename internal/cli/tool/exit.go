@@ -13,7 +13,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/cli/client"
 )
 
-// The exit statuses of the commands in this package, besides 0 and 1. Scripts use them, and docs/tool.md lists them.
+// The exit statuses of the commands in this package, besides 0 and 1. Scripts use them, and the help lists them.
 const (
 	statusNotFound    = 3   // the item does not exist
 	statusChanged     = 4   // another client was faster, and nothing was changed
@@ -41,7 +41,7 @@ These commands differ:
 
   diff   1 if there are differences, and 2 instead of 1 for an error
   grep   1 if nothing matches
-  lock   the code of its command; 7 if the lock was not free, 8 if it was lost, 127 if the command cannot be run
+  lock   the code of its command; 7 if the lock was not free (--no-wait, --timeout), 8 if it was lost, 127 if the command cannot be run
   elect  as lock`
 
 // exitError is an error with its own exit status. If the error is nil, the command prints no error.

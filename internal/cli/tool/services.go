@@ -17,7 +17,8 @@ func servicesCommand() *cobra.Command {
 		Use:   "services [NAME]",
 		Short: "Show registered services and their instances",
 		Long: "services shows the instances that are registered below a znode (/dubbo) or key prefix (key:svc/), or all that you may read. STATUS is " +
-			"what the entry says: okapi does not connect to the instance. ROOT tells services of one name apart, and ALIAS is a second name. " +
+			"what the entry says: only the checks of Consul clients probe an instance. " +
+			"ROOT tells services of one name apart, and ALIAS is a second name. " +
 			"-o json adds the DNS label, entry, weight, zone, version and tags.\n\n" +
 			"It recognizes these layouts: okapi, dubbo, dubbo-application, curator, spring-cloud, serverset, nerve, grpc, go-zero, go-kit, kratos, " +
 			"go-micro, kitex, kafka, solr, hbase, bookkeeper, clickhouse, patroni, and skydns, which CoreDNS uses too.\n\n" +
