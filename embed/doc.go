@@ -12,6 +12,8 @@
 // A member starts in milliseconds, so each test can have its own, and tests can run in parallel. It ignores the
 // variables OKAPI_… and ETCD_… of the environment, and changes no setting of the process.
 //
+// [WithRegistries] adds ports for clients of Nacos, Consul and Eureka.
+//
 // # What the import changes
 //
 // Go raises shared libraries to okapi's versions, and etcd's client to 3.7. Code that uses the fields of clientv3.Cmp,

@@ -2,7 +2,6 @@ package embed
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/netip"
 	"sync"
@@ -15,8 +14,10 @@ import (
 // Link is a network path from clients to a member, with a port for each protocol. [Member.NewLink] returns one. Its
 // methods are safe for concurrent use.
 type Link struct {
-	zooKeeper, etcd *net.TCPListener
-	serving         sync.WaitGroup
+	zooKeeper, etcd, nacos, consul, eureka string // addresses
+
+	ports   []*net.TCPListener
+	serving sync.WaitGroup
 
 	mu          sync.Mutex
 	changed     *sync.Cond        // signals the end of a partition or of a relay
@@ -37,29 +38,46 @@ type relay struct {
 // relayBytes is how many bytes a relay reads at once.
 const relayBytes = 32 << 10
 
+const freePort = "127.0.0.1:0"
+
 // listen opens the ports of a link. It closes all connections until forwardTo is called.
-func listen() (*Link, error) {
-	free := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}
-	zooKeeper, err := net.ListenTCP("tcp", free)
+func (o *options) listen() (l *Link, err error) {
+	l = &Link{relays: map[*relay]struct{}{}}
+	l.changed = sync.NewCond(&l.mu)
+	l.zooKeeper, err = l.open(freePort, func(a *server.Addresses) net.Addr { return a.ZooKeeper[0] })
+	if err == nil {
+		l.etcd, err = l.open(freePort, func(a *server.Addresses) net.Addr { return a.Clients[0] })
+	}
+	if err == nil && o.hasRegistries {
+		err = l.openRegistries()
+	}
 	if err != nil {
+		l.close()
 		return nil, wrap("open port", err)
 	}
-	etcd, err := net.ListenTCP("tcp", free)
-	if err != nil {
-		return nil, wrap("open port", errors.Join(err, zooKeeper.Close()))
-	}
-	l := &Link{zooKeeper: zooKeeper, etcd: etcd, relays: map[*relay]struct{}{}}
-	l.changed = sync.NewCond(&l.mu)
-	l.run(func() { l.servePort(zooKeeper, func(a *server.Addresses) net.Addr { return a.ZooKeeper[0] }) })
-	l.run(func() { l.servePort(etcd, func(a *server.Addresses) net.Addr { return a.Clients[0] }) })
 	return l, nil
 }
 
+// open serves a port, and returns its address.
+func (l *Link) open(address string, target func(*server.Addresses) net.Addr) (string, error) {
+	at, err := net.ResolveTCPAddr("tcp", address)
+	if err != nil {
+		return "", err
+	}
+	port, err := net.ListenTCP("tcp", at)
+	if err != nil {
+		return "", err
+	}
+	l.ports = append(l.ports, port)
+	l.run(func() { l.servePort(port, target) })
+	return port.Addr().String(), nil
+}
+
 // ZooKeeperAddr returns the link's address for ZooKeeper clients.
-func (l *Link) ZooKeeperAddr() string { return l.zooKeeper.Addr().String() }
+func (l *Link) ZooKeeperAddr() string { return l.zooKeeper }
 
 // EtcdAddr returns the link's address for etcd clients.
-func (l *Link) EtcdAddr() string { return l.etcd.Addr().String() }
+func (l *Link) EtcdAddr() string { return l.etcd }
 
 // URL returns [Link.EtcdAddr] as a URL, for HTTP clients.
 func (l *Link) URL() string { return "http://" + l.EtcdAddr() }
@@ -119,7 +137,9 @@ func (l *Link) close() {
 	l.closed = true
 	l.disconnectLocked()
 	l.mu.Unlock()
-	_, _ = l.zooKeeper.Close(), l.etcd.Close() // They fail only if they are closed already.
+	for _, port := range l.ports {
+		_ = port.Close() // It fails only if it is closed already.
+	}
 	l.serving.Wait()
 }
 

@@ -33,7 +33,7 @@ const skippedMax = 100 * 365 * 24 * time.Hour
 // Member is a cluster of one member, with its data in memory. Its methods are safe for concurrent use.
 type Member struct {
 	cfg    config.Config
-	log    *slog.Logger
+	opts   options
 	offset clock.Offset
 	link   *Link // has the addresses of the member itself
 
@@ -69,11 +69,11 @@ func New(opts ...Option) (*Member, error) {
 	for _, opt := range opts {
 		opt(&o)
 	}
-	link, err := listen()
+	link, err := o.listen()
 	if err != nil {
 		return nil, err
 	}
-	m := &Member{log: o.log, link: link, links: []*Link{link}, disk: vfs.NewMem(1)}
+	m := &Member{opts: o, link: link, links: []*Link{link}, disk: vfs.NewMem(1)}
 	if m.cfg, err = o.config(link); err == nil {
 		err = m.Restart()
 	}
@@ -132,7 +132,7 @@ func (m *Member) Expire(id int64) error {
 	})
 }
 
-// NewLink opens another pair of ports for the member. A fault of the link hits only the clients that use these ports.
+// NewLink opens another set of ports for the member. A fault of the link hits only the clients that use these ports.
 // [Member.Close] closes the link.
 func (m *Member) NewLink() (*Link, error) {
 	m.mu.Lock()
@@ -140,7 +140,7 @@ func (m *Member) NewLink() (*Link, error) {
 	if m.closed {
 		return nil, ErrStopped
 	}
-	l, err := listen()
+	l, err := m.opts.listen()
 	if err != nil {
 		return nil, err
 	}
@@ -199,7 +199,7 @@ func (m *Member) Restart() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
-	next := server.Embed(m.cfg, m.log, server.EmbedOptions{Memory: m.disk, ClockOffset: &m.offset})
+	next := server.Embed(m.cfg, m.opts.log, server.EmbedOptions{Memory: m.disk, ClockOffset: &m.offset})
 	var err error
 	select {
 	case <-next.Ready:

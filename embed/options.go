@@ -15,8 +15,9 @@ import (
 type Option func(*options)
 
 type options struct {
-	log   *slog.Logger
-	flags map[string]string
+	log           *slog.Logger
+	flags         map[string]string
+	hasRegistries bool
 }
 
 // WithLogger sends the member's log to log.
@@ -42,13 +43,18 @@ func (o *options) config(link *Link) (config.Config, error) {
 		switch {
 		case !slices.ContainsFunc(known, func(s config.Setting) bool { return s.Flag == name }):
 			return config.Config{}, fmt.Errorf("embed: --%s is not a flag of okapi serve", name)
-		case slices.Contains(chosenFlags[:], name):
+		case slices.Contains(chosenFlags[:], name), o.hasRegistries && slices.Contains(registryFlags[:], name):
 			return config.Config{}, fmt.Errorf("embed: --%s: the member chooses its addresses itself: leave this flag out", name)
 		case strings.HasPrefix(name, "log-"):
 			return config.Config{}, fmt.Errorf("embed: --%s has no effect: use WithLogger", name)
 		}
 	}
 	o.flags["advertise-client-urls"] = link.URL()
+	if o.hasRegistries {
+		for _, name := range registryFlags {
+			o.flags[name] = freePort
+		}
+	}
 	cfg, err := server.ConfigInMemory(o.flags)
 	return cfg, wrap("settings", err)
 }
