@@ -17,6 +17,11 @@ name: default
 #advertise-client-urls: http://10.0.0.1:2379
 #listen-zookeeper: 0.0.0.0:2181
 
+# Clients of Nacos, Consul and Eureka. These ports have no TLS. Nacos clients also use the port plus 1000.
+#listen-nacos: 0.0.0.0:8848
+#listen-consul: 0.0.0.0:8500
+#listen-eureka: 0.0.0.0:8761
+
 # The four-letter words that the server answers.
 #zookeeper-4lw-whitelist: srvr,ruok,isro,mntr,stat
 

@@ -42,7 +42,8 @@ var someValues = []string{
 	"{automaticBackups: {to: 's3://b', s3: null}, serviceAccount: {annotations: {role: r}}}", "{automaticBackups: {existingClaim: c}, etcd: {enabled: false}}",
 	"{automaticBackups: {to: /nfs/okapi}, extraVolumes: [{name: nfs, nfs: {server: s, path: /}}], extraVolumeMounts: [{name: nfs, mountPath: /nfs/}]}",
 	"automaticBackups: {keySecret: k, s3: {existingSecret: s}}", "automaticBackups: null",
-	"nacos: {enabled: true}", "nacos: null",
+	"nacos: {enabled: true}", "eureka: {enabled: true}", "{nacos: null, consul: null, eureka: null}",
+	"consul: {enabled: true}", "consul: {enabled: true, datacenter: '1', checkNetworks: [10.1.0.0/16, 'fd00::/8']}", "consul: {datacenter: eu}",
 	"console: null", "console: {enabled: true, name: prod}", "console: {ingress: {enabled: true}}",
 	"console: {ingress: {enabled: true, host: okapi.example, className: c, tlsSecret: s, annotations: {a: b}}}",
 }

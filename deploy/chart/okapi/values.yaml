@@ -55,6 +55,17 @@ zookeeper:
 # -- Clients of Nacos, at the ports 8848 and 9848. These have no TLS, whatever tls.client says.
 nacos:
   enabled: false
+# -- Clients of Consul, at the port 8500, without TLS. A client's IP address is its node, so clients outside of Kubernetes
+# need service.externalTrafficPolicy: Local. Members run the checks: the services' own network policies must let them in.
+consul:
+  enabled: false
+  # -- Empty means dc1.
+  datacenter: ""
+  # -- Networks that the checks of any client may reach, such as 10.1.0.0/16. Empty means only the client's own address.
+  checkNetworks: []
+# -- Clients of Eureka, at the port 8761, without TLS.
+eureka:
+  enabled: false
 
 service:
   # -- Also clusterIP, externalIPs, externalTrafficPolicy, loadBalancerIP, loadBalancerClass, loadBalancerSourceRanges, sessionAffinity.
@@ -194,7 +205,7 @@ readinessProbe:
   timeoutSeconds: 10
   failureThreshold: 2
 
-# -- Only members reach the port for members. Who reaches it without TLS can join. Connections from the members, such as to S3, are not limited.
+# -- Only members reach the port for members. Who reaches it without TLS can join. Connections from the members, such as to S3 or for Consul checks, are not limited.
 networkPolicy:
   enabled: true
 

@@ -178,9 +178,19 @@ $(OKAPI_NAME).{{ include "okapi.fullname" . }}-headless.{{ include "okapi.domain
   value: {{ include "okapi.clientScheme" . }}://{{ include "okapi.podHost" . }}:2379
 - name: OKAPI_LISTEN_METRICS_URLS
   value: http://0.0.0.0:8080
-{{- if (.Values.nacos).enabled }}
-- name: OKAPI_LISTEN_NACOS
-  value: 0.0.0.0:8848
+{{- range $registry, $port := omit (include "okapi.registryPorts" . | fromYaml) "nacos-grpc" }}
+- name: OKAPI_LISTEN_{{ upper $registry }}
+  value: 0.0.0.0:{{ $port }}
+{{- end }}
+{{- if (.Values.consul).enabled }}
+{{- with .Values.consul.datacenter }}
+- name: OKAPI_CONSUL_DATACENTER
+  value: {{ quote . }}
+{{- end }}
+{{- with .Values.consul.checkNetworks }}
+- name: OKAPI_CONSUL_CHECK_NETWORKS
+  value: {{ join "," . | quote }}
+{{- end }}
 {{- end }}
 {{- if .Values.zookeeper.enabled }}
 {{- if or (not $t.client.enabled) $t.client.plaintext }}
@@ -266,3 +276,12 @@ $(OKAPI_NAME).{{ include "okapi.fullname" . }}-headless.{{ include "okapi.domain
 {{ toYaml . }}
 {{- end }}
 {{- end -}}
+
+{{/* The enabled ports for clients of Nacos, Consul and Eureka, by name, as YAML. */}}
+{{- define "okapi.registryPorts" -}}
+{{- range $label, $port := dict "nacos" 8848 "nacos-grpc" 9848 "consul" 8500 "eureka" 8761 }}
+{{- if (index $.Values (trimSuffix "-grpc" $label) | default dict).enabled }}
+{{ $label }}: {{ $port }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -85,9 +85,8 @@ spec:
         {{- if .Values.etcd.enabled }}
         - {name: etcd, containerPort: 2379}
         {{- end }}
-        {{- if (.Values.nacos).enabled }}
-        - {name: nacos, containerPort: 8848}
-        - {name: nacos-grpc, containerPort: 9848}
+        {{- range $label, $port := include "okapi.registryPorts" . | fromYaml }}
+        - {name: {{ $label }}, containerPort: {{ $port }}}
         {{- end }}
         {{- if .Values.zookeeper.enabled }}
         - {name: zookeeper, containerPort: 2181}

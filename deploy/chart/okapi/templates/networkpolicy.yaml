@@ -15,9 +15,8 @@ spec:
         {{- if .Values.etcd.enabled }}
         - {port: etcd}
         {{- end }}
-        {{- if (.Values.nacos).enabled }}
-        - {port: nacos}
-        - {port: nacos-grpc}
+        {{- range $label, $port := include "okapi.registryPorts" . | fromYaml }}
+        - {port: {{ $label }}}
         {{- end }}
         {{- if .Values.zookeeper.enabled }}
         - {port: zookeeper}

@@ -24,9 +24,8 @@ spec:
     {{- if .Values.zookeeper.enabled }}
     - {name: zookeeper, port: 2181, targetPort: zookeeper}
     {{- end }}
-    {{- if (.Values.nacos).enabled }}
-    - {name: nacos, port: 8848, targetPort: nacos}
-    - {name: nacos-grpc, port: 9848, targetPort: nacos-grpc}
+    {{- range $label, $port := include "okapi.registryPorts" . | fromYaml }}
+    - {name: {{ $label }}, port: {{ $port }}, targetPort: {{ $label }}}
     {{- end }}
 ---
 apiVersion: v1
@@ -57,7 +56,6 @@ spec:
       {{- end }}
     {{- end }}
     {{- end }}
-    {{- if (.Values.nacos).enabled }}
-    - {name: nacos, port: 8848, targetPort: nacos}
-    - {name: nacos-grpc, port: 9848, targetPort: nacos-grpc}
+    {{- range $label, $port := include "okapi.registryPorts" . | fromYaml }}
+    - {name: {{ $label }}, port: {{ $port }}, targetPort: {{ $label }}}
     {{- end }}
