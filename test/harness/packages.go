@@ -20,6 +20,8 @@ var packageSets = map[string]packageSet{
 	"v2":          {pip, []string{"python-etcd==0.4.5", "kazoo==2.11.0", "patroni[etcd,psycopg3]==4.1.5"}},
 	"python-etcd": {pip, []string{"aetcd==1.0.0", "grpcio==1.86.1", "protobuf==6.33.5"}},
 	"node-etcd":   {npm, []string{"etcd3@1.1.2", "@grpc/grpc-js@1.14.7"}},
+	// For consul/testdata/patroni_nodes.py.
+	"patroni-consul": {pip, []string{"patroni[consul,psycopg3]==4.1.5", "py-consul==1.7.1"}},
 	// For nacos/drivers.
 	"nacos": {pip, []string{"nacos-sdk-python==3.2.0", "grpcio==1.86.1"}},
 	// For the example of docs/testing.md.
