@@ -71,20 +71,20 @@ func (q *Queue) take(ctx context.Context, idle idleFunc) (*Item, error) {
 func (q *Queue) claimNext(ctx context.Context, lease store.Lease, item *Item, idle idleFunc) (leasedEntry, error) {
 	c := q.recipe.client
 	for backoff := c.backoff(); ; {
-		names, waiters, err := q.unclaimed(ctx)
+		free, waiters, err := q.unclaimed(ctx)
 		if err := cmp.Or(err, q.recipe.guardErr()); err != nil {
 			return leasedEntry{}, err
 		}
-		for _, name := range names[:min(len(names), claimAttemptsMax)] {
-			claim, err := q.claim(ctx, lease, name, item)
+		for _, listed := range free[:min(len(free), claimAttemptsMax)] {
+			claim, err := q.claim(ctx, lease, listed, item)
 			if err == nil {
-				return claim, q.checkDelay(ctx, name)
+				return claim, q.checkDelay(ctx, listed.Name)
 			}
 			if !errors.Is(err, store.ErrConflict) {
 				return claim, err
 			}
 		}
-		if len(names) > 0 {
+		if len(free) > 0 {
 			err = backoff.Wait(ctx) // Other consumers were faster.
 		} else {
 			backoff.Reset()
@@ -99,14 +99,14 @@ func (q *Queue) claimNext(ctx context.Context, lease store.Lease, item *Item, id
 // claimAttemptsMax is how many items a consumer tries before it reads the list again.
 const claimAttemptsMax = 16
 
-// unclaimed returns the names of the items without a claim in their order, and waiters for changes of both.
-func (q *Queue) unclaimed(ctx context.Context) ([]string, []store.Waiter, error) {
+// unclaimed returns the items without a claim in their order, and waiters for changes of both.
+func (q *Queue) unclaimed(ctx context.Context) ([]store.Entry, []store.Waiter, error) {
 	c := q.recipe.client
 	items, itemsWaiter, err := c.store.List(ctx, q.recipe.path+c.layout.itemFolder)
 	if err != nil {
 		return nil, nil, err
 	}
-	claimed, claimsWaiter, err := q.claimed(ctx)
+	claimed, claimsWaiter, err := q.claimed(ctx, items)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -123,23 +123,23 @@ func (q *Queue) unclaimed(ctx context.Context) ([]string, []store.Waiter, error)
 	slices.SortFunc(free, func(a, b candidate) int {
 		return cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(a.Created, b.Created), cmp.Compare(a.Name, b.Name))
 	})
-	names := make([]string, len(free))
+	entries := make([]store.Entry, len(free))
 	for i := range free {
-		names[i] = free[i].Name
+		entries[i] = free[i].Entry
 	}
-	return names, []store.Waiter{itemsWaiter, claimsWaiter}, nil
+	return entries, []store.Waiter{itemsWaiter, claimsWaiter}, nil
 }
 
 // claimed returns the names of the items that are claimed or delayed. The waiter also returns when a delay is over.
-func (q *Queue) claimed(ctx context.Context) (map[string]bool, store.Waiter, error) {
+func (q *Queue) claimed(ctx context.Context, items []store.Entry) (map[string]bool, store.Waiter, error) {
 	c, folder := q.recipe.client, q.recipe.path+q.recipe.client.layout.claimFolder
 	claims, wait, err := c.store.List(ctx, folder)
 	if err != nil {
 		return nil, nil, err
 	}
-	names := make(map[string]bool, len(claims))
-	for _, claim := range claims {
-		names[claim.Name] = true
+	names, err := c.liveClaims(ctx, folder, claims, items)
+	if err != nil {
+		return nil, nil, err
 	}
 	delays, over := findMarkers(claims)
 	for _, delay := range over[:min(len(over), sweepMax)] {
@@ -160,12 +160,33 @@ func (q *Queue) claimed(ctx context.Context) (map[string]bool, store.Waiter, err
 	}, nil
 }
 
-// claim claims one item. It returns store.ErrConflict if the item is claimed or gone.
-func (q *Queue) claim(ctx context.Context, lease store.Lease, name string, item *Item) (leasedEntry, error) {
-	c := q.recipe.client
+// liveClaims returns the names of the claims, and deletes those that are older than their item. etcd's PriorityQueue
+// uses the name of a finished item again, and the last claim would hide the new one.
+func (c *Client) liveClaims(ctx context.Context, folder string, claims, items []store.Entry) (map[string]bool, error) {
+	created, names := make(map[string]int64, len(items)), make(map[string]bool, len(claims))
+	for _, item := range items {
+		created[item.Name] = item.Created
+	}
+	for _, claim := range claims {
+		if claim.Created == 0 || claim.Created >= created[claim.Name] {
+			names[claim.Name] = true
+			continue
+		}
+		claim.Revision = claim.Created // It is written only once.
+		err := c.store.Commit(ctx, store.Op{Kind: store.Delete, Path: folder + "/" + claim.Name, Was: claim})
+		if err != nil && !errors.Is(err, store.ErrConflict) {
+			return nil, err
+		}
+	}
+	return names, nil
+}
+
+// claim claims one item. It returns store.ErrConflict if the item is claimed, gone or replaced.
+func (q *Queue) claim(ctx context.Context, lease store.Lease, listed store.Entry, item *Item) (leasedEntry, error) {
+	c, name := q.recipe.client, listed.Name
 	path := q.recipe.path + c.layout.itemFolder + "/" + name
 	entry, _, err := c.store.Get(ctx, path)
-	if err != nil || !entry.Exists() {
+	if err != nil || !entry.Exists() || listed.Created != 0 && listed.Created != entry.Created {
 		return leasedEntry{}, cmp.Or(err, store.ErrConflict)
 	}
 	item.Value, item.done = entry.Value, store.Op{Kind: store.Delete, Path: path, Was: entry, NameRecurs: true}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	etcdrecipes "go.etcd.io/etcd/client/v3/experimental/recipes"
 
 	"github.com/okapi-kv/okapi/recipes"
 )
@@ -147,6 +148,25 @@ func TestDoneSparesTheItemsOfANewQueue(t *testing.T) {
 			equal(t, must(q.Take(s.ctx)).ID() == purged.ID(), false)
 		})
 	}
+}
+
+// etcd's PriorityQueue uses the name of a finished item again. Its consumer may not have released the claim yet.
+func TestOldClaimHidesNoItem(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "okapi,etcd")
+	c := s.etcd()
+	defer c.Close()
+	q, producer := s.client().PriorityQueue("/jobs"), etcdrecipes.NewPriorityQueue(c, s.prefix+"/jobs")
+	ok(t, producer.Enqueue("finished", 1))
+	old := must(q.Take(s.ctx))
+	must(c.Delete(s.ctx, s.prefix+"/jobs/", clientv3.WithPrefix())) // the first half of Done
+	ok(t, producer.Enqueue("first", 1))
+	ok(t, producer.Enqueue("second", 1))
+	first := must(q.Take(s.ctx))
+	equal(t, string(first.Value), "first")
+	wantError(t, old.Done(s.ctx), recipes.ErrLost)
+	finish(s, q, "second")
+	ok(t, first.Done(s.ctx))
 }
 
 func TestDelayOutlastsItsConsumer(t *testing.T) {
