@@ -22,8 +22,8 @@ import (
 //go:embed prelude.sh
 var prelude string
 
-// pageTimeout is the time limit for the commands of one page.
-const pageTimeout = 5 * time.Minute
+// pageTimeout ends a page that hangs. The README builds okapi, which takes minutes beside other steps.
+const pageTimeout = 15 * time.Minute
 
 // sceneTable has bash commands that run before a block, by the page and the name in the block's mark. They do what the
 // page describes in words. Blocks that need no scene need no mark.
