@@ -2,6 +2,7 @@ package registry
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -22,7 +23,7 @@ type EncodedArray [][]byte
 // Text is a string that is shared with the store.
 type Text []byte
 
-// AppendJSON appends the JSON of a value.
+// AppendJSON appends the JSON of a value. A json.RawMessage must be valid.
 func AppendJSON(b []byte, value any) []byte {
 	switch v := value.(type) {
 	case Object:
@@ -37,6 +38,16 @@ func AppendJSON(b []byte, value any) []byte {
 			b = append(append(b, one...), ',')
 		}
 		return append(bytes.TrimSuffix(b, []byte(",")), ']')
+	case []Object:
+		b = append(b, '[')
+		for _, one := range v {
+			b = append(AppendJSON(b, one), ',')
+		}
+		return append(bytes.TrimSuffix(b, []byte(",")), ']')
+	case []byte:
+		return append(base64.StdEncoding.AppendEncode(append(b, '"'), v), '"')
+	case json.RawMessage:
+		return append(b, v...)
 	case Text:
 		value = string(v)
 	}
@@ -69,11 +80,16 @@ func SizeOf(value any) int {
 		n += base64.StdEncoding.EncodedLen(len(v))
 	case Text:
 		n += len(v)
+	case string:
+		n += len(v)
+	case json.RawMessage:
+		n += len(v)
 	}
 	return n
 }
 
-// Send sends a Text as it is, and any other value as JSON. The error says that there is no memory for it.
+// Send sends a Text as it is, and any other value as JSON. A Content-Type that is set stays. The error says that there
+// is no memory for the response.
 func Send(ctx context.Context, w http.ResponseWriter, value any) error {
 	size := SizeOf(value)
 	if err := budget.Prepare(ctx, size); err != nil {
@@ -82,9 +98,9 @@ func Send(ctx context.Context, w http.ResponseWriter, value any) error {
 	body, isText := value.(Text)
 	contentType := "text/plain;charset=UTF-8"
 	if !isText {
-		body, contentType = AppendJSON(make([]byte, 0, size), value), "application/json;charset=UTF-8"
+		body, contentType = AppendJSON(make([]byte, 0, size), value), "application/json"
 	}
-	w.Header().Set("Content-Type", contentType)
+	w.Header().Set("Content-Type", cmp.Or(w.Header().Get("Content-Type"), contentType))
 	_, _ = w.Write(body) // An error means that the client has gone.
 	return nil
 }

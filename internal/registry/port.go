@@ -84,7 +84,7 @@ func (s *Server) newWebServer(serve Handler) *http.Server {
 			name, err = serve(w, r)
 		}
 		if s.Count(name, err); err != nil {
-			w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+			w.Header().Set("Content-Type", cmp.Or(w.Header().Get("Content-Type"), "text/plain; charset=utf-8"))
 			w.WriteHeader(admin.StatusOf(err))
 			_, _ = io.WriteString(w, err.Error()) // An error means that the client has gone.
 		}

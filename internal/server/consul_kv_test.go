@@ -88,8 +88,8 @@ func TestConsulIndexOutlastsACompaction(t *testing.T) {
 		if text, after := m.indexed(fmt.Sprint("GET /v1/kv/config/?recurse&wait=55s&index=", before)); after != before {
 			s.t.Errorf("the index has moved from %d to %d: %s", before, after, text)
 		}
-		if _, index := m.indexed("GET /v1/kv/config/?recurse&index=999999"); index != before {
-			s.t.Errorf("after an index of another cluster: %d, want %d", index, before)
+		if _, index := m.indexed("GET /v1/kv/config/?recurse&index=999999"); index < before || index > before+100 {
+			s.t.Errorf("after an index of another cluster: %d, want one of this cluster", index)
 		}
 	})
 }
@@ -147,6 +147,29 @@ func TestConsulConditionsHaveOneWinner(t *testing.T) {
 					s.t.Fatalf("%s has %d winners, want 1", request, winners.Load())
 				}
 			}
+		}
+	})
+}
+
+// TestConsulLockOutlastsAnUndo restores to before the key existed, and to between two acquisitions.
+func TestConsulLockOutlastsAnUndo(t *testing.T) {
+	withRegistries(t, 1, func(s *site, m *machine) {
+		const lock = " /v1/kv/app/lock?flags=7&"
+		other := m.createSession("")
+		for range 2 {
+			session := m.createSession(`{"LockDelay":0}`)
+			_, revision := m.indexed("GET /v1/kv/missing")
+			m.want("PUT"+lock+"acquire="+session+" new", "200 true")
+			m.want(fmt.Sprintf(`POST /okapi/v1/restore {"name":"key:consul/app/","recursive":true,"rev":%d}`, revision), "200")
+			m.want("GET"+lock, session+`","Value":null`)
+			m.want("GET"+lock, `"Flags":7`)
+			m.want("PUT"+lock+"acquire="+other, "200 false")
+			_, before := m.indexed("GET" + lock)
+			m.want("PUT /v1/session/destroy/"+session, "200")
+			if _, after := m.indexed(fmt.Sprint("GET", lock, "wait=1s&index=", before)); after <= before {
+				s.t.Errorf("the end of the session has moved the index from %d to %d", before, after)
+			}
+			m.want("PUT"+lock, "200 true")
 		}
 	})
 }

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/support/parallel"
 )
 
 // consulService registers web with its port as the ID.
@@ -115,4 +117,35 @@ func TestConsulRefusals(t *testing.T) {
 		m.want("PUT /v1/kv/a "+strings.Repeat("x", 513<<10), "413")
 		m.want(`PUT /v1/session/create {"TTL":"1s"}`, "500 Invalid Session TTL")
 	})
+}
+
+func TestConsulRenamingKeepsTheService(t *testing.T) {
+	withRegistries(t, 3, func(s *site, m *machine) {
+		m.want(consulService(1, `,"Check":{"TTL":"1h"}`), "200")
+		for range 30 {
+			parallel.Run(3, func(i int) { s.machines[i].ask(consulService(1, fmt.Sprintf(`,"name":"web%d"`, i))) })
+			m.want("GET /v1/health/state/critical", "service:1")
+		}
+		m.want(consulService(1, ""), "200")
+		m.want("GET /v1/catalog/services", `200 {"web":[]}`)
+	})
+}
+
+// TestConsulOwnFaultsRemoveNothing restarts a member, first without its networks, and then with full plain keys.
+func TestConsulOwnFaultsRemoveNothing(t *testing.T) {
+	withRegistries(t, 1, func(s *site, m *machine) {
+		const check = `,"Check":{"DeregisterCriticalServiceAfter":"1m","Status":"passing",`
+		restart := func(want string) {
+			s.down(m)
+			s.serveRegistries(m)
+			time.Sleep(100 * time.Second)
+			m.wantAll(consulHealth, `"Status":"(\w+)"`, want)
+		}
+		m.want(consulService(1, check+`"Interval":"5s","TCP":"`+m.client+`"}`), "200")
+		s.env = nil
+		restart("[critical]")
+		m.want(consulService(2, check+`"TTL":"10s"}`), "200")
+		m.want(`POST /v3/maintenance/alarm {"action":"ACTIVATE","alarm":"NOSPACE"}`, "200")
+		restart("[critical critical]")
+	}, "OKAPI_CONSUL_CHECK_NETWORKS=127.0.0.1")
 }

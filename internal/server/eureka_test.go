@@ -77,6 +77,8 @@ func (c eurekaCache) apply(response string) bool {
 func TestEurekaDeltasKeepClientsRight(t *testing.T) {
 	withRegistries(t, 3, func(s *site, m *machine) {
 		random, cache, applied := rand.New(rand.NewPCG(58, 3)), eurekaCache{}, 0
+		versions := map[string]bool{}
+		m.want(eurekaInstance(999, `,"leaseInfo":{"durationInSecs":3600}`), "204")
 		for step := range 60 {
 			m.want(eurekaInstance(step+1, `,"leaseInfo":{"durationInSecs":3600}`), "204")
 			m.ask(fmt.Sprint("DELETE /eureka/apps/WEB/", step-20))
@@ -86,15 +88,22 @@ func TestEurekaDeltasKeepClientsRight(t *testing.T) {
 			if !full.apply(at.ask("GET /eureka/apps/")) {
 				s.t.Fatalf("step %d: the hash code of the full list is wrong", step)
 			}
-			if cache.apply(at.ask("GET /eureka/apps/delta")) {
+			delta := at.ask("GET /eureka/apps/delta")
+			if version, _, _ := strings.Cut(delta, "</versions__delta>"); versions[version] {
+				s.t.Fatalf("step %d: the version has not changed: %s", step, version)
+			} else {
+				versions[version] = true
+			}
+			if cache.apply(delta) {
 				if applied++; !maps.Equal(cache, full) {
 					s.t.Fatalf("step %d: after a delta, the client has %v, want %v", step, cache, full)
 				}
 			}
 			cache = full
 		}
-		if applied < 15 {
-			s.t.Errorf("only %d deltas were enough, want 15", applied)
+		m.wantAll("GET /eureka/apps/delta", "<instanceId>(999|60)<", "[60]")
+		if applied < 50 {
+			s.t.Errorf("only %d deltas were enough, want 50", applied)
 		}
 	})
 }

@@ -27,8 +27,11 @@ func (m *member) runRegistries(ctx context.Context, servers *group, shared etcd.
 	}
 	if port := m.Ports.Consul; port != nil {
 		m.Log.Info("listening for Consul clients", "address", port.Addr().String())
+		if period, revisions, _ := m.Config.AutoCompaction(); period == 0 && revisions == 0 { // The configuration is valid.
+			m.Log.Warn("Consul clients never compact, so old values will fill the quota: set --auto-compaction-retention 1h, unless an etcd client compacts")
+		}
 		server := consul.New(consul.Options{
-			Options: o, Port: port, Datacenter: m.Config.ConsulDatacenter,
+			Options: o, Port: port, Datacenter: m.Config.ConsulDatacenter, IsDiskFull: func() bool { return m.replica.Status().DiskFull },
 			Reach: probe.Reach{Networks: m.Config.CheckNetworks(), Resolver: hostResolver(m.Config.DNSResolver), Dial: m.Network.Dial},
 		})
 		servers.run(func() error { return server.Run(ctx) })

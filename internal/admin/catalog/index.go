@@ -17,8 +17,8 @@ type index struct {
 	history state.History
 	seq     uint64
 	items   *itemWatchers
-	// changedSeq is seq at the last change of any label, and goneSeq that for the labels without entries.
-	changedSeq, goneSeq uint64
+	// These are the Position of the last update, of the last change, and of that for labels without entries.
+	position, changedAt, goneAt uint64
 	// changes counts the calls of invalidate.
 	changes uint64
 	// hasAddressACL says that an entry or input has had an ACL that depends on the caller's address.
@@ -36,9 +36,9 @@ type index struct {
 
 // group has the entries with one DNS label.
 type group struct {
-	byRoot  sets[string, *services.Decoded]
-	listing *listing // nil until it is needed
-	seq     uint64   // of the index at the last change
+	byRoot    sets[string, *services.Decoded]
+	listing   *listing // nil until it is needed
+	changedAt uint64
 }
 
 // persistentFolder limits the entries that do not expire.
@@ -63,11 +63,11 @@ func newIndex(roots services.Roots, items *itemWatchers) *index {
 
 // update brings the index to a view, and returns the labels whose lists may have changed.
 func (x *index) update(v state.View) (labels map[string]bool) {
-	labels = map[string]bool{}
+	labels, x.position = map[string]bool{}, Position(v)
 	if history := v.Log(false).History(); history != x.history || v.Seq() != x.seq {
 		isComplete := history == x.history && x.readLog(v, labels)
 		if !isComplete {
-			x.goneSeq, x.changedSeq = v.Seq(), v.Seq()
+			x.goneAt, x.changedAt = x.position, x.position
 			x.items.wakeAll()
 		}
 		if !isComplete || slices.ContainsFunc(x.persistent, persistentFolder.hasRoomAgain) {
@@ -89,11 +89,11 @@ func (x *index) update(v state.View) (labels map[string]bool) {
 
 // invalidate records that the lists of a label may have changed.
 func (x *index) invalidate(label string) {
-	x.changes, x.changedSeq = x.changes+1, x.seq
+	x.changes, x.changedAt = x.changes+1, x.position
 	if g := x.byLabel[label]; g != nil {
-		g.listing, g.seq = nil, x.seq
+		g.listing, g.changedAt = nil, x.position
 	} else if label != anyLabel {
-		x.goneSeq = x.seq
+		x.goneAt = x.position
 	}
 }
 

@@ -46,14 +46,17 @@ type List struct {
 	api.InstanceList
 	// IsAmbiguous says that the name stands for none of OtherRoots. There are no instances then.
 	IsAmbiguous bool
-	// Seq is a sequence number since which the list has not changed, except by permissions. It differs among members.
-	Seq uint64
+	// ChangedAt is a Position since which the list has not changed. It differs among members.
+	ChangedAt uint64
 	// JSON returns the InstanceList as a line of JSON.
 	JSON func() []byte
 
 	entries []*services.Decoded
 	memo
 }
+
+// Position rises with each change of an item or of the users. It is never 0, and equal at all members.
+func Position(v state.View) uint64 { return v.Seq() + v.Auth().Revision + 1 }
 
 // All returns the instances with their entries.
 func (l *List) All() iter.Seq2[*api.Instance, *services.Decoded] {
@@ -85,7 +88,7 @@ type listing struct {
 	entries     []*services.Decoded
 	hasLostHome bool // see homes
 	partial     []api.Name
-	seq         uint64
+	changedAt   uint64
 
 	mu    sync.Mutex
 	cache []cachedList // oldest first
@@ -101,11 +104,11 @@ type cachedList struct {
 const cachedListsMax = 4
 
 func (x *index) listingOf(label string) *listing {
-	g := cmp.Or(x.byLabel[label], &group{seq: x.goneSeq})
+	g := cmp.Or(x.byLabel[label], &group{changedAt: x.goneAt})
 	if g.listing != nil {
 		return g.listing
 	}
-	l := &listing{hasLostHome: x.homes.isEmpty(label, g), partial: x.partialFolders(), seq: g.seq}
+	l := &listing{hasLostHome: x.homes.isEmpty(label, g), partial: x.partialFolders(), changedAt: g.changedAt}
 	folders := map[api.Name]bool{}
 	for _, members := range g.byRoot {
 		for d := range members {
@@ -155,7 +158,7 @@ func (l *listing) build(q Query, visible []*services.Decoded) *List {
 			}
 		}
 	}
-	out := &List{Seq: l.seq, entries: visible, InstanceList: api.InstanceList{Name: q.name, DNSLabel: q.label, Instances: []api.Instance{}}}
+	out := &List{ChangedAt: l.changedAt, entries: visible, InstanceList: api.InstanceList{Name: q.name, DNSLabel: q.label, Instances: []api.Instance{}}}
 	roots := slices.Sorted(maps.Keys(byRoot))
 	switch hasRoot := q.root != (api.Name{}); {
 	case hasRoot && byRoot[q.root.String()] != nil:

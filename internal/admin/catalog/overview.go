@@ -17,8 +17,8 @@ type Overview struct {
 	Viewer string
 	// Lists are those of AnyCase that have instances, sorted by name. One that has not changed keeps its address.
 	Lists []*List
-	// Seq is as in List.
-	Seq uint64
+	// ChangedAt is as in List.
+	ChangedAt uint64
 
 	memo
 }
@@ -60,7 +60,7 @@ func (c *Catalog) tryOverview(caller *command.Caller) (_ *Overview, login state.
 	next, visible := &Overview{}, map[*listing][]*services.Decoded{}
 	c.read(func(v state.View) {
 		x := c.index
-		next.Viewer, next.Seq, login = x.viewer(caller), x.changedSeq, v.IsLoggedIn(caller)
+		next.Viewer, next.ChangedAt, login = x.viewer(caller), x.changedAt, v.IsLoggedIn(caller)
 		if login == state.OK && next.Viewer == viewer && (slot.index != x || slot.changes != x.changes) {
 			slot.index, slot.changes, listings = x, x.changes, x.listings(&stepper{view: v})
 		}

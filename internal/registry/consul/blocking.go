@@ -21,9 +21,11 @@ type blockingQuery struct {
 	newest func(state.View) uint64
 	// watch calls wake when the result may have changed.
 	watch func(wake func()) (stop func())
-	// read returns the result, which is nil if it is missing. known is the index of the client's last result, or 0.
-	read func(known uint64) (result any, index uint64, _ error)
+	read  reader
 }
+
+// reader reads one state. known is the index of the client's last result, or 0. result returns nil if it is missing.
+type reader func(known uint64) (result func() any, index uint64, _ error)
 
 const (
 	waitDefault = 5 * time.Minute
@@ -39,20 +41,21 @@ func (c *call) await(ctx context.Context, q blockingQuery) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if q.needsLeader {
+	if q.needsLeader || c.isAhead(q, known) { // A client must not get an older list than it has.
 		if err := c.RequireCurrent(ctx); err != nil {
 			return nil, err
 		}
-	} else if !c.flag("stale") || c.isAhead(q, known) {
+	} else if !c.flag("stale") {
 		c.CatchUp(ctx)
 	}
-	if c.isAhead(q, known) { // It is from a real Consul or from before a restore, or this member is cut off.
+	if c.isAhead(q, known) { // It is from a real Consul or from before a restore.
 		known = 0
 	}
-	result, index, err := c.readAfter(ctx, q, known, patience)
+	build, index, err := c.readAfter(ctx, q, known, patience)
 	if err != nil {
 		return nil, err
 	}
+	result := build()
 	if c.setIndex(max(index, known, 1)); result == nil {
 		return nil, registry.Refuse(http.StatusNotFound, "")
 	}
@@ -80,7 +83,7 @@ func (c *call) isAhead(q blockingQuery, known uint64) (is bool) {
 }
 
 // readAfter waits for an index above known. It keeps no result while it waits.
-func (c *call) readAfter(ctx context.Context, q blockingQuery, known uint64, patience time.Duration) (any, uint64, error) {
+func (c *call) readAfter(ctx context.Context, q blockingQuery, known uint64, patience time.Duration) (func() any, uint64, error) {
 	if known == 0 {
 		return q.read(0)
 	}

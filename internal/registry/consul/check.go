@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
@@ -31,7 +32,7 @@ type check struct {
 }
 
 // checkKey is the value of a check's key. Clients have no permission there, so they can neither forge the owner of a
-// probe nor read its headers. The key of a TTL check has a lease, which each report renews.
+// probe nor read its headers. Each key has a lease, so that an undo leaves it alone. A report renews that of its check.
 type checkKey struct {
 	Entry, Token string
 	Probe        *schedule     `json:",omitempty"`
@@ -69,6 +70,11 @@ func (k *check) set(result probe.Result) {
 	}
 }
 
+func (s *Server) readKey(key string) (stored checkKey, is bool) {
+	err := json.Unmarshal(s.ownKey(key).Data, &stored)
+	return stored, err == nil
+}
+
 // keepKey renews the key of a check, or writes a new one. plan is nil for a TTL check. The checker deletes old keys.
 func (s *Server) keepKey(ctx context.Context, who admin.Registrant, k *check, plan *schedule) error {
 	value := func() []byte { return registry.AppendJSON(nil, checkKey{who.Path(), k.Token, plan, k.TTL}) }
@@ -81,7 +87,7 @@ func (s *Server) keepKey(ctx context.Context, who admin.Registrant, k *check, pl
 		}
 	}
 	k.Token = rand.Text()
-	_, err := s.create(ctx, itself(), &command.Put{Key: k.key(who), Value: value()}, k.TTL)
+	_, err := s.create(ctx, itself(), &command.Put{Key: k.key(who), Value: value()}, cmp.Or(k.TTL, forever))
 	return err
 }
 

@@ -159,7 +159,15 @@ func (c *call) deregisterCheck(ctx context.Context) (any, error) {
 
 // removeCheck removes a check, if there is one.
 func (c *call) removeCheck(ctx context.Context, node, id string) error {
-	err := c.updateAll(ctx, checkHandle(node, id), "", func(in *instance) error {
+	handle := checkHandle(node, id)
+	service, isMaintenance := strings.CutPrefix(id, maintenancePrefix)
+	if isMaintenance {
+		handle = serviceHandle(node, service)
+	}
+	err := c.updateAll(ctx, handle, "", func(in *instance) error {
+		if isMaintenance {
+			in.Override, in.Reason = "", ""
+		}
 		in.Checks = slices.DeleteFunc(in.Checks, func(k check) bool { return k.ID == id })
 		return nil
 	})

@@ -32,11 +32,11 @@ import (
 // The leader could do this. But if it ran without --listen-consul, dead instances would stay passing.
 type checker struct {
 	*Server
-	// quorumSince is when the checker last began to have a quorum.
-	quorumSince time.Time
-	seq         uint64
-	byEntry     map[*services.Decoded][]watched
-	tasks       map[string]*task // by the key of the check
+	// writableSince is the time since which clients could revive their checks.
+	writableSince time.Time
+	seq           uint64
+	byEntry       map[*services.Decoded][]watched
+	tasks         map[string]*task // by the key of the check
 
 	running sync.WaitGroup
 	// probes and writes have a token for each one under way. Others wait, at most one for each check.
@@ -57,6 +57,8 @@ type task struct {
 	due    time.Time
 	// streak counts the probes in a row that differ from the stored status.
 	streak int
+	// isUntried says that the last probe has failed by the member's own fault.
+	isUntried bool
 }
 
 const (
@@ -76,35 +78,56 @@ const (
 // runChecks runs a checker whenever there are checks and no other member does, until ctx ends.
 func (s *Server) runChecks(ctx context.Context) {
 	for hasWarned := false; wait.Sleep(ctx, checkerTick); {
-		if !wait.IsClosed(s.Serving) || s.ownKey(checkerKey).Name != "" || s.requireWritable() != nil ||
-			len(s.Member.Catalog.Find(checkedHandle, new(itself()))) == 0 {
+		if !wait.IsClosed(s.Serving) || s.ownKey(checkerKey).Name != "" || s.requireWritable() != nil || !s.hasChecks() {
 			continue
 		}
-		office := &command.Put{Key: checkerKey, Value: []byte(s.Member.Cluster.Describe().AnsweredBy.String())}
-		isElected, err := s.create(ctx, itself(), office, checkerTTL)
+		keep, err := s.elect(ctx)
 		if err != nil && !hasWarned {
 			s.Log.Warn("cannot start the checks of Consul clients: their statuses stay as they are", "error", err)
 		}
-		if hasWarned = err != nil; isElected {
+		if hasWarned = err != nil; keep != nil {
 			s.Log.Info("this member runs the checks of Consul clients")
-			(&checker{Server: s, probes: make(chan struct{}, probesMax), writes: make(chan struct{}, writesMax)}).run(ctx, office.Lease)
+			(&checker{Server: s, probes: make(chan struct{}, probesMax), writes: make(chan struct{}, writesMax)}).run(ctx, keep)
 		}
 	}
 }
 
-// run works until ctx or the lease ends.
-func (k *checker) run(ctx context.Context, lease int64) {
+// hasChecks also counts the keys of refused registrations, which need a sweep.
+func (s *Server) hasChecks() (has bool) {
+	s.Member.Data.Read(func(v state.View) {
+		state.Browse(v, new(itself())).Items(state.Scope{Below: checkPrefix}, func(*state.Item) bool { has = true; return false })
+	})
+	return has || len(s.Member.Catalog.Find(checkedHandle, new(itself()))) > 0
+}
+
+// elect returns nil if another member is the checker. keep confirms with a quorum that this one still is. While there
+// is no space for checkerKey, each member is.
+func (s *Server) elect(ctx context.Context) (keep func() (bool, error), _ error) {
+	if s.isFull() {
+		return func() (bool, error) { return s.isFull(), s.RequireCurrent(ctx) }, nil
+	}
+	put := &command.Put{Key: checkerKey, Value: []byte(s.Member.Cluster.Describe().AnsweredBy.String())}
+	if isElected, err := s.create(ctx, itself(), put, checkerTTL); !isElected {
+		return nil, err
+	}
+	return func() (bool, error) { return s.renew(ctx, itself(), put.Lease) }, nil
+}
+
+// run works until ctx ends, or this member is not the checker any more.
+func (k *checker) run(ctx context.Context, keep func() (bool, error)) {
 	defer k.running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	k.running.Go(func() { k.runSweeps(ctx) })
-	for k.quorumSince = time.Now(); k.requireWritable() == nil && wait.Sleep(ctx, checkerTick); {
-		switch isKept, err := k.renew(ctx, itself(), lease); {
-		case err != nil:
-			k.quorumSince = time.Now()
-		case !isKept:
+	for k.writableSince = time.Now(); k.requireWritable() == nil && wait.Sleep(ctx, checkerTick); {
+		isKept, err := keep()
+		if err == nil && !isKept {
 			return
-		default:
+		}
+		if err != nil || k.isFull() || k.options.IsDiskFull() {
+			k.writableSince = time.Now()
+		}
+		if err == nil {
 			k.reload()
 			k.runDue(ctx)
 		}
@@ -124,7 +147,7 @@ func (k *checker) reload() {
 	byEntry, tasks := make(map[*services.Decoded][]watched, len(entries)), make(map[string]*task, len(entries))
 	for _, entry := range entries {
 		if byEntry[entry] = k.byEntry[entry]; byEntry[entry] == nil {
-			byEntry[entry] = watchedOf(entry)
+			byEntry[entry] = k.watchedOf(entry)
 		}
 		for _, w := range byEntry[entry] {
 			if tasks[w.key] = k.tasks[w.key]; tasks[w.key] == nil {
@@ -135,8 +158,8 @@ func (k *checker) reload() {
 	k.byEntry, k.tasks = byEntry, tasks
 }
 
-func watchedOf(entry *services.Decoded) []watched {
-	all, in := []watched{}, cmp.Or(instanceAt(entry), &instance{})
+func (k *checker) watchedOf(entry *services.Decoded) []watched {
+	all, in := []watched{}, cmp.Or(k.instanceAt(entry), &instance{})
 	for _, one := range in.Checks[:min(len(in.Checks), checksMax)] {
 		if who := in.as(itself()); one.Type != "" {
 			all = append(all, watched{one, who, one.key(who)})
@@ -147,7 +170,7 @@ func watchedOf(entry *services.Decoded) []watched {
 
 func (k *checker) runDue(ctx context.Context) {
 	now := time.Now()
-	mayRemove := now.Sub(k.quorumSince) >= removeAfterMin
+	mayRemove := now.Sub(k.writableSince) >= removeAfterMin
 	for _, checks := range k.byEntry {
 		for i := range checks {
 			w, t := &checks[i], k.tasks[checks[i].key]
@@ -161,7 +184,7 @@ func (k *checker) runDue(ctx context.Context) {
 			t.isBusy.Store(true)
 			k.running.Go(func() {
 				defer t.isBusy.Store(false)
-				if result := k.examine(ctx, w, t); isOverdue && result.Status == probe.Critical {
+				if result := k.examine(ctx, w, t); isOverdue && !t.isUntried && result.Status == probe.Critical {
 					k.write(ctx, func() error { return k.remove(ctx, w) })
 				} else if result.Status != "" && (result.Status != w.Status || w.Output == "") {
 					k.write(ctx, func() error { return k.record(ctx, w, result) })
@@ -184,8 +207,8 @@ func (k *checker) examine(ctx context.Context, w *watched, t *task) probe.Result
 	if w.Type == typeTTL {
 		return probe.Result{Status: probe.Critical, Output: "TTL expired"}
 	}
-	var stored checkKey
-	if json.Unmarshal(k.ownKey(w.key).Data, &stored) != nil || stored.Probe == nil {
+	stored, _ := k.readKey(w.key)
+	if stored.Probe == nil {
 		t.due = time.Now().Add(timeoutDefault)
 		return probe.Result{Status: probe.Critical, Output: "the key " + w.key + " is missing: register the service again"}
 	}
@@ -195,8 +218,12 @@ func (k *checker) examine(ctx context.Context, w *watched, t *task) probe.Result
 	t.due = time.Now().Add(plan.Interval - rand.N(max(plan.Interval/jitterPart, checkerTick)))
 	ctx, cancel := context.WithTimeout(ctx, plan.Timeout)
 	defer cancel()
-	result, needed := k.options.Reach.Run(ctx, &plan.Probe), plan.Successes
-	if result.Status == probe.Critical {
+	result, err := k.options.Reach.Run(ctx, &plan.Probe)
+	if err != nil && !t.isUntried {
+		k.Log.Warn("cannot run a Consul check: its service is critical, but stays registered", "service", w.who.Service, "error", err)
+	}
+	needed := plan.Successes
+	if t.isUntried = err != nil; result.Status == probe.Critical {
 		needed = plan.Failures
 	}
 	if t.streak++; result.Status != w.Status && t.streak < needed {
@@ -238,31 +265,26 @@ func (k *checker) remove(ctx context.Context, w *watched) error {
 // runSweeps deletes the keys that no check uses.
 func (k *checker) runSweeps(ctx context.Context) {
 	for wait.Sleep(ctx, sweepInterval) {
-		for _, unused := range k.unusedKeys() {
-			k.write(ctx, func() error { _, _, err := k.propose(ctx, itself(), unused); return err })
+		for _, lease := range k.unusedKeys() {
+			k.write(ctx, func() error { return k.revoke(ctx, itself(), lease) })
 		}
 	}
 }
 
-// unusedKeys returns the commands that delete them. No entry takes up an old token again, so any state will do.
-func (k *checker) unusedKeys() (deletes []command.Command) {
+// unusedKeys returns their leases. No entry takes up an old token again, so any state will do.
+func (k *checker) unusedKeys() (leases []int64) {
 	k.Member.Data.Read(func(v state.View) {
 		b := state.Browse(v, new(itself()))
-		settings, _ := v.Settings()
 		b.Items(state.Scope{Below: checkPrefix}, func(it *state.Item) bool {
 			var stored checkKey
-			if v.Time()-it.ChangedMS < sweepInterval.Milliseconds() || json.Unmarshal(it.Data, &stored) != nil {
+			if it.Owner == 0 || v.Time()-it.ChangedMS < sweepInterval.Milliseconds() || json.Unmarshal(it.Data, &stored) != nil {
 				return true
 			}
-			switch entry, _ := b.Item(stored.Entry, settings.TreePrefix != ""); {
-			case bytes.Contains(entry.Data, []byte(stored.Token)):
-			case it.Owner != 0:
-				deletes = append(deletes, &command.LeaseRevoke{ID: it.Owner})
-			default:
-				deletes = append(deletes, &command.DeleteRange{Key: it.Name})
+			if entry, _ := b.Item(stored.Entry, hasTree(v)); !bytes.Contains(entry.Data, []byte(stored.Token)) {
+				leases = append(leases, it.Owner)
 			}
 			return true
 		})
 	})
-	return deletes
+	return leases
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/registry"
 	"github.com/okapi-kv/okapi/internal/registry/probe"
 )
@@ -34,6 +35,8 @@ type registration struct {
 	TaggedAddresses   map[string]taggedAddress `json:",omitempty"`
 	EnableTagOverride bool                     `json:",omitempty"`
 	Checks            []check                  `json:",omitempty"`
+	// Renamings rises with each new name for the ID. Of two entries, only the higher one removes the other.
+	Renamings int `json:",omitempty"`
 	// Reason is that for the maintenance, which is the record's Override.
 	Reason string `json:",omitempty"`
 }
@@ -70,9 +73,11 @@ func instanceOf(r *services.Record) *instance {
 }
 
 // instanceAt decodes an entry. It returns nil if the entry is not where this server would write it, such as a copy.
-func instanceAt(entry *services.Decoded) *instance {
+func (s *Server) instanceAt(entry *services.Decoded) *instance {
+	var isZnode bool
+	s.Member.Data.Read(func(v state.View) { isZnode = hasTree(v) })
 	r, _ := services.ParseRecord(entry.Value)
-	if in := instanceOf(&r); in != nil && in.as(itself()).Path() == entry.Name.Path+entry.Name.Key {
+	if in := instanceOf(&r); in != nil && api.NameOf(in.as(itself()).Path(), isZnode) == entry.Name {
 		return in
 	}
 	return nil
@@ -129,7 +134,7 @@ func (s *Server) update(ctx context.Context, who admin.Registrant, change func(*
 // find returns the instances with a handle that the caller may read, in the member's state.
 func (c *call) find(handle string) (found []*instance) {
 	for _, entry := range c.Member.Catalog.Find(handle, &c.caller) {
-		if in := instanceAt(entry); in != nil {
+		if in := c.instanceAt(entry); in != nil {
 			found = append(found, in)
 		}
 	}

@@ -90,6 +90,9 @@ func (c *call) runTxn(ctx context.Context) (any, error) {
 	if err := c.decode(&sent); err != nil {
 		return nil, err
 	}
+	if sent == nil {
+		return nil, registry.Invalid("a txn needs a list of operations")
+	}
 	if len(sent) > operationsMax {
 		return nil, registry.Refuse(http.StatusRequestEntityTooLarge, "the txn has %d operations: want at most %d", len(sent), operationsMax)
 	}
@@ -108,6 +111,7 @@ func (c *call) runTxn(ctx context.Context) (any, error) {
 		return nil, err
 	}
 	if c.setIndex(uint64(t.revision)); t.failures != nil {
+		c.w.Header().Set("Content-Type", "application/json")
 		return nil, registry.Refuse(http.StatusConflict, "%s", registry.AppendJSON(nil, registry.Object{"Results": nil, "Errors": t.failures}))
 	}
 	results := []registry.Object{}

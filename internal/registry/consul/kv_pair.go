@@ -24,8 +24,8 @@ import (
 //
 // # Invariants
 //
-//   - Each write of a side key also writes the value. Its revisions are the indexes of the pair.
-//   - Side keys without a value mean nothing. The next write replaces them.
+//   - This server writes the value with each side key. Its revisions are the indexes of the pair.
+//   - A pair exists while it has a value or a holder. So an undo, which leaves leased keys alone, frees no lock.
 type pair struct {
 	key string
 	content
@@ -52,6 +52,8 @@ type meta struct {
 type holder struct {
 	Session   string
 	LockDelay time.Duration
+	// Flags are those of the acquisition, in case an undo removes the others.
+	Flags uint64
 	// Deletes says that the whole pair ends with the session.
 	Deletes bool
 	lease   int64
@@ -102,15 +104,15 @@ func pairsOf(kvs []state.KeyValue) (all []*pair) {
 // decode takes a damaged side key for a missing one.
 func (p *pair) decode() {
 	value, meta, holder := p.stored[0], p.stored[1], p.stored[2]
-	if p.exists = value.Key != ""; !p.exists {
-		return
-	}
-	p.value, p.indexes = value.Value, indexes{value.CreateRevision, value.ModRevision}
-	if meta.Key != "" {
-		_ = json.Unmarshal(meta.Value, &p.meta)
-	}
 	if holder.Lease != 0 && json.Unmarshal(holder.Value, &p.holder) == nil { // Without a lease, it is a copy.
-		p.holder.lease = holder.Lease
+		p.exists, p.holder.lease, p.meta.Flags, p.indexes = true, holder.Lease, p.holder.Flags, indexes{holder.CreateRevision, holder.ModRevision}
+	}
+	if value.Key != "" {
+		p.exists, p.value, p.indexes = true, value.Value, indexes{value.CreateRevision, value.ModRevision}
+	}
+	if p.exists && meta.Key != "" {
+		p.meta.Flags = 0
+		_ = json.Unmarshal(meta.Value, &p.meta)
 	}
 }
 

@@ -54,7 +54,7 @@ func (c *call) awaitKeys(ctx context.Context, r keyRange, answer func([]*pair) a
 		needsLeader: true,
 		newest:      func(v state.View) uint64 { return uint64(v.Revision()) },
 		watch:       func(wake func()) func() { return c.Member.Catalog.OnItemChange(api.Name{Key: r.key}, covers, wake) },
-		read: func(known uint64) (_ any, _ uint64, err error) {
+		read: func(known uint64) (_ func() any, _ uint64, err error) {
 			var kvs []state.KeyValue
 			var index int64
 			c.Member.Data.Read(func(v state.View) {
@@ -62,7 +62,7 @@ func (c *call) awaitKeys(ctx context.Context, r keyRange, answer func([]*pair) a
 					index = c.indexOf(v, r, kvs, int64(known))
 				}
 			})
-			return answer(slices.DeleteFunc(pairsOf(kvs), func(p *pair) bool { return !p.exists })), uint64(index), err
+			return func() any { return answer(slices.DeleteFunc(pairsOf(kvs), func(p *pair) bool { return !p.exists })) }, uint64(index), err
 		},
 	})
 }
@@ -76,13 +76,14 @@ func (s *Server) indexOf(v state.View, r keyRange, kvs []state.KeyValue, known i
 	for i := range kvs {
 		newest = max(newest, kvs[i].ModRevision)
 	}
-	if !r.isPrefix && len(kvs) > 0 { // Patroni expects the ModifyIndex. Only the end of a holder does not show in it.
-		if p := pairsOf(kvs)[0]; p.exists && p.meta.WasHeld == (p.holder.Session != "") {
+	if !r.isPrefix && len(kvs) > 0 && kvs[0].Key == r.key {
+		// Patroni expects the ModifyIndex. Only the end of a holder does not show in it.
+		if p := pairsOf(kvs)[0]; p.holder.Session != "" || !p.meta.WasHeld && (newest > known || s.counts.at(v, r, known) <= len(kvs)) {
 			return newest
 		}
 	}
-	index := max(known, newest)
-	if index == 0 || s.counts.at(v, r, index) != len(kvs) {
+	index := known
+	if known == 0 || newest > known || s.counts.at(v, r, index) != len(kvs) {
 		index = v.Revision()
 	}
 	s.counts.put(countedRange{r, index}, len(kvs))

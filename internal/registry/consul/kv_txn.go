@@ -26,9 +26,10 @@ type txn struct {
 	proposal command.Txn
 
 	// revision is that of the view, and then that of the commit.
-	revision int64
-	results  []pair
-	failures []failure
+	revision    int64
+	results     []pair
+	resultBytes int
+	failures    []failure
 }
 
 // operation is a KV operation of the txn API.
@@ -46,6 +47,8 @@ type failure struct {
 const (
 	// txnPairsMax limits the pairs that the operations of a txn cover.
 	txnPairsMax = 4096
+	// txnBytesMax limits the values in its results.
+	txnBytesMax = 8 << 20
 	// txnTime is how long a txn is repeated while others change its keys.
 	txnTime = 5 * time.Second
 )
@@ -106,6 +109,9 @@ func (t *txn) plan(v state.View, ops []operation) error {
 			}
 		}
 	}
+	if t.resultBytes > txnBytesMax {
+		return registry.Invalid("the results of the txn have more than %d bytes: use recurse instead", txnBytesMax)
+	}
 	for _, key := range slices.Sorted(maps.Keys(t.pairs)) {
 		p := t.pairs[key]
 		if t.proposal.Compares = append(t.proposal.Compares, p.compares()...); p.isChanged {
@@ -164,9 +170,11 @@ func (t *txn) apply(v state.View, op *operation, p *pair) error {
 	if op.isWrite() {
 		p.set(next)
 	}
-	if t.results = append(t.results, *p); !strings.HasPrefix(op.Verb, "get") {
-		t.results[len(t.results)-1].value = nil
+	result := *p
+	if !strings.HasPrefix(op.Verb, "get") {
+		result.value = nil
 	}
+	t.results, t.resultBytes = append(t.results, result), t.resultBytes+len(result.value)
 	return nil
 }
 
@@ -196,7 +204,7 @@ func (t *txn) lock(v state.View, op *operation, p *pair, next *content) error {
 	case p.holder.Session != "" || p.isDelayed(v):
 		return fmt.Errorf("lock of %.256q has failed: another session holds it, or its lock delay has not passed", op.Key)
 	default:
-		next.holder = holder{s.ID, s.LockDelay, s.Behavior == behaviorDelete, s.lease}
+		next.holder = holder{s.ID, s.LockDelay, op.Flags, s.Behavior == behaviorDelete, s.lease}
 		next.meta.LockIndex++
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"iter"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin/catalog"
@@ -77,34 +78,38 @@ func arrayOf(rows iter.Seq[*row], keep func(*row) bool) (all registry.EncodedArr
 	return all
 }
 
-// awaitLists answers from the lists of a query. The index is the catalog's sequence number plus 1, and so never 0.
-func (c *call) awaitLists(ctx context.Context, q catalog.Query, answer func([]*catalog.List) any) (any, error) {
-	return c.await(ctx, blockingQuery{
-		newest: func(v state.View) uint64 { return v.Seq() + 1 },
-		watch:  func(wake func()) func() { return c.Member.Catalog.OnChange(q, wake) },
-		read: func(uint64) (any, uint64, error) {
-			if q != catalog.Everything() {
-				list, login := c.Member.Catalog.List(q, &c.caller)
-				return answer([]*catalog.List{list}), list.Seq + 1, registry.LoginError(login)
-			}
-			all, login := c.Member.Catalog.Overview(&c.caller)
-			if login != state.OK {
-				return nil, 0, registry.LoginError(login)
-			}
-			return answer(all.Lists), all.Seq + 1, nil
-		},
-	})
+// awaitAll answers from all services.
+func (c *call) awaitAll(ctx context.Context, answer func(*catalog.Overview) any) (any, error) {
+	return c.await(ctx, c.queryOf(catalog.Everything(), func(uint64) (func() any, uint64, error) {
+		all, login := c.Member.Catalog.Overview(&c.caller)
+		if login != state.OK {
+			return nil, 0, registry.LoginError(login)
+		}
+		return func() any { return answer(all) }, all.ChangedAt, nil
+	}))
 }
 
+// awaitService answers from the service that the call names.
 func (c *call) awaitService(ctx context.Context, answer func([]*catalog.List) any) (any, error) {
 	if err := registry.CheckName("the service", c.subject); err != nil {
 		return nil, err
 	}
-	return c.awaitLists(ctx, catalog.AnyCase(c.subject), answer)
+	q := catalog.AnyCase(c.subject)
+	return c.await(ctx, c.queryOf(q, func(uint64) (func() any, uint64, error) {
+		list, login := c.Member.Catalog.List(q, &c.caller)
+		return func() any { return answer([]*catalog.List{list}) }, list.ChangedAt, registry.LoginError(login)
+	}))
+}
+
+func (c *call) queryOf(q catalog.Query, read reader) blockingQuery {
+	return blockingQuery{newest: catalog.Position, read: read, watch: func(wake func()) func() { return c.Member.Catalog.OnChange(q, wake) }}
 }
 
 func (c *call) getHealth(ctx context.Context) (any, error) {
 	onlyPassing := c.flag("passing")
+	if _, err := strconv.ParseBool(cmp.Or(c.query.Get("passing"), "1")); err != nil {
+		return nil, registry.Invalid("passing: want true or false")
+	}
 	return c.awaitService(ctx, func(lists []*catalog.List) any {
 		return arrayOf(rowsOf(c, lists, func(in *instance) healthRows {
 			return healthRows{in.row(wireHealth{in.wireNode(c.options.Datacenter), in.wireService(), in.wireChecks()})}
@@ -118,18 +123,28 @@ func (c *call) getService(ctx context.Context) (any, error) {
 	})
 }
 
+// serviceTags has the tags by service, as JSON. Each Spring application asks for it every few seconds.
+type serviceTags []byte
+
 func (c *call) getServices(ctx context.Context) (any, error) {
-	return c.awaitLists(ctx, catalog.Everything(), func(lists []*catalog.List) any {
-		tags := map[string][]string{}
-		for r := range rowsOf(c, lists, func(in *instance) nameRows { return nameRows{in.row(nil)} }) {
-			tags[r.service] = append(tags[r.service], r.tags...)
+	return c.awaitAll(ctx, func(all *catalog.Overview) any {
+		if c.query.Has("tag") || c.query.Has("node-meta") {
+			return json.RawMessage(c.tagsOf(all))
 		}
-		for name, all := range tags {
-			slices.Sort(all)
-			tags[name] = append([]string{}, slices.Compact(all)...)
-		}
-		return tags
+		return json.RawMessage(catalog.Derive(all, func() serviceTags { return c.tagsOf(all) }))
 	})
+}
+
+func (c *call) tagsOf(all *catalog.Overview) serviceTags {
+	byName := map[string][]string{}
+	for r := range rowsOf(c, all.Lists, func(in *instance) nameRows { return nameRows{in.row(nil)} }) {
+		byName[r.service] = append(byName[r.service], r.tags...)
+	}
+	for name, tags := range byName {
+		slices.Sort(tags)
+		byName[name] = append([]string{}, slices.Compact(tags)...)
+	}
+	return registry.AppendJSON(nil, byName)
 }
 
 func (c *call) nodeRows(in *instance) nodeRows {
@@ -137,21 +152,21 @@ func (c *call) nodeRows(in *instance) nodeRows {
 }
 
 func (c *call) getNodes(ctx context.Context) (any, error) {
-	return c.awaitLists(ctx, catalog.Everything(), func(lists []*catalog.List) any {
-		all := slices.SortedStableFunc(rowsOf(c, lists, c.nodeRows), func(a, b *row) int { return cmp.Compare(a.node, b.node) })
-		return arrayOf(slices.Values(slices.CompactFunc(all, func(a, b *row) bool { return a.node == b.node })), nil)
+	return c.awaitAll(ctx, func(all *catalog.Overview) any {
+		rows := slices.SortedStableFunc(rowsOf(c, all.Lists, c.nodeRows), func(a, b *row) int { return cmp.Compare(a.node, b.node) })
+		return arrayOf(slices.Values(slices.CompactFunc(rows, func(a, b *row) bool { return a.node == b.node })), nil)
 	})
 }
 
 func (c *call) isOnNode(r *row) bool { return r.node == c.subject }
 
 func (c *call) getNode(ctx context.Context) (any, error) {
-	return c.awaitLists(ctx, catalog.Everything(), func(lists []*catalog.List) any {
-		nodes, byID := arrayOf(rowsOf(c, lists, c.nodeRows), c.isOnNode), map[string]json.RawMessage{}
+	return c.awaitAll(ctx, func(all *catalog.Overview) any {
+		nodes, byID := arrayOf(rowsOf(c, all.Lists, c.nodeRows), c.isOnNode), map[string]json.RawMessage{}
 		if nodes == nil {
 			return json.RawMessage("null")
 		}
-		for r := range rowsOf(c, lists, func(in *instance) serviceRows { return serviceRows{in.row(in.wireService())} }) {
+		for r := range rowsOf(c, all.Lists, func(in *instance) serviceRows { return serviceRows{in.row(in.wireService())} }) {
 			if c.isOnNode(r) {
 				byID[r.id] = r.json
 			}
@@ -168,21 +183,19 @@ func (in *instance) checkRows() (rows checkRows) {
 	return rows
 }
 
-func (c *call) checksThat(keep func(*row) bool) func([]*catalog.List) any {
-	return func(lists []*catalog.List) any { return arrayOf(rowsOf(c, lists, (*instance).checkRows), keep) }
-}
-
 func (c *call) getServiceChecks(ctx context.Context) (any, error) {
-	return c.awaitService(ctx, c.checksThat(nil))
+	return c.awaitService(ctx, func(lists []*catalog.List) any { return arrayOf(rowsOf(c, lists, (*instance).checkRows), nil) })
 }
 
-func (c *call) getNodeChecks(ctx context.Context) (any, error) {
-	return c.awaitLists(ctx, catalog.Everything(), c.checksThat(c.isOnNode))
+func (c *call) awaitChecks(ctx context.Context, keep func(*row) bool) (any, error) {
+	return c.awaitAll(ctx, func(all *catalog.Overview) any { return arrayOf(rowsOf(c, all.Lists, (*instance).checkRows), keep) })
 }
+
+func (c *call) getNodeChecks(ctx context.Context) (any, error) { return c.awaitChecks(ctx, c.isOnNode) }
 
 func (c *call) getChecksInState(ctx context.Context) (any, error) {
 	if err := checkStatus(c.subject); err != nil && c.subject != "any" {
 		return nil, err
 	}
-	return c.awaitLists(ctx, catalog.Everything(), c.checksThat(func(r *row) bool { return c.subject == "any" || r.status == c.subject }))
+	return c.awaitChecks(ctx, func(r *row) bool { return c.subject == "any" || r.status == c.subject })
 }

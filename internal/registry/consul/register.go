@@ -103,14 +103,21 @@ func (c *call) register(ctx context.Context, in *instance, checks []*checkDefini
 		}
 		if old != nil {
 			c.inherit(&next, old, checks)
+			if err := c.copyKeys(ctx, &next, old); err != nil {
+				return next.Record, err
+			}
 		}
+		for _, other := range append(others, cmp.Or(old, in)) {
+			in.Renamings = max(in.Renamings, other.Renamings+min(len(others), 1))
+		}
+		next.Renamings = in.Renamings
 		err := c.addChecks(ctx, &next, checks)
 		return next.record(), err
 	})
 	if err != nil {
 		return err
 	}
-	return c.removeAll(ctx, others)
+	return c.removeAll(ctx, others, func(r *services.Record) bool { return cmp.Or(instanceOf(r), in).Renamings < in.Renamings })
 }
 
 // inherit keeps the checks of the last registration, and what an operator has set.
@@ -122,11 +129,27 @@ func (c *call) inherit(next, old *instance, defined []*checkDefinition) {
 	if next.RegisteredMS, next.Override, next.Reason = old.RegisteredMS, old.Override, old.Reason; old.Weights == next.Weights {
 		next.Weight = old.Weight
 	}
-	if next.Checks = old.Checks; c.flag("replace-existing-checks") || old.Name != next.Name { // Keys belong to one entry.
+	if next.Checks = old.Checks; c.flag("replace-existing-checks") {
 		next.Checks = slices.DeleteFunc(old.Checks, func(k check) bool {
 			return !slices.ContainsFunc(defined, func(d *checkDefinition) bool { return d.CheckID == k.ID })
 		})
 	}
+}
+
+// copyKeys gives the checks of a renamed service their keys. Each belongs to one entry.
+func (c *call) copyKeys(ctx context.Context, next, old *instance) error {
+	for i := 0; i < len(next.Checks) && next.Name != old.Name; i++ {
+		k := &next.Checks[i]
+		if stored, is := c.readKey(k.key(old.as(c.caller))); is {
+			if err := cmp.Or(c.Registry.MayPut(old.as(c.caller)), c.Registry.MayPut(next.as(c.caller))); err != nil {
+				return err
+			}
+			if err := c.keepKey(ctx, next.as(c.caller), k, stored.Probe); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 func (c *call) deregisterService(ctx context.Context) (any, error) {
@@ -141,12 +164,12 @@ func (c *call) deregister(ctx context.Context, handle string) error {
 	if found == nil && len(c.Member.Catalog.Find(handle, new(itself()))) > len(c.Member.Catalog.Find(handle, &c.caller)) {
 		return registry.Refuse(http.StatusForbidden, "Permission denied: you may not read and change this service")
 	}
-	return c.removeAll(ctx, found)
+	return c.removeAll(ctx, found, isOwn)
 }
 
-func (c *call) removeAll(ctx context.Context, all []*instance) error {
+func (c *call) removeAll(ctx context.Context, all []*instance, isMeant func(*services.Record) bool) error {
 	for _, in := range all {
-		if err := c.Registry.Remove(ctx, in.as(c.caller), isOwn); err != nil {
+		if err := c.Registry.Remove(ctx, in.as(c.caller), isMeant); err != nil {
 			return err
 		}
 	}

@@ -39,6 +39,8 @@ type Options struct {
 	Port       net.Listener
 	Datacenter string
 	Reach      probe.Reach
+	// IsDiskFull reports whether the cluster refuses writes for a lack of disk space.
+	IsDiskFull func() bool
 }
 
 const protocol = "consul"
@@ -61,7 +63,10 @@ func (s *Server) Run(ctx context.Context) error {
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) (string, error) {
 	name, subject := s.routeOf(r.Method + " " + r.URL.Path)
 	if name == "" {
-		return registry.UnknownRequest, unsupported(r.Method + " " + r.URL.Path)
+		return registry.UnknownRequest, s.refuseUnknown(r)
+	}
+	if subject == "" && strings.HasSuffix(name, "/") && !strings.HasSuffix(name, "/kv/") { // In a script, a variable is not set.
+		return name, registry.Invalid("%s needs a name or an ID at its end", r.URL.Path)
 	}
 	err := (&call{Server: s, w: w, r: r, subject: subject}).serve(r.Context(), name, s.routes[name])
 	if admin.StatusOf(err) == http.StatusServiceUnavailable && !strings.Contains(name, "/agent/") {
@@ -80,6 +85,15 @@ func (s *Server) routeOf(request string) (name, subject string) {
 		}
 	}
 	return "", ""
+}
+
+func (s *Server) refuseUnknown(r *http.Request) error {
+	for _, method := range []string{http.MethodPut, http.MethodGet} {
+		if name, _ := s.routeOf(method + " " + r.URL.Path); name != "" {
+			return registry.Refuse(http.StatusMethodNotAllowed, "%.20s is not allowed here: use %s", r.Method, method)
+		}
+	}
+	return unsupported(r.Method + " " + r.URL.Path)
 }
 
 func unsupported(what string) error { return registry.Unsupported(protocol, what) }

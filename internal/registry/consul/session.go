@@ -106,7 +106,7 @@ func sessionsOf(pairs []*pair) []*session {
 
 // currentSession returns the session of the call; nil if there is none.
 func (c *call) currentSession(ctx context.Context) (s *session, err error) {
-	if err := cmp.Or(registry.CheckName("the session", c.subject), c.RequireCurrent(ctx)); err != nil {
+	if err := c.RequireCurrent(ctx); err != nil {
 		return nil, err
 	}
 	c.Member.Data.Read(func(v state.View) { s, err = readSession(v, &c.caller, c.subject) })

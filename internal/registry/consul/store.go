@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
@@ -59,11 +60,11 @@ func errorOf(code state.Code) error {
 	return fmt.Errorf("the cluster has refused the request: %v", code)
 }
 
-// create writes a key if there is none. With a TTL, it gets a lease of its own. It reports whether it has written.
+// create writes a key with a lease of its own, if there is none. It reports whether it has written.
 func (s *Server) create(ctx context.Context, caller command.Caller, put *command.Put, ttl time.Duration) (isDone bool, err error) {
 	ctx = context.WithoutCancel(ctx) // A client that goes away must not leave a lease.
 	s.Member.Data.Read(func(v state.View) { err = errorOf(v.Authorize(&caller, put)) })
-	if err == nil && ttl > 0 {
+	if err == nil {
 		put.Lease = rand.Int64() | 1
 		_, _, err = s.propose(ctx, caller, &command.LeaseGrant{ID: put.Lease, TTL: max(int64((ttl+time.Second-1)/time.Second), s.Member.MinLeaseTTL)})
 	}
@@ -71,7 +72,7 @@ func (s *Server) create(ctx context.Context, caller command.Caller, put *command
 		return false, err
 	}
 	_, isDone, err = s.propose(ctx, caller, &command.Txn{Compares: []command.Compare{unchanged(put.Key, 0)}, Success: []command.Command{put}})
-	if !isDone && ttl > 0 {
+	if !isDone {
 		_ = s.revoke(ctx, caller, put.Lease) // After an error, it ends with its TTL.
 	}
 	return isDone, err
@@ -108,4 +109,18 @@ func (s *Server) revoke(ctx context.Context, caller command.Caller, lease int64)
 func (s *Server) ownKey(key string) (it state.Item) {
 	s.Member.Data.Read(func(v state.View) { it, _ = state.Browse(v, new(itself())).Item(key, false) })
 	return it
+}
+
+// isFull reports whether the NOSPACE alarm refuses new keys and leases.
+func (s *Server) isFull() (is bool) {
+	s.Member.Data.Read(func(v state.View) {
+		is = slices.ContainsFunc(v.Alarms(), func(a state.Alarm) bool { return a.Type == command.AlarmNoSpace })
+	})
+	return is
+}
+
+// hasTree reports whether entries are znodes.
+func hasTree(v state.View) bool {
+	settings, _ := v.Settings()
+	return settings.TreePrefix != ""
 }

@@ -89,6 +89,9 @@ func (in *instance) wireFlat(datacenter string) registry.Object {
 	}
 }
 
+// maintenancePrefix begins the ID of the check that stands for an Override.
+const maintenancePrefix = "_service_maintenance:"
+
 // shownChecks adds the checks that follow from the record. Fabio routes only to instances that have one.
 func (in *instance) shownChecks() []check {
 	switch {
@@ -96,7 +99,7 @@ func (in *instance) shownChecks() []check {
 		return []check{{ID: "service:" + in.ServiceID, Name: "Registered and up", Status: probe.Passing}}
 	case in.Override != "":
 		return append(slices.Clip(in.Checks), check{
-			ID: "_service_maintenance:" + in.ServiceID, Name: "Service Maintenance Mode", Status: probe.Critical, Notes: in.Reason, Type: "maintenance",
+			ID: maintenancePrefix + in.ServiceID, Name: "Service Maintenance Mode", Status: probe.Critical, Notes: in.Reason, Type: "maintenance",
 		})
 	}
 	return in.Checks

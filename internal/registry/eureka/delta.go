@@ -2,15 +2,12 @@ package eureka
 
 import (
 	"bytes"
-	"context"
 	"maps"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/catalog"
-	"github.com/okapi-kv/okapi/internal/registry"
 )
 
 // delta has the instances that have changed lately, for callers with the same permissions.
@@ -19,15 +16,16 @@ import (
 //
 // Each request compares the catalog with that of the last request. A change is noticed after it has happened, and
 // stays for deltaTime from then on. So a delta has all changes of the last deltaTime, if the first request is that old.
-// Until then it is refused, and clients fetch everything.
+// Until then it also has all other instances.
 //
-// An instance that has come and gone between two requests is missing. A client that has it from another member counts
-// one too many, and fetches everything.
+// A deletion may be missing: it was before the first request, or the instance has come and gone between two. A client
+// that has the instance from another member then counts one too many, and fetches everything.
 //
 // # Why not simpler
 //
 // An empty delta with the right hash code would make a client fetch everything after most changes. But the hash code
-// only counts, so it hides an instance that has replaced another.
+// only counts, so it hides an instance that has replaced another. A refusal makes Java's client fetch everything, but
+// Python's takes it for a dead server.
 type delta struct {
 	usedAt time.Time // guarded by the lock of deltas
 
@@ -56,12 +54,10 @@ const (
 const (
 	// deltaTime is Eureka's. Clients ask every 30 s.
 	deltaTime = 3 * time.Minute
-	// Beyond these limits, clients fetch everything.
+	// Beyond these limits, a delta has all instances.
 	viewersMax = 32
 	changesMax = 10_000
 )
-
-var errNoDelta = registry.Refuse(http.StatusForbidden, "this member does not have the changes of the last %v yet: fetch all applications", deltaTime)
 
 // deltas is safe for concurrent use.
 type deltas struct {
@@ -84,46 +80,41 @@ func (all *deltas) of(viewer string) *delta {
 	return all.byViewer[viewer]
 }
 
-func (c *call) getDelta(ctx context.Context) error {
-	if _, err := c.prepareRead(ctx); err != nil {
-		return err
-	}
-	all, err := c.overview()
-	if err != nil {
-		return err
-	}
-	d := c.deltas.of(all.Viewer)
-	if d == nil {
-		return errNoDelta
-	}
-	changed := d.advance(all)
-	if changed == nil {
-		return errNoDelta
-	}
-	return c.send(ctx, changed)
-}
-
-// advance returns the delta up to an overview, or up to a newer one that has overtaken it; nil if it is incomplete.
-func (d *delta) advance(next *catalog.Overview) *document {
+// advance notes the changes up to an overview, unless a newer one has overtaken it.
+func (d *delta) advance(next *catalog.Overview) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := time.Now()
-	if d.last != nil && next != d.last && next.Seq >= d.last.Seq {
+	if d.last != nil && next != d.last && next.ChangedAt >= d.last.ChangedAt {
 		d.compareLocked(next, now)
 		d.last, d.staleAt = next, now
+	}
+	if !now.Before(d.staleAt) {
+		maps.DeleteFunc(d.changes, func(_ [2]string, c change) bool { return now.Sub(c.at) > deltaTime })
+		d.document, d.staleAt = nil, now.Add(renewalSecondsDefault*time.Second)
 	}
 	if d.last == nil || len(d.changes) > changesMax {
 		d.last, d.since, d.changes = next, now, map[[2]string]change{}
 	}
-	if now.Sub(d.since) < deltaTime {
-		return nil
+}
+
+// current returns the delta up to the last overview.
+func (d *delta) current() *document {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.document != nil {
+		return d.document
 	}
-	if !now.Before(d.staleAt) {
-		maps.DeleteFunc(d.changes, func(_ [2]string, c change) bool { return now.Sub(c.at) > deltaTime })
-		d.document, d.staleAt = &document{hash: hashOf(d.last)}, now.Add(renewalSecondsDefault*time.Second)
-		for _, key := range slices.SortedFunc(maps.Keys(d.changes), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
-			d.document.instances = append(d.document.instances, d.changes[key].listed)
-		}
+	all := map[[2]string]*listed{}
+	if time.Since(d.since) < deltaTime {
+		all = onlyIn(d.last, &catalog.Overview{})
+	}
+	for key, c := range d.changes {
+		all[key] = c.listed
+	}
+	d.document = &document{hash: hashOf(d.last), version: d.last.ChangedAt}
+	for _, key := range slices.SortedFunc(maps.Keys(all), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
+		d.document.instances = append(d.document.instances, all[key])
 	}
 	return d.document
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/xml"
 	"fmt"
 	"net"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -19,6 +20,8 @@ import (
 type document struct {
 	root root
 	hash hashCode
+	// version must change with the state: Python's client skips a delta with the last version and hash code.
+	version uint64
 	// instances are grouped by their applications.
 	instances []*listed
 
@@ -65,7 +68,7 @@ func newListed(in *instance, revision int64) *listed {
 	}}
 }
 
-// syntax has the texts before and after the parts of a document.
+// syntax has the texts before and after the parts of a document. VERSION and HASH are placeholders.
 type syntax struct {
 	contentType, separator string
 	roots                  [3][2]string
@@ -73,16 +76,13 @@ type syntax struct {
 	quote                  func(string) string
 }
 
-// hashMark stands for the hash code in a syntax.
-const hashMark = "HASH"
-
 func (f format) syntax() syntax {
 	if f == formatJSON {
 		return syntax{
 			contentType: "application/json", separator: ",", application: [2]string{`{"name":%s,"instance":[`, `]}`},
 			quote: func(text string) string { return string(registry.AppendJSON(nil, text)) },
 			roots: [3][2]string{
-				allApplications: {`{"applications":{"versions__delta":"1","apps__hashcode":"HASH","application":[`, `]}}`},
+				allApplications: {`{"applications":{"versions__delta":"VERSION","apps__hashcode":"HASH","application":[`, `]}}`},
 				oneApplication:  {`{"application":`, `}`},
 				oneInstance:     {`{"instance":`, `}`},
 			},
@@ -95,7 +95,9 @@ func (f format) syntax() syntax {
 			xml.Escape(&b, []byte(text))
 			return b.String()
 		},
-		roots: [3][2]string{allApplications: {`<applications><versions__delta>1</versions__delta><apps__hashcode>HASH</apps__hashcode>`, `</applications>`}},
+		roots: [3][2]string{
+			allApplications: {`<applications><versions__delta>VERSION</versions__delta><apps__hashcode>HASH</apps__hashcode>`, `</applications>`},
+		},
 	}
 }
 
@@ -106,7 +108,8 @@ func (d *document) encode(f format) (pieces net.Buffers) {
 	isEdge := func(i, beside int) bool {
 		return d.root != oneInstance && (beside < 0 || beside == len(d.instances) || d.instances[i].App != d.instances[beside].App)
 	}
-	pieces = append(pieces, []byte(strings.Replace(s.roots[d.root][0], hashMark, string(d.hash), 1)))
+	head := strings.Replace(s.roots[d.root][0], "VERSION", strconv.FormatUint(d.version, 10), 1)
+	pieces = append(pieces, []byte(strings.Replace(head, "HASH", string(d.hash), 1)))
 	for i, one := range d.instances {
 		if i > 0 {
 			pieces = append(pieces, separator)

@@ -95,7 +95,8 @@ func (in *instance) storeIn(r services.Record) (services.Record, error) {
 	s, port := stored{instance: *in}, in.Port
 	s.Metadata, s.Override, s.Action, s.IsCoordinating, s.DataCenter.Class, s.UpdatedMS = nil, "", "", "", "", scalarOf(time.Now().UnixMilli())
 	if r.Metadata = convert[string](in.Metadata); in.SecurePort.isEnabled() {
-		if port, s.AddsSecure = in.SecurePort, r.Metadata[secureKey] == ""; s.AddsSecure {
+		_, has := r.Metadata[secureKey]
+		if port, s.AddsSecure = in.SecurePort, !has; s.AddsSecure {
 			r.Metadata[secureKey] = "true"
 		}
 	}

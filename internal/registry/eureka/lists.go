@@ -63,7 +63,7 @@ func hashOf(all *catalog.Overview) hashCode {
 
 func fullList(all *catalog.Overview) *document {
 	return catalog.Derive(all, func() *document {
-		d := &document{hash: hashOf(all)}
+		d := &document{hash: hashOf(all), version: all.ChangedAt}
 		for _, list := range all.Lists {
 			d.instances = append(d.instances, applicationOf(list).instances...)
 		}
@@ -82,33 +82,41 @@ func (c *call) prepareRead(ctx context.Context) (missing, _ error) {
 	return registry.Refuse(http.StatusNotFound, "there is no such instance"), nil
 }
 
-func (c *call) overview() (*catalog.Overview, error) {
-	all, login := c.Member.Catalog.Overview(&c.caller)
-	return all, registry.LoginError(login)
-}
-
-// withAll answers from the full list.
-func (c *call) withAll(ctx context.Context, answer func(all *document, missing error) error) error {
+// withAll answers from all applications.
+func (c *call) withAll(ctx context.Context, answer func(all *catalog.Overview, missing error) error) error {
 	missing, err := c.prepareRead(ctx)
-	if err != nil {
+	all, login := c.Member.Catalog.Overview(&c.caller)
+	if err := cmp.Or(err, registry.LoginError(login)); err != nil {
 		return err
 	}
-	all, err := c.overview()
-	if err != nil {
-		return err
-	}
-	return answer(fullList(all), missing)
+	return answer(all, missing)
 }
 
 func (c *call) getAll(ctx context.Context) error {
-	return c.withAll(ctx, func(all *document, _ error) error { return c.send(ctx, all) })
+	return c.withAll(ctx, func(all *catalog.Overview, _ error) error {
+		if d := c.deltas.of(all.Viewer); d != nil { // The client's next delta must delete what it gets now.
+			d.advance(all)
+		}
+		return c.send(ctx, fullList(all))
+	})
+}
+
+func (c *call) getDelta(ctx context.Context) error {
+	return c.withAll(ctx, func(all *catalog.Overview, _ error) error {
+		d := c.deltas.of(all.Viewer)
+		if d == nil {
+			return c.send(ctx, fullList(all))
+		}
+		d.advance(all)
+		return c.send(ctx, d.current())
+	})
 }
 
 func getVirtual(names func(*instance) string) func(*call, context.Context) error {
 	return func(c *call, ctx context.Context) error {
-		return c.withAll(ctx, func(all *document, _ error) error {
-			d, counts := &document{}, map[string]int{}
-			for _, one := range all.instances {
+		return c.withAll(ctx, func(all *catalog.Overview, _ error) error {
+			d, counts := &document{version: all.ChangedAt}, map[string]int{}
+			for _, one := range fullList(all).instances {
 				if strings.Contains(","+names(one.instance)+",", ","+c.name+",") {
 					d.instances = append(d.instances, one)
 					counts[one.Status]++
@@ -121,13 +129,15 @@ func getVirtual(names func(*instance) string) func(*call, context.Context) error
 }
 
 func (c *call) findInstance(ctx context.Context) error {
-	return c.withAll(ctx, func(all *document, missing error) error { return c.sendInstance(ctx, all.instances, c.name, missing) })
+	return c.withAll(ctx, func(all *catalog.Overview, missing error) error {
+		return c.sendInstance(ctx, fullList(all).instances, c.name, missing)
+	})
 }
 
 // withApplication answers from the instances of one application, if there are any.
 func (c *call) withApplication(ctx context.Context, answer func(all []*listed, missing error) error) error {
 	missing, err := c.prepareRead(ctx)
-	list, login := c.Member.Catalog.List(catalog.AnyCase(c.name), &c.caller)
+	list, login := c.Member.Catalog.List(catalog.AnyCase(strings.ToLower(c.name)), &c.caller)
 	if err := cmp.Or(err, registry.LoginError(login)); err != nil {
 		return err
 	}

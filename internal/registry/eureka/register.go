@@ -97,6 +97,9 @@ func (in *instance) normalize() {
 	status, _ := commonStatus(strings.ToUpper(in.Status))
 	in.Status, in.DirtyMS = eurekaStatus(status), scalarOf(cmp.Or(in.DirtyMS.ms(), time.Now().UnixMilli()))
 	in.Port, in.SecurePort = portOf(in.Port.Number, in.Port.isEnabled()), portOf(in.SecurePort.Number, in.SecurePort.isEnabled())
+	if in.AppGroup = strings.ToUpper(in.AppGroup); in.SID == "na" {
+		in.SID = ""
+	}
 	in.Lease = lease{
 		RenewalSeconds: cmp.Or(max(in.Lease.RenewalSeconds, 0), renewalSecondsDefault), Seconds: cmp.Or(max(in.Lease.Seconds, 0), leaseSecondsDefault),
 	}
@@ -161,7 +164,7 @@ func (c *call) override(ctx context.Context) error {
 		return err
 	}
 	return c.update(ctx, func(in *instance) {
-		if in.Override = status; status == statusUnknown || in.Status == statusUnknown {
+		if in.Override = status; status == statusUnknown || in.Status != statusUp { // The client's own wins at its next report.
 			in.Status = status
 		}
 	})

@@ -94,7 +94,7 @@ func (n *number) UnmarshalJSON(raw []byte) error {
 	return json.Unmarshal(bytes.Trim(raw, `"`), (*int64)(n))
 }
 
-// metadata has an element for each key in XML.
+// metadata has an element for each key in XML. Eureka doubles the underscores of its name.
 type metadata map[string]scalar
 
 // classKey is what Java's encoders put into an empty map.
@@ -107,7 +107,7 @@ func (m metadata) MarshalXML(e *xml.Encoder, start xml.StartElement) error {
 	var all elements
 	for _, key := range slices.Sorted(maps.Keys(m)) {
 		if elementName.MatchString(key) {
-			all.Each = append(all.Each, element{xml.Name{Local: key}, m[key]})
+			all.Each = append(all.Each, element{xml.Name{Local: strings.ReplaceAll(key, "_", "__")}, m[key]})
 		}
 	}
 	return e.EncodeElement(all, start)
@@ -119,7 +119,7 @@ func (m *metadata) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error {
 	err := d.DecodeElement(&all, &start)
 	*m = metadata{}
 	for _, one := range all.Each {
-		(*m)[one.XMLName.Local] = one.Value
+		(*m)[strings.ReplaceAll(one.XMLName.Local, "__", "_")] = one.Value
 	}
 	return err
 }

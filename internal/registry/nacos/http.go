@@ -53,6 +53,9 @@ func (c *httpCall) serve(ctx context.Context, name string, route httpRoute) erro
 	if err != nil {
 		return err
 	}
+	if _, isText := result.(text); !isText { // Java 1.x reads the charset from here.
+		c.w.Header().Set("Content-Type", "application/json;charset=UTF-8")
+	}
 	return registry.Send(ctx, c.w, result)
 }
 

@@ -18,6 +18,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -51,17 +52,23 @@ const (
 	Critical = "critical"
 )
 
-// Result is that of one probe. Its Status is empty if the fault is the member's own.
+// Result is that of one probe.
 type Result struct{ Status, Output string }
 
 // headerBytesMax limits what is read of a response.
 const headerBytesMax = 64 << 10
 
-// Run probes once, until ctx ends.
-func (r Reach) Run(ctx context.Context, p *Probe) Result {
+// Run probes once, until ctx ends. The error says that the member has not tried the service, which may be alive.
+func (r Reach) Run(ctx context.Context, p *Probe) (Result, error) {
+	ips, err := r.addresses(ctx, p)
+	if isOwnFault(err) {
+		return Result{Critical, err.Error()}, err
+	} else if err != nil {
+		return Result{Critical, err.Error()}, nil
+	}
 	var dialErr atomic.Pointer[error]
 	dial := func(_ context.Context, address string) (net.Conn, error) { // The libraries' contexts outlive the probe.
-		conn, err := r.dial(ctx, address, p.Owner)
+		conn, err := r.dial(ctx, ips, address)
 		if err != nil {
 			dialErr.Store(&err)
 			return nil, err
@@ -72,18 +79,26 @@ func (r Reach) Run(ctx context.Context, p *Probe) Result {
 	result, err := p.run(ctx, dial)
 	_, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	switch cause := *cmp.Or(dialErr.Load(), new(error)); {
-	case errors.Is(cause, syscall.EMFILE), errors.Is(cause, syscall.ENFILE):
-		return Result{Output: cause.Error()}
+	case isOwnFault(cause):
+		return Result{Critical, cause.Error()}, cause
 	case cause != nil:
-		return Result{Critical, cause.Error()}
+		result = Result{Critical, cause.Error()}
 	case err == nil:
-		return result
 	case ctx.Err() != nil:
-		return Result{Critical, "no response within the timeout"}
+		result = Result{Critical, "no response within the timeout"}
 	case isUntrusted:
-		return Result{Critical, "the certificate is not valid: set TLSServerName or TLSSkipVerify"}
+		result = Result{Critical, "the certificate is not valid: set TLSServerName or TLSSkipVerify"}
+	default:
+		result = Result{Critical, "no valid response"}
 	}
-	return Result{Critical, "no valid response"}
+	return result, nil
+}
+
+func isOwnFault(err error) bool {
+	if lookup, is := errors.AsType[*net.DNSError](err); is {
+		return !lookup.IsNotFound
+	}
+	return slices.ContainsFunc([]error{ErrOutOfReach, errNoResolver, syscall.EMFILE, syscall.ENFILE}, func(own error) bool { return errors.Is(err, own) })
 }
 
 type dialer = func(ctx context.Context, address string) (net.Conn, error)

@@ -58,7 +58,10 @@ func TestReach(t *testing.T) {
 				r.Networks = append(r.Networks, netip.MustParsePrefix(text))
 			}
 			p := &Probe{target, netip.MustParseAddr(c.owner)}
-			err, result := r.Check(t.Context(), p), r.Run(t.Context(), p)
+			result, err := r.Run(t.Context(), p)
+			if refusal := r.Check(t.Context(), p); (refusal == nil) != (err == nil) {
+				t.Errorf("%+v: the registration gives %v, and the probe %v", c, refusal, err)
+			}
 			if got := *cmp.Or(dialed.Load(), new("")); got != c.want || errors.Is(err, ErrOutOfReach) != (c.want == "") || result.Status != Critical {
 				t.Errorf("%+v with %+v: dialed %q, %v, %v", c, target, got, err, result)
 			}
@@ -92,7 +95,7 @@ func TestResults(t *testing.T) {
 		},
 	} {
 		for _, target := range targets {
-			if got := r.Run(t.Context(), &Probe{target, r.Networks[0].Addr()}); got.Status != want || strings.Contains(got.Output, "secret") {
+			if got, _ := r.Run(t.Context(), &Probe{target, r.Networks[0].Addr()}); got.Status != want || strings.Contains(got.Output, "secret") {
 				t.Errorf("%+v: %v, want %s", target, got, want)
 			}
 		}

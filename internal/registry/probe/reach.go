@@ -27,35 +27,32 @@ type Reach struct {
 var ErrOutOfReach = errors.New("a check may reach only the caller's own address, and no loopback or link-local one: " +
 	"add the network to --consul-check-networks, or use a TTL check")
 
+var errNoResolver = errors.New("the check has a host name, and --dns-resolver is none: use an IP address")
+
 // resolveTime is how long Check waits for a name server.
 const resolveTime = 2 * time.Second
 
 // Check returns an error if a probe is malformed or out of reach. A host name without an address passes, because the
 // name server may be down. Each connection is checked again.
 func (r Reach) Check(ctx context.Context, p *Probe) error {
-	host, err := p.host()
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeout(ctx, resolveTime)
 	defer cancel()
-	_, err = r.addresses(ctx, host, p.Owner)
+	_, err := r.addresses(ctx, p)
 	if _, isLookup := errors.AsType[*net.DNSError](err); isLookup {
 		return nil
 	}
 	return err
 }
 
-// dial resolves a name once, and connects to an address that it has checked.
-func (r Reach) dial(ctx context.Context, address string, owner netip.Addr) (conn net.Conn, _ error) {
-	host, port, err := net.SplitHostPort(address)
+// dial connects to one of the IP addresses. It takes only the port from address.
+func (r Reach) dial(ctx context.Context, ips []netip.Addr, address string) (conn net.Conn, _ error) {
+	_, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
 	}
 	if r.Dial == nil {
 		r.Dial = new(net.Dialer).DialContext
 	}
-	ips, err := r.addresses(ctx, host, owner)
 	for _, ip := range ips {
 		if conn, err = r.Dial(ctx, "tcp", net.JoinHostPort(ip.String(), port)); err == nil {
 			break
@@ -64,16 +61,20 @@ func (r Reach) dial(ctx context.Context, address string, owner netip.Addr) (conn
 	return conn, err
 }
 
-// addresses returns the allowed addresses of a host. There is one, or an error.
-func (r Reach) addresses(ctx context.Context, host string, owner netip.Addr) (allowed []netip.Addr, _ error) {
-	ips, err := r.resolve(ctx, host, owner)
+// addresses returns the allowed addresses of a probe. There is one, or an error.
+func (r Reach) addresses(ctx context.Context, p *Probe) (allowed []netip.Addr, _ error) {
+	host, err := p.host()
+	if err != nil {
+		return nil, err
+	}
+	ips, err := r.resolve(ctx, host, p.Owner)
 	for _, ip := range ips {
-		if r.allows(ip.Unmap(), owner) {
+		if r.allows(ip.Unmap(), p.Owner) {
 			allowed = append(allowed, ip.Unmap())
 		}
 	}
 	if err == nil && allowed == nil {
-		err = fmt.Errorf("%.100q is out of reach for the caller %v: %w", host, owner, ErrOutOfReach)
+		err = fmt.Errorf("%.100q is out of reach for the caller %v: %w", host, p.Owner, ErrOutOfReach)
 	}
 	return allowed, err
 }
@@ -86,7 +87,7 @@ func (r Reach) resolve(ctx context.Context, host string, owner netip.Addr) ([]ne
 	case err == nil:
 		return []netip.Addr{ip}, nil
 	case r.Resolver == nil:
-		return nil, fmt.Errorf("%.100q is a host name, and --dns-resolver is none: use an IP address", host)
+		return nil, errNoResolver
 	}
 	return r.Resolver.LookupNetIP(ctx, "ip", host)
 }
