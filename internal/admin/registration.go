@@ -166,7 +166,7 @@ func (g *registration) problem(err error) problemError {
 		return problemError{http.StatusForbidden, Problem{
 			Code:  api.CodePermissionDenied,
 			Name:  &g.name,
-			Error: fmt.Sprintf("you may not read and change %v", g.name),
+			Error: fmt.Sprintf("you may not read and change %v: that needs permission on the key %s", g.name, g.key),
 		}}
 	case errors.Is(err, errNotRegistered):
 		return problemError{http.StatusNotFound, Problem{

@@ -57,6 +57,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) (name string, err
 	c := &call{Server: s, w: w, r: r}
 	name = c.readPath()
 	route, isKnown := s.routes[name]
+	if !strings.Contains(name, " /eureka") {
+		return registry.UnknownRequest, registry.Refuse(http.StatusNotFound, "the service URL must end with /eureka/")
+	}
 	if !isKnown {
 		return registry.UnknownRequest, registry.Unsupported(protocol, r.Method+" "+r.URL.Path)
 	}
@@ -69,7 +72,11 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) (name string, err
 	if err != nil {
 		return name, err
 	}
-	return name, route.serve(c, r.Context())
+	if err = route.serve(c, r.Context()); admin.StatusOf(err) == http.StatusNotFound {
+		w.Header().Set("Okapi-Error", err.Error()) // Spring would fail to decode a body, and not register again.
+		err = registry.Refuse(http.StatusNotFound, "")
+	}
+	return name, err
 }
 
 // readPath sets name and id, and returns the name of the route. Clients add and double slashes.

@@ -25,7 +25,7 @@ type Reach struct {
 
 // ErrOutOfReach says that a probe names no address that it may connect to.
 var ErrOutOfReach = errors.New("a check may reach only the caller's own address, and no loopback or link-local one: " +
-	"add the network to --consul-check-networks, or use a TTL check")
+	"add the network to --consul-check-networks (127.0.0.0/8 for loopback), or use a TTL check")
 
 var errNoResolver = errors.New("the check has a host name, and --dns-resolver is none: use an IP address")
 
