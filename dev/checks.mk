@@ -27,7 +27,8 @@ RATE ?= 50
 	bench-production bench-size bench-baseline bench-catalog \
 	bench-compare targets speed cores core-speed nobody-waits unread-answers many-watches many-sessions bench-leases \
 	tool tool-on-zookeeper peer-settings packages image chart alerts pgo dashboard-picture finished-level list simulation mutants \
-	hour-of-faults small-defects gate-protects no-needless-waits history-undo history-day history-cost quiet-month lone-writes recipes contention contention-secure registry-outage registry-storm services nacos embed
+	hour-of-faults small-defects gate-protects no-needless-waits history-undo history-day history-cost quiet-month lone-writes recipes contention contention-secure registry-outage registry-storm services embed \
+	nacos registries consul bench-registries
 
 list:
 	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*## / { printf "  %-20s %s\n", $$1, $$2 }' dev/checks.mk
@@ -142,8 +143,12 @@ services: ## Dubbo, Spring Cloud and Curator are found by DNS; 10,000 instances 
 	cd test && OKAPI_REQUIRE_CLIENTS=1 ../dev/run-tests TestProviders ./services -- -jvm
 	cd test && ../dev/run-tests TestManyInstances ./services -- -instances 10000
 
-nacos: ## five Nacos clients and Dubbo work; 1,000 instances outlast restarts, a killed leader and 5 minutes without a quorum
-	cd test && ../dev/run-tests 'Test.*' ./nacos -- -outage 5m
+nacos: registries
+registries: ## clients of Nacos, Consul and Eureka see each other; answers equal Eureka's; 1,000 Nacos instances outlast faults
+	cd test && ../dev/run-tests 'Test.*' ./registries -- -outage 5m
+
+consul: ## answers equal Consul's; locks, Patroni and OpenTofu outlast a killed leader, and 2,000 instances 5 minutes without a quorum
+	cd test && ../dev/run-tests 'Test.*' ./consul -- -outage 5m
 
 bench-catalog: ## the cost of a list and of a change, beside 1,000 and 70,000 instances and 10,000 waiting streams
 	cd test && go test ./services -run '^$$' -bench Catalog -benchtime 200x -timeout 30m

@@ -57,8 +57,12 @@ var (
 		name:      "Nacos clients",
 		packages:  map[string]string{"python3-pip": "python3 -m pip --version", "curl": "command -v curl"},
 		download:  "dev/jars nacos-1; dev/jars nacos-2; dev/jars nacos-3; dev/jars nacos-dubbo; go -C test run ./install nacos",
-		build:     `go -C test/nacos/godriver build -o "$PROGRAMS/nacos-driver" .`,
+		build:     `go -C test/registries/godriver build -o "$PROGRAMS/nacos-driver" .`,
 		variables: []string{"OKAPI_NACOS_DRIVER=$PROGRAMS/nacos-driver"},
+	}
+	consul = need{
+		name: "Consul, OpenTofu and Patroni", possible: "command -v micromamba", packages: map[string]string{"python3-pip": "python3 -m pip --version"},
+		download: "dev/conda-program consul 1.7.3 consul; dev/conda-program opentofu 1.11.5 tofu; go -C test run ./install patroni-consul",
 	}
 	resolvers = need{
 		name:     "HAProxy, dnsmasq and dig",

@@ -174,8 +174,9 @@ var processSteps = []step{
 		name: "services", seconds: 35, needs: []need{programs, etcd, zooKeeper, namespaces, resolvers},
 		paths: []string{"internal/admin/catalog/", "internal/admin/dns/", "internal/admin/services/", "test/services/"},
 	}),
-	process("./nacos", step{
-		name: "nacos", seconds: 420, needs: []need{programs, zooKeeper, namespaces, nacosClients},
+	process("./consul", step{name: "consul", seconds: 320, needs: []need{programs, consul}}),
+	process("./registries", step{
+		name: "registries", seconds: 420, needs: []need{programs, zooKeeper, namespaces, nacosClients},
 	}),
 	{
 		name: "harness", seconds: 5, waits: true, module: "test", packages: []string{"./harness", "./robustness/check", "./stockclient"},

@@ -22,7 +22,7 @@ var packageSets = map[string]packageSet{
 	"node-etcd":   {npm, []string{"etcd3@1.1.2", "@grpc/grpc-js@1.14.7"}},
 	// For consul/testdata/patroni_nodes.py.
 	"patroni-consul": {pip, []string{"patroni[consul,psycopg3]==4.1.5", "py-consul==1.7.1"}},
-	// For nacos/drivers.
+	// For registries/drivers.
 	"nacos": {pip, []string{"nacos-sdk-python==3.2.0", "grpcio==1.86.1"}},
 	// For the example of docs/testing.md.
 	"pytest": {pip, []string{"pytest==9.2.0", "kazoo==2.10.0"}},
