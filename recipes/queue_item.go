@@ -62,8 +62,8 @@ func (it *Item) checkClaim() store.Op {
 	return store.Op{Kind: store.Check, Path: it.claim.entry.path, Was: it.claim.entry.Entry, NameRecurs: true}
 }
 
-// commit deletes the item while the claim exists. The claim stays until its release. So if a second attempt finds the
-// claim and no item, the first one has deleted the item.
+// commit deletes the item while the claim exists. The claim stays until its release, or until a new item has its name.
+// So if a second attempt finds the claim and no item, the first one has deleted the item.
 func (it *Item) commit(ctx context.Context) error {
 	h := it.claim
 	claimed := h.recipe.withGuard(it.checkClaim())

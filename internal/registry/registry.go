@@ -15,6 +15,7 @@ package registry
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"strconv"
@@ -67,10 +68,13 @@ func (s *Server) CatchUp(ctx context.Context) bool {
 func (s *Server) RequireCurrent(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, admin.StaleAfter(s.Member.ElectionTimeout))
 	defer cancel()
-	if s.Registry.IsCutOff() || s.Member.Data.ReadIndex(ctx) != nil {
+	if s.Registry.IsCutOff() {
 		return ErrNoQuorum
 	}
-	return nil
+	if err := s.Member.Data.ReadIndex(ctx); err == nil || errors.Is(err, admin.ErrNoSource) {
+		return err
+	}
+	return ErrNoQuorum
 }
 
 // RequireQuorum lets a write fail at once, so that its client has time to try another member.

@@ -88,6 +88,10 @@ func TestConsulIndexOutlastsACompaction(t *testing.T) {
 		if text, after := m.indexed(fmt.Sprint("GET /v1/kv/config/?recurse&wait=55s&index=", before)); after != before {
 			s.t.Errorf("the index has moved from %d to %d: %s", before, after, text)
 		}
+		m.compactAll() // So does a restore, and the client may have a value that is lost.
+		if _, index := m.indexed(fmt.Sprint("GET /v1/kv/config/a?wait=1s&index=", before+1)); index <= before+1 {
+			s.t.Errorf("an index that cannot be checked was confirmed: %d", index)
+		}
 		if _, index := m.indexed("GET /v1/kv/config/?recurse&index=999999"); index < before || index > before+100 {
 			s.t.Errorf("after an index of another cluster: %d, want one of this cluster", index)
 		}

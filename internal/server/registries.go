@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/etcd"
 	"github.com/okapi-kv/okapi/internal/registry"
 	"github.com/okapi-kv/okapi/internal/registry/consul"
@@ -31,7 +32,7 @@ func (m *member) runRegistries(ctx context.Context, servers *group, shared etcd.
 			m.Log.Warn("Consul clients never compact, so old values will fill the quota: set --auto-compaction-retention 1h, unless an etcd client compacts")
 		}
 		server := consul.New(consul.Options{
-			Options: o, Port: port, Datacenter: m.Config.ConsulDatacenter, IsDiskFull: func() bool { return m.replica.Status().DiskFull },
+			Options: o, Port: port, Datacenter: m.Config.ConsulDatacenter, IsAtLimit: m.isAtLimit,
 			Reach: probe.Reach{Networks: m.Config.CheckNetworks(), Resolver: hostResolver(m.Config.DNSResolver), Dial: m.Network.Dial},
 		})
 		servers.run(func() error { return server.Run(ctx) })
@@ -41,4 +42,8 @@ func (m *member) runRegistries(ctx context.Context, servers *group, shared etcd.
 		server := eureka.New(port, o)
 		servers.run(func() error { return server.Run(ctx) })
 	}
+}
+
+func (m *member) isAtLimit() bool {
+	return m.replica.Status().DiskFull || m.admit(command.Etcd, &command.LeaseGrant{}, 0) != nil
 }

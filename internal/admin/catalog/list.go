@@ -55,8 +55,9 @@ type List struct {
 	memo
 }
 
-// Position rises with each change of an item or of the users. It is never 0, and equal at all members.
-func Position(v state.View) uint64 { return v.Seq() + v.Auth().Revision + 1 }
+// Position rises with each change of an item or of the users, and with a restore that bumps the revision. It is never
+// 0, and equal at all members.
+func Position(v state.View) uint64 { return v.Seq() + uint64(v.Revision()) + v.Auth().Revision + 1 }
 
 // All returns the instances with their entries.
 func (l *List) All() iter.Seq2[*api.Instance, *services.Decoded] {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -19,6 +20,8 @@ type Overview struct {
 	Lists []*List
 	// ChangedAt is as in List.
 	ChangedAt uint64
+	// ReadAt orders the overviews of a member.
+	ReadAt time.Time
 
 	memo
 }
@@ -60,7 +63,7 @@ func (c *Catalog) tryOverview(caller *command.Caller) (_ *Overview, login state.
 	next, visible := &Overview{}, map[*listing][]*services.Decoded{}
 	c.read(func(v state.View) {
 		x := c.index
-		next.Viewer, next.ChangedAt, login = x.viewer(caller), x.changedAt, v.IsLoggedIn(caller)
+		next.Viewer, next.ChangedAt, next.ReadAt, login = x.viewer(caller), x.changedAt, time.Now(), v.IsLoggedIn(caller)
 		if login == state.OK && next.Viewer == viewer && (slot.index != x || slot.changes != x.changes) {
 			slot.index, slot.changes, listings = x, x.changes, x.listings(&stepper{view: v})
 		}

@@ -124,7 +124,7 @@ func (k *checker) run(ctx context.Context, keep func() (bool, error)) {
 		if err == nil && !isKept {
 			return
 		}
-		if err != nil || k.isFull() || k.options.IsDiskFull() {
+		if err != nil || k.isFull() {
 			k.writableSince = time.Now()
 		}
 		if err == nil {

@@ -76,7 +76,7 @@ func (s *Server) indexOf(v state.View, r keyRange, kvs []state.KeyValue, known i
 	for i := range kvs {
 		newest = max(newest, kvs[i].ModRevision)
 	}
-	if !r.isPrefix && len(kvs) > 0 && kvs[0].Key == r.key {
+	if !r.isPrefix && len(kvs) > 0 && kvs[0].Key == r.key && newest >= known {
 		// Patroni expects the ModifyIndex. Only the end of a holder does not show in it.
 		if p := pairsOf(kvs)[0]; p.holder.Session != "" || !p.meta.WasHeld && (newest > known || s.counts.at(v, r, known) <= len(kvs)) {
 			return newest

@@ -39,8 +39,8 @@ type Options struct {
 	Port       net.Listener
 	Datacenter string
 	Reach      probe.Reach
-	// IsDiskFull reports whether the cluster refuses writes for a lack of disk space.
-	IsDiskFull func() bool
+	// IsAtLimit reports whether the disks are full, or there are too many leases.
+	IsAtLimit func() bool
 }
 
 const protocol = "consul"

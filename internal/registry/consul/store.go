@@ -111,12 +111,12 @@ func (s *Server) ownKey(key string) (it state.Item) {
 	return it
 }
 
-// isFull reports whether the NOSPACE alarm refuses new keys and leases.
+// isFull reports whether new keys or leases are refused.
 func (s *Server) isFull() (is bool) {
 	s.Member.Data.Read(func(v state.View) {
 		is = slices.ContainsFunc(v.Alarms(), func(a state.Alarm) bool { return a.Type == command.AlarmNoSpace })
 	})
-	return is
+	return is || s.options.IsAtLimit()
 }
 
 // hasTree reports whether entries are znodes.

@@ -85,7 +85,7 @@ func (d *delta) advance(next *catalog.Overview) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := time.Now()
-	if d.last != nil && next != d.last && next.ChangedAt >= d.last.ChangedAt {
+	if d.last != nil && next != d.last && !next.ReadAt.Before(d.last.ReadAt) {
 		d.compareLocked(next, now)
 		d.last, d.staleAt = next, now
 	}
@@ -121,7 +121,9 @@ func (d *delta) current() *document {
 
 func (d *delta) compareLocked(next *catalog.Overview, now time.Time) {
 	note := func(key [2]string, in instance, action string) {
-		in.Action = action
+		if in.Action = action; action == actionDeleted { // The caller may have lost its permission.
+			in.Metadata = metadata{}
+		}
 		d.changes[key] = change{newListed(&in, 0), now}
 	}
 	before, after := onlyIn(d.last, next), onlyIn(next, d.last)

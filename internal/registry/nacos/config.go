@@ -66,12 +66,18 @@ func (c *call) currentConfig(ctx context.Context) (config, error) {
 	isCurrent := c.CatchUp(ctx)
 	found, err := c.readConfig(c.configName, &c.caller)
 	switch {
-	case err != nil, len(found.content) > 0 && (isCurrent || c.Registry.IsCutOff()):
+	case err != nil, len(found.content) > 0 && (isCurrent || c.mayStayBehind()):
 		return found, err
 	case !isCurrent: // The client would replace or delete its own copy, which may be newer.
 		return found, registry.ErrNoQuorum
 	}
 	return found, registry.Refuse(http.StatusNotFound, "the configuration %s does not exist in the group %s", c.DataID, c.Group)
+}
+
+// mayStayBehind reports whether a retry may never find the member current: it is cut off, or depends on a source.
+func (s *Server) mayStayBehind() (may bool) {
+	s.Member.Data.Read(func(v state.View) { may = !v.ExpiresHere(false) || !v.ExpiresHere(true) })
+	return may || s.Registry.IsCutOff()
 }
 
 func (c *call) queryConfig(ctx context.Context) (object, error) {
