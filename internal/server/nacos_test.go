@@ -110,6 +110,7 @@ func TestNacosWithoutAQuorum(t *testing.T) {
 		m.want("POST "+appConfig+" content=one", "200 true")
 		c := m.dialNacos().register(1)
 		s.down(s.machines[1:]...)
+		m.want("GET "+appConfig+".new", "503") // before the member counts as cut off
 		time.Sleep(10 * time.Second)
 		c.wantPush("ConnectResetRequest")
 		c.want("HealthCheckRequest", "{}", nacosSuccess)

@@ -2,6 +2,7 @@ package eureka
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -112,11 +113,15 @@ func (d *delta) current() *document {
 	for key, c := range d.changes {
 		all[key] = c.listed
 	}
-	d.document = &document{hash: hashOf(d.last), version: d.last.ChangedAt}
-	for _, key := range slices.SortedFunc(maps.Keys(all), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
-		d.document.instances = append(d.document.instances, all[key])
-	}
+	d.document = &document{hash: hashOf(d.last), version: d.last.ChangedAt, instances: slices.SortedFunc(maps.Values(all), compareInDelta)}
 	return d.document
+}
+
+// compareInDelta puts the deletions of an application last. If it becomes empty before an addition, Java's client takes
+// it from the delta as a whole, with the deleted instances.
+func compareInDelta(a, b *listed) int {
+	order := []string{actionAdded, actionModified, actionDeleted}
+	return cmp.Or(cmp.Compare(a.App, b.App), slices.Index(order, a.Action)-slices.Index(order, b.Action), cmp.Compare(a.id(), b.id()))
 }
 
 func (d *delta) compareLocked(next *catalog.Overview, now time.Time) {

@@ -73,7 +73,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) (name string, err
 		return name, err
 	}
 	if err = route.serve(c, r.Context()); admin.StatusOf(err) == http.StatusNotFound {
-		w.Header().Set("Okapi-Error", err.Error()) // Spring would fail to decode a body, and not register again.
+		w.Header().Set("Okapi-Error", err.Error()) // Clients may try to decode a body as an instance.
 		err = registry.Refuse(http.StatusNotFound, "")
 	}
 	return name, err
