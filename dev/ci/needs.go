@@ -74,7 +74,7 @@ var (
 		variables: []string{"CGO_ENABLED=1"},
 	}
 	kazoo    = need{name: "kazoo", packages: map[string]string{"python3-kazoo": "/usr/bin/python3 -c 'import kazoo'"}}
-	npm      = need{name: "npm", packages: map[string]string{"npm": "command -v npm"}}
+	npm      = need{name: "npm", packages: map[string]string{"npm": "command -v npm"}, download: "dev/console --install"}
 	onCall   = need{name: "nginx and strace", packages: map[string]string{"nginx-light": "command -v nginx", "strace": "command -v strace"}}
 	chromium = need{name: "Chromium", packages: map[string]string{"chromium": "command -v chromium"}}
 	// debian is a new machine with systemd, in a container.

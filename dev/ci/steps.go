@@ -198,7 +198,7 @@ var processSteps = []step{
 		except: onCallTests, paths: []string{"internal/admin/console/", "test/console/"},
 	},
 	{
-		name: "on-call", seconds: 110, needs: []need{programs, etcd, kazoo, chromium, onCall}, module: "test/console", packages: everyPackage,
+		name: "on-call", seconds: 110, needs: []need{programs, etcd, kazoo, npm, chromium, onCall}, module: "test/console", packages: everyPackage,
 		tests: onCallTests, paths: []string{"internal/admin/forward.go", "internal/admin/timeline", "internal/server/recorder/"},
 	},
 }
