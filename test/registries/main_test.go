@@ -48,6 +48,7 @@ const (
 // cluster has authentication on, and a machine for clients.
 type cluster struct {
 	*harness.Cluster
+	network *harness.Network
 	machine *harness.Member
 	// servers is the serverAddr of clients.
 	servers string
@@ -55,7 +56,7 @@ type cluster struct {
 	classes harness.JavaClasses
 }
 
-// startCluster grants the user the permissions that docs/nacos.md requires, and one for a key of go-zero.
+// startCluster grants the user the permissions that docs/nacos.md requires, and those for the keys of go-zero.
 func startCluster(t *testing.T, size int) *cluster {
 	t.Helper()
 	network, members := harness.NewNetwork(t, tools, size,
@@ -63,14 +64,16 @@ func startCluster(t *testing.T, size int) *cluster {
 	var servers []string
 	for _, m := range members.Members {
 		harness.Set(m, "--listen-nacos", nacosAddress(m))
+		harness.Set(m, "--listen-consul", consulAddress(m))
+		harness.Set(m, "--listen-eureka", eurekaAddress(m))
 		servers = append(servers, nacosAddress(m))
 	}
-	c := &cluster{Cluster: members, machine: network.AddMachine(), servers: strings.Join(servers, ",")}
+	c := &cluster{Cluster: members, network: network, machine: network.AddMachine(), servers: strings.Join(servers, ",")}
 	c.Start()
 	etcd := c.dialEtcd(t)
 	_, err := etcd.RoleAdd(t.Context(), user)
 	must(t, err)
-	for _, prefix := range []string{"/zk/services/", "/zk/nacos/public/", "/zk/nacos/dev/", "web/"} {
+	for _, prefix := range []string{"/zk/services/", "/zk/nacos/public/", "/zk/nacos/dev/", "web/", "pay/"} {
 		_, err = etcd.RoleGrantPermission(t.Context(), user, prefix, clientv3.GetPrefixRangeEnd(prefix), clientv3.PermissionType(clientv3.PermReadWrite))
 		must(t, err)
 	}
@@ -108,12 +111,15 @@ func (c *cluster) okapi(t *testing.T, args ...string) string {
 	return run(t, c.machine, tools.Okapi, append(args, "--endpoints", c.Members[0].Client, "--user", "root:"+password)...)
 }
 
-// lookUp returns the addresses that DNS has for a service.
-func (c *cluster) lookUp(t *testing.T, service string) []string {
-	resolver := net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
+func (c *cluster) resolver() *net.Resolver {
+	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return c.Members[0].Dial(ctx, network, dnsAddress)
 	}}
-	hosts, _ := resolver.LookupHost(t.Context(), service+".svc.okapi.internal.") // After an error there are none.
+}
+
+// lookUp returns the addresses that DNS has for a service.
+func (c *cluster) lookUp(t *testing.T, service string) []string {
+	hosts, _ := c.resolver().LookupHost(t.Context(), service+".svc.okapi.internal.") // After an error there are none.
 	return hosts
 }
 
@@ -148,7 +154,7 @@ func without(all []string, some ...string) []string {
 	return slices.DeleteFunc(slices.Clone(all), func(one string) bool { return slices.Contains(some, one) })
 }
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
