@@ -41,17 +41,22 @@ const (
 // startDriver starts a client of the default namespace and group.
 func (c *cluster) startDriver(t *testing.T, library string) *driver {
 	t.Helper()
-	cmd := c.driverCommand(t, library)
+	d := newDriver(t, c.machine, library, c.driverCommand(t, library))
+	d.do(t, "connect", c.servers, user, password, "", defaultGroup)
+	return d
+}
+
+func newDriver(t *testing.T, machine *harness.Member, library string, cmd *exec.Cmd) *driver {
+	t.Helper()
 	cmd.Env = append(cmd.Env, environment()...)
 	input, err := cmd.StdinPipe()
 	must(t, err)
-	d := &driver{Process: harness.StartProcess(t, c.machine, cmd), library: library, input: input}
+	d := &driver{Process: harness.StartProcess(t, machine, cmd), library: library, input: input}
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("end of the output of %s:\n%s", library, d.Tail())
 		}
 	})
-	d.do(t, "connect", c.servers, user, password, "", defaultGroup)
 	return d
 }
 
