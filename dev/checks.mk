@@ -145,10 +145,13 @@ services: ## Dubbo, Spring Cloud and Curator are found by DNS; 10,000 instances 
 
 nacos: registries
 registries: ## clients of Nacos, Consul and Eureka see each other; answers equal Eureka's; 1,000 Nacos instances outlast faults
-	cd test && ../dev/run-tests 'Test.*' ./registries -- -outage 5m
+	cd test && ../dev/run-tests 'Test.*' ./registries -- -outage 5m -settle
 
 consul: ## answers equal Consul's; locks, Patroni and OpenTofu outlast a killed leader, and 2,000 instances 5 minutes without a quorum
 	cd test && ../dev/run-tests 'Test.*' ./consul -- -outage 5m
+
+bench-registries: ## 10,000 instances beside Consul and Eureka: registrations, the time until a change shows, and memory
+	cd test && go test ./registries -run '^$$' -bench Registries -benchtime 1x -timeout 15m
 
 bench-catalog: ## the cost of a list and of a change, beside 1,000 and 70,000 instances and 10,000 waiting streams
 	cd test && go test ./services -run '^$$' -bench Catalog -benchtime 200x -timeout 30m

@@ -60,6 +60,11 @@ var (
 		build:     `go -C test/registries/godriver build -o "$PROGRAMS/nacos-driver" .`,
 		variables: []string{"OKAPI_NACOS_DRIVER=$PROGRAMS/nacos-driver"},
 	}
+	registryClients = need{
+		name: "Eureka, Spring Cloud, Prometheus and Traefik", possible: "command -v micromamba",
+		download: `dev/jars eureka-server; dev/jars spring-eureka; dev/jars spring-consul; dev/jars dubbo
+			dev/conda-program prometheus 2.34.0 prometheus; dev/conda-program traefik 3.7.1 traefik`,
+	}
 	consul = need{
 		name: "Consul, OpenTofu and Patroni", possible: "command -v micromamba", packages: map[string]string{"python3-pip": "python3 -m pip --version"},
 		download: "dev/conda-program consul 1.7.3 consul; dev/conda-program opentofu 1.11.5 tofu; go -C test run ./install patroni-consul",
