@@ -113,6 +113,7 @@ func TestRegistriesSeeEachOther(t *testing.T) {
 			m.want(consulService(2, ""), "200")
 			m.want(eurekaInstance(3, ""), "204")
 		}
+		m.wantAll("GET /okapi/v1/status", `"for":"registry","address":"127.0.0.1:(\d+)`, "[8501 8762 8849]")
 		register()
 		m.wantUp("[1 2 3]")
 		for _, step := range [][2]string{{"draining", "[]"}, {"up", "[1 2 3]"}} {

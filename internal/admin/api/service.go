@@ -62,7 +62,7 @@ type Instance struct {
 	// Tags are other things that the entry says, such as the role of a database server.
 	Tags map[string]string `json:"tags,omitempty"`
 	// DNSTags are the tags that a Consul client has registered.
-	DNSTags []string `json:"-"`
+	DNSTags []string `json:"dns_tags,omitempty"`
 	// Since is when the entry was created. It is zero if it is not known.
 	Since time.Time `json:"since,omitzero"`
 	// Owner is the session or lease of the entry, in hexadecimal. It is empty if the entry does not expire.

@@ -144,7 +144,7 @@ type Link struct {
 
 // Listener is an address where a member listens for clients or other members.
 type Listener struct {
-	// For is etcd, zookeeper, peers or metrics.
+	// For is etcd, zookeeper, registry, peers or metrics.
 	For     string `json:"for"`
 	Address string `json:"address"`
 	TLS     bool   `json:"tls"`

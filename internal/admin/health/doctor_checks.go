@@ -280,6 +280,7 @@ func checkSystem(r *Report) (found []Finding) {
 
 func checkProtection(r *Report) (found []Finding) {
 	open, clear, peers, trees := map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
+	openRegistries, clearRegistries := map[string]bool{}, map[string]bool{}
 	r.answering(func(m *Member, s *api.MemberStatus) {
 		for _, d := range s.Listeners {
 			where := fmt.Sprintf("%s (%s)", m.Label(), d.Address)
@@ -289,6 +290,8 @@ func checkProtection(r *Report) (found []Finding) {
 				peers[where] = !d.Identified
 			case d.For == "zookeeper":
 				trees[where] = !d.Identified
+			case d.For == "registry":
+				openRegistries[where], clearRegistries[where] = !r.Cluster.Authentication, r.Cluster.Authentication
 			case d.For == "etcd":
 				open[where] = !d.Identified && !r.Cluster.Authentication
 				clear[where] = !d.TLS && r.Cluster.Authentication
@@ -304,6 +307,10 @@ func checkProtection(r *Report) (found []Finding) {
 			"Turn authentication on: " + version.Docs + "operating/users.md. Or let in only clients with a certificate: --trusted-ca-file"},
 		{api.Warning, clear, "Passwords and data of clients go over the network in clear text: %s.",
 			"Use https in --listen-client-urls: " + version.Docs + "operating/tls.md"},
+		{api.Warning, openRegistries, "Clients need no password at %s, and can change all services and their configuration.",
+			"Turn authentication on. These ports take no certificates."},
+		{api.Note, clearRegistries, "Passwords and data of clients go over the network in clear text: %s.",
+			"The ports for Nacos, Consul and Eureka have no TLS: keep them in a trusted network."},
 		{api.Warning, peers, "Whoever reaches %s can pass for a member: members ask each other for no certificate.",
 			"Let only members reach these ports, or set --peer-cert-file, --peer-key-file and --peer-trusted-ca-file: " + version.Docs + "operating/tls.md"},
 		{api.Note, trees, "ZooKeeper clients need no password at %s, so only ACLs protect the znodes.",

@@ -237,11 +237,12 @@ var ills = []scenario{
 		r.Members[0].Status.Listeners = []api.Listener{
 			{For: "etcd", Address: "10.0.0.1:2379"}, {For: "peers", Address: "10.0.0.1:2380"}, {For: "zookeeper", Address: "10.0.0.1:2181"}, {For: "metrics", Address: "10.0.0.1:2381"},
 			{For: "etcd", Address: "127.0.0.1:2379"}, {For: "peers", Address: "localhost:2380"}, {For: "zookeeper", Address: "[::1]:2181"}, {For: "etcd", Address: "10.0.0.2:2379", Identified: true},
+			{For: "registry", Address: "10.0.0.1:8500"},
 		}
 	}},
 	{"open doors, with authentication", func(r *Report) {
 		r.Cluster.Authentication = true
-		r.Members[0].Status.Listeners = []api.Listener{{For: "etcd", Address: "10.0.0.1:2379"}, {For: "etcd", Address: "10.0.0.2:2379", TLS: true}}
+		r.Members[0].Status.Listeners = []api.Listener{{For: "etcd", Address: "10.0.0.1:2379"}, {For: "etcd", Address: "10.0.0.2:2379", TLS: true}, {For: "registry", Address: "10.0.0.1:8500"}}
 	}},
 	{"one down, whose name a shell would run", func(r *Report) { silence(r, 2, false); r.Members[2].Name = "n3;date" }},
 	{"one down, whose name is a flag", func(r *Report) { silence(r, 2, false); r.Members[2].Name = "--yes" }},

@@ -373,6 +373,10 @@ func (c *preflight) protection() {
 			}
 			c.add(api.Note, "Whoever reaches "+d.Address+" can read, change and delete everything until authentication is turned on.",
 				"See "+version.Docs+"operating/users.md. Or let in only clients with a certificate: --trusted-ca-file")
+		case "registry":
+			if !c.first || c.cfg.RootPassword == "" {
+				c.add(api.Note, "Clients need no password at "+d.Address+" until authentication is turned on.", "See "+version.Docs+"operating/users.md")
+			}
 		case "zookeeper":
 			c.add(api.Note, "ZooKeeper clients need no password at "+d.Address+", so only ACLs protect the znodes.", c.adviseLogin())
 		case "peers":

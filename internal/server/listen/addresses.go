@@ -32,6 +32,9 @@ func ServedPorts(cfg *config.Config) (all []api.Listener) {
 		needs := login || cmp.Or(cfg.ZooKeeperClientAuth, "need") == "need"
 		all = append(all, api.Listener{For: "zookeeper", Address: a, TLS: true, Identified: needs})
 	}
+	for _, a := range slices.Concat(cfg.ListenNacos, cfg.ListenConsul, cfg.ListenEureka) {
+		all = append(all, api.Listener{For: "registry", Address: a})
+	}
 	return slices.DeleteFunc(all, func(d api.Listener) bool { _, _, err := net.SplitHostPort(d.Address); return err != nil })
 }
 

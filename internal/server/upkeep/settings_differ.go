@@ -38,7 +38,7 @@ var commonFlags = []string{
 	"zookeeper-tick-time", "zookeeper-min-session-timeout", "zookeeper-max-session-timeout",
 	"zookeeper-jute-maxbuffer", "zookeeper-max-sessions", "zookeeper-enforce-auth-schemes",
 	"zookeeper-allow-sasl-failed-clients", "zookeeper-let-any-sasl-user-do", "zookeeper-auth-to-local",
-	"zookeeper-kerberos-remove-host", "zookeeper-kerberos-remove-realm", "auto-join",
+	"zookeeper-kerberos-remove-host", "zookeeper-kerberos-remove-realm", "auto-join", "consul-datacenter", "consul-check-networks",
 }
 
 // CommonSettings returns those settings of a member.

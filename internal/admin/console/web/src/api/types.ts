@@ -451,6 +451,7 @@ export interface Instance {
   zone?: string;
   version?: string;
   tags?: Record<string, string>;
+  dns_tags?: string[];
   since?: Time;
   owner?: string;
 }
