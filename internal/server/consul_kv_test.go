@@ -169,6 +169,7 @@ func TestConsulLockOutlastsAnUndo(t *testing.T) {
 			m.want("GET"+lock, `"Flags":7`)
 			m.want("PUT"+lock+"acquire="+other, "200 false")
 			_, before := m.indexed("GET" + lock)
+			m.compactAll()
 			m.want("PUT /v1/session/destroy/"+session, "200")
 			if _, after := m.indexed(fmt.Sprint("GET", lock, "wait=1s&index=", before)); after <= before {
 				s.t.Errorf("the end of the session has moved the index from %d to %d", before, after)

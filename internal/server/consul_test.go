@@ -21,6 +21,7 @@ const consulHealth = "GET /v1/health/service/web"
 func TestConsulTTLChecks(t *testing.T) {
 	withRegistries(t, 1, func(s *site, m *machine) {
 		register := consulService(1, `,"check":{"ttl":"10.0s","Args":null,"deregister_critical_service_after":"1m"}`)
+		m.put("consul.checker") // A copy without a lease must not stop the checks.
 		m.want(register, "200")
 		for range 2 {
 			m.want(consulHealth, `"Status":"critical"`)

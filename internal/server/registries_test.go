@@ -194,7 +194,8 @@ func TestRegistriesPermissions(t *testing.T) {
 		m.want("GET /v1/kv/app/a", "403", as("NONE")...)
 		m.want("GET /v1/kv/?recurse", "403", as("READ")...)
 		m.want("GET /v1/kv/app/?recurse", "200", as("READ")...)
-		write("PUT /v1/session/destroy/"+session, "DELETE /v1/kv/app/?recurse", "PUT /v1/agent/service/deregister/1", "DELETE /eureka/apps/WEB/2")
+		write("PUT /v1/session/destroy/"+session, "DELETE /v1/kv/app/?recurse", "PUT /v1/agent/check/deregister/service:1",
+			"PUT /v1/agent/service/deregister/1", "DELETE /eureka/apps/WEB/2")
 	}, "OKAPI_ROOT_PASSWORD=pw", "OKAPI_BCRYPT_COST=4")
 }
 

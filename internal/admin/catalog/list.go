@@ -38,7 +38,7 @@ func AnyCase(name string) Query {
 }
 
 func (q Query) matches(name string) bool {
-	return q.name == "" || q.name == name || q.anyCase && strings.EqualFold(q.name, name)
+	return q.name == "" || q.name == name || q.anyCase && q.name == strings.ToLower(name)
 }
 
 // List is the result of a query. Callers share it: do not change it.

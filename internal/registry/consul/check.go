@@ -59,7 +59,7 @@ func (k *check) key(who admin.Registrant) string {
 	return checkPrefix + hex.EncodeToString(sum[:16])
 }
 
-// set records a result. The output changes only with the status, because it often has a time or a counter.
+// set records a result. An output stays until the status changes, because it often has a time or a counter.
 func (k *check) set(result probe.Result) {
 	if k.Status == result.Status && k.Output != "" {
 		return

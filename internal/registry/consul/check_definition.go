@@ -172,7 +172,7 @@ func (c *call) removeCheck(ctx context.Context, node, id string) error {
 		return nil
 	})
 	if admin.StatusOf(err) == http.StatusNotFound {
-		return nil
+		return c.refuseIfHidden(handle)
 	}
 	return err
 }

@@ -24,8 +24,8 @@ import (
 //
 // # Idea
 //
-// It compares each stored status with the facts: the lease of a TTL check, or the result of a probe. Each write checks
-// its reason again in the newest state. So a new checker needs no handover, and two at a time do no harm.
+// It compares each stored status with the facts: the lease of a TTL check, or the result of a probe. A write needs the
+// check to be the same. So a new checker needs no handover, and two at a time do no harm.
 //
 // # Why not simpler
 //
@@ -78,7 +78,7 @@ const (
 // runChecks runs a checker whenever there are checks and no other member does, until ctx ends.
 func (s *Server) runChecks(ctx context.Context) {
 	for hasWarned := false; wait.Sleep(ctx, checkerTick); {
-		if !wait.IsClosed(s.Serving) || s.ownKey(checkerKey).Name != "" || s.requireWritable() != nil || !s.hasChecks() {
+		if !wait.IsClosed(s.Serving) || s.ownKey(checkerKey).Owner != 0 || s.requireWritable() != nil || !s.hasChecks() {
 			continue
 		}
 		keep, err := s.elect(ctx)
@@ -110,7 +110,10 @@ func (s *Server) elect(ctx context.Context) (keep func() (bool, error), _ error)
 	if isElected, err := s.create(ctx, itself(), put, checkerTTL); !isElected {
 		return nil, err
 	}
-	return func() (bool, error) { return s.renew(ctx, itself(), put.Lease) }, nil
+	return func() (bool, error) {
+		isKept, err := s.renew(ctx, itself(), put.Lease)
+		return isKept && s.ownKey(checkerKey).Owner == put.Lease, err
+	}, nil
 }
 
 // run works until ctx ends, or this member is not the checker any more.
@@ -194,7 +197,7 @@ func (k *checker) runDue(ctx context.Context) {
 	}
 }
 
-func (k *checker) hasKey(w *watched) bool { return k.ownKey(w.key).Name != "" }
+func (k *checker) hasKey(w *watched) bool { return k.ownKey(w.key).Owner != 0 }
 
 // isOverdue reports whether a check has been critical for too long. By default, a client that still reports stays.
 func (k *checker) isOverdue(w *watched) bool {

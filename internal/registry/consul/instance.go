@@ -141,7 +141,7 @@ func (c *call) find(handle string) (found []*instance) {
 	return found
 }
 
-// updateAll changes the instances with a handle. There are several only after an interrupted renaming. missing begins
+// updateAll changes the instances with a handle. Services may share the ID of a check. missing begins
 // the error for none, and Spring looks for its text.
 func (c *call) updateAll(ctx context.Context, handle, missing string, change func(*instance) error) (first error) {
 	found := c.find(handle)

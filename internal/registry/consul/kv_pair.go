@@ -150,7 +150,7 @@ func (p *pair) writes() (ops []command.Command) {
 // compares returns the conditions that the keys are as they were read. That of the value is the first.
 func (p *pair) compares() (all []command.Compare) {
 	for i, suffix := range suffixes() {
-		all = append(all, unchanged(p.key+suffix, p.stored[i].ModRevision))
+		all = append(all, command.Compare{Key: p.key + suffix, Target: command.CompareMod, Number: p.stored[i].ModRevision})
 	}
 	return all
 }

@@ -161,10 +161,18 @@ func (c *call) deregister(ctx context.Context, handle string) error {
 		return err
 	}
 	found := c.find(handle)
-	if found == nil && len(c.Member.Catalog.Find(handle, new(itself()))) > len(c.Member.Catalog.Find(handle, &c.caller)) {
-		return registry.Refuse(http.StatusForbidden, "Permission denied: you may not read and change this service")
+	if found == nil {
+		return c.refuseIfHidden(handle)
 	}
 	return c.removeAll(ctx, found, isOwn)
+}
+
+// refuseIfHidden keeps a removal from succeeding only because its caller may not read the service.
+func (c *call) refuseIfHidden(handle string) error {
+	if len(c.Member.Catalog.Find(handle, new(itself()))) > len(c.Member.Catalog.Find(handle, &c.caller)) {
+		return registry.Refuse(http.StatusForbidden, "Permission denied: you may not read and change this service")
+	}
+	return nil
 }
 
 func (c *call) removeAll(ctx context.Context, all []*instance, isMeant func(*services.Record) bool) error {

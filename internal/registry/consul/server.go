@@ -8,7 +8,7 @@
 //
 // # Invariants
 //
-//   - A report or probe that changes no status writes nothing.
+//   - A report or probe that changes no status writes nothing, except the first output.
 //   - The index of a response rises with each change of its content, deletions included.
 //   - KV and sessions are linearizable, unless a request says stale.
 package consul
@@ -62,6 +62,9 @@ func (s *Server) Run(ctx context.Context) error {
 
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) (string, error) {
 	name, subject := s.routeOf(r.Method + " " + r.URL.Path)
+	if r.Method == http.MethodGet && r.URL.Path == "/v1/kv" { // Consul redirects it.
+		name = "GET /v1/kv/"
+	}
 	if name == "" {
 		return registry.UnknownRequest, s.refuseUnknown(r)
 	}

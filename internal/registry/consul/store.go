@@ -60,7 +60,7 @@ func errorOf(code state.Code) error {
 	return fmt.Errorf("the cluster has refused the request: %v", code)
 }
 
-// create writes a key with a lease of its own, if there is none. It reports whether it has written.
+// create writes a key with a lease of its own, unless it has a lease. It reports whether it has written.
 func (s *Server) create(ctx context.Context, caller command.Caller, put *command.Put, ttl time.Duration) (isDone bool, err error) {
 	ctx = context.WithoutCancel(ctx) // A client that goes away must not leave a lease.
 	s.Member.Data.Read(func(v state.View) { err = errorOf(v.Authorize(&caller, put)) })
@@ -71,16 +71,12 @@ func (s *Server) create(ctx context.Context, caller command.Caller, put *command
 	if err != nil {
 		return false, err
 	}
-	_, isDone, err = s.propose(ctx, caller, &command.Txn{Compares: []command.Compare{unchanged(put.Key, 0)}, Success: []command.Command{put}})
+	noLease := command.Compare{Key: put.Key, Target: command.CompareLease}
+	_, isDone, err = s.propose(ctx, caller, &command.Txn{Compares: []command.Compare{noLease}, Success: []command.Command{put}})
 	if !isDone {
-		_ = s.revoke(ctx, caller, put.Lease) // After an error, it ends with its TTL.
+		_ = s.revoke(ctx, caller, put.Lease) // After an error, it stays for its whole TTL.
 	}
 	return isDone, err
-}
-
-// unchanged compares the revision of a key, which is 0 if it is missing.
-func unchanged(key string, revision int64) command.Compare {
-	return command.Compare{Key: key, Target: command.CompareMod, Number: revision}
 }
 
 // renew reports whether a lease was still there.

@@ -164,7 +164,7 @@ func (c *call) override(ctx context.Context) error {
 		return err
 	}
 	return c.update(ctx, func(in *instance) {
-		if in.Override = status; status == statusUnknown || in.Status != statusUp { // The client's own wins at its next report.
+		if in.Override = status; status == statusUnknown || in.Status != statusUp { // The client's own wins at its next registration.
 			in.Status = status
 		}
 	})
