@@ -23,6 +23,7 @@ func TestConsulTTLChecks(t *testing.T) {
 		register := consulService(1, `,"check":{"ttl":"10.0s","Args":null,"deregister_critical_service_after":"1m"}`)
 		m.put("consul.checker") // A copy without a lease must not stop the checks.
 		m.want(register, "200")
+		m.want(`PUT /v1/catalog/deregister {"Node":"checked"}`, "200") // It is a name like any other.
 		for range 2 {
 			m.want(consulHealth, `"Status":"critical"`)
 			m.wantUp("[]")

@@ -53,9 +53,10 @@ type (
 // common returns the weight for the record.
 func (w weights) common() int { return min(w.Passing, services.WeightNormal) * services.WeightNormal }
 
-// The handles of entries. An ID is unique only on its node.
-const checkedHandle = "consul checked"
+// checkedHandle finds the entries with checks. It has no blank, so no node has this handle.
+const checkedHandle = "consul-checked"
 
+// An ID is unique only on its node.
 func nodeHandle(node string) string        { return "consul " + node }
 func serviceHandle(node, id string) string { return nodeHandle(node) + " s " + id }
 func checkHandle(node, id string) string   { return nodeHandle(node) + " c " + id }
