@@ -39,10 +39,15 @@ func NewRegistry(o Options) Registry { return Registry{leaseHandlers{newHandlers
 func (r Registry) Put(ctx context.Context, who Registrant, ttl time.Duration, change RecordChange) (written services.Entry, _ error) {
 	g := &registration{leaseHandlers: r.h, Registrant: who}
 	if ttl > 0 {
-		g.ttl = max(int64((ttl+time.Second-1)/time.Second), g.minLeaseTTL)
+		g.ttl = r.LeaseSeconds(ttl)
 	}
 	err := g.run(ctx, "register", func(ctx context.Context) (err error) { written, err = g.put(ctx, change); return err })
 	return written, err
+}
+
+// LeaseSeconds returns the TTL of a lease that lasts at least as long as ttl.
+func (r Registry) LeaseSeconds(ttl time.Duration) int64 {
+	return max(int64((ttl+time.Second-1)/time.Second), r.h.minLeaseTTL)
 }
 
 // Renew renews entries that Put has returned, in one round trip, and updates their values. It returns the indexes of

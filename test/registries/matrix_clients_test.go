@@ -88,7 +88,7 @@ func (x *matrix) addNacos(t *testing.T, library string, number int) {
 	})
 }
 
-// hostsAndPorts returns the addresses in a driver's report, but for those that Nacos marks as not healthy.
+// hostsAndPorts returns the addresses in a driver's report, except those that Nacos marks as not healthy.
 func hostsAndPorts(report string) (all []string) {
 	for in := range strings.SplitSeq(report, "\t") {
 		if f := strings.Fields(in); len(f) == 2 || len(f) > 4 && f[4] != "false" {

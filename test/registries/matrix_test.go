@@ -160,7 +160,7 @@ func (x *matrix) removal(t *testing.T) {
 	})
 }
 
-// addresses returns those of all instances, but for some writers.
+// addresses returns those of all instances, except some writers.
 func (x *matrix) addresses(except ...string) []string {
 	all := []string{bystander}
 	for _, w := range x.writers {

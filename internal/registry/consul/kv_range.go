@@ -78,10 +78,11 @@ func (s *Server) indexOf(v state.View, r keyRange, kvs []state.KeyValue, known i
 	}
 	if !r.isPrefix && len(kvs) > 0 && kvs[0].Key == r.key && newest >= known {
 		// Patroni expects the ModifyIndex. Only the end of a holder does not show in it.
-		if p := pairsOf(kvs)[0]; p.holder.Session != "" || !p.meta.WasHeld && (newest > known || s.counts.at(v, r, known) <= len(kvs)) {
-			if p.holder.Session != "" { // An undo may have removed WasHeld.
-				s.counts.put(countedRange{r, newest}, len(kvs))
-			}
+		switch p := pairsOf(kvs)[0]; {
+		case p.holder.Session != "":
+			s.counts.put(countedRange{r, newest}, len(kvs)) // An undo may have removed WasHeld.
+			return newest
+		case !p.meta.WasHeld && (newest > known || s.counts.at(v, r, known) <= len(kvs)):
 			return newest
 		}
 	}

@@ -66,7 +66,7 @@ func (s *Server) create(ctx context.Context, caller command.Caller, put *command
 	s.Member.Data.Read(func(v state.View) { err = errorOf(v.Authorize(&caller, put)) })
 	if err == nil {
 		put.Lease = rand.Int64() | 1
-		_, _, err = s.propose(ctx, caller, &command.LeaseGrant{ID: put.Lease, TTL: max(int64((ttl+time.Second-1)/time.Second), s.Member.MinLeaseTTL)})
+		_, _, err = s.propose(ctx, caller, &command.LeaseGrant{ID: put.Lease, TTL: s.Registry.LeaseSeconds(ttl)})
 	}
 	if err != nil {
 		return false, err

@@ -25,8 +25,8 @@ import (
 // # Why not simpler
 //
 // An empty delta with the right hash code would make a client fetch everything after most changes. But the hash code
-// only counts, so it hides an instance that has replaced another. A refusal makes Java's client fetch everything, but
-// Python's takes it for a dead server.
+// only counts, so it hides an instance that has replaced another. A refusal will not do either: Python's client
+// takes it for a dead server.
 type delta struct {
 	usedAt time.Time // guarded by the lock of deltas
 
