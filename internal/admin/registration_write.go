@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
@@ -21,9 +20,16 @@ type location struct {
 	key string
 }
 
-func (g *registration) locate(path string) location {
-	var settings command.Settings
-	g.data.Read(func(v state.View) { settings, _ = v.Settings() })
+func (g *registration) locate(path string) (at location) {
+	g.data.Read(func(v state.View) { at = locationOf(v, path) })
+	return at
+}
+
+// EntryName returns the item for the path of a Registrant.
+func EntryName(v state.View, path string) api.Name { return locationOf(v, path).name }
+
+func locationOf(v state.View, path string) location {
+	settings, _ := v.Settings()
 	if settings.TreePrefix == "" {
 		return location{api.Name{Key: path}, path}
 	}
@@ -33,8 +39,7 @@ func (g *registration) locate(path string) location {
 // needsEdits returns the current value for keysFull.
 func (g *registration) needsEdits() (needs bool) {
 	g.data.Read(func(v state.View) {
-		alarmed := slices.ContainsFunc(v.Alarms(), func(a state.Alarm) bool { return a.Type == command.AlarmNoSpace })
-		needs = alarmed && g.name.Node() && v.Level() >= command.LevelEdits
+		needs = v.HasAlarm(command.AlarmNoSpace) && g.name.Node() && v.Level() >= command.LevelEdits
 	})
 	return needs
 }

@@ -117,3 +117,6 @@ func (v View) Txn(c *command.Caller, t *command.Txn) (*TxnResult, Code) {
 
 // Alarms returns the alarms that are on, by member and type. The slice must not be changed.
 func (v View) Alarms() []Alarm { return v.m.alarms.list }
+
+// HasAlarm reports whether an alarm of the type is on for any member.
+func (v View) HasAlarm(typ command.AlarmType) bool { return v.m.alarms.active(typ) }

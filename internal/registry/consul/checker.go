@@ -283,7 +283,7 @@ func (k *checker) unusedKeys() (leases []int64) {
 			if it.Owner == 0 || v.Time()-it.ChangedMS < sweepInterval.Milliseconds() || json.Unmarshal(it.Data, &stored) != nil {
 				return true
 			}
-			if entry, _ := b.Item(stored.Entry, hasTree(v)); !bytes.Contains(entry.Data, []byte(stored.Token)) {
+			if entry, _ := b.Item(stored.Entry, admin.EntryName(v, stored.Entry).Node()); !bytes.Contains(entry.Data, []byte(stored.Token)) {
 				leases = append(leases, it.Owner)
 			}
 			return true

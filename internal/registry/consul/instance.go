@@ -75,13 +75,14 @@ func instanceOf(r *services.Record) *instance {
 
 // instanceAt decodes an entry. It returns nil if the entry is not where this server would write it, such as a copy.
 func (s *Server) instanceAt(entry *services.Decoded) *instance {
-	var isZnode bool
-	s.Member.Data.Read(func(v state.View) { isZnode = hasTree(v) })
 	r, _ := services.ParseRecord(entry.Value)
-	if in := instanceOf(&r); in != nil && api.NameOf(in.as(itself()).Path(), isZnode) == entry.Name {
-		return in
-	}
-	return nil
+	in := instanceOf(&r)
+	s.Member.Data.Read(func(v state.View) {
+		if in != nil && admin.EntryName(v, in.as(itself()).Path()) != entry.Name {
+			in = nil
+		}
+	})
+	return in
 }
 
 // as names the entry for a write.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
@@ -109,14 +108,6 @@ func (s *Server) ownKey(key string) (it state.Item) {
 
 // isFull reports whether new keys or leases are refused.
 func (s *Server) isFull() (is bool) {
-	s.Member.Data.Read(func(v state.View) {
-		is = slices.ContainsFunc(v.Alarms(), func(a state.Alarm) bool { return a.Type == command.AlarmNoSpace })
-	})
+	s.Member.Data.Read(func(v state.View) { is = v.HasAlarm(command.AlarmNoSpace) })
 	return is || s.options.IsAtLimit()
-}
-
-// hasTree reports whether entries are znodes.
-func hasTree(v state.View) bool {
-	settings, _ := v.Settings()
-	return settings.TreePrefix != ""
 }

@@ -183,8 +183,7 @@ func (f *Follower) setPhase(ctx context.Context, a *follow.ActiveAttempt, phase 
 func (f *Follower) checkRoom() (err error) {
 	f.o.Member.Read(func(v state.View) {
 		settings, _ := v.Settings()
-		isFull := slices.ContainsFunc(v.Alarms(), func(a state.Alarm) bool { return a.Type == command.AlarmNoSpace })
-		if isFull || settings.QuotaBytes > 0 && v.Sizes().Plain >= settings.QuotaBytes {
+		if v.HasAlarm(command.AlarmNoSpace) || settings.QuotaBytes > 0 && v.Sizes().Plain >= settings.QuotaBytes {
 			err = errors.New("clients could not write here, because the keys have reached the quota: restart okapi with a higher --quota-backend-bytes")
 		}
 	})
