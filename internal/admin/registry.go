@@ -45,6 +45,17 @@ func (r Registry) Put(ctx context.Context, who Registrant, ttl time.Duration, ch
 	return written, err
 }
 
+// Heartbeat is Put for a request that names no TTL. change takes it from the record.
+func (r Registry) Heartbeat(ctx context.Context, who Registrant, change func(old *services.Record) (services.Record, time.Duration, error)) error {
+	g := &registration{leaseHandlers: r.h, Registrant: who}
+	withTTL := func(old *services.Record) (services.Record, error) {
+		next, ttl, err := change(old)
+		g.ttl = r.LeaseSeconds(ttl)
+		return next, err
+	}
+	return g.run(ctx, "register", func(ctx context.Context) error { _, err := g.put(ctx, withTTL); return err })
+}
+
 // LeaseSeconds returns the TTL of a lease that lasts at least as long as ttl.
 func (r Registry) LeaseSeconds(ttl time.Duration) int64 {
 	return max(int64((ttl+time.Second-1)/time.Second), r.h.minLeaseTTL)

@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"encoding/xml"
-	"errors"
 	"math"
 	"net/http"
 	"net/url"
@@ -105,28 +104,22 @@ func (in *instance) normalize() {
 	}
 }
 
-// errOtherLease says that a heartbeat has guessed the lease of its instance wrongly.
-var errOtherLease = registry.Refuse(http.StatusConflict, "the instance has just changed its lease: send the heartbeat again")
-
 func (c *call) heartbeat(ctx context.Context) error {
-	seconds, dirtyMS := number(leaseSecondsDefault), scalar(c.r.URL.Query().Get("lastDirtyTimestamp")).ms()
+	who, err := c.registrant()
+	if err != nil {
+		return err
+	}
 	var outdated error
-	renew := func(r *services.Record) (services.Record, error) {
-		switch in := registered(r); {
-		case in == nil || in.Status == statusUnknown:
-			return services.Record{}, c.notRegistered()
-		case in.Lease.Seconds != seconds:
-			seconds = in.Lease.Seconds
-			return *r, errOtherLease
-		case dirtyMS > in.DirtyMS.ms():
+	err = c.Registry.Heartbeat(ctx, who, func(r *services.Record) (services.Record, time.Duration, error) {
+		in := registered(r)
+		if in == nil || in.Status == statusUnknown {
+			return services.Record{}, 0, c.notRegistered()
+		}
+		if scalar(c.r.URL.Query().Get("lastDirtyTimestamp")).ms() > in.DirtyMS.ms() {
 			outdated = registry.Refuse(http.StatusNotFound, "the registration is older than this heartbeat: register again")
 		}
-		return r.WithStatus(r.Reported, r.Override), nil // This undoes half a removal.
-	}
-	err := c.put(ctx, seconds, renew)
-	if errors.Is(err, errOtherLease) {
-		err = c.put(ctx, seconds, renew)
-	}
+		return r.WithStatus(r.Reported, r.Override), time.Duration(in.Lease.Seconds) * time.Second, nil // This undoes half a removal.
+	})
 	return cmp.Or(err, outdated)
 }
 
