@@ -274,7 +274,8 @@ func (t *lockRequest) checkOthers() error {
 	t.data.Read(func(v state.View) {
 		b := state.Browse(v, &command.Caller{Protocol: command.Internal})
 		self, _ = b.Item(t.Name.Path+t.Name.Key, t.Name.Node()) // It is empty if there is none.
-		if found = otherContender(&self); found != nil || !t.Name.Node() {
+		holder, _ := b.Item(t.Name.Key+ConsulHolderSuffix, false)
+		if found = cmp.Or(otherContender(&self), otherContender(&holder)); found != nil || !t.Name.Node() {
 			return
 		}
 		b.Items(state.Scope{Node: true, Below: t.Name.Path, Depth: 1}, func(it *state.Item) bool {

@@ -30,6 +30,9 @@ type otherLayout struct {
 // sequenceGroup matches the number of a sequential znode, also after its 32 bits have overflowed.
 const sequenceGroup = `([0-9]{10}|-[0-9]{9,10})$`
 
+// ConsulHolderSuffix follows a key that a client of Consul has locked, in the name of its holder's key.
+const ConsulHolderSuffix = "\x00holder"
+
 var otherLayouts = []otherLayout{
 	// WriteLock has the session in the name: in decimal for Java, and in hexadecimal for C.
 	{api.ZooKeeperRecipes, api.Mutex, true, "/x-", regexp.MustCompile(`./x--?[0-9a-f]+-` + sequenceGroup), noLabel},
@@ -44,6 +47,7 @@ var otherLayouts = []otherLayout{
 	{api.PythonEtcd3, api.Mutex, false, "/locks/", regexp.MustCompile(`^/locks/.`), uuidLabel},
 	// tooz puts no slash before the name of the lock.
 	{api.Tooz, api.Mutex, false, "/tooz/locks", regexp.MustCompile(`^/tooz/locks.`), uuidLabel},
+	{api.Consul, api.Mutex, false, ConsulHolderSuffix, regexp.MustCompile(`(?s)^consul/.+` + ConsulHolderSuffix + `$`), consulLabel},
 }
 
 // otherPlaceOf is placeOf for otherLayouts.
@@ -57,7 +61,7 @@ func otherPlaceOf(o state.Owned) (lockPlace, bool) {
 			continue
 		}
 		p := lockPlace{
-			lock:       api.NameOf(o.Name, o.Node),
+			lock:       wholeLockOf(o.Name, o.Node),
 			lockPrefix: lockPrefix{like: l.like, kind: l.kind},
 			name:       o.Name,
 			node:       o.Node,
@@ -74,7 +78,11 @@ func otherPlaceOf(o state.Owned) (lockPlace, bool) {
 }
 
 // isWholeLock reports whether the place is a lock of one znode or key, which has no queue.
-func (p *lockPlace) isWholeLock() bool { return p.lock == api.NameOf(p.name, p.node) }
+func (p *lockPlace) isWholeLock() bool { return p.lock == wholeLockOf(p.name, p.node) }
+
+func wholeLockOf(place string, node bool) api.Name {
+	return api.NameOf(strings.TrimSuffix(place, ConsulHolderSuffix), node)
+}
 
 // otherContender returns the contender of an item that has one of otherLayouts; nil for any other item.
 func otherContender(it *state.Item) *contender {
@@ -160,6 +168,12 @@ func helixLabel(it *state.Item) (string, bool) {
 	var v struct{ ID string }
 	err := json.Unmarshal(it.Data, &v)
 	return v.ID, err == nil
+}
+
+func consulLabel(it *state.Item) (string, bool) {
+	var v struct{ Session string }
+	err := json.Unmarshal(it.Data, &v)
+	return "session " + v.Session, err == nil
 }
 
 // uuidLabel returns the 16 bytes of a UUID in hexadecimal.

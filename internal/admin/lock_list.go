@@ -197,6 +197,9 @@ func contenderAt(p lockPlace, it *state.Item) contender {
 	if !it.Node {
 		c.Token, c.number = it.Create, it.Create
 	}
+	if p.like == api.Consul { // One txn can give the key to the next holder.
+		c.Token, c.Since = it.Revision, api.Stamp(it.ChangedMS)
+	}
 	if sent.Text != nil && len(*sent.Text) <= whoMax {
 		c.Label = *sent.Text
 	}

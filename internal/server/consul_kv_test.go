@@ -178,3 +178,25 @@ func TestConsulLockOutlastsAnUndo(t *testing.T) {
 		}
 	})
 }
+
+func TestConsulLocksAreListed(t *testing.T) {
+	withRegistries(t, 1, func(_ *site, m *machine) {
+		const contend = `POST /okapi/v1/lock {"name":"key:consul/job","owner":"1","ttl_ms":5000,"begin":true}`
+		first, second := m.createSession(`{}`), m.createSession(`{}`)
+		m.want("PUT /v1/kv/job?acquire="+first, "200 true")
+		m.want("GET /okapi/v1/locks?name=key:consul/job", `"name":"key:consul/job","kind":"lock","like":"consul"`)
+		m.want(contend, "is in use (consul lock)")
+		_, index := m.indexed(fmt.Sprintf(`PUT /v1/txn [{"KV":{"Verb":"unlock","Key":"job","Session":%q}},{"KV":{"Verb":"lock","Key":"job","Session":%q}}]`, first, second))
+		m.wantAll("GET /okapi/v1/locks", `"holds":true,"who":"session `+second+`".*"token":(\d+)`, fmt.Sprint([]int{index}))
+		m.want("PUT /v1/kv/job?release="+second, "200 true")
+		m.want(contend, `"holds":true`)
+	})
+}
+
+func TestConsulTxnResultsHaveABound(t *testing.T) {
+	withRegistries(t, 1, func(_ *site, m *machine) {
+		m.want("PUT /v1/kv/large "+strings.Repeat("x", 512<<10), "200 true")
+		m.want("PUT /v1/txn ["+strings.Repeat(`{"KV":{"Verb":"get","Key":"large"}},`, 17)+`{"KV":{"Verb":"set","Key":"a"}}]`, "400")
+		m.want("GET /v1/kv/a", "404")
+	})
+}

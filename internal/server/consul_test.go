@@ -151,3 +151,16 @@ func TestConsulOwnFaultsRemoveNothing(t *testing.T) {
 		restart("[critical critical]")
 	}, "OKAPI_CONSUL_CHECK_NETWORKS=127.0.0.1")
 }
+
+// TestConsulAtTheLimitOfLeases leaves no lease for the checker, and then none for a client to revive its check.
+func TestConsulAtTheLimitOfLeases(t *testing.T) {
+	withRegistries(t, 1, func(s *site, m *machine) {
+		m.want(consulService(1, `,"Check":{"DeregisterCriticalServiceAfter":"1m","Status":"passing","TTL":"20s"}`), "200")
+		s.down(m)
+		s.env = []string{"OKAPI_MAX_LEASES=1"}
+		s.serveRegistries(m)
+		time.Sleep(100 * time.Second)
+		m.want("PUT /v1/agent/check/pass/service:1", "--max-leases")
+		m.wantAll(consulHealth, `"Status":"(\w+)"`, "[critical]")
+	})
+}

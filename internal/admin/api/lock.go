@@ -24,6 +24,7 @@ const (
 	PythonEtcd3      = "python-etcd3"
 	Tooz             = "tooz"
 	Kubernetes       = "kubernetes"
+	Consul           = "consul"
 )
 
 // The kinds of locks.

@@ -21,7 +21,7 @@ func locksCommand() *cobra.Command {
 			"fencing token. You see the locks that you may read.\n\n" +
 			"It recognizes these layouts:\n\n" +
 			"- the locks, semaphores and elections of Curator, kazoo and etcd's package concurrency;\n" +
-			"- ZooKeeper's recipes, Solr, Kafka, HBase, Hadoop, Helix, ElasticJob, python-etcd3 and tooz;\n" +
+			"- ZooKeeper's recipes, Solr, Kafka, HBase, Hadoop, Helix, ElasticJob, python-etcd3, tooz and Consul;\n" +
 			"- ephemeral znodes and keys with a lease that are named leader, such as Patroni's;\n" +
 			"- Kubernetes Leases, except those of nodes and API servers. One request reads at most 2000 of them. They count as expired by your clock.",
 	}

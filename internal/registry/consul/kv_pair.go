@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/registry"
@@ -63,7 +64,7 @@ const (
 	kvPrefix     = "consul/"
 	sideMark     = "\x00"
 	metaSuffix   = sideMark + "meta"
-	holderSuffix = sideMark + "holder"
+	holderSuffix = admin.ConsulHolderSuffix
 	// valueBytesMax is Consul's limit.
 	valueBytesMax = 512 << 10
 )
