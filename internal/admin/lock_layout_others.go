@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
@@ -47,7 +48,7 @@ var otherLayouts = []otherLayout{
 	{api.PythonEtcd3, api.Mutex, false, "/locks/", regexp.MustCompile(`^/locks/.`), uuidLabel},
 	// tooz puts no slash before the name of the lock.
 	{api.Tooz, api.Mutex, false, "/tooz/locks", regexp.MustCompile(`^/tooz/locks.`), uuidLabel},
-	{api.Consul, api.Mutex, false, ConsulHolderSuffix, regexp.MustCompile(`(?s)^consul/.+` + ConsulHolderSuffix + `$`), consulLabel},
+	{api.Consul, api.Mutex, false, ConsulHolderSuffix, regexp.MustCompile(`(?s)^` + services.ConsulKeys + `.+` + ConsulHolderSuffix + `$`), consulLabel},
 }
 
 // otherPlaceOf is placeOf for otherLayouts.

@@ -127,6 +127,9 @@ func (g *registration) read() (state.Item, *services.Record, error) {
 	if _, isListed := services.InstanceOf(services.Entry{Name: g.name, Value: it.Data}); !ok || !isListed {
 		return it, nil, refuse("other-layout", "%v exists, and is no instance of okapi's registry: take another id", g.name)
 	}
+	if owner := record.Protocol(); owner != "" && g.Protocol != "" && owner != g.Protocol {
+		return it, nil, refuse("other-layout", "%v was registered through the %s port: change it there, or take another id", g.name, owner)
+	}
 	return it, &record, nil
 }
 

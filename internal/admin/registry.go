@@ -20,6 +20,8 @@ type Registry struct{ h leaseHandlers }
 type Registrant struct {
 	Caller      command.Caller
 	Service, ID string
+	// Protocol may not change the entry of another one. It is empty for okapi's own API, which may change all.
+	Protocol string
 }
 
 // Path returns the znode of the instance, or its key if the tree has no prefix.

@@ -78,7 +78,7 @@ func (h leaseHandlers) deregister(w http.ResponseWriter, r *http.Request, caller
 }
 
 func newInstanceRequest(r *http.Request, caller command.Caller) *instanceRequest {
-	g := &instanceRequest{Registrant: Registrant{caller, r.PathValue("name"), r.PathValue("id")}}
+	g := &instanceRequest{Registrant: Registrant{Caller: caller, Service: r.PathValue("name"), ID: r.PathValue("id")}}
 	if origin := auth.Origin(r.RemoteAddr); origin != nil {
 		g.callerIP = origin[0].ID
 	}

@@ -200,3 +200,13 @@ func TestConsulTxnResultsHaveABound(t *testing.T) {
 		m.want("GET /v1/kv/a", "404")
 	})
 }
+
+func TestConsulLockIsNoService(t *testing.T) {
+	withRegistries(t, 1, func(_ *site, m *machine) {
+		session := m.createSession(`{"Behavior":"delete"}`)
+		for _, key := range []string{"shards/3", "service/web/10.0.0.5:80"} {
+			m.want("PUT /v1/kv/"+key+"?acquire="+session+" 10.0.0.5:80", "200 true")
+		}
+		m.wantAll("GET /okapi/v1/services", `"name":"(.*?)"`, "[]")
+	})
+}

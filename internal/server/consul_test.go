@@ -1,6 +1,7 @@
 package server
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/support/parallel"
 )
 
@@ -162,5 +164,53 @@ func TestConsulAtTheLimitOfLeases(t *testing.T) {
 		time.Sleep(100 * time.Second)
 		m.want("PUT /v1/agent/check/pass/service:1", "--max-leases")
 		m.wantAll(consulHealth, `"Status":"(\w+)"`, "[critical]")
+	})
+}
+
+func TestConsulFullTreeRemovesNothing(t *testing.T) {
+	withRegistries(t, 1, func(_ *site, m *machine) {
+		m.want(consulService(1, `,"Check":{"DeregisterCriticalServiceAfter":"1m","TTL":"10s"}`), "200")
+		for size := 1 << 19; size > 0; size /= 2 {
+			m.ask(fmt.Sprintf(`POST /v3/kv/put {"key":%q,"value":%q}`, b64(fmt.Sprint("/zk/", size)), b64(strings.Repeat("x", size))))
+		}
+		for range 10 {
+			m.want("PUT /v1/agent/check/pass/service:1", "507")
+			time.Sleep(9 * time.Second)
+		}
+	}, "OKAPI_TREE_QUOTA_BYTES=1000000")
+}
+
+// TestConsulMistakesDeleteNothing misspells the fields that narrow a deletion, and names other scopes.
+func TestConsulMistakesDeleteNothing(t *testing.T) {
+	withRegistries(t, 1, func(_ *site, m *machine) {
+		const deregister = `PUT /v1/catalog/deregister {"node":"127.0.0.1",`
+		m.want(consulService(1, ""), "200")
+		m.want("PUT /v1/kv/a kept", "200")
+		for field, want := range map[string]string{"service_id": "400", "Prefix": "400", "Namespace": "501", "Partition": "501"} {
+			m.want(deregister+`"`+field+`":"x"}`, want)
+			m.want(`PUT /v1/txn [{"KV":{"Verb":"delete-tree","`+field+`":"x"}}]`, want)
+		}
+		m.want("DELETE /v1/kv/a", "501", "X-Consul-Namespace", "default", "X-Consul-Partition", "x")
+		m.want(consulService(2, `,"Namespace":"x"`), "501")
+		m.want("GET /v1/kv/a?raw", "200 kept")
+		m.wantUp("[1]")
+		m.want(deregister+`"serviceid":"1","Namespace":"default","WriteRequest":{"Token":""}}`, "200")
+		m.wantUp("[]")
+	})
+}
+
+// TestConsulInterruptedRemoval makes only the first write of a deregistration.
+func TestConsulInterruptedRemoval(t *testing.T) {
+	withRegistries(t, 1, func(s *site, m *machine) {
+		const entry = "/services/web/1@127.0.0.1"
+		m.want(consulService(1, ""), "200")
+		var item struct{ Value string }
+		must(s.t, json.Unmarshal([]byte(m.ask("GET /okapi/v1/item?name=" + entry)[len("200 "):]), &item))
+		r, _ := services.ParseRecord([]byte(item.Value))
+		m.want(fmt.Sprintf(`POST /v3/kv/put {"key":%q,"value":%q,"ignore_lease":true}`, b64("/zk"+entry), b64(string(r.Retired().Encode()))), "200")
+		m.want("GET /okapi/v1/services/web", `"status":"down"`)
+		m.wantUp("[]")
+		m.want("PUT /v1/agent/service/deregister/1", "200")
+		m.want("GET /okapi/v1/services/web", `"instances":[]`)
 	})
 }

@@ -131,6 +131,26 @@ func TestRegistriesSeeEachOther(t *testing.T) {
 	})
 }
 
+// TestRegistriesKeepTheirOwnEntries gives Consul's entries the names that the other protocols would use.
+func TestRegistriesKeepTheirOwnEntries(t *testing.T) {
+	withRegistries(t, 1, func(_ *site, m *machine) {
+		for _, c := range []struct{ node, id, register, deregister string }{
+			{"eureka", "1", eurekaInstance(1, ""), "DELETE /eureka/apps/WEB/1"},
+			{"nacos", "10.0.0.1:1", "POST ns/instance" + webInstance, "DELETE ns/instance" + webInstance},
+		} {
+			external := fmt.Sprintf(`PUT /v1/catalog/register {"Node":%q,"Address":"h","Service":{"Service":"web","ID":%q,"Port":2}}`, c.node, c.id)
+			m.want(c.register, "20")
+			m.want(external, "409")
+			m.want(c.deregister, "200")
+			m.want(external, "200")
+			m.want(c.register, "409")
+			m.want(c.deregister, "409")
+			m.wantUp("[2]")
+			m.want(`PUT /v1/catalog/deregister {"Node":"`+c.node+`"}`, "200")
+		}
+	})
+}
+
 // TestRegistriesKeepLiveInstances stops members in a seeded order, with and without a quorum.
 func TestRegistriesKeepLiveInstances(t *testing.T) {
 	withRegistries(t, 3, func(s *site, m *machine) {
@@ -186,6 +206,10 @@ func TestRegistriesPermissions(t *testing.T) {
 		write(consulService(1, `,"Check":{"TTL":"1m"}`), "PUT /v1/agent/check/pass/service:1", "PUT /v1/agent/check/pass/service:1",
 			eurekaInstance(2, ""), "PUT /eureka/apps/WEB/2", "PUT /v1/kv/app/a x", "PUT /v1/kv/app/a x", "PUT /v1/kv/app/a?acquire="+session,
 			"PUT /v1/session/create", "PUT /v1/session/renew/"+session)
+		manage(`role/grant {"name":"READWRITE","perm":{"key":%q,"range_end":%q}}`, b64("/zk/services/x/"), b64("/zk/services/x0"))
+		m.want(consulService(3, `,"name":"x"`), "200", as("root")...)
+		m.want(consulService(3, ""), "403", as("READWRITE")...) // These two would also remove x.
+		m.want(`PUT /v1/catalog/deregister {"Node":"127.0.0.1"}`, "403", as("READWRITE")...)
 		m.wantUp("[1 2]", as("READ")...)
 		m.wantUp("[]", as("NONE")...)
 		m.want("GET /eureka/apps", "<apps__hashcode><", as("NONE")...)

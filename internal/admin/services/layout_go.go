@@ -58,7 +58,7 @@ func goZeroInstance(e *entry) (instance, bool) {
 // writes its address would be a service.
 func goKitInstance(e *entry) (instance, bool) {
 	endpoint := plainEndpoint(e)
-	named := addressOf(e.base) == addressOf(endpoint)
+	named := addressOf(e.base) == addressOf(endpoint) && !e.isNamedLikeLock()
 	if id, number, _ := strings.Cut(e.base, "-"); e.Name.Node() && strings.HasPrefix(id, "_c_") {
 		named = isSequence(number)
 	}

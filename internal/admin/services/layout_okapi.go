@@ -24,6 +24,13 @@ const Root = "/services"
 // Permanent is Curator's ServiceType for an instance that never expires.
 const Permanent = "PERMANENT"
 
+// The protocols that can own a Record.
+const (
+	ProtocolNacos  = "nacos"
+	ProtocolConsul = "consul"
+	ProtocolEureka = "eureka"
+)
+
 // The limits of okapi's own layout.
 const (
 	nameBytesMax = 200
@@ -143,6 +150,24 @@ func (r Record) Retired() Record {
 	}
 	r.Status, r.Enabled = api.InstanceDown, false
 	return r
+}
+
+// IsRetired reports whether a record with a reported status is the result of Retired.
+func (r Record) IsRetired() bool {
+	return r.Status == api.InstanceDown && r.Reported == api.InstanceUp && r.Override == ""
+}
+
+// Protocol returns that of the registration. It is empty for okapi's own API and library.
+func (r Record) Protocol() string {
+	switch {
+	case r.Nacos != nil:
+		return ProtocolNacos
+	case r.Consul != nil:
+		return ProtocolConsul
+	case r.Eureka != nil:
+		return ProtocolEureka
+	}
+	return ""
 }
 
 // Encode returns the value of the entry. Equal records have equal values.

@@ -1,6 +1,12 @@
 package services
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+)
+
+// ConsulKeys is the prefix of Consul's KV.
+const ConsulKeys = "consul/"
 
 var (
 	// contenderZnode matches the name of a contender before its sequence number: for Curator, kazoo, go-zookeeper, Solr
@@ -14,6 +20,9 @@ var (
 // stores its address. So only a value that proves a registry makes it an instance, and it is never an unreadable one.
 func (e *entry) isNamedLikeLock() bool {
 	if e.Owner != 0 && e.base == ownerText(e.Owner) { // etcd's package concurrency, which TiDB, DM and Vault use
+		return true
+	}
+	if e.Owner != 0 && strings.HasPrefix(e.Name.Key, ConsulKeys) { // Only a locked key has a lease there.
 		return true
 	}
 	if isDigits(e.base) {

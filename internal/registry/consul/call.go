@@ -76,10 +76,18 @@ func (c *call) checkScope() error {
 			return unsupported("the parameter " + name)
 		}
 	}
-	if cmp.Or(c.r.Header.Get("X-Consul-Namespace"), c.r.Header.Get("X-Consul-Partition"), "default") != "default" {
+	inHeaders := scope{c.r.Header.Get("X-Consul-Namespace"), c.r.Header.Get("X-Consul-Partition")}
+	return cmp.Or(inHeaders.requireDefault(), c.checkDatacenter(c.query.Get("dc")))
+}
+
+// scope is a part of each body. A request for another scope must not change the data of the default one.
+type scope struct{ Namespace, Partition string }
+
+func (s scope) requireDefault() error {
+	if cmp.Or(s.Namespace, "default") != "default" || cmp.Or(s.Partition, "default") != "default" {
 		return unsupported("a namespace or partition")
 	}
-	return c.checkDatacenter(c.query.Get("dc"))
+	return nil
 }
 
 func (c *call) checkDatacenter(name string) error {
@@ -118,6 +126,9 @@ func (c *call) decode(into any) error {
 	if err != nil {
 		return registry.Invalid("the request cannot be read: %.200v", err)
 	}
+	if scoped, is := into.(interface{ requireDefault() error }); is {
+		return scoped.requireDefault()
+	}
 	return nil
 }
 
@@ -149,4 +160,11 @@ func decodeFields(raw []byte, into any) error {
 		renamed[strings.ReplaceAll(name, "_", "")] = value
 	}
 	return json.Unmarshal(registry.AppendJSON(nil, renamed), into)
+}
+
+// decodeExactly refuses unknown fields. A deletion needs that, because it removes more if a field is missing.
+func decodeExactly(raw []byte, into any) error {
+	decoder := json.NewDecoder(bytes.NewReader(raw))
+	decoder.DisallowUnknownFields()
+	return decoder.Decode(into)
 }

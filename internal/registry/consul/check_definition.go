@@ -21,6 +21,7 @@ type checkDefinition struct {
 	probe.Target
 	TTL, Interval, Timeout, DeregisterCriticalServiceAfter duration
 	SuccessBeforePassing, FailuresBeforeCritical           int
+	scope
 
 	// These are refused.
 	Args, ScriptArgs                                                           []string

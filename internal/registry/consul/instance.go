@@ -87,7 +87,7 @@ func (s *Server) instanceAt(entry *services.Decoded) *instance {
 
 // as names the entry for a write.
 func (in *instance) as(caller command.Caller) admin.Registrant {
-	return admin.Registrant{Caller: caller, Service: in.Name, ID: in.ServiceID + "@" + in.Node}
+	return admin.Registrant{Caller: caller, Service: in.Name, ID: in.ServiceID + "@" + in.Node, Protocol: protocol}
 }
 
 // record returns what is stored. Its status and handles follow from the checks.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/registry"
@@ -61,7 +62,7 @@ type holder struct {
 }
 
 const (
-	kvPrefix     = "consul/"
+	kvPrefix     = services.ConsulKeys
 	sideMark     = "\x00"
 	metaSuffix   = sideMark + "meta"
 	holderSuffix = admin.ConsulHolderSuffix

@@ -37,6 +37,13 @@ type operation struct {
 	Verb, Key, Session string
 	Value              []byte
 	Flags, Index       uint64
+	scope
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (op *operation) UnmarshalJSON(raw []byte) error {
+	type plain operation
+	return decodeExactly(raw, (*plain)(op))
 }
 
 type failure struct {
@@ -68,7 +75,7 @@ func (op *operation) check() error {
 	case !op.isWrite() && !slices.Contains([]string{"get", "get-tree", "get-or-empty", "check-index", "check-session", "check-not-exists"}, op.Verb):
 		return unsupported("the verb " + strconv.Quote(op.Verb))
 	}
-	return op.keyRange().check()
+	return cmp.Or(op.requireDefault(), op.keyRange().check())
 }
 
 // transact carries out operations that were checked. If the txn has failures, nothing was changed.

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
@@ -26,10 +25,11 @@ type serviceDefinition struct {
 	TaggedAddresses            map[string]taggedAddress
 	EnableTagOverride          bool
 	checkDefinitions
+	scope
 
 	// These are refused.
-	Kind, Namespace, Partition, SocketPath string
-	Connect                                struct {
+	Kind, SocketPath string
+	Connect          struct {
 		Native         bool
 		SidecarService *struct{}
 		Sidecar        *struct{} `json:"sidecar_service"`
@@ -50,8 +50,6 @@ func (d *serviceDefinition) on(node registration) (in *instance, err error) {
 	switch w := in.Weights; {
 	case d.Kind != "" || d.Connect.Native || cmp.Or(d.Connect.SidecarService, d.Connect.Sidecar) != nil || d.SocketPath != "":
 		return nil, unsupported("the service mesh")
-	case cmp.Or(d.Namespace, "default") != "default" || cmp.Or(d.Partition, "default") != "default":
-		return nil, unsupported("a namespace or partition")
 	case w.Passing < 1 || w.Warning < 0 || max(w.Passing, w.Warning) > math.MaxUint16:
 		return nil, registry.Invalid("Weights: want 1 to 65535 for Passing, and 0 to 65535 for Warning")
 	}
@@ -101,6 +99,9 @@ func (c *call) register(ctx context.Context, in *instance, checks []*checkDefini
 		if others = renamed(); old == nil && len(others) > 0 {
 			old = others[0]
 		}
+		if err := c.mayChange(others); err != nil {
+			return next.Record, err
+		}
 		if old != nil {
 			c.inherit(&next, old, checks)
 			if err := c.copyKeys(ctx, &next, old); err != nil {
@@ -141,7 +142,7 @@ func (c *call) copyKeys(ctx context.Context, next, old *instance) error {
 	for i := 0; i < len(next.Checks) && next.Name != old.Name; i++ {
 		k := &next.Checks[i]
 		if stored, is := c.readKey(k.key(old.as(c.caller))); is {
-			if err := cmp.Or(c.Registry.MayPut(old.as(c.caller)), c.Registry.MayPut(next.as(c.caller))); err != nil {
+			if err := c.Registry.MayPut(next.as(c.caller)); err != nil {
 				return err
 			}
 			if err := c.keepKey(ctx, next.as(c.caller), k, stored.Probe); err != nil {
@@ -164,7 +165,20 @@ func (c *call) deregister(ctx context.Context, handle string) error {
 	if found == nil {
 		return c.refuseIfHidden(handle)
 	}
+	if err := c.mayChange(found); err != nil {
+		return err
+	}
 	return c.removeAll(ctx, found, isOwn)
+}
+
+// mayChange comes before the first of several writes, so that a refused request changes nothing.
+func (c *call) mayChange(all []*instance) error {
+	for _, in := range all {
+		if err := c.Registry.MayPut(in.as(c.caller)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // refuseIfHidden keeps a removal from succeeding only because its caller may not read the service.
@@ -200,58 +214,3 @@ func (c *call) setMaintenance(ctx context.Context) (any, error) {
 }
 
 func unknownService(id string) string { return fmt.Sprintf("Unknown service ID %.256q", id) }
-
-// catalogChange is the body of both writes of the catalog API, which can name any node.
-type catalogChange struct {
-	Datacenter, Node, Address string
-	NodeMeta                  map[string]string
-	Service                   *serviceDefinition
-	checkDefinitions
-
-	ServiceID, CheckID string
-}
-
-func (c *call) decodeCatalogChange() (d catalogChange, _ error) {
-	if err := c.decode(&d); err != nil {
-		return d, err
-	}
-	if strings.ContainsAny(d.Node, "@ ") { // They separate the parts of IDs and handles.
-		return d, registry.Invalid("Node %.80q: want a name without @ and blanks", d.Node)
-	}
-	return d, cmp.Or(c.checkDatacenter(d.Datacenter), registry.CheckName("Node", d.Node))
-}
-
-// registerExternal registers a service that nothing probes, and that never expires.
-func (c *call) registerExternal(ctx context.Context) (any, error) {
-	d, err := c.decodeCatalogChange()
-	if err := cmp.Or(err, registry.CheckName("Address", d.Address)); err != nil {
-		return nil, err
-	}
-	if d.Service == nil {
-		return nil, unsupported("a catalog registration without a Service")
-	}
-	d.Service.Name = d.Service.Service
-	in, err := d.Service.on(registration{Node: d.Node, NodeAddress: d.Address, NodeMeta: d.NodeMeta})
-	if err != nil {
-		return nil, err
-	}
-	for _, one := range d.all() {
-		if one.CheckID = cmp.Or(one.CheckID, one.Name); one.ServiceID != in.ServiceID {
-			return nil, unsupported("a check without the ServiceID of its registration")
-		}
-	}
-	return true, c.register(ctx, in, d.all())
-}
-
-func (c *call) deregisterExternal(ctx context.Context) (any, error) {
-	switch d, err := c.decodeCatalogChange(); {
-	case err != nil:
-		return nil, err
-	case d.ServiceID != "":
-		return true, c.deregister(ctx, serviceHandle(d.Node, d.ServiceID))
-	case d.CheckID != "":
-		return true, c.removeCheck(ctx, d.Node, d.CheckID)
-	default:
-		return true, c.deregister(ctx, nodeHandle(d.Node))
-	}
-}

@@ -21,6 +21,7 @@ import (
 	"sync"
 
 	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/registry"
 	"github.com/okapi-kv/okapi/internal/registry/probe"
 )
@@ -43,7 +44,7 @@ type Options struct {
 	IsAtLimit func() bool
 }
 
-const protocol = "consul"
+const protocol = services.ProtocolConsul
 
 // New returns a server. It owns the listener.
 func New(o Options) *Server {

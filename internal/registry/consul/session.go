@@ -42,6 +42,7 @@ type sessionDefinition struct {
 	LockDelay                 duration
 	Checks, NodeChecks        []string
 	ServiceChecks             []struct{}
+	scope
 }
 
 // check returns the time for the lease.

@@ -49,7 +49,7 @@ func instancesOf(list *catalog.List) (all []*instance) {
 		if i >= len(own) && one.Status == api.InstanceUp {
 			in = &instance{Record: one.Record, registration: registration{Node: one.Host, ServiceID: one.ID, Weights: weights{1, 1}}}
 		}
-		if in != nil {
+		if in != nil && !in.IsRetired() {
 			in.indexes = indexes{one.Entry.CreateRevision, one.Entry.ModRevision}
 			all = append(all, in)
 		}

@@ -21,6 +21,7 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/registry"
 )
@@ -33,7 +34,7 @@ type Server struct {
 	deltas deltas
 }
 
-const protocol = "eureka"
+const protocol = services.ProtocolEureka
 
 // New returns a server. It owns the listener.
 func New(port net.Listener, o registry.Options) *Server {

@@ -192,7 +192,7 @@ func (h *holdings) writeLocked(ctx context.Context, all []*holding) (first error
 }
 
 func (h *holdings) writeOneLocked(ctx context.Context, one *holding) {
-	who := admin.Registrant{Caller: h.caller, Service: one.record.Name, ID: one.record.ID}
+	who := admin.Registrant{Caller: h.caller, Service: one.record.Name, ID: one.record.ID, Protocol: protocol}
 	if !one.isWanted {
 		one.err = h.server.Registry.Remove(ctx, who, func(r *services.Record) bool { return connectionOf(r) == h.session })
 		return

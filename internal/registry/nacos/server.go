@@ -21,6 +21,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/registry"
 )
 
@@ -39,7 +40,7 @@ type Options struct {
 	TokenTTL   time.Duration
 }
 
-const protocol = "nacos"
+const protocol = services.ProtocolNacos
 
 // New returns a server. It owns the listeners.
 func New(o Options) *Server {
