@@ -22,6 +22,7 @@ import (
 //	publish DATAID CONTENT
 //	cas DATAID CONTENT MD5
 //	get|remove|listen DATAID
+//	go-zero COMMAND...                               see godriver/gozero.go
 //
 // For each it prints "@result", and then true, false, an error or what was found. Subscribers and listeners print
 // "@SERVICE" or "@DATAID", and what they got. All other output is the library's log.

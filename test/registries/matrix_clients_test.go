@@ -14,7 +14,6 @@ import (
 	"time"
 
 	consul "github.com/hashicorp/consul/api"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/test/harness"
@@ -143,17 +142,21 @@ func (x *matrix) addDubbo(t *testing.T) {
 	})
 }
 
-// addGoZero writes go-zero's key with etcd's client. go-zero itself does not run.
+// addGoZero only registers, because a subscriber reads only go-zero's own keys. A paused publisher revokes its lease.
 func (x *matrix) addGoZero(t *testing.T) {
-	etcd := x.dialEtcd(t)
-	lease, err := etcd.Grant(t.Context(), 3600)
-	must(t, err)
-	_, err = etcd.Put(t.Context(), fmt.Sprintf("pay/%d", lease.ID), "192.0.2.2:82", clientv3.WithLease(lease.ID))
-	must(t, err)
-	x.writers = append(x.writers, writer{name: "go-zero", address: "192.0.2.2:82", remove: func(t *testing.T) {
-		_, err := etcd.Revoke(t.Context(), lease.ID)
-		must(t, err)
-	}})
+	const library, host, address = "go-zero", "192.0.2.2", "192.0.2.2:82"
+	d := newDriver(t, x.machine, library, exec.Command(goDriver))
+	d.do(t, library, "start", x.Members[0].Client, user, password, "pay", address)
+	x.writers = append(x.writers, writer{
+		name: library, address: address,
+		serve: func(t *testing.T, up bool) {
+			d.do(t, library, choose(up, "resume", "pause"))
+			d.Await(t, func() string { // It resumes after a second, which must not count as a reader's delay.
+				return choose(among(host, x.lookUp(t, "pay")...) == up, "", "go-zero has not changed its key")
+			})
+		},
+		remove: func(t *testing.T) { d.do(t, library, "stop") },
+	})
 }
 
 func (x *matrix) curl(t *testing.T, method, path string) string {

@@ -1,4 +1,4 @@
-// Command godriver lets test/registries use the Go client of Nacos. ../driver_test.go describes its input and output.
+// Command godriver lets test/registries use go-zero and the Go client of Nacos. ../driver_test.go describes its input and output.
 package main
 
 import (
@@ -16,6 +16,7 @@ import (
 	"github.com/nacos-group/nacos-sdk-go/v2/common/constant"
 	"github.com/nacos-group/nacos-sdk-go/v2/model"
 	"github.com/nacos-group/nacos-sdk-go/v2/vo"
+	"github.com/zeromicro/go-zero/core/discov"
 )
 
 // driver has the clients of one login. Each connects at its first use.
@@ -23,6 +24,7 @@ type driver struct {
 	namespace, group string
 	naming           func() (naming_client.INamingClient, error)
 	config           func() (config_client.IConfigClient, error)
+	publisher        *discov.Publisher
 }
 
 func main() {
@@ -44,6 +46,8 @@ func (d *driver) run(command, name string, args []string) (any, error) {
 	case "connect":
 		d.connect(name, args)
 		return true, nil
+	case "go-zero":
+		return true, d.runGoZero(name, args)
 	case "publish", "cas", "get", "remove", "listen":
 		return d.runConfig(command, name, args)
 	}
