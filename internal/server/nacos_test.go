@@ -183,7 +183,10 @@ func TestNacosConfiguration(t *testing.T) {
 		c.wantPush("ConfigChangeNotifyRequest")
 		m.put("/zk/nacos/public/g/a.yml")
 		c.wantPush("ConfigChangeNotifyRequest")
+		m.want("DELETE "+appConfig+" tenant=dev", "200 true")
+		m.want("GET /okapi/v1/item?name=/nacos/public/g/a.yml", "200")
 		m.want("DELETE "+appConfig, "200 true")
+		m.wantAll("POST cs/configs/listener Listening-Configs=a.yml%02g%02d41d8cd98f00b204e9800998ecf8427e%01", "(a.yml)", "[]")
 		m.want("GET /okapi/v1/item?name=/nacos/public/g/a.yml", "404")
 	})
 }

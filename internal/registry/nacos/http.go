@@ -37,8 +37,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) (name string,
 
 // serve sends the response, unless it returns an error.
 func (c *httpCall) serve(ctx context.Context, name string, route httpRoute) error {
-	c.r.Body = http.MaxBytesReader(c.w, c.r.Body, c.bodyBytesMax())
-	if err := c.r.ParseForm(); err != nil {
+	if err := c.parseForm(); err != nil {
 		return registry.Invalid("the request cannot be read: %.200v", err)
 	}
 	token := cmp.Or(c.value("accessToken"), strings.TrimPrefix(c.r.Header.Get("Authorization"), "Bearer "))
@@ -57,6 +56,16 @@ func (c *httpCall) serve(ctx context.Context, name string, route httpRoute) erro
 		c.w.Header().Set("Content-Type", "application/json;charset=UTF-8")
 	}
 	return registry.Send(ctx, c.w, result)
+}
+
+// parseForm also reads the body of a DELETE, as Nacos does. net/http would drop it, and with it the namespace.
+func (c *httpCall) parseForm() error {
+	if c.r.Method == http.MethodDelete {
+		c.r = new(*c.r)
+		c.r.Method = http.MethodPost
+	}
+	c.r.Body = http.MaxBytesReader(c.w, c.r.Body, c.bodyBytesMax())
+	return c.r.ParseForm()
 }
 
 // value returns a parameter that clients may also send as a header.

@@ -84,11 +84,17 @@ func (c *httpCall) pollTime() time.Duration {
 	return min(time.Duration(ms)*time.Millisecond, pollMax) - pollMargin
 }
 
+// md5OfNothing is what Go's 1.x client sends for a missing configuration.
+const md5OfNothing = "d41d8cd98f00b204e9800998ecf8427e"
+
 func parseListening(list string) (all []knownConfig, _ error) {
 	for one := range strings.SplitSeq(strings.TrimSuffix(list, endOfConfig), endOfConfig) {
 		fields := append(strings.SplitN(one, endOfField, 4), "")
 		if len(fields) < 4 || len(all) == polledMax {
 			return nil, registry.Invalid("Listening-Configs: want 1 to %d of dataId%%02group%%02md5[%%02tenant]%%01", polledMax)
+		}
+		if fields[2] == md5OfNothing {
+			fields[2] = ""
 		}
 		all = append(all, knownConfig{configName{DataID: fields[0], Group: fields[1], Tenant: fields[3]}, fields[2]})
 	}

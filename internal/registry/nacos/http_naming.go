@@ -124,7 +124,7 @@ func (c *httpCall) beat(ctx context.Context) (any, error) {
 func (c *httpCall) getInstances(ctx context.Context) (any, error) {
 	info, err := c.currentList(ctx)
 	if err == nil {
-		info["name"] = c.grouped()
+		info["name"], info["dom"] = c.grouped(), c.grouped()
 	}
 	return info, err
 }
