@@ -56,7 +56,7 @@ var (
 	nacosClients = need{
 		name:      "Nacos clients",
 		packages:  map[string]string{"python3-pip": "python3 -m pip --version", "curl": "command -v curl"},
-		download:  "dev/jars nacos-1; dev/jars nacos-2; dev/jars nacos-3; dev/jars nacos-dubbo; go -C test run ./install nacos",
+		download:  "dev/jars nacos-1; dev/jars nacos-2; dev/jars nacos-3; dev/jars nacos-dubbo; go -C test run ./install nacos; dev/nacos-suites",
 		build:     `go -C test/registries/godriver build -o "$PROGRAMS/nacos-driver" .`,
 		variables: []string{"OKAPI_NACOS_DRIVER=$PROGRAMS/nacos-driver"},
 	}
