@@ -162,15 +162,15 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	var now state.FollowedEtcd
 	var term uint64
 	var able bool
-	leases := map[int64]int64{}
+	var leases map[int64]int64
+	hasWork := f.o.Member.Leads() && len(f.o.servers(f.o.followed()).URLs) > 0
 	f.o.Member.Read(func(v state.View) {
-		now, term, able = v.FollowedEtcd(), follow.TermOf(v), v.MayFollowEtcd()
-		for _, id := range v.GrantedLeases() {
-			leases[id] = now.Revision
+		if now, term, able = v.FollowedEtcd(), follow.TermOf(v), v.MayFollowEtcd(); hasWork && able {
+			leases = leasesAt(v, now.Revision) // Each member of any cluster polls here, and there may be millions.
 		}
 	})
 	servers := f.o.servers(&now)
-	if !f.o.Member.Leads() || len(servers.URLs) == 0 {
+	if !hasWork || len(servers.URLs) == 0 {
 		f.setStatus(func(s *Status) { *s = Status{} })
 		return nil
 	}
@@ -233,6 +233,15 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	}
 	f.copyAgain = f.copyAgain || errors.Is(err, errEtcdCompacted)
 	return err
+}
+
+// leasesAt returns the first value for writer.leases.
+func leasesAt(v state.View, revision int64) map[int64]int64 {
+	leases := map[int64]int64{}
+	for _, id := range v.GrantedLeases() {
+		leases[id] = revision
+	}
+	return leases
 }
 
 // checksInterval is the time between two looks at the alarms, users and roles. A watch does not tell of them.
