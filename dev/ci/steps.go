@@ -176,7 +176,7 @@ var processSteps = []step{
 	}),
 	process("./consul", step{name: "consul", seconds: 320, needs: []need{programs, consul}}),
 	process("./registries", step{
-		name: "registries", seconds: 570, needs: []need{programs, zooKeeper, namespaces, nacosClients, registryClients},
+		name: "registries", seconds: 610, needs: []need{programs, zooKeeper, namespaces, nacosClients, registryClients},
 	}),
 	{
 		name: "harness", seconds: 5, waits: true, module: "test", packages: []string{"./harness", "./robustness/check", "./stockclient"},

@@ -1,4 +1,5 @@
-// Command godriver lets test/registries use go-zero and the Go client of Nacos. ../driver_test.go describes its input and output.
+// Command godriver lets test/registries use go-zero and the Go client of Nacos. ../driver_test.go describes its
+// input and output.
 package main
 
 import (
