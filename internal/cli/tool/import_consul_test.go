@@ -30,6 +30,7 @@ func TestImportOfConsul(t *testing.T) {
 		{good + pair("", 0), "import FILE --to key:consul/x", "error: has no name"},
 		{good + `{"key":"b","value":"?"}`, "import FILE", `error: "b": want a value in base64`},
 		{good + `{"key":"b"}`, "import FILE", `error: "b": want a value in base64`},
+		{good + `{"key":"b","value":"","namespace":"team"}`, "import FILE", "error: is in a namespace"},
 		{"", "ls key:", ""},
 
 		{"", exported, "8 created\n"},

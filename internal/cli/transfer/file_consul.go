@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -38,14 +39,17 @@ func (f File) parseConsul(text []byte) (all []record, err error) {
 		return nil, errors.New("clients of Consul see only keys below key:consul/: leave out --to, or name a prefix such as key:consul/staging/")
 	}
 	var pairs []struct {
-		Key   string
-		Flags uint64
-		Value json.RawMessage
+		Key, Namespace, Partition string
+		Flags                     uint64
+		Value                     json.RawMessage
 	}
 	if err := unmarshal(text, &pairs); err != nil {
 		return nil, err
 	}
 	for _, pair := range pairs {
+		if f.To == nil && (cmp.Or(pair.Namespace, "default") != "default" || cmp.Or(pair.Partition, "default") != "default") {
+			return nil, fmt.Errorf("%.200q is in a namespace or partition, and okapi has none: name a prefix with --to, such as key:consul/team/", pair.Key)
+		}
 		valueKey, flagsKey, err := consul.KeysOf(prefix + pair.Key)
 		if err != nil {
 			return nil, err
