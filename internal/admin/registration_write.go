@@ -77,6 +77,9 @@ func (g *registration) create(ctx context.Context, old *state.Item, value []byte
 	if g.spare == 0 {
 		id := g.leasePrefix()<<leaseRandomBits | rand.Int64N(1<<leaseRandomBits) | 1
 		if _, err := g.propose(ctx, &command.LeaseGrant{ID: id, TTL: g.ttl}); err != nil {
+			if old.TTLMS > 0 && command.OutcomeOf(err) == command.TooMany { // Only a write renews it.
+				return 0, g.createTTLNode(ctx, old, value)
+			}
 			return 0, err
 		}
 		g.spare = id

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/services"
@@ -134,4 +135,12 @@ func StatusOf(err error) int {
 		return p.status
 	}
 	return http.StatusServiceUnavailable
+}
+
+// IsRegistered reports whether a znode is an instance of okapi's own registry.
+func IsRegistered(it *state.Item) (is bool) {
+	if strings.HasPrefix(it.Name, services.Root+"/") {
+		_, is = services.ParseRecord(it.Data)
+	}
+	return is
 }

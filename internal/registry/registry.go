@@ -10,6 +10,7 @@
 //
 //   - Each request has a row of permissions and costs, and is checked with its own login.
 //   - Without a quorum, lists go on and writes fail with an error that clients retry. Nothing is reported as missing.
+//   - A server removes no instance on its own while there is no space for the write that would keep it.
 //   - A protocol changes only the instances that it has registered.
 package registry
 
@@ -22,6 +23,8 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/support/budget"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
@@ -41,6 +44,8 @@ type Options struct {
 	Member admin.Options
 	// Serving is closed when the member lists services. Until then, connections are closed.
 	Serving <-chan struct{}
+	// IsDiskFull reports whether the cluster refuses writes that need space.
+	IsDiskFull func() bool
 	// NewWebServer returns a server with the limits of okapi's HTTP API, and its protection against other web pages.
 	NewWebServer   func(http.Handler) *http.Server
 	Budget         *budget.Budget
@@ -83,6 +88,19 @@ func (s *Server) RequireQuorum() error {
 		return ErrNoQuorum
 	}
 	return nil
+}
+
+// rewriteBytes is more than a new status or connection adds to a record.
+const rewriteBytes = 4 << 10
+
+// HasSpaceFor reports whether the disks and quotas would let a client write its entry again.
+func (s *Server) HasSpaceFor(who admin.Registrant) (has bool) {
+	s.Member.Data.Read(func(v state.View) {
+		if has = v.MayGrow(who.Path(), rewriteBytes); !admin.EntryName(v, who.Path()).Node() {
+			has = !v.HasAlarm(command.AlarmNoSpace)
+		}
+	})
+	return has && !s.IsDiskFull()
 }
 
 // UnknownRequest is the name of all requests that a server does not know.

@@ -59,6 +59,8 @@ type Options struct {
 	// ReapInterval is the time between two searches for containers and TTL nodes that are to be deleted
 	// (--reap-interval).
 	ReapInterval time.Duration
+	// ActsAsLease, if not nil, selects the TTL nodes that get their whole TTL again from a new leader.
+	ActsAsLease func(*state.Item) bool
 	// BudgetBytes limits the pending commands of Propose and TrySubmit.
 	BudgetBytes int64
 	// MaxCommandBytes limits the size of one command. MaxCopiedBytes does so for the changes of a server that is
@@ -130,10 +132,12 @@ type Replica struct {
 	started time.Time
 	// leaderless is how long this member has known no leader. It belongs to the loop.
 	leaderless stopwatch
-	status     atomic.Pointer[consensus.Status]
-	ready      chan struct{} // closed when an entry of the current term is applied and the cluster has its settings
-	isReady    sync.Once
-	serving    chan struct{} // closed when clients may be let in
+	// leaderSinceMS is the wallMS of the last change of the leader.
+	leaderSinceMS atomic.Int64
+	status        atomic.Pointer[consensus.Status]
+	ready         chan struct{} // closed when an entry of the current term is applied and the cluster has its settings
+	isReady       sync.Once
+	serving       chan struct{} // closed when clients may be let in
 	// Names has the names of the members.
 	Names Names
 	// leaderChanged wakes runClusterEvents.
@@ -333,6 +337,7 @@ func (r *Replica) ReceiveSnapshot(from uint64, header []byte, body io.Reader) er
 func (r *Replica) publishStatus() {
 	s, was := r.node.Status(), r.status.Load()
 	if s.Leader != 0 && (was == nil || was.Leader != s.Leader) {
+		r.leaderSinceMS.Store(r.wallMS())
 		r.opts.Metrics.LeaderChanges.Inc()
 		r.opts.Metrics.Elections.Add(r.leaderless.end(r.opts.Clock.Now()))
 		select {

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -38,7 +39,9 @@ func (p *reaper) run(ctx context.Context) error {
 func (p *reaper) round(ctx context.Context) (deleted bool) {
 	var found []command.Reap
 	now := p.r.wallMS()
-	p.r.store.Read(func(v state.View) { found = v.Reapable(now, reapMax) })
+	p.r.store.Read(func(v state.View) {
+		found = slices.DeleteFunc(v.Reapable(now, reapMax), func(c command.Reap) bool { return p.awaitsRenewal(v, c.Path, now) })
+	})
 	settled := make(chan bool, len(found))
 	for i := range found {
 		err := p.r.Submit(command.Caller{}, &found[i], func(res state.Result, err error) { settled <- err == nil && res.Code == state.OK })
@@ -55,4 +58,10 @@ func (p *reaper) round(ctx context.Context) (deleted bool) {
 		}
 	}
 	return deleted
+}
+
+// awaitsRenewal reports whether a node that acts as a lease may be due only because there was no leader.
+func (p *reaper) awaitsRenewal(v state.View, path string, nowMS int64) bool {
+	it, _ := state.Browse(v, &command.Caller{Protocol: command.Internal}).Item(path, true)
+	return it.TTLMS > max(nowMS-p.r.leaderSinceMS.Load(), 0) && p.r.opts.ActsAsLease != nil && p.r.opts.ActsAsLease(&it)
 }

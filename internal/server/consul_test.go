@@ -149,7 +149,7 @@ func TestConsulOwnFaultsRemoveNothing(t *testing.T) {
 		s.env = nil
 		restart("[critical]")
 		m.want(consulService(2, check+`"TTL":"10s"}`), "200")
-		m.want(`POST /v3/maintenance/alarm {"action":"ACTIVATE","alarm":"NOSPACE"}`, "200")
+		m.raiseNoSpace()
 		restart("[critical critical]")
 	}, "OKAPI_CONSUL_CHECK_NETWORKS=127.0.0.1")
 }
@@ -165,19 +165,6 @@ func TestConsulAtTheLimitOfLeases(t *testing.T) {
 		m.want("PUT /v1/agent/check/pass/service:1", "--max-leases")
 		m.wantAll(consulHealth, `"Status":"(\w+)"`, "[critical]")
 	})
-}
-
-func TestConsulFullTreeRemovesNothing(t *testing.T) {
-	withRegistries(t, 1, func(_ *site, m *machine) {
-		m.want(consulService(1, `,"Check":{"DeregisterCriticalServiceAfter":"1m","TTL":"10s"}`), "200")
-		for size := 1 << 19; size > 0; size /= 2 {
-			m.ask(fmt.Sprintf(`POST /v3/kv/put {"key":%q,"value":%q}`, b64(fmt.Sprint("/zk/", size)), b64(strings.Repeat("x", size))))
-		}
-		for range 10 {
-			m.want("PUT /v1/agent/check/pass/service:1", "507")
-			time.Sleep(9 * time.Second)
-		}
-	}, "OKAPI_TREE_QUOTA_BYTES=1000000")
 }
 
 // TestConsulMistakesDeleteNothing misspells the fields that narrow a deletion, and names other scopes.

@@ -108,7 +108,7 @@ func (c namingConn) Write(b []byte) (int, error) {
 func (s zooKeeperSearch) silenceSource() {
 	s.awaitSettled()
 	m := s.machines[s.rng.IntN(3)]
-	c := s.connect(m)
+	c := m.connectZooKeeper()
 	s.stalled.Store(m)
 	time.Sleep(3500 * time.Millisecond)
 	if c.call(jute.OpExists, jute.AppendBool(jute.AppendString(nil, "/"), false)) != nil {
@@ -121,7 +121,7 @@ func (s zooKeeperSearch) silenceSource() {
 // inheritACL creates a znode through a member that has yet to hear of its parent. It must get the ACL of that parent.
 func (s zooKeeperSearch) inheritACL() {
 	s.awaitSettled()
-	there := s.connect(s.source)
+	there := s.source.connectZooKeeper()
 	defer there.end()
 	parent := jute.CreateRequest{Path: "/closed", ACL: []jute.ACL{{Perms: 4, Scheme: "world", ID: "anyone"}}} // only create
 	there.call(jute.OpCreate, parent.Append(nil))
@@ -139,10 +139,10 @@ func (s zooKeeperSearch) inheritACL() {
 // finish may have a client at the ZooKeeper: one that is connected, or one that is about to connect again.
 func (s zooKeeperSearch) finish() {
 	leader := s.awaitSettled()
-	writer, forgotten := s.connect(s.machines[s.rng.IntN(3)]), s.rng.IntN(6)
+	writer, forgotten := s.machines[s.rng.IntN(3)].connectZooKeeper(), s.rng.IntN(6)
 	var there zooKeeperClient
 	if forgotten < 2 {
-		there = s.connect(s.source)
+		there = s.source.connectZooKeeper()
 		if s.create(there); forgotten == 0 {
 			_ = there.Close()
 		}
@@ -165,7 +165,7 @@ func (s zooKeeperSearch) finish() {
 }
 
 func (s zooKeeperSearch) writeAtReplaced() {
-	there := s.connect(s.source)
+	there := s.source.connectZooKeeper()
 	s.create(there)
 	there.end()
 	time.Sleep(15 * time.Second)
@@ -188,7 +188,7 @@ func (s zooKeeperSearch) undo() {
 	var observing sync.WaitGroup
 	running, stop := context.WithCancel(s.t.Context())
 	observing.Go(func() { observeSlowly(running, conn, &received) })
-	writer := s.connect(s.machines[s.rng.IntN(3)])
+	writer := s.machines[s.rng.IntN(3)].connectZooKeeper()
 	time.Sleep(time.Second)
 	for range 5 {
 		s.create(writer)
@@ -202,7 +202,7 @@ func (s zooKeeperSearch) undo() {
 		return
 	}
 	leader.requireAcknowledged(regexp.MustCompile(`z\d+z`).FindAllString(received.String(), -1))
-	if writer = s.connect(leader); s.create(writer) {
+	if writer = leader.connectZooKeeper(); s.create(writer) {
 		s.t.Fatal("okapi takes a write after it has given the znodes back")
 	}
 	writer.end()
@@ -228,7 +228,7 @@ func observeSlowly(ctx context.Context, conn net.Conn, received io.Writer) {
 func (s zooKeeperSearch) requireWrites(m *machine) {
 	waittest.Until(s.t, "a client writes", func() bool {
 		time.Sleep(200 * time.Millisecond)
-		c := s.connect(m)
+		c := m.connectZooKeeper()
 		defer c.end()
 		if !s.create(c) {
 			return false
@@ -257,11 +257,10 @@ const searchSession = 8 * time.Second
 // zooKeeperClient has one connection, which it closes at the first error.
 type zooKeeperClient struct{ net.Conn }
 
-func (s zooKeeperSearch) connect(m *machine) zooKeeperClient {
-	conn, err := dialerOf(s.t)(s.t.Context(), "tcp", m.zooKeeper)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+func (m *machine) connectZooKeeper() zooKeeperClient {
+	t := m.site.t
+	conn, err := dialerOf(t)(t.Context(), "tcp", m.zooKeeper)
+	must(t, err)
 	c := zooKeeperClient{conn}
 	c.exchange((&jute.ConnectRequest{TimeoutMS: int32(searchSession.Milliseconds())}).Append(nil))
 	return c

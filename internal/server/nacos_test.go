@@ -183,8 +183,10 @@ func TestNacosConfiguration(t *testing.T) {
 		c.wantPush("ConfigChangeNotifyRequest")
 		m.put("/zk/nacos/public/g/a.yml")
 		c.wantPush("ConfigChangeNotifyRequest")
+		m.want("POST "+appConfig+" content=a=1;b=2", "200 true")
+		m.want("DELETE "+appConfig+" --x", "400", "Content-Type", "multipart/form-data; boundary=x")
 		m.want("DELETE "+appConfig+" tenant=dev", "200 true")
-		m.want("GET /okapi/v1/item?name=/nacos/public/g/a.yml", "200")
+		m.want("GET "+appConfig, "200 a=1;b=2")
 		m.want("DELETE "+appConfig, "200 true")
 		m.wantAll("POST cs/configs/listener Listening-Configs=a.yml%02g%02d41d8cd98f00b204e9800998ecf8427e%01", "(a.yml)", "[]")
 		m.want("GET /okapi/v1/item?name=/nacos/public/g/a.yml", "404")
@@ -238,4 +240,18 @@ func TestNacosPermissions(t *testing.T) {
 		m.want("GET ns/service/list?pageSize=9&accessToken="+reader, `"count":0`)
 		m.dialNacos().want("ConfigQueryRequest", `{"group":"g","dataId":"a.yml"}`, `"errorCode":403`)
 	}, "OKAPI_ROOT_PASSWORD=pw", "OKAPI_BCRYPT_COST=4")
+}
+
+// TestNacosRefusedUpdateKeepsTheInstance takes the entry away for a moment, so that an update is refused for good.
+func TestNacosRefusedUpdateKeepsTheInstance(t *testing.T) {
+	withRegistries(t, 1, func(_ *site, m *machine) {
+		c := m.dialNacos().register(1)
+		m.want("DELETE /okapi/v1/services/web/instances/10.0.0.1:1@nacos", "200")
+		m.want("POST ns/instance"+webInstance+"&ephemeral=false", "200")
+		kind, body := registerWeb(1)
+		c.want(kind, body, `"errorCode":400`)
+		m.want("DELETE ns/instance"+webInstance+"&ephemeral=false", "200")
+		time.Sleep(6 * time.Second)
+		m.wantPorts("after the refusal", "[1]")
+	})
 }

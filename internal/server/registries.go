@@ -17,7 +17,7 @@ import (
 // of the etcd server.
 func (m *member) runRegistries(ctx context.Context, servers *group, shared etcd.Options) {
 	o := registry.Options{
-		Member: m.adminOptions(), Serving: m.listing, NewWebServer: shared.NewWebServer,
+		Member: m.adminOptions(), Serving: m.listing, NewWebServer: shared.NewWebServer, IsDiskFull: func() bool { return m.replica.Status().DiskFull },
 		Budget: m.budget, ConnectionsMax: shared.MaxConnections, Metrics: m.metrics, Log: m.Log,
 	}
 	o.Member.Authenticator = shared.Authenticator
@@ -32,7 +32,7 @@ func (m *member) runRegistries(ctx context.Context, servers *group, shared etcd.
 			m.Log.Warn("Consul clients never compact, so old values will fill the quota: set --auto-compaction-retention 1h, unless an etcd client compacts")
 		}
 		server := consul.New(consul.Options{
-			Options: o, Port: port, Datacenter: m.Config.ConsulDatacenter, IsAtLimit: m.isAtLimit,
+			Options: o, Port: port, Datacenter: m.Config.ConsulDatacenter, LacksLeases: m.lacksLeases,
 			Reach: probe.Reach{Networks: m.Config.CheckNetworks(), Resolver: hostResolver(m.Config.DNSResolver), Dial: m.Network.Dial},
 		})
 		servers.run(func() error { return server.Run(ctx) })
@@ -44,6 +44,4 @@ func (m *member) runRegistries(ctx context.Context, servers *group, shared etcd.
 	}
 }
 
-func (m *member) isAtLimit() bool {
-	return m.replica.Status().DiskFull || m.admit(command.Etcd, &command.LeaseGrant{}, 0) != nil
-}
+func (m *member) lacksLeases() bool { return m.admit(command.Etcd, &command.LeaseGrant{}, 0) != nil }

@@ -140,6 +140,7 @@ func (m *member) replicaOptions() replica.Options {
 		ArchiveBytes:    m.Config.HistoryBytes,
 		DiskReserve:     m.Config.DiskReserveBytes,
 		ReapInterval:    m.Config.ReapInterval,
+		ActsAsLease:     admin.IsRegistered,
 		BudgetBytes:     replica.DefaultBudgetBytes,
 		MaxCommandBytes: commandBytes(max(m.Config.MaxRequestBytes, m.Config.ZooKeeperFrameBytes)),
 		MaxCopiedBytes:  commandMax,

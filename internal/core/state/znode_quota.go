@@ -115,6 +115,12 @@ func (m *Machine) mayGrow(path string, data []byte, old *znode) Code {
 	return OK
 }
 
+// MayGrow reports whether the quotas let the data of a znode grow by some bytes. It is true if there is no such znode.
+func (v View) MayGrow(path string, bytes int) bool {
+	z := v.m.node(path)
+	return z == nil || v.m.checkTreeQuota(len(path)+len(z.data)+bytes) == OK && !(v.m.settings.EnforceQuota && v.m.overHardLimit(path, int64(bytes), 0))
+}
+
 // overHardLimit says whether size more bytes of data and nodes more znodes at path exceed a hard limit. It checks as
 // ZooKeeperServer.checkQuota does. A figure that does not change is not checked. One that shrinks is: so shorter data
 // is still refused while the whole stays above the limit.

@@ -55,6 +55,8 @@ type watched struct {
 type task struct {
 	isBusy atomic.Bool
 	due    time.Time
+	// fullAt is the last time at which the entry had no space for a report that revives the check.
+	fullAt time.Time
 	// streak counts the probes in a row that differ from the stored status.
 	streak int
 	// isUntried says that the last probe has failed by the member's own fault.
@@ -180,7 +182,10 @@ func (k *checker) runDue(ctx context.Context) {
 			if t.isBusy.Load() || now.Before(t.due) {
 				continue
 			}
-			isOverdue := mayRemove && k.isOverdue(w)
+			if w.Type == typeTTL && w.Status == probe.Critical && !k.HasSpaceFor(w.who) {
+				t.fullAt = now
+			}
+			isOverdue := mayRemove && now.Sub(t.fullAt) >= removeAfterMin && k.isOverdue(w)
 			if w.Type == typeTTL && !isOverdue && (w.Status == probe.Critical || k.hasKey(w)) {
 				continue
 			}

@@ -40,8 +40,8 @@ type Options struct {
 	Port       net.Listener
 	Datacenter string
 	Reach      probe.Reach
-	// IsAtLimit reports whether the disks are full, or there are too many leases.
-	IsAtLimit func() bool
+	// LacksLeases reports whether --max-leases is reached.
+	LacksLeases func() bool
 }
 
 const protocol = services.ProtocolConsul

@@ -106,12 +106,8 @@ func (s *Server) ownKey(key string) (it state.Item) {
 	return it
 }
 
-// isFull reports whether a client may lack the space to revive its check: for a key, a lease or its entry.
+// isFull reports whether new keys or leases are refused.
 func (s *Server) isFull() (is bool) {
-	s.Member.Data.Read(func(v state.View) {
-		settings, _ := v.Settings()
-		isTreeFull := settings.TreeQuotaBytes > 0 && v.Sizes().Tree+2*registry.RecordBytesMax > settings.TreeQuotaBytes
-		is = isTreeFull || v.HasAlarm(command.AlarmNoSpace)
-	})
-	return is || s.options.IsAtLimit()
+	s.Member.Data.Read(func(v state.View) { is = v.HasAlarm(command.AlarmNoSpace) })
+	return is || s.IsDiskFull() || s.options.LacksLeases()
 }

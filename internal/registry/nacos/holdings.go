@@ -43,8 +43,10 @@ type holding struct {
 	record   services.Record
 	bytes    int64
 	isWanted bool
-	entry    services.Entry // as last seen; zero until the record is written
-	err      error          // of the last write
+	// isListed says that this session has written the id. isReplaced says that it stays only until its successors are.
+	isListed, isReplaced bool
+	entry                services.Entry // as last seen; zero until the record is written
+	err                  error          // of the last write
 }
 
 // writersMax is how many instances of a session are written at a time.
@@ -75,31 +77,39 @@ func (h *holdings) replace(ctx context.Context, caller command.Caller, service s
 	if bytes > 0 && !h.memory.FitsShare(bytes) {
 		return errNoMemory
 	}
-	added := slices.Collect(maps.Values(next))
+	before, added := maps.Clone(h.byService[service]), slices.Collect(maps.Values(next))
 	for _, one := range added {
-		h.memory.Add(one.bytes)
+		h.keepLocked(one)
 	}
-	var dropped []*holding
-	for id, old := range h.byService[service] {
-		if next[id] != nil {
-			h.memory.Add(-old.bytes)
-		} else {
-			next[id], dropped = old, append(dropped, old)
+	h.caller = caller
+	err := h.writeLocked(ctx, added)
+	for id, one := range next {
+		if one.err == nil || !isFinal(one.err) {
+			continue
 		}
-	}
-	if h.caller = caller; len(next) > 0 {
-		h.byService[service] = next
-	}
-	err := h.writeLocked(ctx, added) // These come first, so that the list is never empty.
-	for _, one := range added {
-		if one.err != nil && isFinal(one.err) {
-			h.forgetLocked(one)
+		if h.forgetLocked(one); before[id] != nil {
+			h.keepLocked(before[id])
 		}
 	}
 	if err != nil && isFinal(err) {
 		return err
 	}
-	return cmp.Or(err, h.removeLocked(ctx, dropped))
+	for id, old := range before {
+		old.isReplaced = next[id] == nil
+	}
+	return cmp.Or(err, h.removeLocked(ctx, h.replacedLocked(service)))
+}
+
+// replacedLocked returns the old instances of a service once all new ones are listed. So the list is never empty.
+func (h *holdings) replacedLocked(service string) (old []*holding) {
+	for _, one := range h.byService[service] {
+		if one.isReplaced {
+			old = append(old, one)
+		} else if !one.isListed {
+			return nil
+		}
+	}
+	return old
 }
 
 // mayAwaitTakeover reports whether the instances of a service may still belong to the client's previous session.
@@ -120,6 +130,11 @@ func (h *holdings) renew(ctx context.Context) error {
 	defer h.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, tickTime)
 	defer cancel()
+	for service := range h.byService {
+		for _, old := range h.replacedLocked(service) {
+			old.isWanted = false
+		}
+	}
 	all := h.allLocked()
 	entries := make([]services.Entry, len(all))
 	for i, one := range all {
@@ -144,11 +159,12 @@ func (h *holdings) renew(ctx context.Context) error {
 	return cmp.Or(err, h.writeLocked(ctx, due))
 }
 
-// removeAll removes the instances. After an error, they end with their leases.
+// removeAll removes the instances. After an error, they end with their leases. So they do without space: the client
+// may have a new session, which could not take them over but renews them.
 func (h *holdings) removeAll(ctx context.Context) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	_ = h.removeLocked(ctx, h.allLocked())
+	_ = h.removeLocked(ctx, slices.DeleteFunc(h.allLocked(), func(one *holding) bool { return !h.server.HasSpaceFor(h.registrantLocked(one)) }))
 }
 
 func (h *holdings) removeLocked(ctx context.Context, all []*holding) error {
@@ -191,8 +207,12 @@ func (h *holdings) writeLocked(ctx context.Context, all []*holding) (first error
 	return first
 }
 
+func (h *holdings) registrantLocked(one *holding) admin.Registrant {
+	return admin.Registrant{Caller: h.caller, Service: one.record.Name, ID: one.record.ID, Protocol: protocol}
+}
+
 func (h *holdings) writeOneLocked(ctx context.Context, one *holding) {
-	who := admin.Registrant{Caller: h.caller, Service: one.record.Name, ID: one.record.ID, Protocol: protocol}
+	who := h.registrantLocked(one)
 	if !one.isWanted {
 		one.err = h.server.Registry.Remove(ctx, who, func(r *services.Record) bool { return connectionOf(r) == h.session })
 		return
@@ -204,8 +224,22 @@ func (h *holdings) writeOneLocked(ctx context.Context, one *holding) {
 		return replaceWith(one.record)(old)
 	})
 	if one.err = err; err == nil {
-		one.entry = written
+		one.entry, one.isListed = written, true
 	}
+}
+
+// keepLocked adds a holding, in place of the one with its id.
+func (h *holdings) keepLocked(one *holding) {
+	service, id := one.record.Name, one.record.ID
+	if old := h.byService[service][id]; old != nil {
+		one.isListed = old.isListed && old.isWanted
+		h.forgetLocked(old)
+	}
+	if h.byService[service] == nil {
+		h.byService[service] = map[string]*holding{}
+	}
+	h.byService[service][id] = one
+	h.memory.Add(one.bytes)
 }
 
 func (h *holdings) forgetLocked(one *holding) {

@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
+	"net/url"
 	"path"
 	"strings"
 	"time"
@@ -58,14 +60,20 @@ func (c *httpCall) serve(ctx context.Context, name string, route httpRoute) erro
 	return registry.Send(ctx, c.w, result)
 }
 
-// parseForm also reads the body of a DELETE, as Nacos does. net/http would drop it, and with it the namespace.
-func (c *httpCall) parseForm() error {
-	if c.r.Method == http.MethodDelete {
-		c.r = new(*c.r)
-		c.r.Method = http.MethodPost
+// parseForm reads the parameters as Nacos does. net/http refuses semicolons, and drops the body of a DELETE and a
+// multipart one. Without its namespace, a request would change the public one.
+func (c *httpCall) parseForm() (err error) {
+	var body []byte
+	switch kind, _, _ := strings.Cut(strings.ToLower(c.r.Header.Get("Content-Type")), ";"); strings.TrimSpace(kind) {
+	case "multipart/form-data":
+		err = errors.New("want a URL-encoded form, not a multipart one")
+	case "application/x-www-form-urlencoded":
+		body, err = io.ReadAll(http.MaxBytesReader(c.w, c.r.Body, c.bodyBytesMax()))
 	}
-	c.r.Body = http.MaxBytesReader(c.w, c.r.Body, c.bodyBytesMax())
-	return c.r.ParseForm()
+	if err == nil {
+		c.r.Form, err = url.ParseQuery(strings.ReplaceAll(string(body)+"&"+c.r.URL.RawQuery, ";", "%3B"))
+	}
+	return err
 }
 
 // value returns a parameter that clients may also send as a header.

@@ -36,7 +36,9 @@ func (c *call) changeInstances(ctx context.Context) (object, error) {
 	case typeRegister:
 		wanted = []instance{c.Instance}
 	case typeBatch:
-		wanted = c.Instances
+		if wanted = c.Instances; wanted == nil {
+			return nil, registry.Invalid("a batch needs the list instances")
+		}
 	case typeDeregister:
 		if c.session.held.mayAwaitTakeover(c.inCatalog()) {
 			return object{"type": c.Type}, cmp.Or(c.session.held.replace(ctx, c.caller, c.inCatalog(), nil), c.deregisterMoved(ctx))
