@@ -170,7 +170,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 		}
 	})
 	servers := f.o.servers(&now)
-	if !hasWork || len(servers.URLs) == 0 {
+	if !hasWork || !f.o.Member.Leads() || len(servers.URLs) == 0 { // The term must not be that of the next leader.
 		f.setStatus(func(s *Status) { *s = Status{} })
 		return nil
 	}
