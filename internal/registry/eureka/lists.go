@@ -34,6 +34,9 @@ func applicationOf(list *catalog.List) *application {
 			add(registered(&own[i].Record), &own[i])
 		}
 		for i := range others {
+			if !strings.EqualFold(others[i].Name, list.Name) { // It is here by its alias. Clients keep one list for each name.
+				others[i].Name = list.Name
+			}
 			add(foreign(&others[i].Record), &others[i])
 		}
 		return a
@@ -96,6 +99,7 @@ func (c *call) getAll(ctx context.Context) error {
 	return c.withAll(ctx, func(all *catalog.Overview, _ error) error {
 		if d := c.deltas.of(all.Viewer); d != nil { // The client's next delta must delete what it gets now.
 			d.advance(all)
+			d.noteClient(c.r.RemoteAddr)
 		}
 		return c.send(ctx, fullList(all))
 	})
@@ -107,7 +111,9 @@ func (c *call) getDelta(ctx context.Context) error {
 		if d == nil {
 			return c.send(ctx, fullList(all))
 		}
-		d.advance(all)
+		if d.advance(all); !d.noteClient(c.r.RemoteAddr) {
+			return c.send(ctx, fullList(all))
+		}
 		return c.send(ctx, d.current())
 	})
 }
