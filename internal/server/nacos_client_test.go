@@ -22,11 +22,12 @@ type nacosClient struct {
 	conn   *grpc.ClientConn
 	pushes chan string
 	paused chan struct{} // close it to stop answering
+	token  string
 }
 
 func (m *machine) dialNacos() *nacosClient {
 	t := m.site.t
-	c := &nacosClient{t, dialEtcd(t, m.nacos(1000)), make(chan string, 1000), make(chan struct{})}
+	c := &nacosClient{t, dialEtcd(t, m.nacos(1000)), make(chan string, 1000), make(chan struct{}), ""}
 	t.Cleanup(c.close)
 	stream, err := c.conn.NewStream(context.WithoutCancel(t.Context()), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, "/BiRequestStream/requestBiStream")
 	must(t, err)
@@ -36,25 +37,25 @@ func (m *machine) dialNacos() *nacosClient {
 			select {
 			case <-c.paused:
 			default:
-				_ = stream.SendMsg(nacosPayload("Response", "{}"))
+				_ = stream.SendMsg(nacosPayload("Response", "", "{}"))
 			}
 		}
 	}()
 	return c
 }
 
-func nacosPayload(kind, body string) *emptypb.Empty {
+func nacosPayload(kind, token, body string) *emptypb.Empty {
 	field := func(n protowire.Number, value []byte) []byte {
 		return protowire.AppendBytes(protowire.AppendTag(nil, n, protowire.BytesType), value)
 	}
-	p := new(emptypb.Empty)
-	p.ProtoReflect().SetUnknown(append(field(2, field(3, []byte(kind))), field(3, field(2, []byte(body)))...))
+	p, login := new(emptypb.Empty), field(7, append(field(1, []byte("accessToken")), field(2, []byte(token))...))
+	p.ProtoReflect().SetUnknown(append(field(2, append(field(3, []byte(kind)), login...)), field(3, field(2, []byte(body)))...))
 	return p
 }
 
 func (c *nacosClient) call(kind, body string) string {
 	response := new(emptypb.Empty)
-	if err := c.conn.Invoke(c.t.Context(), "/Request/request", nacosPayload(kind, body), response); err != nil {
+	if err := c.conn.Invoke(c.t.Context(), "/Request/request", nacosPayload(kind, c.token, body), response); err != nil {
 		return err.Error()
 	}
 	return string(response.ProtoReflect().GetUnknown())

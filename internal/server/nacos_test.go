@@ -186,6 +186,7 @@ func TestNacosConfiguration(t *testing.T) {
 		m.want("POST "+appConfig+" content=a=1;b=2", "200 true")
 		m.want("DELETE "+appConfig+" --x", "400", "Content-Type", "multipart/form-data; boundary=x")
 		m.want("DELETE "+appConfig+" tenant=dev", "200 true")
+		m.want("DELETE "+appConfig+"&tenant=dev tenant=", "200 true")
 		m.want("GET "+appConfig, "200 a=1;b=2")
 		m.want("DELETE "+appConfig, "200 true")
 		m.wantAll("POST cs/configs/listener Listening-Configs=a.yml%02g%02d41d8cd98f00b204e9800998ecf8427e%01", "(a.yml)", "[]")
@@ -238,6 +239,14 @@ func TestNacosPermissions(t *testing.T) {
 		m.want("GET ns/instance/list?serviceName=web&accessToken="+root, `"port":1`)
 		m.want("GET ns/instance/list?serviceName=web&accessToken="+reader, `"hosts":[]`)
 		m.want("GET ns/service/list?pageSize=9&accessToken="+reader, `"count":0`)
+		late, valid := m.dialNacos(), m.dialNacos()
+		late.token, valid.token = "expired", root
+		late.call(registerWeb(2))
+		valid.register(3)
+		time.Sleep(5 * time.Second)
+		if late.wantPush("ConnectResetRequest"); len(valid.pushes) > 0 {
+			m.site.t.Errorf("a client with a valid token got %s, want no push", <-valid.pushes)
+		}
 		m.dialNacos().want("ConfigQueryRequest", `{"group":"g","dataId":"a.yml"}`, `"errorCode":403`)
 	}, "OKAPI_ROOT_PASSWORD=pw", "OKAPI_BCRYPT_COST=4")
 }

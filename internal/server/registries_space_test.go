@@ -88,13 +88,23 @@ func TestNacosRefusedWritesUnlistNothing(t *testing.T) {
 				m.wantPorts(fmt.Sprint("without space in round ", round), fmt.Sprint([]int{acknowledged}))
 			}
 			free()
-			time.Sleep(15 * time.Second)
+			for range 15 {
+				time.Sleep(time.Second)
+				for withdrawn := acknowledged + 1; withdrawn < port; withdrawn++ {
+					m.want(fmt.Sprint("GET ns/instance?serviceName=web&ip=10.0.0.1&port=", withdrawn), "404")
+				}
+			}
 			m.wantPorts(fmt.Sprint("with space in round ", round), fmt.Sprint([]int{port}))
 		}
+		old, moved := m.dialNacos().register(99), m.dialNacos()
 		m.fillTree()
+		moved.call(registerWeb(99))
+		old.close()
 		c.close()
 		time.Sleep(25 * time.Second)
-		m.wantPorts("after the client has gone", "[]")
+		m.wantPorts("after one client has moved and one has gone", "[99]")
+		moved.want("InstanceRequest", `{"serviceName":"web","type":"deregisterInstance"}`, nacosSuccess)
+		m.wantPorts("after a deregistration", "[]")
 	}, smallTree)
 }
 

@@ -140,7 +140,11 @@ func (c *call) serveGRPC(ctx context.Context, r route, p *payload) (object, erro
 		}
 		c.session.silentTicks.Store(0)
 	}
-	if err := c.identify(ctx, p.kind, r.Request, l.RemoteAddr().String(), registry.Login{Token: p.token}); err != nil {
+	err := c.identify(ctx, p.kind, r.Request, l.RemoteAddr().String(), registry.Login{Token: p.token})
+	if r.Who != auth.Everybody && p.token != "" {
+		c.session.firstLogin.CompareAndSwap(0, int32(admin.StatusOf(err)))
+	}
+	if err != nil {
 		return nil, err
 	}
 	if err := admin.CheckParts(p.body, partsMax); err != nil {

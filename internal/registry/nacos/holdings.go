@@ -43,10 +43,14 @@ type holding struct {
 	record   services.Record
 	bytes    int64
 	isWanted bool
-	// isListed says that this session has written the id. isReplaced says that it stays only until its successors are.
-	isListed, isReplaced bool
-	entry                services.Entry // as last seen; zero until the record is written
-	err                  error          // of the last write
+	// isReplaced says that it stays only until its successors are listed.
+	isReplaced bool
+	// listedBy is the session in the entry: this one, or an earlier one if the takeover was refused. It is empty
+	// without an entry.
+	listedBy string
+
+	entry services.Entry // as last seen; zero until the record is written
+	err   error          // of the last write
 }
 
 // writersMax is how many instances of a session are written at a time.
@@ -100,16 +104,12 @@ func (h *holdings) replace(ctx context.Context, caller command.Caller, service s
 	return cmp.Or(err, h.removeLocked(ctx, h.replacedLocked(service)))
 }
 
-// replacedLocked returns the old instances of a service once all new ones are listed. So the list is never empty.
-func (h *holdings) replacedLocked(service string) (old []*holding) {
-	for _, one := range h.byService[service] {
-		if one.isReplaced {
-			old = append(old, one)
-		} else if !one.isListed {
-			return nil
-		}
-	}
-	return old
+// replacedLocked returns the old instances of a service that can go. Listed ones stay until all new ones are listed,
+// so that the list is never empty.
+func (h *holdings) replacedLocked(service string) []*holding {
+	all := slices.Collect(maps.Values(h.byService[service]))
+	isPending := slices.ContainsFunc(all, func(one *holding) bool { return !one.isReplaced && one.listedBy == "" })
+	return slices.DeleteFunc(all, func(one *holding) bool { return !one.isReplaced || isPending && one.listedBy != "" })
 }
 
 // mayAwaitTakeover reports whether the instances of a service may still belong to the client's previous session.
@@ -164,7 +164,11 @@ func (h *holdings) renew(ctx context.Context) error {
 func (h *holdings) removeAll(ctx context.Context) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	_ = h.removeLocked(ctx, slices.DeleteFunc(h.allLocked(), func(one *holding) bool { return !h.server.HasSpaceFor(h.registrantLocked(one)) }))
+	all := slices.DeleteFunc(h.allLocked(), func(one *holding) bool { return !h.server.HasSpaceFor(h.registrantLocked(one)) })
+	for _, one := range all {
+		one.listedBy = h.session // Only a client's request removes the entry of another session.
+	}
+	_ = h.removeLocked(ctx, all)
 }
 
 func (h *holdings) removeLocked(ctx context.Context, all []*holding) error {
@@ -214,17 +218,22 @@ func (h *holdings) registrantLocked(one *holding) admin.Registrant {
 func (h *holdings) writeOneLocked(ctx context.Context, one *holding) {
 	who := h.registrantLocked(one)
 	if !one.isWanted {
-		one.err = h.server.Registry.Remove(ctx, who, func(r *services.Record) bool { return connectionOf(r) == h.session })
+		one.err = h.server.Registry.Remove(ctx, who, func(r *services.Record) bool {
+			return connectionOf(r) == h.session || connectionOf(r) == cmp.Or(one.listedBy, h.session)
+		})
 		return
 	}
 	written, err := h.server.Registry.Put(ctx, who, h.ttl, func(old *services.Record) (services.Record, error) {
+		if one.listedBy = ""; old != nil {
+			one.listedBy = connectionOf(old)
+		}
 		if last, was := services.ParseRecord(one.entry.Value); was && old == nil { // It comes back with its drain.
 			last.RegisteredMS, old = time.Now().UnixMilli(), &last
 		}
 		return replaceWith(one.record)(old)
 	})
 	if one.err = err; err == nil {
-		one.entry, one.isListed = written, true
+		one.entry, one.listedBy = written, h.session
 	}
 }
 
@@ -232,7 +241,7 @@ func (h *holdings) writeOneLocked(ctx context.Context, one *holding) {
 func (h *holdings) keepLocked(one *holding) {
 	service, id := one.record.Name, one.record.ID
 	if old := h.byService[service][id]; old != nil {
-		one.isListed = old.isListed && old.isWanted
+		one.listedBy = old.listedBy
 		h.forgetLocked(old)
 	}
 	if h.byService[service] == nil {

@@ -60,7 +60,7 @@ func (c *httpCall) serve(ctx context.Context, name string, route httpRoute) erro
 	return registry.Send(ctx, c.w, result)
 }
 
-// parseForm reads the parameters as Nacos does. net/http refuses semicolons, and drops the body of a DELETE and a
+// parseForm reads the query and the body. net/http refuses semicolons, and drops the body of a DELETE and a
 // multipart one. Without its namespace, a request would change the public one.
 func (c *httpCall) parseForm() (err error) {
 	var body []byte
@@ -70,8 +70,12 @@ func (c *httpCall) parseForm() (err error) {
 	case "application/x-www-form-urlencoded":
 		body, err = io.ReadAll(http.MaxBytesReader(c.w, c.r.Body, c.bodyBytesMax()))
 	}
+	first, second := string(body), c.r.URL.RawQuery
+	if c.r.Method == http.MethodDelete { // A body must not change what the URL deletes.
+		first, second = second, first
+	}
 	if err == nil {
-		c.r.Form, err = url.ParseQuery(strings.ReplaceAll(string(body)+"&"+c.r.URL.RawQuery, ";", "%3B"))
+		c.r.Form, err = url.ParseQuery(strings.ReplaceAll(first+"&"+second, ";", "%3B"))
 	}
 	return err
 }

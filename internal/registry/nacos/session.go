@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"net/http"
 	"strconv"
 	"strings"
 	"sync"
@@ -34,6 +35,8 @@ type session struct {
 	// isSentAway says that the client has been told to reconnect. It then closes this session before it registers
 	// again, so its instances must stay.
 	isSentAway atomic.Bool
+	// firstLogin is the HTTP status for the first token of a call; 0 before that.
+	firstLogin atomic.Int32
 	// ignoresReset is set for all clients but Java's. Python's cannot parse the request to move, and Go's stays if a
 	// health check succeeds. Both move when their stream breaks.
 	ignoresReset atomic.Bool
@@ -146,8 +149,8 @@ func (c *session) runPushes(ctx context.Context) {
 		case <-settled:
 			c.watches.wakeAll()
 		case <-ticks:
-			wait.Signal(c.watches.changed)    // for notices that have failed
-			if c.server.Registry.IsCutOff() { // The others may have a quorum, and would let its instances expire.
+			wait.Signal(c.watches.changed) // for notices that have failed
+			if c.needsReconnect() {
 				c.sendAway()
 			} else if c.silentTicks.Load() > 1 {
 				c.push(message{"ClientDetectionRequest", object{}})
@@ -159,6 +162,12 @@ func (c *session) runPushes(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// needsReconnect reports whether the instances of the client could expire if it stayed. The other members may have a
+// quorum. Or its token has expired in an outage: Go's client soon has a new one, but registers only when it connects.
+func (c *session) needsReconnect() bool {
+	return c.server.Registry.IsCutOff() || c.firstLogin.Load() > http.StatusOK
 }
 
 func (c *session) pushChanges(ctx context.Context) {
