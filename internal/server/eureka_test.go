@@ -108,26 +108,6 @@ func TestEurekaDeltasKeepClientsRight(t *testing.T) {
 	})
 }
 
-// TestEurekaClientThatWasAway misses a change that keeps the hash code, while another client goes on asking.
-func TestEurekaClientThatWasAway(t *testing.T) {
-	withRegistries(t, 1, func(s *site, m *machine) {
-		const lease = `,"leaseInfo":{"durationInSecs":3600}`
-		cache, away := eurekaCache{}, []string{"X-Forwarded-For", "10.0.0.9"}
-		m.want(eurekaInstance(1, lease), "204")
-		cache.apply(m.ask("GET /eureka/apps", away...))
-		m.want(eurekaInstance(2, lease), "204")
-		m.want("DELETE /eureka/apps/WEB/1", "200")
-		for range 2 {
-			m.want("GET /eureka/apps/delta", "200")
-			time.Sleep(2 * time.Minute)
-		}
-		if cache.apply(m.ask("GET /eureka/apps/delta", away...)) {
-			s.t.Errorf("the client keeps %v, want it to fetch the full list", cache)
-		}
-		m.wantAll("GET /eureka/apps/delta", "(<instance>)", "[]", away...)
-	}, "OKAPI_TRUSTED_PROXIES=127.0.0.1")
-}
-
 func TestEurekaAliasSplitsNoApplication(t *testing.T) {
 	withRegistries(t, 1, func(_ *site, m *machine) {
 		for i, key := range []string{"pay/x1", "pay/x2", "pay/x1/a", "q/a"} {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/catalog"
-	"github.com/okapi-kv/okapi/internal/auth"
 )
 
 // delta has the instances that have changed lately, for callers with the same permissions.
@@ -22,9 +21,6 @@ import (
 //
 // A deletion may be missing: it was before the first request, or the instance has come and gone between two. A client
 // that has the instance from another member then counts one too many, and fetches everything.
-//
-// A client whose address has not asked this member for deltaTime gets all instances. It may have been paused, or come
-// from a member that is cut off.
 //
 // # Why not simpler
 //
@@ -39,7 +35,6 @@ type delta struct {
 	// since is the time from which on changes has everything that has not expired.
 	since   time.Time
 	changes map[[2]string]change // by application and ID
-	askedAt map[string]time.Time // by the IP address of the client
 	// document is good until the catalog changes, or until staleAt.
 	document *document
 	staleAt  time.Time
@@ -63,7 +58,6 @@ const (
 	// Beyond these limits, a delta has all instances.
 	viewersMax = 32
 	changesMax = 10_000
-	clientsMax = 50_000
 )
 
 // deltas is safe for concurrent use.
@@ -81,7 +75,7 @@ func (all *deltas) of(viewer string) *delta {
 		if len(all.byViewer) == viewersMax {
 			return nil
 		}
-		all.byViewer[viewer] = &delta{askedAt: map[string]time.Time{}}
+		all.byViewer[viewer] = &delta{}
 	}
 	all.byViewer[viewer].usedAt = time.Now()
 	return all.byViewer[viewer]
@@ -98,24 +92,11 @@ func (d *delta) advance(next *catalog.Overview) {
 	}
 	if !now.Before(d.staleAt) {
 		maps.DeleteFunc(d.changes, func(_ [2]string, c change) bool { return now.Sub(c.at) > deltaTime })
-		maps.DeleteFunc(d.askedAt, func(_ string, at time.Time) bool { return now.Sub(at) > deltaTime })
 		d.document, d.staleAt = nil, now.Add(renewalSecondsDefault*time.Second)
 	}
 	if d.last == nil || len(d.changes) > changesMax {
 		d.last, d.since, d.changes = next, now, map[[2]string]change{}
 	}
-}
-
-// noteClient records a request, and reports whether the delta reaches back to the last one from its address.
-func (d *delta) noteClient(remote string) (isCovered bool) {
-	ip := auth.Remote(auth.Origin(remote))
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	last, isKnown := d.askedAt[ip]
-	if isKnown || len(d.askedAt) < clientsMax {
-		d.askedAt[ip] = time.Now()
-	}
-	return time.Since(last) < deltaTime
 }
 
 // current returns the delta up to the last overview.

@@ -99,7 +99,6 @@ func (c *call) getAll(ctx context.Context) error {
 	return c.withAll(ctx, func(all *catalog.Overview, _ error) error {
 		if d := c.deltas.of(all.Viewer); d != nil { // The client's next delta must delete what it gets now.
 			d.advance(all)
-			d.noteClient(c.r.RemoteAddr)
 		}
 		return c.send(ctx, fullList(all))
 	})
@@ -111,9 +110,7 @@ func (c *call) getDelta(ctx context.Context) error {
 		if d == nil {
 			return c.send(ctx, fullList(all))
 		}
-		if d.advance(all); !d.noteClient(c.r.RemoteAddr) {
-			return c.send(ctx, fullList(all))
-		}
+		d.advance(all)
 		return c.send(ctx, d.current())
 	})
 }
