@@ -240,7 +240,7 @@ func TestNacosPermissions(t *testing.T) {
 		m.want("GET ns/instance/list?serviceName=web&accessToken="+reader, `"hosts":[]`)
 		m.want("GET ns/service/list?pageSize=9&accessToken="+reader, `"count":0`)
 		late, valid := m.dialNacos(), m.dialNacos()
-		late.token, valid.token = "expired", root
+		valid.token = root
 		late.call(registerWeb(2))
 		valid.register(3)
 		time.Sleep(5 * time.Second)

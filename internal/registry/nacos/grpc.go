@@ -141,7 +141,7 @@ func (c *call) serveGRPC(ctx context.Context, r route, p *payload) (object, erro
 		c.session.silentTicks.Store(0)
 	}
 	err := c.identify(ctx, p.kind, r.Request, l.RemoteAddr().String(), registry.Login{Token: p.token})
-	if r.Who != auth.Everybody && p.token != "" {
+	if r.Who != auth.Everybody {
 		c.session.firstLogin.CompareAndSwap(0, int32(admin.StatusOf(err)))
 	}
 	if err != nil {

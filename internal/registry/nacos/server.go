@@ -8,7 +8,7 @@
 // # Invariants
 //
 //   - Each request has a row in requests.go, and is checked with its own token.
-//   - A connection removes only entries that name it, and none once the member has sent its client away.
+//   - A closing connection removes only entries that name it, and none once the member has sent its client away.
 //   - Nothing is queued for a slow client. It gets the newest state when it reads again.
 package nacos
 

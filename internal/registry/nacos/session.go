@@ -35,7 +35,7 @@ type session struct {
 	// isSentAway says that the client has been told to reconnect. It then closes this session before it registers
 	// again, so its instances must stay.
 	isSentAway atomic.Bool
-	// firstLogin is the HTTP status for the first token of a call; 0 before that.
+	// firstLogin is the HTTP status of the first login that a call has needed; 0 before that.
 	firstLogin atomic.Int32
 	// ignoresReset is set for all clients but Java's. Python's cannot parse the request to move, and Go's stays if a
 	// health check succeeds. Both move when their stream breaks.
@@ -165,7 +165,7 @@ func (c *session) runPushes(ctx context.Context) {
 }
 
 // needsReconnect reports whether the instances of the client could expire if it stayed. The other members may have a
-// quorum. Or its token has expired in an outage: Go's client soon has a new one, but registers only when it connects.
+// quorum. Or it has no valid token after an outage: Go's client soon has one, but registers only when it connects.
 func (c *session) needsReconnect() bool {
 	return c.server.Registry.IsCutOff() || c.firstLogin.Load() > http.StatusOK
 }
