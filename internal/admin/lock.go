@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
@@ -274,7 +275,7 @@ func (t *lockRequest) checkOthers() error {
 	t.data.Read(func(v state.View) {
 		b := state.Browse(v, &command.Caller{Protocol: command.Internal})
 		self, _ = b.Item(t.Name.Path+t.Name.Key, t.Name.Node()) // It is empty if there is none.
-		holder, _ := b.Item(t.Name.Key+ConsulHolderSuffix, false)
+		holder, _ := b.Item(t.Name.Key+services.ConsulHolderSuffix, false)
 		if found = cmp.Or(otherContender(&self), otherContender(&holder)); found != nil || !t.Name.Node() {
 			return
 		}

@@ -31,8 +31,7 @@ type otherLayout struct {
 // sequenceGroup matches the number of a sequential znode, also after its 32 bits have overflowed.
 const sequenceGroup = `([0-9]{10}|-[0-9]{9,10})$`
 
-// ConsulHolderSuffix follows a key that a client of Consul has locked, in the name of its holder's key.
-const ConsulHolderSuffix = "\x00holder"
+var consulHolder = regexp.MustCompile(`(?s)^` + services.ConsulKeys + `.+` + services.ConsulHolderSuffix + `$`)
 
 var otherLayouts = []otherLayout{
 	// WriteLock has the session in the name: in decimal for Java, and in hexadecimal for C.
@@ -48,7 +47,7 @@ var otherLayouts = []otherLayout{
 	{api.PythonEtcd3, api.Mutex, false, "/locks/", regexp.MustCompile(`^/locks/.`), uuidLabel},
 	// tooz puts no slash before the name of the lock.
 	{api.Tooz, api.Mutex, false, "/tooz/locks", regexp.MustCompile(`^/tooz/locks.`), uuidLabel},
-	{api.Consul, api.Mutex, false, ConsulHolderSuffix, regexp.MustCompile(`(?s)^` + services.ConsulKeys + `.+` + ConsulHolderSuffix + `$`), consulLabel},
+	{api.Consul, api.Mutex, false, services.ConsulHolderSuffix, consulHolder, consulLabel},
 }
 
 // otherPlaceOf is placeOf for otherLayouts.
@@ -82,7 +81,7 @@ func otherPlaceOf(o state.Owned) (lockPlace, bool) {
 func (p *lockPlace) isWholeLock() bool { return p.lock == wholeLockOf(p.name, p.node) }
 
 func wholeLockOf(place string, node bool) api.Name {
-	return api.NameOf(strings.TrimSuffix(place, ConsulHolderSuffix), node)
+	return api.NameOf(strings.TrimSuffix(place, services.ConsulHolderSuffix), node)
 }
 
 // otherContender returns the contender of an item that has one of otherLayouts; nil for any other item.

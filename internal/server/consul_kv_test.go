@@ -208,5 +208,8 @@ func TestConsulLockIsNoService(t *testing.T) {
 			m.want("PUT /v1/kv/"+key+"?acquire="+session+" 10.0.0.5:80", "200 true")
 		}
 		m.wantAll("GET /okapi/v1/services", `"name":"(.*?)"`, "[]")
+		m.want(`POST /v3/lease/grant {"ID":700,"TTL":60}`, "200") // go-zero may use the same prefix.
+		m.want(fmt.Sprintf(`POST /v3/kv/put {"key":%q,"value":%q,"lease":700}`, b64("consul/700"), b64("10.0.0.6:80")), "200")
+		m.want("GET /okapi/v1/services/consul", "10.0.0.6:80")
 	})
 }

@@ -56,6 +56,7 @@ func (dec *Decoder) Decode(from Entry) *Decoded {
 	d := &Decoded{entry: newEntry(&from)}
 	d.decoder = dec
 	defer func() { d.decoder = nil }()
+	d.isConsulLock = d.hasConsulHolder()
 	for _, l := range layouts {
 		p, is := l.place(d.entry)
 		if is && len(d.Value) <= valueBytesMax {

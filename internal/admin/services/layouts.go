@@ -84,6 +84,7 @@ type entry struct {
 	*Entry
 	// folder and base are the name before and after its last slash.
 	folder, base string
+	isConsulLock bool
 
 	decoder   *Decoder   // nil after decoding
 	inputs    []api.Name // see Decoded.Inputs

@@ -3,10 +3,16 @@ package services
 import (
 	"regexp"
 	"strings"
+
+	"github.com/okapi-kv/okapi/internal/admin/api"
 )
 
-// ConsulKeys is the prefix of Consul's KV.
-const ConsulKeys = "consul/"
+const (
+	// ConsulKeys is the prefix of Consul's KV.
+	ConsulKeys = "consul/"
+	// ConsulHolderSuffix follows a locked key there, in the name of its holder's key.
+	ConsulHolderSuffix = "\x00holder"
+)
 
 var (
 	// contenderZnode matches the name of a contender before its sequence number: for Curator, kazoo, go-zookeeper, Solr
@@ -22,7 +28,7 @@ func (e *entry) isNamedLikeLock() bool {
 	if e.Owner != 0 && e.base == ownerText(e.Owner) { // etcd's package concurrency, which TiDB, DM and Vault use
 		return true
 	}
-	if e.Owner != 0 && strings.HasPrefix(e.Name.Key, ConsulKeys) { // Only a locked key has a lease there.
+	if e.isConsulLock {
 		return true
 	}
 	if isDigits(e.base) {
@@ -30,4 +36,10 @@ func (e *entry) isNamedLikeLock() bool {
 	}
 	cut := len(e.base) - sequenceDigits
 	return cut > 0 && isDigits(e.base[cut:]) && contenderZnode.MatchString(clip(e.base[:cut]))
+}
+
+// hasConsulHolder reports whether the entry is a key that a client of Consul has locked, or a side key of that.
+func (e *entry) hasConsulHolder() bool {
+	key, _, _ := strings.Cut(e.Name.Key, "\x00")
+	return strings.HasPrefix(key, ConsulKeys) && e.read(api.Name{Key: key + ConsulHolderSuffix}) != nil
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -65,7 +64,7 @@ const (
 	kvPrefix     = services.ConsulKeys
 	sideMark     = "\x00"
 	metaSuffix   = sideMark + "meta"
-	holderSuffix = admin.ConsulHolderSuffix
+	holderSuffix = services.ConsulHolderSuffix
 	// valueBytesMax is Consul's limit.
 	valueBytesMax = 512 << 10
 )
