@@ -8,6 +8,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
+	"strings"
 	"sync"
 	"time"
 
@@ -115,4 +117,9 @@ func ReadBody(w http.ResponseWriter, r *http.Request, bytesMax int64) ([]byte, e
 		return nil, Invalid("the request cannot be read: %.200v", err)
 	}
 	return body, nil
+}
+
+// ParseQuery is url.ParseQuery, but takes a semicolon as a part of its value.
+func ParseQuery(text string) (url.Values, error) {
+	return url.ParseQuery(strings.ReplaceAll(text, ";", "%3B"))
 }

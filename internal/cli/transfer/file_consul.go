@@ -2,7 +2,6 @@ package transfer
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,12 +9,12 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/registry/consul"
 )
 
 const (
 	consulFormat = "consul"
-	consulPrefix = "consul/"
 	// ConsulFlags is the kind of the item that follows each value of a Consul export. It cannot be written as it is:
 	// see MergeConsulFlags.
 	ConsulFlags = "consul-flags"
@@ -33,21 +32,22 @@ func isConsul(text []byte) bool {
 func (f File) parseConsul(text []byte) (all []record, err error) {
 	prefix, isVisible := "", true
 	if f.To != nil {
-		prefix, isVisible = strings.CutPrefix(strings.TrimSuffix(f.To.Key, "/")+"/", consulPrefix)
+		prefix, isVisible = strings.CutPrefix(strings.TrimSuffix(f.To.Key, "/")+"/", services.ConsulKeys)
 	}
 	if !isVisible {
 		return nil, errors.New("clients of Consul see only keys below key:consul/: leave out --to, or name a prefix such as key:consul/staging/")
 	}
 	var pairs []struct {
-		Key, Namespace, Partition string
-		Flags                     uint64
-		Value                     json.RawMessage
+		consul.Scope
+		Key   string
+		Flags uint64
+		Value json.RawMessage
 	}
 	if err := unmarshal(text, &pairs); err != nil {
 		return nil, err
 	}
 	for _, pair := range pairs {
-		if f.To == nil && (cmp.Or(pair.Namespace, "default") != "default" || cmp.Or(pair.Partition, "default") != "default") {
+		if f.To == nil && !pair.IsDefault() {
 			return nil, fmt.Errorf("%.200q is in a namespace or partition, and okapi has none: name a prefix with --to, such as key:consul/team/", pair.Key)
 		}
 		valueKey, flagsKey, err := consul.KeysOf(prefix + pair.Key)

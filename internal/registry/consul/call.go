@@ -35,7 +35,7 @@ const partsMax = 10_000
 
 // serve sends the response, unless it returns an error.
 func (c *call) serve(ctx context.Context, name string, r route) (err error) {
-	if c.query, err = url.ParseQuery(strings.ReplaceAll(c.r.URL.RawQuery, ";", "%3B")); err != nil {
+	if c.query, err = registry.ParseQuery(c.r.URL.RawQuery); err != nil {
 		return registry.Invalid("the parameters cannot be read: %.200v", err)
 	}
 	if c.caller, err = c.Identify(ctx, name, r.Request, c.r.RemoteAddr, c.login()); err != nil {
@@ -76,15 +76,20 @@ func (c *call) checkScope() error {
 			return unsupported("the parameter " + name)
 		}
 	}
-	inHeaders := scope{c.r.Header.Get("X-Consul-Namespace"), c.r.Header.Get("X-Consul-Partition")}
+	inHeaders := Scope{c.r.Header.Get("X-Consul-Namespace"), c.r.Header.Get("X-Consul-Partition")}
 	return cmp.Or(inHeaders.requireDefault(), c.checkDatacenter(c.query.Get("dc")))
 }
 
-// scope is a part of each body. A request for another scope must not change the data of the default one.
-type scope struct{ Namespace, Partition string }
+// Scope is a part of each body. A request for another scope must not change the data of the default one.
+type Scope struct{ Namespace, Partition string }
 
-func (s scope) requireDefault() error {
-	if cmp.Or(s.Namespace, "default") != "default" || cmp.Or(s.Partition, "default") != "default" {
+// IsDefault reports whether it is the only scope that okapi has.
+func (s Scope) IsDefault() bool {
+	return cmp.Or(s.Namespace, "default") == "default" && cmp.Or(s.Partition, "default") == "default"
+}
+
+func (s Scope) requireDefault() error {
+	if !s.IsDefault() {
 		return unsupported("a namespace or partition")
 	}
 	return nil

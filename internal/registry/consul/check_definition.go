@@ -21,7 +21,7 @@ type checkDefinition struct {
 	probe.Target
 	TTL, Interval, Timeout, DeregisterCriticalServiceAfter duration
 	SuccessBeforePassing, FailuresBeforeCritical           int
-	scope
+	Scope
 
 	// These are refused.
 	Args, ScriptArgs                                                           []string

@@ -37,7 +37,7 @@ type operation struct {
 	Verb, Key, Session string
 	Value              []byte
 	Flags, Index       uint64
-	scope
+	Scope
 }
 
 // UnmarshalJSON implements json.Unmarshaler.

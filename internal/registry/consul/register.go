@@ -25,7 +25,7 @@ type serviceDefinition struct {
 	TaggedAddresses            map[string]taggedAddress
 	EnableTagOverride          bool
 	checkDefinitions
-	scope
+	Scope
 
 	// These are refused.
 	Kind, SocketPath string

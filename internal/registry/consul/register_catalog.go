@@ -11,7 +11,7 @@ import (
 // catalogNode is in both writes of the catalog API, which can name any node.
 type catalogNode struct {
 	Datacenter, Node, Address string
-	scope
+	Scope
 }
 
 type catalogRegistration struct {

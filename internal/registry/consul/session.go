@@ -42,7 +42,7 @@ type sessionDefinition struct {
 	LockDelay                 duration
 	Checks, NodeChecks        []string
 	ServiceChecks             []struct{}
-	scope
+	Scope
 }
 
 // check returns the time for the lease.

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"path"
 	"strings"
 	"time"
@@ -75,7 +74,7 @@ func (c *httpCall) parseForm() (err error) {
 		first, second = second, first
 	}
 	if err == nil {
-		c.r.Form, err = url.ParseQuery(strings.ReplaceAll(first+"&"+second, ";", "%3B"))
+		c.r.Form, err = registry.ParseQuery(first + "&" + second)
 	}
 	return err
 }
