@@ -13,6 +13,8 @@ var (
 	quietP99    = kind{"quiet writer, p99, ms", false}
 	readMedian  = kind{"quiet reader, p50, ms", false}
 	readP99     = kind{"quiet reader, p99, ms", false}
+	watchMedian = kind{"quiet watcher, p50, ms", false}
+	watchP99    = kind{"quiet watcher, p99, ms", false}
 	loudAlone   = kind{"loud client alone, a second", true}
 	loudBeside  = kind{"loud client, a second", true}
 	loudKept    = kind{"loud client, % of its rate alone", true}
@@ -21,7 +23,11 @@ var (
 // quietJob returns 100 small requests a second on one connection. They keep their schedule during a stall: a client
 // that waited for each reply would count the stall once, and its p99 would hide it.
 func quietJob(w stock.Workload) stock.Job {
-	return stock.Job{Workload: w, Prefix: "/quiet-" + string(w), Connections: 1, Callers: 400, Rate: 100, Keys: 10, ValueBytes: 256, Fill: true}
+	job := stock.Job{Workload: w, Prefix: "/quiet-" + string(w), Connections: 1, Callers: 400, Rate: 100, Keys: 10, ValueBytes: 256, Fill: true}
+	if w == stock.FanOut {
+		job.Callers, job.Watches, job.Rate = 1, 1, 20
+	}
+	return job
 }
 
 func loudWriterRows() []row {
@@ -61,22 +67,32 @@ func loudReaderRows() []row {
 	ranges := stock.Job{Workload: stock.Range, Prefix: "/range", Connections: 4, Callers: 16, Keys: 10_000, ValueBytes: 1000}
 	watches := stock.Job{Workload: stock.FanOut, Prefix: "/watched", Connections: 4, Callers: 1, Keys: 1, ValueBytes: 1000, Watches: wideWatches}
 	scans := stock.Job{Workload: stock.Scan, Prefix: "/scan", Connections: 4, Callers: 100, Keys: 10_000, ValueBytes: 10}
+	streams := watches
+	streams.Streams = wideWatches
+	watched := stock.Job{Workload: stock.Watched, Prefix: "/busy", Connections: 4, Callers: 100, Keys: 1000, ValueBytes: 100, Watches: wideWatches, Streams: 100}
+	replays := stock.Job{Workload: stock.Replay, Prefix: "/replay", Connections: 4, Callers: 400, Keys: 20_000, ValueBytes: 10}
 	return []row{
 		{"ranges of 10 MB", besideLoudReader(ranges)},
 		{"100 scans of 10,000 keys", besideLoudReader(scans)},
 		{"events of 10,000 watches", besideLoudReader(watches)},
+		{"events of 10,000 watch streams", besideLoudReader(streams)},
+		{"100 writers under 10,000 watches", besideLoudReader(watched)},
+		{"400 watches that replay 20,000 revisions", besideLoudReader(replays)},
 	}
 }
 
-// besideLoudReader measures a quiet writer and a quiet reader beside the job, all at the leader.
+// besideLoudReader measures a quiet writer, reader and watcher beside the job, all at the leader.
 func besideLoudReader(loud stock.Job) func(*testing.T, *contestant, int) sample {
 	return func(t *testing.T, who *contestant, round int) sample {
-		loud.Fill = round == 0
-		quiet, o := who.besideLoud(t, who.members[who.leader()], who.loadTime(round), loud, stock.Write, stock.Read)
-		o.requests *= max(1, loud.Watches)
+		loud.Fill = round == 0 || loud.Workload == stock.Replay // Each round ends with a compaction.
+		quiet, o := who.besideLoud(t, who.members[who.leader()], who.loadTime(round), loud, stock.Write, stock.Read, stock.FanOut)
+		if loud.Workload == stock.FanOut {
+			o.requests *= loud.Watches
+		}
 		s := sample{others: o.others}
 		s.addLatencies(quiet[0], quietMedian, quietP99)
 		s.addLatencies(quiet[1], readMedian, readP99)
+		s.addLatencies(quiet[2], watchMedian, watchP99)
 		s.figures = append(s.figures, figure{loudBeside, o.rate()}, figure{serverCPU, o.each()[serverCPU]})
 		return s
 	}

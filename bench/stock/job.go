@@ -18,6 +18,8 @@ const (
 	Range      Workload = "range"      // linearizable get of all keys
 	Scan       Workload = "scan"       // linearizable get of the key that was written last
 	FanOut     Workload = "fan-out"    // put that ends when all watches have its event; for one caller
+	Watched    Workload = "watched"    // put that does not wait for the watches
+	Replay     Workload = "replay"     // watch of the newest key from the oldest revision, on a new stream
 	Pods       Workload = "pods"       // put of the next version of a pod
 	Kubernetes Workload = "kubernetes" // compare-and-put of pods and leases, beside watches, lists and compaction
 )
@@ -39,7 +41,8 @@ type Job struct {
 	Prefix           string // of the keys, which are Prefix-0, Prefix-1 and so on
 	Keys, ValueBytes int
 	Fill             bool          // whether to create the keys before the load
-	Watches          int           // for FanOut
+	Watches          int           // for FanOut and Watched
+	Streams          int           // of those watches; 0 means one for each connection
 	Objects          string        // directory with pod.value and lease.value, for Pods and Kubernetes
 	Time             time.Duration // the expected length of the load; Kubernetes schedules lists and compaction by it
 }

@@ -78,7 +78,7 @@ func runLoad(job string) {
 func (l *load) prepare() workload {
 	workloads := map[stock.Workload]func() workload{
 		stock.Write: l.puts, stock.Read: l.gets, stock.Range: l.ranges, stock.FanOut: l.fanOut,
-		stock.Scan: l.scans, stock.Pods: l.pods, stock.Kubernetes: l.kubernetes,
+		stock.Watched: l.watched, stock.Replay: l.replays, stock.Scan: l.scans, stock.Pods: l.pods, stock.Kubernetes: l.kubernetes,
 	}
 	if l.ZooKeeper {
 		workloads = map[stock.Workload]func() workload{stock.Write: l.sets}

@@ -70,11 +70,8 @@ func (l *load) scans() workload {
 
 func (l *load) fanOut() workload {
 	clients, value := l.connectAndFill()
-	var created, pending sync.WaitGroup
-	for i := range l.Watches {
-		created.Go(func() { serveWatch(clients.of(i), l.Prefix, func(*clientv3.Event) { pending.Done() }) })
-	}
-	created.Wait()
+	var pending sync.WaitGroup
+	l.serveWatches(clients, func(*clientv3.Event) { pending.Done() })
 	return workload{operate: func(op operation) error {
 		pending.Add(l.Watches)
 		if err := clients.put(op.caller, l.key(op.number), value()); err != nil {
@@ -85,8 +82,42 @@ func (l *load) fanOut() workload {
 	}}
 }
 
+// watched filters all events at the server, so that the client leaves the CPUs to it.
+func (l *load) watched() workload {
+	l.serveWatches(l.connect(), func(*clientv3.Event) {}, clientv3.WithFilterPut())
+	return l.puts()
+}
+
+func (l *load) replays() workload {
+	clients, value := l.connectAndFill()
+	newest, err := clients[0].Put(context.Background(), l.Prefix, value())
+	check("create key", err)
+	return workload{operate: func(op operation) error {
+		stream := clientv3.NewWatcher(clients.of(op.caller))
+		defer stream.Close()
+		r := <-stream.Watch(context.Background(), l.Prefix, clientv3.WithRev(newest.Header.Revision-int64(l.Keys)))
+		if r.Err() == nil && len(r.Events) != 1 {
+			return fmt.Errorf("watch %s: %d events, want 1", l.Prefix, len(r.Events))
+		}
+		return r.Err()
+	}}
+}
+
+// serveWatches is serveWatch for all watches of the job.
+func (l *load) serveWatches(clients etcdClients, receive func(*clientv3.Event), options ...clientv3.OpOption) {
+	streams := make([]clientv3.Watcher, max(l.Streams, len(clients)))
+	for i := range streams {
+		streams[i] = clientv3.NewWatcher(clients.of(i))
+	}
+	var created sync.WaitGroup
+	for i := range l.Watches {
+		created.Go(func() { serveWatch(streams[i%len(streams)], l.Prefix, receive, options...) })
+	}
+	created.Wait()
+}
+
 // serveWatch returns when the server has created a watch of the prefix. It passes on events until the program ends.
-func serveWatch(c *clientv3.Client, prefix string, receive func(*clientv3.Event), options ...clientv3.OpOption) {
+func serveWatch(c clientv3.Watcher, prefix string, receive func(*clientv3.Event), options ...clientv3.OpOption) {
 	replies := c.Watch(context.Background(), prefix, append(options, clientv3.WithPrefix(), clientv3.WithCreatedNotify())...)
 	created := <-replies
 	check("create watch", created.Err())
