@@ -34,6 +34,8 @@ type snapshotter struct {
 	// measure is buffered: run is to set measured.
 	measure  chan struct{}
 	measured atomic.Pointer[snapshotSize]
+	// isAwaited says that the Node has asked for a snapshot since the last one ended.
+	isAwaited atomic.Bool
 	// active counts the snapshots that are being written or received.
 	active atomic.Int32
 	// fs leaves a quarter of the disk's reserve to the log, because a snapshot can wait.
@@ -85,6 +87,7 @@ func (a *snapshotter) beginAfter(known uint64) {
 	if a.r.monotonicMS() < a.retryAt.Load() {
 		return
 	}
+	a.isAwaited.Store(a.taken.Load() <= known)
 	select {
 	case a.begin <- known:
 	default:
@@ -188,6 +191,7 @@ func (a *snapshotter) write(ctx context.Context) {
 	}
 	a.active.Add(1)
 	defer a.active.Add(-1)
+	defer a.isAwaited.Store(false)
 	a.r.archive.FlushIndex(ctx)
 	start, previous := a.r.opts.Clock.Now(), a.r.store.Saved().Index
 	a.written.Store(int64(a.r.opts.Disk.Log.Written.Load()))
@@ -195,7 +199,7 @@ func (a *snapshotter) write(ctx context.Context) {
 	if a.r.HasDamagedLog() { // This one cannot wait.
 		fs = vfs.WithReserve(a.r.opts.Disk.FS, a.r.opts.DiskReserve/64)
 	}
-	done, err := apply.WriteSnapshot(vfs.WithCancel(ctx.Done(), fs), a.r.opts.Disk.SnapshotDir(), a.r.store)
+	done, err := apply.WriteAwaitedSnapshot(vfs.WithCancel(ctx.Done(), fs), a.r.opts.Disk.SnapshotDir(), a.r.store, a.isAwaited.Load)
 	if err != nil && ctx.Err() != nil {
 		return
 	}

@@ -5,10 +5,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"slices"
-
-	"github.com/klauspost/compress/s2"
-	"github.com/klauspost/compress/zstd"
 )
 
 // Encoder writes a snapshot to an io.Writer. It is not safe for concurrent use. It cannot be used after an error.
@@ -20,9 +16,8 @@ type Encoder struct {
 
 	out     io.Writer
 	at      int64
-	pack    *zstd.Encoder
-	raw     []byte
-	packed  []byte
+	open    *packer   // collects records
+	ahead   []*packer // earlier frames, oldest first; some may be empty
 	offsets []uint64
 	records uint64
 }
@@ -32,11 +27,7 @@ func NewEncoder(out io.Writer, meta Meta) (*Encoder, error) {
 	if len(meta.Payload) > metaMax-24 {
 		return nil, fmt.Errorf("create snapshot: a payload of %d bytes is over the limit", len(meta.Payload))
 	}
-	pack, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
-	if err != nil {
-		return nil, fmt.Errorf("create snapshot: %w", err)
-	}
-	e := &Encoder{FrameBytes: frameBytes, out: out, pack: pack}
+	e := &Encoder{FrameBytes: frameBytes, out: out, open: new(packer)}
 	b := append([]byte(magicHead), 0, 0, 0, 0, 0, 0, 0, 0)
 	binary.LittleEndian.PutUint32(b[8:], max(meta.Format, FirstFormat))
 	body := binary.LittleEndian.AppendUint64(nil, meta.Index)
@@ -58,43 +49,21 @@ func (e *Encoder) RecordOf(kind uint8, head, rest []byte) error {
 	if size > recordMax {
 		return fmt.Errorf("write snapshot: a record of %d bytes is over the limit", size)
 	}
-	e.raw = append(e.raw, kind)
-	e.raw = binary.AppendUvarint(e.raw, uint64(size))
-	e.raw = append(append(e.raw, head...), rest...)
+	raw := binary.AppendUvarint(append(e.open.raw, kind), uint64(size))
+	e.open.raw = append(append(raw, head...), rest...)
 	e.records++
-	if len(e.raw) < e.FrameBytes {
+	if len(e.open.raw) < e.FrameBytes {
 		return nil
 	}
-	return e.frame()
+	return e.nextFrame()
 }
 
-// frame packs and writes the collected records.
-func (e *Encoder) frame() error {
-	if len(e.raw) == 0 {
-		return nil
-	}
-	e.offsets = append(e.offsets, uint64(e.at))
-	b := append(e.packed[:0], make([]byte, frameHeader)...)
-	if e.Quick {
-		b = slices.Grow(b, s2.MaxEncodedLen(len(e.raw)))
-		b = b[:frameHeader+len(s2.Encode(b[frameHeader:cap(b)], e.raw))]
-	} else {
-		b = e.pack.EncodeAll(e.raw, b)
-	}
-	binary.LittleEndian.PutUint32(b, uint32(len(e.raw)))
-	binary.LittleEndian.PutUint32(b[4:], uint32(len(b)-frameHeader))
-	binary.LittleEndian.PutUint32(b[8:], frameSum(b))
-	e.packed, e.raw = b, e.raw[:0]
-	if cap(e.raw)+cap(e.packed) > frameKept {
-		e.packed, e.raw = nil, nil
-	}
-	return e.put(b)
-}
-
-// Finish writes the last frame, the table and the trailer. Without the trailer, a reader refuses the file.
+// Finish writes the last frames, the table and the trailer. Without the trailer, a reader refuses the file.
 func (e *Encoder) Finish() error {
-	if err := e.frame(); err != nil {
-		return err
+	for range 1 + len(e.ahead) {
+		if err := e.nextFrame(); err != nil {
+			return err
+		}
 	}
 	tableAt := e.at
 	var table []byte

@@ -67,12 +67,17 @@ func SnapshotMeta(v state.View, conf *raftpb.ConfState) snapshot.Meta {
 }
 
 // WriteSnapshot writes a durable snapshot of the store, and describes it. The store goes on applying meanwhile.
-func WriteSnapshot(fs vfs.FS, dir string, store *Store) (done consensus.SnapshotTaken, err error) {
+func WriteSnapshot(fs vfs.FS, dir string, store *Store) (consensus.SnapshotTaken, error) {
+	return WriteAwaitedSnapshot(fs, dir, store, func() bool { return false })
+}
+
+// WriteAwaitedSnapshot is WriteSnapshot, but takes more CPUs once isAwaited says that a member waits for a snapshot.
+func WriteAwaitedSnapshot(fs vfs.FS, dir string, store *Store, isAwaited func() bool) (done consensus.SnapshotTaken, err error) {
 	var saved Point
 	store.Export(func(v state.View, conf *raftpb.ConfState) (sink state.Sink, finish func(error)) {
 		done.Conf, saved = conf, PointOf(store.machine) // Export holds the locks.
 		done.Index, done.Term = v.Index()
-		file := &snapshotFile{fs: fs, dir: dir, meta: SnapshotMeta(v, conf), frameBytes: v.Bounds().RecordBytes}
+		file := &snapshotFile{fs: fs, dir: dir, meta: SnapshotMeta(v, conf), frameBytes: v.Bounds().RecordBytes, isAwaited: isAwaited}
 		file.meta.Cluster = store.Cluster
 		return file, func(xerr error) { err = file.end(xerr) }
 	})
@@ -90,6 +95,7 @@ type snapshotFile struct {
 	dir        string
 	meta       snapshot.Meta
 	frameBytes int
+	isAwaited  func() bool
 	w          *snapshot.Writer // nil before the first record
 }
 
@@ -100,6 +106,9 @@ func (f *snapshotFile) Record(kind uint8, data []byte) (err error) {
 			return err
 		}
 		f.w.FrameBytes = f.frameBytes
+	}
+	if f.isAwaited() {
+		f.w.PackAhead()
 	}
 	return f.w.Record(kind, data)
 }
