@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/watch"
 )
 
 // noted is a stream that keeps what is sent, and counts the encoded messages.
@@ -119,7 +120,7 @@ func TestProgressIsNeverBehindWhatWasTold(t *testing.T) {
 	f.apply(put1("b", "")) // 2
 	f.stream.requestProgress()
 	f.apply(put1("a", "")) // 3
-	f.hub.mark(&keyChange{"a", 3, logPlain})
+	f.hub.mark(logPlain, []watch.ChangedKey{{Key: "a", Revision: 3}})
 	s := &watchSender{watchStream: f.stream}
 	sendAll := func() {
 		for busy := true; busy; {

@@ -18,6 +18,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/core/watch"
+	"github.com/okapi-kv/okapi/internal/support/budget"
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
@@ -29,6 +30,7 @@ type watchServer struct {
 	replica          Replica
 	authn            *auth.Authenticator
 	hub              *hub
+	turns            budget.Turns
 	events           *eventCache
 	batches          sync.Pool                    // of *rpc.Batch
 	shared           atomic.Pointer[sharedEvents] // the last shared events; nil before any
@@ -53,7 +55,7 @@ func newWatchServer(o Options, draining <-chan struct{}) *watchServer {
 	return &watchServer{
 		replica: o.Replica, authn: o.Authenticator, hub: newHub(o.Replica), events: newEventCache(eventCacheBytes), clock: o.Clock,
 		progressInterval: o.WatchProgressInterval, watchesMax: o.MaxWatchesPerStream, responseBytes: o.MaxRequestBytes,
-		draining: draining,
+		draining: draining, turns: o.Budget.Watches,
 	}
 }
 
@@ -112,6 +114,8 @@ type watchStream struct {
 	returned    chan struct{} // closed when the call returns
 	work        chan struct{} // there may be something to send; has capacity one
 	controlFree chan struct{} // there may be space in control; has capacity one
+
+	awaitsWake bool // belongs to streamWaker
 
 	// Only the reader uses these.
 	nextID int64
@@ -420,17 +424,17 @@ func (s *watchStream) cancel(id int64) {
 	}
 }
 
-// mark records a change of the watch's keys at a revision. It reports whether to wake the stream.
-func (s *watchStream) mark(w *watcher, revision int64) (wake bool) {
-	if revision < w.start {
+// mark records changes of the watch's keys between two revisions. It reports whether to wake the stream.
+func (s *watchStream) mark(w *watcher, from, to int64) (wake bool) {
+	if from = max(from, w.start); from > to {
 		return false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.markLocked(w, revision, revision)
+	return s.markLocked(w, from, to)
 }
 
-// markLost is mark for all revisions between two, some of whose changes may be gone.
+// markLost is mark for revisions whose changes may be gone.
 func (s *watchStream) markLost(w *watcher, from, to int64) (wake bool) {
 	if from = max(from, w.start); from > to {
 		return false

@@ -14,6 +14,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/watch"
+	"github.com/okapi-kv/okapi/internal/support/budget"
 )
 
 // Watches only share what was read if each of them would read the same.
@@ -53,7 +54,7 @@ func TestBatchAfterCatchingUp(t *testing.T) {
 	f := newHubFixture(t)
 	client := &scriptedWatch{ctx: t.Context(), codec: newCodec()}
 	f.stream.client = client
-	f.stream.server = &watchServer{replica: f.replica, hub: f.hub, events: newEventCache(1 << 20), responseBytes: 1 << 20}
+	f.stream.server = &watchServer{turns: budget.New(budget.Options{}).Watches, replica: f.replica, hub: f.hub, events: newEventCache(1 << 20), responseBytes: 1 << 20}
 	f.apply(put1("a", "1")) // 2
 	f.stream.watches.catchUp(f.join("a", false, 2), true)
 	f.join("a", false, 3)
@@ -85,7 +86,7 @@ func TestBatchTellsAll(t *testing.T) {
 	f := newHubFixture(t)
 	client := &scriptedWatch{ctx: t.Context(), codec: newCodec()}
 	f.stream.client = client
-	f.stream.server = &watchServer{replica: f.replica, hub: f.hub, events: newEventCache(1 << 20), responseBytes: 1 << 20}
+	f.stream.server = &watchServer{turns: budget.New(budget.Options{}).Watches, replica: f.replica, hub: f.hub, events: newEventCache(1 << 20), responseBytes: 1 << 20}
 	for range watches {
 		f.join("a", false, 2).caller = new(command.Caller)
 	}
@@ -127,7 +128,7 @@ func TestLargeRevisionKeepsItsPlace(t *testing.T) {
 	f := newHubFixture(t)
 	client := &scriptedWatch{ctx: t.Context(), codec: newCodec()}
 	f.stream.client = client
-	f.stream.server = &watchServer{replica: f.replica, hub: f.hub, events: newEventCache(1 << 20), responseBytes: 1 << 20}
+	f.stream.server = &watchServer{turns: budget.New(budget.Options{}).Watches, replica: f.replica, hub: f.hub, events: newEventCache(1 << 20), responseBytes: 1 << 20}
 	for i := range keys {
 		f.apply(put1(fmt.Sprint("k", i), "v"))
 	}
@@ -161,7 +162,7 @@ func TestLargeRevisionKeepsItsPlace(t *testing.T) {
 // that.
 func TestStreamsShareWhatTheyTell(t *testing.T) {
 	f := newHubFixture(t)
-	server := &watchServer{replica: f.replica, hub: f.hub, events: newEventCache(1 << 20), responseBytes: 1 << 20}
+	server := &watchServer{turns: budget.New(budget.Options{}).Watches, replica: f.replica, hub: f.hub, events: newEventCache(1 << 20), responseBytes: 1 << 20}
 	client := &scriptedWatch{ctx: t.Context(), codec: newCodec()}
 	f.apply(put1("a", "0")) // 2
 	told := func(start int64, change func(w *watcher)) func() []*mvccpb.Event {

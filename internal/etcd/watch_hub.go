@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"context"
-	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -48,8 +47,8 @@ type hub struct {
 	awaiting []*watchStream               // to wake when done has reached the store's revision
 
 	// Only runHub uses these.
-	found  []keyChange
-	marked []*watchStream // streams to wake
+	found [2][]watch.ChangedKey // by log
+	waker streamWaker
 }
 
 // The change logs, as indexes.
@@ -90,13 +89,6 @@ type viewNumbers struct {
 
 func numbersOf(v state.View) viewNumbers {
 	return viewNumbers{v.Log(false).History(), v.Seq(), v.Revision()}
-}
-
-// keyChange is a changed key.
-type keyChange struct {
-	key      string
-	revision int64
-	log      int
 }
 
 const (
@@ -206,8 +198,17 @@ type round struct {
 	lost     [2]bool // are changes gone before watches were marked for them?
 }
 
-// step reads the next changes and marks their watches. It reports whether there may be more.
+// step is markNext, and then wakes some streams. The others wait for the next steps, so new events can overtake them.
 func (h *hub) step() (more bool) {
+	more = h.markNext()
+	if h.waker.wakeSome() {
+		h.wake()
+	}
+	return more
+}
+
+// markNext reads the next changes and marks their watches. It reports whether there may be more.
+func (h *hub) markNext() (more bool) {
 	h.mu.Lock()
 	if h.feed == nil {
 		h.wakeAwaitingLocked()
@@ -221,42 +222,19 @@ func (h *hub) step() (more bool) {
 	}
 	h.mu.Unlock()
 
-	h.found = h.found[:0]
 	h.replica.Read(func(v state.View) {
 		r.now = numbersOf(v)
 		for log := range r.to {
 			h.collect(&r, v.Log(log == logTree), at[log], r.now.history != history)
 		}
 	})
-	for i := range h.found {
-		h.mark(&h.found[i])
+	for log, found := range h.found {
+		h.mark(log, found)
+		clear(found) // so that the keys can be freed
+		h.found[log] = found[:0]
 	}
-	clear(h.found) // so that the keys can be freed
-	more = h.advance(&r)
-	h.wakeMarked()
-	return more
+	return h.advance(&r)
 }
-
-// wakeStep is how many streams are woken at once.
-const wakeStep = 32
-
-// wakeMarked wakes the streams that have something to read. Each then sends by itself. With ten thousand streams, the
-// requests of all other clients would have to wait for them. So other goroutines may run after every few streams.
-func (h *hub) wakeMarked() {
-	for i, s := range h.marked {
-		if i%wakeStep == wakeStep-1 {
-			runtime.Gosched()
-		}
-		s.wake()
-	}
-	clear(h.marked)
-	if h.marked = h.marked[:0]; cap(h.marked) > keptMarked {
-		h.marked = nil
-	}
-}
-
-// keptMarked is the largest capacity that the list of marked streams keeps.
-const keptMarked = 1024
 
 // collect reads the changes of one log after a position. installed says that a snapshot has replaced the state. Then
 // changes may be gone before watches were marked for them.
@@ -280,20 +258,23 @@ func (h *hub) collect(r *round, l state.ChangeLog, from hubPosition, installed b
 		to.seq = seq
 		if c != nil {
 			to.reached, to.next = c.Revision, c.Revision
-			h.found = append(h.found, keyChange{c.Key, c.Revision, log})
+			h.found[log] = append(h.found[log], watch.ChangedKey{Key: c.Key, Revision: c.Revision})
 		}
 		return true
 	})
 }
 
-// mark marks the watches that a change concerns. It holds the lock for one change only, because there may be many.
-func (h *hub) mark(t *keyChange) {
+// mark marks the watches that some changes of a log concern.
+func (h *hub) mark(log int, changes []watch.ChangedKey) {
+	if len(changes) == 0 {
+		return
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.at[t.log].reached = max(h.at[t.log].reached, t.revision)
-	h.interest[t.log].Match(t.key, func(w *watcher) {
-		if w.stream.mark(w, t.revision) {
-			h.marked = append(h.marked, w.stream)
+	h.at[log].reached = max(h.at[log].reached, changes[len(changes)-1].Revision)
+	h.interest[log].Match(changes, func(w *watcher, first, last int64) {
+		if w.stream.mark(w, first, last) {
+			h.waker.add(w)
 		}
 	})
 }
@@ -316,7 +297,7 @@ func (h *hub) advance(r *round) (more bool) {
 			from := h.at[log].next
 			h.interest[log].Each(func(w *watcher) {
 				if w.stream.markLost(w, from, to.reached) {
-					h.marked = append(h.marked, w.stream)
+					h.waker.add(w)
 				}
 			})
 		}

@@ -54,7 +54,7 @@ func (f *hubFixture) apply(commands ...command.Command) {
 
 // join adds a watch of the keys from key on. It starts at revision start.
 func (f *hubFixture) join(key string, tree bool, start int64) *watcher {
-	w := &watcher{stream: f.stream, id: int64(len(f.stream.watches.live)), tree: tree, start: start}
+	w := &watcher{stream: f.stream, caller: new(command.Caller), id: int64(len(f.stream.watches.live)), tree: tree, start: start}
 	w.cursor = watch.NewCursor(watch.Span{Key: key}, start, 0)
 	f.hub.join(w, func(reached int64) {
 		f.stream.watches.add(w)
@@ -144,7 +144,7 @@ func TestHubJoinInBetween(t *testing.T) {
 
 	// A watch that joins between two marks may have missed the first one.
 	f.apply(put1("b", "1")) // 5
-	f.hub.mark(&keyChange{"b", 5, logPlain})
+	f.hub.mark(logPlain, []watch.ChangedKey{{Key: "b", Revision: 5}})
 	between := f.join("b", false, 5)
 	f.want("between two marks", between, "5-5")
 	f.steps()

@@ -237,7 +237,7 @@ func (s *watchSender) read() error {
 	var breaks clock.Breaks
 	before, bounds := first.cursor, watch.Bounds{Changes: batchChanges, Entries: batchEntries}
 	for again := true; again && err == nil; again = s.reader.InRevision() && !s.reader.HasLarge() {
-		s.server.replica.Read(func(v state.View) {
+		s.readInTurn(func(v state.View) {
 			s.log.open(v)
 			revision, floor = v.Revision(), s.log.log.Floor()
 			if behind {

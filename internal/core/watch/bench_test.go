@@ -79,7 +79,7 @@ func benchmarkInterest(b *testing.B, span func(i int, key string) Span) {
 	}
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
-		n.Match(keys[i%benchWatches], func(int) { woken++ })
+		n.Match([]ChangedKey{{keys[i%benchWatches], 1}}, func(int, int64, int64) { woken++ })
 	}
 	b.ReportMetric(float64(woken)/float64(b.N), "woken/event")
 }

@@ -73,12 +73,15 @@ type Interest[W comparable] struct {
 	prefixes map[string]*group[W]
 	lengths  lengths // of the watched prefixes
 	ranges   intervalTree[W]
+	matched  []*group[W] // during Match
 }
 
 // group has all watches with the same span.
 type group[W comparable] struct {
 	span    Span
 	watches []W
+	// first and last are the revisions that have matched during Match; last is 0 for none.
+	first, last int64
 }
 
 // groupIndex is the position of a watch in its group.
@@ -174,25 +177,46 @@ func (n *Interest[W]) drop(g *group[W]) {
 	}
 }
 
-// Match calls wake for each watch whose span has the key. The order depends only on the calls of Add and Remove. wake
-// must not call the Interest.
-func (n *Interest[W]) Match(key string, wake func(W)) {
+// ChangedKey is a key, and the revision of one of its changes.
+type ChangedKey struct {
+	Key      string
+	Revision int64
+}
+
+// Match calls wake once for each watch whose span has some of the keys, with the first and the last such revision. So
+// the cost of a group is its changes plus its watches, not their product. The revisions are positive and ascending.
+// The order of the calls is deterministic. wake must not call the Interest.
+func (n *Interest[W]) Match(changes []ChangedKey, wake func(id W, first, last int64)) {
+	for _, c := range changes {
+		n.eachGroup(c.Key, func(g *group[W]) {
+			if g.last == 0 {
+				g.first, n.matched = c.Revision, append(n.matched, g)
+			}
+			g.last = c.Revision
+		})
+	}
+	for _, g := range n.matched {
+		for _, id := range g.watches {
+			wake(id, g.first, g.last)
+		}
+		g.last = 0
+	}
+	clear(n.matched)
+	n.matched = n.matched[:0]
+}
+
+// eachGroup calls fn for each group whose span has the key.
+func (n *Interest[W]) eachGroup(key string, fn func(*group[W])) {
 	if g := n.keys[key]; g != nil {
-		g.wake(wake)
+		fn(g)
 	}
 	for _, l := range n.lengths {
 		if l.bytes > len(key) {
 			break
 		}
 		if g := n.prefixes[key[:l.bytes]]; g != nil {
-			g.wake(wake)
+			fn(g)
 		}
 	}
-	n.ranges.match(key, wake)
-}
-
-func (g *group[W]) wake(wake func(W)) {
-	for _, id := range g.watches {
-		wake(id)
-	}
+	n.ranges.match(key, fn)
 }

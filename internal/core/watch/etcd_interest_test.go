@@ -75,6 +75,24 @@ func checkTree(t *rapid.T, n *interval[int]) int {
 	return n.height
 }
 
+func checkMatch(t *rapid.T, n *Interest[int], watches map[int]Span, keys []string) {
+	var changes []ChangedKey
+	want, got := map[int][]int64{}, map[int][]int64{}
+	for i, key := range keys {
+		revision := int64(i + 1)
+		changes = append(changes, ChangedKey{key, revision})
+		for id, s := range watches {
+			if s.Contains(key) {
+				want[id] = []int64{append(want[id], revision)[0], revision}
+			}
+		}
+	}
+	n.Match(changes, func(id int, first, last int64) { got[id] = append(got[id], first, last) })
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Fatalf("keys %q wake (-want +got):\n%s", keys, diff)
+	}
+}
+
 // TestInterestModel compares Match with a check of every watch.
 func TestInterestModel(t *testing.T) {
 	keys := rapid.Map(rapid.SliceOfN(rapid.SampledFrom([]byte{0, 'a', 'b', 0xff}), 1, 4), func(b []byte) string { return string(b) })
@@ -95,19 +113,7 @@ func TestInterestModel(t *testing.T) {
 				delete(watches, id)
 			},
 			"": func(t *rapid.T) {
-				key := keys.Draw(t, "changed")
-				var want, got []int
-				for id, s := range watches {
-					if s.Contains(key) {
-						want = append(want, id)
-					}
-				}
-				n.Match(key, func(id int) { got = append(got, id) })
-				slices.Sort(want)
-				slices.Sort(got)
-				if diff := cmp.Diff(want, got); diff != "" {
-					t.Fatalf("key %q wakes (-want +got):\n%s", key, diff)
-				}
+				checkMatch(t, n, watches, rapid.SliceOfN(keys, 1, 4).Draw(t, "changed"))
 				checkTree(t, n.ranges.root)
 				all := map[int]bool{}
 				n.Each(func(id int) { all[id] = true })

@@ -58,21 +58,21 @@ func (t *intervalTree[W]) insert(g *group[W]) { t.root = t.root.insert(g) }
 // remove removes a group, which must be in the tree.
 func (t *intervalTree[W]) remove(g *group[W]) { t.root = t.root.remove(g.span) }
 
-// match calls wake for the watches of all groups whose span has the key, in the order of the spans.
-func (t *intervalTree[W]) match(key string, wake func(W)) { t.root.match(key, wake) }
+// match calls fn for all groups whose span has the key, in the order of the spans.
+func (t *intervalTree[W]) match(key string, fn func(*group[W])) { t.root.match(key, fn) }
 
-func (n *interval[W]) match(key string, wake func(W)) {
+func (n *interval[W]) match(key string, fn func(*group[W])) {
 	if n == nil || n.maxEnd != openEnd && n.maxEnd <= key {
 		return
 	}
-	n.left.match(key, wake)
+	n.left.match(key, fn)
 	if key < n.group.span.Key {
 		return // all spans in the right subtree begin after the key too
 	}
 	if n.group.span.Contains(key) {
-		n.group.wake(wake)
+		fn(n.group)
 	}
-	n.right.match(key, wake)
+	n.right.match(key, fn)
 }
 
 func (n *interval[W]) insert(g *group[W]) *interval[W] {

@@ -10,6 +10,8 @@ type Budget struct {
 	Files       *Files
 	// Scans are for the steps of long reads. A turn of Memory can last seconds, and these must not wait that long.
 	Scans Turns
+	// Watches are for the steps of watches that are behind. These are far shorter than the turns of Scans.
+	Watches Turns
 }
 
 // Options are the sizes of a Budget.
@@ -34,5 +36,8 @@ func New(o Options) *Budget {
 	if o.MemoryBytes == 0 {
 		o.MemoryBytes = defaultMemoryBytes
 	}
-	return &Budget{Connections: newConnections(o.Connections), Memory: newMemory(max(o.MemoryBytes, MemoryBytesMin)), Files: newFiles(), Scans: newTurns()}
+	return &Budget{
+		Connections: newConnections(o.Connections), Memory: newMemory(max(o.MemoryBytes, MemoryBytesMin)), Files: newFiles(),
+		Scans: newTurns(), Watches: newTurns(),
+	}
 }

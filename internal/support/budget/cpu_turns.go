@@ -7,27 +7,24 @@ import (
 	"github.com/okapi-kv/okapi/internal/support/fair"
 )
 
-// turnCost is what each turn counts. A fair queue divides costs among its flows, so they must not be small.
-const turnCost = 1 << 20
-
 func turnsMax() int64 { return int64(max(1, runtime.GOMAXPROCS(0)/2)) }
 
 // Turns lets half of the CPUs do one kind of large work, in fair turns. Two kinds together can take all CPUs.
 type Turns struct{ free *fair.Semaphore }
 
-func newTurns() Turns { return Turns{fair.NewSemaphore(turnCost * turnsMax())} }
+func newTurns() Turns { return Turns{fair.NewSemaphore(fair.TurnCost * turnsMax())} }
 
 // BeginLarge waits for a client's turn. Until EndLarge, the caller must wait neither for a client nor for another turn.
 func (t Turns) BeginLarge(f fair.Flow) {
-	_ = t.free.Acquire(context.Background(), f, turnCost) // It fails only if the context ends.
+	_ = t.free.Acquire(context.Background(), f, fair.TurnCost) // It fails only if the context ends.
 }
 
 // EndLarge ends a turn.
-func (t Turns) EndLarge() { t.free.Release(turnCost) }
+func (t Turns) EndLarge() { t.free.Release(fair.TurnCost) }
 
 // beginHTTP is BeginLarge for an HTTP request, or returns the error of ctx. All such requests count as one client.
 func (t Turns) beginHTTP(ctx context.Context) error {
-	return t.free.Acquire(ctx, fair.Flow{}, turnCost)
+	return t.free.Acquire(ctx, fair.Flow{}, fair.TurnCost)
 }
 
 // TakeTurn waits until an HTTP request may use a CPU for a few milliseconds. It also returns when ctx ends.

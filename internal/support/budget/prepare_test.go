@@ -169,7 +169,7 @@ func TestFitsShare(t *testing.T) {
 
 func turnsTaken(m *Memory) int {
 	taken := int(turnsMax())
-	for ; m.free.TryAcquire(turnCost); taken-- {
+	for ; m.free.TryAcquire(fair.TurnCost); taken-- {
 		defer m.EndLarge()
 	}
 	return taken

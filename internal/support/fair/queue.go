@@ -10,6 +10,9 @@ import (
 // without a user counts as a user of its own.
 type Flow struct{ User, Connection string }
 
+// TurnCost is the cost for items that all count the same. A Queue divides costs among flows, so it must not be small.
+const TurnCost = 1 << 20
+
 // Queue is a fair queue: flows that wait are served equal costs. The zero value is empty. It is deterministic, and not
 // safe for concurrent use.
 //
