@@ -239,7 +239,7 @@ func (m *Machine) editChange(old *treeVersion, it *command.EditItem) Code {
 	}
 	switch {
 	case writes:
-		if code := m.mayGrow(it.Name, z.data, was); code != OK {
+		if code := m.mayGrow(it.Name, len(z.data), was); code != OK {
 			return code
 		}
 		m.rewriteZnode(old, z)

@@ -131,7 +131,7 @@ func (m *Machine) setData(c *command.SetData) (Code, any) {
 		return NoNode, nil
 	case m.mayDo(z.acl, command.PermWrite) != OK:
 		return NoAuth, nil
-	case m.mayGrow(c.Path, c.Data, z) != OK:
+	case m.mayGrow(c.Path, len(c.Data), z) != OK:
 		return QuotaExceeded, nil
 	case !versionFits(z.version, c.Version):
 		return BadVersion, nil

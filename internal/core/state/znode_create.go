@@ -187,5 +187,5 @@ func (m *Machine) mayCreate(path string, newest *treeVersion, parent *znode, dat
 	case parent.kind == ephemeral:
 		return NoChildrenForEphemerals
 	}
-	return m.mayGrow(path, data, nil)
+	return m.mayGrow(path, len(data), nil)
 }

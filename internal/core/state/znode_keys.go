@@ -186,7 +186,7 @@ func (m *Machine) putNodeKey(c *command.Put) (Code, any) {
 	if c.IgnoreValue {
 		data = z.data
 	}
-	if code := m.mayGrow(path, data, z); code != OK {
+	if code := m.mayGrow(path, len(data), z); code != OK {
 		return m.refuse(code, c.Key, "quota exceeded"), nil
 	}
 	m.setZnode(m.tree.Get(path), data)
@@ -268,7 +268,7 @@ func (m *Machine) mayMakeParents(key, path string, missing int) Code {
 // level 5 on it counts the access list that all of them get. Otherwise small puts below a long list could fill the
 // tree.
 func (m *Machine) checkNodesQuota(path string, data []byte, acl *accessList, parents int) Code {
-	code, lists := m.mayGrow(path, data, nil), 0
+	code, lists := m.mayGrow(path, len(data), nil), 0
 	if m.level >= command.LevelDeclarations {
 		lists = (parents + 1) * int(acl.excess)
 	}

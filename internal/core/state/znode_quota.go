@@ -99,13 +99,13 @@ func (m *Machine) quotaOf(path string) string {
 	return ""
 }
 
-// mayGrow says whether a znode may be created (old is nil) or set to data. It returns QuotaExceeded if the whole tree
-// is full, or because of a hard limit if those are enforced.
-func (m *Machine) mayGrow(path string, data []byte, old *znode) Code {
-	if code := m.checkTreeQuota(len(path) + len(data)); code != OK || !m.settings.EnforceQuota {
+// mayGrow says whether a znode may be created (old is nil) or set, with this many bytes. It returns QuotaExceeded if
+// the whole tree is full, or because of a hard limit if those are enforced.
+func (m *Machine) mayGrow(path string, bytes int, old *znode) Code {
+	if code := m.checkTreeQuota(len(path) + bytes); code != OK || !m.settings.EnforceQuota {
 		return code
 	}
-	size, nodes := int64(len(data)), int64(1)
+	size, nodes := int64(bytes), int64(1)
 	if old != nil {
 		size, nodes = size-int64(len(old.data)), 0
 	}
@@ -118,7 +118,7 @@ func (m *Machine) mayGrow(path string, data []byte, old *znode) Code {
 // MayGrow reports whether the quotas let the data of a znode grow by some bytes. It is true if there is no such znode.
 func (v View) MayGrow(path string, bytes int) bool {
 	z := v.m.node(path)
-	return z == nil || v.m.checkTreeQuota(len(path)+len(z.data)+bytes) == OK && !(v.m.settings.EnforceQuota && v.m.overHardLimit(path, int64(bytes), 0))
+	return z == nil || v.m.mayGrow(path, len(z.data)+bytes, z) == OK
 }
 
 // overHardLimit says whether size more bytes of data and nodes more znodes at path exceed a hard limit. It checks as
