@@ -13,7 +13,7 @@ import (
 type leaseLeader struct {
 	lessor *lessor.Lessor
 
-	// By member: the newest report that is not confirmed, and the confirmed one whose questions cannot be answered yet.
+	// By member: the newest report that is not confirmed, and the oldest confirmed one with unanswered questions.
 	reports   map[uint64]*touch
 	deferred  map[uint64]deferredAnswer
 	wanted    bool                    // a confirmation must be sent, and so leadership checked
@@ -107,7 +107,9 @@ func (k *leaseLeader) confirmReports(reports map[uint64]*touch, index, known uin
 		a := k.answer(t, index, known)
 		if a == nil {
 			a = &touchAck{term: t.term, report: t.report, heard: t.heard}
-			k.deferred[member] = deferredAnswer{t, index}
+			if _, waits := k.deferred[member]; !waits { // A busy applier would never reach the newest index.
+				k.deferred[member] = deferredAnswer{t, index}
+			}
 		}
 		all = append(all, confirmation{member, a})
 	}

@@ -132,3 +132,14 @@ func TestReportToAnotherLeader(t *testing.T) {
 		}
 	}
 }
+
+func TestKeepAlivesAreAnsweredWhileTheApplierLags(t *testing.T) {
+	k, answered := newLeaseLeader(100), 0
+	for applied := range uint64(30) {
+		answered += len(k.answerDeferred(applied))
+		k.confirmReports(map[uint64]*touch{2: {report: applied, renew: []agedID{{id: 7}}}}, applied+3, applied)
+	}
+	if answered != 9 {
+		t.Errorf("%d answers, want one for each three entries", answered)
+	}
+}
