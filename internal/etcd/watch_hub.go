@@ -92,8 +92,10 @@ func numbersOf(v state.View) viewNumbers {
 }
 
 const (
-	// stepEntries is how many changes the hub reads in one step, under the lock of the store.
+	// stepEntries is how many changes the hub reads at once, under the lock of the store.
 	stepEntries = 256
+	// marksPerWake times as many are read before streams are woken. Waking is slow, and the hub must not fall behind.
+	marksPerWake = 16
 	// pinnedVersions is how many of the last versions stay readable at least for marked watches. The maximum is twice
 	// as many, plus those of one step.
 	pinnedVersions = 512
@@ -198,9 +200,13 @@ type round struct {
 	lost     [2]bool // are changes gone before watches were marked for them?
 }
 
-// step is markNext, and then wakes some streams. The others wait for the next steps, so new events can overtake them.
+// step marks watches, and then wakes some streams. The others wait for later steps, so new events can overtake them.
 func (h *hub) step() (more bool) {
-	more = h.markNext()
+	for range marksPerWake {
+		if more = h.markNext(); !more {
+			break
+		}
+	}
 	if h.waker.wakeSome() {
 		h.wake()
 	}

@@ -155,7 +155,7 @@ func TestHubJoinInBetween(t *testing.T) {
 		large = append(large, put1(fmt.Sprintf("large%04d", i), ""))
 	}
 	f.apply(&command.Txn{Success: large}) // 6
-	if !f.hub.step() {
+	if !f.hub.markNext() {
 		t.Fatal("all was looked at in one step")
 	}
 	third, future := f.join("large0000", false, 6), f.join("large0000", false, 7)

@@ -55,19 +55,21 @@ func (l *watchLog) Changes(revision int64, after uint64, fn func(*watch.Entry[st
 			return false
 		}
 		entry.Revision = c.Revision
-		if span.Contains(c.Key) && c.ReadableBy(l.watcher.caller) {
+		if c.Key != "" && c.ReadableBy(l.watcher.caller) {
 			l.fill(entry, c, floor)
 		}
 		return fn(entry)
 	}
+	r := state.LogRange{Key: span.Key, End: span.End}
 	switch {
 	case after > 0:
-		l.log.EachAfter(after, each)
+		r.After = after
 	case revision >= floor:
-		l.log.EachFrom(revision, each)
+		r.Revision = max(revision, 1)
 	default:
-		l.log.EachAfter(l.pinned.seq, each)
+		r.After = l.pinned.seq
 	}
+	l.log.EachIn(r, each)
 }
 
 // fill completes an entry that the watch may see. It leaves out a previous value from before the floor: etcd reads that
