@@ -42,7 +42,8 @@ func (r *Replica) submit(caller command.Caller, cmd command.Command, call comman
 	if r.opts.OnSubmit != nil {
 		done = r.opts.OnSubmit(caller, cmd, done)
 	}
-	p.ID.Number = r.waiters.Add(done)
+	var work int64
+	p.ID.Number, work = r.waiters.AddClient(caller.Connection, done)
 	select {
 	case <-r.stopped:
 		// Run may have answered all callers before this one was registered.
@@ -53,7 +54,7 @@ func (r *Replica) submit(caller command.Caller, cmd command.Command, call comman
 	default:
 	}
 	encoded := consensus.Encode(&p, size)
-	encoded.Call = call
+	encoded.Call, encoded.Work = call, work
 	r.proposals.put(encoded)
 	return nil
 }

@@ -2,6 +2,8 @@ package server
 
 import (
 	"context"
+	"fmt"
+	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -35,6 +37,20 @@ func (f slowSegment) WriteAt(b []byte, offset int64) (int, error) {
 	return f.File.WriteAt(b, offset)
 }
 
+// openSession connects a ZooKeeper client. The function ends a frame, and sends it.
+func openSession(t *testing.T, address string) (net.Conn, func([]byte)) {
+	conn, err := dial(t, address)
+	must(t, err)
+	t.Cleanup(func() { conn.Close() })
+	send := func(frame []byte) {
+		_, err := conn.Write(jute.EndFrame(frame, 0))
+		must(t, err)
+	}
+	send((&jute.ConnectRequest{TimeoutMS: 30_000}).Append(jute.BeginFrame(nil)))
+	receive(t, conn)
+	return conn, send
+}
+
 // writeAtOnce connects a client. The result makes n writes of a size at once, and waits for them.
 func writeAtOnce(t *testing.T, protocol, address string) func(n, size int) {
 	if protocol == "etcd" {
@@ -51,15 +67,7 @@ func writeAtOnce(t *testing.T, protocol, address string) func(n, size int) {
 			calls.Wait()
 		}
 	}
-	conn, err := dial(t, address)
-	must(t, err)
-	t.Cleanup(func() { conn.Close() })
-	send := func(frame []byte) {
-		_, err := conn.Write(jute.EndFrame(frame, 0))
-		must(t, err)
-	}
-	send((&jute.ConnectRequest{TimeoutMS: 30_000}).Append(jute.BeginFrame(nil)))
-	receive(t, conn)
+	conn, send := openSession(t, address)
 	return func(n, size int) {
 		for range n {
 			header := (&jute.RequestHeader{Xid: 1, Op: jute.OpSetData}).Append(jute.BeginFrame(nil))
@@ -71,20 +79,24 @@ func writeAtOnce(t *testing.T, protocol, address string) func(n, size int) {
 	}
 }
 
+// startWithSlowLog returns the addresses of a member, by protocol.
+func startWithSlowLog(t *testing.T) map[string]string {
+	at := map[string]string{"etcd": freeAddress(t), "ZooKeeper": freeAddress(t)}
+	cfg := load(t, "data-dir="+t.TempDir(), "listen-client-urls=http://"+at["etcd"], "listen-zookeeper="+at["ZooKeeper"],
+		"listen-peer-urls=http://"+freeAddress(t))
+	started, err := boot.Start(t.Context(), optionsFor(slowLog{vfs.OS()}, cfg, networkOf(t)))
+	must(t, err)
+	m, ended := buildFrom(t, started), make(chan error)
+	go func() { ended <- started.End(m.run(t.Context())) }()
+	t.Cleanup(func() { must(t, <-ended) })
+	awaitNewestLevel(t, at["etcd"])
+	return at
+}
+
 func TestQuietWriterBesideLoud(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		at := map[string]string{"etcd": freeAddress(t), "ZooKeeper": freeAddress(t)}
-		cfg := load(t, "data-dir="+t.TempDir(), "listen-client-urls=http://"+at["etcd"], "listen-zookeeper="+at["ZooKeeper"],
-			"listen-peer-urls=http://"+freeAddress(t))
-		started, err := boot.Start(t.Context(), optionsFor(slowLog{vfs.OS()}, cfg, networkOf(t)))
-		must(t, err)
-		ctx, stop := context.WithCancel(t.Context())
-		m, ended := buildFrom(t, started), make(chan error)
-		go func() { ended <- started.End(m.run(ctx)) }()
-		t.Cleanup(func() { must(t, <-ended) })
-		defer stop()
-		awaitNewestLevel(t, at["etcd"])
+		at := startWithSlowLog(t)
 		for protocol, address := range at {
 			quiet, louds := writeAtOnce(t, protocol, address), make([]func(int, int), 6)
 			for i := range louds {
@@ -128,5 +140,58 @@ func checkAbandonedWrite(t *testing.T, address string) {
 	got, err := pb.NewKVClient(second).Range(t.Context(), &pb.RangeRequest{Key: key})
 	if must(t, err); string(got.Kvs[0].Value) != "new" {
 		t.Error("the abandoned write has overwritten the later one")
+	}
+}
+
+func TestQuietWriterBesideSmallButCostlyWrites(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		at := startWithSlowLog(t)
+		puts := func(prefix string, n int) *pb.TxnRequest {
+			txn := new(pb.TxnRequest)
+			for i := range n {
+				txn.Success = append(txn.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: fmt.Append(nil, prefix, i)}}})
+			}
+			return txn
+		}
+		filler := txnClient(t, at["etcd"])
+		for i := range 100 {
+			filler(puts(fmt.Sprint("k", i, "/"), 100))
+		}
+		for range 50 {
+			header := (&jute.RequestHeader{Xid: 1, Op: jute.OpAddWatch}).Append(jute.BeginFrame(nil))
+			conn, send := openSession(t, at["ZooKeeper"])
+			send((&jute.WatchRequest{Path: "/", Kind: 1}).Append(header)) // persistent and recursive
+			receive(t, conn)
+		}
+		scan := puts("s", 1)
+		scan.Compare = []*pb.Compare{{Key: []byte("k"), RangeEnd: []byte("l"), TargetUnion: &pb.Compare_Version{Version: 1}}}
+		for name, costly := range map[string]*pb.TxnRequest{"scans": scan, "notifications": puts("/zk/n", 100)} {
+			loud, quiet, ahead := txnClient(t, at["etcd"]), txnClient(t, at["etcd"]), int64(0)
+			for range 2 { // The second flood pays for the first.
+				before := quiet(puts("q", 1))
+				var flood sync.WaitGroup
+				for range 60 {
+					flood.Go(func() { loud(costly) })
+				}
+				time.Sleep(time.Microsecond)
+				ahead = quiet(puts("q", 1)) - before - 1
+				flood.Wait()
+			}
+			if ahead == 0 || ahead > 30 {
+				t.Errorf("%s: the quiet write came after %d of 60, want a few", name, ahead)
+			}
+		}
+	})
+}
+
+// txnClient connects a client. The result makes a txn, and returns its revision.
+func txnClient(t *testing.T, address string) func(*pb.TxnRequest) int64 {
+	conn := dialEtcd(t, address)
+	t.Cleanup(func() { conn.Close() })
+	return func(txn *pb.TxnRequest) int64 {
+		r, err := pb.NewKVClient(conn).Txn(t.Context(), txn)
+		must(t, err)
+		return r.Header.Revision
 	}
 }

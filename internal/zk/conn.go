@@ -159,6 +159,7 @@ func newConn(srv *services, remote netip.AddrPort, o connIO) *conn {
 	c := &conn{srv: srv, remote: remote, io: o, touchedNS: -1, inbox: inbox{io: o, max: srv.limits.eventBytes, account: srv.memory.Account()}}
 	c.caller.Protocol, c.caller.Connection = command.ZooKeeper, remote.String()
 	c.caller.Identities = initialIdentities(remote.Addr())
+	c.tree.scans = srv.scans
 	c.tree.fn, c.tree.children, c.tree.requestBytes = c.tree.readView, &srv.children, srv.limits.frameBytes
 	c.stats = newConnStats()
 	c.unread.conn, c.unread.account = c, srv.memory.Account()

@@ -116,6 +116,7 @@ func (r *replica) ReadTree(seq uint64, zxid int64, fn func(state.View)) bool {
 	defer r.mu.RUnlock()
 	v, ok := r.machine.View().TreeAt(seq, zxid)
 	if ok {
+		v.Yield, v.Aside = func() {}, func(work func()) { work() }
 		fn(v)
 	}
 	return ok

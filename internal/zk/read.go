@@ -3,6 +3,8 @@ package zk
 import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/budget"
+	"github.com/okapi-kv/okapi/internal/support/fair"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -12,6 +14,7 @@ type treeRead struct {
 	// fn is the method readView. It is made once.
 	fn       func(state.View)
 	children *childrenCache
+	scans    budget.Turns
 	// requestBytes is the largest request that the server takes.
 	requestBytes int
 	item         *item
@@ -29,6 +32,8 @@ type treeRead struct {
 const (
 	// stepReads is the number of operations of a multiRead in one step. The applier can work between two steps.
 	stepReads = 256
+	// listGraceSteps cover 32,000 children. The first of many watchers must soon fill the cache for the rest.
+	listGraceSteps = 128
 	// multiReadMax bounds the results of a multiRead, in bytes; the last one may go beyond. Without it, a request of 1
 	// MiB could ask for 65,000 copies of the largest node.
 	multiReadMax = 64 << 20
@@ -79,6 +84,11 @@ func (l *treeRead) readView(v state.View) {
 	it := l.item
 	if it.code != jute.CodeOK {
 		return
+	}
+	if it.op != jute.OpGetData && it.op != jute.OpExists {
+		scan := &budget.Scan{Turns: l.scans, Grace: listGraceSteps, Flow: fair.Flow{Connection: l.caller.Connection}}
+		defer scan.End()
+		v.Yield, v.Aside = scan.Begin(v.Yield, v.Aside)
 	}
 	if it.op != jute.OpMultiRead {
 		l.result.read(v, &l.caller, &readOp{op: it.op, path: it.path, extended: it.extended}, l.children)

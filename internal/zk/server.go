@@ -205,6 +205,7 @@ type services struct {
 	budget        *pendingBytes
 	inputs        *sharedBytes
 	memory        *budget.Memory
+	scans         budget.Turns
 	memories      memoryQueue
 	syncs         *syncs
 	children      childrenCache
@@ -272,6 +273,7 @@ func newServices(o Options) *services {
 		budget:        newPendingBytes(o.MaxServerBytes),
 		inputs:        newSharedBytes(o.MaxInputBytes),
 		memory:        o.Budget.Memory,
+		scans:         o.Budget.Scans,
 		syncs:         newSyncs(o.Replica),
 		notifier:      newNotifier(o.Replica, newReadHistory(o.Pin, o.Clock), watch.Limits{PerConnection: o.MaxWatchesPerConnection, All: o.MaxWatches}),
 		sessions:      sessions{conns: map[int64]*conn{}},

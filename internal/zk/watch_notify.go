@@ -126,7 +126,9 @@ func (n *notifier) publish(p state.Publication) {
 	}
 	n.at = position{p.Seq, p.Zxid}
 	if len(p.Events) > 0 && !n.registry.Empty() {
-		n.notify(p.Events)
+		if count := n.notify(p.Events); p.Notified != nil {
+			*p.Notified += count
+		}
 	}
 	if p.EntryEnd {
 		n.history.advance(p.Seq)
@@ -145,11 +147,11 @@ func beginsCopy(p *state.Publication) bool {
 
 // notify sends events to the connections that watch them. It is a function of its own because its closure is allocated,
 // and most commands concern no watch.
-func (n *notifier) notify(events []state.Event) {
+func (n *notifier) notify(events []state.Event) (count int) {
 	ok := n.replica.ReadTree(n.at.seq, n.at.zxid, func(v state.View) {
 		n.matching = v
 		for i := range events {
-			n.match(&events[i])
+			count += n.match(&events[i])
 		}
 	})
 	invariant.Assert(ok, "the newest position can be read")
@@ -160,6 +162,7 @@ func (n *notifier) notify(events []state.Event) {
 	n.waker.wake(n.notified)
 	clear(n.notified)
 	n.matching, n.notice, n.notified = state.View{}, notice{}, n.notified[:0]
+	return count
 }
 
 // counts returns how many notifications there were, by the type of their event.
@@ -169,8 +172,8 @@ func (n *notifier) counts() notices {
 	return n.sent
 }
 
-// match finds the connections that an event concerns.
-func (n *notifier) match(e *state.Event) {
+// match finds the connections that an event concerns, and counts its notifications.
+func (n *notifier) match(e *state.Event) (count int) {
 	event := watch.Event{
 		Type: watch.EventType(e.Type), Path: e.Path, Zxid: e.Zxid, Seq: e.Seq, ACL: e.ACL, ParentACL: e.ParentACL,
 	}
@@ -178,6 +181,7 @@ func (n *notifier) match(e *state.Event) {
 		w := n.conns[id]
 		frame := n.encode(typ, path, e.Zxid)
 		n.sent[typ].connections++
+		count++
 		if w.events == nil {
 			n.notified = append(n.notified, w)
 			w.events = slices.Clip(frame) // shared by all connections that get it: appending makes a copy
@@ -185,6 +189,7 @@ func (n *notifier) match(e *state.Event) {
 			w.events = append(w.events, frame...)
 		}
 	})
+	return count
 }
 
 // mayKnow reports whether a connection may learn of a node with this access list.

@@ -182,4 +182,6 @@ type Publication struct {
 	EntryEnd bool
 	// Installed says that a snapshot has replaced the state. What happened in between is not published.
 	Installed bool
+	// Notified, if not nil, is where a subscriber adds the notifications that it has made for the command.
+	Notified *int
 }

@@ -32,6 +32,7 @@ type Applier struct {
 	batch      command.Batch
 	heard      []bool // see wanted
 	out        state.Output
+	notified   int         // state.Publication.Notified
 	timer      *applyTimer // nil measures nothing
 	openChange openMemberChange
 	// reclaimed and reclaimedLog are the sequence number and Store.logged at the last call of Reclaim.

@@ -17,8 +17,10 @@ func (a *Applier) publish(term uint64) {
 	for i := range a.batch.Proposals {
 		result := &a.out.Results[i]
 		mine := eventsUpTo(events, result.Seq)
+		a.notified = 0
 		a.store.publisher.publish(state.Publication{
 			Proposal: &a.batch.Proposals[i], Result: result, Events: events[:mine], Seq: result.Seq, Zxid: result.Zxid, Revision: result.Revision,
+			Notified: &a.notified,
 		})
 		events = events[mine:]
 		id := a.batch.Proposals[i].ID
@@ -30,6 +32,7 @@ func (a *Applier) publish(term uint64) {
 			a.waiters.Sent(0, []uint64{id.Number}) // no change of leader makes it *not done* any more
 			continue
 		}
+		a.waiters.charge(id.Number, a.store.steps[i], a.notified)
 		a.answer(id.Number, result)
 	}
 	end := at(a.store.published())

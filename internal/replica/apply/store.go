@@ -75,6 +75,9 @@ type Store struct {
 	// findAwaited may be nil. The others are its last result.
 	findAwaited              func(state.View) state.Awaited
 	awaitsZnodes, awaitsKeys atomic.Bool
+
+	// steps counts the steps of each command of the last entry, and of its end. Only the applier uses it.
+	steps []int
 }
 
 // NewStore takes over a machine that is at a snapshot with the configuration conf. The seed is for machines that
@@ -329,7 +332,9 @@ func (s *Store) apply(e *state.Entry, conf *raftpb.ConfState, out *state.Output)
 	s.conf = conf
 	defer s.mu.Unlock()
 	before := s.head.Zxid()
+	s.steps = append(s.steps[:0], make([]int, len(e.Batch.Proposals)+1)...)
 	s.machine.Apply(e, out, func() {
+		s.steps[len(out.Results)]++
 		s.head = s.machine.View()
 		s.mu.Unlock()
 		s.mu.Lock()

@@ -20,26 +20,34 @@ type Waiters struct {
 	mu       sync.Mutex
 	next     uint64
 	byNumber map[uint64]*waiter
+	debts    map[string]debt // by connection
 }
 
 // waiter is the caller of one command.
 type waiter struct {
-	done func(state.Result, error)
-	term uint64 // of the leader that it was sent to; 0 while it has not left this member
+	done       func(state.Result, error)
+	connection string
+	term       uint64 // of the leader that it was sent to; 0 while it has not left this member
 }
 
 // NewWaiters numbers commands from first+1 on. See consensus.FirstCommand.
 func NewWaiters(first uint64) *Waiters {
-	return &Waiters{next: first, byNumber: make(map[uint64]*waiter)}
+	return &Waiters{next: first, byNumber: make(map[uint64]*waiter), debts: make(map[string]debt)}
 }
 
 // Add registers a caller, and returns the number of its command.
 func (w *Waiters) Add(done func(state.Result, error)) uint64 {
+	number, _ := w.AddClient("", done)
+	return number
+}
+
+// AddClient is Add for a command of a connection. It also returns consensus.EncodedCommand.Work.
+func (w *Waiters) AddClient(connection string, done func(state.Result, error)) (number uint64, work int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.next++
-	w.byNumber[w.next] = &waiter{done: done}
-	return w.next
+	w.byNumber[w.next] = &waiter{done: done, connection: connection}
+	return w.next, w.payLocked(connection)
 }
 
 // Sent notes that commands were sent to the leader of a term.

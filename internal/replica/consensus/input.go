@@ -30,6 +30,8 @@ type Propose struct{ Commands []EncodedCommand }
 type EncodedCommand struct {
 	Number  uint64
 	Encoded []byte
+	// Work is added to its size while it takes turns. It stands for what its client has cost the applier.
+	Work int64
 	// Call is nil if the client cannot give up.
 	Call command.Call
 	// LeaderOnly commands (expiry and the like) are not done if this member is not the leader.

@@ -37,7 +37,7 @@ func FlowOf(c *command.Caller) fair.Flow {
 func (m *Node) submit(commands []EncodedCommand) {
 	for i := range commands {
 		c := &commands[i]
-		cost := int64(max(len(c.Encoded), commandBytesMin))
+		cost := int64(max(len(c.Encoded), commandBytesMin)) + c.Work
 		switch {
 		case c.flow.Connection == "", c.urgent && !m.turns.Has(c.flow):
 			m.enqueue(commands[i : i+1])
