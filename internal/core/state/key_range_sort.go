@@ -85,6 +85,12 @@ func (rc *rangeCollector) add(kv KeyValue) (more bool) {
 	if last := len(kvs) - 1; rc.truncated && rc.order(&kvs[last], &kvs[rc.keepMax-1]) > 0 {
 		kvs = kvs[:last]
 	}
+	if rc.request.Limit == 1 && !rc.stopAtMax { // Locks ask for this in a txn, which all other writes wait for.
+		for i := len(kvs) - 1; i > 0 && rc.order(&kvs[i], &kvs[i-1]) < 0; i-- {
+			kvs[i], kvs[i-1] = kvs[i-1], kvs[i]
+		}
+		kvs = slices.Delete(kvs, min(len(kvs), rc.keepMax), len(kvs))
+	}
 	rc.res.KVs = kvs
 	return !rc.stopAtMax || len(kvs) < rc.keepMax
 }
@@ -113,9 +119,11 @@ func (rc *rangeCollector) sortAside() {
 // sort puts the keys in order, in steps of p, and drops those that are not worth keeping.
 func (rc *rangeCollector) sort(p *stepper) {
 	if rc.order != nil {
+		var pair [2]KeyValue // Pointers to a and b would allocate for each comparison.
 		slices.SortFunc(rc.res.KVs, func(a, b KeyValue) int {
 			p.step(0)
-			return rc.order(&a, &b)
+			pair[0], pair[1] = a, b
+			return rc.order(&pair[0], &pair[1])
 		})
 	}
 	if rc.keepMax > 0 && len(rc.res.KVs) > rc.keepMax {
