@@ -208,10 +208,3 @@ func (m *Node) knownUpTo() uint64 {
 	}
 	return m.applied
 }
-
-// followLeases follows the changes that the state machine made to sessions and leases. A client that asks about one
-// that has ended need not wait for the leader's answer.
-func (m *Node) followLeases(changes []state.LeaseChange) {
-	m.leases.follow(changes)
-	m.fx.Answers = append(m.fx.Answers, m.reporter.queries.ended(changes)...)
-}

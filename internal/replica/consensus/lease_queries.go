@@ -1,7 +1,5 @@
 package consensus
 
-import "github.com/okapi-kv/okapi/internal/core/state"
-
 // questionsMax is how many sessions and leases one report may ask about, so that no step takes long. The rest goes with
 // the next report.
 const questionsMax = 16384
@@ -10,6 +8,8 @@ const questionsMax = 16384
 // with their reports, and the answers come with the leader's confirmation. So any number of clients share a round trip,
 // and an answer is as certain as a confirmation. A report is sent at once if no other one with questions is open.
 // Otherwise, new questions go with the next report.
+//
+// The end of a lease at this member answers nothing: the leader may have granted its id again since.
 
 // leaseQuestion is one question about one id.
 type leaseQuestion struct {
@@ -126,29 +126,6 @@ func (a *leaseQueries) settle(ack *touchAck) (answers []LeaseAnswer) {
 			return true
 		}
 		return false
-	})
-	return answers
-}
-
-// ended answers the questions about sessions and leases that have just ended here.
-func (a *leaseQueries) ended(changes []state.LeaseChange) (answers []LeaseAnswer) {
-	if len(a.questions) == 0 {
-		return nil
-	}
-	ended := make(map[int64]bool)
-	for _, c := range changes {
-		if c.Gone {
-			ended[c.ID] = true
-		}
-	}
-	if len(ended) == 0 {
-		return nil
-	}
-	a.keep(func(q *leaseQuestion) bool {
-		if ended[q.id] {
-			answers = append(answers, LeaseAnswer{Number: q.number, At: q.at})
-		}
-		return !ended[q.id]
 	})
 	return answers
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"go.etcd.io/raft/v3/raftpb"
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -71,16 +72,13 @@ func TestLeaseQueries(t *testing.T) {
 	a.tick()
 	reported(t, &a, 9, []int64{12}, nil)
 
-	// Another leader is asked everything, an end answers, and what was given up is forgotten.
+	// Another leader is asked everything, and what was given up is forgotten.
 	a.add(renewAsk(6, 14, 15), Time{})
 	a.restart()
 	if !a.ready() {
 		t.Error("another leader is not asked at once")
 	}
 	reported(t, &a, 10, []int64{12, 14, 15}, nil)
-	if got := a.ended([]state.LeaseChange{{ID: 14, Gone: true}}); len(got) != 1 || got[0] != (LeaseAnswer{Number: 6}) {
-		t.Errorf("the end of a lease answers %v", got)
-	}
 	a.cancel(6)
 	a.cancel(99)
 	a.tick()
@@ -131,5 +129,17 @@ func TestMemoryOfLeaseQueries(t *testing.T) {
 	a.report(1, tickEstimate{tickMS: 100})
 	if n := len(a.settle(&touchAck{report: 1, decided: true})); n != spareMax+1 || cap(a.questions) > 0 {
 		t.Errorf("%d questions are answered, and there is memory for %d more", n, cap(a.questions))
+	}
+}
+
+// A member that lags can apply the end of a lease whose id has been granted again.
+func TestLocalEndOfALeaseAnswersNoQuestion(t *testing.T) {
+	m, _ := oneOfThree(t, nil)
+	var fx Effects
+	m.Step(Time{}, renewAsk(1, 14), &fx)
+	job := &Apply{Entries: []*raftpb.Entry{makeEntry(1, 1, 0)}}
+	m.Step(Time{}, Applied{Apply: job, Leases: []state.LeaseChange{{ID: 14, Gone: true}}}, &fx)
+	if len(fx.Answers) > 0 || len(m.reporter.queries.questions) != 1 {
+		t.Errorf("the answers are %v, want the question to wait for the leader", fx.Answers)
 	}
 }

@@ -138,7 +138,7 @@ func (m *Node) end(in Appended) {
 		m.applied, m.appliedTerm = md.GetIndex(), md.GetTerm()
 		m.bootstrapped = in.Bootstrapped
 		m.leases.lessor.Reset()
-		m.followLeases(in.Leases)
+		m.leases.follow(in.Leases)
 		m.followMembers(in.Members, md.GetConfState())
 		m.noteDigests(md.GetIndex(), in.Digest)
 	}
@@ -176,7 +176,7 @@ func (m *Node) wasApplied(in Applied) {
 	m.changes.closed(m.applied)
 	m.bootstrapped = m.bootstrapped || in.Bootstrapped
 	if len(in.Leases) > 0 {
-		m.followLeases(in.Leases)
+		m.leases.follow(in.Leases)
 	}
 	if in.ConfIndex > 0 {
 		m.store.confIndex = in.ConfIndex
