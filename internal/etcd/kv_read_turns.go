@@ -9,15 +9,72 @@ import (
 	"github.com/okapi-kv/okapi/internal/support/fair"
 )
 
-// longScansMax reads of a connection get more than one turn at a time. Each holds a growing result.
-const longScansMax = 4
+const (
+	// scanFreeSteps need no turn. They cover a page of 500 keys, as Kubernetes reads them.
+	scanFreeSteps = 2
+	// scanTurnSteps take about a millisecond.
+	scanTurnSteps = 16
+	// longScansMax reads of a connection get more than one turn at a time. Each holds a growing result.
+	longScansMax = 4
+)
+
+// scanTurns makes a long read take turns with the large work of other clients.
+type scanTurns struct {
+	view    state.View
+	turns   budget.Turns
+	long    chan struct{} // client.longScans
+	flow    fair.Flow
+	steps   int
+	isAside bool
+}
 
 // inTurns returns a read that takes turns if it is long.
 func (k *kvServer) inTurns(ctx context.Context, who *command.Caller, read func(state.View) state.Code) func(state.View) state.Code {
 	return func(v state.View) state.Code {
-		scan := &budget.Scan{Turns: k.scans, Long: clientOf(ctx).longScans, Flow: fair.Flow{User: who.User, Connection: who.Connection}}
-		defer scan.End()
-		v.Yield, v.Aside = scan.Begin(v.Yield, v.Aside)
+		if v.Aside == nil {
+			return read(v)
+		}
+		t := &scanTurns{view: v, turns: k.scans, long: clientOf(ctx).longScans, flow: fair.Flow{User: who.User, Connection: who.Connection}}
+		defer t.end()
+		v.Yield, v.Aside = t.yield, t.aside
 		return read(v)
+	}
+}
+
+// yield ends a step. It waits for a turn only without the lock of the store.
+func (t *scanTurns) yield() {
+	if !t.isAside {
+		t.aside(func() {})
+		return
+	}
+	if t.steps%scanTurnSteps == scanFreeSteps {
+		t.endTurn()
+		t.view.Yield() // It may sleep.
+		if t.steps == scanFreeSteps+scanTurnSteps && t.long != nil {
+			t.long <- struct{}{}
+		}
+		t.turns.BeginLarge(t.flow)
+	}
+	t.steps++
+}
+
+func (t *scanTurns) aside(work func()) {
+	t.view.Aside(func() {
+		t.isAside = true
+		t.yield()
+		work()
+		t.isAside = false
+	})
+}
+
+func (t *scanTurns) endTurn() {
+	if t.steps > scanFreeSteps {
+		t.turns.EndLarge()
+	}
+}
+
+func (t *scanTurns) end() {
+	if t.endTurn(); t.steps > scanFreeSteps+scanTurnSteps && t.long != nil {
+		<-t.long
 	}
 }

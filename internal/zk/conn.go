@@ -159,7 +159,7 @@ func newConn(srv *services, remote netip.AddrPort, o connIO) *conn {
 	c := &conn{srv: srv, remote: remote, io: o, touchedNS: -1, inbox: inbox{io: o, max: srv.limits.eventBytes, account: srv.memory.Account()}}
 	c.caller.Protocol, c.caller.Connection = command.ZooKeeper, remote.String()
 	c.caller.Identities = initialIdentities(remote.Addr())
-	c.tree.scans = srv.scans
+	c.tree.lists = srv.lists
 	c.tree.fn, c.tree.children, c.tree.requestBytes = c.tree.readView, &srv.children, srv.limits.frameBytes
 	c.stats = newConnStats()
 	c.unread.conn, c.unread.account = c, srv.memory.Account()
@@ -642,6 +642,7 @@ func (c *conn) answerRead(it *item) {
 		return
 	}
 	l := &c.tree
+	defer l.release()
 	if err := l.read(c, it); err != nil {
 		c.finish(err)
 		return
@@ -654,10 +655,8 @@ func (c *conn) answerRead(it *item) {
 		}()
 	}
 	if it.sets == 0 && !c.unread.fits(l.size()) {
-		l.release()
 		return
 	}
 	c.out.read(it, l, c.at.zxid)
 	c.clickHouse = c.clickHouse || it.path == keeperFlagsPath || it.path == keeperAPIVersionPath
-	l.release()
 }

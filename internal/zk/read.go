@@ -4,7 +4,6 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/support/budget"
-	"github.com/okapi-kv/okapi/internal/support/fair"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -14,7 +13,8 @@ type treeRead struct {
 	// fn is the method readView. It is made once.
 	fn       func(state.View)
 	children *childrenCache
-	scans    budget.Turns
+	lists    budget.Turns
+	hasTurn  bool
 	// requestBytes is the largest request that the server takes.
 	requestBytes int
 	item         *item
@@ -32,8 +32,6 @@ type treeRead struct {
 const (
 	// stepReads is the number of operations of a multiRead in one step. The applier can work between two steps.
 	stepReads = 256
-	// listGraceSteps cover 32,000 children. The first of many watchers must soon fill the cache for the rest.
-	listGraceSteps = 128
 	// multiReadMax bounds the results of a multiRead, in bytes; the last one may go beyond. Without it, a request of 1
 	// MiB could ask for 65,000 copies of the largest node.
 	multiReadMax = 64 << 20
@@ -85,13 +83,8 @@ func (l *treeRead) readView(v state.View) {
 	if it.code != jute.CodeOK {
 		return
 	}
-	if it.op != jute.OpGetData && it.op != jute.OpExists {
-		scan := &budget.Scan{Turns: l.scans, Grace: listGraceSteps, Flow: fair.Flow{Connection: l.caller.Connection}}
-		defer scan.End()
-		v.Yield, v.Aside = scan.Begin(v.Yield, v.Aside)
-	}
 	if it.op != jute.OpMultiRead {
-		l.result.read(v, &l.caller, &readOp{op: it.op, path: it.path, extended: it.extended}, l.children)
+		l.result.read(v, l, &readOp{op: it.op, path: it.path, extended: it.extended}, l.children)
 		l.finish(v, it.op, it.path, &l.result)
 		return
 	}
@@ -102,7 +95,7 @@ func (l *treeRead) readView(v state.View) {
 			return
 		}
 		var part readResult
-		part.read(v, &l.caller, &op, nil)
+		part.read(v, l, &op, nil)
 		l.finish(v, op.op, op.path, &part)
 		l.parts = append(l.parts, part)
 		l.bytes += part.size()
@@ -123,8 +116,8 @@ func (l *treeRead) finish(v state.View, op jute.OpCode, path string, s *readResu
 }
 
 // read carries out one operation. If cache has the names of the children, it takes them from there.
-func (s *readResult) read(v state.View, c *command.Caller, o *readOp, cache *childrenCache) {
-	path := o.path
+func (s *readResult) read(v state.View, l *treeRead, o *readOp, cache *childrenCache) {
+	c, path := &l.caller, o.path
 	switch o.op {
 	case jute.OpExists:
 		s.stat, s.code = v.Exists(c, path)
@@ -134,7 +127,7 @@ func (s *readResult) read(v state.View, c *command.Caller, o *readOp, cache *chi
 		s.data, s.stat, s.code = v.Data(&command.Caller{Protocol: command.Internal}, path)
 	case jute.OpGetChildren, jute.OpGetChildren2:
 		s.names, s.stat, s.code = v.ChildrenUnless(c, path, func(stat *state.Stat) bool {
-			s.encodedNames = cache.find(path, stat)
+			s.encodedNames = l.cachedOrTurn(v, cache, path, stat)
 			return s.encodedNames != nil
 		})
 	case jute.OpGetACL:
@@ -168,8 +161,9 @@ func (s *readResult) size() int {
 // size returns the approximate size of the reply.
 func (l *treeRead) size() int { return l.bytes + l.result.size() }
 
-// release drops the results.
+// release drops the results. Call it after each read, also after one that has failed.
 func (l *treeRead) release() {
+	l.endTurn()
 	l.result = readResult{}
 	clear(l.parts)
 	if cap(l.parts) > queueKeep {

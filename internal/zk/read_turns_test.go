@@ -5,7 +5,6 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/support/budget"
 	"github.com/okapi-kv/okapi/internal/support/fair"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
@@ -16,18 +15,18 @@ func TestOnlyLongListsWaitForATurn(t *testing.T) {
 	inside(t, Options{Budget: shared}, func(d *testServer) {
 		c := d.login()
 		c.want(jute.CodeOK, jute.OpCreate, create("/long", ""))
-		for i := range 2 * listGraceSteps {
+		for i := range listFreeChildren + 1 {
 			c.want(jute.CodeOK, jute.OpCreate, create(fmt.Sprint("/long/", i), ""))
 		}
-		d.replica.set(func() { d.replica.machine.SetBounds(state.Bounds{StepKeys: 1}) })
 		for range max(1, runtime.GOMAXPROCS(0)/2) {
-			shared.Scans.BeginLarge(fair.Flow{})
+			shared.Lists.BeginLarge(fair.Flow{})
 		}
 		c.want(jute.CodeOK, jute.OpGetChildren, get("/"))
 		c.send(jute.OpGetChildren, get("/long"))
 		c.wantNothing()
-		shared.Scans.EndLarge()
+		shared.Lists.EndLarge()
 		c.recv()
-		shared.Scans.BeginLarge(fair.Flow{}) // The turn has ended.
+		shared.Lists.BeginLarge(fair.Flow{})                  // The turn has ended.
+		c.want(jute.CodeOK, jute.OpGetChildren, get("/long")) // The cache has it.
 	})
 }

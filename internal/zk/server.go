@@ -205,7 +205,7 @@ type services struct {
 	budget        *pendingBytes
 	inputs        *sharedBytes
 	memory        *budget.Memory
-	scans         budget.Turns
+	lists         budget.Turns
 	memories      memoryQueue
 	syncs         *syncs
 	children      childrenCache
@@ -273,7 +273,7 @@ func newServices(o Options) *services {
 		budget:        newPendingBytes(o.MaxServerBytes),
 		inputs:        newSharedBytes(o.MaxInputBytes),
 		memory:        o.Budget.Memory,
-		scans:         o.Budget.Scans,
+		lists:         o.Budget.Lists,
 		syncs:         newSyncs(o.Replica),
 		notifier:      newNotifier(o.Replica, newReadHistory(o.Pin, o.Clock), watch.Limits{PerConnection: o.MaxWatchesPerConnection, All: o.MaxWatches}),
 		sessions:      sessions{conns: map[int64]*conn{}},

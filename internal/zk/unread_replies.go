@@ -69,11 +69,11 @@ func (u *unread) mayExceed() bool { return !u.account.Fits(multiReadMax) }
 // memory for it.
 func (u *unread) fitsWatch(it *item) bool {
 	l := &u.conn.tree
+	defer l.release()
 	if err := l.read(u.conn, it); err != nil {
 		u.conn.finish(err)
 		return false
 	}
-	defer l.release()
 	return u.fits(l.size())
 }
 

@@ -12,6 +12,8 @@ type Budget struct {
 	Scans Turns
 	// Watches are for the steps of watches that are behind. These are far shorter than the turns of Scans.
 	Watches Turns
+	// Lists are for whole long lists of children. Their holder may wait for a turn of Memory.
+	Lists Turns
 }
 
 // Options are the sizes of a Budget.
@@ -38,6 +40,6 @@ func New(o Options) *Budget {
 	}
 	return &Budget{
 		Connections: newConnections(o.Connections), Memory: newMemory(max(o.MemoryBytes, MemoryBytesMin)), Files: newFiles(),
-		Scans: newTurns(), Watches: newTurns(),
+		Scans: newTurns(), Watches: newTurns(), Lists: newTurns(),
 	}
 }

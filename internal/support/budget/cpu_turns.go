@@ -14,7 +14,7 @@ type Turns struct{ free *fair.Semaphore }
 
 func newTurns() Turns { return Turns{fair.NewSemaphore(fair.TurnCost * turnsMax())} }
 
-// BeginLarge waits for a client's turn. Until EndLarge, the caller must wait neither for a client nor for another turn.
+// BeginLarge waits for a client's turn. Until EndLarge, the caller must not wait for a client or a second such turn.
 func (t Turns) BeginLarge(f fair.Flow) {
 	_ = t.free.Acquire(context.Background(), f, fair.TurnCost) // It fails only if the context ends.
 }
