@@ -28,6 +28,11 @@ func ChangesOf[R any](s *Space[R], newest []*Version[R], seq uint64, fn func(*Ve
 	}
 }
 
+// CountChangesAfter returns how many entries ChangesAfter has.
+func CountChangesAfter[R any](s *Space[R], seq uint64) int {
+	return s.log.end - s.log.search(func(v *Version[R]) bool { return v.Seq() > seq })
+}
+
 // oldestAfter searches back from v for the oldest version whose Seq is above seq. It returns nil if there is none.
 func (j skips[R]) oldestAfter(v *Version[R], seq uint64) (oldest *Version[R]) {
 	for ; v != nil && v.Seq() > seq; v = oldest.prev {

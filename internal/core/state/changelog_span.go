@@ -7,8 +7,9 @@ import (
 const (
 	// missesPerCall changes of other keys cost about as much as one call for a watched key.
 	missesPerCall = 16
-	// After missesMax of them in a row, a span of up to narrowKeys is read from the versions of its keys.
-	missesMax, narrowKeys = 64, 128
+	// After missesMax of them in a row, a span is read from the versions of its keys. It may have narrowKeys, of which
+	// changedKeysMax have later changes.
+	missesMax, narrowKeys, changedKeysMax = 64, 4096, 256
 )
 
 // LogRange selects the changes of the keys [Key, End), which are as in command.Range.
@@ -45,8 +46,8 @@ func walkSpan[R any](sp *mvcc.Space[R], keys span, r LogRange, miss func(int64, 
 			return hit(v)
 		}
 		if misses++; misses == missesMax && !isWide {
-			newest := newestOf(sp, keys, narrowKeys+1)
-			if isWide = len(newest) > narrowKeys; !isWide {
+			newest, isNarrow := changedKeys(sp, keys, v.Seq())
+			if isWide = !isNarrow; isNarrow {
 				mvcc.ChangesOf(sp, newest, v.Seq(), hit)
 				return false
 			}
@@ -67,14 +68,19 @@ func (s span) has(key string) bool {
 	return key >= s.from && !s.beyond(key)
 }
 
-// newestOf returns the newest versions of the first keys of a span, also of deleted ones.
-func newestOf[R any](sp *mvcc.Space[R], keys span, limit int) (newest []*mvcc.Version[R]) {
+// changedKeys returns the newest versions of the keys that have changed after seq, or false if there are too many.
+func changedKeys[R any](sp *mvcc.Space[R], keys span, seq uint64) (newest []*mvcc.Version[R], isNarrow bool) {
+	left := min(narrowKeys, mvcc.CountChangesAfter(sp, seq)) // Otherwise the log is the shorter way.
+	isNarrow = true
 	sp.Ascend(keys.from, func(v *mvcc.Version[R]) bool {
 		if !keys.has(v.Key()) {
 			return false
 		}
-		newest = append(newest, v)
-		return len(newest) < limit
+		if left--; v.Seq() > seq {
+			newest = append(newest, v)
+		}
+		isNarrow = left >= 0 && len(newest) <= changedKeysMax
+		return isNarrow
 	})
-	return newest
+	return newest, isNarrow
 }

@@ -17,7 +17,7 @@ func TestChangesOfARange(t *testing.T) {
 			views = append(views, s.m.View())
 			group := random.IntN(4)
 			for range random.IntN(2 * missesMax) {
-				key := fmt.Sprint(prefix, group, "-", random.IntN([]int{1, 5, narrowKeys, 2 * narrowKeys}[group]))
+				key := fmt.Sprint(prefix, group, "-", random.IntN([]int{1, 5, changedKeysMax, 2 * changedKeysMax}[group]))
 				if s.put(key + "=v"); random.IntN(5) == 0 {
 					s.ok(&command.DeleteRange{Key: key})
 				}
@@ -41,11 +41,15 @@ func TestChangesOfARange(t *testing.T) {
 
 func TestFewKeysAreReadWithoutTheLog(t *testing.T) {
 	s := newStore(t)
+	for i := range narrowKeys - 1 {
+		s.put(fmt.Sprint("m", i, "=1"))
+	}
+	after := s.m.View().Seq()
 	for range 100 * missesMax {
 		s.put("other=1")
 	}
 	s.put("mine=1")
 	var got follower
-	s.m.View().Log(false).EachIn(LogRange{Key: "m", End: "n", Revision: 1}, got.add)
+	s.m.View().Log(false).EachIn(LogRange{Key: "m", End: "n", After: after}, got.add)
 	same(t, "calls", len(got), missesMax/missesPerCall+1)
 }
