@@ -32,8 +32,7 @@ func (a *Applier) publish(term uint64) {
 			a.waiters.Sent(0, []uint64{id.Number}) // no change of leader makes it *not done* any more
 			continue
 		}
-		a.waiters.charge(id.Number, a.store.steps[i], a.notified)
-		a.answer(id.Number, result)
+		a.answer(id.Number, result, workOf(a.store.steps[i], a.notified))
 	}
 	end := at(a.store.published())
 	end.Leases = a.out.Leases
@@ -49,12 +48,14 @@ func (a *Applier) publish(term uint64) {
 
 // answer delivers the result of a command if a caller waits for it. A txn that has read too much has no result to
 // deliver.
-func (a *Applier) answer(number uint64, result *state.Result) {
-	switch w := a.waiters.take(number); {
-	case w == nil:
-	case result.Dropped:
+func (a *Applier) answer(number uint64, result *state.Result, work int64) {
+	w := a.waiters.take(number)
+	if w == nil {
+		return
+	}
+	if a.waiters.noteWork(w, work); result.Dropped {
 		w.done(state.Result{}, command.Unknown)
-	default:
+	} else {
 		w.done(*result, nil)
 	}
 }
@@ -87,7 +88,7 @@ func (a *Applier) AnswerMemberChange() {
 	if a.openChange.number != 0 {
 		now, result := a.store.published(), &a.openChange.result
 		result.Seq, result.Zxid, result.Revision = now.Seq(), now.Zxid(), now.Revision()
-		a.answer(a.openChange.number, result)
+		a.answer(a.openChange.number, result, 0)
 		a.openChange = openMemberChange{}
 	}
 }

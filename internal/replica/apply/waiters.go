@@ -20,19 +20,20 @@ type Waiters struct {
 	mu       sync.Mutex
 	next     uint64
 	byNumber map[uint64]*waiter
-	debts    map[string]debt // by connection
+	work     map[string]int64 // expected of a command, by connection
 }
 
 // waiter is the caller of one command.
 type waiter struct {
 	done       func(state.Result, error)
 	connection string
+	isCharged  bool   // its connection had an estimate of work
 	term       uint64 // of the leader that it was sent to; 0 while it has not left this member
 }
 
 // NewWaiters numbers commands from first+1 on. See consensus.FirstCommand.
 func NewWaiters(first uint64) *Waiters {
-	return &Waiters{next: first, byNumber: make(map[uint64]*waiter), debts: make(map[string]debt)}
+	return &Waiters{next: first, byNumber: make(map[uint64]*waiter), work: make(map[string]int64)}
 }
 
 // Add registers a caller, and returns the number of its command.
@@ -46,8 +47,9 @@ func (w *Waiters) AddClient(connection string, done func(state.Result, error)) (
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.next++
-	w.byNumber[w.next] = &waiter{done: done, connection: connection}
-	return w.next, w.payLocked(connection)
+	work = w.work[connection]
+	w.byNumber[w.next] = &waiter{done: done, connection: connection, isCharged: work > 0}
+	return w.next, work
 }
 
 // Sent notes that commands were sent to the leader of a term.

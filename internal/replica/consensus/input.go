@@ -30,7 +30,7 @@ type Propose struct{ Commands []EncodedCommand }
 type EncodedCommand struct {
 	Number  uint64
 	Encoded []byte
-	// Work is added to its size while it takes turns. It stands for what its client has cost the applier.
+	// Work is added to its size while it takes turns. It is PendingCommands.Work at its submission.
 	Work int64
 	// Call is nil if the client cannot give up.
 	Call command.Call

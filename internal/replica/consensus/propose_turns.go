@@ -56,7 +56,11 @@ func (m *Node) takeTurns() { m.takeTurnsWhile(m.window.admit) }
 // since, over another connection.
 func (m *Node) takeTurnsWhile(admit func(number uint64, cost, nowMS int64) bool) {
 	for m.turns.Len() > 0 {
-		switch c, cost := m.turns.Peek(); {
+		c, cost := m.turns.Peek()
+		if c.Work > 0 { // One costly command must not slow down a thousand cheap ones behind it.
+			cost += m.waiters.Work(c.flow.Connection) - c.Work
+		}
+		switch {
 		case c.Call != nil && c.Call.Done():
 			m.notDone([]uint64{m.turns.Pop().Number})
 		case admit(c.Number, cost, m.now.MonotonicMS):
