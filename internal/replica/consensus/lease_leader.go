@@ -104,7 +104,7 @@ func (k *leaseLeader) checked(proof, index, known uint64) []confirmation {
 func (k *leaseLeader) confirmReports(reports map[uint64]*touch, index, known uint64) (all []confirmation) {
 	for _, member := range slices.Sorted(maps.Keys(reports)) {
 		t := reports[member]
-		a := k.answer(t, index, known)
+		a := k.answer(t, index, known, nil)
 		if a == nil {
 			a = &touchAck{term: t.term, report: t.report, heard: t.heard}
 			if _, waits := k.deferred[member]; !waits { // A busy applier would never reach the newest index.
@@ -117,16 +117,19 @@ func (k *leaseLeader) confirmReports(reports map[uint64]*touch, index, known uin
 }
 
 // answer answers the questions of a report; nil if that is too early. Other clients may know everything up to index
-// already, so that must be applied first.
+// already, so known must have reached it. Questions about changing ids stay open.
 //
 // An id that is known and not frozen has its whole TTL since the client asked: either its renewal counts, or it was
 // created later.
-func (k *leaseLeader) answer(t *touch, index, known uint64) *touchAck {
+func (k *leaseLeader) answer(t *touch, index, known uint64, changing map[int64]bool) *touchAck {
 	if t.hasQuestions() && known < index {
 		return nil
 	}
 	a := &touchAck{term: t.term, report: t.report, heard: t.heard, decided: true}
 	for _, id := range t.look {
+		if changing[id] {
+			continue
+		}
 		if ms, known := k.lessor.Remaining(id); known {
 			a.left = append(a.left, timeLeft{id, ms})
 		} else {
@@ -134,7 +137,9 @@ func (k *leaseLeader) answer(t *touch, index, known uint64) *touchAck {
 		}
 	}
 	for _, d := range t.renew {
-		if _, known := k.lessor.Remaining(d.id); !known {
+		if _, known := k.lessor.Remaining(d.id); changing[d.id] {
+			a.open = append(a.open, d.id)
+		} else if !known {
 			a.gone = append(a.gone, d.id)
 		} else if k.lessor.Frozen(d.id) {
 			a.open = append(a.open, d.id)
@@ -147,7 +152,7 @@ func (k *leaseLeader) answer(t *touch, index, known uint64) *touchAck {
 func (k *leaseLeader) answerDeferred(known uint64) (all []confirmation) {
 	for _, member := range slices.Sorted(maps.Keys(k.deferred)) {
 		u := k.deferred[member]
-		if a := k.answer(u.report, u.index, known); a != nil {
+		if a := k.answer(u.report, u.index, known, nil); a != nil {
 			delete(k.deferred, member)
 			all = append(all, confirmation{member, a})
 		}

@@ -16,6 +16,7 @@ package consensus
 
 // tickLeases lets one tick pass for sessions and leases.
 func (m *Node) tickLeases() {
+	m.answerAheadOfApplier()
 	m.reporter.queries.tick()
 	m.sendReport()
 	m.checkLeadership(m.leases.tick())

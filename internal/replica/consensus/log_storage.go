@@ -239,6 +239,14 @@ func (s *storage) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	return limitBytes(s.tail[lo-s.tailFirst:hi-s.tailFirst], maxSize), nil
 }
 
+// inMemory returns an entry, or nil if it is only on disk or not yet durable.
+func (s *storage) inMemory(index uint64) *raftpb.Entry {
+	if index < s.tailFirst || index > s.last() {
+		return nil
+	}
+	return s.tail[index-s.tailFirst]
+}
+
 // limitBytes returns the first entries, as many as fit into maxSize bytes, but at least one.
 func limitBytes(entries []*raftpb.Entry, maxSize uint64) []*raftpb.Entry {
 	var size uint64
