@@ -143,7 +143,7 @@ func (c *watcher) read() {
 		b.Changes, b.Entries = 10*b.Changes, 10*b.Entries
 	}
 	n.store.Read(func(v state.View) {
-		log := simLog{v.Log(false)}
+		log := simLog{v.Log(false), c.span}
 		head, floor = log.Head(), log.Floor()
 		changes, err = c.reader.Read(&c.cursor, log, b, nil)
 	})
@@ -228,7 +228,10 @@ func (w *World) reconnectWatchers(n *node) {
 }
 
 // simLog adapts the log of plain keys to watch.Log.
-type simLog struct{ log state.ChangeLog }
+type simLog struct {
+	log  state.ChangeLog
+	span watch.Span
+}
 
 // Floor implements watch.Log.
 func (l simLog) Floor() int64 { return l.log.Floor() }
@@ -239,6 +242,9 @@ func (l simLog) Head() int64 { return l.log.Head() }
 // Changes implements watch.Log.
 func (l simLog) Changes(revision int64, after uint64, fn func(*watch.Entry[state.KeyValue]) bool) {
 	each := func(ch *state.Change, seq uint64) bool {
+		if ch.Key == "" {
+			return fn(&watch.Entry[state.KeyValue]{Revision: ch.Revision, Seq: seq, Hidden: true})
+		}
 		e := watch.Entry[state.KeyValue]{
 			Key: ch.Key, Revision: ch.Revision, Seq: seq, Deleted: ch.Deleted, Version: ch.KeyValue(),
 			Hidden: !ch.ReadableBy(&command.Caller{Protocol: command.Etcd}),
@@ -246,9 +252,9 @@ func (l simLog) Changes(revision int64, after uint64, fn func(*watch.Entry[state
 		e.Live = ch.Existed()
 		return fn(&e)
 	}
-	if after > 0 {
-		l.log.EachAfter(after, each)
-		return
+	r := state.LogRange{Key: l.span.Key, End: l.span.End, After: after}
+	if after == 0 {
+		r.Revision = max(revision, 1)
 	}
-	l.log.EachFrom(revision, each)
+	l.log.EachIn(r, each)
 }
