@@ -87,6 +87,10 @@ func loadTargets(who *contestant) (all []load.Target) {
 func (q *requests) measure(t *testing.T, who *contestant, round int) sample {
 	t.Helper()
 	p := q.plan(t, who, round)
+	if p.Connections < len(p.Targets) { // Otherwise the last election would decide the result.
+		leader := who.leader()
+		p.Targets[0], p.Targets[leader] = p.Targets[leader], p.Targets[0]
+	}
 	if round == 0 || p.Mix[0].New {
 		if err := p.Fill(t.Context()); err != nil {
 			t.Fatalf("%s: prepare %s: %v", who.name, q.name, err)
@@ -123,7 +127,7 @@ func (q *requests) play(t *testing.T, who *contestant, p *load.Plan) (*load.Resu
 		t.Logf("compare: %s at %s: %d of %d requests went wrong: %s", q.name, who.name, failed, r.Made, why)
 		const few = 100 // a server may be late on a busy machine
 		if failed > r.Made/few {
-			t.Fatal("those are too many")
+			t.Error("those are too many") // The other rows are still measured.
 		}
 	}
 	return r, o
