@@ -34,7 +34,7 @@ func (k *kvServer) inTurns(ctx context.Context, who *command.Caller, read func(s
 		if v.Aside == nil {
 			return read(v)
 		}
-		t := &scanTurns{view: v, turns: k.scans, long: clientOf(ctx).longScans, flow: fair.Flow{User: who.User, Connection: who.Connection}}
+		t := &scanTurns{view: v, turns: k.scans, long: clientOf(ctx).longScans, flow: who.Flow()}
 		defer t.end()
 		v.Yield, v.Aside = t.yield, t.aside
 		return read(v)

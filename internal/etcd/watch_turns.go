@@ -16,10 +16,6 @@ const (
 	watchFreeRevisions = 64
 )
 
-func (w *watcher) flow() fair.Flow {
-	return fair.Flow{User: w.caller.User, Connection: w.caller.Connection}
-}
-
 // streamWaker wakes streams with new events, in fair turns (docs/adr/0043). Ten thousand streams at once would keep all
 // other clients from the CPUs. Only the hub's goroutine uses it.
 type streamWaker struct {
@@ -34,7 +30,7 @@ func (k *streamWaker) add(w *watcher) {
 		k.few = append(k.few, s)
 	case !s.awaitsWake:
 		s.awaitsWake = true
-		k.waiting.Push(w.flow(), fair.TurnCost, s)
+		k.waiting.Push(w.caller.Flow(), fair.TurnCost, s)
 	}
 }
 
@@ -59,7 +55,7 @@ func (k *streamWaker) wakeSome() (more bool) {
 // readInTurn makes one step of reading the log for the batch. If there is much to read, it waits for a turn.
 func (s *watchSender) readInTurn(step func(state.View)) {
 	if s.batch.to-s.batch.from >= watchFreeRevisions || s.reader.InRevision() {
-		s.server.turns.BeginLarge(s.batch.watches[0].flow())
+		s.server.turns.BeginLarge(s.batch.watches[0].caller.Flow())
 		defer s.server.turns.EndLarge()
 	}
 	s.server.replica.Read(step)

@@ -106,7 +106,7 @@ func (r *Replica) Propose(ctx context.Context, caller command.Caller, cmd comman
 		err    error
 	}
 	size := r.cost(caller, cmd)
-	if err := r.budget.Acquire(ctx, consensus.FlowOf(&caller), size); err != nil {
+	if err := r.budget.Acquire(ctx, caller.Flow(), size); err != nil {
 		r.opts.Metrics.ProposalsFailed.Inc()
 		return state.Result{}, command.Overloaded
 	}

@@ -2,7 +2,6 @@ package zk
 
 import (
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/support/fair"
 )
 
 // listFreeChildren are listed without a turn. That takes less than a millisecond.
@@ -14,7 +13,7 @@ func (l *treeRead) cachedOrTurn(v state.View, cache *childrenCache, path string,
 	if names := cache.find(path, stat); names != nil || stat.NumChildren <= listFreeChildren || l.hasTurn || v.Aside == nil {
 		return names
 	}
-	v.Aside(func() { l.lists.BeginLarge(fair.Flow{Connection: l.caller.Connection}) })
+	v.Aside(func() { l.lists.BeginLarge(l.caller.Flow()) })
 	l.hasTurn = true
 	return cache.find(path, stat)
 }

@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/support/fair"
 )
 
 // The log is first come, first served. So a member lets only a window of its clients' commands be under way. The others
@@ -16,20 +15,9 @@ func Encode(p *command.Proposal, size int) EncodedCommand {
 	kind := p.Command.Kind()
 	return EncodedCommand{
 		Number: p.ID.Number, Encoded: command.AppendProposal(make([]byte, 0, size), p),
-		Grows: command.Grows(p.Command), Change: kind == command.KindChangeMembers, flow: FlowOf(&p.Caller),
+		Grows: command.Grows(p.Command), Change: kind == command.KindChangeMembers, flow: p.Caller.Flow(),
 		urgent: kind == command.KindCloseSession || p.Caller.Opening != nil, // An attach must not overtake the opening.
 	}
-}
-
-// FlowOf returns whose share a command uses. The user of a ZooKeeper client is its first login.
-func FlowOf(c *command.Caller) fair.Flow {
-	f := fair.Flow{User: c.User, Connection: c.Connection}
-	for _, id := range c.Identities {
-		if f.User == "" && id.Scheme != "ip" {
-			f.User = id.ID
-		}
-	}
-	return f
 }
 
 // submit takes commands of this member. Those without a connection never wait for a turn: okapi's own, and those that

@@ -46,14 +46,14 @@ func TestWaitingCommandsAreRefusedWithTheQueue(t *testing.T) {
 	}
 }
 
-func TestFlowOf(t *testing.T) {
+func TestFlowOfCaller(t *testing.T) {
 	ip := command.Identity{Scheme: "ip", ID: "10.0.0.1"}
 	for want, c := range map[string]command.Caller{
 		"":      {Identities: []command.Identity{ip}},
 		"shop":  {User: "shop", Identities: []command.Identity{ip}},
 		"kafka": {Identities: []command.Identity{ip, {Scheme: "sasl", ID: "kafka"}, {Scheme: "digest", ID: "later"}}},
 	} {
-		if got := FlowOf(&c).User; got != want {
+		if got := c.Flow().User; got != want {
 			t.Errorf("the user of %+v is %q, want %q", c, got, want)
 		}
 	}
