@@ -75,6 +75,8 @@ type contestant struct {
 	keys, connections int
 	about             string // version and settings of a peer
 	stockClient       string // the program test/stockclient, if the rows need it
+	// meet is set if both contestants are measured at once. It waits until the other one is ready too.
+	meet func()
 }
 
 // pair is okapi and a peer, or okapi twice with different settings.
@@ -84,8 +86,10 @@ type pair struct {
 	// awake means that both clusters run while one is measured. Otherwise all clusters except the measured one are
 	// paused: they keep their memory and use no processor time.
 	awake bool
-	large bool // Its clusters have a million keys or more, and a round takes long.
-	rows  []row
+	// together means that both are measured at once, so that the machine is equally fast for them. It needs awake.
+	together bool
+	large    bool // Its clusters have a million keys or more, and a round takes long.
+	rows     []row
 }
 
 // row is one comparison.
@@ -129,17 +133,7 @@ func (c *comparison) play(t *testing.T, p *pair) {
 	}
 	for round := range last + 1 {
 		for _, r := range p.rows {
-			var samples [2]sample
-			for i, who := range both {
-				if !p.awake {
-					resume(who.members)
-					wake(t, who)
-				}
-				samples[i] = r.measure(t, who, round)
-				if !p.awake {
-					pause(who.members)
-				}
-			}
+			samples := p.measure(t, r, both, round)
 			if round == 0 {
 				t.Logf("compare: %s: %s is ready", p.name, r.name)
 			} else {
@@ -147,6 +141,25 @@ func (c *comparison) play(t *testing.T, p *pair) {
 			}
 		}
 	}
+}
+
+// measure measures one round of a row.
+func (p *pair) measure(t *testing.T, r row, both [2]*contestant, round int) [2]sample {
+	if p.together {
+		return measureTogether(t, r, both, round)
+	}
+	var samples [2]sample
+	for i, who := range both {
+		if !p.awake {
+			resume(who.members)
+			wake(t, who)
+		}
+		samples[i] = r.measure(t, who, round)
+		if !p.awake {
+			pause(who.members)
+		}
+	}
+	return samples
 }
 
 // showMachine prints the properties of the machine that affect the figures. It fails the test on a tmpfs, where syncing

@@ -56,6 +56,9 @@ func (q *requests) plan(t *testing.T, who *contestant, round int) *load.Plan {
 	if q.change != nil {
 		q.change(p)
 	}
+	if who.meet != nil && p.Time == 0 { // Both must also end together.
+		p.Requests, p.Time = 0, manyTime
+	}
 	if who.keys > 0 {
 		p.Keys = who.keys
 	}
@@ -106,7 +109,12 @@ func (q *requests) measure(t *testing.T, who *contestant, round int) sample {
 func (q *requests) play(t *testing.T, who *contestant, p *load.Plan) (*load.Result, outcome) {
 	t.Helper()
 	var o outcome
-	p.Wrap = func(measured func()) { o = count(who.members, measured) }
+	p.Wrap = func(measured func()) {
+		if who.meet != nil {
+			who.meet()
+		}
+		o = count(who.members, measured)
+	}
 	run := p.Run
 	if q.watches > 0 {
 		run = func(ctx context.Context) (*load.Result, error) { return p.RunWatches(ctx, q.watches) }
@@ -144,8 +152,7 @@ func wake(t *testing.T, who *contestant) {
 	q.play(t, who, p)
 }
 
-// atHalf makes requests at half of the highest rate that the peer reaches. It measures that rate in round 0, where the
-// peer comes last.
+// atHalf makes requests at half of the highest rate that the peer reaches. It measures that rate in round 0.
 func atHalf(q requests) row {
 	rate := 0.0
 	full := q
@@ -157,7 +164,9 @@ func atHalf(q requests) row {
 			return q.measure(t, who, round)
 		}
 		s := full.measure(t, who, round)
-		rate = s.figures[0].value / 2
+		if who.name != "okapi" {
+			rate = s.figures[0].value / 2
+		}
 		return s
 	}}
 }
@@ -188,7 +197,7 @@ func byGRPCGo(q requests) requests {
 // wide reads 10,000 keys or children at once.
 func wide(p *load.Plan) { p.Connections, p.Callers, p.Page = 4, 4, p.Keys }
 
-const wideWatches = 10_000
+const wideWatches, wideWatchesRow = 10_000, "events of 10,000 watches"
 
 func etcdRows() []row {
 	put := requests{name: "put", mix: "put", total: 30_000, show: saturated}
@@ -202,7 +211,7 @@ func etcdRows() []row {
 		ofMany("put", "put"), ofMany("get", "get"), byGRPCGo(ofMany("put", "put")), byGRPCGo(ofMany("get", "get")),
 		{name: "put, one caller", mix: "put", total: 1000, show: counted(median), change: alone},
 		{name: "range of 10,000 keys", mix: "range", total: 400, show: saturated, change: wide},
-		{name: "events of 10,000 watches", mix: "watch", total: 20, watches: wideWatches, show: saturated},
+		{name: wideWatchesRow, mix: "watch", total: 20, watches: wideWatches, show: saturated},
 	} {
 		rows = append(rows, q.row())
 	}
@@ -219,7 +228,7 @@ func zooKeeperRows() []row {
 		ofMany("get", "get"), ofMany("set", "set"),
 		{name: "create, one caller", mix: "create", total: 1000, show: counted(median), change: alone},
 		{name: "getChildren of 10,000", mix: "children", total: 4000, show: saturated, change: wide},
-		{name: "events of 10,000 watches", mix: "watch", total: 20, watches: wideWatches, show: saturated},
+		{name: wideWatchesRow, mix: "watch", total: 20, watches: wideWatches, show: saturated},
 	} {
 		rows = append(rows, q.row())
 	}
