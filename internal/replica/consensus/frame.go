@@ -90,7 +90,7 @@ type touchAck struct {
 	term, report uint64
 	heard        int64 // the tick of the leader's Lessor in which the report arrived
 	// decided says that the questions of the report are answered too. What was to be renewed has been, unless it is in
-	// gone or open.
+	// gone or open. Without it, only the ids in left are answered: they live. Older members ignore those.
 	decided bool
 	full    bool    // the disks of the cluster are full: commands that need space are refused
 	gone    []int64 // no such session or lease

@@ -16,11 +16,12 @@ type leaseLeader struct {
 	// By member: the newest report that is not confirmed, and the oldest confirmed one with unanswered questions.
 	reports   map[uint64]*touch
 	deferred  map[uint64]deferredAnswer
-	wanted    bool                    // a confirmation must be sent, and so leadership checked
-	checks    []leadershipCheck       // open, in order
-	ticked    bool                    // since the last of them began
-	expiring  map[uint64][]lessor.Due // by the read that checks leadership for them
-	due       []lessor.Due            // leadership was confirmed; to be proposed
+	newest    map[uint64]deferredAnswer // like deferred, but the last one of this tick
+	wanted    bool                      // a confirmation must be sent, and so leadership checked
+	checks    []leadershipCheck         // open, in order
+	ticked    bool                      // since the last of them began
+	expiring  map[uint64][]lessor.Due   // by the read that checks leadership for them
+	due       []lessor.Due              // leadership was confirmed; to be proposed
 	lastCheck uint64
 }
 
@@ -46,7 +47,7 @@ type confirmation struct {
 func newLeaseLeader(tickMS int64) leaseLeader {
 	return leaseLeader{
 		lessor: lessor.New(tickMS), reports: make(map[uint64]*touch), deferred: make(map[uint64]deferredAnswer),
-		expiring: make(map[uint64][]lessor.Due), lastCheck: checkBit,
+		newest: make(map[uint64]deferredAnswer), expiring: make(map[uint64][]lessor.Due), lastCheck: checkBit,
 	}
 }
 
@@ -104,9 +105,10 @@ func (k *leaseLeader) checked(proof, index, known uint64) []confirmation {
 func (k *leaseLeader) confirmReports(reports map[uint64]*touch, index, known uint64) (all []confirmation) {
 	for _, member := range slices.Sorted(maps.Keys(reports)) {
 		t := reports[member]
-		a := k.answer(t, index, known, nil)
+		a := k.answer(t, index, known)
 		if a == nil {
 			a = &touchAck{term: t.term, report: t.report, heard: t.heard}
+			k.newest[member] = deferredAnswer{t, index}
 			if _, waits := k.deferred[member]; !waits { // A busy applier would never reach the newest index.
 				k.deferred[member] = deferredAnswer{t, index}
 			}
@@ -117,19 +119,16 @@ func (k *leaseLeader) confirmReports(reports map[uint64]*touch, index, known uin
 }
 
 // answer answers the questions of a report; nil if that is too early. Other clients may know everything up to index
-// already, so known must have reached it. Questions about changing ids stay open.
+// already, so that must be applied first.
 //
 // An id that is known and not frozen has its whole TTL since the client asked: either its renewal counts, or it was
 // created later.
-func (k *leaseLeader) answer(t *touch, index, known uint64, changing map[int64]bool) *touchAck {
+func (k *leaseLeader) answer(t *touch, index, known uint64) *touchAck {
 	if t.hasQuestions() && known < index {
 		return nil
 	}
 	a := &touchAck{term: t.term, report: t.report, heard: t.heard, decided: true}
 	for _, id := range t.look {
-		if changing[id] {
-			continue
-		}
 		if ms, known := k.lessor.Remaining(id); known {
 			a.left = append(a.left, timeLeft{id, ms})
 		} else {
@@ -137,9 +136,7 @@ func (k *leaseLeader) answer(t *touch, index, known uint64, changing map[int64]b
 		}
 	}
 	for _, d := range t.renew {
-		if _, known := k.lessor.Remaining(d.id); changing[d.id] {
-			a.open = append(a.open, d.id)
-		} else if !known {
+		if _, known := k.lessor.Remaining(d.id); !known {
 			a.gone = append(a.gone, d.id)
 		} else if k.lessor.Frozen(d.id) {
 			a.open = append(a.open, d.id)
@@ -152,7 +149,7 @@ func (k *leaseLeader) answer(t *touch, index, known uint64, changing map[int64]b
 func (k *leaseLeader) answerDeferred(known uint64) (all []confirmation) {
 	for _, member := range slices.Sorted(maps.Keys(k.deferred)) {
 		u := k.deferred[member]
-		if a := k.answer(u.report, u.index, known, nil); a != nil {
+		if a := k.answer(u.report, u.index, known); a != nil {
 			delete(k.deferred, member)
 			all = append(all, confirmation{member, a})
 		}
@@ -166,6 +163,7 @@ func (k *leaseLeader) stepDown() {
 	clear(k.expiring)
 	clear(k.reports)
 	clear(k.deferred)
+	clear(k.newest)
 	k.checks, k.wanted, k.due = nil, false, nil
 }
 

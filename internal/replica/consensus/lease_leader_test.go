@@ -39,7 +39,7 @@ func TestAnswers(t *testing.T) {
 		if c.want != nil {
 			c.want.term, c.want.report, c.want.decided = 3, 9, true
 		}
-		if diff := cmp.Diff(c.want, k.answer(&c.report, 5, c.applied, nil), cmp.AllowUnexported(touchAck{}, timeLeft{})); diff != "" {
+		if diff := cmp.Diff(c.want, k.answer(&c.report, 5, c.applied), cmp.AllowUnexported(touchAck{}, timeLeft{})); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}

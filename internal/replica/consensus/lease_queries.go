@@ -101,7 +101,7 @@ func (a *leaseQueries) report(number uint64, r tickEstimate) (renew []agedID, lo
 
 // settle takes the leader's answers to questions that were first asked in that report or an earlier one.
 func (a *leaseQueries) settle(ack *touchAck) (answers []LeaseAnswer) {
-	if ack.report >= a.openReport {
+	if ack.decided && ack.report >= a.openReport {
 		a.openReport = 0
 	}
 	gone, open := setOf(ack.gone), setOf(ack.open)
@@ -115,6 +115,8 @@ func (a *leaseQueries) settle(ack *touchAck) (answers []LeaseAnswer) {
 		}
 		ms, looked := left[q.id]
 		switch {
+		case !ack.decided && !looked:
+			return true
 		case gone[q.id]:
 			answers = append(answers, LeaseAnswer{Number: q.number, At: q.at})
 		case q.renew && !open[q.id]:

@@ -104,7 +104,7 @@ func (r *touchReporter) confirmed(a *touchAck) (answers []LeaseAnswer, newest bo
 			delete(r.touched, id)
 		}
 	}
-	if a.decided {
+	if a.decided || len(a.left) > 0 {
 		answers = r.queries.settle(a)
 	}
 	return answers, newest
