@@ -63,7 +63,7 @@ func notCurrent(err error) Problem {
 	if errors.Is(err, ErrNoSource) {
 		return Problem{Error: ErrNoSource.Error(), Code: api.CodeTimeout}
 	}
-	return Problem{Error: "there is no leader: start the other members", Code: api.CodeTimeout}
+	return Problem{Error: "there is no leader, or this member lags: see okapi status", Code: api.CodeTimeout}
 }
 
 // caughtUp implements itemReader.
