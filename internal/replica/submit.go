@@ -54,7 +54,7 @@ func (r *Replica) submit(caller command.Caller, cmd command.Command, call comman
 	default:
 	}
 	encoded := consensus.Encode(&p, size)
-	encoded.Call, encoded.Work = call, work
+	encoded.Call, encoded.Work, encoded.ScanWork = call, work, r.store.ScanWork(cmd)
 	r.proposals.put(encoded)
 	return nil
 }

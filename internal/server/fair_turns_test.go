@@ -168,7 +168,7 @@ func TestQuietWriterBesideSmallButCostlyWrites(t *testing.T) {
 		scan.Compare = []*pb.Compare{{Key: []byte("k"), RangeEnd: []byte("l"), TargetUnion: &pb.Compare_Version{Version: 1}}}
 		for name, costly := range map[string]*pb.TxnRequest{"scans": scan, "notifications": puts("/zk/n", 100)} {
 			loud, quiet, ahead := txnClient(t, at["etcd"]), txnClient(t, at["etcd"]), int64(0)
-			for range 2 { // The second flood pays for the first.
+			for range map[string]int{"scans": 1, "notifications": 2}[name] { // Notifications are known only afterwards.
 				before := quiet(puts("q", 1))
 				var flood sync.WaitGroup
 				for range 60 {

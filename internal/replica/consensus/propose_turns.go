@@ -20,12 +20,29 @@ func Encode(p *command.Proposal, size int) EncodedCommand {
 	}
 }
 
+func (c *EncodedCommand) cost(expectedWork int64) int64 {
+	return int64(max(len(c.Encoded), commandBytesMin)) + max(expectedWork, c.ScanWork)
+}
+
+func (c *EncodedCommand) isAbandoned() bool { return c.Call != nil && c.Call.Done() }
+
+// currentCost is for a waiting command. A costly or abandoned one must not slow a thousand cheap ones behind it.
+func (m *Node) currentCost(c *EncodedCommand) int64 {
+	switch {
+	case c.isAbandoned():
+		return 1
+	case c.Work > 0:
+		return c.cost(m.waiters.Work(c.flow.Connection))
+	}
+	return c.cost(0)
+}
+
 // submit takes commands of this member. Those without a connection never wait for a turn: okapi's own, and those that
 // open sessions. The end of a session waits only behind the other commands of its connection.
 func (m *Node) submit(commands []EncodedCommand) {
 	for i := range commands {
 		c := &commands[i]
-		cost := int64(max(len(c.Encoded), commandBytesMin)) + c.Work
+		cost := c.cost(c.Work)
 		switch {
 		case c.flow.Connection == "", c.urgent && !m.turns.Has(c.flow):
 			m.enqueue(commands[i : i+1])
@@ -45,17 +62,15 @@ func (m *Node) takeTurns() { m.takeTurnsWhile(m.window.admit) }
 func (m *Node) takeTurnsWhile(admit func(number uint64, cost, nowMS int64) bool) {
 	for m.turns.Len() > 0 {
 		c, cost := m.turns.Peek()
-		if c.Work > 0 { // One costly command must not slow down a thousand cheap ones behind it.
-			cost += m.waiters.Work(c.flow.Connection) - c.Work
-		}
 		switch {
-		case c.Call != nil && c.Call.Done():
+		case c.isAbandoned():
 			m.notDone([]uint64{m.turns.Pop().Number})
 		case admit(c.Number, cost, m.now.MonotonicMS):
 			m.enqueue([]EncodedCommand{m.turns.Pop()})
 		default:
 			return
 		}
+		m.turns.Reprice(c.flow, m.currentCost)
 	}
 }
 

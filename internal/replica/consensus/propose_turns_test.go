@@ -81,3 +81,25 @@ func TestFullDisksDoNotReviveAnAbandonedCommand(t *testing.T) {
 		t.Errorf("%v are not done, want the deletion", m.fx.NotDone)
 	}
 }
+
+func TestOutdatedCostsDoNotDelayAConnection(t *testing.T) {
+	for name, change := range map[string]func(*EncodedCommand){
+		"cheap again": func(c *EncodedCommand) { c.Work = windowBytes },
+		"abandoned":   func(c *EncodedCommand) { c.ScanWork, c.Call = windowBytes, endedCall{} },
+	} {
+		m := flooded(t)
+		for n := uint64(10); n <= 30; n++ {
+			c := sentBy("other", n, &command.Put{})
+			if c.flow.User = "user"; n < 30 {
+				change(&c)
+			}
+			m.Step(Time{}, Propose{Commands: []EncodedCommand{c}}, new(Effects))
+		}
+		for range 30 {
+			m.Step(Time{}, Tick{}, new(Effects))
+		}
+		if got := ownNumbers(m.queue.waiting()); !slices.Contains(got[:slices.Index(got, 5)], 30) {
+			t.Errorf("%s: commands go to the log as %v, want 30 before 5", name, got)
+		}
+	}
+}

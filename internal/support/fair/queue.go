@@ -119,6 +119,20 @@ func (q *Queue[T]) Pop() T {
 	return next.value
 }
 
+// Reprice sets the cost of the next item of the flow's connection, if there is one.
+func (q *Queue[T]) Reprice(f Flow, costOf func(*T) int64) {
+	c := q.connections[f.Connection]
+	if c == nil {
+		return
+	}
+	if cost := costOf(&c.items[0].value); cost != c.items[0].cost {
+		c.items[0].cost = cost
+		for s := c; s != &q.root; s = s.parent {
+			s.reorder()
+		}
+	}
+}
+
 // choose returns the connection whose turn it is, and the credit after that turn.
 func (q *Queue[T]) choose() (c *share[T], credit int64) {
 	c = q.byAge.Front().Value.(*share[T])

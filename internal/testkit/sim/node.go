@@ -679,7 +679,7 @@ func (n *node) pend(caller command.Caller, cmd command.Command, done func(state.
 	id = command.ID{Member: n.id, Number: number}
 	p := command.Proposal{ID: id, Caller: caller, Command: cmd}
 	encoded := consensus.Encode(&p, command.Size(&p))
-	encoded.Work = work
+	encoded.Work, encoded.ScanWork = work, n.store.ScanWork(cmd)
 	return encoded
 }
 
