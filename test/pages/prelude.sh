@@ -19,6 +19,8 @@ begin() {
 	: >server.log
 	setsid "$@" >>server.log 2>&1 </dev/null &
 	servers[$PWD]=$!
+	# Until it has its own mounts, "on" would give it those of another machine.
+	while [[ $* == *"unshare --mount"* && -e /proc/$!/exe && $(cat /proc/$!/comm) != okapi ]]; do sleep 0.01; done
 	[ -n "${together:-}" ] || await
 }
 
