@@ -61,9 +61,10 @@ func (p *LockPlace) KeptFor() time.Duration { return time.Duration(p.keptUntil.L
 func (p *LockPlace) ttl() time.Duration { return time.Duration(p.request.TTLMS) * time.Millisecond }
 
 // A member may wait for a change during one waitPart-th of the TTL, and its answer may come one latePart-th of the TTL
-// later. If the member hangs, half of the TTL is left to ask another one.
+// later. The last confirmed request was sent one wait earlier. So if the member hangs, half of the TTL is left to ask
+// another one, and to end a command.
 const (
-	waitPart = 4
+	waitPart = 8
 	latePart = 4
 )
 

@@ -209,3 +209,25 @@ func TestPlaceIsRefused(t *testing.T) {
 		}
 	}
 }
+
+// By default, okapi lock ends its command when two fifths of the TTL are left.
+func TestHangingMemberLeavesHalfOfTheTTL(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var q queue
+		p, left := q.place("http://a,http://b"), time.Duration(0)
+		serve := func(r *api.LockRequest) any {
+			left = p.KeptFor()
+			time.Sleep(time.Duration(r.WaitMS) * time.Millisecond)
+			return position(true)
+		}
+		for _, host := range []string{"a", "a", "b"} {
+			q.answers = map[string]func(*api.LockRequest) any{host: serve}
+			if _, err := p.Next(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if left < ttl/2 {
+			t.Errorf("the next member is asked with %v of %v left", left, ttl)
+		}
+	})
+}
