@@ -29,10 +29,8 @@ func scannedKeys(c command.Command, count func(span) int) (n int) {
 	switch c := c.(type) {
 	case *command.DeleteRange:
 		return in(c.Key, c.End)
-	case *command.Range:
-		if !c.CountOnly && (c.Limit == 0 || c.SortTarget != command.SortByKey) { // Others usually end early.
-			return in(c.Key, c.End)
-		}
+	case *command.Range: // In a txn that writes, the keys beyond a limit are counted one by one.
+		return in(c.Key, c.End)
 	case *command.Txn:
 		for _, branch := range [][]command.Command{c.Success, c.Failure} {
 			sum := 0

@@ -18,7 +18,7 @@ func TestScannedKeys(t *testing.T) {
 		&command.Range{Key: "b", End: "a"}: 0,
 		&command.Range{Key: "/zk/b", End: "/zk/a"}:       0,
 		&command.Range{Key: "a", End: "\x00"}:            4,
-		&command.Range{Key: "a", End: "b", Limit: 1}:     0,
+		&command.Range{Key: "a", End: "b", Limit: 1}:     3,
 		&command.DeleteRange{Key: "/zk/a", End: "/zk/b"}: 2,
 		&command.Txn{Compares: []command.Compare{{Key: "a", End: "c"}}, Success: []command.Command{all}, Failure: []command.Command{all, all}}: 10,
 	} {
