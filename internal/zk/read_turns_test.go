@@ -14,18 +14,21 @@ func TestOnlyLongListsWaitForATurn(t *testing.T) {
 	shared := budget.New(budget.Options{})
 	inside(t, Options{Budget: shared}, func(d *testServer) {
 		c := d.login()
-		c.want(jute.CodeOK, jute.OpCreate, create("/long", ""))
-		for i := range listFreeChildren + 1 {
-			c.want(jute.CodeOK, jute.OpCreate, create(fmt.Sprint("/long/", i), ""))
+		for _, path := range []string{"/long", "/other"} {
+			c.want(jute.CodeOK, jute.OpCreate, create(path, ""))
+			for i := range listFreeChildren + 1 {
+				c.want(jute.CodeOK, jute.OpCreate, create(fmt.Sprint(path, "/", i), ""))
+			}
 		}
 		for range max(1, runtime.GOMAXPROCS(0)/2) {
 			shared.Lists.BeginLarge(fair.Flow{})
 		}
 		c.want(jute.CodeOK, jute.OpGetChildren, get("/"))
-		c.send(jute.OpGetChildren, get("/long"))
+		c.send(jute.OpMultiRead, multi(op(jute.OpGetChildren), get("/long"), op(jute.OpGetChildren), get("/other"))) // One turn serves both.
 		c.wantNothing()
 		shared.Lists.EndLarge()
 		c.recv()
+		c.want(jute.CodeOK, jute.OpGetChildren, get("/long")) // A multiRead does not fill the cache.
 		shared.Lists.BeginLarge(fair.Flow{})                  // The turn has ended.
 		c.want(jute.CodeOK, jute.OpGetChildren, get("/long")) // The cache has it.
 	})

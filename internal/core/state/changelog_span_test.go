@@ -53,3 +53,20 @@ func TestFewKeysAreReadWithoutTheLog(t *testing.T) {
 	s.m.View().Log(false).EachIn(LogRange{Key: "m", End: "n", After: after}, got.add)
 	same(t, "calls", len(got), missesMax/missesPerCall+1)
 }
+
+func TestNoChangeIsLostWhenLeavingTheLog(t *testing.T) {
+	for misses := missesMax - 1; misses <= missesMax+1; misses++ {
+		s, found := newStore(t), 0
+		for range misses {
+			s.put("other=1")
+		}
+		s.put("mine=1")
+		s.m.View().Log(false).EachIn(LogRange{Key: "mine", Revision: 1}, func(c *Change, _ uint64) bool {
+			if c.Key == "mine" {
+				found++
+			}
+			return true
+		})
+		same(t, fmt.Sprint("events after ", misses, " others"), found, 1)
+	}
+}
