@@ -42,8 +42,8 @@ func (r *Replica) submit(caller command.Caller, cmd command.Command, call comman
 	if r.opts.OnSubmit != nil {
 		done = r.opts.OnSubmit(caller, cmd, done)
 	}
-	var work int64
-	p.ID.Number, work = r.waiters.AddClient(caller.Connection, done)
+	work, scanWork := int64(0), r.store.ScanWork(cmd)
+	p.ID.Number, work = r.waiters.AddClient(caller.Connection, scanWork, done)
 	select {
 	case <-r.stopped:
 		// Run may have answered all callers before this one was registered.
@@ -54,7 +54,7 @@ func (r *Replica) submit(caller command.Caller, cmd command.Command, call comman
 	default:
 	}
 	encoded := consensus.Encode(&p, size)
-	encoded.Call, encoded.Work, encoded.ScanWork = call, work, r.store.ScanWork(cmd)
+	encoded.Call, encoded.Work, encoded.ScanWork = call, work, scanWork
 	r.proposals.put(encoded)
 	return nil
 }

@@ -20,35 +20,36 @@ type Waiters struct {
 	mu       sync.Mutex
 	next     uint64
 	byNumber map[uint64]*waiter
-	work     map[string]int64 // expected of a command, by connection
+	work     map[string]estimate // expected of a command, by connection
 }
 
 // waiter is the caller of one command.
 type waiter struct {
 	done       func(state.Result, error)
 	connection string
+	scanWork   int64
 	isCharged  bool   // its connection had an estimate of work
 	term       uint64 // of the leader that it was sent to; 0 while it has not left this member
 }
 
 // NewWaiters numbers commands from first+1 on. See consensus.FirstCommand.
 func NewWaiters(first uint64) *Waiters {
-	return &Waiters{next: first, byNumber: make(map[uint64]*waiter), work: make(map[string]int64)}
+	return &Waiters{next: first, byNumber: make(map[uint64]*waiter), work: make(map[string]estimate)}
 }
 
 // Add registers a caller, and returns the number of its command.
 func (w *Waiters) Add(done func(state.Result, error)) uint64 {
-	number, _ := w.AddClient("", done)
+	number, _ := w.AddClient("", 0, done)
 	return number
 }
 
 // AddClient is Add for a command of a connection. It also returns consensus.EncodedCommand.Work.
-func (w *Waiters) AddClient(connection string, done func(state.Result, error)) (number uint64, work int64) {
+func (w *Waiters) AddClient(connection string, scanWork int64, done func(state.Result, error)) (number uint64, work int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.next++
-	work = w.work[connection]
-	w.byNumber[w.next] = &waiter{done: done, connection: connection, isCharged: work > 0}
+	work = w.work[connection].of(scanWork)
+	w.byNumber[w.next] = &waiter{done: done, connection: connection, scanWork: scanWork, isCharged: work > 0}
 	return w.next, work
 }
 

@@ -34,6 +34,21 @@ func workOf(steps, notifications int) int64 {
 	return min(int64(max(0, steps-freeSteps))*stepCost+int64(notifications)*notificationCost, workMax)
 }
 
+// estimate is what the applied commands of a connection say about its next ones.
+type estimate struct {
+	work int64
+	// skipped is the ScanWork of its last ranges if they were cheap: a compare can end early, and a branch may not run.
+	skipped int64
+}
+
+// of returns the expected work of a command. Ranges are free if ones of about their size were skipped.
+func (e estimate) of(scanWork int64) int64 {
+	if scanWork <= 2*e.skipped {
+		return e.work
+	}
+	return max(e.work, scanWork)
+}
+
 // noteWork updates the estimate of a caller's connection, after its command was applied.
 func (w *Waiters) noteWork(p *waiter, work int64) {
 	if p.connection == "" || work < workMin && !p.isCharged {
@@ -41,19 +56,28 @@ func (w *Waiters) noteWork(p *waiter, work int64) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if work = max(work, w.work[p.connection]/workDecay); work < workMin {
+	e := w.work[p.connection]
+	if e.work = max(work, e.work/workDecay); e.work < workMin {
+		e.work = 0
+	}
+	if p.scanWork >= workMin {
+		if e.skipped = 0; work < p.scanWork/workDecay {
+			e.skipped = p.scanWork
+		}
+	}
+	if e == (estimate{}) {
 		delete(w.work, p.connection)
 		return
 	}
 	if len(w.work) >= estimatesMax {
 		clear(w.work)
 	}
-	w.work[p.connection] = work
+	w.work[p.connection] = e
 }
 
 // Work implements consensus.PendingCommands.
-func (w *Waiters) Work(connection string) int64 {
+func (w *Waiters) Work(connection string, scanWork int64) int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.work[connection]
+	return w.work[connection].of(scanWork)
 }

@@ -10,14 +10,14 @@ import (
 func TestOnlyAppliedCommandsLowerTheExpectedWork(t *testing.T) {
 	w := NewWaiters(0)
 	submit := func() uint64 {
-		number, _ := w.AddClient("loud", func(state.Result, error) {})
+		number, _ := w.AddClient("loud", 0, func(state.Result, error) {})
 		return number
 	}
 	w.noteWork(w.take(submit()), workOf(1000, 0))
 	for range 100 {
 		w.Fail([]uint64{submit()}, command.NotDone)
 	}
-	if loud, quiet := w.Work("loud"), w.Work("quiet"); loud != workMax || quiet != 0 {
+	if loud, quiet := w.Work("loud", 0), w.Work("quiet", 0); loud != workMax || quiet != 0 {
 		t.Errorf("after timeouts, the estimates are %d and %d, want %d and 0", loud, quiet, workMax)
 	}
 	for range 5 {
@@ -25,5 +25,20 @@ func TestOnlyAppliedCommandsLowerTheExpectedWork(t *testing.T) {
 	}
 	if len(w.work) > 0 {
 		t.Errorf("after cheap commands, %v is left", w.work)
+	}
+}
+
+func TestRangesAreFreeWhileTheyAreSkipped(t *testing.T) {
+	const small, large = workMax / 8, workMax
+	w := NewWaiters(0)
+	for i, c := range []struct{ ranges, charged, measured int64 }{
+		{small, small, 0}, {small, 0, 0}, {large, large, 0}, {0, 0, 0}, {large, 0, large},
+		{0, large, 0}, {0, large / workDecay, 0}, {large, large, large},
+	} {
+		number, charged := w.AddClient("c", c.ranges, nil)
+		if charged != c.charged {
+			t.Errorf("command %d is charged %d, want %d", i, charged, c.charged)
+		}
+		w.noteWork(w.take(number), c.measured)
 	}
 }

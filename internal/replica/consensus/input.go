@@ -30,9 +30,10 @@ type Propose struct{ Commands []EncodedCommand }
 type EncodedCommand struct {
 	Number  uint64
 	Encoded []byte
-	// The larger of these is added to its size while it takes turns: PendingCommands.Work at its submission, and the
-	// cost of the keys in its ranges.
-	Work, ScanWork int64
+	// Work is added to its size while it takes turns. It is PendingCommands.Work at its submission.
+	Work int64
+	// ScanWork is what all live keys in its ranges would cost.
+	ScanWork int64
 	// Call is nil if the client cannot give up.
 	Call command.Call
 	// LeaderOnly commands (expiry and the like) are not done if this member is not the leader.

@@ -9,7 +9,7 @@ type PendingCommands interface {
 	// All returns all numbers, in order.
 	All() []uint64
 	// Work returns what the next command of a connection is expected to cost the applier, in bytes.
-	Work(connection string) int64
+	Work(connection string, scanWork int64) int64
 }
 
 // appendsUnderWay is how many appends a leader has that are not synced yet: one that the disk is writing, and the next

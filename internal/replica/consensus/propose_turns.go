@@ -21,7 +21,7 @@ func Encode(p *command.Proposal, size int) EncodedCommand {
 }
 
 func (c *EncodedCommand) cost(expectedWork int64) int64 {
-	return int64(max(len(c.Encoded), commandBytesMin)) + max(expectedWork, c.ScanWork)
+	return int64(max(len(c.Encoded), commandBytesMin)) + expectedWork
 }
 
 func (c *EncodedCommand) isAbandoned() bool { return c.Call != nil && c.Call.Done() }
@@ -31,8 +31,8 @@ func (m *Node) currentCost(c *EncodedCommand) int64 {
 	switch {
 	case c.isAbandoned():
 		return 1
-	case c.Work > 0:
-		return c.cost(m.waiters.Work(c.flow.Connection))
+	case c.Work > 0 || c.ScanWork > 0:
+		return c.cost(m.waiters.Work(c.flow.Connection, c.ScanWork))
 	}
 	return c.cost(0)
 }

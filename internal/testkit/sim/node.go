@@ -672,14 +672,15 @@ func (n *node) pause(d int64) {
 // pend registers a command with the waiters of this member. done is called when its outcome is known.
 func (n *node) pend(caller command.Caller, cmd command.Command, done func(state.Result, error)) consensus.EncodedCommand {
 	var id command.ID
-	number, work := n.waiters.AddClient(caller.Connection, func(r state.Result, err error) {
+	scanWork := n.store.ScanWork(cmd)
+	number, work := n.waiters.AddClient(caller.Connection, scanWork, func(r state.Result, err error) {
 		n.world.check.acked.outcome(n, id, err)
 		done(r, err)
 	})
 	id = command.ID{Member: n.id, Number: number}
 	p := command.Proposal{ID: id, Caller: caller, Command: cmd}
 	encoded := consensus.Encode(&p, command.Size(&p))
-	encoded.Work, encoded.ScanWork = work, n.store.ScanWork(cmd)
+	encoded.Work, encoded.ScanWork = work, scanWork
 	return encoded
 }
 
