@@ -28,7 +28,7 @@ type waiter struct {
 	done       func(state.Result, error)
 	connection string
 	scanWork   int64
-	isCharged  bool   // its connection had an estimate of work
+	isCharged  bool   // it was expected to be work
 	term       uint64 // of the leader that it was sent to; 0 while it has not left this member
 }
 
