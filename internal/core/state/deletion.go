@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/core/mvcc"
 )
 
 // Deletion names the plain keys that a command deletes: those of a lease, or else those of a range.
@@ -65,7 +64,7 @@ func (m *Machine) keysOf(d Deletion) int {
 	if d.Lease != 0 || s.single || m.spanInTree(s) {
 		return 0
 	}
-	return mvcc.NewCount(m.plain, m.seq, mvcc.KeyRange{From: s.from, To: s.to}).Now()
+	return m.liveKeys(s)
 }
 
 // LargeDeletion returns the first large deletion that a command would make in a view. It returns false if there is

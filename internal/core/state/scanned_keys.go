@@ -9,14 +9,15 @@ import (
 func MayScan(c command.Command) bool { return scannedKeys(c, func(span) int { return 1 }) > 0 }
 
 // ScannedKeys estimates how many live keys the ranges of a command would visit now. It visits no key.
-func (v View) ScannedKeys(c command.Command) int {
-	return scannedKeys(c, func(s span) int {
-		if v.m.spanInTree(s) {
-			s = v.m.mount.paths(s)
-			return mvcc.NewCount(v.m.tree, v.m.seq, mvcc.KeyRange{From: s.from, To: s.to}).Now()
-		}
-		return mvcc.NewCount(v.m.plain, v.m.seq, mvcc.KeyRange{From: s.from, To: s.to}).Now()
-	})
+func (v View) ScannedKeys(c command.Command) int { return scannedKeys(c, v.m.liveKeys) }
+
+// liveKeys counts the keys of a range from the index.
+func (m *Machine) liveKeys(s span) int {
+	if m.spanInTree(s) {
+		s = m.mount.paths(s)
+		return mvcc.NewCount(m.tree, m.seq, mvcc.KeyRange{From: s.from, To: s.to}).Now()
+	}
+	return mvcc.NewCount(m.plain, m.seq, mvcc.KeyRange{From: s.from, To: s.to}).Now()
 }
 
 func scannedKeys(c command.Command, count func(span) int) (n int) {
