@@ -229,6 +229,7 @@ func (m *Node) takeChanges() {
 	c := &m.changes
 	c.proposed, c.removal.lastAtCommit = 0, 0
 	c.alive.end()
+	m.dropAbandoned()
 	m.queue.keep(func(p EncodedCommand) bool {
 		if p.Change {
 			c.queue = append(c.queue, p)

@@ -37,6 +37,7 @@ func (m *Node) proposeBatch() bool {
 	if len(m.leases.due) > 0 {
 		m.expireSome()
 	}
+	m.dropAbandoned()
 	batch := m.queue.batch()
 	if len(batch) == 0 {
 		return false

@@ -192,7 +192,9 @@ func (m *Node) forwardQueue() {
 		return
 	}
 	term := m.term()
-	m.sender.address(term)
+	if m.sender.address(term); m.sender.ready() {
+		m.dropAbandoned()
+	}
 	for len(m.queue.waiting()) > 0 && m.sender.ready() {
 		batch := m.queue.batch()
 		sent := sentForward{numbers: ownNumbers(batch), large: len(batch[0].Encoded) > m.sender.window*m.opts.Limits.BatchBytes}

@@ -134,6 +134,21 @@ func (m *Node) expireQueue() {
 	}
 }
 
+// dropAbandoned is called before commands leave the queue. It drops those whose clients have given up, as
+// takeTurnsWhile does. A queue that moves is not checked, because that takes a lock of each connection.
+func (m *Node) dropAbandoned() {
+	if m.now.MonotonicMS-m.stillSinceMS < m.opts.TickMS {
+		return
+	}
+	m.queue.keep(func(p EncodedCommand) bool {
+		isAbandoned := p.isAbandoned()
+		if isAbandoned {
+			m.notDone([]uint64{p.Number})
+		}
+		return !isAbandoned
+	})
+}
+
 // dropQueue ends all waiting commands as not done.
 func (m *Node) dropQueue() {
 	m.endTurns()

@@ -103,3 +103,17 @@ func TestOutdatedCostsDoNotDelayAConnection(t *testing.T) {
 		}
 	}
 }
+
+func TestStalledQueueDropsAbandonedCommands(t *testing.T) {
+	for name, resume := range map[string]func(*Node){
+		"leader": func(m *Node) { m.proposeBatch() }, "new leader": (*Node).takeChanges, "follower": (*Node).forwardQueue,
+	} {
+		m, abandoned := newLeader(t).Node, sentBy("c", 1, &command.Put{})
+		m.fx, abandoned.Call = new(Effects), endedCall{}
+		m.submit([]EncodedCommand{abandoned, sentBy("c", 2, &command.Put{})})
+		m.now.MonotonicMS += m.opts.TickMS
+		if resume(m); !slices.Equal(m.fx.NotDone, []uint64{1}) {
+			t.Errorf("at a %s, %v are not done, want only the abandoned command", name, m.fx.NotDone)
+		}
+	}
+}
