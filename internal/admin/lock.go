@@ -47,6 +47,17 @@ const (
 	turnWaitMax = 10 * time.Second
 )
 
+// failoverURLs returns api.LockPosition.Members. A client may know this member by another name. If the member hangs,
+// there is no time to ask it twice.
+func (h leaseHandlers) failoverURLs() (urls []string) {
+	c := h.cluster.Describe()
+	next := slices.IndexFunc(c.Members, func(m api.Member) bool { return m.ID == c.AnsweredBy }) + 1
+	for _, m := range slices.Concat(c.Members[next:], c.Members[:next]) {
+		urls = append(urls, m.ClientURLs...)
+	}
+	return urls
+}
+
 // queue answers an api.LockRequest.
 func (h leaseHandlers) queue(w http.ResponseWriter, r *http.Request, caller command.Caller) {
 	t := lockRequest{leaseHandlers: h, caller: caller}
@@ -61,9 +72,7 @@ func (h leaseHandlers) queue(w http.ResponseWriter, r *http.Request, caller comm
 	defer cancel()
 	s, err := t.do(ctx)
 	if err == nil {
-		for _, m := range h.cluster.Describe().Members {
-			s.Members = append(s.Members, m.ClientURLs...)
-		}
+		s.Members = h.failoverURLs()
 		answer(w, http.StatusOK, s)
 		return
 	}

@@ -233,6 +233,32 @@ func TestLockEndsInTime(t *testing.T) {
 	}
 }
 
+// TestLockOutlastsAHungMember names the member without a scheme, so the cluster lists it under another name.
+func TestLockOutlastsAHungMember(t *testing.T) {
+	c := harness.NewCluster(t, tools, 3)
+	c.Start()
+	for _, m := range c.Members {
+		sign := filepath.Join(t.TempDir(), "sign")
+		holder := exec.CommandContext(t.Context(), tools.Okapi, "lock", "--endpoints", m.Client, "--ttl", "20s", "/lock", "--",
+			"sh", "-c", "touch "+sign+"; exec sleep 13")
+		var printed strings.Builder
+		holder.Stderr = &printed
+		if err := holder.Start(); err != nil {
+			t.Fatal(err)
+		}
+		waittest.Until(t, "the holder's command runs", func() bool {
+			_, err := os.Stat(sign)
+			return err == nil
+		})
+		m.Signal(syscall.SIGSTOP)
+		err := holder.Wait()
+		if m.Signal(syscall.SIGCONT); err != nil {
+			t.Fatalf("while %s hangs: %v: %s", m.Client, err, &printed)
+		}
+		m.WaitReady()
+	}
+}
+
 // TestLocksAreShared lets "okapi lock" and unmodified clients of Curator, kazoo and etcd compete for one lock while
 // leaders are killed. No two may hold it at once, and fencing tokens must rise.
 func TestLocksAreShared(t *testing.T) {

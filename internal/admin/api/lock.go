@@ -111,7 +111,7 @@ type LockPosition struct {
 	// Ahead is the number of contenders before this one.
 	Ahead int    `json:"ahead"`
 	Like  string `json:"like"`
-	// Members are the client URLs of all members. Any member accepts the next LockRequest.
+	// Members are the client URLs of all members, those of the answering one last. Each accepts the next LockRequest.
 	Members []string `json:"members,omitempty"`
 }
 

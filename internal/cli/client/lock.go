@@ -101,10 +101,14 @@ func (p *LockPlace) Next(ctx context.Context) (changed bool, err error) {
 
 // ask sends the request to one endpoint after the other until one answers.
 func (p *LockPlace) ask(ctx context.Context, wait time.Duration) (err error) {
+	late := p.ttl() / latePart
+	if p.request.Leave {
+		late = min(late, leaveTime*3/4) // The rest is for another member.
+	}
 	for _, endpoint := range p.endpoints() {
 		sent := p.now()
 		p.request.WaitMS = wait.Milliseconds()
-		if err = p.send(ctx, endpoint, wait+p.ttl()/latePart); err == nil {
+		if err = p.send(ctx, endpoint, wait+late); err == nil {
 			p.keptUntil.Store(int64(sent + p.ttl()))
 			p.lastEndpoint = endpoint
 			return nil
@@ -126,22 +130,23 @@ func (p *LockPlace) ask(ctx context.Context, wait time.Duration) (err error) {
 }
 
 // endpoints returns the endpoints to try, beginning with the one that has answered last. Besides the given ones, these
-// are members that the cluster has named. They are used with the same scheme, so that the password is as safe as
-// before.
+// are members that the cluster has named, in its order. They are used with the same scheme, so that the password is as
+// safe as before.
 func (p *LockPlace) endpoints() []string {
 	given := p.client.Addresses()
-	all := given
-	if len(given) > 0 {
-		_, base := p.client.clientFor(given[0])
-		scheme, _, _ := strings.Cut(base, "://")
-		for _, url := range p.Position.Members {
-			if strings.HasPrefix(url, scheme+"://") && !slices.Contains(all, url) {
-				all = append(all, url)
-			}
-		}
+	if len(given) == 0 || p.lastEndpoint == "" {
+		return given
 	}
-	if at := slices.Index(all, p.lastEndpoint); at > 0 {
-		all = slices.Concat(all[at:], all[:at])
+	all := []string{p.lastEndpoint}
+	if at := slices.Index(given, p.lastEndpoint); at >= 0 {
+		all = slices.Clone(given[at:])
+	}
+	_, base := p.client.clientFor(given[0])
+	scheme, _, _ := strings.Cut(base, "://")
+	for _, url := range slices.Concat(p.Position.Members, given) {
+		if (strings.HasPrefix(url, scheme+"://") || slices.Contains(given, url)) && !slices.Contains(all, url) {
+			all = append(all, url)
+		}
 	}
 	return all
 }
@@ -160,8 +165,13 @@ func (p *LockPlace) send(ctx context.Context, endpoint string, timeout time.Dura
 // Again takes a new place, after this client has lost its place while it waited.
 func (p *LockPlace) Again() { p.newOwner() }
 
+// leaveTime is how long Leave may take. After that, the place ends with its TTL.
+const leaveTime = 5 * time.Second
+
 // Leave gives up the place.
 func (p *LockPlace) Leave(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, leaveTime)
+	defer cancel()
 	p.request.Leave = true
 	return p.ask(ctx, 0)
 }

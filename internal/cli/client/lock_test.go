@@ -231,3 +231,14 @@ func TestHangingMemberLeavesHalfOfTheTTL(t *testing.T) {
 		}
 	})
 }
+
+func TestLeavePastAHangingMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := queue{answers: map[string]func(*api.LockRequest) any{"b": func(*api.LockRequest) any { return position(false) }}}
+		p := q.place("http://a,http://b")
+		p.request.TTLMS = time.Hour.Milliseconds()
+		if err := p.Leave(t.Context()); err != nil {
+			t.Errorf("asked %v: %v", q.asked, err)
+		}
+	})
+}

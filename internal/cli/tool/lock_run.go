@@ -24,9 +24,7 @@ import (
 func (h *lockFlags) hold(ctx context.Context, s *session, tell func(*api.LockPosition) error) (err error) {
 	p := s.Queue(api.LockRequest{Name: h.name, TTLMS: h.ttl.Milliseconds(), Like: h.like, Elects: h.elects, Label: h.as}, suspendClock())
 	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTime)
-		defer cancel()
-		if left := p.Leave(ctx); left != nil && err == nil {
+		if left := p.Leave(context.WithoutCancel(ctx)); left != nil && err == nil {
 			fmt.Fprintf(s.errs, "the lock is free only after %v: %v\n", h.ttl, left)
 		}
 	}()
@@ -42,9 +40,6 @@ func (h *lockFlags) hold(ctx context.Context, s *session, tell func(*api.LockPos
 		}
 	}
 }
-
-// leaveTime is how long releasing the lock may take. After that, the lock is released when its TTL ends.
-const leaveTime = 5 * time.Second
 
 // await waits until the lock is held. It calls tell when the holder changes.
 func (h *lockFlags) await(ctx context.Context, p *client.LockPlace, tell func(*api.LockPosition) error) error {
