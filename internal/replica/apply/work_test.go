@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"strconv"
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -40,5 +41,17 @@ func TestRangesAreFreeWhileTheyAreSkipped(t *testing.T) {
 			t.Errorf("command %d is charged %d, want %d", i, charged, c.charged)
 		}
 		w.noteWork(w.take(number), c.measured)
+	}
+}
+
+func TestEstimatesOfClosedConnectionsAreBounded(t *testing.T) {
+	w := NewWaiters(0)
+	for i := range 2 * estimatesMax {
+		connection := strconv.Itoa(i)
+		number, _ := w.AddClient(connection, 0, nil)
+		w.noteWork(w.take(number), workMax)
+		if newest := w.Work(connection, 0); len(w.work) > estimatesMax || newest != workMax {
+			t.Fatalf("after %d connections, there are %d estimates, and the newest is %d", i+1, len(w.work), newest)
+		}
 	}
 }
