@@ -11,7 +11,7 @@ import (
 
 // These errors are temporary.
 var (
-	ErrNoQuorum       = errors.New("this member has no contact with a quorum: try again, or use another member")
+	ErrNoQuorum       = errors.New("this member has no contact with a quorum, or lags behind: try again, or use another member")
 	ErrTooManyClients = errors.New("there are too many client connections: see --max-client-connections, and the limit of open files")
 )
 
