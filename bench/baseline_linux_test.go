@@ -27,7 +27,7 @@ func baselinePairs() []pair {
 			return both
 		}
 		for _, r := range rows {
-			together := r.name != wideWatchesRow // Twice its connections exceed a common limit of open files.
+			together := !zooKeeper || r.name != wideWatchesRow // Twice its sessions exceed a common limit of open files.
 			all = append(all, pair{name: name, start: start, awake: true, together: together, rows: []row{r}})
 		}
 	}
