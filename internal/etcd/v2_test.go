@@ -434,6 +434,37 @@ func TestV2LeaseEndsBeforeTheWrite(t *testing.T) {
 	}
 }
 
+// failingTxns is a replica that answers each txn with an error. It applies the txn if the error allows that.
+type failingTxns struct {
+	*fakeReplica
+	err error
+}
+
+func (f failingTxns) Propose(ctx context.Context, c command.Caller, cmd command.Command) (state.Result, error) {
+	if _, isTxn := cmd.(*command.Txn); !isTxn {
+		return f.fakeReplica.Propose(ctx, c, cmd)
+	}
+	if command.OutcomeOf(f.err).MayHaveTakenEffect() {
+		_, _ = f.fakeReplica.Propose(ctx, c, cmd)
+	}
+	return state.Result{}, f.err
+}
+
+func TestV2KeepsTheLeaseAfterAnUnknownOutcome(t *testing.T) {
+	for err, want := range map[error]int{context.Canceled: 1, command.TimedOut: 1, command.Unknown: 1, command.TooLarge: 0, command.Overloaded: 0} {
+		for _, form := range []string{"value=1 ttl=60", "dir=true ttl=60"} {
+			s := serve(t, func(o *Options) { o.V2, o.Replica = true, failingTxns{o.Replica.(*fakeReplica), err} })
+			s.ask(t, "PUT", "/keys/a", form)
+			status, _ := s.ask(t, "GET", "/keys/a", "")
+			s.replica.set(func() {
+				if leases := len(s.replica.machine.View().Leases()); leases != want || (status == http.StatusOK) != (want == 1) {
+					t.Errorf("%s, %v: status %d and %d leases, want %d nodes and leases", form, err, status, leases, want)
+				}
+			})
+		}
+	}
+}
+
 // Leases that files no longer need are revoked, but not those with other keys.
 func TestV2Leases(t *testing.T) {
 	s := serve(t, withV2)

@@ -51,7 +51,7 @@ type v2Write struct {
 	// fresh says that view comes from a linearizable read. Requests are only refused, or done without a Txn, when it
 	// does.
 	fresh bool
-	// unusedLease is a lease that was granted and has no node yet.
+	// unusedLease is a lease that was granted and certainly has no node.
 	unusedLease int64
 	// skipParents says that the caller may not create the directories above. The store then creates them, as for the
 	// other APIs, and deletes them with their last child.
@@ -300,7 +300,10 @@ func (w *v2Write) commit(ctx context.Context, t *pb.TxnRequest) (int64, error) {
 	case code == codes.FailedPrecondition && w.conflicts < conflictsMax: // another client may have created a child
 		w.conflicts++
 		return 0, errRetry
+	case result.Code != state.OK, code == codes.InvalidArgument, code == codes.ResourceExhausted, errors.Is(err, errTooManyRequests):
+		return 0, err
 	}
+	w.unusedLease = 0 // The Txn may take effect, so a revoke could delete the node. The lease ends with its TTL.
 	return 0, err
 }
 
