@@ -2,11 +2,13 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"net/http"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/services"
@@ -45,7 +47,14 @@ type registration struct {
 	spare int64
 	// hasWaited says that awaitNotice has run.
 	hasWaited bool
+	// isAbandoned says that this attempt began without its client, after abandonGrace. It may read what the client has
+	// written since, so it must not write. It still renews and revokes leases.
+	isAbandoned bool
 }
+
+// abandonGrace is how long a request may begin attempts without its client. A service that exits may not wait for the
+// answer to its deregistration.
+const abandonGrace = 500 * time.Millisecond
 
 // leaseRandomBits is how many of the last bits of a lease's id are random.
 const leaseRandomBits = 31
@@ -58,7 +67,8 @@ var errNotRegistered = errors.New("not registered")
 
 // run repeats an attempt until the entry has not changed in between. Its error is a problemError.
 func (g *registration) run(ctx context.Context, operation string, attempt func(context.Context) error) error {
-	// A client that goes away must not stop the request between two commands: a lease would be left.
+	call, began := ctx, cmp.Or(g.Began, time.Now())
+	// A client that goes away must not interrupt a command: with an unknown outcome, a lease would be left.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 	defer cancel()
 	err := g.data.ReadIndex(ctx)
@@ -67,7 +77,9 @@ func (g *registration) run(ctx context.Context, operation string, attempt func(c
 	}
 	g.location = g.locate(g.Path())
 	g.keysFull = g.needsEdits()
-	for err = attempt(ctx); errors.Is(err, errEntryChanged) && ctx.Err() == nil; {
+	for err = errEntryChanged; errors.Is(err, errEntryChanged) && ctx.Err() == nil; {
+		// A deadline does not count: callers end their batches with one.
+		g.isAbandoned = errors.Is(call.Err(), context.Canceled) && time.Since(began) > abandonGrace
 		err = attempt(ctx)
 	}
 	g.revoke(ctx, g.spare)
@@ -155,7 +167,7 @@ func (g *registration) leasePrefix() int64 { return int64(crc32.ChecksumIEEE([]b
 // revoke ends a lease of the entry if nothing is attached to it.
 func (g *registration) revoke(ctx context.Context, id int64) {
 	if lease, own := g.ownLease(id); own && lease.Keys+lease.Ephemerals == 0 {
-		_, _ = g.propose(ctx, &command.LeaseRevoke{ID: id}) // After an error, the lease ends with its TTL.
+		_, _ = g.data.Propose(ctx, g.Caller, &command.LeaseRevoke{ID: id}) // After an error, the lease ends with its TTL.
 	}
 }
 

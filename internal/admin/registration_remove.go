@@ -1,10 +1,10 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -37,11 +37,18 @@ func (g *registration) remove(ctx context.Context, isMeant func(*services.Record
 		return err
 	}
 	if record.Status == api.InstanceUp {
-		if err := g.write(ctx, g.location, &it, record.Retired().Encode()); !g.lacksSpace(err) {
-			return cmp.Or(err, errEntryChanged)
+		retired := record.Retired().Encode()
+		if err := g.write(ctx, g.location, &it, retired); err == nil {
+			it.Data = retired
+		} else if !g.lacksSpace(err) {
+			return err
 		}
 	}
-	switch err := g.recordRemoval(ctx, record); {
+	// Other instances share the shard. That needs no new attempt, which could be abandoned and leave the entry down.
+	for err = errEntryChanged; errors.Is(err, errEntryChanged) && ctx.Err() == nil; {
+		err = g.recordRemoval(ctx, record)
+	}
+	switch {
 	case err == nil, g.lacksSpace(err):
 	case g.problem(err).status == http.StatusServiceUnavailable: // It may pass at the next attempt or request.
 		return err

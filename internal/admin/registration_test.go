@@ -316,3 +316,28 @@ func TestRefusedRegistrationsAreAudited(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
+
+// TestAbandonedRemoval: a slow removal finishes without its client, unless the instance has registered again.
+func TestAbandonedRemoval(t *testing.T) {
+	for _, registersAgain := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRegistry(t)
+			r.want(t, "PUT "+instanceA+"?ttl=10s", 200, "")
+			ctx, hangUp := context.WithCancel(t.Context())
+			r.before = func(command.Command) error {
+				hangUp()
+				time.Sleep(time.Second)
+				if r.before = nil; registersAgain {
+					r.want(t, "PUT "+instanceA+"?ttl=10s&port=81", 200, "")
+				}
+				return nil
+			}
+			w, c := httptest.NewRecorder(), &fakeCluster{}
+			request := httptest.NewRequestWithContext(ctx, "DELETE", "/okapi/v1/"+instanceA, strings.NewReader(""))
+			New(Options{Cluster: c, Data: r, Authenticator: deskOf(c), Leases: r}).ServeHTTP(w, request)
+			if (r.entry().Name != "") != registersAgain {
+				t.Errorf("registers again: %t, but the entry is %q: %s", registersAgain, r.entry().Data, w.Body)
+			}
+		})
+	}
+}

@@ -133,6 +133,9 @@ func (g *registration) commitEdit(ctx context.Context, read *state.Item, items .
 
 // propose proposes a command. A refusal is a problemError.
 func (g *registration) propose(ctx context.Context, c command.Command) (state.Result, error) {
+	if g.isAbandoned {
+		return state.Result{}, g.problem(command.TimedOut)
+	}
 	result, err := g.data.Propose(ctx, g.Caller, c)
 	if err != nil || result.Code == state.OK {
 		return result, err

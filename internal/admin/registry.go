@@ -23,6 +23,8 @@ type Registrant struct {
 	Service, ID string
 	// Protocol may not change the entry of another one. It is empty for okapi's own API, which may change all.
 	Protocol string
+	// Began is the start of a request with several steps. Zero means now.
+	Began time.Time
 }
 
 // Path returns the znode of the instance, or its key if the tree has no prefix.

@@ -65,7 +65,7 @@ func (h leaseHandlers) register(w http.ResponseWriter, r *http.Request, caller c
 // deregister removes an instance and its lease. It is no error if there is no such instance.
 func (h leaseHandlers) deregister(w http.ResponseWriter, r *http.Request, caller command.Caller) {
 	g := newInstanceRequest(r, caller)
-	if err := g.checkNames(); err != nil {
+	if err := cmp.Or(BufferShortBody(r), g.checkNames()); err != nil {
 		answerBadRequest(w, err)
 		return
 	}
@@ -75,6 +75,22 @@ func (h leaseHandlers) deregister(w http.ResponseWriter, r *http.Request, caller
 		return
 	}
 	answer(w, http.StatusOK, struct{}{})
+}
+
+// shortBodyBytes is enough for what clients send to a route that takes no body, such as "{}".
+const shortBodyBytes = 64
+
+// BufferShortBody is for routes that may ignore the body. net/http notices that a client has gone only after its end.
+func BufferShortBody(r *http.Request) error {
+	if r.ContentLength <= 0 || r.ContentLength > shortBodyBytes {
+		return nil
+	}
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		return problemError{http.StatusBadRequest, Problem{Error: "the request cannot be read: " + err.Error()}}
+	}
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	return nil
 }
 
 func newInstanceRequest(r *http.Request, caller command.Caller) *instanceRequest {

@@ -83,6 +83,9 @@ func (s *Server) newWebServer(serve Handler) *http.Server {
 			w.Header().Set("Connection", "close")
 		}
 		if conn.Admit() {
+			err = admin.BufferShortBody(r)
+		}
+		if err == nil {
 			name, err = serve(w, r)
 		}
 		if s.Count(name, err); err != nil {

@@ -27,7 +27,14 @@ type call struct {
 	query   url.Values
 	caller  command.Caller
 	// node is the caller's IP address.
-	node string
+	node  string
+	began time.Time
+}
+
+func (c *call) registrantOf(in *instance) admin.Registrant {
+	who := in.as(c.caller)
+	who.Began = c.began
+	return who
 }
 
 // partsMax limits the JSON values of a request.
@@ -35,6 +42,7 @@ const partsMax = 10_000
 
 // serve sends the response, unless it returns an error.
 func (c *call) serve(ctx context.Context, name string, r route) (err error) {
+	c.began = time.Now()
 	if c.query, err = registry.ParseQuery(c.r.URL.RawQuery); err != nil {
 		return registry.Invalid("the parameters cannot be read: %.200v", err)
 	}

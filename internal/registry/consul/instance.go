@@ -157,7 +157,7 @@ func (c *call) updateAll(ctx context.Context, handle, missing string, change fun
 		return registry.Refuse(http.StatusNotFound, "%s on the node %s, which is your address, or you may not read its service", missing, c.node)
 	}
 	for _, in := range found {
-		first = cmp.Or(first, c.update(ctx, in.as(c.caller), change))
+		first = cmp.Or(first, c.update(ctx, c.registrantOf(in), change))
 	}
 	return first
 }

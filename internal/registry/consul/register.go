@@ -94,7 +94,7 @@ func (c *call) register(ctx context.Context, in *instance, checks []*checkDefini
 		return slices.DeleteFunc(c.find(serviceHandle(in.Node, in.ServiceID)), func(other *instance) bool { return other.Name == in.Name })
 	}
 	var others []*instance
-	_, err := c.Registry.Put(ctx, in.as(c.caller), forever, func(stored *services.Record) (services.Record, error) {
+	_, err := c.Registry.Put(ctx, c.registrantOf(in), forever, func(stored *services.Record) (services.Record, error) {
 		next, old := *in, instanceOf(stored)
 		if others = renamed(); old == nil && len(others) > 0 {
 			old = others[0]
@@ -191,7 +191,7 @@ func (c *call) refuseIfHidden(handle string) error {
 
 func (c *call) removeAll(ctx context.Context, all []*instance, isMeant func(*services.Record) bool) error {
 	for _, in := range all {
-		if err := c.Registry.Remove(ctx, in.as(c.caller), isMeant); err != nil {
+		if err := c.Registry.Remove(ctx, c.registrantOf(in), isMeant); err != nil {
 			return err
 		}
 	}
