@@ -32,6 +32,8 @@ type LockPlace struct {
 	keptUntil atomic.Int64 // until when the place is kept, by now
 	// lastEndpoint is the endpoint that has answered last.
 	lastEndpoint string
+	// timeouts counts those of each endpoint since its last answer.
+	timeouts map[string]int
 	// Position is the last answer.
 	Position api.LockPosition
 }
@@ -39,7 +41,7 @@ type LockPlace struct {
 // Queue prepares to contend for a lock. In t it needs Name, TTLMS, Like, Elects and Label. now is a clock that goes on
 // while the machine sleeps.
 func (c *Client) Queue(t api.LockRequest, now func() time.Duration) *LockPlace {
-	p := &LockPlace{client: c, request: t, now: now}
+	p := &LockPlace{client: c, request: t, now: now, timeouts: map[string]int{}}
 	p.newOwner()
 	return p
 }
@@ -111,7 +113,11 @@ func (p *LockPlace) ask(ctx context.Context, wait time.Duration) (err error) {
 		if err = p.send(ctx, endpoint, wait+late); err == nil {
 			p.keptUntil.Store(int64(sent + p.ttl()))
 			p.lastEndpoint = endpoint
+			delete(p.timeouts, endpoint)
 			return nil
+		}
+		if p.now()-sent > wait+late/2 { // The clock may be coarse.
+			p.timeouts[endpoint]++
 		}
 		var problem Problem
 		if errors.As(err, &problem) && problem.Code != api.CodeTimeout && problem.Code != api.CodeUnknownOutcome || ctx.Err() != nil {
@@ -131,7 +137,7 @@ func (p *LockPlace) ask(ctx context.Context, wait time.Duration) (err error) {
 
 // endpoints returns the endpoints to try, beginning with the one that has answered last. Besides the given ones, these
 // are members that the cluster has named, in its order. They are used with the same scheme, so that the password is as
-// safe as before.
+// safe as before. Endpoints that have timed out come last.
 func (p *LockPlace) endpoints() []string {
 	given := p.client.Addresses()
 	if len(given) == 0 || p.lastEndpoint == "" {
@@ -139,7 +145,7 @@ func (p *LockPlace) endpoints() []string {
 	}
 	all := []string{p.lastEndpoint}
 	if at := slices.Index(given, p.lastEndpoint); at >= 0 {
-		all = slices.Clone(given[at:])
+		all = slices.Concat(given[at:], given[:at]) // The advertised URLs may be unreachable, as behind NAT.
 	}
 	_, base := p.client.clientFor(given[0])
 	scheme, _, _ := strings.Cut(base, "://")
@@ -148,6 +154,7 @@ func (p *LockPlace) endpoints() []string {
 			all = append(all, url)
 		}
 	}
+	slices.SortStableFunc(all, func(a, b string) int { return p.timeouts[a] - p.timeouts[b] })
 	return all
 }
 

@@ -242,3 +242,22 @@ func TestLeavePastAHangingMember(t *testing.T) {
 		}
 	})
 }
+
+func TestGivenEndpointsComeBeforeAdvertisedOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		holds := func(*api.LockRequest) any { return position(true, "http://x", "http://y") }
+		refuses := func(*api.LockRequest) any { return api.Problem{Code: api.CodeTimeout, Error: "stopping"} }
+		var q queue
+		p := q.place("http://a,http://b")
+		for _, up := range []string{"b", "a"} {
+			q.answers = map[string]func(*api.LockRequest) any{"a": refuses, "b": refuses}
+			q.answers[up] = holds
+			if _, err := p.Next(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if diff := cmp.Diff([]string{"a", "b", "b", "a"}, q.asked); diff != "" {
+			t.Errorf("-want +asked:\n%s", diff)
+		}
+	})
+}
