@@ -118,12 +118,16 @@ func (g *registration) put(ctx context.Context, change RecordChange) (e services
 			return e, err
 		}
 	}
+	isChanged := old == nil || !bytes.Equal(e.Value, old.Encode())
+	if !isChanged && it.TTLMS > 0 && it.TTLMS == g.ttl*1000 {
+		g.isAbandoned = false // The write only renews a TTL node.
+	}
 	switch {
 	case !keepsOwner:
 		e.Owner, err = g.create(ctx, &it, e.Value)
 		created, _ := g.item(g.location) // It is empty if the entry has gone already.
 		e.Since = api.Stamp(created.CreatedMS)
-	case old == nil || !bytes.Equal(e.Value, old.Encode()):
+	case isChanged:
 		err = g.write(ctx, g.location, &it, e.Value)
 	}
 	return e, err

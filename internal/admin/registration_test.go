@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
@@ -339,5 +340,27 @@ func TestAbandonedRemoval(t *testing.T) {
 				t.Errorf("registers again: %t, but the entry is %q: %s", registersAgain, r.entry().Data, w.Body)
 			}
 		})
+	}
+}
+
+func TestAbandonedHeartbeatRenewsATTLNode(t *testing.T) {
+	r := newRegistry(t)
+	r.must(t, command.Caller{}, &command.SetLevel{Level: command.LevelEdits})
+	r.must(t, itself, &command.Alarm{Action: command.AlarmActivate, Alarm: command.AlarmNoSpace})
+	r.want(t, "PUT "+instanceA+"?ttl=10s", 200, "")
+	ctx, hangUp := context.WithCancel(t.Context())
+	hangUp()
+	c, who := &fakeCluster{}, Registrant{Service: "web", ID: "a", Began: time.Now().Add(-time.Second)}
+	instances := NewRegistry(Options{Cluster: c, Data: r, Authenticator: deskOf(c), Leases: r})
+	for zone, wantWrite := range map[string]bool{"": true, "other": false} {
+		before := r.entry().Stat.Mzxid
+		_, err := instances.Put(ctx, who, 10*time.Second, func(old *services.Record) (services.Record, error) {
+			next := *old
+			next.Zone = zone
+			return next, nil
+		})
+		if (r.entry().Stat.Mzxid > before) != wantWrite {
+			t.Errorf("zone %q: %v; want a write: %t", zone, err, wantWrite)
+		}
 	}
 }
