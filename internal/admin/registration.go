@@ -47,6 +47,8 @@ type registration struct {
 	spare int64
 	// hasWaited says that awaitNotice has run.
 	hasWaited bool
+	// retired is the record that this request has marked as down, or nil.
+	retired *services.Record
 	// isAbandoned says that this attempt began without its client, after abandonGrace. It may read what the client has
 	// written since, so it must not write. It still renews and revokes leases.
 	isAbandoned bool
@@ -78,8 +80,7 @@ func (g *registration) run(ctx context.Context, operation string, attempt func(c
 	g.location = g.locate(g.Path())
 	g.keysFull = g.needsEdits()
 	for err = errEntryChanged; errors.Is(err, errEntryChanged) && ctx.Err() == nil; {
-		// A deadline does not count: callers end their batches with one.
-		g.isAbandoned = errors.Is(call.Err(), context.Canceled) && time.Since(began) > abandonGrace
+		g.isAbandoned = call.Err() != nil && time.Since(began) > abandonGrace
 		err = attempt(ctx)
 	}
 	g.revoke(ctx, g.spare)

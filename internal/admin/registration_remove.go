@@ -1,10 +1,10 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -36,19 +36,19 @@ func (g *registration) remove(ctx context.Context, isMeant func(*services.Record
 	if record == nil || !isMeant(record) {
 		return err
 	}
+	if g.retired != nil && record.Status == api.InstanceDown && record.RegisteredMS == g.retired.RegisteredMS {
+		g.isAbandoned = false // Heartbeats keep a status, so the instance would stay down.
+	}
 	if record.Status == api.InstanceUp {
-		retired := record.Retired().Encode()
-		if err := g.write(ctx, g.location, &it, retired); err == nil {
-			it.Data = retired
-		} else if !g.lacksSpace(err) {
-			return err
+		err := g.write(ctx, g.location, &it, record.Retired().Encode())
+		if err == nil {
+			g.retired = record
+		}
+		if !g.lacksSpace(err) {
+			return cmp.Or(err, errEntryChanged)
 		}
 	}
-	// Other instances share the shard. That needs no new attempt, which could be abandoned and leave the entry down.
-	for err = errEntryChanged; errors.Is(err, errEntryChanged) && ctx.Err() == nil; {
-		err = g.recordRemoval(ctx, record)
-	}
-	switch {
+	switch err := g.recordRemoval(ctx, record); {
 	case err == nil, g.lacksSpace(err):
 	case g.problem(err).status == http.StatusServiceUnavailable: // It may pass at the next attempt or request.
 		return err

@@ -318,17 +318,18 @@ func TestRefusedRegistrationsAreAudited(t *testing.T) {
 	}
 }
 
-// TestAbandonedRemoval: a slow removal finishes without its client, unless the instance has registered again.
+// TestAbandonedRemoval: the instance registers again before each command of a slow removal in turn. It stays if it is
+// first. Otherwise it is removed, and does not stay down.
 func TestAbandonedRemoval(t *testing.T) {
-	for _, registersAgain := range []bool{false, true} {
+	for at := range 3 {
 		synctest.Test(t, func(t *testing.T) {
-			r := newRegistry(t)
+			r, left := newRegistry(t), at
 			r.want(t, "PUT "+instanceA+"?ttl=10s", 200, "")
 			ctx, hangUp := context.WithCancel(t.Context())
 			r.before = func(command.Command) error {
 				hangUp()
 				time.Sleep(time.Second)
-				if r.before = nil; registersAgain {
+				if left--; left == -1 {
 					r.want(t, "PUT "+instanceA+"?ttl=10s&port=81", 200, "")
 				}
 				return nil
@@ -336,8 +337,8 @@ func TestAbandonedRemoval(t *testing.T) {
 			w, c := httptest.NewRecorder(), &fakeCluster{}
 			request := httptest.NewRequestWithContext(ctx, "DELETE", "/okapi/v1/"+instanceA, strings.NewReader(""))
 			New(Options{Cluster: c, Data: r, Authenticator: deskOf(c), Leases: r}).ServeHTTP(w, request)
-			if (r.entry().Name != "") != registersAgain {
-				t.Errorf("registers again: %t, but the entry is %q: %s", registersAgain, r.entry().Data, w.Body)
+			if (r.entry().Name != "") != (at == 0) {
+				t.Errorf("after a registration before command %d, the entry is %q: %s", at, r.entry().Data, w.Body)
 			}
 		})
 	}

@@ -78,18 +78,21 @@ func (h leaseHandlers) deregister(w http.ResponseWriter, r *http.Request, caller
 }
 
 // shortBodyBytes is enough for what clients send to a route that takes no body, such as "{}".
-const shortBodyBytes = 64
+const shortBodyBytes = 4 << 10
 
 // BufferShortBody is for routes that may ignore the body. net/http notices that a client has gone only after its end.
 func BufferShortBody(r *http.Request) error {
-	if r.ContentLength <= 0 || r.ContentLength > shortBodyBytes {
+	if r.ContentLength == 0 || r.ContentLength > shortBodyBytes {
 		return nil
 	}
-	body, err := io.ReadAll(r.Body)
+	body, err := io.ReadAll(io.LimitReader(r.Body, shortBodyBytes))
 	if err != nil {
 		return problemError{http.StatusBadRequest, Problem{Error: "the request cannot be read: " + err.Error()}}
 	}
-	r.Body = io.NopCloser(bytes.NewReader(body))
+	r.Body = struct {
+		io.Reader
+		io.Closer
+	}{io.MultiReader(bytes.NewReader(body), r.Body), r.Body}
 	return nil
 }
 

@@ -69,6 +69,7 @@ func TestAbandonedDeregistrationStaysUndone(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		request.ContentLength = -1
 		response, err := http.DefaultClient.Do(request)
 		if err != nil {
 			return err

@@ -118,6 +118,7 @@ func (c *call) register(ctx context.Context, in *instance, checks []*checkDefini
 	if err != nil {
 		return err
 	}
+	ctx = context.WithoutCancel(ctx) // Otherwise both names could stay.
 	return c.removeAll(ctx, others, func(r *services.Record) bool { return cmp.Or(instanceOf(r), in).Renamings < in.Renamings })
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/auth"
@@ -17,6 +18,7 @@ type call struct {
 	parameters
 	caller  command.Caller
 	session *session // nil over HTTP
+	began   time.Time
 }
 
 // parameters are the fields of all requests, with their names in gRPC's JSON.

@@ -95,7 +95,7 @@ func linkOf(ctx context.Context) *link {
 // respond serves a call. Errors travel in the response. Clients repeat a call after an ErrorResponse, and look for
 // missing content, missing permissions and conflicts in a response of the usual type.
 func (s *Server) respond(ctx context.Context, p *payload) message {
-	c := &call{Server: s}
+	c := &call{Server: s, began: time.Now()}
 	r, isKnown := s.calls[p.kind]
 	if !isKnown {
 		err := unsupported(p.kind)

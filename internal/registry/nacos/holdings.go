@@ -216,6 +216,7 @@ func (h *holdings) registrantLocked(one *holding) admin.Registrant {
 }
 
 func (h *holdings) writeOneLocked(ctx context.Context, one *holding) {
+	ctx = context.WithoutCancel(ctx) // The session wants this write, also after the end of its call or batch.
 	who := h.registrantLocked(one)
 	if !one.isWanted {
 		one.err = h.server.Registry.Remove(ctx, who, func(r *services.Record) bool {

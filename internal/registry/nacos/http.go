@@ -26,7 +26,7 @@ type httpCall struct {
 func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) (name string, err error) {
 	name = r.Method + " " + path.Clean(r.URL.Path)
 	if route, isKnown := s.routes[name]; isKnown {
-		err = (&httpCall{call{Server: s}, w, r}).serve(r.Context(), name, route)
+		err = (&httpCall{call{Server: s, began: time.Now()}, w, r}).serve(r.Context(), name, route)
 	} else {
 		name, err = registry.UnknownRequest, unsupported(name)
 	}

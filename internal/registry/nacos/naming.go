@@ -123,7 +123,7 @@ func refuseHeld(r *services.Record) error {
 
 // registrant returns the instance that the call writes, if it can be written now.
 func (c *call) registrant() (admin.Registrant, error) {
-	return admin.Registrant{Caller: c.caller, Service: c.inCatalog(), ID: c.Instance.id(), Protocol: protocol},
+	return admin.Registrant{Caller: c.caller, Service: c.inCatalog(), ID: c.Instance.id(), Protocol: protocol, Began: c.began},
 		cmp.Or(c.check(), registry.CheckName("ip", c.Instance.IP), c.RequireQuorum())
 }
 
