@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -36,7 +37,7 @@ func (g *registration) remove(ctx context.Context, isMeant func(*services.Record
 	if record == nil || !isMeant(record) {
 		return err
 	}
-	if g.retired != nil && record.Status == api.InstanceDown && record.RegisteredMS == g.retired.RegisteredMS {
+	if g.retired != nil && record.Status == api.InstanceDown && record.RegisteredMS == g.retired.RegisteredMS && record.Reported == g.retired.Reported {
 		g.isAbandoned = false // Heartbeats keep a status, so the instance would stay down.
 	}
 	if record.Status == api.InstanceUp {
@@ -48,7 +49,11 @@ func (g *registration) remove(ctx context.Context, isMeant func(*services.Record
 			return cmp.Or(err, errEntryChanged)
 		}
 	}
-	switch err := g.recordRemoval(ctx, record); {
+	// Other instances share the shard. That needs no new attempt, which could be abandoned.
+	for err = errEntryChanged; errors.Is(err, errEntryChanged) && ctx.Err() == nil; {
+		err = g.recordRemoval(ctx, record)
+	}
+	switch {
 	case err == nil, g.lacksSpace(err):
 	case g.problem(err).status == http.StatusServiceUnavailable: // It may pass at the next attempt or request.
 		return err

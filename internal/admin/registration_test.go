@@ -318,30 +318,44 @@ func TestRefusedRegistrationsAreAudited(t *testing.T) {
 	}
 }
 
-// TestAbandonedRemoval: the instance registers again before each command of a slow removal in turn. It stays if it is
-// first. Otherwise it is removed, and does not stay down.
+// TestAbandonedRemoval: another write comes before one of the commands of a slow removal whose client has gone.
 func TestAbandonedRemoval(t *testing.T) {
-	for at := range 3 {
+	const entry, shard = "/zk/services/web/a", "/zk/services.removed/b5"
+	for name, c := range map[string]struct {
+		status     string
+		at         int
+		key, field string
+		stays      bool
+	}{
+		"a registration comes first":     {"up", 0, entry, `"zone":"z"`, true},
+		"a registration inherits down":   {"up", 2, entry, `"zone":"z"`, false},
+		"a registration reports down":    {"up", 2, entry, `"reported":"down"`, true},
+		"another removal uses the shard": {"draining", 0, shard, "", false},
+	} {
 		synctest.Test(t, func(t *testing.T) {
-			r, left := newRegistry(t), at
-			r.want(t, "PUT "+instanceA+"?ttl=10s", 200, "")
+			r := newRegistry(t)
+			r.want(t, "PUT "+instanceA+"?ttl=10s&status="+c.status, 200, "")
 			ctx, hangUp := context.WithCancel(t.Context())
 			r.before = func(command.Command) error {
 				hangUp()
 				time.Sleep(time.Second)
-				if left--; left == -1 {
-					r.want(t, "PUT "+instanceA+"?ttl=10s&port=81", 200, "")
+				if c.at--; c.at == -1 {
+					value := strings.Replace(string(r.entry().Data), "{", "{"+c.field+",", 1)
+					r.must(t, itself, &command.Put{Key: c.key, Value: []byte(value), IgnoreLease: c.key == entry})
 				}
 				return nil
 			}
-			w, c := httptest.NewRecorder(), &fakeCluster{}
-			request := httptest.NewRequestWithContext(ctx, "DELETE", "/okapi/v1/"+instanceA, strings.NewReader(""))
-			New(Options{Cluster: c, Data: r, Authenticator: deskOf(c), Leases: r}).ServeHTTP(w, request)
-			if (r.entry().Name != "") != (at == 0) {
-				t.Errorf("after a registration before command %d, the entry is %q: %s", at, r.entry().Data, w.Body)
+			err := r.instances().Remove(ctx, Registrant{Service: "web", ID: "a"}, func(*services.Record) bool { return true })
+			if (r.entry().Name != "") != c.stays {
+				t.Errorf("%s: the entry is %q: %v", name, r.entry().Data, err)
 			}
 		})
 	}
+}
+
+func (r *registry) instances() Registry {
+	c := &fakeCluster{}
+	return NewRegistry(Options{Cluster: c, Data: r, Authenticator: deskOf(c), Leases: r})
 }
 
 func TestAbandonedHeartbeatRenewsATTLNode(t *testing.T) {
@@ -351,11 +365,10 @@ func TestAbandonedHeartbeatRenewsATTLNode(t *testing.T) {
 	r.want(t, "PUT "+instanceA+"?ttl=10s", 200, "")
 	ctx, hangUp := context.WithCancel(t.Context())
 	hangUp()
-	c, who := &fakeCluster{}, Registrant{Service: "web", ID: "a", Began: time.Now().Add(-time.Second)}
-	instances := NewRegistry(Options{Cluster: c, Data: r, Authenticator: deskOf(c), Leases: r})
+	who := Registrant{Service: "web", ID: "a", Began: time.Now().Add(-time.Second)}
 	for zone, wantWrite := range map[string]bool{"": true, "other": false} {
 		before := r.entry().Stat.Mzxid
-		_, err := instances.Put(ctx, who, 10*time.Second, func(old *services.Record) (services.Record, error) {
+		_, err := r.instances().Put(ctx, who, 10*time.Second, func(old *services.Record) (services.Record, error) {
 			next := *old
 			next.Zone = zone
 			return next, nil

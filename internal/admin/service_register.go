@@ -85,7 +85,7 @@ func BufferShortBody(r *http.Request) error {
 	if r.ContentLength == 0 || r.ContentLength > shortBodyBytes {
 		return nil
 	}
-	body, err := io.ReadAll(io.LimitReader(r.Body, shortBodyBytes))
+	body, err := io.ReadAll(io.LimitReader(r.Body, shortBodyBytes+1))
 	if err != nil {
 		return problemError{http.StatusBadRequest, Problem{Error: "the request cannot be read: " + err.Error()}}
 	}

@@ -119,7 +119,10 @@ func (c *call) register(ctx context.Context, in *instance, checks []*checkDefini
 		return err
 	}
 	ctx = context.WithoutCancel(ctx) // Otherwise both names could stay.
-	return c.removeAll(ctx, others, func(r *services.Record) bool { return cmp.Or(instanceOf(r), in).Renamings < in.Renamings })
+	return c.removeAll(ctx, others, func(r *services.Record) bool {
+		return cmp.Or(instanceOf(r), in).Renamings < in.Renamings &&
+			slices.ContainsFunc(others, func(o *instance) bool { return o.RegisteredMS == r.RegisteredMS })
+	})
 }
 
 // inherit keeps the checks of the last registration, and what an operator has set.
