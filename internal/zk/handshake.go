@@ -100,7 +100,8 @@ func (h *handshake) refusal() error {
 
 // attach asks for a session that the client had before. Without a quorum, the member has only its local sessions. A
 // client with a session of the cluster is then disconnected, and looks for a member that serves it
-// (org.apache.zookeeper.server.quorum.ReadOnlyZooKeeperServer.validateSession).
+// (org.apache.zookeeper.server.quorum.ReadOnlyZooKeeperServer.validateSession). So is a client that has seen a newer
+// zxid: its session may have begun after the last change that this member has.
 func (h *handshake) attach(n uint64, attach *command.AttachSession) {
 	c := h.conn
 	var session *state.SessionResult
@@ -115,6 +116,8 @@ func (h *handshake) attach(n uint64, attach *command.AttachSession) {
 		h.submit(n, attach)
 	case !known && c.srv.knowsSession(attach.ID):
 		c.finish(errNoLeader)
+	case !known && c.srv.notifier.position().zxid < h.request.LastZxidSeen:
+		c.finish(errZxidAhead)
 	default:
 		it := c.queue.at(n)
 		it.done, it.result.Code = true, state.SessionExpired
