@@ -141,12 +141,15 @@ func (f *Forwarder) Touch(session int64, timeoutMS int32) bool {
 	return l != nil && l.touch(session, timeoutMS)
 }
 
-// Sync returns when this member shows everything that the ZooKeeper had committed before the call. Without clients that
-// write, it returns at once.
+// Sync returns when this member shows everything that the ZooKeeper had committed before the call. Without a
+// connection it fails, unless the cluster has replaced the ZooKeeper.
 func (f *Forwarder) Sync(ctx context.Context) error {
 	f.mu.Lock()
 	l := f.link
 	f.mu.Unlock()
+	if l == nil && f.o.following().IsCopy() {
+		return command.NotDone
+	}
 	if l == nil {
 		return nil
 	}
