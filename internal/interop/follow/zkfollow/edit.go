@@ -48,24 +48,38 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 		}
 	}()
 	// The copy has the session, and so all earlier changes. A plan on an older one could inherit an open ACL.
-	for began := time.Now(); time.Since(began) < raiseMax; {
+	return f.planAndSend(ctx, &caller, &own, c)
+}
+
+// planAndSend makes an Edit in the session own. If another client has changed a znode since the plan, the copy has that
+// change by the time of the answer. The next plan then checks the conditions of the Edit again.
+func (f *Forwarder) planAndSend(ctx context.Context, caller, own *command.Caller, c *command.Edit) (state.Result, error) {
+	for began, conflicts := time.Now(), 0; ; {
 		var plan *remote.MultiPlan
-		f.o.Member.Read(func(v state.View) { plan, refused = planEdit(v, &caller, c) })
+		var refused state.Result
+		f.o.Member.Read(func(v state.View) { plan, refused = planEdit(v, caller, c) })
 		switch {
 		case refused.Code != state.OK || len(plan.Items)+len(plan.NewACLs) == 0:
 			return refused, nil
 		case plan.RaisesMore && len(c.Items) > 1:
 			return refused, command.TooLarge
 		}
-		if r, err = f.sendPlan(ctx, &own, plan, c); err != nil || r.Code != state.OK || !plan.RaisesMore {
+		switch r, err := f.sendPlan(ctx, own, plan, c); {
+		case err == nil && r.Code == state.Changed && conflicts+1 < conflictsMax:
+			conflicts++
+		case err != nil || r.Code != state.OK || !plan.RaisesMore:
 			return r, err
+		case time.Since(began) >= raiseMax:
+			return state.Result{}, command.NotDone
 		}
 	}
-	return state.Result{}, command.NotDone
 }
 
 // raiseMax is how long one request raises a sequence counter. The same request then goes on.
 const raiseMax = 2 * time.Second
+
+// conflictsMax is how many plans of one Edit may fail because the ZooKeeper's znodes are not those of the copy.
+const conflictsMax = 16
 
 // sendPlan sends the multi, and then each new ACL.
 func (f *Forwarder) sendPlan(ctx context.Context, own *command.Caller, plan *remote.MultiPlan, c *command.Edit) (r state.Result, err error) {
