@@ -54,9 +54,11 @@ type link struct {
 	pending       map[int32]*request
 	revalidations []*request
 	syncs         []*request
-	zxid          int64 // of the last transaction that has come
+	zxid          int64 // of the last transaction that has come, or the beginning of an epoch that has none
 	answers       []answer
 	ended         bool
+	// hasPrompted says that promptTransaction has sent its request. writing guards it.
+	hasPrompted bool
 }
 
 // numbering says how far a connection of a client has numbered its requests: see command.Caller.
@@ -96,7 +98,26 @@ func (l *link) send(r *request) error {
 	if err == nil && p != nil {
 		l.write(p)
 	}
+	if err == nil && r.command.Kind() == command.KindAttachSession {
+		l.promptTransaction()
+	}
 	return err
+}
+
+// promptTransaction makes the ZooKeeper log a transaction if its epoch has none, and the copy is in an earlier one.
+// Only a transaction moves the copy on, and proves that it has all of the earlier epoch. Clients that attach wait for
+// that. The request closes a session that does not exist, which changes nothing (PrepRequestProcessor).
+func (l *link) promptTransaction() {
+	l.mu.Lock()
+	zxid := l.zxid
+	l.mu.Unlock()
+	if l.hasPrompted || uint32(zxid) != 0 || l.member.Published().Zxid >= zxid {
+		return
+	}
+	l.hasPrompted = true
+	const noSession = observerID << 56 // No server has this number.
+	data := jute.AppendInt32(jute.AppendInt32(jute.AppendInt64(nil, noSession), 0), int32(jute.OpCloseSession))
+	l.write(&quorum.Packet{Type: quorum.TypeRequest, Zxid: -1, Data: data})
 }
 
 // packet records a request, and returns the packet for it; nil if it is answered already.
@@ -252,6 +273,8 @@ func (l *link) take(e *quorum.Event) error {
 	case quorum.TypeSnapshot:
 		l.zxid = e.Zxid
 		return l.source.ReadSnapshot(io.Discard)
+	case quorum.TypeUpToDate: // The leader shows its clients this zxid, even if it has named an older one.
+		l.zxid = max(l.zxid, l.source.Epoch<<32)
 	case quorum.TypePing:
 		l.firstPing = cmp.Or(l.firstPing, l.heardAt)
 		l.pingInterval, l.pings = l.heardAt.Sub(l.firstPing)/time.Duration(max(l.pings, 1)), l.pings+1
