@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -26,9 +27,7 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 	if f.o.Member.Read(func(v state.View) { refused.Code = v.Authorize(&caller, c) }); refused.Code != state.OK {
 		return refused, nil
 	}
-	const timeoutMS = 30_000
-	open := &command.OpenSession{ID: f.newSessionID(), Timeout: timeoutMS}
-	r, err := f.propose(ctx, command.Caller{Protocol: command.ZooKeeper}, open)
+	r, err := f.openSession(ctx)
 	session, is := r.Body.(*state.SessionResult)
 	if errors.Is(err, command.NoLeader) {
 		if !f.Available() {
@@ -39,16 +38,31 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 	if err != nil || !is {
 		return r, err
 	}
-	own := command.Caller{Protocol: command.ZooKeeper, Session: open.ID, Generation: session.Generation, Identities: caller.Identities}
-	f.editSessions.Store(open.ID, true)
-	defer func() {
-		own.Sequence++
-		if f.Submit(own, &command.CloseSession{}, func(state.Result, error) { f.editSessions.Delete(open.ID) }) != nil {
-			f.editSessions.Delete(open.ID) // It expires.
-		}
-	}()
+	own := command.Caller{Protocol: command.ZooKeeper, Session: session.ID, Generation: session.Generation, Identities: caller.Identities}
+	f.editSessions.Store(session.ID, true)
+	defer func() { f.closeSession(own) }()
 	// The copy has the session, and so all earlier changes. A plan on an older one could inherit an open ACL.
 	return f.planAndSend(ctx, &caller, &own, c)
+}
+
+// openSession opens the session of an Edit. If ctx ends first, the session is closed as soon as it is open. Otherwise
+// it would block a cutover until it expires.
+func (f *Forwarder) openSession(ctx context.Context) (state.Result, error) {
+	const timeoutMS = 30_000
+	open := &command.OpenSession{ID: f.newSessionID(), Timeout: timeoutMS}
+	return f.proposeOr(ctx, command.Caller{Protocol: command.ZooKeeper}, open, func(late state.Result) {
+		if session, is := late.Body.(*state.SessionResult); is {
+			f.closeSession(command.Caller{Protocol: command.ZooKeeper, Session: session.ID, Generation: session.Generation})
+		}
+	})
+}
+
+// closeSession closes the session of an Edit, and does not wait.
+func (f *Forwarder) closeSession(own command.Caller) {
+	own.Sequence++
+	if f.Submit(own, &command.CloseSession{}, func(state.Result, error) { f.editSessions.Delete(own.Session) }) != nil {
+		f.editSessions.Delete(own.Session) // It expires.
+	}
 }
 
 // planAndSend makes an Edit in the session own. If another client has changed a znode since the plan, the copy has that
@@ -138,20 +152,35 @@ func (f *Forwarder) newSessionID() int64 {
 
 // propose is Submit for a caller that waits.
 func (f *Forwarder) propose(ctx context.Context, caller command.Caller, c command.Command) (state.Result, error) {
+	return f.proposeOr(ctx, caller, c, func(state.Result) {})
+}
+
+// proposeOr is propose that gives late a result which comes after ctx has ended. late runs in its own goroutine,
+// because a callback of Submit must not block.
+func (f *Forwarder) proposeOr(ctx context.Context, caller command.Caller, c command.Command, late func(state.Result)) (state.Result, error) {
 	type outcome struct {
 		result state.Result
 		err    error
 	}
 	done := make(chan outcome, 1)
-	if err := f.Submit(caller, c, func(r state.Result, err error) { done <- outcome{r, err} }); err != nil {
+	var isDecided atomic.Bool // by the outcome or the end of ctx, whichever comes first
+	if err := f.Submit(caller, c, func(r state.Result, err error) {
+		if done <- (outcome{r, err}); isDecided.Swap(true) {
+			context.AfterFunc(ctx, func() { late(r) })
+		}
+	}); err != nil {
 		return state.Result{}, err
 	}
 	select {
 	case o := <-done:
 		return o.result, o.err
 	case <-ctx.Done():
+	}
+	if !isDecided.Swap(true) {
 		return state.Result{}, command.TimedOut
 	}
+	o := <-done
+	return o.result, o.err
 }
 
 // planEdit plans an Edit on the copy, or returns why it is refused.
