@@ -132,8 +132,12 @@ func (e *jobRun) catchUp(ctx context.Context) *problemError {
 	return oldMembers(ctx, e.data, command.LevelEdits)
 }
 
+// ErrCopyBehind is in an error of Data.Propose if the copy cannot catch up with the followed ZooKeeper: that is
+// unreachable or rejected.
+var ErrCopyBehind = errors.New("the copy of the followed ZooKeeper may be behind")
+
 // awaitFollowed lets the copy catch up with a followed ZooKeeper, by an Edit that changes nothing. Otherwise a plan
-// would lack acknowledged writes. If writes are refused, so are the steps.
+// would lack acknowledged writes. If writes are refused on purpose or for lack of space, it does not wait.
 func (d handlers) awaitFollowed(ctx context.Context, caller command.Caller, path string) *problemError {
 	var now state.Following
 	if d.data.Read(func(v state.View) { now = v.Following() }); !now.IsCopy() {
@@ -142,6 +146,9 @@ func (d handlers) awaitFollowed(ctx context.Context, caller command.Caller, path
 	nothing := &command.Edit{Items: []command.EditItem{{Node: true, Name: path, KeepData: true, If: command.IfPresent}}}
 	for ctx.Err() == nil {
 		_, err := d.data.Propose(ctx, caller, nothing)
+		if errors.Is(err, ErrCopyBehind) {
+			return &problemError{http.StatusServiceUnavailable, Problem{Code: api.CodeNotDone, Error: err.Error()}}
+		}
 		if err == nil || errors.Is(err, command.Denied) || errors.Is(err, command.DiskFull) {
 			return nil
 		}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
@@ -275,14 +276,23 @@ func (f *Forwarder) release(send func(*request) error) {
 
 const (
 	errFiles  follow.ReadOnlyError = "okapi follows the files of a ZooKeeper, so clients can only read here: write to the ZooKeeper itself"
-	errCutOff follow.ReadOnlyError = "okapi cannot reach a leader of the followed ZooKeeper, so clients can only read here: see okapi follow status"
+	errCutOff behindError          = "okapi cannot reach a leader of the followed ZooKeeper, so clients can only read here: see okapi follow status"
 )
+
+// behindError is a follow.ReadOnlyError whose cause also keeps the copy from catching up.
+type behindError string
+
+// Error implements error.
+func (e behindError) Error() string { return string(e) }
+
+// Unwrap returns the outcome, and admin.ErrCopyBehind.
+func (behindError) Unwrap() []error { return []error{command.Denied, admin.ErrCopyBehind} }
 
 // refusal returns why nothing is sent to the ZooKeeper, or nil.
 func (f *Forwarder) refusal() error {
 	switch rejected := f.o.Records.Load().Rejected; {
 	case rejected != "":
-		return follow.ReadOnlyError(rejected)
+		return behindError(rejected)
 	case f.o.Records.Flags().ReadOnly:
 		return follow.ErrTrial
 	case ReadsFiles(f.o.servers(f.o.following())):
