@@ -25,6 +25,10 @@ var ErrCopy = errors.New("a backup has all znodes, and the ACLs of some do not a
 	"log in with --zookeeper-user as a user that all of them allow, " +
 	"or run the command as the user of the server, with the socket okapi.sock of its data directory as --endpoints")
 
+// ErrIncomplete is the temporary error for a request that needs data which are being copied from a followed server.
+var ErrIncomplete = Refuse(http.StatusServiceUnavailable, "incomplete",
+	"the copy of the followed server is incomplete: try again, or see okapi follow status")
+
 // Error implements error.
 func (r problemError) Error() string { return r.problem.Error }
 

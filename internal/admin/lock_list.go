@@ -22,6 +22,10 @@ func (h leaseHandlers) locks(w http.ResponseWriter, r *http.Request, caller comm
 	if !h.caughtUp(w, r) {
 		return
 	}
+	out := newLines(w)
+	if out.failForeign(h.requireComplete(within, nil)) {
+		return
+	}
 	var locks []*api.Lock
 	var owned []state.Owned
 	h.data.Read(func(v state.View) { owned = v.AllOwned() })
@@ -40,7 +44,9 @@ func (h leaseHandlers) locks(w http.ResponseWriter, r *http.Request, caller comm
 		h.findSince(waited)
 	}
 	elections, _ := kubernetesElections(memberItems{h.data, &caller}, within) // The member's own state always answers.
-	sendLocks(newLines(w), append(locks, elections...))
+	if !out.failForeign(h.requireComplete(within, nil)) {
+		sendLocks(out, append(locks, elections...))
+	}
 }
 
 // sendLocks sends the locks that have contenders, sorted by name.

@@ -3,6 +3,7 @@ package admin
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -49,7 +50,7 @@ func (h leaseHandlers) instances(w http.ResponseWriter, r *http.Request, caller 
 	}
 	out := newLines(w)
 	out.contentType = "application/json"
-	if list := h.listInstances(q, &caller, out.fail); list != nil {
+	if list, err := h.listInstances(q, &caller); !out.failForeign(err) {
 		out.send(h.wireList(list, !confirmed))
 	}
 }
@@ -69,6 +70,7 @@ func (d handlers) isCutOff() bool {
 }
 
 // streamInstances sends a list, and another one when it has changed. Nothing is queued: a slow client gets fewer lists.
+// A stream that has begun is silent during a copy.
 func (d handlers) streamInstances(w http.ResponseWriter, r *http.Request, q catalog.Query, caller *command.Caller) {
 	out := newWatchAnswer(w, r)
 	defer out.close()
@@ -76,12 +78,15 @@ func (d handlers) streamInstances(w http.ResponseWriter, r *http.Request, q cata
 	defer stop()
 	var sent []byte
 	var repeat <-chan time.Time // nil unless the last list was stale
-	for {
-		list, isStale := d.listInstances(q, caller, out.fail), d.isCutOff()
-		if list == nil {
+	for hasBegun := false; ; hasBegun = true {
+		list, err := d.listInstances(q, caller)
+		switch isStale := d.isCutOff(); {
+		case hasBegun && errors.Is(err, ErrIncomplete):
+		case err != nil:
+			refused := foreignProblem(err)
+			out.fail(refused.status, refused.problem)
 			return
-		}
-		if !bytes.Equal(list.JSON(), sent) || isStale != (repeat != nil) { // The caller may not see what has changed.
+		case !bytes.Equal(list.JSON(), sent) || isStale != (repeat != nil): // The caller may not see what has changed.
 			if !out.sendValue(0, d.wireList(list, isStale)) {
 				return
 			}
@@ -103,19 +108,19 @@ func (d handlers) streamInstances(w http.ResponseWriter, r *http.Request, q cata
 	}
 }
 
-// listInstances returns a list, or calls fail and returns nil.
-func (d handlers) listInstances(q catalog.Query, caller *command.Caller, fail func(int, Problem)) *catalog.List {
-	switch list, login := d.catalog.List(q, caller); {
-	case login != state.OK:
-		fail(http.StatusUnauthorized, Problem{Error: "the login is not valid any more: log in again", Code: api.CodeUnauthenticated})
+func (d handlers) listInstances(q catalog.Query, caller *command.Caller) (*catalog.List, error) {
+	switch list, code := d.catalog.List(q, caller); {
+	case code == state.Incomplete:
+		return nil, ErrIncomplete
+	case code != state.OK:
+		return nil, Refuse(http.StatusUnauthorized, api.CodeUnauthenticated, "the login is not valid any more: log in again")
 	case list.IsAmbiguous:
-		fail(http.StatusConflict, Problem{Code: api.CodeAmbiguous, Error: fmt.Sprintf(
+		return nil, refuse(api.CodeAmbiguous,
 			"%d roots have a service %q, such as %s and %s: choose one with the parameter root, or set --service-roots",
-			len(list.OtherRoots), list.Name, list.OtherRoots[0], list.OtherRoots[1])})
+			len(list.OtherRoots), list.Name, list.OtherRoots[0], list.OtherRoots[1])
 	default:
-		return list
+		return list, nil
 	}
-	return nil
 }
 
 // wireList returns what lines.send needs for a list.

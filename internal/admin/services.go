@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/catalog"
 	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -21,6 +22,9 @@ func (h leaseHandlers) services(w http.ResponseWriter, r *http.Request, caller c
 	}
 	out, search := newLines(w), serviceSearch{from: memberItems{h.data, &caller}, within: within, roots: h.catalog.Roots()}
 	search.inputs = memberItems{h.data, &command.Caller{Protocol: command.Internal}}
+	if out.failForeign(h.requireComplete(within, search.roots)) {
+		return
+	}
 	var owned []state.Owned
 	h.data.Read(func(v state.View) { owned = v.AllOwned() })
 	for _, one := range owned {
@@ -28,7 +32,23 @@ func (h leaseHandlers) services(w http.ResponseWriter, r *http.Request, caller c
 			return
 		}
 	}
-	search.answer(out)
+	if all, err := search.finish(); !out.failForeign(cmp.Or(err, h.requireComplete(within, search.roots))) {
+		sendServices(out, all)
+	}
+}
+
+// requireComplete returns ErrIncomplete during a copy of the items within a name, or within roots if it is nil. A list
+// that reads several views calls it before the first and after the last.
+func (d handlers) requireComplete(within *api.Name, roots services.Roots) (err error) {
+	if within != nil {
+		roots = services.Roots{*within}
+	}
+	d.data.Read(func(v state.View) {
+		if catalog.IsIncomplete(v, roots) {
+			err = ErrIncomplete
+		}
+	})
+	return err
 }
 
 // services lists the services of a ZooKeeper or an etcd.
@@ -47,8 +67,16 @@ func (h foreignHandlers) services(w http.ResponseWriter, r *http.Request, _ comm
 			search.add(it)
 		}
 	}
-	if !out.failForeign(err) {
-		search.answer(out)
+	if out.failForeign(err) {
+		return
+	}
+	if all, err := search.finish(); !out.failForeign(err) {
+		sendServices(out, all)
+	}
+}
+
+func sendServices(out *lines, all []api.Service) {
+	for i := 0; i < len(all) && out.send(&all[i]); i++ {
 	}
 }
 
@@ -81,26 +109,25 @@ func (s *serviceSearch) add(it *state.Item) {
 	s.entries = append(s.entries, services.EntryOf(it))
 }
 
-// answer reads what is missing after the items with a session or lease, and sends the services.
-func (s *serviceSearch) answer(out *lines) {
+// finish reads what is missing after the items with a session or lease, and returns the services.
+func (s *serviceSearch) finish() ([]api.Service, error) {
 	for _, folder := range services.PersistentFolders() {
-		if out.failForeign(s.readPersistent(folder)) {
-			return
+		if err := s.readPersistent(folder); err != nil {
+			return nil, err
 		}
 	}
 	decoder, decoded := services.NewDecoder(s), make([]*services.Decoded, len(s.entries))
 	for i := 0; i < len(decoded) && s.err == nil; i++ {
 		decoded[i] = decoder.Decode(s.entries[i]).VisibleWith(s.mayRead)
 	}
-	if out.failForeign(s.err) {
-		return
+	if s.err != nil {
+		return nil, s.err
 	}
-	for _, one := range services.Group(decoded) {
-		one.Partial = slices.ContainsFunc(s.partial, one.At.IsWithin)
-		if !out.send(&one) {
-			return
-		}
+	all := services.Group(decoded)
+	for i := range all {
+		all[i].Partial = slices.ContainsFunc(s.partial, all[i].At.IsWithin)
 	}
+	return all, nil
 }
 
 // readPersistent adds the items of a folder that have no session or lease.

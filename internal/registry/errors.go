@@ -28,10 +28,13 @@ func Unsupported(protocol, what string) error {
 	return Refuse(http.StatusNotImplemented, "%.100s is not supported: see docs/%s.md", what, protocol)
 }
 
-// LoginError returns the error for the login code of a list.
-func LoginError(code state.Code) error {
-	if code != state.OK {
-		return Refuse(http.StatusForbidden, "the login is not valid any more: log in again")
+// ListError returns the error for the code of a read of the catalog.
+func ListError(code state.Code) error {
+	switch code {
+	case state.OK:
+		return nil
+	case state.Incomplete:
+		return admin.ErrIncomplete
 	}
-	return nil
+	return Refuse(http.StatusForbidden, "the login is not valid any more: log in again")
 }

@@ -10,6 +10,7 @@
 //
 //   - Each request has a row of permissions and costs, and is checked with its own login.
 //   - Without a quorum, lists go on and writes fail with an error that clients retry. Nothing is reported as missing.
+//   - During a copy from a followed server, requests that need its data fail in the same way. Nothing is pushed.
 //   - A server removes no instance on its own while there is no space for the write that would keep it.
 //   - A protocol changes only the instances that it has registered.
 package registry
@@ -23,6 +24,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/support/budget"
@@ -88,6 +90,22 @@ func (s *Server) RequireQuorum() error {
 		return ErrNoQuorum
 	}
 	return nil
+}
+
+// RequireEntries is RequireQuorum for a write of an instance. During a copy, its entry could seem to be missing.
+func (s *Server) RequireEntries() error {
+	err := s.RequireQuorum()
+	s.Member.Data.Read(func(v state.View) {
+		if err == nil && LacksEntries(v) {
+			err = admin.ErrIncomplete
+		}
+	})
+	return err
+}
+
+// LacksEntries reports whether the entries that the servers write are being copied from a followed server.
+func LacksEntries(v state.View) bool {
+	return state.Browse(v, nil).IsIncomplete(admin.EntryName(v, services.Root).Node())
 }
 
 // rewriteBytes is more than a new status or connection adds to a record.

@@ -9,6 +9,7 @@
 //
 //   - A list shows one state, which has everything that the member had applied before the request.
 //   - The index has the entries of all users. A list has only those that its caller may read in that state.
+//   - During a copy from a followed server, reads return state.Incomplete. Its end wakes all watchers.
 //   - Lock order: the catalog, then the store.
 //
 // # Why not simpler
@@ -43,9 +44,10 @@ type Catalog struct {
 	items     itemWatchers
 	overviews map[string]*overviewSlot // by Overview.Viewer
 	readers   []*Reader
-	// users and isStale are those of the last update. Their changes concern all lists.
+	// These are from the last update. Their changes concern all lists.
 	users   *state.Auth
 	isStale bool
+	copying struct{ znodes, keys bool }
 }
 
 // Store is the state of a member. admin.Data describes the methods.
@@ -186,7 +188,9 @@ func (c *Catalog) read(locked, unlocked func(v state.View)) {
 }
 
 func (c *Catalog) updateLocked(v state.View) {
-	wasPartial := c.index.partialFolders()
+	wasPartial, wasCopying := c.index.partialFolders(), c.copying
+	b := state.Browse(v, nil)
+	c.copying.znodes, c.copying.keys = b.IsIncomplete(true), b.IsIncomplete(false)
 	labels := c.index.update(v)
 	for label := range labels {
 		c.wakeLocked(label)
@@ -194,7 +198,7 @@ func (c *Catalog) updateLocked(v state.View) {
 	if len(labels) > 0 {
 		c.wakeLocked(anyLabel)
 	}
-	if c.users != v.Auth() || !slices.Equal(wasPartial, c.index.partialFolders()) {
+	if c.users != v.Auth() || c.copying != wasCopying || !slices.Equal(wasPartial, c.index.partialFolders()) {
 		c.users = v.Auth()
 		c.wakeAllLocked()
 	}

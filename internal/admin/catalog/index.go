@@ -8,6 +8,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/services"
+	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
@@ -23,6 +24,8 @@ type index struct {
 	changes uint64
 	// hasAddressACL says that an entry or input has had an ACL that depends on the caller's address.
 	hasAddressACL bool
+	// isIncomplete says that the entries are a part of a copy. The index still reads the log, for the item watchers.
+	isIncomplete bool
 
 	entries  map[api.Name]*services.Decoded
 	byLabel  map[string]*group
@@ -64,6 +67,8 @@ func newIndex(roots services.Roots, items *itemWatchers) *index {
 // update brings the index to a view, and returns the labels whose lists may have changed.
 func (x *index) update(v state.View) (labels map[string]bool) {
 	labels, x.position = map[string]bool{}, Position(v)
+	wasIncomplete := x.isIncomplete
+	x.isIncomplete = IsIncomplete(v, x.roots)
 	if history := v.Log(false).History(); history != x.history || v.Seq() != x.seq {
 		isComplete := history == x.history && x.readLog(v, labels)
 		if !isComplete {
@@ -75,16 +80,36 @@ func (x *index) update(v state.View) (labels map[string]bool) {
 		}
 		x.history, x.seq = history, v.Seq()
 	}
+	if wasIncomplete && !x.isIncomplete { // The homes have missed the changes of the copy.
+		for label := range x.byLabel {
+			labels[label] = true
+		}
+		for label := range x.homes.rootOf {
+			labels[label] = true
+		}
+	}
 	x.homes.maybeExpire(labels)
 	steps := stepper{view: v}
 	for label := range labels {
 		g := cmp.Or(x.byLabel[label], &group{})
-		if x.homes.note(label, g); len(g.byRoot) == 0 {
+		if !x.isIncomplete {
+			x.homes.note(label, g)
+		}
+		if len(g.byRoot) == 0 {
 			delete(x.byLabel, label)
 		}
 		steps.step(0)
 	}
 	return labels
+}
+
+// refusal returns why a caller gets no list: its login is not valid any more, or state.Incomplete. Else it is state.OK.
+func (x *index) refusal(v state.View, caller *command.Caller) state.Code {
+	code := v.IsLoggedIn(caller)
+	if code == state.OK && x.isIncomplete {
+		return state.Incomplete
+	}
+	return code
 }
 
 // invalidate records that the lists of a label may have changed.

@@ -18,7 +18,8 @@ type itemWatcher struct {
 }
 
 // OnItemChange calls wake when an item may have changed whose name begins with prefix, and has a rest that is accepted.
-// It also does when the users change, or a quorum comes or goes. wake must neither block nor call the catalog.
+// It also does when the users change, or a quorum or a copy comes or goes. wake must neither block nor call the
+// catalog.
 func (c *Catalog) OnItemChange(prefix api.Name, accepts func(rest string) bool, wake func()) (stop func()) {
 	w, length := &itemWatcher{accepts, wake}, len(prefix.Path+prefix.Key)
 	return c.addWatcher(func() {

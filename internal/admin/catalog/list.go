@@ -74,14 +74,15 @@ func (l *List) All() iter.Seq2[*api.Instance, *services.Decoded] {
 	}
 }
 
-// List returns the instances that a caller may read. The code says whether its login is still valid.
-func (c *Catalog) List(q Query, caller *command.Caller) (_ *List, login state.Code) {
+// List returns the instances that a caller may read. The code is state.Incomplete during a copy, and else says
+// whether its login is still valid. Use the list only with state.OK.
+func (c *Catalog) List(q Query, caller *command.Caller) (_ *List, code state.Code) {
 	var l *listing
 	var visible []*services.Decoded
-	c.read(func(state.View) { l = c.index.listingOf(q.label) }, func(v state.View) {
-		visible, login = l.visibleTo(&stepper{view: v}, caller), v.IsLoggedIn(caller)
+	c.read(func(v state.View) { l, code = c.index.listingOf(q.label), c.index.refusal(v, caller) }, func(v state.View) {
+		visible = l.visibleTo(&stepper{view: v}, caller)
 	})
-	return l.list(q, visible), login
+	return l.list(q, visible), code
 }
 
 // listing has the entries of a label between two changes, and the lists that were made of them.

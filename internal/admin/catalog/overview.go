@@ -44,18 +44,18 @@ const anyLabel = ""
 // Everything returns the query with which Watch and OnChange follow Overview.
 func Everything() Query { return Query{label: anyLabel} }
 
-// Overview returns the services of a caller that has no other identities than its user and its address. The code says
-// whether its login is still valid. Only the services that have changed cost more than a lookup.
+// Overview returns the services of a caller that has no other identities than its user and its address. The code is as
+// for List. Only the services that have changed cost more than a lookup.
 func (c *Catalog) Overview(caller *command.Caller) (*Overview, state.Code) {
 	for {
-		if o, login := c.tryOverview(caller); o != nil || login != state.OK {
-			return o, login
+		if o, code := c.tryOverview(caller); o != nil || code != state.OK {
+			return o, code
 		}
 	}
 }
 
 // tryOverview returns nil if the caller has become another viewer meanwhile.
-func (c *Catalog) tryOverview(caller *command.Caller) (_ *Overview, login state.Code) {
+func (c *Catalog) tryOverview(caller *command.Caller) (_ *Overview, code state.Code) {
 	viewer, slot := c.slotOf(caller)
 	slot.turn.Lock()
 	defer slot.turn.Unlock()
@@ -63,8 +63,8 @@ func (c *Catalog) tryOverview(caller *command.Caller) (_ *Overview, login state.
 	next, visible := &Overview{}, map[*listing][]*services.Decoded{}
 	c.read(func(v state.View) {
 		x := c.index
-		next.Viewer, next.ChangedAt, next.ReadAt, login = x.viewer(caller), x.changedAt, time.Now(), v.IsLoggedIn(caller)
-		if login == state.OK && next.Viewer == viewer && (slot.index != x || slot.changes != x.changes) {
+		next.Viewer, next.ChangedAt, next.ReadAt, code = x.viewer(caller), x.changedAt, time.Now(), x.refusal(v, caller)
+		if code == state.OK && next.Viewer == viewer && (slot.index != x || slot.changes != x.changes) {
 			slot.index, slot.changes, listings = x, x.changes, x.listings(&stepper{view: v})
 		}
 	}, func(v state.View) {
@@ -75,13 +75,13 @@ func (c *Catalog) tryOverview(caller *command.Caller) (_ *Overview, login state.
 			}
 		}
 	})
-	if login != state.OK || next.Viewer != viewer {
-		return nil, login
+	if code != state.OK || next.Viewer != viewer {
+		return nil, code
 	}
 	if listings != nil {
 		slot.replace(next, listings, visible)
 	}
-	return slot.last, login
+	return slot.last, code
 }
 
 func (c *Catalog) slotOf(caller *command.Caller) (viewer string, _ *overviewSlot) {
@@ -140,11 +140,16 @@ func queriesOf(label string, entries []*services.Decoded) map[Query]bool {
 	return queries
 }
 
-// Find returns the entries with a handle that a caller may read. An unchanged entry mostly keeps its address.
-func (c *Catalog) Find(handle string, caller *command.Caller) (found []*services.Decoded) {
+// Find returns the entries with a handle that a caller may read. An unchanged entry mostly keeps its address. During
+// a copy, it returns none and state.Incomplete.
+func (c *Catalog) Find(handle string, caller *command.Caller) (found []*services.Decoded, code state.Code) {
 	var l listing
-	c.read(func(state.View) { l.entries = slices.Collect(maps.Keys(c.index.byHandle[handle])) }, func(v state.View) {
+	c.read(func(state.View) {
+		if code = state.Incomplete; !c.index.isIncomplete {
+			l.entries, code = slices.Collect(maps.Keys(c.index.byHandle[handle])), state.OK
+		}
+	}, func(v state.View) {
 		found = l.visibleTo(&stepper{view: v}, caller)
 	})
-	return found
+	return found, code
 }

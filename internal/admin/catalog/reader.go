@@ -11,9 +11,10 @@ import (
 type Reader struct {
 	catalog *Catalog
 	user    string
-	// seq and users are those of the last call of Changes.
-	seq   uint64
-	users *state.Auth
+	// These are from the last call of Changes.
+	seq          uint64
+	users        *state.Auth
+	isIncomplete bool
 
 	// The catalog's lock guards these. known has the labels that had entries at the last call of Changes.
 	known, changed map[string]bool
@@ -40,11 +41,15 @@ func (r *Reader) noteLocked(label string) {
 }
 
 // Changes returns the instances of each label that may have changed since the last call. A label that has gone, or is
-// ambiguous, has none. The result is nil if the state is the same. The instances are shared: do not change them.
+// ambiguous, has none. The result is nil if the state is the same, or a part of a copy. The instances are shared: do
+// not change them.
 func (r *Reader) Changes() map[string][]api.Instance {
 	listings, visible := map[string]*listing{}, map[string][]*services.Decoded{}
 	seq, users := r.seq, r.users
 	r.catalog.read(func(v state.View) {
+		if r.isIncomplete = r.catalog.index.isIncomplete; r.isIncomplete {
+			return
+		}
 		steps := stepper{view: v}
 		for label := range r.changed {
 			listings[label] = r.catalog.index.listingOf(label)
@@ -61,7 +66,7 @@ func (r *Reader) Changes() map[string][]api.Instance {
 			visible[label] = l.visibleTo(&steps, r.caller(v))
 		}
 	})
-	if len(listings) == 0 && seq == r.seq && users == r.users {
+	if r.isIncomplete || len(listings) == 0 && seq == r.seq && users == r.users {
 		return nil
 	}
 	changes := make(map[string][]api.Instance, len(listings))
@@ -71,10 +76,16 @@ func (r *Reader) Changes() map[string][]api.Instance {
 	return changes
 }
 
+// IsIncomplete reports whether the last call of Changes found a part of a copy. A later call has those changes.
+func (r *Reader) IsIncomplete() bool { return r.isIncomplete }
+
 // Vanished reports whether an entry has ended without notice: no client deleted it, and it was up to the end. What the
 // history does not have counts as no notice. The user must still be allowed to read the entry.
 func (r *Reader) Vanished(name api.Name) (vanished bool) {
 	r.catalog.options.Store.Read(func(v state.View) {
+		if vanished = IsIncomplete(v, r.catalog.Roots()); vanished { // A copy has begun since Changes, and proves nothing.
+			return
+		}
 		b, item := state.Browse(v, r.caller(v)), state.Subtree{Name: name.Path + name.Key, Node: name.Node()}
 		if _, code := b.Item(item.Name, item.Node); code != state.NoNode && code != state.KeyNotFound {
 			return

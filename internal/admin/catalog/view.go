@@ -4,9 +4,20 @@ import (
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
+
+// IsIncomplete reports whether items within roots are being copied from a followed server. No roots stand for all
+// items. Call it before the view yields, because the copy may end meanwhile.
+func IsIncomplete(v state.View, roots services.Roots) bool {
+	b := state.Browse(v, nil)
+	if len(roots) == 0 {
+		return b.IsIncomplete(true) || b.IsIncomplete(false)
+	}
+	return slices.ContainsFunc(roots, func(root api.Name) bool { return b.IsIncomplete(root.Node()) })
+}
 
 // browser reads the items of a view.
 type browser struct{ state.Browser }

@@ -147,6 +147,9 @@ func (s *Server) resolve(r *reply) dnsmessage.RCode {
 		return dnsmessage.RCodeServerFailure
 	}
 	t := s.zone.current()
+	if t.isIncomplete {
+		return dnsmessage.RCodeServerFailure
+	}
 	r.Authoritative = true
 	exists := addRecords(t, strings.Split(below, ".")[1:])
 	if r.counts[answers] == 0 {

@@ -40,6 +40,8 @@ func (f *fakeSource) Changes() (changes map[string][]api.Instance) {
 	return changes
 }
 
+func (*fakeSource) IsIncomplete() bool { return false }
+
 func (f *fakeSource) Vanished(entry api.Name) bool { return !f.left[entry.Key] }
 
 func newServer(services map[string][]api.Instance) (*Server, *fakeSource) {

@@ -56,6 +56,8 @@ type Source interface {
 	// Changes returns the instances of each label that may have changed since the last call. A label that has gone
 	// has none. The result is nil if nothing at all has changed, so that Vanished has the same results as before.
 	Changes() map[string][]api.Instance
+	// IsIncomplete reports whether the last call of Changes found a part of a copy. Queries then get SERVFAIL.
+	IsIncomplete() bool
 	// Vanished reports whether the entry of an instance was deleted without notice, and may still be shown.
 	Vanished(entry api.Name) bool
 }

@@ -37,6 +37,8 @@ type table struct {
 	// From due on, a query makes the next table. From overdue on, the other queries wait for it.
 	due, overdue time.Time
 	serial       uint32
+	// isIncomplete says that the source is in a copy. byLabel is from before it, and may be of any age.
+	isIncomplete bool
 }
 
 const (
@@ -93,6 +95,9 @@ func (z *zone) nextLocked(old *table) *table {
 	took := time.Since(t.seen)
 	t.due = time.Now().Add(max(pauseMin, pauseFactor*took))
 	t.overdue = t.due.Add(time.Second + 2*took)
+	if t.isIncomplete = z.source.IsIncomplete(); t.isIncomplete {
+		t.seen = old.seen
+	}
 	return t
 }
 

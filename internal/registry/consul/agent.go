@@ -51,10 +51,11 @@ func peerAddress(m api.Member) string {
 func (c *call) getAgentServices(ctx context.Context) (any, error) {
 	c.CatchUp(ctx)
 	byID := map[string]wireService{}
-	for _, in := range c.find(nodeHandle(c.node)) {
+	found, err := c.find(nodeHandle(c.node))
+	for _, in := range found {
 		byID[in.ServiceID] = in.wireService()
 	}
-	return byID, nil
+	return byID, err
 }
 
 func (c *call) getAgentService(ctx context.Context) (any, error) {
@@ -62,10 +63,12 @@ func (c *call) getAgentService(ctx context.Context) (any, error) {
 		return nil, unsupported("the parameter hash")
 	}
 	isCurrent := c.CatchUp(ctx)
-	if found := c.find(serviceHandle(c.node, c.subject)); found != nil {
+	switch found, err := c.find(serviceHandle(c.node, c.subject)); {
+	case err != nil:
+		return nil, err
+	case found != nil:
 		return found[0].wireService(), nil
-	}
-	if !isCurrent {
+	case !isCurrent:
 		return nil, registry.ErrNoQuorum
 	}
 	return nil, registry.Refuse(http.StatusNotFound, "%s on the node %s", unknownService(c.subject), c.node)
@@ -74,10 +77,11 @@ func (c *call) getAgentService(ctx context.Context) (any, error) {
 func (c *call) getAgentChecks(ctx context.Context) (any, error) {
 	c.CatchUp(ctx)
 	byID := map[string]wireCheck{}
-	for _, in := range c.find(nodeHandle(c.node)) {
+	found, err := c.find(nodeHandle(c.node))
+	for _, in := range found {
 		for _, k := range in.wireChecks() {
 			byID[k.CheckID] = k
 		}
 	}
-	return byID, nil
+	return byID, err
 }

@@ -3,11 +3,13 @@ package consul
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math/rand/v2"
 	"net/http"
 	"strconv"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/registry"
 	"github.com/okapi-kv/okapi/internal/support/wait"
@@ -96,7 +98,9 @@ func (c *call) readAfter(ctx context.Context, q blockingQuery, known uint64, pat
 		if q.needsLeader && c.Registry.IsCutOff() { // The holder of a lock must learn of this before its session ends.
 			return nil, 0, registry.ErrNoQuorum
 		}
-		if result, index, err := q.read(known); err != nil || index > known || isLast {
+		result, index, err := q.read(known)
+		waitsForCopy := !q.needsLeader && errors.Is(err, admin.ErrIncomplete)
+		if isLast || !waitsForCopy && (err != nil || index > known) {
 			return result, index, err
 		}
 		select {

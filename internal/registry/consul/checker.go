@@ -16,6 +16,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/registry"
 	"github.com/okapi-kv/okapi/internal/registry/probe"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
@@ -99,7 +100,11 @@ func (s *Server) hasChecks() (has bool) {
 	s.Member.Data.Read(func(v state.View) {
 		state.Browse(v, new(itself())).Items(state.Scope{Below: checkPrefix}, func(*state.Item) bool { has = true; return false })
 	})
-	return has || len(s.Member.Catalog.Find(checkedHandle, new(itself()))) > 0
+	if has {
+		return true
+	}
+	entries, _ := s.Member.Catalog.Find(checkedHandle, new(itself())) // During a copy, there are none.
+	return len(entries) > 0
 }
 
 // elect returns nil if another member is the checker. keep confirms with a quorum that this one still is. While there
@@ -129,25 +134,31 @@ func (k *checker) run(ctx context.Context, keep func() (bool, error)) {
 		if err == nil && !isKept {
 			return
 		}
+		if err == nil {
+			err = k.reload()
+		}
 		if err != nil || k.isFull() {
 			k.writableSince = time.Now()
 		}
 		if err == nil {
-			k.reload()
 			k.runDue(ctx)
 		}
 	}
 }
 
-// reload decodes the entries that have changed.
-func (k *checker) reload() {
+// reload decodes the entries that have changed. It fails during a copy.
+func (k *checker) reload() error {
 	last := k.seq
 	if k.Member.Data.Read(func(v state.View) { k.seq = v.Seq() }); k.seq == last {
-		return
+		return nil
 	}
-	entries := k.Member.Catalog.Find(checkedHandle, new(itself()))
+	entries, code := k.Member.Catalog.Find(checkedHandle, new(itself()))
+	if code != state.OK {
+		k.seq = last
+		return registry.ListError(code)
+	}
 	if len(entries) == len(k.byEntry) && !slices.ContainsFunc(entries, func(e *services.Decoded) bool { return k.byEntry[e] == nil }) {
-		return
+		return nil
 	}
 	byEntry, tasks := make(map[*services.Decoded][]watched, len(entries)), make(map[string]*task, len(entries))
 	for _, entry := range entries {
@@ -161,6 +172,7 @@ func (k *checker) reload() {
 		}
 	}
 	k.byEntry, k.tasks = byEntry, tasks
+	return nil
 }
 
 func (k *checker) watchedOf(entry *services.Decoded) []watched {
@@ -279,9 +291,12 @@ func (k *checker) runSweeps(ctx context.Context) {
 	}
 }
 
-// unusedKeys returns their leases. No entry takes up an old token again, so any state will do.
+// unusedKeys returns their leases. No entry takes up an old token again, so any complete state will do.
 func (k *checker) unusedKeys() (leases []int64) {
 	k.Member.Data.Read(func(v state.View) {
+		if registry.LacksEntries(v) {
+			return
+		}
 		b := state.Browse(v, new(itself()))
 		b.Items(state.Scope{Below: checkPrefix}, func(it *state.Item) bool {
 			var stored checkKey

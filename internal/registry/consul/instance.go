@@ -134,24 +134,28 @@ func (s *Server) update(ctx context.Context, who admin.Registrant, change func(*
 }
 
 // find returns the instances with a handle that the caller may read, in the member's state.
-func (c *call) find(handle string) (found []*instance) {
-	for _, entry := range c.Member.Catalog.Find(handle, &c.caller) {
+func (c *call) find(handle string) (found []*instance, _ error) {
+	entries, code := c.Member.Catalog.Find(handle, &c.caller)
+	for _, entry := range entries {
 		if in := c.instanceAt(entry); in != nil {
 			found = append(found, in)
 		}
 	}
-	return found
+	return found, registry.ListError(code)
 }
 
 // updateAll changes the instances with a handle. Services may share the ID of a check. missing begins
 // the error for none, and Spring looks for its text.
 func (c *call) updateAll(ctx context.Context, handle, missing string, change func(*instance) error) (first error) {
-	found := c.find(handle)
+	found, err := c.find(handle)
 	if found == nil {
 		if err := c.RequireCurrent(ctx); err != nil {
 			return err
 		}
-		found = c.find(handle)
+		found, err = c.find(handle)
+	}
+	if err != nil {
+		return err
 	}
 	if found == nil {
 		return registry.Refuse(http.StatusNotFound, "%s on the node %s, which is your address, or you may not read its service", missing, c.node)

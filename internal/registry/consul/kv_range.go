@@ -7,6 +7,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -38,10 +39,14 @@ func (r keyRange) end() string {
 
 func (r keyRange) read(v state.View, caller *command.Caller) ([]state.KeyValue, error) {
 	var found state.RangeResult
-	if code := v.Range(caller, &command.Range{Key: r.key, End: r.end()}, &found); code != state.OK {
+	switch code := v.Range(caller, &command.Range{Key: r.key, End: r.end()}, &found); code {
+	case state.OK:
+		return found.KVs, nil
+	case state.Incomplete:
+		return nil, admin.ErrIncomplete
+	default:
 		return nil, errorOf(code)
 	}
-	return found.KVs, nil
 }
 
 // awaitKeys answers from the keys of a range. The index is a revision.

@@ -81,9 +81,9 @@ func arrayOf(rows iter.Seq[*row], keep func(*row) bool) (all registry.EncodedArr
 // awaitAll answers from all services.
 func (c *call) awaitAll(ctx context.Context, answer func(*catalog.Overview) any) (any, error) {
 	return c.await(ctx, c.queryOf(catalog.Everything(), func(uint64) (func() any, uint64, error) {
-		all, login := c.Member.Catalog.Overview(&c.caller)
-		if login != state.OK {
-			return nil, 0, registry.LoginError(login)
+		all, code := c.Member.Catalog.Overview(&c.caller)
+		if code != state.OK {
+			return nil, 0, registry.ListError(code)
 		}
 		return func() any { return answer(all) }, all.ChangedAt, nil
 	}))
@@ -96,8 +96,8 @@ func (c *call) awaitService(ctx context.Context, answer func([]*catalog.List) an
 	}
 	q := catalog.AnyCase(c.subject)
 	return c.await(ctx, c.queryOf(q, func(uint64) (func() any, uint64, error) {
-		list, login := c.Member.Catalog.List(q, &c.caller)
-		return func() any { return answer([]*catalog.List{list}) }, list.ChangedAt, registry.LoginError(login)
+		list, code := c.Member.Catalog.List(q, &c.caller)
+		return func() any { return answer([]*catalog.List{list}) }, list.ChangedAt, registry.ListError(code)
 	}))
 }
 

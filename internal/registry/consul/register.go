@@ -12,6 +12,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/services"
+	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/registry"
 )
 
@@ -90,16 +91,15 @@ func (c *call) registerService(ctx context.Context) (any, error) {
 
 // register writes an instance. Then it removes the entry that has the same ID under another name, if there is one.
 func (c *call) register(ctx context.Context, in *instance, checks []*checkDefinition) error {
-	renamed := func() []*instance {
-		return slices.DeleteFunc(c.find(serviceHandle(in.Node, in.ServiceID)), func(other *instance) bool { return other.Name == in.Name })
-	}
 	var others []*instance
 	_, err := c.Registry.Put(ctx, c.registrantOf(in), forever, func(stored *services.Record) (services.Record, error) {
 		next, old := *in, instanceOf(stored)
-		if others = renamed(); old == nil && len(others) > 0 {
+		found, err := c.find(serviceHandle(in.Node, in.ServiceID))
+		others = slices.DeleteFunc(found, func(other *instance) bool { return other.Name == in.Name })
+		if old == nil && len(others) > 0 {
 			old = others[0]
 		}
-		if err := c.mayChange(others); err != nil {
+		if err := cmp.Or(err, c.mayChange(others)); err != nil {
 			return next.Record, err
 		}
 		if old != nil {
@@ -112,7 +112,7 @@ func (c *call) register(ctx context.Context, in *instance, checks []*checkDefini
 			in.Renamings = max(in.Renamings, other.Renamings+min(len(others), 1))
 		}
 		next.Renamings = in.Renamings
-		err := c.addChecks(ctx, &next, checks)
+		err = c.addChecks(ctx, &next, checks)
 		return next.record(), err
 	})
 	if err != nil {
@@ -165,7 +165,10 @@ func (c *call) deregister(ctx context.Context, handle string) error {
 	if err := c.RequireCurrent(ctx); err != nil {
 		return err
 	}
-	found := c.find(handle)
+	found, err := c.find(handle)
+	if err != nil {
+		return err
+	}
 	if found == nil {
 		return c.refuseIfHidden(handle)
 	}
@@ -187,10 +190,12 @@ func (c *call) mayChange(all []*instance) error {
 
 // refuseIfHidden keeps a removal from succeeding only because its caller may not read the service.
 func (c *call) refuseIfHidden(handle string) error {
-	if len(c.Member.Catalog.Find(handle, new(itself()))) > len(c.Member.Catalog.Find(handle, &c.caller)) {
+	all, _ := c.Member.Catalog.Find(handle, new(itself())) // During a copy, there are none.
+	visible, code := c.Member.Catalog.Find(handle, &c.caller)
+	if code == state.OK && len(all) > len(visible) {
 		return registry.Refuse(http.StatusForbidden, "Permission denied: you may not read and change this service")
 	}
-	return nil
+	return registry.ListError(code)
 }
 
 func (c *call) removeAll(ctx context.Context, all []*instance, isMeant func(*services.Record) bool) error {

@@ -88,8 +88,8 @@ func (c *call) prepareRead(ctx context.Context) (missing, _ error) {
 // withAll answers from all applications.
 func (c *call) withAll(ctx context.Context, answer func(all *catalog.Overview, missing error) error) error {
 	missing, err := c.prepareRead(ctx)
-	all, login := c.Member.Catalog.Overview(&c.caller)
-	if err := cmp.Or(err, registry.LoginError(login)); err != nil {
+	all, code := c.Member.Catalog.Overview(&c.caller)
+	if err := cmp.Or(err, registry.ListError(code)); err != nil {
 		return err
 	}
 	return answer(all, missing)
@@ -140,8 +140,8 @@ func (c *call) findInstance(ctx context.Context) error {
 // withApplication answers from the instances of one application, if there are any.
 func (c *call) withApplication(ctx context.Context, answer func(all []*listed, missing error) error) error {
 	missing, err := c.prepareRead(ctx)
-	list, login := c.Member.Catalog.List(catalog.AnyCase(strings.ToLower(c.name)), &c.caller)
-	if err := cmp.Or(err, registry.LoginError(login)); err != nil {
+	list, code := c.Member.Catalog.List(catalog.AnyCase(strings.ToLower(c.name)), &c.caller)
+	if err := cmp.Or(err, registry.ListError(code)); err != nil {
 		return err
 	}
 	if all := applicationOf(list).instances; all != nil {

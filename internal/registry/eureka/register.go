@@ -21,7 +21,7 @@ import (
 // registrant returns the instance that the call writes, if it can be written now.
 func (c *call) registrant() (admin.Registrant, error) {
 	return admin.Registrant{Caller: c.caller, Service: strings.ToLower(c.name), ID: c.id + "@" + protocol, Protocol: protocol},
-		cmp.Or(registry.CheckName("app", c.name), registry.CheckName("instanceId", c.id), c.RequireQuorum())
+		cmp.Or(registry.CheckName("app", c.name), registry.CheckName("instanceId", c.id), c.RequireEntries())
 }
 
 func (c *call) put(ctx context.Context, seconds number, change admin.RecordChange) error {

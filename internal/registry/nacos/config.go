@@ -5,12 +5,14 @@ import (
 	"cmp"
 	"context"
 	"crypto/md5"
+	"errors"
 	"fmt"
 	"net/http"
 	"path"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/registry"
@@ -43,10 +45,16 @@ func (s *Server) readConfig(name configName, caller *command.Caller) (config, er
 		return config{}, err
 	}
 	var it state.Item
-	var code state.Code
-	s.Member.Data.Read(func(v state.View) { it, code = state.Browse(v, caller).Item(znode, true) })
+	code := state.Incomplete
+	s.Member.Data.Read(func(v state.View) {
+		if b := state.Browse(v, caller); !b.IsIncomplete(true) {
+			it, code = b.Item(znode, true)
+		}
+	})
 	switch code {
 	case state.OK, state.NoNode:
+	case state.Incomplete:
+		return config{}, admin.ErrIncomplete
 	case state.InvalidPath, state.BadArguments:
 		return config{}, registry.Invalid("%q cannot be a znode: choose another name", znode)
 	default:
@@ -179,7 +187,10 @@ func (c *call) changedConfigs(ctx context.Context) ([]configName, error) {
 			continue
 		}
 		seen[known.configName] = true
-		if found, err := c.readConfig(known.configName, &c.caller); err == nil && found.md5() != known.MD5 {
+		switch found, err := c.readConfig(known.configName, &c.caller); {
+		case errors.Is(err, admin.ErrIncomplete):
+			return nil, err
+		case err == nil && found.md5() != known.MD5:
 			changed = append(changed, known.configName)
 		}
 	}

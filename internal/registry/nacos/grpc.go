@@ -113,7 +113,8 @@ func (s *Server) respond(ctx context.Context, p *payload) message {
 	case code == http.StatusNotFound:
 		return c.failure(r.response, codeNoConfig, err)
 	case code == http.StatusForbidden, code == http.StatusConflict, code == http.StatusInsufficientStorage,
-		r.Cost == auth.Writes && s.Registry.IsCutOff(): // After an ErrorResponse, Go's client would register in a loop.
+		r.Cost == auth.Writes && (s.Registry.IsCutOff() || errors.Is(err, admin.ErrIncomplete)):
+		// After an ErrorResponse, Go's client would register in a loop.
 		return c.failure(r.response, code, err)
 	default:
 		return c.failure("ErrorResponse", code, err)

@@ -198,7 +198,7 @@ func (h *holdings) writeLocked(ctx context.Context, all []*holding) (first error
 	ctx, cancel := context.WithTimeout(ctx, tickTime)
 	defer cancel()
 	for some := range slices.Chunk(all, writersMax) {
-		if err := cmp.Or(h.server.RequireQuorum(), ctx.Err()); err != nil {
+		if err := cmp.Or(h.server.RequireEntries(), ctx.Err()); err != nil {
 			return err
 		}
 		parallel.Run(len(some), func(i int) { h.writeOneLocked(ctx, some[i]) })

@@ -69,7 +69,10 @@ func (c *httpCall) getInstance(ctx context.Context) (any, error) {
 		return nil, err
 	}
 	c.CatchUp(ctx)
-	list, _ := c.Member.Catalog.List(c.query(), &c.caller) // Without a valid login, it is empty.
+	list, code := c.Member.Catalog.List(c.query(), &c.caller)
+	if err := registry.ListError(code); err != nil {
+		return nil, err
+	}
 	for _, h := range hostsOf(c.serviceName, list) {
 		if h.IP == c.Instance.IP && h.Port == c.Instance.Port {
 			return json.RawMessage(h.json), nil

@@ -124,7 +124,7 @@ func refuseHeld(r *services.Record) error {
 // registrant returns the instance that the call writes, if it can be written now.
 func (c *call) registrant() (admin.Registrant, error) {
 	return admin.Registrant{Caller: c.caller, Service: c.inCatalog(), ID: c.Instance.id(), Protocol: protocol, Began: c.began},
-		cmp.Or(c.check(), registry.CheckName("ip", c.Instance.IP), c.RequireQuorum())
+		cmp.Or(c.check(), registry.CheckName("ip", c.Instance.IP), c.RequireEntries())
 }
 
 func (c *call) subscribe(ctx context.Context) (object, error) {
@@ -163,8 +163,8 @@ type host struct {
 // serviceInfo returns the enabled instances of a service that keep accepts.
 func (s *Server) serviceInfo(of subscription, caller *command.Caller, keep func(*host) bool) (object, error) {
 	refTime := time.Now().UnixMilli() // Before the list: a change after this leads to a push with a later time.
-	list, login := s.Member.Catalog.List(of.query(), caller)
-	if err := registry.LoginError(login); err != nil {
+	list, code := s.Member.Catalog.List(of.query(), caller)
+	if err := registry.ListError(code); err != nil {
 		return nil, err
 	}
 	all := hostsOf(of.serviceName, list)
@@ -203,8 +203,8 @@ func (c *call) listServices(ctx context.Context) (object, error) {
 		return nil, registry.Invalid("pageSize: want a positive number")
 	}
 	c.CatchUp(ctx)
-	all, login := c.Member.Catalog.Overview(&c.caller)
-	if err := registry.LoginError(login); err != nil {
+	all, code := c.Member.Catalog.Overview(&c.caller)
+	if err := registry.ListError(code); err != nil {
 		return nil, err
 	}
 	names, prefix := []string{}, c.prefix()
