@@ -30,17 +30,17 @@ type FollowedEtcd struct {
 // FollowedEtcd returns which etcd the cluster follows.
 func (v View) FollowedEtcd() FollowedEtcd { return v.m.followedEtcd }
 
-// MayFollowEtcd reports whether the cluster follows an etcd or can begin to. It can begin if no client has ever written
-// a plain key, unless it has replaced one.
+// MayFollowEtcd reports whether the cluster follows an etcd or can begin to.
 func (v View) MayFollowEtcd() bool {
 	f := &v.m.followedEtcd
 	return v.m.level >= command.LevelFollowing && (f.IsCopy() || v.CanCopyEtcd())
 }
 
-// CanCopyEtcd reports whether no client has ever written a plain key, and the cluster has never followed an etcd.
+// CanCopyEtcd reports whether the cluster has never had a plain key or followed an etcd, and has no leases. A copy ends
+// each lease that the etcd lacks, which would delete the znodes of registered instances and locks.
 func (v View) CanCopyEtcd() bool {
 	f := &v.m.followedEtcd
-	return !f.IsCopy() && len(f.Servers) == 0 && v.m.hasNoKeys()
+	return !f.IsCopy() && len(f.Servers) == 0 && v.m.hasNoKeys() && v.Count().Leases == 0
 }
 
 // hasNoKeys reports whether no client has ever written a plain key.

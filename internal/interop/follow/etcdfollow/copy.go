@@ -42,10 +42,8 @@ func (w *writer) copySnapshot(ctx context.Context) error {
 		return w.proposer.Settle(ctx)
 	}
 	err := etcdfile.ReadKeys(name, func(k etcdfile.Keys) error {
-		if err := w.checkPast(k); err != nil {
-			return err
-		}
-		if err := w.f.acceptRestore(ctx); err != nil {
+		err := follow.InTurn(w.f.requireMayFollow, func() error { return w.checkPast(k) }, func() error { return w.f.acceptRestore(ctx) })
+		if err != nil {
 			return err
 		}
 		compacted = k.Compacted()
@@ -71,6 +69,16 @@ func (w *writer) copySnapshot(ctx context.Context) error {
 		return errors.New("the snapshot of the etcd is too old")
 	}
 	return phase(command.Following)
+}
+
+// requireMayFollow checks again after the download of a snapshot. A member that lags may have granted a lease since.
+func (f *Follower) requireMayFollow() (err error) {
+	f.o.Member.Read(func(v state.View) {
+		if !v.MayFollowEtcd() {
+			err = errors.New("clients have keys or leases in this cluster")
+		}
+	})
+	return err
 }
 
 // keyCopier proposes the versions in a snapshot that are not here yet.
