@@ -13,6 +13,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/etcdclient"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/support/rounds"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
@@ -20,6 +21,9 @@ import (
 // etcd has. So clients can move to this cluster before it takes over.
 type Forwarder struct {
 	o Options
+	// connects has the requests that wait for a connection. They share one, because each login costs the etcd a
+	// password hash and an entry of its Raft log.
+	connects *rounds.Rounds[chan<- error]
 
 	mu sync.Mutex
 	// source is the present connection; nil if there is none.
@@ -31,21 +35,33 @@ type Forwarder struct {
 
 // NewForwarder returns a Forwarder.
 func NewForwarder(o Options) *Forwarder {
-	return &Forwarder{o: o, moved: make(chan struct{})}
+	return &Forwarder{o: o, connects: rounds.New[chan<- error](nil), moved: make(chan struct{})}
 }
 
-// Run notes the revision of the copy, until ctx ends.
+// connectTimeout is enough for a login and a first request.
+const connectTimeout = 2 * etcdclient.RequestTimeout
+
+// Run makes connections, and notes the revision of the copy, until ctx ends.
 func (f *Forwarder) Run(ctx context.Context) error {
+	defer f.disconnect()
+	var connecting sync.WaitGroup
+	defer connecting.Wait()
+	connecting.Go(func() { tell(f.connects.Run(ctx, connectTimeout, f.maybeConnect, tell), command.Stopped) })
 	changed := make(chan struct{}, 1)
 	defer f.o.Member.Follow(func() { wait.Signal(changed) })()
 	for {
 		f.note()
 		select {
 		case <-ctx.Done():
-			f.disconnect()
 			return nil
 		case <-changed:
 		}
+	}
+}
+
+func tell(waiting []chan<- error, err error) {
+	for _, done := range waiting {
+		done <- err
 	}
 }
 
@@ -79,37 +95,70 @@ func (f *Forwarder) waitFor(ctx context.Context, revision int64) error {
 	}
 }
 
-// connect returns a connection to the etcd. While clients need no login here, it has none either. So the etcd refuses
-// them from the moment of its auth enable.
+// connect returns a connection to the etcd.
 func (f *Forwarder) connect(ctx context.Context) (*etcdSource, error) {
 	if err := f.awaitAccepted(ctx); err != nil {
 		return nil, err
 	}
-	user := ""
-	if usersOf(f.o.Member).Enabled {
-		user = f.o.Source.User
+	for {
+		if source := f.connection(); source != nil {
+			return source, nil
+		}
+		done := make(chan error, 1)
+		if !f.connects.Join(done) {
+			return nil, command.NoLeader
+		}
+		select {
+		case err := <-done:
+			if err != nil {
+				return nil, command.NoLeader
+			}
+		case <-ctx.Done():
+			return nil, command.NoLeader
+		}
 	}
+}
+
+// connection returns the present connection if it has the right user, and else nil.
+func (f *Forwarder) connection() *etcdSource {
+	user := f.user()
 	f.mu.Lock()
-	source := f.source
-	f.mu.Unlock()
-	if source != nil && source.servers.User == user {
-		return source, nil
+	defer f.mu.Unlock()
+	if f.source != nil && f.source.servers.User != user {
+		f.retireLocked()
 	}
-	if source != nil {
-		f.failed(context.WithoutCancel(ctx), source)
+	return f.source
+}
+
+// user returns who logs in at the etcd. While clients need no login here, nobody does. So the etcd refuses them from
+// the moment of its auth enable.
+func (f *Forwarder) user() string {
+	if usersOf(f.o.Member).Enabled {
+		return f.o.Source.User
+	}
+	return ""
+}
+
+// maybeConnect makes a connection, unless there is one.
+func (f *Forwarder) maybeConnect(ctx context.Context) error {
+	if f.connection() != nil {
+		return nil
 	}
 	now := f.o.followed()
 	servers := f.o.servers(now)
-	servers.User = user
+	servers.User = f.user()
 	source, revision, err := connectEtcd(ctx, &servers)
-	if err == nil && (source.cluster != now.Cluster || revision < now.Revision) {
-		source.close()
-		err = errOtherEtcd
-	}
 	if err != nil {
-		return nil, command.NoLeader
+		return err
 	}
-	return f.connected(source), nil
+	if source.cluster != now.Cluster || revision < now.Revision {
+		source.close()
+		return errOtherEtcd
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.source = source
+	return nil
 }
 
 // awaitUsers waits while the users here may not be those of the etcd. Renewals do not wait: locks would be lost.
@@ -132,18 +181,6 @@ func (f *Forwarder) awaitAccepted(ctx context.Context) error {
 	return nil
 }
 
-// connected notes a new connection, and returns the one to use: another request may have made one meanwhile.
-func (f *Forwarder) connected(source *etcdSource) *etcdSource {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.source != nil {
-		source.close()
-		return f.source
-	}
-	f.source = source
-	return source
-}
-
 // disconnect ends the connection.
 func (f *Forwarder) disconnect() {
 	f.mu.Lock()
@@ -154,15 +191,19 @@ func (f *Forwarder) disconnect() {
 	f.source = nil
 }
 
-// failed notes that a request had no answer. The next one makes another connection. Other clients still wait for
-// answers on this one, so it closes when their time is over too.
+// failed notes that a request had no answer. The next one makes another connection.
 func (f *Forwarder) failed(ctx context.Context, source *etcdSource) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.source == source && !errors.Is(ctx.Err(), context.Canceled) { // Otherwise the client has given up.
-		f.source = nil
-		time.AfterFunc(etcdclient.RequestTimeout, source.close)
+		f.retireLocked()
 	}
+}
+
+// retireLocked drops the connection. Clients still wait for answers on it, so it closes when their time is over.
+func (f *Forwarder) retireLocked() {
+	time.AfterFunc(etcdclient.RequestTimeout, f.source.close)
+	f.source = nil
 }
 
 // Propose sends a command, and returns when its outcome is known and shown here.
@@ -296,16 +337,20 @@ func (f *Forwarder) KeepAlive(ctx context.Context, caller command.Caller, ids []
 	}
 	kept = make([]bool, len(ids))
 	for i, ttl := range ttls {
-		if kept[i] = ttl > 0; !kept[i] {
-			continue
-		}
-		var here state.Lease
-		f.o.Member.Read(func(v state.View) { here, _ = v.Lease(ids[i]) })
-		if here.TTLMS != ttl*1000 { // The client gets this TTL, and the etcd may have a new lease with the same id.
-			f.noteLease(&command.LeaseGrant{ID: ids[i], TTL: ttl})
+		if kept[i] = ttl > 0; kept[i] {
+			f.noteTTL(ids[i], ttl)
 		}
 	}
 	return kept, nil
+}
+
+// noteTTL notes a live lease of the etcd, because clients get its TTL from the copy. That may lack the lease, or have
+// an earlier one with the same id.
+func (f *Forwarder) noteTTL(id, ttl int64) {
+	var here state.Lease
+	if f.o.Member.Read(func(v state.View) { here, _ = v.Lease(id) }); here.TTLMS != ttl*1000 {
+		f.noteLease(&command.LeaseGrant{ID: id, TTL: ttl})
+	}
 }
 
 // TimesLeft returns how many milliseconds are left until each lease may end; -1 for an unknown one.
@@ -316,13 +361,15 @@ func (f *Forwarder) TimesLeft(ctx context.Context, ids []int64) ([]int64, error)
 	}
 	left := make([]int64, len(ids))
 	for i, id := range ids {
-		seconds, _, err := source.lease(ctx, id)
+		seconds, ttl, err := source.lease(ctx, id)
 		if err != nil {
 			f.failed(ctx, source)
 			return nil, command.NoLeader
 		}
 		if left[i] = seconds * 1000; seconds < 0 {
 			left[i] = -1
+		} else {
+			f.noteTTL(id, ttl)
 		}
 	}
 	return left, nil

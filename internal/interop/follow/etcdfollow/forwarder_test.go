@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"sync"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -77,8 +78,9 @@ func (e *playedEtcd) forwarding(t *testing.T) *Forwarder {
 	a.Must(&command.ReplayKeys{Revision: e.header().Revision, Term: 1})
 	a.Must(&command.FollowEtcd{Phase: command.Following, Term: 1, Servers: servers, Cluster: 77})
 	f := NewForwarder(Options{Member: a, Records: follow.NewRecords(a, command.SourceEtcd, 1, follow.Flags{}), Log: slog.New(slog.DiscardHandler)})
-	f.note()
-	t.Cleanup(f.disconnect)
+	var running sync.WaitGroup
+	running.Go(func() { _ = f.Run(t.Context()) })
+	t.Cleanup(running.Wait)
 	return f
 }
 

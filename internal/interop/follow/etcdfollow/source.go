@@ -48,6 +48,9 @@ type etcdSource struct {
 	servers Servers
 	// isNew says that no member runs etcd 3.4.
 	isNew atomic.Bool
+	// loggingIn has a value while a request renews the token. renewals counts the new tokens.
+	loggingIn chan struct{}
+	renewals  atomic.Int64
 }
 
 // shorten returns the text of the etcd for an error of gRPC. If okapi has no user with the right role, the text names
@@ -80,16 +83,35 @@ func dialEtcd(server string, s *Servers) (*etcdSource, error) {
 		options = append(options, grpc.WithContextDialer(func(ctx context.Context, to string) (net.Conn, error) { return s.Dial(ctx, "tcp", to) }))
 	}
 	conn, err := etcdclient.Dial(server, s.TLS, options...)
-	return &etcdSource{server: server, servers: *s, Conn: conn}, err
+	return &etcdSource{server: server, servers: *s, Conn: conn, loggingIn: make(chan struct{}, 1)}, err
 }
 
 func (s *etcdSource) close() { _ = s.Close() } // Pending requests end with an error.
 
 // Request logs in again and repeats fn if the token has expired. The etcd has done nothing then.
 func (s *etcdSource) Request(ctx context.Context, fn func(ctx context.Context) error) error {
+	renewals := s.renewals.Load()
 	err := s.Conn.Request(ctx, fn)
-	if err != nil && isOldToken(err) && s.Login(ctx, s.servers.User, s.servers.Password) == nil {
+	if err != nil && isOldToken(err) && s.renewToken(ctx, renewals) == nil {
 		return s.Conn.Request(ctx, fn)
+	}
+	return err
+}
+
+// renewToken logs in again, unless another request has done that since the caller has read renewals.
+func (s *etcdSource) renewToken(ctx context.Context, renewals int64) error {
+	select {
+	case s.loggingIn <- struct{}{}:
+		defer func() { <-s.loggingIn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if s.renewals.Load() != renewals {
+		return nil
+	}
+	err := s.Login(ctx, s.servers.User, s.servers.Password)
+	if err == nil {
+		s.renewals.Add(1)
 	}
 	return err
 }
