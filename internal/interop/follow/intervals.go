@@ -5,7 +5,7 @@ import "time"
 const (
 	// RetryInterval is the time between two attempts to reach the source.
 	RetryInterval = time.Second
-	// HopelessInterval replaces it if the last attempt failed because of the source's data.
+	// HopelessInterval replaces it if the last attempt failed because of the source's data, or at a limit of okapi.
 	HopelessInterval = time.Minute
 	// ReplacedInterval is the time between two checks of a source that this cluster has replaced.
 	ReplacedInterval = 10 * time.Second

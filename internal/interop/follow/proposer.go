@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -13,25 +14,27 @@ import (
 // PendingMax is how many commands are proposed and not applied yet.
 const PendingMax = 1024
 
-// Proposer proposes commands in order, and does not wait for each. PendingMax limits how many are pending.
+// Proposer proposes commands in order, and does not wait for each. PendingMax limits how many are pending. After a
+// command has failed, all methods return its error: later failures are only its effects.
 type Proposer struct {
 	member Member
-	// room limits the pending commands, and failed gets the error of the first one that was not done.
-	room   chan struct{}
-	failed chan error
+	// room limits the pending commands.
+	room    chan struct{}
+	failure atomic.Pointer[error]
 }
 
 // NewProposer returns a Proposer with no pending command.
 func NewProposer(m Member) *Proposer {
-	return &Proposer{member: m, room: make(chan struct{}, PendingMax), failed: make(chan error, 1)}
+	return &Proposer{member: m, room: make(chan struct{}, PendingMax)}
 }
 
 // Submit proposes a command. check returns an error if its outcome means that the copy cannot go on.
 func (p *Proposer) Submit(ctx context.Context, cmd command.Command, check func(state.Code) error) error {
+	if err := p.Problem(); err != nil {
+		return err
+	}
 	select {
 	case p.room <- struct{}{}:
-	case err := <-p.failed:
-		return err
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -44,10 +47,7 @@ func (p *Proposer) Submit(ctx context.Context, cmd command.Command, check func(s
 			err = check(r.Code)
 		}
 		if err != nil {
-			select {
-			case p.failed <- err:
-			default:
-			}
+			p.failure.CompareAndSwap(nil, new(err))
 		}
 		<-p.room
 	})
@@ -74,12 +74,10 @@ func (p *Proposer) Settle(ctx context.Context) error {
 
 // Problem returns the error of the first command that was not done, or nil.
 func (p *Proposer) Problem() error {
-	select {
-	case err := <-p.failed:
-		return err
-	default:
-		return nil
+	if err := p.failure.Load(); err != nil {
+		return *err
 	}
+	return nil
 }
 
 // ErrStale says that a command was made for an earlier term or state.

@@ -113,6 +113,7 @@ func (f *Follower) setStatus(change func(*Status)) {
 var (
 	errOtherEtcd     = errors.New("this is not the etcd that okapi has copied: it was restored from a backup, or it is another one. " + follow.AdviceRejected)
 	errEtcdCompacted = errors.New("the etcd has compacted changes that okapi does not have yet: okapi copies the keys again")
+	errQuota         = errors.New("the keys have reached okapi's quota, so it cannot copy a lease: restart okapi with a higher --quota-backend-bytes")
 	errTakenOver     = errors.New("the cluster has taken over")
 	errKeysDiffer    = errors.New("some keys here are not those of the etcd")
 	errEtcdOpen      = errors.New("the alarm that stops its writes is gone, and okapi does not get what clients write there: stop the etcd")
@@ -134,13 +135,21 @@ func (f *Follower) Run(ctx context.Context) error {
 			f.distrustUsers(ctx)
 			f.report(err)
 		}
-		pause := follow.RetryInterval + f.snapshots.Left()
-		if errors.Is(err, follow.ErrKeysInTree) || errors.Is(err, follow.ErrOwnRevisions) {
-			pause = follow.HopelessInterval
-		}
-		wait.Sleep(ctx, pause)
+		f.pauseAfter(ctx, err)
 	}
 	return nil
+}
+
+// pauseAfter waits until the next connection is worth its cost: the etcd sends all that the copy lacks to each.
+func (f *Follower) pauseAfter(ctx context.Context, err error) {
+	pause := follow.RetryInterval
+	switch {
+	case errors.Is(err, command.DiskFull):
+		f.o.Free.Await(ctx)
+	case errors.Is(err, follow.ErrKeysInTree), errors.Is(err, follow.ErrOwnRevisions), errors.Is(err, errQuota), errors.Is(err, command.TooMany):
+		pause = follow.HopelessInterval
+	}
+	wait.Sleep(ctx, max(pause, follow.RetryInterval+f.snapshots.Left()))
 }
 
 // report logs a problem once.

@@ -168,8 +168,11 @@ func (w *writer) grant(ctx context.Context, id int64) error {
 func (w *writer) grantFor(ctx context.Context, id, ttl int64) error {
 	w.leases[id] = w.position
 	return w.proposer.Submit(ctx, &command.LeaseGrant{ID: id, TTL: ttl}, func(code state.Code) error {
-		if code == state.LeaseExists { // A former leader has granted it.
+		switch code {
+		case state.LeaseExists: // A former leader has granted it.
 			return nil
+		case state.NoSpace:
+			return errQuota
 		}
 		return follow.ExpectOK(code)
 	})
