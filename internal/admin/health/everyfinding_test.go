@@ -277,6 +277,14 @@ var ills = []scenario{
 			Cutover: &api.Cutover{Action: "undo"}, Etcd: &api.FollowingEtcd{Cutover: &api.Cutover{Action: "finish", Problem: "let the etcd take writes: timeout"}},
 		}
 	}},
+	{"quotas of a copy of an etcd", func(r *Report) {
+		r.Cluster.Quotas[0].Used, r.Cluster.Quotas[1].Used = 901, 901
+		r.Members[1].Status.Following = &api.Following{Etcd: &api.FollowingEtcd{Phase: "following"}}
+	}},
+	{"quotas of a copy of a ZooKeeper", func(r *Report) {
+		r.Cluster.Quotas[0].Used, r.Cluster.Quotas[1].Used = 901, 901
+		r.Members[1].Status.Following = &api.Following{Phase: "following"}
+	}},
 	{"a rejected source", func(r *Report) {
 		r.Members[0].Status.Following = &api.Following{Phase: "following", Rejected: true, Problem: "it was restored"}
 	}},

@@ -51,6 +51,18 @@ func checkFollowing(r *Report) (found []Finding) {
 	return found
 }
 
+// isCopy reports whether the data of a quota are those of a source, as far as any member knows.
+func (r *Report) isCopy(q api.Quota) (is bool) {
+	r.answering(func(_ *Member, s *api.MemberStatus) {
+		if now := s.Following; now != nil && q.For == "keys" {
+			is = is || now.Etcd != nil && now.Etcd.Phase != ""
+		} else if now != nil {
+			is = is || now.Phase != ""
+		}
+	})
+	return is
+}
+
 func checkFollowedEtcd(now *api.FollowingEtcd) []Finding {
 	switch {
 	case now.ReplacedRuns:

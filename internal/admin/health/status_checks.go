@@ -249,7 +249,9 @@ func checkQuotas(r *Report) (found []Finding) {
 		}
 		help := "Delete znodes, or raise --" + q.Flag + " on all members."
 		var commands []string
-		if q.For == "keys" {
+		if r.isCopy(q) { // A deletion or compaction would be forwarded.
+			help = "Raise --" + q.Flag + " on all members. Deleting or compacting here would change the followed source."
+		} else if q.For == "keys" {
 			commands = []string{r.command("compact latest"), r.command("alarm disarm")}
 			help = fmt.Sprintf("Delete keys, then: %s; %s. Or raise --%s on all members.", commands[0], commands[1], q.Flag)
 		}
