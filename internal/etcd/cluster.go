@@ -39,14 +39,13 @@ type clusterServer struct {
 
 // MemberList implements etcdserverpb.ClusterServer.
 func (c *clusterServer) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
-	out := &pb.MemberListResponse{}
-	err := c.kv.read(ctx, !r.GetLinearizable(), func(v state.View) state.Code {
-		out.Members = replyMembers(v.Members())
-		return state.OK
-	})
-	if err != nil {
-		return nil, err
+	if r.GetLinearizable() {
+		if err := c.kv.readIndex(ctx, c.kv.replica.OwnReadIndex); err != nil {
+			return nil, err
+		}
 	}
+	out := &pb.MemberListResponse{}
+	c.kv.replica.Read(func(v state.View) { out.Members = replyMembers(v.Members()) })
 	out.Header = c.header()
 	return out, nil
 }

@@ -510,3 +510,5 @@ func (f *fakeReplica) restart(s *command.Settings) {
 
 // squeeze replaces each run of blanks by one.
 func squeeze(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+func (f *fakeReplica) OwnReadIndex(ctx context.Context) error { return f.ReadIndex(ctx) }

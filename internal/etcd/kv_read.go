@@ -14,7 +14,7 @@ import (
 // the call, unless the read is serializable. fn returns the result code.
 func (k *kvServer) read(ctx context.Context, serializable bool, fn func(state.View) state.Code) error {
 	if !serializable {
-		if err := k.readIndex(ctx); err != nil {
+		if err := k.readIndex(ctx, k.replica.ReadIndex); err != nil {
 			return err
 		}
 	}
@@ -77,11 +77,11 @@ func txnBytes(r *state.TxnResult) int {
 }
 
 // readIndex waits until the local state contains everything that was acknowledged before, at most for the request
-// timeout.
-func (k *kvServer) readIndex(ctx context.Context) error {
+// timeout. ask is a method of the Replica.
+func (k *kvServer) readIndex(ctx context.Context, ask func(context.Context) error) error {
 	limited, cancel := context.WithTimeout(ctx, k.requestTimeout)
 	defer cancel()
-	if err := k.replica.ReadIndex(limited); err != nil {
+	if err := ask(limited); err != nil {
 		return readError(ctx, err)
 	}
 	return nil

@@ -171,7 +171,7 @@ func (l *leaseServer) keepAlive(ctx context.Context, ids []int64) (ttls map[int6
 		return ttls, nil
 	}
 	// The leader knows leases that this member does not have yet, or not any more.
-	if err := l.kv.readIndex(ctx); err != nil {
+	if err := l.kv.readIndex(ctx, l.kv.replica.ReadIndex); err != nil {
 		return nil, err
 	}
 	ttls, _ = l.readTTLs(alive)

@@ -85,20 +85,19 @@ func (m *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.
 // alarms returns the active alarms of a type; NONE stands for all types. As in etcd, it ignores the member in the
 // request.
 func (m *maintenanceServer) alarms(ctx context.Context, of pb.AlarmType) (*pb.AlarmResponse, error) {
+	if err := m.kv.readIndex(ctx, m.kv.replica.OwnReadIndex); err != nil {
+		return nil, err
+	}
 	var found []state.Alarm
 	revision := int64(0)
-	err := m.kv.read(ctx, false, func(v state.View) state.Code {
+	m.kv.replica.Read(func(v state.View) {
 		revision = v.Revision()
 		for _, a := range v.Alarms() {
 			if of == pb.AlarmType_NONE || of == pb.AlarmType(a.Type) {
 				found = append(found, a)
 			}
 		}
-		return state.OK
 	})
-	if err != nil {
-		return nil, err
-	}
 	return replyAlarm(m.kv.header(revision), found), nil
 }
 

@@ -8,7 +8,7 @@ import (
 )
 
 // Replica is what the server needs of its member. Implementations are safe for concurrent use.
-// tidy: TrySubmit is Propose for callers that cannot wait.
+// tidy: TrySubmit is Propose for callers that cannot wait, and OwnReadIndex is a part of ReadIndex.
 type Replica interface {
 	// Propose proposes cmd, and returns once it was applied at this member. If the state machine refused it, the reason
 	// is in Result.Code. An error is a command.Outcome, which tells whether cmd may have taken effect, or wraps the
@@ -21,6 +21,8 @@ type Replica interface {
 	// ReadIndex returns once the local state contains everything that was acknowledged anywhere before the call. Its
 	// errors are those of Propose.
 	ReadIndex(ctx context.Context) error
+	// OwnReadIndex is ReadIndex for what no followed etcd has a part in: members and alarms.
+	OwnReadIndex(ctx context.Context) error
 	// Read calls fn once with a consistent view of the local state, before it returns. fn must not block, and must not
 	// keep the view. The data that it reads is immutable and may be kept.
 	Read(fn func(v state.View))

@@ -41,6 +41,8 @@ func (a alone) Subscribe(wake func()) Feed {
 	return aloneFeed{pin, cancel}
 }
 
+func (a alone) OwnReadIndex(ctx context.Context) error { return a.ReadIndex(ctx) }
+
 func (a alone) Read(fn func(v state.View)) { a.Store().Read(fn) }
 
 type aloneFeed struct {

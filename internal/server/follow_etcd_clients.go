@@ -97,8 +97,11 @@ func (c clusterAdmin) ReadIndex(ctx context.Context) error {
 			return fmt.Errorf("%w: %w", admin.ErrNoSource, err)
 		}
 	}
-	return c.Replica.ReadIndex(ctx)
+	return c.OwnReadIndex(ctx)
 }
+
+// OwnReadIndex implements etcd.Replica.
+func (c clusterAdmin) OwnReadIndex(ctx context.Context) error { return c.Replica.ReadIndex(ctx) }
 
 // keepAtEtcd renews leases at the followed etcd. A replaced etcd still does that, so the leader must confirm afterwards
 // that there was no cutover.
