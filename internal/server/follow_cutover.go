@@ -42,7 +42,7 @@ func (a followerAdmin) resume(ctx context.Context, source string) error {
 	case source == "zookeeper":
 		return zooKeeper.Resume(ctx)
 	case source == "etcd":
-		return etcd.Resume(ctx)
+		return a.m.etcdFollower.Resume(ctx)
 	case zooKeeper.Rejection() != nil && etcd.Rejection() != nil:
 		return errors.New("both sources have a verdict: see okapi follow status, and run okapi follow resume zookeeper, or okapi follow resume etcd")
 	default:

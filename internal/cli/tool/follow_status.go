@@ -49,7 +49,7 @@ func followResumeCommand(errs io.Writer) *cobra.Command {
 	}
 	cmd := resume("resume", "Clear the verdict about a source that was restored, or that was written to after a cutover", "")
 	cmd.AddCommand(resume("zookeeper", "Clear the verdict about the ZooKeeper", sourceZooKeeper),
-		resume("etcd", "Clear the verdict about the etcd", sourceEtcd))
+		resume("etcd", "Clear the verdict about the etcd, or end a rollback whose etcd is lost", sourceEtcd))
 	return cmd
 }
 

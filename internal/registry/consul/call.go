@@ -50,7 +50,7 @@ func (c *call) serve(ctx context.Context, name string, r route) (err error) {
 		return err
 	}
 	if c.node = auth.Remote(auth.Origin(c.r.RemoteAddr)); r.Cost == auth.Writes {
-		err = c.requireWritable()
+		err = c.requireWritable(c.caller)
 	}
 	if err := cmp.Or(c.checkScope(), err); err != nil {
 		return err

@@ -81,7 +81,7 @@ const (
 // runChecks runs a checker whenever there are checks and no other member does, until ctx ends.
 func (s *Server) runChecks(ctx context.Context) {
 	for hasWarned := false; wait.Sleep(ctx, checkerTick); {
-		if !wait.IsClosed(s.Serving) || s.ownKey(checkerKey).Owner != 0 || s.requireWritable() != nil || !s.hasChecks() {
+		if !wait.IsClosed(s.Serving) || s.ownKey(checkerKey).Owner != 0 || s.requireWritable(itself()) != nil || !s.hasChecks() {
 			continue
 		}
 		keep, err := s.elect(ctx)
@@ -129,7 +129,7 @@ func (k *checker) run(ctx context.Context, keep func() (bool, error)) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	k.running.Go(func() { k.runSweeps(ctx) })
-	for k.writableSince = time.Now(); k.requireWritable() == nil && wait.Sleep(ctx, checkerTick); {
+	for k.writableSince = time.Now(); k.requireWritable(itself()) == nil && wait.Sleep(ctx, checkerTick); {
 		isKept, err := keep()
 		if err == nil && !isKept {
 			return
@@ -257,7 +257,7 @@ func (k *checker) examine(ctx context.Context, w *watched, t *task) probe.Result
 func (k *checker) write(ctx context.Context, change func() error) {
 	k.writes <- struct{}{}
 	defer func() { <-k.writes }()
-	if ctx.Err() != nil || k.requireWritable() != nil { // A probe that was cancelled says nothing.
+	if ctx.Err() != nil || k.requireWritable(itself()) != nil { // A probe that was cancelled says nothing.
 		return
 	}
 	err := change()

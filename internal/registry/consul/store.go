@@ -23,10 +23,11 @@ func itself() command.Caller { return command.Caller{Protocol: command.Internal}
 
 var errInvalidSession = registry.Refuse(http.StatusInternalServerError, "invalid session: it has ended, so create another") // Patroni matches this.
 
-// requireWritable also keeps this server's keys and leases out of a followed etcd, and out of its copy.
-func (s *Server) requireWritable() (err error) {
+// requireWritable also keeps this server's keys and leases out of a followed etcd, and out of its copy. A rollback may
+// fail, so clients go on until the state machine stops them. It would not stop itself(), which has to end earlier.
+func (s *Server) requireWritable(caller command.Caller) (err error) {
 	s.Member.Data.Read(func(v state.View) {
-		if followed := v.FollowedEtcd(); followed.IsCopy() || followed.IsGivingBack() || v.Awaited.Keys {
+		if followed := v.FollowedEtcd(); followed.IsCopy() || v.Awaited.Keys || followed.IsGivingBack() && caller.Protocol == command.Internal {
 			err = registry.Refuse(http.StatusConflict, "Consul clients cannot write while okapi follows an etcd: take over first")
 		}
 	})
@@ -35,7 +36,7 @@ func (s *Server) requireWritable() (err error) {
 
 // propose carries out a command. isDone is false if the compares of a txn have failed.
 func (s *Server) propose(ctx context.Context, caller command.Caller, c command.Command) (revision int64, isDone bool, _ error) {
-	if err := s.requireWritable(); err != nil {
+	if err := s.requireWritable(caller); err != nil {
 		return 0, false, err
 	}
 	result, err := s.Registry.Propose(ctx, caller, c)

@@ -175,6 +175,14 @@ func (u *etcdUndo) catchUp(ctx context.Context) error {
 	}
 }
 
+// Resume is Records.Resume. It also gives up a failed undo that waits for its etcd.
+func (f *Follower) Resume(ctx context.Context) error {
+	giveUp := func(r *follow.Record) {
+		r.Cutover.GivenUp = r.Cutover.GivenUp || r.Cutover.Action == follow.Undo && r.Cutover.Unsettled != ""
+	}
+	return errors.Join(f.o.Records.Set(ctx, giveUp), f.o.Records.Resume(ctx))
+}
+
 // cancelUndo lets clients go on here, and stops the writes at the etcd again. It records how far the etcd has come.
 func (f *Follower) cancelUndo(ctx context.Context, a *follow.ActiveAttempt) error {
 	now := f.o.followed()
@@ -185,11 +193,11 @@ func (f *Follower) cancelUndo(ctx context.Context, a *follow.ActiveAttempt) erro
 	}
 	end := &command.FollowEtcd{Revision: now.Revision, Term: a.Term}
 	source, _, err := f.connect(ctx)
-	if errors.Is(err, errOtherEtcd) {
-		return follow.Propose(ctx, f.o.Member, end) // It is not for this cluster to stop.
+	if errors.Is(err, errOtherEtcd) || err != nil && a.GivenUp {
+		return follow.Propose(ctx, f.o.Member, end) // If that etcd comes back, checkReplaced reports it.
 	}
 	if err != nil {
-		return fmt.Errorf("stop the writes at the etcd: %w", err)
+		return fmt.Errorf("stop the writes at the etcd (if it is lost for good, run okapi follow resume etcd): %w", err)
 	}
 	defer source.close()
 	if err := source.stopWrites(ctx, a.Fence); err != nil {
