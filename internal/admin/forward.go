@@ -11,15 +11,20 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/support/parallel"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // gatherTimeout is how long another member may take for a small answer.
 const gatherTimeout = 2 * time.Second
+
+// leaderPoll is the time between two looks at who leads, while a request for the leader is under way.
+const leaderPoll = 200 * time.Millisecond
 
 // serveCluster registers the requests whose answer depends on the member. They take the parameter member.
 func (d handlers) serveCluster(mux *http.ServeMux, o Options) {
@@ -71,7 +76,7 @@ func (d handlers) forward(w http.ResponseWriter, r *http.Request, caller command
 		defer cancel()
 		ctx = limited
 	}
-	got, err := d.peers.send(ctx, to, request)
+	got, err := d.send(ctx, to, request)
 	switch {
 	case err == nil:
 		begin(w)
@@ -87,6 +92,31 @@ func (d handlers) forward(w http.ResponseWriter, r *http.Request, caller command
 			Code:  api.CodeUnknownOutcome,
 		})
 	}
+}
+
+// send is Peers.send. It gives up a request for the leader soon after another member leads: the former one may hang.
+func (d handlers) send(ctx context.Context, to api.ID, request peerRequest) (*response, error) {
+	if route, _, _ := strings.Cut(request.path, "?"); route != "follow" {
+		return d.peers.send(ctx, to, request)
+	}
+	grace := gatherTimeout
+	if request.method != http.MethodGet {
+		grace = requestTimeout // A former leader that runs learns the outcome of its cutover.
+	}
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watching.Go(func() {
+		for led := time.Now(); wait.Sleep(ctx, leaderPoll); {
+			if leader := d.cluster.Describe().Leader; leader == to || leader == 0 {
+				led = time.Now()
+			} else if time.Since(led) > grace {
+				cancel(errors.New("another member leads now"))
+			}
+		}
+	})
+	return d.peers.send(ctx, to, request)
 }
 
 func forwarded(r *http.Request, caller command.Caller) peerRequest {

@@ -398,18 +398,20 @@ func (t *memberTool) transfer(ctx context.Context, to api.Transfer) (members api
 }
 
 // askLeader sends a request that only the leader can answer, and decodes the answer into out. It tries the endpoints,
-// and then the leader's own address.
+// and then the leader's own address. If the leader is unreachable and has been replaced, it asks the new one.
 func (t *memberTool) askLeader(ctx context.Context, method, path string, body, out any) error {
 	members, err := t.ask(ctx, http.MethodGet, "members", nil)
 	if err != nil {
 		return err
 	}
-	if members.Forwards && members.Leader != 0 {
-		path = forMember(path, members.Leader)
-	}
 	last := fmt.Errorf("%w at %s: check --endpoints", client.ErrNoAnswer, t.Endpoints)
-	isFinal := func(endpoint string) bool {
-		response, err := t.First(ctx, []string{endpoint}, method, path, body)
+	var isFinal func(endpoint string) bool
+	isFinal = func(endpoint string) bool {
+		target := path
+		if members.Forwards && members.Leader != 0 {
+			target = forMember(path, members.Leader)
+		}
+		response, err := t.First(ctx, []string{endpoint}, method, target, body)
 		if err == nil {
 			err = client.ReadAnswer(response, out)
 		}
@@ -418,7 +420,12 @@ func (t *memberTool) askLeader(ctx context.Context, method, path string, body, o
 			return false
 		case p.Code == api.CodeUnreachable:
 			last = fmt.Errorf("%w for the leader: %v", client.ErrNoAnswer, err)
-			return false
+			now, err := t.askOne(ctx, []string{endpoint}, http.MethodGet, "members", nil)
+			if err != nil || now.Cluster != members.Cluster || now.Leader == 0 || now.Leader == members.Leader {
+				return false
+			}
+			members = now
+			return isFinal(endpoint)
 		default:
 			last = err
 			return p.Code != api.CodeNotLeader
