@@ -66,11 +66,20 @@ func (t *memberTool) sourceToFinish(ctx context.Context, named string) (string, 
 }
 
 func (t *memberTool) rehearse(ctx context.Context, source string) error {
-	now, err := t.following(ctx, http.MethodPost, api.FollowChange{Action: "rehearse", Source: source})
+	now, err := t.risks(ctx, source)
 	if err != nil {
 		return err
 	}
 	return t.printAnswer(&now, cmp.Or(warningLines(&now), "No risk was found.")+"\nNothing was changed.")
+}
+
+// risks asks the leader for the warnings about a cutover. That changes nothing, so the outcome is never unknown.
+func (t *memberTool) risks(ctx context.Context, source string) (api.Following, error) {
+	now, err := t.following(ctx, http.MethodPost, api.FollowChange{Action: "rehearse", Source: source})
+	if client.CodeOf(err) == api.CodeUnknownOutcome {
+		err = fmt.Errorf("%w for the leader, and nothing was changed: try again", client.ErrNoAnswer)
+	}
+	return now, err
 }
 
 func warningLines(now *api.Following) string {
@@ -83,8 +92,12 @@ func warningLines(now *api.Following) string {
 
 // finish shows the risks, and takes over from a source.
 func (t *memberTool) finish(ctx context.Context, source string, consent *confirmation) error {
-	// The cutover reports an error itself, and an earlier release has no rehearsal.
-	if found, _ := t.following(ctx, http.MethodPost, api.FollowChange{Action: "rehearse", Source: source}); len(found.Warnings) > 0 {
+	switch found, err := t.risks(ctx, source); {
+	case client.CodeOf(err) == "follows": // The cutover makes the same checks, or attaches to one that has passed them.
+	case client.CodeOf(err) == api.CodeBadRequest: // An earlier release has no rehearsal.
+	case err != nil:
+		return err
+	case len(found.Warnings) > 0:
 		if err := consent.AskOrWarn(ctx, warningLines(&found), "take over, in "+t.Cluster()); err != nil {
 			return err
 		}
