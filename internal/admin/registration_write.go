@@ -39,7 +39,8 @@ func locationOf(v state.View, path string) location {
 // needsEdits returns the current value for keysFull.
 func (g *registration) needsEdits() (needs bool) {
 	g.data.Read(func(v state.View) {
-		needs = v.HasAlarm(command.AlarmNoSpace) && g.name.Node() && v.Level() >= command.LevelEdits
+		following := v.Following() // An edit would be forwarded, and no txn could remove its znode.
+		needs = v.HasAlarm(command.AlarmNoSpace) && g.name.Node() && v.Level() >= command.LevelEdits && !following.IsCopy()
 	})
 	return needs
 }
