@@ -13,12 +13,13 @@ import (
 func etcdAccessWarnings(cfg *config.Config) []string {
 	user, _ := cfg.FollowEtcdLogin()
 	isOpen := cfg.TrustedCAFile == "" && !cfg.ClientCertAuth || slices.ContainsFunc(cfg.ListenClientURLs, func(u string) bool { return !config.IsSecure(u) })
-	if cfg.FollowEtcdCertFile == "" || user != "" || !isOpen {
+	hasRegistries := len(cfg.ListenNacos)+len(cfg.ListenConsul)+len(cfg.ListenEureka) > 0
+	if cfg.FollowEtcdCertFile == "" || user != "" || !isOpen && !hasRegistries {
 		return nil
 	}
 	return []string{
 		"okapi shows the etcd a client certificate, and serves its keys to clients without one, unless the etcd has users: " +
-			"use only https, with --trusted-ca-file.",
+			"use only https, with --trusted-ca-file, and no port for Nacos, Consul or Eureka.",
 	}
 }
 

@@ -19,4 +19,7 @@ func TestAccessWarnings(t *testing.T) {
 		}
 		cfg.ZooKeeperRequiredSchemes, cfg.TrustedCAFile, cfg.ListenClientURLs = []string{"sasl"}, "ca.pem", []string{"https://localhost:2379"}
 	}
+	if cfg.ListenConsul = []string{"localhost:8500"}; len(etcdAccessWarnings(&cfg)) != 1 {
+		t.Error("no warning for a Consul port, which takes no certificates")
+	}
 }
