@@ -6,7 +6,7 @@ import (
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
-// With full disks, the copy stands still. No write goes to a source then.
+// With full disks, the copy stands still. No write goes to a source then, and none sends its changes in vain.
 func TestFollowWithFullDisk(t *testing.T) {
 	if !harness.InMounts(t, tools) {
 		return
@@ -23,4 +23,9 @@ func TestFollowWithFullDisk(t *testing.T) {
 	if r, err := etcdClient(t, etcd).Get(t.Context(), "a"); err != nil || r.Count > 0 {
 		t.Errorf("the etcd has %v, %v", r, err)
 	}
+	runEtcdctl(t, etcd, "put b the-value")
+	o.await("gets nothing new", "follow status")
+	requireNoNewWatch(t, etcd)
+	disk.Empty()
+	o.await("the-value", "get key:b")
 }

@@ -1,0 +1,216 @@
+package conformance
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
+	"github.com/okapi-kv/okapi/test/harness"
+)
+
+// callsAt returns how many calls of a method an etcd has begun.
+func callsAt(t *testing.T, etcd *harness.Member, method string) (n int) {
+	t.Helper()
+	metrics, err := harness.Metrics(etcd)
+	succeed(t, err)
+	for _, found := range regexp.MustCompile(`grpc_server_started_total\{grpc_method="`+method+`".* (\d+)`).FindAllStringSubmatch(metrics, -1) {
+		one, err := strconv.Atoi(found[1])
+		succeed(t, err)
+		n += one
+	}
+	return n
+}
+
+// requireNoNewWatch fails if a follower whose copy stands still asks the etcd for its changes again.
+func requireNoNewWatch(t *testing.T, etcd *harness.Member) {
+	t.Helper()
+	before := callsAt(t, etcd, "Watch")
+	time.Sleep(4 * time.Second)
+	if now := callsAt(t, etcd, "Watch"); now != before || now == 0 {
+		t.Errorf("the etcd had %d watches, and then %d", before, now)
+	}
+}
+
+// A copy would end the leases that the etcd lacks. So it begins only when the cluster has none.
+func TestFollowEtcdKeepsOwnLeases(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	etcd := harness.NewEtcd(t, tools)
+	etcd.Start()
+	etcd.WaitReady()
+	for i := range 10 { // The revision of okapi must be below that of the etcd.
+		runEtcdctl(t, etcd, fmt.Sprint("put a ", i))
+	}
+	o := trial{t: t, Cluster: harness.NewCluster(t, tools, 1)}
+	o.Start()
+	const instance = "services/web/instances/a?ttl=1h&address=10.0.0.6:80"
+	if answer := callAPI(apiOf(o.Members[0]), http.MethodPut, instance, ""); answer.Code != http.StatusOK {
+		t.Fatal(answer.Body)
+	}
+	o.Terminate()
+	harness.Set(o.Members[0], "--follow-etcd", "http://"+etcd.Client)
+	o.Start()
+	time.Sleep(3 * time.Second)
+	o.want("10.0.0.6", "get /services/web/a")
+	o.want("or have leases", "follow status")
+	o.want("has data of its own", "status")
+	callAPI(apiOf(o.Members[0]), http.MethodDelete, instance, "")
+	o.await("equal at", "follow status")
+}
+
+// Each login costs the etcd a password hash. Requests share one, at a new connection and after a token has expired.
+func TestFollowEtcdSharesLogins(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	etcd := harness.NewEtcd(t, tools, "--auth-token-ttl", "2")
+	etcd.Start()
+	etcd.WaitReady()
+	o := followWithLogins(t, 1, etcd)
+	o.Terminate()
+	o.Start()
+	o.await("equal at", "follow status")
+	here, err := clientv3.New(clientv3.Config{Endpoints: []string{o.Members[0].Client}, Username: "root", Password: "secret", Logger: zap.NewNop()})
+	succeed(t, err)
+	defer here.Close()
+	for range 2 {
+		before := callsAt(t, etcd, "Authenticate")
+		var writers sync.WaitGroup
+		for i := range 30 {
+			writers.Go(func() {
+				if _, err := here.Put(t.Context(), fmt.Sprint("k", i), ""); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		writers.Wait()
+		if logins := callsAt(t, etcd, "Authenticate") - before; logins > 5 { // The leader has a login of its own.
+			t.Errorf("30 writes cost %d logins", logins)
+		}
+		time.Sleep(4 * time.Second)
+	}
+}
+
+// Above the quota, the next lease stops the copy. okapi says so, and neither loads the etcd nor advises changing it.
+func TestFollowEtcdAboveQuota(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	etcd := harness.NewEtcd(t, tools)
+	etcd.Start()
+	etcd.WaitReady()
+	o := startTrial(t, 1, "--follow-etcd", "http://"+etcd.Client, "--quota-backend-bytes", "1000000")
+	there := etcdClient(t, etcd)
+	for range 12 {
+		succeed(t, errorOf(there.Put(t.Context(), "large", strings.Repeat("x", 100_000))))
+	}
+	lease, err := there.Grant(t.Context(), 600)
+	succeed(t, err)
+	succeed(t, errorOf(there.Put(t.Context(), "lock", "", clientv3.WithLease(lease.ID))), errorOf(there.Put(t.Context(), "later", "")))
+	o.await("higher --quota-backend-bytes", "follow status")
+	requireNoNewWatch(t, etcd)
+	if status := o.run("status").Out; strings.Contains(status, "okapi compact") || !strings.Contains(status, "Raise --quota-backend-bytes") {
+		t.Errorf("status advises: %s", status)
+	}
+	runEtcdctl(t, o.Members[0], "alarm list", "member list")
+	o.Terminate()
+	harness.Set(o.Members[0], "--quota-backend-bytes", "10000000")
+	o.Start()
+	o.await("equal at", "follow status")
+}
+
+// A lease without keys reaches the copy only with the next list.
+func TestFollowEtcdKnowsANewLease(t *testing.T) {
+	o, etcd := startEtcdTrial(t)
+	here, there := etcdClient(t, o.Members...), etcdClient(t, etcd)
+	for range 3 {
+		lease, err := there.Grant(t.Context(), 600)
+		succeed(t, err)
+		if got, err := here.TimeToLive(t.Context(), lease.ID); err != nil || got.TTL <= 0 || got.GrantedTTL != 600 {
+			t.Fatalf("got %+v, %v", got, err)
+		}
+	}
+}
+
+// The etcd is lost during a rollback. Consul's clients go on, and the operator can end the rollback.
+func TestWayBackToLostEtcd(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	etcd, consul := harness.NewEtcd(t, tools), harness.FreeAddress(t)
+	etcd.Start()
+	etcd.WaitReady()
+	address, txns := recordTxns(t, etcdClient(t, etcd).ActiveConnection())
+	o := startTrial(t, 1, "--follow-etcd", "http://"+address, "--listen-consul", consul)
+	o.await("belong to this cluster now", "follow finish")
+	write := putAt(t, etcdClient(t, o.Members...))
+	for i := range 3 * cap(txns) { // The proxy blocks when txns is full.
+		succeed(t, write(fmt.Sprint("k", i)))
+	}
+	put := func(path string) string {
+		t.Helper()
+		status, body := callURL(t, http.MethodPut, "http://"+consul+"/v1/"+path)
+		if status != http.StatusOK {
+			t.Fatalf("PUT %s: %d %s", path, status, body)
+		}
+		return body
+	}
+	session := strings.Split(put("session/create"), `"`)[3]
+	var undo sync.WaitGroup
+	undo.Go(func() { o.run("follow undo") })
+	waittest.Until(t, "the rollback is under way", func() bool { return len(txns) == cap(txns) })
+	etcd.Kill()
+	undo.Wait()
+	o.await("okapi follow resume etcd", "status")
+	put("session/renew/" + session)
+	put("kv/leader?acquire=" + session)
+	o.want("see okapi follow status", "follow resume etcd")
+	o.await("Healthy", "status")
+	etcd.Start() // It has a part of the rollback, and no alarm.
+	o.await("Clients write to the etcd", "status")
+}
+
+func TestFollowStatusPassesFrozenLeader(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	etcd := harness.NewEtcd(t, tools)
+	etcd.Start()
+	etcd.WaitReady()
+	o := startTrial(t, 3, "--follow-etcd", "http://"+etcd.Client)
+	leader := o.Leader()
+	other := o.Others(leader)[0]
+	leader.Signal(syscall.SIGSTOP)
+	defer leader.Signal(syscall.SIGCONT)
+	if answer := tools.RunOkapi(t, "follow", "status", "--endpoints", other.Client); !strings.Contains(answer.Out, etcd.Client) {
+		t.Error(answer)
+	}
+}
+
+// During NOSPACE the registry writes with edits, which a follower would forward.
+func TestFollowRegistersNothingWithFullKeys(t *testing.T) {
+	ensemble := startEnsemble(t, 1)
+	nacos := strings.Replace(harness.FreeAddress(t), "127.0.0.1", "127.0.0.3", 1) // It takes a second port too.
+	m := startTrial(t, 1, "--follow-zookeeper", ensemble.Members[0].Peer, "--listen-nacos", nacos).Members[0]
+	alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE, MemberID: 1}
+	succeed(t, errorOf(pb.NewMaintenanceClient(etcdClient(t, m).ActiveConnection()).Alarm(t.Context(), alarm)))
+	status, body := callURL(t, http.MethodPost, "http://"+nacos+"/nacos/v1/ns/instance?serviceName=web&ip=10.0.0.5&port=80&ephemeral=false")
+	if exists, _, err := connectZK(t, ensemble.Members[0].ZooKeeper).Exists("/services"); exists || err != nil || status == http.StatusOK {
+		t.Errorf("the ZooKeeper has /services: %t, %v; the answer is %d %s", exists, err, status, body)
+	}
+}
+
+func callURL(t *testing.T, method, url string) (status int, body string) {
+	t.Helper()
+	request, err := http.NewRequestWithContext(t.Context(), method, url, nil)
+	succeed(t, err)
+	answer, err := http.DefaultClient.Do(request)
+	succeed(t, err)
+	defer answer.Body.Close()
+	text, err := io.ReadAll(answer.Body)
+	succeed(t, err)
+	return answer.StatusCode, string(text)
+}
