@@ -1,11 +1,8 @@
 package follow
 
 import (
-	"context"
 	"fmt"
 	"time"
-
-	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // SnapshotPauseMax is the longest time between two attempts that cost the source a snapshot.
@@ -35,14 +32,4 @@ func (free FreeBytes) Require(bytes int64) error {
 		return fmt.Errorf("okapi needs at least %d MiB of disk space above its --disk-reserve: free some space", bytes>>20+1)
 	}
 	return nil
-}
-
-// Await waits until there is room, at most for HopelessInterval. Without room, the source would send all that the copy
-// lacks to each new connection, in vain.
-func (free FreeBytes) Await(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, HopelessInterval)
-	defer cancel()
-	for ctx.Err() == nil && free.Require(0) != nil {
-		wait.Sleep(ctx, RetryInterval)
-	}
 }

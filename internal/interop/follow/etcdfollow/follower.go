@@ -135,21 +135,18 @@ func (f *Follower) Run(ctx context.Context) error {
 			f.distrustUsers(ctx)
 			f.report(err)
 		}
-		f.pauseAfter(ctx, err)
+		wait.Sleep(ctx, f.pauseAfter(err))
 	}
 	return nil
 }
 
-// pauseAfter waits until the next connection is worth its cost: the etcd sends all that the copy lacks to each.
-func (f *Follower) pauseAfter(ctx context.Context, err error) {
-	pause := follow.RetryInterval
-	switch {
-	case errors.Is(err, command.DiskFull):
-		f.o.Free.Await(ctx)
-	case errors.Is(err, follow.ErrKeysInTree), errors.Is(err, follow.ErrOwnRevisions), errors.Is(err, errQuota), errors.Is(err, command.TooMany):
-		pause = follow.HopelessInterval
+// pauseAfter returns the time until the next connection. The etcd sends all that the copy lacks to each.
+func (f *Follower) pauseAfter(err error) time.Duration {
+	pause := follow.RetryInterval + f.snapshots.Left()
+	if errors.Is(err, follow.ErrKeysInTree) || errors.Is(err, follow.ErrOwnRevisions) || errors.Is(err, errQuota) || errors.Is(err, command.TooMany) {
+		return max(pause, follow.HopelessInterval)
 	}
-	wait.Sleep(ctx, max(pause, follow.RetryInterval+f.snapshots.Left()))
+	return pause
 }
 
 // report logs a problem once.
@@ -186,7 +183,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	if !able || now.IsGivingBack() {
 		return f.maintainReplaced(ctx, &now)
 	}
-	if err := f.o.Records.Rejection(); err != nil {
+	if err := cmp.Or(f.o.Records.Rejection(), f.o.Free.Require(0)); err != nil {
 		return err
 	}
 	f.renewer.disconnect()
