@@ -47,13 +47,17 @@ func (g *registration) needsEdits() (needs bool) {
 
 // item reads an item. The empty item stands for none.
 func (g *registration) item(at location) (it state.Item, _ error) {
-	var code state.Code
+	code := state.Incomplete
 	g.data.Read(func(v state.View) {
-		it, code = state.Browse(v, &g.Caller).Item(at.name.Path+at.name.Key, at.name.Node())
+		if b := state.Browse(v, &g.Caller); !b.IsIncomplete(at.name.Node()) {
+			it, code = b.Item(at.name.Path+at.name.Key, at.name.Node())
+		}
 	})
 	switch code {
 	case state.OK:
 		return it, nil
+	case state.Incomplete:
+		return it, ErrIncomplete
 	case state.NoNode, state.KeyNotFound:
 		return state.Item{}, nil
 	}

@@ -74,6 +74,7 @@ func TestRegistriesRefuseBeforeTheZnodesAreCopied(t *testing.T) {
 		s.env = []string{flag}
 		s.serveRegistries(m)
 		m.wantIncomplete("503", "GET /okapi/v1/services", "GET /okapi/v1/services/web", "GET /okapi/v1/locks", "GET /okapi/v1/locks?name=/a",
+			"PUT /okapi/v1/services/web/instances/a", "DELETE /okapi/v1/services/web/instances/a",
 			"GET "+appConfig, "POST cs/configs/listener Listening-Configs=a.yml%02g%02ff%01", "GET ns/instance"+webInstance,
 			"GET ns/instance/list?serviceName=web", "GET ns/service/list?pageSize=9", "PUT ns/instance/beat"+webInstance, "DELETE ns/instance"+webInstance,
 			"GET /eureka/apps", "GET /eureka/apps/delta", "GET /eureka/apps/WEB", "GET /eureka/instances/a", "GET /eureka/vips/web",
