@@ -4,6 +4,9 @@ package consul
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -151,4 +154,24 @@ func TestLongHolder(t *testing.T) {
 	first.Signal(syscall.SIGSTOP)
 	waittest.Until(t, "a holder without a quorum gives up", func() bool { return wait.IsClosed(nextLost) })
 	effort.AtMost(t, "giving up without a quorum", time.Since(began), 15*time.Second) // The last renewal is at most 5 s old.
+}
+
+// A client that exits does not wait for the answer. Its session has no TTL, so the lock would stay.
+func TestDestroyOutlastsItsClient(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	follower := c.Others(c.Leader())[0] // Its request waits for the leader.
+	address, client := c.consul[follower], c.client(t, follower)
+	for range 5 {
+		id, _, err := client.Session().CreateNoChecks(&api.SessionEntry{}, nil)
+		must(t, err)
+		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", address)
+		must(t, err)
+		_, err = fmt.Fprintf(conn, "PUT /v1/session/destroy/%s?token=%s HTTP/1.1\r\nHost: %s\r\nContent-Length: 2\r\n\r\n{}", id, token, address)
+		must(t, errors.Join(err, conn.Close()))
+		waittest.Until(t, "the session has ended", func() bool {
+			session, _, err := client.Session().Info(id, nil)
+			return err == nil && session == nil
+		})
+	}
 }

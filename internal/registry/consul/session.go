@@ -127,6 +127,7 @@ func (c *call) renewSession(ctx context.Context) (any, error) {
 }
 
 func (c *call) destroySession(ctx context.Context) (any, error) {
+	ctx = context.WithoutCancel(ctx) // A client that exits may not wait. Ids are random, so this ends no later session.
 	s, err := c.currentSession(ctx)
 	if s != nil {
 		err = c.revoke(ctx, c.caller, s.lease)
