@@ -52,7 +52,7 @@ func (a followerAdmin) describeEtcd() *api.FollowingEtcd {
 			out.Problem = cmp.Or(out.Problem, "its users or roles have changed, and requests wait until okapi has copied them")
 		}
 		if len(flags.Servers) > 0 && !now.IsCopy() && len(now.Servers) == 0 {
-			if out.NotEmpty = v.Level() >= command.LevelFollowing && !v.MayFollowEtcd(); !out.NotEmpty {
+			if out.NotEmpty = v.Level() >= command.LevelFollowing && !a.m.etcdRecords.MayFollowEtcd(v); !out.NotEmpty {
 				out.Phase, out.Servers = phaseStarting, flags.Servers
 			}
 		}

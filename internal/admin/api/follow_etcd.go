@@ -6,7 +6,7 @@ type FollowingEtcd struct {
 	// are there, and then "following". It is "giving back" while a replaced etcd gets the changes of this cluster. It
 	// is empty if the cluster follows no etcd.
 	Phase string `json:"phase,omitempty"`
-	// NotEmpty says that the cluster cannot begin to follow, because clients have written keys here, or have leases.
+	// NotEmpty says that the cluster cannot begin to follow, because clients have written keys here, or had leases.
 	NotEmpty bool `json:"not_empty,omitempty"`
 	// Servers are the client URLs of the etcd.
 	Servers []string `json:"servers,omitempty"`

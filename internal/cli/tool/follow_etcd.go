@@ -32,8 +32,8 @@ func followingEtcdText(now *api.FollowingEtcd) string {
 	case now.Phase == "starting":
 		return "is about to follow the etcd of " + from
 	case now.NotEmpty:
-		return "follows no etcd, because clients have written keys here, or have leases: only a cluster without both can begin to follow. " +
-			"Start one with another --data-dir"
+		return "follows no etcd, because clients have written keys here, or have leases: start a cluster with another --data-dir. " +
+			"If this one had only leases, and they have ended, run okapi follow resume"
 	case now.Phase == "":
 		return "follows no etcd"
 	case server == "" && problem == "":

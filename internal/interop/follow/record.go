@@ -54,6 +54,9 @@ type Record struct {
 	RaftIndex uint64 `json:"raft_index,omitempty"`
 	// Restored says that this has happened. Nothing is forwarded until all keys are compared.
 	Restored bool `json:"restored,omitempty"`
+	// HadLeases says that the cluster had leases when it was told to follow an etcd. Only the operator clears that.
+	// Otherwise following would begin by surprise, while the last registered instance restarts.
+	HadLeases bool `json:"had_leases,omitempty"`
 }
 
 // Flags are the flags of one member. They count for the whole cluster.
@@ -89,8 +92,20 @@ func NewRecords(m Member, source command.Source, self uint64, own Flags) *Record
 func Awaited(v state.View, zooKeeper, etcd *Records) state.Awaited {
 	return state.Awaited{
 		Znodes: len(zooKeeper.flagsIn(v).Servers) > 0 && v.CanBecomeCopy(),
-		Keys:   len(etcd.flagsIn(v).Servers) > 0 && v.CanCopyEtcd(),
+		Keys:   len(etcd.flagsIn(v).Servers) > 0 && etcd.CanCopyEtcd(v),
 	}
+}
+
+// CanCopyEtcd is View.CanCopyEtcd, unless the Record says HadLeases.
+func (s *Records) CanCopyEtcd(v state.View) bool {
+	r, _ := s.In(v)
+	return !r.HadLeases && v.CanCopyEtcd()
+}
+
+// MayFollowEtcd is View.MayFollowEtcd, with the CanCopyEtcd of s.
+func (s *Records) MayFollowEtcd(v state.View) bool {
+	now := v.FollowedEtcd()
+	return v.MayFollowEtcd() && (now.IsCopy() || s.CanCopyEtcd(v))
 }
 
 // AwaitedInBackup is Awaited for a state without a member.
@@ -141,14 +156,15 @@ func (s *Records) flagsIn(v state.View) Flags {
 	return all
 }
 
-// Resume clears Record.Rejected, so that the leader compares the source with the copy again. It also drops the flags of
-// removed members: a read-only trial does not end by itself.
+// Resume clears Record.Rejected and HadLeases, so that the leader compares the source with the copy again. It also
+// drops the flags of removed members: a read-only trial does not end by itself.
 func (s *Records) Resume(ctx context.Context) error {
 	return s.Update(ctx, func(v state.View, r *Record) error {
 		if r.Rejected != "" && s.source == command.SourceZooKeeper {
 			r.LedEpochs, r.Sent, r.Checked = nil, nil, state.LastOfEpoch(v.Zxid())
 		}
 		r.Rejected, r.Restored, r.Flags = "", r.Restored && r.Rejected == "", maps.Clone(r.Flags)
+		r.HadLeases = false
 		maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := v.Members().ByID(id); return !is })
 		return nil
 	})

@@ -171,7 +171,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	var leases map[int64]int64
 	hasWork := f.o.Member.Leads() && len(f.o.servers(f.o.followed()).URLs) > 0
 	f.o.Member.Read(func(v state.View) {
-		if now, term, able = v.FollowedEtcd(), follow.TermOf(v), v.MayFollowEtcd(); hasWork && able {
+		if now, term, able = v.FollowedEtcd(), follow.TermOf(v), f.o.Records.MayFollowEtcd(v); hasWork && able {
 			leases = leasesAt(v, now.Revision) // Each member of any cluster polls here, and there may be millions.
 		}
 	})

@@ -183,7 +183,7 @@ func (s *etcdSource) renew(ctx context.Context, ids []int64) (renewed []int64, e
 func (f *Follower) maintainReplaced(ctx context.Context, now *state.FollowedEtcd) error {
 	if len(now.Servers) == 0 {
 		f.setStatus(func(s *Status) { *s = Status{} })
-		return nil
+		return f.o.Records.Update(ctx, noteOwnLeases)
 	}
 	f.connectRenewer(ctx)
 	if f.renewer.source != nil {
@@ -195,6 +195,12 @@ func (f *Follower) maintainReplaced(ctx context.Context, now *state.FollowedEtcd
 		}
 	}
 	return f.checkReplaced(ctx)
+}
+
+// noteOwnLeases sets Record.HadLeases, for a cluster that is told to follow an etcd and cannot begin.
+func noteOwnLeases(v state.View, r *follow.Record) error {
+	r.HadLeases = r.HadLeases || v.Count().Leases > 0
+	return nil
 }
 
 // connectRenewer connects the renewer to the leader of the etcd, and again when that changes.

@@ -265,8 +265,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	var term uint64
 	var able, waits bool
 	f.o.Member.Read(func(v state.View) {
-		keys := v.FollowedEtcd()
-		waits = keys.Phase == command.Copying || keys.Phase == command.NotFollowing && len(keys.Servers) == 0
+		waits = v.FollowedEtcd().Phase == command.Copying || f.o.Etcd.CanCopyEtcd(v)
 		now, zxid, term = v.Following(), v.Zxid(), follow.TermOf(v)
 		able = v.MayFollow()
 	})
