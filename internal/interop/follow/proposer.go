@@ -112,7 +112,7 @@ const (
 // These errors say why a cluster can never copy an etcd.
 var (
 	ErrKeysInTree   = errors.New("the etcd has keys below the prefix of okapi's znodes: start okapi with a new data directory and another --tree-prefix")
-	ErrOwnRevisions = errors.New("the revision of this cluster is already above that of the etcd: start okapi with a new data directory")
+	ErrOwnRevisions = errors.New("the revision of this cluster is already above that of the etcd: follow it with a new data directory, and remove the flag here")
 )
 
 // ExpectOK returns an error if a command was refused. Only then does the copy lack something.

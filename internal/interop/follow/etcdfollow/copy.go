@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"sort"
+	"strings"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -42,7 +43,11 @@ func (w *writer) copySnapshot(ctx context.Context) error {
 		return w.proposer.Settle(ctx)
 	}
 	err := etcdfile.ReadKeys(name, func(k etcdfile.Keys) error {
-		err := follow.InTurn(w.f.requireMayFollow, func() error { return w.checkPast(k) }, func() error { return w.f.acceptRestore(ctx) })
+		err := follow.InTurn(
+			func() error { return w.f.checkFirstCopy(k) },
+			func() error { return w.checkPast(k) },
+			func() error { return w.f.acceptRestore(ctx) },
+		)
 		if err != nil {
 			return err
 		}
@@ -71,10 +76,27 @@ func (w *writer) copySnapshot(ctx context.Context) error {
 	return phase(command.Following)
 }
 
-// requireMayFollow checks again after the download of a snapshot. A member that lags may have granted a lease since.
-func (f *Follower) requireMayFollow() (err error) {
+// checkFirstCopy returns an error if a first copy could not be completed. Once it has begun, there is no way back, and
+// the cluster cannot serve or back up its own data.
+func (f *Follower) checkFirstCopy(k etcdfile.Keys) error {
+	if f.o.followed().IsCopy() {
+		return nil
+	}
+	var settings command.Settings
+	f.o.Member.Read(func(v state.View) { settings, _ = v.Settings() })
+	revision := max(k.Compacted(), 1)
+	err := k.EachVersion(func(kv *state.KeyValue, _ bool) error {
+		if revision = max(revision, kv.ModRevision); settings.TreePrefix != "" && strings.HasPrefix(kv.Key, settings.TreePrefix) {
+			return follow.ErrKeysInTree
+		}
+		return nil
+	})
 	f.o.Member.Read(func(v state.View) {
-		if !v.MayFollowEtcd() {
+		switch {
+		case err != nil:
+		case revision < v.Revision():
+			err = follow.ErrOwnRevisions
+		case !f.o.Records.MayFollowEtcd(v): // A member that lags may have granted a lease during the download.
 			err = errors.New("clients have keys or leases in this cluster")
 		}
 	})
