@@ -64,6 +64,7 @@ func (e *playedEtcd) serve(t *testing.T) string {
 	}
 	server := grpc.NewServer()
 	pb.RegisterKVServer(server, e)
+	pb.RegisterLeaseServer(server, playedLeases{})
 	pb.RegisterMaintenanceServer(server, playedStatus{alarms: e.alarms})
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(server.Stop)

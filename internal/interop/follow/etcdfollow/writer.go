@@ -205,7 +205,9 @@ func (w *writer) copyLeases(ctx context.Context) error {
 			}
 			settled = true
 		}
-		if hasKeys(w.f.o.Member, id) {
+		if stays, err := w.isInUse(ctx, id); err != nil {
+			return err
+		} else if stays {
 			continue
 		}
 		delete(w.leases, id)
@@ -239,11 +241,13 @@ func (w *writer) noteUnlisted(ctx context.Context) error {
 	return nil
 }
 
-// hasKeys reports whether a lease has keys here.
-func hasKeys(m follow.Member, id int64) (has bool) {
-	m.Read(func(v state.View) {
-		l, _ := v.Lease(id)
-		has = l.Keys > 0
-	})
-	return has
+// isInUse reports whether a lease must stay, although a list lacks it. A grant has no revision, so a lease of a
+// snapshot may be newer than the list. Its znodes are only here, so the etcd has to confirm its end.
+func (w *writer) isInUse(ctx context.Context, id int64) (bool, error) {
+	var here state.Lease
+	if w.f.o.Member.Read(func(v state.View) { here, _ = v.Lease(id) }); here.Keys > 0 || here.Ephemerals == 0 {
+		return here.Keys > 0, nil
+	}
+	_, ttl, err := w.source.lease(ctx, id)
+	return ttl > 0, shorten(err)
 }

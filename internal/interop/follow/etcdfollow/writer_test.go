@@ -1,6 +1,10 @@
 package etcdfollow
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,8 +56,45 @@ func TestLeaseOfPendingKey(t *testing.T) {
 		if err := w.proposer.Settle(t.Context()); err != nil {
 			t.Errorf("the connection would end: %v", err)
 		}
-		if !hasKeys(s, 7) {
-			t.Error("the lease has lost its key")
-		}
+		s.Read(func(v state.View) {
+			if l, _ := v.Lease(7); l.Keys == 0 {
+				t.Error("the lease has lost its key")
+			}
+		})
 	})
+}
+
+// playedLeases has only the lease 7.
+type playedLeases struct{ pb.UnimplementedLeaseServer }
+
+func (playedLeases) LeaseTimeToLive(_ context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
+	if r.ID != 7 {
+		return &pb.LeaseTimeToLiveResponse{TTL: -1}, nil
+	}
+	return &pb.LeaseTimeToLiveResponse{TTL: 60, GrantedTTL: 60}, nil
+}
+
+// A list may be older than a lease. Only the lease that has really ended loses its znode.
+func TestLeaseOfZnode(t *testing.T) {
+	m := &followtest.Member{Machine: state.New(1)}
+	m.Must(&command.Bootstrap{Settings: command.Settings{TreePrefix: "/zk"}})
+	m.Must(&command.SetLevel{Level: command.LevelNewest})
+	m.Must(&command.FollowEtcd{Phase: command.Copying, Term: 1, Servers: []string{"http://etcd1:2379"}})
+	for _, id := range []int64{7, 8} {
+		m.Must(&command.LeaseGrant{ID: id, TTL: 60})
+		m.Must(&command.Put{Key: fmt.Sprint("/zk/a", id), Lease: id})
+	}
+	source, err := dialEtcd((&playedEtcd{}).serve(t), &Servers{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer source.close()
+	w := &writer{f: New(Options{Member: m}), source: source, proposer: follow.NewProposer(m), leases: map[int64]int64{7: 0, 8: 0}}
+	w.listed = &pb.LeaseLeasesResponse{}
+	if err := errors.Join(w.copyLeases(t.Context()), w.proposer.Settle(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	if tree := m.Tree(); !strings.Contains(tree, "/a7") || strings.Contains(tree, "/a8") {
+		t.Errorf("want /a7 alone, got %s", tree)
+	}
 }
