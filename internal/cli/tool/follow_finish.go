@@ -93,7 +93,7 @@ func warningLines(now *api.Following) string {
 // finish shows the risks, and takes over from a source.
 func (t *memberTool) finish(ctx context.Context, source string, consent *confirmation) error {
 	switch found, err := t.risks(ctx, source); {
-	case client.CodeOf(err) == "follows": // The cutover makes the same checks, or attaches to one that has passed them.
+	case client.CodeOf(err) == "follows" && t.startsNoCutover(ctx, source):
 	case client.CodeOf(err) == api.CodeBadRequest: // An earlier release has no rehearsal.
 	case err != nil:
 		return err
@@ -110,6 +110,16 @@ func (t *memberTool) finish(ctx context.Context, source string, consent *confirm
 	default:
 		return t.printAnswer(&now, finishedText(&now)+problemLine(now.Problem))
 	}
+}
+
+// startsNoCutover reports whether a request to finish would only attach to a cutover, or be refused: one runs, or the
+// cluster does not follow the source.
+func (t *memberTool) startsNoCutover(ctx context.Context, source string) bool {
+	now, err := t.following(ctx, http.MethodGet, nil)
+	if source == sourceEtcd {
+		return err == nil && (now.Etcd == nil || now.Etcd.Cutover != nil || now.Etcd.Phase == "")
+	}
+	return err == nil && (now.Cutover != nil || now.Phase == "")
 }
 
 // problemLine says what has gone wrong since the cutover, if the command has attached to an earlier one.
