@@ -74,6 +74,9 @@ func followCheckCommand(p Program) *cobra.Command {
 			"etcd, name its client URLs, such as https://10.0.0.1:2379.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			flags := given(cmd.Flags())
+			if len(args) > 1 && args[0] == "etcd" && strings.Contains(args[1], "://") { // as after follow and finish
+				args = args[1:]
+			}
 			servers := strings.Join(args, ",")
 			switch {
 			case servers == "":

@@ -101,7 +101,7 @@ func followUndoCommand(errs io.Writer) *cobra.Command {
 		if source != sourceEtcd {
 			cmd.Long = followUndoLong
 			cmd.Flags().StringSliceVar(&servers, "servers", nil,
-				"Servers of the ZooKeeper, such as zk1:2888,zk2:2888, if this cluster has never followed it, or if one is missing.")
+				"All servers of the ZooKeeper, such as zk1:2888,zk2:2888, if this cluster has never followed it, or if one is missing.")
 		}
 		return cmd
 	}
@@ -141,7 +141,7 @@ func (t *memberTool) undo(ctx context.Context, source string, servers []string) 
 		return errors.New("the answer names no servers: see okapi follow status")
 	}
 	_, err = fmt.Fprintf(t.out, `The servers of the ZooKeeper have everything up to zxid %s. Now:
-1. Stop all of them.
+1. Let their disks catch up: they confirm changes before they store them. Then stop all of them.
 2. On each, restore the old zoo.cfg: without peerType=observer, the lines of okapi's members, and :observer in its own lines.
    Keep extendedTypesEnabled=true in it, or ZooKeeper may delete TTL nodes.
 3. Start them.

@@ -43,7 +43,8 @@ func (s *Server) GiveBack(ctx context.Context, term uint64, servers []string, vo
 		return nil, errors.New("this cluster has replaced no ZooKeeper: name the servers that shall go on, such as zk1:2888,zk2:2888,zk3:2888")
 	case connected < needed && connected > total/2:
 		return nil, fmt.Errorf("%d of the %d servers follow this cluster, and another one would later serve wrong data: let it follow. "+
-			"Or move version-2 out of its dataDir and dataLogDir before it starts again, and add --servers %s", connected, total, strings.Join(servers, ","))
+			"okapi follow status lists those that do. Or move version-2 out of the dataDir and dataLogDir of each other one before it starts again, "+
+			"and name all servers: --servers %s", connected, total, strings.Join(servers, ","))
 	case connected < needed:
 		return nil, fmt.Errorf("%d of the %d servers follow this cluster, and %d have to: see okapi follow status, and the logs of all members. "+
 			"After a change of members, repeat okapi follow back", connected, total, needed)

@@ -73,6 +73,8 @@ func shorten(err error) error {
 		text += ": name its CA with --follow-etcd-cacert"
 	} else if strings.Contains(text, "tls: certificate required") || strings.Contains(text, "tls: bad certificate") {
 		text += ": give okapi a client certificate with --follow-etcd-cert and --follow-etcd-key"
+	} else if strings.Contains(text, "looked like an HTTP/1.1 header") {
+		text = "this port does not serve etcd's gRPC API, and may be the peer port: name the client URL, usually with the port 2379"
 	}
 	return errors.New(text)
 }
