@@ -43,7 +43,7 @@ func requireNoNewWatch(t *testing.T, etcd *harness.Member) {
 	}
 }
 
-// A copy would end the leases that the etcd lacks. So it begins only when the cluster has none.
+// A copy would end the leases that the etcd lacks. So it waits until they have ended, and for the operator.
 func TestFollowEtcdKeepsOwnLeases(t *testing.T) {
 	harness.RequireEtcd(t, tools)
 	etcd := harness.NewEtcd(t, tools)
@@ -66,7 +66,57 @@ func TestFollowEtcdKeepsOwnLeases(t *testing.T) {
 	o.want("or have leases", "follow status")
 	o.want("has data of its own", "status")
 	callAPI(apiOf(o.Members[0]), http.MethodDelete, instance, "")
+	time.Sleep(3 * time.Second)
+	o.want("run okapi follow resume", "follow status")
+	o.want("see okapi follow status", "follow resume")
 	o.await("equal at", "follow status")
+}
+
+// A cluster that cannot follow the etcd still follows its ZooKeeper.
+func TestFollowBothWithOwnLease(t *testing.T) {
+	ensemble, etcd := startBoth(t)
+	o := startTrial(t, 1, "--follow-zookeeper", ensemble.Members[0].Peer)
+	runEtcdctl(t, o.Members[0], "lease grant 3600")
+	o.Terminate()
+	succeed(t, errorOf(createAt(connectZK(t, ensemble.Members[0].ZooKeeper), "/new")))
+	harness.Set(o.Members[0], "--follow-etcd", "http://"+etcd.Client)
+	o.Start()
+	o.await("new", "ls /")
+	o.want("or have leases", "follow status")
+}
+
+// A copy that cannot be completed does not begin. So removing the flag brings the cluster back.
+func TestFollowEtcdBeginsNoHopelessCopy(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	for key, reason := range map[string]string{"a": "already above", "/zk/a": "below the prefix"} {
+		etcd := harness.NewEtcd(t, tools)
+		etcd.Start()
+		etcd.WaitReady()
+		runEtcdctl(t, etcd, "put "+key+" 1")
+		o := trial{t: t, Cluster: harness.NewCluster(t, tools, 1)}
+		o.Start()
+		runEtcdctl(t, o.Members[0], "put /zk/own 1", "put /zk/own 2", "put /zk/own 3")
+		o.Terminate()
+		harness.Set(o.Members[0], "--follow-etcd", "http://"+etcd.Client)
+		o.Members[0].Start() // It does not become ready.
+		o.await(reason, "follow status")
+		o.Terminate()
+		etcd.Kill()
+		harness.Set(o.Members[0], "--follow-etcd", "")
+		o.Members[0].Start()
+		o.await("follows no", "follow status")
+		o.await("own", "ls /")
+	}
+}
+
+func TestFollowEtcdCheckNamesPeerPort(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	etcd := harness.NewEtcd(t, tools)
+	etcd.Start()
+	etcd.WaitReady()
+	if answer := tools.RunOkapi(t, "follow", "check", "etcd", "http://"+etcd.Peer); !strings.Contains(answer.Messages, "may be the peer port") {
+		t.Error(answer)
+	}
 }
 
 // Each login costs the etcd a password hash. Requests share one, at a new connection and after a token has expired.
