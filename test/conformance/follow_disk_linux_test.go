@@ -1,8 +1,10 @@
 package conformance
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -28,4 +30,31 @@ func TestFollowWithFullDisk(t *testing.T) {
 	requireNoNewWatch(t, etcd)
 	disk.Empty()
 	o.await("the-value", "get key:b")
+}
+
+// While the copy stands still, okapi still follows auth enable, and users can log in.
+func TestFollowEtcdUsersWithFullDisk(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	harness.RequireEtcd(t, tools)
+	etcd := harness.NewEtcd(t, tools, "--bcrypt-cost", "4")
+	etcd.Start()
+	etcd.WaitReady()
+	runEtcdctl(t, etcd, "put a the-value", "user add root:secret", "role add root", "user grant-role root root")
+	o := trial{t: t, Cluster: harness.NewCluster(t, tools, 1, "--follow-etcd", "http://"+etcd.Client, "--follow-etcd-user", "root:secret")}
+	disk := harness.MountMemory(o.Members[0], 600<<20)
+	o.Start()
+	o.await("equal at", "follow status")
+	disk.Fill(200 << 20)
+	o.await("are full", "follow finish etcd --dry-run")
+	o.Terminate()
+	o.Members[0].Start()
+	o.await("--disk-reserve", "follow status")
+	runEtcdctl(t, etcd, "auth enable")
+	for line, want := range map[string]string{"get a --consistency s": "user name is empty", "--user root:secret get a --consistency s": "the-value"} {
+		waittest.Until(t, line+" prints "+want, func() bool {
+			return strings.Contains(tools.RunEtcdctl(t, o.Members[0], "", strings.Fields(line)...).String(), want)
+		})
+	}
 }

@@ -61,6 +61,9 @@ type Follower struct {
 	copyAgain bool
 	// snapshots is for copies of the keys, and usersSnapshots for those of the users.
 	snapshots, usersSnapshots follow.SnapshotPause
+	// limit is the error of the last limit that has stopped the copy, at limitedAt.
+	limit     error
+	limitedAt time.Time
 	// checkedAt is when checkReplaced last looked.
 	checkedAt time.Time
 	// renewer renews the leases of a replaced etcd.
@@ -135,15 +138,18 @@ func (f *Follower) Run(ctx context.Context) error {
 			f.distrustUsers(ctx)
 			f.report(err)
 		}
+		if errors.Is(err, errQuota) || errors.Is(err, command.TooMany) {
+			f.limit, f.limitedAt = err, time.Now()
+		}
 		wait.Sleep(ctx, f.pauseAfter(err))
 	}
 	return nil
 }
 
-// pauseAfter returns the time until the next connection. The etcd sends all that the copy lacks to each.
+// pauseAfter returns the time until the next connection.
 func (f *Follower) pauseAfter(err error) time.Duration {
 	pause := follow.RetryInterval + f.snapshots.Left()
-	if errors.Is(err, follow.ErrKeysInTree) || errors.Is(err, follow.ErrOwnRevisions) || errors.Is(err, errQuota) || errors.Is(err, command.TooMany) {
+	if errors.Is(err, follow.ErrKeysInTree) || errors.Is(err, follow.ErrOwnRevisions) {
 		return max(pause, follow.HopelessInterval)
 	}
 	return pause
@@ -183,7 +189,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	if !able || now.IsGivingBack() {
 		return f.maintainReplaced(ctx, &now)
 	}
-	if err := cmp.Or(f.o.Records.Rejection(), f.o.Free.Require(0)); err != nil {
+	if err := f.o.Records.Rejection(); err != nil {
 		return err
 	}
 	f.renewer.disconnect()
@@ -199,6 +205,9 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	defer source.close()
 	if err := f.checkPast(ctx, source, revision, &now); err != nil {
 		return err
+	}
+	if f.obstacle() != nil {
+		return f.standStill(ctx, source)
 	}
 	waiting, err := follow.NewSpool(f.o.Folder, follow.SpoolBytes)
 	if err != nil {
