@@ -73,22 +73,35 @@ func TestFollowEtcdKeepsOwnLeases(t *testing.T) {
 }
 
 // A cluster that cannot follow the etcd still follows its ZooKeeper.
-func TestFollowBothWithOwnLease(t *testing.T) {
+func TestFollowZooKeeperBesideRefusedEtcd(t *testing.T) {
 	ensemble, etcd := startBoth(t)
+	there := connectZK(t, ensemble.Members[0].ZooKeeper)
 	o := startTrial(t, 1, "--follow-zookeeper", ensemble.Members[0].Peer)
-	runEtcdctl(t, o.Members[0], "lease grant 3600")
-	o.Terminate()
-	succeed(t, errorOf(createAt(connectZK(t, ensemble.Members[0].ZooKeeper), "/new")))
-	harness.Set(o.Members[0], "--follow-etcd", "http://"+etcd.Client)
-	o.Start()
-	o.await("new", "ls /")
-	o.want("or have leases", "follow status")
+	restart := func(followed string) {
+		o.Terminate()
+		harness.Set(o.Members[0], "--follow-etcd", followed)
+		o.Members[0].Start()
+	}
+	lease, err := etcdClient(t, o.Members...).Grant(t.Context(), 3600)
+	succeed(t, err)
+	restart("http://" + etcd.Client)
+	o.await("or have leases", "follow status")
+	succeed(t, errorOf(createAt(there, "/first")), errorOf(createAt(there, "/second")))
+	o.await("second", "ls /")
+
+	restart("") // That also ends the refusal for the lease.
+	o.await("equal at", "follow status")
+	succeed(t, errorOf(etcdClient(t, o.Members...).Revoke(t.Context(), lease.ID)))
+	restart("http://" + etcd.Client)
+	o.await("already above", "follow status")
+	succeed(t, errorOf(createAt(there, "/third")))
+	o.await("third", "ls / --stale")
 }
 
 // A copy that cannot be completed does not begin. So removing the flag brings the cluster back.
 func TestFollowEtcdBeginsNoHopelessCopy(t *testing.T) {
 	harness.RequireEtcd(t, tools)
-	for key, reason := range map[string]string{"a": "already above", "/zk/a": "below the prefix"} {
+	for key, reason := range map[string]string{"a": "already above", "/zk/a": "follow yet: the etcd has keys below the prefix"} {
 		etcd := harness.NewEtcd(t, tools)
 		etcd.Start()
 		etcd.WaitReady()

@@ -54,8 +54,8 @@ type Record struct {
 	RaftIndex uint64 `json:"raft_index,omitempty"`
 	// Restored says that this has happened. Nothing is forwarded until all keys are compared.
 	Restored bool `json:"restored,omitempty"`
-	// HadLeases says that the cluster had leases when it was told to follow an etcd. Only the operator clears that.
-	// Otherwise following would begin by surprise, while the last registered instance restarts.
+	// HadLeases says that the cluster had leases when it was told to follow an etcd. Only Resume clears that, or the
+	// removal of the flags. Otherwise following would begin by surprise, while the last registered instance restarts.
 	HadLeases bool `json:"had_leases,omitempty"`
 }
 
@@ -188,6 +188,7 @@ func (s *Records) Publish(ctx context.Context) error {
 	err := s.Set(ctx, func(r *Record) {
 		r.Flags = maps.Collect(maps.All(r.Flags))
 		r.Flags[s.self] = s.Own
+		r.HadLeases = r.HadLeases && slices.ContainsFunc(slices.Collect(maps.Values(r.Flags)), func(f Flags) bool { return len(f.Servers) > 0 })
 		r.Rejected, r.Ensemble = cmp.Or(r.Rejected, kept.Rejected), cmp.Or(r.Ensemble, kept.Ensemble)
 		if kept.Cutover.Running && r.Cutover.Number == 0 {
 			r.Cutover = kept.Cutover

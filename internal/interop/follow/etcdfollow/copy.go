@@ -61,8 +61,10 @@ func (w *writer) copySnapshot(ctx context.Context) error {
 		c := keyCopier{writer: w, keys: k, compacted: compacted, written: map[string]int64{}}
 		return c.run(ctx)
 	})
-	if errors.Is(err, errOtherEtcd) {
-		return errOtherEtcd // without the name of the file
+	for _, verdict := range []error{errOtherEtcd, follow.ErrKeysInTree, follow.ErrOwnRevisions} {
+		if errors.Is(err, verdict) {
+			return verdict // without the name of the file, which is not damaged
+		}
 	}
 	if err != nil {
 		return err

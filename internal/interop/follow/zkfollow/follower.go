@@ -265,8 +265,8 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	var term uint64
 	var able, waits bool
 	f.o.Member.Read(func(v state.View) {
-		waits = v.FollowedEtcd().Phase == command.Copying || f.o.Etcd.CanCopyEtcd(v)
 		now, zxid, term = v.Following(), v.Zxid(), follow.TermOf(v)
+		waits = v.FollowedEtcd().Phase == command.Copying || !now.IsCopy() && f.o.Etcd.CanCopyEtcd(v)
 		able = v.MayFollow()
 	})
 	switch {
