@@ -116,10 +116,12 @@ func (t *memberTool) finish(ctx context.Context, source string, consent *confirm
 // cluster does not follow the source.
 func (t *memberTool) startsNoCutover(ctx context.Context, source string) bool {
 	now, err := t.following(ctx, http.MethodGet, nil)
+	phase, running := now.Phase, now.Cutover
 	if source == sourceEtcd {
-		return err == nil && (now.Etcd == nil || now.Etcd.Cutover != nil || now.Etcd.Phase == "")
+		etcd := cmp.Or(now.Etcd, &api.FollowingEtcd{})
+		phase, running = etcd.Phase, etcd.Cutover
 	}
-	return err == nil && (now.Cutover != nil || now.Phase == "")
+	return err == nil && (running == nil && phase == "" || running != nil && running.Action == "finish")
 }
 
 // problemLine says what has gone wrong since the cutover, if the command has attached to an earlier one.

@@ -23,6 +23,7 @@ func TestFinishNeedsItsRehearsal(t *testing.T) {
 		{api.CodeBadRequest, nil, true},
 		{"follows", []any{members, following}, false},
 		{"follows", []any{members, running}, true},
+		{"follows", []any{members, api.Following{Cutover: &api.Cutover{Action: "undo"}}}, false},
 		{"follows", []any{members, api.Following{}}, true},
 	} {
 		s, cmd := newScripted(t), followFinishCommand(io.Discard)
