@@ -43,10 +43,10 @@ func (a followerAdmin) resume(ctx context.Context, source string) error {
 		return zooKeeper.Resume(ctx)
 	case source == "etcd":
 		return a.m.etcdFollower.Resume(ctx)
-	case zooKeeper.Rejection() != nil && etcd.Rejection() != nil:
+	case zooKeeper.Rejection() != nil && (etcd.Rejection() != nil || etcd.Load().Cutover.Unsettled != ""):
 		return errors.New("both sources have a verdict: see okapi follow status, and run okapi follow resume zookeeper, or okapi follow resume etcd")
 	default:
-		return errors.Join(zooKeeper.Resume(ctx), etcd.Resume(ctx))
+		return errors.Join(zooKeeper.Resume(ctx), a.m.etcdFollower.Resume(ctx))
 	}
 }
 
