@@ -24,7 +24,7 @@ func itself() command.Caller { return command.Caller{Protocol: command.Internal}
 var errInvalidSession = registry.Refuse(http.StatusInternalServerError, "invalid session: it has ended, so create another") // Patroni matches this.
 
 // requireWritable also keeps this server's keys and leases out of a followed etcd, and out of its copy. A rollback may
-// fail, so clients go on until the state machine stops them. It would not stop itself(), which has to end earlier.
+// fail, so clients go on until its last step. A late write of itself() would change the copy, so that ends earlier.
 func (s *Server) requireWritable(caller command.Caller) (err error) {
 	s.Member.Data.Read(func(v state.View) {
 		if followed := v.FollowedEtcd(); followed.IsCopy() || v.Awaited.Keys || followed.IsGivingBack() && caller.Protocol == command.Internal {
