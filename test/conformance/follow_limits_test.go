@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -276,4 +277,56 @@ func callURL(t *testing.T, method, url string) (status int, body string) {
 	text, err := io.ReadAll(answer.Body)
 	succeed(t, err)
 	return answer.StatusCode, string(text)
+}
+
+// stopAtLeaseLimit lets the copy of an okapi with --max-leases 1 stand still, and returns the lease that is too many.
+func (o trial) stopAtLeaseLimit(etcd *harness.Member) string {
+	runEtcdctl(o.t, etcd, o.login+" lease grant 600")
+	waittest.Until(o.t, "okapi has the first lease", func() bool {
+		return strings.Contains(tools.RunEtcdctl(o.t, o.Members[0], "", strings.Fields(o.login+" lease list")...).Out, "found 1 leases")
+	})
+	granted := tools.RunEtcdctl(o.t, etcd, "", strings.Fields(o.login+" lease grant 600")...)
+	o.await("too many leases", "follow status")
+	return strings.Fields(granted.Out)[1]
+}
+
+// The backup is from before auth enable. okapi has the only copy of a key, which must stay closed.
+func TestFollowEtcdRestoredInAStandstill(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	etcd, backup := harness.NewEtcd(t, tools, "--bcrypt-cost", "4"), t.TempDir()+"/backup.db"
+	etcd.Start()
+	etcd.WaitReady()
+	runEtcdctl(t, etcd, "user add root:secret", "user grant-role root root", "snapshot save "+backup, "put only here", "auth enable")
+	flags := []string{"--follow-etcd", "http://" + etcd.Client, "--follow-etcd-user", "root:secret", "--max-leases", "1"}
+	o := trial{Cluster: harness.NewCluster(t, tools, 1, flags...), t: t, login: asRoot}
+	o.Start()
+	o.await("equal at", "follow status")
+	o.stopAtLeaseLimit(etcd)
+	etcd.Kill()
+	succeed(t, os.RemoveAll(etcd.DataDir))
+	newEtcdutl(t).run(append([]string{"snapshot", "restore", backup, "--bump-revision", "1000000", "--mark-compacted"}, harness.Identity(etcd)...)...)
+	etcd.Start()
+	etcd.WaitReady()
+	waittest.Until(t, "okapi has looked at the users twice", func() bool { return callsAt(t, etcd, "AuthStatus") >= 2 })
+	console{t, o.Members[0], new(int)}.etcdFails("user name is empty", "get", "only", "--consistency", "s")
+}
+
+// In a standstill okapi has no watch of its own to subtract. A cutover ends the standstill.
+func TestFollowEtcdCutoverInAStandstill(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	etcd := harness.NewEtcd(t, tools)
+	etcd.Start()
+	etcd.WaitReady()
+	o := startTrial(t, 1, "--follow-etcd", "http://"+etcd.Client, "--max-leases", "1")
+	<-etcdClient(t, etcd).Watch(t.Context(), "a", clientv3.WithCreatedNotify())
+	lease := o.stopAtLeaseLimit(etcd)
+	waittest.Until(t, "only the client watches", func() bool {
+		metrics, _ := harness.Metrics(etcd)
+		return strings.Contains(metrics, "watch_stream_total 1\n")
+	})
+	o.want("watch streams at the etcd: 1", "follow finish --dry-run")
+	runEtcdctl(t, etcd, "lease revoke "+lease)
+	o.await("belong to this cluster now", "follow finish")
+	o.await("The etcd has all keys", "follow undo")
+	runEtcdctl(t, o.Members[0], "--command-timeout 20s put a 1")
 }

@@ -187,6 +187,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 		return nil
 	}
 	if !able || now.IsGivingBack() {
+		f.limit = nil
 		return f.maintainReplaced(ctx, &now)
 	}
 	if err := f.o.Records.Rejection(); err != nil {
@@ -206,8 +207,8 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	if err := f.checkPast(ctx, source, revision, &now); err != nil {
 		return err
 	}
-	if f.obstacle() != nil {
-		return f.standStill(ctx, source)
+	if why := f.obstacle(); why != nil {
+		return f.standStill(ctx, source, why)
 	}
 	waiting, err := follow.NewSpool(f.o.Folder, follow.SpoolBytes)
 	if err != nil {

@@ -23,6 +23,9 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 		return r, err
 	}
 	defer source.close()
+	if f.Status().Server == "" {
+		return source.rehearse(ctx, 0)
+	}
 	return source.rehearse(ctx, 1)
 }
 

@@ -17,18 +17,15 @@ func (f *Follower) obstacle() error {
 }
 
 // standStill replaces the watch while there is an obstacle: the etcd would send all that the copy lacks, in vain. It
-// still follows the users, because they decide who may read the copy.
-func (f *Follower) standStill(ctx context.Context, source *etcdSource) error {
-	for why := f.obstacle(); why != nil && f.o.Member.Leads(); why = f.obstacle() {
-		f.report(why)
-		if f.o.followed().IsCopy() {
-			if err := f.checkUsers(ctx, source); err != nil {
-				return err
-			}
-		}
-		if !wait.Sleep(ctx, checksInterval) {
-			break
+// still follows the users, because they decide who may read the copy. It does so once for each connection: without a
+// watch, only checkPast notices a restore.
+func (f *Follower) standStill(ctx context.Context, source *etcdSource, why error) error {
+	f.report(why)
+	if f.o.followed().IsCopy() {
+		if err := f.checkUsers(ctx, source); err != nil {
+			return err
 		}
 	}
+	wait.Sleep(ctx, checksInterval)
 	return nil
 }

@@ -37,6 +37,9 @@ func (f *Follower) checkUsers(ctx context.Context, source *etcdSource) error {
 	if err := f.o.Records.Set(ctx, func(r *follow.Record) { r.UsersDiffer = differ }); err != nil || !differ || f.usersSnapshots.Left() > 0 {
 		return err
 	}
+	if f.o.Records.Load().Restored && usersOf(f.o.Member).Enabled {
+		return nil // Older users could open the only copy of later keys. If the keys prove equal, their copy brings them.
+	}
 	if err = f.updateUsers(ctx, source); err == nil {
 		f.usersSnapshots = follow.SnapshotPause{}
 		return nil
