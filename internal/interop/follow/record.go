@@ -52,7 +52,7 @@ type Record struct {
 	ReplacedUsersRevision int64 `json:"replaced_users_revision,omitempty"`
 	// RaftIndex is an index that the Raft log of an etcd has reached. Only a restore makes that log shorter.
 	RaftIndex uint64 `json:"raft_index,omitempty"`
-	// Restored says that this has happened. Nothing is forwarded until all keys are compared.
+	// Restored says that this has happened. Forwarding and changes of users wait until all keys are compared.
 	Restored bool `json:"restored,omitempty"`
 	// HadLeases says that the cluster had leases when it was told to follow an etcd. Only Resume clears that, or the
 	// removal of the flags. Otherwise following would begin by surprise, while the last registered instance restarts.

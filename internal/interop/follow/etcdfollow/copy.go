@@ -23,7 +23,8 @@ func (w *writer) copy(ctx context.Context) error {
 		w.f.snapshots.Extend(follow.SnapshotPauseMax)
 		return err
 	}
-	w.f.copyAgain, w.f.snapshots = false, follow.SnapshotPause{}
+	w.f.copyAgain.Store(false)
+	w.f.snapshots = follow.SnapshotPause{}
 	w.f.o.Log.Info("all keys of the etcd are copied", "revision", w.position)
 	return nil
 }

@@ -58,7 +58,7 @@ type Follower struct {
 
 	o Options
 	// copyAgain says that the etcd does not have all changes since the revision of the copy any more.
-	copyAgain bool
+	copyAgain atomic.Bool
 	// snapshots is for copies of the keys, and usersSnapshots for those of the users.
 	snapshots, usersSnapshots follow.SnapshotPause
 	// limit is the error of the last limit that has stopped the copy, at limitedAt.
@@ -227,7 +227,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 		leases:   leases,
 	}
 	from := now.Revision // Not the next one: an etcd that was compacted there may leave out its deletions.
-	if now.Phase != command.Following || f.copyAgain {
+	if now.Phase != command.Following || f.copyAgain.Load() {
 		// The watch begins before the snapshot. So nothing is missing between them, even if the etcd compacts
 		// meanwhile.
 		from, w.needsCopy, w.watchedAfter = revision, true, revision
@@ -247,7 +247,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	if unsettled := w.proposer.Settle(ctx); unsettled != nil && !errors.Is(unsettled, context.Canceled) {
 		err = unsettled
 	}
-	f.copyAgain = f.copyAgain || errors.Is(err, errEtcdCompacted)
+	f.copyAgain.CompareAndSwap(false, errors.Is(err, errEtcdCompacted))
 	return err
 }
 

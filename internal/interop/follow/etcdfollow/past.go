@@ -36,7 +36,7 @@ func (f *Follower) checkPast(ctx context.Context, source *etcdSource, revision i
 	// etcdutl snapshot restore begins a new Raft log. With --bump-revision, there are more revisions than entries.
 	isBumped := now.Phase == command.Following && revision-now.Revision > int64(status.RaftIndex)
 	err = f.o.Records.Set(ctx, func(r *follow.Record) { r.Restored = r.Restored || isBumped || status.RaftIndex < r.RaftIndex })
-	if f.copyAgain = f.copyAgain || f.o.Records.Load().Restored; err != nil || f.copyAgain || now.Phase != command.Following {
+	if f.copyAgain.CompareAndSwap(false, f.o.Records.Load().Restored); err != nil || f.copyAgain.Load() || now.Phase != command.Following {
 		return err // The snapshot shows the rest.
 	}
 	return follow.InTurn(func() error { return f.compareLast(ctx, source, now) }, func() error { return f.noteIndex(ctx, status.RaftIndex) })
@@ -58,7 +58,7 @@ func (f *Follower) compareLast(ctx context.Context, source *etcdSource, now *sta
 		there, err := source.keys(ctx, []byte(read.Key), []byte(read.Key+"\x00"), read.Revision)
 		switch isCompacted := err != nil && rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrGRPCCompacted); {
 		case isCompacted && read.Revision == now.Revision:
-			f.copyAgain = true
+			f.copyAgain.Store(true)
 			return errEtcdCompacted
 		case isCompacted, code != state.OK:
 		case err != nil:

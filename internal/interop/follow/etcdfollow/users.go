@@ -37,7 +37,7 @@ func (f *Follower) checkUsers(ctx context.Context, source *etcdSource) error {
 	if err := f.o.Records.Set(ctx, func(r *follow.Record) { r.UsersDiffer = differ }); err != nil || !differ || f.usersSnapshots.Left() > 0 {
 		return err
 	}
-	if f.o.Records.Load().Restored && usersOf(f.o.Member).Enabled {
+	if f.mayBeRestored(revision, enabled) && usersOf(f.o.Member).Enabled {
 		return nil // Older users could open the only copy of later keys. If the keys prove equal, their copy brings them.
 	}
 	if err = f.updateUsers(ctx, source); err == nil {
@@ -46,6 +46,14 @@ func (f *Follower) checkUsers(ctx context.Context, source *etcdSource) error {
 	}
 	f.usersSnapshots.Extend(follow.HopelessInterval) // Clients wait meanwhile.
 	return err
+}
+
+// mayBeRestored reports whether there is a sign of a restore, and the keys have yet to be compared. revision and
+// enabled are those of the etcd's users.
+func (f *Follower) mayBeRestored(revision int64, enabled bool) bool {
+	r := f.o.Records.Load()
+	areOlder := revision != usersRevisionUnknown && (revision < r.UsersRevision || revision == r.UsersRevision && !enabled)
+	return r.Restored || areOlder && f.copyAgain.Load()
 }
 
 // distrustUsers records that the leader cannot compare the users. Other members may still reach the etcd, and would
