@@ -3,7 +3,6 @@ package conformance
 import (
 	"context"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -239,13 +238,7 @@ func TestFollowEtcdRestoredWithBump(t *testing.T) {
 			o.Terminate()
 			o.Start() // Each connection records the Raft index.
 			o.await("equal at", "follow status")
-			restore := func(backup string) {
-				etcd.Kill()
-				succeed(t, os.RemoveAll(etcd.DataDir))
-				newEtcdutl(t).run(append([]string{"snapshot", "restore", backup, "--bump-revision", bump, "--mark-compacted"}, harness.Identity(etcd)...)...)
-				etcd.Start()
-				etcd.WaitReady()
-			}
+			restore := func(backup string) { restoreEtcd(t, etcd, backup, "--bump-revision", bump, "--mark-compacted") }
 			restore(older)
 			o.await("okapi may have the only copy", "follow status")
 			o.want("cannot confirm that its copy", "get key:b")

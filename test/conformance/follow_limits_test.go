@@ -1,11 +1,13 @@
 package conformance
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -290,25 +292,71 @@ func (o trial) stopAtLeaseLimit(etcd *harness.Member) string {
 	return strings.Fields(granted.Out)[1]
 }
 
-// The backup is from before auth enable. okapi has the only copy of a key, which must stay closed.
+// restoreEtcd stops an etcd, and starts it from a backup.
+func restoreEtcd(t *testing.T, etcd *harness.Member, backup string, flags ...string) {
+	etcd.Kill()
+	succeed(t, os.RemoveAll(etcd.DataDir))
+	newEtcdutl(t).run(slices.Concat([]string{"snapshot", "restore", backup}, flags, harness.Identity(etcd))...)
+	etcd.Start()
+	etcd.WaitReady()
+}
+
+// The backup is from before auth enable. okapi has the only copy of a key, which must stay closed. The restore shows in
+// the revision, or else only in the users.
 func TestFollowEtcdRestoredInAStandstill(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	for name, bump := range map[string][]string{"bumped": {"--bump-revision", "1000000", "--mark-compacted"}, "grown back": nil} {
+		t.Run(name, func(t *testing.T) {
+			etcd, backup := harness.NewEtcd(t, tools, "--bcrypt-cost", "4"), t.TempDir()+"/backup.db"
+			etcd.Start()
+			etcd.WaitReady()
+			runEtcdctl(t, etcd, "user add root:secret", "user grant-role root root", "snapshot save "+backup, "put only here", "auth enable")
+			flags := []string{"--follow-etcd", "http://" + etcd.Client, "--follow-etcd-user", "root:secret", "--max-leases", "1"}
+			o := trial{Cluster: harness.NewCluster(t, tools, 1, flags...), t: t, login: asRoot}
+			o.Start()
+			o.await("equal at", "follow status")
+			o.stopAtLeaseLimit(etcd)
+			o.Members[0].Signal(syscall.SIGSTOP)
+			restoreEtcd(t, etcd, backup, bump...)
+			write := putAt(t, etcdClient(t, etcd))
+			for range 300 {
+				succeed(t, write("other"))
+			}
+			runEtcdctl(t, etcd, "compact "+map[string]string{"bumped": "1000100", "grown back": "100"}[name])
+			o.Members[0].Signal(syscall.SIGCONT)
+			waittest.Until(t, "okapi has looked at the users", func() bool { return callsAt(t, etcd, "AuthStatus") > 0 || o.isRejected() })
+			time.Sleep(3 * time.Second)
+			console{t, o.Members[0], new(int)}.etcdFails("user name is empty", "get", "only", "--consistency", "s")
+		})
+	}
+}
+
+func (o trial) isRejected() bool {
+	return strings.Contains(harness.Log(o.Members[0]), "not the etcd that okapi has copied")
+}
+
+// A restored etcd is silent about a token of its former log. Clients give up before okapi's own timeout.
+func TestFollowEtcdDropsTokenOfFormerLog(t *testing.T) {
 	harness.RequireEtcd(t, tools)
 	etcd, backup := harness.NewEtcd(t, tools, "--bcrypt-cost", "4"), t.TempDir()+"/backup.db"
 	etcd.Start()
 	etcd.WaitReady()
-	runEtcdctl(t, etcd, "user add root:secret", "user grant-role root root", "snapshot save "+backup, "put only here", "auth enable")
-	flags := []string{"--follow-etcd", "http://" + etcd.Client, "--follow-etcd-user", "root:secret", "--max-leases", "1"}
-	o := trial{Cluster: harness.NewCluster(t, tools, 1, flags...), t: t, login: asRoot}
-	o.Start()
-	o.await("equal at", "follow status")
-	o.stopAtLeaseLimit(etcd)
-	etcd.Kill()
-	succeed(t, os.RemoveAll(etcd.DataDir))
-	newEtcdutl(t).run(append([]string{"snapshot", "restore", backup, "--bump-revision", "1000000", "--mark-compacted"}, harness.Identity(etcd)...)...)
-	etcd.Start()
-	etcd.WaitReady()
-	waittest.Until(t, "okapi has looked at the users twice", func() bool { return callsAt(t, etcd, "AuthStatus") >= 2 })
-	console{t, o.Members[0], new(int)}.etcdFails("user name is empty", "get", "only", "--consistency", "s")
+	write := putAt(t, etcdClient(t, etcd))
+	for range 1000 { // The new log must stay shorter than this.
+		succeed(t, write("a"))
+	}
+	o := followWithLogins(t, 1, etcd)
+	here := etcdClient(t, o.Members...)
+	runEtcdctl(t, o.Members[0], asRoot+"put a 2")
+	runEtcdctl(t, etcd, asRoot+"snapshot save "+backup)
+	restoreEtcd(t, etcd, backup, "--bump-revision", "1000000", "--mark-compacted")
+	waittest.Until(t, "okapi has copied again", func() bool { return strings.Count(harness.Log(o.Members[0]), "all keys of the etcd are copied") > 1 })
+	waittest.Eventually(t, "a client logs in", func() string {
+		ctx, giveUp := context.WithCancel(t.Context()) // okapi would see a deadline.
+		defer time.AfterFunc(2*time.Second, giveUp).Stop()
+		defer giveUp()
+		return message(errorOf(here.Authenticate(ctx, "root", "secret")))
+	})
 }
 
 // In a standstill okapi has no watch of its own to subtract. A cutover ends the standstill.

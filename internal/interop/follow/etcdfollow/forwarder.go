@@ -195,7 +195,8 @@ func (f *Forwarder) disconnect() {
 func (f *Forwarder) failed(ctx context.Context, source *etcdSource) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.source == source && !errors.Is(ctx.Err(), context.Canceled) { // Otherwise the client has given up.
+	isImpatient := errors.Is(ctx.Err(), context.Canceled) && !source.wasSilent.Load()
+	if f.source == source && !isImpatient {
 		f.retireLocked()
 	}
 }

@@ -48,6 +48,8 @@ type etcdSource struct {
 	servers Servers
 	// isNew says that no member runs etcd 3.4.
 	isNew atomic.Bool
+	// wasSilent says that a caller has given up after patienceMin or more.
+	wasSilent atomic.Bool
 	// loggingIn has a value while a request renews the token. renewals counts the new tokens.
 	loggingIn chan struct{}
 	renewals  atomic.Int64
@@ -90,10 +92,17 @@ func dialEtcd(server string, s *Servers) (*etcdSource, error) {
 
 func (s *etcdSource) close() { _ = s.Close() } // Pending requests end with an error.
 
+// patienceMin is how long a request must have waited for its silence to count against the connection. A restored etcd
+// never answers a request whose simple token is from a later Raft index, and clients give up before okapi does.
+const patienceMin = time.Second
+
 // Request logs in again and repeats fn if the token has expired. The etcd has done nothing then.
 func (s *etcdSource) Request(ctx context.Context, fn func(ctx context.Context) error) error {
-	renewals := s.renewals.Load()
+	renewals, began := s.renewals.Load(), time.Now()
 	err := s.Conn.Request(ctx, fn)
+	if err != nil && ctx.Err() != nil && time.Since(began) >= patienceMin {
+		s.wasSilent.Store(true)
+	}
 	if err != nil && isOldToken(err) && s.renewToken(ctx, renewals) == nil {
 		return s.Conn.Request(ctx, fn)
 	}
