@@ -67,7 +67,7 @@ func (d handlers) changeFollowing(w http.ResponseWriter, r *http.Request, caller
 		d.audit(caller, err, "operation", operation)
 	}
 	if err != nil {
-		answer(w, http.StatusConflict, Problem{Error: err.Error(), Code: "follows"})
+		answer(w, http.StatusConflict, Problem{Error: err.Error(), Code: api.CodeFollows})
 		return
 	}
 	now := d.follower.Describe()

@@ -42,6 +42,7 @@ const (
 	CodeNotDone          = "not-done"          // nothing was changed, so the request can be repeated
 	CodeUnknownOutcome   = "unknown-outcome"   // the change may or may not have been made
 	CodeTimeout          = "timeout"           // there was no answer in time
+	CodeFollows          = "follows"           // the leader has refused a change of following, or it has failed
 	// CodeUnreachable says that a request was for another member, which has not answered.
 	CodeUnreachable = "member-unreachable"
 )

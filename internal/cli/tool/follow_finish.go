@@ -93,7 +93,7 @@ func warningLines(now *api.Following) string {
 // finish shows the risks, and takes over from a source.
 func (t *memberTool) finish(ctx context.Context, source string, consent *confirmation) error {
 	switch found, err := t.risks(ctx, source); {
-	case client.CodeOf(err) == "follows" && t.startsNoCutover(ctx, source):
+	case client.CodeOf(err) == api.CodeFollows && t.startsNoCutover(ctx, source):
 	case client.CodeOf(err) == api.CodeBadRequest: // An earlier release has no rehearsal.
 	case err != nil:
 		return err
