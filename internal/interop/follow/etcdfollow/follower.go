@@ -233,13 +233,19 @@ func (f *Follower) runConnection(ctx context.Context) error {
 		from, w.needsCopy, w.watchedAfter = revision, true, revision
 	}
 	f.o.Log.Info("okapi follows an etcd", "server", source.server, "revision", revision, "copies", w.needsCopy)
+	return f.runWatch(ctx, w, from)
+}
+
+// runWatch gives a writer the changes from a revision on, until its connection ends.
+func (f *Follower) runWatch(ctx context.Context, w *writer, from int64) error {
 	var reading sync.WaitGroup
-	reading.Go(func() { waiting.End(readWatch(ctx, source, from, waiting)) })
-	reading.Go(func() { waiting.End(pollEtcd(ctx, source, waiting)) })
-	reading.Go(func() { f.runChecks(ctx, source) })
 	defer reading.Wait()
+	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	err = w.run(ctx)
+	reading.Go(func() { w.waiting.End(readWatch(ctx, w.source, from, w.waiting)) })
+	reading.Go(func() { w.waiting.End(pollEtcd(ctx, w.source, w.waiting)) })
+	reading.Go(func() { f.runChecks(ctx, w.source) })
+	err := w.run(ctx)
 	if ctx.Err() != nil || errors.Is(err, errTakenOver) {
 		f.setStatus(func(s *Status) { *s = Status{} })
 		return nil
