@@ -33,7 +33,8 @@ type commandPlace struct {
 func startPlaces(t *testing.T) (all []commandPlace) {
 	t.Helper()
 	harness.RequireEtcd(t, tools)
-	zooKeeper, etcd := startEnsemble(t, 1).Members[0], harness.NewEtcd(t, tools)
+	// ZooKeeper would delete empty containers once a minute, between any two commands of a case.
+	zooKeeper, etcd := startEnsemble(t, 1, "-Dznode.container.checkIntervalMs=1000000000").Members[0], harness.NewEtcd(t, tools)
 	etcd.Start()
 	etcd.WaitReady()
 	add := func(name, znodesAt, keysAt string, znodes, keys *harness.Member) {
