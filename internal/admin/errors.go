@@ -257,8 +257,8 @@ func editWithoutResult(err error) *problemError {
 			Code:  api.CodeTooLarge,
 			Error: "the edit is larger than a request may be (--max-request-bytes): do it in several",
 		}}
-	case o == command.Denied && error(command.Denied) != err: // This error says why.
-		return &problemError{http.StatusConflict, Problem{Code: "read-only", Error: "nothing was changed: " + err.Error()}}
+	case isReadOnly(err):
+		return &problemError{http.StatusConflict, Problem{Code: codeReadOnly, Error: "nothing was changed: " + err.Error()}}
 	case o == command.DiskFull:
 		return &problemError{http.StatusInsufficientStorage, Problem{Code: "disk-full", Error: "nothing was changed: the disks of the cluster are full"}}
 	case o.MayHaveTakenEffect():
@@ -268,6 +268,13 @@ func editWithoutResult(err error) *problemError {
 		}}
 	}
 	return &problemError{http.StatusServiceUnavailable, Problem{Code: api.CodeNotDone, Error: fmt.Sprintf("nothing was changed: %v; try again", err)}}
+}
+
+const codeReadOnly = "read-only"
+
+// isReadOnly reports whether a follower has refused to forward a write. Such an error wraps the outcome.
+func isReadOnly(err error) bool {
+	return command.OutcomeOf(err) == command.Denied && error(command.Denied) != err
 }
 
 // unread is the problem when there is no memory for an answer, because clients have left others unread.

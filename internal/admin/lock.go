@@ -77,15 +77,25 @@ func (h leaseHandlers) queue(w http.ResponseWriter, r *http.Request, caller comm
 		return
 	}
 	var p problemError
-	if o := command.OutcomeOf(err); o == command.TooMany || o == command.TooLarge {
-		p = problemError{http.StatusConflict, Problem{
-			Error: fmt.Sprintf("%v cannot be locked: %v", t.Name, err),
-			Code:  map[command.Outcome]string{command.TooMany: "too-many", command.TooLarge: api.CodeTooLarge}[o],
-		}}
+	if code := t.refusalCode(err); code != "" {
+		p = problemError{http.StatusConflict, Problem{Error: fmt.Sprintf("%v cannot be locked: %v", t.Name, err), Code: code}}
 	} else if !errors.As(err, &p) {
 		p = problemError{http.StatusServiceUnavailable, Problem{Error: "the cluster does not answer now: " + err.Error(), Code: api.CodeTimeout}}
 	}
 	answer(w, p.status, p.problem)
+}
+
+// refusalCode returns the code of an error at which the client stops trying other members. It is empty for others.
+func (t *lockRequest) refusalCode(err error) string {
+	switch o := command.OutcomeOf(err); {
+	case o == command.TooMany:
+		return "too-many"
+	case o == command.TooLarge:
+		return api.CodeTooLarge
+	case t.Begin && isReadOnly(err): // A holder tries for its whole TTL.
+		return codeReadOnly
+	}
+	return ""
 }
 
 func (t *lockRequest) lost() error {
