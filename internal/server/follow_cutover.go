@@ -67,7 +67,8 @@ func (a followerAdmin) Rehearse(ctx context.Context, source string) (warnings []
 	warn := found.Warn
 	ports := slices.DeleteFunc(listen.ServedPorts(&m.Config), func(l api.Listener) bool { return l.For != strings.ToLower(name) })
 	voters := len(m.replica.Members().Voters())
-	warn(records.Flags().ReadOnly, "This is a read-only trial: restart the members without --follow-read-only first.")
+	trial := records.TrialAdvice()
+	warn(trial != "", "This is a read-only trial: %s.", trial)
 	warn(voters < found.Voters, "The %s has %d voters, and okapi has only %d: add members (okapi member add).", name, found.Voters, voters)
 	for _, p := range m.transport.Status() {
 		warn(!p.Linked, "The member %s does not answer.", m.replica.Names.Find(p.ID))

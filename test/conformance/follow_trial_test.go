@@ -87,6 +87,10 @@ func TestFollowReadOnly(t *testing.T) {
 	for _, line := range []string{"put /b 1", "put key:b 1", "rm /a", "rm key:a", "rm -r /a --yes", "mv key:a key:b --yes", "cp /a /b --yes", "follow finish etcd", "follow finish zookeeper"} {
 		o.want("--follow-read-only", line)
 	}
+	o.want("restart "+flagged.Name+" with", "follow finish etcd --dry-run")
+	if answer := tools.RunOkapi(t, append(o.args("lock key:l"), "--", "true")...); !strings.Contains(answer.Messages, "cannot be locked: okapi follows with") {
+		t.Errorf("okapi lock: %v", answer)
+	}
 	for _, m := range o.Members {
 		here, conn := etcdClient(t, m), connectZK(t, m.ZooKeeper)
 		waittest.Eventually(t, "a client reads", func() string { _, _, err := conn.Get("/a"); return message(err) })
@@ -101,6 +105,38 @@ func TestFollowReadOnly(t *testing.T) {
 	flagged.Terminate()
 	o.await("no member has the id or name", "member remove --yes "+flagged.Name) // An earlier call has removed it.
 	o.await("--follow-read-only", "put key:b 1")
+	o.await("run okapi follow resume", "follow finish etcd")
+}
+
+// A start without the flags of a trial must not open production. Only a start that names a source ends its trial.
+func TestFollowReadOnlyOutlastsServe(t *testing.T) {
+	ensemble, etcd := startBoth(t)
+	succeed(t, errorOf(etcdClient(t, etcd).Put(t.Context(), "a", "1")), errorOf(createAt(connectZK(t, ensemble.Members[0].ZooKeeper), "/a")))
+	o := trial{Cluster: harness.NewCluster(t, tools, 1), t: t}
+	m, followEtcd, followZooKeeper := o.Members[0], "--follow-etcd=http://"+etcd.Client, "--follow-zookeeper="+ensemble.Members[0].Peer
+	for _, start := range []struct {
+		flags               []string
+		writesKey, writesZK bool
+	}{
+		{flags: []string{followEtcd, followZooKeeper, "--follow-read-only"}},
+		{},
+		{}, // The last start has stored its flags.
+		{flags: []string{followEtcd}, writesKey: true},
+		{flags: []string{followZooKeeper}, writesKey: true, writesZK: true},
+	} {
+		m.Join(append(harness.Identity(m), start.flags...)...)
+		m.Start()
+		o.await("equal at revision", "follow status")
+		o.await("equal at zxid", "follow status")
+		for line, writes := range map[string]bool{"put key:a 2": start.writesKey, "put /a 2": start.writesZK} {
+			if !writes {
+				o.want("--follow-read-only", line)
+			} else if answer := o.run(line); answer.Failed() {
+				t.Fatalf("with %v, okapi %s: %v", start.flags, line, answer)
+			}
+		}
+		m.Terminate()
+	}
 }
 
 // The tools show what the sources have, and their edits mean the same there. A rehearsal lists risks.

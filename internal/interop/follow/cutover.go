@@ -129,9 +129,8 @@ func (c *Cutover) Do(ctx context.Context, action Action, servers []string) error
 
 // ask writes an Attempt to the log, and returns its number.
 func (c *Cutover) ask(ctx context.Context, action Action, servers []string) (number uint64, err error) {
-	if c.records.Flags().ReadOnly {
-		return 0, errors.New("this is a read-only trial: restart the members without --follow-read-only first. " +
-			"If a removed member had it, run okapi follow resume")
+	if advice := c.records.TrialAdvice(); advice != "" {
+		return 0, errors.New("this is a read-only trial: " + advice)
 	}
 	defer wait.Signal(c.wake)
 	pending := <-c.asked

@@ -1,6 +1,12 @@
 package follow
 
-import "github.com/okapi-kv/okapi/internal/core/command"
+import (
+	"fmt"
+	"strings"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+)
 
 // ReadOnlyError says why a write is not forwarded.
 type ReadOnlyError string
@@ -13,3 +19,42 @@ func (ReadOnlyError) Unwrap() error { return command.Denied }
 
 // ErrTrial refuses writes during a read-only trial.
 const ErrTrial ReadOnlyError = "okapi follows with --follow-read-only, so clients can only read here: write to the followed server itself"
+
+// TrialAdvice says how to end the read-only trial. It is empty if there is none.
+func (s *Records) TrialAdvice() (advice string) {
+	s.member.Read(func(v state.View) {
+		r, _ := s.In(v)
+		var names []string
+		for _, m := range v.Members().Members {
+			flags := r.Flags[m.ID]
+			if m.ID == s.self {
+				flags = s.ownFlags(v, &r)
+			}
+			if flags.ReadOnly {
+				names = append(names, m.Name)
+			}
+		}
+		if len(names) > 0 {
+			advice = fmt.Sprintf("restart %s with the source's addresses, and without --follow-read-only", strings.Join(names, ", "))
+		} else if s.flagsIn(v).ReadOnly {
+			advice = "a removed member had --follow-read-only, so run okapi follow resume"
+		}
+	})
+	return advice
+}
+
+// ownFlags returns the flags that count for this member. A copy keeps following after a start that names no source,
+// so the trial goes on too. Otherwise "okapi serve" in a forgotten directory would forward writes to production.
+func (s *Records) ownFlags(v state.View, r *Record) Flags {
+	if last := r.Flags[s.self]; last.ReadOnly && len(last.Servers) > 0 && len(s.Own.Servers) == 0 && s.isCopy(v) {
+		return last
+	}
+	return s.Own
+}
+
+func (s *Records) isCopy(v state.View) bool {
+	if s.source == command.SourceEtcd {
+		return new(v.FollowedEtcd()).IsCopy()
+	}
+	return new(v.Following()).IsCopy()
+}

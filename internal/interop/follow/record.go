@@ -143,8 +143,8 @@ func (s *Records) Flags() (all Flags) {
 }
 
 func (s *Records) flagsIn(v state.View) Flags {
-	all := s.Own
 	r, _ := s.In(v)
+	all := s.ownFlags(v, &r)
 	for _, m := range v.Members().Members {
 		if len(all.Servers) == 0 && m.ID != s.self {
 			all.Servers = r.Flags[m.ID].Servers
@@ -172,27 +172,28 @@ func (s *Records) Resume(ctx context.Context) error {
 
 // Publish records the flags of this member, and what it has kept in memory below the feature level.
 func (s *Records) Publish(ctx context.Context) error {
-	var known Flags
+	var known, own Flags
 	var kept Record
 	moves := false
 	s.member.Read(func(v state.View) {
 		r, _ := s.In(v)
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		known = r.Flags[s.self]
+		known, own = r.Flags[s.self], s.ownFlags(v, &r)
 		moves = s.local.Text != "" && v.Level() >= command.LevelSourceNotes && json.Unmarshal([]byte(s.local.Text), &kept) == nil
 	})
-	if !moves && known.ReadOnly == s.Own.ReadOnly && slices.Equal(known.Servers, s.Own.Servers) {
+	if !moves && known.ReadOnly == own.ReadOnly && slices.Equal(known.Servers, own.Servers) {
 		return nil
 	}
-	err := s.Set(ctx, func(r *Record) {
+	err := s.Update(ctx, func(v state.View, r *Record) error {
 		r.Flags = maps.Collect(maps.All(r.Flags))
-		r.Flags[s.self] = s.Own
+		r.Flags[s.self] = s.ownFlags(v, r)
 		r.HadLeases = r.HadLeases && slices.ContainsFunc(slices.Collect(maps.Values(r.Flags)), func(f Flags) bool { return len(f.Servers) > 0 })
 		r.Rejected, r.Ensemble = cmp.Or(r.Rejected, kept.Rejected), cmp.Or(r.Ensemble, kept.Ensemble)
 		if kept.Cutover.Running && r.Cutover.Number == 0 {
 			r.Cutover = kept.Cutover
 		}
+		return nil
 	})
 	if err == nil && moves {
 		s.mu.Lock()
