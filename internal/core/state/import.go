@@ -157,6 +157,7 @@ func ValidAuth(a Auth) *Auth {
 		r := &a.Roles[j]
 		r.Permissions = slices.DeleteFunc(r.Permissions, func(p Permission) bool { return !validPermission(p.Key, p.End) })
 		slices.SortFunc(r.Permissions, comparePermissions)
+		r.Permissions = mergeDuplicates(r.Permissions)
 		r.read, r.write = join(r.Permissions, command.UseRead), join(r.Permissions, command.UseWrite)
 	}
 	slices.SortFunc(a.Roles, func(x, y Role) int { return cmp.Compare(x.Name, y.Name) })
@@ -168,6 +169,21 @@ func ValidAuth(a Auth) *Auth {
 	}
 	slices.SortFunc(a.Users, func(x, y User) int { return cmp.Compare(x.Name, y.Name) })
 	return a.withSums()
+}
+
+// mergeDuplicates leaves one permission for each range of a sorted list. etcd's RoleGrantPermission can store a range
+// twice. Both then apply, and one revocation removes both.
+func mergeDuplicates(sorted []Permission) []Permission {
+	merged := sorted[:0]
+	for _, p := range sorted {
+		switch last := len(merged) - 1; {
+		case last < 0 || comparePermissions(merged[last], p) != 0:
+			merged = append(merged, p)
+		case merged[last].Use != p.Use:
+			merged[last].Use = command.UseReadWrite
+		}
+	}
+	return merged
 }
 
 // Done returns the machine. compacted is the revision below which the history is gone, -1 for none. zxid is ZooKeeper's
