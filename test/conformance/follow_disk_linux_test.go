@@ -1,10 +1,8 @@
 package conformance
 
 import (
-	"strings"
 	"testing"
 
-	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -53,8 +51,6 @@ func TestFollowEtcdUsersWithFullDisk(t *testing.T) {
 	o.await("--disk-reserve", "follow status")
 	runEtcdctl(t, etcd, "auth enable")
 	for line, want := range map[string]string{"get a --consistency s": "user name is empty", "--user root:secret get a --consistency s": "the-value"} {
-		waittest.Until(t, line+" prints "+want, func() bool {
-			return strings.Contains(tools.RunEtcdctl(t, o.Members[0], "", strings.Fields(line)...).String(), want)
-		})
+		awaitEtcdctl(t, o.Members[0], want, line)
 	}
 }

@@ -48,9 +48,19 @@ func TestWayBackIgnoresItsLateWrites(t *testing.T) {
 
 const txnMethod = "/etcdserverpb.KV/Txn"
 
-// recordTxns starts a proxy for an etcd. An Empty keeps the fields that it does not know.
+// recordTxns starts a proxy for an etcd.
 func recordTxns(t *testing.T, etcd *grpc.ClientConn) (address string, txns chan *emptypb.Empty) {
 	txns = make(chan *emptypb.Empty, 100)
+	return etcdProxy{txns: txns, onAnswer: func(string) {}}.start(t, etcd), txns
+}
+
+// etcdProxy passes calls to an etcd. An Empty keeps the fields that it does not know.
+type etcdProxy struct {
+	txns     chan *emptypb.Empty // may be nil
+	onAnswer func(method string)
+}
+
+func (p etcdProxy) start(t *testing.T, etcd *grpc.ClientConn) (address string) {
 	proxy := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, in grpc.ServerStream) error {
 		method, _ := grpc.MethodFromServerStream(in)
 		out, err := etcd.NewStream(in.Context(), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
@@ -59,14 +69,15 @@ func recordTxns(t *testing.T, etcd *grpc.ClientConn) (address string, txns chan 
 		}
 		go func() {
 			for m := new(emptypb.Empty); in.RecvMsg(m) == nil && out.SendMsg(m) == nil; m = new(emptypb.Empty) {
-				if method == txnMethod {
-					txns <- m
+				if method == txnMethod && p.txns != nil {
+					p.txns <- m
 				}
 			}
 			_ = out.CloseSend()
 		}()
 		for m := new(emptypb.Empty); err == nil; {
 			if err = out.RecvMsg(m); err == nil {
+				p.onAnswer(method)
 				err = in.SendMsg(m)
 			}
 		}
@@ -79,5 +90,5 @@ func recordTxns(t *testing.T, etcd *grpc.ClientConn) (address string, txns chan 
 	succeed(t, err)
 	go func() { _ = proxy.Serve(listener) }()
 	t.Cleanup(proxy.Stop)
-	return listener.Addr().String(), txns
+	return listener.Addr().String()
 }

@@ -44,9 +44,7 @@ func TestFollowEtcdAuthEnable(t *testing.T) {
 	okapi := console{t, at, new(int)}
 	awaitAnswer := func(text, line string) {
 		t.Helper()
-		waittest.Until(t, line+" prints "+text, func() bool {
-			return strings.Contains(tools.RunEtcdctl(t, at, "", strings.Fields(line)...).String(), text)
-		})
+		awaitEtcdctl(t, at, text, line)
 	}
 	runEtcdctl(t, etcd, "role add root", "role grant-permission root read a", "user add app:old", "user add root:secret", "user grant-role root root")
 	awaitAnswer("Roles: root", "user get root")
@@ -308,5 +306,37 @@ func TestFollowEtcdCheckFindsKeysInTree(t *testing.T) {
 	}
 	if answer := tools.RunOkapi(t, "follow", "check", "http://"+etcd.Client); !strings.Contains(answer.Out, "3 keys begin with /zk,") {
 		t.Error(answer)
+	}
+}
+
+// The restored etcd has overtaken the copy. Its last revisions either delete keys that the etcd never had, or are the
+// same there. Then only a cutover finds the lost key.
+func TestFollowEtcdRestoredOvertakes(t *testing.T) {
+	for _, last := range []string{"deletions", "same"} {
+		t.Run(last, func(t *testing.T) {
+			backup := t.TempDir() + "/backup.db"
+			etcd := startEtcdWith(t, "snapshot save "+backup, "put only precious")
+			fill := func(prefix string, n int) {
+				write := putAt(t, etcdClient(t, etcd))
+				for i := range n {
+					succeed(t, write(fmt.Sprint(prefix, i)))
+				}
+			}
+			fill(last, 10)
+			for i := 0; i < 10 && last == "deletions"; i++ {
+				runEtcdctl(t, etcd, fmt.Sprint("del deletions", i))
+			}
+			o := startTrial(t, 1, "--follow-etcd", "http://"+etcd.Client)
+			o.Terminate()
+			restoreEtcd(t, etcd, backup)
+			runEtcdctl(t, etcd, "put instead 1")
+			fill("same", 200)
+			o.Members[0].Start()
+			if last == "same" {
+				o.await("some keys here are not those of the etcd", "follow finish")
+			}
+			o.await("okapi has stopped following", "status")
+			o.want("precious", "get key:only --stale")
+		})
 	}
 }

@@ -41,6 +41,8 @@ func (f *Follower) finish(ctx context.Context, a *follow.ActiveAttempt) (paused 
 	if errors.Is(err, errKeysDiffer) {
 		err = fmt.Errorf("%w: nothing was taken over. okapi may have the only copy of some, so keep its data directory. "+
 			"To copy them again, follow the etcd with a new one", err)
+		f.o.Records.Reject(ctx, err)
+		f.endConnection()
 	}
 	if err != nil {
 		return 0, err
@@ -141,10 +143,7 @@ func (f *Follower) settle(ctx context.Context, a *follow.ActiveAttempt) error {
 	case now.IsGivingBack():
 		return f.cancelUndo(ctx, a)
 	case !now.IsCopy():
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.disconnect()
-		f.status = Status{}
+		f.endConnection()
 		return nil
 	}
 	source, _, err := f.connect(ctx)

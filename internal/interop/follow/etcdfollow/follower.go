@@ -57,13 +57,14 @@ type Follower struct {
 	Cutover *follow.Cutover
 
 	o Options
-	// copyAgain says that the etcd does not have all changes since the revision of the copy any more.
+	// copyAgain says that only a snapshot can show whether the etcd continues the copy: it has compacted the copy's
+	// revision, or was restored. A new leader finds that out in checkPast, before it takes anything from the etcd.
 	copyAgain atomic.Bool
 	// snapshots is for copies of the keys, and usersSnapshots for those of the users.
 	snapshots, usersSnapshots follow.SnapshotPause
-	// limit is the error of the last limit that has stopped the copy, at limitedAt.
-	limit     error
-	limitedAt time.Time
+	// failure is why the copy stands still until retryAt.
+	failure error
+	retryAt time.Time
 	// checkedAt is when checkReplaced last looked.
 	checkedAt time.Time
 	// renewer renews the leases of a replaced etcd.
@@ -71,8 +72,10 @@ type Follower struct {
 	// renewedAtCutover passes the leases from finish to renewer. To ask for all again can outlast the short ones.
 	renewedAtCutover atomic.Pointer[map[int64]renewedLease]
 
-	// updatingUsers has a value while updateUsers runs.
+	// updatingUsers has a value while checkUsers or updateUsers runs. It also guards usersSnapshots.
 	updatingUsers chan struct{}
+	// usersChecked has the outcome of the last checkUsers.
+	usersChecked atomic.Pointer[error]
 
 	mu     sync.Mutex
 	status Status
@@ -113,6 +116,13 @@ func (f *Follower) setStatus(change func(*Status)) {
 	change(&f.status)
 }
 
+func (f *Follower) endConnection() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.disconnect()
+	f.status = Status{}
+}
+
 var (
 	errOtherEtcd     = errors.New("this is not the etcd that okapi has copied: it was restored from a backup, or it is another one. " + follow.AdviceRejected)
 	errEtcdCompacted = errors.New("the etcd has compacted changes that okapi does not have yet: okapi copies the keys again")
@@ -137,22 +147,11 @@ func (f *Follower) Run(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			f.distrustUsers(ctx)
 			f.report(err)
+			f.noteFailure(err)
 		}
-		if errors.Is(err, errQuota) || errors.Is(err, command.TooMany) {
-			f.limit, f.limitedAt = err, time.Now()
-		}
-		wait.Sleep(ctx, f.pauseAfter(err))
+		wait.Sleep(ctx, follow.RetryInterval)
 	}
 	return nil
-}
-
-// pauseAfter returns the time until the next connection.
-func (f *Follower) pauseAfter(err error) time.Duration {
-	pause := follow.RetryInterval + f.snapshots.Left()
-	if errors.Is(err, follow.ErrKeysInTree) || errors.Is(err, follow.ErrOwnRevisions) {
-		return max(pause, follow.HopelessInterval)
-	}
-	return pause
 }
 
 // report logs a problem once.
@@ -174,20 +173,17 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	var now state.FollowedEtcd
 	var term uint64
 	var able bool
-	var leases map[int64]int64
-	hasWork := f.o.Member.Leads() && len(f.o.servers(f.o.followed()).URLs) > 0
+	led := f.o.Member.Leads()
 	f.o.Member.Read(func(v state.View) {
-		if now, term, able = v.FollowedEtcd(), follow.TermOf(v), f.o.Records.MayFollowEtcd(v); hasWork && able {
-			leases = leasesAt(v, now.Revision) // Each member of any cluster polls here, and there may be millions.
-		}
+		now, term, able = v.FollowedEtcd(), follow.TermOf(v), f.o.Records.MayFollowEtcd(v)
 	})
 	servers := f.o.servers(&now)
-	if !hasWork || !f.o.Member.Leads() || len(servers.URLs) == 0 { // The term must not be that of the next leader.
+	if !led || !f.o.Member.Leads() || len(servers.URLs) == 0 { // The term must not be that of the next leader.
 		f.setStatus(func(s *Status) { *s = Status{} })
 		return nil
 	}
 	if !able || now.IsGivingBack() {
-		f.limit = nil
+		f.retryAt = time.Time{}
 		return f.maintainReplaced(ctx, &now)
 	}
 	if err := f.o.Records.Rejection(); err != nil {
@@ -207,32 +203,43 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	if err := f.checkPast(ctx, source, revision, &now); err != nil {
 		return err
 	}
-	if why := f.obstacle(); why != nil {
-		return f.standStill(ctx, source, why)
+	needsCopy := now.Phase != command.Following || f.copyAgain.Load()
+	why := f.obstacle()
+	if now.IsCopy() && (why != nil || !needsCopy) { // Also in a standstill, the users decide who may read the copy.
+		why = cmp.Or(why, f.checkUsers(ctx, source))
 	}
+	if why != nil {
+		f.standStill(ctx, why)
+		return nil
+	}
+	return f.runWriter(ctx, &writer{
+		f:         f,
+		servers:   servers.URLs,
+		source:    source,
+		proposer:  follow.NewProposer(f.o.Member),
+		needsCopy: needsCopy,
+		term:      term,
+		position:  now.Revision,
+	}, revision)
+}
+
+// runWriter completes a writer for an etcd that has this revision, and follows until the connection ends.
+func (f *Follower) runWriter(ctx context.Context, w *writer, revision int64) error {
 	waiting, err := follow.NewSpool(f.o.Folder, follow.SpoolBytes)
 	if err != nil {
 		return err
 	}
 	defer waiting.Close()
-	f.setStatus(func(s *Status) { *s = Status{Server: source.server, Sent: revision} })
-	w := &writer{
-		f:        f,
-		servers:  servers.URLs,
-		source:   source,
-		proposer: follow.NewProposer(f.o.Member),
-		waiting:  waiting,
-		term:     term,
-		position: now.Revision,
-		leases:   leases,
-	}
-	from := now.Revision // Not the next one: an etcd that was compacted there may leave out its deletions.
-	if now.Phase != command.Following || f.copyAgain.Load() {
+	w.waiting = waiting
+	f.o.Member.Read(func(v state.View) { w.leases = leasesAt(v, w.position) })
+	f.setStatus(func(s *Status) { *s = Status{Server: w.source.server, Sent: revision} })
+	from := w.position // Not the next one: an etcd that was compacted there may leave out its deletions.
+	if w.needsCopy {
 		// The watch begins before the snapshot. So nothing is missing between them, even if the etcd compacts
 		// meanwhile.
-		from, w.needsCopy, w.watchedAfter = revision, true, revision
+		from, w.watchedAfter = revision, revision
 	}
-	f.o.Log.Info("okapi follows an etcd", "server", source.server, "revision", revision, "copies", w.needsCopy)
+	f.o.Log.Info("okapi follows an etcd", "server", w.source.server, "revision", revision, "copies", w.needsCopy)
 	return f.runWatch(ctx, w, from)
 }
 

@@ -35,7 +35,13 @@ func (f *Follower) checkPast(ctx context.Context, source *etcdSource, revision i
 	}
 	// etcdutl snapshot restore begins a new Raft log. With --bump-revision, there are more revisions than entries.
 	isBumped := now.Phase == command.Following && revision-now.Revision > int64(status.RaftIndex)
-	err = f.o.Records.Set(ctx, func(r *follow.Record) { r.Restored = r.Restored || isBumped || status.RaftIndex < r.RaftIndex })
+	isOlder, err := f.hasOlderUsers(ctx, source)
+	if err != nil {
+		return err
+	}
+	err = f.o.Records.Set(ctx, func(r *follow.Record) {
+		r.Restored = r.Restored || isBumped || isOlder || status.RaftIndex < r.RaftIndex
+	})
 	if f.copyAgain.CompareAndSwap(false, f.o.Records.Load().Restored); err != nil || f.copyAgain.Load() || now.Phase != command.Following {
 		return err // The snapshot shows the rest.
 	}
@@ -49,6 +55,9 @@ func (f *Follower) compareLast(ctx context.Context, source *etcdSource, now *sta
 		log := v.Log(false)
 		log.Each(max(log.Floor(), now.Revision-pastRevisions+1), func(c *state.Change) bool {
 			reads = append(reads, command.Range{Key: c.Key, Revision: now.Revision}, command.Range{Key: c.Key, Revision: c.Revision})
+			if c.Deleted && c.Revision > log.Floor() { // The key is also absent at an etcd that never had it.
+				reads = append(reads, command.Range{Key: c.Key, Revision: c.Revision - 1})
+			}
 			return len(reads) < 2*pastKeys
 		})
 	})

@@ -4,9 +4,9 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -15,6 +15,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // The etcd has a revision for its users and roles. It moves with each change but auth enable.
@@ -23,37 +24,74 @@ const (
 	usersRevisionUnknown = 0
 )
 
+// Users and keys come by different requests. Two rules keep a key from reaching a client that the etcd would refuse:
+//
+//   - Changes of keys arrive only while the last check has found the users equal. Each watch begins with a check.
+//   - While authentication is on here, users come only from an etcd whose keys were compared. Those of a restored one
+//     could open the only copy of later keys.
+
 // checkUsers copies the users and roles of the etcd if they have changed. Nothing is forwarded until they are here.
+// Without an error they are here, or the next copy of the keys brings them.
 func (f *Follower) checkUsers(ctx context.Context, source *etcdSource) error {
+	f.updatingUsers <- struct{}{}
+	defer func() { <-f.updatingUsers }()
+	differ, err := f.compareUsers(ctx, source)
+	switch {
+	case err != nil:
+	case !differ, f.copyAgain.Load() && usersOf(f.o.Member).Enabled:
+	case f.usersSnapshots.Left() > 0:
+		return f.usersError()
+	default:
+		if err = f.updateUsersLocked(ctx, source); err != nil {
+			f.usersSnapshots.Extend(follow.HopelessInterval) // Clients wait meanwhile.
+		}
+	}
+	if f.usersChecked.Store(&err); err == nil {
+		f.usersSnapshots = follow.SnapshotPause{}
+	}
+	return f.usersError()
+}
+
+// compareUsers sets Record.UsersDiffer.
+func (f *Follower) compareUsers(ctx context.Context, source *etcdSource) (differ bool, _ error) {
 	revision, enabled, err := source.authStatus(ctx)
 	if err != nil {
 		f.distrustUsers(ctx)
-		return err
+		return false, err
 	}
-	differ := !f.hasUsers(revision, enabled)
+	differ = !f.hasUsers(revision, enabled)
 	if revision == usersRevisionUnknown { // finish copies the other changes of an etcd 3.4.
 		differ = f.o.Records.Load().UsersRevision == 0 || !usersOf(f.o.Member).Enabled && source.wantsLogins(ctx)
 	}
-	if err := f.o.Records.Set(ctx, func(r *follow.Record) { r.UsersDiffer = differ }); err != nil || !differ || f.usersSnapshots.Left() > 0 {
-		return err
-	}
-	if f.mayBeRestored(revision, enabled) && usersOf(f.o.Member).Enabled {
-		return nil // Older users could open the only copy of later keys. If the keys prove equal, their copy brings them.
-	}
-	if err = f.updateUsers(ctx, source); err == nil {
-		f.usersSnapshots = follow.SnapshotPause{}
-		return nil
-	}
-	f.usersSnapshots.Extend(follow.HopelessInterval) // Clients wait meanwhile.
-	return err
+	return differ, f.o.Records.Set(ctx, func(r *follow.Record) { r.UsersDiffer = differ })
 }
 
-// mayBeRestored reports whether there is a sign of a restore, and the keys have yet to be compared. revision and
-// enabled are those of the etcd's users.
-func (f *Follower) mayBeRestored(revision int64, enabled bool) bool {
-	r := f.o.Records.Load()
-	areOlder := revision != usersRevisionUnknown && (revision < r.UsersRevision || revision == r.UsersRevision && !enabled)
-	return r.Restored || areOlder && f.copyAgain.Load()
+// usersError returns the error of the last checkUsers.
+func (f *Follower) usersError() error {
+	if err := f.usersChecked.Load(); err != nil && *err != nil {
+		return fmt.Errorf("okapi cannot copy its users and roles: %w", *err)
+	}
+	return nil
+}
+
+// awaitUsers waits while changed users are copied, and returns an error if that fails.
+func (f *Follower) awaitUsers(ctx context.Context) error {
+	for f.usersError() == nil && f.o.Records.Load().UsersDiffer && f.o.Member.Leads() {
+		if !wait.Sleep(ctx, follow.CutoverPoll) {
+			return ctx.Err()
+		}
+	}
+	return f.usersError()
+}
+
+// hasOlderUsers reports whether the users of the etcd are from before those of the copy. Only a restore does that.
+func (f *Follower) hasOlderUsers(ctx context.Context, source *etcdSource) (bool, error) {
+	copied, wasEnabled := f.o.Records.Load().UsersRevision, usersOf(f.o.Member).Enabled
+	if copied <= follow.UsersRevisionFirst {
+		return false, nil
+	}
+	revision, enabled, err := source.authStatus(ctx)
+	return revision != usersRevisionUnknown && (revision < copied || revision == copied && wasEnabled && !enabled), err
 }
 
 // distrustUsers records that the leader cannot compare the users. Other members may still reach the etcd, and would
@@ -98,6 +136,10 @@ func usersOf(m follow.Member) (here *state.Auth) {
 func (f *Follower) updateUsers(ctx context.Context, source *etcdSource) error {
 	f.updatingUsers <- struct{}{}
 	defer func() { <-f.updatingUsers }()
+	return f.updateUsersLocked(ctx, source)
+}
+
+func (f *Follower) updateUsersLocked(ctx context.Context, source *etcdSource) error {
 	if f.o.followed().Phase != command.Following {
 		return nil // The copy of the keys begins with the users.
 	}
@@ -141,9 +183,13 @@ func (f *Follower) setUsers(ctx context.Context, there *state.Auth) error {
 		there.Revision = follow.UsersRevisionFirst
 	}
 	if there.Revision > follow.UsersRevisionFirst {
+		here := usersOf(f.o.Member)
+		if replacesRoot(here, there) {
+			return errRootReplaced
+		}
 		_, _ = rand.Read(there.TokenKey[:]) // never fails
 		p := follow.NewProposer(f.o.Member)
-		for _, c := range userChanges(usersOf(f.o.Member), there) {
+		for _, c := range userChanges(here, there) {
 			if err := p.Submit(ctx, c, follow.ExpectOK); err != nil {
 				return err
 			}
@@ -159,73 +205,3 @@ func (f *Follower) setUsers(ctx context.Context, there *state.Auth) error {
 }
 
 var errUsersDiffer = errors.New("the users or roles of the etcd have just changed: try again")
-
-// userChanges returns the commands that make the users and roles here those of an etcd. Authentication is turned on
-// last, when the user root exists.
-func userChanges(here, there *state.Auth) (out []command.Command) {
-	if here.Enabled && !there.Enabled {
-		out = append(out, &command.SetAuth{})
-	}
-	for i := range there.Roles {
-		out = append(out, changesOfRole(here.Role(there.Roles[i].Name), &there.Roles[i])...)
-	}
-	for i := range here.Users {
-		if name := here.Users[i].Name; there.User(name) == nil {
-			out = append(out, &command.ChangeUser{Action: command.DeleteUser, Name: name})
-		}
-	}
-	for i := range there.Users {
-		out = append(out, changesOfUser(here.User(there.Users[i].Name), &there.Users[i])...)
-	}
-	for i := range here.Roles {
-		if name := here.Roles[i].Name; there.Role(name) == nil {
-			out = append(out, &command.ChangeRole{Action: command.DeleteRole, Name: name})
-		}
-	}
-	if there.Enabled && !here.Enabled {
-		out = append(out, &command.SetAuth{Enabled: true, TokenKey: there.TokenKey})
-	}
-	return out
-}
-
-func changesOfRole(here, there *state.Role) (out []command.Command) {
-	if here == nil {
-		here = &state.Role{}
-		out = append(out, &command.ChangeRole{Action: command.AddRole, Name: there.Name})
-	}
-	for _, p := range here.Permissions {
-		if !slices.ContainsFunc(there.Permissions, func(o state.Permission) bool { return o.Key == p.Key && o.End == p.End }) {
-			out = append(out, &command.ChangeRole{Action: command.RevokePermission, Name: there.Name, Key: p.Key, End: p.End})
-		}
-	}
-	for _, p := range there.Permissions {
-		if !slices.Contains(here.Permissions, p) {
-			out = append(out, &command.ChangeRole{Action: command.GrantPermission, Name: there.Name, Key: p.Key, End: p.End, Use: p.Use})
-		}
-	}
-	return out
-}
-
-func changesOfUser(here, there *state.User) (out []command.Command) {
-	if here != nil && here.NoPassword != there.NoPassword {
-		out, here = append(out, &command.ChangeUser{Action: command.DeleteUser, Name: there.Name}), nil
-	}
-	switch {
-	case here == nil:
-		here = &state.User{}
-		out = append(out, &command.ChangeUser{Action: command.AddUser, Name: there.Name, PasswordHash: there.PasswordHash, NoPassword: there.NoPassword})
-	case here.PasswordHash != there.PasswordHash:
-		out = append(out, &command.ChangeUser{Action: command.SetPassword, Name: there.Name, PasswordHash: there.PasswordHash})
-	}
-	for _, role := range here.Roles {
-		if !slices.Contains(there.Roles, role) {
-			out = append(out, &command.ChangeUser{Action: command.RevokeRole, Name: there.Name, Role: role})
-		}
-	}
-	for _, role := range there.Roles {
-		if !slices.Contains(here.Roles, role) {
-			out = append(out, &command.ChangeUser{Action: command.GrantRole, Name: there.Name, Role: role})
-		}
-	}
-	return out
-}

@@ -27,7 +27,7 @@ func (s *etcdSource) listUsers(ctx context.Context, here *state.Auth) (*state.Au
 	if there.Enabled = enabled; after != before {
 		return nil, errUsersDiffer
 	}
-	return there, errors.Join(err, statusErr)
+	return state.ValidAuth(*there), errors.Join(err, statusErr)
 }
 
 func readRoles(ctx context.Context, client pb.AuthClient, here, into *state.Auth) error {
@@ -41,7 +41,7 @@ func readRoles(ctx context.Context, client pb.AuthClient, here, into *state.Auth
 		for _, p := range r.Perm {
 			role.Permissions = append(role.Permissions, state.Permission{Key: string(p.Key), End: string(p.RangeEnd), Use: command.KeyUse(p.PermType)})
 		}
-		if name == "root" { // The etcd does not show what it stores for this role.
+		if name == rootName { // The etcd does not show what it stores for this role.
 			role.Permissions = cmp.Or(here.Role(name), &state.Role{}).Permissions
 		}
 		into.Roles = append(into.Roles, role)

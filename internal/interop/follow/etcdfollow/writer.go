@@ -44,12 +44,18 @@ func (w *writer) run(ctx context.Context) error {
 		if err := w.copy(ctx); err != nil {
 			return err
 		}
+		if err := w.f.checkUsers(ctx, w.source); err != nil { // Those of the snapshot may be outdated by now.
+			return err
+		}
 	}
 	return w.waiting.Each(ctx, w.handle)
 }
 
 // handle handles one event.
 func (w *writer) handle(ctx context.Context, e *follow.SpoolEvent) error {
+	if err := w.f.awaitUsers(ctx); err != nil {
+		return err
+	}
 	if e.Type != etcdWatched && w.f.o.followed().Phase != command.Following {
 		return errTakenOver
 	}

@@ -1,0 +1,130 @@
+package conformance
+
+import (
+	"strings"
+	"sync"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
+	"github.com/okapi-kv/okapi/test/harness"
+)
+
+func startEtcdWith(t *testing.T, lines ...string) *harness.Member {
+	t.Helper()
+	harness.RequireClients(t, tools)
+	harness.RequireEtcd(t, tools)
+	etcd := harness.NewEtcd(t, tools, "--bcrypt-cost", "4")
+	etcd.Start()
+	etcd.WaitReady()
+	runEtcdctl(t, etcd, lines...)
+	return etcd
+}
+
+// awaitEtcdctl runs etcdctl until it prints a text.
+func awaitEtcdctl(t *testing.T, at *harness.Member, text, line string) {
+	t.Helper()
+	waittest.Eventually(t, line+" prints "+text, func() string {
+		if answer := tools.RunEtcdctl(t, at, "", strings.Fields(line)...).String(); !strings.Contains(answer, text) {
+			return answer
+		}
+		return ""
+	})
+}
+
+// The etcd stores the prefix twice. That must not pass for the change that has moved the revision of its users.
+func TestFollowEtcdDuplicatePermission(t *testing.T) {
+	etcd := startEtcdWith(t, "role add r", "role grant-permission r read /app", "role grant-permission r read /app --prefix",
+		"role grant-permission r write /app --prefix", "user add app:old", "user grant-role app r")
+	at := followWithLogins(t, 1, etcd).Members[0]
+	runEtcdctl(t, at, "--user app:old put /app/x 1", "--user app:old get /app/x")
+	tools.RunEtcdctl(t, etcd, "new\n", strings.Fields(asRoot+"user passwd app --interactive=false")...)
+	awaitEtcdctl(t, at, "authentication failed", "--user app:old get /app/x")
+	runEtcdctl(t, at, "--user app:new put /app/x 2", "--user app:new get /app/x")
+}
+
+// okapi's user may read all keys, but no users. So the copy stays open, and must get no key from after auth enable.
+func TestFollowEtcdStopsWithoutUsers(t *testing.T) {
+	etcd := startEtcdWith(t, "user add root:secret", "user grant-role root root", "user add okapi:pw", "role add all", "user grant-role okapi all")
+	succeed(t, errorOf(etcdClient(t, etcd).RoleGrantPermission(t.Context(), "all", "\x00", "\x00", 0)))
+	o := startTrial(t, 1, "--follow-etcd", "http://"+etcd.Client, "--follow-etcd-user", "okapi:pw")
+	runEtcdctl(t, etcd, "auth enable")
+	o.await("okapi cannot copy its users", "follow status")
+	runEtcdctl(t, etcd, asRoot+"put later closed")
+	checks := callsAt(t, etcd, "AuthStatus")
+	waittest.Until(t, "okapi has looked again", func() bool { return callsAt(t, etcd, "AuthStatus") > checks+2 })
+	if answer := tools.RunEtcdctl(t, o.Members[0], "", "get", "later", "--consistency", "s"); answer.Failed() || answer.Out != "" {
+		t.Fatalf("a stranger reads: %v", answer)
+	}
+	runEtcdctl(t, etcd, asRoot+"user grant-role okapi root")
+	awaitEtcdctl(t, o.Members[0], "closed", asRoot+"get later")
+}
+
+// The Raft log has grown back, and a compaction hides the lost key. Only the users show the restore.
+func TestFollowEtcdRestoredWithOlderUsers(t *testing.T) {
+	backup := t.TempDir() + "/backup.db"
+	etcd := startEtcdWith(t, "snapshot save "+backup)
+	o := followWithLogins(t, 1, etcd)
+	o.Terminate()
+	restoreEtcd(t, etcd, backup)
+	write := putAt(t, etcdClient(t, etcd))
+	for range 300 {
+		succeed(t, write("other"))
+	}
+	runEtcdctl(t, etcd, "compact --physical 100")
+	o.Members[0].Start()
+	o.await("restored from a backup", "follow status")
+	o.want("1", "get key:a --stale")
+	awaitEtcdctl(t, o.Members[0], "user name is empty", "get a --consistency s")
+}
+
+// The snapshot of a first copy is from before a change of the users, and the etcd is idle afterwards.
+func TestFollowEtcdUsersChangeDuringCopy(t *testing.T) {
+	etcd := startEtcdWith(t, "put a 1")
+	taken, release := make(chan struct{}), make(chan struct{})
+	hold := sync.OnceFunc(func() {
+		close(taken)
+		select {
+		case <-release:
+		case <-t.Context().Done():
+		}
+	})
+	address := etcdProxy{onAnswer: func(method string) {
+		if method == pb.Maintenance_Snapshot_FullMethodName {
+			hold()
+		}
+	}}.start(t, etcdClient(t, etcd).ActiveConnection())
+	o := trial{Cluster: harness.NewCluster(t, tools, 1, "--follow-etcd", "http://"+address), t: t}
+	o.Members[0].Start()
+	waittest.Until(t, "the etcd has taken a snapshot", func() bool { return wait.IsClosed(taken) })
+	runEtcdctl(t, etcd, "role add late")
+	checks := callsAt(t, etcd, "AuthStatus")
+	waittest.Until(t, "okapi has seen the change", func() bool { return callsAt(t, etcd, "AuthStatus") > checks+1 })
+	close(release)
+	awaitEtcdctl(t, o.Members[0], "late", "role list")
+}
+
+// The etcd has never added the role root, and okapi cannot delete it while authentication is on.
+func TestWayBackWithAddedRootRole(t *testing.T) {
+	o := followWithLogins(t, 1, startEtcdWith(t))
+	o.await("belong to this cluster now", "follow finish")
+	runEtcdctl(t, o.Members[0], asRoot+"role add root", asRoot+"user add here:pw")
+	o.await("The etcd has all keys", "follow undo")
+	awaitEtcdctl(t, o.Members[0], "user name not found", asRoot+"user get here")
+	awaitEtcdctl(t, o.Members[0], "OK", asRoot+"put a 2")
+}
+
+// A key with the tree prefix stops the copy. auth enable must not wait for the next attempt.
+func TestFollowEtcdUsersAtTreeKey(t *testing.T) {
+	o, etcd := startEtcdTrial(t)
+	runEtcdctl(t, etcd, "put /zk/a 1")
+	o.await("gets nothing new", "follow status")
+	watches := callsAt(t, etcd, "Watch")
+	runEtcdctl(t, etcd, "user add root:secret", "user grant-role root root", "auth enable")
+	awaitEtcdctl(t, o.Members[0], "user name is empty", "get a --consistency s")
+	if now := callsAt(t, etcd, "Watch"); now != watches {
+		t.Errorf("the users have come with watch %d, want none after %d", now, watches)
+	}
+}
