@@ -157,3 +157,41 @@ func TestFollowJobWaitsForCopy(t *testing.T) {
 	_, undo, _ := strings.Cut(o.run("rm -r /app --yes").Out, "to undo this: okapi ")
 	o.want("3 created", undo+" --yes")
 }
+
+// The restored ZooKeeper has had more writes than it has lost, in a later epoch or with the same zxids.
+func TestFollowRestoredZooKeeperOvertakes(t *testing.T) {
+	for name, reusesEpoch := range map[string]bool{"later epoch": false, "same zxids": true} {
+		t.Run(name, func(t *testing.T) {
+			ensemble := startEnsemble(t, 1)
+			server, backup := ensemble.Members[0], t.TempDir()+"/backup"
+			create := func(paths ...string) {
+				conn := connectZK(t, server.ZooKeeper)
+				defer conn.Close()
+				for _, path := range paths {
+					succeed(t, errorOf(createAt(conn, path)))
+					if path == "/orders/gone" {
+						succeed(t, conn.Delete(path, -1))
+					}
+				}
+			}
+			create("/orders")
+			succeed(t, os.CopyFS(backup, os.DirFS(server.DataDir)))
+			later := []string{"/orders/a", "/orders/b", "/orders/c", "/orders/d"}
+			if reusesEpoch {
+				ensemble.Kill()
+				ensemble.Start()
+				later = append([]string{"/orders/gone"}, later...) // The counter of the parent shows nothing.
+			}
+			create("/orders/precious")
+			o := startTrial(t, 1, "--follow-zookeeper", server.Peer)
+			o.Terminate()
+			ensemble.Kill()
+			succeed(t, os.RemoveAll(server.DataDir), os.Rename(backup, server.DataDir))
+			ensemble.Start()
+			create(later...)
+			o.Start()
+			o.await("okapi follow resume", "follow status")
+			o.want("precious", "ls /orders")
+		})
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -84,8 +85,42 @@ func (c *copier) hasSameHistory() bool {
 				same = same && is && old.Mzxid == z.Mzxid && old.Mtime == z.Mtime
 			}
 		})
+		same = same && (c.w.copied == 0 || c.countsAllChildren(v))
 	})
 	return same
+}
+
+// countsAllChildren reports whether the ZooKeeper can have had the znodes that a copy would delete. A parent counts
+// each create. If its counter has grown by less than its new children, it has forgotten some old ones.
+func (c *copier) countsAllChildren(here state.View) bool {
+	spare := map[string]int32{} // creates that no child explains, for each parent that loses one
+	here.Znodes(func(path string, z *state.Znode) {
+		if path == "/" || isSystem(path) || hasZnode(c.from, path, z) {
+			return
+		}
+		parent := state.ParentOf(path)
+		old, _ := here.ZnodeAt(parent)
+		if now, is := c.from.ZnodeAt(parent); is && now.Czxid == old.Czxid && now.Creates != math.MaxInt32 { // It stops there.
+			spare[parent] = now.Creates - old.Creates
+		}
+	})
+	counts := true
+	c.from.Znodes(func(path string, z *state.Znode) {
+		if path == "/" || isSystem(path) {
+			return
+		}
+		parent := state.ParentOf(path)
+		if left, loses := spare[parent]; loses && !hasZnode(here, path, z) {
+			spare[parent], counts = left-1, counts && left > 0
+		}
+	})
+	return counts
+}
+
+// hasZnode reports whether a view has this znode, and not another one of its name.
+func hasZnode(v state.View, path string, z *state.Znode) bool {
+	other, is := v.ZnodeAt(path)
+	return is && other.Czxid == z.Czxid
 }
 
 // isOlder reports whether a znode lacks changes that its copy has. Its counters may wrap around.

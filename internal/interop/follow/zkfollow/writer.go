@@ -155,8 +155,21 @@ func (w *writer) replay(ctx context.Context, transaction []byte) error {
 			return err
 		}
 	}
+	resumes := w.last == w.copied && !w.hasCopied && w.f.o.following().DiffersSince == 0
 	w.last = c.Zxid
-	return w.submit(ctx, c)
+	if err := w.submit(ctx, c); err != nil || !resumes {
+		return err
+	}
+	return w.checkResumed(ctx)
+}
+
+// checkResumed returns errOtherHistory if the first transaction of a connection is for another tree. A restored
+// ZooKeeper can use the zxids of the copy again. Its leader then just sends what follows them.
+func (w *writer) checkResumed(ctx context.Context) error {
+	if err := w.proposer.Settle(ctx); err != nil || w.f.o.following().DiffersSince == 0 {
+		return err
+	}
+	return errOtherHistory
 }
 
 // submit proposes a command, and does not wait for it.
