@@ -10,6 +10,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/interop/follow/etcdfollow"
+	"github.com/okapi-kv/okapi/internal/registry/consul"
 	"github.com/okapi-kv/okapi/internal/server/certs"
 )
 
@@ -57,6 +58,7 @@ func (a followerAdmin) describeEtcd() *api.FollowingEtcd {
 			}
 		}
 	})
+	out.StoppedChecks = out.Phase == phaseNames[command.Following] && a.m.Ports.Consul != nil && consul.HasCheckedInstances(a.m.catalog)
 	out.Missing = max(0, status.Sent-out.Revision)
 	if !status.At.IsZero() {
 		out.BehindMS = time.Since(status.At).Milliseconds()

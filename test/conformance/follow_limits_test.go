@@ -241,6 +241,25 @@ func TestWayBackToLostEtcd(t *testing.T) {
 	o.await("Clients write to the etcd", "status")
 }
 
+// After a rollback, nothing notices that an instance fails. The status says so until the next cutover.
+func TestWayBackStopsConsulChecks(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	etcd, consul := harness.NewEtcd(t, tools), harness.FreeAddress(t)
+	etcd.Start()
+	etcd.WaitReady()
+	o := startTrial(t, 1, "--follow-etcd", "http://"+etcd.Client, "--listen-consul", consul)
+	o.await("Healthy", "status")
+	o.await("belong to this cluster now", "follow finish")
+	const service = `{"Name":"web","Address":"127.0.0.1","Port":80,"Check":{"TTL":"1h","Status":"passing"}}`
+	if status, body := sendURL(t, http.MethodPut, "http://"+consul+"/v1/agent/service/register", service); status != http.StatusOK {
+		t.Fatalf("the registration gets %d %s", status, body)
+	}
+	o.await("The etcd has all keys", "follow undo")
+	o.await("Consul's checks do not run", "status")
+	o.await("belong to this cluster now", "follow finish")
+	o.await("Healthy", "status")
+}
+
 func TestFollowStatusPassesFrozenLeader(t *testing.T) {
 	harness.RequireEtcd(t, tools)
 	etcd := harness.NewEtcd(t, tools)
@@ -271,7 +290,12 @@ func TestFollowRegistersNothingWithFullKeys(t *testing.T) {
 
 func callURL(t *testing.T, method, url string) (status int, body string) {
 	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), method, url, nil)
+	return sendURL(t, method, url, "")
+}
+
+func sendURL(t *testing.T, method, url, content string) (status int, body string) {
+	t.Helper()
+	request, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(content))
 	succeed(t, err)
 	answer, err := http.DefaultClient.Do(request)
 	succeed(t, err)
@@ -302,10 +326,10 @@ func restoreEtcd(t *testing.T, etcd *harness.Member, backup string, flags ...str
 }
 
 // The backup is from before auth enable. okapi has the only copy of a key, which must stay closed. The restore shows in
-// the revision, or else only in the users.
+// the revision, in the users, or only in the keys.
 func TestFollowEtcdRestoredInAStandstill(t *testing.T) {
 	harness.RequireEtcd(t, tools)
-	for name, bump := range map[string][]string{"bumped": {"--bump-revision", "1000000", "--mark-compacted"}, "grown back": nil} {
+	for name, bump := range map[string][]string{"bumped": {"--bump-revision", "1000000", "--mark-compacted"}, "grown back": nil, "newer users": nil} {
 		t.Run(name, func(t *testing.T) {
 			etcd, backup := harness.NewEtcd(t, tools, "--bcrypt-cost", "4"), t.TempDir()+"/backup.db"
 			etcd.Start()
@@ -319,10 +343,17 @@ func TestFollowEtcdRestoredInAStandstill(t *testing.T) {
 			o.Members[0].Signal(syscall.SIGSTOP)
 			restoreEtcd(t, etcd, backup, bump...)
 			write := putAt(t, etcdClient(t, etcd))
+			if name == "newer users" {
+				succeed(t, write("instead"))
+			}
 			for range 300 {
 				succeed(t, write("other"))
 			}
-			runEtcdctl(t, etcd, "compact "+map[string]string{"bumped": "1000100", "grown back": "100"}[name])
+			runEtcdctl(t, etcd, map[string][]string{
+				"bumped":      {"compact 1000100"},
+				"grown back":  {"compact 100"},
+				"newer users": {"compact 100", "role add a", "role add b"},
+			}[name]...)
 			o.Members[0].Signal(syscall.SIGCONT)
 			waittest.Until(t, "okapi has looked at the users", func() bool { return callsAt(t, etcd, "AuthStatus") > 0 || o.isRejected() })
 			time.Sleep(3 * time.Second)

@@ -30,6 +30,9 @@ type FollowingEtcd struct {
 	Cutover *Cutover `json:"cutover,omitempty"`
 	// ReadOnly says that clients can only read here, because of --follow-read-only.
 	ReadOnly bool `json:"read_only,omitempty"`
+	// StoppedChecks says that Consul clients have registered checks, which do not run since a rollback. Only a member
+	// that serves these clients tells that.
+	StoppedChecks bool `json:"stopped_checks,omitempty"`
 	// PausedMS is for how long clients could not write during the last finish or undo.
 	PausedMS int64 `json:"paused_ms,omitempty"`
 }

@@ -291,6 +291,9 @@ var ills = []scenario{
 	{"writes at a replaced source", func(r *Report) {
 		r.Members[0].Status.Following = &api.Following{Rejected: true}
 	}},
+	{"Consul's checks after a rollback", func(r *Report) {
+		r.Members[1].Status.Following = &api.Following{Etcd: &api.FollowingEtcd{StoppedChecks: true}}
+	}},
 	{"data of its own", func(r *Report) { r.Members[0].Status.Following = &api.Following{NotEmpty: true} }},
 	{"a replaced ZooKeeper without clients", func(r *Report) { r.Members[0].Status.Following = &api.Following{Unstopped: true} }},
 	{"damaged log", func(r *Report) { r.Members[0].Status.Disk.DamagedLog = true }},

@@ -48,6 +48,17 @@ func checkFollowing(r *Report) (found []Finding) {
 			found = append(found, checkFollowedEtcd(now.Etcd)...)
 		}
 	}
+	return append(found, checkStoppedChecks(r)...)
+}
+
+// checkStoppedChecks asks all members, because the leader may have no port for Consul.
+func checkStoppedChecks(r *Report) (found []Finding) {
+	r.answering(func(_ *Member, s *api.MemberStatus) {
+		if now := s.Following; now != nil && now.Etcd != nil && now.Etcd.StoppedChecks {
+			found = []Finding{newFinding(api.Warning, "", "Consul's checks do not run while okapi follows an etcd, so failed instances stay listed.",
+				"Move these services to another registry, or cut over again.")}
+		}
+	})
 	return found
 }
 

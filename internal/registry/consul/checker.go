@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/admin/catalog"
 	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -100,10 +101,12 @@ func (s *Server) hasChecks() (has bool) {
 	s.Member.Data.Read(func(v state.View) {
 		state.Browse(v, new(itself())).Items(state.Scope{Below: checkPrefix}, func(*state.Item) bool { has = true; return false })
 	})
-	if has {
-		return true
-	}
-	entries, _ := s.Member.Catalog.Find(checkedHandle, new(itself())) // During a copy, there are none.
+	return has || HasCheckedInstances(s.Member.Catalog)
+}
+
+// HasCheckedInstances reports whether the status of an instance depends on a check.
+func HasCheckedInstances(c *catalog.Catalog) bool {
+	entries, _ := c.Find(checkedHandle, new(itself())) // During a copy, there are none.
 	return len(entries) > 0
 }
 

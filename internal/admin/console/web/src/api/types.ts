@@ -156,6 +156,7 @@ export interface FollowingEtcd {
   rejected?: boolean;
   cutover?: Cutover;
   read_only?: boolean;
+  stopped_checks?: boolean;
   paused_ms?: number;
 }
 
