@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/okapi-kv/okapi/test/harness"
@@ -53,4 +54,28 @@ func TestFollowEtcdUsersWithFullDisk(t *testing.T) {
 	for line, want := range map[string]string{"get a --consistency s": "user name is empty", "--user root:secret get a --consistency s": "the-value"} {
 		awaitEtcdctl(t, o.Members[0], want, line)
 	}
+}
+
+// The disk is above its reserve, but has no room for the snapshot of a second copy.
+func TestFollowEtcdUsersWithoutRoomForCopy(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	etcd := startEtcdWith(t, "put a 1", "user add root:secret", "user grant-role root root")
+	flags := []string{"--follow-etcd", "http://" + etcd.Client, "--follow-etcd-user", "root:secret", "--disk-reserve", "33554432"}
+	o := trial{t: t, Cluster: harness.NewCluster(t, tools, 1, flags...)}
+	disk := harness.MountMemory(o.Members[0], 600<<20)
+	o.Start()
+	o.await("equal at", "follow status")
+	o.Terminate()
+	there := etcdClient(t, etcd)
+	for range 100 {
+		succeed(t, errorOf(there.Put(t.Context(), "large", strings.Repeat("x", 1<<20))))
+	}
+	runEtcdctl(t, etcd, "compact --physical 100")
+	disk.Fill(110 << 20)
+	o.Members[0].Start()
+	o.await("--disk-reserve", "follow status")
+	runEtcdctl(t, etcd, "auth enable")
+	awaitEtcdctl(t, o.Members[0], "user name is empty", "get a --consistency s")
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"sort"
 	"strings"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -13,10 +14,14 @@ import (
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 )
 
+// spacePauseMax is the longest time between two attempts to copy, while there is no room for a snapshot.
+const spacePauseMax = 10 * time.Second
+
 // copy copies a snapshot of the etcd, with the history that it has. If okapi has a copy already, only the changes since
 // then are copied.
 func (w *writer) copy(ctx context.Context) error {
 	if err := w.f.requireSpace(ctx, w.source, w.f.snapshotName()); err != nil {
+		w.f.snapshots.Extend(spacePauseMax) // The standstill follows the users.
 		return err
 	}
 	if err := w.copySnapshot(ctx); err != nil {

@@ -42,7 +42,7 @@ func readRoles(ctx context.Context, client pb.AuthClient, here, into *state.Auth
 			role.Permissions = append(role.Permissions, state.Permission{Key: string(p.Key), End: string(p.RangeEnd), Use: command.KeyUse(p.PermType)})
 		}
 		if name == rootName { // The etcd does not show what it stores for this role.
-			role.Permissions = cmp.Or(here.Role(name), &state.Role{}).Permissions
+			role.Permissions = slices.Clone(cmp.Or(here.Role(name), &state.Role{}).Permissions)
 		}
 		into.Roles = append(into.Roles, role)
 	}
