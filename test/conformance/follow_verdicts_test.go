@@ -160,7 +160,7 @@ func TestFollowJobWaitsForCopy(t *testing.T) {
 
 // The restored ZooKeeper has had more writes than it has lost, in a later epoch or with the same zxids.
 func TestFollowRestoredZooKeeperOvertakes(t *testing.T) {
-	for name, reusesEpoch := range map[string]bool{"later epoch": false, "same zxids": true} {
+	for name, reusesEpoch := range map[string]bool{"later epoch": false, "same zxids": true, "unknown parent": true} {
 		t.Run(name, func(t *testing.T) {
 			ensemble := startEnsemble(t, 1)
 			server, backup := ensemble.Members[0], t.TempDir()+"/backup"
@@ -182,6 +182,9 @@ func TestFollowRestoredZooKeeperOvertakes(t *testing.T) {
 				ensemble.Start()
 				later = append([]string{"/orders/gone"}, later...) // The counter of the parent shows nothing.
 			}
+			if name == "unknown parent" {
+				later = []string{"/jobs", "/jobs/a", "/jobs/b", "/jobs/c", "/jobs/d", "/orders/gone"}
+			}
 			create("/orders/precious")
 			o := startTrial(t, 1, "--follow-zookeeper", server.Peer)
 			o.Terminate()
@@ -190,7 +193,8 @@ func TestFollowRestoredZooKeeperOvertakes(t *testing.T) {
 			ensemble.Start()
 			create(later...)
 			o.Start()
-			o.await("okapi follow resume", "follow status")
+			o.await("restored from a backup", "follow status")
+			o.await("okapi has stopped following", "status")
 			o.want("precious", "ls /orders")
 		})
 	}

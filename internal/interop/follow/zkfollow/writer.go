@@ -52,7 +52,7 @@ func (w *writer) runUntilEnd(ctx context.Context) error {
 	err := w.waiting.Each(ctx, func(ctx context.Context, e *follow.SpoolEvent) error {
 		return w.handle(ctx, &quorum.Event{Type: quorum.PacketType(e.Type), Zxid: e.Position, Data: e.Data})
 	})
-	if unsettled := w.proposer.Settle(ctx); unsettled != nil {
+	if unsettled := w.proposer.Settle(ctx); unsettled != nil && !errors.Is(err, errOtherHistory) {
 		return unsettled
 	}
 	w.f.setEnd(isClosed(err) && isWhole.Load() && w.copying == nil)
@@ -163,13 +163,17 @@ func (w *writer) replay(ctx context.Context, transaction []byte) error {
 	return w.checkResumed(ctx)
 }
 
-// checkResumed returns errOtherHistory if the first transaction of a connection is for another tree. A restored
+// checkResumed returns a verdict if the first transaction of a connection is for another tree. A restored
 // ZooKeeper can use the zxids of the copy again. Its leader then just sends what follows them.
 func (w *writer) checkResumed(ctx context.Context) error {
-	if err := w.proposer.Settle(ctx); err != nil || w.f.o.following().DiffersSince == 0 {
+	switch err := w.proposer.Settle(ctx); {
+	case errors.Is(err, errMisfit):
+		return errOtherHistory
+	case err == nil && w.f.o.following().DiffersSince != 0 && !w.f.acceptsDiffering:
+		return errForeignChange
+	default:
 		return err
 	}
-	return errOtherHistory
 }
 
 // submit proposes a command, and does not wait for it.
@@ -186,6 +190,8 @@ func (w *writer) submit(ctx context.Context, c command.Command) error {
 			return nil
 		case state.Stale: // Another member leads, or a transaction before it was not done.
 			return fmt.Errorf("%v was refused: %v", c.Kind(), code)
+		case state.NoNode, state.NodeExists, state.NotEmpty:
+			return fmt.Errorf("%w: %v", errMisfit, code)
 		}
 		return fmt.Errorf("%w: %v was refused: %v", errDiffers, c.Kind(), code)
 	})
