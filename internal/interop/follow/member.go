@@ -28,4 +28,4 @@ func TermOf(v state.View) uint64 {
 }
 
 // ErrNotLeading ends what only the leader may do.
-var ErrNotLeading = errors.New("another member of okapi leads now, and follows the ZooKeeper")
+var ErrNotLeading = errors.New("another member of okapi leads now, and follows the source")

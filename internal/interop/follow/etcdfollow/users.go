@@ -74,9 +74,12 @@ func (f *Follower) usersError() error {
 	return nil
 }
 
-// awaitUsers waits while changed users are copied, and returns an error if that fails.
+// awaitUsers waits while changed users are copied. It returns an error if that fails, or if another member leads.
 func (f *Follower) awaitUsers(ctx context.Context) error {
-	for f.usersError() == nil && f.o.Records.Load().UsersDiffer && f.o.Member.Leads() {
+	for f.usersError() == nil && f.o.Records.Load().UsersDiffer {
+		if !f.o.Member.Leads() {
+			return follow.ErrNotLeading
+		}
 		if !wait.Sleep(ctx, follow.CutoverPoll) {
 			return ctx.Err()
 		}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -96,5 +98,35 @@ func TestLeaseOfZnode(t *testing.T) {
 	}
 	if tree := m.Tree(); !strings.Contains(tree, "/a7") || strings.Contains(tree, "/a8") {
 		t.Errorf("want /a7 alone, got %s", tree)
+	}
+}
+
+// deposed is a member that no longer leads.
+type deposed struct{ *followtest.Member }
+
+func (deposed) Leads() bool { return false }
+
+// TestDeposedLeaderCopiesNoKeysBeforeUsers: a change that waits for the users is not proposed when the wait ends
+// because another member leads.
+func TestDeposedLeaderCopiesNoKeysBeforeUsers(t *testing.T) {
+	m := deposed{followtest.NewMember()}
+	m.Must(&command.FollowEtcd{Phase: command.Copying, Term: 1, Servers: []string{"http://etcd1:2379"}})
+	records := follow.NewRecords(m, command.SourceEtcd, 1, follow.Flags{})
+	if err := records.Set(t.Context(), func(r *follow.Record) { r.UsersDiffer = true }); err != nil {
+		t.Fatal(err)
+	}
+	change, err := proto.Marshal(&pb.WatchResponse{Events: []*mvccpb.Event{
+		{Kv: &mvccpb.KeyValue{Key: []byte("secret"), CreateRevision: 9, ModRevision: 9, Version: 1}},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := &writer{f: New(Options{Member: m, Records: records}), proposer: follow.NewProposer(m), term: 1, position: 8}
+	before := m.Index
+	if err := w.handle(t.Context(), &follow.SpoolEvent{Type: etcdWatched, Data: change}); !errors.Is(err, follow.ErrNotLeading) {
+		t.Errorf("got the error %v, want %v", err, follow.ErrNotLeading)
+	}
+	if m.Index != before {
+		t.Errorf("%d commands were proposed, want none", m.Index-before)
 	}
 }
