@@ -274,7 +274,7 @@ func (b *bench) passes(seed uint64) error {
 var errFailsAnyway = errors.New("it fails without the mutant too")
 
 var (
-	seedBegins = regexp.MustCompile(`^=== RUN +TestSeeds/seed(\d+)`)
+	seedBegins = regexp.MustCompile(`^=== RUN +TestSeeds/(\d+)`)
 	seedFails  = regexp.MustCompile(`seed (\d+): (.*)$`)
 	bugCaught  = regexp.MustCompile(`caught by seed (\d+): (.*)$`)
 )

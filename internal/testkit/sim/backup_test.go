@@ -23,19 +23,22 @@ func TestBackups(t *testing.T) {
 		if *seedFlag == 0 {
 			seed += firstSeed() - 1
 		}
-		r := runSeed(t, withBackups(seed))
-		if seed%50 == 0 && runSeed(t, withBackups(seed)).Backups != r.Backups {
-			t.Errorf("seed %d is not deterministic\n%s", seed, replayCommand(t, seed))
-		}
-		runs++
-		for i, n := range r.Backups {
-			sum[i] += n
-		}
-		if r.Err != nil {
-			t.Errorf("seed %d: %v", seed, r.Err)
-			if violations++; violations == enoughViolations {
-				break
+		runCase(t, seed, func(t *testing.T) {
+			r := runSeed(t, withBackups(seed))
+			if seed%50 == 0 && runSeed(t, withBackups(seed)).Backups != r.Backups {
+				t.Errorf("seed %d is not deterministic\n%s", seed, replayCommand(t, seed))
 			}
+			runs++
+			for i, n := range r.Backups {
+				sum[i] += n
+			}
+			if r.Err != nil {
+				t.Errorf("seed %d: %v", seed, r.Err)
+				violations++
+			}
+		})
+		if violations == enoughViolations {
+			break
 		}
 	}
 	for i, n := range sum {

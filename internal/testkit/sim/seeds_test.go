@@ -44,14 +44,16 @@ const reportFD = 3
 // TestSeeds runs many seeds. None may break a promise.
 func TestSeeds(t *testing.T) {
 	if *seedFlag != 0 {
-		if r := runSeed(t, FromSeed(*seedFlag)); r.Err != nil {
-			t.Error(r.Err)
-		}
+		runCase(t, *seedFlag, func(t *testing.T) {
+			if r := runSeed(t, FromSeed(*seedFlag)); r.Err != nil {
+				t.Error(r.Err)
+			}
+		})
 		return
 	}
 	if *reportFlag {
 		report := json.NewEncoder(os.NewFile(reportFD, "report"))
-		runSeeds(t, func(o outcome) bool { return report.Encode(o) == nil })
+		runSeeds(t, func(_ *testing.T, o outcome) bool { return report.Encode(o) == nil })
 		return
 	}
 	start := time.Now()
@@ -80,26 +82,28 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// runSeeds runs the seeds one after the other, until told returns false. Each hundredth seed runs twice, and both runs
-// must be equal.
-func runSeeds(t *testing.T, told func(outcome) (more bool)) {
-	seed := firstSeed()
-	for range seedCount() {
-		cfg := FromSeed(seed)
-		r := runSeed(t, cfg)
-		if seed%100 == 0 && runSeed(t, cfg).Fingerprint != r.Fingerprint {
-			r.Err = errors.Join(r.Err, fmt.Errorf("it is not deterministic\n%s", replayCommand(t, seed, fmt.Sprintf("-sim.first=%d -sim.seeds=1", seed))))
-		}
-		o := outcome{Seed: seed, Simulated: cfg.FaultTime + cfg.HealTime, Result: r}
-		if r.Err != nil {
-			o.Violation = r.Err.Error()
-		}
-		o.Result.Err, o.Result.Trace = nil, nil
-		if !told(o) {
-			return
-		}
+// runSeeds runs the seeds one after the other, until told returns false. told gets the subtest of the seed.
+func runSeeds(t *testing.T, told func(*testing.T, outcome) (more bool)) {
+	seed, more := firstSeed(), true
+	for left := seedCount(); left > 0 && more; left-- {
+		runCase(t, seed, func(t *testing.T) { more = told(t, outcomeOf(t, seed)) })
 		seed += *stepFlag
 	}
+}
+
+// outcomeOf runs a seed. Each hundredth seed runs twice, and both runs must be equal.
+func outcomeOf(t *testing.T, seed uint64) outcome {
+	cfg := FromSeed(seed)
+	r := runSeed(t, cfg)
+	if seed%100 == 0 && runSeed(t, cfg).Fingerprint != r.Fingerprint {
+		r.Err = errors.Join(r.Err, fmt.Errorf("it is not deterministic\n%s", replayCommand(t, seed, fmt.Sprintf("-sim.first=%d -sim.seeds=1", seed))))
+	}
+	o := outcome{Seed: seed, Simulated: cfg.FaultTime + cfg.HealTime, Result: r}
+	if r.Err != nil {
+		o.Violation = r.Err.Error()
+	}
+	o.Result.Err, o.Result.Trace = nil, nil
+	return o
 }
 
 // tally sums up the results of the seeds.
@@ -122,14 +126,14 @@ const (
 	showInterval = 30 * time.Second
 )
 
-// add adds the result of a seed. It prints a violation at once, because the run may be cut off.
-func (y *tally) add(o outcome) (more bool) {
+// add adds the result of a seed, whose subtest is t. It prints a violation at once, because the run may be cut off.
+func (y *tally) add(t *testing.T, o outcome) (more bool) {
 	y.mu.Lock()
 	defer y.mu.Unlock()
 	y.seeds, y.simulated = y.seeds+1, y.simulated+o.Simulated
 	if o.Violation != "" {
 		y.violations++
-		y.t.Errorf("seed %d: %s", o.Seed, o.Violation)
+		t.Errorf("seed %d: %s", o.Seed, o.Violation)
 	}
 	s, r := &y.sum, &o.Result
 	for _, n := range []struct {
@@ -162,8 +166,9 @@ func (y *tally) share(processes int) {
 	ctx, stop := context.WithCancel(y.t.Context())
 	defer stop()
 	var all sync.WaitGroup
+	_, cases, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
 	for i := range processes {
-		cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestSeeds$", "-test.timeout=0", "-sim.report",
+		cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestSeeds$/"+cases, "-test.timeout=0", "-sim.report",
 			fmt.Sprintf("-sim.first=%d", firstSeed()+uint64(i)**stepFlag), fmt.Sprintf("-sim.step=%d", uint64(processes)**stepFlag),
 			fmt.Sprintf("-sim.seeds=%d", (seedCount()+processes-1-i)/processes))
 		all.Go(func() {
@@ -191,9 +196,11 @@ func (y *tally) follow(cmd *exec.Cmd, enough func()) error {
 	}
 	reports := json.NewDecoder(r)
 	for o := (outcome{}); reports.Decode(&o) == nil; o = (outcome{}) {
-		if !y.add(o) {
-			enough()
-		}
+		runCase(y.t, o.Seed, func(t *testing.T) {
+			if !y.add(t, o) {
+				enough()
+			}
+		})
 	}
 	if err := cmd.Wait(); err != nil {
 		return fmt.Errorf("%w\n%s", err, &said)

@@ -11,6 +11,10 @@ import (
 	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
+// runCase runs the checks of a seed as a subtest with its number. So -run can select the seed, and the gate repeats
+// only the one that has failed in a full run.
+func runCase(t *testing.T, seed uint64, check func(*testing.T)) { t.Run(fmt.Sprint(seed), check) }
+
 // runSeed runs one seed. Raft's election jitter is drawn from the seed too. If the run fails, its error ends with the
 // command that runs the seed again; see replayCommand for flags. With -sim.seed it prints the events.
 func runSeed(t *testing.T, cfg Config, flags ...string) (r Result) {
