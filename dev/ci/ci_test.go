@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path"
 	"path/filepath"
@@ -188,7 +189,7 @@ func TestFailedSeedJoinsGate(t *testing.T) {
 		t.Fatalf("the first gate has failed:\n%s", out)
 	}
 	for range 2 {
-		if _, out, err := s.ci("full -seed 13"); err == nil || s.read(seedsFile) != "seeded 13 ./p TestLuck" {
+		if _, out, err := s.ci("full -seed 13"); err == nil || s.read(seedsFile) != "seeded 13 ./p TestLuck/case 3" {
 			t.Fatalf("the seeds are %q:\n%s", s.read(seedsFile), out)
 		}
 	}
@@ -197,6 +198,52 @@ func TestFailedSeedJoinsGate(t *testing.T) {
 	}
 	if _, out, err := s.ci("gate"); err == nil || !strings.Contains(out, "TestLuck/case has failed, and began with:\nbad luck") {
 		t.Errorf("the gate has not repeated the seed:\n%s", out)
+	}
+}
+
+// TestGateRepeatsOnlyTheCase checks that the gate runs the first subtest that has failed and no other, and that it
+// notices when that subtest is gone.
+func TestGateRepeatsOnlyTheCase(t *testing.T) {
+	const source = `package m
+		import ("os"; "testing")
+		func TestLuck(t *testing.T) {
+			for _, name := range []string{"a", "b (1+1)", "c"} {
+				t.Run(name, func(t *testing.T) {
+					ran, _ := os.ReadFile("ran")
+					os.WriteFile("ran", append(ran, name[0]), 0o600)
+					if _, err := os.Stat("broken"); err == nil && name != "a" {
+						t.Run("inner", func(t *testing.T) { t.Fail() })
+					}
+				})
+			}
+		}`
+	s := newSample(t, step{name: "seeded", seconds: 600, seedsJoinGate: true, packages: everyPackage})
+	s.write("go.mod", "module example.com/m\n")
+	s.write("m_test.go", source)
+	s.commit("broken")
+	if _, out, err := s.ci("full -seed 13"); err == nil || !strings.HasPrefix(s.read(seedsFile), "seeded 13 . TestLuck/b_(1+1) ") {
+		t.Fatalf("the seeds are %q:\n%s", s.read(seedsFile), out)
+	}
+	s.mustGit("clean", "--force", "-X")
+	if ran, out, err := s.ci("gate"); ran != "b" || err != nil {
+		t.Errorf("the gate ran the cases %q, want b:\n%s", ran, out)
+	}
+	s.write(seedsFile, "seeded 13 . TestLuck/gone 1\n")
+	if _, out, err := s.ci("gate"); err == nil || !strings.Contains(out, "no test TestLuck/gone has passed") {
+		t.Errorf("the gate has not missed the case:\n%s", out)
+	}
+}
+
+// TestSeedsHaveABudget checks that the gate refuses more cases than it has time for. A line without seconds counts as
+// its whole step, and one that only the full run repeats as nothing.
+func TestSeedsHaveABudget(t *testing.T) {
+	s := newSample(t, noting(step{name: "a", seconds: 600, seedsJoinGate: true}), noting(step{name: "b", seconds: 600}))
+	all := fmt.Sprintf("a 1 . TestA/x %d\nb 2 . TestB\n", seedsSecondsMax)
+	for seeds, fits := range map[string]bool{all: true, all + "a 3 . TestA/y 1\n": false, "a 1 . TestA\n": false} {
+		s.write(seedsFile, seeds)
+		if _, out, err := s.ci("gate"); (err == nil) != fits || !fits && !strings.Contains(out, "name the subtest") {
+			t.Errorf("with the seeds\n%s\nthe gate says:\n%s", seeds, out)
+		}
 	}
 }
 

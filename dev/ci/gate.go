@@ -8,8 +8,13 @@ import (
 	"strings"
 )
 
-// budgetSeconds is how much the gate spends on steps that changed paths call for, by their recorded times.
-const budgetSeconds = 240
+// The budgets of the gate count recorded times.
+const (
+	// budgetSeconds is how much it spends on steps that changed paths call for.
+	budgetSeconds = 240
+	// seedsSecondsMax is how much it spends on the cases in seedsFile.
+	seedsSecondsMax = 90
+)
 
 // gate runs the steps that each commit must pass.
 func (p project) gate(ctx context.Context) error {
@@ -28,6 +33,22 @@ func (p project) gate(ctx context.Context) error {
 	}
 	all.print(p.out)
 	return errors.Join(unknown, all.errorOf(failed))
+}
+
+// gateSeeds returns the steps of seedsFile that the gate repeats. It fails if they exceed their budget, because each
+// failed full run makes the file longer.
+func (p project) gateSeeds() ([]step, error) {
+	fixed, err := p.fixedSeeds()
+	fixed = slices.DeleteFunc(fixed, func(s step) bool { return !s.seedsJoinGate })
+	seconds := 0
+	for _, s := range fixed {
+		seconds += s.seconds
+	}
+	if seconds > seedsSecondsMax {
+		return nil, fmt.Errorf("the cases in %s take %d s, and the gate has %d s for them: name the subtest and its seconds in each line, "+
+			"or turn old cases into tests of their own", seedsFile, seconds, seedsSecondsMax)
+	}
+	return fixed, err
 }
 
 // list prints each step with its recorded time, whether it needs root, and whether the gate would run it.
@@ -63,13 +84,13 @@ func (p project) list() error {
 // plan returns the steps of the gate, and those that changed paths call for but that exceed the budget. It depends only
 // on the repository, not on the machine or the time.
 func (p project) plan(changed []string) (planned, due []step, err error) {
-	fixed, err := p.fixedSeeds()
+	fixed, err := p.gateSeeds()
 	if err != nil {
 		return nil, nil, err
 	}
 	chosen, due := choose(p.steps, changed)
 	planned = slices.DeleteFunc(slices.Clone(p.steps), func(s step) bool { return !s.always && !hasStep(chosen, s.name) })
-	return append(planned, slices.DeleteFunc(fixed, func(s step) bool { return !s.seedsJoinGate })...), due, nil
+	return append(planned, fixed...), due, nil
 }
 
 // choose spends the budget on the steps that the paths call for. Earlier paths come first.

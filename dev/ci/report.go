@@ -18,12 +18,24 @@ import (
 type report struct {
 	// causes has the first lines of each failed test. In the whole output, the logs of servers follow them.
 	causes string
-	// passed has the names of top-level tests, and failed their packages and names: "./internal/disk/wal TestOpen".
-	passed, failed []string
+	// passed has the names of top-level tests, and passedCases those of their subtests: "TestSeeds/7".
+	passed, passedCases []string
+	// failed has one entry for each top-level test that has failed.
+	failed []failure
 	// skipped has tests and subtests, each after its import path.
 	skipped []string
 	// seconds has the time of each package, by import path.
 	seconds map[string]float64
+}
+
+// failure is a top-level test that has failed.
+type failure struct {
+	// pkg is relative to the module: "./internal/disk/wal".
+	pkg, test string
+	// subtest is the first of its subtests that has failed, or "".
+	subtest string
+	// seconds is how long that subtest ran, or else the test. It is 0 after a timeout or a crash.
+	seconds float64
 }
 
 // event is a line of "go test -json".
@@ -100,12 +112,14 @@ func (r *reader) add(e event) {
 		r.seconds[e.Package] = e.Elapsed
 		r.failRunning(func(pkg string) bool { return pkg == e.Package })
 	case e.Action == "fail":
-		r.fail(name)
+		r.fail(name, e.Elapsed)
 	case e.Action == "pass" && e.Test == "":
 		r.seconds[e.Package] = e.Elapsed
 		r.print(lines[max(0, len(lines)-1):]...) // The last line has the time.
 	case e.Action == "pass" && !strings.Contains(e.Test, "/"):
 		r.passed = append(r.passed, e.Test)
+	case e.Action == "pass":
+		r.passedCases = append(r.passedCases, e.Test)
 	case e.Action == "skip" && e.Test != "":
 		r.skipped = append(r.skipped, e.Package+" "+e.Test)
 	}
@@ -119,13 +133,13 @@ func (r *reader) failRunning(of func(pkg string) bool) {
 	// In reverse order, a package's own last lines come after those of its tests.
 	for _, name := range slices.SortedFunc(maps.Keys(r.running), func(a, b [2]string) int { return slices.Compare(b[:], a[:]) }) {
 		if of(name[0]) {
-			r.fail(name)
+			r.fail(name, 0)
 		}
 	}
 }
 
 // fail prints the output of a test or a package. A test without output was only waiting for its turn.
-func (r *reader) fail(name [2]string) {
+func (r *reader) fail(name [2]string, seconds float64) {
 	pkg, test, lines := name[0], name[1], r.running[name]
 	delete(r.running, name)
 	r.print(lines...)
@@ -133,19 +147,32 @@ func (r *reader) fail(name [2]string) {
 		return
 	}
 	r.causes += fmt.Sprintf("\n%s has failed, and began with:\n%s", test, strings.Join(lines[:min(len(lines), causeLines)], ""))
-	top, _, _ := strings.Cut(test, "/")
-	if failed := "." + strings.TrimPrefix(pkg, r.module) + " " + top; !slices.Contains(r.failed, failed) {
-		r.failed = append(r.failed, failed)
+	names := append(strings.Split(test, "/"), "")
+	r.addFailure(failure{pkg: "." + strings.TrimPrefix(pkg, r.module), test: names[0], subtest: names[1], seconds: seconds})
+}
+
+// addFailure keeps the first failure of each top-level test. A test ends after its own subtests.
+func (r *report) addFailure(f failure) {
+	switch i := slices.IndexFunc(r.failed, func(known failure) bool { return known.pkg == f.pkg && known.test == f.test }); {
+	case i < 0:
+		r.failed = append(r.failed, f)
+	case r.failed[i].subtest == f.subtest:
+		r.failed[i] = f
 	}
 }
 
 // errSkippedWithoutRoot means that a step has run only in part.
 var errSkippedWithoutRoot = errors.New("no test has failed, but without root these were skipped")
 
-// check finds what "go test" accepts and CI does not: a pattern for which no test has passed, and an unexpected skip.
-func (r report) check(patterns []string, expected expectedSkips, superuser bool) error {
+// check finds what "go test" accepts and CI does not: a pattern or a subtest for which nothing has passed, and an
+// unexpected skip.
+func (r report) check(s step, expected expectedSkips, superuser bool) error {
+	patterns := s.tests
 	if len(patterns) == 0 {
 		patterns = []string{".*"}
+	}
+	if name := patterns[0] + "/" + s.subtest; s.subtest != "" && !slices.Contains(r.passedCases, name) {
+		return fmt.Errorf("no test %s has passed: correct its line in %s", name, seedsFile)
 	}
 	for _, pattern := range patterns {
 		if !slices.ContainsFunc(r.passed, regexp.MustCompile(anyOf([]string{pattern})).MatchString) {

@@ -19,6 +19,7 @@ no event
 {"Action":"output","Package":"x/a","Test":"TestGood","Output":"=== RUN   TestGood\n"}
 {"Action":"output","Package":"x/a","Test":"TestGood","Output":"    a_test.go:1: fine\n"}
 {"Action":"pass","Package":"x/a","Test":"TestGood","Elapsed":0}
+{"Action":"pass","Package":"x/a","Test":"TestGood/one","Elapsed":0}
 {"Action":"output","Package":"x/a","Test":"TestAbsent/one","Output":"    a_test.go:2: no client\n"}
 {"Action":"skip","Package":"x/a","Test":"TestAbsent/one","Elapsed":0}
 {"Action":"output","Package":"x/a","Output":"PASS\n"}
@@ -26,7 +27,7 @@ no event
 {"Action":"pass","Package":"x/a","Elapsed":0.1}
 {"Action":"output","Package":"x/b","Test":"TestBad","Output":"=== RUN   TestBad\n"}
 {"Action":"output","Package":"x/b","Test":"TestBad","Output":"wrong\n"}
-{"Action":"fail","Package":"x/b","Test":"TestBad","Elapsed":0}
+{"Action":"fail","Package":"x/b","Test":"TestBad","Elapsed":2}
 {"Action":"run","Package":"x/b","Test":"TestPaused"}
 {"Action":"run","Package":"x/b","Test":"TestHangs"}
 {"Action":"output","Package":"x/b","Test":"TestHangs","Output":"panic: test timed out\n"}
@@ -35,11 +36,12 @@ no event
 {"Action":"skip","Package":"x/c","Elapsed":0}
 `
 	want := report{
-		causes:  "\nTestBad has failed, and began with:\nwrong\n\nTestHangs has failed, and began with:\npanic: test timed out\n",
-		passed:  []string{"TestGood"},
-		failed:  []string{"./b TestBad", "./b TestHangs"},
-		skipped: []string{"x/a TestAbsent/one"},
-		seconds: map[string]float64{"x/a": 0.1, "x/b": 9},
+		causes:      "\nTestBad has failed, and began with:\nwrong\n\nTestHangs has failed, and began with:\npanic: test timed out\n",
+		passed:      []string{"TestGood"},
+		passedCases: []string{"TestGood/one"},
+		failed:      []failure{{pkg: "./b", test: "TestBad", seconds: 2}, {pkg: "./b", test: "TestHangs"}},
+		skipped:     []string{"x/a TestAbsent/one"},
+		seconds:     map[string]float64{"x/a": 0.1, "x/b": 9},
 	}
 	var printed strings.Builder
 	r := newReader("x", &printed)
@@ -49,7 +51,7 @@ no event
 	if got := printed.String(); got != "no event\nok  \tx/a\t0.1s\nwrong\npanic: test timed out\nFAIL\tx/b\t9s\n" {
 		t.Errorf("before the end of the step, it has printed %q", got)
 	}
-	if diff := cmp.Diff(want, r.end(), cmp.AllowUnexported(report{})); diff != "" {
+	if diff := cmp.Diff(want, r.end(), cmp.AllowUnexported(report{}, failure{})); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -83,7 +85,7 @@ func TestCheck(t *testing.T) {
 		{"TestA TestB.*", "TestA1 TestB1", "", false},
 	} {
 		r := report{passed: strings.Fields(c.passed), skipped: strings.FieldsFunc(c.skipped, func(rune) bool { return false })}
-		if err := r.check(strings.Fields(c.patterns), expected, true); (err == nil) != c.ok {
+		if err := r.check(step{tests: strings.Fields(c.patterns)}, expected, true); (err == nil) != c.ok {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,7 +16,8 @@ import (
 const (
 	// baseFile has the last commit that has passed a full run.
 	baseFile = ".ci/base"
-	// seedsFile has the seeds that have failed in a full run: step, seed, package and test on each line.
+	// seedsFile has the seeds that have failed in a full run: step, seed, package and test on each line. A line
+	// that the gate repeats names the subtest, if there is one, and ends with its time in seconds.
 	seedsFile = ".ci/seeds"
 )
 
@@ -83,7 +85,8 @@ func (p project) fixedSeeds() (fixed []step, err error) {
 
 // seededStep returns the step for the fields of a line of seedsFile.
 func (p project) seededStep(fields []string) (step, error) {
-	if len(fields) != 4 {
+	const words = 4
+	if len(fields) < words {
 		return step{}, fmt.Errorf("want step, seed, package and test, got %d words", len(fields))
 	}
 	found, err := p.find(fields[:1])
@@ -94,7 +97,13 @@ func (p project) seededStep(fields []string) (step, error) {
 	if s.seed, err = strconv.ParseUint(fields[1], 10, 32); err != nil {
 		return step{}, fmt.Errorf("read the seed: %w", err)
 	}
-	s.name, s.packages, s.tests = strings.Join(fields, " "), fields[2:3], fields[3:]
+	if len(fields) > words {
+		if s.seconds, err = strconv.Atoi(strings.Join(fields[words:], " ")); err != nil {
+			return step{}, fmt.Errorf("read the seconds: %w", err)
+		}
+	}
+	test, subtest, _ := strings.Cut(fields[3], "/")
+	s.name, s.packages, s.tests, s.subtest = strings.Join(fields[:words], " "), fields[2:3], []string{test}, subtest
 	return s, nil
 }
 
@@ -105,8 +114,8 @@ func (p project) recordSeeds(r result) error {
 		return err
 	}
 	var lines []string
-	for _, test := range r.report.failed {
-		if line := fmt.Sprint(r.step.name, " ", r.step.seed, " ", test); !hasStep(fixed, line) {
+	for _, f := range r.report.failed {
+		if name, line := f.seedLine(r.step); !hasStep(fixed, name) {
 			lines = append(lines, line+"\n")
 		}
 	}
@@ -116,4 +125,19 @@ func (p project) recordSeeds(r result) error {
 		return fmt.Errorf("read the fixed seeds: %w", err)
 	}
 	return os.WriteFile(name, slices.Concat(text, []byte(strings.Join(lines, ""))), 0o644)
+}
+
+// startSeconds is about how long "go test" needs to link and start the tests of a package.
+const startSeconds = 3
+
+// seedLine returns the line of seedsFile for a failure in a step, and the name of the step that repeats it.
+func (f failure) seedLine(s step) (name, line string) {
+	name = fmt.Sprint(s.name, " ", s.seed, " ", f.pkg, " ", f.test)
+	if !s.seedsJoinGate {
+		return name, name
+	}
+	if f.subtest != "" && !strings.Contains(f.subtest, "#") { // "go test" numbers subtests of one name with it.
+		name += "/" + f.subtest
+	}
+	return name, fmt.Sprint(name, " ", startSeconds+int(math.Ceil(f.seconds)))
 }

@@ -99,7 +99,7 @@ func (r *runner) execute(ctx context.Context, s step, variables []string, unmet 
 	}
 	res := result{step: s, outcome: passed, took: time.Since(start), report: output.end(), err: err}
 	if res.err == nil && s.script == nil {
-		res.err = res.report.check(s.tests, r.skips, r.superuser)
+		res.err = res.report.check(s, r.skips, r.superuser)
 	}
 	if res.err != nil {
 		res.outcome = outcomeOf(res.err)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -24,8 +25,8 @@ type step struct {
 	paths  []string
 	// gateOnly leaves the step out of the full run, because a larger step has the same tests.
 	gateOnly bool
-	// seedsJoinGate makes the gate repeat the seeds with which this step has failed. Other steps compile too much or
-	// take too long for that: only the full run repeats their seeds.
+	// seedsJoinGate makes the gate repeat the cases that have failed in this step. Their subtests must be able to run
+	// alone. Other steps compile too much or take too long for that: only the full run repeats their seeds.
 	seedsJoinGate bool
 
 	// needs is what must be installed or built first.
@@ -39,6 +40,8 @@ type step struct {
 	packages []string
 	// tests are patterns of the tests to run; none means all. For each pattern a test must pass.
 	tests []string
+	// subtest, if set, is the name of the only subtest to run. tests then has the name of its test.
+	subtest string
 	// except are patterns of tests that another step runs.
 	except []string
 	// flags are for "go test" and the tests.
@@ -63,8 +66,12 @@ func (s step) commandLine() []string {
 	}
 	// A test that hangs prints its goroutines at this timeout, which comes before that of the step.
 	limit := fmt.Sprint("-timeout=", s.timeout()*3/4)
+	run := anyOf(s.tests)
+	if s.subtest != "" {
+		run += "/^" + regexp.QuoteMeta(s.subtest) + "$"
+	}
 	// Empty patterns are given too, because they override GOFLAGS.
-	flags := []string{"-json", "-count=1", limit, "-run=" + anyOf(s.tests), "-skip=" + anyOf(s.except)}
+	flags := []string{"-json", "-count=1", limit, "-run=" + run, "-skip=" + anyOf(s.except)}
 	return slices.Concat([]string{"go", "test"}, s.packages, flags, s.flags)
 }
 
