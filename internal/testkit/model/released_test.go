@@ -65,6 +65,7 @@ func TestReleased(t *testing.T) {
 	first := cmp.Or(*releasedSeed, effort.Draw()*releasedSeedsPerDraw+1)
 	for _, r := range releases {
 		t.Run(fmt.Sprintf("level %d", r.level), func(t *testing.T) {
+			t.Parallel() // One build does not keep two CPUs busy.
 			old := r.start(t)
 			for i, mix := range r.mixes() {
 				t.Run(mix.name, func(t *testing.T) {
@@ -77,7 +78,7 @@ func TestReleased(t *testing.T) {
 			}
 		})
 	}
-	t.Logf("%d releases, %d commands of each mix from seed %d on: 0 differences", len(releases), *releasedCommands, first)
+	t.Logf("%d releases, %d commands of each mix from seed %d on", len(releases), *releasedCommands, first)
 }
 
 // mixes returns mixes with only those commands that the release knows, with large and with small quotas.
