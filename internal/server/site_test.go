@@ -123,7 +123,7 @@ func (m *machine) String() string { return fmt.Sprintf("n%d", m.number) }
 
 // config returns the configuration as the command reads it. more has environment variables.
 func (m *machine) config(more ...string) (cfg config.Config) {
-	t, env := m.site.t, append(slices.Concat(m.site.env, more), "OKAPI_ELECTION_TIMEOUT=1000", "OKAPI_INITIAL_CLUSTER_WAIT=2s")
+	t, env := m.site.t, append(slices.Concat(m.site.env, more), "OKAPI_ELECTION_TIMEOUT=1000", "OKAPI_INITIAL_CLUSTER_WAIT=2s", "OKAPI_BCRYPT_COST=4")
 	var list, observers []string
 	file := fmt.Sprintf("dataDir=%s\nadmin.enableServer=false\nstandaloneEnabled=%t\nclientPort=%s\n", m.disk, m.list == nil, m.zooKeeper[len("127.0.0.1:"):])
 	for _, o := range m.list {

@@ -7,7 +7,6 @@ import (
 	"hash/crc32"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
@@ -108,7 +107,7 @@ func checkRows(t failer, v View) {
 			for _, kv := range want.KVs {
 				got[kv.Key] = kv
 			}
-			if d := cmp.Diff(got, now, cmpopts.EquateEmpty()); d != "" {
+			if d := difference(got, now, cmpopts.EquateEmpty()); d != "" {
 				t.Fatalf("revision %d (-range +rows):\n%s", at, d)
 			}
 		}

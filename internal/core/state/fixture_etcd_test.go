@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 
 	"github.com/google/go-cmp/cmp"
@@ -111,9 +112,17 @@ func (s *store) all(from, to string) []string {
 // same fails the test if got is not want.
 func same[T any](t failer, what string, got, want T) {
 	t.Helper()
-	if d := cmp.Diff(want, got); d != "" {
+	if d := difference(want, got); d != "" {
 		t.Fatalf("%s (-want +got):\n%s", what, d)
 	}
+}
+
+// difference is cmp.Diff, but much faster for equal values.
+func difference(want, got any, options ...cmp.Option) string {
+	if reflect.DeepEqual(want, got) {
+		return ""
+	}
+	return cmp.Diff(want, got, options...)
 }
 
 // audit checks what must hold between any two commands.

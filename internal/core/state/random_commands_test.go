@@ -364,7 +364,7 @@ func sameState(t failer, what string, got, want *Machine) {
 	t.Helper()
 	defer func(a, b compactedHashes) { got.hashes, want.hashes = a, b }(got.hashes, want.hashes)
 	got.hashes, want.hashes = compactedHashes{}, compactedHashes{}
-	if d := cmp.Diff(snapshot(t, want), snapshot(t, got), cmp.AllowUnexported(tape{})); d != "" {
+	if d := difference(snapshot(t, want), snapshot(t, got), cmp.AllowUnexported(tape{})); d != "" {
 		t.Fatalf("%s (-want +got):\n%s", what, d)
 	}
 	if g, w := got.View().Sizes(), want.View().Sizes(); g != w {
@@ -375,7 +375,7 @@ func sameState(t failer, what string, got, want *Machine) {
 // sameOutput insists that two machines did the same.
 func sameOutput(t failer, got, want *Output) {
 	t.Helper()
-	if d := cmp.Diff(want, got, cmp.AllowUnexported(accessList{}), cmpopts.EquateEmpty()); d != "" {
+	if d := difference(want, got, cmp.AllowUnexported(accessList{}), cmpopts.EquateEmpty()); d != "" {
 		t.Fatalf("outputs differ (-want +got):\n%s", d)
 	}
 }
@@ -402,7 +402,7 @@ func TestRandomCommands(t *testing.T) {
 			if before == nil {
 				continue
 			}
-			if d := cmp.Diff(before, readAll(t, old)); d != "" {
+			if d := difference(before, readAll(t, old)); d != "" {
 				t.Fatalf("a view changed (-before +after):\n%s", d)
 			}
 		}
@@ -449,7 +449,7 @@ func TestRollback(t *testing.T) {
 		}
 		m.rollback()
 		m.out, m.steps.yield = nil, nil
-		if diff := cmp.Diff(before, snapshot(t, m), cmp.AllowUnexported(tape{})); diff != "" {
+		if diff := difference(before, snapshot(t, m), cmp.AllowUnexported(tape{})); diff != "" {
 			t.Fatalf("%T%+v left a trace (-before +after):\n%s", p.Command, p.Command, diff)
 		}
 		if got := m.View().Sizes(); got != sizes || m.digest != digest || len(out.Events)+len(out.Leases) > 0 {
@@ -508,7 +508,7 @@ func past(m *Machine) (told []string) {
 // sameHistory insists that two machines show the same past, as far as they still have it.
 func sameHistory(t failer, got, want *Machine) {
 	t.Helper()
-	if d := cmp.Diff(past(want), past(got)); d != "" {
+	if d := difference(past(want), past(got)); d != "" {
 		t.Fatalf("who made changes, or when, differs (-want +got):\n%s", d)
 	}
 	for rev := int64(1); rev <= want.revision; rev++ {
@@ -517,7 +517,7 @@ func sameHistory(t failer, got, want *Machine) {
 		} {
 			g, gotCode := rangeAt(got.View(), &command.Caller{}, &r)
 			w, wantCode := rangeAt(want.View(), &command.Caller{}, &r)
-			if d := cmp.Diff(w, g); d != "" || gotCode != wantCode {
+			if d := difference(w, g); d != "" || gotCode != wantCode {
 				t.Fatalf("revision %d: %v, want %v (-want +got):\n%s", rev, gotCode, wantCode, d)
 			}
 			gotRead, _ := got.View().fetch(&command.Caller{}, &r, &RangeResult{})

@@ -161,7 +161,7 @@ func (h *treeHistoryOf) step() {
 	r := h.w.apply(c, cmd)
 	h.t.Logf("%T%+v: %v", cmd, cmd, r.Code)
 	if r.Code != OK {
-		if diff := cmp.Diff(before, dump(h.w.m), cmp.AllowUnexported(znode{})); diff != "" {
+		if diff := difference(before, dump(h.w.m), cmp.AllowUnexported(znode{})); diff != "" {
 			h.t.Fatalf("a refused command changed the tree: %s", diff)
 		}
 		if len(h.w.out.Events) > 0 {
@@ -240,10 +240,10 @@ func (h *treeHistoryOf) checkOwners(owned map[int64][]string) {
 		}
 	}
 	for id, l := range m.leases.byID {
-		if diff := cmp.Diff(owned[id], slices.Sorted(maps.Keys(l.nodes))); diff != "" {
+		if diff := difference(owned[id], slices.Sorted(maps.Keys(l.nodes))); diff != "" {
 			h.t.Fatalf("nodes of %d: %s", id, diff)
 		}
-		if diff := cmp.Diff(owned[id], m.View().Ephemerals(id)); diff != "" {
+		if diff := difference(owned[id], m.View().Ephemerals(id)); diff != "" {
 			h.t.Fatalf("ephemerals of %d: %s", id, diff)
 		}
 	}
