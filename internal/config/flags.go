@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -35,17 +36,10 @@ type row struct {
 
 // rows returns the table of settings for the fields of c, in the order of the documentation.
 func (c *Config) rows() []row {
-	rows := c.memberRows()
-	rows = append(rows, c.zooKeeperRows()...)
-	rows = append(rows, c.clusterRows()...)
-	rows = append(rows, c.discoveryRows()...)
-	rows = append(rows, c.followEtcdRows()...)
-	rows = append(rows, c.backupRows()...)
-	rows = append(rows, c.serviceRows()...)
-	rows = append(rows, c.registryRows()...)
-	rows = append(rows, c.dnsRows()...)
-	rows = append(rows, c.limitRows()...)
-	return append(rows, c.tlsRows()...)
+	return slices.Concat(
+		c.memberRows(), c.zooKeeperRows(), c.clusterRows(), c.discoveryRows(), c.followEtcdRows(), c.backupRows(),
+		c.serviceRows(), c.registryRows(), c.dnsRows(), c.limitRows(), c.tlsRows(),
+	)
 }
 
 const (
