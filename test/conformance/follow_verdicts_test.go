@@ -195,6 +195,17 @@ func TestFollowRestoredZooKeeperOvertakes(t *testing.T) {
 			o.Start()
 			o.await("restored from a backup", "follow status")
 			o.await("okapi has stopped following", "status")
+			if name == "same zxids" { // The copy has a change of each history, so a resume could only damage it.
+				o.Terminate()
+				o.Start()
+				o.await("okapi has stopped following", "status")
+				for _, line := range []string{"follow resume", "follow resume zookeeper"} {
+					if answer := o.run(line); !answer.Failed() || !strings.Contains(answer.Messages, "with a new data directory") {
+						t.Errorf("okapi %s: %v\nwant a refusal with the next step", line, answer)
+					}
+				}
+				o.want("okapi has stopped following", "status")
+			}
 			o.want("precious", "ls /orders")
 		})
 	}

@@ -194,10 +194,6 @@ var (
 	errUnreadable = errors.New("okapi cannot read what the ZooKeeper sends")
 	errDiffers    = errors.New("the znodes here are not those of the ZooKeeper")
 	errMisfit     = fmt.Errorf("%w: a change does not fit", errDiffers)
-	// errForeignChange is errOtherHistory for a copy that has got a change of that history. No source continues it.
-	errForeignChange = errors.New("the ZooKeeper has other znodes at the same zxid: it was probably restored from a backup. " +
-		"okapi has copied one change from it, which okapi log shows. okapi may have the only copy of other writes, so keep its data directory, " +
-		"and do not run okapi follow resume. To go on following, start another okapi with a new data directory")
 )
 
 // Run follows until ctx ends.
@@ -211,7 +207,7 @@ func (f *Follower) Run(ctx context.Context) error {
 			func() error { return f.o.Records.Publish(ctx) },
 			func() error { return f.runConnection(ctx) },
 		)
-		if errors.Is(err, errOtherHistory) || errors.Is(err, errForeignChange) {
+		if errors.Is(err, errOtherHistory) || errors.Is(err, follow.ErrForeignChange) {
 			f.o.Records.Reject(ctx, err)
 		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, errStopped) {

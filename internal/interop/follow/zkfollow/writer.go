@@ -170,7 +170,7 @@ func (w *writer) checkResumed(ctx context.Context) error {
 	case errors.Is(err, errMisfit):
 		return errOtherHistory
 	case err == nil && w.f.o.following().DiffersSince != 0 && !w.f.acceptsDiffering:
-		return errForeignChange
+		return follow.ErrForeignChange
 	default:
 		return err
 	}
