@@ -12,9 +12,9 @@ var everyPackage = []string{"./..."}
 
 // sourceSteps need no server processes.
 var sourceSteps = []step{
-	{name: "tests", seconds: 300, always: true, packages: everyPackage},
-	{name: "recipes-module", seconds: 15, always: true, module: "recipes", packages: everyPackage},
-	{name: "lint-changes", seconds: 120, always: true, gateOnly: true, script: []string{"dev/lint"}},
+	{name: "tests", seconds: 450, always: true, packages: everyPackage},
+	{name: "recipes-module", seconds: 45, always: true, module: "recipes", packages: everyPackage},
+	{name: "lint-changes", seconds: 150, always: true, gateOnly: true, script: []string{"dev/lint"}},
 	{name: "lint", seconds: 560, script: []string{"dev/lint", "--all"}},
 	{name: "console-types", seconds: 20, always: true, needs: []need{npm}, script: []string{"dev/console", "--check"}},
 	{
@@ -26,7 +26,7 @@ var sourceSteps = []step{
 		packages: []string{"./internal/testkit/sim"}, tests: []string{"TestSeeds"}, flags: []string{"-sim.processes=0", "-sim.seeds=400"},
 	},
 	{
-		name: "released-states", seconds: 20, always: true, seedsJoinGate: true, long: true,
+		name: "released-states", seconds: 100, always: true, seedsJoinGate: true, long: true,
 		packages: []string{"./internal/testkit/model"}, tests: []string{"TestReleased"}, flags: []string{"-released.commands=500"},
 	},
 	{name: "long-tests", seconds: 650, seedsJoinGate: true, long: true, packages: everyPackage},
@@ -53,10 +53,10 @@ func process(pkg string, s step) step {
 // gateProcessSteps are the process tests that protect data, permissions and compatibility.
 var gateProcessSteps = []step{
 	process("./upgrade", step{
-		name: "last-upgrade", seconds: 140, always: true, gateOnly: true, needs: withEtcd, tests: []string{"TestReleases"},
+		name: "last-upgrade", seconds: 190, always: true, gateOnly: true, needs: withEtcd, tests: []string{"TestReleases"},
 	}),
 	process("./conformance", step{
-		name: "both-protocols", seconds: 125, always: true, gateOnly: true, needs: withPeers,
+		name: "both-protocols", seconds: 175, always: true, gateOnly: true, needs: withPeers,
 		tests: []string{"TestThreeMembersBothDoors", "TestOneServerBothClients"},
 	}),
 	process("./zkdifferential", step{
