@@ -5,6 +5,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -189,7 +190,7 @@ func TestFailedSeedJoinsGate(t *testing.T) {
 		t.Fatalf("the first gate has failed:\n%s", out)
 	}
 	for range 2 {
-		if _, out, err := s.ci("full -seed 13"); err == nil || s.read(seedsFile) != "seeded 13 ./p TestLuck/case 3" {
+		if _, out, err := s.ci("full -seed 13"); err == nil || s.read(seedsFile) != "seeded 13 ./p TestLuck 3" {
 			t.Fatalf("the seeds are %q:\n%s", s.read(seedsFile), out)
 		}
 	}
@@ -201,49 +202,53 @@ func TestFailedSeedJoinsGate(t *testing.T) {
 	}
 }
 
-// TestGateRepeatsOnlyTheCase checks that the gate runs the first subtest that has failed and no other, and that it
-// notices when that subtest is gone.
+// TestGateRepeatsOnlyTheCase checks that the gate runs the first seed that has failed and no other, and that it notices
+// when a subtest is gone. A full run records no other subtests, but a line can name one.
 func TestGateRepeatsOnlyTheCase(t *testing.T) {
 	const source = `package m
 		import ("os"; "testing")
-		func TestLuck(t *testing.T) {
-			for _, name := range []string{"a", "b (1+1)", "c"} {
+		func TestSeeds(t *testing.T) { run(t, "1", "2", "23") }
+		func TestNames(t *testing.T) { run(t, "1", "a/b(1+1)", "a/ab(1+1)") }
+		func run(t *testing.T, names ...string) {
+			for _, name := range names {
 				t.Run(name, func(t *testing.T) {
 					ran, _ := os.ReadFile("ran")
-					os.WriteFile("ran", append(ran, name[0]), 0o600)
-					if _, err := os.Stat("broken"); err == nil && name != "a" {
+					os.WriteFile("ran", append(ran, " "+name...), 0o600)
+					if _, err := os.Stat("broken"); err == nil && name != "1" {
 						t.Run("inner", func(t *testing.T) { t.Fail() })
 					}
 				})
 			}
 		}`
-	s := newSample(t, step{name: "seeded", seconds: 600, seedsJoinGate: true, packages: everyPackage})
+	s := newSample(t, step{name: "a", seconds: 600, seedsJoinGate: true, packages: everyPackage})
 	s.write("go.mod", "module example.com/m\n")
 	s.write("m_test.go", source)
 	s.commit("broken")
-	if _, out, err := s.ci("full -seed 13"); err == nil || !strings.HasPrefix(s.read(seedsFile), "seeded 13 . TestLuck/b_(1+1) ") {
+	_, out, err := s.ci("full -seed 13")
+	if err == nil || !regexp.MustCompile(`^a 13 \. TestSeeds/2 \d+\na 13 \. TestNames \d+$`).MatchString(s.read(seedsFile)) {
 		t.Fatalf("the seeds are %q:\n%s", s.read(seedsFile), out)
 	}
 	s.mustGit("clean", "--force", "-X")
-	if ran, out, err := s.ci("gate"); ran != "b" || err != nil {
-		t.Errorf("the gate ran the cases %q, want b:\n%s", ran, out)
+	s.write(seedsFile, "a 13 . TestNames/a/b(1+1) 1\na 13 . TestSeeds/2 1\n")
+	if ran, out, err := s.ci("gate"); ran != "2 a/b(1+1)" || err != nil {
+		t.Errorf("the gate ran the cases %q:\n%s", ran, out)
 	}
-	s.write(seedsFile, "seeded 13 . TestLuck/gone 1\n")
-	if _, out, err := s.ci("gate"); err == nil || !strings.Contains(out, "no test TestLuck/gone has passed") {
+	s.write(seedsFile, "a 13 . TestSeeds/4 1\n")
+	if _, out, err := s.ci("gate"); err == nil || !strings.Contains(out, "no test TestSeeds/4 has passed") {
 		t.Errorf("the gate has not missed the case:\n%s", out)
 	}
 }
 
-// TestSeedsHaveABudget checks that the gate refuses more cases than it has time for. A line without seconds counts as
-// its whole step, and one that only the full run repeats as nothing.
+// TestSeedsHaveABudget checks that the gate repeats the newest cases that fit, and names the others. A line without
+// seconds counts as its whole step. The full run repeats all.
 func TestSeedsHaveABudget(t *testing.T) {
-	s := newSample(t, noting(step{name: "a", seconds: 600, seedsJoinGate: true}), noting(step{name: "b", seconds: 600}))
-	all := fmt.Sprintf("a 1 . TestA/x %d\nb 2 . TestB\n", seedsSecondsMax)
-	for seeds, fits := range map[string]bool{all: true, all + "a 3 . TestA/y 1\n": false, "a 1 . TestA\n": false} {
-		s.write(seedsFile, seeds)
-		if _, out, err := s.ci("gate"); (err == nil) != fits || !fits && !strings.Contains(out, "name the subtest") {
-			t.Errorf("with the seeds\n%s\nthe gate says:\n%s", seeds, out)
-		}
+	s := newSample(t, noting(step{name: "a", seconds: 600, seedsJoinGate: true}), noting(step{name: "b"}))
+	s.write(seedsFile, fmt.Sprintf("a 1 . TestA 1\na 2 . TestA 2\na 3 . TestA %d\na 4 . TestA\nb 5 . TestB\n", seedsBudgetSeconds-1))
+	if ran, out, err := s.ci("gate"); ran != "a=3 a=1" || err != nil || !strings.Contains(out, ":\n    a 4 . TestA\n    a 2 . TestA\n") {
+		t.Errorf("the gate ran %q:\n%s", ran, out)
+	}
+	if ran, out, err := s.ci("full -seed 9"); ran != "a=9 b=9 a=1 a=2 a=3 a=4 b=5" || err != nil {
+		t.Errorf("the full run ran %q:\n%s", ran, out)
 	}
 }
 

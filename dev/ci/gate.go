@@ -12,18 +12,20 @@ import (
 const (
 	// budgetSeconds is how much it spends on steps that changed paths call for.
 	budgetSeconds = 240
-	// seedsSecondsMax is how much it spends on the cases in seedsFile.
-	seedsSecondsMax = 90
+	// seedsBudgetSeconds is how much it spends on the cases in seedsFile. Each failed full run makes that file longer.
+	seedsBudgetSeconds = 90
 )
 
 // gate runs the steps that each commit must pass.
 func (p project) gate(ctx context.Context) error {
 	changed, unknown := p.changedPaths() // Without them, the other steps still run.
-	planned, due, err := p.plan(changed)
+	planned, due := p.plan(changed)
+	fixed, err := p.fixedSeeds()
 	if err != nil {
 		return err
 	}
-	all, err := p.runSteps(ctx, planned, func(result) error { return nil })
+	seeds, slow := chooseSeeds(fixed)
+	all, err := p.runSteps(ctx, append(planned, seeds...), func(result) error { return nil })
 	if err != nil {
 		return err
 	}
@@ -31,24 +33,12 @@ func (p project) gate(ctx context.Context) error {
 		fmt.Fprintf(p.out, "\nThe changes since the last full run call for more steps than the gate has time for. To run them:\n"+
 			"    go run ./dev/ci run %s\n", strings.Join(namesOf(due), " "))
 	}
+	if len(slow) > 0 {
+		fmt.Fprintf(p.out, "\nThe gate has no time for these lines of %s, so only the full run repeats them. To shorten one, "+
+			"name its subtest and seconds:\n    %s\n", seedsFile, strings.Join(namesOf(slow), "\n    "))
+	}
 	all.print(p.out)
 	return errors.Join(unknown, all.errorOf(failed))
-}
-
-// gateSeeds returns the steps of seedsFile that the gate repeats. It fails if they exceed their budget, because each
-// failed full run makes the file longer.
-func (p project) gateSeeds() ([]step, error) {
-	fixed, err := p.fixedSeeds()
-	fixed = slices.DeleteFunc(fixed, func(s step) bool { return !s.seedsJoinGate })
-	seconds := 0
-	for _, s := range fixed {
-		seconds += s.seconds
-	}
-	if seconds > seedsSecondsMax {
-		return nil, fmt.Errorf("the cases in %s take %d s, and the gate has %d s for them: name the subtest and its seconds in each line, "+
-			"or turn old cases into tests of their own", seedsFile, seconds, seedsSecondsMax)
-	}
-	return fixed, err
 }
 
 // list prints each step with its recorded time, whether it needs root, and whether the gate would run it.
@@ -57,10 +47,7 @@ func (p project) list() error {
 	if err != nil {
 		return err
 	}
-	planned, due, err := p.plan(changed)
-	if err != nil {
-		return err
-	}
+	planned, due := p.plan(changed)
 	const row = "%-20s %7v  %-4s  %s\n"
 	fmt.Fprintf(p.out, row, "STEP", "SECONDS", "ROOT", "IN THE GATE")
 	for _, s := range p.steps {
@@ -83,14 +70,24 @@ func (p project) list() error {
 
 // plan returns the steps of the gate, and those that changed paths call for but that exceed the budget. It depends only
 // on the repository, not on the machine or the time.
-func (p project) plan(changed []string) (planned, due []step, err error) {
-	fixed, err := p.gateSeeds()
-	if err != nil {
-		return nil, nil, err
-	}
+func (p project) plan(changed []string) (planned, due []step) {
 	chosen, due := choose(p.steps, changed)
-	planned = slices.DeleteFunc(slices.Clone(p.steps), func(s step) bool { return !s.always && !hasStep(chosen, s.name) })
-	return append(planned, fixed...), due, nil
+	return slices.DeleteFunc(slices.Clone(p.steps), func(s step) bool { return !s.always && !hasStep(chosen, s.name) }), due
+}
+
+// chooseSeeds spends their budget on the cases that join the gate, the newest first. slow has those that do not fit.
+func chooseSeeds(fixed []step) (chosen, slow []step) {
+	left := seedsBudgetSeconds
+	for _, s := range slices.Backward(fixed) {
+		switch {
+		case !s.seedsJoinGate:
+		case s.seconds <= left:
+			chosen, left = append(chosen, s), left-s.seconds
+		default:
+			slow = append(slow, s)
+		}
+	}
+	return chosen, slow
 }
 
 // choose spends the budget on the steps that the paths call for. Earlier paths come first.

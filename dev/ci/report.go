@@ -9,9 +9,11 @@ import (
 	"io"
 	"maps"
 	"os"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // report is what the output of a step says.
@@ -32,16 +34,18 @@ type report struct {
 type failure struct {
 	// pkg is relative to the module: "./internal/disk/wal".
 	pkg, test string
-	// subtest is the first of its subtests that has failed, or "".
-	subtest string
-	// seconds is how long that subtest ran, or else the test. It is 0 after a timeout or a crash.
-	seconds float64
+	// seed is the first of its subtests that has failed, if that is named by a number. Such a subtest can run alone.
+	// Others may depend on their siblings, or run in another process.
+	seed string
+	// took is how long that subtest ran, or else the test.
+	took time.Duration
 }
 
 // event is a line of "go test -json".
 type event struct {
 	Action, Package, Test, Output string
 	Elapsed                       float64
+	Time                          time.Time
 }
 
 // causeLines is how many lines of a failed test are repeated in the summary.
@@ -59,11 +63,16 @@ type reader struct {
 	rest []byte
 	// running has the output so far, by package and test.
 	running map[[2]string][]string
+	// began has when each test began, and now is the time of the last event. Elapsed would leave out parallel
+	// subtests, and is missing after a crash.
+	began map[[2]string]time.Time
+	now   time.Time
 }
 
 func newReader(module string, out io.Writer) *reader {
 	return &reader{
 		report: report{seconds: make(map[string]float64)}, module: module, out: out, running: make(map[[2]string][]string),
+		began: make(map[[2]string]time.Time),
 	}
 }
 
@@ -101,18 +110,21 @@ func (r *reader) print(lines ...string) { fmt.Fprint(r.out, strings.Join(lines, 
 func (r *reader) add(e event) {
 	name := [2]string{e.Package, e.Test}
 	lines := r.running[name]
+	r.now = e.Time
 	switch {
 	case e.Action == "build-output":
 		r.print(e.Output)
 	case e.Action == "run":
-		r.running[name] = nil
+		r.running[name], r.began[name] = nil, e.Time
+	case e.Action == "cont":
+		r.began[name] = e.Time
 	case e.Action == "output" && !strings.HasPrefix(e.Output, "=== "):
 		r.running[name] = append(lines, e.Output)
 	case e.Action == "fail" && e.Test == "":
 		r.seconds[e.Package] = e.Elapsed
 		r.failRunning(func(pkg string) bool { return pkg == e.Package })
 	case e.Action == "fail":
-		r.fail(name, e.Elapsed)
+		r.fail(name)
 	case e.Action == "pass" && e.Test == "":
 		r.seconds[e.Package] = e.Elapsed
 		r.print(lines[max(0, len(lines)-1):]...) // The last line has the time.
@@ -133,13 +145,13 @@ func (r *reader) failRunning(of func(pkg string) bool) {
 	// In reverse order, a package's own last lines come after those of its tests.
 	for _, name := range slices.SortedFunc(maps.Keys(r.running), func(a, b [2]string) int { return slices.Compare(b[:], a[:]) }) {
 		if of(name[0]) {
-			r.fail(name, 0)
+			r.fail(name)
 		}
 	}
 }
 
 // fail prints the output of a test or a package. A test without output was only waiting for its turn.
-func (r *reader) fail(name [2]string, seconds float64) {
+func (r *reader) fail(name [2]string) {
 	pkg, test, lines := name[0], name[1], r.running[name]
 	delete(r.running, name)
 	r.print(lines...)
@@ -147,16 +159,21 @@ func (r *reader) fail(name [2]string, seconds float64) {
 		return
 	}
 	r.causes += fmt.Sprintf("\n%s has failed, and began with:\n%s", test, strings.Join(lines[:min(len(lines), causeLines)], ""))
-	names := append(strings.Split(test, "/"), "")
-	r.addFailure(failure{pkg: "." + strings.TrimPrefix(pkg, r.module), test: names[0], subtest: names[1], seconds: seconds})
+	r.addFailure(pkg, strings.Split(test, "/"))
 }
 
-// addFailure keeps the first failure of each top-level test. A test ends after its own subtests.
-func (r *report) addFailure(f failure) {
+// addFailure keeps the first failure of each top-level test. names has that test and its subtests. A test fails after
+// its subtests, which only completes the time.
+func (r *reader) addFailure(pkg string, names []string) {
+	f := failure{pkg: "." + strings.TrimPrefix(pkg, r.module), test: names[0]}
+	if len(names) > 1 && strings.Trim(names[1], "0123456789") == "" {
+		f.seed = names[1]
+	}
+	f.took = r.now.Sub(r.began[[2]string{pkg, path.Join(f.test, f.seed)}])
 	switch i := slices.IndexFunc(r.failed, func(known failure) bool { return known.pkg == f.pkg && known.test == f.test }); {
 	case i < 0:
 		r.failed = append(r.failed, f)
-	case r.failed[i].subtest == f.subtest:
+	case r.failed[i].seed == f.seed:
 		r.failed[i] = f
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -25,21 +26,23 @@ no event
 {"Action":"output","Package":"x/a","Output":"PASS\n"}
 {"Action":"output","Package":"x/a","Output":"ok  \tx/a\t0.1s\n"}
 {"Action":"pass","Package":"x/a","Elapsed":0.1}
+{"Time":"2027-01-01T00:00:00Z","Action":"run","Package":"x/b","Test":"TestBad"}
+{"Time":"2027-01-01T00:00:01Z","Action":"cont","Package":"x/b","Test":"TestBad"}
 {"Action":"output","Package":"x/b","Test":"TestBad","Output":"=== RUN   TestBad\n"}
 {"Action":"output","Package":"x/b","Test":"TestBad","Output":"wrong\n"}
-{"Action":"fail","Package":"x/b","Test":"TestBad","Elapsed":2}
+{"Time":"2027-01-01T00:00:03Z","Action":"fail","Package":"x/b","Test":"TestBad","Elapsed":0}
 {"Action":"run","Package":"x/b","Test":"TestPaused"}
-{"Action":"run","Package":"x/b","Test":"TestHangs"}
+{"Time":"2027-01-01T00:00:04Z","Action":"run","Package":"x/b","Test":"TestHangs"}
 {"Action":"output","Package":"x/b","Test":"TestHangs","Output":"panic: test timed out\n"}
 {"Action":"output","Package":"x/b","Output":"FAIL\tx/b\t9s\n"}
-{"Action":"fail","Package":"x/b","Elapsed":9}
+{"Time":"2027-01-01T00:00:09Z","Action":"fail","Package":"x/b","Elapsed":9}
 {"Action":"skip","Package":"x/c","Elapsed":0}
 `
 	want := report{
 		causes:      "\nTestBad has failed, and began with:\nwrong\n\nTestHangs has failed, and began with:\npanic: test timed out\n",
 		passed:      []string{"TestGood"},
 		passedCases: []string{"TestGood/one"},
-		failed:      []failure{{pkg: "./b", test: "TestBad", seconds: 2}, {pkg: "./b", test: "TestHangs"}},
+		failed:      []failure{{pkg: "./b", test: "TestBad", took: 2 * time.Second}, {pkg: "./b", test: "TestHangs", took: 5 * time.Second}},
 		skipped:     []string{"x/a TestAbsent/one"},
 		seconds:     map[string]float64{"x/a": 0.1, "x/b": 9},
 	}

@@ -17,7 +17,7 @@ const (
 	// baseFile has the last commit that has passed a full run.
 	baseFile = ".ci/base"
 	// seedsFile has the seeds that have failed in a full run: step, seed, package and test on each line. A line
-	// that the gate repeats names the subtest, if there is one, and ends with its time in seconds.
+	// that the gate repeats can name a subtest, and ends with its time in seconds.
 	seedsFile = ".ci/seeds"
 )
 
@@ -136,8 +136,6 @@ func (f failure) seedLine(s step) (name, line string) {
 	if !s.seedsJoinGate {
 		return name, name
 	}
-	if f.subtest != "" && !strings.Contains(f.subtest, "#") { // "go test" numbers subtests of one name with it.
-		name += "/" + f.subtest
-	}
-	return name, fmt.Sprint(name, " ", startSeconds+int(math.Ceil(f.seconds)))
+	name = strings.TrimSuffix(name+"/"+f.seed, "/")
+	return name, fmt.Sprint(name, " ", startSeconds+int(math.Ceil(f.took.Seconds())))
 }

@@ -25,8 +25,8 @@ type step struct {
 	paths  []string
 	// gateOnly leaves the step out of the full run, because a larger step has the same tests.
 	gateOnly bool
-	// seedsJoinGate makes the gate repeat the cases that have failed in this step. Their subtests must be able to run
-	// alone. Other steps compile too much or take too long for that: only the full run repeats their seeds.
+	// seedsJoinGate makes the gate repeat the cases that have failed in this step. Other steps compile too much or
+	// take too long for that: only the full run repeats their seeds.
 	seedsJoinGate bool
 
 	// needs is what must be installed or built first.
@@ -68,7 +68,7 @@ func (s step) commandLine() []string {
 	limit := fmt.Sprint("-timeout=", s.timeout()*3/4)
 	run := anyOf(s.tests)
 	if s.subtest != "" {
-		run += "/^" + regexp.QuoteMeta(s.subtest) + "$"
+		run += "/^" + strings.ReplaceAll(regexp.QuoteMeta(s.subtest), "/", "$/^") + "$"
 	}
 	// Empty patterns are given too, because they override GOFLAGS.
 	flags := []string{"-json", "-count=1", limit, "-run=" + run, "-skip=" + anyOf(s.except)}
