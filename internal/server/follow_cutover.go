@@ -46,7 +46,7 @@ func (a followerAdmin) resume(ctx context.Context, source string) error {
 	case zooKeeper.Rejection() != nil && (etcd.Rejection() != nil || etcd.Load().Cutover.Unsettled != ""):
 		return errors.New("both sources have a verdict: see okapi follow status, and run okapi follow resume zookeeper, or okapi follow resume etcd")
 	default:
-		return errors.Join(zooKeeper.Resume(ctx), a.m.etcdFollower.Resume(ctx))
+		return follow.InTurn(func() error { return zooKeeper.Resume(ctx) }, func() error { return a.m.etcdFollower.Resume(ctx) })
 	}
 }
 

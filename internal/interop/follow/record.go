@@ -24,7 +24,7 @@ type Record struct {
 	// Rejected says why the source is not the one that was copied, or that clients have written there after a
 	// cutover. Nothing is copied, forwarded or given back until an operator clears it.
 	Rejected string `json:"rejected,omitempty"`
-	// ForeignChange says that Rejected is ErrForeignChange, which Resume does not clear.
+	// ForeignChange says that Rejected is ErrForeignChange, which nothing clears or replaces.
 	ForeignChange bool `json:"foreign_change,omitempty"`
 	// Flags has the flags of the members that have any, by member id.
 	Flags map[uint64]Flags `json:"flags,omitempty"`
@@ -220,7 +220,11 @@ func (s *Records) Servers(copied []string) []string {
 
 // Reject stores a verdict. It tries until that has succeeded, because the source may hide the evidence later.
 func (s *Records) Reject(ctx context.Context, verdict error) {
-	store := func(r *Record) { r.Rejected, r.ForeignChange = verdict.Error(), errors.Is(verdict, ErrForeignChange) }
+	store := func(r *Record) {
+		if !r.ForeignChange {
+			r.Rejected, r.ForeignChange = verdict.Error(), errors.Is(verdict, ErrForeignChange)
+		}
+	}
 	for ctx.Err() == nil && s.Set(ctx, store) != nil {
 		wait.Sleep(ctx, RetryInterval)
 	}
@@ -276,7 +280,7 @@ func (r *Record) encode() string {
 	return string(text)
 }
 
-// AdviceRejected ends each verdict in Record.Rejected.
+// AdviceRejected ends a verdict about a followed source that Resume can clear.
 const AdviceRejected = "okapi may have the only copy of later writes, so keep its data directory. When the right data are back, run okapi follow resume. " +
 	"To follow it as it is now, start another okapi with a new data directory"
 
@@ -286,7 +290,8 @@ const AdviceDiverged = "Only it has these writes: copy what you need to okapi. T
 // ErrForeignChange is the verdict about a restored ZooKeeper after one of its changes has reached the copy. No source
 // continues that copy. A new comparison could reject the correct data, and replace the copy with the restored data.
 var ErrForeignChange = errors.New("the ZooKeeper has other znodes at the same zxid: it was probably restored from a backup. " +
-	"okapi has copied one change from it, which okapi log shows. okapi may have the only copy of other writes, so keep its data directory. " +
+	"okapi has copied one change from it. If that has changed a znode, okapi log shows it. " +
+	"okapi may have the only copy of other writes, so keep its data directory. To use these data, run okapi snapshot restore on it. " +
 	"To go on following, start another okapi with a new data directory")
 
 // Sent says which zxids a server can have if it has followed only okapi.

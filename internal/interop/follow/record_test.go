@@ -20,3 +20,20 @@ func TestRecordSurvivesUpgrade(t *testing.T) {
 		t.Errorf("another member does not know the verdict: %v", err)
 	}
 }
+
+// Neither an upgrade nor a later verdict lets Resume clear ErrForeignChange.
+func TestForeignChangeIsFinal(t *testing.T) {
+	a := &followtest.Member{Machine: state.New(1)}
+	a.Must(&command.Bootstrap{})
+	records := NewRecords(a, command.SourceZooKeeper, 1, Flags{})
+	records.Reject(t.Context(), ErrForeignChange)
+	a.Must(&command.SetLevel{Level: command.LevelSourceNotes})
+	if err := records.Publish(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	other := NewRecords(a, command.SourceZooKeeper, 2, Flags{})
+	other.Reject(t.Context(), errors.New("another history"))
+	if err := other.Resume(t.Context()); !errors.Is(err, ErrForeignChange) || other.Load().Rejected != ErrForeignChange.Error() {
+		t.Errorf("Resume returns %v, and the verdict is %q", err, other.Load().Rejected)
+	}
+}
