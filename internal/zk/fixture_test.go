@@ -31,6 +31,7 @@ type replica struct {
 	index   uint64
 	last    state.Publication
 	pinned  atomic.Uint64 // see MovePin
+	asides  atomic.Int32  // readers that have released mu, and still need their versions
 
 	queue sync.Mutex
 	more  sync.Cond
@@ -116,10 +117,19 @@ func (r *replica) ReadTree(seq uint64, zxid int64, fn func(state.View)) bool {
 	defer r.mu.RUnlock()
 	v, ok := r.machine.View().TreeAt(seq, zxid)
 	if ok {
-		v.Yield, v.Aside = func() {}, func(work func()) { work() }
+		v.Yield, v.Aside = func() {}, r.aside
 		fn(v)
 	}
 	return ok
+}
+
+// aside releases the lock during the work, as a member does. An applier that waited for it would block synctest.Wait.
+func (r *replica) aside(work func()) {
+	r.asides.Add(1)
+	r.mu.RUnlock()
+	work()
+	r.mu.RLock()
+	r.asides.Add(-1)
 }
 
 func (r *replica) Subscribe(fn func(state.Publication)) (state.Publication, func()) {
@@ -212,7 +222,9 @@ func (r *replica) carryOut(batch []submission) []state.Result {
 	r.publish(end)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.machine.Reclaim(1<<20, min(r.pinned.Load(), r.last.Seq))
+	if r.asides.Load() == 0 {
+		r.machine.Reclaim(1<<20, min(r.pinned.Load(), r.last.Seq))
+	}
 	return results
 }
 
