@@ -154,9 +154,9 @@ func TestWatchersWaitForACopy(t *testing.T) {
 	})
 }
 
-// TestDNSFailsDuringACopy has real sockets, because DNS always opens one.
+// TestDNSFailsDuringACopy has real sockets, because DNS always opens one. It runs alone: beside simulations, which
+// never wait, its members would get too little CPU time for their timeouts.
 func TestDNSFailsDuringACopy(t *testing.T) {
-	t.Parallel()
 	s := newSite(t, "serve", 1)
 	flag, connect := s.unreachableZooKeeper()
 	m := s.machines[0]

@@ -203,14 +203,18 @@ func (m *machine) awaitEnd(text string) {
 	}
 }
 
-// request calls the member as an etcd client. The simulated network has no delay, so the time can be short.
+// request calls the member as an etcd client. Only on the simulated network, which has no delay, can the time be short.
 func (m *machine) request(call func(context.Context, pb.KVClient) error) bool {
 	if !m.runs() {
 		return false
 	}
 	conn := dialEtcd(m.site.t, m.client)
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(m.site.t.Context(), 20*time.Millisecond)
+	timeout := 20 * time.Millisecond
+	if simulationOf(m.site.t) == nil {
+		timeout = waittest.Deadline
+	}
+	ctx, cancel := context.WithTimeout(m.site.t.Context(), timeout)
 	defer cancel()
 	return call(ctx, pb.NewKVClient(conn)) == nil
 }
