@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// slots is how many steps that mostly wait run at once. Any other step takes all slots.
+// slots is how many steps that share the machine run at once. Any other step takes all slots.
 const slots = 3
 
 // runner runs steps, and collects their results.
@@ -64,7 +64,7 @@ func (r *runner) runAll(ctx context.Context, all []step) {
 	taken := make(chan struct{}, slots)
 	for _, s := range all {
 		n := slots
-		if s.waits {
+		if s.shares {
 			n = 1
 		}
 		for range n {

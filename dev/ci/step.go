@@ -13,8 +13,8 @@ import (
 // step is one command of CI. Most steps run "go test".
 type step struct {
 	name string
-	// seconds is how long the step takes on two cores, with the packages that only it has to compile. The gate plans by
-	// it, and the step's timeout follows from it. Each run prints the actual time beside it.
+	// seconds is how long the step takes alone on two cores, with the packages that only it has to compile. The gate
+	// plans by it, and the step's timeout follows from it. Each run prints the actual time beside it.
 	seconds int
 	// lintSeconds is about how long the linters compile the libraries of a module that only this step has. The gate
 	// lints each changed Go file, so it takes this time from its budget first.
@@ -31,8 +31,8 @@ type step struct {
 
 	// needs is what must be installed or built first.
 	needs []need
-	// waits means that the step mostly waits for servers, so that others can run beside it.
-	waits bool
+	// shares lets the step run beside others that share the machine.
+	shares bool
 
 	// module is the directory of the Go module; "" is the root.
 	module string

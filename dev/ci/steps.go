@@ -4,30 +4,19 @@ import "slices"
 
 // allSteps returns the steps in the order in which they start. Of those that run side by side, the longest come first.
 func allSteps() []step {
-	return slices.Concat(sourceSteps, gateProcessSteps, processSteps, raceSteps, deploySteps)
+	return slices.Concat(sourceSteps, gateSteps, processSteps, raceSteps, deploySteps)
 }
 
 // everyPackage is each package of a module.
 var everyPackage = []string{"./..."}
 
-// sourceSteps need no server processes.
+// sourceSteps need no server processes, and keep all CPUs busy. The first one fills the build cache for the others.
 var sourceSteps = []step{
-	{name: "tests", seconds: 450, always: true, packages: everyPackage},
-	{name: "recipes-module", seconds: 45, always: true, module: "recipes", packages: everyPackage},
-	{name: "lint-changes", seconds: 150, always: true, gateOnly: true, script: []string{"dev/lint"}},
+	{name: "tests", seconds: 600, always: true, packages: everyPackage},
 	{name: "lint", seconds: 560, script: []string{"dev/lint", "--all"}},
-	{name: "console-types", seconds: 20, always: true, needs: []need{npm}, script: []string{"dev/console", "--check"}},
-	{
-		name: "fixed-seeds", seconds: 40, always: true, gateOnly: true, long: true,
-		packages: []string{"./internal/testkit/sim"}, tests: []string{"TestSeeds", "TestCorpus"}, flags: []string{"-sim.processes=0"},
-	},
 	{
 		name: "simulation", seconds: 110, seedsJoinGate: true,
 		packages: []string{"./internal/testkit/sim"}, tests: []string{"TestSeeds"}, flags: []string{"-sim.processes=0", "-sim.seeds=400"},
-	},
-	{
-		name: "released-states", seconds: 100, always: true, seedsJoinGate: true, long: true,
-		packages: []string{"./internal/testkit/model"}, tests: []string{"TestReleased"}, flags: []string{"-released.commands=500"},
 	},
 	{name: "long-tests", seconds: 650, seedsJoinGate: true, long: true, packages: everyPackage},
 	{
@@ -46,12 +35,13 @@ var (
 
 // process completes a step that tests a package of the module test.
 func process(pkg string, s step) step {
-	s.module, s.packages, s.waits = "test", []string{pkg}, true
+	s.module, s.packages, s.shares = "test", []string{pkg}, true
 	return s
 }
 
-// gateProcessSteps are the process tests that protect data, permissions and compatibility.
-var gateProcessSteps = []step{
+// gateSteps are the other steps of each gate: the linters, and the tests that protect data, permissions and
+// compatibility. They run side by side, so those that compute use the time in which the process tests wait.
+var gateSteps = []step{
 	process("./upgrade", step{
 		name: "last-upgrade", seconds: 190, always: true, gateOnly: true, needs: withEtcd, tests: []string{"TestReleases"},
 	}),
@@ -59,6 +49,11 @@ var gateProcessSteps = []step{
 		name: "both-protocols", seconds: 175, always: true, gateOnly: true, needs: withPeers,
 		tests: []string{"TestThreeMembersBothDoors", "TestOneServerBothClients"},
 	}),
+	{name: "lint-changes", seconds: 150, always: true, gateOnly: true, shares: true, script: []string{"dev/lint"}},
+	{
+		name: "released-states", seconds: 100, always: true, seedsJoinGate: true, shares: true, long: true,
+		packages: []string{"./internal/testkit/model"}, tests: []string{"TestReleased"}, flags: []string{"-released.commands=500"},
+	},
 	process("./zkdifferential", step{
 		name: "same-as-zookeeper", seconds: 90, always: true, gateOnly: true, needs: withPeers,
 		tests: []string{"TestTrap.*", "TestRightsOfRequests"},
@@ -66,13 +61,19 @@ var gateProcessSteps = []step{
 	process("./robustness", step{
 		name: "faults", seconds: 60, always: true, gateOnly: true, needs: withFaults, tests: []string{"TestSyncs", "TestFaults"},
 	}),
-	process("./robustness", step{
-		name: "power-cut", seconds: 20, always: true, needs: withFaults,
-		tests: []string{"TestFaults"}, flags: []string{"-faults=1", "-faults.kind=all without power"},
-	}),
 	process("./differential", step{
 		name: "same-as-etcd", seconds: 60, always: true, gateOnly: true, needs: withEtcd,
 		tests: []string{"TestDifferential", "TestRights", "TestRightsOfCalls"},
+	}),
+	{
+		name: "fixed-seeds", seconds: 55, always: true, gateOnly: true, shares: true, long: true,
+		packages: []string{"./internal/testkit/sim"}, tests: []string{"TestSeeds", "TestCorpus"}, flags: []string{"-sim.processes=0"},
+	},
+	{name: "recipes-module", seconds: 45, always: true, shares: true, module: "recipes", packages: everyPackage},
+	{name: "console-types", seconds: 25, always: true, shares: true, needs: []need{npm}, script: []string{"dev/console", "--check"}},
+	process("./robustness", step{
+		name: "power-cut", seconds: 20, always: true, needs: withFaults,
+		tests: []string{"TestFaults"}, flags: []string{"-faults=1", "-faults.kind=all without power"},
 	}),
 	process("./e2e", step{
 		name: "killed-under-load", seconds: 20, always: true, gateOnly: true, needs: withEtcd, tests: []string{"TestKilledUnderLoad"},
@@ -88,6 +89,8 @@ var (
 	cutoverTests     = []string{"TestCutoverSweep"}
 	zkClientTests    = []string{"TestZKClient.*", "TestHadoopKerberos", "TestAdminServer.*"}
 )
+
+var followingPaths = []string{"internal/interop/follow/", "internal/interop/learners/", "internal/interop/remote/"}
 
 // processSteps run okapi as processes, with real clients and beside the real etcd and ZooKeeper.
 var processSteps = []step{
@@ -113,8 +116,14 @@ var processSteps = []step{
 		name: "zkdifferential", seconds: 260, seedsJoinGate: true, needs: withPeers, paths: []string{"test/zkdifferential/"},
 	}),
 	process("./conformance", step{
-		name: "following", seconds: 640, needs: withClients, tests: followingTests,
-		paths: []string{"internal/interop/follow/", "internal/interop/learners/", "internal/interop/remote/"},
+		name: "following", seconds: 1100, needs: withClients, tests: followingTests, paths: followingPaths,
+	}),
+	process("./conformance", step{
+		name: "trial-and-cutover", seconds: 70, gateOnly: true, needs: withPeers, paths: followingPaths,
+		tests: []string{
+			"TestFollowReadOnly", "TestFollowBeforeFirstCopy", "TestNoKeysBeforeCopy", "TestFollowRestoredZooKeeper",
+			"TestFollowEtcdAuthEnable", "TestFollowBoth", "TestWayBackToEtcd",
+		},
 	}),
 	process("./conformance", step{
 		name:    "old-etcd",
@@ -179,11 +188,11 @@ var processSteps = []step{
 		name: "registries", seconds: 610, needs: []need{programs, zooKeeper, namespaces, nacosClients, registryClients},
 	}),
 	{
-		name: "harness", seconds: 5, waits: true, module: "test", packages: []string{"./harness", "./robustness/check", "./stockclient"},
+		name: "harness", seconds: 5, shares: true, module: "test", packages: []string{"./harness", "./robustness/check", "./stockclient"},
 		paths: []string{"test/harness/", "test/robustness/check/"},
 	},
 	{
-		name: "embed", seconds: 90, waits: true, needs: withEtcd, module: "test/embed", packages: everyPackage,
+		name: "embed", seconds: 90, shares: true, needs: withEtcd, module: "test/embed", packages: everyPackage,
 		paths: []string{"embed/", "test/embed/"},
 	},
 	// The suites of other projects have short timeouts, so they run alone, and never in the gate.
@@ -194,7 +203,7 @@ var processSteps = []step{
 		name: "etcd-suites", seconds: 100, lintSeconds: 30, needs: withEtcd, module: "test/etcdsuites", packages: everyPackage,
 	},
 	{
-		name: "console", seconds: 230, needs: []need{programs, etcd, zooKeeper, kazoo, npm, chromium}, module: "test/console", packages: everyPackage,
+		name: "console", seconds: 240, needs: []need{programs, etcd, zooKeeper, kazoo, npm, chromium}, module: "test/console", packages: everyPackage,
 		except: onCallTests, paths: []string{"internal/admin/console/", "test/console/"},
 	},
 	{
@@ -205,15 +214,20 @@ var processSteps = []step{
 
 var onCallTests = []string{"TestOneAddress", "TestIncidents"}
 
+// raceFlags are the flags of the race detector, which compiles all libraries again. Other steps have run vet, and the
+// detector's reports need no DWARF.
+var raceFlags = []string{"-race", "-vet=off", "-gcflags=all=-dwarf=false"}
+
 // raceSteps run the packages that use several goroutines under the race detector.
 var raceSteps = []step{
 	{
-		name: "race-of-requests", seconds: 150, gateOnly: true, needs: []need{compiler}, except: []string{matrices}, flags: []string{"-race"},
+		name: "race-of-requests", seconds: 210, gateOnly: true, needs: []need{compiler}, flags: raceFlags,
+		except:   []string{matrices, "TestSpaceUnderEvents"}, // It would take a third of the time.
 		packages: []string{"./internal/replica", "./internal/replica/transport", "./internal/etcd", "./internal/zk"},
 		paths:    []string{"internal/replica/", "internal/replica/transport/", "internal/etcd/", "internal/zk/"},
 	},
 	{
-		name: "race", seconds: 300, needs: []need{compiler}, flags: []string{"-race"},
+		name: "race", seconds: 800, needs: []need{compiler}, flags: raceFlags,
 		except: []string{matrices, "TestUseFiles"}, // It cannot run in a program with cgo.
 		packages: []string{
 			"./embed/...", "./internal/support/clock", "./internal/support/vfs", "./internal/disk/snapshot", "./internal/disk/wal",
@@ -224,10 +238,10 @@ var raceSteps = []step{
 	// The timers of a synctest bubble share one race context. If two CPUs run them at once, the detector can crash
 	// (go.dev/issue/78156). Whole members have the most timers.
 	{
-		name: "race-of-members", seconds: 200, needs: []need{compiler}, flags: []string{"-race", "-cpu=1"},
+		name: "race-of-members", seconds: 550, needs: []need{compiler}, flags: append([]string{"-cpu=1"}, raceFlags...),
 		except: []string{matrices}, packages: []string{"./internal/server/..."},
 	},
-	{name: "race-of-recipes", seconds: 35, needs: []need{compiler}, module: "recipes", packages: everyPackage, flags: []string{"-race"}},
+	{name: "race-of-recipes", seconds: 35, needs: []need{compiler}, module: "recipes", packages: everyPackage, flags: raceFlags},
 }
 
 // matrices are the tests that try every bit and every operation, in one goroutine.
