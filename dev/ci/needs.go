@@ -10,9 +10,11 @@ var (
 	}
 	etcd = need{
 		name: "etcd, etcdctl and etcdutl",
-		build: `go -C test build -o "$PROGRAMS/etcdctl" go.etcd.io/etcd/etcdctl/v3
-			go -C test/etcdserver build -o "$PROGRAMS/etcd" .
-			go -C test/etcdserver build -o "$PROGRAMS/etcdutl" go.etcd.io/etcd/etcdutl/v3`,
+		download: `go -C test list -deps go.etcd.io/etcd/etcdctl/v3
+			go -C test/etcdserver list -deps . go.etcd.io/etcd/etcdutl/v3`,
+		build: `go -C test build -ldflags=-w -o "$PROGRAMS/etcdctl" go.etcd.io/etcd/etcdctl/v3
+			go -C test/etcdserver build -ldflags=-w -o "$PROGRAMS/etcd" .
+			go -C test/etcdserver build -ldflags=-w -o "$PROGRAMS/etcdutl" go.etcd.io/etcd/etcdutl/v3`,
 		variables: []string{"OKAPI_ETCD=$PROGRAMS/etcd", "OKAPI_ETCDCTL=$PROGRAMS/etcdctl", "OKAPI_ETCDUTL=$PROGRAMS/etcdutl"},
 	}
 	zooKeeper = need{

@@ -65,7 +65,7 @@ func (r Release) key() ([]string, error) {
 }
 
 // build builds the program as the file to. It ignores the commit's profile and does not trim paths: with either, the
-// compiler could not reuse the libraries that it has compiled for the working tree.
+// compiler could not reuse the libraries that it has compiled for the working tree. DWARF would only cost time.
 func (r Release) build(to string) error {
 	sources, err := os.MkdirTemp("", "okapi-release-")
 	if err != nil {
@@ -84,7 +84,8 @@ func (r Release) build(to string) error {
 			return err
 		}
 	}
-	return run(sources, "go", "build", "-pgo=off", "-buildvcs=false", "-tags="+r.Tags, "-o", to, "./"+r.Package)
+	return run(sources, "go", "build", "-pgo=off", "-buildvcs=false", "-gcflags=./...=-dwarf=false", "-ldflags=-w",
+		"-tags="+r.Tags, "-o", to, "./"+r.Package)
 }
 
 // run runs a command in dir. An error has its output.
