@@ -158,12 +158,13 @@ func TestFollowJobWaitsForCopy(t *testing.T) {
 	o.want("3 created", undo+" --yes")
 }
 
-// The restored ZooKeeper has had more writes than it has lost, in a later epoch or with the same zxids.
+// The restored ZooKeeper has had more writes than it has lost, in a later epoch or with the same zxids. None
+// reaches the copy, so that it can follow the correct data again.
 func TestFollowRestoredZooKeeperOvertakes(t *testing.T) {
 	for name, reusesEpoch := range map[string]bool{"later epoch": false, "same zxids": true, "unknown parent": true} {
 		t.Run(name, func(t *testing.T) {
 			ensemble := startEnsemble(t, 1)
-			server, backup := ensemble.Members[0], t.TempDir()+"/backup"
+			server, backup, correct := ensemble.Members[0], t.TempDir()+"/backup", t.TempDir()+"/correct"
 			create := func(paths ...string) {
 				conn := connectZK(t, server.ZooKeeper)
 				defer conn.Close()
@@ -189,23 +190,27 @@ func TestFollowRestoredZooKeeperOvertakes(t *testing.T) {
 			o := startTrial(t, 1, "--follow-zookeeper", server.Peer)
 			o.Terminate()
 			ensemble.Kill()
-			succeed(t, os.RemoveAll(server.DataDir), os.Rename(backup, server.DataDir))
+			succeed(t, os.Rename(server.DataDir, correct), os.Rename(backup, server.DataDir))
 			ensemble.Start()
 			create(later...)
 			o.Start()
 			o.await("restored from a backup", "follow status")
 			o.await("okapi has stopped following", "status")
-			if name == "same zxids" { // The copy has a change of each history, so a resume could only damage it.
-				o.Terminate()
-				o.Start()
-				o.await("okapi has stopped following", "status")
-				for _, line := range []string{"follow resume", "follow resume zookeeper"} {
-					if answer := o.run(line); !answer.Failed() || !strings.Contains(answer.Messages, "with a new data directory") {
-						t.Errorf("okapi %s: %v\nwant a refusal with the next step", line, answer)
-					}
-				}
-				o.want("okapi has stopped following", "status")
+			o.want("compares the source", "follow resume") // too early
+			o.await("okapi has stopped following", "status")
+			if answer := o.run("ls /orders"); strings.TrimSpace(answer.Out) != "precious" {
+				t.Fatalf("the copy has changed: %v", answer)
 			}
+			if !reusesEpoch {
+				return
+			}
+			ensemble.Kill()
+			succeed(t, os.RemoveAll(server.DataDir), os.Rename(correct, server.DataDir))
+			ensemble.Start()
+			create("/orders/next")
+			o.want("compares the source", "follow resume")
+			o.await("next", "ls /orders")
+			o.await("equal at", "follow status")
 			o.want("precious", "ls /orders")
 		})
 	}

@@ -67,3 +67,8 @@ func (z *Znode) Copied() command.CopiedNumbers {
 		Czxid: z.Czxid, Mzxid: z.Mzxid, Pzxid: z.Pzxid, Ctime: z.Ctime, Mtime: z.Mtime, Version: z.Version, Aversion: z.Aversion, Creates: z.Creates,
 	}
 }
+
+// CopyChange returns the change that gives the znode at a path the values of z.
+func (z *Znode) CopyChange(path string) command.Change {
+	return command.Change{Kind: command.ChangeCopy, Path: path, Data: z.Data, ACL: z.ACL, Owner: z.OwnerMark(), Copied: new(z.Copied())}
+}

@@ -224,8 +224,7 @@ func (z *simZooKeeper) differences(v state.View) (changes []command.Change) {
 	for _, path := range slices.Sorted(maps.Keys(z.nodes)) {
 		n, old := z.nodes[path], here[path]
 		if !state.SameZnode(&n, &old) {
-			numbers := n.Copied()
-			changes = append(changes, command.Change{Kind: command.ChangeCopy, Path: path, Data: n.Data, ACL: n.ACL, Owner: n.OwnerMark(), Copied: &numbers})
+			changes = append(changes, n.CopyChange(path))
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(gone)) {

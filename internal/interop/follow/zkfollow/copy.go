@@ -191,8 +191,7 @@ func (c *copier) znodes() (err error) {
 			})
 		})
 		for _, e := range batch {
-			numbers := e.z.Copied()
-			c.add(command.Change{Kind: command.ChangeCopy, Path: e.path, Data: e.z.Data, ACL: e.z.ACL, Owner: e.z.OwnerMark(), Copied: &numbers})
+			c.add(e.z.CopyChange(e.path))
 		}
 		batch = batch[:0]
 	}

@@ -193,7 +193,6 @@ var (
 	errKeysFirst  = errors.New("the keys of the etcd are copied first")
 	errUnreadable = errors.New("okapi cannot read what the ZooKeeper sends")
 	errDiffers    = errors.New("the znodes here are not those of the ZooKeeper")
-	errMisfit     = fmt.Errorf("%w: a change does not fit", errDiffers)
 )
 
 // Run follows until ctx ends.
@@ -207,7 +206,7 @@ func (f *Follower) Run(ctx context.Context) error {
 			func() error { return f.o.Records.Publish(ctx) },
 			func() error { return f.runConnection(ctx) },
 		)
-		if errors.Is(err, errOtherHistory) || errors.Is(err, follow.ErrForeignChange) {
+		if errors.Is(err, errOtherHistory) {
 			f.o.Records.Reject(ctx, err)
 		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, errStopped) {

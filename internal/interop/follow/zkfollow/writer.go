@@ -150,30 +150,37 @@ func (w *writer) replay(ctx context.Context, transaction []byte) error {
 			return err
 		}
 	}
+	if w.last == w.copied && !w.hasCopied {
+		if err := w.checkResumed(c); err != nil {
+			return err
+		}
+	}
 	if len(c.Changes) == 1 && c.Changes[0].Kind == command.ChangeData && c.Changes[0].Path == "/zookeeper/config" {
 		if err := w.noteEnsemble(ctx, c.Changes[0].Data); err != nil {
 			return err
 		}
 	}
-	resumes := w.last == w.copied && !w.hasCopied && w.f.o.following().DiffersSince == 0
 	w.last = c.Zxid
-	if err := w.submit(ctx, c); err != nil || !resumes {
-		return err
-	}
-	return w.checkResumed(ctx)
+	return w.submit(ctx, c)
 }
 
-// checkResumed returns a verdict if the first transaction of a connection is for another tree. A restored
-// ZooKeeper can use the zxids of the copy again. Its leader then just sends what follows them.
-func (w *writer) checkResumed(ctx context.Context) error {
-	switch err := w.proposer.Settle(ctx); {
-	case errors.Is(err, errMisfit):
-		return errOtherHistory
-	case err == nil && w.f.o.following().DiffersSince != 0 && !w.f.acceptsDiffering:
-		return follow.ErrForeignChange
-	default:
-		return err
-	}
+// checkResumed returns a verdict if the first transaction of a connection is for another tree. A restored ZooKeeper can
+// use the zxids of the copy again. Its leader then just sends what follows them. The check comes before the proposal:
+// no source could continue a copy that has a change of each history.
+func (w *writer) checkResumed(first *command.Replay) (err error) {
+	first.Term = w.term
+	w.f.o.Member.Read(func(v state.View) {
+		if v.Following().DiffersSince != 0 { // A copy that is wrong already proves nothing about the ZooKeeper.
+			return
+		}
+		switch checksum, code := v.TryReplay(first); {
+		case code == state.Stale:
+			err = refusal(first, code)
+		case code != state.OK, first.HasDigest && checksum != first.Digest && !w.f.acceptsDiffering:
+			err = errOtherHistory
+		}
+	})
+	return err
 }
 
 // submit proposes a command, and does not wait for it.
@@ -184,15 +191,16 @@ func (w *writer) submit(ctx context.Context, c command.Command) error {
 	case *command.Follow:
 		c.Term = w.term
 	}
-	return w.proposer.Submit(ctx, c, func(code state.Code) error {
-		switch code {
-		case state.OK:
-			return nil
-		case state.Stale: // Another member leads, or a transaction before it was not done.
-			return fmt.Errorf("%v was refused: %v", c.Kind(), code)
-		case state.NoNode, state.NodeExists, state.NotEmpty:
-			return fmt.Errorf("%w: %v", errMisfit, code)
-		}
-		return fmt.Errorf("%w: %v was refused: %v", errDiffers, c.Kind(), code)
-	})
+	return w.proposer.Submit(ctx, c, func(code state.Code) error { return refusal(c, code) })
+}
+
+// refusal returns the error for the code of a command, or nil.
+func refusal(c command.Command, code state.Code) error {
+	switch code {
+	case state.OK:
+		return nil
+	case state.Stale: // Another member leads, or a transaction before it was not done.
+		return fmt.Errorf("%v was refused: %v", c.Kind(), code)
+	}
+	return fmt.Errorf("%w: %v was refused: %v", errDiffers, c.Kind(), code)
 }
