@@ -1,6 +1,7 @@
 package zkfile
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -35,6 +36,8 @@ type Tail struct {
 	next *file
 	// zxid is that of the last transaction; anyZxid before the first one.
 	zxid int64
+	// header is the beginning of that transaction, if it was read.
+	header []byte
 	// stored is the result of Stored.
 	stored int64
 	// damagedAt is the offset where the last call found damage.
@@ -166,12 +169,22 @@ func (t *Tail) check(body []byte) error {
 	}
 	zxid := int64(binary.BigEndian.Uint64(body[zxidAt:]))
 	isStored := t.zxid < min(t.stored, zxid) && (zxid <= t.stored || state.FollowsZxid(t.stored, zxid))
-	// A server that has followed okapi logs a refused request with the zxid before it.
-	if t.zxid != anyZxid && zxid != t.zxid && !state.FollowsZxid(t.zxid, zxid) && !isStored {
+	repeats := zxid == t.zxid && t.mayRepeat(body)
+	if t.zxid != anyZxid && !repeats && !state.FollowsZxid(t.zxid, zxid) && !isStored {
 		return fmt.Errorf("%w: zxid %#x comes after %#x in %s", ErrReplaced, zxid, t.zxid, t.name)
 	}
-	t.zxid = zxid
+	t.zxid, t.header = zxid, append(t.header[:0], body[:min(len(body), identityBytes)]...)
 	return nil
+}
+
+// identityBytes is the length of a transaction's session, request number, zxid and time.
+const identityBytes = 8 + 4 + 8 + 8
+
+// mayRepeat reports whether a transaction may have the zxid of the one before it. A server that has followed okapi
+// logs a refused request so. Another change with that zxid is from a server that was restored.
+func (t *Tail) mayRepeat(body []byte) bool {
+	x, err := decodeTxn(body)
+	return bytes.HasPrefix(body, t.header) || err == nil && len(x.Changes) == 0
 }
 
 // chunkBytes is how much is read at once, unless a transaction is longer.

@@ -127,6 +127,9 @@ func TestTailOfOtherFiles(t *testing.T) {
 			}
 		}, "is another file now"},
 		{"a log with the same zxids", func(dir string) { all.put(t, dir, "log.6", framed(6, 7, 8)) }, "zxid 0x6 comes after 0x7"},
+		{"another change with the last zxid", func(dir string) {
+			all.put(t, dir, "log.7", appendFrame(framed(), transaction(8, 7, jute.OpDelete, jute.AppendString(nil, "/a"))))
+		}, "zxid 0x7 comes after 0x7"},
 		{"a log is missing", func(dir string) { all.put(t, dir, "log.9", framed(9)) }, "zxid 0x9 comes after 0x7"},
 		{"damage", func(dir string) {
 			bad := framed(5, 6, 7, 8)
