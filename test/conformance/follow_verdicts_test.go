@@ -161,7 +161,7 @@ func TestFollowJobWaitsForCopy(t *testing.T) {
 // The restored ZooKeeper has had more writes than it has lost, in a later epoch or with the same zxids. None
 // reaches the copy, so that it can follow the correct data again.
 func TestFollowRestoredZooKeeperOvertakes(t *testing.T) {
-	for name, reusesEpoch := range map[string]bool{"later epoch": false, "same zxids": true, "unknown parent": true} {
+	for name, reusesEpoch := range map[string]bool{"later epoch": false, "same zxids": true, "unknown parent": true, "refused first": true} {
 		t.Run(name, func(t *testing.T) {
 			ensemble := startEnsemble(t, 1)
 			server, backup, correct := ensemble.Members[0], t.TempDir()+"/backup", t.TempDir()+"/correct"
@@ -169,7 +169,9 @@ func TestFollowRestoredZooKeeperOvertakes(t *testing.T) {
 				conn := connectZK(t, server.ZooKeeper)
 				defer conn.Close()
 				for _, path := range paths {
-					succeed(t, errorOf(createAt(conn, path)))
+					if _, err := createAt(conn, path); path != "/orders" { // It may exist.
+						succeed(t, err)
+					}
 					if path == "/orders/gone" {
 						succeed(t, conn.Delete(path, -1))
 					}
@@ -186,6 +188,9 @@ func TestFollowRestoredZooKeeperOvertakes(t *testing.T) {
 			if name == "unknown parent" {
 				later = []string{"/jobs", "/jobs/a", "/jobs/b", "/jobs/c", "/jobs/d", "/orders/gone"}
 			}
+			if name == "refused first" { // That transaction has no digest.
+				later = []string{"/orders/gone", "/orders", "/orders/a"}
+			}
 			create("/orders/precious")
 			o := startTrial(t, 1, "--follow-zookeeper", server.Peer)
 			o.Terminate()
@@ -201,7 +206,7 @@ func TestFollowRestoredZooKeeperOvertakes(t *testing.T) {
 			if answer := o.run("ls /orders"); strings.TrimSpace(answer.Out) != "precious" {
 				t.Fatalf("the copy has changed: %v", answer)
 			}
-			if !reusesEpoch {
+			if !reusesEpoch || name == "refused first" { // The copy is at a zxid that the correct data lack.
 				return
 			}
 			ensemble.Kill()
@@ -214,4 +219,24 @@ func TestFollowRestoredZooKeeperOvertakes(t *testing.T) {
 			o.want("precious", "ls /orders")
 		})
 	}
+}
+
+// The copy is at the beginning of an epoch. The backup has the same znodes and a lower epoch, so its writes look old.
+func TestFollowRestoredToLowerEpoch(t *testing.T) {
+	ensemble := startEnsemble(t, 1)
+	server, backup := ensemble.Members[0], t.TempDir()+"/backup"
+	conn := connectZK(t, server.ZooKeeper)
+	succeed(t, errorOf(createAt(conn, "/orders")))
+	conn.Close()
+	ensemble.Kill()
+	succeed(t, os.CopyFS(backup, os.DirFS(server.DataDir)))
+	ensemble.Start()
+	ensemble.Kill()
+	ensemble.Start()
+	o := startTrial(t, 1, "--follow-zookeeper", server.Peer)
+	ensemble.Kill()
+	succeed(t, os.RemoveAll(server.DataDir), os.Rename(backup, server.DataDir))
+	ensemble.Start()
+	o.await("restored from a backup", "follow status")
+	o.want("restored from a backup", "follow finish")
 }

@@ -24,12 +24,15 @@ type Record struct {
 	// Rejected says why the source is not the one that was copied, or that clients have written there after a
 	// cutover. Nothing is copied, forwarded or given back until an operator clears it.
 	Rejected string `json:"rejected,omitempty"`
-	// ForeignChange says that the copy has a change of a restored ZooKeeper. Only an earlier release sets it.
+	// ForeignChange says that Rejected is ErrForeignChange, which nothing clears or replaces.
 	ForeignChange bool `json:"foreign_change,omitempty"`
 	// Flags has the flags of the members that have any, by member id.
 	Flags map[uint64]Flags `json:"flags,omitempty"`
 	// Census is set while a rehearsal asks the members for their sessions.
 	Census *Census `json:"census,omitempty"`
+	// DigestDiffered says that a ZooKeeper was copied again for its digest, and that none has matched since. Some
+	// healthy ones compute it in another way, so a mismatch then is no sign of a restore.
+	DigestDiffered bool `json:"digest_differed,omitempty"`
 	// Ensemble has the server lines that the leader of a ZooKeeper has sent last.
 	Ensemble string `json:"ensemble,omitempty"`
 	// ReplacedAt is state.Following.ReplacedAt before the first undo since the cutover. An undo that fails moves that.
@@ -159,11 +162,11 @@ func (s *Records) flagsIn(v state.View) Flags {
 }
 
 // Resume clears Record.Rejected and HadLeases, so that the leader compares the source with the copy again. It also
-// drops the flags of removed members: a read-only trial does not end by itself.
+// drops the flags of removed members: a read-only trial does not end by itself. It fails after ErrForeignChange.
 func (s *Records) Resume(ctx context.Context) error {
 	return s.Update(ctx, func(v state.View, r *Record) error {
 		if r.ForeignChange {
-			return errForeignChange
+			return fmt.Errorf("following cannot resume: %w", ErrForeignChange)
 		}
 		if r.Rejected != "" && s.source == command.SourceZooKeeper {
 			r.LedEpochs, r.Sent, r.Checked = nil, nil, state.LastOfEpoch(v.Zxid())
@@ -195,6 +198,7 @@ func (s *Records) Publish(ctx context.Context) error {
 		r.Flags[s.self] = s.ownFlags(v, r)
 		r.HadLeases = r.HadLeases && slices.ContainsFunc(slices.Collect(maps.Values(r.Flags)), func(f Flags) bool { return len(f.Servers) > 0 })
 		r.Rejected, r.Ensemble = cmp.Or(r.Rejected, kept.Rejected), cmp.Or(r.Ensemble, kept.Ensemble)
+		r.ForeignChange = r.ForeignChange || kept.ForeignChange
 		if kept.Cutover.Running && r.Cutover.Number == 0 {
 			r.Cutover = kept.Cutover
 		}
@@ -219,7 +223,12 @@ func (s *Records) Servers(copied []string) []string {
 
 // Reject stores a verdict. It tries until that has succeeded, because the source may hide the evidence later.
 func (s *Records) Reject(ctx context.Context, verdict error) {
-	for ctx.Err() == nil && s.Set(ctx, func(r *Record) { r.Rejected = verdict.Error() }) != nil {
+	store := func(r *Record) {
+		if !r.ForeignChange {
+			r.Rejected, r.ForeignChange = verdict.Error(), errors.Is(verdict, ErrForeignChange)
+		}
+	}
+	for ctx.Err() == nil && s.Set(ctx, store) != nil {
 		wait.Sleep(ctx, RetryInterval)
 	}
 }
@@ -281,8 +290,10 @@ const AdviceRejected = "okapi may have the only copy of later writes, so keep it
 // AdviceDiverged ends a verdict about a replaced source.
 const AdviceDiverged = "Only it has these writes: copy what you need to okapi. Then stop it, and run okapi follow resume, which gives up the rest"
 
-// errForeignChange refuses a Resume that could reject the correct data, and replace the copy with the restored data.
-var errForeignChange = errors.New("following cannot resume: the copy has a change from a restored ZooKeeper. " +
+// ErrForeignChange is the verdict about a restored ZooKeeper after its changes have reached the copy. No source
+// continues that copy. A new comparison could reject the correct data, and replace the copy with the restored data.
+var ErrForeignChange = errors.New("the ZooKeeper has other znodes at the same zxid: it was probably restored from a backup. " +
+	"okapi has copied changes from it, which okapi log shows. " +
 	"okapi may have the only copy of other writes, so keep its data directory. To use these data, run okapi snapshot restore on it. " +
 	"To go on following, start another okapi with a new data directory")
 

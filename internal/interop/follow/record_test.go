@@ -21,12 +21,19 @@ func TestRecordSurvivesUpgrade(t *testing.T) {
 	}
 }
 
-// An earlier release has copied a change of a restored ZooKeeper, and has stored this note.
+// Neither an upgrade nor a later verdict lets Resume clear ErrForeignChange.
 func TestForeignChangeIsFinal(t *testing.T) {
-	a := followtest.NewMember()
-	a.Must(&command.NoteSource{Source: command.SourceZooKeeper, Term: 1, Text: `{"rejected":"other znodes","foreign_change":true}`})
+	a := &followtest.Member{Machine: state.New(1)}
+	a.Must(&command.Bootstrap{})
 	records := NewRecords(a, command.SourceZooKeeper, 1, Flags{})
-	if err := records.Resume(t.Context()); !errors.Is(err, errForeignChange) || records.Rejection() == nil {
-		t.Errorf("Resume returns %v, and the verdict is %v", err, records.Rejection())
+	records.Reject(t.Context(), ErrForeignChange)
+	a.Must(&command.SetLevel{Level: command.LevelSourceNotes})
+	if err := records.Publish(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	other := NewRecords(a, command.SourceZooKeeper, 2, Flags{})
+	other.Reject(t.Context(), errors.New("another history"))
+	if err := other.Resume(t.Context()); !errors.Is(err, ErrForeignChange) || other.Load().Rejected != ErrForeignChange.Error() {
+		t.Errorf("Resume returns %v, and the verdict is %q", err, other.Load().Rejected)
 	}
 }

@@ -22,7 +22,7 @@ func (w *writer) copy(ctx context.Context) error {
 		w.f.acceptsDiffering = true // The ZooKeeper's checksum may be wrong. Then the copy is shown as different.
 		return fmt.Errorf("%w: the snapshot does not match the ZooKeeper's checksum", errDiffers)
 	}
-	zxid := w.copying.Zxid()
+	zxid, differed := w.copying.Zxid(), w.copying.Differs() || w.f.o.following().DiffersSince != 0
 	if uint32(w.copied) == 0 { // An epoch begins without a transaction, so the next leader may not know this zxid.
 		zxid = max(zxid, w.copied)
 	}
@@ -36,10 +36,11 @@ func (w *writer) copy(ctx context.Context) error {
 	}
 	w.copying = nil
 	c := copier{w: w, ctx: ctx, from: machine.View()}
-	if !c.hasSameHistory() {
-		return errOtherHistory
-	}
 	err = follow.InTurn(
+		c.checkHistory,
+		func() error {
+			return w.f.o.Records.Set(ctx, func(r *follow.Record) { r.DigestDiffered = r.DigestDiffered || differed })
+		},
 		func() error { return w.submit(ctx, &command.Follow{Phase: command.Copying, Servers: w.servers}) },
 		func() error { return w.proposer.Settle(ctx) },
 		c.run,
@@ -67,13 +68,16 @@ type copier struct {
 	changed int
 }
 
-// hasSameHistory reports whether the snapshot continues the copy. Otherwise the ZooKeeper was started with older data,
-// and copying it would delete the last copy of later writes. No znode may be older than it is here. If the copy is
-// exact, what has not changed since must be equal too.
-func (c *copier) hasSameHistory() bool {
-	same := true
+// checkHistory returns a verdict unless the snapshot continues the copy. The ZooKeeper was then started with older
+// data, and copying it would delete the last copy of later writes. No znode may be older than it is here. If the copy
+// is exact, what has not changed since must be equal too.
+func (c *copier) checkHistory() (err error) {
 	c.w.f.o.Member.Read(func(v state.View) {
-		now := v.Following()
+		if follow.TermOf(v) != c.w.term { // The next leader may have copied beyond this snapshot.
+			err = follow.ErrNotLeading
+			return
+		}
+		now, same := v.Following(), true
 		isExact := c.w.copied != 0 && now.DiffersSince == 0 && !c.w.f.copyAgain
 		c.from.Znodes(func(path string, z *state.Znode) {
 			if !now.IsCopy() || isSystem(path) {
@@ -85,9 +89,11 @@ func (c *copier) hasSameHistory() bool {
 				same = same && is && old.Mzxid == z.Mzxid && old.Mtime == z.Mtime
 			}
 		})
-		same = same && (c.w.copied == 0 || c.countsAllChildren(v))
+		if !same || c.w.copied != 0 && !c.countsAllChildren(v) {
+			err = errOtherHistory
+		}
 	})
-	return same
+	return err
 }
 
 // countsAllChildren reports whether the ZooKeeper can have had the znodes that a copy would delete. A parent counts

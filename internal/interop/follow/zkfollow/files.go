@@ -81,7 +81,7 @@ type fileSource struct {
 	announced bool
 	// unread is a transaction that was read from tail already.
 	unread []byte
-	// zxid is that of the last event. The last ping came at pinged, and zxidPinged says that it had this zxid.
+	// zxid is the highest of all events. The last ping came at pinged, and zxidPinged says that it had this zxid.
 	zxid       int64
 	pinged     time.Time
 	zxidPinged bool
@@ -110,8 +110,8 @@ func (s *fileSource) Next() (quorum.Event, error) {
 		case err != nil:
 			return quorum.Event{}, err
 		case transaction != nil:
-			s.zxid, s.zxidPinged = s.tail.Zxid(), false
-			return quorum.Event{Type: quorum.TypeInform, Zxid: s.zxid, Data: transaction}, nil
+			s.zxid, s.zxidPinged = max(s.zxid, s.tail.Zxid()), false // The log begins before the snapshot.
+			return quorum.Event{Type: quorum.TypeInform, Zxid: s.tail.Zxid(), Data: transaction}, nil
 		case ending:
 			return quorum.Event{}, errStopped
 		case !s.zxidPinged || time.Since(s.pinged) > filePingInterval:

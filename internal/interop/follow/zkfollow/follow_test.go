@@ -167,6 +167,7 @@ func TestFollower(t *testing.T) {
 
 		l = s.accept(2<<32 + 1)
 		l.send(quorum.TypeTruncate, 1<<32+3, nil)
+		l.join(3 << 32)
 		synctest.Wait()
 		if at := f.Status(); !strings.Contains(at.Problem, "restored from a backup") {
 			t.Errorf("the ZooKeeper lacks transactions, and the status is %+v", at)

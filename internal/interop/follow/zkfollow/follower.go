@@ -206,7 +206,7 @@ func (f *Follower) Run(ctx context.Context) error {
 			func() error { return f.o.Records.Publish(ctx) },
 			func() error { return f.runConnection(ctx) },
 		)
-		if errors.Is(err, errOtherHistory) {
+		if errors.Is(err, errOtherHistory) || errors.Is(err, follow.ErrForeignChange) {
 			f.o.Records.Reject(ctx, err)
 		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, errStopped) {
@@ -320,7 +320,7 @@ func (f *Follower) followFrom(ctx context.Context, servers []string, w *writer) 
 	defer w.waiting.Close()
 	f.setStatus(func(s *Status) { *s = Status{Server: server, Unreached: s.Unreached} })
 	f.o.Log.Info("okapi follows a ZooKeeper", "server", server, "zxid", fmt.Sprintf("%#x", w.last))
-	w.servers, w.reader = slices.Clone(servers), &reader{source: source, waiting: w.waiting, folder: f.o.Folder, askedAt: time.Now()}
+	w.servers, w.reader = slices.Clone(servers), newReader(source, w.waiting, f.o.Folder)
 	err = w.runUntilEnd(ctx)
 	f.setLive(nil)
 	if w.hasCopied {

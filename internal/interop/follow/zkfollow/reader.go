@@ -1,6 +1,7 @@
 package zkfollow
 
 import (
+	"context"
 	"errors"
 	"io"
 	"os"
@@ -29,6 +30,9 @@ type reader struct {
 	// completeAt has come.
 	askedAt, completeAt time.Time
 	gotSnapshot         bool
+	// committed gets nil when all that the leader has sent is committed, or else why the connection has ended. Only the
+	// first value counts.
+	committed chan error
 
 	// pinged is the zxid of the last ping. It can be that of a proposal.
 	pinged int64
@@ -38,12 +42,42 @@ type reader struct {
 	snapshot *os.File
 }
 
+func newReader(source eventSource, waiting *follow.Spool, folder string) *reader {
+	r := &reader{source: source, waiting: waiting, folder: folder, askedAt: time.Now(), committed: make(chan error, 1)}
+	if _, isLeader := source.(*quorum.Observer); !isLeader {
+		r.setCommitted(nil)
+	}
+	return r
+}
+
+// awaitCommitted waits until the leader has a quorum. A new leader sends its whole log before that, and the ensemble
+// drops the uncommitted end if that leader fails.
+func (r *reader) awaitCommitted(ctx context.Context) error {
+	select {
+	case err := <-r.committed:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (r *reader) setCommitted(err error) {
+	select {
+	case r.committed <- err:
+	default:
+	}
+}
+
 // run reads until the connection ends, and returns why. It closes the connection, because the leader keeps what nobody
 // reads.
-func (r *reader) run() error {
+func (r *reader) run() (end error) {
 	defer r.source.Close()
+	defer func() { r.setCommitted(end) }()
 	for {
 		e, err := r.source.Next()
+		if err == nil && (e.Type == quorum.TypeUpToDate || e.Type == quorum.TypePing) {
+			r.setCommitted(nil)
+		}
 		if err == nil && e.Type == quorum.TypeSnapshot {
 			r.gotSnapshot, err = true, r.keepSnapshot()
 		}

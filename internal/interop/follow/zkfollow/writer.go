@@ -33,6 +33,14 @@ type writer struct {
 	complete          int64
 	pinged, hasCopied bool
 	proposer          *follow.Proposer
+
+	// truncated says that the leader lacks the end of the copy, so that nothing is copied from it. lackingPings counts
+	// the pings of such a leader.
+	truncated    bool
+	lackingPings int
+	// checked says that checkFirst has seen a transaction. unproven says that it had no digest that counts, and that
+	// the connection still catches up: a later transaction that does not fit is then a sign of a restore.
+	checked, unproven bool
 }
 
 // runUntilEnd runs the reader and the writer until the connection ends, and returns why.
@@ -49,13 +57,16 @@ func (w *writer) runUntilEnd(ctx context.Context) error {
 	defer reading.Wait()
 	defer w.reader.source.Close()
 	defer stop()
+	if err := w.reader.awaitCommitted(ctx); err != nil {
+		return err
+	}
 	err := w.waiting.Each(ctx, func(ctx context.Context, e *follow.SpoolEvent) error {
 		return w.handle(ctx, &quorum.Event{Type: quorum.PacketType(e.Type), Zxid: e.Position, Data: e.Data})
 	})
 	if unsettled := w.proposer.Settle(ctx); unsettled != nil && !errors.Is(err, errOtherHistory) {
 		return unsettled
 	}
-	w.f.setEnd(isClosed(err) && isWhole.Load() && w.copying == nil)
+	w.f.setEnd(isClosed(err) && isWhole.Load() && w.copying == nil && !w.truncated)
 	return err
 }
 
@@ -64,6 +75,13 @@ var errNoSnapshotSent = errors.New("the ZooKeeper was starting, and has sent no 
 
 // handle handles one event.
 func (w *writer) handle(ctx context.Context, e *quorum.Event) error {
+	if e.Type == quorum.TypePing && w.lacksCopy(e.Zxid) {
+		w.truncated = true
+		return w.judgeLeader(e.Zxid)
+	}
+	if w.truncated = w.truncated || e.Type == quorum.TypeTruncate; w.truncated {
+		return nil
+	}
 	switch e.Type {
 	case quorum.TypeSnapshot:
 		snapshot, err := w.reader.takeSnapshot()
@@ -74,8 +92,6 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event) error {
 			return fmt.Errorf("%w: %w", errUnreadable, err)
 		}
 		return nil
-	case quorum.TypeTruncate:
-		return errOtherHistory
 	case quorum.TypeInform:
 		if w.copying == nil {
 			return w.replay(ctx, e.Data)
@@ -100,7 +116,7 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event) error {
 			if err := w.proposer.Settle(ctx); err != nil { // Zxids of two epochs do not tell how many are missing.
 				return err
 			}
-			w.complete, w.pinged = e.Zxid, true
+			w.complete, w.pinged, w.unproven = e.Zxid, true, false
 		}
 		if !w.f.o.Member.Leads() {
 			return follow.ErrNotLeading
@@ -150,10 +166,8 @@ func (w *writer) replay(ctx context.Context, transaction []byte) error {
 			return err
 		}
 	}
-	if w.last == w.copied && !w.hasCopied {
-		if err := w.checkResumed(c); err != nil {
-			return err
-		}
+	if err := w.checkFirst(ctx, c); err != nil {
+		return err
 	}
 	if len(c.Changes) == 1 && c.Changes[0].Kind == command.ChangeData && c.Changes[0].Path == "/zookeeper/config" {
 		if err := w.noteEnsemble(ctx, c.Changes[0].Data); err != nil {
@@ -164,25 +178,6 @@ func (w *writer) replay(ctx context.Context, transaction []byte) error {
 	return w.submit(ctx, c)
 }
 
-// checkResumed returns a verdict if the first transaction of a connection is for another tree. A restored ZooKeeper can
-// use the zxids of the copy again. Its leader then just sends what follows them. The check comes before the proposal:
-// no source could continue a copy that has a change of each history.
-func (w *writer) checkResumed(first *command.Replay) (err error) {
-	first.Term = w.term
-	w.f.o.Member.Read(func(v state.View) {
-		if v.Following().DiffersSince != 0 { // A copy that is wrong already proves nothing about the ZooKeeper.
-			return
-		}
-		switch checksum, code := v.TryReplay(first); {
-		case code == state.Stale:
-			err = refusal(first, code)
-		case code != state.OK, first.HasDigest && checksum != first.Digest && !w.f.acceptsDiffering:
-			err = errOtherHistory
-		}
-	})
-	return err
-}
-
 // submit proposes a command, and does not wait for it.
 func (w *writer) submit(ctx context.Context, c command.Command) error {
 	switch c := c.(type) {
@@ -191,7 +186,13 @@ func (w *writer) submit(ctx context.Context, c command.Command) error {
 	case *command.Follow:
 		c.Term = w.term
 	}
-	return w.proposer.Submit(ctx, c, func(code state.Code) error { return refusal(c, code) })
+	unproven := w.unproven
+	return w.proposer.Submit(ctx, c, func(code state.Code) error {
+		if unproven && code != state.OK && code != state.Stale {
+			return follow.ErrForeignChange
+		}
+		return refusal(c, code)
+	})
 }
 
 // refusal returns the error for the code of a command, or nil.
