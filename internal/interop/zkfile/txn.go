@@ -1,6 +1,7 @@
 package zkfile
 
 import (
+	"encoding/binary"
 	"fmt"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -63,7 +64,9 @@ func decodeTxn(b []byte) (*txn, error) {
 		id := password(x.Session)
 		x.add(command.Change{Kind: command.ChangeOpen, Owner: x.Session, Data: id[:], Timeout: r.Int32()}, 0)
 	case jute.OpCloseSession:
-		x.owned = r.Strings()
+		if !isOnlyDigest(b[len(b)-r.Remaining():]) {
+			x.owned = r.Strings()
+		}
 		x.add(command.Change{Kind: command.ChangeClose, Owner: x.Session}, 0)
 		if r.Err() != nil { // Servers before 3.6 log only the id, and so do others if they are configured to.
 			x.owned = nil
@@ -81,12 +84,20 @@ func decodeTxn(b []byte) (*txn, error) {
 	if r.Err() != nil {
 		return nil, r.Err()
 	}
-	const digestBytes = 4 + 8
 	if r.Remaining() == digestBytes {
 		x.HasDigest = r.Int32() == digestVersion
 		x.Digest = r.Int64()
 	}
 	return x, nil
+}
+
+// digestBytes is the length of the digest at the end of a transaction, with its version.
+const digestBytes = 4 + 8
+
+// isOnlyDigest reports whether the record of a closeSession has a digest and no paths. As a list, it would have two
+// paths, and those need more bytes.
+func isOnlyDigest(record []byte) bool {
+	return len(record) == digestBytes && binary.BigEndian.Uint32(record) == digestVersion
 }
 
 func (x *txn) add(c command.Change, number int32) {

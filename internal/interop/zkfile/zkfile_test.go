@@ -394,6 +394,14 @@ func TestCloseSessionWithoutPaths(t *testing.T) {
 	}
 }
 
+// With closeSessionTxn.enabled=false, the digest directly follows the header.
+func TestCloseSessionWithOnlyADigest(t *testing.T) {
+	x, err := DecodeTransaction(transaction(7, 4, jute.OpCloseSession, jute.AppendInt64(jute.AppendInt32(nil, digestVersion), 42)))
+	if err != nil || !x.HasDigest || x.Digest != 42 || len(x.Changes) != 1 {
+		t.Errorf("got %+v, %v", x, err)
+	}
+}
+
 // TestCloseSessionLeavesNodesOfOthers: a session makes a lock and deletes it, and then another session makes it under
 // the same name. It outlasts the first session.
 func TestCloseSessionLeavesNodesOfOthers(t *testing.T) {

@@ -201,7 +201,7 @@ func (f *Follower) openFiles(ctx context.Context, where *folders, after int64) (
 // checkHistory reads the transactions up to the last one that this cluster has. It returns errOtherHistory if they are
 // not those that the cluster has applied, because the server was started with older files.
 func (f *Follower) checkHistory(s *fileSource, last int64) (verdict error) {
-	for {
+	for hasEarlier := false; ; hasEarlier = true {
 		transaction, err := s.tail.Next()
 		if err != nil {
 			return err
@@ -212,6 +212,9 @@ func (f *Follower) checkHistory(s *fileSource, last int64) (verdict error) {
 		if transaction == nil || s.tail.Zxid() > last {
 			if s.unread = transaction; s.tail.Stored() == last { // The log lacks it, so okapi has sent this snapshot.
 				return nil
+			}
+			if hasEarlier && uint32(last) != 0 { // The log goes past it into a later epoch.
+				return errOtherHistory
 			}
 			return verdict
 		}

@@ -153,3 +153,10 @@ func (r *reader) takeSnapshot() ([]byte, error) {
 	_, err = file.ReadAt(b, 0)
 	return b, err
 }
+
+// dropSnapshot frees the disk space of a snapshot that was not taken. Call it after run has returned.
+func (r *reader) dropSnapshot() {
+	if r.snapshot != nil {
+		_ = r.snapshot.Close() // It is closed already if it was taken.
+	}
+}

@@ -16,11 +16,19 @@ import (
 // until then it tells a new connection to truncate.
 var errNotApplied = errors.New("the ZooKeeper's leader has not applied its last transactions yet")
 
-// deposedPings is how many pings prove that a leader has a quorum. It checks that before every second one.
+// errNewEpoch ends the reading of files, so that the next connection compares the logs with the copy. A backup may have
+// been copied over them: the first zxid of an epoch follows any other.
+var errNewEpoch = errors.New("the server has begun a new epoch")
+
+// deposedPings is how many pings a leader of an older epoch gets to step down. It checks its quorum before every second
+// one. If it is cut off, it can need longer.
 const deposedPings = 3
 
-// lacksCopy reports whether the leader lacks the end of the copy. pinged is the zxid of its last proposal.
-func (w *writer) lacksCopy(pinged int64) bool { return w.truncated || pinged>>32 < w.copied>>32 }
+// lacksCopy reports whether the leader lacks the end of the copy. pinged is the zxid of its last proposal. An
+// ObserverMaster pings with 0 until it has forwarded one.
+func (w *writer) lacksCopy(pinged int64) bool {
+	return w.truncated || pinged != 0 && pinged>>32 < w.copied>>32
+}
 
 // judgeLeader handles a ping of a leader that lacks the end of the copy. It returns nil while that leader may be a
 // deposed one, which has yet to notice.
@@ -35,17 +43,21 @@ func (w *writer) judgeLeader(pinged int64) error {
 	return errOtherHistory
 }
 
-// checkFirst returns a verdict if the first transaction of a connection is for another tree. A restored ZooKeeper can
-// use the zxids of the copy again, and its leader then just sends what follows them. A refused request has no digest
-// and fits each tree, so it does not count as the first.
+// checkFirst returns a verdict if a transaction is for another tree. A restored ZooKeeper can use the zxids of the copy
+// again, and its leader then just sends what follows them. It checks the first change of a connection, and the first
+// digest. A refused request has neither.
 func (w *writer) checkFirst(ctx context.Context, c *command.Replay) error {
-	if w.checked || len(c.Changes) == 0 && !c.HasDigest {
+	if w.sawDigest || !c.HasDigest && (w.sawChange || len(c.Changes) == 0) {
 		return nil
 	}
 	if err := w.proposer.Settle(ctx); err != nil {
 		return err
 	}
-	w.checked, c.Term = true, w.term
+	verdict := errOtherHistory
+	if w.sawChange {
+		verdict = follow.ErrForeignChange
+	}
+	w.sawChange, w.sawDigest, w.unproven, c.Term = true, c.HasDigest, false, w.term
 	var checksum, differsSince int64
 	var code state.Code
 	w.f.o.Member.Read(func(v state.View) {
@@ -60,8 +72,8 @@ func (w *writer) checkFirst(ctx context.Context, c *command.Replay) error {
 	case w.hasCopied, differsSince != 0: // The copy is wrong, and not the ZooKeeper.
 		return nil
 	case code != state.OK, c.HasDigest && !w.f.o.Records.Load().DigestDiffered:
-		return errOtherHistory
+		return verdict
 	}
-	w.unproven = true
+	w.unproven = !w.pinged
 	return nil
 }

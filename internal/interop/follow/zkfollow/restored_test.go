@@ -1,8 +1,12 @@
 package zkfollow
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -99,6 +103,67 @@ func TestRestoreWithoutDigests(t *testing.T) {
 		l.join(copyEnd + 2)
 		wantVerdict(t, f, follow.ErrForeignChange)
 	})
+}
+
+// After the catch-up, a change that does not fit is a fault of the copy, which is made again.
+func TestMisfitAfterIdleConnection(t *testing.T) {
+	following(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
+		l := s.reconnect(copyEnd)
+		l.join(copyEnd)
+		l.inform(created(copyEnd+1, "/b"))
+		l.inform(created(copyEnd+2, "/unknown/child"))
+		l.ping(copyEnd + 2)
+		wantVerdict(t, f, nil)
+	})
+}
+
+func TestFirstDigestIsCheckedAfterAChange(t *testing.T) {
+	following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
+		l := s.reconnect(copyEnd)
+		l.inform(created(copyEnd+1, "/b"))
+		l.inform(withDigest(created(copyEnd+2, "/foreign"), 42))
+		l.commit()
+		a.Want(t, "after a digest of another history", "/a=old /b=new at 0x200000006")
+		wantVerdict(t, f, follow.ErrForeignChange)
+	})
+}
+
+func TestObserverMasterPingsWithZero(t *testing.T) {
+	following(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
+		l := s.reconnect(copyEnd)
+		l.join(0)
+		for range deposedPings {
+			l.ping(0)
+		}
+		wantVerdict(t, f, nil)
+	})
+}
+
+// The server begins a new epoch while okapi reads its files. A backup may have overwritten the log.
+func TestNewEpochInFiles(t *testing.T) {
+	for name, want := range map[string]error{"healthy": nil, "restored in place": errOtherHistory} {
+		t.Run(name, func(t *testing.T) {
+			playSingle(t, func(a *followtest.Member, s *single) {
+				name := filepath.Join(s.folder, "version-2", "log.5")
+				backup, err := os.ReadFile(name)
+				s.log(5, created(6, "/precious"))
+				s.follow(a, func(f *Follower) {
+					s.want(a, "at first", "/a=old /e=new /precious=new at 0x6")
+					tree := "/a=old /e=new /later=new /precious=new at 0x100000001"
+					if want != nil {
+						tree, err = "/a=old /e=new /precious=new at 0x6", errors.Join(err, os.WriteFile(name, backup, 0o600))
+					}
+					if err != nil {
+						s.t.Error(err)
+					}
+					s.log(1<<32+1, created(1<<32+1, "/later"))
+					time.Sleep(2 * follow.RetryInterval)
+					s.want(a, "in the new epoch", tree)
+					wantVerdict(s.t, f, want)
+				})
+			})
+		})
+	}
 }
 
 // A ZooKeeper whose digests never match is copied again, and not rejected. A digest counts again once one has matched.

@@ -38,9 +38,9 @@ type writer struct {
 	// the pings of such a leader.
 	truncated    bool
 	lackingPings int
-	// checked says that checkFirst has seen a transaction. unproven says that it had no digest that counts, and that
-	// the connection still catches up: a later transaction that does not fit is then a sign of a restore.
-	checked, unproven bool
+	// sawChange and sawDigest say what checkFirst has checked. unproven says that no digest has counted, and that the
+	// connection still catches up: a transaction that does not fit is then a sign of a restore.
+	sawChange, sawDigest, unproven bool
 }
 
 // runUntilEnd runs the reader and the writer until the connection ends, and returns why.
@@ -54,6 +54,7 @@ func (w *writer) runUntilEnd(ctx context.Context) error {
 		isWhole.Store(w.reader.isWhole(err))
 		w.waiting.End(err)
 	})
+	defer w.reader.dropSnapshot()
 	defer reading.Wait()
 	defer w.reader.source.Close()
 	defer stop()
@@ -160,6 +161,9 @@ func (w *writer) replay(ctx context.Context, transaction []byte) error {
 	}
 	if c.Zxid <= w.last {
 		return nil
+	}
+	if c.Zxid>>32 != w.last>>32 && w.pinged && ReadsFiles(w.servers) {
+		return errNewEpoch
 	}
 	if c.Zxid>>32 != w.last>>32 { // The first one of an epoch is applied even if one before it is missing.
 		if err := w.proposer.Settle(ctx); err != nil {
