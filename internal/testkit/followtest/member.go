@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -24,6 +25,8 @@ type Member struct {
 	Behind *state.Publication
 	// Refuse, if not nil, ends the next submitted command instead of applying it.
 	Refuse error
+	// RefusalDelay, if not 0, is how long after Submit that becomes known.
+	RefusalDelay time.Duration
 }
 
 // NewMember returns the member of a new cluster at the newest feature level.
@@ -81,11 +84,15 @@ func (m *Member) Read(fn func(v state.View)) {
 // Submit implements follow.Member.
 func (m *Member) Submit(caller command.Caller, c command.Command, done func(state.Result, error)) error {
 	m.Lock()
-	refuse := m.Refuse
+	refuse, delay := m.Refuse, m.RefusalDelay
 	m.Refuse = nil
 	m.Unlock()
 	if errors.Is(refuse, command.DiskFull) {
 		return refuse
+	}
+	if refuse != nil && delay != 0 {
+		time.AfterFunc(delay, func() { done(state.Result{}, refuse) })
+		return nil
 	}
 	if refuse != nil {
 		done(state.Result{}, refuse)

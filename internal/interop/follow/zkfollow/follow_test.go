@@ -284,21 +284,20 @@ func TestLostSnapshotsSlowDown(t *testing.T) {
 // TestLostBeforeEpoch: the first transaction of an epoch is not applied if the last one of the epoch before was lost.
 // The state cannot notice that.
 func TestLostBeforeEpoch(t *testing.T) {
-	for range 10 { // The writer may notice the loss at the next transaction by chance.
-		following(t, func(t *testing.T, a *followtest.Member, _ *Follower, s *source) {
-			l := s.accept(0)
-			l.snapshot(1<<32+5, "/a")
-			l.join(1<<32 + 5)
-			synctest.Wait()
-			a.Lock()
-			a.Refuse = command.NotDone
-			a.Unlock()
-			l.send(quorum.TypeInform, 1<<32+6, created(1<<32+6, "/b"))
-			l.send(quorum.TypeInform, 2<<32+1, created(2<<32+1, "/c"))
-			a.Want(t, "after the loss", "/a=old at 0x100000005")
-			_ = l.Close()
-		})
-	}
+	following(t, func(t *testing.T, a *followtest.Member, _ *Follower, s *source) {
+		l := s.accept(0)
+		l.snapshot(1<<32+5, "/a")
+		l.join(1<<32 + 5)
+		synctest.Wait()
+		a.Lock()
+		a.Refuse, a.RefusalDelay = command.NotDone, time.Millisecond
+		a.Unlock()
+		l.send(quorum.TypeInform, 1<<32+6, created(1<<32+6, "/b"))
+		l.send(quorum.TypeInform, 2<<32+1, created(2<<32+1, "/c"))
+		time.Sleep(2 * time.Millisecond)
+		a.Want(t, "after the loss", "/a=old at 0x100000005")
+		_ = l.Close()
+	})
 }
 
 // TestLostTransaction: a transaction that this cluster has not applied is fetched again. Until then, the copy is not
