@@ -138,6 +138,25 @@ func TestFull(t *testing.T) {
 	}
 }
 
+// TestFullResumesInClone checks that committed progress counts in another clone, but not for another program.
+func TestFullResumesInClone(t *testing.T) {
+	s := newSample(t, noting(step{name: "a"}), noting(step{name: "b"}))
+	if _, out, err := s.ci("full -seed 5 a"); err != nil {
+		t.Fatal(out)
+	}
+	s.commit()
+	clone := &sample{project{root: t.TempDir(), steps: s.steps}, t}
+	s.mustGit("clone", "--quiet", ".", clone.root)
+	ran, out, _ := clone.ci("full")
+	if ran != "b=5" || clone.read(baseFile) != clone.mustGit("rev-parse", "HEAD")[0] || clone.read(progressFile) != "" {
+		t.Errorf("the clone ran %q, and keeps the progress %q:\n%s", ran, clone.read(progressFile), out)
+	}
+	s.commit("main.go")
+	if ran, out, _ := s.ci("full -seed 5"); ran != "a=5 b=5" {
+		t.Errorf("after a change of the program, the full run ran %q:\n%s", ran, out)
+	}
+}
+
 // TestFullAfterFixOfTest checks that a commit which changes only tests repeats only the steps that depend on them. It
 // does not give another step's failed test a second try.
 func TestFullAfterFixOfTest(t *testing.T) {

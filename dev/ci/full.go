@@ -25,7 +25,7 @@ type fullOptions struct {
 	only []step
 }
 
-// progress is what the full run of one commit has done so far. It is kept in git's directory.
+// progress is what the full run of one commit has done so far. It is the content of progressFile.
 type progress struct {
 	file   string
 	Commit string
@@ -67,11 +67,14 @@ func (p project) full(ctx context.Context, options fullOptions) error {
 		return err
 	}
 	if left := done.missing(whole); len(left) > 0 {
-		fmt.Fprintf(p.out, "\nThese steps are left: %s\n", strings.Join(namesOf(left), ", "))
+		fmt.Fprintf(p.out, "\nThese steps are left: %s\nTo resume in another clone, commit %s.\n", strings.Join(namesOf(left), ", "), progressFile)
 		return nil
 	}
-	fmt.Fprintf(p.out, "\nThe full run of %.8s has passed. Commit %s.\n", done.Commit, baseFile)
-	return os.WriteFile(filepath.Join(p.root, baseFile), []byte(done.Commit+"\n"), 0o644)
+	fmt.Fprintf(p.out, "\nThe full run of %.8s has passed. Commit the changes in %s.\n", done.Commit, filepath.Dir(baseFile))
+	if err := os.WriteFile(filepath.Join(p.root, baseFile), []byte(done.Commit+"\n"), 0o644); err != nil {
+		return err
+	}
+	return os.WriteFile(done.file, []byte("{}\n"), 0o644)
 }
 
 // resume returns the progress of the full run of this commit, or starts one. If only tests have changed since the last
@@ -81,11 +84,7 @@ func (p project) resume(options fullOptions, all []step) (*progress, error) {
 	if err != nil {
 		return nil, err
 	}
-	dir, err := p.git("rev-parse", "--absolute-git-dir")
-	if err != nil {
-		return nil, err
-	}
-	done := &progress{file: filepath.Join(dir[0], "okapi-full-run.json")}
+	done := &progress{file: filepath.Join(p.root, progressFile)}
 	text, err := os.ReadFile(done.file)
 	if err == nil {
 		err = json.Unmarshal(text, done)
@@ -111,9 +110,10 @@ func (p project) resume(options fullOptions, all []step) (*progress, error) {
 }
 
 // changedTests returns the test files that differ between a commit and the last one. isAll says that nothing else does,
-// except for seedsFile.
+// except for the files that a full run writes.
 func (p project) changedTests(since string) (tests []string, isAll bool) {
-	changed, err := p.git("diff", "--name-only", "--no-renames", since, "HEAD", "--", ":!"+seedsFile)
+	changed, err := p.git("diff", "--name-only", "--no-renames", since, "HEAD", "--")
+	changed = slices.DeleteFunc(changed, isRecord)
 	return changed, err == nil && !slices.ContainsFunc(changed, func(name string) bool { return !strings.HasSuffix(name, "_test.go") })
 }
 
@@ -123,7 +123,7 @@ func (p project) cleanCommit() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	changed = slices.DeleteFunc(changed, func(name string) bool { return name == baseFile || name == seedsFile })
+	changed = slices.DeleteFunc(changed, isRecord)
 	if len(changed) > 0 {
 		return "", fmt.Errorf("a full run tests a commit, and %s is not committed: commit it, or use \"go run ./dev/ci run STEP\"", changed[0])
 	}
@@ -175,9 +175,9 @@ func (d *progress) failures() error {
 }
 
 func (d *progress) save() error {
-	text, err := json.Marshal(d)
+	text, err := json.MarshalIndent(d, "", "\t")
 	if err != nil {
 		return fmt.Errorf("encode the progress: %w", err)
 	}
-	return os.WriteFile(d.file, text, 0o644)
+	return os.WriteFile(d.file, append(text, '\n'), 0o644)
 }

@@ -19,7 +19,12 @@ const (
 	// seedsFile has the seeds that have failed in a full run: step, seed, package and test on each line. A line
 	// that the gate repeats can name a subtest, and ends with its time in seconds.
 	seedsFile = ".ci/seeds"
+	// progressFile has the results of an unfinished full run. Any clone that has it can resume that run.
+	progressFile = ".ci/progress"
 )
+
+// isRecord reports whether a full run writes this file.
+func isRecord(name string) bool { return name == baseFile || name == seedsFile || name == progressFile }
 
 // git runs git in the repository, and returns the lines that it prints.
 func (p project) git(args ...string) ([]string, error) {
