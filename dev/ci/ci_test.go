@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -148,7 +149,7 @@ func TestFullResumesInClone(t *testing.T) {
 	clone := &sample{project{root: t.TempDir(), steps: s.steps}, t}
 	s.mustGit("clone", "--quiet", ".", clone.root)
 	ran, out, _ := clone.ci("full")
-	if ran != "b=5" || clone.read(baseFile) != clone.mustGit("rev-parse", "HEAD")[0] || clone.read(progressFile) != "" {
+	if ran != "b=5" || clone.read(baseFile) != clone.mustGit("rev-parse", "HEAD")[0] || clone.read(progressFile) != "{}" {
 		t.Errorf("the clone ran %q, and keeps the progress %q:\n%s", ran, clone.read(progressFile), out)
 	}
 	s.commit("main.go")
@@ -198,6 +199,21 @@ func TestFilesChangeDuringFullRun(t *testing.T) {
 			t.Fatalf("the full run has passed:\n%s", out)
 		}
 		s.mustGit("clean", "--force")
+	}
+}
+
+// TestBackgroundStep checks that a background step runs beside one that takes all slots, at the lowest priority, and
+// that its failure counts. Each step waits for the other at a named pipe.
+func TestBackgroundStep(t *testing.T) {
+	s := newSample(t,
+		step{name: "idle", background: true, script: []string{"bash", "-c", "echo met >pipe; false"}},
+		step{name: "busy", script: []string{"bash", "-c", "cat pipe >ran"}},
+	)
+	if err := syscall.Mkfifo(filepath.Join(s.root, "pipe"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if ran, out, _ := s.ci("run idle busy"); ran != "met" || !strings.HasSuffix(out, "FAILED: idle") || !strings.Contains(out, ": nice -n 19 bash") {
+		t.Errorf("the pipe had %q:\n%s", ran, out)
 	}
 }
 
@@ -353,6 +369,9 @@ func TestFullRunHasEveryTest(t *testing.T) {
 		}) {
 			t.Errorf("no step of the full run has all tests of %s: add one to steps.go", file)
 		}
+		if module == "." && !slices.ContainsFunc(having, func(s step) bool { return s.long && s.tests == nil && s.except == nil }) {
+			t.Errorf("no step of the full run has the long form of %s: add its package to long-tests", file)
+		}
 	}
 }
 
@@ -365,6 +384,9 @@ func TestSteps(t *testing.T) {
 		}
 		if s.gateOnly && !s.always && (s.paths == nil || s.seconds > budgetSeconds) {
 			t.Errorf("neither the gate nor the full run can run %s", s.name)
+		}
+		if s.background && (s.needs != nil || s.always || s.paths != nil) {
+			t.Errorf("the background step %s has needs, or is in the gate", s.name)
 		}
 		for _, name := range s.paths {
 			if _, err := os.Stat(filepath.Join("../..", name)); err != nil {

@@ -118,7 +118,7 @@ func (m *machine) installPackages(ctx context.Context, packages []string) (cause
 	return errors.New("it is still missing after apt-get install")
 }
 
-// provide waits until the needs are met, and returns their variables. Only one goroutine may call it.
+// provide waits until the needs are met, and returns their variables. Only one goroutine may pass needs.
 func (m *machine) provide(ctx context.Context, needs []need) (variables []string, err error) {
 	for _, n := range needs { // Nothing is built for a step that cannot run.
 		<-m.installed

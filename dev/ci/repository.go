@@ -99,6 +99,7 @@ func (p project) seededStep(fields []string) (step, error) {
 		return step{}, err
 	}
 	s := found[0]
+	s.background = false // One case is short, and the gate has no time for a background step that hangs.
 	if s.seed, err = strconv.ParseUint(fields[1], 10, 32); err != nil {
 		return step{}, fmt.Errorf("read the seed: %w", err)
 	}

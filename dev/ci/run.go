@@ -56,11 +56,27 @@ func (p project) runSteps(ctx context.Context, all []step, record func(result) e
 	return r.summary, r.err
 }
 
-// runAll starts each step when it has its slots and its needs. Packages are installed while the first steps run.
+// runAll runs the background steps beside the others. Packages are installed while the first steps run.
 func (r *runner) runAll(ctx context.Context, all []step) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { r.machine.install(ctx, all) })
+	var background, foreground []step
+	for _, s := range all {
+		if s.background {
+			background = append(background, s)
+		} else {
+			foreground = append(foreground, s)
+		}
+	}
+	running.Go(func() { r.runInOrder(ctx, background) })
+	r.runInOrder(ctx, foreground)
+}
+
+// runInOrder starts each step when it has its slots and its needs.
+func (r *runner) runInOrder(ctx context.Context, all []step) {
+	var running sync.WaitGroup
+	defer running.Wait()
 	taken := make(chan struct{}, slots)
 	for _, s := range all {
 		n := slots

@@ -34,6 +34,9 @@ type step struct {
 	needs []need
 	// shares lets the step run beside others that share the machine.
 	shares bool
+	// background runs the step beside all others, at the lowest CPU priority. It can stall for minutes, so it must not
+	// depend on real time. It cannot have needs.
+	background bool
 
 	// module is the directory of the Go module; "" is the root.
 	module string
@@ -59,14 +62,27 @@ type step struct {
 
 // timeout is when a step counts as hanging. It leaves room for a slow machine that is busy with other work.
 func (s step) timeout() time.Duration {
-	return 10*time.Minute + 6*time.Duration(s.seconds)*time.Second
+	limit := 10*time.Minute + 6*time.Duration(s.seconds)*time.Second
+	if s.background { // It may have to wait for all other steps.
+		limit += 2 * time.Hour
+	}
+	return limit
 }
 
 // commandLine returns the program and its arguments.
 func (s step) commandLine() []string {
-	if s.script != nil {
-		return s.script
+	line := s.script
+	if line == nil {
+		line = s.goTest()
 	}
+	if s.background {
+		return append([]string{"nice", "-n", "19"}, line...)
+	}
+	return line
+}
+
+// goTest returns the command line of a step without a script.
+func (s step) goTest() []string {
 	// A test that hangs prints its goroutines at this timeout, which comes before that of the step.
 	limit := fmt.Sprint("-timeout=", s.timeout()*3/4)
 	run := anyOf(s.tests)

@@ -13,12 +13,23 @@ var everyPackage = []string{"./..."}
 // sourceSteps need no server processes, and keep all CPUs busy. The first one fills the build cache for the others.
 var sourceSteps = []step{
 	{name: "tests", seconds: 600, always: true, packages: everyPackage},
-	{name: "lint", seconds: 560, script: []string{"dev/lint", "--all"}},
 	{
-		name: "simulation", seconds: 110, seedsJoinGate: true,
+		name: "simulation", seconds: 110, seedsJoinGate: true, background: true,
 		packages: []string{"./internal/testkit/sim"}, tests: []string{"TestSeeds"}, flags: []string{"-sim.processes=0", "-sim.seeds=400"},
 	},
-	{name: "long-tests", seconds: 650, seedsJoinGate: true, long: true, packages: everyPackage},
+	{
+		name: "long-core", seconds: 700, seedsJoinGate: true, background: true, long: true,
+		packages: []string{"./internal/core/...", "./internal/testkit/..."},
+	},
+	{name: "lint", seconds: 560, background: true, script: []string{"dev/lint", "--all"}},
+	{
+		name: "long-tests", seconds: 500, seedsJoinGate: true, long: true,
+		packages: []string{
+			"./internal/server/...", "./internal/replica/...", "./internal/disk/...", "./internal/zk/...", "./internal/etcd/...",
+			"./internal/admin/...", "./internal/cli/...", "./internal/interop/...", "./internal/registry/...", "./internal/auth/...",
+			"./internal/config/...", "./internal/support/...", "./embed/...", "./bench/...", "./deploy/licences", "./dev/...",
+		},
+	},
 	{
 		name: "mutants", seconds: 30, long: true, indirect: everyPackage,
 		packages: []string{"./internal/testkit/mutants"}, tests: []string{"TestMutants"}, flags: []string{"-mutants.run", "-mutants.draw=3"},
