@@ -32,7 +32,7 @@ func (m *Machine) Apply(e *Entry, out *Output, yield func()) {
 			m.steps.yieldNow()
 		}
 		if len(step) > 1 {
-			m.prefetchList.run(m.plain, m.tree, step)
+			m.prefetchList.run(m, step)
 		}
 		for i := range step {
 			m.steps.yieldIfDue()
@@ -308,8 +308,8 @@ func (m *Machine) rollback() {
 	d := &m.cmd
 	for m.seq > d.startSeq { // readers may run in between, and see none of these versions
 		m.seq -= min(m.seq-d.startSeq, uint64(m.bounds.StepKeys))
-		m.plain.Rollback(m.seq)
-		m.tree.Rollback(m.seq)
+		plainOf(m).Rollback(m.seq)
+		treeOf(m).Rollback(m.seq)
 		m.steps.count(0)
 		if m.seq > d.startSeq {
 			m.steps.yieldNow()

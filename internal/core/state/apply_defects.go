@@ -53,5 +53,5 @@ func (m *Machine) attempt(c command.Command) (code Code, body any) {
 
 // canRollBack says whether rollback can undo everything that the present command has done so far.
 func (m *Machine) canRollBack() bool {
-	return !m.cmd.settled && !mvcc.IsBroken(m.plain) && !mvcc.IsBroken(m.tree)
+	return !m.cmd.settled && !mvcc.IsBroken(plainOf(m)) && !mvcc.IsBroken(treeOf(m))
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // unwritable makes each later write of a znode break a rule.
-func (w *world) unwritable() { w.m.tree.SetFloor(1 << 40) }
+func (w *world) unwritable() { treeOf(w.m).SetFloor(1 << 40) }
 
 // A command that breaks a rule is refused, and everything that it did is undone. Other commands work as before.
 func TestDefectiveCommandIsUndone(t *testing.T) {

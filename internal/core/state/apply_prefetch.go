@@ -1,9 +1,6 @@
 package state
 
-import (
-	"github.com/okapi-kv/okapi/internal/core/command"
-	"github.com/okapi-kv/okapi/internal/core/mvcc"
-)
+import "github.com/okapi-kv/okapi/internal/core/command"
 
 // prefetchList lists what some commands will look up first. With many keys, a command spends most of its time waiting
 // for memory. Look-ups of several commands can wait at the same time.
@@ -13,11 +10,11 @@ type prefetchList struct {
 
 // run loads what the commands will look up first into the processor's cache. It changes no state. For a single command
 // it would gain nothing.
-func (a *prefetchList) run(plain *mvcc.Space[value], tree *mvcc.Space[znode], next []command.Proposal) {
+func (a *prefetchList) run(m *Machine, next []command.Proposal) {
 	for i := range next {
 		a.add(next[i].Command)
 	}
-	a.load(plain, tree)
+	a.load(m)
 }
 
 // runOps is run for the operations of a txn or multi. Call it before operation i. At the beginning of each step, it
@@ -29,13 +26,13 @@ func (a *prefetchList) runOps(m *Machine, ops []command.Command, i int) {
 	for _, op := range ops[i:min(i+stepProposals, len(ops))] {
 		a.add(op)
 	}
-	a.load(m.plain, m.tree)
+	a.load(m)
 }
 
 // load loads what is listed, and empties the list.
-func (a *prefetchList) load(plain *mvcc.Space[value], tree *mvcc.Space[znode]) {
-	plain.Prefetch(a.keys)
-	tree.Prefetch(a.paths)
+func (a *prefetchList) load(m *Machine) {
+	plainOf(m).Prefetch(a.keys)
+	treeOf(m).Prefetch(a.paths)
 	clear(a.keys)
 	clear(a.paths)
 	a.keys, a.paths = a.keys[:0], a.paths[:0]
@@ -61,4 +58,4 @@ func (a *prefetchList) add(c command.Command) {
 
 // Prefetch loads plain keys that will be read soon into the processor's cache, as Apply does for its commands. It
 // returns how many of them it has found: most of those that exist, and no others.
-func (v View) Prefetch(keys []string) (seen int) { return v.m.plain.Prefetch(keys) }
+func (v View) Prefetch(keys []string) (seen int) { return plainOf(v.m).Prefetch(keys) }

@@ -211,7 +211,7 @@ func TestNothingKeepsWhatIsGone(t *testing.T) {
 		},
 	} {
 		w.make("/n")
-		node := weak.Make(w.m.tree.Get("/n"))
+		node := weak.Make(treeOf(w.m).Get("/n"))
 		delete()
 		for range 2 { // the second one finds the mark that the first one made
 			w.now += 2 * zkSettings().TreeHistory

@@ -29,16 +29,16 @@ func (m *Machine) putKey(key string, newest *plainVersion, v value) {
 	}
 	m.digest += digestValue(key, m.cmd.rev, &v)
 	if newest == nil {
-		setAuthor(m, m.plain.Insert(key, m.seq, m.cmd.rev, v))
+		setAuthor(m, plainOf(m).Insert(key, m.seq, m.cmd.rev, v))
 		return
 	}
-	setAuthor(m, m.plain.Update(newest, m.seq, m.cmd.rev, v))
+	setAuthor(m, plainOf(m).Update(newest, m.seq, m.cmd.rev, v))
 }
 
 // deleteKeys writes tombstones for live plain keys, and lets others run between its steps.
 func (m *Machine) deleteKeys(keys []string) {
 	for chunk := range slices.Chunk(keys, stepProposals) {
-		m.plain.Prefetch(chunk)
+		plainOf(m).Prefetch(chunk)
 		for _, key := range chunk {
 			m.steps.yieldIfDue()
 			m.deleteKey(key)
@@ -50,17 +50,17 @@ func (m *Machine) deleteKeys(keys []string) {
 func (m *Machine) deleteKey(key string) {
 	m.seq++
 	m.cmd.wroteKey, m.cmd.wrotePlain = true, true
-	old := m.plain.Get(key)
+	old := plainOf(m).Get(key)
 	m.steps.count(old.Record.data.Len())
 	m.digest -= digestValue(key, old.Rev, &old.Record)
 	if old.Record.lease != 0 {
 		m.detachKey(old.Record.lease, key)
 	}
-	setAuthor(m, m.plain.Delete(old, m.seq, m.cmd.rev, value{}))
+	setAuthor(m, plainOf(m).Delete(old, m.seq, m.cmd.rev, value{}))
 }
 
 // node returns the newest version of a znode; nil if there is none.
-func (m *Machine) node(path string) *znode { return nodeOf(m.tree.Get(path)) }
+func (m *Machine) node(path string) *znode { return nodeOf(treeOf(m).Get(path)) }
 
 // nodeOf returns the record of the newest version of a znode; nil if there is none or it is a tombstone.
 func nodeOf(newest *treeVersion) *znode {
@@ -74,7 +74,7 @@ func nodeOf(newest *treeVersion) *znode {
 // data was set. Otherwise only metadata has changed. Znodes without a key never move the revision: the root,
 // /zookeeper, and all znodes while the tree has no prefix.
 func (m *Machine) putNode(path string, z znode, asKey bool) {
-	m.putVersion(path, m.tree.Get(path), z, asKey)
+	m.putVersion(path, treeOf(m).Get(path), z, asKey)
 }
 
 // putVersion is putNode for a caller that has looked up the newest version of the path. It returns the new version.
@@ -101,11 +101,11 @@ func (m *Machine) putVersion(path string, newest *treeVersion, z znode, asKey bo
 	}
 	m.sumChange(path, old, &z)
 	if newest == nil {
-		made := m.tree.Insert(path, m.seq, m.treeStamp(), z)
+		made := treeOf(m).Insert(path, m.seq, m.treeStamp(), z)
 		setAuthor(m, made)
 		return made
 	}
-	made := m.tree.Update(newest, m.seq, m.treeStamp(), z)
+	made := treeOf(m).Update(newest, m.seq, m.treeStamp(), z)
 	setAuthor(m, made)
 	if old != nil && !asKey && z.aversion == old.aversion {
 		made.SetAuthor(newest.Author(), made.First()) // only its children have changed, so the znode keeps its author
@@ -127,7 +127,7 @@ func (m *Machine) removeNode(newest *treeVersion) {
 	m.treeHistory.total += sizeNode(path, old) + sizeNode(path, &znode{})
 	m.countList(old.acl, &accessList{})
 	m.cmd.removed = append(m.cmd.removed, path)
-	setAuthor(m, m.tree.Delete(newest, m.seq, m.treeStamp(), znode{acl: old.acl}))
+	setAuthor(m, treeOf(m).Delete(newest, m.seq, m.treeStamp(), znode{acl: old.acl}))
 }
 
 // deferredSumMin is the size, in bytes, from which the data of a znode is hashed only once for each command. Otherwise

@@ -25,7 +25,7 @@ func (v View) MayBackUp(c *command.Caller) Code {
 	var keys, kept []*mvcc.Version[znode]
 	for from, more := "", true; more; {
 		keys, more = keys[:0], false
-		m.tree.Ascend(from, func(newest *mvcc.Version[znode]) bool {
+		treeOf(m).Ascend(from, func(newest *mvcc.Version[znode]) bool {
 			if len(keys) == m.bounds.StepKeys {
 				from, more = newest.Key(), true
 				return false
@@ -34,7 +34,7 @@ func (v View) MayBackUp(c *command.Caller) Code {
 			return true
 		})
 		for _, newest := range keys {
-			kept = spaceFormat[znode]{floor: m.tree.Floor()}.versionsToExport(newest, v.seq, kept[:0], &p)
+			kept = spaceFormat[znode]{floor: treeOf(m).Floor()}.versionsToExport(newest, v.seq, kept[:0], &p)
 			for _, z := range kept {
 				if code := m.mayBackUpZnode(c, z, &asked, &p); code != OK {
 					return code

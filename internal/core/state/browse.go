@@ -102,7 +102,7 @@ func (b Browser) Item(name string, node bool) (Item, Code) {
 	if node {
 		return walk.top(name)
 	}
-	k := keyAt(b.view.m.plain, name, b.view.seq, &walk.steps)
+	k := keyAt(plainOf(b.view.m), name, b.view.seq, &walk.steps)
 	if k == nil {
 		return Item{}, KeyNotFound
 	}
@@ -126,8 +126,8 @@ func (b Browser) Items(s Scope, fn func(*Item) bool) Code {
 		if self, code := b.Item(s.Below, false); s.Self && s.From == "" && d.prefix != s.Below && code == OK && !fn(&self) {
 			return OK
 		}
-		walkPrefix(v.m.plain, d, &walk.steps, walk.visitKey)
-		return checkHistory(v.m.plain, v.seq, 0)
+		walkPrefix(plainOf(v.m), d, &walk.steps, walk.visitKey)
+		return checkHistory(plainOf(v.m), v.seq, 0)
 	}
 	if s.From == "" { // only for the first page: since then, the top may have got a version for each new child
 		top, code := walk.top(s.Below)
@@ -135,8 +135,8 @@ func (b Browser) Items(s Scope, fn func(*Item) bool) Code {
 			return code
 		}
 	}
-	walkPrefix(v.m.tree, d, &walk.steps, walk.visitNode)
-	return cmp.Or(walk.cut, checkHistory(v.m.tree, v.seq, 0))
+	walkPrefix(treeOf(v.m), d, &walk.steps, walk.visitNode)
+	return cmp.Or(walk.cut, checkHistory(treeOf(v.m), v.seq, 0))
 }
 
 // NextFrom returns the From with which a walk continues after the item.
@@ -184,9 +184,9 @@ func (b Browser) AtRevision(rev int64, node bool) (Browser, Code) {
 	// Znodes without a key do not move the revision. So the state lasts until the next command that did.
 	next := uint64(0)
 	if m.mount.prefix == "" {
-		next = firstSince(m.plain, rev+1, math.MaxUint64)
+		next = firstSince(plainOf(m), rev+1, math.MaxUint64)
 	} else {
-		next = firstSince(m.tree, rev+1, math.MaxUint64)
+		next = firstSince(treeOf(m), rev+1, math.MaxUint64)
 	}
 	if next > b.view.seq {
 		return b, OK
@@ -245,7 +245,7 @@ func (b Browser) walk(fn func(*Item) bool) browseWalk {
 
 // top returns the znode at a path. Codes are NoNode and NoAuth.
 func (b *browseWalk) top(path string) (Item, Code) {
-	n := keyAt(b.view.m.tree, path, b.view.seq, &b.steps)
+	n := keyAt(treeOf(b.view.m), path, b.view.seq, &b.steps)
 	if n == nil {
 		return Item{}, NoNode
 	}
@@ -257,7 +257,7 @@ func (b *browseWalk) top(path string) (Item, Code) {
 
 // visitKey visits a plain key. cut is where the name of its folder ends, or 0.
 func (b *browseWalk) visitKey(newest *plainVersion, cut int) (there, on bool) {
-	k := versionAt(b.view.m.plain, newest, b.view.seq, &b.steps)
+	k := versionAt(plainOf(b.view.m), newest, b.view.seq, &b.steps)
 	switch {
 	case k == nil:
 		return false, true
@@ -274,7 +274,7 @@ func (b *browseWalk) visitNode(newest *treeVersion, cut int) (there, on bool) {
 	if cut > 0 || newest.Key() == rootPath {
 		return true, true
 	}
-	z := versionAt(b.view.m.tree, newest, b.view.seq, &b.steps)
+	z := versionAt(treeOf(b.view.m), newest, b.view.seq, &b.steps)
 	if z == nil {
 		return false, true
 	}

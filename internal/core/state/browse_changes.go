@@ -61,16 +61,16 @@ func (b Browser) Changes(t ChangeQuery, fn func(*ItemChange) bool) Code {
 	w := changeWalk{browseWalk: browseWalk{view: v, caller: b.caller, steps: v.stepper()}, query: t, fn: fn}
 	switch {
 	case t.Node && t.Deep:
-		walkLogBack(&w, v.m.tree, w.selectsNode, w.reportNode)
+		walkLogBack(&w, treeOf(v.m), w.selectsNode, w.reportNode)
 	case t.Node:
-		if latest := v.m.tree.Get(t.Name); latest != nil && !w.allows(w.guardsOf(latest)[2]) {
+		if latest := treeOf(v.m).Get(t.Name); latest != nil && !w.allows(w.guardsOf(latest)[2]) {
 			return NoAuth
 		}
-		walkVersions(&w, v.m.tree, w.reportNode)
+		walkVersions(&w, treeOf(v.m), w.reportNode)
 	case t.Deep:
-		walkLogBack(&w, v.m.plain, w.selectsKey, w.reportKey)
+		walkLogBack(&w, plainOf(v.m), w.selectsKey, w.reportKey)
 	default:
-		walkVersions(&w, v.m.plain, w.reportKey)
+		walkVersions(&w, plainOf(v.m), w.reportKey)
 	}
 	return OK
 }

@@ -17,9 +17,9 @@ func (b Browser) ChangesAfter(e Subtree, number uint64, fn func(*ItemChange) boo
 	v.isOld = true // for items that were deleted since, too
 	w := changeWalk{browseWalk: browseWalk{view: v, caller: b.caller, steps: v.stepper()}, query: ChangeQuery{Subtree: e}, fn: fn}
 	if e.Node {
-		return walkLog(&w, v.m.tree, number, w.reportNode)
+		return walkLog(&w, treeOf(v.m), number, w.reportNode)
 	}
-	return walkLog(&w, v.m.plain, number, w.reportKey)
+	return walkLog(&w, plainOf(v.m), number, w.reportKey)
 }
 
 // EachChanged calls fn for each version of a znode or plain key after a sequence number, with the session or lease of
@@ -27,8 +27,8 @@ func (b Browser) ChangesAfter(e Subtree, number uint64, fn func(*ItemChange) boo
 // may be missing.
 func (v View) EachChanged(after uint64, fn func(name string, node bool, owner int64)) (complete bool) {
 	w := changeWalk{browseWalk: browseWalk{view: v, steps: v.stepper()}, query: ChangeQuery{Subtree: Subtree{Deep: true}}}
-	_, znodes := walkLog(&w, v.m.tree, after, func(k, _ *treeVersion) bool { fn(k.Key(), true, k.Record.owner); return true })
-	_, keys := walkLog(&w, v.m.plain, after, func(k, _ *plainVersion) bool { fn(k.Key(), false, k.Record.lease); return true })
+	_, znodes := walkLog(&w, treeOf(v.m), after, func(k, _ *treeVersion) bool { fn(k.Key(), true, k.Record.owner); return true })
+	_, keys := walkLog(&w, plainOf(v.m), after, func(k, _ *plainVersion) bool { fn(k.Key(), false, k.Record.lease); return true })
 	return znodes == OK && keys == OK
 }
 

@@ -21,7 +21,7 @@ func TestChangesReachTheFloor(t *testing.T) {
 		kv, _ := s.kv(key)
 		return kv.ModRevision
 	}
-	third := s.m.plain.Get("a/3").Seq()
+	third := plainOf(s.m).Get("a/3").Seq()
 	for _, c := range []struct {
 		name  string
 		floor int64
@@ -39,8 +39,8 @@ func TestChangesReachTheFloor(t *testing.T) {
 		{"a removal", revisionOf("k") - 1, ChangeQuery{Subtree: Subtree{Name: "k"}}, "k:1 k:3"},
 	} {
 		m := reload(t, s.m)
-		m.plain.SetFloor(c.floor)
-		m.tree.SetFloor(c.floor)
+		plainOf(m).SetFloor(c.floor)
+		treeOf(m).SetFloor(c.floor)
 		var got []string
 		code := Browse(m.View(), &command.Caller{Protocol: command.Etcd}).Changes(c.query, func(p *ItemChange) bool {
 			got = append(got, fmt.Sprintf("%s:%d", p.Name, p.Kind))

@@ -49,11 +49,11 @@ func (b Browser) Differences(e Subtree, then uint64, fn func(*Difference) bool) 
 	v.isOld = true // for items that were deleted since, too
 	d := diffWalk{browseWalk: browseWalk{view: v, caller: b.caller, steps: v.stepper()}, extent: e, then: then, fn: fn}
 	if e.Node {
-		walkDifferences(&d, v.m.tree, d.skipsNode, d.compareNode)
-		return cmp.Or(d.cut, checkHistory(v.m.tree, v.seq, then))
+		walkDifferences(&d, treeOf(v.m), d.skipsNode, d.compareNode)
+		return cmp.Or(d.cut, checkHistory(treeOf(v.m), v.seq, then))
 	}
-	walkDifferences(&d, v.m.plain, d.skipsKey, d.compareKey)
-	return checkHistory(v.m.plain, v.seq, then)
+	walkDifferences(&d, plainOf(v.m), d.skipsKey, d.compareKey)
+	return checkHistory(plainOf(v.m), v.seq, then)
 }
 
 // OfMachine returns a Browser of the state of another machine, which must not change. It shows everything, and its
@@ -185,7 +185,7 @@ func (d *diffWalk) skipsNode(newest *treeVersion) bool {
 
 // compareKey compares a plain key.
 func (d *diffWalk) compareKey(newest *plainVersion) bool {
-	was, is := versionsAt(d.view.m.plain, newest, d.then, d.view.seq, &d.steps)
+	was, is := versionsAt(plainOf(d.view.m), newest, d.then, d.view.seq, &d.steps)
 	found := Difference{}
 	if was != nil {
 		d.was, found.Was = d.view.plainItem(was), &d.was
@@ -200,7 +200,7 @@ func (d *diffWalk) compareKey(newest *plainVersion) bool {
 // may know the name in one of the two states, both are reported: code that acts on a Difference must not take a hidden
 // znode for a missing one.
 func (d *diffWalk) compareNode(newest *treeVersion) bool {
-	was, is := versionsAt(d.view.m.tree, newest, d.then, d.view.seq, &d.steps)
+	was, is := versionsAt(treeOf(d.view.m), newest, d.then, d.view.seq, &d.steps)
 	found, named := Difference{}, false
 	if was != nil {
 		d.was, found.Was = d.nodeItem(was), &d.was

@@ -92,17 +92,17 @@ func (m *Machine) floorSeq(node bool) uint64 {
 	if node {
 		return m.treeFloorSeq()
 	}
-	return m.plain.SeqAt(m.plain.Floor())
+	return plainOf(m).SeqAt(plainOf(m).Floor())
 }
 
 // treeFloorSeq is floorSeq for the tree. A revision can stay for days while ACLs change, or znodes beside a followed
 // etcd. So the changes at the floor's own revision belong to the history, except those of an import or a first copy.
 func (m *Machine) treeFloorSeq() uint64 {
-	seq, copied := m.tree.SeqAt(m.tree.Floor()), m.copiesOf(true).begin
+	seq, copied := treeOf(m).SeqAt(treeOf(m).Floor()), m.copiesOf(true).begin
 	if m.mount.prefix == "" || len(m.timeline) == 0 || m.isCopy() && copied == 0 {
 		return seq
 	}
-	return min(seq, max(firstSince(m.tree, m.tree.Floor(), seq+1)-1, m.timeline[0].seq, copied))
+	return min(seq, max(firstSince(treeOf(m), treeOf(m).Floor(), seq+1)-1, m.timeline[0].seq, copied))
 }
 
 // firstOfCommand returns the sequence number of the first change that the command of a change made, in either space; 0
@@ -117,9 +117,9 @@ func (v *View) firstOfCommand(number uint64, p *stepper) uint64 {
 // firstAbove is firstOfCommand for a caller that knows above which numbers the two spaces have all changes.
 func (v *View) firstAbove(number, keyFloor, nodeFloor uint64, p *stepper) uint64 {
 	for at := number; at > 0; p.yieldIfDue() {
-		next, first := walkCommandBack(v, v.m.plain, keyFloor, at, p)
+		next, first := walkCommandBack(v, plainOf(v.m), keyFloor, at, p)
 		if first == 0 && next == at {
-			next, first = walkCommandBack(v, v.m.tree, nodeFloor, at, p)
+			next, first = walkCommandBack(v, treeOf(v.m), nodeFloor, at, p)
 		}
 		switch {
 		case first != 0:
@@ -158,19 +158,19 @@ func walkCommandBack[R any](v *View, sp *mvcc.Space[R], floor, at uint64, p *ste
 // commands apart.
 func (m *Machine) firstByRevision(at, number uint64) uint64 {
 	oneCount := m.mount.prefix != "" // both spaces share the revision
-	key, node := revisionAt(m.plain, at), revisionAt(m.tree, at)
+	key, node := revisionAt(plainOf(m), at), revisionAt(treeOf(m), at)
 	if key+node == 0 {
 		if at == number || !oneCount {
 			return 0
 		}
-		key, node = revisionAt(m.plain, at+1), revisionAt(m.tree, at+1)
+		key, node = revisionAt(plainOf(m), at+1), revisionAt(treeOf(m), at+1)
 	}
 	first := at
 	if oneCount || key > 0 {
-		first = firstSince(m.plain, key+node, first)
+		first = firstSince(plainOf(m), key+node, first)
 	}
 	if oneCount {
-		first = firstSince(m.tree, key+node, first)
+		first = firstSince(treeOf(m), key+node, first)
 	}
 	return first
 }

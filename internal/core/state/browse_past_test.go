@@ -18,13 +18,13 @@ type written struct {
 
 // writtenBy notes the changes of one command.
 func writtenBy(m *Machine, from, to uint64, all map[uint64]written) {
-	m.tree.ChangesAfter(from, func(k *treeVersion) bool {
+	treeOf(m).ChangesAfter(from, func(k *treeVersion) bool {
 		if k.Seq() <= to {
 			all[k.Seq()] = written{true, from, to}
 		}
 		return k.Seq() < to
 	})
-	m.plain.ChangesAfter(from, func(k *plainVersion) bool {
+	plainOf(m).ChangesAfter(from, func(k *plainVersion) bool {
 		if k.Seq() <= to {
 			all[k.Seq()] = written{false, from, to}
 		}

@@ -21,7 +21,7 @@ func (b *browseWalk) mayList(top, path string, seq uint64) bool {
 	}
 	parent := ParentOf(path)
 	for at := parent; len(at) >= len(top) && !b.hasEntered(at, seq); at = ParentOf(at) {
-		if n := cmp.Or(keyAt(b.view.m.tree, at, seq, &b.steps), b.view.m.tree.Get(at)); n != nil && !b.mayRead(n) {
+		if n := cmp.Or(keyAt(treeOf(b.view.m), at, seq, &b.steps), treeOf(b.view.m).Get(at)); n != nil && !b.mayRead(n) {
 			b.noteClosed(at)
 			return false
 		}
@@ -35,7 +35,7 @@ func (b *browseWalk) mayList(top, path string, seq uint64) bool {
 
 // noteClosed sets cut if a znode has got another ACL since the walk began.
 func (b *browseWalk) noteClosed(path string) {
-	tree := b.view.latest().tree
+	tree := treeOf(b.view.latest())
 	if now := tree.Get(path); now != nil {
 		if then, _ := tree.AtOrTombstone(now, b.view.began); then == nil || then.Record.acl != now.Record.acl {
 			b.cut = NoAuth
@@ -49,8 +49,8 @@ func (b Browser) HasNewACLs(after uint64) bool { return b.view.m.acls.changedSeq
 // HasChangesBelow reports whether a znode below a path has changed after a sequence number. It checks no permissions.
 func (b Browser) HasChangesBelow(path string, after uint64) (has bool) {
 	p, below := b.view.stepper(), (&Subtree{Name: path}).prefix()
-	walkPrefix(b.view.m.tree, prefixWalk{prefix: below, next: below}, &p, func(newest *treeVersion, _ int) (there, on bool) {
-		has = hasVersion(b.view.m.tree, newest.Key(), after, b.view.seq, &p)
+	walkPrefix(treeOf(b.view.m), prefixWalk{prefix: below, next: below}, &p, func(newest *treeVersion, _ int) (there, on bool) {
+		has = hasVersion(treeOf(b.view.m), newest.Key(), after, b.view.seq, &p)
 		return true, !has
 	})
 	return has
@@ -83,8 +83,8 @@ func (b *browseWalk) guardsOf(n *treeVersion) guards {
 	if !v.isOld {
 		return guards{own, own, own}
 	}
-	newest := cmp.Or(v.m.tree.Get(n.Key()), n)
-	if today := v.latest().tree.Get(n.Key()); today != nil {
+	newest := cmp.Or(treeOf(v.m).Get(n.Key()), n)
+	if today := treeOf(v.latest()).Get(n.Key()); today != nil {
 		return guards{own, v.lastACL(newest, n), today.Record.acl}
 	}
 	return guards{own, v.lastACL(newest, n), v.lastACL(newest, newest)}
@@ -99,7 +99,7 @@ func (v *View) lastACL(newest, n *treeVersion) *accessList {
 	if v.today == nil || last != newest {
 		return last.Record.acl
 	}
-	if k := v.today.m.lastOfLife(v.today.m.tree.Get(n.Key()), last.Seq(), n.Record.czxid); k != nil { // It has outlived this state of the past.
+	if k := v.today.m.lastOfLife(treeOf(v.today.m).Get(n.Key()), last.Seq(), n.Record.czxid); k != nil { // It has outlived this state of the past.
 		return k.Record.acl
 	}
 	return v.removals.lastList(last)
@@ -118,7 +118,7 @@ func (m *Machine) lastOfLife(newest *treeVersion, seq uint64, czxid int64) *tree
 			return later.Prev()
 		}
 		middle := from + (later.Seq()-from)/2
-		if k, _ := m.tree.AtOrTombstone(later, middle); isSame(k) {
+		if k, _ := treeOf(m).AtOrTombstone(later, middle); isSame(k) {
 			last, from = k, middle+1
 		} else {
 			later = k

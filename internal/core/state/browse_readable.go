@@ -33,11 +33,11 @@ func (b Browser) ReadableItems(s Scope, fn func(*Item) bool) Code {
 		}
 	}
 	if !s.Node {
-		walkSpans(v.m.plain, s.prefixWalk(), spans, &walk.steps, walk.visitKey)
-		return checkHistory(v.m.plain, v.seq, 0)
+		walkSpans(plainOf(v.m), s.prefixWalk(), spans, &walk.steps, walk.visitKey)
+		return checkHistory(plainOf(v.m), v.seq, 0)
 	}
-	walkSpans(v.m.tree, s.prefixWalk(), spans, &walk.steps, walk.visitNode)
-	return cmp.Or(walk.cut, checkHistory(v.m.tree, v.seq, 0))
+	walkSpans(treeOf(v.m), s.prefixWalk(), spans, &walk.steps, walk.visitNode)
+	return cmp.Or(walk.cut, checkHistory(treeOf(v.m), v.seq, 0))
 }
 
 // HidesTop reports whether the item Below exists, and the roles of the caller keep it out of a walk.
@@ -45,7 +45,7 @@ func (b Browser) HidesTop(s Scope) bool {
 	if !s.hasTop() || b.view.mayBrowse(b.caller, s.Below, "", s.Node) == OK {
 		return false
 	}
-	return s.Node || keyAt(b.view.m.plain, s.Below, b.view.seq, new(b.view.stepper())) != nil
+	return s.Node || keyAt(plainOf(b.view.m), s.Below, b.view.seq, new(b.view.stepper())) != nil
 }
 
 // hasTop reports whether Below names an item that is not among those below it.

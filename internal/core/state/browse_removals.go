@@ -34,7 +34,7 @@ func (b Browser) Unknown(e Subtree, depth int) (lives []Life) {
 		if newest.Live() == nil {
 			return
 		}
-		today := v.latest().tree.Get(newest.Key())
+		today := treeOf(v.latest()).Get(newest.Key())
 		last := v.latest().lastOfLife(today, newest.Seq(), newest.Record.czxid)
 		if last != nil && last == today || v.removals[Life{newest.Key(), newest.Record.czxid}] != nil {
 			return
@@ -46,10 +46,10 @@ func (b Browser) Unknown(e Subtree, depth int) (lives []Life) {
 		lives = append(lives, lifeOf(newest))
 	}
 	for path := e.Name; strings.LastIndexByte(path, '/') >= 0 && path != rootPath; path = ParentOf(path) {
-		check(v.m.tree.Get(path))
+		check(treeOf(v.m).Get(path))
 	}
 	if e.Deep {
-		walkPrefix(v.m.tree, prefixWalk{prefix: e.prefix(), next: e.prefix(), depth: depth}, &p, func(newest *treeVersion, cut int) (there, on bool) {
+		walkPrefix(treeOf(v.m), prefixWalk{prefix: e.prefix(), next: e.prefix(), depth: depth}, &p, func(newest *treeVersion, cut int) (there, on bool) {
 			if cut == 0 {
 				check(newest)
 			}
@@ -64,7 +64,7 @@ func (b Browser) Unknown(e Subtree, depth int) (lives []Life) {
 func (r Removals) Find(past View, lives []Life) (earlier, later []Life) {
 	for _, l := range lives {
 		var next *treeVersion
-		k := past.m.tree.Get(l.path)
+		k := treeOf(past.m).Get(l.path)
 		for k != nil && (k.Deleted() || k.Record.czxid != l.czxid) {
 			next, k = k, k.Prev()
 		}
@@ -83,7 +83,7 @@ func (r Removals) Find(past View, lives []Life) (earlier, later []Life) {
 // AddAll adds the lists of the znodes of a Subtree that a state of the past has at its beginning, and then removes. A
 // walk from state to older state saves their search that way.
 func (r Removals) AddAll(past View, e Subtree) {
-	tree, floor, below, p := past.m.tree, past.m.floorSeq(true), e.prefix(), past.stepper()
+	tree, floor, below, p := treeOf(past.m), past.m.floorSeq(true), e.prefix(), past.stepper()
 	mvcc.ChangesBack(tree, past.seq, func(k *treeVersion) bool {
 		if last := k.Prev().Live(); k.Deleted() && last != nil && (k.Key() == e.Name || e.Deep && strings.HasPrefix(k.Key(), below)) {
 			if first := versionAt(tree, last, floor, &p); first != nil && first.Record.czxid == last.Record.czxid {

@@ -7,14 +7,14 @@ type Floors struct{ keys, compacted, nodes, tree int64 }
 
 // Floors returns the present ones.
 func (m *Machine) Floors() Floors {
-	return Floors{m.plain.Floor(), m.compacted, m.tree.Floor(), m.treeHistory.floor}
+	return Floors{plainOf(m).Floor(), m.compacted, treeOf(m).Floor(), m.treeHistory.floor}
 }
 
 // Reopen makes everything readable that has been since the machine had these floors. Nothing may have been reclaimed
 // since then, and nothing may be applied later.
 func (m *Machine) Reopen(f Floors) {
-	m.plain.Reopen(f.keys)
-	m.tree.Reopen(f.nodes)
+	plainOf(m).Reopen(f.keys)
+	treeOf(m).Reopen(f.nodes)
 	m.compacted, m.treeHistory.floor = f.compacted, f.tree
 }
 
@@ -36,7 +36,7 @@ func (m Moment) IsUntil(end Moment) bool {
 // LastForgotten returns the number of the newest change of znodes, or else of plain keys, that is before the history;
 // 0 if the history has all.
 func (b Browser) LastForgotten(node bool) uint64 {
-	if node && b.view.m.tree.Floor() == 0 && b.view.m.excerpt == nil {
+	if node && treeOf(b.view.m).Floor() == 0 && b.view.m.excerpt == nil {
 		return 0
 	}
 	return b.view.m.floorSeq(node)
@@ -62,13 +62,13 @@ type Trace struct {
 func (b Browser) Trace(name string, node bool, seq uint64) Trace {
 	p := b.view.stepper()
 	if !node {
-		k := keyAt(b.view.m.plain, name, seq, &p)
+		k := keyAt(plainOf(b.view.m), name, seq, &p)
 		if k == nil {
 			return Trace{}
 		}
 		return Trace{Seq: k.Seq(), IsCreation: k.Record.version == 1}
 	}
-	n := keyAt(b.view.m.tree, name, seq, &p)
+	n := keyAt(treeOf(b.view.m), name, seq, &p)
 	if n == nil {
 		return Trace{}
 	}
@@ -89,9 +89,9 @@ func (t Trace) IsSame(other Trace) bool {
 func (b Browser) HasChanges(name string, node bool, after, upTo uint64) bool {
 	p := b.view.stepper()
 	if node {
-		return hasVersion(b.view.m.tree, name, after, upTo, &p)
+		return hasVersion(treeOf(b.view.m), name, after, upTo, &p)
 	}
-	return hasVersion(b.view.m.plain, name, after, upTo, &p)
+	return hasVersion(plainOf(b.view.m), name, after, upTo, &p)
 }
 
 func hasVersion[R any](sp *mvcc.Space[R], name string, after, upTo uint64, p *stepper) bool {

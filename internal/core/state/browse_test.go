@@ -101,9 +101,9 @@ func TestBrowseWhatIsGone(t *testing.T) {
 	past := s.m.View().Seq()
 	s.put("a/1=2", "/zk/p/1=2", "b=1", "/zk/b=1")
 	for _, scope := range []Scope{{Below: "a"}, {Node: true, Below: "/p"}} {
-		sp, from := s.m.plain.SetFloor, s.m.revision
+		sp, from := plainOf(s.m).SetFloor, s.m.revision
 		if scope.Node {
-			sp = s.m.tree.SetFloor
+			sp = treeOf(s.m).SetFloor
 		}
 		if got := itemsText(Browse(s.m.View(), &command.Caller{}).At(past), scope); strings.Count(got, " ") != 1 {
 			t.Fatalf("%+v: %s, want two items", scope, got)
@@ -215,7 +215,7 @@ func TestItems(t *testing.T) {
 	masked := []command.ACL{acl(command.PermAll, schemeDigest, "bob:x"), guarded[1]}
 	const byAnn, byBob = "ann from 10.0.0.7", "digest:bob from ::1"
 	node := func(path, by string, it Item) Item {
-		it.Name, it.Node, it.Stat, it.By, it.Seq = path, true, s.stat(path), by, s.m.tree.Get(path).Seq()
+		it.Name, it.Node, it.Stat, it.By, it.Seq = path, true, s.stat(path), by, treeOf(s.m).Get(path).Seq()
 		if it.ACL == nil {
 			it.ACL, it.Data = openList(), []byte{}
 			it.ChangedMS, it.CreatedMS = 40_000, 40_000
@@ -229,7 +229,7 @@ func TestItems(t *testing.T) {
 	now := Browse(s.m.View(), &anybody)
 	for _, want := range []Item{
 		{
-			Name: "k", Data: []byte("2"), Revision: k.ModRevision, Create: k.ModRevision - 3, Version: 2, Owner: 7, Seq: s.m.plain.Get("k").Seq(),
+			Name: "k", Data: []byte("2"), Revision: k.ModRevision, Create: k.ModRevision - 3, Version: 2, Owner: 7, Seq: plainOf(s.m).Get("k").Seq(),
 			By: byAnn, ChangedMS: 30_000, CreatedMS: 10_000,
 		},
 		node("/t", byBob, Item{Data: []byte("2"), ACL: masked, TTLMS: 5000, ChangedMS: 30_000, CreatedMS: 20_000}),

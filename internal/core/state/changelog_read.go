@@ -27,11 +27,11 @@ func (l ChangeLog) Tree() bool { return l.tree }
 func (l ChangeLog) EachAfter(seq uint64, fn func(*Change, uint64) bool) {
 	m, c := l.view.m, Change{view: l.view}
 	if !l.tree {
-		m.plain.ChangesAfter(seq, func(v *plainVersion) bool { return l.plainChange(&c, v, fn) })
+		plainOf(m).ChangesAfter(seq, func(v *plainVersion) bool { return l.plainChange(&c, v, fn) })
 		return
 	}
 	if m.mount.prefix != "" {
-		m.tree.ChangesAfter(seq, func(v *treeVersion) bool { return l.treeChange(&c, v, fn) })
+		treeOf(m).ChangesAfter(seq, func(v *treeVersion) bool { return l.treeChange(&c, v, fn) })
 	}
 }
 
@@ -40,11 +40,11 @@ func (l ChangeLog) EachFrom(revision int64, fn func(*Change, uint64) bool) {
 	m, c := l.view.m, Change{view: l.view}
 	revision = max(revision, 1)
 	if !l.tree {
-		m.plain.Changes(revision, func(v *plainVersion) bool { return l.plainChange(&c, v, fn) })
+		plainOf(m).Changes(revision, func(v *plainVersion) bool { return l.plainChange(&c, v, fn) })
 		return
 	}
 	if m.mount.prefix != "" {
-		m.tree.Changes(revision, func(v *treeVersion) bool { return l.treeChange(&c, v, fn) })
+		treeOf(m).Changes(revision, func(v *treeVersion) bool { return l.treeChange(&c, v, fn) })
 	}
 }
 
@@ -61,7 +61,7 @@ func (l ChangeLog) plainChange(c *Change, v *plainVersion, fn func(*Change, uint
 	}
 	c.Key, c.Revision, c.Deleted = v.Key(), v.Rev, v.Deleted()
 	c.now, c.before = plainRow(v), plainRow(v.Prev())
-	if m := l.view.m; v.Rev <= m.plain.Floor() && m.freesFloor() {
+	if m := l.view.m; v.Rev <= plainOf(m).Floor() && m.freesFloor() {
 		c.before = row{} // whether or not Reclaim has come so far
 	}
 	return fn(c, v.Seq())

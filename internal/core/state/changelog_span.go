@@ -30,9 +30,9 @@ func (l ChangeLog) EachIn(r LogRange, fn func(*Change, uint64) bool) {
 	}
 	switch {
 	case !l.tree:
-		walkSpan(m.plain, keys, r, miss, func(v *plainVersion) bool { return l.plainChange(&c, v, fn) })
+		walkSpan(plainOf(m), keys, r, miss, func(v *plainVersion) bool { return l.plainChange(&c, v, fn) })
 	case m.mount.coversSpan(keys):
-		walkSpan(m.tree, m.mount.paths(keys), r, miss, func(v *treeVersion) bool { return l.treeChange(&c, v, fn) })
+		walkSpan(treeOf(m), m.mount.paths(keys), r, miss, func(v *treeVersion) bool { return l.treeChange(&c, v, fn) })
 	}
 }
 

@@ -28,7 +28,7 @@ func (v View) ZnodeChanges(after, upTo uint64) (changes []ZnodeChange) {
 	steps := v.stepper()
 	for more := true; more; steps.yieldIfDue() {
 		more = false
-		v.m.tree.ChangesAfter(after, func(k *treeVersion) bool {
+		treeOf(v.m).ChangesAfter(after, func(k *treeVersion) bool {
 			if k.Seq() > upTo {
 				return false
 			}
@@ -37,7 +37,7 @@ func (v View) ZnodeChanges(after, upTo uint64) (changes []ZnodeChange) {
 			}
 			steps.count(0)
 			if after = k.Seq(); k.Key() != configPath {
-				changes = appendZnodeChanges(changes, v.m.tree, k)
+				changes = appendZnodeChanges(changes, treeOf(v.m), k)
 			}
 			return true
 		})

@@ -12,6 +12,6 @@ type Counts struct {
 func (v View) Count() Counts {
 	sessions := v.m.leases.sessions
 	return Counts{
-		Keys: v.m.plain.Sizes().Keys, Nodes: v.m.tree.Sizes().Keys, Sessions: sessions, Leases: len(v.m.leases.byID) - sessions,
+		Keys: plainOf(v.m).Sizes().Keys, Nodes: treeOf(v.m).Sizes().Keys, Sessions: sessions, Leases: len(v.m.leases.byID) - sessions,
 	}
 }

@@ -60,7 +60,7 @@ func TestManyGoAtOnce(t *testing.T) {
 		past.Revision = was.Revision()
 		check("the past", past, before.KVs)
 		var told []string
-		s.m.plain.ChangesAfter(was.Seq(), func(v *plainVersion) bool {
+		plainOf(s.m).ChangesAfter(was.Seq(), func(v *plainVersion) bool {
 			told = append(told, v.Key())
 			if !v.Deleted() || v.Prev().Live() == nil || v.Rev != was.Revision()+1 {
 				t.Fatalf("%q is told as %+v after %+v", v.Key(), v, v.Prev())
@@ -73,7 +73,7 @@ func TestManyGoAtOnce(t *testing.T) {
 		s.ok(&command.Compact{Revision: s.m.View().Revision()})
 		hashPast(s.m)
 		s.m.Reclaim(1000, s.m.View().Seq())
-		if n := len(gone); n > 0 && s.m.plain.Get(gone[rng.IntN(n)].Key) != nil {
+		if n := len(gone); n > 0 && plainOf(s.m).Get(gone[rng.IntN(n)].Key) != nil {
 			t.Fatalf("a key that is gone takes memory after a compaction")
 		}
 		s.audit()

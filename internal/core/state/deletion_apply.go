@@ -20,7 +20,7 @@ func (m *Machine) deletePrepared(d Deletion) *DeleteRangeResult {
 	}
 	res, next, want := &DeleteRangeResult{}, 0, m.keysOf(d)
 	for _, key := range sorted(changed, &m.steps) {
-		at, found := p.tombstones.Search(key)
+		at, found := tombstonesOf(p).Search(key)
 		p.link(next, at, res)
 		if next = at; found {
 			p.skip(at)
@@ -29,7 +29,7 @@ func (m *Machine) deletePrepared(d Deletion) *DeleteRangeResult {
 		p.deleteChanged(key, res)
 		m.steps.step(0)
 	}
-	p.link(next, p.tombstones.Len(), res)
+	p.link(next, tombstonesOf(p).Len(), res)
 	invariant.Assert(res.Deleted == int64(want), "a prepared deletion has all keys", res.Deleted, want)
 	if d.Lease == 0 {
 		p.countScanned(res)
@@ -45,11 +45,11 @@ func (p *Prepared) changedKeys() (changed map[string]struct{}, ok bool) {
 	m, seq := p.machine, p.seq
 	changed = make(map[string]struct{})
 	for more := true; more; m.steps.yieldIfDue() {
-		if !m.plain.CanRead(seq) || len(changed) > p.tombstones.Len()/4+m.bounds.StepKeys {
+		if !plainOf(m).CanRead(seq) || len(changed) > tombstonesOf(p).Len()/4+m.bounds.StepKeys {
 			return nil, false
 		}
 		more = false
-		m.plain.ChangesAfter(seq, func(v *plainVersion) bool {
+		plainOf(m).ChangesAfter(seq, func(v *plainVersion) bool {
 			if more = m.steps.due(); more {
 				return false
 			}
@@ -94,8 +94,8 @@ func (p *Prepared) link(from, to int, res *DeleteRangeResult) {
 		m.seq += uint64(n)
 		m.cmd.wroteKey, m.cmd.wrotePlain = true, true
 		m.digest -= p.digests[from+n] - p.digests[from]
-		if p.tombstones.Link(from, from+n, seq, m.cmd.rev, m.cmd.author); first {
-			setAuthor(m, p.tombstones.At(from))
+		if tombstonesOf(p).Link(from, from+n, seq, m.cmd.rev, m.cmd.author); first {
+			setAuthor(m, tombstonesOf(p).At(from))
 		}
 		from += n
 		m.steps.keys += n / linkedPerKey
@@ -106,7 +106,7 @@ func (p *Prepared) link(from, to int, res *DeleteRangeResult) {
 // skip notes that tombstone i is not used.
 func (p *Prepared) skip(i int) {
 	p.skipped[i] = true
-	if k := p.leased[p.tombstones.At(i).Prev().Record.lease]; k != nil {
+	if k := p.leased[tombstonesOf(p).At(i).Prev().Record.lease]; k != nil {
 		k.skipped++
 	}
 }
@@ -114,10 +114,10 @@ func (p *Prepared) skip(i int) {
 // deleteChanged deletes a key that has changed since the preparation, if it belongs to the deletion now.
 func (p *Prepared) deleteChanged(key string, res *DeleteRangeResult) {
 	m := p.machine
-	newest := m.plain.Get(key)
+	newest := plainOf(m).Get(key)
 	if p.of.Lease == 0 {
 		// countScanned counts the key's tombstone in the view, if it had one. Correct that to the key's present state.
-		was, _ := m.plain.AtOrTombstone(newest, p.seq)
+		was, _ := plainOf(m).AtOrTombstone(newest, p.seq)
 		m.steps.scanned += m.scannedIfDeleted(newest) - m.scannedIfDeleted(was)
 	} else if _, attached := m.cmd.endedLease.keys[key]; !attached {
 		return
@@ -134,7 +134,7 @@ func (p *Prepared) deleteChanged(key string, res *DeleteRangeResult) {
 
 // scannedIfDeleted returns what countKey counts for a tombstone, and 0 for other versions. v may be nil.
 func (m *Machine) scannedIfDeleted(v *plainVersion) int {
-	if v == nil || !v.Deleted() || v.Rev < m.plain.Floor() {
+	if v == nil || !v.Deleted() || v.Rev < plainOf(m).Floor() {
 		return 0
 	}
 	return keyValueBytes
@@ -143,7 +143,7 @@ func (m *Machine) scannedIfDeleted(v *plainVersion) int {
 // countScanned counts what a walk over the range would have counted: see countKey. The count decides whether a
 // txn is refused.
 func (p *Prepared) countScanned(res *DeleteRangeResult) {
-	visited, floor := int(res.Deleted), p.machine.plain.Floor()
+	visited, floor := int(res.Deleted), plainOf(p.machine).Floor()
 	for _, rev := range p.deletedAt {
 		visited += int(flag(rev >= floor))
 	}
@@ -164,7 +164,7 @@ func (p *Prepared) settleLinks() {
 		}
 		for _, i := range k.at {
 			if !p.skipped[i] {
-				l.keys = detach(l.keys, p.tombstones.At(i).Key())
+				l.keys = detach(l.keys, tombstonesOf(p).At(i).Key())
 			}
 		}
 	}

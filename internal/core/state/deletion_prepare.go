@@ -26,7 +26,7 @@ type Prepared struct {
 	machine *Machine
 	seq     uint64 // of the view
 
-	tombstones *mvcc.Tombstones[value]
+	tombstones any        // see tombstonesOf
 	digests    []uint64   // digests[i] is the sum of the digests of the keys before tombstone i
 	prev       []KeyValue // by tombstone, if the deletion asks for them
 
@@ -56,7 +56,7 @@ func (v View) Prepare(d Deletion) *Prepared {
 	switch {
 	case d.Lease == 0:
 		live = p.walk(v, spanOf(d.Key, d.End))
-	case v.m.keysOf(d)*walkedPerKey >= v.m.plain.Sizes().Keys:
+	case v.m.keysOf(d)*walkedPerKey >= plainOf(v.m).Sizes().Keys:
 		live = p.walk(v, span{})
 	default:
 		live = v.lookUpLease(d)
@@ -90,7 +90,7 @@ func (p *Prepared) walk(v View, s span) (live []*plainVersion) {
 	var deletedAt []int64
 	for more := true; more; steps.yieldIfDue() {
 		found, deletedAt, more = found[:0], deletedAt[:0], false
-		v.m.plain.Ascend(s.from, func(newest *plainVersion) bool {
+		plainOf(v.m).Ascend(s.from, func(newest *plainVersion) bool {
 			if s.beyond(newest.Key()) {
 				return false
 			}
@@ -99,7 +99,7 @@ func (p *Prepared) walk(v View, s span) (live []*plainVersion) {
 				return false
 			}
 			steps.count(0)
-			if at := back(v.m.plain, newest, v.seq, &steps); at.Live() != nil && (isRange || at.Record.lease == p.of.Lease) {
+			if at := back(plainOf(v.m), newest, v.seq, &steps); at.Live() != nil && (isRange || at.Record.lease == p.of.Lease) {
 				found = append(found, at)
 			} else if at != nil && isRange {
 				deletedAt = append(deletedAt, at.Rev)
@@ -125,9 +125,9 @@ func (v View) lookUpLease(d Deletion) (live []*plainVersion) {
 		live = make([]*plainVersion, 0, len(keys))
 	})
 	for chunk := range slices.Chunk(keys, stepProposals) {
-		v.m.plain.Prefetch(chunk)
+		plainOf(v.m).Prefetch(chunk)
 		for _, key := range chunk {
-			if at := keyAt(v.m.plain, key, v.seq, &steps); at != nil && at.Record.lease == d.Lease {
+			if at := keyAt(plainOf(v.m), key, v.seq, &steps); at != nil && at.Record.lease == d.Lease {
 				live = append(live, at)
 			}
 			steps.yieldIfDue()
@@ -142,14 +142,14 @@ const tombstonesAtOnce = 32
 
 // compute does the work that needs nothing but the versions of the keys, which never change.
 func (p *Prepared) compute(live []*plainVersion, steps stepper) {
-	p.tombstones = mvcc.NewTombstones(p.machine.plain, len(live))
+	p.tombstones = mvcc.NewTombstones(plainOf(p.machine), len(live))
 	p.digests, p.skipped, p.leased = make([]uint64, len(live)+1), make([]bool, len(live)), make(map[int64]*leasedKeys)
 	if p.of.PrevKV {
 		p.prev = make([]KeyValue, len(live))
 	}
 	for i, v := range live {
 		if i%tombstonesAtOnce == 0 {
-			p.tombstones.Add(live[i:min(i+tombstonesAtOnce, len(live))])
+			tombstonesOf(p).Add(live[i:min(i+tombstonesAtOnce, len(live))])
 		}
 		steps.step(v.Record.data.Len())
 		p.digests[i+1] = p.digests[i] + digestValue(v.Key(), v.Rev, &v.Record)
@@ -175,7 +175,7 @@ func (m *Machine) SetPrepared(p *Prepared) {
 
 // SettleDeleted settles one tombstone of the last prepared deletion in each step (see mvcc.Settle), and returns whether
 // there are more. Reclaim does it too. The next prepared deletion must settle all that are left when it is applied.
-func (m *Machine) SettleDeleted(steps int) (more bool) { return mvcc.Settle(m.plain, steps) }
+func (m *Machine) SettleDeleted(steps int) (more bool) { return mvcc.Settle(plainOf(m), steps) }
 
 // HasPrepared says whether the machine of a view has a preparation that no command has used yet.
 func (v View) HasPrepared() bool { return v.m.prepared != nil }

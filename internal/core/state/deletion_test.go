@@ -133,15 +133,15 @@ func (w *twins) apply(caller command.Caller, c command.Command) {
 		same(w.t, "difference in what counts for txnScanMax", w.plain.steps.scanned-m.steps.scanned, scanned)
 	}
 	if p != nil && m.prepared == nil {
-		for i := range p.tombstones.Len() {
-			w.used += int(flag(p.tombstones.At(i).Seq() != 0))
+		for i := range tombstonesOf(p).Len() {
+			w.used += int(flag(tombstonesOf(p).At(i).Seq() != 0))
 		}
 	}
 }
 
 // keysOfView counts the plain keys by the index.
 func keysOfView(v View) int {
-	c := mvcc.NewCount(v.m.plain, v.seq, mvcc.KeyRange{From: "k1", To: "k8"})
+	c := mvcc.NewCount(plainOf(v.m), v.seq, mvcc.KeyRange{From: "k1", To: "k8"})
 	c.Step(1 << 30)
 	return c.Sum()
 }
@@ -153,7 +153,7 @@ func (w *twins) reclaim() {
 	}
 	w.prepared.hashes = compactedHashes{} // they would keep all history
 	if w.rng.IntN(2) == 0 {
-		w.prepared.plain.Reclaim(w.rng.IntN(2*w.keys), oldest) // this leaves tombstones unsettled
+		plainOf(w.prepared).Reclaim(w.rng.IntN(2*w.keys), oldest) // this leaves tombstones unsettled
 	} else {
 		w.prepared.Reclaim(w.rng.IntN(1+w.keys/8), oldest)
 	}

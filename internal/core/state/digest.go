@@ -182,11 +182,11 @@ func (m *Machine) sumTables() {
 // step.
 func (m *Machine) recomputeDigest() uint64 {
 	var d uint64
-	scan(m.plain, span{}, m.seq, &stepper{}, func(v *plainVersion) bool {
+	scan(plainOf(m), span{}, m.seq, &stepper{}, func(v *plainVersion) bool {
 		d += digestValue(v.Key(), v.Rev, &v.Record)
 		return true
 	})
-	scan(m.tree, span{}, m.seq, &stepper{}, func(v *treeVersion) bool {
+	scan(treeOf(m), span{}, m.seq, &stepper{}, func(v *treeVersion) bool {
 		d += digestNode(v.Key(), &v.Record)
 		return true
 	})

@@ -92,7 +92,7 @@ func (m *Machine) editKey(it *command.EditItem) Code {
 	case m.inTree(it.Name):
 		return m.refuseWith(BadArguments, "key is that of the znode "+shortened(it.Name[len(m.mount.prefix):]))
 	}
-	newest, s := m.plain.Get(it.Name), itemState{}
+	newest, s := plainOf(m).Get(it.Name), itemState{}
 	old := newest.Live()
 	if old != nil {
 		s = itemState{there: true, changed: old.Rev}
@@ -130,7 +130,7 @@ func (m *Machine) editNode(parents command.NodeKind, it *command.EditItem) Code 
 	if reserved(it.Name) && (it.Name != rootPath || it.Remove) {
 		return m.refuseWith(BadArguments, "node is reserved")
 	}
-	old, s := m.tree.Get(it.Name), itemState{}
+	old, s := treeOf(m).Get(it.Name), itemState{}
 	z := nodeOf(old)
 	if z != nil {
 		s = itemState{there: true, changed: z.mzxid, aversion: z.aversion}

@@ -22,17 +22,17 @@ func (v View) ChangesOf(c *command.Edit, since uint64) (spans []Span) {
 			return
 		}
 		if first := v.firstAbove(seq, since, since, &steps); first > 0 {
-			spans = append(spans, Span{first, min(beforeNextCommand(v.m.plain, seq, v.seq), beforeNextCommand(v.m.tree, seq, v.seq))})
+			spans = append(spans, Span{first, min(beforeNextCommand(plainOf(v.m), seq, v.seq), beforeNextCommand(treeOf(v.m), seq, v.seq))})
 		}
 	}
 	for i := range c.Items {
 		switch it := &c.Items[i]; {
 		case it.IsRaise():
 		case it.Node:
-			add(firstVersion(v.m.tree, it.Name, since, func(k *treeVersion) bool { return writesNode(it, k) }))
-			add(firstVersion(v.m.tree, it.Name, since, func(k *treeVersion) bool { return setsACL(it, k) }))
+			add(firstVersion(treeOf(v.m), it.Name, since, func(k *treeVersion) bool { return writesNode(it, k) }))
+			add(firstVersion(treeOf(v.m), it.Name, since, func(k *treeVersion) bool { return setsACL(it, k) }))
 		default:
-			add(firstVersion(v.m.plain, it.Name, since, func(k *plainVersion) bool { return writesKey(it, k) }))
+			add(firstVersion(plainOf(v.m), it.Name, since, func(k *plainVersion) bool { return writesKey(it, k) }))
 		}
 		steps.step(len(c.Items[i].Data))
 	}

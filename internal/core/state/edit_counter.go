@@ -18,7 +18,7 @@ func (s *Stat) Counter() int32 { return int32(uint32(s.Cversion+s.NumChildren+1)
 // or that is forgotten.
 func (b Browser) LastCounter(it *Item) (counter int32) {
 	m := b.view.latest()
-	newest := m.tree.Get(it.Name)
+	newest := treeOf(m).Get(it.Name)
 	if newest != nil && newest.Deleted() && newest.Prev() != nil {
 		counter = newest.Prev().Record.creates
 	}
@@ -66,7 +66,7 @@ func (m *Machine) raiseSequence(path string) {
 	if len(path)-len(strings.TrimRight(path, "0123456789")) > sequenceDigits && m.level >= command.LevelCounters {
 		return // It is a longer number, such as a hash of ClickHouse.
 	}
-	parent := m.tree.Get(ParentOf(path))
+	parent := treeOf(m).Get(ParentOf(path))
 	if n, has := sequenceOf(path); has && n >= parent.Record.creates && m.level >= command.LevelClickHouse {
 		p := parent.Record
 		p.creates = n + 1

@@ -79,7 +79,7 @@ func (b Browser) Preview(e *command.EditItem) EditPreview {
 	v, out, s := b.view, EditPreview{Parent: true, Done: e.Remove}, itemState{}
 	var z, parent *znode
 	if !e.Node {
-		if k := getAt(v.m.plain, e.Name, v.seq); k != nil {
+		if k := getAt(plainOf(v.m), e.Name, v.seq); k != nil {
 			s = itemState{there: true, changed: k.Rev}
 			out.Done = !e.Remove && k.Record.lease == 0 && bytes.Equal(k.Record.data.Bytes(), e.Data)
 		}

@@ -27,7 +27,7 @@ type Rows struct {
 // left too, because a watch may begin there.
 func NewRows(v View) *Rows {
 	r := &Rows{revision: v.revision}
-	plain, floor := v.m.plain, v.m.compacted
+	plain, floor := plainOf(v.m), v.m.compacted
 	at := plain.SeqAt(plain.Floor())
 	from := at
 	plain.Changes(plain.Floor(), func(first *plainVersion) bool {

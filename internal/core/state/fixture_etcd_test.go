@@ -145,7 +145,7 @@ func auditMachine(t failer, m *Machine) {
 	children := map[string]int32{}
 	owned := map[string]int64{}
 	lists := int64(0)
-	scan(m.tree, span{}, m.seq, &stepper{}, func(v *treeVersion) bool {
+	scan(treeOf(m), span{}, m.seq, &stepper{}, func(v *treeVersion) bool {
 		path := v.Key()
 		if path != rootPath {
 			children[ParentOf(path)]++
@@ -167,13 +167,13 @@ func auditMachine(t failer, m *Machine) {
 		return true
 	})
 	same(t, "size of all ACLs", m.aclExcess, lists)
-	scan(m.tree, span{}, m.seq, &stepper{}, func(v *treeVersion) bool {
+	scan(treeOf(m), span{}, m.seq, &stepper{}, func(v *treeVersion) bool {
 		if v.Record.children != children[v.Key()] {
 			t.Fatalf("%s: children %d, want %d", v.Key(), v.Record.children, children[v.Key()])
 		}
 		return true
 	})
-	scan(m.plain, span{}, m.seq, &stepper{}, func(v *plainVersion) bool {
+	scan(plainOf(m), span{}, m.seq, &stepper{}, func(v *plainVersion) bool {
 		if v.Record.lease != 0 {
 			owned["key "+v.Key()] = v.Record.lease
 		}

@@ -162,12 +162,12 @@ func (m *Machine) isTreeUnused() bool {
 			return false
 		}
 	}
-	return m.tree.Sizes().Keys == fresh.tree.Sizes().Keys
+	return treeOf(m).Sizes().Keys == treeOf(fresh).Sizes().Keys
 }
 
 // checksumTree computes ZooKeeper's checksum of the tree.
 func (m *Machine) checksumTree() (sum int64) {
-	scan(m.tree, span{}, m.seq, &m.steps, func(v *treeVersion) bool {
+	scan(treeOf(m), span{}, m.seq, &m.steps, func(v *treeVersion) bool {
 		sum += checksumZnode(v.Key(), &v.Record)
 		m.steps.count(len(v.Record.data))
 		return true

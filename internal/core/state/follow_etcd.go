@@ -45,7 +45,7 @@ func (v View) CanCopyEtcd() bool {
 
 // hasNoKeys reports whether no client has ever written a plain key.
 func (m *Machine) hasNoKeys() bool {
-	sizes := m.plain.Sizes()
+	sizes := plainOf(m).Sizes()
 	return sizes.Keys == 0 && sizes.History == 0 && m.compacted < 0
 }
 
@@ -180,7 +180,7 @@ func (m *Machine) replayKeys(c *command.ReplayKeys) (Code, any) {
 // replayVersion writes one version of a key.
 func (m *Machine) replayVersion(v *command.KeyVersion) Code {
 	m.cmd.rev = v.Revision
-	newest := m.plain.Get(v.Key)
+	newest := plainOf(m).Get(v.Key)
 	switch {
 	case v.Key == "":
 		return BadArguments
@@ -191,7 +191,7 @@ func (m *Machine) replayVersion(v *command.KeyVersion) Code {
 	case v.Deleted && (newest == nil || m.level >= command.LevelFreedFloor && newest.Rev < v.Revision):
 		// An older tombstone must make no difference: some members have reclaimed it.
 		m.seq++
-		m.plain.InsertTombstone(v.Key, m.seq, v.Revision, value{})
+		plainOf(m).InsertTombstone(v.Key, m.seq, v.Revision, value{})
 	case v.Deleted:
 	case v.Lease != 0 && m.leases.grant(v.Lease) == nil:
 		return LeaseNotFound

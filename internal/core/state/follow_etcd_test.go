@@ -173,9 +173,9 @@ func TestReplayDoesNotDependOnReclaim(t *testing.T) {
 		}
 		w.must(OK, inside, &command.ReplayKeys{Term: 1, After: 9, Revision: 11, Versions: gone(10)})
 		w.must(OK, inside, &command.Compact{Revision: 11})
-		w.m.plain.Reclaim(reclaimSteps, w.m.seq)
+		plainOf(w.m).Reclaim(reclaimSteps, w.m.seq)
 		w.must(OK, inside, &command.ReplayKeys{Term: 1, After: 11, Revision: 13, Versions: gone(13)})
-		same(t, "the last deletion", w.m.plain.Get("a").Rev, 13)
+		same(t, "the last deletion", plainOf(w.m).Get("a").Rev, 13)
 		return w.m.Digest()
 	}
 	same(t, "the digest", digest(0), digest(100))

@@ -83,7 +83,7 @@ func (m *Machine) replayChange(c *command.Replay, one *command.Change) Code {
 			return NoNode
 		}
 		if one.Kind == command.ChangeData {
-			m.setZnode(m.tree.Get(one.Path), one.Data)
+			m.setZnode(treeOf(m).Get(one.Path), one.Data)
 			return OK
 		}
 		z := *old
@@ -133,7 +133,7 @@ func (m *Machine) replayOpen(c *command.Change) Code {
 
 // replayCreate creates a znode.
 func (m *Machine) replayCreate(c *command.Change) Code {
-	parent, newest := m.tree.Get(ParentOf(c.Path)), m.tree.Get(c.Path)
+	parent, newest := treeOf(m).Get(ParentOf(c.Path)), treeOf(m).Get(c.Path)
 	switch {
 	case parent.Live() == nil:
 		return NoNode
@@ -178,10 +178,10 @@ func (m *Machine) copyZnode(c *command.Change) Code {
 		version: n.Version, aversion: n.Aversion, creates: n.Creates,
 	}
 	next.stampTTL(clock{now: n.Mtime, lead: max(0, m.clock.steady()-n.Mtime)})
-	newest := m.tree.Get(c.Path)
+	newest := treeOf(m).Get(c.Path)
 	old := nodeOf(newest)
 	if old == nil {
-		parent := m.tree.Get(ParentOf(c.Path))
+		parent := treeOf(m).Get(ParentOf(c.Path))
 		if parent.Live() == nil {
 			return NoNode
 		}

@@ -43,16 +43,16 @@ func (v View) FirstDelta(node bool) DeltaCursor {
 
 // Continues reports whether a view has all changes after the cursor, and no Forget among them.
 func (c *DeltaCursor) Continues(v View) bool {
-	canRead := c.Node && v.m.tree.CanRead(c.Seq) || !c.Node && v.m.plain.CanRead(c.Seq)
+	canRead := c.Node && treeOf(v.m).CanRead(c.Seq) || !c.Node && plainOf(v.m).CanRead(c.Seq)
 	return canRead && c.Seq <= v.seq && c.HistoryEnd == v.m.historyEnd
 }
 
 // Step calls fn with the next deltas, as many as fit one step of a reader. The Delta is reused. Continues must hold.
 func (c *DeltaCursor) Step(v View, fn func(Delta)) {
 	if c.Node {
-		stepDeltas(c, &v, v.m.treeDeltas(), v.m.plain, fn)
+		stepDeltas(c, &v, treeDeltas(v.m), plainOf(v.m), fn)
 	} else {
-		stepDeltas(c, &v, v.m.plainDeltas(), v.m.tree, fn)
+		stepDeltas(c, &v, plainDeltas(v.m), treeOf(v.m), fn)
 	}
 }
 
@@ -109,16 +109,16 @@ type deltaCodec[R any] struct {
 	kind func(r, before *R) ChangeKind
 }
 
-func (m *Machine) plainDeltas() *deltaCodec[value] {
+func plainDeltas(m *Machine) *deltaCodec[value] {
 	return &deltaCodec[value]{
-		space: m.plain, authors: &m.authors, shape: plainShape(), bits: plainBits, write: (*encoder).value, read: (*decoder).value,
+		space: plainOf(m), authors: &m.authors, shape: plainShape(), bits: plainBits, write: (*encoder).value, read: (*decoder).value,
 		kind: func(_, _ *value) ChangeKind { return Written },
 	}
 }
 
-func (m *Machine) treeDeltas() *deltaCodec[znode] {
+func treeDeltas(m *Machine) *deltaCodec[znode] {
 	return &deltaCodec[znode]{
-		space: m.tree, authors: &m.authors, shape: treeShape(), bits: treeBits, write: (*encoder).node,
+		space: treeOf(m), authors: &m.authors, shape: treeShape(), bits: treeBits, write: (*encoder).node,
 		read: func(d *decoder, z *znode, bits byte, other *znode) { d.node(z, bits, other, &m.acls) },
 		kind: func(z, before *znode) ChangeKind {
 			if z.czxid != before.czxid {

@@ -54,9 +54,9 @@ func NewExcerpt(v View, q ExcerptQuery, floor, newest uint64) Excerpt {
 		m.excerpt.floor = max(floor, q.Seq)
 	}
 	if q.Node {
-		return (&excerpt[znode]{m: m, query: q, codec: m.treeDeltas()}).begin(v.m.treeDeltas(), newest)
+		return (&excerpt[znode]{m: m, query: q, codec: treeDeltas(m)}).begin(treeDeltas(v.m), newest)
 	}
-	return (&excerpt[value]{m: m, query: q, codec: m.plainDeltas()}).begin(v.m.plainDeltas(), newest)
+	return (&excerpt[value]{m: m, query: q, codec: plainDeltas(m)}).begin(plainDeltas(v.m), newest)
 }
 
 // excerpt implements Excerpt for one space. A version with the Seq 0 stands for none.

@@ -32,9 +32,9 @@ func (v View) PlanForget(t Subtree) (plan ForgetPlan, code Code) {
 	}
 	w := &changeWalk{browseWalk: browseWalk{view: v, steps: v.stepper()}, query: ChangeQuery{Subtree: t}}
 	if t.Node {
-		plan = lastReplaced(w, v.m.tree, func(k, before *treeVersion) bool { return changeKindOf(k, before) != unchanged })
+		plan = lastReplaced(w, treeOf(v.m), func(k, before *treeVersion) bool { return changeKindOf(k, before) != unchanged })
 	} else {
-		plan = lastReplaced(w, v.m.plain, func(_, _ *plainVersion) bool { return true })
+		plan = lastReplaced(w, plainOf(v.m), func(_, _ *plainVersion) bool { return true })
 	}
 	b := Browse(v, &command.Caller{Protocol: command.Internal})
 	it, _ := b.Item(t.Name, t.Node) // An item that does not exist has no data.
@@ -106,7 +106,7 @@ func (m *Machine) forgetKeys(floor int64) {
 	}
 	m.cmd.wroteKey = floor > m.revision
 	m.compacted = min(floor, m.cmd.rev)
-	m.plain.SetFloor(m.compacted)
+	plainOf(m).SetFloor(m.compacted)
 }
 
 // forgetNodes raises the floor of the tree. If the floor is above the present stamp, the stamp moves: the revision, or
@@ -128,7 +128,7 @@ func (m *Machine) forgetNodes(floor int64) {
 	} else {
 		h.forgetBefore(m.treeStamp())
 	}
-	m.tree.SetFloor(h.floor)
+	treeOf(m).SetFloor(h.floor)
 }
 
 // raiseFloor moves the floor to a revision between two marks. What was replaced since the first of them still counts as

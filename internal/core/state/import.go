@@ -37,14 +37,14 @@ func (i *Import) Row(kv *KeyValue, deleted bool) error {
 		return nil
 	}
 	m.seq++
-	newest := m.plain.Get(kv.Key)
+	newest := plainOf(m).Get(kv.Key)
 	switch {
 	case !deleted:
-		m.plain.Write(kv.Key, m.seq, kv.ModRevision, value{data: arena.BlobOf(kv.Value), create: kv.CreateRevision, version: kv.Version, lease: kv.Lease})
+		plainOf(m).Write(kv.Key, m.seq, kv.ModRevision, value{data: arena.BlobOf(kv.Value), create: kv.CreateRevision, version: kv.Version, lease: kv.Lease})
 	case newest == nil:
-		m.plain.InsertTombstone(kv.Key, m.seq, kv.ModRevision, value{})
+		plainOf(m).InsertTombstone(kv.Key, m.seq, kv.ModRevision, value{})
 	case !newest.Deleted():
-		m.plain.Delete(m.plain.Get(kv.Key), m.seq, kv.ModRevision, value{})
+		plainOf(m).Delete(plainOf(m).Get(kv.Key), m.seq, kv.ModRevision, value{})
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func (i *Import) Znode(path string, z *Znode) error {
 	if !reserved(path) { // The tree gets its prefix, and so its keys, when the cluster first starts.
 		n.create, n.mod = m.revision, m.revision
 	}
-	newest := m.tree.Get(path)
+	newest := treeOf(m).Get(path)
 	switch parent := m.node(ParentOf(path)); {
 	case newest != nil:
 		n.children = newest.Record.children
@@ -211,7 +211,7 @@ func (i *Import) Done(compacted, zxid int64) *Machine {
 // that have loaded a snapshot.
 func (i *Import) clearUnknownLeases() {
 	m := i.m
-	scan(m.plain, span{}, m.seq, &stepper{}, func(v *plainVersion) bool {
+	scan(plainOf(m), span{}, m.seq, &stepper{}, func(v *plainVersion) bool {
 		if m.leases.get(v.Record.lease) == nil {
 			v.Record.lease = 0 // in place: nobody has read it yet
 		}
@@ -300,7 +300,7 @@ func (v View) KeyInTree(prefix string) (key string, found bool) {
 		return "", false
 	}
 	tree, p := mountAt(prefix), v.stepper()
-	scan(v.m.plain, span{from: tree.prefix, to: tree.end}, v.seq, &p, func(kv *plainVersion) bool {
+	scan(plainOf(v.m), span{from: tree.prefix, to: tree.end}, v.seq, &p, func(kv *plainVersion) bool {
 		key, found = kv.Key(), true
 		return false
 	})

@@ -173,7 +173,7 @@ func TestTreeBehindAnImport(t *testing.T) {
 			m := importedAt(t, 1000, 0)
 			if by != "this program" {
 				m.seq++
-				m.tree.Update(m.tree.Get(configPath), m.seq, m.revision, *m.node(configPath))
+				treeOf(m).Update(treeOf(m).Get(configPath), m.seq, m.revision, *m.node(configPath))
 				m.publish()
 			}
 			if by == "an older one, which wrote the settings" {
@@ -188,7 +188,7 @@ func TestTreeBehindAnImport(t *testing.T) {
 			w.now += 10_000
 			w.make("/b")
 			auditMachine(t, w.m)
-			if floor := w.m.tree.Floor(); floor == 0 || floor > w.m.treeStamp() {
+			if floor := treeOf(w.m).Floor(); floor == 0 || floor > w.m.treeStamp() {
 				t.Errorf("prefix %q, restored by %s: the history begins at %d, and is at %d", prefix, by, floor, w.m.treeStamp())
 			}
 			sameState(t, by, reload(t, w.m), w.m)
@@ -286,7 +286,7 @@ func TestImportZnodes(t *testing.T) {
 		n := importedTree(t, m.View())
 		auditMachine(t, n)
 		gotNodes, gotStats := znodesOf(n)
-		same(t, "number of znodes", len(nodes), m.tree.Sizes().Keys)
+		same(t, "number of znodes", len(nodes), treeOf(m).Sizes().Keys)
 		same(t, "znodes", gotNodes, nodes)
 		same(t, "what clients see", gotStats, stats)
 

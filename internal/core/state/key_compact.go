@@ -12,9 +12,9 @@ func (m *Machine) compact(c *command.Compact) (Code, any) {
 		return FutureRevision, nil
 	}
 	m.cmd.settled = true
-	m.hashes.addDue(revisionSpan{floor: m.compacted, revision: c.Revision, from: m.plain.SeqAt(m.plain.Floor()), to: m.plain.SeqAt(c.Revision)})
+	m.hashes.addDue(revisionSpan{floor: m.compacted, revision: c.Revision, from: plainOf(m).SeqAt(plainOf(m).Floor()), to: plainOf(m).SeqAt(c.Revision)})
 	m.compacted = c.Revision
-	m.plain.SetFloor(c.Revision)
+	plainOf(m).SetFloor(c.Revision)
 	return OK, nil
 }
 
@@ -32,11 +32,11 @@ func (m *Machine) Reclaim(steps int, oldestPinned uint64) (more bool) {
 	if due := m.hashes.due; len(due) > 0 {
 		oldestPlain = min(oldestPlain, due[0].from)
 	}
-	plain := m.plain.Reclaim(steps, oldestPlain)
+	plain := plainOf(m).Reclaim(steps, oldestPlain)
 	if !plain && m.freesFloor() {
-		plain = m.plain.ReclaimAtFloor(steps, oldestPlain)
+		plain = plainOf(m).ReclaimAtFloor(steps, oldestPlain)
 	}
-	tree := m.tree.Reclaim(steps, oldestPinned)
-	unpacked := m.plain.Pack(steps, oldestPinned)
+	tree := treeOf(m).Reclaim(steps, oldestPinned)
+	unpacked := plainOf(m).Pack(steps, oldestPinned)
 	return m.SettleDeleted(steps) || plain || tree || unpacked
 }

@@ -31,9 +31,9 @@ func (rd *rangeRead) count(s span) (sum int64, code Code) {
 	switch {
 	case rd.view.txn || s.single:
 	case !m.mount.coversSpan(s):
-		known, ok = countKeys(m.plain, rd.seq, &rd.steps, mvcc.KeyRange{From: s.from, To: s.to})
+		known, ok = countKeys(plainOf(m), rd.seq, &rd.steps, mvcc.KeyRange{From: s.from, To: s.to})
 	case m.readsAll(rd.caller):
-		known, ok = countKeys(m.tree, rd.seq, &rd.steps, pathsWithKeys(m.mount.paths(s))...)
+		known, ok = countKeys(treeOf(m), rd.seq, &rd.steps, pathsWithKeys(m.mount.paths(s))...)
 	}
 	if ok {
 		rd.current(m.floorOf(s))

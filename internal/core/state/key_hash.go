@@ -40,7 +40,7 @@ func (v View) HashKV(revision int64) (KVHash, Code) {
 	if due, known := v.m.hashes.dueAt(revision); known && revision > 0 {
 		return due.hash(v), OK
 	}
-	plain, floor := v.m.plain, v.m.compacted
+	plain, floor := plainOf(v.m), v.m.compacted
 	switch {
 	case revision > 0 && revision < floor:
 		return KVHash{}, Compacted
@@ -92,7 +92,7 @@ func (h *kvHash) survivors(v View, floor int64, seq uint64) {
 		kv  *plainVersion
 	}
 	p, all := v.stepper(), []survivor(nil)
-	scan(v.m.plain, span{}, seq, &p, func(kv *plainVersion) bool {
+	scan(plainOf(v.m), span{}, seq, &p, func(kv *plainVersion) bool {
 		if kv.Rev <= floor {
 			all = append(all, survivor{kv.Seq(), kv})
 		}
@@ -106,7 +106,7 @@ func (h *kvHash) survivors(v View, floor int64, seq uint64) {
 
 // changes hashes the changes after sequence number from, up to and including to.
 func (h *kvHash) changes(v View, from, to uint64) {
-	eachChange(v, v.m.plain, from, to, h.next)
+	eachChange(v, plainOf(v.m), from, to, h.next)
 }
 
 // eachChange calls fn for each change of a space after sequence number from, up to and including to, in order. fn

@@ -69,7 +69,7 @@ func TestSimilarVersionsTakeLittleMemory(t *testing.T) {
 		w.m.Reclaim(10, w.m.seq)
 	}
 	for _, when := range []string{"written", "loaded"} {
-		if used, all := heap()-before, w.m.plain.Sizes().History; used > all/10 {
+		if used, all := heap()-before, plainOf(w.m).Sizes().History; used > all/10 {
 			t.Errorf("%s: %d bytes of history take %d", when, all, used)
 		}
 		w.m = reload(t, w.m)

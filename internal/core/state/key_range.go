@@ -56,7 +56,7 @@ type rangeRead struct {
 func (rd *rangeRead) each(s span, fn func(row) bool) Code {
 	m := rd.view.m
 	if !m.mount.coversSpan(s) {
-		scan(m.plain, s, rd.seq, &rd.steps, func(v *plainVersion) bool {
+		scan(plainOf(m), s, rd.seq, &rd.steps, func(v *plainVersion) bool {
 			return rd.current(m.compacted) && fn(plainRow(v))
 		})
 		rd.current(m.compacted)
@@ -98,7 +98,7 @@ func (rd *rangeRead) mayRead(v *treeVersion) Code {
 		return code
 	}
 	if m := rd.view.m; m.level >= command.LevelLastACL {
-		newest, _ := m.tree.AtOrTombstone(m.tree.Get(v.Key()), rd.view.seq)
+		newest, _ := treeOf(m).AtOrTombstone(treeOf(m).Get(v.Key()), rd.view.seq)
 		if code := rd.listAllows(cmp.Or(m.lastOfLife(newest, v.Seq(), v.Record.czxid), v).Record.acl); code != OK {
 			return code
 		}
@@ -113,7 +113,7 @@ func (rd *rangeRead) mayRead(v *treeVersion) Code {
 // deleting a secret must give nobody the right to read it. Below feature level 6 it is nil then. The caller has found
 // an older version at or above the floor, so all members still have the newest one.
 func (v View) latestList(path string) *accessList {
-	newest, _ := v.m.tree.AtOrTombstone(v.m.tree.Get(path), v.seq)
+	newest, _ := treeOf(v.m).AtOrTombstone(treeOf(v.m).Get(path), v.seq)
 	if newest == nil || newest.Deleted() && v.m.level < command.LevelEdits {
 		return nil
 	}
@@ -135,9 +135,9 @@ func (v View) seqAt(rev int64, s span) (uint64, Code) {
 	case rev < v.m.floorOf(s):
 		return 0, Compacted
 	case v.m.mount.coversSpan(s):
-		return min(v.seq, v.m.tree.SeqAt(rev)), OK
+		return min(v.seq, treeOf(v.m).SeqAt(rev)), OK
 	default:
-		return min(v.seq, v.m.plain.SeqAt(rev)), OK
+		return min(v.seq, plainOf(v.m).SeqAt(rev)), OK
 	}
 }
 
@@ -208,7 +208,7 @@ func (rd *rangeRead) gather(s span, rc *rangeCollector) (code Code) {
 // fetchKey answers a Range of one plain key, the most frequent request.
 func (v View) fetchKey(r *command.Range, seq uint64, res *RangeResult) (read int) {
 	p := v.stepper()
-	found := keyAt(v.m.plain, r.Key, seq, &p)
+	found := keyAt(plainOf(v.m), r.Key, seq, &p)
 	if found == nil {
 		return p.scanned
 	}

@@ -135,7 +135,7 @@ func TestCompact(t *testing.T) {
 	read(9, Compacted)
 	read(10, OK)
 	var tombstones int
-	s.m.plain.Changes(10, func(v *plainVersion) bool {
+	plainOf(s.m).Changes(10, func(v *plainVersion) bool {
 		if v.Key() == "b" && v.Deleted() {
 			tombstones++
 		}

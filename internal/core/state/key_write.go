@@ -29,14 +29,14 @@ func (m *Machine) checkPut(c *command.Put) Code {
 }
 
 // liveKey returns the newest version of a plain key; nil if there is none.
-func (m *Machine) liveKey(key string) *plainVersion { return m.plain.Get(key).Live() }
+func (m *Machine) liveKey(key string) *plainVersion { return plainOf(m).Get(key).Live() }
 
 // putOne writes a key that checkPut has passed. Within a txn the key may have been deleted since.
 func (m *Machine) putOne(c *command.Put) (Code, any) {
 	if m.inTree(c.Key) {
 		return m.putNodeKey(c)
 	}
-	newest := m.plain.Get(c.Key)
+	newest := plainOf(m).Get(c.Key)
 	old := newest.Live()
 	if old == nil && (c.IgnoreValue || c.IgnoreLease) {
 		return KeyNotFound, nil
@@ -91,7 +91,7 @@ func (m *Machine) deleteRange(c *command.DeleteRange) (Code, any) {
 // more are left.
 func (m *Machine) collect(s *span, fn func(*plainVersion)) (more bool) {
 	if s.single {
-		if v := m.plain.Get(s.from).Live(); v != nil {
+		if v := plainOf(m).Get(s.from).Live(); v != nil {
 			fn(v)
 		}
 		return false
@@ -104,16 +104,16 @@ func (m *Machine) collect(s *span, fn func(*plainVersion)) (more bool) {
 			s.from, more = newest.Key(), true
 			return false
 		}
-		countKey(m.plain, newest, &m.steps)
+		countKey(plainOf(m), newest, &m.steps)
 		if v := newest.Live(); v != nil {
 			fn(v)
 		}
 		return true
 	}
 	if m.cmd.kind == command.KindDeleteRange {
-		m.plain.AscendLive(s.from, visit)
+		plainOf(m).AscendLive(s.from, visit)
 	} else {
-		m.plain.Ascend(s.from, visit) // In a txn, keys that are deleted already count for txnScanMax.
+		plainOf(m).Ascend(s.from, visit) // In a txn, keys that are deleted already count for txnScanMax.
 	}
 	return more
 }

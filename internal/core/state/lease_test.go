@@ -85,7 +85,7 @@ func TestLeaseRevoke(t *testing.T) {
 		t.Errorf("revision %d, want %d: all keys go at one", r.Revision, rev+1)
 	}
 	var gone []string
-	s.m.plain.Changes(rev+1, func(v *plainVersion) bool {
+	plainOf(s.m).Changes(rev+1, func(v *plainVersion) bool {
 		if v.Deleted() && v.Rev == rev+1 {
 			gone = append(gone, v.Key())
 		}

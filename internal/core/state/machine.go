@@ -79,9 +79,9 @@ type Machine struct {
 
 	aclExcess int64 // the excess of the access lists of all live znodes
 
-	plain  *mvcc.Space[value] // by key
-	tree   *mvcc.Space[znode] // by path: "/", "/a", "/a/b"
-	leases leaseTable         // sessions and leases
+	plain  any        // see plainOf
+	tree   any        // see treeOf
+	leases leaseTable // sessions and leases
 	acls   aclTable
 	tables
 

@@ -58,7 +58,7 @@ func (m *Machine) updateConfigNode(next Membership) {
 	if lines == configLines(m.members) || !next.isNumbered() {
 		return
 	}
-	newest := m.tree.Get(configPath)
+	newest := treeOf(m).Get(configPath)
 	z := newest.Record
 	z.data = configData(lines, m.cmd.zxid)
 	z.mzxid, z.mtime = m.cmd.zxid, m.clock.now

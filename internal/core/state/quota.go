@@ -70,16 +70,16 @@ func (m *Machine) countList(old, next *accessList) {
 // plainBytes returns the logical size of plain keys, their history, and the etcd leases.
 func (m *Machine) plainBytes() int64 {
 	leases := len(m.leases.byID) - m.leases.sessions
-	sizes := m.plain.Sizes()
+	sizes := plainOf(m).Sizes()
 	if m.freesFloor() {
-		sizes.History = m.plain.HistoryAboveFloor()
+		sizes.History = plainOf(m).HistoryAboveFloor()
 	}
 	return sizes.Live + sizes.History + int64(leases)*leaseBytes
 }
 
 // treeBytes returns the logical size of the znodes, their history, and the sessions.
 func (m *Machine) treeBytes() int64 {
-	size := m.tree.Sizes().Live + m.treeHistory.bytes() + int64(m.leases.sessions)*leaseBytes
+	size := treeOf(m).Sizes().Live + m.treeHistory.bytes() + int64(m.leases.sessions)*leaseBytes
 	if m.level >= command.LevelCommandBounds {
 		size += m.aclExcess
 	}
@@ -171,6 +171,6 @@ type Sizes struct {
 func (v View) Sizes() Sizes {
 	return Sizes{
 		Plain: v.m.plainBytes(), Tree: v.m.treeBytes(),
-		PlainLive: v.m.plain.Sizes().Live, TreeLive: v.m.tree.Sizes().Live,
+		PlainLive: plainOf(v.m).Sizes().Live, TreeLive: treeOf(v.m).Sizes().Live,
 	}
 }

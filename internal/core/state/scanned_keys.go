@@ -15,9 +15,9 @@ func (v View) ScannedKeys(c command.Command) int { return scannedKeys(c, v.m.liv
 func (m *Machine) liveKeys(s span) int {
 	if m.spanInTree(s) {
 		s = m.mount.paths(s)
-		return mvcc.NewCount(m.tree, m.seq, mvcc.KeyRange{From: s.from, To: s.to}).Now()
+		return mvcc.NewCount(treeOf(m), m.seq, mvcc.KeyRange{From: s.from, To: s.to}).Now()
 	}
-	return mvcc.NewCount(m.plain, m.seq, mvcc.KeyRange{From: s.from, To: s.to}).Now()
+	return mvcc.NewCount(plainOf(m), m.seq, mvcc.KeyRange{From: s.from, To: s.to}).Now()
 }
 
 func scannedKeys(c command.Command, count func(span) int) (n int) {

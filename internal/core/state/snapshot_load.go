@@ -111,10 +111,10 @@ func (l *loader) record(kind uint8, data []byte) error {
 	case recordLeases:
 		l.leases(d)
 	case recordPlain:
-		l.plain = loadKey(l, l.m.plain, l.plain[:0], &l.value)
+		l.plain = loadKey(l, plainOf(l.m), l.plain[:0], &l.value)
 	case recordTree:
 		l.node.across.acl, l.node.bySeq = l.acl, l.m.mount.prefix == ""
-		l.tree = loadKey(l, l.m.tree, l.tree[:0], &l.node)
+		l.tree = loadKey(l, treeOf(l.m), l.tree[:0], &l.node)
 		if n := len(l.tree); n > 0 && l.format >= formatSplitKeys {
 			l.acl = l.tree[n-1].Record.acl
 		}
@@ -125,9 +125,9 @@ func (l *loader) record(kind uint8, data []byte) error {
 		if l.format >= formatHashes {
 			l.m.hashes.known = d.hashes()
 		}
-		l.m.plain.LoadDone(l.plainFloor, l.plainFloorSeq)
-		l.m.tree.LoadDone(l.treeFloor, l.treeFloorSeq)
-		l.m.tree.OpenFloor()
+		plainOf(l.m).LoadDone(l.plainFloor, l.plainFloorSeq)
+		treeOf(l.m).LoadDone(l.treeFloor, l.treeFloorSeq)
+		treeOf(l.m).OpenFloor()
 		l.done = true
 	default:
 		d.fail()
@@ -257,14 +257,14 @@ const noCount = -1
 
 // relink attaches keys and znodes to their leases again, and lists the znodes that may be reaped.
 func (m *Machine) relink() {
-	scan(m.plain, span{}, m.seq, &stepper{}, func(v *plainVersion) bool {
+	scan(plainOf(m), span{}, m.seq, &stepper{}, func(v *plainVersion) bool {
 		if l := m.leases.get(v.Record.lease); l != nil {
 			l.keys = attach(l.keys, v.Key())
 		}
 		return true
 	})
 	m.aclExcess = 0
-	scan(m.tree, span{}, m.seq, &stepper{}, func(v *treeVersion) bool {
+	scan(treeOf(m), span{}, m.seq, &stepper{}, func(v *treeVersion) bool {
 		m.aclExcess += v.Record.acl.excess
 		if l := m.leases.get(v.Record.owner); l != nil {
 			l.nodes = attach(l.nodes, v.Key())

@@ -44,7 +44,7 @@ func TestLoadSharesData(t *testing.T) {
 	s.want(OK, &command.Create{Path: "/p", Data: []byte("data"), ACL: openList(), TTL: command.NoTTL})
 	s.make("/p/a", "/p/b")
 	n := reload(t, s.m)
-	v := n.tree.Get("/p")
+	v := treeOf(n).Get("/p")
 	if p := v.Prev(); p == nil || &p.Record.data[0] != &v.Record.data[0] || p.Record.acl != v.Record.acl {
 		t.Error("two versions do not share what they have in common")
 	}
@@ -84,7 +84,7 @@ func TestExportWhileApplying(t *testing.T) {
 	if _, err := Load(got, 2); err != nil {
 		t.Error(err)
 	}
-	if s.m.Reclaim(1<<20, s.m.View().Seq()); s.m.plain.Get("k0767").Prev() != nil {
+	if s.m.Reclaim(1<<20, s.m.View().Seq()); plainOf(s.m).Get("k0767").Prev() != nil {
 		t.Error("nothing was reclaimed after the snapshot")
 	}
 	s.audit()

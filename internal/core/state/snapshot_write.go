@@ -38,18 +38,18 @@ func (m *Machine) Export(v View, w Sink) error {
 	x := &export{view: v, sink: w, format: m.formatOf()}
 	x.steps = stepper{bounds: &m.bounds, yield: x.flush}
 	plain := spaceFormat[value]{
-		kind: recordPlain, floor: m.plain.Floor(), data: valueData, bits: plainBits, write: (*encoder).value,
+		kind: recordPlain, floor: plainOf(m).Floor(), data: valueData, bits: plainBits, write: (*encoder).value,
 		across: func(*value) value { return value{} }, freesFloor: m.freesFloor(),
 	}
 	tree := spaceFormat[znode]{
-		kind: recordTree, floor: m.tree.Floor(), data: nodeData, bits: treeBits, write: (*encoder).node,
+		kind: recordTree, floor: treeOf(m).Floor(), data: nodeData, bits: treeBits, write: (*encoder).node,
 		across: func(last *znode) znode { return acrossNodes(last, x.format) },
 	}
 	past := m.hashes
 	x.state(m)
 	x.leases(m.leases.copied())
-	exportSpace(x, m.plain, plain)
-	exportSpace(x, m.tree, tree)
+	exportSpace(x, plainOf(m), plain)
+	exportSpace(x, treeOf(m), tree)
 	x.end(past)
 	x.flush()
 	if x.err != nil {
@@ -172,9 +172,9 @@ func (x *export) state(m *Machine) {
 	e.uint(m.term)
 	e.ints(m.clock.now, m.revision, m.zxid)
 	e.uint(m.seq)
-	e.ints(m.compacted, m.plain.Floor(), m.tree.Floor())
-	e.uint(m.plain.SeqAt(m.plain.Floor()))
-	e.uint(m.tree.SeqAt(m.tree.Floor()))
+	e.ints(m.compacted, plainOf(m).Floor(), treeOf(m).Floor())
+	e.uint(plainOf(m).SeqAt(plainOf(m).Floor()))
+	e.uint(treeOf(m).SeqAt(treeOf(m).Floor()))
 	e.bool(m.bootstrapped)
 	e.settings(&m.settings)
 	e.history(&m.treeHistory, x.format)

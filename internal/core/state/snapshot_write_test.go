@@ -46,7 +46,7 @@ func TestRecordsAreBounded(t *testing.T) {
 	sameState(t, "loaded", n, s.m)
 	sameHistory(t, n, s.m)
 	auditMachine(t, n)
-	for v := n.tree.Get("/p"); v.Prev() != nil; v = v.Prev() {
+	for v := treeOf(n).Get("/p"); v.Prev() != nil; v = v.Prev() {
 		if &v.Record.data[0] != &v.Prev().Record.data[0] || v.Record.acl != v.Prev().Record.acl {
 			t.Fatalf("version %d does not share what it has in common with the one before", v.Seq())
 		}

@@ -75,7 +75,7 @@ func (v View) Index() (index, term uint64) { return v.index, v.term }
 // returns false if what the view needs may have been freed.
 func (v View) TreeAt(seq uint64, zxid int64) (View, bool) {
 	v.seq, v.zxid = seq, zxid
-	return v, v.m.tree.CanRead(seq)
+	return v, treeOf(v.m).CanRead(seq)
 }
 
 // Time returns the time of the state, in milliseconds since the Unix epoch.

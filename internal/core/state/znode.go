@@ -28,10 +28,10 @@ func (m *Machine) rewriteZnode(old *treeVersion, z znode) {
 
 // removeZnode deletes an existing znode that has no children.
 func (m *Machine) removeZnode(path string) {
-	newest := m.tree.Get(path)
+	newest := treeOf(m).Get(path)
 	path, z := newest.Key(), &newest.Record
 	m.removeNode(newest)
-	parentACL := m.countChild(m.tree.Get(ParentOf(path)), -1)
+	parentACL := m.countChild(treeOf(m).Get(ParentOf(path)), -1)
 	if z.kind == ephemeral {
 		m.detachNode(z.owner, path)
 	}
@@ -124,7 +124,7 @@ func (m *Machine) setData(c *command.SetData) (Code, any) {
 	if validPath(c.Path) != "" {
 		return BadArguments, nil
 	}
-	newest := m.tree.Get(c.Path)
+	newest := treeOf(m).Get(c.Path)
 	z := nodeOf(newest)
 	switch {
 	case z == nil:

@@ -16,7 +16,7 @@ func (m *Machine) removeTree(c *command.DeleteTree) Code {
 	if !ok || isSpecial(c.Path) || m.level < command.LevelClickHouse {
 		return BadArguments
 	}
-	parent, root := m.node(parentPath), m.tree.Get(c.Path)
+	parent, root := m.node(parentPath), treeOf(m).Get(c.Path)
 	switch {
 	case parent == nil:
 		return OK

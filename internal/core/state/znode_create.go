@@ -11,7 +11,7 @@ import (
 // createZnode creates a znode. Of z it uses data, acl, kind, owner and ttl; the rest follows from the present command.
 // The data is copied. The parent must exist, and path must be valid and free. It returns the stored version.
 func (m *Machine) createZnode(path string, z znode) *treeVersion {
-	return m.createBelow(m.tree.Get(ParentOf(path)), path, m.tree.Get(path), z)
+	return m.createBelow(treeOf(m).Get(ParentOf(path)), path, treeOf(m).Get(path), z)
 }
 
 // createBelow is createZnode for a caller that has looked up the parent and the newest version of the path.
@@ -143,7 +143,7 @@ func (m *Machine) create(c *command.Create) (Code, any) {
 	if !ok {
 		return InvalidACL, nil
 	}
-	parentVersion := m.tree.Get(parentPath)
+	parentVersion := treeOf(m).Get(parentPath)
 	parent := nodeOf(parentVersion)
 	if parent == nil {
 		return NoNode, nil
@@ -158,7 +158,7 @@ func (m *Machine) create(c *command.Create) (Code, any) {
 	if validPath(path) != "" || m.tooDeep(path) {
 		return BadArguments, nil
 	}
-	newest := m.tree.Get(path)
+	newest := treeOf(m).Get(path)
 	if c.IfMissing && newest.Live() != nil {
 		return OK, &Unchanged{Path: path}
 	}

@@ -108,7 +108,7 @@ func (m *Machine) moveTreeFloor() {
 	if m.level >= command.LevelLongHistory {
 		every = max(every, m.settings.TreeHistory/marksMax)
 	}
-	stamp, live := m.treeStamp(), m.tree.Sizes().Live
+	stamp, live := m.treeStamp(), treeOf(m).Sizes().Live
 	limit := h.limit(live)
 	if m.level >= command.LevelDeclarations && m.checkTreeQuota(int(m.settings.TreeQuotaBytes/8)) != OK {
 		every, limit = 0, 0 // in a nearly full tree, deletions make room at once
@@ -124,5 +124,5 @@ func (m *Machine) moveTreeFloor() {
 		h.bytes() > 0 && (h.bytes() > markBytes || m.checkTreeQuota(markBytes) != OK) {
 		m.revision++
 	}
-	m.tree.SetFloor(h.floor)
+	treeOf(m).SetFloor(h.floor)
 }

@@ -67,7 +67,7 @@ func TestTreeFloorWithoutMount(t *testing.T) {
 	for s.m.Reclaim(10, s.m.View().Seq()) {
 	}
 	n := 0
-	for v := s.m.tree.Get("/a"); v != nil; v = v.Prev() {
+	for v := treeOf(s.m).Get("/a"); v != nil; v = v.Prev() {
 		n++
 	}
 	if n > 13 {
@@ -96,7 +96,7 @@ func TestHistoryAtOneRevision(t *testing.T) {
 			for s.m.Reclaim(10, s.m.View().Seq()) {
 			}
 			kept := int64(0)
-			for v := s.m.tree.Get("/").Prev(); v != nil; v = v.Prev() {
+			for v := treeOf(s.m).Get("/").Prev(); v != nil; v = v.Prev() {
 				kept += int64(len(v.Record.data))
 			}
 			if kept > tt.kept || kept > s.m.treeHistory.bytes()+size {

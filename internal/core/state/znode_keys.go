@@ -115,7 +115,7 @@ func (m *Machine) scanNodes(s span, seq uint64, p *stepper, fn func(*treeVersion
 	const behindSystem = systemPath + "0" // '0' follows '/'
 	if s.single {
 		if !reserved(s.from) {
-			scan(m.tree, s, seq, p, fn)
+			scan(treeOf(m), s, seq, p, fn)
 		}
 		return
 	}
@@ -131,9 +131,9 @@ func (m *Machine) scanNodes(s span, seq uint64, p *stepper, fn func(*treeVersion
 	if high.from < behindSystem {
 		high.from = behindSystem
 	}
-	scan(m.tree, low, seq, p, keys)
+	scan(treeOf(m), low, seq, p, keys)
 	if on {
-		scan(m.tree, high, seq, p, keys)
+		scan(treeOf(m), high, seq, p, keys)
 	}
 }
 
@@ -189,7 +189,7 @@ func (m *Machine) putNodeKey(c *command.Put) (Code, any) {
 	if code := m.mayGrow(path, len(data), z); code != OK {
 		return m.refuse(code, c.Key, "quota exceeded"), nil
 	}
-	m.setZnode(m.tree.Get(path), data)
+	m.setZnode(treeOf(m).Get(path), data)
 	if !c.PrevKV {
 		return OK, m.plainPut
 	}

@@ -470,7 +470,7 @@ func TestEvents(t *testing.T) {
 	if diff := cmp.Diff(want, w.out.Events[0]); diff != "" {
 		t.Errorf("set: %s", diff)
 	}
-	if unsafe.StringData(w.out.Events[0].Path) != unsafe.StringData(w.m.tree.Get("/p/n").Key()) {
+	if unsafe.StringData(w.out.Events[0].Path) != unsafe.StringData(treeOf(w.m).Get("/p/n").Key()) {
 		t.Error("the event keeps the log entry alive")
 	}
 	w.want(OK, &command.SetACL{Path: "/p/n", ACL: openList(), Version: 0})

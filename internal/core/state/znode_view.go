@@ -28,7 +28,7 @@ func (v View) znode(path string) *znode {
 	if path == "" {
 		path = rootPath
 	}
-	n := getAt(v.m.tree, path, v.seq)
+	n := getAt(treeOf(v.m), path, v.seq)
 	if n == nil {
 		return nil
 	}
@@ -131,7 +131,7 @@ func (v View) CountDescendants(c *command.Caller, path string) (int32, Code) {
 	if path == rootPath {
 		below = mvcc.KeyRange{From: rootPath + "\x00"}
 	}
-	if sum, ok := countKeys(v.m.tree, v.seq, &p, below); ok {
+	if sum, ok := countKeys(treeOf(v.m), v.seq, &p, below); ok {
 		return n + int32(sum), OK
 	}
 	v.m.walkBelow(path, v.seq, func(string, *znode) bool {
@@ -158,7 +158,7 @@ func (v View) Ephemerals(session int64) []string {
 			p.step(0) // What goes meanwhile is among the changes below.
 		}
 	}
-	eachChange(v, v.m.tree, v.seq, v.m.seq, func(n *treeVersion) int {
+	eachChange(v, treeOf(v.m), v.seq, v.m.seq, func(n *treeVersion) int {
 		add(n.Key())
 		return 0
 	})
@@ -177,7 +177,7 @@ func (v View) Session(id int64) (Session, bool) {
 
 // NodeCount returns the number of znodes as ZooKeeper counts them in srvr, stat and mntr, where the root counts twice.
 // Unlike the rest of the view, it is the present number.
-func (v View) NodeCount() int { return v.m.tree.Sizes().Keys + 1 }
+func (v View) NodeCount() int { return treeOf(v.m).Sizes().Keys + 1 }
 
 // rootIfEmpty turns the empty path into the root's.
 func rootIfEmpty(path string) string {

@@ -25,13 +25,13 @@ type visit func(path string, z *znode) bool
 // walkChildren calls fn for each child of the znode at path, at the sequence number seq, in the byte order of names.
 // Between the steps of p it lets others run, with no iteration open.
 func (m *Machine) walkChildren(path string, seq uint64, fn visit, p *stepper) {
-	w := walk{tree: m.tree, seq: seq, fn: fn, steps: p, childrenOnly: true}
+	w := walk{tree: treeOf(m), seq: seq, fn: fn, steps: p, childrenOnly: true}
 	w.run(path)
 }
 
 // walkBelow is like walkChildren for all descendants of the znode, in the order of paths.
 func (m *Machine) walkBelow(path string, seq uint64, fn visit, p *stepper) {
-	w := walk{tree: m.tree, seq: seq, fn: fn, steps: p}
+	w := walk{tree: treeOf(m), seq: seq, fn: fn, steps: p}
 	w.run(path)
 }
 
