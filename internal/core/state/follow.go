@@ -151,20 +151,6 @@ func (m *Machine) ownTree() {
 	}
 }
 
-// isTreeUnused reports whether no client has ever written a znode.
-func (m *Machine) isTreeUnused() bool {
-	if m.node(rootPath).children > 1 { // the usual case, without the cost of a new machine
-		return false
-	}
-	fresh := New(0)
-	for _, path := range [...]string{rootPath, systemPath, quotaPath} {
-		if now, first := m.node(path), fresh.node(path); now.version != first.version || now.aversion != first.aversion || now.creates != first.creates {
-			return false
-		}
-	}
-	return treeOf(m).Sizes().Keys == treeOf(fresh).Sizes().Keys
-}
-
 // checksumTree computes ZooKeeper's checksum of the tree.
 func (m *Machine) checksumTree() (sum int64) {
 	scan(treeOf(m), span{}, m.seq, &m.steps, func(v *treeVersion) bool {

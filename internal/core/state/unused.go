@@ -6,13 +6,18 @@ package state
 // A member may give up such data for those of others. So each write leaves a trace here, also if its key was deleted
 // again.
 func (v View) IsUnused() bool {
-	fresh := New(0)
-	for _, path := range []string{rootPath, systemPath, quotaPath, configPath} {
-		now, first := v.m.node(path), fresh.node(path)
-		if now == nil || now.version != first.version || now.aversion != first.aversion || now.creates != first.creates {
-			return false
-		}
-	}
 	n := v.Count()
-	return v.revision == fresh.revision && n.Keys == 0 && n.Leases == 0 && n.Nodes == fresh.View().Count().Nodes && v.m.auth.Revision == fresh.auth.Revision
+	return v.revision == 1 && n.Keys == 0 && n.Leases == 0 && v.m.auth.Revision == 1 && v.m.isTreeUnused() && v.m.isUnwritten(configPath, -1)
+}
+
+// isTreeUnused reports whether no client has ever written a znode.
+func (m *Machine) isTreeUnused() bool {
+	const systemNodes = 4 // see createSystemNodes
+	return treeOf(m).Sizes().Keys == systemNodes && m.isUnwritten(rootPath, 0) && m.isUnwritten(systemPath, 0) && m.isUnwritten(quotaPath, 0)
+}
+
+// isUnwritten reports whether a system znode still has its first version, and never got a child.
+func (m *Machine) isUnwritten(path string, first int32) bool {
+	z := m.node(path)
+	return z != nil && z.version == first && z.aversion == first && z.creates == 0
 }
