@@ -33,8 +33,9 @@ var followOperations = map[string]string{
 
 func (d handlers) following(w http.ResponseWriter, r *http.Request, _ command.Caller) {
 	if d.requireLeader(w) {
+		clients := d.follower.CountClients(r.Context()) // first, because a single server tells its zxid too
 		now := d.follower.Describe()
-		now.Clients = d.follower.CountClients(r.Context())
+		now.Clients = clients
 		answer(w, http.StatusOK, now)
 	}
 }

@@ -120,8 +120,8 @@ func (a followerAdmin) Describe() api.Following {
 		out.NotEmpty = isNew && !v.CanBecomeCopy()
 		out.Phase, out.Servers, out.Zxid = phaseNames[now.Phase], now.Servers, fmt.Sprintf("%#x", v.Zxid())
 		out.ReadOnly = now.IsCopy() && (flags.ReadOnly || zkfollow.ReadsFiles(now.Servers))
-		if now.DiffersSince != 0 {
-			out.Differs = fmt.Sprintf("%#x", now.DiffersSince)
+		if since := record.DiffersSince(&now); since != 0 {
+			out.Differs = fmt.Sprintf("%#x", since)
 		}
 		if status.Sent>>32 == v.Zxid()>>32 {
 			out.Missing = max(0, status.Sent-v.Zxid())

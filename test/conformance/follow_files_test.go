@@ -3,11 +3,13 @@ package conformance
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/go-zookeeper/zk"
 	"github.com/google/go-cmp/cmp"
@@ -62,9 +64,7 @@ func TestFollowFiles(t *testing.T) {
 	waittest.Eventually(t, "okapi has all znodes with their Stats", func() string {
 		return cmp.Diff(describeZnodes(t, there), describeZnodes(t, here))
 	})
-	if answer := tools.RunOkapi(t, "follow", "status", "--endpoints", copied.Client); !strings.Contains(answer.Out, "; clients can only read here; clients at the ZooKeeper itself: 1\n") {
-		t.Errorf("okapi follow status: %v", answer)
-	}
+	trial{Cluster: to, t: t}.await("; clients can only read here; clients at the ZooKeeper itself: 1\n", "follow status")
 	if _, err := here.Create("/here", nil, 0, zk.WorldACL(zk.PermAll)); err == nil || errors.Is(err, zk.ErrNodeExists) {
 		t.Errorf("a client writes at okapi: %v", err)
 	}
@@ -124,4 +124,50 @@ func TestFollowFilesAfterPurge(t *testing.T) {
 	o.Start()
 	o.await("0\n1\n2\n3\n4\n5\n6\n", "ls /orders")
 	o.await("equal at", "follow status")
+}
+
+// Each start of a standalone server begins a log. okapi reads all that it has missed. When the server moves to another
+// directory, okapi refuses a cutover until it reads that one.
+func TestFollowFilesOfRestartedServer(t *testing.T) {
+	source := harness.NewZooKeeper(t, harness.RequireJars(t), "-Dzookeeper.preAllocSize=100")
+	startAndCreate := func(path string) {
+		source.Start()
+		source.WaitReady()
+		conn := connectZK(t, source.ZooKeeper)
+		defer conn.Close()
+		succeed(t, errorOf(createAt(conn, path)))
+	}
+	o := trial{Cluster: harness.NewCluster(t, tools, 1), t: t}
+	follow := func(dir string) {
+		o.Members[0].Join(append(harness.Identity(o.Members[0]), "--follow-zookeeper", dir+","+source.ZooKeeper)...)
+		o.Start()
+		o.await("clients can only read here; clients at", "follow status") // It is equal, and has reached the server.
+	}
+	startAndCreate("/orders")
+	follow(source.DataDir)
+	o.Terminate()
+	for n := range 2 {
+		source.Kill()
+		startAndCreate(fmt.Sprint("/orders/", n))
+	}
+	succeed(t, os.Chtimes(source.DataDir+"/version-2", time.Time{}, time.Now().Add(-time.Hour)))
+	follow(source.DataDir)
+	o.want("0\n1\n", "ls /orders")
+
+	source.Kill()
+	moved := t.TempDir()
+	succeed(t, os.CopyFS(moved, os.DirFS(source.DataDir)))
+	harness.Configure(source, "dataDir="+moved)
+	startAndCreate("/orders/2")
+	o.await("if its directories have moved", "follow status")
+	o.want("A cutover is refused", "follow finish --dry-run")
+	source.Kill()
+	o.want("if its directories have moved", "follow finish")
+
+	o.Terminate()
+	startAndCreate("/orders/3")
+	follow(moved)
+	source.Kill()
+	o.want("belong to this cluster now", "follow finish")
+	o.want("0\n1\n2\n3\n", "ls /orders")
 }

@@ -36,6 +36,9 @@ type Record struct {
 	// SnapshotZxid is the zxid of the last ZooKeeper snapshot that okapi has begun to copy. After an interruption, the
 	// state has parts of it, and a zxid of its own.
 	SnapshotZxid int64 `json:"snapshot_zxid,omitempty"`
+	// SnapshotDiffers says that this snapshot did not match the ZooKeeper's digest. It holds until the state gets a
+	// digest to compare.
+	SnapshotDiffers bool `json:"snapshot_differs,omitempty"`
 	// Ensemble has the server lines that the leader of a ZooKeeper has sent last.
 	Ensemble string `json:"ensemble,omitempty"`
 	// ReplacedAt is state.Following.ReplacedAt before the first undo since the cutover. An undo that fails moves that.
@@ -65,6 +68,14 @@ type Record struct {
 	// HadLeases says that the cluster had leases when it was told to follow an etcd. Only Resume clears that, or the
 	// removal of the flags. Otherwise following would begin by surprise, while the last registered instance restarts.
 	HadLeases bool `json:"had_leases,omitempty"`
+}
+
+// DiffersSince returns the zxid from which the copy of a ZooKeeper is known to have another digest, or 0.
+func (r *Record) DiffersSince(now *state.Following) int64 {
+	if r.SnapshotDiffers && now.Phase == command.Following && now.DiffersSince == 0 {
+		return r.SnapshotZxid
+	}
+	return now.DiffersSince
 }
 
 // Flags are the flags of one member. They count for the whole cluster.

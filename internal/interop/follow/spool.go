@@ -21,8 +21,8 @@ import (
 type Spool struct {
 	file *os.File
 	most int64 // bytes
-	// added gets a value when there is something new.
-	added chan struct{}
+	// added gets a value when there is something new, and emptied when all was taken out.
+	added, emptied chan struct{}
 
 	mu            sync.Mutex
 	written, read int64 // offsets in the file
@@ -50,7 +50,7 @@ func NewSpool(folder string, most int64) (*Spool, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Spool{file: file, most: most, added: make(chan struct{}, 1)}, nil
+	return &Spool{file: file, most: most, added: make(chan struct{}, 1), emptied: make(chan struct{}, 1)}, nil
 }
 
 // UnnamedFile makes a file that is deleted when it is closed.
@@ -87,6 +87,24 @@ func (s *Spool) Add(e SpoolEvent) error {
 	s.written += int64(n)
 	wait.Signal(s.added)
 	return nil
+}
+
+// AwaitRoom waits until the next event would begin within the first bytes of the file. It is for a source that keeps
+// its events on disk anyway.
+func (s *Spool) AwaitRoom(ctx context.Context, bytes int64) error {
+	for {
+		s.mu.Lock()
+		hasRoom := s.written < bytes || s.read == s.written
+		s.mu.Unlock()
+		if hasRoom {
+			return nil
+		}
+		select {
+		case <-s.emptied:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }
 
 // Close deletes the file.
@@ -142,6 +160,8 @@ func (s *Spool) take() (e SpoolEvent, ready bool, err error) {
 	if _, err := io.ReadFull(io.NewSectionReader(s.file, s.read+eventHead, int64(len(e.Data))), e.Data); err != nil {
 		return e, false, fmt.Errorf("read what the followed server has sent: %w", err)
 	}
-	s.read += eventHead + int64(len(e.Data))
+	if s.read += eventHead + int64(len(e.Data)); s.read == s.written {
+		wait.Signal(s.emptied)
+	}
 	return e, true, nil
 }

@@ -1,9 +1,12 @@
 package follow
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"io"
 	"testing"
+	"testing/synctest"
 )
 
 // TestSpool: events come out as they went in, and its file does not grow while they are taken out.
@@ -28,4 +31,27 @@ func TestSpool(t *testing.T) {
 	if _, err := s.next(t.Context()); !errors.Is(err, io.EOF) {
 		t.Errorf("behind the last event: %v", err)
 	}
+}
+
+// TestAwaitRoom: a producer that waits for room never fills the spool, however slow its consumer is.
+func TestAwaitRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := NewSpool(t.TempDir(), 200)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		go func() {
+			var err error
+			for range 100 {
+				err = cmp.Or(err, s.AwaitRoom(t.Context(), 100), s.Add(SpoolEvent{}))
+			}
+			s.End(cmp.Or(err, io.EOF))
+		}()
+		n := 0
+		err = s.Each(t.Context(), func(context.Context, *SpoolEvent) error { n++; synctest.Wait(); return nil })
+		if n != 100 || !errors.Is(err, io.EOF) {
+			t.Errorf("%d of 100 events came, and then %v", n, err)
+		}
+	})
 }

@@ -58,6 +58,9 @@ var (
 	ErrPurged = errors.New("the ZooKeeper's logs lack transactions that okapi needs")
 	// ErrReplaced says that the files are no continuation of those that were read before.
 	ErrReplaced = errors.New("the ZooKeeper's logs were replaced")
+	// ErrNoFiles says that a directory is missing or empty. That is no sign of a restore.
+	ErrNoFiles = errors.New("this member sees no files of a ZooKeeper there: check the path and its mount, " +
+		"or move the leadership to a member that has the files")
 )
 
 // OpenTail begins with a log that has the transaction with a zxid, or the one after it. So Next can return older
@@ -74,8 +77,10 @@ func OpenTail(from Files, zxid int64) (*Tail, error) {
 		}
 	}
 	if len(logs) == 0 {
-		switch {
-		case len(snapshots) == 0 || snapshots[len(snapshots)-1].zxid < zxid:
+		switch _, err := os.Stat(t.folder); {
+		case err != nil || len(snapshots) == 0:
+			return nil, fmt.Errorf("%s: %w", t.folder, ErrNoFiles)
+		case snapshots[len(snapshots)-1].zxid < zxid:
 			return nil, ErrReplaced
 		case snapshots[len(snapshots)-1].zxid > zxid:
 			return nil, ErrPurged
@@ -113,6 +118,7 @@ func (t *Tail) open(f *file) error {
 		_ = t.log.Close() // It was only read.
 	}
 	t.log, t.name, t.begins, t.at, t.read = log, f.name, f.zxid, 0, nil
+	t.listed = time.Time{} // The last listing may have had more logs after this one.
 	return nil
 }
 
@@ -162,9 +168,6 @@ func (t *Tail) Zxid() int64 { return t.zxid }
 // Stored returns the zxid of the last snapshot up to that of OpenTail, or 0. The logs may have gaps before it, where a
 // leader has sent a snapshot.
 func (t *Tail) Stored() int64 { return t.stored }
-
-// HasLog reports whether the server has begun a log.
-func (t *Tail) HasLog() bool { return t.log != nil }
 
 // check notes the zxid of a transaction, and returns an error if others are missing before it.
 func (t *Tail) check(body []byte) error {
@@ -271,14 +274,15 @@ func firstTxn(b []byte) (body []byte, need int, damaged bool) {
 	return b[frameBytes:end], 0, false
 }
 
-// findNext returns the log after the present one, or nil if there is none. It looks only if the folder has changed.
+// findNext returns the log after the present one, or nil if there is none. While the folder seems unchanged, it looks
+// only once a second.
 func (t *Tail) findNext() (*file, error) {
 	info, err := os.Stat(t.folder)
 	if err != nil {
 		return nil, err
 	}
 	const resolution = time.Second // A change soon after the last one may have the same time.
-	if info.ModTime().Equal(t.changed) && t.listed.Sub(t.changed) > resolution {
+	if info.ModTime().Equal(t.changed) && t.listed.Sub(t.changed) > resolution && time.Since(t.listed) < resolution {
 		return nil, nil
 	}
 	t.listed, t.changed = time.Now(), info.ModTime()

@@ -37,7 +37,7 @@ func (f *Follower) askWord(ctx context.Context, address, word string) (answer st
 // CountClients returns how many clients are connected to the ZooKeeper. The error says why that is unknown.
 func (f *Follower) CountClients(ctx context.Context) (n int, err error) {
 	if where := foldersOf(f.o.servers(f.o.following())); where != nil {
-		return f.countAt(ctx, where.clients)
+		return clientsIn(f.syncSingle(ctx, where))
 	}
 	return f.countListed(ctx, f.o.listed())
 }
@@ -49,7 +49,7 @@ func (f *Follower) countListed(ctx context.Context, servers []listedServer) (n i
 		return 0, errors.New("its version does not say where its clients connect")
 	}
 	for _, s := range servers {
-		one, err := f.countAt(ctx, s.clientAddress())
+		one, err := clientsIn(f.ask(ctx, s.clientAddress()))
 		if err != nil && (!isGone(err) || f.listens(ctx, s.elections)) { // One that has stopped has none.
 			return 0, fmt.Errorf("okapi cannot count its clients at %s: %w", s.clientAddress(), err)
 		}
@@ -58,9 +58,8 @@ func (f *Follower) countListed(ctx context.Context, servers []listedServer) (n i
 	return n, nil
 }
 
-// countAt returns how many clients a server has.
-func (f *Follower) countAt(ctx context.Context, server string) (n int, err error) {
-	answer, err := f.ask(ctx, server)
+// clientsIn returns how many clients a server has, from the result of ask.
+func clientsIn(answer string, err error) (n int, _ error) {
 	if err != nil {
 		return 0, err
 	}

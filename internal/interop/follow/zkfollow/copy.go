@@ -17,11 +17,12 @@ import (
 
 // copy brings the tree to the state of a complete snapshot.
 func (w *writer) copy(ctx context.Context) error {
-	if w.copying.Differs() && !w.f.acceptsDiffering {
+	differs := w.copying.Differs()
+	if differs && !w.f.acceptsDiffering {
 		w.f.acceptsDiffering = true // The ZooKeeper's checksum may be wrong. Then the copy is shown as different.
 		return fmt.Errorf("%w: the snapshot does not match the ZooKeeper's checksum", errDiffers)
 	}
-	zxid, differed := w.copying.Zxid(), w.copying.Differs() || w.f.o.following().DiffersSince != 0
+	zxid, differed := w.copying.Zxid(), differs || w.f.o.following().DiffersSince != 0
 	if uint32(w.copied) == 0 { // An epoch begins without a transaction, so the next leader may not know this zxid.
 		zxid = max(zxid, w.copied)
 	}
@@ -40,6 +41,7 @@ func (w *writer) copy(ctx context.Context) error {
 		func() error {
 			return w.f.o.Records.Set(ctx, func(r *follow.Record) {
 				r.DigestDiffered, r.SnapshotZxid = r.DigestDiffered || differed, zxid
+				r.SnapshotDiffers = differs
 			})
 		},
 		func() error { return w.acceptEnsemble(ctx) },

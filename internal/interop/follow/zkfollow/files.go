@@ -7,15 +7,11 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
-	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
@@ -66,11 +62,8 @@ const (
 	fileInterval = 50 * time.Millisecond
 	// filePingInterval is the longest time between two pings.
 	filePingInterval = time.Second
-	// reachInterval is the time between two questions to the server itself, until it has answered.
-	reachInterval = 10 * time.Second
-	// fileDelayMax is how long it may take until a transaction of the server shows in its files. Network file systems
-	// need some seconds.
-	fileDelayMax = 10 * time.Second
+	// fileSpoolBytes is how far the reader may be ahead of the writer.
+	fileSpoolBytes = 1 << 20
 )
 
 // fileSource gives the events of a ZooKeeper of one server, as quorum.Observer does for an ensemble.
@@ -90,7 +83,9 @@ type fileSource struct {
 
 	// ending says that the server has stopped: the source ends behind the last transaction.
 	ending atomic.Bool
-	closed chan struct{}
+	// restored says that the server has lost transactions that its files still have: the source ends at once.
+	restored atomic.Bool
+	closed   chan struct{}
 
 	// mu is held while the log is read or closed.
 	mu       sync.Mutex
@@ -109,6 +104,8 @@ func (s *fileSource) Next() (quorum.Event, error) {
 		switch {
 		case err != nil:
 			return quorum.Event{}, err
+		case s.restored.Load():
+			return quorum.Event{}, errOtherHistory
 		case transaction != nil:
 			s.zxid, s.zxidPinged = max(s.zxid, s.tail.Zxid()), false // The log begins before the snapshot.
 			return quorum.Event{Type: quorum.TypeInform, Zxid: s.tail.Zxid(), Data: transaction}, nil
@@ -130,10 +127,6 @@ func (s *fileSource) Next() (quorum.Event, error) {
 		}
 	}
 }
-
-// errOtherFolder says that the server writes elsewhere.
-var errOtherFolder = errors.New("the ZooKeeper has newer transactions than these files: " +
-	"also name its dataLogDir, if it has one, and the address where its clients connect")
 
 // errStopped says that everything is read.
 var errStopped = fmt.Errorf("the ZooKeeper has stopped: %w", io.EOF)
@@ -216,99 +209,4 @@ func (f *Follower) openFiles(ctx context.Context, where *folders, after int64) (
 		}
 	}
 	return s, err
-}
-
-// compareWithServer asks the server itself how far it is, until it answers and has a log. So it is clear that these are
-// its files and its address, and finish can tell by the port whether it has stopped.
-func (f *Follower) compareWithServer(ctx context.Context, where *folders, s *fileSource) error {
-	f.mu.Lock()
-	isSure := f.reached && !f.hasPeers && s.tail.HasLog()
-	f.mu.Unlock()
-	if !isSure && time.Since(f.triedAt) > reachInterval {
-		answer, err := f.ask(ctx, where.clients)
-		f.triedAt = time.Now()
-		zxid, known := zxidIn(answer)
-		if known && f.toldZxid.Load() <= s.zxid { // Otherwise okapi still waits for that one.
-			f.toldZxid.Store(zxid)
-			f.toldAt = f.triedAt
-		}
-		f.setStatus(func(now *Status) {
-			if err == nil {
-				f.hasPeers = hasPeers(answer) || !known && where.hasEpoch()
-				now.NotServing = strings.Contains(answer, "not currently serving")
-			}
-			f.reached = f.reached || err == nil && (!known || zxid > s.zxid-follow.PendingMax) // Its last transactions may not be applied yet.
-			if now.Unreached = where.clients; f.reached {
-				now.Unreached = ""
-			}
-		})
-	}
-	if f.toldZxid.Load() > s.zxid && time.Since(f.toldAt) > fileDelayMax {
-		return errOtherFolder
-	}
-	return nil
-}
-
-var errHasPeers = errors.New("these files are of one server of an ensemble, whose other servers may go on: to take over, start okapi " +
-	"with all servers and the first port of their server lines, such as zk1:2888,zk2:2888,zk3:2888. If it runs alone, let it answer srvr without TLS")
-
-// hasPeers reports whether an answer to srvr is from a server of an ensemble.
-func hasPeers(answer string) bool {
-	return strings.Contains(answer, "not currently serving") || strings.Contains(answer, "\nMode: ") && !strings.Contains(answer, "\nMode: standalone")
-}
-
-// hasEpoch reports whether the server has been in an ensemble. Nothing else tells that if it answers only with TLS.
-func (w *folders) hasEpoch() bool {
-	_, err := os.Stat(filepath.Join(w.DataDir, "version-2", "currentEpoch"))
-	return err == nil
-}
-
-// checkStopped returns an error if the server may still run. It closes its port for clients before it stops, so nobody
-// gets an answer for what it writes after that.
-func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
-	f.mu.Lock()
-	reached, hasPeers := f.reached, f.hasPeers
-	f.mu.Unlock()
-	_, err := f.ask(ctx, w.clients)
-	open := zkfile.OpenForWriting(w.DataDir, w.LogDir)
-	switch {
-	case hasPeers:
-		return errHasPeers
-	case err == nil:
-		return fmt.Errorf("the ZooKeeper still runs at %s: stop it, and make sure that nothing starts it again", w.clients)
-	case open != "":
-		return fmt.Errorf("the ZooKeeper still runs, and writes to %s: stop it, and make sure that nothing starts it again", open)
-	case !errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("okapi cannot tell whether the ZooKeeper still runs: %w", err)
-	case !reached:
-		return fmt.Errorf("okapi cannot tell whether the ZooKeeper has stopped, because it has not seen it run at %s: "+
-			"start the ZooKeeper again until okapi follow status says equal. "+
-			"If its clients connect elsewhere, name that address when you start okapi, such as %s,localhost:2182", w.clients, w.DataDir)
-	case f.toldZxid.Load() > zkfile.LastZxid(w.Files):
-		return errOtherFolder
-	case !zkfile.HasLog(w.Files):
-		return errNoLog
-	}
-	return nil
-}
-
-var errNoLog = errors.New("these files have no transaction log, so the latest writes may be missing: also name the ZooKeeper's dataLogDir. " +
-	"Only if it has never had a client, start it and connect one")
-
-// runsAgain is Follower.findReplaced for a single server. okapi may have its address now, with higher zxids.
-func (w *folders) runsAgain(ctx context.Context, f *Follower) (server string, since int64) {
-	answer, err := f.ask(ctx, w.clients) // Usually it does not run.
-	if strings.Contains(answer, "not in the whitelist") || err == nil && answer == "" && zkfile.OpenForWriting(w.DataDir, w.LogDir) != "" {
-		if f.o.HasObservers != nil && f.o.HasObservers() { // It cannot tell its mode.
-			return "", 0
-		}
-		return w.clients, 0 // okapi always answers.
-	}
-	zxid, known := zxidIn(answer)
-	own := int64(0)
-	f.o.Member.Read(func(v state.View) { own = v.Zxid() })
-	if !known || strings.Contains(answer, "\nMode: observer") || strings.Contains(answer, "okapi") || zxid>>32 >= own>>32 && hasPeers(answer) {
-		return "", 0
-	}
-	return w.clients, zxid
 }

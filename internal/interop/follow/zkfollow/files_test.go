@@ -50,10 +50,15 @@ func (s *single) dial(context.Context, string) (net.Conn, error) {
 
 func (s *single) write(name string, b []byte) {
 	s.t.Helper()
-	f, err := os.OpenFile(filepath.Join(s.folder, "version-2", name), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
+	name = filepath.Join(s.folder, "version-2", name)
+	_, missing := os.Stat(name)
+	f, err := os.OpenFile(name, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err == nil {
 		_, err = f.Write(b)
 		err = errors.Join(err, f.Close())
+	}
+	if err == nil && missing != nil { // Tail compares the directory's time with the simulated clock.
+		err = os.Chtimes(filepath.Dir(name), time.Time{}, time.Now())
 	}
 	if err != nil {
 		s.t.Fatal(err)
@@ -331,8 +336,8 @@ func TestCheckFiles(t *testing.T) {
 // A cutover right after the start must not take files that lack what the server has reported.
 func TestCutoverNeedsTheReportedZxid(t *testing.T) {
 	for answer, want := range map[string]error{"\nZxid: 0x5\n": nil, "\nZxid: 0x6\n": errOtherFolder} {
-		playSingle(t, func(_ *followtest.Member, s *single) {
-			f, where := &Follower{o: Options{Dial: s.dial}}, foldersOf([]string{s.folder})
+		playSingle(t, func(a *followtest.Member, s *single) {
+			f, where := &Follower{o: Options{Dial: s.dial, Member: a}}, foldersOf([]string{s.folder})
 			s.answer.Store(answer)
 			if err := f.compareWithServer(s.t.Context(), where, &fileSource{zxid: 5}); err != nil {
 				s.t.Fatal(err)
@@ -341,7 +346,7 @@ func TestCutoverNeedsTheReportedZxid(t *testing.T) {
 			if err := where.checkStopped(s.t.Context(), f); !errors.Is(err, want) {
 				t.Errorf("the server said %q: %v, want %v", answer, err, want)
 			}
-			f.toldZxid.Store(0)
+			f.reported.zxid = 0
 			if err := foldersOf([]string{s.t.TempDir()}).checkStopped(s.t.Context(), f); !errors.Is(err, errNoLog) {
 				t.Errorf("without a log: %v", err)
 			}

@@ -75,8 +75,13 @@ func (f *Follower) replaceStopped(ctx context.Context, a *follow.ActiveAttempt) 
 	f.mu.Lock()
 	sawEnd, endedAt := f.sawEnd, f.endedAt
 	f.mu.Unlock()
-	byFiles := ReadsFiles(f.o.servers(f.o.following()))
+	where := foldersOf(f.o.servers(f.o.following()))
+	byFiles := where != nil
 	switch {
+	case sawEnd && byFiles:
+		if err := f.checkComplete(where); err != nil {
+			return 0, err
+		}
 	case sawEnd:
 	case byFiles:
 		return 0, errors.New("okapi has not read all that the ZooKeeper has written: see okapi follow status, and try again")
@@ -95,7 +100,7 @@ func (f *Follower) replaceStopped(ctx context.Context, a *follow.ActiveAttempt) 
 	if err := a.InTurn(func() error { return a.Begin(ctx) }, func() error { return f.takeOver(ctx, a) }); err != nil {
 		return 0, err
 	}
-	f.setStatus(func(s *Status) { *s = Status{} })
+	f.setStatus(func(s *Status) { *s, f.reported = Status{}, serverReport{} })
 	if byFiles {
 		return 0, nil
 	}

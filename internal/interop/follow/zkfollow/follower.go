@@ -120,9 +120,6 @@ type Follower struct {
 	epoch atomic.Int64
 	// proposed is reader.pinged of the last stream that has ended.
 	proposed atomic.Int64
-	// triedAt is when okapi last asked a single server how far it is. At toldAt, it had the transaction toldZxid.
-	triedAt, toldAt time.Time
-	toldZxid        atomic.Int64
 	// reused are addresses of that ZooKeeper where something else answers now, such as okapi.
 	reused []string
 
@@ -134,17 +131,17 @@ type Follower struct {
 	// is applied, and that no server has listened since.
 	sawEnd  bool
 	endedAt time.Time
-	// files are what okapi reads if the ZooKeeper is a single server; nil for others. reached says that the server has
-	// answered clients since the start, and hasPeers that it is one of an ensemble.
-	files             *fileSource
-	reached, hasPeers bool
+	// files are what okapi reads if the ZooKeeper is a single server; nil for others.
+	files    *fileSource
+	reported serverReport
 }
 
 // Status says how far a Follower is.
 type Status struct {
 	// Server is the server that sends the transactions; empty while there is no connection.
 	Server string
-	// Sent is the zxid up to which that server has sent everything, and At is when it said so.
+	// Sent is the zxid up to which that server has sent everything, and At is when it said so. A single server may
+	// have reported a higher one than its files have.
 	Sent int64
 	At   time.Time
 	// Problem is why there is no connection.
@@ -170,7 +167,11 @@ func New(o Options) *Follower {
 func (f *Follower) Status() Status {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.status
+	status := f.status
+	if status.Server != "" {
+		status.Sent = max(status.Sent, f.reported.zxid)
+	}
+	return status
 }
 
 func (f *Follower) setStatus(change func(*Status)) {
@@ -253,7 +254,7 @@ func (f *Follower) report(err error) {
 func (f *Follower) runConnection(ctx context.Context) error {
 	if !f.o.Member.Leads() {
 		f.setEnd(false) // Another member may get more.
-		f.setStatus(func(s *Status) { *s = Status{} })
+		f.setStatus(func(s *Status) { *s, f.reported = Status{}, serverReport{} })
 		return nil
 	}
 	select {

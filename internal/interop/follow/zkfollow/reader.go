@@ -70,7 +70,7 @@ func (r *reader) setCommitted(err error) {
 
 // run reads until the connection ends, and returns why. It closes the connection, because the leader keeps what nobody
 // reads.
-func (r *reader) run() (end error) {
+func (r *reader) run(ctx context.Context) (end error) {
 	defer r.source.Close()
 	defer func() { r.setCommitted(end) }()
 	for {
@@ -87,6 +87,9 @@ func (r *reader) run() (end error) {
 		if err == nil && e.Type == quorum.TypePing {
 			r.pinged = e.Zxid
 			err = r.source.AnswerPing(e.Zxid, nil)
+		}
+		if _, readsFiles := r.source.(*fileSource); err == nil && readsFiles {
+			err = r.waiting.AwaitRoom(ctx, fileSpoolBytes)
 		}
 		if err == nil {
 			err = r.waiting.Add(follow.SpoolEvent{Type: int32(e.Type), Position: e.Zxid, Data: e.Data})

@@ -36,10 +36,16 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 	}
 	r.Warn(len(f.o.listed()) == 0 && !ReadsFiles(now.Servers),
 		"This ZooKeeper does not list its servers, so okapi sees only its leader: stop all of them before the cutover.")
-	f.mu.Lock()
-	r.Warn(f.hasPeers, "A cutover is refused, because %v.", errHasPeers)
-	f.mu.Unlock()
-	r.Warn(now.DiffersSince != 0, "Some znodes differ from those of the ZooKeeper, since zxid %#x.", now.DiffersSince)
+	if where := foldersOf(f.o.servers(now)); where != nil {
+		_, _ = f.syncSingle(ctx, where) // It may have stopped.
+		last := f.lastReport()
+		r.Warn(last.hasPeers, "A cutover is refused, because %v.", errHasPeers)
+		r.Warn(last.zxid > f.copiedZxid(), "A cutover is refused until okapi has zxid %#x: see okapi follow status.", last.zxid)
+		r.Warn(last.reached && !last.tellsZxid, "The ZooKeeper does not answer srvr, so okapi cannot check that it still writes to %s.", where.DataDir)
+	}
+	record := f.o.Records.Load()
+	since := record.DiffersSince(now)
+	r.Warn(since != 0, "Some znodes differ from those of the ZooKeeper, since zxid %#x.", since)
 	return r, nil
 }
 

@@ -78,6 +78,9 @@ func (w *writer) checkFirst(ctx context.Context, c *command.Replay) error {
 	if err := w.proposer.Settle(ctx); err != nil {
 		return err
 	}
+	if err := w.f.o.Records.Set(ctx, func(r *follow.Record) { r.SnapshotDiffers = r.SnapshotDiffers && !c.HasDigest }); err != nil {
+		return err
+	}
 	verdict := errOtherHistory
 	if h.sawChange {
 		verdict = follow.ErrForeignChange

@@ -44,7 +44,7 @@ func (w *writer) runUntilEnd(ctx context.Context) error {
 	var reading sync.WaitGroup
 	var isWhole atomic.Bool
 	reading.Go(func() {
-		err := w.reader.run()
+		err := w.reader.run(ctx)
 		w.f.proposed.Store(w.reader.pinged)
 		isWhole.Store(w.reader.isWhole(err))
 		w.waiting.End(err)
