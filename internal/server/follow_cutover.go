@@ -40,13 +40,13 @@ func (a followerAdmin) Change(ctx context.Context, c api.FollowChange) error {
 func (a followerAdmin) resume(ctx context.Context, source string) error {
 	switch zooKeeper, etcd := a.m.zooKeeperRecords, a.m.etcdRecords; {
 	case source == "zookeeper":
-		return zooKeeper.Resume(ctx)
+		return a.m.follower.Resume(ctx)
 	case source == "etcd":
 		return a.m.etcdFollower.Resume(ctx)
 	case zooKeeper.Rejection() != nil && (etcd.Rejection() != nil || etcd.Load().Cutover.Unsettled != ""):
 		return errors.New("both sources have a verdict: see okapi follow status, and run okapi follow resume zookeeper, or okapi follow resume etcd")
 	default:
-		return follow.InTurn(func() error { return zooKeeper.Resume(ctx) }, func() error { return a.m.etcdFollower.Resume(ctx) })
+		return follow.InTurn(func() error { return a.m.follower.Resume(ctx) }, func() error { return a.m.etcdFollower.Resume(ctx) })
 	}
 }
 

@@ -56,7 +56,8 @@ func (m *member) reading() telemetry.Reading {
 		settings, _ := v.Settings()
 		sizes, counts := v.Sizes(), v.Count()
 		r.Revision, r.CompactRevision, r.AuthRevision = v.Revision(), v.CompactRevision(), v.Auth().Revision
-		r.FollowDiffers = v.Following().DiffersSince != 0
+		record, _ := m.zooKeeperRecords.In(v)
+		r.FollowDiffers = record.DiffersSince(new(v.Following())) != 0
 		r.Keys, r.Nodes, r.Leases, r.Sessions = counts.Keys, counts.Nodes, counts.Leases, counts.Sessions
 		r.KeyBytes, r.KeyQuota = sizes.Plain, boundOrNone(settings.QuotaBytes)
 		r.TreeBytes, r.TreeQuota = sizes.Tree, boundOrNone(settings.TreeQuotaBytes)

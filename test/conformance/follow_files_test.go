@@ -159,10 +159,10 @@ func TestFollowFilesOfRestartedServer(t *testing.T) {
 	succeed(t, os.CopyFS(moved, os.DirFS(source.DataDir)))
 	harness.Configure(source, "dataDir="+moved)
 	startAndCreate("/orders/2")
-	o.await("if its directories have moved", "follow status")
+	o.await("If its directories have moved", "follow status")
 	o.want("A cutover is refused", "follow finish --dry-run")
 	source.Kill()
-	o.want("if its directories have moved", "follow finish")
+	o.want("If its directories have moved", "follow finish")
 
 	o.Terminate()
 	startAndCreate("/orders/3")

@@ -77,8 +77,9 @@ func OpenTail(from Files, zxid int64) (*Tail, error) {
 		}
 	}
 	if len(logs) == 0 {
-		switch _, err := os.Stat(t.folder); {
-		case err != nil || len(snapshots) == 0:
+		hasLogDir := from.logDir() != filepath.Clean(from.DataDir)
+		switch {
+		case len(snapshots) == 0, hasLogDir && snapshots[len(snapshots)-1].zxid < zxid:
 			return nil, fmt.Errorf("%s: %w", t.folder, ErrNoFiles)
 		case snapshots[len(snapshots)-1].zxid < zxid:
 			return nil, ErrReplaced

@@ -160,6 +160,11 @@ func TestTailOfOtherFiles(t *testing.T) {
 			t.Errorf("from zxid %d on: %v, want %v", zxid, err, want)
 		}
 	}
+	for _, from := range []Files{{DataDir: t.TempDir()}, {DataDir: all.write(t, "snapshot"), LogDir: t.TempDir()}} {
+		if _, err := OpenTail(from, 5); !errors.Is(err, ErrNoFiles) {
+			t.Errorf("with an empty directory in %+v: %v", from, err)
+		}
+	}
 	for zxid, want := range map[int64]error{3: ErrPurged, 4: nil, 5: ErrReplaced} {
 		if _, err := OpenTail(Files{DataDir: all.write(t, "snapshot")}, zxid); !errors.Is(err, want) {
 			t.Errorf("from zxid %d on, with a snapshot alone: %v, want %v", zxid, err, want)

@@ -31,6 +31,21 @@ func WrittenSince(from Files, zxid int64) (name string) {
 	return ""
 }
 
+// CheckLogsAfter returns an error if a log that can have transactions after a zxid is damaged or unreadable.
+// WrittenSince overlooks those transactions. What a crash leaves at the end of a log is no damage.
+func CheckLogsAfter(from Files, zxid int64) error {
+	_, logs, err := from.list()
+	for _, f := range slices.Backward(logs) {
+		if _, err := replayLog(f.name, func(*txn) error { return nil }); err != nil && !errors.Is(err, errEmpty) {
+			return err
+		}
+		if f.zxid <= zxid+1 {
+			break
+		}
+	}
+	return err
+}
+
 // LastZxid returns the last zxid in the files of a ZooKeeper, or 0 if there are none. It reads only the last log. If
 // that is damaged, what comes after the damage does not count.
 func LastZxid(from Files) (last int64) {

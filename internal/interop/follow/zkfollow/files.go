@@ -83,9 +83,7 @@ type fileSource struct {
 
 	// ending says that the server has stopped: the source ends behind the last transaction.
 	ending atomic.Bool
-	// restored says that the server has lost transactions that its files still have: the source ends at once.
-	restored atomic.Bool
-	closed   chan struct{}
+	closed chan struct{}
 
 	// mu is held while the log is read or closed.
 	mu       sync.Mutex
@@ -104,8 +102,6 @@ func (s *fileSource) Next() (quorum.Event, error) {
 		switch {
 		case err != nil:
 			return quorum.Event{}, err
-		case s.restored.Load():
-			return quorum.Event{}, errOtherHistory
 		case transaction != nil:
 			s.zxid, s.zxidPinged = max(s.zxid, s.tail.Zxid()), false // The log begins before the snapshot.
 			return quorum.Event{Type: quorum.TypeInform, Zxid: s.tail.Zxid(), Data: transaction}, nil

@@ -108,11 +108,19 @@ func (w *fileEvents) checkCutover(a *followtest.Member, f *Follower) {
 		w.begins = w.zxid + 1
 		w.create()
 	}
+	isOlder := w.random.IntN(5) == 0
+	if isOlder { // It runs on a backup in another directory.
+		w.report(1)
+		time.Sleep(follow.HopelessInterval + reachInterval)
+	} else if w.hasMoved && w.random.IntN(2) == 0 { // It is back in the old one.
+		w.report(w.logged)
+		_, _ = f.CountClients(w.t.Context())
+	}
 	w.answer.Store(notServing)
 	time.Sleep(time.Duration(w.random.IntN(2)) * 2 * reachInterval)
 	w.answer.Store("")
 	err := f.Cutover.Do(w.t.Context(), follow.Finish, nil)
-	if (err == nil) != (w.logged == w.zxid) || err == nil && int64(strings.Count(a.Tree(), "/n")) != w.zxid-5 {
+	if (err == nil) != (w.logged == w.zxid && !isOlder) || err == nil && int64(strings.Count(a.Tree(), "/n")) != w.zxid-5 {
 		w.t.Errorf("the server is at %#x, and its files at %#x. The cutover returns %v, with %s", w.zxid, w.logged, err, a.Tree())
 	}
 }

@@ -19,8 +19,8 @@ import (
 
 // Files that do not grow prove nothing: the server may write elsewhere. So okapi keeps asking the server for its zxid.
 //
-// Invariant: a cutover succeeds only if the copy has the last zxid that the server has reported, and the last one in
-// the files. TestFilesUnderEvents checks it.
+// Invariant: a cutover succeeds only if the copy has each zxid that the server has reported or logged, and the server
+// was not behind the copy at its last answer. TestFilesUnderEvents checks it.
 
 const (
 	// reachInterval is the time between two questions to the server.
@@ -28,34 +28,72 @@ const (
 	// fileDelayMax is how long it may take until a transaction of the server shows in its files. Network file systems
 	// need some seconds.
 	fileDelayMax = 10 * time.Second
-	// catchUpMax is how long a status waits for the transactions that the server has just reported.
+	// catchUpMax is how long the copy and the server wait for each other when they are compared.
 	catchUpMax = time.Second
 )
 
-// errOtherFolder says that the server writes elsewhere.
-var errOtherFolder = errors.New("the ZooKeeper has newer transactions than these files: if its directories have moved, restart okapi with the new ones. " +
-	"Otherwise also name its dataLogDir, if it has one, and the address where its clients connect")
+var (
+	// errOtherFolder says that the server writes elsewhere.
+	errOtherFolder = errors.New("the ZooKeeper has reported newer transactions than these files have. " +
+		"If its directories have moved, restart okapi with the new ones. " +
+		"Otherwise also name its dataLogDir, if it has one, and the address where its clients connect")
+	// errServerBehind is no verdict, because a stalled disk looks the same.
+	errServerBehind = errors.New("the ZooKeeper reports an older zxid than okapi has copied from these files: " +
+		"it was restored, runs on another directory, or waits for its disk. okapi may have the only copy of later writes, so keep its data directory. " +
+		"Run the ZooKeeper on these files until okapi follow status says equal")
+)
 
 // serverReport is what a single server has answered to srvr since this member leads.
 type serverReport struct {
 	askedAt time.Time
-	// answered says that a server has answered, and reached that these can be its files.
+	// answered says that a server has accepted a question, and reached that these can be its files.
 	answered, reached bool
 	// hasPeers says that it is one of an ensemble.
 	hasPeers bool
-	// tellsZxid says that an answer had a zxid. TLS or a whitelist can prevent that.
-	tellsZxid bool
-	// zxid is the last one that the server has reported. shared is the highest that both the server and the copy had.
-	zxid, shared int64
+	// toldZxid says that an answer had a zxid. silences counts the questions without one since, for example because of
+	// TLS, the whitelist or maxClientCnxns.
+	toldZxid bool
+	silences int
+	// zxid is the highest one that the server has reported. isBehind says that the last one was below that of the copy.
+	zxid     int64
+	isBehind bool
 	// awaited is a zxid that it has reported before awaitedAt. The files must get it within fileDelayMax.
 	awaited   int64
 	awaitedAt time.Time
 }
 
-// isDue reports whether to ask again. A server that tells nothing would only log each question.
-func (r *serverReport) isDue() bool {
-	return time.Since(r.askedAt) > reachInterval && (!r.reached || r.hasPeers || r.tellsZxid)
+// isDue reports whether to ask again. A silent server is asked less often, because it may log each question.
+func (r serverReport) isDue() bool {
+	const doublingsMax = 6
+	return time.Since(r.askedAt) > reachInterval<<min(r.silences, doublingsMax)
 }
+
+// lacksCopy reports whether the server of these files lacks the end of the copy.
+func (r serverReport) lacksCopy() bool { return r.reached && r.isBehind }
+
+// note takes an answer. copied is the zxid that the copy had before the question.
+func (r *serverReport) note(answer string, copied int64, hasEpoch bool) {
+	zxid, known := zxidIn(answer)
+	if r.answered = true; known || !r.toldZxid { // A server that starts or stops does not tell its mode.
+		r.hasPeers = hasPeers(answer) || !known && hasEpoch
+	}
+	if known {
+		r.toldZxid, r.silences, r.isBehind = true, 0, isBehind(answer, copied)
+	} else if !isNotServing(answer) {
+		r.silences++
+	}
+	if uint32(zxid) != 0 { // An epoch begins without a transaction.
+		r.zxid = max(r.zxid, zxid)
+	}
+}
+
+// isBehind reports whether an answer to srvr is from a standalone server that has not applied a transaction.
+func isBehind(answer string, zxid int64) bool {
+	reported, known := zxidIn(answer)
+	return known && reported < zxid && uint32(zxid) != 0 && strings.Contains(answer, "\nMode: standalone")
+}
+
+func isNotServing(answer string) bool { return strings.Contains(answer, "not currently serving") }
 
 func (f *Follower) lastReport() serverReport {
 	f.mu.Lock()
@@ -63,32 +101,42 @@ func (f *Follower) lastReport() serverReport {
 	return f.reported
 }
 
-// askSingle sends srvr to a single server, and notes the answer.
-func (f *Follower) askSingle(ctx context.Context, where *folders) (answer string, err error) {
-	shared, copied := f.lastReport().shared, f.copiedZxid() // Another call may get a later answer meanwhile.
-	answer, err = f.ask(ctx, where.clients)
-	zxid, known := zxidIn(answer)
-	inEnsemble := hasPeers(answer) || !known && where.hasEpoch()
+// Resume clears a verdict. It also gives up transactions that a single server has reported, and has no more.
+func (f *Follower) Resume(ctx context.Context) error {
+	if err := f.o.Records.Resume(ctx); err != nil {
+		return err
+	}
+	copied := f.copiedZxid()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	r := &f.reported
-	if r.askedAt = time.Now(); err != nil || strings.Contains(answer, "okapi") { // okapi may have the port now.
-		return answer, err
+	if f.reported.zxid > copied { // The server must answer again before a cutover.
+		f.reported = serverReport{}
 	}
-	f.status.NotServing = strings.Contains(answer, "not currently serving")
-	if !known && r.tellsZxid { // It starts or stops.
-		return answer, nil
-	}
-	r.answered, r.hasPeers, r.tellsZxid = true, inEnsemble, known
-	if !inEnsemble || uint32(zxid) != 0 { // An epoch begins without a transaction.
-		r.zxid = zxid
-	}
-	if known && !inEnsemble && r.reached {
-		if r.shared = max(r.shared, min(zxid, copied)); zxid < min(shared, copied) {
-			f.files.restored.Store(true)
+	return nil
+}
+
+// askSingle sends srvr to a single server, and notes the answer. okapi reads a transaction before the server has synced
+// and applied it, so a server that is behind gets a moment.
+func (f *Follower) askSingle(ctx context.Context, where *folders) (answer string, err error) {
+	copied := f.copiedZxid()
+	answer, err = f.ask(ctx, where.clients)
+	for _, pause := range []time.Duration{fileInterval, catchUpMax} {
+		if !isBehind(answer, copied) {
+			break
 		}
+		if !wait.Sleep(ctx, pause) {
+			return "", ctx.Err()
+		}
+		answer, err = f.ask(ctx, where.clients)
 	}
-	return answer, nil
+	hasEpoch := where.hasEpoch()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.reported.askedAt = time.Now(); err == nil && !strings.Contains(answer, "okapi") { // okapi may have the port now.
+		f.reported.note(answer, copied, hasEpoch)
+		f.status.NotServing = isNotServing(answer)
+	}
+	return answer, err
 }
 
 // copiedZxid returns the zxid of the copy, or 0 if there is no complete one.
@@ -112,20 +160,23 @@ func (f *Follower) syncSingle(ctx context.Context, where *folders) (answer strin
 	return answer, err
 }
 
-// compareWithServer returns errOtherFolder if the files stay behind the server. Call it at the end of the log.
+// compareWithServer returns an error if the files and the server stay apart. Call it at the end of the log.
 func (f *Follower) compareWithServer(ctx context.Context, where *folders, s *fileSource) error {
-	if r := f.lastReport(); r.isDue() {
+	if r := f.lastReport(); r.isDue() || r.lacksCopy() {
 		_, _ = f.askSingle(ctx, where) // It may have stopped.
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	r := &f.reported
 	// The server may not have applied its last transactions yet.
-	r.reached = r.reached || r.answered && (!r.tellsZxid || r.hasPeers || r.zxid > s.zxid-follow.PendingMax)
+	r.reached = r.reached || r.answered && (!r.toldZxid || r.hasPeers || r.zxid > s.zxid-follow.PendingMax)
 	if f.status.Unreached = where.clients; r.reached {
 		f.status.Unreached = ""
 	}
-	if r.awaited <= s.zxid || r.awaited > r.zxid {
+	if r.lacksCopy() {
+		return errServerBehind
+	}
+	if r.awaited <= s.zxid {
 		r.awaited, r.awaitedAt = r.zxid, time.Now()
 	}
 	if time.Since(r.awaitedAt) > fileDelayMax {
@@ -138,6 +189,9 @@ func (f *Follower) compareWithServer(ctx context.Context, where *folders, s *fil
 // and does not rely on the Tail.
 func (f *Follower) checkComplete(where *folders) error {
 	copied := f.copiedZxid()
+	if err := zkfile.CheckLogsAfter(where.Files, copied); err != nil {
+		return fmt.Errorf("okapi cannot tell whether it has all transactions: %w", err)
+	}
 	if name := zkfile.WrittenSince(where.Files, copied); name != "" {
 		return fmt.Errorf("okapi has not read all of %s: see okapi follow status, and try again", name)
 	}
@@ -152,7 +206,7 @@ var errHasPeers = errors.New("these files are of one server of an ensemble, whos
 
 // hasPeers reports whether an answer to srvr is from a server of an ensemble.
 func hasPeers(answer string) bool {
-	return strings.Contains(answer, "not currently serving") || strings.Contains(answer, "\nMode: ") && !strings.Contains(answer, "\nMode: standalone")
+	return isNotServing(answer) || strings.Contains(answer, "\nMode: ") && !strings.Contains(answer, "\nMode: standalone")
 }
 
 // hasEpoch reports whether the server has been in an ensemble. Nothing else tells that if it answers only with TLS.
@@ -179,6 +233,8 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 		return fmt.Errorf("okapi cannot tell whether the ZooKeeper has stopped, because it has not seen it run at %s: "+
 			"start the ZooKeeper again until okapi follow status says equal. "+
 			"If its clients connect elsewhere, name that address when you start okapi, such as %s,localhost:2182", w.clients, w.DataDir)
+	case r.isBehind:
+		return errServerBehind
 	case r.zxid > zkfile.LastZxid(w.Files):
 		return errOtherFolder
 	case !zkfile.HasLog(w.Files):

@@ -1,6 +1,7 @@
 package zkfollow
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -41,18 +42,64 @@ func TestCutoverReadsFilesAgain(t *testing.T) {
 	})
 }
 
-// TestReportedZxidFalls: the AdminServer's restore replaces the tree, and then continues the same log.
-func TestReportedZxidFalls(t *testing.T) {
+// TestServerBehindItsFiles: okapi pauses, and checks the next change. After a stalled disk, that change fits. The
+// AdminServer's restore continues the same log with another tree.
+func TestServerBehindItsFiles(t *testing.T) {
+	for offset, want := range []error{nil, errOtherHistory} {
+		playSingle(t, func(a *followtest.Member, s *single) {
+			s.follow(a, func(f *Follower) {
+				s.want(a, "at first", "/a=old /e=new at 0x5")
+				s.log(5, withDigest(refusedCreate(6), f.o.following().Checksum()))
+				s.report(4)
+				if time.Sleep(2 * reachInterval); f.Status().Problem != errServerBehind.Error() {
+					t.Errorf("the status is %+v", f.Status())
+				}
+				s.log(5, withDigest(refusedCreate(7), f.o.following().Checksum()+int64(offset)))
+				s.report(7)
+				time.Sleep(2 * reachInterval)
+				if wantVerdict(t, f, want); (f.copiedZxid() == 7) != (want == nil) || (f.Status().Problem == "") != (want == nil) {
+					t.Errorf("the copy is %s, and the status %+v. Want the verdict %v", a.Tree(), f.Status(), want)
+				}
+			})
+		})
+	}
+}
+
+// TestCutoverFromDamagedLog: zeros look like the end of a log, but transactions follow them.
+func TestCutoverFromDamagedLog(t *testing.T) {
 	playSingle(t, func(a *followtest.Member, s *single) {
+		s.write("log.5", make([]byte, 32))
+		s.log(5, created(7, "/g"))
 		s.follow(a, func(f *Follower) {
-			s.log(5, created(6, "/f")) // The server logs a transaction before it reports it.
+			s.want(a, "at first", "/a=old /e=new at 0x5")
+			s.answer.Store("")
+			if err := f.Cutover.Do(s.t.Context(), follow.Finish, nil); err == nil || !strings.Contains(err.Error(), "damaged") {
+				t.Errorf("the cutover returns %v", err)
+			}
+		})
+	})
+}
+
+// TestSilentServer: okapi asks a server again that has told no zxid, and a rehearsal warns of its silence. What it has
+// reported counts until Resume.
+func TestSilentServer(t *testing.T) {
+	playSingle(t, func(a *followtest.Member, s *single) {
+		s.answer.Store("\n")
+		s.follow(a, func(f *Follower) {
+			time.Sleep(time.Second)
+			s.report(6)
 			time.Sleep(3 * reachInterval)
-			wantVerdict(t, f, nil)
-			s.report(4)
-			time.Sleep(2 * reachInterval)
-			s.log(5, created(7, "/foreign"))
-			s.want(a, "after the restore", "/a=old /e=new /f=new at 0x6")
-			wantVerdict(t, f, errOtherHistory)
+			s.answer.Store("\n")
+			if r, _ := f.Rehearse(s.t.Context()); !strings.Contains(fmt.Sprint(r), "until okapi has zxid 0x6") || !strings.Contains(fmt.Sprint(r), "answer srvr") {
+				t.Errorf("the rehearsal is %+v", r)
+			}
+			s.report(5)
+			err := f.Resume(s.t.Context())
+			time.Sleep(2 * follow.HopelessInterval)
+			s.answer.Store("")
+			if err := errors.Join(err, f.Cutover.Do(s.t.Context(), follow.Finish, nil)); err != nil {
+				t.Errorf("after Resume: %v", err)
+			}
 		})
 	})
 }

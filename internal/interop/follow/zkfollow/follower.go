@@ -171,6 +171,9 @@ func (f *Follower) Status() Status {
 	if status.Server != "" {
 		status.Sent = max(status.Sent, f.reported.zxid)
 	}
+	if f.reported.lacksCopy() && status.Server != "" { // The connection is about to end.
+		status.Problem = errServerBehind.Error()
+	}
 	return status
 }
 
@@ -227,6 +230,8 @@ func (f *Follower) pauseAfter(err error) time.Duration {
 	switch {
 	case errors.Is(err, errOtherFolder), errors.Is(err, errUnreadable), errors.Is(err, errDiffers) && !f.copyAgain:
 		return follow.HopelessInterval
+	case errors.Is(err, errServerBehind):
+		return reachInterval
 	case f.observesOn:
 		f.observesOn = false
 		return 0

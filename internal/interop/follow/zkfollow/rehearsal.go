@@ -40,8 +40,9 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 		_, _ = f.syncSingle(ctx, where) // It may have stopped.
 		last := f.lastReport()
 		r.Warn(last.hasPeers, "A cutover is refused, because %v.", errHasPeers)
+		r.Warn(last.isBehind, "A cutover is refused, because %v.", errServerBehind)
 		r.Warn(last.zxid > f.copiedZxid(), "A cutover is refused until okapi has zxid %#x: see okapi follow status.", last.zxid)
-		r.Warn(last.reached && !last.tellsZxid, "The ZooKeeper does not answer srvr, so okapi cannot check that it still writes to %s.", where.DataDir)
+		r.Warn(last.silences > 0, "The ZooKeeper does not answer srvr, so okapi cannot check that it still writes to %s.", where.DataDir)
 	}
 	record := f.o.Records.Load()
 	since := record.DiffersSince(now)
