@@ -36,11 +36,14 @@ var (
 	// errOtherFolder says that the server writes elsewhere.
 	errOtherFolder = errors.New("the ZooKeeper has reported newer transactions than these files have. " +
 		"If its directories have moved, restart okapi with the new ones. " +
-		"Otherwise also name its dataLogDir, if it has one, and the address where its clients connect")
+		"Otherwise also name its dataLogDir, if it has one, and the address where its clients connect. " +
+		"If it has lost those transactions, run okapi follow resume")
+	errWroteElsewhere = errors.New("the ZooKeeper has reported transactions that did not reach these files, and may have run on another directory. " +
+		"Copy what you need from there. Then run okapi follow resume while the ZooKeeper runs, which gives up the rest")
 	// errServerBehind is no verdict, because a stalled disk looks the same.
 	errServerBehind = errors.New("the ZooKeeper reports an older zxid than okapi has copied from these files: " +
 		"it was restored, runs on another directory, or waits for its disk. okapi may have the only copy of later writes, so keep its data directory. " +
-		"Run the ZooKeeper on these files until okapi follow status says equal")
+		"Run the ZooKeeper on these files until okapi follows it again")
 )
 
 // serverReport is what a single server has answered to srvr since this member leads.
@@ -60,11 +63,18 @@ type serverReport struct {
 	// awaited is a zxid that it has reported before awaitedAt. The files must get it within fileDelayMax.
 	awaited   int64
 	awaitedAt time.Time
+	// wroteElsewhere says that they did not, or that the server has lost that zxid. It holds until Resume, because the
+	// files can get the same zxids for other transactions.
+	wroteElsewhere bool
 }
 
-// isDue reports whether to ask again. A silent server is asked less often, because it may log each question.
+// isDue reports whether to ask again. A server that has never told a zxid is asked less often, because it may log
+// each question.
 func (r serverReport) isDue() bool {
 	const doublingsMax = 6
+	if r.toldZxid {
+		return time.Since(r.askedAt) > reachInterval
+	}
 	return time.Since(r.askedAt) > reachInterval<<min(r.silences, doublingsMax)
 }
 
@@ -90,7 +100,7 @@ func (r *serverReport) note(answer string, copied int64, hasEpoch bool) {
 // isBehind reports whether an answer to srvr is from a standalone server that has not applied a transaction.
 func isBehind(answer string, zxid int64) bool {
 	reported, known := zxidIn(answer)
-	return known && reported < zxid && uint32(zxid) != 0 && strings.Contains(answer, "\nMode: standalone")
+	return known && reported < zxid && strings.Contains(answer, "\nMode: standalone")
 }
 
 func isNotServing(answer string) bool { return strings.Contains(answer, "not currently serving") }
@@ -109,7 +119,7 @@ func (f *Follower) Resume(ctx context.Context) error {
 	copied := f.copiedZxid()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.reported.zxid > copied { // The server must answer again before a cutover.
+	if f.reported.zxid > copied || f.reported.wroteElsewhere { // The server must answer again before a cutover.
 		f.reported = serverReport{}
 	}
 	return nil
@@ -118,7 +128,7 @@ func (f *Follower) Resume(ctx context.Context) error {
 // askSingle sends srvr to a single server, and notes the answer. okapi reads a transaction before the server has synced
 // and applied it, so a server that is behind gets a moment.
 func (f *Follower) askSingle(ctx context.Context, where *folders) (answer string, err error) {
-	copied := f.copiedZxid()
+	highest, copied := f.lastReport().zxid, f.copiedZxid() // Another call may get a later answer meanwhile.
 	answer, err = f.ask(ctx, where.clients)
 	for _, pause := range []time.Duration{fileInterval, catchUpMax} {
 		if !isBehind(answer, copied) {
@@ -134,6 +144,7 @@ func (f *Follower) askSingle(ctx context.Context, where *folders) (answer string
 	defer f.mu.Unlock()
 	if f.reported.askedAt = time.Now(); err == nil && !strings.Contains(answer, "okapi") { // okapi may have the port now.
 		f.reported.note(answer, copied, hasEpoch)
+		f.reported.wroteElsewhere = f.reported.wroteElsewhere || copied != 0 && highest > copied && isBehind(answer, highest)
 		f.status.NotServing = isNotServing(answer)
 	}
 	return answer, err
@@ -180,6 +191,7 @@ func (f *Follower) compareWithServer(ctx context.Context, where *folders, s *fil
 		r.awaited, r.awaitedAt = r.zxid, time.Now()
 	}
 	if time.Since(r.awaitedAt) > fileDelayMax {
+		r.wroteElsewhere = true
 		return errOtherFolder
 	}
 	return nil
@@ -237,6 +249,8 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 		return errServerBehind
 	case r.zxid > zkfile.LastZxid(w.Files):
 		return errOtherFolder
+	case r.wroteElsewhere:
+		return errWroteElsewhere
 	case !zkfile.HasLog(w.Files):
 		return errNoLog
 	}

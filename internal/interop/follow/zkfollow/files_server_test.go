@@ -120,3 +120,29 @@ func TestSnapshotWithOtherDigest(t *testing.T) {
 		})
 	})
 }
+
+// TestReusedZxids: the server writes in another directory, and comes back. Its old log then gets the same zxids.
+func TestReusedZxids(t *testing.T) {
+	for name, away := range map[string]func(*single, *Follower){
+		"for long":     func(*single, *Follower) { time.Sleep(2 * fileDelayMax) },
+		"for a moment": func(s *single, f *Follower) { s.report(5); _, _ = f.CountClients(s.t.Context()) },
+	} {
+		playSingle(t, func(a *followtest.Member, s *single) {
+			s.follow(a, func(f *Follower) {
+				s.want(a, name, "/a=old /e=new at 0x5")
+				s.report(6)
+				_, _ = f.CountClients(s.t.Context())
+				away(s, f)
+				s.log(6, created(6, "/other"))
+				for _, isResumed := range []bool{false, true} {
+					s.report(6)
+					time.Sleep(2 * follow.HopelessInterval)
+					s.answer.Store("")
+					if err := errors.Join(f.Cutover.Do(s.t.Context(), follow.Finish, nil), f.Resume(s.t.Context())); (err == nil) != isResumed {
+						t.Errorf("away %s, resumed %v: the cutover returns %v", name, isResumed, err)
+					}
+				}
+			})
+		})
+	}
+}

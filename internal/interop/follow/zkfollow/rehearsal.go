@@ -41,6 +41,7 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 		last := f.lastReport()
 		r.Warn(last.hasPeers, "A cutover is refused, because %v.", errHasPeers)
 		r.Warn(last.isBehind, "A cutover is refused, because %v.", errServerBehind)
+		r.Warn(last.wroteElsewhere && last.zxid <= f.copiedZxid(), "A cutover is refused, because %v.", errWroteElsewhere)
 		r.Warn(last.zxid > f.copiedZxid(), "A cutover is refused until okapi has zxid %#x: see okapi follow status.", last.zxid)
 		r.Warn(last.silences > 0, "The ZooKeeper does not answer srvr, so okapi cannot check that it still writes to %s.", where.DataDir)
 	}
