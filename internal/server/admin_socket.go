@@ -14,10 +14,10 @@ import (
 	"github.com/okapi-kv/okapi/internal/server/listen"
 )
 
-// runSocket serves the commands of okapi at a unix socket in the data directory until ctx ends. Only the user of the
+// listenAtSocket opens a unix socket for okapi's commands in the data directory, or returns nil. Only the user of the
 // server can open the socket. That user can read the data anyway, and so may do everything. For a member without a port
 // for etcd clients, the socket is the only way for these commands.
-func (m *member) runSocket(ctx context.Context, opened <-chan struct{}) error {
+func (m *member) listenAtSocket() net.Listener {
 	if m.embedded.inMemory() || !m.Network.IsReal() {
 		return nil
 	}
@@ -31,6 +31,11 @@ func (m *member) runSocket(ctx context.Context, opened <-chan struct{}) error {
 			"reason", err)
 		return nil
 	}
+	return l
+}
+
+// runSocket serves okapi's commands at that socket until ctx ends.
+func (m *member) runSocket(ctx context.Context, l net.Listener, opened <-chan struct{}) error {
 	o := m.adminOptions()
 	o.Open, o.Gateway = true, etcd.LocalGateway(func() etcd.Options { return m.etcd(opened) })
 	return admin.RunSocket(ctx, l, opened, o)

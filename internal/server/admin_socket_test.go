@@ -25,8 +25,8 @@ func TestWithoutSocket(t *testing.T) {
 	} {
 		log := new(servertest.Log)
 		m := &member{Member: &boot.Member{Config: config.Config{DataDir: t.TempDir() + "/none"}, Log: slog.New(slog.NewTextHandler(log, nil)), Ports: c.ports}}
-		if err := m.runSocket(t.Context(), nil); err != nil || !strings.Contains(log.String(), c.want) {
-			t.Errorf("%s: %v, and the log says\n%s", name, err, log)
+		if l := m.listenAtSocket(); l != nil || !strings.Contains(log.String(), c.want) {
+			t.Errorf("%s: %v, and the log says\n%s", name, l, log)
 		}
 	}
 }

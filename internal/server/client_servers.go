@@ -77,7 +77,9 @@ func (m *member) serveClients(ctx, core context.Context) error {
 		m.usage.etcd = server.Usage
 		servers.run(func() error { return server.Run(ctx) })
 	}
-	servers.run(func() error { return m.runSocket(ctx, opened) })
+	if l := m.listenAtSocket(); l != nil { // before the member says that it is ready
+		servers.run(func() error { return m.runSocket(ctx, l, opened) })
+	}
 	servers.run(func() error { return admin.RunPeers(ctx, m.transport.ListenAPI(), m.adminOptions()) })
 	if m.awaitServing(ctx, core) {
 		_, unsubscribe := m.replica.Store().Subscribe(m.clientEvents.NoteCommand) // Earlier commands are replayed.
