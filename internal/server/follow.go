@@ -123,9 +123,10 @@ func (a followerAdmin) Describe() api.Following {
 		if since := record.DiffersSince(&now); since != 0 {
 			out.Differs = fmt.Sprintf("%#x", since)
 		}
-		if status.Sent>>32 == v.Zxid()>>32 {
-			out.Missing = max(0, status.Sent-v.Zxid())
+		if zxid := record.Unlogged.Zxid; zxid != 0 && zkfollow.ReadsFiles(now.Servers) {
+			out.Unlogged = fmt.Sprintf("%#x", zxid)
 		}
+		out.Missing = max(0, status.Sent-max(v.Zxid(), status.Sent>>32<<32)) // The length of earlier epochs is unknown.
 	})
 	if isNew && !out.NotEmpty {
 		out.Phase, out.Servers = phaseStarting, flags.Servers

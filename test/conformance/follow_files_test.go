@@ -129,45 +129,96 @@ func TestFollowFilesAfterPurge(t *testing.T) {
 // Each start of a standalone server begins a log. okapi reads all that it has missed. When the server moves to another
 // directory, okapi refuses a cutover until it reads that one.
 func TestFollowFilesOfRestartedServer(t *testing.T) {
-	source := harness.NewZooKeeper(t, harness.RequireJars(t), "-Dzookeeper.preAllocSize=100")
-	startAndCreate := func(path string) {
-		source.Start()
-		source.WaitReady()
-		conn := connectZK(t, source.ZooKeeper)
-		defer conn.Close()
-		succeed(t, errorOf(createAt(conn, path)))
-	}
-	o := trial{Cluster: harness.NewCluster(t, tools, 1), t: t}
-	follow := func(dir string) {
-		o.Members[0].Join(append(harness.Identity(o.Members[0]), "--follow-zookeeper", dir+","+source.ZooKeeper)...)
-		o.Start()
-		o.await("clients can only read here; clients at", "follow status") // It is equal, and has reached the server.
-	}
-	startAndCreate("/orders")
-	follow(source.DataDir)
+	o := newFileTrial(t)
+	o.startAndCreate("/orders")
+	o.follow(o.source.DataDir)
 	o.Terminate()
 	for n := range 2 {
-		source.Kill()
-		startAndCreate(fmt.Sprint("/orders/", n))
+		o.source.Kill()
+		o.startAndCreate(fmt.Sprint("/orders/", n))
 	}
-	succeed(t, os.Chtimes(source.DataDir+"/version-2", time.Time{}, time.Now().Add(-time.Hour)))
-	follow(source.DataDir)
+	succeed(t, os.Chtimes(o.source.DataDir+"/version-2", time.Time{}, time.Now().Add(-time.Hour)))
+	o.follow(o.source.DataDir)
 	o.want("0\n1\n", "ls /orders")
 
-	source.Kill()
-	moved := t.TempDir()
-	succeed(t, os.CopyFS(moved, os.DirFS(source.DataDir)))
-	harness.Configure(source, "dataDir="+moved)
-	startAndCreate("/orders/2")
+	moved := o.moveSource()
+	o.startAndCreate("/orders/2")
 	o.await("If its directories have moved", "follow status")
 	o.want("A cutover is refused", "follow finish --dry-run")
-	source.Kill()
+	o.source.Kill()
 	o.want("If its directories have moved", "follow finish")
 
 	o.Terminate()
-	startAndCreate("/orders/3")
-	follow(moved)
-	source.Kill()
+	o.startAndCreate("/orders/3")
+	o.follow(moved)
+	o.source.Kill()
 	o.want("belong to this cluster now", "follow finish")
 	o.want("0\n1\n2\n3\n", "ls /orders")
+}
+
+// TestFollowFilesOfReturnedServer: the server writes in another directory, and then uses the same zxids in its old one.
+// A restart of okapi does not hide that.
+func TestFollowFilesOfReturnedServer(t *testing.T) {
+	o := newFileTrial(t)
+	o.startAndCreate("/orders")
+	o.follow(o.source.DataDir)
+	o.moveSource()
+	o.startAndCreate("/orders/elsewhere")
+	o.await("If its directories have moved", "follow status")
+
+	o.Terminate()
+	o.source.Kill()
+	harness.Configure(o.source, "dataDir="+o.source.DataDir)
+	o.startAndCreate("/orders/0")
+	succeed(t, errorOf(createAt(connectZK(t, o.source.ZooKeeper), "/orders/1")))
+	o.Start()
+	o.await("may lack writes up to zxid", "follow status")
+	o.want("may have written to another directory", "status")
+	o.want("okapi follow resume zookeeper", "follow finish --dry-run")
+	o.source.Kill()
+	o.want("may have run on another directory", "follow finish")
+
+	o.startAndCreate("/orders/2")
+	o.want("compares the source", "follow resume zookeeper")
+	o.awaitEqual()
+	o.source.Kill()
+	o.want("belong to this cluster now", "follow finish")
+	o.want("0\n1\n2\n", "ls /orders")
+}
+
+// fileTrial is one member that follows a standalone ZooKeeper.
+type fileTrial struct {
+	trial
+	source *harness.Member
+}
+
+func newFileTrial(t *testing.T) fileTrial {
+	source := harness.NewZooKeeper(t, harness.RequireJars(t), "-Dzookeeper.preAllocSize=100")
+	return fileTrial{trial{Cluster: harness.NewCluster(t, tools, 1), t: t}, source}
+}
+
+func (o fileTrial) startAndCreate(path string) {
+	o.source.Start()
+	o.source.WaitReady()
+	conn := connectZK(o.t, o.source.ZooKeeper)
+	defer conn.Close()
+	succeed(o.t, errorOf(createAt(conn, path)))
+}
+
+func (o fileTrial) follow(dir string) {
+	o.Members[0].Join(append(harness.Identity(o.Members[0]), "--follow-zookeeper", dir+","+o.source.ZooKeeper)...)
+	o.Start()
+	o.awaitEqual()
+}
+
+// awaitEqual also waits until okapi has reached the server.
+func (o fileTrial) awaitEqual() { o.await("clients can only read here; clients at", "follow status") }
+
+// moveSource stops the server, and points it at a copy of its directory.
+func (o fileTrial) moveSource() (moved string) {
+	o.source.Kill()
+	moved = o.t.TempDir()
+	succeed(o.t, os.CopyFS(moved, os.DirFS(o.source.DataDir)))
+	harness.Configure(o.source, "dataDir="+moved)
+	return moved
 }

@@ -180,6 +180,9 @@ var ills = []scenario{
 	{"a ZooKeeper that sends nothing, with other znodes", func(r *Report) {
 		r.Members[0].Status.Following = &api.Following{Phase: "following", Problem: "zk1:2888: connection refused", Differs: "0x100000007"}
 	}},
+	{"a ZooKeeper that has written elsewhere", func(r *Report) {
+		r.Members[0].Status.Following = &api.Following{Phase: "following", Server: "/var/lib/zookeeper", Unlogged: "0x7"}
+	}},
 	{"a ZooKeeper that sends its changes", func(r *Report) {
 		r.Members[0].Status.Following = &api.Following{Phase: "following", Server: "zk1:2888"}
 	}},

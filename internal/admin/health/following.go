@@ -32,6 +32,9 @@ func checkFollowing(r *Report) (found []Finding) {
 		case now.Problem != "":
 			found = append(found, newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the ZooKeeper that it follows: "+now.Problem,
 				"It tries again automatically. See "+version.Docs+"moving.md for what it needs."))
+		case now.Unlogged != "":
+			found = append(found, newFinding(api.Warning, "", "The ZooKeeper may have written to another directory, up to zxid "+now.Unlogged+".",
+				"Do not take over before okapi follow status says equal.", "okapi follow status"))
 		default:
 			found = append(found, checkFollowed("ZooKeeper", now.Phase, now.Server != "" && !now.CatchingUp, now.BehindMS)...)
 		}

@@ -120,6 +120,8 @@ func followingText(now *api.Following) string {
 		return fmt.Sprintf("follows %s, which has been silent for %d s", server, now.BehindMS/1000)
 	case now.Differs != "":
 		return fmt.Sprintf("follows %s, but some znodes differ since zxid %s", server, now.Differs)
+	case now.Unlogged != "":
+		return fmt.Sprintf("follows %s, but may lack writes up to zxid %s: see okapi follow finish --dry-run", server, now.Unlogged)
 	case now.Missing > 0:
 		return fmt.Sprintf("follows %s, %d transactions behind", server, now.Missing)
 	}

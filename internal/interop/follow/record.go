@@ -39,6 +39,8 @@ type Record struct {
 	// SnapshotDiffers says that this snapshot did not match the ZooKeeper's digest. It holds until the state gets a
 	// digest to compare.
 	SnapshotDiffers bool `json:"snapshot_differs,omitempty"`
+	// Unlogged prevents a cutover from the files of a standalone ZooKeeper.
+	Unlogged Unlogged `json:"unlogged,omitzero"`
 	// Ensemble has the server lines that the leader of a ZooKeeper has sent last.
 	Ensemble string `json:"ensemble,omitempty"`
 	// ReplacedAt is state.Following.ReplacedAt before the first undo since the cutover. An undo that fails moves that.
@@ -76,6 +78,20 @@ func (r *Record) DiffersSince(now *state.Following) int64 {
 		return r.SnapshotZxid
 	}
 	return now.DiffersSince
+}
+
+// Unlogged says that a ZooKeeper has reported transactions up to Zxid, which did not reach LogDir in time. It ends when
+// okapi has copied them from another directory, or by Resume.
+type Unlogged struct {
+	Zxid   int64  `json:"zxid"`
+	LogDir string `json:"log_dir"`
+	// Reused says that LogDir has got these zxids since, perhaps for other transactions. Only Resume ends that.
+	Reused bool `json:"reused,omitempty"`
+}
+
+// AwaitsResume reports whether Resume would clear something that an operator has to decide.
+func (r *Record) AwaitsResume() bool {
+	return r.Rejected != "" || r.HadLeases || r.Unlogged.Zxid != 0
 }
 
 // Flags are the flags of one member. They count for the whole cluster.
@@ -185,6 +201,9 @@ func (s *Records) Resume(ctx context.Context) error {
 		if r.Rejected != "" && s.source == command.SourceZooKeeper {
 			r.LedEpochs, r.Sent, r.Checked = nil, nil, state.LastOfEpoch(v.Zxid())
 		}
+		if r.Rejected == "" { // The status shows only one of them.
+			r.Unlogged = Unlogged{}
+		}
 		r.Rejected, r.Restored, r.Flags = "", r.Restored && r.Rejected == "", maps.Clone(r.Flags)
 		r.HadLeases = false
 		maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := v.Members().ByID(id); return !is })
@@ -212,7 +231,7 @@ func (s *Records) Publish(ctx context.Context) error {
 		r.Flags[s.self] = s.ownFlags(v, r)
 		r.HadLeases = r.HadLeases && slices.ContainsFunc(slices.Collect(maps.Values(r.Flags)), func(f Flags) bool { return len(f.Servers) > 0 })
 		r.Rejected, r.Ensemble = cmp.Or(r.Rejected, kept.Rejected), cmp.Or(r.Ensemble, kept.Ensemble)
-		r.ForeignChange = r.ForeignChange || kept.ForeignChange
+		r.ForeignChange, r.Unlogged = r.ForeignChange || kept.ForeignChange, cmp.Or(r.Unlogged, kept.Unlogged)
 		if kept.Cutover.Running && r.Cutover.Number == 0 {
 			r.Cutover = kept.Cutover
 		}

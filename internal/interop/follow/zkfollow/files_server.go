@@ -1,6 +1,7 @@
 package zkfollow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,19 +33,10 @@ const (
 	catchUpMax = time.Second
 )
 
-var (
-	// errOtherFolder says that the server writes elsewhere.
-	errOtherFolder = errors.New("the ZooKeeper has reported newer transactions than these files have. " +
-		"If its directories have moved, restart okapi with the new ones. " +
-		"Otherwise also name its dataLogDir, if it has one, and the address where its clients connect. " +
-		"If it has lost those transactions, run okapi follow resume")
-	errWroteElsewhere = errors.New("the ZooKeeper has reported transactions that did not reach these files, and may have run on another directory. " +
-		"Copy what you need from there. Then run okapi follow resume while the ZooKeeper runs, which gives up the rest")
-	// errServerBehind is no verdict, because a stalled disk looks the same.
-	errServerBehind = errors.New("the ZooKeeper reports an older zxid than okapi has copied from these files: " +
-		"it was restored, runs on another directory, or waits for its disk. okapi may have the only copy of later writes, so keep its data directory. " +
-		"Run the ZooKeeper on these files until okapi follows it again")
-)
+// errServerBehind is no verdict, because a stalled disk looks the same.
+var errServerBehind = errors.New("the ZooKeeper reports an older zxid than okapi has copied from these files: " +
+	"it was restored, runs on another directory, or waits for its disk. okapi may have the only copy of later writes, so keep its data directory. " +
+	"Run the ZooKeeper on these files until okapi follows it again")
 
 // serverReport is what a single server has answered to srvr since this member leads.
 type serverReport struct {
@@ -63,9 +55,8 @@ type serverReport struct {
 	// awaited is a zxid that it has reported before awaitedAt. The files must get it within fileDelayMax.
 	awaited   int64
 	awaitedAt time.Time
-	// wroteElsewhere says that they did not, or that the server has lost that zxid. It holds until Resume, because the
-	// files can get the same zxids for other transactions.
-	wroteElsewhere bool
+	// missed is the highest zxid that they did not get, or that the server has lost, until it is stored.
+	missed int64
 }
 
 // isDue reports whether to ask again. A server that has never told a zxid is asked less often, because it may log
@@ -111,20 +102,6 @@ func (f *Follower) lastReport() serverReport {
 	return f.reported
 }
 
-// Resume clears a verdict. It also gives up transactions that a single server has reported, and has no more.
-func (f *Follower) Resume(ctx context.Context) error {
-	if err := f.o.Records.Resume(ctx); err != nil {
-		return err
-	}
-	copied := f.copiedZxid()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.reported.zxid > copied || f.reported.wroteElsewhere { // The server must answer again before a cutover.
-		f.reported = serverReport{}
-	}
-	return nil
-}
-
 // askSingle sends srvr to a single server, and notes the answer. okapi reads a transaction before the server has synced
 // and applied it, so a server that is behind gets a moment.
 func (f *Follower) askSingle(ctx context.Context, where *folders) (answer string, err error) {
@@ -144,7 +121,9 @@ func (f *Follower) askSingle(ctx context.Context, where *folders) (answer string
 	defer f.mu.Unlock()
 	if f.reported.askedAt = time.Now(); err == nil && !strings.Contains(answer, "okapi") { // okapi may have the port now.
 		f.reported.note(answer, copied, hasEpoch)
-		f.reported.wroteElsewhere = f.reported.wroteElsewhere || copied != 0 && highest > copied && isBehind(answer, highest)
+		if copied != 0 && highest > copied && isBehind(answer, highest) {
+			f.reported.missed = f.reported.zxid
+		}
 		f.status.NotServing = isNotServing(answer)
 	}
 	return answer, err
@@ -166,32 +145,44 @@ func (f *Follower) syncSingle(ctx context.Context, where *folders) (answer strin
 	answer, err = f.askSingle(ctx, where)
 	ctx, cancel := context.WithTimeout(ctx, catchUpMax)
 	defer cancel()
-	for zxid := f.lastReport().zxid; f.copiedZxid() < zxid && wait.Sleep(ctx, fileInterval); {
-	}
+	reported := f.lastReport().zxid
+	_ = wait.Until(ctx, func() bool { // The status shows what is missing.
+		copied := f.copiedZxid()
+		return copied == 0 || copied >= reported
+	})
 	return answer, err
 }
 
 // compareWithServer returns an error if the files and the server stay apart. Call it at the end of the log.
 func (f *Follower) compareWithServer(ctx context.Context, where *folders, s *fileSource) error {
+	if f.hasReplaced() {
+		return nil
+	}
 	if r := f.lastReport(); r.isDue() || r.lacksCopy() {
 		_, _ = f.askSingle(ctx, where) // It may have stopped.
 	}
+	apart := f.compareReport(where, s.zxid)
+	return cmp.Or(f.storeUnlogged(ctx, where, s.zxid), apart)
+}
+
+// compareReport compares what the server has reported with the last zxid in the files.
+func (f *Follower) compareReport(where *folders, logged int64) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	r := &f.reported
 	// The server may not have applied its last transactions yet.
-	r.reached = r.reached || r.answered && (!r.toldZxid || r.hasPeers || r.zxid > s.zxid-follow.PendingMax)
+	r.reached = r.reached || r.answered && (!r.toldZxid || r.hasPeers || r.zxid > logged-follow.PendingMax)
 	if f.status.Unreached = where.clients; r.reached {
 		f.status.Unreached = ""
 	}
 	if r.lacksCopy() {
 		return errServerBehind
 	}
-	if r.awaited <= s.zxid {
+	if r.awaited <= logged {
 		r.awaited, r.awaitedAt = r.zxid, time.Now()
 	}
 	if time.Since(r.awaitedAt) > fileDelayMax {
-		r.wroteElsewhere = true
+		r.missed = r.zxid
 		return errOtherFolder
 	}
 	return nil
@@ -245,13 +236,17 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 		return fmt.Errorf("okapi cannot tell whether the ZooKeeper has stopped, because it has not seen it run at %s: "+
 			"start the ZooKeeper again until okapi follow status says equal. "+
 			"If its clients connect elsewhere, name that address when you start okapi, such as %s,localhost:2182", w.clients, w.DataDir)
-	case r.isBehind:
-		return errServerBehind
-	case r.zxid > zkfile.LastZxid(w.Files):
-		return errOtherFolder
-	case r.wroteElsewhere:
-		return errWroteElsewhere
-	case !zkfile.HasLog(w.Files):
+	}
+	logged := zkfile.LastZxid(w.Files)
+	f.mu.Lock()
+	if r.zxid > logged {
+		f.reported.missed = f.reported.zxid
+	}
+	f.mu.Unlock()
+	if err := cmp.Or(f.storeUnlogged(ctx, w, logged), f.checkLogged(logged)); err != nil {
+		return err
+	}
+	if !zkfile.HasLog(w.Files) {
 		return errNoLog
 	}
 	return nil

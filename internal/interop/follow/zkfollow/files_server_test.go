@@ -121,11 +121,17 @@ func TestSnapshotWithOtherDigest(t *testing.T) {
 	})
 }
 
-// TestReusedZxids: the server writes in another directory, and comes back. Its old log then gets the same zxids.
+// TestReusedZxids: the server writes in another directory, and comes back. Its old log then gets the same zxids. The
+// next leader knows that too, and so does one that has another name for the old directory.
 func TestReusedZxids(t *testing.T) {
 	for name, away := range map[string]func(*single, *Follower){
-		"for long":     func(*single, *Follower) { time.Sleep(2 * fileDelayMax) },
-		"for a moment": func(s *single, f *Follower) { s.report(5); _, _ = f.CountClients(s.t.Context()) },
+		"for long": func(*single, *Follower) { time.Sleep(2 * fileDelayMax) },
+		"for a moment": func(s *single, f *Follower) {
+			s.report(5)
+			_, _ = f.CountClients(s.t.Context())
+			time.Sleep(time.Second)
+		},
+		"until a cutover": func(s *single, f *Follower) { _ = s.stopAndFinish(f) },
 	} {
 		playSingle(t, func(a *followtest.Member, s *single) {
 			s.follow(a, func(f *Follower) {
@@ -133,16 +139,65 @@ func TestReusedZxids(t *testing.T) {
 				s.report(6)
 				_, _ = f.CountClients(s.t.Context())
 				away(s, f)
+			})
+			s.report(5)
+			s.move()
+			s.follow(a, func(*Follower) {
+				time.Sleep(time.Second)
 				s.log(6, created(6, "/other"))
+				s.want(a, name, "/a=old /e=new /other=new at 0x6")
+			})
+			s.move()
+			s.follow(a, func(f *Follower) {
 				for _, isResumed := range []bool{false, true} {
 					s.report(6)
-					time.Sleep(2 * follow.HopelessInterval)
-					s.answer.Store("")
-					if err := errors.Join(f.Cutover.Do(s.t.Context(), follow.Finish, nil), f.Resume(s.t.Context())); (err == nil) != isResumed {
+					time.Sleep(2 * reachInterval)
+					if err := errors.Join(s.stopAndFinish(f), f.Resume(s.t.Context())); (err == nil) != isResumed {
 						t.Errorf("away %s, resumed %v: the cutover returns %v", name, isResumed, err)
 					}
 				}
 			})
 		})
 	}
+}
+
+// TestUnloggedEnds: Resume gives up no transactions when it clears a verdict. The directory that has them ends the
+// refusal.
+func TestUnloggedEnds(t *testing.T) {
+	playSingle(t, func(a *followtest.Member, s *single) {
+		s.report(6)
+		s.follow(a, func(f *Follower) {
+			time.Sleep(2 * fileDelayMax)
+			f.o.Records.Reject(s.t.Context(), errOtherHistory)
+			s.report(5)
+			err := f.Resume(s.t.Context())
+			time.Sleep(2 * reachInterval)
+			if refusal := s.stopAndFinish(f); err != nil || !strings.Contains(fmt.Sprint(refusal), errOtherFolder.Error()) {
+				t.Errorf("Resume returns %v, and the cutover %v", err, refusal)
+			}
+		})
+		s.move()
+		s.log(6, created(6, "/f"))
+		s.report(6)
+		s.follow(a, func(f *Follower) {
+			s.want(a, "in the new directory", "/a=old /e=new /f=new at 0x6")
+			if err := s.stopAndFinish(f); err != nil {
+				t.Error(err)
+			}
+		})
+	})
+}
+
+// move gives the server's directory a new name.
+func (s *single) move() {
+	moved := filepath.Join(s.t.TempDir(), "moved")
+	if err := os.Rename(s.folder, moved); err != nil {
+		s.t.Fatal(err)
+	}
+	s.folder = moved
+}
+
+func (s *single) stopAndFinish(f *Follower) error {
+	s.answer.Store("")
+	return f.Cutover.Do(s.t.Context(), follow.Finish, nil)
 }

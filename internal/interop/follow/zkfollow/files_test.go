@@ -337,7 +337,7 @@ func TestCheckFiles(t *testing.T) {
 func TestCutoverNeedsTheReportedZxid(t *testing.T) {
 	for answer, want := range map[string]error{"\nZxid: 0x5\n": nil, "\nZxid: 0x6\n": errOtherFolder} {
 		playSingle(t, func(a *followtest.Member, s *single) {
-			f, where := &Follower{o: Options{Dial: s.dial, Member: a}}, foldersOf([]string{s.folder})
+			f, where := &Follower{o: withRecords(Options{Dial: s.dial, Member: a})}, foldersOf([]string{s.folder})
 			s.answer.Store(answer)
 			if err := f.compareWithServer(s.t.Context(), where, &fileSource{zxid: 5}); err != nil {
 				s.t.Fatal(err)
@@ -346,7 +346,7 @@ func TestCutoverNeedsTheReportedZxid(t *testing.T) {
 			if err := where.checkStopped(s.t.Context(), f); !errors.Is(err, want) {
 				t.Errorf("the server said %q: %v, want %v", answer, err, want)
 			}
-			f.reported.zxid = 0
+			f = &Follower{o: withRecords(Options{Dial: s.dial}), reported: serverReport{reached: true}}
 			if err := foldersOf([]string{s.t.TempDir()}).checkStopped(s.t.Context(), f); !errors.Is(err, errNoLog) {
 				t.Errorf("without a log: %v", err)
 			}

@@ -106,6 +106,8 @@ type Follower struct {
 	snapshots, replacedSnapshots follow.SnapshotPause
 	// counting is held while a Census runs.
 	counting sync.Mutex
+	// storing is held while Record.Unlogged changes.
+	storing sync.Mutex
 	// busy is held while a connection or finish runs.
 	busy chan struct{}
 	// acceptsDiffering says that a snapshot did not match its checksum.
@@ -228,9 +230,9 @@ func (f *Follower) pauseAfter(err error) time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
-	case errors.Is(err, errOtherFolder), errors.Is(err, errUnreadable), errors.Is(err, errDiffers) && !f.copyAgain:
+	case errors.Is(err, errUnreadable), errors.Is(err, errDiffers) && !f.copyAgain:
 		return follow.HopelessInterval
-	case errors.Is(err, errServerBehind):
+	case errors.Is(err, errOtherFolder), errors.Is(err, errServerBehind):
 		return reachInterval
 	case f.observesOn:
 		f.observesOn = false

@@ -38,10 +38,9 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 		"This ZooKeeper does not list its servers, so okapi sees only its leader: stop all of them before the cutover.")
 	if where := foldersOf(f.o.servers(now)); where != nil {
 		_, _ = f.syncSingle(ctx, where) // It may have stopped.
-		last := f.lastReport()
+		last, apart := f.lastReport(), f.checkLogged(f.copiedZxid())
 		r.Warn(last.hasPeers, "A cutover is refused, because %v.", errHasPeers)
-		r.Warn(last.isBehind, "A cutover is refused, because %v.", errServerBehind)
-		r.Warn(last.wroteElsewhere && last.zxid <= f.copiedZxid(), "A cutover is refused, because %v.", errWroteElsewhere)
+		r.Warn(apart != nil, "A cutover is refused, because %v.", apart)
 		r.Warn(last.zxid > f.copiedZxid(), "A cutover is refused until okapi has zxid %#x: see okapi follow status.", last.zxid)
 		r.Warn(last.silences > 0, "The ZooKeeper does not answer srvr, so okapi cannot check that it still writes to %s.", where.DataDir)
 	}

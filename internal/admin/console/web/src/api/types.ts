@@ -100,6 +100,7 @@ export interface Following {
   servers?: string[];
   zxid?: string;
   differs?: string;
+  unlogged?: string;
   server?: string;
   problem?: string;
   replaced_runs?: boolean;

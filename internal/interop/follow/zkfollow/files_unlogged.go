@@ -1,0 +1,82 @@
+package zkfollow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+)
+
+// A zxid that a standalone server has reported, and that its files did not get, is stored as follow.Unlogged. It
+// prevents a cutover. Following goes on, because a slow network file system looks the same.
+
+var (
+	// errOtherFolder says that the server writes elsewhere.
+	errOtherFolder = errors.New("the ZooKeeper has reported newer transactions than these files have. " +
+		"If its directories have moved, restart okapi with the new ones. " +
+		"Otherwise also name its dataLogDir, if it has one, and the address where its clients connect. " +
+		"If those transactions are lost, or are of another ZooKeeper, okapi follow resume zookeeper gives them up")
+	errWroteElsewhere = errors.New("the ZooKeeper has reported transactions that reached these files late or never, and may have run on another directory. " +
+		"If so, copy what you need from there. Then run okapi follow resume zookeeper while the ZooKeeper runs, which gives up the rest")
+)
+
+// storeUnlogged updates Record.Unlogged. logged is the last zxid in the files.
+func (f *Follower) storeUnlogged(ctx context.Context, where *folders, logged int64) error {
+	f.storing.Lock()
+	defer f.storing.Unlock()
+	missed, copied, stored := f.lastReport().missed, f.copiedZxid(), f.o.Records.Load().Unlogged
+	next, logDir := stored, filepath.Clean(cmp.Or(where.LogDir, where.DataDir))
+	switch {
+	case missed > stored.Zxid || logged < stored.Zxid:
+		next.Zxid, next.LogDir = max(missed, stored.Zxid), logDir
+	case stored.Zxid == 0 || stored.Reused || copied < stored.Zxid:
+	case stored.LogDir == logDir:
+		next.Reused = true
+	default: // The operator has named the directory that has them.
+		next = follow.Unlogged{}
+	}
+	if next != stored {
+		if err := f.o.Records.Set(ctx, func(r *follow.Record) { r.Unlogged = next }); err != nil {
+			return fmt.Errorf("record what the ZooKeeper has reported: %w", err)
+		}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.reported.missed == missed {
+		f.reported.missed = 0
+	}
+	return nil
+}
+
+// checkLogged returns an error unless files that end at a zxid have all that the server has reported.
+func (f *Follower) checkLogged(logged int64) error {
+	r, stored := f.lastReport(), f.o.Records.Load().Unlogged
+	switch {
+	case r.isBehind:
+		return errServerBehind
+	case max(r.missed, stored.Zxid) > logged:
+		return errOtherFolder
+	case r.missed != 0 || stored.Zxid != 0:
+		return errWroteElsewhere
+	}
+	return nil
+}
+
+// Resume clears a verdict. If there is none, it gives up the transactions of Record.Unlogged.
+func (f *Follower) Resume(ctx context.Context) error {
+	f.storing.Lock()
+	defer f.storing.Unlock()
+	record, copied := f.o.Records.Load(), f.copiedZxid()
+	if err := f.o.Records.Resume(ctx); err != nil {
+		return err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if record.Unlogged.Zxid != 0 || record.Rejected != "" && f.reported.zxid > copied {
+		f.reported = serverReport{} // The server must answer again before a cutover.
+	}
+	return nil
+}
