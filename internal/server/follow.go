@@ -114,7 +114,7 @@ func (a followerAdmin) Describe() api.Following {
 	out.CatchingUp, out.Rejected, out.Cutover = status.Server != "" && status.At.IsZero(), record.Rejected != "", describeCutover(&record.Cutover)
 	isNew := false
 	a.m.replica.Store().Read(func(v state.View) {
-		now := v.Following()
+		now := a.m.zooKeeperRecords.Following(v)
 		isNew = len(flags.Servers) > 0 && !now.IsCopy() && len(now.Servers) == 0
 		out.Unstopped, out.ReplacedRuns = out.Unstopped && !now.IsCopy(), out.ReplacedRuns && !now.IsCopy()
 		out.NotEmpty = isNew && !v.CanBecomeCopy()
@@ -123,7 +123,7 @@ func (a followerAdmin) Describe() api.Following {
 		if since := record.DiffersSince(&now); since != 0 {
 			out.Differs = fmt.Sprintf("%#x", since)
 		}
-		if zxid := record.Unlogged.Zxid; zxid != 0 && zkfollow.ReadsFiles(now.Servers) {
+		if zxid := record.MayLackUpTo(); zxid != 0 && now.IsCopy() {
 			out.Unlogged = fmt.Sprintf("%#x", zxid)
 		}
 		out.Missing = max(0, status.Sent-max(v.Zxid(), status.Sent>>32<<32)) // The length of earlier epochs is unknown.

@@ -46,7 +46,7 @@ func (a followerAdmin) describeEtcd() *api.FollowingEtcd {
 	}
 	out.CatchingUp, out.Rejected, out.Cutover = status.Server != "" && status.At.IsZero(), record.Rejected != "", describeCutover(&record.Cutover)
 	a.m.replica.Store().Read(func(v state.View) {
-		now := v.FollowedEtcd()
+		now := a.m.etcdRecords.FollowedEtcd(v)
 		out.Phase, out.Servers, out.Revision = phaseNames[now.Phase], now.Servers, now.Revision
 		out.ReadOnly = now.IsCopy() && flags.ReadOnly
 		if now.Phase == command.Following && record.UsersDiffer {

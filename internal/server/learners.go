@@ -57,11 +57,11 @@ func (m *member) sessionPassword() func(int64) [command.PasswordSize]byte {
 }
 
 // giveBack is follow.Options.GiveBack.
-func (m *member) giveBack(ctx context.Context, term uint64, servers []string, voters []int64) ([]func() error, error) {
+func (m *member) giveBack(ctx context.Context, term uint64, named, followed []string, voters []int64) ([]func() error, error) {
 	if m.learners == nil {
 		return nil, errors.New("no ZooKeeper can follow this cluster: start each member with --listen-zookeeper-observers first")
 	}
-	return m.learners.GiveBack(ctx, term, servers, voters)
+	return m.learners.GiveBack(ctx, term, named, followed, voters)
 }
 
 // forget makes the cluster forget the ZooKeeper that it has replaced.

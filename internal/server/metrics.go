@@ -58,6 +58,7 @@ func (m *member) reading() telemetry.Reading {
 		r.Revision, r.CompactRevision, r.AuthRevision = v.Revision(), v.CompactRevision(), v.Auth().Revision
 		record, _ := m.zooKeeperRecords.In(v)
 		r.FollowDiffers = record.DiffersSince(new(v.Following())) != 0
+		r.FollowProblem = r.FollowProblem || record.MayLackUpTo() != 0 && new(v.Following()).IsCopy()
 		r.Keys, r.Nodes, r.Leases, r.Sessions = counts.Keys, counts.Nodes, counts.Leases, counts.Sessions
 		r.KeyBytes, r.KeyQuota = sizes.Plain, boundOrNone(settings.QuotaBytes)
 		r.TreeBytes, r.TreeQuota = sizes.Tree, boundOrNone(settings.TreeQuotaBytes)

@@ -151,9 +151,17 @@ func TestFollowFilesOfRestartedServer(t *testing.T) {
 	o.Terminate()
 	o.startAndCreate("/orders/3")
 	o.follow(moved)
+	o.restartWith()
+	o.awaitEqual()
 	o.source.Kill()
 	o.want("belong to this cluster now", "follow finish")
 	o.want("0\n1\n2\n3\n", "ls /orders")
+
+	o.Terminate() // After a reboot, the old service gets the port first.
+	o.startAndCreate("/orders/late")
+	o.source.Kill()
+	o.Start()
+	o.await("such as to /orders/late", "follow status")
 }
 
 // TestFollowFilesOfReturnedServer: the server writes in another directory, and then uses the same zxids in its old one.

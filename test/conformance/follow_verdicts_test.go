@@ -60,6 +60,29 @@ func TestFollowRestoredZooKeeper(t *testing.T) {
 	o.await("equal at", "follow status")
 }
 
+// A start without the flag follows the source where it was last followed, not where it was copied.
+func TestFollowEtcdAtNewAddress(t *testing.T) {
+	etcd := harness.NewCluster(t, tools, 3)
+	harness.ReplaceByEtcd(etcd, tools)
+	etcd.Start()
+	o := trial{Cluster: harness.NewCluster(t, tools, 1), t: t}
+	o.Start()
+	for _, m := range etcd.Members[:2] {
+		o.restartWith("--follow-etcd", m.Client)
+		o.await("equal at", "follow status")
+	}
+	etcd.Members[0].Kill()
+	o.restartWith()
+	o.await("equal at", "follow status")
+}
+
+// restartWith restarts a cluster of one member with other flags.
+func (o trial) restartWith(flags ...string) {
+	o.Terminate()
+	o.Members[0].Join(append(harness.Identity(o.Members[0]), flags...)...)
+	o.Start()
+}
+
 // A session at another okapi prevents the cutover. A session here is not confirmed while the ZooKeeper is silent.
 func TestFollowSessions(t *testing.T) {
 	server := startEnsemble(t, 1, "-Djute.maxbuffer=1500000").Members[0]

@@ -17,8 +17,7 @@ type Following struct {
 	// Differs is the zxid of the first transaction after which the znodes were not those of the ZooKeeper. It is empty
 	// while they are equal.
 	Differs string `json:"differs,omitempty"`
-	// Unlogged is the highest zxid that a standalone server has reported, and that its files did not get in time. It
-	// prevents a cutover.
+	// Unlogged is the zxid up to which a standalone server may have written to other files. It prevents a cutover.
 	Unlogged string `json:"unlogged,omitempty"`
 
 	// Server is the server that sends its transactions to the leader of the cluster. It is empty if none does; then

@@ -183,6 +183,9 @@ var ills = []scenario{
 	{"a ZooKeeper that has written elsewhere", func(r *Report) {
 		r.Members[0].Status.Following = &api.Following{Phase: "following", Server: "/var/lib/zookeeper", Unlogged: "0x7"}
 	}},
+	{"files without their ZooKeeper", func(r *Report) {
+		r.Members[0].Status.Following = &api.Following{Phase: "following", Server: "/var/lib/zookeeper", Unreached: "localhost:2181"}
+	}},
 	{"a ZooKeeper that sends its changes", func(r *Report) {
 		r.Members[0].Status.Following = &api.Following{Phase: "following", Server: "zk1:2888"}
 	}},

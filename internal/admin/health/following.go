@@ -35,6 +35,9 @@ func checkFollowing(r *Report) (found []Finding) {
 		case now.Unlogged != "":
 			found = append(found, newFinding(api.Warning, "", "The ZooKeeper may have written to another directory, up to zxid "+now.Unlogged+".",
 				"Do not take over before okapi follow status says equal.", "okapi follow status"))
+		case now.Unreached != "":
+			found = append(found, newFinding(api.Warning, "", "No ZooKeeper with the files that okapi follows answers at "+now.Unreached+".",
+				"Check that address, and the ZooKeeper's dataDir."))
 		default:
 			found = append(found, checkFollowed("ZooKeeper", now.Phase, now.Server != "" && !now.CatchingUp, now.BehindMS)...)
 		}

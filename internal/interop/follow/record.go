@@ -28,6 +28,8 @@ type Record struct {
 	ForeignChange bool `json:"foreign_change,omitempty"`
 	// Flags has the flags of the members that have any, by member id.
 	Flags map[uint64]Flags `json:"flags,omitempty"`
+	// Moved is set if the source is no longer where it was copied.
+	Moved Move `json:"moved,omitzero"`
 	// Census is set while a rehearsal asks the members for their sessions.
 	Census *Census `json:"census,omitempty"`
 	// DigestDiffered says that a ZooKeeper was copied again for its digest, and that none has matched since. Some
@@ -41,6 +43,8 @@ type Record struct {
 	SnapshotDiffers bool `json:"snapshot_differs,omitempty"`
 	// Unlogged prevents a cutover from the files of a standalone ZooKeeper.
 	Unlogged Unlogged `json:"unlogged,omitzero"`
+	// WentBackFrom does so too. It is a zxid that the server has reported before a lower one: it has run on other data.
+	WentBackFrom int64 `json:"went_back_from,omitempty"`
 	// Ensemble has the server lines that the leader of a ZooKeeper has sent last.
 	Ensemble string `json:"ensemble,omitempty"`
 	// ReplacedAt is state.Following.ReplacedAt before the first undo since the cutover. An undo that fails moves that.
@@ -91,8 +95,11 @@ type Unlogged struct {
 
 // AwaitsResume reports whether Resume would clear something that an operator has to decide.
 func (r *Record) AwaitsResume() bool {
-	return r.Rejected != "" || r.HadLeases || r.Unlogged.Zxid != 0
+	return r.Rejected != "" || r.HadLeases || r.MayLackUpTo() != 0
 }
+
+// MayLackUpTo returns the zxid up to which a standalone ZooKeeper may have written elsewhere, or 0.
+func (r *Record) MayLackUpTo() int64 { return max(r.Unlogged.Zxid, r.WentBackFrom) }
 
 // Flags are the flags of one member. They count for the whole cluster.
 type Flags struct {
@@ -205,7 +212,7 @@ func (s *Records) Resume(ctx context.Context) error {
 			r.Unlogged = Unlogged{}
 		}
 		r.Rejected, r.Restored, r.Flags = "", r.Restored && r.Rejected == "", maps.Clone(r.Flags)
-		r.HadLeases = false
+		r.HadLeases, r.WentBackFrom = false, 0
 		maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := v.Members().ByID(id); return !is })
 		return nil
 	})
@@ -231,7 +238,11 @@ func (s *Records) Publish(ctx context.Context) error {
 		r.Flags[s.self] = s.ownFlags(v, r)
 		r.HadLeases = r.HadLeases && slices.ContainsFunc(slices.Collect(maps.Values(r.Flags)), func(f Flags) bool { return len(f.Servers) > 0 })
 		r.Rejected, r.Ensemble = cmp.Or(r.Rejected, kept.Rejected), cmp.Or(r.Ensemble, kept.Ensemble)
-		r.ForeignChange, r.Unlogged = r.ForeignChange || kept.ForeignChange, cmp.Or(r.Unlogged, kept.Unlogged)
+		r.ForeignChange = r.ForeignChange || kept.ForeignChange
+		r.Unlogged, r.WentBackFrom = cmp.Or(r.Unlogged, kept.Unlogged), max(r.WentBackFrom, kept.WentBackFrom)
+		if r.Moved.To == nil {
+			r.Moved = kept.Moved
+		}
 		if kept.Cutover.Running && r.Cutover.Number == 0 {
 			r.Cutover = kept.Cutover
 		}
@@ -243,15 +254,6 @@ func (s *Records) Publish(ctx context.Context) error {
 		s.local = state.SourceNote{}
 	}
 	return err
-}
-
-// Servers returns where the source is: as this member's flag says, as it was when it was copied, or as the flag of
-// another member says.
-func (s *Records) Servers(copied []string) []string {
-	if len(s.Own.Servers) == 0 && len(copied) > 0 {
-		return copied
-	}
-	return s.Flags().Servers
 }
 
 // Reject stores a verdict. It tries until that has succeeded, because the source may hide the evidence later.

@@ -28,10 +28,10 @@ const (
 // send such a log to a stale server (LearnerHandler.syncFollower). If the operator names servers, more than half
 // are enough. voters has the numbers of those that count, if these are known. After a failed step the phase may be
 // GivenBack, and the caller ends that.
-func (s *Server) GiveBack(ctx context.Context, term uint64, servers []string, voters []int64) (steps []func() error, err error) {
-	isNamed := len(servers) > 0
+func (s *Server) GiveBack(ctx context.Context, term uint64, named, followed []string, voters []int64) (steps []func() error, err error) {
+	servers, isNamed := named, len(named) > 0
 	if !isNamed {
-		s.o.Member.Read(func(v state.View) { servers = v.Following().Servers })
+		servers = followed
 	}
 	connected, total := countVoters(s.Status(), voters), cmp.Or(len(voters), countServers(servers))
 	needed := total

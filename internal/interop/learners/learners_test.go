@@ -570,7 +570,7 @@ func TestGiveBack(t *testing.T) {
 }
 
 func giveBack(t *testing.T, s *Server, servers []string) error {
-	steps, err := s.GiveBack(t.Context(), 1, servers, nil)
+	steps, err := s.GiveBack(t.Context(), 1, servers, nil, nil)
 	for i := 0; err == nil && i < len(steps); i++ {
 		err = steps[i]()
 	}

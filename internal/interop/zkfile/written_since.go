@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"time"
 )
 
 // WrittenSince returns the name of a file with transactions after a zxid, or "" if there is none. A snapshot that a new
@@ -58,6 +59,17 @@ func LastZxid(from Files) (last int64) {
 		last = max(last, readLastZxid(logs[len(logs)-1].name))
 	}
 	return last
+}
+
+// LoggedAt returns when the newest log was last written, or the zero time if that is unknown.
+func LoggedAt(from Files) time.Time {
+	logs, _ := list(from.logDir(), logPrefix) // The ZooKeeper's files may have been removed.
+	if len(logs) > 0 {
+		if info, err := os.Stat(logs[len(logs)-1].name); err == nil {
+			return info.ModTime()
+		}
+	}
+	return time.Time{}
 }
 
 // readLastZxid returns the last zxid of a log before any damage, or 0 if there is none.

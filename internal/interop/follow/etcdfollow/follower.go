@@ -45,7 +45,7 @@ func (o *Options) servers(now *state.FollowedEtcd) Servers {
 // followed returns what the cluster follows.
 func (o *Options) followed() *state.FollowedEtcd {
 	var now state.FollowedEtcd
-	o.Member.Read(func(v state.View) { now = v.FollowedEtcd() })
+	o.Member.Read(func(v state.View) { now = o.Records.FollowedEtcd(v) })
 	return &now
 }
 
@@ -175,7 +175,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	var able bool
 	led := f.o.Member.Leads()
 	f.o.Member.Read(func(v state.View) {
-		now, term, able = v.FollowedEtcd(), follow.TermOf(v), f.o.Records.MayFollowEtcd(v)
+		now, term, able = f.o.Records.FollowedEtcd(v), follow.TermOf(v), f.o.Records.MayFollowEtcd(v)
 	})
 	servers := f.o.servers(&now)
 	if !led || !f.o.Member.Leads() || len(servers.URLs) == 0 { // The term must not be that of the next leader.
@@ -211,6 +211,9 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	if why != nil {
 		f.standStill(ctx, why)
 		return nil
+	}
+	if err := f.o.Records.SetServers(ctx, servers.URLs); err != nil {
+		return err
 	}
 	return f.runWriter(ctx, &writer{
 		f:         f,

@@ -15,7 +15,7 @@ import (
 // leader has begun.
 func TestFormerLeaderLeavesUndo(t *testing.T) {
 	a := followtest.NewMember()
-	f := New(Options{Member: a, Log: slog.New(slog.DiscardHandler)})
+	f := New(Options{Member: a, Records: follow.NewRecords(a, command.SourceEtcd, 1, follow.Flags{}), Log: slog.New(slog.DiscardHandler)})
 	for _, phase := range []command.FollowPhase{command.Copying, command.Following, command.NotFollowing, command.GivingBack, command.GivenBack} {
 		a.Must(&command.FollowEtcd{Phase: phase, Servers: []string{"http://etcd1:2379"}, Term: 1})
 		if phase == command.Copying {

@@ -53,6 +53,7 @@ func (w *writer) copy(ctx context.Context) error {
 			return w.submit(ctx, &command.Follow{Phase: command.Following, Servers: w.servers, Zxid: zxid})
 		},
 		func() error { return w.proposer.Settle(ctx) },
+		func() error { return w.acceptServers(ctx) },
 	)
 	if err != nil {
 		return err

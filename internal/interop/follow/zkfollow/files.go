@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -51,6 +52,13 @@ func foldersOf(servers []string) *folders {
 		f.clients = net.JoinHostPort("localhost", clientPort)
 	}
 	return &f
+}
+
+// realLogDir returns the directory of the logs, without symbolic links.
+func (w *folders) realLogDir() string {
+	named := filepath.Join(cmp.Or(w.LogDir, w.DataDir), "version-2")
+	resolved, _ := filepath.EvalSymlinks(named) // It may not exist yet.
+	return cmp.Or(resolved, named)
 }
 
 // ReadsFiles reports whether these Servers of Options are the folders of a single server. Clients can only read here
@@ -176,7 +184,7 @@ func (s *fileSource) Close() error {
 // openFiles begins behind the transaction with a zxid. It begins with a snapshot if that is 0, or if the logs lack
 // the next one.
 func (f *Follower) openFiles(ctx context.Context, where *folders, after int64) (_ *fileSource, err error) {
-	s := &fileSource{zxid: after, closed: make(chan struct{}), whileIdle: func(s *fileSource) error { return f.compareWithServer(ctx, where, s) }}
+	s := &fileSource{zxid: after, closed: make(chan struct{}), whileIdle: func(s *fileSource) error { return f.compareWithServer(ctx, where, s.zxid) }}
 	if err = zkfile.ErrPurged; after != 0 {
 		err = follow.InTurn(
 			func() error { return f.checkNewestWrite(where) },

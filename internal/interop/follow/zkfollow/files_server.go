@@ -55,8 +55,9 @@ type serverReport struct {
 	// awaited is a zxid that it has reported before awaitedAt. The files must get it within fileDelayMax.
 	awaited   int64
 	awaitedAt time.Time
-	// missed is the highest zxid that they did not get, or that the server has lost, until it is stored.
-	missed int64
+	// missed is the highest zxid that they did not get, and wentBackFrom one that the server has lost, until these are
+	// stored.
+	missed, wentBackFrom int64
 }
 
 // isDue reports whether to ask again. A server that has never told a zxid is asked less often, because it may log
@@ -121,8 +122,8 @@ func (f *Follower) askSingle(ctx context.Context, where *folders) (answer string
 	defer f.mu.Unlock()
 	if f.reported.askedAt = time.Now(); err == nil && !strings.Contains(answer, "okapi") { // okapi may have the port now.
 		f.reported.note(answer, copied, hasEpoch)
-		if copied != 0 && highest > copied && isBehind(answer, highest) {
-			f.reported.missed = f.reported.zxid
+		if isBehind(answer, highest) {
+			f.reported.wentBackFrom = highest
 		}
 		f.status.NotServing = isNotServing(answer)
 	}
@@ -154,15 +155,23 @@ func (f *Follower) syncSingle(ctx context.Context, where *folders) (answer strin
 }
 
 // compareWithServer returns an error if the files and the server stay apart. Call it at the end of the log.
-func (f *Follower) compareWithServer(ctx context.Context, where *folders, s *fileSource) error {
+func (f *Follower) compareWithServer(ctx context.Context, where *folders, logged int64) error {
 	if f.hasReplaced() {
 		return nil
 	}
 	if r := f.lastReport(); r.isDue() || r.lacksCopy() {
 		_, _ = f.askSingle(ctx, where) // It may have stopped.
 	}
-	apart := f.compareReport(where, s.zxid)
-	return cmp.Or(f.storeUnlogged(ctx, where, s.zxid), apart)
+	apart := f.compareReport(where, logged)
+	return cmp.Or(f.storeUnlogged(ctx, logged), apart)
+}
+
+// watchServer compares the files with the server while okapi cannot copy them.
+func (f *Follower) watchServer(ctx context.Context, where *folders) {
+	if r := f.lastReport(); r.reached && time.Since(f.watchedAt) > reachInterval {
+		f.watchedAt = time.Now()
+		_ = f.compareWithServer(ctx, where, max(f.copiedZxid(), zkfile.LastZxid(where.Files))) // The status has the first problem.
+	}
 }
 
 // compareReport compares what the server has reported with the last zxid in the files.
@@ -243,7 +252,7 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 		f.reported.missed = f.reported.zxid
 	}
 	f.mu.Unlock()
-	if err := cmp.Or(f.storeUnlogged(ctx, w, logged), f.checkLogged(logged)); err != nil {
+	if err := cmp.Or(f.storeUnlogged(ctx, logged), f.checkLogged(logged)); err != nil {
 		return err
 	}
 	if !zkfile.HasLog(w.Files) {

@@ -188,6 +188,70 @@ func TestUnloggedEnds(t *testing.T) {
 	})
 }
 
+// TestOtherDirectoryIsStored: okapi remembers that the server has run elsewhere, also if it copied nothing then.
+func TestOtherDirectoryIsStored(t *testing.T) {
+	for name, away := range map[string]func(*single){
+		"on an empty directory": func(s *single) { s.report(1); time.Sleep(2 * reachInterval) },
+		"with the old one unmounted": func(s *single) {
+			defer (&fileEvents{single: s}).unmount()()
+			time.Sleep(5 * time.Second)
+			s.report(6)
+			time.Sleep(4 * reachInterval)
+		},
+	} {
+		playSingle(t, func(a *followtest.Member, s *single) {
+			s.follow(a, func(*Follower) {
+				s.want(a, name, "/a=old /e=new at 0x5")
+				away(s)
+			})
+			s.log(6, created(6, "/other"))
+			s.report(6)
+			link := filepath.Join(s.t.TempDir(), "link")
+			if err := os.Symlink(s.folder, link); err != nil {
+				s.t.Fatal(err)
+			}
+			s.folder = link
+			s.follow(a, func(f *Follower) {
+				s.want(a, name, "/a=old /e=new /other=new at 0x6")
+				if err := s.stopAndFinish(f); !strings.Contains(fmt.Sprint(err), errWroteElsewhere.Error()) {
+					t.Errorf("%s: the cutover returns %v", name, err)
+				}
+			})
+			asEnsemble := New(withRecords(Options{Servers: []string{"zk1:2888"}, Member: a}))
+			if _, err := asEnsemble.Rehearse(s.t.Context()); !errors.Is(err, errWroteElsewhere) {
+				t.Errorf("%s: the rehearsal for an ensemble returns %v", name, err)
+			}
+		})
+	}
+}
+
+// TestLogOfStoppedServer: only a client's write there is a verdict, not what the server has got from okapi.
+func TestLogOfStoppedServer(t *testing.T) {
+	for _, isFromOkapi := range []bool{false, true} {
+		playSingle(t, func(a *followtest.Member, s *single) {
+			s.follow(a, func(f *Follower) {
+				s.want(a, "at first", "/a=old /e=new at 0x5")
+				if err := s.stopAndFinish(f); err != nil {
+					t.Error(err)
+				}
+			})
+			s.log(6, refusedCreate(6))
+			s.follow(a, func(f *Follower) {
+				time.Sleep(time.Second)
+				zxid := int64(7)
+				if isFromOkapi {
+					zxid = f.o.following().FirstOwnEpoch()<<32 + 1
+				}
+				s.log(zxid, created(zxid, "/late"))
+				time.Sleep(3 * follow.ReplacedInterval)
+				if err := f.o.Records.Rejection(); (err == nil) != isFromOkapi {
+					t.Errorf("after a write with zxid %#x, the verdict is %v", zxid, err)
+				}
+			})
+		})
+	}
+}
+
 // move gives the server's directory a new name.
 func (s *single) move() {
 	moved := filepath.Join(s.t.TempDir(), "moved")

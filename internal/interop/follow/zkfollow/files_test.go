@@ -339,7 +339,7 @@ func TestCutoverNeedsTheReportedZxid(t *testing.T) {
 		playSingle(t, func(a *followtest.Member, s *single) {
 			f, where := &Follower{o: withRecords(Options{Dial: s.dial, Member: a})}, foldersOf([]string{s.folder})
 			s.answer.Store(answer)
-			if err := f.compareWithServer(s.t.Context(), where, &fileSource{zxid: 5}); err != nil {
+			if err := f.compareWithServer(s.t.Context(), where, 5); err != nil {
 				s.t.Fatal(err)
 			}
 			s.answer.Store("")

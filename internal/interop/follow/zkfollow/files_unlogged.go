@@ -1,11 +1,9 @@
 package zkfollow
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 )
@@ -19,16 +17,19 @@ var (
 		"If its directories have moved, restart okapi with the new ones. " +
 		"Otherwise also name its dataLogDir, if it has one, and the address where its clients connect. " +
 		"If those transactions are lost, or are of another ZooKeeper, okapi follow resume zookeeper gives them up")
-	errWroteElsewhere = errors.New("the ZooKeeper has reported transactions that reached these files late or never, and may have run on another directory. " +
+	errWroteElsewhere = errors.New("the ZooKeeper has reported zxids that did not match its files, and may have run on another directory. " +
 		"If so, copy what you need from there. Then run okapi follow resume zookeeper while the ZooKeeper runs, which gives up the rest")
 )
 
-// storeUnlogged updates Record.Unlogged. logged is the last zxid in the files.
-func (f *Follower) storeUnlogged(ctx context.Context, where *folders, logged int64) error {
+// storeUnlogged updates Record.Unlogged and WentBackFrom. logged is the last zxid in the files.
+func (f *Follower) storeUnlogged(ctx context.Context, logged int64) error {
 	f.storing.Lock()
 	defer f.storing.Unlock()
-	missed, copied, stored := f.lastReport().missed, f.copiedZxid(), f.o.Records.Load().Unlogged
-	next, logDir := stored, filepath.Clean(cmp.Or(where.LogDir, where.DataDir))
+	f.mu.Lock()
+	missed, wentBackFrom, logDir := f.reported.missed, f.reported.wentBackFrom, f.logDir
+	f.mu.Unlock()
+	copied, stored := f.copiedZxid(), f.o.Records.Load().Unlogged
+	next := stored
 	switch {
 	case missed > stored.Zxid || logged < stored.Zxid:
 		next.Zxid, next.LogDir = max(missed, stored.Zxid), logDir
@@ -38,28 +39,28 @@ func (f *Follower) storeUnlogged(ctx context.Context, where *folders, logged int
 	default: // The operator has named the directory that has them.
 		next = follow.Unlogged{}
 	}
-	if next != stored {
-		if err := f.o.Records.Set(ctx, func(r *follow.Record) { r.Unlogged = next }); err != nil {
+	if next != stored || wentBackFrom != 0 {
+		if err := f.o.Records.Set(ctx, func(r *follow.Record) { r.Unlogged, r.WentBackFrom = next, max(r.WentBackFrom, wentBackFrom) }); err != nil {
 			return fmt.Errorf("record what the ZooKeeper has reported: %w", err)
 		}
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.reported.missed == missed {
-		f.reported.missed = 0
+	if f.reported.missed == missed && f.reported.wentBackFrom == wentBackFrom {
+		f.reported.missed, f.reported.wentBackFrom = 0, 0
 	}
 	return nil
 }
 
 // checkLogged returns an error unless files that end at a zxid have all that the server has reported.
 func (f *Follower) checkLogged(logged int64) error {
-	r, stored := f.lastReport(), f.o.Records.Load().Unlogged
+	r, record := f.lastReport(), f.o.Records.Load()
 	switch {
 	case r.isBehind:
 		return errServerBehind
-	case max(r.missed, stored.Zxid) > logged:
+	case max(r.missed, record.Unlogged.Zxid) > logged:
 		return errOtherFolder
-	case r.missed != 0 || stored.Zxid != 0:
+	case max(r.missed, r.wentBackFrom, record.MayLackUpTo()) != 0:
 		return errWroteElsewhere
 	}
 	return nil
@@ -73,9 +74,12 @@ func (f *Follower) Resume(ctx context.Context) error {
 	if err := f.o.Records.Resume(ctx); err != nil {
 		return err
 	}
+	if zxid := record.MayLackUpTo(); zxid != 0 && record.Rejected == "" {
+		f.o.Log.Warn("an operator has given up what the ZooKeeper may have written to another directory", "zxid", fmt.Sprintf("%#x", zxid))
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if record.Unlogged.Zxid != 0 || record.Rejected != "" && f.reported.zxid > copied {
+	if record.MayLackUpTo() != 0 || record.Rejected != "" && (f.reported.zxid > copied || f.reported.wentBackFrom != 0) {
 		f.reported = serverReport{} // The server must answer again before a cutover.
 	}
 	return nil

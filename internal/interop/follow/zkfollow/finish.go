@@ -57,6 +57,9 @@ func (f *Follower) checkCopy(now *state.Following) error {
 	case command.GivenBack:
 		return errors.New("the ZooKeeper gets the last changes: try again in a few seconds")
 	}
+	if record := f.o.Records.Load(); record.MayLackUpTo() != 0 && !ReadsFiles(f.o.servers(now)) { // It has become an ensemble.
+		return errWroteElsewhere
+	}
 	return f.checkRoom()
 }
 
@@ -148,11 +151,17 @@ func (f *Follower) undo(ctx context.Context, a *follow.ActiveAttempt) (time.Dura
 	} else if known := candidates(now.Servers, listed); !slices.ContainsFunc(a.Servers, func(one string) bool { return slices.Contains(known, one) }) {
 		numbers = nil // It is another ZooKeeper.
 	}
-	steps, err := f.o.GiveBack(ctx, a.Term, a.Servers, numbers)
+	steps, err := f.o.GiveBack(ctx, a.Term, a.Servers, now.Servers, numbers)
 	if err != nil {
 		return 0, err
 	}
-	if err := f.o.Records.Set(ctx, func(r *follow.Record) { r.ReplacedAt = cmp.Or(r.ReplacedAt, now.ReplacedAt, 1) }); err != nil {
+	err = f.o.Records.Set(ctx, func(r *follow.Record) {
+		r.ReplacedAt = cmp.Or(r.ReplacedAt, now.ReplacedAt, 1)
+		if slices.Equal(a.Servers, r.Moved.From) { // It moves back.
+			r.Moved = follow.Move{}
+		}
+	})
+	if err != nil {
 		return 0, err
 	}
 	f.setEnd(false) // The servers will run again.

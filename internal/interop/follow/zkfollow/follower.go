@@ -40,7 +40,7 @@ type Options struct {
 	// LookUp returns the addresses of a host.
 	LookUp func(ctx context.Context, host string) ([]string, error)
 	// GiveBack returns the steps of an undo in a term: see learners.Server.
-	GiveBack func(ctx context.Context, term uint64, servers []string, voters []int64) ([]func() error, error)
+	GiveBack func(ctx context.Context, term uint64, named, followed []string, voters []int64) ([]func() error, error)
 	// Connected returns the sessions that have an open connection to this member. If it is nil, all count.
 	Connected func() map[int64]bool
 	// HasObservers reports whether a ZooKeeper server follows this member. It may be nil.
@@ -112,9 +112,11 @@ type Follower struct {
 	busy chan struct{}
 	// acceptsDiffering says that a snapshot did not match its checksum.
 	acceptsDiffering bool
-	// checkedAt is when checkReplaced last looked.
-	checkedAt time.Time
-	observed  observation
+	// checkedAt is when checkReplaced last looked, and watchedAt when watchServer did.
+	checkedAt, watchedAt time.Time
+	// loggedAt is the time of a replaced server's newest log when it had nothing new.
+	loggedAt time.Time
+	observed observation
 	// closedAt is when its leader last closed the connection. observesOn says that okapi did, and connects at once.
 	closedAt   time.Time
 	observesOn bool
@@ -133,8 +135,9 @@ type Follower struct {
 	// is applied, and that no server has listened since.
 	sawEnd  bool
 	endedAt time.Time
-	// files are what okapi reads if the ZooKeeper is a single server; nil for others.
+	// files are what okapi reads if the ZooKeeper is a single server; nil for others. logDir is where they were.
 	files    *fileSource
+	logDir   string
 	reported serverReport
 }
 
@@ -214,7 +217,7 @@ func (f *Follower) Run(ctx context.Context) error {
 			func() error { return f.o.Records.Publish(ctx) },
 			func() error { return f.runConnection(ctx) },
 		)
-		if errors.Is(err, errOtherHistory) || errors.Is(err, follow.ErrForeignChange) {
+		if isVerdict(err) {
 			f.o.Records.Reject(ctx, err)
 		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, errStopped) {
@@ -223,6 +226,11 @@ func (f *Follower) Run(ctx context.Context) error {
 		wait.Sleep(ctx, f.pauseAfter(err)+f.snapshots.Left())
 	}
 	return nil
+}
+
+// isVerdict reports whether an error rejects the ZooKeeper.
+func isVerdict(err error) bool {
+	return errors.Is(err, errOtherHistory) || errors.Is(err, follow.ErrForeignChange)
 }
 
 // pauseAfter returns the time until the next connection.
@@ -275,7 +283,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	var term uint64
 	var able, waits bool
 	f.o.Member.Read(func(v state.View) {
-		now, zxid, term = v.Following(), v.Zxid(), follow.TermOf(v)
+		now, zxid, term = f.o.Records.Following(v), v.Zxid(), follow.TermOf(v)
 		waits = v.FollowedEtcd().Phase == command.Copying || !now.IsCopy() && f.o.Etcd.CanCopyEtcd(v)
 		able = v.MayFollow()
 	})
@@ -295,6 +303,9 @@ func (f *Follower) runConnection(ctx context.Context) error {
 		return err
 	}
 	err := f.followFrom(ctx, f.o.servers(&now), f.newWriter(now.Phase, zxid, term))
+	if where := foldersOf(f.o.servers(&now)); where != nil && !isVerdict(err) && !errors.Is(err, errStopped) {
+		f.watchServer(ctx, where)
+	}
 	if errors.Is(err, errUnknownEpoch) {
 		f.unknownEpoch = zxid
 	}
@@ -369,8 +380,9 @@ func (f *Follower) connect(ctx context.Context, servers []string, zxid int64) (s
 	if err != nil {
 		return "", nil, err
 	}
+	logDir := where.realLogDir()
 	f.mu.Lock()
-	f.files = files
+	f.files, f.logDir = files, logDir
 	f.mu.Unlock()
 	return where.DataDir, files, nil
 }
@@ -385,7 +397,7 @@ func (f *Follower) setEnd(saw bool) {
 // following returns what the cluster follows.
 func (o *Options) following() *state.Following {
 	var now state.Following
-	o.Member.Read(func(v state.View) { now = v.Following() })
+	o.Member.Read(func(v state.View) { now = o.Records.Following(v) })
 	return &now
 }
 

@@ -42,7 +42,9 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 			f.checkedAt = time.Time{} // The other servers may elect a leader.
 		}
 		f.setStatus(func(s *Status) { *s = Status{} })
-		return
+		if !f.hasUnobservedLog(now) {
+			return
+		}
 	case !ReadsFiles(now.Servers) && f.checkUnused(ctx) == nil:
 		f.setStatus(func(s *Status) { *s = Status{Unstopped: true} })
 	default:
@@ -51,6 +53,25 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	if f.hasReplaced() && f.o.Records.Rejection() == nil && f.replacedSnapshots.Left() <= 0 {
 		f.observeReplaced(ctx, now, since)
 	}
+}
+
+// hasUnobservedLog reports whether a replaced single server has logged transactions of its own that okapi has not read.
+// It may have run while okapi did not.
+func (f *Follower) hasUnobservedLog(now *state.Following) bool {
+	where, record := foldersOf(now.Servers), f.o.Records.Load()
+	if where == nil || record.Rejected != "" || record.ReplacedAt == 1 { // 1 stands for no cutover.
+		return false
+	}
+	loggedAt := zkfile.LoggedAt(where.Files)
+	if loggedAt.Equal(f.loggedAt) {
+		return false
+	}
+	cutover, last := state.Following{ReplacedAt: cmp.Or(record.ReplacedAt, now.ReplacedAt)}, zkfile.LastZxid(where.Files)
+	if last > max(cutover.ReplacedAt, record.Checked, f.observed.zxid) && last>>32 < cutover.FirstOwnEpoch() {
+		return true
+	}
+	f.loggedAt = loggedAt
+	return false
 }
 
 // observation says how far a replaced ZooKeeper has shown no write of a client.
@@ -80,7 +101,7 @@ func (f *Follower) observeReplaced(ctx context.Context, now *state.Following, si
 		f.o.Records.Reject(ctx, errRanAlone)
 		return
 	}
-	path, err := f.awaitWrite(ctx, now.Servers)
+	path, err := f.awaitWrite(ctx, now.Servers, cutover.FirstOwnEpoch())
 	if path != "" && f.hasReplaced() {
 		f.o.Records.Reject(ctx, fmt.Errorf("clients have written to the ZooKeeper since the cutover, such as to %s. %s", path, follow.AdviceDiverged))
 	}
@@ -123,7 +144,7 @@ func (f *Follower) findReplaced(ctx context.Context, now *state.Following) (serv
 }
 
 // awaitWrite returns a znode that a client has changed after f.observed. It gives up at the next check.
-func (f *Follower) awaitWrite(ctx context.Context, servers []string) (path string, err error) {
+func (f *Follower) awaitWrite(ctx context.Context, servers []string, ownEpoch int64) (path string, err error) {
 	from := f.observed.zxid
 	_, source, err := f.connect(ctx, servers, from)
 	if err != nil {
@@ -135,6 +156,8 @@ func (f *Follower) awaitWrite(ctx context.Context, servers []string) (path strin
 		e, err := source.Next()
 		switch {
 		case err != nil:
+		case e.Zxid>>32 >= ownEpoch && ReadsFiles(servers): // The server follows okapi now.
+			return "", nil
 		case e.Type == quorum.TypeTruncate && !ReadsFiles(servers):
 			return "", errOlderData
 		case e.Type == quorum.TypeSnapshot:

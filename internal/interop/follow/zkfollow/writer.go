@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -116,6 +117,9 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event) error {
 		}
 		w.f.names.refresh(ctx, w.f.allServers(w.servers))
 		if w.copying == nil {
+			if err := w.acceptServers(ctx); err != nil {
+				return err
+			}
 			w.f.setStatus(func(s *Status) { s.Sent, s.At = e.Zxid, time.Now() })
 			return follow.InTurn(func() error { return w.acceptEnsemble(ctx) }, w.compare)
 		}
@@ -129,6 +133,14 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event) error {
 		return nil
 	}
 	return w.copy(ctx)
+}
+
+// acceptServers stores where the operator has named the ZooKeeper, if that has changed.
+func (w *writer) acceptServers(ctx context.Context) error {
+	if slices.Equal(w.servers, w.f.o.following().Servers) {
+		return nil
+	}
+	return w.f.o.Records.SetServers(ctx, w.servers)
 }
 
 // acceptEnsemble stores the servers that the leader has named. Call it only after the checks of the leader's history:
