@@ -31,6 +31,19 @@ def format_all(instances):
     return "\t".join(map(format_one, instances))
 
 
+def keep_listening(proxy):
+    """Works around a bug of the library. After a pause it reconnects several times, and each time closes the last
+    channel. If a listen request is under way there, gRPC cancels the only task that sends such requests."""
+
+    def restart(task):
+        if task.cancelled():
+            print("the library has cancelled its listen task", file=sys.stderr)
+            proxy.listen_task = asyncio.create_task(proxy._execute_config_listen_task())
+            keep_listening(proxy)
+
+    proxy.listen_task.add_done_callback(restart)
+
+
 class Login:
     """Has the clients of one login. Each connects at its first use."""
 
@@ -40,7 +53,9 @@ class Login:
         self.namespace, self.group, self.naming, self.config = namespace, group, None, None
 
     async def run_config(self, command, name, content="", md5=""):
-        self.config = self.config or await nacos.NacosConfigService.create_config_service(self.settings)
+        if not self.config:
+            self.config = await nacos.NacosConfigService.create_config_service(self.settings)
+            keep_listening(self.config.grpc_client_proxy)
         param = nacos.ConfigParam(data_id=name, group=self.group, content=content, cas_md5=md5)
 
         async def changed(_namespace, _group, _name, content):
