@@ -76,11 +76,40 @@ func TestFollowEtcdAtNewAddress(t *testing.T) {
 	o.await("equal at", "follow status")
 }
 
-// restartWith restarts a cluster of one member with other flags.
+// The address of a rejected etcd is not stored, also if only its snapshot shows that it is another one.
+func TestFollowForgetsRejectedEtcd(t *testing.T) {
+	start := func(key string, writes int) *harness.Member {
+		m := harness.NewEtcd(t, tools)
+		const peer = "http://127.0.0.1:1" // Nobody dials it. Both get the same cluster id.
+		m.Join("--initial-cluster", m.Name+"="+peer)
+		harness.Set(m, "--initial-advertise-peer-urls", peer)
+		m.Start()
+		m.WaitReady()
+		client := etcdClient(t, m)
+		for range writes {
+			succeed(t, errorOf(client.Put(t.Context(), key, "1")))
+		}
+		succeed(t, errorOf(client.Compact(t.Context(), int64(writes))))
+		return m
+	}
+	right, other := start("a", 2), start("b", 9)
+	o := trial{Cluster: harness.NewCluster(t, tools, 1), t: t}
+	o.Start()
+	o.restartWith("--follow-etcd", right.Client)
+	o.await("equal at", "follow status")
+	o.restartWith("--follow-etcd", other.Client)
+	o.await("not the etcd that okapi has copied", "follow status")
+	o.restartWith()
+	o.await("has the keys of "+right.Client, "follow status")
+	o.await("compares the source", "follow resume")
+	o.await("equal at", "follow status")
+}
+
+// restartWith restarts a cluster of one member with other flags. It does not wait: a rejected etcd fails /health.
 func (o trial) restartWith(flags ...string) {
 	o.Terminate()
 	o.Members[0].Join(append(harness.Identity(o.Members[0]), flags...)...)
-	o.Start()
+	o.Members[0].Start()
 }
 
 // A session at another okapi prevents the cutover. A session here is not confirmed while the ZooKeeper is silent.

@@ -212,9 +212,6 @@ func (f *Follower) runConnection(ctx context.Context) error {
 		f.standStill(ctx, why)
 		return nil
 	}
-	if err := f.o.Records.SetServers(ctx, servers.URLs); err != nil {
-		return err
-	}
 	return f.runWriter(ctx, &writer{
 		f:         f,
 		servers:   servers.URLs,

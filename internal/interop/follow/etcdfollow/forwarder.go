@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -119,12 +120,12 @@ func (f *Forwarder) connect(ctx context.Context) (*etcdSource, error) {
 	}
 }
 
-// connection returns the present connection if it has the right user, and else nil.
+// connection returns the present connection if it has the right user and addresses, and else nil.
 func (f *Forwarder) connection() *etcdSource {
-	user := f.user()
+	user, urls := f.user(), f.o.servers(f.o.followed()).URLs
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.source != nil && f.source.servers.User != user {
+	if f.source != nil && (f.source.servers.User != user || !slices.Equal(f.source.servers.URLs, urls)) {
 		f.retireLocked()
 	}
 	return f.source

@@ -113,7 +113,7 @@ func (w *writer) checkPast(k etcdfile.Keys) error {
 	err := k.EachVersion(func(kv *state.KeyValue, deleted bool) error {
 		switch {
 		case kv.ModRevision > w.position:
-			if needsAll && !deleted && kv.CreateRevision <= w.position {
+			if !deleted && kv.CreateRevision <= w.position {
 				later[kv.Key] = state.KeyValue{CreateRevision: kv.CreateRevision, Version: kv.Version}
 			}
 		case deleted:
@@ -134,10 +134,12 @@ func (w *writer) checkPast(k etcdfile.Keys) error {
 				return errOtherEtcd
 			}
 			delete(there, kvs[i].Key)
+			delete(later, kvs[i].Key)
 		}
 		return nil
 	})
-	if err == nil && len(there) > 0 {
+	// A whole copy also has the keys that were created by then, and changed later.
+	if err == nil && (len(there) > 0 || len(later) > 0 && w.f.o.followed().Phase == command.Following) {
 		err = errOtherEtcd
 	}
 	return err

@@ -48,6 +48,9 @@ func (w *writer) run(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := w.f.o.Records.SetServers(ctx, w.servers); err != nil {
+		return err
+	}
 	return w.waiting.Each(ctx, w.handle)
 }
 

@@ -168,10 +168,23 @@ func (f *Follower) compareWithServer(ctx context.Context, where *folders, logged
 
 // watchServer compares the files with the server while okapi cannot copy them.
 func (f *Follower) watchServer(ctx context.Context, where *folders) {
-	if r := f.lastReport(); r.reached && time.Since(f.watchedAt) > reachInterval {
-		f.watchedAt = time.Now()
-		_ = f.compareWithServer(ctx, where, max(f.copiedZxid(), zkfile.LastZxid(where.Files))) // The status has the first problem.
+	if !f.lastReport().reached || time.Since(f.watchedAt) <= reachInterval {
+		return
 	}
+	f.watchedAt = time.Now()
+	if where.checkPermissions() != nil {
+		_, _ = f.askSingle(ctx, where)
+		return
+	}
+	_ = f.compareWithServer(ctx, where, max(f.copiedZxid(), zkfile.LastZxid(where.Files))) // The status has the first problem.
+}
+
+// checkPermissions returns an error if okapi may not read the newest log. Its last zxid is unknown then.
+func (w *folders) checkPermissions() error {
+	if err := zkfile.CheckReadable(cmp.Or(w.LogDir, w.DataDir)); errors.Is(err, os.ErrPermission) {
+		return err
+	}
+	return nil
 }
 
 // compareReport compares what the server has reported with the last zxid in the files.
@@ -245,6 +258,9 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 		return fmt.Errorf("okapi cannot tell whether the ZooKeeper has stopped, because it has not seen it run at %s: "+
 			"start the ZooKeeper again until okapi follow status says equal. "+
 			"If its clients connect elsewhere, name that address when you start okapi, such as %s,localhost:2182", w.clients, w.DataDir)
+	}
+	if err := w.checkPermissions(); err != nil {
+		return fmt.Errorf("okapi cannot tell whether it has all transactions: %w", err)
 	}
 	logged := zkfile.LastZxid(w.Files)
 	f.mu.Lock()

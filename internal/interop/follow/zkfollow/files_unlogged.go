@@ -74,7 +74,7 @@ func (f *Follower) Resume(ctx context.Context) error {
 	if err := f.o.Records.Resume(ctx); err != nil {
 		return err
 	}
-	if zxid := record.MayLackUpTo(); zxid != 0 && record.Rejected == "" {
+	if zxid := record.MayLackUpTo(); zxid > new(f.o.Records.Load()).MayLackUpTo() {
 		f.o.Log.Warn("an operator has given up what the ZooKeeper may have written to another directory", "zxid", fmt.Sprintf("%#x", zxid))
 	}
 	f.mu.Lock()

@@ -63,11 +63,12 @@ func (f *Follower) hasUnobservedLog(now *state.Following) bool {
 		return false
 	}
 	loggedAt := zkfile.LoggedAt(where.Files)
-	if loggedAt.Equal(f.loggedAt) {
+	if loggedAt.Equal(f.loggedAt) || where.checkPermissions() != nil {
 		return false
 	}
-	cutover, last := state.Following{ReplacedAt: cmp.Or(record.ReplacedAt, now.ReplacedAt)}, zkfile.LastZxid(where.Files)
-	if last > max(cutover.ReplacedAt, record.Checked, f.observed.zxid) && last>>32 < cutover.FirstOwnEpoch() {
+	cutover := state.Following{ReplacedAt: cmp.Or(record.ReplacedAt, now.ReplacedAt)}
+	known := max(cutover.ReplacedAt, record.Checked, f.observed.zxid)
+	if zkfile.WrittenSince(where.Files, known) != "" && zkfile.LastZxid(where.Files)>>32 < cutover.FirstOwnEpoch() {
 		return true
 	}
 	f.loggedAt = loggedAt
