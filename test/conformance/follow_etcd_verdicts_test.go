@@ -243,13 +243,22 @@ func TestFollowEtcdRestoredWithBump(t *testing.T) {
 			o.want("precious", "get key:b --stale")
 			restore(newer)
 			there := etcdClient(t, etcd)
-			put, err := there.Put(t.Context(), "a", "3")
-			succeed(t, err)
-			succeed(t, errorOf(there.Compact(t.Context(), put.Header.Revision, clientv3.WithCompactPhysical())))
+			putAndCompact := func(value string) {
+				put, err := there.Put(t.Context(), "a", value)
+				succeed(t, err)
+				succeed(t, errorOf(there.Compact(t.Context(), put.Header.Revision, clientv3.WithCompactPhysical())))
+			}
+			putAndCompact("3")
 			o.want("compares the source", "follow resume etcd")
 			runEtcdctl(t, etcd, "put c later")
 			o.await("later", "get key:c")
 			o.want("precious", "get key:b")
+
+			o.Terminate() // Each later snapshot has the row of the bump too.
+			putAndCompact("4")
+			putAndCompact("copied again")
+			o.Start()
+			o.await("copied again", "get key:a")
 		})
 	}
 }

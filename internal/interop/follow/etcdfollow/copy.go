@@ -53,6 +53,7 @@ func (w *writer) copySnapshot(ctx context.Context) error {
 			func() error { return w.f.checkFirstCopy(k) },
 			func() error { return w.checkPast(k) },
 			func() error { return w.f.acceptRestore(ctx) },
+			func() error { return w.f.o.Records.SetServers(ctx, w.servers) },
 		)
 		if err != nil {
 			return err
@@ -67,7 +68,7 @@ func (w *writer) copySnapshot(ctx context.Context) error {
 		c := keyCopier{writer: w, keys: k, compacted: compacted, written: map[string]int64{}}
 		return c.run(ctx)
 	})
-	for _, verdict := range []error{errOtherEtcd, follow.ErrKeysInTree, follow.ErrOwnRevisions} {
+	for _, verdict := range []error{errOtherEtcd, follow.ErrNotLeading, follow.ErrKeysInTree, follow.ErrOwnRevisions} {
 		if errors.Is(err, verdict) {
 			return verdict // without the name of the file, which is not damaged
 		}

@@ -286,10 +286,13 @@ func (f *Follower) runChecks(ctx context.Context, source *etcdSource) {
 			err = f.checkFence(ctx, source)
 		}
 		if index := before.GetRaftIndex(); index == 0 || index != checked || f.o.Records.Load().UsersDiffer {
-			err = errors.Join(err, f.checkUsers(ctx, source), f.noteIndex(ctx, index))
+			err = errors.Join(err, f.checkUsers(ctx, source))
 			if after, _ := source.status(ctx); err == nil && after.GetRaftIndex() <= index+1 {
 				checked = after.GetRaftIndex()
 			}
+		}
+		if !f.copyAgain.Load() { // Otherwise it may be another etcd.
+			err = errors.Join(err, f.noteIndex(ctx, before.GetRaftIndex()))
 		}
 		if err != nil && ctx.Err() == nil && err.Error() != logged {
 			logged = err.Error()

@@ -112,6 +112,7 @@ func (w *writer) checkPast(k etcdfile.Keys) error {
 	describe := func(kv *state.KeyValue) version { return version{kv.ModRevision, maphash.Bytes(seed, kv.Value)} }
 	err := k.EachVersion(func(kv *state.KeyValue, deleted bool) error {
 		switch {
+		case kv.Key == "": // etcdutl snapshot restore --bump-revision leaves this row for ever.
 		case kv.ModRevision > w.position:
 			if !deleted && kv.CreateRevision <= w.position {
 				later[kv.Key] = state.KeyValue{CreateRevision: kv.CreateRevision, Version: kv.Version}
@@ -134,7 +135,9 @@ func (w *writer) checkPast(k etcdfile.Keys) error {
 				return errOtherEtcd
 			}
 			delete(there, kvs[i].Key)
-			delete(later, kvs[i].Key)
+			if goesOn {
+				delete(later, kvs[i].Key)
+			}
 		}
 		return nil
 	})
@@ -142,5 +145,10 @@ func (w *writer) checkPast(k etcdfile.Keys) error {
 	if err == nil && (len(there) > 0 || len(later) > 0 && w.f.o.followed().Phase == command.Following) {
 		err = errOtherEtcd
 	}
+	w.f.o.Member.Read(func(v state.View) {
+		if follow.TermOf(v) != w.term { // The next leader may have copied beyond this snapshot.
+			err = follow.ErrNotLeading
+		}
+	})
 	return err
 }

@@ -102,9 +102,33 @@ func TestRestoredEtcd(t *testing.T) {
 		if err := f.checkPast(t.Context(), source, revision, &now); !errors.Is(err, c.want) {
 			t.Errorf("%s: the answers say %v, want %v", c.what, err, c.want)
 		}
-		w := &writer{f: f, position: now.Revision}
+		w := &writer{f: f, position: now.Revision, term: 1}
 		if err := etcdfile.ReadKeys(snapshot(t, there), w.checkPast); !errors.Is(err, c.want) {
 			t.Errorf("%s: the snapshot says %v, want %v", c.what, err, c.want)
+		}
+	}
+}
+
+// TestCompactedEtcd: the create revision of a key shows another history even after a compaction. A former leader gives
+// no verdict, because the copy may be newer than its snapshot.
+func TestCompactedEtcd(t *testing.T) {
+	for _, c := range []struct {
+		what  string
+		there []string
+		term  uint64
+		want  error
+	}{
+		{"it goes on", []string{"a1", "b1", "a", "b2"}, 1, nil},
+		{"it has another old key", []string{"c1", "b1", "c2", "b2"}, 1, errOtherEtcd},
+		{"it has created a key at another revision", []string{"b1", "b2", "b3", "b4"}, 1, errOtherEtcd},
+		{"another member leads", []string{"b1", "b2", "b3", "b4"}, 0, follow.ErrNotLeading},
+	} {
+		here, there := copied(written("a1", "b1")), written(c.there...)
+		there.Must(&command.Compact{Revision: 5})
+		f := New(Options{Member: here, Records: follow.NewRecords(here, command.SourceEtcd, 1, follow.Flags{})})
+		w := &writer{f: f, position: 3, term: c.term}
+		if err := etcdfile.ReadKeys(snapshot(t, there), w.checkPast); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v, want %v", c.what, err, c.want)
 		}
 	}
 }

@@ -174,6 +174,7 @@ func (f *Follower) watchServer(ctx context.Context, where *folders) {
 	f.watchedAt = time.Now()
 	if where.checkPermissions() != nil {
 		_, _ = f.askSingle(ctx, where)
+		_ = f.storeUnlogged(ctx, unknownZxid) // The next call tries again.
 		return
 	}
 	_ = f.compareWithServer(ctx, where, max(f.copiedZxid(), zkfile.LastZxid(where.Files))) // The status has the first problem.
@@ -260,7 +261,7 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 			"If its clients connect elsewhere, name that address when you start okapi, such as %s,localhost:2182", w.clients, w.DataDir)
 	}
 	if err := w.checkPermissions(); err != nil {
-		return fmt.Errorf("okapi cannot tell whether it has all transactions: %w", err)
+		return cmp.Or(f.storeUnlogged(ctx, unknownZxid), fmt.Errorf("okapi cannot tell whether it has all transactions: %w", err))
 	}
 	logged := zkfile.LastZxid(w.Files)
 	f.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 )
@@ -20,6 +21,9 @@ var (
 	errWroteElsewhere = errors.New("the ZooKeeper has reported zxids that did not match its files, and may have run on another directory. " +
 		"If so, copy what you need from there. Then run okapi follow resume zookeeper while the ZooKeeper runs, which gives up the rest")
 )
+
+// unknownZxid is the last zxid of files that okapi may not read: they are not known to lack any.
+const unknownZxid = math.MaxInt64
 
 // storeUnlogged updates Record.Unlogged and WentBackFrom. logged is the last zxid in the files.
 func (f *Follower) storeUnlogged(ctx context.Context, logged int64) error {
