@@ -210,7 +210,7 @@ func (w *etcdConnection) grant(id int64) bool {
 		return true
 	}
 	w.leases[id] = w.position
-	return w.propose(command.Caller{}, &command.LeaseGrant{ID: id, TTL: 2}, state.LeaseExists)
+	return w.propose(command.Caller{}, &command.LeaseGrant{ID: id, TTL: ttlOf(id)}, state.LeaseExists)
 }
 
 // compareLeases makes the leases here those of a list.
@@ -274,12 +274,20 @@ func (e *simEtcd) compare(v state.View) string {
 // clientLease is the lowest id of a lease that clients of the cluster grant. Nothing ends these leases.
 const clientLease = 1 << 40
 
+// ttlOf returns the TTL that a lease has at the etcd. A follower that grants it again sets this TTL.
+func ttlOf(id int64) int64 {
+	if id >= clientLease {
+		return 1000
+	}
+	return 2
+}
+
 // writes implements source.
 func (e *simEtcd) writes(id int64) clientWrite {
 	w := clientWrite{caller: command.Caller{Protocol: command.Etcd}, refusal: state.FollowsEtcd}
 	if id%2 == 0 {
 		id *= clientLease
-		w.command = &command.LeaseGrant{ID: id, TTL: 1000}
+		w.command = &command.LeaseGrant{ID: id, TTL: ttlOf(id)}
 		w.atSource = func() bool { return e.leases[id] }
 		w.here = func(v state.View) bool {
 			_, is := v.Lease(id)
