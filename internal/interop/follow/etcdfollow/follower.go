@@ -179,6 +179,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	})
 	servers := f.o.servers(&now)
 	if !led || !f.o.Member.Leads() || len(servers.URLs) == 0 { // The term must not be that of the next leader.
+		f.copyAgain.Store(false) // Another member may copy meanwhile.
 		f.setStatus(func(s *Status) { *s = Status{} })
 		return nil
 	}
@@ -291,7 +292,7 @@ func (f *Follower) runChecks(ctx context.Context, source *etcdSource) {
 				checked = after.GetRaftIndex()
 			}
 		}
-		if !f.copyAgain.Load() { // Otherwise it may be another etcd.
+		if !f.copyAgain.Load() && f.o.followed().Phase == command.Following { // Otherwise it may be another etcd.
 			err = errors.Join(err, f.noteIndex(ctx, before.GetRaftIndex()))
 		}
 		if err != nil && ctx.Err() == nil && err.Error() != logged {
