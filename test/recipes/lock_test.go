@@ -307,8 +307,9 @@ func TestHolderOfEtcdLocksAgainAtOnce(t *testing.T) {
 	other := concurrency.NewMutex(must(concurrency.NewSession(c)), s.prefix+"/lock")
 	client, p := s.proxied()
 	ok(t, other.Lock(s.ctx))
+	waits := p.sees(other.Key()) // Before that, a lost answer would send it to the end of the line.
 	waiter := later(func() (*recipes.Hold, error) { return client.Mutex("/lock").Lock(s.ctx) })
-	waittest.Eventually(t, "two contenders", func() string { return s.wantEntries("/lock/", 2) })
+	await(s, waits)
 	p.cut()
 	ok(t, other.Unlock(s.ctx))
 	again := later(func() (bool, error) { return true, other.Lock(s.ctx) })

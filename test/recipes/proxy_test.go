@@ -21,6 +21,9 @@ type proxy struct {
 	// trigger is a text. The answer to the next request that contains it is lost, and the connection ends.
 	trigger []byte
 	lost    chan struct{}
+	// awaited is a text too. seen is closed at the next request that contains it.
+	awaited []byte
+	seen    chan struct{}
 }
 
 func newProxy(t *testing.T, server string) *proxy { return newProxyAt(t, "127.0.0.1:0", server) }
@@ -64,10 +67,22 @@ func (p *proxy) loseAnswer(text string) <-chan struct{} {
 	return p.lost
 }
 
+// sees returns a channel that is closed when a request contains a text.
+func (p *proxy) sees(text string) <-chan struct{} {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.awaited, p.seen = []byte(text), make(chan struct{})
+	return p.seen
+}
+
 // triggered returns the channel of loseAnswer if the request is the one, and else nil.
 func (p *proxy) triggered(request []byte) chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.awaited != nil && bytes.Contains(request, p.awaited) {
+		p.awaited = nil
+		close(p.seen)
+	}
 	if p.trigger == nil || !bytes.Contains(request, p.trigger) {
 		return nil
 	}
