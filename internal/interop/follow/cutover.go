@@ -225,7 +225,7 @@ func (c *Cutover) settle(ctx context.Context, a *ActiveAttempt) error {
 }
 
 func (c *Cutover) advance(ctx context.Context, a *ActiveAttempt) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, advanceTimeout)
+	ctx, cancel := context.WithTimeout(InTerm(ctx, a.Term), advanceTimeout)
 	defer cancel()
 	if a.Action == Finish {
 		return c.steps.Finish(ctx, a)

@@ -1,8 +1,6 @@
 package follow
 
 import (
-	"errors"
-
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
@@ -20,12 +18,3 @@ type Member interface {
 	// Published returns the position up to which clients have their events. The newest view may be ahead of it.
 	Published() state.Publication
 }
-
-// TermOf returns the Raft term of a view.
-func TermOf(v state.View) uint64 {
-	_, term := v.Index()
-	return term
-}
-
-// ErrNotLeading ends what only the leader may do.
-var ErrNotLeading = errors.New("another member of okapi leads now, and follows the source")

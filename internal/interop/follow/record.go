@@ -65,6 +65,8 @@ type Record struct {
 	// has other ones now, or that this is unknown.
 	UsersRevision int64 `json:"users_revision,omitempty"`
 	UsersDiffer   bool  `json:"users_differ,omitempty"`
+	// UsersCopies rises before each copy of the users. Their commands have no term, so this entry checks it for them.
+	UsersCopies uint64 `json:"users_copies,omitempty"`
 	// ReplacedUsersRevision is the revision that an undo has last found there.
 	ReplacedUsersRevision int64 `json:"replaced_users_revision,omitempty"`
 	// RaftIndex is an index that the Raft log of an etcd has reached. Only a restore makes that log shorter.
@@ -263,7 +265,7 @@ func (s *Records) Reject(ctx context.Context, verdict error) {
 			r.Rejected, r.ForeignChange = verdict.Error(), errors.Is(verdict, ErrForeignChange)
 		}
 	}
-	for ctx.Err() == nil && s.Set(ctx, store) != nil {
+	for ctx.Err() == nil && s.Set(InAnyTerm(ctx), store) != nil {
 		wait.Sleep(ctx, RetryInterval)
 	}
 }
@@ -282,7 +284,7 @@ func (s *Records) Set(ctx context.Context, change func(*Record)) error {
 }
 
 // Update changes the Record. It calls change again if another change was faster. change must not write to shared slices
-// and maps.
+// and maps. The error is ErrNotLeading if the term of ctx has ended.
 func (s *Records) Update(ctx context.Context, change func(state.View, *Record) error) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
 	defer cancel()
@@ -292,6 +294,9 @@ func (s *Records) Update(ctx context.Context, change func(state.View, *Record) e
 		s.member.Read(func(v state.View) {
 			before, c.Version = s.In(v)
 			after, c.Term = before, TermOf(v)
+			if err = CheckTerm(ctx, v); err != nil {
+				return
+			}
 			if err = change(v, &after); v.Level() >= command.LevelSourceNotes {
 				store = func(c *command.NoteSource) error { return Propose(ctx, s.member, c) }
 			}

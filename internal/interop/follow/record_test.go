@@ -21,6 +21,19 @@ func TestRecordSurvivesUpgrade(t *testing.T) {
 	}
 }
 
+// A former leader stores a verdict, and nothing else. It learns of the election only from its own proposal.
+func TestFormerLeaderOnlyRejects(t *testing.T) {
+	a := followtest.NewMember()
+	records, ctx := NewRecords(a, command.SourceEtcd, 1, Flags{}), InTerm(t.Context(), 1)
+	a.Elections++
+	if err := records.Set(ctx, func(r *Record) { r.RaftIndex = 9 }); !errors.Is(err, ErrNotLeading) || records.Load().RaftIndex != 0 {
+		t.Errorf("Set returns %v, and the record is %+v", err, records.Load())
+	}
+	if records.Reject(ctx, errors.New("another history")); records.Rejection() == nil {
+		t.Error("the verdict is not stored")
+	}
+}
+
 // Neither an upgrade nor a later verdict lets Resume clear ErrForeignChange.
 func TestForeignChangeIsFinal(t *testing.T) {
 	a := &followtest.Member{Machine: state.New(1)}

@@ -42,12 +42,8 @@ func (s *Records) FollowedEtcd(v state.View) state.FollowedEtcd {
 }
 
 // SetServers stores where the source is. Call it after a connection there has passed the checks of its history.
-// term is that of the leader which has checked it.
-func (s *Records) SetServers(ctx context.Context, term uint64, servers []string) error {
+func (s *Records) SetServers(ctx context.Context, servers []string) error {
 	return s.Update(ctx, func(v state.View, r *Record) error {
-		if TermOf(v) != term {
-			return ErrNotLeading
-		}
 		copied := v.Following().Servers
 		if s.source == command.SourceEtcd {
 			copied = v.FollowedEtcd().Servers

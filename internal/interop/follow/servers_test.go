@@ -25,7 +25,7 @@ func TestSetServers(t *testing.T) {
 		{0, "other", "second", follow.ErrNotLeading},
 		{1, "first", "first", nil},
 	} {
-		err := records.SetServers(t.Context(), c.term, []string{c.named})
+		err := records.SetServers(follow.InTerm(t.Context(), c.term), []string{c.named})
 		a.Read(func(v state.View) {
 			if got := records.FollowedEtcd(v).Servers; !slices.Equal(got, []string{c.want}) || !errors.Is(err, c.err) {
 				t.Errorf("after %+v, the servers are %v, and the error is %v", c, got, err)

@@ -21,6 +21,8 @@ type Member struct {
 	Machine *state.Machine
 	Index   uint64
 	wake    func()
+	// Elections counts the changes of the leader. The next entry has the term 1 + Elections.
+	Elections uint64
 	// Behind, if not nil, is the position up to which clients have their events.
 	Behind *state.Publication
 	// Refuse, if not nil, ends the next submitted command instead of applying it.
@@ -47,7 +49,7 @@ func (m *Member) Apply(caller command.Caller, c command.Command) state.Result {
 	var out state.Output
 	m.Machine.Apply(&state.Entry{
 		Index: m.Index,
-		Term:  1,
+		Term:  1 + m.Elections,
 		Batch: command.Batch{Time: 1000, Proposals: []command.Proposal{{Caller: caller, Command: c}}},
 	}, &out, nil)
 	if m.wake != nil {

@@ -52,7 +52,7 @@ func (w *writer) copySnapshot(ctx context.Context) error {
 		err := follow.InTurn(
 			func() error { return w.f.checkFirstCopy(k) },
 			func() error { return w.checkPast(k) },
-			func() error { return w.f.o.Records.SetServers(ctx, w.term, w.servers) },
+			func() error { return w.f.o.Records.SetServers(ctx, w.servers) },
 			func() error { return w.f.acceptRestore(ctx) },
 		)
 		if err != nil {

@@ -191,7 +191,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 		return err
 	}
 	f.renewer.disconnect()
-	ctx, stop := context.WithCancel(ctx)
+	ctx, stop := context.WithCancel(follow.InTerm(ctx, term))
 	defer stop()
 	f.mu.Lock()
 	f.disconnect = stop

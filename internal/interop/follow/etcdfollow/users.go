@@ -182,6 +182,9 @@ func (f *Follower) copyUsers(ctx context.Context, keys etcdfile.Keys) error {
 }
 
 func (f *Follower) setUsers(ctx context.Context, there *state.Auth) error {
+	if err := f.o.Records.Set(ctx, func(r *follow.Record) { r.UsersCopies++ }); err != nil {
+		return err
+	}
 	if f.hasOwnLogins() && !there.Enabled {
 		there.Revision = follow.UsersRevisionFirst
 	}
@@ -201,9 +204,10 @@ func (f *Follower) setUsers(ctx context.Context, there *state.Auth) error {
 			return err
 		}
 	}
-	return f.o.Records.Set(ctx, func(r *follow.Record) {
-		r.UsersRevision, r.UsersDiffer = max(int64(there.Revision), follow.UsersRevisionFirst), false
-		r.ReplacedUsersRevision = 0
+	return f.o.Records.Update(follow.InAnyTerm(ctx), func(v state.View, r *follow.Record) error {
+		r.UsersRevision, r.ReplacedUsersRevision = max(int64(there.Revision), follow.UsersRevisionFirst), 0
+		r.UsersDiffer = follow.CheckTerm(ctx, v) != nil // The next leader may have copied newer ones meanwhile.
+		return nil
 	})
 }
 

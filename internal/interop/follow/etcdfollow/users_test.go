@@ -1,6 +1,7 @@
 package etcdfollow
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/followtest"
 )
@@ -60,6 +62,25 @@ func TestUserChanges(t *testing.T) {
 		}
 		if got := describeUsers(users(here)); got != want {
 			t.Fatalf("seed %d: the users and roles were\n%s\nand are\n%s\nwant\n%s", seed, before, got, want)
+		}
+	}
+}
+
+// A leader has read the users, and is replaced. Either it changes none, or the next leader has to compare them again.
+func TestUsersOfFormerLeader(t *testing.T) {
+	for _, electionAt := range []command.Kind{command.KindNoteSource, command.KindChangeUser} {
+		here := followtest.NewMember()
+		here.Passes = func(c command.Command) bool {
+			if c.Kind() == electionAt {
+				here.Elections = 1
+			}
+			return true
+		}
+		f := New(Options{Member: here, Records: follow.NewRecords(here, command.SourceEtcd, 1, follow.Flags{})})
+		err := f.setUsers(follow.InTerm(t.Context(), 1), &state.Auth{Revision: 2, Users: []state.User{{Name: "deleted", NoPassword: true}}})
+		isBack, differ := usersOf(here).User("deleted") != nil, f.o.Records.Load().UsersDiffer
+		if isLate := electionAt == command.KindChangeUser; isBack != isLate || differ != isLate || errors.Is(err, follow.ErrNotLeading) == isLate {
+			t.Errorf("an election before %v: the user is back: %v; compared again: %v; error: %v", electionAt, isBack, differ, err)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func (w *writer) run(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := w.f.o.Records.SetServers(ctx, w.term, w.servers); err != nil {
+	if err := w.f.o.Records.SetServers(ctx, w.servers); err != nil {
 		return err
 	}
 	return w.waiting.Each(ctx, w.handle)

@@ -44,7 +44,8 @@ func (f *Follower) storeUnlogged(ctx context.Context, logged int64) error {
 		next = follow.Unlogged{}
 	}
 	if next != stored || wentBackFrom != 0 {
-		if err := f.o.Records.Set(ctx, func(r *follow.Record) { r.Unlogged, r.WentBackFrom = next, max(r.WentBackFrom, wentBackFrom) }); err != nil {
+		store := func(r *follow.Record) { r.Unlogged, r.WentBackFrom = next, max(r.WentBackFrom, wentBackFrom) }
+		if err := f.o.Records.Set(follow.InAnyTerm(ctx), store); err != nil {
 			return fmt.Errorf("record what the ZooKeeper has reported: %w", err)
 		}
 	}

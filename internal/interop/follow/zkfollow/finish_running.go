@@ -71,7 +71,7 @@ func (f *Follower) replaceRunning(ctx context.Context, a *follow.ActiveAttempt) 
 	}
 	paused = time.Since(began)
 	// If this fails, okapi admits fewer servers.
-	_ = f.setChecked(ctx, max(f.o.following().ReplacedAt, f.epoch.Load()<<32)+f.o.Records.Load().Sessions)
+	_ = f.setChecked(follow.InAnyTerm(ctx), max(f.o.following().ReplacedAt, f.epoch.Load()<<32)+f.o.Records.Load().Sessions)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.status = Status{Unstopped: true}

@@ -302,7 +302,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	if err := f.o.Records.Rejection(); err != nil {
 		return err
 	}
-	err := f.followFrom(ctx, f.o.servers(&now), f.newWriter(now.Phase, zxid, term))
+	err := f.followFrom(follow.InTerm(ctx, term), f.o.servers(&now), f.newWriter(now.Phase, zxid, term))
 	if where := foldersOf(f.o.servers(&now)); where != nil && !isVerdict(err) && !errors.Is(err, errStopped) {
 		f.watchServer(ctx, where)
 	}

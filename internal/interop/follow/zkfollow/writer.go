@@ -140,7 +140,7 @@ func (w *writer) acceptServers(ctx context.Context) error {
 	if slices.Equal(w.servers, w.f.o.following().Servers) {
 		return nil
 	}
-	return w.f.o.Records.SetServers(ctx, w.term, w.servers)
+	return w.f.o.Records.SetServers(ctx, w.servers)
 }
 
 // acceptEnsemble stores the servers that the leader has named. Call it only after the checks of the leader's history:
