@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -79,17 +80,8 @@ func TestFollowEtcdAtNewAddress(t *testing.T) {
 // The address of a rejected etcd is not stored, also if only its snapshot shows that it is another one.
 func TestFollowForgetsRejectedEtcd(t *testing.T) {
 	start := func(key string, writes int) *harness.Member {
-		m := harness.NewEtcd(t, tools)
-		const peer = "http://127.0.0.1:1" // Nobody dials it. Both get the same cluster id.
-		m.Join("--initial-cluster", m.Name+"="+peer)
-		harness.Set(m, "--initial-advertise-peer-urls", peer)
-		m.Start()
-		m.WaitReady()
-		client := etcdClient(t, m)
-		for range writes {
-			succeed(t, errorOf(client.Put(t.Context(), key, "1")))
-		}
-		succeed(t, errorOf(client.Compact(t.Context(), int64(writes))))
+		m := startClone(t, slices.Repeat([]string{key}, writes)...)
+		succeed(t, errorOf(etcdClient(t, m).Compact(t.Context(), int64(writes))))
 		return m
 	}
 	right, other := start("a", 2), start("b", 9)

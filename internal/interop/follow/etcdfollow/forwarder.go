@@ -122,10 +122,11 @@ func (f *Forwarder) connect(ctx context.Context) (*etcdSource, error) {
 
 // connection returns the present connection if it has the right user and addresses, and else nil.
 func (f *Forwarder) connection() *etcdSource {
-	user, urls := f.user(), f.o.servers(f.o.followed()).URLs
+	user, now := f.user(), f.o.followed()
+	named := f.o.servers(now).URLs
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.source != nil && (f.source.servers.User != user || !slices.Equal(f.source.servers.URLs, urls)) {
+	if s := f.source; s != nil && (s.servers.User != user || !slices.Equal(s.servers.URLs, named) && !slices.Equal(s.servers.URLs, now.Servers)) {
 		f.retireLocked()
 	}
 	return f.source
@@ -145,16 +146,9 @@ func (f *Forwarder) maybeConnect(ctx context.Context) error {
 	if f.connection() != nil {
 		return nil
 	}
-	now := f.o.followed()
-	servers := f.o.servers(now)
-	servers.User = f.user()
-	source, revision, err := connectEtcd(ctx, &servers)
+	source, err := f.connectFollowed(ctx)
 	if err != nil {
 		return err
-	}
-	if source.cluster != now.Cluster || revision < now.Revision {
-		source.close()
-		return errOtherEtcd
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -246,7 +240,7 @@ func (f *Forwarder) forward(ctx context.Context, caller *command.Caller, request
 		return r, err
 	}
 	if r.Code == state.OK {
-		err = f.waitFor(ctx, r.Revision)
+		err = f.confirmWrite(ctx, source, r.Revision)
 	}
 	if err == nil && r.Code == state.OK {
 		if granted, is := r.Body.(*state.LeaseResult); is {

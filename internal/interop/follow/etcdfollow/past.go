@@ -2,6 +2,7 @@ package etcdfollow
 
 import (
 	"context"
+	"errors"
 	"hash/maphash"
 	"slices"
 
@@ -45,29 +46,37 @@ func (f *Follower) checkPast(ctx context.Context, source *etcdSource, revision i
 	if f.copyAgain.CompareAndSwap(false, f.o.Records.Load().Restored); err != nil || f.copyAgain.Load() || now.Phase != command.Following {
 		return err // The snapshot shows the rest.
 	}
-	return follow.InTurn(func() error { return f.compareLast(ctx, source, now) }, func() error { return f.noteIndex(ctx, status.RaftIndex) })
+	if err := source.compareLast(ctx, f.o.Member, now.Revision); err != nil {
+		f.copyAgain.CompareAndSwap(false, errors.Is(err, errEtcdCompacted))
+		return err
+	}
+	return f.noteIndex(ctx, status.RaftIndex)
 }
 
-// compareLast returns errOtherEtcd unless the etcd has the last changes, and their keys are the same now.
-func (f *Follower) compareLast(ctx context.Context, source *etcdSource, now *state.FollowedEtcd) error {
+// compareLast returns errOtherEtcd unless the etcd has the last changes up to a revision of the copy, and their keys
+// are the same at that revision.
+func (s *etcdSource) compareLast(ctx context.Context, m follow.Member, revision int64) error {
 	var reads []command.Range
-	f.o.Member.Read(func(v state.View) {
+	m.Read(func(v state.View) {
 		log := v.Log(false)
-		log.Each(max(log.Floor(), now.Revision-pastRevisions+1), func(c *state.Change) bool {
-			reads = append(reads, command.Range{Key: c.Key, Revision: now.Revision}, command.Range{Key: c.Key, Revision: c.Revision})
+		log.Each(max(log.Floor(), revision-pastRevisions+1), func(c *state.Change) bool {
+			if c.Revision > revision {
+				return false
+			}
+			reads = append(reads, command.Range{Key: c.Key, Revision: revision}, command.Range{Key: c.Key, Revision: c.Revision})
 			if c.Deleted && c.Revision > log.Floor() { // The key is also absent at an etcd that never had it.
 				reads = append(reads, command.Range{Key: c.Key, Revision: c.Revision - 1})
 			}
-			return len(reads) < 2*pastKeys
+			reads = reads[max(0, len(reads)-2*pastKeys):] // The newest changes tell the most.
+			return true
 		})
 	})
 	for _, read := range reads {
 		here, code := state.RangeResult{}, state.OK
-		f.o.Member.Read(func(v state.View) { code = v.Range(&command.Caller{}, &read, &here) })
-		there, err := source.keys(ctx, []byte(read.Key), []byte(read.Key+"\x00"), read.Revision)
+		m.Read(func(v state.View) { code = v.Range(&command.Caller{}, &read, &here) })
+		there, err := s.keys(ctx, []byte(read.Key), []byte(read.Key+"\x00"), read.Revision)
 		switch isCompacted := err != nil && rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrGRPCCompacted); {
-		case isCompacted && read.Revision == now.Revision:
-			f.copyAgain.Store(true)
+		case isCompacted && read.Revision == revision:
 			return errEtcdCompacted
 		case isCompacted, code != state.OK:
 		case err != nil:

@@ -53,6 +53,8 @@ type etcdSource struct {
 	// loggingIn has a value while a request renews the token. renewals counts the new tokens.
 	loggingIn chan struct{}
 	renewals  atomic.Int64
+	// clone is for a Forwarder.
+	clone cloneCheck
 }
 
 // shorten returns the text of the etcd for an error of gRPC. If okapi has no user with the right role, the text names

@@ -3,6 +3,7 @@ package zkfollow
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -290,30 +291,49 @@ func (behindError) Unwrap() []error { return []error{command.Denied, admin.ErrCo
 
 // refusal returns why nothing is sent to the ZooKeeper, or nil.
 func (f *Forwarder) refusal() error {
-	switch rejected := f.o.Records.Load().Rejected; {
+	switch rejected, now := f.o.Records.Load().Rejected, f.o.following(); {
 	case rejected != "":
 		return behindError(rejected)
 	case f.o.Records.Flags().ReadOnly:
 		return follow.ErrTrial
-	case ReadsFiles(f.o.servers(f.o.following())):
+	case ReadsFiles(f.o.servers(now)), ReadsFiles(now.Servers):
 		return errFiles
 	}
 	return nil
 }
 
-// connect connects to the ZooKeeper's leader. This member gets its data from the cluster, so it asks for no old
-// transactions: it claims to have newer ones, and the leader skips them.
+// connect connects to the ZooKeeper's leader. If the flag of this member names another ensemble, it uses the addresses
+// of okapi's leader. That ensemble would call all sessions expired.
 func (f *Forwarder) connect(ctx context.Context) (*link, error) {
 	now := f.o.following()
 	if err := f.refusal(); err != nil {
 		return nil, err
 	}
-	_, source, err := findLeader(ctx, f.o.open, candidates(f.o.servers(now), f.o.listed()), f.id, newestZxid)
+	followed, copied := candidates(now.Servers, f.o.listed()), f.o.Member.Published().Zxid
+	l, err := f.connectTo(ctx, candidates(f.o.servers(now), f.o.listed()))
+	if err != nil || slices.Contains(followed, l.server) {
+		return l, err
+	}
+	if known := f.o.Records.Load().Ensemble; l.zxid >= copied && (known == "" || known == l.ensemble) {
+		return l, nil
+	}
+	_ = l.source.Close() // Nothing was sent.
+	if l, err = f.connectTo(ctx, followed); err == nil {
+		f.o.Log.Warn("--follow-zookeeper may name another ensemble than the cluster follows: check the flag before this member leads",
+			"flag", f.o.Servers, "used", now.Servers)
+	}
+	return l, err
+}
+
+// connectTo connects to the leader among some servers. This member gets its data from the cluster, so it asks for no
+// old transactions: it claims to have newer ones, and the leader skips them.
+func (f *Forwarder) connectTo(ctx context.Context, servers []string) (*link, error) {
+	server, source, err := findLeader(ctx, f.o.open, servers, f.id, newestZxid)
 	if err != nil {
 		return nil, err
 	}
 	l := newLink(f.o.Member, source)
-	l.bytesMax = f.o.RequestBytesMax
+	l.server, l.bytesMax = server, f.o.RequestBytesMax
 	for { // The leader closes the connection if a request comes earlier.
 		e, err := source.Next()
 		if err == nil {

@@ -23,6 +23,8 @@ import (
 type link struct {
 	member follow.Member
 	source *quorum.Observer
+	// server is the address of the ZooKeeper's leader, and ensemble has the server lines that it has sent.
+	server, ensemble string
 	// bytesMax is Options.RequestBytesMax.
 	bytesMax int
 	// answered gets a value when answers has a new one.
@@ -268,6 +270,8 @@ func (l *link) take(e *quorum.Event) error {
 		if len(l.syncs) > 0 {
 			l.answers, l.syncs = append(l.answers, answer{request: l.syncs[0], zxid: l.zxid}), l.syncs[1:]
 		}
+	case quorum.TypeNewLeader:
+		l.ensemble = string(e.Data)
 	case quorum.TypeTruncate:
 		l.zxid = e.Zxid
 	case quorum.TypeSnapshot:

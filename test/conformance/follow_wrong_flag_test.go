@@ -1,0 +1,68 @@
+package conformance
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/okapi-kv/okapi/test/harness"
+)
+
+// restartFollower restarts a member that does not lead, with another value of a flag.
+func (o trial) restartFollower(flag, value string) *harness.Member {
+	m := o.Others(o.Leader())[0]
+	m.Terminate()
+	harness.Set(m, flag, value)
+	m.Start()
+	m.WaitReady()
+	return m
+}
+
+// startClone starts an etcd with these keys. All such etcds have the same cluster id.
+func startClone(t *testing.T, keys ...string) *harness.Member {
+	m := harness.NewEtcd(t, tools)
+	const peer = "http://127.0.0.1:1" // Nobody dials it.
+	m.Join("--initial-cluster", m.Name+"="+peer)
+	harness.Set(m, "--initial-advertise-peer-urls", peer)
+	m.Start()
+	m.WaitReady()
+	client := etcdClient(t, m)
+	for _, key := range keys {
+		succeed(t, errorOf(client.Put(t.Context(), key, "1")))
+	}
+	return m
+}
+
+// The flag of one member names a clone of the etcd. What that member acknowledges is at the followed etcd.
+func TestFollowFlagNamesClone(t *testing.T) {
+	etcd, fresh, used := startClone(t, "a"), startClone(t, "a"), startClone(t, "a", "x", "y", "z")
+	o := startTrial(t, 3, "--follow-etcd", etcd.Client)
+	client, done := etcdClient(t, o.restartFollower("--follow-etcd", fresh.Client)), make(chan error, 1)
+	go func() { done <- errorOf(client.Put(t.Context(), "lost", "1")) }()
+	awaitEtcdctl(t, fresh, "lost", "get lost")
+	runEtcdctl(t, etcd, "put b 1")
+	if <-done == nil {
+		t.Fatal("a write is acknowledged that only the clone has")
+	}
+	succeed(t, errorOf(client.Put(t.Context(), "retried", "1")))
+	awaitEtcdctl(t, etcd, "retried", "get retried")
+
+	m := o.restartFollower("--follow-etcd", used.Client)
+	runEtcdctl(t, m, "put first 1")
+	awaitEtcdctl(t, etcd, "first", "get first")
+	if m.Logged("may name another etcd") == "" {
+		t.Errorf("no warning in the log:\n%s", m.LogTail())
+	}
+}
+
+// The flag of one member names another ensemble, with a lower and then a higher zxid. Its clients use the followed one.
+func TestFollowFlagNamesOtherEnsemble(t *testing.T) {
+	followed, other := startEnsemble(t, 1), startEnsemble(t, 1)
+	source := connectZK(t, followed.Members[0].ZooKeeper)
+	o := startTrial(t, 3, "--follow-zookeeper", followed.Members[0].Peer)
+	for round := range 2 {
+		m, path := o.restartFollower("--follow-zookeeper", other.Members[0].Peer), fmt.Sprint("/round", round)
+		succeed(t, errorOf(createAt(connectZK(t, m.ZooKeeper), path)), source.Delete(path, 0))
+		other.Kill()
+		other.Start()
+	}
+}
