@@ -194,6 +194,33 @@ func TestFollowFilesOfReturnedServer(t *testing.T) {
 	o.want("0\n1\n2\n", "ls /orders")
 }
 
+// A stored refusal shows in the metrics. The operator does not give up those writes by clearing the etcd's verdict.
+func TestFollowFilesRefusalBesideVerdict(t *testing.T) {
+	o, etcd := newFileTrial(t), startEtcdWith(t, "put a 1")
+	o.startAndCreate("/orders")
+	harness.Set(o.Members[0], "--follow-etcd", etcd.Client)
+	o.follow(o.source.DataDir)
+	o.moveSource()
+	o.startAndCreate("/orders/elsewhere")
+	o.await("If its directories have moved", "follow status")
+	o.source.Kill()
+	harness.Configure(o.source, "dataDir="+o.source.DataDir)
+	o.startAndCreate("/orders/0")
+	succeed(t, errorOf(createAt(connectZK(t, o.source.ZooKeeper), "/orders/1")))
+	o.await("0\n1\n", "ls /orders")
+	if metrics, err := harness.Metrics(o.Members[0]); !strings.Contains(metrics, "\nokapi_follow_problem 1\n") {
+		t.Errorf("okapi_follow_problem is not 1: %v", err)
+	}
+
+	etcd.Kill()
+	succeed(t, os.RemoveAll(etcd.DataDir))
+	etcd.Start()
+	o.await("not the etcd that okapi has copied", "follow status")
+	o.want("both sources", "follow resume")
+	o.want("compares the source", "follow resume etcd")
+	o.want("may lack writes up to zxid", "follow status")
+}
+
 // fileTrial is one member that follows a standalone ZooKeeper.
 type fileTrial struct {
 	trial
