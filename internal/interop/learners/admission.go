@@ -15,6 +15,8 @@ type Admission interface {
 	Offer(ctx context.Context, id, accepted, offered int64) error
 	// Admit is called when it has told its last zxid, and end after the connection.
 	Admit(ctx context.Context, id, last, epoch int64) (end func(sent int64), err error)
+	// Open returns the servers that some leader has admitted without calling end.
+	Open() []int64
 	// RejectNewer stores the verdict for Options.Diverged.
 	RejectNewer(ctx context.Context)
 }

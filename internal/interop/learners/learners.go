@@ -111,6 +111,7 @@ func (s *Server) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	parts.Go(func() { s.runRecorder(ctx) })
+	parts.Go(func() { s.runGrace(ctx) })
 	parts.Go(func() { s.serve(ctx, s.o.Elections, s.serveElections) })
 	s.serve(ctx, s.o.Quorum, s.serveLearner)
 	return nil

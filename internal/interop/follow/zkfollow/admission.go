@@ -67,6 +67,16 @@ func (f *Follower) Admit(ctx context.Context, id, last, epoch int64) (end func(s
 	}, err
 }
 
+// Open returns the servers whose last connection has no recorded end.
+func (f *Follower) Open() (ids []int64) {
+	for id, sent := range f.o.Records.Load().Sent { // in any order
+		if sent.UpTo == state.LastOfEpoch(sent.UpTo) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
 // knows reports whether a server with this last zxid has no writes that okapi lacks.
 func (f *Follower) knows(v state.View, r *follow.Record, id, last int64) bool {
 	if last <= max(0, cmp.Or(r.ReplacedAt, v.Following().ReplacedAt)) {
