@@ -45,7 +45,7 @@ func CheckServers(ctx context.Context, o *Options) *Check {
 		configuration, err := readConfiguration(ctx, o.open, server)
 		switch {
 		case err == nil:
-			listed := parseServers(configuration)
+			listed := parseServers(resolveWildcard(configuration, server))
 			c.Leader, c.Rehearsal, c.TakenNumbers = server, New(*o).rehearse(ctx, listed), takenNumbers(listed)
 		case errors.Is(err, syscall.ECONNREFUSED): // It does not lead.
 		case errors.Is(err, quorum.ErrNotLeader) && !errors.Is(err, quorum.ErrNoLogin):

@@ -17,7 +17,7 @@ func TestCheckServers(t *testing.T) {
 	go func() {
 		l := s.accept(newestZxid)
 		l.send(quorum.TypeTruncate, 1<<32, nil)
-		l.send(quorum.TypeNewLeader, 1<<32, []byte("server.1=zk1:2888:3888:participant;0.0.0.0:2182\nserver.70=[::1]:2888:3888;10.0.0.7:2183\nserver.3=zk3:2888:3888\nversion=0"))
+		l.send(quorum.TypeNewLeader, 1<<32, []byte("server.1=zk1:2888:3888:participant;0.0.0.0:2182\nserver.70=[::1]:2888:3888;10.0.0.7:2183\nserver.3=0.0.0.0:2888:3888\nversion=0"))
 		l.skip(4 + 8 + 4 + 4)
 	}()
 	lost := errors.New("no route")
@@ -35,5 +35,17 @@ func TestCheckServers(t *testing.T) {
 	}
 	if want := []string{"zk1:2182", "10.0.0.7:2183", "zk3:2181"}; !slices.Equal(found.ClientAddresses, want) {
 		t.Errorf("clients connect at %q, want %q", found.ClientAddresses, want)
+	}
+}
+
+func TestResolveWildcard(t *testing.T) {
+	for _, c := range []struct{ lines, sender, want string }{
+		{"server.1=0.0.0.0:2888:3888;0.0.0.0:2181", "zk1:12888", "server.1=zk1:2888:3888;0.0.0.0:2181"},
+		{"server.1=a:1:2|[0:0:0:0:0:0:0:0]:3:4", "[fd00::1]:3", "server.1=a:1:2|[fd00::1]:3:4"},
+		{"server.1=10.0.0.0:1:2\nserver.2=[::1]:3:4", "zk1:1", "server.1=10.0.0.0:1:2\nserver.2=[::1]:3:4"},
+	} {
+		if got := resolveWildcard(c.lines, c.sender); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
 	}
 }

@@ -352,7 +352,7 @@ func (f *Follower) followFrom(ctx context.Context, servers []string, w *writer) 
 	defer w.waiting.Close()
 	f.setStatus(func(s *Status) { *s = Status{Server: server, Unreached: s.Unreached} })
 	f.o.Log.Info("okapi follows a ZooKeeper", "server", server, "zxid", fmt.Sprintf("%#x", w.last))
-	w.servers, w.reader = slices.Clone(servers), newReader(source, w.waiting, f.o.Folder)
+	w.servers, w.server, w.reader = slices.Clone(servers), server, newReader(source, w.waiting, f.o.Folder)
 	err = w.runUntilEnd(ctx)
 	f.setLive(nil)
 	if w.hasCopied {

@@ -314,7 +314,9 @@ func (f *Forwarder) connect(ctx context.Context) (*link, error) {
 	if err != nil || slices.Contains(followed, l.server) {
 		return l, err
 	}
-	if known := f.o.Records.Load().Ensemble; l.zxid >= copied && (known == "" || known == l.ensemble) {
+	known := f.o.Records.Load().Ensemble
+	hasSent := func(server string) bool { return resolveWildcard(l.ensemble, server) == known }
+	if l.zxid >= copied && (known == "" || known == l.ensemble || slices.ContainsFunc(followed, hasSent)) {
 		return l, nil
 	}
 	_ = l.source.Close() // Nothing was sent.

@@ -3,6 +3,7 @@ package zkfollow
 import (
 	"cmp"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,6 +47,15 @@ func parseServers(configuration string) (all []listedServer) {
 		}
 	}
 	return all
+}
+
+// wildcardHost matches 0.0.0.0 or [::] as the host of a server line.
+var wildcardHost = regexp.MustCompile(`([=|])(0\.0\.0\.0|\[[0:]+\]):`)
+
+// resolveWildcard returns the lines that a server has sent from an address, with that host in place of a wildcard.
+// Containers often have one in their own line. It would lead to okapi's machine.
+func resolveWildcard(lines, sender string) string {
+	return wildcardHost.ReplaceAllString(lines, "${1}"+sender[:strings.LastIndexByte(sender, ':')+1])
 }
 
 // voters returns the numbers of the servers that vote.
