@@ -66,3 +66,27 @@ func TestFollowFlagNamesOtherEnsemble(t *testing.T) {
 		other.Start()
 	}
 }
+
+// Each member may name another server of the etcd. That costs few reads, and leases survive the loss of the leader's.
+func TestFollowFlagNamesOtherServer(t *testing.T) {
+	etcds, _ := newEtcds(t)
+	o := startTrial(t, 3, "--follow-etcd", etcds[0].Client)
+	direct, m := etcdClient(t, etcds[1]), o.restartFollower("--follow-etcd", etcds[1].Client)
+	lease, err := direct.Grant(t.Context(), 600)
+	succeed(t, err)
+	for range 10 {
+		succeed(t, errorOf(direct.Put(t.Context(), "a", "1")))
+	}
+	before := callsAt(t, etcds[1], "Range")
+	succeed(t, errorOf(etcdClient(t, m).Put(t.Context(), "b", "1")))
+	if reads := callsAt(t, etcds[1], "Range") - before; reads > 10 {
+		t.Errorf("a write costs %d reads", reads)
+	}
+
+	etcds[0].Kill()
+	awaitEtcdctl(t, etcds[1], "OK", "put c 1")
+	runEtcdctl(t, etcds[1], "compact 13")
+	m.Terminate()
+	m.Start()
+	awaitEtcdctl(t, m, "keepalived", fmt.Sprintf("lease keep-alive --once %x", lease.ID))
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -25,6 +26,8 @@ type Forwarder struct {
 	// connects has the requests that wait for a connection. They share one, because each login costs the etcd a
 	// password hash and an entry of its Raft log.
 	connects *rounds.Rounds[chan<- error]
+	// hasWarned says that the log names a wrong flag.
+	hasWarned atomic.Bool
 
 	mu sync.Mutex
 	// source is the present connection; nil if there is none.

@@ -46,7 +46,7 @@ func (f *Follower) checkPast(ctx context.Context, source *etcdSource, revision i
 	if f.copyAgain.CompareAndSwap(false, f.o.Records.Load().Restored); err != nil || f.copyAgain.Load() || now.Phase != command.Following {
 		return err // The snapshot shows the rest.
 	}
-	if err := source.compareLast(ctx, f.o.Member, now.Revision); err != nil {
+	if err := source.compareLast(ctx, f.o.Member, now.Revision, pastKeys); err != nil {
 		f.copyAgain.CompareAndSwap(false, errors.Is(err, errEtcdCompacted))
 		return err
 	}
@@ -55,7 +55,7 @@ func (f *Follower) checkPast(ctx context.Context, source *etcdSource, revision i
 
 // compareLast returns errOtherEtcd unless the etcd has the last changes up to a revision of the copy, and their keys
 // are the same at that revision.
-func (s *etcdSource) compareLast(ctx context.Context, m follow.Member, revision int64) error {
+func (s *etcdSource) compareLast(ctx context.Context, m follow.Member, revision int64, keysMax int) error {
 	var reads []command.Range
 	m.Read(func(v state.View) {
 		log := v.Log(false)
@@ -67,7 +67,7 @@ func (s *etcdSource) compareLast(ctx context.Context, m follow.Member, revision 
 			if c.Deleted && c.Revision > log.Floor() { // The key is also absent at an etcd that never had it.
 				reads = append(reads, command.Range{Key: c.Key, Revision: c.Revision - 1})
 			}
-			reads = reads[max(0, len(reads)-2*pastKeys):] // The newest changes tell the most.
+			reads = reads[max(0, len(reads)-2*keysMax):] // The newest changes tell the most.
 			return true
 		})
 	})
