@@ -301,3 +301,15 @@ func TestNoKeysBeforeCopy(t *testing.T) {
 		t.Errorf("a client cannot write while okapi follows: %v", answer)
 	}
 }
+
+// The server of an idle connection stops. The next write goes to another one.
+func TestFollowEtcdWriteAfterServerStops(t *testing.T) {
+	etcds, endpoints := newEtcds(t)
+	o := startTrial(t, 1, "--follow-etcd", strings.Join(endpoints, ","))
+	client := etcdClient(t, o.Members[0])
+	succeed(t, errorOf(client.Put(t.Context(), "a", "1")))
+	etcds[0].Kill()
+	awaitEtcdctl(t, etcds[1], "OK", "put b copied")
+	awaitEtcdctl(t, o.Members[0], "copied", "get b --consistency s")
+	succeed(t, errorOf(client.Put(t.Context(), "a", "2")))
+}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/connectivity"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -123,13 +124,16 @@ func (f *Forwarder) connect(ctx context.Context) (*etcdSource, error) {
 	}
 }
 
-// connection returns the present connection if it has the right user and addresses, and else nil.
+// connection returns the present connection if it is open and has the right user and addresses, and else nil.
 func (f *Forwarder) connection() *etcdSource {
 	user, now := f.user(), f.o.followed()
 	named := f.o.servers(now).URLs
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if s := f.source; s != nil && (s.servers.User != user || !slices.Equal(s.servers.URLs, named) && !slices.Equal(s.servers.URLs, now.Servers)) {
+	switch s := f.source; {
+	case s == nil:
+	case s.GetState() != connectivity.Ready, // A request would fail with an unknown outcome.
+		s.servers.User != user, !slices.Equal(s.servers.URLs, named) && !slices.Equal(s.servers.URLs, now.Servers):
 		f.retireLocked()
 	}
 	return f.source
