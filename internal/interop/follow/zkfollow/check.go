@@ -41,12 +41,12 @@ func CheckServers(ctx context.Context, o *Options) *Check {
 		}
 		return c
 	}
+	var listed []listedServer
 	for _, server := range servers {
 		configuration, err := readConfiguration(ctx, o.open, server)
 		switch {
 		case err == nil:
-			listed := parseServers(resolveWildcard(configuration, server))
-			c.Leader, c.Rehearsal, c.TakenNumbers = server, New(*o).rehearse(ctx, listed), takenNumbers(listed)
+			c.Leader, listed = server, parseServers(resolveWildcard(configuration, server))
 		case errors.Is(err, syscall.ECONNREFUSED): // It does not lead.
 		case errors.Is(err, quorum.ErrNotLeader) && !errors.Is(err, quorum.ErrNoLogin):
 			c.WantsTLS = c.WantsTLS || o.wantsTLS(ctx, server)
@@ -54,6 +54,9 @@ func CheckServers(ctx context.Context, o *Options) *Check {
 		default:
 			c.Problems[server] = err
 		}
+	}
+	if c.Leader != "" { // A silent server may have used up ctx. The rehearsal has its own timeouts.
+		c.Rehearsal, c.TakenNumbers = New(*o).rehearse(context.WithoutCancel(ctx), listed), takenNumbers(listed)
 	}
 	if len(c.ClientAddresses) == 0 {
 		c.ClientAddresses = clientAddresses(nil, servers)

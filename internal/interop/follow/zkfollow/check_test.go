@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -47,5 +48,19 @@ func TestResolveWildcard(t *testing.T) {
 		if got := resolveWildcard(c.lines, c.sender); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
+	}
+}
+
+// A cutover from a stopped ensemble needs a refused connection at each election port. A rehearsal names the silent ones.
+func TestRehearsalNamesSilentPorts(t *testing.T) {
+	f := New(Options{Dial: func(_ context.Context, address string) (net.Conn, error) {
+		if address == "zk2:3888" {
+			return nil, syscall.ETIMEDOUT
+		}
+		return nil, syscall.ECONNREFUSED
+	}})
+	r := f.rehearse(t.Context(), parseServers("server.1=zk1:2888:3888\nserver.2=zk2:2888:3888"))
+	if len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], "zk2:3888 does not answer") {
+		t.Errorf("the warnings are %q", r.Warnings)
 	}
 }

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -53,6 +55,11 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 // rehearse asks the servers of an ensemble. It needs no copy.
 func (f *Follower) rehearse(ctx context.Context, listed []listedServer) follow.Rehearsal {
 	r := follow.Rehearsal{Voters: len(voters(listed)), ClientAddresses: clientAddresses(listed, nil), PeersUseTLS: f.o.StartTLS != nil}
+	elections := f.dialAll(ctx, electionAddresses(listed))
+	for _, address := range electionAddresses(listed) {
+		r.Warn(elections[address] != nil && !isGone(elections[address]), "Do not stop the ZooKeeper: okapi cannot confirm that while %s does not answer. "+
+			"Open that port, start its machine, or remove the server from the ensemble and from okapi's flags.", address)
+	}
 	inUse := refuseClients(f.countListed(ctx, listed))
 	r.Warn(inUse != nil && len(listed) > 0, "A cutover is refused while the ZooKeeper runs, because %v.", inUse)
 	ctx, cancel := context.WithTimeout(ctx, follow.AskTimeout)
@@ -74,8 +81,29 @@ func (f *Follower) rehearse(ctx context.Context, listed []listedServer) follow.R
 		r.UsesTLS = r.UsesTLS || securePort.MatchString(conf)
 		r.Warn(len(clients) > 0, "The clients of server.%d include %s.", s.number, strings.Join(clients, ", "))
 		r.Warn(localSessions.MatchString(metrics), "The ZooKeeper has local sessions. They expire when their clients move.")
-		r.Warn(!f.listens(ctx, s.elections), "okapi cannot reach the election port %s, which a rollback needs.", s.elections[0])
+		listens := slices.ContainsFunc(s.elections, func(address string) bool { return elections[address] == nil })
+		r.Warn(!listens, "okapi cannot reach the election port %s, which a rollback needs.", s.elections[0])
 	}
 	r.Warn(r.PeersUseTLS || f.o.Login != nil, "For a rollback, the old servers must follow okapi without TLS and SASL.")
 	return r
+}
+
+// dialAll returns the error of a connection to each address. A silent one does not hold up the others.
+func (f *Follower) dialAll(ctx context.Context, addresses []string) map[string]error {
+	var dialing sync.WaitGroup
+	var mu sync.Mutex
+	errs := map[string]error{}
+	for _, address := range addresses {
+		dialing.Go(func() {
+			conn, err := f.o.Dial(ctx, address)
+			if err == nil {
+				_ = conn.Close() // The connection only shows that it listens.
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			errs[address] = err
+		})
+	}
+	dialing.Wait()
+	return errs
 }
