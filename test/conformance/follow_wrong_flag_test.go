@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -34,9 +36,13 @@ func startClone(t *testing.T, keys ...string) *harness.Member {
 
 // The flag of one member names a clone of the etcd. What that member acknowledges is at the followed etcd.
 func TestFollowFlagNamesClone(t *testing.T) {
-	etcd, fresh, used := startClone(t, "a"), startClone(t, "a"), startClone(t, "a", "x", "y", "z")
+	etcd, fresh, used := startClone(t, "a"), startClone(t, "a"), startClone(t, "a", "w", "x", "y", "z")
 	o := startTrial(t, 3, "--follow-etcd", etcd.Client)
 	client, done := etcdClient(t, o.restartFollower("--follow-etcd", fresh.Client)), make(chan error, 1)
+	succeed(t, errorOf(client.Grant(t.Context(), 600)))
+	runEtcdctl(t, fresh, "put both 1")
+	runEtcdctl(t, etcd, "put both 1")
+	succeed(t, errorOf(client.Grant(t.Context(), 600))) // An equal change does not make it the same etcd.
 	go func() { done <- errorOf(client.Put(t.Context(), "lost", "1")) }()
 	awaitEtcdctl(t, fresh, "lost", "get lost")
 	runEtcdctl(t, etcd, "put b 1")
@@ -83,9 +89,21 @@ func TestFollowFlagNamesOtherServer(t *testing.T) {
 		t.Errorf("a write costs %d reads", reads)
 	}
 
+	never := []clientv3.Cmp{clientv3.Compare(clientv3.Version("none"), ">", 0)}
+	for _, op := range []clientv3.Op{
+		clientv3.OpPut("a", "", clientv3.WithIgnoreValue()),
+		clientv3.OpDelete("none"),
+		clientv3.OpTxn(never, []clientv3.Op{clientv3.OpPut("x", "")}, nil),
+		clientv3.OpTxn(never, nil, []clientv3.Op{clientv3.OpTxn(nil, []clientv3.Op{clientv3.OpDelete("a")}, nil), clientv3.OpPut("x/1", "")}),
+		clientv3.OpDelete("x/", clientv3.WithPrefix()),
+		clientv3.OpDelete("a", clientv3.WithFromKey()),
+	} {
+		succeed(t, errorOf(etcdClient(t, m).Do(t.Context(), op)))
+	}
+
 	etcds[0].Kill()
 	awaitEtcdctl(t, etcds[1], "OK", "put c 1")
-	runEtcdctl(t, etcds[1], "compact 13")
+	runEtcdctl(t, etcds[1], "compact 17")
 	m.Terminate()
 	m.Start()
 	awaitEtcdctl(t, m, "keepalived", fmt.Sprintf("lease keep-alive --once %x", lease.ID))

@@ -247,7 +247,7 @@ func (f *Forwarder) forward(ctx context.Context, caller *command.Caller, request
 		return r, err
 	}
 	if r.Code == state.OK {
-		err = f.confirmWrite(ctx, source, r.Revision)
+		err = f.confirmWrite(ctx, source, c, &r)
 	}
 	if err == nil && r.Code == state.OK {
 		if granted, is := r.Body.(*state.LeaseResult); is {

@@ -1,6 +1,7 @@
 package etcdfollow
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,7 @@ import (
 
 // The leader checks only the addresses in its own flag. Those of another member may lead to a clone of the etcd, which
 // has the same cluster id. So a Forwarder compares the last change there with the copy. A fresh clone passes that, so
-// it compares again before it acknowledges the first write.
+// it also looks for each write in the copy before it acknowledges that.
 
 // cloneKeys is how many keys a Forwarder compares. Clients wait for each round trip.
 const cloneKeys = 1
@@ -58,25 +59,64 @@ func (f *Forwarder) compare(ctx context.Context, source *etcdSource, revision in
 	case slices.Contains(now.Servers, source.server):
 		return nil
 	}
-	source.unconfirmedAt.Store(revision)
+	source.mayBeClone = true
 	return source.compareLast(ctx, f.o.Member, now.Revision, cloneKeys)
 }
 
-// confirmWrite returns when the copy has what the etcd has written at a revision.
-func (f *Forwarder) confirmWrite(ctx context.Context, source *etcdSource, revision int64) error {
-	if err := f.waitFor(ctx, revision); err != nil {
+// confirmWrite returns when the copy shows the result of a request.
+func (f *Forwarder) confirmWrite(ctx context.Context, source *etcdSource, c command.Command, r *state.Result) error {
+	if err := f.waitFor(ctx, r.Revision); err != nil || !source.mayBeClone {
 		return err
 	}
-	if at := source.unconfirmedAt.Load(); at == 0 || revision <= at {
+	writes := writesOf(c, r.Body)
+	isCopied := len(writes) == 0
+	f.o.Member.Read(func(v state.View) {
+		if log := v.Log(false); !isCopied && r.Revision >= log.Floor() {
+			log.Each(r.Revision, func(first *state.Change) bool {
+				isCopied = first.Revision == r.Revision && slices.ContainsFunc(writes, func(w command.Command) bool { return makes(w, first) })
+				return false
+			})
+		}
+	})
+	if isCopied {
 		return nil
 	}
-	err := source.compareLast(ctx, f.o.Member, revision, cloneKeys)
-	if errors.Is(err, errOtherEtcd) {
-		f.failed(ctx, source)
+	f.failed(ctx, source)
+	return fmt.Errorf("%w: the copy lacks what %s has written", command.Unknown, source.server)
+}
+
+// writesOf returns the operations of a request that have changed a key. body is its result.
+func writesOf(c command.Command, body any) (writes []command.Command) {
+	switch c := c.(type) {
+	case *command.Put:
+		return []command.Command{c}
+	case *command.DeleteRange:
+		if r, _ := body.(*state.DeleteRangeResult); r != nil && r.Deleted > 0 {
+			return []command.Command{c}
+		}
+	case *command.Txn:
+		r, _ := body.(*state.TxnResult)
+		if r == nil {
+			return nil
+		}
+		ops := c.Failure
+		if r.Succeeded {
+			ops = c.Success
+		}
+		for i := range min(len(ops), len(r.Responses)) {
+			writes = append(writes, writesOf(ops[i], r.Responses[i])...)
+		}
 	}
-	if err != nil {
-		return fmt.Errorf("%w: compare %s with the copy: %w", command.Unknown, source.server, err)
+	return writes
+}
+
+// makes reports whether a change can be that of a put or a deletion.
+func makes(write command.Command, c *state.Change) bool {
+	switch w := write.(type) {
+	case *command.Put:
+		return !c.Deleted && c.Key == w.Key && (w.IgnoreValue || bytes.Equal(c.KeyValue().Value, w.Value))
+	case *command.DeleteRange:
+		return c.Deleted && (c.Key == w.Key || c.Key > w.Key && (c.Key < w.End || w.End == "\x00"))
 	}
-	source.unconfirmedAt.Store(0)
-	return nil
+	return false
 }

@@ -53,8 +53,8 @@ type etcdSource struct {
 	// loggingIn has a value while a request renews the token. renewals counts the new tokens.
 	loggingIn chan struct{}
 	renewals  atomic.Int64
-	// unconfirmedAt is the first revision on the connection of a Forwarder, while this may be a clone.
-	unconfirmedAt atomic.Int64
+	// mayBeClone says that a Forwarder uses an address that the leader has not checked.
+	mayBeClone bool
 }
 
 // shorten returns the text of the etcd for an error of gRPC. If okapi has no user with the right role, the text names
