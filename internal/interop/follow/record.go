@@ -54,6 +54,8 @@ type Record struct {
 	LedEpochs map[int64]int64 `json:"led_epochs,omitempty"`
 	// Sent has what each of them has got since the cutover.
 	Sent map[int64]Sent `json:"sent,omitempty"`
+	// OpenFrom is the first epoch in which a connection without a recorded end may still be open.
+	OpenFrom int64 `json:"open_from,omitempty"`
 	// Checked is the zxid up to which the replaced ZooKeeper has no write of a client, or only those that an operator
 	// has given up.
 	Checked int64 `json:"checked,omitempty"`

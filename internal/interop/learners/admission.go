@@ -17,6 +17,8 @@ type Admission interface {
 	Admit(ctx context.Context, id, last, epoch int64) (end func(sent int64), err error)
 	// Open returns the servers that some leader has admitted without calling end.
 	Open() []int64
+	// CloseBefore takes those out of Open that were admitted in an earlier epoch.
+	CloseBefore(ctx context.Context, epoch int64) error
 	// RejectNewer stores the verdict for Options.Diverged.
 	RejectNewer(ctx context.Context)
 }

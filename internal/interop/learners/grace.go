@@ -18,6 +18,7 @@ const graceMax = 20 * time.Second
 // runGrace keeps all sessions alive after an election, until the former leader's observers have come here.
 func (s *Server) runGrace(ctx context.Context) {
 	var led uint64 // the last term in which this member has led
+	var epoch int64
 	var since time.Time
 	for wait.Sleep(ctx, pingInterval) {
 		if _, isHere := s.o.Member.Leader(); !isHere {
@@ -25,10 +26,14 @@ func (s *Server) runGrace(ctx context.Context) {
 		}
 		s.o.Member.Read(func(v state.View) {
 			if _, term := v.Index(); term != led {
-				led, since = term, time.Now()
+				led, epoch, since = term, v.Zxid()>>32, time.Now()
 			}
 		})
-		if time.Since(since) > graceMax || !s.missesObserver() {
+		if !s.missesObserver() {
+			continue
+		}
+		if time.Since(since) > graceMax {
+			_ = s.o.Admission.CloseBefore(ctx, epoch) // The next round tries again.
 			continue
 		}
 		var sessions []state.Session

@@ -581,6 +581,7 @@ type admitAll struct{}
 
 func (admitAll) Offer(context.Context, int64, int64, int64) error { return nil }
 func (admitAll) Open() []int64                                    { return []int64{7} }
+func (admitAll) CloseBefore(context.Context, int64) error         { return nil }
 func (admitAll) RejectNewer(context.Context)                      {}
 func (admitAll) Admit(context.Context, int64, int64, int64) (func(int64), error) {
 	return func(int64) {}, nil

@@ -69,12 +69,18 @@ func (f *Follower) Admit(ctx context.Context, id, last, epoch int64) (end func(s
 
 // Open returns the servers whose last connection has no recorded end.
 func (f *Follower) Open() (ids []int64) {
-	for id, sent := range f.o.Records.Load().Sent { // in any order
-		if sent.UpTo == state.LastOfEpoch(sent.UpTo) {
+	r := f.o.Records.Load()
+	for id, sent := range r.Sent { // in any order
+		if sent.UpTo == state.LastOfEpoch(sent.UpTo) && sent.UpTo>>32 >= r.OpenFrom {
 			ids = append(ids, id)
 		}
 	}
 	return ids
+}
+
+// CloseBefore stores that the connections of earlier epochs have timed out.
+func (f *Follower) CloseBefore(ctx context.Context, epoch int64) error {
+	return f.o.Records.Set(ctx, func(r *follow.Record) { r.OpenFrom = max(r.OpenFrom, epoch) })
 }
 
 // knows reports whether a server with this last zxid has no writes that okapi lacks.
