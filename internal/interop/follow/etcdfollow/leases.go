@@ -186,7 +186,7 @@ func (f *Follower) maintainReplaced(ctx context.Context, now *state.FollowedEtcd
 		return f.o.Records.Update(ctx, noteOwnLeases)
 	}
 	f.connectRenewer(ctx)
-	if f.renewer.source != nil {
+	if f.renewer.source != nil && !f.hasGoneOn(ctx, f.renewer.source) {
 		if known := f.renewedAtCutover.Swap(nil); known != nil && f.renewer.leases == nil {
 			f.renewer.leases = *known
 		}
@@ -195,6 +195,14 @@ func (f *Follower) maintainReplaced(ctx context.Context, now *state.FollowedEtcd
 		}
 	}
 	return f.checkReplaced(ctx)
+}
+
+// hasGoneOn reports whether a replaced etcd has writes of its own. Then no undo is possible, and its leases must end:
+// it may be in production again.
+func (f *Follower) hasGoneOn(ctx context.Context, source *etcdSource) bool {
+	status, _ := source.status(ctx) // The renewal fails too.
+	now := f.o.followed()
+	return !now.IsCopy() && !now.IsGivingBack() && status.GetHeader().GetRevision() > now.Revision
 }
 
 // noteOwnLeases sets Record.HadLeases, for a cluster that is told to follow an etcd and cannot begin.
