@@ -128,3 +128,22 @@ func TestFollowEtcdUsersAtTreeKey(t *testing.T) {
 		t.Errorf("the users have come with watch %d, want none after %d", now, watches)
 	}
 }
+
+// The etcd has a user, and authentication off. okapi copies that, and then gets --root-password. Logins stay on.
+func TestFollowEtcdKeepsLateRootPassword(t *testing.T) {
+	etcd := startEtcdWith(t, "put a 1", "user add app:pw")
+	o := startTrial(t, 1, "--follow-etcd", etcd.Client)
+	o.restartWith("--root-password", "own")
+	o.login = "--user root:own"
+	o.await("equal at", "follow status")
+	runEtcdctl(t, etcd, "user add other:pw", "put b copied")
+	o.restartWith() // Each connection begins with the users.
+	runEtcdctl(t, etcd, "put c copied")
+	awaitEtcdctl(t, o.Members[0], "copied", "--user root:own get c")
+	if answer := tools.RunEtcdctl(t, o.Members[0], "", "get", "a"); !answer.Failed() {
+		t.Errorf("a client without a login: %v", answer)
+	}
+	runEtcdctl(t, etcd, "user add root:theirs", "user grant-role root root", "auth enable")
+	o.restartWith("--follow-etcd-user", "root:theirs")
+	awaitEtcdctl(t, o.Members[0], "copied", "--user root:theirs get c")
+}

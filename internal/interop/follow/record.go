@@ -67,6 +67,8 @@ type Record struct {
 	// has other ones now, or that this is unknown.
 	UsersRevision int64 `json:"users_revision,omitempty"`
 	UsersDiffer   bool  `json:"users_differ,omitempty"`
+	// AuthWasOff says that authentication was off with these users. If it is on now, --root-password has done that.
+	AuthWasOff bool `json:"auth_was_off,omitempty"`
 	// UsersCopies rises before each copy of the users. Their commands have no term, so this entry checks it for them.
 	UsersCopies uint64 `json:"users_copies,omitempty"`
 	// ReplacedUsersRevision is the revision that an undo has last found there.

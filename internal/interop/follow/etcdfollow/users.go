@@ -63,7 +63,28 @@ func (f *Follower) compareUsers(ctx context.Context, source *etcdSource) (differ
 	if revision == usersRevisionUnknown { // finish copies the other changes of an etcd 3.4.
 		differ = f.o.Records.Load().UsersRevision == 0 || !usersOf(f.o.Member).Enabled && source.wantsLogins(ctx)
 	}
-	return differ, f.o.Records.Set(ctx, func(r *follow.Record) { r.UsersDiffer = differ })
+	return differ, f.o.Records.Update(ctx, func(v state.View, r *follow.Record) error {
+		r.UsersDiffer, r.UsersRevision = differ, usersRevision(r, v.Auth())
+		r.AuthWasOff = r.UsersRevision > follow.UsersRevisionFirst && !v.Auth().Enabled
+		return nil
+	})
+}
+
+// usersRevision returns Record.UsersRevision. Users are no copy any more once okapi has turned authentication on.
+func usersRevision(r *follow.Record, here *state.Auth) int64 {
+	if r.AuthWasOff && here.Enabled {
+		return min(r.UsersRevision, follow.UsersRevisionFirst)
+	}
+	return r.UsersRevision
+}
+
+// copiedUsers returns the users here, and their revision at the etcd.
+func (f *Follower) copiedUsers() (revision int64, here *state.Auth) {
+	f.o.Member.Read(func(v state.View) {
+		r, _ := f.o.Records.In(v)
+		revision, here = usersRevision(&r, v.Auth()), v.Auth()
+	})
+	return revision, here
 }
 
 // usersError returns the error of the last checkUsers.
@@ -89,12 +110,12 @@ func (f *Follower) awaitUsers(ctx context.Context) error {
 
 // hasOlderUsers reports whether the users of the etcd are from before those of the copy. Only a restore does that.
 func (f *Follower) hasOlderUsers(ctx context.Context, source *etcdSource) (bool, error) {
-	copied, wasEnabled := f.o.Records.Load().UsersRevision, usersOf(f.o.Member).Enabled
+	copied, here := f.copiedUsers()
 	if copied <= follow.UsersRevisionFirst {
 		return false, nil
 	}
 	revision, enabled, err := source.authStatus(ctx)
-	return revision != usersRevisionUnknown && (revision < copied || revision == copied && wasEnabled && !enabled), err
+	return revision != usersRevisionUnknown && (revision < copied || revision == copied && here.Enabled && !enabled), err
 }
 
 // distrustUsers records that the leader cannot compare the users. Other members may still reach the etcd, and would
@@ -120,14 +141,16 @@ func (s *etcdSource) wantsLogins(ctx context.Context) bool {
 
 // hasUsers reports whether the users and roles here are those of an etcd with this status.
 func (f *Follower) hasUsers(revision int64, enabled bool) bool {
-	copied := max(f.o.Records.Load().UsersRevision, follow.UsersRevisionFirst)
+	copied, here := f.copiedUsers()
+	copied = max(copied, follow.UsersRevisionFirst)
 	return f.hasOwnLogins() && !enabled && revision != usersRevisionUnknown ||
-		revision == copied && (copied == follow.UsersRevisionFirst || enabled == usersOf(f.o.Member).Enabled)
+		revision == copied && (copied == follow.UsersRevisionFirst || enabled == here.Enabled)
 }
 
 // hasOwnLogins reports whether an operator has enabled authentication at okapi. An etcd without it must not end that.
 func (f *Follower) hasOwnLogins() bool {
-	return f.o.Records.Load().UsersRevision <= follow.UsersRevisionFirst && usersOf(f.o.Member).Enabled
+	copied, here := f.copiedUsers()
+	return copied <= follow.UsersRevisionFirst && here.Enabled
 }
 
 func usersOf(m follow.Member) (here *state.Auth) {
@@ -150,7 +173,7 @@ func (f *Follower) updateUsersLocked(ctx context.Context, source *etcdSource) er
 	if err != nil || f.hasUsers(revision, enabled) {
 		return err
 	}
-	if copied, here := f.o.Records.Load().UsersRevision, usersOf(f.o.Member); (copied > follow.UsersRevisionFirst || len(here.Users)+len(here.Roles) == 0) &&
+	if copied, here := f.copiedUsers(); (copied > follow.UsersRevisionFirst || len(here.Users)+len(here.Roles) == 0) &&
 		revision != usersRevisionUnknown {
 		if there, err := source.listUsers(ctx, here); err == nil && keepsPasswords(userChanges(here, there), int64(there.Revision)-copied) {
 			return f.setUsers(ctx, there)
@@ -206,6 +229,7 @@ func (f *Follower) setUsers(ctx context.Context, there *state.Auth) error {
 	}
 	return f.o.Records.Update(follow.InAnyTerm(ctx), func(v state.View, r *follow.Record) error {
 		r.UsersRevision, r.ReplacedUsersRevision = max(int64(there.Revision), follow.UsersRevisionFirst), 0
+		r.AuthWasOff = r.UsersRevision > follow.UsersRevisionFirst && !there.Enabled
 		r.UsersDiffer = follow.CheckTerm(ctx, v) != nil // The next leader may have copied newer ones meanwhile.
 		return nil
 	})
