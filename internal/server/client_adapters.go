@@ -153,10 +153,13 @@ func (r zkReplica) Submit(c command.Caller, cmd command.Command, done func(state
 
 // ReadIndex implements zk.Replica.
 func (r zkReplica) ReadIndex(ctx context.Context) error {
-	if r.replica.Store().FollowsZooKeeper() {
-		if err := r.forwarder.Sync(ctx); err != nil {
+	if store := r.replica.Store(); !store.FollowsZooKeeper() {
+		if err := r.replica.ReadIndex(ctx); err != nil || !store.FollowsZooKeeper() { // as in clusterAdmin.ReadIndex
 			return err
 		}
+	}
+	if err := r.forwarder.Sync(ctx); err != nil {
+		return err
 	}
 	return r.replica.ReadIndex(ctx)
 }

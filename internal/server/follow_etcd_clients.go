@@ -92,10 +92,13 @@ func (c clusterAdmin) TrySubmit(caller command.Caller, cmd command.Command, call
 
 // ReadIndex implements etcd.Replica.
 func (c clusterAdmin) ReadIndex(ctx context.Context) error {
-	if c.usesEtcd() {
-		if err := c.etcdForwarder.Sync(ctx); err != nil {
-			return fmt.Errorf("%w: %w", admin.ErrNoSource, err)
+	if !c.usesEtcd() {
+		if err := c.OwnReadIndex(ctx); err != nil || !c.usesEtcd() { // A member that lags learns of a rollback only now.
+			return err
 		}
+	}
+	if err := c.etcdForwarder.Sync(ctx); err != nil {
+		return fmt.Errorf("%w: %w", admin.ErrNoSource, err)
 	}
 	return c.OwnReadIndex(ctx)
 }
