@@ -10,6 +10,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/server/listen"
 	"github.com/okapi-kv/okapi/internal/support/netaddr"
@@ -81,10 +82,20 @@ func (a followerAdmin) Rehearse(ctx context.Context, source string) (warnings []
 		"Clients on other machines reach the %s, but not %s.", name, m.Config.Name)
 	warn(m.describeBackups() == nil, "%s makes no backups: set --backup-to.", m.Config.Name)
 	if source == "etcd" {
+		warn(m.losesCompaction(), "The etcd compacts its history, and okapi will not: set --auto-compaction-retention, unless a client compacts.")
 		return append(found.Warnings, etcdAccessWarnings(&m.Config)...), nil
 	}
+	isOpen := slices.ContainsFunc(listen.ServedPorts(&m.Config), func(l api.Listener) bool { return l.For == "etcd" && isOnNetwork(l) })
+	warn(isOpen && !m.users().Enabled, "Any client of the etcd port of %s can become root, which bypasses ACLs: set --root-password.", m.Config.Name)
 	m.rehearseRollback(&found)
 	return found.Warnings, nil
+}
+
+// losesCompaction reports whether the copy is compacted only as the etcd is.
+func (m *member) losesCompaction() (isCompacted bool) {
+	m.replica.Store().Read(func(v state.View) { isCompacted = v.Log(false).Floor() > 0 })
+	period, revisions, _ := m.Config.AutoCompaction() // The configuration is valid.
+	return isCompacted && period == 0 && revisions == 0
 }
 
 // rehearseRollback adds what would keep the servers of a ZooKeeper from following this member.

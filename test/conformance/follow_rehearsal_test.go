@@ -152,3 +152,16 @@ func TestFollowSecondCopyIsHidden(t *testing.T) {
 	// Change 2000 is in the middle of the copy.
 	o.want(fmt.Sprint(znodes, " removed"), "restore -r /a --before 2000 --dry-run")
 }
+
+func TestFollowRehearsalNamesCompaction(t *testing.T) {
+	const flag = "--auto-compaction-retention"
+	o, etcd := startEtcdTrial(t)
+	before := o.run("follow finish --dry-run")
+	runEtcdctl(t, etcd, "compact 2")
+	o.await(flag, "follow finish --dry-run")
+	o.restartWith(flag, "1h")
+	o.await("equal at", "follow status")
+	if after := o.run("follow finish --dry-run"); after.Failed() || strings.Contains(before.Out+after.Out, flag) {
+		t.Errorf("before the compaction: %v\nwith the flag: %v", before, after)
+	}
+}
