@@ -2,10 +2,12 @@ package conformance
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -107,4 +109,19 @@ func TestFollowFlagNamesOtherServer(t *testing.T) {
 	m.Terminate()
 	m.Start()
 	awaitEtcdctl(t, m, "keepalived", fmt.Sprintf("lease keep-alive --once %x", lease.ID))
+}
+
+// A member that does not lead says in its log why it cannot forward.
+func TestFollowFlagNamesNoServer(t *testing.T) {
+	o := startTrial(t, 3, "--follow-etcd", startEtcdWith(t).Client)
+	m := o.Others(o.Leader())[0]
+	m.Terminate()
+	harness.Set(m, "--follow-etcd", harness.FreeAddress(t))
+	m.Start()
+	waittest.Eventually(t, "the log has the reason", func() string {
+		if tools.RunEtcdctl(t, m, "", "put", "a", "1"); strings.Contains(m.Logged("cannot forward"), "connection refused") {
+			return ""
+		}
+		return "not in " + m.LogTail()
+	})
 }

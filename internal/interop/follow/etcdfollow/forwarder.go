@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -27,8 +26,9 @@ type Forwarder struct {
 	// connects has the requests that wait for a connection. They share one, because each login costs the etcd a
 	// password hash and an entry of its Raft log.
 	connects *rounds.Rounds[chan<- error]
-	// hasWarned says that the log names a wrong flag.
-	hasWarned atomic.Bool
+	// hasWarned says that the log names a wrong flag. Only maybeConnect uses it, and failures.
+	hasWarned bool
+	failures  follow.ForwardLog
 
 	mu sync.Mutex
 	// source is the present connection; nil if there is none.
@@ -155,6 +155,7 @@ func (f *Forwarder) maybeConnect(ctx context.Context) error {
 	}
 	source, err := f.connectFollowed(ctx)
 	if err != nil {
+		f.failures.Warn(f.o.Log, err)
 		return err
 	}
 	f.mu.Lock()

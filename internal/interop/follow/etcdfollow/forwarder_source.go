@@ -32,7 +32,8 @@ func (f *Forwarder) connectFollowed(ctx context.Context) (*etcdSource, error) {
 		return named, nil
 	}
 	if !slices.Equal(servers.URLs, now.Servers) {
-		if servers.URLs = now.Servers; errors.Is(doubt, errOtherEtcd) && !f.hasWarned.Swap(true) {
+		if servers.URLs = now.Servers; errors.Is(doubt, errOtherEtcd) && !f.hasWarned {
+			f.hasWarned = true
 			f.o.Log.Warn("--follow-etcd may name another etcd than the cluster follows: check the flag before this member leads",
 				"flag", named.servers.URLs, "followed", now.Servers)
 		}

@@ -172,6 +172,7 @@ func (f *Forwarder) Sync(ctx context.Context) error {
 
 // Run makes connections when they are needed, until ctx ends.
 func (f *Forwarder) Run(ctx context.Context) error {
+	var failures follow.ForwardLog
 	for {
 		var again <-chan time.Time
 		if !f.Available() {
@@ -190,7 +191,9 @@ func (f *Forwarder) Run(ctx context.Context) error {
 		}
 		l, err := f.connect(ctx)
 		if err != nil {
-			f.takeWaiting(nil, command.NoLeader)
+			if f.takeWaiting(nil, command.NoLeader); !f.Available() && !errors.Is(err, command.Denied) {
+				failures.Warn(f.o.Log, err)
+			}
 			continue
 		}
 		f.takeWaiting(l, nil)
