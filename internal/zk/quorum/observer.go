@@ -66,6 +66,12 @@ func Observe(conn net.Conn, id, last int64, silence time.Duration) (*Observer, e
 	return o, o.Send(&Packet{Type: TypeAckEpoch, Zxid: last, Data: jute.AppendInt32(nil, noEpoch)})
 }
 
+// RemoteIP returns the address of the leader, without its port.
+func (o *Observer) RemoteIP() string {
+	host, _, _ := net.SplitHostPort(o.conn.RemoteAddr().String()) // A pipe has none.
+	return host
+}
+
 // Send sends a packet. Several goroutines may call it.
 func (o *Observer) Send(p *Packet) error {
 	o.mu.Lock()

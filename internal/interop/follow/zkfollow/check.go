@@ -43,10 +43,10 @@ func CheckServers(ctx context.Context, o *Options) *Check {
 	}
 	var listed []listedServer
 	for _, server := range servers {
-		configuration, err := readConfiguration(ctx, o.open, server)
+		found, err := readConfiguration(ctx, o.open, server)
 		switch {
 		case err == nil:
-			c.Leader, listed = server, parseServers(resolveWildcard(configuration, server))
+			c.Leader, listed = server, found
 		case errors.Is(err, syscall.ECONNREFUSED): // It does not lead.
 		case errors.Is(err, quorum.ErrNotLeader) && !errors.Is(err, quorum.ErrNoLogin):
 			c.WantsTLS = c.WantsTLS || o.wantsTLS(ctx, server)
@@ -131,10 +131,10 @@ func (c *Check) readFiles(ctx context.Context, o *Options, where *folders) error
 }
 
 // readConfiguration returns the configuration that the leader sends. The error says why a server sends none.
-func readConfiguration(ctx context.Context, dial func(context.Context, string) (net.Conn, error), server string) (string, error) {
+func readConfiguration(ctx context.Context, dial func(context.Context, string) (net.Conn, error), server string) ([]listedServer, error) {
 	_, source, err := findLeader(ctx, dial, []string{server}, observerID, newestZxid)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	defer source.Close()
 	for {
@@ -143,10 +143,10 @@ func readConfiguration(ctx context.Context, dial func(context.Context, string) (
 			err = source.ReadSnapshot(io.Discard)
 		}
 		if err != nil {
-			return "", fmt.Errorf("%s: %w", server, err)
+			return nil, fmt.Errorf("%s: %w", server, err)
 		}
 		if e.Type == quorum.TypeNewLeader {
-			return string(e.Data), nil
+			return resolveWildcards(parseServers(string(e.Data)), source.RemoteIP()), nil
 		}
 	}
 }

@@ -8,7 +8,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
+	"github.com/okapi-kv/okapi/internal/testkit/followtest"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
 
@@ -34,21 +36,42 @@ func TestCheckServers(t *testing.T) {
 	if found.Leader != "zk3:2888" || len(found.Problems) != 1 || !errors.Is(found.Problems["zk2:2888"], lost) || !slices.Equal(found.TakenNumbers, []int64{70}) {
 		t.Errorf("%+v", found)
 	}
-	if want := []string{"zk1:2182", "10.0.0.7:2183", "zk3:2181"}; !slices.Equal(found.ClientAddresses, want) {
+	if want := []string{"zk1:2182", "10.0.0.7:2183", "10.0.0.3:2181"}; !slices.Equal(found.ClientAddresses, want) {
 		t.Errorf("clients connect at %q, want %q", found.ClientAddresses, want)
 	}
 }
 
-func TestResolveWildcard(t *testing.T) {
-	for _, c := range []struct{ lines, sender, want string }{
-		{"server.1=0.0.0.0:2888:3888;0.0.0.0:2181", "zk1:12888", "server.1=zk1:2888:3888;0.0.0.0:2181"},
-		{"server.1=a:1:2|[0:0:0:0:0:0:0:0]:3:4", "[fd00::1]:3", "server.1=a:1:2|[fd00::1]:3:4"},
-		{"server.1=10.0.0.0:1:2\nserver.2=[::1]:3:4", "zk1:1", "server.1=10.0.0.0:1:2\nserver.2=[::1]:3:4"},
-	} {
-		if got := resolveWildcard(c.lines, c.sender); got != c.want {
-			t.Errorf("%+v: got %s", c, got)
+// The leader names itself 0.0.0.0. Its clients are counted where okapi is connected, and only if it answers there.
+func TestWildcardInOwnLine(t *testing.T) {
+	following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
+		l := s.accept(0)
+		l.snapshot(1<<32+5, "/a")
+		l.send(quorum.TypeNewLeader, 1<<32, []byte("server.1=zoo1:2888:3888\nserver.3=0.0.0.0:2888:3888;0.0.0.0:2181"))
+		l.skip(4 + 8 + 4 + 4)
+		l.ping(1<<32 + 5)
+		synctest.Wait()
+		named := []string{"10.0.0.1:2888", "10.0.0.3:2888"}
+		if got := f.allServers(candidates(named, f.o.listed())); !slices.Equal(got, append(named, "zoo1:3888")) {
+			t.Errorf("okapi dials %q", got)
 		}
-	}
+		for _, mode := range []string{"leader", "follower", ""} {
+			counter := New(withRecords(Options{Member: a, Dial: func(_ context.Context, address string) (net.Conn, error) {
+				if address != "10.0.0.3:2181" || mode == "" {
+					return nil, syscall.ECONNREFUSED
+				}
+				here, there := net.Pipe()
+				go func() {
+					defer there.Close()
+					_, _ = there.Read(make([]byte, 8))
+					_, _ = there.Write([]byte("\nConnections: 2\nMode: " + mode))
+				}()
+				return here, nil
+			}}))
+			if n, err := counter.CountClients(t.Context()); (err == nil) != (mode == "leader") || err == nil && n != 1 {
+				t.Errorf("with the mode %q, there are %d clients: %v", mode, n, err)
+			}
+		}
+	})
 }
 
 // A cutover from a stopped ensemble needs a refused connection at each election port. A rehearsal names the silent ones.

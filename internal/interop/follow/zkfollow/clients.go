@@ -49,8 +49,12 @@ func (f *Follower) countListed(ctx context.Context, servers []listedServer) (n i
 		return 0, errors.New("its version does not say where its clients connect")
 	}
 	for _, s := range servers {
-		one, err := clientsIn(f.ask(ctx, s.clientAddress()))
-		if err != nil && (!isGone(err) || f.listens(ctx, s.elections)) { // One that has stopped has none.
+		answer, err := f.ask(ctx, s.clientAddress())
+		one, err := clientsIn(answer, err)
+		if err == nil && s.isSender && !strings.Contains(answer, "\nMode: leader") { // That may be a load balancer.
+			err = errors.New("the leader's server line has no host, and another server answers there")
+		}
+		if err != nil && (s.isSender || !isGone(err) || f.listens(ctx, s.elections)) { // One that has stopped has none.
 			return 0, fmt.Errorf("okapi cannot count its clients at %s: %w", s.clientAddress(), err)
 		}
 		n += one

@@ -33,11 +33,16 @@ func (s *source) dial(context.Context, string) (net.Conn, error) {
 	here, there := net.Pipe()
 	select {
 	case s.conns <- there:
-		return here, nil
+		return toLeader{here}, nil
 	default:
 		return nil, syscall.ECONNREFUSED
 	}
 }
+
+// toLeader is a connection to 10.0.0.3.
+type toLeader struct{ net.Conn }
+
+func (toLeader) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(10, 0, 0, 3), Port: 2888} }
 
 // noNames finds no host.
 func noNames(context.Context, string) ([]string, error) { return nil, errors.New("no such host") }

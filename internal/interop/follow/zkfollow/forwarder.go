@@ -317,13 +317,12 @@ func (f *Forwarder) connect(ctx context.Context) (*link, error) {
 	if err != nil || slices.Contains(followed, l.server) {
 		return l, err
 	}
-	known := f.o.Records.Load().Ensemble
-	hasSent := func(server string) bool { return resolveWildcard(l.ensemble, server) == known }
-	if l.zxid >= copied && (known == "" || known == l.ensemble || slices.ContainsFunc(followed, hasSent)) {
-		return l, nil
+	known, named := f.o.Records.Load().Ensemble, l
+	if named.zxid >= copied && (known == "" || known == named.ensemble) {
+		return named, nil
 	}
-	_ = l.source.Close() // Nothing was sent.
-	if l, err = f.connectTo(ctx, followed); err == nil {
+	_ = named.source.Close() // Nothing was sent.
+	if l, err = f.connectTo(ctx, followed); err == nil && (l.ensemble != named.ensemble || named.zxid < copied) {
 		f.o.Log.Warn("--follow-zookeeper may name another ensemble than the cluster follows: check the flag before this member leads",
 			"flag", f.o.Servers, "used", now.Servers)
 	}

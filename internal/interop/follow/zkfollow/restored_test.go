@@ -305,7 +305,7 @@ func TestServersOfRejectedEnsemble(t *testing.T) {
 				}
 				l := s.accept(0)
 				l.snapshot(copyEnd, "/a")
-				join(l, "server.1=0.0.0.0:2888:3888", copyEnd)
+				join(l, ours, copyEnd)
 				l = s.accept(copyEnd)
 				c.sync(l)
 				join(l, theirs, copyEnd-1)

@@ -3,7 +3,6 @@ package zkfollow
 import (
 	"cmp"
 	"net"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,8 @@ type listedServer struct {
 	quorum           string // where it listens for observers while it leads
 	isObserver       bool
 	clients          string // the address or port for clients; empty if the line has none
+	// isSender says that its host is only known from the connection to the leader.
+	isSender bool
 }
 
 // parseServers reads lines such as server.1=host:2888:3888:participant;0.0.0.0:2181. There may be several addresses,
@@ -49,13 +50,20 @@ func parseServers(configuration string) (all []listedServer) {
 	return all
 }
 
-// wildcardHost matches 0.0.0.0 or [::] as the host of a server line.
-var wildcardHost = regexp.MustCompile(`([=|])(0\.0\.0\.0|\[[0:]+\]):`)
-
-// resolveWildcard returns the lines that a server has sent from an address, with that host in place of a wildcard.
-// Containers often have one in their own line. It would lead to okapi's machine.
-func resolveWildcard(lines, sender string) string {
-	return wildcardHost.ReplaceAllString(lines, "${1}"+sender[:strings.LastIndexByte(sender, ':')+1])
+// resolveWildcards replaces 0.0.0.0 with the IP address of the server that has sent these lines. Containers often have
+// that in their own line, and it would lead to okapi's machine. A host name would not do: all servers may share one.
+func resolveWildcards(listed []listedServer, sender string) []listedServer {
+	var resolved []*listedServer
+	for i := range listed {
+		if s := &listed[i]; sender != "" && net.ParseIP(s.hosts[0]).IsUnspecified() {
+			_, port, _ := net.SplitHostPort(s.elections[0]) // parseServers has joined it.
+			s.hosts[0], s.elections[0], resolved = sender, net.JoinHostPort(sender, port), append(resolved, s)
+		}
+	}
+	if len(resolved) == 1 { // Otherwise several share a machine.
+		resolved[0].isSender = true
+	}
+	return listed
 }
 
 // voters returns the numbers of the servers that vote.
@@ -89,10 +97,13 @@ func candidates(named []string, listed []listedServer) []string {
 	return all
 }
 
-// electionAddresses returns where the servers of a ZooKeeper elect their leader.
+// electionAddresses returns where the servers of a ZooKeeper elect their leader. It leaves out the sender, whose IP
+// address may fall silent when it stops. That server leads at a named address, or not at all.
 func electionAddresses(listed []listedServer) (addresses []string) {
 	for _, s := range listed {
-		addresses = append(addresses, s.elections...)
+		if !s.isSender {
+			addresses = append(addresses, s.elections...)
+		}
 	}
 	return addresses
 }
