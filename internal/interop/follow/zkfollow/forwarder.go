@@ -221,7 +221,7 @@ func (f *Forwarder) observeTakeover(ctx context.Context, l *link) {
 	case !now.IsCopy() && f.o.Member.Published().Zxid > now.ReplacedAt:
 		_ = l.source.Close() // Clients have all that came from there.
 	case now.TakesOver:
-		f.reportHeld(ctx, f.ownSessions(l))
+		f.reportHeld(ctx, l.withoutPending(f.ownSessions(l)))
 	case !now.IsCopy():
 	case before:
 		f.release(l.send)

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"slices"
 	"testing"
 	"testing/synctest"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
 	"github.com/okapi-kv/okapi/internal/testkit/followtest"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
@@ -170,5 +172,21 @@ func TestRequestsGoOnAfterFailedTakeover(t *testing.T) {
 			t.Errorf("a request that has waited: %+v", o)
 		}
 		w.a.Want(t, "after the takeover has failed", "/a= at 0x100000003")
+	})
+}
+
+// A session counts as held only when the ZooKeeper has answered its last request.
+func TestPendingSessionIsNotHeld(t *testing.T) {
+	forward(t, func(w *forwarding) {
+		w.submit(9, create("/slow"))
+		slow := w.receive()
+		err := w.f.o.Records.Set(w.t.Context(), func(r *follow.Record) { r.Cutover.Running = true })
+		w.a.Must(&command.Follow{Term: 1, Phase: command.TakingOver})
+		synctest.Wait()
+		before := w.f.o.Records.Load().Cutover.Held
+		w.commit(slow, jute.OpCreate, createRecord("/slow"))
+		if after := w.f.o.Records.Load().Cutover.Held; err != nil || !slices.Equal(before, []int64{8}) || !slices.Equal(after, []int64{8, 9}) {
+			t.Errorf("held are %v, and then %v: %v", before, after, err)
+		}
 	})
 }

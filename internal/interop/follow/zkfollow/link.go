@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -218,6 +219,17 @@ func (l *link) liveSessions() (ids []int64) {
 		}
 	}
 	return ids
+}
+
+// withoutPending removes the sessions that have a request under way. It could arrive after a cutover.
+func (l *link) withoutPending(sessions []int64) []int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	waits := map[int64]bool{}
+	for _, r := range l.pending { // in any order
+		waits[r.caller.Session] = true
+	}
+	return slices.DeleteFunc(sessions, func(id int64) bool { return waits[id] })
 }
 
 // run reads what the ZooKeeper sends until the connection ends, and returns why. It calls applied after each entry that
