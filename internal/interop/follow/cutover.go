@@ -59,8 +59,8 @@ type Attempt struct {
 	// Fence marks what it changes at an etcd. Held has the sessions whose requests the members hold back.
 	Fence Fence   `json:"fence"`
 	Held  []int64 `json:"held,omitempty"`
-	// Rebuilt is the compacted revision to which an undo has begun to bring an etcd.
-	Rebuilt int64 `json:"rebuilt,omitempty"`
+	// Reached is the revision up to which an etcd has confirmed the changes of a failed undo; 0 if that is unknown.
+	Reached int64 `json:"reached,omitempty"`
 	// Failure says why the data have not changed their owner. Unsettled says why settle has failed the last time.
 	Failure   string `json:"failure,omitempty"`
 	Unsettled string `json:"unsettled,omitempty"`

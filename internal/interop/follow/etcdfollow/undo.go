@@ -61,6 +61,7 @@ func (f *Follower) undo(ctx context.Context, a *follow.ActiveAttempt) (paused ti
 		return 0, err
 	}
 	if paused, err = u.run(ctx); err != nil {
+		_ = a.Note(context.WithoutCancel(ctx), func(state.View) { a.Reached = u.reached }) // Otherwise settle doubts more keys.
 		return 0, err
 	}
 	f.setStatus(func(s *Status) { s.Problem = "" }) // It was about the replaced etcd.
@@ -207,27 +208,27 @@ func (f *Follower) cancelUndo(ctx context.Context, a *follow.ActiveAttempt) erro
 	if err != nil {
 		return fmt.Errorf("read the revision of the etcd: %w", shorten(err))
 	}
-	foreign, err := f.hasForeignWrites(ctx, source, revision, a.Rebuilt)
+	foreign, err := f.hasForeignWrites(ctx, source, revision, a.Reached)
 	if err != nil {
 		return fmt.Errorf("compare the keys of the etcd: %w", err)
 	}
 	if !foreign && a.Failure != errForeignWrites.Error() { // Otherwise status and the next attempt must find these writes.
 		end.Revision = revision
+	} else if a.Reached < revision {
+		end.Revision = max(end.Revision, a.Reached)
 	}
 	return follow.Propose(ctx, f.o.Member, end)
 }
 
 // hasForeignWrites reports whether the keys of an etcd are not those that this cluster has sent.
-func (f *Follower) hasForeignWrites(ctx context.Context, source *etcdSource, revision, rebuilt int64) (bool, error) {
+func (f *Follower) hasForeignWrites(ctx context.Context, source *etcdSource, revision, reached int64) (bool, error) {
 	var floor, newest int64
 	f.o.Member.Read(func(v state.View) { floor, newest = v.Log(false).Floor(), v.Revision() })
 	switch sent := f.o.followed().Revision; {
 	case revision == sent || revision > newest:
 		return revision > newest, nil
-	case revision < floor && floor != rebuilt:
-		return false, nil // A compaction has removed what was sent.
 	case revision < floor:
-		return f.hasForeignKeys(ctx, source, sent, floor)
+		return f.hasForeignKeys(ctx, source, max(sent, reached), floor)
 	}
 	err := f.compare(ctx, source, revision)
 	if errors.Is(err, errKeysDiffer) {
@@ -236,8 +237,8 @@ func (f *Follower) hasForeignWrites(ctx context.Context, source *etcdSource, rev
 	return false, err
 }
 
-// hasForeignKeys is hasForeignWrites in the middle of a rebuild. After the revision sent, that writes only keys which
-// this cluster had at its compaction, and none beyond its last write.
+// hasForeignKeys is hasForeignWrites for an etcd within compacted history. A key that has changed after the revision
+// sent counts as foreign, unless this cluster had it at its compaction, with that write or a later one.
 func (f *Follower) hasForeignKeys(ctx context.Context, source *etcdSource, sent, compacted int64) (bool, error) {
 	for from := []byte{0}; ; {
 		var page *pb.RangeResponse

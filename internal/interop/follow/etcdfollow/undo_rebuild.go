@@ -148,9 +148,6 @@ func (u *etcdUndo) rebuild(ctx context.Context) error {
 	if err := u.plan(ctx, &p); err != nil {
 		return err
 	}
-	if err := u.Note(ctx, func(state.View) { u.Rebuilt = p.compacted }); err != nil {
-		return err
-	}
 	var together []revisionChanges
 	var repeated int64 // bytes since the last compaction
 	for p.reached < p.compacted {

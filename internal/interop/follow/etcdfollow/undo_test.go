@@ -29,3 +29,29 @@ func TestFormerLeaderLeavesUndo(t *testing.T) {
 		}
 	})
 }
+
+// An undo has failed, and this cluster has compacted what it has sent. A key that it cannot explain is foreign.
+func TestForeignWriteInCompactedHistory(t *testing.T) {
+	for _, c := range []struct {
+		there   []string
+		reached int64
+		want    bool
+	}{
+		{[]string{"a1"}, 0, false},
+		{[]string{"a1", "b1"}, 3, false},
+		{[]string{"a1", "b1"}, 0, true},
+		{[]string{"a1", "b1", "x1"}, 3, true},
+	} {
+		here := written("a1", "b1", "b", "a2")
+		here.Must(&command.Compact{Revision: 5})
+		source, revision, err := connectEtcd(t.Context(), &Servers{URLs: []string{(&playedEtcd{keys: written(c.there...)}).serve(t)}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer source.close()
+		f := New(Options{Member: here, Records: follow.NewRecords(here, command.SourceEtcd, 1, follow.Flags{})})
+		if got, err := f.hasForeignWrites(t.Context(), source, revision, c.reached); got != c.want || err != nil {
+			t.Errorf("%+v: got %v, %v", c, got, err)
+		}
+	}
+}
