@@ -45,9 +45,9 @@ type Record struct {
 	Unlogged Unlogged `json:"unlogged,omitzero"`
 	// WentBackFrom does so too. It is a zxid that the server has reported before a lower one: it has run on other data.
 	WentBackFrom int64 `json:"went_back_from,omitempty"`
-	// Ensemble has the server lines that the leader of a ZooKeeper has sent last, from the IP address EnsembleFrom.
-	Ensemble     string `json:"ensemble,omitempty"`
-	EnsembleFrom string `json:"ensemble_from,omitempty"`
+	// Ensemble has the server lines that the leader of a ZooKeeper has sent last. Sender is that leader.
+	Ensemble string `json:"ensemble,omitempty"`
+	Sender   Sender `json:"sender,omitzero"`
 	// ReplacedAt is state.Following.ReplacedAt before the first undo since the cutover. An undo that fails moves that.
 	// It is 1 if there was no cutover.
 	ReplacedAt int64 `json:"replaced_at,omitempty"`
@@ -245,7 +245,7 @@ func (s *Records) Publish(ctx context.Context) error {
 		r.Flags[s.self] = s.ownFlags(v, r)
 		r.HadLeases = r.HadLeases && slices.ContainsFunc(slices.Collect(maps.Values(r.Flags)), func(f Flags) bool { return len(f.Servers) > 0 })
 		r.Rejected, r.Ensemble = cmp.Or(r.Rejected, kept.Rejected), cmp.Or(r.Ensemble, kept.Ensemble)
-		r.EnsembleFrom = cmp.Or(r.EnsembleFrom, kept.EnsembleFrom)
+		r.Sender = cmp.Or(r.Sender, kept.Sender)
 		r.ForeignChange = r.ForeignChange || kept.ForeignChange
 		r.Unlogged, r.WentBackFrom = cmp.Or(r.Unlogged, kept.Unlogged), max(r.WentBackFrom, kept.WentBackFrom)
 		if r.Moved.To == nil {
@@ -342,6 +342,12 @@ var ErrForeignChange = errors.New("the ZooKeeper has other znodes at the same zx
 	"okapi has copied changes from it, which okapi log shows. " +
 	"okapi may have the only copy of other writes, so keep its data directory. To use these data, run okapi snapshot restore on it. " +
 	"To go on following, start another okapi with a new data directory")
+
+// Sender says where okapi has dialed a ZooKeeper's leader, and which IP address has answered.
+type Sender struct {
+	Address string `json:"address"`
+	IP      string `json:"ip"`
+}
 
 // Sent says which zxids a server can have if it has followed only okapi.
 type Sent struct {

@@ -130,7 +130,7 @@ func (c *Check) readFiles(ctx context.Context, o *Options, where *folders) error
 	}
 }
 
-// readConfiguration returns the configuration that the leader sends. The error says why a server sends none.
+// readConfiguration returns the servers that the leader names. The error says why a server sends none.
 func readConfiguration(ctx context.Context, dial func(context.Context, string) (net.Conn, error), server string) ([]listedServer, error) {
 	_, source, err := findLeader(ctx, dial, []string{server}, observerID, newestZxid)
 	if err != nil {
@@ -146,7 +146,7 @@ func readConfiguration(ctx context.Context, dial func(context.Context, string) (
 			return nil, fmt.Errorf("%s: %w", server, err)
 		}
 		if e.Type == quorum.TypeNewLeader {
-			return resolveWildcards(parseServers(string(e.Data)), source.RemoteIP()), nil
+			return resolveWildcards(parseServers(string(e.Data)), follow.Sender{Address: server, IP: source.RemoteIP()}), nil
 		}
 	}
 }

@@ -50,9 +50,12 @@ func TestWildcardInOwnLine(t *testing.T) {
 		l.skip(4 + 8 + 4 + 4)
 		l.ping(1<<32 + 5)
 		synctest.Wait()
-		named := []string{"10.0.0.1:2888", "10.0.0.3:2888"}
+		named := []string{"10.0.0.1:2888", "zk1:2888"}
 		if got := f.allServers(candidates(named, f.o.listed())); !slices.Equal(got, append(named, "zoo1:3888")) {
 			t.Errorf("okapi dials %q", got)
+		}
+		if got := candidates([]string{"zoo1:2888"}, f.o.listed()); !slices.Contains(got, "zk1:2888") {
+			t.Errorf("okapi looks for a leader that the flag lacks at %q", got)
 		}
 		for _, mode := range []string{"leader", "follower", ""} {
 			counter := New(withRecords(Options{Member: a, Dial: func(_ context.Context, address string) (net.Conn, error) {

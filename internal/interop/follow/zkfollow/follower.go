@@ -352,7 +352,7 @@ func (f *Follower) followFrom(ctx context.Context, servers []string, w *writer) 
 	defer w.waiting.Close()
 	f.setStatus(func(s *Status) { *s = Status{Server: server, Unreached: s.Unreached} })
 	f.o.Log.Info("okapi follows a ZooKeeper", "server", server, "zxid", fmt.Sprintf("%#x", w.last))
-	w.servers, w.reader = slices.Clone(servers), newReader(source, w.waiting, f.o.Folder)
+	w.servers, w.server, w.reader = slices.Clone(servers), server, newReader(source, w.waiting, f.o.Folder)
 	err = w.runUntilEnd(ctx)
 	f.setLive(nil)
 	if w.hasCopied {
@@ -407,7 +407,7 @@ func (o *Options) servers(now *state.Following) []string { return o.Records.Serv
 // listed returns the servers that the leader of the ZooKeeper has named.
 func (o *Options) listed() []listedServer {
 	r := o.Records.Load()
-	return resolveWildcards(parseServers(r.Ensemble), r.EnsembleFrom)
+	return resolveWildcards(parseServers(r.Ensemble), r.Sender)
 }
 
 // findLeader connects to the leader of a ZooKeeper. Only the leader accepts connections at these addresses.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/okapi-kv/okapi/internal/interop/follow"
 )
 
 // listedServer is a server in the configuration of a ZooKeeper.
@@ -52,16 +54,16 @@ func parseServers(configuration string) (all []listedServer) {
 
 // resolveWildcards replaces 0.0.0.0 with the IP address of the server that has sent these lines. Containers often have
 // that in their own line, and it would lead to okapi's machine. A host name would not do: all servers may share one.
-func resolveWildcards(listed []listedServer, sender string) []listedServer {
+func resolveWildcards(listed []listedServer, sender follow.Sender) []listedServer {
 	var resolved []*listedServer
 	for i := range listed {
-		if s := &listed[i]; sender != "" && net.ParseIP(s.hosts[0]).IsUnspecified() {
+		if s := &listed[i]; sender.IP != "" && net.ParseIP(s.hosts[0]).IsUnspecified() {
 			_, port, _ := net.SplitHostPort(s.elections[0]) // parseServers has joined it.
-			s.hosts[0], s.elections[0], resolved = sender, net.JoinHostPort(sender, port), append(resolved, s)
+			s.hosts[0], s.elections[0], resolved = sender.IP, net.JoinHostPort(sender.IP, port), append(resolved, s)
 		}
 	}
 	if len(resolved) == 1 { // Otherwise several share a machine.
-		resolved[0].isSender = true
+		resolved[0].isSender, resolved[0].quorum = true, sender.Address
 	}
 	return listed
 }
@@ -85,7 +87,7 @@ func candidates(named []string, listed []listedServer) []string {
 		return host == "localhost" || net.ParseIP(host).IsLoopback() || net.ParseIP(host).IsUnspecified()
 	}
 	isNamed := func(s listedServer) bool { return slices.Contains(named, s.quorum) }
-	if len(named) >= len(voters(listed)) && !slices.ContainsFunc(listed, isNamed) {
+	if len(named) >= len(voters(listed)) && !slices.ContainsFunc(listed, func(s listedServer) bool { return isNamed(s) && !s.isSender }) {
 		return named // okapi reaches them by other addresses.
 	}
 	all := slices.Clone(named)
@@ -98,7 +100,7 @@ func candidates(named []string, listed []listedServer) []string {
 }
 
 // electionAddresses returns where the servers of a ZooKeeper elect their leader. It leaves out the sender, whose IP
-// address may fall silent when it stops. That server leads at a named address, or not at all.
+// address may fall silent when it stops. It cannot commit without the others.
 func electionAddresses(listed []listedServer) (addresses []string) {
 	for _, s := range listed {
 		if !s.isSender {

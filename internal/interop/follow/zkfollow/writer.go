@@ -21,6 +21,7 @@ import (
 type writer struct {
 	f       *Follower
 	servers []string
+	server  string // of this connection
 	waiting *follow.Spool
 	reader  *reader
 	// term is that of this member as the leader.
@@ -150,11 +151,11 @@ func (w *writer) acceptEnsemble(ctx context.Context) error {
 	if w.ensemble = nil; lines == nil {
 		return nil
 	}
-	sender := ""
+	sender := follow.Sender{Address: w.server}
 	if leader, is := w.reader.source.(*quorum.Observer); is {
-		sender = leader.RemoteIP()
+		sender.IP = leader.RemoteIP()
 	}
-	return w.f.o.Records.Set(ctx, func(r *follow.Record) { r.Ensemble, r.EnsembleFrom = *lines, sender })
+	return w.f.o.Records.Set(ctx, func(r *follow.Record) { r.Ensemble, r.Sender = *lines, sender })
 }
 
 // compare returns errDiffers if the copy is wrong. Then it is made again. It does so at most once in copyAgainInterval.
