@@ -8,6 +8,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/auth"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
@@ -49,6 +50,9 @@ func (m *member) setUpAuth(ctx, core context.Context) bool {
 	hash, err := auth.NewAuthenticator(m.authenticatorOptions(m.clusterAdmin())).Hash(ctx, m.Config.RootPassword)
 	if err != nil { // ctx has ended: bcrypt takes every password that validation allows.
 		return false
+	}
+	if m.etcdRecords.Load().UsersRevision > follow.UsersRevisionFirst {
+		m.Log.Warn("the users that were copied from the etcd keep their passwords, root too: check them with etcdctl user list")
 	}
 	poll, slow := time.NewTicker(wait.PollInterval), time.NewTimer(authLogDelay)
 	defer poll.Stop()

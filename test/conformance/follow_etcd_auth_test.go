@@ -136,6 +136,9 @@ func TestFollowEtcdKeepsLateRootPassword(t *testing.T) {
 	o.restartWith("--root-password", "own")
 	o.login = "--user root:own"
 	o.await("equal at", "follow status")
+	if o.Members[0].Logged("keep their passwords") == "" {
+		t.Error("the log does not warn of the copied users")
+	}
 	runEtcdctl(t, etcd, "user add other:pw", "put b copied")
 	o.restartWith() // Each connection begins with the users.
 	runEtcdctl(t, etcd, "put c copied")
