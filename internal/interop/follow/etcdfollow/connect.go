@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 )
 
@@ -31,6 +32,21 @@ func connectEtcd(ctx context.Context, s *Servers) (*etcdSource, int64, error) {
 		}
 	}
 	return nil, 0, errors.New(strings.Join(problems, "; "))
+}
+
+// connectCopied is connectEtcd, and returns errOtherEtcd unless the etcd may be the one of the copy.
+func connectCopied(ctx context.Context, s *Servers, copied *state.FollowedEtcd) (*etcdSource, int64, error) {
+	source, revision, err := connectEtcd(ctx, s)
+	if err == nil && !source.mayContinue(copied, revision) {
+		source.close()
+		return nil, 0, errOtherEtcd
+	}
+	return source, revision, err
+}
+
+// mayContinue reports whether the cluster id and the revision of an etcd fit a copy. Those of a clone do too.
+func (s *etcdSource) mayContinue(copied *state.FollowedEtcd, revision int64) bool {
+	return s.cluster == copied.Cluster && revision >= copied.Revision
 }
 
 func (s *Servers) connect(ctx context.Context, server string) (a etcdAnswer, err error) {

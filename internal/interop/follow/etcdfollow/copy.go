@@ -51,7 +51,7 @@ func (w *writer) copySnapshot(ctx context.Context) error {
 	err := etcdfile.ReadKeys(name, func(k etcdfile.Keys) error {
 		err := follow.InTurn(
 			func() error { return w.f.checkFirstCopy(k) },
-			func() error { return w.checkPast(k) },
+			func() error { return w.checkPast(ctx, k) },
 			func() error { return w.f.o.Records.SetServers(ctx, w.servers) },
 			func() error { return w.f.acceptRestore(ctx) },
 		)

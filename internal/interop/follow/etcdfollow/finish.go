@@ -85,12 +85,7 @@ func (f *Follower) prepareFinish(ctx context.Context, own follow.Fence) (*etcdSo
 func (f *Follower) connect(ctx context.Context) (*etcdSource, int64, error) {
 	now := f.o.followed()
 	servers := f.o.servers(now)
-	source, revision, err := connectEtcd(ctx, &servers)
-	if err == nil && (source.cluster != now.Cluster || revision < now.Revision) {
-		source.close()
-		return nil, 0, errOtherEtcd
-	}
-	return source, revision, err
+	return connectCopied(ctx, &servers, now)
 }
 
 // leaderSearchMax limits the question to one server whether it leads.

@@ -16,6 +16,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/interop/etcdclient"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/support/rounds"
+	"github.com/okapi-kv/okapi/internal/support/telemetry"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
@@ -26,8 +27,8 @@ type Forwarder struct {
 	// connects has the requests that wait for a connection. They share one, because each login costs the etcd a
 	// password hash and an entry of its Raft log.
 	connects *rounds.Rounds[chan<- error]
-	// hasWarned says that the log names a wrong flag. Only maybeConnect uses it, and failures.
-	hasWarned bool
+	// wrongFlag limits the warning about a flag that names another etcd.
+	wrongFlag telemetry.LineLimit
 	failures  follow.ForwardLog
 
 	mu sync.Mutex

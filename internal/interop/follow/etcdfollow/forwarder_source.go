@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/core/watch"
 )
 
 // The leader checks only the addresses in its own flag. Those of another member may lead to a clone of the etcd, which
@@ -32,17 +34,13 @@ func (f *Forwarder) connectFollowed(ctx context.Context) (*etcdSource, error) {
 		return named, nil
 	}
 	if !slices.Equal(servers.URLs, now.Servers) {
-		if servers.URLs = now.Servers; errors.Is(doubt, errOtherEtcd) && !f.hasWarned {
-			f.hasWarned = true
+		if servers.URLs = now.Servers; errors.Is(doubt, errOtherEtcd) && f.wrongFlag.Happened(time.Now()) > 0 {
 			f.o.Log.Warn("--follow-etcd may name another etcd than the cluster follows: check the flag before this member leads",
 				"flag", named.servers.URLs, "followed", now.Servers)
 		}
-		if followed, revision, err := connectEtcd(ctx, &servers); err == nil {
-			if f.compare(ctx, followed, revision, now) == nil {
-				named.close()
-				return followed, nil
-			}
-			followed.close()
+		if followed, _, err := connectCopied(ctx, &servers, now); err == nil {
+			named.close()
+			return followed, nil
 		}
 	}
 	if errors.Is(doubt, errEtcdCompacted) { // The copy stands still. Leases must not expire for that.
@@ -55,7 +53,7 @@ func (f *Forwarder) connectFollowed(ctx context.Context) (*etcdSource, error) {
 // compare returns an error unless a new connection, which has found this revision, seems to be to the followed etcd.
 func (f *Forwarder) compare(ctx context.Context, source *etcdSource, revision int64, now *state.FollowedEtcd) error {
 	switch {
-	case source.cluster != now.Cluster || revision < now.Revision:
+	case !source.mayContinue(now, revision):
 		return errOtherEtcd
 	case slices.Contains(now.Servers, source.server):
 		return nil
@@ -117,7 +115,7 @@ func makes(write command.Command, c *state.Change) bool {
 	case *command.Put:
 		return !c.Deleted && c.Key == w.Key && (w.IgnoreValue || bytes.Equal(c.KeyValue().Value, w.Value))
 	case *command.DeleteRange:
-		return c.Deleted && (c.Key == w.Key || c.Key > w.Key && (c.Key < w.End || w.End == "\x00"))
+		return c.Deleted && watch.Span{Key: w.Key, End: w.End}.Contains(c.Key)
 	}
 	return false
 }

@@ -1,6 +1,7 @@
 package etcdfollow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"hash/maphash"
@@ -27,7 +28,7 @@ func (f *Follower) checkPast(ctx context.Context, source *etcdSource, revision i
 	case !now.IsCopy():
 		own := f.o.Records.Load().Cutover.Fence
 		return source.refuseAlarms(ctx, func(alarm follow.Fence) bool { return alarm.IsMarked() && own.IsForeign(alarm) })
-	case source.cluster != now.Cluster || revision < now.Revision:
+	case !source.mayContinue(now, revision):
 		return errOtherEtcd
 	}
 	status, err := source.status(ctx)
@@ -71,7 +72,7 @@ func (s *etcdSource) compareLast(ctx context.Context, m follow.Member, revision 
 			return true
 		})
 	})
-	for _, read := range reads {
+	for _, read := range slices.Compact(reads) {
 		here, code := state.RangeResult{}, state.OK
 		m.Read(func(v state.View) { code = v.Range(&command.Caller{}, &read, &here) })
 		there, err := s.keys(ctx, []byte(read.Key), []byte(read.Key+"\x00"), read.Revision)
@@ -108,7 +109,7 @@ func (f *Follower) acceptRestore(ctx context.Context) error {
 
 // checkPast returns errOtherEtcd if a key in the snapshot is older than the last copy, and is not as it is here. After
 // a compaction, a lost key looks like a deleted one. So a restored etcd must have each key, or a later version.
-func (w *writer) checkPast(k etcdfile.Keys) error {
+func (w *writer) checkPast(ctx context.Context, k etcdfile.Keys) error {
 	if w.position == 0 {
 		return nil // There is no copy.
 	}
@@ -155,9 +156,7 @@ func (w *writer) checkPast(k etcdfile.Keys) error {
 		err = errOtherEtcd
 	}
 	w.f.o.Member.Read(func(v state.View) {
-		if follow.TermOf(v) != w.term { // The next leader may have copied beyond this snapshot.
-			err = follow.ErrNotLeading
-		}
+		err = cmp.Or(follow.CheckTerm(ctx, v), err) // The next leader may have copied beyond this snapshot.
 	})
 	return err
 }

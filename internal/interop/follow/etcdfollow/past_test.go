@@ -103,7 +103,7 @@ func TestRestoredEtcd(t *testing.T) {
 			t.Errorf("%s: the answers say %v, want %v", c.what, err, c.want)
 		}
 		w := &writer{f: f, position: now.Revision, term: 1}
-		if err := etcdfile.ReadKeys(snapshot(t, there), w.checkPast); !errors.Is(err, c.want) {
+		if err := etcdfile.ReadKeys(snapshot(t, there), func(k etcdfile.Keys) error { return w.checkPast(follow.InTerm(t.Context(), w.term), k) }); !errors.Is(err, c.want) {
 			t.Errorf("%s: the snapshot says %v, want %v", c.what, err, c.want)
 		}
 	}
@@ -127,7 +127,7 @@ func TestCompactedEtcd(t *testing.T) {
 		there.Must(&command.Compact{Revision: 5})
 		f := New(Options{Member: here, Records: follow.NewRecords(here, command.SourceEtcd, 1, follow.Flags{})})
 		w := &writer{f: f, position: 3, term: c.term}
-		if err := etcdfile.ReadKeys(snapshot(t, there), w.checkPast); !errors.Is(err, c.want) {
+		if err := etcdfile.ReadKeys(snapshot(t, there), func(k etcdfile.Keys) error { return w.checkPast(follow.InTerm(t.Context(), w.term), k) }); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", c.what, err, c.want)
 		}
 	}

@@ -77,7 +77,7 @@ func TestWildcardInOwnLine(t *testing.T) {
 	})
 }
 
-// A cutover from a stopped ensemble needs a refused connection at each election port. A rehearsal names the silent ones.
+// A cutover from a stopped ensemble needs a refused connection at each election port. A rehearsal names silent ones.
 func TestRehearsalNamesSilentPorts(t *testing.T) {
 	f := New(Options{Dial: func(_ context.Context, address string) (net.Conn, error) {
 		if address == "zk2:3888" {

@@ -93,9 +93,8 @@ func refuseClients(n int, err error) error {
 // listens reports whether a server can be reached at one of these addresses.
 func (f *Follower) listens(ctx context.Context, addresses []string) bool {
 	for _, address := range addresses {
-		conn, err := f.o.Dial(ctx, address)
+		err := f.probe(ctx, address)
 		if err == nil {
-			_ = conn.Close() // The connection only shows that it listens.
 			return true
 		}
 	}

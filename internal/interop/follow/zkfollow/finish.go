@@ -238,9 +238,8 @@ const unlistedTime = 5 * time.Second
 // checkClosed returns an error unless all known ports of an ensemble refuse connections.
 func (f *Follower) checkClosed(ctx context.Context, now *state.Following) error {
 	for _, server := range f.allServers(f.o.servers(now)) {
-		conn, err := f.o.Dial(ctx, server)
+		err := f.probe(ctx, server)
 		if err == nil {
-			_ = conn.Close() // The connection only shows that a server listens.
 			return fmt.Errorf("%w at %s", errStillRuns, server)
 		}
 		if !isGone(err) {
@@ -248,4 +247,13 @@ func (f *Follower) checkClosed(ctx context.Context, now *state.Following) error 
 		}
 	}
 	return nil
+}
+
+// probe returns nil if a server listens at an address.
+func (f *Follower) probe(ctx context.Context, address string) error {
+	conn, err := f.o.Dial(ctx, address)
+	if err == nil {
+		_ = conn.Close() // Nothing was sent.
+	}
+	return err
 }

@@ -6,11 +6,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/support/parallel"
 )
 
 // namedClientsMax is how many clients of each server a rehearsal names.
@@ -90,20 +90,11 @@ func (f *Follower) rehearse(ctx context.Context, listed []listedServer) follow.R
 
 // dialAll returns the error of a connection to each address. A silent one does not hold up the others.
 func (f *Follower) dialAll(ctx context.Context, addresses []string) map[string]error {
-	var dialing sync.WaitGroup
-	var mu sync.Mutex
-	errs := map[string]error{}
-	for _, address := range addresses {
-		dialing.Go(func() {
-			conn, err := f.o.Dial(ctx, address)
-			if err == nil {
-				_ = conn.Close() // The connection only shows that it listens.
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			errs[address] = err
-		})
+	errs := make([]error, len(addresses))
+	parallel.Run(len(addresses), func(i int) { errs[i] = f.probe(ctx, addresses[i]) })
+	byAddress := map[string]error{}
+	for i, address := range addresses {
+		byAddress[address] = errs[i]
 	}
-	dialing.Wait()
-	return errs
+	return byAddress
 }

@@ -13,8 +13,7 @@ import (
 // is exact, what has not changed since must be equal too.
 func (c *copier) checkSnapshot() (err error) {
 	c.w.f.o.Member.Read(func(v state.View) {
-		if follow.TermOf(v) != c.w.term { // The next leader may have copied beyond this snapshot.
-			err = follow.ErrNotLeading
+		if err = follow.CheckTerm(c.ctx, v); err != nil { // The next leader may have copied beyond this snapshot.
 			return
 		}
 		now, same := v.Following(), true
