@@ -22,11 +22,13 @@ type filter struct {
 	larger       int
 	changedAfter int64
 	owner        int64
+	// denied adds the items that the caller may not read. They count for the limit only if they match.
+	denied bool
 }
 
 // readFilter reads the parameters of a request.
 func readFilter(values url.Values) (f filter, err error) {
-	f.match = values.Get("match")
+	f.match, f.denied = values.Get("match"), values.Get("denied") == "true"
 	if _, err := path.Match(f.match, ""); err != nil || len(f.match) > patternBytesMax {
 		return f, fmt.Errorf("match %q: want a pattern such as *.json", f.match)
 	}
@@ -72,7 +74,7 @@ func (f *filter) has(it *state.Item) bool {
 		return false
 	}
 	if it.Denied || it.Folder {
-		return f.kinds == nil && f.larger == 0 && f.changedAfter == 0 && f.owner == 0
+		return !f.needsStats()
 	}
 	return (f.kinds == nil || slices.Contains(f.kinds, kindOf(it))) && (f.larger == 0 || sizeOf(it) > f.larger) &&
 		(f.owner == 0 || it.Owner == f.owner) && (f.changedAfter == 0 || it.ChangedMS > f.changedAfter)

@@ -91,10 +91,11 @@ func (h itemHandlers) items(w http.ResponseWriter, r *http.Request, caller comma
 		if !strings.HasPrefix(it.Name, q.prefix) {
 			return false // The items after this one are not sent either.
 		}
-		if !wanted.has(it) {
+		if wanted.has(it) {
+			left--
+		} else if !wanted.denied || !it.Denied {
 			return true
 		}
-		left--
 		one := api.Item{Name: nameOf(it), Kind: kindOf(it), Denied: it.Denied}
 		if !q.brief {
 			if !out.prepare(r.Context(), it) {

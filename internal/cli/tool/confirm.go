@@ -66,7 +66,7 @@ func (c *confirmation) AskOrWarn(ctx context.Context, risk, what string) error {
 	case c.asks():
 		fmt.Fprintln(c.cmd.ErrOrStderr(), risk)
 	default:
-		fmt.Fprintln(c.cmd.ErrOrStderr(), "warning: "+risk)
+		fmt.Fprintln(c.cmd.ErrOrStderr(), "warning: "+strings.ReplaceAll(risk, "\n", "\nwarning: "))
 		return nil
 	}
 	return c.ask(ctx, what)

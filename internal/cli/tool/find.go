@@ -3,6 +3,7 @@ package tool
 import (
 	"context"
 	"fmt"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -49,7 +50,10 @@ func findCommand() *cobra.Command {
 		}
 		query := r.query(name, "self", "true", "values", "false", "match", pattern, "kind", kinds, "larger",
 			bytes, "changed_within", within, "owner", owner, "limit", number(limit), "brief", s.brief())
-		return s.printNames(ctx, "items?"+query.Encode())
+		if kinds+within+owner != "" || bytes != "" && bytes != "0" { // These filters need permission to read.
+			query.Set("denied", "true")
+		}
+		return s.printFound(ctx, query)
 	})
 }
 
@@ -73,12 +77,21 @@ func (s *session) brief() string {
 	return ""
 }
 
-// printNames prints the names of the items of a list.
-func (s *session) printNames(ctx context.Context, path string) error {
-	out := s.list()
-	err := client.Lines(ctx, &s.Client, path, nil, func(it *api.Item) error { return out.row(it, it.Name.String()) })
+// printFound prints the names of the items that match, and warns of those that the filters could not check.
+func (s *session) printFound(ctx context.Context, query url.Values) error {
+	out, denied, example := s.list(), 0, api.Name{}
+	err := client.Lines(ctx, &s.Client, "items?"+query.Encode(), nil, func(it *api.Item) error {
+		if it.Denied && query.Has("denied") {
+			denied, example = denied+1, it.Name
+			return nil
+		}
+		return out.row(it, it.Name.String())
+	})
 	if err != nil {
 		return err
+	}
+	if denied > 0 {
+		fmt.Fprintf(s.errs, "warning: find has skipped %s that you may not read, such as %s\n", count(denied, "item"), shown(example))
 	}
 	return out.end()
 }
