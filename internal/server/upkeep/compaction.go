@@ -111,7 +111,8 @@ func (h memberHistory) revision() (revision int64) {
 
 func (h memberHistory) compact(ctx context.Context, at int64) bool {
 	m := h.member
-	if m.replica.Store().Awaited().Keys { // After a compaction, the cluster could never follow the etcd.
+	// After a compaction, the cluster could never follow the etcd, or tell the writes of its rollback from a client's.
+	if store := m.replica.Store(); store.Awaited().Keys || store.GivesKeysBack() {
 		return false
 	}
 	limited, stop := context.WithTimeout(ctx, m.Config.RequestTimeout())
