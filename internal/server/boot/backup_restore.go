@@ -62,6 +62,7 @@ func Restore(cfg config.Config, from config.Backup, out io.Writer) error {
 		}
 		m.SkipRevisions(from.BumpRevision)
 	}
+	notes = append(notes, warnFollowed(m.View())...)
 	state.StartNewCluster(m, founding.Members)
 	lock, err := directory.Lock()
 	if err != nil {
@@ -146,4 +147,13 @@ func CheckPrefix(v state.View, prefix string) error {
 			"choose another prefix, the same for all members", prefix, key)
 	}
 	return nil
+}
+
+// warnFollowed returns the note for a restore of a cluster that was following a source.
+func warnFollowed(v state.View) []string {
+	if zooKeeper, etcd := v.Following(), v.FollowedEtcd(); !zooKeeper.IsCopy() && !etcd.IsCopy() {
+		return nil
+	}
+	return []string{"warning: the new cluster does not follow the ZooKeeper or etcd that these data were copied from, so a lock can have two holders: " +
+		"stop that source before clients connect, or follow it with a new data directory instead"}
 }
