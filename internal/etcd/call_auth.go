@@ -51,7 +51,7 @@ func (g *callGuard) stream(srv any, s grpc.ServerStream, info *grpc.StreamServer
 		return err
 	}
 	if wantsLeader(s.Context()) {
-		return g.leader.serve(srv, s, next)
+		return g.leader.serve(srv, s, info.FullMethod, next)
 	}
 	return next(srv, s)
 }

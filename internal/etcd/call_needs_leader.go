@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 
@@ -14,10 +15,11 @@ import (
 
 // leaderWatch ends streams that require a leader when there has been none for a while
 // (server/etcdserver/api/v3rpc/interceptor.go, monitorLeader). So a client on the wrong side of a partition goes to
-// another member.
+// another member. A stalled copy ends only the watches, because renewals may still reach its source.
 type leaderWatch struct {
-	replica Replica
-	clock   clock.Clock
+	replica   Replica
+	isStalled func() bool
+	clock     clock.Clock
 	// electionTimeout is the time between two checks.
 	electionTimeout time.Duration
 
@@ -31,13 +33,14 @@ const missesMax = 3
 
 func newLeaderWatch(o Options) *leaderWatch {
 	return &leaderWatch{
-		replica: o.Replica, clock: o.Clock, electionTimeout: o.ElectionTimeout, streams: map[*boundStream]struct{}{},
+		replica: o.Replica, isStalled: o.IsStalled, clock: o.Clock, electionTimeout: o.ElectionTimeout, streams: map[*boundStream]struct{}{},
 	}
 }
 
 // boundStream is a stream with a context of its own.
 type boundStream struct {
 	grpc.ServerStream
+	method string
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 }
@@ -47,8 +50,8 @@ func (b *boundStream) Context() context.Context { return b.ctx }
 
 // serve runs the handler of a stream. If the stream ended for lack of a leader, it returns that error, whatever the
 // handler returns.
-func (l *leaderWatch) serve(srv any, s grpc.ServerStream, next grpc.StreamHandler) error {
-	b := &boundStream{ServerStream: s}
+func (l *leaderWatch) serve(srv any, s grpc.ServerStream, method string, next grpc.StreamHandler) error {
+	b := &boundStream{ServerStream: s, method: method}
 	b.ctx, b.cancel = context.WithCancelCause(s.Context())
 	defer b.cancel(nil)
 	l.mu.Lock()
@@ -81,16 +84,20 @@ func (l *leaderWatch) runLeaderChecks(ctx context.Context) error {
 			misses = 0
 		}
 		if misses >= missesMax {
-			l.endStreams()
+			l.endStreams("")
+		} else if l.isStalled != nil && l.isStalled() {
+			l.endStreams(pb.Watch_Watch_FullMethodName)
 		}
 	}
 }
 
-// endStreams ends the streams that require a leader.
-func (l *leaderWatch) endStreams() {
+// endStreams ends the streams that require a leader. With a method, it ends only those.
+func (l *leaderWatch) endStreams(method string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for b := range l.streams { // in any order
-		b.cancel(rpctypes.ErrGRPCNoLeader)
+		if method == "" || b.method == method {
+			b.cancel(rpctypes.ErrGRPCNoLeader)
+		}
 	}
 }

@@ -49,6 +49,8 @@ type Options struct {
 	// wait, and HTTP requests about the member's health get the reason from NotServingReason.
 	Serving          <-chan struct{}
 	NotServingReason func() string
+	// IsStalled reports whether the keys are a copy that misses the changes of its source. It may be nil.
+	IsStalled func() bool
 	// Replica is the member that the server works on.
 	Replica Replica
 	// Authenticator identifies callers.

@@ -127,6 +127,7 @@ func (m *member) etcd(opened <-chan struct{}) etcd.Options {
 		NotServingReason:      func() string { return replica.NotServingReason(m.replica.Status()) },
 		Replica:               r,
 		Leases:                leases{m.replica.Leases, m.replica.Store(), m.etcdForwarder, m.replica.ReadIndex},
+		IsStalled:             m.isCopyStalled,
 		Maintenance:           r,
 		Members:               r,
 		Authenticator:         authenticator,

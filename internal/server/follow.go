@@ -136,6 +136,9 @@ func (a followerAdmin) Describe() api.Following {
 	}
 	out.Observers, out.Refused = a.m.observers(), a.m.refusedObservers()
 	out.Problem = strings.ReplaceAll(out.Problem, "\n", "; ")
+	if out.Phase == "following" && !out.ReadOnly && !a.m.forwarder.Available() {
+		out.ForwardProblem = strings.ReplaceAll(a.m.forwarder.Status.Problem(), "\n", "; ")
+	}
 	isObserver := len(out.Observers) > 0 || status.NotServing && len(record.LedEpochs) > 0
 	if out.Phase == "following" && (out.Server == "" || zkfollow.ReadsFiles(out.Servers)) && !out.Rejected && isObserver {
 		out.Problem = "nobody can write until you restart the old servers with their old zoo.cfg"

@@ -35,6 +35,11 @@ func (m *member) makeEtcdFollower() error {
 	return err
 }
 
+// isCopyStalled takes no lock unless the cluster follows an etcd.
+func (m *member) isCopyStalled() bool {
+	return m.replica.Store().FollowsEtcd() && m.etcdFollower.IsStalled()
+}
+
 // describeEtcd returns which etcd the cluster follows or has replaced; nil if there is none.
 func (a followerAdmin) describeEtcd() *api.FollowingEtcd {
 	status, record, flags := a.m.etcdFollower.Status(), a.m.etcdRecords.Load(), a.m.etcdRecords.Flags()
@@ -58,7 +63,10 @@ func (a followerAdmin) describeEtcd() *api.FollowingEtcd {
 			}
 		}
 	})
-	out.StoppedChecks = out.Phase == phaseNames[command.Following] && a.m.Ports.Consul != nil && consul.HasCheckedInstances(a.m.catalog)
+	if out.Phase == phaseNames[command.Following] {
+		out.StoppedChecks = a.m.Ports.Consul != nil && consul.HasCheckedInstances(a.m.catalog)
+		out.ForwardProblem = a.m.etcdForwarder.Status.Problem()
+	}
 	out.Missing = max(0, status.Sent-out.Revision)
 	if !status.At.IsZero() {
 		out.BehindMS = time.Since(status.At).Milliseconds()

@@ -199,3 +199,31 @@ func TestFollowBeforeFirstCopy(t *testing.T) {
 		t.Error("a client watches before the users of the etcd are known")
 	}
 }
+
+// The first client of a read-only trial gets its session at once.
+func TestFollowReadOnlyFirstClient(t *testing.T) {
+	source := startEnsemble(t, 1).Members[0]
+	o := startTrial(t, 3, "--follow-zookeeper", source.Peer, "--follow-read-only")
+	for _, m := range o.Members {
+		if answer := tools.RunOkapi(t, "ls", "/", "--endpoints", m.Client); answer.Failed() { // The member catches up.
+			t.Fatal(answer)
+		}
+		if answer := tools.RunOkapi(t, "ls", "/", "--stale", "--endpoints", m.ZooKeeper); answer.Failed() {
+			t.Error(answer)
+		}
+	}
+}
+
+// An operator looks for writes at a replaced ZooKeeper with find, so it must not skip protected znodes silently.
+func TestFindWarnsOfProtectedZnodes(t *testing.T) {
+	at := startEnsemble(t, 1).Members[0].ZooKeeper
+	conn := connectZK(t, at)
+	succeed(t, errorOf(conn.Create("/closed", nil, 0, zk.DigestACL(zk.PermAll, "app", "secret"))), errorOf(createAt(conn, "/open")))
+	find := []string{"find", "/", "--changed-within", "1h", "--limit", "1", "--name", "[co][lp]*", "--endpoints", at}
+	if answer := tools.RunOkapi(t, find...); answer.Out != "/open\n" || !strings.Contains(answer.Messages, "1 item that you may not read, such as /closed") {
+		t.Error(answer)
+	}
+	if answer := tools.RunOkapi(t, append(find, "--zookeeper-user", "app:secret")...); answer.Out != "/closed\n" || answer.Messages != "" {
+		t.Error(answer)
+	}
+}

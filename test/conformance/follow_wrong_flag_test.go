@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 
@@ -111,17 +112,23 @@ func TestFollowFlagNamesOtherServer(t *testing.T) {
 	awaitEtcdctl(t, m, "keepalived", fmt.Sprintf("lease keep-alive --once %x", lease.ID))
 }
 
-// A member that does not lead says in its log why it cannot forward.
+// The status names a member that cannot forward, before any client has tried. The warning ends with its cause.
 func TestFollowFlagNamesNoServer(t *testing.T) {
-	o := startTrial(t, 3, "--follow-etcd", startEtcdWith(t).Client)
+	etcd, address := startEtcdWith(t), harness.FreeAddress(t)
+	o := startTrial(t, 3, "--follow-etcd", etcd.Client)
 	m := o.Others(o.Leader())[0]
 	m.Terminate()
-	harness.Set(m, "--follow-etcd", harness.FreeAddress(t))
+	harness.Set(m, "--follow-etcd", address)
 	m.Start()
-	waittest.Eventually(t, "the log has the reason", func() string {
-		if tools.RunEtcdctl(t, m, "", "put", "a", "1"); strings.Contains(m.Logged("cannot forward"), "connection refused") {
-			return ""
-		}
-		return "not in " + m.LogTail()
+	o.await(m.Name+" cannot forward", "status")
+	if !strings.Contains(m.Logged("cannot forward"), "connection refused") {
+		t.Errorf("no reason in the log:\n%s", m.LogTail())
+	}
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", address)
+	succeed(t, err)
+	new(cable).serve(t, listener, etcd.Client)
+	waittest.Until(t, "the warning has gone", func() bool {
+		out := o.run("status").Out
+		return strings.Contains(out, m.Name) && !strings.Contains(out, "cannot forward")
 	})
 }

@@ -37,9 +37,9 @@ var migrateScenes = sceneTable{
 				'server.1=10.0.0.4:2888:3888;10.0.0.4:2181' >zoo.cfg
 			together=yes begin java -cp /usr/share/java/zookeeper.jar org.apache.zookeeper.server.quorum.QuorumPeerMain "$PWD/zoo.cfg"
 			until okapi ls / --endpoints 10.0.0.4:2181; do sleep 0.5; done`,
-		"follow":         followWithThree,
+		"follow":         "PASSWORD=secret; " + followWithThree,
 		"status":         awaitEqual,
-		"zookeeper":      stopMachines + `printf 'dataDir=%s/zookeeper\nclientPort=2181\n' "$home" >/etc/zookeeper/conf/zoo.cfg`,
+		"zookeeper":      stopMachines + `unset OKAPI_ROOT_PASSWORD OKAPI_USER; printf 'dataDir=%s/zookeeper\nclientPort=2181\n' "$home" >/etc/zookeeper/conf/zoo.cfg`,
 		"from-zookeeper": `stop; mkdir -p /var/lib/zookeeper; cp -r "$root/internal/interop/zkfile/testdata/version-2" /var/lib/zookeeper/`,
 		"to-zookeeper":   `stop; rm -r okapi.data; okapi serve`, // ACLs protect some of the imported znodes.
 	},

@@ -24,6 +24,8 @@ type Following struct {
 	// Problem says why.
 	Server  string `json:"server,omitempty"`
 	Problem string `json:"problem,omitempty"`
+	// ForwardProblem says why this member cannot connect to the ZooKeeper for its clients.
+	ForwardProblem string `json:"forward_problem,omitempty"`
 	// ReplacedRuns says that the cluster has replaced the ZooKeeper, and that a server there leads and may have
 	// clients. Unstopped says that it has none.
 	ReplacedRuns bool `json:"replaced_runs,omitempty"`

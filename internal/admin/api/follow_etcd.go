@@ -17,6 +17,8 @@ type FollowingEtcd struct {
 	// says why.
 	Server  string `json:"server,omitempty"`
 	Problem string `json:"problem,omitempty"`
+	// ForwardProblem says why this member cannot connect to the etcd for its clients.
+	ForwardProblem string `json:"forward_problem,omitempty"`
 	// ReplacedRuns says that the cluster has replaced the etcd, and that clients write there again.
 	ReplacedRuns bool `json:"replaced_runs,omitempty"`
 	// Missing is how many revisions of the etcd are not here yet, and BehindMS how old the answer is that says so.

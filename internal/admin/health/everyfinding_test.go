@@ -300,6 +300,7 @@ var ills = []scenario{
 	{"Consul's checks after a rollback", func(r *Report) {
 		r.Members[1].Status.Following = &api.Following{Etcd: &api.FollowingEtcd{StoppedChecks: true}}
 	}},
+	{"a member cannot forward", func(r *Report) { r.Members[1].Status.Following = &api.Following{ForwardProblem: "connection refused"} }},
 	{"data of its own", func(r *Report) { r.Members[0].Status.Following = &api.Following{NotEmpty: true} }},
 	{"a replaced ZooKeeper without clients", func(r *Report) { r.Members[0].Status.Following = &api.Following{Unstopped: true} }},
 	{"damaged log", func(r *Report) { r.Members[0].Status.Disk.DamagedLog = true }},

@@ -54,7 +54,28 @@ func checkFollowing(r *Report) (found []Finding) {
 			found = append(found, checkFollowedEtcd(now.Etcd)...)
 		}
 	}
+	if len(found) == 0 { // Otherwise each member would repeat the leader's problem.
+		found = checkForwarding(r)
+	}
 	return append(found, checkStoppedChecks(r)...)
+}
+
+// checkForwarding asks all members, because each has its own flags and its own connection to the source.
+func checkForwarding(r *Report) (found []Finding) {
+	r.answering(func(m *Member, s *api.MemberStatus) {
+		if s.Following == nil {
+			return
+		}
+		problem := s.Following.ForwardProblem
+		if problem == "" && s.Following.Etcd != nil {
+			problem = s.Following.Etcd.ForwardProblem
+		}
+		if problem != "" {
+			found = append(found, newFinding(api.Warning, "", m.Name+" cannot forward requests to the followed source: "+problem,
+				"Check its --follow flags and its network."))
+		}
+	})
+	return found
 }
 
 // checkStoppedChecks asks all members, because the leader may have no port for Consul.

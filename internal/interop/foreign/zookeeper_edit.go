@@ -131,7 +131,7 @@ const zkRequestBytesMax = jute.DefaultMaxFrameBytes
 func (x *zkExchange) change(ctx context.Context, c command.Command) (a zkAnswer, err error) {
 	op, body, _ := remote.ZooKeeperRequest(c) // A plan has only operations that ZooKeeper knows.
 	if x.conn.readOnly {
-		return a, notDone(x.conn.server.Address + " has no connection to a majority of the servers, and serves reads only")
+		return a, notDone(x.conn.server.Address + " has no connection to a majority of the servers, or is a copy, and serves reads only")
 	}
 	if len(body) > zkRequestBytesMax-8 { // The header has 8 bytes.
 		return a, tooLarge("jute.maxbuffer")

@@ -71,7 +71,7 @@ func (z *zooKeeper) exchange(ctx context.Context) (*zkExchange, error) {
 	case x.conn.readOnly:
 		x.end()
 		return nil, admin.Refuse(http.StatusServiceUnavailable, api.CodeTimeout,
-			x.conn.server.Address+" has no connection to a majority of the servers, so its data may be old")
+			x.conn.server.Address+" has no connection to a majority of the servers, or is a read-only copy, so its data may be old")
 	default:
 		x.send(&zkRequest{op: jute.OpSync, path: "/"})
 	}

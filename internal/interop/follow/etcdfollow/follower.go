@@ -65,6 +65,8 @@ type Follower struct {
 	// failure is why the copy stands still until retryAt.
 	failure error
 	retryAt time.Time
+	// failingSince is the time of the first failure since this leader has last heard the etcd; zero without one.
+	failingSince time.Time
 	// checkedAt is when checkReplaced last looked.
 	checkedAt time.Time
 	// renewer renews the leases of a replaced etcd.
@@ -148,6 +150,7 @@ func (f *Follower) Run(ctx context.Context) error {
 			f.distrustUsers(ctx)
 			f.report(err)
 			f.noteFailure(err)
+			f.noteStall(ctx)
 		}
 		wait.Sleep(ctx, follow.RetryInterval)
 	}
@@ -180,11 +183,12 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	servers := f.o.servers(&now)
 	if !led || !f.o.Member.Leads() || len(servers.URLs) == 0 { // The term must not be that of the next leader.
 		f.copyAgain.Store(false) // Another member may copy meanwhile.
+		f.failingSince = time.Time{}
 		f.setStatus(func(s *Status) { *s = Status{} })
 		return nil
 	}
 	if !able || now.IsGivingBack() {
-		f.retryAt = time.Time{}
+		f.retryAt, f.failingSince = time.Time{}, time.Time{}
 		return f.maintainReplaced(ctx, &now)
 	}
 	if err := f.o.Records.Rejection(); err != nil {

@@ -23,13 +23,14 @@ import (
 // Forwarder sends what clients write here to the etcd that the cluster follows, and their reads wait for what the
 // etcd has. So clients can move to this cluster before it takes over.
 type Forwarder struct {
+	Status follow.ForwardStatus
+
 	o Options
 	// connects has the requests that wait for a connection. They share one, because each login costs the etcd a
 	// password hash and an entry of its Raft log.
 	connects *rounds.Rounds[chan<- error]
 	// wrongFlag limits the warning about a flag that names another etcd.
 	wrongFlag telemetry.LineLimit
-	failures  follow.ForwardLog
 
 	mu sync.Mutex
 	// source is the present connection; nil if there is none.
@@ -53,6 +54,7 @@ func (f *Forwarder) Run(ctx context.Context) error {
 	var connecting sync.WaitGroup
 	defer connecting.Wait()
 	connecting.Go(func() { tell(f.connects.Run(ctx, connectTimeout, f.maybeConnect, tell), command.Stopped) })
+	connecting.Go(func() { f.runProbes(ctx) })
 	changed := make(chan struct{}, 1)
 	defer f.o.Member.Follow(func() { wait.Signal(changed) })()
 	for {
@@ -155,8 +157,7 @@ func (f *Forwarder) maybeConnect(ctx context.Context) error {
 		return nil
 	}
 	source, err := f.connectFollowed(ctx)
-	if err != nil {
-		f.failures.Warn(f.o.Log, err)
+	if f.Status.Note(f.o.Log, err); err != nil {
 		return err
 	}
 	f.mu.Lock()
@@ -260,17 +261,6 @@ func (f *Forwarder) forward(ctx context.Context, caller *command.Caller, request
 	return r, err
 }
 
-// noteLease grants or ends a lease here as the etcd has. Otherwise this would only happen after a while.
-func (f *Forwarder) noteLease(c command.Command) {
-	switch c.(type) {
-	case *command.LeaseGrant, *command.LeaseRevoke:
-		done := make(chan struct{})
-		if f.o.Member.Submit(command.Caller{}, c, func(state.Result, error) { close(done) }) == nil {
-			<-done
-		}
-	}
-}
-
 // connectWithUsers is connectToWrite, and returns at a moment when the users here are those of the etcd.
 func (f *Forwarder) connectWithUsers(ctx context.Context) (*etcdSource, error) {
 	for {
@@ -319,65 +309,6 @@ func (f *Forwarder) Sync(ctx context.Context) error {
 		return command.NoLeader
 	}
 	return f.waitFor(ctx, revision)
-}
-
-// KeepAlive renews leases at the etcd. kept[i] tells whether there is a lease ids[i].
-func (f *Forwarder) KeepAlive(ctx context.Context, caller command.Caller, ids []int64) (kept []bool, err error) {
-	source, err := f.connectToWrite(ctx)
-	if errors.Is(err, follow.ErrTrial) {
-		return nil, err
-	}
-	if err != nil {
-		return nil, command.NoLeader
-	}
-	code := state.OK
-	f.o.Member.Read(func(v state.View) { code = v.MayRenewLeases(&caller, ids...) })
-	if code != state.OK {
-		return nil, command.Denied
-	}
-	ttls, err := source.keepAlive(ctx, ids)
-	if err != nil {
-		f.failed(ctx, source)
-		return nil, command.NoLeader
-	}
-	kept = make([]bool, len(ids))
-	for i, ttl := range ttls {
-		if kept[i] = ttl > 0; kept[i] {
-			f.noteTTL(ids[i], ttl)
-		}
-	}
-	return kept, nil
-}
-
-// noteTTL notes a live lease of the etcd, because clients get its TTL from the copy. That may lack the lease, or have
-// an earlier one with the same id.
-func (f *Forwarder) noteTTL(id, ttl int64) {
-	var here state.Lease
-	if f.o.Member.Read(func(v state.View) { here, _ = v.Lease(id) }); here.TTLMS != ttl*1000 {
-		f.noteLease(&command.LeaseGrant{ID: id, TTL: ttl})
-	}
-}
-
-// TimesLeft returns how many milliseconds are left until each lease may end; -1 for an unknown one.
-func (f *Forwarder) TimesLeft(ctx context.Context, ids []int64) ([]int64, error) {
-	source, err := f.connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	left := make([]int64, len(ids))
-	for i, id := range ids {
-		seconds, ttl, err := source.lease(ctx, id)
-		if err != nil {
-			f.failed(ctx, source)
-			return nil, command.NoLeader
-		}
-		if left[i] = seconds * 1000; seconds < 0 {
-			left[i] = -1
-		} else {
-			f.noteTTL(id, ttl)
-		}
-	}
-	return left, nil
 }
 
 // errWritesStopped says that the etcd takes no writes any more, because the cluster takes over.

@@ -11,6 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/core/watch"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // The leader checks only the addresses in its own flag. Those of another member may lead to a clone of the etcd, which
@@ -48,6 +49,29 @@ func (f *Forwarder) connectFollowed(ctx context.Context) (*etcdSource, error) {
 	}
 	named.close()
 	return nil, doubt
+}
+
+// runProbes tries to connect until that has succeeded, and again after each failure. So the status shows a wrong flag
+// before the first client comes, and the end of an outage after the last one has left.
+func (f *Forwarder) runProbes(ctx context.Context) {
+	for wait.Sleep(ctx, checksInterval) {
+		if f.Status.HasConnected() || !f.mayProbe() {
+			continue
+		}
+		source, err := f.connectFollowed(ctx)
+		if err == nil {
+			source.close()
+		}
+		if ctx.Err() == nil && !f.Status.HasConnected() { // A client may have been faster.
+			f.Status.Note(f.o.Log, err)
+		}
+	}
+}
+
+// mayProbe reports whether a client's request would be forwarded now.
+func (f *Forwarder) mayProbe() bool {
+	r := f.o.Records.Load()
+	return f.o.followed().Phase == command.Following && r.Rejected == "" && !r.Restored && !r.UsersDiffer
 }
 
 // compare returns an error unless a new connection, which has found this revision, seems to be to the followed etcd.

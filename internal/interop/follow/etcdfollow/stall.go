@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
@@ -38,6 +39,41 @@ func (f *Follower) obstacle() error {
 func (f *Follower) standStill(ctx context.Context, why error) {
 	if ctx.Err() == nil {
 		f.report(why)
+		f.noteStall(ctx)
 		wait.Sleep(ctx, checksInterval)
 	}
+}
+
+// stalledAfter outlasts an election at the etcd, and a change to another server.
+const stalledAfter = 5 * time.Second
+
+// noteStall is called after each failure. If they go on for stalledAfter, it tells all members.
+func (f *Follower) noteStall(ctx context.Context) {
+	if f.failingSince.IsZero() {
+		f.failingSince = time.Now()
+	}
+	if time.Since(f.failingSince) < stalledAfter || !f.o.Member.Leads() {
+		return
+	}
+	_ = f.o.Records.Update(ctx, func(v state.View, r *follow.Record) error { // The next failure tries again.
+		r.StalledIn = follow.TermOf(v)
+		return nil
+	})
+}
+
+// endStall is called whenever the etcd has answered a poll.
+func (f *Follower) endStall(ctx context.Context) {
+	f.failingSince = time.Time{}
+	if f.o.Records.Load().StalledIn != 0 {
+		_ = f.o.Records.Set(ctx, func(r *follow.Record) { r.StalledIn = 0 }) // The next poll tries again.
+	}
+}
+
+// IsStalled reports whether watches here miss the changes of the followed etcd. Each member can tell.
+func (f *Follower) IsStalled() (is bool) {
+	f.o.Member.Read(func(v state.View) {
+		r, _ := f.o.Records.In(v)
+		is = v.FollowedEtcd().Phase == command.Following && r.StalledIn == follow.TermOf(v)
+	})
+	return is
 }

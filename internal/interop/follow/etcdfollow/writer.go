@@ -84,6 +84,7 @@ func (w *writer) handle(ctx context.Context, e *follow.SpoolEvent) error {
 		if err := w.proposer.Problem(); err != nil {
 			return err
 		}
+		w.f.endStall(ctx)
 	}
 	if w.compacted > 0 && w.compacted <= w.position {
 		revision := w.compacted

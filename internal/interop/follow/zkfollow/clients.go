@@ -92,13 +92,7 @@ func refuseClients(n int, err error) error {
 
 // listens reports whether a server can be reached at one of these addresses.
 func (f *Follower) listens(ctx context.Context, addresses []string) bool {
-	for _, address := range addresses {
-		err := f.probe(ctx, address)
-		if err == nil {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(addresses, func(address string) bool { return f.probe(ctx, address) == nil })
 }
 
 // zxidIn returns the last zxid in a server's answer to srvr.

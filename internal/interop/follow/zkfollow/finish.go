@@ -67,6 +67,9 @@ func (f *Follower) checkCopy(now *state.Following) error {
 // okapi cannot tell them from as many later writes.
 const unseenProposals = 100
 
+var errMissedEnd = errors.New("okapi was not connected when the ZooKeeper stopped, or was behind, so changes may be missing here: " +
+	"start the ZooKeeper again until okapi follow status says equal, and then stop it")
+
 // replaceStopped takes over from a ZooKeeper whose end this member has seen.
 func (f *Follower) replaceStopped(ctx context.Context, a *follow.ActiveAttempt) (paused time.Duration, err error) {
 	select {
@@ -89,8 +92,7 @@ func (f *Follower) replaceStopped(ctx context.Context, a *follow.ActiveAttempt) 
 	case byFiles:
 		return 0, errors.New("okapi has not read all that the ZooKeeper has written: see okapi follow status, and try again")
 	default:
-		return 0, errors.New("okapi was not connected when the ZooKeeper stopped, or was behind, so changes may be missing here: " +
-			"start the ZooKeeper again until okapi follow status says equal, and then stop it")
+		return 0, errMissedEnd
 	}
 	if checked := f.epoch.Load() << 32; !byFiles {
 		if len(voters(f.o.listed())) != 1 { // They may have logged proposals that were never committed.

@@ -206,6 +206,9 @@ func TestFinish(t *testing.T) {
 		s.conns <- nil             // no more connections
 		time.Sleep(2 * silenceMax) // The network is cut.
 		synctest.Wait()
+		if r, err := f.Rehearse(t.Context()); !strings.Contains(strings.Join(r.Warnings, ""), errMissedEnd.Error()) {
+			t.Errorf("the rehearsal says %q, %v", r.Warnings, err)
+		}
 		if err := f.Cutover.Do(t.Context(), follow.Finish, nil); err == nil || !strings.Contains(err.Error(), "was not connected when the ZooKeeper stopped") {
 			t.Errorf("okapi takes over though it may lack changes: %v", err)
 		}

@@ -23,6 +23,8 @@ import (
 // There is a connection only while this member has clients with sessions. While the cluster replaces a ZooKeeper that
 // runs, their requests wait. Then the cluster itself does them, and the clients stay connected.
 type Forwarder struct {
+	Status follow.ForwardStatus
+
 	o  Options
 	id int64
 	// wanted gets a value when a connection is needed.
@@ -172,7 +174,6 @@ func (f *Forwarder) Sync(ctx context.Context) error {
 
 // Run makes connections when they are needed, until ctx ends.
 func (f *Forwarder) Run(ctx context.Context) error {
-	var failures follow.ForwardLog
 	for {
 		var again <-chan time.Time
 		if !f.Available() {
@@ -192,10 +193,11 @@ func (f *Forwarder) Run(ctx context.Context) error {
 		l, err := f.connect(ctx)
 		if err != nil {
 			if f.takeWaiting(nil, command.NoLeader); !f.Available() && !errors.Is(err, command.Denied) {
-				failures.Warn(f.o.Log, err)
+				f.Status.Note(f.o.Log, err)
 			}
 			continue
 		}
+		f.Status.Note(f.o.Log, nil)
 		f.takeWaiting(l, nil)
 		err = l.run(ctx, func() { f.observeTakeover(ctx, l) })
 		kept := l.end()
@@ -244,7 +246,7 @@ func (f *Forwarder) reportHeld(ctx context.Context, sessions []int64) {
 // keepClients lets the cluster itself do what clients want. kept are the sessions whose requests all have an outcome.
 func (f *Forwarder) keepClients(kept map[int64]numbering) {
 	f.mu.Lock()
-	f.link, f.kept, f.cutOff = nil, kept, false
+	f.link, f.kept, f.cutOff = nil, kept, f.o.Records.Own.ReadOnly
 	f.mu.Unlock()
 	f.release(f.submitHere)
 }

@@ -103,6 +103,7 @@ export interface Following {
   unlogged?: string;
   server?: string;
   problem?: string;
+  forward_problem?: string;
   replaced_runs?: boolean;
   unstopped?: boolean;
   clients?: number;
@@ -150,6 +151,7 @@ export interface FollowingEtcd {
   revision?: number;
   server?: string;
   problem?: string;
+  forward_problem?: string;
   replaced_runs?: boolean;
   missing: number;
   behind_ms: number;

@@ -1,0 +1,130 @@
+package conformance
+
+import (
+	"errors"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/okapi-kv/okapi/internal/support/wait"
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
+	"github.com/okapi-kv/okapi/test/harness"
+)
+
+// nextResponse waits for a response of a watch.
+func nextResponse(t *testing.T, watch clientv3.WatchChan) (r clientv3.WatchResponse) {
+	t.Helper()
+	waittest.Until(t, "the watch responds", func() bool {
+		select {
+		case r = <-watch:
+			return true
+		default:
+			return false
+		}
+	})
+	return r
+}
+
+// Without its etcd, each member ends the watches that require a leader. Other watches continue.
+func TestFollowEtcdEndsStalledWatches(t *testing.T) {
+	etcd := startEtcdWith(t)
+	o := startTrial(t, 3, "--follow-etcd", etcd.Client)
+	client, needsLeader := etcdClient(t, o.Others(o.Leader())[0]), clientv3.WithRequireLeader(t.Context())
+	strict, patient := client.Watch(needsLeader, "a"), client.Watch(t.Context(), "a")
+	etcd.Kill()
+	if r := nextResponse(t, strict); !errors.Is(r.Err(), rpctypes.ErrNoLeader) {
+		t.Fatalf("the watch has ended with %v", r.Err())
+	}
+	etcd.Start()
+	o.await("equal at", "follow status")
+	awaitPolls := func() {
+		polls := callsAt(t, etcd, "LeaseLeases")
+		waittest.Until(t, "okapi has listed the leases again", func() bool { return callsAt(t, etcd, "LeaseLeases") > polls })
+	}
+	awaitPolls()
+	strict = client.Watch(needsLeader, "a")
+	awaitPolls()
+	runEtcdctl(t, etcd, "put a 1")
+	for _, watch := range []clientv3.WatchChan{strict, patient} {
+		if r := nextResponse(t, watch); len(r.Events) != 1 {
+			t.Errorf("got %v, %v", r.Events, r.Err())
+		}
+	}
+}
+
+// A renewal turns to another server if the first one falls silent.
+func TestFollowEtcdRenewsBesideSilentServer(t *testing.T) {
+	etcds, _ := newEtcds(t)
+	leader := etcdLeader(t, etcds)
+	silent := (&harness.Cluster{Members: etcds}).Others(leader)[0]
+	o := startTrial(t, 1, "--follow-etcd", silent.Client+","+leader.Client)
+	client := etcdClient(t, o.Members[0])
+	lease, err := client.Grant(t.Context(), 600)
+	succeed(t, err)
+	stream, err := clientv3.RetryLeaseClient(client).LeaseKeepAlive(t.Context()) // KeepAliveOnce would hide a failure.
+	succeed(t, err)
+	silent.Signal(syscall.SIGSTOP)
+	defer silent.Signal(syscall.SIGCONT)
+	succeed(t, stream.Send(&pb.LeaseKeepAliveRequest{ID: int64(lease.ID)}))
+	if r, err := stream.Recv(); r.GetTTL() != 600 {
+		t.Errorf("got %v, %v", r, err)
+	}
+}
+
+// A rollback keeps the history that it sends. So the next leader does not take its writes for those of a client.
+func TestFollowEtcdCompactionDuringUndo(t *testing.T) {
+	etcd := startEtcdWith(t)
+	sent, release := make(chan struct{}), make(chan struct{})
+	hold := sync.OnceFunc(func() {
+		close(sent)
+		select {
+		case <-release:
+		case <-t.Context().Done():
+		}
+	})
+	var isUndoing atomic.Bool
+	address := etcdProxy{onAnswer: func(method string) {
+		if method == txnMethod && isUndoing.Load() {
+			hold()
+		}
+	}}.start(t, etcdClient(t, etcd).ActiveConnection())
+	o := startTrial(t, 1, "--follow-etcd", address)
+	o.await("belong to this cluster now", "follow finish")
+	at := o.Members[0]
+	runEtcdctl(t, at, "put a 1", "del a", "put b kept")
+	isUndoing.Store(true)
+	var undo sync.WaitGroup
+	undo.Go(func() { o.run("follow undo") })
+	waittest.Until(t, "the etcd has the first change", func() bool { return wait.IsClosed(sent) })
+	if _, err := etcdClient(t, at).Compact(t.Context(), 4); err == nil || !strings.Contains(err.Error(), "a rollback needs the history") {
+		t.Errorf("the compaction returns %v", err)
+	}
+	at.Kill()
+	close(release)
+	at.Start()
+	undo.Wait()
+	o.await("has replaced", "follow status")
+	runEtcdctl(t, at, "compact 4")
+	waittest.Until(t, "a second rollback succeeds", func() bool { return !o.run("follow undo").Failed() })
+	awaitEtcdctl(t, etcd, "kept", "get b")
+}
+
+// A restore of a follower's backup warns that the new cluster does not follow. After the cutover it does not warn.
+func TestFollowEtcdRestoreWarns(t *testing.T) {
+	o := startTrial(t, 1, "--follow-etcd", startEtcdWith(t, "put a 1").Client)
+	for _, want := range []bool{true, false} {
+		dir := t.TempDir()
+		o.run("snapshot save " + dir + "/backup")
+		answer := tools.RunOkapi(t, "snapshot", "restore", dir+"/backup", "--data-dir", dir+"/data")
+		if answer.Failed() || strings.Contains(answer.Out+answer.Messages, "does not follow") != want {
+			t.Errorf("%v\nwant a warning: %v", answer, want)
+		}
+		o.run("follow finish")
+	}
+}
