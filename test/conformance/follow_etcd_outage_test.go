@@ -77,8 +77,8 @@ func TestFollowEtcdRenewsBesideSilentServer(t *testing.T) {
 	}
 }
 
-// A rollback keeps the history that it sends. So the next leader does not take its writes for those of a client.
-func TestFollowEtcdCompactionDuringUndo(t *testing.T) {
+// killDuringUndo calls meanwhile when a rollback has sent the first of three revisions, and then restarts okapi.
+func killDuringUndo(t *testing.T, meanwhile func(at, etcd *harness.Member)) (trial, *harness.Member) {
 	etcd := startEtcdWith(t)
 	sent, release := make(chan struct{}), make(chan struct{})
 	hold := sync.OnceFunc(func() {
@@ -102,15 +102,39 @@ func TestFollowEtcdCompactionDuringUndo(t *testing.T) {
 	var undo sync.WaitGroup
 	undo.Go(func() { o.run("follow undo") })
 	waittest.Until(t, "the etcd has the first change", func() bool { return wait.IsClosed(sent) })
-	if _, err := etcdClient(t, at).Compact(t.Context(), 4); err == nil || !strings.Contains(err.Error(), "a rollback needs the history") {
-		t.Errorf("the compaction returns %v", err)
-	}
+	meanwhile(at, etcd)
 	at.Kill()
 	close(release)
 	at.Start()
 	undo.Wait()
+	return o, etcd
+}
+
+// Only writes from the time of a failed rollback may be those of okapi. A later attempt does not erase that doubt.
+func TestFollowEtcdDoubtsWritesOfFailedUndo(t *testing.T) {
+	const doubt = "Writes up to revision 3 may be old values"
+	o, _ := killDuringUndo(t, func(_, etcd *harness.Member) { runEtcdctl(t, etcd, "put foreign 1") })
+	o.await(doubt, "follow undo")
+	o.await(doubt, "follow status")
+
+	o, etcd := killDuringUndo(t, func(_, _ *harness.Member) {})
 	o.await("has replaced", "follow status")
-	runEtcdctl(t, at, "compact 4")
+	runEtcdctl(t, etcd, "alarm disarm", "put foreign 1")
+	o.await("clients have written", "follow status")
+	if answer := o.run("follow status"); strings.Contains(answer.Out, "old values") {
+		t.Error(answer)
+	}
+}
+
+// A rollback keeps the history that it sends. So the next leader does not take its writes for those of a client.
+func TestFollowEtcdCompactionDuringUndo(t *testing.T) {
+	o, etcd := killDuringUndo(t, func(at, _ *harness.Member) {
+		if _, err := etcdClient(t, at).Compact(t.Context(), 4); err == nil || !strings.Contains(err.Error(), "a rollback needs the history") {
+			t.Fatalf("the compaction returns %v", err)
+		}
+	})
+	o.await("has replaced", "follow status")
+	runEtcdctl(t, o.Members[0], "compact 4")
 	waittest.Until(t, "a second rollback succeeds", func() bool { return !o.run("follow undo").Failed() })
 	awaitEtcdctl(t, etcd, "kept", "get b")
 }

@@ -78,6 +78,8 @@ type Record struct {
 	RaftIndex uint64 `json:"raft_index,omitempty"`
 	// Restored says that this has happened. Forwarding and changes of users wait until all keys are compared.
 	Restored bool `json:"restored,omitempty"`
+	// UndoneUpTo is the last revision at a replaced etcd that a failed undo may have written.
+	UndoneUpTo int64 `json:"undone_up_to,omitempty"`
 	// StalledIn is the term of a leader that has got no changes from an etcd for a while. It means nothing in another.
 	StalledIn uint64 `json:"stalled_in,omitempty"`
 	// HadLeases says that the cluster had leases when it was told to follow an etcd. Only Resume clears that, or the

@@ -319,7 +319,7 @@ func (f *Follower) checkReplaced(ctx context.Context) error {
 		switch now := f.o.followed(); {
 		case now.Phase != command.NotFollowing || f.o.Records.Load().Cutover.Number != before.Number:
 		case revision > now.Revision:
-			f.o.Records.Reject(ctx, writtenSince(now.Revision, &before))
+			f.o.Records.Reject(ctx, fmt.Errorf("clients have written to the etcd since revision %d. %s%s", now.Revision, follow.AdviceDiverged, f.undoDoubt()))
 			return fmt.Errorf("%s: %w", source.server, errEtcdRunsAgain)
 		case err == nil && len(alarms) == 0:
 			return errEtcdOpen
@@ -329,15 +329,6 @@ func (f *Follower) checkReplaced(ctx context.Context) error {
 	}
 	f.setStatus(func(s *Status) { *s = Status{} })
 	return nil
-}
-
-// writtenSince returns the verdict about a replaced etcd that is beyond a revision.
-func writtenSince(revision int64, last *follow.Attempt) error {
-	doubt := ""
-	if last.Action == follow.Undo {
-		doubt = "Some or all of these writes may be old values from a failed rollback: do not copy those. "
-	}
-	return fmt.Errorf("clients have written to the etcd since revision %d. %s%s", revision, doubt, follow.AdviceDiverged)
 }
 
 // requireSpace returns an error unless a snapshot of the etcd fits on the disk. The first copy needs room for the keys

@@ -72,7 +72,7 @@ func (f *Follower) undo(ctx context.Context, a *follow.ActiveAttempt) (paused ti
 // check returns an error unless the etcd is as this cluster has left it, has room, and has no writers.
 func (u *etcdUndo) check(ctx context.Context) error {
 	if u.reached > u.f.o.followed().Revision {
-		return errForeignWrites
+		return fmt.Errorf("%w%s", errForeignWrites, u.f.undoDoubt())
 	}
 	if err := u.source.refuseAlarms(ctx, func(alarm follow.Fence) bool { return !u.mayEnd(alarm) }); err != nil {
 		return err
@@ -195,7 +195,9 @@ func (f *Follower) cancelUndo(ctx context.Context, a *follow.ActiveAttempt) erro
 	end := &command.FollowEtcd{Revision: now.Revision, Term: a.Term}
 	source, _, err := f.connect(ctx)
 	if errors.Is(err, errOtherEtcd) || err != nil && a.GivenUp {
-		return follow.Propose(ctx, f.o.Member, end) // If that etcd comes back, checkReplaced reports it.
+		var newest int64
+		f.o.Member.Read(func(v state.View) { newest = v.Revision() })
+		return f.endUndo(ctx, end, newest) // If that etcd comes back, checkReplaced reports it.
 	}
 	if err != nil {
 		return fmt.Errorf("stop the writes at the etcd (if it is lost for good, run okapi follow resume etcd): %w", err)
@@ -217,7 +219,23 @@ func (f *Follower) cancelUndo(ctx context.Context, a *follow.ActiveAttempt) erro
 	} else if a.Reached < revision {
 		end.Revision = max(end.Revision, a.Reached)
 	}
+	return f.endUndo(ctx, end, revision)
+}
+
+// endUndo ends a failed undo that has written nothing beyond a revision.
+func (f *Follower) endUndo(ctx context.Context, end *command.FollowEtcd, upTo int64) error {
+	if err := f.o.Records.Set(follow.InTerm(ctx, end.Term), func(r *follow.Record) { r.UndoneUpTo = upTo }); err != nil {
+		return err
+	}
 	return follow.Propose(ctx, f.o.Member, end)
+}
+
+// undoDoubt returns a sentence to append to a report of writes at the replaced etcd, if some may be those of okapi.
+func (f *Follower) undoDoubt() string {
+	if upTo := f.o.Records.Load().UndoneUpTo; upTo > f.o.followed().Revision {
+		return fmt.Sprintf(". Writes up to revision %d may be old values from a failed rollback: compare them with okapi log before you copy them", upTo)
+	}
+	return ""
 }
 
 // hasForeignWrites reports whether the keys of an etcd are not those that this cluster has sent.
