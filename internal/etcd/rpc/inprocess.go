@@ -97,10 +97,11 @@ func (s *Server) methodOf(path string) (*method, error) {
 	return h.method, h.refusal.Err()
 }
 
-// incomingContext returns the handler's context for a call that was made with ctx.
+// incomingContext returns the handler's context for a call that was made with ctx. The handler's own calls to
+// other servers must not carry the headers and the token of its client.
 func incomingContext(ctx context.Context) context.Context {
 	md, _ := metadata.FromOutgoingContext(ctx)
-	return metadata.NewIncomingContext(ctx, md)
+	return metadata.NewIncomingContext(metadata.NewOutgoingContext(ctx, nil), md)
 }
 
 func (s *Server) encode(m any) ([]byte, error) {
