@@ -6,15 +6,15 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 )
 
 // etcdAccessWarnings says if this member lets clients in that the followed etcd may refuse.
-func etcdAccessWarnings(cfg *config.Config) []string {
-	user, _ := cfg.FollowEtcdLogin()
+func etcdAccessWarnings(cfg *config.Config, needsLogins bool) []string {
 	isOpen := cfg.TrustedCAFile == "" && !cfg.ClientCertAuth || slices.ContainsFunc(cfg.ListenClientURLs, func(u string) bool { return !config.IsSecure(u) })
 	hasRegistries := len(cfg.ListenNacos)+len(cfg.ListenConsul)+len(cfg.ListenEureka) > 0
-	if cfg.FollowEtcdCertFile == "" || user != "" || !isOpen && !hasRegistries {
+	if cfg.FollowEtcdCertFile == "" || needsLogins || !isOpen && !hasRegistries {
 		return nil
 	}
 	return []string{
@@ -39,4 +39,11 @@ func zooKeeperAccessWarnings(cfg *config.Config) []string {
 	hash := cmp.Or(set["DigestAuthenticationProvider.digestAlg"], cfg.ZooKeeperDigestAlgorithm)
 	found.Warn(hash != cfg.ZooKeeperDigestAlgorithm, "The ZooKeeper hashes passwords with %s: set --zookeeper-digest-algorithm.", hash)
 	return found.Warnings
+}
+
+// lacksSASL reports whether ACLs name SASL users, and this member has none.
+func (m *member) lacksSASL() (isNeeded bool) {
+	m.replica.Store().Read(func(v state.View) { isNeeded = v.HasSASLACLs() })
+	users := m.Config.ZooKeeperJAAS()
+	return isNeeded && users.File == "" && len(users.Passwords) == 0
 }

@@ -82,11 +82,13 @@ func (a followerAdmin) Rehearse(ctx context.Context, source string) (warnings []
 		"Clients on other machines reach the %s, but not %s.", name, m.Config.Name)
 	warn(m.describeBackups() == nil, "%s makes no backups: set --backup-to.", m.Config.Name)
 	if source == "etcd" {
-		warn(m.losesCompaction(), "The etcd compacts its history, and okapi will not: set --auto-compaction-retention, unless a client compacts.")
-		return append(found.Warnings, etcdAccessWarnings(&m.Config)...), nil
+		warn(m.losesCompaction(), "The etcd compacts its history, and okapi will not: "+
+			"set --auto-compaction-retention, unless a client compacts. With authentication, that client needs the role root.")
+		return append(found.Warnings, etcdAccessWarnings(&m.Config, m.users().Enabled)...), nil
 	}
 	isOpen := slices.ContainsFunc(listen.ServedPorts(&m.Config), func(l api.Listener) bool { return l.For == "etcd" && isOnNetwork(l) })
 	warn(isOpen && !m.users().Enabled, "Any client of the etcd port of %s can become root, which bypasses ACLs: set --root-password.", m.Config.Name)
+	warn(m.lacksSASL(), "Some ACLs name SASL users, who cannot log in at %s: set --zookeeper-jaas-file.", m.Config.Name)
 	m.rehearseRollback(&found)
 	return found.Warnings, nil
 }

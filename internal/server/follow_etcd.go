@@ -25,12 +25,12 @@ func etcdServers(cfg *config.Config) (s etcdfollow.Servers, err error) {
 func (m *member) makeEtcdFollower() error {
 	source, err := etcdServers(&m.Config)
 	source.Dial = m.Network.Dial
-	for _, warning := range append(etcdAccessWarnings(&m.Config), zooKeeperAccessWarnings(&m.Config)...) {
+	for _, warning := range append(etcdAccessWarnings(&m.Config, source.User != ""), zooKeeperAccessWarnings(&m.Config)...) {
 		m.Log.Warn("this member checks clients differently from its source", "difference", warning)
 	}
 	o := etcdfollow.Options{Source: source, Folder: m.Directory.Path, Free: m.freeBytes, Member: followedMember{newEtcdReplica(m)}, Log: m.Log}
 	m.etcdRecords = follow.NewRecords(o.Member, command.SourceEtcd, m.Identity.MemberID, follow.Flags{Servers: source.URLs, ReadOnly: m.Config.FollowReadOnly})
-	o.Records = m.etcdRecords
+	o.Records, o.KeepsLogins = m.etcdRecords, m.Config.RootPassword != ""
 	m.etcdFollower, m.etcdForwarder = etcdfollow.New(o), etcdfollow.NewForwarder(o)
 	return err
 }

@@ -52,7 +52,8 @@ func (c clusterAdmin) isForEtcd(caller *command.Caller, cmd command.Command) (is
 // Propose implements etcd.Replica and admin.Data.
 func (c clusterAdmin) Propose(ctx context.Context, caller command.Caller, cmd command.Command) (state.Result, error) {
 	if cmd.Kind() == command.KindCompact && c.Store().GivesKeysBack() { // Only the history tells our writes there from a client's.
-		return state.Result{Code: state.FollowsEtcd, Detail: "a rollback needs the history: compact when okapi follow undo has ended"}, nil
+		const advice = "a rollback needs the history: wait for its end, or run okapi follow resume etcd if the etcd is lost"
+		return state.Result{Code: state.FollowsEtcd, Detail: advice}, nil
 	}
 	is, refused := c.isForEtcd(&caller, cmd)
 	if !is && refused.Code == state.OK {

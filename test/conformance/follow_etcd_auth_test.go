@@ -1,6 +1,8 @@
 package conformance
 
 import (
+	"encoding/json"
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -149,4 +151,42 @@ func TestFollowEtcdKeepsLateRootPassword(t *testing.T) {
 	runEtcdctl(t, etcd, "user add root:theirs", "user grant-role root root", "auth enable")
 	o.restartWith("--follow-etcd-user", "root:theirs")
 	awaitEtcdctl(t, o.Members[0], "copied", "--user root:theirs get c")
+}
+
+// With --root-password, requests work right after auth enable at the etcd, and auth disable there lets no stranger in.
+func TestFollowEtcdKeepsLoginsAfterDisable(t *testing.T) {
+	const root = "--user root:secret "
+	etcd := startEtcdWith(t)
+	cluster := harness.NewCluster(t, tools, 1, "--follow-etcd", etcd.Client, "--follow-etcd-user", "root:secret", "--root-password", "secret")
+	o, at := trial{Cluster: cluster, t: t, login: root}, cluster.Members[0]
+	o.Start()
+	o.await("equal at", "follow status")
+	runEtcdctl(t, at, root+"put a 2")
+	runEtcdctl(t, etcd, "user add root:secret", "user grant-role root root", "user add copied:pw", "auth enable")
+	awaitEtcdctl(t, at, "copied", root+"user list")
+	runEtcdctl(t, at, root+"put a 3")
+	runEtcdctl(t, etcd, root+"auth disable")
+	o.Terminate()
+	o.Start() // Each connection begins with the users.
+	runEtcdctl(t, etcd, "put a later")
+	awaitEtcdctl(t, at, "later", root+"get a")
+	if answer := tools.RunEtcdctl(t, at, "", "get", "a"); !answer.Failed() {
+		t.Errorf("a client without a login: %v", answer)
+	}
+}
+
+// The etcd does not get the headers of an HTTP client. It would prefer that client's token, which it does not know.
+func TestFollowEtcdDropsClientHeaders(t *testing.T) {
+	at := followWithLogins(t, 1, startEtcdWith(t)).Members[0]
+	_, answer := sendURL(t, http.MethodPost, "http://"+at.Client+"/v3/auth/authenticate", `{"name":"root","password":"secret"}`)
+	var login struct{ Token string }
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+at.Client+"/v3/kv/put", strings.NewReader(`{"key":"YQ=="}`))
+	succeed(t, err, json.Unmarshal([]byte(answer), &login))
+	request.Header.Set("Grpc-Metadata-Token", login.Token)
+	response, err := http.DefaultClient.Do(request)
+	succeed(t, err)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		t.Errorf("the put returns %s", response.Status)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -74,6 +75,23 @@ func TestFollowEtcdRenewsBesideSilentServer(t *testing.T) {
 	succeed(t, stream.Send(&pb.LeaseKeepAliveRequest{ID: int64(lease.ID)}))
 	if r, err := stream.Recv(); r.GetTTL() != 600 {
 		t.Errorf("got %v, %v", r, err)
+	}
+}
+
+// If the first server is only slow, a renewal waits for its answer.
+func TestFollowEtcdWaitsForSlowRenewal(t *testing.T) {
+	etcd := startEtcdWith(t)
+	address := etcdProxy{onAnswer: func(method string) {
+		if method == pb.Lease_LeaseKeepAlive_FullMethodName {
+			wait.Sleep(t.Context(), 1500*time.Millisecond)
+		}
+	}}.start(t, etcdClient(t, etcd).ActiveConnection())
+	client := etcdClient(t, startTrial(t, 1, "--follow-etcd", address+","+harness.FreeAddress(t)).Members[0])
+	lease, err := client.Grant(t.Context(), 600)
+	succeed(t, err)
+	succeed(t, errorOf(client.KeepAliveOnce(t.Context(), lease.ID)))
+	if n := callsAt(t, etcd, "LeaseKeepAlive"); n != 1 {
+		t.Errorf("the etcd has got %d renewals", n)
 	}
 }
 

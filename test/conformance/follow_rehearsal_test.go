@@ -35,12 +35,18 @@ func (o trial) rehearse(source string, texts ...string) {
 func TestFollowRehearsalOfZooKeeper(t *testing.T) {
 	ensemble := harness.NewEnsemble(t, harness.RequireJars(t), 1)
 	server := ensemble.Members[0]
-	harness.Configure(server, "standaloneEnabled=false", "syncEnabled=false", "localSessionsEnabled=true")
+	harness.Configure(server, "standaloneEnabled=false", "syncEnabled=false", "localSessionsEnabled=true",
+		"authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider")
 	ensemble.Start()
 	conn, file := connectZK(t, server.ZooKeeper), server.DataDir+".cfg"
 	o := startTrial(t, 1, "--follow-zookeeper", file)
 	o.rehearse(file, "clients are connected to it: 1", fmt.Sprintf("(session %#x)", conn.SessionID()), "has local sessions", "syncEnabled=false")
 	o.want("clients at the ZooKeeper itself: 1", "follow status")
+	if answer := o.run("follow finish --dry-run"); strings.Contains(answer.Out, "SASL users") {
+		t.Error(answer)
+	}
+	succeed(t, errorOf(conn.Create("/kafka", nil, 0, []zk.ACL{{Perms: zk.PermAll, Scheme: "sasl", ID: "kafka"}})))
+	o.await("Some ACLs name SASL users", "follow finish --dry-run")
 	const createIfNotExists = 0x10 // A ZooKeeper does not know this write of ClickHouse.
 	if flags, _, err := connectZK(t, o.Members[0].ZooKeeper).Get("/keeper/feature_flags"); err != nil || flags[0]&createIfNotExists != 0 {
 		t.Errorf("the flags for ClickHouse: %x, %v", flags, err)

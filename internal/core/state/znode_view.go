@@ -98,6 +98,17 @@ func (v View) ACL(c *command.Caller, path string) ([]command.ACL, Stat, Code) {
 	return list, z.stat(), OK
 }
 
+// HasSASLACLs reports whether one of the interned ACLs names a SASL user. It does not walk the tree, so it can find one
+// that is no longer in use, and miss one among more than maxInterned.
+func (v View) HasSASLACLs() bool {
+	for _, list := range v.m.acls.byKey { // in any order: one is enough
+		if slices.ContainsFunc(list.entries, func(e command.ACL) bool { return e.Scheme == schemeSASL }) {
+			return true
+		}
+	}
+	return false
+}
+
 // Allows says whether an access list, such as that of an Event, gives the caller any one of the permissions perm.
 func (v View) Allows(c *command.Caller, list []command.ACL, perm command.Permission) bool {
 	return v.m.allows(c, list, perm)

@@ -29,6 +29,8 @@ type Forwarder struct {
 	// connects has the requests that wait for a connection. They share one, because each login costs the etcd a
 	// password hash and an entry of its Raft log.
 	connects *rounds.Rounds[chan<- error]
+	// slow gets a value when a renewal has waited for patienceMin.
+	slow chan struct{}
 	// wrongFlag limits the warning about a flag that names another etcd.
 	wrongFlag telemetry.LineLimit
 
@@ -42,7 +44,7 @@ type Forwarder struct {
 
 // NewForwarder returns a Forwarder.
 func NewForwarder(o Options) *Forwarder {
-	return &Forwarder{o: o, connects: rounds.New[chan<- error](nil), moved: make(chan struct{})}
+	return &Forwarder{o: o, connects: rounds.New[chan<- error](nil), slow: make(chan struct{}, 1), moved: make(chan struct{})}
 }
 
 // connectTimeout is enough for a login and a first request.
@@ -55,6 +57,7 @@ func (f *Forwarder) Run(ctx context.Context) error {
 	defer connecting.Wait()
 	connecting.Go(func() { tell(f.connects.Run(ctx, connectTimeout, f.maybeConnect, tell), command.Stopped) })
 	connecting.Go(func() { f.runProbes(ctx) })
+	connecting.Go(func() { f.runFailovers(ctx) })
 	changed := make(chan struct{}, 1)
 	defer f.o.Member.Follow(func() { wait.Signal(changed) })()
 	for {

@@ -9,21 +9,11 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/etcdclient"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // KeepAlive renews leases at the etcd. kept[i] tells whether there is a lease ids[i].
-//
-// A short lease would not outlast the timeout at a silent server. So another server gets a second try early.
 func (f *Forwarder) KeepAlive(ctx context.Context, caller command.Caller, ids []int64) (kept []bool, err error) {
-	if s := f.connection(); s != nil && len(s.servers.URLs) > 1 {
-		if kept, err = f.keepAlive(ctx, caller, ids, patienceMin); !errors.Is(err, command.NoLeader) || ctx.Err() != nil {
-			return kept, err
-		}
-	}
-	return f.keepAlive(ctx, caller, ids, etcdclient.RequestTimeout)
-}
-
-func (f *Forwarder) keepAlive(ctx context.Context, caller command.Caller, ids []int64, patience time.Duration) (kept []bool, err error) {
 	source, err := f.connectToWrite(ctx)
 	if errors.Is(err, follow.ErrTrial) {
 		return nil, err
@@ -36,7 +26,10 @@ func (f *Forwarder) keepAlive(ctx context.Context, caller command.Caller, ids []
 	if code != state.OK {
 		return nil, command.Denied
 	}
-	ttls, err := source.keepAlive(ctx, ids, patience)
+	ttls, err := f.renewAt(ctx, source, ids)
+	if err != nil && source.inUse.Err() != nil && ctx.Err() == nil {
+		return f.KeepAlive(ctx, caller, ids)
+	}
 	if err != nil {
 		f.failed(ctx, source)
 		return nil, command.NoLeader
@@ -48,6 +41,51 @@ func (f *Forwarder) keepAlive(ctx context.Context, caller command.Caller, ids []
 		}
 	}
 	return kept, nil
+}
+
+// renewAt renews leases, until a failover gives the connection up. A short lease would not outlast the timeout.
+func (f *Forwarder) renewAt(ctx context.Context, source *etcdSource, ids []int64) ([]int64, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(source.inUse, cancel)()
+	defer time.AfterFunc(patienceMin, func() { wait.Signal(f.slow) }).Stop()
+	return source.keepAlive(ctx, ids)
+}
+
+// runFailovers reacts to slow renewals. It pauses in between, because each login adds to the load of the etcd.
+func (f *Forwarder) runFailovers(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-f.slow:
+			f.maybeFailOver(ctx)
+			wait.Sleep(ctx, etcdclient.RequestTimeout)
+		}
+	}
+}
+
+// maybeFailOver replaces the connection if another server answers first. If all servers are slow, it stays.
+func (f *Forwarder) maybeFailOver(ctx context.Context) {
+	slow := f.connection()
+	if slow == nil || len(slow.servers.URLs) == 1 || f.o.followed().Phase != command.Following {
+		return
+	}
+	next, err := f.connectFollowed(ctx)
+	if err != nil {
+		return // The requests report their own failures.
+	}
+	if next.server != slow.server {
+		defer slow.giveUp()
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if next.server == slow.server || f.source != slow {
+		next.close()
+		return
+	}
+	f.retireLocked()
+	f.source = next
 }
 
 // noteTTL notes a live lease of the etcd, because clients get its TTL from the copy. That may lack the lease, or have

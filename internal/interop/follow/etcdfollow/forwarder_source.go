@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/core/watch"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
@@ -52,15 +54,19 @@ func (f *Forwarder) connectFollowed(ctx context.Context) (*etcdSource, error) {
 }
 
 // runProbes tries to connect until that has succeeded, and again after each failure. So the status shows a wrong flag
-// before the first client comes, and the end of an outage after the last one has left.
+// before the first client comes, and the end of an outage after the last one has left. The pause grows while the etcd
+// refuses, because each login costs it a password hash.
 func (f *Forwarder) runProbes(ctx context.Context) {
-	for wait.Sleep(ctx, checksInterval) {
+	for pause := checksInterval; wait.Sleep(ctx, pause); {
 		if f.Status.HasConnected() || !f.mayProbe() {
+			pause = checksInterval
 			continue
 		}
 		source, err := f.connectFollowed(ctx)
 		if err == nil {
 			source.close()
+		} else if strings.Contains(err.Error(), "etcdserver: ") {
+			pause = min(2*pause, follow.HopelessInterval)
 		}
 		if ctx.Err() == nil && !f.Status.HasConnected() { // A client may have been faster.
 			f.Status.Note(f.o.Log, err)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/interop/etcdclient"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/support/parallel"
 	"github.com/okapi-kv/okapi/internal/support/wait"
@@ -171,7 +170,7 @@ const renewBatch = 500
 // renew renews leases, and returns those for which an answer came.
 func (s *etcdSource) renew(ctx context.Context, ids []int64) (renewed []int64, err error) {
 	for some := range slices.Chunk(ids, renewBatch) {
-		if _, err := s.keepAlive(ctx, some, etcdclient.RequestTimeout); err != nil {
+		if _, err := s.keepAlive(ctx, some); err != nil {
 			return renewed, fmt.Errorf("renew the leases of the etcd: %w", shorten(err))
 		}
 		renewed = append(renewed, some...)

@@ -2,7 +2,6 @@ package etcdfollow
 
 import (
 	"context"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -52,15 +51,10 @@ func (s *etcdSource) do(ctx context.Context, c command.Command) (r state.Result,
 	return r, err
 }
 
-// keepAlive renews leases, and returns their TTLs in seconds; 0 for one that has ended. patience limits the time until
-// each answer.
-func (s *etcdSource) keepAlive(ctx context.Context, ids []int64, patience time.Duration) (ttls []int64, err error) {
+// keepAlive renews leases, and returns their TTLs in seconds; 0 for one that has ended.
+func (s *etcdSource) keepAlive(ctx context.Context, ids []int64) (ttls []int64, err error) {
 	err = s.Request(ctx, func(ctx context.Context) error {
 		ttls = nil // A new login repeats the request.
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		silence := time.AfterFunc(patience, cancel)
-		defer silence.Stop()
 		stream, err := pb.NewLeaseClient(s).LeaseKeepAlive(ctx)
 		for i := 0; i < len(ids) && err == nil; i++ {
 			err = stream.Send(&pb.LeaseKeepAliveRequest{ID: ids[i]})
@@ -68,7 +62,6 @@ func (s *etcdSource) keepAlive(ctx context.Context, ids []int64, patience time.D
 		for len(ttls) < len(ids) && err == nil {
 			var a *pb.LeaseKeepAliveResponse
 			a, err = stream.Recv()
-			silence.Reset(patience)
 			ttls = append(ttls, a.GetTTL())
 		}
 		return err

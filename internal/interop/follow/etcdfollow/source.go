@@ -55,6 +55,9 @@ type etcdSource struct {
 	renewals  atomic.Int64
 	// mayBeClone says that a Forwarder uses an address that the leader has not checked.
 	mayBeClone bool
+	// inUse ends with giveUp, when a Forwarder has found a faster server.
+	inUse  context.Context
+	giveUp context.CancelFunc
 }
 
 // shorten returns the text of the etcd for an error of gRPC. If okapi has no user with the right role, the text names
@@ -89,7 +92,8 @@ func dialEtcd(server string, s *Servers) (*etcdSource, error) {
 		options = append(options, grpc.WithContextDialer(func(ctx context.Context, to string) (net.Conn, error) { return s.Dial(ctx, "tcp", to) }))
 	}
 	conn, err := etcdclient.Dial(server, s.TLS, options...)
-	return &etcdSource{server: server, servers: *s, Conn: conn, loggingIn: make(chan struct{}, 1)}, err
+	inUse, giveUp := context.WithCancel(context.Background())
+	return &etcdSource{server: server, servers: *s, Conn: conn, loggingIn: make(chan struct{}, 1), inUse: inUse, giveUp: giveUp}, err
 }
 
 func (s *etcdSource) close() { _ = s.Close() } // Pending requests end with an error.
@@ -98,14 +102,14 @@ func (s *etcdSource) close() { _ = s.Close() } // Pending requests end with an e
 // never answers a request whose simple token is from a later Raft index, and clients give up before okapi does.
 const patienceMin = time.Second
 
-// Request logs in again and repeats fn if the token has expired. The etcd has done nothing then.
+// Request logs in again and repeats fn if the token is missing or has expired. The etcd has done nothing then.
 func (s *etcdSource) Request(ctx context.Context, fn func(ctx context.Context) error) error {
 	renewals, began := s.renewals.Load(), time.Now()
 	err := s.Conn.Request(ctx, fn)
 	if err != nil && ctx.Err() != nil && time.Since(began) >= patienceMin {
 		s.wasSilent.Store(true)
 	}
-	if err != nil && isOldToken(err) && s.renewToken(ctx, renewals) == nil {
+	if err != nil && s.needsLogin(err) && s.renewToken(ctx, renewals) == nil {
 		return s.Conn.Request(ctx, fn)
 	}
 	return err
@@ -127,6 +131,11 @@ func (s *etcdSource) renewToken(ctx context.Context, renewals int64) error {
 		s.renewals.Add(1)
 	}
 	return err
+}
+
+// needsLogin reports whether a login would help. A connection from before auth enable has no token.
+func (s *etcdSource) needsLogin(err error) bool {
+	return isOldToken(err) || s.servers.User != "" && rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrGRPCUserEmpty)
 }
 
 func isOldToken(err error) bool {

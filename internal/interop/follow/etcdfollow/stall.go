@@ -44,8 +44,8 @@ func (f *Follower) standStill(ctx context.Context, why error) {
 	}
 }
 
-// stalledAfter outlasts an election at the etcd, and a change to another server.
-const stalledAfter = 5 * time.Second
+// stalledAfter outlasts an election at the etcd, a change to another server, and a quick restart.
+const stalledAfter = 15 * time.Second
 
 // noteStall is called after each failure. If they go on for stalledAfter, it tells all members.
 func (f *Follower) noteStall(ctx context.Context) {

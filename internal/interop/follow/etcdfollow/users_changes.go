@@ -12,7 +12,7 @@ import (
 const rootName = "root"
 
 var errRootReplaced = errors.New("the user root has --no-password on one side only, which cannot change while authentication is on: " +
-	"follow the etcd with a new data directory")
+	"follow the etcd with a new data directory, and without --root-password")
 
 // replacesRoot reports whether userChanges would delete the user root with authentication on, which is refused.
 func replacesRoot(here, there *state.Auth) bool {

@@ -57,6 +57,18 @@ func TestWildcardInOwnLine(t *testing.T) {
 		if got := candidates([]string{"zoo1:2888"}, f.o.listed()); !slices.Contains(got, "zk1:2888") {
 			t.Errorf("okapi looks for a leader that the flag lacks at %q", got)
 		}
+		for answer, want := range map[error]error{nil: errStillRuns, syscall.ETIMEDOUT: nil} {
+			prober := New(withRecords(Options{Member: a, Dial: func(_ context.Context, address string) (net.Conn, error) {
+				if address != "10.0.0.3:3888" {
+					return nil, syscall.ECONNREFUSED
+				}
+				conn, _ := net.Pipe()
+				return conn, answer
+			}}))
+			if err := prober.checkClosed(t.Context(), f.o.following()); !errors.Is(err, want) {
+				t.Errorf("the leader's election port returns %v, and the check %v", answer, err)
+			}
+		}
 		for _, mode := range []string{"leader", "follower", ""} {
 			counter := New(withRecords(Options{Member: a, Dial: func(_ context.Context, address string) (net.Conn, error) {
 				if address != "10.0.0.3:2181" || mode == "" {

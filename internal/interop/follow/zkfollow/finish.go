@@ -237,6 +237,9 @@ func (f *Follower) checkStopped(ctx context.Context, now *state.Following) error
 // elections. ZooKeeper 3.4 does not.
 const unlistedTime = 5 * time.Second
 
+// senderProbeMax limits the wait for a server whose address may be silent for good: see electionAddresses.
+const senderProbeMax = 500 * time.Millisecond
+
 // checkClosed returns an error unless all known ports of an ensemble refuse connections.
 func (f *Follower) checkClosed(ctx context.Context, now *state.Following) error {
 	for _, server := range f.allServers(f.o.servers(now)) {
@@ -246,6 +249,13 @@ func (f *Follower) checkClosed(ctx context.Context, now *state.Following) error 
 		}
 		if !isGone(err) {
 			return fmt.Errorf("okapi cannot tell whether the ZooKeeper still runs: %w", err)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, senderProbeMax)
+	defer cancel()
+	for _, s := range f.o.listed() {
+		if s.isSender && f.listens(ctx, s.elections) {
+			return fmt.Errorf("%w at %s", errStillRuns, s.elections[0])
 		}
 	}
 	return nil
