@@ -30,6 +30,8 @@ type learner struct {
 	// at is the place in the journal behind what was sent, and sent the zxid up to which the observer gets everything.
 	at   place
 	sent int64
+	// unpinged counts the bytes for pingBytes.
+	unpinged int
 	// resumedAt is the last zxid of an observer that has joined without a snapshot. needsSnapshot forbids that
 	// next time.
 	resumedAt     int64
@@ -70,6 +72,9 @@ const (
 	// pingInterval is the time between two pings. An observer ends the connection after syncLimit ticks without one,
 	// which is 4 seconds or more.
 	pingInterval = 500 * time.Millisecond
+	// pingBytes is how much may lie between two pings. An observer reports its sessions only in its answers, so they
+	// would expire while it reads a backlog.
+	pingBytes = 64 << 10
 	// batchBytes is how much is sent at a time.
 	batchBytes = 1 << 20
 )
@@ -267,7 +272,7 @@ func (l *learner) runSender(ctx context.Context, level uint64) {
 	pings := time.NewTicker(pingInterval)
 	defer pings.Stop()
 	for {
-		upTo, err := l.sendAll()
+		upTo, err := l.sendBatch()
 		if err != nil {
 			_ = l.conn.Close() // The reader returns an error.
 			return
@@ -284,47 +289,62 @@ func (l *learner) runSender(ctx context.Context, level uint64) {
 			if err := l.conn.Send(&quorum.Packet{Type: quorum.TypePing, Zxid: upTo}); err != nil {
 				return // The reader gets an error too.
 			}
+			l.forgetEnded()
 		}
 	}
+}
+
+func (l *learner) forgetEnded() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.ended, func(_ int64, at time.Time) bool { return time.Since(at) > joinMax })
 }
 
 // errRepeatedZxid says that the first transaction would be a refusal, which has the zxid before it. A ZooKeeper names
 // a new log file by that zxid, and overwrites an older one of this name (FileTxnLog.append).
 var errRepeatedZxid = errors.New("the observer needs a snapshot first")
 
-// sendAll sends everything that waits. upTo is the zxid up to which the observer then gets everything.
-func (l *learner) sendAll() (upTo int64, err error) {
-	for {
-		records, reached, ok := l.s.journal.read(&l.at, batchBytes)
-		if !ok {
-			return 0, errTooSlow
+// sendBatch sends a part of what waits. upTo is the zxid up to which the observer then gets everything.
+func (l *learner) sendBatch() (upTo int64, err error) {
+	records, reached, ok := l.s.journal.read(&l.at, batchBytes)
+	if !ok {
+		return 0, errTooSlow
+	}
+	if reached>>32 > l.epoch {
+		return 0, errNewEpoch
+	}
+	out := output{to: l.conn}
+	for i := range records {
+		r := &records[i]
+		if l.conn.IsOld && r.zxid > l.sent && needsNewServer(r.data) {
+			return 0, errOldServer
 		}
-		if reached>>32 > l.epoch {
-			return 0, errNewEpoch
+		l.fill(&out, r.zxid-1)
+		if r.isRefusal && r.zxid <= l.sent && l.sent == l.resumedAt && l.resumedAt > 0 {
+			l.needsSnapshot.Store(true)
+			return 0, errRepeatedZxid
 		}
-		out := output{to: l.conn}
-		for i := range records {
-			r := &records[i]
-			if l.conn.IsOld && r.zxid > l.sent && needsNewServer(r.data) {
-				return 0, errOldServer
-			}
-			l.fill(&out, r.zxid-1)
-			if r.isRefusal && r.zxid <= l.sent && l.sent == l.resumedAt && l.resumedAt > 0 {
-				l.needsSnapshot.Store(true)
-				return 0, errRepeatedZxid
-			}
-			if r.zxid > l.sent || r.isRefusal {
-				out.add(&quorum.Packet{Type: quorum.TypeInform, Zxid: r.zxid, Data: r.data})
-				l.sent = max(l.sent, r.zxid)
-			}
+		if r.zxid > l.sent || r.isRefusal {
+			l.inform(&out, r.zxid, r.data)
 		}
-		l.fill(&out, reached)
-		for _, p := range l.takeReplies(reached) {
-			out.add(&p)
-		}
-		if out.flush(); out.err != nil || !out.any {
-			return reached, out.err
-		}
+	}
+	l.fill(&out, reached)
+	for _, p := range l.takeReplies(reached) {
+		out.add(&p)
+	}
+	if out.flush(); out.any { // There may be more.
+		wait.Signal(l.wake)
+	}
+	return reached, out.err
+}
+
+// inform sends a transaction, and a ping after each pingBytes.
+func (l *learner) inform(out *output, zxid int64, data []byte) {
+	out.add(&quorum.Packet{Type: quorum.TypeInform, Zxid: zxid, Data: data})
+	l.sent = max(l.sent, zxid)
+	if l.unpinged += len(data); l.unpinged >= pingBytes {
+		out.add(&quorum.Packet{Type: quorum.TypePing, Zxid: l.sent})
+		l.unpinged = 0
 	}
 }
 
@@ -336,9 +356,8 @@ func (l *learner) fill(out *output, upTo int64) {
 		l.sent = upTo >> 32 << 32
 	}
 	for l.sent < upTo && out.err == nil {
-		l.sent++
-		h := header{zxid: l.sent}
-		out.add(&quorum.Packet{Type: quorum.TypeInform, Zxid: l.sent, Data: h.append(nil, refusal(jute.CodeOK))})
+		h := header{zxid: l.sent + 1}
+		l.inform(out, h.zxid, h.append(nil, refusal(jute.CodeOK)))
 	}
 }
 
@@ -398,9 +417,6 @@ func (l *learner) take(p *quorum.Packet) error {
 			l.s.o.Member.Touch(r.Int64(), r.Int32())
 		}
 		l.has.Store(p.Zxid)
-		l.mu.Lock()
-		maps.DeleteFunc(l.ended, func(_ int64, at time.Time) bool { return time.Since(at) > joinMax })
-		l.mu.Unlock()
 	case quorum.TypeRevalidate:
 		id, timeout := r.Int64(), r.Int32()
 		if r.Err() != nil {

@@ -361,6 +361,23 @@ func TestObserverGetsEverything(t *testing.T) {
 }
 
 // TestRefusalIsNeverFirst: see errRepeatedZxid.
+// An observer that reads a backlog gets pings in between. None has a zxid that it lacks.
+func TestPingsWithinBacklog(t *testing.T) {
+	leading(t, func(t *testing.T, b *bench) {
+		b.must(command.Caller{}, create("/a", 0))
+		o := b.join(t, 0)
+		for range 40 {
+			b.must(command.Caller{}, &command.SetData{Path: "/a", Data: make([]byte, pingBytes), Version: -1})
+		}
+		for range 40 {
+			if has, ping := o.until(quorum.TypeInform).Zxid, o.until(quorum.TypePing).Zxid; ping != has {
+				t.Fatalf("after the transaction %#x, the next ping has %#x", has, ping)
+			}
+		}
+		b.same(t, o)
+	})
+}
+
 func TestRefusalIsNeverFirst(t *testing.T) {
 	leading(t, func(t *testing.T, b *bench) {
 		b.must(command.Caller{}, create("/a", 0))

@@ -8,6 +8,7 @@ import (
 	"net"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -159,4 +160,21 @@ func TestLateOutcomeIsUnknown(t *testing.T) {
 	if len(got) != 2 || got[0] != nil || !errors.Is(got[1], command.Unknown) {
 		t.Errorf("the clients got %v, want success and an unknown outcome", got)
 	}
+}
+
+// While pings wait behind transactions, the ZooKeeper still hears of each session that this member confirms.
+func TestSessionsAreReportedDuringBacklog(t *testing.T) {
+	forward(t, func(w *forwarding) {
+		for range 10 {
+			time.Sleep(time.Second)
+			if !w.f.Touch(9, 4000) {
+				w.t.Fatal("the session is not confirmed")
+			}
+			w.zxid++
+			w.l.send(quorum.TypeInform, w.zxid, created(w.zxid, "/a"))
+			if got := w.receive(); got != (forwarded{9, 4000}) {
+				w.t.Fatalf("the report has the session and timeout %v", got)
+			}
+		}
+	})
 }

@@ -37,13 +37,15 @@ type link struct {
 
 	mu sync.Mutex
 	// sessions are those that the ZooKeeper's leader expects from this member. active are those whose clients
-	// have sent something since the last ping, with their timeouts.
+	// have sent something since the last report, with their timeouts.
 	sessions map[int64]numbering
 	active   map[int64]int32
 	usedAt   time.Time
 	// heardAt is when the ZooKeeper has last sent something. liveUntil is when each session expires without a touch.
 	heardAt   time.Time
 	liveUntil map[int64]time.Time
+	// reportedAt is when the ZooKeeper has last got the active sessions.
+	reportedAt time.Time
 	// shown is the zxid of the copy at the last ping. stuckSince is when it has fallen behind and stopped, or zero.
 	shown      int64
 	stuckSince time.Time
@@ -195,7 +197,7 @@ func revalidatePacket(session int64, timeoutMS int32) *quorum.Packet {
 }
 
 // touch reports whether the session is certain to live until its client has had time to connect elsewhere. The
-// ZooKeeper has the touches up to its last ping, and clients ping at each third of their timeout. A session that is
+// ZooKeeper has the touches up to the last report, and clients ping at each third of their timeout. A session that is
 // shorter than the ZooKeeper would allow is confirmed until a ping is overdue.
 func (l *link) touch(session int64, timeoutMS int32) bool {
 	l.mu.Lock()
@@ -264,7 +266,10 @@ func (l *link) take(e *quorum.Event) error {
 	l.heardAt = time.Now()
 	switch e.Type {
 	case quorum.TypeInform:
-		return l.takeTransaction(e.Data)
+		if err := l.takeTransaction(e.Data); err != nil || len(l.active) == 0 || time.Since(l.reportedAt) < reportInterval {
+			return err
+		}
+		return l.reportActive(l.zxid)
 	case quorum.TypeRevalidate:
 		if len(l.revalidations) == 0 || len(e.Data) < 9 {
 			return io.ErrUnexpectedEOF
@@ -291,20 +296,31 @@ func (l *link) take(e *quorum.Event) error {
 		return l.source.ReadSnapshot(io.Discard)
 	case quorum.TypeUpToDate: // The leader shows its clients this zxid, even if it has named an older one.
 		l.zxid = max(l.zxid, l.source.Epoch<<32)
+		l.reportedAt = l.heardAt
 	case quorum.TypePing:
 		l.firstPing = cmp.Or(l.firstPing, l.heardAt)
 		l.pingInterval, l.pings = l.heardAt.Sub(l.firstPing)/time.Duration(max(l.pings, 1)), l.pings+1
-		active := make([]quorum.ActiveSession, 0, len(l.active))
-		for id, timeout := range l.active { // in any order
-			active = append(active, quorum.ActiveSession{ID: id, TimeoutMS: timeout})
-		}
-		clear(l.active)
 		if len(l.sessions) == 0 && time.Since(l.usedAt) > idleMax {
 			return errIdle
 		}
-		return l.source.AnswerPing(e.Zxid, active)
+		return l.reportActive(e.Zxid)
 	}
 	return nil
+}
+
+// reportInterval is the time between two reports while transactions arrive. A ping can wait behind them for longer than
+// a session lasts, and the leader also takes answers that it has not asked for (LearnerHandler.run).
+const reportInterval = 250 * time.Millisecond
+
+// reportActive renews the active sessions at the ZooKeeper.
+func (l *link) reportActive(zxid int64) error {
+	active := make([]quorum.ActiveSession, 0, len(l.active))
+	for id, timeout := range l.active { // in any order
+		active = append(active, quorum.ActiveSession{ID: id, TimeoutMS: timeout})
+	}
+	clear(l.active)
+	l.reportedAt = time.Now()
+	return l.source.AnswerPing(zxid, active)
 }
 
 // takeTransaction notes the outcome of a request that was sent here, and the end of sessions.
