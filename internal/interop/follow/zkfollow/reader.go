@@ -103,6 +103,10 @@ func (r *reader) run(ctx context.Context) (end error) {
 // barrierInterval is the time between two barriers. The last one before an end may be barrierAgeMax old.
 const barrierInterval, barrierAgeMax = 250 * time.Millisecond, 2 * time.Second
 
+// barrierWaitMax is how long a barrier may be without an answer at the end. The network may have lost transactions in
+// that time, and a closed socket does not send them again. The limit leaves a JVM the time to exit.
+const barrierWaitMax = 500 * time.Millisecond
+
 // passBarrier notes how far the stream is behind, and reports whether an event has no other use. A barrier asks for a
 // session that does not exist. The answer comes behind all committed transactions. A sync would need a majority.
 func (r *reader) passBarrier(event quorum.PacketType) bool {
@@ -121,7 +125,7 @@ func (r *reader) passBarrier(event quorum.PacketType) bool {
 // slow observer, discards what it has not sent yet (LearnerHandler.shutdown).
 func (r *reader) isWhole(end error) bool {
 	_, isLeader := r.source.(*quorum.Observer)
-	return isClosed(end) && (!isLeader || time.Since(r.completeAt) < barrierAgeMax)
+	return isClosed(end) && (!isLeader || time.Since(r.completeAt) < barrierAgeMax && time.Since(r.askedAt) < barrierWaitMax)
 }
 
 func isClosed(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) }
