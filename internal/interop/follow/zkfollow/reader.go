@@ -104,7 +104,7 @@ func (r *reader) run(ctx context.Context) (end error) {
 const barrierInterval, barrierAgeMax = 250 * time.Millisecond, 2 * time.Second
 
 // barrierWaitMax is how long a barrier may be without an answer at the end. The network may have lost transactions in
-// that time, and a closed socket does not send them again. The limit leaves a JVM the time to exit.
+// that time, and a closed socket does not send them again. The limit leaves a small JVM the time to exit.
 const barrierWaitMax = 500 * time.Millisecond
 
 // passBarrier notes how far the stream is behind, and reports whether an event has no other use. A barrier asks for a
@@ -123,9 +123,12 @@ func (r *reader) passBarrier(event quorum.PacketType) bool {
 
 // isWhole reports whether the stream has just ended with all that the leader had. A leader that stops, or that drops a
 // slow observer, discards what it has not sent yet (LearnerHandler.shutdown).
-func (r *reader) isWhole(end error) bool {
+//
+// A leader closes the connection itself when its followers stop. The only voter falls silent first, while the system
+// frees its memory.
+func (r *reader) isWhole(end error, isOnlyVoter bool) bool {
 	_, isLeader := r.source.(*quorum.Observer)
-	return isClosed(end) && (!isLeader || time.Since(r.completeAt) < barrierAgeMax && time.Since(r.askedAt) < barrierWaitMax)
+	return isClosed(end) && (!isLeader || time.Since(r.completeAt) < barrierAgeMax && (isOnlyVoter || time.Since(r.askedAt) < barrierWaitMax))
 }
 
 func isClosed(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) }

@@ -13,18 +13,29 @@ import (
 
 // A leader that closes the connection during a network cut may have transactions that never arrive.
 func TestEndAfterUnansweredBarrier(t *testing.T) {
-	for silence, want := range map[time.Duration]error{350 * time.Millisecond: nil, 600 * time.Millisecond: errMissedEnd} {
+	const one, two = "server.1=zk1:2888:3888", "server.1=zk1:2888:3888\nserver.2=zk2:2888:3888"
+	for _, c := range []struct {
+		servers string
+		silence time.Duration
+		want    error
+	}{
+		{two, 350 * time.Millisecond, nil},
+		{two, 600 * time.Millisecond, errMissedEnd},
+		{one, time.Second, nil},
+	} {
 		following(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
 			l := s.accept(0)
 			l.snapshot(1<<32+5, "/a")
-			l.join(1<<32 + 5)
+			l.send(quorum.TypeNewLeader, 1<<32, []byte(c.servers))
+			l.skip(4 + 8 + 4 + 4)
+			l.ping(1<<32 + 5)
 			l.send(quorum.TypeUpToDate, -1, nil)
 			s.conns <- nil // no more connections
-			time.Sleep(barrierInterval + silence)
+			time.Sleep(barrierInterval + c.silence)
 			_ = l.Close()
 			synctest.Wait()
-			if err := f.Cutover.Do(t.Context(), follow.Finish, nil); fmt.Sprint(err) != fmt.Sprint(want) {
-				t.Errorf("after a silence of %v, the cutover returns %v", silence, err)
+			if err := f.Cutover.Do(t.Context(), follow.Finish, nil); fmt.Sprint(err) != fmt.Sprint(c.want) {
+				t.Errorf("%+v: the cutover returns %v", c, err)
 			}
 		})
 	}

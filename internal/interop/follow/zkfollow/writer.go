@@ -48,7 +48,7 @@ func (w *writer) runUntilEnd(ctx context.Context) error {
 	reading.Go(func() {
 		err := w.reader.run(ctx)
 		w.f.proposed.Store(w.reader.pinged)
-		isWhole.Store(w.reader.isWhole(err))
+		isWhole.Store(w.reader.isWhole(err, len(voters(w.f.o.listed())) == 1))
 		w.waiting.End(err)
 	})
 	defer w.reader.dropSnapshot()
