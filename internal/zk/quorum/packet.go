@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"syscall"
 
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
@@ -79,9 +80,12 @@ func (p *Packet) Append(b []byte) []byte {
 
 // readPacket reads the next packet. A packet does not begin with its length, so it is read field by field.
 func readPacket(in *bufio.Reader) (Packet, error) {
+	if _, err := in.Peek(1); err != nil {
+		return Packet{}, err
+	}
 	var head [4 + 8]byte
 	if _, err := io.ReadFull(in, head[:]); err != nil {
-		return Packet{}, err
+		return Packet{}, noEOF(err)
 	}
 	p := Packet{Type: PacketType(binary.BigEndian.Uint32(head[:])), Zxid: int64(binary.BigEndian.Uint64(head[4:]))}
 	var err error
@@ -135,9 +139,9 @@ func readBuffer(in *bufio.Reader, lengthMax int32) ([]byte, error) {
 	return b.Bytes(), noEOF(err)
 }
 
-// noEOF returns the error for a connection that ended within a packet.
+// noEOF returns the error for a connection that ended within a packet. That must not pass for a complete stream.
 func noEOF(err error) error {
-	if errors.Is(err, io.EOF) {
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
 		return io.ErrUnexpectedEOF
 	}
 	return err
