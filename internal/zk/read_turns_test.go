@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
+	"testing/synctest"
 
 	"github.com/okapi-kv/okapi/internal/support/budget"
 	"github.com/okapi-kv/okapi/internal/support/fair"
@@ -24,6 +25,8 @@ func TestOnlyLongListsWaitForATurn(t *testing.T) {
 			shared.Lists.BeginLarge(fair.Flow{})
 		}
 		c.want(jute.CodeOK, jute.OpGetChildren, get("/"))
+		// The writer may not have handled its last wake-up. It would then wait for conn.mu, and synctest.Wait for it.
+		synctest.Wait()
 		c.send(jute.OpMultiRead, multi(op(jute.OpGetChildren), get("/long"), op(jute.OpGetChildren), get("/other"))) // One turn serves both.
 		c.wantNothing()
 		shared.Lists.EndLarge()
