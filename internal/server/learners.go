@@ -34,7 +34,7 @@ func (m *member) makeLearners() {
 	m.learners = learners.New(learners.Options{
 		Quorum: m.Ports.Observers, Elections: m.Ports.Elections, Number: func() int64 { return memberNumberOffset + int64(m.upkeep.Self().Number) },
 		Member: observedMember{m.replica}, Publisher: observedStore{m.replica.Store()}, Propose: m.follower.Propose, Log: m.Log,
-		Diverged: m.zooKeeperRecords.Rejection, Admission: m.follower,
+		Diverged: m.zooKeeperRecords.Rejection, Admission: m.follower, AnySASLUser: m.Config.ZooKeeperAnySASLUser,
 		Translate: zk.TranslateForwarded, ErrorCode: zk.ErrorCode, Password: zkfile.SessionPassword, Dial: dialWithin(dialTimeout),
 	})
 }

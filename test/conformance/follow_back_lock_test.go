@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"regexp"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -13,6 +14,18 @@ import (
 
 // An old server follows okapi's leader, which falls silent. A client there keeps its lock until it is disconnected.
 func TestFollowBackWithSilentLeader(t *testing.T) {
+	holdLockAtOldServer(t, func(leader *harness.Member, _ *cable) func() {
+		leader.Signal(syscall.SIGSTOP)
+		return func() { leader.Signal(syscall.SIGCONT) }
+	})
+}
+
+// So it does if the leader keeps its quorum, and only the old server is cut off.
+func TestFollowBackWithCutServer(t *testing.T) {
+	holdLockAtOldServer(t, func(_ *harness.Member, link *cable) func() { return link.cut() })
+}
+
+func holdLockAtOldServer(t *testing.T, fault func(leader *harness.Member, link *cable) (heal func())) {
 	old := startEnsemble(t, 1)
 	o := trial{Cluster: harness.NewCluster(t, tools, 3, "--follow-zookeeper", old.Members[0].Peer), t: t}
 	for _, m := range o.Members {
@@ -20,7 +33,10 @@ func TestFollowBackWithSilentLeader(t *testing.T) {
 	}
 	o.Start()
 	o.await("belong to this cluster now", "follow finish")
-	observeOkapi(t, stopServers(t, old), serverLines(t, old), o.run("follow back").Out)
+	var link cable
+	quorumPorts := regexp.MustCompile(`=[\d.]+:\d+`)
+	lines := quorumPorts.ReplaceAllStringFunc(o.run("follow back").Out, func(port string) string { return "=" + link.to(t, port[1:]) })
+	observeOkapi(t, stopServers(t, old), serverLines(t, old), lines)
 	harness.Configure(old.Members[0], "tickTime=2000", "syncLimit=8")
 	old.Start()
 	o.await("has everything", "follow status")
@@ -39,8 +55,7 @@ func TestFollowBackWithSilentLeader(t *testing.T) {
 	leader := o.Leader()
 	_, _, released, err := connectZK(t, o.Others(leader)[0].ZooKeeper).GetW("/lock")
 	succeed(t, err)
-	leader.Signal(syscall.SIGSTOP)
-	defer leader.Signal(syscall.SIGCONT)
+	defer fault(leader, &link)()
 	select {
 	case <-told:
 	case e := <-released:

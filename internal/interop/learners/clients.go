@@ -26,12 +26,31 @@ func (l *learner) attach(id int64, timeoutMS int32) error {
 		attached, is := r.Body.(*state.SessionResult)
 		if is {
 			l.mu.Lock()
-			l.sessions[id] = &session{generation: attached.Generation}
+			l.sessions[id] = &session{generation: attached.Generation, activeAt: time.Now()}
 			l.mu.Unlock()
 		}
 		// When the ZooKeeper goes on alone, its sessions stay as they are.
 		l.reply(revalidated(id, is || r.Code == state.FollowsZooKeeper))
 	})
+}
+
+// touchReported renews the sessions that the observer lists in its answer to a ping.
+func (l *learner) touchReported(r *jute.Reader) {
+	const activeBytes = 8 + 4
+	var active []int64
+	for r.Remaining() >= activeBytes {
+		id := r.Int64()
+		l.s.o.Member.Touch(id, r.Int32())
+		active = append(active, id)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.reportedAt = time.Now()
+	for _, id := range active {
+		if one := l.sessions[id]; one != nil {
+			one.activeAt = l.reportedAt
+		}
+	}
 }
 
 // submit proposes a command. done is called with its result. If it gets none, the connection ends, because the observer
@@ -71,10 +90,7 @@ func (l *learner) request(r *jute.Reader, p *quorum.Packet) error {
 	case jute.OpCreateSession:
 		return l.open(id, cxid, r.Int32())
 	}
-	caller := command.Caller{Protocol: command.ZooKeeper, Session: id, Remote: l.address}
-	for _, one := range p.Identities {
-		caller.Identities = append(caller.Identities, command.Identity{Scheme: one.Scheme, ID: one.ID})
-	}
+	caller := command.Caller{Protocol: command.ZooKeeper, Session: id, Remote: l.address, Identities: l.s.identities(p.Identities)}
 	cmd, one := l.s.translate(op, record)
 	one.cxid = cxid
 	l.mu.Lock()
@@ -95,6 +111,19 @@ func (l *learner) request(r *jute.Reader, p *quorum.Packet) error {
 	l.mu.Unlock()
 	l.s.requests.put(requestKey{id, caller.Generation, caller.Sequence}, one)
 	return l.submit(caller, cmd, func(state.Result) {})
+}
+
+// identities returns those of a client of an observer. ZooKeeper applies letAnySaslUserDoX at the leader.
+func (s *Server) identities(proven []quorum.Identity) (all []command.Identity) {
+	hasSASL := false
+	for _, one := range proven {
+		all = append(all, command.Identity{Scheme: one.Scheme, ID: one.ID})
+		hasSASL = hasSASL || one.Scheme == "sasl"
+	}
+	if hasSASL && s.o.AnySASLUser != "" {
+		all = append(all, command.Identity{Scheme: command.SchemeAnySASL, ID: s.o.AnySASLUser})
+	}
+	return all
 }
 
 // localLocked numbers the requests of all local sessions of the observer (localSessionsEnabled), as the session 0. Only
@@ -132,7 +161,7 @@ func (s *Server) translate(op jute.OpCode, record []byte) (command.Command, *req
 // open opens a session whose id the observer has chosen.
 func (l *learner) open(id int64, cxid, timeoutMS int32) error {
 	l.mu.Lock()
-	l.sessions[id] = &session{generation: 1}
+	l.sessions[id] = &session{generation: 1, activeAt: time.Now()}
 	l.mu.Unlock()
 	l.s.requests.put(requestKey{session: id}, &request{cxid: cxid})
 	open := &command.OpenSession{ID: id, Password: l.s.o.Password(id), Timeout: timeoutMS}

@@ -10,7 +10,8 @@ import (
 )
 
 // An observer of a silent leader answers its clients' pings for syncLimit ticks. ZooKeeper elects no sooner than that,
-// but okapi does. Its new leader would end sessions whose clients still count on their locks.
+// but okapi does. Its new leader would end sessions whose clients still count on their locks. So would a leader that is
+// cut off from all observers, where that of a ZooKeeper would lose its quorum.
 
 // graceMax is how long a new leader waits for such observers: twice the usual syncLimit.
 const graceMax = 20 * time.Second
@@ -50,4 +51,34 @@ func (s *Server) missesObserver() bool {
 	return slices.ContainsFunc(s.o.Admission.Open(), func(id int64) bool {
 		return !slices.ContainsFunc(here, func(o Status) bool { return o.ID == id })
 	})
+}
+
+// runGrace keeps the sessions of an observer alive while its reports are overdue. silenceMax limits that.
+func (l *learner) runGrace(ctx context.Context) {
+	for wait.Sleep(ctx, pingInterval) {
+		sessions, reportedAt := l.unreported()
+		for id, one := range sessions { // in any order
+			var known state.Session
+			l.s.o.Member.Read(func(v state.View) { known, _ = v.Session(id) })
+			// Without this, an observer that often pauses would keep the session of a dead client forever.
+			wasAlive := reportedAt.Sub(one.activeAt).Milliseconds() < int64(known.TimeoutMS)
+			if wasAlive && known.Generation == one.generation {
+				l.s.o.Member.Touch(id, known.TimeoutMS)
+			}
+		}
+	}
+}
+
+// unreported returns the sessions of the observer if its report is overdue, and the time of the last one.
+func (l *learner) unreported() (sessions map[int64]session, reportedAt time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Since(l.reportedAt) < 2*pingInterval {
+		return nil, l.reportedAt
+	}
+	sessions = make(map[int64]session, len(l.sessions))
+	for id, one := range l.sessions { // in any order
+		sessions[id] = *one
+	}
+	return sessions, l.reportedAt
 }

@@ -45,6 +45,8 @@ type learner struct {
 	mu sync.Mutex
 	// sessions are those whose clients are connected with the observer.
 	sessions map[int64]*session
+	// reportedAt is when the observer has last reported its active sessions.
+	reportedAt time.Time
 	// ended has the sessions of the observer that have ended lately, with the time.
 	ended map[int64]time.Time
 	// replies are packets that wait to be sent.
@@ -58,7 +60,11 @@ type learner struct {
 }
 
 // session is a session whose client is connected with an observer. Its commands are numbered.
-type session struct{ generation, sequence uint64 }
+type session struct {
+	generation, sequence uint64
+	// activeAt is when the observer has last opened, attached or reported it.
+	activeAt time.Time
+}
 
 // syncAt are syncs that can be answered when the observer has everything up to a zxid.
 type syncAt struct {
@@ -189,6 +195,7 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 	var sending sync.WaitGroup
 	sending.Go(func() { l.runSender(ctx, level) })
 	sending.Go(func() { l.runSyncs(ctx) })
+	sending.Go(func() { l.runGrace(ctx) })
 	defer sending.Wait()
 	defer stop()
 	for {
@@ -412,10 +419,7 @@ func (l *learner) take(p *quorum.Packet) error {
 	r.Reset(p.Data)
 	switch p.Type {
 	case quorum.TypePing:
-		const activeBytes = 8 + 4
-		for r.Remaining() >= activeBytes {
-			l.s.o.Member.Touch(r.Int64(), r.Int32())
-		}
+		l.touchReported(r)
 		l.has.Store(p.Zxid)
 	case quorum.TypeRevalidate:
 		id, timeout := r.Int64(), r.Int32()

@@ -67,6 +67,8 @@ type Options struct {
 	// Diverged returns an error if the old servers have writes that this cluster lacks. A snapshot would replace these.
 	Diverged  func() error
 	Admission Admission
+	// AnySASLUser is a user whose access all SASL clients get. Empty for none.
+	AnySASLUser string
 	// Translate returns the command for a write of ZooKeeper's protocol; nil if it is none.
 	Translate func(op jute.OpCode, record []byte) command.Command
 	// ErrorCode returns the number that a client gets for a refusal.

@@ -167,7 +167,7 @@ func leading(t *testing.T, play func(t *testing.T, b *bench)) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &bench{alone: newAlone(), quorum: newPipes(), elections: newPipes(), called: make(chan net.Conn, 1)}
 		b.s = New(Options{
-			Diverged: func() error { return nil }, Admission: admitAll{},
+			Diverged: func() error { return nil }, Admission: admitAll{}, AnySASLUser: "shared",
 			Quorum: b.quorum, Elections: b.elections, Number: func() int64 { return 1001 }, Member: b.alone, Publisher: b.alone, Log: slog.New(slog.DiscardHandler),
 			Translate: zk.TranslateForwarded, ErrorCode: zk.ErrorCode, Password: zkfile.SessionPassword,
 			Propose: func(_ context.Context, c *command.Follow) error {
@@ -360,7 +360,6 @@ func TestObserverGetsEverything(t *testing.T) {
 	})
 }
 
-// TestRefusalIsNeverFirst: see errRepeatedZxid.
 // An observer that reads a backlog gets pings in between. None has a zxid that it lacks.
 func TestPingsWithinBacklog(t *testing.T) {
 	leading(t, func(t *testing.T, b *bench) {
@@ -378,6 +377,7 @@ func TestPingsWithinBacklog(t *testing.T) {
 	})
 }
 
+// TestRefusalIsNeverFirst: see errRepeatedZxid.
 func TestRefusalIsNeverFirst(t *testing.T) {
 	leading(t, func(t *testing.T, b *bench) {
 		b.must(command.Caller{}, create("/a", 0))
