@@ -29,8 +29,9 @@ func (m *member) makeEtcdFollower() error {
 		m.Log.Warn("this member checks clients differently from its source", "difference", warning)
 	}
 	o := etcdfollow.Options{Source: source, Folder: m.Directory.Path, Free: m.freeBytes, Member: followedMember{newEtcdReplica(m)}, Log: m.Log}
-	m.etcdRecords = follow.NewRecords(o.Member, command.SourceEtcd, m.Identity.MemberID, follow.Flags{Servers: source.URLs, ReadOnly: m.Config.FollowReadOnly})
-	o.Records, o.KeepsLogins = m.etcdRecords, m.Config.RootPassword != ""
+	flags := follow.Flags{Servers: source.URLs, ReadOnly: m.Config.FollowReadOnly, KeepsLogins: m.Config.RootPassword != ""}
+	m.etcdRecords = follow.NewRecords(o.Member, command.SourceEtcd, m.Identity.MemberID, flags)
+	o.Records = m.etcdRecords
 	m.etcdFollower, m.etcdForwarder = etcdfollow.New(o), etcdfollow.NewForwarder(o)
 	return err
 }

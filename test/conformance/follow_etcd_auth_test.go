@@ -153,7 +153,7 @@ func TestFollowEtcdKeepsLateRootPassword(t *testing.T) {
 	awaitEtcdctl(t, o.Members[0], "copied", "--user root:theirs get c")
 }
 
-// With --root-password, requests work right after auth enable at the etcd, and auth disable there lets no stranger in.
+// With --root-password, auth disable at the etcd lets no stranger in.
 func TestFollowEtcdKeepsLoginsAfterDisable(t *testing.T) {
 	const root = "--user root:secret "
 	etcd := startEtcdWith(t)
@@ -171,6 +171,28 @@ func TestFollowEtcdKeepsLoginsAfterDisable(t *testing.T) {
 	runEtcdctl(t, etcd, "put a later")
 	awaitEtcdctl(t, at, "later", root+"get a")
 	if answer := tools.RunEtcdctl(t, at, "", "get", "a"); !answer.Failed() {
+		t.Errorf("a client without a login: %v", answer)
+	}
+}
+
+// The flag on one member is enough, whichever leads.
+func TestFollowEtcdKeepsLoginsOfAnotherMember(t *testing.T) {
+	const root = "--user root:secret "
+	etcd := startEtcdWith(t)
+	runEtcdctl(t, etcd, "user add root:secret", "user grant-role root root", "auth enable")
+	o := trial{Cluster: harness.NewCluster(t, tools, 3, "--follow-etcd", etcd.Client, "--follow-etcd-user", "root:secret"), t: t, login: root}
+	strict, others := o.Members[2], o.Members[:2]
+	harness.Set(strict, "--root-password", "secret")
+	o.Start()
+	o.await("equal at", "follow status")
+	o.run("member move-leader " + strict.Name) // It stores its flags before it follows.
+	awaitEtcdctl(t, strict, "OK", root+"put a 2")
+	o.Terminate()
+	runEtcdctl(t, etcd, root+"auth disable", "put a later")
+	o.Members = others
+	o.Start()
+	awaitEtcdctl(t, others[0], "later", root+"get a")
+	if answer := tools.RunEtcdctl(t, others[0], "", "get", "a"); !answer.Failed() {
 		t.Errorf("a client without a login: %v", answer)
 	}
 }

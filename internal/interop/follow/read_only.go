@@ -46,10 +46,14 @@ func (s *Records) TrialAdvice() (advice string) {
 // ownFlags returns the flags that count for this member. A copy keeps following after a start that names no source,
 // so the trial goes on too. Otherwise "okapi serve" in a forgotten directory would forward writes to production.
 func (s *Records) ownFlags(v state.View, r *Record) Flags {
+	own := s.Own
 	if last := r.Flags[s.self]; last.ReadOnly && len(last.Servers) > 0 && len(s.Own.Servers) == 0 && s.isCopy(v) {
-		return last
+		own.Servers, own.ReadOnly = last.Servers, true
 	}
-	return s.Own
+	if len(own.Servers) == 0 && len(v.FollowedEtcd().Servers) == 0 { // A cluster without a source needs no Record.
+		own.KeepsLogins = false
+	}
+	return own
 }
 
 func (s *Records) isCopy(v state.View) bool {

@@ -116,6 +116,12 @@ func (r *Record) MayLackUpTo() int64 { return max(r.Unlogged.Zxid, r.WentBackFro
 type Flags struct {
 	Servers  []string `json:"servers,omitempty"`
 	ReadOnly bool     `json:"read_only,omitempty"`
+	// KeepsLogins keeps authentication on here when the etcd turns it off.
+	KeepsLogins bool `json:"keeps_logins,omitempty"`
+}
+
+func (f Flags) equal(other Flags) bool {
+	return slices.Equal(f.Servers, other.Servers) && f.ReadOnly == other.ReadOnly && f.KeepsLogins == other.KeepsLogins
 }
 
 // recordTimeout limits one change of a Record.
@@ -202,6 +208,7 @@ func (s *Records) flagsIn(v state.View) Flags {
 		if len(all.Servers) == 0 && m.ID != s.self {
 			all.Servers = r.Flags[m.ID].Servers
 		}
+		all.KeepsLogins = all.KeepsLogins || r.Flags[m.ID].KeepsLogins && m.ID != s.self
 	}
 	for id, other := range r.Flags { // in any order
 		all.ReadOnly = all.ReadOnly || other.ReadOnly && id != s.self
@@ -241,7 +248,7 @@ func (s *Records) Publish(ctx context.Context) error {
 		known, own = r.Flags[s.self], s.ownFlags(v, &r)
 		moves = s.local.Text != "" && v.Level() >= command.LevelSourceNotes && json.Unmarshal([]byte(s.local.Text), &kept) == nil
 	})
-	if !moves && known.ReadOnly == own.ReadOnly && slices.Equal(known.Servers, own.Servers) {
+	if !moves && known.equal(own) {
 		return nil
 	}
 	err := s.Update(ctx, func(v state.View, r *Record) error {

@@ -33,8 +33,6 @@ type Options struct {
 	Member  follow.Member
 	Records *follow.Records
 	Log     *slog.Logger
-	// KeepsLogins keeps authentication on here when the etcd turns it off.
-	KeepsLogins bool
 }
 
 // servers returns where the etcd is.

@@ -208,7 +208,7 @@ func (f *Follower) setUsers(ctx context.Context, there *state.Auth) error {
 	if err := f.o.Records.Set(ctx, func(r *follow.Record) { r.UsersCopies++ }); err != nil {
 		return err
 	}
-	if !there.Enabled && (f.hasOwnLogins() || f.o.KeepsLogins && usersOf(f.o.Member).Enabled) {
+	if !there.Enabled && (f.hasOwnLogins() || f.o.Records.Flags().KeepsLogins && usersOf(f.o.Member).Enabled) {
 		there.Revision = follow.UsersRevisionFirst
 	}
 	if there.Revision > follow.UsersRevisionFirst {
