@@ -61,6 +61,18 @@ func TestFollowEtcdEndsStalledWatches(t *testing.T) {
 
 // A renewal turns to another server if the first one falls silent.
 func TestFollowEtcdRenewsBesideSilentServer(t *testing.T) {
+	renewAtSilentServer(t, func(silent *harness.Member) { t.Cleanup(func() { silent.Signal(syscall.SIGCONT) }) })
+}
+
+// So it does if that server dies with the request.
+func TestFollowEtcdRepeatsLostRenewal(t *testing.T) {
+	renewAtSilentServer(t, func(silent *harness.Member) {
+		wait.Sleep(t.Context(), 300*time.Millisecond) // okapi sends the renewal. A stopped server cannot report that.
+		silent.Kill()
+	})
+}
+
+func renewAtSilentServer(t *testing.T, meanwhile func(silent *harness.Member)) {
 	etcds, _ := newEtcds(t)
 	leader := etcdLeader(t, etcds)
 	silent := (&harness.Cluster{Members: etcds}).Others(leader)[0]
@@ -71,8 +83,8 @@ func TestFollowEtcdRenewsBesideSilentServer(t *testing.T) {
 	stream, err := clientv3.RetryLeaseClient(client).LeaseKeepAlive(t.Context()) // KeepAliveOnce would hide a failure.
 	succeed(t, err)
 	silent.Signal(syscall.SIGSTOP)
-	defer silent.Signal(syscall.SIGCONT)
 	succeed(t, stream.Send(&pb.LeaseKeepAliveRequest{ID: int64(lease.ID)}))
+	meanwhile(silent)
 	if r, err := stream.Recv(); r.GetTTL() != 600 {
 		t.Errorf("got %v, %v", r, err)
 	}

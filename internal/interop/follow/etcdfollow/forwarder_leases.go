@@ -14,6 +14,19 @@ import (
 
 // KeepAlive renews leases at the etcd. kept[i] tells whether there is a lease ids[i].
 func (f *Forwarder) KeepAlive(ctx context.Context, caller command.Caller, ids []int64) (kept []bool, err error) {
+	if kept, err = f.renew(ctx, caller, ids); errors.Is(err, errRenewalLost) && ctx.Err() == nil { // Unlike a write, it is safe to repeat.
+		kept, err = f.renew(ctx, caller, ids)
+	}
+	if errors.Is(err, errRenewalLost) {
+		return nil, command.NoLeader
+	}
+	return kept, err
+}
+
+// errRenewalLost says that a renewal was sent in vain. The next connection may lead to another server.
+var errRenewalLost = errors.New("the etcd has not answered a renewal")
+
+func (f *Forwarder) renew(ctx context.Context, caller command.Caller, ids []int64) (kept []bool, err error) {
 	source, err := f.connectToWrite(ctx)
 	if errors.Is(err, follow.ErrTrial) {
 		return nil, err
@@ -27,12 +40,9 @@ func (f *Forwarder) KeepAlive(ctx context.Context, caller command.Caller, ids []
 		return nil, command.Denied
 	}
 	ttls, err := f.renewAt(ctx, source, ids)
-	if err != nil && source.inUse.Err() != nil && ctx.Err() == nil {
-		return f.KeepAlive(ctx, caller, ids)
-	}
 	if err != nil {
 		f.failed(ctx, source)
-		return nil, command.NoLeader
+		return nil, errRenewalLost
 	}
 	kept = make([]bool, len(ids))
 	for i, ttl := range ttls {
@@ -75,12 +85,14 @@ func (f *Forwarder) maybeFailOver(ctx context.Context) {
 	if err != nil {
 		return // The requests report their own failures.
 	}
-	if next.server != slow.server {
-		defer slow.giveUp()
+	if next.server == slow.server {
+		next.close()
+		return
 	}
+	defer slow.giveUp()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if next.server == slow.server || f.source != slow {
+	if f.source != slow {
 		next.close()
 		return
 	}
