@@ -127,8 +127,11 @@ func (r *reader) passBarrier(event quorum.PacketType) bool {
 // A leader closes the connection itself when its followers stop. The only voter falls silent first, while the system
 // frees its memory.
 func (r *reader) isWhole(end error, isOnlyVoter bool) bool {
-	_, isLeader := r.source.(*quorum.Observer)
-	return isClosed(end) && (!isLeader || time.Since(r.completeAt) < barrierAgeMax && (isOnlyVoter || time.Since(r.askedAt) < barrierWaitMax))
+	if _, isLeader := r.source.(*quorum.Observer); !isLeader {
+		return isClosed(end)
+	}
+	wasAnswering := isOnlyVoter || time.Since(r.askedAt) < barrierWaitMax
+	return isClosed(end) && time.Since(r.completeAt) < barrierAgeMax && wasAnswering
 }
 
 func isClosed(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) }

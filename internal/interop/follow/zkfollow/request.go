@@ -57,7 +57,7 @@ func (a *answer) result(v state.View) (r state.Result) {
 		return a.session(v, r, id)
 	}
 	if r.Code = codeOf(a.outcome.Error); r.Code != state.OK {
-		if multi, is := a.request.command.(*command.Multi); is {
+		if multi, is := a.request.command.(*command.Multi); is && len(multi.Ops) > 0 {
 			r.Body = failedMulti(len(multi.Ops), a.outcome.FailedAt, r.Code)
 		}
 		return r
