@@ -2,44 +2,21 @@ package health
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/support/version"
 )
 
 func checkFollowing(r *Report) (found []Finding) {
-	for i := range r.Members {
-		m := &r.Members[i]
-		if m.Status == nil || m.ID != r.Cluster.Leader || m.Status.Following == nil {
-			continue
+	var zooKeeper, etcd []Finding
+	r.answering(func(m *Member, s *api.MemberStatus) {
+		now := s.Following
+		if m.ID != r.Cluster.Leader || now == nil {
+			return
 		}
-		now := m.Status.Following
-		if now.Cutover != nil {
-			found = append(found, cutoverFinding("ZooKeeper", now.Cutover))
-		}
-		switch {
-		case now.ReplacedRuns:
-			found = append(found, newFinding(api.Critical, "OkapiReplacedZooKeeperRuns",
-				"The ZooKeeper that this cluster has replaced runs, and may have clients. Clients that write there write to old data.",
-				"Stop it, and make sure that nothing starts it again."))
-		case now.Cutover != nil: // It explains the rest.
-		case now.Rejected:
-			found = append(found, rejectedFinding("OkapiReplacedZooKeeperRuns", now.Phase, now.Problem))
-		case now.Unstopped:
-			found = append(found, newFinding(api.Warning, "",
-				"The ZooKeeper that this cluster has replaced still runs. okapi does not get what is written there.",
-				"Stop it, and make sure that nothing starts it again."))
-		case now.Problem != "":
-			found = append(found, newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the ZooKeeper that it follows: "+now.Problem,
-				"It tries again automatically. See "+version.Docs+"moving.md for what it needs."))
-		case now.Unlogged != "":
-			found = append(found, newFinding(api.Warning, "", "The ZooKeeper may have written to another directory, up to zxid "+now.Unlogged+".",
-				"Do not take over before okapi follow status says equal.", "okapi follow status"))
-		case now.Unreached != "":
-			found = append(found, newFinding(api.Warning, "", "No ZooKeeper with the files that okapi follows answers at "+now.Unreached+".",
-				"Check that address, and the ZooKeeper's dataDir."))
-		default:
-			found = append(found, checkFollowed("ZooKeeper", now.Phase, now.Server != "" && !now.CatchingUp, now.BehindMS)...)
+		if zooKeeper = checkFollowedZooKeeper(now); now.Etcd != nil {
+			etcd = checkFollowedEtcd(now.Etcd)
 		}
 		if now.NotEmpty || now.Etcd != nil && now.Etcd.NotEmpty {
 			found = append(found, newFinding(api.Warning, "", "A member is set to follow a source, but this cluster has data of its own. Writes stay in okapi.",
@@ -50,24 +27,53 @@ func checkFollowing(r *Report) (found []Finding) {
 				"Some znodes are not as they are in the ZooKeeper that okapi follows, since zxid "+now.Differs+".",
 				"Do not take over before okapi follow status says equal.", "okapi follow status"))
 		}
-		if now.Etcd != nil {
-			found = append(found, checkFollowedEtcd(now.Etcd)...)
-		}
+	})
+	// The members would only repeat a problem that the leader has with the same source.
+	return slices.Concat(zooKeeper, found, etcd, checkForwarding(r, len(zooKeeper) == 0, len(etcd) == 0), checkStoppedChecks(r))
+}
+
+func checkFollowedZooKeeper(now *api.Following) (found []Finding) {
+	if now.Cutover != nil {
+		found = append(found, cutoverFinding("ZooKeeper", now.Cutover))
 	}
-	if len(found) == 0 { // Otherwise each member would repeat the leader's problem.
-		found = checkForwarding(r)
+	switch {
+	case now.ReplacedRuns:
+		found = append(found, newFinding(api.Critical, "OkapiReplacedZooKeeperRuns",
+			"The ZooKeeper that this cluster has replaced runs, and may have clients. Clients that write there write to old data.",
+			"Stop it, and make sure that nothing starts it again."))
+	case now.Cutover != nil: // It explains the rest.
+	case now.Rejected:
+		found = append(found, rejectedFinding("OkapiReplacedZooKeeperRuns", now.Phase, now.Problem))
+	case now.Unstopped:
+		found = append(found, newFinding(api.Warning, "",
+			"The ZooKeeper that this cluster has replaced still runs. okapi does not get what is written there.",
+			"Stop it, and make sure that nothing starts it again."))
+	case now.Problem != "":
+		found = append(found, newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the ZooKeeper that it follows: "+now.Problem,
+			"It tries again automatically. See "+version.Docs+"moving.md for what it needs."))
+	case now.Unlogged != "":
+		found = append(found, newFinding(api.Warning, "", "The ZooKeeper may have written to another directory, up to zxid "+now.Unlogged+".",
+			"Do not take over before okapi follow status says equal.", "okapi follow status"))
+	case now.Unreached != "":
+		found = append(found, newFinding(api.Warning, "", "No ZooKeeper with the files that okapi follows answers at "+now.Unreached+".",
+			"Check that address, and the ZooKeeper's dataDir."))
+	default:
+		found = append(found, checkFollowed("ZooKeeper", now.Phase, now.Server != "" && !now.CatchingUp, now.BehindMS)...)
 	}
-	return append(found, checkStoppedChecks(r)...)
+	return found
 }
 
 // checkForwarding asks all members, because each has its own flags and its own connection to the source.
-func checkForwarding(r *Report) (found []Finding) {
+func checkForwarding(r *Report, toZooKeeper, toEtcd bool) (found []Finding) {
 	r.answering(func(m *Member, s *api.MemberStatus) {
 		if s.Following == nil {
 			return
 		}
-		problem := s.Following.ForwardProblem
-		if problem == "" && s.Following.Etcd != nil {
+		problem := ""
+		if toZooKeeper {
+			problem = s.Following.ForwardProblem
+		}
+		if toEtcd && problem == "" && s.Following.Etcd != nil {
 			problem = s.Following.Etcd.ForwardProblem
 		}
 		if problem != "" {
