@@ -9,12 +9,14 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
 // An old server follows okapi's leader, which falls silent. A client there keeps its lock until it is disconnected.
 func TestFollowBackWithSilentLeader(t *testing.T) {
-	holdLockAtOldServer(t, func(leader *harness.Member, _ *cable) func() {
+	holdLockAtOldServer(t, func(o trial, _ *cable) func() {
+		leader := o.Leader()
 		leader.Signal(syscall.SIGSTOP)
 		return func() { leader.Signal(syscall.SIGCONT) }
 	})
@@ -22,10 +24,20 @@ func TestFollowBackWithSilentLeader(t *testing.T) {
 
 // So it does if the leader keeps its quorum, and only the old server is cut off.
 func TestFollowBackWithCutServer(t *testing.T) {
-	holdLockAtOldServer(t, func(_ *harness.Member, link *cable) func() { return link.cut() })
+	holdLockAtOldServer(t, func(_ trial, link *cable) func() { return link.cut() })
 }
 
-func holdLockAtOldServer(t *testing.T, fault func(leader *harness.Member, link *cable) (heal func())) {
+// So it does if the leader ends the connection, which the old server cannot notice.
+func TestFollowBackWithCutServerAndNewLeader(t *testing.T) {
+	holdLockAtOldServer(t, func(o trial, link *cable) func() {
+		next, heal := o.Others(o.Leader())[0], link.cut()
+		o.run("member move-leader " + next.Name)
+		waittest.Until(t, "the leader has changed", func() bool { return o.Leader() == next })
+		return heal
+	})
+}
+
+func holdLockAtOldServer(t *testing.T, fault func(o trial, link *cable) (heal func())) {
 	old := startEnsemble(t, 1)
 	o := trial{Cluster: harness.NewCluster(t, tools, 3, "--follow-zookeeper", old.Members[0].Peer), t: t}
 	for _, m := range o.Members {
@@ -52,10 +64,9 @@ func holdLockAtOldServer(t *testing.T, fault func(leader *harness.Member, link *
 	defer holder.Close()
 	succeed(t, errorOf(holder.Create("/lock", nil, zk.FlagEphemeral, zk.WorldACL(zk.PermAll))))
 	holds.Store(true)
-	leader := o.Leader()
-	_, _, released, err := connectZK(t, o.Others(leader)[0].ZooKeeper).GetW("/lock")
+	_, _, released, err := connectZK(t, o.Others(o.Leader())[0].ZooKeeper).GetW("/lock")
 	succeed(t, err)
-	defer fault(leader, &link)()
+	defer fault(o, &link)()
 	select {
 	case <-told:
 	case e := <-released:

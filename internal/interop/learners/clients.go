@@ -61,7 +61,7 @@ func (l *learner) submit(caller command.Caller, cmd command.Command, done func(s
 	err := l.s.o.Member.Submit(caller, cmd, func(r state.Result, err error) {
 		l.pending.remove(size)
 		if err != nil || r.Code == state.SequenceGap {
-			_ = l.conn.Close() // The reader returns an error.
+			l.dismiss()
 			return
 		}
 		done(r)
@@ -189,7 +189,7 @@ func (l *learner) runSyncs(ctx context.Context) {
 		l.syncs = 0
 		l.mu.Unlock()
 		if err := l.s.o.Member.ReadIndex(ctx); err != nil {
-			_ = l.conn.Close() // The reader returns an error.
+			l.dismiss()
 			return
 		}
 		l.s.o.Member.Read(func(v state.View) { at.zxid = v.Zxid() })

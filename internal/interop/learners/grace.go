@@ -82,3 +82,12 @@ func (l *learner) unreported() (sessions map[int64]session, reportedAt time.Time
 	}
 	return sessions, l.reportedAt
 }
+
+// dismiss ends the connection. An observer that is cut off does not notice, and goes on answering its clients. So the
+// grace of this leader, or of the next, lasts until the observer has closed its end, or for silenceMax.
+func (l *learner) dismiss() {
+	if conn := l.conn; !l.isDismissed.Swap(true) {
+		_ = conn.CloseWrite() // The reader gets the error too.
+		time.AfterFunc(silenceMax, func() { _ = conn.Close() })
+	}
+}

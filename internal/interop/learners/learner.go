@@ -39,6 +39,8 @@ type learner struct {
 	// has is the zxid up to which the observer has said that it has everything.
 	has     atomic.Int64
 	pending pending
+	// isDismissed says that only the observer's end of the connection is still open.
+	isDismissed atomic.Bool
 	// wake gets a value when there may be something to send.
 	wake chan struct{}
 
@@ -200,7 +202,7 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 	defer stop()
 	for {
 		p, err := l.conn.Next()
-		if err == nil {
+		if err == nil && (p.Type == quorum.TypePing || !l.isDismissed.Load()) {
 			err = l.take(&p)
 		}
 		if err != nil {
@@ -281,7 +283,7 @@ func (l *learner) runSender(ctx context.Context, level uint64) {
 	for {
 		upTo, err := l.sendBatch()
 		if err != nil {
-			_ = l.conn.Close() // The reader returns an error.
+			l.dismiss()
 			return
 		}
 		select {
@@ -290,7 +292,7 @@ func (l *learner) runSender(ctx context.Context, level uint64) {
 		case <-l.wake:
 		case <-pings.C:
 			if epoch, _, err := l.s.leads(); err != nil || epoch != l.epoch || level != l.s.admissionLevel() {
-				_ = l.conn.Close() // The observer looks for the leader.
+				l.dismiss() // The observer looks for the leader.
 				return
 			}
 			if err := l.conn.Send(&quorum.Packet{Type: quorum.TypePing, Zxid: upTo}); err != nil {

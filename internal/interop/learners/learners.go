@@ -161,7 +161,9 @@ func (s *Server) Status() (all []Status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for l := range s.learners { // in any order
-		all = append(all, Status{ID: l.conn.ID, Address: l.address, Has: l.has.Load(), IsOld: l.conn.IsOld})
+		if !l.isDismissed.Load() {
+			all = append(all, Status{ID: l.conn.ID, Address: l.address, Has: l.has.Load(), IsOld: l.conn.IsOld})
+		}
 	}
 	return all
 }

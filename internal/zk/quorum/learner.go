@@ -94,5 +94,13 @@ func (l *Learner) Write(b []byte) (int, error) {
 	return l.conn.Write(b)
 }
 
+// CloseWrite tells the observer that the connection ends. Next goes on until the observer has closed it too.
+func (l *Learner) CloseWrite() error {
+	if half, is := l.conn.Conn.(interface{ CloseWrite() error }); is {
+		return half.CloseWrite()
+	}
+	return l.Close()
+}
+
 // Close ends the connection.
 func (l *Learner) Close() error { return l.conn.Close() }
