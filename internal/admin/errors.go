@@ -220,8 +220,10 @@ func refusedEdit(r state.Result, c *command.Edit) *problemError {
 		status, p.Error = http.StatusConflict, name+" has children: remove them too"
 	case state.NoChildrenForEphemerals:
 		status, p.Error = http.StatusConflict, "the parent of "+name+" is ephemeral, and cannot have children"
-	case state.PermissionDenied, state.NoAuth:
+	case state.PermissionDenied:
 		status, p.Error = http.StatusForbidden, "you may not change "+name
+	case state.NoAuth:
+		status, p.Error = http.StatusForbidden, "you may not change "+name+": an ACL at the ZooKeeper forbids it, so check --zookeeper-user"
 	case state.QuotaExceeded:
 		status, p.Error = http.StatusInsufficientStorage, name+" does not fit: a quota of znodes is used up"
 	case state.NoSpace:

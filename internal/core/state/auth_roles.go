@@ -39,8 +39,15 @@ func (m *Machine) authorize(c *command.Caller, req command.Command) Code {
 	return r.request(req)
 }
 
-// Authorize says whether the roles of a caller allow a command that another server will execute.
-func (v View) Authorize(c *command.Caller, req command.Command) Code { return v.authorizeRead(c, req) }
+// Authorize says whether the roles of a caller allow a command that another server will execute. An etcd does not
+// know the znodes of a lease, so their ACLs count too.
+func (v View) Authorize(c *command.Caller, req command.Command) Code {
+	code := v.authorizeRead(c, req)
+	if revoke, is := req.(*command.LeaseRevoke); is && code == OK {
+		return v.mayDeleteNodes(c, revoke.ID)
+	}
+	return code
+}
 
 // authorizeRead is authorize for a request that only reads.
 func (v View) authorizeRead(c *command.Caller, req command.Command) Code {

@@ -44,6 +44,24 @@ func (m *Machine) mayDeleteNodes(l *lease) Code {
 	return OK
 }
 
+// mayDeleteNodes is Machine.mayDeleteNodes for a reader. Znodes can go between its steps.
+func (v View) mayDeleteNodes(c *command.Caller, id int64) Code {
+	m, steps := v.latest(), v.stepper()
+	l := m.leases.grant(id)
+	if l == nil {
+		return OK
+	}
+	for path := range l.nodes { // in any order: one that is refused refuses all
+		if parent := m.node(ParentOf(path)); parent != nil {
+			if code := m.nodeAllows(c, parent.acl, command.PermDelete); code != OK {
+				return code
+			}
+		}
+		steps.step(0)
+	}
+	return OK
+}
+
 // expire ends a session or lease whose time is up. It is refused if the proposer knew an older state: in an earlier
 // term, or before the session was attached again.
 func (m *Machine) expire(c *command.Expire) (Code, any) {

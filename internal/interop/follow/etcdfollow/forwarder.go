@@ -223,6 +223,9 @@ func (f *Forwarder) Propose(ctx context.Context, caller command.Caller, c comman
 // forward sends c, which stands for the request of a client. The etcd sees only okapi's user, and permissions can
 // change while a request waits. So they are checked last.
 func (f *Forwarder) forward(ctx context.Context, caller *command.Caller, request, c command.Command) (r state.Result, err error) {
+	if err := f.syncLeases(ctx, caller, c); err != nil {
+		return r, err
+	}
 	var source *etcdSource
 	copied := f.o.followed().Revision
 	for pause := follow.CutoverPoll; ; {

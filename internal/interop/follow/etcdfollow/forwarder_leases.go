@@ -3,6 +3,7 @@ package etcdfollow
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -140,4 +141,29 @@ func (f *Forwarder) noteLease(c command.Command) {
 			<-done
 		}
 	}
+}
+
+// syncLeases waits for the copy if the caller's permission depends on the keys of a lease.
+func (f *Forwarder) syncLeases(ctx context.Context, caller *command.Caller, c command.Command) error {
+	isRoot := false
+	if f.o.Member.Read(func(v state.View) { isRoot = v.MayManage(caller) == state.OK }); isRoot || !usesLease(c) {
+		return nil
+	}
+	if _, err := f.connectToWrite(ctx); err != nil {
+		return err
+	}
+	return f.Sync(ctx)
+}
+
+// usesLease reports whether a request can revoke a lease, or attach a key to one.
+func usesLease(c command.Command) bool {
+	switch c := c.(type) {
+	case *command.LeaseRevoke:
+		return true
+	case *command.Put:
+		return c.Lease != 0
+	case *command.Txn:
+		return slices.ContainsFunc(c.Success, usesLease) || slices.ContainsFunc(c.Failure, usesLease)
+	}
+	return false
 }
