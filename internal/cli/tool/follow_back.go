@@ -42,6 +42,7 @@ extendedTypesEnabled=true
 # And add :observer to the server lines that are there, such as server.1=zk1:2888:3888:observer
 # With a dynamicConfigFile, all server lines go there. Keep a copy of that file too, and restore both.
 # Remove sslQuorum and the quorum.auth settings: okapi uses neither TLS nor SASL at these ports.
+# Remove observerMasterPort and the group and weight lines, or the servers cannot connect to okapi.
 # Keep syncLimit times tickTime within 20 seconds, or a lock can have two holders when the leader of okapi fails.
 # A ZooKeeper of one server may have no server line: it then needs one, and a file myid with 1 in its dataDir.
 `, strings.Join(lines, "\n"))
