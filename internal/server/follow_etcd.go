@@ -66,7 +66,7 @@ func (a followerAdmin) describeEtcd() *api.FollowingEtcd {
 	})
 	if out.Phase == phaseNames[command.Following] {
 		out.StoppedChecks = a.m.Ports.Consul != nil && consul.HasCheckedInstances(a.m.catalog)
-		out.ForwardProblem = a.m.etcdForwarder.Status.Problem()
+		out.ForwardProblem, out.NoSpace = a.m.etcdForwarder.Status.Problem(), status.NoSpace
 	}
 	out.Missing = max(0, status.Sent-out.Revision)
 	if !status.At.IsZero() {

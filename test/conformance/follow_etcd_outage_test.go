@@ -2,6 +2,8 @@ package conformance
 
 import (
 	"errors"
+	"os"
+	"os/exec"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -181,4 +183,57 @@ func TestFollowEtcdRestoreWarns(t *testing.T) {
 		}
 		o.run("follow finish")
 	}
+}
+
+// Without the etcd, okapi cannot renew a lock, so the command that holds it must end.
+func TestFollowEtcdEndsLockedCommand(t *testing.T) {
+	etcd := startEtcdWith(t)
+	o := startTrial(t, 1, "--follow-etcd", etcd.Client)
+	const script = `trap 'echo terminated; exit' TERM; echo holding; while :; do sleep 0.1; done`
+	lock := exec.CommandContext(t.Context(), tools.Okapi, append(o.args("lock key:l"), "--", "sh", "-c", script)...)
+	output, err := os.Create(t.TempDir() + "/output")
+	lock.Stdout = output
+	succeed(t, err, lock.Start(), output.Close())
+	await := func(text string) {
+		waittest.Until(t, "the command is "+text, func() bool { got, _ := os.ReadFile(output.Name()); return strings.Contains(string(got), text) })
+	}
+	await("holding")
+	etcd.Kill()
+	await("terminated")
+	if lock.Wait() == nil {
+		t.Error("okapi lock has succeeded")
+	}
+}
+
+func TestFollowEtcdReportsNoSpace(t *testing.T) {
+	o, etcd := startEtcdTrial(t, "--quota-backend-bytes", "100000")
+	console{t, o.Members[0], new(int)}.etcdFails("database space exceeded", "put", "a", strings.Repeat("x", 100_000))
+	o.await("The followed etcd has reached its quota", "status")
+	o.want("NOSPACE", "follow finish --dry-run")
+	runEtcdctl(t, etcd, "alarm disarm")
+	o.await("Healthy", "status")
+}
+
+// Leases come faster than okapi can ask for their TTLs. It still applies something each second.
+func TestFollowEtcdReportsBacklog(t *testing.T) {
+	there := etcdClient(t, startEtcdWith(t))
+	var isSlow atomic.Bool
+	o := startTrial(t, 1, "--follow-etcd", etcdProxy{onAnswer: func(method string) {
+		if method == pb.Lease_LeaseTimeToLive_FullMethodName && isSlow.Load() {
+			wait.Sleep(t.Context(), time.Second)
+		}
+	}}.start(t, there.ActiveConnection()))
+	isSlow.Store(true)
+	stop := keepWriting(t, "", func(key string) error {
+		wait.Sleep(t.Context(), 250*time.Millisecond)
+		lease, err := there.Grant(t.Context(), 600)
+		if err != nil {
+			return err
+		}
+		return errorOf(there.Put(t.Context(), key, "", clientv3.WithLease(lease.ID)))
+	})
+	o.await("okapi may lack changes", "status")
+	stop()
+	isSlow.Store(false)
+	o.await("Healthy", "status")
 }

@@ -19,6 +19,8 @@ type FollowingEtcd struct {
 	Problem string `json:"problem,omitempty"`
 	// ForwardProblem says why this member cannot connect to the etcd for its clients.
 	ForwardProblem string `json:"forward_problem,omitempty"`
+	// NoSpace says that the followed etcd refuses puts, because it has reached its quota.
+	NoSpace bool `json:"no_space,omitempty"`
 	// ReplacedRuns says that the cluster has replaced the etcd, and that clients write there again.
 	ReplacedRuns bool `json:"replaced_runs,omitempty"`
 	// Missing is how many revisions of the etcd are not here yet, and BehindMS how old the answer is that says so.

@@ -301,6 +301,9 @@ var ills = []scenario{
 		r.Members[1].Status.Following = &api.Following{Etcd: &api.FollowingEtcd{StoppedChecks: true}}
 	}},
 	{"a member cannot forward", func(r *Report) { r.Members[1].Status.Following = &api.Following{ForwardProblem: "connection refused"} }},
+	{"a full etcd", func(r *Report) {
+		r.Members[0].Status.Following = &api.Following{Etcd: &api.FollowingEtcd{NoSpace: true}}
+	}},
 	{"data of its own", func(r *Report) { r.Members[0].Status.Following = &api.Following{NotEmpty: true} }},
 	{"a replaced ZooKeeper without clients", func(r *Report) { r.Members[0].Status.Following = &api.Following{Unstopped: true} }},
 	{"damaged log", func(r *Report) { r.Members[0].Status.Disk.DamagedLog = true }},

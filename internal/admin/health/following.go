@@ -123,6 +123,9 @@ func checkFollowedEtcd(now *api.FollowingEtcd) []Finding {
 	case now.Problem != "":
 		return []Finding{newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the etcd that it follows: "+now.Problem,
 			"It tries again automatically. See "+version.Docs+"moving.md for what it needs.")}
+	case now.NoSpace:
+		return []Finding{newFinding(api.Critical, "", "The followed etcd has reached its quota, so puts are refused.",
+			"Compact and defragment the etcd, or raise its quota. Then run etcdctl alarm disarm there.")}
 	}
 	return checkFollowed("etcd", now.Phase, now.Server != "" && !now.CatchingUp, now.BehindMS)
 }

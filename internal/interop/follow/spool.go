@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"sync"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
@@ -21,6 +22,8 @@ import (
 type Spool struct {
 	file *os.File
 	most int64 // bytes
+	// began is the origin of the times in the file.
+	began time.Time
 	// added gets a value when there is something new, and emptied when all was taken out.
 	added, emptied chan struct{}
 
@@ -36,6 +39,8 @@ type SpoolEvent struct {
 	// Position is a zxid or a revision.
 	Position int64
 	Data     []byte
+	// AddedAt is set by the Spool. In a backlog, an event says nothing about the present.
+	AddedAt time.Time
 }
 
 // SpoolBytes limits the disk space for what is not applied yet.
@@ -50,7 +55,7 @@ func NewSpool(folder string, most int64) (*Spool, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Spool{file: file, most: most, added: make(chan struct{}, 1), emptied: make(chan struct{}, 1)}, nil
+	return &Spool{file: file, most: most, began: time.Now(), added: make(chan struct{}, 1), emptied: make(chan struct{}, 1)}, nil
 }
 
 // UnnamedFile makes a file that is deleted when it is closed.
@@ -65,13 +70,14 @@ func UnnamedFile(folder string) (*os.File, error) {
 	return file, nil
 }
 
-// eventHead is the size of an event without its data: type, position, and the length of the data.
-const eventHead = 4 + 8 + 4
+// eventHead is the size of an event without its data: type, position, the length of the data, and the time.
+const eventHead = 4 + 8 + 4 + 8
 
 // Add adds an event.
 func (s *Spool) Add(e SpoolEvent) error {
 	b := binary.BigEndian.AppendUint32(make([]byte, 0, eventHead+len(e.Data)), uint32(e.Type))
 	b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(b, uint64(e.Position)), uint32(len(e.Data)))
+	b = binary.BigEndian.AppendUint64(b, uint64(time.Since(s.began)))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.read == s.written {
@@ -156,6 +162,7 @@ func (s *Spool) take() (e SpoolEvent, ready bool, err error) {
 		return e, false, fmt.Errorf("read what the followed server has sent: %w", err)
 	}
 	e.Type, e.Position = int32(binary.BigEndian.Uint32(head[:])), int64(binary.BigEndian.Uint64(head[4:]))
+	e.AddedAt = s.began.Add(time.Duration(binary.BigEndian.Uint64(head[16:])))
 	e.Data = make([]byte, binary.BigEndian.Uint32(head[12:]))
 	if _, err := io.ReadFull(io.NewSectionReader(s.file, s.read+eventHead, int64(len(e.Data))), e.Data); err != nil {
 		return e, false, fmt.Errorf("read what the followed server has sent: %w", err)

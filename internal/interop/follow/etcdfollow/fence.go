@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -58,6 +59,10 @@ func (s *etcdSource) alarm(ctx context.Context, action pb.AlarmRequest_AlarmActi
 		return err
 	})
 	return all, shorten(err)
+}
+
+func hasNoSpace(status *pb.StatusResponse) bool {
+	return strings.Contains(strings.Join(status.GetErrors(), ""), pb.AlarmType_NOSPACE.String())
 }
 
 // checkFence notes whether others have stopped the writes at the followed etcd. It also ends an alarm that a former

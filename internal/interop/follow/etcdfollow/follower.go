@@ -94,6 +94,8 @@ type Status struct {
 	At   time.Time
 	// Problem is why there is no connection, or why the etcd takes no writes.
 	Problem string
+	// NoSpace says that the etcd has the alarm NOSPACE.
+	NoSpace bool
 	// ReplacedRuns says that the cluster has replaced the etcd, and that clients write there again.
 	ReplacedRuns bool
 }
@@ -287,6 +289,9 @@ func (f *Follower) runChecks(ctx context.Context, source *etcdSource) {
 	var checked uint64 // the Raft index up to which the users are known
 	for logged := ""; ctx.Err() == nil; wait.Sleep(ctx, checksInterval) {
 		before, err := source.status(ctx)
+		if err == nil {
+			f.setStatus(func(s *Status) { s.NoSpace = hasNoSpace(before) })
+		}
 		if err != nil || len(before.Errors) > 0 || f.Status().Problem != "" {
 			err = f.checkFence(ctx, source)
 		}

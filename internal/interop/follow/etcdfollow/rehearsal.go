@@ -59,6 +59,8 @@ func (s *etcdSource) rehearse(ctx context.Context, ownStreams int) (r follow.Reh
 	r.Warn(asked < r.Voters, "okapi has looked for clients at only %d of the %d servers of the etcd.", asked, r.Voters)
 	loses, _ := s.losesPermissions(ctx) // MemberList has had the same error.
 	r.Warn(loses, "Before etcd 3.6, the alarm of a cutover lets anybody change its users. Afterwards, %s.", adviceUnguarded)
+	status, _ := s.status(ctx) // as above
+	r.Warn(hasNoSpace(status), "The etcd has the alarm NOSPACE, which prevents a rollback. Clear it before the cutover.")
 	_, hasNoV2 := s.servers.get(ctx, s.server, "/v2/keys")
 	r.Warn(!hasNoV2, "The etcd may serve its v2 API. These data do not come along, and a cutover does not stop these writes.")
 	return r, shorten(err)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -88,7 +87,7 @@ func (u *etcdUndo) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if strings.Contains(strings.Join(status.Errors, ""), "NOSPACE") {
+	if hasNoSpace(status) {
 		return errors.New("the etcd has the alarm NOSPACE: close it to clients, raise its quota, and run etcdctl alarm disarm there")
 	}
 	var size int64

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -80,7 +79,7 @@ func (w *writer) handle(ctx context.Context, e *follow.SpoolEvent) error {
 		if !w.f.o.Member.Leads() {
 			return follow.ErrNotLeading
 		}
-		w.f.setStatus(func(s *Status) { s.Sent, s.At = e.Position, time.Now() })
+		w.f.setStatus(func(s *Status) { s.Sent, s.At = e.Position, e.AddedAt })
 		if err := w.proposer.Problem(); err != nil {
 			return err
 		}

@@ -16,7 +16,7 @@ import (
 // clients get events for what has changed.
 
 // copy brings the tree to the state of a complete snapshot.
-func (w *writer) copy(ctx context.Context) error {
+func (w *writer) copy(ctx context.Context, arrivedAt time.Time) error {
 	differs := w.copying.Differs()
 	if differs && !w.f.acceptsDiffering {
 		w.f.acceptsDiffering = true // The ZooKeeper's checksum may be wrong. Then the copy is shown as different.
@@ -58,7 +58,7 @@ func (w *writer) copy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.f.setStatus(func(s *Status) { s.Sent, s.At = zxid, time.Now() })
+	w.f.setStatus(func(s *Status) { s.Sent, s.At = zxid, arrivedAt })
 	w.last, w.copied, w.hasCopied, w.f.copyAgain = zxid, zxid, true, false
 	w.f.o.Log.Info("all znodes of the ZooKeeper are copied", "changed", c.changed, "znodes", c.from.NodeCount(), "zxid", fmt.Sprintf("%#x", zxid))
 	return nil

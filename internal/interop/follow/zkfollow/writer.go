@@ -59,7 +59,7 @@ func (w *writer) runUntilEnd(ctx context.Context) error {
 		return err
 	}
 	err := w.waiting.Each(ctx, func(ctx context.Context, e *follow.SpoolEvent) error {
-		return w.handle(ctx, &quorum.Event{Type: quorum.PacketType(e.Type), Zxid: e.Position, Data: e.Data})
+		return w.handle(ctx, &quorum.Event{Type: quorum.PacketType(e.Type), Zxid: e.Position, Data: e.Data}, e.AddedAt)
 	})
 	if unsettled := w.proposer.Settle(ctx); unsettled != nil && !errors.Is(err, errOtherHistory) {
 		return unsettled
@@ -72,7 +72,7 @@ func (w *writer) runUntilEnd(ctx context.Context) error {
 var errNoSnapshotSent = errors.New("the ZooKeeper was starting, and has sent no snapshot")
 
 // handle handles one event.
-func (w *writer) handle(ctx context.Context, e *quorum.Event) error {
+func (w *writer) handle(ctx context.Context, e *quorum.Event, arrivedAt time.Time) error {
 	if w.history.isShorter = w.history.isShorter || lacksCopy(e, w.copied); w.history.isShorter {
 		return w.history.judgeShorter(e, w.copied)
 	}
@@ -121,7 +121,7 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event) error {
 			if err := w.acceptServers(ctx); err != nil {
 				return err
 			}
-			w.f.setStatus(func(s *Status) { s.Sent, s.At = e.Zxid, time.Now() })
+			w.f.setStatus(func(s *Status) { s.Sent, s.At = e.Zxid, arrivedAt })
 			return follow.InTurn(func() error { return w.acceptEnsemble(ctx) }, w.compare)
 		}
 	}
@@ -133,7 +133,7 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event) error {
 	if !w.pinged || w.copying.Zxid() < w.complete && uint32(w.complete) != 0 {
 		return nil
 	}
-	return w.copy(ctx)
+	return w.copy(ctx, arrivedAt)
 }
 
 // acceptServers stores where the operator has named the ZooKeeper, if that has changed.

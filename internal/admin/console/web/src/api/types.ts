@@ -152,6 +152,7 @@ export interface FollowingEtcd {
   server?: string;
   problem?: string;
   forward_problem?: string;
+  no_space?: boolean;
   replaced_runs?: boolean;
   missing: number;
   behind_ms: number;
