@@ -43,6 +43,9 @@ func TestFollowCrossed(t *testing.T) {
 	observeOkapi(t, files, serverLines(t, c.ensemble), c.run("follow back").Out)
 	c.ensemble.Start()
 	c.put("returned")
+	for _, name := range crossedItems {
+		c.await("returned", "get "+name+" --from "+c.backups)
+	}
 	c.await("The etcd has all keys", "follow undo etcd")
 	c.await("have everything", "follow undo zookeeper")
 	stopServers(t, c.ensemble)

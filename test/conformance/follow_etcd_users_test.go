@@ -52,6 +52,7 @@ func TestFollowEtcdUsers(t *testing.T) {
 	okapi.wantEtcd("a/1\none", "get", "a/1", "--user", "ann:first")
 	okapi.etcdFails("user name is empty", "get", "a/1")
 	okapi.etcdFails("permission denied", "get", "b/1", "--user", "ann:first")
+	trial{Cluster: cluster, t: t, login: asRoot}.want("serves its clients without it", "follow finish etcd --dry-run")
 	from("--user root:secret role delete gone")
 	from("--user root:secret role grant-permission reader readwrite b/ c")
 	from("--user root:secret user delete bob")

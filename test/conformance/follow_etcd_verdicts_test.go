@@ -91,6 +91,7 @@ func TestWayBackToBusyEtcd(t *testing.T) {
 	for range 300 {
 		succeed(t, errorOf(here.Put(t.Context(), "a", strings.Repeat("x", 100_000))))
 	}
+	o.want("do not fit the quota", "follow undo")
 	succeed(t, errorOf(here.Compact(t.Context(), 300)))
 	stop := keepWriting(t, "forgotten", putAt(t, there))
 	o.want("a client still sends requests", "follow undo")
@@ -346,6 +347,7 @@ func TestFollowEtcdRestoredOvertakes(t *testing.T) {
 			}
 			o.await("okapi has stopped following", "status")
 			o.want("precious", "get key:only --stale")
+			o.recoverCopy().want("precious", "get key:only")
 		})
 	}
 }

@@ -90,6 +90,10 @@ func TestFollowFiles(t *testing.T) {
 	source.Signal(syscall.SIGTERM)
 	_ = source.WaitEnd() // as above
 	waittest.Eventually(t, "okapi takes over", finish)
+	copied.Terminate()
+	copied.ZooKeeper = source.ZooKeeper
+	harness.Set(copied, "--listen-zookeeper", source.ZooKeeper)
+	copied.Start()
 	waittest.Eventually(t, "the client writes again", func() string {
 		_, err := owner.Set("/mine", []byte("2"), -1)
 		return message(err)

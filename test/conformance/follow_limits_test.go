@@ -256,6 +256,9 @@ func TestWayBackStopsConsulChecks(t *testing.T) {
 	}
 	o.await("The etcd has all keys", "follow undo")
 	o.await("Consul's checks do not run", "status")
+	if status, _ := sendURL(t, http.MethodPut, "http://"+consul+"/v1/agent/service/register", strings.Replace(service, "web", "db", 1)); status == http.StatusOK {
+		t.Error("an instance is registered with a check that will not run")
+	}
 	o.await("belong to this cluster now", "follow finish")
 	o.await("Healthy", "status")
 }

@@ -171,3 +171,14 @@ func TestFollowRehearsalNamesCompaction(t *testing.T) {
 		t.Errorf("before the compaction: %v\nwith the flag: %v", before, after)
 	}
 }
+
+// On a terminal, finish shows the risks, and changes nothing before the answer.
+func TestFollowFinishAsks(t *testing.T) {
+	etcd := startEtcdWith(t)
+	o := startTrial(t, 1, "--follow-etcd", etcd.Client)
+	output := atTerminal(t, o.args("follow finish"), func() { runEtcdctl(t, etcd, "put a meanwhile") }, func(*os.Process) {})
+	if before, after, _ := strings.Cut(output, "[y/N]"); !strings.Contains(before, "makes no backups") || !strings.Contains(after, "belong to this cluster now") {
+		t.Error(output)
+	}
+	o.want("meanwhile", "get key:a")
+}

@@ -106,6 +106,12 @@ func TestFollowReadOnly(t *testing.T) {
 	o.await("no member has the id or name", "member remove --yes "+flagged.Name) // An earlier call has removed it.
 	o.await("--follow-read-only", "put key:b 1")
 	o.await("run okapi follow resume", "follow finish etcd")
+	o.want("compares the source", "follow resume")
+	for _, line := range []string{"put key:b resumed", "put /b resumed"} {
+		waittest.Until(t, line, func() bool { return !o.run(line).Failed() })
+	}
+	awaitEtcdctl(t, etcd, "resumed", "get b")
+	succeed(t, connectZK(t, zooKeeper.ZooKeeper).Delete("/b", -1))
 }
 
 // A start without the flags of a trial must not open production. Only a start that names a source ends its trial.

@@ -53,7 +53,7 @@ func TestFollowRestoredZooKeeper(t *testing.T) {
 	o.await("okapi follow resume", "follow status")
 	o.want("precious", "ls /orders")
 	o.want("okapi follow resume", "put /b 1")
-	o.Terminate()
+	o.recoverCopy().want("precious", "ls /orders")
 	swap()
 	o.Start()
 	o.want("okapi has stopped following", "status")
@@ -283,4 +283,20 @@ func TestFollowRestoredToLowerEpoch(t *testing.T) {
 	ensemble.Start()
 	o.await("restored from a backup", "follow status")
 	o.want("restored from a backup", "follow finish")
+}
+
+// recoverCopy stops a follower, and restores a new cluster from its directory. That cluster must take writes.
+func (o trial) recoverCopy() trial {
+	o.t.Helper()
+	o.Terminate()
+	next := trial{Cluster: harness.NewCluster(o.t, tools, 1), t: o.t}
+	if answer := tools.RunOkapi(o.t, "snapshot", "restore", o.Members[0].DataDir, "--data-dir", next.Members[0].DataDir); answer.Failed() {
+		o.t.Fatal(answer)
+	}
+	next.Start()
+	for _, name := range []string{"/recovered", "key:recovered"} {
+		next.run("put " + name + " new-value")
+		next.want("new-value", "get "+name)
+	}
+	return next
 }
