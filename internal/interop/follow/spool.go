@@ -22,6 +22,7 @@ import (
 type Spool struct {
 	file *os.File
 	most int64 // bytes
+	free FreeBytes
 	// began is the origin of the times in the file.
 	began time.Time
 	// added gets a value when there is something new, and emptied when all was taken out.
@@ -29,6 +30,7 @@ type Spool struct {
 
 	mu            sync.Mutex
 	written, read int64 // offsets in the file
+	allowed       int64 // the size for which the disk had room
 	ended         error // why nothing more comes
 }
 
@@ -46,16 +48,19 @@ type SpoolEvent struct {
 // SpoolBytes limits the disk space for what is not applied yet.
 const SpoolBytes = 4 << 30
 
-// errSpoolFull says that okapi applies transactions more slowly than they come.
-var errSpoolFull = errors.New("okapi is too far behind, and its disk has no room for more transactions")
+// ErrSpoolFull says that okapi applies transactions more slowly than they come.
+var ErrSpoolFull = errors.New("okapi is too far behind, and its disk has no room for more transactions")
 
-// NewSpool makes a spool in a folder, with a limit in bytes.
-func NewSpool(folder string, most int64) (*Spool, error) {
+// NewSpool makes a spool in a folder, with a limit in bytes. A backlog does not grow into the disk reserve.
+func NewSpool(folder string, most int64, free FreeBytes) (*Spool, error) {
 	file, err := UnnamedFile(folder)
 	if err != nil {
 		return nil, err
 	}
-	return &Spool{file: file, most: most, began: time.Now(), added: make(chan struct{}, 1), emptied: make(chan struct{}, 1)}, nil
+	return &Spool{
+		file: file, most: most, free: free, allowed: spoolStep, began: time.Now(),
+		added: make(chan struct{}, 1), emptied: make(chan struct{}, 1),
+	}, nil
 }
 
 // UnnamedFile makes a file that is deleted when it is closed.
@@ -83,8 +88,8 @@ func (s *Spool) Add(e SpoolEvent) error {
 	if s.read == s.written {
 		s.read, s.written = 0, 0 // writes over what is not needed any more
 	}
-	if s.written+int64(len(b)+len(e.Data)) > s.most {
-		return errSpoolFull
+	if !s.growLocked(s.written + int64(len(b)+len(e.Data))) {
+		return ErrSpoolFull
 	}
 	n, err := s.file.WriteAt(append(b, e.Data...), s.written)
 	if err != nil {
@@ -93,6 +98,17 @@ func (s *Spool) Add(e SpoolEvent) error {
 	s.written += int64(n)
 	wait.Signal(s.added)
 	return nil
+}
+
+// spoolStep is how much the file may grow between two looks at the disk.
+const spoolStep = 1 << 20
+
+// growLocked reports whether the file may have this size.
+func (s *Spool) growLocked(size int64) bool {
+	if size > s.allowed && s.free.Require(size+spoolStep-s.allowed) == nil {
+		s.allowed = size + spoolStep
+	}
+	return size <= min(s.allowed, s.most)
 }
 
 // AwaitRoom waits until the next event would begin within the first bytes of the file. It is for a source that keeps

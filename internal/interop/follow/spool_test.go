@@ -11,7 +11,7 @@ import (
 
 // TestSpool: events come out as they went in, and its file does not grow while they are taken out.
 func TestSpool(t *testing.T) {
-	s, err := NewSpool(t.TempDir(), 1000)
+	s, err := NewSpool(t.TempDir(), 1000, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,7 +24,7 @@ func TestSpool(t *testing.T) {
 			t.Fatalf("event %d: %+v, %v", i, e, err)
 		}
 	}
-	if err := s.Add(SpoolEvent{Data: make([]byte, 1000)}); !errors.Is(err, errSpoolFull) {
+	if err := s.Add(SpoolEvent{Data: make([]byte, 1000)}); !errors.Is(err, ErrSpoolFull) {
 		t.Errorf("more than the limit: %v", err)
 	}
 	s.End(io.EOF)
@@ -33,10 +33,26 @@ func TestSpool(t *testing.T) {
 	}
 }
 
+func TestSpoolKeepsDiskReserve(t *testing.T) {
+	const event = 100_000
+	free := int64(5 * spoolStep)
+	s, err := NewSpool(t.TempDir(), 10*spoolStep, func() int64 { return free })
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	for s.Add(SpoolEvent{Data: make([]byte, event-eventHead)}) == nil {
+		free -= event
+	}
+	if free < 0 || free > 2*spoolStep {
+		t.Errorf("the spool stops %d bytes above the reserve", free)
+	}
+}
+
 // TestAwaitRoom: a producer that waits for room never fills the spool, however slow its consumer is.
 func TestAwaitRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, err := NewSpool(t.TempDir(), 200)
+		s, err := NewSpool(t.TempDir(), 200, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -89,7 +89,7 @@ type Follower struct {
 type Status struct {
 	// Server is the server that sends the changes; empty while there is no connection.
 	Server string
-	// Sent was the newest revision of the etcd at the time At.
+	// Sent is the revision of the etcd at the last poll that was handled. The copy has all that the etcd had At.
 	Sent int64
 	At   time.Time
 	// Problem is why there is no connection, or why the etcd takes no writes.
@@ -232,7 +232,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 
 // runWriter completes a writer for an etcd that has this revision, and follows until the connection ends.
 func (f *Follower) runWriter(ctx context.Context, w *writer, revision int64) error {
-	waiting, err := follow.NewSpool(f.o.Folder, follow.SpoolBytes)
+	waiting, err := follow.NewSpool(f.o.Folder, follow.SpoolBytes, f.o.Free)
 	if err != nil {
 		return err
 	}

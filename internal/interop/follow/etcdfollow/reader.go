@@ -30,7 +30,9 @@ func readWatch(ctx context.Context, source *etcdSource, from int64, waiting *fol
 	for err == nil {
 		var r *pb.WatchResponse
 		if r, err = stream.Recv(); err == nil {
-			err = addMessage(waiting, etcdWatched, r)
+			if err := addMessage(waiting, etcdWatched, r); err != nil {
+				return err
+			}
 		}
 	}
 	return fmt.Errorf("watch the etcd: %w", shorten(err))

@@ -238,7 +238,7 @@ func (f *Follower) pauseAfter(err error) time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
-	case errors.Is(err, errUnreadable), errors.Is(err, errDiffers) && !f.copyAgain:
+	case errors.Is(err, errUnreadable), errors.Is(err, follow.ErrSpoolFull), errors.Is(err, errDiffers) && !f.copyAgain:
 		return follow.HopelessInterval
 	case errors.Is(err, errOtherFolder), errors.Is(err, errServerBehind):
 		return reachInterval
@@ -346,7 +346,7 @@ func (f *Follower) followFrom(ctx context.Context, servers []string, w *writer) 
 	}
 	f.setEnd(false)
 	defer source.Close()
-	if w.waiting, err = follow.NewSpool(f.o.Folder, follow.SpoolBytes); err != nil {
+	if w.waiting, err = follow.NewSpool(f.o.Folder, follow.SpoolBytes, f.o.Free); err != nil {
 		return err
 	}
 	defer w.waiting.Close()
