@@ -128,13 +128,14 @@ var processSteps = []step{
 		name: "zkdifferential", seconds: 260, seedsJoinGate: true, needs: withPeers, paths: []string{"test/zkdifferential/"},
 	}),
 	process("./conformance", step{
-		name: "following", seconds: 1100, needs: withClients, tests: followingTests, paths: followingPaths,
+		name: "following", seconds: 1250, needs: withClients, tests: followingTests, paths: followingPaths,
 	}),
 	process("./conformance", step{
 		name: "trial-and-cutover", seconds: 70, gateOnly: true, needs: withPeers, paths: followingPaths,
 		tests: []string{
 			"TestFollowReadOnly", "TestFollowBeforeFirstCopy", "TestNoKeysBeforeCopy", "TestFollowRestoredZooKeeper",
 			"TestFollowEtcdAuthEnable", "TestFollowBoth", "TestWayBackToEtcd",
+			"TestFollowEtcdKeepsPermissions", "TestFollowKeepsACLs",
 		},
 	}),
 	process("./conformance", step{
