@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"errors"
+	"net/http"
 	"os"
 	"os/exec"
 	"strings"
@@ -214,12 +215,17 @@ func TestFollowEtcdReportsNoSpace(t *testing.T) {
 	o.await("Healthy", "status")
 }
 
-// Leases come faster than okapi can ask for their TTLs. It still applies something each second.
+// Changes come faster than okapi can copy them. It still applies one each second.
 func TestFollowEtcdReportsBacklog(t *testing.T) {
+	t.Run("in the spool", func(t *testing.T) { requireBacklogWarning(t, pb.Lease_LeaseTimeToLive_FullMethodName) })
+	t.Run("at the etcd", func(t *testing.T) { requireBacklogWarning(t, pb.Watch_Watch_FullMethodName) })
+}
+
+func requireBacklogWarning(t *testing.T, slowMethod string) {
 	there := etcdClient(t, startEtcdWith(t))
 	var isSlow atomic.Bool
 	o := startTrial(t, 1, "--follow-etcd", etcdProxy{onAnswer: func(method string) {
-		if method == pb.Lease_LeaseTimeToLive_FullMethodName && isSlow.Load() {
+		if method == slowMethod && isSlow.Load() {
 			wait.Sleep(t.Context(), time.Second)
 		}
 	}}.start(t, there.ActiveConnection()))
@@ -236,4 +242,18 @@ func TestFollowEtcdReportsBacklog(t *testing.T) {
 	stop()
 	isSlow.Store(false)
 	o.await("Healthy", "status")
+}
+
+// A read goes to the next server if the first one dies. clientv3 would hide a failure.
+func TestFollowEtcdRepeatsLostRead(t *testing.T) {
+	etcds, _ := newEtcds(t)
+	leader := etcdLeader(t, etcds)
+	dying := (&harness.Cluster{Members: etcds}).Others(leader)[0]
+	at := startTrial(t, 1, "--follow-etcd", dying.Client+","+leader.Client).Members[0]
+	runEtcdctl(t, at, "put a 1")
+	dying.Signal(syscall.SIGSTOP)
+	defer harness.KillIn(dying, 300*time.Millisecond)()
+	if status, body := sendURL(t, http.MethodPost, "http://"+at.Client+"/v3/kv/range", `{"key":"YQ=="}`); status != http.StatusOK {
+		t.Errorf("got %d %s", status, body)
+	}
 }

@@ -23,7 +23,7 @@ type FollowingEtcd struct {
 	NoSpace bool `json:"no_space,omitempty"`
 	// ReplacedRuns says that the cluster has replaced the etcd, and that clients write there again.
 	ReplacedRuns bool `json:"replaced_runs,omitempty"`
-	// Missing is how many revisions of the etcd are not here yet, and BehindMS how old the answer is that says so.
+	// Missing is how many revisions of the etcd are not here yet, and BehindMS how old the copy may be.
 	Missing  int64 `json:"missing"`
 	BehindMS int64 `json:"behind_ms"`
 	// CatchingUp says that okapi has connected, and does not know yet how much is missing.

@@ -45,7 +45,7 @@ func followingEtcdText(now *api.FollowingEtcd) string {
 	case now.CatchingUp:
 		return fmt.Sprintf("catches up with %s, from revision %d on", server, now.Revision)
 	case now.BehindMS >= api.SourceSilenceMS:
-		return fmt.Sprintf("follows %s, which has been silent for %d s, or okapi is that far behind", server, now.BehindMS/1000)
+		return describeLag(server, now.BehindMS)
 	case now.Missing > 0:
 		return fmt.Sprintf("follows %s, %d revisions behind", server, now.Missing)
 	}

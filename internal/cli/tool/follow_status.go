@@ -117,7 +117,7 @@ func followingText(now *api.Following) string {
 	case now.CatchingUp:
 		return fmt.Sprintf("catches up with %s, from zxid %s on", server, now.Zxid)
 	case now.BehindMS >= api.SourceSilenceMS:
-		return fmt.Sprintf("follows %s, which has been silent for %d s, or okapi is that far behind", server, now.BehindMS/1000)
+		return describeLag(server, now.BehindMS)
 	case now.Differs != "":
 		return fmt.Sprintf("follows %s, but some znodes differ since zxid %s", server, now.Differs)
 	case now.Unlogged != "":
@@ -136,4 +136,8 @@ func followingText(now *api.Following) string {
 		text += fmt.Sprintf("; clients at the ZooKeeper itself: %d", *now.Clients)
 	}
 	return text
+}
+
+func describeLag(server string, ms int64) string {
+	return fmt.Sprintf("follows %s, which has been silent for %d s, or okapi is that far behind", server, ms/1000)
 }

@@ -87,7 +87,7 @@ func (l *learner) unreported() (sessions map[int64]session, reportedAt time.Time
 // grace of this leader, or of the next, lasts until the observer has closed its end, or for silenceMax.
 func (l *learner) dismiss() {
 	if conn := l.conn; !l.isDismissed.Swap(true) {
-		_ = conn.CloseWrite() // The reader gets the error too.
+		_ = conn.CloseWrite() // It fails only if the connection has ended.
 		time.AfterFunc(silenceMax, func() { _ = conn.Close() })
 	}
 }

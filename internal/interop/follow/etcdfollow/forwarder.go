@@ -294,8 +294,27 @@ func (f *Forwarder) connectToWrite(ctx context.Context) (*etcdSource, error) {
 	}
 }
 
+// errUnanswered says that a request was sent in vain. The next connection may lead to another server.
+var errUnanswered = errors.New("the etcd has not answered")
+
+// tryTwice runs a request that is safe to repeat, and runs it again after errUnanswered.
+func tryTwice(ctx context.Context, request func() error) error {
+	err := request()
+	if errors.Is(err, errUnanswered) && ctx.Err() == nil {
+		err = request()
+	}
+	if errors.Is(err, errUnanswered) {
+		return command.NoLeader
+	}
+	return err
+}
+
 // Sync returns when this member shows everything that the etcd had before the call.
 func (f *Forwarder) Sync(ctx context.Context) error {
+	return tryTwice(ctx, func() error { return f.syncOnce(ctx) })
+}
+
+func (f *Forwarder) syncOnce(ctx context.Context) error {
 	if err := f.awaitUsers(ctx); err != nil {
 		return err
 	}
@@ -312,7 +331,7 @@ func (f *Forwarder) Sync(ctx context.Context) error {
 	revision, err := source.revision(ctx)
 	if err != nil || revision < copied { // An etcd that was restored from a backup has other keys.
 		f.failed(ctx, source)
-		return command.NoLeader
+		return errUnanswered
 	}
 	return f.waitFor(ctx, revision)
 }

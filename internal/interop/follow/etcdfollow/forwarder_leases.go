@@ -15,17 +15,9 @@ import (
 
 // KeepAlive renews leases at the etcd. kept[i] tells whether there is a lease ids[i].
 func (f *Forwarder) KeepAlive(ctx context.Context, caller command.Caller, ids []int64) (kept []bool, err error) {
-	if kept, err = f.renew(ctx, caller, ids); errors.Is(err, errRenewalLost) && ctx.Err() == nil { // Unlike a write, it is safe to repeat.
-		kept, err = f.renew(ctx, caller, ids)
-	}
-	if errors.Is(err, errRenewalLost) {
-		return nil, command.NoLeader
-	}
+	err = tryTwice(ctx, func() (err error) { kept, err = f.renew(ctx, caller, ids); return err })
 	return kept, err
 }
-
-// errRenewalLost says that a renewal was sent in vain. The next connection may lead to another server.
-var errRenewalLost = errors.New("the etcd has not answered a renewal")
 
 func (f *Forwarder) renew(ctx context.Context, caller command.Caller, ids []int64) (kept []bool, err error) {
 	source, err := f.connectToWrite(ctx)
@@ -43,7 +35,7 @@ func (f *Forwarder) renew(ctx context.Context, caller command.Caller, ids []int6
 	ttls, err := f.renewAt(ctx, source, ids)
 	if err != nil {
 		f.failed(ctx, source)
-		return nil, errRenewalLost
+		return nil, errUnanswered
 	}
 	kept = make([]bool, len(ids))
 	for i, ttl := range ttls {
@@ -145,11 +137,14 @@ func (f *Forwarder) noteLease(c command.Command) {
 
 // syncLeases waits for the copy if the caller's permission depends on the keys of a lease.
 func (f *Forwarder) syncLeases(ctx context.Context, caller *command.Caller, c command.Command) error {
-	isRoot := false
-	if f.o.Member.Read(func(v state.View) { isRoot = v.MayManage(caller) == state.OK }); isRoot || !usesLease(c) {
+	if !usesLease(c) {
 		return nil
 	}
-	if _, err := f.connectToWrite(ctx); err != nil {
+	isRoot := false
+	if f.o.Member.Read(func(v state.View) { isRoot = v.MayManage(caller) == state.OK }); isRoot {
+		return nil
+	}
+	if _, err := f.connectToWrite(ctx); err != nil { // During a rollback, the etcd lacks revisions that Sync requires.
 		return err
 	}
 	return f.Sync(ctx)

@@ -29,6 +29,8 @@ type writer struct {
 	term uint64
 	// position is the revision up to which everything was proposed.
 	position int64
+	// polls are the etcdRevision events beyond position, the oldest first.
+	polls []follow.SpoolEvent
 	// leases are those that were granted here. For each it has the revision up to which everything was proposed then.
 	leases map[int64]int64
 	// listed is the newest list of the etcd's leases, until the keys are that far; nil if there is none.
@@ -67,6 +69,7 @@ func (w *writer) handle(ctx context.Context, e *follow.SpoolEvent) error {
 		if err := proto.Unmarshal(e.Data, &r); err != nil {
 			return err
 		}
+		defer w.passPolls()
 		return w.replay(ctx, &r)
 	case etcdLeases:
 		w.listed = new(pb.LeaseLeasesResponse)
@@ -79,7 +82,9 @@ func (w *writer) handle(ctx context.Context, e *follow.SpoolEvent) error {
 		if !w.f.o.Member.Leads() {
 			return follow.ErrNotLeading
 		}
-		w.f.setStatus(func(s *Status) { s.Sent, s.At = e.Position, e.AddedAt })
+		w.f.setStatus(func(s *Status) { s.Sent = e.Position })
+		w.polls = append(w.polls[:min(len(w.polls), pollsMax-1)], *e)
+		w.passPolls()
 		if err := w.proposer.Problem(); err != nil {
 			return err
 		}
@@ -96,6 +101,16 @@ func (w *writer) handle(ctx context.Context, e *follow.SpoolEvent) error {
 		return w.copyLeases(ctx)
 	}
 	return nil
+}
+
+// pollsMax limits writer.polls. Beyond it, the status overstates the lag.
+const pollsMax = 600
+
+// passPolls dates the copy by the polls that it has reached. They overtake the changes that wait at the etcd.
+func (w *writer) passPolls() {
+	for ; len(w.polls) > 0 && w.polls[0].Position <= w.position; w.polls = w.polls[1:] {
+		w.f.setStatus(func(s *Status) { s.At = w.polls[0].AddedAt })
+	}
 }
 
 // compact compacts the copy as the etcd was compacted. Otherwise its history would grow as long as it follows.
