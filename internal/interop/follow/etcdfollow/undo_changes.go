@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -74,12 +73,9 @@ func (u *etcdUndo) readChanges(from int64) (r changeBatch, err error) {
 	return r, err
 }
 
-// behindMax is how long send goes on without coming closer to the newest revision.
-const behindMax = 30 * time.Second
-
 // send sends the changes that the etcd lacks, and returns how many revisions these were.
 func (u *etcdUndo) send(ctx context.Context) (sent int64, err error) {
-	least, shrunk := int64(math.MaxInt64), time.Now()
+	var missing backlog
 	for begin := u.reached; ; {
 		if !u.f.o.Member.Leads() { // The next leader gives this attempt up.
 			return 0, follow.ErrNotLeading
@@ -87,7 +83,7 @@ func (u *etcdUndo) send(ctx context.Context) (sent int64, err error) {
 		r, err := u.readChanges(u.reached + 1)
 		if errors.Is(err, errHistoryGone) {
 			if err = u.rebuild(ctx); err == nil || errors.Is(err, errCompactedAgain) {
-				least = math.MaxInt64
+				missing = backlog{}
 				continue
 			}
 		}
@@ -97,9 +93,7 @@ func (u *etcdUndo) send(ctx context.Context) (sent int64, err error) {
 		if r.complete <= u.reached {
 			return u.reached - begin, nil
 		}
-		if missing := r.newest - u.reached; missing < least {
-			least, shrunk = missing, time.Now()
-		} else if time.Since(shrunk) > behindMax {
+		if !missing.note(r.newest-u.reached, time.Now()) {
 			return 0, errors.New("clients write faster than the etcd takes the changes: try again with less load")
 		}
 		for _, one := range r.revisions {
