@@ -2,12 +2,14 @@ package conformance
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/go-zookeeper/zk"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
@@ -27,6 +29,7 @@ func TestWayBackKeepsTTLNodesAndLargeWrites(t *testing.T) {
 	waittest.Until(t, "the old server has the large write", func() bool { has, _, err := there.Exists("/y"); return has && err == nil })
 	create("/logged", time.Hour)
 	s.await("have everything", "follow undo")
+	s.await("Restart them with their old zoo.cfg", "status")
 	s.stopServer()
 	restoreFiles(t, files)
 	harness.Configure(s.server, "extendedTypesEnabled=true")
@@ -52,5 +55,29 @@ func TestWayBackAboveRequestLimit(t *testing.T) {
 	harness.Set(etcd, "--max-request-bytes", "100000")
 	etcd.Start()
 	o.await("The etcd has all keys", "follow undo")
+	console{t, etcd, new(int)}.wantEtcd("after\n1", "get", "after")
+}
+
+// A rollback gives up while clients outpace the etcd. It succeeds when they stop.
+func TestWayBackUnderLoad(t *testing.T) {
+	t.Parallel()
+	etcd := startEtcdWith(t)
+	var writer atomic.Pointer[clientv3.Client]
+	o := startTrial(t, 1, "--follow-etcd", etcdProxy{onAnswer: func(method string) {
+		if c := writer.Load(); c != nil && method == txnMethod { // Each replayed write causes the next one.
+			wait.Sleep(t.Context(), 100*time.Millisecond)
+			if _, err := c.Put(t.Context(), "load", ""); err != nil {
+				t.Error(err)
+			}
+		}
+	}}.start(t, etcdClient(t, etcd).ActiveConnection()))
+	o.want("belong to this cluster now", "follow finish")
+	runEtcdctl(t, o.Members[0], "put before 1")
+	writer.Store(etcdClient(t, o.Members...))
+	o.want("try again with less load", "follow undo")
+	writer.Store(nil)
+	console{t, etcd, new(int)}.etcdFails("corrupt cluster", "put", "a", "1")
+	runEtcdctl(t, o.Members[0], "put after 1")
+	o.want("The etcd has all keys", "follow undo")
 	console{t, etcd, new(int)}.wantEtcd("after\n1", "get", "after")
 }

@@ -105,3 +105,6 @@ type FollowChange struct {
 	// Source says what to take over from or to go back to: zookeeper or etcd. If it is absent, it is zookeeper.
 	Source string `json:"source,omitempty"`
 }
+
+// ProblemUnfinishedRollback is Following.Problem after a rollback, while the old servers are still observers.
+const ProblemUnfinishedRollback = "nobody can write until you restart the old servers with their old zoo.cfg"

@@ -300,6 +300,9 @@ var ills = []scenario{
 	{"Consul's checks after a rollback", func(r *Report) {
 		r.Members[1].Status.Following = &api.Following{Etcd: &api.FollowingEtcd{StoppedChecks: true}}
 	}},
+	{"the old servers have not restarted after a rollback", func(r *Report) {
+		r.Members[0].Status.Following = &api.Following{Phase: "following", Problem: api.ProblemUnfinishedRollback}
+	}},
 	{"a member cannot forward", func(r *Report) { r.Members[1].Status.Following = &api.Following{ForwardProblem: "connection refused"} }},
 	{"a full etcd", func(r *Report) {
 		r.Members[0].Status.Following = &api.Following{Etcd: &api.FollowingEtcd{NoSpace: true}}

@@ -10,11 +10,8 @@ import (
 
 func checkFollowing(r *Report) (found []Finding) {
 	var zooKeeper, etcd []Finding
-	r.answering(func(m *Member, s *api.MemberStatus) {
-		now := s.Following
-		if m.ID != r.Cluster.Leader || now == nil {
-			return
-		}
+	if leader := r.answeringLeader(); leader != nil && leader.Status.Following != nil {
+		now := leader.Status.Following
 		if zooKeeper = checkFollowedZooKeeper(now); now.Etcd != nil {
 			etcd = checkFollowedEtcd(now.Etcd)
 		}
@@ -27,7 +24,7 @@ func checkFollowing(r *Report) (found []Finding) {
 				"Some znodes are not as they are in the ZooKeeper that okapi follows, since zxid "+now.Differs+".",
 				"Do not take over before okapi follow status says equal.", "okapi follow status"))
 		}
-	})
+	}
 	// The members would only repeat a problem that the leader has with the same source.
 	return slices.Concat(zooKeeper, found, etcd, checkForwarding(r, len(zooKeeper) == 0, len(etcd) == 0), checkStoppedChecks(r))
 }
@@ -48,6 +45,9 @@ func checkFollowedZooKeeper(now *api.Following) (found []Finding) {
 		found = append(found, newFinding(api.Warning, "",
 			"The ZooKeeper that this cluster has replaced still runs. okapi does not get what is written there.",
 			"Stop it, and make sure that nothing starts it again."))
+	case now.Problem == api.ProblemUnfinishedRollback:
+		found = append(found, newFinding(api.Warning, "OkapiFollowBehind", "The rollback waits for the old ZooKeeper servers, so nobody can write znodes.",
+			"Restart them with their old zoo.cfg: "+version.Docs+"moving-zookeeper.md#5-roll-back"))
 	case now.Problem != "":
 		found = append(found, newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the ZooKeeper that it follows: "+now.Problem,
 			"It tries again automatically. See "+version.Docs+"moving.md for what it needs."))
