@@ -141,7 +141,7 @@ func (a followerAdmin) Describe() api.Following {
 	}
 	isObserver := len(out.Observers) > 0 || status.NotServing && len(record.LedEpochs) > 0
 	if out.Phase == "following" && (out.Server == "" || zkfollow.ReadsFiles(out.Servers)) && !out.Rejected && isObserver {
-		out.Problem = "nobody can write until you restart the old servers with their old zoo.cfg"
+		out.Problem = api.ProblemUnfinishedRollback
 	}
 	return out
 }
@@ -159,12 +159,12 @@ func (a followerAdmin) CountClients(ctx context.Context) *int {
 }
 
 // followLag returns how many seconds ago a followed server last said that it has sent everything; -1 without a
-// connection.
-func followLag(server string, at time.Time) float64 {
-	if server == "" || at.IsZero() {
+// connection. A copy that has yet to catch up is at least as old as its connection.
+func followLag(connectedAt, at time.Time) float64 {
+	if connectedAt.IsZero() {
 		return -1
 	}
-	return time.Since(at).Seconds()
+	return time.Since(cmp.Or(at, connectedAt)).Seconds()
 }
 
 // phaseStarting is the phase in the HTTP API before the cluster itself has one.

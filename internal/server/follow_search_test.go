@@ -46,8 +46,7 @@ func TestCutoverEvents(t *testing.T) {
 		case last == 2:
 			s.copyAgain()
 		}
-		s.down(s.machines...)
-		time.Sleep(6 * time.Second) // A connection that has failed is closed after the time of a request.
+		s.stop()
 	})
 }
 
@@ -124,6 +123,11 @@ func newCutoverSearch(t *testing.T, seed uint64, kind string) *cutoverSearch {
 	}
 	s.serve(s.machines...)
 	return s
+}
+
+func (s *cutoverSearch) stop() {
+	s.down(s.machines...)
+	time.Sleep(6 * time.Second) // A connection that has failed is closed after the time of a request.
 }
 
 // awaitSettled returns the leader when no cutover runs, and notes who owns the keys.

@@ -47,7 +47,7 @@ func (m *member) reading() telemetry.Reading {
 		Voters: voters, VotersPresent: present, Certificates: m.TLS.Ends(),
 		PinnedViews: m.replica.Store().PinnedViews(), FilesOpen: host.OpenFiles(), FilesMax: host.MaxFiles(),
 		DiskFree: s.DiskFree, DiskReserve: m.Config.DiskReserveBytes, DiskLow: s.DiskLow, DiskFull: s.DiskFull,
-		FollowLag:        max(followLag(following.Server, following.At), followLag(etcd.Server, etcd.At)),
+		FollowLag:        max(followLag(following.ConnectedAt, following.At), followLag(etcd.ConnectedAt, etcd.At)),
 		ReplacedRuns:     following.ReplacedRuns || !m.replica.Store().FollowsZooKeeper() && m.zooKeeperRecords.Rejection() != nil,
 		ReplacedEtcdRuns: etcd.ReplacedRuns || !m.replica.Store().FollowsEtcd() && m.etcdRecords.Rejection() != nil,
 		FollowProblem:    following.Problem != "" && !following.ReplacedRuns || etcd.Problem != "" && !etcd.ReplacedRuns,

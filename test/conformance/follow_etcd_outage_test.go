@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -244,8 +245,30 @@ func requireBacklogWarning(t *testing.T, slowMethod string) {
 	o.await("Healthy", "status")
 }
 
+// The alert needs a lag even if the copy has never caught up on this connection.
+func TestFollowEtcdReportsLagAfterRestart(t *testing.T) {
+	etcd := startEtcdWith(t, "put a 1")
+	var isStuck atomic.Bool
+	o := startTrial(t, 1, "--follow-etcd", etcdProxy{onAnswer: func(method string) {
+		if method == pb.Watch_Watch_FullMethodName && isStuck.Load() {
+			<-t.Context().Done()
+		}
+	}}.start(t, etcdClient(t, etcd).ActiveConnection()))
+	o.Terminate()
+	isStuck.Store(true)
+	runEtcdctl(t, etcd, "put a 2")
+	o.Members[0].Start()
+	lag := regexp.MustCompile(`\nokapi_follow_lag_seconds [1-9]`)
+	waittest.Until(t, "the lag exceeds a second", func() bool { metrics, _ := harness.Metrics(o.Members[0]); return lag.MatchString(metrics) })
+}
+
 // A read goes to the next server if the first one dies. clientv3 would hide a failure.
 func TestFollowEtcdRepeatsLostRead(t *testing.T) {
+	t.Run("key", func(t *testing.T) { readAtDyingServer(t, "/v3/kv/range", `{"key":"YQ=="}`) })
+	t.Run("lease", func(t *testing.T) { readAtDyingServer(t, "/v3/lease/timetolive", `{"ID":1}`) })
+}
+
+func readAtDyingServer(t *testing.T, path, request string) {
 	etcds, _ := newEtcds(t)
 	leader := etcdLeader(t, etcds)
 	dying := (&harness.Cluster{Members: etcds}).Others(leader)[0]
@@ -253,7 +276,7 @@ func TestFollowEtcdRepeatsLostRead(t *testing.T) {
 	runEtcdctl(t, at, "put a 1")
 	dying.Signal(syscall.SIGSTOP)
 	defer harness.KillIn(dying, 300*time.Millisecond)()
-	if status, body := sendURL(t, http.MethodPost, "http://"+at.Client+"/v3/kv/range", `{"key":"YQ=="}`); status != http.StatusOK {
+	if status, body := sendURL(t, http.MethodPost, "http://"+at.Client+path, request); status != http.StatusOK {
 		t.Errorf("got %d %s", status, body)
 	}
 }

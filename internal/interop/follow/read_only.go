@@ -50,7 +50,7 @@ func (s *Records) ownFlags(v state.View, r *Record) Flags {
 	if last := r.Flags[s.self]; last.ReadOnly && len(last.Servers) > 0 && len(s.Own.Servers) == 0 && s.isCopy(v) {
 		own.Servers, own.ReadOnly = last.Servers, true
 	}
-	if len(own.Servers) == 0 && len(v.FollowedEtcd().Servers) == 0 { // A cluster without a source needs no Record.
+	if own.KeepsLogins && len(own.Servers) == 0 && len(v.FollowedEtcd().Servers) == 0 { // A cluster without a source needs no Record.
 		own.KeepsLogins = false
 	}
 	return own

@@ -151,6 +151,7 @@ func (f *Follower) settle(ctx context.Context, a *follow.ActiveAttempt) error {
 	defer source.close()
 	if _, err = source.allowWrites(ctx, a.Fence.Covers); err == nil {
 		f.storeAppliedIndex(ctx, source)
+		f.connectNow()
 	}
 	return err
 }

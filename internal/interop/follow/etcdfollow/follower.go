@@ -83,12 +83,15 @@ type Follower struct {
 	status Status
 	// disconnect ends the present connection.
 	disconnect context.CancelFunc
+	// endIdle ends what Run does between two connections: the pause, and the care for a replaced etcd.
+	endIdle context.CancelFunc
 }
 
 // Status says how far a Follower is.
 type Status struct {
 	// Server is the server that sends the changes; empty while there is no connection.
-	Server string
+	Server      string
+	ConnectedAt time.Time
 	// Sent is the revision of the etcd at the last poll that was handled. The copy has all that the etcd had At.
 	Sent int64
 	At   time.Time
@@ -102,7 +105,7 @@ type Status struct {
 
 // New returns a Follower.
 func New(o Options) *Follower {
-	f := &Follower{o: o, disconnect: func() {}, updatingUsers: make(chan struct{}, 1)}
+	f := &Follower{o: o, disconnect: func() {}, endIdle: func() {}, updatingUsers: make(chan struct{}, 1)}
 	f.Cutover = follow.NewCutover(o.Records, follow.Steps{Finish: f.finish, Undo: f.undo, Settle: f.settle, Phase: f.phase}, o.Log)
 	return f
 }
@@ -127,6 +130,13 @@ func (f *Follower) endConnection() {
 	f.status = Status{}
 }
 
+// connectNow lets Run connect at once, unless it has a connection. Forwarded writes wait for the watch.
+func (f *Follower) connectNow() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.endIdle()
+}
+
 var (
 	errOtherEtcd     = errors.New("this is not the etcd that okapi has copied: it was restored from a backup, or it is another one. " + follow.AdviceRejected)
 	errEtcdCompacted = errors.New("the etcd has compacted changes that okapi does not have yet: okapi copies the keys again")
@@ -144,7 +154,11 @@ func (f *Follower) Run(ctx context.Context) error {
 	defer cutover.Wait()
 	cutover.Go(func() { f.Cutover.Run(ctx) })
 	for ctx.Err() == nil {
-		err := follow.InTurn(func() error { return f.o.Records.Publish(ctx) }, func() error { return f.runConnection(ctx) })
+		idle, endIdle := context.WithCancel(ctx)
+		f.mu.Lock()
+		f.endIdle = endIdle
+		f.mu.Unlock()
+		err := follow.InTurn(func() error { return f.o.Records.Publish(ctx) }, func() error { return f.runConnection(ctx, idle) })
 		if errors.Is(err, errOtherEtcd) {
 			f.o.Records.Reject(ctx, err)
 		}
@@ -154,7 +168,8 @@ func (f *Follower) Run(ctx context.Context) error {
 			f.noteFailure(err)
 			f.noteStall(ctx)
 		}
-		wait.Sleep(ctx, follow.RetryInterval)
+		wait.Sleep(idle, follow.RetryInterval)
+		endIdle()
 	}
 	return nil
 }
@@ -173,8 +188,8 @@ func (f *Follower) report(err error) {
 	})
 }
 
-// runConnection makes one connection if this member leads, and follows until it ends.
-func (f *Follower) runConnection(ctx context.Context) error {
+// runConnection makes one connection if this member leads, and follows until it ends. connectNow ends idle.
+func (f *Follower) runConnection(ctx, idle context.Context) error {
 	var now state.FollowedEtcd
 	var term uint64
 	var able bool
@@ -191,7 +206,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	}
 	if !able || now.IsGivingBack() {
 		f.retryAt, f.failingSince = time.Time{}, time.Time{}
-		return f.maintainReplaced(ctx, &now)
+		return f.maintainReplaced(idle, &now)
 	}
 	if err := f.o.Records.Rejection(); err != nil {
 		return err
@@ -239,7 +254,7 @@ func (f *Follower) runWriter(ctx context.Context, w *writer, revision int64) err
 	defer waiting.Close()
 	w.waiting = waiting
 	f.o.Member.Read(func(v state.View) { w.leases = leasesAt(v, w.position) })
-	f.setStatus(func(s *Status) { *s = Status{Server: w.source.server, Sent: revision} })
+	f.setStatus(func(s *Status) { *s = Status{Server: w.source.server, ConnectedAt: time.Now(), Sent: revision} })
 	from := w.position // Not the next one: an etcd that was compacted there may leave out its deletions.
 	if w.needsCopy {
 		// The watch begins before the snapshot. So nothing is missing between them, even if the etcd compacts

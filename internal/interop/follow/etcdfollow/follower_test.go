@@ -12,7 +12,7 @@ func TestIdleFollowerListsNoLeases(t *testing.T) {
 	m := followtest.NewMember()
 	f := New(Options{Member: m, Records: follow.NewRecords(m, command.SourceEtcd, 1, follow.Flags{})})
 	poll := func() {
-		if err := f.runConnection(t.Context()); err != nil {
+		if err := f.runConnection(t.Context(), t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}

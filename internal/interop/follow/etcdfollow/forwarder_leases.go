@@ -103,7 +103,12 @@ func (f *Forwarder) noteTTL(id, ttl int64) {
 }
 
 // TimesLeft returns how many milliseconds are left until each lease may end; -1 for an unknown one.
-func (f *Forwarder) TimesLeft(ctx context.Context, ids []int64) ([]int64, error) {
+func (f *Forwarder) TimesLeft(ctx context.Context, ids []int64) (left []int64, err error) {
+	err = tryTwice(ctx, func() (err error) { left, err = f.readTimesLeft(ctx, ids); return err })
+	return left, err
+}
+
+func (f *Forwarder) readTimesLeft(ctx context.Context, ids []int64) ([]int64, error) {
 	source, err := f.connect(ctx)
 	if err != nil {
 		return nil, err
@@ -113,7 +118,7 @@ func (f *Forwarder) TimesLeft(ctx context.Context, ids []int64) ([]int64, error)
 		seconds, ttl, err := source.lease(ctx, id)
 		if err != nil {
 			f.failed(ctx, source)
-			return nil, command.NoLeader
+			return nil, errUnanswered
 		}
 		if left[i] = seconds * 1000; seconds < 0 {
 			left[i] = -1

@@ -144,7 +144,8 @@ type Follower struct {
 // Status says how far a Follower is.
 type Status struct {
 	// Server is the server that sends the transactions; empty while there is no connection.
-	Server string
+	Server      string
+	ConnectedAt time.Time
 	// Sent is the zxid up to which that server has sent everything, and At is when it said so. A single server may
 	// have reported a higher one than its files have.
 	Sent int64
@@ -350,7 +351,7 @@ func (f *Follower) followFrom(ctx context.Context, servers []string, w *writer) 
 		return err
 	}
 	defer w.waiting.Close()
-	f.setStatus(func(s *Status) { *s = Status{Server: server, Unreached: s.Unreached} })
+	f.setStatus(func(s *Status) { *s = Status{Server: server, ConnectedAt: time.Now(), Unreached: s.Unreached} })
 	f.o.Log.Info("okapi follows a ZooKeeper", "server", server, "zxid", fmt.Sprintf("%#x", w.last))
 	w.servers, w.server, w.reader = slices.Clone(servers), server, newReader(source, w.waiting, f.o.Folder)
 	err = w.runUntilEnd(ctx)
