@@ -155,21 +155,20 @@ func TestFollowEtcdKeepsLateRootPassword(t *testing.T) {
 
 // With --root-password, auth disable at the etcd lets no stranger in.
 func TestFollowEtcdKeepsLoginsAfterDisable(t *testing.T) {
-	const root = "--user root:secret "
 	etcd := startEtcdWith(t)
 	cluster := harness.NewCluster(t, tools, 1, "--follow-etcd", etcd.Client, "--follow-etcd-user", "root:secret", "--root-password", "secret")
-	o, at := trial{Cluster: cluster, t: t, login: root}, cluster.Members[0]
+	o, at := trial{Cluster: cluster, t: t, login: asRoot}, cluster.Members[0]
 	o.Start()
 	o.await("equal at", "follow status")
-	runEtcdctl(t, at, root+"put a 2")
+	runEtcdctl(t, at, asRoot+"put a 2")
 	runEtcdctl(t, etcd, "user add root:secret", "user grant-role root root", "user add copied:pw", "auth enable")
-	awaitEtcdctl(t, at, "copied", root+"user list")
-	runEtcdctl(t, at, root+"put a 3")
-	runEtcdctl(t, etcd, root+"auth disable")
+	awaitEtcdctl(t, at, "copied", asRoot+"user list")
+	runEtcdctl(t, at, asRoot+"put a 3")
+	runEtcdctl(t, etcd, asRoot+"auth disable")
 	o.Terminate()
 	o.Start() // Each connection begins with the users.
 	runEtcdctl(t, etcd, "put a later")
-	awaitEtcdctl(t, at, "later", root+"get a")
+	awaitEtcdctl(t, at, "later", asRoot+"get a")
 	if answer := tools.RunEtcdctl(t, at, "", "get", "a"); !answer.Failed() {
 		t.Errorf("a client without a login: %v", answer)
 	}
@@ -177,21 +176,20 @@ func TestFollowEtcdKeepsLoginsAfterDisable(t *testing.T) {
 
 // The flag on one member is enough, whichever leads.
 func TestFollowEtcdKeepsLoginsOfAnotherMember(t *testing.T) {
-	const root = "--user root:secret "
 	etcd := startEtcdWith(t)
 	runEtcdctl(t, etcd, "user add root:secret", "user grant-role root root", "auth enable")
-	o := trial{Cluster: harness.NewCluster(t, tools, 3, "--follow-etcd", etcd.Client, "--follow-etcd-user", "root:secret"), t: t, login: root}
+	o := trial{Cluster: harness.NewCluster(t, tools, 3, "--follow-etcd", etcd.Client, "--follow-etcd-user", "root:secret"), t: t, login: asRoot}
 	strict, others := o.Members[2], o.Members[:2]
 	harness.Set(strict, "--root-password", "secret")
 	o.Start()
 	o.await("equal at", "follow status")
 	o.run("member move-leader " + strict.Name) // It stores its flags before it follows.
-	awaitEtcdctl(t, strict, "OK", root+"put a 2")
+	awaitEtcdctl(t, strict, "OK", asRoot+"put a 2")
 	o.Terminate()
-	runEtcdctl(t, etcd, root+"auth disable", "put a later")
+	runEtcdctl(t, etcd, asRoot+"auth disable", "put a later")
 	o.Members = others
 	o.Start()
-	awaitEtcdctl(t, others[0], "later", root+"get a")
+	awaitEtcdctl(t, others[0], "later", asRoot+"get a")
 	if answer := tools.RunEtcdctl(t, others[0], "", "get", "a"); !answer.Failed() {
 		t.Errorf("a client without a login: %v", answer)
 	}

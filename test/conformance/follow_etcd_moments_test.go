@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -108,4 +109,26 @@ func TestFollowEtcdRestoredBehindLocks(t *testing.T) {
 	runEtcdctl(t, etcd, slices.Repeat([]string{"lock l true"}, 10)...)
 	o.Members[0].Start()
 	o.await("okapi may have the only copy", "follow status")
+}
+
+// A second copy stops halfway, at a key with the tree prefix, and the etcd is lost. The keys from before that copy
+// can still be exported.
+func TestFollowEtcdExportsDuringBrokenCopy(t *testing.T) {
+	t.Parallel()
+	etcd := startEtcdWith(t, "put a old-a", "put b old-b")
+	o := startTrial(t, 1, "--follow-etcd", etcd.Client)
+	time.Sleep(2 * time.Second) // The history has whole seconds.
+	before := time.Now().UTC().Format(time.RFC3339)
+	time.Sleep(time.Second)
+	o.Terminate()
+	runEtcdctl(t, etcd, "put a new-a", "del b", "put /zk/c 1", "compact 6")
+	o.Members[0].Start()
+	o.await("--tree-prefix", "follow status")
+	etcd.Kill()
+	if answer := o.run("export -r key: --stale"); !answer.Failed() {
+		t.Errorf("a partial copy is exported: %v", answer)
+	}
+	for _, value := range []string{"old-a", "old-b"} {
+		o.want(value, "export -r key: --stale --at "+before)
+	}
 }

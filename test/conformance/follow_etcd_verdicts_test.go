@@ -3,6 +3,7 @@ package conformance
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -349,5 +350,19 @@ func TestFollowEtcdRestoredOvertakes(t *testing.T) {
 			o.want("precious", "get key:only --stale")
 			o.recoverCopy().want("precious", "get key:only")
 		})
+	}
+}
+
+// A v2 write compares znode revisions, which stand still until the cutover.
+func TestFollowEtcdRefusesV2Writes(t *testing.T) {
+	t.Parallel()
+	o := startTrial(t, 1, "--follow-etcd", startEtcdWith(t).Client, "--enable-v2")
+	url := "http://" + o.Members[0].Client + "/v2/keys/a?value=1"
+	if status, body := sendURL(t, http.MethodPut, url, ""); status < http.StatusBadRequest || !strings.Contains(body, "follow") {
+		t.Errorf("while okapi follows: %d %s", status, body)
+	}
+	o.want("belong to this cluster now", "follow finish")
+	if status, body := sendURL(t, http.MethodPut, url, ""); status != http.StatusCreated {
+		t.Errorf("after the cutover: %d %s", status, body)
 	}
 }

@@ -90,14 +90,13 @@ func TestFollowFiles(t *testing.T) {
 	source.Signal(syscall.SIGTERM)
 	_ = source.WaitEnd() // as above
 	waittest.Eventually(t, "okapi takes over", finish)
+	write := func() string { return message(errorOf(owner.Set("/mine", []byte("2"), -1))) }
+	waittest.Eventually(t, "the client writes at okapi", write)
 	copied.Terminate()
 	copied.ZooKeeper = source.ZooKeeper
 	harness.Set(copied, "--listen-zookeeper", source.ZooKeeper)
 	copied.Start()
-	waittest.Eventually(t, "the client writes again", func() string {
-		_, err := owner.Set("/mine", []byte("2"), -1)
-		return message(err)
-	})
+	waittest.Eventually(t, "the client writes at the old address", write)
 	if _, stat, err := owner.Get("/mine"); err != nil || stat.EphemeralOwner != session || owner.SessionID() != session {
 		t.Errorf("the client had the session %x and has %x, and its znode belongs to %+v, %v", session, owner.SessionID(), stat, err)
 	}

@@ -24,17 +24,21 @@ import (
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
-// keepWriting writes new names until stop is called, which returns those that were acknowledged.
+// keepWriting writes new names until stop is called, which returns those that were acknowledged. It slows down
+// before a rollback on a busy machine would give up.
 func keepWriting(t *testing.T, prefix string, write func(name string) error) (stop func() []string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var writer sync.WaitGroup
 	var written []string
+	slowFrom := time.Now().Add(25 * time.Second)
 	writer.Go(func() {
 		for n := 0; ctx.Err() == nil; n++ {
 			if name := fmt.Sprint(prefix, n); write(name) == nil {
 				written = append(written, name)
 			}
-			time.Sleep(30 * time.Millisecond)
+			if time.Sleep(30 * time.Millisecond); time.Now().After(slowFrom) {
+				time.Sleep(300 * time.Millisecond)
+			}
 		}
 	})
 	return func() []string { cancel(); writer.Wait(); return written }
@@ -58,6 +62,20 @@ func requireNames(t *testing.T, side string, want []string, list func() ([]strin
 		}
 		return message(err)
 	})
+}
+
+// requireRecorded wants names below a root in the backups and in the history. The name "last" was written last.
+func (s *sweep) requireRecorded(root string, want []string) {
+	s.await("last", "ls "+root+" --from "+s.backups)
+	for side, line := range map[string]string{"the backup": "ls " + root + " --from " + s.backups, "the history": "log -r " + root + " --limit 0"} {
+		requireNames(s.t, side, want, func() ([]string, error) {
+			answer := s.run(line)
+			if answer.Failed() {
+				return nil, errors.New(answer.String())
+			}
+			return strings.Fields(strings.ReplaceAll(answer.Out, root, " ")), nil
+		})
+	}
 }
 
 // contest is a lock for which clients compete. A client holds it from the answer until it begins to release it.
@@ -198,6 +216,7 @@ func sweepEtcd(s *sweep, start func(...string), interrupt func() bool) {
 			return keys, err
 		})
 	}
+	s.requireRecorded("key:", want)
 }
 
 // startZooKeeper starts the source, and returns the flags for okapi.
@@ -268,6 +287,7 @@ func sweepZooKeeper(s *sweep, start func(...string), interrupt func() bool) {
 			return names, errors.Join(syncErr, err)
 		})
 	}
+	s.requireRecorded("/", want)
 	if status := s.run("follow status").Out; strings.Contains(status, "follow resume") {
 		t.Errorf("status blames clients: %s", status)
 	}

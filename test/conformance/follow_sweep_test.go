@@ -39,6 +39,7 @@ type sweep struct {
 	trial
 	line         string
 	secure       bool // with TLS and logins
+	backups      string
 	cable        cable
 	source       []*harness.Member
 	sourceLeader func() *harness.Member
@@ -52,7 +53,8 @@ type sweep struct {
 }
 
 // TestCutoverSweep interrupts finish and undo at each step, while clients write and compete for a lock. Afterwards one
-// side owns the data and has each acknowledged write, and status says which. Each second case has TLS and logins.
+// side owns the data and has each acknowledged write, and status says which. The backups and the history have these
+// writes too. Each second case has TLS and logins.
 func TestCutoverSweep(t *testing.T) {
 	harness.RequireClients(t, tools)
 	harness.RequireEtcd(t, tools)
@@ -117,7 +119,8 @@ func (s *sweep) start(program string, flags []string) {
 			}
 		}
 	}()
-	s.Cluster = harness.NewCluster(s.t, tools, 3, flags...)
+	s.backups = s.t.TempDir()
+	s.Cluster = harness.NewCluster(s.t, tools, 3, append(flags, "--backup-to", s.backups)...)
 	for _, m := range s.Members {
 		m.Program = program
 		harness.Set(m, "--listen-zookeeper-observers", observerPorts(s.t))

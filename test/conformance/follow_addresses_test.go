@@ -1,0 +1,80 @@
+package conformance
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
+	"github.com/okapi-kv/okapi/test/harness"
+)
+
+// okapi knows only the first server, and the other two replace that one.
+func TestFollowFindsAddedServers(t *testing.T) {
+	t.Parallel()
+	ensemble := startEnsemble(t, 3, "-Dzookeeper.skipACL=yes")
+	first, others := ensemble.Members[0], strings.Fields(serverLines(t, ensemble))[1:]
+	reconfigure := func(at *harness.Member, joining []string, leaving ...string) {
+		conn := connectZK(t, at.ZooKeeper)
+		defer conn.Close()
+		waittest.Eventually(t, "the servers change", func() string { return message(errorOf(conn.IncrementalReconfig(joining, leaving, -1))) })
+	}
+	reconfigure(first, nil, "2", "3")
+	o := startTrial(t, 1, "--follow-zookeeper", first.Peer)
+	reconfigure(first, others)
+	o.await("created", "put /added 1") // The copy has the new servers then.
+	o.Terminate()
+	reconfigure(ensemble.Members[1], nil, "1")
+	first.Kill()
+	o.Start()
+	o.await("equal at", "follow status")
+	o.await("created", "put /forwarded 1")
+}
+
+// A Java client moves to okapi with its session. The cutover would refuse if it had stayed at the ZooKeeper.
+func TestFollowUpdateServerList(t *testing.T) {
+	t.Parallel()
+	server := startEnsemble(t, 1).Members[0]
+	o := startTrial(t, 1, "--follow-zookeeper", server.Peer)
+	jars := filepath.Join(harness.RequireJars(t), "*")
+	client := exec.CommandContext(t.Context(), "java", "-cp", jars, "clients/MoveSession.java", server.ZooKeeper, o.Members[0].ZooKeeper)
+	client.Stderr = t.Output()
+	succeed(t, client.Start())
+	t.Cleanup(func() { _ = client.Wait() }) // The context kills it.
+	o.await("arrived", "get /moved")
+	o.await("belong to this cluster now", "follow finish")
+	o.want("arrived", "get /moved")
+}
+
+// After forget, okapi does not mind a ZooKeeper at the old addresses.
+func TestFollowForget(t *testing.T) {
+	t.Parallel()
+	o := startTrial(t, 1, "--follow-zookeeper", startEnsemble(t, 1).Members[0].Peer)
+	o.want("take over first", "follow forget")
+	o.await("created", "put /a kept")
+	o.await("belong to this cluster now", "follow finish")
+	o.await("still runs", "status")
+	if answer := o.run("follow forget"); answer.Failed() {
+		t.Fatal(answer)
+	}
+	waittest.Until(t, "the warning ends", func() bool {
+		status := o.run("status").Out
+		return strings.Contains(status, "Remove the flag") && !strings.Contains(status, "still runs")
+	})
+	o.want("kept", "get /a")
+}
+
+// The etcd advertises an address for other machines, and okapi listens only on loopback. Nothing connects there.
+func TestFollowRehearsalNamesNarrowAddresses(t *testing.T) {
+	t.Parallel()
+	const warning = "Clients on other machines reach the etcd, but not"
+	o, etcd := startEtcdTrial(t)
+	if answer := o.run("follow finish --dry-run"); answer.Failed() || strings.Contains(answer.Out, warning) {
+		t.Error(answer)
+	}
+	etcd.Kill()
+	harness.Set(etcd, "--advertise-client-urls", "http://etcd.invalid:2379")
+	etcd.Start()
+	o.await(warning, "follow finish --dry-run")
+}
