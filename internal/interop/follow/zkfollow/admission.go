@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -68,14 +69,8 @@ func (f *Follower) Admit(ctx context.Context, id, last, epoch int64) (end func(s
 }
 
 // Open returns the servers whose last connection has no recorded end.
-func (f *Follower) Open() (ids []int64) {
-	r := f.o.Records.Load()
-	for id, sent := range r.Sent { // in any order
-		if sent.UpTo == state.LastOfEpoch(sent.UpTo) && sent.UpTo>>32 >= r.OpenFrom {
-			ids = append(ids, id)
-		}
-	}
-	return ids
+func (f *Follower) Open() []int64 {
+	return slices.Collect(maps.Keys(new(f.o.Records.Load()).OpenConnections()))
 }
 
 // CloseBefore stores that the connections of earlier epochs have timed out.
