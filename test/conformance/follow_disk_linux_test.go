@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/go-zookeeper/zk"
+
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -78,4 +80,30 @@ func TestFollowEtcdUsersWithoutRoomForCopy(t *testing.T) {
 	o.await("--disk-reserve", "follow status")
 	runEtcdctl(t, etcd, "auth enable")
 	awaitEtcdctl(t, o.Members[0], "user name is empty", "get a --consistency s")
+}
+
+// With full disks, a client of an old server gets an error for its write, and stays connected. A rollback still works.
+func TestWayBackWithFullDisk(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	old := startEnsemble(t, 1)
+	o := trial{t: t, Cluster: harness.NewCluster(t, tools, 1, "--follow-zookeeper", old.Members[0].Peer, "--listen-zookeeper-observers", observerPorts(t))}
+	disk := harness.MountMemory(o.Members[0], 600<<20)
+	o.Start()
+	o.await("belong to this cluster now", "follow finish")
+	observeOkapi(t, stopServers(t, old), serverLines(t, old), o.run("follow back").Out)
+	old.Start()
+	conn := connectZK(t, old.Members[0].ZooKeeper)
+	succeed(t, errorOf(createAt(conn, "/a")))
+	disk.Fill(200 << 20)
+	o.await("Too few members have free disk space", "status")
+	const quotaExceeded = "-125"
+	for _, err := range []error{errorOf(createAt(conn, "/b")), errorOf(conn.Multi(&zk.SetDataRequest{Path: "/a", Version: -1}))} {
+		if !strings.Contains(message(err), quotaExceeded) {
+			t.Fatalf("a write returns %v", err)
+		}
+	}
+	succeed(t, conn.Delete("/a", 0))
+	o.want("have everything", "follow undo")
 }

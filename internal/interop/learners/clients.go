@@ -2,6 +2,7 @@ package learners
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"time"
 
@@ -110,7 +111,11 @@ func (l *learner) request(r *jute.Reader, p *quorum.Packet) error {
 	}
 	l.mu.Unlock()
 	l.s.requests.put(requestKey{id, caller.Generation, caller.Sequence}, one)
-	return l.submit(caller, cmd, func(state.Result) {})
+	err := l.submit(caller, cmd, func(state.Result) {})
+	if errors.Is(err, command.DiskFull) { // An error would disconnect all clients of the observer.
+		return l.submit(caller, one.refuseWith(jute.CodeQuotaExceeded), func(state.Result) {})
+	}
+	return err
 }
 
 // identities returns those of a client of an observer. ZooKeeper applies letAnySaslUserDoX at the leader.
@@ -143,14 +148,12 @@ func (l *learner) endLocked(id int64) {
 	delete(l.sessions, id)
 }
 
-// translate returns the command for a request. A request that cannot be decoded is refused in its turn: the command
-// then changes nothing.
+// translate returns the command for a request. A request that cannot be decoded is refused.
 func (s *Server) translate(op jute.OpCode, record []byte) (command.Command, *request) {
 	one := &request{op: op}
 	cmd := s.o.Translate(op, record)
 	if cmd == nil {
-		one.refuse = jute.CodeMarshallingError
-		return &command.Multi{Ops: []command.Command{&command.Check{Path: "/", Version: 1 << 30}}}, one
+		return one.refuseWith(jute.CodeMarshallingError), one
 	}
 	if multi, is := cmd.(*command.Multi); is {
 		one.ops = multi.Ops

@@ -89,6 +89,13 @@ func (p *pending) remove(bytes int) {
 	p.less.Signal()
 }
 
+// refuseWith returns a command that changes nothing. It takes the place of the request, so that the client gets the
+// code in its turn.
+func (r *request) refuseWith(code jute.ErrorCode) command.Command {
+	r.refuse = code
+	return &command.Multi{Ops: []command.Command{&command.Check{Path: "/", Version: 1 << 30}}}
+}
+
 // answer returns the transaction of a request that was done. parts are the changes that it has made. The client of a
 // multi gets one result for each operation, so checks are a part of the transaction too.
 func (r *request) answer(parts []operation) operation {
