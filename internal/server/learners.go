@@ -81,6 +81,9 @@ func (a followerAdmin) forget(ctx context.Context) error {
 	if isCopy {
 		return errors.New("the znodes belong to the ZooKeeper: take over first, by okapi follow finish")
 	}
+	if err := a.m.zooKeeperRecords.Rejection(); err != nil { // The ZooKeeper may have the only copy of some writes.
+		return err
+	}
 	r, err := a.m.replica.Propose(ctx, command.Caller{}, &command.Follow{Phase: command.Forgotten, Term: term})
 	if err == nil && r.Code != state.OK {
 		err = errors.New(r.Code.String())

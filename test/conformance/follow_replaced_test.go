@@ -72,7 +72,7 @@ func TestFollowFindsWritesAtReplaced(t *testing.T) {
 			s.Terminate()
 			s.Start()
 			s.want("okapi lacks these writes", "status")
-			for _, line := range []string{"follow status", "follow undo", "follow finish"} {
+			for _, line := range []string{"follow status", "follow undo", "follow finish", "follow forget"} {
 				s.want(verdict, line)
 			}
 			s.observe(serverLines(t, s.old), "")
