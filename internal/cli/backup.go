@@ -16,6 +16,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/cli/tool"
 	"github.com/okapi-kv/okapi/internal/disk/bucket"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 )
 
 // backupCommand is "okapi backup".
@@ -195,6 +196,9 @@ func verify(ctx context.Context, place backup.Place, out io.Writer) error {
 	}
 	if doubt := newest.Doubt(ctx); doubt != "" {
 		fmt.Fprintln(out, doubt)
+	}
+	for _, warning := range boot.WarnIncomplete(r.Machine) {
+		fmt.Fprintln(out, warning)
 	}
 	_, err = fmt.Fprintf(out, "%s is intact up to %s: the newest snapshot and the log after it gave the digests that the cluster had (files: "+
 		"%d). Older files were not read: --all reads them\n", newest.Series, backup.Describe(r.Point), r.Files)

@@ -163,6 +163,9 @@ func TestFollowBackupBeforeCopy(t *testing.T) {
 	o.Members[0].Start()
 	o.await("connection refused", "follow status")
 	o.await("is incomplete", "ls / --from "+backup)
+	if answer := tools.RunOkapi(t, "backup", "verify", backup); !strings.Contains(answer.Out, "the data are incomplete") {
+		t.Errorf("okapi backup verify: %v", answer)
+	}
 	early := t.TempDir()
 	o.Terminate()
 	succeed(t, os.CopyFS(early, os.DirFS(backup)))

@@ -108,5 +108,5 @@ func readOwnBackup(from config.Backup) (m *state.Machine, notes []string, err er
 		err = fmt.Errorf("%s is not a backup of okapi: "+
 			"name a file from okapi snapshot save, the destination of --backup-to, or the data directory of a stopped member", from.Path)
 	}
-	return m, warnIncomplete(m), err
+	return m, WarnIncomplete(m), err
 }

@@ -47,7 +47,7 @@ func ReadBackup(from config.Backup) (m *state.Machine, notes []string, err error
 	}
 	if snapshot.Is(vfs.ReadOnly(), from.Path) {
 		m, err := apply.ReadBackup(vfs.ReadOnly(), from.Path, cluster.RandomID())
-		return m, warnIncomplete(m), err
+		return m, WarnIncomplete(m), err
 	}
 	if zkfile.IsSnapshot(from.Path) {
 		content, err := os.ReadFile(from.Path)
@@ -140,7 +140,7 @@ func readMember(name string) (*state.Machine, []string, error) {
 		return nil, nil, err
 	}
 	m, err := source.Disk.Replay()
-	return m, slices.Concat(notes, warnOldCopy(name, folder), warnStale(folder), warnIncomplete(m)), err
+	return m, slices.Concat(notes, warnOldCopy(name, folder), warnStale(folder), WarnIncomplete(m)), err
 }
 
 // unchanged returns a file system with which a data directory can be read as at a start, without any change to it.
@@ -185,12 +185,13 @@ func (m *startingMember) openByLog() error {
 	return err
 }
 
-// warnIncomplete returns the note for a state that has a part of a copy. m may be nil.
-func warnIncomplete(m *state.Machine) []string {
+// WarnIncomplete returns the note for a state that has a part of a copy. m may be nil.
+func WarnIncomplete(m *state.Machine) []string {
 	if m == nil || RefusePartialCopy(m.View()) == nil && follow.AwaitedInBackup(m.View()) == (state.Awaited{}) {
 		return nil
 	}
-	return []string{"warning: the data are incomplete, because the cluster was copying the ZooKeeper or etcd that it follows: choose another moment"}
+	return []string{"warning: the data are incomplete, because the cluster was copying the ZooKeeper or etcd that it follows: " +
+		"choose an earlier moment with --at. For a data directory, use okapi export --from DIR --at TIME"}
 }
 
 // RefusePartialCopy returns an error while a source is being copied. A restore of such a backup would delete the rest.

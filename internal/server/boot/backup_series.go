@@ -47,7 +47,7 @@ func readSeries(from config.Backup) (m *state.Machine, notes []string, err error
 	if r.EndsBeforeTarget {
 		notes = append(notes, fmt.Sprintf("the backups end before %s: nothing was written after their end, or it was not backed up", from.Target))
 	}
-	notes = append(notes, warnIncomplete(r.Machine)...)
+	notes = append(notes, WarnIncomplete(r.Machine)...)
 	return r.Machine, append(notes, fmt.Sprintf("read %s up to %s", series, backup.Describe(r.Point))), nil
 }
 
