@@ -85,7 +85,9 @@ func (m *member) describeSelf(r *telemetry.Reading) api.MemberStatus {
 	if r.LastBackup > 0 {
 		out.LastBackup = time.Unix(r.LastBackup, 0).UTC()
 	}
-	if now := (followerAdmin{m}).Describe(); now.Phase != "" || now.Problem != "" || now.Etcd != nil || now.Cutover != nil || now.Unstopped || now.NotEmpty {
+	now := followerAdmin{m}.Describe()
+	hasOldServers := len(now.Observers)+len(now.Refused) > 0
+	if hasOldServers || now.Phase != "" || now.Problem != "" || now.Etcd != nil || now.Cutover != nil || now.Unstopped || now.NotEmpty {
 		out.Following = &now
 	}
 	for _, p := range m.transport.Status() {

@@ -3,6 +3,7 @@ package conformance
 import (
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -77,4 +78,17 @@ func TestFollowRehearsalNamesNarrowAddresses(t *testing.T) {
 	harness.Set(etcd, "--advertise-client-urls", "http://etcd.invalid:2379")
 	etcd.Start()
 	o.await(warning, "follow finish --dry-run")
+}
+
+// The zoo.cfg of an old server lacks a member, as after okapi member replace. The status warns while that one leads.
+func TestFollowBackWithUnlistedLeader(t *testing.T) {
+	t.Parallel()
+	o, old := replaceWithThree(t)
+	lines := regexp.MustCompile(`server\.1003=.*`).ReplaceAllString(o.run("follow back").Out, "")
+	o.run("member move-leader n3")
+	observeOkapi(t, stopServers(t, old), serverLines(t, old), lines)
+	old.Members[0].Start()
+	o.await("lacks the leader of okapi", "status")
+	o.run("member move-leader n1")
+	o.await("Healthy", "status")
 }

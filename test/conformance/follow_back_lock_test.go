@@ -38,13 +38,7 @@ func TestFollowBackWithCutServerAndNewLeader(t *testing.T) {
 }
 
 func holdLockAtOldServer(t *testing.T, fault func(o trial, link *cable) (heal func())) {
-	old := startEnsemble(t, 1)
-	o := trial{Cluster: harness.NewCluster(t, tools, 3, "--follow-zookeeper", old.Members[0].Peer), t: t}
-	for _, m := range o.Members {
-		harness.Set(m, "--listen-zookeeper-observers", observerPorts(t))
-	}
-	o.Start()
-	o.await("belong to this cluster now", "follow finish")
+	o, old := replaceWithThree(t)
 	var link cable
 	quorumPorts := regexp.MustCompile(`=[\d.]+:\d+`)
 	lines := quorumPorts.ReplaceAllStringFunc(o.run("follow back").Out, func(port string) string { return "=" + link.to(t, port[1:]) })
@@ -72,4 +66,16 @@ func holdLockAtOldServer(t *testing.T, fault func(o trial, link *cable) (heal fu
 	case e := <-released:
 		t.Errorf("the holder is still connected at %v", e)
 	}
+}
+
+// replaceWithThree returns three members that can lead observers, and the one running server that they have replaced.
+func replaceWithThree(t *testing.T) (trial, *harness.Cluster) {
+	old := startEnsemble(t, 1)
+	o := trial{Cluster: harness.NewCluster(t, tools, 3, "--follow-zookeeper", old.Members[0].Peer), t: t}
+	for _, m := range o.Members {
+		harness.Set(m, "--listen-zookeeper-observers", observerPorts(t))
+	}
+	o.Start()
+	o.await("belong to this cluster now", "follow finish")
+	return o, old
 }

@@ -303,6 +303,11 @@ var ills = []scenario{
 	{"the old servers have not restarted after a rollback", func(r *Report) {
 		r.Members[0].Status.Following = &api.Following{Phase: "following", Problem: api.ProblemUnfinishedRollback}
 	}},
+	{"one of two refused servers has connected since", func(r *Report) {
+		refused := []api.RefusedServer{{Number: 1, Problem: "it is a voter"}, {Number: 2, Problem: "it is a voter"}}
+		r.Members[0].Status.Following = &api.Following{Observers: []api.FollowingServer{{Number: 1}}, Refused: refused[1:]}
+		r.Members[1].Status.Following = &api.Following{Refused: refused}
+	}},
 	{"a member cannot forward", func(r *Report) { r.Members[1].Status.Following = &api.Following{ForwardProblem: "connection refused"} }},
 	{"a full etcd", func(r *Report) {
 		r.Members[0].Status.Following = &api.Following{Etcd: &api.FollowingEtcd{NoSpace: true}}

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -10,10 +11,13 @@ import (
 
 func checkFollowing(r *Report) (found []Finding) {
 	var zooKeeper, etcd []Finding
-	if leader := r.answeringLeader(); leader != nil && leader.Status.Following != nil {
-		now := leader.Status.Following
+	if leader := r.answeringLeader(); leader != nil {
+		now := cmp.Or(leader.Status.Following, &api.Following{})
 		if zooKeeper = checkFollowedZooKeeper(now); now.Etcd != nil {
 			etcd = checkFollowedEtcd(now.Etcd)
+		}
+		if now.Phase == "" && !now.Rejected { // Otherwise no server should follow okapi.
+			found = checkRefusedServers(r, now.Observers)
 		}
 		if now.NotEmpty || now.Etcd != nil && now.Etcd.NotEmpty {
 			found = append(found, newFinding(api.Warning, "", "A member is set to follow a source, but this cluster has data of its own. Writes stay in okapi.",
@@ -60,6 +64,27 @@ func checkFollowedZooKeeper(now *api.Following) (found []Finding) {
 	default:
 		found = append(found, checkFollowed("ZooKeeper", now.Phase, now.Server != "" && !now.CatchingUp, now.BehindMS)...)
 	}
+	return found
+}
+
+// checkRefusedServers asks all members, because an old server may not know the leader.
+func checkRefusedServers(r *Report, connected []api.FollowingServer) (found []Finding) {
+	isSettled := map[int64]bool{}
+	for _, one := range connected {
+		isSettled[one.Number] = true
+	}
+	r.answering(func(_ *Member, s *api.MemberStatus) {
+		if s.Following == nil {
+			return
+		}
+		for _, one := range s.Following.Refused {
+			if !isSettled[one.Number] {
+				isSettled[one.Number] = true
+				found = append(found, newFinding(api.Warning, "", fmt.Sprintf("The old ZooKeeper server %d cannot follow okapi: %s", one.Number, one.Problem),
+					"Until it follows, it serves no clients, and blocks a rollback."))
+			}
+		}
+	})
 	return found
 }
 

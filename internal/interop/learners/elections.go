@@ -18,6 +18,8 @@ const electionInterval = 100 * time.Millisecond
 var errNoCallBack = errors.New("okapi cannot reach its port for elections at the address from which it connects: " +
 	"open that port, or set quorumListenOnAllIPs=true")
 
+var errUnlistedLeader = errors.New("its zoo.cfg lacks the leader of okapi: apply what okapi follow back prints, and restart it")
+
 // serveElections tells a server that looks for its leader which member leads.
 func (s *Server) serveElections(ctx context.Context, conn net.Conn) {
 	if err := conn.SetReadDeadline(time.Now().Add(quorum.ElectionTimeout)); err != nil {
@@ -41,7 +43,7 @@ func (s *Server) serveElections(ctx context.Context, conn net.Conn) {
 	} else if err := conn.SetReadDeadline(time.Time{}); err != nil {
 		return
 	}
-	s.answerVotes(ctx, conn)
+	s.answerVotes(ctx, conn, id)
 }
 
 // callBack connects to the port for elections of a server, on the machine from which it has connected.
@@ -69,14 +71,17 @@ func (s *Server) callBack(ctx context.Context, from net.Conn, port string) (net.
 
 // answerVotes answers each vote with that of this member, until the connection ends. The server keeps the connection
 // for its next election.
-func (s *Server) answerVotes(ctx context.Context, conn net.Conn) {
+func (s *Server) answerVotes(ctx context.Context, conn net.Conn, id int64) {
 	in := bufio.NewReader(conn)
-	for quorum.ReadVote(in) == nil {
+	for vote, err := quorum.ReadVote(in); err == nil; vote, err = quorum.ReadVote(in) {
 		leader, isHere := s.o.Member.Leader()
 		for ; leader == 0; leader, isHere = s.o.Member.Leader() {
 			if !wait.Sleep(ctx, electionInterval) {
 				return
 			}
+		}
+		if vote.LacksServer(leader) {
+			s.refuse(Refused{ID: id, Address: conn.RemoteAddr().String(), at: time.Now(), Reason: errUnlistedLeader})
 		}
 		if err := conn.SetWriteDeadline(time.Now().Add(quorum.ElectionTimeout)); err != nil {
 			return

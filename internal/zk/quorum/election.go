@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -90,17 +91,27 @@ func AppendVote(b []byte, leader int64, leads bool) []byte {
 	return jute.AppendInt32(b, 1)
 }
 
-// ReadVote waits for the vote of a server that looks for its leader.
-func ReadVote(in *bufio.Reader) error {
+// Vote is the message of a server that looks for its leader. From ZooKeeper 3.5, it ends with that server's
+// configuration (FastLeaderElection.buildMsg).
+type Vote []byte
+
+// ReadVote waits for a Vote.
+func ReadVote(in *bufio.Reader) (Vote, error) {
 	n, err := readInt32(in)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if n <= 0 || n > ballotMax {
-		return fmt.Errorf("%w: a vote of %d bytes", ErrElection, n)
+		return nil, fmt.Errorf("%w: a vote of %d bytes", ErrElection, n)
 	}
-	_, err = in.Discard(int(n))
-	return noEOF(err)
+	vote := make(Vote, n)
+	_, err = io.ReadFull(in, vote)
+	return vote, noEOF(err)
+}
+
+// LacksServer reports whether the vote has server lines, but none with this number.
+func (v Vote) LacksServer(number int64) bool {
+	return bytes.Contains(v, []byte("server.")) && !bytes.Contains(v, fmt.Appendf(nil, "server.%d=", number))
 }
 
 // ElectionTimeout is how long a server may take for the first message of a connection.
