@@ -15,6 +15,7 @@ func TestBacklog(t *testing.T) {
 		"a late burst":    {[]int64{9, 8, 7, 6, 5, 20, 19}, true},
 		"growing":         {[]int64{1, 2, 3, 4, 5}, false},
 		"constant":        {[]int64{5, 5, 5, 5, 5}, false},
+		"stuck later":     {[]int64{1, 9, 5, 5, 6, 5, 5}, false},
 		"repeated bursts": {[]int64{1, 9, 8, 7, 6, 14}, false},
 	} {
 		var b backlog
