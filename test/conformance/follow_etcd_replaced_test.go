@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -57,4 +58,21 @@ func TestFollowEtcdReadAtMemberThatMissedUndo(t *testing.T) {
 	if after := read(func() { paused.Signal(syscall.SIGCONT) }); !strings.Contains(before, old) || strings.Contains(after, old) {
 		t.Errorf("the reads return %s and %s", before, after)
 	}
+}
+
+// A member returns with data from before its last cutover. It does not know the alarm of that one, and must report it.
+func TestFollowEtcdReportsLaterOwnAlarm(t *testing.T) {
+	t.Parallel()
+	o, _ := startEtcdTrial(t)
+	o.want("belong to this cluster now", "follow finish")
+	o.want("The etcd has all keys", "follow undo")
+	o.Terminate()
+	directory, older := o.Members[0].DataDir, t.TempDir()+"/older"
+	succeed(t, os.CopyFS(older, os.DirFS(directory)))
+	o.Start()
+	o.await("belong to this cluster now", "follow finish")
+	o.Terminate()
+	succeed(t, os.RemoveAll(directory), os.CopyFS(directory, os.DirFS(older)))
+	o.Members[0].Start()
+	o.await("the etcd takes no writes", "status")
 }

@@ -77,7 +77,7 @@ func (f *Follower) checkFence(ctx context.Context, source *etcdSource) error {
 	others, err := source.allowWrites(ctx, func(alarm follow.Fence) bool { return follows && !last.Running && last.Fence.Covers(alarm) })
 	if own := f.o.Records.Load().Cutover.Fence; err == nil {
 		f.setStatus(func(s *Status) {
-			if s.Problem = ""; slices.ContainsFunc(others, own.IsForeign) {
+			if s.Problem = ""; slices.ContainsFunc(others, func(alarm follow.Fence) bool { return !own.Covers(alarm) }) {
 				s.Problem = errFenced.Error()
 			}
 		})
