@@ -224,7 +224,7 @@ func (s *Records) Resume(ctx context.Context) error {
 			return fmt.Errorf("following cannot resume: %w", ErrForeignChange)
 		}
 		if r.Rejected != "" && s.source == command.SourceZooKeeper {
-			r.LedEpochs, r.Sent, r.Checked = nil, r.OpenConnections(), state.LastOfEpoch(v.Zxid())
+			r.LedEpochs, r.Sent, r.Checked = nil, r.OpenConnections(v.Zxid()>>32), state.LastOfEpoch(v.Zxid())
 		}
 		if r.Rejected == "" { // The status shows only one of them.
 			r.Unlogged = Unlogged{}
@@ -369,10 +369,11 @@ type Sent struct {
 	UpTo int64 `json:"up_to"`
 }
 
-// OpenConnections returns the entries of Sent whose connection has no recorded end. A new leader waits for these.
-func (r *Record) OpenConnections() map[int64]Sent {
+// OpenConnections returns the entries of Sent from an epoch on whose connection has no recorded end. A new leader
+// waits for these servers.
+func (r *Record) OpenConnections(fromEpoch int64) map[int64]Sent {
 	open := maps.Clone(r.Sent)
-	maps.DeleteFunc(open, func(_ int64, s Sent) bool { return s.UpTo != state.LastOfEpoch(s.UpTo) || s.UpTo>>32 < r.OpenFrom })
+	maps.DeleteFunc(open, func(_ int64, s Sent) bool { return s.UpTo != state.LastOfEpoch(s.UpTo) || s.UpTo>>32 < fromEpoch })
 	return open
 }
 

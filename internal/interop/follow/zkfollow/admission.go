@@ -70,7 +70,8 @@ func (f *Follower) Admit(ctx context.Context, id, last, epoch int64) (end func(s
 
 // Open returns the servers whose last connection has no recorded end.
 func (f *Follower) Open() []int64 {
-	return slices.Collect(maps.Keys(new(f.o.Records.Load()).OpenConnections()))
+	r := f.o.Records.Load()
+	return slices.Collect(maps.Keys(r.OpenConnections(r.OpenFrom)))
 }
 
 // CloseBefore stores that the connections of earlier epochs have timed out.
