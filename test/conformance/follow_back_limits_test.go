@@ -29,7 +29,7 @@ func TestWayBackKeepsTTLNodesAndLargeWrites(t *testing.T) {
 	waittest.Until(t, "the old server has the large write", func() bool { has, _, err := there.Exists("/y"); return has && err == nil })
 	create("/logged", time.Hour)
 	s.await("have everything", "follow undo")
-	s.await("Restart them with their old zoo.cfg", "status")
+	s.await("Complete the rollback", "status")
 	s.stopServer()
 	restoreFiles(t, files)
 	harness.Configure(s.server, "extendedTypesEnabled=true")

@@ -50,8 +50,8 @@ func checkFollowedZooKeeper(now *api.Following) (found []Finding) {
 			"The ZooKeeper that this cluster has replaced still runs. okapi does not get what is written there.",
 			"Stop it, and make sure that nothing starts it again."))
 	case now.Problem == api.ProblemUnfinishedRollback:
-		found = append(found, newFinding(api.Warning, "OkapiFollowBehind", "The rollback waits for the old ZooKeeper servers, so nobody can write znodes.",
-			"Restart them with their old zoo.cfg: "+version.Docs+"moving-zookeeper.md#5-roll-back"))
+		found = append(found, newFinding(api.Warning, "OkapiFollowBehind", "Nobody can write znodes until you restart the old servers with their old zoo.cfg.",
+			"Complete the rollback: "+version.Docs+"moving-zookeeper.md#5-roll-back"))
 	case now.Problem != "":
 		found = append(found, newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the ZooKeeper that it follows: "+now.Problem,
 			"It tries again automatically. See "+version.Docs+"moving.md for what it needs."))
