@@ -28,6 +28,8 @@ type Observer struct {
 	// joined says that this observer has acknowledged NewLeader. If it sends any other packet before that, the leader
 	// closes the connection.
 	joined bool
+	// diffEnd is the zxid that TypeDiff has announced.
+	diffEnd int64
 
 	mu sync.Mutex // held while a packet is written
 }
@@ -111,7 +113,8 @@ type Event struct {
 	//   - TypeSnapshot: the snapshot follows. Call ReadSnapshot.
 	//   - TypeTruncate: okapi has transactions after Zxid that the leader does not have.
 	//   - TypeInform: Data is a committed transaction.
-	//   - TypeNewLeader: Data is the configuration with the ZooKeeper's servers; empty before version 3.5.
+	//   - TypeNewLeader: Data is the configuration with the ZooKeeper's servers; empty before version 3.5. Zxid is
+	//     where the catch-up from the log should have ended; 0 without one.
 	//   - TypeUpToDate: requests may be sent from now on.
 	//   - TypePing: the leader has sent all transactions up to Zxid.
 	//   - TypeSync and TypeRevalidate: the answer to such a packet, in Data.
@@ -148,8 +151,9 @@ func (o *Observer) Next() (Event, error) {
 				return Event{}, err
 			}
 			o.joined = true
-			return Event{p.Type, p.Zxid, p.Data}, nil
+			return Event{p.Type, o.diffEnd, p.Data}, nil
 		case TypeDiff:
+			o.diffEnd = p.Zxid
 		case TypeUpToDate:
 			o.reads.limit = o.conn.limit / 2
 			return Event{p.Type, p.Zxid, p.Data}, nil

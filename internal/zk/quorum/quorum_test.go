@@ -157,7 +157,7 @@ func TestObserver(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []Event{{TypeInform, 18, []byte("18")}, {TypeNewLeader, 3 << 32, nil}, {TypeUpToDate, -1, nil}, {TypeInform, 19, []byte("config")}, {TypePing, 19, nil}} {
+	for _, want := range []Event{{TypeInform, 18, []byte("18")}, {TypeNewLeader, 18, nil}, {TypeUpToDate, -1, nil}, {TypeInform, 19, []byte("config")}, {TypePing, 19, nil}} {
 		got, err := o.Next()
 		if diff := cmp.Diff(want, got); diff != "" || err != nil {
 			t.Fatalf("%v (-want +got):\n%s", err, diff)

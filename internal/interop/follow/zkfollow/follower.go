@@ -99,8 +99,10 @@ type Follower struct {
 	// was last found at copiedAgain.
 	copyAgain   bool
 	copiedAgain time.Time
-	// unknownEpoch is the zxid of the copy at the last errUnknownEpoch.
-	unknownEpoch int64
+	// needsSnapshotAt is the zxid of the copy at the last errNeedsSnapshot.
+	needsSnapshotAt int64
+	// wholeEndAt is when the last leader closed its connection, if the copy was up to date then.
+	wholeEndAt time.Time
 
 	// snapshots is for copies, and replacedSnapshots for the looks at a replaced ZooKeeper.
 	snapshots, replacedSnapshots follow.SnapshotPause
@@ -307,8 +309,8 @@ func (f *Follower) runConnection(ctx context.Context) error {
 	if where := foldersOf(f.o.servers(&now)); where != nil && !isVerdict(err) && !errors.Is(err, errStopped) {
 		f.watchServer(ctx, where)
 	}
-	if errors.Is(err, errUnknownEpoch) {
-		f.unknownEpoch = zxid
+	if errors.Is(err, errNeedsSnapshot) {
+		f.needsSnapshotAt = f.copiedZxid()
 	}
 	if errors.Is(err, errDiffers) && time.Since(f.copiedAgain) > copyAgainInterval {
 		f.copyAgain, f.copiedAgain = true, time.Now()
@@ -318,12 +320,12 @@ func (f *Follower) runConnection(ctx context.Context) error {
 
 // newWriter returns a writer that continues a state with this phase and zxid.
 func (f *Follower) newWriter(phase command.FollowPhase, zxid int64, term uint64) *writer {
-	w := &writer{f: f, term: term, proposer: follow.NewProposer(f.o.Member)}
+	w := &writer{f: f, term: term, proposer: follow.NewProposer(f.o.Member), followsElection: f.hasSeenElection()}
 	switch {
 	case phase == command.Copying:
 		w.copied = f.o.Records.Load().SnapshotZxid
 	case phase != command.Following:
-	case f.copyAgain || zxid == f.unknownEpoch:
+	case f.copyAgain || zxid == f.needsSnapshotAt:
 		w.copied = zxid
 	default:
 		w.copied, w.last = zxid, zxid

@@ -3,6 +3,7 @@ package zkfollow
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -34,9 +35,9 @@ var errNotApplied = errors.New("the ZooKeeper's leader has not applied its last 
 // been copied over them: the first zxid of an epoch follows any other.
 var errNewEpoch = errors.New("the server has begun a new epoch")
 
-// errUnknownEpoch ends a connection, so that the next one asks for a snapshot. A copy at the start of an epoch has the
-// zxid of no transaction. ZooKeeper 3.4 tells it to truncate, where later versions send a snapshot.
-var errUnknownEpoch = errors.New("the ZooKeeper's leader does not know the zxid of the copy: okapi copies a snapshot")
+// errUnknownEpoch is for a copy at the start of an epoch, which has the zxid of no transaction. ZooKeeper 3.4 tells
+// it to truncate, where later versions send a snapshot.
+var errUnknownEpoch = fmt.Errorf("the ZooKeeper's leader does not know the zxid of the copy: %w", errNeedsSnapshot)
 
 // deposedPings is how many pings a leader of an older epoch gets to step down. It checks its quorum before every second
 // one. If it is cut off, it can need longer.

@@ -36,6 +36,8 @@ type writer struct {
 	pinged, hasCopied bool
 	proposer          *follow.Proposer
 	history           historyCheck
+	// followsElection is Follower.hasSeenElection before this connection.
+	followsElection bool
 	// ensemble has the server lines that the leader has named, until they are stored.
 	ensemble *string
 }
@@ -64,7 +66,12 @@ func (w *writer) runUntilEnd(ctx context.Context) error {
 	if unsettled := w.proposer.Settle(ctx); unsettled != nil && !errors.Is(err, errOtherHistory) {
 		return unsettled
 	}
-	w.f.setEnd(isClosed(err) && isWhole.Load() && w.copying == nil && !w.history.isShorter)
+	sawEnd := isClosed(err) && isWhole.Load() && w.copying == nil && !w.history.isShorter
+	if w.f.setEnd(sawEnd); sawEnd {
+		w.f.wholeEndAt = time.Now()
+	} else if w.pinged {
+		w.f.wholeEndAt = time.Time{}
+	}
 	return err
 }
 
@@ -94,6 +101,9 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event, arrivedAt time.Tim
 			return fmt.Errorf("%w: %w", errUnreadable, err)
 		}
 	case quorum.TypeNewLeader:
+		if w.last != 0 && w.last < e.Zxid { // ZooKeeper 3.5 overlooks a gap at the end of its log.
+			return errLogGap
+		}
 		w.ensemble = new(string(e.Data))
 		return w.f.o.Records.Set(ctx, func(r *follow.Record) { r.Census = nil }) // A former leader of okapi may have left one.
 	case quorum.TypeUpToDate:
@@ -176,6 +186,9 @@ func (w *writer) replay(ctx context.Context, transaction []byte) error {
 	if c.Zxid <= w.last {
 		return nil
 	}
+	if w.hasGap(c.Zxid) {
+		return errLogGap
+	}
 	if c.Zxid>>32 != w.last>>32 {
 		if err := w.beginEpoch(ctx); err != nil {
 			return err
@@ -183,6 +196,9 @@ func (w *writer) replay(ctx context.Context, transaction []byte) error {
 	}
 	if err := w.checkFirst(ctx, c); err != nil {
 		return err
+	}
+	if w.mayHideGap(c) { // A sign of a restore comes first: a snapshot would replace the copy.
+		return errLogGap
 	}
 	if len(c.Changes) == 1 && c.Changes[0].Kind == command.ChangeData && c.Changes[0].Path == "/zookeeper/config" {
 		w.ensemble = new(string(c.Changes[0].Data))
