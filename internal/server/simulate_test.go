@@ -16,7 +16,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/server/listen"
 	"github.com/okapi-kv/okapi/internal/testkit/memnet"
-	"github.com/okapi-kv/okapi/internal/testkit/servertest"
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
@@ -137,5 +137,5 @@ func freeAddress(t *testing.T) string {
 	if n := simulationOf(t); n != nil {
 		return n.FreeAddress()
 	}
-	return servertest.FreeAddress(t)
+	return porttest.FreeAddress(t)
 }

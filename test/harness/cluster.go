@@ -2,14 +2,13 @@ package harness
 
 import (
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
@@ -95,35 +94,14 @@ func (c *Cluster) SecurePeers(cert, key, authority string) {
 	}
 }
 
-// The range of the members' ports. The system uses higher ports for outgoing connections, so none of these takes the
-// port of a stopped member.
-const portMin, portMax = 10_000, 32_000
+// FreeAddress returns an address where nothing listens. The test owns it, also while its members are stopped.
+func FreeAddress(t testing.TB) string { return porttest.FreeAddress(t) }
 
-// FreeAddress returns an address where nothing listens; see freePorts.
-func FreeAddress(t testing.TB) string { return freePorts(t, 1)[0] }
-
-// freePorts returns addresses where nothing listens. They are reserved until the end of the test, also while its
-// members are stopped: freePorts keeps the same port open for UDP, and skips ports that are taken there. Nothing else
-// here uses UDP.
-func freePorts(t testing.TB, n int) []string {
-	t.Helper()
-	var out []string
-	for tries := 0; len(out) < n; tries++ {
-		if tries > 1000 {
-			t.Fatal("there are no free ports on 127.0.0.1")
-		}
-		address := fmt.Sprintf("127.0.0.1:%d", portMin+rand.IntN(portMax-portMin))
-		mark, err := net.ListenPacket("udp", address)
-		if err != nil {
-			continue
-		}
-		t.Cleanup(func() { mark.Close() })
-		if listener, err := net.Listen("tcp", address); err == nil {
-			listener.Close()
-			out = append(out, address)
-		}
+func freePorts(t testing.TB, n int) (addresses []string) {
+	for range n {
+		addresses = append(addresses, FreeAddress(t))
 	}
-	return out
+	return addresses
 }
 
 // Start starts every stopped member, and waits until all serve.

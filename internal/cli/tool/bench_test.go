@@ -15,13 +15,13 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/cli/load"
 	"github.com/okapi-kv/okapi/internal/testkit/goldenfile"
-	"github.com/okapi-kv/okapi/internal/testkit/servertest"
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 )
 
 // TestBench measures every workload with a few requests. All of them must succeed, and no data may be left.
 func TestBench(t *testing.T) {
 	t.Parallel()
-	zooKeeper := servertest.FreeAddress(t)
+	zooKeeper := porttest.FreeAddress(t)
 	endpoint := serveMember(t, "listen-zookeeper="+zooKeeper)
 	for _, z := range []bool{false, true} {
 		args := []string{"bench", "-o", "json", "--requests", "120", "--callers", "7", "--connections", "3", "--keys", "100", "--page", "30", "--watches", "20"}
@@ -57,7 +57,7 @@ func TestBench(t *testing.T) {
 		t.Errorf("values that are too large: %v\n%s", err, &failed)
 	}
 	// One of the endpoints does not answer.
-	checkFigures(t, servertest.FreeAddress(t)+","+endpoint, []string{"bench", "-o", "json", "--requests", "120", "put", "get"}, nil)
+	checkFigures(t, porttest.FreeAddress(t)+","+endpoint, []string{"bench", "-o", "json", "--requests", "120", "put", "get"}, nil)
 	checkFigures(t, endpoint, []string{"bench", "-o", "json", "--requests", "120", "sessions", "--zookeeper", zooKeeper}, nil)
 	for _, command := range []string{"ls key:", "ls /okapi-bench", "leases"} {
 		if out, err := okapi(t, endpoint, append(strings.Fields(command), "-o", "json")...); strings.Contains(out, "okapi-bench") || command == "leases" && out != "[]\n" {

@@ -30,7 +30,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 	"github.com/okapi-kv/okapi/internal/testkit/certtest"
 	"github.com/okapi-kv/okapi/internal/testkit/memnet"
-	"github.com/okapi-kv/okapi/internal/testkit/servertest"
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
@@ -51,8 +51,8 @@ func newTrio(t *testing.T) *trio {
 	t.Cleanup(func() { http.DefaultTransport = usual })
 	var initial []string
 	for i := range c.flags {
-		c.clients[i] = servertest.FreeAddress(t) // boot.Check tries the real port.
-		peer := "http://" + servertest.FreeAddress(t)
+		c.clients[i] = porttest.FreeAddress(t) // boot.Check tries the real port.
+		peer := "http://" + porttest.FreeAddress(t)
 		initial = append(initial, fmt.Sprintf("n%d=%s", i+1, peer))
 		c.flags[i] = map[string]string{
 			"name": fmt.Sprintf("n%d", i+1), "data-dir": t.TempDir(), "listen-client-urls": "http://" + c.clients[i], "listen-peer-urls": peer, "listen-zookeeper": "", "disk-reserve": "0",

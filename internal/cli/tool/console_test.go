@@ -13,7 +13,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/client"
-	"github.com/okapi-kv/okapi/internal/testkit/servertest"
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 )
 
 // runningConsole is an okapi console that has printed its address.
@@ -74,7 +74,7 @@ func (c runningConsole) get(t *testing.T, path string) string {
 
 func TestConsole(t *testing.T) {
 	t.Parallel()
-	endpoint := "http://" + servertest.FreeAddress(t)
+	endpoint := "http://" + porttest.FreeAddress(t)
 	serveMember(t, "listen-client-urls="+endpoint, "root-password=secret", "bcrypt-cost=4", "console-name=prod-eu")
 	for user, want := range map[string]string{"": "--user", "root:wrong": "password"} {
 		if err := failingConsole(t.Context(), endpoint, "--user="+user); err == nil || !strings.Contains(err.Error(), want) {

@@ -11,6 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/server/join"
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 	"github.com/okapi-kv/okapi/internal/testkit/servertest"
 )
 
@@ -40,7 +41,7 @@ var (
 	readFile    = servertest.ReadFile
 	writeIn     = servertest.WriteIn
 	entries     = servertest.Entries
-	freeAddress = servertest.FreeAddress
+	freeAddress = porttest.FreeAddress
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -5,13 +5,14 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 	"github.com/okapi-kv/okapi/internal/testkit/servertest"
 )
 
 var (
 	load        = servertest.Load
 	ensemble    = servertest.Ensemble
-	freeAddress = servertest.FreeAddress
+	freeAddress = porttest.FreeAddress
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/testkit/certtest"
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 	"github.com/okapi-kv/okapi/internal/testkit/servertest"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
@@ -20,7 +21,7 @@ import (
 // TestClientPorts: an http and an https URL with the same address share a port, except port 0, which is a new one each
 // time. Metrics with https use TLS.
 func TestClientPorts(t *testing.T) {
-	both := servertest.FreeAddress(t)
+	both := porttest.FreeAddress(t)
 	own := certtest.Sign(t, &x509.Certificate{}, nil)
 	p, err := Network{}.OpenPorts(config.Config{
 		ListenClientURLs: []string{"http://127.0.0.1:0", "https://127.0.0.1:0", "http://" + both, "https://" + both}, ListenMetricsURLs: []string{"http://127.0.0.1:0", "https://127.0.0.1:0"}, ListenPeerURLs: []string{"http://127.0.0.1:0"},
@@ -76,8 +77,8 @@ func TestJoinedListenersEndTogether(t *testing.T) {
 
 // TestWebPorts: HTTP has the ports of --listen-client-http-urls for itself.
 func TestWebPorts(t *testing.T) {
-	web := servertest.FreeAddress(t)
-	cfg, err := config.LoadEtcd([]string{"--listen-client-urls=http://" + servertest.FreeAddress(t), "--listen-client-http-urls=http://" + web, "--listen-peer-urls=http://" + servertest.FreeAddress(t)}, nil, os.ReadFile)
+	web := porttest.FreeAddress(t)
+	cfg, err := config.LoadEtcd([]string{"--listen-client-urls=http://" + porttest.FreeAddress(t), "--listen-client-http-urls=http://" + web, "--listen-peer-urls=http://" + porttest.FreeAddress(t)}, nil, os.ReadFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +95,7 @@ func TestWebPorts(t *testing.T) {
 // TestPortForBoth: a port that is listed with and without TLS is opened once.
 func TestPortForBoth(t *testing.T) {
 	t.Parallel()
-	address := servertest.FreeAddress(t)
+	address := porttest.FreeAddress(t)
 	p, err := Network{}.OpenPorts(config.Config{
 		ListenZooKeeper: []string{address}, ListenSecureZooKeeper: []string{address, "127.0.0.1:0"}, ListenPeerURLs: []string{"http://127.0.0.1:0", "https://127.0.0.1:0"},
 	}, nil)
@@ -193,7 +194,7 @@ func TestOpenPortsOrNone(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	free := servertest.FreeAddress(t)
+	free := porttest.FreeAddress(t)
 	p, err := Network{}.OpenPorts(servertest.Load(t, "listen-client-urls=http://"+free, "listen-zookeeper="+taken.Addr().String()), nil)
 	if err == nil || p.Clients != nil {
 		t.Errorf("opened %v, %v", p, err)

@@ -15,6 +15,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/testkit/boottest"
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 	"github.com/okapi-kv/okapi/internal/testkit/servertest"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
@@ -80,7 +81,7 @@ var (
 	load        = servertest.Load
 	ensemble    = servertest.Ensemble
 	must        = servertest.Must
-	freeAddress = servertest.FreeAddress
+	freeAddress = porttest.FreeAddress
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

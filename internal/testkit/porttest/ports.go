@@ -1,9 +1,12 @@
-package servertest
+// Package porttest reserves loopback ports for tests. It has no dependencies, so that each test module can use it.
+package porttest
 
 import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"runtime"
+	"syscall"
 	"testing"
 )
 
@@ -20,11 +23,20 @@ func FreeAddress(t testing.TB) string {
 			continue
 		}
 		t.Cleanup(func() { mark.Close() })
-		if l, err := net.Listen("tcp", address); err == nil {
-			l.Close()
+		if canListen(address) {
 			return address
 		}
 	}
 	t.Fatal("there are no free ports on 127.0.0.1")
 	return ""
+}
+
+// canListen opens a port, and closes it. A process that is forked in between would keep it open until its exec.
+func canListen(address string) bool {
+	if runtime.GOOS == "linux" { // Elsewhere, net.Listen may take this lock itself.
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
+	l, err := net.Listen("tcp", address)
+	return err == nil && l.Close() == nil
 }
