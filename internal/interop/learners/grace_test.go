@@ -69,3 +69,17 @@ func TestGraceOfSilentObserver(t *testing.T) {
 		}
 	})
 }
+
+// An observer that has just joined has had no ping to answer, so its report is not overdue.
+func TestNoGraceOfNewObserver(t *testing.T) {
+	leading(t, func(t *testing.T, b *bench) {
+		o := b.join(t, 0)
+		defer o.from.Close()
+		o.request(6, 0, jute.OpCreateSession, jute.AppendInt32(nil, 4000))
+		time.Sleep(pingInterval)
+		synctest.Wait()
+		if len(b.touched) > 0 {
+			t.Errorf("the sessions %v are kept", b.touched)
+		}
+	})
+}

@@ -47,7 +47,7 @@ type learner struct {
 	mu sync.Mutex
 	// sessions are those whose clients are connected with the observer.
 	sessions map[int64]*session
-	// reportedAt is when the observer has last reported its active sessions.
+	// reportedAt is when the observer has last reported its active sessions, or has connected.
 	reportedAt time.Time
 	// ended has the sessions of the observer that have ended lately, with the time.
 	ended map[int64]time.Time
@@ -98,12 +98,13 @@ var (
 // serveLearner leads one observer until its connection ends.
 func (s *Server) serveLearner(ctx context.Context, conn net.Conn) {
 	l := &learner{
-		s:        s,
-		address:  conn.RemoteAddr().String(),
-		wake:     make(chan struct{}, 1),
-		asked:    make(chan struct{}, 1),
-		sessions: map[int64]*session{},
-		ended:    map[int64]time.Time{},
+		s:          s,
+		address:    conn.RemoteAddr().String(),
+		wake:       make(chan struct{}, 1),
+		asked:      make(chan struct{}, 1),
+		sessions:   map[int64]*session{},
+		ended:      map[int64]time.Time{},
+		reportedAt: time.Now(),
 	}
 	l.pending.less.L = &l.pending.mu
 	err := l.run(ctx, conn)
