@@ -35,6 +35,8 @@ func TestBusyWatchPings(t *testing.T) {
 				t.Errorf("no ping: %v", err)
 			}
 		}
+		_ = theirs.SetReadDeadline(time.Time{})
+		go func() { _, _ = io.Copy(io.Discard, theirs) }() // The deadline can cause one more ping, and a pipe has no buffer.
 		close(stop)
 		_ = ours.SetReadDeadline(time.Now())
 		<-ended
