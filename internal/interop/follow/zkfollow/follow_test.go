@@ -54,16 +54,22 @@ type sourceConn struct {
 	in *bufio.Reader
 }
 
-// accept waits for a connection, and checks what the observer already has.
-func (s *source) accept(last int64) *sourceConn {
+// handshake waits for a connection in the epoch that begins at a zxid. last is what the observer already has.
+func (s *source) handshake(begin int64) (l *sourceConn, last int64) {
 	conn := <-s.conns
-	l := &sourceConn{s.t, conn, bufio.NewReader(conn)}
+	l = &sourceConn{s.t, conn, bufio.NewReader(conn)}
 	l.skip(4 + 8 + 4 + 20 + 4)
-	l.send(quorum.TypeLeaderInfo, 1<<32, nil)
+	l.send(quorum.TypeLeaderInfo, begin, nil)
 	head := l.skip(4 + 8 + 4 + 4 + 4)
 	r := &jute.Reader{}
 	r.Reset(head[4:])
-	if got := r.Int64(); got != last {
+	return l, r.Int64()
+}
+
+// accept waits for a connection, and checks what the observer already has.
+func (s *source) accept(last int64) *sourceConn {
+	l, got := s.handshake(1 << 32)
+	if got != last {
 		s.t.Errorf("the observer has everything up to %#x, want %#x", got, last)
 	}
 	return l
@@ -178,21 +184,21 @@ func TestFollower(t *testing.T) {
 		_ = l.Close()
 
 		l = s.accept(1<<32 + 8)
-		l.send(quorum.TypeDiff, 2<<32, nil)
-		l.send(quorum.TypeProposal, 2<<32+1, created(2<<32+1, "/d"))
-		l.send(quorum.TypeCommit, 2<<32+1, nil)
-		l.join(2<<32 + 1)
-		a.Want(t, "after another connection", "/a=old /b=new /c=new /d=new /seen=old at 0x200000001")
+		l.send(quorum.TypeDiff, 1<<32+9, nil)
+		l.send(quorum.TypeProposal, 1<<32+9, created(1<<32+9, "/d"))
+		l.send(quorum.TypeCommit, 1<<32+9, nil)
+		l.join(1<<32 + 9)
+		a.Want(t, "after another connection", "/a=old /b=new /c=new /d=new /seen=old at 0x100000009")
 		_ = l.Close()
 
-		l = s.accept(2<<32 + 1)
+		l = s.accept(1<<32 + 9)
 		l.send(quorum.TypeTruncate, 1<<32+3, nil)
 		l.join(3 << 32)
 		synctest.Wait()
 		if at := f.Status(); !strings.Contains(at.Problem, "restored from a backup") {
 			t.Errorf("the ZooKeeper lacks transactions, and the status is %+v", at)
 		}
-		a.Want(t, "the ZooKeeper lacks transactions", "/a=old /b=new /c=new /d=new /seen=old at 0x200000001")
+		a.Want(t, "the ZooKeeper lacks transactions", "/a=old /b=new /c=new /d=new /seen=old at 0x100000009")
 	})
 }
 

@@ -101,8 +101,6 @@ type Follower struct {
 	copiedAgain time.Time
 	// needsSnapshotAt is the zxid of the copy at the last errNeedsSnapshot.
 	needsSnapshotAt int64
-	// wholeEndAt is when the last leader closed its connection, if the copy was up to date then.
-	wholeEndAt time.Time
 
 	// snapshots is for copies, and replacedSnapshots for the looks at a replaced ZooKeeper.
 	snapshots, replacedSnapshots follow.SnapshotPause
@@ -320,7 +318,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 
 // newWriter returns a writer that continues a state with this phase and zxid.
 func (f *Follower) newWriter(phase command.FollowPhase, zxid int64, term uint64) *writer {
-	w := &writer{f: f, term: term, proposer: follow.NewProposer(f.o.Member), followsElection: f.hasSeenElection()}
+	w := &writer{f: f, term: term, proposer: follow.NewProposer(f.o.Member)}
 	switch {
 	case phase == command.Copying:
 		w.copied = f.o.Records.Load().SnapshotZxid

@@ -3,10 +3,10 @@ package zkfollow
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
 
 // A server that has caught up by a snapshot has a gap in its log. As the leader, it sends that log all the same
@@ -24,15 +24,19 @@ func (w *writer) hasGap(next int64) bool {
 	return !ReadsFiles(w.servers) && (!state.FollowsZxid(w.last, next) || next>>32 >= replaced.FirstOwnEpoch())
 }
 
-// mayHideGap reports whether a transaction from the leader's log begins an epoch, and nothing shows that the copy has
-// all of the last one. A digest does, and so does an election that okapi has just seen begin.
+// mayHideGap reports whether a transaction from the leader's log begins an epoch, without proof that the copy has all
+// of the last one. Only a matching digest is proof. Call it when all earlier transactions are applied.
 func (w *writer) mayHideGap(c *command.Replay) bool {
-	epochs := c.Zxid>>32 - w.last>>32
-	if epochs == 0 || w.pinged || c.HasDigest || ReadsFiles(w.servers) {
+	if c.Zxid>>32 == w.last>>32 || w.pinged || ReadsFiles(w.servers) {
 		return false
 	}
-	return epochs > 1 || !w.followsElection
+	checksum, code := w.tryReplay(c)
+	return code != state.OK || !c.HasDigest || checksum != c.Digest
 }
 
-// hasSeenElection reports whether the last leader has just closed its connection, while the copy was up to date.
-func (f *Follower) hasSeenElection() bool { return time.Since(f.wholeEndAt) < electionMax }
+// mayEndInGap reports whether the catch-up from the log may lack its end. ZooKeeper 3.5 then sends less than it has
+// announced. 3.4, which names no servers, announces too little if it has truncated its log in an epoch between.
+func (w *writer) mayEndInGap(newLeader *quorum.Event) bool {
+	skipsEpoch := w.f.epoch.Load() > w.last>>32+1
+	return w.last != 0 && (w.last < newLeader.Zxid || len(newLeader.Data) == 0 && skipsEpoch)
+}

@@ -1,7 +1,6 @@
 package zkfollow
 
 import (
-	"bufio"
 	"context"
 	"log/slog"
 	"net"
@@ -51,11 +50,7 @@ func TestAttachInEpochWithoutTransaction(t *testing.T) {
 
 // acceptInEpoch accepts a Forwarder in the epoch that begins at a zxid, and names the zxid where the log ends.
 func (s *source) acceptInEpoch(begin, named int64) *sourceConn {
-	conn := <-s.conns
-	l := &sourceConn{s.t, conn, bufio.NewReader(conn)}
-	l.skip(4 + 8 + 4 + 20 + 4)
-	l.send(quorum.TypeLeaderInfo, begin, nil)
-	l.skip(4 + 8 + 4 + 4 + 4)
+	l, _ := s.handshake(begin)
 	l.send(quorum.TypeTruncate, named, nil)
 	l.send(quorum.TypeNewLeader, begin, nil)
 	l.skip(4 + 8 + 4 + 4)

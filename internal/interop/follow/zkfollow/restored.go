@@ -86,13 +86,10 @@ func (w *writer) checkFirst(ctx context.Context, c *command.Replay) error {
 	if h.sawChange {
 		verdict = follow.ErrForeignChange
 	}
-	h.sawChange, h.sawDigest, h.unproven, c.Term = true, c.HasDigest, false, w.term
-	var checksum, differsSince int64
-	var code state.Code
-	w.f.o.Member.Read(func(v state.View) {
-		differsSince = v.Following().DiffersSince
-		checksum, code = v.TryReplay(c)
-	})
+	h.sawChange, h.sawDigest, h.unproven = true, c.HasDigest, false
+	var differsSince int64
+	w.f.o.Member.Read(func(v state.View) { differsSince = v.Following().DiffersSince })
+	checksum, code := w.tryReplay(c)
 	switch {
 	case code == state.Stale:
 		return refusal(c, code)

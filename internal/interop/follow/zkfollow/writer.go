@@ -36,8 +36,6 @@ type writer struct {
 	pinged, hasCopied bool
 	proposer          *follow.Proposer
 	history           historyCheck
-	// followsElection is Follower.hasSeenElection before this connection.
-	followsElection bool
 	// ensemble has the server lines that the leader has named, until they are stored.
 	ensemble *string
 }
@@ -66,12 +64,7 @@ func (w *writer) runUntilEnd(ctx context.Context) error {
 	if unsettled := w.proposer.Settle(ctx); unsettled != nil && !errors.Is(err, errOtherHistory) {
 		return unsettled
 	}
-	sawEnd := isClosed(err) && isWhole.Load() && w.copying == nil && !w.history.isShorter
-	if w.f.setEnd(sawEnd); sawEnd {
-		w.f.wholeEndAt = time.Now()
-	} else if w.pinged {
-		w.f.wholeEndAt = time.Time{}
-	}
+	w.f.setEnd(isClosed(err) && isWhole.Load() && w.copying == nil && !w.history.isShorter)
 	return err
 }
 
@@ -101,7 +94,7 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event, arrivedAt time.Tim
 			return fmt.Errorf("%w: %w", errUnreadable, err)
 		}
 	case quorum.TypeNewLeader:
-		if w.last != 0 && w.last < e.Zxid { // ZooKeeper 3.5 overlooks a gap at the end of its log.
+		if w.mayEndInGap(e) {
 			return errLogGap
 		}
 		w.ensemble = new(string(e.Data))
@@ -217,6 +210,13 @@ func (w *writer) beginEpoch(ctx context.Context) error {
 		return errNewEpoch
 	}
 	return w.proposer.Settle(ctx)
+}
+
+// tryReplay returns the checksum and the code that a transaction would give. It changes nothing in the copy.
+func (w *writer) tryReplay(c *command.Replay) (checksum int64, code state.Code) {
+	c.Term = w.term
+	w.f.o.Member.Read(func(v state.View) { checksum, code = v.TryReplay(c) })
+	return checksum, code
 }
 
 // submit proposes a command, and does not wait for it.
