@@ -163,12 +163,15 @@ func backupVerifyCommand() *cobra.Command {
 func verifyAll(ctx context.Context, place backup.Place, out io.Writer) error {
 	all, err := place.List(ctx)
 	for i := 0; i < len(all) && ctx.Err() == nil; i++ {
-		failed := all[i].VerifyAll(ctx, 0)
+		newest, failed := all[i].VerifyAll(ctx, 0)
 		if all[i].Unusable > 0 {
 			failed = errors.Join(failed, fmt.Errorf("%s lacks the log after %s", all[i].Series, backup.Describe(all[i].End().Point)))
 		}
 		if err = errors.Join(err, failed); failed == nil {
 			fmt.Fprintf(out, "%s is intact at every moment that okapi backup list shows\n", all[i].Series)
+			for _, warning := range boot.WarnIncomplete(newest) {
+				fmt.Fprintln(out, warning)
+			}
 		}
 		if doubt := all[i].Doubt(ctx); doubt != "" {
 			fmt.Fprintln(out, doubt)

@@ -163,8 +163,10 @@ func TestFollowBackupBeforeCopy(t *testing.T) {
 	o.Members[0].Start()
 	o.await("connection refused", "follow status")
 	o.await("is incomplete", "ls / --from "+backup)
-	if answer := tools.RunOkapi(t, "backup", "verify", backup); !strings.Contains(answer.Out, "the data are incomplete") {
-		t.Errorf("okapi backup verify: %v", answer)
+	for _, flag := range []string{"--all=false", "--all"} {
+		if answer := tools.RunOkapi(t, "backup", "verify", flag, backup); !strings.Contains(answer.Out, "the data are incomplete") {
+			t.Errorf("okapi backup verify %s: %v", flag, answer)
+		}
 	}
 	early := t.TempDir()
 	o.Terminate()

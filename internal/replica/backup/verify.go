@@ -6,35 +6,40 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
 )
 
 // VerifyAll loads each snapshot, applies the log up to the next one, and compares all digests. A damaged file does not
-// hide those after the next snapshot. If the leader prunes a file meanwhile, it starts again.
-func (s Series) VerifyAll(ctx context.Context, seed uint64) error {
+// hide those after the next snapshot. If the leader prunes a file meanwhile, it starts again. It returns the newest
+// state, which counts only without an error.
+func (s Series) VerifyAll(ctx context.Context, seed uint64) (newest *state.Machine, _ error) {
 	snapshots, err := s.Snapshots(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var failures []error
 	for i, base := range snapshots {
 		logs, err := s.Logs(ctx, base.Index)
 		if err != nil {
-			return errors.Join(append(failures, err)...)
+			return nil, errors.Join(append(failures, err)...)
 		}
 		files := slices.DeleteFunc(chain(base.Point, logs), func(f File) bool { return i+1 < len(snapshots) && f.From >= snapshots[i+1].Index })
 		r := replay{Replay: archive.Replay{Seed: seed}, series: s}
 		switch err = r.run(ctx, base, files); {
 		case ctx.Err() != nil:
-			return ctx.Err()
+			return nil, ctx.Err()
 		case errors.Is(err, errNoKey):
-			return errors.Join(append(failures, err)...)
+			return nil, errors.Join(append(failures, err)...)
 		case err != nil && s.hasLost(ctx, append(files, base)):
 			return s.VerifyAll(ctx, seed)
 		}
 		failures = append(failures, err)
+		if i == len(snapshots)-1 { // An older one would double the memory.
+			newest = r.Machine
+		}
 	}
-	return errors.Join(failures...)
+	return newest, errors.Join(failures...)
 }
 
 // hasLost reports whether one of some files is no longer listed.
