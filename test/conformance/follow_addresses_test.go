@@ -24,13 +24,13 @@ func TestFollowFindsAddedServers(t *testing.T) {
 	reconfigure(first, nil, "2", "3")
 	o := startTrial(t, 1, "--follow-zookeeper", first.Peer)
 	reconfigure(first, others)
-	o.await("created", "put /added 1") // The copy has the new servers then.
+	o.awaitSuccess("put /added 1") // The copy has the new servers then.
 	o.Terminate()
 	reconfigure(ensemble.Members[1], nil, "1")
 	first.Kill()
 	o.Start()
 	o.await("equal at", "follow status")
-	o.await("created", "put /forwarded 1")
+	o.awaitSuccess("put /forwarded 1")
 }
 
 // A Java client moves to okapi with its session. The cutover would refuse if it had stayed at the ZooKeeper.
@@ -53,7 +53,7 @@ func TestFollowForget(t *testing.T) {
 	t.Parallel()
 	o := startTrial(t, 1, "--follow-zookeeper", startEnsemble(t, 1).Members[0].Peer)
 	o.want("take over first", "follow forget")
-	o.await("created", "put /a kept")
+	o.awaitSuccess("put /a kept")
 	o.await("belong to this cluster now", "follow finish")
 	o.await("still runs", "status")
 	if answer := o.run("follow forget"); answer.Failed() {

@@ -24,8 +24,9 @@ func TestFollowAcrossLogGap(t *testing.T) {
 			ensemble.Start()
 			conn := connectZK(t, server.ZooKeeper)
 			succeed(t, errorOf(conn.Set("/a", []byte("in the gap"), -1)))
-			succeed(t, errorOf(conn.Create("/large", make([]byte, 900_000), 0, zk.WorldACL(zk.PermAll)))) // The leader sends only logs that are smaller.
-			for range 50 {                                                                                // These begin further logs.
+			// The leader sends only logs that are smaller than its snapshot.
+			succeed(t, errorOf(conn.Create("/large", make([]byte, 900_000), 0, zk.WorldACL(zk.PermAll))))
+			for range 50 { // These begin further logs.
 				succeed(t, errorOf(conn.Set("/", nil, -1)))
 			}
 			stopServers(t, ensemble)

@@ -62,6 +62,17 @@ func (o trial) await(text, line string) {
 	})
 }
 
+// awaitSuccess repeats a command until it succeeds. An attempt that fails may still have written.
+func (o trial) awaitSuccess(line string) {
+	o.t.Helper()
+	waittest.Eventually(o.t, "okapi "+line+" succeeds", func() string {
+		if answer := o.run(line); answer.Failed() {
+			return answer.String()
+		}
+		return ""
+	})
+}
+
 func succeed(t *testing.T, errs ...error) {
 	t.Helper()
 	if err := errors.Join(errs...); err != nil {
@@ -189,7 +200,7 @@ func TestFollowBeforeFirstCopy(t *testing.T) {
 	o := trial{Cluster: harness.NewCluster(t, tools, 1, flags...), t: t}
 	m := o.Members[0]
 	m.Start()
-	o.await("created", "put key:own 1")
+	o.awaitSuccess("put key:own 1")
 	for _, line := range []string{"put /a 1", "get /a", "export -r /", "snapshot save " + t.TempDir() + "/a.db"} {
 		o.want("is incomplete", line)
 	}
