@@ -30,6 +30,14 @@ var sourceSteps = []step{
 			"./internal/config/...", "./internal/support/...", "./embed/...", "./bench/...", "./deploy/licences", "./dev/...",
 		},
 	},
+	// synctest controls the time, but not the order of goroutines. These packages use it, and are fast.
+	{
+		name: "repeats", seconds: 90, flags: []string{"-count=25"},
+		packages: []string{
+			"./internal/interop/follow/...", "./internal/interop/learners", "./internal/server/join", "./internal/server/listen",
+			"./internal/cli/client", "./internal/support/budget", "./internal/support/fair", "./internal/support/rounds",
+		},
+	},
 	{
 		name: "mutants", seconds: 30, long: true, indirect: everyPackage,
 		packages: []string{"./internal/testkit/mutants"}, tests: []string{"TestMutants"}, flags: []string{"-mutants.run", "-mutants.draw=3"},
@@ -128,7 +136,7 @@ var processSteps = []step{
 		name: "zkdifferential", seconds: 260, seedsJoinGate: true, needs: withPeers, paths: []string{"test/zkdifferential/"},
 	}),
 	process("./conformance", step{
-		name: "following", seconds: 1250, needs: withClients, tests: followingTests, paths: followingPaths,
+		name: "following", seconds: 1500, needs: withClients, tests: followingTests, paths: followingPaths,
 	}),
 	process("./conformance", step{
 		name: "trial-and-cutover", seconds: 70, gateOnly: true, needs: withPeers, paths: followingPaths,
