@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"runtime"
-	"syscall"
 	"testing"
 )
 
@@ -31,12 +29,12 @@ func FreeAddress(t testing.TB) string {
 	return ""
 }
 
-// canListen opens a port, and closes it. A process that is forked in between would keep it open until its exec.
+// canListen opens a port, and closes it.
 func canListen(address string) bool {
-	if runtime.GOOS == "linux" { // Elsewhere, net.Listen may take this lock itself.
-		syscall.ForkLock.RLock()
-		defer syscall.ForkLock.RUnlock()
-	}
 	l, err := net.Listen("tcp", address)
-	return err == nil && l.Close() == nil
+	if err != nil {
+		return false
+	}
+	shutdown(l)
+	return l.Close() == nil
 }
