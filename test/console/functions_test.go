@@ -143,6 +143,8 @@ func whoChangedIt(v visit) {
 
 func timeLine(v visit) {
 	v.open(v.top)
+	// Each render moves the handles with the clock, so a drag could miss.
+	v.run("Date.now = ((now) => () => now)(Date.now())")
 	v.useOr("History", "h")
 	v.seeIn(".comparison", "config changed", "refresh: 1s")
 	v.seeNo(".comparison", "timeout: 5s")
