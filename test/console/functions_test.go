@@ -143,11 +143,11 @@ func whoChangedIt(v visit) {
 
 func timeLine(v visit) {
 	v.open(v.top)
-	// Each render moves the handles with the clock, so a drag could miss.
-	v.run("Date.now = ((now) => () => now)(Date.now())")
 	v.useOr("History", "h")
 	v.seeIn(".comparison", "config changed", "refresh: 1s")
 	v.seeNo(".comparison", "timeout: 5s")
+	const lastMark = "[...document.querySelectorAll('.time-line .mark')].pop().style.left"
+	place := evaluate[string](v.page, lastMark)
 	if v.device == mouse {
 		x, y := v.pointOf("Earlier moment")
 		left := evaluate[float64](v.page, "document.querySelector('.time-line').getBoundingClientRect().x")
@@ -159,6 +159,9 @@ func timeLine(v visit) {
 		v.press(kb.Home)
 	}
 	v.seeIn(".comparison", "before", "gateway/routes/api created")
+	if now := evaluate[string](v.page, lastMark); now != place {
+		v.t.Errorf("a mark has moved from %s to %s without a new change", place, now)
+	}
 	v.useOr("bob changed*", "[")
 	v.seeIn(".comparison ins", "timeout: 3s")
 	v.seeNo(".comparison", "refresh: 1s")

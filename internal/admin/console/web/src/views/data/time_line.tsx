@@ -1,6 +1,6 @@
 // A time line with a mark for each change, and two handles. history.tsx explains the positions.
 import type { JSX } from "preact";
-import { useRef } from "preact/hooks";
+import { useMemo, useRef } from "preact/hooks";
 import type { Time } from "../../api/types";
 import { msOf, ticksBetween } from "../../lib/format";
 import { onKeys } from "../../lib/shortcuts";
@@ -28,7 +28,8 @@ export function TimeLine({ times, positions, labelOf, onMove }: TimeLineProps): 
   const track = useRef<HTMLDivElement>(null);
   const last = times.length;
   const hasTimes = times.every((time) => time);
-  const now = Date.now();
+  // Only a new change moves the scale. Otherwise a handle could move away under the pointer.
+  const now = useMemo(() => Date.now(), [last, times[last - 1]]);
   const from = now - Math.max(10_000, now - msOf(times[0] ?? now)) * 1.04;
   const placeOfTime = (ms: number): number => Math.min(1, (ms - from) / (now - from));
   // These are the beginning, each change, and now, from 0 to 1.
