@@ -120,6 +120,7 @@ func TestWayBackToEtcd(t *testing.T) {
 	if _, err := here.KeepAlive(t.Context(), short.ID); err != nil {
 		t.Fatal(err)
 	}
+	okapi("does not forget the etcd", "follow", "forget")
 	if err := keepAlive.Close(); err != nil {
 		t.Fatal(err)
 	}

@@ -163,8 +163,12 @@ func followForgetCommand(errs io.Writer) *cobra.Command {
 		case !t.output.Table():
 			return t.printFollowing(&now)
 		}
-		_, err = fmt.Fprintln(t.out, "This cluster no longer looks whether the old ZooKeeper runs. "+
-			"Restart its members without --listen-zookeeper-observers, so that no server can follow them.")
+		text := "This cluster no longer looks whether the old ZooKeeper runs. " +
+			"Restart its members without --listen-zookeeper-observers, so that no server can follow them."
+		if now.Etcd != nil && len(now.Etcd.Servers) > 0 {
+			text += "\nThis command does not forget the etcd: see okapi follow status."
+		}
+		_, err = fmt.Fprintln(t.out, text)
 		return err
 	})
 	t.addFlags(cmd.Flags())
