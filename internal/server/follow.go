@@ -139,7 +139,8 @@ func (a followerAdmin) Describe() api.Following {
 	if out.Phase == "following" && !out.ReadOnly && !a.m.forwarder.Available() {
 		out.ForwardProblem = strings.ReplaceAll(a.m.forwarder.Status.Problem(), "\n", "; ")
 	}
-	isObserver := len(out.Observers) > 0 || status.NotServing && len(record.LedEpochs) > 0
+	seeksLeader := status.NotServing || out.Server == "" && a.m.learners != nil && a.m.learners.TurnsAway()
+	isObserver := len(out.Observers) > 0 || seeksLeader && len(record.LedEpochs) > 0
 	if out.Phase == "following" && (out.Server == "" || zkfollow.ReadsFiles(out.Servers)) && !out.Rejected && isObserver {
 		out.Problem = api.ProblemUnfinishedRollback
 	}

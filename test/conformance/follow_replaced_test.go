@@ -118,6 +118,17 @@ func TestWayBackToOneServer(t *testing.T) {
 	}
 }
 
+// okapi restarts after a rollback, and no longer accepts the observer. The status still names the missing step.
+func TestWayBackRemindsAfterRestart(t *testing.T) {
+	t.Parallel()
+	s := replaceOneServer(t, false)
+	s.observe(serverLines(t, s.old), "")
+	s.await("have everything", "follow undo")
+	s.Terminate()
+	s.Start()
+	s.await("restart the old servers", "status")
+}
+
 // An old server connects from another address than that of its server line.
 func TestWayBackNamesUnreachableServer(t *testing.T) {
 	if runtime.GOOS != "linux" {

@@ -168,10 +168,7 @@ func (l *learner) run(ctx context.Context, conn net.Conn) (err error) {
 	}
 	isCopy := false
 	if l.epoch, isCopy, err = l.s.leads(); isCopy {
-		select { // An observer tries again at once, and logs each attempt.
-		case <-time.After(pingInterval):
-		case <-ctx.Done():
-		}
+		l.s.turnAway(ctx)
 		err = errNotLeading
 	}
 	if err != nil {

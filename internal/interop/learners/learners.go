@@ -22,6 +22,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/ports"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -90,6 +91,8 @@ type Server struct {
 	refused  map[int64]Refused
 	// confirmed has the last zxid that each observer has confirmed on its last connection.
 	confirmed map[int64]int64
+	// turnedAwayAt is when a server has last wanted to follow while the znodes were a copy.
+	turnedAwayAt time.Time
 }
 
 // New returns a Server.
@@ -203,6 +206,24 @@ func (s *Server) refuse(one Refused) (isNew bool) {
 		s.refused[one.ID] = one
 	}
 	return !known || !errors.Is(one.Reason, before.Reason)
+}
+
+// retryMax is how long an observer that was turned away takes to connect again.
+const retryMax = 5 * time.Second
+
+// TurnsAway reports whether a server keeps trying to follow this cluster, although the znodes belong to a ZooKeeper.
+func (s *Server) TurnsAway() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.turnedAwayAt) < retryMax
+}
+
+// turnAway notes such a server, and delays it. An observer tries again at once, and logs each attempt.
+func (s *Server) turnAway(ctx context.Context) {
+	s.mu.Lock()
+	s.turnedAwayAt = time.Now()
+	s.mu.Unlock()
+	wait.Sleep(ctx, pingInterval)
 }
 
 func (s *Server) add(l *learner) {
