@@ -10,8 +10,7 @@ import (
 // TryReplay returns the code that a transaction of the followed ZooKeeper would get, and the checksum of the copy after
 // it. It changes nothing: it applies the transaction to a new machine that has only the znodes that it depends on.
 // That machine has no leases of keys, so the code is never LeaseExists. It is Stale if the result is unknown.
-// The copy may lack refused requests up to the zxid refusedUpTo, because they change nothing.
-func (v View) TryReplay(c *command.Replay, refusedUpTo int64) (checksum int64, code Code) {
+func (v View) TryReplay(c *command.Replay) (checksum int64, code Code) {
 	now := v.m.following
 	if now.Phase != command.Following || v.zxid != v.m.zxid { // In the middle of an entry, the checksum is ahead of v.
 		return 0, Stale
@@ -27,7 +26,7 @@ func (v View) TryReplay(c *command.Replay, refusedUpTo int64) (checksum int64, c
 	for _, one := range v.copiesFor(c) {
 		setup = append(setup, &command.Replay{Changes: []command.Change{one}, Term: v.term})
 	}
-	for _, one := range append(setup, &command.Follow{Phase: command.Following, Zxid: max(v.zxid, refusedUpTo), Term: v.term}) {
+	for _, one := range append(setup, &command.Follow{Phase: command.Following, Zxid: v.zxid, Term: v.term}) {
 		if apply(one) != OK {
 			return 0, Stale
 		}

@@ -40,7 +40,7 @@ func tryEachReplay(t *testing.T, g *generator, seen map[state.Code]int) {
 		var checksum int64
 		var code state.Code
 		if tries {
-			checksum, code = p.machine.View().TryReplay(c, 0)
+			checksum, code = p.machine.View().TryReplay(c)
 		}
 		if p.machine.Digest() != digest {
 			t.Fatalf("%s: trying %+v has changed the state", g.mix.name, c)

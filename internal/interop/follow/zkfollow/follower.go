@@ -201,8 +201,7 @@ const (
 
 var (
 	errOtherHistory = errors.New("the ZooKeeper does not have the last transactions that okapi has: " +
-		"it was restored from a backup, or it is another one. " + follow.AdviceRejected + ". " +
-		"If nobody has restored it, its log may have a gap: restart its leader, and run okapi follow resume")
+		"it was restored from a backup, or it is another one. " + follow.AdviceRejected)
 	errKeysFirst  = errors.New("the keys of the etcd are copied first")
 	errUnreadable = errors.New("okapi cannot read what the ZooKeeper sends")
 	errDiffers    = errors.New("the znodes here are not those of the ZooKeeper")
@@ -247,15 +246,10 @@ func (f *Follower) pauseAfter(err error) time.Duration {
 	case f.observesOn:
 		f.observesOn = false
 		return 0
-	case errors.Is(err, errNeedsSnapshot), f.awaitsElectionLocked():
+	case f.sawEnd && time.Since(f.endedAt) < electionMax:
 		return electionInterval
 	}
 	return follow.RetryInterval
-}
-
-// awaitsElectionLocked reports whether okapi has just seen the ZooKeeper's leader end.
-func (f *Follower) awaitsElectionLocked() bool {
-	return f.sawEnd && time.Since(f.endedAt) < electionMax
 }
 
 // report logs a problem once.
@@ -351,9 +345,6 @@ func (f *Follower) followFrom(ctx context.Context, servers []string, w *writer) 
 		}
 		return err
 	}
-	f.mu.Lock()
-	w.afterElection = f.awaitsElectionLocked()
-	f.mu.Unlock()
 	f.setEnd(false)
 	defer source.Close()
 	if w.waiting, err = follow.NewSpool(f.o.Folder, follow.SpoolBytes, f.o.Free); err != nil {

@@ -17,41 +17,21 @@ var errNeedsSnapshot = errors.New("okapi copies a snapshot")
 
 var errLogGap = fmt.Errorf("the log of the ZooKeeper's leader may lack transactions: %w", errNeedsSnapshot)
 
-// deferredMax limits the refused requests that wait for a digest.
-const deferredMax = 1000
-
-// received returns the zxid of the last transaction that was proposed or deferred.
-func (w *writer) received() int64 {
-	if len(w.deferred) == 0 {
-		return w.last
-	}
-	return w.deferred[len(w.deferred)-1].Zxid
-}
-
 // hasGap reports whether the zxid of the next transaction shows a gap. Servers that have followed another okapi
 // have got its snapshot.
 func (w *writer) hasGap(next int64) bool {
 	replaced := state.Following{ReplacedAt: w.last}
-	return !ReadsFiles(w.servers) && (!state.FollowsZxid(w.received(), next) || next>>32 >= replaced.FirstOwnEpoch())
+	return !ReadsFiles(w.servers) && (!state.FollowsZxid(w.last, next) || next>>32 >= replaced.FirstOwnEpoch())
 }
 
-// needsDigest reports whether a transaction of the catch-up would move the copy to a new epoch. Only a matching
-// digest proves that the copy has all of the last one.
-func (w *writer) needsDigest(c *command.Replay) bool {
-	isLive := w.pinged || w.pastLog && w.afterElection
-	return c.Zxid>>32 != w.last>>32 && !isLive && !ReadsFiles(w.servers)
-}
-
-// awaitsDigest reports whether a transaction must wait for the digest of a later one. A refused request has none.
-func (w *writer) awaitsDigest(c *command.Replay) bool {
-	return w.needsDigest(c) && !c.HasDigest && len(c.Changes) == 0 && len(w.deferred) < deferredMax
-}
-
-// matchesDigest reports whether a transaction has the digest that the copy would get. Call it when all earlier changes
-// are applied.
-func (w *writer) matchesDigest(c *command.Replay) bool {
+// mayHideGap reports whether a transaction from the leader's log begins an epoch, without proof that the copy has all
+// of the last one. Only a matching digest is proof. Call it when all earlier transactions are applied.
+func (w *writer) mayHideGap(c *command.Replay) bool {
+	if c.Zxid>>32 == w.last>>32 || w.pinged || ReadsFiles(w.servers) {
+		return false
+	}
 	checksum, code := w.tryReplay(c)
-	return code == state.OK && c.HasDigest && checksum == c.Digest
+	return code != state.OK || !c.HasDigest || checksum != c.Digest
 }
 
 // mayEndInGap reports whether the catch-up from the log may lack its end. ZooKeeper 3.5 then sends less than it has

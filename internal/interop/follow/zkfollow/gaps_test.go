@@ -3,7 +3,6 @@ package zkfollow
 import (
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/okapi-kv/okapi/internal/testkit/followtest"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
@@ -15,14 +14,14 @@ func TestLogGaps(t *testing.T) {
 	const last, none, right, wrong = copyEnd + 1, -1, 0, 1
 	for name, c := range map[string]struct {
 		next, digest    int64
-		isLive, wantGap bool
+		pinged, wantGap bool
 	}{
 		"the next zxid":         {next: last + 1, digest: none},
 		"a missing zxid":        {next: last + 2, digest: right, wantGap: true},
 		"no digest":             {next: 3<<32 + 1, digest: none, wantGap: true},
 		"a matching digest":     {next: 4<<32 + 1, digest: right},
 		"another digest":        {next: 3<<32 + 1, digest: wrong, wantGap: true},
-		"after the catch-up":    {next: 4<<32 + 1, digest: none, isLive: true},
+		"after the catch-up":    {next: 4<<32 + 1, digest: none, pinged: true},
 		"another okapi's epoch": {next: 0x10003<<32 + 1, digest: right, wantGap: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -36,73 +35,16 @@ func TestLogGaps(t *testing.T) {
 					want = 0
 				}
 				l.inform(withDigest(refusedCreate(last), checksum))
-				if c.isLive {
-					l.commit()
-					l.inform(next)
-				} else {
-					l.inform(next)
-					l.commit()
+				if l.commit(); c.pinged {
+					l.ping(last)
 				}
+				l.inform(next)
 				synctest.Wait()
 				_ = l.Close()
 				_ = s.accept(want).Close()
 			})
 		})
 	}
-}
-
-// An epoch begins with refused requests. The digest after them tells whether they continue the copy.
-func TestEpochBeginsWithRefusedRequests(t *testing.T) {
-	const epoch = 3 << 32
-	for name, c := range map[string]struct {
-		refused, digestError int64
-		tree                 string
-		verdict              error
-	}{
-		"healthy":  {refused: 2, tree: "/a=old at 0x300000003"},
-		"restored": {refused: 2, digestError: 1, tree: unchanged, verdict: errOtherHistory},
-		"too many": {refused: deferredMax + 1, tree: unchanged},
-	} {
-		t.Run(name, func(t *testing.T) {
-			following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
-				l := s.reconnect(copyEnd)
-				for i := range c.refused {
-					l.inform(refusedCreate(epoch + 1 + i))
-				}
-				l.inform(withDigest(refusedCreate(epoch+1+c.refused), f.o.following().Checksum()+c.digestError))
-				l.commit()
-				a.Want(t, "after the catch-up", c.tree)
-				wantVerdict(t, f, c.verdict)
-			})
-		})
-	}
-}
-
-// okapi has not seen the last leader end, so it may have missed a restore. It asks for a snapshot.
-func TestNewEpochAfterUnseenEnd(t *testing.T) {
-	following(t, func(_ *testing.T, _ *followtest.Member, _ *Follower, s *source) {
-		_ = s.reconnect(copyEnd).Close()
-		l := s.accept(copyEnd)
-		l.commit()
-		l.inform(created(3<<32+1, "/b"))
-		synctest.Wait()
-		_ = l.Close()
-		_ = s.accept(0).Close()
-	})
-}
-
-// Clients wait for the new copy, so okapi asks for it without the usual pause.
-func TestSnapshotFollowsGapAtOnce(t *testing.T) {
-	following(t, func(t *testing.T, _ *followtest.Member, _ *Follower, s *source) {
-		l := s.reconnect(copyEnd)
-		l.inform(created(3<<32+1, "/b"))
-		l.commit()
-		began := time.Now()
-		_ = s.accept(0).Close()
-		if waited := time.Since(began); waited > electionInterval {
-			t.Errorf("okapi has waited %v", waited)
-		}
-	})
 }
 
 // A leader sends no transaction after a copy of epoch 2.

@@ -36,12 +36,6 @@ type writer struct {
 	pinged, hasCopied bool
 	proposer          *follow.Proposer
 	history           historyCheck
-	// deferred has the refused requests after last: see awaitsDigest.
-	deferred []*command.Replay
-	// pastLog says that the leader has sent its log. It sends all later transactions as it commits them.
-	pastLog bool
-	// afterElection says that okapi has just seen the last leader end, so nobody has restored the ZooKeeper between.
-	afterElection bool
 	// ensemble has the server lines that the leader has named, until they are stored.
 	ensemble *string
 }
@@ -100,10 +94,10 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event, arrivedAt time.Tim
 			return fmt.Errorf("%w: %w", errUnreadable, err)
 		}
 	case quorum.TypeNewLeader:
-		if len(w.deferred) > 0 || w.mayEndInGap(e) {
+		if w.mayEndInGap(e) {
 			return errLogGap
 		}
-		w.ensemble, w.pastLog = new(string(e.Data)), true
+		w.ensemble = new(string(e.Data))
 		return w.f.o.Records.Set(ctx, func(r *follow.Record) { r.Census = nil }) // A former leader of okapi may have left one.
 	case quorum.TypeUpToDate:
 		if w.last == 0 && w.copying == nil && !w.hasCopied {
@@ -182,15 +176,11 @@ func (w *writer) replay(ctx context.Context, transaction []byte) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", errUnreadable, err)
 	}
-	if c.Zxid <= w.received() {
+	if c.Zxid <= w.last {
 		return nil
 	}
 	if w.hasGap(c.Zxid) {
 		return errLogGap
-	}
-	if w.awaitsDigest(c) {
-		w.deferred = append(w.deferred, c)
-		return nil
 	}
 	if c.Zxid>>32 != w.last>>32 {
 		if err := w.beginEpoch(ctx); err != nil {
@@ -200,7 +190,7 @@ func (w *writer) replay(ctx context.Context, transaction []byte) error {
 	if err := w.checkFirst(ctx, c); err != nil {
 		return err
 	}
-	if w.needsDigest(c) && !w.matchesDigest(c) { // A sign of a restore comes first: a snapshot would replace the copy.
+	if w.mayHideGap(c) { // A sign of a restore comes first: a snapshot would replace the copy.
 		return errLogGap
 	}
 	if len(c.Changes) == 1 && c.Changes[0].Kind == command.ChangeData && c.Changes[0].Path == "/zookeeper/config" {
@@ -209,12 +199,7 @@ func (w *writer) replay(ctx context.Context, transaction []byte) error {
 			return err
 		}
 	}
-	for _, refused := range w.deferred {
-		if err := w.submit(ctx, refused); err != nil {
-			return err
-		}
-	}
-	w.last, w.deferred = c.Zxid, nil
+	w.last = c.Zxid
 	return w.submit(ctx, c)
 }
 
@@ -230,7 +215,7 @@ func (w *writer) beginEpoch(ctx context.Context) error {
 // tryReplay returns the checksum and the code that a transaction would give. It changes nothing in the copy.
 func (w *writer) tryReplay(c *command.Replay) (checksum int64, code state.Code) {
 	c.Term = w.term
-	w.f.o.Member.Read(func(v state.View) { checksum, code = v.TryReplay(c, w.received()) })
+	w.f.o.Member.Read(func(v state.View) { checksum, code = v.TryReplay(c) })
 	return checksum, code
 }
 
