@@ -246,7 +246,7 @@ func (f *Follower) pauseAfter(err error) time.Duration {
 	case f.observesOn:
 		f.observesOn = false
 		return 0
-	case f.sawEnd && time.Since(f.endedAt) < electionMax:
+	case errors.Is(err, errNeedsSnapshot), f.sawEnd && time.Since(f.endedAt) < electionMax:
 		return electionInterval
 	}
 	return follow.RetryInterval

@@ -3,6 +3,7 @@ package zkfollow
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/testkit/followtest"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
@@ -45,6 +46,20 @@ func TestLogGaps(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Clients wait for the new copy, so okapi asks for it without the usual pause.
+func TestSnapshotFollowsGapAtOnce(t *testing.T) {
+	following(t, func(t *testing.T, _ *followtest.Member, _ *Follower, s *source) {
+		l := s.reconnect(copyEnd)
+		l.inform(created(3<<32+1, "/b"))
+		l.commit()
+		began := time.Now()
+		_ = s.accept(0).Close()
+		if waited := time.Since(began); waited > electionInterval {
+			t.Errorf("okapi has waited %v", waited)
+		}
+	})
 }
 
 // A leader sends no transaction after a copy of epoch 2.
