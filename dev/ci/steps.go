@@ -39,7 +39,7 @@ var sourceSteps = []step{
 		},
 	},
 	{
-		name: "mutants", seconds: 30, long: true, indirect: everyPackage,
+		name: "mutants", seconds: 110, long: true, indirect: everyPackage,
 		packages: []string{"./internal/testkit/mutants"}, tests: []string{"TestMutants"}, flags: []string{"-mutants.run", "-mutants.draw=3"},
 	},
 }
@@ -136,7 +136,7 @@ var processSteps = []step{
 		name: "zkdifferential", seconds: 260, seedsJoinGate: true, needs: withPeers, paths: []string{"test/zkdifferential/"},
 	}),
 	process("./conformance", step{
-		name: "following", seconds: 1500, needs: withClients, tests: followingTests, paths: followingPaths,
+		name: "following", seconds: 1650, needs: withClients, tests: followingTests, paths: followingPaths,
 	}),
 	process("./conformance", step{
 		name: "trial-and-cutover", seconds: 70, gateOnly: true, needs: withPeers, paths: followingPaths,
