@@ -117,6 +117,20 @@ func TestFollowEtcdWatchAcrossGap(t *testing.T) {
 	}
 }
 
+// The restored etcd lacks a put of a. It has compacted that revision, and a now has a higher version than its copy.
+func TestFollowRestoredKeyIsWritten(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	correct, restored := startClone(t, "a", "b", "a"), startClone(t, "a", "b", "b", "b", "a", "a")
+	succeed(t, errorOf(etcdClient(t, restored).Compact(t.Context(), 6, clientv3.WithCompactPhysical())))
+	o := trial{Cluster: harness.NewCluster(t, tools, 1), t: t}
+	o.Start()
+	o.restartWith("--follow-etcd", correct.Client)
+	o.await("equal at", "follow status")
+	o.restartWith("--follow-etcd", restored.Client)
+	o.await("not the etcd that okapi has copied", "follow status")
+	o.want("up to revision 4", "follow status")
+}
+
 func TestFollowEtcdWarnsOfFewerVoters(t *testing.T) {
 	harness.RequireEtcd(t, tools)
 	_, endpoints := newEtcds(t)

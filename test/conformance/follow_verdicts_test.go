@@ -265,6 +265,37 @@ func TestFollowRestoredZooKeeperOvertakes(t *testing.T) {
 	}
 }
 
+// A client writes one znode after the restore. That gives it a new mzxid, which must not hide the restore.
+func TestFollowRestoredZnodeIsWritten(t *testing.T) {
+	for name, c := range map[string]struct{ lostWrite, want string }{
+		"lost value":    {"put /a precious", "precious"},
+		"lost deletion": {"rm /a", "does not exist"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ensemble := startEnsemble(t, 1)
+			server, backup := ensemble.Members[0], t.TempDir()+"/backup"
+			write := func(line string) {
+				if answer := tools.RunOkapi(t, append(strings.Fields(line), "--endpoints", server.ZooKeeper)...); answer.Failed() {
+					t.Fatal(answer)
+				}
+			}
+			write("put /a old")
+			succeed(t, os.CopyFS(backup, os.DirFS(server.DataDir)))
+			write(c.lostWrite)
+			o := startTrial(t, 1, "--follow-zookeeper", server.Peer)
+			o.Terminate()
+			ensemble.Kill()
+			succeed(t, os.RemoveAll(server.DataDir), os.Rename(backup, server.DataDir))
+			ensemble.Start()
+			write("put /a other")
+			write("put /b new")
+			o.Start()
+			o.await("restored from a backup", "follow status")
+			o.want(c.want, "get /a --stale")
+		})
+	}
+}
+
 // The copy is at the beginning of an epoch. The backup has the same znodes and a lower epoch, so its writes look old.
 func TestFollowRestoredToLowerEpoch(t *testing.T) {
 	ensemble := startEnsemble(t, 1)

@@ -124,7 +124,8 @@ func (w *writer) checkPast(ctx context.Context, k etcdfile.Keys) error {
 		switch {
 		case kv.Key == "": // etcdutl snapshot restore --bump-revision leaves this row for ever.
 		case kv.ModRevision > w.position:
-			if !deleted && kv.CreateRevision <= w.position {
+			// Only the first later version counts. Further puts raise the version above that of the copy.
+			if _, has := later[kv.Key]; !has && !deleted && kv.CreateRevision <= w.position {
 				later[kv.Key] = state.KeyValue{CreateRevision: kv.CreateRevision, Version: kv.Version}
 			}
 		case deleted:

@@ -75,6 +75,19 @@ func snapshot(t *testing.T, a *followtest.Member) string {
 	return name
 }
 
+// checkSnapshot returns the verdict of a term's leader about a snapshot.
+func checkSnapshot(t *testing.T, here, there *followtest.Member, term uint64) error {
+	t.Helper()
+	f := New(Options{Member: here, Records: follow.NewRecords(here, command.SourceEtcd, 1, follow.Flags{})})
+	w := &writer{f: f, position: revisionOf(here), term: term}
+	return etcdfile.ReadKeys(snapshot(t, there), func(k etcdfile.Keys) error { return w.checkPast(follow.InTerm(t.Context(), term), k) })
+}
+
+func revisionOf(m *followtest.Member) (revision int64) {
+	m.Read(func(v state.View) { revision = v.Revision() })
+	return revision
+}
+
 // TestRestoredEtcd: okapi does not follow an etcd that was restored from a backup, even if that has a higher revision
 // by then.
 func TestRestoredEtcd(t *testing.T) {
@@ -102,8 +115,7 @@ func TestRestoredEtcd(t *testing.T) {
 		if err := f.checkPast(t.Context(), source, revision, &now); !errors.Is(err, c.want) {
 			t.Errorf("%s: the answers say %v, want %v", c.what, err, c.want)
 		}
-		w := &writer{f: f, position: now.Revision, term: 1}
-		if err := etcdfile.ReadKeys(snapshot(t, there), func(k etcdfile.Keys) error { return w.checkPast(follow.InTerm(t.Context(), w.term), k) }); !errors.Is(err, c.want) {
+		if err := checkSnapshot(t, here, there, 1); !errors.Is(err, c.want) {
 			t.Errorf("%s: the snapshot says %v, want %v", c.what, err, c.want)
 		}
 	}
@@ -125,9 +137,7 @@ func TestCompactedEtcd(t *testing.T) {
 	} {
 		here, there := copied(written("a1", "b1")), written(c.there...)
 		there.Must(&command.Compact{Revision: 5})
-		f := New(Options{Member: here, Records: follow.NewRecords(here, command.SourceEtcd, 1, follow.Flags{})})
-		w := &writer{f: f, position: 3, term: c.term}
-		if err := etcdfile.ReadKeys(snapshot(t, there), func(k etcdfile.Keys) error { return w.checkPast(follow.InTerm(t.Context(), w.term), k) }); !errors.Is(err, c.want) {
+		if err := checkSnapshot(t, here, there, c.term); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", c.what, err, c.want)
 		}
 	}

@@ -104,15 +104,19 @@ func (l *sourceConn) ping(zxid int64) {
 // snapshot sends the nodes, whose numbers are all 0.
 func (l *sourceConn) snapshot(zxid int64, paths ...string) { l.snapshotWith(zxid, nil, paths...) }
 
-// numbers are the parts of a znode's stat that count its children.
+// numbers are parts of a znode's stat. mzxid is 0 until the first setData.
 type numbers struct {
-	czxid, pzxid int64
-	creates      int32
+	czxid, mzxid, pzxid int64
+	ctime, mtime        int64
+	version, creates    int32
 }
 
 // append appends the stat as a snapshot has it.
 func (n numbers) append(b []byte) []byte {
-	b = append(jute.AppendInt64(jute.AppendInt64(b, n.czxid), n.czxid), make([]byte, 2*8+4)...)
+	for _, x := range []int64{n.czxid, cmp.Or(n.mzxid, n.czxid), n.ctime, n.mtime} {
+		b = jute.AppendInt64(b, x)
+	}
+	b = jute.AppendInt32(b, n.version)
 	return jute.AppendInt64(append(jute.AppendInt32(b, n.creates), make([]byte, 4+8)...), n.pzxid)
 }
 

@@ -10,7 +10,7 @@ import (
 
 // checkSnapshot returns a verdict unless the snapshot continues the copy. The ZooKeeper was then started with older
 // data, and copying it would delete the last copy of later writes. No znode may be older than it is here. If the copy
-// is exact, what has not changed since must be equal too.
+// is exact, it must also have each create and setData up to its zxid.
 func (c *copier) checkSnapshot() (err error) {
 	c.w.f.o.Member.Read(func(v state.View) {
 		if err = follow.CheckTerm(c.ctx, v); err != nil { // The next leader may have copied beyond this snapshot.
@@ -27,6 +27,9 @@ func (c *copier) checkSnapshot() (err error) {
 			}
 			old, is := v.ZnodeAt(path)
 			same = same && (!is || !isOlder(z, &old) && !c.hasOlderChildren(v, path, z, &old))
+			if isExact && z.Czxid <= c.w.copied {
+				same = same && is && old.Czxid == z.Czxid && old.Ctime == z.Ctime
+			}
 			if isExact && z.Mzxid <= c.w.copied {
 				same = same && is && old.Mzxid == z.Mzxid && old.Mtime == z.Mtime
 			}
@@ -91,6 +94,9 @@ func hasZnode(v state.View, path string, z *state.Znode) bool {
 func isOlder(z, copied *state.Znode) bool {
 	if z.Czxid != copied.Czxid {
 		return z.Czxid < copied.Czxid
+	}
+	if z.Mzxid > copied.Mzxid && z.Version == copied.Version { // Another setData has got the version of a lost one.
+		return true
 	}
 	return z.Mzxid < copied.Mzxid || z.Version-copied.Version < 0 || z.Creates-copied.Creates < 0 || z.Aversion-copied.Aversion < 0
 }
