@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -19,6 +20,9 @@ type sample struct {
 }
 
 func newSample(t *testing.T, steps ...step) *sample {
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("git is not installed")
+	}
 	s := &sample{project{root: t.TempDir(), steps: steps}, t}
 	s.mustGit("init", "--quiet")
 	s.write(".gitignore", "/ran\n/broken\n")
