@@ -22,7 +22,7 @@ func TestRandomRestores(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		backup, lost, later := randomWrites(random, 6), randomWrites(random, random.IntN(3)), randomWrites(random, 8)
 		here, there := copied(written(slices.Concat(backup, lost)...)), written(slices.Concat(backup, later)...)
-		position, newest := revisionOf(here), revisionOf(there)
+		position, newest := here.Published().Revision, there.Published().Revision
 		if newest < position { // okapi asks for no snapshot.
 			continue
 		}

@@ -79,13 +79,8 @@ func snapshot(t *testing.T, a *followtest.Member) string {
 func checkSnapshot(t *testing.T, here, there *followtest.Member, term uint64) error {
 	t.Helper()
 	f := New(Options{Member: here, Records: follow.NewRecords(here, command.SourceEtcd, 1, follow.Flags{})})
-	w := &writer{f: f, position: revisionOf(here), term: term}
+	w := &writer{f: f, position: here.Published().Revision, term: term}
 	return etcdfile.ReadKeys(snapshot(t, there), func(k etcdfile.Keys) error { return w.checkPast(follow.InTerm(t.Context(), term), k) })
-}
-
-func revisionOf(m *followtest.Member) (revision int64) {
-	m.Read(func(v state.View) { revision = v.Revision() })
-	return revision
 }
 
 // TestRestoredEtcd: okapi does not follow an etcd that was restored from a backup, even if that has a higher revision
