@@ -33,7 +33,7 @@ func (f *Forwarder) Edit(ctx context.Context, caller command.Caller, c *command.
 		if !f.Available() {
 			return r, errCutOff
 		}
-		wait.Sleep(ctx, electionInterval) // A job tries again at once.
+		wait.Sleep(ctx, fastRetryInterval) // A job tries again at once.
 	}
 	if err != nil || !is {
 		return r, err

@@ -194,9 +194,11 @@ const (
 	silenceMax = 20 * time.Second
 	// copyAgainInterval is the shortest time between two snapshots because of differences.
 	copyAgainInterval = time.Hour
-	// electionInterval is the time between two attempts after the ZooKeeper's leader has closed its connection, for as
-	// long as an election may take. So okapi notices a leader that leads only for a moment.
-	electionInterval, electionMax = 100 * time.Millisecond, 30 * time.Second
+	// fastRetryInterval is the time between two attempts when the next one is likely to succeed soon.
+	fastRetryInterval = 100 * time.Millisecond
+	// electionMax is how long okapi retries fast after the ZooKeeper's leader has closed its connection. So okapi
+	// notices a leader that leads only for a moment.
+	electionMax = 30 * time.Second
 )
 
 var (
@@ -247,7 +249,7 @@ func (f *Follower) pauseAfter(err error) time.Duration {
 		f.observesOn = false
 		return 0
 	case errors.Is(err, errNeedsSnapshot), f.sawEnd && time.Since(f.endedAt) < electionMax:
-		return electionInterval
+		return fastRetryInterval
 	}
 	return follow.RetryInterval
 }

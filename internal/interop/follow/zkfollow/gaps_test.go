@@ -56,7 +56,7 @@ func TestSnapshotFollowsGapAtOnce(t *testing.T) {
 		l.commit()
 		began := time.Now()
 		_ = s.accept(0).Close()
-		if waited := time.Since(began); waited > electionInterval {
+		if waited := time.Since(began); waited > fastRetryInterval {
 			t.Errorf("okapi has waited %v", waited)
 		}
 	})
