@@ -28,10 +28,10 @@ func (c *copier) checkSnapshot() (err error) {
 			old, is := v.ZnodeAt(path)
 			same = same && (!is || !isOlder(z, &old) && !c.hasOlderChildren(v, path, z, &old))
 			if isExact && z.Czxid <= c.w.copied {
-				same = same && is && old.Czxid == z.Czxid && old.Ctime == z.Ctime
+				same = same && is && old.Czxid == z.Czxid
 			}
 			if isExact && z.Mzxid <= c.w.copied {
-				same = same && is && old.Mzxid == z.Mzxid && old.Mtime == z.Mtime
+				same = same && is && old.Mzxid == z.Mzxid
 			}
 		})
 		if !same || c.w.copied != 0 && !c.countsAllChildren(v) {
@@ -94,6 +94,9 @@ func hasZnode(v state.View, path string, z *state.Znode) bool {
 func isOlder(z, copied *state.Znode) bool {
 	if z.Czxid != copied.Czxid {
 		return z.Czxid < copied.Czxid
+	}
+	if z.Ctime != copied.Ctime || z.Mzxid == copied.Mzxid && z.Mtime != copied.Mtime { // A lost zxid was used again.
+		return true
 	}
 	if z.Mzxid > copied.Mzxid && z.Version == copied.Version { // Another setData has got the version of a lost one.
 		return true

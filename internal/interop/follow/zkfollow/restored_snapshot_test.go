@@ -54,15 +54,20 @@ func TestOlderPzxid(t *testing.T) {
 	}
 }
 
-// A new value needs a higher version, also if the copy is not exact.
+// A new value needs a higher version, and a zxid keeps its time, also if the copy is not exact.
 func TestLostValueOfInexactCopy(t *testing.T) {
-	for version, want := range map[int32]error{1: errOtherHistory, 2: nil} {
+	for later, want := range map[numbers]error{
+		{czxid: 1, mzxid: 9, version: 2}:           nil,
+		{czxid: 1, mzxid: 9, version: 1}:           errOtherHistory,
+		{czxid: 1, mzxid: 5, version: 1, mtime: 1}: errOtherHistory,
+		{czxid: 1, mzxid: 9, version: 2, ctime: 1}: errOtherHistory,
+	} {
 		following(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
 			l := s.accept(0)
 			l.sendTree(5, tree{"/a": {czxid: 1, mzxid: 5, version: 1}})
 			l.inform(created(6, "/a"))
 			l.ping(6)
-			s.accept(0).sendTree(9, tree{"/a": {czxid: 1, mzxid: 9, version: version}})
+			s.accept(0).sendTree(9, tree{"/a": later})
 			wantVerdict(t, f, want)
 		})
 	}
