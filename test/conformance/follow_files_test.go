@@ -224,14 +224,42 @@ func TestFollowFilesRefusalBesideVerdict(t *testing.T) {
 	o.want("may lack writes up to zxid", "follow status")
 }
 
+// An operator restores a server without digests, to undo a delete. New sessions use the lost zxids again.
+func TestFollowFilesAfterUndoneDelete(t *testing.T) {
+	o, backup := newFileTrial(t, "-Dzookeeper.digest.enabled=false"), t.TempDir()
+	o.startAndCreate("/orders")
+	o.follow(o.source.DataDir)
+	o.Terminate()
+	succeed(t, os.CopyFS(backup, os.DirFS(o.source.DataDir)))
+	conn := connectZK(t, o.source.ZooKeeper)
+	succeed(t, conn.Delete("/orders", -1))
+	conn.Close()
+	o.follow(o.source.DataDir)
+	o.await("equal at", "follow status")
+	o.Terminate()
+
+	o.source.Kill()
+	succeed(t, os.RemoveAll(o.source.DataDir))
+	succeed(t, os.Rename(backup, o.source.DataDir))
+	o.source.Start()
+	o.source.WaitReady()
+	for range 5 {
+		connectZK(t, o.source.ZooKeeper).Close()
+	}
+	o.Start()
+	o.await("restored from a backup", "follow status")
+	o.source.Kill()
+	o.want("restored from a backup", "follow finish")
+}
+
 // fileTrial is one member that follows a standalone ZooKeeper.
 type fileTrial struct {
 	trial
 	source *harness.Member
 }
 
-func newFileTrial(t *testing.T) fileTrial {
-	source := harness.NewZooKeeper(t, harness.RequireJars(t), "-Dzookeeper.preAllocSize=100")
+func newFileTrial(t *testing.T, javaFlags ...string) fileTrial {
+	source := harness.NewZooKeeper(t, harness.RequireJars(t), append(javaFlags, "-Dzookeeper.preAllocSize=100")...)
 	return fileTrial{trial{Cluster: harness.NewCluster(t, tools, 1), t: t}, source}
 }
 

@@ -41,6 +41,9 @@ type Record struct {
 	// SnapshotDiffers says that this snapshot did not match the ZooKeeper's digest. It holds until the state gets a
 	// digest to compare.
 	SnapshotDiffers bool `json:"snapshot_differs,omitempty"`
+	// LastChange is a recent change that okapi has copied from the logs of a ZooKeeper. The znodes alone do not tell
+	// when the last delete or setACL was.
+	LastChange TransactionID `json:"last_change,omitzero"`
 	// Unlogged prevents a cutover from the files of a standalone ZooKeeper.
 	Unlogged Unlogged `json:"unlogged,omitzero"`
 	// WentBackFrom does so too. It is a zxid that the server has reported before a lower one: it has run on other data.
@@ -93,6 +96,12 @@ func (r *Record) DiffersSince(now *state.Following) int64 {
 		return r.SnapshotZxid
 	}
 	return now.DiffersSince
+}
+
+// TransactionID identifies a transaction of a ZooKeeper. A restored server can use a zxid again, but at another time.
+type TransactionID struct {
+	Zxid   int64 `json:"zxid"`
+	UnixMS int64 `json:"unix_ms"`
 }
 
 // Unlogged says that a ZooKeeper has reported transactions up to Zxid, which did not reach LogDir in time. It ends when

@@ -243,7 +243,7 @@ func (o *observer) until(kind quorum.PacketType) quorum.Event {
 		switch e.Type {
 		case quorum.TypeInform:
 			if o.last = e.Data; o.data != nil {
-				if err := o.data.Add(e.Data); err != nil {
+				if _, err := o.data.Add(e.Data); err != nil {
 					o.t.Fatalf("transaction %#x: %v", e.Zxid, err)
 				}
 			}

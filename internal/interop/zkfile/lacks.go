@@ -25,8 +25,11 @@ func Lacks(from Files, zxid, unixMS int64) bool {
 		if x == nil {
 			return false
 		}
-		if x.Zxid == zxid { // A server that got a snapshot from okapi may log a refused request with its zxid.
-			return x.Time != unixMS && (len(x.Changes) > 0 || !hasSnapshot(zxid+1))
+		if x.Zxid == zxid {
+			// A server that got a snapshot from okapi may log a refused request with its zxid.
+			// okapi never leads epoch 0.
+			repeatsZxid := len(x.Changes) == 0 && hasSnapshot(zxid+1) && zxid>>32 > 0
+			return x.Time != unixMS && !repeatsZxid
 		}
 		next = x.Zxid
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
@@ -28,13 +29,13 @@ func NewStream(snapshot []byte, zxid int64) (*Stream, error) {
 	return &Stream{replayer{tree: t, at: zxid}}, nil
 }
 
-// Add adds a transaction.
-func (s *Stream) Add(transaction []byte) error {
+// Add adds a transaction, and returns it decoded.
+func (s *Stream) Add(transaction []byte) (*command.Replay, error) {
 	x, err := decodeTxn(transaction)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return s.p.apply(x)
+	return &x.Replay, s.p.apply(x)
 }
 
 // Zxid returns the zxid of the last transaction.

@@ -41,7 +41,7 @@ func (w *writer) copy(ctx context.Context, arrivedAt time.Time) error {
 		func() error {
 			return w.f.o.Records.Set(ctx, func(r *follow.Record) {
 				r.DigestDiffered, r.SnapshotZxid = r.DigestDiffered || differed, zxid
-				r.SnapshotDiffers = differs
+				r.SnapshotDiffers, r.LastChange = differs, follow.TransactionID{}
 			})
 		},
 		func() error { return w.acceptEnsemble(ctx) },
@@ -54,6 +54,7 @@ func (w *writer) copy(ctx context.Context, arrivedAt time.Time) error {
 		},
 		func() error { return w.proposer.Settle(ctx) },
 		func() error { return w.acceptServers(ctx) },
+		func() error { return w.storeLastChange(ctx) },
 	)
 	if err != nil {
 		return err

@@ -67,20 +67,17 @@ func (s *single) write(name string, b []byte) {
 
 // snapshot writes a snapshot with nodes whose numbers are all 0, except for those in later.
 func (s *single) snapshot(zxid int64, paths ...string) {
-	b := append([]byte("ZKSN"), make([]byte, 12)...)
-	b = jute.AppendInt32(jute.AppendInt32(b, 0), 0)
-	for _, path := range append([]string{"", "/zookeeper", "/zookeeper/quota"}, paths...) {
-		const openList = -1
-		b = jute.AppendInt64(jute.AppendBytes(jute.AppendString(b, path), []byte("old")), openList)
-		var n numbers
-		if slices.Contains(s.later, path) {
-			n.czxid = zxid
-		} else if path == "" && s.later != nil {
-			n = numbers{pzxid: zxid, creates: 1 + int32(len(s.later))}
-		}
-		b = n.append(b)
+	stats := tree{}
+	for _, path := range s.later {
+		stats[path] = numbers{czxid: zxid}
+		stats[""] = numbers{pzxid: zxid, creates: 1 + int32(len(s.later))}
 	}
-	b = jute.AppendString(b, "/")
+	s.snapshotWith(zxid, stats, paths...)
+}
+
+// snapshotWith writes a snapshot with these stats.
+func (s *single) snapshotWith(zxid int64, stats tree, paths ...string) {
+	b := slices.Concat([]byte("ZKSN"), make([]byte, 12), encodeSnapshot(stats, paths))
 	s.write(fmt.Sprintf("snapshot.%x", zxid), jute.AppendString(jute.AppendInt64(b, int64(adler32.Checksum(b))), "/"))
 }
 

@@ -91,14 +91,16 @@ func (l *sourceConn) send(kind quorum.PacketType, zxid int64, data []byte) {
 
 // join ends the handshake, and pings.
 func (l *sourceConn) join(zxid int64) {
-	l.send(quorum.TypeNewLeader, 1<<32, nil)
-	l.skip(4 + 8 + 4 + 4)
+	l.commit()
 	l.ping(zxid)
 }
 
+// ping pings, and reads the answer. It leaves a barrier before that unanswered.
 func (l *sourceConn) ping(zxid int64) {
 	l.send(quorum.TypePing, zxid, nil)
-	l.skip(4 + 8 + 4 + 4)
+	if quorum.PacketType(l.skip(4 + 8 + 4 + 4)[3]) == quorum.TypeRevalidate {
+		l.skip(len(revalidatePacket(0, 0).Append(nil)))
+	}
 }
 
 // snapshot sends the nodes, whose numbers are all 0.
@@ -123,15 +125,20 @@ func (n numbers) append(b []byte) []byte {
 // snapshotWith is snapshot with other numbers for some nodes.
 func (l *sourceConn) snapshotWith(zxid int64, stats map[string]numbers, paths ...string) {
 	l.send(quorum.TypeSnapshot, zxid, nil)
+	if _, err := l.Write(jute.AppendString(encodeSnapshot(stats, paths), "BenWasHere")); err != nil {
+		l.t.Error(err)
+	}
+}
+
+// encodeSnapshot returns the part of a snapshot that is the same in a file and on the wire.
+func encodeSnapshot(stats tree, paths []string) []byte {
 	b := jute.AppendInt32(jute.AppendInt32(nil, 0), 0)
 	for _, path := range append([]string{"", "/zookeeper", "/zookeeper/quota"}, paths...) {
 		const openList = -1
 		b = jute.AppendInt64(jute.AppendBytes(jute.AppendString(b, path), []byte("old")), openList)
 		b = stats[path].append(b)
 	}
-	if _, err := l.Write(jute.AppendString(jute.AppendString(b, "/"), "BenWasHere")); err != nil {
-		l.t.Error(err)
-	}
+	return jute.AppendString(b, "/")
 }
 
 // created is the transaction that creates a node.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -25,6 +26,9 @@ type historyCheck struct {
 	// unproven says that no digest has counted, and that the connection still catches up. A transaction that does not
 	// fit is then a sign of a restore.
 	unproven bool
+	// unstored is the last change, until storeLastChange stores it. storedAt is when it last stored one.
+	unstored follow.TransactionID
+	storedAt time.Time
 }
 
 // errNotApplied ends a connection to a busy leader. It informs observers of a transaction before it applies it, and

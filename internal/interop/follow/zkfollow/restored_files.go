@@ -2,11 +2,14 @@ package zkfollow
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
 )
 
@@ -28,24 +31,46 @@ func (f *Follower) checkLogs(s *fileSource, last int64) error {
 	return err
 }
 
-// checkNewestWrite looks up the newest create or setData of the copy in the logs. A server that has lost it has
-// skipped its zxid, or has used that again at another time.
+// checkNewestWrite looks up the copy's newest create or setData in the logs, and its last stored change. A server that
+// has lost one has skipped its zxid, or has used that again at another time.
 func (f *Follower) checkNewestWrite(where *folders) error {
 	if !f.o.following().IsCopy() {
 		return nil
 	}
-	var zxid, at int64
+	var newest follow.TransactionID
 	f.o.Member.Read(func(v state.View) {
 		v.Znodes(func(path string, z *state.Znode) {
-			if z.Mzxid > zxid && !isSystem(path) {
-				zxid, at = z.Mzxid, z.Mtime
+			if z.Mzxid > newest.Zxid && !isSystem(path) {
+				newest = follow.TransactionID{Zxid: z.Mzxid, UnixMS: z.Mtime}
 			}
 		})
 	})
-	if zxid != 0 && zkfile.Lacks(where.Files, zxid, at) {
+	lacks := func(x follow.TransactionID) bool { return x.Zxid != 0 && zkfile.Lacks(where.Files, x.Zxid, x.UnixMS) }
+	if last := f.o.Records.Load().LastChange; lacks(newest) || last.Zxid > newest.Zxid && lacks(last) {
 		return errOtherHistory
 	}
 	return nil
+}
+
+// noteChange remembers a transaction for storeLastChange. It ignores a refused request, which may repeat a zxid.
+func (w *writer) noteChange(c *command.Replay) {
+	if len(c.Changes) > 0 {
+		w.history.unstored = follow.TransactionID{Zxid: c.Zxid, UnixMS: c.Time}
+	}
+}
+
+// storeLastChange updates Record.LastChange for checkNewestWrite, at most once in filePingInterval.
+func (w *writer) storeLastChange(ctx context.Context) error {
+	h := &w.history
+	if h.unstored.Zxid == 0 || !ReadsFiles(w.servers) || time.Since(h.storedAt) < filePingInterval {
+		return nil
+	}
+	if err := w.proposer.Settle(ctx); err != nil {
+		return err
+	}
+	last := h.unstored
+	h.unstored, h.storedAt = follow.TransactionID{}, time.Now()
+	return w.f.o.Records.Set(ctx, func(r *follow.Record) { r.LastChange = last })
 }
 
 // checkLastLog compares the log that has the last transaction of the copy.

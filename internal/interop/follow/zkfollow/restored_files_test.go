@@ -18,6 +18,17 @@ func deleted(zxid int64, path string) []byte {
 	return transaction(7, 1, zxid, jute.OpDelete, jute.AppendString(nil, path))
 }
 
+// updated is the transaction of a setData that results in this version.
+func updated(zxid int64, path string, version int32) []byte {
+	return transaction(7, 1, zxid, jute.OpSetData, jute.AppendInt32(jute.AppendBytes(jute.AppendString(nil, path), nil), version))
+}
+
+// withTime sets the time of a transaction.
+func withTime(transaction []byte, unixMS int64) []byte {
+	binary.BigEndian.PutUint64(transaction[8+4+8:], uint64(unixMS))
+	return transaction
+}
+
 // The logs of a healthy server lack transactions that its snapshot has. The first zxid of an epoch hides that.
 func TestGapInLogs(t *testing.T) {
 	const epoch = 3 << 32
@@ -84,8 +95,7 @@ func TestGapInLogs(t *testing.T) {
 func TestLogsAreComparedWithCopy(t *testing.T) {
 	churn := [][]byte{created(6, "/x"), deleted(7, "/x"), created(8, "/x"), deleted(9, "/e")}
 	// Only sessions have used the lost zxids again, an hour later.
-	sessions := [][]byte{transaction(8, 0, 6, jute.OpCreateSession, jute.AppendInt32(nil, 4000))}
-	binary.BigEndian.PutUint64(sessions[0][8+4+8:], 3_600_000)
+	sessions := [][]byte{withTime(transaction(8, 0, 6, jute.OpCreateSession, jute.AppendInt32(nil, 4000)), 3_600_000)}
 	wrongDigest := [][]byte{withDigest(created(6, "/x"), 42)}
 	for name, c := range map[string]struct {
 		followed, found [][]byte
@@ -96,6 +106,8 @@ func TestLogsAreComparedWithCopy(t *testing.T) {
 		"another create":           {followed: churn, found: slices.Concat(churn[:2], [][]byte{created(8, "/y")}, churn[3:]), want: errOtherHistory},
 		"another delete":           {followed: churn, found: slices.Concat(churn[:3], [][]byte{deleted(9, "/a")}), want: errOtherHistory},
 		"only sessions":            {followed: churn[:1], found: sessions, want: errOtherHistory},
+		"lost delete":              {followed: [][]byte{deleted(6, "/e")}, found: sessions, want: errOtherHistory},
+		"only refused requests":    {followed: churn[:1], found: [][]byte{withTime(refusedCreate(6), 3_600_000)}, want: errOtherHistory},
 		"another digest":           {followed: churn[:1], found: wrongDigest, want: errOtherHistory},
 		"digests that never match": {followed: churn[:1], found: wrongDigest, digestDiffered: true},
 	} {
@@ -179,8 +191,8 @@ func TestLogsSkipNewestWrite(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			playSingle(t, func(a *followtest.Member, s *single) {
 				s.log(6, created(6, "/precious"))
-				s.log(1<<32+1, refusedCreate(1<<32+1))
-				s.follow(a, func(*Follower) { s.want(a, "at first", "/a=old /e=new /precious=new at 0x100000001") })
+				s.log(1<<32+1, deleted(1<<32+1, "/a"))
+				s.follow(a, func(*Follower) { s.want(a, "at first", "/e=new /precious=new at 0x100000001") })
 				for _, file := range gone {
 					s.remove(file)
 				}

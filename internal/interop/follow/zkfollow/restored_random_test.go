@@ -78,19 +78,23 @@ func (t tree) canBecome(target tree, multi txnHeader) bool {
 
 type txnHeader struct{ zxid, time int64 }
 
-// writeRandom applies one random write, unless ZooKeeper would refuse it.
-func (t tree) writeRandom(random *rand.Rand, h txnHeader) {
+// writeRandom applies one random write, unless ZooKeeper would refuse it. It returns the transaction.
+func (t tree) writeRandom(random *rand.Rand, h txnHeader) []byte {
 	paths := []string{"/p", "/p/a", "/p/b", "/q"}
 	path := paths[random.IntN(len(paths))]
 	hasChildren := slices.ContainsFunc(t.paths(), func(other string) bool { return parentOf(other) == path })
 	switch {
 	case !t.has(parentOf(path)):
+		return withTime(refusedCreate(h.zxid), h.time)
 	case !t.has(path):
 		t.create(path, h)
+		return withTime(created(h.zxid, path), h.time)
 	case hasChildren || random.IntN(3) > 0:
 		t.setData(path, h)
+		return withTime(updated(h.zxid, path, t[path].version), h.time)
 	default:
 		t.delete(path, h)
+		return withTime(deleted(h.zxid, path), h.time)
 	}
 }
 
@@ -102,7 +106,7 @@ func (t tree) has(path string) bool {
 func (t tree) create(path string, h txnHeader) {
 	parent := t[parentOf(path)]
 	parent.pzxid, parent.creates = h.zxid, parent.creates+1
-	t[parentOf(path)], t[path] = parent, numbers{czxid: h.zxid, pzxid: h.zxid, ctime: h.time, mtime: h.time}
+	t[parentOf(path)], t[path] = parent, numbers{czxid: h.zxid, mzxid: h.zxid, pzxid: h.zxid, ctime: h.time, mtime: h.time}
 }
 
 func (t tree) setData(path string, h txnHeader) {

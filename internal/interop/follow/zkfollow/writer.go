@@ -90,9 +90,11 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event, arrivedAt time.Tim
 		if w.copying == nil {
 			return w.replay(ctx, e.Data)
 		}
-		if err := w.copying.Add(e.Data); err != nil {
+		c, err := w.copying.Add(e.Data)
+		if err != nil {
 			return fmt.Errorf("%w: %w", errUnreadable, err)
 		}
+		w.noteChange(c)
 	case quorum.TypeNewLeader:
 		if w.mayEndInGap(e) {
 			return errLogGap
@@ -121,11 +123,7 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event, arrivedAt time.Tim
 		}
 		w.f.names.refresh(ctx, w.f.allServers(w.servers))
 		if w.copying == nil {
-			if err := w.acceptServers(ctx); err != nil {
-				return err
-			}
-			w.f.setStatus(func(s *Status) { s.Sent, s.At = e.Zxid, arrivedAt })
-			return follow.InTurn(func() error { return w.acceptEnsemble(ctx) }, w.compare)
+			return w.caughtUp(ctx, e.Zxid, arrivedAt)
 		}
 	}
 	if w.copying == nil {
@@ -137,6 +135,18 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event, arrivedAt time.Tim
 		return nil
 	}
 	return w.copy(ctx, arrivedAt)
+}
+
+// caughtUp handles a ping once the snapshot is copied.
+func (w *writer) caughtUp(ctx context.Context, zxid int64, arrivedAt time.Time) error {
+	if err := w.acceptServers(ctx); err != nil {
+		return err
+	}
+	if err := w.storeLastChange(ctx); err != nil {
+		return err
+	}
+	w.f.setStatus(func(s *Status) { s.Sent, s.At = zxid, arrivedAt })
+	return follow.InTurn(func() error { return w.acceptEnsemble(ctx) }, w.compare)
 }
 
 // acceptServers stores where the operator has named the ZooKeeper, if that has changed.
@@ -199,6 +209,7 @@ func (w *writer) replay(ctx context.Context, transaction []byte) error {
 			return err
 		}
 	}
+	w.noteChange(c)
 	w.last = c.Zxid
 	return w.submit(ctx, c)
 }
