@@ -28,6 +28,9 @@ type Observer struct {
 	// joined says that this observer has acknowledged NewLeader. If it sends any other packet before that, the leader
 	// closes the connection.
 	joined bool
+	// upToDate says that the leader has sent UpToDate. Next returns no earlier ping, so a snapshot is older than each
+	// ping that it returns. ZooKeeper 3.4 queues pings while it still writes the snapshot.
+	upToDate bool
 	// diffEnd is the zxid that TypeDiff has announced.
 	diffEnd int64
 
@@ -155,12 +158,19 @@ func (o *Observer) Next() (Event, error) {
 		case TypeDiff:
 			o.diffEnd = p.Zxid
 		case TypeUpToDate:
-			o.reads.limit = o.conn.limit / 2
+			o.upToDate, o.reads.limit = true, o.conn.limit/2
 			return Event{p.Type, p.Zxid, p.Data}, nil
-		case TypePing, TypeInform, TypeSnapshot, TypeTruncate, TypeSync, TypeRevalidate:
-			if p.Type != TypePing || o.joined {
+		case TypePing:
+			if o.upToDate {
 				return Event{p.Type, p.Zxid, p.Data}, nil
 			}
+			if o.joined { // The leader drops an observer that is silent for syncLimit.
+				if err := o.AnswerPing(p.Zxid, nil); err != nil {
+					return Event{}, err
+				}
+			}
+		case TypeInform, TypeSnapshot, TypeTruncate, TypeSync, TypeRevalidate:
+			return Event{p.Type, p.Zxid, p.Data}, nil
 		default:
 			return Event{}, fmt.Errorf("%w: type %d", ErrPacket, p.Type)
 		}

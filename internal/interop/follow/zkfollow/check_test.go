@@ -46,8 +46,7 @@ func TestWildcardInOwnLine(t *testing.T) {
 	following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
 		l := s.accept(0)
 		l.snapshot(1<<32+5, "/a")
-		l.send(quorum.TypeNewLeader, 1<<32, []byte("server.1=zoo1:2888:3888\nserver.3=0.0.0.0:2888:3888;0.0.0.0:2181"))
-		l.skip(4 + 8 + 4 + 4)
+		l.commitWith("server.1=zoo1:2888:3888\nserver.3=0.0.0.0:2888:3888;0.0.0.0:2181")
 		l.ping(1<<32 + 5)
 		synctest.Wait()
 		named := []string{"10.0.0.1:2888", "zk1:2888"}

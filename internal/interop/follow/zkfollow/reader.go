@@ -75,7 +75,7 @@ func (r *reader) run(ctx context.Context) (end error) {
 	defer func() { r.setCommitted(end) }()
 	for {
 		e, err := r.source.Next()
-		if err == nil && (e.Type == quorum.TypeUpToDate || e.Type == quorum.TypePing) {
+		if err == nil && e.Type == quorum.TypeUpToDate {
 			r.setCommitted(nil)
 		}
 		if err == nil && e.Type == quorum.TypeSnapshot {
@@ -110,9 +110,6 @@ const barrierWaitMax = 500 * time.Millisecond
 // passBarrier notes how far the stream is behind, and reports whether an event has no other use. A barrier asks for a
 // session that does not exist. The answer comes behind all committed transactions. A sync would need a majority.
 func (r *reader) passBarrier(event quorum.PacketType) bool {
-	if event == quorum.TypePing && r.completeAt.IsZero() {
-		r.completeAt = r.askedAt
-	}
 	leader, is := r.source.(*quorum.Observer)
 	if is && (event == quorum.TypeRevalidate || event == quorum.TypeUpToDate) {
 		r.completeAt, r.askedAt = r.askedAt, time.Now().Add(barrierInterval)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/testkit/followtest"
-	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
 
 // A leader that closes the connection during a network cut may have transactions that never arrive.
@@ -26,10 +25,8 @@ func TestEndAfterUnansweredBarrier(t *testing.T) {
 		following(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
 			l := s.accept(0)
 			l.snapshot(1<<32+5, "/a")
-			l.send(quorum.TypeNewLeader, 1<<32, []byte(c.servers))
-			l.skip(4 + 8 + 4 + 4)
+			l.commitWith(c.servers)
 			l.ping(1<<32 + 5)
-			l.send(quorum.TypeUpToDate, -1, nil)
 			s.conns <- nil // no more connections
 			time.Sleep(barrierInterval + c.silence)
 			_ = l.Close()

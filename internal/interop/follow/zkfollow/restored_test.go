@@ -36,8 +36,11 @@ func (s *source) reconnect(zxid int64) *sourceConn {
 func (l *sourceConn) inform(transaction []byte) { l.send(quorum.TypeInform, 0, transaction) }
 
 // commit ends the handshake without a ping, as a leader with a quorum does.
-func (l *sourceConn) commit() {
-	l.send(quorum.TypeNewLeader, 0, nil)
+func (l *sourceConn) commit() { l.commitWith("") }
+
+// commitWith is commit for a leader that names these server lines.
+func (l *sourceConn) commitWith(servers string) {
+	l.send(quorum.TypeNewLeader, 0, []byte(servers))
 	l.skip(4 + 8 + 4 + 4)
 	l.send(quorum.TypeUpToDate, 0, nil)
 }
@@ -297,8 +300,7 @@ func TestServersOfRejectedEnsemble(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			following(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
 				join := func(l *sourceConn, lines string, zxid int64) {
-					l.send(quorum.TypeNewLeader, 2<<32, []byte(lines))
-					l.skip(4 + 8 + 4 + 4)
+					l.commitWith(lines)
 					l.ping(zxid)
 					synctest.Wait()
 					_ = l.Close()
