@@ -1,5 +1,5 @@
 // Command build makes the bundle of the console from its sources and the libraries in node_modules. dev/console runs
-// it in the folder web.
+// it in the folder web, with the output directory as its argument.
 package main
 
 import (
@@ -14,16 +14,18 @@ import (
 	esbuild "github.com/evanw/esbuild/pkg/api"
 )
 
-const dist = "../dist"
-
 func main() {
-	if err := build(); err != nil {
+	if len(os.Args) != 2 {
+		fmt.Fprintln(os.Stderr, "usage: build DIRECTORY")
+		os.Exit(2)
+	}
+	if err := build(os.Args[1]); err != nil {
 		fmt.Fprintln(os.Stderr, "build:", err)
 		os.Exit(1)
 	}
 }
 
-func build() error {
+func build(dist string) error {
 	result := esbuild.Build(esbuild.BuildOptions{
 		EntryPointsAdvanced: []esbuild.EntryPoint{
 			{InputPath: "src/main.tsx", OutputPath: "console"}, {InputPath: "src/style/main.css", OutputPath: "console"},
@@ -43,13 +45,13 @@ func build() error {
 	if len(result.Errors)+len(result.Warnings) > 0 {
 		return errors.New("esbuild has found the problems above")
 	}
-	return writeLicences(result.Metafile)
+	return writeLicences(dist, result.Metafile)
 }
 
 var libraryFolder = regexp.MustCompile(`node_modules/((?:@[^/]+/)?[^/]+)/`)
 
 // writeLicences writes the licences of the libraries in the bundle. metafile lists the files that esbuild has read.
-func writeLicences(metafile string) error {
+func writeLicences(dist, metafile string) error {
 	var libraries []string
 	for _, found := range libraryFolder.FindAllStringSubmatch(metafile, -1) {
 		libraries = append(libraries, found[1])
