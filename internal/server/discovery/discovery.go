@@ -16,6 +16,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
@@ -24,6 +25,8 @@ import (
 const (
 	// pauseTime is the time between two reads of a registry.
 	pauseTime = 500 * time.Millisecond
+	// redialTime is the first pause before another connection to an endpoint. It doubles up to pauseTime.
+	redialTime = 100 * time.Millisecond
 	// reminder is the time after which the log repeats an unchanged reason for waiting.
 	reminder = 30 * time.Second
 )
@@ -88,6 +91,11 @@ func (r *Registry) Join(ctx context.Context, id uint64, self string) (all []stri
 
 // open creates the connections. They are opened when they are first used.
 func (r *Registry) open() error {
+	// WithConnectParams also replaces gRPC's default backoff. With a zero Backoff, gRPC would dial in a busy loop.
+	connect := grpc.WithConnectParams(grpc.ConnectParams{
+		Backoff:           backoff.Config{BaseDelay: redialTime, Multiplier: 2, MaxDelay: pauseTime},
+		MinConnectTimeout: r.DialTimeout,
+	})
 	for _, endpoint := range r.Endpoints {
 		scheme, address, found := strings.Cut(endpoint, "://")
 		if !found {
@@ -97,8 +105,7 @@ func (r *Registry) open() error {
 		if scheme == "https" || scheme == "" && r.TLS != nil {
 			creds = credentials.NewTLS(r.TLS)
 		}
-		conn, err := grpc.NewClient("passthrough:///"+strings.TrimSuffix(address, "/"), grpc.WithTransportCredentials(creds),
-			grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: r.DialTimeout}))
+		conn, err := grpc.NewClient("passthrough:///"+strings.TrimSuffix(address, "/"), grpc.WithTransportCredentials(creds), connect)
 		if err != nil {
 			return fmt.Errorf("connect to %s: %w", endpoint, err)
 		}

@@ -295,3 +295,30 @@ func TestSame(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+// TestDeadEndpointIsNotFlooded: a member pauses between its connections to an endpoint that does not answer.
+func TestDeadEndpointIsNotFlooded(t *testing.T) {
+	dead, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := Registry{Endpoints: []string{dead.Addr().String()}, RequestTimeout: time.Minute, DialTimeout: time.Minute, Log: slog.New(slog.DiscardHandler)}
+	ctx, cancel := context.WithCancel(t.Context())
+	var member sync.WaitGroup
+	defer member.Wait()
+	defer dead.Close()
+	defer cancel()
+	began := time.Now()
+	member.Go(func() { _, _ = r.Join(ctx, 0xa, "") })
+	const pauses = 2
+	for range pauses + 1 {
+		conn, err := dead.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		conn.Close()
+	}
+	if took := time.Since(began); took < pauses*redialTime { // A busy machine only makes it longer.
+		t.Errorf("%d connections within %v, want %v between them", pauses+1, took, redialTime)
+	}
+}
