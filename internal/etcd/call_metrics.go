@@ -80,7 +80,7 @@ func (one *counted) countEnd(ctx context.Context, c *calls, e requestAnswer, err
 	if err == nil {
 		one.counters.Sent.Inc()
 	}
-	one.counters.Handled[codeOf(err)].Inc()
+	one.counters.Handled()[codeOf(err)].Inc()
 	now = c.clock.Now()
 	took := now.Sub(one.began)
 	one.counters.Took(took, err == nil)
@@ -97,7 +97,7 @@ func (c *calls) stream(srv any, s grpc.ServerStream, info *grpc.StreamServerInfo
 	call := c.byMethod[info.FullMethod]
 	call.Started.Inc()
 	err := c.guard.stream(srv, &countedStream{s, call}, info, next)
-	call.Handled[codeOf(err)].Inc()
+	call.Handled()[codeOf(err)].Inc()
 	return err
 }
 

@@ -13,8 +13,9 @@ import (
 
 // callVecs count gRPC calls, with the metric names that all gRPC servers in Go use (go-grpc-middleware).
 type callVecs struct {
-	started, handled, received, sent *prometheus.CounterVec
-	times                            *callTimes
+	started, received, sent *prometheus.CounterVec
+	handled                 *handledVec
+	times                   *callTimes
 }
 
 func newCallVecs(f factory) callVecs {
@@ -23,14 +24,17 @@ func newCallVecs(f factory) callVecs {
 		byMethod: prometheus.NewDesc("grpc_server_handling_seconds", "Histogram of response latency (seconds) of unary RPCs.", labels, nil),
 		byResult: prometheus.NewDesc("etcd_server_request_duration_seconds", "Time of requests of etcd clients, by type.", []string{"type", "success"}, nil),
 	}
-	f.registry.MustRegister(times)
+	handled := &handledVec{CounterVec: prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "grpc_server_handled_total",
+		Help: "Total number of RPCs completed on the server, regardless of success or failure.",
+	}, append([]string{"grpc_code"}, labels...))}
+	f.registry.MustRegister(times, handled)
 	return callVecs{
 		started:  f.counterVec("grpc_server_started_total", "Total number of RPCs started on the server.", labels...),
 		received: f.counterVec("grpc_server_msg_received_total", "Total number of RPC stream messages received on the server.", labels...),
 		sent:     f.counterVec("grpc_server_msg_sent_total", "Total number of gRPC stream messages sent by the server.", labels...),
-		handled: f.counterVec("grpc_server_handled_total", "Total number of RPCs completed on the server, regardless of success or failure.",
-			append([]string{"grpc_code"}, labels...)...),
-		times: times,
+		handled:  handled,
+		times:    times,
 	}
 }
 
@@ -38,24 +42,21 @@ func newCallVecs(f factory) callVecs {
 type Call struct {
 	// Started counts calls. Received and Sent count messages; a unary call that succeeds has one of each.
 	Started, Received, Sent prometheus.Counter
-	// Handled counts the calls that have ended, by status code.
-	Handled []prometheus.Counter
+	// Handled returns the counters of the calls that have ended, by status code.
+	Handled func() []prometheus.Counter
 	took    func() *callTime
 }
 
 // Call returns the metrics of a method. kind is the name that gRPC servers have for it: unary, client_stream,
 // server_stream or bidi_stream. codes are the names of the status codes, by number.
 func (m *Metrics) Call(service, method, kind string, codes []string) *Call {
-	c := &Call{
+	return &Call{
 		Started:  m.calls.started.WithLabelValues(method, service, kind),
 		Received: m.calls.received.WithLabelValues(method, service, kind),
 		Sent:     m.calls.sent.WithLabelValues(method, service, kind),
+		Handled:  m.calls.handled.add(method, service, kind, codes),
 		took:     sync.OnceValue(func() *callTime { return m.calls.times.add(method, service, kind) }),
 	}
-	for _, code := range codes {
-		c.Handled = append(c.Handled, m.calls.handled.WithLabelValues(code, method, service, kind))
-	}
-	return c
 }
 
 // Took records the duration of a unary call, and whether it succeeded. A method has no such metric before its first
@@ -84,6 +85,39 @@ func (m *Metrics) AddCalls(reads, writes *Counts) {
 			writes.Add(&c.failed)
 		}
 	}
+}
+
+// handledVec has a counter for each method and status code. That is nearly a thousand, and creating them would slow
+// each start. So those of a method are created at its first call, or at the first scrape.
+type handledVec struct {
+	*prometheus.CounterVec
+
+	mu      sync.Mutex
+	methods []func() []prometheus.Counter
+}
+
+// add adds a method, and returns the function that gives its counters.
+func (v *handledVec) add(method, service, kind string, codes []string) func() []prometheus.Counter {
+	counters := sync.OnceValue(func() (all []prometheus.Counter) {
+		for _, code := range codes {
+			all = append(all, v.WithLabelValues(code, method, service, kind))
+		}
+		return all
+	})
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.methods = append(v.methods, counters)
+	return counters
+}
+
+// Collect implements prometheus.Collector. Methods that were never called have counters too, as in etcd.
+func (v *handledVec) Collect(to chan<- prometheus.Metric) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, create := range v.methods {
+		create()
+	}
+	v.CounterVec.Collect(to)
 }
 
 // callTimes shows the durations of unary calls in two metrics: by method, as gRPC servers do, and by result, as etcd

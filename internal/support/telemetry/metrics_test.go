@@ -125,7 +125,8 @@ func TestCounters(t *testing.T) {
 	m, other := NewMetrics(Labels{}), NewMetrics(Labels{})
 	call := m.Call("pkg.S", "M", "unary", []string{"OK", "Canceled"})
 	call.Started.Inc()
-	call.Handled[1].Inc()
+	call.Handled()[1].Inc()
+	m.Call("pkg.S", "Unused", "unary", []string{"OK"})
 	call.Took(3*time.Millisecond, true)
 	m.SnapshotSent(0xa, true)
 	m.SnapshotSent(0xa, true)
@@ -143,6 +144,7 @@ func TestCounters(t *testing.T) {
 		`grpc_server_started_total{grpc_method="M",grpc_service="pkg.S",grpc_type="unary"} 1`,
 		`grpc_server_handled_total{grpc_code="OK",grpc_method="M",grpc_service="pkg.S",grpc_type="unary"} 0`,
 		`grpc_server_handled_total{grpc_code="Canceled",grpc_method="M",grpc_service="pkg.S",grpc_type="unary"} 1`,
+		`grpc_server_handled_total{grpc_code="OK",grpc_method="Unused",grpc_service="pkg.S",grpc_type="unary"} 0`,
 		`grpc_server_handling_seconds_bucket{grpc_method="M",grpc_service="pkg.S",grpc_type="unary",le="0.002"} 0`,
 		`grpc_server_handling_seconds_bucket{grpc_method="M",grpc_service="pkg.S",grpc_type="unary",le="0.004"} 1`,
 		`etcd_network_snapshot_send_success{To="a"} 2`,
