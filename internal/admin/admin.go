@@ -86,6 +86,7 @@ const (
 
 // handlers serve the requests.
 type handlers struct {
+	requests      map[string]auth.Request
 	cluster       Cluster
 	follower      Follower
 	data          Data
@@ -171,6 +172,7 @@ type Options struct {
 
 func newHandlers(o Options) handlers {
 	d := handlers{
+		requests:      Requests(),
 		cluster:       o.Cluster,
 		follower:      o.Follower,
 		data:          o.Data,

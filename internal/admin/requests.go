@@ -61,7 +61,7 @@ func Requests() map[string]auth.Request {
 
 // handle registers a request. Its row in Requests decides how callers are checked.
 func (d handlers) handle(mux *http.ServeMux, name string, inside serve) {
-	row, known := Requests()[name]
+	row, known := d.requests[name]
 	invariant.Assert(known, "each request has a row that says who may make it", name)
 	guard := d.forManagers
 	switch row.Who {
