@@ -32,7 +32,7 @@ func (p Program) openBackup(asked tool.Backup) (members http.Handler, notes []st
 func lacksTree(data admin.Data) (lacks bool) {
 	unused := state.New(0).View()
 	data.Read(func(v state.View) {
-		lacks = v.Time() == 0 && v.Zxid() == unused.Zxid() && v.Count().Nodes == unused.Count().Nodes
+		lacks = v.Time() == 0 && v.Zxid() == unused.Zxid() && v.Count().Nodes == state.SystemNodes
 	})
 	return lacks
 }

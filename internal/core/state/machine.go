@@ -200,6 +200,9 @@ func NewCluster(seed uint64, members []Member) *Machine {
 	return m
 }
 
+// SystemNodes is the number of znodes in a new tree.
+const SystemNodes = 4
+
 // createSystemNodes creates the znodes that every tree has, as in a fresh ZooKeeper
 // (org.apache.zookeeper.server.DataTree). They do not count in the creates of their parents.
 func (m *Machine) createSystemNodes() {

@@ -12,8 +12,7 @@ func (v View) IsUnused() bool {
 
 // isTreeUnused reports whether no client has ever written a znode.
 func (m *Machine) isTreeUnused() bool {
-	const systemNodes = 4 // see createSystemNodes
-	return treeOf(m).Sizes().Keys == systemNodes && m.isUnwritten(rootPath, 0) && m.isUnwritten(systemPath, 0) && m.isUnwritten(quotaPath, 0)
+	return treeOf(m).Sizes().Keys == SystemNodes && m.isUnwritten(rootPath, 0) && m.isUnwritten(systemPath, 0) && m.isUnwritten(quotaPath, 0)
 }
 
 // isUnwritten reports whether a system znode still has its first version, and never got a child.

@@ -123,7 +123,7 @@ func Describe(v state.View) string {
 	n := v.Count()
 	text := fmt.Sprintf("%d keys and %d leases", n.Keys, n.Leases)
 	// Users of etcd need not know about znodes and sessions, so these are left out if there are none.
-	if n.Sessions > 0 || n.Nodes > state.New(0).View().Count().Nodes {
+	if n.Sessions > 0 || n.Nodes > state.SystemNodes {
 		text = fmt.Sprintf("%d keys, %d leases, %d znodes and %d sessions", n.Keys, n.Leases, n.Nodes, n.Sessions)
 	}
 	text += fmt.Sprintf(" at revision %d", v.Revision())
