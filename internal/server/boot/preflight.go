@@ -108,7 +108,8 @@ func (c *preflight) settings() {
 		c.add(api.Warning, fmt.Sprintf("The system lets this user open only %d files, and each client takes one.", most),
 			"Set LimitNOFILE=1048576 for the service, or ulimit -n.")
 	}
-	if quotas, all := host.Quota(c.cfg.QuotaBackendBytes)+host.Quota(c.cfg.TreeQuotaBytes), host.UsableMemory(); all > 0 && quotas > all {
+	all := host.UsableMemory()
+	if quotas := host.Quota(c.cfg.QuotaBackendBytes, all) + host.Quota(c.cfg.TreeQuotaBytes, all); all > 0 && quotas > all {
 		c.add(api.Warning, fmt.Sprintf("Keys and znodes may take %s together, but there are only %s of memory.", config.Bytes(quotas), config.Bytes(all)),
 			"Lower --quota-backend-bytes and --tree-quota-bytes.")
 	}

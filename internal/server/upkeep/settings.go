@@ -9,9 +9,10 @@ import (
 
 // settings returns the settings of a new cluster, from this member's flags.
 func settings(cfg config.Config) command.Settings {
+	memory := host.UsableMemory()
 	return command.Settings{
 		TreePrefix: cfg.TreePrefix, TreeHistory: cfg.TreeHistory.Milliseconds(),
-		QuotaBytes: host.Quota(cfg.QuotaBackendBytes), TreeQuotaBytes: host.Quota(cfg.TreeQuotaBytes),
+		QuotaBytes: host.Quota(cfg.QuotaBackendBytes, memory), TreeQuotaBytes: host.Quota(cfg.TreeQuotaBytes, memory),
 		ExtendedTypes: true, SkipACL: cfg.ZooKeeperSkipACL, EnforceQuota: cfg.ZooKeeperEnforceQuota,
 	}
 }
