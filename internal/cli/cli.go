@@ -63,6 +63,9 @@ func Main(args []string, out, errs io.Writer, p Program) int {
 	vfs.UseFiles(config.NamedPaths(args, os.Environ()))
 	out, errs = terminal.New(out), terminal.New(errs)
 	root := Command(p, errs)
+	if len(args) > 0 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) { // Only a shell needs these, and cobra never frees them.
+		completeFlags(root)
+	}
 	root.SetArgs(args)
 	root.SetOut(out)
 	root.SetErr(errs)
@@ -133,7 +136,6 @@ func Command(p Program, errs io.Writer) *cobra.Command {
 	root.AddCommand(helpTopics()...)
 	unifyFlagValues(root)
 	addOtherNames(root)
-	completeFlags(root)
 	return root
 }
 

@@ -344,7 +344,7 @@ func envName(flag string) string {
 func (c *Config) Settings() []Setting {
 	standard := Default()
 	defaults := standard.rows()
-	var out []Setting
+	out := make([]Setting, 0, len(defaults))
 	for i, r := range c.rows() {
 		source, set := c.sources[r.flag]
 		if !set {
