@@ -81,15 +81,19 @@ func TestMetricsOfClients(t *testing.T) {
 		if _, err := watch.Recv(); err != nil {
 			t.Fatal(err)
 		}
-		text := scrape(t, address)
-		for _, want := range []string{
+		wanted := []string{
 			`okapi_limit_used{flag="max-leases"} 1`, `okapi_limit_max{flag="max-leases"} 7`, `okapi_limit_max{flag="zookeeper-max-cnxns"} 8`,
 			`okapi_limit_used{flag="max-client-connections"} 2`, `etcd_debugging_mvcc_watcher_total 1`, `okapi_serves_clients 1`, `okapi_voters 1`, `okapi_voters_present 1`,
-		} {
-			if !strings.Contains(text, want+"\n") {
-				t.Errorf("no line %s", want)
-			}
 		}
+		waittest.Eventually(t, "the metrics show the clients", func() string { // A new leader counts the voters at its next tick.
+			text := scrape(t, address)
+			for _, want := range wanted {
+				if !strings.Contains(text, want+"\n") {
+					return "no line " + want
+				}
+			}
+			return ""
+		})
 	})
 }
 
