@@ -40,7 +40,7 @@ long: ## run the tests at full length: all that "make test" takes a slice of
 race: ## run the tests of the concurrent packages under the race detector
 	$(GO) run ./dev/ci run race race-of-members race-of-recipes
 
-lint: ## run vet and staticcheck on what has changed since the last full run
+lint: ## run gofmt, vet and staticcheck on what has changed since the last full run
 	dev/lint
 
 tidy: ## check the project's rules: imports, purity, lengths, docs, links

@@ -250,13 +250,6 @@ var bites = map[string][]example{
 		bad("internal/zk/x.go", "package util\n"),
 		good("internal/zk/x.go", "package zk\n"),
 	},
-	"format": {
-		bad("internal/zk/x.go", "package p\n\nimport (\n\t\"os\"\n\t\"io\"\n)\n"),
-		good("internal/zk/x.go", "package p\n\nimport (\n\t\"io\"\n\t\"os\"\n)\n"),
-		bad("internal/zk/x.go", "package p\n\nconst n = 0X1\n"),
-		bad("internal/zk/x.go", "package  zk\n"),
-		good("internal/zk/x.go", "package zk\n"),
-	},
 	"package-doc": {
 		bad("internal/admin/x.go", "package admin\n"),
 		bad("internal/admin/x.go", "// This is the admin.\npackage admin\n"),

@@ -4,9 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"go/ast"
-	"go/format"
-	"go/printer"
-	"go/token"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -207,39 +204,4 @@ func hasReason(doc *ast.CommentGroup) bool {
 		why, ok := strings.CutPrefix(c.Text, "// tidy: ")
 		return ok && strings.TrimSpace(why) != ""
 	})
-}
-
-func checkFormat(t *tree) []finding {
-	var out []finding
-	for _, f := range t.files {
-		if f.generated {
-			continue
-		}
-		if !t.isFormatted(f) {
-			out = append(out, finding{subject: f.path, text: "is not formatted: gofmt -w " + f.path})
-		}
-	}
-	return out
-}
-
-// normalizeNumbers is the mode in which gofmt prints 0X1 as 0x1. go/printer does not export it.
-const normalizeNumbers = 1 << 30
-
-// isFormatted reports whether gofmt would leave a file as it is. format.Source would parse the file again, so it gets
-// only the imports, which it sorts.
-func (t *tree) isFormatted(f *file) bool {
-	var printed bytes.Buffer
-	gofmt := printer.Config{Mode: printer.UseSpaces | printer.TabIndent | normalizeNumbers, Tabwidth: 8}
-	if err := gofmt.Fprint(&printed, t.fset, f.syntax); err != nil || !bytes.Equal(printed.Bytes(), f.source) {
-		return false
-	}
-	end := f.syntax.Name.End()
-	for _, decl := range f.syntax.Decls {
-		if gen, ok := decl.(*ast.GenDecl); ok && gen.Tok == token.IMPORT {
-			end = gen.End()
-		}
-	}
-	head := f.source[:t.fset.Position(end).Offset]
-	sorted, err := format.Source(head)
-	return err == nil && bytes.Equal(bytes.TrimSpace(sorted), head)
 }

@@ -43,7 +43,6 @@ var rules = []rule{
 	{"simulated-time", "the simulator steps these packages; time comes to them through internal/support/clock.", checkSimulatedTime},
 	{"error-text", `an error is wrapped as "verb noun: cause"; a chain of "failed to" says nothing more.`, checkErrorText},
 	{"package-name", "a name that fits everything collects everything.", checkPackageNames},
-	{"format", "the layout of code is not a matter of taste: gofmt decides.", checkFormat},
 	{"package-doc", "a reader must learn what a package is for before reading it.", checkPackageDocs},
 	{"exported-doc", "what others may call has its contract written down.", checkExportedDocs},
 	{"comments", "a comment that must be read twice costs more than it tells.", checkComments},
