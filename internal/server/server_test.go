@@ -18,11 +18,13 @@ import (
 	"github.com/okapi-kv/okapi/internal/server/listen"
 	"github.com/okapi-kv/okapi/internal/support/version"
 	"github.com/okapi-kv/okapi/internal/testkit/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/servertest"
 )
 
 // TestMain fails if goroutines are left when all tests have ended.
 func TestMain(m *testing.M) {
 	effort.Parallel(16)
+	servertest.TempDirInMemory()
 	debug.SetGCPercent(400) // The heap is small and mostly garbage, so the default collects all the time.
 	// The first lookup of a name makes channels for all later ones. They must not belong to a bubble of synctest.
 	_, _ = net.LookupHost("localhost")

@@ -27,7 +27,7 @@ const simulatedTimeMax = 10 * waittest.Deadline
 var simulations sync.Map
 
 // simulate runs a test on a simulated clock and a network in memory. The clock jumps ahead when all goroutines wait, so
-// an election takes no real time, and a busy machine causes no timeout. Data directories are on the real disk.
+// an election takes no real time, and a busy machine causes no timeout. Data directories are real files.
 //
 // The helpers that take t use that network: freeAddress, listenAt, dial, dialEtcd, httpClient, and all that start a
 // member. Outside of simulate they use real sockets. The test must not wait for a real socket, because the clock stands

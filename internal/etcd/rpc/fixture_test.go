@@ -26,10 +26,14 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/okapi-kv/okapi/internal/support/clock"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	effort.Parallel(16)
+	goleak.VerifyTestMain(m)
+}
 
 // echo is a service with all kinds of calls. Its messages are bytes.
 type echo struct {

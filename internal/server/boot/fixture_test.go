@@ -11,6 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/server/join"
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 	"github.com/okapi-kv/okapi/internal/testkit/servertest"
 )
@@ -44,4 +45,8 @@ var (
 	freeAddress = porttest.FreeAddress
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	effort.Parallel(16)
+	servertest.TempDirInMemory()
+	goleak.VerifyTestMain(m)
+}
