@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // sample is a repository with one commit, which has passed a full run.
@@ -165,6 +167,7 @@ func TestFullResumesInClone(t *testing.T) {
 // TestFullAfterFixOfTest checks that a commit which changes only tests repeats only the steps that depend on them. It
 // does not give another step's failed test a second try.
 func TestFullAfterFixOfTest(t *testing.T) {
+	effort.OnlyLong(t)
 	const source = `package %[1]s
 		import ("os"; "testing")
 		func TestIt(t *testing.T) {
@@ -276,6 +279,7 @@ func TestFailedSeedJoinsGate(t *testing.T) {
 // TestGateRepeatsOnlyTheCase checks that the gate runs the first seed that has failed and no other, and that it notices
 // when a subtest is gone. A full run records no other subtests, but a line can name one.
 func TestGateRepeatsOnlyTheCase(t *testing.T) {
+	effort.OnlyLong(t)
 	const source = `package m
 		import ("os"; "testing")
 		func TestSeeds(t *testing.T) { run(t, "1", "2", "23") }
@@ -326,6 +330,7 @@ func TestSeedsHaveABudget(t *testing.T) {
 // TestSkippedTest checks that an unexpected skip fails the gate for root. Other users cannot run all tests: their gate
 // names the test, and their full run does not pass.
 func TestSkippedTest(t *testing.T) {
+	effort.OnlyLong(t)
 	s := newSample(t, step{name: "a", always: true, packages: everyPackage})
 	s.write("go.mod", "module example.com/m\n")
 	s.write("m_test.go", `package m; import "testing"; func TestA(*testing.T) {}; func TestB(t *testing.T) { t.Skip() }`)

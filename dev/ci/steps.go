@@ -38,6 +38,7 @@ var sourceSteps = []step{
 			"./internal/cli/client", "./internal/support/budget", "./internal/support/fair", "./internal/support/rounds",
 		},
 	},
+	{name: "ci-runner", seconds: 15, gateOnly: true, long: true, packages: []string{"./dev/ci"}, paths: []string{"dev/ci/"}},
 	{
 		name: "mutants", seconds: 110, long: true, indirect: everyPackage,
 		packages: []string{"./internal/testkit/mutants"}, tests: []string{"TestMutants"}, flags: []string{"-mutants.run", "-mutants.draw=3"},

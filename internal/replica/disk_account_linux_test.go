@@ -95,7 +95,7 @@ type spaceRun struct {
 // from the size of the disk and of the data alone.
 func TestSpaceUnderEvents(t *testing.T) {
 	layouts := []string{"", "wal", "archive", "", "snap", "wal snap", "snap archive"}
-	for seed := range effort.Seeds(3, 28) {
+	for seed := range effort.Seeds(1, 28) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSpaceRun(t, seed, layouts[seed%uint64(len(layouts))])

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 const (
@@ -85,7 +87,7 @@ func TestNacosKeepsLiveInstances(t *testing.T) {
 		for i, m := range at {
 			m.dialNacos().register(i + 1)
 		}
-		for round := range 4 {
+		for round := range effort.Pick(2, 4) {
 			draw.Shuffle(3, func(i, j int) { s.machines[i], s.machines[j] = s.machines[j], s.machines[i] })
 			stopped, survivor := s.machines[:1+round%2], s.machines[2]
 			s.down(stopped...)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
@@ -157,7 +158,7 @@ func TestRegistriesKeepLiveInstances(t *testing.T) {
 		m.want(consulService(1, `,"Check":{"TTL":"10s","Status":"passing"}`), "200")
 		m.want(eurekaInstance(2, `,"leaseInfo":{"durationInSecs":10}`), "204")
 		random := rand.New(rand.NewPCG(58, 1))
-		for round := range 4 {
+		for round := range effort.Pick(2, 4) {
 			random.Shuffle(3, func(i, j int) { s.machines[i], s.machines[j] = s.machines[j], s.machines[i] })
 			stopped, survivor := s.machines[:1+round%2], s.machines[2]
 			s.down(stopped...)

@@ -18,6 +18,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
@@ -64,10 +65,10 @@ func newSite(t *testing.T, command string, size int) *site {
 	return s
 }
 
-// forEachCommand runs a test on three machines, once for each command.
+// forEachCommand runs a test on three machines, once for each command. A slice has one of the commands.
 func forEachCommand(t *testing.T, test func(s *site, a, b, c *machine)) {
 	t.Parallel()
-	for _, command := range serverCommands {
+	for _, command := range effort.OneOf(t, serverCommands) {
 		t.Run(command, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				s := newSite(t, command, 3)

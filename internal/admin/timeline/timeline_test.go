@@ -12,6 +12,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 func readAll(line *Timeline) api.Timeline {
@@ -23,7 +24,7 @@ func readAll(line *Timeline) api.Timeline {
 // TestCopiesAgree: another member and the file end with what the recording member has, although changes arrive twice
 // and in any order, and although the file loses its end.
 func TestCopiesAgree(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range effort.Seeds(4, 20) {
 		random, at := rand.New(rand.NewPCG(seed, 0)), time.Unix(1e9, 0).UTC()
 		now := func() time.Time { return at }
 		own, other, restarted := New("n1", now), New("n2", now), New("n1", now)

@@ -85,7 +85,7 @@ func TestEveryCrashPoint(t *testing.T) {
 func TestEveryFailingOperation(t *testing.T) {
 	t.Parallel()
 	writes, syncs, others := 0, 0, 0
-	stride := effort.Pick(3, 1)
+	stride := effort.Pick(5, 1)
 	first := 1 + effort.Offset(stride)
 	for _, s := range steps(t) {
 		c := countOf(t, s)

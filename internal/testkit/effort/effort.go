@@ -11,6 +11,7 @@ package effort
 
 import (
 	"flag"
+	"hash/crc32"
 	"iter"
 	"os"
 	"strconv"
@@ -30,12 +31,27 @@ func Environment(long bool, draw uint64) []string {
 // Long reports whether tests run all their cases.
 func Long() bool { return os.Getenv("OKAPI_LONG") == "1" }
 
+// OnlyLong skips a slow test that has no useful slice, unless tests run all their cases. Name the test in .ci/skips.
+func OnlyLong(t testing.TB) {
+	t.Helper()
+	if !Long() {
+		t.Skip("it runs only with OKAPI_LONG=1")
+	}
+}
+
 // Pick returns whole if tests run all their cases, and otherwise slice.
 func Pick[T any](slice, whole T) T {
 	if Long() {
 		return whole
 	}
 	return slice
+}
+
+// OneOf returns all cases if tests run all their cases, and otherwise one of them. The name of the test and OKAPI_DRAW
+// select it, so that tests with the same cases cover them together.
+func OneOf[T any](t testing.TB, cases []T) []T {
+	i := (uint64(crc32.ChecksumIEEE([]byte(t.Name()))) + Draw()) % uint64(len(cases))
+	return Pick(cases[i:i+1], cases)
 }
 
 // Seeds returns the seeds of a test: all from 1 to whole, or a slice of them. The slice has the first seeds, or those

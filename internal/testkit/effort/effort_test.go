@@ -25,6 +25,24 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
+// TestOneOf checks that successive draws select each case, and that the whole has all of them.
+func TestOneOf(t *testing.T) {
+	cases := []string{"a", "b", "c"}
+	var drawn []string
+	t.Setenv("OKAPI_LONG", "")
+	for _, draw := range []string{"", "1", "2"} {
+		t.Setenv("OKAPI_DRAW", draw)
+		drawn = append(drawn, OneOf(t, cases)...)
+	}
+	if slices.Sort(drawn); !slices.Equal(drawn, cases) {
+		t.Errorf("three draws select %q, want %q", drawn, cases)
+	}
+	t.Setenv("OKAPI_LONG", "1")
+	if got := OneOf(t, cases); !slices.Equal(got, cases) {
+		t.Errorf("the whole has %q, want %q", got, cases)
+	}
+}
+
 // recorder is a test that notes a failure, and does not fail.
 type recorder struct {
 	testing.TB

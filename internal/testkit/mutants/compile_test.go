@@ -23,8 +23,9 @@ import (
 )
 
 // TestCompiles type checks the packages that mutants change, with their changes. A mutant that does not compile proves
-// nothing: each checker "catches" it. The short form takes every 40th mutant.
+// nothing: each checker "catches" it.
 func TestCompiles(t *testing.T) {
+	effort.OnlyLong(t)
 	all, err := readAll()
 	if err != nil {
 		t.Fatal(err)
@@ -33,8 +34,7 @@ func TestCompiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stride := effort.Pick(40, 1)
-	for i := effort.Offset(stride); i < len(all); i += stride {
+	for i := range all {
 		changed, err := all[i].apply()
 		if err != nil {
 			continue // TestApply reports it

@@ -53,7 +53,7 @@ func TestSilentMember(t *testing.T) {
 	sessions, found, runs := 0, 0, 0
 	for seed := range seeds(1, 12) {
 		runs++
-		for _, bug := range []Bug{NoBug, StaleTouch} {
+		for _, bug := range effort.Pick([]Bug{NoBug}, []Bug{NoBug, StaleTouch}) { // One seed need not find the bug.
 			s := &silence{deaf: seed%2 == 0}
 			cfg := calm(seed, 3+2*int(seed/2%2), s.script)
 			cfg.FaultTime, cfg.Bug = 14*second, bug

@@ -18,7 +18,7 @@ import (
 // okapi accepts a snapshot exactly if it has the keys of the copy at the copy's revision. If that revision is
 // compacted, later writes must explain the oldest state in the snapshot.
 func TestRandomRestores(t *testing.T) {
-	for seed := range effort.Seeds(300, 3000) {
+	for seed := range effort.Seeds(100, 3000) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		backup, lost, later := randomWrites(random, 6), randomWrites(random, random.IntN(3)), randomWrites(random, 8)
 		here, there := copied(written(slices.Concat(backup, lost)...)), written(slices.Concat(backup, later)...)

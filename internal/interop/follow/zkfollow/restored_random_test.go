@@ -16,7 +16,7 @@ import (
 func TestRandomRestores(t *testing.T) {
 	const copied, beforeRestore, afterRestore = 12, 1000, 2000
 	later := txnHeader{copied + 1, afterRestore} // All later writes are one multi.
-	for seed := range effort.Seeds(300, 3000) {
+	for seed := range effort.Seeds(100, 3000) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		lost := random.Int64N(4)
 		backup := tree{"": {}}
