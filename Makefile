@@ -34,7 +34,7 @@ chart: ## package the Helm chart into dist/
 test: ## run the tests, as the README does
 	$(GO) test ./...
 
-long: ## run the tests at full length: all that "make test" takes a slice of
+long: ## run the tests at full length: all that "make test" skips or takes a slice of
 	OKAPI_LONG=1 $(GO) test -timeout 30m ./...
 
 race: ## run the tests of the concurrent packages under the race detector

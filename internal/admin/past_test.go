@@ -251,6 +251,7 @@ var inexact = regexp.MustCompile(`"(time|changed_at|created_at)":"[^"]*"|"comman
 
 // TestPastIsAsInMemory: a member that has forgotten answers from its parts what one answers that has all in memory.
 func TestPastIsAsInMemory(t *testing.T) {
+	effort.Slow(t)
 	for seed := range effort.Seeds(3, 9) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))

@@ -25,6 +25,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // hidden is a part of all names, values and hashes that only root may see.
@@ -272,6 +273,7 @@ func (g *guardedDoor) content() string {
 // TestRightsOfRoutes: callers of all kinds use all routes, for items that they may use and for others. A request that
 // is refused must change nothing. No answer or error may show hidden items, except to root.
 func TestRightsOfRoutes(t *testing.T) {
+	effort.Slow(t)
 	g := newGuardedDoor(t)
 	outdated := g.token("ann", "old")
 	g.store.must(t, itself, &command.ChangeUser{Action: command.SetPassword, Name: "ann", PasswordHash: g.hash("pw")})

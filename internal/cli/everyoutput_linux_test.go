@@ -64,6 +64,7 @@ var everyLine = map[string]string{
 // TestEveryOutputIsSafe runs all commands at a terminal, with a cluster whose names, values, users and errors have
 // escape codes and binary. None of that may reach the terminal.
 func TestEveryOutputIsSafe(t *testing.T) {
+	effort.Slow(t)
 	if line := os.Getenv("OKAPI_TEST_LINE"); line != "" {
 		os.Exit(Main(strings.Split(line, "|"), os.Stdout, os.Stderr, Program{OpenBackup: server.OpenBackup}))
 	}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 var updateTable = flag.Bool("update-table", false, "write what okapi does into testdata/settings.txt, to be read through")
@@ -21,6 +23,7 @@ var updateTable = flag.Bool("update-table", false, "write what okapi does into t
 //	warns: REASON
 //	refuses: REASON
 func TestSettingsOfOthers(t *testing.T) {
+	effort.Slow(t)
 	const name = "testdata/settings.txt"
 	content, err := os.ReadFile(name)
 	if err != nil {

@@ -94,6 +94,7 @@ type spaceRun struct {
 // TestSpaceUnderEvents fills one disk of a member between writes, snapshots and outages. What must hold is computed
 // from the size of the disk and of the data alone.
 func TestSpaceUnderEvents(t *testing.T) {
+	effort.Slow(t)
 	layouts := []string{"", "wal", "archive", "", "snap", "wal snap", "snap archive"}
 	for seed := range effort.Seeds(1, 28) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

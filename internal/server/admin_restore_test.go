@@ -20,6 +20,7 @@ import (
 // A subtree is restored while clients write to it. Afterwards it is as it was, except for what they have written since.
 // None of that is lost, and all of it is reported.
 func TestRestoreAmongWriters(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	address := freeAddress(t)
 	flags := []string{"data-dir=" + t.TempDir(), "listen-client-urls=http://" + address, "listen-zookeeper=", "listen-peer-urls=http://" + freeAddress(t)}

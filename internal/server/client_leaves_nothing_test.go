@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
@@ -20,6 +21,7 @@ import (
 // TestClientsLeaveNothing: clients of both kinds connect, watch and leave, and the member keeps no memory for them. Go
 // keeps the descriptors of ended goroutines, half a kilobyte each, so the first clients do not count.
 func TestClientsLeaveNothing(t *testing.T) {
+	effort.Slow(t)
 	const (
 		together, first, more = 50, 4, 20 // clients at a time, and rounds of them
 		// The limit for each client. The newest entries of the log stay in memory, and a session makes two.

@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/servertest"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
@@ -82,6 +83,7 @@ func (c *trio) quota(i int) int64 {
 // TestRaisedQuota: three members are restarted one by one with another quota, in several orders. None refuses to start,
 // and each logs the values of the others. The quota changes when the last one declares it.
 func TestRaisedQuota(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		c := newTrio(t)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/support/parallel"
 	"github.com/okapi-kv/okapi/internal/support/wait"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 func (m *machine) indexed(request string) (string, int) {
@@ -34,6 +35,7 @@ func (m *machine) compactAll() {
 // TestConsulWatchersMissNothing makes seeded changes. Watchers move among the members, and like Prometheus drop a
 // response whose index has not risen. After each change, each has what a new client would get, and is waiting.
 func TestConsulWatchersMissNothing(t *testing.T) {
+	effort.Slow(t)
 	withRegistries(t, 3, func(s *site, m *machine) {
 		queries := []string{"kv/a?recurse", "kv/a1?", "kv/?keys", "session/list?", "health/service/web?", "catalog/services?", "health/state/any?"}
 		var seen sync.Map

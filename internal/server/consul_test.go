@@ -11,6 +11,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/support/parallel"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // consulService registers web with its port as the ID.
@@ -64,6 +65,7 @@ func TestConsulIDsBelongToTheirNode(t *testing.T) {
 
 // TestConsulProbes restarts each member, and so the checker.
 func TestConsulProbes(t *testing.T) {
+	effort.Slow(t)
 	withRegistries(t, 3, func(s *site, m *machine) {
 		var status atomic.Int32
 		status.Store(http.StatusOK)

@@ -39,8 +39,8 @@ func (k *killedFS) copy(i int) string { return filepath.Join(k.copies, strconv.I
 // A member may be killed while it takes over the data of an etcd, or leaves the other members. At its next start it has
 // all data. It records durably, before it replaces its data, what it has taken over from the etcd.
 func TestReplacingKilled(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
-	stride := effort.Pick(3, 1)
 	simulate(t, func(t *testing.T) {
 		address := freeAddress(t)
 		dir, flags := ofEtcd(t, address)
@@ -48,7 +48,7 @@ func TestReplacingKilled(t *testing.T) {
 		if killed.renamed[0] != filepath.Base(takenMark) {
 			t.Errorf("these files were made, in this order: %q; want %s first", killed.renamed, takenMark)
 		}
-		for i := effort.Offset(stride); i <= len(killed.renamed); i += stride {
+		for i := range len(killed.renamed) + 1 {
 			runMember(t, address, append(slices.Clone(flags), "data-dir="+killed.copy(i)), func(conn *grpc.ClientConn) {
 				got, err := pb.NewKVClient(conn).Range(asAnn(t, conn), &pb.RangeRequest{Key: []byte("a")})
 				if err != nil || len(got.GetKvs()) != 1 || string(got.GetKvs()[0].GetValue()) != "2" {
@@ -58,7 +58,7 @@ func TestReplacingKilled(t *testing.T) {
 		}
 		flags = append(threeOf(t, address), "force-new-cluster=true")
 		killed = renewed(t, load(t, flags...).DataDir, flags)
-		for i := effort.Offset(stride); i <= len(killed.renamed); i += stride {
+		for i := range len(killed.renamed) + 1 {
 			runMember(t, address, append(slices.Clone(flags), "data-dir="+killed.copy(i)), func(conn *grpc.ClientConn) {
 				got, err := pb.NewKVClient(conn).Range(t.Context(), &pb.RangeRequest{Key: []byte("a")})
 				if names := membership(t.Context(), t, conn); err != nil || got.GetCount() != 1 || len(names) != 1 {

@@ -77,12 +77,12 @@ func (c eurekaCache) apply(response string) bool {
 
 // TestEurekaDeltasKeepClientsRight makes seeded changes, many of which keep the hash code. A client polls any member.
 func TestEurekaDeltasKeepClientsRight(t *testing.T) {
+	effort.Slow(t)
 	withRegistries(t, 3, func(s *site, m *machine) {
 		random, cache, applied := rand.New(rand.NewPCG(58, 3)), eurekaCache{}, 0
 		versions := map[string]bool{}
 		m.want(eurekaInstance(999, `,"leaseInfo":{"durationInSecs":3600}`), "204")
-		steps := effort.Pick(40, 60) // The first instance leaves the delta after 36.
-		for step := range steps {
+		for step := range 60 {
 			m.want(eurekaInstance(step+1, `,"leaseInfo":{"durationInSecs":3600}`), "204")
 			m.ask(fmt.Sprint("DELETE /eureka/apps/WEB/", step-20))
 			m.ask(fmt.Sprintf("PUT /eureka/apps/WEB/%d/status?value=%s", step-random.IntN(20), []string{"UP", "UP", "DOWN"}[random.IntN(3)]))
@@ -104,9 +104,9 @@ func TestEurekaDeltasKeepClientsRight(t *testing.T) {
 			}
 			cache = full
 		}
-		m.wantAll("GET /eureka/apps/delta", fmt.Sprintf("<instanceId>(999|%d)<", steps), fmt.Sprintf("[%d]", steps))
-		if applied < steps-10 {
-			s.t.Errorf("only %d deltas were enough, want %d", applied, steps-10)
+		m.wantAll("GET /eureka/apps/delta", "<instanceId>(999|60)<", "[60]")
+		if applied < 50 {
+			s.t.Errorf("only %d deltas were enough, want 50", applied)
 		}
 	})
 }

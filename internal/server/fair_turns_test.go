@@ -13,6 +13,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -94,6 +95,7 @@ func startWithSlowLog(t *testing.T) map[string]string {
 }
 
 func TestQuietWriterBesideLoud(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		at := startWithSlowLog(t)
@@ -144,6 +146,7 @@ func checkAbandonedWrite(t *testing.T, address string) {
 }
 
 func TestQuietWriterBesideSmallButCostlyWrites(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		at := startWithSlowLog(t)

@@ -21,6 +21,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
@@ -30,6 +31,7 @@ var cutoverSeeds = flag.Uint64("cutover.seeds", 0, "run the searches of cutovers
 // times. Another okapi stands for the etcd. After each round, the side that status names has each acknowledged write,
 // and no other side takes one.
 func TestCutoverEvents(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	forSeeds(t, *cutoverSeeds, func(t *testing.T, seed uint64) {
 		s := newCutoverSearch(t, seed, "etcd")

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
@@ -22,6 +23,7 @@ import (
 // TestZooKeeperCutoverEvents is TestCutoverEvents for a ZooKeeper. Another okapi stands for it, and leads these members
 // as its observers. The test itself is the old server that gets the znodes back.
 func TestZooKeeperCutoverEvents(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	forSeeds(t, *cutoverSeeds, func(t *testing.T, seed uint64) {
 		s := zooKeeperSearch{newCutoverSearch(t, seed, "zookeeper")}

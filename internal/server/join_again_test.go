@@ -6,10 +6,12 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // A removed member deletes its old data only if the cluster has all of them, whether it ran at its removal or not.
 func TestRemovedMemberNeedsProof(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	for _, event := range []string{"removed while it runs", "removed while it is down", "removed again by older copies"} {
 		simulate(t, func(t *testing.T) {

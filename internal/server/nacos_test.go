@@ -81,6 +81,7 @@ func TestNacosDrainOutlastsAReconnect(t *testing.T) {
 // TestNacosKeepsLiveInstances stops members in a seeded order, with and without a quorum. Like Go's, each client
 // registers once after it has moved. No list ever lacks an instance.
 func TestNacosKeepsLiveInstances(t *testing.T) {
+	effort.Slow(t)
 	withRegistries(t, 3, func(s *site, _ *machine) {
 		draw := rand.New(rand.NewPCG(58, 0))
 		at := append([]*machine(nil), s.machines...)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -47,6 +48,7 @@ func (m *machine) limitServices() (free func()) {
 
 // TestConsulRefusedReportsRemoveNothing also checks that the client has a minute once there is space, and no more.
 func TestConsulRefusedReportsRemoveNothing(t *testing.T) {
+	effort.Slow(t)
 	withRegistries(t, 1, func(_ *site, m *machine) {
 		for _, fill := range []func() func(){m.fillTree, m.limitServices, m.raiseNoSpace} {
 			m.want(consulService(1, `,"Check":{"DeregisterCriticalServiceAfter":"1m","TTL":"10s"}`), "200")
@@ -67,6 +69,7 @@ func TestConsulRefusedReportsRemoveNothing(t *testing.T) {
 // TestNacosRefusedWritesUnlistNothing lets a client reconnect and change its port in a seeded order, with and without
 // space. Its last acknowledged port stays listed, and its last request counts once there is space.
 func TestNacosRefusedWritesUnlistNothing(t *testing.T) {
+	effort.Slow(t)
 	withRegistries(t, 1, func(_ *site, m *machine) {
 		random, port := rand.New(rand.NewPCG(58, 2)), 1
 		c := m.dialNacos().register(port)

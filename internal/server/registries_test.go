@@ -154,6 +154,7 @@ func TestRegistriesKeepTheirOwnEntries(t *testing.T) {
 
 // TestRegistriesKeepLiveInstances stops members in a seeded order, with and without a quorum.
 func TestRegistriesKeepLiveInstances(t *testing.T) {
+	effort.Slow(t)
 	withRegistries(t, 3, func(s *site, m *machine) {
 		m.want(consulService(1, `,"Check":{"TTL":"10s","Status":"passing"}`), "200")
 		m.want(eurekaInstance(2, `,"leaseInfo":{"durationInSecs":10}`), "204")

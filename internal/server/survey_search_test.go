@@ -25,6 +25,7 @@ var operatorSeeds = flag.Uint64("operators.seeds", 0, "run TestOperatorEvents wi
 //
 // A seed fixes the events. Ids and the order of goroutines differ from run to run.
 func TestOperatorEvents(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	forSeeds(t, *operatorSeeds, searchOperatorEvents)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // These tests are the rows of the table in docs/adr/0035-one-rule-for-every-start.md.
@@ -246,6 +247,7 @@ func TestUnusedClusterGivesWay(t *testing.T) {
 
 // The witness has had more elections than the copies, and they have the longer log. It must not take the blame.
 func TestWitnessWithLaterTerm(t *testing.T) {
+	effort.Slow(t)
 	forEachCommand(t, func(s *site, a, b, c *machine) {
 		s.serve(a, b, c)
 		s.down(b, c)

@@ -8,12 +8,14 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
 // TestCrowdOverTCP: each of many clients that watch a node gets each event once and in order. This includes a client
 // that reads nothing while the others do: its socket is full in the middle of an event.
 func TestCrowdOverTCP(t *testing.T) {
+	effort.Slow(t)
 	const events = 800
 	path := "/" + strings.Repeat("long", 500)
 	writer, crowd := gather(t, path)
@@ -51,6 +53,7 @@ func TestCrowdOverTCP(t *testing.T) {
 // TestAskingCrowd: many clients read a node all the time. Each gets the event for a change before the first reply that
 // shows it, whichever goroutine writes to its socket.
 func TestAskingCrowd(t *testing.T) {
+	effort.Slow(t)
 	const changes = 300
 	writer, crowd := gather(t, "/n")
 	var asking sync.WaitGroup

@@ -7,6 +7,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -240,6 +241,7 @@ func TestEveryWordHasItsRights(t *testing.T) {
 // TestEveryRequestHasItsRights tries all kinds of requests with all kinds of callers and access lists, and changes
 // rights while a client is connected. It fails if the server knows a request that is not in the table.
 func TestEveryRequestHasItsRights(t *testing.T) {
+	effort.Slow(t)
 	rows := append(requestRights("/x"), lastRights("/x")...)
 	for op := jute.OpCode(-1 << 10); op < 1<<16; op++ {
 		if classOf(op) != classUnknown && !(op.IsClickHouse() && *rightsReal) && !slices.ContainsFunc(rows, func(r requestRight) bool { return r.op == op }) {

@@ -486,6 +486,7 @@ type seenBy struct {
 // comes in its place. Reads show the client's earlier writes and not its later ones, and never go back. An event comes
 // before the first reply that shows its change.
 func TestOrderUnderLoad(t *testing.T) {
+	effort.Slow(t)
 	for seed := range effort.Seeds(20, 100) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inside(t, Options{}, func(d *testServer) {

@@ -63,6 +63,7 @@ func TestCopiesAgree(t *testing.T) {
 
 // TestBudget: a day of floods stays within the budget, and keeps a rare event and a short peak.
 func TestBudget(t *testing.T) {
+	effort.Slow(t)
 	at := time.Unix(1e9, 0).UTC()
 	line, file := New("n1", func() time.Time { return at }), File{FS: vfs.NewMem(1), Name: "/timeline"}
 	line.Note(Case{Text: "rare"})

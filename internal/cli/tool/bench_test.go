@@ -14,12 +14,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/okapi-kv/okapi/internal/cli/load"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/goldenfile"
 	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 )
 
 // TestBench measures every workload with a few requests. All of them must succeed, and no data may be left.
 func TestBench(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	zooKeeper := porttest.FreeAddress(t)
 	endpoint := serveMember(t, "listen-zookeeper="+zooKeeper)

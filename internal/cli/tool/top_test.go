@@ -12,10 +12,12 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // TestTop shows what a client asks a member for.
 func TestTop(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	endpoint := serveMember(t)
 	conn, err := grpc.NewClient("unix:"+strings.TrimPrefix(endpoint, "unix://"), grpc.WithTransportCredentials(insecure.NewCredentials()))

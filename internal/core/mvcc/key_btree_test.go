@@ -173,6 +173,7 @@ var keyShapes = map[string]func(i int) string{
 // TestIndexGrowsAndShrinks fills and empties an index in several orders, with each shape of keys, and checks it on the
 // way.
 func TestIndexGrowsAndShrinks(t *testing.T) {
+	effort.Slow(t)
 	const n = 5000
 	up := func(i, n int) int { return i }
 	down := func(i, n int) int { return n - 1 - i }

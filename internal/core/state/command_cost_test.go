@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // request is a kind of request that can be of any size.
@@ -43,6 +44,7 @@ func workOf(t *testing.T, r *request, n int) work {
 // TestWorkIsOfTheOrderOfTheRequest: a request that is ten times as large costs ten times as much, and never much more.
 // All members apply one command after the other, so while one takes long, the whole cluster waits.
 func TestWorkIsOfTheOrderOfTheRequest(t *testing.T) {
+	effort.Slow(t)
 	const small, times, most = 200, 10, 15
 	// The runtime's own allocations count too: about 5 KB for each thread that it starts meanwhile.
 	const noiseBytes = 16 << 10

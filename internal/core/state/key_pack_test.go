@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 func similarValue(n int) []byte {
@@ -17,6 +18,7 @@ func similarValue(n int) []byte {
 
 // A machine that packs, and restarts now and then, answers like one that never does either.
 func TestPackingChangesNoResult(t *testing.T) {
+	effort.Slow(t)
 	for seed := range uint64(10) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		packing, whole := newWorld(t, zkSettings()), newWorld(t, zkSettings())

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 func TestListLeases(t *testing.T) {
@@ -149,6 +150,7 @@ func TestEphemeralsAfterManyChanges(t *testing.T) {
 // While all sessions are listed, a client reconnects to one. It must be in the list, once. Whether a wrong program
 // misses it depends on its place in the map, so this test finds that in most runs, not in all.
 func TestSessionsComeBack(t *testing.T) {
+	effort.Slow(t)
 	const n = 20_000
 	m := New(1)
 	all := func(step int64, of func(id int64) command.Command) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 func TestLeaseGrant(t *testing.T) {
@@ -385,6 +386,7 @@ func TestAlarmsHaveABound(t *testing.T) {
 
 // A lease that lives on without keys does not keep the memory of those that it had.
 func TestLeaseKeepsNoRoom(t *testing.T) {
+	effort.Slow(t)
 	const leases, names = 20, 5000
 	s := newStore(t)
 	heap := func() int64 {

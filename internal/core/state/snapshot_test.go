@@ -9,6 +9,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/mvcc"
 	"github.com/okapi-kv/okapi/internal/support/invariant"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // snapshotStore has something of everything.
@@ -126,6 +127,7 @@ func TestExportReportsTheSink(t *testing.T) {
 
 // Load returns an error for any damage of the records, and does not panic.
 func TestLoadRefusesDamage(t *testing.T) {
+	effort.Slow(t)
 	s := snapshotStore(t)
 	s.must(OK, command.Caller{}, judged(command.MemberChange{Action: command.AddMember, ID: 4, PeerURLs: []string{"http://n4:2380"}}))
 	s.must(OK, command.Caller{}, &command.PublishMember{ID: 4, Name: "n4", ClientURLs: []string{"http://n4:2379"}})

@@ -81,6 +81,7 @@ func TestTreeFloorWithoutMount(t *testing.T) {
 // History from writes that do not move the revision is forgotten too, although no key is written: when it is old, or
 // takes too much memory.
 func TestHistoryAtOneRevision(t *testing.T) {
+	effort.Slow(t)
 	const size, times = 4 << 20, 60
 	for _, tt := range []struct{ pause, kept, moves int64 }{
 		{0, historyBytes + 2*size, 2*times*size/historyBytes + 1},
@@ -237,6 +238,7 @@ func TestDeletingMakesRoom(t *testing.T) {
 
 // A tree that was removed by mistake can be read as it was before, however large it was. Later writes take its room.
 func TestRemovedTreeIsRemembered(t *testing.T) {
+	effort.Slow(t)
 	const size = 1 << 20
 	times := effort.Pick(historyBytes/size+8, 100)
 	s := newStore(t)

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/proptest"
 )
 
@@ -279,6 +280,7 @@ func TestDropLetsOthersIn(t *testing.T) {
 // TestGoneWatchesTakeNoRoom checks that connections and paths give memory back when nearly all of their watches are
 // gone.
 func TestGoneWatchesTakeNoRoom(t *testing.T) {
+	effort.Slow(t)
 	const conns, watches = 20, 20_000
 	r, path := NewRegistry(Limits{}), func(i int) string { return fmt.Sprint("/", i) }
 	for i := range watches { // so that the map of paths has its full size

@@ -8,6 +8,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // endAt makes every operation from the n-th on fail. This simulates the end of the process on a system that keeps
@@ -52,6 +53,7 @@ func TestListedIsDurable(t *testing.T) {
 // TestPurgeKeepsADurableSnapshot checks that Purge syncs the folder first. Otherwise the newest snapshot could lose its
 // name in a power cut while the older ones are already removed.
 func TestPurgeKeepsADurableSnapshot(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	for stop := 1; ; stop++ {
 		m := diskWithTwo(t)

@@ -55,6 +55,7 @@ func (s step) oneOf(m *vfs.Mem, final bool) error {
 // TestEveryCrashPoint stops the disk at each operation of writing, receiving and purging, and lets a part of the
 // unsynced data survive. Then it checks what the next start finds in the folder.
 func TestEveryCrashPoint(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	cases, points := 0, 0
 	for _, s := range steps(t) {
@@ -83,6 +84,7 @@ func TestEveryCrashPoint(t *testing.T) {
 // return an error, and the folder must be in the old or the new state, now and after a power cut. Then the step must
 // succeed when it is repeated.
 func TestEveryFailingOperation(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	writes, syncs, others := 0, 0, 0
 	stride := effort.Pick(5, 1)
@@ -155,6 +157,7 @@ func TestLyingSyncIsSeen(t *testing.T) {
 
 // TestEveryBitFlip inverts every bit of a whole file.
 func TestEveryBitFlip(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	c := small(9)
 	m := disk(t, c)

@@ -21,6 +21,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/goldenfile"
 	"github.com/okapi-kv/okapi/internal/testkit/proptest"
 )
@@ -111,6 +112,7 @@ func TestRoundTrip(t *testing.T) {
 }
 
 func TestRoundTripOfAnything(t *testing.T) {
+	effort.Slow(t)
 	proptest.Check(t, func(t *rapid.T) {
 		c := content{
 			Index: rapid.Uint64().Draw(t, "index"), Term: rapid.Uint64().Draw(t, "term"),

@@ -256,6 +256,7 @@ func TestEveryCrashPoint(t *testing.T) {
 
 // TestEveryCrashPointOfOpen crashes a second time while Open repairs the first crash.
 func TestEveryCrashPointOfOpen(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	total, cases, repaired := count(t).Changes, 0, 0
 	for stop := 1; stop <= total; stop++ {
@@ -399,6 +400,7 @@ func restart(t *testing.T, f vfs.Faults) {
 // that needs more prepared space, and stops at each operation of its sync. Open must not rely on data that the failed
 // sync left in memory only.
 func TestCrashAfterFailedSync(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	total, cases := count(t).Syncs, 0
 	for n := 1; n <= total; n++ {

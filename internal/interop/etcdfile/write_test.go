@@ -135,6 +135,7 @@ func TestWrite(t *testing.T) {
 
 // TestWriteMuch checks that a database that is written in several batches has all of its keys.
 func TestWriteMuch(t *testing.T) {
+	effort.Slow(t)
 	var puts []command.Command
 	for i := range 3000 {
 		puts = append(puts, &command.Put{Key: fmt.Sprintf("%04d", i), Value: make([]byte, 4000)})
@@ -496,6 +497,7 @@ func TestReadInUse(t *testing.T) {
 // TestReadDamaged damages a database without a hash in many places. It must be read or refused, and must never crash
 // bbolt. The same is true for a damaged database with a correct hash, which etcd makes when it saves a damaged file.
 func TestReadDamaged(t *testing.T) {
+	effort.Slow(t)
 	var made []command.Command
 	for i := range 400 { // a few pages, one of which continues in others
 		made = append(made, &command.Put{Key: fmt.Sprintf("%04d", i), Value: make([]byte, 100+i/399*10_000)}, &command.LeaseGrant{ID: int64(i + 1), TTL: 60})

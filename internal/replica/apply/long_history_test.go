@@ -8,11 +8,13 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // TestLongHistoryIsReadInPieces: to read a snapshot takes the memory of what is in it, and little more, though all of
 // it is the history of one key.
 func TestLongHistoryIsReadInPieces(t *testing.T) {
+	effort.Slow(t)
 	const versions, bytes = 96, 512 << 10 // far more than the frames that are read ahead
 	f := newFeeder(t)
 	f.apply(command.Caller{}, &command.SetLevel{Level: command.LevelLongHistory})

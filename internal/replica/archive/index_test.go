@@ -5,9 +5,11 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 func TestHistoryInMemoryIsNoFlood(t *testing.T) {
+	effort.Slow(t)
 	m, machine := newMember(), state.New(1)
 	apply := func(times int, c command.Command) {
 		var out state.Output

@@ -12,6 +12,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/disk/bucket"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // running is a Runner whose member leads.
@@ -109,6 +110,7 @@ func (b refusingSnapshots) Put(ctx context.Context, name string, fill func(io.Wr
 
 // TestDays: old files go, and the daily test finds a damaged file. A new snapshot makes the backups right again.
 func TestDays(t *testing.T) {
+	effort.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		place, b := newPlace()
 		m := newMember(t)

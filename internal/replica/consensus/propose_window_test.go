@@ -1,6 +1,10 @@
 package consensus
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
+)
 
 // pipeline is a log with a rate and a delay. Each of its members has more commands than it can take.
 type pipeline struct {
@@ -45,6 +49,7 @@ func (p *pipeline) run(bytesPerMS, delayMS int64) (percent, tookMS int64) {
 
 // The window keeps the log busy and its queue short, while links and disks get slower and faster.
 func TestWindowFollowsTheCluster(t *testing.T) {
+	effort.Slow(t)
 	for _, loud := range []int{1, 2, 3} {
 		for _, cost := range []int64{8 << 10, 100_000, 1 << 20} {
 			p := &pipeline{windows: make([]window, loud), cost: cost}

@@ -515,6 +515,7 @@ func refoundingSeeds() (seeds []uint64) {
 // TestRefounding founds clusters several times with the same flags, and some of them with the same backup. No cluster
 // id has two histories, and members that have lost nothing always come to serve.
 func TestRefounding(t *testing.T) {
+	effort.Slow(t)
 	seeds := refoundingSeeds()
 	violations, again := 0, 0
 	for _, seed := range seeds {

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // A member that starts with a long log has a small part of it in memory at any time, whatever the log holds.
 func TestLongLogStaysOnDisk(t *testing.T) {
+	effort.Slow(t)
 	const commands, commandBytes = 24, 512 << 10
 	c := newStepped(t, Limits{TailBytes: 1 << 20, ApplyBytes: 1 << 20})
 	c.start(1)

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // TestLargePages: the part of the heap for the next allocations has large pages. It has small ones while the live
@@ -76,6 +78,7 @@ func TestLargePagesFitTheData(t *testing.T) {
 // TestBurstIsCollected: the collector keeps up while a small heap grows beside many busy goroutines. The test uses a
 // child process, because TuneMemory cannot be undone.
 func TestBurstIsCollected(t *testing.T) {
+	effort.Slow(t)
 	const variable, goroutines, garbageMiB = "OKAPI_TEST_BURST", 300, 2400
 	if os.Getenv(variable) == "" {
 		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestBurstIsCollected$")

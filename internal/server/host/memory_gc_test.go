@@ -17,6 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
@@ -165,6 +166,7 @@ func TestFreeMemoryOnce(t *testing.T) {
 // TestTuneMemory: the collector follows the heap, and the limit is nine tenths of the usable memory, unless the
 // environment says otherwise. It tunes a process of its own, because that cannot be undone.
 func TestTuneMemory(t *testing.T) {
+	effort.Slow(t)
 	const tuned = "OKAPI_TEST_TUNED"
 	if os.Getenv(tuned) != "" {
 		TuneMemory(slog.New(slog.DiscardHandler))

@@ -1,6 +1,7 @@
 // Package effort sets how much tests do, which cases they choose, and whether their speed counts. Without variables in
 // the environment, each run of a test has the same cases and no limit on real time.
 //
+//   - OKAPI_SLOW=1 also runs the tests that call Slow. The gate and the full run set it.
 //   - OKAPI_LONG=1 runs all cases of a long test, and not a slice. The full run, dev/run-tests and "make long" set it.
 //   - OKAPI_DRAW=n selects other seeds and another slice of the same size. The full run picks a new n each time.
 //   - OKAPI_TIMED=1 makes limits on real time count. dev/show sets it, and needs an idle machine.
@@ -19,17 +20,28 @@ import (
 	"time"
 )
 
-// Environment returns the variables for tests in another process: a size, a draw, and no limits on real time.
+// Environment returns the variables for tests in another process: a size, a draw, the slow tests, and no limits on real
+// time.
 func Environment(long bool, draw uint64) []string {
 	size := "OKAPI_LONG="
 	if long {
 		size += "1"
 	}
-	return []string{size, "OKAPI_DRAW=" + strconv.FormatUint(draw, 10), "OKAPI_TIMED="}
+	return []string{size, "OKAPI_DRAW=" + strconv.FormatUint(draw, 10), "OKAPI_SLOW=1", "OKAPI_TIMED="}
 }
 
 // Long reports whether tests run all their cases.
 func Long() bool { return os.Getenv("OKAPI_LONG") == "1" }
+
+// Slow skips a test in a plain "go test", so that a newcomer need not wait for it. The gate runs it, and so does the
+// flag -run. It is for a test whose smallest slice takes more than about half a second of CPU time.
+func Slow(t testing.TB) {
+	t.Helper()
+	isSelected := flag.Lookup("test.run").Value.String() != ""
+	if !isSelected && !Long() && os.Getenv("OKAPI_SLOW") != "1" {
+		t.Skip("it is slow: select it with -run, or set OKAPI_SLOW=1")
+	}
+}
 
 // OnlyLong skips a slow test that has no useful slice, unless tests run all their cases. Name the test in .ci/skips.
 func OnlyLong(t testing.TB) {

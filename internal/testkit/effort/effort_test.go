@@ -1,7 +1,9 @@
 package effort
 
 import (
+	"flag"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -43,13 +45,42 @@ func TestOneOf(t *testing.T) {
 	}
 }
 
-// recorder is a test that notes a failure, and does not fail.
+// recorder is a test that notes a failure or a skip, and goes on.
 type recorder struct {
 	testing.TB
-	failed bool
+	failed, skipped bool
 }
 
 func (r *recorder) Errorf(string, ...any) { r.failed = true }
+func (r *recorder) Skip(...any)           { r.skipped = true }
+
+// TestSlow checks that only a plain "go test" skips a slow test, and that CI's variables do not.
+func TestSlow(t *testing.T) {
+	pattern := flag.Lookup("test.run").Value
+	defer func(given string) { _ = pattern.Set(given) }(pattern.String())
+	for _, c := range []struct {
+		variables []string
+		pattern   string
+		skips     bool
+	}{
+		{nil, "", true},
+		{nil, "TestSlow", false},
+		{[]string{"OKAPI_LONG=1"}, "", false},
+		{Environment(false, 0), "", false},
+	} {
+		for _, variable := range append([]string{"OKAPI_LONG=", "OKAPI_SLOW="}, c.variables...) {
+			name, value, _ := strings.Cut(variable, "=")
+			t.Setenv(name, value)
+		}
+		if err := pattern.Set(c.pattern); err != nil {
+			t.Fatal(err)
+		}
+		r := &recorder{TB: t}
+		if Slow(r); r.skipped != c.skips {
+			t.Errorf("%q, -run=%s: skipped is %v, want %v", c.variables, c.pattern, r.skipped, c.skips)
+		}
+	}
+}
 
 // TestAtMost checks that a limit on real time fails a test only with OKAPI_TIMED=1.
 func TestAtMost(t *testing.T) {

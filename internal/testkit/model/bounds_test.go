@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // TestBounds compares machine and model for paths with many levels, which random scripts do not have. It does so before
 // and after the feature level that limits them.
 func TestBounds(t *testing.T) {
+	effort.Slow(t)
 	put := func(key string) command.Command { return &command.Put{Key: key} }
 	del := func(key string) command.Command { return &command.DeleteRange{Key: key} }
 	create := func(path string) command.Command {

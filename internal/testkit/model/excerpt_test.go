@@ -33,6 +33,7 @@ func (l *deltaList) catchUp(v state.View) {
 
 // TestExcerptsAreThePast compares excerpts with a machine that has freed nothing, after random commands of all kinds.
 func TestExcerptsAreThePast(t *testing.T) {
+	effort.Slow(t)
 	compared := 0
 	for seed := range effort.Seeds(26, 260) {
 		mix, p, all := mixes()[seed%uint64(len(mixes()))], newPlayer(), state.NewCluster(1, founders())

@@ -3,6 +3,8 @@ package sim
 import (
 	"flag"
 	"testing"
+
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 var backupSeedsFlag = flag.Uint64("sim.backups", 60, "how many seeds TestBackups runs in its long form")
@@ -17,6 +19,7 @@ func withBackups(seed uint64) Config {
 // TestBackups runs clusters that write backups, and restores random moments from them. Each fiftieth seed runs
 // twice, and both runs must be equal.
 func TestBackups(t *testing.T) {
+	effort.Slow(t)
 	var sum BackupCounts
 	runs, violations := 0, 0
 	for seed := range seeds(2, *backupSeedsFlag) {

@@ -50,6 +50,7 @@ func (s *silence) sever(w *World, n *node) {
 // TestSilentMember checks that the sessions of clients end in time that died at a member without links, although the
 // member reports touches when it is back. A member that reports them as new must be found.
 func TestSilentMember(t *testing.T) {
+	effort.Slow(t)
 	sessions, found, runs := 0, 0, 0
 	for seed := range seeds(1, 12) {
 		runs++

@@ -38,6 +38,7 @@ var damageFlag = flag.String("sim.damage", "", "do only the damage whose line ho
 // only member of a cluster must have everything that it had acknowledged, or refuse to start. All checks of the
 // simulator go on: entries, digests, reads, sessions.
 func TestDamagedDirectory(t *testing.T) {
+	effort.Slow(t)
 	stride := effort.Pick(101, 1) // a prime, so that a short run has all kinds of damage
 	first := effort.Offset(stride)
 	if *damageFlag != "" {

@@ -2,11 +2,14 @@ package sim
 
 import (
 	"testing"
+
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
 // TestWrongState checks that a member with a wrong state, leader or not, is repaired, although it crashes again and
 // again meanwhile. Nothing else may suffer.
 func TestWrongState(t *testing.T) {
+	effort.Slow(t)
 	runs, repairs, crashes := 0, 0, 0
 	for seed := range seeds(1, 40) {
 		runs++

@@ -39,6 +39,7 @@ const (
 // client ends, and that the member works again when its disk does. A follower whose disk hangs must not slow the
 // others.
 func TestHungDisk(t *testing.T) {
+	effort.Slow(t)
 	var slowest int64
 	runs := 0
 	for run := range seeds(1, 6) {

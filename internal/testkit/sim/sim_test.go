@@ -107,6 +107,7 @@ func TestStrangers(t *testing.T) {
 // TestSilentMember: finding it needs a member that is cut off for some seconds while its clients die, and the nemesis
 // hardly ever does that.
 func TestPlantedBugs(t *testing.T) {
+	effort.Slow(t)
 	for name, bug := range Bugs {
 		if bug == StaleTouch {
 			continue

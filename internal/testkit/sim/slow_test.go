@@ -12,6 +12,7 @@ import (
 // the leader and one between the leader and a majority, and some ticks. So a session may be as short as eight round
 // trips and a second.
 func TestShortestSessionOnSlowLinks(t *testing.T) {
+	effort.Slow(t)
 	const trip = 150 * millisecond
 	for _, c := range []struct {
 		timeoutMS int64

@@ -17,6 +17,7 @@ import (
 // TestFilesUnderEvents follows a healthy server through writes, new logs, restarts of both sides, late mounts, and a
 // move of its directory. okapi never rejects it. It says equal, and cuts over, if and only if it has each write.
 func TestFilesUnderEvents(t *testing.T) {
+	effort.Slow(t)
 	for seed := range effort.Seeds(20, 500) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			playSingle(t, func(a *followtest.Member, s *single) {

@@ -20,6 +20,7 @@ import (
 // While okapi is stopped, a server without digests may get an older data directory, and then more writes. okapi follows
 // a server that was not restored. If the restore has lost a change, okapi rejects the server and keeps its copy.
 func TestRandomRestoresOfFiles(t *testing.T) {
+	effort.Slow(t)
 	for seed := range effort.Seeds(50, 3000) {
 		playSingle(t, func(m *followtest.Member, s *single) {
 			server := newFileServer(s, seed)

@@ -14,6 +14,7 @@ import (
 // okapi accepts each snapshot that continues the copy. It accepts that of a restored ZooKeeper only if later
 // transactions explain its znodes and their values. The restored ZooKeeper may use the lost zxids again.
 func TestRandomRestores(t *testing.T) {
+	effort.Slow(t)
 	const copied, beforeRestore, afterRestore = 12, 1000, 2000
 	later := txnHeader{copied + 1, afterRestore} // All later writes are one multi.
 	for seed := range effort.Seeds(100, 3000) {
