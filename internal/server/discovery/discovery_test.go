@@ -298,8 +298,11 @@ func TestSame(t *testing.T) {
 
 // TestDeadEndpointIsNotFlooded: a member pauses between its connections to an endpoint that does not answer.
 func TestDeadEndpointIsNotFlooded(t *testing.T) {
-	dead, err := net.Listen("tcp", "127.0.0.1:0")
+	dead, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
+		t.Fatal(err)
+	}
+	if err := dead.SetDeadline(time.Now().Add(waittest.Deadline)); err != nil {
 		t.Fatal(err)
 	}
 	r := Registry{Endpoints: []string{dead.Addr().String()}, RequestTimeout: time.Minute, DialTimeout: time.Minute, Log: slog.New(slog.DiscardHandler)}
@@ -310,7 +313,7 @@ func TestDeadEndpointIsNotFlooded(t *testing.T) {
 	defer cancel()
 	began := time.Now()
 	member.Go(func() { _, _ = r.Join(ctx, 0xa, "") })
-	const pauses = 2
+	const pauses, pause = 2, 100 * time.Millisecond
 	for range pauses + 1 {
 		conn, err := dead.Accept()
 		if err != nil {
@@ -318,7 +321,7 @@ func TestDeadEndpointIsNotFlooded(t *testing.T) {
 		}
 		conn.Close()
 	}
-	if took := time.Since(began); took < pauses*redialTime { // A busy machine only makes it longer.
-		t.Errorf("%d connections within %v, want %v between them", pauses+1, took, redialTime)
+	if took := time.Since(began); took < pauses*pause { // A busy machine only makes it longer.
+		t.Errorf("%d connections within %v, want %v between them", pauses+1, took, pause)
 	}
 }
