@@ -1,14 +1,12 @@
 package upkeep
 
 import (
-	"context"
 	"log/slog"
 	"net"
 	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -52,16 +50,9 @@ func TestMoveIsTakenAtOnce(t *testing.T) {
 	t.Parallel()
 	cfg := load(t, "data-dir="+t.TempDir()+"/none", "name=n1", "listen-peer-urls=http://127.0.0.1:3")
 	m := newMember(t, boottest.Start(t, cfg, clock.Real{}))
-	ctx, stop := context.WithCancel(t.Context())
-	var parts errgroup.Group
-	parts.Go(func() error { return m.transport.Run(ctx) })
-	parts.Go(func() error { return m.replica.Run(ctx, namedTransport{m.transport, &m.Config}) })
+	ctx, parts := t.Context(), runParts(t, m)
 	parts.Go(func() error { return m.followAddresses(ctx, nil) })
 	parts.Go(func() error { return m.surveyor.run(ctx) })
-	defer func() {
-		stop()
-		_ = parts.Wait()
-	}()
 	<-m.replica.Serving()
 	if !m.tryChanges(t.Context(), command.MemberChange{Action: command.AddMember, ID: 9, Role: command.Learner, PeerURLs: []string{"http://" + freeAddress(t)}}) {
 		t.Fatal("there is no second member")

@@ -26,6 +26,16 @@ func assembled(t testing.TB, cfg config.Config, more func(ids []uint64) []comman
 	return newMember(t, boottest.Founded(t, cfg, FoundingSettings, more))
 }
 
+// runParts runs the transport and the replica of a member until the test ends, and none of its other loops. It returns
+// the group for those that the test needs.
+func runParts(t *testing.T, m *Member) *errgroup.Group {
+	var parts errgroup.Group
+	t.Cleanup(func() { _ = parts.Wait() }) // They end with the error of the context.
+	parts.Go(func() error { return m.transport.Run(t.Context()) })
+	parts.Go(func() error { return m.replica.Run(t.Context(), namedTransport{m.transport, &m.Config}) })
+	return &parts
+}
+
 // running returns a member that founds a cluster, and runs its loops until the test ends.
 func running(t *testing.T, flags ...string) *Member {
 	t.Helper()
