@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -16,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 )
 
 // member is one server process on the loopback interface, of okapi or of a peer. An address is empty if the server does
@@ -100,12 +101,7 @@ func freePorts(t testing.TB, n int) []string {
 	t.Helper()
 	var out []string
 	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatalf("find port: %v", err)
-		}
-		defer l.Close() // all ports stay open until all are chosen, so that they differ
-		out = append(out, l.Addr().String())
+		out = append(out, porttest.FreeAddress(t))
 	}
 	return out
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/cli/tool"
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 )
 
 // fakeMember is a member for "okapi member". It records the requests.
@@ -346,12 +346,7 @@ func TestMemberRefusals(t *testing.T) {
 		http.Error(w, "[-]serving failed: there is no leader: start the others", http.StatusServiceUnavailable)
 	}))
 	t.Cleanup(opening.Close)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	nobody := "http://" + l.Addr().String()
-	_ = l.Close()
+	nobody := "http://" + porttest.FreeAddress(t)
 	for _, c := range []struct {
 		endpoints, args string
 		status          int

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/spf13/pflag"
+
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 )
 
 // A cluster that the user names is used, with the user from the same source.
@@ -69,10 +71,8 @@ func TestLocalServer(t *testing.T) {
 	server.Listener = l
 	server.Start()
 	defer server.Close()
-	nowhere := httptest.NewServer(nil)
-	nowhere.Close()
 	c := Client{Local: func() ([]string, error) { return []string{"unix://" + socket}, nil }, isDefault: true}
-	if err := c.use(Settings{Endpoints: nowhere.URL}); err != nil {
+	if err := c.use(Settings{Endpoints: "http://" + porttest.FreeAddress(t)}); err != nil {
 		t.Fatal(err)
 	}
 	answer := ""

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
@@ -277,12 +278,7 @@ func TestMissedRequests(t *testing.T) {
 func TestReach(t *testing.T) {
 	var s store
 	p := s.serve(t, "put")
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.Close()
-	there, gone := p.Targets[0], Target{Network: "tcp", Address: l.Addr().String()}
+	there, gone := p.Targets[0], Target{Network: "tcp", Address: porttest.FreeAddress(t)}
 	p.Targets = []Target{gone, there}
 	if lost, err := p.DropUnreachable(t.Context()); err != nil || len(lost) != 1 || !strings.Contains(lost[0].Error(), gone.Address) || len(p.Targets) != 1 || p.Targets[0].Address != there.Address {
 		t.Errorf("lost %v, %v, and left are %v, want %s", lost, err, p.Targets, there.Address)

@@ -1,10 +1,7 @@
 package foreign
 
 import (
-	"context"
 	"fmt"
-	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,10 +11,8 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin"
 	"github.com/okapi-kv/okapi/internal/admin/api"
-	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/server"
 )
 
 // openEtcd starts a member of okapi, which speaks etcd's protocol, and connects to it.
@@ -29,32 +24,11 @@ func openEtcd(t *testing.T) *etcd {
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	socket := filepath.Join(dir, "s")
-	cfg, err := config.Load(config.Inputs{ReadFile: os.ReadFile, Flags: map[string]string{
+	startMember(t, map[string]string{
 		"data-dir": filepath.Join(dir, "data"), "listen-client-urls": "unix://" + socket, "listen-zookeeper": "", "listen-peer-urls": "http://127.0.0.1:0",
 		"bcrypt-cost":                 "4",
 		"initial-advertise-peer-urls": "http://127.0.0.1:1", // It has no peers.
-	}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(context.Background())
-	ready, out := io.Pipe()
-	ended := make(chan error, 1)
-	go func() {
-		err := server.Run(ctx, cfg, slog.New(slog.DiscardHandler), out)
-		out.Close()
-		ended <- err
-	}()
-	t.Cleanup(func() {
-		stop()
-		if err := <-ended; err != nil {
-			t.Errorf("the member ended with %v", err)
-		}
 	})
-	if _, err := ready.Read(make([]byte, 1)); err != nil {
-		t.Fatal("the member ended instead of serving")
-	}
-	go io.Copy(io.Discard, ready) //nolint:errcheck // A pipe that nobody writes to ends at the end.
 	cluster, err := OpenEtcd(t.Context(), Options{Servers: []Server{{Network: "unix", Address: socket}}})
 	if err != nil || cluster == nil {
 		t.Fatalf("no etcd: %v", err)

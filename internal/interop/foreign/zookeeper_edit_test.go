@@ -11,6 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -105,7 +106,7 @@ func TestEditWithoutAnswer(t *testing.T) {
 	if _, err := x.change(t.Context(), &command.Multi{}); err == nil || !strings.Contains(err.Error(), "may or may not have been made") {
 		t.Errorf("the answer is lost: %v", err)
 	}
-	z.Servers = []Server{{Network: "tcp", Address: freeAddress(t)}}
+	z.Servers = []Server{{Network: "tcp", Address: porttest.FreeAddress(t)}}
 	if _, err := z.Edit(t.Context(), &command.Edit{Items: []command.EditItem{{Node: true, Name: "/a"}}}); err == nil || !strings.Contains(err.Error(), "nothing was changed") {
 		t.Errorf("no server: %v", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -38,7 +39,7 @@ func openSessionsAs(t *testing.T, number int64) string {
 // TestServersAtEndpoints: the list of servers has no ports for clients, or hosts that are unknown here. Then the
 // endpoints count, also that of the one server that is down. A load balancer is not taken for one of the servers.
 func TestServersAtEndpoints(t *testing.T) {
-	one, two, three, down := openSessionsAs(t, 1), openSessionsAs(t, 2), openSessionsAs(t, 3), freeAddress(t)
+	one, two, three, down := openSessionsAs(t, 1), openSessionsAs(t, 2), openSessionsAs(t, 3), porttest.FreeAddress(t)
 	const samePorts = "server.1=127.0.0.1:2888:3888\nserver.2=127.0.0.1:2889:3889\nserver.3=127.0.0.1:2890:3890\n"
 	const containers = "server.1=zoo1:2888:3888;2181\nserver.2=zoo2:2888:3888;2181\nserver.3=zoo3:2888:3888;2181\n"
 	for _, c := range []struct {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/testkit/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -28,7 +29,7 @@ func createEphemeral(t *testing.T, c *zkConn, path string) {
 // TestSessionsByAllMeans: the sessions are the same whether a server tells them by four-letter words or at its
 // AdminServer. If it does neither, those with ephemeral znodes are listed, and the error names the setting that helps.
 func TestSessionsByAllMeans(t *testing.T) {
-	adminServer := freeAddress(t)
+	adminServer := porttest.FreeAddress(t)
 	_, adminPort, _ := net.SplitHostPort(adminServer)
 	for _, c := range []struct {
 		name, words, adminPort string

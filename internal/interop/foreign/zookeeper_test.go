@@ -2,9 +2,7 @@ package foreign
 
 import (
 	"context"
-	"log/slog"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -13,9 +11,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/okapi-kv/okapi/internal/admin"
-	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/server"
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 	"github.com/okapi-kv/okapi/internal/testkit/proptest"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
@@ -24,57 +21,16 @@ import (
 // are pairs of a name and a value.
 func startZooKeeper(t *testing.T, flags ...string) (address string) {
 	t.Helper()
-	free := freeAddresses(t, 3)
-	address = free[0]
+	address = porttest.FreeAddress(t)
 	all := map[string]string{
-		"data-dir": t.TempDir(), "listen-client-urls": "http://" + free[1], "listen-peer-urls": "http://" + free[2], "listen-zookeeper": address,
-		"disk-reserve": "0",
+		"data-dir": t.TempDir(), "listen-zookeeper": address, "disk-reserve": "0",
+		"listen-client-urls": "http://" + porttest.FreeAddress(t), "listen-peer-urls": "http://" + porttest.FreeAddress(t),
 	}
 	for i := 0; i < len(flags); i += 2 {
 		all[flags[i]] = flags[i+1]
 	}
-	cfg, err := config.Load(config.Inputs{ReadFile: os.ReadFile, Flags: all})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ready, ended := make(readyLine, 1), make(chan error, 1)
-	go func() { ended <- server.Run(ctx, cfg, slog.New(slog.DiscardHandler), ready) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-ended; err != nil {
-			t.Errorf("the server ended with %v", err)
-		}
-	})
-	<-ready
+	startMember(t, all)
 	return address
-}
-
-// readyLine gets the line that a server prints when it is ready.
-type readyLine chan struct{}
-
-func (l readyLine) Write(b []byte) (int, error) {
-	select {
-	case l <- struct{}{}:
-	default:
-	}
-	return len(b), nil
-}
-
-func freeAddress(t *testing.T) string { return freeAddresses(t, 1)[0] }
-
-// freeAddresses returns addresses that differ.
-func freeAddresses(t *testing.T, n int) (all []string) {
-	t.Helper()
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		all = append(all, l.Addr().String())
-	}
-	return all
 }
 
 // openZooKeeper connects to servers.

@@ -4,6 +4,8 @@ import (
 	"net"
 	"slices"
 	"testing"
+
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 )
 
 func (n *node) moved(id uint64) []string {
@@ -78,9 +80,7 @@ func TestMembersThatChangedPlaces(t *testing.T) {
 // A member that also answers at its former address has not moved.
 func TestMemberWithTwoAddresses(t *testing.T) {
 	la, lb := listen(t, "127.0.0.1:0"), listen(t, "127.0.0.1:0")
-	free := listen(t, "127.0.0.1:0")
-	former := "http://" + free.Addr().String()
-	_ = free.Close()
+	former := "http://" + porttest.FreeAddress(t)
 	a := start(t, 1, la, func(o *Options) { o.Peers = map[uint64][]string{2: {former}} })
 	b := start(t, 2, lb, func(o *Options) { o.Peers = map[uint64][]string{1: {a.address}} })
 	a.SetConfiguredAddresses(2, []string{"http://" + b.address})

@@ -26,6 +26,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/okapi-kv/okapi/internal/testkit/certtest"
+	"github.com/okapi-kv/okapi/internal/testkit/porttest"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
@@ -171,7 +172,7 @@ func TestJoin(t *testing.T) {
 	good := serve(t, at, "t/_config/size=2")
 	var log strings.Builder
 	r := Registry{
-		Endpoints: []string{goneAddress(t), "http://" + good + "/"}, Token: "t", User: "ann", Password: "pw", RequestTimeout: time.Minute, DialTimeout: waittest.Deadline,
+		Endpoints: []string{porttest.FreeAddress(t), "http://" + good + "/"}, Token: "t", User: "ann", Password: "pw", RequestTimeout: time.Minute, DialTimeout: waittest.Deadline,
 		Log: slog.New(slog.NewTextHandler(&log, nil)), token: "old",
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), waittest.Deadline) // so that a member that waits in vain fails
@@ -192,21 +193,10 @@ func TestJoin(t *testing.T) {
 	}
 }
 
-// goneAddress returns an address at which nobody listens.
-func goneAddress(t *testing.T) string {
-	t.Helper()
-	gone, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	gone.Close()
-	return gone.Addr().String()
-}
-
 // TestReasonNamesEndpoint: if no endpoint answers, or the login fails, the reason names the last endpoint that was
 // asked.
 func TestReasonNamesEndpoint(t *testing.T) {
-	first, second := goneAddress(t), goneAddress(t)
+	first, second := porttest.FreeAddress(t), porttest.FreeAddress(t)
 	closed := serve(t, &registry{user: "ann:pw"})
 	for _, c := range []struct {
 		endpoints []string
