@@ -63,7 +63,8 @@ func Main(args []string, out, errs io.Writer, p Program) int {
 	vfs.UseFiles(config.NamedPaths(args, os.Environ()))
 	out, errs = terminal.New(out), terminal.New(errs)
 	root := Command(p, errs)
-	if len(args) > 0 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) { // Only a shell needs these, and cobra never frees them.
+	// Only a shell needs these, and cobra never frees them. An alias can put flags before the request.
+	if slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd) {
 		completeFlags(root)
 	}
 	root.SetArgs(args)

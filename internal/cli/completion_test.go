@@ -67,6 +67,10 @@ func TestFlagValues(t *testing.T) {
 			t.Errorf("okapi %s: completed to %q, want %q", line, out, want)
 		}
 	}
+	// With an alias such as o='okapi --context=prod', the script puts a flag first.
+	if _, out, _ := call(never, "--context=prod", "__completeNoDesc", "get", "-o", ""); !strings.HasPrefix(out, "table\njson\n") {
+		t.Errorf("after a flag, -o is completed to %q", out)
+	}
 	// A value that is completed stands in the help, and each of these flags exists.
 	var known []string
 	var check func(c *cobra.Command)
