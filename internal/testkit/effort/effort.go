@@ -16,6 +16,7 @@ import (
 	"iter"
 	"os"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -33,15 +34,19 @@ func Environment(long bool, draw uint64) []string {
 // Long reports whether tests run all their cases.
 func Long() bool { return os.Getenv("OKAPI_LONG") == "1" }
 
-// Slow skips a test in a plain "go test", so that a newcomer need not wait for it. The gate runs it, and so does the
-// flag -run. It is for a test whose smallest slice takes more than about half a second of CPU time.
+// Slow skips a test in a plain "go test", so that a newcomer need not wait for it. The gate runs it. So does a command
+// with -run, or with a flag of the package, such as a number of seeds. It is for a test whose smallest slice takes more
+// than about half a second of CPU time.
 func Slow(t testing.TB) {
 	t.Helper()
-	isSelected := flag.Lookup("test.run").Value.String() != ""
-	if !isSelected && !Long() && os.Getenv("OKAPI_SLOW") != "1" {
+	isAsked := runPattern() != ""
+	flag.Visit(func(f *flag.Flag) { isAsked = isAsked || !strings.HasPrefix(f.Name, "test.") })
+	if !isAsked && !Long() && os.Getenv("OKAPI_SLOW") != "1" {
 		t.Skip("it is slow: select it with -run, or set OKAPI_SLOW=1")
 	}
 }
+
+func runPattern() string { return flag.Lookup("test.run").Value.String() }
 
 // OnlyLong skips a slow test that has no useful slice, unless tests run all their cases. Name the test in .ci/skips.
 func OnlyLong(t testing.TB) {
@@ -60,8 +65,11 @@ func Pick[T any](slice, whole T) T {
 }
 
 // OneOf returns all cases if tests run all their cases, and otherwise one of them. The name of the test and OKAPI_DRAW
-// select it, so that tests with the same cases cover them together.
+// select it, so that tests with the same cases cover them together. If -run names subtests, it selects among all cases.
 func OneOf[T any](t testing.TB, cases []T) []T {
+	if strings.Contains(runPattern(), "/") {
+		return cases
+	}
 	i := (uint64(crc32.ChecksumIEEE([]byte(t.Name()))) + Draw()) % uint64(len(cases))
 	return Pick(cases[i:i+1], cases)
 }

@@ -27,8 +27,9 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// TestOneOf checks that successive draws select each case, and that the whole has all of them.
+// TestOneOf checks that successive draws select each case, and that the whole and -run have all of them.
 func TestOneOf(t *testing.T) {
+	useFlags(t)
 	cases := []string{"a", "b", "c"}
 	var drawn []string
 	t.Setenv("OKAPI_LONG", "")
@@ -43,6 +44,11 @@ func TestOneOf(t *testing.T) {
 	if got := OneOf(t, cases); !slices.Equal(got, cases) {
 		t.Errorf("the whole has %q, want %q", got, cases)
 	}
+	t.Setenv("OKAPI_LONG", "")
+	useFlags(t, "-test.run=TestOneOf/b")
+	if got := OneOf(t, cases); !slices.Equal(got, cases) {
+		t.Errorf("-run selects among %q, want %q", got, cases)
+	}
 }
 
 // recorder is a test that notes a failure or a skip, and goes on.
@@ -54,30 +60,40 @@ type recorder struct {
 func (r *recorder) Errorf(string, ...any) { r.failed = true }
 func (r *recorder) Skip(...any)           { r.skipped = true }
 
+// useFlags replaces the flags of the test binary until the test ends.
+func useFlags(t *testing.T, args ...string) {
+	given := flag.CommandLine
+	t.Cleanup(func() { flag.CommandLine = given })
+	flag.CommandLine = flag.NewFlagSet("", flag.ContinueOnError)
+	for _, name := range []string{"test.run", "test.count", "sim.seeds"} {
+		flag.String(name, "", "")
+	}
+	if err := flag.CommandLine.Parse(args); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // TestSlow checks that only a plain "go test" skips a slow test, and that CI's variables do not.
 func TestSlow(t *testing.T) {
-	pattern := flag.Lookup("test.run").Value
-	defer func(given string) { _ = pattern.Set(given) }(pattern.String())
 	for _, c := range []struct {
 		variables []string
-		pattern   string
+		flag      string
 		skips     bool
 	}{
-		{nil, "", true},
-		{nil, "TestSlow", false},
-		{[]string{"OKAPI_LONG=1"}, "", false},
-		{Environment(false, 0), "", false},
+		{nil, "-test.count=1", true},
+		{nil, "-test.run=TestSlow", false},
+		{nil, "-sim.seeds=5", false},
+		{[]string{"OKAPI_LONG=1"}, "-test.count=1", false},
+		{Environment(false, 0), "-test.count=1", false},
 	} {
 		for _, variable := range append([]string{"OKAPI_LONG=", "OKAPI_SLOW="}, c.variables...) {
 			name, value, _ := strings.Cut(variable, "=")
 			t.Setenv(name, value)
 		}
-		if err := pattern.Set(c.pattern); err != nil {
-			t.Fatal(err)
-		}
+		useFlags(t, c.flag)
 		r := &recorder{TB: t}
 		if Slow(r); r.skipped != c.skips {
-			t.Errorf("%q, -run=%s: skipped is %v, want %v", c.variables, c.pattern, r.skipped, c.skips)
+			t.Errorf("%q, %s: skipped is %v, want %v", c.variables, c.flag, r.skipped, c.skips)
 		}
 	}
 }
