@@ -47,7 +47,7 @@ func followResumeCommand(errs io.Writer) *cobra.Command {
 		t.addFlags(cmd.Flags())
 		return cmd
 	}
-	cmd := resume("resume", "Clear the verdict about a source that was restored, or that was written to after a cutover", "")
+	cmd := resume("resume", "Clear the verdict about a source that was restored, differs from the copy, or was written to after a cutover", "")
 	cmd.AddCommand(resume("zookeeper", "Clear the verdict about the ZooKeeper", sourceZooKeeper),
 		resume("etcd", "Clear the verdict about the etcd, or end a rollback whose etcd is lost", sourceEtcd))
 	return cmd
@@ -119,7 +119,7 @@ func followingText(now *api.Following) string {
 	case now.BehindMS >= api.SourceSilenceMS:
 		return describeLag(server, now.BehindMS)
 	case now.Differs != "":
-		return fmt.Sprintf("follows %s, but some znodes differ since zxid %s", server, now.Differs)
+		return fmt.Sprintf("follows %s, but some znodes differ since zxid %s: see okapi follow finish --dry-run", server, now.Differs)
 	case now.Unlogged != "":
 		return fmt.Sprintf("follows %s, but may lack writes up to zxid %s: see okapi follow finish --dry-run", server, now.Unlogged)
 	case now.Missing > 0:

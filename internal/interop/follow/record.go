@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -41,6 +42,8 @@ type Record struct {
 	// SnapshotDiffers says that this snapshot did not match the ZooKeeper's digest. It holds until the state gets a
 	// digest to compare.
 	SnapshotDiffers bool `json:"snapshot_differs,omitempty"`
+	// Mismatch is set if the copy has differed from a snapshot of the ZooKeeper.
+	Mismatch Mismatch `json:"mismatch,omitzero"`
 	// LastChange is a recent change that okapi has copied from the logs of a ZooKeeper. The znodes alone do not tell
 	// when the last delete or setACL was.
 	LastChange TransactionID `json:"last_change,omitzero"`
@@ -90,12 +93,12 @@ type Record struct {
 	HadLeases bool `json:"had_leases,omitempty"`
 }
 
-// DiffersSince returns the zxid from which the copy of a ZooKeeper is known to have another digest, or 0.
+// DiffersSince returns the zxid from which the copy of a ZooKeeper is known to differ, or 0.
 func (r *Record) DiffersSince(now *state.Following) int64 {
 	if r.SnapshotDiffers && now.Phase == command.Following && now.DiffersSince == 0 {
 		return r.SnapshotZxid
 	}
-	return now.DiffersSince
+	return cmp.Or(now.DiffersSince, r.Mismatch.Zxid)
 }
 
 // TransactionID identifies a transaction of a ZooKeeper. A restored server can use a zxid again, but at another time.
@@ -115,7 +118,7 @@ type Unlogged struct {
 
 // AwaitsResume reports whether Resume would clear something that an operator has to decide.
 func (r *Record) AwaitsResume() bool {
-	return r.Rejected != "" || r.HadLeases || r.MayLackUpTo() != 0
+	return r.Rejected != "" || r.HadLeases || r.MayLackUpTo() != 0 || r.Mismatch.AwaitsResume()
 }
 
 // MayLackUpTo returns the zxid up to which a standalone ZooKeeper may have written elsewhere, or 0.
@@ -227,6 +230,7 @@ func (s *Records) flagsIn(v state.View) Flags {
 
 // Resume clears Record.Rejected and HadLeases, so that the leader compares the source with the copy again. It also
 // drops the flags of removed members: a read-only trial does not end by itself. It fails after ErrForeignChange.
+// It sets Mismatch.Recopy, unless another verdict has hidden the mismatch from the operator.
 func (s *Records) Resume(ctx context.Context) error {
 	return s.Update(ctx, func(v state.View, r *Record) error {
 		if r.ForeignChange {
@@ -237,6 +241,9 @@ func (s *Records) Resume(ctx context.Context) error {
 		}
 		if r.Rejected == "" { // The status shows only one of them.
 			r.Unlogged = Unlogged{}
+		}
+		if r.Rejected == "" || strings.HasPrefix(r.Rejected, ErrMismatch.Error()) {
+			r.Mismatch.Recopy = r.Mismatch.Zxid != 0
 		}
 		r.Rejected, r.Restored, r.Flags = "", r.Restored && r.Rejected == "", maps.Clone(r.Flags)
 		r.HadLeases, r.WentBackFrom = false, 0
@@ -265,7 +272,7 @@ func (s *Records) Publish(ctx context.Context) error {
 		r.Flags[s.self] = s.ownFlags(v, r)
 		r.HadLeases = r.HadLeases && slices.ContainsFunc(slices.Collect(maps.Values(r.Flags)), func(f Flags) bool { return len(f.Servers) > 0 })
 		r.Rejected, r.Ensemble = cmp.Or(r.Rejected, kept.Rejected), cmp.Or(r.Ensemble, kept.Ensemble)
-		r.Sender = cmp.Or(r.Sender, kept.Sender)
+		r.Sender, r.Mismatch = cmp.Or(r.Sender, kept.Sender), cmp.Or(r.Mismatch, kept.Mismatch)
 		r.ForeignChange = r.ForeignChange || kept.ForeignChange
 		r.Unlogged, r.WentBackFrom = cmp.Or(r.Unlogged, kept.Unlogged), max(r.WentBackFrom, kept.WentBackFrom)
 		if r.Moved.To == nil {
@@ -287,6 +294,7 @@ func (s *Records) Publish(ctx context.Context) error {
 // Reject stores a verdict. It tries until that has succeeded, because the source may hide the evidence later.
 func (s *Records) Reject(ctx context.Context, verdict error) {
 	store := func(r *Record) {
+		r.Mismatch.Recopy = false // The operator has decided without this verdict.
 		if !r.ForeignChange {
 			r.Rejected, r.ForeignChange = verdict.Error(), errors.Is(verdict, ErrForeignChange)
 		}

@@ -143,7 +143,7 @@ func (s *Spool) End(why error) {
 // Each calls fn with each event, until it returns an error or nothing more comes. It returns the reason.
 func (s *Spool) Each(ctx context.Context, fn func(ctx context.Context, e *SpoolEvent) error) error {
 	for {
-		e, err := s.next(ctx)
+		e, err := s.Next(ctx)
 		if err == nil {
 			err = fn(ctx, &e)
 		}
@@ -153,8 +153,8 @@ func (s *Spool) Each(ctx context.Context, fn func(ctx context.Context, e *SpoolE
 	}
 }
 
-// next waits for the next event. After the last one it returns the reason for the end.
-func (s *Spool) next(ctx context.Context) (SpoolEvent, error) {
+// Next waits for the next event. After the last one it returns the reason for the end.
+func (s *Spool) Next(ctx context.Context) (SpoolEvent, error) {
 	for {
 		if e, ready, err := s.take(); ready || err != nil {
 			return e, err

@@ -20,7 +20,7 @@ func TestSpool(t *testing.T) {
 		if err := s.Add(SpoolEvent{Type: 8, Position: i, Data: []byte("abc")}); err != nil {
 			t.Fatal(err)
 		}
-		if e, err := s.next(t.Context()); err != nil || e.Position != i || string(e.Data) != "abc" {
+		if e, err := s.Next(t.Context()); err != nil || e.Position != i || string(e.Data) != "abc" {
 			t.Fatalf("event %d: %+v, %v", i, e, err)
 		}
 	}
@@ -28,7 +28,7 @@ func TestSpool(t *testing.T) {
 		t.Errorf("more than the limit: %v", err)
 	}
 	s.End(io.EOF)
-	if _, err := s.next(t.Context()); !errors.Is(err, io.EOF) {
+	if _, err := s.Next(t.Context()); !errors.Is(err, io.EOF) {
 		t.Errorf("behind the last event: %v", err)
 	}
 }

@@ -15,6 +15,9 @@ import (
 // A snapshot is copied by its differences from the tree here. So a copy that is made again keeps its history, and
 // clients get events for what has changed.
 
+// anySeed is for the machine of a snapshot, which no client reaches.
+const anySeed = 0
+
 // copy brings the tree to the state of a complete snapshot.
 func (w *writer) copy(ctx context.Context, arrivedAt time.Time) error {
 	differs := w.copying.Differs()
@@ -29,7 +32,6 @@ func (w *writer) copy(ctx context.Context, arrivedAt time.Time) error {
 	if zxid < w.copied {
 		return errOtherHistory
 	}
-	const anySeed = 0 // The machine only lives until everything is copied.
 	machine, err := w.copying.Machine(anySeed)
 	if err != nil {
 		return err
@@ -47,6 +49,7 @@ func (w *writer) copy(ctx context.Context, arrivedAt time.Time) error {
 		func() error { return w.acceptEnsemble(ctx) },
 		func() error { return w.submit(ctx, &command.Follow{Phase: command.Copying, Servers: w.servers}) },
 		func() error { return w.proposer.Settle(ctx) },
+		func() error { return w.f.o.Records.Set(ctx, func(r *follow.Record) { r.Mismatch = follow.Mismatch{} }) },
 		c.run,
 		func() error { return w.proposer.Settle(ctx) },
 		func() error {
@@ -58,6 +61,9 @@ func (w *writer) copy(ctx context.Context, arrivedAt time.Time) error {
 	)
 	if err != nil {
 		return err
+	}
+	if v := w.f.verifier.Load(); v != nil && !differs {
+		v.prove(zxid)
 	}
 	w.f.setStatus(func(s *Status) { s.Sent, s.At = zxid, arrivedAt })
 	w.last, w.copied, w.hasCopied, w.f.copyAgain = zxid, zxid, true, false

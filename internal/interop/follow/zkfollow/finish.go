@@ -21,12 +21,16 @@ import (
 // connected until the leader closed the connection. The other servers have to stop first: then nothing more is
 // committed, and the leader has time to send the rest.
 func (f *Follower) finish(ctx context.Context, a *follow.ActiveAttempt) (paused time.Duration, err error) {
-	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
-	defer cancel()
-	now := f.o.following()
-	if err := f.checkCopy(now); err != nil {
+	if err := f.checkCopy(f.o.following()); err != nil {
 		return 0, err
 	}
+	unverified := f.verify(ctx) // It can take long, so the checks are repeated.
+	now := f.o.following()
+	if err := cmp.Or(f.o.Records.Rejection(), f.checkCopy(now)); err != nil {
+		return 0, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
+	defer cancel()
 	if err := f.o.Records.Update(ctx, resetAdmission); err != nil {
 		return 0, err
 	}
@@ -35,6 +39,8 @@ func (f *Follower) finish(ctx context.Context, a *follow.ActiveAttempt) (paused 
 		return f.replaceStopped(ctx, a)
 	case !errors.Is(err, errStillRuns):
 		return 0, err
+	case unverified != nil && !ReadsFiles(f.o.servers(now)):
+		return 0, fmt.Errorf("%w, and %w. Try again", err, unverified)
 	default:
 		paused, inUse := f.replaceRunning(ctx, a)
 		if inUse != nil {
@@ -44,7 +50,7 @@ func (f *Follower) finish(ctx context.Context, a *follow.ActiveAttempt) (paused 
 	}
 }
 
-// finishTimeout limits the steps of finish.
+// finishTimeout limits the steps of finish after the comparison.
 const finishTimeout = 30 * time.Second
 
 // checkCopy returns an error unless there is a complete copy on which clients could go on.
@@ -57,10 +63,11 @@ func (f *Follower) checkCopy(now *state.Following) error {
 	case command.GivenBack:
 		return errors.New("the ZooKeeper gets the last changes: try again in a few seconds")
 	}
-	if record := f.o.Records.Load(); record.MayLackUpTo() != 0 && !ReadsFiles(f.o.servers(now)) { // It has become an ensemble.
+	record := f.o.Records.Load()
+	if record.MayLackUpTo() != 0 && !ReadsFiles(f.o.servers(now)) { // It has become an ensemble.
 		return errWroteElsewhere
 	}
-	return f.checkRoom()
+	return cmp.Or(record.Mismatch.Err(), f.checkRoom())
 }
 
 // unseenProposals is how many proposals a leader without a quorum may log after its last ping, and still be admitted.

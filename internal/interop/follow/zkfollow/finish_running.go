@@ -64,7 +64,7 @@ func (f *Follower) replaceRunning(ctx context.Context, a *follow.ActiveAttempt) 
 		func() error { return f.awaitQuiet(ctx) },
 		func() error { return f.awaitHeld(ctx) }, // Sessions may have begun meanwhile.
 		func() error { return f.checkUnused(ctx) },
-		func() error { return f.takeOver(ctx, a) },
+		func() error { return follow.InTurn(f.checkVerified, func() error { return f.takeOver(ctx, a) }) }, // okapi may have reconnected.
 	)
 	if err != nil {
 		return 0, err

@@ -124,6 +124,8 @@ type Follower struct {
 	epoch atomic.Int64
 	// proposed is reader.pinged of the last stream that has ended.
 	proposed atomic.Int64
+	// verifier is that of the last connection; nil for the files of a single server.
+	verifier atomic.Pointer[verifier]
 	// reused are addresses of that ZooKeeper where something else answers now, such as okapi.
 	reused []string
 
@@ -233,7 +235,7 @@ func (f *Follower) Run(ctx context.Context) error {
 
 // isVerdict reports whether an error rejects the ZooKeeper.
 func isVerdict(err error) bool {
-	return errors.Is(err, errOtherHistory) || errors.Is(err, follow.ErrForeignChange)
+	return errors.Is(err, errOtherHistory) || errors.Is(err, follow.ErrForeignChange) || errors.Is(err, follow.ErrMismatch)
 }
 
 // pauseAfter returns the time until the next connection.
@@ -272,6 +274,7 @@ func (f *Follower) report(err error) {
 func (f *Follower) runConnection(ctx context.Context) error {
 	if !f.o.Member.Leads() {
 		f.setEnd(false) // Another member may get more.
+		f.verifier.Store(nil)
 		f.setStatus(func(s *Status) { *s, f.reported = Status{}, serverReport{} })
 		return nil
 	}
@@ -348,6 +351,7 @@ func (f *Follower) followFrom(ctx context.Context, servers []string, w *writer) 
 		return err
 	}
 	f.setEnd(false)
+	f.verifier.Store(nil)
 	defer source.Close()
 	if w.waiting, err = follow.NewSpool(f.o.Folder, follow.SpoolBytes, f.o.Free); err != nil {
 		return err

@@ -3,9 +3,11 @@ package zkfollow
 import (
 	"cmp"
 	"context"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -16,6 +18,9 @@ import (
 // namedClientsMax is how many clients of each server a rehearsal names.
 const namedClientsMax = 5
 
+// verifyWaitMax is how long a rehearsal waits for a comparison, which then goes on without it.
+const verifyWaitMax = 20 * time.Second
+
 // What the four-letter words conf, mntr and cons tell. A ZooKeeper answers them only if its whitelist has them.
 var (
 	securePort    = regexp.MustCompile(`(?m)^secureClientPort=[1-9]`)
@@ -23,11 +28,17 @@ var (
 	clientSession = regexp.MustCompile(`/([\da-f.:\[\]]+)\[\d+\]\(.*?sid=(0x[\da-f]+)`)
 )
 
-// Rehearse makes the checks of a cutover that change nothing. The error says why a cutover would be refused.
+// Rehearse makes the checks of a cutover that change no data. The error says why a cutover would be refused.
 func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error) {
 	now := f.o.following()
 	if err := cmp.Or(f.o.Records.Rejection(), f.checkCopy(now)); err != nil {
 		return r, err
+	}
+	soon, cancel := context.WithTimeout(ctx, verifyWaitMax)
+	defer cancel()
+	unverified := f.verify(soon)
+	if errors.Is(unverified, follow.ErrMismatch) {
+		return r, unverified
 	}
 	r = f.rehearse(ctx, f.o.listed())
 	counts := f.Status().Server != "" && !ReadsFiles(now.Servers) && !now.TakesOver
@@ -47,6 +58,7 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 		r.Warn(last.silences > 0, "The ZooKeeper does not answer srvr, so okapi cannot check that it still writes to %s.", where.DataDir)
 	} else {
 		r.Warn(f.hasMissedEnd(ctx, now), "A cutover is refused, because %v.", errMissedEnd)
+		r.Warn(unverified != nil, "The copy is not verified, because %v. Repeat okapi follow finish --dry-run while the ZooKeeper runs.", unverified)
 	}
 	record := f.o.Records.Load()
 	since := record.DiffersSince(now)

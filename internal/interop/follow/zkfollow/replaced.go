@@ -193,7 +193,7 @@ func (f *Follower) awaitWrite(ctx context.Context, servers []string, ownEpoch in
 // writeInTransaction leaves out what a ZooKeeper does by itself: it ends sessions, and deletes containers.
 func writeInTransaction(transaction []byte) (path string, err error) {
 	c, err := zkfile.DecodeTransaction(transaction)
-	if err != nil || c.Session == 0 || len(c.Changes) == 0 || c.Changes[0].Path == "/zookeeper/config" {
+	if err != nil || c.Session == 0 || len(c.Changes) == 0 || c.Changes[0].Path == configPath {
 		return "", err
 	}
 	return c.Changes[0].Path, nil
@@ -211,6 +211,9 @@ func writeInSnapshot(source eventSource, zxid, since int64) (path string, err er
 	}
 	return cmp.Or(slices.DeleteFunc(stream.WrittenAfter(since), isSystem)...), nil
 }
+
+// configPath is the znode that lists the servers.
+const configPath = "/zookeeper/config"
 
 // isSystem reports whether a znode is /zookeeper or below it.
 func isSystem(path string) bool { return strings.HasPrefix(path+"/", "/zookeeper/") }

@@ -12,15 +12,20 @@ import (
 // data, and copying it would delete the last copy of later writes. No znode may be older than it is here. If the copy
 // is exact, it must also have each create and setData up to its zxid.
 func (c *copier) checkSnapshot() (err error) {
+	mismatch := c.w.f.o.Records.Load().Mismatch
 	c.w.f.o.Member.Read(func(v state.View) {
 		if err = follow.CheckTerm(c.ctx, v); err != nil { // The next leader may have copied beyond this snapshot.
+			return
+		}
+		if mismatch.AwaitsResume() {
+			err = mismatch.Err()
 			return
 		}
 		now, same := v.Following(), true
 		if !now.IsCopy() {
 			return
 		}
-		isExact := !isMixed(v) && now.DiffersSince == 0 && !c.w.f.copyAgain
+		isExact := !isMixed(v) && now.DiffersSince == 0 && !c.w.f.copyAgain && !mismatch.Recopy
 		c.from.Znodes(func(path string, z *state.Znode) {
 			if isSystem(path) {
 				return

@@ -40,7 +40,7 @@ type writer struct {
 	ensemble *string
 }
 
-// runUntilEnd runs the reader and the writer until the connection ends, and returns why.
+// runUntilEnd runs the reader, the writer and the verifier until the connection ends, and returns why.
 func (w *writer) runUntilEnd(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	var reading sync.WaitGroup
@@ -51,6 +51,11 @@ func (w *writer) runUntilEnd(ctx context.Context) error {
 		isWhole.Store(w.reader.isWhole(err, len(voters(w.f.o.listed())) == 1))
 		w.waiting.End(err)
 	})
+	if leader, is := w.reader.source.(*quorum.Observer); is {
+		v := newVerifier(w.f, w.server, leader.Epoch)
+		w.f.verifier.Store(v)
+		reading.Go(func() { v.run(ctx) })
+	}
 	defer w.reader.dropSnapshot()
 	defer reading.Wait()
 	defer w.reader.source.Close()
@@ -172,9 +177,13 @@ func (w *writer) acceptEnsemble(ctx context.Context) error {
 }
 
 // compare returns errDiffers if the copy is wrong. Then it is made again. It does so at most once in copyAgainInterval.
+// After a mismatch, the operator decides that.
 func (w *writer) compare() error {
-	now := w.f.o.following()
-	if now.DiffersSince == 0 || time.Since(w.f.copiedAgain) < copyAgainInterval {
+	now, mismatch := w.f.o.following(), w.f.o.Records.Load().Mismatch
+	if mismatch.Recopy {
+		return errNeedsSnapshot
+	}
+	if now.DiffersSince == 0 || mismatch.AwaitsResume() || time.Since(w.f.copiedAgain) < copyAgainInterval {
 		return nil
 	}
 	return fmt.Errorf("%w since zxid %#x: okapi copies them again", errDiffers, now.DiffersSince)
@@ -203,7 +212,7 @@ func (w *writer) replay(ctx context.Context, transaction []byte) error {
 	if w.mayHideGap(c) { // A sign of a restore comes first: a snapshot would replace the copy.
 		return errLogGap
 	}
-	if len(c.Changes) == 1 && c.Changes[0].Kind == command.ChangeData && c.Changes[0].Path == "/zookeeper/config" {
+	if len(c.Changes) == 1 && c.Changes[0].Kind == command.ChangeData && c.Changes[0].Path == configPath {
 		w.ensemble = new(string(c.Changes[0].Data))
 		if err := w.acceptEnsemble(ctx); err != nil {
 			return err

@@ -1,0 +1,71 @@
+package zkfollow
+
+import (
+	"fmt"
+	"hash/maphash"
+	"slices"
+	"strings"
+
+	"github.com/okapi-kv/okapi/internal/core/state"
+)
+
+// fingerprint has a hash for each znode of a view, by its path, and for each session. Unlike a view, it stays valid
+// while a snapshot catches up with it.
+type fingerprint map[string]uint64
+
+// fingerprintOf leaves out what can differ among healthy servers:
+//   - /zookeeper/config, which lists okapi's members here
+//   - the usage of quotas, which each server counts itself
+//   - Pzxid, which ZooKeeper 3.4 can forget in a restart
+//   - session timeouts, which change without a transaction
+func fingerprintOf(v state.View, seed maphash.Seed) fingerprint {
+	all := fingerprint{}
+	for _, s := range v.Sessions() { // Sessions have no versions, and Znodes lets the applier run.
+		all[fmt.Sprintf("session %#x", uint64(s.ID))] = 0
+	}
+	var h maphash.Hash
+	v.Znodes(func(path string, z *state.Znode) {
+		if path == configPath {
+			return
+		}
+		h.SetSeed(seed)
+		stat := z.Copied()
+		stat.Pzxid = 0
+		maphash.WriteComparable(&h, stat)
+		maphash.WriteComparable(&h, z.OwnerMark())
+		for _, entry := range z.ACL {
+			maphash.WriteComparable(&h, entry)
+		}
+		if !isSystem(path) || !strings.HasSuffix(path, "/zookeeper_stats") {
+			_, _ = h.Write(z.Data) // It never fails.
+		}
+		all[strings.Clone(path)] = h.Sum64()
+	})
+	return all
+}
+
+// These limit the description of differences, which goes into the Raft log.
+const namedDifferencesMax, nameRunesMax = 3, 200
+
+// diff describes how the copy differs from the ZooKeeper. It returns "" if they are equal.
+func (here fingerprint) diff(there fingerprint) string {
+	var found []string
+	note := func(name, how string) { found = append(found, fmt.Sprintf("%.*s %s", nameRunesMax, name, how)) }
+	for name, hash := range there { // in any order: sorted below
+		if own, has := here[name]; !has {
+			note(name, "is missing in okapi")
+		} else if own != hash {
+			note(name, "has another value, ACL or stat")
+		}
+	}
+	for name := range here { // in any order: sorted below
+		if _, has := there[name]; !has {
+			note(name, "is only in okapi")
+		}
+	}
+	slices.Sort(found)
+	if more := len(found) - namedDifferencesMax; more > 0 {
+		found = append(found[:namedDifferencesMax], fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(found, "; ")
+}

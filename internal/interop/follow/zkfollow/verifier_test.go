@@ -1,0 +1,207 @@
+package zkfollow
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/testkit/effort"
+	"github.com/okapi-kv/okapi/internal/testkit/followtest"
+	"github.com/okapi-kv/okapi/internal/zk/quorum"
+)
+
+// verifyWith verifies the copy while play answers the connection of the comparison.
+func (s *source) verifyWith(ctx context.Context, f *Follower, play func(second *sourceConn)) error {
+	result := make(chan error)
+	go func() { result <- f.verify(ctx) }()
+	play(s.accept(0))
+	return <-result
+}
+
+// sendPaths returns a play for verifyWith: a complete snapshot at copyEnd.
+func sendPaths(paths ...string) func(*sourceConn) {
+	return func(l *sourceConn) {
+		l.snapshot(copyEnd, paths...)
+		l.join(copyEnd)
+		synctest.Wait()
+	}
+}
+
+func wantError(t *testing.T, what string, got, want error) {
+	t.Helper()
+	if !errors.Is(got, want) {
+		t.Errorf("%s: got %v, want %v", what, got, want)
+	}
+}
+
+// A comparison finds a mismatch if and only if the trees differ. The ZooKeeper has replaced some transactions of the
+// copy by others. Clients write meanwhile, and either connection can be ahead.
+func TestRandomComparisons(t *testing.T) {
+	const first, copied, writes = 1<<32 + 1, 1<<32 + 12, 6
+	for seed := range effort.Seeds(40, 5000) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		here, forked := tree{"": {}, "/busy": {}}, copied-random.Int64N(3)
+		for zxid := int64(first); zxid <= forked; zxid++ {
+			here.writeRandom(random, txnHeader{zxid, 1000})
+		}
+		there := maps.Clone(here)
+		for zxid := forked + 1; zxid <= copied; zxid++ {
+			here.writeRandom(random, txnHeader{zxid, 1000})
+			there.writeRandom(random, txnHeader{zxid, 1000})
+		}
+		var want error
+		if !maps.EqualFunc(here, there, func(a, b numbers) bool { a.pzxid = b.pzxid; return a == b }) {
+			want = follow.ErrMismatch
+		}
+		write := func(l *sourceConn, from, to int64) {
+			for n := from + 1; n <= to; n++ {
+				p := quorum.Packet{Type: quorum.TypeInform, Data: updated(copied+n, "/busy", int32(n))}
+				_, _ = l.Write(p.Append(nil)) // The comparison may have ended.
+				synctest.Wait()
+			}
+		}
+		applied, informed, fuzzy := random.Int64N(writes), random.Int64N(writes), random.Int64N(writes)
+		if fuzzy > 0 {
+			there["/busy"] = numbers{mzxid: copied + fuzzy, version: int32(fuzzy)}
+		}
+		following(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
+			l := s.accept(0)
+			l.sendTree(copied, here)
+			_ = l.Close()
+			l = s.accept(copied)
+			l.join(copied)
+			write(l, 0, applied)
+			got := s.verifyWith(t.Context(), f, func(second *sourceConn) {
+				second.snapshotWith(copied, there, there.paths()...)
+				write(second, 0, informed)
+				second.join(copied + fuzzy)
+				write(second, informed, writes)
+				write(l, applied, writes)
+			})
+			if !errors.Is(got, want) {
+				t.Errorf("seed %d: got %v, want %v\ncopy:   %+v\nsource: %+v", seed, got, want, here, there)
+			}
+		})
+	}
+}
+
+// A proof costs at most one snapshot, and ends with its connection.
+func TestProofLastsOneConnection(t *testing.T) {
+	following(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
+		l := s.accept(0)
+		sendPaths("/a")(l)
+		wantError(t, "after the first copy", f.verify(t.Context()), nil)
+		_ = l.Close()
+		l = s.accept(copyEnd)
+		l.join(copyEnd)
+		wantError(t, "after a catch-up", f.checkVerified(), errUnverified)
+
+		impatient, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		wantError(t, "a canceled request", s.verifyWith(impatient, f, func(second *sourceConn) {
+			cancel()
+			synctest.Wait()
+			sendPaths("/a")(second)
+		}), errUnverified)
+		wantError(t, "the next request", f.verify(t.Context()), nil)
+		if len(s.conns) > 0 {
+			t.Error("okapi has asked for another snapshot")
+		}
+
+		l.inform(withDigest(refusedCreate(copyEnd+1), f.o.following().Checksum()))
+		l.inform(withDigest(created(copyEnd+2, "/b"), 42))
+		synctest.Wait()
+		wantError(t, "after a digest that differs", f.checkVerified(), errUnverified)
+	})
+}
+
+func TestFailedComparisonProvesNothing(t *testing.T) {
+	following(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
+		s.reconnect(copyEnd).join(copyEnd)
+		wantError(t, "a lost snapshot", s.verifyWith(t.Context(), f, func(second *sourceConn) { _ = second.Close() }), errUnverified)
+		wantError(t, "a request in the pause", f.verify(t.Context()), errUnverified)
+		if len(s.conns) > 0 {
+			t.Error("okapi has asked for another snapshot at once")
+		}
+		if err := f.Cutover.Do(t.Context(), follow.Finish, nil); err == nil || !strings.Contains(err.Error(), errUnverified.Error()) {
+			t.Errorf("the cutover: %v", err)
+		}
+		<-s.conns // its probe
+		time.Sleep(follow.RetryInterval)
+		wantError(t, "after the pause", s.verifyWith(t.Context(), f, sendPaths("/a")), nil)
+	})
+}
+
+// After a mismatch, no snapshot overwrites the copy until the operator allows it.
+func TestMismatchKeepsCopy(t *testing.T) {
+	following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
+		l := s.reconnect(copyEnd)
+		l.join(copyEnd)
+		mismatch := s.verifyWith(t.Context(), f, sendPaths())
+		wantError(t, "the comparison", mismatch, follow.ErrMismatch)
+		wantVerdict(t, f, nil)
+		_ = l.Close()
+		sendPaths()(s.accept(copyEnd))
+		a.Want(t, "after a snapshot", unchanged)
+		wantVerdict(t, f, mismatch)
+
+		wantError(t, "resume", f.Resume(t.Context()), nil)
+		l = s.accept(copyEnd)
+		l.send(quorum.TypeTruncate, copyEnd-1, nil)
+		l.join(3 << 32)
+		wantVerdict(t, f, errOtherHistory)
+		wantError(t, "resume", f.Resume(t.Context()), nil)
+		sendPaths()(s.accept(copyEnd))
+		a.Want(t, "after a resume for another verdict", unchanged)
+
+		wantError(t, "resume", f.Resume(t.Context()), nil)
+		s.accept(copyEnd).join(copyEnd)
+		sendPaths("/a", "/missed")(s.accept(0))
+		a.Want(t, "after a resume for the mismatch", "/a=old /missed=old at 0x200000005")
+		wantError(t, "after the new copy", f.checkVerified(), nil)
+	})
+}
+
+func TestComparedFields(t *testing.T) {
+	open := []command.ACL{{Perms: command.PermAll, Scheme: "world", ID: "anyone"}}
+	const stats, other = "/zookeeper/quota/zookeeper_stats", "/a has another value, ACL or stat"
+	for name, c := range map[string]struct {
+		change func(*command.Change)
+		want   string
+	}{
+		"value":       {func(c *command.Change) { c.Data = nil }, other},
+		"ACL":         {func(c *command.Change) { c.ACL = []command.ACL{{Perms: command.PermAll, Scheme: "sasl", ID: "app"}} }, other},
+		"container":   {func(c *command.Change) { c.Owner = -1 << 63 }, other},
+		"counter":     {func(c *command.Change) { c.Copied.Creates++ }, other},
+		"quota":       {func(c *command.Change) { c.Path = "/zookeeper/quota/a" }, "/zookeeper/quota/a is only in okapi"},
+		"session":     {func(c *command.Change) { c.Kind, c.Owner = command.ChangeOpen, 7 }, "session 0x7 is only in okapi"},
+		"pzxid":       {func(c *command.Change) { c.Copied.Pzxid++ }, ""},
+		"quota usage": {func(c *command.Change) { c.Path, c.Data = stats, nil }, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
+				l := s.accept(0)
+				sendPaths("/a", stats)(l)
+				_ = l.Close()
+				s.accept(copyEnd).join(copyEnd)
+				one := command.Change{Kind: command.ChangeCopy, Path: "/a", Data: []byte("old"), ACL: open, Copied: &command.CopiedNumbers{}}
+				c.change(&one)
+				a.Must(&command.Replay{Term: 1, Zxid: copyEnd + 1, Changes: []command.Change{one}})
+				err := s.verifyWith(t.Context(), f, func(second *sourceConn) {
+					second.snapshot(copyEnd+1, "/a", stats)
+					second.join(copyEnd + 1)
+				})
+				if got := f.o.Records.Load().Mismatch.Differences; got != c.want || (err == nil) != (got == "") {
+					t.Errorf("got %q and the error %v, want %q", got, err, c.want)
+				}
+			})
+		})
+	}
+}
