@@ -62,8 +62,8 @@ func (w *writer) copy(ctx context.Context, arrivedAt time.Time) error {
 	if err != nil {
 		return err
 	}
-	if v := w.f.verifier.Load(); v != nil && !differs {
-		v.prove(zxid)
+	if w.verifier != nil && !differs {
+		w.verifier.prove(zxid)
 	}
 	w.f.setStatus(func(s *Status) { s.Sent, s.At = zxid, arrivedAt })
 	w.last, w.copied, w.hasCopied, w.f.copyAgain = zxid, zxid, true, false

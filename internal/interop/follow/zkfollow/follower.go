@@ -124,7 +124,7 @@ type Follower struct {
 	epoch atomic.Int64
 	// proposed is reader.pinged of the last stream that has ended.
 	proposed atomic.Int64
-	// verifier is that of the last connection; nil for the files of a single server.
+	// verifier is that of the last writer, or nil.
 	verifier atomic.Pointer[verifier]
 	// reused are addresses of that ZooKeeper where something else answers now, such as okapi.
 	reused []string
@@ -351,8 +351,12 @@ func (f *Follower) followFrom(ctx context.Context, servers []string, w *writer) 
 		return err
 	}
 	f.setEnd(false)
-	f.verifier.Store(nil)
 	defer source.Close()
+	if leader, is := source.(*quorum.Observer); is {
+		w.verifier = newVerifier(f, server, leader.Epoch)
+		defer close(w.verifier.ended)
+	}
+	f.verifier.Store(w.verifier)
 	if w.waiting, err = follow.NewSpool(f.o.Folder, follow.SpoolBytes, f.o.Free); err != nil {
 		return err
 	}

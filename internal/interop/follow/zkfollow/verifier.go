@@ -35,7 +35,8 @@ type verifier struct {
 	provenAt atomic.Int64
 	// requests has no buffer: callers block while a comparison runs. Each one sends the channel for its result.
 	requests chan chan<- error
-	ended    chan struct{}
+	// ended is closed with the connection.
+	ended chan struct{}
 }
 
 var errUnverified = errors.New("okapi has not compared all znodes since it last connected to the ZooKeeper")
@@ -46,7 +47,6 @@ func newVerifier(f *Follower, server string, epoch int64) *verifier {
 
 // run answers requests until the connection ends. After a failure, it spares the ZooKeeper for a while.
 func (v *verifier) run(ctx context.Context) {
-	defer close(v.ended)
 	var pause follow.SnapshotPause
 	var failure error
 	for {

@@ -24,6 +24,8 @@ type writer struct {
 	server  string // of this connection
 	waiting *follow.Spool
 	reader  *reader
+	// verifier is nil for the files of a single server.
+	verifier *verifier
 	// term is that of this member as the leader.
 	term uint64
 	// last is the zxid of the last transaction that was proposed here, or that the state had before. copied is that of
@@ -51,10 +53,8 @@ func (w *writer) runUntilEnd(ctx context.Context) error {
 		isWhole.Store(w.reader.isWhole(err, len(voters(w.f.o.listed())) == 1))
 		w.waiting.End(err)
 	})
-	if leader, is := w.reader.source.(*quorum.Observer); is {
-		v := newVerifier(w.f, w.server, leader.Epoch)
-		w.f.verifier.Store(v)
-		reading.Go(func() { v.run(ctx) })
+	if w.verifier != nil {
+		reading.Go(func() { w.verifier.run(ctx) })
 	}
 	defer w.reader.dropSnapshot()
 	defer reading.Wait()
