@@ -81,7 +81,7 @@ func (t *tree) create(name string, n *node, creates int32) {
 		return
 	}
 	if have := t.nodes[name]; have != nil {
-		have.acl = n.acl // It can be missing in the snapshot. If a later one replaced it, that follows in the log.
+		have.createAgain(n)
 	} else {
 		t.put(name, n)
 	}
@@ -91,6 +91,19 @@ func (t *tree) create(name string, n *node, creates int32) {
 	// The parent in the snapshot may be newer than this transaction.
 	if creates > parent.stat.creates {
 		parent.stat.creates, parent.stat.pzxid = creates, n.stat.czxid
+	}
+}
+
+// createAgain replays a create on a node of the snapshot. It undoes what the replay has written there for an earlier
+// node of that name. ZooKeeper before 3.6 does not log the deletion of an ephemeral node at the end of its session.
+func (n *node) createAgain(created *node) {
+	n.acl = created.acl // It can be missing in the snapshot. If a later one replaced it, that follows in the log.
+	if n.stat.czxid != created.stat.czxid {
+		return
+	}
+	n.stat.aversion = 0
+	if n.stat.mzxid < n.stat.czxid {
+		n.data, n.stat.version, n.stat.mzxid, n.stat.mtime = created.data, 0, created.stat.mzxid, created.stat.mtime
 	}
 }
 
