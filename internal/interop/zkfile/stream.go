@@ -14,7 +14,7 @@ import (
 // transactions of that time have been added.
 type Stream struct{ p replayer }
 
-// NewStream begins with a snapshot, which has no header and no checksum. It certainly has all transactions up to zxid.
+// NewStream begins with a snapshot, which has no header and no checksum. The server has reported zxid with it.
 // An empty one stands for the tree of a new server.
 func NewStream(snapshot []byte, zxid int64) (*Stream, error) {
 	if len(snapshot) == 0 && zxid == 0 {
@@ -35,7 +35,16 @@ func (s *Stream) Add(transaction []byte) (*command.Replay, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &x.Replay, s.p.apply(x)
+	return &x.Replay, s.add(x)
+}
+
+// add also replays a multi with the snapshot's own zxid. ZooKeeper 3.4 reports that zxid as soon as it has
+// applied the first operation (ZOOKEEPER-3127), so the snapshot can lack the others.
+func (s *Stream) add(x *txn) error {
+	if s.p.count == 0 && x.Zxid == s.p.at && len(x.Changes) > 1 {
+		s.p.tree.replay(x)
+	}
+	return s.p.apply(x)
 }
 
 // Zxid returns the zxid of the last transaction.

@@ -32,6 +32,28 @@ func TestRandomFuzzySnapshots(t *testing.T) {
 	}
 }
 
+// The snapshot has the zxid of a multi, and may lack all but its first operation.
+func TestSnapshotWithinMulti(t *testing.T) {
+	multi := txn{Replay: command.Replay{Zxid: 7}, numbers: []int32{1, 1, 2, 0}}
+	multi.Changes = []command.Change{
+		{Kind: command.ChangeCreate, Path: "/a"}, {Kind: command.ChangeData, Path: "/a"},
+		{Kind: command.ChangeCreate, Path: "/b"}, {Kind: command.ChangeDelete, Path: "/a"},
+	}
+	s := busyServer{tree: newTree(), logsOwned: true}
+	s.tree.replay(&multi)
+	for last := range multi.Changes {
+		part, stream := multi, Stream{replayer{tree: newTree(), at: multi.Zxid}}
+		part.Changes = part.Changes[:last+1]
+		stream.p.tree.replay(&part)
+		if err := stream.add(&multi); err != nil {
+			t.Fatal(err)
+		}
+		if diff := cmp.Diff(s.describe(s.tree), s.describe(stream.p.tree)); diff != "" {
+			t.Errorf("after %d operations (-server +replayed):\n%s", last+1, diff)
+		}
+	}
+}
+
 // busyServer is a ZooKeeper with one client at a time.
 type busyServer struct {
 	tree          *tree
