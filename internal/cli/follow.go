@@ -26,6 +26,7 @@ A ZooKeeper:
      shows the progress of the copy.
 4. okapi follow finish zookeeper
      cuts over, when its clients have moved to okapi or you have stopped it.
+     First verify the copy with --dry-run, while the ZooKeeper runs.
 
 To be able to roll back to the ZooKeeper, let its old servers follow okapi:
 

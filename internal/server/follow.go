@@ -134,6 +134,7 @@ func (a followerAdmin) Describe() api.Following {
 	if !status.At.IsZero() {
 		out.BehindMS = time.Since(status.At).Milliseconds()
 	}
+	out.Unverified = out.Phase == "following" && a.m.follower.IsUnverified()
 	out.Observers, out.Refused = a.m.observers(), a.m.refusedObservers()
 	out.Problem = strings.ReplaceAll(out.Problem, "\n", "; ")
 	if out.Phase == "following" && !out.ReadOnly && !a.m.forwarder.Available() {

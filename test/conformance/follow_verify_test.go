@@ -61,7 +61,7 @@ func TestFollowFinishFindsMissedQuota(t *testing.T) {
 }
 
 // A restored ZooKeeper without digests has used the copy's zxids again, so the catch-up shows nothing. Each side has a
-// write that the other lacks. Neither a cutover nor a resume may lose one.
+// write that the other lacks. Neither a cutover nor a resume may lose one, and the documented steps keep both.
 func TestFollowFinishFindsHiddenRestore(t *testing.T) {
 	t.Parallel()
 	ensemble := startEnsemble(t, 1, "-Dzookeeper.digest.enabled=false")
@@ -82,14 +82,22 @@ func TestFollowFinishFindsHiddenRestore(t *testing.T) {
 	create("/orders/other")
 	create("/later")
 	o.Start()
-	o.await("equal at", "follow status")
+	o.await("not verified", "follow status")
 
 	const differences = "/orders/other is missing in okapi; /orders/precious is only in okapi"
 	o.want(differences, "follow finish --dry-run")
-	o.awaitSuccess("snapshot save " + t.TempDir() + "/copy.backup")
+	saved := t.TempDir() + "/copy.backup"
+	o.awaitSuccess("snapshot save " + saved)
 	o.awaitSuccess("follow resume")
 	o.await("restored from a backup", "follow status")
 	o.want("precious", "ls /orders")
+
+	o.Terminate()
+	o = startTrial(t, 1, "--follow-zookeeper", server.Peer)
+	o.want("D\t/orders/precious", "diff -r / --names --from "+saved)
+	o.want("1 created", "restore /orders/precious --yes --from "+saved)
+	o.await("belong to this cluster now", "follow finish")
+	o.want("other\nprecious", "ls /orders")
 }
 
 // Each new leader of okapi compares its copy while clients write. None finds a mismatch.

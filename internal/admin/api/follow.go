@@ -17,6 +17,8 @@ type Following struct {
 	// Differs is the zxid of the first transaction after which the znodes were not those of the ZooKeeper. It is empty
 	// while they are equal.
 	Differs string `json:"differs,omitempty"`
+	// Unverified says that the leader has caught up with an ensemble, and has not compared a snapshot since.
+	Unverified bool `json:"unverified,omitempty"`
 	// Unlogged is the zxid up to which a standalone server may have written to other files. It prevents a cutover.
 	Unlogged string `json:"unlogged,omitempty"`
 

@@ -26,7 +26,7 @@ func checkFollowing(r *Report) (found []Finding) {
 		if now.Differs != "" {
 			found = append(found, newFinding(api.Warning, "OkapiFollowDiffers",
 				"Some znodes are not as they are in the ZooKeeper that okapi follows, since zxid "+now.Differs+".",
-				"Do not take over before okapi follow status says equal.", "okapi follow status"))
+				"Do not cut over yet. Run okapi follow finish zookeeper --dry-run for details.", "okapi follow finish zookeeper --dry-run"))
 		}
 	}
 	// The members would only repeat a problem that the leader has with the same source.

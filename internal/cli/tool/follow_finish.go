@@ -77,7 +77,7 @@ func (t *memberTool) rehearse(ctx context.Context, source string) error {
 func (t *memberTool) risks(ctx context.Context, source string) (api.Following, error) {
 	now, err := t.following(ctx, http.MethodPost, api.FollowChange{Action: "rehearse", Source: source})
 	if client.CodeOf(err) == api.CodeUnknownOutcome {
-		err = fmt.Errorf("%w for the leader, and nothing was changed: try again", client.ErrNoAnswer)
+		err = fmt.Errorf("%w for the leader, and nothing was changed: try again, or raise --timeout", client.ErrNoAnswer)
 	}
 	return now, err
 }

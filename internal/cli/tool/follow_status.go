@@ -48,6 +48,13 @@ func followResumeCommand(errs io.Writer) *cobra.Command {
 		return cmd
 	}
 	cmd := resume("resume", "Clear the verdict about a source that was restored, differs from the copy, or was written to after a cutover", "")
+	cmd.Long = `resume clears a problem that okapi has stored about its source. First read it in
+okapi follow status, because resume can give up writes:
+
+  - If the source was restored, okapi checks it again, and follows if it can.
+  - If the copy differs from a ZooKeeper, okapi overwrites the copy. If it finds
+    signs of a restore, it keeps the copy, and stops following and forwarding.
+  - If clients wrote at the source after a cutover, okapi gives up these writes.`
 	cmd.AddCommand(resume("zookeeper", "Clear the verdict about the ZooKeeper", sourceZooKeeper),
 		resume("etcd", "Clear the verdict about the etcd, or end a rollback whose etcd is lost", sourceEtcd))
 	return cmd
@@ -119,15 +126,18 @@ func followingText(now *api.Following) string {
 	case now.BehindMS >= api.SourceSilenceMS:
 		return describeLag(server, now.BehindMS)
 	case now.Differs != "":
-		return fmt.Sprintf("follows %s, but some znodes differ since zxid %s: see okapi follow finish --dry-run", server, now.Differs)
+		return fmt.Sprintf("follows %s, but some znodes differ since zxid %s: see okapi follow finish zookeeper --dry-run", server, now.Differs)
 	case now.Unlogged != "":
-		return fmt.Sprintf("follows %s, but may lack writes up to zxid %s: see okapi follow finish --dry-run", server, now.Unlogged)
+		return fmt.Sprintf("follows %s, but may lack writes up to zxid %s: see okapi follow finish zookeeper --dry-run", server, now.Unlogged)
 	case now.Missing > 0:
 		return fmt.Sprintf("follows %s, %d transactions behind", server, now.Missing)
 	}
 	text := fmt.Sprintf("follows %s, equal at zxid %s, %.1f s ago", server, now.Zxid, float64(now.BehindMS)/1000)
 	if now.ReadOnly {
 		text += "; clients can only read here"
+	}
+	if now.Unverified {
+		text += "; not verified: run okapi follow finish zookeeper --dry-run before you stop the ZooKeeper"
 	}
 	if now.Unreached != "" {
 		text += "; no such ZooKeeper answers at " + telemetry.Line(now.Unreached) + ": name the address where its clients connect, or okapi cannot take over"

@@ -79,8 +79,8 @@ func (f *Follower) awaitNamed(ctx context.Context, named func(*follow.Record) []
 			return nil
 		}
 		if !wait.Sleep(ctx, quietInterval) {
-			return fmt.Errorf("it has sessions that are not at this cluster: %d, such as %#x. That of a client that has crashed ends after its timeout. "+
-				"One with a request under way counts too",
+			return fmt.Errorf("it has sessions that are not at this cluster: %d, such as %#x. "+
+				"A session also counts while it has a request under way, and from its client's crash until its timeout",
 				len(others), uint64(others[0].ID))
 		}
 	}

@@ -58,7 +58,8 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 		r.Warn(last.silences > 0, "The ZooKeeper does not answer srvr, so okapi cannot check that it still writes to %s.", where.DataDir)
 	} else {
 		r.Warn(f.hasMissedEnd(ctx, now), "A cutover is refused, because %v.", errMissedEnd)
-		r.Warn(unverified != nil, "The copy is not verified, because %v. Repeat okapi follow finish --dry-run while the ZooKeeper runs.", unverified)
+		r.Warn(unverified != nil, "The copy is not verified, because %v. "+
+			"A cutover from a running ZooKeeper verifies it first, or is refused. One from a stopped ZooKeeper cannot, and may lose changes.", unverified)
 	}
 	record := f.o.Records.Load()
 	since := record.DiffersSince(now)

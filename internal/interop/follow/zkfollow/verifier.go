@@ -54,7 +54,7 @@ func (v *verifier) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case result := <-v.requests:
-			if errors.Is(v.f.checkVerified(), errUnverified) && pause.Left() == 0 {
+			if v.f.IsUnverified() && pause.Left() == 0 {
 				if failure = v.compare(ctx); failure != nil {
 					pause.Extend(follow.HopelessInterval)
 				}
@@ -68,6 +68,9 @@ func (v *verifier) run(ctx context.Context) {
 func (v *verifier) compare(ctx context.Context) error {
 	c := comparison{f: v.f, epoch: v.epoch}
 	zxid, differences, err := c.run(ctx, v.server)
+	if ctx.Err() != nil {
+		return errors.New("that connection has ended")
+	}
 	if err != nil {
 		return err
 	}
@@ -111,6 +114,11 @@ func (f *Follower) verify(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", err, failure)
 	}
 	return err
+}
+
+// IsUnverified reports whether the last connection to an ensemble still needs a comparison.
+func (f *Follower) IsUnverified() bool {
+	return f.verifier.Load() != nil && errors.Is(f.checkVerified(), errUnverified)
 }
 
 // checkVerified returns a stored mismatch, or errUnverified if the last connection has no proof. A later digest that

@@ -100,6 +100,7 @@ export interface Following {
   servers?: string[];
   zxid?: string;
   differs?: string;
+  unverified?: boolean;
   unlogged?: string;
   server?: string;
   problem?: string;

@@ -80,7 +80,9 @@ function checksOf({ kind, phase, state }: Source): Check[] {
     kind === "zookeeper" &&
       (state.differs
         ? { isMet: false, text: t("Some znodes differ"), detail: `zxid ${state.differs}` }
-        : { isMet: true, text: t("No difference was found") }),
+        : state.unverified
+          ? { isMet: false, text: t("The copy is not verified"), detail: "okapi follow finish zookeeper --dry-run" }
+          : { isMet: true, text: t("No difference was found") }),
     !!state.unlogged && { isMet: false, text: t("Some writes may be missing"), detail: `zxid ${state.unlogged}` },
     !!state.unreached && { isMet: false, text: t("No ZooKeeper answers at {address}", { address: state.unreached }) },
     state.clients === 0 && { isMet: true, text: t("No client is connected there") },
