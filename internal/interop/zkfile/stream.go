@@ -35,16 +35,7 @@ func (s *Stream) Add(transaction []byte) (*command.Replay, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &x.Replay, s.add(x)
-}
-
-// add also replays a multi with the snapshot's own zxid. ZooKeeper 3.4 reports that zxid as soon as it has
-// applied the first operation (ZOOKEEPER-3127), so the snapshot can lack the others.
-func (s *Stream) add(x *txn) error {
-	if s.p.count == 0 && x.Zxid == s.p.at && len(x.Changes) > 1 {
-		s.p.tree.replay(x)
-	}
-	return s.p.apply(x)
+	return &x.Replay, s.p.apply(x)
 }
 
 // Zxid returns the zxid of the last transaction.

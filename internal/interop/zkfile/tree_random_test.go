@@ -42,13 +42,13 @@ func TestSnapshotWithinMulti(t *testing.T) {
 	s := busyServer{tree: newTree(), logsOwned: true}
 	s.tree.replay(&multi)
 	for last := range multi.Changes {
-		part, stream := multi, Stream{replayer{tree: newTree(), at: multi.Zxid}}
+		part, p := multi, replayer{tree: newTree(), at: multi.Zxid}
 		part.Changes = part.Changes[:last+1]
-		stream.p.tree.replay(&part)
-		if err := stream.add(&multi); err != nil {
+		p.tree.replay(&part)
+		if err := p.apply(&multi); err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(s.describe(s.tree), s.describe(stream.p.tree)); diff != "" {
+		if diff := cmp.Diff(s.describe(s.tree), s.describe(p.tree)); diff != "" {
 			t.Errorf("after %d operations (-server +replayed):\n%s", last+1, diff)
 		}
 	}
