@@ -91,8 +91,9 @@ func TestFollowFinishFindsHiddenRestore(t *testing.T) {
 	o.awaitSuccess("follow resume")
 	o.await("restored from a backup", "follow status")
 	o.want("precious", "ls /orders")
+	o.awaitSuccess("follow resume")
+	o.await("some znodes differ", "follow status")
 
-	o.Terminate()
 	o = startTrial(t, 1, "--follow-zookeeper", server.Peer)
 	o.want("D\t/orders/precious", "diff -r / --names --from "+saved)
 	o.want("1 created", "restore /orders/precious --yes --from "+saved)

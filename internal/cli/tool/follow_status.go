@@ -11,6 +11,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
+	"github.com/okapi-kv/okapi/internal/support/version"
 )
 
 // FollowCommands returns the commands under "okapi follow" that ask a cluster.
@@ -42,7 +43,11 @@ func followResumeCommand(errs io.Writer) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return t.printAnswer(&now, "okapi compares the source with its own data again: see okapi follow status.")
+			text := "okapi compares the source with its own data again: see okapi follow status."
+			if now.Differs != "" && source != sourceEtcd {
+				text += " Some znodes differ, and a new copy overwrites them."
+			}
+			return t.printAnswer(&now, text)
 		})
 		t.addFlags(cmd.Flags())
 		return cmd
@@ -54,7 +59,10 @@ okapi follow status, because resume can give up writes:
   - If the source was restored, okapi checks it again, and follows if it can.
   - If the copy differs from a ZooKeeper, okapi overwrites the copy. If it finds
     signs of a restore, it keeps the copy, and stops following and forwarding.
-  - If clients wrote at the source after a cutover, okapi gives up these writes.`
+  - If clients wrote at the source after a cutover, okapi gives up these writes.
+
+If a ZooKeeper was restored, each side can have writes that the other lacks. See
+` + version.Docs + "internals/migration.md#verifying-a-copy-of-zookeeper"
 	cmd.AddCommand(resume("zookeeper", "Clear the verdict about the ZooKeeper", sourceZooKeeper),
 		resume("etcd", "Clear the verdict about the etcd, or end a rollback whose etcd is lost", sourceEtcd))
 	return cmd
@@ -89,6 +97,9 @@ func followingLines(now *api.Following) string {
 	}
 	if now.Etcd == nil || now.Phase+now.Problem != "" || now.NotEmpty || len(now.Servers) > 0 {
 		fmt.Fprintln(&text, followingText(now)+cutoverText(now.Cutover))
+	}
+	if now.Differs != "" {
+		text.WriteString("the copy differs: see okapi follow finish zookeeper --dry-run\n")
 	}
 	text.WriteString(observersText(now.Observers))
 	text.WriteString(refusedText(now.Refused))
@@ -126,7 +137,7 @@ func followingText(now *api.Following) string {
 	case now.BehindMS >= api.SourceSilenceMS:
 		return describeLag(server, now.BehindMS)
 	case now.Differs != "":
-		return fmt.Sprintf("follows %s, but some znodes differ since zxid %s: see okapi follow finish zookeeper --dry-run", server, now.Differs)
+		return fmt.Sprintf("follows %s, but some znodes differ since zxid %s", server, now.Differs)
 	case now.Unlogged != "":
 		return fmt.Sprintf("follows %s, but may lack writes up to zxid %s: see okapi follow finish zookeeper --dry-run", server, now.Unlogged)
 	case now.Missing > 0:

@@ -3,8 +3,6 @@ package follow
 import (
 	"errors"
 	"fmt"
-
-	"github.com/okapi-kv/okapi/internal/support/version"
 )
 
 // Mismatch says that the copy and a ZooKeeper had different data at the same zxid. Either one can be wrong. So okapi
@@ -31,7 +29,7 @@ func (m Mismatch) Err() error {
 	case m.Recopy:
 		return fmt.Errorf("%w, and okapi has yet to copy it again: let the ZooKeeper run until okapi follow status says equal", ErrMismatch)
 	}
-	return fmt.Errorf("%w at zxid %#x: %s. okapi may have the only copy of some writes, so first run okapi snapshot save FILE. "+
-		"If nobody has restored the ZooKeeper, okapi follow resume then overwrites the copy with its data. "+
-		"Until then, an election there can stop writes at okapi. See %sinternals/migration.md#verifying-a-copy-of-zookeeper", ErrMismatch, m.Zxid, m.Differences, version.Docs)
+	// telemetry.Line cuts the middle of a long text, so the advice is short, and stands last.
+	return fmt.Errorf("%w at zxid %#x: %s. Run okapi snapshot save FILE, then see okapi follow resume --help. Meanwhile, an election can stop writes here",
+		ErrMismatch, m.Zxid, m.Differences)
 }

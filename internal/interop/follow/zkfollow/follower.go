@@ -250,7 +250,7 @@ func (f *Follower) pauseAfter(err error) time.Duration {
 	case f.observesOn:
 		f.observesOn = false
 		return 0
-	case errors.Is(err, errNeedsSnapshot), f.sawEnd && time.Since(f.endedAt) < electionMax:
+	case errors.Is(err, errNeedsSnapshot), errors.Is(err, errRecopy), f.sawEnd && time.Since(f.endedAt) < electionMax:
 		return fastRetryInterval
 	}
 	return follow.RetryInterval
@@ -328,7 +328,7 @@ func (f *Follower) newWriter(phase command.FollowPhase, zxid int64, term uint64)
 	case phase == command.Copying:
 		w.copied = f.o.Records.Load().SnapshotZxid
 	case phase != command.Following:
-	case f.copyAgain || zxid == f.needsSnapshotAt:
+	case f.copyAgain || zxid == f.needsSnapshotAt || f.o.Records.Load().Mismatch.Recopy:
 		w.copied = zxid
 	default:
 		w.copied, w.last = zxid, zxid

@@ -153,8 +153,8 @@ func TestMismatchKeepsCopy(t *testing.T) {
 		wantVerdict(t, f, mismatch)
 
 		wantError(t, "resume", f.Resume(t.Context()), nil)
-		l = s.accept(copyEnd)
-		l.send(quorum.TypeTruncate, copyEnd-1, nil)
+		l = s.accept(0)
+		l.snapshot(copyEnd - 1)
 		l.join(3 << 32)
 		wantVerdict(t, f, errOtherHistory)
 		wantError(t, "resume", f.Resume(t.Context()), nil)
@@ -162,11 +162,27 @@ func TestMismatchKeepsCopy(t *testing.T) {
 		a.Want(t, "after a resume for another verdict", unchanged)
 
 		wantError(t, "resume", f.Resume(t.Context()), nil)
-		s.accept(copyEnd).join(copyEnd)
 		sendPaths("/a", "/missed")(s.accept(0))
 		a.Want(t, "after a resume for the mismatch", "/a=old /missed=old at 0x200000005")
 		wantError(t, "after the new copy", f.checkVerified(), nil)
 	})
+}
+
+// Either side has the value of an earlier ephemeral. Only a lost setData makes that a restore.
+func TestMisreplayedZnode(t *testing.T) {
+	fresh, misreplayed, written := numbers{czxid: 3}, numbers{czxid: 3, mzxid: 1, version: 1}, numbers{czxid: 3, mzxid: 4, version: 1}
+	for _, c := range []struct {
+		here, there numbers
+		want        error
+	}{{fresh, misreplayed, nil}, {misreplayed, fresh, nil}, {written, misreplayed, errOtherHistory}} {
+		following(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
+			l := s.accept(0)
+			l.sendTree(5, tree{"/a": c.here})
+			_ = l.Close()
+			s.accept(5).sendTree(6, tree{"/a": c.there})
+			wantVerdict(t, f, c.want)
+		})
+	}
 }
 
 func TestComparedFields(t *testing.T) {

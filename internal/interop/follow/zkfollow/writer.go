@@ -176,12 +176,15 @@ func (w *writer) acceptEnsemble(ctx context.Context) error {
 	return w.f.o.Records.Set(ctx, func(r *follow.Record) { r.Ensemble, r.Sender = *lines, sender })
 }
 
+// errRecopy ends a connection for Mismatch.Recopy. Unlike errNeedsSnapshot, it leaves nothing that outlasts a verdict.
+var errRecopy = errors.New("an operator has asked for a new copy")
+
 // compare returns errDiffers if the copy is wrong. Then it is made again. It does so at most once in copyAgainInterval.
 // After a mismatch, the operator decides that.
 func (w *writer) compare() error {
 	now, mismatch := w.f.o.following(), w.f.o.Records.Load().Mismatch
 	if mismatch.Recopy {
-		return errNeedsSnapshot
+		return errRecopy
 	}
 	if now.DiffersSince == 0 || mismatch.AwaitsResume() || time.Since(w.f.copiedAgain) < copyAgainInterval {
 		return nil
