@@ -103,7 +103,9 @@ func TestFollowFinishFindsHiddenRestore(t *testing.T) {
 
 // Each new leader of okapi compares its copy while clients write. None finds a mismatch.
 func TestFollowVerifiesUnderLoad(t *testing.T) {
-	server := startEnsemble(t, 1, "-Dzookeeper.commitLogCount=1000000").Members[0] // No catch-up needs a snapshot.
+	// The copy's last transaction stays in the leader's log, so no catch-up needs a snapshot.
+	server := startEnsemble(t, 1, "-Dzookeeper.commitLogCount=1000000").Members[0]
+	writeInSession(t, server, func(*zk.Conn) {})
 	o := startTrial(t, 3, "--follow-zookeeper", server.Peer)
 	var writers sync.WaitGroup
 	stop := make(chan struct{})

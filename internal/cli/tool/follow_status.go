@@ -45,7 +45,7 @@ func followResumeCommand(errs io.Writer) *cobra.Command {
 			}
 			text := "okapi compares the source with its own data again: see okapi follow status."
 			if now.Differs != "" && source != sourceEtcd {
-				text += " Some znodes differ, and a new copy overwrites them."
+				text += " Some znodes differ. Unless this has cleared a verdict about a restore, okapi overwrites them."
 			}
 			return t.printAnswer(&now, text)
 		})

@@ -40,20 +40,6 @@ func snapshotOf(t *testing.T, names ...string) []byte {
 	return b.Bytes()
 }
 
-// The snapshot has the zxid of a session's end, and still has that session. A new log has begun with the snapshot.
-func TestSnapshotWithinCloseSession(t *testing.T) {
-	p := replayer{tree: newTree(), at: 5}
-	p.tree.sessions[7] = 1000
-	dir := files{
-		"log.5": appendFrame(logOf(1, 0, ""), transaction(7, 5, jute.OpCloseSession, nil)),
-		"log.6": logOf(6, 6, ""),
-	}.write(t, "") + "/" + folder
-	err := p.replay([]file{{name: dir + "/log.5", zxid: 5}, {name: dir + "/log.6", zxid: 6}})
-	if err != nil || len(p.tree.sessions) != 0 || p.at != 6 {
-		t.Errorf("got the sessions %v at zxid %d, %v; want none at 6", p.tree.sessions, p.at, err)
-	}
-}
-
 // TestReadAfterCrash: a crash can leave files that are incomplete. What ZooKeeper reads of them is read, and what it
 // refuses is refused. A real ZooKeeper 3.8 agrees in each case, except that it does not notice missing transactions.
 func TestReadAfterCrash(t *testing.T) {

@@ -56,8 +56,8 @@ func (f Files) list() (snapshots, logs []file, err error) {
 // Read makes a machine with the znodes and sessions from the files of a ZooKeeper. It has no members yet: see
 // state.StartNewCluster. notes say what was read, and what was left out. seed is for state.New.
 //
-// A ZooKeeper that starts with these files has the same znodes, except for the bugs that maybeComplete and createAgain
-// avoid. Read refuses the files if ZooKeeper does, and also if transactions are missing in the middle.
+// A ZooKeeper that starts with these files has the same znodes, except for the bug that createAgain avoids. Read
+// refuses the files if ZooKeeper does, and also if transactions are missing in the middle.
 //
 // Read does not change the files. The server must not run, because it would write more after they were read.
 func Read(from Files, seed uint64) (m *state.Machine, notes []string, err error) {
@@ -133,11 +133,6 @@ func (p *replayer) replay(logs []file) error {
 			first = i
 		}
 	}
-	if first > 0 && logs[first].zxid > p.at { // ZooKeeper itself needs nothing from the log before.
-		if _, err := replayLog(logs[first-1].name, func(x *txn) error { p.maybeComplete(x); return nil }); err != nil {
-			p.note("could not check that the snapshot has all of its last transaction: %v", err)
-		}
-	}
 	var left []string
 	for i, f := range logs[first:] {
 		torn, err := replayLog(f.name, p.apply)
@@ -160,7 +155,6 @@ func (p *replayer) replay(logs []file) error {
 // apply replays a transaction, unless the snapshot certainly has it.
 func (p *replayer) apply(x *txn) error {
 	if x.Zxid <= p.at {
-		p.maybeComplete(x)
 		return nil
 	}
 	if !state.FollowsZxid(p.at, x.Zxid) {
@@ -172,19 +166,6 @@ func (p *replayer) apply(x *txn) error {
 	p.count++
 	p.sum, p.summed = x.Digest, x.HasDigest
 	return nil
-}
-
-// maybeComplete replays the transaction with the snapshot's own zxid, if the snapshot can lack a part of it.
-// ZooKeeper 3.4 raises its zxid after the first operation of a multi (ZOOKEEPER-3127). Before 3.6, it also does so
-// before it removes a session (ZooKeeperServer.processTxn).
-func (p *replayer) maybeComplete(x *txn) {
-	switch {
-	case p.count > 0 || x.Zxid != p.at:
-	case len(x.Changes) > 1:
-		p.tree.replay(x)
-	case len(x.Changes) == 1 && x.Changes[0].Kind == command.ChangeClose:
-		p.tree.closeSession(x.Changes[0].Owner, nil, x.Zxid)
-	}
 }
 
 // machine makes a machine from the tree, and uses up the tree.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/testkit/effort"
+	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
 // A snapshot taken under load, with the log from its beginning on, gives the tree of the server.
@@ -45,11 +46,20 @@ func TestSnapshotWithinMulti(t *testing.T) {
 		part, p := multi, replayer{tree: newTree(), at: multi.Zxid}
 		part.Changes = part.Changes[:last+1]
 		p.tree.replay(&part)
-		if err := p.apply(&multi); err != nil {
-			t.Fatal(err)
-		}
+		(&Stream{FromLeader: true, p: p}).maybeComplete(&multi)
 		if diff := cmp.Diff(s.describe(s.tree), s.describe(p.tree)); diff != "" {
 			t.Errorf("after %d operations (-server +replayed):\n%s", last+1, diff)
+		}
+	}
+}
+
+// The snapshot has the zxid of a session's end, and still has that session. Only that of a leader is completed.
+func TestSnapshotWithinCloseSession(t *testing.T) {
+	for fromLeader, want := range map[bool]int{true: 0, false: 1} {
+		s := Stream{FromLeader: fromLeader, p: replayer{tree: newTree(), at: 5}}
+		s.p.tree.sessions[7] = 1000
+		if _, err := s.Add(transaction(7, 5, jute.OpCloseSession, nil)); err != nil || len(s.p.tree.sessions) != want {
+			t.Errorf("from a leader %t: got the sessions %v, %v; want %d", fromLeader, s.p.tree.sessions, err, want)
 		}
 	}
 }

@@ -118,10 +118,14 @@ func (c *comparison) readUntil(ctx context.Context, reached func() bool) error {
 func (c *comparison) handle(e *follow.SpoolEvent) (err error) {
 	switch kind := quorum.PacketType(e.Type); {
 	case kind == quorum.TypeSnapshot:
-		var snapshot []byte
-		if snapshot, err = c.reader.takeSnapshot(); err == nil {
-			c.snapshot, err = zkfile.NewStream(snapshot, e.Position)
+		snapshot, err := c.reader.takeSnapshot()
+		if err != nil {
+			return err
 		}
+		if c.snapshot, err = zkfile.NewStream(snapshot, e.Position); err != nil {
+			return err
+		}
+		c.snapshot.FromLeader = true
 	case c.snapshot == nil:
 		err = errNoSnapshotSent
 	case kind == quorum.TypeInform:

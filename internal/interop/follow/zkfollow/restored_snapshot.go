@@ -31,9 +31,6 @@ func (c *copier) checkSnapshot() (err error) {
 				return
 			}
 			old, is := v.ZnodeAt(path)
-			if is && isMisreplayed(z, &old) {
-				return
-			}
 			same = same && (!is || !isOlder(z, &old) && !c.hasOlderChildren(v, path, z, &old))
 			if isExact && z.Czxid <= c.w.copied {
 				same = same && is && old.Czxid == z.Czxid
@@ -96,12 +93,6 @@ func (c *copier) countsAllChildren(here state.View) bool {
 func hasZnode(v state.View, path string, z *state.Znode) bool {
 	other, is := v.ZnodeAt(path)
 	return is && other.Czxid == z.Czxid
-}
-
-// isMisreplayed reports whether a znode or its copy has the value of an earlier ephemeral of that name. A healthy
-// ZooKeeper before 3.6 can do that when it loads a snapshot, so it is no sign of a restore.
-func isMisreplayed(z, copied *state.Znode) bool {
-	return z.Czxid == copied.Czxid && z.Ctime == copied.Ctime && z.Mzxid != copied.Mzxid && max(z.Mzxid, copied.Mzxid) <= z.Czxid
 }
 
 // isOlder reports whether a znode lacks changes that its copy has. Its counters may wrap around.

@@ -168,23 +168,6 @@ func TestMismatchKeepsCopy(t *testing.T) {
 	})
 }
 
-// Either side has the value of an earlier ephemeral. Only a lost setData makes that a restore.
-func TestMisreplayedZnode(t *testing.T) {
-	fresh, misreplayed, written := numbers{czxid: 3}, numbers{czxid: 3, mzxid: 1, version: 1}, numbers{czxid: 3, mzxid: 4, version: 1}
-	for _, c := range []struct {
-		here, there numbers
-		want        error
-	}{{fresh, misreplayed, nil}, {misreplayed, fresh, nil}, {written, misreplayed, errOtherHistory}} {
-		following(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
-			l := s.accept(0)
-			l.sendTree(5, tree{"/a": c.here})
-			_ = l.Close()
-			s.accept(5).sendTree(6, tree{"/a": c.there})
-			wantVerdict(t, f, c.want)
-		})
-	}
-}
-
 func TestComparedFields(t *testing.T) {
 	open := []command.ACL{{Perms: command.PermAll, Scheme: "world", ID: "anyone"}}
 	const stats, other = "/zookeeper/quota/zookeeper_stats", "/a has another value, ACL or stat"

@@ -90,6 +90,7 @@ func (w *writer) handle(ctx context.Context, e *quorum.Event, arrivedAt time.Tim
 		if w.copying, err = zkfile.NewStream(snapshot, e.Zxid); err != nil {
 			return fmt.Errorf("%w: %w", errUnreadable, err)
 		}
+		w.copying.FromLeader = !ReadsFiles(w.servers)
 		return nil
 	case quorum.TypeInform:
 		if w.copying == nil {
