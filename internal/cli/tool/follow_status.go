@@ -11,7 +11,6 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
-	"github.com/okapi-kv/okapi/internal/support/version"
 )
 
 // FollowCommands returns the commands under "okapi follow" that ask a cluster.
@@ -62,7 +61,7 @@ okapi follow status, because resume can give up writes:
   - If clients wrote at the source after a cutover, okapi gives up these writes.
 
 If a ZooKeeper was restored, each side can have writes that the other lacks. See
-` + version.Docs + "internals/migration.md#verifying-a-copy-of-zookeeper"
+"Verifying a copy of ZooKeeper" in the manual, on "Imported and followed data".`
 	cmd.AddCommand(resume("zookeeper", "Clear the verdict about the ZooKeeper", sourceZooKeeper),
 		resume("etcd", "Clear the verdict about the etcd, or end a rollback whose etcd is lost", sourceEtcd))
 	return cmd
