@@ -229,13 +229,11 @@ func (r *run) settle() string {
 
 // confirm waits until the watches of a stream that read old revisions have finished.
 func (r *run) confirm(slot int, state *streamState) string {
-	behind := false
-	for _, watch := range state.watches {
-		behind = behind || watch.behind
-		watch.behind = false
-	}
-	if !behind || r.world.revision == 1 {
+	if !state.isBehind() || !r.world.canSettle(state) {
 		return ""
+	}
+	for _, watch := range state.watches {
+		watch.behind = false
 	}
 	revision := r.world.revision
 	confirm := action{do: func(s *side) answer { return s.streams[slot].confirm(revision) }}

@@ -21,6 +21,15 @@ type streamState struct {
 	halfClosed bool
 }
 
+// isBehind reports whether a watch of the stream may still be reading old revisions.
+func (s *streamState) isBehind() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(s.watches)), func(w *watchState) bool { return w.behind })
+}
+
+// canSettle reports whether the script can wait for all watches of a stream. stream.confirm needs an event, and an
+// empty store has none. Such a stream must stay open, so that it can be confirmed before a later compaction.
+func (w *world) canSettle(s *streamState) bool { return w.revision > 1 || !s.isBehind() }
+
 // watchState is what the script knows of one watch.
 type watchState struct {
 	keys keyRange
@@ -176,7 +185,7 @@ func cancelAction(slot int, id int64) action {
 // (server/storage/mvcc/watchable_store.go: progressIfSync looks for it among the synced ones). okapi answers.
 func drawProgress(w *world, r *rand.Rand) []action {
 	slot := w.openSlot(r)
-	if slot < 0 {
+	if slot < 0 || !w.canSettle(w.streams[slot]) {
 		return nil
 	}
 	var out []action
@@ -215,7 +224,7 @@ func progressAction(slot int, answered bool) action {
 // drawHalfClose draws the end of the client's side of a stream. Its watches go on.
 func drawHalfClose(w *world, r *rand.Rand) []action {
 	slot := w.openSlot(r)
-	if slot < 0 {
+	if slot < 0 || !w.canSettle(w.streams[slot]) {
 		return nil
 	}
 	return []action{{
