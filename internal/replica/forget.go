@@ -56,8 +56,10 @@ func newEraser(r *Replica) *eraser {
 // IsErasing reports whether this member may still have files with a value that the cluster has forgotten.
 func (r *Replica) IsErasing() bool { return r.eraser.erased.Load() < r.store.HistoryEnd() }
 
-// HasDamagedLog reports whether a start would fail on damage that this member has yet to remove.
-func (r *Replica) HasDamagedLog() bool { return r.eraser.damaged.Load() != 0 }
+// HasDamagedLog reports whether a start would fail on a damaged or deleted file that this member has yet to replace.
+func (r *Replica) HasDamagedLog() bool {
+	return r.eraser.damaged.Load() != 0 || r.deleted.lacksSegment.Load() || r.deleted.lacksSnapshot.Load()
+}
 
 // archiveIsOld reports whether the archive, or the log that it gets next, may have a forgotten value.
 func (e *eraser) archiveIsOld() bool {

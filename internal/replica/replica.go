@@ -119,6 +119,7 @@ type Replica struct {
 	applies    *mailbox[applierJob]
 	snapshots  *snapshotter
 	eraser     *eraser
+	deleted    *deletedFiles
 	deletions  *deletions
 	archive    *archive.Archive
 	indexDue   chan struct{} // buffered: see maybeIndex
@@ -178,6 +179,7 @@ func New(o Options) (*Replica, error) {
 	}
 	r.snapshots, r.Leases, r.diskSpace = newSnapshotter(r), newLeases(r), newDiskMonitor(r)
 	r.stateGuard, r.eraser, r.deletions = newStateGuard(r), newEraser(r), newDeletions(r)
+	r.deleted = &deletedFiles{r: r}
 	if err := r.openArchive(); err != nil {
 		return nil, err
 	}
@@ -232,6 +234,7 @@ func (r *Replica) Run(ctx context.Context, transport Transport) error {
 		r.stateGuard.forgetWrong()
 	}
 	if meant {
+		r.deleted.restoreAll()
 		if err := r.opts.Disk.Log.NoteEnd(); err != nil { // it matters only together with a second fault
 			r.opts.Logger.Warn("the end of the log could not be recorded", "error", err)
 		}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -72,19 +73,55 @@ func TestDirectoryDeleted(t *testing.T) {
 	})
 }
 
-func TestLogSegmentDeleted(t *testing.T) {
+// TestFilesDeleted: a cleanup job deletes the log and the snapshots of all running members. No write is lost, whether
+// they are killed after they have noticed it, or stopped before.
+func TestFilesDeleted(t *testing.T) {
 	t.Parallel()
-	simulate(t, func(t *testing.T) {
-		dir := filepath.Join(t.TempDir(), "data")
-		r := &restoredMembers{t: t, members: [3]*seeker{seek(t, "n1", "127.0.0.1", "data-dir="+dir)}}
-		r.members[0].start(t)
-		r.serve(1)
-		r.put(1, "a")
-		segments, err := filepath.Glob(filepath.Join(dir, cluster.LogFolder, "*.wal"))
-		must(t, err, os.Remove(segments[0]))
-		r.members[0].log.Wait(t, "a file of the Raft log was deleted")
-		if !r.has(1, "a") {
-			t.Error("the data cannot be read")
-		}
-	})
+	for _, end := range []string{"killed", "stopped"} {
+		t.Run(end, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				r, dirs := newRestoredMembers(t), []string{t.TempDir(), t.TempDir(), t.TempDir()}
+				for i, m := range r.members {
+					m.start(t, "data-dir="+dirs[i], r.founds)
+				}
+				r.together()
+				for _, dir := range dirs {
+					for _, name := range dataFiles(t, dir) {
+						must(t, os.Remove(name))
+					}
+				}
+				r.put(1, "b")
+				if end == "killed" {
+					for i, dir := range dirs {
+						r.members[i].log.Wait(t, "the Raft log is complete again")
+						waittest.Until(t, "a new snapshot", func() bool { return len(dataFiles(t, dir)) == 2 })
+					}
+					r.put(1, "c")
+					synctest.Wait()
+					for i, dir := range dirs {
+						dirs[i] = t.TempDir()
+						must(t, os.CopyFS(dirs[i], os.DirFS(dir)))
+					}
+				}
+				for _, m := range r.members {
+					must(t, m.stop())
+				}
+				for i, m := range r.members {
+					m.start(t, "data-dir="+dirs[i])
+				}
+				if r.serve(2); !r.has(2, "a") || !r.has(2, "b") || end == "killed" && !r.has(2, "c") {
+					t.Error("a write is lost")
+				}
+			})
+		})
+	}
+}
+
+// dataFiles returns the log segments and snapshots of a data directory.
+func dataFiles(t *testing.T, dir string) []string {
+	segments, err := filepath.Glob(filepath.Join(dir, cluster.LogFolder, "*.wal"))
+	must(t, err)
+	snapshots, err := filepath.Glob(filepath.Join(dir, cluster.SnapshotFolder, "*.snap"))
+	must(t, err)
+	return append(segments, snapshots...)
 }

@@ -257,6 +257,29 @@ func TestDamagedLogWaitsForSpace(t *testing.T) {
 	awaitText(t, "new-value", "get key:config --endpoints", s.start().Client)
 }
 
+// An operator deletes the log and the snapshots of the only member, to free a full disk.
+func TestDeletedFilesWaitForSpace(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	s := indexed{single: newSingle(t)}
+	disk := harness.MountMemory(s.Member, 600*mib)
+	s.start().put("key:config", "before")
+	disk.Fill(64 << 10)
+	for _, name := range s.files("../wal/*.wal") {
+		must(t, os.Remove(name))
+	}
+	awaitText(t, "Do not restart", "status --endpoints", s.Client)
+	disk.Empty()
+	must(t, os.Remove(s.files("../snap/*.snap")[0]))
+	awaitLine(s.single, "snapshot written")
+	awaitText(t, "Healthy", "status --endpoints", s.Client)
+	s.put("key:other", "after")
+	s.Kill()
+	awaitText(t, "before", "get key:config --endpoints", s.start().Client)
+	awaitText(t, "after", "get key:other --endpoints", s.Client)
+}
+
 func TestPastFitsTheMemory(t *testing.T) {
 	t.Setenv("GOMEMLIMIT", "350MiB")
 	s := newSingle(t, "--snapshot-bytes", "1GiB").start()

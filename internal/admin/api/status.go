@@ -91,7 +91,7 @@ type DiskStatus struct {
 	HistoryBytes int64     `json:"history_bytes,omitempty"`
 	// Forgets says that files may still have a value that the cluster has forgotten. The member is removing them.
 	Forgets bool `json:"forgets,omitempty"`
-	// DamagedLog says that the member could not start again. It is replacing its log by a snapshot.
+	// DamagedLog says that the member could not start again. It is replacing a damaged or deleted file.
 	DamagedLog bool `json:"damaged_log,omitempty"`
 	// Former has the folders with data that the member has replaced. A relative path is in the data directory.
 	Former []string `json:"former,omitempty"`

@@ -39,7 +39,7 @@ func (l *Log) deleteOldest() error {
 	if err != nil {
 		return err
 	}
-	if err := l.fs.Remove(oldest.path); err != nil {
+	if err := l.fs.Remove(oldest.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return l.fs.SyncDir(l.dir)
@@ -92,20 +92,4 @@ func (l *Log) BytesAfter(index uint64) (bytes uint64) {
 		last = x
 	}
 	return bytes
-}
-
-// Missing returns the path of a segment that another program has deleted or moved, or "". The log cannot notice that
-// by writing, because the file is open. Any goroutine can call it.
-func (l *Log) Missing() string {
-	segments := func() []*segment {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		return slices.Clone(l.segments)
-	}
-	for _, s := range segments() {
-		if _, err := l.fs.Stat(s.path); errors.Is(err, fs.ErrNotExist) && slices.Contains(segments(), s) {
-			return s.path
-		}
-	}
-	return ""
 }

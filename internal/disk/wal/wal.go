@@ -94,8 +94,8 @@ func (o Options) withDefaults() Options {
 // roundUp returns n rounded up to whole blocks.
 func roundUp(n int64) int64 { return (n + blockBytes - 1) / blockBytes * blockBytes }
 
-// Log is an open log. Append, Mark, Sync, Release, RollIfOld, NoteEnd, ClearCut and Close must be called from one
-// goroutine, the writer. Entries, Term, Bounds and Old can be called from any goroutine.
+// Log is an open log. Append, Mark, Sync, Release, RollIfOld, RestoreMissing, NoteEnd, ClearCut and Close must be
+// called from one goroutine, the writer. Entries, Term, Bounds and Old can be called from any goroutine.
 type Log struct {
 	// Written counts the bytes of all batches written since the log was opened. Any goroutine can read it.
 	Written atomic.Uint64

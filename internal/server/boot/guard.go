@@ -55,11 +55,10 @@ func (m *startingMember) guardFolders() error {
 // RunGuard returns an error soon after a directory was replaced. Appends to the open log would not notice it. If the
 // files of the only voter were deleted, its memory has the last copy of the data, so it does not stop.
 func (m *Member) RunGuard(core context.Context, running *replica.Replica) error {
-	reported := false
 	for ; m.guard != nil && core.Err() == nil; wait.Sleep(core, clock.Aligned(time.Now(), guardInterval)) {
 		err := m.guard.check()
 		if err == nil {
-			reported = reported || m.reportMissingSegment()
+			running.CheckFiles()
 			continue
 		}
 		if !slices.ContainsFunc(m.guard.held, isEmptied) {
@@ -75,17 +74,6 @@ func (m *Member) RunGuard(core context.Context, running *replica.Replica) error 
 		break
 	}
 	return nil
-}
-
-// reportMissingSegment logs an error and returns true if a file of the log is gone. The member continues, because the
-// same cleanup job may have run on all members.
-func (m *Member) reportMissingSegment() bool {
-	name := m.Disk.Log.Missing()
-	if name != "" {
-		m.Log.Error("a file of the Raft log was deleted, so this member can lose data when it stops: stop the writers, and run okapi snapshot save now",
-			"file", name, "procedure", version.Docs+"operating/disks.md")
-	}
-	return name != ""
 }
 
 // isEmptied reports whether a directory has no files any more.
