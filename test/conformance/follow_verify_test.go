@@ -3,7 +3,6 @@ package conformance
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 
@@ -21,7 +20,8 @@ func writeInSession(t *testing.T, server *harness.Member, write func(conn *zk.Co
 	write(conn)
 }
 
-// The leader's log lacks an epoch with only a quota, which no digest covers. The mismatch outlasts a restart of okapi.
+// The leader's log lacks an epoch with only a quota, which no digest covers. okapi finds that without a request, so
+// a cutover from the stopped ensemble cannot lose it. The mismatch outlasts a restart of okapi.
 func TestFollowFinishFindsMissedQuota(t *testing.T) {
 	t.Parallel()
 	const quota = "/zookeeper/quota/app"
@@ -47,10 +47,12 @@ func TestFollowFinishFindsMissedQuota(t *testing.T) {
 	writeInSession(t, server, func(conn *zk.Conn) { succeed(t, errorOf(createAt(conn, "/later"))) })
 	o.Start()
 	o.await("later", "ls /")
-	o.await("equal at", "follow status")
+	o.await("some znodes differ", "follow status")
 
+	stopServers(t, ensemble)
 	o.want(quota+" is missing in okapi", "follow finish")
 	o.Kill()
+	ensemble.Start()
 	o.Start()
 	o.await("some znodes differ", "follow status")
 	o.awaitSuccess("put /forwarded 1")
@@ -74,7 +76,7 @@ func TestFollowFinishFindsHiddenRestore(t *testing.T) {
 	succeed(t, os.CopyFS(backup, os.DirFS(server.DataDir)))
 	ensemble.Start()
 	create("/orders/precious")
-	o := startTrial(t, 1, "--follow-zookeeper", server.Peer)
+	o := startTrial(t, 1, "--follow-zookeeper", server.Peer, "--follow-read-only")
 	o.Terminate()
 	stopServers(t, ensemble)
 	succeed(t, os.RemoveAll(server.DataDir), os.Rename(backup, server.DataDir))
@@ -116,14 +118,11 @@ func TestFollowVerifiesUnderLoad(t *testing.T) {
 	}
 	for _, next := range o.Others(o.Leader()) {
 		o.awaitSuccess("member move-leader " + next.Name)
-		waittest.Eventually(t, "a dry run verifies the copy", func() string {
-			if answer := o.run("follow finish --dry-run"); answer.Failed() || strings.Contains(answer.Out, "not verified") {
-				return answer.String()
+		waittest.Eventually(t, next.Name+" verifies the copy", func() string {
+			if next.Logged("the copy equals a snapshot") == "" {
+				return o.run("follow status").String()
 			}
 			return ""
 		})
-		if next.Logged("the copy equals a snapshot") == "" {
-			t.Errorf("%s has made no comparison", next.Name)
-		}
 	}
 }

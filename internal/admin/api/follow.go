@@ -17,7 +17,8 @@ type Following struct {
 	// Differs is the zxid of the first transaction after which the znodes were not those of the ZooKeeper. It is empty
 	// while they are equal.
 	Differs string `json:"differs,omitempty"`
-	// Unverified says that the leader has caught up with an ensemble, and has not compared a snapshot since.
+	// Unverified says that the leader has caught up with an ensemble, and has not compared a snapshot since. It
+	// prevents a cutover.
 	Unverified bool `json:"unverified,omitempty"`
 	// Unlogged is the zxid up to which a standalone server may have written to other files. It prevents a cutover.
 	Unlogged string `json:"unlogged,omitempty"`
@@ -64,6 +65,10 @@ type Following struct {
 	// Etcd is absent if the cluster has never followed an etcd.
 	Etcd *FollowingEtcd `json:"etcd,omitempty"`
 }
+
+// AwaitsComparison reports whether the leader is verifying its copy of a ZooKeeper. A read-only trial does that only
+// for a rehearsal.
+func (f *Following) AwaitsComparison() bool { return f.Unverified && !f.ReadOnly }
 
 // SourceSilenceMS is how long a followed server may be silent. It is heard about once a second.
 const SourceSilenceMS = 10_000

@@ -62,7 +62,7 @@ func checkFollowedZooKeeper(now *api.Following) (found []Finding) {
 		found = append(found, newFinding(api.Warning, "", "No ZooKeeper with the files that okapi follows answers at "+now.Unreached+".",
 			"Check that address, and the ZooKeeper's dataDir."))
 	default:
-		found = append(found, checkFollowed("ZooKeeper", now.Phase, now.Server != "" && !now.CatchingUp, now.BehindMS)...)
+		found = append(found, checkFollowed("ZooKeeper", now.Phase, now.Server != "" && !now.CatchingUp && !now.AwaitsComparison(), now.BehindMS)...)
 	}
 	return found
 }

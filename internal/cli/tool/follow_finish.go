@@ -33,7 +33,7 @@ func followFinishCommand(errs io.Writer) *cobra.Command {
 			return t.finish(ctx, source, consent)
 		})
 		consent = newConfirmation(cmd)
-		cmd.Flags().BoolVar(&dryRun, "dry-run", false, "List the risks of the cutover, and change nothing.")
+		cmd.Flags().BoolVar(&dryRun, "dry-run", false, "List the risks of the cutover, and change no data.")
 		t.addFlags(cmd.Flags())
 		return cmd
 	}

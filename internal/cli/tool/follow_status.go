@@ -139,6 +139,8 @@ func followingText(now *api.Following) string {
 		return fmt.Sprintf("follows %s, but some znodes differ since zxid %s", server, now.Differs)
 	case now.Unlogged != "":
 		return fmt.Sprintf("follows %s, but may lack writes up to zxid %s: see okapi follow finish zookeeper --dry-run", server, now.Unlogged)
+	case now.AwaitsComparison():
+		return fmt.Sprintf("follows %s at zxid %s, and verifies its copy: if that lasts, see okapi follow finish zookeeper --dry-run", server, now.Zxid)
 	case now.Missing > 0:
 		return fmt.Sprintf("follows %s, %d transactions behind", server, now.Missing)
 	}
@@ -147,7 +149,7 @@ func followingText(now *api.Following) string {
 		text += "; clients can only read here"
 	}
 	if now.Unverified {
-		text += "; not verified: run okapi follow finish zookeeper --dry-run before you stop the ZooKeeper"
+		text += "; not verified: okapi follow finish zookeeper --dry-run compares all znodes"
 	}
 	if now.Unreached != "" {
 		text += "; no such ZooKeeper answers at " + telemetry.Line(now.Unreached) + ": name the address where its clients connect, or okapi cannot take over"

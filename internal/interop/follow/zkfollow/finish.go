@@ -18,8 +18,8 @@ import (
 //
 // All clients of the ZooKeeper must have moved to this cluster, or all its servers must have stopped. Otherwise clients
 // could still write there, and okapi would lack those writes. If the servers have stopped, okapi must have been
-// connected until the leader closed the connection. The other servers have to stop first: then nothing more is
-// committed, and the leader has time to send the rest.
+// connected until the leader closed the connection, and that connection must be verified. The other servers have to
+// stop first: then nothing more is committed, and the leader has time to send the rest.
 func (f *Follower) finish(ctx context.Context, a *follow.ActiveAttempt) (paused time.Duration, err error) {
 	if err := f.checkCopy(f.o.following()); err != nil {
 		return 0, err
@@ -74,8 +74,24 @@ func (f *Follower) checkCopy(now *state.Following) error {
 // okapi cannot tell them from as many later writes.
 const unseenProposals = 100
 
-var errMissedEnd = errors.New("okapi was not connected when the ZooKeeper stopped, or was behind, so changes may be missing here: " +
-	"start the ZooKeeper again until okapi follow status says equal, and then stop it")
+const adviceStartAgain = "so changes may be missing here: start the ZooKeeper again until okapi follow status says equal, and then stop it"
+
+var errMissedEnd = errors.New("okapi was not connected when the ZooKeeper stopped, or was behind, " + adviceStartAgain)
+
+// checkEnd returns an error unless the copy has all that an ensemble had when it stopped.
+func (f *Follower) checkEnd() error {
+	f.mu.Lock()
+	sawEnd := f.sawEnd
+	f.mu.Unlock()
+	switch err := f.checkVerified(); {
+	case !sawEnd:
+		return errMissedEnd
+	case errors.Is(err, errUnverified):
+		return fmt.Errorf("%w, %s", err, adviceStartAgain)
+	default:
+		return err
+	}
+}
 
 // replaceStopped takes over from a ZooKeeper whose end this member has seen.
 func (f *Follower) replaceStopped(ctx context.Context, a *follow.ActiveAttempt) (paused time.Duration, err error) {
@@ -91,15 +107,15 @@ func (f *Follower) replaceStopped(ctx context.Context, a *follow.ActiveAttempt) 
 	where := foldersOf(f.o.servers(f.o.following()))
 	byFiles := where != nil
 	switch {
-	case sawEnd && byFiles:
-		if err := f.checkComplete(where); err != nil {
-			return 0, err
-		}
+	case !byFiles:
+		err = f.checkEnd()
 	case sawEnd:
-	case byFiles:
-		return 0, errors.New("okapi has not read all that the ZooKeeper has written: see okapi follow status, and try again")
+		err = f.checkComplete(where)
 	default:
-		return 0, errMissedEnd
+		err = errors.New("okapi has not read all that the ZooKeeper has written: see okapi follow status, and try again")
+	}
+	if err != nil {
+		return 0, err
 	}
 	if checked := f.epoch.Load() << 32; !byFiles {
 		if len(voters(f.o.listed())) != 1 { // They may have logged proposals that were never committed.

@@ -155,11 +155,20 @@ func withRecords(o Options) Options {
 	return o
 }
 
-// following runs a Follower beside a source that a test plays.
-func following(t *testing.T, play func(t *testing.T, a *followtest.Member, f *Follower, s *source)) {
+// script plays a source.
+type script func(t *testing.T, a *followtest.Member, f *Follower, s *source)
+
+// following runs a Follower in a read-only trial, where it has only one connection at a time.
+func following(t *testing.T, play script) { runFollower(t, follow.Flags{ReadOnly: true}, play) }
+
+// afterTrial runs a Follower that can cut over. It opens a second connection after each catch-up.
+func afterTrial(t *testing.T, play script) { runFollower(t, follow.Flags{}, play) }
+
+func runFollower(t *testing.T, flags follow.Flags, play script) {
 	synctest.Test(t, func(t *testing.T) {
 		s, a := &source{t, make(chan net.Conn, 1)}, followtest.NewMember()
 		f := New(withRecords(Options{Servers: []string{"zk1:2888"}, Folder: t.TempDir(), Member: a, Log: slog.New(slog.DiscardHandler), Dial: s.dial, LookUp: noNames}))
+		f.o.Records.Own.ReadOnly = flags.ReadOnly
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() { ended <- f.Run(ctx) }()
@@ -188,10 +197,6 @@ func TestFollower(t *testing.T) {
 		if at := f.Status(); at.Server != "zk1:2888" || at.Sent != 1<<32+8 {
 			t.Errorf("the status is %+v", at)
 		}
-		if err := f.Cutover.Do(t.Context(), follow.Finish, nil); err == nil || !strings.Contains(err.Error(), "still runs") {
-			t.Errorf("the copy was taken over while the ZooKeeper ran: %v", err)
-		}
-		<-s.conns // that of Finish
 		_ = l.Close()
 
 		l = s.accept(1<<32 + 8)
@@ -215,11 +220,15 @@ func TestFollower(t *testing.T) {
 
 // TestFinish: the copy is taken over when the ZooKeeper is gone, unless okapi did not see its end.
 func TestFinish(t *testing.T) {
-	following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
+	afterTrial(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
 		l := s.accept(0)
 		l.snapshot(1<<32+5, "/a")
 		l.join(1<<32 + 5)
 		synctest.Wait()
+		if err := f.Cutover.Do(t.Context(), follow.Finish, nil); err == nil || !strings.Contains(err.Error(), "still runs") {
+			t.Errorf("the copy was taken over while the ZooKeeper ran: %v", err)
+		}
+		<-s.conns // that of Finish
 		s.conns <- nil             // no more connections
 		time.Sleep(2 * silenceMax) // The network is cut.
 		synctest.Wait()
@@ -232,6 +241,9 @@ func TestFinish(t *testing.T) {
 		<-s.conns
 		l = s.accept(1<<32 + 5)
 		l.join(1<<32 + 5)
+		second := s.accept(0)
+		second.snapshot(1<<32+5, "/a")
+		second.join(1<<32 + 5)
 		synctest.Wait()
 		_ = l.Close()
 		s.conns <- nil
@@ -264,7 +276,7 @@ func TestKeepTree(t *testing.T) {
 
 // TestFinishFull: okapi does not take over znodes that fill the quota here, because clients could not create any then.
 func TestFinishFull(t *testing.T) {
-	following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
+	afterTrial(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
 		a.Lock()
 		a.Machine, a.Index = state.New(1), 0
 		a.Unlock()
@@ -285,7 +297,7 @@ func TestFinishFull(t *testing.T) {
 
 // TestReplacedWithoutZnodes: a ZooKeeper that had no znodes is not followed again when it was replaced.
 func TestReplacedWithoutZnodes(t *testing.T) {
-	following(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
+	afterTrial(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
 		l := s.accept(0)
 		l.snapshot(1<<32 + 5)
 		l.join(1<<32 + 5)
@@ -344,7 +356,7 @@ func TestLostBeforeEpoch(t *testing.T) {
 // taken over.
 func TestLostTransaction(t *testing.T) {
 	for _, why := range []error{command.DiskFull, command.NotDone} {
-		following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
+		afterTrial(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
 			l := s.accept(0)
 			l.snapshot(1<<32+5, "/a")
 			l.join(1<<32 + 5)

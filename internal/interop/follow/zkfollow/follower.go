@@ -104,6 +104,8 @@ type Follower struct {
 
 	// snapshots is for copies, and replacedSnapshots for the looks at a replaced ZooKeeper.
 	snapshots, replacedSnapshots follow.SnapshotPause
+	// comparisons belongs to the verifier that runs.
+	comparisons comparisonLimit
 	// counting is held while a Census runs.
 	counting sync.Mutex
 	// storing is held while Record.Unlogged changes.

@@ -22,7 +22,7 @@ func TestEndAfterUnansweredBarrier(t *testing.T) {
 		{two, 600 * time.Millisecond, errMissedEnd},
 		{one, time.Second, nil},
 	} {
-		following(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
+		afterTrial(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
 			l := s.accept(0)
 			l.snapshot(1<<32+5, "/a")
 			l.commitWith(c.servers)

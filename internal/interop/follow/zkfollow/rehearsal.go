@@ -56,25 +56,16 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 		r.Warn(apart != nil, "A cutover is refused, because %v.", apart)
 		r.Warn(last.zxid > f.copiedZxid(), "A cutover is refused until okapi has zxid %#x: see okapi follow status.", last.zxid)
 		r.Warn(last.silences > 0, "The ZooKeeper does not answer srvr, so okapi cannot check that it still writes to %s.", where.DataDir)
+	} else if f.Status().Server == "" && f.checkClosed(ctx, now) == nil {
+		incomplete := f.checkEnd()
+		r.Warn(incomplete != nil, "A cutover is refused, because %v.", incomplete)
 	} else {
-		r.Warn(f.hasMissedEnd(ctx, now), "A cutover is refused, because %v.", errMissedEnd)
-		r.Warn(unverified != nil, "The copy is not verified, because %v. "+
-			"A cutover from a running ZooKeeper verifies it first, or is refused. One from a stopped ZooKeeper cannot, and may lose changes.", unverified)
+		r.Warn(unverified != nil, "The copy is not verified, because %v. A cutover is refused until it is, so do not stop the ZooKeeper yet.", unverified)
 	}
 	record := f.o.Records.Load()
 	since := record.DiffersSince(now)
 	r.Warn(since != 0, "Some znodes differ from those of the ZooKeeper, since zxid %#x.", since)
 	return r, nil
-}
-
-// hasMissedEnd reports whether an ensemble has stopped, and this member has not seen that.
-func (f *Follower) hasMissedEnd(ctx context.Context, now *state.Following) bool {
-	if f.Status().Server != "" || f.checkClosed(ctx, now) != nil {
-		return false
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return !f.sawEnd
 }
 
 // rehearse asks the servers of an ensemble. It needs no copy.

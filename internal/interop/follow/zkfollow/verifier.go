@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 // verifier proves that the copy equals the ZooKeeper, for one connection to its leader. See ADR 0050.
@@ -19,13 +20,13 @@ import (
 //
 // # Invariants
 //
-//   - okapi cuts over from a running ensemble only on a verified connection.
+//   - okapi cuts over from an ensemble only if its last connection is verified, whether that ensemble runs or not.
 //   - A difference is stored as a follow.Mismatch, which outlasts the connection. A proof does not.
 //
 // # Why not simpler
 //
 // A large tree can take longer than a request may. So the comparison belongs to the connection, and requests only wait
-// for it.
+// for it. A stopped ensemble sends no snapshot, so the comparison cannot wait for a request either.
 type verifier struct {
 	f *Follower
 	// server and epoch are those of the leader.
@@ -35,6 +36,8 @@ type verifier struct {
 	provenAt atomic.Int64
 	// requests has no buffer: callers block while a comparison runs. Each one sends the channel for its result.
 	requests chan chan<- error
+	// due is buffered: see maybeBegin.
+	due chan struct{}
 	// ended is closed with the connection.
 	ended chan struct{}
 }
@@ -42,34 +45,61 @@ type verifier struct {
 var errUnverified = errors.New("okapi has not compared all znodes since it last connected to the ZooKeeper")
 
 func newVerifier(f *Follower, server string, epoch int64) *verifier {
-	return &verifier{f: f, server: server, epoch: epoch, requests: make(chan chan<- error), ended: make(chan struct{})}
+	return &verifier{f: f, server: server, epoch: epoch, requests: make(chan chan<- error), due: make(chan struct{}, 1), ended: make(chan struct{})}
 }
 
-// run answers requests until the connection ends. After a failure, it spares the ZooKeeper for a while.
+// maybeBegin begins a comparison, if the connection needs one. A read-only trial cannot cut over, so it spares the
+// ZooKeeper the snapshot. If a digest differs, a new copy is due instead.
+func (v *verifier) maybeBegin() {
+	if record := v.f.o.Records.Load(); !v.f.o.Records.Flags().ReadOnly && record.DiffersSince(v.f.o.following()) == 0 {
+		wait.Signal(v.due)
+	}
+}
+
+// run makes comparisons until the connection ends.
 func (v *verifier) run(ctx context.Context) {
-	var pause follow.SnapshotPause
-	var failure error
 	for {
 		select {
 		case <-ctx.Done():
 			return
+		case <-v.due:
+			v.maybeCompare(ctx)
 		case result := <-v.requests:
-			if v.f.IsUnverified() && pause.Left() == 0 {
-				if failure = v.compare(ctx); failure != nil {
-					pause.Extend(follow.HopelessInterval)
-				}
-			}
-			result <- failure
+			v.maybeCompare(ctx)
+			result <- v.f.comparisons.failure
 		}
 	}
+}
+
+// comparisonLimit spares the ZooKeeper after a comparison without a result, also on a later connection.
+type comparisonLimit struct {
+	pause   follow.SnapshotPause
+	failure error
+}
+
+func (v *verifier) maybeCompare(ctx context.Context) {
+	last := &v.f.comparisons
+	if !v.f.IsUnverified() || last.pause.Left() > 0 {
+		return
+	}
+	err := v.compare(ctx)
+	if err == nil {
+		*last = comparisonLimit{}
+		return
+	}
+	if last.failure == nil && ctx.Err() == nil {
+		v.f.o.Log.Warn("okapi cannot verify its copy of the ZooKeeper, which a cutover needs: it tries again", "reason", err)
+	}
+	last.failure = err
+	last.pause.Extend(follow.SnapshotPauseMax)
 }
 
 // compare runs one comparison, and keeps its result. The error says why there is none.
 func (v *verifier) compare(ctx context.Context) error {
 	c := comparison{f: v.f, epoch: v.epoch}
 	zxid, differences, err := c.run(ctx, v.server)
-	if ctx.Err() != nil {
-		return errors.New("that connection has ended")
+	if err != nil && ctx.Err() != nil {
+		return errors.New("the connection has ended during the comparison")
 	}
 	if err != nil {
 		return err
@@ -81,7 +111,7 @@ func (v *verifier) compare(ctx context.Context) error {
 	}
 	found := follow.Mismatch{Zxid: zxid, Differences: differences}
 	v.f.o.Log.Error("okapi refuses a cutover", "reason", found.Err())
-	return v.f.o.Records.Set(ctx, func(r *follow.Record) { r.Mismatch = found })
+	return v.f.o.Records.Set(context.WithoutCancel(ctx), func(r *follow.Record) { r.Mismatch = found }) // The next connection needs it.
 }
 
 // prove notes that the copy equaled a snapshot at a zxid.

@@ -122,10 +122,14 @@ func TestProofLastsOneConnection(t *testing.T) {
 	})
 }
 
+// Outside of a trial, a comparison follows each catch-up. One that fails proves nothing, and is repeated later.
 func TestFailedComparisonProvesNothing(t *testing.T) {
-	following(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
-		s.reconnect(copyEnd).join(copyEnd)
-		wantError(t, "a lost snapshot", s.verifyWith(t.Context(), f, func(second *sourceConn) { _ = second.Close() }), errUnverified)
+	afterTrial(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
+		l := s.reconnect(copyEnd)
+		l.join(copyEnd)
+		_ = s.accept(0).Close()
+		synctest.Wait()
+		l.ping(copyEnd)
 		wantError(t, "a request in the pause", f.verify(t.Context()), errUnverified)
 		if len(s.conns) > 0 {
 			t.Error("okapi has asked for another snapshot at once")
@@ -135,7 +139,48 @@ func TestFailedComparisonProvesNothing(t *testing.T) {
 		}
 		<-s.conns // its probe
 		time.Sleep(follow.RetryInterval)
-		wantError(t, "after the pause", s.verifyWith(t.Context(), f, sendPaths("/a")), nil)
+		l.ping(copyEnd)
+		sendPaths("/a")(s.accept(0))
+		wantError(t, "after the pause", f.checkVerified(), nil)
+	})
+}
+
+// A ZooKeeper that stops during the comparison leaves an unverified copy.
+func TestStoppedZooKeeperNeedsProof(t *testing.T) {
+	afterTrial(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
+		l := s.reconnect(copyEnd)
+		l.join(copyEnd)
+		second := s.accept(0)
+		s.conns <- nil // no more connections
+		_, _ = l.Close(), second.Close()
+		synctest.Wait()
+		refusal := errUnverified.Error() + ", " + adviceStartAgain
+		if r, err := f.Rehearse(t.Context()); !strings.Contains(strings.Join(r.Warnings, ""), refusal) {
+			t.Errorf("the rehearsal says %q, %v", r.Warnings, err)
+		}
+		if err := f.Cutover.Do(t.Context(), follow.Finish, nil); err == nil || err.Error() != refusal {
+			t.Errorf("the cutover: %v", err)
+		}
+	})
+}
+
+// The pause grows across connections, so an ensemble with many elections does not send a snapshot after each.
+func TestInterruptedComparisonsSlowDown(t *testing.T) {
+	afterTrial(t, func(t *testing.T, _ *followtest.Member, _ *Follower, s *source) {
+		l, snapshots := s.reconnect(copyEnd), 0
+		for range 60 {
+			l.join(copyEnd)
+			if synctest.Wait(); len(s.conns) > 0 {
+				snapshots++
+				defer s.accept(0).Close()
+			}
+			time.Sleep(time.Second)
+			_ = l.Close()
+			l = s.accept(copyEnd)
+		}
+		if _ = l.Close(); snapshots < 2 || snapshots > 7 {
+			t.Errorf("%d snapshots for 60 connections", snapshots)
+		}
 	})
 }
 

@@ -152,6 +152,9 @@ func (w *writer) caughtUp(ctx context.Context, zxid int64, arrivedAt time.Time) 
 		return err
 	}
 	w.f.setStatus(func(s *Status) { s.Sent, s.At = zxid, arrivedAt })
+	if w.verifier != nil {
+		w.verifier.maybeBegin()
+	}
 	return follow.InTurn(func() error { return w.acceptEnsemble(ctx) }, w.compare)
 }
 
