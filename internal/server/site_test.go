@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -284,6 +285,18 @@ func (m *machine) fillLog() {
 		})
 	}
 	time.Sleep(2 * time.Second)
+}
+
+// forget ends the history of a key. All members then write a snapshot, and drop the log before it.
+func (m *machine) forget(key string) {
+	t := m.site.t
+	response, err := httpClient(t).Post("http://"+m.client+"/okapi/v1/forget", "application/json", strings.NewReader(`{"name":"key:`+key+`"}`))
+	must(t, err)
+	defer response.Body.Close()
+	if answer, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusOK {
+		t.Fatalf("forget: %s", answer)
+	}
+	time.Sleep(3 * time.Second)
 }
 
 // write writes a key that all members must have from now on.

@@ -481,3 +481,115 @@ func TestReportWhileReplaying(t *testing.T) {
 		}
 	})
 }
+
+// forkFromVolumeSnapshots gives b and c copies of their running disks, and starts them without a. before and after
+// run on the two sides of the fork.
+func (s *site) forkFromVolumeSnapshots(before, after func()) {
+	a, b, c := s.machines[0], s.machines[1], s.machines[2]
+	s.serve(a, b, c)
+	a.lead()
+	a.put("first")
+	time.Sleep(time.Second)
+	copyB, copyC := b.copyDisk(), c.copyDisk()
+	before()
+	time.Sleep(time.Second)
+	a.mount(a.copyDisk()) // as after a crash: a stop may begin another term
+	b.mount(copyB)
+	c.mount(copyC)
+	s.serve(b, c)
+	after()
+	a.up()
+	time.Sleep(8 * time.Second)
+}
+
+// requireKept fails the test if a member serves without an acknowledged write, or if the witness has lost one.
+func (s *site) requireKept(witness *machine) {
+	s.t.Helper()
+	s.watch(time.Second)
+	s.down(s.machines...)
+	witness.force()
+	witness.servesAll()
+}
+
+// The copies elect a leader for the term that the witness has, and write nothing. So their log is only shorter.
+func TestLeaderBehindWitness(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, _ *machine) {
+		s.forkFromVolumeSnapshots(func() { b.lead(); a.write() }, func() {})
+		s.requireKept(a)
+	})
+}
+
+// Both sides have begun one term with the same entry. The witness has had many terms since. It stops too, but only
+// after the copies have heard it.
+func TestForkBehindManyTerms(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		s.forkFromVolumeSnapshots(func() {
+			b.lead()
+			a.write()
+			for _, m := range []*machine{a, b, a, b, a, b} {
+				m.lead()
+			}
+		}, func() {
+			for range 20 {
+				b.put("other")
+			}
+		})
+		b.awaitEnd("have committed different entries")
+		c.awaitEnd("have committed different entries")
+		s.requireKept(a)
+	})
+}
+
+// The copies have served until a snapshot has replaced the beginning of their term, and have restarted.
+func TestForkBehindSnapshots(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		s.forkFromVolumeSnapshots(func() { a.write(); a.write() }, func() {
+			b.put("other")
+			b.forget("other")
+			s.down(b, c)
+			s.serve(b, c)
+		})
+		b.awaitEnd("have committed different entries")
+		s.requireKept(a)
+	})
+}
+
+// A copy stops because it has lost entries. After its restart, it elects no member that only lags.
+func TestLostEntriesAreRemembered(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		s.serve(a, b, c)
+		a.lead()
+		older := b.copyDisk()
+		s.down(c)
+		a.write()
+		a.write()
+		b.mount(older)
+		b.up()
+		b.awaitEnd("has lost log entries")
+		s.down(a)
+		b.up()
+		c.up()
+		s.watch(10 * time.Second)
+		s.serve(a, b, c)
+		b.servesAll()
+	})
+}
+
+// Only the log of a single server comes back from a copy.
+func TestLogFromOlderCopy(t *testing.T) {
+	forEachCommand(t, func(s *site, a, _, _ *machine) {
+		a.alone()
+		s.down(a)
+		log, older := filepath.Join(a.folder(), cluster.LogFolder), s.t.TempDir()
+		must(s.t, os.CopyFS(older, os.DirFS(log)))
+		s.serve(a)
+		a.write()
+		s.down(a)
+		must(s.t, os.Rename(log, log+".current"), os.Rename(older, log))
+		a.up()
+		a.awaitEnd("so it is an older copy")
+		must(s.t, os.RemoveAll(log), os.Rename(log+".current", log))
+		a.up()
+		a.servesAll()
+	})
+}

@@ -29,7 +29,7 @@ const (
 var (
 	// dataFolders and dataFiles belong to one identity, and are retired with it, in this order. The identity is last.
 	dataFolders = [...]string{LogFolder, SnapshotFolder, ArchiveFolder}
-	dataFiles   = [...]string{startsFile, peersFile, foundersFile, originFile, TimelineFile, foundingFile, IdentityFile}
+	dataFiles   = [...]string{startsFile, peersFile, foundersFile, originFile, TermsFile, TimelineFile, foundingFile, IdentityFile}
 	// localFiles belong to the directory, whatever data are in it.
 	localFiles = [...]string{lockFile, ImportedFile, ForcedFolder, retiringFile}
 )

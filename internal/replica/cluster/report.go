@@ -21,7 +21,7 @@ type Report struct {
 	// Commit is the last entry that the member knows to be committed. Index is the last applied one.
 	Commit uint64 `json:"commit"`
 	Index  uint64 `json:"index"`
-	// Terms has the committed entries of the latest terms, as far as the log has them.
+	// Terms has the committed entries of the latest terms: see CommittedLog.
 	Terms []TermRange `json:"terms"`
 	// Unapplied says that the member has no leader, and entries behind Commit. They may be acknowledged writes.
 	Unapplied bool `json:"unapplied"`
@@ -127,6 +127,12 @@ func (r *Report) isRolledBack(witness *Report) bool {
 func (r *Report) hasForked(witness *Report) bool {
 	conflicts := func(t TermRange) bool { return slices.ContainsFunc(witness.Terms, t.overwrites) }
 	return r.SharesLog(witness) && slices.ContainsFunc(r.Terms, conflicts) && !witness.isRolledBack(r)
+}
+
+// IsBehind reports whether a witness has committed entries that this member does not know to be committed. That does
+// not count if the witness is the one with the older copy.
+func (r *Report) IsBehind(witness *Report) bool {
+	return r.SharesLog(witness) && witness.Commit > max(r.Commit, r.Index) && !witness.isRolledBack(r)
 }
 
 // isUntouched reports whether no key was written since the origin of this cluster.

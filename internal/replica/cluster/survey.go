@@ -29,7 +29,8 @@ type Survey struct {
 	MayRetire bool
 	// HasLeader says that the cluster of this member can serve. Open says that this member has let clients in.
 	HasLeader, Open bool
-	// UpToDate says that Own has all writes that the cluster had acknowledged. Only MayRetire needs it.
+	// UpToDate says that a linearizable read has succeeded after the answers, and before Own. So Own has all that the
+	// cluster admits to have committed. It is only tried if a verdict may need it.
 	UpToDate bool
 	Answers  []Answer
 }
@@ -57,7 +58,7 @@ const (
 	Retire
 	// RolledBack: its directory is an older copy.
 	RolledBack
-	// Forked: its log and that of another member have different committed entries.
+	// Forked: another member has committed entries that its log has replaced, or that its leader lacks.
 	Forked
 	// Superseded: the operator has replaced its cluster by --force-new-cluster.
 	Superseded
@@ -75,7 +76,7 @@ func (s *Survey) Judge() (Verdict, *Answer) {
 		applies func(*Answer) bool
 	}{
 		{RolledBack, func(a *Answer) bool { return s.Own.isRolledBack(&a.Report) }},
-		{Forked, func(a *Answer) bool { return s.Own.hasForked(&a.Report) }},
+		{Forked, func(a *Answer) bool { return s.Own.hasForked(&a.Report) || s.UpToDate && s.Own.IsBehind(&a.Report) }},
 		{Wait, func(a *Answer) bool { return a.Cluster != s.Own.Cluster && (a.Replaying || s.Own.Replaying) }},
 		{Superseded, s.supersedes},
 		{Overtaken, s.overtakes},

@@ -9,7 +9,16 @@ import (
 // ErrLostEntries stops a member that came back without what it had acknowledged.
 var ErrLostEntries = errors.New("this member has lost log entries that it had confirmed to the leader: " +
 	"its data directory was lost, replaced or rolled back, or its disk does not " +
-	"keep synced data; if you have the latest directory, put it back; if not, " + AdviceReplace)
+	"keep synced data; keep all its directories, and " + AdviceReplace)
+
+// LostEntriesError is ErrLostEntries with an entry that the member lacks, and that the leader has committed.
+type LostEntriesError struct{ Commit uint64 }
+
+// Error implements error.
+func (LostEntriesError) Error() string { return ErrLostEntries.Error() }
+
+// Unwrap returns ErrLostEntries.
+func (LostEntriesError) Unwrap() error { return ErrLostEntries }
 
 // ErrLeaderLacksEntries stops a member that has committed entries which its leader has not.
 var ErrLeaderLacksEntries = errors.New("this member has committed entries that the leader lacks: " +
@@ -29,7 +38,7 @@ func (m *Node) lostEntries(msg *raftpb.Message) error {
 	case raftpb.MsgHeartbeat:
 		// A leader's heartbeat has no commit index above what this member has acknowledged.
 		if msg.GetCommit() > m.store.last() {
-			return ErrLostEntries
+			return LostEntriesError{msg.GetCommit()}
 		}
 	case raftpb.MsgApp:
 		if msg.GetTerm() >= m.term() && m.store.contradicts(msg) {

@@ -41,6 +41,7 @@ type Member struct {
 	Former          []string      // the folders with former data that the start has found
 	Starts          uint64        // the count of this start from its data directory
 	LatestStarts    cluster.Starts
+	Committed       cluster.CommittedLog     // as it was at the start
 	PeerDirectories *cluster.PeerDirectories // the data directories of the other members
 
 	Ports    listen.Ports

@@ -31,6 +31,9 @@ func (m *startingMember) openDisk() error {
 		return err
 	}
 	m.Disk, m.Loading = disk, m.Clock.Now().Sub(began)
+	if err := m.refuseOlderLog(); err != nil {
+		return err
+	}
 	if err := m.compareFlags(disk.Boot.Membership); err != nil {
 		return err
 	}

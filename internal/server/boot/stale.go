@@ -3,10 +3,12 @@ package boot
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/replica/consensus"
 )
 
 // staleError stops a member because another one has proved a later history. The data directory records it.
@@ -38,6 +40,11 @@ func (m *Member) RecordStale(err error) error {
 	if errors.Is(err, replica.ErrDirectoryRefused) { // by a handshake
 		return m.Directory.MarkStale(err.Error())
 	}
+	if lost, is := errors.AsType[consensus.LostEntriesError](err); is { // It recovers under a leader that has them.
+		known := m.Directory.LoadCommittedLog(&m.Identity)
+		known.Floor = max(known.Floor, lost.Commit)
+		return m.Directory.SaveCommittedLog(known)
+	}
 	return nil
 }
 
@@ -48,6 +55,23 @@ func RefuseStale(d cluster.Directory) error {
 		return err
 	}
 	return staleError(reason)
+}
+
+// refuseOlderLog refuses a log that lacks entries which the data directory knows of. With --wal-dir, these are two
+// disks, and one can come back from a copy. A torn end has its own rule, and may be replaced by other entries.
+func (m *startingMember) refuseOlderLog() error {
+	m.Committed = m.Directory.LoadCommittedLog(&m.Identity)
+	_, last := m.Disk.Log.Bounds()
+	switch {
+	case m.Committed.Last() <= last:
+		return nil
+	case m.Disk.Cut != nil:
+		m.Committed.Terms = nil
+		return m.Directory.SaveCommittedLog(m.Committed)
+	}
+	return fmt.Errorf("the log of %s ends at entry %d, but it had entry %d, so it is an older copy: put the current log back, or replace this member "+
+		"(okapi member replace). If no member has the later writes, delete %s to go on without them",
+		m.Directory.Path, last, m.Committed.Last(), filepath.Join(m.Directory.Path, cluster.TermsFile))
 }
 
 // RejoinsIfStale reports whether this member joins its cluster again after an error of RefuseStale. It then starts, but

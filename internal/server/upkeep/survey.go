@@ -22,6 +22,9 @@ const (
 	// surveyInterval is the time between two surveys, and surveyTimeout the time for the answers.
 	surveyInterval = time.Second
 	surveyTimeout  = time.Second
+	// witnessTime is how long a member that has found a fork still answers, unless it serves. The others may have to stop
+	// too, and learn that only from its report.
+	witnessTime = surveyInterval + 2*surveyTimeout
 	// redialMax is the longest pause between two attempts to dial a member. listenTime is how long the peer port is
 	// open before clients get in. So a cluster that has this address dials it first.
 	redialMax  = 200 * time.Millisecond
@@ -40,15 +43,19 @@ type surveyor struct {
 	// cleared is closed when the member has caught up, and nothing speaks against its data. Clients wait for that.
 	cleared chan struct{}
 	ended   chan struct{}
+	// stored is what the data directory has of committed. It belongs to run.
+	stored cluster.CommittedLog
 
 	mu      sync.Mutex
 	callers map[string]time.Time // when members without a link last dialed, by peer URL
 	origin  cluster.Origin
+	// committed changes only in run, which reads it without mu.
+	committed cluster.CommittedLog
 }
 
 func newSurveyor(m *Member) *surveyor {
 	return &surveyor{
-		m: m, origin: m.Origin, callers: map[string]time.Time{},
+		m: m, origin: m.Origin, committed: m.Committed, stored: m.Committed, callers: map[string]time.Time{},
 		surveyed: make(chan struct{}), cleared: make(chan struct{}), ended: make(chan struct{}),
 	}
 }
@@ -73,9 +80,14 @@ func (s *surveyor) surveyUntilVerdict(core context.Context) error {
 		ready := wait.IsClosed(s.m.replica.Serving()) && !time.Now().Before(listened)
 		survey := s.take(core, asksList)
 		verdict, answer := survey.Judge()
+		if verdict == cluster.Forked && !(survey.Open && survey.HasLeader) {
+			wait.Sleep(core, witnessTime)
+		}
 		if err := s.m.verdictError(&survey, verdict, answer); err != nil || core.Err() != nil {
 			return err
 		}
+		s.storeTerms()
+		s.m.replica.CommittedElsewhere(s.committed.Floor)
 		for i := range survey.Answers {
 			s.learn(&survey.Own, &survey.Answers[i].Report)
 		}
@@ -125,6 +137,7 @@ func (s *surveyor) awaitReady(core context.Context, listened time.Time) {
 func (s *surveyor) awaitDoubt(core context.Context, asksList bool) {
 	for core.Err() == nil {
 		wait.Sleep(core, clock.Aligned(time.Now(), surveyInterval))
+		s.storeTerms()
 		s.mu.Lock()
 		called := len(s.callers) > 0
 		s.mu.Unlock()
@@ -143,7 +156,8 @@ func (s *surveyor) take(core context.Context, asksList bool) cluster.Survey {
 	survey := m.ask(core, s.targets(asksList))
 	survey.Own = s.report()
 	foreign := slices.ContainsFunc(survey.Answers, func(a cluster.Answer) bool { return a.Cluster != m.Identity.ClusterID })
-	if foreign && survey.Own.Data == "" && wait.IsClosed(s.surveyed) {
+	behind := slices.ContainsFunc(survey.Answers, func(a cluster.Answer) bool { return s.leadsBehind(&survey.Own, &a.Report) })
+	if (foreign && survey.Own.Data == "" || behind) && wait.IsClosed(s.surveyed) {
 		survey.UpToDate = catchUp(core, m.replica)
 		survey.Own = s.report()
 	}
@@ -151,6 +165,14 @@ func (s *surveyor) take(core context.Context, asksList bool) cluster.Survey {
 	survey.MayRetire = survey.Own.Data == "" && !m.Earlier.SeemsUnused && join.IsAsFounded(m.replica.Members(), m.Agreed.Derived) &&
 		m.Config.InitialClusterState == config.StateNew && !m.InMemory
 	return survey
+}
+
+// leadsBehind reports whether this member leads, and lacks entries that another one has committed by its term. Older
+// copies elect such a leader. The status can lag, so this is only a suspicion.
+func (s *surveyor) leadsBehind(own, other *cluster.Report) bool {
+	status := s.m.replica.Status()
+	isLater := slices.ContainsFunc(other.Terms, func(t cluster.TermRange) bool { return t.Term > status.Term })
+	return status.Leads && !isLater && other.Commit > status.Last && own.IsBehind(other)
 }
 
 // targets returns each address to ask once, under the best name that this member has for it.

@@ -19,7 +19,7 @@ const (
 	callerTime = 5 * time.Second
 )
 
-var errVoterBehind = errors.New("it is the only voter, and has yet to apply entries that this member has")
+var errVoterBehind = errors.New("the leader or the only voter lacks entries that the other member has committed")
 
 // noteCaller takes the peer URLs of a member that has dialed this one, and has other data.
 func (s *surveyor) noteCaller(urls []string) {
@@ -55,6 +55,8 @@ func (s *surveyor) vet(c transport.Caller) error {
 		case own.Contradicts(other):
 			s.noteCaller(c.URLs)
 			return transport.ErrConflict
+		case s.leadsBehind(&own, other): // The next survey decides.
+			s.noteCaller(c.URLs)
 		case !other.MayFork(&own):
 			s.learn(&own, other)
 			return nil

@@ -33,37 +33,56 @@ func (s *surveyor) report() (r cluster.Report) {
 	if logged, err := m.Disk.Log.Term(committed); r.Replaying && err == nil { // A fork must show before it is applied.
 		index, term = committed, logged
 	}
-	r.Terms = termRanges(m.Disk.Log, index, term)
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	r.Origin = s.origin
+	known := s.committed
+	s.mu.Unlock()
+	known = withLoggedTerms(known, m.Disk.Log, index, term)
+	r.Terms = known.With(known.Joined(cluster.TermRange{Term: term, First: index, Last: index})).Terms // The log may lack it.
 	return r
 }
 
-// termsMax limits the terms in a report, and sumsMax those for which an entry is read from the disk.
-const termsMax, sumsMax = 64, 4
-
-// termRanges returns the terms up to a committed entry, the latest first. If the log lacks that entry, it
-// may have others that were never committed, so only the entry itself is known.
-func termRanges(log *wal.Log, index, term uint64) (all []cluster.TermRange) {
+// withLoggedTerms adds the terms of the log up to a committed entry. If the log lacks that entry, it may have others
+// that were never committed, so nothing is added.
+func withLoggedTerms(known cluster.CommittedLog, log *wal.Log, index, term uint64) cluster.CommittedLog {
 	first, _ := log.Bounds()
-	if logged, err := log.Term(index); err != nil || logged != term || index < first {
-		return []cluster.TermRange{{Term: term, First: index, Last: index}}
+	logged, err := log.Term(index)
+	if logged != term {
+		return known
 	}
-	for err := error(nil); err == nil && index >= first && len(all) < termsMax; term, err = log.Term(index) {
+	from := max(first, known.Last()) // The terms before are known.
+	for count := 0; err == nil && index >= from && count < cluster.TermsMax; term, err = log.Term(index) {
 		start := first + uint64(sort.Search(int(index-first), func(i int) bool {
 			logged, err := log.Term(first + uint64(i))
 			return err == nil && logged == term
 		}))
-		one := cluster.TermRange{Term: term, First: start, Last: index}
-		if start < index && len(all) < sumsMax {
-			if entries, err := log.Entries(start+1, start+2, math.MaxUint64); err == nil {
+		one := known.Joined(cluster.TermRange{Term: term, First: start, Last: index})
+		if one.Sum == 0 && one.First < index {
+			if entries, err := log.Entries(one.First+1, one.First+2, math.MaxUint64); err == nil {
 				one.Sum = crc32.ChecksumIEEE(entries[0].GetData())
 			}
 		}
-		all, index = append(all, one), start-1
+		known, index, count = known.With(one), start-1, count+1
 	}
-	return all
+	return known
+}
+
+// storeTerms stores the terms that have begun since the last call, before a snapshot replaces their entries.
+func (s *surveyor) storeTerms() {
+	var index, term uint64
+	s.m.replica.Store().Read(func(v state.View) { index, term = v.Index() })
+	known := withLoggedTerms(s.committed, s.m.Disk.Log, index, term)
+	s.mu.Lock()
+	s.committed = known
+	s.mu.Unlock()
+	if known.BeginsAs(s.stored) {
+		return
+	}
+	if err := s.m.Directory.SaveCommittedLog(known); err != nil {
+		s.m.Log.Debug("the terms of the log are not stored yet", "error", err) // A full disk has its own warning.
+		return
+	}
+	s.stored = known
 }
 
 // reportOf returns the part of a report that the state and the identity have.

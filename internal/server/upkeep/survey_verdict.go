@@ -64,6 +64,11 @@ func (m *Member) adviseJoining(a *cluster.Answer) string {
 
 // warnBehind logs why a member without a leader does not vote for all candidates.
 func (m *Member) warnBehind(s *cluster.Survey) {
+	if m.Committed.Floor > m.replica.Status().Last {
+		m.Log.Warn("this member has lost entries that it had confirmed, so only a voter with these can lead: start the other voters. "+
+			"If none has them, stop all members, and start the one with the highest index with --force-new-cluster", "index", m.Committed.Floor)
+		return
+	}
 	for i := range s.Answers {
 		if a := &s.Answers[i]; s.Own.SharesLog(&a.Report) && a.Commit > m.replica.Status().Last {
 			m.Log.Warn("another member has committed entries that this one lacks, so only a voter with these can lead: start the other voters. "+
