@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -95,6 +96,10 @@ func searchOperatorEvents(t *testing.T, seed uint64) {
 	rng.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	s.witness, s.victims, s.late = order[0], order[1:2+rng.IntN(len(order)-1)], rng.IntN(4) == 0
 	t.Logf("okapi %s on %d machines: witness %v (late: %t), victims %v", s.command, len(order), s.witness, s.late, s.victims)
+	if next := order[rng.IntN(len(order))]; rng.IntN(2) == 0 && !next.observer { // The copies can elect a leader for this term too.
+		t.Logf("%v leads", next)
+		next.lead()
+	}
 	s.witness.write()
 	s.haveAccidents()
 	for range 3 { // as a service manager does
@@ -103,7 +108,8 @@ func searchOperatorEvents(t *testing.T, seed uint64) {
 		}
 		s.watch(time.Duration(1000+rng.IntN(3000)) * time.Millisecond)
 	}
-	if !s.witness.runs() {
+	// Of two logs with the same terms, neither is known to be the later one.
+	if !s.witness.runs() && !(s.late && strings.Contains(s.witness.err.Error(), "have committed different entries")) {
 		t.Fatalf("the witness has stopped: %v", s.witness.err)
 	}
 	s.forceWitness()
@@ -297,6 +303,7 @@ func (s *operatorSearch) makeHistory() {
 // haveAccidents stops the victims, and changes their disks. In half of the runs, all have the same accident.
 func (s *operatorSearch) haveAccidents() {
 	if s.late {
+		time.Sleep(time.Second) // It stores its commit index.
 		s.down(s.witness)
 	}
 	s.down(s.victims...)
@@ -336,9 +343,9 @@ func (s *operatorSearch) lose(m *machine) string {
 	return "lost disk"
 }
 
-// rollBack puts back a copy. A late witness cannot always tell a live copy: see docs/internals/membership.md.
+// rollBack puts back a copy.
 func (s *operatorSearch) rollBack(m *machine) string {
-	copies := slices.DeleteFunc(slices.Clone(s.copies[m]), func(c diskCopy) bool { return c.live && s.late })
+	copies := s.copies[m]
 	i := s.rng.IntN(len(copies))
 	m.mount(copies[i].path)
 	return fmt.Sprintf("copy %d of %d (live: %t)", i+1, len(copies), copies[i].live)
@@ -351,7 +358,7 @@ func (s *operatorSearch) swap(m *machine) string {
 }
 
 func (s *operatorSearch) breakFile(m *machine) string {
-	names := []string{"okapi.identity", "okapi.starts", "okapi.peers", "okapi.founders", "okapi.origin", "wal/end"}
+	names := []string{"okapi.identity", "okapi.starts", "okapi.peers", "okapi.founders", "okapi.origin", cluster.TermsFile, "wal/end"}
 	name := names[s.rng.IntN(len(names))]
 	file := filepath.Join(m.folder(), name)
 	if s.rng.IntN(2) == 0 || !fileExists(file) {

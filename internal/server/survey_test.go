@@ -3,6 +3,7 @@ package server
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -234,15 +235,108 @@ func TestUnusedClusterGivesWay(t *testing.T) {
 	forEachCommand(t, func(s *site, a, b, c *machine) {
 		s.serve(a, b, c)
 		a.write()
-		s.down(a)
-		b.loseDisk()
-		c.loseDisk()
-		s.serve(b, c)
+		s.bootstrapWithout(a)
 		a.up()
-		b.log.Wait(s.t, "leaves its empty cluster")
-		c.log.Wait(s.t, "leaves its empty cluster")
-		s.watch(4 * time.Second)
+		s.awaitGivingWay(b, c)
 	})
+}
+
+// bootstrapWithout stops a machine. The others lose their disks, and form an empty cluster.
+func (s *site) bootstrapWithout(witness *machine, env ...string) {
+	s.down(s.machines...)
+	others := slices.DeleteFunc(slices.Clone(s.machines), func(m *machine) bool { return m == witness })
+	for _, m := range others {
+		m.loseDisk()
+		m.up(env...)
+	}
+	for _, m := range others {
+		m.log.Wait(s.t, "ready to serve client requests")
+	}
+}
+
+func (s *site) awaitGivingWay(machines ...*machine) {
+	s.t.Helper()
+	for _, m := range machines {
+		m.log.Wait(s.t, "leaves its empty cluster")
+	}
+	s.watch(4 * time.Second)
+}
+
+// Neither the user that okapi has added nor the flags of a later start keep an empty cluster.
+func TestUnusedClusterWithRootGivesWay(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		s.serve(a, b, c)
+		a.write()
+		const password = "OKAPI_ROOT_PASSWORD=secret"
+		s.bootstrapWithout(a, password)
+		s.down(b)
+		b.up(password, "OKAPI_INITIAL_CLUSTER_STATE=existing")
+		a.up()
+		s.awaitGivingWay(b, c)
+	})
+}
+
+// The member with the last copy has restored it, and waits for the others.
+func TestUnusedClusterGivesWayToRestore(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		s.bootstrapWithout(a)
+		a.restore(snapshotOf(s.t, "k0"))
+		s.acknowledged = []string{"k0"}
+		a.up()
+		s.awaitGivingWay(b, c)
+		s.down(a)
+		a.force()
+		a.servesAll()
+	})
+}
+
+// A member is forced before the cluster of its imported data is founded. The others found it later.
+func TestForceBeforeFounding(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		database := snapshotOf(s.t, "old")
+		for _, m := range s.machines {
+			m.takeOver(database)
+		}
+		a.force()
+		a.write()
+		b.force()
+		b.awaitEnd("has made a new cluster with this flag already")
+		b.up()
+		c.up()
+		s.watch(5 * time.Second)
+		b.awaitEnd("was replaced by that of")
+		a.servesAll()
+	})
+}
+
+// The others have founded the cluster, and a member that has not is forced.
+func TestForceBesideFoundedCluster(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		database := snapshotOf(s.t, "old")
+		for _, m := range s.machines {
+			m.takeOver(database)
+		}
+		s.serve(b, c)
+		a.force()
+		a.awaitEnd("has not lost its majority")
+		s.serve(a)
+	})
+}
+
+// Each command has its own place in a directory. None starts empty beside the data of another.
+func TestDataOfOtherCommand(t *testing.T) {
+	t.Parallel()
+	for _, pair := range [][2]string{{"serve", "zookeeper"}, {"etcd", "zookeeper"}, {"zookeeper", "etcd"}} {
+		simulate(t, func(t *testing.T) {
+			s := newSite(t, pair[0], 1)
+			a := s.machines[0]
+			a.alone()
+			s.down(a)
+			s.command = pair[1]
+			a.up()
+			a.awaitEnd("another okapi command has data")
+		})
+	}
 }
 
 // The witness has had more elections than the copies, and they have the longer log. It must not take the blame.
@@ -430,7 +524,7 @@ func TestKilledBeforeFirstSnapshot(t *testing.T) {
 		s.serve(a, b, c)
 		s.down(a, b, c)
 		for _, m := range s.machines {
-			for _, name := range []string{cluster.LogFolder, cluster.SnapshotFolder, "okapi.starts", "okapi.peers"} {
+			for _, name := range []string{cluster.LogFolder, cluster.SnapshotFolder, cluster.TermsFile, "okapi.starts", "okapi.peers"} {
 				must(s.t, os.RemoveAll(filepath.Join(m.folder(), name)))
 			}
 			writeFile(s.t, filepath.Join(m.folder(), "okapi.founding"), nil)

@@ -5,9 +5,19 @@ package state
 //
 // A member may give up such data for those of others. So each write leaves a trace here, also if its key was deleted
 // again.
-func (v View) IsUnused() bool {
+func (v View) IsUnused() bool { return v.hasNoData() && v.m.auth.Revision == 1 }
+
+// HasOnlyRoot is IsUnused for a cluster that may have added the user root, as --root-password does.
+func (v View) HasOnlyRoot() bool {
+	a := v.m.auth
+	root := a.User(rootName)
+	const added, granted = 2, 3 // the revisions after the only two changes
+	return v.hasNoData() && root != nil && (a.Revision == added || a.Revision == granted && root.Has(rootName))
+}
+
+func (v View) hasNoData() bool {
 	n := v.Count()
-	return v.revision == 1 && n.Keys == 0 && n.Leases == 0 && v.m.auth.Revision == 1 && v.m.isTreeUnused() && v.m.isUnwritten(configPath, -1)
+	return v.revision == 1 && n.Keys == 0 && n.Leases == 0 && v.m.isTreeUnused() && v.m.isUnwritten(configPath, -1)
 }
 
 // isTreeUnused reports whether no client has ever written a znode.

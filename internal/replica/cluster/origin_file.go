@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"encoding/json"
 	"path"
 	"slices"
@@ -29,6 +30,8 @@ type Origin struct {
 	Kind OriginKind `json:"kind,omitempty"`
 	// Revision is that of the first data.
 	Revision int64 `json:"revision,omitempty"`
+	// Source is the id of the etcd whose data were taken over. Its members may have had different data.
+	Source uint64 `json:"source,omitempty"`
 	// Replaces has the clusters that --force-new-cluster has replaced by this one, the oldest first.
 	Replaces []Replaced `json:"replaces,omitempty"`
 }
@@ -37,18 +40,28 @@ type Origin struct {
 type Replaced struct {
 	Cluster uint64 `json:"cluster"`
 	By      uint64 `json:"by"`
+	// Source is set if that cluster had no random id yet. It then stands for each one that began from this Source.
+	Source uint64 `json:"source,omitempty"`
 	// Seen has the last starts that this member had seen of the others.
 	Seen map[uint64]SeenStart `json:"seen,omitempty"`
 }
 
-// Forced returns the origin of the cluster that a member of this one makes by --force-new-cluster.
-func (o Origin) Forced(by *Identity, seen map[uint64]SeenStart) Origin {
-	return Origin{Kind: OriginForced, Replaces: append(slices.Clone(o.Replaces), Replaced{by.ClusterID, by.MemberID, seen})}
+// Matches reports whether a report is from the replaced cluster.
+func (r Replaced) Matches(of *Report) bool {
+	return r.Cluster == of.Cluster || r.Source != 0 && r.Source == of.source()
 }
 
-// ForcedBy returns the member that has replaced a cluster by this one, or 0.
-func (o Origin) ForcedBy(cluster uint64) uint64 {
-	if i := slices.IndexFunc(o.Replaces, func(r Replaced) bool { return r.Cluster == cluster }); i >= 0 {
+// source names the first data of a cluster, also before it has a random id.
+func (r *Report) source() uint64 { return cmp.Or(r.Origin.Source, r.Derived) }
+
+// Forced returns the origin of the cluster that a member of this one makes by --force-new-cluster.
+func (o Origin) Forced(was Replaced) Origin {
+	return Origin{Kind: OriginForced, Replaces: append(slices.Clone(o.Replaces), was)}
+}
+
+// ForcedBy returns the member that has replaced the cluster of a report by this one, or 0.
+func (o Origin) ForcedBy(of *Report) uint64 {
+	if i := slices.IndexFunc(o.Replaces, func(r Replaced) bool { return r.Matches(of) }); i >= 0 {
 		return o.Replaces[i].By
 	}
 	return 0

@@ -95,7 +95,7 @@ func (s *Survey) Judge() (Verdict, *Answer) {
 
 // isForeign reports whether an answer is from outside this cluster, and not from one that the operator has replaced.
 func (s *Survey) isForeign(a *Answer) bool {
-	return a.Cluster != s.Own.Cluster && s.Own.Origin.ForcedBy(a.Cluster) == 0
+	return a.Cluster != s.Own.Cluster && s.Own.Origin.ForcedBy(&a.Report) == 0
 }
 
 // Claims reports whether the answer is from another cluster that has this member: under its id, or under its name and
@@ -114,14 +114,14 @@ func (s *Survey) supersedes(a *Answer) bool {
 	if s.Own.Unapplied && a.isUntouched() {
 		return false // The revision of this member is known when it has a leader.
 	}
-	return s.Own.has(a.Origin.ForcedBy(s.Own.Cluster)) && !a.isOvertakenBy(&s.Own)
+	return s.Own.has(a.Origin.ForcedBy(&s.Own)) && !a.isOvertakenBy(&s.Own)
 }
 
 // overtakes reports whether the answer is from a cluster that has gone on from the data of this one. It has taken over
 // the same data, or it has got its quorum back after --force-new-cluster.
 func (s *Survey) overtakes(a *Answer) bool {
 	sameTakeover := s.Own.Origin.Kind == OriginTakenOver && a.Derived == s.Own.Derived && s.Claims(a)
-	recovered := s.Own.Origin.ForcedBy(a.Cluster) != 0 && s.hasQuorum(a)
+	recovered := s.Own.Origin.ForcedBy(&a.Report) != 0 && s.hasQuorum(a)
 	return (s.HasLeader || s.Open) && s.Own.isOvertakenBy(&a.Report) && (sameTakeover || recovered)
 }
 

@@ -60,14 +60,7 @@ func (m *startingMember) forceNew() error {
 	if err := errors.Join(m.requireOwnLog(), m.checkPortsAndFiles()); err != nil {
 		return err
 	}
-	self.Role = command.Voter
-	machine.ContinueAlone(self)
-	id := newIdentity(m.Config, cluster.RestoredID(m.Identity.ClusterID, machine.Digest()), self.ID)
-	var seen map[uint64]cluster.SeenStart
-	if peers, err := m.Directory.OpenPeerDirectories(); err == nil { // A damaged file must not prevent the recovery.
-		seen = peers.Seen()
-	}
-	m.Origin = m.Origin.Forced(&m.Identity, seen)
+	id := m.continueAlone(machine, self)
 	former, err := m.replaceData(machine, id)
 	if err != nil {
 		return err
@@ -82,6 +75,30 @@ func (m *startingMember) forceNew() error {
 			"command", "okapi snapshot restore "+telemetry.ShellWord(m.Config.DataDir)+" --data-dir NEW")
 	}
 	return nil
+}
+
+// continueAlone makes a state that of a new cluster with only this member, and sets m.Origin. It returns the new
+// identity.
+func (m *startingMember) continueAlone(machine *state.Machine, self state.Member) cluster.Identity {
+	self.Role = command.Voter
+	machine.ContinueAlone(self)
+	id := newIdentity(m.Config, cluster.RestoredID(m.Identity.ClusterID, machine.Digest()), self.ID)
+	was := m.replaced()
+	if peers, err := m.Directory.OpenPeerDirectories(); err == nil { // A damaged file must not prevent the recovery.
+		was.Seen = peers.Seen()
+	}
+	m.Origin = m.Origin.Forced(was)
+	return id
+}
+
+// replaced names the cluster that this member leaves. If that is not founded yet, the others can found it without
+// this member.
+func (m *startingMember) replaced() cluster.Replaced {
+	was := cluster.Replaced{Cluster: m.Identity.ClusterID, By: m.Identity.MemberID}
+	if m.pending {
+		was.Source = cmp.Or(m.Origin.Source, m.Identity.ClusterID)
+	}
+	return was
 }
 
 // refuseUnfinishedForce refuses a start without --force-new-cluster if the start with it has failed. The former cluster
@@ -126,12 +143,15 @@ func (m *startingMember) requireLostMajority(members *state.Membership) (err err
 		}
 	}
 	up := map[string]bool{}
+	agreed, _ := m.Directory.LoadAgreed(&m.Identity) // A damaged file must not prevent the recovery.
+	own := cluster.Report{Cluster: m.Identity.ClusterID, Derived: agreed.Derived, Origin: m.Origin}
 	for _, answer := range m.AskWithoutJoining(context.Background(), others, cluster.Proposal{Step: cluster.StepReport}) {
-		if answer.Report().Origin.ForcedBy(m.Identity.ClusterID) != 0 {
+		other := answer.Report()
+		if other.Origin.ForcedBy(&own) != 0 {
 			return fmt.Errorf("--force-new-cluster: %s has made a new cluster with this flag already: start this member without the flag and with a "+
 				"new --data-dir, and keep the old one; to go on with its data instead, stop the others first", answer.From)
 		}
-		if answer.Err == nil && answer.Cluster == m.Identity.ClusterID {
+		if answer.Err == nil && (answer.Cluster == own.Cluster || len(other.Members) > 0 && m.replaced().Matches(&other)) {
 			up[answer.From] = true
 		}
 	}
@@ -155,7 +175,7 @@ func (m *startingMember) loadOrigin() (cluster.Origin, error) {
 	}
 	former, err := m.Directory.Sub(cluster.FormerFolder).Load()
 	if err == nil && former.MemberID == m.Identity.MemberID && former.ClusterID != m.Identity.ClusterID {
-		origin = origin.Forced(&former, nil)
+		origin = origin.Forced(cluster.Replaced{Cluster: former.ClusterID, By: former.MemberID})
 	}
 	return origin, nil
 }

@@ -6,11 +6,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
@@ -43,6 +41,10 @@ func (m *startingMember) takeOver() error {
 	if err := m.checkPortsAndFiles(); err != nil {
 		return err
 	}
+	id, err := m.beginCluster(dir, from)
+	if err != nil {
+		return err
+	}
 	lock, err := m.Directory.Lock() // Not earlier: a start that is refused must leave no file.
 	if err != nil {
 		return err
@@ -51,16 +53,6 @@ func (m *startingMember) takeOver() error {
 	if !mayTakeOver(m.Directory) && !m.hasRestoredEtcd() {
 		return nil // Another process has taken over the data before this one got the lock.
 	}
-	m.Origin.Kind = cluster.OriginTakenOver
-	if etcdfile.IsRestored(dir, m.Config.WALDir) {
-		m.Origin.Kind = cluster.OriginRestored
-	}
-	if m.Config.ForceNewCluster {
-		m.Origin.Kind = cluster.OriginForced
-		from.Members = alone(from.Members, from.MemberID)
-	}
-	state.StartNewCluster(from.Machine, from.Members)
-	id := newIdentity(m.Config, cluster.RestoredID(from.ClusterID, from.Machine.Digest()), from.MemberID)
 	own, _ := m.Directory.Load() // There may be none, or damaged ones.
 	if err := m.noteTaken(dir, takenNote{applied: from.Applied, unfinished: true, replaces: own.Directory}); err != nil {
 		return err
@@ -73,7 +65,7 @@ func (m *startingMember) takeOver() error {
 		m.Log.Warn("the directory member has restored data of an etcd: this member serves them, and keeps its former data", "former_data", former)
 	}
 	m.Log.Warn("this member has taken over the data of an etcd: do not start that etcd again, because it does not get later writes",
-		"data_dir", dir, "members", len(from.Members), "data", Describe(from.Machine.View()))
+		"data_dir", dir, "members", len(from.Machine.View().Members().Members), "data", Describe(from.Machine.View()))
 	if from.Applied == 0 {
 		m.Log.Warn("there was no log of that etcd: its database was made from a snapshot, and is complete without one, and the members are those of the flags")
 	}
@@ -81,6 +73,26 @@ func (m *startingMember) takeOver() error {
 		m.Log.Warn("the files of etcd's version 2 API are not taken over: if your programs need them, delete nothing, stop okapi, start that etcd again, save what GET /v2/keys/?recursive=true returns, and write that to okapi")
 	}
 	return nil
+}
+
+// beginCluster makes the data of an etcd the first state of a cluster, and sets m.Origin. It returns the identity of
+// this member, and changes no file.
+func (m *startingMember) beginCluster(dir string, from *etcdfile.Directory) (cluster.Identity, error) {
+	m.Origin = cluster.Origin{Kind: cluster.OriginTakenOver, Source: from.ClusterID}
+	if etcdfile.IsRestored(dir, m.Config.WALDir) { // Each restore with the same flags has the same id.
+		m.Origin = cluster.Origin{Kind: cluster.OriginRestored}
+	}
+	state.StartNewCluster(from.Machine, from.Members)
+	m.Identity = newIdentity(m.Config, cluster.RestoredID(from.ClusterID, from.Machine.Digest()), from.MemberID)
+	if m.pending = true; !m.Config.ForceNewCluster {
+		return m.Identity, nil
+	}
+	members := from.Machine.View().Members()
+	if err := m.requireLostMajority(&members); err != nil {
+		return cluster.Identity{}, err
+	}
+	self, _ := members.ByID(from.MemberID)
+	return m.continueAlone(from.Machine, self), nil
 }
 
 // readEtcdOf reads the data directory of an etcd. A directory without a log is accepted if its database is a snapshot,
@@ -173,11 +185,4 @@ func ownFiles(folder string) []string {
 		names = append(names, place)
 	}
 	return names
-}
-
-// alone returns the member with this id as the only member of a cluster, with a vote.
-func alone(members []state.Member, id uint64) []state.Member {
-	self := members[slices.IndexFunc(members, func(one state.Member) bool { return one.ID == id })]
-	self.Role = command.Voter
-	return []state.Member{self}
 }

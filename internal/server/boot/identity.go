@@ -136,7 +136,7 @@ func (m *startingMember) findIdentity(ctx context.Context) (err error) {
 		}
 		return m.leaveIfUnused()
 	}
-	if err := m.Config.FoundingProblems(); err != nil {
+	if err := cmp.Or(m.Config.FoundingProblems(), m.refuseOtherCommand()); err != nil {
 		return err
 	}
 	found, err := join.Find(ctx, m.joinOptions(), m.Earlier.claimants, leavingPods)

@@ -1,15 +1,19 @@
 package boot
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // requireHistory returns an error if a member has had a log and snapshots, and has lost all files of either. Such a
@@ -31,6 +35,42 @@ func requireHistory(d cluster.Directory) error {
 			return fmt.Errorf("data directory %s has lost its %s (no file in %s): "+
 				"restore the whole directory, or replace this member by a new one (okapi member replace)",
 				d.Path, part.what, folder)
+		}
+	}
+	return nil
+}
+
+// checkFiles reads the files that a start reads, and changes none. It skips the data of a member that runs.
+func (m *startingMember) checkFiles(id *cluster.Identity) error {
+	_, errOrigin := m.Directory.LoadOrigin()
+	_, errFounders := m.Directory.LoadAgreed(id)
+	_, errPeers := m.Directory.OpenPeerDirectories()
+	if err := cmp.Or(errOrigin, errFounders, errPeers); err != nil || m.Directory.IsEmpty(cluster.SnapshotFolder) {
+		return err
+	}
+	stopped, err := openMember(m.Directory.Path, unchanged(m.Directory.Path))
+	if errors.Is(err, vfs.ErrLocked) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer stopped.close()
+	return stopped.olderLogError(m.Directory.LoadCommittedLog(id))
+}
+
+// refuseOtherCommand refuses to start without data in a directory where another command of okapi has some. Each command
+// has its own place there.
+func (m *Member) refuseOtherCommand() error {
+	places := []string{filepath.Join(m.Config.DataDir, "okapi")}
+	if m.Config.NoteDir() != "" {
+		dir := filepath.Dir(m.Config.DataDir)
+		places = []string{dir, filepath.Join(dir, config.FolderInMember)}
+	}
+	for _, place := range places {
+		if !m.InMemory && place != m.Directory.Path && exists(filepath.Join(place, cluster.IdentityFile)) {
+			return fmt.Errorf("%s has no data, but another okapi command has data in %s: start that command, "+
+				"or run okapi snapshot restore %[2]s --data-dir %[1]s. To start empty, use another directory", m.Directory.Path, place)
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package boot
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -130,7 +131,7 @@ func (c *preflight) directory() {
 		c.refuse(err)
 	case errors.Is(err, cluster.ErrNoIdentity):
 		c.first = true
-		c.refuse(c.cfg.FoundingProblems())
+		c.refuse(cmp.Or(c.cfg.FoundingProblems(), m.refuseOtherCommand()))
 		if err := config.RefuseBootstrap(&c.cfg); err != nil && m.HasServerList() {
 			c.add(api.Warning, "The server could only join a running cluster: "+err.Error(), "")
 		} else {
@@ -140,7 +141,11 @@ func (c *preflight) directory() {
 		c.refuse(err)
 		return
 	default:
-		c.refuse(requireHistory(d))
+		if err := requireHistory(d); err != nil {
+			c.refuse(err)
+		} else {
+			c.refuse(m.checkFiles(&have))
+		}
 		if err := RefuseStale(d); !c.cfg.ForceNewCluster && !m.RejoinsIfStale(err) {
 			c.refuse(err)
 		}

@@ -26,10 +26,16 @@ func (m *startingMember) leaveIfUnused() error {
 		return nil // This saves reading the log.
 	}
 	machine, err := m.replayed() // openDisk reports an error.
-	if err == nil && mayLeave(machine.View().Members()) && machine.View().IsUnused() {
+	if err == nil && mayLeave(machine.View().Members()) && m.IsUnused(machine.View()) {
 		return ErrIsUnused
 	}
 	return nil
+}
+
+// IsUnused reports whether no client has written. The user that --root-password adds does not count: the flag adds it
+// again.
+func (m *Member) IsUnused(v state.View) bool {
+	return v.IsUnused() || m.Config.RootPassword != "" && v.HasOnlyRoot()
 }
 
 // HasServerList reports whether the zoo.cfg of this member names several servers.

@@ -227,13 +227,23 @@ func (j *joiner) serveQuestions(ctx context.Context) (stop func(), err error) {
 			}
 			return transport.JoinResponse{Status: j.founder.status(), Member: j.directoryID}
 		},
-		Founding: j.founder.receive,
+		Founding: j.answerFounding,
 		Expected: j.founder.expected,
 	})
 	ctx, cancel := context.WithCancel(ctx)
 	var running errgroup.Group
 	running.Go(func() error { return t.Run(ctx) })
 	return func() { cancel(); _ = running.Wait() }, nil // A member that got no answer asks again.
+}
+
+// answerFounding answers another founder, or a survey. Restored data may be the last copy, so an empty cluster must
+// hear of them.
+func (j *joiner) answerFounding(message []byte) []byte {
+	if p, err := cluster.DecodeProposal(message); err == nil && p.Step == cluster.StepReport && j.restored {
+		report := cluster.Report{Cluster: noID, Derived: j.founding.ClusterID, Unapplied: true}
+		return report.Encode()
+	}
+	return j.founder.receive(message)
 }
 
 var (

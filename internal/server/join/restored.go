@@ -24,8 +24,8 @@ import (
 
 // restoredWaits says what a member with restored data waits for while the others do not agree with it.
 const restoredWaits = "it bootstraps a new cluster as soon as a majority of the members has started with the same data; " +
-	"start them. If the others have other data and serve, start this member " +
-	"with a new --data-dir: it then gets the data from them"
+	"start them. If they have lost their data, start this member with --force-new-cluster. If they serve other data, " +
+	"keep this directory, and start this member with a new --data-dir: it then gets the data from them"
 
 // Restored describes the restored data of a member.
 type Restored struct {

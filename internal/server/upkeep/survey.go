@@ -22,8 +22,8 @@ const (
 	// surveyInterval is the time between two surveys, and surveyTimeout the time for the answers.
 	surveyInterval = time.Second
 	surveyTimeout  = time.Second
-	// witnessTime is how long a member that has found a fork still answers, unless it serves. The others may have to stop
-	// too, and learn that only from its report.
+	// witnessTime is how long a member that has found a fork still answers, unless it serves. The others may have to
+	// stop too, and learn that only from its report.
 	witnessTime = surveyInterval + 2*surveyTimeout
 	// redialMax is the longest pause between two attempts to dial a member. listenTime is how long the peer port is
 	// open before clients get in. So a cluster that has this address dials it first.
@@ -162,8 +162,7 @@ func (s *surveyor) take(core context.Context, asksList bool) cluster.Survey {
 		survey.Own = s.report()
 	}
 	survey.HasLeader, survey.Open = m.replica.Status().Serving, wait.IsClosed(s.cleared)
-	survey.MayRetire = survey.Own.Data == "" && !m.Earlier.SeemsUnused && join.IsAsFounded(m.replica.Members(), m.Agreed.Derived) &&
-		m.Config.InitialClusterState == config.StateNew && !m.InMemory
+	survey.MayRetire = survey.Own.Data == "" && !m.Earlier.SeemsUnused && join.IsAsFounded(m.replica.Members(), m.Agreed.Derived) && !m.InMemory
 	return survey
 }
 

@@ -96,7 +96,7 @@ func (m *Member) reportOf(v state.View) cluster.Report {
 			ID: one.ID, Name: one.Name, URLs: join.ResolveNames(&m.Config, one.PeerURLs), Voter: one.Role == command.Voter,
 		})
 	}
-	if !v.IsUnused() {
+	if !m.IsUnused(v) {
 		r.Data = boot.Describe(v)
 	}
 	return r
@@ -106,7 +106,7 @@ func (m *Member) reportOf(v state.View) cluster.Report {
 func (g *peerAdmission) describeData() transport.JoinResponse {
 	r := transport.JoinResponse{Status: transport.JoinUnknown}
 	g.replica.Store().Read(func(v state.View) {
-		if !v.IsUnused() {
+		if !g.surveyor.m.IsUnused(v) {
 			r.Text = join.DataPrefix + boot.Describe(v)
 		}
 	})
