@@ -27,7 +27,7 @@ type deletedFiles struct {
 func (r *Replica) CheckFiles() {
 	d := r.deleted
 	if name := r.opts.Disk.Log.Missing(); name != "" && !d.lacksSegment.Swap(true) {
-		r.opts.Logger.Error("a file of the Raft log was deleted: okapi writes it again; do not stop this member meanwhile", "file", name)
+		r.opts.Logger.Error("a file of the Raft log was deleted or replaced: okapi writes it again; do not stop this member meanwhile", "file", name)
 	}
 	index, lacks := d.missingSnapshot()
 	switch lacked := d.lacksSnapshot.Swap(lacks); {

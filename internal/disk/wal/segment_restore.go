@@ -10,11 +10,11 @@ import (
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
-// Another program can delete a segment of an open log. Writes still succeed, because the file is open, but its content
-// is lost when it is closed. Until then, the log can copy it back.
+// Another program can delete or replace a segment of an open log. Writes still succeed, because the file is open, but
+// its content is lost when it is closed. Until then, the log can copy it back.
 
-// Missing returns the path of the newest segment that another program has deleted or moved, or "". Any goroutine can
-// call it.
+// Missing returns the path of the newest segment that another program has deleted, moved or replaced, or "". Any
+// goroutine can call it.
 func (l *Log) Missing() string {
 	if s := l.newestMissing(); s != nil {
 		return s.path
@@ -29,7 +29,7 @@ func (l *Log) newestMissing() *segment {
 		return slices.Clone(l.segments)
 	}
 	for _, s := range slices.Backward(segments()) {
-		if _, err := l.fs.Stat(s.path); errors.Is(err, fs.ErrNotExist) && slices.Contains(segments(), s) {
+		if isThere, err := vfs.IsAt(l.fs, s.path, s.file); err == nil && !isThere && slices.Contains(segments(), s) {
 			return s
 		}
 	}
@@ -44,7 +44,10 @@ func (l *Log) RestoreMissing() (restored bool, err error) {
 	if old == nil || l.err != nil {
 		return false, l.err
 	}
-	if err := l.copyBack(old); err != nil {
+	if err = l.copyBack(old); err == nil {
+		err = l.setAside(old.path)
+	}
+	if err != nil {
 		return false, fmt.Errorf("restore log segment: %w", err)
 	}
 	// Once the copy has its name, it must get the next batch. Open would take an outdated copy for the whole log.
@@ -74,6 +77,20 @@ func (l *Log) copyBack(s *segment) error {
 		_ = l.fs.Remove(s.path + temporarySuffix) // Open removes it too.
 	}
 	return err
+}
+
+// setAside renames a file that has taken the place of a segment, if there is one. It may be an operator's only copy.
+func (l *Log) setAside(name string) error {
+	for n := 1; ; n++ {
+		aside := fmt.Sprint(name, ".replaced-", n)
+		if _, err := l.fs.Stat(aside); err == nil {
+			continue
+		}
+		if err := l.fs.Rename(name, aside); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	}
 }
 
 // adopt puts the copy of a segment in its place. Reads that have begun end on the old file.

@@ -2,6 +2,8 @@ package wal_test
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/disk/wal"
@@ -89,4 +91,25 @@ func TestRestoreWithoutSpace(t *testing.T) {
 	got, err := again.Entries(20, last+1, 1<<30)
 	must(t, errors.Join(err, again.Close()))
 	wantEntries(t, span(20, last, 1), got)
+}
+
+// A segment is moved away, restored, and then put back. It is outdated by then, and must not pass for the log.
+func TestOutdatedSegmentPutBack(t *testing.T) {
+	folder := filepath.Join(t.TempDir(), "wal")
+	l, _, err := wal.Open(vfs.OS(), folder, owner(), small())
+	must(t, err)
+	name, moved := filepath.Join(folder, "0000000000000001.wal"), filepath.Join(t.TempDir(), "moved")
+	for i, rename := range [][2]string{{name, moved}, {moved, name}} {
+		must(t, os.Rename(rename[0], rename[1]))
+		appendSync(t, l, wal.HardState{Term: 1}, span(uint64(i+1), uint64(i+1), 1))
+		if restored, err := l.RestoreMissing(); !restored || err != nil {
+			t.Fatalf("after rename %d: %v, %v", i+1, restored, err)
+		}
+	}
+	must(t, l.Close())
+	l, _, err = wal.Open(vfs.OS(), folder, owner(), small())
+	must(t, err)
+	got, err := l.Entries(1, 3, 1<<30)
+	must(t, errors.Join(err, l.Close(), os.Remove(name+".replaced-1")))
+	wantEntries(t, span(1, 2, 1), got)
 }

@@ -150,3 +150,18 @@ func (f *osFile) Size() (int64, error) {
 	}
 	return info.Size(), nil
 }
+
+// IsAt reports whether a name leads to an open file. It is false if another file has taken its place. A file system
+// that cannot tell files apart only checks that the name exists.
+func IsAt(fsys FS, name string, file File) (bool, error) {
+	named, err := fsys.Stat(name)
+	own, isOS := file.(*osFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err != nil || !isOS {
+		return err == nil, err
+	}
+	open, err := own.Stat()
+	return err == nil && os.SameFile(named, open), err
+}
