@@ -673,11 +673,11 @@ func TestLostEntriesAreRemembered(t *testing.T) {
 func TestLogFromOlderCopy(t *testing.T) {
 	forEachCommand(t, func(s *site, a, _, _ *machine) {
 		a.alone()
-		s.down(a)
+		time.Sleep(2 * time.Second)
 		log, older := filepath.Join(a.folder(), cluster.LogFolder), s.t.TempDir()
 		must(s.t, os.CopyFS(older, os.DirFS(log)))
-		s.serve(a)
 		a.write()
+		time.Sleep(2 * time.Second)
 		s.down(a)
 		must(s.t, os.Rename(log, log+".current"), os.Rename(older, log))
 		a.up()
@@ -685,5 +685,40 @@ func TestLogFromOlderCopy(t *testing.T) {
 		must(s.t, os.RemoveAll(log), os.Rename(log+".current", log))
 		a.up()
 		a.servesAll()
+	})
+}
+
+// An operator puts cold copies back with "mv DIR/*", which leaves the terms of the abandoned history behind.
+func TestTermsLeftBehind(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		s.serve(a, b, c)
+		s.down(a, b, c)
+		copies := []string{a.copyDisk(), b.copyDisk(), c.copyDisk()}
+		s.serve(a, b, c)
+		for _, m := range s.machines {
+			m.lead()
+			m.put("abandoned")
+		}
+		s.down(a, b, c)
+		for i, m := range s.machines {
+			left := filepath.Join(m.folder(), cluster.TermsFile)
+			m.mount(copies[i])
+			must(s.t, os.Rename(left, filepath.Join(m.folder(), cluster.TermsFile)))
+		}
+		s.serve(a, b, c)
+	})
+}
+
+// An empty server that may not found a cluster keeps its own while its list has only a member that waits for it.
+func TestUnusedClusterGrows(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		s := newSite(t, "serve", 2)
+		a, b := s.machines[0], s.machines[1]
+		s.env = []string{"OKAPI_AUTO_JOIN=true"}
+		a.alone()
+		s.down(a)
+		a.list, s.env = s.machines, append(s.env, "OKAPI_INITIAL_CLUSTER_STATE=existing")
+		s.serve(b, a)
 	})
 }

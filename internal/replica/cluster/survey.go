@@ -26,7 +26,8 @@ type Survey struct {
 	// Servers is the length of the list in a zoo.cfg, which says who should be in the cluster. It is 0 without one.
 	Servers int
 	// MayRetire says that no client has written here, and that the member can begin again without data.
-	MayRetire bool
+	// MayFound says that its flags then let it found a cluster.
+	MayRetire, MayFound bool
 	// HasLeader says that the cluster of this member can serve. Open says that this member has let clients in.
 	HasLeader, Open bool
 	// UpToDate says that a linearizable read has succeeded after the answers, and before Own. So Own has all that the
@@ -139,7 +140,7 @@ func (s *Survey) attracts(a *Answer) bool {
 		return false
 	}
 	hasData := a.Data != "" || a.Unapplied
-	listed := a.Listed && (hasData || len(s.Own.Members) == 1)
+	listed := a.Listed && (hasData || s.MayFound && len(s.Own.Members) == 1)
 	return listed || s.Claims(a) && (hasData || a.size() > s.Own.size())
 }
 

@@ -18,8 +18,9 @@ const (
 // CommittedLog is what a member has learned about the committed entries of its cluster. Unlike the log, it survives
 // snapshots, so a fork still shows when the entries are gone.
 type CommittedLog struct {
-	// Directory is Identity.Directory. An older release leaves the file behind when it retires the data.
-	Directory uint64 `json:"directory"`
+	// Start is the count of the start that has stored it. The file can outlast its data: "mv DIR/*" leaves it behind,
+	// and so does an older release.
+	Start uint64 `json:"start"`
 	// Terms are those that the log of this directory has had, the latest first.
 	Terms []TermRange `json:"terms,omitempty"`
 	// Floor is an entry that this member had confirmed to a leader, and has lost.
@@ -63,12 +64,13 @@ func (d Directory) SaveCommittedLog(c CommittedLog) error {
 	return d.writeLines(TermsFile, termsTitle, []string{string(line)})
 }
 
-// LoadCommittedLog reads what SaveCommittedLog has stored for an identity. If the file is missing or damaged, nothing
+// LoadCommittedLog reads what the last start has stored. If the file is missing, damaged or from another start, nothing
 // is known: it only helps after a second fault.
-func (d Directory) LoadCommittedLog(id *Identity) (c CommittedLog) {
+func (d Directory) LoadCommittedLog() (c CommittedLog) {
+	starts, _, _ := d.LoadStarts() // A start reports the error.
 	lines, err := d.readLines(TermsFile, termsTitle)
-	if err != nil || json.Unmarshal([]byte(strings.Join(lines, "")), &c) != nil || c.Directory != id.Directory {
-		return CommittedLog{Directory: id.Directory}
+	if err != nil || json.Unmarshal([]byte(strings.Join(lines, "")), &c) != nil || len(starts) == 0 || c.Start != starts[0] {
+		return CommittedLog{}
 	}
 	return c
 }

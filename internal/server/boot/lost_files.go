@@ -56,7 +56,7 @@ func (m *startingMember) checkFiles(id *cluster.Identity) error {
 		return err
 	}
 	defer stopped.close()
-	return stopped.olderLogError(m.Directory.LoadCommittedLog(id))
+	return stopped.loadCommitted()
 }
 
 // refuseOtherCommand refuses to start without data in a directory where another command of okapi has some. Each command

@@ -31,7 +31,7 @@ func (m *startingMember) openDisk() error {
 		return err
 	}
 	m.Disk, m.Loading = disk, m.Clock.Now().Sub(began)
-	if err := m.refuseOlderLog(); err != nil {
+	if err := m.loadCommitted(); err != nil {
 		return err
 	}
 	if err := m.compareFlags(disk.Boot.Membership); err != nil {
@@ -63,8 +63,17 @@ func (m *startingMember) openDisk() error {
 	if m.Former = m.Directory.FormerData(); len(m.Former) > 0 {
 		m.Log.Info("former data take disk space: if this member runs out of it, move them to another disk", "data_dir", m.Directory.Path, "folders", m.Former)
 	}
+	return m.countStart()
+}
+
+// countStart records this start.
+func (m *startingMember) countStart() (err error) {
 	if m.Starts, err = m.Directory.CountStart(cluster.RandomID()); err != nil {
 		return err
+	}
+	m.Committed.Start = m.Starts
+	if err := m.Directory.SaveCommittedLog(m.Committed); err != nil { // A member must start on a full disk.
+		m.Log.Warn("the terms of the log are not stored, so okapi may miss members with older copies: check the disk", "error", err)
 	}
 	m.noteStart(m.Starts)
 	m.LatestStarts, _, err = m.Directory.LoadStarts()

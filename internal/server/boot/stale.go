@@ -41,8 +41,8 @@ func (m *Member) RecordStale(err error) error {
 		return m.Directory.MarkStale(err.Error())
 	}
 	if lost, is := errors.AsType[consensus.LostEntriesError](err); is { // It recovers under a leader that has them.
-		known := m.Directory.LoadCommittedLog(&m.Identity)
-		known.Floor = max(known.Floor, lost.Commit)
+		known := m.Directory.LoadCommittedLog()
+		known.Start, known.Floor = m.Starts, max(known.Floor, lost.Commit)
 		return m.Directory.SaveCommittedLog(known)
 	}
 	return nil
@@ -57,27 +57,21 @@ func RefuseStale(d cluster.Directory) error {
 	return staleError(reason)
 }
 
-// refuseOlderLog reads m.Committed, and compares the log with it. A torn end has its own rule, and other entries may
-// take its place.
-func (m *startingMember) refuseOlderLog() error {
-	m.Committed = m.Directory.LoadCommittedLog(&m.Identity)
-	if _, last := m.Disk.Log.Bounds(); m.Disk.Cut == nil || m.Committed.Last() <= last {
-		return m.olderLogError(m.Committed)
-	}
-	m.Committed.Terms = nil
-	return m.Directory.SaveCommittedLog(m.Committed)
-}
-
-// olderLogError returns an error if the log lacks entries that the data directory knows of. With --wal-dir, these are
-// two disks, and one can come back from a copy.
-func (m *startingMember) olderLogError(known cluster.CommittedLog) error {
+// loadCommitted reads m.Committed, and refuses a log that lacks those entries. With --wal-dir, these are two disks, and
+// one can come back from a copy. A torn end has its own rule, and other entries may take its place.
+func (m *startingMember) loadCommitted() error {
+	m.Committed = m.Directory.LoadCommittedLog()
 	_, last := m.Disk.Log.Bounds()
-	if known.Last() <= last || m.Disk.Cut != nil {
+	if m.Committed.Last() <= last {
+		return nil
+	}
+	if m.Disk.Cut != nil {
+		m.Committed.Terms = nil
 		return nil
 	}
 	return fmt.Errorf("the log of %s ends at entry %d, but it had entry %d, so it is an older copy: put the current log back, or replace this member "+
 		"(okapi member replace). If no member has the later writes, delete %s to go on without them",
-		m.Directory.Path, last, known.Last(), filepath.Join(m.Directory.Path, cluster.TermsFile))
+		m.Directory.Path, last, m.Committed.Last(), filepath.Join(m.Directory.Path, cluster.TermsFile))
 }
 
 // RejoinsIfStale reports whether this member joins its cluster again after an error of RefuseStale. It then starts, but

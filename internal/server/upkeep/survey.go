@@ -63,6 +63,7 @@ func newSurveyor(m *Member) *surveyor {
 // run returns an error as soon as the member must stop or retire.
 func (s *surveyor) run(core context.Context) error {
 	defer close(s.ended)
+	defer s.save()                         // The end of the last term is otherwise stored only with the next one.
 	err := boot.RefuseStale(s.m.Directory) // See RejoinsIfStale.
 	if err == nil {
 		err = s.surveyUntilVerdict(core)
@@ -163,6 +164,7 @@ func (s *surveyor) take(core context.Context, asksList bool) cluster.Survey {
 	}
 	survey.HasLeader, survey.Open = m.replica.Status().Serving, wait.IsClosed(s.cleared)
 	survey.MayRetire = survey.Own.Data == "" && !m.Earlier.SeemsUnused && join.IsAsFounded(m.replica.Members(), m.Agreed.Derived) && !m.InMemory
+	survey.MayFound = m.Config.InitialClusterState == config.StateNew
 	return survey
 }
 

@@ -75,14 +75,18 @@ func (s *surveyor) storeTerms() {
 	s.mu.Lock()
 	s.committed = known
 	s.mu.Unlock()
-	if known.BeginsAs(s.stored) {
-		return
+	if !known.BeginsAs(s.stored) {
+		s.save()
 	}
-	if err := s.m.Directory.SaveCommittedLog(known); err != nil {
+}
+
+// save writes all that is known of the committed log.
+func (s *surveyor) save() {
+	if err := s.m.Directory.SaveCommittedLog(s.committed); err != nil {
 		s.m.Log.Debug("the terms of the log are not stored yet", "error", err) // A full disk has its own warning.
 		return
 	}
-	s.stored = known
+	s.stored = s.committed
 }
 
 // reportOf returns the part of a report that the state and the identity have.

@@ -228,7 +228,7 @@ func TestFinish(t *testing.T) {
 		if err := f.Cutover.Do(t.Context(), follow.Finish, nil); err == nil || !strings.Contains(err.Error(), "still runs") {
 			t.Errorf("the copy was taken over while the ZooKeeper ran: %v", err)
 		}
-		<-s.conns // that of Finish
+		<-s.conns                  // that of Finish
 		s.conns <- nil             // no more connections
 		time.Sleep(2 * silenceMax) // The network is cut.
 		synctest.Wait()
