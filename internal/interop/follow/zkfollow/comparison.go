@@ -3,7 +3,9 @@ package zkfollow
 import (
 	"context"
 	"errors"
+	"fmt"
 	"hash/maphash"
+	"maps"
 	"sync"
 	"time"
 
@@ -32,6 +34,10 @@ type comparison struct {
 
 // copyLagMax is how long a comparison waits for the copy.
 const copyLagMax = 15 * time.Second
+
+// errOtherSessions is no mismatch, because a new copy of the same znodes loses nothing. Healthy servers can differ so:
+// one that has begun to upgrade a local session keeps it as a global one.
+var errOtherSessions = fmt.Errorf("the ZooKeeper has the same znodes, but other sessions: %w", errNeedsSnapshot)
 
 // run returns the zxid of the comparison, and the result of fingerprint.diff.
 func (c *comparison) run(ctx context.Context, server string) (zxid int64, differences string, err error) {
@@ -85,7 +91,11 @@ func (c *comparison) compare(ctx context.Context) (zxid int64, differences strin
 	if err != nil {
 		return 0, "", err
 	}
-	return zxid, here.diff(fingerprintOf(there.View(), seed)), nil
+	source := fingerprintOf(there.View(), seed)
+	if differences = here.diff(source); differences == "" && !maps.Equal(here.sessions, source.sessions) {
+		err = errOtherSessions
+	}
+	return zxid, differences, err
 }
 
 // position makes zxids comparable. Until the first transaction of an epoch, one state has several.

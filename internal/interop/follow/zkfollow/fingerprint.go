@@ -9,9 +9,12 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 )
 
-// fingerprint has a hash for each znode of a view, by its path, and for each session. Unlike a view, it stays valid
-// while a snapshot catches up with it.
-type fingerprint map[string]uint64
+// fingerprint stands for the data of a view. Unlike a view, it stays valid while a snapshot catches up with it.
+type fingerprint struct {
+	// znodes has a hash for each path.
+	znodes   map[string]uint64
+	sessions map[int64]bool
+}
 
 // fingerprintOf leaves out what can differ among healthy servers:
 //   - /zookeeper/config, which lists okapi's members here
@@ -19,9 +22,9 @@ type fingerprint map[string]uint64
 //   - Pzxid, which ZooKeeper 3.4 can forget in a restart
 //   - session timeouts, which change without a transaction
 func fingerprintOf(v state.View, seed maphash.Seed) fingerprint {
-	all := fingerprint{}
+	all := fingerprint{map[string]uint64{}, map[int64]bool{}}
 	for _, s := range v.Sessions() { // Sessions have no versions, and Znodes lets the applier run.
-		all[fmt.Sprintf("session %#x", uint64(s.ID))] = 0
+		all.sessions[s.ID] = true
 	}
 	var h maphash.Hash
 	v.Znodes(func(path string, z *state.Znode) {
@@ -39,7 +42,7 @@ func fingerprintOf(v state.View, seed maphash.Seed) fingerprint {
 		if !isSystem(path) || !strings.HasSuffix(path, "/zookeeper_stats") {
 			_, _ = h.Write(z.Data) // It never fails.
 		}
-		all[strings.Clone(path)] = h.Sum64()
+		all.znodes[strings.Clone(path)] = h.Sum64()
 	})
 	return all
 }
@@ -47,19 +50,19 @@ func fingerprintOf(v state.View, seed maphash.Seed) fingerprint {
 // These limit the description of differences, which goes into the Raft log.
 const namedDifferencesMax, nameRunesMax = 3, 200
 
-// diff describes how the copy differs from the ZooKeeper. It returns "" if they are equal.
+// diff describes how the znodes of the copy differ from the ZooKeeper's. It returns "" if they are equal.
 func (here fingerprint) diff(there fingerprint) string {
 	var found []string
 	note := func(name, how string) { found = append(found, fmt.Sprintf("%.*s %s", nameRunesMax, name, how)) }
-	for name, hash := range there { // in any order: sorted below
-		if own, has := here[name]; !has {
+	for name, hash := range there.znodes { // in any order: sorted below
+		if own, has := here.znodes[name]; !has {
 			note(name, "is missing in okapi")
 		} else if own != hash {
 			note(name, "has another value, ACL or stat")
 		}
 	}
-	for name := range here { // in any order: sorted below
-		if _, has := there[name]; !has {
+	for name := range here.znodes { // in any order: sorted below
+		if _, has := there.znodes[name]; !has {
 			note(name, "is only in okapi")
 		}
 	}

@@ -74,9 +74,12 @@ func (f *Follower) checkCopy(now *state.Following) error {
 // okapi cannot tell them from as many later writes.
 const unseenProposals = 100
 
-const adviceStartAgain = "so changes may be missing here: start the ZooKeeper again until okapi follow status says equal, and then stop it"
-
-var errMissedEnd = errors.New("okapi was not connected when the ZooKeeper stopped, or was behind, " + adviceStartAgain)
+var (
+	errMissedEnd = errors.New("okapi was not connected when the ZooKeeper stopped, or was behind, so changes may be missing here: " +
+		"start the ZooKeeper again until okapi follow status says equal, and then stop it")
+	errUnverifiedEnd = fmt.Errorf("%w, so changes may be missing here: start the ZooKeeper again, run okapi follow finish --dry-run, and then stop it",
+		errUnverified)
+)
 
 // checkEnd returns an error unless the copy has all that an ensemble had when it stopped.
 func (f *Follower) checkEnd() error {
@@ -87,7 +90,7 @@ func (f *Follower) checkEnd() error {
 	case !sawEnd:
 		return errMissedEnd
 	case errors.Is(err, errUnverified):
-		return fmt.Errorf("%w, %s", err, adviceStartAgain)
+		return errUnverifiedEnd
 	default:
 		return err
 	}

@@ -34,6 +34,8 @@ type verifier struct {
 	epoch  int64
 	// provenAt is the zxid of the last proof, or 0.
 	provenAt atomic.Int64
+	// needsCopy says that a comparison has ended with errOtherSessions.
+	needsCopy atomic.Bool
 	// requests has no buffer: callers block while a comparison runs. Each one sends the channel for its result.
 	requests chan chan<- error
 	// due is buffered: see maybeBegin.
@@ -79,24 +81,27 @@ type comparisonLimit struct {
 
 func (v *verifier) maybeCompare(ctx context.Context) {
 	last := &v.f.comparisons
-	if !v.f.IsUnverified() || last.pause.Left() > 0 {
-		return
-	}
-	err := v.compare(ctx)
-	if err == nil {
+	if !v.f.IsUnverified() {
 		*last = comparisonLimit{}
 		return
 	}
-	if last.failure == nil && ctx.Err() == nil {
+	if last.pause.Left() > 0 || v.needsCopy.Load() {
+		return
+	}
+	c := comparison{f: v.f, epoch: v.epoch}
+	err := v.compare(ctx, &c)
+	if errors.Is(err, errOtherSessions) {
+		v.needsCopy.Store(true)
+	} else if err != nil && last.failure == nil && ctx.Err() == nil {
 		v.f.o.Log.Warn("okapi cannot verify its copy of the ZooKeeper, which a cutover needs: it tries again", "reason", err)
 	}
-	last.failure = err
-	last.pause.Extend(follow.SnapshotPauseMax)
+	if last.failure = err; err != nil && c.reader != nil { // The ZooKeeper has begun to send a snapshot.
+		last.pause.Extend(follow.SnapshotPauseMax)
+	}
 }
 
 // compare runs one comparison, and keeps its result. The error says why there is none.
-func (v *verifier) compare(ctx context.Context) error {
-	c := comparison{f: v.f, epoch: v.epoch}
+func (v *verifier) compare(ctx context.Context, c *comparison) error {
 	zxid, differences, err := c.run(ctx, v.server)
 	if err != nil && ctx.Err() != nil {
 		return errors.New("the connection has ended during the comparison")

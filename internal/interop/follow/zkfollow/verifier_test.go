@@ -3,14 +3,17 @@ package zkfollow
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/followtest"
@@ -127,7 +130,9 @@ func TestFailedComparisonProvesNothing(t *testing.T) {
 	afterTrial(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
 		l := s.reconnect(copyEnd)
 		l.join(copyEnd)
-		_ = s.accept(0).Close()
+		second := s.accept(0)
+		synctest.Wait()
+		_ = second.Close()
 		synctest.Wait()
 		l.ping(copyEnd)
 		wantError(t, "a request in the pause", f.verify(t.Context()), errUnverified)
@@ -154,7 +159,7 @@ func TestStoppedZooKeeperNeedsProof(t *testing.T) {
 		s.conns <- nil // no more connections
 		_, _ = l.Close(), second.Close()
 		synctest.Wait()
-		refusal := errUnverified.Error() + ", " + adviceStartAgain
+		refusal := errUnverifiedEnd.Error()
 		if r, err := f.Rehearse(t.Context()); !strings.Contains(strings.Join(r.Warnings, ""), refusal) {
 			t.Errorf("the rehearsal says %q, %v", r.Warnings, err)
 		}
@@ -181,6 +186,53 @@ func TestInterruptedComparisonsSlowDown(t *testing.T) {
 		if _ = l.Close(); snapshots < 2 || snapshots > 7 {
 			t.Errorf("%d snapshots for 60 connections", snapshots)
 		}
+	})
+}
+
+// Other sessions alone need no operator: okapi copies a snapshot.
+func TestOtherSessionsAreCopied(t *testing.T) {
+	afterTrial(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
+		l := s.reconnect(copyEnd)
+		a.Must(&command.Replay{Term: 1, Zxid: copyEnd + 1, Changes: []command.Change{{Kind: command.ChangeOpen, Owner: 7}}})
+		sendAll := func(l *sourceConn) {
+			l.snapshot(copyEnd+1, "/a")
+			l.join(copyEnd + 1)
+			synctest.Wait()
+		}
+		l.join(copyEnd + 1)
+		sendAll(s.accept(0))
+		wantError(t, "after the comparison", f.checkVerified(), errUnverified)
+		l.ping(copyEnd + 1)
+		sendAll(s.accept(0))
+		wantError(t, "after the new copy", f.checkVerified(), nil)
+		a.Read(func(v state.View) {
+			if len(v.Sessions()) > 0 {
+				t.Error("the copy still has its own session")
+			}
+		})
+	})
+}
+
+// A comparison that lacks disk space has cost the ZooKeeper nothing. It begins as soon as there is some.
+func TestComparisonWaitsForSpace(t *testing.T) {
+	afterTrial(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
+		var free atomic.Int64
+		free.Store(1 << 30)
+		synctest.Wait()
+		f.o.Free = free.Load
+		l := s.reconnect(copyEnd)
+		l.commit()
+		synctest.Wait()
+		free.Store(1)
+		for range 5 {
+			l.ping(copyEnd)
+			time.Sleep(time.Second)
+		}
+		if err := f.verify(t.Context()); !strings.Contains(fmt.Sprint(err), "free some space") {
+			t.Errorf("without space: %v", err)
+		}
+		free.Store(1 << 30)
+		wantError(t, "with space", s.verifyWith(t.Context(), f, sendPaths("/a")), nil)
 	})
 }
 
@@ -225,7 +277,6 @@ func TestComparedFields(t *testing.T) {
 		"container":   {func(c *command.Change) { c.Owner = -1 << 63 }, other},
 		"counter":     {func(c *command.Change) { c.Copied.Creates++ }, other},
 		"quota":       {func(c *command.Change) { c.Path = "/zookeeper/quota/a" }, "/zookeeper/quota/a is only in okapi"},
-		"session":     {func(c *command.Change) { c.Kind, c.Owner = command.ChangeOpen, 7 }, "session 0x7 is only in okapi"},
 		"pzxid":       {func(c *command.Change) { c.Copied.Pzxid++ }, ""},
 		"quota usage": {func(c *command.Change) { c.Path, c.Data = stats, nil }, ""},
 	} {

@@ -190,6 +190,9 @@ func (w *writer) compare() error {
 	if mismatch.Recopy {
 		return errRecopy
 	}
+	if w.verifier != nil && w.verifier.needsCopy.Load() {
+		return errOtherSessions
+	}
 	if now.DiffersSince == 0 || mismatch.AwaitsResume() || time.Since(w.f.copiedAgain) < copyAgainInterval {
 		return nil
 	}
