@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"sync/atomic"
 
@@ -62,16 +63,19 @@ func (d *deletedFiles) maybeRestoreSegment() {
 }
 
 // restoreAll is the last chance before the log is closed. The writer and the snapshotter must have ended.
-func (d *deletedFiles) restoreAll() {
-	var err error
+func (d *deletedFiles) restoreAll() (err error) {
+	if _, err := d.r.opts.Disk.FS.Stat(d.r.opts.Disk.Dir); errors.Is(err, fs.ErrNotExist) {
+		return nil // A program that embeds a member may delete its directory first.
+	}
 	for restored := true; restored; {
 		restored, err = d.r.opts.Disk.Log.RestoreMissing()
-	}
-	if err != nil {
-		d.r.opts.Logger.Error("a file of the Raft log is missing, and cannot be restored", "error", err)
 	}
 	if _, lacks := d.missingSnapshot(); lacks {
 		d.lacksSnapshot.Store(true)
 		d.r.snapshots.write(context.Background())
 	}
+	if _, lacks := d.missingSnapshot(); lacks || d.r.opts.Disk.Log.Missing() != "" {
+		return errors.Join(fmt.Errorf("%s lacks files of this member, and they cannot be written again: keep what is left", d.r.opts.Disk.Dir), err)
+	}
+	return nil
 }

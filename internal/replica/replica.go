@@ -234,16 +234,12 @@ func (r *Replica) Run(ctx context.Context, transport Transport) error {
 		r.stateGuard.forgetWrong()
 	}
 	if meant {
-		r.deleted.restoreAll()
+		cause = r.deleted.restoreAll()
 		if err := r.opts.Disk.Log.NoteEnd(); err != nil { // it matters only together with a second fault
 			r.opts.Logger.Warn("the end of the log could not be recorded", "error", err)
 		}
 	}
-	err := r.opts.Disk.Log.Close()
-	if !meant {
-		return errors.Join(cause, err)
-	}
-	return err
+	return errors.Join(cause, r.opts.Disk.Log.Close())
 }
 
 // halt answers all callers, now and later. A command that has gone to the log may still be done.

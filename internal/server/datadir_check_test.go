@@ -28,6 +28,7 @@ func TestCheckFindsDamage(t *testing.T) {
 				name = matches[0]
 			}
 			must(t, os.WriteFile(name, []byte("damage"), 0o600))
+			writeFile(t, filepath.Join(cfg.DataDir, "snap/0000000000000002-0000000000000009.snap.tmp"), nil)
 			before := filesIn(t, cfg.DataDir)
 			found, _ := boot.Check(cfg)
 			if text := fmt.Sprint(found); !strings.Contains(text, name) || !maps.Equal(before, filesIn(t, cfg.DataDir)) {

@@ -332,9 +332,14 @@ func TestDataOfOtherCommand(t *testing.T) {
 			a := s.machines[0]
 			a.alone()
 			s.down(a)
+			unused := a.copyDisk()
+			s.serve(a)
+			a.write()
+			s.down(a)
 			s.command = pair[1]
-			a.up()
-			a.awaitEnd("another okapi command has data")
+			(&operatorSearch{site: s}).requireRefusal(a, "another okapi command has data")
+			a.mount(unused)
+			s.serve(a)
 		})
 	}
 }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"encoding/json"
 	"path"
 	"slices"
@@ -40,7 +39,8 @@ type Origin struct {
 type Replaced struct {
 	Cluster uint64 `json:"cluster"`
 	By      uint64 `json:"by"`
-	// Source is set if that cluster had no random id yet. It then stands for each one that began from this Source.
+	// Source is set if that cluster had no random id yet. It then stands for each one with that derived id, or with
+	// this Origin.Source.
 	Source uint64 `json:"source,omitempty"`
 	// Seen has the last starts that this member had seen of the others.
 	Seen map[uint64]SeenStart `json:"seen,omitempty"`
@@ -48,11 +48,8 @@ type Replaced struct {
 
 // Matches reports whether a report is from the replaced cluster.
 func (r Replaced) Matches(of *Report) bool {
-	return r.Cluster == of.Cluster || r.Source != 0 && r.Source == of.source()
+	return r.Cluster == of.Cluster || r.Source != 0 && (r.Cluster == of.Derived || r.Source == of.Origin.Source)
 }
-
-// source names the first data of a cluster, also before it has a random id.
-func (r *Report) source() uint64 { return cmp.Or(r.Origin.Source, r.Derived) }
 
 // Forced returns the origin of the cluster that a member of this one makes by --force-new-cluster.
 func (o Origin) Forced(was Replaced) Origin {

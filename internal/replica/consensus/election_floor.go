@@ -22,14 +22,15 @@ func (f *electionFloor) raise(index uint64, nowMS int64) {
 
 // electsBelowFloor reports whether a message helps to elect a member whose log ends below the floor.
 func (m *Node) electsBelowFloor(msg *raftpb.Message) bool {
-	if m.now.MonotonicMS >= m.floor.untilMS {
-		return false
+	floor := m.opts.Boot.Floor
+	if m.now.MonotonicMS < m.floor.untilMS {
+		floor = max(floor, m.floor.index)
 	}
 	switch msg.GetType() {
 	case raftpb.MsgPreVote, raftpb.MsgVote:
-		return msg.GetIndex() < m.floor.index
+		return msg.GetIndex() < floor
 	case raftpb.MsgPreVoteResp, raftpb.MsgVoteResp:
-		return !msg.GetReject() && m.lastIndex() < m.floor.index
+		return !msg.GetReject() && m.lastIndex() < floor
 	}
 	return false
 }

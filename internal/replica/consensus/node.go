@@ -64,6 +64,8 @@ type Boot struct {
 	// Cut says that the log ended in a torn batch, which was cut off. Nobody knows whether something acknowledged was
 	// in it.
 	Cut bool
+	// Floor is a committed entry that this member has confirmed and lost, or 0. It elects no member without that entry.
+	Floor uint64
 	// Leases are the sessions and leases in the snapshot, and Membership has the members there. A member that joins has
 	// none yet.
 	Leases     []state.LeaseChange

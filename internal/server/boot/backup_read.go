@@ -145,8 +145,14 @@ func readMember(name string) (*state.Machine, []string, error) {
 
 // unchanged returns a file system with which a data directory can be read as at a start, without any change to it.
 func unchanged(name string) vfs.FS {
-	return vfs.ScratchCopy(vfs.ReadOnly(), path.Join(name, cluster.LogFolder))
+	return vfs.ScratchCopy(keepingFS{vfs.ReadOnly()}, path.Join(name, cluster.LogFolder))
 }
+
+// keepingFS leaves the unfinished snapshots that a start would remove.
+type keepingFS struct{ vfs.FS }
+
+// Remove implements vfs.FS.
+func (keepingFS) Remove(string) error { return nil }
 
 var zooKeeperFile = regexp.MustCompile(`^((snapshot|log)\.[0-9a-f]+(\.gz|\.snappy)?|(accepted|current)Epoch)$`)
 

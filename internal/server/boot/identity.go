@@ -25,7 +25,7 @@ func (m *startingMember) prepareDirectory() (err error) {
 	if m.Earlier.refused != nil {
 		return nil // This member joins again, and findIdentity gives it a new identity.
 	}
-	if err := m.Directory.RefuseSharedLog(); err != nil {
+	if err := cmp.Or(m.Directory.RefuseSharedLog(), m.refuseOtherCommand()); err != nil {
 		return err
 	}
 	if err := config.NoteLocation(&m.Config); err != nil {
@@ -136,7 +136,7 @@ func (m *startingMember) findIdentity(ctx context.Context) (err error) {
 		}
 		return m.leaveIfUnused()
 	}
-	if err := cmp.Or(m.Config.FoundingProblems(), m.refuseOtherCommand()); err != nil {
+	if err := m.Config.FoundingProblems(); err != nil {
 		return err
 	}
 	found, err := join.Find(ctx, m.joinOptions(), m.Earlier.claimants, leavingPods)

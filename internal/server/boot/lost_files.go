@@ -45,6 +45,9 @@ func (m *startingMember) checkFiles(id *cluster.Identity) error {
 	_, errOrigin := m.Directory.LoadOrigin()
 	_, errFounders := m.Directory.LoadAgreed(id)
 	_, errPeers := m.Directory.OpenPeerDirectories()
+	if m.Config.ForceNewCluster { // It needs neither.
+		errFounders, errPeers = nil, nil
+	}
 	if err := cmp.Or(errOrigin, errFounders, errPeers); err != nil || m.Directory.IsEmpty(cluster.SnapshotFolder) {
 		return err
 	}
@@ -62,18 +65,33 @@ func (m *startingMember) checkFiles(id *cluster.Identity) error {
 // refuseOtherCommand refuses to start without data in a directory where another command of okapi has some. Each command
 // has its own place there.
 func (m *Member) refuseOtherCommand() error {
+	own := config.CurrentFolder(m.Directory.Path)
+	if m.InMemory || exists(filepath.Join(own, cluster.IdentityFile)) || m.Directory.IsRetiring() || mayTakeOver(m.Directory) {
+		return nil
+	}
 	places := []string{filepath.Join(m.Config.DataDir, "okapi")}
 	if m.Config.NoteDir() != "" {
 		dir := filepath.Dir(m.Config.DataDir)
 		places = []string{dir, filepath.Join(dir, config.FolderInMember)}
 	}
 	for _, place := range places {
-		if !m.InMemory && place != m.Directory.Path && exists(filepath.Join(place, cluster.IdentityFile)) {
-			return fmt.Errorf("%s has no data, but another okapi command has data in %s: start that command, "+
-				"or run okapi snapshot restore %[2]s --data-dir %[1]s. To start empty, use another directory", m.Directory.Path, place)
+		if place != own && exists(filepath.Join(place, cluster.IdentityFile)) && hasIdleData(place) {
+			return fmt.Errorf("%s has no data, but another okapi command has data in %s: start that command, or restore these data into another directory "+
+				"(okapi snapshot restore). To start empty, use another directory", own, place)
 		}
 	}
 	return nil
+}
+
+// hasIdleData reports whether a directory may have client data, and no server. A package can leave an unused one.
+func hasIdleData(dir string) bool {
+	stopped, err := openMember(dir, unchanged(dir))
+	if err != nil {
+		return !errors.Is(err, vfs.ErrLocked)
+	}
+	defer stopped.close()
+	machine, err := stopped.Disk.Replay()
+	return err != nil || !machine.View().IsUnused() && !machine.View().HasOnlyRoot()
 }
 
 func exists(name string) bool {

@@ -61,6 +61,7 @@ func RefuseStale(d cluster.Directory) error {
 // one can come back from a copy. A torn end has its own rule, and other entries may take its place.
 func (m *startingMember) loadCommitted() error {
 	m.Committed = m.Directory.LoadCommittedLog()
+	m.Disk.Boot.Floor = m.Committed.Floor
 	_, last := m.Disk.Log.Bounds()
 	if m.Committed.Last() <= last {
 		return nil

@@ -63,7 +63,8 @@ func newSurveyor(m *Member) *surveyor {
 // run returns an error as soon as the member must stop or retire.
 func (s *surveyor) run(core context.Context) error {
 	defer close(s.ended)
-	defer s.save()                         // The end of the last term is otherwise stored only with the next one.
+	defer s.save() // The end of the last term is otherwise stored only with the next one.
+
 	err := boot.RefuseStale(s.m.Directory) // See RejoinsIfStale.
 	if err == nil {
 		err = s.surveyUntilVerdict(core)
@@ -88,7 +89,6 @@ func (s *surveyor) surveyUntilVerdict(core context.Context) error {
 			return err
 		}
 		s.storeTerms()
-		s.m.replica.CommittedElsewhere(s.committed.Floor)
 		for i := range survey.Answers {
 			s.learn(&survey.Own, &survey.Answers[i].Report)
 		}
