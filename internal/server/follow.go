@@ -101,6 +101,7 @@ type followerAdmin struct{ m *member }
 
 // Describe implements admin.Follower.
 func (a followerAdmin) Describe() api.Following {
+	isUnverified := a.m.follower.IsUnverified() // It ends with a mismatch too, so the record is read afterwards.
 	status, record, flags := a.m.follower.Status(), a.m.zooKeeperRecords.Load(), a.m.zooKeeperRecords.Flags()
 	out := api.Following{
 		Etcd:         a.describeEtcd(),
@@ -134,7 +135,7 @@ func (a followerAdmin) Describe() api.Following {
 	if !status.At.IsZero() {
 		out.BehindMS = time.Since(status.At).Milliseconds()
 	}
-	out.Unverified = out.Phase == "following" && a.m.follower.IsUnverified()
+	out.Unverified = out.Phase == "following" && isUnverified
 	out.Observers, out.Refused = a.m.observers(), a.m.refusedObservers()
 	out.Problem = strings.ReplaceAll(out.Problem, "\n", "; ")
 	if out.Phase == "following" && !out.ReadOnly && !a.m.forwarder.Available() {

@@ -92,7 +92,7 @@ func (v *verifier) maybeCompare(ctx context.Context) {
 	err := v.compare(ctx, &c)
 	if errors.Is(err, errOtherSessions) {
 		v.needsCopy.Store(true)
-	} else if err != nil && last.failure == nil && ctx.Err() == nil {
+	} else if err != nil && fmt.Sprint(last.failure) != err.Error() && ctx.Err() == nil {
 		v.f.o.Log.Warn("okapi cannot verify its copy of the ZooKeeper, which a cutover needs: it tries again", "reason", err)
 	}
 	if last.failure = err; err != nil && c.reader != nil { // The ZooKeeper has begun to send a snapshot.

@@ -60,7 +60,7 @@ func TestRandomComparisons(t *testing.T) {
 			there.writeRandom(random, txnHeader{zxid, 1000})
 		}
 		var want error
-		if !maps.EqualFunc(here, there, func(a, b numbers) bool { a.pzxid = b.pzxid; return a == b }) {
+		if !maps.EqualFunc(here, there, func(a, b numbers) bool { a.pzxid, a.creates = b.pzxid, min(a.creates, b.creates); return a == b }) {
 			want = follow.ErrMismatch
 		}
 		write := func(l *sourceConn, from, to int64) {
@@ -272,13 +272,14 @@ func TestComparedFields(t *testing.T) {
 		change func(*command.Change)
 		want   string
 	}{
-		"value":       {func(c *command.Change) { c.Data = nil }, other},
-		"ACL":         {func(c *command.Change) { c.ACL = []command.ACL{{Perms: command.PermAll, Scheme: "sasl", ID: "app"}} }, other},
-		"container":   {func(c *command.Change) { c.Owner = -1 << 63 }, other},
-		"counter":     {func(c *command.Change) { c.Copied.Creates++ }, other},
-		"quota":       {func(c *command.Change) { c.Path = "/zookeeper/quota/a" }, "/zookeeper/quota/a is only in okapi"},
-		"pzxid":       {func(c *command.Change) { c.Copied.Pzxid++ }, ""},
-		"quota usage": {func(c *command.Change) { c.Path, c.Data = stats, nil }, ""},
+		"value":          {func(c *command.Change) { c.Data = nil }, other},
+		"ACL":            {func(c *command.Change) { c.ACL = []command.ACL{{Perms: command.PermAll, Scheme: "sasl", ID: "app"}} }, other},
+		"container":      {func(c *command.Change) { c.Owner = -1 << 63 }, other},
+		"lower counter":  {func(c *command.Change) { c.Copied.Creates-- }, "/a has a lower sequence counter in okapi"},
+		"higher counter": {func(c *command.Change) { c.Copied.Creates++ }, ""},
+		"quota":          {func(c *command.Change) { c.Path = "/zookeeper/quota/a" }, "/zookeeper/quota/a is only in okapi"},
+		"pzxid":          {func(c *command.Change) { c.Copied.Pzxid++ }, ""},
+		"quota usage":    {func(c *command.Change) { c.Path, c.Data = stats, nil }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
