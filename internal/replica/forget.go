@@ -57,9 +57,10 @@ func newEraser(r *Replica) *eraser {
 func (r *Replica) IsErasing() bool { return r.eraser.erased.Load() < r.store.HistoryEnd() }
 
 // HasDamagedLog reports whether a start would fail on a damaged or deleted file that this member has yet to replace.
-func (r *Replica) HasDamagedLog() bool {
-	return r.eraser.damaged.Load() != 0 || r.deleted.lacksSegment.Load() || r.deleted.lacksSnapshot.Load()
-}
+func (r *Replica) HasDamagedLog() bool { return r.eraser.hasBadSegments() || r.lacksSnapshot.Load() }
+
+// hasBadSegments reports whether the log has a damaged or lost segment.
+func (e *eraser) hasBadSegments() bool { return e.damaged.Load() != 0 || e.r.opts.Disk.Log.HasLost() }
 
 // archiveIsOld reports whether the archive, or the log that it gets next, may have a forgotten value.
 func (e *eraser) archiveIsOld() bool {
@@ -70,7 +71,7 @@ func (e *eraser) archiveIsOld() bool {
 
 // maybeBegin asks the snapshotter for a step, if one may be left.
 func (e *eraser) maybeBegin() {
-	if !e.r.IsErasing() && !e.r.HasDamagedLog() && e.surplus.Load() == 0 {
+	if !e.r.IsErasing() && !e.hasBadSegments() && e.surplus.Load() == 0 {
 		return
 	}
 	wait.Signal(e.due)
@@ -81,6 +82,9 @@ func (e *eraser) step(ctx context.Context) {
 	if damaged := e.damaged.Load(); damaged != 0 && e.dropSegments(ctx, damaged) {
 		e.damaged.Store(0)
 		e.r.opts.Logger.Info("the damaged part of the log is replaced by a snapshot", "index", damaged)
+	}
+	if e.r.opts.Disk.Log.HasLost() {
+		e.dropSegments(ctx, 0)
 	}
 	if surplus := e.surplus.Load(); surplus != 0 && e.coverSegments(ctx, surplus) {
 		e.surplus.Store(0)

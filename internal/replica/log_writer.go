@@ -61,7 +61,6 @@ func (r *Replica) runWriter(ctx context.Context) error {
 		if err := r.write(jobs); err != nil {
 			return err
 		}
-		r.deleted.maybeRestoreSegment() // If it makes the log unusable, RollIfOld returns that error.
 		if err := r.opts.Disk.Log.RollIfOld(max(r.store.HistoryEnd(), r.eraser.damaged.Load(), r.eraser.surplus.Load())); err != nil {
 			return err
 		}

@@ -119,12 +119,14 @@ type Replica struct {
 	applies    *mailbox[applierJob]
 	snapshots  *snapshotter
 	eraser     *eraser
-	deleted    *deletedFiles
 	deletions  *deletions
 	archive    *archive.Archive
 	indexDue   chan struct{} // buffered: see maybeIndex
 	diskSpace  *diskMonitor
 	stateGuard *stateGuard
+
+	// lacksSnapshot says that CheckFiles has not found the newest snapshot.
+	lacksSnapshot atomic.Bool
 
 	touched touches
 	// writerJobs is the loop's memory for what it hands to the writer.
@@ -179,7 +181,6 @@ func New(o Options) (*Replica, error) {
 	}
 	r.snapshots, r.Leases, r.diskSpace = newSnapshotter(r), newLeases(r), newDiskMonitor(r)
 	r.stateGuard, r.eraser, r.deletions = newStateGuard(r), newEraser(r), newDeletions(r)
-	r.deleted = &deletedFiles{r: r}
 	if err := r.openArchive(); err != nil {
 		return nil, err
 	}
@@ -234,7 +235,7 @@ func (r *Replica) Run(ctx context.Context, transport Transport) error {
 		r.stateGuard.forgetWrong()
 	}
 	if meant {
-		cause = r.deleted.restoreAll()
+		cause = r.replaceDeleted()
 		if err := r.opts.Disk.Log.NoteEnd(); err != nil { // it matters only together with a second fault
 			r.opts.Logger.Warn("the end of the log could not be recorded", "error", err)
 		}

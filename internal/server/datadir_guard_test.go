@@ -92,9 +92,9 @@ func TestFilesDeleted(t *testing.T) {
 				}
 				r.put(1, "b")
 				if end == "killed" {
-					for i, dir := range dirs {
-						r.members[i].log.Wait(t, "the Raft log is complete again")
-						waittest.Until(t, "a new snapshot", func() bool { return len(dataFiles(t, dir)) == 2 })
+					for _, m := range r.members {
+						m.log.Wait(t, "a file of the Raft log was deleted")
+						waittest.Until(t, "the files are replaced", func() bool { return !statusAt(t, m.client).Member.Disk.DamagedLog })
 					}
 					r.put(1, "c")
 					synctest.Wait()

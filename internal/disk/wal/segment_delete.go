@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // Release deletes the oldest segment if the durable mark covers its entries and all of them are at or below index. It
@@ -31,12 +33,13 @@ func (l *Log) Release(index uint64) (deleted bool, err error) {
 // middle would be missing, and that would look like damage.
 func (l *Log) deleteOldest() error {
 	oldest := l.segments[0]
+	isThere, unknown := vfs.IsAt(l.fs, oldest.path, oldest.file)
 	l.mu.Lock()
 	l.segments = l.segments[1:]
 	l.index.forget(oldest)
 	err := oldest.releaseLocked()
 	l.mu.Unlock()
-	if err != nil {
+	if err != nil || !isThere && unknown == nil { // Another file with its name is not the log's to delete.
 		return err
 	}
 	if err := l.fs.Remove(oldest.path); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -10,10 +10,10 @@ import (
 // index, also with ones that were overwritten. Such a segment is old. The one that is being written cannot be deleted,
 // so it is ended first.
 
-// isOld returns whether a segment began before the log knew that an entry is committed. Later segments have only
-// entries above it.
-func (s *segment) isOld(index uint64) bool {
-	return max(s.header.hardState.Commit, s.header.mark.Index) < index
+// isOldLocked returns whether a segment is lost, or began before the log knew that an entry is committed. Later
+// segments have only entries above it.
+func (l *Log) isOldLocked(s *segment, index uint64) bool {
+	return max(s.header.hardState.Commit, s.header.mark.Index) < index || s.header.number <= l.lostUpTo
 }
 
 // Old describes the segments that may have entries up to an index.
@@ -30,12 +30,12 @@ func (l *Log) Old(index uint64) (old Old) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, s := range l.segments {
-		if old.Open = s.isOld(index); old.Open {
+		if old.Open = l.isOldLocked(s, index); old.Open {
 			old.Segments++
 		}
 	}
 	for i := range l.index.extents {
-		if x := &l.index.extents[i]; x.segment.isOld(index) {
+		if x := &l.index.extents[i]; l.isOldLocked(x.segment, index) {
 			old.Last = x.last
 		}
 	}
@@ -46,8 +46,14 @@ func (l *Log) Old(index uint64) (old Old) {
 // synced a commit index or a mark that covers the index, because the new segment would be old too. It belongs to the
 // writer. After an error the log is unusable, as after Sync.
 func (l *Log) RollIfOld(index uint64) error {
-	if l.err != nil || !l.tail().isOld(index) || max(l.durable.Commit, l.index.mark.Index) < index {
+	if l.err != nil {
 		return l.err
+	}
+	l.mu.Lock()
+	isOld := l.isOldLocked(l.tail(), index)
+	l.mu.Unlock()
+	if !isOld || max(l.durable.Commit, l.index.mark.Index) < index {
+		return nil
 	}
 	need := frameBytes(batchHeaderBytes, len(l.group.payload))
 	if free, err := vfs.Free(l.fs, l.dir); err == nil && free < 2*(need+l.opts.PrepareBytes) {

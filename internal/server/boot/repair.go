@@ -21,6 +21,12 @@ func Repair(directory string, out io.Writer) error {
 		fmt.Fprintf(out, "the log in %s needs no repair: nothing was changed\n", directory)
 		return nil
 	}
+	if err := m.loadCommitted(); err != nil { // It forgets terms that end in the cut.
+		return err
+	}
+	if err := m.Directory.SaveCommittedLog(m.Committed); err != nil {
+		return err
+	}
 	if err := m.Disk.AcceptCut(m.Identity.MemberID); err != nil {
 		return err
 	}

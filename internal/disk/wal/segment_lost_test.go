@@ -1,0 +1,91 @@
+package wal_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/okapi-kv/okapi/internal/disk/wal"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
+)
+
+// lostLog returns an open log with the entries 1 to 20. It has lost the segments that a function picks.
+func lostLog(t *testing.T, pick func(all []string) []string) (*vfs.Mem, *wal.Log) {
+	t.Helper()
+	m := newMem(t)
+	l, _ := open(t, m, small())
+	t.Cleanup(func() { _ = l.Close() })
+	for i := uint64(1); i <= 20; i++ {
+		appendSync(t, l, wal.HardState{Term: 1, Vote: 7, Commit: i - 1}, span(i, i, 1))
+	}
+	lost := pick(segments(m))
+	for _, name := range lost {
+		must(t, m.Remove(name))
+	}
+	must(t, errors.Join(m.SyncDir(dir), l.NoteEnd()))
+	if first, second := l.FindLost(), l.FindLost(); first != lost[len(lost)-1] || second != "" || !l.HasLost() {
+		t.Fatalf("found %q, and then %q", first, second)
+	}
+	return m, l
+}
+
+// Whichever operation fails while lost segments are dropped, the log never opens without its vote or an entry behind
+// the snapshot. If they are dropped, it opens.
+func TestEveryFaultOfDropLost(t *testing.T) {
+	mark, options := wal.Mark{Index: 17, Term: 1}, small()
+	options.Covered = mark.Index
+	for _, pick := range []func([]string) []string{
+		func(all []string) []string { return all },
+		func(all []string) []string { return all[1:2] },
+		func(all []string) []string { return all[len(all)-1:] },
+	} {
+		m, l := lostLog(t, pick)
+		m.SetFaults(vfs.Faults{})
+		if err := l.DropLost(mark); err != nil || l.HasLost() {
+			t.Fatalf("without a fault: %v, and HasLost is %t", err, l.HasLost())
+		}
+		all := []vfs.Faults{{}}
+		for n := 1; n <= m.Counts().Changes; n++ {
+			all = append(all, vfs.Faults{StopAt: n}, vfs.Faults{FailSync: n}, vfs.Faults{FailWrite: n}, vfs.Faults{FailRead: n})
+		}
+		for _, faults := range all {
+			m, l := lostLog(t, pick)
+			m.SetFaults(faults)
+			failed := l.DropLost(mark)
+			again, found, err := wal.Open(m.Clone(vfs.Survival{Percent: 0}), dir, owner(), options)
+			if _, isRefused := errors.AsType[*wal.CorruptError](err); isRefused && failed != nil {
+				continue
+			}
+			must(t, err)
+			got, err := again.Entries(18, 21, 1<<30)
+			if err != nil || found.HardState.Vote != 7 {
+				t.Fatalf("%+v: found %+v, and %v", faults, found, err)
+			}
+			wantEntries(t, span(18, 20, 1), got)
+			must(t, again.Close())
+		}
+	}
+}
+
+// A segment is moved away, and put back after the log has gone on. That overwrites nothing.
+func TestLostSegmentPutBack(t *testing.T) {
+	folder := filepath.Join(t.TempDir(), "wal")
+	l, _, err := wal.Open(vfs.OS(), folder, owner(), small())
+	must(t, err)
+	name, moved := filepath.Join(folder, "0000000000000001.wal"), filepath.Join(t.TempDir(), "moved")
+	must(t, os.Rename(name, moved))
+	appendSync(t, l, wal.HardState{Term: 1}, span(1, 1, 1))
+	must(t, os.WriteFile(name, []byte("another file"), 0o600))
+	if l.FindLost() != name {
+		t.Fatal("another file passes for the segment")
+	}
+	must(t, l.DropLost(wal.Mark{Index: 1, Term: 1}))
+	appendSync(t, l, wal.HardState{Term: 1}, span(2, 2, 1))
+	must(t, errors.Join(l.Close(), os.Remove(name), os.Rename(moved, name)))
+	l, _, err = wal.Open(vfs.OS(), folder, owner(), small())
+	must(t, err)
+	got, err := l.Entries(1, 3, 1<<30)
+	must(t, errors.Join(err, l.Close()))
+	wantEntries(t, span(1, 2, 1), got)
+}
