@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -288,8 +289,27 @@ func (c *etcdCaller) keepAlive(l *lease) {
 	}
 }
 
-// keepLease keeps leases with keys alive until ctx ends.
-func (c *etcdCaller) keepLease(ctx context.Context) {
+// startKeeper keeps leases with keys alive until keep ends. Its writes are part of the load: none may follow the
+// reference, which is read while the leases are still kept.
+func (f *fleet) startKeeper(load, keep context.Context) {
+	var writing sync.Mutex
+	keeper := newEtcdCaller(f, everywhere)
+	f.keeping.Go(func() {
+		keeper.keepLease(keep, func(l *lease) bool {
+			writing.Lock()
+			defer writing.Unlock()
+			return load.Err() != nil || keeper.put(plainPrefix+"kept/"+keeper.value(), l)
+		})
+	})
+	f.running.Go(func() {
+		<-load.Done()
+		writing.Lock()
+		defer writing.Unlock()
+	})
+}
+
+// keepLease keeps leases alive until ctx ends. It calls put until that has succeeded three times for each.
+func (c *etcdCaller) keepLease(ctx context.Context, put func(*lease) bool) {
 	defer c.close()
 	for ctx.Err() == nil {
 		l := c.grant(ctx, lastingTimeout)
@@ -298,7 +318,7 @@ func (c *etcdCaller) keepLease(ctx context.Context) {
 		}
 		l.Fate = check.Kept
 		for n := 0; ctx.Err() == nil && l.Told == 0; n++ {
-			if n < 3 && !c.put(plainPrefix+"kept/"+c.value(), l) {
+			if n < 3 && !put(l) {
 				n--
 			}
 			c.keepAlive(l)

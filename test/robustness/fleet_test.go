@@ -120,8 +120,7 @@ func (f *fleet) own(o *check.Owner) *check.Owner {
 // abandons its leases or sessions, and one that keeps leases. Clients that make load end with load, and those that keep
 // sessions and leases alive end with keep.
 func (f *fleet) launch(load, keep context.Context) {
-	keeper := newEtcdCaller(f, everywhere)
-	f.keeping.Go(func() { keeper.keepLease(keep) })
+	f.startKeeper(load, keep)
 	for _, member := range []int{0, 1, 2, everywhere, everywhere} {
 		etcd, zk := newEtcdCaller(f, member), newZKCaller(f, member)
 		f.running.Go(func() { etcd.load(load) })

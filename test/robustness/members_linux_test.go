@@ -112,8 +112,7 @@ func (o *operator) found(ctx context.Context) {
 
 // load starts the clients: some of each protocol that use any member, and one of etcd's that keeps leases.
 func (o *operator) load(load, keep context.Context) {
-	keeper := newEtcdCaller(o.fleet, everywhere)
-	o.keeping.Go(func() { keeper.keepLease(keep) })
+	o.startKeeper(load, keep)
 	for range membersClients {
 		etcd, zk := newEtcdCaller(o.fleet, everywhere), newZKCaller(o.fleet, everywhere)
 		o.running.Go(func() {
