@@ -84,7 +84,8 @@ func (m *startingMember) beginCluster(dir string, from *etcdfile.Directory) (clu
 	}
 	state.StartNewCluster(from.Machine, from.Members)
 	m.Identity = newIdentity(m.Config, cluster.RestoredID(from.ClusterID, from.Machine.Digest()), from.MemberID)
-	if m.pending = true; !m.Config.ForceNewCluster {
+	m.pending = true
+	if !m.Config.ForceNewCluster {
 		return m.Identity, nil
 	}
 	members := from.Machine.View().Members()
