@@ -21,6 +21,7 @@ func (r *Replica) CheckFiles() {
 	if name := r.opts.Disk.Log.FindLost(); name != "" { // The eraser does the rest.
 		r.opts.Logger.Error("a file of the Raft log was deleted: okapi replaces it by a snapshot, if there is space; do not stop this member meanwhile", "file", name)
 	}
+	r.opts.Disk.Log.RemoveStrays()
 	index, lacks := r.missingSnapshot()
 	if lacked := r.lacksSnapshot.Swap(lacks); lacks && !lacked {
 		r.opts.Logger.Error("the newest snapshot was deleted: okapi writes a new one; do not stop this member meanwhile", "index", index)

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/support/vfs"
@@ -13,28 +14,50 @@ import (
 // The log does not write the file again under its name. An operator who puts the moved file back would then overwrite
 // later entries.
 
-// FindLost looks for segments that are newly lost. It returns the path of the newest one, or "". Any goroutine can call
-// it.
-func (l *Log) FindLost() string {
+// FindLost checks which segments are lost. One that is back in its place no longer is. It returns the path of a newly
+// lost one, or "". Any goroutine can call it.
+func (l *Log) FindLost() (name string) {
 	l.mu.Lock()
 	segments, known := slices.Clone(l.segments), l.lostUpTo
 	l.mu.Unlock()
-	for _, s := range slices.Backward(segments) {
-		if isThere, err := vfs.IsAt(l.fs, s.path, s.file); s.header.number > known && err == nil && !isThere && l.markLost(s) {
-			return s.path
+	var lost []*segment
+	for _, s := range segments {
+		if isThere, err := vfs.IsAt(l.fs, s.path, s.file); !isThere && (err == nil || s.header.number <= known) {
+			lost = append(lost, s)
 		}
 	}
-	return ""
-}
-
-// markLost returns false if Release has deleted the segment meanwhile.
-func (l *Log) markLost(s *segment) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !s.released {
-		l.lostUpTo = max(l.lostUpTo, s.header.number)
+	l.lostUpTo = 0
+	for _, s := range lost {
+		if s.released { // Release has deleted it meanwhile.
+			continue
+		}
+		if l.lostUpTo, l.hadLost = s.header.number, true; l.lostUpTo > known {
+			name = s.path
+		}
 	}
-	return !s.released
+	return name
+}
+
+// RemoveStrays deletes lost segments that were put back after the log had dropped them. They take space, and may have
+// a forgotten value. Any goroutine can call it.
+func (l *Log) RemoveStrays() {
+	l.mu.Lock()
+	hadLost, segments := l.hadLost, slices.Clone(l.segments)
+	l.mu.Unlock()
+	if !hadLost || len(segments) == 0 {
+		return
+	}
+	names, _ := l.fs.ReadDir(l.dir) // The next call tries again, also after the other errors.
+	for _, name := range names {
+		if number, is := parseSegmentName(name); is && number < segments[0].header.number {
+			s, err := openSegment(l.fs, l.dir, number, l.id)
+			if s != nil && errors.Join(err, s.file.Close()) == nil {
+				_ = l.fs.Remove(s.path)
+			}
+		}
+	}
 }
 
 // HasLost reports whether the log still needs a lost segment. Any goroutine can call it.
@@ -73,6 +96,13 @@ func (l *Log) rewriteEnd() error {
 	entries, err := l.Entries(l.index.mark.Index+1, l.index.last+1, uint64(l.opts.SegmentBytes/4))
 	if err != nil || uint64(len(entries)) < l.index.last-l.index.mark.Index {
 		return err
+	}
+	need := 2 * l.opts.PrepareBytes
+	for _, e := range entries {
+		need += 6 * int64(entrySizeBytes(e.GetData())) // with the space that is prepared behind a batch
+	}
+	if free, err := vfs.Free(l.fs, l.dir); err == nil && free < need {
+		return nil // A full disk would prevent the next start too.
 	}
 	if err := l.Append(l.durable, entries); err != nil {
 		return err

@@ -54,7 +54,7 @@ func TestEveryFaultOfDropLost(t *testing.T) {
 			m.SetFaults(faults)
 			failed := l.DropLost(mark)
 			again, found, err := wal.Open(m.Clone(vfs.Survival{Percent: 0}), dir, owner(), options)
-			if _, isRefused := errors.AsType[*wal.CorruptError](err); isRefused && failed != nil {
+			if _, isRefused := errors.AsType[*wal.CorruptError](err); isRefused && (failed != nil || l.HasLost()) {
 				continue
 			}
 			must(t, err)
@@ -88,4 +88,29 @@ func TestLostSegmentPutBack(t *testing.T) {
 	got, err := l.Entries(1, 3, 1<<30)
 	must(t, errors.Join(err, l.Close()))
 	wantEntries(t, span(1, 2, 1), got)
+}
+
+// The log goes on while its directory is gone, and forgets the loss when it is back. A segment that is put back after
+// the log has dropped it is deleted.
+func TestLostDirectoryReturns(t *testing.T) {
+	folder := filepath.Join(t.TempDir(), "wal")
+	l, _, err := wal.Open(vfs.OS(), folder, owner(), small())
+	must(t, err)
+	defer l.Close()
+	must(t, os.Rename(folder, folder+".moved"))
+	name := l.FindLost()
+	must(t, l.RollIfOld(0))
+	appendSync(t, l, wal.HardState{Term: 1}, span(1, 1, 1))
+	must(t, os.Rename(folder+".moved", folder))
+	if l.FindLost(); name == "" || l.HasLost() {
+		t.Fatalf("it has found %q, and HasLost is %t", name, l.HasLost())
+	}
+
+	must(t, os.Rename(name, name+".moved"))
+	l.FindLost()
+	must(t, errors.Join(l.DropLost(wal.Mark{Index: 1, Term: 1}), os.Rename(name+".moved", name)))
+	l.RemoveStrays()
+	if left, _ := filepath.Glob(filepath.Join(folder, "*.wal")); len(left) != 1 || left[0] == name {
+		t.Errorf("the segments are %q", left)
+	}
 }

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/okapi-kv/okapi/internal/support/vfs"
@@ -50,7 +51,7 @@ func (l *Log) RollIfOld(index uint64) error {
 		return l.err
 	}
 	l.mu.Lock()
-	isOld := l.isOldLocked(l.tail(), index)
+	isOld, hasLost := l.isOldLocked(l.tail(), index), l.lostUpTo != 0
 	l.mu.Unlock()
 	if !isOld || max(l.durable.Commit, l.index.mark.Index) < index {
 		return nil
@@ -59,7 +60,11 @@ func (l *Log) RollIfOld(index uint64) error {
 	if free, err := vfs.Free(l.fs, l.dir); err == nil && free < 2*(need+l.opts.PrepareBytes) {
 		return nil // It can wait, and a failure would end the member.
 	}
-	if err := l.roll(need); err != nil {
+	err := l.roll(need)
+	if _, isUnchanged := errors.AsType[createError](err); isUnchanged && hasLost {
+		return nil // The directory may be deleted too. The member's memory then has the last copy.
+	}
+	if err != nil {
 		return l.poison(fmt.Errorf("begin log segment: %w", err))
 	}
 	l.group.changed = true // As in Sync, a batch follows at once, so a segment that stays alone is never empty.

@@ -164,7 +164,7 @@ func (l *Log) roll(need int64) error {
 	prepared := max(min(l.opts.PrepareBytes, l.opts.SegmentBytes), roundUp(need+3*blockBytes))
 	next, err := createSegment(l.fs, l.dir, header, prepared)
 	if err != nil {
-		return err
+		return createError{err}
 	}
 	seal.sequence, seal.previousCRC = 0, 0 // writeBatch sets both again, to the same values
 	if err := l.writeBatch(seal, nil); err != nil {
@@ -178,6 +178,12 @@ func (l *Log) roll(need int64) error {
 	l.end.preparedBytes, l.end.durableBytes = prepared, prepared
 	return nil
 }
+
+// createError is an error of roll that has left the current segment as it was.
+type createError struct{ error }
+
+// Unwrap returns the error of the file system.
+func (e createError) Unwrap() error { return e.error }
 
 // nextHeader returns the header for the next segment, with the current state of the log.
 func (l *Log) nextHeader() segmentHeader {

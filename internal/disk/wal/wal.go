@@ -123,8 +123,9 @@ type Log struct {
 	// both. Only the writer changes them, so it reads them without mu.
 	segments []*segment
 	index    logIndex
-	// lostUpTo is the number of the newest lost segment, or 0: see FindLost. mu guards it.
+	// lostUpTo is the number of the newest lost segment, or 0. hadLost says that there ever was one. mu guards both.
 	lostUpTo uint64
+	hadLost  bool
 }
 
 // position is the end of the log in its last segment.
