@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
@@ -25,7 +27,8 @@ func nextBackupName(folder string, now time.Time) string {
 	return filepath.Join(folder, backupPrefix+now.UTC().Format(backupTimeLayout)+backupSuffix)
 }
 
-// prune removes the oldest backups in a folder, so that keep of them remain. It does not touch other files.
+// prune removes the oldest backups in a folder, so that keep of them remain. It does not touch other files. An old
+// backup stays if no newer one replaces it: the cluster may have lost its data since.
 //
 // A backup with a time in the future was made while the clock was wrong. Such backups go first. Otherwise each new
 // backup would be removed instead of them.
@@ -51,9 +54,9 @@ func prune(folder string, keep int, now time.Time, out io.Writer) error {
 		}
 	}
 	names = append(later, names...)
-	old := names[:max(0, len(names)-keep)]
-	oldest := slices.Min(append(names[len(old):], backupPrefix+now.UTC().Format(backupTimeLayout)))
-	old = append(slices.Clone(old), slices.DeleteFunc(parts, func(name string) bool { return name >= oldest })...)
+	first := max(0, len(names)-keep)
+	oldest := slices.Min(append(names[first:], backupPrefix+now.UTC().Format(backupTimeLayout)))
+	old := append(replacedBackups(folder, names, first, out), slices.DeleteFunc(parts, func(name string) bool { return name >= oldest })...)
 	var failed error
 	for _, name := range old {
 		if err := os.Remove(filepath.Join(folder, name)); err != nil {
@@ -63,4 +66,44 @@ func prune(folder string, keep int, now time.Time, out io.Writer) error {
 		fmt.Fprintf(out, "removed %s, because only %d backups are kept\n", name, keep)
 	}
 	return failed
+}
+
+// replacedBackups returns those of names[:first] that a remaining backup replaces, and prints why the others stay. The
+// names are in the order of their ages. A file without a header that this version knows has no position, so its age
+// alone counts. That includes the backups of an etcd.
+func replacedBackups(folder string, names []string, first int, out io.Writer) (replaced []string) {
+	var kept []snapshot.Meta
+	for i, name := range slices.Backward(names) {
+		meta, err := backupHeader(filepath.Join(folder, name))
+		_, isUnreadable := errors.AsType[*fs.PathError](err)
+		switch {
+		case i >= first:
+		case isUnreadable:
+			fmt.Fprintf(out, "kept %s, because it cannot be read: %v\n", name, err)
+		case err != nil || slices.ContainsFunc(kept, func(newer snapshot.Meta) bool { return replaces(newer, meta) }):
+			replaced = append(replaced, name)
+			continue
+		default:
+			fmt.Fprintf(out, "kept %s, because the newer backups are of another cluster, or lack its last writes\n", name)
+		}
+		if err == nil {
+			kept = append(kept, meta)
+		}
+	}
+	slices.Reverse(replaced)
+	return replaced
+}
+
+// replaces reports whether a backup continues an older one. Backups of earlier releases have no cluster id.
+func replaces(newer, older snapshot.Meta) bool {
+	return (older.Cluster == 0 || older.Cluster == newer.Cluster) && newer.Index >= older.Index
+}
+
+// backupHeader reads the cluster and the Raft position of a backup.
+func backupHeader(name string) (snapshot.Meta, error) {
+	file, err := snapshot.OpenBackup(vfs.ReadOnly(), name)
+	if err != nil {
+		return snapshot.Meta{}, err
+	}
+	return file.Meta(), file.Close()
 }

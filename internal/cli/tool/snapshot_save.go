@@ -71,7 +71,7 @@ func SaveCommand() *cobra.Command {
 	}
 	output.Add(cmd.Flags())
 	from.Add(cmd.Flags())
-	cmd.Flags().IntVar(&keep, "keep", 0, "Save a timestamped file in the directory FILE, and keep only this many backups there.")
+	cmd.Flags().IntVar(&keep, "keep", 0, "Save a timestamped file in the directory FILE, and keep this many backups there. The last backup of an earlier cluster stays too.")
 	cmd.Flags().DurationVar(&timeout, "timeout", 0, "How long the command may take; 0 is no limit.")
 	return cmd
 }

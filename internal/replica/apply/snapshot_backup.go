@@ -19,7 +19,9 @@ const backupBuffer = 1 << 20
 func WriteBackup(out io.Writer, store *Store) (err error) {
 	buffer := bufio.NewWriterSize(out, backupBuffer)
 	store.Export(func(v state.View, conf *raftpb.ConfState) (state.Sink, func(error)) {
-		e, begun := snapshot.NewEncoder(buffer, SnapshotMeta(v, conf))
+		meta := SnapshotMeta(v, conf)
+		meta.Cluster = store.Cluster
+		e, begun := snapshot.NewEncoder(buffer, meta)
 		if begun != nil {
 			return failedSink{begun}, func(error) { err = begun }
 		}
