@@ -16,7 +16,7 @@ import (
 // members.
 
 // CheckFiles looks for deleted files that a start needs, and begins to replace them. HasDamagedLog is true until that
-// is done. Call it regularly, from one goroutine.
+// is done. Call it regularly. A stop calls it once more.
 func (r *Replica) CheckFiles() {
 	if name := r.opts.Disk.Log.FindLost(); name != "" { // The eraser does the rest.
 		r.opts.Logger.Error("a file of the Raft log was deleted: okapi replaces it by a snapshot, if there is space; do not stop this member meanwhile", "file", name)

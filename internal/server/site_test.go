@@ -46,6 +46,8 @@ type machine struct {
 	list            []*machine // the members in its flags
 	observer        bool
 	err             error // with which its last process has ended
+	// logDisk is the dataLogDir, if there is one.
+	logDisk string
 }
 
 // newSite returns machines that each have all of them in their flags.
@@ -154,6 +156,9 @@ func (m *machine) config(more ...string) (cfg config.Config) {
 		}
 		cfg, err = config.LoadEtcd(args, env, os.ReadFile)
 	case "zookeeper":
+		if m.logDisk != "" {
+			file += "dataLogDir=" + m.logDisk + "\n"
+		}
 		writeFile(t, filepath.Join(m.disk, "zoo.cfg"), []byte(file))
 		writeFile(t, filepath.Join(m.disk, "myid"), fmt.Append(nil, m.number))
 		cfg, err = config.LoadZooKeeper(filepath.Join(m.disk, "zoo.cfg"), append(env, "OKAPI_LISTEN_CLIENT_URLS=http://"+m.client), os.ReadFile)

@@ -344,6 +344,23 @@ func TestDataOfOtherCommand(t *testing.T) {
 	}
 }
 
+// With a dataLogDir, "okapi zookeeper" has its data outside the directory that the commands share.
+func TestDataOfOtherCommandWithLogDir(t *testing.T) {
+	t.Parallel()
+	for _, pair := range [][2]string{{"serve", "zookeeper"}, {"zookeeper", "serve"}, {"zookeeper", "etcd"}} {
+		simulate(t, func(t *testing.T) {
+			s := newSite(t, pair[0], 1)
+			a := s.machines[0]
+			a.logDisk = t.TempDir()
+			a.alone()
+			a.write()
+			s.down(a)
+			s.command = pair[1]
+			(&operatorSearch{site: s}).requireRefusal(a, "another okapi command has data")
+		})
+	}
+}
+
 // The witness has had more elections than the copies, and they have the longer log. It must not take the blame.
 func TestWitnessWithLaterTerm(t *testing.T) {
 	effort.Slow(t)

@@ -69,18 +69,27 @@ func (m *Member) refuseOtherCommand() error {
 	if m.InMemory || exists(filepath.Join(own, cluster.IdentityFile)) || m.Directory.IsRetiring() || mayTakeOver(m.Directory) {
 		return nil
 	}
-	places := []string{filepath.Join(m.Config.DataDir, "okapi")}
-	if m.Config.NoteDir() != "" {
-		dir := filepath.Dir(m.Config.DataDir)
-		places = []string{dir, filepath.Join(dir, config.FolderInMember)}
-	}
-	for _, place := range places {
+	for _, place := range otherPlaces(&m.Config) {
 		if place != own && exists(filepath.Join(place, cluster.IdentityFile)) && hasIdleData(place) {
 			return fmt.Errorf("%s has no data, but another okapi command has data in %s: start that command, or restore these data into another directory "+
 				"(okapi snapshot restore). To start empty, use another directory", own, place)
 		}
 	}
 	return nil
+}
+
+// otherPlaces returns where the other commands would have their data. ZooKeeper's can be in a dataLogDir.
+func otherPlaces(c *config.Config) (places []string) {
+	if c.NoteDir() != "" {
+		for _, dir := range slices.Compact([]string{c.NoteDir(), filepath.Dir(c.DataDir)}) {
+			places = append(places, dir, filepath.Join(dir, config.FolderInMember))
+		}
+		return places
+	}
+	if noted := config.NotedFolder(c.DataDir); noted != "" {
+		places = append(places, noted)
+	}
+	return append(places, filepath.Join(c.DataDir, "okapi"))
 }
 
 // hasIdleData reports whether a directory may have client data, and no server. A package can leave an unused one.
