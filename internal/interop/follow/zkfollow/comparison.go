@@ -3,9 +3,7 @@ package zkfollow
 import (
 	"context"
 	"errors"
-	"fmt"
 	"hash/maphash"
-	"maps"
 	"sync"
 	"time"
 
@@ -26,6 +24,9 @@ type comparison struct {
 	f     *Follower
 	epoch int64
 
+	// hasDialed says that the comparison has reached the network, so it may have cost the ZooKeeper something.
+	hasDialed bool
+
 	reader   *reader
 	snapshot *zkfile.Stream
 	// pinged is the zxid of the last ping, or 0.
@@ -35,26 +36,23 @@ type comparison struct {
 // copyLagMax is how long a comparison waits for the copy.
 const copyLagMax = 15 * time.Second
 
-// errOtherSessions is no mismatch, because a new copy of the same znodes loses nothing. Healthy servers can differ so:
-// one that has begun to upgrade a local session keeps it as a global one.
-var errOtherSessions = fmt.Errorf("the ZooKeeper has the same znodes, but other sessions: %w", errNeedsSnapshot)
-
-// run returns the zxid of the comparison, and the result of fingerprint.diff.
-func (c *comparison) run(ctx context.Context, server string) (zxid int64, differences string, err error) {
+// run returns the zxid of the comparison, and its result.
+func (c *comparison) run(ctx context.Context, server string) (zxid int64, d difference, err error) {
 	o := &c.f.o
 	var treeBytes int64
 	o.Member.Read(func(v state.View) { treeBytes = v.Sizes().Tree })
 	if err := errors.Join(c.awaitCopy(ctx), o.Free.Require(treeBytes)); err != nil {
-		return 0, "", err
+		return 0, d, err
 	}
 	waiting, err := follow.NewSpool(o.Folder, follow.SpoolBytes, o.Free)
 	if err != nil {
-		return 0, "", err
+		return 0, d, err
 	}
 	defer waiting.Close()
+	c.hasDialed = true
 	_, leader, err := findLeader(ctx, o.open, []string{server}, observerID, 0)
 	if err != nil {
-		return 0, "", err
+		return 0, d, err
 	}
 	c.reader = newReader(leader, waiting, o.Folder)
 	var reading sync.WaitGroup
@@ -63,12 +61,12 @@ func (c *comparison) run(ctx context.Context, server string) (zxid int64, differ
 	defer reading.Wait()
 	defer leader.Close()
 	if leader.Epoch != c.epoch {
-		return 0, "", errors.New("the ZooKeeper has another leader")
+		return 0, d, errors.New("the ZooKeeper has another leader")
 	}
 	return c.compare(ctx)
 }
 
-func (c *comparison) compare(ctx context.Context) (zxid int64, differences string, err error) {
+func (c *comparison) compare(ctx context.Context) (zxid int64, d difference, err error) {
 	var here fingerprint
 	seed := maphash.MakeSeed()
 	err = follow.InTurn(
@@ -85,17 +83,13 @@ func (c *comparison) compare(ctx context.Context) (zxid int64, differences strin
 		func() error { return c.readUntil(ctx, func() bool { return c.position(c.snapshot.Zxid()) >= zxid }) },
 	)
 	if err != nil {
-		return 0, "", err
+		return 0, d, err
 	}
 	there, err := c.snapshot.Machine(anySeed)
 	if err != nil {
-		return 0, "", err
+		return 0, d, err
 	}
-	source := fingerprintOf(there.View(), seed)
-	if differences = here.diff(source); differences == "" && !maps.Equal(here.sessions, source.sessions) {
-		err = errOtherSessions
-	}
-	return zxid, differences, err
+	return zxid, here.diff(fingerprintOf(there.View(), seed)), nil
 }
 
 // position makes zxids comparable. Until the first transaction of an epoch, one state has several.

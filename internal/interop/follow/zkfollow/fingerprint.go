@@ -1,9 +1,8 @@
 package zkfollow
 
 import (
-	"fmt"
 	"hash/maphash"
-	"slices"
+	"maps"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -15,8 +14,8 @@ type fingerprint struct {
 	sessions map[int64]bool
 }
 
-// znodePrint has a hash of all but the counter of children. A higher counter in the copy loses nothing, and a restart
-// of ZooKeeper 3.5 can lower its own: it miscounts a replayed create2.
+// znodePrint has a hash of all but the counter of children. That can differ among healthy servers: a restart of
+// ZooKeeper 3.5 miscounts a replayed create2.
 type znodePrint struct {
 	hash    uint64
 	creates int32
@@ -53,30 +52,25 @@ func fingerprintOf(v state.View, seed maphash.Seed) fingerprint {
 	return all
 }
 
-// These limit the description of differences, which goes into the Raft log.
-const namedDifferencesMax, nameRunesMax = 3, 200
-
-// diff describes how the znodes of the copy differ from the ZooKeeper's. It returns "" if they are equal.
-func (here fingerprint) diff(there fingerprint) string {
-	var found []string
-	note := func(name, how string) { found = append(found, fmt.Sprintf("%.*s %s", nameRunesMax, name, how)) }
-	for name, z := range there.znodes { // in any order: sorted below
-		if own, has := here.znodes[name]; !has {
-			note(name, "is missing in okapi")
-		} else if own.hash != z.hash {
-			note(name, "has another value, ACL or stat")
-		} else if z.creates-own.creates > 0 { // It may wrap around.
-			note(name, "has a lower sequence counter in okapi")
+// diff returns how the copy differs from the ZooKeeper.
+func (here fingerprint) diff(there fingerprint) difference {
+	d := difference{hasOtherSessions: !maps.Equal(here.sessions, there.sessions)}
+	for name, z := range there.znodes { // in any order: describe sorts them
+		switch own, has := here.znodes[name]; {
+		case !has:
+			d.znodes.add(name, "is missing in okapi")
+		case own.hash != z.hash:
+			d.znodes.add(name, "has another value, ACL or stat")
+		case own.creates-z.creates < 0: // It may wrap around.
+			d.lower.add(name, "has a lower sequence counter in okapi")
+		case own.creates != z.creates:
+			d.higher.add(name, "has a higher sequence counter in okapi")
 		}
 	}
-	for name := range here.znodes { // in any order: sorted below
+	for name := range here.znodes { // in any order: describe sorts them
 		if _, has := there.znodes[name]; !has {
-			note(name, "is only in okapi")
+			d.znodes.add(name, "is only in okapi")
 		}
 	}
-	slices.Sort(found)
-	if more := len(found) - namedDifferencesMax; more > 0 {
-		found = append(found[:namedDifferencesMax], fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(found, "; ")
+	return d
 }

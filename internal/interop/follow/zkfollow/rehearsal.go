@@ -62,6 +62,8 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 	} else {
 		r.Warn(unverified != nil, "The copy is not verified, because %v. A cutover is refused until it is, so do not stop the ZooKeeper yet.", unverified)
 	}
+	higher := f.higherCounters()
+	r.Warn(higher != "", "The ZooKeeper can repeat sequence numbers: it was restored, or is a restarted 3.5. After a cutover, okapi's counters apply: %s.", higher)
 	record := f.o.Records.Load()
 	since := record.DiffersSince(now)
 	r.Warn(since != 0, "Some znodes differ from those of the ZooKeeper, since zxid %#x.", since)

@@ -34,8 +34,10 @@ type verifier struct {
 	epoch  int64
 	// provenAt is the zxid of the last proof, or 0.
 	provenAt atomic.Int64
-	// needsCopy says that a comparison has ended with errOtherSessions.
+	// needsCopy says that a comparison has ended with errCopyLacks.
 	needsCopy atomic.Bool
+	// higherCounters describes those that the last proof has accepted.
+	higherCounters atomic.Pointer[string]
 	// requests has no buffer: callers block while a comparison runs. Each one sends the channel for its result.
 	requests chan chan<- error
 	// due is buffered: see maybeBegin.
@@ -90,26 +92,34 @@ func (v *verifier) maybeCompare(ctx context.Context) {
 	}
 	c := comparison{f: v.f, epoch: v.epoch}
 	err := v.compare(ctx, &c)
-	if errors.Is(err, errOtherSessions) {
+	if errors.Is(err, errCopyLacks) {
 		v.needsCopy.Store(true)
 	} else if err != nil && fmt.Sprint(last.failure) != err.Error() && ctx.Err() == nil {
 		v.f.o.Log.Warn("okapi cannot verify its copy of the ZooKeeper, which a cutover needs: it tries again", "reason", err)
 	}
-	if last.failure = err; err != nil && c.reader != nil { // The ZooKeeper has begun to send a snapshot.
+	if last.failure = err; err != nil && c.hasDialed {
 		last.pause.Extend(follow.SnapshotPauseMax)
 	}
 }
 
 // compare runs one comparison, and keeps its result. The error says why there is none.
 func (v *verifier) compare(ctx context.Context, c *comparison) error {
-	zxid, differences, err := c.run(ctx, v.server)
+	zxid, d, err := c.run(ctx, v.server)
 	if err != nil && ctx.Err() != nil {
 		return errors.New("the connection has ended during the comparison")
 	}
 	if err != nil {
 		return err
 	}
+	differences, err := d.judge()
+	if err != nil {
+		return err
+	}
 	if differences == "" {
+		higher := d.higher.describe()
+		if v.higherCounters.Store(&higher); higher != "" {
+			v.f.o.Log.Warn("the ZooKeeper can repeat sequence numbers: it was restored, or is a restarted 3.5", "znodes", higher)
+		}
 		v.f.o.Log.Info("the copy equals a snapshot of the ZooKeeper", "zxid", fmt.Sprintf("%#x", zxid))
 		v.prove(zxid)
 		return nil
@@ -149,6 +159,14 @@ func (f *Follower) verify(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", err, failure)
 	}
 	return err
+}
+
+// higherCounters describes the znodes whose counter the ZooKeeper has lowered, if a comparison has found any.
+func (f *Follower) higherCounters() string {
+	if v := f.verifier.Load(); v != nil {
+		return *cmp.Or(v.higherCounters.Load(), new(""))
+	}
+	return ""
 }
 
 // IsUnverified reports whether the last connection to an ensemble still needs a comparison.

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -60,8 +62,19 @@ func TestRandomComparisons(t *testing.T) {
 			there.writeRandom(random, txnHeader{zxid, 1000})
 		}
 		var want error
-		if !maps.EqualFunc(here, there, func(a, b numbers) bool { a.pzxid, a.creates = b.pzxid, min(a.creates, b.creates); return a == b }) {
+		var isLower, isHigher bool
+		isSame := maps.EqualFunc(here, there, func(a, b numbers) bool {
+			isLower, isHigher = isLower || a.creates < b.creates, isHigher || a.creates > b.creates
+			a.pzxid, a.creates = b.pzxid, b.creates
+			return a == b
+		})
+		switch {
+		case !isSame:
 			want = follow.ErrMismatch
+		case isLower && isHigher:
+			want = errBothLack
+		case isLower:
+			want = errCopyLacks
 		}
 		write := func(l *sourceConn, from, to int64) {
 			for n := from + 1; n <= to; n++ {
@@ -213,6 +226,89 @@ func TestOtherSessionsAreCopied(t *testing.T) {
 	})
 }
 
+// The servers of a healthy ZooKeeper 3.5 can have different counters. okapi never lowers its own, and goes on following.
+func TestOtherCounters(t *testing.T) {
+	open := []command.ACL{{Perms: command.PermAll, Scheme: "world", ID: "anyone"}}
+	for name, c := range map[string]struct {
+		a, b       int32 // the counters in the copy; the ZooKeeper has 0
+		hasSession bool
+		want       error
+	}{
+		"lower":                 {a: -1, want: errCopyLacks},
+		"lower, and a session":  {a: -1, hasSession: true, want: errCopyLacks},
+		"higher":                {a: 1},
+		"higher, and a session": {a: 1, hasSession: true, want: errBothLack},
+		"lower and higher":      {a: -1, b: 1, want: errBothLack},
+	} {
+		t.Run(name, func(t *testing.T) {
+			following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
+				l := s.accept(0)
+				sendPaths("/a", "/b")(l)
+				_ = l.Close()
+				l = s.accept(copyEnd)
+				l.join(copyEnd)
+				changes := []command.Change{
+					{Kind: command.ChangeCopy, Path: "/a", Data: []byte("old"), ACL: open, Copied: &command.CopiedNumbers{Creates: c.a}},
+					{Kind: command.ChangeCopy, Path: "/b", Data: []byte("old"), ACL: open, Copied: &command.CopiedNumbers{Creates: c.b}},
+				}
+				if c.hasSession {
+					changes = append(changes, command.Change{Kind: command.ChangeOpen, Owner: 7})
+				}
+				a.Must(&command.Replay{Term: 1, Zxid: copyEnd + 1, Changes: changes})
+				sendAll := func(l *sourceConn) {
+					l.snapshot(copyEnd+1, "/a", "/b")
+					l.join(copyEnd + 1)
+					synctest.Wait()
+				}
+				wantError(t, "the comparison", s.verifyWith(t.Context(), f, sendAll), c.want)
+				l.ping(copyEnd + 1)
+				want := c.a
+				if errors.Is(c.want, errCopyLacks) {
+					sendAll(s.accept(0))
+					wantError(t, "after the new copy", f.checkVerified(), nil)
+					want = 0
+				}
+				if synctest.Wait(); len(s.conns) > 0 {
+					t.Error("okapi has connected again")
+				}
+				wantVerdict(t, f, nil)
+				a.Read(func(v state.View) {
+					if z, _ := v.ZnodeAt("/a"); z.Creates != want {
+						t.Errorf("the counter is %d, want %d", z.Creates, want)
+					}
+				})
+				if c.want == nil {
+					r, err := f.Rehearse(t.Context())
+					if !strings.Contains(strings.Join(r.Warnings, ""), "/a has a higher sequence counter in okapi") {
+						t.Errorf("the rehearsal says %q, %v", r.Warnings, err)
+					}
+				}
+			})
+		})
+	}
+}
+
+// If something refuses the second connection, okapi does not try it at each ping.
+func TestRefusedComparisonsSlowDown(t *testing.T) {
+	afterTrial(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
+		l := s.reconnect(copyEnd)
+		var dials atomic.Int32
+		l.commit()
+		synctest.Wait()
+		f.o.Dial = func(context.Context, string) (net.Conn, error) {
+			dials.Add(1)
+			return nil, syscall.ECONNRESET
+		}
+		for range 60 {
+			l.ping(copyEnd)
+			time.Sleep(time.Second)
+		}
+		if n := dials.Load(); n < 2 || n > 7 {
+			t.Errorf("%d connections for 60 pings", n)
+		}
+	})
+}
+
 // A comparison that lacks disk space has cost the ZooKeeper nothing. It begins as soon as there is some.
 func TestComparisonWaitsForSpace(t *testing.T) {
 	afterTrial(t, func(t *testing.T, _ *followtest.Member, f *Follower, s *source) {
@@ -272,14 +368,12 @@ func TestComparedFields(t *testing.T) {
 		change func(*command.Change)
 		want   string
 	}{
-		"value":          {func(c *command.Change) { c.Data = nil }, other},
-		"ACL":            {func(c *command.Change) { c.ACL = []command.ACL{{Perms: command.PermAll, Scheme: "sasl", ID: "app"}} }, other},
-		"container":      {func(c *command.Change) { c.Owner = -1 << 63 }, other},
-		"lower counter":  {func(c *command.Change) { c.Copied.Creates-- }, "/a has a lower sequence counter in okapi"},
-		"higher counter": {func(c *command.Change) { c.Copied.Creates++ }, ""},
-		"quota":          {func(c *command.Change) { c.Path = "/zookeeper/quota/a" }, "/zookeeper/quota/a is only in okapi"},
-		"pzxid":          {func(c *command.Change) { c.Copied.Pzxid++ }, ""},
-		"quota usage":    {func(c *command.Change) { c.Path, c.Data = stats, nil }, ""},
+		"value":       {func(c *command.Change) { c.Data = nil }, other},
+		"ACL":         {func(c *command.Change) { c.ACL = []command.ACL{{Perms: command.PermAll, Scheme: "sasl", ID: "app"}} }, other},
+		"container":   {func(c *command.Change) { c.Owner = -1 << 63 }, other},
+		"quota":       {func(c *command.Change) { c.Path = "/zookeeper/quota/a" }, "/zookeeper/quota/a is only in okapi"},
+		"pzxid":       {func(c *command.Change) { c.Copied.Pzxid++ }, ""},
+		"quota usage": {func(c *command.Change) { c.Path, c.Data = stats, nil }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {

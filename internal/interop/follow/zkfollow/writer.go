@@ -191,7 +191,7 @@ func (w *writer) compare() error {
 		return errRecopy
 	}
 	if w.verifier != nil && w.verifier.needsCopy.Load() {
-		return errOtherSessions
+		return errCopyLacks
 	}
 	if now.DiffersSince == 0 || mismatch.AwaitsResume() || time.Since(w.f.copiedAgain) < copyAgainInterval {
 		return nil
