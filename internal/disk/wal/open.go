@@ -262,7 +262,7 @@ func (r *recovery) replay(numbers []uint64) error {
 			missing := segmentPath(r.dir, s.header.number+1)
 			return &CorruptError{File: missing, Reason: "the segment is missing, and the one before was finished"}
 		}
-		if !sealed {
+		if !sealed && !r.skipLostSeal(i) {
 			if err := r.checkTail(i); err != nil {
 				return err
 			}

@@ -109,3 +109,23 @@ func (l *Log) rewriteEnd() error {
 	}
 	return l.Sync()
 }
+
+// skipLostSeal goes past the seal of segment i, if the segment lacks nothing else, and reports whether it did. That is
+// a copy that was put back: the log has sealed the lost original. The header of the next segment proves it.
+func (r *recovery) skipLostSeal(i int) bool {
+	if i == len(r.segments)-1 {
+		return false
+	}
+	next, seal := r.segments[i+1], sealAt(r.end, r.hardState)
+	if next.header.firstSequence != seal.sequence+1 || next.header.previousCRC != seal.crc {
+		return false
+	}
+	// After an error, checkTail reads the same, and reports it. It also deletes a next segment that a crash left empty.
+	tail, errTail := scanTail(r.segments[i], r.end.offset, r.end.preparedBytes, r.end.sequence)
+	first, errNext := scanTail(next, blockBytes, 2*blockBytes, next.header.firstSequence)
+	if errTail != nil || errNext != nil || tail.end != 0 || first.header == nil {
+		return false
+	}
+	r.end.sequence, r.end.crc = seal.sequence+1, seal.crc
+	return true
+}

@@ -114,3 +114,38 @@ func TestLostDirectoryReturns(t *testing.T) {
 		t.Errorf("the segments are %q", left)
 	}
 }
+
+// A move to another file system and back leaves a copy, which lacks what the log has written since. If that is only the
+// seal, the log opens.
+func TestLostSegmentReturnsAsCopy(t *testing.T) {
+	for _, writesMeanwhile := range []bool{false, true} {
+		folder := filepath.Join(t.TempDir(), "wal")
+		l, _, err := wal.Open(vfs.OS(), folder, owner(), small())
+		must(t, err)
+		appendSync(t, l, wal.HardState{Term: 1, Vote: 7}, span(1, 1, 1))
+		name := filepath.Join(folder, "0000000000000001.wal")
+		copied, err := os.ReadFile(name)
+		must(t, errors.Join(err, os.Remove(name)))
+		if writesMeanwhile {
+			appendSync(t, l, wal.HardState{Term: 1, Vote: 8}, nil)
+		}
+		l.FindLost()
+		must(t, l.RollIfOld(0))
+		for last := uint64(2); last <= 3; last++ {
+			appendSync(t, l, wal.HardState{Term: 2, Vote: 9}, span(last, last, 1))
+			must(t, errors.Join(l.NoteEnd(), l.Close(), os.WriteFile(name, copied, 0o600)))
+			l, _, err = wal.Open(vfs.OS(), folder, owner(), small())
+			if writesMeanwhile {
+				if _, isRefused := errors.AsType[*wal.CorruptError](err); !isRefused {
+					t.Errorf("a copy without a batch: %v", err)
+				}
+				return
+			}
+			must(t, err)
+			got, err := l.Entries(1, last+1, 1<<30)
+			must(t, err)
+			wantEntries(t, span(1, last, 1), got)
+		}
+		must(t, l.Close())
+	}
+}

@@ -155,10 +155,7 @@ func scrub(f vfs.File, raw []byte, offset int64) {
 // roll makes the next segment, with space for a batch of need bytes, and then seals the current one. Because of this
 // order, a seal without a next segment means that a file is missing.
 func (l *Log) roll(need int64) error {
-	seal := batchHeader{
-		flags: flagSeal, sequence: l.end.sequence, previousCRC: l.end.crc, hardState: l.durable,
-	}
-	l.encodeBatch(&seal, nil) // for its crc, which the next header repeats
+	seal := sealAt(l.end, l.durable)
 	header := l.nextHeader()
 	header.firstSequence, header.previousCRC = seal.sequence+1, seal.crc
 	prepared := max(min(l.opts.PrepareBytes, l.opts.SegmentBytes), roundUp(need+3*blockBytes))
@@ -177,6 +174,13 @@ func (l *Log) roll(need int64) error {
 	l.end.offset = blockBytes
 	l.end.preparedBytes, l.end.durableBytes = prepared, prepared
 	return nil
+}
+
+// sealAt returns the seal for a segment that ends here. The header of the next segment repeats its crc.
+func sealAt(end position, durable HardState) batchHeader {
+	seal := batchHeader{flags: flagSeal, sequence: end.sequence, previousCRC: end.crc, hardState: durable}
+	seal.encode(make([]byte, batchHeaderBytes), nil)
+	return seal
 }
 
 // createError is an error of roll that has left the current segment as it was.
