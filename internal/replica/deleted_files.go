@@ -9,6 +9,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/disk/wal"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // Another program can delete what a start needs: a segment of the log, or the newest snapshot. The state is still in
@@ -47,7 +48,9 @@ func (r *Replica) replaceDeleted() (err error) {
 	if r.CheckFiles(); !r.lacksSnapshot.Load() && !disk.Log.HasLost() {
 		return nil
 	}
-	if r.snapshots.write(context.Background()); disk.Log.HasLost() {
+	// Only now may a snapshot take the log's share of the reserve. A full disk would have ended the running member.
+	r.snapshots.writeTo(context.Background(), vfs.WithReserve(disk.FS, r.opts.DiskReserve/64))
+	if disk.Log.HasLost() {
 		err = disk.Log.DropLost(wal.Mark(r.store.Saved().Position))
 	}
 	if _, lacks := r.missingSnapshot(); lacks || disk.Log.HasLost() {

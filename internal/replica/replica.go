@@ -207,7 +207,7 @@ func (r *Replica) Run(ctx context.Context, transport Transport) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var wg sync.WaitGroup
-	writer := func(ctx context.Context) error { return withAdvice(r.opts.Disk.Dir, r.runWriter(ctx)) }
+	writer := func(ctx context.Context) error { return r.adviseWriter(r.runWriter(ctx)) }
 	for _, run := range []func(context.Context) error{
 		r.runLoop, writer, r.runApplier, r.snapshots.run, r.diskSpace.run, r.runServing, r.runClusterEvents, r.stateGuard.run, (&reaper{r}).run,
 		r.deletions.runHeld, r.deletions.runPreparer, r.runIndexer,

@@ -183,7 +183,9 @@ func (a *snapshotter) run(ctx context.Context) error {
 }
 
 // write writes a snapshot, unless stop was called.
-func (a *snapshotter) write(ctx context.Context) {
+func (a *snapshotter) write(ctx context.Context) { a.writeTo(ctx, a.fs) }
+
+func (a *snapshotter) writeTo(ctx context.Context, fs vfs.FS) {
 	a.writing.Lock()
 	defer a.writing.Unlock()
 	if a.stopped {
@@ -195,10 +197,6 @@ func (a *snapshotter) write(ctx context.Context) {
 	a.r.archive.FlushIndex(ctx)
 	start, previous := a.r.opts.Clock.Now(), a.r.store.Saved().Index
 	a.written.Store(int64(a.r.opts.Disk.Log.Written.Load()))
-	fs := a.fs
-	if a.r.HasDamagedLog() { // This one cannot wait.
-		fs = vfs.WithReserve(a.r.opts.Disk.FS, a.r.opts.DiskReserve/64)
-	}
 	done, err := apply.WriteAwaitedSnapshot(vfs.WithCancel(ctx.Done(), fs), a.r.opts.Disk.SnapshotDir(), a.r.store, a.isAwaited.Load)
 	if err != nil && ctx.Err() != nil {
 		return

@@ -280,6 +280,25 @@ func TestDeletedFilesWaitForSpace(t *testing.T) {
 	awaitText(t, "after", "get key:other --endpoints", s.Client)
 }
 
+// The snapshot that replaces a deleted log must not take the space that the log needs: a full disk would end the member,
+// and its memory has the last copy. At a stop, the log needs none.
+func TestDeletedFilesLeaveSpaceToTheLog(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	s := indexed{single: newSingle(t)}
+	disk := harness.MountMemory(s.Member, 600*mib)
+	s.start().put("key:config", "before")
+	disk.Fill(20 * mib)
+	for _, name := range s.files("../wal/*.wal") {
+		must(t, os.Remove(name))
+	}
+	awaitLine(s.single, "snapshot not written")
+	s.Terminate()
+	disk.Empty()
+	awaitText(t, "before", "get key:config --endpoints", s.start().Client)
+}
+
 func TestPastFitsTheMemory(t *testing.T) {
 	t.Setenv("GOMEMLIMIT", "350MiB")
 	s := newSingle(t, "--snapshot-bytes", "1GiB").start()
