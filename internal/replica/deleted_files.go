@@ -39,6 +39,18 @@ func (r *Replica) missingSnapshot() (index uint64, lacks bool) {
 	return saved.Index, errors.Is(err, fs.ErrNotExist) && r.store.Saved().Position == saved // A newer one purges it.
 }
 
+// lowLogSpaceBytes is enough for the log on a low disk. If its cluster needs that disk, it refuses large writes.
+const lowLogSpaceBytes = 4 << 20
+
+// snapshotFS returns where a running member writes its snapshot. One that replaces files cannot wait for space. But it
+// must leave enough to the log, because a failed write ends the member.
+func (r *Replica) snapshotFS() vfs.FS {
+	if r.HasDamagedLog() && r.Status().DiskLow {
+		return vfs.WithReserve(r.opts.Disk.FS, min(r.opts.DiskReserve/4, lowLogSpaceBytes))
+	}
+	return r.snapshots.fs
+}
+
 // replaceDeleted is the last chance before the log is closed. The writer and the snapshotter must have ended.
 func (r *Replica) replaceDeleted() (err error) {
 	disk := r.opts.Disk
@@ -48,13 +60,13 @@ func (r *Replica) replaceDeleted() (err error) {
 	if r.CheckFiles(); !r.lacksSnapshot.Load() && !disk.Log.HasLost() {
 		return nil
 	}
-	// Only now may a snapshot take the log's share of the reserve. A full disk would have ended the running member.
+	// The log takes no more writes, so it needs almost no space.
 	r.snapshots.writeTo(context.Background(), vfs.WithReserve(disk.FS, r.opts.DiskReserve/64))
 	if disk.Log.HasLost() {
 		err = disk.Log.DropLost(wal.Mark(r.store.Saved().Position))
 	}
 	if _, lacks := r.missingSnapshot(); lacks || disk.Log.HasLost() {
-		return errors.Join(fmt.Errorf("%s lacks files of this member, and they cannot be replaced: keep what is left", disk.Dir), err)
+		return errors.Join(fmt.Errorf("%s lacks files of this member, and they cannot be replaced: keep what is left. If they were put back, a start may work", disk.Dir), err)
 	}
 	return nil
 }

@@ -183,7 +183,7 @@ func (a *snapshotter) run(ctx context.Context) error {
 }
 
 // write writes a snapshot, unless stop was called.
-func (a *snapshotter) write(ctx context.Context) { a.writeTo(ctx, a.fs) }
+func (a *snapshotter) write(ctx context.Context) { a.writeTo(ctx, a.r.snapshotFS()) }
 
 func (a *snapshotter) writeTo(ctx context.Context, fs vfs.FS) {
 	a.writing.Lock()

@@ -266,9 +266,7 @@ func TestDeletedFilesWaitForSpace(t *testing.T) {
 	disk := harness.MountMemory(s.Member, 600*mib)
 	s.start().put("key:config", "before")
 	disk.Fill(64 << 10)
-	for _, name := range s.files("../wal/*.wal") {
-		must(t, os.Remove(name))
-	}
+	s.deleteLog()
 	awaitText(t, "Do not restart", "status --endpoints", s.Client)
 	disk.Empty()
 	must(t, os.Remove(s.files("../snap/*.snap")[0]))
@@ -286,17 +284,48 @@ func TestDeletedFilesLeaveSpaceToTheLog(t *testing.T) {
 	if !harness.InMounts(t, tools) {
 		return
 	}
-	s := indexed{single: newSingle(t)}
+	s := indexed{single: newSingle(t, "--disk-reserve", "32MiB")}
 	disk := harness.MountMemory(s.Member, 600*mib)
 	s.start().put("key:config", "before")
-	disk.Fill(20 * mib)
-	for _, name := range s.files("../wal/*.wal") {
-		must(t, os.Remove(name))
+	etcd, value := dialEtcd(t, s.Member), make([]byte, 1_000_000)
+	for i := range 40 {
+		_, _ = rand.Read(value) // never fails
+		put(t, etcd, fmt.Sprint("large", i), string(value))
 	}
+	disk.Fill(45 * mib) // The snapshot would leave less than a quarter of the reserve.
+	s.deleteLog()
 	awaitLine(s.single, "snapshot not written")
 	s.Terminate()
 	disk.Empty()
 	awaitText(t, "before", "get key:config --endpoints", s.start().Client)
+}
+
+// A low disk takes no large writes, so there the snapshot does not wait for the reserve.
+func TestDeletedFilesOnLowDisk(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	s := indexed{single: newSingle(t)}
+	disk := harness.MountMemory(s.Member, 600*mib)
+	s.start().put("key:config", "before")
+	disk.Fill(20 * mib)
+	s.deleteLog()
+	awaitLine(s.single, "snapshot written")
+	waittest.Eventually(t, "the log is replaced", func() string {
+		if status := said(t, "status --endpoints", s.Client); strings.Contains(status, "Do not restart") {
+			return status
+		}
+		return ""
+	})
+	s.Kill()
+	disk.Empty()
+	awaitText(t, "before", "get key:config --endpoints", s.start().Client)
+}
+
+func (s indexed) deleteLog() {
+	for _, name := range s.files("../wal/*.wal") {
+		must(s.t, os.Remove(name))
+	}
 }
 
 func TestPastFitsTheMemory(t *testing.T) {
