@@ -21,11 +21,13 @@ import (
 func (r *Replica) CheckFiles() {
 	if name := r.opts.Disk.Log.FindLost(); name != "" { // The eraser does the rest.
 		r.opts.Logger.Error("a file of the Raft log was deleted: okapi replaces it by a snapshot, if there is space; do not stop this member meanwhile", "file", name)
+		r.snapshots.retryAt.Store(0)
 	}
 	r.opts.Disk.Log.RemoveStrays()
 	index, lacks := r.missingSnapshot()
 	if lacked := r.lacksSnapshot.Swap(lacks); lacks && !lacked {
 		r.opts.Logger.Error("the newest snapshot was deleted: okapi writes a new one; do not stop this member meanwhile", "index", index)
+		r.snapshots.retryAt.Store(0)
 	}
 	if lacks {
 		r.inbox.put(consensus.SnapshotUnreadable{Index: index})
@@ -39,7 +41,7 @@ func (r *Replica) missingSnapshot() (index uint64, lacks bool) {
 	return saved.Index, errors.Is(err, fs.ErrNotExist) && r.store.Saved().Position == saved // A newer one purges it.
 }
 
-// lowLogSpaceBytes is enough for the log on a low disk. If its cluster needs that disk, it refuses large writes.
+// lowLogSpaceBytes is left to the log on a low disk. If the cluster needs that disk, it refuses most large writes.
 const lowLogSpaceBytes = 4 << 20
 
 // snapshotFS returns where a running member writes its snapshot. One that replaces files cannot wait for space. But it

@@ -97,6 +97,15 @@ func (a *snapshotter) beginAfter(known uint64) {
 // retryMS is how many ms pass before a failed snapshot is tried again.
 const retryMS = 10_000
 
+// retryPauseMS returns the pause after a failed snapshot. One that replaces files gets its second try at once, because
+// the failure has dropped the history.
+func (a *snapshotter) retryPauseMS() int64 {
+	if a.r.HasDamagedLog() && a.retryAt.Load() == 0 {
+		return 1
+	}
+	return retryMS
+}
+
 // due tells whether there is enough log for a snapshot, or the last one failed a while ago. While the disk is low, a
 // quarter of the reserve in new log is enough: the snapshot frees that log, and what was deleted.
 func (a *snapshotter) due(times uint64) bool {
@@ -204,7 +213,7 @@ func (a *snapshotter) writeTo(ctx context.Context, fs vfs.FS) {
 	if err != nil {
 		a.r.noteFailedSnapshot(err)
 		a.r.opts.Logger.Error("snapshot not written: free some disk space, or check the disk; okapi keeps the log and tries again", "error", err)
-		a.retryAt.Store(a.r.monotonicMS() + retryMS)
+		a.retryAt.Store(a.r.monotonicMS() + a.retryPauseMS())
 		return
 	}
 	a.retryAt.Store(0)

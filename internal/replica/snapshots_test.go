@@ -83,6 +83,42 @@ func TestSnapshotWithoutRoomWaits(t *testing.T) {
 	})
 }
 
+// A snapshot that replaces a deleted file does not wait for the pause after an earlier one. It gets a second try at
+// once, and only one.
+func TestReplacingSnapshotIsTriedTwice(t *testing.T) {
+	for _, folder := range []string{"wal", "snap"} {
+		synctest.Test(t, func(t *testing.T) {
+			c, stop := newCluster(t, 1)
+			defer stop()
+			m, tries := c.member(1), 0
+			<-m.Serving()
+			c.disks[1].SetFaults(vfs.Faults{Check: func(op vfs.Op) error {
+				if op.Kind == vfs.OpCreate && strings.HasPrefix(op.Name, m.opts.Disk.SnapshotDir()) {
+					tries++
+					return vfs.ErrNoSpace
+				}
+				return nil
+			}})
+			synctest.Wait()
+			m.snapshots.beginAfter(math.MaxUint64)
+			synctest.Wait()
+			for _, name := range c.disks[1].Files() {
+				if strings.HasSuffix(name, "."+folder) && c.disks[1].Remove(name) != nil {
+					t.Fatalf("%s stays", name)
+				}
+			}
+			for range 5 {
+				m.CheckFiles()
+				time.Sleep(time.Second)
+			}
+			if synctest.Wait(); tries != 3 {
+				t.Errorf("without its %s files: %d tries, want one before and two after", folder, tries)
+			}
+			c.disks[1].SetFaults(vfs.Faults{})
+		})
+	}
+}
+
 // A snapshot that is wanted is not written again while the Member has yet to hear that it is there.
 func TestWantedSnapshotIsWrittenOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -300,7 +300,7 @@ func TestDeletedFilesLeaveSpaceToTheLog(t *testing.T) {
 	awaitText(t, "before", "get key:config --endpoints", s.start().Client)
 }
 
-// A low disk takes no large writes, so there the snapshot does not wait for the reserve.
+// A low disk takes few large writes, so there the snapshot does not wait for the reserve.
 func TestDeletedFilesOnLowDisk(t *testing.T) {
 	if !harness.InMounts(t, tools) {
 		return
