@@ -16,9 +16,11 @@ import (
 // memory, so a new snapshot replaces both. The member does not stop, because the same cleanup job may have run on all
 // members.
 
-// CheckFiles looks for deleted files that a start needs, and begins to replace them. HasDamagedLog is true until that
-// is done. Call it regularly. A stop calls it once more.
-func (r *Replica) CheckFiles() {
+// CheckFiles looks for deleted files that a start needs, and begins to replace them. It returns HasDamagedLog, which is
+// true until that is done. Call it regularly.
+func (r *Replica) CheckFiles() (isDamaged bool) {
+	r.checking.Lock()
+	defer r.checking.Unlock()
 	if name := r.opts.Disk.Log.FindLost(); name != "" { // The eraser does the rest.
 		r.opts.Logger.Error("a file of the Raft log was deleted: okapi replaces it by a snapshot, if there is space; do not stop this member meanwhile", "file", name)
 		r.snapshots.retryAt.Store(0)
@@ -32,6 +34,7 @@ func (r *Replica) CheckFiles() {
 	if lacks {
 		r.inbox.put(consensus.SnapshotUnreadable{Index: index})
 	}
+	return r.HasDamagedLog()
 }
 
 // missingSnapshot returns the index of the newest snapshot, and whether its file is gone.
@@ -45,7 +48,7 @@ func (r *Replica) missingSnapshot() (index uint64, lacks bool) {
 const lowLogSpaceBytes = 4 << 20
 
 // snapshotFS returns where a running member writes its snapshot. One that replaces files cannot wait for space. But it
-// must leave enough to the log, because a failed write ends the member.
+// must leave enough to the log, because the log needs a write to drop what is replaced.
 func (r *Replica) snapshotFS() vfs.FS {
 	if r.HasDamagedLog() && r.Status().DiskLow {
 		return vfs.WithReserve(r.opts.Disk.FS, min(r.opts.DiskReserve/4, lowLogSpaceBytes))
@@ -67,8 +70,13 @@ func (r *Replica) replaceDeleted() (err error) {
 	if disk.Log.HasLost() {
 		err = disk.Log.DropLost(wal.Mark(r.store.Saved().Position))
 	}
-	if _, lacks := r.missingSnapshot(); lacks || disk.Log.HasLost() {
-		return errors.Join(fmt.Errorf("%s lacks files of this member, and they cannot be replaced: keep what is left. If they were put back, a start may work", disk.Dir), err)
+	index, lacks := r.missingSnapshot()
+	if !lacks && !disk.Log.HasLost() {
+		return nil
 	}
-	return nil
+	advice := "keep what is left. If they were put back, a start may work"
+	if !lacks && index == r.store.Applied() {
+		advice += ". If no other member has the data, run okapi snapshot restore " + snapshot.Name(disk.SnapshotDir(), index, r.store.Saved().Term)
+	}
+	return errors.Join(fmt.Errorf("%s lacks files of this member, and they cannot be replaced: %s", disk.Dir, advice), err)
 }

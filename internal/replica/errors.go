@@ -27,15 +27,6 @@ func adviseStop(dir string, err error) error {
 	return err
 }
 
-// adviseWriter is withAdvice for an error of the writer.
-func (r *Replica) adviseWriter(err error) error {
-	if err != nil && r.HasDamagedLog() {
-		return fmt.Errorf("this member cannot write its log, and stops before it has replaced the deleted or damaged files of %s: keep what is left: %w",
-			r.opts.Disk.Dir, err)
-	}
-	return withAdvice(r.opts.Disk.Dir, err)
-}
-
 // withAdvice adds advice to an error of the disk with the log, which stops the member; nil stays nil.
 func withAdvice(dir string, err error) error {
 	switch {

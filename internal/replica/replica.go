@@ -125,7 +125,8 @@ type Replica struct {
 	diskSpace  *diskMonitor
 	stateGuard *stateGuard
 
-	// lacksSnapshot says that CheckFiles has not found the newest snapshot.
+	// checking is held during CheckFiles. lacksSnapshot says that it has not found the newest snapshot.
+	checking      sync.Mutex
 	lacksSnapshot atomic.Bool
 
 	touched touches
@@ -207,7 +208,7 @@ func (r *Replica) Run(ctx context.Context, transport Transport) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var wg sync.WaitGroup
-	writer := func(ctx context.Context) error { return r.adviseWriter(r.runWriter(ctx)) }
+	writer := (&lastCopy{r: r}).runWriter
 	for _, run := range []func(context.Context) error{
 		r.runLoop, writer, r.runApplier, r.snapshots.run, r.diskSpace.run, r.runServing, r.runClusterEvents, r.stateGuard.run, (&reaper{r}).run,
 		r.deletions.runHeld, r.deletions.runPreparer, r.runIndexer,

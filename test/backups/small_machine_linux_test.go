@@ -278,8 +278,8 @@ func TestDeletedFilesWaitForSpace(t *testing.T) {
 	awaitText(t, "after", "get key:other --endpoints", s.Client)
 }
 
-// The snapshot that replaces a deleted log must not take the space that the log needs: a full disk would end the member,
-// and its memory has the last copy. At a stop, the log needs none.
+// The snapshot that replaces a deleted log must not take the space that the log needs: a full disk would stop its writes.
+// At a stop, the log needs none.
 func TestDeletedFilesLeaveSpaceToTheLog(t *testing.T) {
 	if !harness.InMounts(t, tools) {
 		return
@@ -320,6 +320,30 @@ func TestDeletedFilesOnLowDisk(t *testing.T) {
 	s.Kill()
 	disk.Empty()
 	awaitText(t, "before", "get key:config --endpoints", s.start().Client)
+}
+
+// The log finds no space while the member has the last copy. The write waits.
+func TestDeletedFilesOnFullDisk(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	s := indexed{single: newSingle(t, "--disk-reserve", "0")}
+	disk := harness.MountMemory(s.Member, 600*mib)
+	s.start().put("key:config", "before")
+	etcd, written := dialEtcd(t, s.Member), make(chan error, 1)
+	disk.Fill(64 << 10)
+	s.deleteLog()
+	go func() {
+		_, err := etcd.Put(t.Context(), "large", strings.Repeat("x", 1_000_000))
+		written <- err
+	}()
+	awaitLine(s.single, "its writes wait")
+	awaitText(t, "before", "export -r key: --endpoints", s.Client)
+	disk.Empty()
+	must(t, <-written)
+	s.Terminate()
+	awaitText(t, "before", "get key:config --endpoints", s.start().Client)
+	awaitText(t, "xxx", "get key:large --endpoints", s.Client)
 }
 
 func (s indexed) deleteLog() {

@@ -154,7 +154,8 @@ func createSegment(fsys vfs.FS, dir string, h segmentHeader, preparedBytes int64
 		return nil, fmt.Errorf("create log segment: %w", err)
 	}
 	if err := s.fill(fsys, dir, preparedBytes); err != nil {
-		_ = s.file.Close() // the first error says more
+		_ = s.file.Close()         // the first error says more
+		_ = fsys.Remove(temporary) // It may have filled the disk.
 		return nil, fmt.Errorf("create log segment: %w", err)
 	}
 	return s, nil

@@ -93,7 +93,7 @@ func (l *Log) DropLost(m Mark) error {
 
 // rewriteEnd appends the entries behind the mark once more.
 func (l *Log) rewriteEnd() error {
-	entries, err := l.Entries(l.index.mark.Index+1, l.index.last+1, uint64(l.opts.SegmentBytes/4))
+	entries, err := l.Entries(l.index.mark.Index+1, l.index.last+1, BatchBytesMax/4)
 	if err != nil || uint64(len(entries)) < l.index.last-l.index.mark.Index {
 		return err
 	}

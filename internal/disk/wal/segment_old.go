@@ -1,7 +1,6 @@
 package wal
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/okapi-kv/okapi/internal/support/vfs"
@@ -51,7 +50,7 @@ func (l *Log) RollIfOld(index uint64) error {
 		return l.err
 	}
 	l.mu.Lock()
-	isOld, hasLost := l.isOldLocked(l.tail(), index), l.lostUpTo != 0
+	isOld := l.isOldLocked(l.tail(), index)
 	l.mu.Unlock()
 	if !isOld || max(l.durable.Commit, l.index.mark.Index) < index {
 		return nil
@@ -61,8 +60,8 @@ func (l *Log) RollIfOld(index uint64) error {
 		return nil // It can wait, and a failure would end the member.
 	}
 	err := l.roll(need)
-	if _, isUnchanged := errors.AsType[createError](err); isUnchanged && hasLost {
-		return nil // The directory may be deleted too. The member's memory then has the last copy.
+	if l.mayStay(err) {
+		return nil
 	}
 	if err != nil {
 		return l.poison(fmt.Errorf("begin log segment: %w", err))

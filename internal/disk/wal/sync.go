@@ -24,7 +24,7 @@ func (l *Log) flush() error {
 	need := frameBytes(batchHeaderBytes, len(g.payload))
 	// After this batch there must still be space for the seal and the margin after it.
 	if l.end.offset > blockBytes && l.end.offset+need+2*blockBytes > l.opts.SegmentBytes {
-		if err := l.roll(need); err != nil {
+		if err := l.roll(need); err != nil && !l.mayStay(err) {
 			return err
 		}
 	}
@@ -136,10 +136,11 @@ func (l *Log) fillTo(size int64) error {
 	}
 	for size = roundUp(size); l.end.preparedBytes < size; {
 		n := min(size-l.end.preparedBytes, int64(len(l.zeros)))
-		if _, err := l.tail().file.WriteAt(l.zeros[:n], l.end.preparedBytes); err != nil {
+		if _, err := l.tail().file.WriteAt(l.zeros[:n], l.end.preparedBytes); err == nil {
+			l.end.preparedBytes += n
+		} else if !l.mayRepeat(err) {
 			return err
 		}
-		l.end.preparedBytes += n
 	}
 	return nil
 }

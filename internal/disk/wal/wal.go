@@ -23,8 +23,8 @@
 //   - Before a batch is written, the file durably reaches at least one block beyond it. A shorter file was truncated.
 //   - The next segment file exists before the current segment is sealed, and the seal is written before the first batch
 //     of the next segment. So a missing file is noticed.
-//   - After a failed write or sync nothing more is written. The content of the file is then unknown, and only Open can
-//     find it out.
+//   - After a failed write of a batch, or a failed sync, nothing more is written. The content of the file is then
+//     unknown, and only Open can find it out.
 //
 // # Why not simpler
 //
@@ -99,6 +99,8 @@ func roundUp(n int64) int64 { return (n + blockBytes - 1) / blockBytes * blockBy
 type Log struct {
 	// Written counts the bytes of all batches written since the log was opened. Any goroutine can read it.
 	Written atomic.Uint64
+	// Member may be nil. Set it before the writer runs.
+	Member Member
 
 	fs   vfs.FS
 	dir  string
