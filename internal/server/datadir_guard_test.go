@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -73,7 +74,7 @@ func TestDirectoryDeleted(t *testing.T) {
 	})
 }
 
-// TestFilesDeleted: a cleanup job deletes the log and the snapshots of all running members. No write is lost, whether
+// TestFilesDeleted: a cleanup job deletes the files of all running members. No write is lost, whether
 // they are killed after they have noticed it, or stopped before.
 func TestFilesDeleted(t *testing.T) {
 	t.Parallel()
@@ -117,11 +118,13 @@ func TestFilesDeleted(t *testing.T) {
 	}
 }
 
-// dataFiles returns the log segments and snapshots of a data directory.
+// dataFiles returns the log segments, snapshots and small files of a data directory.
 func dataFiles(t *testing.T, dir string) []string {
 	segments, err := filepath.Glob(filepath.Join(dir, cluster.LogFolder, "*.wal"))
 	must(t, err)
 	snapshots, err := filepath.Glob(filepath.Join(dir, cluster.SnapshotFolder, "*.snap"))
 	must(t, err)
-	return append(segments, snapshots...)
+	small, err := filepath.Glob(filepath.Join(dir, "okapi.*"))
+	must(t, err)
+	return slices.Concat(segments, snapshots, small)
 }

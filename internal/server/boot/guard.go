@@ -55,9 +55,19 @@ func (m *startingMember) guardFolders() error {
 // RunGuard returns an error soon after a directory was replaced. Appends to the open log would not notice it. If the
 // files of the only voter were deleted, its memory has the last copy of the data, so it does not stop.
 func (m *Member) RunGuard(core context.Context, running *replica.Replica) error {
-	for ; m.guard != nil && core.Err() == nil; wait.Sleep(core, clock.Aligned(time.Now(), guardInterval)) {
+	if m.guard == nil {
+		return nil
+	}
+	kept := cluster.KeptFiles{Directory: m.Directory, Log: m.Log}
+	defer func() {
+		if m.guard.check() == nil {
+			kept.Check()
+		}
+	}()
+	for ; core.Err() == nil; wait.Sleep(core, clock.Aligned(time.Now(), guardInterval)) {
 		err := m.guard.check()
 		if err == nil {
+			kept.Check()
 			running.CheckFiles()
 			continue
 		}
