@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"path"
@@ -25,25 +24,28 @@ type deletionRun struct {
 	random *rand.Rand
 	values *rand.ChaCha8
 	sent   int
-	mu     sync.Mutex
-	acked  []string
+	acked  sync.Map // of keys
 }
 
-// TestDeletedFilesUnderEvents deletes files of a sole voter, and fills its disk, while clients write. The invariant: the
-// member has each acknowledged write in its memory, or in a directory that starts. So it is killed only when it reports
-// no damage, and stopped only with free space.
+// TestDeletedFilesUnderEvents deletes files of one or three voters, and fills their disks, while clients write. The
+// invariant: a member runs, or its directory starts, and no acknowledged write is lost. A member is killed only when it
+// reports no damage, and stopped only with free space.
 func TestDeletedFilesUnderEvents(t *testing.T) {
 	for seed := range effort.Seeds(30, 1000) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d := newDeletionRun(t, seed)
+				d := newDeletionRun(t, seed, 1+seed%2*2)
 				defer d.found()()
+				d.heal()
 				for range 25 {
 					d.event()
 					d.pass(time.Duration(d.random.IntN(4)*d.random.IntN(4)) * 70 * time.Millisecond)
 				}
 				d.heal()
-				d.kill()
+				for id := uint64(1); id <= d.founders; id++ {
+					d.maybeKill(id)
+				}
+				d.heal()
 			})
 		})
 	}
@@ -52,36 +54,35 @@ func TestDeletedFilesUnderEvents(t *testing.T) {
 // The wal directory is gone, so the log cannot create its next segment. Sessions still need entries.
 func TestLogStaysInItsSegment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDeletionRun(t, 0)
+		d := newDeletionRun(t, 0, 1)
 		defer d.found()()
 		d.heal()
 		if err := d.disks[1].Erase("data/wal"); err != nil {
 			t.Fatal(err)
 		}
-		d.write(1, 100_000)
-		synctest.Wait()
-		d.write(1, 100_000)
-		if d.awaitEnd(); len(d.acked) != 3 {
-			t.Errorf("acknowledged: %v", d.acked)
+		for range 2 {
+			d.write(1, 1, 100_000)
+			d.restartEnded()
 		}
-		if err := d.disks[1].MkdirAll("data/wal"); err != nil {
+		d.wantKeys(1, 3)
+		if err := vfs.MakeFolder(d.disks[1], "data/wal"); err != nil {
 			t.Fatal(err)
 		}
 		d.heal()
-		d.stop(1)
-		d.restart(d.disks[1], nil)
+		d.maybeKill(1)
+		d.heal()
 	})
 }
 
 // After a failed sync the log is unusable. The member still serves its last copy, and leaves a snapshot of it.
 func TestLastCopyOutlastsTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDeletionRun(t, 0)
+		d := newDeletionRun(t, 0, 1)
 		d.found()
 		d.heal()
-		d.delete([]string{".wal"}, 1)
+		d.delete(1, 1, ".wal")
 		d.disks[1].SetFaults(vfs.Faults{FailSync: 1})
-		d.write(1, 1)
+		d.write(1, 1, 1)
 		time.Sleep(time.Minute)
 		d.wantKeys(1, 1)
 		d.member(1).stop()
@@ -92,151 +93,164 @@ func TestLastCopyOutlastsTheLog(t *testing.T) {
 		if err != nil {
 			t.Fatalf("the member ends with %q: %v", end, err)
 		}
-		if !hasKey(machine.View(), d.acked[0]) {
+		if !hasKey(machine.View(), "k1") {
 			t.Errorf("%s lacks the acknowledged write", name)
 		}
 	})
 }
 
-func newDeletionRun(t *testing.T, seed uint64) *deletionRun {
+func newDeletionRun(t *testing.T, seed, voters uint64) *deletionRun {
 	d := &deletionRun{
-		cluster: &cluster{t: t, disks: map[uint64]*vfs.Mem{}, members: map[uint64]*running{}, founders: 1, reserve: 1 << 20},
+		cluster: &cluster{t: t, disks: map[uint64]*vfs.Mem{}, members: map[uint64]*running{}, founders: voters, reserve: 1 << 20},
 		random:  rand.New(rand.NewPCG(seed, 0)),
 		values:  rand.NewChaCha8([32]byte{}),
 	}
-	d.archiveAge = time.Duration(seed%2) * time.Hour
+	d.archiveAge = time.Duration(seed/2%2) * time.Hour
 	d.changeOptions = func(o *Options) { o.TickMS, o.ReapInterval, o.SnapshotBytes = 100, time.Minute, 1<<(20-seed%7) }
 	return d
 }
 
+// event lets one event happen to one member, or to all.
 func (d *deletionRun) event() {
-	disk := d.disks[1]
-	switch n := d.random.IntN(20); {
-	case n < 8:
-		d.write(1+d.random.IntN(6), 10<<d.random.IntN(14))
-	case n < 12:
-		d.delete([]string{".wal", ".snap"}[:1+d.random.IntN(2)], 1+d.random.IntN(2))
-	case n < 13:
-		d.delete([]string{".snap"}, 1)
-	case n < 16:
-		free := d.random.Int64N(2 * d.reserve >> (2 * d.random.IntN(5)))
-		d.t.Logf("%d KiB are free", free>>10)
-		disk.SetFaults(vfs.Faults{LimitBytes: disk.Counts().UsedBytes + free})
-	case n < 17:
-		d.heal()
-	case n < 18:
-		if !d.member(1).CheckFiles() {
-			d.kill()
+	n, only := d.random.IntN(20), d.random.Uint64N(d.founders+1)
+	for id := uint64(1); id <= d.founders; id++ {
+		if only != 0 && id != only {
+			continue
 		}
-	default:
-		d.t.Log("free the disk, and stop at once")
-		disk.SetFaults(vfs.Faults{})
-		d.member(1).stop()
-		err := <-d.member(1).ended
-		d.restart(disk, err)
+		switch {
+		case n < 8:
+			d.write(id, 1+d.random.IntN(6), 10<<d.random.IntN(14))
+		case n < 12:
+			d.delete(id, 1+d.random.IntN(2), []string{".wal", ".snap"}[:1+d.random.IntN(2)]...)
+		case n < 13:
+			d.delete(id, 1, ".snap")
+		case n < 16:
+			free := d.random.Int64N(2 * d.reserve >> (2 * d.random.IntN(5)))
+			d.t.Logf("member %d has %d KiB free", id, free>>10)
+			d.disks[id].SetFaults(vfs.Faults{LimitBytes: d.disks[id].Counts().UsedBytes + free})
+		case n < 17:
+			d.heal()
+		case n < 18:
+			d.maybeKill(id)
+		default:
+			d.t.Log("free the disk, and stop member", id)
+			d.disks[id].SetFaults(vfs.Faults{})
+			d.member(id).stop()
+			d.restart(id, <-d.member(id).ended)
+		}
 	}
 }
 
 // write submits puts, and does not wait for them.
-func (d *deletionRun) write(n, size int) {
-	d.t.Logf("%d puts of %d bytes", n, size)
+func (d *deletionRun) write(id uint64, n, size int) {
+	d.t.Logf("%d puts of %d bytes at member %d", n, size, id)
 	for range n {
 		d.sent++
 		put := &command.Put{Key: fmt.Sprint("k", d.sent), Value: make([]byte, size)}
 		_, _ = d.values.Read(put.Value) // never fails
-		_ = d.member(1).Submit(command.Caller{}, put, func(r state.Result, err error) {
-			d.mu.Lock()
-			defer d.mu.Unlock()
+		_ = d.member(id).Submit(command.Caller{}, put, func(r state.Result, err error) {
 			if err == nil && r.Code == state.OK {
-				d.acked = append(d.acked, put.Key)
+				d.acked.Store(put.Key, nil)
 			}
 		})
 	}
 }
 
 // delete deletes files with these suffixes, each with a chance of one in oneIn.
-func (d *deletionRun) delete(suffixes []string, oneIn int) {
-	synctest.Wait()
-	d.awaitEnd()
-	for _, name := range d.disks[1].Files() {
+func (d *deletionRun) delete(id uint64, oneIn int, suffixes ...string) {
+	d.restartEnded()
+	for _, name := range d.disks[id].Files() {
 		if slices.Contains(suffixes, path.Ext(name)) && d.random.IntN(oneIn) == 0 {
-			d.t.Log("delete", name)
-			_ = d.disks[1].Erase(name) // The member may have been faster.
+			d.t.Logf("delete %s of member %d", name, id)
+			_ = d.disks[id].Erase(name) // It has just been listed.
 		}
 	}
 }
 
-// pass lets time pass. The member checks its files only at times, as a server does once a second.
+// pass lets time pass. A member checks its files only at times, as a server does once a second.
 func (d *deletionRun) pass(t time.Duration) {
-	time.Sleep(t)
-	if t > 0 { // Otherwise the next event meets this one.
-		d.awaitEnd()
+	if time.Sleep(t); t > 0 { // Otherwise the next event meets this one.
+		d.restartEnded()
 	}
-	if d.random.IntN(2) == 0 {
-		d.member(1).CheckFiles()
-	}
-}
-
-// awaitEnd starts a member again that has ended by itself, as on a full disk.
-func (d *deletionRun) awaitEnd() {
-	synctest.Wait()
-	select {
-	case err := <-d.member(1).ended:
-		d.restart(d.disks[1], err)
-	default:
+	for id := uint64(1); id <= d.founders; id++ {
+		if d.random.IntN(2) == 0 {
+			d.member(id).CheckFiles()
+		}
 	}
 }
 
-// heal frees the disk. The member must then replace its files, and take writes.
+// restartEnded starts the members again that have ended by themselves, as on a full disk.
+func (d *deletionRun) restartEnded() {
+	for id := uint64(1); id <= d.founders; id++ {
+		if synctest.Wait(); len(d.member(id).ended) > 0 {
+			d.restart(id, <-d.member(id).ended)
+		}
+	}
+}
+
+// heal frees the disks. The members must then replace their files, take writes, and have all acknowledged ones.
 func (d *deletionRun) heal() {
-	d.t.Log("free the disk")
-	d.disks[1].SetFaults(vfs.Faults{})
-	for range 60 {
-		time.Sleep(time.Second)
-		if d.awaitEnd(); !d.member(1).CheckFiles() && !d.member(1).Status().DiskFull {
-			d.write(1, 1)
-			if synctest.Wait(); slices.Contains(d.acked, fmt.Sprint("k", d.sent)) {
-				return
-			}
+	d.t.Log("free the disks")
+	for _, disk := range d.disks {
+		disk.SetFaults(vfs.Faults{})
+	}
+	for tries := 0; !d.isHealthy(); tries++ {
+		if tries == 60 {
+			d.t.Fatal("the members have space, but do not replace their files or take writes")
 		}
 	}
-	d.t.Fatal("the member has space, but does not replace its files or take writes")
+	for id := uint64(1); id <= d.founders; id++ {
+		d.catchUp(id)
+		d.member(id).Store().Read(func(v state.View) {
+			for key := range d.acked.Range {
+				if !hasKey(v, key.(string)) {
+					d.t.Errorf("member %d lacks the acknowledged write of %s", id, key)
+					return
+				}
+			}
+		})
+	}
 }
 
-func (d *deletionRun) kill() {
-	d.t.Log("kill")
-	synctest.Wait()
-	left := d.disks[1].Clone(vfs.Survival{Percent: d.random.IntN(101)})
-	d.mu.Lock()
-	acked := slices.Clone(d.acked)
-	d.mu.Unlock()
-	d.member(1).stop()
-	<-d.member(1).ended
-	d.acked = acked
-	d.restart(left, nil)
+func (d *deletionRun) isHealthy() bool {
+	time.Sleep(time.Second)
+	d.restartEnded()
+	isDamaged := false
+	for id := uint64(1); id <= d.founders; id++ {
+		isDamaged = d.member(id).CheckFiles() || isDamaged
+	}
+	if isDamaged {
+		return false
+	}
+	d.write(1, 1, 1)
+	time.Sleep(time.Second)
+	_, isAcked := d.acked.Load(fmt.Sprint("k", d.sent))
+	return isAcked
 }
 
-// restart starts the member on a free disk, after its end, and checks the invariant.
-func (d *deletionRun) restart(disk *vfs.Mem, end error) {
-	d.t.Log("restart after the end:", end)
+// maybeKill kills a member and starts it again, unless it reports damage.
+func (d *deletionRun) maybeKill(id uint64) {
+	if synctest.Wait(); d.member(id).CheckFiles() {
+		return
+	}
+	d.t.Log("kill member", id)
+	d.disks[id] = d.disks[id].Crash(vfs.Survival{Percent: d.random.IntN(101)})
+	d.member(id).stop()
+	<-d.member(id).ended
+	d.restart(id, nil)
+}
+
+// restart starts a member on a free disk after its end. The test fails if the directory does not open.
+func (d *deletionRun) restart(id uint64, end error) {
+	d.t.Logf("member %d starts after the end: %v", id, end)
 	if end != nil && !strings.Contains(end.Error(), "no acknowledged write is lost") {
-		d.t.Error("the member has ended with the last copy")
+		d.t.Errorf("member %d has ended with files missing", id)
 	}
-	d.disks[1] = disk
-	disk.SetFaults(vfs.Faults{})
-	d.start(1)
-	<-d.member(1).Serving()
-	if err := d.member(1).ReadIndex(context.Background()); err != nil {
-		d.t.Fatal(err)
-	}
-	d.member(1).Store().Read(func(v state.View) {
-		for _, key := range d.acked {
-			if !hasKey(v, key) {
-				d.t.Errorf("the acknowledged write of %s is lost", key)
-				return
-			}
-		}
-	})
+	d.mu.Lock()
+	delete(d.members, id)
+	d.mu.Unlock()
+	d.disks[id].SetFaults(vfs.Faults{})
+	d.start(id)
 }
 
 func hasKey(v state.View, key string) bool {

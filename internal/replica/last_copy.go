@@ -17,6 +17,8 @@ type lastCopy struct {
 	ended context.Context
 	// loggedAt is when a wait was last logged.
 	loggedAt time.Time
+	// triesAtStop counts the calls of AwaitSpace since the stop.
+	triesAtStop int
 }
 
 // waitLogInterval is the time between two log lines about a wait for space.
@@ -41,7 +43,8 @@ func (c *lastCopy) LacksFiles() bool { return c.r.CheckFiles() }
 // AwaitSpace implements wal.Member. A stop allows one more try, because the disk may just have got space.
 func (c *lastCopy) AwaitSpace() bool {
 	if c.ended.Err() != nil {
-		return false
+		c.triesAtStop++
+		return c.triesAtStop == 1
 	}
 	if now := c.r.opts.Clock.Now(); now.Sub(c.loggedAt) >= waitLogInterval {
 		c.loggedAt = now
