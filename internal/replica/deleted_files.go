@@ -8,6 +8,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/disk/wal"
+	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
@@ -56,27 +57,44 @@ func (r *Replica) snapshotFS() vfs.FS {
 	return r.snapshots.fs
 }
 
-// replaceDeleted is the last chance before the log is closed. The writer and the snapshotter must have ended.
-func (r *Replica) replaceDeleted() (err error) {
+// closeLog closes the log at an intended stop. That is the last chance to replace deleted files. The writer and
+// the snapshotter must have ended.
+func (r *Replica) closeLog() error {
 	disk := r.opts.Disk
-	if _, err := disk.FS.Stat(disk.Dir); errors.Is(err, fs.ErrNotExist) {
-		return nil // That is usual at the end of a test with an embedded member.
+	var errDrop error
+	// A deleted directory is usual at the end of a test with an embedded member.
+	_, errDir := disk.FS.Stat(disk.Dir)
+	isDamaged := !errors.Is(errDir, fs.ErrNotExist) && r.CheckFiles() && (r.lacksSnapshot.Load() || disk.Log.HasLost())
+	if isDamaged { // The log takes no more writes, so it needs almost no space.
+		r.snapshots.writeTo(context.Background(), vfs.WithReserve(disk.FS, r.opts.DiskReserve/64))
 	}
-	if r.CheckFiles(); !r.lacksSnapshot.Load() && !disk.Log.HasLost() {
-		return nil
+	if isDamaged && disk.Log.HasLost() {
+		errDrop = disk.Log.DropLost(wal.Mark(r.store.Saved().Position))
 	}
-	// The log takes no more writes, so it needs almost no space.
-	r.snapshots.writeTo(context.Background(), vfs.WithReserve(disk.FS, r.opts.DiskReserve/64))
-	if disk.Log.HasLost() {
-		err = disk.Log.DropLost(wal.Mark(r.store.Saved().Position))
+	if err := disk.Log.NoteEnd(); err != nil { // it matters only together with a second fault
+		r.opts.Logger.Warn("the end of the log could not be recorded", "error", err)
 	}
-	index, lacks := r.missingSnapshot()
-	if !lacks && !disk.Log.HasLost() {
-		return nil
+	hasLost, errClose := disk.Log.HasLost(), disk.Log.Close()
+	if _, lacks := r.missingSnapshot(); isDamaged && (lacks || hasLost) {
+		return errors.Join(r.leaveSnapshot(), errDrop, errClose)
 	}
-	advice := "keep what is left. If they were put back, a start may work"
-	if !lacks && index == r.store.Applied() {
-		advice += ". If no other member has the data, run okapi snapshot restore " + snapshot.Name(disk.SnapshotDir(), index, r.store.Saved().Term)
+	return errClose
+}
+
+// leaveSnapshot leaves the data of a directory that does not start in a snapshot, and returns the advice. The log must
+// be closed: only that frees the space of deleted segments.
+func (r *Replica) leaveSnapshot() error {
+	disk := r.opts.Disk
+	advice := disk.Dir + " lacks files of this member, and they cannot be replaced: keep what is left. If they were put back, a start may work"
+	if r.stateGuard.isWrong() {
+		return errors.New(advice)
 	}
-	return errors.Join(fmt.Errorf("%s lacks files of this member, and they cannot be replaced: %s", disk.Dir, advice), err)
+	if index, lacks := r.missingSnapshot(); lacks || index < r.store.Applied() {
+		if _, err := apply.WriteSnapshot(disk.FS, disk.SnapshotDir(), r.store); err != nil {
+			return fmt.Errorf("%s: %w", advice, err)
+		}
+	}
+	saved := r.store.Saved()
+	return fmt.Errorf("%s. If not, and no other member has the data, run: okapi snapshot restore %s --data-dir NEW",
+		advice, snapshot.Name(disk.SnapshotDir(), saved.Index, saved.Term))
 }

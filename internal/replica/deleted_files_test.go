@@ -88,7 +88,7 @@ func TestLastCopyOutlastsTheLog(t *testing.T) {
 		d.member(1).stop()
 		end := fmt.Sprint(<-d.member(1).ended)
 		_, name, _ := strings.Cut(end, "okapi snapshot restore ")
-		name, _, _ = strings.Cut(name, "\n")
+		name, _, _ = strings.Cut(name, " ")
 		machine, _, err := apply.ReadSnapshot(d.disks[1], name, 0)
 		if err != nil {
 			t.Fatalf("the member ends with %q: %v", end, err)

@@ -231,15 +231,11 @@ func (r *Replica) Run(ctx context.Context, transport Transport) error {
 		r.applier.AnswerMemberChange()
 	}
 	r.halt()
-	meant := errors.Is(cause, context.Canceled)
 	if errors.Is(cause, ErrReload) {
 		r.stateGuard.forgetWrong()
 	}
-	if meant {
-		cause = r.replaceDeleted()
-		if err := r.opts.Disk.Log.NoteEnd(); err != nil { // it matters only together with a second fault
-			r.opts.Logger.Warn("the end of the log could not be recorded", "error", err)
-		}
+	if errors.Is(cause, context.Canceled) {
+		return r.closeLog()
 	}
 	return errors.Join(cause, r.opts.Disk.Log.Close())
 }

@@ -346,6 +346,25 @@ func TestDeletedFilesOnFullDisk(t *testing.T) {
 	awaitText(t, "xxx", "get key:large --endpoints", s.Client)
 }
 
+// An operator deletes the log of a full disk, and restarts the member because that has freed nothing.
+func TestStopWithDeletedFilesOnFullDisk(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	s := indexed{single: newSingle(t)}
+	disk := harness.MountMemory(s.Member, 600*mib)
+	s.start().put("key:config", "before")
+	disk.Fill(64 << 10)
+	s.deleteLog()
+	s.Signal(syscall.SIGTERM)
+	awaitLine(s.single, "--data-dir NEW")
+	s.Kill()
+	advice := regexp.MustCompile(`okapi (snapshot restore \S+ --data-dir) NEW`).FindStringSubmatch(harness.Log(s.Member))
+	restored := t.TempDir() + "/new"
+	okapi(t, append(strings.Fields(advice[1]), restored)...)
+	awaitText(t, "before", "get key:config --from", restored)
+}
+
 func (s indexed) deleteLog() {
 	for _, name := range s.files("../wal/*.wal") {
 		must(s.t, os.Remove(name))
