@@ -213,7 +213,7 @@ func checkDisks(r *Report) (found []Finding) {
 		}
 		if d.DamagedLog {
 			found = append(found, newFinding(api.Critical, "", "The log of "+m.Label()+" is damaged.",
-				"Do not restart it until it has replaced the log. That needs free space: see "+version.Docs+"operating/damage.md"))
+				"Do not restart it until it has replaced the log. That needs free space and a quorum: see "+version.Docs+"operating/damage.md"))
 		}
 		if d.Hangs {
 			found = append(found, newFinding(api.Critical, "", "The disk of "+m.Label()+" does not answer.",
