@@ -9,7 +9,8 @@ import (
 // ErrLostEntries stops a member that came back without what it had acknowledged.
 var ErrLostEntries = errors.New("this member has lost log entries that it had confirmed to the leader: " +
 	"its data directory was lost, replaced or rolled back, or its disk does not " +
-	"keep synced data; keep all its directories, and " + AdviceReplace)
+	"keep synced data; keep all its directories, and " + AdviceReplace +
+	". If the others have no quorum for that, start it again: it then elects only a member with those entries")
 
 // LostEntriesError is ErrLostEntries with an entry that the member lacks, and that the leader has committed.
 type LostEntriesError struct{ Commit uint64 }
