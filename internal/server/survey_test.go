@@ -177,6 +177,23 @@ func TestForcedClusterSupersedes(t *testing.T) {
 	})
 }
 
+// The first member of a grown cluster is added again after a lost majority. Its flags still name only itself.
+func TestFirstMemberAfterForce(t *testing.T) {
+	forEachCommand(t, func(s *site, a, b, c *machine) {
+		a.alone()
+		a.write()
+		s.grow()
+		s.down(a, b, c)
+		a.loseDisk()
+		c.force()
+		c.write()
+		c.add(a)
+		a.up()
+		s.watch(3 * time.Second)
+		a.servesAll()
+	})
+}
+
 // A larger cluster has the address of a server by a typing error. That server goes on.
 func TestAddressAloneIsNoClaim(t *testing.T) {
 	forEachCommand(t, func(s *site, a, b, c *machine) {

@@ -39,6 +39,8 @@ type Origin struct {
 type Replaced struct {
 	Cluster uint64 `json:"cluster"`
 	By      uint64 `json:"by"`
+	// Derived is its id from the first flags, or 0 if that is unknown.
+	Derived uint64 `json:"derived,omitempty"`
 	// Source is set if that cluster had no random id yet. It then stands for each one with that derived id, or with
 	// this Origin.Source.
 	Source uint64 `json:"source,omitempty"`

@@ -135,6 +135,11 @@ func (r *Report) IsBehind(witness *Report) bool {
 	return r.SharesLog(witness) && witness.Commit > max(r.Commit, r.Index) && !witness.isRolledBack(r)
 }
 
+// beganAs reports whether the cluster, or one that it has replaced by force, began with the flags of a derived id.
+func (r *Report) beganAs(derived uint64) bool {
+	return r.Derived == derived || slices.ContainsFunc(r.Origin.Replaces, func(was Replaced) bool { return was.Derived == derived })
+}
+
 // isUntouched reports whether no key was written since the origin of this cluster.
 func (r *Report) isUntouched() bool { return r.Revision == r.Origin.Revision }
 

@@ -105,7 +105,7 @@ func (s *Survey) isForeign(a *Answer) bool {
 func (s *Survey) Claims(a *Answer) bool {
 	sameID := s.Servers == 0 && (a.has(s.Own.Member) || a.Members == nil && a.Data != "" && a.Derived == s.Own.Derived)
 	sameAddress := slices.ContainsFunc(a.Members, func(m ReportedMember) bool {
-		return m.Name == s.Name && a.Listed || netaddr.SameURLs(m.URLs, s.URLs) && (m.Name == s.Name || a.Derived == s.Own.Derived)
+		return m.Name == s.Name && a.Listed || netaddr.SameURLs(m.URLs, s.URLs) && (m.Name == s.Name || a.beganAs(s.Own.Derived))
 	})
 	return s.isForeign(a) && (sameID || sameAddress)
 }

@@ -94,7 +94,8 @@ func (m *startingMember) continueAlone(machine *state.Machine, self state.Member
 // replaced names the cluster that this member leaves. If that is not founded yet, the others can found it without
 // this member.
 func (m *startingMember) replaced() cluster.Replaced {
-	was := cluster.Replaced{Cluster: m.Identity.ClusterID, By: m.Identity.MemberID}
+	agreed, _ := m.Directory.LoadAgreed(&m.Identity) // A damaged file must not prevent the recovery.
+	was := cluster.Replaced{Cluster: m.Identity.ClusterID, By: m.Identity.MemberID, Derived: agreed.Derived}
 	if m.pending {
 		was.Source = cmp.Or(m.Origin.Source, m.Identity.ClusterID)
 	}
@@ -143,15 +144,15 @@ func (m *startingMember) requireLostMajority(members *state.Membership) (err err
 		}
 	}
 	up := map[string]bool{}
-	agreed, _ := m.Directory.LoadAgreed(&m.Identity) // A damaged file must not prevent the recovery.
-	own := cluster.Report{Cluster: m.Identity.ClusterID, Derived: agreed.Derived, Origin: m.Origin}
+	was := m.replaced()
+	own := cluster.Report{Cluster: was.Cluster, Derived: was.Derived, Origin: m.Origin}
 	for _, answer := range m.AskWithoutJoining(context.Background(), others, cluster.Proposal{Step: cluster.StepReport}) {
 		other := answer.Report()
 		if other.Origin.ForcedBy(&own) != 0 {
 			return fmt.Errorf("--force-new-cluster: %s has made a new cluster with this flag already: start this member without the flag and with a "+
 				"new --data-dir, and keep the old one; to go on with its data instead, stop the others first", answer.From)
 		}
-		if answer.Err == nil && (answer.Cluster == own.Cluster || len(other.Members) > 0 && m.replaced().Matches(&other)) {
+		if answer.Err == nil && (answer.Cluster == own.Cluster || len(other.Members) > 0 && was.Matches(&other)) {
 			up[answer.From] = true
 		}
 	}
