@@ -23,13 +23,13 @@ func (r *Replica) CheckFiles() (isDamaged bool) {
 	r.checking.Lock()
 	defer r.checking.Unlock()
 	if name := r.opts.Disk.Log.FindLost(); name != "" { // The eraser does the rest.
-		r.opts.Logger.Error("a file of the Raft log was deleted: okapi replaces it by a snapshot, if there is space; do not stop this member meanwhile", "file", name)
+		r.opts.Logger.Error("a file of the Raft log was deleted or emptied: okapi replaces it by a snapshot, if there is space; do not stop this member meanwhile", "file", name)
 		r.snapshots.retryAt.Store(0)
 	}
 	r.opts.Disk.Log.RemoveStrays()
 	index, lacks := r.missingSnapshot()
 	if lacked := r.lacksSnapshot.Swap(lacks); lacks && !lacked {
-		r.opts.Logger.Error("the newest snapshot was deleted: okapi writes a new one; do not stop this member meanwhile", "index", index)
+		r.opts.Logger.Error("the newest snapshot was deleted or emptied: okapi writes a new one; do not stop this member meanwhile", "index", index)
 		r.snapshots.retryAt.Store(0)
 	}
 	if lacks {
@@ -38,11 +38,19 @@ func (r *Replica) CheckFiles() (isDamaged bool) {
 	return r.HasDamagedLog()
 }
 
-// missingSnapshot returns the index of the newest snapshot, and whether its file is gone.
+// NoteDeleted notes that a directory of this member is gone, so that nothing can replace its files. Its disk counts as
+// low from then on. So the cluster refuses writes that need space, unless a quorum of other members can store them.
+func (r *Replica) NoteDeleted() { r.isDeleted.Store(true) }
+
+// IsDeleted reports whether NoteDeleted was called.
+func (r *Replica) IsDeleted() bool { return r.isDeleted.Load() }
+
+// missingSnapshot returns the index of the newest snapshot, and whether its file is gone or empty.
 func (r *Replica) missingSnapshot() (index uint64, lacks bool) {
 	disk, saved := r.opts.Disk, r.store.Saved().Position
-	_, err := snapshot.Find(disk.FS, disk.SnapshotDir(), saved.Index, saved.Term)
-	return saved.Index, errors.Is(err, fs.ErrNotExist) && r.store.Saved().Position == saved // A newer one purges it.
+	file, err := disk.FS.Stat(snapshot.Name(disk.SnapshotDir(), saved.Index, saved.Term))
+	lacks = errors.Is(err, fs.ErrNotExist) || err == nil && file.Size() == 0
+	return saved.Index, lacks && r.store.Saved().Position == saved // A newer one purges it.
 }
 
 // lowLogSpaceBytes is left to the log on a low disk. If the cluster needs that disk, it refuses most large writes.

@@ -62,6 +62,10 @@ func (m *diskMonitor) run(ctx context.Context) error {
 
 // check checks once. If that fails, the last state stays.
 func (m *diskMonitor) check() error {
+	if m.r.IsDeleted() {
+		m.setLow(true)
+		return nil
+	}
 	dir, reserve := m.r.opts.Disk.Dir, m.r.opts.DiskReserve
 	free, err := m.r.opts.Disk.free()
 	if err != nil {
@@ -75,11 +79,9 @@ func (m *diskMonitor) check() error {
 	} else if low, err = m.reclaim(); err != nil {
 		return err
 	}
-	if low == m.low {
+	if !m.setLow(low) {
 		return nil
 	}
-	m.low, m.lowSince = low, m.r.opts.Clock.Now()
-	m.r.inbox.put(consensus.DiskSpace{Low: low, KeepFrom: m.keepFrom})
 	if low {
 		m.r.opts.Logger.Warn("the disk of this member is almost full: free some space; if too few members have space, okapi refuses writes that need space",
 			"folder", dir, "free_bytes", free, "reserve_bytes", reserve)
@@ -87,6 +89,16 @@ func (m *diskMonitor) check() error {
 		m.r.opts.Logger.Info("the disk of this member has enough space again", "folder", dir, "free_bytes", free, "reserve_bytes", reserve)
 	}
 	return nil
+}
+
+// setLow tells the Node if the state has changed, and reports whether it has.
+func (m *diskMonitor) setLow(low bool) (hasChanged bool) {
+	if low == m.low {
+		return false
+	}
+	m.low, m.lowSince = low, m.r.opts.Clock.Now()
+	m.r.inbox.put(consensus.DiskSpace{Low: low, KeepFrom: m.keepFrom})
+	return true
 }
 
 // stepsMax limits the steps of one check.

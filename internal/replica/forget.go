@@ -57,7 +57,9 @@ func newEraser(r *Replica) *eraser {
 func (r *Replica) IsErasing() bool { return r.eraser.erased.Load() < r.store.HistoryEnd() }
 
 // HasDamagedLog reports whether a start would fail on a damaged or deleted file that this member has yet to replace.
-func (r *Replica) HasDamagedLog() bool { return r.eraser.hasBadSegments() || r.lacksSnapshot.Load() }
+func (r *Replica) HasDamagedLog() bool {
+	return r.eraser.hasBadSegments() || r.lacksSnapshot.Load() || r.IsDeleted()
+}
 
 // hasBadSegments reports whether the log has a damaged or lost segment.
 func (e *eraser) hasBadSegments() bool { return e.damaged.Load() != 0 || e.r.opts.Disk.Log.HasLost() }

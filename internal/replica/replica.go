@@ -128,6 +128,8 @@ type Replica struct {
 	// checking is held during CheckFiles. lacksSnapshot says that it has not found the newest snapshot.
 	checking      sync.Mutex
 	lacksSnapshot atomic.Bool
+	// isDeleted says that NoteDeleted was called.
+	isDeleted atomic.Bool
 
 	touched touches
 	// writerJobs is the loop's memory for what it hands to the writer.

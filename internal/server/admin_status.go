@@ -62,7 +62,7 @@ func (m *member) describeSelf(r *telemetry.Reading) api.MemberStatus {
 		Backup:     m.describeBackups(),
 	}
 	out.Disk.Forgets, out.Disk.Former = m.replica.IsErasing(), m.formerData()
-	out.Disk.DamagedLog = m.replica.HasDamagedLog()
+	out.Disk.DamagedLog, out.Disk.Deleted = m.replica.HasDamagedLog(), m.replica.IsDeleted()
 	since, bytes := m.replica.PastSince()
 	if out.Disk.HistoryBytes = bytes; since > 0 {
 		out.Disk.HistorySince = time.UnixMilli(since).UTC()

@@ -8,12 +8,14 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
@@ -58,12 +60,12 @@ func TestDirectoryDeleted(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "data")
-		r := &restoredMembers{t: t, members: [3]*seeker{seek(t, "n1", "127.0.0.1", "data-dir="+dir)}}
+		r := &restoredMembers{t: t, members: [3]*seeker{seek(t, "n1", "127.0.0.1", "data-dir="+dir, "disk-reserve=0")}}
 		r.members[0].start(t)
 		r.serve(1)
 		r.put(1, "a")
 		must(t, os.RemoveAll(dir))
-		r.members[0].log.Wait(t, "its memory has the only copy of the data")
+		r.members[0].log.Wait(t, "the only copy of the data")
 		waittest.Until(t, "puts are refused", func() bool {
 			_, err := r.keys(1).Put(t.Context(), &pb.PutRequest{Key: []byte("b")})
 			return errors.Is(err, rpctypes.ErrGRPCNoSpace)
@@ -71,15 +73,66 @@ func TestDirectoryDeleted(t *testing.T) {
 		if !r.has(1, "a") {
 			t.Error("the data cannot be read")
 		}
+		if !statusAt(t, r.members[0].client).Member.Disk.Deleted {
+			t.Error("the status does not say it")
+		}
 	})
 }
 
-// TestFilesDeleted: a cleanup job deletes the files of all running members. No write is lost, whether
+// TestDirectoriesDeleted: a member stops only if a quorum of others has the data. The others keep their last copies.
+func TestDirectoriesDeleted(t *testing.T) {
+	t.Parallel()
+	for name, pause := range map[string]time.Duration{"at once": 0, "within seconds": 1500 * time.Millisecond, "one by one": time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				r, dirs := newRestoredMembers(t), []string{t.TempDir(), t.TempDir(), t.TempDir()}
+				for i, m := range r.members {
+					m.start(t, "data-dir="+dirs[i], r.founds)
+				}
+				r.together()
+				for _, dir := range dirs {
+					must(t, os.RemoveAll(dir))
+					time.Sleep(pause)
+				}
+				time.Sleep(time.Minute)
+				for i, m := range r.members {
+					if i == 0 && pause == time.Minute {
+						if err := await(t, m.ended); err == nil || !strings.Contains(err.Error(), "okapi member replace") {
+							t.Errorf("the first member ends with %v", err)
+						}
+					} else if !r.has(i+1, "a") || !statusAt(t, m.client).Member.Disk.Deleted {
+						t.Errorf("member %d lacks the data, or does not say that its directory is gone", i+1)
+					}
+				}
+			})
+		})
+	}
+}
+
+// TestLockFileDeleted: a second server must not get the directory.
+func TestLockFileDeleted(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		dir := t.TempDir()
+		first, second := seek(t, "n1", "127.0.0.1", "data-dir="+dir), seek(t, "n1", "127.0.0.1", "data-dir="+dir)
+		first.start(t)
+		await(t, first.ready)
+		must(t, os.Remove(filepath.Join(dir, "okapi.lock")), os.Remove(filepath.Join(dir, "wal", "lock")))
+		time.Sleep(2 * time.Second)
+		second.start(t)
+		if err := await(t, second.ended); !errors.Is(err, vfs.ErrLocked) {
+			t.Errorf("the second server ends with %v", err)
+		}
+	})
+}
+
+// TestFilesDeleted: a cleanup job deletes or empties the files of all running members. No write is lost, whether
 // they are killed after they have noticed it, or stopped before.
 func TestFilesDeleted(t *testing.T) {
 	t.Parallel()
-	for _, end := range []string{"killed", "stopped"} {
-		t.Run(end, func(t *testing.T) {
+	for _, how := range []string{"deleted killed", "deleted stopped", "emptied killed", "emptied stopped"} {
+		job, end, _ := strings.Cut(how, " ")
+		t.Run(how, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				r, dirs := newRestoredMembers(t), []string{t.TempDir(), t.TempDir(), t.TempDir()}
 				for i, m := range r.members {
@@ -88,7 +141,11 @@ func TestFilesDeleted(t *testing.T) {
 				r.together()
 				for _, dir := range dirs {
 					for _, name := range dataFiles(t, dir) {
-						must(t, os.Remove(name))
+						if job == "deleted" {
+							must(t, os.Remove(name))
+						} else {
+							must(t, os.Truncate(name, 0))
+						}
 					}
 				}
 				r.put(1, "b")

@@ -14,11 +14,12 @@ import (
 // problems as the rules of deploy/monitoring, as far as this is possible at one moment.
 func statusChecks() []check {
 	return []check{
+		{disksWell, checkDeleted},
 		{leaderWell, checkLeader},
 		{"All members answer.", checkMembers},
 		{"All endpoints belong to one cluster.", checkEndpoints},
 		{"All members have the newest data.", checkLag},
-		{"The disks have room, and write fast.", checkDisks},
+		{disksWell, checkDisks},
 		{quotasWell, checkQuotas},
 		{"The members have the same data.", checkData},
 		{"A ZooKeeper or etcd that okapi follows sends its changes, and nobody writes to one that it has replaced.", checkFollowing},
@@ -31,6 +32,9 @@ func statusChecks() []check {
 		{"No certificate expires within a week.", checkCertificates},
 	}
 }
+
+// disksWell is what the checks of disks say without a finding.
+const disksWell = "The disks have room, and write fast."
 
 // showLog is the command that shows the end of a member's log.
 const showLog = "journalctl -u okapi -n 50"
@@ -190,15 +194,27 @@ const slowSync = 500 * time.Millisecond
 // slowSyncAge is how long a slow disk is reported after its last slow write.
 const slowSyncAge = time.Hour
 
+// checkDeleted comes first, because the fix for other findings can be a restart.
+func checkDeleted(r *Report) (found []Finding) {
+	for i := range r.Members {
+		if m := &r.Members[i]; m.Status != nil && m.Status.Disk.Deleted {
+			found = append(found, newFinding(api.Critical, "", "A directory of "+m.Label()+" was deleted. Its memory may have the last copy of the data.",
+				"Do not stop it before you have saved the data: see "+version.Docs+"operating/disks.md#mounted-late-moved-or-deleted").withState(
+				"has lost files: restart nothing"))
+		}
+	}
+	return found
+}
+
 func checkDisks(r *Report) (found []Finding) {
-	if r.Cluster.DiskFull {
+	if r.Cluster.DiskFull && len(checkDeleted(r)) == 0 { // A deleted directory counts as a low disk.
 		found = append(found, newFinding(api.Critical, "OkapiDiskFull", "Too few members have free disk space, so writes that need space are refused.",
 			"Free space on the members below, or enlarge their disks. Nothing has to be restarted.").withState(
 			"refuses writes that need space: disks are full"))
 	}
 	for i := range r.Members {
 		m := &r.Members[i]
-		if m.Status == nil {
+		if m.Status == nil || m.Status.Disk.Deleted {
 			continue
 		}
 		d := &m.Status.Disk

@@ -2,14 +2,15 @@ package wal
 
 import (
 	"errors"
+	"io"
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
-// Another program can delete, move or replace a segment of an open log. Reads and writes still succeed, because the
-// file is open, but the next Open would lack it. Such a segment is lost. It counts as old for every index, and so do
-// those before it: the owner ends them, and covers them with a snapshot.
+// Another program can delete, move, replace or empty a segment of an open log. Writes still succeed, because the file
+// is open, but the next Open would lack it. Such a segment is lost. It counts as old for every index, and so do those
+// before it: the owner ends them, and covers them with a snapshot.
 //
 // The log does not write the file again under its name. An operator who puts the moved file back would then overwrite
 // later entries.
@@ -22,7 +23,7 @@ func (l *Log) FindLost() (name string) {
 	l.mu.Unlock()
 	var lost []*segment
 	for _, s := range segments {
-		if isThere, err := vfs.IsAt(l.fs, s.path, s.file); !isThere && (err == nil || s.header.number <= known) {
+		if isThere, err := s.isInPlace(l.fs); !isThere && (err == nil || s.header.number <= known) {
 			lost = append(lost, s)
 		}
 	}
@@ -38,6 +39,19 @@ func (l *Log) FindLost() (name string) {
 		}
 	}
 	return name
+}
+
+// isInPlace reports whether the segment is at its path, and was not emptied. A write to an emptied file gives it its
+// size back, so only its first bytes tell.
+func (s *segment) isInPlace(fsys vfs.FS) (bool, error) {
+	if isThere, err := vfs.IsAt(fsys, s.path, s.file); !isThere {
+		return false, err
+	}
+	var magic [len(segmentMagic)]byte
+	if _, err := s.file.ReadAt(magic[:], 0); err != nil && !errors.Is(err, io.EOF) {
+		return false, err
+	}
+	return string(magic[:]) == segmentMagic, nil
 }
 
 // RemoveStrays deletes lost segments that were put back after the log had dropped them. They take space, and may have

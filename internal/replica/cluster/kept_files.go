@@ -2,13 +2,14 @@ package cluster
 
 import (
 	"errors"
+	"io"
 	"io/fs"
 	"log/slog"
 	"path"
 )
 
-// keptNames are the small files that no start can rebuild. The identity is last, as in a new directory.
-var keptNames = [...]string{startsFile, foundersFile, originFile, ImportedFile, IdentityFile}
+// keptNames are the small files with facts that a start needs. The identity is last, as in a new directory.
+var keptNames = [...]string{startsFile, peersFile, foundersFile, originFile, ImportedFile, IdentityFile}
 
 // KeptFiles has the small files of a running member in memory, and writes them again if another program deletes them.
 // They are the oldest files of a directory, so a cleanup job takes them first. It is not safe for concurrent use.
@@ -17,6 +18,8 @@ type KeptFiles struct {
 	Log       *slog.Logger
 
 	files [len(keptNames)]keptFile
+	// lock is on a lock file that has replaced the one of the start, or nil.
+	lock io.Closer
 }
 
 // keptFile is a file as Check has last seen it.
@@ -27,12 +30,17 @@ type keptFile struct {
 	hasFailed bool
 }
 
-// Check reads the files that have changed, and writes those that are gone. Call it regularly.
+// Check reads the files that have changed, and writes those that are gone. Call it regularly, while the directory is
+// locked.
 func (k *KeptFiles) Check() {
+	if lock, err := k.Directory.FS.Lock(path.Join(k.Directory.Path, lockFile)); err == nil { // So the file is a new one.
+		k.Close()
+		k.lock = lock
+	}
 	for i, name := range keptNames {
 		file, full := &k.files[i], path.Join(k.Directory.Path, name)
 		switch info, err := k.Directory.FS.Stat(full); {
-		case errors.Is(err, fs.ErrNotExist) && file.info != nil:
+		case file.info != nil && (errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0):
 			k.restore(name, file)
 		case err != nil, file.info != nil && info.ModTime().Equal(file.info.ModTime()) && info.Size() == file.info.Size():
 		default:
@@ -40,6 +48,13 @@ func (k *KeptFiles) Check() {
 				*file = keptFile{info: info, text: text}
 			}
 		}
+	}
+}
+
+// Close releases the lock that Check has taken.
+func (k *KeptFiles) Close() {
+	if k.lock != nil {
+		_ = k.lock.Close() // The end of the process releases it anyway.
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/replica"
@@ -30,8 +29,7 @@ type directoryGuard struct {
 	vfs.FS
 	// held keeps the directories open, so that no new one gets the same inode. It changes only while the member starts.
 	held []*os.File
-	// deleted says that files of the only voter were deleted, and that it goes on to serve reads.
-	deleted atomic.Bool
+	kept cluster.KeptFiles
 }
 
 // guardDirectory puts a directoryGuard between the member and its data directory.
@@ -41,6 +39,7 @@ func (m *startingMember) guardDirectory() error {
 	}
 	m.guard = &directoryGuard{FS: m.Directory.FS}
 	m.Directory.FS = m.guard
+	m.guard.kept = cluster.KeptFiles{Directory: m.Directory, Log: m.Log}
 	return m.guard.hold(m.Directory.Path)
 }
 
@@ -52,36 +51,45 @@ func (m *startingMember) guardFolders() error {
 	return errors.Join(m.guard.hold(filepath.Join(m.Directory.Path, cluster.LogFolder)), m.guard.hold(filepath.Join(m.Directory.Path, cluster.SnapshotFolder)))
 }
 
-// RunGuard returns an error soon after a directory was replaced. Appends to the open log would not notice it. If the
-// files of the only voter were deleted, its memory has the last copy of the data, so it does not stop.
+// RunGuard returns an error soon after a directory was replaced. Appends to the open log would not notice it. It also
+// has deleted files replaced.
 func (m *Member) RunGuard(core context.Context, running *replica.Replica) error {
 	if m.guard == nil {
 		return nil
 	}
-	kept := cluster.KeptFiles{Directory: m.Directory, Log: m.Log}
-	defer func() {
-		if m.guard.check() == nil {
-			kept.Check()
-		}
-	}()
-	for ; core.Err() == nil; wait.Sleep(core, clock.Aligned(time.Now(), guardInterval)) {
+	for isStopping := false; ; isStopping = !wait.Sleep(core, clock.Aligned(time.Now(), guardInterval)) {
 		err := m.guard.check()
 		if err == nil {
-			kept.Check()
-			running.CheckFiles()
-			continue
+			m.guard.kept.Check()
 		}
-		if !slices.ContainsFunc(m.guard.held, isEmptied) {
+		switch {
+		case isStopping:
+			return nil
+		case err == nil:
+			running.CheckFiles()
+		case slices.ContainsFunc(m.guard.held, isEmptied):
+			return m.serveDeleted(core, running, err)
+		default:
 			return fmt.Errorf("%w, so the member stops. What it has stored since its start is in the former directory: "+
 				"keep that, put the directory that you want in this place, and start the member again", err)
 		}
-		if !slices.Equal(running.Members().Voters(), []uint64{m.Identity.MemberID}) {
-			return fmt.Errorf("%w, and its files are deleted, so the member stops: replace it (okapi member replace)", err)
+	}
+}
+
+// serveDeleted keeps a member with a deleted directory running, because its memory may have the last copy of the data.
+// It returns an error once a quorum of other members stores the writes. The same job may have run on all members, so
+// that must hold until they have noticed it, and have told a new leader.
+func (m *Member) serveDeleted(core context.Context, running *replica.Replica, reason error) error {
+	running.NoteDeleted()
+	m.Log.Error("files of this member were deleted, and its memory may have the only copy of the data: do not stop it before you have copied them",
+		"reason", reason, "procedure", version.Docs+"operating/disks.md")
+	patience := 2*guardInterval + 3*time.Duration(m.Config.ElectionTimeoutMS)*time.Millisecond
+	for needed := time.Now(); wait.Sleep(core, guardInterval/10); {
+		if s := running.Status(); s.Leader == 0 || s.DiskFull {
+			needed = time.Now()
+		} else if time.Since(needed) >= patience {
+			return fmt.Errorf("%w, and its files are deleted. A quorum of other members has the data, so this one stops: replace it (okapi member replace)", reason)
 		}
-		m.guard.deleted.Store(true)
-		m.Log.Error("files of this member were deleted, and its memory has the only copy of the data: do not stop it before you have copied them",
-			"reason", err, "procedure", version.Docs+"operating/disks.md")
-		break
 	}
 	return nil
 }
@@ -119,6 +127,7 @@ func (g *directoryGuard) check() error {
 }
 
 func (g *directoryGuard) close() {
+	g.kept.Close()
 	for _, dir := range g.held {
 		_ = dir.Close() // It was never written.
 	}
@@ -164,10 +173,5 @@ func (g *directoryGuard) MkdirAll(name string) error {
 	return g.FS.MkdirAll(name)
 }
 
-// Free returns the free space for a folder; vfs.Free calls it. A deleted one has none, so puts are refused.
-func (g *directoryGuard) Free(folder string) (int64, error) {
-	if g.deleted.Load() {
-		return 0, nil
-	}
-	return vfs.Free(g.FS, folder)
-}
+// Free returns the free space for a folder; vfs.Free calls it.
+func (g *directoryGuard) Free(folder string) (int64, error) { return vfs.Free(g.FS, folder) }

@@ -564,6 +564,7 @@ export interface DiskStatus {
   history_bytes?: number;
   forgets?: boolean;
   damaged_log?: boolean;
+  deleted?: boolean;
   former?: string[];
   syncs: number;
   slowest_ms: number;
