@@ -22,6 +22,7 @@ import (
 func (r *Replica) CheckFiles() (isDamaged bool) {
 	r.checking.Lock()
 	defer r.checking.Unlock()
+	r.lacksOther.Store(r.opts.LacksOtherFiles != nil && r.opts.LacksOtherFiles())
 	if name := r.opts.Disk.Log.FindLost(); name != "" { // The eraser does the rest.
 		r.opts.Logger.Error("a file of the Raft log was deleted or emptied: okapi replaces it by a snapshot, if there is space; do not stop this member meanwhile", "file", name)
 		r.snapshots.retryAt.Store(0)
@@ -37,13 +38,6 @@ func (r *Replica) CheckFiles() (isDamaged bool) {
 	}
 	return r.HasDamagedLog()
 }
-
-// NoteDeleted notes that a directory of this member is gone, so that nothing can replace its files. Its disk counts as
-// low from then on. So the cluster refuses writes that need space, unless a quorum of other members can store them.
-func (r *Replica) NoteDeleted() { r.isDeleted.Store(true) }
-
-// IsDeleted reports whether NoteDeleted was called.
-func (r *Replica) IsDeleted() bool { return r.isDeleted.Load() }
 
 // missingSnapshot returns the index of the newest snapshot, and whether its file is gone or empty.
 func (r *Replica) missingSnapshot() (index uint64, lacks bool) {
@@ -72,7 +66,7 @@ func (r *Replica) closeLog() error {
 	var errDrop error
 	// A deleted directory is usual at the end of a test with an embedded member.
 	_, errDir := disk.FS.Stat(disk.Dir)
-	isDamaged := !errors.Is(errDir, fs.ErrNotExist) && r.CheckFiles() && (r.lacksSnapshot.Load() || disk.Log.HasLost())
+	isDamaged := !errors.Is(errDir, fs.ErrNotExist) && r.CheckFiles() && (r.lacksSnapshot.Load() || r.lacksOther.Load() || disk.Log.HasLost())
 	if isDamaged { // The log takes no more writes, so it needs almost no space.
 		r.snapshots.writeTo(context.Background(), vfs.WithReserve(disk.FS, r.opts.DiskReserve/64))
 	}
@@ -83,7 +77,7 @@ func (r *Replica) closeLog() error {
 		r.opts.Logger.Warn("the end of the log could not be recorded", "error", err)
 	}
 	hasLost, errClose := disk.Log.HasLost(), disk.Log.Close()
-	if _, lacks := r.missingSnapshot(); isDamaged && (lacks || hasLost) {
+	if _, lacks := r.missingSnapshot(); isDamaged && (lacks || hasLost || r.lacksOther.Load()) {
 		return errors.Join(r.leaveSnapshot(), errDrop, errClose)
 	}
 	return errClose
@@ -103,6 +97,6 @@ func (r *Replica) leaveSnapshot() error {
 		}
 	}
 	saved := r.store.Saved()
-	return fmt.Errorf("%s. If not, and no other member has the data, run: okapi snapshot restore %s --data-dir NEW",
+	return fmt.Errorf("%s. If not, and no other member has the data or names a later snapshot, run: okapi snapshot restore %s --data-dir NEW",
 		advice, snapshot.Name(disk.SnapshotDir(), saved.Index, saved.Term))
 }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"path"
@@ -85,6 +86,9 @@ func TestLastCopyOutlastsTheLog(t *testing.T) {
 		d.write(1, 1, 1)
 		time.Sleep(time.Minute)
 		d.wantKeys(1, 1)
+		if m := d.member(1); !m.HasLastCopy() || !m.Status().DiskFull || m.store.Saved().Index != m.store.Applied() {
+			t.Errorf("it hides its state, or a kill would leave no snapshot: %+v", m.Status())
+		}
 		d.member(1).stop()
 		end := fmt.Sprint(<-d.member(1).ended)
 		_, name, _ := strings.Cut(end, "okapi snapshot restore ")
@@ -95,6 +99,46 @@ func TestLastCopyOutlastsTheLog(t *testing.T) {
 		}
 		if !hasKey(machine.View(), "k1") {
 			t.Errorf("%s lacks the acknowledged write", name)
+		}
+	})
+}
+
+// Members with a failed log and missing files stop only if a quorum of others has the data.
+func TestLastCopiesOfACluster(t *testing.T) {
+	for failed := uint64(1); failed <= 3; failed++ {
+		synctest.Test(t, func(t *testing.T) {
+			d := newDeletionRun(t, 0, 3)
+			d.found()
+			d.heal()
+			for id := uint64(1); id <= failed; id++ {
+				d.delete(id, 1, ".wal")
+				d.disks[id].SetFaults(vfs.Faults{FailSync: 1})
+			}
+			d.write(3, 1, 1)
+			time.Sleep(time.Minute)
+			for id, m := range d.members {
+				m.stop()
+				if err := <-m.ended; errors.Is(err, ErrNotNeeded) != (failed == 1 && id == 1) {
+					t.Errorf("%d have failed, and member %d ends with %v", failed, id, err)
+				}
+			}
+		})
+	}
+}
+
+// A small file counts like the log: the member must not say that a start will work.
+func TestOtherFilesAreMissing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDeletionRun(t, 0, 1)
+		d.changeOptions = func(o *Options) { o.LacksOtherFiles = func() bool { return true } }
+		d.found()
+		<-d.member(1).Serving()
+		d.disks[1].SetFaults(vfs.Faults{LimitBytes: 1})
+		d.write(1, 1, 500_000)
+		time.Sleep(time.Second)
+		d.member(1).stop()
+		if err := <-d.member(1).ended; err == nil || !strings.Contains(err.Error(), "lacks files of this member") {
+			t.Errorf("it ends with %v", err)
 		}
 	})
 }

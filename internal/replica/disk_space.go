@@ -62,7 +62,7 @@ func (m *diskMonitor) run(ctx context.Context) error {
 
 // check checks once. If that fails, the last state stays.
 func (m *diskMonitor) check() error {
-	if m.r.IsDeleted() {
+	if m.r.HasLastCopy() {
 		m.setLow(true)
 		return nil
 	}

@@ -58,7 +58,7 @@ func (r *Replica) IsErasing() bool { return r.eraser.erased.Load() < r.store.His
 
 // HasDamagedLog reports whether a start would fail on a damaged or deleted file that this member has yet to replace.
 func (r *Replica) HasDamagedLog() bool {
-	return r.eraser.hasBadSegments() || r.lacksSnapshot.Load() || r.IsDeleted()
+	return r.eraser.hasBadSegments() || r.lacksSnapshot.Load() || r.lacksOther.Load()
 }
 
 // hasBadSegments reports whether the log has a damaged or lost segment.

@@ -2,6 +2,8 @@ package replica
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/support/version"
@@ -24,17 +26,24 @@ type lastCopy struct {
 // waitLogInterval is the time between two log lines about a wait for space.
 const waitLogInterval = time.Minute
 
-// runWriter is Replica.runWriter, but a failure ends the member only when its directory is complete.
+// runWriter is Replica.runWriter, but a failure ends the member only if its directory, or a quorum, has the data.
 func (c *lastCopy) runWriter(ctx context.Context) error {
-	c.ended, c.r.opts.Disk.Log.Member = ctx, c
-	err := c.r.runWriter(ctx)
-	if err != nil && ctx.Err() == nil && c.LacksFiles() {
-		c.r.opts.Logger.Error("this member cannot write its log and could not start again, so it only serves reads: do not stop it before you have saved its data (okapi snapshot save)",
-			"error", err, "procedure", version.Docs+"operating/disks.md")
-		for wait.Sleep(ctx, checkInterval) && c.LacksFiles() {
-		}
+	r := c.r
+	c.ended, r.opts.Disk.Log.Member = ctx, c
+	err := r.runWriter(ctx)
+	if err != nil && ctx.Err() == nil && c.LacksFiles() && r.KeepLastCopy(ctx, err, c.maybeSave) {
+		return fmt.Errorf("this member lacks files, and cannot write its log (%w); %w", err, ErrNotNeeded)
 	}
-	return withAdvice(c.r.opts.Disk.Dir, err)
+	return withAdvice(r.opts.Disk.Dir, err)
+}
+
+// maybeSave begins a snapshot if the newest one lacks entries, so that a kill leaves something to restore. It reports
+// whether the directory is complete again.
+func (c *lastCopy) maybeSave() (isComplete bool) {
+	if saved := c.r.store.Saved().Index; saved < c.r.store.Applied() {
+		c.r.snapshots.beginAfter(saved)
+	}
+	return !c.LacksFiles()
 }
 
 // LacksFiles implements wal.Member.
@@ -54,3 +63,32 @@ func (c *lastCopy) AwaitSpace() bool {
 	wait.Sleep(c.ended, checkInterval)
 	return true
 }
+
+// ErrNotNeeded ends a member after KeepLastCopy.
+var ErrNotNeeded = errors.New("a quorum of other members has the data, so this one stops: replace it (okapi member replace)")
+
+// noticeTime is how long a member may take to notice that its files are gone.
+const noticeTime = 2 * time.Second
+
+// KeepLastCopy is for a member that lacks files, and cannot replace them for a reason. Its disk counts as low from now
+// on, so the cluster is full unless a quorum of other members can store writes. KeepLastCopy returns true when that is
+// certain. The same may have happened to the others, so they get the time to notice it, and to tell a new leader.
+//
+// It returns false when ctx ends, or when isOver says so.
+func (r *Replica) KeepLastCopy(ctx context.Context, reason error, isOver func() bool) (othersHaveData bool) {
+	r.hasLastCopy.Store(true)
+	r.opts.Logger.Error("this member has lost files, and its memory may have the only copy of the data: do not stop it before you have saved them",
+		"reason", reason, "procedure", version.Docs+"operating/disks.md")
+	patienceMS := noticeTime.Milliseconds() + 3*r.opts.TickMS*int64(r.opts.ElectionTicks)
+	for neededAt := r.monotonicMS(); wait.Sleep(ctx, checkInterval) && !isOver(); {
+		if s := r.Status(); s.Leader == 0 || s.DiskFull {
+			neededAt = r.monotonicMS()
+		} else if r.monotonicMS()-neededAt >= patienceMS {
+			return true
+		}
+	}
+	return false
+}
+
+// HasLastCopy reports whether KeepLastCopy was called.
+func (r *Replica) HasLastCopy() bool { return r.hasLastCopy.Load() }

@@ -74,6 +74,9 @@ type Options struct {
 	// GivenUp is called when the state of this member is wrong. If the member has been repaired too often, it returns
 	// the reason why it is not repaired again. Otherwise it returns "". nil means that it is always repaired.
 	GivenUp func() string
+	// LacksOtherFiles is a part of CheckFiles. It replaces the other files that a start needs, and reports whether one
+	// is still missing. It may be nil.
+	LacksOtherFiles func() bool
 	// OnSubmit is called with each command. It returns the function that gets the outcome in place of done. It must not
 	// keep the command. nil means done itself.
 	OnSubmit func(c command.Caller, cmd command.Command, done func(state.Result, error)) func(state.Result, error)
@@ -125,11 +128,11 @@ type Replica struct {
 	diskSpace  *diskMonitor
 	stateGuard *stateGuard
 
-	// checking is held during CheckFiles. lacksSnapshot says that it has not found the newest snapshot.
-	checking      sync.Mutex
-	lacksSnapshot atomic.Bool
-	// isDeleted says that NoteDeleted was called.
-	isDeleted atomic.Bool
+	// checking is held during CheckFiles. It has not found the newest snapshot, or a file of Options.LacksOtherFiles.
+	checking                  sync.Mutex
+	lacksSnapshot, lacksOther atomic.Bool
+	// hasLastCopy says that KeepLastCopy was called.
+	hasLastCopy atomic.Bool
 
 	touched touches
 	// writerJobs is the loop's memory for what it hands to the writer.

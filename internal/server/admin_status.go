@@ -62,7 +62,7 @@ func (m *member) describeSelf(r *telemetry.Reading) api.MemberStatus {
 		Backup:     m.describeBackups(),
 	}
 	out.Disk.Forgets, out.Disk.Former = m.replica.IsErasing(), m.formerData()
-	out.Disk.DamagedLog, out.Disk.Deleted = m.replica.HasDamagedLog(), m.replica.IsDeleted()
+	out.Disk.DamagedLog, out.Disk.LastCopy = m.replica.HasDamagedLog(), m.replica.HasLastCopy()
 	since, bytes := m.replica.PastSince()
 	if out.Disk.HistoryBytes = bytes; since > 0 {
 		out.Disk.HistorySince = time.UnixMilli(since).UTC()

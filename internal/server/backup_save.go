@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path"
 	"time"
 
@@ -97,7 +98,13 @@ func (c clusterAdmin) writeAside(ctx context.Context, write func(to io.Writer) e
 	if err != nil {
 		return nil, err
 	}
-	file, err := c.writeFile(ctx, write)
+	file, err := writeUnnamed(ctx, vfs.WithReserve(vfs.OS(), c.backups.Reserve), c.backups.Folder, write)
+	if err != nil && (c.Replica.HasDamagedLog() || c.Replica.HasLastCopy()) { // The last copy must get out, whatever the disk does.
+		var errTemp error
+		if file, errTemp = writeUnnamed(ctx, vfs.OS(), os.TempDir(), write); errTemp == nil {
+			err = nil
+		}
+	}
 	if err != nil {
 		release()
 		return nil, err
@@ -124,9 +131,8 @@ func closeRemoved(file vfs.File) error {
 	return file.Close()
 }
 
-func (c clusterAdmin) writeFile(ctx context.Context, write func(to io.Writer) error) (vfs.File, error) {
-	fs := vfs.WithReserve(vfs.OS(), c.backups.Reserve)
-	name := path.Join(c.backups.Folder, fmt.Sprintf("backup-%016x.tmp", cluster.RandomID()))
+func writeUnnamed(ctx context.Context, fs vfs.FS, folder string, write func(to io.Writer) error) (vfs.File, error) {
+	name := path.Join(folder, fmt.Sprintf("backup-%016x.tmp", cluster.RandomID()))
 	file, err := fs.Create(name)
 	if err != nil {
 		return nil, fmt.Errorf("create backup: %w", err)

@@ -73,7 +73,7 @@ func TestDirectoryDeleted(t *testing.T) {
 		if !r.has(1, "a") {
 			t.Error("the data cannot be read")
 		}
-		if !statusAt(t, r.members[0].client).Member.Disk.Deleted {
+		if !statusAt(t, r.members[0].client).Member.Disk.LastCopy {
 			t.Error("the status does not say it")
 		}
 	})
@@ -100,13 +100,32 @@ func TestDirectoriesDeleted(t *testing.T) {
 						if err := await(t, m.ended); err == nil || !strings.Contains(err.Error(), "okapi member replace") {
 							t.Errorf("the first member ends with %v", err)
 						}
-					} else if !r.has(i+1, "a") || !statusAt(t, m.client).Member.Disk.Deleted {
+					} else if !r.has(i+1, "a") || !statusAt(t, m.client).Member.Disk.LastCopy {
 						t.Errorf("member %d lacks the data, or does not say that its directory is gone", i+1)
 					}
 				}
 			})
 		})
 	}
+}
+
+// TestLogLinkDeleted: with --wal-dir, a cleanup job also finds the link to the log.
+func TestLogLinkDeleted(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		dir := t.TempDir()
+		r := &restoredMembers{t: t, members: [3]*seeker{seek(t, "n1", "127.0.0.1", "data-dir="+dir, "wal-dir="+t.TempDir())}}
+		r.members[0].start(t)
+		r.serve(1)
+		r.put(1, "a")
+		must(t, os.Remove(filepath.Join(dir, cluster.LogFolder)), os.Remove(filepath.Join(dir, cluster.IdentityFile)))
+		time.Sleep(2 * time.Second)
+		must(t, r.members[0].stop())
+		r.members[0].start(t)
+		if r.serve(1); !r.has(1, "a") {
+			t.Error("a write is lost")
+		}
+	})
 }
 
 // TestLockFileDeleted: a second server must not get the directory.

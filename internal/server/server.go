@@ -133,6 +133,7 @@ func (m *member) replicaOptions() replica.Options {
 		ID: m.Identity.MemberID, Incarnation: m.Starts, Disk: m.Disk, Clock: m.Clock, ClockOffset: m.clockOffset, Logger: m.Log,
 		TickMS:          m.Config.HeartbeatIntervalMS,
 		ElectionTicks:   int(m.Config.ElectionTimeoutMS / m.Config.HeartbeatIntervalMS),
+		LacksOtherFiles: m.LacksSmallFiles,
 		CheckMemory:     host.CheckMemory,
 		MemoryBytes:     host.MemoryLimit(),
 		SnapshotBytes:   uint64(m.Config.SnapshotBytes),

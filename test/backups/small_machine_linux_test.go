@@ -338,7 +338,9 @@ func TestDeletedFilesOnFullDisk(t *testing.T) {
 		written <- err
 	}()
 	awaitLine(s.single, "its writes wait")
-	awaitText(t, "before", "export -r key: --endpoints", s.Client)
+	backup := t.TempDir() + "/backup"
+	s.do("snapshot save", backup)
+	awaitText(t, "before", "get key:config --from", backup)
 	disk.Empty()
 	must(t, <-written)
 	s.Terminate()

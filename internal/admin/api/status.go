@@ -93,8 +93,8 @@ type DiskStatus struct {
 	Forgets bool `json:"forgets,omitempty"`
 	// DamagedLog says that the member could not start again. It is replacing a damaged or deleted file.
 	DamagedLog bool `json:"damaged_log,omitempty"`
-	// Deleted says that a directory of the member is gone. Its memory may have the last copy of the data.
-	Deleted bool `json:"deleted,omitempty"`
+	// LastCopy says that the member cannot replace lost files. Its memory may have the last copy of the data.
+	LastCopy bool `json:"last_copy,omitempty"`
 	// Former has the folders with data that the member has replaced. A relative path is in the data directory.
 	Former []string `json:"former,omitempty"`
 	// Syncs is the number of batches that were written to the log since the member started. One in a hundred took

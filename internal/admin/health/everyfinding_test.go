@@ -315,8 +315,8 @@ var ills = []scenario{
 	{"data of its own", func(r *Report) { r.Members[0].Status.Following = &api.Following{NotEmpty: true} }},
 	{"a replaced ZooKeeper without clients", func(r *Report) { r.Members[0].Status.Following = &api.Following{Unstopped: true} }},
 	{"damaged log", func(r *Report) { r.Members[0].Status.Disk.DamagedLog = true }},
-	{"deleted directory", func(r *Report) {
-		r.Cluster.DiskFull, r.Members[0].Status.Disk = true, api.DiskStatus{Low: true, DamagedLog: true, Deleted: true}
+	{"last copy", func(r *Report) {
+		r.Cluster.DiskFull, r.Members[0].Status.Disk = true, api.DiskStatus{Low: true, DamagedLog: true, LastCopy: true}
 	}},
 	{"former data", func(r *Report) { r.Members[0].Status.Disk.Former = []string{"okapi.former"} }},
 	{"a replaced etcd that gets writes", func(r *Report) {

@@ -14,7 +14,7 @@ import (
 // problems as the rules of deploy/monitoring, as far as this is possible at one moment.
 func statusChecks() []check {
 	return []check{
-		{disksWell, checkDeleted},
+		{disksWell, checkLastCopies},
 		{leaderWell, checkLeader},
 		{"All members answer.", checkMembers},
 		{"All endpoints belong to one cluster.", checkEndpoints},
@@ -194,11 +194,11 @@ const slowSync = 500 * time.Millisecond
 // slowSyncAge is how long a slow disk is reported after its last slow write.
 const slowSyncAge = time.Hour
 
-// checkDeleted comes first, because the fix for other findings can be a restart.
-func checkDeleted(r *Report) (found []Finding) {
+// checkLastCopies comes first, because the fix for other findings can be a restart.
+func checkLastCopies(r *Report) (found []Finding) {
 	for i := range r.Members {
-		if m := &r.Members[i]; m.Status != nil && m.Status.Disk.Deleted {
-			found = append(found, newFinding(api.Critical, "", "A directory of "+m.Label()+" was deleted. Its memory may have the last copy of the data.",
+		if m := &r.Members[i]; m.Status != nil && m.Status.Disk.LastCopy {
+			found = append(found, newFinding(api.Critical, "", m.Label()+" has lost files, and cannot replace them. Its memory may have the last copy of the data.",
 				"Do not stop it before you have saved the data: see "+version.Docs+"operating/disks.md#mounted-late-moved-or-deleted").withState(
 				"has lost files: restart nothing"))
 		}
@@ -207,14 +207,14 @@ func checkDeleted(r *Report) (found []Finding) {
 }
 
 func checkDisks(r *Report) (found []Finding) {
-	if r.Cluster.DiskFull && len(checkDeleted(r)) == 0 { // A deleted directory counts as a low disk.
+	if r.Cluster.DiskFull && len(checkLastCopies(r)) == 0 { // Such a member reports a low disk.
 		found = append(found, newFinding(api.Critical, "OkapiDiskFull", "Too few members have free disk space, so writes that need space are refused.",
 			"Free space on the members below, or enlarge their disks. Nothing has to be restarted.").withState(
 			"refuses writes that need space: disks are full"))
 	}
 	for i := range r.Members {
 		m := &r.Members[i]
-		if m.Status == nil || m.Status.Disk.Deleted {
+		if m.Status == nil || m.Status.Disk.LastCopy {
 			continue
 		}
 		d := &m.Status.Disk

@@ -5,50 +5,76 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"os"
 	"path"
+	"slices"
+
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
-// keptNames are the small files with facts that a start needs. The identity is last, as in a new directory.
-var keptNames = [...]string{startsFile, peersFile, foundersFile, originFile, ImportedFile, IdentityFile}
+// keptNames are the small files with facts that a start needs. The identity is last: without it, a start is refused.
+var keptNames = [...]string{startsFile, peersFile, foundersFile, originFile, ImportedFile, ForcedFolder, IdentityFile}
 
-// KeptFiles has the small files of a running member in memory, and writes them again if another program deletes them.
-// They are the oldest files of a directory, so a cleanup job takes them first. It is not safe for concurrent use.
+// KeptFiles has the small files of a running member in memory, and writes them again if another program deletes or
+// empties them. They are the oldest files of a directory, so a cleanup job takes them first. It is not safe for
+// concurrent use.
 type KeptFiles struct {
-	Directory Directory
-	Log       *slog.Logger
-
-	files [len(keptNames)]keptFile
+	dir   Directory
+	log   *slog.Logger
+	files []*keptFile
 	// lock is on a lock file that has replaced the one of the start, or nil.
 	lock io.Closer
-}
-
-// keptFile is a file as Check has last seen it.
-type keptFile struct {
-	info fs.FileInfo
-	text string
-	// hasFailed says that the last attempt to write it has failed.
+	// hasFailed says that the last Check could not write a file.
 	hasFailed bool
 }
 
-// Check reads the files that have changed, and writes those that are gone. Call it regularly, while the directory is
-// locked.
-func (k *KeptFiles) Check() {
-	if lock, err := k.Directory.FS.Lock(path.Join(k.Directory.Path, lockFile)); err == nil { // So the file is a new one.
+// keptFile is a file, or an empty folder, as Check has last seen it.
+type keptFile struct {
+	path string
+	info fs.FileInfo // nil if it was never seen
+	text string
+	// subject is the file that this one describes, or "". subjectInfo is how that was.
+	subject     string
+	subjectInfo fs.FileInfo
+}
+
+// NewKeptFiles keeps the files of a directory from the first Check on.
+func NewKeptFiles(d Directory, log *slog.Logger) *KeptFiles {
+	k := &KeptFiles{dir: d, log: log}
+	for _, name := range keptNames {
+		k.files = append(k.files, &keptFile{path: path.Join(d.Path, name)})
+	}
+	return k
+}
+
+// AddNote also keeps a note about another file, as long as nobody deletes or replaces that one.
+func (k *KeptFiles) AddNote(note, subject string) {
+	k.files = slices.Insert(k.files, 0, &keptFile{path: note, subject: subject})
+}
+
+// Check reads the files that have changed, and writes those that are gone. It reports whether one is still missing.
+// Call it regularly, while the directory is locked.
+func (k *KeptFiles) Check() (lacks bool) {
+	if lock, err := k.dir.FS.Lock(path.Join(k.dir.Path, lockFile)); err == nil { // So the file is a new one.
 		k.Close()
 		k.lock = lock
 	}
-	for i, name := range keptNames {
-		file, full := &k.files[i], path.Join(k.Directory.Path, name)
-		switch info, err := k.Directory.FS.Stat(full); {
-		case file.info != nil && (errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0):
-			k.restore(name, file)
-		case err != nil, file.info != nil && info.ModTime().Equal(file.info.ModTime()) && info.Size() == file.info.Size():
-		default:
-			if text, err := k.Directory.read(full, peersBytesMax); err == nil {
-				*file = keptFile{info: info, text: text}
-			}
+	for _, file := range k.files {
+		if !file.isGone(k.dir) {
+			continue
 		}
+		if err := file.write(k.dir.FS); err != nil {
+			if !k.hasFailed {
+				k.log.Error("a file of this member was deleted, and okapi cannot write it again: check the disk; do not stop this member meanwhile",
+					"file", file.path, "error", err)
+			}
+			k.hasFailed = true
+			return true
+		}
+		k.log.Warn("a file of this member was deleted, and okapi has written it again: exclude the data directory from cleanup jobs", "file", file.path)
 	}
+	k.hasFailed = false
+	return false
 }
 
 // Close releases the lock that Check has taken.
@@ -58,14 +84,42 @@ func (k *KeptFiles) Close() {
 	}
 }
 
-func (k *KeptFiles) restore(name string, file *keptFile) {
-	err := k.Directory.replace(name, file.text)
-	if err == nil {
-		k.Log.Warn("a file of this member was deleted, and okapi has written it again: exclude the data directory from cleanup jobs",
-			"data_dir", k.Directory.Path, "file", name)
-	} else if !file.hasFailed {
-		k.Log.Error("a file of this member was deleted, and okapi cannot write it again: check the disk; do not stop this member meanwhile",
-			"data_dir", k.Directory.Path, "file", name, "error", err)
+// isGone reports whether the file must be written again. If it has changed instead, isGone reads it.
+func (f *keptFile) isGone(d Directory) bool {
+	info, err := d.FS.Stat(f.path)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() && info.Size() == 0 {
+		if f.info == nil || f.subject == "" {
+			return f.info != nil
+		}
+		subject, _ := d.FS.Stat(f.subject)
+		return isUnchanged(f.subjectInfo, subject)
 	}
-	file.hasFailed = err != nil
+	if err != nil || isUnchanged(f.info, info) {
+		return false
+	}
+	if !info.IsDir() {
+		text, err := d.read(f.path, peersBytesMax)
+		if err != nil || text == "" {
+			return false
+		}
+		f.text = text
+	}
+	if f.info = info; f.subject != "" {
+		f.subjectInfo, _ = d.FS.Stat(f.subject)
+	}
+	return false
+}
+
+func isUnchanged(was, now fs.FileInfo) bool {
+	return was != nil && now != nil && os.SameFile(was, now) && was.ModTime().Equal(now.ModTime()) && was.Size() == now.Size()
+}
+
+func (f *keptFile) write(fsys vfs.FS) error {
+	if f.info.IsDir() {
+		return vfs.MakeFolder(fsys, f.path)
+	}
+	return vfs.WriteAtomic(fsys, f.path, func(to io.Writer) error {
+		_, err := io.WriteString(to, f.text)
+		return err
+	})
 }

@@ -11,10 +11,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/support/clock"
-	"github.com/okapi-kv/okapi/internal/support/version"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
@@ -29,7 +30,9 @@ type directoryGuard struct {
 	vfs.FS
 	// held keeps the directories open, so that no new one gets the same inode. It changes only while the member starts.
 	held []*os.File
-	kept cluster.KeptFiles
+	// logLink is the path of the log, and logTarget where it leads. That is "" unless it is a link.
+	logLink, logTarget string
+	kept               *cluster.KeptFiles
 }
 
 // guardDirectory puts a directoryGuard between the member and its data directory.
@@ -39,7 +42,9 @@ func (m *startingMember) guardDirectory() error {
 	}
 	m.guard = &directoryGuard{FS: m.Directory.FS}
 	m.Directory.FS = m.guard
-	m.guard.kept = cluster.KeptFiles{Directory: m.Directory, Log: m.Log}
+	m.guard.kept = cluster.NewKeptFiles(m.Directory, m.Log)
+	etcd := config.DataDirOf(m.Directory.Path)
+	m.guard.kept.AddNote(filepath.Join(etcd, takenFile), etcdfile.Database(etcd))
 	return m.guard.hold(m.Directory.Path)
 }
 
@@ -48,50 +53,34 @@ func (m *startingMember) guardFolders() error {
 	if m.guard == nil {
 		return nil
 	}
-	return errors.Join(m.guard.hold(filepath.Join(m.Directory.Path, cluster.LogFolder)), m.guard.hold(filepath.Join(m.Directory.Path, cluster.SnapshotFolder)))
+	m.guard.logLink = filepath.Join(m.Directory.Path, cluster.LogFolder)
+	m.guard.logTarget, _ = os.Readlink(m.guard.logLink)
+	return errors.Join(m.guard.hold(m.guard.logLink), m.guard.hold(filepath.Join(m.Directory.Path, cluster.SnapshotFolder)))
 }
 
-// RunGuard returns an error soon after a directory was replaced. Appends to the open log would not notice it. It also
-// has deleted files replaced.
+// RunGuard returns an error soon after a directory was replaced. Appends to the open log would not notice it. If files
+// were deleted, the memory may have the last copy of the data, so the member stops only if others have them.
 func (m *Member) RunGuard(core context.Context, running *replica.Replica) error {
-	if m.guard == nil {
-		return nil
-	}
-	for isStopping := false; ; isStopping = !wait.Sleep(core, clock.Aligned(time.Now(), guardInterval)) {
-		err := m.guard.check()
+	for isDamaged := false; m.guard != nil && core.Err() == nil; wait.Sleep(core, clock.Aligned(time.Now(), guardInterval)) {
+		err := m.guard.relinkAndCheck()
 		if err == nil {
-			m.guard.kept.Check()
+			isDamaged = running.CheckFiles()
+			continue
 		}
-		switch {
-		case isStopping:
-			return nil
-		case err == nil:
-			running.CheckFiles()
-		case slices.ContainsFunc(m.guard.held, isEmptied):
-			return m.serveDeleted(core, running, err)
-		default:
+		if !isDamaged && !slices.ContainsFunc(m.guard.held, isEmptied) {
 			return fmt.Errorf("%w, so the member stops. What it has stored since its start is in the former directory: "+
 				"keep that, put the directory that you want in this place, and start the member again", err)
 		}
-	}
-}
-
-// serveDeleted keeps a member with a deleted directory running, because its memory may have the last copy of the data.
-// It returns an error once a quorum of other members stores the writes. The same job may have run on all members, so
-// that must hold until they have noticed it, and have told a new leader.
-func (m *Member) serveDeleted(core context.Context, running *replica.Replica, reason error) error {
-	running.NoteDeleted()
-	m.Log.Error("files of this member were deleted, and its memory may have the only copy of the data: do not stop it before you have copied them",
-		"reason", reason, "procedure", version.Docs+"operating/disks.md")
-	patience := 2*guardInterval + 3*time.Duration(m.Config.ElectionTimeoutMS)*time.Millisecond
-	for needed := time.Now(); wait.Sleep(core, guardInterval/10); {
-		if s := running.Status(); s.Leader == 0 || s.DiskFull {
-			needed = time.Now()
-		} else if time.Since(needed) >= patience {
-			return fmt.Errorf("%w, and its files are deleted. A quorum of other members has the data, so this one stops: replace it (okapi member replace)", reason)
+		if running.KeepLastCopy(core, err, func() bool { return false }) {
+			return fmt.Errorf("%w, and its files are deleted; %w", err, replica.ErrNotNeeded)
 		}
 	}
 	return nil
+}
+
+// LacksSmallFiles is replica.Options.LacksOtherFiles.
+func (m *Member) LacksSmallFiles() bool {
+	return m.guard != nil && m.guard.relinkAndCheck() == nil && m.guard.kept.Check()
 }
 
 // isEmptied reports whether a directory has no files any more.
@@ -114,16 +103,28 @@ func (g *directoryGuard) hold(name string) error {
 	return nil
 }
 
-// check returns an error if a held directory is no longer at its path. A path that cannot be read proves nothing.
+// relinkAndCheck is check, but first makes the link to the log again if nothing else is missing.
+func (g *directoryGuard) relinkAndCheck() error {
+	isOtherMoved := func(dir *os.File) bool { return filepath.Base(dir.Name()) != cluster.LogFolder && isMoved(dir) }
+	if g.logTarget != "" && !exists(g.logLink) && !slices.ContainsFunc(g.held, isOtherMoved) && os.Symlink(g.logTarget, g.logLink) == nil {
+		_ = g.SyncDir(filepath.Dir(g.logLink)) // The member goes on anyway.
+	}
+	return g.check()
+}
+
+// check returns an error if a held directory is no longer at its path.
 func (g *directoryGuard) check() error {
-	for _, dir := range g.held {
-		own, ownErr := dir.Stat()
-		now, err := os.Stat(dir.Name())
-		if errors.Is(err, fs.ErrNotExist) || err == nil && ownErr == nil && !os.SameFile(own, now) {
-			return fmt.Errorf("%s was moved, deleted or covered by a mount while its member ran", dir.Name())
-		}
+	if i := slices.IndexFunc(g.held, isMoved); i >= 0 {
+		return fmt.Errorf("%s was moved, deleted or covered by a mount while its member ran", g.held[i].Name())
 	}
 	return nil
+}
+
+// isMoved reports whether a directory is no longer at its path. A path that cannot be read proves nothing.
+func isMoved(dir *os.File) bool {
+	own, ownErr := dir.Stat()
+	now, err := os.Stat(dir.Name())
+	return errors.Is(err, fs.ErrNotExist) || err == nil && ownErr == nil && !os.SameFile(own, now)
 }
 
 func (g *directoryGuard) close() {

@@ -564,7 +564,7 @@ export interface DiskStatus {
   history_bytes?: number;
   forgets?: boolean;
   damaged_log?: boolean;
-  deleted?: boolean;
+  last_copy?: boolean;
   former?: string[];
   syncs: number;
   slowest_ms: number;
