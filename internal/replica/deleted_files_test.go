@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -121,6 +122,30 @@ func TestLastCopiesOfACluster(t *testing.T) {
 				if err := <-m.ended; errors.Is(err, ErrNotNeeded) != (failed == 1 && id == 1) {
 					t.Errorf("%d have failed, and member %d ends with %v", failed, id, err)
 				}
+			}
+		})
+	}
+}
+
+// A learner does not campaign, so it still names a leader that is gone.
+func TestLastCopyOfALearner(t *testing.T) {
+	for _, isAlone := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			d := newDeletionRun(t, 0, 1)
+			defer d.found()()
+			d.heal()
+			d.change(1, state.OK, add(2, command.Learner))
+			d.disks[2] = vfs.NewMem(2)
+			d.start(2)
+			<-d.member(2).Serving()
+			d.catchUp(2)
+			if isAlone {
+				d.stop(1)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			if stops := d.member(2).KeepLastCopy(ctx, errors.New("deleted"), func() bool { return false }); stops == isAlone {
+				t.Errorf("alone: %t, and it stops: %t", isAlone, stops)
 			}
 		})
 	}

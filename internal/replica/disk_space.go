@@ -62,12 +62,16 @@ func (m *diskMonitor) run(ctx context.Context) error {
 
 // check checks once. If that fails, the last state stays.
 func (m *diskMonitor) check() error {
+	dir, reserve := m.r.opts.Disk.Dir, m.r.opts.DiskReserve
+	free, err := m.r.opts.Disk.free()
 	if m.r.HasLastCopy() {
+		if err != nil {
+			free = -1
+		}
+		m.free.Store(free)
 		m.setLow(true)
 		return nil
 	}
-	dir, reserve := m.r.opts.Disk.Dir, m.r.opts.DiskReserve
-	free, err := m.r.opts.Disk.free()
 	if err != nil {
 		return err
 	}

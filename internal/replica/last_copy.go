@@ -83,11 +83,16 @@ func (r *Replica) KeepLastCopy(ctx context.Context, reason error, isOver func() 
 	for neededAt := r.monotonicMS(); wait.Sleep(ctx, checkInterval) && !isOver(); {
 		if s := r.Status(); s.Leader == 0 || s.DiskFull {
 			neededAt = r.monotonicMS()
-		} else if r.monotonicMS()-neededAt >= patienceMS {
+		} else if s.ConfirmedMS-neededAt >= patienceMS { // A learner keeps the id of a leader that is gone.
 			return true
 		}
 	}
 	return false
+}
+
+// MayBeLastCopy reports whether this member has served, and has data in memory that its directory lacks.
+func (r *Replica) MayBeLastCopy() bool {
+	return (r.HasDamagedLog() || r.HasLastCopy()) && wait.IsClosed(r.Serving())
 }
 
 // HasLastCopy reports whether KeepLastCopy was called.

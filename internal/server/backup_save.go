@@ -80,7 +80,7 @@ func (c clusterAdmin) refuseUnready(v state.View, commit uint64) error {
 	switch applied, _ := v.Index(); {
 	case c.Replica.Status().Compared.Verdict == consensus.Outvoted:
 		return errors.New("the data of this member differ from those of the majority: ask another member")
-	case !isBootstrapped || applied < commit:
+	case !isBootstrapped || applied < commit && !c.Replica.MayBeLastCopy():
 		return errors.New("this member has no data yet, or is still reading them: ask another member, or try again")
 	}
 	return nil
@@ -99,10 +99,10 @@ func (c clusterAdmin) writeAside(ctx context.Context, write func(to io.Writer) e
 		return nil, err
 	}
 	file, err := writeUnnamed(ctx, vfs.WithReserve(vfs.OS(), c.backups.Reserve), c.backups.Folder, write)
-	if err != nil && (c.Replica.HasDamagedLog() || c.Replica.HasLastCopy()) { // The last copy must get out, whatever the disk does.
-		var errTemp error
-		if file, errTemp = writeUnnamed(ctx, vfs.OS(), os.TempDir(), write); errTemp == nil {
-			err = nil
+	if err != nil && c.Replica.MayBeLastCopy() { // The last copy must get out, whatever the disk does.
+		errOwn := err
+		if file, err = writeUnnamed(ctx, vfs.OS(), os.TempDir(), write); err != nil {
+			err = fmt.Errorf("%w; %w", errOwn, err)
 		}
 	}
 	if err != nil {

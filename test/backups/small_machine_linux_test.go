@@ -348,6 +348,31 @@ func TestDeletedFilesOnFullDisk(t *testing.T) {
 	awaitText(t, "xxx", "get key:large --endpoints", s.Client)
 }
 
+// A follower whose log waits for space does not apply what is committed. It must still send what it has.
+func TestSaveAtFollowerWithDeletedFiles(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	c, disks := harness.NewCluster(t, tools, 3, "--disk-reserve", "0"), map[*harness.Member]*harness.Volume{}
+	for _, m := range c.Members {
+		disks[m] = harness.MountMemory(m, 300*mib)
+	}
+	c.Start()
+	leader := single{c.Leader(), t}
+	s := indexed{single: single{c.Others(leader.Member)[0], t}}
+	s.put("key:config", "before")
+	disks[s.Member].Fill(64 << 10)
+	s.deleteLog()
+	_, err := dialEtcd(t, leader.Member).Put(t.Context(), "large", strings.Repeat("x", 1_000_000))
+	must(t, err)
+	awaitLine(s.single, "its writes wait")
+	leader.put("key:later", "value")
+	backup := t.TempDir() + "/backup"
+	s.do("snapshot save", backup)
+	awaitText(t, "before", "get key:config --from", backup)
+	disks[s.Member].Empty()
+}
+
 // An operator deletes the log of a full disk, and restarts the member because that has freed nothing.
 func TestStopWithDeletedFilesOnFullDisk(t *testing.T) {
 	if !harness.InMounts(t, tools) {

@@ -231,7 +231,7 @@ func checkDisks(r *Report) (found []Finding) {
 			found = append(found, newFinding(api.Critical, "", "The log of "+m.Label()+" is damaged.",
 				"Do not restart it until it has replaced the log. That needs free space and a quorum: see "+version.Docs+"operating/damage.md"))
 		}
-		if d.Hangs {
+		if d.Hangs && (!d.DamagedLog || !d.Low) { // With both, the log waits for space.
 			found = append(found, newFinding(api.Critical, "", "The disk of "+m.Label()+" does not answer.",
 				"Check the disk and its cable, controller or network: dmesg | tail -n 50", "dmesg | tail -n 50"))
 		}

@@ -36,6 +36,8 @@ type PeerDirectories struct {
 
 	mu   sync.Mutex
 	seen map[uint64]seenDirectory
+	// isVolatile says that KeepInMemory was called.
+	isVolatile bool
 }
 
 // OpenPeerDirectories reads what this directory's member has stored about the others.
@@ -78,6 +80,13 @@ func (r *PeerDirectories) Check(member, directory, starts uint64) error {
 	next := maps.Clone(r.seen)
 	next[member] = now
 	return r.store(next)
+}
+
+// KeepInMemory makes a failed write no error from now on. It is for a member whose directory will not start again.
+func (r *PeerDirectories) KeepInMemory() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.isVolatile = true
 }
 
 // Expect remembers the data directories of the founders before they connect for the first time. If a founder has lost
@@ -149,7 +158,7 @@ func (r *PeerDirectories) store(next map[uint64]seenDirectory) error {
 	for _, id := range slices.Sorted(maps.Keys(next)) {
 		lines = append(lines, fmt.Sprintf("member %016x directory %016x starts %d", id, next[id].directory, next[id].starts))
 	}
-	if err := r.dir.writeLines(peersFile, peersTitle, lines); err != nil {
+	if err := r.dir.writeLines(peersFile, peersTitle, lines); err != nil && !r.isVolatile {
 		return err
 	}
 	r.seen = next

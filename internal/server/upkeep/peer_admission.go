@@ -46,6 +46,9 @@ func (g *peerAdmission) admit(c transport.Caller) error {
 	if err := mayLink(c, &status, g.level(), g.unknownPeers(status.Members)); err != nil {
 		return err
 	}
+	if g.replica.HasLastCopy() { // The caller may have a disk for it.
+		g.peerDirectories.KeepInMemory()
+	}
 	err := g.peerDirectories.Check(c.ID, c.Directory, c.Starts)
 	switch {
 	case errors.Is(err, cluster.ErrOldDirectory) && status.Leader == 0:
