@@ -2,9 +2,7 @@ package server
 
 import (
 	"context"
-	"errors"
 	"net"
-	"os"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/admin"
@@ -21,7 +19,7 @@ func (m *member) listenAtSocket() net.Listener {
 	if m.embedded.inMemory() || !m.Network.IsReal() {
 		return nil
 	}
-	l, err := openOwnSocket(config.Socket(&m.Config))
+	l, err := listen.OpenOwnSocket(config.Socket(&m.Config))
 	if err != nil && len(m.Ports.Clients)+len(m.Ports.SecureClients) > 0 {
 		m.Log.Info("okapi's commands reach this member only at its ports, and not at the socket in its data directory", "reason", err)
 		return nil
@@ -53,18 +51,6 @@ func (m *member) adminOptions() admin.Options {
 		Follower: followerAdmin{m}, Draining: m.draining, RequestBytesMax: m.Config.MaxRequestBytes,
 		Timeline: m.timeline, Peers: m.peers, ClusterName: m.Config.ConsoleName,
 	}
-}
-
-// openOwnSocket listens at a unix socket that only the user of this process may open.
-func openOwnSocket(name string) (net.Listener, error) {
-	l, err := listen.OpenSocket(name)
-	if err != nil {
-		return nil, err
-	}
-	if err := os.Chmod(name, 0o600); err != nil {
-		return nil, errors.Join(err, l.Close())
-	}
-	return l, nil
 }
 
 func (m *member) historyID() string { return api.HistoryID("okapi", m.Identity.ClusterID) }

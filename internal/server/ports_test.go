@@ -18,7 +18,7 @@ func TestSocketLeavesFiles(t *testing.T) {
 	if text, err := os.ReadFile(file); string(text) != "x" {
 		t.Errorf("the file is %q, %v", text, err)
 	}
-	l, err := openOwnSocket(filepath.Join(t.TempDir(), "s"))
+	l, err := listen.OpenOwnSocket(filepath.Join(t.TempDir(), "s"))
 	if err != nil {
 		t.Fatal(err)
 	}

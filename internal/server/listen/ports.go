@@ -155,7 +155,7 @@ func (n Network) OpenAddresses(flag string, addresses []string) (open []net.List
 }
 
 // OpenSocket listens at a unix socket. It removes the file that a killed process has left there.
-func OpenSocket(path string) (net.Listener, error) {
+func OpenSocket(path string) (*net.UnixListener, error) {
 	if conn, err := net.Dial("unix", path); err == nil {
 		conn.Close() // The connection has only shown that the socket is in use.
 		return nil, fmt.Errorf("%s is in use: stop the program that listens there, or choose another socket", path)
@@ -165,7 +165,7 @@ func OpenSocket(path string) (net.Listener, error) {
 			return nil, err
 		}
 	}
-	l, err := net.Listen("unix", path)
+	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot be opened: name a file in a directory where this user can write: %w", path, err)
 	}
