@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"path"
 
 	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/disk/wal"
@@ -91,12 +93,29 @@ func (r *Replica) leaveSnapshot() error {
 	if r.stateGuard.isWrong() {
 		return errors.New(advice)
 	}
-	if index, lacks := r.missingSnapshot(); lacks || index < r.store.Applied() {
-		if _, err := apply.WriteSnapshot(disk.FS, disk.SnapshotDir(), r.store); err != nil {
-			return fmt.Errorf("%s: %w", advice, err)
-		}
+	name, err := r.saveState()
+	if err != nil {
+		return fmt.Errorf("%s: %w", advice, err)
 	}
-	saved := r.store.Saved()
-	return fmt.Errorf("%s. If not, and no other member has the data or names a later snapshot, run: okapi snapshot restore %s --data-dir NEW",
-		advice, snapshot.Name(disk.SnapshotDir(), saved.Index, saved.Term))
+	return fmt.Errorf("%s. If not, and no other member has the data or names a later snapshot, run: okapi snapshot restore %s --data-dir NEW", advice, name)
+}
+
+// RescuePrefix begins the name of a backup that a stop leaves in the data directory if it cannot write a snapshot. No
+// start reads that file.
+const RescuePrefix = "okapi.rescued."
+
+// saveState returns the name of a file with the present state.
+func (r *Replica) saveState() (name string, err error) {
+	disk := r.opts.Disk
+	if index, lacks := r.missingSnapshot(); lacks || index < r.store.Applied() {
+		_, err = apply.WriteSnapshot(disk.FS, disk.SnapshotDir(), r.store)
+	}
+	if saved := r.store.Saved(); err == nil {
+		return snapshot.Name(disk.SnapshotDir(), saved.Index, saved.Term), nil
+	}
+	name = path.Join(disk.Dir, fmt.Sprintf("%s%016x.snap", RescuePrefix, r.store.Applied()))
+	if errRescue := vfs.WriteAtomic(disk.FS, name, func(to io.Writer) error { return apply.WriteBackup(to, r.store) }); errRescue != nil {
+		return "", errors.Join(err, errRescue)
+	}
+	return name, nil
 }

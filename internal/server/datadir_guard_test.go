@@ -2,6 +2,8 @@ package server
 
 import (
 	"errors"
+	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -109,16 +111,81 @@ func TestDirectoriesDeleted(t *testing.T) {
 	}
 }
 
-// TestLogLinkDeleted: with --wal-dir, a cleanup job also finds the link to the log.
-func TestLogLinkDeleted(t *testing.T) {
+// TestIntactMemberReturns: members with last copies admit one that has a disk, and it gets what it has missed.
+func TestIntactMemberReturns(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		r, dirs := newRestoredMembers(t), []string{t.TempDir(), t.TempDir(), t.TempDir()}
+		for i, m := range r.members {
+			m.start(t, "data-dir="+dirs[i], r.founds)
+		}
+		r.together()
+		must(t, r.members[2].stop())
+		time.Sleep(5 * time.Second)
+		r.put(1, "b")
+		must(t, os.RemoveAll(dirs[0]), os.RemoveAll(dirs[1]))
+		time.Sleep(2 * time.Second)
+		r.members[2].start(t, "data-dir="+dirs[2], r.founds)
+		if r.serve(3); !r.has(3, "b") {
+			t.Error("a write is lost")
+		}
+	})
+}
+
+// TestStopWithoutFolder: the member cannot write a snapshot, so it leaves a backup.
+func TestStopWithoutFolder(t *testing.T) {
+	t.Parallel()
+	for _, folder := range []string{cluster.LogFolder, cluster.SnapshotFolder} {
+		simulate(t, func(t *testing.T) {
+			dir := t.TempDir()
+			m := seek(t, "n1", "127.0.0.1", "data-dir="+dir)
+			r := &restoredMembers{t: t, members: [3]*seeker{m}, founds: "name=n1"}
+			m.start(t)
+			r.serve(1)
+			r.put(1, "a")
+			must(t, os.RemoveAll(filepath.Join(dir, folder)))
+			end := fmt.Sprint(m.stop())
+			_, name, _ := strings.Cut(end, "okapi snapshot restore ")
+			if r.from.Path, _, _ = strings.Cut(name, " "); name == "" {
+				t.Fatalf("without %s, the member ends with %s", folder, end)
+			}
+			m.start(t, r.restore(1))
+			if r.serve(1); !r.has(1, "a") {
+				t.Error("a write is lost")
+			}
+		})
+	}
+}
+
+// TestSocketDeleted: with a zoo.cfg, the socket is the only way to save a last copy.
+func TestSocketDeleted(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "data")
+	m := seek(t, "n1", "127.0.0.1", "data-dir="+dir)
+	m.start(t)
+	await(t, m.ready)
+	must(t, os.RemoveAll(dir), os.MkdirAll(dir, 0o700))
+	m.log.Wait(t, "the only copy of the data")
+	waittest.Until(t, "the socket sends a backup", func() bool {
+		answer, err := socketClient(dir).Get("http://localhost/okapi/v1/snapshot")
+		return err == nil && answer.Body.Close() == nil && answer.StatusCode == http.StatusOK
+	})
+}
+
+// TestLinksDeleted: with --wal-dir, a cleanup job also finds the link to the log. An operator may have linked snap too.
+func TestLinksDeleted(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		dir := t.TempDir()
 		r := &restoredMembers{t: t, members: [3]*seeker{seek(t, "n1", "127.0.0.1", "data-dir="+dir, "wal-dir="+t.TempDir())}}
 		r.members[0].start(t)
 		r.serve(1)
+		snap, target := filepath.Join(dir, cluster.SnapshotFolder), filepath.Join(t.TempDir(), "snap")
+		must(t, r.members[0].stop(), os.Rename(snap, target), os.Symlink(target, snap))
+		r.members[0].start(t)
+		r.serve(1)
 		r.put(1, "a")
-		must(t, os.Remove(filepath.Join(dir, cluster.LogFolder)), os.Remove(filepath.Join(dir, cluster.IdentityFile)))
+		must(t, os.Remove(snap), os.Remove(filepath.Join(dir, cluster.LogFolder)), os.Remove(filepath.Join(dir, cluster.IdentityFile)))
 		time.Sleep(2 * time.Second)
 		must(t, r.members[0].stop())
 		r.members[0].start(t)

@@ -28,7 +28,7 @@ type CorruptError struct {
 // Error returns the file, the offset, what was found and what to do.
 func (e *CorruptError) Error() string {
 	return fmt.Sprintf("log %s is damaged at offset %d: %s; replace this member by a new one (okapi member replace); "+
-		"if this is the only member, restore a backup", e.File, e.Offset, e.Reason)
+		"if this is the only member, restore a backup, or the newest file in snap/ if that is newer", e.File, e.Offset, e.Reason)
 }
 
 // Unwrap returns the cause.

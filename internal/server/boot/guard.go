@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/config"
@@ -30,9 +31,9 @@ type directoryGuard struct {
 	vfs.FS
 	// held keeps the directories open, so that no new one gets the same inode. It changes only while the member starts.
 	held []*os.File
-	// logLink is the path of the log, and logTarget where it leads. That is "" unless it is a link.
-	logLink, logTarget string
-	kept               *cluster.KeptFiles
+	// links has the targets of the held folders that are links.
+	links map[*os.File]string
+	kept  *cluster.KeptFiles
 }
 
 // guardDirectory puts a directoryGuard between the member and its data directory.
@@ -40,7 +41,7 @@ func (m *startingMember) guardDirectory() error {
 	if m.InMemory {
 		return nil
 	}
-	m.guard = &directoryGuard{FS: m.Directory.FS}
+	m.guard = &directoryGuard{FS: m.Directory.FS, links: map[*os.File]string{}}
 	m.Directory.FS = m.guard
 	m.guard.kept = cluster.NewKeptFiles(m.Directory, m.Log)
 	etcd := config.DataDirOf(m.Directory.Path)
@@ -53,9 +54,16 @@ func (m *startingMember) guardFolders() error {
 	if m.guard == nil {
 		return nil
 	}
-	m.guard.logLink = filepath.Join(m.Directory.Path, cluster.LogFolder)
-	m.guard.logTarget, _ = os.Readlink(m.guard.logLink)
-	return errors.Join(m.guard.hold(m.guard.logLink), m.guard.hold(filepath.Join(m.Directory.Path, cluster.SnapshotFolder)))
+	for _, folder := range []string{cluster.LogFolder, cluster.SnapshotFolder} {
+		name := filepath.Join(m.Directory.Path, folder)
+		if err := m.guard.hold(name); err != nil {
+			return err
+		}
+		if target, err := os.Readlink(name); err == nil {
+			m.guard.links[m.guard.held[len(m.guard.held)-1]] = target
+		}
+	}
+	return nil
 }
 
 // RunGuard returns an error soon after a directory was replaced. Appends to the open log would not notice it. If files
@@ -85,6 +93,7 @@ func (m *Member) LacksSmallFiles() bool {
 
 // isEmptied reports whether a directory has no files any more.
 func isEmptied(dir *os.File) bool {
+	_, _ = dir.Seek(0, io.SeekStart) // Only a second call needs it.
 	_, err := dir.Readdirnames(1)
 	return errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist)
 }
@@ -103,11 +112,13 @@ func (g *directoryGuard) hold(name string) error {
 	return nil
 }
 
-// relinkAndCheck is check, but first makes the link to the log again if nothing else is missing.
+// relinkAndCheck is check, but first makes deleted links again if nothing else is missing.
 func (g *directoryGuard) relinkAndCheck() error {
-	isOtherMoved := func(dir *os.File) bool { return filepath.Base(dir.Name()) != cluster.LogFolder && isMoved(dir) }
-	if g.logTarget != "" && !exists(g.logLink) && !slices.ContainsFunc(g.held, isOtherMoved) && os.Symlink(g.logTarget, g.logLink) == nil {
-		_ = g.SyncDir(filepath.Dir(g.logLink)) // The member goes on anyway.
+	isOtherMoved := func(dir *os.File) bool { return g.links[dir] == "" && isMoved(dir) }
+	for dir, target := range g.links { // The order does not matter.
+		if !exists(dir.Name()) && !slices.ContainsFunc(g.held, isOtherMoved) && os.Symlink(target, dir.Name()) == nil {
+			_ = g.SyncDir(filepath.Dir(dir.Name())) // The member goes on anyway.
+		}
 	}
 	return g.check()
 }
@@ -118,6 +129,14 @@ func (g *directoryGuard) check() error {
 		return fmt.Errorf("%s was moved, deleted or covered by a mount while its member ran", g.held[i].Name())
 	}
 	return nil
+}
+
+// checkFor is check, but lets a member with a deleted directory leave its last copy in a file that no start reads.
+func (g *directoryGuard) checkFor(name string) error {
+	if strings.HasPrefix(filepath.Base(name), replica.RescuePrefix) && slices.ContainsFunc(g.held, isEmptied) {
+		return nil
+	}
+	return g.check()
 }
 
 // isMoved reports whether a directory is no longer at its path. A path that cannot be read proves nothing.
@@ -136,7 +155,7 @@ func (g *directoryGuard) close() {
 
 // Create implements vfs.FS.
 func (g *directoryGuard) Create(name string) (vfs.File, error) {
-	if err := g.check(); err != nil {
+	if err := g.checkFor(name); err != nil {
 		return nil, err
 	}
 	return g.FS.Create(name)
@@ -152,7 +171,7 @@ func (g *directoryGuard) Open(name string) (vfs.File, error) {
 
 // Remove implements vfs.FS.
 func (g *directoryGuard) Remove(name string) error {
-	if err := g.check(); err != nil {
+	if err := g.checkFor(name); err != nil {
 		return err
 	}
 	return g.FS.Remove(name)
@@ -160,7 +179,7 @@ func (g *directoryGuard) Remove(name string) error {
 
 // Rename implements vfs.FS.
 func (g *directoryGuard) Rename(from, to string) error {
-	if err := g.check(); err != nil {
+	if err := g.checkFor(to); err != nil {
 		return err
 	}
 	return g.FS.Rename(from, to)
