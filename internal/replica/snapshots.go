@@ -212,7 +212,9 @@ func (a *snapshotter) writeTo(ctx context.Context, fs vfs.FS) {
 	}
 	if err != nil {
 		a.r.noteFailedSnapshot(err)
-		a.r.opts.Logger.Error("snapshot not written: free some disk space, or check the disk; okapi keeps the log and tries again", "error", err)
+		if !a.r.HasLastCopy() { // KeepLastCopy has logged the cause and the procedure.
+			a.r.opts.Logger.Error("snapshot not written: free some disk space, or check the disk; okapi keeps the log and tries again", "error", err)
+		}
 		a.retryAt.Store(a.r.monotonicMS() + a.retryPauseMS())
 		return
 	}

@@ -82,7 +82,8 @@ func (r *PeerDirectories) Check(member, directory, starts uint64) error {
 	return r.store(next)
 }
 
-// KeepInMemory makes a failed write no error from now on. It is for a member whose directory will not start again.
+// KeepInMemory makes a failed write no error from now on. It is for a last copy. If its files are put back, the
+// member knows as little about later starts of its peers as if it had been down.
 func (r *PeerDirectories) KeepInMemory() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

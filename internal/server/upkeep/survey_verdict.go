@@ -9,6 +9,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/server/boot"
+	"github.com/okapi-kv/okapi/internal/support/version"
 )
 
 // verdictError returns the error with which a verdict ends this member, or nil.
@@ -62,17 +63,22 @@ func (m *Member) adviseJoining(a *cluster.Answer) string {
 	return fmt.Sprintf("to use the data of %s, %s to another place and start this server again", a.From, steps)
 }
 
+const lostMajority = version.Docs + "operating/recovery.md#a-lost-majority"
+
 // warnBehind logs why a member without a leader does not vote for all candidates.
 func (m *Member) warnBehind(s *cluster.Survey) {
+	if m.replica.Status().Leader != 0 { // It has yet to catch up.
+		return
+	}
 	if m.Committed.Floor > m.replica.Status().Last {
 		m.Log.Warn("this member has lost entries that it had confirmed, so only a voter with these can lead: start the other voters. "+
-			"If none has them, stop all members, and start the one with the highest index with --force-new-cluster", "index", m.Committed.Floor)
+			"If none has them, follow the procedure for a lost majority", "index", m.Committed.Floor, "procedure", lostMajority)
 		return
 	}
 	for i := range s.Answers {
 		if a := &s.Answers[i]; s.Own.SharesLog(&a.Report) && a.Commit > m.replica.Status().Last {
 			m.Log.Warn("another member has committed entries that this one lacks, so only a voter with these can lead: start the other voters. "+
-				"If none has them, stop all members and start that one with --force-new-cluster", "member", a.From)
+				"If none has them, follow the procedure for a lost majority with that member", "member", a.From, "procedure", lostMajority)
 			return
 		}
 	}
