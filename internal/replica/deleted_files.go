@@ -100,10 +100,6 @@ func (r *Replica) leaveSnapshot() error {
 	return fmt.Errorf("%s. If not, and no other member has the data or names a later snapshot, run: okapi snapshot restore %s --data-dir NEW", advice, name)
 }
 
-// RescuePrefix begins the name of a backup that a stop leaves in the data directory if it cannot write a snapshot. No
-// start reads that file.
-const RescuePrefix = "okapi.rescued."
-
 // saveState returns the name of a file with the present state.
 func (r *Replica) saveState() (name string, err error) {
 	disk := r.opts.Disk
@@ -113,7 +109,7 @@ func (r *Replica) saveState() (name string, err error) {
 	if saved := r.store.Saved(); err == nil {
 		return snapshot.Name(disk.SnapshotDir(), saved.Index, saved.Term), nil
 	}
-	name = path.Join(disk.Dir, fmt.Sprintf("%s%016x.snap", RescuePrefix, r.store.Applied()))
+	name = path.Join(disk.Dir, fmt.Sprintf("%s%016x.snap", snapshot.RescuePrefix, r.store.Applied()))
 	if errRescue := vfs.WriteAtomic(disk.FS, name, func(to io.Writer) error { return apply.WriteBackup(to, r.store) }); errRescue != nil {
 		return "", errors.Join(err, errRescue)
 	}

@@ -157,6 +157,32 @@ func TestStopWithoutFolder(t *testing.T) {
 	}
 }
 
+// TestStartBesideRescuedBackup: a wiped member joins its cluster again, but does not bootstrap an empty one.
+func TestStartBesideRescuedBackup(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		r, dirs := newRestoredMembers(t), []string{t.TempDir(), t.TempDir(), t.TempDir()}
+		for i, m := range r.members {
+			m.start(t, "data-dir="+dirs[i], r.founds, "auto-join=true")
+		}
+		r.together()
+		names, _ := filepath.Glob(filepath.Join(dirs[2], "*"))
+		for _, name := range names {
+			must(t, os.RemoveAll(name))
+		}
+		m := r.members[2]
+		_ = m.stop()
+		m.start(t, "data-dir="+dirs[2])
+		if err := await(t, m.ended); err == nil || !strings.Contains(err.Error(), "okapi snapshot restore "+dirs[2]+"/okapi.rescued.") {
+			t.Fatalf("alone, it ends with %v", err)
+		}
+		m.start(t, "data-dir="+dirs[2], r.founds, "auto-join=true")
+		if r.serve(3); !r.has(3, "a") {
+			t.Error("it lacks the data")
+		}
+	})
+}
+
 // TestSocketDeleted: with a zoo.cfg, the socket is the only way to save a last copy.
 func TestSocketDeleted(t *testing.T) {
 	t.Parallel()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
@@ -133,7 +134,7 @@ func (g *directoryGuard) check() error {
 
 // checkFor is check, but lets a member with a deleted directory leave its last copy in a file that no start reads.
 func (g *directoryGuard) checkFor(name string) error {
-	if strings.HasPrefix(filepath.Base(name), replica.RescuePrefix) && slices.ContainsFunc(g.held, isEmptied) {
+	if strings.HasPrefix(filepath.Base(name), snapshot.RescuePrefix) && slices.ContainsFunc(g.held, isEmptied) {
 		return nil
 	}
 	return g.check()

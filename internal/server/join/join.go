@@ -8,6 +8,7 @@
 package join
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -57,7 +58,7 @@ func Find(ctx context.Context, o Options, claimants, leavingPods []config.Member
 	j := newJoiner(&o)
 	j.directoryID, j.leavingPods = cluster.RandomID()|1, leavingPods
 	j.claimants, j.sawData = claimants, len(claimants) > 0
-	j.dataMissing = config.RefuseBootstrap(&o.Config)
+	j.dataMissing = cmp.Or(o.Directory.RefuseBootstrap(), config.RefuseBootstrap(&o.Config))
 	j.founder.setKnowsData(j.dataMissing != nil)
 	defer j.founder.close()
 	defer j.close()

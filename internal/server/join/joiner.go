@@ -68,7 +68,7 @@ type joiner struct {
 	// sawData says that a cluster with data has answered. If it is silent later, it may be restarting, and this member
 	// must not found a second one.
 	sawData bool
-	// dataMissing is the error of config.RefuseBootstrap. With it, this member may only join.
+	// dataMissing is the error of a RefuseBootstrap. With it, this member may only join.
 	dataMissing error
 	// founds says that this member founds a cluster, because no other member has data.
 	founds bool
