@@ -278,8 +278,8 @@ func TestDeletedFilesWaitForSpace(t *testing.T) {
 	awaitText(t, "after", "get key:other --endpoints", s.Client)
 }
 
-// The snapshot that replaces a deleted log must not take the space that the log needs: a full disk would stop its writes.
-// At a stop, the log needs none.
+// The snapshot that replaces a deleted log must not take the space that the log needs: a full disk would stop its
+// writes. At a stop, the log needs none.
 func TestDeletedFilesLeaveSpaceToTheLog(t *testing.T) {
 	if !harness.InMounts(t, tools) {
 		return
