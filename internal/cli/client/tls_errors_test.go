@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -102,5 +103,28 @@ func TestTLSErrorsNameTheFlag(t *testing.T) {
 				t.Errorf("%v\nwant %s", err, want)
 			}
 		})
+	}
+}
+
+// With TLS 1.3, a request can fail with a reset before the member's alert is read. Which comes first is a race.
+func TestResetMayHideAlert(t *testing.T) {
+	authority := certtest.Sign(t, &x509.Certificate{IsCA: true, BasicConstraintsValid: true}, nil)
+	ca, _ := writePair(t, authority)
+	server := httptest.NewUnstartedServer(http.NotFoundHandler())
+	server.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
+	server.TLS = &tls.Config{
+		Certificates: []tls.Certificate{certtest.Sign(t, &x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}, &authority)},
+		ClientAuth:   tls.RequireAnyClientCert,
+	}
+	server.StartTLS()
+	defer server.Close()
+	var client Client
+	if err := client.use(Settings{Endpoints: server.URL, Authorities: ca}); err != nil {
+		t.Fatal(err)
+	}
+	for _, cut := range []error{syscall.ECONNRESET, syscall.EPIPE} {
+		if err := client.explain(t.Context(), server.URL, cut); !strings.Contains(err.Error(), "it requires a client certificate") {
+			t.Errorf("after %v: %v, want the alert", cut, err)
+		}
 	}
 }
