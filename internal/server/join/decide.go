@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 	"github.com/okapi-kv/okapi/internal/support/version"
@@ -33,9 +32,6 @@ func (j *joiner) decide(all []Answer) decision {
 	missing := next.missing
 	next.missing = nil
 	j.sawData = next.waitsFor != "" || j.sawData && !j.haveNoData(all, &next)
-	if next.member != 0 && slices.ContainsFunc(j.rescued, func(b cluster.RescuedBackup) bool { return b.IsOfOtherCluster(next.cluster) }) {
-		next = decision{waitsFor: "the others are a new cluster, which may lack the data that this member had"}
-	}
 	switch {
 	case next.member != 0:
 	case j.dataMissing != nil:

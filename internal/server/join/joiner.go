@@ -138,9 +138,7 @@ func (j *joiner) askUntilDecided(ctx context.Context) (clusterID, memberID uint6
 			return 0, 0, err
 		}
 		next := j.decide(all)
-		if next.member != 0 && j.lacksRescuedWrites(ctx, others, next.cluster) {
-			next = decision{waitsFor: "its cluster lacks writes that this member had", details: []any{"reason", j.dataMissing}, lostData: true}
-		}
+		j.guardRescued(ctx, others, &next)
 		j.founder.setKnowsData(j.sawData || j.dataMissing != nil)
 		switch {
 		case ctx.Err() != nil:
@@ -171,21 +169,6 @@ func (j *joiner) askUntilDecided(ctx context.Context) (clusterID, memberID uint6
 		j.pauseOrLearn(ctx, interval)
 		interval = min(2*interval, pauseMax)
 	}
-}
-
-// lacksRescuedWrites reports whether the members of a cluster have committed less than a rescued backup of it has. They
-// may be older copies. Earlier releases send no report, and prove nothing.
-func (j *joiner) lacksRescuedWrites(ctx context.Context, others []config.Member, clusterID uint64) bool {
-	if len(j.rescued) == 0 || j.rescued[0].ClusterID != clusterID {
-		return false
-	}
-	var commits []uint64
-	for _, answer := range j.ask(ctx, others, cluster.Proposal{Step: cluster.StepReport}) {
-		if r := answer.Report(); answer.Err == nil && r.Cluster == clusterID && r.Members != nil {
-			commits = append(commits, r.Commit)
-		}
-	}
-	return len(commits) > 0 && slices.Max(commits) < j.rescued[0].Index
 }
 
 // reportWait logs what this member waits for, and writes the file that okapi bootstrap needs.

@@ -1,0 +1,48 @@
+package join
+
+import (
+	"context"
+	"slices"
+
+	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
+)
+
+// guardRescued turns a decision to join into one to wait, if that cluster may lack the writes of a rescued backup.
+func (j *joiner) guardRescued(ctx context.Context, others []config.Member, next *decision) {
+	if next.member == 0 || len(j.rescued) == 0 {
+		return
+	}
+	var why string
+	if slices.ContainsFunc(j.rescued, func(b cluster.RescuedBackup) bool { return b.IsOfOtherCluster(next.cluster) }) {
+		why = "the others are a new cluster, which may lack the data that this member had"
+	} else if j.rescued[0].ClusterID == next.cluster {
+		why = explainLack(j.rescued[0], j.ask(ctx, others, cluster.Proposal{Step: cluster.StepReport}))
+	}
+	if why != "" {
+		*next = decision{waitsFor: why, details: []any{"reason", j.dataMissing}, lostData: true}
+	}
+}
+
+// explainLack returns "" if the reports show that the cluster of a backup has committed as much as the backup has.
+// Otherwise its members may be older copies. An earlier release cannot report, and is trusted if no other member does.
+func explainLack(backup cluster.RescuedBackup, answers []Answer) string {
+	var commits []uint64
+	hasEarlierRelease := false
+	for i := range answers {
+		switch r := answers[i].Report(); {
+		case answers[i].Err != nil || r.Cluster != backup.ClusterID:
+		case r.Members != nil:
+			commits = append(commits, r.Commit)
+		case r.Member == 0 && !r.Unapplied:
+			hasEarlierRelease = true
+		}
+	}
+	switch {
+	case len(commits) > 0 && slices.Max(commits) < backup.Index:
+		return "its cluster lacks writes that this member had"
+	case len(commits) == 0 && !hasEarlierRelease:
+		return "no member has answered whether the cluster has the writes that this member had"
+	}
+	return ""
+}
