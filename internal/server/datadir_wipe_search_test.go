@@ -143,31 +143,54 @@ func TestRescuedBackupStopsOlderCopies(t *testing.T) {
 func TestReplacedMemberKeepsRescuedBackup(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		s := newSite(t, "etcd", 3)
-		a, b, c := s.machines[0], s.machines[1], s.machines[2]
-		s.serve(a, b, c)
-		a.write()
-		copyA, copyB, copyC := a.copyDisk(), b.copyDisk(), c.copyDisk()
-		for range 40 {
-			c.write()
-		}
-		must(t, os.RemoveAll(c.folder()))
-		a.mount(copyA)
-		b.mount(copyB)
-		s.down(c)
-		s.serve(a, b)
-		rescued := c.disk
-		c.disk = copyC // It has the id to remove.
-		a.remove(c)
-		c.disk = rescued
+		a, b, c := removeRescuedMember(t)
 		a.add(c)
 		c.up("OKAPI_INITIAL_CLUSTER_STATE=existing")
 		c.log.Wait(t, "its cluster lacks writes that this member had")
-		waittest.Until(t, "the leader stops", func() bool { return !a.runs() || !b.runs() })
-		if err := errors.Join(a.err, b.err); !strings.Contains(fmt.Sprint(err), "restore that backup") {
-			t.Errorf("the leader has ended with %v", err)
-		}
+		awaitAdviceToRestore(t, a, b)
 	})
+}
+
+// The same without a replacement: the older copies hear of the backup only because the member asks to join.
+func TestRemovedMemberReportsRescuedBackup(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		a, b, c := removeRescuedMember(t)
+		time.Sleep(time.Minute) // They no longer ask for it.
+		c.up()
+		awaitAdviceToRestore(t, a, b)
+	})
+}
+
+// removeRescuedMember returns two older copies that serve, and a stopped member with a later rescued backup. They have
+// removed it.
+func removeRescuedMember(t *testing.T) (a, b, c *machine) {
+	s := newSite(t, "etcd", 3)
+	a, b, c = s.machines[0], s.machines[1], s.machines[2]
+	s.serve(a, b, c)
+	a.write()
+	copyA, copyB, copyC := a.copyDisk(), b.copyDisk(), c.copyDisk()
+	for range 40 {
+		c.write()
+	}
+	must(t, os.RemoveAll(c.folder()))
+	a.mount(copyA)
+	b.mount(copyB)
+	s.down(c)
+	s.serve(a, b)
+	rescued := c.disk
+	c.disk = copyC // It has the id to remove.
+	a.remove(c)
+	c.disk = rescued
+	return a, b, c
+}
+
+func awaitAdviceToRestore(t *testing.T, a, b *machine) {
+	t.Helper()
+	waittest.Until(t, "the leader stops", func() bool { return !a.runs() || !b.runs() })
+	if err := errors.Join(a.err, b.err); !strings.Contains(fmt.Sprint(err), "restore that backup") {
+		t.Errorf("the leader has ended with %v", err)
+	}
 }
 
 // etcd's procedure for a replaced member deletes the directory member. Links of an earlier layout stay beside it.

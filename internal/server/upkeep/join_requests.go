@@ -51,6 +51,7 @@ func (g *peerAdmission) answerJoin(name string, urls []string) transport.JoinRes
 	joined := false
 	switch {
 	case found.Status == transport.JoinUnknown:
+		g.surveyor.noteCaller(want) // It may have a rescued backup, which shows that this cluster lacks writes.
 		joined = g.joins.add(name, want)
 	case !known || found.Status != transport.JoinTaken || !g.joins.mayReplace(name, &lost):
 	case g.linked(lost.ID):

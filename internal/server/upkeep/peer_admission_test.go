@@ -22,7 +22,7 @@ import (
 func TestPeerAdmission(t *testing.T) {
 	const other = "http://127.0.0.1:4"
 	m := assembled(t, load(t, "data-dir=/data", "name=n1", "listen-peer-urls=http://127.0.0.1:3", "initial-cluster=n1=http://127.0.0.1:3,n2="+other), nil)
-	g := &peerAdmission{self: m.Identity.MemberID, agreed: m.Agreed, replica: m.replica, transport: m.transport, peerDirectories: m.PeerDirectories, level: m.Level, joins: &automaticJoins{m: m, requests: map[uint64]joinRequest{}}, founds: true}
+	g := &peerAdmission{surveyor: newSurveyor(m), self: m.Identity.MemberID, agreed: m.Agreed, replica: m.replica, transport: m.transport, peerDirectories: m.PeerDirectories, level: m.Level, joins: &automaticJoins{m: m, requests: map[uint64]joinRequest{}}, founds: true}
 	second := m.Founding.Members[slices.IndexFunc(m.Founding.Members, func(one state.Member) bool { return one.Name == "n2" })].ID
 	if all := g.others().Members; len(all) != 1 || all[0].ID != second || g.linked(second) {
 		t.Errorf("the others are %+v, want member %x, without a link", all, second)
@@ -64,7 +64,7 @@ func TestPeerAdmission(t *testing.T) {
 func TestFoundersHearOfTheFounding(t *testing.T) {
 	cfg := load(t, "data-dir=/data", "name=n1", "listen-peer-urls=http://127.0.0.1:3", "initial-cluster=n1=http://127.0.0.1:3,n2=http://127.0.0.1:4")
 	m := newMember(t, boottest.Start(t, cfg, clock.NewManual(time.Unix(1000, 0))))
-	g := &peerAdmission{self: m.Identity.MemberID, agreed: m.Agreed, replica: m.replica, transport: m.transport, peerDirectories: m.PeerDirectories, joins: &automaticJoins{m: m, requests: map[uint64]joinRequest{}}, founds: true}
+	g := &peerAdmission{surveyor: newSurveyor(m), self: m.Identity.MemberID, agreed: m.Agreed, replica: m.replica, transport: m.transport, peerDirectories: m.PeerDirectories, joins: &automaticJoins{m: m, requests: map[uint64]joinRequest{}}, founds: true}
 	for cluster, want := range map[uint64]transport.JoinStatus{77: transport.JoinFoundingAccepted, m.Agreed.Derived: transport.JoinFounding} {
 		g.agreed.Value.Cluster = cluster
 		if said := g.answerJoin("n2", []string{"http://127.0.0.1:4"}); !cmp.Equal(said, transport.JoinResponse{Status: want, Member: g.self, Text: join.BegunText}) {
@@ -82,7 +82,7 @@ func TestServingMemberAnswers(t *testing.T) {
 	t.Parallel()
 	for _, automatic := range []string{"false", "true"} {
 		m := running(t, "auto-join="+automatic)
-		g := &peerAdmission{self: m.Identity.MemberID, agreed: m.Agreed, replica: m.replica, transport: m.transport, peerDirectories: m.PeerDirectories, joins: &automaticJoins{m: m, requests: map[uint64]joinRequest{}}, founds: true}
+		g := &peerAdmission{surveyor: newSurveyor(m), self: m.Identity.MemberID, agreed: m.Agreed, replica: m.replica, transport: m.transport, peerDirectories: m.PeerDirectories, joins: &automaticJoins{m: m, requests: map[uint64]joinRequest{}}, founds: true}
 		unknown := transport.JoinResponse{Status: transport.JoinUnknown, Text: "no member has the peer URLs http://127.0.0.1:4"}
 		if said := g.answerJoin("n1", []string{"http://127.0.0.1:4"}); !cmp.Equal(said, unknown) {
 			t.Errorf("--auto-join=%s: one with the name of another hears %+v", automatic, said)

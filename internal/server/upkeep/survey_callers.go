@@ -21,7 +21,7 @@ const (
 
 var errVoterBehind = errors.New("the leader or the only voter lacks entries that the other member has committed")
 
-// noteCaller takes the peer URLs of a member that has dialed this one, and has other data.
+// noteCaller takes the peer URLs of a member that has dialed this one, and may have other data.
 func (s *surveyor) noteCaller(urls []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -31,8 +31,8 @@ func (m *Member) verdictError(s *cluster.Survey, verdict cluster.Verdict, a *clu
 	case cluster.Forked:
 		if a.Members == nil {
 			return boot.Stalef("this member and %s have committed different entries, because members have come back from older copies. "+
-				"%[1]s has lost its files, but its log names a backup with later writes. Keep all data directories, and restore that backup: %s",
-				a.From, allMembersLost)
+				"%[1]s has lost its files, but its server log names a backup. Each may have writes that the other lacks: keep all data "+
+				"directories. Then restore that backup, unless another backup or directory is later (okapi snapshot status): %s", a.From, allMembersLost)
 		}
 		return boot.Stalef("this member and %s have committed different entries, because members have come back from older copies. "+
 			"Each may have writes that the other lacks: keep both data directories. To use the data of %[1]s, replace this member (okapi member "+
