@@ -2,9 +2,9 @@ package cli
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin"
@@ -24,22 +24,36 @@ func (p Program) openBackup(asked tool.Backup) (members http.Handler, notes []st
 	if err != nil {
 		return nil, nil, err
 	}
-	if asked.RestoresZnodes && lacksTree(o.Data, from.Path) {
-		return nil, nil, errors.New("it has no znodes to restore: etcd's files have only keys, with names such as key:/app. " +
-			"For a ZooKeeper with a dataLogDir, write DATADIR,DATALOGDIR")
+	if asked.RestoresZnodes {
+		if err := requireTree(o.Data, from); err != nil {
+			return nil, nil, err
+		}
 	}
 	return admin.New(o), notes, nil
 }
 
-// lacksTree reports whether the backup at a path has only the built-in znodes and no time, as files in etcd's format
-// do. A tree that was saved empty has a time, or a zxid in ZooKeeper's format. A dataDir without logs may have none.
-func lacksTree(data admin.Data, path string) (lacks bool) {
-	isZooKeeper := zkfile.IsSnapshot(path) || zkfile.IsDataDir(path) || filepath.Base(path) == "version-2"
-	unused := state.New(0).View()
+// requireTree returns an error if a backup may lack znodes only because of its format, or because a log is missing.
+// A restore would remove those. A tree that okapi saved empty has a time.
+func requireTree(data admin.Data, from config.Backup) (err error) {
+	files := zkfile.Named(from.Path, from.ZooKeeperLogDir)
+	isDataDir := zkfile.IsDataDir(files.DataDir)
+	if zkfile.IsSnapshot(from.Path) || isDataDir && zkfile.HasLog(files) {
+		return nil
+	}
+	if files.LogDir != "" {
+		return fmt.Errorf("%s has no transaction log, so the latest writes would be missing: name the dataLogDir of that ZooKeeper", files.LogDir)
+	}
 	data.Read(func(v state.View) {
-		lacks = v.Time() == 0 && v.Count().Nodes == state.SystemNodes && (!isZooKeeper || v.Zxid() == unused.Zxid())
+		switch {
+		case v.Time() != 0 || v.Count().Nodes != state.SystemNodes:
+		case isDataDir:
+			err = errors.New("it has no znodes to restore, and no transaction log: if that ZooKeeper has a dataLogDir, write DATADIR,DATALOGDIR. " +
+				"To restore an empty tree, name its snapshot file")
+		default:
+			err = errors.New("it has no znodes to restore: etcd's files have only keys, with names such as key:/app")
+		}
 	})
-	return lacks
+	return err
 }
 
 // backupSource returns the files that a user has named.

@@ -94,7 +94,18 @@ func TestRestoreOfAbsentKeySpace(t *testing.T) {
 		t.Fatal(err)
 	}
 	const etcd, zooKeeper = "../interop/etcdfile/testdata/", "../interop/zkfile/testdata"
+	lateServer := t.TempDir() // the same, if the ensemble had a leader before that server started
+	if err := boot.Export(config.Backup{Path: backupOf(t)}, lateServer, io.Discard); err != nil {
+		t.Fatal(err)
+	}
+	emptyTree, _ := filepath.Glob(filepath.Join(lateServer, "version-2", "snapshot.*"))
+	dataDir, logDir := copyFiles(t, zooKeeper, "snapshot.*"), copyFiles(t, zooKeeper, "log.*")
 	for _, c := range []struct{ name, from, want string }{
+		{"/", lateServer, "no znodes to restore"},
+		{"/", emptyTree[0], "/mine"},
+		{"/", dataDir + "," + t.TempDir(), "has no transaction log"},
+		{"/", dataDir + "," + logDir, "replayed 27 transactions"},
+		{"/", dataDir + "/version-2," + logDir + "/version-2", "replayed 27 transactions"},
 		{"/", etcd + "older.db", "no znodes to restore"},
 		{"/", withoutLogs, "no znodes to restore"},
 		{"/", exported, "no znodes to restore"},
@@ -110,4 +121,22 @@ func TestRestoreOfAbsentKeySpace(t *testing.T) {
 			t.Errorf("restore %s from %s: %q and %q, want %q", c.name, c.from, out, errs, c.want)
 		}
 	}
+}
+
+// copyFiles returns a new directory of a ZooKeeper, with those files of another one that match a pattern.
+func copyFiles(t *testing.T, from, pattern string) string {
+	t.Helper()
+	to := t.TempDir()
+	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
+		t.Fatal(err)
+	}
+	names, _ := filepath.Glob(filepath.Join(to, "version-2", "*"))
+	for _, name := range names {
+		if keeps, _ := filepath.Match(pattern, filepath.Base(name)); !keeps {
+			if err := os.Remove(name); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	return to
 }

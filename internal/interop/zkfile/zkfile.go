@@ -53,6 +53,20 @@ func IsDataDir(dataDir string) bool {
 	return err == nil && info.IsDir()
 }
 
+// Named returns the files that a user means. For each directory, they may have named the version-2 in it.
+func Named(dataDir, logDir string) Files {
+	outer := func(name string) string {
+		if dir := filepath.Dir(filepath.Clean(name)); filepath.Base(name) == folder && IsDataDir(dir) {
+			return dir
+		}
+		return name
+	}
+	if !IsDataDir(logDir) {
+		logDir = outer(logDir)
+	}
+	return Files{DataDir: outer(dataDir), LogDir: logDir}
+}
+
 // IsSnapshot reports whether a file is a snapshot, also one that gzip or Java's snappy has compressed.
 func IsSnapshot(name string) bool {
 	f, err := os.Open(name)

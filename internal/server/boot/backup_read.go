@@ -29,9 +29,8 @@ func ReadBackup(from config.Backup) (m *state.Machine, notes []string, err error
 	if HasSeries(from.Path) {
 		return readSeries(from)
 	}
-	if dir := filepath.Dir(filepath.Clean(from.Path)); filepath.Base(from.Path) == "version-2" && zkfile.IsDataDir(dir) {
-		from.Path = dir // The user named the folder of the files, which is in the dataDir.
-	}
+	files := zkfile.Named(from.Path, from.ZooKeeperLogDir)
+	from.Path, from.ZooKeeperLogDir = files.DataDir, files.LogDir
 	if zkfile.IsDataDir(from.Path) || from.InPlace { // In place, the dataDir may have been replaced by an empty one.
 		return readZooKeeper(from)
 	}
