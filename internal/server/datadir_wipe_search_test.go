@@ -151,12 +151,15 @@ func TestReplacedMemberKeepsRescuedBackup(t *testing.T) {
 	})
 }
 
-// The same without a replacement: the older copies hear of the backup only because the member asks to join.
+// The same without a replacement: the older copies hear of the backup only because the member asks to join. Its flags
+// name only a follower, as in a grown cluster.
 func TestRemovedMemberReportsRescuedBackup(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		a, b, c := removeRescuedMember(t)
 		time.Sleep(time.Minute) // They no longer ask for it.
+		b.lead()
+		c.list = []*machine{a, c}
 		c.up()
 		awaitAdviceToRestore(t, a, b)
 	})

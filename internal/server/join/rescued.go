@@ -6,11 +6,17 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/netaddr"
 )
 
 // guardRescued turns a decision to join into one to wait, if that cluster may lack the writes of a rescued backup.
+// A member that waits makes sure that such a cluster hears of the backup.
 func (j *joiner) guardRescued(ctx context.Context, others []config.Member, next *decision) {
-	if next.member == 0 || len(j.rescued) == 0 {
+	if len(j.rescued) == 0 {
+		return
+	}
+	if next.member == 0 {
+		j.callUnlisted(ctx, others)
 		return
 	}
 	var why string
@@ -45,4 +51,24 @@ func explainLack(backup cluster.RescuedBackup, answers []Answer) string {
 		return "no member has answered whether the cluster has the writes that this member had"
 	}
 	return ""
+}
+
+// callUnlisted calls those members of older copies that the flags do not name, so that they ask for this member's
+// report. Only the leader can tell from it that the cluster lacks writes.
+func (j *joiner) callUnlisted(ctx context.Context, others []config.Member) {
+	var unlisted []config.Member
+	question := cluster.Proposal{Step: cluster.StepReport}
+	for _, answer := range j.ask(ctx, others, question) {
+		r := answer.Report()
+		if answer.Err != nil || r.Cluster != j.rescued[0].ClusterID || r.Commit >= j.rescued[0].Index {
+			continue
+		}
+		for _, m := range r.Members {
+			isAt := func(known config.Member) bool { return netaddr.SameURLs(known.PeerURLs, m.URLs) }
+			if !slices.ContainsFunc(slices.Concat(j.cfg.InitialCluster, others, unlisted), isAt) {
+				unlisted = append(unlisted, config.Member{Name: m.Name, PeerURLs: m.URLs})
+			}
+		}
+	}
+	j.ask(ctx, unlisted, question)
 }

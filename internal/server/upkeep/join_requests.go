@@ -30,6 +30,7 @@ func (g *peerAdmission) answerJoin(name string, urls []string) transport.JoinRes
 	if err != nil {
 		return transport.JoinResponse{Status: transport.JoinUnknown, Text: err.Error()}
 	}
+	g.surveyor.noteCaller(want) // It may have a rescued backup, which shows that this cluster lacks writes.
 	lookup := memberLookup{
 		hasData: g.hasData(), members: g.others, catchUp: func() bool { return false },
 		hadDirectory: g.peerDirectories.HasConnected, linked: g.linked, halfConnected: g.halfConnected,
@@ -51,7 +52,6 @@ func (g *peerAdmission) answerJoin(name string, urls []string) transport.JoinRes
 	joined := false
 	switch {
 	case found.Status == transport.JoinUnknown:
-		g.surveyor.noteCaller(want) // It may have a rescued backup, which shows that this cluster lacks writes.
 		joined = g.joins.add(name, want)
 	case !known || found.Status != transport.JoinTaken || !g.joins.mayReplace(name, &lost):
 	case g.linked(lost.ID):
