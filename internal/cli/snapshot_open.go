@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"os"
 	"strings"
@@ -32,25 +31,16 @@ func (p Program) openBackup(asked tool.Backup) (members http.Handler, notes []st
 	return admin.New(o), notes, nil
 }
 
-// requireTree returns an error if a backup may lack znodes only because of its format, or because a log is missing.
-// A restore would remove those. A tree that okapi saved empty has a time.
+// requireTree returns an error if a backup may be without znodes only because of its format, or because a log is
+// missing. A restore would remove them all. A tree that okapi saved empty has a time.
 func requireTree(data admin.Data, from config.Backup) (err error) {
-	files := zkfile.Named(from.Path, from.ZooKeeperLogDir)
-	isDataDir := zkfile.IsDataDir(files.DataDir)
-	if zkfile.IsSnapshot(from.Path) || isDataDir && zkfile.HasLog(files) {
+	if files := zkfile.Named(from.Path, from.ZooKeeperLogDir); zkfile.IsDataDir(files.DataDir) && zkfile.HasLog(files) {
 		return nil
 	}
-	if files.LogDir != "" {
-		return fmt.Errorf("%s has no transaction log, so the latest writes would be missing: name the dataLogDir of that ZooKeeper", files.LogDir)
-	}
 	data.Read(func(v state.View) {
-		switch {
-		case v.Time() != 0 || v.Count().Nodes != state.SystemNodes:
-		case isDataDir:
-			err = errors.New("it has no znodes to restore, and no transaction log: if that ZooKeeper has a dataLogDir, write DATADIR,DATALOGDIR. " +
-				"To restore an empty tree, name its snapshot file")
-		default:
-			err = errors.New("it has no znodes to restore: etcd's files have only keys, with names such as key:/app")
+		if v.Time() == 0 && v.Count().Nodes == state.SystemNodes {
+			err = errors.New("it has no znodes to restore: etcd's files have only keys, with names such as key:/app. " +
+				"ZooKeeper's snapshots need their logs: name its dataDir, or DATADIR,DATALOGDIR")
 		}
 	})
 	return err

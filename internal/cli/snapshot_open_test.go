@@ -102,8 +102,9 @@ func TestRestoreOfAbsentKeySpace(t *testing.T) {
 	dataDir, logDir := copyFiles(t, zooKeeper, "snapshot.*"), copyFiles(t, zooKeeper, "log.*")
 	for _, c := range []struct{ name, from, want string }{
 		{"/", lateServer, "no znodes to restore"},
-		{"/", emptyTree[0], "/mine"},
-		{"/", dataDir + "," + t.TempDir(), "has no transaction log"},
+		{"/", emptyTree[0], "no znodes to restore"},
+		{"/", dataDir + "," + t.TempDir(), "has no version-2"},
+		{"/", dataDir + "," + copyFiles(t, zooKeeper, "none"), "/1/container"},
 		{"/", dataDir + "," + logDir, "replayed 27 transactions"},
 		{"/", dataDir + "/version-2," + logDir + "/version-2", "replayed 27 transactions"},
 		{"/", etcd + "older.db", "no znodes to restore"},

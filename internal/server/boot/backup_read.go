@@ -29,8 +29,7 @@ func ReadBackup(from config.Backup) (m *state.Machine, notes []string, err error
 	if HasSeries(from.Path) {
 		return readSeries(from)
 	}
-	files := zkfile.Named(from.Path, from.ZooKeeperLogDir)
-	from.Path, from.ZooKeeperLogDir = files.DataDir, files.LogDir
+	from = withZooKeeperDirs(from)
 	if zkfile.IsDataDir(from.Path) || from.InPlace { // In place, the dataDir may have been replaced by an empty one.
 		return readZooKeeper(from)
 	}
@@ -54,7 +53,7 @@ func ReadBackup(from config.Backup) (m *state.Machine, notes []string, err error
 			return nil, nil, err
 		}
 		m, err := zkfile.Decode(content, math.MaxInt, cluster.RandomID())
-		return m, []string{"a ZooKeeper's snapshot has no plain keys"}, err
+		return m, []string{"a ZooKeeper's snapshot has no plain keys, and lacks the later writes in its logs"}, err
 	}
 	if tool := unpackerOf(from.Path); tool != "" {
 		return nil, nil, fmt.Errorf("%s is packed: unpack it first, with %s", from.Path, tool)
@@ -70,6 +69,15 @@ func ReadBackup(from config.Backup) (m *state.Machine, notes []string, err error
 		notes = append(notes, warnTakenOver(dir)...)
 	}
 	return m, notes, nil
+}
+
+// withZooKeeperDirs returns the backup that a user means: see zkfile.Named.
+func withZooKeeperDirs(from config.Backup) config.Backup {
+	if !from.InPlace {
+		files := zkfile.Named(from.Path, from.ZooKeeperLogDir)
+		from.Path, from.ZooKeeperLogDir = files.DataDir, files.LogDir
+	}
+	return from
 }
 
 // unpackerOf returns the program that unpacks a file, or "" if it is not packed.
@@ -96,6 +104,9 @@ func unpackerOf(name string) string {
 
 // readZooKeeper reads the files of a ZooKeeper. If okapi has run in its place, either may have the later writes.
 func readZooKeeper(from config.Backup) (*state.Machine, []string, error) {
+	if dir := from.ZooKeeperLogDir; !from.InPlace && dir != "" && !zkfile.IsDataDir(dir) {
+		return nil, nil, fmt.Errorf("%s has no version-2, so the latest writes would be missing: name the dataLogDir of that ZooKeeper", dir)
+	}
 	m, notes, err := zkfile.Read(zkfile.Files{DataDir: from.Path, LogDir: from.ZooKeeperLogDir, TrustLogs: from.TrustZooKeeperLogs}, cluster.RandomID())
 	own := cmp.Or(config.NotedFolder(from.Path), filepath.Join(cmp.Or(from.ZooKeeperLogDir, from.Path), "okapi"))
 	if !from.InPlace && exists(filepath.Join(own, cluster.IdentityFile)) {

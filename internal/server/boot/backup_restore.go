@@ -47,6 +47,7 @@ func Restore(cfg config.Config, from config.Backup, out io.Writer) error {
 			return err
 		}
 	}
+	from = withZooKeeperDirs(from) // noteReplaced needs them too.
 	from.KeyFile = cfg.BackupKeyFile
 	m, notes, err := ReadBackup(from)
 	if err != nil {

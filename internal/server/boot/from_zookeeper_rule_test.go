@@ -142,10 +142,12 @@ func TestImportByAnyDirectory(t *testing.T) {
 
 func TestZooKeeperRunsBeforeFirstStart(t *testing.T) {
 	t.Parallel()
-	v := newVolumes(t, "")
-	must(t, Restore(load(t, "data-dir="+v.data+"/okapi"), config.Backup{Path: v.data, ZooKeeperLogDir: v.logs}, io.Discard))
-	v.write(v.logs, "log.35", readFile(t, zooKeeperFiles+"/version-2/log.1a"))
-	v.wantStart("a write", "has run again")
+	for _, inside := range []string{"", "/version-2"} {
+		v := newVolumes(t, "")
+		must(t, Restore(load(t, "data-dir="+v.data+"/okapi"), config.Backup{Path: v.data + inside, ZooKeeperLogDir: v.logs + inside}, io.Discard))
+		v.write(v.logs, "log.35", readFile(t, zooKeeperFiles+"/version-2/log.1a"))
+		v.wantStart("a write", "has run again")
+	}
 }
 
 func TestLogIsMountedAfterTheFirstNote(t *testing.T) {
