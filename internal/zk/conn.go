@@ -156,7 +156,7 @@ type connIO interface {
 
 // newConn returns the state of a connection that has just been accepted. remote may be invalid.
 func newConn(srv *services, remote netip.AddrPort, o connIO) *conn {
-	c := &conn{srv: srv, remote: remote, io: o, touchedNS: -1, inbox: inbox{io: o, max: srv.limits.eventBytes, account: srv.memory.Account()}}
+	c := &conn{srv: srv, remote: remote, io: o, touchedNS: -1, inbox: inbox{io: o, max: srv.limits.eventBytes, account: srv.memory.CallAccount()}}
 	c.caller.Protocol, c.caller.Connection = command.ZooKeeper, remote.String()
 	c.caller.Identities = initialIdentities(remote.Addr())
 	c.tree.lists = srv.lists

@@ -75,8 +75,8 @@ type Account struct {
 // Account returns the account of a new connection.
 func (m *Memory) Account() Account { return Account{memory: m} }
 
-// CallAccount returns an account for the open calls of a new connection, or for the unsent messages of its streams.
-// A client may keep both for days.
+// CallAccount returns an account for the open calls of a new connection, or for its unsent events and stream messages.
+// A client may keep these for days.
 func (m *Memory) CallAccount() Account { return Account{memory: m, ofCalls: true} }
 
 // Used returns how many bytes the account has.
@@ -99,10 +99,14 @@ func (a *Account) Fits(n int64) bool {
 	return a.used+n <= min(shareMax, free/sharePart)
 }
 
-// FitsShare is Fits for memory that the client holds as long as it likes, and not only until it reads, such as its open
-// calls.
+// FitsShare is Fits for a CallAccount. Answers count for at most half of the memory here. Otherwise one large answer
+// would refuse the calls and events of all other clients until it is read.
 func (a *Account) FitsShare(n int64) bool {
-	return a.memory == nil || a.used+n <= SmallBytes || a.used+n <= (a.memory.max-a.memory.used.Load())/2
+	if a.memory == nil || a.used+n <= SmallBytes {
+		return true
+	}
+	m, calls := a.memory, a.memory.calls.Load()
+	return a.used+n <= (m.max-calls-min(m.used.Load()-calls, m.max/2))/2
 }
 
 // Add takes n bytes, or gives them back if n is negative. It never fails. Callers that must respect the limit call Fits

@@ -155,6 +155,22 @@ func TestLargeAnswerBesideOpenCalls(t *testing.T) {
 	}
 }
 
+// One answer may exceed the memory. Meanwhile others still get calls and events, but their sum has a bound.
+func TestCallsBesideHugeAnswer(t *testing.T) {
+	const most = 256 << 20
+	m := newMemory(most)
+	huge := m.Account()
+	huge.Add(2 * most)
+	for range 1000 {
+		if calls := m.CallAccount(); calls.FitsShare(1 << 20) {
+			calls.Add(1 << 20)
+		}
+	}
+	if calls := m.calls.Load(); calls < most/4 || calls > most/2 {
+		t.Errorf("calls have got %d bytes, want almost half of %d", calls, most)
+	}
+}
+
 func TestExcerptsWaitForEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := context.WithValue(t.Context(), answerKey{}, &answer{memory: newMemory(100 * excerptsPart)})

@@ -158,7 +158,7 @@ func TestReleasesAreTold(t *testing.T) {
 // little.
 func TestFitsShare(t *testing.T) {
 	m := New(Options{MemoryBytes: MemoryBytesMin}).Memory
-	a, others := m.Account(), m.Account()
+	a, others := m.CallAccount(), m.CallAccount()
 	if !a.FitsShare(m.max/2) || a.FitsShare(m.max/2+1) {
 		t.Errorf("of %d free bytes, %v for half and %v for more", m.max, a.FitsShare(m.max/2), a.FitsShare(m.max/2+1))
 	}
