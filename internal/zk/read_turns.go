@@ -13,7 +13,7 @@ func (l *treeRead) cachedOrTurn(v state.View, cache *childrenCache, path string,
 	if names := cache.find(path, stat); names != nil || stat.NumChildren <= listFreeChildren || l.hasTurn || v.Aside == nil {
 		return names
 	}
-	v.Aside(func() { l.lists.BeginLarge(l.caller.Flow()) })
+	v.Aside(func() { l.lists.BeginLonger(l.caller.Flow(), int64(stat.NumChildren)/listFreeChildren) })
 	l.hasTurn = true
 	return cache.find(path, stat)
 }

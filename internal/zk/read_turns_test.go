@@ -36,3 +36,27 @@ func TestOnlyLongListsWaitForATurn(t *testing.T) {
 		c.want(jute.CodeOK, jute.OpGetChildren, get("/long")) // The cache has it.
 	})
 }
+
+// A list costs as much in the queue as it has children, so that a shorter one of another client overtakes it.
+func TestShorterListOvertakes(t *testing.T) {
+	shared := budget.New(budget.Options{})
+	inside(t, Options{Budget: shared}, func(d *testServer) {
+		c := d.login()
+		c.want(jute.CodeOK, jute.OpCreate, create("/long", ""))
+		for i := range 3 * listFreeChildren {
+			c.want(jute.CodeOK, jute.OpCreate, create(fmt.Sprint("/long/", i), ""))
+		}
+		for range max(1, runtime.GOMAXPROCS(0)/2) {
+			shared.Lists.BeginLarge(fair.Flow{})
+		}
+		synctest.Wait()
+		c.send(jute.OpGetChildren, get("/long"))
+		synctest.Wait()
+		go shared.Lists.BeginLonger(fair.Flow{Connection: "other"}, 2)
+		synctest.Wait()
+		shared.Lists.EndLarge()
+		c.wantNothing()
+		shared.Lists.EndLarge()
+		c.recv()
+	})
+}

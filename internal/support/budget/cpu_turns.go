@@ -15,8 +15,11 @@ type Turns struct{ free *fair.Semaphore }
 func newTurns() Turns { return Turns{fair.NewSemaphore(fair.TurnCost * turnsMax())} }
 
 // BeginLarge waits for a client's turn. Until EndLarge, the caller must not wait for a client or a second such turn.
-func (t Turns) BeginLarge(f fair.Flow) {
-	_ = t.free.Acquire(context.Background(), f, fair.TurnCost) // It fails only if the context ends.
+func (t Turns) BeginLarge(f fair.Flow) { t.BeginLonger(f, 1) }
+
+// BeginLonger is BeginLarge for a turn that takes n times as long. Shorter ones overtake it.
+func (t Turns) BeginLonger(f fair.Flow, n int64) {
+	_ = t.free.AcquireAtCost(context.Background(), f, fair.TurnCost, n*fair.TurnCost) // It fails only if the context ends.
 }
 
 // EndLarge ends a turn.

@@ -15,6 +15,7 @@ type Semaphore struct {
 // waiter is a call of Acquire. One that has left stays in the queue until its turn.
 type waiter struct {
 	admitted chan struct{}
+	units    int64
 	hasLeft  bool
 }
 
@@ -34,12 +35,17 @@ func (s *Semaphore) TryAcquire(n int64) bool {
 
 // Acquire waits for the flow's turn, and takes n units. If ctx ends first, it takes none and returns that error.
 func (s *Semaphore) Acquire(ctx context.Context, f Flow, n int64) error {
+	return s.AcquireAtCost(ctx, f, n, n)
+}
+
+// AcquireAtCost is Acquire for a caller whose cost in the queue is not n, because it keeps the units for longer.
+func (s *Semaphore) AcquireAtCost(ctx context.Context, f Flow, n, cost int64) error {
 	if err := ctx.Err(); err != nil || s.TryAcquire(n) {
 		return err
 	}
-	w := &waiter{admitted: make(chan struct{})}
+	w := &waiter{admitted: make(chan struct{}), units: n}
 	s.mu.Lock()
-	s.waiting.Push(f, n, w)
+	s.waiting.Push(f, cost, w)
 	s.admitLocked()
 	s.mu.Unlock()
 	select {
@@ -48,7 +54,7 @@ func (s *Semaphore) Acquire(ctx context.Context, f Flow, n int64) error {
 	}
 	err := ctx.Err()
 	if err != nil {
-		s.leave(w, n)
+		s.leave(w)
 	}
 	return err
 }
@@ -61,13 +67,13 @@ func (s *Semaphore) Release(n int64) {
 	s.admitLocked()
 }
 
-// leave ends a wait for n units, which may have been granted meanwhile.
-func (s *Semaphore) leave(w *waiter, n int64) {
+// leave ends a wait for units, which may have been granted meanwhile.
+func (s *Semaphore) leave(w *waiter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	select {
 	case <-w.admitted:
-		s.free += n
+		s.free += w.units
 	default:
 		w.hasLeft = true
 	}
@@ -76,11 +82,11 @@ func (s *Semaphore) leave(w *waiter, n int64) {
 
 func (s *Semaphore) admitLocked() {
 	for s.waiting.Len() > 0 {
-		if w, n := s.waiting.Peek(); !w.hasLeft {
-			if n > s.free {
+		if w, _ := s.waiting.Peek(); !w.hasLeft {
+			if w.units > s.free {
 				return
 			}
-			s.free -= n
+			s.free -= w.units
 			close(w.admitted)
 		}
 		s.waiting.Pop()
