@@ -38,13 +38,13 @@ func (m *Node) currentCost(c *EncodedCommand) int64 {
 }
 
 // submit takes commands of this member. Those without a connection never wait for a turn: okapi's own, and those that
-// open sessions. The end of a session waits only behind the other commands of its connection.
+// open sessions. The end of a session and a change of members wait only behind the other commands of their connection.
 func (m *Node) submit(commands []EncodedCommand) {
 	for i := range commands {
 		c := &commands[i]
 		cost := c.cost(c.Work)
 		switch {
-		case c.flow.Connection == "", c.urgent && !m.turns.Has(c.flow):
+		case c.flow.Connection == "", (c.urgent || c.Change) && !m.turns.Has(c.flow):
 			m.enqueue(commands[i : i+1])
 		case m.turns.Len() == 0 && m.window.admit(c.Number, cost, m.now.MonotonicMS):
 			m.enqueue(commands[i : i+1])
@@ -65,7 +65,7 @@ func (m *Node) takeTurnsWhile(admit func(number uint64, cost, nowMS int64) bool)
 		switch {
 		case c.isAbandoned():
 			m.notDone([]uint64{m.turns.Pop().Number})
-		case admit(c.Number, cost, m.now.MonotonicMS):
+		case c.Change, admit(c.Number, cost, m.now.MonotonicMS): // The late outcome of a change would block the window.
 			m.enqueue([]EncodedCommand{m.turns.Pop()})
 		default:
 			return

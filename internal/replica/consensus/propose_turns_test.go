@@ -35,6 +35,22 @@ func TestWhoWaitsForATurn(t *testing.T) {
 	}
 }
 
+// The outcome of a change of members can take an election timeout. The window frees its room in order, so it would stay
+// full meanwhile.
+func TestChangeTakesNoRoom(t *testing.T) {
+	m := flooded(t)
+	m.Step(Time{}, Propose{Commands: []EncodedCommand{sentBy("operator", 10, &command.ChangeMembers{}), sentBy("loud", 11, &command.ChangeMembers{})}}, new(Effects))
+	for range 10 {
+		m.Step(Time{}, Tick{}, new(Effects))
+		if slices.ContainsFunc(m.window.flights, func(f flight) bool { return f.last >= 10 }) {
+			t.Fatalf("the window waits for a change: %+v", m.window.flights)
+		}
+	}
+	if m.turns.Len() > 0 {
+		t.Errorf("%d commands still wait", m.turns.Len())
+	}
+}
+
 func TestWaitingCommandsAreRefusedWithTheQueue(t *testing.T) {
 	var fx Effects
 	flooded(t).Step(Time{MonotonicMS: 1_000_000}, Tick{}, &fx)
