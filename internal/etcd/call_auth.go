@@ -124,8 +124,8 @@ type client struct {
 	origin []command.Identity
 	// connection is command.Caller.Connection.
 	connection string
-	// longScans has a token for each long read of a gRPC connection: see longScansMax. It is nil for other calls.
-	longScans chan struct{}
+	// scans is zero unless the call came over a gRPC connection.
+	scans scanPlaces
 	// remote is the address of a connection from a trusted proxy, and proxies are the trusted ones. proxies is nil for
 	// all other connections.
 	remote  string
@@ -168,7 +168,7 @@ func (g connCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.A
 		info = clientInfo(begun.Conn, info)
 	}
 	c := &client{AuthInfo: info, origin: auth.Origin(conn.RemoteAddr().String()), connection: conn.RemoteAddr().String()}
-	c.longScans = make(chan struct{}, longScansMax)
+	c.scans = newScanPlaces()
 	if remote := conn.RemoteAddr().String(); g.proxies.Has(remote) {
 		c.remote, c.proxies = remote, g.proxies
 	}

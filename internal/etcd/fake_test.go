@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,6 +29,8 @@ import (
 // replace those of the state machine.
 type fakeReplica struct {
 	stepsAside bool // Readers release the lock between steps, as in the real store.
+	// readers counts the reads that have a view, and steps how often they have released the lock.
+	readers, steps atomic.Int64
 
 	mu         sync.Mutex
 	machine    *state.Machine
@@ -263,9 +266,12 @@ func (f *fakeReplica) Read(fn func(state.View)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.localReads++
+	f.readers.Add(1)
+	defer f.readers.Add(-1)
 	v := f.machine.View()
 	if f.stepsAside {
 		v.Yield, v.Aside = func() {}, func(work func()) {
+			f.steps.Add(1)
 			f.mu.Unlock()
 			defer f.mu.Lock()
 			work()

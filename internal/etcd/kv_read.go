@@ -32,11 +32,10 @@ func (k *kvServer) readAs(ctx context.Context, serializable bool, fn func(v stat
 	return k.read(ctx, serializable, func(v state.View) state.Code { return fn(v, &who) })
 }
 
-// readAnswer is read for an answer that may be large. bytes estimates the size of the answer after fn. If the client
-// has too many unread answers, forget drops this one, and fn runs again when there is a place for it.
-func (k *kvServer) readAnswer(ctx context.Context, serializable bool, fn func(state.View) state.Code, bytes func() int, forget func()) error {
-	err := k.read(ctx, serializable, fn)
-	if err != nil {
+// readAnswer is read for an answer that may be large. bytes estimates the size of the answer after the read. If the
+// client has too many unread answers, forget drops this one, and the read runs again when there is a place for it.
+func (k *kvServer) readAnswer(ctx context.Context, serializable bool, t *scanTurns, bytes func() int, forget func()) error {
+	if err := k.readInTurns(ctx, serializable, t, forget); err != nil {
 		return err
 	}
 	size := bytes()
@@ -47,7 +46,7 @@ func (k *kvServer) readAnswer(ctx context.Context, serializable bool, fn func(st
 	if err := rpc.Reserve(ctx, size); err != nil {
 		return err
 	}
-	return k.read(ctx, true, fn)
+	return k.readInTurns(ctx, true, t, forget)
 }
 
 // rangeBytes returns an upper estimate of a range's encoded size.
@@ -120,7 +119,9 @@ func (k *kvServer) readRange(ctx context.Context, r *pb.RangeRequest) (*rangeRea
 		if code != state.OK {
 			took = k.metrics.RangeFailed
 		}
-		took.Observe(sinceSeconds(k.clock, began))
+		if code != scanStopped {
+			took.Observe(sinceSeconds(k.clock, began))
+		}
 		return code
 	}),
 		func() int { return len(one.KVs)*referenceBytes + rangeBytes(&one.RangeResult) }, func() { k.recycle(one) })

@@ -1,10 +1,12 @@
 package etcd
 
 import (
+	"context"
 	"fmt"
 	"runtime"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -44,6 +46,60 @@ func TestOnlyLongReadsWaitForATurn(t *testing.T) {
 		for range 2 * longScansMax { // Each gives back its turn and its token.
 			read(pb.RangeRequest_DESCEND)
 			<-first
+		}
+	})
+}
+
+// longReads returns a server with 20,000 keys whose turns for long reads are all taken, and a function that lists them.
+func longReads(t *testing.T, shared *budget.Budget) (r *running, list func(context.Context) int) {
+	r = serve(t, func(o *Options) { o.Budget = shared })
+	for i := range 20_000 {
+		r.apply(t, &command.Put{Key: fmt.Sprint("k", i)})
+	}
+	r.replica.set(func() { r.replica.stepsAside = true })
+	for range max(1, runtime.GOMAXPROCS(0)/2) {
+		shared.Scans.BeginLarge(fair.Flow{})
+	}
+	return r, func(ctx context.Context) int {
+		got, _ := r.kv.Range(ctx, &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), KeysOnly: true})
+		return len(got.GetKvs())
+	}
+}
+
+// A read holds its result and a view. So those that a connection has no place for must wait outside the store.
+func TestWaitingReadsHoldNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		shared := budget.New(budget.Options{})
+		r, list := longReads(t, shared)
+		counts := make(chan int)
+		for range shortScansMax + 10 {
+			go func() { counts <- list(t.Context()) }()
+		}
+		synctest.Wait()
+		if n := r.replica.readers.Load(); n != shortScansMax {
+			t.Errorf("%d reads have a view, want %d", n, shortScansMax)
+		}
+		shared.Scans.EndLarge()
+		for range shortScansMax + 10 {
+			if n := <-counts; n != 20_000 {
+				t.Errorf("a list has %d keys", n)
+			}
+		}
+	})
+}
+
+func TestAbandonedReadEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		shared := budget.New(budget.Options{})
+		r, list := longReads(t, shared)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		list(ctx)
+		synctest.Wait()
+		shared.Scans.EndLarge()
+		synctest.Wait()
+		if steps := r.replica.steps.Load(); steps > scanFreeSteps+2*scanTurnSteps || r.replica.readers.Load() != 0 {
+			t.Errorf("the read has made %d steps without its client, and %d reads go on", steps, r.replica.readers.Load())
 		}
 	})
 }

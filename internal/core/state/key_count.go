@@ -7,12 +7,12 @@ import (
 
 // countKeys returns how many keys some ranges had at seq, without visiting each key: see mvcc.Count. ok is false if
 // there are fewer keys to visit than changes since seq, or if some of these changes were undone while it let others
-// run.
+// run, or after View.Stop.
 func countKeys[R any](sp *mvcc.Space[R], seq uint64, p *stepper, ranges ...mvcc.KeyRange) (sum int, ok bool) {
 	for c := mvcc.NewCount(sp, seq, ranges...); ; p.yieldIfDue() {
 		left, ok := c.Left()
 		switch step := p.bounds.StepKeys; {
-		case !ok || left > step && left > c.Now():
+		case !ok || left > step && left > c.Now() || p.stopCode() != OK:
 			return 0, false
 		case left == 0:
 			return c.Sum(), true

@@ -83,10 +83,13 @@ func (rd *rangeRead) each(s span, fn func(row) bool) Code {
 
 // current says whether the history that is read still exists: a compaction may have passed it while the walk let others
 // run. It is called for each key and again at the end, because a walk does not even find a key whose old versions are
-// gone. What the view itself shows stays, because it is pinned.
+// gone. What the view itself shows stays, because it is pinned. It also ends a walk that View.Stop has stopped.
 func (rd *rangeRead) current(floor int64) bool {
 	if rd.rev != 0 && rd.rev < floor {
 		rd.code = Compacted
+	}
+	if code := rd.steps.stopCode(); code != OK {
+		rd.code = code
 	}
 	return rd.code == OK
 }

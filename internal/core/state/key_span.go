@@ -43,7 +43,7 @@ func scan[R any](sp *mvcc.Space[R], s span, seq uint64, p *stepper, fn func(*mvc
 		}
 		return
 	}
-	for more := true; more; {
+	for more := true; more && p.stopCode() == OK; {
 		more = false
 		sp.Ascend(s.from, func(newest *mvcc.Version[R]) bool {
 			if s.beyond(newest.Key()) {

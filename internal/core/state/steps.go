@@ -46,6 +46,7 @@ func (v View) Bounds() Bounds { return v.m.bounds }
 type stepper struct {
 	bounds *Bounds
 	yield  func() // lets others run; nil if nobody waits
+	stop   *Code  // View.Stop
 	// keys and bytes were processed since others last ran.
 	keys, bytes int
 	// scanned counts all that was gone through, in bytes as txnRun counts them. It decides whether txns are refused, so
@@ -54,7 +55,15 @@ type stepper struct {
 }
 
 // stepper returns the steps of a reader.
-func (v View) stepper() stepper { return stepper{bounds: &v.m.bounds, yield: v.Yield} }
+func (v View) stepper() stepper { return stepper{bounds: &v.m.bounds, yield: v.Yield, stop: v.Stop} }
+
+// stopCode returns OK unless View.Stop ends the work.
+func (p *stepper) stopCode() Code {
+	if p.stop == nil {
+		return OK
+	}
+	return *p.stop
+}
 
 // count notes that a key or version was visited, and how many bytes of it were hashed or encoded.
 func (p *stepper) count(bytes int) {

@@ -14,6 +14,8 @@ type View struct {
 	// Aside, if set, runs work while the machine may run. It is for work that is too long for a step, on data that
 	// nobody else uses. The work may call Yield, which then only lets other goroutines run.
 	Aside func(work func())
+	// Stop, if set, lets Yield end a Range or a read-only Txn, by setting it to the code that this is to return.
+	Stop *Code
 	// Awaited makes data count as incomplete. It comes from flags, so no command sees it.
 	Awaited Awaited
 
