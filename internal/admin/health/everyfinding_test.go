@@ -76,6 +76,7 @@ var ills = []scenario{
 	{"one of two down", func(r *Report) { r.Members = r.Members[:2]; silence(r, 1, false) }},
 	{"one cannot be reached from here", func(r *Report) { silence(r, 2, true) }},
 	{"one has not started", func(r *Report) { silence(r, 2, false); r.Members[2].Name = "" }},
+	{"a new one catches up", func(r *Report) { silence(r, 2, true); r.Members[2].Name = "" }},
 	{"one does not answer over its link", func(r *Report) {
 		silence(r, 2, true)
 		r.answers[Answer{Member: r.Members[2].ID}.Key()] = Answer{Err: errNotAsked}

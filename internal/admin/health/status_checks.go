@@ -135,6 +135,9 @@ func checkMembers(r *Report) (found []Finding) {
 				name+" serves no clients: "+m.Status.WaitsFor+".", "If it stays so, see its log: "+showLog, showLog))
 		case m.Status != nil:
 		case m.Name == "" && r.Cluster.Leader == 0: // checkLeader reports it.
+		case m.Name == "" && m.Present != nil && *m.Present:
+			found = append(found, newFinding(api.Note, "", "The member at "+name+" was added and is catching up.",
+				"If it stays so, see its log: "+showLog, showLog))
 		case m.Name == "":
 			remove := r.command("member remove %s", m.ID)
 			found = append(found, newFinding(api.Warning, "", "The member at "+name+" was added and has not started yet.",

@@ -212,7 +212,7 @@ func memberState(m *health.Member) string {
 		return "waits"
 	case m.Status != nil:
 		return "ok"
-	case m.Name == "":
+	case m.Name == "" && (m.Present == nil || !*m.Present):
 		return "not started"
 	case m.Present == nil:
 		return "no answer"
