@@ -33,6 +33,9 @@ func (s *slowRequests) log(r *Request) {
 	if r.End != "" {
 		about = append(about, "range_end", r.End)
 	}
+	if r.User != "" {
+		about = append(about, "user", r.User)
+	}
 	s.logger.Warn("request stats: a request took long", append(about,
 		"took", r.Took.String(), "request_bytes", r.Bytes, "answer_bytes", r.AnswerBytes, "remote", r.Client, "slow", slow)...)
 }

@@ -19,7 +19,7 @@ func TestSlowRequests(t *testing.T) {
 	}
 	ask := func(name, end string, took time.Duration) string {
 		log.Reset()
-		traffic.Note(Request{Protocol: ProtocolEtcd, Kind: "Range", Name: name, End: end, Client: "10.0.0.1", Took: took, Bytes: 7, AnswerBytes: 8})
+		traffic.Note(Request{Protocol: ProtocolEtcd, Kind: "Range", Name: name, End: end, Client: "10.0.0.1", User: "shop", Took: took, Bytes: 7, AnswerBytes: 8})
 		return log.String()
 	}
 	if got := ask("quick", "", 300*time.Millisecond); got != "" {
@@ -28,6 +28,7 @@ func TestSlowRequests(t *testing.T) {
 	first := ask("a", "b", time.Second)
 	for _, want := range []string{
 		"request stats", "level=WARN", "protocol=etcd", "method=Range", "key=a", "range_end=b", "took=1s", "request_bytes=7", "answer_bytes=8", "remote=10.0.0.1", "slow=1",
+		"user=shop",
 	} {
 		if !strings.Contains(first, want) {
 			t.Errorf("the line lacks %s: %s", want, first)
