@@ -123,7 +123,7 @@ func (b *benchRun) add(flags *pflag.FlagSet) {
 	flags.IntVar(&d.Keys, "keys", 10_000, "How many keys or znodes there are.")
 	flags.StringVar(&b.draws, "draw", drawUniform, "How keys are chosen: uniform, zipf (some much more often than others) or sequential.")
 	flags.IntVar(&d.KeyBytes, "key-size", 32, "Minimum length of names, in bytes.")
-	flags.IntVar(&d.ValueBytes, "value-size", 256, "How large values are, in bytes.")
+	flags.IntVar(&d.ValueBytes, "value-size", 256, "Size of the values, in bytes. They compress far better than real data.")
 	flags.IntVar(&d.Page, "page", 100, "How many keys range and list read at once, and how many children a znode has.")
 	flags.IntVar(&b.watches, "watches", 1000, "Number of watches. With ZooKeeper's protocol, each has its own session, and the default is 50.")
 	flags.BoolVar(&d.Stale, "stale", false, "Use serializable etcd reads, which do not ask the leader.")
