@@ -11,6 +11,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/interop/zkfile"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
@@ -52,6 +53,11 @@ func Restore(cfg config.Config, from config.Backup, out io.Writer) error {
 	m, notes, err := ReadBackup(from)
 	if err != nil {
 		return err
+	}
+	if !from.InPlace && zkfile.IsDataDir(from.Path) && m.View().Count().Nodes == state.SystemNodes {
+		if err := requireLog(from); err != nil { // okapi's exports have no log either, but they have znodes.
+			return fmt.Errorf("the backup has no znodes, and may need --zookeeper-log-dir: %w", err)
+		}
 	}
 	if err := CheckPrefix(m.View(), cfg.TreePrefix); err != nil {
 		return err

@@ -150,6 +150,16 @@ func TestZooKeeperRunsBeforeFirstStart(t *testing.T) {
 	}
 }
 
+func TestRestoreOfEmptySnapshotNeedsLog(t *testing.T) {
+	t.Parallel()
+	v := newVolumes(t, "")
+	must(t, os.Remove(v.data+"/version-2/snapshot.19.snappy"))
+	if err := Restore(load(t, "data-dir="+t.TempDir()), config.Backup{Path: v.data}, io.Discard); !strings.Contains(fmt.Sprint(err), "--zookeeper-log-dir") {
+		t.Errorf("without the log: %v", err)
+	}
+	must(t, Restore(load(t, "data-dir="+t.TempDir()), config.Backup{Path: v.data, ZooKeeperLogDir: v.logs}, io.Discard))
+}
+
 func TestLogIsMountedAfterTheFirstNote(t *testing.T) {
 	t.Parallel()
 	v := newVolumes(t, "")
