@@ -165,6 +165,31 @@ func TestRemovedMemberReportsRescuedBackup(t *testing.T) {
 	})
 }
 
+// The first member of a grown cluster has lost its disk, and its flags name nobody else. The others wait beside their
+// rescued backups.
+func TestFirstMemberHearsOfRescuedBackups(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		s := newSite(t, "etcd", 3)
+		a, b, c := s.machines[0], s.machines[1], s.machines[2]
+		a.alone()
+		s.grow()
+		a.write()
+		s.down(a)
+		a.loseDisk()
+		for _, m := range []*machine{b, c} {
+			must(t, os.RemoveAll(m.folder()))
+		}
+		s.down(b, c)
+		b.up()
+		c.up()
+		time.Sleep(time.Minute)
+		a.up()
+		s.watch(20 * time.Second)
+		a.log.Wait(t, "this member has no data and waits")
+	})
+}
+
 // removeRescuedMember returns two older copies that serve, and a stopped member with a later rescued backup. They have
 // removed it.
 func removeRescuedMember(t *testing.T) (a, b, c *machine) {

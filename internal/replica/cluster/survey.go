@@ -104,7 +104,7 @@ func (s *Survey) isForeign(a *Answer) bool {
 // cluster began with the same flags. The ids of a zoo.cfg say nothing, because they follow from the server numbers.
 func (s *Survey) Claims(a *Answer) bool {
 	sameID := s.Servers == 0 && (a.has(s.Own.Member) || a.Members == nil && a.Data != "" && a.Derived == s.Own.Derived)
-	sameAddress := slices.ContainsFunc(a.Members, func(m ReportedMember) bool {
+	sameAddress := slices.ContainsFunc(slices.Concat(a.Members, a.Awaited), func(m ReportedMember) bool {
 		return m.Name == s.Name && a.Listed || netaddr.SameURLs(m.URLs, s.URLs) && (m.Name == s.Name || a.beganAs(s.Own.Derived))
 	})
 	return s.isForeign(a) && (sameID || sameAddress)

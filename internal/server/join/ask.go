@@ -24,11 +24,20 @@ type Answer struct {
 // ask sends a proposal to all addresses at once, and returns an answer or an error for each. It leaves out the pods in
 // j.leavingPods that do not exist any more.
 func (j *joiner) ask(ctx context.Context, others []config.Member, p cluster.Proposal) []Answer {
+	return j.askAs(ctx, config.Member{Name: j.cfg.Name, PeerURLs: j.cfg.InitialAdvertisePeerURLs}, others, p)
+}
+
+// askReports asks for reports, without a name. So no cluster takes it for a request to join.
+func (j *joiner) askReports(ctx context.Context, others []config.Member) []Answer {
+	return j.askAs(ctx, config.Member{}, others, cluster.Proposal{Step: cluster.StepReport})
+}
+
+func (j *joiner) askAs(ctx context.Context, self config.Member, others []config.Member, p cluster.Proposal) []Answer {
 	in := transport.JoinRequest{
 		Founding:       p.Encode(),
 		Dial:           j.network.Dial,
-		Name:           j.cfg.Name,
-		URLs:           j.cfg.InitialAdvertisePeerURLs,
+		Name:           self.Name,
+		URLs:           self.PeerURLs,
 		TLS:            j.tls,
 		AllowClearText: config.EitherScheme(j.cfg.ListenPeerURLs),
 		DialTimeout:    joinDialTimeout,

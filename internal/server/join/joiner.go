@@ -167,7 +167,9 @@ func (j *joiner) askUntilDecided(ctx context.Context) (clusterID, memberID uint6
 			}
 		}
 		j.pauseOrLearn(ctx, interval)
-		interval = min(2*interval, pauseMax)
+		if len(j.rescued) == 0 { // Otherwise an empty member must hear of the backup before it lets clients in.
+			interval = min(2*interval, pauseMax)
+		}
 	}
 }
 
@@ -255,6 +257,9 @@ func (j *joiner) answerFounding(message []byte) []byte {
 		report := cluster.Report{Cluster: noID, Derived: j.founding.ClusterID, Unapplied: true}
 		if len(j.rescued) > 0 {
 			report.Cluster, report.Commit = cmp.Or(j.rescued[0].ClusterID, noID), j.rescued[0].Index
+			for _, m := range OtherListed(&j.cfg) {
+				report.Awaited = append(report.Awaited, cluster.ReportedMember{Name: m.Name, URLs: m.PeerURLs})
+			}
 		}
 		return report.Encode()
 	}

@@ -23,7 +23,7 @@ func (j *joiner) guardRescued(ctx context.Context, others []config.Member, next 
 	if slices.ContainsFunc(j.rescued, func(b cluster.RescuedBackup) bool { return b.IsOfOtherCluster(next.cluster) }) {
 		why = "the others are a new cluster, which may lack the data that this member had"
 	} else if j.rescued[0].ClusterID == next.cluster {
-		why = explainLack(j.rescued[0], j.ask(ctx, others, cluster.Proposal{Step: cluster.StepReport}))
+		why = explainLack(j.rescued[0], j.askReports(ctx, others))
 	}
 	if why != "" {
 		*next = decision{waitsFor: why, details: []any{"reason", j.dataMissing}, lostData: true}
@@ -57,18 +57,26 @@ func explainLack(backup cluster.RescuedBackup, answers []Answer) string {
 // report. Only the leader can tell from it that the cluster lacks writes.
 func (j *joiner) callUnlisted(ctx context.Context, others []config.Member) {
 	var unlisted []config.Member
-	question := cluster.Proposal{Step: cluster.StepReport}
-	for _, answer := range j.ask(ctx, others, question) {
-		r := answer.Report()
-		if answer.Err != nil || r.Cluster != j.rescued[0].ClusterID || r.Commit >= j.rescued[0].Index {
-			continue
-		}
-		for _, m := range r.Members {
+	for _, answer := range j.olderCopies(ctx, others) {
+		for _, m := range answer.Report().Members {
 			isAt := func(known config.Member) bool { return netaddr.SameURLs(known.PeerURLs, m.URLs) }
 			if !slices.ContainsFunc(slices.Concat(j.cfg.InitialCluster, others, unlisted), isAt) {
 				unlisted = append(unlisted, config.Member{Name: m.Name, PeerURLs: m.URLs})
 			}
 		}
 	}
-	j.ask(ctx, unlisted, question)
+	if len(unlisted) == 0 {
+		return
+	}
+	for _, answer := range j.olderCopies(ctx, unlisted) { // Another cluster may have such an address now.
+		j.ask(ctx, []config.Member{{Name: answer.From, PeerURLs: []string{answer.Address}}}, cluster.Proposal{})
+	}
+}
+
+// olderCopies returns the reports of those members of the rescued backup's cluster that have committed less.
+func (j *joiner) olderCopies(ctx context.Context, others []config.Member) []Answer {
+	return slices.DeleteFunc(j.askReports(ctx, others), func(answer Answer) bool {
+		r := answer.Report()
+		return answer.Err != nil || r.Cluster != j.rescued[0].ClusterID || r.Commit >= j.rescued[0].Index
+	})
 }
