@@ -470,6 +470,9 @@ func (t *memberTool) printTable(out io.Writer, members api.Members) error {
 		name := m.Name
 		if name == "" {
 			name = "(not started)"
+			if m.Present != nil && *m.Present {
+				name = "(catching up)"
+			}
 		}
 		table.Row(strconv.FormatUint(uint64(m.ID), 16), telemetry.Line(name), telemetry.Line(m.Role),
 			telemetry.Line(strings.Join(m.PeerURLs, ",")), telemetry.Line(strings.Join(m.ClientURLs, ",")), stateOf(members, m))
