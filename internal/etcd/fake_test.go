@@ -29,8 +29,8 @@ import (
 // replace those of the state machine.
 type fakeReplica struct {
 	stepsAside bool // Readers release the lock between steps, as in the real store.
-	// readers counts the reads that have a view, and steps how often they have released the lock.
-	readers, steps atomic.Int64
+	// readers counts the reads that have a view, steps how often they released the lock, and yields their turns.
+	readers, steps, yields atomic.Int64
 
 	mu         sync.Mutex
 	machine    *state.Machine
@@ -270,7 +270,7 @@ func (f *fakeReplica) Read(fn func(state.View)) {
 	defer f.readers.Add(-1)
 	v := f.machine.View()
 	if f.stepsAside {
-		v.Yield, v.Aside = func() {}, func(work func()) {
+		v.Yield, v.Aside = func() { f.yields.Add(1) }, func(work func()) {
 			f.steps.Add(1)
 			f.mu.Unlock()
 			defer f.mu.Lock()

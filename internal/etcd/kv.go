@@ -36,7 +36,8 @@ type kvServer struct {
 	clock           clock.Clock
 	audit           auditor
 	scans           budget.Turns
-	lists           sync.Pool // lists that a range can reuse, see emptyList
+	sharedScans     scanPlaces // of all calls without a gRPC connection
+	lists           sync.Pool  // lists that a range can reuse, see emptyList
 }
 
 // storeCalls returns the calls that need one command or one read of the store, with a function that makes an empty

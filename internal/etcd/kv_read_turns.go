@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 
 	"google.golang.org/grpc/status"
@@ -9,6 +10,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/support/budget"
 	"github.com/okapi-kv/okapi/internal/support/fair"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 const (
@@ -16,7 +18,8 @@ const (
 	scanFreeSteps = 2
 	// scanTurnSteps take about a millisecond.
 	scanTurnSteps = 16
-	// A connection has at most shortScansMax reads in their first turn, and longScansMax beyond it.
+	// A connection has at most shortScansMax reads in their first turn, longScansMax beyond it, and shortScansMax
+	// parked in between.
 	shortScansMax, longScansMax = 64, 4
 	// scanStopped is the code of a read that scanTurns has ended. No client gets it.
 	scanStopped = state.TooMuchRead
@@ -24,10 +27,14 @@ const (
 
 // scanPlaces has a token for each read of a connection that takes turns. Each such read holds a growing result and
 // pins a view. Those without a place drop both, wait, and begin again.
-type scanPlaces struct{ short, long chan struct{} }
+type scanPlaces struct{ short, parked, long chan struct{} }
 
 func newScanPlaces() scanPlaces {
-	return scanPlaces{short: make(chan struct{}, shortScansMax), long: make(chan struct{}, longScansMax)}
+	return scanPlaces{
+		short:  make(chan struct{}, shortScansMax),
+		parked: make(chan struct{}, shortScansMax),
+		long:   make(chan struct{}, longScansMax),
+	}
 }
 
 // scanTurns makes a long read take turns with the large work of other clients.
@@ -36,19 +43,19 @@ type scanTurns struct {
 	turns  budget.Turns
 	flow   fair.Flow
 	places scanPlaces
-	call   interface{ Err() error } // its context
+	call   interface{ Done() <-chan struct{} } // its context
 
 	view             state.View
 	steps            int
 	isAside, hasTurn bool
-	// place is the one of places that the read has, and lacking the one for which it has stopped.
-	place, lacking chan struct{}
-	stop           state.Code // see state.View.Stop
+	// place is the one of places that the read has, and needs the one that it has last asked for.
+	place, needs chan struct{}
+	stop         state.Code // see state.View.Stop
 }
 
 // inTurns returns a read that takes turns if it is long.
 func (k *kvServer) inTurns(ctx context.Context, who *command.Caller, read func(state.View) state.Code) *scanTurns {
-	return &scanTurns{read: read, turns: k.scans, flow: who.Flow(), places: clientOf(ctx).scans, call: ctx}
+	return &scanTurns{read: read, turns: k.scans, flow: who.Flow(), places: cmp.Or(clientOf(ctx).scans, k.sharedScans), call: ctx}
 }
 
 // readInTurns is read for a read that may be long. forget drops its partial result.
@@ -58,13 +65,10 @@ func (k *kvServer) readInTurns(ctx context.Context, serializable bool, t *scanTu
 	for t.stop != state.OK {
 		forget()
 		t.movePlace(nil)
-		select {
-		case t.lacking <- struct{}{}: // It is nil if the call has ended.
-			t.place = t.lacking
-		case <-ctx.Done():
+		if ctx.Err() != nil || !t.awaitPlace(t.needs) {
 			return status.FromContextError(ctx.Err()).Err()
 		}
-		t.lacking, t.stop = nil, state.OK
+		t.stop = state.OK
 		err = k.read(ctx, true, t.run)
 	}
 	return err
@@ -105,30 +109,44 @@ func (t *scanTurns) aside(work func()) {
 
 // beginTurn waits for the next turn. It stops a read whose call has ended, or for which its connection has no place.
 func (t *scanTurns) beginTurn() {
-	if t.stop == state.OK && (t.call.Err() != nil || !t.takePlace()) {
-		t.stop = scanStopped
-	}
-	// A sort cannot stop. One without a place has few keys, and must not hold them in the queue.
-	if t.hasTurn = t.lacking == nil; t.hasTurn {
+	if t.hasTurn = t.stop == state.OK && !wait.IsClosed(t.call.Done()) && t.takePlace(); t.hasTurn {
 		t.turns.BeginLarge(t.flow)
+	} else {
+		t.stop = scanStopped
 	}
 }
 
-// takePlace reports whether the read has the place that its next turn needs.
+// takePlace reports whether the read has got the place that its next turn needs.
 func (t *scanTurns) takePlace() bool {
-	need := t.places.long
-	if t.steps == scanFreeSteps && t.place != need {
-		need = t.places.short
-	}
-	if t.place == need {
+	switch places := t.places; {
+	case t.place == places.long:
 		return true
+	case t.steps == scanFreeSteps:
+		t.needs = places.short
+		return t.place == places.short || t.tryPlace(places.short)
+	default:
+		t.needs = places.long
+		return t.tryPlace(places.long) || t.tryPlace(places.parked) && t.awaitPlace(places.long)
 	}
+}
+
+func (t *scanTurns) tryPlace(place chan struct{}) bool {
 	select {
-	case need <- struct{}{}:
-		t.movePlace(need)
+	case place <- struct{}{}:
+		t.movePlace(place)
 		return true
 	default:
-		t.lacking = need
+		return false
+	}
+}
+
+// awaitPlace returns false if the call ends first.
+func (t *scanTurns) awaitPlace(place chan struct{}) bool {
+	select {
+	case place <- struct{}{}:
+		t.movePlace(place)
+		return true
+	case <-t.call.Done():
 		return false
 	}
 }

@@ -50,7 +50,7 @@ func TestOnlyLongReadsWaitForATurn(t *testing.T) {
 	})
 }
 
-// longReads returns a server with 20,000 keys whose turns for long reads are all taken, and a function that lists them.
+// longReads returns a server with 20,000 keys whose turns for long reads are all taken, and a function that scans them.
 func longReads(t *testing.T, shared *budget.Budget) (r *running, list func(context.Context) int) {
 	r = serve(t, func(o *Options) { o.Budget = shared })
 	for i := range 20_000 {
@@ -61,8 +61,8 @@ func longReads(t *testing.T, shared *budget.Budget) (r *running, list func(conte
 		shared.Scans.BeginLarge(fair.Flow{})
 	}
 	return r, func(ctx context.Context) int {
-		got, _ := r.kv.Range(ctx, &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), KeysOnly: true})
-		return len(got.GetKvs())
+		got, _ := r.kv.Range(ctx, &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), Limit: 1, SortOrder: pb.RangeRequest_DESCEND})
+		return int(got.GetCount())
 	}
 }
 
@@ -79,11 +79,15 @@ func TestWaitingReadsHoldNothing(t *testing.T) {
 		if n := r.replica.readers.Load(); n != shortScansMax {
 			t.Errorf("%d reads have a view, want %d", n, shortScansMax)
 		}
+		before := r.replica.localReads
 		shared.Scans.EndLarge()
 		for range shortScansMax + 10 {
 			if n := <-counts; n != 20_000 {
 				t.Errorf("a list has %d keys", n)
 			}
+		}
+		if again := r.replica.localReads - before; again > 2*10 {
+			t.Errorf("%d reads have begun again, although most could keep their results", again)
 		}
 	})
 }
@@ -100,6 +104,23 @@ func TestAbandonedReadEnds(t *testing.T) {
 		synctest.Wait()
 		if steps := r.replica.steps.Load(); steps > scanFreeSteps+2*scanTurnSteps || r.replica.readers.Load() != 0 {
 			t.Errorf("the read has made %d steps without its client, and %d reads go on", steps, r.replica.readers.Load())
+		}
+	})
+}
+
+// A sort takes most of its steps after it has all keys.
+func TestAbandonedSortEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		shared := budget.New(budget.Options{})
+		r, _ := longReads(t, shared)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, _ = r.kv.Range(ctx, &pb.RangeRequest{Key: []byte("k10"), RangeEnd: []byte("k11"), SortTarget: pb.RangeRequest_MOD})
+		synctest.Wait()
+		shared.Scans.EndLarge()
+		synctest.Wait()
+		if steps := r.replica.yields.Load(); steps > 2 {
+			t.Errorf("the sort has begun %d turns without its client", steps)
 		}
 	})
 }

@@ -214,6 +214,7 @@ func New(o Options) *Server {
 	o = o.withDefaults()
 	kv := &kvServer{
 		scans:           o.Budget.Scans,
+		sharedScans:     newScanPlaces(),
 		replica:         o.Replica,
 		authn:           o.Authenticator,
 		maxRequestBytes: o.MaxRequestBytes,

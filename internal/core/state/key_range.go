@@ -200,7 +200,10 @@ func (rd *rangeRead) gather(s span, rc *rangeCollector) (code Code) {
 	if code != OK {
 		return code
 	}
-	if rc.finish(&rd.steps); !more {
+	if rc.finish(&rd.steps); rd.steps.stopCode() != OK {
+		return rd.steps.stopCode()
+	}
+	if !more {
 		others, code := rd.count(s)
 		rc.res.Count += others
 		return code

@@ -121,7 +121,9 @@ func (rc *rangeCollector) sort(p *stepper) {
 	if rc.order != nil {
 		var pair [2]KeyValue // Pointers to a and b would allocate for each comparison.
 		slices.SortFunc(rc.res.KVs, func(a, b KeyValue) int {
-			p.step(0)
+			if p.step(0); p.stopCode() != OK {
+				return 0 // The sort ends soon, and its result is dropped.
+			}
 			pair[0], pair[1] = a, b
 			return rc.order(&pair[0], &pair[1])
 		})
