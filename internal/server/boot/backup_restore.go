@@ -11,7 +11,6 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
-	"github.com/okapi-kv/okapi/internal/interop/zkfile"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
@@ -54,12 +53,7 @@ func Restore(cfg config.Config, from config.Backup, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if !from.InPlace && zkfile.IsDataDir(from.Path) && m.View().Count().Nodes == state.SystemNodes {
-		if err := requireLog(from); err != nil { // okapi's exports have no log either, but they have znodes.
-			return fmt.Errorf("the backup has no znodes, and may need --zookeeper-log-dir: %w", err)
-		}
-	}
-	if err := CheckPrefix(m.View(), cfg.TreePrefix); err != nil {
+	if err := cmp.Or(requireZnodesOrLog(from, m.View()), CheckPrefix(m.View(), cfg.TreePrefix)); err != nil {
 		return err
 	}
 	imported, end := m.View().Zxid(), apply.PointOf(m)

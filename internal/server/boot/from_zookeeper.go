@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
@@ -46,6 +47,17 @@ func requireLog(from config.Backup) error {
 		"set its dataLogDir, and mount that disk or volume (/datalog in the zookeeper image). "+
 		"Or copy the version-2 directories of another server. Only if this ZooKeeper has never had a client, start it and connect one",
 		cmp.Or(from.ZooKeeperLogDir, from.Path))
+}
+
+// requireZnodesOrLog returns an error for a named dataDir with neither. okapi's exports have no log, but znodes.
+func requireZnodesOrLog(from config.Backup, v state.View) error {
+	if from.InPlace || !zkfile.IsDataDir(from.Path) || v.Count().Nodes > state.SystemNodes {
+		return nil
+	}
+	if err := requireLog(from); err != nil {
+		return fmt.Errorf("the backup has no znodes, and may need --zookeeper-log-dir: %w", err)
+	}
+	return nil
 }
 
 // noteReplaced writes a new note, if this member replaces a ZooKeeper. imported is the last zxid of the data with which
