@@ -165,29 +165,44 @@ func TestRemovedMemberReportsRescuedBackup(t *testing.T) {
 	})
 }
 
-// The first member of a grown cluster has lost its disk, and its flags name nobody else. The others wait beside their
+// The first member of a grown cluster has lost its disk, and its flags name nobody else. The others wait with their
 // rescued backups.
 func TestFirstMemberHearsOfRescuedBackups(t *testing.T) {
-	t.Parallel()
-	simulate(t, func(t *testing.T) {
-		s := newSite(t, "etcd", 3)
-		a, b, c := s.machines[0], s.machines[1], s.machines[2]
-		a.alone()
-		s.grow()
-		a.write()
-		s.down(a)
-		a.loseDisk()
-		for _, m := range []*machine{b, c} {
-			must(t, os.RemoveAll(m.folder()))
-		}
-		s.down(b, c)
-		b.up()
-		c.up()
-		time.Sleep(time.Minute)
-		a.up()
-		s.watch(20 * time.Second)
-		a.log.Wait(t, "this member has no data and waits")
-	})
+	for name, startOthers := range map[string]func(a, b, c *machine){
+		"both wait":  func(_, b, c *machine) { b.up(); c.up() },
+		"a new name": func(a, _, c *machine) { c.up(); a.number = 9 },
+		"one is restored": func(_, _, c *machine) {
+			c.restore(cluster.Directory{FS: vfs.OS(), Path: c.folder()}.RescuedBackups()[0].Path)
+			c.up()
+		},
+		"one hangs": func(_, b, c *machine) {
+			silent := listenAt(b.site.t, b.peer)
+			b.site.t.Cleanup(func() { silent.Close() })
+			c.up()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulate(t, func(t *testing.T) {
+				s := newSite(t, "etcd", 3)
+				a, b, c := s.machines[0], s.machines[1], s.machines[2]
+				a.alone()
+				s.grow()
+				a.write()
+				s.down(a)
+				must(t, os.RemoveAll(b.folder()), os.RemoveAll(c.folder()))
+				s.down(b, c)
+				startOthers(a, b, c)
+				time.Sleep(time.Minute)
+				for range 4 { // Each start meets another phase of the calls.
+					a.loseDisk()
+					a.up()
+					s.watch(7 * time.Second)
+					a.log.Wait(t, "this member has no data and waits")
+				}
+			})
+		})
+	}
 }
 
 // removeRescuedMember returns two older copies that serve, and a stopped member with a later rescued backup. They have

@@ -31,7 +31,7 @@ type Report struct {
 	Revision  int64            `json:"revision"`
 	// Data describes the data, for operators. It is empty if no client has ever written.
 	Data string `json:"data"`
-	// Awaited has the others that the flags of a member name, while it waits beside a rescued backup.
+	// Awaited has the others that the flags of a member name, while it waits with restored or rescued data.
 	Awaited []ReportedMember `json:"awaited,omitempty"`
 	// HasEntry says that the member has committed the entry that the question names: see EntryID.
 	HasEntry bool `json:"has_entry,omitempty"`

@@ -126,6 +126,9 @@ func (j *joiner) askUntilDecided(ctx context.Context) (clusterID, memberID uint6
 		}
 		defer answers()
 	}
+	if j.hasBackup() {
+		defer j.runCalls(ctx, others)()
+	}
 	begun, interval := time.Now(), PauseMin
 	for {
 		j.ignoresMissing = j.ignoresMissing || j.missing.takeBootstrap(j.founder.directory.Path)
@@ -167,7 +170,7 @@ func (j *joiner) askUntilDecided(ctx context.Context) (clusterID, memberID uint6
 			}
 		}
 		j.pauseOrLearn(ctx, interval)
-		if len(j.rescued) == 0 { // Otherwise an empty member must hear of the backup before it lets clients in.
+		if len(j.rescued) == 0 { // Otherwise older copies must hear of the backup soon: see callUnlisted.
 			interval = min(2*interval, pauseMax)
 		}
 	}
@@ -253,13 +256,13 @@ func (j *joiner) serveQuestions(ctx context.Context) (stop func(), err error) {
 // answerFounding answers another founder, or a survey. Restored or rescued data may be the last copy, so an empty
 // cluster must hear of them, unless they are its own. Older copies of that cluster learn what it has committed.
 func (j *joiner) answerFounding(message []byte) []byte {
-	if p, err := cluster.DecodeProposal(message); err == nil && p.Step == cluster.StepReport && (j.restored || len(j.rescued) > 0) {
+	if p, err := cluster.DecodeProposal(message); err == nil && p.Step == cluster.StepReport && j.hasBackup() {
 		report := cluster.Report{Cluster: noID, Derived: j.founding.ClusterID, Unapplied: true}
 		if len(j.rescued) > 0 {
 			report.Cluster, report.Commit = cmp.Or(j.rescued[0].ClusterID, noID), j.rescued[0].Index
-			for _, m := range OtherListed(&j.cfg) {
-				report.Awaited = append(report.Awaited, cluster.ReportedMember{Name: m.Name, URLs: m.PeerURLs})
-			}
+		}
+		for _, m := range OtherListed(&j.cfg) {
+			report.Awaited = append(report.Awaited, cluster.ReportedMember{Name: m.Name, URLs: m.PeerURLs})
 		}
 		return report.Encode()
 	}
