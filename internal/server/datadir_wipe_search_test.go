@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/server/join"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
@@ -134,6 +135,10 @@ func TestRescuedBackupStopsOlderCopies(t *testing.T) {
 			s.watch(8 * time.Second)
 		}
 		s.down(a, b)
+		a.up()
+		time.Sleep(join.ReminderInterval)
+		a.log.Wait(s.t, "restore the backup that the server log of that member names")
+		s.down(a)
 		a.force()
 		a.awaitKeys()
 	})

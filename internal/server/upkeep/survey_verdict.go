@@ -85,10 +85,17 @@ func (m *Member) warnBehind(s *cluster.Survey) {
 		return
 	}
 	for i := range s.Answers {
-		if a := &s.Answers[i]; s.Own.SharesLog(&a.Report) && a.Commit > m.replica.Status().Last {
-			m.Log.Warn("another member has committed entries that this one lacks, so only a voter with these can lead: start the other voters. "+
-				"If none has them, follow the procedure for a lost majority with that member", "member", a.From, "procedure", lostMajority)
+		a := &s.Answers[i]
+		if !s.Own.SharesLog(&a.Report) || a.Commit <= m.replica.Status().Last {
+			continue
+		}
+		if a.Members == nil {
+			m.Log.Warn("another member has lost its files, and its backup has entries that this one lacks: start the other voters. "+
+				"If none has them, restore the backup that the server log of that member names", "member", a.From, "procedure", allMembersLost)
 			return
 		}
+		m.Log.Warn("another member has committed entries that this one lacks, so only a voter with these can lead: start the other voters. "+
+			"If none has them, follow the procedure for a lost majority with that member", "member", a.From, "procedure", lostMajority)
+		return
 	}
 }
