@@ -103,8 +103,9 @@ func TestRestoreOfAbsentKeySpace(t *testing.T) {
 	for _, c := range []struct{ name, from, want string }{
 		{"/", lateServer, "no znodes to restore"},
 		{"/", emptyTree[0], "no znodes to restore"},
-		{"/", dataDir + "," + t.TempDir(), "has no version-2"},
-		{"/", dataDir + "," + copyFiles(t, zooKeeper, "none"), "/1/container"},
+		{"/", dataDir + "," + t.TempDir(), "has no log in version-2"},
+		{"/", dataDir + "," + copyFiles(t, zooKeeper, "none"), "has no log in version-2"},
+		{"/", dataDir, "writes after the snapshot are missing"},
 		{"/", dataDir + "," + logDir, "replayed 27 transactions"},
 		{"/", dataDir + "/version-2," + logDir + "/version-2", "replayed 27 transactions"},
 		{"/", etcd + "older.db", "no znodes to restore"},

@@ -53,8 +53,8 @@ func TestReadAfterCrash(t *testing.T) {
 		{"a log goes on behind a torn end", files{"snapshot.0": empty, "log.1": torn, "log.4": logOf(4, 5, "")}, "[1 2 3 4 5] left out the end of log.1 from offset 208"},
 		{"a log is cut off", files{"snapshot.0": empty, "log.1": logs[:len(logs)-9]}, "[1 2] left out the end of log.1 from offset 144"},
 		{"a cut snapshot", files{"snapshot.0": empty, "snapshot.1": one[:99], "log.1": logs}, "[1 2 3] replayed 3 transactions, up to zxid 0x3"},
-		{"a snapshot alone", files{"snapshot.1": one}, "[1] . has no log, so only the snapshot was read: if this ZooKeeper has a dataLogDir, name that too"},
-		{"the snapshot of a new server is empty", files{"snapshot.0": nil}, "[] . has no log, so only the snapshot was read: if this ZooKeeper has a dataLogDir, name that too"},
+		{"a snapshot alone", files{"snapshot.1": one}, "[1] " + noLog},
+		{"the snapshot of a new server is empty", files{"snapshot.0": nil}, "[] " + noLog},
 		{"another snapshot is empty", files{"snapshot.1": nil}, errNoSnapshot.Error()},
 		{"no snapshot is complete", files{"snapshot.0": nil, "log.1": logs}, errNoSnapshot.Error()},
 		{"there never was a snapshot", files{"log.1": logs}, "[1 2 3] replayed 3 transactions, up to zxid 0x3"},
@@ -132,3 +132,5 @@ func TestCreateOfOldServers(t *testing.T) {
 		t.Errorf("creates %d, pzxid %d, want 2 and 2", s.creates, s.pzxid)
 	}
 }
+
+const noLog = "warning: . has no log, so any writes after the snapshot are missing: if this ZooKeeper has a dataLogDir, name that too"

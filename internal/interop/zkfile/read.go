@@ -73,7 +73,7 @@ func Read(from Files, seed uint64) (m *state.Machine, notes []string, err error)
 		err = p.replay(logs)
 	}
 	if err == nil && len(logs) == 0 {
-		p.note("%s has no log, so only the snapshot was read: if this ZooKeeper has a dataLogDir, name that too", from.logDir())
+		p.note("warning: %s has no log, so any writes after the snapshot are missing: if this ZooKeeper has a dataLogDir, name that too", from.logDir())
 	}
 	if err == nil {
 		m, err = p.machine(seed)

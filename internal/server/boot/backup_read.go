@@ -104,8 +104,9 @@ func unpackerOf(name string) string {
 
 // readZooKeeper reads the files of a ZooKeeper. If okapi has run in its place, either may have the later writes.
 func readZooKeeper(from config.Backup) (*state.Machine, []string, error) {
-	if dir := from.ZooKeeperLogDir; !from.InPlace && dir != "" && !zkfile.IsDataDir(dir) {
-		return nil, nil, fmt.Errorf("%s has no version-2, so the latest writes would be missing: name the dataLogDir of that ZooKeeper", dir)
+	if dir := from.ZooKeeperLogDir; !from.InPlace && dir != "" && !zkfile.HasLog(zkfile.Files{DataDir: from.Path, LogDir: dir}) {
+		return nil, nil, fmt.Errorf("%s has no log in version-2, so the latest writes would be missing: name the dataLogDir of that ZooKeeper. "+
+			"To read only the snapshot, name no dataLogDir", dir)
 	}
 	m, notes, err := zkfile.Read(zkfile.Files{DataDir: from.Path, LogDir: from.ZooKeeperLogDir, TrustLogs: from.TrustZooKeeperLogs}, cluster.RandomID())
 	own := cmp.Or(config.NotedFolder(from.Path), filepath.Join(cmp.Or(from.ZooKeeperLogDir, from.Path), "okapi"))

@@ -49,13 +49,13 @@ func requireLog(from config.Backup) error {
 		cmp.Or(from.ZooKeeperLogDir, from.Path))
 }
 
-// requireZnodesOrLog returns an error for a named dataDir with neither. okapi's exports have no log, but znodes.
+// requireZnodesOrLog returns an error for a named dataDir with neither. Znodes suffice, because exports have no log.
 func requireZnodesOrLog(from config.Backup, v state.View) error {
 	if from.InPlace || !zkfile.IsDataDir(from.Path) || v.Count().Nodes > state.SystemNodes {
 		return nil
 	}
 	if err := requireLog(from); err != nil {
-		return fmt.Errorf("the backup has no znodes, and may need --zookeeper-log-dir: %w", err)
+		return fmt.Errorf("the backup has no znodes, and may need okapi snapshot restore --zookeeper-log-dir: %w", err)
 	}
 	return nil
 }
