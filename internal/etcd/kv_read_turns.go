@@ -10,7 +10,6 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/support/budget"
 	"github.com/okapi-kv/okapi/internal/support/fair"
-	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
 const (
@@ -26,14 +25,15 @@ const (
 )
 
 // scanPlaces has a token for each read of a connection that takes turns. Each such read holds a growing result and
-// pins a view. Those without a place drop both, wait, and begin again.
-type scanPlaces struct{ short, parked, long chan struct{} }
+// pins a view. Those without a place drop both, wait, and begin again. The wait is fair, because HTTP clients share
+// their places.
+type scanPlaces struct{ short, parked, long *fair.Semaphore }
 
 func newScanPlaces() scanPlaces {
 	return scanPlaces{
-		short:  make(chan struct{}, shortScansMax),
-		parked: make(chan struct{}, shortScansMax),
-		long:   make(chan struct{}, longScansMax),
+		short:  fair.NewSemaphore(shortScansMax),
+		parked: fair.NewSemaphore(shortScansMax),
+		long:   fair.NewSemaphore(longScansMax),
 	}
 }
 
@@ -43,13 +43,13 @@ type scanTurns struct {
 	turns  budget.Turns
 	flow   fair.Flow
 	places scanPlaces
-	call   interface{ Done() <-chan struct{} } // its context
+	call   context.Context
 
 	view             state.View
 	steps            int
 	isAside, hasTurn bool
 	// place is the one of places that the read has, and needs the one that it has last asked for.
-	place, needs chan struct{}
+	place, needs *fair.Semaphore
 	stop         state.Code // see state.View.Stop
 }
 
@@ -109,7 +109,7 @@ func (t *scanTurns) aside(work func()) {
 
 // beginTurn waits for the next turn. It stops a read whose call has ended, or for which its connection has no place.
 func (t *scanTurns) beginTurn() {
-	if t.hasTurn = t.stop == state.OK && !wait.IsClosed(t.call.Done()) && t.takePlace(); t.hasTurn {
+	if t.hasTurn = t.stop == state.OK && t.call.Err() == nil && t.takePlace(); t.hasTurn {
 		t.turns.BeginLarge(t.flow)
 	} else {
 		t.stop = scanStopped
@@ -130,31 +130,27 @@ func (t *scanTurns) takePlace() bool {
 	}
 }
 
-func (t *scanTurns) tryPlace(place chan struct{}) bool {
-	select {
-	case place <- struct{}{}:
-		t.movePlace(place)
-		return true
-	default:
+func (t *scanTurns) tryPlace(place *fair.Semaphore) bool {
+	if !place.TryAcquire(1) {
 		return false
 	}
+	t.movePlace(place)
+	return true
 }
 
 // awaitPlace returns false if the call ends first.
-func (t *scanTurns) awaitPlace(place chan struct{}) bool {
-	select {
-	case place <- struct{}{}:
-		t.movePlace(place)
-		return true
-	case <-t.call.Done():
+func (t *scanTurns) awaitPlace(place *fair.Semaphore) bool {
+	if place.AcquireAtCost(t.call, t.flow, 1, fair.TurnCost) != nil {
 		return false
 	}
+	t.movePlace(place)
+	return true
 }
 
 // movePlace frees the place of the read, which now has another one or none.
-func (t *scanTurns) movePlace(to chan struct{}) {
+func (t *scanTurns) movePlace(to *fair.Semaphore) {
 	if t.place != nil {
-		<-t.place
+		t.place.Release(1)
 	}
 	t.place = to
 }

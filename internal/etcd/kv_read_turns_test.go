@@ -3,7 +3,10 @@ package etcd
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"runtime"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,7 +55,7 @@ func TestOnlyLongReadsWaitForATurn(t *testing.T) {
 
 // longReads returns a server with 20,000 keys whose turns for long reads are all taken, and a function that scans them.
 func longReads(t *testing.T, shared *budget.Budget) (r *running, list func(context.Context) int) {
-	r = serve(t, func(o *Options) { o.Budget = shared })
+	r = serve(t, func(o *Options) { o.Budget, o.Gateway = shared, true })
 	for i := range 20_000 {
 		r.apply(t, &command.Put{Key: fmt.Sprint("k", i)})
 	}
@@ -88,6 +91,47 @@ func TestWaitingReadsHoldNothing(t *testing.T) {
 		}
 		if again := r.replica.localReads - before; again > 2*10 {
 			t.Errorf("%d reads have begun again, although most could keep their results", again)
+		}
+	})
+}
+
+// timelessRecorder ignores the deadlines that the gateway sets.
+type timelessRecorder struct{ *httptest.ResponseRecorder }
+
+func (timelessRecorder) SetReadDeadline(time.Time) error  { return nil }
+func (timelessRecorder) SetWriteDeadline(time.Time) error { return nil }
+
+// All HTTP clients have one set of places. One with many ranges must not keep the others out.
+func TestHTTPReadsShareTheirPlaces(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		shared := budget.New(budget.Options{})
+		r, _ := longReads(t, shared)
+		const loud = shortScansMax - 1
+		answered, web := make(chan string, 2*loud+1), r.server.http.Handler
+		list := func(from string, times int) {
+			for range times {
+				go func() {
+					body := strings.NewReader(`{"key":"aw==","range_end":"bA==","limit":1,"sort_order":"DESCEND"}`)
+					w, request := timelessRecorder{httptest.NewRecorder()}, httptest.NewRequest(http.MethodPost, "http://localhost/v3/kv/range", body)
+					request.RemoteAddr = from
+					if web.ServeHTTP(w, request); !strings.Contains(w.Body.String(), `"count":"20000"`) {
+						t.Errorf("%s gets %s", from, w.Body)
+					}
+					answered <- from
+				}()
+			}
+			synctest.Wait()
+		}
+		list("10.0.0.1:1", 2*loud)
+		list("10.0.0.2:1", 1)
+		if n := r.replica.readers.Load(); n != shortScansMax {
+			t.Errorf("%d reads have a view, want %d", n, shortScansMax)
+		}
+		shared.Scans.EndLarge()
+		for before := range 2*loud + 1 {
+			if <-answered == "10.0.0.2:1" && before > loud/2 {
+				t.Errorf("%d ranges of the loud client were answered before the other one's", before)
+			}
 		}
 	})
 }
