@@ -106,11 +106,11 @@ func (e *Embedded) Stop() error {
 
 func (e *Embedded) inMemory() bool { return e != nil && e.opts.Memory != nil }
 
-func (e *Embedded) fileSystem() vfs.FS {
+func (e *Embedded) fileSystem(disk vfs.FS) vfs.FS {
 	if e.inMemory() {
 		return e.opts.Memory
 	}
-	return vfs.OS()
+	return disk
 }
 
 func (e *Embedded) noteJoining() {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"sync"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/config"
@@ -20,6 +21,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/server/recorder"
 	"github.com/okapi-kv/okapi/internal/support/clock"
 	"github.com/okapi-kv/okapi/internal/support/version"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // Serve is Run for a process that runs nothing else, so that it may tune the memory of the process.
@@ -67,6 +69,8 @@ func run(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer
 	if err := join.AwaitOwnNames(ctx, &cfg, log); err != nil {
 		return err
 	}
+	disk := vfs.NewShrinker(2 * cfg.DiskReserveBytes) // Below that, the member soon drops files to make room.
+	defer runShrinker(disk)()
 	var earlier earlierRuns
 	for {
 		m := &member{out: out, clockOffset: env.clockOffset, embedded: env.embedded, started: time.Now(), reloads: earlier.reloads}
@@ -75,7 +79,7 @@ func run(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer
 			Log:      log,
 			Clock:    clock.Real{},
 			Network:  env.network,
-			FS:       env.embedded.fileSystem(),
+			FS:       env.embedded.fileSystem(disk),
 			InMemory: env.embedded.inMemory(),
 			OnJoin:   env.embedded.noteJoining,
 			Earlier:  earlier.ends,
@@ -89,6 +93,14 @@ func run(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer
 			log.Warn(next, "reason", err, "data_dir", cfg.DataDir, "times", earlier.times)
 		}
 	}
+}
+
+// runShrinker runs a Shrinker until stop is called. It outlasts the member, which removes files while it stops.
+func runShrinker(s *vfs.Shrinker) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { s.Run(ctx) })
+	return func() { cancel(); running.Wait() }
 }
 
 // restarts has the errors after which Run starts the member again. next is the line in the log that says what the next

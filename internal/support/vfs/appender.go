@@ -18,19 +18,3 @@ func (a *Appender) Write(b []byte) (int, error) {
 	}
 	return n, err
 }
-
-// shrinkBytes is how much Shrink frees between two syncs.
-const shrinkBytes = 8 << 20
-
-// Truncater is a File or an *os.File.
-type Truncater interface {
-	Truncate(size int64) error
-	Sync() error
-}
-
-// Shrink frees most of a removed file in steps, before its only user closes it. If the file system freed gigabytes at
-// once, syncs of the Raft log would wait for seconds. After an error, closing frees the rest.
-func Shrink(file Truncater, size int64) {
-	for size -= shrinkBytes; size > 0 && file.Truncate(size) == nil && file.Sync() == nil; size -= shrinkBytes {
-	}
-}
