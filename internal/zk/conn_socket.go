@@ -325,29 +325,35 @@ func (l *socketConn) endOfInput(err error) error {
 // execute passes a frame to the connection when there is room for it. It returns false if the connection takes no more
 // frames.
 func (l *socketConn) execute(frame []byte) bool {
-	if l.srv.budget.usedUp() {
-		if !passesBudget(l.conn, frame) {
-			l.flush(readerSendsMax) // The client need not wait for answers that are ready.
-			if !l.srv.budget.wait() {
-				return false
-			}
-		}
-		l.arrivedNS = 0
+	if !l.srv.budget.usedUp() {
+		return l.pass(frame)
 	}
+	l.arrivedNS = 0
+	if passesBudget(l.conn, frame) {
+		return l.pass(frame)
+	}
+	l.flush(readerSendsMax) // The client need not wait for answers that are ready.
+	l.conn.mu.Lock()
+	l.awaitRoomLocked() // First, so that a client that does not read holds no reserved bytes.
+	flow := l.conn.caller.Flow()
+	l.conn.mu.Unlock()
+	bytes := jute.FrameHeaderBytes + len(frame)
+	if !l.srv.budget.reserve(flow, bytes) {
+		return false
+	}
+	defer l.srv.budget.release(bytes) // By then, the request has taken its own.
+	return l.pass(frame)
+}
+
+// pass is execute for a frame that the server's budget has let through.
+func (l *socketConn) pass(frame []byte) bool {
 	c := l.conn
 	if !c.mu.TryLock() { // A goroutine that makes a large answer may hold it for long.
 		c.mu.Lock()
 		l.arrivedNS = 0
 	}
 	defer c.mu.Unlock()
-	for !c.hasRoom() && c.open() {
-		l.flushLocked(readerSendsMax)
-		if !c.hasRoom() && c.open() {
-			l.changed.Wait()
-		}
-		l.arrivedNS = 0
-	}
-	if !c.open() {
+	if l.awaitRoomLocked(); !c.open() {
 		return false
 	}
 	if l.arrivedNS == 0 {
@@ -356,6 +362,18 @@ func (l *socketConn) execute(frame []byte) bool {
 	c.receive(frame, l.arrivedNS)
 	l.extendDeadlineLocked(l.arrivedNS)
 	return c.open()
+}
+
+// awaitRoomLocked waits until the connection can take a frame, or is at its end.
+func (l *socketConn) awaitRoomLocked() {
+	c := l.conn
+	for !c.hasRoom() && c.open() {
+		l.flushLocked(readerSendsMax)
+		if !c.hasRoom() && c.open() {
+			l.changed.Wait()
+		}
+		l.arrivedNS = 0
+	}
 }
 
 // passesBudget reports whether a frame need not wait until the server's budget has room. This holds for every ping, and

@@ -2,6 +2,7 @@ package zk
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"log/slog"
 	"math"
@@ -195,6 +196,35 @@ func TestWhoPassesTheBudget(t *testing.T) {
 			}
 		}
 		a.recv()
+	})
+}
+
+// While a flood uses up the budget, freed bytes go to the client that has had the least.
+func TestBudgetIsSharedFairly(t *testing.T) {
+	inside(t, Options{MaxServerBytes: 100}, func(d *testServer) {
+		const loud = 30
+		var clients []*client
+		for i := range loud + 1 {
+			clients = append(clients, d.dialFrom(fmt.Sprint("10.0.0.", i)))
+			clients[i].login(&jute.ConnectRequest{TimeoutMS: 10_000, Password: make([]byte, 16), HasReadOnly: true})
+		}
+		d.replica.set(func() { d.replica.held = true })
+		for i, c := range clients {
+			size := 10 * smallRequestBytes
+			if i == loud {
+				size = 2 * smallRequestBytes
+			}
+			c.send(jute.OpCreate, create(fmt.Sprint("/", i), string(make([]byte, size))))
+			synctest.Wait()
+		}
+		d.replica.set(func() { d.replica.held = false })
+		first := clients[0].recv().Zxid
+		if behind := clients[loud].recv().Zxid - first; behind != 1 {
+			t.Errorf("the small write is %d behind the first one, want 1", behind)
+		}
+		for _, c := range clients[1:loud] {
+			c.recv()
+		}
 	})
 }
 
