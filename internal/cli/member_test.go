@@ -116,6 +116,12 @@ func TestMemberList(t *testing.T) {
 	if status != 0 || errs != "" || !slices.Equal(lines, want) {
 		t.Errorf("status %d, errs %q, lines\n%s", status, errs, strings.Join(lines, "\n"))
 	}
+	leader.mu.Lock()
+	leader.members.Members[2].Present = new(true)
+	leader.mu.Unlock()
+	if _, out, _ = member(leader.URL, "list"); !strings.Contains(out, "(catching up)") {
+		t.Errorf("with a new member that runs:\n%s", out)
+	}
 	leader.Close() // The follower does not know which members are running.
 	status, out, errs = member(follower.URL, "list")
 	if status != 0 || strings.Count(out, " -\n") != 2 || !strings.Contains(out, " leads\n") || !strings.Contains(errs, "the leader, n2, knows") || !strings.Contains(errs, "not answer here at "+leader.URL) {
