@@ -55,7 +55,12 @@ type scanTurns struct {
 
 // inTurns returns a read that takes turns if it is long.
 func (k *kvServer) inTurns(ctx context.Context, who *command.Caller, read func(state.View) state.Code) *scanTurns {
-	return &scanTurns{read: read, turns: k.scans, flow: who.Flow(), places: cmp.Or(clientOf(ctx).scans, k.sharedScans), call: ctx}
+	from := clientOf(ctx)
+	t := &scanTurns{read: read, turns: k.scans, flow: who.Flow(), places: cmp.Or(from.scans, k.sharedScans), call: ctx}
+	if t.places == k.sharedScans && len(from.origin) > 0 { // HTTP/1.1 has a connection for each request under way.
+		t.flow.User = cmp.Or(t.flow.User, from.origin[0].ID)
+	}
+	return t
 }
 
 // readInTurns is read for a read that may be long. forget drops its partial result.

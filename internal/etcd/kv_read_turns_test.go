@@ -109,11 +109,11 @@ func TestHTTPReadsShareTheirPlaces(t *testing.T) {
 		const loud = shortScansMax - 1
 		answered, web := make(chan string, 2*loud+1), r.server.http.Handler
 		list := func(from string, times int) {
-			for range times {
+			for port := range times {
 				go func() {
 					body := strings.NewReader(`{"key":"aw==","range_end":"bA==","limit":1,"sort_order":"DESCEND"}`)
 					w, request := timelessRecorder{httptest.NewRecorder()}, httptest.NewRequest(http.MethodPost, "http://localhost/v3/kv/range", body)
-					request.RemoteAddr = from
+					request.RemoteAddr = fmt.Sprint(from, ":", port)
 					if web.ServeHTTP(w, request); !strings.Contains(w.Body.String(), `"count":"20000"`) {
 						t.Errorf("%s gets %s", from, w.Body)
 					}
@@ -122,14 +122,14 @@ func TestHTTPReadsShareTheirPlaces(t *testing.T) {
 			}
 			synctest.Wait()
 		}
-		list("10.0.0.1:1", 2*loud)
-		list("10.0.0.2:1", 1)
+		list("10.0.0.1", 2*loud)
+		list("10.0.0.2", 1)
 		if n := r.replica.readers.Load(); n != shortScansMax {
 			t.Errorf("%d reads have a view, want %d", n, shortScansMax)
 		}
 		shared.Scans.EndLarge()
 		for before := range 2*loud + 1 {
-			if <-answered == "10.0.0.2:1" && before > loud/2 {
+			if <-answered == "10.0.0.2" && before > loud/2 {
 				t.Errorf("%d ranges of the loud client were answered before the other one's", before)
 			}
 		}
