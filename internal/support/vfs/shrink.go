@@ -12,7 +12,8 @@ import (
 // keeps the file open, and Run cuts it down piece by piece.
 //
 // Invariants: a file is cut only when its removal is durable, it has no other name, and nobody else has it open. So a
-// hard link or a running copy keeps its content. A file is freed at once if the disk is short of space.
+// hard link or a running copy keeps its content. A bind mount of the file itself does not: Linux does not report it. A
+// file is freed at once if the disk is short of space.
 type Shrinker struct {
 	osFS
 	spareBytes int64
