@@ -307,6 +307,28 @@ func TestUnusedClusterGivesWayToRestore(t *testing.T) {
 	})
 }
 
+// The flags of a restore have, by mistake, the address of a member of an unrelated empty cluster.
+func TestWrongAddressInRestore(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		s := newSite(t, "etcd", 4)
+		unrelated, restored := s.machines[:3], s.machines[3]
+		for _, m := range unrelated {
+			m.list = unrelated
+		}
+		s.serve(unrelated...)
+		mistaken := *unrelated[0]
+		mistaken.number = 9
+		restored.list = []*machine{restored, &mistaken}
+		restored.restore(snapshotOf(t, "k0"))
+		restored.up()
+		time.Sleep(10 * time.Second)
+		if keys, serves := unrelated[0].keys(); !serves || len(keys) > 0 {
+			t.Errorf("the member at that address serves: %t, with the keys %v", serves, keys)
+		}
+	})
+}
+
 // A member is forced before the cluster of its imported data is founded. The others found it later.
 func TestForceBeforeFounding(t *testing.T) {
 	forEachCommand(t, func(s *site, a, b, c *machine) {

@@ -101,14 +101,15 @@ func (s *Survey) isForeign(a *Answer) bool {
 
 // Claims reports whether the answer is from another cluster that has this member: under its id, or under its name and
 // address. The address alone may be a typing error, or may belong to another machine now. It counts only if that
-// cluster began with the same flags, or if a backup waits for an empty member there. The ids of a zoo.cfg say nothing,
-// because they follow from the server numbers.
+// cluster began with the same flags, or if a backup awaits a member there that is empty and alone. The ids of a zoo.cfg
+// say nothing, because they follow from the server numbers.
 func (s *Survey) Claims(a *Answer) bool {
 	sameID := s.Servers == 0 && (a.has(s.Own.Member) || a.Members == nil && a.Data != "" && a.Derived == s.Own.Derived)
 	sameAddress := slices.ContainsFunc(slices.Concat(a.Members, a.Awaited), func(m ReportedMember) bool {
 		return m.Name == s.Name && a.Listed || netaddr.SameURLs(m.URLs, s.URLs) && (m.Name == s.Name || a.beganAs(s.Own.Derived))
 	})
-	isAwaited := s.MayRetire && slices.ContainsFunc(a.Awaited, func(m ReportedMember) bool { return netaddr.SameURLs(m.URLs, s.URLs) })
+	isAwaited := s.MayRetire && len(s.Own.Members) == 1 &&
+		slices.ContainsFunc(a.Awaited, func(m ReportedMember) bool { return netaddr.SameURLs(m.URLs, s.URLs) })
 	return s.isForeign(a) && (sameID || sameAddress || isAwaited)
 }
 
