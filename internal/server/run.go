@@ -69,7 +69,7 @@ func run(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer
 	if err := join.AwaitOwnNames(ctx, &cfg, log); err != nil {
 		return err
 	}
-	disk := vfs.NewShrinker(2 * cfg.DiskReserveBytes) // Below that, the member soon drops files to make room.
+	disk := vfs.NewShrinker(max(2*cfg.DiskReserveBytes, spareBytesMin)) // Below that, the member soon needs the room.
 	defer runShrinker(disk)()
 	var earlier earlierRuns
 	for {
@@ -94,6 +94,9 @@ func run(ctx context.Context, cfg config.Config, log *slog.Logger, out io.Writer
 		}
 	}
 }
+
+// spareBytesMin is the least free space at which deleted files wait. --disk-reserve can be 0.
+const spareBytesMin = 512 << 20
 
 // runShrinker runs a Shrinker until stop is called. It outlasts the member, which removes files while it stops.
 func runShrinker(s *vfs.Shrinker) (stop func()) {

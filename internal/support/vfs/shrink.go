@@ -2,8 +2,11 @@ package vfs
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 )
 
 // Shrinker is OS, but it frees large removed files in steps, in the background. It is safe for concurrent use.
@@ -13,18 +16,20 @@ import (
 //
 // Invariants: a file is cut only when its removal is durable, it has no other name, and nobody else has it open. So a
 // hard link or a running copy keeps its content. A bind mount of the file itself does not: Linux does not report it. A
-// file is freed at once if the disk is short of space.
+// file is freed at once if any of the disks is short of space, because files of that one may wait behind it.
 type Shrinker struct {
 	osFS
 	spareBytes int64
 	// removed has the files that wait for Run. If it is full, Remove frees a file at once.
 	removed chan *os.File
+	// folders has those in which a file has waited. They can be on several disks.
+	folders sync.Map
 }
 
 // removedFilesMax bounds the files that a Shrinker keeps open.
 const removedFilesMax = 32
 
-// NewShrinker returns a Shrinker that takes its time only while the disk has spareBytes free.
+// NewShrinker returns a Shrinker that takes its time only while each disk has spareBytes free.
 func NewShrinker(spareBytes int64) *Shrinker {
 	return &Shrinker{spareBytes: spareBytes, removed: make(chan *os.File, removedFilesMax)}
 }
@@ -47,16 +52,27 @@ func (s *Shrinker) Remove(name string) error {
 // openLarge opens a file that is to be freed in steps. It returns nil for any other.
 func (s *Shrinker) openLarge(name string) *os.File {
 	info, err := os.Lstat(name)
-	if err != nil || !info.Mode().IsRegular() || info.Size() <= shrinkBytes || !isExt4(name) || !s.hasSpace(name) {
+	if err != nil || !info.Mode().IsRegular() || info.Size() <= shrinkBytes || !isExt4(name) || s.isShort(filepath.Dir(name)) {
 		return nil
 	}
+	s.folders.Store(filepath.Dir(name), nil)
 	file, _ := os.OpenFile(name, os.O_RDWR, 0)
 	return file
 }
 
-func (s *Shrinker) hasSpace(name string) bool {
-	free, err := s.Free(filepath.Dir(name))
-	return err == nil && free >= s.spareBytes
+// isShort reports whether the disk of a folder is short of space. A folder that is gone has no disk.
+func (s *Shrinker) isShort(folder string) bool {
+	free, err := s.Free(folder)
+	return free < s.spareBytes && !errors.Is(err, fs.ErrNotExist)
+}
+
+func (s *Shrinker) isAnyShort() bool {
+	for folder := range s.folders.Range {
+		if s.isShort(folder.(string)) {
+			return true
+		}
+	}
+	return false
 }
 
 // Run frees removed files. When ctx ends, it frees the rest at once and returns. Do not call Remove after that.
@@ -64,7 +80,7 @@ func (s *Shrinker) Run(ctx context.Context) {
 	for ctx.Err() == nil || len(s.removed) > 0 {
 		select {
 		case file := <-s.removed:
-			s.free(file, func() bool { return ctx.Err() == nil && s.hasSpace(file.Name()) })
+			s.free(file, func() bool { return ctx.Err() == nil && !s.isAnyShort() })
 		case <-ctx.Done():
 		}
 	}

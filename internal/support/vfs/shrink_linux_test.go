@@ -84,6 +84,23 @@ func removeLarge(t *testing.T, s *Shrinker) bool {
 	return isExt4(filepath.Dir(file.Name()))
 }
 
+// /proc stands for a second disk, because it has no free space.
+func TestShrinkerWatchesAllDisks(t *testing.T) {
+	s := NewShrinker(1)
+	isTracked := removeLarge(t, s)
+	s.folders.Store(filepath.Join(t.TempDir(), "gone"), nil)
+	if s.isAnyShort() {
+		t.Error("a disk with space, or a folder that is gone, counts as short")
+	}
+	if s.spareBytes = math.MaxInt64; s.isAnyShort() != isTracked {
+		t.Error("the disk of a waiting file is not watched")
+	}
+	s.spareBytes = 1
+	if s.folders.Store("/proc", nil); !s.isAnyShort() {
+		t.Error("a full second disk is missed")
+	}
+}
+
 func TestShrinkerHoldsLittleSpace(t *testing.T) {
 	tight := NewShrinker(math.MaxInt64)
 	if removeLarge(t, tight); len(tight.removed) > 0 {
