@@ -68,7 +68,7 @@ func TestWayBackToDamagedEtcd(t *testing.T) {
 	o.await("The etcd has all keys", "follow undo")
 }
 
-// One of two followers replaces the etcd. The other one confirms neither its old keys nor its locks, until the alarm ends.
+// One of two followers replaces the etcd. Until the alarm ends, the other confirms neither its old keys nor its locks.
 func TestFollowEtcdReplacedByOther(t *testing.T) {
 	t.Parallel()
 	for name, standsStill := range map[string]bool{"watching": false, "standing still": true} {

@@ -65,9 +65,9 @@ func hasNoSpace(status *pb.StatusResponse) bool {
 	return strings.Contains(strings.Join(status.GetErrors(), ""), pb.AlarmType_NOSPACE.String())
 }
 
-// checkAlarms notes the alarms of the followed etcd. It returns the etcd's status, or nil. Only a status with errors is
+// noteAlarms stores the alarms of the followed etcd. It returns the etcd's status, or nil. Only a status with errors is
 // worth a list of alarms, which the etcd logs.
-func (f *Follower) checkAlarms(ctx context.Context, source *etcdSource) (*pb.StatusResponse, error) {
+func (f *Follower) noteAlarms(ctx context.Context, source *etcdSource) (*pb.StatusResponse, error) {
 	status, err := source.status(ctx)
 	if err == nil {
 		f.setStatus(func(s *Status) { s.NoSpace = hasNoSpace(status) })

@@ -231,7 +231,7 @@ func (f *Follower) runConnection(ctx, idle context.Context) error {
 		why = cmp.Or(why, f.checkUsers(ctx, source))
 	}
 	if why != nil {
-		_, _ = f.checkAlarms(ctx, source) // The next round tries again.
+		_, _ = f.noteAlarms(ctx, source) // The next round tries again.
 		f.standStill(ctx, why)
 		return nil
 	}
@@ -304,7 +304,7 @@ const checksInterval = 2 * time.Second
 func (f *Follower) runChecks(ctx context.Context, source *etcdSource) {
 	var checked uint64 // the Raft index up to which the users are known
 	for logged := ""; ctx.Err() == nil; wait.Sleep(ctx, checksInterval) {
-		before, err := f.checkAlarms(ctx, source)
+		before, err := f.noteAlarms(ctx, source)
 		if index := before.GetRaftIndex(); index == 0 || index != checked || f.o.Records.Load().UsersDiffer {
 			err = errors.Join(err, f.checkUsers(ctx, source))
 			if after, _ := source.status(ctx); err == nil && after.GetRaftIndex() <= index+1 {

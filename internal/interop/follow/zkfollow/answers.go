@@ -16,23 +16,24 @@ import (
 // The ports between the servers do not show all that an ensemble does. A leader can be deposed without knowing it, the
 // AdminServer can replace its data, and a server can restart standalone. The answers to srvr show these.
 
-// serverAnswer is what a ZooKeeper server has answered to srvr.
+// serverAnswer is what has come from a server's client address for srvr.
 type serverAnswer struct {
 	address, text string
-	zxid          int64
+	err           error // of the connection
+	// These are zero if another program has that port.
+	zxid                int64
+	leads, isStandalone bool
 }
 
-func (a serverAnswer) leads() bool { return strings.Contains(a.text, "\nMode: leader") }
-
-func (a serverAnswer) isStandalone() bool { return strings.Contains(a.text, "\nMode: standalone") }
-
-// answer reads what has come from the server's client address. It is empty if another program has that port.
-func (s *listedServer) answer(text string) serverAnswer {
-	zxid, _ := zxidIn(text)
-	a := serverAnswer{s.clientAddress(), text, zxid}
-	isUnrelated := a.isStandalone() && zxid>>32 == 0 && s.clients == "" // The port is only a guess.
-	if isUnrelated || strings.Contains(text, "okapi") {
-		return serverAnswer{}
+// askServer sends srvr to a server.
+func (f *Follower) askServer(ctx context.Context, s *listedServer) serverAnswer {
+	a := serverAnswer{address: s.clientAddress()}
+	a.text, a.err = f.ask(ctx, a.address)
+	zxid, _ := zxidIn(a.text)
+	isStandalone := strings.Contains(a.text, "\nMode: standalone")
+	isUnrelated := isStandalone && zxid>>32 == 0 && s.clients == "" // The port is only a guess.
+	if !isUnrelated && !strings.Contains(a.text, "okapi") {
+		a.zxid, a.leads, a.isStandalone = zxid, strings.Contains(a.text, "\nMode: leader"), isStandalone
 	}
 	return a
 }
@@ -44,47 +45,40 @@ func zxidIn(answer string) (zxid int64, known bool) {
 	return zxid, err == nil
 }
 
-// askAll asks the servers at once, and notes those that run standalone. It returns what each has sent, and the error of
-// its connection.
-func (f *Follower) askAll(ctx context.Context, servers []listedServer) (texts []string, errs []error) {
+// askAll asks the servers at once. It notes those that run standalone, so that no caller can forget to.
+func (f *Follower) askAll(ctx context.Context, servers []listedServer) []serverAnswer {
 	ctx, cancel := context.WithTimeout(ctx, follow.AskTimeout)
 	defer cancel()
-	texts, errs = make([]string, len(servers)), make([]error, len(servers))
+	answers := make([]serverAnswer, len(servers))
 	parallel.Run(len(servers), func(i int) {
-		texts[i], errs[i] = f.ask(ctx, servers[i].clientAddress())
+		answers[i] = f.askServer(ctx, &servers[i])
 		isOnlyVoter := !servers[i].isObserver && len(voters(servers)) == 1 // It brings its writes back.
-		if a := servers[i].answer(texts[i]); a.isStandalone() && !isOnlyVoter {
-			errs[i] = f.noteStandalone(ctx, a)
+		if answers[i].isStandalone && !isOnlyVoter {
+			f.noteStandalone(ctx, &answers[i])
 		}
 	})
-	return texts, errs
-}
-
-// noteStandalone stores that a server has left the others, which never get its writes.
-func (f *Follower) noteStandalone(ctx context.Context, a serverAnswer) error {
-	if f.o.Member == nil || !f.o.following().IsCopy() { // okapi follow check has no member.
-		return nil
-	}
-	return f.o.Records.Set(context.WithoutCancel(ctx), func(r *follow.Record) { r.WentBackFrom = max(r.WentBackFrom, a.zxid, 1) })
-}
-
-// askListed returns the answers of all servers of the ensemble. That of a stopped server is empty.
-func (f *Follower) askListed(ctx context.Context) (answers []serverAnswer) {
-	listed := f.o.listed()
-	texts, _ := f.askAll(ctx, listed)
-	for i := range listed {
-		answers = append(answers, listed[i].answer(texts[i]))
-	}
 	return answers
 }
 
-// findStandalone returns a server of the ensemble that runs on its own.
-func (f *Follower) findStandalone(ctx context.Context) (a serverAnswer, found bool) {
-	answers := f.askListed(ctx)
-	if i := slices.IndexFunc(answers, serverAnswer.isStandalone); i >= 0 {
-		return answers[i], true
+// noteStandalone stores that a server has left the others, which never get its writes.
+func (f *Follower) noteStandalone(ctx context.Context, a *serverAnswer) {
+	if f.o.Member == nil || !f.o.following().IsCopy() { // okapi follow check has no member.
+		return
 	}
-	return a, false
+	err := f.o.Records.Set(context.WithoutCancel(ctx), func(r *follow.Record) { r.WentBackFrom = max(r.WentBackFrom, a.zxid, 1) })
+	if err != nil {
+		f.o.Log.Error("a ZooKeeper server runs standalone, and okapi cannot record that: check its writes before a cutover", "server", a.address, "reason", err)
+	}
+}
+
+// findStandalone returns a server of the ensemble that runs on its own.
+func (f *Follower) findStandalone(ctx context.Context) (serverAnswer, bool) {
+	for _, a := range f.askAll(ctx, f.o.listed()) {
+		if a.isStandalone {
+			return a, true
+		}
+	}
+	return serverAnswer{}, false
 }
 
 // hasGoneOn reports whether a server serves after the end that this member has seen, or has later transactions. Then a
@@ -93,8 +87,8 @@ func (f *Follower) hasGoneOn(ctx context.Context, copied int64) bool {
 	f.mu.Lock()
 	sawEnd, stopping := f.sawEnd, time.Since(f.endedAt) < answerMax
 	f.mu.Unlock()
-	return sawEnd && slices.ContainsFunc(f.askListed(ctx), func(a serverAnswer) bool {
-		return a.isStandalone() || a.zxid > copied && uint32(a.zxid) != 0 || !stopping && a.leads()
+	return sawEnd && slices.ContainsFunc(f.askAll(ctx, f.o.listed()), func(a serverAnswer) bool {
+		return a.isStandalone || a.zxid > copied && uint32(a.zxid) != 0 || !stopping && a.leads
 	})
 }
 
@@ -124,18 +118,16 @@ const applyLagMax = time.Second
 
 // check returns an error if a later answer to srvr contradicts the connection. It keeps what it has found, so
 // that stopping the servers does not allow a cutover. If the leader is behind the copy, it closes the connection.
-func (l followedLeader) check(ctx context.Context, s *listedServer, text string) error {
+func (l followedLeader) check(ctx context.Context, s *listedServer, a serverAnswer) error {
 	if l.live == nil {
 		return nil
 	}
-	isBehind := func(a serverAnswer) bool { return a.leads() && a.zxid < l.copied }
-	a := s.answer(text)
+	isBehind := func(a serverAnswer) bool { return a.leads && a.zxid < l.copied }
 	for asked := time.Now(); isBehind(a) && time.Since(asked) < applyLagMax && wait.Sleep(ctx, applyLagMax/10); {
-		text, _ = l.f.ask(ctx, a.address)
-		a = s.answer(text)
+		a = l.f.askServer(ctx, s)
 	}
 	switch {
-	case a.isStandalone():
+	case a.isStandalone:
 		return fmt.Errorf("%s runs as a standalone server, and may have writes of its own", a.address)
 	case a.zxid>>32 > l.epoch:
 		err := l.f.o.Records.Set(ctx, func(r *follow.Record) { r.NewerEpoch, r.NewerAt = max(r.NewerEpoch, a.zxid>>32), a.address })

@@ -48,7 +48,7 @@ func (f *Follower) countListed(ctx context.Context, servers []listedServer) (n i
 		return 0, errors.New("its version does not say where its clients connect")
 	}
 	followed := f.followedLeader()
-	answers, errs := f.askAll(ctx, servers)
+	answers := f.askAll(ctx, servers)
 	ctx, cancel := context.WithTimeout(ctx, follow.AskTimeout)
 	defer cancel()
 	for i := range servers { // Each answer counts, whatever the others say.
@@ -58,8 +58,8 @@ func (f *Follower) countListed(ctx context.Context, servers []listedServer) (n i
 		return 0, err
 	}
 	for i, s := range servers {
-		one, err := clientsIn(answers[i], errs[i])
-		if err == nil && s.isSender && !strings.Contains(answers[i], "\nMode: leader") { // That may be a load balancer.
+		one, err := clientsIn(answers[i].text, answers[i].err)
+		if err == nil && s.isSender && !answers[i].leads { // That may be a load balancer.
 			err = errors.New("the leader's server line has no host, and another server answers there")
 		}
 		if err != nil && (s.isSender || !isGone(err) || f.listens(ctx, s.elections)) { // One that has stopped has none.
