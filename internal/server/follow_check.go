@@ -103,7 +103,7 @@ func printZooKeeperCheck(out io.Writer, servers []string, found *zkfollow.Check)
 		case err != nil:
 			fmt.Fprintf(&text, "%s cannot be reached: %s\n", server, telemetry.Line(err.Error()))
 		default:
-			fmt.Fprintf(&text, "%s does not listen, which is normal for a follower\n", server)
+			fmt.Fprintf(&text, "%s does not listen, so it is a follower or has stopped\n", server)
 		}
 	}
 	for _, number := range found.TakenNumbers {

@@ -90,7 +90,7 @@ func TestCheckOfZooKeeper(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "cannot follow this ZooKeeper yet") {
 		t.Errorf("the error is %v", err)
 	}
-	want := `zk1:2888 does not listen, which is normal for a follower
+	want := `zk1:2888 does not listen, so it is a follower or has stopped
 zk2:2888 leads, and lets okapi follow
 zk3:2888 cannot be reached: i/o timeout
 server.70 has a number that okapi needs: give it one below 66 first

@@ -253,11 +253,14 @@ func (s *Records) Resume(ctx context.Context) error {
 		if r.Rejected == "" { // The status shows only one of them.
 			r.Unlogged, r.NewerEpoch, r.NewerAt = Unlogged{}, 0, ""
 		}
+		if r.Rejected == "" || r.Ensemble == "" { // Without an ensemble, it is about the rejected data.
+			r.WentBackFrom = 0
+		}
 		if r.Rejected == "" || strings.HasPrefix(r.Rejected, ErrMismatch.Error()) {
 			r.Mismatch.Recopy = r.Mismatch.Zxid != 0
 		}
 		r.Rejected, r.Restored, r.Flags = "", r.Restored && r.Rejected == "", maps.Clone(r.Flags)
-		r.HadLeases, r.WentBackFrom = false, 0
+		r.HadLeases = false
 		maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := v.Members().ByID(id); return !is })
 		return nil
 	})
@@ -286,6 +289,9 @@ func (s *Records) Publish(ctx context.Context) error {
 		r.Sender, r.Mismatch = cmp.Or(r.Sender, kept.Sender), cmp.Or(r.Mismatch, kept.Mismatch)
 		r.ForeignChange = r.ForeignChange || kept.ForeignChange
 		r.Unlogged, r.WentBackFrom = cmp.Or(r.Unlogged, kept.Unlogged), max(r.WentBackFrom, kept.WentBackFrom)
+		if kept.NewerEpoch > r.NewerEpoch {
+			r.NewerEpoch, r.NewerAt = kept.NewerEpoch, kept.NewerAt
+		}
 		if r.Moved.To == nil {
 			r.Moved = kept.Moved
 		}

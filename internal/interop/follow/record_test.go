@@ -15,9 +15,15 @@ func TestRecordSurvivesUpgrade(t *testing.T) {
 	a.Must(&command.Bootstrap{})
 	records := NewRecords(a, command.SourceZooKeeper, 1, Flags{})
 	records.Reject(t.Context(), errors.New("another history"))
+	if err := records.Set(t.Context(), func(r *Record) { r.NewerEpoch, r.NewerAt = 9, "zk2:2181" }); err != nil {
+		t.Fatal(err)
+	}
 	a.Must(&command.SetLevel{Level: command.LevelSourceNotes})
 	if err := records.Publish(t.Context()); err != nil || NewRecords(a, command.SourceZooKeeper, 2, Flags{}).Rejection() == nil {
 		t.Errorf("another member does not know the verdict: %v", err)
+	}
+	if r := records.Load(); r.NewerEpoch != 9 || r.NewerAt != "zk2:2181" {
+		t.Errorf("the newer epoch is lost: %+v", r)
 	}
 }
 
@@ -48,5 +54,20 @@ func TestForeignChangeIsFinal(t *testing.T) {
 	other.Reject(t.Context(), errors.New("another history"))
 	if err := other.Resume(t.Context()); !errors.Is(err, ErrForeignChange) || other.Load().Rejected != ErrForeignChange.Error() {
 		t.Errorf("Resume returns %v, and the verdict is %q", err, other.Load().Rejected)
+	}
+}
+
+// The status shows a rejection alone. So the resume for it must not give up the writes of a standalone server.
+func TestResumeClearsOneVerdict(t *testing.T) {
+	records := NewRecords(followtest.NewMember(), command.SourceZooKeeper, 1, Flags{})
+	if err := records.Set(t.Context(), func(r *Record) { r.Ensemble, r.WentBackFrom = "server.1=zk1:2888:3888", 7 }); err != nil {
+		t.Fatal(err)
+	}
+	records.Reject(t.Context(), errors.New("another history"))
+	for i, want := range []int64{7, 0} {
+		err := records.Resume(t.Context())
+		if r := records.Load(); err != nil || r.Rejected != "" || r.MayLackUpTo() != want {
+			t.Errorf("resume %d returns %v, and the record is %+v; want zxid %d", i+1, err, r, want)
+		}
 	}
 }
