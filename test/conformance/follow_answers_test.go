@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -172,4 +173,43 @@ func TestFollowFirstBackupIsNotEmpty(t *testing.T) {
 	if exists, _, err := conn.Exists("/a"); !exists {
 		t.Errorf("the ZooKeeper has lost /a (%v): %v", err, answer)
 	}
+}
+
+// okapi has taken the client port of a stopped server. Its own clients are no obstacle.
+func TestFollowFinishOnPortOfStoppedServer(t *testing.T) {
+	t.Parallel()
+	ensemble := startEnsemble(t, 3)
+	o := startTrial(t, 1, "--follow-zookeeper", ensemble.Members[0].DataDir+".cfg")
+	retired := o.someFollower(ensemble)
+	retired.Kill()
+	o.Terminate()
+	harness.Set(o.Members[0], "--listen-zookeeper", o.Members[0].ZooKeeper+","+retired.ZooKeeper)
+	o.Start()
+	o.await("equal at", "follow status")
+	succeed(t, errorOf(createAt(connectZK(t, retired.ZooKeeper), "/a")))
+	o.want("belong to this cluster now", "follow finish")
+}
+
+// The ensemble becomes a standalone server, whose files okapi then follows. That server has not left any others.
+func TestFollowFilesOfFormerEnsemble(t *testing.T) {
+	t.Parallel()
+	ensemble := startEnsemble(t, 3)
+	server := ensemble.Members[0]
+	conn := connectZK(t, server.ZooKeeper)
+	succeed(t, errorOf(createAt(conn, "/a")))
+	o := startTrial(t, 1, "--follow-zookeeper", server.DataDir+".cfg")
+	o.Terminate()
+	ensemble.Kill()
+	conn.Close()
+	_, port, _ := net.SplitHostPort(server.ZooKeeper)
+	succeed(t, os.WriteFile(server.DataDir+".cfg", []byte("tickTime=2000\nadmin.enableServer=false\ndataDir="+server.DataDir+"\nclientPort="+port+"\n"), 0o600))
+	server.Start()
+	succeed(t, errorOf(createAt(connectZK(t, server.ZooKeeper), "/b")))
+	o.Start()
+	o.await("b", "ls / --stale")
+	o.await("equal at", "follow status")
+	if got := o.run("follow finish --dry-run"); got.Failed() || strings.Contains(got.Out, "another directory") {
+		t.Errorf("the dry run: %v", got)
+	}
+	o.want("equal at", "follow status")
 }

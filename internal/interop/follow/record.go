@@ -241,7 +241,8 @@ func (s *Records) flagsIn(v state.View) Flags {
 
 // Resume clears Record.Rejected and HadLeases, so that the leader compares the source with the copy again. It also
 // drops the flags of removed members: a read-only trial does not end by itself. It fails after ErrForeignChange.
-// It sets Mismatch.Recopy, unless another verdict has hidden the mismatch from the operator.
+// The operator sees one verdict at a time, so it clears one: a rejection, else a mismatch, else writes that the copy
+// may lack.
 func (s *Records) Resume(ctx context.Context) error {
 	return s.Update(ctx, func(v state.View, r *Record) error {
 		if r.ForeignChange {
@@ -250,14 +251,16 @@ func (s *Records) Resume(ctx context.Context) error {
 		if r.Rejected != "" && s.source == command.SourceZooKeeper {
 			r.LedEpochs, r.Sent, r.Checked = nil, r.OpenConnections(v.Zxid()>>32), state.LastOfEpoch(v.Zxid())
 		}
-		if r.Rejected == "" { // The status shows only one of them.
-			r.Unlogged, r.NewerEpoch, r.NewerAt = Unlogged{}, 0, ""
-		}
-		if r.Rejected == "" || r.Ensemble == "" { // Without an ensemble, it is about the rejected data.
-			r.WentBackFrom = 0
-		}
-		if r.Rejected == "" || strings.HasPrefix(r.Rejected, ErrMismatch.Error()) {
-			r.Mismatch.Recopy = r.Mismatch.Zxid != 0
+		switch {
+		case r.Rejected != "":
+			r.Mismatch.Recopy = r.Mismatch.Zxid != 0 && strings.HasPrefix(r.Rejected, ErrMismatch.Error())
+			if r.Ensemble == "" { // Then it is about the rejected data.
+				r.WentBackFrom = 0
+			}
+		case r.Mismatch.AwaitsResume():
+			r.Mismatch.Recopy = true
+		default:
+			r.Unlogged, r.WentBackFrom, r.NewerEpoch, r.NewerAt = Unlogged{}, 0, 0, ""
 		}
 		r.Rejected, r.Restored, r.Flags = "", r.Restored && r.Rejected == "", maps.Clone(r.Flags)
 		r.HadLeases = false

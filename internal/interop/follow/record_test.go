@@ -57,17 +57,21 @@ func TestForeignChangeIsFinal(t *testing.T) {
 	}
 }
 
-// The status shows a rejection alone. So the resume for it must not give up the writes of a standalone server.
+// The operator sees one verdict at a time. So a resume must not give up what the next one protects.
 func TestResumeClearsOneVerdict(t *testing.T) {
 	records := NewRecords(followtest.NewMember(), command.SourceZooKeeper, 1, Flags{})
-	if err := records.Set(t.Context(), func(r *Record) { r.Ensemble, r.WentBackFrom = "server.1=zk1:2888:3888", 7 }); err != nil {
+	store := func(r *Record) { r.Ensemble, r.WentBackFrom, r.Mismatch.Zxid = "server.1=zk1:2888:3888", 7, 5 }
+	if err := records.Set(t.Context(), store); err != nil {
 		t.Fatal(err)
 	}
 	records.Reject(t.Context(), errors.New("another history"))
-	for i, want := range []int64{7, 0} {
+	for i, want := range []struct {
+		recopy bool
+		lacks  int64
+	}{{false, 7}, {true, 7}, {true, 0}} {
 		err := records.Resume(t.Context())
-		if r := records.Load(); err != nil || r.Rejected != "" || r.MayLackUpTo() != want {
-			t.Errorf("resume %d returns %v, and the record is %+v; want zxid %d", i+1, err, r, want)
+		if r := records.Load(); err != nil || r.Rejected != "" || r.Mismatch.Recopy != want.recopy || r.MayLackUpTo() != want.lacks {
+			t.Errorf("resume %d returns %v, and the record is %+v; want %+v", i+1, err, r, want)
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 type serverAnswer struct {
 	address, text string
 	err           error // of the connection
+	isOkapi       bool
 	// These are zero if another program has that port.
 	zxid                int64
 	leads, isStandalone bool
@@ -29,10 +30,11 @@ type serverAnswer struct {
 func (f *Follower) askServer(ctx context.Context, s *listedServer) serverAnswer {
 	a := serverAnswer{address: s.clientAddress()}
 	a.text, a.err = f.ask(ctx, a.address)
+	a.isOkapi = strings.Contains(a.text, "okapi")
 	zxid, _ := zxidIn(a.text)
 	isStandalone := strings.Contains(a.text, "\nMode: standalone")
 	isUnrelated := isStandalone && zxid>>32 == 0 && s.clients == "" // The port is only a guess.
-	if !isUnrelated && !strings.Contains(a.text, "okapi") {
+	if !isUnrelated && !a.isOkapi {
 		a.zxid, a.leads, a.isStandalone = zxid, strings.Contains(a.text, "\nMode: leader"), isStandalone
 	}
 	return a

@@ -58,6 +58,9 @@ func (f *Follower) countListed(ctx context.Context, servers []listedServer) (n i
 		return 0, err
 	}
 	for i, s := range servers {
+		if answers[i].isOkapi && !s.isSender && !f.listens(ctx, s.elections) { // okapi has the port of a stopped server.
+			continue
+		}
 		one, err := clientsIn(answers[i].text, answers[i].err)
 		if err == nil && s.isSender && !answers[i].leads { // That may be a load balancer.
 			err = errors.New("the leader's server line has no host, and another server answers there")

@@ -67,14 +67,18 @@ func (f *Follower) checkCopy(now *state.Following) error {
 		return errors.New("the ZooKeeper gets the last changes: try again in a few seconds")
 	}
 	record := f.o.Records.Load()
+	if record.Mismatch.AwaitsResume() { // Resume clears it first.
+		return record.Mismatch.Err()
+	}
+	var ranAlone, deposed error
 	if record.MayLackUpTo() != 0 && !ReadsFiles(f.o.servers(now)) {
-		return errServerRanAlone
+		ranAlone = errServerRanAlone
 	}
 	if err := f.CheckNewestLeader(); err != nil {
-		return fmt.Errorf("%w: let the ZooKeeper run until okapi follow status says equal. "+
+		deposed = fmt.Errorf("%w: let the ZooKeeper run until okapi follow status says equal. "+
 			"If that server is of another ensemble, run okapi follow resume zookeeper, which gives up its writes", err)
 	}
-	return cmp.Or(record.Mismatch.Err(), f.checkRoom())
+	return cmp.Or(errors.Join(ranAlone, deposed), record.Mismatch.Err(), f.checkRoom())
 }
 
 var errServerRanAlone = errors.New("a server of the ZooKeeper has run standalone, or may have run on another directory. " +
