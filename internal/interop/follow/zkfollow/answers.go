@@ -145,7 +145,7 @@ func (l followedLeader) check(ctx context.Context, s *listedServer, a serverAnsw
 
 // CheckNewestLeader returns an error if a server has reported an epoch that okapi has not followed yet.
 func (f *Follower) CheckNewestLeader() error {
-	if r := f.o.Records.Load(); r.NewerEpoch > f.epoch.Load() && r.NewerEpoch > f.copiedZxid()>>32 {
+	if r := f.o.Records.Load(); r.NewerEpoch > f.epoch.Load() && r.NewerEpoch > f.copiedZxid()>>32 && f.o.following().IsCopy() {
 		return fmt.Errorf("%s has a newer leader than the one that okapi follows", r.NewerAt)
 	}
 	return nil

@@ -78,7 +78,10 @@ func clientsIn(answer string, err error) (n int, _ error) {
 	if err != nil {
 		return 0, err
 	}
-	_, after, _ := strings.Cut(answer, "\nConnections: ")
+	_, after, found := strings.Cut(answer, "\nConnections: ")
+	if !found {
+		return 0, errors.New("its answer to srvr has no count")
+	}
 	_, err = fmt.Sscan(after, &n)
 	return max(0, n-1), err // One is that of ask.
 }
