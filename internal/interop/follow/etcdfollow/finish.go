@@ -62,6 +62,8 @@ func (f *Follower) prepareFinish(ctx context.Context, own follow.Fence) (*etcdSo
 	case command.Following:
 	case command.Copying:
 		return nil, 0, errors.New("not all keys are copied yet")
+	case command.GivingBack, command.GivenBack:
+		return nil, 0, errors.New("okapi follow undo has not ended yet: see okapi follow status")
 	default:
 		return nil, 0, errors.New("the cluster follows no etcd")
 	}

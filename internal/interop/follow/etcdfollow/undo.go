@@ -22,7 +22,7 @@ var (
 	errForeignWrites  = errors.New("a client has written to the etcd since this cluster has replaced it. " +
 		"Only the etcd has these writes: copy them to okapi first. " + useSnapshot)
 	errForgottenClient = errors.New("a client still sends requests to the etcd, and could write there while okapi gives the keys back: " +
-		"stop it, or give it the addresses of okapi. Another okapi that follows the etcd counts too")
+		"stop it, or give it the addresses of okapi. Another okapi that follows the etcd counts too, and so do v2 keys with a TTL and lease checkpoints")
 	errHistoryGone = errors.New("this cluster has compacted changes that the etcd lacks")
 )
 
