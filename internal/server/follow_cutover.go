@@ -39,12 +39,12 @@ func (a followerAdmin) Change(ctx context.Context, c api.FollowChange) error {
 
 // resume clears the verdict about one source. That can give up writes, so the operator must choose between two.
 func (a followerAdmin) resume(ctx context.Context, source string) error {
-	switch zooKeeper, etcd := a.m.zooKeeperRecords.Load(), a.m.etcdRecords.Load(); {
+	switch etcd := a.m.etcdRecords.Load(); {
 	case source == "zookeeper":
 		return a.m.follower.Resume(ctx)
 	case source == "etcd":
 		return a.m.etcdFollower.Resume(ctx)
-	case (zooKeeper.AwaitsResume() || a.m.follower.CheckNewestLeader() != nil) && (etcd.AwaitsResume() || etcd.Cutover.Unsettled != ""):
+	case a.m.follower.AwaitsResume() && (etcd.AwaitsResume() || etcd.Cutover.Unsettled != ""):
 		return errors.New("both sources have a verdict: see okapi follow status, and run okapi follow resume zookeeper, or okapi follow resume etcd")
 	default:
 		return follow.InTurn(func() error { return a.m.follower.Resume(ctx) }, func() error { return a.m.etcdFollower.Resume(ctx) })

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
@@ -190,7 +191,8 @@ func TestFollowFinishOnPortOfStoppedServer(t *testing.T) {
 	o.want("belong to this cluster now", "follow finish")
 }
 
-// The ensemble becomes a standalone server, whose files okapi then follows. That server has not left any others.
+// The ensemble becomes a standalone server, whose files okapi then follows. The others could have gone on, so the
+// operator must confirm that once.
 func TestFollowFilesOfFormerEnsemble(t *testing.T) {
 	t.Parallel()
 	ensemble := startEnsemble(t, 3)
@@ -208,8 +210,13 @@ func TestFollowFilesOfFormerEnsemble(t *testing.T) {
 	o.Start()
 	o.await("b", "ls / --stale")
 	o.await("equal at", "follow status")
+	o.want("was one of an ensemble", "follow finish")
+	o.want("compares the source", "follow resume")
 	if got := o.run("follow finish --dry-run"); got.Failed() || strings.Contains(got.Out, "another directory") {
 		t.Errorf("the dry run: %v", got)
 	}
 	o.want("equal at", "follow status")
+	server.Signal(syscall.SIGTERM)
+	_ = server.WaitEnd() // Java ends with a status that names the signal.
+	o.await("belong to this cluster now", "follow finish")
 }

@@ -70,22 +70,3 @@ func (f *Follower) checkLogged(logged int64) error {
 	}
 	return nil
 }
-
-// Resume clears a verdict. If there is none, it gives up the transactions of Record.Unlogged.
-func (f *Follower) Resume(ctx context.Context) error {
-	f.storing.Lock()
-	defer f.storing.Unlock()
-	record, copied := f.o.Records.Load(), f.copiedZxid()
-	if err := f.o.Records.Resume(ctx); err != nil {
-		return err
-	}
-	if zxid := record.MayLackUpTo(); zxid > new(f.o.Records.Load()).MayLackUpTo() {
-		f.o.Log.Warn("an operator has given up what the ZooKeeper may have written to another directory", "zxid", fmt.Sprintf("%#x", zxid))
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if record.MayLackUpTo() != 0 || record.Rejected != "" && (f.reported.zxid > copied || f.reported.wentBackFrom != 0) {
-		f.reported = serverReport{} // The server must answer again before a cutover.
-	}
-	return nil
-}

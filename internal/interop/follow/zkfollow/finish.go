@@ -67,8 +67,11 @@ func (f *Follower) checkCopy(now *state.Following) error {
 		return errors.New("the ZooKeeper gets the last changes: try again in a few seconds")
 	}
 	record := f.o.Records.Load()
-	if record.Mismatch.AwaitsResume() { // Resume clears it first.
+	if record.Mismatch.AwaitsResume() { // The order is that of Resume.
 		return record.Mismatch.Err()
+	}
+	if f.hasLeftEnsemble() {
+		return errLeftEnsemble
 	}
 	var ranAlone, deposed error
 	if record.MayLackUpTo() != 0 && !ReadsFiles(f.o.servers(now)) {

@@ -436,12 +436,8 @@ func (o *Options) following() *state.Following {
 // servers returns where the ZooKeeper is.
 func (o *Options) servers(now *state.Following) []string { return o.Records.Servers(now.Servers) }
 
-// listed returns the servers that the leader of the ZooKeeper has named. A server whose files okapi reads has none,
-// even if it was in an ensemble.
+// listed returns the servers that the leader of the ZooKeeper has named.
 func (o *Options) listed() []listedServer {
-	if ReadsFiles(o.following().Servers) {
-		return nil
-	}
 	r := o.Records.Load()
 	return resolveWildcards(parseServers(r.Ensemble), r.Sender)
 }
