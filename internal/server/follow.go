@@ -116,6 +116,7 @@ func (a followerAdmin) Describe() api.Following {
 		ReplacedRuns: status.ReplacedRuns,
 		Unstopped:    status.Unstopped,
 		Unreached:    status.Unreached,
+		LeftEnsemble: a.m.follower.HasLeftEnsemble(),
 		PausedMS:     record.Cutover.PausedMS,
 	}
 	out.CatchingUp, out.Rejected, out.Cutover = status.Server != "" && status.At.IsZero(), record.Rejected != "", describeCutover(&record.Cutover)

@@ -191,32 +191,42 @@ func TestFollowFinishOnPortOfStoppedServer(t *testing.T) {
 	o.want("belong to this cluster now", "follow finish")
 }
 
-// The ensemble becomes a standalone server, whose files okapi then follows. The others could have gone on, so the
+// A server of the ensemble restarts standalone, and okapi reads its files. The others could have gone on, so the
 // operator must confirm that once.
 func TestFollowFilesOfFormerEnsemble(t *testing.T) {
 	t.Parallel()
-	ensemble := startEnsemble(t, 3)
-	server := ensemble.Members[0]
-	conn := connectZK(t, server.ZooKeeper)
-	succeed(t, errorOf(createAt(conn, "/a")))
-	o := startTrial(t, 1, "--follow-zookeeper", server.DataDir+".cfg")
-	o.Terminate()
-	ensemble.Kill()
-	conn.Close()
-	_, port, _ := net.SplitHostPort(server.ZooKeeper)
-	succeed(t, os.WriteFile(server.DataDir+".cfg", []byte("tickTime=2000\nadmin.enableServer=false\ndataDir="+server.DataDir+"\nclientPort="+port+"\n"), 0o600))
-	server.Start()
-	succeed(t, errorOf(createAt(connectZK(t, server.ZooKeeper), "/b")))
-	o.Start()
-	o.await("b", "ls / --stale")
-	o.await("equal at", "follow status")
-	o.want("was one of an ensemble", "follow finish")
-	o.want("compares the source", "follow resume")
-	if got := o.run("follow finish --dry-run"); got.Failed() || strings.Contains(got.Out, "another directory") {
-		t.Errorf("the dry run: %v", got)
+	for _, first := range []string{"ensemble", "files"} {
+		t.Run(first, func(t *testing.T) {
+			ensemble := startEnsemble(t, 3)
+			server := ensemble.Members[0]
+			conn, source := connectZK(t, server.ZooKeeper), server.DataDir+".cfg"
+			succeed(t, errorOf(createAt(conn, "/a")))
+			if first == "files" {
+				source = server.DataDir + "," + server.ZooKeeper
+			}
+			o := startTrial(t, 1, "--follow-zookeeper", source)
+			o.run("follow resume") // It must not give up the others in advance.
+			o.Terminate()
+			ensemble.Kill()
+			conn.Close()
+			_, port, _ := net.SplitHostPort(server.ZooKeeper)
+			settings := "tickTime=2000\nadmin.enableServer=false\ndataDir=" + server.DataDir + "\nclientPort=" + port + "\n"
+			succeed(t, os.WriteFile(server.DataDir+".cfg", []byte(settings), 0o600))
+			server.Start()
+			succeed(t, errorOf(createAt(connectZK(t, server.ZooKeeper), "/later")))
+			o.Start()
+			o.await("later", "ls / --stale")
+			o.await("has left an ensemble", "follow status")
+			o.want("has left an ensemble", "status")
+			o.want("was one of an ensemble", "follow finish")
+			o.want("compares the source", "follow resume")
+			if got := o.run("follow finish --dry-run"); got.Failed() || strings.Contains(got.Out, "another directory") {
+				t.Errorf("the dry run: %v", got)
+			}
+			o.await("equal at", "follow status")
+			server.Signal(syscall.SIGTERM)
+			_ = server.WaitEnd() // Java ends with a status that names the signal.
+			o.await("belong to this cluster now", "follow finish")
+		})
 	}
-	o.want("equal at", "follow status")
-	server.Signal(syscall.SIGTERM)
-	_ = server.WaitEnd() // Java ends with a status that names the signal.
-	o.await("belong to this cluster now", "follow finish")
 }

@@ -22,6 +22,8 @@ type Following struct {
 	Unverified bool `json:"unverified,omitempty"`
 	// Unlogged is the zxid up to which a standalone server may have written to other files. It prevents a cutover.
 	Unlogged string `json:"unlogged,omitempty"`
+	// LeftEnsemble says that a standalone server had peers, which may have later writes. It prevents a cutover.
+	LeftEnsemble bool `json:"left_ensemble,omitempty"`
 
 	// Server is the server that sends its transactions to the leader of the cluster. It is empty if none does; then
 	// Problem says why.

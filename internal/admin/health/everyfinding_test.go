@@ -184,6 +184,9 @@ var ills = []scenario{
 	{"a ZooKeeper that has written elsewhere", func(r *Report) {
 		r.Members[0].Status.Following = &api.Following{Phase: "following", Server: "/var/lib/zookeeper", Unlogged: "0x7"}
 	}},
+	{"a ZooKeeper server that has left its ensemble", func(r *Report) {
+		r.Members[0].Status.Following = &api.Following{Phase: "following", Server: "/var/lib/zookeeper", LeftEnsemble: true}
+	}},
 	{"files without their ZooKeeper", func(r *Report) {
 		r.Members[0].Status.Following = &api.Following{Phase: "following", Server: "/var/lib/zookeeper", Unreached: "localhost:2181"}
 	}},

@@ -55,6 +55,9 @@ func checkFollowedZooKeeper(now *api.Following) (found []Finding) {
 	case now.Problem != "":
 		found = append(found, newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the ZooKeeper that it follows: "+now.Problem,
 			"It tries again automatically. See "+version.Docs+"moving.md for what it needs."))
+	case now.LeftEnsemble:
+		found = append(found, newFinding(api.Warning, "", "The ZooKeeper server that okapi follows has left an ensemble, which may have later writes.",
+			"Do not cut over yet. Run okapi follow finish zookeeper --dry-run for details.", "okapi follow finish zookeeper --dry-run"))
 	case now.Unlogged != "":
 		found = append(found, newFinding(api.Warning, "", "The ZooKeeper may have written to another directory, up to zxid "+now.Unlogged+".",
 			"Do not take over before okapi follow status says equal.", "okapi follow status"))

@@ -139,6 +139,8 @@ func followingText(now *api.Following) string {
 		return describeLag(server, now.BehindMS)
 	case now.Differs != "":
 		return fmt.Sprintf("follows %s, but some znodes differ since zxid %s", server, now.Differs)
+	case now.LeftEnsemble:
+		return fmt.Sprintf("follows %s, but that server has left an ensemble, which may have later writes: see okapi follow finish zookeeper --dry-run", server)
 	case now.Unlogged != "":
 		return fmt.Sprintf("follows %s, but may lack writes up to zxid %s: see okapi follow finish zookeeper --dry-run", server, now.Unlogged)
 	case now.AwaitsComparison():

@@ -58,6 +58,8 @@ type Record struct {
 	// Ensemble has the server lines that the leader of a ZooKeeper has sent last. Sender is that leader.
 	Ensemble string `json:"ensemble,omitempty"`
 	Sender   Sender `json:"sender,omitzero"`
+	// HadPeers says that the server whose files okapi reads has answered as a leader or follower.
+	HadPeers bool `json:"had_peers,omitempty"`
 	// ReplacedAt is state.Following.ReplacedAt before the first undo since the cutover. An undo that fails moves that.
 	// It is 1 if there was no cutover.
 	ReplacedAt int64 `json:"replaced_at,omitempty"`
@@ -241,9 +243,19 @@ func (s *Records) flagsIn(v state.View) Flags {
 
 // Resume clears Record.Rejected and HadLeases, so that the leader compares the source with the copy again. It also
 // drops the flags of removed members: a read-only trial does not end by itself. It fails after ErrForeignChange.
-// The operator sees one verdict at a time, so it clears one: a rejection, else a mismatch, else writes that the copy
-// may lack.
+//
+// An operator runs it for one reason, so it gives up one thing at most: a rejection, else a mismatch, else writes that
+// the copy may lack. If it ends the trial of a removed member, only a rejection ends with that.
 func (s *Records) Resume(ctx context.Context) error {
+	return s.resume(ctx, func(r *Record) { r.Unlogged, r.WentBackFrom, r.NewerEpoch, r.NewerAt = Unlogged{}, 0, 0, "" })
+}
+
+// ResumeWithoutPeers is Resume for a server that has left its ensemble. It gives up the writes of the others.
+func (s *Records) ResumeWithoutPeers(ctx context.Context) error {
+	return s.resume(ctx, func(r *Record) { r.Ensemble, r.Sender, r.HadPeers = "", Sender{}, false })
+}
+
+func (s *Records) resume(ctx context.Context, giveUpWrites func(*Record)) error {
 	return s.Update(ctx, func(v state.View, r *Record) error {
 		if r.ForeignChange {
 			return fmt.Errorf("following cannot resume: %w", ErrForeignChange)
@@ -251,20 +263,26 @@ func (s *Records) Resume(ctx context.Context) error {
 		if r.Rejected != "" && s.source == command.SourceZooKeeper {
 			r.LedEpochs, r.Sent, r.Checked = nil, r.OpenConnections(v.Zxid()>>32), state.LastOfEpoch(v.Zxid())
 		}
+		endsTrial := false
+		r.Flags = maps.Clone(r.Flags)
+		maps.DeleteFunc(r.Flags, func(id uint64, flags Flags) bool {
+			_, isMember := v.Members().ByID(id)
+			endsTrial = endsTrial || !isMember && flags.ReadOnly
+			return !isMember
+		})
 		switch {
 		case r.Rejected != "":
 			r.Mismatch.Recopy = r.Mismatch.Zxid != 0 && strings.HasPrefix(r.Rejected, ErrMismatch.Error())
 			if r.Ensemble == "" { // Then it is about the rejected data.
 				r.WentBackFrom = 0
 			}
+		case endsTrial:
 		case r.Mismatch.AwaitsResume():
 			r.Mismatch.Recopy = true
 		default:
-			r.Unlogged, r.WentBackFrom, r.NewerEpoch, r.NewerAt = Unlogged{}, 0, 0, ""
+			giveUpWrites(r)
 		}
-		r.Rejected, r.Restored, r.Flags = "", r.Restored && r.Rejected == "", maps.Clone(r.Flags)
-		r.HadLeases = false
-		maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := v.Members().ByID(id); return !is })
+		r.Rejected, r.Restored, r.HadLeases = "", r.Restored && r.Rejected == "", false
 		return nil
 	})
 }
@@ -290,7 +308,7 @@ func (s *Records) Publish(ctx context.Context) error {
 		r.HadLeases = r.HadLeases && slices.ContainsFunc(slices.Collect(maps.Values(r.Flags)), func(f Flags) bool { return len(f.Servers) > 0 })
 		r.Rejected, r.Ensemble = cmp.Or(r.Rejected, kept.Rejected), cmp.Or(r.Ensemble, kept.Ensemble)
 		r.Sender, r.Mismatch = cmp.Or(r.Sender, kept.Sender), cmp.Or(r.Mismatch, kept.Mismatch)
-		r.ForeignChange = r.ForeignChange || kept.ForeignChange
+		r.ForeignChange, r.HadPeers = r.ForeignChange || kept.ForeignChange, r.HadPeers || kept.HadPeers
 		r.Unlogged, r.WentBackFrom = cmp.Or(r.Unlogged, kept.Unlogged), max(r.WentBackFrom, kept.WentBackFrom)
 		if kept.NewerEpoch > r.NewerEpoch {
 			r.NewerEpoch, r.NewerAt = kept.NewerEpoch, kept.NewerAt

@@ -75,3 +75,18 @@ func TestResumeClearsOneVerdict(t *testing.T) {
 		}
 	}
 }
+
+// The resume that ends the trial of a removed member does not decide about the data.
+func TestResumeForTrialKeepsVerdict(t *testing.T) {
+	records := NewRecords(followtest.NewMember(), command.SourceZooKeeper, 1, Flags{})
+	store := func(r *Record) { r.Flags, r.HadPeers = map[uint64]Flags{99: {ReadOnly: true}}, true }
+	if err := records.Set(t.Context(), store); err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []bool{true, false} {
+		err := records.ResumeWithoutPeers(t.Context())
+		if r := records.Load(); err != nil || records.Flags().ReadOnly || r.HadPeers != want {
+			t.Errorf("resume %d returns %v, and the record is %+v; want HadPeers %t", i+1, err, r, want)
+		}
+	}
+}

@@ -117,6 +117,9 @@ func (f *Follower) askSingle(ctx context.Context, where *folders) (answer string
 		}
 		answer, err = f.ask(ctx, where.clients)
 	}
+	if !strings.Contains(answer, "okapi") {
+		f.notePeers(ctx, answer)
+	}
 	hasEpoch := where.hasEpoch()
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -249,6 +252,8 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 	switch {
 	case r.hasPeers:
 		return errHasPeers
+	case f.hadPeers():
+		return errLeftEnsemble
 	case err == nil:
 		return fmt.Errorf("the ZooKeeper still runs at %s: stop it, and make sure that nothing starts it again", w.clients)
 	case open != "":

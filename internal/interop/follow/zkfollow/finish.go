@@ -70,7 +70,7 @@ func (f *Follower) checkCopy(now *state.Following) error {
 	if record.Mismatch.AwaitsResume() { // The order is that of Resume.
 		return record.Mismatch.Err()
 	}
-	if f.hasLeftEnsemble() {
+	if f.HasLeftEnsemble() {
 		return errLeftEnsemble
 	}
 	var ranAlone, deposed error

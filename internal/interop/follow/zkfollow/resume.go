@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 )
@@ -11,28 +12,45 @@ import (
 var errLeftEnsemble = errors.New("this server was one of an ensemble, and the others may have writes that it lacks. " +
 	"Stop them, and copy what you need from there. Then run okapi follow resume zookeeper, which gives up the rest")
 
-// hasLeftEnsemble reports whether okapi reads the files of a server that it has followed together with others. Only
-// the operator knows whether the ensemble has shrunk to this server, or has gone on without it.
-func (f *Follower) hasLeftEnsemble() bool {
+// hadPeers reports whether okapi has seen the ZooKeeper with more than one server. ZooKeeper 3.4 lists none.
+func (f *Follower) hadPeers() bool {
+	r, servers := f.o.Records.Load(), len(f.o.listed())
+	return r.HadPeers || servers > 1 || servers == 0 && r.Sender.Address != ""
+}
+
+// notePeers stores that the server of the files has answered srvr as a voter. An observer may follow okapi.
+func (f *Follower) notePeers(ctx context.Context, answer string) {
+	if !f.hasReplaced() && (strings.Contains(answer, "\nMode: leader") || strings.Contains(answer, "\nMode: follower")) {
+		_ = f.o.Records.Set(follow.InAnyTerm(ctx), func(r *follow.Record) { r.HadPeers = true }) // The next answer tries again.
+	}
+}
+
+// HasLeftEnsemble reports whether okapi reads the files of a server that had peers, and runs standalone now. Only the
+// operator knows whether the ensemble has shrunk to this server, or has gone on without it.
+func (f *Follower) HasLeftEnsemble() bool {
 	now := f.o.following()
-	return now.IsCopy() && ReadsFiles(f.o.servers(now)) && len(f.o.listed()) > 1
+	return now.IsCopy() && ReadsFiles(f.o.servers(now)) && !f.lastReport().hasPeers && f.hadPeers()
 }
 
 // AwaitsResume reports whether Resume would clear something that an operator has to decide.
 func (f *Follower) AwaitsResume() bool {
-	return new(f.o.Records.Load()).AwaitsResume() || f.hasLeftEnsemble() || f.CheckNewestLeader() != nil
+	return new(f.o.Records.Load()).AwaitsResume() || f.HasLeftEnsemble() || f.CheckNewestLeader() != nil
 }
 
-// Resume clears one verdict: see Records.Resume. A former ensemble comes after a rejection and a mismatch.
+// Resume clears one verdict: see Records.Resume.
 func (f *Follower) Resume(ctx context.Context) error {
 	f.storing.Lock()
 	defer f.storing.Unlock()
 	record, copied := f.o.Records.Load(), f.copiedZxid()
-	if f.hasLeftEnsemble() && record.Rejected == "" && !record.Mismatch.AwaitsResume() {
-		return f.o.Records.Set(ctx, func(r *follow.Record) { r.Ensemble, r.Sender = "", follow.Sender{} })
+	resume, hasLeft := f.o.Records.Resume, f.HasLeftEnsemble()
+	if hasLeft {
+		resume = f.o.Records.ResumeWithoutPeers
 	}
-	if err := f.o.Records.Resume(ctx); err != nil {
+	if err := resume(ctx); err != nil {
 		return err
+	}
+	if hasLeft && !f.hadPeers() {
+		f.o.Log.Warn("an operator has given up what the other servers of the ZooKeeper may have written")
 	}
 	if zxid := record.MayLackUpTo(); zxid > new(f.o.Records.Load()).MayLackUpTo() {
 		f.o.Log.Warn("an operator has given up what the ZooKeeper may have written to another directory", "zxid", fmt.Sprintf("%#x", zxid))

@@ -102,6 +102,7 @@ export interface Following {
   differs?: string;
   unverified?: boolean;
   unlogged?: string;
+  left_ensemble?: boolean;
   server?: string;
   problem?: string;
   forward_problem?: string;

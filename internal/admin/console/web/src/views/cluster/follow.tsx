@@ -83,6 +83,11 @@ function checksOf({ kind, phase, state }: Source): Check[] {
         : state.unverified
           ? { isMet: false, text: t("The copy is not verified"), detail: "okapi follow finish zookeeper --dry-run" }
           : { isMet: true, text: t("No difference was found") }),
+    !!state.left_ensemble && {
+      isMet: false,
+      text: t("Some writes may be missing"),
+      detail: "okapi follow finish zookeeper --dry-run",
+    },
     !!state.unlogged && { isMet: false, text: t("Some writes may be missing"), detail: `zxid ${state.unlogged}` },
     !!state.unreached && { isMet: false, text: t("No ZooKeeper answers at {address}", { address: state.unreached }) },
     state.clients === 0 && { isMet: true, text: t("No client is connected there") },
