@@ -39,11 +39,19 @@ func (a followerAdmin) Change(ctx context.Context, c api.FollowChange) error {
 
 // resume clears the verdict about one source. That can give up writes, so the operator must choose between two.
 func (a followerAdmin) resume(ctx context.Context, source string) error {
+	trials := slices.DeleteFunc([]*follow.Records{a.m.zooKeeperRecords, a.m.etcdRecords}, func(r *follow.Records) bool { return !r.HasRemovedTrial() })
 	switch etcd := a.m.etcdRecords.Load(); {
 	case source == "zookeeper":
 		return a.m.follower.Resume(ctx)
 	case source == "etcd":
 		return a.m.etcdFollower.Resume(ctx)
+	case len(trials) > 0: // The verdict of the other source stays.
+		for _, records := range trials {
+			if err := records.Resume(ctx); err != nil {
+				return err
+			}
+		}
+		return nil
 	case a.m.follower.AwaitsResume() && (etcd.AwaitsResume() || etcd.Cutover.Unsettled != ""):
 		return errors.New("both sources have a verdict: see okapi follow status, and run okapi follow resume zookeeper, or okapi follow resume etcd")
 	default:

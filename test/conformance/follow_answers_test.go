@@ -209,6 +209,12 @@ func TestFollowFilesOfFormerEnsemble(t *testing.T) {
 			o.Terminate()
 			ensemble.Kill()
 			conn.Close()
+			if first == "files" { // Nor while the server is only down.
+				o.Start()
+				o.await("has not seen it run", "follow finish")
+				o.want("compares the source", "follow resume")
+				o.Terminate()
+			}
 			_, port, _ := net.SplitHostPort(server.ZooKeeper)
 			settings := "tickTime=2000\nadmin.enableServer=false\ndataDir=" + server.DataDir + "\nclientPort=" + port + "\n"
 			succeed(t, os.WriteFile(server.DataDir+".cfg", []byte(settings), 0o600))

@@ -202,3 +202,26 @@ func TestFollowFilesWithLogDirectory(t *testing.T) {
 	o.want("last", "ls /")
 	o.await("Healthy", "status")
 }
+
+// The resume that ends the trial for the etcd keeps a verdict about the ZooKeeper.
+func TestFollowResumeForTrialKeepsOtherVerdict(t *testing.T) {
+	t.Parallel()
+	ensemble := startEnsemble(t, 3)
+	o := trial{t: t, Cluster: harness.NewCluster(t, tools, 3, "--follow-zookeeper", ensemble.Members[0].DataDir+".cfg", "--follow-etcd", startEtcdWith(t).Client)}
+	removed := o.Members[2]
+	removed.Join(append(harness.Identity(removed), "--follow-read-only")...)
+	o.Start()
+	o.await("equal at zxid", "follow status")
+	removed.Terminate()
+	o.await("no member has the id or name", "member remove --yes "+removed.Name) // An earlier call has removed it.
+	o.await("compares the source", "follow resume zookeeper")
+	other := o.someFollower(ensemble)
+	other.Kill()
+	stop := answerSrvr(t, other.ZooKeeper, "Zxid: 0x100000005\nMode: standalone")
+	o.await("may lack writes", "follow status")
+	stop()
+	o.want("a removed member had --follow-read-only", "follow finish etcd")
+	o.want("compares the source", "follow resume")
+	o.await("belong to this cluster now", "follow finish etcd")
+	o.want("has run standalone", "follow finish zookeeper")
+}

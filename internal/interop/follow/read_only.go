@@ -43,6 +43,22 @@ func (s *Records) TrialAdvice() (advice string) {
 	return advice
 }
 
+// HasRemovedTrial reports whether a removed member had --follow-read-only. The next Resume ends that, and nothing else.
+func (s *Records) HasRemovedTrial() (has bool) {
+	s.member.Read(func(v state.View) { has = s.hasRemovedTrialIn(v) })
+	return has
+}
+
+func (s *Records) hasRemovedTrialIn(v state.View) bool {
+	r, _ := s.In(v)
+	for id, flags := range r.Flags { // in any order
+		if _, isMember := v.Members().ByID(id); flags.ReadOnly && !isMember && id != s.self {
+			return true
+		}
+	}
+	return false
+}
+
 // ownFlags returns the flags that count for this member. A copy keeps following after a start that names no source,
 // so the trial goes on too. Otherwise "okapi serve" in a forgotten directory would forward writes to production.
 func (s *Records) ownFlags(v state.View, r *Record) Flags {

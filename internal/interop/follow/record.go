@@ -244,8 +244,8 @@ func (s *Records) flagsIn(v state.View) Flags {
 // Resume clears Record.Rejected and HadLeases, so that the leader compares the source with the copy again. It also
 // drops the flags of removed members: a read-only trial does not end by itself. It fails after ErrForeignChange.
 //
-// An operator runs it for one reason, so it gives up one thing at most: a rejection, else a mismatch, else writes that
-// the copy may lack. If it ends the trial of a removed member, only a rejection ends with that.
+// An operator runs it for one reason, so it ends one thing at most: the trial of a removed member, else a rejection,
+// else a mismatch, else the record of writes that the copy may lack.
 func (s *Records) Resume(ctx context.Context) error {
 	return s.resume(ctx, func(r *Record) { r.Unlogged, r.WentBackFrom, r.NewerEpoch, r.NewerAt = Unlogged{}, 0, 0, "" })
 }
@@ -260,23 +260,20 @@ func (s *Records) resume(ctx context.Context, giveUpWrites func(*Record)) error 
 		if r.ForeignChange {
 			return fmt.Errorf("following cannot resume: %w", ErrForeignChange)
 		}
-		if r.Rejected != "" && s.source == command.SourceZooKeeper {
-			r.LedEpochs, r.Sent, r.Checked = nil, r.OpenConnections(v.Zxid()>>32), state.LastOfEpoch(v.Zxid())
-		}
-		endsTrial := false
+		endsTrial := s.hasRemovedTrialIn(v)
 		r.Flags = maps.Clone(r.Flags)
-		maps.DeleteFunc(r.Flags, func(id uint64, flags Flags) bool {
-			_, isMember := v.Members().ByID(id)
-			endsTrial = endsTrial || !isMember && flags.ReadOnly
-			return !isMember
-		})
+		maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := v.Members().ByID(id); return !is })
 		switch {
+		case endsTrial:
+			return nil
 		case r.Rejected != "":
+			if s.source == command.SourceZooKeeper {
+				r.LedEpochs, r.Sent, r.Checked = nil, r.OpenConnections(v.Zxid()>>32), state.LastOfEpoch(v.Zxid())
+			}
 			r.Mismatch.Recopy = r.Mismatch.Zxid != 0 && strings.HasPrefix(r.Rejected, ErrMismatch.Error())
 			if r.Ensemble == "" { // Then it is about the rejected data.
 				r.WentBackFrom = 0
 			}
-		case endsTrial:
 		case r.Mismatch.AwaitsResume():
 			r.Mismatch.Recopy = true
 		default:

@@ -252,8 +252,6 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 	switch {
 	case r.hasPeers:
 		return errHasPeers
-	case f.hadPeers():
-		return errLeftEnsemble
 	case err == nil:
 		return fmt.Errorf("the ZooKeeper still runs at %s: stop it, and make sure that nothing starts it again", w.clients)
 	case open != "":
@@ -264,6 +262,8 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 		return fmt.Errorf("okapi cannot tell whether the ZooKeeper has stopped, because it has not seen it run at %s: "+
 			"start the ZooKeeper again until okapi follow status says equal. "+
 			"If its clients connect elsewhere, name that address when you start okapi, such as %s,localhost:2182", w.clients, w.DataDir)
+	case f.hadPeers():
+		return errLeftEnsemble
 	}
 	if err := w.checkPermissions(); err != nil {
 		return cmp.Or(f.storeUnlogged(ctx, unknownZxid), fmt.Errorf("okapi cannot tell whether it has all transactions: %w", err))

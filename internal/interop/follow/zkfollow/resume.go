@@ -28,8 +28,8 @@ func (f *Follower) notePeers(ctx context.Context, answer string) {
 // HasLeftEnsemble reports whether okapi reads the files of a server that had peers, and runs standalone now. Only the
 // operator knows whether the ensemble has shrunk to this server, or has gone on without it.
 func (f *Follower) HasLeftEnsemble() bool {
-	now := f.o.following()
-	return now.IsCopy() && ReadsFiles(f.o.servers(now)) && !f.lastReport().hasPeers && f.hadPeers()
+	now, last := f.o.following(), f.lastReport()
+	return now.IsCopy() && ReadsFiles(f.o.servers(now)) && last.answered && !last.hasPeers && f.hadPeers()
 }
 
 // AwaitsResume reports whether Resume would clear something that an operator has to decide.
