@@ -212,6 +212,7 @@ func TestFollowFilesOfFormerEnsemble(t *testing.T) {
 			if first == "files" { // Nor while the server is only down.
 				o.Start()
 				o.await("has not seen it run", "follow finish")
+				o.want("has seen the ZooKeeper run", "follow finish --dry-run")
 				o.want("compares the source", "follow resume")
 				o.Terminate()
 			}

@@ -247,15 +247,11 @@ func (s *Records) flagsIn(v state.View) Flags {
 // An operator runs it for one reason, so it ends one thing at most: the trial of a removed member, else a rejection,
 // else a mismatch, else the record of writes that the copy may lack.
 func (s *Records) Resume(ctx context.Context) error {
-	return s.resume(ctx, func(r *Record) { r.Unlogged, r.WentBackFrom, r.NewerEpoch, r.NewerAt = Unlogged{}, 0, 0, "" })
+	return s.ResumeWith(ctx, func(r *Record) { r.Unlogged, r.WentBackFrom, r.NewerEpoch, r.NewerAt = Unlogged{}, 0, 0, "" })
 }
 
-// ResumeWithoutPeers is Resume for a server that has left its ensemble. It gives up the writes of the others.
-func (s *Records) ResumeWithoutPeers(ctx context.Context) error {
-	return s.resume(ctx, func(r *Record) { r.Ensemble, r.Sender, r.HadPeers = "", Sender{}, false })
-}
-
-func (s *Records) resume(ctx context.Context, giveUpWrites func(*Record)) error {
+// ResumeWith is Resume with another way to give up the writes that the copy may lack.
+func (s *Records) ResumeWith(ctx context.Context, giveUpWrites func(*Record)) error {
 	return s.Update(ctx, func(v state.View, r *Record) error {
 		if r.ForeignChange {
 			return fmt.Errorf("following cannot resume: %w", ErrForeignChange)

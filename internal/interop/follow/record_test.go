@@ -2,6 +2,7 @@ package follow
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -76,17 +77,14 @@ func TestResumeClearsOneVerdict(t *testing.T) {
 	}
 }
 
-// The resume that ends the trial of a removed member does not decide about the data.
+// The resume that ends the trial of a removed member does nothing else, unless that source is not followed.
 func TestResumeForTrialKeepsVerdict(t *testing.T) {
-	records := NewRecords(followtest.NewMember(), command.SourceZooKeeper, 1, Flags{})
-	store := func(r *Record) { r.Flags, r.HadPeers = map[uint64]Flags{99: {ReadOnly: true}}, true }
-	if err := records.Set(t.Context(), store); err != nil {
-		t.Fatal(err)
-	}
-	for i, want := range []bool{true, false} {
-		err := records.ResumeWithoutPeers(t.Context())
-		if r := records.Load(); err != nil || records.Flags().ReadOnly || r.HadPeers != want {
-			t.Errorf("resume %d returns %v, and the record is %+v; want HadPeers %t", i+1, err, r, want)
+	for source, stays := range map[string]bool{"zk1:2888": true, "": false} {
+		records := NewRecords(followtest.NewMember(), command.SourceZooKeeper, 1, Flags{Servers: strings.Fields(source)})
+		store := func(r *Record) { r.Flags, r.WentBackFrom = map[uint64]Flags{99: {ReadOnly: true}}, 7 }
+		err := errors.Join(records.Set(t.Context(), store), records.Resume(t.Context()))
+		if r := records.Load(); err != nil || records.Flags().ReadOnly || (r.WentBackFrom != 0) != stays {
+			t.Errorf("with the source %q, Resume returns %v, and the record is %+v", source, err, r)
 		}
 	}
 }

@@ -28,8 +28,13 @@ func (f *Follower) notePeers(ctx context.Context, answer string) {
 // HasLeftEnsemble reports whether okapi reads the files of a server that had peers, and runs standalone now. Only the
 // operator knows whether the ensemble has shrunk to this server, or has gone on without it.
 func (f *Follower) HasLeftEnsemble() bool {
-	now, last := f.o.following(), f.lastReport()
-	return now.IsCopy() && ReadsFiles(f.o.servers(now)) && last.answered && !last.hasPeers && f.hadPeers()
+	last := f.lastReport()
+	return last.answered && !last.hasPeers && f.readsFormerPeer()
+}
+
+func (f *Follower) readsFormerPeer() bool {
+	now := f.o.following()
+	return now.IsCopy() && ReadsFiles(f.o.servers(now)) && f.hadPeers()
 }
 
 // AwaitsResume reports whether Resume would clear something that an operator has to decide.
@@ -42,15 +47,12 @@ func (f *Follower) Resume(ctx context.Context) error {
 	f.storing.Lock()
 	defer f.storing.Unlock()
 	record, copied := f.o.Records.Load(), f.copiedZxid()
-	resume, hasLeft := f.o.Records.Resume, f.HasLeftEnsemble()
-	if hasLeft {
-		resume = f.o.Records.ResumeWithoutPeers
+	resume := f.o.Records.Resume
+	if f.readsFormerPeer() {
+		resume = f.resumeFormerPeer
 	}
 	if err := resume(ctx); err != nil {
 		return err
-	}
-	if hasLeft && !f.hadPeers() {
-		f.o.Log.Warn("an operator has given up what the other servers of the ZooKeeper may have written")
 	}
 	if zxid := record.MayLackUpTo(); zxid > new(f.o.Records.Load()).MayLackUpTo() {
 		f.o.Log.Warn("an operator has given up what the ZooKeeper may have written to another directory", "zxid", fmt.Sprintf("%#x", zxid))
@@ -61,4 +63,19 @@ func (f *Follower) Resume(ctx context.Context) error {
 		f.reported = serverReport{} // The server must answer again before a cutover.
 	}
 	return nil
+}
+
+// resumeFormerPeer gives up the writes of the other servers, and no others. It does so only while the status shows
+// that the server has left them.
+func (f *Follower) resumeFormerPeer(ctx context.Context) error {
+	hasLeft := f.HasLeftEnsemble()
+	err := f.o.Records.ResumeWith(ctx, func(r *follow.Record) {
+		if hasLeft {
+			r.Ensemble, r.Sender, r.HadPeers = "", follow.Sender{}, false
+		}
+	})
+	if !f.hadPeers() {
+		f.o.Log.Warn("an operator has given up what the other servers of the ZooKeeper may have written")
+	}
+	return err
 }
