@@ -16,8 +16,10 @@ type Follower interface {
 	Describe() api.Following
 	// CountClients returns how many clients are connected to the ZooKeeper itself; nil if that is not known.
 	CountClients(ctx context.Context) *int
-	// Change does what a valid request asks for, and waits for the result. The error is for operators.
+	// Change does the finish, undo or forget of a valid request, and waits for the result. The error is for operators.
 	Change(ctx context.Context, c api.FollowChange) error
+	// Resume clears a stored verdict about a source, or about either one, and says which.
+	Resume(ctx context.Context, source string) (cleared []string, err error)
 	// Rehearse returns the risks of a cutover from a source, or why it would be refused.
 	Rehearse(ctx context.Context, source string) (warnings []string, err error)
 }
@@ -60,11 +62,15 @@ func (d handlers) changeFollowing(w http.ResponseWriter, r *http.Request, caller
 	}
 	var warnings []string
 	var err error
-	if c.Action == "rehearse" {
+	ctx := context.WithoutCancel(r.Context()) // The audit log needs the outcome, also if the client has gone.
+	switch c.Action {
+	case "rehearse":
 		warnings, err = d.follower.Rehearse(r.Context(), c.Source)
-	} else {
-		// The audit log needs the outcome, also if the client has gone.
-		err = d.follower.Change(context.WithoutCancel(r.Context()), c)
+	case "resume":
+		warnings, err = d.follower.Resume(ctx, c.Source)
+		d.audit(caller, err, "operation", operation)
+	default:
+		err = d.follower.Change(ctx, c)
 		d.audit(caller, err, "operation", operation)
 	}
 	if err != nil {

@@ -160,6 +160,7 @@ func (noFollower) CountClients(context.Context) *int { return nil }
 func (noFollower) Change(context.Context, api.FollowChange) error {
 	return errors.New("the cluster follows nothing")
 }
+func (noFollower) Resume(context.Context, string) ([]string, error)   { return nil, nil }
 func (noFollower) Rehearse(context.Context, string) ([]string, error) { return nil, nil }
 
 // guardedDoor is the API with authentication on. Ann may use the items below open, as far as access lists allow it, and

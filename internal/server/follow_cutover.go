@@ -23,8 +23,6 @@ func (a followerAdmin) Change(ctx context.Context, c api.FollowChange) error {
 	switch {
 	case c.Action == "forget":
 		return a.forget(ctx)
-	case c.Action == "resume":
-		return a.resume(ctx, c.Source)
 	case c.Action == "finish" && a.m.replica.Status().DiskFull:
 		return errCutoverDiskFull
 	case c.Source == "etcd":
@@ -37,26 +35,33 @@ func (a followerAdmin) Change(ctx context.Context, c api.FollowChange) error {
 	return a.m.follower.Cutover.Do(ctx, follow.Action(c.Action), servers)
 }
 
-// resume clears the verdict about one source. That can give up writes, so the operator must choose between two.
-func (a followerAdmin) resume(ctx context.Context, source string) error {
-	trials := slices.DeleteFunc([]*follow.Records{a.m.zooKeeperRecords, a.m.etcdRecords}, func(r *follow.Records) bool { return !r.HasRemovedTrial() })
-	switch etcd := a.m.etcdRecords.Load(); {
-	case source == "zookeeper":
-		return a.m.follower.Resume(ctx)
-	case source == "etcd":
-		return a.m.etcdFollower.Resume(ctx)
-	case len(trials) > 0: // The verdict of the other source stays.
-		for _, records := range trials {
-			if err := records.Resume(ctx); err != nil {
-				return err
-			}
-		}
-		return nil
-	case a.m.follower.AwaitsResume() && (etcd.AwaitsResume() || etcd.Cutover.Unsettled != ""):
-		return errors.New("both sources have a verdict: see okapi follow status, and run okapi follow resume zookeeper, or okapi follow resume etcd")
-	default:
-		return follow.InTurn(func() error { return a.m.follower.Resume(ctx) }, func() error { return a.m.etcdFollower.Resume(ctx) })
+// Resume implements admin.Follower. It can give up writes, so the operator must choose between two verdicts.
+func (a followerAdmin) Resume(ctx context.Context, source string) (cleared []string, err error) {
+	m := a.m
+	atZooKeeper, atEtcd := source != "etcd", source != "zookeeper"
+	zooKeeperTrial, etcdTrial := m.zooKeeperRecords.HasRemovedTrial(), m.etcdRecords.HasRemovedTrial()
+	switch etcd := m.etcdRecords.Load(); {
+	case source != "":
+	case zooKeeperTrial || etcdTrial: // The verdict of the other source stays.
+		atZooKeeper, atEtcd = zooKeeperTrial, etcdTrial
+	case m.follower.AwaitsResume() && (etcd.AwaitsResume() || etcd.Cutover.Unsettled != ""):
+		return nil, errors.New("both sources have a verdict: see okapi follow status, and run okapi follow resume zookeeper, or okapi follow resume etcd")
 	}
+	if atZooKeeper {
+		cleared, err = m.follower.Resume(ctx)
+	}
+	if atEtcd && err == nil {
+		var more []string
+		more, err = m.etcdFollower.Resume(ctx)
+		cleared = slices.Compact(append(cleared, more...)) // Both may have had the trial.
+	}
+	for _, text := range cleared {
+		m.Log.Warn("an operator has resumed following", "cleared", text)
+	}
+	if len(cleared) == 0 {
+		return []string{"Nothing was cleared. If a cutover is refused, see okapi follow finish --dry-run."}, err
+	}
+	return cleared, err
 }
 
 // Rehearse implements admin.Follower.

@@ -213,7 +213,8 @@ func TestFollowFilesOfFormerEnsemble(t *testing.T) {
 				o.Start()
 				o.await("has not seen it run", "follow finish")
 				o.want("has seen the ZooKeeper run", "follow finish --dry-run")
-				o.want("compares the source", "follow resume")
+				o.want("was one of an ensemble", "follow finish --dry-run")
+				o.want("Nothing was cleared", "follow resume")
 				o.Terminate()
 			}
 			_, port, _ := net.SplitHostPort(server.ZooKeeper)
@@ -226,7 +227,7 @@ func TestFollowFilesOfFormerEnsemble(t *testing.T) {
 			o.await("has left an ensemble", "follow status")
 			o.want("has left an ensemble", "status")
 			o.want("was one of an ensemble", "follow finish")
-			o.want("compares the source", "follow resume")
+			o.want("Given up: what the other servers of its former ensemble", "follow resume")
 			if got := o.run("follow finish --dry-run"); got.Failed() || strings.Contains(got.Out, "another directory") {
 				t.Errorf("the dry run: %v", got)
 			}
@@ -236,4 +237,29 @@ func TestFollowFilesOfFormerEnsemble(t *testing.T) {
 			o.await("belong to this cluster now", "follow finish")
 		})
 	}
+}
+
+// A server leaves its ensemble, and writes in another directory. One problem must not hide the other, and each resume
+// says which one it has cleared.
+func TestFollowFormerPeerInOtherDirectory(t *testing.T) {
+	t.Parallel()
+	ensemble := startEnsemble(t, 3)
+	server, other := ensemble.Members[0], t.TempDir()
+	conn := connectZK(t, server.ZooKeeper)
+	succeed(t, errorOf(createAt(conn, "/a")))
+	o := startTrial(t, 1, "--follow-zookeeper", server.DataDir+","+server.ZooKeeper)
+	ensemble.Kill()
+	conn.Close()
+	succeed(t, os.CopyFS(other, os.DirFS(server.DataDir)))
+	_, port, _ := net.SplitHostPort(server.ZooKeeper)
+	settings := "tickTime=2000\nadmin.enableServer=false\ndataDir=" + other + "\nclientPort=" + port + "\n"
+	succeed(t, os.WriteFile(server.DataDir+".cfg", []byte(settings), 0o600))
+	server.Start()
+	succeed(t, errorOf(createAt(connectZK(t, server.ZooKeeper), "/elsewhere")))
+	o.await("newer transactions than these files", "follow status")
+	o.want("has left an ensemble", "follow status")
+	o.want("has left an ensemble", "status")
+	o.want("its former ensemble", "follow resume")
+	o.want("newer transactions than these files", "follow finish --dry-run")
+	o.await("to another directory", "follow resume")
 }

@@ -190,7 +190,7 @@ func TestFollowFilesOfReturnedServer(t *testing.T) {
 	o.want("may have run on another directory", "follow finish")
 
 	o.startAndCreate("/orders/2")
-	o.want("compares the source", "follow resume zookeeper")
+	o.want("Given up: what the ZooKeeper may have written standalone or to another directory", "follow resume zookeeper")
 	o.awaitEqual()
 	o.source.Kill()
 	o.want("belong to this cluster now", "follow finish")

@@ -221,7 +221,7 @@ func TestFollowResumeForTrialKeepsOtherVerdict(t *testing.T) {
 	o.await("may lack writes", "follow status")
 	stop()
 	o.want("a removed member had --follow-read-only", "follow finish etcd")
-	o.want("compares the source", "follow resume")
+	o.want("trial of a removed member has ended", "follow resume")
 	o.await("belong to this cluster now", "follow finish etcd")
 	o.want("has run standalone", "follow finish zookeeper")
 }

@@ -23,6 +23,10 @@ func checkFollowing(r *Report) (found []Finding) {
 			found = append(found, newFinding(api.Warning, "", "A member is set to follow a source, but this cluster has data of its own. Writes stay in okapi.",
 				"Remove the flag, or follow with a new data directory."))
 		}
+		if now.LeftEnsemble {
+			found = append(found, newFinding(api.Warning, "", "The ZooKeeper server that okapi follows has left an ensemble, which may have later writes.",
+				"Do not cut over yet. Run okapi follow finish zookeeper --dry-run for details.", "okapi follow finish zookeeper --dry-run"))
+		}
 		if now.Differs != "" {
 			found = append(found, newFinding(api.Warning, "OkapiFollowDiffers",
 				"Some znodes are not as they are in the ZooKeeper that okapi follows, since zxid "+now.Differs+".",
@@ -55,9 +59,6 @@ func checkFollowedZooKeeper(now *api.Following) (found []Finding) {
 	case now.Problem != "":
 		found = append(found, newFinding(api.Warning, "OkapiFollowBehind", "okapi gets no changes from the ZooKeeper that it follows: "+now.Problem,
 			"It tries again automatically. See "+version.Docs+"moving.md for what it needs."))
-	case now.LeftEnsemble:
-		found = append(found, newFinding(api.Warning, "", "The ZooKeeper server that okapi follows has left an ensemble, which may have later writes.",
-			"Do not cut over yet. Run okapi follow finish zookeeper --dry-run for details.", "okapi follow finish zookeeper --dry-run"))
 	case now.Unlogged != "":
 		found = append(found, newFinding(api.Warning, "", "The ZooKeeper may have written to another directory, up to zxid "+now.Unlogged+".",
 			"Do not take over before okapi follow status says equal.", "okapi follow status"))

@@ -42,11 +42,11 @@ func followResumeCommand(errs io.Writer) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			text := "okapi compares the source with its own data again: see okapi follow status."
-			if now.Differs != "" && source != sourceEtcd {
-				text += " Some znodes differ. Unless this has cleared a verdict about a restore, okapi overwrites them."
+			var text strings.Builder
+			for _, cleared := range now.Warnings {
+				fmt.Fprintln(&text, telemetry.Quoted(cleared))
 			}
-			return t.printAnswer(&now, text)
+			return t.printAnswer(&now, text.String()+"okapi compares the source with its own data again: see okapi follow status.")
 		})
 		t.addFlags(cmd.Flags())
 		return cmd
@@ -55,6 +55,7 @@ func followResumeCommand(errs io.Writer) *cobra.Command {
 	cmd.Long = `resume clears a problem that okapi has stored about the ZooKeeper or etcd that it
 follows or has replaced (the source). resume can discard writes, so first read
 the problem in okapi follow status, and run okapi snapshot save FILE.
+Each run clears one problem, and prints which.
 
   - If the source was restored, okapi checks it again, and follows if it can.
   - If the copy differs from a ZooKeeper, okapi overwrites the copy. If it finds
@@ -101,6 +102,9 @@ func followingLines(now *api.Following) string {
 	if now.Differs != "" {
 		text.WriteString("the copy differs: see okapi follow finish zookeeper --dry-run\n")
 	}
+	if now.LeftEnsemble {
+		text.WriteString("that server has left an ensemble, which may have later writes: see okapi follow finish zookeeper --dry-run\n")
+	}
 	text.WriteString(observersText(now.Observers))
 	text.WriteString(refusedText(now.Refused))
 	return text.String()
@@ -140,7 +144,7 @@ func followingText(now *api.Following) string {
 	case now.Differs != "":
 		return fmt.Sprintf("follows %s, but some znodes differ since zxid %s", server, now.Differs)
 	case now.LeftEnsemble:
-		return fmt.Sprintf("follows %s, but that server has left an ensemble, which may have later writes: see okapi follow finish zookeeper --dry-run", server)
+		return fmt.Sprintf("follows %s, but may lack writes", server)
 	case now.Unlogged != "":
 		return fmt.Sprintf("follows %s, but may lack writes up to zxid %s: see okapi follow finish zookeeper --dry-run", server, now.Unlogged)
 	case now.AwaitsComparison():

@@ -50,9 +50,6 @@ func (s *Records) HasRemovedTrial() (has bool) {
 }
 
 func (s *Records) hasRemovedTrialIn(v state.View) bool {
-	if !s.isCopy(v) && len(s.flagsIn(v).Servers) == 0 { // The flag is stored for both sources.
-		return false
-	}
 	r, _ := s.In(v)
 	for id, flags := range r.Flags { // in any order
 		if _, isMember := v.Members().ByID(id); flags.ReadOnly && !isMember && id != s.self {

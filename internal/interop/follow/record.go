@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -127,11 +126,6 @@ type Unlogged struct {
 	Reused bool `json:"reused,omitempty"`
 }
 
-// AwaitsResume reports whether Resume would clear something that an operator has to decide.
-func (r *Record) AwaitsResume() bool {
-	return r.Rejected != "" || r.HadLeases || r.MayLackUpTo() != 0 || r.Mismatch.AwaitsResume()
-}
-
 // MayLackUpTo returns the zxid up to which a standalone ZooKeeper may have written elsewhere, or 0.
 func (r *Record) MayLackUpTo() int64 { return max(r.Unlogged.Zxid, r.WentBackFrom) }
 
@@ -239,45 +233,6 @@ func (s *Records) flagsIn(v state.View) Flags {
 		all.ReadOnly = all.ReadOnly || other.ReadOnly && id != s.self
 	}
 	return all
-}
-
-// Resume clears Record.Rejected and HadLeases, so that the leader compares the source with the copy again. It also
-// drops the flags of removed members: a read-only trial does not end by itself. It fails after ErrForeignChange.
-//
-// An operator runs it for one reason, so it ends one thing at most: the trial of a removed member, else a rejection,
-// else a mismatch, else the record of writes that the copy may lack.
-func (s *Records) Resume(ctx context.Context) error {
-	return s.ResumeWith(ctx, func(r *Record) { r.Unlogged, r.WentBackFrom, r.NewerEpoch, r.NewerAt = Unlogged{}, 0, 0, "" })
-}
-
-// ResumeWith is Resume with another way to give up the writes that the copy may lack.
-func (s *Records) ResumeWith(ctx context.Context, giveUpWrites func(*Record)) error {
-	return s.Update(ctx, func(v state.View, r *Record) error {
-		if r.ForeignChange {
-			return fmt.Errorf("following cannot resume: %w", ErrForeignChange)
-		}
-		endsTrial := s.hasRemovedTrialIn(v)
-		r.Flags = maps.Clone(r.Flags)
-		maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := v.Members().ByID(id); return !is })
-		switch {
-		case endsTrial:
-			return nil
-		case r.Rejected != "":
-			if s.source == command.SourceZooKeeper {
-				r.LedEpochs, r.Sent, r.Checked = nil, r.OpenConnections(v.Zxid()>>32), state.LastOfEpoch(v.Zxid())
-			}
-			r.Mismatch.Recopy = r.Mismatch.Zxid != 0 && strings.HasPrefix(r.Rejected, ErrMismatch.Error())
-			if r.Ensemble == "" { // Then it is about the rejected data.
-				r.WentBackFrom = 0
-			}
-		case r.Mismatch.AwaitsResume():
-			r.Mismatch.Recopy = true
-		default:
-			giveUpWrites(r)
-		}
-		r.Rejected, r.Restored, r.HadLeases = "", r.Restored && r.Rejected == "", false
-		return nil
-	})
 }
 
 // Publish records the flags of this member, and what it has kept in memory below the feature level.

@@ -2,7 +2,6 @@ package follow
 
 import (
 	"errors"
-	"strings"
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -53,38 +52,7 @@ func TestForeignChangeIsFinal(t *testing.T) {
 	}
 	other := NewRecords(a, command.SourceZooKeeper, 2, Flags{})
 	other.Reject(t.Context(), errors.New("another history"))
-	if err := other.Resume(t.Context()); !errors.Is(err, ErrForeignChange) || other.Load().Rejected != ErrForeignChange.Error() {
+	if _, err := other.Resume(t.Context(), nil); !errors.Is(err, ErrForeignChange) || other.Load().Rejected != ErrForeignChange.Error() {
 		t.Errorf("Resume returns %v, and the verdict is %q", err, other.Load().Rejected)
-	}
-}
-
-// The operator sees one verdict at a time. So a resume must not give up what the next one protects.
-func TestResumeClearsOneVerdict(t *testing.T) {
-	records := NewRecords(followtest.NewMember(), command.SourceZooKeeper, 1, Flags{})
-	store := func(r *Record) { r.Ensemble, r.WentBackFrom, r.Mismatch.Zxid = "server.1=zk1:2888:3888", 7, 5 }
-	if err := records.Set(t.Context(), store); err != nil {
-		t.Fatal(err)
-	}
-	records.Reject(t.Context(), errors.New("another history"))
-	for i, want := range []struct {
-		recopy bool
-		lacks  int64
-	}{{false, 7}, {true, 7}, {true, 0}} {
-		err := records.Resume(t.Context())
-		if r := records.Load(); err != nil || r.Rejected != "" || r.Mismatch.Recopy != want.recopy || r.MayLackUpTo() != want.lacks {
-			t.Errorf("resume %d returns %v, and the record is %+v; want %+v", i+1, err, r, want)
-		}
-	}
-}
-
-// The resume that ends the trial of a removed member does nothing else, unless that source is not followed.
-func TestResumeForTrialKeepsVerdict(t *testing.T) {
-	for source, stays := range map[string]bool{"zk1:2888": true, "": false} {
-		records := NewRecords(followtest.NewMember(), command.SourceZooKeeper, 1, Flags{Servers: strings.Fields(source)})
-		store := func(r *Record) { r.Flags, r.WentBackFrom = map[uint64]Flags{99: {ReadOnly: true}}, 7 }
-		err := errors.Join(records.Set(t.Context(), store), records.Resume(t.Context()))
-		if r := records.Load(); err != nil || records.Flags().ReadOnly || (r.WentBackFrom != 0) != stays {
-			t.Errorf("with the source %q, Resume returns %v, and the record is %+v", source, err, r)
-		}
 	}
 }

@@ -45,7 +45,8 @@ func TestResumeChecksReplacedEtcd(t *testing.T) {
 	e.keys.Lock()
 	e.keys.Machine = written().Machine
 	e.keys.Unlock()
-	if err := errors.Join(f.o.Records.Resume(t.Context()), f.checkReplaced(t.Context())); err != nil || f.Status() != (Status{}) {
+	_, err = f.Resume(t.Context())
+	if err := errors.Join(err, f.checkReplaced(t.Context())); err != nil || f.Status() != (Status{}) {
 		t.Errorf("after resume: %+v, %v; want an empty status", f.Status(), err)
 	}
 }

@@ -207,11 +207,17 @@ func (u *etcdUndo) catchUp(ctx context.Context) error {
 }
 
 // Resume is Records.Resume. It also gives up a failed undo that waits for its etcd.
-func (f *Follower) Resume(ctx context.Context) error {
-	giveUp := func(r *follow.Record) {
-		r.Cutover.GivenUp = r.Cutover.GivenUp || r.Cutover.Action == follow.Undo && r.Cutover.Unsettled != ""
+func (f *Follower) Resume(ctx context.Context) (cleared []string, err error) {
+	err = f.o.Records.Set(ctx, func(r *follow.Record) {
+		if cleared = nil; r.Cutover.Action == follow.Undo && r.Cutover.Unsettled != "" && !r.Cutover.GivenUp {
+			r.Cutover.GivenUp, cleared = true, []string{"Given up: the rollback no longer waits for the etcd. If it returns, it may take writes."}
+		}
+	})
+	if err != nil {
+		return nil, err
 	}
-	return errors.Join(f.o.Records.Set(ctx, giveUp), f.o.Records.Resume(ctx))
+	more, err := f.o.Records.Resume(ctx, func(*follow.Record) {})
+	return append(cleared, more...), err
 }
 
 // cancelUndo lets clients go on here, and stops the writes at the etcd again. It records how far the etcd has come.

@@ -18,7 +18,7 @@ func TestOpenConnections(t *testing.T) {
 		}
 	}
 	f.o.Records.Reject(t.Context(), errRanAlone)
-	if err := f.Resume(t.Context()); err != nil {
+	if err := resume(t, f); err != nil {
 		t.Fatal(err)
 	}
 	before := slices.Sorted(slices.Values(f.Open()))

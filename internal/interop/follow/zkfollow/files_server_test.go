@@ -94,7 +94,7 @@ func TestSilentServer(t *testing.T) {
 				t.Errorf("the rehearsal is %+v", r)
 			}
 			s.report(5)
-			err := f.Resume(s.t.Context())
+			err := resume(s.t, f)
 			time.Sleep(2 * follow.HopelessInterval)
 			s.answer.Store("")
 			if err := errors.Join(err, f.Cutover.Do(s.t.Context(), follow.Finish, nil)); err != nil {
@@ -152,7 +152,7 @@ func TestReusedZxids(t *testing.T) {
 				for _, isResumed := range []bool{false, true} {
 					s.report(6)
 					time.Sleep(2 * reachInterval)
-					if err := errors.Join(s.stopAndFinish(f), f.Resume(s.t.Context())); (err == nil) != isResumed {
+					if err := errors.Join(s.stopAndFinish(f), resume(s.t, f)); (err == nil) != isResumed {
 						t.Errorf("away %s, resumed %v: the cutover returns %v", name, isResumed, err)
 					}
 				}
@@ -170,7 +170,7 @@ func TestUnloggedEnds(t *testing.T) {
 			time.Sleep(2 * fileDelayMax)
 			f.o.Records.Reject(s.t.Context(), errOtherHistory)
 			s.report(5)
-			err := f.Resume(s.t.Context())
+			err := resume(s.t, f)
 			time.Sleep(2 * reachInterval)
 			if refusal := s.stopAndFinish(f); err != nil || !strings.Contains(fmt.Sprint(refusal), errOtherFolder.Error()) {
 				t.Errorf("Resume returns %v, and the cutover %v", err, refusal)
@@ -264,4 +264,9 @@ func (s *single) move() {
 func (s *single) stopAndFinish(f *Follower) error {
 	s.answer.Store("")
 	return f.Cutover.Do(s.t.Context(), follow.Finish, nil)
+}
+
+func resume(t *testing.T, f *Follower) error {
+	_, err := f.Resume(t.Context())
+	return err
 }

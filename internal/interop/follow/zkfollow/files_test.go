@@ -183,7 +183,7 @@ func TestFollowFiles(t *testing.T) {
 				time.Sleep(follow.RetryInterval)
 			}
 			s.answer.Store("Zookeeper version: 3.9.4-okapi\nZxid: 0x1000000000001\n")
-			err := f.o.Records.Resume(s.t.Context())
+			err := resume(s.t, f)
 			if time.Sleep(2 * follow.RetryInterval); err != nil || f.Status() != (Status{}) {
 				t.Errorf("after resume: %+v, %v; want an empty status", f.Status(), err)
 			}

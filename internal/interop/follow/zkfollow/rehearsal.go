@@ -53,6 +53,7 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 		_, _ = f.syncSingle(ctx, where) // It may have stopped.
 		last, apart := f.lastReport(), f.checkLogged(f.copiedZxid())
 		r.Warn(!last.answered, "A cutover is refused until okapi has seen the ZooKeeper run at %s.", where.clients)
+		r.Warn(!last.hasPeers && f.readsFormerPeer(), "A cutover is refused, because %v.", errLeftEnsemble)
 		r.Warn(last.hasPeers, "A cutover is refused, because %v.", errHasPeers)
 		r.Warn(apart != nil, "A cutover is refused, because %v.", apart)
 		r.Warn(last.zxid > f.copiedZxid(), "A cutover is refused until okapi has zxid %#x: see okapi follow status.", last.zxid)

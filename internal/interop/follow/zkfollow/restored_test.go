@@ -75,7 +75,7 @@ func TestFirstChangeIsCheckedBeforeItIsCopied(t *testing.T) {
 		a.Want(t, "after a change of another history", unchanged)
 		wantVerdict(t, f, errOtherHistory)
 
-		if err := f.o.Records.Resume(t.Context()); err != nil {
+		if err := resume(t, f); err != nil {
 			t.Error(err)
 			return
 		}

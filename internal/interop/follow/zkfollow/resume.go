@@ -3,14 +3,13 @@ package zkfollow
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 )
 
 var errLeftEnsemble = errors.New("this server was one of an ensemble, and the others may have writes that it lacks. " +
-	"Stop them, and copy what you need from there. Then run okapi follow resume zookeeper, which gives up the rest")
+	"Stop them, and copy what you need from there. Then run okapi follow resume zookeeper while this one runs, which gives up the rest")
 
 // hadPeers reports whether okapi has seen the ZooKeeper with more than one server. ZooKeeper 3.4 lists none.
 func (f *Follower) hadPeers() bool {
@@ -42,40 +41,25 @@ func (f *Follower) AwaitsResume() bool {
 	return new(f.o.Records.Load()).AwaitsResume() || f.HasLeftEnsemble() || f.CheckNewestLeader() != nil
 }
 
-// Resume clears one verdict: see Records.Resume.
-func (f *Follower) Resume(ctx context.Context) error {
+// Resume clears one verdict: see Records.Resume. A former ensemble comes before other writes that the copy may lack.
+func (f *Follower) Resume(ctx context.Context) (cleared []string, err error) {
 	f.storing.Lock()
 	defer f.storing.Unlock()
 	record, copied := f.o.Records.Load(), f.copiedZxid()
-	resume := f.o.Records.Resume
-	if f.readsFormerPeer() {
-		resume = f.resumeFormerPeer
+	giveUp := (*follow.Record).GiveUpUnseenWrites
+	if last := f.lastReport(); !last.hasPeers && f.readsFormerPeer() {
+		giveUp = (*follow.Record).GiveUpPeers
+		if !last.answered { // It may return to its ensemble.
+			giveUp = func(*follow.Record) {}
+		}
 	}
-	if err := resume(ctx); err != nil {
-		return err
-	}
-	if zxid := record.MayLackUpTo(); zxid > new(f.o.Records.Load()).MayLackUpTo() {
-		f.o.Log.Warn("an operator has given up what the ZooKeeper may have written to another directory", "zxid", fmt.Sprintf("%#x", zxid))
+	if cleared, err = f.o.Records.Resume(ctx, giveUp); err != nil {
+		return nil, err
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if record.MayLackUpTo() != 0 || record.Rejected != "" && (f.reported.zxid > copied || f.reported.wentBackFrom != 0) {
 		f.reported = serverReport{} // The server must answer again before a cutover.
 	}
-	return nil
-}
-
-// resumeFormerPeer gives up the writes of the other servers, and no others. It does so only while the status shows
-// that the server has left them.
-func (f *Follower) resumeFormerPeer(ctx context.Context) error {
-	hasLeft := f.HasLeftEnsemble()
-	err := f.o.Records.ResumeWith(ctx, func(r *follow.Record) {
-		if hasLeft {
-			r.Ensemble, r.Sender, r.HadPeers = "", follow.Sender{}, false
-		}
-	})
-	if !f.hadPeers() {
-		f.o.Log.Warn("an operator has given up what the other servers of the ZooKeeper may have written")
-	}
-	return err
+	return cleared, nil
 }

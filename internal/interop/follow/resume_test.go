@@ -1,0 +1,43 @@
+package follow
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/testkit/followtest"
+)
+
+// The operator sees one verdict at a time. So a resume must not give up what the next one protects, and must say what
+// it has cleared. The source is not followed, as after a cutover.
+func TestResumeClearsOneVerdict(t *testing.T) {
+	records := NewRecords(followtest.NewMember(), command.SourceZooKeeper, 1, Flags{})
+	store := func(r *Record) {
+		r.Flags, r.HadPeers, r.WentBackFrom, r.Mismatch.Zxid = map[uint64]Flags{99: {ReadOnly: true}}, true, 7, 5
+	}
+	if err := records.Set(t.Context(), store); err != nil {
+		t.Fatal(err)
+	}
+	records.Reject(t.Context(), errors.New("another history. Run okapi follow resume"))
+	says := []string{"trial of a removed member", "Cleared: another history. If", "overwrites the copy", "its former ensemble", "up to zxid 0x7"}
+	for i, want := range says {
+		giveUp := (*Record).GiveUpUnseenWrites
+		if records.Load().HadPeers {
+			giveUp = (*Record).GiveUpPeers
+		}
+		cleared, err := records.Resume(t.Context(), giveUp)
+		if err != nil || len(cleared) != 1 || !strings.Contains(cleared[0], want) {
+			t.Errorf("resume %d returns %q, %v; want %q", i+1, cleared, err, want)
+		}
+		r := records.Load()
+		for j, stays := range []bool{records.Flags().ReadOnly, r.Rejected != "", r.Mismatch.AwaitsResume(), r.HadPeers, r.MayLackUpTo() != 0} {
+			if stays != (j > i) {
+				t.Errorf("after resume %d, the verdict for %q stays: %v", i+1, says[j], stays)
+			}
+		}
+	}
+	if cleared, err := records.Resume(t.Context(), (*Record).GiveUpUnseenWrites); len(cleared) > 0 || err != nil {
+		t.Errorf("a resume without a verdict returns %q, %v", cleared, err)
+	}
+}
