@@ -227,7 +227,7 @@ func TestFollowFilesOfFormerEnsemble(t *testing.T) {
 			o.await("has left an ensemble", "follow status")
 			o.want("has left an ensemble", "status")
 			o.want("was one of an ensemble", "follow finish")
-			o.want("Given up: what the other servers of its former ensemble", "follow resume")
+			o.want("Given up: what the other servers", "follow resume")
 			if got := o.run("follow finish --dry-run"); got.Failed() || strings.Contains(got.Out, "another directory") {
 				t.Errorf("the dry run: %v", got)
 			}
@@ -259,7 +259,10 @@ func TestFollowFormerPeerInOtherDirectory(t *testing.T) {
 	o.await("newer transactions than these files", "follow status")
 	o.want("has left an ensemble", "follow status")
 	o.want("has left an ensemble", "status")
-	o.want("its former ensemble", "follow resume")
+	o.want("former ensemble", "follow resume")
 	o.want("newer transactions than these files", "follow finish --dry-run")
 	o.await("to another directory", "follow resume")
+	o.Terminate()
+	o.Start()
+	o.await("Given up: what the other servers", "follow finish --dry-run") // The answer to a resume can get lost.
 }

@@ -273,7 +273,9 @@ func (a *ActiveAttempt) Note(ctx context.Context, change func(state.View)) error
 		}
 		a.Attempt = r.Cutover
 		change(v)
-		r.Cutover = a.Attempt
+		if r.Cutover = a.Attempt; a.Action == Finish && !a.Running && a.Failure == "" {
+			r.GivenUp = nil
+		}
 		return nil
 	})
 }

@@ -51,6 +51,9 @@ func (s *Records) HasRemovedTrial() (has bool) {
 
 func (s *Records) hasRemovedTrialIn(v state.View) bool {
 	r, _ := s.In(v)
+	if !s.hasSource(v) && !r.AwaitsResume() { // The flag is stored for both sources.
+		return false
+	}
 	for id, flags := range r.Flags { // in any order
 		if _, isMember := v.Members().ByID(id); flags.ReadOnly && !isMember && id != s.self {
 			return true
@@ -77,4 +80,13 @@ func (s *Records) isCopy(v state.View) bool {
 		return new(v.FollowedEtcd()).IsCopy()
 	}
 	return new(v.Following()).IsCopy()
+}
+
+// hasSource reports whether the cluster follows this source, is about to, or has replaced it.
+func (s *Records) hasSource(v state.View) bool {
+	servers := v.Following().Servers
+	if s.source == command.SourceEtcd {
+		servers = v.FollowedEtcd().Servers
+	}
+	return len(servers) > 0 || s.isCopy(v) || len(s.flagsIn(v).Servers) > 0
 }

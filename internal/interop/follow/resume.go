@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -11,7 +12,11 @@ import (
 )
 
 // A resume only lifts a refusal. Writes are lost later, at a cutover or rollback. The operator may have seen another
-// verdict than the one that it clears, so each resume says what it has cleared.
+// verdict than the one that it clears, so each resume says what it has cleared. That answer can get lost, so the Record
+// keeps it for the cutover.
+
+// givenUpMax is the length of Record.GivenUp.
+const givenUpMax = 8
 
 // AwaitsResume reports whether Resume would clear something that an operator has to decide.
 func (r *Record) AwaitsResume() bool {
@@ -33,10 +38,10 @@ func (r *Record) GiveUpPeers() { r.Ensemble, r.Sender, r.HadPeers = "", Sender{}
 // else a mismatch, else what giveUp clears. It returns that in sentences for the operator.
 func (s *Records) Resume(ctx context.Context, giveUp func(*Record)) (cleared []string, err error) {
 	err = s.Update(ctx, func(v state.View, r *Record) error {
-		if r.ForeignChange {
+		if cleared = nil; r.ForeignChange {
 			return fmt.Errorf("following cannot resume: %w", ErrForeignChange)
 		}
-		before, endsTrial := *r, s.hasRemovedTrialIn(v)
+		before, endsTrial, epoch := *r, s.hasRemovedTrialIn(v), v.Zxid()>>32
 		r.Flags = maps.Clone(r.Flags)
 		maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := v.Members().ByID(id); return !is })
 		switch {
@@ -45,44 +50,48 @@ func (s *Records) Resume(ctx context.Context, giveUp func(*Record)) (cleared []s
 			return nil
 		case r.Rejected != "":
 			if s.source == command.SourceZooKeeper {
-				r.LedEpochs, r.Sent, r.Checked = nil, r.OpenConnections(v.Zxid()>>32), state.LastOfEpoch(v.Zxid())
+				r.LedEpochs, r.Sent, r.Checked = nil, r.OpenConnections(epoch), state.LastOfEpoch(v.Zxid())
 			}
 			r.Mismatch.Recopy = r.Mismatch.Zxid != 0 && strings.HasPrefix(r.Rejected, ErrMismatch.Error())
 		case r.Mismatch.AwaitsResume():
 			r.Mismatch.Recopy = true
 		default:
 			giveUp(r)
+			all := slices.Concat(r.GivenUp, describeGivenUp(&before, r, epoch))
+			r.GivenUp = all[max(0, len(all)-givenUpMax):]
 		}
 		r.Rejected, r.Restored, r.HadLeases = "", r.Restored && r.Rejected == "", false
-		cleared = describeCleared(&before, r, v.Zxid()>>32)
+		cleared = append(describeCleared(&before, r), describeGivenUp(&before, r, epoch)...)
 		return nil
 	})
-	if err != nil {
-		return nil, err
+	if err != nil && len(cleared) > 0 { // The entry may be committed later.
+		return nil, fmt.Errorf("%w. See okapi follow status before you try again, because this may still happen: %s", err, strings.Join(cleared, " "))
 	}
-	return cleared, nil
+	return cleared, err
 }
 
 const trialEnded = "The read-only trial of a removed member has ended."
 
-// describeCleared says what a resume has changed in a Record. epoch is that of the copy.
-func describeCleared(before, after *Record, epoch int64) (cleared []string) {
-	tell := func(happened bool, format string, args ...any) {
-		if happened {
-			cleared = append(cleared, fmt.Sprintf(format, args...))
-		}
-	}
+// describeCleared says which verdicts a resume has taken from a Record.
+func describeCleared(before, after *Record) []string {
+	var said Rehearsal
 	verdict, _, _ := strings.Cut(before.Rejected, ". ") // The rest is advice.
-	tell(verdict != "", "Cleared: %s. If you need writes that only the source has, copy them before a cutover or rollback.", verdict)
-	tell(before.HadLeases, "Cleared: this cluster had leases of its own.")
-	tell(after.Mismatch.Recopy && !before.Mismatch.Recopy,
+	said.Warn(verdict != "", "Cleared: %s. If you need writes that only the source has, copy them before a cutover or rollback.", verdict)
+	said.Warn(before.HadLeases, "Cleared: this cluster had leases of its own.")
+	said.Warn(after.Mismatch.Recopy && !before.Mismatch.Recopy,
 		"Cleared: the copy differs from the ZooKeeper. okapi overwrites the copy, unless it finds signs of a restore.")
-	tell(before.MayLackUpTo() > after.MayLackUpTo(),
+	return said.Warnings
+}
+
+// describeGivenUp says which writes a resume has given up. epoch is that of the copy.
+func describeGivenUp(before, after *Record, epoch int64) []string {
+	var said Rehearsal
+	said.Warn(before.MayLackUpTo() > after.MayLackUpTo(),
 		"Given up: what the ZooKeeper may have written standalone or to another directory, up to zxid %#x. Copy what you need before a cutover.",
 		before.MayLackUpTo())
-	tell(before.NewerEpoch > max(after.NewerEpoch, epoch),
+	said.Warn(before.NewerEpoch > max(after.NewerEpoch, epoch),
 		"Given up: what %s has written under a newer leader. Copy what you need before a cutover.", before.NewerAt)
-	tell(before.HadPeers != after.HadPeers || before.Ensemble != after.Ensemble || before.Sender != after.Sender,
-		"Given up: what the other servers of its former ensemble may have written. Stop them, and copy what you need before a cutover.")
-	return cleared
+	said.Warn(before.HadPeers != after.HadPeers || before.Ensemble != after.Ensemble || before.Sender != after.Sender,
+		"Given up: what the other servers of the ZooKeeper's former ensemble may have written. Stop them, and copy what you need before a cutover.")
+	return said.Warnings
 }

@@ -10,9 +10,13 @@ import (
 )
 
 // The operator sees one verdict at a time. So a resume must not give up what the next one protects, and must say what
-// it has cleared. The source is not followed, as after a cutover.
+// it has cleared. The cluster has replaced the source.
 func TestResumeClearsOneVerdict(t *testing.T) {
-	records := NewRecords(followtest.NewMember(), command.SourceZooKeeper, 1, Flags{})
+	m := followtest.NewMember()
+	m.Must(&command.Follow{Phase: command.Copying, Term: 1, Servers: []string{"zk1:2888"}})
+	m.Must(&command.Follow{Phase: command.Following, Term: 1, Servers: []string{"zk1:2888"}})
+	m.Must(&command.Follow{Phase: command.NotFollowing, Term: 1})
+	records := NewRecords(m, command.SourceZooKeeper, 1, Flags{})
 	store := func(r *Record) {
 		r.Flags, r.HadPeers, r.WentBackFrom, r.Mismatch.Zxid = map[uint64]Flags{99: {ReadOnly: true}}, true, 7, 5
 	}
@@ -20,7 +24,7 @@ func TestResumeClearsOneVerdict(t *testing.T) {
 		t.Fatal(err)
 	}
 	records.Reject(t.Context(), errors.New("another history. Run okapi follow resume"))
-	says := []string{"trial of a removed member", "Cleared: another history. If", "overwrites the copy", "its former ensemble", "up to zxid 0x7"}
+	says := []string{"trial of a removed member", "Cleared: another history. If", "overwrites the copy", "former ensemble", "up to zxid 0x7"}
 	for i, want := range says {
 		giveUp := (*Record).GiveUpUnseenWrites
 		if records.Load().HadPeers {
@@ -39,5 +43,17 @@ func TestResumeClearsOneVerdict(t *testing.T) {
 	}
 	if cleared, err := records.Resume(t.Context(), (*Record).GiveUpUnseenWrites); len(cleared) > 0 || err != nil {
 		t.Errorf("a resume without a verdict returns %q, %v", cleared, err)
+	}
+	if kept := records.Load().GivenUp; len(kept) != 2 {
+		t.Errorf("the record keeps %q, want the ensemble and the directory", kept)
+	}
+}
+
+// The flag of a trial is stored for both sources. Its copy for an unused one must not use up a resume.
+func TestTrialOfUnusedSource(t *testing.T) {
+	records := NewRecords(followtest.NewMember(), command.SourceEtcd, 1, Flags{})
+	err := records.Set(t.Context(), func(r *Record) { r.Flags = map[uint64]Flags{99: {ReadOnly: true}} })
+	if err != nil || records.HasRemovedTrial() {
+		t.Errorf("the trial counts, or Set has failed: %v", err)
 	}
 }

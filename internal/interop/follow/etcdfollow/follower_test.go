@@ -3,6 +3,7 @@ package etcdfollow
 import (
 	"errors"
 	"log/slog"
+	"strings"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -26,6 +27,26 @@ func TestIdleFollowerListsNoLeases(t *testing.T) {
 	}
 	if got := testing.AllocsPerRun(100, poll); got > want {
 		t.Errorf("a poll makes %v allocations, want %v as without leases", got, want)
+	}
+}
+
+// TestResumeEndsOneThing: a trial, a rollback that waits, and a verdict take a resume each.
+func TestResumeEndsOneThing(t *testing.T) {
+	records := follow.NewRecords(followtest.NewMember(), command.SourceEtcd, 1, follow.Flags{Servers: []string{"etcd1:2379"}})
+	err := records.Set(t.Context(), func(r *follow.Record) {
+		r.Flags, r.Rejected = map[uint64]follow.Flags{99: {ReadOnly: true}}, "a verdict"
+		r.Cutover = follow.Attempt{Action: follow.Undo, Unsettled: "no answer"}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := New(Options{Records: records})
+	for i, want := range []string{"trial", "the rollback", "a verdict"} {
+		cleared, err := f.Resume(t.Context())
+		r := records.Load()
+		if err != nil || len(cleared) != 1 || !strings.Contains(cleared[0], want) || r.Cutover.GivenUp != (i > 0) || (r.Rejected == "") != (i > 1) {
+			t.Errorf("resume %d returns %q, %v, and the record is %+v; want %q", i+1, cleared, err, r, want)
+		}
 	}
 }
 

@@ -206,18 +206,21 @@ func (u *etcdUndo) catchUp(ctx context.Context) error {
 	}
 }
 
-// Resume is Records.Resume. It also gives up a failed undo that waits for its etcd.
+// Resume is Records.Resume. After a trial, and before a verdict, it gives up a failed undo that waits for its etcd.
 func (f *Follower) Resume(ctx context.Context) (cleared []string, err error) {
+	waits := func(a follow.Attempt) bool { return a.Action == follow.Undo && a.Unsettled != "" && !a.GivenUp }
+	if !waits(f.o.Records.Load().Cutover) || f.o.Records.HasRemovedTrial() {
+		return f.o.Records.Resume(ctx, func(*follow.Record) {})
+	}
 	err = f.o.Records.Set(ctx, func(r *follow.Record) {
-		if cleared = nil; r.Cutover.Action == follow.Undo && r.Cutover.Unsettled != "" && !r.Cutover.GivenUp {
+		if cleared = nil; waits(r.Cutover) {
 			r.Cutover.GivenUp, cleared = true, []string{"Given up: the rollback no longer waits for the etcd. If it returns, it may take writes."}
 		}
 	})
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w. The rollback may end all the same: see okapi follow status", err)
 	}
-	more, err := f.o.Records.Resume(ctx, func(*follow.Record) {})
-	return append(cleared, more...), err
+	return cleared, nil
 }
 
 // cancelUndo lets clients go on here, and stops the writes at the etcd again. It records how far the etcd has come.
