@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -78,6 +79,7 @@ func (a followerAdmin) Rehearse(ctx context.Context, source string) (warnings []
 	if err != nil {
 		return nil, err
 	}
+	found.Warnings = append(found.Warnings, slices.Sorted(maps.Values(records.Load().GivenUp))...)
 	warn := found.Warn
 	ports := slices.DeleteFunc(listen.ServedPorts(&m.Config), func(l api.Listener) bool { return l.For != strings.ToLower(name) })
 	voters := len(m.replica.Members().Voters())

@@ -234,6 +234,7 @@ func TestFollowFilesOfFormerEnsemble(t *testing.T) {
 			o.await("equal at", "follow status")
 			server.Signal(syscall.SIGTERM)
 			_ = server.WaitEnd() // Java ends with a status that names the signal.
+			o.await("warning: Given up: what the other servers", "follow finish --yes")
 			o.await("belong to this cluster now", "follow finish")
 		})
 	}

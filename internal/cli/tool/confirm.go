@@ -66,10 +66,14 @@ func (c *confirmation) AskOrWarn(ctx context.Context, risk, what string) error {
 	case c.asks():
 		fmt.Fprintln(c.cmd.ErrOrStderr(), risk)
 	default:
-		fmt.Fprintln(c.cmd.ErrOrStderr(), "warning: "+strings.ReplaceAll(risk, "\n", "\nwarning: "))
+		c.warn(risk)
 		return nil
 	}
 	return c.ask(ctx, what)
+}
+
+func (c *confirmation) warn(risk string) {
+	fmt.Fprintln(c.cmd.ErrOrStderr(), "warning: "+strings.ReplaceAll(risk, "\n", "\nwarning: "))
 }
 
 // asks reports whether a user would be asked.

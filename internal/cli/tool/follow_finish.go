@@ -98,6 +98,9 @@ func (t *memberTool) finish(ctx context.Context, source string, consent *confirm
 	case err != nil:
 		return err
 	case len(found.Warnings) > 0:
+		if consent.given != "" { // The user cannot know these risks in advance.
+			consent.warn(warningLines(&found))
+		}
 		if err := consent.AskOrWarn(ctx, warningLines(&found), "take over, in "+t.Cluster()); err != nil {
 			return err
 		}

@@ -36,7 +36,7 @@ func (s *Records) TrialAdvice() (advice string) {
 		}
 		if len(names) > 0 {
 			advice = fmt.Sprintf("restart %s with the source's addresses, and without --follow-read-only", strings.Join(names, ", "))
-		} else if s.flagsIn(v).ReadOnly {
+		} else if s.hasRemovedTrialIn(v) {
 			advice = "a removed member had --follow-read-only, so run okapi follow resume"
 		}
 	})

@@ -59,8 +59,8 @@ type Record struct {
 	Sender   Sender `json:"sender,omitzero"`
 	// HadPeers says that the server whose files okapi reads has answered as a leader or follower.
 	HadPeers bool `json:"had_peers,omitempty"`
-	// GivenUp has what Resume has said about the last writes that it gave up. The next cutover warns of them again.
-	GivenUp []string `json:"given_up,omitempty"`
+	// GivenUp has what Resume has last said about each kind of writes that it gave up. The next cutover warns again.
+	GivenUp map[string]string `json:"given_up,omitempty"`
 	// ReplacedAt is state.Following.ReplacedAt before the first undo since the cutover. An undo that fails moves that.
 	// It is 1 if there was no cutover.
 	ReplacedAt int64 `json:"replaced_at,omitempty"`

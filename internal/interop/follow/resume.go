@@ -15,9 +15,6 @@ import (
 // verdict than the one that it clears, so each resume says what it has cleared. That answer can get lost, so the Record
 // keeps it for the cutover.
 
-// givenUpMax is the length of Record.GivenUp.
-const givenUpMax = 8
-
 // AwaitsResume reports whether Resume would clear something that an operator has to decide.
 func (r *Record) AwaitsResume() bool {
 	return r.Rejected != "" || r.HadLeases || r.MayLackUpTo() != 0 || r.Mismatch.AwaitsResume()
@@ -57,11 +54,14 @@ func (s *Records) Resume(ctx context.Context, giveUp func(*Record)) (cleared []s
 			r.Mismatch.Recopy = true
 		default:
 			giveUp(r)
-			all := slices.Concat(r.GivenUp, describeGivenUp(&before, r, epoch))
-			r.GivenUp = all[max(0, len(all)-givenUpMax):]
 		}
 		r.Rejected, r.Restored, r.HadLeases = "", r.Restored && r.Rejected == "", false
-		cleared = append(describeCleared(&before, r), describeGivenUp(&before, r, epoch)...)
+		givenUp := describeGivenUp(&before, r, epoch)
+		cleared = append(slices.Sorted(maps.Values(givenUp)), describeCleared(&before, r)...)
+		if s.isCopy(v) {
+			r.GivenUp = maps.Collect(maps.All(r.GivenUp))
+			maps.Copy(r.GivenUp, givenUp)
+		}
 		return nil
 	})
 	if err != nil && len(cleared) > 0 { // The entry may be committed later.
@@ -72,26 +72,32 @@ func (s *Records) Resume(ctx context.Context, giveUp func(*Record)) (cleared []s
 
 const trialEnded = "The read-only trial of a removed member has ended."
 
-// describeCleared says which verdicts a resume has taken from a Record.
-func describeCleared(before, after *Record) []string {
-	var said Rehearsal
-	verdict, _, _ := strings.Cut(before.Rejected, ". ") // The rest is advice.
-	said.Warn(verdict != "", "Cleared: %s. If you need writes that only the source has, copy them before a cutover or rollback.", verdict)
-	said.Warn(before.HadLeases, "Cleared: this cluster had leases of its own.")
-	said.Warn(after.Mismatch.Recopy && !before.Mismatch.Recopy,
-		"Cleared: the copy differs from the ZooKeeper. okapi overwrites the copy, unless it finds signs of a restore.")
-	return said.Warnings
+// describeCleared says which verdicts a resume has taken from a Record, besides those of describeGivenUp.
+func describeCleared(before, after *Record) (cleared []string) {
+	if before.HadLeases {
+		cleared = append(cleared, "Cleared: this cluster had leases of its own.")
+	}
+	if after.Mismatch.Recopy && !before.Mismatch.Recopy {
+		cleared = append(cleared, "Cleared: the copy differs from the ZooKeeper. okapi overwrites the copy, unless it finds signs of a restore.")
+	}
+	return cleared
 }
 
-// describeGivenUp says which writes a resume has given up. epoch is that of the copy.
-func describeGivenUp(before, after *Record, epoch int64) []string {
-	var said Rehearsal
-	said.Warn(before.MayLackUpTo() > after.MayLackUpTo(),
-		"Given up: what the ZooKeeper may have written standalone or to another directory, up to zxid %#x. Copy what you need before a cutover.",
-		before.MayLackUpTo())
-	said.Warn(before.NewerEpoch > max(after.NewerEpoch, epoch),
-		"Given up: what %s has written under a newer leader. Copy what you need before a cutover.", before.NewerAt)
-	said.Warn(before.HadPeers != after.HadPeers || before.Ensemble != after.Ensemble || before.Sender != after.Sender,
-		"Given up: what the other servers of the ZooKeeper's former ensemble may have written. Stop them, and copy what you need before a cutover.")
-	return said.Warnings
+// describeGivenUp says which writes of the source a resume has given up, by their kind. epoch is that of the copy.
+func describeGivenUp(before, after *Record, epoch int64) map[string]string {
+	const advice = " Copy what you need before a cutover."
+	said := map[string]string{}
+	if verdict, _, _ := strings.Cut(before.Rejected, ". "); verdict != "" { // The rest is advice.
+		said["rejection"] = "Cleared: " + verdict + ". If you need writes that only the source has, copy them before a cutover or rollback."
+	}
+	if zxid := before.MayLackUpTo(); zxid > after.MayLackUpTo() {
+		said["directory"] = fmt.Sprintf("Given up: what the ZooKeeper may have written standalone or to another directory, up to zxid %#x.", zxid) + advice
+	}
+	if before.NewerEpoch > max(after.NewerEpoch, epoch) {
+		said["leader"] = "Given up: what " + before.NewerAt + " has written under a newer leader." + advice
+	}
+	if before.HadPeers != after.HadPeers || before.Ensemble != after.Ensemble || before.Sender != after.Sender {
+		said["peers"] = "Given up: what the other servers of the ZooKeeper's former ensemble may have written. Stop them." + advice
+	}
+	return said
 }

@@ -10,12 +10,21 @@ import (
 )
 
 // The operator sees one verdict at a time. So a resume must not give up what the next one protects, and must say what
-// it has cleared. The cluster has replaced the source.
+// it has cleared. That holds for a followed source, and for a replaced one.
 func TestResumeClearsOneVerdict(t *testing.T) {
+	t.Run("followed", func(t *testing.T) { resumeEachVerdict(t, false) })
+	t.Run("replaced", func(t *testing.T) { resumeEachVerdict(t, true) })
+}
+
+func resumeEachVerdict(t *testing.T, isReplaced bool) {
 	m := followtest.NewMember()
 	m.Must(&command.Follow{Phase: command.Copying, Term: 1, Servers: []string{"zk1:2888"}})
 	m.Must(&command.Follow{Phase: command.Following, Term: 1, Servers: []string{"zk1:2888"}})
-	m.Must(&command.Follow{Phase: command.NotFollowing, Term: 1})
+	wantKept := 3 // the rejection, the ensemble and the directory
+	if isReplaced {
+		m.Must(&command.Follow{Phase: command.NotFollowing, Term: 1})
+		wantKept = 0
+	}
 	records := NewRecords(m, command.SourceZooKeeper, 1, Flags{})
 	store := func(r *Record) {
 		r.Flags, r.HadPeers, r.WentBackFrom, r.Mismatch.Zxid = map[uint64]Flags{99: {ReadOnly: true}}, true, 7, 5
@@ -44,8 +53,14 @@ func TestResumeClearsOneVerdict(t *testing.T) {
 	if cleared, err := records.Resume(t.Context(), (*Record).GiveUpUnseenWrites); len(cleared) > 0 || err != nil {
 		t.Errorf("a resume without a verdict returns %q, %v", cleared, err)
 	}
-	if kept := records.Load().GivenUp; len(kept) != 2 {
-		t.Errorf("the record keeps %q, want the ensemble and the directory", kept)
+	for zxid := range int64(20) { // The server still runs in the other directory.
+		err := records.Set(t.Context(), func(r *Record) { r.Unlogged.Zxid = 8 + zxid })
+		if _, failure := records.Resume(t.Context(), (*Record).GiveUpUnseenWrites); err != nil || failure != nil {
+			t.Fatal(err, failure)
+		}
+	}
+	if kept := records.Load().GivenUp; len(kept) != wantKept {
+		t.Errorf("the record keeps %q, want %d kinds", kept, wantKept)
 	}
 }
 
@@ -53,7 +68,7 @@ func TestResumeClearsOneVerdict(t *testing.T) {
 func TestTrialOfUnusedSource(t *testing.T) {
 	records := NewRecords(followtest.NewMember(), command.SourceEtcd, 1, Flags{})
 	err := records.Set(t.Context(), func(r *Record) { r.Flags = map[uint64]Flags{99: {ReadOnly: true}} })
-	if err != nil || records.HasRemovedTrial() {
+	if err != nil || records.HasRemovedTrial() || records.TrialAdvice() != "" {
 		t.Errorf("the trial counts, or Set has failed: %v", err)
 	}
 }

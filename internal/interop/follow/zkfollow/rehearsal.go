@@ -68,7 +68,6 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 	higher := f.higherCounters()
 	r.Warn(higher != "", "The ZooKeeper can repeat sequence numbers: it was restored, or is a restarted 3.5. After a cutover, okapi's counters apply: %s.", higher)
 	record := f.o.Records.Load()
-	r.Warnings = append(r.Warnings, record.GivenUp...)
 	since := record.DiffersSince(now)
 	r.Warn(since != 0, "Some znodes differ from those of the ZooKeeper, since zxid %#x.", since)
 	return r, nil
