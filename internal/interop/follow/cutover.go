@@ -150,6 +150,9 @@ func (c *Cutover) ask(ctx context.Context, action Action, servers []string) (num
 		case r.Rejected != "":
 			return errors.New(r.Rejected)
 		}
+		if !c.records.hasRemovedTrialIn(v) { // An undo to a new source must not revive a trial.
+			r.dropRemovedFlags(v)
+		}
 		number++
 		r.Cutover = Attempt{Number: number, Action: action, Undos: last.Undos, Cluster: c.records.Cluster, Running: true, Fence: last.Fence.nextIn(v)}
 		asked = &ActiveAttempt{r.Cutover, c.records, TermOf(v), servers}

@@ -2,6 +2,7 @@ package follow
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -60,6 +61,11 @@ func (s *Records) hasRemovedTrialIn(v state.View) bool {
 		}
 	}
 	return false
+}
+
+func (r *Record) dropRemovedFlags(v state.View) {
+	r.Flags = maps.Clone(r.Flags)
+	maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := v.Members().ByID(id); return !is })
 }
 
 // ownFlags returns the flags that count for this member. A copy keeps following after a start that names no source,

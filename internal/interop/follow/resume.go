@@ -39,8 +39,7 @@ func (s *Records) Resume(ctx context.Context, giveUp func(*Record)) (cleared []s
 			return fmt.Errorf("following cannot resume: %w", ErrForeignChange)
 		}
 		before, endsTrial, epoch := *r, s.hasRemovedTrialIn(v), v.Zxid()>>32
-		r.Flags = maps.Clone(r.Flags)
-		maps.DeleteFunc(r.Flags, func(id uint64, _ Flags) bool { _, is := v.Members().ByID(id); return !is })
+		r.dropRemovedFlags(v)
 		switch {
 		case endsTrial:
 			cleared = []string{trialEnded}
@@ -59,8 +58,7 @@ func (s *Records) Resume(ctx context.Context, giveUp func(*Record)) (cleared []s
 		givenUp := describeGivenUp(&before, r, epoch)
 		cleared = append(slices.Sorted(maps.Values(givenUp)), describeCleared(&before, r)...)
 		if s.isCopy(v) {
-			r.GivenUp = maps.Collect(maps.All(r.GivenUp))
-			maps.Copy(r.GivenUp, givenUp)
+			r.keepGivenUp(givenUp)
 		}
 		return nil
 	})
@@ -68,6 +66,16 @@ func (s *Records) Resume(ctx context.Context, giveUp func(*Record)) (cleared []s
 		return nil, fmt.Errorf("%w. See okapi follow status before you try again, because this may still happen: %s", err, strings.Join(cleared, " "))
 	}
 	return cleared, err
+}
+
+func (r *Record) keepGivenUp(givenUp map[string]string) {
+	r.GivenUp = maps.Collect(maps.All(r.GivenUp))
+	for kind, text := range givenUp { // in any order
+		if r.GivenUp[kind] != "" {
+			text += " An earlier resume has given up more of this kind."
+		}
+		r.GivenUp[kind] = text
+	}
 }
 
 const trialEnded = "The read-only trial of a removed member has ended."

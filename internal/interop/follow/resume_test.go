@@ -59,7 +59,7 @@ func resumeEachVerdict(t *testing.T, isReplaced bool) {
 			t.Fatal(err, failure)
 		}
 	}
-	if kept := records.Load().GivenUp; len(kept) != wantKept {
+	if kept := records.Load().GivenUp; len(kept) != wantKept || !isReplaced && !strings.Contains(kept["directory"], "earlier resume") {
 		t.Errorf("the record keeps %q, want %d kinds", kept, wantKept)
 	}
 }
@@ -70,5 +70,8 @@ func TestTrialOfUnusedSource(t *testing.T) {
 	err := records.Set(t.Context(), func(r *Record) { r.Flags = map[uint64]Flags{99: {ReadOnly: true}} })
 	if err != nil || records.HasRemovedTrial() || records.TrialAdvice() != "" {
 		t.Errorf("the trial counts, or Set has failed: %v", err)
+	}
+	if _, err := NewCutover(records, Steps{}, nil).ask(t.Context(), Undo, nil); err != nil || records.Flags().ReadOnly {
+		t.Errorf("an undo to that source has revived the trial, or failed: %v", err)
 	}
 }
