@@ -58,10 +58,29 @@ func (b Browser) Before(number uint64, node bool) (Browser, Code) {
 	}
 	p := b.view.stepper()
 	first := b.view.firstOfCommand(number, &p)
-	if first == 0 {
+	if first == 0 || node && b.view.m.mayBeginEarlier(first, number) {
 		return b, Compacted
 	}
 	return b.After(first-1, node)
+}
+
+// mayBeginEarlier reports whether the command of a znode's change may have changed a znode before first. A change of an
+// ACL or the root keeps the revision. If a compacted key follows it, nothing tells whether one command made both.
+func (m *Machine) mayBeginEarlier(first, number uint64) bool {
+	if m.excerpt != nil || first > m.floorSeq(false) {
+		return false
+	}
+	upTo := func(seq uint64) (last *treeVersion) {
+		mvcc.ChangesBack(treeOf(m), seq, func(k *treeVersion) bool { last = k; return false })
+		return last
+	}
+	own, begin, k := upTo(number), upTo(first), upTo(first-1)
+	if k == nil || k.Seq() <= m.floorSeq(true) || !m.hasAuthor(k.Seq()) || begin.Seq() == first && begin.First() {
+		return false
+	}
+	was := k.Prev().Live()
+	keepsRevision := was != nil && !k.Deleted() && k.Record.mod == was.Record.mod && k.Record.children == was.Record.children
+	return keepsRevision && k.Rev >= own.Rev-1
 }
 
 // Since returns the earliest time for which AtTime has an answer, in milliseconds since the epoch.

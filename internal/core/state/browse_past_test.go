@@ -105,6 +105,21 @@ func TestBeforeOutlivesCompaction(t *testing.T) {
 	}
 }
 
+// A change of the root keeps the revision. After a compaction it cannot be told from an earlier command, so the state
+// before its edit is unknown.
+func TestBeforeEditOfRootAndCompactedKey(t *testing.T) {
+	s := newEdits(t)
+	s.ok(editOf(setNode("/", "2"), setKey("k", "2"), setNode("/a", "2")))
+	number := s.m.seq
+	if _, code := Browse(s.m.View(), &command.Caller{}).Before(number, true); code != OK {
+		t.Errorf("before the compaction: %v", code)
+	}
+	s.ok(&command.Compact{Revision: s.m.revision})
+	if then, code := Browse(s.m.View(), &command.Caller{}).Before(number, true); code != Compacted {
+		t.Errorf("the state is that of change %d, in the midst of the edit: %v", then.Seq(), code)
+	}
+}
+
 // What is reported about the past does not depend on when memory was freed. A compaction hides changes at once, also
 // where the command of a change began with a key.
 func TestPastAfterCompactionIsTheSameEverywhere(t *testing.T) {
