@@ -34,7 +34,7 @@ func (r *run) restore(number int, random *rand.Rand) string {
 	}
 	r.closeTap()
 	var flags []string
-	if oneIn(random, 3) {
+	if oneIn(random, 3) && r.world.revision > 1 { // etcdutl takes an empty store for revision 0.
 		by := 1 + random.Int64N(1000)
 		flags = []string{"--bump-revision", fmt.Sprint(by), "--mark-compacted"}
 		r.world.revision += by
