@@ -60,6 +60,11 @@ var explanations = []explanation{
 		proof: "server/storage/mvcc/watchable_store.go",
 		why:   "progressIfSync looks for it among the watches that are synced; see drawProgress",
 	},
+	{
+		name:  "--bump-revision for the backup of an empty store",
+		proof: "etcdutl/snapshot/v3_snapshot.go",
+		why:   "unsafeGetLatestRevision finds no key, and counts from 0 where the store has revision 1; see restore",
+	},
 }
 
 // compared returns how two answers differ, or "". explained counts the explained differences.
