@@ -71,7 +71,7 @@ func (d handlers) refusal(code state.Code, q *query, caller *command.Caller) (st
 		})
 	}
 	if code == state.Compacted {
-		d.data.Read(func(v state.View) { p.Error = historyStart(q.moment.of(state.Browse(v, caller)), q.name) })
+		d.data.Read(func(v state.View) { p.Error = q.moment.forgotten(state.Browse(v, caller), q.name) })
 		p.Error += d.otherMembers()
 	}
 	if code == state.Incomplete && q.moment.rev > 0 {

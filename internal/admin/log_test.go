@@ -154,6 +154,22 @@ func TestMomentForgotten(t *testing.T) {
 	}
 }
 
+// TestBeforeCompactedEdit: the znodes' history is long enough, so the error must not blame --tree-history.
+func TestBeforeCompactedEdit(t *testing.T) {
+	s := withPast(t)
+	s.must(t, command.Caller{}, &command.Edit{Items: []command.EditItem{
+		{Node: true, Name: "/", Data: []byte("2")},
+		{Name: "k", Data: []byte("2")},
+		{Node: true, Name: "/a", Data: []byte("2")},
+	}})
+	last := s.machine.View().Seq()
+	s.must(t, command.Caller{}, &command.Compact{Revision: s.machine.View().Revision()})
+	status, body := s.get(t, fmt.Sprint("item?name=/&before=", last))
+	if status != http.StatusGone || !strings.Contains(body, "part of an edit") {
+		t.Errorf("status %d, %s, want an error that names the edit", status, body)
+	}
+}
+
 // TestLogFilter: the log has only the changes of a time and of an author. The list ends at the first older change, even
 // if nothing else has changed below the name.
 func TestLogFilter(t *testing.T) {

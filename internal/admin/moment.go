@@ -101,6 +101,16 @@ func (m moment) find(b state.Browser, node bool) (state.Browser, state.Code) {
 	return b, state.OK
 }
 
+// forgotten returns the text for a moment that the history cannot show.
+func (m moment) forgotten(b state.Browser, n api.Name) string {
+	b = m.of(b)
+	begins := max(b.LastForgotten(true), b.CopiedAt(true))
+	if n.Node() && !b.IsPast() && m.before > begins+1 { // The znodes are known, but not where the command began.
+		return fmt.Sprintf("change %d may be part of an edit whose keys were compacted: choose an earlier change, or a time", m.before)
+	}
+	return historyStart(b, n)
+}
+
 // historyStart returns the text for a moment that is too old: how far the history goes back, and what to do.
 func historyStart(b state.Browser, n api.Name) string {
 	if b.Seq() < b.CopiedAt(n.Node()) {
