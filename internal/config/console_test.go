@@ -30,7 +30,7 @@ func TestConsoleInEachWayToStart(t *testing.T) {
 		if name != "zoo.cfg" {
 			return nil, fs.ErrNotExist
 		}
-		return []byte("dataDir=/data\nclientPort=2181\n"), nil
+		return []byte("dataDir=/none/data\nclientPort=2181\n"), nil
 	}
 	container := func(environment ...string) (Config, error) {
 		cfg, _, err := LoadContainer(Container{Environment: environment, Host: "n1", Folder: t.TempDir(), ReadFile: readFile})

@@ -27,7 +27,7 @@ func inContainer(t *testing.T, files map[string]string, environment ...string) (
 	if err != nil {
 		return Config{}, err
 	}
-	cfg, _, err := LoadContainer(Container{Environment: environment, Host: "box", Folder: "/data", ReadFile: readFile})
+	cfg, _, err := LoadContainer(Container{Environment: environment, Host: "box", Folder: "/none/data", ReadFile: readFile})
 	return cfg, err
 }
 
@@ -48,7 +48,7 @@ func TestContainerVariables(t *testing.T) {
 		want        map[string]string
 	}{
 		"nothing": {nil, map[string]string{
-			"listen-client-urls": "http://0.0.0.0:2379", "listen-zookeeper": "0.0.0.0:2181", "listen-zookeeper-admin": "0.0.0.0:8080", "data-dir": "/data/okapi", "tree-prefix": "/zk", "name": "default",
+			"listen-client-urls": "http://0.0.0.0:2379", "listen-zookeeper": "0.0.0.0:2181", "listen-zookeeper-admin": "0.0.0.0:8080", "data-dir": "/none/data/okapi", "tree-prefix": "/zk", "name": "default",
 			"advertise-client-urls": "http://box:2379",
 		}},
 		"okapi's own": {[]string{"OKAPI_INITIAL_CLUSTER=box=http://box:2380,other=http://other:2380", "OKAPI_LISTEN_ZOOKEEPER="}, map[string]string{
@@ -64,17 +64,17 @@ func TestContainerVariables(t *testing.T) {
 			"listen-client-urls": "http://0.0.0.0:2379", "listen-zookeeper": "0.0.0.0:2181",
 		}},
 		"official image, three servers": {[]string{"ZOO_MY_ID=2", "ZOO_SERVERS=server.1=zoo1:2888:3888;2181 server.2=zoo2:2888:3888;2182  server.3=zoo3:2888:3888;2181", "ZOO_STANDALONE_ENABLED=true"}, map[string]string{
-			"name": "server.2", "initial-cluster": three, "listen-zookeeper": ":2182", "listen-client-urls": "", "data-dir": "/data/okapi", "zookeeper-tick-time": "2000",
+			"name": "server.2", "initial-cluster": three, "listen-zookeeper": ":2182", "listen-client-urls": "", "data-dir": "/none/data/okapi", "zookeeper-tick-time": "2000",
 		}},
 		"ZooKeeper 3.4": {[]string{"ZOO_MY_ID=3", "ZOO_PORT=2183", "ZOO_SERVERS=server.1=zoo1:2888:3888 server.2=zoo2:2888:3888 server.3=0.0.0.0:2888:3888"}, map[string]string{
 			"name": "server.3", "listen-zookeeper": ":2183", "listen-peer-urls": "http://0.0.0.0:2888",
 		}},
 		"official image, limits": {[]string{
 			"ZOO_TICK_TIME=3000", "ZOO_INIT_LIMIT=10", "ZOO_SYNC_LIMIT=5", "ZOO_AUTOPURGE_PURGEINTERVAL=1", "ZOO_AUTOPURGE_SNAPRETAINCOUNT=3", "ZOO_MAX_CLIENT_CNXNS=0", "ZOO_ADMINSERVER_ENABLED=false",
-			"ZOO_4LW_COMMANDS_WHITELIST=mntr, conf, ruok", "ZOO_CFG_EXTRA=metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider metricsProvider.httpPort=7070", "ZOO_DATA_LOG_DIR=/datalog", "JVMFLAGS=-Djute.maxbuffer=4194304 -Xmx1g",
+			"ZOO_4LW_COMMANDS_WHITELIST=mntr, conf, ruok", "ZOO_CFG_EXTRA=metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider metricsProvider.httpPort=7070", "ZOO_DATA_LOG_DIR=/none/datalog", "JVMFLAGS=-Djute.maxbuffer=4194304 -Xmx1g",
 		}, map[string]string{
 			"zookeeper-tick-time": "3000", "zookeeper-max-client-cnxns": "0", "listen-zookeeper-admin": "", "zookeeper-4lw-whitelist": "mntr,conf,ruok", "listen-metrics-urls": "http://0.0.0.0:7070",
-			"data-dir": "/datalog/okapi", "zookeeper-jute-maxbuffer": "4MiB",
+			"data-dir": "/none/datalog/okapi", "zookeeper-jute-maxbuffer": "4MiB",
 		}},
 		"Bitnami, ZooKeeper": {[]string{"ZOO_SERVER_ID=3", "ALLOW_ANONYMOUS_LOGIN=yes", "ZOO_SERVERS=zoo1:2888:3888,zoo2:2888:3888,zoo3:2888:3888", "ZOO_PORT_NUMBER=2199", "ZOO_ENABLE_ADMIN_SERVER=no"}, map[string]string{
 			"name": "server.3", "initial-cluster": three, "listen-zookeeper": ":2199", "listen-zookeeper-admin": "",
@@ -85,8 +85,8 @@ func TestContainerVariables(t *testing.T) {
 		"Confluent": {[]string{"ZOOKEEPER_SERVER_ID=1", "ZOOKEEPER_CLIENT_PORT=22181", "ZOOKEEPER_TICK_TIME=2500", "ZOOKEEPER_MAX_SESSION_TIMEOUT=50000", "ZOOKEEPER_SERVERS=zoo1:2888:3888;zoo2:2888:3888;zoo3:2888:3888", "KAFKA_OPTS=-Dzookeeper.4lw.commands.whitelist=ruok"}, map[string]string{
 			"name": "server.1", "initial-cluster": three, "listen-zookeeper": ":22181", "zookeeper-tick-time": "2500", "zookeeper-max-session-timeout": "50000", "zookeeper-4lw-whitelist": "ruok",
 		}},
-		"etcd": {[]string{"ALLOW_NONE_AUTHENTICATION=yes", "ETCD_NAME=n1", "ETCD_ADVERTISE_CLIENT_URLS=http://etcd:2379", "OKAPI_DATA_DIR=/data/okapi"}, map[string]string{
-			"name": "n1", "listen-client-urls": "http://0.0.0.0:2379", "advertise-client-urls": "http://etcd:2379", "listen-zookeeper": "", "tree-prefix": "", "data-dir": "/data/okapi",
+		"etcd": {[]string{"ALLOW_NONE_AUTHENTICATION=yes", "ETCD_NAME=n1", "ETCD_ADVERTISE_CLIENT_URLS=http://etcd:2379", "OKAPI_DATA_DIR=/none/data/okapi"}, map[string]string{
+			"name": "n1", "listen-client-urls": "http://0.0.0.0:2379", "advertise-client-urls": "http://etcd:2379", "listen-zookeeper": "", "tree-prefix": "", "data-dir": "/none/data/okapi",
 		}},
 	} {
 		cfg, err := inContainer(t, nil, c.environment...)
@@ -136,12 +136,12 @@ func TestContainerNotes(t *testing.T) {
 // TestContainerFile: if a file is mounted, it counts instead of the variables. The number of the server is in the file
 // myid, or otherwise in a variable.
 func TestContainerFile(t *testing.T) {
-	file := "dataDir=/data\nclientPort=2222\nserver.1=a:2888:3888\nserver.2=b:2888:3888\n"
+	file := "dataDir=/none/data\nclientPort=2222\nserver.1=a:2888:3888\nserver.2=b:2888:3888\n"
 	cfg, err := inContainer(t, map[string]string{"/conf/zoo.cfg": file}, "ZOO_MY_ID=2", "ZOO_PORT=2181")
 	if err != nil || cfg.Name != "server.2" || cfg.ListenZooKeeper[0] != ":2222" {
 		t.Errorf("%q at %q, %v", cfg.Name, cfg.ListenZooKeeper, err)
 	}
-	cfg, err = inContainer(t, map[string]string{"/etc/zk/zoo.cfg": file, "/data/myid": "1\n"}, "ZOO_MY_ID=2", "ZOO_CONF_DIR=/etc/zk")
+	cfg, err = inContainer(t, map[string]string{"/etc/zk/zoo.cfg": file, "/none/data/myid": "1\n"}, "ZOO_MY_ID=2", "ZOO_CONF_DIR=/etc/zk")
 	if err != nil || cfg.Name != "server.1" {
 		t.Errorf("%q, %v", cfg.Name, err)
 	}
@@ -150,18 +150,18 @@ func TestContainerFile(t *testing.T) {
 // TestKeepTogether: a server that has data in one volume does not start empty in the other one.
 func TestKeepTogether(t *testing.T) {
 	volumes := t.TempDir()
-	cfg := Config{DataDir: volumes + "/data/okapi"}
+	cfg := Config{DataDir: volumes + "/none/data/okapi"}
 	if err := CheckVolumes(cfg); err != nil {
 		t.Errorf("a first start: %v", err)
 	}
 	id := cluster.Identity{ClusterID: 1, MemberID: 2, Directory: 3, MadeBy: "1.2.3"}
-	if err := (cluster.Directory{FS: vfs.OS(), Path: volumes + "/datalog/okapi"}).Create(id); err != nil {
+	if err := (cluster.Directory{FS: vfs.OS(), Path: volumes + "/none/datalog/okapi"}).Create(id); err != nil {
 		t.Fatal(err)
 	}
-	if err := CheckVolumes(cfg); err == nil || !strings.Contains(err.Error(), "okapi's data are in "+volumes+"/datalog/okapi") {
+	if err := CheckVolumes(cfg); err == nil || !strings.Contains(err.Error(), "okapi's data are in "+volumes+"/none/datalog/okapi") {
 		t.Errorf("with data in the other volume: %v", err)
 	}
-	if err := CheckVolumes(Config{DataDir: volumes + "/datalog/okapi"}); err != nil {
+	if err := CheckVolumes(Config{DataDir: volumes + "/none/datalog/okapi"}); err != nil {
 		t.Errorf("with its own data: %v", err)
 	}
 }

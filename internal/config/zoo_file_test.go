@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// loadZooKeeper loads zoo.cfg from a map of files; myid is in the folder /data.
+// loadZooKeeper loads zoo.cfg from a map of files. Directories are below /none, because loading reads them.
 func loadZooKeeper(files map[string]string, environment ...string) (Config, error) {
 	file := "zoo.cfg"
 	if _, inside := files["testdata/zoo.cfg"]; inside {
@@ -49,114 +49,114 @@ func TestZooKeeperFiles(t *testing.T) {
 			map[string]string{"zookeeper-tick-time": "2000", "data-dir": "/none/zookeeper/okapi", "listen-zookeeper": ":2181", "listen-client-urls": "http://127.0.0.1:2379"},
 		},
 		"one server, as containers have it": {
-			map[string]string{"zoo.cfg": "dataDir=/data\ndataLogDir=/datalog\nmaxClientCnxns=60\nminSessionTimeout=-1\nsslQuorum=true\nssl.quorum.keyStore.location=none\nssl.quorum.keyStore.passwordPath=none\nserver.1=localhost:2888:3888;2181\n", "/data/myid": "1\n"}, "",
-			map[string]string{"data-dir": "/datalog/okapi", "zookeeper-max-client-cnxns": "60", "listen-zookeeper": ":2181"},
+			map[string]string{"zoo.cfg": "dataDir=/none/data\ndataLogDir=/none/datalog\nmaxClientCnxns=60\nminSessionTimeout=-1\nsslQuorum=true\nssl.quorum.keyStore.location=none\nssl.quorum.keyStore.passwordPath=none\nserver.1=localhost:2888:3888;2181\n", "/none/data/myid": "1\n"}, "",
+			map[string]string{"data-dir": "/none/datalog/okapi", "zookeeper-max-client-cnxns": "60", "listen-zookeeper": ":2181"},
 		},
 		"what a template leaves empty": {
-			map[string]string{"zoo.cfg": "dataDir=/data\ndataLogDir=\nclientPort=1\nclientPortAddress=\nsecureClientPort=\nminSessionTimeout=\nsslQuorum=\nadmin.serverPort\n4lw.commands.whitelist=\n"}, "",
-			map[string]string{"data-dir": "/data/okapi", "listen-zookeeper": "127.0.0.1:1"},
+			map[string]string{"zoo.cfg": "dataDir=/none/data\ndataLogDir=\nclientPort=1\nclientPortAddress=\nsecureClientPort=\nminSessionTimeout=\nsslQuorum=\nadmin.serverPort\n4lw.commands.whitelist=\n"}, "",
+			map[string]string{"data-dir": "/none/data/okapi", "listen-zookeeper": "127.0.0.1:1"},
 		},
 		"one server with two ports": {
-			map[string]string{"zoo.cfg": "dataDir=/data\nclientPort=2182\nsecureClientPort=2281\nserver.1=localhost:2888:3888;2181;127.0.0.1:2281\n"}, "OKAPI_CERT_FILE=zoo_file_test.go OKAPI_KEY_FILE=zoo_file_test.go OKAPI_TRUSTED_CA_FILE=zoo_file_test.go",
+			map[string]string{"zoo.cfg": "dataDir=/none/data\nclientPort=2182\nsecureClientPort=2281\nserver.1=localhost:2888:3888;2181;127.0.0.1:2281\n"}, "OKAPI_CERT_FILE=zoo_file_test.go OKAPI_KEY_FILE=zoo_file_test.go OKAPI_TRUSTED_CA_FILE=zoo_file_test.go",
 			map[string]string{
-				"data-dir": "/data/okapi", "listen-zookeeper": ":2182", "listen-zookeeper-secure": "127.0.0.1:2281",
+				"data-dir": "/none/data/okapi", "listen-zookeeper": ":2182", "listen-zookeeper-secure": "127.0.0.1:2281",
 				"cert-file": "zoo_file_test.go", "key-file": "zoo_file_test.go", "trusted-ca-file": "zoo_file_test.go",
 			},
 		},
 		"one port with and without TLS": {
-			map[string]string{"zoo.cfg": "dataDir=/data\nclientPort=2182\nssl.keyStore.location=zoo_file_test.go\nssl.clientAuth=none\n"}, "JVMFLAGS=-Dzookeeper.client.portUnification=true",
+			map[string]string{"zoo.cfg": "dataDir=/none/data\nclientPort=2182\nssl.keyStore.location=zoo_file_test.go\nssl.clientAuth=none\n"}, "JVMFLAGS=-Dzookeeper.client.portUnification=true",
 			map[string]string{
-				"data-dir": "/data/okapi", "listen-zookeeper": ":2182", "listen-zookeeper-secure": ":2182", "zookeeper-ssl-keystore-location": "zoo_file_test.go", "zookeeper-ssl-client-auth": "none",
+				"data-dir": "/none/data/okapi", "listen-zookeeper": ":2182", "listen-zookeeper-secure": ":2182", "zookeeper-ssl-keystore-location": "zoo_file_test.go", "zookeeper-ssl-client-auth": "none",
 			},
 		},
 		"an ensemble with a file of its own": {
 			map[string]string{
-				"zoo.cfg":         "dataDir = /data\n4lw.commands.whitelist: mntr, \\\n  ruok\ndynamicConfigFile=/conf/dynamic\nmetricsProvider.httpPort 7000",
-				"/data/myid":      "2",
+				"zoo.cfg":         "dataDir = /none/data\n4lw.commands.whitelist: mntr, \\\n  ruok\ndynamicConfigFile=/conf/dynamic\nmetricsProvider.httpPort 7000",
+				"/none/data/myid":      "2",
 				"/conf/dynamic":   "server.1=zoo1:2888:3888:participant;0.0.0.0:2181\r\nserver.2=10.0.0.2\\:2888:3888:PARTICIPANT;10.0.0.2:2182;2281\nserver.7=zoo7:2888:3888:Observer\nversion=0",
 				"not/read/at/all": "",
 			}, "OKAPI_CERT_FILE=zoo_file_test.go OKAPI_KEY_FILE=zoo_file_test.go OKAPI_TRUSTED_CA_FILE=zoo_file_test.go",
 			map[string]string{
-				"name": "server.2", "data-dir": "/data/okapi", "listen-zookeeper": "10.0.0.2:2182", "listen-zookeeper-secure": ":2281", "advertise-zookeeper": "10.0.0.2:2182",
+				"name": "server.2", "data-dir": "/none/data/okapi", "listen-zookeeper": "10.0.0.2:2182", "listen-zookeeper-secure": ":2281", "advertise-zookeeper": "10.0.0.2:2182",
 				"listen-peer-urls": "http://10.0.0.2:2888", "initial-advertise-peer-urls": "http://10.0.0.2:2888",
 				"initial-cluster": "server.1=http://zoo1:2888,server.2=http://10.0.0.2:2888,server.7=http://zoo7:2888", "initial-observers": "server.7", "zookeeper-4lw-whitelist": "mntr,ruok",
 				"listen-metrics-urls": "http://0.0.0.0:7000", "cert-file": "zoo_file_test.go", "key-file": "zoo_file_test.go", "trusted-ca-file": "zoo_file_test.go",
 			},
 		},
 		"who has to log in": {
-			map[string]string{"zoo.cfg": "dataDir=/data\nclientPort=1\nsessionRequireClientSASLAuth=true\nsuperUser=ann\nallowSaslFailedClients=true\n" +
+			map[string]string{"zoo.cfg": "dataDir=/none/data\nclientPort=1\nsessionRequireClientSASLAuth=true\nsuperUser=ann\nallowSaslFailedClients=true\n" +
 				"authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider\n"},
 			"OKAPI_ZOOKEEPER_JAAS_FILE=testdata/jaas.conf",
 			map[string]string{
-				"data-dir": "/data/okapi", "listen-zookeeper": ":1", "zookeeper-jaas-file": "testdata/jaas.conf", "zookeeper-super-user": "ann",
+				"data-dir": "/none/data/okapi", "listen-zookeeper": ":1", "zookeeper-jaas-file": "testdata/jaas.conf", "zookeeper-super-user": "ann",
 				"zookeeper-enforce-auth-schemes": "sasl", "zookeeper-allow-sasl-failed-clients": "true",
 			},
 		},
 		"what the JVM would be told": {
-			map[string]string{"zoo.cfg": "dataDir=/data\nclientPort=1\ntickTime=2000\n"},
+			map[string]string{"zoo.cfg": "dataDir=/none/data\nclientPort=1\ntickTime=2000\n"},
 			"SERVER_JVMFLAGS=-Dzookeeper.superUser=bob JVMFLAGS=-Xmx1g\t-Dzookeeper.superUser=ann\t-Dzookeeper.tickTime=9\t-Djute.maxbuffer=4194304\t-Djava.security.auth.login.config=testdata/jaas.conf\t-Dother",
 			map[string]string{
-				"data-dir": "/data/okapi", "listen-zookeeper": ":1", "zookeeper-tick-time": "2000", "zookeeper-super-user": "ann", "zookeeper-jute-maxbuffer": "4MiB",
+				"data-dir": "/none/data/okapi", "listen-zookeeper": ":1", "zookeeper-tick-time": "2000", "zookeeper-super-user": "ann", "zookeeper-jute-maxbuffer": "4MiB",
 				"zookeeper-jaas-file": "testdata/jaas.conf",
 			},
 		},
 		"scripts beside the file": {
 			map[string]string{
-				"testdata/zoo.cfg":          "dataDir=/data\nclientPort=1\n",
+				"testdata/zoo.cfg":          "dataDir=/none/data\nclientPort=1\n",
 				"testdata/zookeeper-env.sh": "#!/bin/sh\n#JVMFLAGS=-Dzookeeper.maxCnxns=9\nexport JVMFLAGS='-Dzookeeper.skipACL=yes'\n",
 				"testdata/java.env":         "export SERVER_JVMFLAGS=\"$SERVER_JVMFLAGS -Xmx1g \\\n -Djute.maxbuffer=$BUFFER\"\r\nJVMFLAGS=-Djava.security.auth.login.config=\"$ZOOCFGDIR/jaas.conf\"\n",
 			}, "SERVER_JVMFLAGS=-Dzookeeper.maxCnxns=7 BUFFER=0x200000",
 			map[string]string{
-				"data-dir": "/data/okapi", "listen-zookeeper": ":1", "zookeeper-skip-acl": "true", "zookeeper-jute-maxbuffer": "2MiB", "zookeeper-max-cnxns": "7",
+				"data-dir": "/none/data/okapi", "listen-zookeeper": ":1", "zookeeper-skip-acl": "true", "zookeeper-jute-maxbuffer": "2MiB", "zookeeper-max-cnxns": "7",
 				"zookeeper-jaas-file": "testdata/jaas.conf",
 			},
 		},
 		"variables in scripts, and flags for zkCli.sh": {
 			map[string]string{
-				"zoo.cfg":     "dataDir=/data\nclientPort=1\naudit.enable=true",
+				"zoo.cfg":     "dataDir=/none/data\nclientPort=1\naudit.enable=true",
 				"environment": "NAME=zookeeper\nZOO_LOG_DIR=/var/log/$NAME\n",
 				"zookeeper-env.sh": "export MOST=0x200000\nexport SERVER_JVMFLAGS=\"$SERVER_JVMFLAGS -Djute.maxbuffer=$MOST -Dzookeeper.maxCnxns=${CONNECTIONS:-7}\"\n" +
 					"export CLIENT_JVMFLAGS=\"$CLIENT_JVMFLAGS -Djute.maxbuffer=1 -Djava.security.auth.login.config=/none\"\n",
 			}, "MOST=1",
 			map[string]string{
-				"data-dir": "/data/okapi", "listen-zookeeper": ":1", "audit-log": "/var/log/zookeeper/zookeeper_audit.log", "enable-log-rotation": "true",
+				"data-dir": "/none/data/okapi", "listen-zookeeper": ":1", "audit-log": "/var/log/zookeeper/zookeeper_audit.log", "enable-log-rotation": "true",
 				"zookeeper-jute-maxbuffer": "2MiB", "zookeeper-max-cnxns": "7",
 			},
 		},
 		"a size in hexadecimal": {
-			map[string]string{"zoo.cfg": "dataDir=/data\nclientPort=1\n"}, "JVMFLAGS=-Djute.maxbuffer=0x4000000",
-			map[string]string{"data-dir": "/data/okapi", "listen-zookeeper": ":1", "zookeeper-jute-maxbuffer": "64MiB"},
+			map[string]string{"zoo.cfg": "dataDir=/none/data\nclientPort=1\n"}, "JVMFLAGS=-Djute.maxbuffer=0x4000000",
+			map[string]string{"data-dir": "/none/data/okapi", "listen-zookeeper": ":1", "zookeeper-jute-maxbuffer": "64MiB"},
 		},
 		"an audit log beside the log": {
-			map[string]string{"zoo.cfg": "dataDir=/data\nclientPort=1\naudit.enable=true\n"}, "ZOO_LOG_DIR=/logs",
-			map[string]string{"data-dir": "/data/okapi", "listen-zookeeper": ":1", "audit-log": "/logs/zookeeper_audit.log", "enable-log-rotation": "true"},
+			map[string]string{"zoo.cfg": "dataDir=/none/data\nclientPort=1\naudit.enable=true\n"}, "ZOO_LOG_DIR=/logs",
+			map[string]string{"data-dir": "/none/data/okapi", "listen-zookeeper": ":1", "audit-log": "/logs/zookeeper_audit.log", "enable-log-rotation": "true"},
 		},
 		"flags for a Kafka on the same machine": {
-			map[string]string{"zoo.cfg": "dataDir=/data\nclientPort=1\n"}, "KAFKA_OPTS=-Djava.security.auth.login.config=/none/kafka.conf",
-			map[string]string{"data-dir": "/data/okapi", "listen-zookeeper": ":1"},
+			map[string]string{"zoo.cfg": "dataDir=/none/data\nclientPort=1\n"}, "KAFKA_OPTS=-Djava.security.auth.login.config=/none/kafka.conf",
+			map[string]string{"data-dir": "/none/data/okapi", "listen-zookeeper": ":1"},
 		},
 		"TLS between members, known by name": {
 			map[string]string{
-				"zoo.cfg": "dataDir=/data\nsslQuorum=true\nssl.quorum.keyStore.location=zoo_file_test.go\nssl.quorum.keyStore.type=JKS\nssl.quorum.keyStore.passwordPath=/secret\n" +
+				"zoo.cfg": "dataDir=/none/data\nsslQuorum=true\nssl.quorum.keyStore.location=zoo_file_test.go\nssl.quorum.keyStore.type=JKS\nssl.quorum.keyStore.passwordPath=/secret\n" +
 					"ssl.quorum.trustStore.location=zoo_file_test.go\nclientPort=2181\nserver.1=zoo1:2888:3888\nserver.2=zoo2:2888:3888\n",
-				"/data/myid": "1", "/secret": "open sesame\n",
+				"/none/data/myid": "1", "/secret": "open sesame\n",
 			}, "",
 			map[string]string{
-				"name": "server.1", "data-dir": "/data/okapi", "listen-zookeeper": ":2181", "advertise-zookeeper": "zoo1:2181", "listen-peer-urls": "https://0.0.0.0:2888",
+				"name": "server.1", "data-dir": "/none/data/okapi", "listen-zookeeper": ":2181", "advertise-zookeeper": "zoo1:2181", "listen-peer-urls": "https://0.0.0.0:2888",
 				"initial-advertise-peer-urls": "https://zoo1:2888", "initial-cluster": "server.1=https://zoo1:2888,server.2=https://zoo2:2888",
 				"peer-cert-file": "zoo_file_test.go", "peer-key-file": "zoo_file_test.go", "peer-trusted-ca-file": "zoo_file_test.go",
 				"peer-key-password": "(hidden)",
 			},
 		},
 		"sessions of one server": {
-			map[string]string{"zoo.cfg": "dataDir=/data\nclientPort=1\nlocalSessionsEnabled=true\nserver.1=zoo1:2888:3888\nserver.2=zoo2:2888:3888\n", "/data/myid": "1"}, "",
+			map[string]string{"zoo.cfg": "dataDir=/none/data\nclientPort=1\nlocalSessionsEnabled=true\nserver.1=zoo1:2888:3888\nserver.2=zoo2:2888:3888\n", "/none/data/myid": "1"}, "",
 			map[string]string{
-				"name": "server.1", "data-dir": "/data/okapi", "listen-zookeeper": ":1", "advertise-zookeeper": "zoo1:1", "listen-peer-urls": "http://0.0.0.0:2888", "initial-advertise-peer-urls": "http://zoo1:2888",
+				"name": "server.1", "data-dir": "/none/data/okapi", "listen-zookeeper": ":1", "advertise-zookeeper": "zoo1:1", "listen-peer-urls": "http://0.0.0.0:2888", "initial-advertise-peer-urls": "http://zoo1:2888",
 				"initial-cluster": "server.1=http://zoo1:2888,server.2=http://zoo2:2888", "zookeeper-local-sessions": "true",
 			},
 		},
 		"sessions of a server that stands alone": {
-			map[string]string{"zoo.cfg": "dataDir=/data\nclientPort=1\nlocalSessionsEnabled=true\n"}, "", map[string]string{"data-dir": "/data/okapi", "listen-zookeeper": ":1"},
+			map[string]string{"zoo.cfg": "dataDir=/none/data\nclientPort=1\nlocalSessionsEnabled=true\n"}, "", map[string]string{"data-dir": "/none/data/okapi", "listen-zookeeper": ":1"},
 		},
 	} {
 		cfg, err := loadZooKeeper(c.files, strings.Split(c.environment, " ")...)

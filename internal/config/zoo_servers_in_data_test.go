@@ -16,7 +16,7 @@ func TestServersInData(t *testing.T) {
 	)
 	load := func(text string) Config {
 		t.Helper()
-		cfg, err := loadZooKeeper(map[string]string{"zoo.cfg": "dataDir=/data\nclientPort=2181\n" + text, "/data/myid": "2"})
+		cfg, err := loadZooKeeper(map[string]string{"zoo.cfg": "dataDir=/none/data\nclientPort=2181\n" + text, "/none/data/myid": "2"})
 		if err != nil {
 			t.Fatal(err)
 		}
