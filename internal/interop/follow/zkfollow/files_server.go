@@ -117,13 +117,14 @@ func (f *Follower) askSingle(ctx context.Context, where *folders) (answer string
 		}
 		answer, err = f.ask(ctx, where.clients)
 	}
-	if !strings.Contains(answer, "okapi") {
+	isZooKeeper := err == nil && !strings.Contains(answer, "okapi") // okapi may have the port now.
+	if isZooKeeper {
 		f.notePeers(ctx, answer)
 	}
 	hasEpoch := where.hasEpoch()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.reported.askedAt = time.Now(); err == nil && !strings.Contains(answer, "okapi") { // okapi may have the port now.
+	if f.reported.askedAt = time.Now(); isZooKeeper {
 		f.reported.note(answer, copied, hasEpoch)
 		if isBehind(answer, highest) {
 			f.reported.wentBackFrom = highest
