@@ -133,3 +133,29 @@ func awaitRenewal(t *testing.T, at *harness.Member) {
 		return ""
 	})
 }
+
+// The history of the etcd names more leases than okapi allows. Only one of them is left.
+func TestFollowEtcdWithManyEndedLeases(t *testing.T) {
+	harness.RequireEtcd(t, tools)
+	etcd := harness.NewEtcd(t, tools)
+	etcd.Start()
+	etcd.WaitReady()
+	there, ctx := etcdClient(t, etcd), t.Context()
+	for i := range 500 {
+		lease, err := there.Grant(ctx, 600)
+		succeed(t, err)
+		succeed(t, errorOf(there.Put(ctx, fmt.Sprint("beat", i), "", clientv3.WithLease(lease.ID))))
+		if i > 0 {
+			succeed(t, errorOf(there.Revoke(ctx, lease.ID)))
+		}
+	}
+	o := startTrial(t, 1, "--follow-etcd", "http://"+etcd.Client, "--max-leases", "300")
+	here := etcdClient(t, o.Members...)
+	waittest.Until(t, "okapi has one lease", func() bool {
+		list, err := here.Leases(ctx)
+		return err == nil && len(list.Leases) == 1
+	})
+	if got, err := here.Get(ctx, "beat", clientv3.WithPrefix()); err != nil || len(got.Kvs) != 1 || got.Kvs[0].Lease == 0 {
+		t.Errorf("got %v, %v; want beat0 with its lease", got, err)
+	}
+}

@@ -113,7 +113,10 @@ func read(tx *bbolt.Tx, in *state.Import) (*state.Machine, error) {
 	keys, last := Keys{tx}, int64(0)
 	err := keys.EachVersion(func(kv *state.KeyValue, deleted bool) error {
 		last = kv.ModRevision
-		return in.Row(kv, deleted)
+		if err := in.Row(kv, deleted); err != nil {
+			return fmt.Errorf("%w: revision %d: %w", errContent, last, err)
+		}
+		return nil
 	})
 	if err == nil {
 		err = keys.EachLease(func(id, ttl int64) error {
@@ -180,7 +183,7 @@ func (k Keys) EachLease(fn func(id, ttl int64) error) error {
 }
 
 // EachVersion calls fn for each version of a key, in the order of revisions. deleted says that the key was deleted.
-// Then only its name and ModRevision are set.
+// Then only its name and ModRevision are set. An error of fn is returned as it is.
 func (k Keys) EachVersion(fn func(kv *state.KeyValue, deleted bool) error) error {
 	var last []byte
 	return eachRow(k.tx, func(key, value []byte) error {
@@ -201,14 +204,10 @@ func readRow(key, value []byte, fn func(kv *state.KeyValue, deleted bool) error)
 	if err := proto.Unmarshal(value, &kv); err != nil {
 		return fmt.Errorf("%w: revision %d: %w", errContent, binary.BigEndian.Uint64(key), err)
 	}
-	err := fn(&state.KeyValue{
+	return fn(&state.KeyValue{
 		Key: string(kv.Key), Value: kv.Value, CreateRevision: kv.CreateRevision, ModRevision: int64(binary.BigEndian.Uint64(key)),
 		Version: kv.Version, Lease: kv.Lease,
 	}, len(key) > rowKeyBytes)
-	if err != nil {
-		return fmt.Errorf("%w: revision %d: %w", errContent, binary.BigEndian.Uint64(key), err)
-	}
-	return nil
 }
 
 // readCompacted returns the revision of the last compaction, or -1. It includes a compaction that was only scheduled,

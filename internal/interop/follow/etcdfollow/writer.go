@@ -33,6 +33,9 @@ type writer struct {
 	polls []follow.SpoolEvent
 	// leases are those that were granted here. For each it has the revision up to which everything was proposed then.
 	leases map[int64]int64
+	// ended are those that had ended at the etcd when they were granted here. revokeEnded has left endedKept of them.
+	ended     []int64
+	endedKept int
 	// listed is the newest list of the etcd's leases, until the keys are that far; nil if there is none.
 	listed *pb.LeaseLeasesResponse
 	// compacted is the revision of a compaction that is not repeated here yet; 0 if there is none.
@@ -160,6 +163,9 @@ func versionOf(kv *mvccpb.KeyValue, deleted bool) command.KeyVersion {
 
 // propose proposes versions of keys, after which the copy has everything up to a revision.
 func (w *writer) propose(ctx context.Context, revision int64, versions []command.KeyVersion) error {
+	if err := w.revokeEnded(ctx); err != nil {
+		return err
+	}
 	for i := range versions {
 		if err := w.grant(ctx, versions[i].Lease); err != nil {
 			return err
@@ -184,7 +190,7 @@ func (w *writer) grant(ctx context.Context, id int64) error {
 		return shorten(err)
 	}
 	if ttl <= 0 {
-		ttl = endedThereTTL
+		ttl, w.ended = endedThereTTL, append(w.ended, id)
 	}
 	return w.grantFor(ctx, id, ttl)
 }
@@ -202,6 +208,23 @@ func (w *writer) grantFor(ctx context.Context, id, ttl int64) error {
 	})
 }
 
+// endedBatch is how many ended leases revokeEnded waits for. Each batch pauses the copy until all is applied.
+const endedBatch = 256
+
+// revokeEnded revokes the ended leases that have no keys. A long history can name more of them than --max-leases
+// allows, and copyLeases runs only at its end.
+func (w *writer) revokeEnded(ctx context.Context) error {
+	if len(w.ended) < w.endedKept+max(endedBatch, w.endedKept/8) {
+		return nil
+	}
+	if err := w.revokeUnused(ctx, w.ended); err != nil {
+		return err
+	}
+	w.ended = slices.DeleteFunc(w.ended, func(id int64) bool { _, stays := w.leases[id]; return !stays })
+	w.endedKept = len(w.ended)
+	return nil
+}
+
 // copyLeases makes the leases here those of the newest list. The list may be older than what was proposed here, so a
 // lease that came later stays. So does one that still has keys: the etcd takes an ended lease from its list a moment
 // before its keys are deleted.
@@ -217,18 +240,25 @@ func (w *writer) copyLeases(ctx context.Context) error {
 		return err
 	}
 	at := w.listed.Header.GetRevision()
-	w.listed = nil
-	settled := false
+	w.listed, w.ended, w.endedKept = nil, nil, 0
+	var unlisted []int64
 	for id, since := range w.leases { // in any order: each is a command of its own
-		if _, is := there[id]; is || since > at {
-			continue
+		if _, is := there[id]; !is && since <= at {
+			unlisted = append(unlisted, id)
 		}
-		if !settled { // A command under way can attach a key.
-			if err := w.proposer.Settle(ctx); err != nil {
-				return err
-			}
-			settled = true
-		}
+	}
+	return w.revokeUnused(ctx, unlisted)
+}
+
+// revokeUnused revokes those of these leases that are not in use.
+func (w *writer) revokeUnused(ctx context.Context, ids []int64) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	if err := w.proposer.Settle(ctx); err != nil { // A command under way can attach a key.
+		return err
+	}
+	for _, id := range ids {
 		if stays, err := w.isInUse(ctx, id); err != nil {
 			return err
 		} else if stays {
