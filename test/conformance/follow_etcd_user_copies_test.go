@@ -1,0 +1,131 @@
+package conformance
+
+import (
+	"crypto/x509/pkix"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
+	"github.com/okapi-kv/okapi/test/harness"
+)
+
+// A write and a linearizable read wait while okapi downloads a snapshot for a new user. Then both succeed.
+func TestFollowEtcdWaitsForUsersSnapshot(t *testing.T) {
+	etcd := startEtcdWith(t, "put a 1")
+	var isFollowing, isHeld atomic.Bool
+	release := make(chan struct{})
+	address := etcdProxy{onAnswer: func(method string) {
+		if method == pb.Maintenance_Snapshot_FullMethodName && isFollowing.Load() {
+			isHeld.Store(true)
+			select {
+			case <-release:
+			case <-t.Context().Done():
+			}
+		}
+	}}.start(t, etcdClient(t, etcd).ActiveConnection())
+	o := startTrial(t, 1, "--follow-etcd", address)
+	okapi, here := console{t, o.Members[0], new(int)}, etcdClient(t, o.Members...)
+	isFollowing.Store(true)
+	runEtcdctl(t, etcd, "user add new:pw")
+	waittest.Until(t, "okapi downloads a snapshot", isHeld.Load)
+
+	var requests sync.WaitGroup
+	var write, read error
+	var answers atomic.Int32
+	requests.Go(func() { write = errorOf(here.Put(t.Context(), "b", "1")); answers.Add(1) })
+	requests.Go(func() { read = errorOf(here.Get(t.Context(), "a")); answers.Add(1) })
+	okapi.etcdFails("deadline exceeded", "get", "a", "--command-timeout", "500ms")
+	okapi.wantEtcd("a\n1", "get", "a", "--consistency", "s")
+	console{t, etcd, new(int)}.wantEtcd("", "get", "b")
+	if n := answers.Load(); n > 0 {
+		t.Errorf("%d requests got an answer during the download, want 0", n)
+	}
+	close(release)
+	requests.Wait()
+	succeed(t, write, read)
+	okapi.wantEtcd("new", "user", "list")
+}
+
+// okapi copies the users of etcd 3.4 only at auth enable, a full copy, the cutover and a rollback.
+func TestFollowEtcd34CopiesUsersOnlyAtFourEvents(t *testing.T) {
+	servers, endpoints := newOldEtcds(t)
+	o := startTrial(t, 1, "--follow-etcd", strings.Join(endpoints, ","), "--follow-etcd-user", "root:secret")
+	etcd, at := servers[0], o.Members[0]
+	wantUsers := func(names string) {
+		t.Helper()
+		console{t, at, new(int)}.wantEtcd(strings.ReplaceAll(names, " ", "\n"), strings.Fields(asRoot+"user list")...)
+	}
+	runEtcdctl(t, etcd, "user add root:secret", "user grant-role root root", "auth enable", asRoot+"put a enabled")
+	o.login = asRoot
+	awaitEtcdctl(t, at, "user name is empty", "get a --consistency s")
+	o.await("enabled", "get key:a")
+	wantUsers("root")
+
+	runEtcdctl(t, etcd, asRoot+"user add ann:pw")
+	o.Terminate()
+	runEtcdctl(t, etcd, asRoot+"put a reconnected")
+	o.Start() // Each connection checks the users before it copies a key.
+	o.await("reconnected", "get key:a")
+	wantUsers("root")
+
+	o.Terminate()
+	runEtcdctl(t, etcd, asRoot+"put a missed", asRoot+"put a recopied", asRoot+"compact --physical 5")
+	o.Start()
+	o.await("recopied", "get key:a")
+	wantUsers("ann root")
+
+	runEtcdctl(t, etcd, asRoot+"user add bob:pw")
+	o.await("belong to this cluster now", "follow finish")
+	wantUsers("ann bob root")
+
+	runEtcdctl(t, at, asRoot+"user delete ann")
+	o.await("The etcd has all keys", "follow undo")
+	awaitEtcdctl(t, at, "ann", asRoot+"user list")
+}
+
+// okapi's user lacks the role root at auth enable. Linearizable reads fail, and anyone can make serializable reads.
+func TestFollowEtcdReadsWithoutRootRole(t *testing.T) {
+	t.Parallel()
+	etcd := startEtcdWith(t, "put a copied", "user add root:secret", "user grant-role root root", "user add okapi:pw")
+	o := startTrial(t, 1, "--follow-etcd", etcd.Client, "--follow-etcd-user", "okapi:pw")
+	o.want("copied", "get key:a")
+	runEtcdctl(t, etcd, "auth enable")
+	o.await("give okapi a user with the role root", "follow status")
+	o.want("cannot confirm that its copy", "get key:a")
+	okapi := console{t, o.Members[0], new(int)}
+	okapi.etcdFails("", "get", "a", "--command-timeout", "1s")
+	okapi.wantEtcd("a\ncopied", "get", "a", "--consistency", "s")
+}
+
+// Until okapi requires logins, it forwards writes without one. The etcd then takes the user from okapi's certificate.
+// That usually ends at the next check of the users. Here it lasts, because okapi has a wrong password.
+func TestFollowEtcdLendsCertificateUser(t *testing.T) {
+	t.Parallel()
+	harness.RequireClients(t, tools)
+	harness.RequireEtcd(t, tools)
+	authority, etcd := harness.NewAuthority(t), harness.NewEtcd(t, tools, "--bcrypt-cost", "4")
+	authority.SecureClients(etcd)
+	etcd.Start()
+	etcd.WaitReady()
+	runEtcdctl(t, etcd, "user add root:secret", "user grant-role root root", "user add app --no-password", "role add app", "user grant-role app app")
+	readWrite := clientv3.PermissionType(clientv3.PermReadWrite)
+	succeed(t, errorOf(etcdClient(t, etcd).RoleGrantPermission(t.Context(), "app", "\x00", "b", readWrite))) // all keys before b
+	own := authority.Issue(pkix.Name{CommonName: "app"})
+	o := startTrial(t, 1, "--follow-etcd", "https://"+etcd.Client, "--follow-etcd-cacert", authority.Cert,
+		"--follow-etcd-cert", own.Cert, "--follow-etcd-key", own.Key, "--follow-etcd-user", "root:wrong")
+	o.Terminate()
+	runEtcdctl(t, etcd, "auth enable")
+	o.Members[0].Start()
+	o.await("authentication failed", "follow status")
+	console{t, o.Members[0], new(int)}.etcdFails("permission denied", "put", "b", "anonymous")
+	write := putAt(t, etcdClient(t, o.Members...))
+	waittest.Until(t, "the etcd has the key of an anonymous client", func() bool {
+		_ = write("a") // The copy stands still, so okapi cannot confirm the write.
+		return tools.RunEtcdctl(t, etcd, "", strings.Fields(asRoot+"get a --keys-only")...).Out != ""
+	})
+}
