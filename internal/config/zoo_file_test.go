@@ -72,7 +72,7 @@ func TestZooKeeperFiles(t *testing.T) {
 		"an ensemble with a file of its own": {
 			map[string]string{
 				"zoo.cfg":         "dataDir = /none/data\n4lw.commands.whitelist: mntr, \\\n  ruok\ndynamicConfigFile=/conf/dynamic\nmetricsProvider.httpPort 7000",
-				"/none/data/myid":      "2",
+				"/none/data/myid": "2",
 				"/conf/dynamic":   "server.1=zoo1:2888:3888:participant;0.0.0.0:2181\r\nserver.2=10.0.0.2\\:2888:3888:PARTICIPANT;10.0.0.2:2182;2281\nserver.7=zoo7:2888:3888:Observer\nversion=0",
 				"not/read/at/all": "",
 			}, "OKAPI_CERT_FILE=zoo_file_test.go OKAPI_KEY_FILE=zoo_file_test.go OKAPI_TRUSTED_CA_FILE=zoo_file_test.go",
