@@ -56,7 +56,7 @@ func CheckServers(ctx context.Context, o *Options) *Check {
 		}
 	}
 	if c.Leader != "" { // A silent server may have used up ctx. The rehearsal has its own timeouts.
-		c.Rehearsal, c.TakenNumbers = New(*o).rehearse(context.WithoutCancel(ctx), listed), takenNumbers(listed)
+		c.Rehearsal, c.TakenNumbers = New(*o).rehearse(context.WithoutCancel(ctx), listed, nil), takenNumbers(listed)
 	}
 	if len(c.ClientAddresses) == 0 {
 		c.ClientAddresses = clientAddresses(nil, servers)

@@ -88,16 +88,26 @@ func TestWildcardInOwnLine(t *testing.T) {
 	})
 }
 
-// A cutover from a stopped ensemble needs a refused connection at each election port. A rehearsal names silent ones.
+// A cutover from a stopped ensemble needs a refused connection at each election port, and wherever okapi looks for a
+// leader. A rehearsal names silent ones. zk9 has left the ensemble.
 func TestRehearsalNamesSilentPorts(t *testing.T) {
-	f := New(Options{Dial: func(_ context.Context, address string) (net.Conn, error) {
-		if address == "zk2:3888" {
-			return nil, syscall.ETIMEDOUT
+	following(t, func(t *testing.T, a *followtest.Member, _ *Follower, s *source) {
+		l := s.accept(0)
+		l.snapshot(1<<32+5, "/a")
+		l.commitWith("server.1=zk1:2888:3888\nserver.2=zk2:2888:3888")
+		l.ping(1<<32 + 5)
+		synctest.Wait()
+		for _, silent := range []string{"zk2:3888", "zk2:2888", "zk9:2888"} {
+			f := New(withRecords(Options{Member: a, Servers: []string{"zk1:2888", "zk9:2888"}, Dial: func(_ context.Context, address string) (net.Conn, error) {
+				if address == silent {
+					return nil, syscall.ETIMEDOUT
+				}
+				return nil, syscall.ECONNREFUSED
+			}}))
+			r, err := f.Rehearse(t.Context())
+			if text := strings.Join(r.Warnings, "\n"); err != nil || strings.Count(text, "does not answer") != 1 || !strings.Contains(text, silent+" does not answer") {
+				t.Errorf("%s is silent, and the rehearsal says %q, %v", silent, text, err)
+			}
 		}
-		return nil, syscall.ECONNREFUSED
-	}})
-	r := f.rehearse(t.Context(), parseServers("server.1=zk1:2888:3888\nserver.2=zk2:2888:3888"))
-	if len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], "zk2:3888 does not answer") {
-		t.Errorf("the warnings are %q", r.Warnings)
-	}
+	})
 }

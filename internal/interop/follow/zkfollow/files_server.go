@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -257,8 +256,8 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 		return fmt.Errorf("the ZooKeeper still runs at %s: stop it, and make sure that nothing starts it again", w.clients)
 	case open != "":
 		return fmt.Errorf("the ZooKeeper still runs, and writes to %s: stop it, and make sure that nothing starts it again", open)
-	case !errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("okapi cannot tell whether the ZooKeeper still runs: %w", err)
+	case !isGone(err):
+		return unknownEnd(err)
 	case !r.reached:
 		return fmt.Errorf("okapi cannot tell whether the ZooKeeper has stopped, because it has not seen it run at %s: "+
 			"start the ZooKeeper again until okapi follow status says equal. "+

@@ -80,6 +80,25 @@ func TestCutoverFromDamagedLog(t *testing.T) {
 	})
 }
 
+// A stopped container loses its name, which counts as stopped. A silent address proves nothing.
+func TestCutoverFromUnreachableServer(t *testing.T) {
+	for failure, isRefused := range map[error]bool{errGone: false, os.ErrDeadlineExceeded: true} {
+		playSingle(t, func(a *followtest.Member, s *single) {
+			s.follow(a, func(f *Follower) {
+				s.want(a, "at first", "/a=old /e=new at 0x5")
+				s.unreachable.Store(&failure)
+				s.answer.Store("")
+				if r, err := f.Rehearse(s.t.Context()); err != nil || strings.Contains(fmt.Sprint(r), "must refuse connections") != isRefused {
+					t.Errorf("%v: the rehearsal is %+v, %v", failure, r, err)
+				}
+				if err := f.Cutover.Do(s.t.Context(), follow.Finish, nil); (err != nil) != isRefused {
+					t.Errorf("%v: the cutover returns %v", failure, err)
+				}
+			})
+		})
+	}
+}
+
 // TestSilentServer: okapi asks a server again that has told no zxid, and a rehearsal warns of its silence. What it has
 // reported counts until Resume.
 func TestSilentServer(t *testing.T) {

@@ -1,6 +1,7 @@
 package zkfollow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,8 @@ type single struct {
 	folder string
 	// answer is what it says to srvr, a string. It is empty while it does not run.
 	answer atomic.Value
+	// unreachable is the error of a connection while it does not run, in place of a refusal.
+	unreachable atomic.Pointer[error]
 	// later are the nodes that were created after /e. They have the zxid of the snapshot in which they are.
 	later []string
 }
@@ -37,7 +40,7 @@ type single struct {
 func (s *single) dial(context.Context, string) (net.Conn, error) {
 	answer := s.answer.Load().(string)
 	if answer == "" {
-		return nil, syscall.ECONNREFUSED
+		return nil, *cmp.Or(s.unreachable.Load(), new(error(syscall.ECONNREFUSED)))
 	}
 	here, there := net.Pipe()
 	go func() {

@@ -291,7 +291,7 @@ func (f *Follower) checkClosed(ctx context.Context, now *state.Following) error 
 			return fmt.Errorf("%w at %s", errStillRuns, server)
 		}
 		if !isGone(err) {
-			return fmt.Errorf("okapi cannot tell whether the ZooKeeper still runs: %w", err)
+			return unknownEnd(err)
 		}
 	}
 	soon, cancel := context.WithTimeout(ctx, senderProbeMax)
@@ -302,6 +302,11 @@ func (f *Follower) checkClosed(ctx context.Context, now *state.Following) error 
 		}
 	}
 	return f.checkNoStandalone(ctx)
+}
+
+// unknownEnd returns the error for a server that neither accepts nor refuses a connection.
+func unknownEnd(err error) error {
+	return fmt.Errorf("okapi cannot tell whether the ZooKeeper still runs: %w. That address must refuse connections: open the port, or start its machine", err)
 }
 
 // checkNoStandalone returns errStillRuns if a server has restarted without its peers.

@@ -40,7 +40,7 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 	if errors.Is(unverified, follow.ErrMismatch) {
 		return r, unverified
 	}
-	r = f.rehearse(ctx, f.o.listed())
+	r = f.rehearse(ctx, f.o.listed(), f.otherQuorumPorts(now))
 	counts := f.Status().Server != "" && !ReadsFiles(now.Servers) && !now.TakesOver
 	f.o.Member.Read(func(v state.View) { counts = counts && v.Level() >= command.LevelCopies })
 	if counts {
@@ -50,7 +50,9 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 	r.Warn(len(f.o.listed()) == 0 && !ReadsFiles(now.Servers),
 		"This ZooKeeper does not list its servers, so okapi sees only its leader: stop all of them before the cutover.")
 	if where := foldersOf(f.o.servers(now)); where != nil {
-		_, _ = f.syncSingle(ctx, where) // It may have stopped.
+		if _, err := f.syncSingle(ctx, where); err != nil && !isGone(err) {
+			r.Warn(true, "A cutover is refused, because %v.", unknownEnd(err))
+		}
 		last, apart := f.lastReport(), f.checkLogged(f.copiedZxid())
 		r.Warn(!last.answered, "A cutover is refused until okapi has seen the ZooKeeper run at %s.", where.clients)
 		r.Warn(!last.hasPeers && f.readsFormerPeer(), "A cutover is refused, because %v.", errLeftEnsemble)
@@ -73,12 +75,23 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 	return r, nil
 }
 
-// rehearse asks the servers of an ensemble. It needs no copy.
-func (f *Follower) rehearse(ctx context.Context, listed []listedServer) follow.Rehearsal {
+// otherQuorumPorts returns where okapi looks for a leader, except the one that it follows.
+func (f *Follower) otherQuorumPorts(now *state.Following) []string {
+	servers, leader := f.o.servers(now), f.Status().Server
+	if ReadsFiles(servers) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(candidates(servers, f.o.listed())), func(server string) bool { return server == leader })
+}
+
+// rehearse asks the servers of an ensemble. It needs no copy. A cutover from the stopped ensemble needs an answer from
+// each election port, and from each of quorumPorts.
+func (f *Follower) rehearse(ctx context.Context, listed []listedServer, quorumPorts []string) follow.Rehearsal {
 	r := follow.Rehearsal{Voters: len(voters(listed)), ClientAddresses: clientAddresses(listed, nil), PeersUseTLS: f.o.StartTLS != nil}
-	elections := f.dialAll(ctx, electionAddresses(listed))
-	for _, address := range electionAddresses(listed) {
-		r.Warn(elections[address] != nil && !isGone(elections[address]), "Do not stop the ZooKeeper: okapi cannot confirm that while %s does not answer. "+
+	addresses := slices.Concat(electionAddresses(listed), quorumPorts)
+	dialed := f.dialAll(ctx, addresses)
+	for _, address := range addresses {
+		r.Warn(dialed[address] != nil && !isGone(dialed[address]), "Do not stop the ZooKeeper: okapi cannot confirm that while %s does not answer. "+
 			"Open that port, start its machine, or remove the server from the ensemble and from okapi's flags.", address)
 	}
 	inUse := refuseClients(f.countListed(ctx, listed))
@@ -102,7 +115,7 @@ func (f *Follower) rehearse(ctx context.Context, listed []listedServer) follow.R
 		r.UsesTLS = r.UsesTLS || securePort.MatchString(conf)
 		r.Warn(len(clients) > 0, "The clients of server.%d include %s.", s.number, strings.Join(clients, ", "))
 		r.Warn(localSessions.MatchString(metrics), "The ZooKeeper has local sessions. They expire when their clients move.")
-		listens := slices.ContainsFunc(s.elections, func(address string) bool { return elections[address] == nil })
+		listens := slices.ContainsFunc(s.elections, func(address string) bool { return dialed[address] == nil })
 		r.Warn(!listens, "okapi cannot reach the election port %s, which a rollback needs.", s.elections[0])
 	}
 	r.Warn(r.PeersUseTLS || f.o.Login != nil, "For a rollback, the old servers must follow okapi without TLS and SASL.")
