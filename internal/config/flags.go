@@ -241,6 +241,8 @@ func (c *Config) clusterRows() []row {
 			"File (PEM, JKS or PKCS12) with the CAs that sign the certificates of these servers.", "", text{&c.Follow.TrustStore}},
 		{"follow-zookeeper-ssl-truststore-password", groupCluster,
 			"Password of a JKS or PKCS12 file in --follow-zookeeper-ssl-truststore-location.", "", secret{&c.Follow.TrustPassword}},
+		{"follow-zookeeper-ssl-skip-hostname-verification", groupCluster, "Accept any certificate of these CAs from these servers, " +
+			"as ssl.quorum.hostnameVerification=false does.", "", toggle{&c.Follow.SkipHostnames}},
 		{"follow-zookeeper-jaas-file", groupCluster, "JAAS file of these servers, if they log in to each other by SASL (DIGEST-MD5). " +
 			"okapi uses the section QuorumLearner.", "", text{&c.Follow.JAASFile}},
 		{"heartbeat-interval", groupCluster, "Milliseconds between heartbeats of the leader.", "", number{&c.HeartbeatIntervalMS, "milliseconds"}},

@@ -15,6 +15,8 @@ type FollowAccess struct {
 	// authorities that sign the certificates of the servers. Both are empty without TLS.
 	KeyStore, KeyPassword     string
 	TrustStore, TrustPassword string
+	// SkipHostnames accepts a server whose certificate does not name its host.
+	SkipHostnames bool
 	// JAASFile has the user for the SASL login, in the section QuorumLearner; empty for no login.
 	JAASFile string
 }

@@ -126,6 +126,8 @@ func printZooKeeperCheck(out io.Writer, servers []string, found *zkfollow.Check)
 	switch {
 	case found.WantsTLS || found.WantsLogin:
 		return errors.New("okapi cannot follow yet: give it these files first")
+	case found.Leader == "" && len(found.Problems) > 0:
+		return errors.New("okapi finds no leader that it can reach: fix the errors above")
 	case found.Leader == "":
 		return errors.New("okapi finds no leader there: name all servers with the first port of their server lines, such as zk1:2888. " +
 			"A ZooKeeper of one server has no such port: name its dataDir instead, such as /var/lib/zookeeper")

@@ -81,3 +81,26 @@ func TestFollowSecure(t *testing.T) {
 		return message(err)
 	})
 }
+
+// All servers share one certificate, which names no host. The flag skips only the check of that name.
+func TestFollowWithoutHostnameVerification(t *testing.T) {
+	t.Parallel()
+	const skip = "--follow-zookeeper-ssl-skip-hostname-verification"
+	ca := harness.NewAuthority(t)
+	shared := keyStore(t, ca.IssueWithoutHost(pkix.Name{CommonName: "zookeeper"}))
+	ensemble := harness.NewEnsemble(t, harness.RequireJars(t), 1)
+	server := ensemble.Members[0]
+	harness.Configure(server, "standaloneEnabled=false", "sslQuorum=true", "ssl.quorum.hostnameVerification=false",
+		"ssl.quorum.keyStore.location="+shared, "ssl.quorum.trustStore.location="+ca.Cert)
+	ensemble.Start()
+	trusting := func(ca *harness.Authority, more ...string) []string {
+		return append(more, "--follow-zookeeper-ssl-keystore-location", shared, "--follow-zookeeper-ssl-truststore-location", ca.Cert)
+	}
+	for want, flags := range map[string][]string{skip: trusting(ca), "unknown authority": trusting(harness.NewAuthority(t), skip)} {
+		answer := tools.RunOkapi(t, append([]string{"follow", "check", server.Peer}, flags...)...)
+		if !answer.Failed() || !strings.Contains(answer.Out, want) || !strings.Contains(answer.String(), "fix the errors above") {
+			t.Errorf("got %v, want a failure with %q", answer, want)
+		}
+	}
+	startTrial(t, 1, trusting(ca, skip, "--follow-zookeeper", server.Peer)...).awaitSuccess("put /forwarded 1")
+}

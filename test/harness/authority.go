@@ -48,10 +48,20 @@ func NewAuthority(t testing.TB) *Authority {
 // Issue issues a certificate for 127.0.0.1 and localhost. It is valid for servers and clients.
 func (a *Authority) Issue(subject pkix.Name) Credentials {
 	a.t.Helper()
-	key, cert := a.sign(&x509.Certificate{
-		Subject: subject, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, DNSNames: []string{"localhost"}, KeyUsage: x509.KeyUsageDigitalSignature,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-	})
+	return a.issue(&x509.Certificate{Subject: subject, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, DNSNames: []string{"localhost"}})
+}
+
+// IssueWithoutHost is Issue for a certificate that names no host.
+func (a *Authority) IssueWithoutHost(subject pkix.Name) Credentials {
+	a.t.Helper()
+	return a.issue(&x509.Certificate{Subject: subject})
+}
+
+func (a *Authority) issue(template *x509.Certificate) Credentials {
+	a.t.Helper()
+	template.KeyUsage = x509.KeyUsageDigitalSignature
+	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
+	key, cert := a.sign(template)
 	secret, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		a.t.Fatal(err)

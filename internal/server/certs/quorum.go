@@ -13,7 +13,8 @@ import (
 )
 
 // StartQuorumTLS returns a function that begins TLS with a server of a ZooKeeper, as its other servers do. The server's
-// certificate must be for its host. As in Java, an old certificate without host names has the host as its common name.
+// certificate must be for its host, unless a.SkipHostnames is set. As in Java, an old certificate without host names
+// has the host as its common name.
 func StartQuorumTLS(a *config.FollowAccess, log *slog.Logger) func(context.Context, net.Conn, string) (net.Conn, error) {
 	own := namedFile{"follow-zookeeper-ssl-keystore-location", a.KeyStore, a.KeyPassword}
 	files := &certificates{
@@ -32,7 +33,7 @@ func StartQuorumTLS(a *config.FollowAccess, log *slog.Logger) func(context.Conte
 		isTrusted := settings.VerifyConnection
 		settings.ServerName = host
 		settings.VerifyConnection = func(s tls.ConnectionState) error {
-			if err := isTrusted(s); err != nil {
+			if err := isTrusted(s); err != nil || a.SkipHostnames {
 				return err
 			}
 			return checkServerHost(ctx, s.PeerCertificates[0], host, conn.RemoteAddr())
@@ -54,7 +55,8 @@ func checkServerHost(ctx context.Context, certificate *x509.Certificate, host st
 		err = checkClientHost(ctx, certificate, address, net.DefaultResolver.LookupHost)
 	}
 	if err != nil {
-		return fmt.Errorf("the certificate of %v is not for %s", certificate.Subject, host)
+		return fmt.Errorf("the certificate of %v is not for %s: if the servers have ssl.quorum.hostnameVerification=false, "+
+			"set --follow-zookeeper-ssl-skip-hostname-verification", certificate.Subject, host)
 	}
 	return nil
 }
