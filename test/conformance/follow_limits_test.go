@@ -412,3 +412,18 @@ func TestFollowEtcdCutoverInAStandstill(t *testing.T) {
 	o.await("The etcd has all keys", "follow undo")
 	runEtcdctl(t, o.Members[0], "--command-timeout 20s put a 1")
 }
+
+// The names of the deleted keys do not fit into one Raft entry.
+func TestFollowEtcdLargeDeletion(t *testing.T) {
+	o, etcd := startEtcdTrial(t)
+	there, name := etcdClient(t, etcd), strings.Repeat("k", 1<<20)
+	for i := range 140 {
+		succeed(t, errorOf(there.Put(t.Context(), fmt.Sprint("old/", i, name), "")))
+	}
+	succeed(t, errorOf(there.Delete(t.Context(), "old/", clientv3.WithPrefix())), errorOf(there.Put(t.Context(), "new", "copied")))
+	o.await("copied", "get key:new")
+	o.await("belong to this cluster now", "follow finish")
+	if got, err := etcdClient(t, o.Members...).Get(t.Context(), "old/", clientv3.WithPrefix(), clientv3.WithCountOnly()); err != nil || got.Count != 0 {
+		t.Errorf("got %v, %v; want no deleted key", got, err)
+	}
+}

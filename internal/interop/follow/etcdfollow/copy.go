@@ -68,7 +68,7 @@ func (w *writer) copySnapshot(ctx context.Context) error {
 		c := keyCopier{writer: w, keys: k, compacted: compacted, written: map[string]int64{}}
 		return c.run(ctx)
 	})
-	for _, verdict := range []error{errOtherEtcd, follow.ErrNotLeading, follow.ErrKeysInTree, follow.ErrOwnRevisions} {
+	for _, verdict := range []error{errOtherEtcd, follow.ErrNotLeading, follow.ErrKeysInTree, follow.ErrOwnRevisions, errLargeRevision} {
 		if errors.Is(err, verdict) {
 			return verdict // without the name of the file, which is not damaged
 		}
@@ -124,6 +124,8 @@ type keyCopier struct {
 	complete int64
 	// written has the revision of each key in next.
 	written map[string]int64
+	// lastPut is the revision of the last version that is no deletion.
+	lastPut int64
 }
 
 func (c *keyCopier) run(ctx context.Context) error {
@@ -161,8 +163,12 @@ func (c *keyCopier) run(ctx context.Context) error {
 	return c.compact(ctx, c.compacted)
 }
 
-// add adds a version to the next command. A command has all versions of a revision. It has a key in one revision
-// only, because okapi log shows one change of a key for each command.
+// deletionBytesMax is the size at which the deletions of one revision are split. One request can delete all keys.
+const deletionBytesMax = 8 << 20
+
+// add adds a version to the next command. It has a key in one revision only, because okapi log shows one change of a
+// key for each command. It has all versions of a revision, except for deletions with which a large one begins: an
+// interrupted copy repeats that revision, and only deletions can be repeated.
 func (c *keyCopier) add(ctx context.Context, v command.KeyVersion) error {
 	if n := len(c.next); n > 0 && c.next[n-1].Revision != v.Revision {
 		c.complete = c.next[n-1].Revision
@@ -179,6 +185,14 @@ func (c *keyCopier) add(ctx context.Context, v command.KeyVersion) error {
 		}
 		c.next = c.next[n:]
 		maps.DeleteFunc(c.written, func(_ string, revision int64) bool { return revision != v.Revision })
+	}
+	if c.size >= deletionBytesMax && c.lastPut != v.Revision {
+		if err := c.flush(ctx, v.Revision-1); err != nil {
+			return err
+		}
+	}
+	if !v.Deleted {
+		c.lastPut = v.Revision
 	}
 	c.written[v.Key] = v.Revision
 	c.next, c.size = append(c.next, v), c.size+len(v.Key)+len(v.Value)

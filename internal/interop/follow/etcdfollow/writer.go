@@ -2,6 +2,7 @@ package etcdfollow
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -173,7 +174,11 @@ func (w *writer) propose(ctx context.Context, revision int64, versions []command
 	}
 	c := &command.ReplayKeys{After: w.position, Revision: revision, Versions: versions, Term: w.term}
 	w.position = revision
-	return w.proposer.Submit(ctx, c, follow.ExpectOK)
+	err := w.proposer.Submit(ctx, c, follow.ExpectOK)
+	if errors.Is(err, command.TooLarge) {
+		return errLargeRevision
+	}
+	return err
 }
 
 // endedThereTTL is the TTL in seconds of a lease that has ended at the etcd when a key that had it is copied.
