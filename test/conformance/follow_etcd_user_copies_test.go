@@ -52,7 +52,7 @@ func TestFollowEtcdWaitsForUsersSnapshot(t *testing.T) {
 }
 
 // okapi copies the users of etcd 3.4 only at auth enable, a full copy, the cutover and a rollback.
-func TestFollowEtcd34CopiesUsersOnlyAtFourEvents(t *testing.T) {
+func TestMoveFromOldEtcdCopiesUsers(t *testing.T) {
 	servers, endpoints := newOldEtcds(t)
 	o := startTrial(t, 1, "--follow-etcd", strings.Join(endpoints, ","), "--follow-etcd-user", "root:secret")
 	etcd, at := servers[0], o.Members[0]
@@ -102,9 +102,9 @@ func TestFollowEtcdReadsWithoutRootRole(t *testing.T) {
 	okapi.wantEtcd("a\ncopied", "get", "a", "--consistency", "s")
 }
 
-// Until okapi requires logins, it forwards writes without one. The etcd then takes the user from okapi's certificate.
-// That usually ends at the next check of the users. Here it lasts, because okapi has a wrong password.
-func TestFollowEtcdLendsCertificateUser(t *testing.T) {
+// Until okapi requires logins, it forwards writes without one. The etcd would take the user from okapi's certificate.
+// With a wrong password, okapi never copies the users.
+func TestFollowEtcdLendsNoCertificateUser(t *testing.T) {
 	t.Parallel()
 	harness.RequireClients(t, tools)
 	harness.RequireEtcd(t, tools)
@@ -122,10 +122,8 @@ func TestFollowEtcdLendsCertificateUser(t *testing.T) {
 	runEtcdctl(t, etcd, "auth enable")
 	o.Members[0].Start()
 	o.await("authentication failed", "follow status")
-	console{t, o.Members[0], new(int)}.etcdFails("permission denied", "put", "b", "anonymous")
-	write := putAt(t, etcdClient(t, o.Members...))
-	waittest.Until(t, "the etcd has the key of an anonymous client", func() bool {
-		_ = write("a") // The copy stands still, so okapi cannot confirm the write.
-		return tools.RunEtcdctl(t, etcd, "", strings.Fields(asRoot+"get a --keys-only")...).Out != ""
-	})
+	console{t, o.Members[0], new(int)}.etcdFails("no leader", "put", "a", "anonymous")
+	if got := tools.RunEtcdctl(t, etcd, "", strings.Fields(asRoot+"get a --keys-only")...); got.Failed() || got.Out != "" {
+		t.Errorf("got %v, want no key of an anonymous client", got)
+	}
 }

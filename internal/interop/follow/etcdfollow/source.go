@@ -37,6 +37,11 @@ type Servers struct {
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
+// hasCertificate reports whether okapi shows a client certificate, which can name a user of the etcd.
+func (s *Servers) hasCertificate() bool {
+	return s.TLS != nil && (len(s.TLS.Certificates) > 0 || s.TLS.GetClientCertificate != nil)
+}
+
 // etcdSource is a connection to one server of an etcd.
 type etcdSource struct {
 	*etcdclient.Conn

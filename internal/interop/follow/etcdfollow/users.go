@@ -131,7 +131,7 @@ func (f *Follower) distrustUsers(ctx context.Context) {
 func (s *etcdSource) wantsLogins(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, checksInterval)
 	defer cancel()
-	if c := s.servers.TLS; c != nil && (len(c.Certificates) > 0 || c.GetClientCertificate != nil) {
+	if s.servers.hasCertificate() {
 		_, err := pb.NewAuthClient(s).Authenticate(ctx, &pb.AuthenticateRequest{})
 		return err != nil && rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrGRPCAuthFailed)
 	}
