@@ -116,8 +116,9 @@ func printZooKeeperCheck(out io.Writer, servers []string, found *zkfollow.Check)
 		text.WriteString("The servers use TLS among themselves: " +
 			"give okapi a certificate with --follow-zookeeper-ssl-keystore-location, and their CA with --follow-zookeeper-ssl-truststore-location\n")
 	}
+	release := ""
 	if found.Leader != "" {
-		describeZooKeeper(&text, found.ClientAddresses, found.Conf)
+		release = describeZooKeeper(&text, found.ClientAddresses, found.Conf)
 		text.WriteString(rehearsalText(&found.Rehearsal))
 	}
 	if _, err := io.WriteString(out, text.String()); err != nil {
@@ -131,6 +132,8 @@ func printZooKeeperCheck(out io.Writer, servers []string, found *zkfollow.Check)
 	case found.Leader == "":
 		return errors.New("okapi finds no leader there: name all servers with the first port of their server lines, such as zk1:2888. " +
 			"A ZooKeeper of one server has no such port: name its dataDir instead, such as /var/lib/zookeeper")
+	case countsObserversAsVoters(release):
+		return fmt.Errorf("okapi cannot follow this ZooKeeper yet: %s counts okapi as a voter while it elects a leader, so upgrade it first", release)
 	case len(found.TakenNumbers) > 0:
 		return errors.New("okapi cannot follow this ZooKeeper yet: change these numbers first")
 	case len(found.Problems) > 0:
@@ -138,6 +141,13 @@ func printZooKeeperCheck(out io.Writer, servers []string, found *zkfollow.Check)
 	}
 	_, err := io.WriteString(out, "okapi can follow this ZooKeeper\n")
 	return err
+}
+
+// countsObserversAsVoters reports whether a release of ZooKeeper is from before 3.4.13 or 3.5.4.
+func countsObserversAsVoters(release string) bool {
+	var minor, patch int
+	n, _ := fmt.Sscanf(release, "3.%d.%d", &minor, &patch)
+	return n == 2 && (minor < 4 || minor == 4 && patch <= 12 || minor == 5 && patch <= 3)
 }
 
 // printFolderCheck prints what okapi has found in the files of a ZooKeeper of one server.
@@ -166,7 +176,8 @@ func rehearsalText(found *follow.Rehearsal) string {
 }
 
 // describeZooKeeper writes the version of a ZooKeeper, and the flags with which okapi treats clients as it does.
-func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf string) {
+// It returns that version, or nothing if no server tells it.
+func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf string) string {
 	for _, address := range clientAddresses {
 		answer, err := zkclient.AskWord(address, "srvr", time.Now().Add(zooKeeperTimeout))
 		release, is := strings.CutPrefix(answer, "Zookeeper version: ")
@@ -174,11 +185,8 @@ func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf str
 			continue
 		}
 		release, _, _ = strings.Cut(release, "-")
-		fmt.Fprintf(text, "%s is ZooKeeper %s\n", address, telemetry.Short(release))
-		var minor, patch int
-		if n, _ := fmt.Sscanf(release, "3.%d.%d", &minor, &patch); n == 2 && (minor < 4 || minor == 4 && patch <= 12 || minor == 5 && patch <= 3) {
-			text.WriteString("This version counts okapi as a voter while it elects a leader: upgrade it first\n")
-		}
+		release = telemetry.Short(release)
+		fmt.Fprintf(text, "%s is ZooKeeper %s\n", address, release)
 		if conf == "" {
 			conf, _ = zkclient.AskWord(address, "conf", time.Now().Add(zooKeeperTimeout)) // An error has no settings.
 		}
@@ -192,10 +200,11 @@ func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf str
 			text.WriteString("okapi has the same timeouts and connection limit without other flags\n")
 		}
 		text.WriteString("If it requires logins or certificates of clients, let okapi require them too: it does not by default\n")
-		return
+		return release
 	}
 	text.WriteString("No server answers at the port for clients, so its version and settings are not known. " +
 		"If it requires certificates of clients, let okapi require them too\n")
+	return ""
 }
 
 // hasEtcdVersion reports whether a server without TLS answers /version as an etcd does.

@@ -87,7 +87,7 @@ func TestCheckOfZooKeeper(t *testing.T) {
 	err = printZooKeeperCheck(&out, []string{"zk1:2888", "zk2:2888", "zk3:2888"}, &zkfollow.Check{
 		Leader: "zk2:2888", Problems: map[string]error{"zk3:2888": errors.New("i/o timeout")}, Rehearsal: follow.Rehearsal{ClientAddresses: []string{"127.0.0.1:1", address}}, TakenNumbers: []int64{70},
 	})
-	if err == nil || !strings.Contains(err.Error(), "cannot follow this ZooKeeper yet") {
+	if err == nil || !strings.Contains(err.Error(), "3.4.12 counts okapi as a voter") {
 		t.Errorf("the error is %v", err)
 	}
 	want := `zk1:2888 does not listen, so it is a follower or has stopped
@@ -95,7 +95,6 @@ zk2:2888 leads, and lets okapi follow
 zk3:2888 cannot be reached: i/o timeout
 server.70 has a number that okapi needs: give it one below 66 first
 ` + address + ` is ZooKeeper 3.4.12
-This version counts okapi as a voter while it elects a leader: upgrade it first
 Give okapi these flags, for the same timeouts and connection limit: --zookeeper-min-session-timeout=6000
 If it requires logins or certificates of clients, let okapi require them too: it does not by default
 `

@@ -104,8 +104,19 @@ func (a followerAdmin) Rehearse(ctx context.Context, source string) (warnings []
 	isOpen := slices.ContainsFunc(listen.ServedPorts(&m.Config), func(l api.Listener) bool { return l.For == "etcd" && isOnNetwork(l) })
 	warn(isOpen && !m.users().Enabled, "Any client of the etcd port of %s can become root, which bypasses ACLs: set --root-password.", m.Config.Name)
 	warn(m.lacksSASL(), "Some ACLs name SASL users, who cannot log in at %s: set --zookeeper-jaas-file.", m.Config.Name)
+	largest := m.largestZnodeBytes()
+	warn(largest > m.Config.ZooKeeperFrameBytes,
+		"A znode has %d bytes, which clients cannot write at %s: set --zookeeper-jute-maxbuffer to ZooKeeper's jute.maxbuffer.", largest, m.Config.Name)
 	m.rehearseRollback(&found)
 	return found.Warnings, nil
+}
+
+// largestZnodeBytes returns the size of the largest znode, with its path.
+func (m *member) largestZnodeBytes() (largest int64) {
+	m.replica.Store().Read(func(v state.View) {
+		v.Znodes(func(path string, z *state.Znode) { largest = max(largest, int64(len(path)+len(z.Data))) })
+	})
+	return largest
 }
 
 // losesCompaction reports whether the copy is compacted only as the etcd is.

@@ -53,6 +53,21 @@ func TestFollowRehearsalOfZooKeeper(t *testing.T) {
 	}
 }
 
+// ZooKeeper accepts a value that okapi's clients could not write again.
+func TestFollowRehearsalOfLargeZnode(t *testing.T) {
+	t.Parallel()
+	server := startEnsemble(t, 1).Members[0]
+	o := startTrial(t, 1, "--follow-zookeeper", server.Peer, "--zookeeper-jute-maxbuffer", "64KiB")
+	conn := connectZK(t, server.ZooKeeper)
+	succeed(t, errorOf(conn.Create("/fits", make([]byte, 60<<10), 0, zk.WorldACL(zk.PermAll))))
+	o.awaitSuccess("get /fits")
+	if answer := o.run("follow finish --dry-run"); answer.Failed() || strings.Contains(answer.Out, "jute-maxbuffer") {
+		t.Error(answer)
+	}
+	succeed(t, errorOf(conn.Create("/large", make([]byte, 70<<10), 0, zk.WorldACL(zk.PermAll))))
+	o.await("set --zookeeper-jute-maxbuffer", "follow finish --dry-run")
+}
+
 // The server line has no port for clients, so their number is unknown, and not 0.
 func TestFollowUnknownClientPort(t *testing.T) {
 	ensemble := harness.NewEnsemble(t, harness.RequireJars(t), 1)
