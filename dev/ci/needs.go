@@ -53,7 +53,7 @@ var (
 			"tmux":                "command -v tmux",
 			"bash-completion":     "test -e /usr/share/bash-completion/bash_completion",
 		},
-		download: "dev/jars jetcd; dev/jars hadoop; dev/jars applications; go -C test run ./install",
+		download: "dev/jars jetcd; dev/jars hadoop; dev/jars applications; dev/jars zookeeper-3.4; dev/jars zookeeper-3.5; go -C test run ./install",
 	}
 	nacosClients = need{
 		name:      "Nacos clients",

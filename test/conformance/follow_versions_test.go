@@ -1,0 +1,81 @@
+package conformance
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/go-zookeeper/zk"
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
+	"github.com/okapi-kv/okapi/test/harness"
+)
+
+// okapi follows the oldest versions that the guide names, and takes over when their servers have stopped.
+func TestFollowOldZooKeeper(t *testing.T) {
+	for _, version := range []string{"3.4", "3.5"} {
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			ensemble, peers := startOldEnsemble(t, version)
+			conn := connectZK(t, ensemble.Leader().ZooKeeper)
+			succeed(t, errorOf(createAt(conn, "/copied")), errorOf(conn.Create("/closed", nil, 0, zk.AuthACL(zk.PermAll))))
+			if answer := tools.RunOkapi(t, "follow", "check", peers); answer.Failed() || !strings.Contains(answer.Out, "lets okapi follow") {
+				t.Errorf("okapi follow check: %v", answer)
+			}
+			o := startTrial(t, 1, "--follow-zookeeper", peers)
+			owner := connectZK(t, o.Members[0].ZooKeeper)
+			session := owner.SessionID()
+			succeed(t, errorOf(createAt(conn, "/followed")), errorOf(owner.Create("/mine", nil, zk.FlagEphemeral, zk.WorldACL(zk.PermAll))))
+			o.awaitSuccess("put /copied forwarded")
+			succeed(t, errorOf(conn.Sync("/")))
+			want := describeZnodes(t, conn)
+			conn.Close()
+			o.await("equal at", "follow status")
+
+			stopServers(t, ensemble)
+			o.await("belong to this cluster now", "follow finish")
+			// okapi has /zookeeper/config, and 3.4 does not. That shows in the Stat of the parent.
+			withoutParent := cmpopts.IgnoreSliceElements(func(line string) bool { return version == "3.4" && strings.HasPrefix(line, "/zookeeper ") })
+			if diff := cmp.Diff(want, describeZnodes(t, connectZK(t, o.Members[0].ZooKeeper)), withoutParent); diff != "" {
+				t.Errorf("the znodes differ (-ZooKeeper +okapi):\n%s", diff)
+			}
+			waittest.Eventually(t, "the client writes again", func() string { return message(errorOf(owner.Set("/mine", nil, -1))) })
+			if owner.SessionID() != session {
+				t.Errorf("the client has the session %#x, want %#x", owner.SessionID(), session)
+			}
+		})
+	}
+}
+
+// startOldEnsemble starts three servers with the libraries in test/java/zookeeper-VERSION.xml. It also returns their
+// quorum addresses.
+func startOldEnsemble(t *testing.T, version string) (_ *harness.Cluster, peers string) {
+	t.Helper()
+	harness.RequireJars(t) // for Java and Maven
+	jars, err := harness.Jars("zookeeper-" + version)
+	succeed(t, err)
+	ensemble := harness.NewEnsemble(t, jars, 3)
+	var addresses []string
+	for _, m := range ensemble.Members {
+		addresses = append(addresses, m.Peer)
+		if version == "3.4" {
+			useStaticConfig(m, serverLines(t, ensemble))
+		}
+	}
+	ensemble.Start()
+	if answer, err := ensemble.Members[0].FourLetters("srvr"); !strings.Contains(answer, "version: "+version+".") {
+		t.Fatalf("srvr says %q, %v; want version %s", answer, err, version)
+	}
+	return ensemble, strings.Join(addresses, ",")
+}
+
+// useStaticConfig adds what ZooKeeper 3.4 needs. It ignores dynamicConfigFile, and its server lines have no client port.
+func useStaticConfig(m *harness.Member, servers string) {
+	host, port, _ := strings.Cut(m.ZooKeeper, ":")
+	harness.Configure(m, "clientPortAddress="+host, "clientPort="+port)
+	for line := range strings.Lines(servers) {
+		server, _, _ := strings.Cut(line, ";")
+		harness.Configure(m, server)
+	}
+}
