@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
+	"github.com/okapi-kv/okapi/internal/zk/jute"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -27,6 +29,12 @@ func TestFollowOldZooKeeper(t *testing.T) {
 			owner := connectZK(t, o.Members[0].ZooKeeper)
 			session := owner.SessionID()
 			succeed(t, errorOf(createAt(conn, "/followed")), errorOf(owner.Create("/mine", nil, zk.FlagEphemeral, zk.WorldACL(zk.PermAll))))
+			if version == "3.4" { // Its leader would end the connection that all clients of the member share.
+				_, err := owner.CreateContainer("/container", nil, zk.FlagContainer, zk.WorldACL(zk.PermAll))
+				if !strings.Contains(message(err), fmt.Sprint(int(jute.CodeUnimplemented))) {
+					t.Errorf("a container: got %v, want Unimplemented", err)
+				}
+			}
 			o.awaitSuccess("put /copied forwarded")
 			succeed(t, errorOf(conn.Sync("/")))
 			want := describeZnodes(t, conn)

@@ -150,7 +150,7 @@ func (l *link) packet(r *request) (*quorum.Packet, error) {
 	switch {
 	case len(record) > max(requestMax, l.bytesMax):
 		return nil, command.TooLarge
-	case !known:
+	case !known, l.ensemble == "" && (op == jute.OpCreateContainer || op == jute.OpCreateTTL): // ZooKeeper 3.4 would end the link.
 		l.answers = append(l.answers, answer{request: r, refused: state.Unimplemented})
 		l.wake()
 		return nil, nil
