@@ -116,9 +116,9 @@ func printZooKeeperCheck(out io.Writer, servers []string, found *zkfollow.Check)
 		text.WriteString("The servers use TLS among themselves: " +
 			"give okapi a certificate with --follow-zookeeper-ssl-keystore-location, and their CA with --follow-zookeeper-ssl-truststore-location\n")
 	}
-	release := ""
+	var unfit error
 	if found.Leader != "" {
-		release = describeZooKeeper(&text, found.ClientAddresses, found.Conf)
+		unfit = checkEnsemble(describeZooKeeper(&text, found.ClientAddresses, found.Conf))
 		text.WriteString(rehearsalText(&found.Rehearsal))
 	}
 	if _, err := io.WriteString(out, text.String()); err != nil {
@@ -132,8 +132,8 @@ func printZooKeeperCheck(out io.Writer, servers []string, found *zkfollow.Check)
 	case found.Leader == "":
 		return errors.New("okapi finds no leader there: name all servers with the first port of their server lines, such as zk1:2888. " +
 			"A ZooKeeper of one server has no such port: name its dataDir instead, such as /var/lib/zookeeper")
-	case countsObserversAsVoters(release):
-		return fmt.Errorf("okapi cannot follow this ZooKeeper yet: %s counts okapi as a voter while it elects a leader, so upgrade it first", release)
+	case unfit != nil:
+		return fmt.Errorf("okapi cannot follow this ZooKeeper yet: %w", unfit)
 	case len(found.TakenNumbers) > 0:
 		return errors.New("okapi cannot follow this ZooKeeper yet: change these numbers first")
 	case len(found.Problems) > 0:
@@ -143,11 +143,20 @@ func printZooKeeperCheck(out io.Writer, servers []string, found *zkfollow.Check)
 	return err
 }
 
-// countsObserversAsVoters reports whether a release of ZooKeeper is from before 3.4.13 or 3.5.4.
-func countsObserversAsVoters(release string) bool {
-	var minor, patch int
-	n, _ := fmt.Sscanf(release, "3.%d.%d", &minor, &patch)
-	return n == 2 && (minor < 4 || minor == 4 && patch <= 12 || minor == 5 && patch <= 3)
+// tickLimitMS is the tickTime from which a healthy leader counts as lost. It pings twice in each tick.
+const tickLimitMS = 20_000
+
+// checkEnsemble returns an error if the release of an ensemble, or its answer to conf, keeps okapi from following it.
+func checkEnsemble(release, conf string) error {
+	var minor, patch, tickMS int
+	if n, _ := fmt.Sscanf(release, "3.%d.%d", &minor, &patch); n == 2 && (minor < 4 || minor == 4 && patch <= 12 || minor == 5 && patch <= 3) {
+		return fmt.Errorf("%s counts okapi as a voter while it elects a leader, so upgrade it first", release)
+	}
+	_, tick, _ := strings.Cut(conf, "tickTime=")
+	if _, err := fmt.Sscan(tick, &tickMS); err == nil && tickMS >= tickLimitMS {
+		return fmt.Errorf("its leader pings too rarely, so set tickTime below %d first", tickLimitMS)
+	}
+	return nil
 }
 
 // printFolderCheck prints what okapi has found in the files of a ZooKeeper of one server.
@@ -176,15 +185,15 @@ func rehearsalText(found *follow.Rehearsal) string {
 }
 
 // describeZooKeeper writes the version of a ZooKeeper, and the flags with which okapi treats clients as it does.
-// It returns that version, or nothing if no server tells it.
-func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf string) string {
+// It returns that version and the answer to conf, as far as a server tells them.
+func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf string) (release, settings string) {
 	for _, address := range clientAddresses {
 		answer, err := zkclient.AskWord(address, "srvr", time.Now().Add(zooKeeperTimeout))
-		release, is := strings.CutPrefix(answer, "Zookeeper version: ")
+		line, is := strings.CutPrefix(answer, "Zookeeper version: ")
 		if err != nil || !is {
 			continue
 		}
-		release, _, _ = strings.Cut(release, "-")
+		release, _, _ = strings.Cut(line, "-")
 		release = telemetry.Short(release)
 		fmt.Fprintf(text, "%s is ZooKeeper %s\n", address, release)
 		if conf == "" {
@@ -200,11 +209,11 @@ func describeZooKeeper(text *strings.Builder, clientAddresses []string, conf str
 			text.WriteString("okapi has the same timeouts and connection limit without other flags\n")
 		}
 		text.WriteString("If it requires logins or certificates of clients, let okapi require them too: it does not by default\n")
-		return release
+		return release, conf
 	}
 	text.WriteString("No server answers at the port for clients, so its version and settings are not known. " +
 		"If it requires certificates of clients, let okapi require them too\n")
-	return ""
+	return "", conf
 }
 
 // hasEtcdVersion reports whether a server without TLS answers /version as an etcd does.

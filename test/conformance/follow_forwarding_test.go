@@ -62,7 +62,7 @@ func TestFollowKeepsKindOfZnode(t *testing.T) {
 	o.awaitSuccess("put /a/child 1")
 	file := t.TempDir() + "/container.jsonl"
 	succeed(t, os.WriteFile(file, []byte(`{"name":"/a","value":"","kind":"container"}`+"\n"), 0o600))
-	o.run("import --yes " + file) // The guide does not say whether this fails.
+	o.run("import --yes " + file)
 	o.want(`"kind":"persistent"`, "export /a")
 	o.await("belong to this cluster now", "follow finish")
 	o.want("1 changed", "import --yes "+file)

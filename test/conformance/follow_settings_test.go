@@ -49,3 +49,13 @@ func TestFollowLongTickTime(t *testing.T) {
 	succeed(t, errorOf(createAt(connectZK(t, o.Members[0].ZooKeeper), "/a")))
 	succeed(t, connectZK(t, server.ZooKeeper).Delete("/a", -1))
 }
+
+func TestFollowCheckRefusesTooLongTickTime(t *testing.T) {
+	t.Parallel()
+	ensemble := harness.NewEnsemble(t, harness.RequireJars(t), 1)
+	harness.Configure(ensemble.Members[0], "standaloneEnabled=false", "tickTime=20000")
+	ensemble.Start()
+	if answer := tools.RunOkapi(t, "follow", "check", ensemble.Members[0].Peer); !answer.Failed() || !strings.Contains(answer.String(), "set tickTime below") {
+		t.Errorf("got %v, want a failure that names tickTime", answer)
+	}
+}
