@@ -95,7 +95,7 @@ func (w *writer) checkFirst(ctx context.Context, c *command.Replay) error {
 	w.f.o.Member.Read(func(v state.View) { differsSince = v.Following().DiffersSince })
 	checksum, code := w.tryReplay(c)
 	switch {
-	case code == state.Stale:
+	case code == state.Stale, code == state.BadArguments: // A name that only ZooKeeper 3.4 allows fits no tree.
 		return refusal(c, code)
 	case code == state.OK && c.HasDigest && checksum == c.Digest:
 		return w.f.o.Records.Set(ctx, func(r *follow.Record) { r.DigestDiffered = false })

@@ -86,6 +86,17 @@ func TestFirstChangeIsCheckedBeforeItIsCopied(t *testing.T) {
 	})
 }
 
+// ZooKeeper 3.4 allows some control characters in names. okapi cannot copy them, but they show no restore.
+func TestInvalidNameIsNoRestore(t *testing.T) {
+	following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
+		l := s.reconnect(copyEnd)
+		l.inform(created(copyEnd+1, "/a\x1fb"))
+		l.commit()
+		a.Want(t, "after an invalid name", unchanged)
+		wantVerdict(t, f, nil)
+	})
+}
+
 func TestRefusedRequestIsNotTheFirstChange(t *testing.T) {
 	following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
 		l := s.reconnect(copyEnd)
