@@ -99,8 +99,12 @@ func TestRehearsalNamesSilentPorts(t *testing.T) {
 		synctest.Wait()
 		for _, silent := range []string{"zk2:3888", "zk2:2888", "zk9:2888"} {
 			f := New(withRecords(Options{Member: a, Servers: []string{"zk1:2888", "zk9:2888"}, Dial: func(_ context.Context, address string) (net.Conn, error) {
-				if address == silent {
+				switch address {
+				case silent:
 					return nil, syscall.ETIMEDOUT
+				case "zk1:3888": // The ensemble runs.
+					conn, _ := net.Pipe()
+					return conn, nil
 				}
 				return nil, syscall.ECONNREFUSED
 			}}))

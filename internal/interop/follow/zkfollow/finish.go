@@ -285,13 +285,14 @@ const senderProbeMax = 500 * time.Millisecond
 
 // checkClosed returns an error unless all known ports of an ensemble refuse connections.
 func (f *Follower) checkClosed(ctx context.Context, now *state.Following) error {
-	for _, server := range f.allServers(f.o.servers(now)) {
-		err := f.probe(ctx, server)
-		if err == nil {
-			return fmt.Errorf("%w at %s", errStillRuns, server)
-		}
-		if !isGone(err) {
-			return unknownEnd(err)
+	servers := f.allServers(f.o.servers(now))
+	dialed := f.dialAll(ctx, servers) // Each stopped container takes unnamedMax, while clients wait.
+	if i := slices.IndexFunc(servers, func(server string) bool { return dialed[server] == nil }); i >= 0 {
+		return fmt.Errorf("%w at %s", errStillRuns, servers[i])
+	}
+	for _, server := range servers {
+		if !isGone(dialed[server]) {
+			return unknownEnd(dialed[server])
 		}
 	}
 	soon, cancel := context.WithTimeout(ctx, senderProbeMax)

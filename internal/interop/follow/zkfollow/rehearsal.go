@@ -40,7 +40,12 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 	if errors.Is(unverified, follow.ErrMismatch) {
 		return r, unverified
 	}
-	r = f.rehearse(ctx, f.o.listed(), f.otherQuorumPorts(now))
+	hasStopped := !ReadsFiles(f.o.servers(now)) && f.Status().Server == "" && f.checkClosed(ctx, now) == nil
+	if hasStopped { // Clients wait for the cutover, and no server would answer.
+		r = f.describe(f.o.listed())
+	} else {
+		r = f.rehearse(ctx, f.o.listed(), f.otherQuorumPorts(now))
+	}
 	counts := f.Status().Server != "" && !ReadsFiles(now.Servers) && !now.TakesOver
 	f.o.Member.Read(func(v state.View) { counts = counts && v.Level() >= command.LevelCopies })
 	if counts {
@@ -60,7 +65,7 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 		r.Warn(apart != nil, "A cutover is refused, because %v.", apart)
 		r.Warn(last.zxid > f.copiedZxid(), "A cutover is refused until okapi has zxid %#x: see okapi follow status.", last.zxid)
 		r.Warn(last.silences > 0, "The ZooKeeper does not answer srvr, so okapi cannot check that it still writes to %s.", where.DataDir)
-	} else if f.Status().Server == "" && f.checkClosed(ctx, now) == nil {
+	} else if hasStopped {
 		incomplete := f.checkEnd()
 		r.Warn(incomplete != nil, "A cutover is refused, because %v.", incomplete)
 	} else {
@@ -87,7 +92,7 @@ func (f *Follower) otherQuorumPorts(now *state.Following) []string {
 // rehearse asks the servers of an ensemble. It needs no copy. A cutover from the stopped ensemble needs an answer from
 // each election port, and from each of quorumPorts.
 func (f *Follower) rehearse(ctx context.Context, listed []listedServer, quorumPorts []string) follow.Rehearsal {
-	r := follow.Rehearsal{Voters: len(voters(listed)), ClientAddresses: clientAddresses(listed, nil), PeersUseTLS: f.o.StartTLS != nil}
+	r := f.describe(listed)
 	addresses := slices.Concat(electionAddresses(listed), quorumPorts)
 	dialed := f.dialAll(ctx, addresses)
 	for _, address := range addresses {
@@ -118,6 +123,12 @@ func (f *Follower) rehearse(ctx context.Context, listed []listedServer, quorumPo
 		listens := slices.ContainsFunc(s.elections, func(address string) bool { return dialed[address] == nil })
 		r.Warn(!listens, "okapi cannot reach the election port %s, which a rollback needs.", s.elections[0])
 	}
+	return r
+}
+
+// describe returns what is known of an ensemble without asking its servers.
+func (f *Follower) describe(listed []listedServer) follow.Rehearsal {
+	r := follow.Rehearsal{Voters: len(voters(listed)), ClientAddresses: clientAddresses(listed, nil), PeersUseTLS: f.o.StartTLS != nil}
 	r.Warn(r.PeersUseTLS || f.o.Login != nil, "For a rollback, the old servers must follow okapi without TLS and SASL.")
 	return r
 }
