@@ -13,6 +13,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/interop/learners"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
 	"github.com/okapi-kv/okapi/internal/replica"
@@ -85,10 +86,18 @@ func (a followerAdmin) forget(ctx context.Context) error {
 		return err
 	}
 	r, err := a.m.replica.Propose(ctx, command.Caller{}, &command.Follow{Phase: command.Forgotten, Term: term})
-	if err == nil && r.Code != state.OK {
-		err = errors.New(r.Code.String())
+	if err != nil {
+		return err
 	}
-	return err
+	if r.Code != state.OK {
+		return errors.New(r.Code.String())
+	}
+	return a.m.zooKeeperRecords.Update(ctx, func(v state.View, r *follow.Record) error {
+		if len(v.Following().Servers) == 0 { // A later rollback must not look for a leader at these servers.
+			r.GiveUpPeers()
+		}
+		return nil
+	})
 }
 
 // observers describes the servers of a ZooKeeper that follow this member.

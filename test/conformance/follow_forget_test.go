@@ -50,3 +50,32 @@ func TestFollowForgetFreesAddresses(t *testing.T) {
 	o.want("follows no ZooKeeper", "follow status")
 	o.await("Healthy", "status")
 }
+
+// After forget, another ensemble gets the old addresses. A rollback to a new server must not look for a leader there.
+func TestWayBackAfterForget(t *testing.T) {
+	t.Parallel()
+	old := startEnsemble(t, 3)
+	peers := strings.Join([]string{old.Members[0].Peer, old.Members[1].Peer, old.Members[2].Peer}, ",")
+	o := startTrial(t, 1, "--follow-zookeeper", peers, "--listen-zookeeper-observers", observerPorts(t))
+	o.await("belong to this cluster now", "follow finish")
+	stopServers(t, old)
+	o.awaitSuccess("follow forget")
+	o.Terminate()
+	harness.Set(o.Members[0], "--follow-zookeeper", "")
+	o.Start()
+	for _, m := range old.Members {
+		succeed(t, os.RemoveAll(m.DataDir+"/version-2"))
+	}
+	old.Start()
+
+	fresh := harness.NewEnsemble(t, harness.RequireJars(t), 1)
+	s := oneServer{trial: o, old: fresh, server: fresh.Members[0]}
+	harness.Configure(s.server, "standaloneEnabled=false")
+	files := s.observe(serverLines(t, fresh), "")
+	o.await("server.1 has everything", "follow status")
+	o.awaitSuccess("follow undo --servers " + s.server.Peer)
+	s.stopServer()
+	restoreFiles(t, files)
+	fresh.Start()
+	o.await("follows "+s.server.Peer+", equal", "follow status")
+}
