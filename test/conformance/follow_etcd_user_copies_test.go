@@ -127,3 +127,16 @@ func TestFollowEtcdLendsNoCertificateUser(t *testing.T) {
 		t.Errorf("got %v, want no key of an anonymous client", got)
 	}
 }
+
+// The guide repeats changes of users at the etcd before the rollback. So a deleted user never returns.
+func TestWayBackWithRepeatedUserChanges(t *testing.T) {
+	etcd := startEtcdWith(t, "user add gone:pw", "user grant-role gone root")
+	o := followWithLogins(t, 1, etcd)
+	o.await("belong to this cluster now", "follow finish")
+	for _, side := range []*harness.Member{o.Members[0], etcd} {
+		runEtcdctl(t, side, asRoot+"user delete gone", asRoot+"user add new:pw", asRoot+"user grant-role new root")
+	}
+	o.await("The etcd has all keys", "follow undo")
+	awaitEtcdctl(t, o.Members[0], "OK", "--user new:pw put a 2")
+	awaitEtcdctl(t, o.Members[0], "authentication failed", "--user gone:pw get a")
+}

@@ -13,8 +13,8 @@ still run, and no client may have written there since.
 Clients write here until the etcd has almost everything. Then they wait a moment, and this cluster follows the etcd
 again. If a step fails, clients continue here, and the error says why.
 
-Users and roles are not copied back: those of the etcd replace okapi's. If you have changed any since the cutover, note the changes
-first, and repeat them at the etcd.
+Users and roles are not copied back: those of the etcd replace okapi's. If you have changed any since the cutover, repeat
+the changes at the etcd first. Otherwise a deleted user can log in again, and a new one cannot.
 `
 
 // undoneEtcdText says that the etcd has its keys again.
