@@ -413,14 +413,20 @@ func TestFollowEtcdCutoverInAStandstill(t *testing.T) {
 	runEtcdctl(t, o.Members[0], "--command-timeout 20s put a 1")
 }
 
-// The names of the deleted keys do not fit into one Raft entry.
+// The names of the deleted keys do not fit into one Raft entry. The copy stays readable, and the advice ends the standstill.
 func TestFollowEtcdLargeDeletion(t *testing.T) {
+	t.Parallel()
 	o, etcd := startEtcdTrial(t)
 	there, name := etcdClient(t, etcd), strings.Repeat("k", 1<<20)
 	for i := range 140 {
 		succeed(t, errorOf(there.Put(t.Context(), fmt.Sprint("old/", i, name), "")))
 	}
-	succeed(t, errorOf(there.Delete(t.Context(), "old/", clientv3.WithPrefix())), errorOf(there.Put(t.Context(), "new", "copied")))
+	succeed(t, errorOf(there.Delete(t.Context(), "old/", clientv3.WithPrefix())))
+	o.await("run etcdctl compact", "follow status")
+	runEtcdctl(t, o.Members[0], "get new --consistency s")
+	put, err := there.Put(t.Context(), "new", "copied")
+	succeed(t, err)
+	succeed(t, errorOf(there.Compact(t.Context(), put.Header.Revision)))
 	o.await("copied", "get key:new")
 	o.await("belong to this cluster now", "follow finish")
 	if got, err := etcdClient(t, o.Members...).Get(t.Context(), "old/", clientv3.WithPrefix(), clientv3.WithCountOnly()); err != nil || got.Count != 0 {

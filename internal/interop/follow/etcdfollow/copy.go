@@ -124,8 +124,6 @@ type keyCopier struct {
 	complete int64
 	// written has the revision of each key in next.
 	written map[string]int64
-	// lastPut is the revision of the last version that is no deletion.
-	lastPut int64
 }
 
 func (c *keyCopier) run(ctx context.Context) error {
@@ -163,12 +161,8 @@ func (c *keyCopier) run(ctx context.Context) error {
 	return c.compact(ctx, c.compacted)
 }
 
-// deletionBytesMax is the size at which the deletions of one revision are split. One request can delete all keys.
-const deletionBytesMax = 8 << 20
-
-// add adds a version to the next command. It has a key in one revision only, because okapi log shows one change of a
-// key for each command. It has all versions of a revision, except for deletions with which a large one begins: an
-// interrupted copy repeats that revision, and only deletions can be repeated.
+// add adds a version to the next command. A command has all versions of a revision. It has a key in one revision
+// only, because okapi log shows one change of a key for each command.
 func (c *keyCopier) add(ctx context.Context, v command.KeyVersion) error {
 	if n := len(c.next); n > 0 && c.next[n-1].Revision != v.Revision {
 		c.complete = c.next[n-1].Revision
@@ -185,14 +179,6 @@ func (c *keyCopier) add(ctx context.Context, v command.KeyVersion) error {
 		}
 		c.next = c.next[n:]
 		maps.DeleteFunc(c.written, func(_ string, revision int64) bool { return revision != v.Revision })
-	}
-	if c.size >= deletionBytesMax && c.lastPut != v.Revision {
-		if err := c.flush(ctx, v.Revision-1); err != nil {
-			return err
-		}
-	}
-	if !v.Deleted {
-		c.lastPut = v.Revision
 	}
 	c.written[v.Key] = v.Revision
 	c.next, c.size = append(c.next, v), c.size+len(v.Key)+len(v.Value)
@@ -238,7 +224,7 @@ func (c *keyCopier) deleteMissing(ctx context.Context) error {
 			continue
 		}
 		c.next = append(c.next, command.KeyVersion{Key: key, Deleted: true, Revision: c.position + 1})
-		if len(c.next) == follow.ChunkChanges {
+		if c.size += len(key); len(c.next) == follow.ChunkChanges || c.size >= follow.ChunkBytes {
 			if err := c.flush(ctx, c.position); err != nil {
 				return err
 			}

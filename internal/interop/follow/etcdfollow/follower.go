@@ -140,8 +140,8 @@ func (f *Follower) connectNow() {
 var (
 	errOtherEtcd     = errors.New("this is not the etcd that okapi has copied: it was restored from a backup, or it is another one. " + follow.AdviceRejected)
 	errEtcdCompacted = errors.New("the etcd has compacted changes that okapi does not have yet: okapi copies the keys again")
-	errLargeRevision = errors.New("a revision of the etcd is too large for one Raft entry, so okapi copies the keys again. " +
-		"If this repeats, write a key at the etcd, and run etcdctl compact with the revision of that write")
+	errLargeRevision = errors.New("a revision of the etcd is too large for one Raft entry. If it has put keys, put them again in smaller transactions. " +
+		"Otherwise put any key at the etcd. Then run etcdctl compact there with the newest revision")
 	errQuota         = errors.New("the keys have reached okapi's quota, so it cannot copy a lease: restart okapi with a higher --quota-backend-bytes")
 	errTakenOver     = errors.New("the cluster has taken over")
 	errKeysDiffer    = errors.New("some keys here are not those of the etcd")
@@ -285,7 +285,7 @@ func (f *Follower) runWatch(ctx context.Context, w *writer, from int64) error {
 	if unsettled := w.proposer.Settle(ctx); unsettled != nil && !errors.Is(unsettled, context.Canceled) {
 		err = unsettled
 	}
-	f.copyAgain.CompareAndSwap(false, errors.Is(err, errEtcdCompacted) || errors.Is(err, errLargeRevision))
+	f.copyAgain.CompareAndSwap(false, errors.Is(err, errEtcdCompacted))
 	return err
 }
 

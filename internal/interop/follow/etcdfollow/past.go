@@ -75,7 +75,7 @@ func (s *etcdSource) compareLast(ctx context.Context, m follow.Member, revision 
 	for _, read := range slices.Compact(reads) {
 		here, code := state.RangeResult{}, state.OK
 		m.Read(func(v state.View) { code = v.Range(&command.Caller{}, &read, &here) })
-		there, err := s.keys(ctx, []byte(read.Key), []byte(read.Key+"\x00"), read.Revision)
+		there, err := s.keys(ctx, []byte(read.Key), nil, read.Revision)
 		switch isCompacted := err != nil && rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrGRPCCompacted); {
 		case isCompacted && read.Revision == revision:
 			return errEtcdCompacted

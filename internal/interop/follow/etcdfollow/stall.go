@@ -13,7 +13,7 @@ import (
 )
 
 // lastingFailures are the errors of a copy that a quick retry would only repeat.
-var lastingFailures = []error{errQuota, command.TooMany, follow.ErrKeysInTree, follow.ErrOwnRevisions, follow.ErrSpoolFull}
+var lastingFailures = []error{errQuota, errLargeRevision, command.TooMany, follow.ErrKeysInTree, follow.ErrOwnRevisions, follow.ErrSpoolFull}
 
 // noteFailure begins a standstill after a lasting failure, or a lost snapshot.
 func (f *Follower) noteFailure(err error) {
