@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"crypto/x509/pkix"
+	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -118,10 +119,13 @@ func TestFollowEtcdLendsNoCertificateUser(t *testing.T) {
 	own := authority.Issue(pkix.Name{CommonName: "app"})
 	o := startTrial(t, 1, "--follow-etcd", "https://"+etcd.Client, "--follow-etcd-cacert", authority.Cert,
 		"--follow-etcd-cert", own.Cert, "--follow-etcd-key", own.Key, "--follow-etcd-user", "root:wrong")
+	lease, err := etcdClient(t, o.Members...).Grant(t.Context(), 600)
+	succeed(t, err)
 	o.Terminate()
 	runEtcdctl(t, etcd, "auth enable")
 	o.Members[0].Start()
 	o.await("authentication failed", "follow status")
+	awaitEtcdctl(t, o.Members[0], "keepalived", fmt.Sprintf("lease keep-alive --once %x", lease.ID)) // Locks stay.
 	console{t, o.Members[0], new(int)}.etcdFails("no leader", "put", "a", "anonymous")
 	if got := tools.RunEtcdctl(t, etcd, "", strings.Fields(asRoot+"get a --keys-only")...); got.Failed() || got.Out != "" {
 		t.Errorf("got %v, want no key of an anonymous client", got)

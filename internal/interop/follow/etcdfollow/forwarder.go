@@ -119,7 +119,10 @@ func (e outcomeError) Error() string { return e.text }
 // Unwrap returns the outcome.
 func (e outcomeError) Unwrap() error { return e.outcome }
 
-var errNoConnection = outcomeError{"this member cannot connect to the followed etcd (see okapi follow status)", command.NoLeader}
+var (
+	errNoConnection   = outcomeError{"this member cannot connect to the followed etcd (see okapi follow status)", command.NoLeader}
+	errUsersNotCopied = outcomeError{"the followed etcd has authentication on, and okapi lacks its users (see okapi follow status)", command.NoLeader}
+)
 
 // connect returns a connection to the etcd.
 func (f *Forwarder) connect(ctx context.Context) (*etcdSource, error) {
@@ -178,6 +181,7 @@ func (f *Forwarder) maybeConnect(ctx context.Context) error {
 	if f.Status.Note(f.o.Log, err); err != nil {
 		return err
 	}
+	source.lendsUser = !usersOf(f.o.Member).Enabled && source.servers.hasCertificate() && source.wantsLogins(ctx)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.source = source
@@ -256,6 +260,10 @@ func (f *Forwarder) forward(ctx context.Context, caller *command.Caller, request
 		undos = f.o.Records.Load().Cutover.Undos
 		if source, err = f.connectWithUsers(ctx); err != nil {
 			return r, err
+		}
+		if source.lendsUser && !usersOf(f.o.Member).Enabled { // An anonymous client would write as the certificate's user.
+			f.failed(ctx, source)
+			return r, errUsersNotCopied
 		}
 		f.o.Member.Read(func(v state.View) { r = state.Result{Code: v.Authorize(caller, request)} })
 		if r.Code != state.OK {

@@ -23,8 +23,6 @@ import (
 // cloneKeys is how many keys a Forwarder compares. Clients wait for each round trip.
 const cloneKeys = 1
 
-var errLoginsNotCopied = errors.New("the etcd has authentication on, and okapi has not copied its users: see okapi follow status")
-
 // connectFollowed connects as the flag of this member says. If another etcd is there, it uses the leader's addresses.
 func (f *Forwarder) connectFollowed(ctx context.Context) (*etcdSource, error) {
 	now := f.o.followed()
@@ -33,10 +31,6 @@ func (f *Forwarder) connectFollowed(ctx context.Context) (*etcdSource, error) {
 	named, revision, err := connectEtcd(ctx, &servers)
 	if err != nil {
 		return nil, err
-	}
-	if !usersOf(f.o.Member).Enabled && servers.hasCertificate() && named.wantsLogins(ctx) {
-		named.close() // Anonymous clients would get the permissions of the certificate's user.
-		return nil, errLoginsNotCopied
 	}
 	doubt := f.compare(ctx, named, revision, now)
 	if doubt == nil {

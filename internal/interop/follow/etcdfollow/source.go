@@ -60,6 +60,8 @@ type etcdSource struct {
 	renewals  atomic.Int64
 	// mayBeClone says that a Forwarder uses an address that the leader has not checked.
 	mayBeClone bool
+	// lendsUser says that only the etcd had authentication on when a Forwarder connected with a certificate.
+	lendsUser bool
 	// inUse ends with giveUp, when a Forwarder has found a faster server.
 	inUse  context.Context
 	giveUp context.CancelFunc
@@ -162,7 +164,7 @@ func (s *etcdSource) revision(ctx context.Context) (revision int64, err error) {
 	return revision, err
 }
 
-// keys returns the keys from one to another, at a revision. It reads them at the connected server alone.
+// keys returns the keys from one to another at a revision, or one key if to is nil. Only the connected server is asked.
 func (s *etcdSource) keys(ctx context.Context, from, to []byte, revision int64) (kvs []*mvccpb.KeyValue, err error) {
 	err = s.Request(ctx, func(ctx context.Context) error {
 		r, err := pb.NewKVClient(s).Range(ctx, &pb.RangeRequest{Key: from, RangeEnd: to, Revision: revision, Serializable: true})
