@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -256,7 +257,7 @@ func (w *folders) checkStopped(ctx context.Context, f *Follower) error {
 		return fmt.Errorf("the ZooKeeper still runs at %s: stop it, and make sure that nothing starts it again", w.clients)
 	case open != "":
 		return fmt.Errorf("the ZooKeeper still runs, and writes to %s: stop it, and make sure that nothing starts it again", open)
-	case !isGone(err):
+	case !errors.Is(err, syscall.ECONNREFUSED): // A server without a name may still run. An ensemble also ends its stream.
 		return unknownEnd(err)
 	case !r.reached:
 		return fmt.Errorf("okapi cannot tell whether the ZooKeeper has stopped, because it has not seen it run at %s: "+

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -80,9 +81,9 @@ func TestCutoverFromDamagedLog(t *testing.T) {
 	})
 }
 
-// A stopped container loses its name, which counts as stopped. A silent address proves nothing.
+// Neither a missing name nor a silent address proves that the server has stopped.
 func TestCutoverFromUnreachableServer(t *testing.T) {
-	for failure, isRefused := range map[error]bool{errGone: false, os.ErrDeadlineExceeded: true} {
+	for failure, isRefused := range map[error]bool{syscall.ECONNREFUSED: false, errGone: true, os.ErrDeadlineExceeded: true} {
 		playSingle(t, func(a *followtest.Member, s *single) {
 			s.follow(a, func(f *Follower) {
 				s.want(a, "at first", "/a=old /e=new at 0x5")

@@ -307,7 +307,8 @@ func (f *Follower) checkClosed(ctx context.Context, now *state.Following) error 
 
 // unknownEnd returns the error for a server that neither accepts nor refuses a connection.
 func unknownEnd(err error) error {
-	return fmt.Errorf("okapi cannot tell whether the ZooKeeper still runs: %w. That address must refuse connections: open the port, or start its machine", err)
+	return fmt.Errorf("okapi cannot tell whether the ZooKeeper still runs: %w. "+
+		"That address must refuse connections: open the port, start its machine, or correct okapi's flags", err)
 }
 
 // checkNoStandalone returns errStillRuns if a server has restarted without its peers.

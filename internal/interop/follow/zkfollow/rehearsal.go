@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -55,7 +56,7 @@ func (f *Follower) Rehearse(ctx context.Context) (r follow.Rehearsal, err error)
 	r.Warn(len(f.o.listed()) == 0 && !ReadsFiles(now.Servers),
 		"This ZooKeeper does not list its servers, so okapi sees only its leader: stop all of them before the cutover.")
 	if where := foldersOf(f.o.servers(now)); where != nil {
-		if _, err := f.syncSingle(ctx, where); err != nil && !isGone(err) {
+		if _, err := f.syncSingle(ctx, where); err != nil && !errors.Is(err, syscall.ECONNREFUSED) {
 			r.Warn(true, "A cutover is refused, because %v.", unknownEnd(err))
 		}
 		last, apart := f.lastReport(), f.checkLogged(f.copiedZxid())
