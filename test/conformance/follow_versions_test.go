@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -33,6 +34,10 @@ func TestFollowOldZooKeeper(t *testing.T) {
 				_, err := owner.CreateContainer("/container", nil, zk.FlagContainer, zk.WorldACL(zk.PermAll))
 				if !strings.Contains(message(err), fmt.Sprint(int(jute.CodeUnimplemented))) {
 					t.Errorf("a container: got %v, want Unimplemented", err)
+				}
+				_, err = owner.Multi(&zk.CreateRequest{Path: "/container", Acl: zk.WorldACL(zk.PermAll), Flags: zk.FlagContainer})
+				if err == nil || errors.Is(err, zk.ErrConnectionClosed) {
+					t.Errorf("a container in a multi: got %v, want a refusal", err)
 				}
 			}
 			o.awaitSuccess("put /copied forwarded")
