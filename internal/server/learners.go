@@ -92,12 +92,16 @@ func (a followerAdmin) forget(ctx context.Context) error {
 	if r.Code != state.OK {
 		return errors.New(r.Code.String())
 	}
-	return a.m.zooKeeperRecords.Update(ctx, func(v state.View, r *follow.Record) error {
+	err = a.m.zooKeeperRecords.Update(ctx, func(v state.View, r *follow.Record) error {
 		if len(v.Following().Servers) == 0 { // A later rollback must not look for a leader at these servers.
 			r.GiveUpPeers()
 		}
 		return nil
 	})
+	if err != nil {
+		return fmt.Errorf("forget the server lines: %w. Run okapi follow forget again", err)
+	}
+	return nil
 }
 
 // observers describes the servers of a ZooKeeper that follow this member.
