@@ -141,7 +141,7 @@ var (
 	errOtherEtcd     = errors.New("this is not the etcd that okapi has copied: it was restored from a backup, or it is another one. " + follow.AdviceRejected)
 	errEtcdCompacted = errors.New("the etcd has compacted changes that okapi does not have yet: okapi copies the keys again")
 	errLargeRevision = errors.New("a revision of the etcd is too large for one Raft entry. If it has put keys, put them again in smaller transactions. " +
-		"Otherwise put any key at the etcd. Then run etcdctl compact there with the newest revision")
+		"Otherwise put any key at the etcd. Then run etcdctl compact there with the newest revision. okapi tries again within a minute")
 	errQuota         = errors.New("the keys have reached okapi's quota, so it cannot copy a lease: restart okapi with a higher --quota-backend-bytes")
 	errTakenOver     = errors.New("the cluster has taken over")
 	errKeysDiffer    = errors.New("some keys here are not those of the etcd")

@@ -181,7 +181,6 @@ func (f *Forwarder) maybeConnect(ctx context.Context) error {
 	if f.Status.Note(f.o.Log, err); err != nil {
 		return err
 	}
-	source.lendsUser = !usersOf(f.o.Member).Enabled && source.servers.hasCertificate() && source.wantsLogins(ctx)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.source = source
@@ -261,9 +260,8 @@ func (f *Forwarder) forward(ctx context.Context, caller *command.Caller, request
 		if source, err = f.connectWithUsers(ctx); err != nil {
 			return r, err
 		}
-		if source.lendsUser && !usersOf(f.o.Member).Enabled { // An anonymous client would write as the certificate's user.
-			f.failed(ctx, source)
-			return r, errUsersNotCopied
+		if err := f.checkAnonymous(ctx, source); err != nil {
+			return r, err
 		}
 		f.o.Member.Read(func(v state.View) { r = state.Result{Code: v.Authorize(caller, request)} })
 		if r.Code != state.OK {
@@ -301,6 +299,23 @@ func (f *Forwarder) forward(ctx context.Context, caller *command.Caller, request
 		f.noteLease(c)
 	}
 	return r, err
+}
+
+// checkAnonymous returns an error if the etcd may run the write of an anonymous client as the user of okapi's
+// certificate. It asks once for each connection. The leader notices a later auth enable.
+func (f *Forwarder) checkAnonymous(ctx context.Context, source *etcdSource) error {
+	if !source.servers.hasCertificate() || source.sawAuthOff.Load() || usersOf(f.o.Member).Enabled {
+		return nil
+	}
+	switch rpctypes.ErrorDesc(source.Conn.Request(ctx, source.logInWithoutName)) {
+	case rpctypes.ErrorDesc(rpctypes.ErrGRPCAuthNotEnabled):
+		source.sawAuthOff.Store(true)
+		return nil
+	case rpctypes.ErrorDesc(rpctypes.ErrGRPCAuthFailed):
+		return errUsersNotCopied
+	}
+	f.failed(ctx, source)
+	return errNoConnection
 }
 
 // checkBeforeCutover returns an error unless a revision that is here is the etcd's. After a cutover, the cluster uses

@@ -1,6 +1,7 @@
 package etcdfollow
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -132,11 +133,17 @@ func (s *etcdSource) wantsLogins(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, checksInterval)
 	defer cancel()
 	if s.servers.hasCertificate() {
-		_, err := pb.NewAuthClient(s).Authenticate(ctx, &pb.AuthenticateRequest{})
+		err := s.logInWithoutName(ctx)
 		return err != nil && rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrGRPCAuthFailed)
 	}
 	_, err := pb.NewKVClient(s).Range(ctx, &pb.RangeRequest{Key: []byte{0}, CountOnly: true, Serializable: true})
 	return err != nil && rpctypes.ErrorDesc(err) == rpctypes.ErrorDesc(rpctypes.ErrGRPCUserEmpty)
+}
+
+// logInWithoutName always fails. The error tells whether authentication is on.
+func (s *etcdSource) logInWithoutName(ctx context.Context) error {
+	_, err := pb.NewAuthClient(s).Authenticate(ctx, &pb.AuthenticateRequest{})
+	return cmp.Or(err, rpctypes.ErrGRPCAuthFailed)
 }
 
 // hasUsers reports whether the users and roles here are those of an etcd with this status.
