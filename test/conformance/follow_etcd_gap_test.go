@@ -27,7 +27,8 @@ func TestFollowEtcdTimeInGap(t *testing.T) {
 	console{t, etcd, new(int)}.wantEtcd("app/a\nbefore\napp/b\ndeleted", "get", "app/", "--prefix")
 }
 
-// isolatedSecond returns a second that begins after the call, and ends before it returns. The history has whole seconds.
+// isolatedSecond returns a second that begins after the call, and ends before it returns. The history has whole
+// seconds.
 func isolatedSecond(t *testing.T) string {
 	t.Helper()
 	second := time.Now().Unix() + 1

@@ -55,7 +55,8 @@ func TestFollowDiffInHistoryGap(t *testing.T) {
 	}
 }
 
-// A second copy stops halfway, at a znode that the network between the members cannot carry. Then the ZooKeeper is lost.
+// A second copy stops halfway, at a znode that the network between the members cannot carry.
+// Then the ZooKeeper is lost.
 func TestFollowExportsDuringBrokenCopy(t *testing.T) {
 	t.Parallel()
 	const largeBytes = 1_400_000

@@ -413,7 +413,8 @@ func TestFollowEtcdCutoverInAStandstill(t *testing.T) {
 	runEtcdctl(t, o.Members[0], "--command-timeout 20s put a 1")
 }
 
-// The names of the deleted keys do not fit into one Raft entry. The copy stays readable, and the advice ends the standstill.
+// The names of the deleted keys do not fit into one Raft entry.
+// The copy stays readable, and the advice ends the standstill.
 func TestFollowEtcdLargeDeletion(t *testing.T) {
 	t.Parallel()
 	o, etcd := startEtcdTrial(t)

@@ -83,7 +83,8 @@ func startOldEnsemble(t *testing.T, version string) (_ *harness.Cluster, peers s
 	return ensemble, strings.Join(addresses, ",")
 }
 
-// useStaticConfig adds what ZooKeeper 3.4 needs. It ignores dynamicConfigFile, and its server lines have no client port.
+// useStaticConfig adds what ZooKeeper 3.4 needs.
+// It ignores dynamicConfigFile, and its server lines have no client port.
 func useStaticConfig(m *harness.Member, servers string) {
 	host, port, _ := strings.Cut(m.ZooKeeper, ":")
 	harness.Configure(m, "clientPortAddress="+host, "clientPort="+port)

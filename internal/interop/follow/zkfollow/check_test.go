@@ -41,14 +41,19 @@ func TestCheckServers(t *testing.T) {
 	}
 }
 
+// leadWith gives okapi a first copy from a leader that sends these server lines.
+func (s *source) leadWith(servers string) {
+	l := s.accept(0)
+	l.snapshot(1<<32+5, "/a")
+	l.commitWith(servers)
+	l.ping(1<<32 + 5)
+	synctest.Wait()
+}
+
 // The leader names itself 0.0.0.0. Its clients are counted where okapi is connected, and only if it answers there.
 func TestWildcardInOwnLine(t *testing.T) {
 	following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {
-		l := s.accept(0)
-		l.snapshot(1<<32+5, "/a")
-		l.commitWith("server.1=zoo1:2888:3888\nserver.3=0.0.0.0:2888:3888;0.0.0.0:2181")
-		l.ping(1<<32 + 5)
-		synctest.Wait()
+		s.leadWith("server.1=zoo1:2888:3888\nserver.3=0.0.0.0:2888:3888;0.0.0.0:2181")
 		named := []string{"10.0.0.1:2888", "zk1:2888"}
 		if got := f.allServers(candidates(named, f.o.listed())); !slices.Equal(got, append(named, "zoo1:3888")) {
 			t.Errorf("okapi dials %q", got)
@@ -92,11 +97,7 @@ func TestWildcardInOwnLine(t *testing.T) {
 // leader. A rehearsal names silent ones. zk9 has left the ensemble.
 func TestRehearsalNamesSilentPorts(t *testing.T) {
 	following(t, func(t *testing.T, a *followtest.Member, _ *Follower, s *source) {
-		l := s.accept(0)
-		l.snapshot(1<<32+5, "/a")
-		l.commitWith("server.1=zk1:2888:3888\nserver.2=zk2:2888:3888")
-		l.ping(1<<32 + 5)
-		synctest.Wait()
+		s.leadWith("server.1=zk1:2888:3888\nserver.2=zk2:2888:3888")
 		for _, silent := range []string{"zk2:3888", "zk2:2888", "zk9:2888"} {
 			f := New(withRecords(Options{Member: a, Servers: []string{"zk1:2888", "zk9:2888"}, Dial: func(_ context.Context, address string) (net.Conn, error) {
 				switch address {
