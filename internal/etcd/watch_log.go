@@ -39,7 +39,7 @@ func (l *watchLog) Head() int64 { return min(l.head, l.to) }
 
 // Changes implements watch.Log.
 func (l *watchLog) Changes(revision int64, after uint64, fn func(*watch.Entry[state.KeyValue]) bool) {
-	floor, head := l.log.Floor(), l.Head()
+	floor, compacted, head := l.log.Floor(), l.log.Compacted(), l.Head()
 	span := l.watcher.cursor.Span()
 	entry := &l.entry
 	entry.Revision = revision
@@ -56,7 +56,7 @@ func (l *watchLog) Changes(revision int64, after uint64, fn func(*watch.Entry[st
 		}
 		entry.Revision = c.Revision
 		if c.Key != "" && c.ReadableBy(l.watcher.caller) {
-			l.fill(entry, c, floor)
+			l.fill(entry, c, compacted)
 		}
 		return fn(entry)
 	}
@@ -74,13 +74,13 @@ func (l *watchLog) Changes(revision int64, after uint64, fn func(*watch.Entry[st
 
 // fill completes an entry that the watch may see. It leaves out a previous value from before the floor: etcd reads that
 // when it sends, and finds it compacted.
-func (l *watchLog) fill(e *watch.Entry[state.KeyValue], c *state.Change, floor int64) {
+func (l *watchLog) fill(e *watch.Entry[state.KeyValue], c *state.Change, compacted int64) {
 	e.Hidden, e.Key, e.Deleted = false, c.Key, c.Deleted
 	if !c.Deleted {
 		e.Version = c.KeyValue()
 	}
 	e.Live = c.Existed()
-	if l.watcher.prev && c.Revision > floor {
+	if l.watcher.prev && c.Revision > compacted {
 		e.Before, e.HasBefore = c.Before()
 	}
 }

@@ -92,6 +92,10 @@ func legacies() []legacy {
 			name: "level-15", level: 15, identity: wal.Identity{ClusterID: 0xa327891c3fcc4dd9, MemberID: 0xbfad3debd4d67ce},
 			boot: 0x14a, digests: map[uint64]uint64{0x14a: 0xeb515f71a0eaadaa, 332: 0x4af943ebdf179cb2},
 		},
+		{ // of commit d43fb87; format 12
+			name: "level-16", level: 16, identity: wal.Identity{ClusterID: 0x67f42e0f1d0f75ae, MemberID: 0xf0567675719b364f},
+			boot: 0x14a, digests: map[uint64]uint64{0x14a: 0x22732a3e7f50c3ea, 332: 0xc60fc714ebe3309f},
+		},
 	}
 }
 

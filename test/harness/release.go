@@ -23,9 +23,10 @@ const (
 	ThirteenthLevel = "5988bd6f07f203767f865ecf348e3a70380a64d3"
 	FourteenthLevel = "24ddef2d0bf0325dba9e760198081719749ae0fb"
 	FifteenthLevel  = "ff1c3a879a246c26d14f348abc0af77e43e6895d"
+	SixteenthLevel  = "d43fb87b43b1c53c45f79d1dadc730ac7e157730"
 
 	// NewestRelease is the last of them.
-	NewestRelease = FifteenthLevel
+	NewestRelease = SixteenthLevel
 )
 
 // ReleasedProgram returns the program of a released commit. It is built once from the history of this clone, and kept

@@ -58,6 +58,7 @@ var releases = map[string]string{
 	"level 13": harness.ThirteenthLevel,
 	"level 14": harness.FourteenthLevel,
 	"level 15": harness.FifteenthLevel,
+	"level 16": harness.SixteenthLevel,
 }
 
 // TestReleases upgrades from released programs to the working tree: a cluster under load, data directories and a

@@ -300,9 +300,7 @@ func checkQuotas(r *Report) (found []Finding) {
 		}
 		help := "Delete znodes, or raise --" + q.Flag + " on all members."
 		var commands []string
-		if q.For == "znodes" && r.isCopy(api.Quota{For: "keys"}) { // Their history is trimmed by revision.
-			help = "Write any key at the followed etcd: only that frees old versions of znodes. Or raise --" + q.Flag + " on all members."
-		} else if r.isCopy(q) { // A deletion or compaction would be forwarded.
+		if r.isCopy(q) { // A deletion or compaction would be forwarded.
 			help = "Raise --" + q.Flag + " on all members. Deleting or compacting here would change the followed source."
 		} else if q.For == "keys" {
 			commands = []string{r.command("compact latest"), r.command("alarm disarm")}

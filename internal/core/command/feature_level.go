@@ -49,8 +49,10 @@ const (
 	// LevelFreedFloor makes a compaction free the values that its own revision has replaced or deleted, as in etcd.
 	// And the copy of an etcd keeps a deletion that follows another one.
 	LevelFreedFloor uint64 = 16
+	// LevelCutFloor brings snapshots of format 13. It trims the history of znodes while a followed etcd is idle.
+	LevelCutFloor uint64 = 17
 
 	// LevelNewest is the highest level that this program understands. The state machine must not use it, since the
 	// members of a cluster may have different programs.
-	LevelNewest = LevelFreedFloor + levelsAhead
+	LevelNewest = LevelCutFloor + levelsAhead
 )

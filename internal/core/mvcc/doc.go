@@ -32,7 +32,8 @@
 //   - Seq rises strictly along the log and along each chain. Rev never falls along either. Several Versions can have
 //     the same Rev, even those of one key: one command writes with one Rev, and a change that is not a revision of its
 //     own has the Rev before it.
-//   - The log has every Version with Rev >= Floor. It can also have older ones, which must not be read.
+//   - The log has every Version with Rev >= Floor and Seq > Cut. It can also have older ones, which must not be read:
+//     they are below the floor.
 //   - While the log has the entry of a Version, that Version still has its predecessor. The exceptions are the first
 //     Version of a key, and a predecessor that is older than the whole log. Dropping an entry cuts off the predecessor
 //     of its Version.
@@ -48,6 +49,9 @@
 // or earlier in the chain. So everything behind v is cut off. If v is a tombstone and still the newest Version, no
 // reader can see the key, and it is removed. A tombstone at the floor stays, because a watch that starts there must
 // report the deletion. ReclaimAtFloor frees the value behind it.
+//
+// One revision can have any number of Versions. If it cannot end, SetCut moves the floor within it. The state at the
+// end of that revision stays readable, but not all of its changes.
 //
 // The size of the history must follow the floor at once, and the floor can jump over a million entries. So each Version
 // has a fixed amount that disappears together with its entry: the size of its predecessor, unless that was a tombstone,

@@ -16,7 +16,10 @@ import (
 type model struct {
 	versions []modelVersion
 	floor    int64
+	cut      uint64
 }
+
+func (m *model) isBelowFloor(v modelVersion) bool { return v.rev < m.floor || v.seq <= m.cut }
 
 type modelVersion struct {
 	key     string
@@ -68,11 +71,11 @@ func (m *model) bytes() (keys int, live, history int64) {
 		list := m.of(k)
 		first := 0 // the oldest readable version
 		for i, v := range list {
-			if v.rev < m.floor {
+			if m.isBelowFloor(v) {
 				first = i
 			}
 		}
-		if list[first].rev < m.floor && list[first].deleted {
+		if m.isBelowFloor(list[first]) && list[first].deleted {
 			first++
 		}
 		for i, v := range list[first:] {
@@ -129,6 +132,15 @@ func (m *machine) setFloor(t *rapid.T) {
 	m.model.floor = rev
 }
 
+// setCut moves the floor within its revision. The plain keys, whose floor is trimmed, have no cuts.
+func (m *machine) setCut(t *rapid.T) {
+	if !m.trims {
+		seq := rapid.Uint64Range(0, m.space.SeqAt(m.model.floor)).Draw(t, "cut")
+		m.space.SetCut(seq)
+		m.model.cut = max(m.model.cut, seq)
+	}
+}
+
 func (m *machine) pin(t *rapid.T) {
 	m.pinned = append(m.pinned, rapid.Uint64Range(m.space.SeqAt(m.model.floor), m.seq).Draw(t, "pin"))
 }
@@ -179,7 +191,7 @@ func (m *machine) reload(t *rapid.T) {
 		load(newest)
 		return true
 	})
-	fresh.LoadDone(m.space.Floor(), m.space.SeqAt(m.space.Floor()))
+	fresh.LoadDone(m.space.Floor(), m.space.Cut(), m.space.SeqAt(m.space.Floor()))
 	m.space, m.pinned = fresh, nil
 }
 
@@ -267,7 +279,7 @@ func (m *machine) checkRevision(t *rapid.T, rev int64) {
 		if v.rev <= rev {
 			last = v.seq
 		}
-		if v.rev >= rev {
+		if v.rev >= rev && !m.model.isBelowFloor(v) {
 			prev, _ := m.model.at(v.key, v.seq-1)
 			if m.trims && v.rev == m.model.floor {
 				prev = ""
@@ -413,6 +425,7 @@ func TestModel(t *testing.T) {
 			"write2":  m.write,
 			"refused": m.refused,
 			"floor":   m.setFloor,
+			"cut":     m.setCut,
 			"pin":     m.pin,
 			"unpin":   m.unpin,
 			"reclaim": m.reclaim,

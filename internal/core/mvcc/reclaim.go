@@ -17,9 +17,25 @@ func (s *Space[R]) SetFloor(rev int64) {
 	if rev <= s.floor {
 		return
 	}
-	s.floor = rev
+	s.floor, s.cut = rev, 0
 	s.sums.freed, s.sums.throughFloor = s.amountsBefore(s.position(rev)), s.amountsBefore(s.position(rev+1))
 }
+
+// Cut returns the sequence number up to which the versions of the floor's own revision are below the floor, or 0.
+func (s *Space[R]) Cut() uint64 { return s.cut }
+
+// SetCut raises the floor within its revision. No version of a later revision may have a sequence number up to seq, now
+// or later. If seq is not above the current cut, it does nothing.
+func (s *Space[R]) SetCut(seq uint64) {
+	if seq <= s.cut {
+		return
+	}
+	s.cut = seq
+	s.sums.freed = s.amountsBefore(s.position(s.floor))
+}
+
+// IsBelowFloor returns whether a version was written before the history begins.
+func (s *Space[R]) IsBelowFloor(v *Version[R]) bool { return v.Rev < s.floor || v.Seq() <= s.cut }
 
 // setNewest notes the newest version, after the sums have counted it.
 func (s *Space[R]) setNewest(seq uint64, rev int64) {
@@ -34,11 +50,11 @@ func (s *Space[R]) HistoryAboveFloor() int64 { return s.sums.freeable - s.sums.t
 
 // Reopen makes an earlier floor the floor again. Nothing may have been reclaimed since, and nothing may be written
 // later.
-func (s *Space[R]) Reopen(floor int64) { s.floor = floor }
+func (s *Space[R]) Reopen(floor int64, cut uint64) { s.floor, s.cut = floor, cut }
 
-// position returns the position of the first log entry whose Rev is at least rev.
+// position returns the position of the first log entry after the cut whose Rev is at least rev.
 func (s *Space[R]) position(rev int64) int {
-	return s.log.search(func(v *Version[R]) bool { return v.Rev >= rev })
+	return s.log.search(func(v *Version[R]) bool { return v.Rev >= rev && v.Seq() > s.cut })
 }
 
 // amountsBefore returns the sum of the amounts of all entries ever logged before position pos. It counts backwards,
@@ -69,9 +85,9 @@ func (s *Space[R]) SeqAt(rev int64) uint64 {
 	return s.log.at(pos - 1).Seq()
 }
 
-// Changes calls fn for each log entry, in order, until fn returns false. It begins at the first entry whose Rev is at
-// least fromRev, which must not be below the floor. fn must not change the space. A reader with a view must stop at the
-// first version above its sequence number, because that can belong to an unfinished command.
+// Changes calls fn for each log entry, in order, until fn returns false. It begins at the first entry after the cut
+// whose Rev is at least fromRev, which must not be below the floor. fn must not change the space. A reader with a view
+// must stop at the first version above its sequence number, because that can belong to an unfinished command.
 func (s *Space[R]) Changes(fromRev int64, fn func(*Version[R]) bool) {
 	invariant.Assert(fromRev >= s.floor, "changes are read at or above the floor")
 	s.log.walk(s.position(fromRev), fn)
@@ -144,7 +160,7 @@ func (s *Space[R]) reclaimable(oldestPinned uint64) bool {
 		return false
 	}
 	v := s.log.first()
-	return v.Rev < s.floor && v.Seq() <= oldestPinned
+	return s.IsBelowFloor(v) && v.Seq() <= oldestPinned
 }
 
 // Loaded is a version in a snapshot. The fields are those of Version.
@@ -206,14 +222,15 @@ func (s *Space[R]) loadVersion(key string, prev *Version[R], versions []Loaded[R
 }
 
 // LoadDone ends loading. It builds the log, sets the floor, and drops versions that are not readable above the floor.
-// floorSeq is the result of SeqAt(floor) when the snapshot was taken.
-func (s *Space[R]) LoadDone(floor int64, floorSeq uint64) {
+// cut and floorSeq are the results of Cut and SeqAt(floor) when the snapshot was taken.
+func (s *Space[R]) LoadDone(floor int64, cut, floorSeq uint64) {
 	slices.SortFunc(s.loading, func(a, b loadedVersion[R]) int { return cmp.Compare(a.seq, b.seq) })
 	for _, d := range s.loading {
 		s.enter(d.version)
 	}
 	s.loading = nil
 	s.SetFloor(floor)
+	s.SetCut(cut)
 	s.Reclaim(s.log.len(), s.seq)
 	s.floorSeq = max(s.floorSeq, floorSeq)
 	s.seq, s.rev = max(s.seq, s.floorSeq), max(s.rev, s.floor)

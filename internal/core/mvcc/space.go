@@ -3,8 +3,8 @@ package mvcc
 import "github.com/okapi-kv/okapi/internal/support/invariant"
 
 // Space is one key space, with one writer. Readers can run at the same time, but not during a method that changes the
-// Space: Write, Update, Insert, Delete, InsertTombstone, Rollback, SetFloor, Reclaim, ReclaimAtFloor, Load, LoadDone,
-// Pack, Settle and Tombstones.Link. The package comment has the invariants.
+// Space: Write, Update, Insert, Delete, InsertTombstone, Rollback, SetFloor, SetCut, Reclaim, ReclaimAtFloor, Load,
+// LoadDone, Pack, Settle and Tombstones.Link. The package comment has the invariants.
 type Space[R any] struct {
 	maker maker[R]
 	keys  keyset[R]
@@ -18,6 +18,7 @@ type Space[R any] struct {
 	undone   uint64 // number of versions undone, ever
 
 	floor      int64
+	cut        uint64 // see Cut
 	floorSeq   uint64 // that of the newest entry that has left the log, or has lost its predecessor
 	trimmedSeq uint64 // how far ReclaimAtFloor has come
 
@@ -89,7 +90,7 @@ func (s *Space[R]) InsertTombstone(key string, seq uint64, rev int64, r R) *Vers
 
 // put makes v the newest version of its key.
 func (s *Space[R]) put(v *Version[R]) {
-	invariant.Assert(v.Seq() > s.seq && v.Rev >= s.rev && v.Rev >= s.floor, "versions are written in order and above the floor")
+	invariant.Assert(v.Seq() > s.seq && v.Rev >= s.rev && !s.IsBelowFloor(v), "versions are written in order and above the floor")
 	s.changing = true
 	if v.prev == nil {
 		s.keys.add(v)
@@ -118,7 +119,7 @@ func (s *Space[R]) Rollback(seq uint64) {
 		if v.Seq() <= seq {
 			break
 		}
-		invariant.Assert(v.Rev >= s.floor, "what is undone is not below the floor")
+		invariant.Assert(!s.IsBelowFloor(v), "what is undone is not below the floor")
 		s.changing = true
 		if last := len(s.toPack) - 1; last >= 0 && s.toPack[last] == v {
 			s.toPack[last], s.toPack = nil, s.toPack[:last]

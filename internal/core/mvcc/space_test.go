@@ -178,7 +178,7 @@ func TestRollbackOverForgottenTombstone(t *testing.T) {
 func TestRollbackKeepsTombstoneOfLoadedFloor(t *testing.T) {
 	s := newTestSpace()
 	s.Load([]byte("a"), []Loaded[string]{{Seq: 1, Rev: 2, Record: "v"}, {Seq: 2, Rev: 3, Deleted: true}})
-	s.LoadDone(3, 2)
+	s.LoadDone(3, 0, 2)
 	s.Write("a", 3, 4, "w")
 	s.Rollback(2)
 	if got, want := chain(s, "a"), "2@3x 1@2 "; got != want {
@@ -295,7 +295,7 @@ func TestLoadShares(t *testing.T) {
 		{Seq: 3, Rev: 3, Record: record{data: []byte("other")}},
 	})
 	data[0] = 'x'
-	s.LoadDone(1, 0)
+	s.LoadDone(1, 0, 0)
 	third := s.Get("k")
 	second := third.Prev()
 	if first := second.Prev(); &dataOf(first)[0] != &dataOf(second)[0] || string(dataOf(first)) != "data" || second.Record.version != 1 {

@@ -34,7 +34,7 @@ func (v View) MayBackUp(c *command.Caller) Code {
 			return true
 		})
 		for _, newest := range keys {
-			kept = spaceFormat[znode]{floor: treeOf(m).Floor()}.versionsToExport(newest, v.seq, kept[:0], &p)
+			kept = spaceFormat[znode]{floor: treeOf(m).Floor(), cut: treeOf(m).Cut()}.versionsToExport(newest, v.seq, kept[:0], &p)
 			for _, z := range kept {
 				if code := m.mayBackUpZnode(c, z, &asked, &p); code != OK {
 					return code

@@ -92,7 +92,7 @@ func walkVersions[R any](w *changeWalk, sp *mvcc.Space[R], tell func(k, before *
 		if k.Seq() <= w.query.After {
 			return
 		}
-		if k.Rev < sp.Floor() {
+		if sp.IsBelowFloor(k) {
 			if !k.Deleted() {
 				tell(k, nil)
 			}
@@ -111,7 +111,7 @@ func walkLogBack[R any](w *changeWalk, sp *mvcc.Space[R], selects func(k *mvcc.V
 		var found *mvcc.Version[R]
 		more = false
 		mvcc.ChangesBack(sp, at, func(k *mvcc.Version[R]) bool {
-			if k.Rev < sp.Floor() || k.Seq() <= w.query.After {
+			if sp.IsBelowFloor(k) || k.Seq() <= w.query.After {
 				return false
 			}
 			if more = w.steps.due(); more {

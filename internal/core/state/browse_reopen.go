@@ -3,18 +3,21 @@ package state
 import "github.com/okapi-kv/okapi/internal/core/mvcc"
 
 // Floors are the lowest revisions that a machine can read.
-type Floors struct{ keys, compacted, nodes, tree int64 }
+type Floors struct {
+	keys, compacted, nodes, tree int64
+	cut                          uint64
+}
 
 // Floors returns the present ones.
 func (m *Machine) Floors() Floors {
-	return Floors{plainOf(m).Floor(), m.compacted, treeOf(m).Floor(), m.treeHistory.floor}
+	return Floors{plainOf(m).Floor(), m.compacted, treeOf(m).Floor(), m.treeHistory.floor, treeOf(m).Cut()}
 }
 
 // Reopen makes everything readable that has been since the machine had these floors. Nothing may have been reclaimed
 // since then, and nothing may be applied later.
 func (m *Machine) Reopen(f Floors) {
-	plainOf(m).Reopen(f.keys)
-	treeOf(m).Reopen(f.nodes)
+	plainOf(m).Reopen(f.keys, 0)
+	treeOf(m).Reopen(f.nodes, f.cut)
 	m.compacted, m.treeHistory.floor = f.compacted, f.tree
 }
 

@@ -21,6 +21,15 @@ func (v View) LogOf(key, end string) ChangeLog {
 // Floor returns the lowest revision whose changes can still be read; -1 if all can. In a tree without keys it means
 // nothing.
 func (l ChangeLog) Floor() int64 {
+	if tree := treeOf(l.view.m); l.tree && tree.Cut() > 0 {
+		return max(l.Compacted(), tree.Floor()+1)
+	}
+	return l.Compacted()
+}
+
+// Compacted returns the lowest revision at which the keys can be read. It is one below Floor if some changes of that
+// revision are forgotten.
+func (l ChangeLog) Compacted() int64 {
 	if l.tree {
 		return l.view.m.treeHistory.floor
 	}

@@ -155,6 +155,9 @@ func digestSettings(on bool, c *command.Settings) uint64 {
 func (m *Machine) Digest() uint64 {
 	s := newSum(sumCounters).pair(m.index, m.term).ints(m.clock.now, m.revision).pair(uint64(m.zxid), m.seq)
 	s = s.ints(m.compacted, m.treeHistory.floor).ints(m.plainBytes(), m.treeBytes()).pair(m.level, uint64(m.clock.lead))
+	if cut := treeOf(m).Cut(); cut > 0 {
+		s = s.pair(cut, 0)
+	}
 	return m.digestRecords() + uint64(s)
 }
 

@@ -164,7 +164,7 @@ func (x *excerpt[R]) View() (View, error) {
 		}
 	}
 	x.codec.space.Load([]byte(x.query.Name), x.kept)
-	x.codec.space.LoadDone(0, 0)
+	x.codec.space.LoadDone(0, 0, 0)
 	x.m.publish()
 	return x.m.View(), nil
 }

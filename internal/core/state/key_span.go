@@ -95,7 +95,7 @@ func back[R any](sp *mvcc.Space[R], newest *mvcc.Version[R], seq uint64, p *step
 // until their memory is freed, which each member does when it likes.
 func countKey[R any](sp *mvcc.Space[R], newest *mvcc.Version[R], p *stepper) {
 	p.count(0)
-	if !newest.Deleted() || newest.Rev >= sp.Floor() {
+	if !newest.Deleted() || !sp.IsBelowFloor(newest) {
 		p.scanned += keyValueBytes
 	}
 }

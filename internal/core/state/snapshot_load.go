@@ -81,6 +81,7 @@ type loader struct {
 	key                         string // of the last record, if it was an item
 	plainFloor, treeFloor       int64
 	plainFloorSeq, treeFloorSeq uint64
+	treeCut                     uint64
 	digest                      uint64
 	done                        bool
 	format                      uint64
@@ -125,8 +126,8 @@ func (l *loader) record(kind uint8, data []byte) error {
 		if l.format >= formatHashes {
 			l.m.hashes.known = d.hashes()
 		}
-		plainOf(l.m).LoadDone(l.plainFloor, l.plainFloorSeq)
-		treeOf(l.m).LoadDone(l.treeFloor, l.treeFloorSeq)
+		plainOf(l.m).LoadDone(l.plainFloor, 0, l.plainFloorSeq)
+		treeOf(l.m).LoadDone(l.treeFloor, l.treeCut, l.treeFloorSeq)
 		treeOf(l.m).OpenFloor()
 		l.done = true
 	default:
@@ -181,6 +182,9 @@ func (l *loader) state(d *decoder) {
 	}
 	if format >= formatEpochEnds {
 		m.epochs = d.epochs()
+	}
+	if format >= formatCutFloor {
+		l.treeCut = d.uint()
 	}
 	l.digest = d.uint()
 	if format >= formatFollowing && len(d.b) > 0 {

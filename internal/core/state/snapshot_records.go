@@ -23,7 +23,8 @@ const (
 	formatSourceNotes  uint64 = 10 // with the notes about followed servers; feature level 10 brings it
 	formatCopies       uint64 = 11 // with the bounds of their later copies; feature level 11 brings it
 	formatEpochEnds    uint64 = 12 // with the ends of epochs, and held containers; feature level 15 brings it
-	newestFormat              = formatEpochEnds
+	formatCutFloor     uint64 = 13 // with cuts in the history of znodes; feature level 17 brings it
+	newestFormat              = formatCutFloor
 )
 
 // The kinds, in the order in which they come.
@@ -173,6 +174,9 @@ func (e *encoder) history(h *history, format uint64) {
 		if format >= formatAuthors {
 			e.ints(k.live)
 		}
+		if format >= formatCutFloor {
+			e.uint(k.cut)
+		}
 	}
 }
 
@@ -184,6 +188,9 @@ func (d *decoder) history(h *history, format uint64) {
 		d.ints(&k.time, &k.rev, &k.total)
 		if format >= formatAuthors {
 			d.ints(&k.live)
+		}
+		if format >= formatCutFloor {
+			k.cut = d.uint()
 		}
 	}
 	h.findLargest()

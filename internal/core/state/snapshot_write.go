@@ -42,8 +42,8 @@ func (m *Machine) Export(v View, w Sink) error {
 		across: func(*value) value { return value{} }, freesFloor: m.freesFloor(),
 	}
 	tree := spaceFormat[znode]{
-		kind: recordTree, floor: treeOf(m).Floor(), data: nodeData, bits: treeBits, write: (*encoder).node,
-		across: func(last *znode) znode { return acrossNodes(last, x.format) },
+		kind: recordTree, floor: treeOf(m).Floor(), cut: treeOf(m).Cut(), data: nodeData, bits: treeBits,
+		write: (*encoder).node, across: func(last *znode) znode { return acrossNodes(last, x.format) },
 	}
 	past := m.hashes
 	x.state(m)
@@ -61,6 +61,8 @@ func (m *Machine) Export(v View, w Sink) error {
 // formatOf returns the lowest format that can hold the state, so that all members can read it.
 func (m *Machine) formatOf() uint64 {
 	switch {
+	case m.level >= command.LevelCutFloor:
+		return formatCutFloor
 	case m.level >= command.LevelEpochEnds:
 		return formatEpochEnds
 	case m.level >= command.LevelCopies:
@@ -207,6 +209,9 @@ func (x *export) state(m *Machine) {
 	}
 	if x.format >= formatEpochEnds {
 		e.epochs(&m.epochs)
+	}
+	if x.format >= formatCutFloor {
+		e.uint(treeOf(m).Cut())
 	}
 	e.uint(m.Digest())
 	if m.historyEnd > 0 { // Only a state that has forgotten something has this field.

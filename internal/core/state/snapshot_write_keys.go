@@ -11,6 +11,7 @@ import (
 type spaceFormat[R any] struct {
 	kind  uint8
 	floor int64
+	cut   uint64 // see mvcc.Space.Cut
 	data  func(*R) arena.Blob
 	bits  func(r, before *R) byte  // what a version shares with the one before
 	write func(*encoder, *R, byte) // encodes the rest
@@ -55,7 +56,7 @@ func (f spaceFormat[R]) versionsToExport(v *mvcc.Version[R], seq uint64, kept []
 		if v.Seq() > seq {
 			continue
 		}
-		if v.Rev >= f.floor {
+		if v.Rev >= f.floor && v.Seq() > f.cut {
 			kept = append(kept, v)
 			continue
 		}

@@ -22,6 +22,8 @@ type floorMark struct {
 	rev   int64 // newest revision then; in a tree without keys, newest sequence number
 	total int64
 	live  int64 // largest size of the live tree from then on; from feature level 6 on
+	// cut is the newest sequence number then, if the mark before has the same revision. Otherwise it is 0.
+	cut uint64
 }
 
 const (
@@ -52,6 +54,14 @@ func (h *history) addMark(time, rev, every int64) {
 	h.marks = append(h.marks, floorMark{time: time, rev: rev, total: h.total})
 }
 
+// lastMark returns the newest mark, or else that of the floor without its time.
+func (h *history) lastMark() floorMark {
+	if n := len(h.marks); n > 0 {
+		return h.marks[n-1]
+	}
+	return floorMark{rev: h.floor, total: h.floorTotal}
+}
+
 // noteSize notes the size of the live tree.
 func (h *history) noteSize(live int64) {
 	if n := len(h.marks); n > 0 {
@@ -62,16 +72,17 @@ func (h *history) noteSize(live int64) {
 }
 
 // forget moves the floor to the newest mark at or before the time until. It moves it on while more than limit bytes are
-// above it.
-func (h *history) forget(until, limit int64) {
+// above it. It returns the cut of that mark, or 0.
+func (h *history) forget(until, limit int64) (cut uint64) {
 	n := 0
 	for n < len(h.marks) && (h.marks[n].time <= until || h.bytes() > limit) {
-		h.floor, h.floorTotal = h.marks[n].rev, h.marks[n].total
+		h.floor, h.floorTotal, cut = h.marks[n].rev, h.marks[n].total, h.marks[n].cut
 		n++
 	}
 	if h.marks = h.marks[n:]; n > 0 {
 		h.findLargest()
 	}
+	return cut
 }
 
 // findLargest computes the highest live of all marks.
@@ -96,8 +107,11 @@ func (h *history) forgetBefore(rev int64) {
 //
 // What was replaced at the present revision can only be forgotten when the revision moves. Writes of znodes without
 // keys, and of access lists, do not move it. So from feature level 4 on, the revision also moves by itself. It does
-// when the floor has reached it and there is too much history above: more than markBytes, or any if the tree is nearly
-// full. Otherwise writes that the quota refuses would be refused for ever.
+// when the floor has reached it and there is too much history above. Otherwise writes that the quota refuses would be
+// refused for ever.
+//
+// While the cluster follows an etcd, only that etcd moves the revision. So from feature level 17 on, too much history
+// at one revision gets a further mark, and the floor moves within the revision.
 func (m *Machine) moveTreeFloor() {
 	if !m.bootstrapped {
 		return
@@ -116,13 +130,23 @@ func (m *Machine) moveTreeFloor() {
 	if m.level < command.LevelCommandBounds || stamp != h.floor {
 		h.addMark(now, stamp, every)
 	}
+	if m.followedEtcd.IsCopy() && m.level >= command.LevelCutFloor {
+		if last := h.lastMark(); last.rev == stamp && m.isTooMuchHistory(h.total-last.total) {
+			h.marks = append(h.marks, floorMark{time: now, rev: stamp, total: h.total, cut: m.seq})
+		}
+	}
 	if m.level >= command.LevelEdits {
 		h.noteSize(live)
 	}
-	h.forget(now-m.settings.TreeHistory, limit)
-	if !m.followedEtcd.IsCopy() && m.level >= command.LevelCommandBounds && stamp == h.floor &&
-		h.bytes() > 0 && (h.bytes() > markBytes || m.checkTreeQuota(markBytes) != OK) {
+	cut := h.forget(now-m.settings.TreeHistory, limit)
+	if !m.followedEtcd.IsCopy() && m.level >= command.LevelCommandBounds && stamp == h.floor && m.isTooMuchHistory(h.bytes()) {
 		m.revision++
 	}
 	treeOf(m).SetFloor(h.floor)
+	treeOf(m).SetCut(cut)
+}
+
+// isTooMuchHistory reports whether one revision has more history than markBytes, or any in a nearly full tree.
+func (m *Machine) isTooMuchHistory(bytes int64) bool {
+	return bytes > markBytes || bytes > 0 && m.checkTreeQuota(markBytes) != OK
 }

@@ -6,7 +6,7 @@ const (
 	// clusterFormat is the first version whose header has Meta.Cluster. That is the only change to the layout.
 	clusterFormat = 7
 	// Format is the newest version that this package reads.
-	Format = 10
+	Format = 11
 )
 
 const (

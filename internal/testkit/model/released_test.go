@@ -40,6 +40,7 @@ var releases = []release{
 	{13, "5988bd6f07f203767f865ecf348e3a70380a64d3"},
 	{14, "24ddef2d0bf0325dba9e760198081719749ae0fb"},
 	{15, "ff1c3a879a246c26d14f348abc0af77e43e6895d"},
+	{16, "d43fb87b43b1c53c45f79d1dadc730ac7e157730"},
 }
 
 // release is a released commit, with the highest feature level that it supports.
