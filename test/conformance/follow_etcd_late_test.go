@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/okapi-kv/okapi/test/harness"
@@ -69,7 +70,8 @@ func (p etcdProxy) refuses(method string, m *emptypb.Empty) bool {
 func (p etcdProxy) start(t *testing.T, etcd *grpc.ClientConn) (address string) {
 	proxy := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, in grpc.ServerStream) error {
 		method, _ := grpc.MethodFromServerStream(in)
-		out, err := etcd.NewStream(in.Context(), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
+		login := metadata.MD{"token": metadata.ValueFromIncomingContext(in.Context(), "token")}
+		out, err := etcd.NewStream(metadata.NewOutgoingContext(in.Context(), login), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
 		if err != nil {
 			return err
 		}

@@ -84,9 +84,13 @@ func TestMoveFromOldEtcdCopiesUsers(t *testing.T) {
 	o.await("belong to this cluster now", "follow finish")
 	wantUsers("ann bob root")
 
-	runEtcdctl(t, at, asRoot+"user delete ann")
+	runEtcdctl(t, at, asRoot+"user delete ann", asRoot+"user add here:pw")
+	o.await(`Only the etcd has the user "ann".`, "follow undo")
+	runEtcdctl(t, etcd, asRoot+"user delete ann")
+	o.await("have changed since the cutover", "follow undo")
+	o.want("compares the source", "follow resume")
 	o.await("The etcd has all keys", "follow undo")
-	awaitEtcdctl(t, at, "ann", asRoot+"user list")
+	awaitEtcdctl(t, at, "user name not found", asRoot+"user get here")
 }
 
 // okapi's user lacks the role root at auth enable. Linearizable reads fail, and anyone can make serializable reads.

@@ -14,7 +14,7 @@ Clients write here until the etcd has almost everything. Then they wait a moment
 again. If a step fails, clients continue here, and the error says why.
 
 Users and roles are not copied back: those of the etcd replace okapi's. If you have changed any since the cutover, repeat
-the changes at the etcd first. Otherwise a deleted user can log in again, and a new one cannot.
+the changes at the etcd first. Otherwise new users are lost, and the rollback refuses to restore revoked access.
 `
 
 // undoneEtcdText says that the etcd has its keys again.

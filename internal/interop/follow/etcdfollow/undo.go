@@ -42,6 +42,8 @@ type etcdUndo struct {
 	databaseBytes int64
 	// adopted is Record.Adopted.
 	adopted []follow.Fence
+	// checkedUsers are the users here that checkRevoked has compared, or nil.
+	checkedUsers *state.Auth
 }
 
 // undo gives the keys back to the etcd that the cluster has replaced, and follows it again.
@@ -103,6 +105,7 @@ func (u *etcdUndo) check(ctx context.Context) error {
 		func() error { return u.awaitSilence(ctx) },
 		func() error { return u.checkUsers(ctx, status.Version) },
 		u.Records.Rejection,
+		func() error { return u.checkRevoked(ctx) },
 	)
 }
 
@@ -180,6 +183,7 @@ func (u *etcdUndo) run(ctx context.Context) (paused time.Duration, err error) {
 		func() error { return u.sendLeases(ctx) },
 		stop,
 		func() error { return u.checkRevision(ctx) },
+		u.checkRevokedSince,
 		func() error { return u.f.setPhase(ctx, u.ActiveAttempt, command.Following) },
 	)
 	return time.Since(stopped), err

@@ -1,0 +1,75 @@
+package conformance
+
+import (
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
+)
+
+// A rollback is refused until each revocation is repeated at the etcd. Wider permissions at okapi do not count.
+func TestWayBackRefusesRevokedAccess(t *testing.T) {
+	t.Parallel()
+	etcd := startEtcdWith(t, "user add gone:pw", "user add ann:old", "role add app", "role add ops", "user grant-role ann app",
+		"user grant-role ann ops", "role grant-permission app read a", "role grant-permission app read b")
+	o := followWithLogins(t, 1, etcd)
+	o.await("belong to this cluster now", "follow finish")
+	at := o.Members[0]
+	runEtcdctl(t, at, asRoot+"role grant-permission app readwrite a", asRoot+"put a written-here")
+	succeed(t, errorOf((&sweep{trial: o, secure: true}).etcdClient(o.Members).UserChangePassword(t.Context(), "ann", "new")))
+	o.want(`Only the etcd has the old password of "ann".`, "follow undo")
+	if answer := tools.RunEtcdctl(t, etcd, "new\n", "--user", "root:secret", "user", "passwd", "ann", "--interactive=false"); answer.Failed() {
+		t.Fatal(answer)
+	}
+	for _, tt := range []struct{ line, want string }{
+		{"user delete gone", `the user "gone"`},
+		{"user revoke-role ann ops", `the role "ops" of "ann"`},
+		{"role revoke-permission app b", `permissions of the role "app"`},
+	} {
+		runEtcdctl(t, at, asRoot+tt.line)
+		o.want("Only the etcd has "+tt.want+".", "follow undo")
+		runEtcdctl(t, etcd, asRoot+tt.line)
+	}
+	o.await("The etcd has all keys", "follow undo")
+	awaitEtcdctl(t, at, "written-here", "--user ann:new get a")
+}
+
+// A user is deleted while the etcd gets the keys. The rollback fails, and the next one has all writes.
+func TestWayBackRefusesUserDeletedMeanwhile(t *testing.T) {
+	t.Parallel()
+	etcd := startEtcdWith(t, "user add gone:pw")
+	var isUndoing, isStalled atomic.Bool
+	release := make(chan struct{})
+	proxy := *etcd
+	proxy.Client = etcdProxy{onAnswer: func(string) {}, refuse: func(method string, _ []byte) bool {
+		if method == txnMethod && isUndoing.Load() {
+			isStalled.Store(true)
+			select {
+			case <-release:
+			case <-t.Context().Done():
+			}
+		}
+		return false
+	}}.start(t, etcdClient(t, etcd).ActiveConnection())
+	o := followWithLogins(t, 1, &proxy)
+	o.await("belong to this cluster now", "follow finish")
+	runEtcdctl(t, o.Members[0], asRoot+"put a 2")
+
+	isUndoing.Store(true)
+	var undo sync.WaitGroup
+	undo.Go(func() {
+		if answer := o.run("follow undo"); !strings.Contains(answer.Messages, `Only the etcd has the user "gone".`) {
+			t.Errorf("the rollback: %v\nwant a refusal", answer)
+		}
+	})
+	waittest.Until(t, "the etcd gets a change", isStalled.Load)
+	runEtcdctl(t, o.Members[0], asRoot+"user delete gone")
+	close(release)
+	undo.Wait()
+	runEtcdctl(t, o.Members[0], asRoot+"put a written-later")
+	runEtcdctl(t, etcd, asRoot+"user delete gone")
+	o.await("The etcd has all keys", "follow undo")
+	awaitEtcdctl(t, etcd, "written-later", asRoot+"get a")
+}
