@@ -42,6 +42,22 @@ func TestWayBackCountsKeyNameThreeTimes(t *testing.T) {
 	o.await("raise --max-request-bytes", "follow undo")
 }
 
+// A compaction hides the revision of a deletion. So the rollback may send it together with another change.
+func TestWayBackCountsDeletedNamesAfterCompaction(t *testing.T) {
+	t.Parallel()
+	for lines, want := range map[string]string{"get a": "The etcd has all keys", "compact 5": "raise --max-request-bytes"} {
+		t.Run(lines, func(t *testing.T) {
+			t.Parallel()
+			o, etcd := startEtcdTrial(t, "--max-request-bytes", "50000")
+			key := strings.Repeat("k", 15_000)
+			runEtcdctl(t, etcd, "put "+key+" 1")
+			o.await("belong to this cluster now, at revision 3.", "follow finish")
+			runEtcdctl(t, o.Members[0], "put a "+strings.Repeat("v", 40_000), "del "+key, lines)
+			o.want(want, "follow undo")
+		})
+	}
+}
+
 // A rollback stalls until the etcd has deleted the key of a lease. It fails, and okapi keeps the key.
 func TestWayBackStallsForWholeTTL(t *testing.T) {
 	t.Parallel()

@@ -52,6 +52,42 @@ func TestFollowEtcdWaitsForUsersSnapshot(t *testing.T) {
 	okapi.wantEtcd("new", "user", "list")
 }
 
+// The etcd changes a password, and then a key. Until okapi has the users, nobody logs in, and watches get nothing.
+func TestFollowEtcdHoldsLoginsDuringUsersSnapshot(t *testing.T) {
+	t.Parallel()
+	etcd := startEtcdWith(t, "user add ann:old", "user grant-role ann root")
+	var isFollowing, isHeld atomic.Bool
+	release, proxy := make(chan struct{}), *etcd
+	proxy.Client = etcdProxy{onAnswer: func(method string) {
+		if method == pb.Maintenance_Snapshot_FullMethodName && isFollowing.Load() {
+			isHeld.Store(true)
+			select {
+			case <-release:
+			case <-t.Context().Done():
+			}
+		}
+	}}.start(t, etcdClient(t, etcd).ActiveConnection())
+	o := followWithLogins(t, 1, &proxy)
+	events := (&sweep{trial: o, secure: true}).etcdClient(o.Members).Watch(t.Context(), "b", clientv3.WithCreatedNotify())
+	<-events
+	isFollowing.Store(true)
+	runEtcdctl(t, etcd, asRoot+"user delete ann", asRoot+"user add ann:new", asRoot+"user grant-role ann root")
+	waittest.Until(t, "okapi downloads a snapshot", isHeld.Load)
+	runEtcdctl(t, etcd, asRoot+"put b later")
+
+	console{t, o.Members[0], new(int)}.etcdFails("deadline exceeded", "get", "a", "--consistency", "s", "--user", "root:secret", "--dial-timeout", "1s")
+	select {
+	case got := <-events:
+		t.Fatalf("a watch got %v during the download", got)
+	default:
+	}
+	close(release)
+	if got := <-events; len(got.Events) != 1 {
+		t.Errorf("the watch got %v, %v after the download", got.Events, got.Err())
+	}
+	awaitEtcdctl(t, o.Members[0], "later", "--user ann:new get b")
+}
+
 // okapi copies the users of etcd 3.4 only at auth enable, a full copy, the cutover and a rollback.
 func TestMoveFromOldEtcdCopiesUsers(t *testing.T) {
 	servers, endpoints := newOldEtcds(t)

@@ -110,7 +110,12 @@ func clickHouseWrites() map[string]juteRequest {
 		multi = append((&jute.MultiHeader{Type: check, Err: -1}).Append(multi), body...)
 		return juteRequest{jute.OpMulti, new(jute.MultiEnd()).Append(multi)}
 	}
+	anyStat := &jute.CheckStatRequest{PathVersionRequest: jute.PathVersionRequest{Path: "/", Version: -1}, Stat: jute.Stat{
+		Czxid: -1, Mzxid: -1, Ctime: -1, Mtime: -1, Version: -1, Cversion: -1, Aversion: -1, EphemeralOwner: -1, DataLength: -1,
+		NumChildren: -1, Pzxid: -1,
+	}}
 	return map[string]juteRequest{
+		"checkStat in multi":      createIf("/checked-stat", jute.OpCheckStat, anyStat.Append(nil)),
 		"createIfNotExists":       {jute.OpCreateIfNotExists, create("/new")},
 		"tryRemove":               {jute.OpTryRemove, (&jute.PathVersionRequest{Path: "/leaf", Version: -1}).Append(nil)},
 		"removeRecursive":         {jute.OpRemoveRecursive, (&jute.PathLimitRequest{Path: "/tree", Max: 10}).Append(nil)},
