@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
+	"github.com/okapi-kv/okapi/test/harness"
 )
 
 // A rollback is refused until each revocation is repeated at the etcd. Wider permissions at okapi do not count.
@@ -19,6 +20,7 @@ func TestWayBackRefusesRevokedAccess(t *testing.T) {
 	at := o.Members[0]
 	runEtcdctl(t, at, asRoot+"role grant-permission app readwrite a", asRoot+"put a written-here")
 	succeed(t, errorOf((&sweep{trial: o, secure: true}).etcdClient(o.Members).UserChangePassword(t.Context(), "ann", "new")))
+	runEtcdctl(t, etcd, asRoot+"role add unrelated")
 	o.want(`Only the etcd has the old password of "ann".`, "follow undo")
 	if answer := tools.RunEtcdctl(t, etcd, "new\n", "--user", "root:secret", "user", "passwd", "ann", "--interactive=false"); answer.Failed() {
 		t.Fatal(answer)
@@ -34,6 +36,33 @@ func TestWayBackRefusesRevokedAccess(t *testing.T) {
 	}
 	o.await("The etcd has all keys", "follow undo")
 	awaitEtcdctl(t, at, "written-here", "--user ann:new get a")
+}
+
+// okapi could not copy a root with another kind of login, and would stop following.
+func TestWayBackRefusesOtherKindOfRoot(t *testing.T) {
+	t.Parallel()
+	etcd := startEtcdWith(t, "user add root --no-password", "user grant-role root root", "user add ann:pw", "user grant-role ann root", "auth enable")
+	o := trial{Cluster: harness.NewCluster(t, tools, 1, "--follow-etcd", etcd.Client, "--follow-etcd-user", "ann:pw"), t: t, login: "--user ann:pw"}
+	o.Start()
+	o.await("belong to this cluster now", "follow finish")
+	runEtcdctl(t, o.Members[0], o.login+" auth disable", "user delete root", "user add root:pw", "user grant-role root root", "auth enable")
+	o.want("--no-password on one side only", "follow undo")
+}
+
+// Each server of etcd 3.4 has its own hashes. After another one leads, only a changed password prevents a rollback.
+func TestMoveFromOldEtcdComparesPasswords(t *testing.T) {
+	servers, _ := newOldEtcds(t)
+	runEtcdctl(t, servers[0], "user add ann:old")
+	o := followWithLogins(t, 1, servers...)
+	for _, m := range servers { // One of them is the leader.
+		o.await("belong to this cluster now", "follow finish")
+		m.Kill()
+		m.Start()
+		o.await("The etcd has all keys", "follow undo")
+	}
+	o.await("belong to this cluster now", "follow finish")
+	succeed(t, errorOf((&sweep{trial: o, secure: true}).etcdClient(o.Members).UserChangePassword(t.Context(), "ann", "new")))
+	o.await(`Only the etcd has the old password of "ann".`, "follow undo")
 }
 
 // A user is deleted while the etcd gets the keys. The rollback fails, and the next one has all writes.

@@ -87,6 +87,8 @@ type Record struct {
 	UsersCopies uint64 `json:"users_copies,omitempty"`
 	// ReplacedUsersRevision is the revision that an undo has last found there.
 	ReplacedUsersRevision int64 `json:"replaced_users_revision,omitempty"`
+	// Passwords has a checksum of each user's name and password hash at the cutover, in order.
+	Passwords []uint32 `json:"passwords,omitempty"`
 	// RaftIndex is an index that the Raft log of an etcd has reached. Only a restore makes that log shorter.
 	RaftIndex uint64 `json:"raft_index,omitempty"`
 	// Restored says that this has happened. Forwarding and changes of users wait until all keys are compared.

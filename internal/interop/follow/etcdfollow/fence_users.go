@@ -10,7 +10,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 )
 
@@ -67,32 +67,28 @@ func (s *etcdSource) isUnguarded(ctx context.Context) bool {
 	}), errUnguarded)
 }
 
-// checkReplacedUsers stores a verdict if strangers may have changed the users of a replaced etcd.
-func (f *Follower) checkReplacedUsers(ctx context.Context, source *etcdSource) error {
+// checkReplacedUsers stores a verdict if strangers may have changed the users of a replaced etcd. It returns those of
+// each server, if the etcd has or had authentication.
+func (f *Follower) checkReplacedUsers(ctx context.Context, source *etcdSource) (all []*state.Auth, _ error) {
 	r := f.o.Records.Load()
 	known := max(r.UsersRevision, r.ReplacedUsersRevision)
 	hadLogins := known > follow.UsersRevisionFirst && usersOf(f.o.Member).Enabled // A stranger can turn them off too.
 	if hasLogins, err := source.losesPermissions(ctx); err != nil || !hasLogins && !hadLogins {
-		return err
+		return nil, err
 	}
 	if err := source.requireAllNamed(ctx); err != nil {
-		return err
+		return nil, err
 	}
-	var found []int64
 	err := source.eachServer(ctx, func(one *etcdSource) error {
-		return f.readUsersSnapshot(ctx, one, func(k etcdfile.Keys) error {
-			there, err := k.Users()
-			if err == nil {
-				found = append(found, int64(there.Revision))
-			}
-			return err
-		})
+		there, err := f.readUsers(ctx, one)
+		all = append(all, there)
+		return err
 	})
-	if err != nil || slices.Min(found) != slices.Max(found) {
-		return cmp.Or(err, errUsersSplit)
+	if err != nil || slices.ContainsFunc(all, func(there *state.Auth) bool { return there.Revision != all[0].Revision }) {
+		return nil, cmp.Or(err, errUsersSplit)
 	}
-	return f.o.Records.Set(ctx, func(r *follow.Record) {
-		if r.ReplacedUsersRevision = found[0]; found[0] > known {
+	return all, f.o.Records.Set(ctx, func(r *follow.Record) {
+		if r.ReplacedUsersRevision = int64(all[0].Revision); r.ReplacedUsersRevision > known {
 			r.Rejected = errUsersChanged.Error()
 		}
 	})

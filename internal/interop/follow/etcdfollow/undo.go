@@ -42,8 +42,8 @@ type etcdUndo struct {
 	databaseBytes int64
 	// adopted is Record.Adopted.
 	adopted []follow.Fence
-	// checkedUsers are the users here that checkRevoked has compared, or nil.
-	checkedUsers *state.Auth
+	// etcdUsers has the users of each server that checkUsers has read.
+	etcdUsers []*state.Auth
 }
 
 // undo gives the keys back to the etcd that the cluster has replaced, and follows it again.
@@ -105,16 +105,8 @@ func (u *etcdUndo) check(ctx context.Context) error {
 		func() error { return u.awaitSilence(ctx) },
 		func() error { return u.checkUsers(ctx, status.Version) },
 		u.Records.Rejection,
-		func() error { return u.checkRevoked(ctx) },
+		u.checkRevoked,
 	)
-}
-
-// checkUsers is for an etcd whose users anybody can change. Its snapshots take long, so a client may have come since.
-func (u *etcdUndo) checkUsers(ctx context.Context, version string) error {
-	if !isBefore36(version) {
-		return nil
-	}
-	return follow.InTurn(func() error { return u.f.checkReplacedUsers(ctx, u.source) }, func() error { return u.awaitSilence(ctx) })
 }
 
 // checkAlarms returns errFenced unless this cluster may have raised all alarms. Beside a fence, an alarm for a member
@@ -183,7 +175,7 @@ func (u *etcdUndo) run(ctx context.Context) (paused time.Duration, err error) {
 		func() error { return u.sendLeases(ctx) },
 		stop,
 		func() error { return u.checkRevision(ctx) },
-		u.checkRevokedSince,
+		u.checkRevoked, // Users can change here meanwhile.
 		func() error { return u.f.setPhase(ctx, u.ActiveAttempt, command.Following) },
 	)
 	return time.Since(stopped), err

@@ -3,13 +3,16 @@ package etcdfollow
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
 )
 
 // After a rollback, the users of the etcd replace those here. That must not give back access that was revoked here.
@@ -17,49 +20,85 @@ import (
 // revokedListed is how many differences an error lists.
 const revokedListed = 10
 
-// checkRevoked returns an error if the etcd has authentication on, and allows what the users here do not.
-//
-// Two hashes of one password differ. So passwords are compared only while the users of the etcd are unchanged.
-func (u *etcdUndo) checkRevoked(ctx context.Context) error {
-	revision, enabled, err := u.source.authStatus(ctx)
-	if err != nil || !enabled && (revision != usersRevisionUnknown || !u.source.wantsLogins(ctx)) {
-		return err
-	}
-	err = u.f.readUsersSnapshot(ctx, u.source, func(k etcdfile.Keys) error {
-		there, err := k.Users()
-		if err != nil {
-			return err
+var errRootDiffers = errors.New("the user root has --no-password on one side only, so okapi could not copy the etcd's users: " +
+	"create root at okapi as it is at the etcd")
+
+// notePasswords records the passwords of a cutover. Two hashes of one password differ, so only this tells on which side
+// a password has changed.
+func (f *Follower) notePasswords(ctx context.Context) error {
+	return f.o.Records.Update(ctx, func(v state.View, r *follow.Record) error {
+		r.Passwords = nil
+		for _, user := range v.Auth().Users {
+			r.Passwords = append(r.Passwords, checksumOfPassword(&user))
 		}
-		u.checkedUsers = usersOf(u.f.o.Member)
-		return revokedError(revoked(there, u.checkedUsers, int64(there.Revision) == u.Records.Load().UsersRevision))
+		slices.Sort(r.Passwords)
+		return nil
 	})
-	if err != nil {
-		return err
-	}
-	return u.awaitSilence(ctx) // A client may have come during the snapshot.
 }
 
-// checkRevokedSince returns an error if access was revoked here after checkRevoked.
-func (u *etcdUndo) checkRevokedSince() error {
-	if u.checkedUsers == nil {
-		return nil
+// checksumOfPassword does not help to guess a password, because it hides the salt.
+func checksumOfPassword(u *state.User) uint32 {
+	return crc32.ChecksumIEEE([]byte(u.Name + u.PasswordHash))
+}
+
+// readUsers returns the users of one server, with their passwords.
+func (f *Follower) readUsers(ctx context.Context, source *etcdSource) (users *state.Auth, err error) {
+	err = f.readUsersSnapshot(ctx, source, func(k etcdfile.Keys) (err error) {
+		users, err = k.Users()
+		return err
+	})
+	return users, err
+}
+
+// checkUsers reads and checks the users of an etcd with authentication.
+func (u *etcdUndo) checkUsers(ctx context.Context, version string) (err error) {
+	if isBefore36(version) { // Anybody can change them there.
+		u.etcdUsers, err = u.f.checkReplacedUsers(ctx, u.source)
+	} else {
+		u.etcdUsers, err = u.f.readEnabledUsers(ctx, u.source)
 	}
-	return revokedError(revoked(u.checkedUsers, usersOf(u.f.o.Member), true))
+	if err != nil || len(u.etcdUsers) == 0 {
+		return err
+	}
+	return u.awaitSilence(ctx) // A client may have come during the snapshots.
+}
+
+// readEnabledUsers is readUsers for an etcd 3.6 or later. It returns nothing if authentication is off.
+func (f *Follower) readEnabledUsers(ctx context.Context, source *etcdSource) ([]*state.Auth, error) {
+	if _, isEnabled, err := source.authStatus(ctx); err != nil || !isEnabled {
+		return nil, err
+	}
+	users, err := f.readUsers(ctx, source)
+	if err != nil {
+		return nil, fmt.Errorf("read the users from a snapshot, which etcdctl defrag at the etcd can shrink: %w", err)
+	}
+	return []*state.Auth{users}, nil
+}
+
+// checkRevoked returns an error if the etcd has authentication on, and allows what the users here do not.
+func (u *etcdUndo) checkRevoked() error {
+	here, passwords := usersOf(u.f.o.Member), u.Records.Load().Passwords
+	for _, there := range u.etcdUsers {
+		if replacesRoot(here, there) {
+			return errRootDiffers
+		}
+		if list := revoked(there, here, passwords); there.Enabled && len(list) > 0 {
+			return revokedError(list)
+		}
+	}
+	return nil
 }
 
 func revokedError(list []string) error {
-	if len(list) == 0 {
-		return nil
-	}
 	if more := len(list) - revokedListed; more > 0 {
 		list = append(list[:revokedListed], fmt.Sprintf("and %d more", more))
 	}
-	return fmt.Errorf("the rollback would restore revoked access, because the etcd's users replace okapi's. "+
-		"Only the etcd has %s. Repeat your changes there with etcdctl", strings.Join(list, ", "))
+	return fmt.Errorf("the rollback would restore revoked access, because the etcd's users replace okapi's. Only the etcd has %s. "+
+		"Repeat your changes there with etcdctl. If one affects --follow-etcd-user, first restart okapi with another user", strings.Join(list, ", "))
 }
 
-// revoked lists the access that old gives, and now does not.
-func revoked(old, now *state.Auth, comparesPasswords bool) (list []string) {
+// revoked lists the access that old gives, and now does not. passwords is Record.Passwords.
+func revoked(old, now *state.Auth, passwords []uint32) (list []string) {
 	var roles []string // that a user has on both sides
 	for i := range old.Users {
 		was, is := &old.Users[i], now.User(old.Users[i].Name)
@@ -67,7 +106,8 @@ func revoked(old, now *state.Auth, comparesPasswords bool) (list []string) {
 			list = append(list, fmt.Sprintf("the user %q", was.Name))
 			continue
 		}
-		if !was.NoPassword && (is.NoPassword || comparesPasswords && was.PasswordHash != is.PasswordHash) {
+		_, isFromCutover := slices.BinarySearch(passwords, checksumOfPassword(was))
+		if !was.NoPassword && (is.NoPassword || isFromCutover && was.PasswordHash != is.PasswordHash) {
 			list = append(list, fmt.Sprintf("the old password of %q", was.Name))
 		}
 		for _, role := range was.Roles {

@@ -236,7 +236,7 @@ func (f *Follower) setUsers(ctx context.Context, there *state.Auth) error {
 	}
 	return f.o.Records.Update(follow.InAnyTerm(ctx), func(v state.View, r *follow.Record) error {
 		r.UsersRevision, r.ReplacedUsersRevision = max(int64(there.Revision), follow.UsersRevisionFirst), 0
-		r.AuthWasOff = r.UsersRevision > follow.UsersRevisionFirst && !there.Enabled
+		r.AuthWasOff, r.Passwords = r.UsersRevision > follow.UsersRevisionFirst && !there.Enabled, nil
 		r.UsersDiffer = follow.CheckTerm(ctx, v) != nil // The next leader may have copied newer ones meanwhile.
 		return nil
 	})
