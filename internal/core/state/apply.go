@@ -26,6 +26,7 @@ func (m *Machine) Apply(e *Entry, out *Output, yield func()) {
 	out.Results, out.Events, out.Leases = emptied(out.Results), emptied(out.Events), emptied(out.Leases)
 	out.TablesChanged, out.LargeLeases = false, nil
 	m.out, m.steps.yield, m.cmd.index, m.resultBytes = out, yield, e.Index, 0
+	before := m.seq
 	m.beginEntry(e)
 	for step := range slices.Chunk(e.Batch.Proposals, stepProposals) {
 		if len(out.Results) > 0 {
@@ -44,7 +45,7 @@ func (m *Machine) Apply(e *Entry, out *Output, yield func()) {
 	if out.TablesChanged || e.Index%tablesSumEntries == 0 {
 		m.sumTables()
 	}
-	m.moveTreeFloor()
+	m.moveTreeFloor(before)
 	if m.level >= command.LevelEdits {
 		m.timeline.note(timePoint{m.clock.now, m.seq, m.revision})
 	}

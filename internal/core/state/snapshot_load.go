@@ -60,7 +60,7 @@ func LoadMembers(src Source) (Membership, error) {
 // LoadFloors reads the sequence numbers at which the history in a snapshot begins.
 func LoadFloors(src Source) (keys, znodes uint64, err error) {
 	l, err := loadFirst(src)
-	return l.plainFloorSeq, l.treeFloorSeq, err
+	return l.plainFloorSeq, l.treeBegin, err
 }
 
 // loadFirst loads the first record.
@@ -82,6 +82,7 @@ type loader struct {
 	plainFloor, treeFloor       int64
 	plainFloorSeq, treeFloorSeq uint64
 	treeCut                     uint64
+	treeBegin                   uint64 // Machine.treeFloorSeq; before format 13, the end of the floor's revision
 	digest                      uint64
 	done                        bool
 	format                      uint64
@@ -183,8 +184,8 @@ func (l *loader) state(d *decoder) {
 	if format >= formatEpochEnds {
 		m.epochs = d.epochs()
 	}
-	if format >= formatCutFloor {
-		l.treeCut = d.uint()
+	if l.treeBegin = l.treeFloorSeq; format >= formatCutFloor {
+		l.treeCut, l.treeBegin = d.uint(), d.uint()
 	}
 	l.digest = d.uint()
 	if format >= formatFollowing && len(d.b) > 0 {

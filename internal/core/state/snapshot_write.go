@@ -212,6 +212,7 @@ func (x *export) state(m *Machine) {
 	}
 	if x.format >= formatCutFloor {
 		e.uint(treeOf(m).Cut())
+		e.uint(m.treeFloorSeq())
 	}
 	e.uint(m.Digest())
 	if m.historyEnd > 0 { // Only a state that has forgotten something has this field.

@@ -22,7 +22,7 @@ type floorMark struct {
 	rev   int64 // newest revision then; in a tree without keys, newest sequence number
 	total int64
 	live  int64 // largest size of the live tree from then on; from feature level 6 on
-	// cut is the newest sequence number then, if the mark before has the same revision. Otherwise it is 0.
+	// cut is the sequence number before that entry, if the mark before has the same revision. Otherwise it is 0.
 	cut uint64
 }
 
@@ -103,7 +103,7 @@ func (h *history) forgetBefore(rev int64) {
 	h.floor, h.floorTotal, h.marks, h.largest = rev, h.total, nil, 0
 }
 
-// moveTreeFloor moves the floor of the tree at the end of each entry.
+// moveTreeFloor moves the floor of the tree at the end of each entry. before is the sequence number at its beginning.
 //
 // What was replaced at the present revision can only be forgotten when the revision moves. Writes of znodes without
 // keys, and of access lists, do not move it. So from feature level 4 on, the revision also moves by itself. It does
@@ -111,8 +111,9 @@ func (h *history) forgetBefore(rev int64) {
 // refused for ever.
 //
 // While the cluster follows an etcd, only that etcd moves the revision. So from feature level 17 on, too much history
-// at one revision gets a further mark, and the floor moves within the revision.
-func (m *Machine) moveTreeFloor() {
+// at one revision gets a further mark, and the floor moves within the revision. Like a floor between
+// revisions, it keeps the changes of the mark's own entry, so that they can be undone.
+func (m *Machine) moveTreeFloor(before uint64) {
 	if !m.bootstrapped {
 		return
 	}
@@ -132,7 +133,7 @@ func (m *Machine) moveTreeFloor() {
 	}
 	if m.followedEtcd.IsCopy() && m.level >= command.LevelCutFloor {
 		if last := h.lastMark(); last.rev == stamp && m.isTooMuchHistory(h.total-last.total) {
-			h.marks = append(h.marks, floorMark{time: now, rev: stamp, total: h.total, cut: m.seq})
+			h.marks = append(h.marks, floorMark{time: now, rev: stamp, total: h.total, cut: before})
 		}
 	}
 	if m.level >= command.LevelEdits {

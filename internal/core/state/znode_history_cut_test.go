@@ -12,7 +12,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/testkit/proptest"
 )
 
-// Beside an idle etcd, the memory has as much history as is counted, and that stays within its limit.
+// Beside an idle etcd, the memory has the history that is counted and one more entry. That stays within its limit.
 func TestHistoryBesideIdleEtcd(t *testing.T) {
 	const size = 2 << 20
 	for level, isBounded := range map[uint64]bool{command.LevelFreedFloor: false, command.LevelCutFloor: true} {
@@ -27,7 +27,7 @@ func TestHistoryBesideIdleEtcd(t *testing.T) {
 		for v := treeOf(w.m).Get("/a").Prev(); v != nil; v = v.Prev() {
 			kept += int64(len(v.Record.data))
 		}
-		if counted := w.m.treeHistory.bytes(); kept > counted || kept < historyBytes-2*size || (counted <= historyBytes) != isBounded {
+		if counted := w.m.treeHistory.bytes(); kept > counted+size || kept < historyBytes-2*size || (counted <= historyBytes) != isBounded {
 			t.Errorf("level %d keeps %d bytes of history, and counts %d", level, kept, counted)
 		}
 		same(t, "the revision", w.m.revision, 9)
@@ -64,6 +64,10 @@ func TestCutHistory(t *testing.T) {
 				changes = append(changes, cutChange{k.Seq(), seq, k.Rev})
 				return true
 			})
+			if _, isForget := e.Batch.Proposals[0].Command.(*command.Forget); !isForget && m.seq > seq && m.followedEtcd.IsCopy() && m.mount.prefix != "" {
+				_, code := Browse(m.View(), &command.Caller{}).After(seq, true)
+				same(t, "the state before the last entry", code, OK)
+			}
 			switch rapid.IntRange(0, 5).Draw(t, "between") {
 			case 0:
 				m.Reclaim(rapid.IntRange(1, 10).Draw(t, "steps"), m.seq)
@@ -73,7 +77,8 @@ func TestCutHistory(t *testing.T) {
 				sameState(t, "twin", twin, m)
 				twin = reload(t, m)
 				sameHistory(t, twin, m)
-				same(t, "where the history begins", twin.floorSeq(true), m.floorSeq(true))
+				_, stored, _ := LoadFloors(snapshot(t, m))
+				same(t, "where the history begins", []uint64{twin.floorSeq(true), stored}, []uint64{m.floorSeq(true), m.floorSeq(true)})
 				checkPast(t, m, states, changes)
 				checkPast(t, twin, states, changes)
 			}
