@@ -63,7 +63,7 @@ func TestCutoverSweep(t *testing.T) {
 		line  string
 		steps int
 		run   func(s *sweep, start func(flags ...string), interrupt func() (follows bool))
-	}{{"finish etcd", 11, sweepEtcd}, {"undo etcd", 18, sweepEtcd}, {"finish zookeeper", 11, sweepZooKeeper}, {"undo zookeeper", 7, sweepZooKeeper}} {
+	}{{"finish etcd", 12, sweepEtcd}, {"undo etcd", 19, sweepEtcd}, {"finish zookeeper", 11, sweepZooKeeper}, {"undo zookeeper", 7, sweepZooKeeper}} {
 		for i, fault := range slices.Sorted(maps.Keys(cutoverFaults)) {
 			sample := rng.IntN(c.steps)
 			if (i+c.steps+int(effort.Seed()%2))%2 == 0 {

@@ -80,7 +80,7 @@ func (f *Follower) checkReplacedUsers(ctx context.Context, source *etcdSource) (
 		return nil, err
 	}
 	err := source.eachServer(ctx, func(one *etcdSource) error {
-		there, err := f.readUsers(ctx, one)
+		there, err := f.snapshotUsers(ctx, one)
 		all = append(all, there)
 		return err
 	})

@@ -165,7 +165,7 @@ func (f *Follower) Run(ctx context.Context) error {
 			f.o.Records.Reject(ctx, err)
 		}
 		if err != nil && ctx.Err() == nil {
-			f.distrustUsers(ctx)
+			f.distrustUsers(ctx, err)
 			f.report(err)
 			f.noteFailure(err)
 			f.noteStall(ctx)
@@ -357,7 +357,7 @@ func (f *Follower) requireSpace(ctx context.Context, source *etcdSource, name st
 	_ = os.Remove(name) // Usually there is none.
 	status, err := source.status(ctx)
 	bytes := status.GetDbSize()
-	if !f.o.followed().IsCopy() {
+	if name == f.snapshotName() && !f.o.followed().IsCopy() {
 		bytes += status.GetDbSizeInUse()
 	}
 	return cmp.Or(err, f.o.Free.Require(bytes))

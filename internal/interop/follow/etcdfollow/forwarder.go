@@ -302,18 +302,14 @@ func (f *Forwarder) forward(ctx context.Context, caller *command.Caller, request
 }
 
 // checkAnonymous returns an error if the etcd may run the write of an anonymous client as the user of okapi's
-// certificate. An answer holds for checksInterval: before etcd 3.7, the leader may not see an auth enable without root.
+// certificate. It asks once for each connection. The leader notices a later auth enable.
 func (f *Forwarder) checkAnonymous(ctx context.Context, source *etcdSource) error {
-	if !source.servers.hasCertificate() || usersOf(f.o.Member).Enabled {
-		return nil
-	}
-	now := time.Now()
-	if asked := source.authOffAt.Load(); asked != nil && now.Sub(*asked) < checksInterval {
+	if !source.servers.hasCertificate() || source.sawAuthOff.Load() || usersOf(f.o.Member).Enabled {
 		return nil
 	}
 	switch rpctypes.ErrorDesc(source.Conn.Request(ctx, source.logInWithoutName)) {
 	case rpctypes.ErrorDesc(rpctypes.ErrGRPCAuthNotEnabled):
-		source.authOffAt.Store(&now)
+		source.sawAuthOff.Store(true)
 		return nil
 	case rpctypes.ErrorDesc(rpctypes.ErrGRPCAuthFailed):
 		return errUsersNotCopied

@@ -2,13 +2,11 @@ package etcdfollow
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -21,7 +19,6 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/testkit/followtest"
-	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
 
 // playedEtcd is an etcd that a test plays. Its cluster id is 77.
@@ -32,20 +29,6 @@ type playedEtcd struct {
 	put  func(key string) error
 	// alarms are its active alarms.
 	alarms []*pb.AlarmMember
-	auth   playedAuth
-}
-
-// playedAuth refuses all logins.
-type playedAuth struct {
-	pb.UnimplementedAuthServer
-	isEnabled atomic.Bool
-}
-
-func (a *playedAuth) Authenticate(context.Context, *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
-	if a.isEnabled.Load() {
-		return nil, rpctypes.ErrGRPCAuthFailed
-	}
-	return nil, rpctypes.ErrGRPCAuthNotEnabled
 }
 
 func (e *playedEtcd) header() *pb.ResponseHeader {
@@ -83,7 +66,6 @@ func (e *playedEtcd) serve(t *testing.T) string {
 	}
 	server := grpc.NewServer()
 	pb.RegisterKVServer(server, e)
-	pb.RegisterAuthServer(server, &e.auth)
 	pb.RegisterLeaseServer(server, playedLeases{})
 	pb.RegisterMaintenanceServer(server, playedStatus{alarms: e.alarms})
 	go func() { _ = server.Serve(listener) }()
@@ -142,22 +124,6 @@ func TestForwardedTogether(t *testing.T) {
 	if err := <-patient; err != nil {
 		t.Errorf("another client gets %v", err)
 	}
-}
-
-// No leader notices the auth enable. The member itself stops lending its certificate, on the same connection.
-func TestAnonymousAfterAuthEnable(t *testing.T) {
-	e := &playedEtcd{keys: followtest.NewMember()}
-	f := e.forwarding(t)
-	source, err := f.connectWithUsers(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	lending := &etcdSource{Conn: source.Conn, servers: Servers{TLS: &tls.Config{Certificates: make([]tls.Certificate, 1)}}}
-	if err := f.checkAnonymous(t.Context(), lending); err != nil {
-		t.Fatalf("with authentication off: %v", err)
-	}
-	e.auth.isEnabled.Store(true)
-	waittest.Until(t, "anonymous writes are refused", func() bool { return errors.Is(f.checkAnonymous(t.Context(), lending), errUsersNotCopied) })
 }
 
 // TestReadAfterRestore: a client cannot read here what an etcd had before it was restored from a backup.

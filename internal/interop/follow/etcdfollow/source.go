@@ -60,12 +60,18 @@ type etcdSource struct {
 	renewals  atomic.Int64
 	// mayBeClone says that a Forwarder uses an address that the leader has not checked.
 	mayBeClone bool
-	// authOffAt is when the etcd was last asked on this connection, and had its authentication off; nil if never.
-	authOffAt atomic.Pointer[time.Time]
+	// sawAuthOff says that the etcd has answered on this connection that its authentication is off.
+	sawAuthOff atomic.Bool
 	// inUse ends with giveUp, when a Forwarder has found a faster server.
 	inUse  context.Context
 	giveUp context.CancelFunc
 }
+
+// An etcd that refuses okapi like this has authentication on.
+var (
+	errNeedsRoot  = errors.New("give okapi a user with the role root, by --follow-etcd-user")
+	errWrongLogin = errors.New("see --follow-etcd-user and --follow-etcd-password")
+)
 
 // shorten returns the text of the etcd for an error of gRPC. If okapi has no user with the right role, the text names
 // the flag.
@@ -79,9 +85,9 @@ func shorten(err error) error {
 	}
 	switch text {
 	case rpctypes.ErrorDesc(rpctypes.ErrGRPCUserEmpty), rpctypes.ErrorDesc(rpctypes.ErrGRPCPermissionDenied):
-		text += ": give okapi a user with the role root, by --follow-etcd-user"
+		return fmt.Errorf("%s: %w", text, errNeedsRoot)
 	case rpctypes.ErrorDesc(rpctypes.ErrGRPCAuthFailed):
-		text += ": see --follow-etcd-user and --follow-etcd-password"
+		return fmt.Errorf("%s: %w", text, errWrongLogin)
 	}
 	if strings.Contains(text, "x509: certificate signed by unknown authority") {
 		text += ": name its CA with --follow-etcd-cacert"

@@ -21,7 +21,7 @@ import (
 const revokedListed = 10
 
 var errRootDiffers = errors.New("the user root has --no-password on one side only, so okapi could not copy the etcd's users: " +
-	"create root at okapi as it is at the etcd")
+	"create it alike on both sides, which needs etcdctl auth disable, so close that side to clients first")
 
 // notePasswords records the passwords of a cutover. Two hashes of one password differ, so only this tells on which side
 // a password has changed.
@@ -41,8 +41,13 @@ func checksumOfPassword(u *state.User) uint32 {
 	return crc32.ChecksumIEEE([]byte(u.Name + u.PasswordHash))
 }
 
-// readUsers returns the users of one server, with their passwords.
-func (f *Follower) readUsers(ctx context.Context, source *etcdSource) (users *state.Auth, err error) {
+func isFromCutover(u *state.User, passwords []uint32) bool {
+	_, found := slices.BinarySearch(passwords, checksumOfPassword(u))
+	return found
+}
+
+// snapshotUsers returns the users of one server, with their passwords.
+func (f *Follower) snapshotUsers(ctx context.Context, source *etcdSource) (users *state.Auth, err error) {
 	err = f.readUsersSnapshot(ctx, source, func(k etcdfile.Keys) (err error) {
 		users, err = k.Users()
 		return err
@@ -63,14 +68,19 @@ func (u *etcdUndo) checkUsers(ctx context.Context, version string) (err error) {
 	return u.awaitSilence(ctx) // A client may have come during the snapshots.
 }
 
-// readEnabledUsers is readUsers for an etcd 3.6 or later. It returns nothing if authentication is off.
+// readEnabledUsers returns the users of an etcd 3.6 or later, or nothing if authentication is off. It avoids a snapshot
+// unless a password may differ, because a full disk can be the reason for a rollback.
 func (f *Follower) readEnabledUsers(ctx context.Context, source *etcdSource) ([]*state.Auth, error) {
 	if _, isEnabled, err := source.authStatus(ctx); err != nil || !isEnabled {
 		return nil, err
 	}
-	users, err := f.readUsers(ctx, source)
-	if err != nil {
-		return nil, fmt.Errorf("read the users from a snapshot, which etcdctl defrag at the etcd can shrink: %w", err)
+	passwords := f.o.Records.Load().Passwords
+	hasChanged := func(u state.User) bool { return len(passwords) > 0 && !isFromCutover(&u, passwords) }
+	users, err := source.listUsers(ctx, usersOf(f.o.Member))
+	if err != nil || slices.ContainsFunc(users.Users, hasChanged) {
+		if users, err = f.snapshotUsers(ctx, source); err != nil {
+			return nil, fmt.Errorf("read the etcd's users from a snapshot, because they may differ from okapi's: %w", err)
+		}
 	}
 	return []*state.Auth{users}, nil
 }
@@ -94,7 +104,8 @@ func revokedError(list []string) error {
 		list = append(list[:revokedListed], fmt.Sprintf("and %d more", more))
 	}
 	return fmt.Errorf("the rollback would restore revoked access, because the etcd's users replace okapi's. Only the etcd has %s. "+
-		"Repeat your changes there with etcdctl. If one affects --follow-etcd-user, first restart okapi with another user", strings.Join(list, ", "))
+		"Revoke that there with etcdctl, or add it at okapi. If that affects --follow-etcd-user, first restart okapi with another user",
+		strings.Join(list, ", "))
 }
 
 // revoked lists the access that old gives, and now does not. passwords is Record.Passwords.
@@ -106,8 +117,7 @@ func revoked(old, now *state.Auth, passwords []uint32) (list []string) {
 			list = append(list, fmt.Sprintf("the user %q", was.Name))
 			continue
 		}
-		_, isFromCutover := slices.BinarySearch(passwords, checksumOfPassword(was))
-		if !was.NoPassword && (is.NoPassword || isFromCutover && was.PasswordHash != is.PasswordHash) {
+		if !was.NoPassword && (is.NoPassword || was.PasswordHash != is.PasswordHash && isFromCutover(was, passwords)) {
 			list = append(list, fmt.Sprintf("the old password of %q", was.Name))
 		}
 		for _, role := range was.Roles {

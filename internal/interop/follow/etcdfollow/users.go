@@ -57,7 +57,7 @@ func (f *Follower) checkUsers(ctx context.Context, source *etcdSource) error {
 func (f *Follower) compareUsers(ctx context.Context, source *etcdSource) (differ bool, _ error) {
 	revision, enabled, err := source.authStatus(ctx)
 	if err != nil {
-		f.distrustUsers(ctx)
+		f.distrustUsers(ctx, err)
 		return false, err
 	}
 	differ = !f.hasUsers(revision, enabled)
@@ -120,9 +120,11 @@ func (f *Follower) hasOlderUsers(ctx context.Context, source *etcdSource) (bool,
 }
 
 // distrustUsers records that the leader cannot compare the users. Other members may still reach the etcd, and would
-// forward the writes of a deleted user as root.
-func (f *Follower) distrustUsers(ctx context.Context) {
-	if f.o.Member.Leads() && f.o.followed().IsCopy() && usersOf(f.o.Member).Enabled {
+// forward the writes of a deleted or anonymous user as okapi's own. Before etcd 3.7, a refusal can be the only sign of
+// an auth enable.
+func (f *Follower) distrustUsers(ctx context.Context, cause error) {
+	hasLogins := usersOf(f.o.Member).Enabled || errors.Is(cause, errNeedsRoot) || errors.Is(cause, errWrongLogin)
+	if f.o.Member.Leads() && f.o.followed().IsCopy() && hasLogins {
 		_ = f.o.Records.Set(ctx, func(r *follow.Record) { r.UsersDiffer = true }) // The next failure tries again.
 	}
 }

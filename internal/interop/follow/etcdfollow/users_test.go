@@ -93,3 +93,18 @@ func TestEtcdWantsUser(t *testing.T) {
 		}
 	}
 }
+
+// Before etcd 3.7, only root may ask whether authentication is on. A refusal stops forwarding, and an outage does not.
+func TestRefusalDistrustsUsers(t *testing.T) {
+	for cause, want := range map[error]bool{
+		rpctypes.ErrGRPCPermissionDenied: true, rpctypes.ErrGRPCUserEmpty: true, rpctypes.ErrGRPCAuthFailed: true, rpctypes.ErrGRPCNoLeader: false,
+	} {
+		here := followtest.NewMember()
+		here.Must(&command.FollowEtcd{Phase: command.Copying, Term: 1, Servers: []string{"etcd"}, Cluster: 77})
+		f := New(Options{Member: here, Records: follow.NewRecords(here, command.SourceEtcd, 1, follow.Flags{})})
+		f.distrustUsers(t.Context(), shorten(cause))
+		if got := f.o.Records.Load().UsersDiffer; got != want {
+			t.Errorf("after %v, forwarding waits: %v, want %v", cause, got, want)
+		}
+	}
+}
