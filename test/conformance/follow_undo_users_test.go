@@ -45,8 +45,14 @@ func TestWayBackRefusesOtherKindOfRoot(t *testing.T) {
 	o := trial{Cluster: harness.NewCluster(t, tools, 1, "--follow-etcd", etcd.Client, "--follow-etcd-user", "ann:pw"), t: t, login: "--user ann:pw"}
 	o.Start()
 	o.await("belong to this cluster now", "follow finish")
-	runEtcdctl(t, o.Members[0], o.login+" auth disable", "user delete root", "user add root:pw", "user grant-role root root", "auth enable")
+	recreate := func(side *harness.Member, root string) {
+		runEtcdctl(t, side, o.login+" auth disable", "user delete root", "user add "+root, "user grant-role root root", "auth enable")
+	}
+	recreate(o.Members[0], "root:pw")
 	o.want("--no-password on one side only", "follow undo")
+	recreate(o.Members[0], "root --no-password")
+	recreate(etcd, "root:pw")
+	o.await("--no-password on one side only", "follow undo")
 }
 
 // Each server of etcd 3.4 has its own hashes. After another one leads, only a changed password prevents a rollback.

@@ -68,21 +68,29 @@ func (u *etcdUndo) checkUsers(ctx context.Context, version string) (err error) {
 	return u.awaitSilence(ctx) // A client may have come during the snapshots.
 }
 
-// readEnabledUsers returns the users of an etcd 3.6 or later, or nothing if authentication is off. It avoids a snapshot
-// unless a password may differ, because a full disk can be the reason for a rollback.
+// readEnabledUsers returns the users of an etcd 3.6 or later, or nothing if authentication is off. Only a snapshot has
+// passwords and --no-password. But a full disk can be the reason for a rollback, so the list is enough unless a
+// password is known to have changed here.
 func (f *Follower) readEnabledUsers(ctx context.Context, source *etcdSource) ([]*state.Auth, error) {
-	if _, isEnabled, err := source.authStatus(ctx); err != nil || !isEnabled {
+	revision, isEnabled, err := source.authStatus(ctx)
+	if err != nil || !isEnabled {
 		return nil, err
 	}
-	passwords := f.o.Records.Load().Passwords
-	hasChanged := func(u state.User) bool { return len(passwords) > 0 && !isFromCutover(&u, passwords) }
-	users, err := source.listUsers(ctx, usersOf(f.o.Member))
-	if err != nil || slices.ContainsFunc(users.Users, hasChanged) {
-		if users, err = f.snapshotUsers(ctx, source); err != nil {
-			return nil, fmt.Errorf("read the etcd's users from a snapshot, because they may differ from okapi's: %w", err)
-		}
+	r := f.o.Records.Load()
+	hasChanged := func(u state.User) bool { return len(r.Passwords) > 0 && !isFromCutover(&u, r.Passwords) }
+	listed, err := source.listUsers(ctx, usersOf(f.o.Member))
+	isEnough := err == nil && !slices.ContainsFunc(listed.Users, hasChanged)
+	if isEnough && len(r.Passwords) > 0 && revision == r.UsersRevision { // A snapshot would tell nothing new.
+		return []*state.Auth{listed}, nil
 	}
-	return []*state.Auth{users}, nil
+	switch users, err := f.snapshotUsers(ctx, source); {
+	case err == nil:
+		return []*state.Auth{users}, nil
+	case isEnough:
+		return []*state.Auth{listed}, ctx.Err()
+	default:
+		return nil, fmt.Errorf("read the etcd's users from a snapshot, because they may differ from okapi's: %w", err)
+	}
 }
 
 // checkRevoked returns an error if the etcd has authentication on, and allows what the users here do not.
