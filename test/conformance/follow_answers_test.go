@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -51,7 +50,7 @@ func TestFollowFinishFindsServerOnItsOwn(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ensemble := startEnsemble(t, 3)
 			o := startTrial(t, 1, "--follow-zookeeper", ensemble.Members[0].DataDir+".cfg")
-			other := o.someFollower(ensemble)
+			other := someFollower(ensemble)
 			other.Kill()
 			stop := answerSrvr(t, other.ZooKeeper, c.answer)
 			o.want(c.refusal, "follow finish")
@@ -78,7 +77,7 @@ func TestFollowForgetsFollowedEpoch(t *testing.T) {
 	t.Parallel()
 	ensemble := startEnsemble(t, 3)
 	o := startTrial(t, 1, "--follow-zookeeper", ensemble.Members[0].DataDir+".cfg")
-	other := o.someFollower(ensemble)
+	other := someFollower(ensemble)
 	other.Kill()
 	stop := answerSrvr(t, other.ZooKeeper, "Zxid: 0x200000000\nMode: leader")
 	o.await("has a newer leader", "follow status")
@@ -94,9 +93,8 @@ func TestFollowForgetsFollowedEpoch(t *testing.T) {
 }
 
 // someFollower returns a server that does not lead.
-func (o trial) someFollower(ensemble *harness.Cluster) *harness.Member {
-	status := o.run("follow status").Out
-	return ensemble.Members[slices.IndexFunc(ensemble.Members, func(m *harness.Member) bool { return !strings.Contains(status, m.Peer) })]
+func someFollower(ensemble *harness.Cluster) *harness.Member {
+	return ensemble.Others(ensemble.Leader())[0]
 }
 
 // The ensemble has lost its quorum, and one server runs standalone for a while. The others never get its writes.
@@ -181,7 +179,7 @@ func TestFollowFinishOnPortOfStoppedServer(t *testing.T) {
 	t.Parallel()
 	ensemble := startEnsemble(t, 3)
 	o := startTrial(t, 1, "--follow-zookeeper", ensemble.Members[0].DataDir+".cfg")
-	retired := o.someFollower(ensemble)
+	retired := someFollower(ensemble)
 	retired.Kill()
 	o.Terminate()
 	harness.Set(o.Members[0], "--listen-zookeeper", o.Members[0].ZooKeeper+","+retired.ZooKeeper)

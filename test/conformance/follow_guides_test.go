@@ -215,7 +215,7 @@ func TestFollowResumeForTrialKeepsOtherVerdict(t *testing.T) {
 	removed.Terminate()
 	o.await("no member has the id or name", "member remove --yes "+removed.Name) // An earlier call has removed it.
 	o.await("compares the source", "follow resume zookeeper")
-	other := o.someFollower(ensemble)
+	other := someFollower(ensemble)
 	other.Kill()
 	stop := answerSrvr(t, other.ZooKeeper, "Zxid: 0x100000005\nMode: standalone")
 	o.await("may lack writes", "follow status")
