@@ -1,10 +1,14 @@
 package conformance
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
@@ -36,6 +40,47 @@ func TestWayBackRefusesRevokedAccess(t *testing.T) {
 	}
 	o.await("The etcd has all keys", "follow undo")
 	awaitEtcdctl(t, at, "written-here", "--user ann:new get a")
+}
+
+// If snapshots fail, the list of users is enough, unless a password has changed at okapi. Clients of okapi wait only
+// if the users of the etcd have changed. Meanwhile okapi takes no change of users, which it would undo.
+func TestWayBackWithoutUsersSnapshot(t *testing.T) {
+	t.Parallel()
+	etcd := startEtcdWith(t, "user add ann:old")
+	var isBroken atomic.Bool
+	proxy := *etcd
+	proxy.Client = etcdProxy{onAnswer: func(string) {}, refuse: func(method string, _ []byte) bool {
+		return method == pb.Maintenance_Snapshot_FullMethodName && isBroken.Load()
+	}}.start(t, etcdClient(t, etcd).ActiveConnection())
+	o := followWithLogins(t, 1, &proxy)
+	o.await("belong to this cluster now", "follow finish")
+	at := o.Members[0]
+
+	isBroken.Store(true)
+	runEtcdctl(t, at, asRoot+"user add late:pw")
+	o.await("The etcd has all keys", "follow undo")
+	awaitEtcdctl(t, at, "OK", asRoot+"put a forwarded")
+	console{t, at, new(int)}.wantEtcd("ann\nroot", strings.Fields(asRoot+"user list")...)
+
+	o.await("belong to this cluster now", "follow finish")
+	runEtcdctl(t, etcd, asRoot+"role add unrelated")
+	loggedIn := (&sweep{trial: o, secure: true}).etcdClient(o.Members)
+	succeed(t, errorOf(loggedIn.UserList(t.Context())))
+	o.await("The etcd has all keys", "follow undo")
+	if at.Logged("clients of okapi wait for its passwords") == "" {
+		t.Errorf("no warning about the failed snapshot:\n%s", at.LogTail())
+	}
+	if _, err := loggedIn.UserDelete(t.Context(), "ann"); err == nil || !strings.Contains(err.Error(), "change them there") {
+		t.Fatalf("a deletion before the users are copied: %v, want a refusal", err)
+	}
+
+	isBroken.Store(false)
+	at.Kill() // It would wait a minute for the next snapshot.
+	at.Start()
+	o.await("belong to this cluster now", "follow finish")
+	succeed(t, errorOf((&sweep{trial: o, secure: true}).etcdClient(o.Members).UserChangePassword(t.Context(), "ann", "new")))
+	isBroken.Store(true)
+	o.want("read the etcd's users from a snapshot", "follow undo")
 }
 
 // okapi could not copy a root with another kind of login, and would stop following.
@@ -71,38 +116,92 @@ func TestMoveFromOldEtcdComparesPasswords(t *testing.T) {
 	o.await(`Only the etcd has the old password of "ann".`, "follow undo")
 }
 
+// The hashes of the cutover are those of etcd's leader. A changed password prevents a rollback also without that server.
+func TestMoveFromOldEtcdComparesPasswordsOfOtherServers(t *testing.T) {
+	servers, _ := newOldEtcds(t)
+	runEtcdctl(t, servers[0], "user add ann:old")
+	o := followWithLogins(t, 1, servers...)
+	o.await("belong to this cluster now", "follow finish")
+	succeed(t, errorOf((&sweep{trial: o, secure: true}).etcdClient(o.Members).UserChangePassword(t.Context(), "ann", "new")))
+
+	lost := slices.Index(servers, etcdLeader(t, servers))
+	status, err := etcdClient(t, servers[lost]).Status(t.Context(), servers[lost].Client)
+	succeed(t, err)
+	servers[lost].Kill()
+	servers = slices.Delete(servers, lost, lost+1)
+	awaitEtcdctl(t, servers[0], "removed", fmt.Sprintf("%smember remove %x", asRoot, status.Header.MemberId))
+	o.Terminate()
+	harness.Set(o.Members[0], "--follow-etcd", "http://"+servers[0].Client+",http://"+servers[1].Client)
+	o.Start()
+	o.await(`Only the etcd has the old password of "ann".`, "follow undo")
+}
+
+// etcd 3.4 does not tell that a user was deleted after the rollback has checked them.
+func TestMoveFromOldEtcdCopiesUsersAfterRollback(t *testing.T) {
+	servers, _ := newOldEtcds(t)
+	runEtcdctl(t, servers[0], "user add gone:pw")
+	proxies, stall := make([]*harness.Member, len(servers)), newTxnStall(t)
+	for i, m := range servers {
+		proxies[i] = stall.before(m)
+	}
+	o := followWithLogins(t, 1, proxies...)
+	o.await("belong to this cluster now", "follow finish")
+	runEtcdctl(t, o.Members[0], asRoot+"put a 2")
+
+	stall.during(func() { o.run("follow undo") }, func() { runEtcdctl(t, servers[0], asRoot+"user delete gone") })
+	o.await("equal at", "follow status")
+	awaitEtcdctl(t, o.Members[0], "authentication failed", "--user gone:pw get a")
+}
+
+// txnStall holds the answers of an etcd to okapi's transactions.
+type txnStall struct {
+	t                  *testing.T
+	isArmed, isStalled atomic.Bool
+	release            chan struct{}
+}
+
+func newTxnStall(t *testing.T) *txnStall { return &txnStall{t: t, release: make(chan struct{})} }
+
+// before returns the etcd with the address of a proxy.
+func (s *txnStall) before(etcd *harness.Member) *harness.Member {
+	proxy := *etcd
+	proxy.Client = etcdProxy{onAnswer: func(method string) {
+		if method == txnMethod && s.isArmed.Load() {
+			s.isStalled.Store(true)
+			select {
+			case <-s.release:
+			case <-s.t.Context().Done():
+			}
+		}
+	}}.start(s.t, etcdClient(s.t, etcd).ActiveConnection())
+	return &proxy
+}
+
+// during runs command, and calls meanwhile at its first transaction.
+func (s *txnStall) during(command, meanwhile func()) {
+	s.isArmed.Store(true)
+	var running sync.WaitGroup
+	running.Go(command)
+	waittest.Until(s.t, "the etcd gets a change", s.isStalled.Load)
+	meanwhile()
+	close(s.release)
+	running.Wait()
+}
+
 // A user is deleted while the etcd gets the keys. The rollback fails, and the next one has all writes.
 func TestWayBackRefusesUserDeletedMeanwhile(t *testing.T) {
 	t.Parallel()
 	etcd := startEtcdWith(t, "user add gone:pw")
-	var isUndoing, isStalled atomic.Bool
-	release := make(chan struct{})
-	proxy := *etcd
-	proxy.Client = etcdProxy{onAnswer: func(string) {}, refuse: func(method string, _ []byte) bool {
-		if method == txnMethod && isUndoing.Load() {
-			isStalled.Store(true)
-			select {
-			case <-release:
-			case <-t.Context().Done():
-			}
-		}
-		return false
-	}}.start(t, etcdClient(t, etcd).ActiveConnection())
-	o := followWithLogins(t, 1, &proxy)
+	stall := newTxnStall(t)
+	o := followWithLogins(t, 1, stall.before(etcd))
 	o.await("belong to this cluster now", "follow finish")
 	runEtcdctl(t, o.Members[0], asRoot+"put a 2")
 
-	isUndoing.Store(true)
-	var undo sync.WaitGroup
-	undo.Go(func() {
+	stall.during(func() {
 		if answer := o.run("follow undo"); !strings.Contains(answer.Messages, `Only the etcd has the user "gone".`) {
 			t.Errorf("the rollback: %v\nwant a refusal", answer)
 		}
-	})
-	waittest.Until(t, "the etcd gets a change", isStalled.Load)
-	runEtcdctl(t, o.Members[0], asRoot+"user delete gone")
-	close(release)
-	undo.Wait()
+	}, func() { runEtcdctl(t, o.Members[0], asRoot+"user delete gone") })
 	runEtcdctl(t, o.Members[0], asRoot+"put a written-later")
 	runEtcdctl(t, etcd, asRoot+"user delete gone")
 	o.await("The etcd has all keys", "follow undo")

@@ -81,6 +81,9 @@ type Record struct {
 	// has other ones now, or that this is unknown.
 	UsersRevision int64 `json:"users_revision,omitempty"`
 	UsersDiffer   bool  `json:"users_differ,omitempty"`
+	// AwaitsUsers says that a rollback will copy the users of an etcd with authentication. That would undo a change
+	// here, so clients cannot make one once they have stopped writing.
+	AwaitsUsers bool `json:"awaits_users,omitempty"`
 	// AuthWasOff says that authentication was off with these users. If it is on now, --root-password has done that.
 	AuthWasOff bool `json:"auth_was_off,omitempty"`
 	// UsersCopies rises before each copy of the users. Their commands have no term, so this entry checks it for them.
@@ -89,6 +92,8 @@ type Record struct {
 	ReplacedUsersRevision int64 `json:"replaced_users_revision,omitempty"`
 	// Passwords has a checksum of each user's name and password hash at the cutover, in order.
 	Passwords []uint32 `json:"passwords,omitempty"`
+	// PasswordsRevision is UsersRevision at the cutover.
+	PasswordsRevision int64 `json:"passwords_revision,omitempty"`
 	// RaftIndex is an index that the Raft log of an etcd has reached. Only a restore makes that log shorter.
 	RaftIndex uint64 `json:"raft_index,omitempty"`
 	// Restored says that this has happened. Forwarding and changes of users wait until all keys are compared.
@@ -328,7 +333,8 @@ func (s *Records) Update(ctx context.Context, change func(state.View, *Record) e
 				store = func(c *command.NoteSource) error { return Propose(ctx, s.member, c) }
 			}
 		})
-		if c.Text, c.HasUsers = after.encode(), after.UsersRevision > UsersRevisionFirst; err == nil && c.Text != before.encode() {
+		c.Text, c.HasUsers = after.encode(), after.UsersRevision > UsersRevisionFirst || after.AwaitsUsers
+		if err == nil && c.Text != before.encode() {
 			err = store(c)
 		}
 	}

@@ -44,6 +44,8 @@ type etcdUndo struct {
 	adopted []follow.Fence
 	// etcdUsers has the users of each server that checkUsers has read.
 	etcdUsers []*state.Auth
+	// usersToCopy is nil if the users need a snapshot after the rollback.
+	usersToCopy *state.Auth
 }
 
 // undo gives the keys back to the etcd that the cluster has replaced, and follows it again.
@@ -160,7 +162,9 @@ const fewRevisions = 100
 func (u *etcdUndo) run(ctx context.Context) (paused time.Duration, err error) {
 	var stopped time.Time
 	open := func() error { return u.open(ctx) }
-	begin := func(r *follow.Record) { r.Adopted, r.UsersRevision = u.adopted, 0 } // The users may have changed here.
+	begin := func(r *follow.Record) { // The users may have changed here.
+		r.Adopted, r.UsersRevision, r.AwaitsUsers = u.adopted, 0, len(u.etcdUsers) > 0 && u.etcdUsers[0].Enabled
+	}
 	catchUp := func() error { return u.catchUp(ctx) }
 	stop := func() error { return u.source.stopWrites(ctx, u.Fence) }
 	err = u.InTurn(
@@ -175,8 +179,8 @@ func (u *etcdUndo) run(ctx context.Context) (paused time.Duration, err error) {
 		func() error { return u.sendLeases(ctx) },
 		stop,
 		func() error { return u.checkRevision(ctx) },
-		u.checkRevoked, // Users can change here meanwhile.
-		func() error { return u.f.setPhase(ctx, u.ActiveAttempt, command.Following) },
+		u.checkRevoked, // Users could change here until the writes stopped.
+		func() error { return u.followWithUsers(ctx) },
 	)
 	return time.Since(stopped), err
 }

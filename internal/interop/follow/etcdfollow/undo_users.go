@@ -27,7 +27,7 @@ var errRootDiffers = errors.New("the user root has --no-password on one side onl
 // a password has changed.
 func (f *Follower) notePasswords(ctx context.Context) error {
 	return f.o.Records.Update(ctx, func(v state.View, r *follow.Record) error {
-		r.Passwords = nil
+		r.Passwords, r.PasswordsRevision = nil, usersRevision(r, v.Auth())
 		for _, user := range v.Auth().Users {
 			r.Passwords = append(r.Passwords, checksumOfPassword(&user))
 		}
@@ -46,6 +46,11 @@ func isFromCutover(u *state.User, passwords []uint32) bool {
 	return found
 }
 
+// hasNewPassword reports whether a user here is known to have a password from after the cutover.
+func hasNewPassword(u *state.User, passwords []uint32) bool {
+	return len(passwords) > 0 && !isFromCutover(u, passwords)
+}
+
 // snapshotUsers returns the users of one server, with their passwords.
 func (f *Follower) snapshotUsers(ctx context.Context, source *etcdSource) (users *state.Auth, err error) {
 	err = f.readUsersSnapshot(ctx, source, func(k etcdfile.Keys) (err error) {
@@ -61,6 +66,9 @@ func (u *etcdUndo) checkUsers(ctx context.Context, version string) (err error) {
 		u.etcdUsers, err = u.f.checkReplacedUsers(ctx, u.source)
 	} else {
 		u.etcdUsers, err = u.f.readEnabledUsers(ctx, u.source)
+		if len(u.etcdUsers) > 0 && u.etcdUsers[0].Enabled && u.etcdUsers[0].Revision != usersRevisionUnknown {
+			u.usersToCopy = u.etcdUsers[0] // Its revision will show a later change. That of etcd 3.4 would not.
+		}
 	}
 	if err != nil || len(u.etcdUsers) == 0 {
 		return err
@@ -70,24 +78,26 @@ func (u *etcdUndo) checkUsers(ctx context.Context, version string) (err error) {
 
 // readEnabledUsers returns the users of an etcd 3.6 or later, or nothing if authentication is off. Only a snapshot has
 // passwords and --no-password. But a full disk can be the reason for a rollback, so the list is enough unless a
-// password is known to have changed here.
+// password is known to have changed here. If it may lack a password of the etcd, it has usersRevisionUnknown.
 func (f *Follower) readEnabledUsers(ctx context.Context, source *etcdSource) ([]*state.Auth, error) {
-	revision, isEnabled, err := source.authStatus(ctx)
+	_, isEnabled, err := source.authStatus(ctx)
 	if err != nil || !isEnabled {
 		return nil, err
 	}
 	r := f.o.Records.Load()
-	hasChanged := func(u state.User) bool { return len(r.Passwords) > 0 && !isFromCutover(&u, r.Passwords) }
 	listed, err := source.listUsers(ctx, usersOf(f.o.Member))
-	isEnough := err == nil && !slices.ContainsFunc(listed.Users, hasChanged)
-	if isEnough && len(r.Passwords) > 0 && revision == r.UsersRevision { // A snapshot would tell nothing new.
+	isEnough := err == nil && !slices.ContainsFunc(listed.Users, func(u state.User) bool { return hasNewPassword(&u, r.Passwords) })
+	if isEnough && int64(listed.Revision) == r.PasswordsRevision { // A snapshot would tell nothing new.
 		return []*state.Auth{listed}, nil
 	}
 	switch users, err := f.snapshotUsers(ctx, source); {
 	case err == nil:
 		return []*state.Auth{users}, nil
-	case isEnough:
-		return []*state.Auth{listed}, ctx.Err()
+	case isEnough && ctx.Err() == nil:
+		f.o.Log.Warn("a snapshot of the etcd failed, so after the rollback clients of okapi wait for its passwords: move them to the etcd",
+			"reason", err)
+		listed.Revision = usersRevisionUnknown
+		return []*state.Auth{listed}, nil
 	default:
 		return nil, fmt.Errorf("read the etcd's users from a snapshot, because they may differ from okapi's: %w", err)
 	}
@@ -95,14 +105,32 @@ func (f *Follower) readEnabledUsers(ctx context.Context, source *etcdSource) ([]
 
 // checkRevoked returns an error if the etcd has authentication on, and allows what the users here do not.
 func (u *etcdUndo) checkRevoked() error {
-	here, passwords := usersOf(u.f.o.Member), u.Records.Load().Passwords
+	here, r := usersOf(u.f.o.Member), u.Records.Load()
+	var list []string
 	for _, there := range u.etcdUsers {
 		if replacesRoot(here, there) {
 			return errRootDiffers
 		}
-		if list := revoked(there, here, passwords); there.Enabled && len(list) > 0 {
-			return revokedError(list)
+		if there.Enabled {
+			list = append(list, revoked(there, here, &r)...)
 		}
+	}
+	if len(list) > 0 {
+		return revokedError(slices.Compact(slices.Sorted(slices.Values(list))))
+	}
+	return nil
+}
+
+// followWithUsers makes the cluster follow the etcd, and copies the users that were checked. Otherwise clients would
+// wait for another snapshot.
+func (u *etcdUndo) followWithUsers(ctx context.Context) error {
+	u.f.updatingUsers <- struct{}{}
+	defer func() { <-u.f.updatingUsers }()
+	if err := u.f.setPhase(ctx, u.ActiveAttempt, command.Following); err != nil {
+		return err
+	}
+	if u.usersToCopy != nil {
+		_ = u.f.setUsers(ctx, u.usersToCopy) // The follower tries again, and reports a failure.
 	}
 	return nil
 }
@@ -112,12 +140,14 @@ func revokedError(list []string) error {
 		list = append(list[:revokedListed], fmt.Sprintf("and %d more", more))
 	}
 	return fmt.Errorf("the rollback would restore revoked access, because the etcd's users replace okapi's. Only the etcd has %s. "+
-		"Revoke that there with etcdctl, or add it at okapi. If that affects --follow-etcd-user, first restart okapi with another user",
+		"Revoke or change that there with etcdctl. If that affects --follow-etcd-user, first restart okapi with another user",
 		strings.Join(list, ", "))
 }
 
-// revoked lists the access that old gives, and now does not. passwords is Record.Passwords.
-func revoked(old, now *state.Auth, passwords []uint32) (list []string) {
+// revoked lists the access that old gives, and now does not.
+func revoked(old, now *state.Auth, r *follow.Record) (list []string) {
+	// Each server of etcd 3.4 has its own hashes, and the one that was copied may be gone.
+	isUnchanged := int64(old.Revision) == r.PasswordsRevision
 	var roles []string // that a user has on both sides
 	for i := range old.Users {
 		was, is := &old.Users[i], now.User(old.Users[i].Name)
@@ -125,7 +155,7 @@ func revoked(old, now *state.Auth, passwords []uint32) (list []string) {
 			list = append(list, fmt.Sprintf("the user %q", was.Name))
 			continue
 		}
-		if !was.NoPassword && (is.NoPassword || was.PasswordHash != is.PasswordHash && isFromCutover(was, passwords)) {
+		if !was.NoPassword && (is.NoPassword || hasNewPassword(is, r.Passwords) && (isUnchanged || isFromCutover(was, r.Passwords))) {
 			list = append(list, fmt.Sprintf("the old password of %q", was.Name))
 		}
 		for _, role := range was.Roles {

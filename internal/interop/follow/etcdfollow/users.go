@@ -67,6 +67,7 @@ func (f *Follower) compareUsers(ctx context.Context, source *etcdSource) (differ
 	return differ, f.o.Records.Update(ctx, func(v state.View, r *follow.Record) error {
 		r.UsersDiffer, r.UsersRevision = differ, usersRevision(r, v.Auth())
 		r.AuthWasOff = r.UsersRevision > follow.UsersRevisionFirst && !v.Auth().Enabled
+		r.AwaitsUsers = r.AwaitsUsers && differ
 		return nil
 	})
 }
@@ -238,7 +239,8 @@ func (f *Follower) setUsers(ctx context.Context, there *state.Auth) error {
 	}
 	return f.o.Records.Update(follow.InAnyTerm(ctx), func(v state.View, r *follow.Record) error {
 		r.UsersRevision, r.ReplacedUsersRevision = max(int64(there.Revision), follow.UsersRevisionFirst), 0
-		r.AuthWasOff, r.Passwords = r.UsersRevision > follow.UsersRevisionFirst && !there.Enabled, nil
+		r.AuthWasOff = r.UsersRevision > follow.UsersRevisionFirst && !there.Enabled
+		r.AwaitsUsers, r.Passwords, r.PasswordsRevision = false, nil, 0
 		r.UsersDiffer = follow.CheckTerm(ctx, v) != nil // The next leader may have copied newer ones meanwhile.
 		return nil
 	})
