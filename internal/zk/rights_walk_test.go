@@ -1,7 +1,6 @@
 package zk
 
 import (
-	"bytes"
 	"flag"
 	"fmt"
 	"io"
@@ -341,10 +340,17 @@ func (r reply) outcome(op jute.OpCode) string {
 			code = first.Err
 		}
 	}
-	if op == jute.OpGetACL && bytes.Contains(r.body, []byte(":x\x00")) {
+	if code == 0 && op == jute.OpGetACL && hidesDigests(r.body) {
 		return fmt.Sprint(code, " without digests")
 	}
 	return fmt.Sprint(code)
+}
+
+// hidesDigests reports whether a reply to getACL has x in place of a digest.
+func hidesDigests(body []byte) bool {
+	var reader jute.Reader
+	reader.Reset(body)
+	return slices.ContainsFunc(jute.DecodeACLs(&reader), func(a jute.ACL) bool { return strings.HasSuffix(a.ID, ":x") })
 }
 
 // hear reads the events that have come.
