@@ -116,7 +116,7 @@ func TestMoveFromOldEtcdComparesPasswords(t *testing.T) {
 	o.await(`Only the etcd has the old password of "ann".`, "follow undo")
 }
 
-// The hashes of the cutover are those of etcd's leader. A changed password prevents a rollback also without that server.
+// The hashes of the cutover are those of etcd's leader. A changed password prevents a rollback without it too.
 func TestMoveFromOldEtcdComparesPasswordsOfOtherServers(t *testing.T) {
 	servers, _ := newOldEtcds(t)
 	runEtcdctl(t, servers[0], "user add ann:old")
