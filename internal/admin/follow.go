@@ -14,8 +14,8 @@ import (
 type Follower interface {
 	// Describe returns which ZooKeeper the cluster follows, and how far the copy is.
 	Describe() api.Following
-	// CountClients returns how many clients are connected to the ZooKeeper itself; nil if that is not known.
-	CountClients(ctx context.Context) *int
+	// Inspect is Describe with what the ZooKeeper itself says, such as its number of clients. Call it at the leader.
+	Inspect(ctx context.Context) api.Following
 	// Change does the finish, undo or forget of a valid request, and waits for the result. The error is for operators.
 	Change(ctx context.Context, c api.FollowChange) (warnings []string, err error)
 	// Resume clears a stored verdict about a source, or about either one, and says which.
@@ -35,10 +35,7 @@ var followOperations = map[string]string{
 
 func (d handlers) following(w http.ResponseWriter, r *http.Request, _ command.Caller) {
 	if d.requireLeader(w) {
-		clients := d.follower.CountClients(r.Context()) // first, because a single server tells its zxid too
-		now := d.follower.Describe()
-		now.Clients = clients
-		answer(w, http.StatusOK, now)
+		answer(w, http.StatusOK, d.follower.Inspect(r.Context()))
 	}
 }
 

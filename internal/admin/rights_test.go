@@ -155,8 +155,8 @@ func (c realCluster) Users() *state.Auth { return c.store.machine.View().Auth() 
 // noFollower follows nothing.
 type noFollower struct{}
 
-func (noFollower) Describe() api.Following           { return api.Following{} }
-func (noFollower) CountClients(context.Context) *int { return nil }
+func (noFollower) Describe() api.Following               { return api.Following{} }
+func (noFollower) Inspect(context.Context) api.Following { return api.Following{} }
 func (noFollower) Change(context.Context, api.FollowChange) ([]string, error) {
 	return nil, errors.New("the cluster follows nothing")
 }

@@ -52,7 +52,7 @@ func (m *member) makeFollower() {
 		m.Identity.MemberID, follow.Flags{Servers: o.Servers, ReadOnly: m.Config.FollowReadOnly})
 	o.Records, o.GiveBack, o.RequestBytesMax = m.zooKeeperRecords, m.giveBack, int(m.Config.ZooKeeperFrameBytes)
 	o.HasObservers = func() bool { return m.learners != nil && len(m.learners.Status()) > 0 }
-	o.Connected = m.connectedSessions
+	o.Connected, o.TimesLeft = m.connectedSessions, m.replica.Leases.TimesLeft
 	m.replica.Store().SetAwaited(func(v state.View) state.Awaited { return follow.Awaited(v, o.Records, o.Etcd) })
 	m.follower, m.forwarder = zkfollow.New(o), zkfollow.NewForwarder(o, m.Identity.MemberID)
 }
@@ -162,16 +162,18 @@ func (a followerAdmin) Describe() api.Following {
 	return out
 }
 
-// CountClients implements admin.Follower.
-func (a followerAdmin) CountClients(ctx context.Context) *int {
+// Inspect implements admin.Follower.
+func (a followerAdmin) Inspect(ctx context.Context) api.Following {
 	if !a.m.replica.Store().FollowsZooKeeper() {
-		return nil
+		a.m.follower.AwaitCheck(ctx)
+		return a.Describe()
 	}
-	n, err := a.m.follower.CountClients(ctx)
-	if err != nil {
-		return nil
+	clients, err := a.m.follower.CountClients(ctx) // first, because a single server tells its zxid too
+	now := a.Describe()
+	if err == nil {
+		now.Clients = &clients
 	}
-	return &n
+	return now
 }
 
 // followLag returns how many seconds ago a followed server last said that it has sent everything; -1 without a

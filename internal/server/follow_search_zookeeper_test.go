@@ -33,6 +33,9 @@ func TestZooKeeperCutoverEvents(t *testing.T) {
 		case 1:
 			s.inheritACL()
 		}
+		if seed%8 == 3 {
+			s.returnIdleClient()
+		}
 		for round := 0; round < 4 && s.follows; round++ {
 			s.finish()
 		}
@@ -166,6 +169,28 @@ func (s zooKeeperSearch) finish() {
 	}
 }
 
+// returnIdleClient moves a client that only pings back to the ZooKeeper after a cutover. It must lose its connection
+// there before okapi can give its locks away.
+func (s zooKeeperSearch) returnIdleClient() {
+	leader := s.awaitSettled()
+	here, session := s.machines[s.rng.IntN(3)].openZooKeeper(jute.ConnectRequest{})
+	if !s.ask(leader, "finish") {
+		s.t.Fatal("the cutover has failed without a fault")
+	}
+	_ = here.Close()
+	there, resumed := s.source.openZooKeeper(jute.ConnectRequest{SessionID: session.SessionID, Password: session.Password})
+	if resumed.SessionID != session.SessionID {
+		s.t.Fatalf("the ZooKeeper does not have the session: %+v", resumed)
+	}
+	for left := time.Now(); there.call(jute.OpPing, nil) != nil; time.Sleep(100 * time.Millisecond) {
+		if time.Since(left) >= searchSession {
+			s.t.Fatal("a client keeps its session at the ZooKeeper, and okapi has expired it")
+		}
+	}
+	_ = there.Close()
+	s.awaitSettled()
+}
+
 func (s zooKeeperSearch) writeAtReplaced() {
 	there := s.source.connectZooKeeper()
 	s.create(there)
@@ -260,12 +285,22 @@ const searchSession = 8 * time.Second
 type zooKeeperClient struct{ net.Conn }
 
 func (m *machine) connectZooKeeper() zooKeeperClient {
+	c, _ := m.openZooKeeper(jute.ConnectRequest{})
+	return c
+}
+
+// openZooKeeper opens or resumes a session.
+func (m *machine) openZooKeeper(request jute.ConnectRequest) (zooKeeperClient, jute.ConnectResponse) {
 	t := m.site.t
 	conn, err := dialerOf(t)(t.Context(), "tcp", m.zooKeeper)
 	must(t, err)
 	c := zooKeeperClient{conn}
-	c.exchange((&jute.ConnectRequest{TimeoutMS: int32(searchSession.Milliseconds())}).Append(nil))
-	return c
+	request.TimeoutMS = int32(searchSession.Milliseconds())
+	var r jute.Reader
+	var session jute.ConnectResponse
+	r.Reset(c.exchange(request.Append(nil)))
+	session.Decode(&r)
+	return c, session
 }
 
 func (c zooKeeperClient) end() {

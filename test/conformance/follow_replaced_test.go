@@ -2,11 +2,9 @@ package conformance
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"runtime"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -22,6 +20,8 @@ type oneServer struct {
 	trial
 	old    *harness.Cluster
 	server *harness.Member
+	// creator is the client that has made /a.
+	creator *zk.Conn
 }
 
 func replaceOneServer(t *testing.T, byFiles bool) oneServer {
@@ -35,7 +35,8 @@ func followOneServer(t *testing.T, byFiles bool) oneServer {
 	s := oneServer{old: old, server: old.Members[0]}
 	harness.Configure(s.server, fmt.Sprint("standaloneEnabled=", byFiles), "syncEnabled=false")
 	old.Start()
-	succeed(t, errorOf(createAt(connectZK(t, s.server.ZooKeeper), "/a")))
+	s.creator = connectZK(t, s.server.ZooKeeper)
+	succeed(t, errorOf(createAt(s.creator, "/a")))
 	s.trial = startTrial(t, 1, "--follow-zookeeper", s.server.DataDir+".cfg", "--listen-zookeeper-observers", observerPorts(t))
 	return s
 }
@@ -94,73 +95,6 @@ func TestFollowFindsWritesAtReplaced(t *testing.T) {
 			s.want("compares the source", "follow resume")
 			s.await("server.1 has everything", "follow status")
 		})
-	}
-}
-
-// steeredClient is a client that dials one address at a time.
-type steeredClient struct {
-	*zk.Conn
-	target atomic.Pointer[string]
-	dials  atomic.Int64
-}
-
-func (c *steeredClient) dial(network, _ string, timeout time.Duration) (net.Conn, error) {
-	c.dials.Add(1)
-	return net.DialTimeout(network, *c.target.Load(), timeout)
-}
-
-func (c *steeredClient) write(t *testing.T) {
-	waittest.Eventually(t, "the client writes", func() string { return message(errorOf(c.Set("/a", []byte("late"), -1))) })
-}
-
-// returnToOldServer moves a client to okapi in a cutover. Then it stops okapi, starts the old server again, and sends
-// the client there.
-func returnToOldServer(t *testing.T, isIdle bool) (oneServer, *steeredClient) {
-	s, c := followOneServer(t, false), new(steeredClient)
-	c.target.Store(&s.server.ZooKeeper)
-	conn, _, err := zk.Connect([]string{s.server.ZooKeeper}, time.Minute, zk.WithLogger(quiet{}), zk.WithDialer(c.dial))
-	succeed(t, err)
-	t.Cleanup(conn.Close)
-	c.Conn = conn
-	read := func() string { _, _, err := conn.Exists("/a"); return message(err) }
-	waittest.Eventually(t, "the client reads", read)
-	s.replace()
-	waittest.Until(t, "the client has lost the old server", func() bool { return conn.State() != zk.StateHasSession })
-	c.target.Store(&s.Members[0].ZooKeeper)
-	waittest.Until(t, "the client is at okapi", func() bool { return conn.State() == zk.StateHasSession })
-	if !isIdle {
-		waittest.Eventually(t, "the client reads at okapi", read)
-	}
-	s.Terminate()
-	s.old.Start()
-	c.target.Store(&s.server.ZooKeeper)
-	return s, c
-}
-
-// One reply gives a client a zxid that the old server lacks.
-func TestFollowOldServerRefusesActiveClient(t *testing.T) {
-	t.Parallel()
-	s, c := returnToOldServer(t, false)
-	before := c.dials.Load()
-	waittest.Until(t, "the old server has refused the client twice", func() bool { return c.dials.Load() > before+2 })
-	s.Start()
-	c.target.Store(&s.Members[0].ZooKeeper)
-	c.write(t)
-	s.want("late", "get /a")
-}
-
-// Clients take no zxid from pings, so the old server accepts an idle one. okapi reports its write, and refuses the
-// rollback that would overwrite it.
-func TestFollowFindsWriteOfIdleClient(t *testing.T) {
-	t.Parallel()
-	s, c := returnToOldServer(t, true)
-	c.write(t)
-	s.Start()
-	const verdict = "since the cutover, such as to /a."
-	s.await(verdict, "follow status")
-	s.want(verdict, "follow undo")
-	if value, _, err := c.Get("/a"); string(value) != "late" {
-		t.Errorf("the old server has %q, %v", value, err)
 	}
 }
 

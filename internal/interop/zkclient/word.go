@@ -1,4 +1,4 @@
-// Package zkclient sends four-letter words to a ZooKeeper, or to okapi.
+// Package zkclient sends four-letter words to a ZooKeeper or to okapi, and closes sessions there.
 package zkclient
 
 import (

@@ -97,11 +97,6 @@ func setSent(r *follow.Record, id int64, sent follow.Sent) {
 	}
 }
 
-// setChecked raises Record.Checked.
-func (f *Follower) setChecked(ctx context.Context, zxid int64) error {
-	return f.o.Records.Set(ctx, func(r *follow.Record) { r.Checked = max(r.Checked, zxid) })
-}
-
 // RejectNewer stores that an old server has returned with transactions of its own.
 func (f *Follower) RejectNewer(ctx context.Context) {
 	if f.hasReplaced() {

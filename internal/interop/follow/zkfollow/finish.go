@@ -141,7 +141,7 @@ func (f *Follower) replaceStopped(ctx context.Context, a *follow.ActiveAttempt) 
 		if len(voters(f.o.listed())) != 1 { // They may have logged proposals that were never committed.
 			checked = max(checked, f.proposed.Load(), f.o.Member.Published().Zxid) + f.o.Records.Load().Sessions + unseenProposals
 		}
-		if err := f.setChecked(ctx, checked); err != nil {
+		if err := f.o.Records.Set(ctx, func(r *follow.Record) { r.Checked = max(r.Checked, checked) }); err != nil {
 			return 0, err
 		}
 	}

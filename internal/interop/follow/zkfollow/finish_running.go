@@ -70,8 +70,10 @@ func (f *Follower) replaceRunning(ctx context.Context, a *follow.ActiveAttempt) 
 		return 0, err
 	}
 	paused = time.Since(began)
-	// If this fails, okapi admits fewer servers.
-	_ = f.setChecked(follow.InAnyTerm(ctx), max(f.o.following().ReplacedAt, f.epoch.Load()<<32)+f.o.Records.Load().Sessions)
+	replacedAt := f.o.following().ReplacedAt
+	_ = f.o.Records.Set(follow.InAnyTerm(ctx), func(r *follow.Record) { // If this fails, okapi admits fewer servers, and evicts fewer clients.
+		r.Checked, r.HeldAllAt = max(r.Checked, max(replacedAt, f.epoch.Load()<<32)+r.Sessions), replacedAt
+	})
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.status = Status{Unstopped: true}

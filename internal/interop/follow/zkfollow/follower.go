@@ -43,6 +43,8 @@ type Options struct {
 	GiveBack func(ctx context.Context, term uint64, named, followed []string, voters []int64) ([]func() error, error)
 	// Connected returns the sessions that have an open connection to this member. If it is nil, all count.
 	Connected func() map[int64]bool
+	// TimesLeft returns in how many milliseconds each of these sessions expires; -1 if it has ended.
+	TimesLeft func(ctx context.Context, sessions []int64) ([]int64, error)
 	// HasObservers reports whether a ZooKeeper server follows this member. It may be nil.
 	HasObservers func() bool
 	// RequestBytesMax is the largest request that is forwarded, if that is more than ZooKeeper's default.
@@ -116,6 +118,8 @@ type Follower struct {
 	acceptsDiffering bool
 	// checkedAt is when checkReplaced last looked, and watchedAt when watchServer did.
 	checkedAt, watchedAt time.Time
+	// checkedIn is the last term in which this member, as the leader, has checked the ZooKeeper.
+	checkedIn atomic.Uint64
 	// isRejected says that there was a verdict at the last call of checkReplaced.
 	isRejected bool
 	// loggedAt is the time of a replaced server's newest log when it had nothing new.
@@ -297,6 +301,7 @@ func (f *Follower) runConnection(ctx context.Context) error {
 		waits = v.FollowedEtcd().Phase == command.Copying || !now.IsCopy() && f.o.Etcd.CanCopyEtcd(v)
 		able = v.MayFollow()
 	})
+	defer func() { f.checkedIn.Store(max(term, f.checkedIn.Load())) }()
 	switch {
 	case now.Phase == command.GivenBack:
 		return nil

@@ -130,8 +130,7 @@ func (l *link) promptTransaction() {
 	}
 	l.hasPrompted = true
 	const noSession = observerID << 56 // No server has this number.
-	data := jute.AppendInt32(jute.AppendInt32(jute.AppendInt64(nil, noSession), 0), int32(jute.OpCloseSession))
-	l.write(&quorum.Packet{Type: quorum.TypeRequest, Zxid: -1, Data: data})
+	l.write(closeSessionPacket(noSession))
 }
 
 // packet records a request, and returns the packet for it.
@@ -203,6 +202,20 @@ func syncPacket() *quorum.Packet {
 // revalidatePacket asks whether a session lives.
 func revalidatePacket(session int64, timeoutMS int32) *quorum.Packet {
 	return &quorum.Packet{Type: quorum.TypeRevalidate, Zxid: -1, Data: jute.AppendInt32(jute.AppendInt64(nil, session), timeoutMS)}
+}
+
+// revalidated decodes the answer to a revalidatePacket.
+func revalidated(data []byte) (session int64, lives bool, err error) {
+	if len(data) < 9 {
+		return 0, false, io.ErrUnexpectedEOF
+	}
+	return int64(binary.BigEndian.Uint64(data)), data[8] != 0, nil
+}
+
+// closeSessionPacket ends a session in the same way as its expiry.
+func closeSessionPacket(session int64) *quorum.Packet {
+	data := jute.AppendInt32(jute.AppendInt32(jute.AppendInt64(nil, session), 0), int32(jute.OpCloseSession))
+	return &quorum.Packet{Type: quorum.TypeRequest, Zxid: -1, Data: data}
 }
 
 // touch reports whether the session is certain to live until its client has had time to connect elsewhere. The
@@ -280,12 +293,12 @@ func (l *link) take(e *quorum.Event) error {
 		}
 		return l.reportActive(l.zxid)
 	case quorum.TypeRevalidate:
-		if len(l.revalidations) == 0 || len(e.Data) < 9 {
+		id, lives, err := revalidated(e.Data)
+		if len(l.revalidations) == 0 || err != nil {
 			return io.ErrUnexpectedEOF
 		}
-		r, id, lives := l.revalidations[0], int64(binary.BigEndian.Uint64(e.Data)), e.Data[8] != 0
+		a := answer{request: l.revalidations[0], zxid: l.zxid}
 		l.revalidations = l.revalidations[1:]
-		a := answer{request: r, zxid: l.zxid}
 		if lives {
 			l.sessions[id] = numbering{}
 		} else {

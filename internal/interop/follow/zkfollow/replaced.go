@@ -13,11 +13,12 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
 
 // A ZooKeeper has no fence, so clients can write there after a cutover. okapi observes it as long as it runs, and
-// stores the first such write as a verdict.
+// stores the first such write as a verdict. Until then, it evicts clients that go back there.
 
 const (
 	// notLeaderInterval is added to it if a server there closes the connection.
@@ -58,6 +59,17 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	}
 }
 
+// AwaitCheck waits a moment if this leader has yet to check the ZooKeeper that the cluster has replaced. Until then,
+// the Status is that of one which has stopped.
+func (f *Follower) AwaitCheck(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, follow.AskTimeout)
+	defer cancel()
+	_ = wait.Until(ctx, func() (isChecked bool) { // An address that does not answer takes longer.
+		f.o.Member.Read(func(v state.View) { isChecked = f.checkedIn.Load() == follow.TermOf(v) })
+		return isChecked || !f.hasReplaced()
+	})
+}
+
 // hasUnobservedLog reports whether a replaced single server has logged transactions of its own that okapi has not read.
 // It may have run while okapi did not.
 func (f *Follower) hasUnobservedLog(now *state.Following) bool {
@@ -83,6 +95,8 @@ type observation struct {
 	zxid, sessions int64 // as Record.Observed and Record.Sessions
 	// hasGap says that it has sent a snapshot in place of transactions. That shows neither deletions nor new ACLs.
 	hasGap bool
+	// evicted has the moved sessions that it is known to lack.
+	evicted map[int64]bool
 }
 
 // storeObserved stores f.observed. epoch is that of a leader which has sent everything, or 0.
@@ -105,7 +119,7 @@ func (f *Follower) observeReplaced(ctx context.Context, now *state.Following, si
 		f.o.Records.Reject(ctx, errRanAlone)
 		return
 	}
-	path, err := f.awaitWrite(ctx, now.Servers, cutover.FirstOwnEpoch())
+	path, err := f.awaitWrite(ctx, now.Servers, &cutover)
 	if path != "" && f.hasReplaced() {
 		f.o.Records.Reject(ctx, fmt.Errorf("clients have written to the ZooKeeper since the cutover, such as to %s. %s", path, follow.AdviceDiverged))
 	}
@@ -151,7 +165,7 @@ func (f *Follower) findReplaced(ctx context.Context, now *state.Following) (serv
 }
 
 // awaitWrite returns a znode that a client has changed after f.observed. It gives up at the next check.
-func (f *Follower) awaitWrite(ctx context.Context, servers []string, ownEpoch int64) (path string, err error) {
+func (f *Follower) awaitWrite(ctx context.Context, servers []string, cutover *state.Following) (path string, err error) {
 	from := f.observed.zxid
 	_, source, err := f.connect(ctx, servers, from)
 	if err != nil {
@@ -163,7 +177,7 @@ func (f *Follower) awaitWrite(ctx context.Context, servers []string, ownEpoch in
 		e, err := source.Next()
 		switch {
 		case err != nil:
-		case e.Zxid>>32 >= ownEpoch && ReadsFiles(servers): // The server follows okapi now.
+		case e.Zxid>>32 >= cutover.FirstOwnEpoch() && ReadsFiles(servers): // The server follows okapi now.
 			return "", nil
 		case e.Type == quorum.TypeTruncate && !ReadsFiles(servers):
 			return "", errOlderData
@@ -176,6 +190,9 @@ func (f *Follower) awaitWrite(ctx context.Context, servers []string, ownEpoch in
 		case e.Type == quorum.TypeInform && e.Zxid > f.observed.zxid:
 			f.observed.sessions = max(f.observed.sessions-1, 0)
 			path, err = writeInTransaction(e.Data)
+		case e.Type == quorum.TypeUpToDate:
+			f.evict(ctx, servers, cutover)
+			continue
 		case e.Type != quorum.TypePing:
 			continue
 		case e.Zxid < from && !ReadsFiles(servers):
@@ -184,6 +201,7 @@ func (f *Follower) awaitWrite(ctx context.Context, servers []string, ownEpoch in
 			return "", nil
 		default:
 			err = source.AnswerPing(e.Zxid, nil)
+			f.evict(ctx, servers, cutover)
 		}
 		if path != "" || err != nil {
 			return path, err
