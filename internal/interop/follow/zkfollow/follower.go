@@ -118,6 +118,8 @@ type Follower struct {
 	acceptsDiffering bool
 	// checkedAt is when checkReplaced last looked, and watchedAt when watchServer did.
 	checkedAt, watchedAt time.Time
+	// notLeaderPause is the extra time before the next check: see findReplaced.
+	notLeaderPause time.Duration
 	// checkedIn is the last term in which this member, as the leader, has checked the ZooKeeper.
 	checkedIn atomic.Uint64
 	// isRejected says that there was a verdict at the last call of checkReplaced.

@@ -20,10 +20,8 @@ import (
 // A ZooKeeper has no fence, so clients can write there after a cutover. okapi observes it as long as it runs, and
 // stores the first such write as a verdict. Until then, it evicts clients that go back there.
 
-const (
-	// notLeaderInterval is added to it if a server there closes the connection.
-	notLeaderInterval = 10 * time.Minute
-)
+// notLeaderPauseMax limits the extra time between two checks while a server there closes each connection.
+const notLeaderPauseMax = 10 * time.Minute
 
 var errRanAlone = errors.New("the ZooKeeper has run alone without okapi follow undo, and may have taken writes. " + follow.AdviceDiverged)
 
@@ -143,6 +141,8 @@ func (f *Follower) findReplaced(ctx context.Context, now *state.Following) (serv
 	if where := foldersOf(now.Servers); where != nil {
 		return where.runsAgain(ctx, f)
 	}
+	pause := f.notLeaderPause
+	f.notLeaderPause = 0
 	for _, server := range candidates(now.Servers, f.o.listed()) {
 		if slices.Contains(f.reused, server) {
 			continue
@@ -155,7 +155,9 @@ func (f *Follower) findReplaced(ctx context.Context, now *state.Following) (serv
 		case errors.Is(err, quorum.ErrPacket):
 			f.reused = append(f.reused, server)
 		case errors.Is(err, quorum.ErrNotLeader) && !f.listens(ctx, electionAddresses(f.o.listed())):
-			f.checkedAt = time.Now().Add(notLeaderInterval) // Another program should not be disturbed all the time.
+			// Another program should not be disturbed all the time. But ZooKeeper 3.4 looks the same while it starts.
+			f.notLeaderPause = min(2*pause+follow.RetryInterval, notLeaderPauseMax)
+			f.checkedAt = time.Now().Add(f.notLeaderPause)
 		}
 	}
 	if a, found := f.findStandalone(ctx); found {

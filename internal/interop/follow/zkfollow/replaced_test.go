@@ -1,0 +1,43 @@
+package zkfollow
+
+import (
+	"context"
+	"io"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/testkit/followtest"
+)
+
+// closingConn leads to a server that takes each request, and closes the connection.
+type closingConn struct{ net.Conn }
+
+func (closingConn) Write(b []byte) (int, error) { return len(b), nil }
+func (closingConn) Read([]byte) (int, error)    { return 0, io.EOF }
+
+// A server that closes the connection may be a ZooKeeper 3.4 that starts. Only one that keeps doing so is left alone.
+func TestReplacedIsCheckedLessOftenWhileItCloses(t *testing.T) {
+	dial := func(context.Context, string) (net.Conn, error) {
+		conn, _ := net.Pipe()
+		return closingConn{conn}, nil
+	}
+	member := followtest.NewMember()
+	f := New(Options{Member: member, Dial: dial, Records: follow.NewRecords(member, command.SourceZooKeeper, 1, follow.Flags{})})
+	check := func() time.Duration {
+		f.findReplaced(t.Context(), &state.Following{Servers: []string{"127.0.0.1:2888"}})
+		return time.Until(f.checkedAt)
+	}
+	if pause := check(); pause > follow.ReplacedInterval {
+		t.Errorf("one closed connection delays the next check by %v", pause)
+	}
+	for range 20 {
+		check()
+	}
+	if pause := check(); pause < notLeaderPauseMax/2 || pause > notLeaderPauseMax {
+		t.Errorf("many closed connections delay it by %v", pause)
+	}
+}
