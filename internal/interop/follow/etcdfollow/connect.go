@@ -19,7 +19,7 @@ type etcdAnswer struct {
 }
 
 // connectEtcd connects to the first server that answers and has a leader, and returns the revision there. The
-// error wraps errRefused if that holds for any server.
+// error wraps the first refusal.
 func connectEtcd(ctx context.Context, s *Servers) (*etcdSource, int64, error) {
 	first, server, errs := follow.Race[etcdAnswer]{Servers: s.URLs, Connect: s.connect, Discard: func(a etcdAnswer) { a.source.close() }}.Run(ctx)
 	if server != "" {
@@ -34,16 +34,14 @@ func connectEtcd(ctx context.Context, s *Servers) (*etcdSource, int64, error) {
 		}
 	}
 	text := strings.Join(problems, "; ")
-	if slices.ContainsFunc(errs, isRefusal) {
-		return nil, 0, outcomeError{text, errRefused}
+	if i := slices.IndexFunc(errs, isRefusal); i >= 0 {
+		return nil, 0, outcomeError{text, errs[i]}
 	}
 	return nil, 0, errors.New(text)
 }
 
-// errRefused says that a server runs, and does not accept okapi's login or certificate, or the other way around.
-var errRefused = errors.New("the etcd refuses okapi")
-
-// isRefusal takes an error of shorten. gRPC passes those of TLS only as text.
+// isRefusal reports whether a server runs, and does not accept okapi's login or certificate, or the other way around.
+// It takes an error of shorten or connectEtcd. gRPC passes those of TLS only as text.
 func isRefusal(err error) bool {
 	return errors.Is(err, errNeedsRoot) || errors.Is(err, errWrongLogin) || strings.Contains(err.Error(), "tls: ")
 }

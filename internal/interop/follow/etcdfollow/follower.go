@@ -343,7 +343,7 @@ func (f *Follower) checkReplaced(ctx context.Context) error {
 	}
 	switch now := f.o.followed(); {
 	case now.Phase != command.NotFollowing || f.o.Records.Load().Cutover.Number != before.Number:
-	case errors.Is(err, errRefused) && (len(f.o.Source.URLs) > 0 || f.o.Source.User != ""): // Otherwise a refusal is expected.
+	case err != nil && isRefusal(err) && (len(f.o.Source.URLs) > 0 || f.o.Source.User != ""): // Otherwise a refusal is expected.
 		return fmt.Errorf("okapi cannot check it for writes: %w. If that etcd is gone, remove the --follow-etcd flags", err)
 	case err != nil, source.cluster != now.Cluster: // It has stopped, or the address has another use.
 	case revision > now.Revision:

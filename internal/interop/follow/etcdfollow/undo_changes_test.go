@@ -23,17 +23,24 @@ func (e *countingEtcd) Txn(_ context.Context, r *pb.TxnRequest) (*pb.TxnResponse
 	return &pb.TxnResponse{Header: &pb.ResponseHeader{Revision: e.revision}, Succeeded: true}, nil
 }
 
-// TestUndoNoticesOthers: a write of somebody else has a revision that okapi expects for its own.
-func TestUndoNoticesOthers(t *testing.T) {
+// serveKV returns the address where a server listens until the test ends.
+func serveKV(t *testing.T, kv pb.KVServer) string {
+	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	server, etcd := grpc.NewServer(), &countingEtcd{revision: 9}
-	pb.RegisterKVServer(server, etcd)
+	server := grpc.NewServer()
+	pb.RegisterKVServer(server, kv)
 	go func() { _ = server.Serve(listener) }()
-	defer server.Stop()
-	source, err := dialEtcd("http://"+listener.Addr().String(), &Servers{})
+	t.Cleanup(server.Stop)
+	return listener.Addr().String()
+}
+
+// TestUndoNoticesOthers: a write of somebody else has a revision that okapi expects for its own.
+func TestUndoNoticesOthers(t *testing.T) {
+	etcd := &countingEtcd{revision: 9}
+	source, err := dialEtcd("http://"+serveKV(t, etcd), &Servers{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,12 +1,14 @@
 package etcdfollow
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -94,6 +96,17 @@ func TestEtcdWantsUser(t *testing.T) {
 	}
 }
 
+// refusingEtcd answers each read with an error.
+type refusingEtcd struct {
+	pb.UnimplementedKVServer
+	err error
+}
+
+// Range implements pb.KVServer.
+func (e refusingEtcd) Range(context.Context, *pb.RangeRequest) (*pb.RangeResponse, error) {
+	return nil, e.err
+}
+
 // Before etcd 3.7, only root may ask whether authentication is on. A refusal stops forwarding, and an outage does not.
 func TestRefusalDistrustsUsers(t *testing.T) {
 	for cause, want := range map[error]bool{
@@ -102,7 +115,8 @@ func TestRefusalDistrustsUsers(t *testing.T) {
 		here := followtest.NewMember()
 		here.Must(&command.FollowEtcd{Phase: command.Copying, Term: 1, Servers: []string{"etcd"}, Cluster: 77})
 		f := New(Options{Member: here, Records: follow.NewRecords(here, command.SourceEtcd, 1, follow.Flags{})})
-		f.distrustUsers(t.Context(), shorten(cause))
+		_, _, err := connectEtcd(t.Context(), &Servers{URLs: []string{"http://" + serveKV(t, refusingEtcd{err: cause})}})
+		f.distrustUsers(t.Context(), err)
 		if got := f.o.Records.Load().UsersDiffer; got != want {
 			t.Errorf("after %v, forwarding waits: %v, want %v", cause, got, want)
 		}
