@@ -73,7 +73,9 @@ func (l *learner) submit(caller command.Caller, cmd command.Command, done func(s
 
 // unattached numbers the commands of a client whose session is not attached to its observer: the session is local or
 // has ended, or the ZooKeeper is about to go on alone. No session has its generation, and no other requestKey.
-func unattached() *session { return &session{generation: rand.Uint64() | 1<<63} }
+func unattached() *session { return &session{generation: rand.Uint64() | unattachedMin} }
+
+const unattachedMin = 1 << 63
 
 // request handles the request of a client of the observer.
 func (l *learner) request(r *jute.Reader, p *quorum.Packet) error {

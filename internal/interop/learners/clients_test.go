@@ -32,3 +32,24 @@ func TestAnySASLUser(t *testing.T) {
 		})
 	}
 }
+
+// A write that arrives after the end of its session must not take memory for as long as the observer stays.
+func TestLateWriteIsForgotten(t *testing.T) {
+	leading(t, func(t *testing.T, b *bench) {
+		o := b.join(t, 0)
+		defer o.from.Close()
+		o.request(5, 0, jute.OpCreateSession, jute.AppendInt32(nil, 4000))
+		o.request(5, 1, jute.OpCloseSession, nil)
+		o.request(5, 2, jute.OpSetData, (&jute.SetDataRequest{Path: "/", Version: -1}).Append(nil))
+		for range joinMax/pingInterval + 2 {
+			o.until(quorum.TypePing)
+		}
+		for l := range b.s.learners {
+			l.mu.Lock()
+			if len(l.sessions)+len(l.ended) > 0 {
+				t.Errorf("the sessions %v and %v are kept, want none", l.sessions, l.ended)
+			}
+			l.mu.Unlock()
+		}
+	})
+}

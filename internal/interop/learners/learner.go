@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -296,7 +295,16 @@ func (l *learner) runSender(ctx context.Context, level uint64) {
 func (l *learner) forgetEnded() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.ended, func(_ int64, at time.Time) bool { return time.Since(at) > joinMax })
+	for id, at := range l.ended { // in any order
+		if time.Since(at) <= joinMax {
+			continue
+		}
+		delete(l.ended, id)
+		// A write behind the end has left an entry. An attached one belongs to a session whose close was refused.
+		if one := l.sessions[id]; one != nil && one.generation >= unattachedMin {
+			delete(l.sessions, id)
+		}
+	}
 }
 
 // errRepeatedZxid says that the first transaction would be a refusal, which has the zxid before it. A ZooKeeper names
