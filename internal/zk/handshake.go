@@ -201,7 +201,7 @@ func (h *handshake) finish(it *item) {
 	case it.result.Code == state.SessionExists && h.draws < maxDraws:
 		c.srv.ids().skip()
 		h.retryOpen(it.bytes)
-	case it.result.Code == state.SessionExpired:
+	case it.result.Code == state.SessionExpired, ok && h.hasSeenFork():
 		h.reply(&jute.ConnectResponse{Password: make([]byte, command.PasswordSize)})
 		c.finish(errSessionGone)
 	case it.result.Code != state.OK || !ok:
@@ -213,6 +213,18 @@ func (h *handshake) finish(it *item) {
 	default:
 		h.establish(it, session)
 	}
+}
+
+// hasSeenFork reports whether a client resumes its session after it has read a later change at the replaced ZooKeeper.
+// It may have got a lock there that another client holds here, so it must learn that its session has expired.
+func (h *handshake) hasSeenFork() (has bool) {
+	if h.request.SessionID != 0 {
+		h.conn.srv.notifier.read(func(v state.View) {
+			now := v.Following()
+			has = now.IsFork(h.request.LastZxidSeen)
+		})
+	}
+	return has
 }
 
 // retryOpen tries to open the session with another id.

@@ -1,8 +1,10 @@
 package conformance
 
 import (
+	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -112,26 +114,94 @@ func TestFollowEvictsIdleClient(t *testing.T) {
 	}
 }
 
-// The old server still runs after the cutover. okapi evicts the client that goes back, before it gives its lock away.
-// The session of a client that stays is left alone.
-func TestFollowEvictsOnlyAbsentClient(t *testing.T) {
+// move ends the client's connection, and waits until it is at an address.
+func (c *steeredClient) move(t *testing.T, address string) {
+	t.Helper()
+	c.target.Store(&address)
+	succeed(t, (*c.last.Load()).Close())
+	c.awaitAt(t, address)
+}
+
+// replaceRunningServer cuts over while the old server runs. Its clients are at okapi, each with one of these ephemeral
+// znodes. The first one has the shortest timeout.
+func replaceRunningServer(t *testing.T, paths ...string) (s oneServer, clients []*steeredClient) {
+	s = followOneServer(t, false)
+	s.creator.Close()
+	timeout := 16 * time.Second
+	for _, path := range paths {
+		clients, timeout = append(clients, connectSteered(t, s.Members[0].ZooKeeper, path, timeout)), time.Minute
+	}
+	s.await("belong to this cluster now", "follow finish")
+	return s, clients
+}
+
+// The holder of a lock goes back to the old server, and so do its waiters. okapi evicts them before the holder's session
+// expires, and no waiter sees the holder end.
+func TestFollowEvictsWaitersFirst(t *testing.T) {
+	t.Parallel()
+	s, clients := replaceRunningServer(t, "/holder", "/waiter1", "/waiter2", "/waiter3", "/waiter4")
+	observer := connectZK(t, s.server.ZooKeeper)
+	_, _, holderEnds, err := observer.ExistsW("/holder")
+	succeed(t, err)
+	var sessions []int64
+	var waitersEnd []<-chan zk.Event
+	for i, c := range clients[1:] {
+		_, _, ends, err := observer.ExistsW(fmt.Sprint("/waiter", i+1))
+		succeed(t, err)
+		c.move(t, s.server.ZooKeeper)
+		sessions, waitersEnd = append(sessions, c.SessionID()), append(waitersEnd, ends)
+	}
+	holder, okapi := clients[0], s.Members[0].ZooKeeper
+	sessions = slices.Insert(sessions, 0, holder.SessionID())
+	holder.move(t, s.server.ZooKeeper)
+	for _, c := range clients {
+		c.target.Store(&okapi)
+	}
+	waittest.Until(t, "the holder ends at the old server", func() bool { return len(holderEnds) > 0 })
+	if slices.ContainsFunc(waitersEnd, func(ends <-chan zk.Event) bool { return len(ends) == 0 }) {
+		t.Error("a waiter has outlived the holder")
+	}
+	for i, c := range clients {
+		if c.awaitAt(t, okapi); c.SessionID() != sessions[i] {
+			t.Errorf("client %d has lost its session", i)
+		}
+	}
+	s.want("holder", "ls /")
+}
+
+// A client sees at the old server that a holder has ended, which still has its lock at okapi. It must not bring that
+// belief to okapi.
+func TestFollowExpiresClientThatSawFork(t *testing.T) {
+	t.Parallel()
+	s, clients := replaceRunningServer(t, "/holder", "/waiter")
+	waiter, session := clients[1], clients[1].SessionID()
+	waiter.move(t, s.server.ZooKeeper)
+	s.Terminate()
+	waittest.Until(t, "the holder expires at the old server", func() bool {
+		found, _, err := waiter.Exists("/holder")
+		return err == nil && !found
+	})
+	waiter.target.Store(&s.Members[0].ZooKeeper)
+	s.Start()
+	if waiter.awaitAt(t, s.Members[0].ZooKeeper); waiter.SessionID() == session {
+		t.Error("the waiter has kept its session")
+	}
+}
+
+// The operator gives up a cutover before any client has used okapi, and starts the ZooKeeper again. Its sessions stay.
+func TestFollowEvictsNobodyAfterUnusedCutover(t *testing.T) {
 	t.Parallel()
 	s := followOneServer(t, false)
-	s.creator.Close()
-	okapi := s.Members[0].ZooKeeper
-	leaves := connectSteered(t, okapi, "/leaves", 16*time.Second)
-	connectSteered(t, okapi, "/stays", time.Minute)
-	s.await("belong to this cluster now", "follow finish")
-	session := leaves.SessionID()
-	leaves.target.Store(&s.server.ZooKeeper)
-	succeed(t, (*leaves.last.Load()).Close())
-	leaves.awaitAt(t, s.server.ZooKeeper)
-	if leaves.awaitAt(t, okapi); leaves.SessionID() != session {
-		t.Error("the client has lost its session")
-	}
-	s.want("leaves", "ls /")
-	if children, _, err := connectZK(t, s.server.ZooKeeper).Children("/"); err != nil || slices.Contains(children, "leaves") || !slices.Contains(children, "stays") {
-		t.Errorf("the old server has %q, %v", children, err)
+	c := connectSteered(t, s.server.ZooKeeper, "/lock", 30*time.Second)
+	s.await("lock", "ls /")
+	s.replace()
+	s.Terminate()
+	s.old.Start()
+	s.Start()
+	s.await("runs", "follow status")
+	waittest.Until(t, "the sessions expire at okapi", func() bool { answer := s.run("ls /"); return !answer.Failed() && !strings.Contains(answer.Out, "lock") })
+	if found, _, err := c.Exists("/lock"); !found {
+		t.Errorf("okapi has closed the session at the old server (%v)", err)
 	}
 }
 

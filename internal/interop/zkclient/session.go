@@ -3,11 +3,15 @@ package zkclient
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
+
+// ErrRefused says that a server has answered a request with an error, for example because it requires SASL.
+var ErrRefused = errors.New("the server refuses the request")
 
 // CloseSession resumes a session on a new connection, and closes it. found is false if the server does not have it.
 // If the server has reached zxidLimit, it is not the expected one: then the session stays, and the result is an error.
@@ -34,7 +38,7 @@ func call(conn io.ReadWriter, request jute.RequestHeader) (zxid int64, err error
 		return 0, err
 	}
 	if reply.Xid != request.Xid || reply.Err != jute.CodeOK {
-		return 0, fmt.Errorf("request %d has the reply %+v", request.Op, reply)
+		return 0, fmt.Errorf("%w %d with the error %d", ErrRefused, request.Op, reply.Err)
 	}
 	return reply.Zxid, nil
 }

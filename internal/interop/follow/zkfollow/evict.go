@@ -1,11 +1,13 @@
 package zkfollow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"slices"
 
+	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/interop/zkclient"
@@ -15,80 +17,109 @@ import (
 
 // A replaced ZooKeeper has the sessions of the cutover until they expire, also after a restart. It refuses only clients
 // that have seen a later zxid, and clients take none from pings. So an idle client can resume its session there, and
-// keep a lock that okapi gives away. okapi evicts such a client: it closes its session at that ZooKeeper. See ADR 36.
+// keep a lock that okapi gives away. okapi evicts such clients: it closes this cluster's sessions at that ZooKeeper.
+// It closes them all at once, because the end of one would pass its lock to another. See ADR 36.
 //
-// Invariant: okapi closes a session only if its client has been at this cluster since the cutover, and only at a
-// ZooKeeper that has never followed okapi, and has shown no write of a client.
+// Invariant: okapi closes sessions only after clients have moved to this cluster, and only at a ZooKeeper that has
+// never followed okapi, and has shown no write of a client.
 
 // evictionBatch is how many sessions are closed in one step.
 const evictionBatch = 1000
 
-// evict closes the absent sessions at a replaced ZooKeeper. Call it when that has sent all its transactions, without a
-// write. After a failure, the next call goes on.
+// evict closes the sessions at a replaced ZooKeeper, if a client may have gone back there. Call it when that has sent
+// all its transactions, without a write. After a failure, the next call goes on.
 func (f *Follower) evict(ctx context.Context, servers []string, cutover *state.Following) {
-	sessions, term := f.movedSessions(cutover)
+	sessions, term := f.unevicted()
 	defer f.checkedIn.Store(term)
-	if len(sessions) == 0 || cutover.ReplacedAt <= 1 || f.o.Records.Flags().ReadOnly { // 1 stands for no cutover.
-		return
-	}
 	ctx, cancel := context.WithTimeout(ctx, follow.AskTimeout)
 	defer cancel()
+	where := foldersOf(servers)
+	switch hasRestarted := where != nil || f.epoch.Load() > cutover.ReplacedAt>>32; {
+	case len(sessions) == 0, f.o.Records.Flags().ReadOnly:
+		return
+	case f.observed.isEvicting:
+	case !f.hasClientsMoved(sessions, cutover, hasRestarted):
+		return
+	case hasRestarted && f.checkedIn.Load() != term: // A new leader has heard no client yet.
+	case !f.missesAny(ctx, sessions):
+		return
+	}
+	f.sortWaitersFirst(sessions)
 	var closed int
 	var err error
-	where := foldersOf(servers)
-	// A new leader has heard no client yet. It does not wait for that if the ZooKeeper has restarted.
-	if hasRestarted := where != nil || f.epoch.Load() > cutover.ReplacedAt>>32; !hasRestarted || f.checkedIn.Load() == term {
-		sessions, err = f.absent(ctx, sessions)
-	}
-	switch {
-	case len(sessions) == 0:
-	case where != nil:
+	if where != nil {
 		closed, err = f.evictAsClient(ctx, where, cutover, sessions)
-	default:
+	} else {
 		closed, err = f.evictAsObserver(ctx, servers, cutover, sessions)
 	}
 	if closed > 0 {
-		f.o.Log.Warn("okapi has closed sessions at the replaced ZooKeeper, because their clients may have gone back there", "sessions", closed)
+		f.o.Log.Warn("okapi has closed sessions at the replaced ZooKeeper, because clients may have gone back there", "sessions", closed)
 	}
-	if err != nil {
-		f.o.Log.Debug("okapi has not closed all absent sessions at the replaced ZooKeeper", "reason", err)
+	if err != nil && !f.observed.isEvicting {
+		f.o.Log.Warn("okapi has not closed all sessions at the replaced ZooKeeper, so its clients may keep their locks: stop it", "reason", err)
 	}
+	f.observed.isEvicting = err != nil
 }
 
-// movedSessions returns the sessions whose clients have been at this cluster since the cutover, and that the ZooKeeper
-// may still have. It also returns the present term.
-func (f *Follower) movedSessions(cutover *state.Following) (moved []state.Session, term uint64) {
+// unevicted returns the sessions of this cluster that the ZooKeeper may still have, and the present term.
+func (f *Follower) unevicted() (sessions []state.Session, term uint64) {
+	f.o.Member.Read(func(v state.View) { sessions, term = v.Sessions(), follow.TermOf(v) })
 	evicted := map[int64]bool{}
-	f.o.Member.Read(func(v state.View) {
-		record, _ := f.o.Records.In(v)
-		term = follow.TermOf(v)
-		for _, s := range v.Sessions() {
-			switch {
-			case f.observed.evicted[s.ID]:
-				evicted[s.ID] = true
-			case s.Generation > 1, record.HeldAllAt == cutover.ReplacedAt: // A copy counts no connections.
-				moved = append(moved, s)
-			}
+	sessions = slices.DeleteFunc(sessions, func(s state.Session) bool {
+		if f.observed.evicted[s.ID] {
+			evicted[s.ID] = true
 		}
+		return evicted[s.ID]
 	})
 	f.observed.evicted = evicted // Sessions that have ended are forgotten.
-	return moved, term
+	return sessions, term
 }
 
-// absent returns the sessions that have been silent for half their timeout. Clients ping at each third of it. The
-// others stay at the ZooKeeper: a client that finds its session closed there opens a new one, and remains.
-func (f *Follower) absent(ctx context.Context, sessions []state.Session) (absent []state.Session, err error) {
+// hasClientsMoved reports whether clients are known to have used this cluster in place of the ZooKeeper. Otherwise the
+// operator may have given up the cutover.
+func (f *Follower) hasClientsMoved(sessions []state.Session, cutover *state.Following, hasRestarted bool) bool {
+	record := f.o.Records.Load()
+	hadClients := record.HadClientsAt == cutover.ReplacedAt
+	switch {
+	case cutover.ReplacedAt <= 1: // 1 stands for no cutover.
+		return false
+	case !hasRestarted: // One that has only seemed to stop may still be in use.
+		return hadClients && record.WasRunning
+	}
+	return hadClients || slices.ContainsFunc(sessions, func(s state.Session) bool { return s.Generation > 1 }) // A copy counts no connections.
+}
+
+// sortWaitersFirst sorts sessions by their newest ephemeral znode, in descending order. A waiter's znode is newer than
+// that of the lock's holder, so it usually does not see the holder end.
+func (f *Follower) sortWaitersFirst(sessions []state.Session) {
+	newest := map[int64]int64{}
+	for batch := range slices.Chunk(sessions, evictionBatch) {
+		f.o.Member.Read(func(v state.View) {
+			for _, s := range batch {
+				for _, path := range v.Ephemerals(s.ID) {
+					stat, _ := v.Exists(&command.Caller{}, path) // It exists.
+					newest[s.ID] = max(newest[s.ID], stat.Czxid)
+				}
+			}
+		})
+	}
+	slices.SortStableFunc(sessions, func(a, b state.Session) int { return cmp.Compare(newest[b.ID], newest[a.ID]) })
+}
+
+// missesAny reports whether a session has been silent for half its timeout. Clients ping at each third of it. Until
+// then, okapi closes nothing: a client that finds its session closed at the ZooKeeper opens a new one there, and stays.
+func (f *Follower) missesAny(ctx context.Context, sessions []state.Session) bool {
 	ids := make([]int64, len(sessions))
 	for i, s := range sessions {
 		ids[i] = s.ID
 	}
-	left, err := f.o.TimesLeft(ctx, ids)
+	left, _ := f.o.TimesLeft(ctx, ids) // The next ping tries again.
 	for i, ms := range left {
-		if ms < int64(sessions[i].TimeoutMS/2) {
-			absent = append(absent, sessions[i])
+		if ms >= 0 && ms < int64(sessions[i].TimeoutMS/2) {
+			return true
 		}
 	}
-	return absent, err
+	return false
 }
 
 // evictAsObserver closes sessions at the leader of an ensemble.
@@ -167,21 +198,28 @@ func (f *Follower) evictAsClient(ctx context.Context, where *folders, cutover *s
 	if server, _ := where.runsAgain(ctx, f); server == "" {
 		return 0, nil
 	}
+	var refusal error
 	for _, s := range sessions {
-		conn, err := f.o.Dial(ctx, where.clients)
-		if err != nil {
+		switch found, err := f.closeAsClient(ctx, where.clients, s, cutover.FirstOwnEpoch()<<32); {
+		case errors.Is(err, zkclient.ErrRefused): // Another attempt would only renew the session.
+			refusal = err
+		case err != nil:
 			return closed, err
-		}
-		stop := context.AfterFunc(ctx, func() { _ = conn.Close() }) // CloseSession returns the error.
-		resume := jute.ConnectRequest{SessionID: s.ID, Password: s.Password[:], TimeoutMS: s.TimeoutMS}
-		found, err := zkclient.CloseSession(conn, &resume, cutover.FirstOwnEpoch()<<32)
-		stop()
-		if err := errors.Join(err, conn.Close()); err != nil {
-			return closed, err
-		}
-		if f.observed.evicted[s.ID] = true; found {
+		case found:
 			closed++
 		}
+		f.observed.evicted[s.ID] = true
 	}
-	return closed, nil
+	return closed, refusal
+}
+
+// closeAsClient is zkclient.CloseSession on a connection of its own.
+func (f *Follower) closeAsClient(ctx context.Context, address string, s state.Session, zxidLimit int64) (found bool, err error) {
+	conn, err := f.o.Dial(ctx, address)
+	if err != nil {
+		return false, err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // CloseSession returns the error.
+	return zkclient.CloseSession(conn, &jute.ConnectRequest{SessionID: s.ID, Password: s.Password[:], TimeoutMS: s.TimeoutMS}, zxidLimit)
 }

@@ -148,11 +148,14 @@ func (f *Follower) replaceStopped(ctx context.Context, a *follow.ActiveAttempt) 
 	if err := a.InTurn(func() error { return a.Begin(ctx) }, func() error { return f.takeOver(ctx, a) }); err != nil {
 		return 0, err
 	}
-	f.setStatus(func(s *Status) { *s, f.reported = Status{}, serverReport{} })
-	if byFiles {
-		return 0, nil
+	if !byFiles {
+		paused = time.Since(endedAt)
 	}
-	return time.Since(endedAt), nil
+	f.setStatus(func(s *Status) { *s, f.reported = Status{}, serverReport{} })
+	if replacedAt := f.o.following().ReplacedAt; f.o.Connected != nil && len(f.o.Connected()) > 0 { // They need not connect again.
+		_ = f.o.Records.Set(follow.InAnyTerm(ctx), func(r *follow.Record) { r.HadClientsAt = replacedAt }) // If this fails, okapi evicts fewer clients.
+	}
+	return paused, nil
 }
 
 // checkRoom returns an error if clients could not create anything after the takeover, because the znodes fill the

@@ -93,8 +93,9 @@ type observation struct {
 	zxid, sessions int64 // as Record.Observed and Record.Sessions
 	// hasGap says that it has sent a snapshot in place of transactions. That shows neither deletions nor new ACLs.
 	hasGap bool
-	// evicted has the moved sessions that it is known to lack.
-	evicted map[int64]bool
+	// evicted has the sessions that it is known to lack. isEvicting says that the last eviction was interrupted.
+	evicted    map[int64]bool
+	isEvicting bool
 }
 
 // storeObserved stores f.observed. epoch is that of a leader which has sent everything, or 0.
