@@ -1,7 +1,6 @@
 package conformance
 
 import (
-	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -22,7 +21,7 @@ type steeredClient struct {
 	last   atomic.Pointer[net.Conn]
 }
 
-// connectSteered returns a client with an ephemeral znode.
+// connectSteered returns a client with an ephemeral znode, which not everybody may read.
 func connectSteered(t *testing.T, address, path string, timeout time.Duration) *steeredClient {
 	c := new(steeredClient)
 	c.target.Store(&address)
@@ -31,7 +30,7 @@ func connectSteered(t *testing.T, address, path string, timeout time.Duration) *
 	t.Cleanup(conn.Close)
 	c.Conn = conn
 	c.read(t)
-	succeed(t, errorOf(conn.Create(path, nil, zk.FlagEphemeral, zk.WorldACL(zk.PermAll))))
+	succeed(t, errorOf(conn.Create(path, nil, zk.FlagEphemeral, []zk.ACL{{Perms: zk.PermAll, Scheme: "ip", ID: "127.0.0.0/8"}})))
 	return c
 }
 
@@ -114,12 +113,28 @@ func TestFollowEvictsIdleClient(t *testing.T) {
 	}
 }
 
-// move ends the client's connection, and waits until it is at an address.
-func (c *steeredClient) move(t *testing.T, address string) {
+// A client is at okapi when the ZooKeeper stops. It connects again after the cutover, so okapi knows that it has moved.
+func TestFollowEvictsClientThatWasConnected(t *testing.T) {
+	t.Parallel()
+	s := followOneServer(t, false)
+	c := connectSteered(t, s.Members[0].ZooKeeper, "/lock", time.Minute)
+	dials := c.dials.Load()
+	s.replace()
+	waittest.Until(t, "the client connects again", func() bool { return c.dials.Load() > dials && c.State() == zk.StateHasSession })
+	s.Terminate()
+	s.old.Start()
+	c.awaitAt(t, s.server.ZooKeeper)
+	c.target.Store(&s.Members[0].ZooKeeper)
+	s.Start()
+	c.awaitAt(t, s.Members[0].ZooKeeper)
+	s.want("lock", "ls /")
+}
+
+// leaveFor ends the client's connection, and lets it dial an address.
+func (c *steeredClient) leaveFor(t *testing.T, address string) {
 	t.Helper()
 	c.target.Store(&address)
 	succeed(t, (*c.last.Load()).Close())
-	c.awaitAt(t, address)
 }
 
 // replaceRunningServer cuts over while the old server runs. Its clients are at okapi, each with one of these ephemeral
@@ -139,27 +154,35 @@ func replaceRunningServer(t *testing.T, paths ...string) (s oneServer, clients [
 // expires, and no waiter sees the holder end.
 func TestFollowEvictsWaitersFirst(t *testing.T) {
 	t.Parallel()
-	s, clients := replaceRunningServer(t, "/holder", "/waiter1", "/waiter2", "/waiter3", "/waiter4")
-	observer := connectZK(t, s.server.ZooKeeper)
-	_, _, holderEnds, err := observer.ExistsW("/holder")
+	paths := []string{"/holder", "/waiter1", "/waiter2", "/waiter3", "/waiter4"}
+	s, clients := replaceRunningServer(t, paths...)
+	ended := make(chan string, len(paths))
+	observer, _, err := zk.Connect([]string{s.server.ZooKeeper}, time.Minute, zk.WithLogger(quiet{}), zk.WithEventCallback(func(e zk.Event) {
+		if e.Type == zk.EventNodeDeleted {
+			ended <- e.Path
+		}
+	}))
 	succeed(t, err)
+	t.Cleanup(observer.Close)
+	okapi := s.Members[0].ZooKeeper
 	var sessions []int64
-	var waitersEnd []<-chan zk.Event
-	for i, c := range clients[1:] {
-		_, _, ends, err := observer.ExistsW(fmt.Sprint("/waiter", i+1))
+	for i, c := range clients {
+		_, _, _, err := observer.ExistsW(paths[i])
 		succeed(t, err)
-		c.move(t, s.server.ZooKeeper)
-		sessions, waitersEnd = append(sessions, c.SessionID()), append(waitersEnd, ends)
+		sessions = append(sessions, c.SessionID())
 	}
-	holder, okapi := clients[0], s.Members[0].ZooKeeper
-	sessions = slices.Insert(sessions, 0, holder.SessionID())
-	holder.move(t, s.server.ZooKeeper)
 	for _, c := range clients {
+		c.leaveFor(t, s.server.ZooKeeper)
+	}
+	for _, c := range clients {
+		c.awaitAt(t, s.server.ZooKeeper)
 		c.target.Store(&okapi)
 	}
-	waittest.Until(t, "the holder ends at the old server", func() bool { return len(holderEnds) > 0 })
-	if slices.ContainsFunc(waitersEnd, func(ends <-chan zk.Event) bool { return len(ends) == 0 }) {
-		t.Error("a waiter has outlived the holder")
+	waittest.Until(t, "the sessions end at the old server", func() bool { return len(ended) == len(paths) })
+	for _, want := range slices.Backward(paths) {
+		if got := <-ended; got != want {
+			t.Errorf("%s has ended in the place of %s", got, want)
+		}
 	}
 	for i, c := range clients {
 		if c.awaitAt(t, okapi); c.SessionID() != sessions[i] {
@@ -175,7 +198,8 @@ func TestFollowExpiresClientThatSawFork(t *testing.T) {
 	t.Parallel()
 	s, clients := replaceRunningServer(t, "/holder", "/waiter")
 	waiter, session := clients[1], clients[1].SessionID()
-	waiter.move(t, s.server.ZooKeeper)
+	waiter.leaveFor(t, s.server.ZooKeeper)
+	waiter.awaitAt(t, s.server.ZooKeeper)
 	s.Terminate()
 	waittest.Until(t, "the holder expires at the old server", func() bool {
 		found, _, err := waiter.Exists("/holder")
@@ -188,13 +212,14 @@ func TestFollowExpiresClientThatSawFork(t *testing.T) {
 	}
 }
 
-// The operator gives up a cutover before any client has used okapi, and starts the ZooKeeper again. Its sessions stay.
+// The operator gives up a cutover before any session has moved to okapi, and starts the ZooKeeper again. Its sessions stay.
 func TestFollowEvictsNobodyAfterUnusedCutover(t *testing.T) {
 	t.Parallel()
 	s := followOneServer(t, false)
 	c := connectSteered(t, s.server.ZooKeeper, "/lock", 30*time.Second)
 	s.await("lock", "ls /")
 	s.replace()
+	connectZK(t, s.Members[0].ZooKeeper).Close()
 	s.Terminate()
 	s.old.Start()
 	s.Start()

@@ -77,10 +77,8 @@ type Record struct {
 	// each with a zxid. Checked includes these.
 	Observed int64 `json:"observed,omitempty"`
 	Sessions int64 `json:"sessions,omitempty"`
-	// HadClientsAt is the zxid of a cutover from a ZooKeeper at which clients were connected here. WasRunning says that
-	// these were all of its clients, and that it still ran.
-	HadClientsAt int64 `json:"had_clients_at,omitempty"`
-	WasRunning   bool  `json:"was_running,omitempty"`
+	// HeldAllAt is the zxid of a cutover at which the members held all sessions of a running ZooKeeper.
+	HeldAllAt int64 `json:"held_all_at,omitempty"`
 	// UsersRevision is the revision of the users and roles that are copied from an etcd. UsersDiffer says that the etcd
 	// has other ones now, or that this is unknown.
 	UsersRevision int64 `json:"users_revision,omitempty"`

@@ -107,7 +107,6 @@ func (f *Follower) RejectNewer(ctx context.Context) {
 // resetAdmission prepares the Record for a cutover.
 func resetAdmission(v state.View, r *follow.Record) error {
 	r.ReplacedAt, r.Checked, r.Observed, r.Sessions, r.Sent = 0, 0, 0, 0, nil
-	r.HadClientsAt, r.WasRunning = 0, false
 	if !ReadsFiles(r.Moved.Apply(v.Following().Servers)) { // A single server has stopped.
 		r.Sessions = int64(len(v.Sessions()))
 	}

@@ -7,7 +7,6 @@ import (
 	"io"
 	"slices"
 
-	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/interop/zkclient"
@@ -34,14 +33,15 @@ func (f *Follower) evict(ctx context.Context, servers []string, cutover *state.F
 	ctx, cancel := context.WithTimeout(ctx, follow.AskTimeout)
 	defer cancel()
 	where := foldersOf(servers)
-	switch hasRestarted := where != nil || f.epoch.Load() > cutover.ReplacedAt>>32; {
+	hasRestarted := where != nil || f.epoch.Load() > cutover.ReplacedAt>>32
+	switch moved := f.moved(sessions, cutover, hasRestarted); {
 	case len(sessions) == 0, f.o.Records.Flags().ReadOnly:
 		return
 	case f.observed.isEvicting:
-	case !f.hasClientsMoved(sessions, cutover, hasRestarted):
+	case len(moved) == 0:
 		return
 	case hasRestarted && f.checkedIn.Load() != term: // A new leader has heard no client yet.
-	case !f.missesAny(ctx, sessions):
+	case !f.missesAny(ctx, moved):
 		return
 	}
 	f.sortWaitersFirst(sessions)
@@ -75,18 +75,18 @@ func (f *Follower) unevicted() (sessions []state.Session, term uint64) {
 	return sessions, term
 }
 
-// hasClientsMoved reports whether clients are known to have used this cluster in place of the ZooKeeper. Otherwise the
-// operator may have given up the cutover.
-func (f *Follower) hasClientsMoved(sessions []state.Session, cutover *state.Following, hasRestarted bool) bool {
-	record := f.o.Records.Load()
-	hadClients := record.HadClientsAt == cutover.ReplacedAt
+// moved returns the sessions whose clients are known to have used this cluster in place of the ZooKeeper. Without
+// these, the operator may have given up the cutover.
+func (f *Follower) moved(sessions []state.Session, cutover *state.Following, hasRestarted bool) []state.Session {
 	switch {
 	case cutover.ReplacedAt <= 1: // 1 stands for no cutover.
-		return false
-	case !hasRestarted: // One that has only seemed to stop may still be in use.
-		return hadClients && record.WasRunning
+		return nil
+	case f.o.Records.Load().HeldAllAt == cutover.ReplacedAt:
+		return sessions
+	case !hasRestarted: // It has only seemed to stop, and may still be in use.
+		return nil
 	}
-	return hadClients || slices.ContainsFunc(sessions, func(s state.Session) bool { return s.Generation > 1 }) // A copy counts no connections.
+	return slices.DeleteFunc(slices.Clone(sessions), func(s state.Session) bool { return s.Generation == 1 }) // A copy counts no connections.
 }
 
 // sortWaitersFirst sorts sessions by their newest ephemeral znode, in descending order. A waiter's znode is newer than
@@ -97,8 +97,8 @@ func (f *Follower) sortWaitersFirst(sessions []state.Session) {
 		f.o.Member.Read(func(v state.View) {
 			for _, s := range batch {
 				for _, path := range v.Ephemerals(s.ID) {
-					stat, _ := v.Exists(&command.Caller{}, path) // It exists.
-					newest[s.ID] = max(newest[s.ID], stat.Czxid)
+					z, _ := v.ZnodeAt(path) // It exists.
+					newest[s.ID] = max(newest[s.ID], z.Czxid)
 				}
 			}
 		})

@@ -148,14 +148,11 @@ func (f *Follower) replaceStopped(ctx context.Context, a *follow.ActiveAttempt) 
 	if err := a.InTurn(func() error { return a.Begin(ctx) }, func() error { return f.takeOver(ctx, a) }); err != nil {
 		return 0, err
 	}
-	if !byFiles {
-		paused = time.Since(endedAt)
-	}
 	f.setStatus(func(s *Status) { *s, f.reported = Status{}, serverReport{} })
-	if replacedAt := f.o.following().ReplacedAt; f.o.Connected != nil && len(f.o.Connected()) > 0 { // They need not connect again.
-		_ = f.o.Records.Set(follow.InAnyTerm(ctx), func(r *follow.Record) { r.HadClientsAt = replacedAt }) // If this fails, okapi evicts fewer clients.
+	if byFiles {
+		return 0, nil
 	}
-	return paused, nil
+	return time.Since(endedAt), nil
 }
 
 // checkRoom returns an error if clients could not create anything after the takeover, because the znodes fill the

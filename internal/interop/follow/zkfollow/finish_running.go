@@ -72,8 +72,7 @@ func (f *Follower) replaceRunning(ctx context.Context, a *follow.ActiveAttempt) 
 	paused = time.Since(began)
 	replacedAt := f.o.following().ReplacedAt
 	_ = f.o.Records.Set(follow.InAnyTerm(ctx), func(r *follow.Record) { // If this fails, okapi admits fewer servers, and evicts fewer clients.
-		r.Checked = max(r.Checked, max(replacedAt, f.epoch.Load()<<32)+r.Sessions)
-		r.HadClientsAt, r.WasRunning = replacedAt, true
+		r.Checked, r.HeldAllAt = max(r.Checked, max(replacedAt, f.epoch.Load()<<32)+r.Sessions), replacedAt
 	})
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -34,6 +34,8 @@ type Forwarder struct {
 	used atomic.Bool
 	// editSessions has the ids of the sessions of Edit, which have no client connection.
 	editSessions sync.Map
+	// lost has the sessions of the last connection, from its end until their clients attach them again.
+	lost sync.Map
 
 	mu   sync.Mutex
 	link *link
@@ -92,9 +94,12 @@ func (f *Forwarder) MustSubmit() bool { return f.used.Load() }
 // the command was not sent. The order of the commands of one session stays.
 func (f *Forwarder) Submit(caller command.Caller, c command.Command, done func(state.Result, error)) error {
 	r := &request{caller: caller, command: c, done: done}
-	if attach, is := c.(*command.AttachSession); is && f.isWrong(attach) {
-		done(state.Result{Code: state.SessionExpired}, nil)
-		return nil
+	if attach, is := c.(*command.AttachSession); is {
+		if f.isWrong(attach) {
+			done(state.Result{Code: state.SessionExpired}, nil)
+			return nil
+		}
+		f.lost.Delete(attach.ID)
 	}
 	f.mu.Lock()
 	l, takesOver := f.link, f.takesOver
@@ -145,6 +150,16 @@ func (f *Forwarder) Touch(session int64, timeoutMS int32) bool {
 	l := f.link
 	f.mu.Unlock()
 	return l != nil && l.touch(session, timeoutMS)
+}
+
+// HasLost reports whether a session belonged to a connection that has ended. Its client must attach it again, also
+// after a cutover: the numbers of its commands do not fit, and okapi must learn that it has moved.
+func (f *Forwarder) HasLost(session int64) bool {
+	if !f.MustSubmit() {
+		return false
+	}
+	_, has := f.lost.Load(session)
+	return has
 }
 
 // Sync returns when this member shows everything that the ZooKeeper had committed before the call. Without a
@@ -207,7 +222,7 @@ func (f *Forwarder) Run(ctx context.Context) error {
 			f.keepClients(kept)
 			continue
 		}
-		f.disconnect()
+		f.disconnect(kept)
 		if !errors.Is(err, errIdle) && ctx.Err() == nil {
 			f.o.Log.Info("the clients of this member connect again, because the ZooKeeper that the cluster follows has closed its connection", "reason", err)
 		}
@@ -254,7 +269,11 @@ func (f *Forwarder) keepClients(kept map[int64]numbering) {
 }
 
 // disconnect notes that the connection has ended. Requests that wait belong to its sessions.
-func (f *Forwarder) disconnect() {
+func (f *Forwarder) disconnect(sessions map[int64]numbering) {
+	f.lost.Clear()
+	for id := range sessions { // in any order
+		f.lost.Store(id, true)
+	}
 	f.mu.Lock()
 	f.link, f.endedAt = nil, time.Now()
 	waits := f.takesOver
