@@ -176,7 +176,7 @@ func (r zkReplica) Touch(session, timeoutMS int64, heard *zk.RecentTouches) bool
 	if r.replica.Store().FollowsZooKeeper() {
 		return !r.replica.Status().DiskFull && r.forwarder.Touch(session, int32(timeoutMS)) && isLive
 	}
-	return isLive && !r.forwarder.HasLost(session)
+	return isLive
 }
 
 // Status implements zk.Replica.

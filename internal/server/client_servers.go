@@ -59,7 +59,7 @@ func (m *member) serveClients(ctx, core context.Context) error {
 	servers.run(func() error { return m.runCatalog(ctx, startListing) })
 	if len(m.Ports.ZooKeeper)+len(m.Ports.SecureZooKeeper) > 0 {
 		server := zk.New(m.zooKeeper(opened))
-		m.usage.zooKeeper, m.usage.connections = server.Usage, server.Connections
+		m.usage.zooKeeper, m.usage.connections, m.usage.disconnect = server.Usage, server.Connections, server.Disconnect
 		m.metrics.ShowMntr(server.Monitor)
 		servers.run(func() error { return server.Run(ctx) })
 		if l := m.listenForCommands(); l != nil { // before the member says that it is ready
@@ -203,6 +203,7 @@ func (m *member) zooKeeper(opened <-chan struct{}) zk.Options {
 		Pin:             m.replica.Store().Pin(),
 		MemberNumber:    m.number,
 		Serving:         opened,
+		IsFork:          m.follower.IsFork,
 		AwaitsCopy:      func() bool { return m.replica.Store().Awaited().Znodes },
 		ElectionTimeout: time.Duration(m.Config.ElectionTimeoutMS) * time.Millisecond,
 		Refusals:        telemetry.NewRefusals(m.Log, zk.RefusalText, m.Clock.Now, m.metrics.ZooKeeperRefused),

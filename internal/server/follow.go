@@ -53,6 +53,11 @@ func (m *member) makeFollower() {
 	o.Records, o.GiveBack, o.RequestBytesMax = m.zooKeeperRecords, m.giveBack, int(m.Config.ZooKeeperFrameBytes)
 	o.HasObservers = func() bool { return m.learners != nil && len(m.learners.Status()) > 0 }
 	o.Connected, o.TimesLeft = m.connectedSessions, m.replica.Leases.TimesLeft
+	o.Disconnect = func(session int64) {
+		if m.usage.disconnect != nil {
+			m.usage.disconnect(session)
+		}
+	}
 	m.replica.Store().SetAwaited(func(v state.View) state.Awaited { return follow.Awaited(v, o.Records, o.Etcd) })
 	m.follower, m.forwarder = zkfollow.New(o), zkfollow.NewForwarder(o, m.Identity.MemberID)
 }

@@ -21,8 +21,9 @@ type usage struct {
 	opened    <-chan struct{} // closed when clients may connect
 	etcd      func() etcd.Usage
 	zooKeeper func() zk.Usage
-	// connections returns those of ZooKeeper clients.
+	// connections returns those of ZooKeeper clients, and disconnect ends one.
 	connections func() []zk.Connection
+	disconnect  func(session int64)
 }
 
 // makeMetrics creates the metrics of the member.

@@ -51,3 +51,10 @@ func namesOf(ids []command.Identity) (names []string) {
 	}
 	return names
 }
+
+// Disconnect ends the connection of a session, if it has one here. Its client can attach it again.
+func (s *Server) Disconnect(session int64) {
+	if c := s.srv.sessions.of(session); c != nil {
+		c.inbox.end(errNotConfirmed)
+	}
+}

@@ -35,6 +35,8 @@ type handshake struct {
 	request jute.ConnectRequest
 	// draws is the number of ids tried.
 	draws int
+	// isClosing says that the session is being closed: see hasSeenFork.
+	isClosing bool
 }
 
 // connect processes the connect request (org.apache.zookeeper.server.ZooKeeperServer, processConnectRequest). Like
@@ -183,10 +185,13 @@ func (h *handshake) sessionFits() bool {
 
 // submit submits the command that opens or attaches the session. This command is not numbered among the session's
 // commands.
-func (h *handshake) submit(n uint64, cmd command.Command) {
+func (h *handshake) submit(n uint64, cmd command.Command) { h.submitAs(n, command.Caller{}, cmd) }
+
+// submitAs submits a command of the handshake, with the session of caller.
+func (h *handshake) submitAs(n uint64, caller command.Caller, cmd command.Command) {
 	c := h.conn
 	c.started = n
-	caller := command.Caller{Protocol: command.ZooKeeper, Identities: c.caller.Identities}
+	caller.Protocol, caller.Identities = command.ZooKeeper, c.caller.Identities
 	if err := c.submit(n, caller, cmd); err != nil {
 		c.finish(fmt.Errorf("submit session: %w", err))
 	}
@@ -201,11 +206,13 @@ func (h *handshake) finish(it *item) {
 	case it.result.Code == state.SessionExists && h.draws < maxDraws:
 		c.srv.ids().skip()
 		h.retryOpen(it.bytes)
-	case it.result.Code == state.SessionExpired, ok && h.hasSeenFork():
+	case it.result.Code == state.SessionExpired, h.isClosing && it.result.Code == state.OK:
 		h.reply(&jute.ConnectResponse{Password: make([]byte, command.PasswordSize)})
 		c.finish(errSessionGone)
 	case it.result.Code != state.OK || !ok:
 		c.finish(fmt.Errorf("%w: %v", errSessionRefused, it.result.Code))
+	case h.hasSeenFork():
+		h.closeSession(it.bytes, session)
 	case h.isLate(it, session.TimeoutMS):
 		c.finish(errLateSession)
 	case it.result.Zxid < h.request.LastZxidSeen:
@@ -215,16 +222,19 @@ func (h *handshake) finish(it *item) {
 	}
 }
 
-// hasSeenFork reports whether a client resumes its session after it has read a later change at the replaced ZooKeeper.
-// It may have got a lock there that another client holds here, so it must learn that its session has expired.
-func (h *handshake) hasSeenFork() (has bool) {
-	if h.request.SessionID != 0 {
-		h.conn.srv.notifier.read(func(v state.View) {
-			now := v.Following()
-			has = now.IsFork(h.request.LastZxidSeen)
-		})
-	}
-	return has
+// hasSeenFork reports whether a client resumes its session after it has read at the replaced ZooKeeper. It may have
+// got a lock there that another client holds here, so its session must end.
+func (h *handshake) hasSeenFork() bool {
+	isFork := h.conn.srv.isFork
+	return h.request.SessionID != 0 && isFork != nil && isFork(h.request.LastZxidSeen)
+}
+
+// closeSession closes a session that was just attached. A client that learns of an expiry relies on its ephemeral
+// znodes being gone.
+func (h *handshake) closeSession(bytes int, session *state.SessionResult) {
+	it, n := h.conn.push(bytes)
+	it.kind, h.isClosing = itemHandshake, true
+	h.submitAs(n, command.Caller{Session: session.ID, Generation: session.Generation, Sequence: 1}, &command.CloseSession{})
 }
 
 // retryOpen tries to open the session with another id.

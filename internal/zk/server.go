@@ -44,6 +44,8 @@ type Options struct {
 	// AwaitsCopy reports whether the cluster is to follow another ZooKeeper and has not begun to. Until then, clients
 	// are disconnected: what they write would keep it from beginning. AwaitsCopy is nil if there is nothing to follow.
 	AwaitsCopy func() bool
+	// IsFork reports whether a client has got a zxid from a replaced ZooKeeper after the cutover. It may be nil.
+	IsFork func(zxid int64) bool
 	// ReadOnlyMode lets a member that has had no leader for two election timeouts serve reads, to clients that accept
 	// this (readonlymode.enabled).
 	ReadOnlyMode bool
@@ -198,8 +200,9 @@ type services struct {
 	serving servingState
 	ids     func() *sessionIDs
 	random  io.Reader
-	// awaitsCopy is as in Options.
+	// awaitsCopy and isFork are as in Options.
 	awaitsCopy func() bool
+	isFork     func(zxid int64) bool
 	// password is as in Options; nil for random ones.
 	password      func(session int64) [command.PasswordSize]byte
 	clock         clock.Clock
@@ -263,6 +266,7 @@ func newServices(o Options) *services {
 		ids:        sync.OnceValue(func() *sessionIDs { return newSessionIDs(o.MemberNumber(), now) }),
 		random:     o.Random,
 		awaitsCopy: o.AwaitsCopy,
+		isFork:     o.IsFork,
 		password:   o.Password,
 		clock:      o.Clock,
 		epoch:      now,

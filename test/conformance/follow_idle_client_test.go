@@ -21,7 +21,7 @@ type steeredClient struct {
 	last   atomic.Pointer[net.Conn]
 }
 
-// connectSteered returns a client with an ephemeral znode, which not everybody may read.
+// connectSteered returns a client with an ephemeral znode, unless the path is empty.
 func connectSteered(t *testing.T, address, path string, timeout time.Duration) *steeredClient {
 	c := new(steeredClient)
 	c.target.Store(&address)
@@ -30,7 +30,9 @@ func connectSteered(t *testing.T, address, path string, timeout time.Duration) *
 	t.Cleanup(conn.Close)
 	c.Conn = conn
 	c.read(t)
-	succeed(t, errorOf(conn.Create(path, nil, zk.FlagEphemeral, []zk.ACL{{Perms: zk.PermAll, Scheme: "ip", ID: "127.0.0.0/8"}})))
+	if path != "" {
+		succeed(t, errorOf(conn.Create(path, nil, zk.FlagEphemeral, zk.WorldACL(zk.PermAll))))
+	}
 	return c
 }
 
@@ -155,7 +157,14 @@ func replaceRunningServer(t *testing.T, paths ...string) (s oneServer, clients [
 func TestFollowEvictsWaitersFirst(t *testing.T) {
 	t.Parallel()
 	paths := []string{"/holder", "/waiter1", "/waiter2", "/waiter3", "/waiter4"}
-	s, clients := replaceRunningServer(t, paths...)
+	s, clients := replaceRunningServer(t, append(paths, "")...)
+	watcher := clients[len(paths)]
+	clients = clients[:len(paths)]
+	watcher.leaveFor(t, s.server.ZooKeeper)
+	watcher.awaitAt(t, s.server.ZooKeeper)
+	_, _, seen, err := watcher.ExistsW("/waiter4")
+	succeed(t, err)
+	watcher.target.Store(&s.Members[0].ZooKeeper)
 	ended := make(chan string, len(paths))
 	observer, _, err := zk.Connect([]string{s.server.ZooKeeper}, time.Minute, zk.WithLogger(quiet{}), zk.WithEventCallback(func(e zk.Event) {
 		if e.Type == zk.EventNodeDeleted {
@@ -190,25 +199,42 @@ func TestFollowEvictsWaitersFirst(t *testing.T) {
 		}
 	}
 	s.want("holder", "ls /")
+	select {
+	case e := <-seen:
+		if e.Type == zk.EventNodeDeleted {
+			t.Error("a client that only watches has seen another one end")
+		}
+	default:
+	}
 }
 
 // A client sees at the old server that a holder has ended, which still has its lock at okapi. It must not bring that
 // belief to okapi.
 func TestFollowExpiresClientThatSawFork(t *testing.T) {
-	t.Parallel()
-	s, clients := replaceRunningServer(t, "/holder", "/waiter")
-	waiter, session := clients[1], clients[1].SessionID()
-	waiter.leaveFor(t, s.server.ZooKeeper)
-	waiter.awaitAt(t, s.server.ZooKeeper)
-	s.Terminate()
-	waittest.Until(t, "the holder expires at the old server", func() bool {
-		found, _, err := waiter.Exists("/holder")
-		return err == nil && !found
-	})
-	waiter.target.Store(&s.Members[0].ZooKeeper)
-	s.Start()
-	if waiter.awaitAt(t, s.Members[0].ZooKeeper); waiter.SessionID() == session {
-		t.Error("the waiter has kept its session")
+	for name, restarts := range map[string]bool{"after a transaction": false, "at the start of an epoch": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, clients := replaceRunningServer(t, "/holder", "/waiter")
+			waiter, session := clients[1], clients[1].SessionID()
+			waiter.leaveFor(t, s.server.ZooKeeper)
+			waiter.awaitAt(t, s.server.ZooKeeper)
+			s.Terminate()
+			hasEnded := func() bool { found, _, err := waiter.Exists("/holder"); return err == nil && !found }
+			waittest.Until(t, "the holder expires at the old server", hasEnded)
+			if restarts {
+				s.stopServer()
+				s.old.Start()
+				waittest.Until(t, "the waiter reads again", hasEnded)
+			}
+			waiter.target.Store(&s.Members[0].ZooKeeper)
+			s.Start()
+			if waiter.awaitAt(t, s.Members[0].ZooKeeper); waiter.SessionID() == session {
+				t.Error("the waiter has kept its session")
+			}
+			if found, _, err := waiter.Exists("/waiter"); found || err != nil {
+				t.Errorf("the znode of the expired session is still there (%v)", err)
+			}
+		})
 	}
 }
 

@@ -47,12 +47,6 @@ func (f *Following) IsCopy() bool { return f.Phase != command.NotFollowing }
 // FirstOwnEpoch returns the epoch in which the cluster went on when it had replaced the ZooKeeper.
 func (f *Following) FirstOwnEpoch() int64 { return f.ReplacedAt>>32 + epochsAhead }
 
-// IsFork reports whether a zxid is that of a transaction which the replaced ZooKeeper has made after the cutover. An
-// epoch begins without a transaction.
-func (f *Following) IsFork(zxid int64) bool {
-	return !f.IsCopy() && len(f.Servers) > 0 && zxid > f.ReplacedAt && zxid>>32 < f.FirstOwnEpoch() && uint32(zxid) != 0
-}
-
 // Checksum returns ZooKeeper's checksum of the copy.
 func (f *Following) Checksum() int64 { return f.checksum }
 

@@ -77,6 +77,8 @@ type Record struct {
 	// each with a zxid. Checked includes these.
 	Observed int64 `json:"observed,omitempty"`
 	Sessions int64 `json:"sessions,omitempty"`
+	// LastEpoch is the epoch of its leader at the cutover; 0 if that is unknown, and for a single server.
+	LastEpoch int64 `json:"last_epoch,omitempty"`
 	// HeldAllAt is the zxid of a cutover at which the members held all sessions of a running ZooKeeper.
 	HeldAllAt int64 `json:"held_all_at,omitempty"`
 	// UsersRevision is the revision of the users and roles that are copied from an etcd. UsersDiffer says that the etcd

@@ -105,10 +105,10 @@ func (f *Follower) RejectNewer(ctx context.Context) {
 }
 
 // resetAdmission prepares the Record for a cutover.
-func resetAdmission(v state.View, r *follow.Record) error {
-	r.ReplacedAt, r.Checked, r.Observed, r.Sessions, r.Sent = 0, 0, 0, 0, nil
+func (f *Follower) resetAdmission(v state.View, r *follow.Record) error {
+	r.ReplacedAt, r.Checked, r.Observed, r.Sessions, r.LastEpoch, r.Sent = 0, 0, 0, 0, 0, nil
 	if !ReadsFiles(r.Moved.Apply(v.Following().Servers)) { // A single server has stopped.
-		r.Sessions = int64(len(v.Sessions()))
+		r.Sessions, r.LastEpoch = int64(len(v.Sessions())), f.epoch.Load()
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -33,7 +34,7 @@ func (f *Follower) evict(ctx context.Context, servers []string, cutover *state.F
 	ctx, cancel := context.WithTimeout(ctx, follow.AskTimeout)
 	defer cancel()
 	where := foldersOf(servers)
-	hasRestarted := where != nil || f.epoch.Load() > cutover.ReplacedAt>>32
+	hasRestarted := where != nil || f.epoch.Load() > max(cutover.ReplacedAt>>32, f.o.Records.Load().LastEpoch)
 	switch moved := f.moved(sessions, cutover, hasRestarted); {
 	case len(sessions) == 0, f.o.Records.Flags().ReadOnly:
 		return
@@ -90,7 +91,7 @@ func (f *Follower) moved(sessions []state.Session, cutover *state.Following, has
 }
 
 // sortWaitersFirst sorts sessions by their newest ephemeral znode, in descending order. A waiter's znode is newer than
-// that of the lock's holder, so it usually does not see the holder end.
+// that of the lock's holder, so it usually does not see the holder end. Sessions without one come first.
 func (f *Follower) sortWaitersFirst(sessions []state.Session) {
 	newest := map[int64]int64{}
 	for batch := range slices.Chunk(sessions, evictionBatch) {
@@ -103,7 +104,8 @@ func (f *Follower) sortWaitersFirst(sessions []state.Session) {
 			}
 		})
 	}
-	slices.SortStableFunc(sessions, func(a, b state.Session) int { return cmp.Compare(newest[b.ID], newest[a.ID]) })
+	rank := func(s state.Session) int64 { return cmp.Or(newest[s.ID], math.MaxInt64) }
+	slices.SortStableFunc(sessions, func(a, b state.Session) int { return cmp.Compare(rank(b), rank(a)) })
 }
 
 // missesAny reports whether a session has been silent for half its timeout. Clients ping at each third of it. Until

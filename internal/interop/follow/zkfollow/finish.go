@@ -31,7 +31,7 @@ func (f *Follower) finish(ctx context.Context, a *follow.ActiveAttempt) (paused 
 	}
 	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
 	defer cancel()
-	if err := f.o.Records.Update(ctx, resetAdmission); err != nil {
+	if err := f.o.Records.Update(ctx, f.resetAdmission); err != nil {
 		return 0, err
 	}
 	switch err := f.checkStopped(ctx, now); {

@@ -43,6 +43,8 @@ type Options struct {
 	GiveBack func(ctx context.Context, term uint64, named, followed []string, voters []int64) ([]func() error, error)
 	// Connected returns the sessions that have an open connection to this member. If it is nil, all count.
 	Connected func() map[int64]bool
+	// Disconnect ends the connection of a session at this member, if it has one. It may be nil.
+	Disconnect func(session int64)
 	// TimesLeft returns in how many milliseconds each of these sessions expires; -1 if it has ended.
 	TimesLeft func(ctx context.Context, sessions []int64) ([]int64, error)
 	// HasObservers reports whether a ZooKeeper server follows this member. It may be nil.

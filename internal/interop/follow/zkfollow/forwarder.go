@@ -34,8 +34,6 @@ type Forwarder struct {
 	used atomic.Bool
 	// editSessions has the ids of the sessions of Edit, which have no client connection.
 	editSessions sync.Map
-	// lost has the sessions of the last connection, from its end until their clients attach them again.
-	lost sync.Map
 
 	mu   sync.Mutex
 	link *link
@@ -94,12 +92,9 @@ func (f *Forwarder) MustSubmit() bool { return f.used.Load() }
 // the command was not sent. The order of the commands of one session stays.
 func (f *Forwarder) Submit(caller command.Caller, c command.Command, done func(state.Result, error)) error {
 	r := &request{caller: caller, command: c, done: done}
-	if attach, is := c.(*command.AttachSession); is {
-		if f.isWrong(attach) {
-			done(state.Result{Code: state.SessionExpired}, nil)
-			return nil
-		}
-		f.lost.Delete(attach.ID)
+	if attach, is := c.(*command.AttachSession); is && f.isWrong(attach) {
+		done(state.Result{Code: state.SessionExpired}, nil)
+		return nil
 	}
 	f.mu.Lock()
 	l, takesOver := f.link, f.takesOver
@@ -150,16 +145,6 @@ func (f *Forwarder) Touch(session int64, timeoutMS int32) bool {
 	l := f.link
 	f.mu.Unlock()
 	return l != nil && l.touch(session, timeoutMS)
-}
-
-// HasLost reports whether a session belonged to a connection that has ended. Its client must attach it again, also
-// after a cutover: the numbers of its commands do not fit, and okapi must learn that it has moved.
-func (f *Forwarder) HasLost(session int64) bool {
-	if !f.MustSubmit() {
-		return false
-	}
-	_, has := f.lost.Load(session)
-	return has
 }
 
 // Sync returns when this member shows everything that the ZooKeeper had committed before the call. Without a
@@ -268,18 +253,20 @@ func (f *Forwarder) keepClients(kept map[int64]numbering) {
 	f.release(f.submitHere)
 }
 
-// disconnect notes that the connection has ended. Requests that wait belong to its sessions.
+// disconnect notes that the connection has ended. Requests that wait belong to its sessions. Their clients must attach
+// them again, as at any observer. After a cutover, that shows that they have moved.
 func (f *Forwarder) disconnect(sessions map[int64]numbering) {
-	f.lost.Clear()
-	for id := range sessions { // in any order
-		f.lost.Store(id, true)
-	}
 	f.mu.Lock()
 	f.link, f.endedAt = nil, time.Now()
 	waits := f.takesOver
 	f.mu.Unlock()
 	if waits {
 		f.release(func(*request) error { return command.NotDone })
+	}
+	if f.o.Disconnect != nil {
+		for id := range sessions { // in any order
+			f.o.Disconnect(id)
+		}
 	}
 }
 

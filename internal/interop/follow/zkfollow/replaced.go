@@ -68,6 +68,20 @@ func (f *Follower) AwaitCheck(ctx context.Context) {
 	})
 }
 
+// IsFork reports whether a zxid is one that the replaced ZooKeeper has reached after the cutover. An epoch begins
+// without a transaction, so clients may have seen the start of the cutover's epoch although the copy has not.
+func (f *Follower) IsFork(zxid int64) bool {
+	now, record := f.o.following(), f.o.Records.Load()
+	cutover := state.Following{ReplacedAt: cmp.Or(record.ReplacedAt, now.ReplacedAt)}
+	switch {
+	case now.IsCopy(), len(now.Servers) == 0, cutover.ReplacedAt <= 1: // 1 stands for no cutover.
+		return false
+	case zxid <= cutover.ReplacedAt, zxid>>32 >= cutover.FirstOwnEpoch():
+		return false
+	}
+	return uint32(zxid) != 0 || record.LastEpoch != 0 && zxid>>32 > record.LastEpoch
+}
+
 // hasUnobservedLog reports whether a replaced single server has logged transactions of its own that okapi has not read.
 // It may have run while okapi did not.
 func (f *Follower) hasUnobservedLog(now *state.Following) bool {

@@ -41,3 +41,25 @@ func TestReplacedIsCheckedLessOftenWhileItCloses(t *testing.T) {
 		t.Errorf("many closed connections delay it by %v", pause)
 	}
 }
+
+// The copy ends in epoch 3, and the leader of the cutover had epoch 5 without a transaction.
+func TestIsFork(t *testing.T) {
+	const replacedAt = 3<<32 | 7
+	member := followtest.NewMember()
+	f := New(Options{Member: member, Records: follow.NewRecords(member, command.SourceZooKeeper, 1, follow.Flags{})})
+	member.Must(&command.Follow{Phase: command.Copying, Term: 1, Servers: []string{"zk:2888"}})
+	member.Must(&command.Follow{Phase: command.Following, Term: 1, Servers: []string{"zk:2888"}, Zxid: replacedAt})
+	if err := f.o.Records.Set(t.Context(), func(r *follow.Record) { r.LastEpoch = 5 }); err != nil || f.IsFork(replacedAt+1) {
+		t.Fatalf("a copy that lags has a fork, or: %v", err)
+	}
+	member.Must(&command.Follow{Phase: command.NotFollowing, Term: 1})
+	own := f.o.following().FirstOwnEpoch() << 32
+	for zxid, want := range map[int64]bool{
+		0: false, replacedAt: false, 4 << 32: false, 5 << 32: false, own: false, own + 1: false,
+		replacedAt + 1: true, 5<<32 | 1: true, 6 << 32: true,
+	} {
+		if got := f.IsFork(zxid); got != want {
+			t.Errorf("%#x is a fork: %t", zxid, got)
+		}
+	}
+}
