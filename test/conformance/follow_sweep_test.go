@@ -34,6 +34,9 @@ var cutoverFaults = map[string]func(s *sweep){
 	"freeze-source": func(s *sweep) { s.freeze(s.source...) },
 }
 
+// sweptAlways are in each sample: a second command behind the alarm, and Ctrl-C as the members begin to hold writes.
+var sweptAlways = []string{"finish etcd again 6", "finish zookeeper cancel 1"}
+
 // sweep is one interrupted cutover between three members of okapi and three real servers.
 type sweep struct {
 	trial
@@ -70,10 +73,11 @@ func TestCutoverSweep(t *testing.T) {
 				sample = -1 // The sample has half of the faults for each command.
 			}
 			for step := range c.steps {
-				if step != sample && !*sweepAll {
+				name := fmt.Sprint(c.line, " ", fault, " ", step)
+				if step != sample && !*sweepAll && !slices.Contains(sweptAlways, name) {
 					continue
 				}
-				t.Run(fmt.Sprint(c.line, " ", fault, " ", step), func(t *testing.T) {
+				t.Run(name, func(t *testing.T) {
 					t.Parallel()
 					s := &sweep{trial: trial{t: t}, line: "follow " + c.line, secure: (i/2+step)%2 == 1, paused: make(chan net.Conn, 1)}
 					c.run(s, func(flags ...string) { s.start(program, flags) }, func() bool { return s.interrupt(step, fault) })
