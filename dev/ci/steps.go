@@ -137,7 +137,7 @@ var processSteps = []step{
 		name: "zkdifferential", seconds: 260, seedsJoinGate: true, needs: withPeers, paths: []string{"test/zkdifferential/"},
 	}),
 	process("./conformance", step{
-		name: "following", seconds: 1850, needs: withClients, tests: followingTests, paths: followingPaths,
+		name: "following", seconds: 2200, needs: withClients, tests: followingTests, paths: followingPaths,
 	}),
 	process("./conformance", step{
 		name: "trial-and-cutover", seconds: 70, gateOnly: true, needs: withPeers, paths: followingPaths,
