@@ -10,18 +10,20 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// failOnRefusedToken is a grpc.StreamClientInterceptor. It makes a watch stream fail if the server refuses its token.
+// failOnRefusedToken returns an interceptor that makes a watch stream fail if the server refuses its token.
 //
 // etcd's client can deadlock if the server refuses several watches of one stream, as it does when they resume with an
 // expired token. One of them then never ends, and Close waits for it. An error of the stream ends them all.
-func failOnRefusedToken(
-	ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, options ...grpc.CallOption,
-) (grpc.ClientStream, error) {
-	stream, err := open(ctx, desc, conn, method, options...)
-	if err != nil || method != etcdserverpb.Watch_Watch_FullMethodName {
-		return stream, err
+func failOnRefusedToken() grpc.StreamClientInterceptor {
+	return func(
+		ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, options ...grpc.CallOption,
+	) (grpc.ClientStream, error) {
+		stream, err := open(ctx, desc, conn, method, options...)
+		if err != nil || method != etcdserverpb.Watch_Watch_FullMethodName {
+			return stream, err
+		}
+		return watchStream{stream}, nil
 	}
-	return watchStream{stream}, nil
 }
 
 type watchStream struct{ grpc.ClientStream }
