@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
@@ -87,7 +86,7 @@ func (c *zkConn) openSession(wanted zkSession) error {
 	if err := c.flush(); err != nil {
 		return err
 	}
-	frame, err := c.frame()
+	frame, err := jute.ReadFrame(c.in, zkAnswerBytesMax)
 	if err != nil {
 		return errNoSession
 	}
@@ -145,7 +144,7 @@ func (c *zkConn) next() (a zkAnswer, err error) {
 	if err = c.flush(); err != nil {
 		return a, err
 	}
-	frame, err := c.frame()
+	frame, err := jute.ReadFrame(c.in, zkAnswerBytesMax)
 	if err != nil {
 		return a, err
 	}
@@ -157,21 +156,6 @@ func (c *zkConn) next() (a zkAnswer, err error) {
 	a.body = frame[len(frame)-r.Remaining():]
 	c.lastZxid = max(c.lastZxid, a.Zxid)
 	return a, nil
-}
-
-// frame reads one message.
-func (c *zkConn) frame() ([]byte, error) {
-	var size [jute.FrameHeaderBytes]byte
-	if _, err := io.ReadFull(c.in, size[:]); err != nil {
-		return nil, err
-	}
-	n := binary.BigEndian.Uint32(size[:])
-	if n > zkAnswerBytesMax {
-		return nil, fmt.Errorf("an answer has %d MiB, and okapi reads up to %d MiB", n>>20, zkAnswerBytesMax>>20)
-	}
-	frame := make([]byte, n)
-	_, err := io.ReadFull(c.in, frame)
-	return frame, err
 }
 
 // hasNext reports whether next returns without waiting, because the answer has arrived.

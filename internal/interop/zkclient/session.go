@@ -1,8 +1,6 @@
 package zkclient
 
 import (
-	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -51,16 +49,12 @@ func exchange(conn io.ReadWriter, request []byte, decode func(*jute.Reader)) err
 	if _, err := conn.Write(jute.AppendBytes(nil, request)); err != nil {
 		return err
 	}
-	var size uint32
-	if err := binary.Read(conn, binary.BigEndian, &size); err != nil {
-		return err
-	}
-	var reply bytes.Buffer
-	if _, err := io.CopyN(&reply, io.LimitReader(conn, replyMax), int64(size)); err != nil {
+	reply, err := jute.ReadFrame(conn, replyMax)
+	if err != nil {
 		return err
 	}
 	var r jute.Reader
-	r.Reset(reply.Bytes())
+	r.Reset(reply)
 	decode(&r)
 	return r.Err()
 }

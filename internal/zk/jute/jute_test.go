@@ -129,6 +129,17 @@ func TestFrames(t *testing.T) {
 	}
 }
 
+func TestReadFrame(t *testing.T) {
+	if got, err := ReadFrame(strings.NewReader("\x00\x00\x00\x03abcd"), 3); string(got) != "abc" || err != nil {
+		t.Errorf("a frame at the limit reads %q, %v", got, err)
+	}
+	for name, input := range map[string]string{"too long": "\x00\x00\x00\x04abcd", "negative": "\xff\xff\xff\xff", "cut": "\x00\x00\x00\x03ab"} {
+		if got, err := ReadFrame(strings.NewReader(input), 3); err == nil {
+			t.Errorf("%s: the frame reads %q, want an error", name, got)
+		}
+	}
+}
+
 // FuzzRecords decodes any bytes as every record. There must be no panic, no view outside of the message, and no more
 // memory than the size of the message allows. Decoding and encoding again must lead to the same bytes.
 func FuzzRecords(f *testing.F) {

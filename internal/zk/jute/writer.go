@@ -1,10 +1,6 @@
 package jute
 
-import (
-	"encoding/binary"
-
-	"github.com/okapi-kv/okapi/internal/support/invariant"
-)
+import "encoding/binary"
 
 // AppendBool adds a boolean to b.
 func AppendBool(b []byte, v bool) []byte {
@@ -42,19 +38,5 @@ func AppendStrings(b []byte, v []string) []byte {
 	for _, s := range v {
 		b = AppendString(b, s)
 	}
-	return b
-}
-
-// FrameHeaderBytes is the size of the length in front of each message.
-const FrameHeaderBytes = 4
-
-// BeginFrame adds room for the length of a message to b. EndFrame is given the length that b had before.
-func BeginFrame(b []byte) []byte { return append(b, 0, 0, 0, 0) }
-
-// EndFrame writes the length of the message that began at offset start of b.
-func EndFrame(b []byte, start int) []byte {
-	n := len(b) - start - FrameHeaderBytes
-	invariant.Assert(n >= 0, "a frame ends after it began")
-	binary.BigEndian.PutUint32(b[start:], uint32(n))
 	return b
 }
