@@ -62,7 +62,7 @@ type Record struct {
 	// GivenUp has what Resume has last said about each kind of writes that it gave up. The next cutover warns again.
 	GivenUp map[string]string `json:"given_up,omitempty"`
 	// ReplacedAt is state.Following.ReplacedAt before the first undo since the cutover. An undo that fails moves that.
-	// It is 1 if there was no cutover.
+	// It is NoCutover if there was none.
 	ReplacedAt int64 `json:"replaced_at,omitempty"`
 	// LedEpochs has the last epoch that okapi has offered to each old server, by its id.
 	LedEpochs map[int64]int64 `json:"led_epochs,omitempty"`
@@ -116,6 +116,15 @@ type Record struct {
 	// HadLeases says that the cluster had leases when it was told to follow an etcd. Only Resume clears that, or the
 	// removal of the flags. Otherwise following would begin by surprise, while the last registered instance restarts.
 	HadLeases bool `json:"had_leases,omitempty"`
+}
+
+// NoCutover is Record.ReplacedAt after an undo of a cluster that has replaced no ZooKeeper.
+const NoCutover = 1
+
+// AtCutover returns now, with the ReplacedAt that it had at the cutover.
+func (r *Record) AtCutover(now state.Following) state.Following {
+	now.ReplacedAt = cmp.Or(r.ReplacedAt, now.ReplacedAt)
+	return now
 }
 
 // DiffersSince returns the zxid from which the copy of a ZooKeeper is known to differ, or 0.

@@ -1,7 +1,6 @@
 package zkfollow
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,8 +23,7 @@ const ledServersMax = 255
 // its servers show when they return. So okapi need not have seen it run.
 func (f *Follower) Offer(ctx context.Context, id, accepted, offered int64) error {
 	return f.o.Records.Update(ctx, func(v state.View, r *follow.Record) error {
-		now := v.Following()
-		switch now.ReplacedAt = cmp.Or(r.ReplacedAt, now.ReplacedAt); {
+		switch now := r.AtCutover(v.Following()); {
 		case v.Level() < command.LevelFollowing: // A new cluster cannot check a zxid yet.
 			return errors.New("the feature level is too low: all members must run")
 		case len(now.Servers) == 0 || v.Level() < command.LevelLedEpochs:
@@ -81,7 +79,7 @@ func (f *Follower) CloseBefore(ctx context.Context, epoch int64) error {
 
 // knows reports whether a server with this last zxid has no writes that okapi lacks.
 func (f *Follower) knows(v state.View, r *follow.Record, id, last int64) bool {
-	if last <= max(0, cmp.Or(r.ReplacedAt, v.Following().ReplacedAt)) {
+	if last <= max(0, r.AtCutover(v.Following()).ReplacedAt) {
 		return true
 	}
 	if sent, hasFollowed := r.Sent[id]; hasFollowed {

@@ -80,7 +80,7 @@ func (f *Follower) unevicted() (sessions []state.Session, term uint64) {
 // these, the operator may have given up the cutover.
 func (f *Follower) moved(sessions []state.Session, cutover *state.Following, hasRestarted bool) []state.Session {
 	switch {
-	case cutover.ReplacedAt <= 1: // 1 stands for no cutover.
+	case cutover.ReplacedAt <= follow.NoCutover:
 		return nil
 	case f.o.Records.Load().HeldAllAt == cutover.ReplacedAt:
 		return sessions

@@ -201,7 +201,7 @@ func (f *Follower) undo(ctx context.Context, a *follow.ActiveAttempt) (time.Dura
 		return 0, err
 	}
 	err = f.o.Records.Set(ctx, func(r *follow.Record) {
-		r.ReplacedAt = cmp.Or(r.ReplacedAt, now.ReplacedAt, 1)
+		r.ReplacedAt = cmp.Or(r.ReplacedAt, now.ReplacedAt, follow.NoCutover)
 		if slices.Equal(a.Servers, r.Moved.From) { // It moves back.
 			r.Moved = follow.Move{}
 		}

@@ -71,12 +71,12 @@ func (f *Follower) AwaitCheck(ctx context.Context) {
 // IsFork reports whether a zxid is one that the replaced ZooKeeper has reached after the cutover. An epoch begins
 // without a transaction, so clients may have seen the start of the cutover's epoch although the copy has not.
 func (f *Follower) IsFork(zxid int64) bool {
-	now, record := f.o.following(), f.o.Records.Load()
-	cutover := state.Following{ReplacedAt: cmp.Or(record.ReplacedAt, now.ReplacedAt)}
-	switch {
-	case now.IsCopy(), len(now.Servers) == 0, cutover.ReplacedAt <= 1: // 1 stands for no cutover.
+	now := f.o.following()
+	if now.IsCopy() || len(now.Servers) == 0 {
 		return false
-	case zxid <= cutover.ReplacedAt, zxid>>32 >= cutover.FirstOwnEpoch():
+	}
+	record := f.o.Records.Load()
+	if c := record.AtCutover(*now); c.ReplacedAt <= follow.NoCutover || zxid <= c.ReplacedAt || zxid>>32 >= c.FirstOwnEpoch() {
 		return false
 	}
 	return uint32(zxid) != 0 || record.LastEpoch != 0 && zxid>>32 > record.LastEpoch
@@ -86,14 +86,14 @@ func (f *Follower) IsFork(zxid int64) bool {
 // It may have run while okapi did not.
 func (f *Follower) hasUnobservedLog(now *state.Following) bool {
 	where, record := foldersOf(now.Servers), f.o.Records.Load()
-	if where == nil || record.Rejected != "" || record.ReplacedAt == 1 { // 1 stands for no cutover.
+	if where == nil || record.Rejected != "" || record.ReplacedAt == follow.NoCutover {
 		return false
 	}
 	loggedAt := zkfile.LoggedAt(where.Files)
 	if loggedAt.Equal(f.loggedAt) || where.checkPermissions() != nil {
 		return false
 	}
-	cutover := state.Following{ReplacedAt: cmp.Or(record.ReplacedAt, now.ReplacedAt)}
+	cutover := record.AtCutover(*now)
 	known := max(cutover.ReplacedAt, record.Checked, f.observed.zxid)
 	if zkfile.WrittenSince(where.Files, known) != "" && zkfile.LastZxid(where.Files)>>32 < cutover.FirstOwnEpoch() {
 		return true
@@ -124,7 +124,7 @@ func (f *Follower) storeObserved(ctx context.Context, epoch int64) error {
 // observeReplaced stores a write at the replaced ZooKeeper, or up to which zxid there is none.
 func (f *Follower) observeReplaced(ctx context.Context, now *state.Following, since int64) {
 	record := f.o.Records.Load()
-	cutover := state.Following{ReplacedAt: cmp.Or(record.ReplacedAt, now.ReplacedAt)}
+	cutover := record.AtCutover(*now)
 	if from := max(record.Observed, cutover.ReplacedAt); f.observed.zxid < from {
 		f.observed = observation{zxid: from, sessions: record.Sessions}
 	}
