@@ -4,8 +4,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
@@ -91,4 +94,38 @@ func TestFollowBackWithUnlistedLeader(t *testing.T) {
 	o.await("lacks the leader of okapi", "status")
 	o.run("member move-leader n1")
 	o.await("Healthy", "status")
+}
+
+// okapi sees the clean end of the only server that its flag names. Servers that have joined later go on, and then stop.
+func TestFollowFinishAfterAddedServerHasLed(t *testing.T) {
+	ensemble := startEnsemble(t, 3, "-Dzookeeper.skipACL=yes")
+	first, added := ensemble.Members[0], &harness.Cluster{Members: ensemble.Members[1:]}
+	reconfigure := func(joining []string, leaving ...string) {
+		conn := connectZK(t, first.ZooKeeper)
+		defer conn.Close()
+		waittest.Eventually(t, "the servers change", func() string { return message(errorOf(conn.IncrementalReconfig(joining, leaving, -1))) })
+	}
+	lines := strings.Fields(serverLines(t, ensemble))[1:]
+	reconfigure(nil, "2", "3")
+	o := startTrial(t, 1, "--follow-zookeeper", first.Peer)
+	reconfigure(lines)
+	o.awaitSuccess("put /a old")
+	stop := func(m *harness.Member) {
+		m.Signal(syscall.SIGTERM)
+		_ = m.WaitEnd() // Java ends with a status that names the signal.
+	}
+	stop(first)
+	connectSteered(t, added.Members[0].ZooKeeper, "", time.Minute).write(t)
+	o.await("late", "get /a --stale")
+	servers := slices.Clone(added.Members)
+	if servers[0].Mode() == "leader" {
+		slices.Reverse(servers)
+	}
+	stop(servers[0])
+	stop(servers[1])
+	if answer := o.run("follow finish"); !answer.Failed() { // okapi refuses if it has not verified the new connection yet.
+		o.want("late", "get /a")
+	} else if !strings.Contains(answer.Messages, "changes may be missing") {
+		t.Errorf("okapi follow finish: %v\nwant a cutover, or a refusal because of missing changes", answer)
+	}
 }

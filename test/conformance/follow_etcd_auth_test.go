@@ -251,3 +251,20 @@ func TestFollowEtcdReportsRefusedLoginAtReplaced(t *testing.T) {
 	waittest.Until(t, "okapi has tried in three rounds", func() bool { return callsAt(t, etcd, "Range") > before+3 })
 	o.await("Healthy", "status")
 }
+
+// okapi requires logins whenever the etcd does, also after a time without them in which no user has changed.
+func TestFollowEtcdAuthEnableAfterDisable(t *testing.T) {
+	t.Parallel()
+	etcd := startEtcdWith(t)
+	o := followWithLogins(t, 1, etcd)
+	at := o.Members[0]
+	okapi := console{t, at, new(int)}
+	runEtcdctl(t, etcd, asRoot+"auth disable")
+	awaitEtcdctl(t, at, "OK", "put a open")
+	runEtcdctl(t, etcd, "auth enable")
+	okapi.etcdFails("", "put", "a", "stranger")
+	awaitEtcdctl(t, at, "user name is empty", "get a --consistency s")
+	console{t, etcd, new(int)}.wantEtcd("a\nopen", strings.Fields(asRoot+"get a")...)
+	o.await("belong to this cluster now", "follow finish")
+	okapi.etcdFails("user name is empty", "get", "a")
+}

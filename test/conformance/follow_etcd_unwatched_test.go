@@ -61,3 +61,14 @@ func (o trial) requireUnwatched(etcd *harness.Member) {
 		t.Errorf("the etcd had %d reads before okapi started, and %d now", before, now)
 	}
 }
+
+// The command does not wait until the restarted member is healthy, so it can arrive before okapi watches the etcd.
+func TestFollowEtcdFinishDuringStart(t *testing.T) {
+	t.Parallel()
+	o := startTrial(t, 1, "--follow-etcd", "http://"+startEtcdWith(t, "put a 1").Client)
+	o.Terminate()
+	o.Members[0].Start()
+	o.await("belong to this cluster now", "follow finish etcd")
+	o.want("has replaced", "follow status")
+	runEtcdctl(t, o.Members[0], "put a 2")
+}

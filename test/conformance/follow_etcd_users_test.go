@@ -214,3 +214,22 @@ func TestMoveFromOldEtcdWithCertificate(t *testing.T) {
 	o.login = asRoot
 	o.want("lets anybody change its users", "follow finish")
 }
+
+// The first copy is the only snapshot, although roles change while okapi watches, and okapi restarts.
+func TestFollowEtcdRolesNeedNoSnapshot(t *testing.T) {
+	t.Parallel()
+	etcd := startEtcdWith(t, "put a 1")
+	o := startTrial(t, 1, "--follow-etcd", "http://"+etcd.Client)
+	addRole := func(name string) {
+		runEtcdctl(t, etcd, "role add "+name)
+		awaitEtcdctl(t, o.Members[0], name, "role list")
+	}
+	addRole("readers")
+	addRole("writers")
+	o.Terminate()
+	o.Start()
+	addRole("admins")
+	if got := strings.Count(harness.Log(etcd), `"sending database snapshot to client"`); got != 1 {
+		t.Errorf("the etcd has sent %d snapshots, want 1", got)
+	}
+}

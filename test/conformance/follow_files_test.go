@@ -288,3 +288,17 @@ func (o fileTrial) moveSource() (moved string) {
 	harness.Configure(o.source, "dataDir="+moved)
 	return moved
 }
+
+// okapi reads the files of one server of three. That one stops, and the others take a write.
+func TestFollowFilesOfEnsembleRefusesFinish(t *testing.T) {
+	ensemble := startEnsemble(t, 3)
+	leader := ensemble.Leader()
+	server, conn := ensemble.Others(leader)[0], connectZK(t, leader.ZooKeeper)
+	succeed(t, errorOf(createAt(conn, "/copied")))
+	o := fileTrial{startTrial(t, 1, "--follow-zookeeper", server.DataDir+","+server.ZooKeeper), server}
+	o.awaitEqual()
+	server.Kill()
+	succeed(t, errorOf(createAt(conn, "/missed")))
+	o.want("one server of an ensemble", "follow finish")
+	o.want("clients can only read here", "put /a 1")
+}

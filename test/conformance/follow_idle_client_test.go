@@ -152,8 +152,8 @@ func replaceRunningServer(t *testing.T, paths ...string) (s oneServer, clients [
 	return s, clients
 }
 
-// The holder of a lock goes back to the old server, and so do its waiters. okapi evicts them before the holder's session
-// expires, and no waiter sees the holder end.
+// The holder of a lock goes back to the old server, and so do its waiters. okapi evicts them before the holder's
+// session expires, and no waiter sees the holder end.
 func TestFollowEvictsWaitersFirst(t *testing.T) {
 	t.Parallel()
 	paths := []string{"/holder", "/waiter1", "/waiter2", "/waiter3", "/waiter4"}
@@ -238,7 +238,8 @@ func TestFollowExpiresClientThatSawFork(t *testing.T) {
 	}
 }
 
-// The operator gives up a cutover before any session has moved to okapi, and starts the ZooKeeper again. Its sessions stay.
+// The operator gives up a cutover before any session has moved to okapi, and starts the ZooKeeper again.
+// Its sessions stay.
 func TestFollowEvictsNobodyAfterUnusedCutover(t *testing.T) {
 	t.Parallel()
 	s := followOneServer(t, false)

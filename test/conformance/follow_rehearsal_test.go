@@ -197,3 +197,21 @@ func TestFollowFinishAsks(t *testing.T) {
 	}
 	o.want("meanwhile", "get key:a")
 }
+
+// The check and the cutover both say that the v2 data of a real etcd stay behind.
+func TestMoveFromOldEtcdWarnsOfV2(t *testing.T) {
+	t.Parallel()
+	etcd := harness.NewEtcd(t, tools, "--enable-v2")
+	etcd.Program = harness.RequireCondaProgram(t, "etcd", "3.4.16", "etcd")
+	etcd.Start()
+	etcd.WaitReady()
+	url := "http://" + etcd.Client
+	if status, body := sendURL(t, http.MethodPut, url+"/v2/keys/a?value=1", ""); status != http.StatusCreated {
+		t.Fatalf("a v2 write at the etcd: %d %s", status, body)
+	}
+	const warning = "v2 API"
+	if answer := tools.RunOkapi(t, "follow", "check", url); !strings.Contains(answer.Out, warning) {
+		t.Errorf("okapi follow check: %v\nwant %q", answer, warning)
+	}
+	startTrial(t, 1, "--follow-etcd", url, "--enable-v2").want(warning, "follow finish")
+}

@@ -1,6 +1,8 @@
 package conformance
 
 import (
+	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"syscall"
@@ -57,5 +59,23 @@ func TestFollowCheckRefusesTooLongTickTime(t *testing.T) {
 	ensemble.Start()
 	if answer := tools.RunOkapi(t, "follow", "check", ensemble.Members[0].Peer); !answer.Failed() || !strings.Contains(answer.String(), "set tickTime below") {
 		t.Errorf("got %v, want a failure that names tickTime", answer)
+	}
+}
+
+// Only the setting clientPort of the zoo.cfg says where the clients are. okapi must not say that there are none.
+func TestFollowClientPortOnlyInFile(t *testing.T) {
+	t.Parallel()
+	ensemble := harness.NewEnsemble(t, harness.RequireJars(t), 1)
+	server := ensemble.Members[0]
+	line, _, _ := strings.Cut(serverLines(t, ensemble), ";")
+	_, port, _ := strings.Cut(server.ZooKeeper, ":")
+	file := server.DataDir + ".cfg"
+	succeed(t, os.WriteFile(file, fmt.Appendf(nil, "dataDir=%s\nclientPort=%s\n%s\n", server.DataDir, port, line), 0o600))
+	harness.Configure(server, "tickTime=2000", "initLimit=10", "syncLimit=5", "standaloneEnabled=false", "admin.enableServer=false",
+		"4lw.commands.whitelist=*", "clientPortAddress=127.0.0.1")
+	ensemble.Start()
+	succeed(t, errorOf(connectZK(t, server.ZooKeeper).Sync("/")))
+	if answer := startTrial(t, 1, "--follow-zookeeper", file).run("follow status"); answer.Failed() || strings.Contains(answer.Out, "itself: 0") {
+		t.Errorf("okapi follow status: %v\nwant one client, or no number", answer)
 	}
 }
