@@ -33,8 +33,8 @@ func TestZooKeeperCutoverEvents(t *testing.T) {
 		case 1:
 			s.inheritACL()
 		}
-		if seed%8 == 3 {
-			s.returnIdleClient()
+		if seed%4 == 3 {
+			s.returnIdleClient(seed%8 == 7)
 		}
 		for round := 0; round < 4 && s.follows; round++ {
 			s.finish()
@@ -171,10 +171,12 @@ func (s zooKeeperSearch) finish() {
 
 // returnIdleClient moves a client that only pings back to the ZooKeeper after a cutover. It must lose its connection
 // there before okapi can give its locks away.
-func (s zooKeeperSearch) returnIdleClient() {
+func (s zooKeeperSearch) returnIdleClient(losesLeader bool) {
 	leader := s.awaitSettled()
 	here, session := s.machines[s.rng.IntN(3)].openZooKeeper(jute.ConnectRequest{})
-	if !s.ask(leader, "finish") {
+	if losesLeader {
+		defer s.cutAtTakeover(leader)()
+	} else if !s.ask(leader, "finish") {
 		s.t.Fatal("the cutover has failed without a fault")
 	}
 	_ = here.Close()
@@ -188,7 +190,41 @@ func (s zooKeeperSearch) returnIdleClient() {
 		}
 	}
 	_ = there.Close()
+	s.links.heal()
 	s.awaitSettled()
+}
+
+// cutAtTakeover begins a cutover, and cuts the leader off as soon as that has committed the takeover.
+func (s zooKeeperSearch) cutAtTakeover(leader *machine) (awaitAnswer func()) {
+	cut := make(chan struct{})
+	leader.tap.Store(new(func(line string) {
+		if strings.Contains(line, "has taken over the znodes") {
+			for _, m := range s.machines {
+				s.links.cut(leader.seeker, m.seeker)
+			}
+			close(cut)
+		}
+	}))
+	defer leader.tap.Store(nil)
+	var asking sync.WaitGroup
+	asking.Go(func() { s.ask(leader, "finish") })
+	select {
+	case <-cut:
+	case <-time.After(time.Minute):
+		s.t.Fatal("the cutover has failed without a fault")
+	}
+	return asking.Wait
+}
+
+// The next leader evicts idle clients if the one that has made the takeover could store nothing after it.
+func TestEvictionAfterLostLeader(t *testing.T) {
+	effort.Slow(t)
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		s := zooKeeperSearch{newCutoverSearch(t, 1, "zookeeper")}
+		s.returnIdleClient(true)
+		s.stop()
+	})
 }
 
 func (s zooKeeperSearch) writeAtReplaced() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -37,6 +39,19 @@ type seeker struct {
 	ready        greeting
 	ended        chan error
 	stop         func() error
+	tap          logTap
+}
+
+// logTap calls a function with each line of a log, before the member goes on.
+type logTap struct {
+	atomic.Pointer[func(line string)]
+}
+
+func (l *logTap) Write(line []byte) (int, error) {
+	if see := l.Load(); see != nil {
+		(*see)(string(line))
+	}
+	return len(line), nil
 }
 
 // seek prepares a member with this name, which the others reach at a host.
@@ -62,7 +77,7 @@ func (s *seeker) run(t *testing.T, cfg config.Config) {
 	ended := make(chan error, 1)
 	s.ended = ended
 	go func() {
-		ended <- RunOn(ctx, s.network, cfg, slog.New(slog.NewTextHandler(s.log, nil)), s.ready)
+		ended <- RunOn(ctx, s.network, cfg, slog.New(slog.NewTextHandler(io.MultiWriter(s.log, &s.tap), nil)), s.ready)
 		close(ended)
 	}()
 	s.stop = sync.OnceValue(func() error { cancel(); return errors.Join(<-ended, <-ended) }) // the result, and the close

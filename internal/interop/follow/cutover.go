@@ -63,6 +63,8 @@ type Attempt struct {
 	// Fence marks what it changes at an etcd. Held has the sessions whose requests the members hold back.
 	Fence Fence   `json:"fence"`
 	Held  []int64 `json:"held,omitempty"`
+	// SourceRuns says that it replaces a ZooKeeper that runs.
+	SourceRuns bool `json:"source_runs,omitempty"`
 	// Reached is the revision up to which an etcd has confirmed the changes of a failed undo; 0 if that is unknown.
 	Reached int64 `json:"reached,omitempty"`
 	// Failure says why the data have not changed their owner. Unsettled says why settle has failed the last time.

@@ -213,13 +213,17 @@ func (f *Follower) undo(ctx context.Context, a *follow.ActiveAttempt) (time.Dura
 	return 0, a.InTurn(slices.Insert(steps, 0, func() error { return a.Begin(ctx) })...)
 }
 
-// settle lets the clients go on whose requests an Attempt has held back.
+// settle lets the clients go on whose requests an Attempt has held back, or records its takeover.
 func (f *Follower) settle(ctx context.Context, a *follow.ActiveAttempt) (err error) {
 	switch now := f.o.following(); {
 	case now.TakesOver:
 		err = f.setPhase(ctx, a, command.Following)
 	case now.Phase == command.GivenBack: // The ZooKeeper may lack the last changes.
 		err = f.setPhase(ctx, a, command.GivingBack)
+	case a.SourceRuns && !now.IsCopy():
+		if err := f.storeHeldAll(ctx, now.ReplacedAt); err != nil {
+			return fmt.Errorf("record the cutover: %w", err)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("let clients write: %w", err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
+	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/zk/quorum"
 )
@@ -58,6 +59,7 @@ func (f *Follower) replaceRunning(ctx context.Context, a *follow.ActiveAttempt) 
 	var began time.Time
 	err = a.InTurn(
 		func() error { return f.checkUnused(ctx) },
+		func() error { return a.Note(ctx, func(state.View) { a.SourceRuns = true }) },
 		func() error { return a.Begin(ctx) },
 		func() error { began = time.Now(); return f.setPhase(ctx, a, command.TakingOver) },
 		func() error { return f.awaitHeld(ctx) },
@@ -70,10 +72,6 @@ func (f *Follower) replaceRunning(ctx context.Context, a *follow.ActiveAttempt) 
 		return 0, err
 	}
 	paused = time.Since(began)
-	replacedAt := f.o.following().ReplacedAt
-	_ = f.o.Records.Set(follow.InAnyTerm(ctx), func(r *follow.Record) { // If this fails, okapi admits fewer servers, and evicts fewer clients.
-		r.Checked, r.HeldAllAt = max(r.Checked, max(replacedAt, f.epoch.Load()<<32)+r.Sessions), replacedAt
-	})
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.status = Status{Unstopped: true}
@@ -81,6 +79,14 @@ func (f *Follower) replaceRunning(ctx context.Context, a *follow.ActiveAttempt) 
 		_ = f.live.source.Close() // Nothing more is needed from there.
 	}
 	return paused, nil
+}
+
+// storeHeldAll stores what a takeover from a running ZooKeeper has shown: all sessions have moved, and none has
+// written there. The leader that has made it may be gone.
+func (f *Follower) storeHeldAll(ctx context.Context, replacedAt int64) error {
+	return f.o.Records.Set(ctx, func(r *follow.Record) {
+		r.Checked, r.HeldAllAt = max(r.Checked, max(replacedAt, r.LastEpoch<<32)+r.Sessions), replacedAt
+	})
 }
 
 // awaitHeld waits until a member holds back the requests of each session.
